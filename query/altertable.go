@@ -191,7 +191,7 @@ func (st *statement) findsRow(ctx context.Context, tx *txn.Tx, schema *catalog.S
 // rewriteTable replaces old by a.Table, under new keys. It reads and converts all rows, writes them to the new table
 // in tx, and validates the constraints.
 func (st *statement) rewriteTable(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, old *catalog.Table, a *plan.Alteration) error {
-	one := &statement{Session: st.Session, sql: st.sql, scan: st.scan, spool: &changedRows{e: st.e}}
+	one := &statement{Session: st.Session, sql: st.sql, scan: st.scan, spool: &changedRows{ctx: ctx, e: st.e}}
 	q, err := a.BindRows(schema, st.sql)
 	if err == nil {
 		err = st.requirePrivileges(ctx, schema, q.Needs)

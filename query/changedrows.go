@@ -23,6 +23,7 @@ const maxChunkBytes = 4 << 20
 // changedRows are the rows of a plan.Change. They can be read several times. Beyond a limit they are in
 // a temporary file.
 type changedRows struct {
+	ctx  context.Context //nolint:containedctx // of the statement, which outlives its rows; may be nil
 	e    *Engine
 	rows [][]value.Value
 	more *exec.RowSpool // the rows after rows; may be nil
@@ -53,8 +54,14 @@ func (c *changedRows) eachDistinctChunk(of *plan.Change, fn func(rows [][]value.
 
 // eachChunk calls fn for all rows, in chunks that are written together.
 func (c *changedRows) eachChunk(fn func(rows [][]value.Value) error) error {
+	visit := func(rows [][]value.Value) error {
+		if c.ctx != nil && c.ctx.Err() != nil { // buffered writes do not wait, and so do not notice
+			return c.ctx.Err()
+		}
+		return fn(rows)
+	}
 	for some := range slices.Chunk(c.rows, rowsPerWrite) {
-		if err := fn(some); err != nil {
+		if err := visit(some); err != nil {
 			return err
 		}
 	}
@@ -67,7 +74,7 @@ func (c *changedRows) eachChunk(fn func(rows [][]value.Value) error) error {
 		if err != nil || len(rows) == 0 {
 			return err
 		}
-		if err := fn(rows); err != nil {
+		if err := visit(rows); err != nil {
 			return err
 		}
 	}

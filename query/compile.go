@@ -2,6 +2,7 @@ package query
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"time"
 
@@ -33,7 +34,7 @@ func (st *statement) syntaxTree(private bool) (*pgquery.Node, error) {
 
 // bind resolves the names and types of the tree n, and records in c what the statement reads, changes and needs. With lift,
 // constants become parameters where possible.
-func (st *statement) bind(c *compiled, n *pgquery.Node, lift bool) (q *plan.Query, err error) {
+func (st *statement) bind(ctx context.Context, c *compiled, n *pgquery.Node, lift bool) (q *plan.Query, err error) {
 	params := st.knownTypes()
 	if st.scan.Params > len(params) { // its number would be that of a lifted constant
 		return nil, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", st.scan.Params)
@@ -47,7 +48,7 @@ func (st *statement) bind(c *compiled, n *pgquery.Node, lift bool) (q *plan.Quer
 		c.command = "SELECT"
 		q, err = plan.BindSubquery(c.schema, st.sql, n.GetSelectStmt(), params, st.returned...)
 	} else {
-		q, err = c.bindStatement(st.Locale(), st.sql, n, st.cursorKey, params, st.returned...)
+		q, err = c.bindStatement(ctx, st.Locale(), st.sql, n, st.cursorKey, params, st.returned...)
 	}
 	if err != nil {
 		return nil, err
@@ -74,29 +75,29 @@ func (st *statement) bind(c *compiled, n *pgquery.Node, lift bool) (q *plan.Quer
 
 // bindStatement binds a SELECT, CALL, INSERT, UPDATE, DELETE or MERGE, and sets c.command and c.change. It returns the query for the
 // result rows, or for the rows to change. key is for WHERE CURRENT OF; it is nil if the statement does not run.
-func (c *compiled) bindStatement(in value.Locale, sql string, n *pgquery.Node, key plan.CursorKey, params []value.Type, returned ...plan.SubqueryResult) (q *plan.Query, err error) {
+func (c *compiled) bindStatement(ctx context.Context, in value.Locale, sql string, n *pgquery.Node, key plan.CursorKey, params []value.Type, returned ...plan.SubqueryResult) (q *plan.Query, err error) {
 	switch {
 	case plan.CurrentOf(n) != "":
 		c.command = map[bool]string{true: "UPDATE", false: "DELETE"}[n.GetUpdateStmt() != nil]
 		c.change, err = plan.BindCurrentOf(c.schema, sql, n, key, params, returned...)
 	case n.GetSelectStmt() != nil:
 		c.command = "SELECT"
-		return plan.Bind(c.schema, sql, n.GetSelectStmt(), params, returned...)
+		return plan.BindContext(ctx, c.schema, sql, n.GetSelectStmt(), params, returned...)
 	case n.GetCallStmt() != nil:
 		c.command = "CALL"
 		return plan.BindCall(c.schema, sql, n.GetCallStmt(), params)
 	case n.GetInsertStmt() != nil:
 		c.command = "INSERT"
-		c.change, err = plan.BindInsert(schemaForInsert(c.schema, n.GetInsertStmt(), in), sql, n.GetInsertStmt(), params, returned...)
+		c.change, err = plan.BindChange(ctx, schemaForInsert(c.schema, n.GetInsertStmt(), in), sql, n, params, returned...)
 	case n.GetUpdateStmt() != nil:
 		c.command = "UPDATE"
-		c.change, err = plan.BindUpdate(c.schema, sql, n.GetUpdateStmt(), params, returned...)
+		c.change, err = plan.BindChange(ctx, c.schema, sql, n, params, returned...)
 	case n.GetDeleteStmt() != nil:
 		c.command = "DELETE"
-		c.change, err = plan.BindDelete(c.schema, sql, n.GetDeleteStmt(), params, returned...)
+		c.change, err = plan.BindChange(ctx, c.schema, sql, n, params, returned...)
 	case n.GetMergeStmt() != nil:
 		c.command = "MERGE"
-		c.change, err = plan.BindMerge(c.schema, sql, n.GetMergeStmt(), params, returned...)
+		c.change, err = plan.BindChange(ctx, c.schema, sql, n, params, returned...)
 	default:
 		return nil, errUnsupported(n)
 	}
@@ -108,12 +109,12 @@ func (c *compiled) bindStatement(in value.Locale, sql string, n *pgquery.Node, k
 
 // optimize completes c with the plans of the bound query q and of ON CONFLICT DO UPDATE. With cached, it also records the
 // selectivity classes of the arguments, by which the plan cache chooses among plans.
-func (st *statement) optimize(c *compiled, q *plan.Query, cached bool) error {
+func (st *statement) optimize(ctx context.Context, c *compiled, q *plan.Query, cached bool) error {
 	args, err := st.params(c)
 	if err != nil {
 		return err
 	}
-	if c.query, err = optimizeQuery(q, st.now.joinOptions(), st.statistics, args); err != nil {
+	if c.query, err = optimizeQuery(ctx, q, st.now.joinOptions(), st.statistics, args); err != nil {
 		return err
 	}
 	if c.change == nil || c.change.Conflict == nil {
@@ -129,7 +130,7 @@ func (st *statement) optimize(c *compiled, q *plan.Query, cached bool) error {
 	}
 	forRow := func(q *plan.Query) (*plannedQuery, error) {
 		q.Rel = st.now.textStyle().apply(q.Rel)
-		return optimizeQuery(q, st.now.joinOptions(), st.statistics, nil)
+		return optimizeQuery(ctx, q, st.now.joinOptions(), st.statistics, nil)
 	}
 	if update := c.change.Conflict.Update; update != nil {
 		c.update, err = forRow(update.Rows)
@@ -152,28 +153,26 @@ type plannedQuery struct {
 
 // optimizeQuery rewrites a bound query, orders its joins, distributes it over shards and compiles it for package exec. The
 // estimates use the statistics of tables and args, the arguments of the first execution.
-func optimizeQuery(q *plan.Query, joins plan.JoinOptions, statistics *catalog.AllStatistics, args []value.Value) (*plannedQuery, error) {
+func optimizeQuery(ctx context.Context, q *plan.Query, joins plan.JoinOptions, statistics *catalog.AllStatistics, args []value.Value) (*plannedQuery, error) {
 	joins.Local = statistics != nil && statistics.Alone
 	known := &plan.OptimizerInput{Params: slices.Clone(args), Now: value.NewTimestamp(time.Now().UTC().UnixMicro()), Local: joins.Local}
-	var rows func(plan.Rel) float64
+	r := &plannedQuery{bound: q}
 	if statistics != nil && len(statistics.Tables) > 0 {
 		known.Tables = statistics.Tables
-		rows = plan.NewEstimator(known).Rows
-	}
-	r := &plannedQuery{bound: q}
-	if rows != nil { // an estimator is for one goroutine, a plan for many
-		r.rows = func(of plan.Rel) float64 {
+		r.rows = func(of plan.Rel) float64 { // an estimator is for one goroutine, a plan for many
 			e := plan.NewEstimator(known)
 			e.Rows(r.Rel) // computes the estimates for the inputs of fragments first
 			return e.Rows(of)
 		}
 	}
-	best := plan.Optimize(q, known)
+	best, distributed, err := joins.Plan(ctx, q, known)
+	if err != nil {
+		return nil, err
+	}
 	if r.needs = q.Needs; !q.Changes && !q.Within { // whose parts run by plans of their own
 		r.needs = plan.WithoutUnusedCalls(q.Needs, best.Rel)
 	}
-	r.Query, r.choices = joins.Distribute(best, rows), plan.ParameterPredicates(best.Rel, known)
-	var err error
-	r.program, err = exec.Compile(r.Rel, r.Outputs())
+	r.Query, r.choices = distributed, plan.ParameterPredicates(best.Rel, known)
+	r.program, err = exec.CompileContext(ctx, r.Rel, r.Outputs())
 	return r, err
 }

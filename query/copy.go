@@ -193,7 +193,7 @@ func (c *Copy) bindTable(ctx context.Context, st *statement, s *pgquery.CopyStmt
 		}
 		if err == nil {
 			q.Rel = st.now.textStyle().apply(q.Rel)
-			c.filter, err = optimizeQuery(q, st.now.joinOptions(), nil, nil)
+			c.filter, err = optimizeQuery(ctx, q, st.now.joinOptions(), nil, nil)
 		}
 		if err != nil {
 			return err
@@ -216,7 +216,7 @@ func (c *Copy) bindDefaults(ctx context.Context, st *statement, schema *catalog.
 		q, err := plan.BindDefault(schema, col)
 		if err == nil {
 			q.Rel = st.now.textStyle().apply(q.Rel)
-			u.query, err = optimizeQuery(q, st.now.joinOptions(), nil, nil)
+			u.query, err = optimizeQuery(ctx, q, st.now.joinOptions(), nil, nil)
 		}
 		if err == nil && !plan.Volatile(q.Rel) { // a volatile one is only computed for rows
 			u.value, err = st.evalScalar(ctx, u.query)

@@ -33,7 +33,7 @@ func (st *statement) createTableAs(ctx context.Context, schema *catalog.Schema, 
 		st.noticeSkipped("relation %q already exists", s.Into.Rel.Relname)
 		return 0, nil
 	}
-	t, fill, err := plan.BindCreateAs(schema.WithLocale(st.Locale()), st.sql, s, st.knownTypes())
+	t, fill, err := plan.BindCreateAsContext(ctx, schema.WithLocale(st.Locale()), st.sql, s, st.knownTypes())
 	if err == nil {
 		err = st.e.requireColumnFormat(t.Columns)
 	}

@@ -219,7 +219,7 @@ func (st *statement) catalogChange(ctx context.Context) func(tx *txn.Tx, schema 
 	case typeStatementOf(n).command != "":
 		return func(tx *txn.Tx, schema *catalog.Schema) error { return st.changeTypeIn(ctx, tx, schema) }
 	case n.GetCreateFunctionStmt() != nil:
-		return st.createFunctionIn
+		return func(tx *txn.Tx, schema *catalog.Schema) error { return st.createFunctionIn(ctx, tx, schema) }
 	case n.GetAlterFunctionStmt() != nil:
 		return st.alterFunctionIn
 	case n.GetAlterOwnerStmt() != nil:
@@ -228,7 +228,7 @@ func (st *statement) catalogChange(ctx context.Context) func(tx *txn.Tx, schema 
 		return st.createTriggerIn
 	case n.GetViewStmt() != nil:
 		return func(tx *txn.Tx, schema *catalog.Schema) error {
-			_, err := st.createViewIn(tx, schema)
+			_, err := st.createViewIn(ctx, tx, schema)
 			return err
 		}
 	case n.GetCreateSchemaStmt() != nil:

@@ -6,6 +6,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/nesting"
 	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
@@ -28,7 +29,7 @@ func (s *Session) doStatement(ctx context.Context, _ *statement, n *pgquery.Node
 	if language != "plpgsql" {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "language %q does not support inline code execution", language)
 	}
-	of, err := plpgsql.Parse(plpgsql.Header{Void: true}, code)
+	of, err := plpgsql.Parse(ctx, plpgsql.Header{Void: true}, code)
 	if err == nil {
 		err = s.beginShared(ctx)
 	}
@@ -57,8 +58,8 @@ func (s *Session) doStatement(ctx context.Context, _ *statement, n *pgquery.Node
 
 // runDo interprets the body of a DO block in the open transaction.
 func (s *Session) runDo(ctx context.Context, of *plpgsql.Function) error {
-	if s.calls >= maxCallDepth {
-		return errCallDepth()
+	if err := nesting.Calls.Check(s.calls + 1); err != nil {
+		return err
 	}
 	s.calls++
 	defer func() { s.calls-- }()

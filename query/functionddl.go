@@ -19,7 +19,7 @@ import (
 )
 
 // createFunctionIn runs CREATE FUNCTION.
-func (st *statement) createFunctionIn(tx *txn.Tx, schema *catalog.Schema) error {
+func (st *statement) createFunctionIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) error {
 	s := st.node.GetCreateFunctionStmt()
 	st.notices = nil
 	if !st.e.supportsFormat(catalog.FormatViews) {
@@ -53,7 +53,7 @@ func (st *statement) createFunctionIn(tx *txn.Tx, schema *catalog.Schema) error 
 	if schema, err = st.putFunction(tx, schema, f); err != nil {
 		return err
 	}
-	return st.checkBody(schema, f)
+	return st.checkBody(ctx, schema, f)
 }
 
 // forbiddenChange describes a difference between a function and its replacement that would break its callers, "" if there is none.

@@ -34,6 +34,7 @@ func (s *Session) newBlockWriter(ctx context.Context, sql string, write func(ctx
 	w := &blockWriter{work: s.newParallelWriter(ctx, sql), file: spill.File{FS: s.e.disk.FS, Dir: s.e.disk.Dir}}
 	w.Sorter = extsort.New(extsort.Options{
 		PrefixBytes: catalog.IndexPrefixBytes, BlockRows: blockRows, BlockBytes: blockBytes, MemoryBytes: s.e.sortBytes, File: &w.file,
+		Context: ctx,
 		Emit: func(block []txn.Row) error {
 			return w.work.start(func(ctx context.Context) error { return write(ctx, block) })
 		},

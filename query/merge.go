@@ -22,7 +22,7 @@ func (st *statement) applyMerge(ctx context.Context, tx *txn.Tx, c *plan.Change,
 	var parts []*cteChange
 	for _, e := range []catalog.Event{catalog.Delete, catalog.Update, catalog.Insert} {
 		of := &plan.Change{Table: c.Table, Old: e != catalog.Insert, New: e != catalog.Delete, Once: true}
-		rows := &changedRows{e: st.e, rows: byEvent[e]}
+		rows := &changedRows{ctx: ctx, e: st.e, rows: byEvent[e]}
 		if of.Old && (tx.PerStatement() || hasLockTimeout(ctx)) {
 			if err := rows.lock(ctx, tx, c.Table, removedKeys(ctx, tx, of)); err != nil {
 				return err

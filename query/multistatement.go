@@ -32,6 +32,9 @@ func (s *Session) RunAll(ctx context.Context, sql string, each func(*Result) err
 		if err == nil {
 			_, err = parse.Parse(bare)
 		}
+		if err == nil {
+			err = ctx.Err()
+		}
 		if err != nil {
 			return s.fail(atOffset(err, sql, p.Start))
 		}

@@ -222,18 +222,18 @@ func (st *statement) planAndRun(ctx context.Context, tx *txn.Tx, began time.Time
 
 // buildPlan parses, binds and optimizes the statement. With lift, constants become parameters where possible, so that the plan
 // can be cached.
-func (st *statement) buildPlan(schema *catalog.Schema, lift bool) (*compiled, error) {
+func (st *statement) buildPlan(ctx context.Context, schema *catalog.Schema, lift bool) (*compiled, error) {
 	stats.PlanCacheMisses.Add(1)
 	n, err := st.syntaxTree(lift) // lifting changes the tree
 	if err != nil {
 		return nil, err
 	}
 	c := &compiled{schema: schema, statistics: st.statistics}
-	q, err := st.bind(c, n, lift)
+	q, err := st.bind(ctx, c, n, lift)
 	if err != nil {
 		return nil, err
 	}
-	return c, st.optimize(c, q, lift)
+	return c, st.optimize(ctx, c, q, lift)
 }
 
 // runPlan executes plan p with the statement's arguments, or explains it for EXPLAIN. tx is nil if p reads no table.

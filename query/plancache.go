@@ -184,7 +184,7 @@ func (c *planCache) add(key []byte, p *compiled) {
 // compile returns a plan for the statement, from the cache if possible. It refuses a plan for which the session lacks a
 // privilege.
 func (st *statement) compile(ctx context.Context, schema *catalog.Schema) (*compiled, error) {
-	c, err := st.findPlan(schema)
+	c, err := st.findPlan(ctx, schema)
 	if err == nil {
 		err = st.permit(ctx, c)
 	}
@@ -195,7 +195,7 @@ func (st *statement) compile(ctx context.Context, schema *catalog.Schema) (*comp
 }
 
 // findPlan returns a plan from the cache, or builds one and caches it if possible. It checks no privileges.
-func (st *statement) findPlan(schema *catalog.Schema) (*compiled, error) {
+func (st *statement) findPlan(ctx context.Context, schema *catalog.Schema) (*compiled, error) {
 	schema = st.underSearchPath(schema)
 	if st.key != nil {
 		var other *compiled
@@ -215,16 +215,18 @@ func (st *statement) findPlan(schema *catalog.Schema) (*compiled, error) {
 		if other != nil && plans == maxPlans {
 			return other, nil // the cache is full of plans for other arguments: planning each time costs more than a worse plan
 		}
-		if c, err := st.buildPlan(schema, true); err == nil {
+		if c, err := st.buildPlan(ctx, schema, true); err == nil {
 			if c.cacheable() {
 				st.plans().add(st.key, c)
 			}
 			return c, nil
+		} else if ctx.Err() != nil {
+			return nil, err
 		}
 		// A lifted constant may be in a place where the grammar only allows a constant. Without
 		// lifting, the statement works, or fails with the right error.
 	}
-	return st.buildPlan(schema, false)
+	return st.buildPlan(ctx, schema, false)
 }
 
 // liftConstants replaces the constants of the tree n by parameters where possible, and records in c which are lifted and which

@@ -186,13 +186,13 @@ func (s *Session) inBlockOrReadOnly(ctx context.Context, fn func(tx *txn.Tx) err
 // schema, and otherwise loads the schema and renews the lease.
 func (st *statement) describe(ctx context.Context, tx *txn.Tx, p *Prepared) error {
 	if st.tx == nil {
-		if l := st.db.leases.covering(tx); l != nil && st.describeIn(l.of, p) == nil {
+		if l := st.db.leases.covering(tx); l != nil && st.describeIn(ctx, l.of, p) == nil {
 			return nil
 		}
 	}
 	schema, err := st.schemaFor(ctx, tx)
 	if err == nil {
-		err = st.describeIn(schema, p)
+		err = st.describeIn(ctx, schema, p)
 	}
 	if err == nil && st.tx == nil {
 		err = st.db.renewLease(ctx, tx, schema)
@@ -201,7 +201,7 @@ func (st *statement) describe(ctx context.Context, tx *txn.Tx, p *Prepared) erro
 }
 
 // describeIn sets p.Params and p.Columns from a cached plan for schema, or else by binding the statement.
-func (st *statement) describeIn(schema *catalog.Schema, p *Prepared) (err error) {
+func (st *statement) describeIn(ctx context.Context, schema *catalog.Schema, p *Prepared) (err error) {
 	schema = st.underSearchPath(schema)
 	n := len(p.declared)
 	for _, c := range st.plans().find(st.key) {
@@ -221,7 +221,7 @@ func (st *statement) describeIn(schema *catalog.Schema, p *Prepared) (err error)
 		return nil
 	}
 	c := compiled{schema: schema}
-	q, err := c.bindStatement(st.Locale(), p.sql, node, nil, st.knownTypes())
+	q, err := c.bindStatement(ctx, st.Locale(), p.sql, node, nil, st.knownTypes())
 	if err != nil {
 		return err
 	}

@@ -28,14 +28,14 @@ func (c *procedureCalls) parsedBody(of *catalog.Function) (*functionBody, error)
 		err error
 	}
 	r, _ := c.schema.Derive("procedure\x00"+of.Key(), func() any {
-		body, err := parseBody(of)
+		body, err := parseBody(context.Background(), of) // the result is cached for other statements
 		return result{body, err}
 	}).(result)
 	return r.of, r.err
 }
 
 // parseBody parses the body of a function.
-func parseBody(of *catalog.Function) (body *functionBody, err error) {
+func parseBody(ctx context.Context, of *catalog.Function) (body *functionBody, err error) {
 	body = &functionBody{parameters: of.Parameters()}
 	if of.Language == "sql" {
 		body.parameters = slices.DeleteFunc(body.parameters, func(p catalog.Parameter) bool { return !p.Mode.IsInput() })
@@ -51,7 +51,7 @@ func parseBody(of *catalog.Function) (body *functionBody, err error) {
 		h.Predeclared = triggerVariables
 	}
 	if of.Language != "sql" {
-		body.Function, err = plpgsql.Parse(h, of.Body)
+		body.Function, err = plpgsql.Parse(ctx, h, of.Body)
 		return body, err
 	}
 	body.Function = plpgsql.Declare(h)
@@ -90,11 +90,11 @@ func newCallFrame(host procedureHost, of *catalog.Function, body *functionBody, 
 
 // checkBody checks the body of a new function, which schema has, unless check_function_bodies is off. It checks the syntax, and
 // for a function in SQL without polymorphic parameters also the names and the types of the result.
-func (st *statement) checkBody(schema *catalog.Schema, of *catalog.Function) error {
+func (st *statement) checkBody(ctx context.Context, schema *catalog.Schema, of *catalog.Function) error {
 	if st.now["check_function_bodies"] == "off" {
 		return nil
 	}
-	body, err := parseBody(of)
+	body, err := parseBody(ctx, of)
 	if err != nil || of.Language != "sql" || slices.ContainsFunc(of.Args, catalog.Argument.IsPolymorphic) {
 		return err
 	}
@@ -114,7 +114,7 @@ func (st *statement) checkBody(schema *catalog.Schema, of *catalog.Function) err
 	f.readOnly = false // PostgreSQL only notices when it runs
 	r := new(Result)
 	for _, e := range body.statements {
-		if r, _, err = f.query(context.Background(), plpgsql.Query{Expr: e}); err != nil || check.unknown {
+		if r, _, err = f.query(ctx, plpgsql.Query{Expr: e}); err != nil || check.unknown {
 			return withProcedureContext(err, e.SQL)
 		}
 	}
@@ -134,13 +134,13 @@ type bindingHost struct {
 }
 
 // run binds a statement. It only returns the errors that PostgreSQL would have too.
-func (h *bindingHost) run(_ context.Context, q *embeddedSQL, args []typedValue) (*Result, error) {
+func (h *bindingHost) run(ctx context.Context, q *embeddedSQL, args []typedValue) (*Result, error) {
 	types := make([]value.Type, len(args))
 	for i, a := range args {
 		types[i] = a.t
 	}
 	c := &compiled{schema: h.schema}
-	bound, err := c.bindStatement(value.Locale{}, q.text, q.node, nil, types)
+	bound, err := c.bindStatement(ctx, value.Locale{}, q.text, q.node, nil, types)
 	switch {
 	case err == nil && len(bound.Params)-len(bound.Facts) > len(args):
 		return nil, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", len(bound.Params)-len(bound.Facts))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/nesting"
 	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -19,13 +20,6 @@ import (
 // Plans call user-defined functions and triggers, like functions of the session. Their own statements run in the
 // transaction of the statement around them, while its rows are read: one goroutine does both. The session holds the work
 // that they defer to COMMIT, so a statement that calls them runs in a block, if necessary in one of its own.
-
-// maxCallDepth bounds how deep functions, triggers and DO blocks call each other.
-const maxCallDepth = 64
-
-func errCallDepth() error {
-	return sqlstate.New(sqlstate.StatementTooComplex, "stack depth limit exceeded").With("Functions and triggers call each other more than 64 times.", "")
-}
 
 // procedureCalls are the calls of one run of a plan.
 type procedureCalls struct {
@@ -166,8 +160,8 @@ func (c callHost) run(ctx context.Context, q *embeddedSQL, args []typedValue) (r
 			In("SQL statement \"" + strings.TrimSpace(sql) + "\"")
 	}
 	s := c.st.Session
-	if s.calls >= maxCallDepth {
-		return nil, errCallDepth()
+	if err := nesting.Calls.Check(s.calls + 1); err != nil {
+		return nil, err
 	}
 	defer s.resumeStatement(s.suspendStatement())
 	s.calls++

@@ -147,7 +147,7 @@ func TestErrors(t *testing.T) {
 		{"select 'ä' form people", `syntax error at or near "people" (SQLSTATE 42601, at character 17)`, ""},
 		{"select (1", `syntax error at end of input (SQLSTATE 42601, at character 10)`, ""},
 		{"select 'x", `unterminated quoted string at or near "'x" (SQLSTATE 42601, at character 8)`, ""},
-		{"select " + strings.Repeat("-(", 550) + "id" + strings.Repeat(")", 550) + " from people", "statement is too complex (SQLSTATE 54001)", ""},
+		{"select " + strings.Repeat("-(", 550) + "id" + strings.Repeat(")", 550) + " from people", "stack depth limit exceeded (SQLSTATE 54001)", ""},
 		{"select 1" + strings.Repeat("+1", 50_000), "stack depth limit exceeded (SQLSTATE 54001)", ""},
 	} {
 		_, err := s.Run(t.Context(), c.sql)

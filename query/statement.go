@@ -134,7 +134,7 @@ func (st *statement) executePlan(ctx context.Context, tx *txn.Tx, p *compiled, n
 	}
 	rows, err := st.queryRows(ctx, tx, p.query, now)
 	if err == nil && st.staleReads != nil {
-		all := changedRows{e: st.e, rows: rows}
+		all := changedRows{ctx: ctx, e: st.e, rows: rows}
 		if st.spool != nil {
 			all.more = st.spool.more
 		}
@@ -176,7 +176,7 @@ func (st *statement) beginExecution(ctx context.Context, tx *txn.Tx, p *compiled
 	}
 	st.streams = st.Streams && c == nil && !st.isSubquery && st.explained == nil && st.cursorRows == nil && st.e.supportsFormat(formatWideScale)
 	if st.spool = nil; c != nil && c.Conflict == nil {
-		st.spool = &changedRows{e: st.e}
+		st.spool = &changedRows{ctx: ctx, e: st.e}
 	}
 	if p.query.bound.Changes && st.isExecuted() {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "a WITH query that changes rows is not supported here")
@@ -206,7 +206,7 @@ func (s *Session) attachUnread(r *Result) {
 // runUncached optimizes and runs a bound query, without the plan cache. It rewrites q for the session's text style.
 func (st *statement) runUncached(ctx context.Context, tx *txn.Tx, q *plan.Query, now value.Value) ([][]value.Value, error) {
 	q.Rel = st.now.textStyle().apply(q.Rel)
-	r, err := optimizeQuery(q, st.now.joinOptions(), st.statistics, st.args)
+	r, err := optimizeQuery(ctx, q, st.now.joinOptions(), st.statistics, st.args)
 	if err != nil {
 		return nil, err
 	}

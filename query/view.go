@@ -25,7 +25,7 @@ func (st *statement) createView(ctx context.Context) error {
 	}
 	err := st.changeSchema(ctx, func(tx *txn.Tx, schema *catalog.Schema) error {
 		old := schema.Tables[plan.NewRelationName(schema, st.node.GetViewStmt().View)]
-		t, err := st.createViewIn(tx, schema)
+		t, err := st.createViewIn(ctx, tx, schema)
 		if err == nil && (old != nil || schema.HidesOthers(t)) {
 			return errShadows
 		}
@@ -33,7 +33,7 @@ func (st *statement) createView(ctx context.Context) error {
 	})
 	if errors.Is(err, errShadows) {
 		err = st.changeTables(ctx, func(tx *txn.Tx, schema *catalog.Schema) error {
-			_, err := st.createViewIn(tx, schema)
+			_, err := st.createViewIn(ctx, tx, schema)
 			return err
 		})
 	}
@@ -41,13 +41,13 @@ func (st *statement) createView(ctx context.Context) error {
 }
 
 // createViewIn creates a view, or gives one another query.
-func (st *statement) createViewIn(tx *txn.Tx, schema *catalog.Schema) (*catalog.Table, error) {
+func (st *statement) createViewIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) (*catalog.Table, error) {
 	s := st.node.GetViewStmt()
 	st.notices = nil
 	if !st.e.supportsFormat(catalog.FormatViews) {
 		return nil, errBeforeUpgrade("views are", "")
 	}
-	t, err := plan.BindCreateView(schema.WithLocale(st.Locale()), st.sql, proto.CloneOf(s)) // binding changes the tree
+	t, err := plan.BindCreateViewContext(ctx, schema.WithLocale(st.Locale()), st.sql, proto.CloneOf(s)) // binding changes the tree
 	if err != nil {
 		return nil, err
 	}

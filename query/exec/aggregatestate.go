@@ -1,14 +1,15 @@
 package exec
 
 import (
+	"cmp"
 	"math"
 	"math/big"
 	"math/bits"
-	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/internal/numeric"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -198,7 +199,11 @@ func (s *sumState) add(r *run, b *batch.Batch, rows, groups []int32) error {
 	switch v := args[0]; {
 	case v.HasWide():
 		for _, i := range rows {
-			s.sums[groups[i]].addValue(v.Value(int(i)))
+			x := v.Value(int(i))
+			s.sums[groups[i]].addValue(x)
+			if err := r.pollValues(x); err != nil {
+				return err
+			}
 		}
 	case v.Kind == value.Numeric:
 		for _, i := range rows {
@@ -437,6 +442,7 @@ func (s *minMaxState) result(v *batch.Vector) error {
 // A genericState runs any other aggregate, one value at a time.
 type genericState struct {
 	aggregateInput
+	r      *run // of the last add
 	states []function.State
 	// With ORDER BY, the rows to add at the end: their groups, arguments and sort keys.
 	groups  []int32
@@ -459,7 +465,7 @@ func (s *genericState) add(r *run, b *batch.Batch, rows, groups []int32) error {
 	if err != nil || len(rows) == 0 {
 		return err
 	}
-	if len(s.order) == 0 {
+	if s.r = r; len(s.order) == 0 {
 		return s.addRows(args, rows, func(i int32) int32 { return groups[i] })
 	}
 	keys, err := evalAll(s.order, r, b, rows)
@@ -498,7 +504,7 @@ func (s *genericState) addRows(args []*batch.Vector, rows []int32, group func(in
 				s.textBytes += int64(len(v.Texts[i]))
 			}
 		}
-		if err := s.states[group(i)].Add(values); err != nil {
+		if err := cmp.Or(s.states[group(i)].Add(values), s.r.pollValues(value.Value{}, values...)); err != nil {
 			return err
 		}
 	}
@@ -510,13 +516,18 @@ func (s *genericState) result(v *batch.Vector) error {
 	if s.ordered != nil {
 		n := len(s.args)
 		rows := rowIndexes(s.ordered.rows)
-		slices.SortFunc(rows, compareRows(s.Aggregation.Order, s.ordered.columns[n:]))
+		if err := interrupt.SortFunc(s.r.ctx, rows, compareRows(s.Aggregation.Order, s.ordered.columns[n:])); err != nil {
+			return err
+		}
 		if err := s.addRows(s.ordered.columns[:n], rows, func(i int32) int32 { return s.groups[i] }); err != nil {
 			return err
 		}
 	}
 	for g, of := range s.states {
 		x, err := of.Result()
+		if err == nil && s.r != nil {
+			err = s.r.pollValues(x)
+		}
 		if err != nil {
 			return err
 		}

@@ -45,7 +45,11 @@ func (c *compiler) calculate(o value.Op, args []expr, k value.Kind) eval {
 				return out, nil
 			}
 			i := rows[failed]
-			v, err := value.Calculate(o, x.Value(int(i)), y.Value(int(i)))
+			left, right := x.Value(int(i)), y.Value(int(i))
+			v, err := value.Calculate(o, left, right)
+			if err == nil {
+				err = r.pollValues(v, left, right)
+			}
 			if err != nil {
 				return nil, err
 			}

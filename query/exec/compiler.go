@@ -1,17 +1,28 @@
 package exec
 
 import (
+	"context"
+
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // Compile compiles a plan. result are the columns to return.
-func Compile(r plan.Rel, result []plan.ID) (*Program, error) { return compile(r, result, layout{}) }
+func Compile(r plan.Rel, result []plan.ID) (*Program, error) {
+	return CompileContext(context.Background(), r, result)
+}
+
+// CompileContext is like Compile. It stops when ctx ends, and returns its error.
+func CompileContext(ctx context.Context, r plan.Rel, result []plan.ID) (_ *Program, err error) {
+	defer interrupt.Catch(&err)
+	return compile(ctx, r, result, layout{})
+}
 
 // compile compiles a query that can refer to the columns outer of an outer row.
-func compile(r plan.Rel, result []plan.ID, outer layout) (*Program, error) {
-	return (&compiler{outer: outer}).program(r, result)
+func compile(ctx context.Context, r plan.Rel, result []plan.ID, outer layout) (*Program, error) {
+	return (&compiler{ctx: ctx, outer: outer}).program(r, result)
 }
 
 // program compiles a plan with the given result columns.
@@ -122,6 +133,7 @@ func kindOf(t value.Type) value.Kind {
 // rel compiles a plan subtree, and wraps it in a spool if it needs one, or else in the counters of Report. need are
 // the columns that it must return.
 func (c *compiler) rel(r plan.Rel, need needs) (operator, layout, error) {
+	interrupt.Check(c.ctx)
 	if c.needsSpool(r) {
 		return c.spool(r, need)
 	}

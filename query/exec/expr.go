@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/batch"
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/plan"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -25,6 +26,7 @@ var oneRow = batch.Batch{Rows: 1}
 
 // expr compiles an expression. Its columns come from the layout, or from the outer row of a subquery.
 func (c *compiler) expr(x *plan.Expr, l *layout) (expr, error) {
+	interrupt.Check(c.ctx)
 	switch x.Op {
 	case plan.Constant, plan.Param, plan.Now:
 		return c.constant(x), nil
@@ -158,7 +160,10 @@ func (c *compiler) rowAtATime(x *plan.Expr, args []expr) eval {
 			for j, v := range of {
 				values[j] = v.Value(int(i))
 			}
-			v, err := x.Apply(values)
+			v, err := x.ApplyContext(r.ctx, values)
+			if err == nil {
+				err = r.pollValues(v, values...)
+			}
 			if err != nil {
 				return nil, err
 			}
@@ -202,6 +207,9 @@ func (c *compiler) andOr(args []expr, decides bool) eval {
 		left := rows
 		for j := range args {
 			v, err := args[j].eval(r, b, left)
+			if err == nil {
+				err = r.poller.Err(len(left))
+			}
 			if err != nil {
 				return nil, err
 			}
@@ -254,6 +262,9 @@ func (c *compiler) caseExpr(args []expr, k value.Kind) eval {
 				return out, nil
 			}
 			chosen, err := cond(r, b, left)
+			if err == nil {
+				err = r.poller.Err(len(left))
+			}
 			if err == nil {
 				err = copyTo(args[2*i+1], chosen)
 			}

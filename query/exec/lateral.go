@@ -35,7 +35,7 @@ func (c *compiler) compileSubquery(r plan.Rel, result []plan.ID, l *layout) (*su
 		q.outerColumns = append(q.outerColumns, e)
 	}
 	var err error
-	q.Program, err = compile(r, result, outer)
+	q.Program, err = compile(c.ctx, r, result, outer)
 	return q, err
 }
 

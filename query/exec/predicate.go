@@ -72,7 +72,10 @@ func allOf(parts []predicate) predicate {
 			if len(rows) == 0 {
 				break
 			}
-			if rows, err = p(r, b, rows); err != nil {
+			if rows, err = p(r, b, rows); err == nil {
+				err = r.poller.Err(len(rows))
+			}
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -89,6 +92,9 @@ func anyOf(parts []predicate) predicate {
 				break
 			}
 			chosen, err := p(r, b, left)
+			if err == nil {
+				err = r.poller.Err(len(left))
+			}
 			if err != nil {
 				return nil, err
 			}

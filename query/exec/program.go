@@ -6,6 +6,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/internal/spill"
 	"github.com/phantomdb/phantomdb/query/plan"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -79,7 +80,8 @@ type cursor func() (*batch.Batch, error)
 
 // A run is one execution of a program.
 type run struct {
-	ctx          context.Context //nolint:containedctx // it lives for one call
+	ctx          context.Context  //nolint:containedctx // it lives for one call
+	poller       interrupt.Poller // of ctx, for loops over the rows of a batch or the terms of an expression
 	input        *Input
 	ownInput     Input         // storage for input, unless this run is part of another one
 	budget       budget        // storage for ownInput.budget
@@ -157,7 +159,7 @@ func (p *Program) begin(ctx context.Context, in *Input, outer []value.Value) *ru
 
 // initRun sets the context, the input and the outer row of r, and returns r.
 func (p *Program) initRun(ctx context.Context, r *run, in *Input, outer []value.Value) *run {
-	r.ctx, r.input, r.outer = ctx, in, outer
+	r.ctx, r.poller, r.input, r.outer = ctx, interrupt.NewPoller(ctx), in, outer
 	if in.Report != nil {
 		r.counts = in.Report.counts(p)
 	}
@@ -276,6 +278,7 @@ func (p *Program) eachBatch(r *run, visit func(*batch.Batch) error) error {
 
 // A compiler compiles one program.
 type compiler struct {
+	ctx context.Context //nolint:containedctx // it lives for one call; may be nil
 	sizes
 	outer           layout
 	rels            []plan.Rel
@@ -291,4 +294,16 @@ func (r *run) rowList(list, rows int) []int32 {
 		r.rowLists[list] = make([]int32, max(rows, batch.Size))
 	}
 	return r.rowLists[list][:rows]
+}
+
+// The prices of computing one value by itself, for interrupt.Poller. The time of a call grows with the size of its values.
+const callSteps, byteSteps = 1 << 10, 8
+
+// pollValues counts the work of computing a result from arguments, and returns an error if the statement was canceled.
+func (r *run) pollValues(result value.Value, args ...value.Value) error {
+	bytes := len(result.Text())
+	for i := range args {
+		bytes += len(args[i].Text())
+	}
+	return r.poller.Err(callSteps + byteSteps*bytes)
 }

@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"slices"
 	"time"
 
 	"github.com/phantomdb/phantomdb/query/batch"
@@ -13,13 +14,12 @@ import (
 // projectSet compiles set-returning functions: it repeats each input row for each row that they return.
 func (c *compiler) projectSet(s *plan.ProjectSet, need needs) (operator, layout, error) {
 	exprs := make([][]*plan.Expr, len(s.Runs))
-	below := need
 	for i := range s.Runs {
 		if exprs[i] = s.Runs[i].Exprs(); s.Runs[i].CallsForRows() {
 			exprs[i] = s.Runs[i].List.Args
 		}
-		below = below.with(exprs[i]...)
 	}
+	below := need.with(slices.Concat(exprs...)...)
 	in, from, err := c.rel(s.Input, below)
 	if err != nil {
 		return nil, from, err

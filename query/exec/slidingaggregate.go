@@ -33,6 +33,9 @@ type slidingAggregate struct {
 // statement was cancelled.
 const stepRows, stepBytes = 1 << 10, 4 << 10
 
+// frameRowSteps is the price of reading a row of a frame, for interrupt.Poller.
+const frameRowSteps = 16
+
 // aggregate returns the window function of an aggregate: a slidingMinMax for min, max, bool_and, bool_or and every
 // if the start of the frame moves, and otherwise a slidingAggregate.
 func (f *compiledWindowFunction) aggregate(of *windowIter, frame frameTracker) windowFunction {
@@ -166,6 +169,9 @@ func (m *slidingAggregate) removeRows() (bool, error) {
 // no argument null.
 func (m *slidingAggregate) readArgs(v *partitionView, i int) (bool, error) {
 	at, err := v.row(i)
+	if err == nil {
+		err = m.window.r.poller.Err(frameRowSteps)
+	}
 	if err != nil {
 		return false, err
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/batch"
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/plan"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -148,7 +149,9 @@ func (s *sortIter) sortInput(next cursor) (cursor, error) {
 		}
 		s.rows.append(s.row, rows)
 		full := !s.tryGrowTo(s.rows.bytes + int64((4+radixBytes)*s.rows.rows))
-		if s.pruneToLimit() {
+		if pruned, err := s.pruneToLimit(); err != nil {
+			return nil, err
+		} else if pruned {
 			full = !s.tryGrowTo(s.rows.bytes)
 		}
 		if full {
@@ -160,14 +163,18 @@ func (s *sortIter) sortInput(next cursor) (cursor, error) {
 	if len(s.runs) > 0 {
 		return s.mergeRuns()
 	}
+	sorted, err := s.sortedRows()
+	if err != nil {
+		return nil, err
+	}
 	if s.rows.rows <= batch.Size {
 		if s.out.Columns == nil {
 			s.out.Columns, s.singlePage = newVectors(&layout{s.layout.ids[:s.width], s.layout.kinds[:s.width]}), s.page
 		}
-		s.remaining = s.sortedRows()
+		s.remaining = sorted
 		return s.singlePage, nil
 	}
-	rest := s.rows.cursorOf(s.layout, s.sortedRows(), s.width)
+	rest := s.rows.cursorOf(s.layout, sorted, s.width)
 	if s.rows.bytes > maxSpareBytes { // too much to keep for the next run
 		s.rows, s.list, s.radix = nil, nil, radixSort{}
 	}
@@ -198,21 +205,25 @@ func (s *sortIter) page() (*batch.Batch, error) {
 }
 
 // sortedRows returns the indexes of the rows in memory, sorted; with a LIMIT only the first N.
-func (s *sortIter) sortedRows() []int32 {
+func (s *sortIter) sortedRows() (_ []int32, err error) {
 	s.list = slices.Grow(s.list[:0], s.rows.rows)[:s.rows.rows]
 	for i := range s.list {
 		s.list[i] = int32(i)
 	}
 	if s.compareKeys = s.keyColumns(s.compareKeys, s.rows.columns); !s.radix.order(s.keys, s.compareKeys, s.list) {
-		slices.SortFunc(s.list, s.compares)
+		err = interrupt.SortFunc(s.r.ctx, s.list, s.compares)
 	}
-	return s.list[:min(int64(len(s.list)), s.limit)]
+	return s.list[:min(int64(len(s.list)), s.limit)], err
 }
 
 // writeRun writes the rows in memory to disk as a sorted run.
 func (s *sortIter) writeRun() error {
+	sorted, err := s.sortedRows()
+	if err != nil {
+		return err
+	}
 	run := s.newStream(s.layout)
-	if err := run.add(&batch.Batch{Rows: s.rows.rows, Some: true, Pick: s.sortedRows(), Columns: s.rows.columns}); err != nil {
+	if err := run.add(&batch.Batch{Rows: s.rows.rows, Some: true, Pick: sorted, Columns: s.rows.columns}); err != nil {
 		return err
 	}
 	s.runs, s.rows = append(s.runs, run), newColumnStore(s.layout)

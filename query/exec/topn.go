@@ -74,10 +74,13 @@ func (s *sortIter) setBoundary(keys []*batch.Vector, row int32) {
 
 // pruneToLimit drops all but the first N rows when memory has more than about 4 * (N + maxPointReads), and reports whether
 // it did. It sets the boundary as soon as there are N rows.
-func (s *sortIter) pruneToLimit() bool {
+func (s *sortIter) pruneToLimit() (bool, error) {
 	n := int64(s.rows.rows)
 	if n/4 > s.limit+maxPointReads {
-		first := s.sortedRows()
+		first, err := s.sortedRows()
+		if err != nil {
+			return false, err
+		}
 		if s.other == nil {
 			s.other = newColumnStore(s.layout)
 		}
@@ -88,13 +91,16 @@ func (s *sortIter) pruneToLimit() bool {
 		}
 		s.compareKeys = s.keyColumns(s.compareKeys, s.rows.columns)
 		s.setBoundary(s.compareKeys, int32(s.limit-1))
-		return true
+		return true, nil
 	}
 	if n >= s.limit && s.boundary.rows == 0 {
-		first := s.sortedRows()
+		first, err := s.sortedRows()
+		if err != nil {
+			return false, err
+		}
 		s.setBoundary(s.compareKeys, first[s.limit-1])
 	}
-	return false
+	return false, nil
 }
 
 // candidates returns the rows of the current batch that can be among the first N, in their order. It may advance the

@@ -48,9 +48,9 @@ func (c *compiler) callSession(x *plan.Expr, args []expr) eval {
 
 // callWithoutSession calls f for each row of args. It replaces Input.Calls in a statement without a session, where most
 // functions of the session fail.
-func callWithoutSession(_ context.Context, f *function.Scalar, args [][]value.Value) (list []value.Value, err error) {
+func callWithoutSession(ctx context.Context, f *function.Scalar, args [][]value.Value) (list []value.Value, err error) {
 	for _, a := range args {
-		v, err := f.Call(a)
+		v, err := f.CallContext(ctx, a)
 		if err != nil {
 			return nil, err
 		}

@@ -1,11 +1,13 @@
 package function
 
 import (
+	"context"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -51,8 +53,19 @@ var anyAllComparisons = func() (list []Scalar) {
 
 // AnyOf returns a function that applies an operator to a value and the elements of an array, as AnyTest does.
 func AnyOf(all bool, operator func(x, e value.Value) (value.Value, error)) *Scalar {
-	return Local(Scalar{Name: "any of array", Args: kind{value.Null, value.Array}, Result: value.Bool, Nulls: true}, func(a args) (value.Value, error) {
-		return anyOrAll(a[0], a[1], all, operator)
+	return AnyOfContext(all, func(_ context.Context, x, e value.Value) (value.Value, error) { return operator(x, e) })
+}
+
+// AnyOfContext is like AnyOf, for an operator that needs the context of Scalar.CallContext.
+func AnyOfContext(all bool, operator func(ctx context.Context, x, e value.Value) (value.Value, error)) *Scalar {
+	f := Scalar{Name: "any of array", Args: kind{value.Null, value.Array}, Result: value.Bool, Nulls: true}
+	return LocalContext(f, func(ctx context.Context, a args) (value.Value, error) {
+		const operatorSteps = 256
+		p := interrupt.NewPoller(ctx)
+		return anyOrAll(a[0], a[1], all, func(x, e value.Value) (value.Value, error) {
+			p.Spend(operatorSteps + len(x.Text()))
+			return operator(ctx, x, e)
+		})
 	})
 }
 
@@ -115,9 +128,11 @@ var arrayFunctions = []Scalar{
 	{Name: "string_to_array", Args: kind{text, text, text}, Result: value.Array, Nulls: true, call: stringToArray},
 	{Name: "array_to_string", Args: kind{value.Array, text}, Result: text, call: arrayToString},
 	{Name: "array_to_string", Args: kind{value.Array, text, text}, Result: text, Nulls: true, call: arrayToString},
-	{Name: "@>", Args: kind{value.Array, value.Array}, Result: value.Bool, call: func(a args) (value.Value, error) { return value.NewBool(containsAll(a[0], a[1])), nil }},
-	{Name: "<@", Args: kind{value.Array, value.Array}, Result: value.Bool, call: func(a args) (value.Value, error) { return value.NewBool(containsAll(a[1], a[0])), nil }},
-	{Name: "&&", Args: kind{value.Array, value.Array}, Result: value.Bool, call: arraysOverlap},
+	{Name: "@>", Args: kind{value.Array, value.Array}, Result: value.Bool, slowCall: containsAll},
+	{Name: "<@", Args: kind{value.Array, value.Array}, Result: value.Bool, slowCall: func(ctx context.Context, a args) (value.Value, error) {
+		return containsAll(ctx, args{a[1], a[0]})
+	}},
+	{Name: "&&", Args: kind{value.Array, value.Array}, Result: value.Bool, slowCall: arraysOverlap},
 }
 
 // dimensionFrom1 returns a dimension of length n whose subscripts begin at 1.
@@ -462,21 +477,22 @@ func arrayToString(a args) (value.Value, error) {
 	return value.NewText(strings.Join(texts, a[1].Text())), nil
 }
 
-// containsAll reports whether the array in has all elements of the array of. Null is equal to nothing.
-func containsAll(in, of value.Value) bool {
-	all := in.Elements()
-	return !slices.ContainsFunc(of.Elements(), func(e value.Value) bool { return !contains(all, e) })
+// containsAll implements @>: whether the array a[0] has all elements of a[1]. Null is equal to nothing.
+func containsAll(ctx context.Context, a args) (value.Value, error) {
+	all, p := a[0].Elements(), interrupt.NewPoller(ctx)
+	return value.NewBool(!slices.ContainsFunc(a[1].Elements(), func(e value.Value) bool { return !contains(&p, all, e) })), nil
 }
 
 // contains reports whether all has an element equal to e. It is false if e is null.
-func contains(all []value.Value, e value.Value) bool {
+func contains(p *interrupt.Poller, all []value.Value, e value.Value) bool {
+	p.Spend(len(all) * (1 + len(e.Text())))
 	return !e.IsNull() && slices.ContainsFunc(all, func(o value.Value) bool { return notDistinct(o, e) })
 }
 
 // arraysOverlap implements &&: whether two arrays have a common element that is not null.
-func arraysOverlap(a args) (value.Value, error) {
-	all := a[0].Elements()
-	return value.NewBool(slices.ContainsFunc(a[1].Elements(), func(e value.Value) bool { return contains(all, e) })), nil
+func arraysOverlap(ctx context.Context, a args) (value.Value, error) {
+	all, p := a[0].Elements(), interrupt.NewPoller(ctx)
+	return value.NewBool(slices.ContainsFunc(a[1].Elements(), func(e value.Value) bool { return contains(&p, all, e) })), nil
 }
 
 // An arrayAgg is array_agg. Its argument is an array of the row's value alone, so that nulls count too. The result is null without

@@ -137,11 +137,14 @@ var byteFunctions = []Scalar{
 // trimBytes returns a function that removes the bytes of a set from the chosen sides of a bytea.
 func trimBytes(left, right bool) func(a args) (value.Value, error) {
 	return func(a args) (value.Value, error) {
-		s, set := a[0].Text(), a[1].Text()
-		for left && s != "" && strings.IndexByte(set, s[0]) >= 0 {
+		s, set := a[0].Text(), [256]bool{}
+		for _, c := range []byte(a[1].Text()) {
+			set[c] = true
+		}
+		for left && s != "" && set[s[0]] {
 			s = s[1:]
 		}
-		for right && s != "" && strings.IndexByte(set, s[len(s)-1]) >= 0 {
+		for right && s != "" && set[s[len(s)-1]] {
 			s = s[:len(s)-1]
 		}
 		return value.NewBytes(s), nil

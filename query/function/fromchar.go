@@ -39,6 +39,9 @@ var fieldWidths = map[string]int{
 
 // readTime parses a text by a format of to_timestamp.
 func readTime(text, format string) (*timeReader, error) {
+	if err := checkFormatSize(format); err != nil {
+		return nil, err
+	}
 	r := &timeReader{text: text, rest: text, format: format, fields: map[string]int{}}
 	r.skipBlanks()
 	for f := format; f != "" && r.rest != ""; { // fields that are missing at the end have their defaults

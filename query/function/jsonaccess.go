@@ -1,8 +1,10 @@
 package function
 
 import (
+	"context"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/internal/jsonb"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -35,14 +37,19 @@ var jsonAccessors = []Scalar{
 	{Name: "jsonb_array_length", Args: kind{value.JSONB}, Result: int4, call: jsonArrayLength},
 	{Name: "json_array_length", Args: kind{value.JSON}, Result: int4, call: jsonArrayLength},
 	{Name: "jsonb_pretty", Args: kind{value.JSONB}, Result: text, call: func(a args) (value.Value, error) {
-		return value.NewText(string(a[0].Document().Pretty(nil, 0))), nil
+		b := a[0].Document().Pretty(nil, 0)
+		if len(b) > jsonb.MaxBytes {
+			return value.Value{}, errTooLong()
+		}
+		return value.NewText(string(b)), nil
 	}},
 	{Name: "jsonb_strip_nulls", Args: kind{value.JSONB}, Result: value.JSONB, call: func(a args) (value.Value, error) {
 		n := a[0].Document().WithoutNulls()
 		return jsonbOrError(n.Encode())
 	}},
-	{Name: "json_strip_nulls", Args: kind{value.JSON}, Result: value.JSON, call: func(a args) (value.Value, error) {
-		b, err := jsonb.Text(a[0].Text()).AppendWithoutNulls(nil)
+	{Name: "json_strip_nulls", Args: kind{value.JSON}, Result: value.JSON, slowCall: func(ctx context.Context, a args) (value.Value, error) {
+		p := interrupt.NewPoller(ctx)
+		b, err := jsonb.Text(a[0].Text()).AppendWithoutNulls(&p, nil)
 		return value.NewJSON(string(b)), err
 	}},
 	{Name: "jsonb_set", Args: kind{value.JSONB, texts, value.JSONB}, Result: value.JSONB, call: jsonSet},
@@ -58,11 +65,11 @@ var jsonAccessors = []Scalar{
 	{Name: "jsonb_extract_path_text", Args: kind{value.JSONB, text}, More: true, Result: text, call: func(a args) (value.Value, error) {
 		return jsonbAsText(a[0].Document().Path(textsOf(a[1:])))
 	}},
-	{Name: "json_extract_path", Args: kind{value.JSON, text}, More: true, Result: value.JSON, call: func(a args) (value.Value, error) {
-		return jsonOrNull(jsonb.Text(a[0].Text()).Path(textsOf(a[1:])))
+	{Name: "json_extract_path", Args: kind{value.JSON, text}, More: true, Result: value.JSON, slowCall: func(ctx context.Context, a args) (value.Value, error) {
+		return jsonOrNull(jsonPart(ctx, a[0], textsOf(a[1:])))
 	}},
-	{Name: "json_extract_path_text", Args: kind{value.JSON, text}, More: true, Result: text, call: func(a args) (value.Value, error) {
-		return jsonAsText(jsonb.Text(a[0].Text()).Path(textsOf(a[1:])))
+	{Name: "json_extract_path_text", Args: kind{value.JSON, text}, More: true, Result: text, slowCall: func(ctx context.Context, a args) (value.Value, error) {
+		return jsonAsText(jsonPart(ctx, a[0], textsOf(a[1:])))
 	}},
 }
 

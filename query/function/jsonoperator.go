@@ -1,6 +1,9 @@
 package function
 
 import (
+	"context"
+
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/internal/jsonb"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -25,19 +28,25 @@ func elementTexts(list value.Value) ([]string, bool, error) {
 var jsonOperators = []Scalar{
 	{Name: "#>", Args: kind{value.JSONB, texts}, Result: value.JSONB, call: func(a args) (value.Value, error) { return jsonbOrNull(jsonbAtPath(a)) }},
 	{Name: "#>>", Args: kind{value.JSONB, texts}, Result: text, call: func(a args) (value.Value, error) { return jsonbAsText(jsonbAtPath(a)) }},
-	{Name: "#>", Args: kind{value.JSON, texts}, Result: value.JSON, call: func(a args) (value.Value, error) { return jsonOrNull(jsonAtPath(a)) }},
-	{Name: "#>>", Args: kind{value.JSON, texts}, Result: text, call: func(a args) (value.Value, error) { return jsonAsText(jsonAtPath(a)) }},
-	{Name: "@>", Args: kind{value.JSONB, value.JSONB}, Result: value.Bool, call: func(a args) (value.Value, error) {
-		return value.NewBool(a[0].Document().Contains(a[1].Document())), nil
+	{Name: "#>", Args: kind{value.JSON, texts}, Result: value.JSON, slowCall: func(ctx context.Context, a args) (value.Value, error) {
+		return jsonOrNull(jsonAtPath(ctx, a))
 	}},
-	{Name: "<@", Args: kind{value.JSONB, value.JSONB}, Result: value.Bool, call: func(a args) (value.Value, error) {
-		return value.NewBool(a[1].Document().Contains(a[0].Document())), nil
+	{Name: "#>>", Args: kind{value.JSON, texts}, Result: text, slowCall: func(ctx context.Context, a args) (value.Value, error) {
+		return jsonAsText(jsonAtPath(ctx, a))
+	}},
+	{Name: "@>", Args: kind{value.JSONB, value.JSONB}, Result: value.Bool, slowCall: func(ctx context.Context, a args) (value.Value, error) {
+		p := interrupt.NewPoller(ctx)
+		return value.NewBool(a[0].Document().Contains(&p, a[1].Document())), nil
+	}},
+	{Name: "<@", Args: kind{value.JSONB, value.JSONB}, Result: value.Bool, slowCall: func(ctx context.Context, a args) (value.Value, error) {
+		p := interrupt.NewPoller(ctx)
+		return value.NewBool(a[1].Document().Contains(&p, a[0].Document())), nil
 	}},
 	{Name: "?", Args: kind{value.JSONB, text}, Result: value.Bool, call: func(a args) (value.Value, error) {
 		return value.NewBool(a[0].Document().Has(a[1].Text())), nil
 	}},
-	{Name: "?|", Args: kind{value.JSONB, texts}, Result: value.Bool, call: func(a args) (value.Value, error) { return hasKeys(a, false) }},
-	{Name: "?&", Args: kind{value.JSONB, texts}, Result: value.Bool, call: func(a args) (value.Value, error) { return hasKeys(a, true) }},
+	{Name: "?|", Args: kind{value.JSONB, texts}, Result: value.Bool, slowCall: func(ctx context.Context, a args) (value.Value, error) { return hasKeys(ctx, a, false) }},
+	{Name: "?&", Args: kind{value.JSONB, texts}, Result: value.Bool, slowCall: func(ctx context.Context, a args) (value.Value, error) { return hasKeys(ctx, a, true) }},
 	{Name: "||", Args: kind{value.JSONB, value.JSONB}, Result: value.JSONB, call: func(a args) (value.Value, error) {
 		return jsonbOrError(jsonb.Concat(a[0].Document(), a[1].Document()))
 	}},
@@ -101,12 +110,18 @@ func jsonbAtPath(a args) (jsonb.Doc, bool) {
 }
 
 // jsonAtPath returns the part of the json a[0] at the path a[1], and false if there is none.
-func jsonAtPath(a args) (t jsonb.Text, ok bool, err error) {
+func jsonAtPath(ctx context.Context, a args) (t jsonb.Text, ok bool, err error) {
 	path, ok, err := elementTexts(a[1])
 	if err != nil || !ok {
 		return "", false, err
 	}
-	return jsonb.Text(a[0].Text()).Path(path)
+	return jsonPart(ctx, a[0], path)
+}
+
+// jsonPart returns the part of a json at a path, and false if there is none.
+func jsonPart(ctx context.Context, document value.Value, path []string) (jsonb.Text, bool, error) {
+	p := interrupt.NewPoller(ctx)
+	return jsonb.Text(document.Text()).Path(&p, path)
 }
 
 // nonNullTexts returns the elements of an array of texts that are not null, and the number of all elements.
@@ -121,12 +136,14 @@ func nonNullTexts(list value.Value) (all []string, n int, err error) {
 }
 
 // hasKeys implements ?| and ?&, which ignore nulls.
-func hasKeys(a args, all bool) (value.Value, error) {
+func hasKeys(ctx context.Context, a args, all bool) (value.Value, error) {
 	keys, _, err := nonNullTexts(a[1])
 	if err != nil {
 		return value.Value{}, err
 	}
+	p := interrupt.NewPoller(ctx)
 	for _, k := range keys {
+		p.Spend(a[0].Document().Len())
 		if a[0].Document().Has(k) != all {
 			return value.NewBool(!all), nil
 		}

@@ -1,10 +1,12 @@
 package function
 
 import (
+	"context"
 	"strings"
 	"sync/atomic"
 	"time"
 
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/internal/jsonb"
 	"github.com/phantomdb/phantomdb/query/internal/jsonpath"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -28,7 +30,7 @@ var pathFunctions = map[string]struct {
 }{
 	"jsonb_path_exists": {value.Bool, pathCall.exists}, "jsonb_path_match": {value.Bool, pathCall.match},
 	"jsonb_path_query_first": {value.JSONB, pathCall.first}, "jsonb_path_query_array": {value.JSONB, pathCall.array},
-	JSONPathValues: {value.JSONB, pathCall.array},
+	JSONPathValues: {value.JSONB, pathCall.list},
 }
 
 // IsZonedPath reports whether f is a path function that uses the session's time zone, such as jsonb_path_match_tz.
@@ -40,37 +42,38 @@ func (f *Scalar) IsZonedPath() bool {
 // PathInZone returns the Local form of f for a time zone other than UTC. f.IsZonedPath must be true.
 func (f *Scalar) PathInZone(zone *time.Location) *Scalar {
 	call := pathFunctions[strings.TrimSuffix(f.Name, WithZone)].call
-	return Local(*f, func(a args) (value.Value, error) { return callPath(a, zone, call) })
+	return LocalContext(*f, func(ctx context.Context, a args) (value.Value, error) { return callPath(ctx, a, zone, call) })
 }
 
 var jsonPathFunctions = func() (list []Scalar) {
 	for name, f := range pathFunctions {
 		for _, takes := range []kind{{value.JSONB, text}, {value.JSONB, text, value.JSONB}, {value.JSONB, text, value.JSONB, value.Bool}} {
 			list = append(list,
-				Scalar{Name: name, Args: takes, Result: f.result, call: func(a args) (value.Value, error) { return callPath(a, nil, f.call) }},
-				Scalar{Name: name + WithZone, Args: takes, Result: f.result, call: func(a args) (value.Value, error) { return callPath(a, time.UTC, f.call) }},
+				Scalar{Name: name, Args: takes, Result: f.result, slowCall: func(ctx context.Context, a args) (value.Value, error) { return callPath(ctx, a, nil, f.call) }},
+				Scalar{Name: name + WithZone, Args: takes, Result: f.result, slowCall: func(ctx context.Context, a args) (value.Value, error) { return callPath(ctx, a, time.UTC, f.call) }},
 			)
 		}
 	}
-	silent := func(f func(pathCall) (value.Value, error)) func(args) (value.Value, error) {
-		return func(a args) (value.Value, error) {
-			p, err := parsePath(a[1].Text())
+	silent := func(f func(pathCall) (value.Value, error)) func(context.Context, args) (value.Value, error) {
+		return func(ctx context.Context, a args) (value.Value, error) {
+			p, err := parsePath(ctx, a[1].Text())
 			if err != nil {
 				return value.Value{}, err
 			}
-			return f(pathCall{p, a[0].Document(), jsonpath.Environment{Silent: true, Template: datetimeTemplate}})
+			return f(pathCall{p, a[0].Document(), jsonpath.Environment{Silent: true, Template: datetimeTemplate, Poller: interrupt.NewPoller(ctx)}})
 		}
 	}
 	return append(list,
-		Scalar{Name: NormalPath, Args: kind{text}, Result: text, call: func(a args) (value.Value, error) {
-			p, err := jsonpath.Parse(a[0].Text())
+		Scalar{Name: NormalPath, Args: kind{text}, Result: text, slowCall: func(ctx context.Context, a args) (value.Value, error) {
+			poller := interrupt.NewPoller(ctx)
+			p, err := jsonpath.Parse(&poller, a[0].Text())
 			if err != nil {
 				return value.Value{}, err
 			}
-			return value.NewText(p.String()), nil
+			return value.NewText(p.Text(&poller)), nil
 		}},
-		Scalar{Name: "@?", Args: kind{value.JSONB, text}, Result: value.Bool, call: silent(pathCall.exists)},
-		Scalar{Name: "@@", Args: kind{value.JSONB, text}, Result: value.Bool, call: silent(pathCall.match)},
+		Scalar{Name: "@?", Args: kind{value.JSONB, text}, Result: value.Bool, slowCall: silent(pathCall.exists)},
+		Scalar{Name: "@@", Args: kind{value.JSONB, text}, Result: value.Bool, slowCall: silent(pathCall.match)},
 	)
 }()
 
@@ -90,11 +93,12 @@ type parsedPath struct {
 var lastPath atomic.Pointer[parsedPath]
 
 // parsePath parses a jsonpath, or returns the cached last one.
-func parsePath(text string) (*jsonpath.Path, error) {
+func parsePath(ctx context.Context, text string) (*jsonpath.Path, error) {
 	if p := lastPath.Load(); p != nil && p.text == text {
 		return p.path, nil
 	}
-	p, err := jsonpath.Parse(text)
+	poller := interrupt.NewPoller(ctx)
+	p, err := jsonpath.Parse(&poller, text)
 	if err == nil {
 		lastPath.Store(&parsedPath{text, p})
 	}
@@ -105,12 +109,12 @@ func parsePath(text string) (*jsonpath.Path, error) {
 var noVariables = jsonb.Doc([]byte{byte(jsonb.Object), 0})
 
 // callPath calls f with the arguments of one of pathFunctions. zone is nil unless its name ends in WithZone.
-func callPath(a args, zone *time.Location, f func(pathCall) (value.Value, error)) (value.Value, error) {
-	p, err := parsePath(a[1].Text())
+func callPath(ctx context.Context, a args, zone *time.Location, f func(pathCall) (value.Value, error)) (value.Value, error) {
+	p, err := parsePath(ctx, a[1].Text())
 	if err != nil {
 		return value.Value{}, err
 	}
-	env := jsonpath.Environment{Vars: noVariables, Silent: len(a) > 3 && a[3].Bool(), Zone: zone, Template: datetimeTemplate}
+	env := jsonpath.Environment{Vars: noVariables, Silent: len(a) > 3 && a[3].Bool(), Zone: zone, Template: datetimeTemplate, Poller: interrupt.NewPoller(ctx)}
 	if len(a) > 2 {
 		if env.Vars = a[2].Document(); env.Vars.Type() != jsonb.Object {
 			return value.Value{}, sqlstate.New(sqlstate.InvalidParameterValue, `"vars" argument is not an object`).With("Jsonpath parameters should be encoded as key-value pairs of \"vars\" object.", "")
@@ -156,10 +160,15 @@ func (c pathCall) array() (value.Value, error) {
 	if err != nil {
 		return value.Value{}, err
 	}
-	members := make([]jsonb.Member, len(list))
-	for i, d := range list {
-		members[i].Value = d.Node()
-	}
-	n := jsonb.ArrayOf(members)
+	n := jsonb.ArrayOf(jsonb.Elements(list))
 	return jsonbOrError(n.Encode())
+}
+
+// list implements JSONPathValues. Unlike array it works for values of any depth.
+func (c pathCall) list() (value.Value, error) {
+	list, err := c.path.Values(c.document, c.env)
+	if err != nil {
+		return value.Value{}, err
+	}
+	return jsonbOrError(jsonb.List(list))
 }

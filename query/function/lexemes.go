@@ -18,8 +18,20 @@ var lexemeFunctions = []Scalar{
 
 // withoutWords implements ts_delete: it returns a tsvector without the lexemes of the given words.
 func withoutWords(vector value.Value, words []value.Value) (value.Value, error) {
-	named := func(l textsearch.Lexeme) bool { return slices.Contains(words, value.NewText(l.Word)) }
+	isListed := wordTest(words)
+	named := func(l textsearch.Lexeme) bool { return isListed(l.Word) }
 	return vectorValue(textsearch.NewVector(slices.DeleteFunc(tsvectorOf(vector).Lexemes(), named)))
+}
+
+// wordTest returns a function that reports whether a word is one of some texts.
+func wordTest(words []value.Value) func(string) bool {
+	set := make(map[string]bool, len(words))
+	for _, w := range words {
+		if w.Kind() == text {
+			set[w.Text()] = true
+		}
+	}
+	return func(word string) bool { return set[word] }
 }
 
 // withWeights implements ts_filter.

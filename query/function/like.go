@@ -1,9 +1,11 @@
 package function
 
 import (
+	"context"
 	"strings"
 	"unicode/utf8"
 
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -70,7 +72,9 @@ func NewPattern(pattern string, escape rune) (*Pattern, error) {
 }
 
 // Match reports whether a text matches the pattern.
-func (p *Pattern) Match(s string) bool {
+func (p *Pattern) Match(s string) bool { return p.match(nil, s) }
+
+func (p *Pattern) match(poller *interrupt.Poller, s string) bool {
 	parts := p.parts
 	if p.first && len(parts) > 0 {
 		n := parts[0].matchPrefix(s)
@@ -86,7 +90,7 @@ func (p *Pattern) Match(s string) bool {
 		if i == len(parts)-1 && p.last {
 			return parts[i].matchesSuffix(s)
 		}
-		n := parts[i].find(s)
+		n := parts[i].find(poller, s)
 		if n < 0 {
 			return false
 		}
@@ -121,7 +125,7 @@ func (p *part) matchPrefix(s string) int {
 }
 
 // find returns the end of the first match in a text, -1 if there is none.
-func (p *part) find(s string) int {
+func (p *part) find(poller *interrupt.Poller, s string) int {
 	if p.any == nil {
 		if i := strings.Index(s, p.text); i >= 0 {
 			return i + len(p.text)
@@ -129,6 +133,7 @@ func (p *part) find(s string) int {
 		return -1
 	}
 	for at := 0; ; {
+		poller.Spend(len(p.text))
 		if n := p.matchPrefix(s[at:]); n >= 0 {
 			return at + n
 		}
@@ -156,8 +161,9 @@ func (p *part) matchesSuffix(s string) bool {
 
 // like returns the function that implements LIKE, or ILIKE if fold is set. Its third argument is an optional escape
 // character.
-func like(fold bool) func(args) (value.Value, error) {
-	return func(a args) (value.Value, error) {
+func like(fold bool) func(context.Context, args) (value.Value, error) {
+	return func(ctx context.Context, a args) (value.Value, error) {
+		poller := interrupt.NewPoller(ctx)
 		s, pattern := a[0].Text(), a[1].Text()
 		if len(a) > 2 {
 			var err error
@@ -171,17 +177,17 @@ func like(fold bool) func(args) (value.Value, error) {
 		p, err := NewPattern(pattern, '\\')
 		if err != nil {
 			// A pattern that ends in an escape is only an error if the text matches up to there and has more characters.
-			if p, _ = NewPattern(strings.TrimSuffix(pattern, `\`)+"_%", '\\'); !p.Match(s) {
+			if p, _ = NewPattern(strings.TrimSuffix(pattern, `\`)+"_%", '\\'); !p.match(&poller, s) {
 				return value.NewBool(false), nil
 			}
 			return value.Value{}, err
 		}
-		return value.NewBool(p.Match(s)), nil
+		return value.NewBool(p.match(&poller, s)), nil
 	}
 }
 
 // likeBytes implements LIKE for bytea, in which each byte is a character.
-func likeBytes(a args) (value.Value, error) {
+func likeBytes(ctx context.Context, a args) (value.Value, error) {
 	texts := make(args, len(a))
 	for i, v := range a {
 		var b []byte
@@ -190,7 +196,7 @@ func likeBytes(a args) (value.Value, error) {
 		}
 		texts[i] = value.NewText(string(b))
 	}
-	return like(false)(texts)
+	return like(false)(ctx, texts)
 }
 
 // convertEscape returns the pattern with backslash as the escape character.

@@ -11,7 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// A function cannot be cancelled, so ts_headline refuses work and memory that grow with the product of its arguments.
+// ts_headline refuses work and memory that grow with the product of its arguments.
 func TestHeadlineHasLimits(t *testing.T) {
 	headline := func(words int, query, options string) error {
 		q, err := value.Parse(query, value.Type{Kind: value.TSQuery})

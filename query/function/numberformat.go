@@ -31,6 +31,9 @@ var excludedPatterns = map[string][]string{
 
 // parseNumberFormat parses a template for numbers.
 func parseNumberFormat(format string) (*numberFormat, error) {
+	if err := checkFormatSize(format); err != nil {
+		return nil, err
+	}
 	p := &numberFormat{has: map[string]bool{}, firstZero: -1, signBefore: -1}
 	for format != "" {
 		i := slices.IndexFunc(numberPatterns, func(w string) bool {

@@ -1,6 +1,7 @@
 package function
 
 import (
+	"context"
 	"crypto/hmac"
 	"crypto/md5"
 	"crypto/rand"
@@ -16,6 +17,7 @@ import (
 
 	"golang.org/x/crypto/blowfish" //nolint:staticcheck // deprecated as a cipher; bcrypt is defined by it
 
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -26,7 +28,7 @@ var cryptoFunctions = []Scalar{
 	{Name: "digest", Args: kind{bytea, text}, Result: bytea, call: namedDigest},
 	{Name: "hmac", Args: kind{text, text, text}, Result: bytea, call: namedDigest},
 	{Name: "hmac", Args: kind{bytea, bytea, text}, Result: bytea, call: namedDigest},
-	{Name: "crypt", Args: kind{text, text}, Result: text, call: crypt},
+	{Name: "crypt", Args: kind{text, text}, Result: text, slowCall: crypt},
 	{Name: "gen_salt", Args: kind{text}, Result: text, Volatile: true, call: generateSalt},
 	{Name: "gen_salt", Args: kind{text, int4}, Result: text, Volatile: true, call: generateSalt},
 	{Name: "gen_random_bytes", Args: kind{int4}, Result: bytea, Volatile: true, call: func(a args) (value.Value, error) {
@@ -62,12 +64,11 @@ func randomBytes(n int) []byte {
 	return b
 }
 
-// The costs of bcrypt are logarithms of its rounds. PostgreSQL allows 31, which takes days; a call cannot be cancelled here, and 16
-// takes seconds.
+// The costs of bcrypt are logarithms of its rounds.
 const (
 	minBcryptCost     = 4
 	defaultBcryptCost = 6
-	maxBcryptCost     = 16
+	maxBcryptCost     = 31
 )
 
 var (
@@ -82,11 +83,8 @@ func errNoBcrypt(function string) error {
 
 // checkBcryptCost returns an error unless cost is from minBcryptCost to maxBcryptCost.
 func checkBcryptCost(cost int) error {
-	switch {
-	case cost < minBcryptCost || cost > 31:
+	if cost < minBcryptCost || cost > maxBcryptCost {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "incorrect number of rounds: %d", cost)
-	case cost > maxBcryptCost:
-		return sqlstate.New(sqlstate.FeatureNotSupported, "bf with an iteration count above %d is not supported", maxBcryptCost)
 	}
 	return nil
 }
@@ -109,7 +107,7 @@ func generateSalt(a args) (value.Value, error) {
 
 // crypt implements crypt(password, salt): it returns the bcrypt hash (Provos and Mazières, 1999), and refuses other
 // algorithms. Package bcrypt cannot be used, as it takes no salt.
-func crypt(a args) (value.Value, error) {
+func crypt(ctx context.Context, a args) (value.Value, error) {
 	m := bcryptSalt.FindStringSubmatch(a[1].Text())
 	if m == nil && strings.HasPrefix(a[1].Text(), "$2a$") {
 		return value.Value{}, sqlstate.New(sqlstate.InvalidParameterValue, "invalid salt")
@@ -126,7 +124,8 @@ func crypt(a args) (value.Value, error) {
 	if err != nil {
 		return value.Value{}, err
 	}
-	for range 1 << cost {
+	for range int64(1) << cost {
+		interrupt.Check(ctx)
 		blowfish.ExpandKey(key, cipher)
 		blowfish.ExpandKey(salt, cipher)
 	}

@@ -2,22 +2,25 @@ package function
 
 import (
 	"cmp"
+	"context"
 	"strings"
 	"unicode/utf8"
 
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/internal/regex"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // matchRegexp returns the operator ~, ~*, !~ or !~*. letters are the flags of the regular expression.
-func matchRegexp(letters string, not bool) func(args) (value.Value, error) {
-	return func(a args) (value.Value, error) {
+func matchRegexp(letters string, not bool) func(context.Context, args) (value.Value, error) {
+	return func(ctx context.Context, a args) (value.Value, error) {
 		re, err := regex.Cached(a[1].Text(), letters)
 		if err != nil {
 			return value.Value{}, err
 		}
-		found, err := re.Match(a[0].Text())
+		p := interrupt.NewPoller(ctx)
+		found, err := re.Match(&p, a[0].Text())
 		return value.NewBool(found != not), err
 	}
 }
@@ -53,16 +56,17 @@ func errParameter(name string, n int64) error {
 
 // each calls visit with the matches until it returns false. A match has the start and end offsets of its groups in s.text, and
 // is valid until the next.
-func (s *search) each(visit func(m []int) bool) error {
+func (s *search) each(ctx context.Context, visit func(m []int) bool) error {
 	if s.from > len(s.text) {
 		return nil
 	}
-	return s.re.Each(s.text, s.from, visit)
+	p := interrupt.NewPoller(ctx)
+	return s.re.Each(&p, s.text, s.from, visit)
 }
 
 // nth returns the n-th match, from 1, and nil if there are fewer.
-func (s *search) nth(n int64) (match []int, err error) {
-	err = s.each(func(m []int) bool {
+func (s *search) nth(ctx context.Context, n int64) (match []int, err error) {
+	err = s.each(ctx, func(m []int) bool {
 		if n--; n == 0 {
 			match = m
 		}
@@ -135,21 +139,21 @@ func searchOf(name, instead string, a args, start, flags int) (*search, error) {
 }
 
 // regexpLike implements regexp_like: whether the pattern a[1] matches in a[0], with the optional flags a[2] other than g.
-func regexpLike(a args) (value.Value, error) {
+func regexpLike(ctx context.Context, a args) (value.Value, error) {
 	if err := rejectGlobalFlag("regexp_like", optionalText(a, 2), ""); err != nil {
 		return value.Value{}, err
 	}
-	return matchRegexp(optionalText(a, 2), false)(a)
+	return matchRegexp(optionalText(a, 2), false)(ctx, a)
 }
 
 // regexpCount implements regexp_count: the number of matches of a[1] in a[0], with an optional start position and flags.
-func regexpCount(a args) (value.Value, error) {
+func regexpCount(ctx context.Context, a args) (value.Value, error) {
 	s, err := searchOf("regexp_count", "", a, 2, 3)
 	if err != nil {
 		return value.Value{}, err
 	}
 	count := int64(0)
-	err = s.each(func([]int) bool {
+	err = s.each(ctx, func([]int) bool {
 		count++
 		return true
 	})
@@ -158,7 +162,7 @@ func regexpCount(a args) (value.Value, error) {
 
 // regexpSubstring implements regexp_substr(text, pattern [, start [, n [, flags [, group]]]]): match n or a group of it, or
 // null.
-func regexpSubstring(a args) (value.Value, error) {
+func regexpSubstring(ctx context.Context, a args) (value.Value, error) {
 	if err := cmp.Or(checkAtLeast(a, 3, "n", 1), checkAtLeast(a, 5, "subexpr", 0)); err != nil {
 		return value.Value{}, err
 	}
@@ -166,13 +170,13 @@ func regexpSubstring(a args) (value.Value, error) {
 	if err != nil {
 		return value.Value{}, err
 	}
-	m, err := s.nth(optionalInt(a, 3, 1))
+	m, err := s.nth(ctx, optionalInt(a, 3, 1))
 	return s.group(m, s.subexpression(optionalInt(a, 5, 0))), err
 }
 
 // regexpPosition implements regexp_instr(text, pattern [, start [, n [, end [, flags [, group]]]]]): the position from 1 at
 // which match n or a group of it begins, or with end the position after it. It is 0 without a match.
-func regexpPosition(a args) (value.Value, error) {
+func regexpPosition(ctx context.Context, a args) (value.Value, error) {
 	end, group := optionalInt(a, 4, 0), optionalInt(a, 6, 0)
 	if end != 0 && end != 1 {
 		return value.Value{}, errParameter("endoption", end)
@@ -184,7 +188,7 @@ func regexpPosition(a args) (value.Value, error) {
 	if err != nil {
 		return value.Value{}, err
 	}
-	m, err := s.nth(optionalInt(a, 3, 1))
+	m, err := s.nth(ctx, optionalInt(a, 3, 1))
 	if group = s.subexpression(group); err != nil || s.group(m, group).IsNull() {
 		return value.NewInt(int4, 0), err
 	}
@@ -192,29 +196,29 @@ func regexpPosition(a args) (value.Value, error) {
 }
 
 // substringRegexp implements substring(text from pattern): the first group if there is one, otherwise the match.
-func substringRegexp(a args) (value.Value, error) {
+func substringRegexp(ctx context.Context, a args) (value.Value, error) {
 	s, err := newSearch(a[0].Text(), a[1].Text(), 1, "")
 	if err != nil {
 		return value.Value{}, err
 	}
-	m, err := s.nth(1)
+	m, err := s.nth(ctx, 1)
 	return s.group(m, s.subexpression(1)), err
 }
 
 // regexpReplace implements regexp_replace(text, pattern, replacement [, flags]).
-func regexpReplace(a args) (value.Value, error) {
+func regexpReplace(ctx context.Context, a args) (value.Value, error) {
 	s, err := newSearch(a[0].Text(), a[1].Text(), 1, optionalText(a, 3))
 	if err != nil {
 		return value.Value{}, err
 	}
 	if s.all {
-		return s.replace(0, a[2].Text())
+		return s.replace(ctx, 0, a[2].Text())
 	}
-	return s.replace(1, a[2].Text())
+	return s.replace(ctx, 1, a[2].Text())
 }
 
 // regexpReplaceFrom implements regexp_replace(text, pattern, replacement, start [, n [, flags]]). n is 0 for all matches.
-func regexpReplaceFrom(a args) (value.Value, error) {
+func regexpReplaceFrom(ctx context.Context, a args) (value.Value, error) {
 	if err := checkAtLeast(a, 4, "n", 0); err != nil {
 		return value.Value{}, err
 	}
@@ -223,21 +227,23 @@ func regexpReplaceFrom(a args) (value.Value, error) {
 		return value.Value{}, err
 	}
 	if len(a) == 4 {
-		return s.replace(1, a[2].Text())
+		return s.replace(ctx, 1, a[2].Text())
 	}
-	return s.replace(a[4].Int(), a[2].Text())
+	return s.replace(ctx, a[4].Int(), a[2].Text())
 }
 
 // replace returns the text with its n-th match replaced by with, or all matches if n is 0.
-func (s *search) replace(n int64, with string) (value.Value, error) {
+func (s *search) replace(ctx context.Context, n int64, with string) (value.Value, error) {
 	var b strings.Builder
 	at, seen := 0, int64(0)
-	err := s.each(func(m []int) bool {
+	p := interrupt.NewPoller(ctx)
+	err := s.each(ctx, func(m []int) bool {
 		if seen++; seen < n {
 			return true
 		}
 		b.WriteString(s.text[at:m[0]])
 		at = m[1]
+		p.Spend(len(with))
 		s.expand(&b, m, with)
 		return n == 0 && b.Len() <= MaxTextBytes
 	})
@@ -276,9 +282,9 @@ func (s *search) expand(b *strings.Builder, m []int, with string) {
 
 // split returns the parts of the text between matches. It ignores an empty match at the beginning, at the end or right
 // after another match.
-func (s *search) split() (parts []value.Value, err error) {
+func (s *search) split(ctx context.Context) (parts []value.Value, err error) {
 	at := 0
-	err = s.each(func(m []int) bool {
+	err = s.each(ctx, func(m []int) bool {
 		if m[0] < m[1] || m[0] != at && m[0] != len(s.text) {
 			parts = append(parts, value.NewText(s.text[at:m[0]]))
 			at = m[1]
@@ -301,12 +307,12 @@ func (s *search) capture(m []int) (list []value.Value) {
 const RegexpMatches = "matches of regexp"
 
 // regexpMatch implements regexp_match: the groups of the first match as an array, null without a match.
-func regexpMatch(a args) (value.Value, error) {
+func regexpMatch(ctx context.Context, a args) (value.Value, error) {
 	s, err := searchOf("regexp_match", "regexp_matches", a, len(a), 2)
 	if err != nil {
 		return value.Value{}, err
 	}
-	m, err := s.nth(1)
+	m, err := s.nth(ctx, 1)
 	if m == nil {
 		return value.Value{}, err
 	}
@@ -314,13 +320,13 @@ func regexpMatch(a args) (value.Value, error) {
 }
 
 // allRegexpMatches implements RegexpMatches: all matches with the flag g, otherwise the first.
-func allRegexpMatches(a args) (value.Value, error) {
+func allRegexpMatches(ctx context.Context, a args) (value.Value, error) {
 	s, err := newSearch(a[0].Text(), a[1].Text(), 1, optionalText(a, 2))
 	if err != nil {
 		return value.Value{}, err
 	}
 	var list []value.Value
-	err = s.each(func(m []int) bool {
+	err = s.each(ctx, func(m []int) bool {
 		list = append(list, value.NewText(value.NewArray(s.capture(m)).String()))
 		return s.all
 	})
@@ -328,45 +334,45 @@ func allRegexpMatches(a args) (value.Value, error) {
 }
 
 // splitByRegexp implements regexp_split_to_array.
-func splitByRegexp(a args) (value.Value, error) {
+func splitByRegexp(ctx context.Context, a args) (value.Value, error) {
 	s, err := searchOf("regexp_split_to_array", "", a, len(a), 2)
 	if err != nil {
 		return value.Value{}, err
 	}
-	parts, err := s.split()
+	parts, err := s.split(ctx)
 	return value.NewArray(parts), err
 }
 
 var regexpFunctions = []Scalar{
-	{Name: "regexp_match", Args: kind{text, text}, Result: value.Array, call: regexpMatch},
-	{Name: "regexp_match", Args: kind{text, text, text}, Result: value.Array, call: regexpMatch},
-	{Name: RegexpMatches, Args: kind{text, text}, Result: value.Array, call: allRegexpMatches},
-	{Name: RegexpMatches, Args: kind{text, text, text}, Result: value.Array, call: allRegexpMatches},
-	{Name: "regexp_split_to_array", Args: kind{text, text}, Result: value.Array, call: splitByRegexp},
-	{Name: "regexp_split_to_array", Args: kind{text, text, text}, Result: value.Array, call: splitByRegexp},
-	{Name: "~", Args: kind{text, text}, Result: value.Bool, call: matchRegexp("", false)},
-	{Name: "~*", Args: kind{text, text}, Result: value.Bool, call: matchRegexp("i", false)},
-	{Name: "!~", Args: kind{text, text}, Result: value.Bool, call: matchRegexp("", true)},
-	{Name: "!~*", Args: kind{text, text}, Result: value.Bool, call: matchRegexp("i", true)},
-	{Name: "regexp_like", Args: kind{text, text}, Result: value.Bool, call: regexpLike},
-	{Name: "regexp_like", Args: kind{text, text, text}, Result: value.Bool, call: regexpLike},
-	{Name: "regexp_count", Args: kind{text, text}, Result: int4, call: regexpCount},
-	{Name: "regexp_count", Args: kind{text, text, int4}, Result: int4, call: regexpCount},
-	{Name: "regexp_count", Args: kind{text, text, int4, text}, Result: int4, call: regexpCount},
-	{Name: "regexp_substr", Args: kind{text, text}, Result: text, call: regexpSubstring},
-	{Name: "regexp_substr", Args: kind{text, text, int4}, Result: text, call: regexpSubstring},
-	{Name: "regexp_substr", Args: kind{text, text, int4, int4}, Result: text, call: regexpSubstring},
-	{Name: "regexp_substr", Args: kind{text, text, int4, int4, text}, Result: text, call: regexpSubstring},
-	{Name: "regexp_substr", Args: kind{text, text, int4, int4, text, int4}, Result: text, call: regexpSubstring},
-	{Name: "regexp_instr", Args: kind{text, text}, Result: int4, call: regexpPosition},
-	{Name: "regexp_instr", Args: kind{text, text, int4}, Result: int4, call: regexpPosition},
-	{Name: "regexp_instr", Args: kind{text, text, int4, int4}, Result: int4, call: regexpPosition},
-	{Name: "regexp_instr", Args: kind{text, text, int4, int4, int4}, Result: int4, call: regexpPosition},
-	{Name: "regexp_instr", Args: kind{text, text, int4, int4, int4, text}, Result: int4, call: regexpPosition},
-	{Name: "regexp_instr", Args: kind{text, text, int4, int4, int4, text, int4}, Result: int4, call: regexpPosition},
-	{Name: "regexp_replace", Args: kind{text, text, text}, Result: text, call: regexpReplace},
-	{Name: "regexp_replace", Args: kind{text, text, text, text}, Result: text, call: regexpReplace},
-	{Name: "regexp_replace", Args: kind{text, text, text, int4}, Result: text, call: regexpReplaceFrom},
-	{Name: "regexp_replace", Args: kind{text, text, text, int4, int4}, Result: text, call: regexpReplaceFrom},
-	{Name: "regexp_replace", Args: kind{text, text, text, int4, int4, text}, Result: text, call: regexpReplaceFrom},
+	{Name: "regexp_match", Args: kind{text, text}, Result: value.Array, slowCall: regexpMatch},
+	{Name: "regexp_match", Args: kind{text, text, text}, Result: value.Array, slowCall: regexpMatch},
+	{Name: RegexpMatches, Args: kind{text, text}, Result: value.Array, slowCall: allRegexpMatches},
+	{Name: RegexpMatches, Args: kind{text, text, text}, Result: value.Array, slowCall: allRegexpMatches},
+	{Name: "regexp_split_to_array", Args: kind{text, text}, Result: value.Array, slowCall: splitByRegexp},
+	{Name: "regexp_split_to_array", Args: kind{text, text, text}, Result: value.Array, slowCall: splitByRegexp},
+	{Name: "~", Args: kind{text, text}, Result: value.Bool, slowCall: matchRegexp("", false)},
+	{Name: "~*", Args: kind{text, text}, Result: value.Bool, slowCall: matchRegexp("i", false)},
+	{Name: "!~", Args: kind{text, text}, Result: value.Bool, slowCall: matchRegexp("", true)},
+	{Name: "!~*", Args: kind{text, text}, Result: value.Bool, slowCall: matchRegexp("i", true)},
+	{Name: "regexp_like", Args: kind{text, text}, Result: value.Bool, slowCall: regexpLike},
+	{Name: "regexp_like", Args: kind{text, text, text}, Result: value.Bool, slowCall: regexpLike},
+	{Name: "regexp_count", Args: kind{text, text}, Result: int4, slowCall: regexpCount},
+	{Name: "regexp_count", Args: kind{text, text, int4}, Result: int4, slowCall: regexpCount},
+	{Name: "regexp_count", Args: kind{text, text, int4, text}, Result: int4, slowCall: regexpCount},
+	{Name: "regexp_substr", Args: kind{text, text}, Result: text, slowCall: regexpSubstring},
+	{Name: "regexp_substr", Args: kind{text, text, int4}, Result: text, slowCall: regexpSubstring},
+	{Name: "regexp_substr", Args: kind{text, text, int4, int4}, Result: text, slowCall: regexpSubstring},
+	{Name: "regexp_substr", Args: kind{text, text, int4, int4, text}, Result: text, slowCall: regexpSubstring},
+	{Name: "regexp_substr", Args: kind{text, text, int4, int4, text, int4}, Result: text, slowCall: regexpSubstring},
+	{Name: "regexp_instr", Args: kind{text, text}, Result: int4, slowCall: regexpPosition},
+	{Name: "regexp_instr", Args: kind{text, text, int4}, Result: int4, slowCall: regexpPosition},
+	{Name: "regexp_instr", Args: kind{text, text, int4, int4}, Result: int4, slowCall: regexpPosition},
+	{Name: "regexp_instr", Args: kind{text, text, int4, int4, int4}, Result: int4, slowCall: regexpPosition},
+	{Name: "regexp_instr", Args: kind{text, text, int4, int4, int4, text}, Result: int4, slowCall: regexpPosition},
+	{Name: "regexp_instr", Args: kind{text, text, int4, int4, int4, text, int4}, Result: int4, slowCall: regexpPosition},
+	{Name: "regexp_replace", Args: kind{text, text, text}, Result: text, slowCall: regexpReplace},
+	{Name: "regexp_replace", Args: kind{text, text, text, text}, Result: text, slowCall: regexpReplace},
+	{Name: "regexp_replace", Args: kind{text, text, text, int4}, Result: text, slowCall: regexpReplaceFrom},
+	{Name: "regexp_replace", Args: kind{text, text, text, int4, int4}, Result: text, slowCall: regexpReplaceFrom},
+	{Name: "regexp_replace", Args: kind{text, text, text, int4, int4, text}, Result: text, slowCall: regexpReplaceFrom},
 }

@@ -1,8 +1,10 @@
 package function
 
 import (
+	"context"
 	"slices"
 
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -33,12 +35,23 @@ type Scalar struct {
 	User *UserCall
 
 	call func(args []value.Value) (value.Value, error)
+	// slowCall replaces call in a function whose time is not linear in the size of its arguments and result. It polls ctx: see
+	// package interrupt.
+	slowCall func(ctx context.Context, args []value.Value) (value.Value, error)
 }
 
 // Call calls the function. The arguments must have its kinds.
 func (f *Scalar) Call(args []value.Value) (value.Value, error) {
+	return f.CallContext(context.Background(), args)
+}
+
+// CallContext is like Call. A call that takes long stops when ctx ends, and returns its error.
+func (f *Scalar) CallContext(ctx context.Context, args []value.Value) (value.Value, error) {
 	if !f.Nulls && slices.ContainsFunc(args, value.Value.IsNull) {
 		return value.Value{}, nil
+	}
+	if f.slowCall != nil {
+		return f.callSlow(ctx, args)
 	}
 	if f.Session && f.call == nil {
 		return value.Value{}, sqlstate.New(sqlstate.FeatureNotSupported, "function %s cannot be called here: it needs a session", f.Name)
@@ -46,21 +59,32 @@ func (f *Scalar) Call(args []value.Value) (value.Value, error) {
 	return f.call(args)
 }
 
+func (f *Scalar) callSlow(ctx context.Context, args []value.Value) (_ value.Value, err error) {
+	defer interrupt.Catch(&err)
+	return f.slowCall(ctx, args)
+}
+
 // Local returns a function that can only be called on this node.
 func Local(f Scalar, call func(args []value.Value) (value.Value, error)) *Scalar {
-	f.Local, f.call = true, call
+	f.Local, f.call, f.slowCall = true, call, nil
+	return &f
+}
+
+// LocalContext is like Local, for a function that needs the context of CallContext.
+func LocalContext(f Scalar, call func(ctx context.Context, args []value.Value) (value.Value, error)) *Scalar {
+	f.Local, f.call, f.slowCall = true, nil, call
 	return &f
 }
 
 // Spread returns the form of a function with More that takes the repeated argument as one array, for VARIADIC. It is Local.
 func (f *Scalar) Spread() *Scalar {
 	last := len(f.Args) - 1
-	return Local(Scalar{Name: f.Name + " of array", Args: append(slices.Clone(f.Args[:last]), value.Null), Result: f.Result, Nulls: true}, func(a args) (value.Value, error) {
+	return LocalContext(Scalar{Name: f.Name + " of array", Args: append(slices.Clone(f.Args[:last]), value.Null), Result: f.Result, Nulls: true}, func(ctx context.Context, a args) (value.Value, error) {
 		if !a[last].IsNull() {
-			return f.Call(slices.Concat(a[:last], a[last].Elements()))
+			return f.CallContext(ctx, slices.Concat(a[:last], a[last].Elements()))
 		}
 		if f.Name == "format" { // the only one for which a null is an empty array
-			return f.Call(a[:last])
+			return f.CallContext(ctx, a[:last])
 		}
 		return value.Value{}, nil
 	})

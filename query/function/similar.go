@@ -1,6 +1,7 @@
 package function
 
 import (
+	"context"
 	"strings"
 	"unicode/utf8"
 
@@ -13,12 +14,12 @@ import (
 var partSeparators = []string{"){1,1}?(", "){1,1}(?:"}
 
 // substringSimilar implements substring(text similar pattern escape character).
-func substringSimilar(a args) (value.Value, error) {
+func substringSimilar(ctx context.Context, a args) (value.Value, error) {
 	pattern, err := Similar(a[1].Text(), a[2].Text())
 	if err != nil {
 		return value.Value{}, err
 	}
-	return substringRegexp(args{a[0], value.NewText(pattern)})
+	return substringRegexp(ctx, args{a[0], value.NewText(pattern)})
 }
 
 // Similar translates a SIMILAR TO pattern to a regular expression. escape is a character or empty. Up to two escaped double

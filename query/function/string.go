@@ -1,6 +1,7 @@
 package function
 
 import (
+	"context"
 	"crypto/md5"
 	"crypto/sha256"
 	"crypto/sha512"
@@ -16,6 +17,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -208,12 +210,12 @@ func errEncoding(name string) error {
 }
 
 // format implements format with %s, %L and %I, positions and widths.
-func format(a args) (value.Value, error) {
+func format(ctx context.Context, a args) (value.Value, error) {
 	if a[0].IsNull() {
 		return value.Value{}, nil
 	}
 	var b strings.Builder
-	next, text := 1, a[0].Text()
+	next, text, p := 1, a[0].Text(), interrupt.NewPoller(ctx)
 	for {
 		before, rest, found := strings.Cut(text, "%")
 		b.WriteString(before)
@@ -225,6 +227,7 @@ func format(a args) (value.Value, error) {
 			text = after
 			continue
 		}
+		p.Spend(specifierSteps)
 		s, after, err := formatArgument(a, rest, &next)
 		if err != nil {
 			return value.Value{}, err
@@ -236,6 +239,9 @@ func format(a args) (value.Value, error) {
 	}
 	return value.NewText(b.String()), nil
 }
+
+// specifierSteps is the price of matching formatSpecifier, for interrupt.Poller.
+const specifierSteps = 256
 
 // formatSpecifier matches what follows a percent sign in a format: position, flag, a width or * with its position, and type.
 var formatSpecifier = regexp.MustCompile(`^(?:(\d+)\$)?(-*)(?:(\d+)|(\*)(?:(\d+)\$)?)?((?s:.?))`)
@@ -349,8 +355,8 @@ var stringFunctions = []Scalar{
 	{Name: "overlay", Args: kind{text, text, int4}, Result: text, call: overlay},
 	{Name: "overlay", Args: kind{text, text, int4, int4}, Result: text, call: overlay},
 	{Name: "concat_ws", Args: kind{text, value.Null}, More: true, Result: text, Nulls: true, call: concatWS},
-	{Name: "format", Args: kind{text}, Result: text, Nulls: true, call: format},
-	{Name: "format", Args: kind{text, value.Null}, More: true, Result: text, Nulls: true, call: format},
+	{Name: "format", Args: kind{text}, Result: text, Nulls: true, slowCall: format},
+	{Name: "format", Args: kind{text, value.Null}, More: true, Result: text, Nulls: true, slowCall: format},
 	{Name: "ascii", Args: kind{text}, Result: int4, call: textToInt(ascii)},
 	{Name: "chr", Args: kind{int4}, Result: text, call: chr},
 	{Name: "bit_length", Args: kind{text}, Result: int4, call: textToInt(func(s string) int { return 8 * len(s) })},

@@ -75,14 +75,25 @@ func leftOrRight(right bool) func(args) (value.Value, error) {
 	}
 }
 
+// maxSearchedSet is the size in bytes up to which a linear search of a set is as fast as a map.
+const maxSearchedSet = 256
+
 // trimFunction converts a function like strings.Trim to one on values. The set of characters defaults to a blank.
-func trimFunction(f func(s, set string) string) func(args) (value.Value, error) {
+// byTest is the same function for a test. It serves long sets, which f would search once for each character.
+func trimFunction(f func(s, set string) string, byTest func(string, func(rune) bool) string) func(args) (value.Value, error) {
 	return func(a args) (value.Value, error) {
 		set := " "
 		if len(a) > 1 {
 			set = a[1].Text()
 		}
-		return value.NewText(f(a[0].Text(), set)), nil
+		if len(set) <= maxSearchedSet {
+			return value.NewText(f(a[0].Text(), set)), nil
+		}
+		has := map[rune]bool{}
+		for _, r := range set {
+			has[r] = true
+		}
+		return value.NewText(byTest(a[0].Text(), func(r rune) bool { return has[r] })), nil
 	}
 }
 
@@ -207,16 +218,16 @@ var textFunctions = []Scalar{
 	{Name: "reverse", Args: kind{text}, Result: text, call: textFunction(reverse)},
 	{Name: "substring", Args: kind{text, int4}, Result: text, call: substring},
 	{Name: "substring", Args: kind{text, int4, int4}, Result: text, call: substring},
-	{Name: "substring", Args: kind{text, text}, Result: text, call: substringRegexp},
-	{Name: "substring", Args: kind{text, text, text}, Result: text, call: substringSimilar},
+	{Name: "substring", Args: kind{text, text}, Result: text, slowCall: substringRegexp},
+	{Name: "substring", Args: kind{text, text, text}, Result: text, slowCall: substringSimilar},
 	{Name: "left", Args: kind{text, int4}, Result: text, call: leftOrRight(false)},
 	{Name: "right", Args: kind{text, int4}, Result: text, call: leftOrRight(true)},
-	{Name: "btrim", Args: kind{text}, Result: text, call: trimFunction(strings.Trim)},
-	{Name: "btrim", Args: kind{text, text}, Result: text, call: trimFunction(strings.Trim)},
-	{Name: "ltrim", Args: kind{text}, Result: text, call: trimFunction(strings.TrimLeft)},
-	{Name: "ltrim", Args: kind{text, text}, Result: text, call: trimFunction(strings.TrimLeft)},
-	{Name: "rtrim", Args: kind{text}, Result: text, call: trimFunction(strings.TrimRight)},
-	{Name: "rtrim", Args: kind{text, text}, Result: text, call: trimFunction(strings.TrimRight)},
+	{Name: "btrim", Args: kind{text}, Result: text, call: trimFunction(strings.Trim, strings.TrimFunc)},
+	{Name: "btrim", Args: kind{text, text}, Result: text, call: trimFunction(strings.Trim, strings.TrimFunc)},
+	{Name: "ltrim", Args: kind{text}, Result: text, call: trimFunction(strings.TrimLeft, strings.TrimLeftFunc)},
+	{Name: "ltrim", Args: kind{text, text}, Result: text, call: trimFunction(strings.TrimLeft, strings.TrimLeftFunc)},
+	{Name: "rtrim", Args: kind{text}, Result: text, call: trimFunction(strings.TrimRight, strings.TrimRightFunc)},
+	{Name: "rtrim", Args: kind{text, text}, Result: text, call: trimFunction(strings.TrimRight, strings.TrimRightFunc)},
 	{Name: "lpad", Args: kind{text, int4}, Result: text, call: padFunction(true)},
 	{Name: "lpad", Args: kind{text, int4, text}, Result: text, call: padFunction(true)},
 	{Name: "rpad", Args: kind{text, int4}, Result: text, call: padFunction(false)},
@@ -238,13 +249,13 @@ var textFunctions = []Scalar{
 	{Name: "concat", Args: kind{value.Null}, More: true, Result: text, Nulls: true, call: concat},
 	{Name: "||", Args: kind{text, text}, Result: text, call: concatTexts},
 	{Name: "||", Args: kind{value.Bytea, value.Bytea}, Result: value.Bytea, call: concatBytes},
-	{Name: "like", Args: kind{text, text}, Result: value.Bool, call: like(false)},
-	{Name: "ilike", Args: kind{text, text}, Result: value.Bool, call: like(true)},
-	{Name: "like", Args: kind{text, text, text}, Result: value.Bool, call: like(false)},
-	{Name: "ilike", Args: kind{text, text, text}, Result: value.Bool, call: like(true)},
+	{Name: "like", Args: kind{text, text}, Result: value.Bool, slowCall: like(false)},
+	{Name: "ilike", Args: kind{text, text}, Result: value.Bool, slowCall: like(true)},
+	{Name: "like", Args: kind{text, text, text}, Result: value.Bool, slowCall: like(false)},
+	{Name: "ilike", Args: kind{text, text, text}, Result: value.Bool, slowCall: like(true)},
 	{Name: "like_escape", Args: kind{text, text}, Result: text, call: func(a args) (value.Value, error) { return a[0], nil }}, // never called: the binder replaces it
-	{Name: "like", Args: kind{value.Bytea, value.Bytea}, Result: value.Bool, call: likeBytes},
-	{Name: "like", Args: kind{value.Bytea, value.Bytea, value.Bytea}, Result: value.Bool, call: likeBytes},
+	{Name: "like", Args: kind{value.Bytea, value.Bytea}, Result: value.Bool, slowCall: likeBytes},
+	{Name: "like", Args: kind{value.Bytea, value.Bytea, value.Bytea}, Result: value.Bool, slowCall: likeBytes},
 	{Name: "like_escape", Args: kind{value.Bytea, value.Bytea}, Result: value.Bytea, call: func(a args) (value.Value, error) { return a[0], nil }}, // likewise
 }
 
@@ -257,4 +268,15 @@ func countNulls(a args, null bool) (value.Value, error) {
 		}
 	}
 	return value.NewInt(int4, n), nil
+}
+
+// maxFormatBytes bounds a format of to_char and its relatives, which take microseconds for each byte. It has room for all digits of
+// a numeric.
+const maxFormatBytes = 256 << 10
+
+func checkFormatSize(format string) error {
+	if len(format) > maxFormatBytes {
+		return sqlstate.New(sqlstate.ProgramLimit, "format is too long: it can have %d bytes", maxFormatBytes)
+	}
+	return nil
 }

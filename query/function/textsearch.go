@@ -1,9 +1,11 @@
 package function
 
 import (
+	"context"
 	"slices"
 	"sync/atomic"
 
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/internal/textsearch"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -23,16 +25,22 @@ const tsvector, tsquery = value.TSVector, value.TSQuery
 // configuredFunctions take a text, and a configuration before it that can be left out.
 var configuredFunctions = map[string]struct {
 	result value.Kind
-	call   func(c *textsearch.Configuration, text string) (value.Value, error)
+	call   func(p *interrupt.Poller, c *textsearch.Configuration, text string) (value.Value, error)
 }{
-	"to_tsvector":          {tsvector, func(c *textsearch.Configuration, s string) (value.Value, error) { return vectorValue(c.Vector(s)) }},
-	"to_tsquery":           {tsquery, func(c *textsearch.Configuration, s string) (value.Value, error) { return queryValue(c.Query(s)) }},
-	"websearch_to_tsquery": {tsquery, func(c *textsearch.Configuration, s string) (value.Value, error) { return queryValue(c.WebQuery(s)) }},
-	"plainto_tsquery": {tsquery, func(c *textsearch.Configuration, s string) (value.Value, error) {
-		return queryValue(c.PlainQuery(s, textsearch.And))
+	"to_tsvector": {tsvector, func(p *interrupt.Poller, c *textsearch.Configuration, s string) (value.Value, error) {
+		return vectorValue(c.Vector(p, s))
 	}},
-	"phraseto_tsquery": {tsquery, func(c *textsearch.Configuration, s string) (value.Value, error) {
-		return queryValue(c.PlainQuery(s, textsearch.Phrase))
+	"to_tsquery": {tsquery, func(p *interrupt.Poller, c *textsearch.Configuration, s string) (value.Value, error) {
+		return queryValue(c.Query(p, s))
+	}},
+	"websearch_to_tsquery": {tsquery, func(p *interrupt.Poller, c *textsearch.Configuration, s string) (value.Value, error) {
+		return queryValue(c.WebQuery(p, s))
+	}},
+	"plainto_tsquery": {tsquery, func(p *interrupt.Poller, c *textsearch.Configuration, s string) (value.Value, error) {
+		return queryValue(c.PlainQuery(p, s, textsearch.And))
+	}},
+	"phraseto_tsquery": {tsquery, func(p *interrupt.Poller, c *textsearch.Configuration, s string) (value.Value, error) {
+		return queryValue(c.PlainQuery(p, s, textsearch.Phrase))
 	}},
 }
 
@@ -50,13 +58,19 @@ func (f *Scalar) UsesDefaultConfiguration() bool {
 
 var textSearchFunctions = func() (list []Scalar) {
 	for name, f := range configuredFunctions {
-		call := func(c *textsearch.Configuration, a args) (value.Value, error) { return f.call(c, a[0].Text()) }
+		call := func(p *interrupt.Poller, c *textsearch.Configuration, a args) (value.Value, error) {
+			return f.call(p, c, a[0].Text())
+		}
 		list = append(list, withConfiguration(name, kind{text}, f.result, call)...)
 	}
 	for _, of := range []kind{{tsvector, tsquery}, {tsvector, tsquery, int4}, {value.Array, tsvector, tsquery}, {value.Array, tsvector, tsquery, int4}} {
 		list = append(list,
-			Scalar{Name: "ts_rank", Args: of, Result: value.Float4, call: func(a args) (value.Value, error) { return rankMatch(a, (*textsearch.Query).Rank) }},
-			Scalar{Name: "ts_rank_cd", Args: of, Result: value.Float4, call: func(a args) (value.Value, error) { return rankMatch(a, (*textsearch.Query).CoverDensity) }},
+			Scalar{Name: "ts_rank", Args: of, Result: value.Float4, slowCall: func(ctx context.Context, a args) (value.Value, error) {
+				return rankMatch(ctx, a, (*textsearch.Query).Rank)
+			}},
+			Scalar{Name: "ts_rank_cd", Args: of, Result: value.Float4, slowCall: func(ctx context.Context, a args) (value.Value, error) {
+				return rankMatch(ctx, a, (*textsearch.Query).CoverDensity)
+			}},
 		)
 	}
 	return slices.Concat(list, vectorFunctions, queryFunctions, documentSearchFunctions)
@@ -78,8 +92,7 @@ var vectorFunctions = []Scalar{
 		return vectorValue(tsvectorOf(a[0]).WithWeight(a[1].Text(), func(string) bool { return true }))
 	}},
 	{Name: "setweight", Args: kind{tsvector, text, value.Array}, Result: tsvector, call: func(a args) (value.Value, error) {
-		words := a[2].Elements()
-		return vectorValue(tsvectorOf(a[0]).WithWeight(a[1].Text(), func(w string) bool { return slices.Contains(words, value.NewText(w)) }))
+		return vectorValue(tsvectorOf(a[0]).WithWeight(a[1].Text(), wordTest(a[2].Elements())))
 	}},
 	{Name: "strip", Args: kind{tsvector}, Result: tsvector, call: func(a args) (value.Value, error) {
 		list := tsvectorOf(a[0]).Lexemes()
@@ -98,15 +111,16 @@ var vectorFunctions = []Scalar{
 }
 
 var queryFunctions = []Scalar{
-	{Name: "@@", Args: kind{tsvector, tsquery}, Result: value.Bool, call: func(a args) (value.Value, error) { return matchQuery(tsvectorOf(a[0]), a[1]) }},
-	{Name: "@@", Args: kind{tsquery, tsvector}, Result: value.Bool, call: func(a args) (value.Value, error) { return matchQuery(tsvectorOf(a[1]), a[0]) }},
-	{Name: "@@", Args: kind{text, tsquery}, Result: value.Bool, call: func(a args) (value.Value, error) { return matchText(a[0], a[1]) }},
-	{Name: "@@", Args: kind{text, text}, Result: value.Bool, call: func(a args) (value.Value, error) {
-		q, err := queryValue(textsearch.English.PlainQuery(a[1].Text(), textsearch.And))
+	{Name: "@@", Args: kind{tsvector, tsquery}, Result: value.Bool, slowCall: func(ctx context.Context, a args) (value.Value, error) { return matchQuery(ctx, tsvectorOf(a[0]), a[1]) }},
+	{Name: "@@", Args: kind{tsquery, tsvector}, Result: value.Bool, slowCall: func(ctx context.Context, a args) (value.Value, error) { return matchQuery(ctx, tsvectorOf(a[1]), a[0]) }},
+	{Name: "@@", Args: kind{text, tsquery}, Result: value.Bool, slowCall: func(ctx context.Context, a args) (value.Value, error) { return matchText(ctx, a[0], a[1]) }},
+	{Name: "@@", Args: kind{text, text}, Result: value.Bool, slowCall: func(ctx context.Context, a args) (value.Value, error) {
+		p := interrupt.NewPoller(ctx)
+		q, err := queryValue(textsearch.English.PlainQuery(&p, a[1].Text(), textsearch.And))
 		if err != nil {
 			return q, err
 		}
-		return matchText(a[0], q)
+		return matchText(ctx, a[0], q)
 	}},
 	{Name: "&&", Args: kind{tsquery, tsquery}, Result: tsquery, call: func(a args) (value.Value, error) { return joinQueries(a, textsearch.And) }},
 	{Name: "||", Args: kind{tsquery, tsquery}, Result: tsquery, call: func(a args) (value.Value, error) { return joinQueries(a, textsearch.Or) }},
@@ -184,18 +198,20 @@ func queryOf(v value.Value) (*textsearch.Query, error) {
 }
 
 // matchQuery implements tsvector @@ tsquery.
-func matchQuery(v textsearch.Vector, query value.Value) (value.Value, error) {
+func matchQuery(ctx context.Context, v textsearch.Vector, query value.Value) (value.Value, error) {
 	q, err := queryOf(query)
-	return value.NewBool(q.Matches(v)), err
+	p := interrupt.NewPoller(ctx)
+	return value.NewBool(q.Matches(&p, v)), err
 }
 
 // matchText implements text @@ tsquery, with the configuration english.
-func matchText(document, query value.Value) (value.Value, error) {
-	v, err := textsearch.English.Vector(document.Text())
+func matchText(ctx context.Context, document, query value.Value) (value.Value, error) {
+	p := interrupt.NewPoller(ctx)
+	v, err := textsearch.English.Vector(&p, document.Text())
 	if err != nil {
 		return value.Value{}, err
 	}
-	return matchQuery(v, query)
+	return matchQuery(ctx, v, query)
 }
 
 // joinQueries combines the tsqueries a[0] and a[1] with the operator op. A third argument is the distance of a
@@ -212,8 +228,10 @@ func joinQueries(a args, op textsearch.Operator) (value.Value, error) {
 	return queryValue(left.FollowedBy(right, int(a[2].Int())))
 }
 
+type rankFunction func(*textsearch.Query, *interrupt.Poller, textsearch.Vector, textsearch.Weights, int) float32
+
 // rankMatch implements ts_rank and ts_rank_cd, with or without weights before the vector and a normalization after the query.
-func rankMatch(a args, rank func(*textsearch.Query, textsearch.Vector, textsearch.Weights, int) float32) (_ value.Value, err error) {
+func rankMatch(ctx context.Context, a args, rank rankFunction) (_ value.Value, err error) {
 	weights, normalization := textsearch.DefaultWeights, 0
 	if a[0].Kind() == value.Array {
 		if weights, err = rankWeights(a[0]); err != nil {
@@ -225,7 +243,8 @@ func rankMatch(a args, rank func(*textsearch.Query, textsearch.Vector, textsearc
 		normalization = int(a[2].Int())
 	}
 	q, err := queryOf(a[1])
-	return value.NewFloatOf(value.Float4, float64(rank(q, tsvectorOf(a[0]), weights, normalization))), err
+	p := interrupt.NewPoller(ctx)
+	return value.NewFloatOf(value.Float4, float64(rank(q, &p, tsvectorOf(a[0]), weights, normalization))), err
 }
 
 // rankWeights converts the array of ts_rank. A negative weight means the default.

@@ -1,9 +1,11 @@
 package function
 
 import (
+	"context"
 	"slices"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/internal/jsonb"
 	"github.com/phantomdb/phantomdb/query/internal/textsearch"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -23,35 +25,41 @@ var documentSearchFunctions = func() (list []Scalar) {
 	return list
 }()
 
+type configuredCall func(*interrupt.Poller, *textsearch.Configuration, args) (value.Value, error)
+
 // withConfiguration returns two overloads of a function: for the default configuration, and with one as its first argument.
-func withConfiguration(name string, takes kind, result value.Kind, call func(*textsearch.Configuration, args) (value.Value, error)) []Scalar {
+func withConfiguration(name string, takes kind, result value.Kind, call configuredCall) []Scalar {
 	return []Scalar{
-		{Name: name, Args: takes, Result: result, call: func(a args) (value.Value, error) { return call(textsearch.English, a) }},
-		{Name: name, Args: slices.Concat(kind{text}, takes), Result: result, call: func(a args) (value.Value, error) {
+		{Name: name, Args: takes, Result: result, slowCall: func(ctx context.Context, a args) (value.Value, error) {
+			p := interrupt.NewPoller(ctx)
+			return call(&p, textsearch.English, a)
+		}},
+		{Name: name, Args: slices.Concat(kind{text}, takes), Result: result, slowCall: func(ctx context.Context, a args) (value.Value, error) {
 			c, err := textsearch.FindConfiguration(a[0].Text())
 			if err != nil {
 				return value.Value{}, err
 			}
-			return call(c, a[1:])
+			p := interrupt.NewPoller(ctx)
+			return call(&p, c, a[1:])
 		}},
 	}
 }
 
 // headline implements ts_headline(document, query [, options]). Of a json or a jsonb it replaces each string.
-func headline(c *textsearch.Configuration, a args) (value.Value, error) {
+func headline(p *interrupt.Poller, c *textsearch.Configuration, a args) (value.Value, error) {
 	q, err := queryOf(a[1])
 	if err != nil {
 		return value.Value{}, err
 	}
-	options, err := textsearch.ParseHeadlineOptions(optionalText(a, 2))
+	options, err := textsearch.ParseHeadlineOptions(p, optionalText(a, 2))
 	if err != nil {
 		return value.Value{}, err
 	}
 	if a[0].Kind() == text {
-		excerpt, err := c.Headline(a[0].Text(), q, options)
+		excerpt, err := c.Headline(p, a[0].Text(), q, options)
 		return value.NewText(excerpt), err
 	}
-	t, err := jsonb.Text(a[0].String()).MapStrings(func(s string) (string, error) { return c.Headline(s, q, options) })
+	t, err := jsonb.Text(a[0].String()).MapStrings(func(s string) (string, error) { return c.Headline(p, s, q, options) })
 	if err != nil || a[0].Kind() == value.JSON {
 		return value.NewJSON(string(t)), err
 	}
@@ -59,7 +67,7 @@ func headline(c *textsearch.Configuration, a args) (value.Value, error) {
 }
 
 // documentVector returns the tsvector of the strings in a json or a jsonb, or of the parts that the filter a[1] names.
-func documentVector(c *textsearch.Configuration, a args) (_ value.Value, err error) {
+func documentVector(p *interrupt.Poller, c *textsearch.Configuration, a args) (_ value.Value, err error) {
 	wanted := []jsonb.Type{jsonb.String}
 	if len(a) > 1 {
 		if wanted, err = filteredTypes(a[1].Document()); err != nil {
@@ -75,7 +83,7 @@ func documentVector(c *textsearch.Configuration, a args) (_ value.Value, err err
 	if err != nil {
 		return value.Value{}, err
 	}
-	return vectorValue(c.Vector(parts...))
+	return vectorValue(c.Vector(p, parts...))
 }
 
 // filterWords are the words of the filter of jsonb_to_tsvector.

@@ -136,6 +136,9 @@ func TimeToChar(v value.Value, format string, zone *time.Location) (value.Value,
 // formatByPatterns replaces each pattern of a format for times by its expansion. short says that FM precedes it. The result is
 // null for an empty format.
 func formatByPatterns(format string, expand func(word string, short bool) (string, error)) (value.Value, error) {
+	if err := checkFormatSize(format); err != nil {
+		return value.Value{}, err
+	}
 	if format == "" {
 		return value.Value{}, nil
 	}

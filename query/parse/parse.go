@@ -7,6 +7,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"github.com/phantomdb/phantomdb/query/internal/nesting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -22,13 +23,13 @@ func Parse(sql string) ([]*pgquery.RawStmt, error) {
 		return nil, sqlstate.New(sqlstate.SyntaxError, "syntax error at a zero byte").At(Position(sql, i))
 	}
 	if exceedsMaxDepth(sql) {
-		return nil, errDepth()
+		return nil, nesting.Syntax.Exceeded()
 	}
 	tree, err := grammar(sql)
 	if err != nil {
 		message, position := syntaxError(err)
 		if strings.HasPrefix(message, "memory exhausted") || strings.HasSuffix(message, "recursion depth") {
-			return nil, errDepth()
+			return nil, nesting.Syntax.Exceeded()
 		}
 		code := sqlstate.SyntaxError
 		if strings.HasPrefix(message, "frame ") { // an invalid window frame

@@ -45,7 +45,7 @@ func (a *arbiter) hasClasses(x *catalog.Index, list []*Expr) bool {
 // inferredKeys returns the keys that have the columns and expressions of an ON CONFLICT clause, by their position in
 // Table.Entries. Partial indexes are among them if the clause has a condition that implies theirs.
 func (b *binder) inferredKeys(t *catalog.Table, infer *pgquery.InferClause) (keys []int, err error) {
-	own, o := &binder{schema: b.schema, sql: b.sql}, new(optimizer) // a separate binder: b has the statement's parameters
+	own, o := &binder{ctx: b.ctx, schema: b.schema, sql: b.sql}, new(optimizer) // a separate binder: b has the statement's parameters
 	s := own.rowScope(t)
 	a, err := own.bindConflictTarget(t, s, infer)
 	if err != nil {

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"context"
 	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -181,11 +182,11 @@ func (b *binder) castArray(e *Expr, t value.Type, at int) (*Expr, error) {
 func mapElements(list *Expr, to value.Type, with func(item *Expr) *Expr) *Expr {
 	item := &Expr{Op: Column, Type: list.Type.ElementType(), At: list.At}
 	e := with(item)
-	f := function.Local(function.Scalar{Name: "elements", Args: []value.Kind{value.Array}, Result: value.Array}, func(a []value.Value) (value.Value, error) {
+	f := function.LocalContext(function.Scalar{Name: "elements", Args: []value.Kind{value.Array}, Result: value.Array}, func(ctx context.Context, a []value.Value) (value.Value, error) {
 		items := a[0].Elements()
 		for i, v := range items {
 			var err error
-			if items[i], err = e.applyTo(map[ID]value.Value{item.ID: v}); err != nil {
+			if items[i], err = e.applyTo(ctx, map[ID]value.Value{item.ID: v}); err != nil {
 				return value.Value{}, err
 			}
 		}
@@ -196,7 +197,7 @@ func mapElements(list *Expr, to value.Type, with func(item *Expr) *Expr) *Expr {
 
 // applyTo evaluates an expression with the given values of columns. It supports constants, columns and the operators
 // that Expr.Apply evaluates.
-func (e *Expr) applyTo(columns map[ID]value.Value) (value.Value, error) {
+func (e *Expr) applyTo(ctx context.Context, columns map[ID]value.Value) (value.Value, error) {
 	switch e.Op {
 	case Constant:
 		return e.Value, nil
@@ -206,11 +207,11 @@ func (e *Expr) applyTo(columns map[ID]value.Value) (value.Value, error) {
 	args := make([]value.Value, len(e.Args))
 	for i, a := range e.Args {
 		var err error
-		if args[i], err = a.applyTo(columns); err != nil {
+		if args[i], err = a.applyTo(ctx, columns); err != nil {
 			return value.Value{}, err
 		}
 	}
-	return e.Apply(args)
+	return e.ApplyContext(ctx, args)
 }
 
 // bindSubscripts binds subscripts or a slice of list: an array, a jsonb or a name. x has only subscripts.

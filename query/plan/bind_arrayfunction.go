@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"context"
 	"slices"
 	"strings"
 
@@ -230,8 +231,8 @@ func (b *binder) anyOfElements(name string, left, right *Expr, all bool, at int)
 		}
 		return b.callFunction(function.AnyTest(c.Test.String(), all), []*Expr{x, right}, at)
 	}
-	f := function.AnyOf(all, func(x, e value.Value) (value.Value, error) {
-		return c.applyTo(map[ID]value.Value{place.ID: x, item.ID: e})
+	f := function.AnyOfContext(all, func(ctx context.Context, x, e value.Value) (value.Value, error) {
+		return c.applyTo(ctx, map[ID]value.Value{place.ID: x, item.ID: e})
 	})
 	return &Expr{Op: Call, Type: boolean, Func: f, Args: []*Expr{x, right}, At: at}, nil
 }

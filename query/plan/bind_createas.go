@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"context"
+
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -11,6 +13,11 @@ import (
 // BindCreateAs binds a CREATE TABLE AS, CREATE MATERIALIZED VIEW or SELECT INTO. It returns the table, which has no
 // IDs and no distribution yet, and an INSERT that fills it. The INSERT is nil for WITH NO DATA.
 func BindCreateAs(schema *catalog.Schema, sql string, s *pgquery.CreateTableAsStmt, params []value.Type) (*catalog.Table, *pgquery.InsertStmt, error) {
+	return BindCreateAsContext(context.Background(), schema, sql, s, params)
+}
+
+// BindCreateAsContext is like BindCreateAs. It stops when ctx ends, and returns its error.
+func BindCreateAsContext(ctx context.Context, schema *catalog.Schema, sql string, s *pgquery.CreateTableAsStmt, params []value.Type) (*catalog.Table, *pgquery.InsertStmt, error) {
 	b := &binder{schema: schema, sql: sql}
 	into := s.Into
 	query := s.Query.GetSelectStmt()
@@ -24,12 +31,12 @@ func BindCreateAs(schema *catalog.Schema, sql string, s *pgquery.CreateTableAsSt
 	}
 	if s.Objtype == pgquery.ObjectType_OBJECT_MATVIEW {
 		t.View = &catalog.View{Materialized: true, Unfilled: into.SkipData}
-		if t.View.Query, _, _, err = bindViewQuery(schema, sql, s.Query, into.ColNames); err != nil {
+		if t.View.Query, _, _, err = bindViewQuery(ctx, schema, sql, s.Query, into.ColNames); err != nil {
 			return nil, nil, err
 		}
 		query = s.Query.GetSelectStmt()
 	}
-	q, err := Bind(schema, sql, query, params)
+	q, err := BindContext(ctx, schema, sql, query, params)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -44,7 +44,7 @@ func (b *binder) checkDomain(e *Expr, t *catalog.Type) (*Expr, error) {
 		if t.Domain.NotNull {
 			require(not(&Expr{Op: IsNull, Type: boolean, Args: []*Expr{e}}), value.Value{})
 		}
-		inner := &binder{schema: b.schema, last: b.last}
+		inner := &binder{ctx: b.ctx, schema: b.schema, last: b.last}
 		s, id := inner.domainScope(t.Domain)
 		for _, c := range slices.SortedFunc(slices.Values(t.Domain.Checks), func(a, b catalog.Check) int { return strings.Compare(a.Name, b.Name) }) {
 			condition, err := inner.storedCondition(s, c.Condition)
@@ -112,7 +112,7 @@ func (b *binder) addDomainConstraint(t *catalog.Type, con *pgquery.Constraint) e
 	default:
 		return sqlstate.New(sqlstate.SyntaxError, "only NOT NULL and CHECK constraints are possible for domains")
 	}
-	own := &binder{schema: b.schema, sql: b.sql} // the default may call functions of the session
+	own := &binder{ctx: b.ctx, schema: b.schema, sql: b.sql} // the default may call functions of the session
 	s, _ := own.domainScope(d)
 	if _, err := own.checkCondition(s, con.RawExpr); err != nil {
 		return err

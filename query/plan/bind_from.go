@@ -1,11 +1,13 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/nesting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 )
@@ -170,7 +172,7 @@ func (b *binder) join(s *scope, j *pgquery.JoinExpr) (Rel, []*source, error) {
 	if join.Lateral && j.Jointype != pgquery.JoinType_JOIN_INNER && j.Jointype != pgquery.JoinType_JOIN_LEFT {
 		return nil, nil, sqlstate.New(sqlstate.InvalidColumnReference, "invalid reference to FROM-clause entry: the combining JOIN type must be INNER or LEFT for a LATERAL reference")
 	}
-	if err := refuseDuplicates(all); err != nil {
+	if err := b.checkJoin(all); err != nil {
 		return nil, nil, err
 	}
 	rel := Rel(join)
@@ -205,6 +207,15 @@ func (b *binder) join(s *scope, j *pgquery.JoinExpr) (Rel, []*source, error) {
 func isLateral(left, right Rel) bool {
 	_, table := right.(*Scan)
 	return !table && outerColumns(right).intersects(outputs(left))
+}
+
+// checkJoin returns an error if a join of some sources has too many of them, or two with the same name.
+func (b *binder) checkJoin(list []*source) error {
+	b.nodes++
+	if err := cmp.Or(nesting.Joins.Check(len(list)), b.checkComplexity()); err != nil {
+		return err
+	}
+	return refuseDuplicates(list)
 }
 
 // refuseDuplicates returns an error if two sources have the same name, unless they are tables of different schemas.

@@ -29,7 +29,7 @@ func (b *binder) bindGenerations(t *catalog.Table) error {
 		t.Columns[g.column].Generated = "null" // so that the others cannot refer to it
 	}
 	for _, g := range b.generations {
-		c, own := &t.Columns[g.column], &binder{schema: b.schema, sql: b.sql}
+		c, own := &t.Columns[g.column], &binder{ctx: b.ctx, schema: b.schema, sql: b.sql}
 		s := own.rowScope(t)
 		e, err := own.generationExpr(s, g.expr, c)
 		if err != nil {

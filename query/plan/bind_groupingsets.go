@@ -7,6 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -23,6 +24,10 @@ func hasGroupingSets(s *pgquery.SelectStmt) bool {
 	return slices.ContainsFunc(s.GroupClause, func(n *pgquery.Node) bool { return n.GetGroupingSet() != nil })
 }
 
+func errTooManySets() error {
+	return sqlstate.New(sqlstate.ProgramLimit, "too many grouping sets present (maximum %d)", maxGroupingSets)
+}
+
 // expandGroupingSets rewrites a query with grouping sets as a query over the UNION ALL of one query for each set.
 func (b *binder) expandGroupingSets(s *pgquery.SelectStmt) (*pgquery.SelectStmt, error) {
 	sets := [][]*pgquery.Node{nil}
@@ -31,13 +36,14 @@ func (b *binder) expandGroupingSets(s *pgquery.SelectStmt) (*pgquery.SelectStmt,
 		if err != nil {
 			return nil, err
 		}
-		if sets = crossSets(sets, next); len(sets) > maxGroupingSets {
-			return nil, sqlstate.New(sqlstate.ProgramLimit, "too many grouping sets present (maximum %d)", maxGroupingSets)
+		if len(sets)*len(next) > maxGroupingSets {
+			return nil, errTooManySets()
 		}
+		sets = b.crossSets(sets, next)
 	}
 	var all []*pgquery.Node
 	for _, set := range sets {
-		all = addNodes(all, set)
+		all = b.addNodes(all, set)
 	}
 	const name = "grouping sets"
 	plain := &pgquery.SelectStmt{Op: pgquery.SetOperation_SETOP_NONE, LimitCount: s.LimitCount, LimitOffset: s.LimitOffset, LimitOption: s.LimitOption}
@@ -49,6 +55,7 @@ func (b *binder) expandGroupingSets(s *pgquery.SelectStmt) (*pgquery.SelectStmt,
 		return pgquery.MakeColumnRefNode([]*pgquery.Node{pgquery.MakeStrNode(name), column(i)}, 0)
 	}
 	addColumn := func(n *pgquery.Node) *pgquery.Node {
+		interrupt.Check(b.ctx)
 		if i := slices.IndexFunc(one.TargetList, func(t *pgquery.Node) bool { return sameNode(t.GetResTarget().Val, n) }); i >= len(s.TargetList) {
 			return reference(i)
 		}
@@ -159,12 +166,14 @@ type groupingSet struct {
 func (b *binder) unionOfSets(of *pgquery.SelectStmt, all []*pgquery.Node, sets [][]*pgquery.Node) (union *pgquery.SelectStmt) {
 	var distinct map[*pgquery.SelectStmt][]*pgquery.Node
 	if of.GroupDistinct {
-		distinct, sets = map[*pgquery.SelectStmt][]*pgquery.Node{}, distinctSets(sets)
+		distinct, sets = map[*pgquery.SelectStmt][]*pgquery.Node{}, b.distinctSets(sets)
 	}
 	for _, set := range sets {
+		interrupt.Check(b.ctx)
 		next := proto.Clone(of).(*pgquery.SelectStmt) //nolint:forcetypeassert // a clone has the type
 		next.GroupClause, next.GroupDistinct = set, false
 		in := func(n *pgquery.Node) bool {
+			interrupt.Check(b.ctx)
 			return slices.ContainsFunc(set, func(m *pgquery.Node) bool { return sameNode(n, m) })
 		}
 		if b.absentGroups == nil {
@@ -190,6 +199,9 @@ func (b *binder) groupingSets(n *pgquery.Node) (sets [][]*pgquery.Node, err erro
 	case pgquery.GroupingSetKind_GROUPING_SET_EMPTY:
 		return [][]*pgquery.Node{nil}, nil
 	case pgquery.GroupingSetKind_GROUPING_SET_ROLLUP:
+		if len(g.Content) >= maxGroupingSets {
+			return nil, errTooManySets()
+		}
 		for i := len(g.Content); i >= 0; i-- {
 			var set []*pgquery.Node
 			for _, item := range g.Content[:i] {
@@ -216,7 +228,9 @@ func (b *binder) groupingSets(n *pgquery.Node) (sets [][]*pgquery.Node, err erro
 			if err != nil {
 				return nil, err
 			}
-			sets = append(sets, more...)
+			if sets = append(sets, more...); len(sets) > maxGroupingSets {
+				return nil, errTooManySets()
+			}
 		}
 	default:
 		return nil, b.unsupported(n, "this kind of grouping set")
@@ -237,18 +251,19 @@ func itemsOf(n *pgquery.Node) []*pgquery.Node {
 }
 
 // crossSets returns the cross product of two lists of grouping sets: the union of each pair.
-func crossSets(a, b [][]*pgquery.Node) (all [][]*pgquery.Node) {
-	for _, x := range a {
-		for _, y := range b {
-			all = append(all, addNodes(slices.Clone(x), y))
+func (b *binder) crossSets(left, right [][]*pgquery.Node) (all [][]*pgquery.Node) {
+	for _, x := range left {
+		for _, y := range right {
+			all = append(all, b.addNodes(slices.Clone(x), y))
 		}
 	}
 	return all
 }
 
 // addNodes appends the nodes that a list does not have.
-func addNodes(list, more []*pgquery.Node) []*pgquery.Node {
+func (b *binder) addNodes(list, more []*pgquery.Node) []*pgquery.Node {
 	for _, n := range more {
+		interrupt.Check(b.ctx)
 		if !slices.ContainsFunc(list, func(m *pgquery.Node) bool { return sameNode(n, m) }) {
 			list = append(list, n)
 		}
@@ -257,10 +272,10 @@ func addNodes(list, more []*pgquery.Node) []*pgquery.Node {
 }
 
 // distinctSets removes sets that occur again, in any order.
-func distinctSets(sets [][]*pgquery.Node) (all [][]*pgquery.Node) {
+func (b *binder) distinctSets(sets [][]*pgquery.Node) (all [][]*pgquery.Node) {
 	for _, set := range sets {
 		if !slices.ContainsFunc(all, func(o []*pgquery.Node) bool {
-			return len(o) == len(set) && len(addNodes(slices.Clone(o), set)) == len(o)
+			return len(o) == len(set) && len(b.addNodes(slices.Clone(o), set)) == len(o)
 		}) {
 			all = append(all, set)
 		}

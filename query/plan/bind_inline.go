@@ -23,7 +23,7 @@ func (b *binder) inline(f *catalog.Function, args []*Expr, stored bool) *Expr {
 	if body == nil || !stored && !f.SetsOnlyPath() || len(b.inlined) >= maxInlineDepth || slices.Contains(b.inlined, f.Key()) || slices.ContainsFunc(args, isVolatile) || slices.ContainsFunc(args, containsSubquery) {
 		return nil
 	}
-	inner := &binder{schema: b.schema, last: b.last, inlined: append(slices.Clip(b.inlined), f.Key())}
+	inner := &binder{ctx: b.ctx, schema: b.schema, last: b.last, inlined: append(slices.Clip(b.inlined), f.Key())}
 	s := &scope{sources: []*source{{name: f.Name}}, place: "functions"}
 	if stored || len(f.Settings) > 0 {
 		inner.schema = b.schema.WithSearchPath(f.InlinePath(), "")
@@ -38,6 +38,7 @@ func (b *binder) inline(f *catalog.Function, args []*Expr, stored bool) *Expr {
 		s.sources[0].columns = append(s.sources[0].columns, namedColumn{name: a.Name, id: id, typ: a.Type})
 	}
 	e, err := inner.expr(s, body)
+	b.nodes += inner.nodes // functions that call each other several times grow exponentially
 	if err == nil {
 		e, err = inner.assign(e, &catalog.Column{Type: f.Result})
 	}

@@ -372,7 +372,7 @@ func (b *binder) defaultOrNull(c *catalog.Column) (*Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	inner := &binder{schema: b.schema.WithoutSearchPath(), storedDefault: true, params: b.params, facts: b.facts, ownParams: b.ownParams, last: b.last, inlined: b.inlined}
+	inner := &binder{ctx: b.ctx, schema: b.schema.WithoutSearchPath(), storedDefault: true, params: b.params, facts: b.facts, ownParams: b.ownParams, last: b.last, inlined: b.inlined}
 	e, err := inner.expr(&scope{}, n)
 	b.params, b.facts, b.ownParams, b.last = inner.params, inner.facts, inner.ownParams, inner.last
 	b.procedures, b.needs = b.procedures || inner.procedures, append(b.needs, inner.needs...)

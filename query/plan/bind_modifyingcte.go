@@ -24,7 +24,7 @@ func (b *binder) bindModifyingCTE(w *pgquery.WithClause, i int) (*pgquery.WithCl
 		known = b.params[:b.ownParams]
 	}
 	n := ChangingWithQuery(w, i)
-	own := &binder{schema: b.schema, sql: b.sql, params: slices.Clone(known), returned: b.returned, partial: true}
+	own := &binder{ctx: b.ctx, schema: b.schema, sql: b.sql, params: slices.Clone(known), returned: b.returned, partial: true}
 	var c *Change
 	var err error
 	switch {

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"unicode/utf8"
@@ -8,6 +9,8 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
+	"github.com/phantomdb/phantomdb/query/internal/nesting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -15,7 +18,6 @@ import (
 
 // Limits on the complexity of a statement.
 const (
-	maxDepth   = 500     // nested queries and expressions
 	maxColumns = 1_664   // columns of a result
 	maxNodes   = 100_000 // bound expressions and queries, in addition to one for each byte of the statement
 )
@@ -82,13 +84,36 @@ type Output struct {
 // Bind binds a SELECT or VALUES statement. params are the parameter types that are known; the context determines
 // the others. returned are the results of subqueries that ran before, which ResultPlaceholder represents in the syntax tree.
 func Bind(schema *catalog.Schema, sql string, s *pgquery.SelectStmt, params []value.Type, returned ...SubqueryResult) (*Query, error) {
-	return bind(schema, sql, s, params, returned, false)
+	return bind(context.Background(), schema, sql, s, params, returned, false)
+}
+
+// BindContext is like Bind. It stops when ctx ends, and returns its error.
+func BindContext(ctx context.Context, schema *catalog.Schema, sql string, s *pgquery.SelectStmt, params []value.Type, returned ...SubqueryResult) (*Query, error) {
+	return bind(ctx, schema, sql, s, params, returned, false)
+}
+
+// BindChange is BindInsert, BindUpdate, BindDelete or BindMerge, by the type of n. It stops when ctx ends, and returns its error.
+func BindChange(ctx context.Context, schema *catalog.Schema, sql string, n *pgquery.Node, params []value.Type, returned ...SubqueryResult) (_ *Change, err error) {
+	defer interrupt.Catch(&err)
+	b := &binder{ctx: ctx, schema: schema, sql: sql, params: slices.Clone(params), returned: returned}
+	switch {
+	case n.GetInsertStmt() != nil:
+		return b.bindInsert(n.GetInsertStmt())
+	case n.GetUpdateStmt() != nil:
+		return b.bindUpdate(n.GetUpdateStmt())
+	case n.GetDeleteStmt() != nil:
+		return b.bindDelete(n.GetDeleteStmt())
+	case n.GetMergeStmt() != nil:
+		return b.bindMerge(n.GetMergeStmt())
+	}
+	return nil, b.unsupported(n, "this kind of change")
 }
 
 // bind binds a SELECT. within says that it is a part of another statement, which determines the types of
 // unknown literals.
-func bind(schema *catalog.Schema, sql string, s *pgquery.SelectStmt, params []value.Type, returned []SubqueryResult, within bool) (*Query, error) {
-	b := &binder{schema: schema, sql: sql, params: slices.Clone(params), returned: returned, outermost: true, keepUnknown: within}
+func bind(ctx context.Context, schema *catalog.Schema, sql string, s *pgquery.SelectStmt, params []value.Type, returned []SubqueryResult, within bool) (_ *Query, err error) {
+	defer interrupt.Catch(&err)
+	b := &binder{ctx: ctx, schema: schema, sql: sql, params: slices.Clone(params), returned: returned, outermost: true, keepUnknown: within}
 	rel, out, err := b.query(nil, s)
 	if err != nil {
 		return nil, err
@@ -131,6 +156,7 @@ func (b *binder) parameterTypes() ([]value.Type, error) {
 
 // A binder binds one statement: it resolves names and types in the syntax tree, and builds the plan.
 type binder struct {
+	ctx    context.Context //nolint:containedctx // it lives for one call; nil: binding cannot be canceled
 	schema *catalog.Schema
 	sql    string
 	params []value.Type
@@ -216,6 +242,7 @@ type binder struct {
 
 // newID allocates the next column ID of the plan.
 func (b *binder) newID() ID {
+	interrupt.Check(b.ctx)
 	b.last++
 	return b.last
 }
@@ -239,6 +266,7 @@ func (b *binder) positionOf(location int32) int {
 // enter counts one more level of nesting and one more bound expression or query, and fails if a limit is exceeded. CTEs
 // count at each reference.
 func (b *binder) enter() error {
+	interrupt.Check(b.ctx)
 	b.depth++
 	b.nodes++
 	return b.checkComplexity()
@@ -250,8 +278,8 @@ func (b *binder) maxNodes() int { return maxNodes + len(b.sql) }
 
 // checkComplexity returns an error if the statement exceeds a limit.
 func (b *binder) checkComplexity() error {
-	if b.depth > maxDepth {
-		return sqlstate.New(sqlstate.StatementTooComplex, "statement is too complex").With(fmt.Sprintf("It has more than %d levels.", maxDepth), "")
+	if err := nesting.Query.Check(b.depth); err != nil {
+		return err
 	}
 	if most := b.maxNodes(); b.nodes > most {
 		return sqlstate.New(sqlstate.StatementTooComplex, "statement is too complex").

@@ -6,6 +6,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"github.com/phantomdb/phantomdb/query/internal/nesting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -160,6 +161,9 @@ func (b *binder) compareRows(x *pgquery.A_Expr, name string) (*pgquery.Node, err
 	case "<>", "!=":
 		return each(pgquery.BoolExprType_OR_EXPR), nil
 	case "<", ">", "<=", ">=":
+		if err := nesting.Query.Check(len(left)); err != nil { // each field adds levels
+			return nil, err
+		}
 		return rowInequalityNode(name, left, right, x.Location), nil
 	}
 	return nil, sqlstate.New(sqlstate.FeatureNotSupported, "could not determine interpretation of row comparison operator %s", name).At(b.positionOf(x.Location))

@@ -235,7 +235,7 @@ func (b *binder) fromAll(s *scope, list []*pgquery.Node) (Rel, error) {
 			rel = next
 			continue
 		}
-		if err := refuseDuplicates(s.sources); err != nil {
+		if err := b.checkJoin(s.sources); err != nil {
 			return nil, err
 		}
 		rel = &Join{Left: rel, Right: next, Lateral: isLateral(rel, next)}

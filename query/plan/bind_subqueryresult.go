@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"context"
+
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -16,7 +18,7 @@ type SubqueryResult struct {
 // BindSubquery binds a subquery that runs before the statement. Its columns keep the types that the statement
 // needs: a char(n) is not padded, and an untyped literal has the kind Null.
 func BindSubquery(schema *catalog.Schema, sql string, s *pgquery.SelectStmt, params []value.Type, returned ...SubqueryResult) (*Query, error) {
-	return bind(schema, sql, s, params, returned, true)
+	return bind(context.Background(), schema, sql, s, params, returned, true)
 }
 
 // ResultPlaceholder returns the syntax tree that represents the n-th result, from 1, that Bind gets. No SQL

@@ -7,6 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/nesting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -176,7 +177,14 @@ func (b *binder) omittedArgument(of *catalog.Function, place int, p catalog.Para
 	if slices.Contains(outer, key) {
 		return nil, sqlstate.New(sqlstate.StatementTooComplex, "stack depth limit exceeded").With("A default of "+of.Kind()+" "+of.Name+" depends on itself.", "")
 	}
+	if err := nesting.Calls.Check(len(outer) + 1); err != nil {
+		return nil, err
+	}
 	b.inlined = append(slices.Clip(outer), key)
 	defer func() { b.inlined = outer }()
-	return b.defaultOrNull(&catalog.Column{Name: p.Name, Type: p.Type, Default: p.Default})
+	e, err := b.defaultOrNull(&catalog.Column{Name: p.Name, Type: p.Type, Default: p.Default})
+	if err != nil {
+		return nil, err
+	}
+	return e, b.countCopies(e, 1) // a default can call functions with defaults
 }

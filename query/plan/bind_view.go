@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"context"
 	"slices"
 	"strconv"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -84,12 +86,17 @@ func parseQuery(text string) (*pgquery.SelectStmt, error) {
 
 // BindCreateView binds a CREATE VIEW. It returns the view, which has no IDs yet, or the next definition of the one that it replaces.
 func BindCreateView(schema *catalog.Schema, sql string, s *pgquery.ViewStmt) (t *catalog.Table, err error) {
+	return BindCreateViewContext(context.Background(), schema, sql, s)
+}
+
+// BindCreateViewContext is like BindCreateView. It stops when ctx ends, and returns its error.
+func BindCreateViewContext(ctx context.Context, schema *catalog.Schema, sql string, s *pgquery.ViewStmt) (t *catalog.Table, err error) {
 	b := &binder{schema: schema, sql: sql}
 	view, err := viewOptions(s)
 	if err != nil {
 		return nil, err
 	}
-	query, columns, temporary, err := bindViewQuery(schema, sql, s.Query, s.Aliases)
+	query, columns, temporary, err := bindViewQuery(ctx, schema, sql, s.Query, s.Aliases)
 	if err != nil {
 		return nil, err
 	}
@@ -166,9 +173,10 @@ func optionWord(o *pgquery.DefElem) string {
 }
 
 // bindViewQuery binds the query of a new view. It returns the text to store, the columns, and whether the query reads temporary tables.
-func bindViewQuery(schema *catalog.Schema, sql string, n *pgquery.Node, aliases []*pgquery.Node) (text string, columns []catalog.Column, temporary bool, err error) {
+func bindViewQuery(ctx context.Context, schema *catalog.Schema, sql string, n *pgquery.Node, aliases []*pgquery.Node) (text string, columns []catalog.Column, temporary bool, err error) {
+	defer interrupt.Catch(&err)
 	s := n.GetSelectStmt()
-	b := &binder{schema: schema, sql: sql, outermost: true, names: newResolvedNames()}
+	b := &binder{ctx: ctx, schema: schema, sql: sql, outermost: true, names: newResolvedNames()}
 	_, out, err := b.query(nil, s)
 	switch {
 	case err != nil:

@@ -7,6 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -379,6 +380,7 @@ func (w *windowCollector) addWindows(b *binder, rel Rel) Rel {
 		if isCheapConstant(e) || e.Op == Column && own.has(e.ID) {
 			return e
 		}
+		interrupt.Check(b.ctx)
 		at := slices.IndexFunc(before.Columns, func(c Computed) bool {
 			return c.Expr.Same(e) && (!isVolatile(e) || slices.Contains(keys, e) && slices.Contains(keys, c.Expr))
 		})
@@ -395,6 +397,7 @@ func (w *windowCollector) addWindows(b *binder, rel Rel) Rel {
 	var sorted []Key
 	same := b.repeated == 0 // whether the present order is reproducible at each reference of a CTE
 	for _, d := range w.all {
+		interrupt.Check(b.ctx)
 		var order []Key
 		for _, e := range d.by {
 			order = append(order, Key{Expr: e})

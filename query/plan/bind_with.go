@@ -6,6 +6,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
@@ -38,9 +39,11 @@ func (b *binder) dependencyOrder(w *pgquery.WithClause) (order []int, err error)
 	}
 	names := make([]map[string]bool, len(w.Ctes))
 	for i, n := range w.Ctes {
+		interrupt.Check(b.ctx)
 		names[i] = referencedCTEs(w, n.GetCommonTableExpr())
 	}
 	for len(pending) > 0 {
+		interrupt.Check(b.ctx)
 		ready := slices.IndexFunc(pending, func(i int) bool { return len(names[i]) == 0 })
 		switch {
 		case ready < 0:

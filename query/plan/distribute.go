@@ -1,11 +1,13 @@
 package plan
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -86,8 +88,12 @@ func Distribute(q *Query, rows func(Rel) float64) *Query { return JoinOptions{}.
 
 // Distribute is like the function Distribute, with join options.
 func (j JoinOptions) Distribute(q *Query, rows func(Rel) float64) *Query {
+	return j.distribute(context.Background(), q, rows)
+}
+
+func (j JoinOptions) distribute(ctx context.Context, q *Query, rows func(Rel) float64) *Query {
 	c := *q
-	d := &distributor{lastID: q.Last, params: len(q.Params), rows: rows, joins: j}
+	d := &distributor{ctx: ctx, lastID: q.Last, params: len(q.Params), rows: rows, joins: j}
 	if rows != nil {
 		d.costs, d.reduced = map[Rel]float64{}, map[*Join]bool{}
 	}
@@ -102,6 +108,7 @@ func (j JoinOptions) Distribute(q *Query, rows func(Rel) float64) *Query {
 // A distributor distributes one plan. The methods for operators return either an operator that runs in one
 // place, or a fragment.
 type distributor struct {
+	ctx    context.Context //nolint:containedctx // it lives for one call
 	lastID ID
 	params int
 	rows   func(Rel) float64
@@ -137,6 +144,7 @@ func (d *distributor) gather(s *fragment) Rel {
 
 // distribute distributes an operator. It returns an operator that runs in one place, or else a fragment.
 func (d *distributor) distribute(r Rel) (Rel, *fragment) {
+	interrupt.Check(d.ctx)
 	switch r := r.(type) {
 	case *Scan:
 		s := &fragment{Gather: Gather{Input: r, Group: r.Table.Group}, partitionedBy: make([]columnSet, len(r.Table.Shard))}

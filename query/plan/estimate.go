@@ -1,10 +1,12 @@
 package plan
 
 import (
+	"context"
 	"math"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -30,6 +32,7 @@ const (
 
 // An Estimator estimates the cardinality of operators. It is not safe for concurrent use.
 type Estimator struct {
+	ctx   context.Context //nolint:containedctx // of the statement that is being planned; may be nil
 	known *OptimizerInput
 	rows  map[Rel]float64
 	// stats are the statistics of columns by their ID.
@@ -74,6 +77,7 @@ func (e *Estimator) Rows(r Rel) float64 {
 	if n, ok := e.rows[r]; ok {
 		return n
 	}
+	interrupt.Check(e.ctx)
 	n := e.estimate(r)
 	e.rows[r] = n
 	return n
@@ -460,6 +464,7 @@ func (e *Estimator) sampledSelectivity(c *Expr) (float64, bool) {
 		return 0, false
 	}
 	holds := func(v value.Value) bool {
+		interrupt.Check(e.ctx)
 		by := map[ID]*Expr{id: {Op: Constant, Type: value.Type{Kind: v.Kind()}, Value: v}}
 		return isBoolConstant(foldDeep(substitute(c, by)), true)
 	}

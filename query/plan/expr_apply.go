@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"context"
+
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -8,6 +10,11 @@ import (
 // Apply computes an expression from the values of its arguments. It does not support operators that evaluate
 // arguments conditionally, such as AND, OR, CASE and COALESCE, nor subqueries.
 func (e *Expr) Apply(args []value.Value) (value.Value, error) {
+	return e.ApplyContext(context.Background(), args)
+}
+
+// ApplyContext is like Apply. A call that takes long stops when ctx ends, and returns its error.
+func (e *Expr) ApplyContext(ctx context.Context, args []value.Value) (value.Value, error) {
 	switch e.Op {
 	case IsNull:
 		return value.NewBool(args[0].IsNull()), nil
@@ -15,7 +22,7 @@ func (e *Expr) Apply(args []value.Value) (value.Value, error) {
 		a, b := args[0], args[1]
 		return value.NewBool(a.IsNull() != b.IsNull() || !a.IsNull() && value.Compare(a, b) != 0), nil
 	case Call:
-		return e.Func.Call(args)
+		return e.Func.CallContext(ctx, args)
 	case Cast:
 		return value.Cast(args[0], e.Type)
 	case Assign:

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 )
 
 // A leafSet is a set of leaves, as a bitmap.
@@ -281,6 +282,7 @@ func (g *joinGraph) locateRows(l *joinLeaf, s *Scan) {
 
 // cardinality returns the estimated rows of the join of some leaves. It does not depend on their order.
 func (g *joinGraph) cardinality(of leafSet) float64 {
+	interrupt.Check(g.ctx)
 	rows := 1.0
 	for i := range g.leaves {
 		if of&(1<<i) != 0 {

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math/bits"
 	"slices"
+
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 )
 
 const (
@@ -24,6 +26,7 @@ type joinConsumer struct {
 
 // orderJoins reorders adjacent inner joins so that the estimated cost is lowest.
 func (o *optimizer) orderJoins(r Rel) Rel {
+	interrupt.Check(o.ctx)
 	above := o.consumer
 	o.consumer = joinConsumer{}
 	if j, ok := r.(*Join); ok && j.isReorderable() {

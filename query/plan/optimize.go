@@ -1,8 +1,10 @@
 package plan
 
 import (
+	"context"
 	"slices"
 
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -12,8 +14,23 @@ import (
 //
 // The returned query shares operators with q. Operators are immutable, so plans can be cached and executed
 // concurrently.
-func Optimize(q *Query, k *OptimizerInput) *Query {
-	o := &optimizer{lastID: q.Last, estimator: NewEstimator(k)}
+func Optimize(q *Query, k *OptimizerInput) *Query { return optimize(context.Background(), q, k) }
+
+// Plan calls Optimize and then Distribute, and returns the result of each. It stops when ctx ends, and returns its error.
+func (j JoinOptions) Plan(ctx context.Context, q *Query, k *OptimizerInput) (optimized, distributed *Query, err error) {
+	defer interrupt.Catch(&err)
+	var rows func(Rel) float64
+	if len(k.Tables) > 0 {
+		e := NewEstimator(k)
+		e.ctx, rows = ctx, e.Rows
+	}
+	optimized = optimize(ctx, q, k)
+	return optimized, j.distribute(ctx, optimized, rows), nil
+}
+
+func optimize(ctx context.Context, q *Query, k *OptimizerInput) *Query {
+	o := &optimizer{ctx: ctx, lastID: q.Last, estimator: NewEstimator(k)}
+	o.estimator.ctx = ctx
 	c := *q
 	c.Columns = slices.Clone(q.Columns)
 	simplify := func() {
@@ -27,7 +44,7 @@ func Optimize(q *Query, k *OptimizerInput) *Query {
 	c.Rel = o.unnestAndPush(c.Rel)
 	o.secondPass = true // for the joins that replace subqueries
 	simplify()
-	c.Rel = o.orderJoins(PushDown(c.Rel))
+	c.Rel = o.orderJoins(o.pushDown(c.Rel))
 	var need columnSet
 	for _, out := range c.Columns {
 		need.add(out.ID)
@@ -38,6 +55,7 @@ func Optimize(q *Query, k *OptimizerInput) *Query {
 
 // An optimizer optimizes one query.
 type optimizer struct {
+	ctx    context.Context //nolint:containedctx // it lives for one call; may be nil
 	lastID ID
 	// aliases maps columns that were copies of another column to that column. 0 means that a column is not a copy.
 	aliases   []ID
@@ -45,12 +63,15 @@ type optimizer struct {
 	consumer  joinConsumer // for the next call of orderJoins
 	// copied counts the operators that occur a second time in the plan.
 	copied int
+	// subqueryJoins counts the correlated subqueries that it has tried to turn into joins.
+	subqueryJoins int
 	// secondPass says that subqueries have been optimized.
 	secondPass bool
 }
 
 // newID allocates the next column ID of the plan.
 func (o *optimizer) newID() ID {
+	interrupt.Check(o.ctx)
 	o.lastID++
 	return o.lastID
 }
@@ -68,8 +89,10 @@ func (o *optimizer) unnestAndPush(r Rel) Rel {
 	if o.secondPass {
 		return r
 	}
-	return PushDown(o.unnest(PushDown(r)))
+	return o.pushDown(o.unnest(o.pushDown(r)))
 }
+
+func (o *optimizer) pushDown(r Rel) Rel { return push(o.ctx, r, nil, nil) }
 
 // columnRef returns an expression that refers to a column.
 func columnRef(id ID, t value.Type) *Expr { return &Expr{Op: Column, Type: t, ID: id} }

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"context"
 	"fmt"
 	"math"
 	"slices"
@@ -111,11 +112,11 @@ func (r *ProjectSet) definedColumns() (s columnSet) {
 }
 
 // push pushes the conditions that refer only to the input below the operator.
-func (r *ProjectSet) push(conds []*Expr, full columnSet) Rel {
+func (r *ProjectSet) push(ctx context.Context, conds []*Expr, full columnSet) Rel {
 	made := r.definedColumns()
 	below, above := splitConditions(conds, func(refs columnSet) bool { return !refs.intersects(made) })
 	c := *r
-	c.Input = push(r.Input, below, full)
+	c.Input = push(ctx, r.Input, below, full)
 	return addFilter(&c, above)
 }
 

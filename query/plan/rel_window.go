@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"context"
 	"fmt"
 	"math"
 	"slices"
@@ -163,7 +164,7 @@ func (r *Window) partitionColumns() (s columnSet) {
 
 // push pushes the conditions that use only partition columns below the operator, and puts the others in a filter
 // above it. Rows with a null in one of the columns full may be left out.
-func (r *Window) push(conds []*Expr, full columnSet) Rel {
+func (r *Window) push(ctx context.Context, conds []*Expr, full columnSet) Rel {
 	by := r.partitionColumns()
 	others := outputs(r)
 	for i := range others {
@@ -173,7 +174,7 @@ func (r *Window) push(conds []*Expr, full columnSet) Rel {
 	}
 	below, above := splitConditions(conds, func(refs columnSet) bool { return !refs.intersects(others) })
 	c := *r
-	c.Input = push(r.Input, below, full.intersect(by))
+	c.Input = push(ctx, r.Input, below, full.intersect(by))
 	return addFilter(&c, above)
 }
 

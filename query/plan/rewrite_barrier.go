@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"context"
 	"math"
 	"slices"
 
@@ -27,7 +28,7 @@ func (r *Limit) isBarrier() bool {
 
 // push leaves conditions above a limit, except the leakproof ones above a barrier. Those on outer columns stay too: decorrelation
 // would remove the barrier to reach them.
-func (r *Limit) push(conds []*Expr) Rel {
+func (r *Limit) push(ctx context.Context, conds []*Expr) Rel {
 	var below, above []*Expr
 	for _, c := range conds {
 		if r.isBarrier() && isLeakproof(c) && references(c).isSubsetOf(outputs(r.Input)) {
@@ -36,7 +37,7 @@ func (r *Limit) push(conds []*Expr) Rel {
 			above = append(above, c)
 		}
 	}
-	return addFilter(&Limit{push(r.Input, below, nil), r.Count, r.Offset}, above)
+	return addFilter(&Limit{push(ctx, r.Input, below, nil), r.Count, r.Offset}, above)
 }
 
 // isLeakproof reports whether an expression tells nothing about a row but its result: it has no effect, and no value makes it fail.

@@ -3,14 +3,19 @@ package plan
 import (
 	"slices"
 
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // maxSame is how many parts of an AND or OR are checked for duplicates.
 const maxSame = 32
 
+// maxFactored is the most conditions in the first part of an OR for which it is factored. Each takes a pass over the other parts.
+const maxFactored = 128
+
 // fold evaluates an expression whose arguments are constant, and simplifies others. The arguments must be folded
-// already. An expression that fails stays as it is, because it may never be evaluated.
+// already. An expression that fails stays as it is, because it may never be evaluated. So does a call that takes long:
+// the executor computes it once per run, and can cancel it.
 func fold(e *Expr) *Expr {
 	switch e.Op {
 	case Constant, Column, Param, Now, Exists, Scalar, AnyOf, AllOf:
@@ -51,7 +56,7 @@ func fold(e *Expr) *Expr {
 		for i, a := range e.Args {
 			args[i] = a.Value
 		}
-		if v, err := e.Apply(args); err == nil {
+		if v, err := e.ApplyContext(interrupt.Expired, args); err == nil {
 			return constantFor(e, v)
 		}
 	}
@@ -199,7 +204,11 @@ func containsSame(list []*Expr, e *Expr) bool {
 // and (b or c), which shows that tables are joined by a.
 func factorOr(e *Expr, list []*Expr) *Expr {
 	var all []*Expr
-	for _, c := range conjuncts(list[0]) {
+	first := conjuncts(list[0])
+	if len(first) > maxFactored {
+		first = nil
+	}
+	for _, c := range first {
 		if !slices.ContainsFunc(list[1:], func(o *Expr) bool { return !containsSame(conjuncts(o), c) }) {
 			all = append(all, c)
 		}

@@ -1,6 +1,11 @@
 package plan
 
-import "slices"
+import (
+	"context"
+	"slices"
+
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
+)
 
 // maxPushedExprNodes bounds the size of conditions that grow when they are pushed through projections.
 const maxPushedExprNodes = 200
@@ -8,15 +13,16 @@ const maxPushedExprNodes = 200
 // PushDown pushes conditions down: into join conditions, to one side of a join, and below projections and
 // aggregates. It turns outer joins into inner ones if conditions above reject their null rows. The result of the
 // query is the same, but it may report another one of several errors.
-func PushDown(r Rel) Rel { return push(r, nil, nil) }
+func PushDown(r Rel) Rel { return push(context.Background(), r, nil, nil) }
 
 // push returns r filtered by conds, with each condition as far down as it can go. full are the null-rejected columns:
 // operators above discard rows with a null in one of them, so the result may omit such rows.
-func push(r Rel, conds []*Expr, full columnSet) Rel {
+func push(ctx context.Context, r Rel, conds []*Expr, full columnSet) Rel {
+	interrupt.Check(ctx)
 	switch r := r.(type) {
 	case *Filter:
 		stay, own := splitVolatile(conjuncts(r.Cond))
-		return addFilter(push(r.Input, append(slices.Clip(own), conds...), full), stay)
+		return addFilter(push(ctx, r.Input, append(slices.Clip(own), conds...), full), stay)
 	case *Project:
 		below, above := r.splitPushable(conds)
 		for _, c := range r.Columns {
@@ -24,9 +30,9 @@ func push(r Rel, conds []*Expr, full columnSet) Rel {
 				full = unionOf(full, nullPropagating(c.Expr))
 			}
 		}
-		return addFilter(&Project{push(r.Input, below, full), r.Columns}, above)
+		return addFilter(&Project{push(ctx, r.Input, below, full), r.Columns}, above)
 	case *Join:
-		return r.push(conds, full)
+		return r.push(ctx, conds, full)
 	case *Aggregate:
 		// Conditions on grouping columns can be tested before grouping.
 		var made columnSet
@@ -39,19 +45,19 @@ func push(r Rel, conds []*Expr, full columnSet) Rel {
 		} else {
 			below, conds = splitConditions(conds, func(refs columnSet) bool { return !refs.intersects(made) })
 		}
-		return addFilter(&Aggregate{push(r.Input, below, full), r.Group, r.Aggs, r.One}, conds)
+		return addFilter(&Aggregate{push(ctx, r.Input, below, full), r.Group, r.Aggs, r.One}, conds)
 	case *Sort:
-		return &Sort{push(r.Input, conds, full), r.Keys}
+		return &Sort{push(ctx, r.Input, conds, full), r.Keys}
 	case *Window:
-		return r.push(conds, full)
+		return r.push(ctx, conds, full)
 	case *ProjectSet:
-		return r.push(conds, full)
+		return r.push(ctx, conds, full)
 	case *Limit:
-		return r.push(conds)
+		return r.push(ctx, conds)
 	case *Set:
-		return r.push(conds)
+		return r.push(ctx, conds)
 	case *Recursive: // a condition on the result does not hold for the rows that lead to it
-		return addFilter(r.rebuild(PushDown), conds)
+		return addFilter(r.rebuild(func(in Rel) Rel { return push(ctx, in, nil, nil) }), conds)
 	}
 	return addFilter(r, conds)
 }
@@ -64,14 +70,14 @@ func unionOf(s, more columnSet) columnSet {
 
 // push pushes the conditions above a join and its own to the sides that they refer to, as far as its kind allows. It
 // adds implied conditions, and reduces an outer join whose null rows they reject. full is that of the function push.
-func (r *Join) push(conds []*Expr, full columnSet) Rel {
+func (r *Join) push(ctx context.Context, conds []*Expr, full columnSet) Rel {
 	full = slices.Clone(full)
 	for _, c := range conds {
 		full.addAll(nullRejecting(c))
 	}
 	c := r.reduceOuterJoin(full)
 	if c.Kind == Full {
-		c.Left, c.Right = push(c.Left, nil, nil), push(c.Right, nil, nil)
+		c.Left, c.Right = push(ctx, c.Left, nil, nil), push(ctx, c.Right, nil, nil)
 		return addFilter(c, conds)
 	}
 	ofLeft, ofRight := outputs(c.Left), outputs(c.Right)
@@ -87,7 +93,7 @@ func (r *Join) push(conds []*Expr, full columnSet) Rel {
 			c.Left, c.Right = pullUpConditions(c.Left, &on), pullUpConditions(c.Right, &on)
 		}
 		on, conds = append(on, conds...), nil
-		on = append(on, impliedConditions(on, equalitiesBelow(c.Right, equalitiesBelow(c.Left, nil)))...)
+		on = append(on, impliedConditions(ctx, on, equalitiesBelow(c.Right, equalitiesBelow(c.Left, nil)))...)
 		on = append(on, impliedByDisjunction(on, ofLeft, ofRight)...)
 	} else {
 		left, conds = splitConditions(conds, notRight)
@@ -113,12 +119,12 @@ func (r *Join) push(conds []*Expr, full columnSet) Rel {
 	if c.Kind == Inner || c.Kind == Semi {
 		full = lost
 	}
-	c.Left = push(c.Left, left, full)
+	c.Left = push(ctx, c.Left, left, full)
 	if c.Kind != Inner {
-		more, _ := splitConditions(impliedConditions(on, equalitiesBelow(c.Left, nil)), notLeft)
+		more, _ := splitConditions(impliedConditions(ctx, on, equalitiesBelow(c.Left, nil)), notLeft)
 		right = append(right, more...)
 	}
-	c.Right, c.On = push(c.Right, right, lost), nil
+	c.Right, c.On = push(ctx, c.Right, right, lost), nil
 	if on = append(on, stay...); len(on) > 0 {
 		c.On = conjunction(on)
 	}
@@ -191,7 +197,7 @@ func pullUpConditions(r Rel, conds *[]*Expr) Rel {
 
 // impliedConditions returns conditions that follow by transitivity: a = b and b = 1 imply a = 1. The conditions in alsoTrue
 // hold too, except for rows in which their column is null.
-func impliedConditions(on, alsoTrue []*Expr) (list []*Expr) {
+func impliedConditions(ctx context.Context, on, alsoTrue []*Expr) (list []*Expr) {
 	type fact struct {
 		id   ID
 		cond *Expr
@@ -209,6 +215,7 @@ func impliedConditions(on, alsoTrue []*Expr) (list []*Expr) {
 		}
 	}
 	for i := 0; i < len(facts); i++ {
+		interrupt.Check(ctx)
 		for _, c := range on {
 			a, b, ok := equalColumns(c)
 			if !ok {
@@ -311,10 +318,10 @@ func (r *Project) splitPushable(conds []*Expr) (below, above []*Expr) {
 }
 
 // push pushes conditions to both sides of a UNION ALL.
-func (r *Set) push(conds []*Expr) Rel {
+func (r *Set) push(ctx context.Context, conds []*Expr) Rel {
 	c := *r
 	if r.Kind != Union || len(conds) == 0 {
-		c.Left, c.Right = push(r.Left, nil, nil), push(r.Right, nil, nil)
+		c.Left, c.Right = push(ctx, r.Left, nil, nil), push(ctx, r.Right, nil, nil)
 		return addFilter(&c, conds)
 	}
 	for _, side := range []*Rel{&c.Left, &c.Right} {
@@ -326,7 +333,7 @@ func (r *Set) push(conds []*Expr) Rel {
 		for i, e := range conds {
 			own[i] = substitute(e, by)
 		}
-		*side = push(*side, own, nil)
+		*side = push(ctx, *side, own, nil)
 	}
 	return &c
 }

@@ -1,10 +1,20 @@
 package plan
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
+)
 
 // simplify folds constants, removes operators without effect and optimizes subqueries. It replaces columns that
 // are copies of other columns by the originals.
 func (o *optimizer) simplify(r Rel) Rel {
+	r = o.simplifyOperator(r)
+	interrupt.Check(o.ctx) // the work follows the recursion
+	return r
+}
+
+func (o *optimizer) simplifyOperator(r Rel) Rel {
 	switch r := r.(type) {
 	case *Filter:
 		in := o.simplify(r.Input)
@@ -330,6 +340,7 @@ func (o *optimizer) expr(e *Expr) *Expr {
 		c.ID = to
 		return &c
 	}
+	interrupt.Check(o.ctx)
 	var c *Expr
 	change := func() *Expr {
 		if c == nil {

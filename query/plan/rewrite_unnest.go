@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
+	"github.com/phantomdb/phantomdb/query/internal/nesting"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -65,6 +67,13 @@ func (o *optimizer) unnest(r Rel) Rel {
 	return r
 }
 
+// mayAddJoin counts a subquery that is about to become a join, and reports whether the plan has room for it. A flat list of
+// subqueries becomes a chain of joins, over which all later passes recurse. The others remain subqueries.
+func (o *optimizer) mayAddJoin() bool {
+	o.subqueryJoins++
+	return o.subqueryJoins <= nesting.Joins.Levels
+}
+
 // filterUnnested filters in by conditions, and turns the subqueries in these into joins where that is possible.
 func (o *optimizer) filterUnnested(in Rel, conds []*Expr) Rel {
 	var plain, rest []*Expr
@@ -77,6 +86,7 @@ func (o *optimizer) filterUnnested(in Rel, conds []*Expr) Rel {
 	}
 	r := addFilter(in, plain)
 	for _, c := range rest {
+		interrupt.Check(o.ctx)
 		if next, ok := o.subqueryToSemiJoin(r, c); ok {
 			r = next
 			continue
@@ -102,6 +112,9 @@ func (o *optimizer) subqueryToSemiJoin(in Rel, c *Expr) (Rel, bool) {
 	equal := c.Op == AnyOf && c.Test == Equal || c.Op == AllOf && c.Test == NotEqual
 	if !equal && !p.isCorrelated(c.Sub) {
 		return nil, false // an uncorrelated subquery runs once, and there is no join key
+	}
+	if !o.mayAddJoin() {
+		return nil, false
 	}
 	var x *Expr
 	if c.Op != Exists {
@@ -208,8 +221,9 @@ func (o *optimizer) joinSubqueries(in *Rel, e *Expr) *Expr {
 // updates *in. If no rule decorrelates the subquery, it tries aggregateAfterJoin, and then a copy of the outer rows
 // (joinDomain). It returns nil if the subquery is uncorrelated, cannot be decorrelated, or may have several rows.
 func (o *optimizer) joinScalar(in *Rel, sub Rel, t value.Type) *Expr {
+	interrupt.Check(o.ctx)
 	p := &decorrelator{optimizer: o, outer: unionOf(outputs(*in), outerColumns(sub))}
-	if !p.isCorrelated(sub) {
+	if !p.isCorrelated(sub) || !o.mayAddJoin() {
 		return nil
 	}
 	sub, _ = o.copyWithNewIDs(sub)

@@ -44,14 +44,12 @@ func (p *partition) key(x pair) []byte { return p.data[x.at:][:x.keyBytes] }
 
 func (p *partition) value(x pair) []byte { return p.data[x.at+int(x.keyBytes):][:x.valueBytes] }
 
-// sort sorts pairs by their keys. It only reads the whole keys if their heads are equal.
-func (p *partition) sort(pairs []pair) {
-	slices.SortFunc(pairs, func(a, b pair) int {
-		if a.head != b.head {
-			return cmp.Compare(a.head, b.head)
-		}
-		return bytes.Compare(p.key(a), p.key(b))
-	})
+// compare orders pairs by their keys. It only reads the whole keys if their heads are equal.
+func (p *partition) compare(a, b pair) int {
+	if a.head != b.head {
+		return cmp.Compare(a.head, b.head)
+	}
+	return bytes.Compare(p.key(a), p.key(b))
 }
 
 // endBatch ends the present batch. If the partition is in order so far, it sorts the batch and checks whether the
@@ -61,7 +59,7 @@ func (p *partition) endBatch() {
 	if p.batchStart = len(p.pairs); !p.inOrder {
 		return
 	}
-	p.sort(batch)
+	slices.SortFunc(batch, p.compare)
 	p.inOrder = p.highest == nil || bytes.Compare(p.key(batch[0]), p.highest) > 0
 	p.highest = append([]byte{}, p.key(batch[len(batch)-1])...)
 }

@@ -3,8 +3,10 @@ package extsort
 import (
 	"bytes"
 	"container/heap"
+	"context"
 	"encoding/binary"
 
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/internal/spill"
 )
 
@@ -15,11 +17,13 @@ import (
 const chunkBytes = 32 << 10
 
 // spillRun sorts the pairs in memory and writes them as a run. It does not remove them.
-func (p *partition) spillRun(to *spill.File) error {
+func (p *partition) spillRun(ctx context.Context, to *spill.File) error {
 	if len(p.pairs) == 0 {
 		return nil
 	}
-	p.sort(p.pairs)
+	if err := interrupt.SortFunc(ctx, p.pairs, p.compare); err != nil {
+		return err
+	}
 	p.inOrder = false
 	var run []spill.Block
 	var chunk []byte
@@ -40,15 +44,17 @@ func (p *partition) spillRun(to *spill.File) error {
 
 // merge calls visit for the pairs in memory and in runs, in order. If there are runs, it first writes the pairs in memory as
 // another run. Key and value are valid during the call.
-func (p *partition) merge(file *spill.File, visit func(key, value []byte) error) error {
+func (p *partition) merge(ctx context.Context, file *spill.File, visit func(key, value []byte) error) error {
 	if len(p.runs) > 0 {
-		if err := p.spillRun(file); err != nil {
+		if err := p.spillRun(ctx, file); err != nil {
 			return err
 		}
 		return mergeRuns(file, p.runs, visit)
 	}
 	if !p.inOrder {
-		p.sort(p.pairs)
+		if err := interrupt.SortFunc(ctx, p.pairs, p.compare); err != nil {
+			return err
+		}
 	}
 	for _, x := range p.pairs {
 		if err := visit(p.key(x), p.value(x)); err != nil {

@@ -19,6 +19,8 @@ type Options struct {
 	MemoryBytes int
 	// File receives the sorted runs. The caller closes it.
 	File *spill.File
+	// Context stops long sorts. It may be nil.
+	Context context.Context //nolint:containedctx // a sorter serves one statement
 	// Emit receives each block and may keep it. The keys within a block ascend; blocks come in no overall order.
 	Emit func(block []txn.Row) error
 }
@@ -119,7 +121,7 @@ func (s *Sorter) freeMemory() error {
 		if p.inOrder && s.fillsBlock(p, 2) {
 			err = s.emitAlone(p)
 		} else {
-			err = p.spillRun(s.o.File)
+			err = p.spillRun(s.o.Context, s.o.File)
 			s.bytes -= p.clear()
 		}
 		if err != nil {
@@ -149,7 +151,7 @@ func (s *Sorter) Finish(ctx context.Context) error {
 				return err
 			}
 		}
-		err := p.merge(s.o.File, func(key, value []byte) error {
+		err := p.merge(ctx, s.o.File, func(key, value []byte) error {
 			if s.block.add(p.prefix, key, value); !s.isFull(len(s.block.ends), s.block.bytes()) {
 				return nil
 			}

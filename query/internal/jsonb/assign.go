@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/query/internal/nesting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -21,6 +22,9 @@ func CheckGap(nulls int) error {
 // Assign returns the document with v at a path, as an assignment to subscripts does. Unlike Edit it creates the missing containers of
 // the path, and pads arrays with nulls.
 func (d Doc) Assign(path []string, v Node) (Doc, error) {
+	if err := nesting.JSON.Check(len(path)); err != nil {
+		return "", err
+	}
 	a := assignment{path: path, v: v}
 	n, err := a.apply(d, 0)
 	if err != nil {

@@ -1,18 +1,21 @@
 package jsonb
 
+import "github.com/phantomdb/phantomdb/query/internal/interrupt"
+
 // Contains reports whether d has all that is in part, as the operator @>: members with their keys, and elements in any order.
-func (d Doc) Contains(part Doc) bool {
+func (d Doc) Contains(p *interrupt.Poller, part Doc) bool {
 	switch {
 	case !d.IsContainer():
 		return !part.IsContainer() && d.compare(part) == 0
 	case d.Type() == Array && !part.IsContainer():
-		return d.hasElement(part)
+		return d.hasElement(p, part)
 	}
-	return d.contains(part)
+	return d.contains(p, part)
 }
 
 // contains is Contains below the top level, where an array does not contain a bare scalar.
-func (d Doc) contains(part Doc) bool {
+func (d Doc) contains(p *interrupt.Poller, part Doc) bool {
+	p.Spend(1)
 	if d.Type() != part.Type() {
 		return false
 	}
@@ -22,26 +25,28 @@ func (d Doc) contains(part Doc) bool {
 			return false
 		}
 		for i := range part.Len() {
-			if v, ok := d.Member(part.Key(i)); !ok || !v.contains(part.Value(i)) {
+			p.Spend(len(part.Key(i)))
+			if v, ok := d.Member(part.Key(i)); !ok || !v.contains(p, part.Value(i)) {
 				return false
 			}
 		}
 		return true
 	case Array:
 		for i := range part.Len() {
-			if !d.hasElement(part.Value(i)) {
+			if !d.hasElement(p, part.Value(i)) {
 				return false
 			}
 		}
 		return true
 	}
+	p.Spend(len(d) + len(part))
 	return d.compare(part) == 0
 }
 
 // hasElement reports whether an element of the array contains e.
-func (d Doc) hasElement(e Doc) bool {
+func (d Doc) hasElement(p *interrupt.Poller, e Doc) bool {
 	for i := range d.Len() {
-		if d.Value(i).contains(e) {
+		if d.Value(i).contains(p, e) {
 			return true
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/phantomdb/phantomdb/query/internal/nesting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -101,13 +102,57 @@ func sortMembers(list []Member) []Member {
 	return kept
 }
 
-// Encode returns the encoded document. It fails if that exceeds MaxBytes.
+// Encode returns the encoded document. It fails if that exceeds MaxBytes, or is nested too deeply: the methods of Doc recurse.
 func (n *Node) Encode() (Doc, error) {
+	d, err := n.encode()
+	if err == nil && !n.encoded && d.deeperThan(nesting.JSON.Levels) {
+		return "", nesting.JSON.Exceeded()
+	}
+	return d, err
+}
+
+// List returns an array that only carries documents to a caller that takes it apart again. So it does not count as a level.
+func List(documents []Doc) (Doc, error) {
+	n := ArrayOf(Elements(documents))
+	return n.encode()
+}
+
+// Elements returns documents as the elements of an array.
+func Elements(documents []Doc) []Member {
+	members := make([]Member, len(documents))
+	for i, d := range documents {
+		members[i].Value = d.Node()
+	}
+	return members
+}
+
+// levelBytes is the least size of a container around another one: its type, its length and one offset.
+const levelBytes = 3
+
+// deeperThan reports whether containers are nested more than some levels deep. It only enters those that are large enough.
+func (d Doc) deeperThan(levels int) bool {
+	if !d.IsContainer() || len(d) <= levelBytes*levels {
+		return false
+	}
+	for i := 0; i < d.Len() && levels > 0; i++ {
+		if d.Value(i).deeperThan(levels - 1) {
+			return true
+		}
+	}
+	return levels == 0
+}
+
+func errTooLarge(bytes int) error {
+	return sqlstate.New(sqlstate.ProgramLimit, "jsonb is too large: %d bytes", bytes).With("A jsonb can have 67108864 bytes.", "")
+}
+
+// encode is Encode for a node whose depth has been checked.
+func (n *Node) encode() (Doc, error) {
 	if n.encoded {
 		return Doc(n.text), nil
 	}
 	if n.size > MaxBytes {
-		return "", sqlstate.New(sqlstate.ProgramLimit, "jsonb is too large: %d bytes", n.size).With("A jsonb can have 67108864 bytes.", "")
+		return "", errTooLarge(n.size)
 	}
 	return Doc(n.append(make([]byte, 0, n.size))), nil
 }

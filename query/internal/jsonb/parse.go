@@ -5,11 +5,9 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/phantomdb/phantomdb/query/internal/nesting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
-
-// MaxDepth is the number of levels that arrays and objects can be nested.
-const MaxDepth = 5_000
 
 // Parse parses a jsonb. The text must be valid UTF-8.
 func Parse(text string) (Doc, error) {
@@ -26,7 +24,7 @@ func Parse(text string) (Doc, error) {
 	if err != nil {
 		return "", err
 	}
-	return n.Encode()
+	return n.encode()
 }
 
 // Check returns an error if a text is not valid JSON.
@@ -39,7 +37,8 @@ func Check(text string) error {
 // A parser parses a document by recursive descent. It builds nodes if decode is set.
 type parser struct {
 	lexer
-	depth int
+	depth  int
+	digits int // of all numbers so far: an exponent expands to up to maxWhole
 	// open has the members so far of the containers that are open, the innermost last. closed has those of closed ones.
 	open, closed []Member
 }
@@ -76,6 +75,9 @@ func (p *parser) value() (n Node, err error) {
 			var text string
 			text, err = plainNumber(p.text[p.start:p.end])
 			n = NumberOf(text)
+			if p.digits += len(text); p.digits > MaxBytes {
+				err = errTooLarge(p.digits)
+			}
 		}
 	case trueToken, falseToken:
 		n = Bool(p.token == trueToken)
@@ -92,8 +94,9 @@ func (p *parser) value() (n Node, err error) {
 
 // container parses an array or an object.
 func (p *parser) container(t Type) (n Node, err error) {
-	if p.depth++; p.depth > MaxDepth {
-		return n, errTooDeep()
+	p.depth++
+	if err = nesting.JSON.Check(p.depth); err != nil {
+		return n, err
 	}
 	end := token(']')
 	if t == Object {
@@ -143,11 +146,6 @@ func (p *parser) container(t Type) (n Node, err error) {
 		return ObjectOf(list), nil
 	}
 	return ArrayOf(list), nil
-}
-
-func errTooDeep() error {
-	return sqlstate.New(sqlstate.StatementTooComplex, "stack depth limit exceeded").
-		With("Arrays and objects of JSON can be nested "+strconv.Itoa(MaxDepth)+" levels deep.", "")
 }
 
 // key parses the key of a member with its colon.

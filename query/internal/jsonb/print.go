@@ -60,7 +60,8 @@ func AppendQuoted(b []byte, s string) []byte {
 	return append(append(b, s[from:]...), '"')
 }
 
-// Pretty appends the document as jsonb_pretty does: a member or element each line, indented by its level.
+// Pretty appends the document as jsonb_pretty does: a member or element each line, indented by its level. The indentation grows
+// with the square of the depth, so Pretty stops once b has more than MaxBytes.
 func (d Doc) Pretty(b []byte, level int) []byte {
 	if !d.IsContainer() {
 		return d.Append(b)
@@ -85,6 +86,9 @@ func (d Doc) Pretty(b []byte, level int) []byte {
 			b = append(AppendQuoted(b, d.Key(i)), ": "...)
 		}
 		b = d.Value(i).Pretty(b, level+1)
+		if len(b) > MaxBytes {
+			return b
+		}
 	}
 	newLine(level)
 	return append(b, ends[1])

@@ -3,6 +3,8 @@ package jsonb
 import (
 	"strconv"
 	"strings"
+
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 )
 
 // A Text is a json: the text of a document, which Check accepts.
@@ -108,8 +110,9 @@ func (d Doc) Plain() (string, bool) {
 }
 
 // Path returns the value at a path of keys and indexes.
-func (t Text) Path(path []string) (_ Text, ok bool, err error) {
+func (t Text) Path(p *interrupt.Poller, path []string) (_ Text, ok bool, err error) {
 	for _, step := range path {
+		p.Spend(len(t)) // each step parses the rest again
 		if strings.HasPrefix(strings.TrimLeft(string(t), " \t\n\r"), "[") {
 			i, bad := strconv.ParseInt(strings.TrimLeft(step, " "), 10, 32)
 			if bad != nil {
@@ -137,7 +140,8 @@ func (t Text) Type() (Type, error) {
 var typeOf = map[token]Type{'{': Object, '[': Array, stringToken: String, numberToken: Number, trueToken: True, falseToken: False}
 
 // AppendWithoutNulls appends the document without spaces, and without the members whose value is null, at each level.
-func (t Text) AppendWithoutNulls(b []byte) ([]byte, error) {
+func (t Text) AppendWithoutNulls(p *interrupt.Poller, b []byte) ([]byte, error) {
+	p.Spend(len(t)) // each level parses the rest again
 	of, err := t.Type()
 	if err != nil || of != Array && of != Object {
 		return append(b, strings.Trim(string(t), " \t\n\r")...), err
@@ -158,7 +162,7 @@ func (t Text) AppendWithoutNulls(b []byte) ([]byte, error) {
 		if first = false; of == Object {
 			b = append(AppendQuoted(b, key), ':')
 		}
-		b, err = v.AppendWithoutNulls(b)
+		b, err = v.AppendWithoutNulls(p, b)
 		return err
 	})
 	return append(b, ends[1]), err

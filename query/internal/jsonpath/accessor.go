@@ -17,8 +17,13 @@ func (r *run) evalSteps(list []step, d jsonb.Doc, found emit) error {
 // applies them to each element instead, unless the first one works on arrays.
 func (r *run) evalStep(list []step, d jsonb.Doc, unwrap bool, found emit) error {
 	if len(list) == 0 {
+		r.Poller.Spend(nodeSteps)
 		return found(d)
 	}
+	if err := r.enter(); err != nil {
+		return err
+	}
+	defer r.leave()
 	s, rest := &list[0], list[1:]
 	next := func(d jsonb.Doc) error { return r.evalSteps(rest, d, found) }
 	elements := unwrap && d.Type() == jsonb.Array && s.op != "[*]" && s.op != "[]" && s.op != "**" && s.op != "type" && s.op != "size"
@@ -72,6 +77,7 @@ func (r *run) evalStep(list []step, d jsonb.Doc, unwrap bool, found emit) error 
 			return r.missing(arrayNotFound, "jsonpath item method .size() can only be applied to an array")
 		}
 	}
+	r.Poller.Spend(nodeSteps * len(d))
 	v, err := r.evalMethod(s, d)
 	if err != nil {
 		return err
@@ -100,6 +106,10 @@ func eachValue(d jsonb.Doc, next emit) error {
 // levels evaluates the accessor **: it calls next for d and its descendants whose depth is in the range of s. level
 // is the depth of d, 0 at the start.
 func (r *run) levels(s *step, d jsonb.Doc, level int, next emit) error {
+	if err := r.enter(); err != nil {
+		return err
+	}
+	defer r.leave()
 	isLast := s.from < 0 && s.to < 0 && level > 0 && !d.IsContainer()
 	if isLast || s.from >= 0 && level >= s.from && (s.to < 0 || level <= s.to) {
 		was := r.lenient

@@ -8,6 +8,10 @@ import (
 
 // test evaluates a condition. An error in an operand makes it unknown.
 func (r *run) test(e *expr) truth {
+	if r.enter() != nil {
+		return unknown
+	}
+	defer r.leave()
 	r.testing++
 	defer func() { r.testing-- }()
 	switch e.op {
@@ -54,8 +58,9 @@ func (r *run) compareItems(e *expr) truth {
 	result := no
 	for _, x := range left {
 		for _, y := range right {
+			r.Poller.Spend(nodeSteps + len(x) + len(y))
 			switch t := r.compareItem(e, x, y); {
-			case t == unknown && r.strict:
+			case t == unknown && r.strict, r.failure != nil:
 				return unknown
 			case t == yes && !r.strict:
 				return yes
@@ -67,15 +72,15 @@ func (r *run) compareItems(e *expr) truth {
 	return result
 }
 
-// compareItem applies the comparison, like_regex or starts with of e to one pair of values. A search that fails, as by a
-// timeout, sets r.failure.
+// compareItem applies the comparison, like_regex or starts with of e to one pair of values. A search that fails
+// sets r.failure.
 func (r *run) compareItem(e *expr, x, y jsonb.Doc) truth {
 	switch e.op {
 	case "like_regex":
 		if x.Type() != jsonb.String {
 			return unknown
 		}
-		found, err := e.match.Match(x.Text())
+		found, err := e.match.Match(&r.Poller, x.Text())
 		if err != nil {
 			r.failure = err
 		}

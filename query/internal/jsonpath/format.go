@@ -5,16 +5,17 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/internal/jsonb"
 )
 
-// String returns the path as PostgreSQL writes it.
-func (p *Path) String() string {
+// Text returns the path as PostgreSQL writes it.
+func (p *Path) Text(poller *interrupt.Poller) string {
 	var b []byte
 	if p.strict {
 		b = append(b, "strict "...)
 	}
-	return string(p.root.plain().appendText(b, true))
+	return string(p.root.plain(poller).appendText(poller, b, true))
 }
 
 // priorities says how tightly operators bind. All other expressions have tightest.
@@ -26,17 +27,19 @@ var priorities = map[string]int{
 const tightest = 7
 
 // plain returns the expression without its outer parentheses, and with the sign of a number as part of it.
-func (e *expr) plain() *expr {
+func (e *expr) plain(poller *interrupt.Poller) *expr {
+	poller.Spend(nodeSteps)
 	switch e.op {
 	case "()":
-		inner := *e.left.plain()
+		inner := *e.left.plain(poller)
 		inner.steps = slices.Concat(inner.steps, e.steps)
 		return &inner
 	case "unary +", "unary -":
-		of := e.left.plain()
+		of := e.left.plain(poller)
 		if of.op != "literal" || of.value.Type() != jsonb.Number || len(of.steps) > 0 {
 			break
 		}
+		poller.Spend(len(of.value))
 		digits, negative := strings.CutPrefix(of.value.Text(), "-")
 		if negative != (e.op == "unary -") {
 			digits = "-" + digits
@@ -49,27 +52,27 @@ func (e *expr) plain() *expr {
 }
 
 // appendText appends a plain expression. bracket puts an operator with its operands in parentheses.
-func (e *expr) appendText(b []byte, bracket bool) []byte {
+func (e *expr) appendText(poller *interrupt.Poller, b []byte, bracket bool) []byte {
 	operator := priorities[e.op] > 0
 	isNumber := e.op == "literal" && e.value.Type() == jsonb.Number
 	bracket = operator && bracket || len(e.steps) > 0 && (operator || isNumber || e.op == "!" || e.op == "exists" || e.op == "is unknown")
 	if bracket {
 		b = append(b, '(')
 	}
-	if b = e.appendHead(b); bracket {
+	if b = e.appendHead(poller, b); bracket {
 		b = append(b, ')')
 	}
 	for i := range e.steps {
-		b = e.steps[i].appendText(b)
+		b = e.steps[i].appendText(poller, b)
 	}
 	return b
 }
 
 // appendHead appends the expression without its accessors.
-func (e *expr) appendHead(b []byte) []byte {
+func (e *expr) appendHead(poller *interrupt.Poller, b []byte) []byte {
 	operand := func(b []byte, of *expr, around int) []byte {
-		of = of.plain()
-		return of.appendText(b, priorities[of.op] <= around)
+		of = of.plain(poller)
+		return of.appendText(poller, b, priorities[of.op] <= around)
 	}
 	switch e.op {
 	case "literal":
@@ -97,21 +100,21 @@ func (e *expr) appendHead(b []byte) []byte {
 	return operand(b, e.right, priorities[e.op])
 }
 
-func (s *step) appendText(b []byte) []byte {
+func (s *step) appendText(poller *interrupt.Poller, b []byte) []byte {
 	switch s.op {
 	case ".":
 		return jsonb.AppendQuoted(append(b, '.'), s.key)
 	case ".*", "[*]":
 		return append(b, s.op...)
 	case "?":
-		return append(s.filter.plain().appendText(append(b, "?("...), false), ')')
+		return append(s.filter.plain(poller).appendText(poller, append(b, "?("...), false), ')')
 	case "**":
 		return append(b, ".**"+s.levelsText()...)
 	case "[]":
 		separator := byte('[')
 		for _, pair := range s.indexes {
-			if b, separator = pair[0].plain().appendText(append(b, separator), false), ','; pair[1] != nil {
-				b = pair[1].plain().appendText(append(b, " to "...), false)
+			if b, separator = pair[0].plain(poller).appendText(poller, append(b, separator), false), ','; pair[1] != nil {
+				b = pair[1].plain(poller).appendText(poller, append(b, " to "...), false)
 			}
 		}
 		return append(b, ']')

@@ -83,6 +83,7 @@ func (r *run) evalKeyValue(d jsonb.Doc, next emit) error {
 		if err != nil {
 			return err
 		}
+		r.Poller.Spend(len(pair))
 		r.ids.addDocument(pair)
 		if err := next(pair); err != nil {
 			return err

@@ -28,6 +28,9 @@ const (
 // operators lists longer operators before their prefixes.
 var operators = []string{"**", "&&", "||", "==", "!=", "<>", "<=", ">=", "$", "@", ".", "[", "]", "{", "}", "(", ")", "?", ",", "*", "/", "%", "+", "-", "<", ">", "!", "="}
 
+// maxTokens bounds the memory of the parser, which takes some hundred bytes for each.
+const maxTokens = 1 << 18
+
 // tokenize splits a path into tokens, without blanks and comments. It unquotes strings.
 func tokenize(text string) (list []token, err error) {
 	for at := 0; at < len(text); {
@@ -82,6 +85,9 @@ func tokenize(text string) (list []token, err error) {
 		if err != nil || size == 0 {
 			return nil, syntaxError(text, token{text: rest, at: at})
 		}
+		if len(list) == maxTokens {
+			return nil, sqlstate.New(sqlstate.StatementTooComplex, "jsonpath is too complex: it has more than %d tokens", maxTokens)
+		}
 		list = append(list, t)
 		at += size
 	}
@@ -109,7 +115,11 @@ func wordSize(s string) int {
 	for n < len(s) && isWordByte(s[n]) {
 		switch {
 		case strings.HasPrefix(s[n:], `\u{`):
-			n += max(strings.IndexByte(s[n:], '}'), 0)
+			end := strings.IndexByte(s[n:], '}')
+			if end < 0 {
+				return len(s)
+			}
+			n += end
 		case s[n] == '\\' && n+1 < len(s):
 			n++
 		}

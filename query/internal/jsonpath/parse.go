@@ -1,10 +1,13 @@
 package jsonpath
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/internal/jsonb"
+	"github.com/phantomdb/phantomdb/query/internal/nesting"
 	"github.com/phantomdb/phantomdb/query/internal/regex"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
@@ -46,19 +49,18 @@ type step struct {
 	hasTemplate bool
 }
 
-// maxDepth is how deep an expression can be nested.
-const maxDepth = 500
-
 type parser struct {
 	text     string
 	rest     []token
 	depth    int
 	inFilter int
 	inIndex  int
+	digits   int // of all numbers so far: an exponent expands to up to 131,072
+	poller   *interrupt.Poller
 }
 
 // Parse parses a path expression.
-func Parse(text string) (*Path, error) {
+func Parse(poller *interrupt.Poller, text string) (*Path, error) {
 	list, err := tokenize(text)
 	if err != nil {
 		return nil, err
@@ -66,7 +68,7 @@ func Parse(text string) (*Path, error) {
 	if len(list) == 0 {
 		return nil, sqlstate.New(sqlstate.InvalidText, "invalid input syntax for type jsonpath: %q", text)
 	}
-	p := &parser{text: text, rest: list}
+	p := &parser{text: text, rest: list, poller: poller}
 	path := &Path{strict: p.acceptWord("strict")}
 	if !path.strict {
 		p.acceptWord("lax")
@@ -74,7 +76,37 @@ func Parse(text string) (*Path, error) {
 	if path.root, err = p.parseOr(); err == nil && len(p.rest) > 0 {
 		err = p.unexpected()
 	}
+	if err == nil && path.root.deeperThan(nesting.JSONPath.Levels) {
+		err = nesting.JSONPath.Exceeded()
+	}
 	return path, err
+}
+
+// deeperThan reports whether the tree has more than some levels. The parser's own depth does not tell, because it reads a chain
+// of operators in a loop.
+func (e *expr) deeperThan(levels int) bool {
+	if e == nil {
+		return false
+	}
+	if levels--; levels < 0 || e.left.deeperThan(levels) || e.right.deeperThan(levels) {
+		return true
+	}
+	return slices.ContainsFunc(e.steps, func(s step) bool {
+		return s.filter.deeperThan(levels) ||
+			slices.ContainsFunc(s.indexes, func(pair [2]*expr) bool { return pair[0].deeperThan(levels) || pair[1].deeperThan(levels) })
+	})
+}
+
+// nested calls parse one level deeper. Each cycle of the grammar passes through it.
+func (p *parser) nested(parse func() (*expr, error)) (*expr, error) {
+	p.poller.Spend(nodeSteps)
+	if err := nesting.JSONPath.Check(p.depth + 1); err != nil {
+		return nil, err
+	}
+	p.depth++
+	e, err := parse()
+	p.depth--
+	return e, err
 }
 
 // peek returns the next token without consuming it, or an empty token at the end of the input.
@@ -149,14 +181,10 @@ func (p *parser) parseOr() (*expr, error) { return p.binary(p.parseAnd, "||") }
 
 func (p *parser) parseAnd() (*expr, error) { return p.binary(p.parseNot, "&&") }
 
-// parseNot parses a predicate after "!", or else a comparison. It bounds the depth of nesting.
+// parseNot parses a predicate after "!", or else a comparison.
 func (p *parser) parseNot() (*expr, error) {
-	if p.depth++; p.depth > maxDepth {
-		return nil, sqlstate.New(sqlstate.StatementTooComplex, "stack depth limit exceeded")
-	}
-	defer func() { p.depth-- }()
 	if p.accept("!") {
-		of, err := p.parseNot()
+		of, err := p.nested(p.parseNot)
 		if err == nil && !of.isPredicate() {
 			err = p.unexpected()
 		}
@@ -223,6 +251,7 @@ func (p *parser) likeRegex(of *expr) (*expr, error) {
 	if has("x") && !has("q") {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, `XQuery "x" flag (expanded regular expressions) is not implemented`)
 	}
+	p.poller.Spend(nodeSteps * len(e.name))
 	var err error
 	e.match, err = regex.Compile(e.name, regex.Flags{Insensitive: has("i"), DotStops: !has("s"), Anchors: has("m"), Literal: has("q")})
 	return e, err
@@ -249,15 +278,11 @@ func (p *parser) parseProduct() (*expr, error) { return p.binary(p.parseUnary, "
 func (p *parser) parseUnary() (*expr, error) {
 	for _, o := range []string{"+", "-"} {
 		if p.accept(o) {
-			if p.depth++; p.depth > maxDepth {
-				return nil, sqlstate.New(sqlstate.StatementTooComplex, "stack depth limit exceeded")
-			}
-			of, err := p.parseUnary()
-			p.depth--
+			of, err := p.nested(p.parseUnary)
 			return &expr{op: "unary " + o, left: of}, err
 		}
 	}
-	return p.path()
+	return p.nested(p.path)
 }
 
 // path parses a primary with its accessors.
@@ -298,6 +323,9 @@ func (p *parser) parsePrimary() (*expr, error) {
 		d, err := jsonb.Parse(strings.Replace(strings.TrimSuffix(text, "."), ".e", "e", 1))
 		if err != nil {
 			err = syntaxError(p.text, t)
+		}
+		if p.digits += len(d); p.digits > jsonb.MaxBytes {
+			err = sqlstate.New(sqlstate.ProgramLimit, "jsonpath is too large: its numbers have more than %d digits", jsonb.MaxBytes)
 		}
 		return &expr{op: "literal", value: d}, err
 	case t.kind == variable:

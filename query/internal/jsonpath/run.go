@@ -6,7 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/internal/jsonb"
+	"github.com/phantomdb/phantomdb/query/internal/nesting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -32,6 +34,8 @@ type Environment struct {
 	Zone *time.Location
 	// Template returns the reader for a template of the method datetime.
 	Template func(template string) (func(text string) (Datetime, error), error)
+	// Poller stops the evaluation of a canceled statement.
+	Poller interrupt.Poller
 }
 
 // A run evaluates a path for one document.
@@ -46,7 +50,29 @@ type run struct {
 	lenient bool
 	failure error // an error that no condition hides, such as a missing variable
 	last    int   // the last index of the array whose subscripts are evaluated
+	depth   int   // see enter
 }
+
+// nodeSteps is the price of an expression, an accessor or a comparison, for interrupt.Poller.
+const nodeSteps = 64
+
+// enter begins one more level of the evaluation, unless that has failed or is too deep. The caller must then call leave. Accessors
+// count too, as each calls the next one.
+func (r *run) enter() error {
+	r.Poller.Spend(nodeSteps)
+	if r.failure == nil {
+		r.failure = nesting.JSONPathRun.Check(r.depth + 1)
+	}
+	if r.failure == nil {
+		r.depth++
+	}
+	return r.failure
+}
+
+func (r *run) leave() { r.depth-- }
+
+// maxItems bounds the values of an expression, unless its input has more bytes. Each [0,0] doubles them.
+const maxItems = 1 << 22
 
 // errStop ends an evaluation that has enough values.
 var errStop = errors.New("jsonpath: enough")
@@ -126,6 +152,10 @@ func truthOf(b bool) truth {
 
 // evalExpr evaluates an expression, and calls found for each value.
 func (r *run) evalExpr(e *expr, found emit) error {
+	if err := r.enter(); err != nil {
+		return err
+	}
+	defer r.leave()
 	next := func(d jsonb.Doc) error { return r.evalSteps(e.steps, d, found) }
 	switch {
 	case e.isPredicate():
@@ -183,9 +213,14 @@ func (r *run) items(e *expr, unwrap bool) (list []jsonb.Doc, err error) {
 			for i := range d.Len() {
 				list = append(list, d.Value(i))
 			}
-			return nil
+			r.Poller.Spend(d.Len())
+		} else {
+			list = append(list, d)
 		}
-		list = append(list, d)
+		if most := max(maxItems, len(r.root)+len(r.Vars)); len(list) > most {
+			r.failure = sqlstate.New(sqlstate.ProgramLimit, "jsonpath expression has more than %d values", most)
+			return r.failure
+		}
 		return nil
 	})
 	return list, err
@@ -198,6 +233,7 @@ func (r *run) sign(e *expr, next emit) error {
 		return err
 	}
 	for _, d := range list {
+		r.Poller.Spend(nodeSteps * len(d))
 		n, err := docToDecimal(d)
 		if err != nil {
 			return err
@@ -246,6 +282,7 @@ func (r *run) calculate(e *expr, next emit) error {
 			return err
 		}
 		operands[i] = n
+		r.Poller.Spend(nodeSteps * len(list[0]))
 	}
 	v, err := value.Calculate(value.Op(e.op[0]), operands[0], operands[1])
 	if err != nil {

@@ -1,10 +1,12 @@
 package plpgsql
 
 import (
+	"context"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
@@ -21,9 +23,6 @@ type Header struct {
 	Void        bool // it returns no value
 }
 
-// maxDepth bounds the nesting of statements, for which the parser and the interpreter recurse.
-const maxDepth = 500
-
 // A parser parses by recursive descent. After the first error it is at the end of the code, so all its loops end.
 type parser struct {
 	Header
@@ -34,6 +33,7 @@ type parser struct {
 	scope  *Scope
 	depth  int
 	err    error
+	ctx    context.Context //nolint:containedctx // it lives for one call
 }
 
 // Declare returns a function with the variables of a header and no body. Functions in SQL have no more than that.
@@ -50,12 +50,13 @@ func Declare(h Header) *Function {
 }
 
 // Parse parses the body of a function or a DO block.
-func Parse(h Header, code string) (*Function, error) {
+func Parse(ctx context.Context, h Header, code string) (_ *Function, err error) {
+	defer interrupt.Catch(&err)
 	tokens, err := tokenize(code)
 	if err != nil {
 		return nil, err
 	}
-	p := &parser{Header: h, code: code, tokens: tokens, of: Declare(h)}
+	p := &parser{Header: h, code: code, tokens: tokens, of: Declare(h), ctx: ctx}
 	p.scope = p.of.Scope
 	p.of.Found = p.declare(&Variable{Name: "found"})
 	for p.accept("#") {
@@ -104,8 +105,13 @@ func (p *parser) enter(label string, isLoop bool) (leave func()) {
 
 // fail records an error with the current line, unless there is one, and skips the rest of the code.
 func (p *parser) fail(code sqlstate.Code, format string, args ...any) {
+	p.failWith(sqlstate.New(code, format, args...))
+}
+
+// failWith is fail for a given error.
+func (p *parser) failWith(err *sqlstate.Error) {
 	if p.err == nil {
-		p.err = sqlstate.New(code, format, args...).In("compilation of PL/pgSQL near line " + strconv.Itoa(p.line()))
+		p.err = err.In("compilation of PL/pgSQL near line " + strconv.Itoa(p.line()))
 	}
 	p.at = len(p.tokens) - 1
 }
@@ -128,6 +134,7 @@ func (p *parser) ahead(n int) token { return p.tokens[min(p.at+n, len(p.tokens)-
 
 // next consumes a token and returns it. It stays at the end.
 func (p *parser) next() token {
+	interrupt.Check(p.ctx)
 	t := p.peek()
 	p.at = min(p.at+1, len(p.tokens)-1)
 	return t

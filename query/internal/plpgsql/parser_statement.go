@@ -4,13 +4,14 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/query/internal/nesting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
 // statements parses statements up to the keyword that ends or continues the statement around them.
 func (p *parser) statements() (list []Statement) {
-	if p.depth++; p.depth > maxDepth {
-		p.fail(sqlstate.StatementTooComplex, "statements are nested more than %d levels deep", maxDepth)
+	if p.depth++; p.depth > nesting.Block.Levels {
+		p.failWith(nesting.Block.Exceeded())
 	}
 	for p.peek().kind != endToken && (!p.peek().is("end", "else", "elsif", "elseif", "when", "exception") || p.isAssignment()) {
 		if s := p.statement(); s != nil {

@@ -21,10 +21,10 @@ func TestTruncatedCodeIsAnError(t *testing.T) {
 	exception when sqlstate '22012' or others then get stacked diagnostics b = message_text; raise notice '%', 1 using hint = 'x';
 	end`
 	h := Header{Parameters: []string{""}, Set: true}
-	_, err := Parse(h, code)
+	_, err := Parse(t.Context(), h, code)
 	require.NoError(t, err)
 	for n := range len(code) {
-		_, err := Parse(h, code[:n])
+		_, err := Parse(t.Context(), h, code[:n])
 		require.Error(t, err, code[:n])
 		require.NotEqual(t, sqlstate.InternalError, sqlstate.Of(err), code[:n])
 	}

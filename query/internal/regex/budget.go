@@ -6,19 +6,21 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// A search cannot be cancelled, so it limits its own time and memory. Work is counted in steps, each about as long as reading
-// a byte with a cached transition.
+// A search limits its own time and memory, and stops if its statement is canceled. Work is counted in steps, each about as long
+// as reading a byte with a cached transition.
 const (
 	freePasses       = 64      // steps for each byte of the text before the clock starts
 	stepsPerCheck    = 1 << 18 // between two readings of the clock
 	backtrackSteps   = 16
 	stateSteps       = 256
+	lookupSteps      = 8 // of a transition or a constraint that is not in an array
 	instructionSteps = 8 // to compile or visit one
 )
 
 // spend counts steps, and reports whether the search may continue. It sets m.err once the search has run for maxSearch beyond
 // its free steps.
 func (m *matcher) spend(steps int) bool {
+	m.poller.Spend(steps)
 	if m.credit -= steps; m.credit < 0 {
 		m.checkDeadline()
 	}

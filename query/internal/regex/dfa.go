@@ -41,13 +41,18 @@ func newDFA(p *program, m *matcher) *dfa {
 
 // step returns the state after reading r.
 func (d *dfa) step(from *state, r rune) *state {
+	d.matcher.poller.Spend(lookupSteps)
 	if to := from.others[r]; to != nil {
 		return to
 	}
 	var next []int32
 	d.matcher.spend(instructionSteps * len(from.members))
 	for _, member := range from.members {
-		if i := &d.program.instructions[member]; i.set != nil && i.set.contains(r) {
+		i := &d.program.instructions[member]
+		if i.set == nil {
+			continue
+		}
+		if d.matcher.poller.Spend(len(i.set.ranges) + len(i.set.classes)); i.set.contains(r) {
 			next = append(next, i.next)
 		}
 	}

@@ -56,6 +56,7 @@ func (m *matcher) dissectSequence(left, right *node, begin, end int) bool {
 
 // fixedDivision returns the offset between two nodes if one of them has a fixed width, and otherwise -1.
 func (m *matcher) fixedDivision(left, right *node, begin, end int) int {
+	m.poller.Spend(max(left.pattern.width, right.pattern.width, 0))
 	switch {
 	case left.pattern.width >= 0:
 		for range left.pattern.width {
@@ -86,6 +87,7 @@ func (m *matcher) forgetGroups(n *node) {
 	if n.traits&captures == 0 {
 		return
 	}
+	m.poller.Spend(1)
 	if n.op == opGroup {
 		m.groups[2*n.group], m.groups[2*n.group+1] = -1, -1
 	}

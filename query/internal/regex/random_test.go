@@ -99,7 +99,7 @@ func describeMatches(text, pattern, flags string) []string {
 		return []string{"2201B"}
 	}
 	all, err := regex.AllMatches(r, text)
-	if found, _ := r.Match(text); err != nil || found != (len(all) > 0) {
+	if found, _ := r.Match(nil, text); err != nil || found != (len(all) > 0) {
 		return []string{fmt.Sprint("Match and Each disagree: ", err)}
 	}
 	var matches []string

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -42,17 +43,23 @@ func Compile(pattern string, flags Flags) (*Regex, error) {
 }
 
 // acquire returns a matcher for a text. The caller passes it to release afterwards.
-func (r *Regex) acquire(text string) *matcher {
+func (r *Regex) acquire(p *interrupt.Poller, text string) *matcher {
 	m, _ := r.matchers.Get().(*matcher)
 	if m == nil {
 		m = &matcher{regex: r, automata: make([][directions]*dfa, r.nodes), looked: make([]offsets, len(r.lookarounds))}
 	}
 	m.text, m.credit = text, stepsPerCheck+freePasses*len(text)
+	if p != nil {
+		m.poller = *p
+	}
 	return m
 }
 
-// release keeps a matcher for reuse, and returns the error of its search.
-func (r *Regex) release(m *matcher) error {
+// release keeps a matcher for reuse, and returns the error of its search. It leaves the count of the work in p.
+func (r *Regex) release(p *interrupt.Poller, m *matcher) error {
+	if p != nil {
+		*p = m.poller
+	}
 	if m.err != nil {
 		return m.err // its automata may have wrong transitions
 	}
@@ -63,20 +70,20 @@ func (r *Regex) release(m *matcher) error {
 }
 
 // Match reports whether the pattern matches a part of a text.
-func (r *Regex) Match(s string) (bool, error) {
-	m := r.acquire(s)
+func (r *Regex) Match(p *interrupt.Poller, s string) (bool, error) {
+	m := r.acquire(p, s)
 	if r.root.traits&references != 0 {
 		m.resetGroups()
 	}
 	_, end := m.find(0, m.groups == nil)
-	return end >= 0, r.release(m)
+	return end >= 0, r.release(p, m)
 }
 
 // Each calls visit with the matches that begin at the offset from or later, until it returns false. A match has the offsets of its
 // beginning and end, and of those of its groups, -1 for a group that took no part. The next search overwrites it. After an empty
 // match the search continues after the next character. Constraints such as ^ see the text before from.
-func (r *Regex) Each(s string, from int, visit func(match []int) bool) error {
-	m := r.acquire(s)
+func (r *Regex) Each(p *interrupt.Poller, s string, from int, visit func(match []int) bool) error {
+	m := r.acquire(p, s)
 	for more := true; more; {
 		m.resetGroups()
 		begin, end := m.find(from, false)
@@ -89,7 +96,7 @@ func (r *Regex) Each(s string, from int, visit func(match []int) bool) error {
 			from = nextRune(s, end)
 		}
 	}
-	return r.release(m)
+	return r.release(p, m)
 }
 
 // Limits of the patterns that Cached keeps. Compiled, a pattern takes hundreds of times its length.

@@ -15,7 +15,7 @@ import (
 func TestMain(m *testing.M) { harness.Main(m) }
 
 func allMatches(r *Regex, text string) (all [][]int, err error) {
-	err = r.Each(text, 0, func(m []int) bool {
+	err = r.Each(nil, text, 0, func(m []int) bool {
 		all = append(all, slices.Clone(m))
 		return true
 	})
@@ -77,7 +77,7 @@ func TestMatchesOfPostgreSQL(t *testing.T) {
 			got = append(got, "("+strings.Join(groups, ",")+")")
 		}
 		require.Equal(t, c.want, strings.Join(got, " "), "%q in %q", c.pattern, c.text)
-		found, err := r.Match(c.text)
+		found, err := r.Match(nil, c.text)
 		require.NoError(t, err)
 		require.Equal(t, len(all) > 0, found, c.pattern)
 	}
@@ -100,7 +100,7 @@ func TestInvalidPatterns(t *testing.T) {
 func TestSearchIsLinear(t *testing.T) {
 	r, err := Compile(`a*b|c`, Flags{})
 	require.NoError(t, err)
-	m := r.acquire(strings.Repeat("a", 5000) + "c")
+	m := r.acquire(nil, strings.Repeat("a", 5000)+"c")
 	begin, _ := m.find(0, false)
 	require.Equal(t, 5000, begin)
 	require.Less(t, m.wasted, 3*len(m.text))
@@ -115,7 +115,7 @@ func TestAutomataStayWithinTheirMemory(t *testing.T) {
 	for i := range text {
 		text[i] = "ab"[random.IntN(2)]
 	}
-	m := r.acquire(string(text) + "a" + strings.Repeat("b", 16) + "c")
+	m := r.acquire(nil, string(text)+"a"+strings.Repeat("b", 16)+"c")
 	_, end := m.find(0, false)
 	require.Equal(t, len(m.text), end)
 	require.LessOrEqual(t, len(m.automaton(r.root, forward).states), maxAutomatonBytes/stateBytes+1)
@@ -152,7 +152,7 @@ func TestAutomataOfManyGroupsStayWithinTheirMemory(t *testing.T) {
 	r, err := Compile(strings.Repeat("(a*)", 30)+"(?:(?:b{200}){200})?", Flags{})
 	require.NoError(t, err)
 	r.maxSearch = time.Hour
-	m := r.acquire("a")
+	m := r.acquire(nil, "a")
 	m.resetGroups()
 	_, end := m.find(0, false)
 	require.Equal(t, 1, end)

@@ -121,6 +121,7 @@ func (m *matcher) isConstrained(s *state, at int) bool {
 func (m *matcher) passConstraints(d *dfa, s *state, at int) *state {
 	var hold conditions
 	for rest := s.conditions; rest != 0; rest &= rest - 1 {
+		m.poller.Spend(lookupSteps)
 		if c := rest & -rest; m.holds(c, at) {
 			hold |= c
 		}

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 )
 
 // A matcher searches one text at a time, and keeps its automata for the next.
@@ -26,6 +28,7 @@ type searchState struct {
 	wasted     int     // bytes read from offsets at which no match begins
 	credit     int     // steps until the next reading of the clock
 	deadline   time.Time
+	poller     interrupt.Poller // a copy of the caller's, which would otherwise escape to the heap
 	err        error
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/blevesearch/snowballstem"
 	"github.com/blevesearch/snowballstem/english"
 
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -75,12 +76,12 @@ func (c *Configuration) lexeme(kind tokenKind, token string, env *snowballstem.E
 
 // lexemes returns the lexemes of some texts with their positions, from 1. Stop words have a position and no lexeme. A position
 // stays free after each text with lexemes, so that no phrase spans two. It skips tokens longer than maxLexemeBytes.
-func (c *Configuration) lexemes(texts ...string) iter.Seq2[int, string] {
+func (c *Configuration) lexemes(p *interrupt.Poller, texts ...string) iter.Seq2[int, string] {
 	return func(yield func(int, string) bool) {
 		position, env := 0, snowballstem.NewEnv("")
 		for _, text := range texts {
 			gap := 0
-			for kind, token := range tokens(text) {
+			for kind, token := range tokens(p, text) {
 				if len(token) > maxLexemeBytes {
 					continue
 				}
@@ -98,10 +99,10 @@ func (c *Configuration) lexemes(texts ...string) iter.Seq2[int, string] {
 }
 
 // Vector implements to_tsvector, of a text or of the strings of a JSON document.
-func (c *Configuration) Vector(texts ...string) (Vector, error) {
+func (c *Configuration) Vector(p *interrupt.Poller, texts ...string) (Vector, error) {
 	var list []Lexeme
 	places := map[string]int{}
-	for position, w := range c.lexemes(texts...) {
+	for position, w := range c.lexemes(p, texts...) {
 		i, seen := places[w]
 		if !seen {
 			i, places[w] = len(list), len(list)

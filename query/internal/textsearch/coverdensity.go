@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 )
 
 // byCoverDistance is the bit of the normalization that divides a rank by the mean harmonic distance between covers.
@@ -17,12 +19,12 @@ type hit struct {
 
 // CoverDensity implements ts_rank_cd (Clarke, Cormack and Tudhope, 1999). A cover is a shortest part of the text that matches
 // the query. Each counts with the harmonic mean of its weights, divided by one more than the number of other words in it.
-func (q *Query) CoverDensity(v Vector, w Weights, normalization int) float32 {
-	hits := q.hits(v)
+func (q *Query) CoverDensity(poller *interrupt.Poller, v Vector, w Weights, normalization int) float32 {
+	hits := q.hits(poller, v)
 	rank, distances, covers, last := 0.0, 0.0, 0, 0.0
 	for from := 0; ; from++ {
 		var to int
-		if from, to = q.nextCover(hits, from); from < 0 {
+		if from, to = q.nextCover(poller, hits, from); from < 0 {
 			break
 		}
 		inverse := 0.0
@@ -60,10 +62,11 @@ func (q *Query) CoverDensity(v Vector, w Weights, normalization int) float32 {
 }
 
 // hits returns the occurrences of the query's operands in the order of the text.
-func (q *Query) hits(v Vector) (list []hit) {
+func (q *Query) hits(poller *interrupt.Poller, v Vector) (list []hit) {
 	operands := q.appendOperands(nil)
 	for word, positions := range v.all() {
 		for _, p := range positions.decode() {
+			poller.Spend(len(operands))
 			if slices.ContainsFunc(operands, func(o *Query) bool {
 				return (word == o.word || o.prefix && len(word) > len(o.word) && word[:len(o.word)] == o.word) && o.allowsWeight(p)
 			}) {
@@ -78,7 +81,7 @@ func (q *Query) hits(v Vector) (list []hit) {
 }
 
 // nextCover returns the first and the last hit of the first cover from a hit on, and -1 if there is none.
-func (q *Query) nextCover(hits []hit, start int) (from, to int) {
+func (q *Query) nextCover(poller *interrupt.Poller, hits []hit, start int) (from, to int) {
 	// seen has the hits of a part of the text as lexemes, so a test costs time by their number.
 	var seen []Lexeme
 	matchesWith := func(h hit) bool {
@@ -88,7 +91,8 @@ func (q *Query) nextCover(hits []hit, start int) (from, to int) {
 		}
 		seen[i].Positions = append(seen[i].Positions, h.at)
 		part, _ := NewVector(seen) // a part of a vector is not too large
-		return q.Matches(part)
+		poller.Spend(len(part))
+		return q.Matches(poller, part)
 	}
 	to = slices.IndexFunc(hits[start:], matchesWith)
 	if to < 0 {

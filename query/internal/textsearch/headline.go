@@ -6,6 +6,7 @@ import (
 
 	"github.com/blevesearch/snowballstem"
 
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -55,9 +56,10 @@ type headline struct {
 	query  *Query
 	tokens []headlineToken
 	steps  int // the work so far, roughly in tokens and query nodes visited
+	poller *interrupt.Poller
 }
 
-// Limits of a headline, which cannot be cancelled. Its work is the product of matches, MaxWords and the size of the query.
+// Limits of a headline. Its work is the product of matches, MaxWords and the size of the query.
 const (
 	maxHeadlineSteps   = 1 << 27
 	maxRepeatedMatches = 1 << 20
@@ -69,17 +71,18 @@ func errHeadlineTooComplex() error {
 
 // spend counts steps, and reports whether the headline is still within maxHeadlineSteps.
 func (h *headline) spend(steps int) bool {
+	h.poller.Spend(steps)
 	h.steps += steps
 	return h.steps <= maxHeadlineSteps
 }
 
 // Headline implements ts_headline: it returns an excerpt of a text in which the words of a query are marked.
-func (c *Configuration) Headline(text string, q *Query, o HeadlineOptions) (string, error) {
-	tokens, err := c.headlineTokens(text, q.appendOperands(nil))
+func (c *Configuration) Headline(poller *interrupt.Poller, text string, q *Query, o HeadlineOptions) (string, error) {
+	tokens, err := c.headlineTokens(poller, text, q.appendOperands(nil))
 	if err != nil {
 		return "", err
 	}
-	h := headline{HeadlineOptions: o, query: q, tokens: tokens}
+	h := headline{HeadlineOptions: o, query: q, tokens: tokens, poller: poller}
 	switch {
 	case o.maxFragments != 0:
 		h.showFragments()
@@ -95,9 +98,10 @@ func (c *Configuration) Headline(text string, q *Query, o HeadlineOptions) (stri
 }
 
 // headlineTokens returns all tokens of a text, with the operands that they match.
-func (c *Configuration) headlineTokens(text string, operands []*Query) (list []headlineToken, _ error) {
+func (c *Configuration) headlineTokens(poller *interrupt.Poller, text string, operands []*Query) (list []headlineToken, _ error) {
+	poller.Spend(len(operands))
 	position, repeats, env := 0, 0, snowballstem.NewEnv("")
-	for t := (tokenizer{text: text}); t.at < len(text); {
+	for t := (tokenizer{text: text, poller: poller}); t.at < len(text); {
 		kind, token := t.next()
 		if len(token) > maxLexemeBytes {
 			continue
@@ -106,6 +110,7 @@ func (c *Configuration) headlineTokens(text string, operands []*Query) (list []h
 		if kind != blank {
 			position++
 			lexeme := c.lexeme(kind, token, env)
+			poller.Spend(len(operands))
 			for _, q := range operands {
 				if lexeme == q.word || q.prefix && strings.HasPrefix(lexeme, q.word) {
 					if next.repeated {
@@ -150,7 +155,7 @@ func (h *headline) covers() iter.Seq2[int, int] {
 				if list := positions[t.operand]; len(list) == 0 || list[len(list)-1] != t.position {
 					positions[t.operand] = append(list, t.position)
 				}
-				if h.query.matchesAt(positions) {
+				if h.query.matchesAt(h.poller, positions) {
 					if !yield(first, last) {
 						return
 					}
@@ -162,16 +167,16 @@ func (h *headline) covers() iter.Seq2[int, int] {
 }
 
 // matchesAt is Matches for a text in which each operand occurs at the given positions.
-func (q *Query) matchesAt(positions map[*Query][]int) bool {
+func (q *Query) matchesAt(poller *interrupt.Poller, positions map[*Query][]int) bool {
 	switch q.op {
 	case Or:
-		return q.left.matchesAt(positions) || q.right.matchesAt(positions)
+		return q.left.matchesAt(poller, positions) || q.right.matchesAt(poller, positions)
 	case And:
-		return q.left.matchesAt(positions) && q.right.matchesAt(positions)
+		return q.left.matchesAt(poller, positions) && q.right.matchesAt(poller, positions)
 	case Not:
-		return !q.right.matchesAt(positions)
+		return !q.right.matchesAt(poller, positions)
 	}
-	o := q.occurrences(func(q *Query) occurrences { return occurrences{ends: positions[q]} })
+	o := q.occurrences(poller, func(q *Query) occurrences { return occurrences{ends: positions[q]} })
 	return o.mayMatch()
 }
 

@@ -13,7 +13,7 @@ type excerpt struct {
 
 // count adds token i to the words and matches of e, or subtracts it if sign is -1.
 func (h *headline) count(e *excerpt, i, sign int) {
-	h.steps++
+	h.spend(1)
 	if h.tokens[i].role <= weakWord {
 		e.words += sign
 	}

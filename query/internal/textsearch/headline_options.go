@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -17,14 +18,18 @@ type HeadlineOptions struct {
 	startMark, stopMark, delimiter string
 }
 
+// optionSteps is the price of an option, for interrupt.Poller.
+const optionSteps = 256
+
 // ParseHeadlineOptions parses a list such as MaxWords=10, StartSel="<em>". Options that it does not name have their defaults.
-func ParseHeadlineOptions(text string) (HeadlineOptions, error) {
+func ParseHeadlineOptions(poller *interrupt.Poller, text string) (HeadlineOptions, error) {
 	o := HeadlineOptions{minWords: 15, maxWords: 35, shortWord: 3, startMark: "<b>", stopMark: "</b>", delimiter: " ... "}
 	s := scanner{text: text, rest: text}
 	for {
 		if s.rest = strings.TrimLeftFunc(s.rest, classOr(isSpace, ",")); s.rest == "" {
 			return o, o.check()
 		}
+		poller.Spend(optionSteps)
 		name, named := s.optionWord(`"`, "=")
 		s.skipSpace()
 		named = named && s.skip("=")
@@ -50,7 +55,10 @@ func (s *scanner) optionWord(quotes, delimiter string) (word string, ok bool) {
 	}
 	quote := s.rest[:1]
 	if !strings.Contains(quotes, quote) {
-		end := 1 + strings.IndexFunc(s.rest[1:]+" ", classOr(isSpace, delimiter))
+		end := 1 + strings.IndexFunc(s.rest[1:], classOr(isSpace, delimiter))
+		if end == 0 {
+			end = len(s.rest)
+		}
 		word, s.rest = s.rest[:end], s.rest[end:]
 		return word, true
 	}

@@ -4,25 +4,27 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 )
 
 // Matches implements the operator @@.
-func (q *Query) Matches(v Vector) bool {
+func (q *Query) Matches(poller *interrupt.Poller, v Vector) bool {
 	if q == nil {
 		return false
 	}
 	switch q.op {
 	case Or:
-		return q.left.Matches(v) || q.right.Matches(v)
+		return q.left.Matches(poller, v) || q.right.Matches(poller, v)
 	case And:
-		return q.left.Matches(v) && q.right.Matches(v)
+		return q.left.Matches(poller, v) && q.right.Matches(poller, v)
 	case Not:
-		return !q.right.Matches(v)
+		return !q.right.Matches(poller, v)
 	case Phrase:
-		o := q.occurrencesIn(v)
+		o := q.occurrencesIn(poller, v)
 		return !o.unknown && o.mayMatch()
 	}
-	for positions := range q.lexemesIn(v) {
+	for positions := range q.lexemesIn(poller, v) {
 		if q.weights == 0 || positions == "" || slices.ContainsFunc(positions.decode(), q.allowsWeight) {
 			return true
 		}
@@ -34,7 +36,8 @@ func (q *Query) Matches(v Vector) bool {
 func (q *Query) allowsWeight(p Position) bool { return q.weights == 0 || q.weights>>p.weight()&1 == 1 }
 
 // lexemesIn returns the positions of each lexeme that an operand matches.
-func (q *Query) lexemesIn(v Vector) iter.Seq[encodedPositions] {
+func (q *Query) lexemesIn(poller *interrupt.Poller, v Vector) iter.Seq[encodedPositions] {
+	poller.Spend(len(v))
 	return func(yield func(encodedPositions) bool) {
 		for w, positions := range v.all() {
 			if w < q.word {
@@ -59,9 +62,9 @@ type occurrences struct {
 func (o *occurrences) mayMatch() bool { return o.unknown || o.negated || len(o.ends) > 0 }
 
 // occurrencesIn returns where in a vector the query matches, as a part of a phrase.
-func (q *Query) occurrencesIn(v Vector) occurrences {
-	return q.occurrences(func(q *Query) (o occurrences) {
-		for positions := range q.lexemesIn(v) {
+func (q *Query) occurrencesIn(poller *interrupt.Poller, v Vector) occurrences {
+	return q.occurrences(poller, func(q *Query) (o occurrences) {
+		for positions := range q.lexemesIn(poller, v) {
 			o.unknown = o.unknown || positions == ""
 			for _, p := range positions.decode() {
 				if q.allowsWeight(p) {
@@ -76,16 +79,16 @@ func (q *Query) occurrencesIn(v Vector) occurrences {
 }
 
 // occurrences returns where the query matches as a part of a phrase, given where its operands do.
-func (q *Query) occurrences(ofOperand func(*Query) occurrences) (o occurrences) {
+func (q *Query) occurrences(poller *interrupt.Poller, ofOperand func(*Query) occurrences) (o occurrences) {
 	switch q.op {
 	case operand:
 		return ofOperand(q)
 	case Not:
-		o = q.right.occurrences(ofOperand)
+		o = q.right.occurrences(poller, ofOperand)
 		o.negated = !o.negated
 		return o
 	}
-	left, right := q.left.occurrences(ofOperand), q.right.occurrences(ofOperand)
+	left, right := q.left.occurrences(poller, ofOperand), q.right.occurrences(poller, ofOperand)
 	switch {
 	case !left.mayMatch() && !right.mayMatch(), q.op != Or && !(left.mayMatch() && right.mayMatch()):
 		return o
@@ -96,6 +99,7 @@ func (q *Query) occurrences(ofOperand func(*Query) occurrences) (o occurrences) 
 	case !right.mayMatch():
 		right.width = 0
 	}
+	poller.Spend(len(left.ends) + len(right.ends))
 	return q.combine(&left, &right)
 }
 

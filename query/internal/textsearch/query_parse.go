@@ -4,11 +4,10 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
+	"github.com/phantomdb/phantomdb/query/internal/nesting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
-
-// maxQueryNodes bounds the size of a query, and so the depth of the recursion over it.
-const maxQueryNodes = 1 << 15
 
 // operatorCharacters end an operand.
 const operatorCharacters = "!&|()<"
@@ -18,21 +17,24 @@ type queryParser struct {
 	scanner
 	configuration *Configuration // nil: operands are lexemes already
 	nodes         int
+	poller        *interrupt.Poller
 }
 
-func newQueryParser(text string, c *Configuration) *queryParser {
-	return &queryParser{scanner: scanner{text: text, rest: text, of: "tsquery"}, configuration: c}
+func newQueryParser(poller *interrupt.Poller, text string, c *Configuration) *queryParser {
+	return &queryParser{scanner: scanner{text: text, rest: text, of: "tsquery"}, configuration: c, poller: poller}
 }
 
 // ParseQuery parses a tsquery in text format.
-func ParseQuery(text string) (*Query, error) { return newQueryParser(text, nil).parse() }
+func ParseQuery(text string) (*Query, error) { return newQueryParser(nil, text, nil).parse() }
 
 // Query implements to_tsquery.
-func (c *Configuration) Query(text string) (*Query, error) { return newQueryParser(text, c).parse() }
+func (c *Configuration) Query(poller *interrupt.Poller, text string) (*Query, error) {
+	return newQueryParser(poller, text, c).parse()
+}
 
 // PlainQuery implements plainto_tsquery, whose operator is And, and phraseto_tsquery.
-func (c *Configuration) PlainQuery(text string, op Operator) (*Query, error) {
-	p := newQueryParser(text, c)
+func (c *Configuration) PlainQuery(poller *interrupt.Poller, text string, op Operator) (*Query, error) {
+	p := newQueryParser(poller, text, c)
 	return p.finish(p.normalize(Query{word: text}, op))
 }
 
@@ -53,18 +55,16 @@ func (p *queryParser) parse() (*Query, error) {
 
 // finish removes the stop words from a parsed query. It returns an error if the query is too large.
 func (p *queryParser) finish(q *Query) (*Query, error) {
-	if p.nodes > maxQueryNodes {
-		return nil, errQueryTooLarge()
+	if p.isTooLarge() {
+		return nil, nesting.TextQuery.Exceeded()
 	}
 	q, _, _ = q.withoutStopWords()
 	return q, nil
 }
 
-func errQueryTooLarge() error {
-	return sqlstate.New(sqlstate.ProgramLimit, "tsquery is too large: it has more than %d operands and operators", maxQueryNodes)
-}
+func (p *queryParser) isTooLarge() bool { return p.nodes > nesting.TextQuery.Levels }
 
-// newNode returns a new operator node, and counts it towards maxQueryNodes.
+// newNode returns a new operator node, and counts it towards the limit.
 func (p *queryParser) newNode(op Operator, left, right *Query, distance int) *Query {
 	p.nodes++
 	return &Query{op: op, left: left, right: right, distance: distance}
@@ -108,8 +108,8 @@ func (p *queryParser) operator(op Operator) (distance int, found bool) {
 
 // unary parses a negation, a query in parentheses or an operand.
 func (p *queryParser) unary() (*Query, error) {
-	if p.nodes++; p.nodes > maxQueryNodes {
-		return nil, errQueryTooLarge()
+	if p.nodes++; p.isTooLarge() {
+		return nil, nesting.TextQuery.Exceeded()
 	}
 	switch p.skipSpace(); {
 	case p.rest == "":
@@ -156,21 +156,23 @@ func (p *queryParser) operand() (_ *Query, err error) {
 // if there are none, as for a stop word.
 func (p *queryParser) normalize(of Query, op Operator) (all *Query) {
 	last := 0
-	for position, w := range p.configuration.lexemes(of.word) {
+	for position, w := range p.configuration.lexemes(p.poller, of.word) {
 		q := &Query{op: operand, word: w, weights: of.weights, prefix: of.prefix}
 		if all != nil {
 			q = p.newNode(op, all, q, position-last)
 		}
-		all, last = q, position
+		if all, last = q, position; p.isTooLarge() {
+			break
+		}
 	}
 	return all
 }
 
 // WebQuery implements websearch_to_tsquery: words, "phrases", or, and - for not. It accepts any text.
-func (c *Configuration) WebQuery(text string) (*Query, error) {
-	p := newQueryParser(text, c)
+func (c *Configuration) WebQuery(poller *interrupt.Poller, text string) (*Query, error) {
+	p := newQueryParser(poller, text, c)
 	var alternatives, all *Query
-	for first, more := true, true; more && p.nodes <= maxQueryNodes; {
+	for first, more := true, true; more && !p.isTooLarge(); {
 		if q := p.webOperand(); first {
 			all = q
 		} else {
@@ -194,7 +196,7 @@ func (p *queryParser) skipWebOperators() {
 func (p *queryParser) webOperand() *Query {
 	var text string
 	switch p.skipWebOperators(); {
-	case p.rest == "" || p.nodes > maxQueryNodes:
+	case p.rest == "" || p.isTooLarge():
 		return nil
 	case p.skip("-"):
 		q := p.newNode(Not, nil, nil, 0)

@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 )
 
 // Weights are the factors in a rank for occurrences with the weights D, C, B and A.
@@ -22,7 +24,7 @@ const (
 )
 
 // Rank implements ts_rank. It rounds to float32 where PostgreSQL does, so that all digits agree.
-func (q *Query) Rank(v Vector, w Weights, normalization int) float32 {
+func (q *Query) Rank(poller *interrupt.Poller, v Vector, w Weights, normalization int) float32 {
 	length, unique := v.counts()
 	if q == nil || unique == 0 {
 		return 0
@@ -32,9 +34,9 @@ func (q *Query) Rank(v Vector, w Weights, normalization int) float32 {
 	operands = slices.CompactFunc(operands, func(a, b *Query) bool { return a.word == b.word })
 	var rank float32
 	if (q.op == And || q.op == Phrase) && len(operands) > 1 {
-		rank = w.byProximity(v, operands)
+		rank = w.byProximity(poller, v, operands)
 	} else {
-		rank = w.byFrequency(v, operands)
+		rank = w.byFrequency(poller, v, operands)
 	}
 	divide := func(bit int, by float64) {
 		if normalization&bit != 0 {
@@ -78,10 +80,10 @@ func rankedPositions(e encodedPositions) []Position {
 
 // byFrequency ranks v by how often the operands occur in it. Occurrence n of a lexeme counts with its weight divided
 // by n², except that the one of the greatest weight counts in full. The rank is the mean over the operands.
-func (w Weights) byFrequency(v Vector, operands []*Query) (rank float32) {
+func (w Weights) byFrequency(poller *interrupt.Poller, v Vector, operands []*Query) (rank float32) {
 	const sumOfInverseSquares = 1.64493406685
 	for _, q := range operands {
-		for positions := range q.lexemesIn(v) {
+		for positions := range q.lexemesIn(poller, v) {
 			sum, best, bestSquare := float32(0), float32(-1), float32(1)
 			for i, p := range rankedPositions(positions) {
 				square := float32((i + 1) * (i + 1))
@@ -96,13 +98,14 @@ func (w Weights) byFrequency(v Vector, operands []*Query) (rank float32) {
 }
 
 // byProximity ranks v by how close to each other different operands occur in it. It serves AND and phrase queries.
-func (w Weights) byProximity(v Vector, operands []*Query) float32 {
+func (w Weights) byProximity(poller *interrupt.Poller, v Vector, operands []*Query) float32 {
 	rank := float32(-1)
 	found, stripped := make([][]Position, len(operands)), make([]bool, len(operands))
 	for i, q := range operands {
-		for positions := range q.lexemesIn(v) {
+		for positions := range q.lexemesIn(poller, v) {
 			found[i], stripped[i] = rankedPositions(positions), positions == ""
 			for k := range i {
+				poller.Spend(1 + len(found[i])*len(found[k]))
 				rank = w.addPairs(rank, found[i], found[k], stripped[i] || stripped[k])
 			}
 		}

@@ -4,6 +4,8 @@ import (
 	"iter"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 )
 
 // A tokenKind determines which dictionary a token goes to. PostgreSQL has 23 kinds; its built-in configurations treat them
@@ -27,6 +29,7 @@ type tokenizer struct {
 	wantHost bool    // a host ends before a slash
 	nesting  int     // of tokenizers that look ahead
 	choices  []choice
+	poller   *interrupt.Poller
 }
 
 // A choice is the backtracking point at which the automaton continues if the transition that it has tried leads to no token.
@@ -39,10 +42,13 @@ type choice struct {
 // maxNesting bounds the lookahead in texts such as a@b@c@d, which takes exponential time otherwise.
 const maxNesting = 4
 
+// transitionSteps is the price of a transition, for interrupt.Poller. Backtracking can make their number quadratic.
+const transitionSteps = 16
+
 // tokens returns the tokens of a text that are indexed. A URL or a hyphenated word is followed by its parts.
-func tokens(text string) iter.Seq2[tokenKind, string] {
+func tokens(p *interrupt.Poller, text string) iter.Seq2[tokenKind, string] {
 	return func(yield func(tokenKind, string) bool) {
-		for t := (tokenizer{text: text}); t.at < len(text); {
+		for t := (tokenizer{text: text, poller: p}); t.at < len(text); {
 			if kind, token := t.next(); kind != blank && !yield(kind, token) {
 				return
 			}
@@ -55,6 +61,7 @@ func (t *tokenizer) next() (tokenKind, string) {
 	start, c := t.at, choice{state: t.resume, at: t.at}
 	t.resume, t.choices = base, t.choices[:0]
 	for {
+		t.poller.Spend(transitionSteps)
 		r, size := utf8.DecodeRuneInString(t.text[c.at:])
 		list := states[c.state]
 		for c.transition < len(list) && !t.allows(&list[c.transition], r, size, &c) {
@@ -101,7 +108,7 @@ func (t *tokenizer) allows(x *transition, r rune, size int, c *choice) bool {
 		if t.nesting == maxNesting {
 			return false
 		}
-		ahead := tokenizer{text: t.text, at: c.at, wantHost: true, nesting: t.nesting + 1}
+		ahead := tokenizer{text: t.text, at: c.at, wantHost: true, nesting: t.nesting + 1, poller: t.poller}
 		if x.lookahead == aURLPath {
 			ahead.resume = urlPathFirst
 		}
