@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/mutate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -63,10 +64,16 @@ func FuzzLines(f *testing.F) {
 	formats := []query.CopyFormat{
 		{Delimiter: '\t', Null: `\N`}, {CSV: true, Delimiter: ',', Quote: '"', Escape: '"'}, {CSV: true, Delimiter: ';', Quote: '\'', Escape: '\\', Null: "-", Header: true}, {Binary: true},
 	}
-	f.Add(byte(0), []byte("1\t\\N\ta\\tb\\x41\\101\\\n\n\\.\nx"), 3)
-	f.Add(byte(1), []byte("1,,\"a\"\"b\nc\",\"\"\r\n2"), 5)
-	f.Add(byte(2), []byte("a;b\n'\\'';-;'-'\n"), 1)
-	f.Add(byte(3), []byte(copySignature+"\x00\x00\x00\x00\x00\x00\x00\x00\x00\x02\x00\x00\x00\x01x\xff\xff\xff\xff\xff\xff"), 4)
+	for format, rows := range []string{
+		"1\t\\N\ta\\tb\\x41\\101\\\n\n\\.\nx",
+		"1,,\"a\"\"b\nc\",\"\"\r\n2",
+		"a;b\n'\\'';-;'-'\n",
+		copySignature + "\x00\x00\x00\x00\x00\x00\x00\x00\x00\x02\x00\x00\x00\x01x\xff\xff\xff\xff\xff\xff",
+	} {
+		for i, text := range mutate.Corpus(rows) {
+			f.Add(byte(format), []byte(text), i)
+		}
+	}
 	f.Fuzz(func(t *testing.T, format byte, b []byte, each int) {
 		all := func(each int) (rows []string, err error) {
 			l := copyParser{CopyFormat: &formats[int(format)%len(formats)], maxRowBytes: 1 << 16, unescaped: make([]byte, 0, 64)}
