@@ -208,8 +208,10 @@ func (p *Participant) askHolder(ctx context.Context, txn id.Key) (txnStatus, err
 	for began := time.Now(); ; {
 		st, err := p.askStatus(ctx, txn, 0)
 		_, late, _ := p.node.Load().Host().Silence(consensus.NodeID(txn.Node))
-		if !errors.Is(err, context.DeadlineExceeded) || late || ctx.Err() != nil || time.Since(began) > holderPatience {
+		slow := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, consensus.ErrUnknown)
+		if !slow || late || ctx.Err() != nil || time.Since(began) > holderPatience {
 			return st, err
 		}
+		sleep(ctx, time.Millisecond)
 	}
 }
