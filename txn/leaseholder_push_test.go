@@ -79,6 +79,7 @@ func prepareLargeTxn(t *testing.T, o worldOptions, before func(*txn.Tx)) *largeT
 	}
 	go func() { w.committed <- w.writer.Commit(w.ctx) }()
 	require.Eventually(t, func() bool { return waiting() > 0 && w.intents() == 1 }, 10*time.Second, time.Millisecond)
+	time.Sleep(time.Millisecond) // virtual time may not have moved, and readers must begin after the commit has
 	return w
 }
 
