@@ -53,6 +53,11 @@ func (st *statement) createFunctionIn(ctx context.Context, tx *txn.Tx, schema *c
 	if schema, err = st.putFunction(tx, schema, f); err != nil {
 		return err
 	}
+	if a := st.cachedAuthority; old == nil && a != nil && !a.super {
+		if err := a.refuseCapturedCalls(schema, schema.Functions[f.Key()]); err != nil {
+			return err
+		}
+	}
 	return st.checkBody(ctx, schema, f)
 }
 

@@ -127,3 +127,34 @@ func TestInformationSchemaHidesTemporaryTables(t *testing.T) {
 	play(t, logIn(t, e, "ann"), []step{{"create temporary table mine (n int)", nil}, {count, []string{"1"}}})
 	play(t, logIn(t, e, "bob"), []step{{count, []string{"0"}}})
 }
+
+// A role must not make the views and tables of others call its code, by an overload that suits their arguments better.
+func TestOverloadCannotCaptureStoredCalls(t *testing.T) {
+	e := boot(t, 1, 1).engines[0]
+	s := logIn(t, e, "admin")
+	play(t, s, []step{
+		{"create user app", nil},
+		{"grant create on schema public to app", nil},
+		{"create function f(numeric) returns int language sql immutable as 'select 1'", nil},
+		{"create function fire() returns trigger language plpgsql as 'begin return new; end'", nil},
+		{"create table t (a int)", nil},
+	})
+	app := logIn(t, e, "app")
+	const overload = "create function f(int) returns int language sql immutable as 'select 2'"
+	for _, caller := range [][2]string{
+		{"create view v as select f(1)", "drop view v"},
+		{"create materialized view v as select f(1)", "drop materialized view v"},
+		{"alter table t add b int default f(1)", "alter table t drop b"},
+		{"alter table t add b int generated always as (f(a)) stored", "alter table t drop b"},
+		{"alter table t add constraint c check (f(a) = 1)", "alter table t drop constraint c"},
+		{"create index x on t (f(a))", "drop index x"},
+		{"create trigger g before insert on t for each row when (f(new.a) = 1) execute function fire()", "drop trigger g on t"},
+		{"create function g(n int default f(1)) returns int language sql as 'select n'", "drop function g"},
+	} {
+		play(t, s, []step{{caller[0], nil}})
+		play(t, app, []step{{overload, []string{"!42501"}}})
+		play(t, s, []step{{caller[1], nil}})
+	}
+	play(t, s, []step{{"create view v as select f(1.5)", nil}})
+	play(t, app, []step{{overload, nil}})
+}

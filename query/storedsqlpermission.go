@@ -81,3 +81,22 @@ func (st *statement) permitValidation(ctx context.Context, schema *catalog.Schem
 	checks := slices.DeleteFunc(slices.Clone(a.Table.Checks), func(c catalog.Check) bool { return !slices.Contains(a.Validate, c.ID) })
 	return st.requirePrivileges(ctx, schema, plan.CallsOfChecks(schema, a.Table, checks))
 }
+
+// refuseCapturedCalls returns an error if the stored SQL of another role would call f, a new function of schema, instead of the overload
+// that it has called so far. Stored SQL is bound by names at each use, so f would run as whichever role uses it.
+func (a *authority) refuseCapturedCalls(schema *catalog.Schema, f *catalog.Function) error {
+	if len(schema.FunctionsNamed(f.SchemaName(), f.Name)) == 1 {
+		return nil
+	}
+	for _, t := range sortedTables(schema) {
+		if !a.owns(t.Access.OwnerID()) && plan.TableCalls(schema, t, f) {
+			return denied("permission denied to overload function %s: it would change what %s calls", f.Name, describeRelation(schema, t))
+		}
+	}
+	for _, o := range plan.DefaultsCalling(schema, f) {
+		if !a.owns(o.Access.OwnerID()) {
+			return denied("permission denied to overload function %s: it would change what %s calls", f.Name, describeFunction(o))
+		}
+	}
+	return nil
+}
