@@ -15,6 +15,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/phantomdb/phantomdb/query"
 )
 
 // A workflow has the fields of a GitHub Actions workflow that checkWorkflow reads.
@@ -174,6 +176,24 @@ esac
 		require.NoError(t, err, "%s", out)
 		lines := strings.Split(strings.TrimSpace(string(out)), "\n")
 		require.Equal(t, c.want, lines[len(lines)-1], "%s", out)
+	}
+}
+
+// The weekly run fails when IANA has released later time zone rules, or if it cannot tell. A file stands for IANA.
+func TestOldTimeZoneRulesAreNoticed(t *testing.T) {
+	bash, err := exec.LookPath("bash")
+	if _, noCurl := exec.LookPath("curl"); err != nil || noCurl != nil || runtime.GOOS == "windows" {
+		t.Skip("this test runs a script")
+	}
+	dir := t.TempDir()
+	for latest, want := range map[string]string{query.TimeZoneVersion(): "are current", "2099a": "IANA has released 2099a", "<html>": "Expected releases"} {
+		file := filepath.Join(dir, "version")
+		require.NoError(t, os.WriteFile(file, []byte(latest+"\n"), 0o666))
+		cmd := exec.CommandContext(t.Context(), bash, filepath.Join(".ci", "timezones"))
+		cmd.Env = append(os.Environ(), "PHANTOM_TZ_VERSION_URL=file://"+file, "PHANTOM_ARTIFACTS="+dir, "GITHUB_STEP_SUMMARY=")
+		out, err := cmd.CombinedOutput()
+		require.Contains(t, string(out), want)
+		require.Equal(t, want == "are current", err == nil, latest)
 	}
 }
 

@@ -17,6 +17,9 @@ const (
 	utc             = "UTC"
 )
 
+// TimeZoneVersion returns the release of the IANA time zone database that is built into the program, such as 2025c.
+func TimeZoneVersion() string { return timezone.Version() }
+
 // checkTimeZone validates and normalizes a time zone: a name, or hours ahead of UTC.
 func checkTimeZone(text string) (string, bool) {
 	if hours, err := strconv.ParseFloat(text, 64); err == nil {

@@ -149,8 +149,24 @@ jobs:
           if-no-files-found: error
           retention-days: 90
 
+  timezones:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
+        with:
+          persist-credentials: false
+      - run: .ci/timezones
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        if: always()
+        with:
+          name: timezones
+          path: _artifacts/timezones
+          if-no-files-found: error
+          retention-days: 90
+
   notify:
-    needs: [stress, soak, faults, mutate, programs, versus]
+    needs: [stress, soak, faults, mutate, programs, versus, timezones]
     if: ${{ !cancelled() }}
     runs-on: ubuntu-24.04
     timeout-minutes: 10
@@ -162,7 +178,7 @@ jobs:
       - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
         with:
           persist-credentials: false
-      - run: .ci/tell 'The weekly run has failed' "stress=$STRESS" "soak=$SOAK" "faults=$FAULTS" "mutate=$MUTATE" "programs=$PROGRAMS" "versus=$VERSUS"
+      - run: .ci/tell 'The weekly run has failed' "stress=$STRESS" "soak=$SOAK" "faults=$FAULTS" "mutate=$MUTATE" "programs=$PROGRAMS" "versus=$VERSUS" "timezones=$TIMEZONES"
         env:
           GH_TOKEN: ${{ github.token }}
           STRESS: ${{ needs.stress.result }}
@@ -171,3 +187,4 @@ jobs:
           MUTATE: ${{ needs.mutate.result }}
           PROGRAMS: ${{ needs.programs.result }}
           VERSUS: ${{ needs.versus.result }}
+          TIMEZONES: ${{ needs.timezones.result }}

@@ -25,6 +25,7 @@ func TestVersion(t *testing.T) {
 		require.Contains(t, out, "phantom "+version()+"\n")
 		require.Contains(t, out, "go: "+runtime.Version())
 		require.Contains(t, out, fmt.Sprintf("storage formats: 1 to %d\n", meta.Format))
+		require.Regexp(t, `(?m)^time zones: IANA 20\d\d[a-z]$`, out)
 	}
 	require.Equal(t, "unknown", describeCommit(nil))
 	require.Equal(t, "a12c87b (modified)", describeCommit([]debug.BuildSetting{{Key: "vcs.modified", Value: "true"}, {Key: "vcs.revision", Value: "a12c87b"}}))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
+	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/backup"
 )
 
@@ -17,11 +18,12 @@ func versionCommand() *cli.Command {
 	return &cli.Command{
 		Name: "version", Run: runVersion,
 		Summary: "print the version of this program and the formats that it reads",
-		Help: `Version prints the version of this program, its commit, the version of Go, and the storage
-and backup formats that it reads. The version is the one that the go command recorded: a tag
-such as v0.2.0, a pseudo-version that ends with the commit, or (devel). The commit is only known
-if the program was built with go build or go install in a git checkout. Storage format 1 is
-that of 0.1.0, and 2 that of 0.2.0. phantom upgrade shows the formats of running nodes.
+		Help: `Version prints the version of this program, its commit, the version of Go, the storage and
+backup formats that it reads, and the release of its time zone rules. The version is the one
+that the go command recorded: a tag such as v0.2.0, a pseudo-version that ends with the commit,
+or (devel). The commit is only known if the program was built with go build or go install in a
+git checkout. Storage format 1 is that of 0.1.0, and 2 that of 0.2.0. phantom upgrade shows the
+formats of running nodes.
 
 Examples:
 
@@ -47,9 +49,9 @@ func runVersion(_ context.Context, c *cli.Console, self *cli.Command, args []str
 	if b, ok := debug.ReadBuildInfo(); ok {
 		settings = b.Settings
 	}
-	fmt.Fprintf(c.Out, "phantom %s\ncommit: %s\ngo: %s %s/%s\nstorage formats: %s\nbackup formats: %s\n",
+	fmt.Fprintf(c.Out, "phantom %s\ncommit: %s\ngo: %s %s/%s\nstorage formats: %s\nbackup formats: %s\ntime zones: IANA %s\n",
 		version(), describeCommit(settings), runtime.Version(), runtime.GOOS, runtime.GOARCH,
-		formatRange(meta.FirstFormat, meta.Format), formatRange(1, backup.Format))
+		formatRange(meta.FirstFormat, meta.Format), formatRange(1, backup.Format), query.TimeZoneVersion())
 	return cli.StatusOK
 }
 

@@ -21,14 +21,21 @@ var zones []byte
 //go:embed abbreviations.txt
 var abbreviations string
 
+var archive = sync.OnceValue(func() *zip.Reader {
+	r, err := zip.NewReader(bytes.NewReader(zones), int64(len(zones)))
+	if err != nil {
+		return new(zip.Reader) // a test reads all zones
+	}
+	return r
+})
+
+// Version returns the release of the IANA database, such as 2025c.
+func Version() string { return archive().Comment }
+
 // files has the compressed zones by name in lower case.
 var files = sync.OnceValue(func() map[string]*zip.File {
 	all := map[string]*zip.File{}
-	r, err := zip.NewReader(bytes.NewReader(zones), int64(len(zones)))
-	if err != nil {
-		return all // a test reads all zones
-	}
-	for _, f := range r.File {
+	for _, f := range archive().File {
 		all[strings.ToLower(f.Name)] = f
 	}
 	return all

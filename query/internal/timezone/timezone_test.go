@@ -1,6 +1,8 @@
 package timezone
 
 import (
+	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -50,4 +52,20 @@ func TestNames(t *testing.T) {
 	for _, name := range []string{"", "Nowhere", "Europe", "+", "+1:70", "+1:1:1:1", "../zones", "<+03", "+200"} {
 		require.Nil(t, Find(name), name)
 	}
+}
+
+// The archive has recent changes of rules, and the history before 1970 that IANA's default build leaves out.
+func TestRules(t *testing.T) {
+	winter, past := time.Date(2027, 1, 15, 12, 0, 0, 0, time.UTC).Unix(), time.Date(1960, 7, 1, 12, 0, 0, 0, time.UTC).Unix()
+	require.EqualValues(t, -7*3600, Offset(Find("America/Vancouver"), winter))
+	require.EqualValues(t, -6*3600, Offset(Find("America/Yellowknife"), winter))
+	require.EqualValues(t, 0, Offset(Find("Africa/Casablanca"), winter-30*24*3600))
+	require.EqualValues(t, 2*3600, Offset(Find("Europe/Oslo"), past))
+}
+
+func TestVersionIsDocumented(t *testing.T) {
+	require.Regexp(t, `^20\d\d[a-z]$`, Version())
+	page, err := os.ReadFile("../../../docs/sql.md")
+	require.NoError(t, err)
+	require.True(t, strings.Contains(string(page), "release "+Version()), "docs/sql.md must name release %s", Version())
 }
