@@ -220,3 +220,27 @@ func TestPanicEndsOnlyItsConnection(t *testing.T) {
 	require.EqualValues(t, 1, s.Stats().Defects)
 	require.NoError(t, s.connect(t, "&password=se%C2%A0cret").Ping(t.Context()))
 }
+
+// psql logs in with each password, whether SASLprep changes it, or refuses it so that its bytes count.
+func TestPasswordsArePreparedAsByLibpq(t *testing.T) {
+	list := []string{
+		"5\u00b5m\u00b2", "\uff21\u2122\u2026", "e\u0301", "a\u00adb", "a\u200bb", "\u00ad", // normalized and mapped
+		"\u00b5\U0001f511", "\u00a0\ue000", "\u00b5\u0340", "\u00b5\U0001f130", "\u00b5\x07", "\u00a0\xff", // prohibited, before normalization
+		"\u05d0\u00a0\u05d1", "\u05d0\u00b2", "\u05d0\u00b5\u05d1", "\u05d0\u2122\u05d1", // right to left
+	}
+	s := serve(t, boot(t), pgwire.Options{Password: func(user string) (pgwire.Secret, bool) {
+		i, err := strconv.Atoi(user)
+		if err != nil {
+			return pgwire.Secret{}, false
+		}
+		secret, err := pgwire.NewSecret(list[i])
+		return secret, err == nil
+	}})
+	var script string
+	for i, password := range list {
+		script += "\\connect \"dbname=shop user=" + strconv.Itoa(i) + " password='" + password + "'\"\n"
+	}
+	_, errs, err := s.program(t, script, "psql", "-Xq", "-v", "ON_ERROR_STOP=1", "user=0 password="+list[0])
+	require.NoError(t, err, errs)
+	require.EqualValues(t, len(list)+1, s.Stats().Accepted)
+}

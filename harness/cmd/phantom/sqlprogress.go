@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/sqladdress"
 )
 
 // progressEvery is the interval at which a second connection queries the progress of a statement.
@@ -59,7 +60,7 @@ func followStatement(ctx context.Context, config *pgconn.Config, pid uint32, rep
 		}
 		if conn == nil {
 			var err error
-			if conn, err = pgconn.ConnectConfig(ctx, config); err != nil {
+			if conn, err = sqladdress.Connect(ctx, config); err != nil {
 				return
 			}
 		}

@@ -2,19 +2,41 @@ package sqladdress
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/xdg-go/stringprep"
 )
 
-// Connect is like pgconn.ConnectConfig, but the text of its error has each cause once.
+// Connect is like pgconn.ConnectConfig, but the text of its error has each cause once, and it accepts the
+// passwords that psql accepts.
 func Connect(ctx context.Context, config *pgconn.Config) (*pgconn.PgConn, error) {
 	conn, err := pgconn.ConnectConfig(ctx, config)
+	if other := withSASLprep(config, err); other != nil {
+		conn, err = pgconn.ConnectConfig(ctx, other)
+	}
 	if err != nil {
 		return nil, connectError{err}
 	}
 	return conn, nil
+}
+
+// withSASLprep returns the configuration for a second attempt after the error err, or nil. Servers hash a password after
+// SASLprep, which replaces characters such as µ and ². pgconn leaves them, as the secrets of 0.2.0 and earlier need it.
+func withSASLprep(config *pgconn.Config, err error) *pgconn.Config {
+	const invalidPassword = "28P01"
+	if refusal := (*pgconn.PgError)(nil); !errors.As(err, &refusal) || refusal.Code != invalidPassword {
+		return nil
+	}
+	prepared, err := stringprep.SASLprep.Prepare(config.Password)
+	if err != nil || prepared == config.Password {
+		return nil
+	}
+	other := config.Copy()
+	other.Password = prepared
+	return other
 }
 
 // A connectError shortens an error of pgconn, which has a line for each attempt. By default pgconn tries each address twice: with

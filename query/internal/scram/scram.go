@@ -10,8 +10,6 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-
-	"golang.org/x/text/secure/precis"
 )
 
 // Method is the SASL mechanism of all secrets.
@@ -36,10 +34,7 @@ func New(password string) (Secret, error) {
 
 // derive sets Stored and ServerKey from a password, with the secret's Salt and Iterations.
 func (s *Secret) derive(password string) error {
-	if prepared, err := precis.OpaqueString.String(password); err == nil {
-		password = prepared // otherwise use it unchanged, as clients do
-	}
-	salted, err := pbkdf2.Key(sha256.New, password, s.Salt, s.Iterations, sha256.Size)
+	salted, err := pbkdf2.Key(sha256.New, saslprep(password), s.Salt, s.Iterations, sha256.Size)
 	if err != nil {
 		return fmt.Errorf("scram: secret: %w", err)
 	}
