@@ -218,7 +218,9 @@ func (c *conn) negotiateVersion(code uint32, body []byte) (*pgproto3.StartupMess
 		}
 	}
 	if code != pgproto3.ProtocolVersion30 || unknown != nil {
-		c.out.send(&pgproto3.NegotiateProtocolVersion{UnrecognizedOptions: unknown})
+		slices.Sort(unknown)
+		// Despite its name the field has the whole version: libpq refuses one below 3.0.
+		c.out.send(&pgproto3.NegotiateProtocolVersion{NewestMinorProtocol: pgproto3.ProtocolVersion30, UnrecognizedOptions: unknown})
 	}
 	return m, nil
 }
