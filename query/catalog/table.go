@@ -83,7 +83,10 @@ type Column struct {
 	Default string
 	// Hidden columns are not part of *. These are the generated key of a table without a primary key, and dropped columns, which
 	// have no name and are null.
-	Hidden  bool
+	Hidden bool
+	// WasKey says that a dropped column is the generated key that a primary key has replaced. It only affects ColumnNumber,
+	// so nodes that do not know it can run plans with it.
+	WasKey  bool   `json:",omitempty" wire:"optional"`
 	Comment string `json:",omitempty"`
 	// Identity says that the column is GENERATED AS IDENTITY, which Default implements.
 	Identity Identity `json:",omitempty"`
@@ -219,6 +222,34 @@ func (t *Table) MarkFilled(index uint16) {
 func (t *Table) Column(name string) int {
 	return slices.IndexFunc(t.Columns, func(c Column) bool { return c.Name == name })
 }
+
+// ColumnNumber returns PostgreSQL's attnum for a position in Columns. The numbers count from 1 and have no gaps, as pg_dump
+// requires. Dropped columns keep theirs. The generated key, also a former one, has none: the result is then 0.
+func (t *Table) ColumnNumber(column int) (number int) {
+	if t.Columns[column].isGeneratedKey() {
+		return 0
+	}
+	for i := range t.Columns[:column+1] {
+		if !t.Columns[i].isGeneratedKey() {
+			number++
+		}
+	}
+	return number
+}
+
+// ColumnByNumber is the inverse of ColumnNumber. It returns -1 if no column has the number.
+func (t *Table) ColumnByNumber(number int) int {
+	for i := range t.Columns {
+		if !t.Columns[i].isGeneratedKey() {
+			if number--; number == 0 {
+				return i
+			}
+		}
+	}
+	return -1
+}
+
+func (c *Column) isGeneratedKey() bool { return c.WasKey || c.Hidden && !c.Dropped() }
 
 // CompletesRows reports whether new rows have generated columns to compute, or domains to check.
 func (t *Table) CompletesRows() bool {

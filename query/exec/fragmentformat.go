@@ -28,7 +28,8 @@ func (f *fragment) minFormat() (format uint64, what string) {
 	return format, what
 }
 
-// visitSent calls note for every type, field and enumerator in the encoding of v.
+// visitSent calls note for every type, field and enumerator in the encoding of v. It skips fields with the tag
+// wire:"optional", without which the result is the same.
 func visitSent(v reflect.Value, note func(line string)) {
 	switch v.Kind() {
 	case reflect.Pointer, reflect.Interface:
@@ -63,7 +64,7 @@ func visitSent(v reflect.Value, note func(line string)) {
 			note("window " + w.Name)
 		}
 		for i := range v.NumField() {
-			if f := v.Type().Field(i); f.IsExported() && !v.Field(i).IsZero() {
+			if f := v.Type().Field(i); f.IsExported() && !v.Field(i).IsZero() && f.Tag.Get("wire") != "optional" {
 				note(fieldLine(v.Type(), f))
 				visitSent(v.Field(i), note)
 			}

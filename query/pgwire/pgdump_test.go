@@ -1,14 +1,22 @@
 package pgwire_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/target/postgres"
 	"github.com/phantomdb/phantomdb/query/pgwire"
+	"github.com/phantomdb/phantomdb/query/random"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // pg_dump writes tables, keys, constraints, sequences, comments and rows in a way that psql restores to the same.
@@ -26,15 +34,7 @@ func TestDumpIsRestored(t *testing.T) {
 	run(`create role keeper; create role client;
 		create function guarded() returns text language sql security definer set search_path = '', "A b" set timezone = 'Asia/Tokyo' as 'select current_user::text';
 		alter function guarded owner to keeper; revoke execute on function guarded from public; grant execute on function guarded to client;`, "psql", "-Xq", "-v", "ON_ERROR_STOP=1")
-	dump := func(database string) string {
-		lines := strings.Split(run("", "pg_dump", database), "\n")
-		for i, line := range lines {
-			if strings.HasPrefix(line, `\restrict`) || strings.HasPrefix(line, `\unrestrict`) { // followed by a random word
-				lines[i] = ""
-			}
-		}
-		return strings.Join(lines, "\n")
-	}
+	dump := func(database string) string { return s.dump(t, database) }
 	first := dump("shop")
 	for _, part := range []string{"FOREIGN KEY (a) REFERENCES public.a(id) ON DELETE CASCADE", "setval('public.s', 10, true)", "COMMENT ON TABLE public.a", "WHERE (a > 1)", "NOT VALID", "2\t2\t2021"} {
 		require.Contains(t, first, part)
@@ -46,4 +46,70 @@ func TestDumpIsRestored(t *testing.T) {
 	run("", "createdb", "copy")
 	run(first, "psql", "-Xq", "-v", "ON_ERROR_STOP=1", "copy")
 	require.Equal(t, first, dump("copy"))
+}
+
+var (
+	restrictLine = regexp.MustCompile(`(?m)^\\(un)?restrict .*$`) // which ends with a random word
+	copiedRows   = regexp.MustCompile(`(?ms) FROM stdin;\n.*?^\\\.$`)
+)
+
+// dump returns what pg_dump writes for a database or a connection string.
+func (s *server) dump(t *testing.T, database string, flags ...string) string {
+	t.Helper()
+	out, errs, err := s.program(t, "", "pg_dump", append(flags, database)...)
+	require.NoError(t, err, errs)
+	return restrictLine.ReplaceAllString(out, "")
+}
+
+// restore runs a dump in a database.
+func (s *server) restore(t *testing.T, database, dump string) {
+	t.Helper()
+	_, errs, err := s.program(t, dump, "psql", "-Xq", "-v", "ON_ERROR_STOP=1", database)
+	require.NoError(t, err, "%s\n%s", errs, dump)
+}
+
+// withSortedRows sorts the rows of each table in a dump.
+func withSortedRows(dump string) string {
+	return copiedRows.ReplaceAllStringFunc(dump, func(rows string) string {
+		lines := strings.Split(rows, "\n")
+		slices.Sort(lines[1 : len(lines)-1])
+		return strings.Join(lines, "\n")
+	})
+}
+
+// After random DDL a dump restores to the same database here, and in PostgreSQL to the one that the DDL has made there.
+// PHANTOM_MODE=standard runs more rounds.
+func TestRandomMigrationsAreDumped(t *testing.T) {
+	rounds := uint64(1)
+	if harness.CurrentMode() == harness.ModeStandard {
+		rounds = 40
+	}
+	pg, e := postgres.Need(t), boot(t)
+	s := serve(t, e, pgwire.Options{})
+	reference := pg.Address() + " port=5432"
+	for seed := harness.Seed(); seed < harness.Seed()+rounds; seed++ {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			session := e.Session()
+			defer session.Close(t.Context())
+			session.Warn = func(*sqlstate.Error) {}
+			counts := random.Migration(t, seed, 30, pg.Ask(t), func(sql string) ([][]value.Value, error) {
+				_, err := session.Run(t.Context(), sql)
+				return nil, err
+			})
+			ours, copied := s.dump(t, "phantom", "--no-owner"), fmt.Sprint("copy", seed)
+			s.restore(t, "phantom", "create database "+copied)
+			s.restore(t, copied, ours)
+			require.Equal(t, withSortedRows(ours), withSortedRows(s.dump(t, copied, "--no-owner")))
+			if counts.Open+counts.Refused > 0 {
+				return // the two sides may have different tables
+			}
+			// Both are restored once, since PostgreSQL simplifies expressions when it reads them again.
+			var dumps []string
+			for _, dump := range []string{s.dump(t, reference, "--no-owner", "--table=public.*"), ours} {
+				s.restore(t, reference, "drop schema public cascade; create schema public;\n"+dump)
+				dumps = append(dumps, withSortedRows(s.dump(t, reference, "--no-owner", "--table=public.*")))
+			}
+			require.Equal(t, dumps[0], dumps[1])
+		})
+	}
 }

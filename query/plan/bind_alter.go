@@ -71,11 +71,14 @@ func BindAlter(schema *catalog.Schema, sql string, s *pgquery.AlterTableStmt) (*
 		return nil, err
 	}
 	a := &Alteration{Table: t.Copy(), OnlyConstraints: true}
-	for _, n := range s.Cmds {
+	for _, n := range dropsBeforeRetyping(s.Cmds) {
 		a.OnlyConstraints = a.OnlyConstraints && isConstraintCommand(n.GetAlterTableCmd())
 		if err := b.alter(a, n.GetAlterTableCmd(), s.Relation); err != nil {
 			return nil, err
 		}
+	}
+	if err := b.retypeDependents(a.Table); err != nil {
+		return nil, err
 	}
 	if err := b.revalidate(a); err != nil {
 		return nil, err
@@ -210,6 +213,7 @@ func alterKeywords(t pgquery.AlterTableType) string {
 func (b *binder) addColumn(a *Alteration, c *pgquery.AlterTableCmd) error {
 	t, d := a.Table, c.Def.GetColumnDef()
 	at := b.positionOf(d.Location)
+	yieldKeyName(t, d.Colname)
 	switch {
 	case t.Column(d.Colname) >= 0 && c.MissingOk: // IF NOT EXISTS
 		a.Skipped = append(a.Skipped, fmt.Sprintf("column %q of relation %q already exists", d.Colname, t.Name))
@@ -315,7 +319,7 @@ func (b *binder) addKeyByIndex(a *Alteration, con *pgquery.Constraint) error {
 // addPrimary adds a primary key to a table that was created without one. It replaces the hidden rowid.
 func (b *binder) addPrimary(t *catalog.Table, con *pgquery.Constraint) error {
 	if old := t.Key[0]; t.Columns[old].Hidden {
-		t.Columns[old], t.Key = catalog.Column{Type: t.Columns[old].Type, Hidden: true}, nil
+		t.Columns[old], t.Key = catalog.Column{Type: t.Columns[old].Type, Hidden: true, WasKey: true}, nil
 	}
 	_, err := b.createKey(t, con)
 	return err

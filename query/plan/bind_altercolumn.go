@@ -6,9 +6,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
-	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // An IdentityChange changes the sequence of an identity column.
@@ -136,92 +134,4 @@ func (b *binder) retypeIdentity(a *Alteration, c *catalog.Column, to *pgquery.Ty
 	}
 	as := pgquery.MakeSimpleDefElemNode("as", &pgquery.Node{Node: &pgquery.Node_TypeName{TypeName: to}}, to.Location)
 	return b.setIdentity(a, c, []*pgquery.Node{as})
-}
-
-// alterType binds ALTER COLUMN ... TYPE. It changes the type of column i in t, records in b.rewrite how to convert its
-// values and whether the rows need a rewrite, and binds the table's indexes again.
-func (b *binder) alterType(t *catalog.Table, i int, d *pgquery.ColumnDef) error {
-	c := &t.Columns[i]
-	at := b.positionOf(d.Location)
-	next, was := catalog.Column{Name: c.Name}, c.Type
-	if err := b.setColumnType(&next, d.TypeName); err != nil {
-		return err
-	}
-	if err := refuseRetypeForTriggers(t, i); err != nil {
-		return err
-	}
-	typ := next.Type
-	switch readers, err := generatedReaders(t, i); {
-	case err != nil:
-		return err
-	case len(readers) > 0:
-		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used by a generated column")
-	case c.Identity != "" && !typ.Kind.Integer():
-		return sqlstate.New(sqlstate.InvalidParameterValue, "identity column type must be smallint, integer, or bigint")
-	case slices.Contains(t.Key, i):
-		if err := checkKeyType(typ, at); err != nil {
-			return err
-		}
-	}
-	for _, x := range t.Indexes {
-		if err := checkIndexedType(&x, typ, "", at); err != nil && slices.Contains(x.Columns, i) {
-			return err
-		}
-	}
-	if d.CollClause != nil {
-		if err := b.checkCollation(d.CollClause, typ); err != nil {
-			return err
-		}
-	}
-	b.rewrite.values[i] = func(b *binder, w *tableRewrite) (*Expr, error) {
-		return b.convertColumn(w, i, was, &next, d.RawDefault)
-	}
-	if _, err := b.rewrite.values[i](b, b.rewrite); err != nil {
-		return err
-	}
-	if d.RawDefault != nil || !widens(c.Type, typ) || next.Domain != "" {
-		b.rewrite.needed = true
-	}
-	if c.Default != "" && c.Identity == "" {
-		if _, err := b.defaultOrNull(&catalog.Column{Name: c.Name, Type: typ, Default: c.Default}); err != nil || was.Definition != typ.Definition && typ.Definition != "" {
-			return sqlstate.New(sqlstate.DatatypeMismatch, "default for column %q cannot be cast automatically to type %v", c.Name, typ)
-		}
-	}
-	c.Type, c.Domain = typ, next.Domain
-	return rebindIndexes(t, func(name string) string { return name })
-}
-
-// convertColumn returns the new value of column i, whose type changes from was to that of c. using is the USING
-// expression, or nil.
-func (b *binder) convertColumn(w *tableRewrite, i int, was value.Type, c *catalog.Column, using *pgquery.Node) (*Expr, error) {
-	e := w.oldValue(i, was)
-	if using != nil {
-		var err error
-		if e, err = b.expr(w.scope, using); err != nil {
-			return nil, err
-		}
-		if !isUntyped(e) && !isAssignable(e.Type, c.Type) {
-			return nil, sqlstate.New(sqlstate.DatatypeMismatch, "result of USING clause for column %q cannot be cast automatically to type %v", c.Name, c.Type).
-				With("", "You might need to add an explicit cast.")
-		}
-	} else if !isAssignable(e.Type, c.Type) {
-		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "column %q cannot be cast automatically to type %v", c.Name, c.Type).
-			With("", "You might need to specify \"USING "+function.QuoteName(c.Name)+"::"+c.Type.String()+"\".")
-	}
-	return b.assign(e, c)
-}
-
-// widens reports whether the stored values of type from are valid for type to, so that the change needs no rewrite.
-func widens(from, to value.Type) bool {
-	if from.Kind != to.Kind || from.Fixed || to.Fixed || to.OID != 0 {
-		return from == to
-	}
-	unlimited := func(t value.Type) bool { return t.Size == 0 }
-	switch from.Kind {
-	case value.Text, value.Timestamp, value.TimestampTZ:
-		return unlimited(to) || !unlimited(from) && from.Size <= to.Size
-	case value.Numeric:
-		return unlimited(to) || !unlimited(from) && from.Scale == to.Scale && from.Size <= to.Size
-	}
-	return from == to
 }

@@ -52,6 +52,22 @@ func (b *binder) splitConstraints(list []*pgquery.Constraint) (keys, others []*p
 	return keys, others, nil
 }
 
+// withoutRepeatedKeys returns the keys of a CREATE TABLE without the unnamed UNIQUE constraints that repeat the primary key or an
+// earlier one. PostgreSQL creates no index for them either.
+func withoutRepeatedKeys(keys []*pgquery.Constraint) (kept []*pgquery.Constraint) {
+	for _, c := range keys {
+		repeats := func(other *pgquery.Constraint) bool {
+			return (other.Contype == pgquery.ConstrType_CONSTR_PRIMARY || slices.Contains(kept, other)) &&
+				slices.EqualFunc(c.Keys, other.Keys, func(a, b *pgquery.Node) bool { return a.GetString_().GetSval() == b.GetString_().GetSval() })
+		}
+		plain := c.Contype == pgquery.ConstrType_CONSTR_UNIQUE && c.Conname == "" && !c.NullsNotDistinct && !c.Deferrable && len(c.Including) == 0
+		if !plain || !slices.ContainsFunc(keys, repeats) {
+			kept = append(kept, c)
+		}
+	}
+	return kept
+}
+
 // applyAttribute applies c, an attribute such as DEFERRABLE or INITIALLY DEFERRED, to the last constraint in before.
 func (b *binder) applyAttribute(before []*pgquery.Constraint, c *pgquery.Constraint) error {
 	misplaced := func(clause string) error {

@@ -99,7 +99,7 @@ func (b *binder) createTable(s *pgquery.CreateStmt) (*catalog.Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, c := range keys {
+	for _, c := range withoutRepeatedKeys(keys) {
 		if _, err := b.createKey(t, c); err != nil {
 			return nil, err
 		}
@@ -174,6 +174,16 @@ var onCommit = map[pgquery.OnCommitAction]catalog.OnCommit{
 // hiddenKey is the primary key of a table that was declared without one.
 func hiddenKey() catalog.Column {
 	return catalog.Column{Name: "rowid", Type: value.Type{Kind: value.Int8}, NotNull: true, Hidden: true}
+}
+
+// yieldKeyName renames the hidden key of a table if a column is about to get its name.
+func yieldKeyName(t *catalog.Table, name string) {
+	if i := t.Column(name); i >= 0 && t.Columns[i].Hidden {
+		for t.Column(name) >= 0 {
+			name += "_"
+		}
+		t.Columns[i].Name = name
+	}
 }
 
 // isStorageOption reports whether a table option concerns PostgreSQL's page storage or vacuum. Such options are

@@ -258,36 +258,45 @@ func sameComputed(a, b *catalog.Index) bool {
 func rebindIndexes(t *catalog.Table, rename func(name string) string) error {
 	b := &binder{schema: t.Scope()}
 	for i := range t.Indexes {
-		x := &t.Indexes[i]
-		if !x.Computes() {
+		if x := &t.Indexes[i]; x.Computes() {
+			if err := b.rebindIndex(t, x, rename); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// rebindIndex is rebindIndexes for one index. A cast to the type that its column now has becomes that column.
+func (b *binder) rebindIndex(t *catalog.Table, x *catalog.Index, rename func(name string) string) error {
+	next := catalog.Index{Columns: make([]int, 0, len(x.Columns)), Form: x.Form}
+	for _, c := range x.Columns {
+		if c >= 0 {
+			next.Columns = append(next.Columns, c)
 			continue
 		}
-		next := catalog.Index{Columns: make([]int, 0, len(x.Columns)), Form: x.Form}
-		for _, c := range x.Columns {
-			if c >= 0 {
-				next.Columns = append(next.Columns, c)
-				continue
-			}
-			n, err := renamedExpr(x.Expressions[-c-1].Text, rename)
-			if err == nil {
-				err = b.addIndexPart(t, &next, n, "")
-			}
-			if err != nil {
-				return err
-			}
-			next.Expressions[len(next.Expressions)-1].Name = x.Expressions[-c-1].Name
+		was := &x.Expressions[-c-1]
+		n, err := renamedExpr(was.Text, rename)
+		if err == nil {
+			err = b.addIndexPart(t, &next, n, "")
 		}
-		if x.Condition != "" {
-			n, err := renamedExpr(x.Condition, rename)
-			if err == nil {
-				err = b.addIndexCondition(t, &next, n)
-			}
-			if err != nil {
-				return err
-			}
+		if err != nil {
+			return err
 		}
-		x.Expressions, x.Condition = next.Expressions, next.Condition
+		if part := next.Columns[len(next.Columns)-1]; part < 0 {
+			next.Expressions[-part-1].Name = was.Name
+		}
 	}
+	if x.Condition != "" {
+		n, err := renamedExpr(x.Condition, rename)
+		if err == nil {
+			err = b.addIndexCondition(t, &next, n)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	x.Columns, x.Expressions, x.Condition, x.Reads = next.Columns, next.Expressions, next.Condition, next.Reads
 	return nil
 }
 

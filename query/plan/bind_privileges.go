@@ -66,7 +66,7 @@ func (b *binder) requirePrivilege(t *catalog.Table, may catalog.Privileges, colu
 func (b *binder) requireSelect(c *namedColumn) {
 	for _, n := range b.needs {
 		if n.Table != nil && n.View == nil && c.from.Table == system.PlaceOf(n.Table, 0).Table {
-			b.requirePrivilege(n.Table, catalog.MaySelect, int(c.from.Column)-1)
+			b.requirePrivilege(n.Table, catalog.MaySelect, n.Table.ColumnByNumber(int(c.from.Column)))
 			return
 		}
 	}

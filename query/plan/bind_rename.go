@@ -63,7 +63,7 @@ func (b *binder) renameTableColumn(t *catalog.Table, from, to string) error {
 	if err != nil {
 		return err
 	}
-	if t.Column(to) >= 0 {
+	if yieldKeyName(t, to); t.Column(to) >= 0 {
 		return sqlstate.New(sqlstate.DuplicateColumn, "column %q of relation %q already exists", to, t.Name)
 	}
 	t.Columns[i].Name = to

@@ -29,13 +29,19 @@ func (s *step) String() string {
 // reports the first difference, with as few steps before it as reproduce it.
 func Session(t testing.TB, seed uint64, steps int, ask Ask, run Run) Counts {
 	t.Helper()
+	return compareSteps(t, seed, ask, run, func(first *Schema, r *rand.Rand) []step { return first.sessionSteps(r, steps) })
+}
+
+// compareSteps is Session for the steps of a generator.
+func compareSteps(t testing.TB, seed uint64, ask Ask, run Run, generate func(*Schema, *rand.Rand) []step) Counts {
+	t.Helper()
 	c := &comparison{t: t, ask: ask, run: run}
 	r := rand.New(rand.NewPCG(seed, 3))
 	first := newSchema(r)
 	for first.large {
 		first = newSchema(r)
 	}
-	list := first.sessionSteps(r, steps)
+	list := generate(first, r)
 	at, d := c.compareSession(first, list)
 	if d == nil {
 		return c.counts

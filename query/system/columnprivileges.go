@@ -45,8 +45,8 @@ func (w *pgCatalog) columnAccess(of, column value.Value) (catalog.ObjectKind, *c
 		return catalog.ColumnObject, (*catalog.Access)(nil).Column(0), nil
 	}
 	if column.Kind() != value.Text {
-		if i := column.Int() - 1; i >= 0 && i < int64(len(t.Columns)) && !t.Columns[i].Hidden {
-			return catalog.ColumnObject, t.Access.Column(int(i)), nil
+		if i := t.ColumnByNumber(int(column.Int())); i >= 0 && !t.Columns[i].Hidden {
+			return catalog.ColumnObject, t.Access.Column(i), nil
 		}
 		return 0, nil, nil
 	}

@@ -24,7 +24,9 @@ func (w *pgCatalog) allComments() map[uint32][]comment {
 	for _, t := range w.tables {
 		add("pg_class", t.oid, 0, t.Comment)
 		for i := range t.Columns {
-			add("pg_class", t.oid, i+1, t.Columns[i].Comment)
+			if text := t.Columns[i].Comment; text != "" {
+				add("pg_class", t.oid, t.ColumnNumber(i), text)
+			}
 		}
 		for _, x := range t.indexes {
 			add("pg_class", x.oid, 0, t.Comments[x.name])

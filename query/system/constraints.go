@@ -94,9 +94,9 @@ func (w *pgCatalog) findConstraint(oid uint32) *constraint {
 	return nil
 }
 
-// attnumArray returns column indexes as the text of an array of their numbers, which count from 1.
-func attnumArray(columns []int) string {
-	return "{" + strings.ReplaceAll(joinInts(len(columns), func(i int) int { return columns[i] + 1 }), " ", ",") + "}"
+// attnumArray returns columns of the table as the text of an array of their numbers.
+func (t *table) attnumArray(columns []int) string {
+	return "{" + strings.ReplaceAll(joinInts(len(columns), func(i int) int { return t.ColumnNumber(columns[i]) }), " ", ",") + "}"
 }
 
 // fillConstraint adds the rows of pg_constraint.
@@ -107,7 +107,7 @@ func fillConstraint(w *pgCatalog, add func(row)) {
 			"confupdtype": " ", "confdeltype": " ", "confmatchtype": " ", "conislocal": true, "connoinherit": c.check == nil,
 		}
 		if len(c.columns) > 0 {
-			r["conkey"] = attnumArray(c.columns)
+			r["conkey"] = c.of.attnumArray(c.columns)
 		}
 		if c.index != nil {
 			r["conindid"] = c.index.oid
@@ -117,11 +117,11 @@ func fillConstraint(w *pgCatalog, add func(row)) {
 			r["conbin"], _ = expressionDefinition(c.of.Table, c.check.Condition, false)
 		}
 		if k := c.foreign; k != nil {
-			r["confrelid"], r["confkey"], r["convalidated"] = c.to.oid, attnumArray(k.Referenced), !k.Unvalidated
+			r["confrelid"], r["confkey"], r["convalidated"] = c.to.oid, c.to.attnumArray(k.Referenced), !k.Unvalidated
 			r["confupdtype"], r["confdeltype"], r["confmatchtype"] = actionCode(k.OnUpdate), actionCode(k.OnDelete), map[bool]string{true: "f", false: "s"}[k.Full]
 			r["condeferrable"], r["condeferred"] = k.Deferrable, k.Deferred
 			if len(k.DeleteSets) > 0 {
-				r["confdelsetcols"] = attnumArray(k.DeleteSets)
+				r["confdelsetcols"] = c.of.attnumArray(k.DeleteSets)
 			}
 		}
 		add(r)
@@ -183,7 +183,7 @@ func (w *pgCatalog) foreignKeyDefinition(c *constraint) string {
 
 // notNullName returns the name under which the information schema lists NOT NULL as a CHECK constraint.
 func (w *pgCatalog) notNullName(t *table, column int) string {
-	return strconv.Itoa(int(w.namespaces[t.schema])) + "_" + strconv.Itoa(int(t.oid)) + "_" + strconv.Itoa(column+1) + "_not_null"
+	return strconv.Itoa(int(w.namespaces[t.schema])) + "_" + strconv.Itoa(int(t.oid)) + "_" + strconv.Itoa(t.ColumnNumber(column)) + "_not_null"
 }
 
 // fillInfoConstraints adds the rows of information_schema.table_constraints. As in PostgreSQL, NOT NULL counts as a CHECK

@@ -143,7 +143,7 @@ func fillTriggers(w *pgCatalog, add func(row)) {
 			}
 			add(row{
 				"oid": t.triggerOID(i), "tgrelid": t.oid, "tgname": g.Name, "tgfoid": oid, "tgtype": triggerType(g), "tgenabled": enabled,
-				"tgattr": joinInts(len(g.Columns), func(i int) int { return g.Columns[i] + 1 }), "tgqual": orNull(g.Condition),
+				"tgattr": joinInts(len(g.Columns), func(i int) int { return t.ColumnNumber(g.Columns[i]) }), "tgqual": orNull(g.Condition),
 				"tgnargs": len(g.Arguments), "tgargs": value.NewBytes(strings.Join(append(slices.Clip(g.Arguments), ""), "\x00")),
 			})
 		}

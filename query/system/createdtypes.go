@@ -245,7 +245,7 @@ func fillTypeDepend(w *pgCatalog, add func(row)) {
 	for _, t := range w.tables {
 		for i := range t.Columns {
 			if oid := w.columnTypeOID(&t.Columns[i]); IsCreatedOID(oid) && !t.Columns[i].Dropped() {
-				add(row{"classid": class, "objid": t.oid, "objsubid": i + 1, "refclassid": typeClass, "refobjid": oid, "deptype": "n"})
+				add(row{"classid": class, "objid": t.oid, "objsubid": t.ColumnNumber(i), "refclassid": typeClass, "refobjid": oid, "deptype": "n"})
 			}
 		}
 	}

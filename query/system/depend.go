@@ -31,7 +31,12 @@ func dependency(of, on address, kind string) row {
 }
 
 // columnAddress returns the address of a column, which counts from 0. For -1 it is that of the table.
-func (t *table) columnAddress(column int) address { return address{"pg_class", t.oid, column + 1} }
+func (t *table) columnAddress(column int) address {
+	if column < 0 {
+		return address{"pg_class", t.oid, 0}
+	}
+	return address{"pg_class", t.oid, t.ColumnNumber(column)}
+}
 
 // fillDepend adds the rows of pg_depend. pg_dump orders objects by them, and pgAdmin and DBeaver show them.
 func fillDepend(w *pgCatalog, add func(row)) {

@@ -68,7 +68,7 @@ func (w *pgCatalog) describeTablePart(a address) string {
 			return "trigger " + t.Triggers[i].Name + " on " + w.describeRelation(t.oid, 0)
 		}
 		if i := int64(a.oid) - int64(t.defaultOID(0)); a.class == "pg_attrdef" && i >= 0 && i < int64(len(t.Columns)) && hasDefault(&t.Columns[i]) {
-			return "default value for " + w.describeRelation(t.oid, int(i)+1)
+			return "default value for " + w.describeRelation(t.oid, t.ColumnNumber(int(i)))
 		}
 	}
 	return ""
@@ -94,8 +94,8 @@ func (w *pgCatalog) describeRelation(oid uint32, column int) string {
 	switch {
 	case column == 0:
 		return kind + " " + w.quotedName(o)
-	case t != nil && column > 0 && column <= len(t.Columns):
-		return "column " + t.Columns[column-1].Name + " of " + kind + " " + w.quotedName(o)
+	case t != nil && t.ColumnByNumber(column) >= 0:
+		return "column " + t.Columns[t.ColumnByNumber(column)].Name + " of " + kind + " " + w.quotedName(o)
 	}
 	return ""
 }

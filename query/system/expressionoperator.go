@@ -8,7 +8,6 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/phantomdb/phantomdb/query/parse"
-	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // operation formats an operator expression, including LIKE, IN, ANY, ALL and BETWEEN, as pg_get_expr does. It returns
@@ -17,19 +16,19 @@ func (w *expressionWriter) operation(e *pgquery.A_Expr) (expressionText, bool) {
 	name := e.Name[len(e.Name)-1].GetString_().GetSval()
 	switch e.Kind {
 	case pgquery.A_Expr_Kind_AEXPR_OP:
-		return w.simpleOperation(name, e)
+		return w.simpleOperation(name, e), true
 	case pgquery.A_Expr_Kind_AEXPR_LIKE, pgquery.A_Expr_Kind_AEXPR_ILIKE:
 		left, right := w.write(e.Lexpr), w.write(e.Rexpr)
-		return w.binary(name, w.castTo(left, textOID), w.castTo(right, textOID), operator), true
+		return w.match(name, left, right), true
 	case pgquery.A_Expr_Kind_AEXPR_IN:
-		return w.membership(name, e.Lexpr, e.Rexpr.GetList().GetItems(), map[string]string{"=": "ANY", "<>": "ALL"}[name]), true
+		return w.membership(name, e.Lexpr, e.Rexpr.GetList().GetItems(), map[string]string{"=": "ANY", "<>": "ALL"}[name])
 	case pgquery.A_Expr_Kind_AEXPR_OP_ANY, pgquery.A_Expr_Kind_AEXPR_OP_ALL:
 		items := e.Rexpr.GetAArrayExpr()
 		if items == nil {
 			return expressionText{}, false
 		}
 		word := map[bool]string{true: "ANY", false: "ALL"}[e.Kind == pgquery.A_Expr_Kind_AEXPR_OP_ANY]
-		return w.membership(name, e.Lexpr, items.Elements, word), true
+		return w.membership(name, e.Lexpr, items.Elements, word)
 	case pgquery.A_Expr_Kind_AEXPR_BETWEEN, pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN:
 		items := e.Rexpr.GetList().GetItems()
 		words, prec, low, high := " AND ", and, ">=", "<="
@@ -43,40 +42,78 @@ func (w *expressionWriter) operation(e *pgquery.A_Expr) (expressionText, bool) {
 }
 
 // simpleOperation formats a prefix or infix operator such as + or ||, with the casts that pg_get_expr adds.
-func (w *expressionWriter) simpleOperation(name string, e *pgquery.A_Expr) (expressionText, bool) {
+func (w *expressionWriter) simpleOperation(name string, e *pgquery.A_Expr) expressionText {
+	right := w.write(e.Rexpr)
 	if e.Lexpr == nil {
-		right := w.write(e.Rexpr)
-		return w.enclose(expressionText{name + " " + w.parenthesize(right, multiply).text, operator, right.typ}), true
+		if right.typ == 0 || !slices.Contains([]string{"+", "-", "~", "@"}, name) {
+			right.typ = opaqueOID
+		}
+		return w.enclose(expressionText{name + " " + w.parenthesize(right, multiply).text, operator, right.typ})
+	}
+	left := w.write(e.Lexpr)
+	switch name {
+	case "=", "<>", "<", "<=", ">", ">=", "@>", "<@", "&&":
+		list := w.castToCommonType([]expressionText{left, right}, false)
+		return w.binary(name, list[0], list[1], operator)
+	case "*", "/", "%":
+		return w.calculation(name, left, right, multiply)
+	case "+", "-":
+		return w.calculation(name, left, right, add)
+	case "||":
+		return w.concatenation(left, right)
+	case "~", "~*", "!~", "!~*", "~~", "~~*", "!~~", "!~~*":
+		return w.match(name, left, right)
 	}
 	if operand := jsonOperands[name]; operand != 0 {
-		return w.jsonOperation(name, operand, w.write(e.Lexpr), w.write(e.Rexpr)), true
+		return w.jsonOperation(name, operand, left, right)
 	}
-	if name == "@@" { // whose operands have different types
-		return w.binary(name, w.write(e.Lexpr), w.write(e.Rexpr), operator), true
-	}
-	list := w.writeWithCommonType([]*pgquery.Node{e.Lexpr, e.Rexpr}, false)
-	joinsTexts := name == "||" && slices.ContainsFunc(list, func(t expressionText) bool { return t.typ == textOID || t.typ == varcharOID || t.typ == charOID })
-	if strings.Contains(name, "~") || joinsTexts {
-		list[0], list[1] = w.castTo(list[0], textOID), w.castTo(list[1], textOID)
-	}
-	prec, typ := operator, uint32(booleanOID)
-	switch name {
-	case "*", "/", "%":
-		prec, typ = multiply, commonType(list[0].typ, list[1].typ)
-	case "+", "-":
-		prec, typ = add, commonType(list[0].typ, list[1].typ)
-	case "||":
-		typ = list[0].typ
+	t := w.binary(name, left, right, operator)
+	t.typ = opaqueOID
+	return t
+}
+
+// calculation formats an arithmetic operator. Only numbers are cast: other operands, such as a date and an interval, keep
+// different types.
+func (w *expressionWriter) calculation(name string, left, right expressionText, prec precedence) expressionText {
+	list, typ := []expressionText{left, right}, commonType(left.typ, right.typ)
+	if slices.Contains(numberTypes, typ) {
+		w.castToCommonType(list, false)
+	} else {
+		typ = opaqueOID
 	}
 	t := w.binary(name, list[0], list[1], prec)
 	t.typ = typ
-	return t, true
+	return t
+}
+
+// concatenation formats ||, which also joins arrays, JSON and bytes.
+func (w *expressionWriter) concatenation(left, right expressionText) expressionText {
+	list := []expressionText{left, right}
+	isText := func(t expressionText) bool { return t.typ == 0 || slices.Contains(textTypes, t.typ) }
+	isNumber := func(t expressionText) bool { return slices.Contains(numberTypes, t.typ) }
+	if isText(left) && (isText(right) || isNumber(right)) || isNumber(left) && isText(right) {
+		list[0], list[1] = w.castTo(left, textOID), w.castTo(right, textOID)
+	} else if left.typ == 0 || right.typ == 0 {
+		if d := types[max(left.typ, right.typ)]; d != nil && (d.isArray() || slices.Contains([]string{"jsonb", "bytea", "tsvector"}, d.name)) {
+			w.castToCommonType(list, false)
+		}
+	}
+	t := w.binary("||", list[0], list[1], operator)
+	t.typ = typeOfAll(list)
+	return t
+}
+
+// match formats LIKE and the operators of regular expressions.
+func (w *expressionWriter) match(name string, left, right expressionText) expressionText {
+	if left.typ == 0 || slices.Contains(textTypes, left.typ) {
+		left, right = w.asText(left), w.asText(right)
+	}
+	return w.binary(name, left, right, operator)
 }
 
 // jsonOperands has the operators of json and jsonb, with the type of a literal to their right.
 var jsonOperands = map[string]uint32{
 	"->": textOID, "->>": textOID, "#>": typeTexts, "#>>": typeTexts, "?": textOID, "?|": typeTexts, "?&": typeTexts,
-	"@>": kindOIDs[value.JSONB], "<@": kindOIDs[value.JSONB],
 }
 
 // jsonOperation formats a JSON operator such as ->. It casts an untyped right side to the type with the OID operand.
@@ -104,17 +141,21 @@ func (w *expressionWriter) binary(name string, left, right expressionText, prec 
 }
 
 // membership formats a comparison with a list, such as x = ANY (ARRAY[1, 2]), for IN, ANY and ALL. of is the left operand,
-// name the comparison operator, and word ANY or ALL. = ANY with a single item becomes a plain equality.
-func (w *expressionWriter) membership(name string, of *pgquery.Node, items []*pgquery.Node, word string) expressionText {
+// name the comparison operator, and word ANY or ALL. = ANY with a single item becomes a plain equality. It returns
+// false if the type of a literal is not known, since ARRAY would make it a text.
+func (w *expressionWriter) membership(name string, of *pgquery.Node, items []*pgquery.Node, word string) (expressionText, bool) {
 	list := w.writeWithCommonType(append([]*pgquery.Node{of}, items...), true)
+	if slices.ContainsFunc(list, func(t expressionText) bool { return t.typ == 0 }) {
+		return expressionText{}, false
+	}
 	if len(items) == 1 && word == "ANY" && name == "=" {
-		return w.binary(name, list[0], list[1], operator)
+		return w.binary(name, list[0], list[1], operator), true
 	}
 	texts := make([]string, len(items))
 	for i, t := range list[1:] {
 		texts[i] = t.text
 	}
-	return w.enclose(expressionText{w.parenthesize(list[0], operator).text + " " + name + " " + word + " (ARRAY[" + strings.Join(texts, ", ") + "])", member, booleanOID})
+	return w.enclose(expressionText{w.parenthesize(list[0], operator).text + " " + name + " " + word + " (ARRAY[" + strings.Join(texts, ", ") + "])", member, booleanOID}), true
 }
 
 // eachColumn calls visit with the names of all columns in an expression.

@@ -2,6 +2,7 @@ package system
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -44,13 +45,15 @@ type expressionText struct {
 }
 
 const (
-	integerOID = 23
-	numericOID = 1700
-	floatOID   = 701
-	textOID    = 25
-	varcharOID = 1043
-	charOID    = 1042
-	booleanOID = 16
+	smallintOID = 21
+	bigintOID   = 20
+	integerOID  = 23
+	numericOID  = 1700
+	floatOID    = 701
+	textOID     = 25
+	varcharOID  = 1043
+	charOID     = 1042
+	booleanOID  = 16
 	// opaqueOID represents the type of an expression that the writer does not know. Nothing is cast to it or from it.
 	opaqueOID = 1
 )
@@ -106,7 +109,9 @@ func (w *expressionWriter) write(n *pgquery.Node) expressionText {
 			return expressionText{text, atom, TypeOID(w.of.Columns[i].Type)}
 		}
 	case *pgquery.Node_AConst:
-		return w.constant(x.AConst)
+		if x.AConst.GetBsval() == nil {
+			return w.constant(x.AConst)
+		}
 	case *pgquery.Node_TypeCast:
 		if t, ok := w.cast(x.TypeCast); ok {
 			return t
@@ -179,6 +184,12 @@ func (w *expressionWriter) constant(c *pgquery.A_Const) expressionText {
 	case *pgquery.A_Const_Ival:
 		return negative(value.NewInt(value.Int8, int64(v.Ival.Ival)).String(), "integer", integerOID)
 	case *pgquery.A_Const_Fval:
+		if _, err := strconv.ParseInt(v.Fval.Fval, 10, 32); err == nil { // the least integer, which the grammar negates
+			return negative(v.Fval.Fval, "integer", integerOID)
+		}
+		if _, err := strconv.ParseInt(v.Fval.Fval, 10, 64); err == nil {
+			return expressionText{"'" + v.Fval.Fval + "'::bigint", atom, bigintOID}
+		}
 		return negative(v.Fval.Fval, "numeric", numericOID)
 	case *pgquery.A_Const_Boolval:
 		return expressionText{map[bool]string{true: "true", false: "false"}[v.Boolval.Boolval], atom, booleanOID}
@@ -186,39 +197,6 @@ func (w *expressionWriter) constant(c *pgquery.A_Const) expressionText {
 		return expressionText{"'" + strings.ReplaceAll(v.Sval.Sval, "'", "''") + "'", atom, 0}
 	}
 	return expressionText{"NULL", atom, 0}
-}
-
-// castTo adds a cast to the type with that OID to an expression, as PostgreSQL shows an implicit cast. It adds none if the
-// expression has the type already or is opaque, or if the type is unknown.
-func (w *expressionWriter) castTo(t expressionText, oid uint32) expressionText {
-	d := types[oid]
-	switch {
-	case t.typ == 0 && enumTypeName(w.of, oid) != "":
-		return expressionText{t.text + "::" + enumTypeName(w.of, oid), atom, oid}
-	case t.typ == 0 && oid == kindOIDs[value.Bit]: // bit means bit(1)
-		return expressionText{t.text + `::"bit"`, atom, oid}
-	case t.typ == oid || d == nil || t.typ == opaqueOID:
-		return t
-	case t.typ == 0:
-		return expressionText{t.text + "::" + d.sqlName, atom, oid}
-	case w.pretty && t.prec == atom:
-		return expressionText{t.text + "::" + d.sqlName, atom, oid}
-	}
-	return expressionText{"(" + t.text + ")::" + d.sqlName, atom, oid}
-}
-
-// cast writes an explicit cast. It returns false if PostgreSQL's form is not known.
-func (w *expressionWriter) cast(c *pgquery.TypeCast) (expressionText, bool) {
-	name := c.TypeName.Names[len(c.TypeName.Names)-1].GetString_().GetSval()
-	d := typesByName[name]
-	if schema, _ := parse.QualifiedName(c.TypeName.Names); schema != "" && schema != Catalog && c.Arg.GetAConst().GetSval() != nil {
-		text, err := parse.Expression(&pgquery.Node{Node: &pgquery.Node_TypeCast{TypeCast: c}})
-		return expressionText{text, atom, opaqueOID}, err == nil
-	}
-	if d == nil || len(c.TypeName.Typmods) > 0 || len(c.TypeName.ArrayBounds) > 0 {
-		return expressionText{}, false
-	}
-	return w.castTo(w.write(c.Arg), d.oid), true
 }
 
 // logical writes AND, OR and NOT.
@@ -244,26 +222,53 @@ func (w *expressionWriter) call(f *pgquery.FuncCall) (expressionText, bool) {
 	if schema, _ := parse.QualifiedName(f.Funcname); len(known) == 0 || schema != "" && schema != Catalog || f.AggFilter != nil || f.Over != nil {
 		return expressionText{}, false
 	}
-	list := make([]string, len(f.Args))
-	for i, a := range f.Args {
-		t := w.write(a)
-		if t.typ == 0 || t.typ == varcharOID {
-			t = w.castTo(t, literalArgumentType(name, i, len(f.Args)))
-		}
-		list[i] = t.text
+	named := slices.ContainsFunc(f.Args, func(a *pgquery.Node) bool { return a.GetNamedArgExpr() != nil })
+	if named || f.FuncVariadic || name == "extract" || name == "position" { // these two have a syntax of their own
+		return expressionText{}, false
 	}
-	return expressionText{name + "(" + strings.Join(list, ", ") + ")", atom, TypeOID(value.Type{Kind: known[0].Result})}, true
+	known = slices.DeleteFunc(slices.Clone(known), func(s *function.Scalar) bool { return !s.Takes(len(f.Args)) })
+	args, list := make([]expressionText, len(f.Args)), make([]string, len(f.Args))
+	for i, a := range f.Args {
+		if args[i] = w.write(a); args[i].typ == 0 || args[i].typ == varcharOID {
+			args[i] = w.castTo(args[i], literalArgumentType(name, known, i, len(f.Args)))
+		}
+		list[i] = args[i].text
+	}
+	return expressionText{name + "(" + strings.Join(list, ", ") + ")", atom, resultType(known, args)}, true
 }
 
-// literalArgumentType returns the type that PostgreSQL gives to a literal as argument i of n.
-func literalArgumentType(function string, i, n int) uint32 {
+// literalArgumentType returns the type that PostgreSQL gives to a literal as argument i of n, opaqueOID if it is not known.
+func literalArgumentType(name string, overloads []*function.Scalar, i, n int) uint32 {
 	switch {
-	case i == 0 && n == 2 && (function == "to_tsvector" || strings.HasSuffix(function, "to_tsquery")):
+	case i == 0 && n == 2 && (name == "to_tsvector" || strings.HasSuffix(name, "to_tsquery")):
 		return typesByName["regconfig"].oid
-	case i == 1 && function == "setweight":
+	case i == 1 && name == "setweight":
 		return typeChar
+	case slices.ContainsFunc(overloads, func(s *function.Scalar) bool { return s.Kind(i) == value.Text }):
+		return textOID
 	}
-	return textOID
+	return opaqueOID
+}
+
+// resultType returns the type of a call: that of the overload for exactly these arguments, or that of all overloads.
+func resultType(overloads []*function.Scalar, args []expressionText) uint32 {
+	exact := slices.IndexFunc(overloads, func(s *function.Scalar) bool {
+		for i, a := range args {
+			if kindOIDs[s.Kind(i)] != a.typ {
+				return false
+			}
+		}
+		return true
+	})
+	if exact >= 0 {
+		overloads = overloads[exact : exact+1]
+	}
+	if len(overloads) == 0 || slices.ContainsFunc(overloads, func(s *function.Scalar) bool {
+		return s.Result != overloads[0].Result || s.Result == value.Null || s.Result == value.Array
+	}) {
+		return opaqueOID
+	}
+	return TypeOID(value.Type{Kind: overloads[0].Result})
 }
 
 // coalesce writes COALESCE, with its arguments cast to a common type.
@@ -272,41 +277,13 @@ func (w *expressionWriter) coalesce(c *pgquery.CoalesceExpr) expressionText {
 	for i, t := range list {
 		texts[i] = t.text
 	}
-	return expressionText{"COALESCE(" + strings.Join(texts, ", ") + ")", atom, list[0].typ}
+	return expressionText{"COALESCE(" + strings.Join(texts, ", ") + ")", atom, typeOfAll(list)}
 }
 
-// writeWithCommonType writes operands with the casts to their common type. Integers of different sizes, which operators
-// compare directly, are only cast if same is set.
-func (w *expressionWriter) writeWithCommonType(nodes []*pgquery.Node, same bool) []expressionText {
-	list, common := make([]expressionText, len(nodes)), uint32(0)
-	for i, n := range nodes {
-		list[i] = w.write(n)
-		common = commonType(common, list[i].typ)
-	}
-	if common == 0 {
-		common = textOID
-	}
-	for i, t := range list {
-		if !same && integers[t.typ] && integers[common] {
-			continue
-		}
-		list[i] = w.castTo(t, common)
-	}
-	return list
-}
-
-var integers = map[uint32]bool{21: true, 23: true, 20: true}
-
-// commonType returns the type in which values of two types are compared.
-func commonType(a, b uint32) uint32 {
-	rank := func(t uint32) int { return slices.Index([]uint32{0, charOID, 21, 23, 20, numericOID, floatOID}, t) }
-	switch {
-	case a == opaqueOID || b == opaqueOID:
+// typeOfAll returns the type that all operands have, opaqueOID if they differ.
+func typeOfAll(list []expressionText) uint32 {
+	if slices.ContainsFunc(list, func(t expressionText) bool { return t.typ != list[0].typ || t.typ == 0 }) {
 		return opaqueOID
-	case a == varcharOID || b == varcharOID:
-		return textOID
-	case a == 0 || rank(a) >= 0 && rank(b) > rank(a):
-		return b
 	}
-	return a
+	return list[0].typ
 }

@@ -85,7 +85,7 @@ func fillInfoColumns(w *pgCatalog, add func(row)) {
 				more = row{"is_updatable": yesOrNo(assignable != nil && assignable[i])}
 			}
 			more[seenBy] = t.columnAudience(i)
-			column(t.schema, t.Name, c.Name, i+1, c.Type, notNull, standard, more)
+			column(t.schema, t.Name, c.Name, t.ColumnNumber(i), c.Type, notNull, standard, more)
 		}
 	}
 }

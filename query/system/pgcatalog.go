@@ -259,7 +259,7 @@ func (w *pgCatalog) defaultExpression(c *catalog.Column) string {
 		return strings.ToUpper(keyword) + d[len(keyword):]
 	}
 	if i := strings.LastIndex(d, "::"); i >= 0 && typesByName[d[i+2:]] != nil { // varchar is "character varying"
-		return d[:i+2] + typesByName[d[i+2:]].sqlName
+		return d[:i+2] + typesByName[d[i+2:]].castName()
 	}
 	if len(d) < 2 || d[0] != '\'' || strings.Contains(strings.ReplaceAll(d[1:len(d)-1], "''", ""), "'") {
 		return d
@@ -268,8 +268,5 @@ func (w *pgCatalog) defaultExpression(c *catalog.Column) string {
 		v, _ = value.Cast(v, value.Type{Kind: value.Text}) // true, not t; always possible
 		return v.Text()
 	}
-	if c.Type.Kind == value.Bit { // bit means bit(1)
-		return d + `::"bit"`
-	}
-	return d + "::" + w.typeByOID(TypeOID(c.Type)).sqlName
+	return d + "::" + w.typeByOID(TypeOID(c.Type)).castName()
 }

@@ -70,11 +70,12 @@ func fillClass(w *pgCatalog, add func(row)) {
 
 // lastColumnNumber returns the greatest attnum of a table. A hidden key has no row in pg_attribute.
 func (t *table) lastColumnNumber() int {
-	n := len(t.Columns)
-	for n > 0 && t.Columns[n-1].Hidden && !t.Columns[n-1].Dropped() {
-		n--
+	for i := range slices.Backward(t.Columns) {
+		if n := t.ColumnNumber(i); n > 0 {
+			return n
+		}
 	}
-	return n
+	return 0
 }
 
 // fillAttribute adds the rows of pg_attribute.
@@ -125,10 +126,11 @@ func fillAttribute(w *pgCatalog, add func(row)) {
 			return
 		}
 		for i, c := range t.Columns {
-			switch {
+			switch number := t.ColumnNumber(i); {
+			case number == 0:
 			case c.Dropped():
-				attribute(o.oid, i+1, fmt.Sprintf("........pg.dropped.%d........", i+1), TypeOID(value.Type{Kind: c.Type.Kind}), row{"atttypid": 0, "attisdropped": true})
-			case !c.Hidden:
+				attribute(o.oid, number, fmt.Sprintf("........pg.dropped.%d........", number), TypeOID(value.Type{Kind: c.Type.Kind}), row{"atttypid": 0, "attisdropped": true})
+			default:
 				r := row{"attnotnull": c.NotNull, "atthasdef": hasDefault(&c), "attidentity": string(c.Identity), "attacl": encodeColumnAccess(t.Access, i)}
 				if c.Domain == "" {
 					r["atttypmod"] = int(TypeModifier(c.Type))
@@ -136,7 +138,7 @@ func fillAttribute(w *pgCatalog, add func(row)) {
 				if c.Generated != "" {
 					r["attgenerated"] = "s"
 				}
-				attribute(o.oid, i+1, c.Name, w.columnTypeOID(&c), r)
+				attribute(o.oid, number, c.Name, w.columnTypeOID(&c), r)
 			}
 		}
 	})
@@ -152,7 +154,7 @@ func fillDefault(w *pgCatalog, add func(row)) {
 	for _, t := range w.tables {
 		for i := range t.Columns {
 			if c := &t.Columns[i]; hasDefault(c) && !c.Dropped() {
-				add(row{"oid": t.defaultOID(i), "adrelid": t.oid, "adnum": i + 1, "adbin": w.defaultExpression(c)})
+				add(row{"oid": t.defaultOID(i), "adrelid": t.oid, "adnum": t.ColumnNumber(i), "adbin": w.defaultExpression(c)})
 			}
 		}
 	}
@@ -170,7 +172,12 @@ func joinInts(n int, at func(i int) int) string {
 // columnNumbers returns the index's column numbers, from 1, as an int2vector.
 func (x *index) columnNumbers() string {
 	all := x.allColumns()
-	return joinInts(len(all), func(i int) int { return max(all[i]+1, 0) }) // 0 is an expression
+	return joinInts(len(all), func(i int) int {
+		if all[i] < 0 {
+			return 0 // an expression
+		}
+		return x.of.ColumnNumber(all[i])
+	})
 }
 
 // fillIndex adds the rows of pg_index.

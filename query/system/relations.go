@@ -105,7 +105,9 @@ func RelationName(s *catalog.Schema, oid int64) string {
 }
 
 // PlaceOf returns the place of a column of a user's table. The column is counted from 0.
-func PlaceOf(t *catalog.Table, column int) Place { return Place{tableOID(t), int16(column + 1)} }
+func PlaceOf(t *catalog.Table, column int) Place {
+	return Place{tableOID(t), int16(t.ColumnNumber(column))}
+}
 
 // DependsOnPath reports whether the rows depend on the search path: those that show expressions do.
 func (r *Relation) DependsOnPath() bool {

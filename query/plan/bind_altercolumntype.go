@@ -1,0 +1,221 @@
+package plan
+
+import (
+	"slices"
+	"strings"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/system"
+	"github.com/phantomdb/phantomdb/query/value"
+)
+
+// dropsBeforeRetyping returns the commands of an ALTER TABLE in the order in which they apply. As in PostgreSQL, what the
+// statement drops does not have to fit the new type of a column, wherever the command stands.
+func dropsBeforeRetyping(commands []*pgquery.Node) []*pgquery.Node {
+	var drops, others []*pgquery.Node
+	retypes := false
+	for _, n := range commands {
+		c := n.GetAlterTableCmd()
+		retypes = retypes || c.Subtype == pgquery.AlterTableType_AT_AlterColumnType
+		switch {
+		case c.Subtype == pgquery.AlterTableType_AT_DropColumn, c.Subtype == pgquery.AlterTableType_AT_DropConstraint,
+			c.Subtype == pgquery.AlterTableType_AT_DropIdentity, c.Subtype == pgquery.AlterTableType_AT_DropExpression,
+			c.Subtype == pgquery.AlterTableType_AT_ColumnDefault && c.Def == nil:
+			drops = append(drops, n)
+		default:
+			others = append(others, n)
+		}
+	}
+	if !retypes {
+		return commands
+	}
+	return append(drops, others...)
+}
+
+// alterType binds ALTER COLUMN ... TYPE. It changes the type of column i in t, and records in b.rewrite how to convert its
+// values and whether the rows need a rewrite.
+func (b *binder) alterType(t *catalog.Table, i int, d *pgquery.ColumnDef) error {
+	c := &t.Columns[i]
+	at := b.positionOf(d.Location)
+	next, was := catalog.Column{Name: c.Name}, c.Type
+	if err := b.setColumnType(&next, d.TypeName); err != nil {
+		return err
+	}
+	if err := refuseRetypeForTriggers(t, i); err != nil {
+		return err
+	}
+	typ := next.Type
+	switch readers, err := generatedReaders(t, i); {
+	case err != nil:
+		return err
+	case len(readers) > 0:
+		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used by a generated column")
+	case c.Identity != "" && !typ.Kind.Integer():
+		return sqlstate.New(sqlstate.InvalidParameterValue, "identity column type must be smallint, integer, or bigint")
+	case slices.Contains(t.Key, i):
+		if err := checkKeyType(typ, at); err != nil {
+			return err
+		}
+	}
+	if err := checkIndexesOf(t, i, typ, at); err != nil {
+		return err
+	}
+	if d.CollClause != nil {
+		if err := b.checkCollation(d.CollClause, typ); err != nil {
+			return err
+		}
+	}
+	b.rewrite.values[i] = func(b *binder, w *tableRewrite) (*Expr, error) {
+		return b.convertColumn(w, i, was, &next, d.RawDefault)
+	}
+	if _, err := b.rewrite.values[i](b, b.rewrite); err != nil {
+		return err
+	}
+	if d.RawDefault != nil || !widens(c.Type, typ) || next.Domain != "" {
+		b.rewrite.needed = true
+	}
+	if err := b.retypeDefault(c, typ); err != nil {
+		return err
+	}
+	c.Type, c.Domain = typ, next.Domain
+	return nil
+}
+
+// checkIndexesOf returns an error if an index that has column i in its key cannot hold values of a type.
+func checkIndexesOf(t *catalog.Table, i int, typ value.Type, at int) error {
+	for _, x := range t.Indexes {
+		part := slices.Index(x.Columns, i)
+		if part < 0 {
+			continue
+		}
+		class := ""
+		if x.Form != nil && part < len(x.Form.Suffixes) {
+			for word := range strings.FieldsSeq(x.Form.Suffixes[part]) {
+				if strings.HasSuffix(word, "_ops") {
+					class = word
+				}
+			}
+		}
+		if strings.HasSuffix(class, "_pattern_ops") && typ.Kind != value.Text {
+			return sqlstate.New(sqlstate.DatatypeMismatch, "operator class %q does not accept data type %s", class, typeText(typ))
+		}
+		if err := checkIndexedType(&x, typ, class, at); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// changesLiterals reports whether a quoted literal for a value of one type may mean something else for another one. An
+// enum does not count: a literal with its type would keep it from being dropped.
+func changesLiterals(from, to value.Type) bool {
+	return from.Definition == "" && (from.Kind != to.Kind || from.Element != to.Element)
+}
+
+// retypeDefault checks that the default of a column can be assigned to its new type. A quoted literal keeps the old type, so
+// that its value is converted like those of the rows.
+func (b *binder) retypeDefault(c *catalog.Column, to value.Type) error {
+	if c.Default == "" || c.Identity != "" {
+		return nil
+	}
+	n, err := parseExpr(c.Default)
+	if err != nil {
+		return err
+	}
+	if n.GetAConst().GetSval() != nil && changesLiterals(c.Type, to) {
+		if n, err = parseExpr(c.Default + "::" + system.TypeText(c.Type)); err == nil {
+			c.Default, err = deparse(n)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if _, err := b.defaultOrNull(&catalog.Column{Name: c.Name, Type: to, Default: c.Default}); err != nil || c.Type.Definition != to.Definition && to.Definition != "" {
+		return sqlstate.New(sqlstate.DatatypeMismatch, "default for column %q cannot be cast automatically to type %v", c.Name, to)
+	}
+	return nil
+}
+
+// retypeDependents adapts the table's indexes and CHECK constraints to new types of columns. It runs after all commands of the
+// statement, since an expression may only fit the types that several of them set.
+func (b *binder) retypeDependents(t *catalog.Table) error {
+	if len(b.rewrite.values) == 0 {
+		return nil
+	}
+	before := slices.Clone(t.Indexes)
+	if err := rebindIndexes(t, func(name string) string { return name }); err != nil {
+		return err
+	}
+	for i := range t.Indexes {
+		if !slices.EqualFunc(before[i].Expressions, t.Indexes[i].Expressions, func(was, now catalog.Expression) bool { return was.Type.Kind == now.Type.Kind }) {
+			b.rewrite.needed = true // the stored entries have other keys
+		}
+	}
+	return typeLiteralsOfChecks(b.rewrite.old, t)
+}
+
+// typeLiteralsOfChecks writes the types that literals have had in old into the CHECK constraints on retyped columns of t. The
+// new types would read them anew: '2024-01-01 12:00' as a date has no time.
+func typeLiteralsOfChecks(old, t *catalog.Table) error {
+	b := &binder{schema: old.Scope()}
+	for i := range t.Checks {
+		c := &t.Checks[i]
+		if !slices.Contains(old.Checks, *c) || !strings.Contains(c.Condition, "'") {
+			continue
+		}
+		columns, err := CheckColumns(old, *c)
+		if err != nil {
+			return err
+		}
+		if !slices.ContainsFunc(columns, func(i int) bool { return changesLiterals(old.Columns[i].Type, t.Columns[i].Type) }) {
+			continue
+		}
+		n, err := parseExpr(c.Condition)
+		if err == nil {
+			c.Condition, err = b.indexText(old, b.rowScope(old), n, b.checkCondition)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// convertColumn returns the new value of column i, whose type changes from was to that of c. using is the USING
+// expression, or nil.
+func (b *binder) convertColumn(w *tableRewrite, i int, was value.Type, c *catalog.Column, using *pgquery.Node) (*Expr, error) {
+	e := w.oldValue(i, was)
+	if using != nil {
+		var err error
+		if e, err = b.expr(w.scope, using); err != nil {
+			return nil, err
+		}
+		if !isUntyped(e) && !isAssignable(e.Type, c.Type) {
+			return nil, sqlstate.New(sqlstate.DatatypeMismatch, "result of USING clause for column %q cannot be cast automatically to type %v", c.Name, c.Type).
+				With("", "You might need to add an explicit cast.")
+		}
+	} else if !isAssignable(e.Type, c.Type) {
+		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "column %q cannot be cast automatically to type %v", c.Name, c.Type).
+			With("", "You might need to specify \"USING "+function.QuoteName(c.Name)+"::"+c.Type.String()+"\".")
+	}
+	return b.assign(e, c)
+}
+
+// widens reports whether the stored values of type from are valid for type to, so that the change needs no rewrite.
+func widens(from, to value.Type) bool {
+	if from.Kind != to.Kind || from.Fixed || to.Fixed || to.OID != 0 {
+		return from == to
+	}
+	unlimited := func(t value.Type) bool { return t.Size == 0 }
+	switch from.Kind {
+	case value.Text, value.Timestamp, value.TimestampTZ:
+		return unlimited(to) || !unlimited(from) && from.Size <= to.Size
+	case value.Numeric:
+		return unlimited(to) || !unlimited(from) && from.Scale == to.Scale && from.Size <= to.Size
+	}
+	return from == to
+}
