@@ -33,6 +33,7 @@ type Copy struct {
 	filter   *plannedQuery   // WHERE, with a row as its parameters; may be nil
 	skipped  int             // rows that it has left out
 	last     bool            // no other statement follows in its transaction
+	followed bool            // another one does; neither is set if that is unknown, as in the extended protocol
 	added    int             // rows added so far
 	// rows have not been written yet; bytes is their size.
 	rows       [][]value.Value
@@ -64,8 +65,8 @@ const copyBytes = 1 << 20
 // which others see at once.
 func (st *statement) copy(ctx context.Context, s *pgquery.CopyStmt) (*Result, error) {
 	switch {
-	case !st.copies:
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "COPY is only supported by itself, as a simple query of PostgreSQL's protocol")
+	case !st.copies || st.nested:
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "COPY is only supported for clients of PostgreSQL's protocol")
 	case s.IsProgram || s.Filename != "":
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "COPY of files of the server is not supported").
 			With("", "Anyone can COPY to stdout or from stdin. psql's \\copy command also works for anyone.")
@@ -121,6 +122,10 @@ func (st *statement) copyOut(ctx context.Context, s *pgquery.CopyStmt, c *Copy) 
 	if st.reads = n.GetSelectStmt() != nil; !st.reads && len(n.GetInsertStmt().GetReturningList())+len(n.GetUpdateStmt().GetReturningList())+len(n.GetDeleteStmt().GetReturningList()) == 0 {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "COPY query must have a RETURNING clause")
 	}
+	if !st.reads && len(c.lists) > 0 { // bindOptions can fail, which must undo the change
+		st.BeginImplicitBlock()
+	}
+	st.preparedStmt = nil // it describes the COPY, which has no result columns
 	r, err := st.runInTransaction(ctx, st)
 	if err != nil {
 		return nil, err
@@ -290,7 +295,7 @@ func (c *Copy) nextRow() []value.Value {
 // maybeBeginLoad switches the COPY to a bulk load if it has written nothing yet and the table allows one, or continues
 // the block's load of the table.
 func (c *Copy) maybeBeginLoad(ctx context.Context) error {
-	if c.wrote || c.frozen || c.s.implicit && !c.last {
+	if c.wrote || c.frozen || c.s.implicit && c.followed {
 		return nil
 	}
 	if l := c.s.bulkLoadOf(c.table.QualifiedName()); l != nil { // of an earlier COPY in the block
@@ -421,7 +426,7 @@ func (c *Copy) Done(ctx context.Context) (int, error) {
 
 // publish makes the rows of a load visible: at once, or with the COMMIT of the block.
 func (c *Copy) publish(ctx context.Context) error {
-	if c.s.implicit || c.s.tx == nil {
+	if c.s.implicit && c.last || c.s.tx == nil {
 		c.load.reads = c.s.readingTx()
 		return c.load.publish(ctx)
 	}

@@ -273,6 +273,17 @@ func (s *Session) NotifyAndDie(ctx context.Context, channel, payload string) err
 	return errors.Join(s.notify(channel, payload), s.e.run(ctx, txn.TxOptions{}, s.writeNotifications))
 }
 
+// NotifyAndThen commits a notification, and calls between before it does what follows a commit.
+func (s *Session) NotifyAndThen(ctx context.Context, channel string, between func(context.CancelFunc)) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if err := errors.Join(s.notify(channel, ""), s.e.run(ctx, txn.TxOptions{}, s.writeNotifications)); err != nil {
+		return err
+	}
+	between(cancel)
+	return s.finishOutbox(ctx, nil)
+}
+
 // KeepSorted sets the memory in which a load sorts.
 func (e *Engine) KeepSorted(bytes int) { e.sortBytes = bytes }
 

@@ -225,14 +225,19 @@ func (s *Session) prepareToListen(ctx context.Context) error {
 }
 
 // flushOutbox runs after a commit: it applies LISTEN and UNLISTEN, and announces the notifications to all nodes. It
-// writes the notifications in a new transaction if the committed one could not, or took too long.
+// writes the notifications in a new transaction if the committed one could not, or took too long. It only fails in the first
+// case, in which nothing else was written.
 func (s *Session) flushOutbox(ctx context.Context) error {
 	o := &s.outbox
 	s.changeChannels(o.changes) // first, so that they decide which of its own notifications the session receives
-	if len(o.list) > 0 && (o.key == "" || s.e.notifications.isLate(o.began)) {
+	switch {
+	case len(o.list) == 0:
+	case o.key == "":
 		if err := s.e.run(ctx, txn.TxOptions{}, s.writeNotifications); err != nil {
 			return err
 		}
+	case s.e.notifications.isLate(o.began):
+		s.rewriteNotifications(ctx)
 	}
 	if len(o.list) > 0 {
 		s.e.announceNotifications(o.key)
@@ -242,6 +247,18 @@ func (s *Session) flushOutbox(ctx context.Context) error {
 	}
 	*o = outbox{}
 	return nil
+}
+
+// rewriteNotifications writes the notifications of a committed transaction again, under keys that nodes still look for.
+// The slow commit may have used up the statement's time, so it has a limit of its own.
+func (s *Session) rewriteNotifications(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), notificationWindow)
+	defer cancel()
+	committed := s.outbox.key
+	if err := s.e.run(ctx, txn.TxOptions{}, s.writeNotifications); err != nil {
+		s.outbox.key = committed
+		s.warnAfterCommit("the transaction is committed, but listeners may miss its notifications", err)
+	}
 }
 
 // finishOutbox flushes the outbox after a statement outside of a block, or drops it if the statement has failed with err.

@@ -2,6 +2,7 @@ package query_test
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -28,9 +29,10 @@ func steady() time.Time { return began.Add(time.Since(began)) }
 // A testCluster is a cluster with an engine on each node.
 type testCluster struct {
 	*cluster.Local
-	engines []*query.Engine // of node i at i-1
-	clients []*txn.Client
-	parts   []*txn.Participant
+	stepClock func()          // sets the clocks of all nodes, so that no transaction can begin
+	engines   []*query.Engine // of node i at i-1
+	clients   []*txn.Client
+	parts     []*txn.Participant
 	// settings are what the sessions of benchmarks run first.
 	settings []string
 }
@@ -52,7 +54,7 @@ func bootWith(t testing.TB, nodes, buckets int, with func(o *cluster.Options), b
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	parts := make([]*txn.Participant, nodes)
+	parts, step := make([]*txn.Participant, nodes), new(atomic.Int64)
 	l, err := cluster.NewLocal(ctx, nodes, cluster.LocalOptions{Node: func(i int, o *cluster.Options) {
 		var po txn.Options
 		po.Store.MemTableBytes = 1 << 20
@@ -61,7 +63,7 @@ func bootWith(t testing.TB, nodes, buckets int, with func(o *cluster.Options), b
 			change(&po)
 		}
 		var err error
-		po.Clock, err = hlc.NewClock(steady, bound)
+		po.Clock, err = hlc.NewClock(func() time.Time { return steady().Add(time.Duration(step.Load())) }, bound)
 		require.NoError(t, err)
 		p, err := txn.NewParticipant(po)
 		require.NoError(t, err)
@@ -76,7 +78,7 @@ func bootWith(t testing.TB, nodes, buckets int, with func(o *cluster.Options), b
 			p.Close()
 		}
 	})
-	w := &testCluster{Local: l, parts: parts}
+	w := &testCluster{Local: l, parts: parts, stepClock: func() { step.Store(int64(time.Hour)) }}
 	for i, p := range parts {
 		p.Serve(l.Node(i + 1))
 		c, err := txn.NewClient(l.Node(i+1), p, txn.ClientOptions{Level: txn.Strict})

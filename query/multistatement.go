@@ -56,7 +56,7 @@ func (s *Session) RunAll(ctx context.Context, sql string, each func(*Result) err
 // itself.
 func (s *Session) deliver(ctx context.Context, r *Result, last bool, each func(*Result) error) error {
 	if r.Copy != nil && r.Copy.In {
-		r.Copy.last = last
+		r.Copy.last, r.Copy.followed = last, !last
 	} else if last {
 		if err := s.EndImplicitBlock(ctx); err != nil {
 			return err
@@ -93,6 +93,7 @@ func (s *Session) BeginStatements() { s.together, s.several = true, true }
 func (s *Session) EndImplicitBlock(ctx context.Context) error {
 	s.together, s.several = false, false
 	if !s.implicit {
+		s.endPendingSettings(true)
 		return nil
 	}
 	r, err := s.transactionStatement(ctx, &pgquery.TransactionStmt{Kind: pgquery.TransactionStmtKind_TRANS_STMT_COMMIT})
@@ -107,9 +108,12 @@ func (s *Session) beginShared(ctx context.Context) error {
 	if !s.together || s.tx != nil {
 		return nil
 	}
-	err := s.begin(ctx, nil)
-	s.implicit = err == nil
-	return err
+	if err := s.begin(ctx, nil); err != nil {
+		return err
+	}
+	s.implicit = true
+	s.adoptPendingSettings()
+	return nil
 }
 
 // shareSchemaChange chooses the transaction of a schema change. After BeginStatements, and if the change can run in a

@@ -38,6 +38,9 @@ func (s *Session) runWithTimeout(ctx context.Context, st *statement) (*Result, e
 	if s.tx == nil {
 		err = s.finishOutbox(ctx, err)
 	}
+	if err != nil || !s.together {
+		s.endPendingSettings(err == nil)
+	}
 	s.countStatement(st, began, r, err)
 	if r == nil || r.More == nil { // otherwise More has the time limit, and reports it
 		s.scan.Trim()

@@ -121,6 +121,8 @@ func (s *Session) prepare(ctx context.Context, p *Prepared, declared []value.Typ
 		case isBackup(st.node):
 			p.Params, p.Columns = backupParams, backupColumns
 			return nil
+		case st.node.GetCopyStmt() != nil && p.scan.Params > 0:
+			return sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", p.scan.Params)
 		case createTableAsOf(st.node) != nil:
 			return nil
 		case !hasPlan(st.node) && st.node.GetExplainStmt() == nil && st.node.GetDeclareCursorStmt() == nil:
@@ -243,6 +245,14 @@ func (s *Session) RunPrepared(ctx context.Context, p *Prepared, args []value.Val
 	}
 	p.runs++
 	return s.runWithTimeout(ctx, &statement{Session: s, sql: p.sql, args: args, scan: &p.scan, preparedStmt: p})
+}
+
+// RunPortal is RunPrepared for a caller that can exchange the rows of a COPY: see Result.Copy. Outside of a block, the
+// rows from the client are committed by EndImplicitBlock.
+func (s *Session) RunPortal(ctx context.Context, p *Prepared, args []value.Value) (*Result, error) {
+	s.copies = true
+	defer func() { s.copies = false }()
+	return s.RunPrepared(ctx, p, args)
 }
 
 // checkResultColumns checks that the columns are still those that Prepare has announced. p is nil if the statement

@@ -160,6 +160,7 @@ type Session struct {
 	// now are the current settings. kept are those after COMMIT, and before those after ROLLBACK.
 	// initial are those at the start of the session.
 	now, kept, before, initial settings
+	pending                    pendingSettings
 
 	// unread are the rows of the last result that are not in memory; may be nil.
 	unread *exec.RowSpool
@@ -266,5 +267,6 @@ func (s *Session) fail(err error) error {
 		return nil
 	}
 	s.failed = s.tx != nil
+	s.endPendingSettings(false)
 	return s.asSQL(err)
 }

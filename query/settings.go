@@ -212,9 +212,9 @@ func assignedText(name string, args []*pgquery.Node) string {
 }
 
 // changeSetting changes a setting, or resets it if set is false. An empty name resets all but role and
-// session_authorization. A change of session_authorization also resets role. A local change ends with the transaction, and
-// is ignored without one.
+// session_authorization. A change of session_authorization also resets role. A local change ends with the transaction.
 func (s *Session) changeSetting(name, text string, set, local bool) {
+	s.beforeSettingChange()
 	if name == "" { // which does not end SET ROLE
 		s.now, s.kept = s.initial.withRoleOf(s.now), s.initial.withRoleOf(s.kept)
 		return
@@ -224,9 +224,6 @@ func (s *Session) changeSetting(name, text string, set, local bool) {
 	}
 	if !set {
 		text, set = s.initial[name]
-	}
-	if local && s.tx == nil {
-		return
 	}
 	if name == dateStyleSetting && set {
 		text = completeDateStyle(text, s.Setting(name))
@@ -325,6 +322,9 @@ func setValueText(n *pgquery.Node) string {
 // only make the block read-only. Outside of a block it does nothing.
 func (s *Session) setTransaction(ctx context.Context, set *pgquery.VariableSetStmt) error {
 	if set.Name == "TRANSACTION" {
+		if err := s.beginShared(ctx); err != nil {
+			return err
+		}
 		switch {
 		case s.tx == nil:
 			return nil // outside of a block it has no effect
@@ -348,7 +348,7 @@ func (s *Session) setTransaction(ctx context.Context, set *pgquery.VariableSetSt
 		if d.Defname != "transaction_isolation" {
 			text, _ = parseOnOff(text)
 		}
-		s.now, s.kept = s.now.with("default_"+d.Defname, text, true), s.kept.with("default_"+d.Defname, text, true)
+		s.changeSetting("default_"+d.Defname, text, true, false)
 	}
 	return nil
 }

@@ -32,12 +32,14 @@ func (s *Session) transactionStatement(ctx context.Context, t *pgquery.Transacti
 		if err := s.begin(ctx, t.Options); err != nil {
 			return nil, err
 		}
+		s.adoptPendingSettings()
 		return &Result{Command: "BEGIN"}, nil
 	case pgquery.TransactionStmtKind_TRANS_STMT_COMMIT:
 		if s.tx == nil {
+			s.endPendingSettings(true)
 			return s.warn(sqlstate.New(sqlstate.NoActiveTransaction, "there is no transaction in progress"), "COMMIT")
 		}
-		command, err := "ROLLBACK", error(nil)
+		command, ended, err := "ROLLBACK", s.tx, error(nil)
 		if !s.failed { // as in PostgreSQL, COMMIT of a failed block is a ROLLBACK
 			if command, err = "COMMIT", s.checkAllDeferred(ctx); err == nil {
 				err = s.publishLoads(ctx)
@@ -61,13 +63,17 @@ func (s *Session) transactionStatement(ctx context.Context, t *pgquery.Transacti
 		if err != nil {
 			return nil, err
 		}
-		return &Result{Command: command}, s.chain(ctx, t)
+		s.chain(ctx, t, ended)
+		return &Result{Command: command}, nil
 	case pgquery.TransactionStmtKind_TRANS_STMT_ROLLBACK:
 		if s.tx == nil {
+			s.endPendingSettings(false)
 			return s.warn(sqlstate.New(sqlstate.NoActiveTransaction, "there is no transaction in progress"), "ROLLBACK")
 		}
+		ended := s.tx
 		s.endTransaction(ctx)
-		return &Result{Command: "ROLLBACK"}, s.chain(ctx, t)
+		s.chain(ctx, t, ended)
+		return &Result{Command: "ROLLBACK"}, nil
 	case pgquery.TransactionStmtKind_TRANS_STMT_SAVEPOINT, pgquery.TransactionStmtKind_TRANS_STMT_RELEASE, pgquery.TransactionStmtKind_TRANS_STMT_ROLLBACK_TO:
 		if err := s.writeLoadsInBlock(ctx); err != nil {
 			return nil, err
@@ -77,12 +83,24 @@ func (s *Session) transactionStatement(ctx context.Context, t *pgquery.Transacti
 	return nil, s.fail(sqlstate.New(sqlstate.FeatureNotSupported, "prepared transactions (two-phase commit) are not supported").At(int(t.Location)))
 }
 
-// chain begins a block with the same options after COMMIT AND CHAIN or ROLLBACK AND CHAIN.
-func (s *Session) chain(ctx context.Context, t *pgquery.TransactionStmt) error {
+// chain begins a block with the same options after COMMIT AND CHAIN or ROLLBACK AND CHAIN. An error would make
+// the client repeat committed work, and without a block its next statements would commit one by one. So if no
+// transaction can begin, the new block is a failed one, and keeps the transaction that has ended.
+func (s *Session) chain(ctx context.Context, t *pgquery.TransactionStmt, ended *txn.Tx) {
 	if !t.Chain {
-		return nil
+		return
 	}
-	return s.begin(ctx, s.asked)
+	if err := s.begin(ctx, s.asked); err != nil {
+		s.tx, s.failed = ended, true
+		s.warnAfterCommit("the next transaction could not begin", err)
+	}
+}
+
+// warnAfterCommit reports the failure of a step after a commit. As an error it would make the client repeat committed work.
+func (s *Session) warnAfterCommit(what string, err error) {
+	if s.Warn != nil {
+		s.Warn(sqlstate.New(sqlstate.Warning, "%s: %s", what, sqlstate.MessageOf(s.db.asSQL(err))))
+	}
 }
 
 // begin begins the transaction of a block.

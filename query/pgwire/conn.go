@@ -34,6 +34,7 @@ type conn struct {
 
 	extended
 	reportedSettings [len(reportedNames)]string // the settings in the latest ParameterStatus messages
+	settingsChanged  bool                       // by the current transaction, whose end can undo that
 	style            textStyle
 	idleTimeout      time.Duration // outside of a transaction block; 0: none
 	idleInTxnTimeout time.Duration // in a transaction block; 0: none
@@ -258,6 +259,10 @@ func errShutdown() error {
 // block it first closes the portals and sends the notifications, and returns errShutdown if the server is draining.
 func (c *conn) readyForQuery() error {
 	state := c.session.State()
+	if c.settingsChanged {
+		c.reportSettings(false)
+		c.settingsChanged = state != query.Idle
+	}
 	if state == query.Idle {
 		c.closePortals()
 		c.sendNotifications()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
@@ -16,9 +17,9 @@ import (
 // copySignature begins the binary format of COPY. The flags and the length of the header extension follow, both 0.
 const copySignature = "PGCOPY\n\xff\r\n\x00"
 
-// runCopy sends CopyInResponse or CopyOutResponse, transfers the rows of a COPY from or to the client, and returns their
-// number.
-func (c *conn) runCopy(ctx context.Context, r *query.Result) (int, error) {
+// runCopy sends CopyInResponse or CopyOutResponse, transfers the rows of a COPY from or to the client, and sends
+// CommandComplete.
+func (c *conn) runCopy(ctx context.Context, r *query.Result) (err error) {
 	kind, format := byte('H'), byte(formatText)
 	if r.Copy.In {
 		kind = 'G'
@@ -34,34 +35,39 @@ func (c *conn) runCopy(ctx context.Context, r *query.Result) (int, error) {
 	}
 	c.out.finishMessage(setLength(b, at, 0))
 	if r.Copy.In {
-		return c.copyIn(ctx, r.Copy)
+		r.Changed, err = c.copyIn(ctx, r.Copy)
+	} else {
+		r.Changed, err = c.copyOut(r)
 	}
-	return c.copyOut(r)
+	if err == nil {
+		c.commandComplete(r, 0)
+	}
+	return err
 }
 
 // copyOut sends the rows of a COPY TO STDOUT, and returns their number.
 func (c *conn) copyOut(r *query.Result) (sent int, err error) {
 	defer func() { _ = r.Copy.Close() }() // nothing was written, so it cannot fail
 	f := &r.Copy.CopyFormat
+	header := "" // drivers expect the binary header in one message with the first row, or with the trailer
 	if f.Binary {
-		b := append(c.out.startMessage(), 'd', 0, 0, 0, 0)
-		at := len(b) - 4
-		c.out.finishMessage(setLength(append(append(b, copySignature...), 0, 0, 0, 0, 0, 0, 0, 0), at, 0))
+		header = copySignature + "\x00\x00\x00\x00\x00\x00\x00\x00"
 	}
 	if f.Header && !f.Binary {
 		names := make([]value.Value, len(r.Columns))
 		for i, col := range r.Columns {
 			names[i] = value.NewText(col.Name)
 		}
-		header := *f
-		header.Quoted = nil // FORCE_QUOTE is for values
-		c.out.finishMessage(appendLine(c.out.startMessage(), names, &header, textStyle{}))
+		plain := *f
+		plain.Quoted = nil // FORCE_QUOTE is for values
+		c.out.finishMessage(appendLine(c.out.startMessage(), names, &plain, textStyle{}))
 	}
 	for rows := r.Rows; ; {
 		for _, row := range rows {
-			if err := c.sendCopyRow(r, row); err != nil {
+			if err := c.sendCopyRow(r, row, header); err != nil {
 				return sent, err
 			}
+			header = ""
 		}
 		if sent += len(rows); r.More == nil || len(rows) == 0 {
 			break
@@ -70,16 +76,15 @@ func (c *conn) copyOut(r *query.Result) (sent int, err error) {
 			return sent, err
 		}
 	}
-	b := c.out.startMessage()
 	if f.Binary {
-		b = append(b, 'd', 0, 0, 0, 6, 0xff, 0xff)
+		c.out.send(&pgproto3.CopyData{Data: []byte(header + "\xff\xff")})
 	}
-	c.out.finishMessage(append(b, 'c', 0, 0, 0, 4))
+	c.out.send(&pgproto3.CopyDone{})
 	return sent, c.out.err
 }
 
-// sendCopyRow sends a row as a CopyData message, and counts it in the COPY's progress.
-func (c *conn) sendCopyRow(r *query.Result, row []value.Value) (err error) {
+// sendCopyRow sends a row as a CopyData message, and counts it in the COPY's progress. header precedes a binary row.
+func (c *conn) sendCopyRow(r *query.Result, row []value.Value, header string) (err error) {
 	b := c.out.startMessage()
 	at := len(b) // after earlier messages
 	if f := &r.Copy.CopyFormat; f.Binary {
@@ -87,6 +92,9 @@ func (c *conn) sendCopyRow(r *query.Result, row []value.Value) (err error) {
 			return err
 		}
 		b[at] = 'd' // CopyData has the same format as DataRow otherwise
+		if header != "" {
+			b = setLength(slices.Insert(b, at+5, []byte(header)...), at+1, 0)
+		}
 	} else {
 		b = appendLine(b, row, f, c.style)
 	}
@@ -136,6 +144,10 @@ func (c *conn) copyIn(ctx context.Context, to *query.Copy) (int, error) {
 			if err := lines.finish(add); err != nil {
 				return 0, fail(err)
 			}
+			if lines.ignoredData {
+				c.sendNotice(sqlstate.New(sqlstate.Warning, "COPY has ignored the data after the end-of-copy marker in line %d", lines.line).
+					With("", `A line that has only \. ends the data. In CSV, put such a value in quotes.`))
+			}
 			return to.Done(ctx)
 		case 'f':
 			var m pgproto3.CopyFail
@@ -143,7 +155,7 @@ func (c *conn) copyIn(ctx context.Context, to *query.Copy) (int, error) {
 				return 0, errMalformed(err)
 			}
 			return 0, to.FailAt(fmt.Sprintf("line %d", lines.line+1), sqlstate.New(sqlstate.QueryCanceled, "COPY from stdin failed: %s", m.Message))
-		case 'H', 'S':
+		case 'H', 'S': // a client of the extended protocol sends them before it knows that the statement is a COPY
 		default:
 			return 0, sqlstate.New(sqlstate.ProtocolViolation, "unexpected message type 0x%02X during COPY from stdin", kind)
 		}

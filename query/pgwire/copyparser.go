@@ -3,7 +3,6 @@ package pgwire
 import (
 	"bytes"
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"strconv"
@@ -24,10 +23,14 @@ type copyParser struct {
 
 	partialRow    []byte // the incomplete last row
 	scanned       int    // how many bytes of partialRow were searched for the end of the row
+	afterReturn   int    // offset after the row's first carriage return that is neither quoted nor escaped; 0 if there is none
+	afterMarker   int    // likewise for \. in the text format
 	quoted        bool   // whether a quoted CSV field is open at scanned
 	lineEnd       byte   // that of the first line: \n, also after \r, or \r alone; 0 before it
+	crlf          bool   // the first line ends with \r\n
 	headerRead    bool   // the header was read
-	ended         bool   // the end marker was read; further data is ignored
+	ended         bool   // the end marker or the binary trailer was read
+	ignoredData   bool   // more than line ends has followed the end marker
 	line          int    // number of the last line of the current row
 	errorPosition string // of the error, as in PostgreSQL's CONTEXT; empty if there is none
 
@@ -45,7 +48,8 @@ func errBadCopy(format string, args ...any) *sqlstate.Error {
 }
 
 // feed parses more data, and calls row with the fields of each complete row. They are valid during the call. It keeps an
-// incomplete row for the next call, up to maxRowBytes, and ignores data after the end marker.
+// incomplete row for the next call, up to maxRowBytes. As in PostgreSQL, data after the binary trailer is an error, and
+// data after the end marker of the other formats is ignored.
 func (l *copyParser) feed(data []byte, row func([][]byte) error) error {
 	if len(l.partialRow) > 0 {
 		l.partialRow = append(l.partialRow, data...)
@@ -59,10 +63,14 @@ func (l *copyParser) feed(data []byte, row func([][]byte) error) error {
 		if n == 0 {
 			break
 		}
-		data, l.scanned = data[n:], 0
+		data, l.scanned, l.afterReturn, l.afterMarker = data[n:], 0, 0, 0
+	}
+	if l.ended && l.Binary && len(data) > 0 {
+		l.line++
+		return l.failField("", nil, errBadCopy("received copy data after EOF marker"))
 	}
 	if l.ended {
-		data = nil
+		l.ignoredData, data = l.ignoredData || len(bytes.Trim(data, "\r\n")) > 0, nil
 	}
 	if len(data) > l.maxRowBytes {
 		return l.failRow(data, sqlstate.New(sqlstate.ProgramLimit, "a row of COPY has more than %d bytes", l.maxRowBytes))
@@ -75,16 +83,22 @@ func (l *copyParser) feed(data []byte, row func([][]byte) error) error {
 // and an open CSV quote are errors.
 func (l *copyParser) finish(row func([][]byte) error) error {
 	switch {
+	case l.Binary && !l.headerRead:
+		return errBadCopy("COPY file signature not recognized")
 	case l.ended, len(l.partialRow) == 0:
 		return nil
 	case l.Binary:
 		return l.failField("", nil, errBadCopy("unexpected EOF in COPY data"))
 	}
-	if err := l.feed([]byte{cmp.Or(l.lineEnd, '\n')}, row); err != nil {
+	end := []byte{cmp.Or(l.lineEnd, '\n')}
+	if l.crlf && l.partialRow[len(l.partialRow)-1] != '\r' {
+		end = []byte("\r\n")
+	}
+	if err := l.feed(end, row); err != nil {
 		return err
 	}
 	if len(l.partialRow) > 0 {
-		return l.failRow(l.partialRow[:len(l.partialRow)-1], errBadCopy("unterminated CSV quoted field"))
+		return l.failRow(l.partialRow[:len(l.partialRow)-len(end)], errBadCopy("unterminated CSV quoted field"))
 	}
 	return nil
 }
@@ -99,19 +113,11 @@ func (l *copyParser) parseRow(data []byte, row func([][]byte) error) (int, error
 	if n < 0 {
 		return 0, nil
 	}
-	line := bytes.TrimSuffix(data[:n], []byte{'\r'})
-	if l.line == 0 && (l.CSV || l.Header) { // spreadsheets write a byte order mark; in a dump it would be data
-		line = bytes.TrimPrefix(line, []byte("\uFEFF"))
-	}
-	isFirst := l.line == 0
-	l.line += 1 + bytes.Count(line, []byte{l.lineEnd})
+	line, err := l.cutLine(data, n)
 	switch {
-	case isFirst && (bytes.HasPrefix(line, []byte("\xff\xfe")) || bytes.HasPrefix(line, []byte("\xfe\xff"))):
-		return 0, l.failField("", line, sqlstate.New(sqlstate.CharacterNotInRepertoire, "the data of COPY is in UTF-16, expected UTF-8"))
-	case data[n] != l.lineEnd:
-		return 0, l.failField("", line, errBadCopy("the line ends with a newline, and the first one with a carriage return alone"))
-	case string(line) == `\.`:
-		l.ended = true
+	case err != nil:
+		return 0, l.failField("", line, err)
+	case l.ended && len(line) == 0:
 		return n + 1, nil
 	case l.Header && !l.headerRead && !l.HeaderMatch:
 		l.headerRead = true
@@ -171,35 +177,6 @@ func (l *copyParser) failRow(rest []byte, err *sqlstate.Error) error {
 		err = err.With("", fmt.Sprintf("The row begins in line %d. Look for a quote there that is not closed.", first))
 	}
 	return l.failField("", rest, err)
-}
-
-// endOfLine returns the index of the newline or carriage return that ends the first row, or -1. It skips escaped and quoted ones. As in
-// PostgreSQL, the first line of the data decides whether a carriage return alone ends a line.
-func (l *copyParser) endOfLine(data []byte) int {
-	for i := l.scanned; i < len(data); i++ {
-		switch c := data[i]; {
-		case !l.CSV && c == '\\', l.quoted && c == l.Escape && l.Escape != l.Quote:
-			if i++; i == len(data) {
-				l.scanned = i - 1
-				return -1
-			}
-		case l.CSV && c == l.Quote:
-			l.quoted = !l.quoted
-		case l.quoted:
-		case c == '\n':
-			l.lineEnd = cmp.Or(l.lineEnd, c)
-			return i
-		case c != '\r':
-		case l.lineEnd == 0 && i+1 == len(data): // a newline may follow
-			l.scanned = i
-			return -1
-		case l.lineEnd == c, l.lineEnd == 0 && data[i+1] != '\n':
-			l.lineEnd = c
-			return i
-		}
-	}
-	l.scanned = len(data)
-	return -1
 }
 
 // parseText splits a line of the text format into l.fields, and unescapes them. A null is nil.
@@ -310,55 +287,11 @@ func (l *copyParser) parseCSV(line []byte) {
 // isOptionSet reports whether an option of COPY is set for a column.
 func isOptionSet(columns []bool, at int) bool { return at < len(columns) && columns[at] }
 
-// parseBinary parses a row of the binary format and calls row with its fields, or consumes the header or the
-// trailer. It returns the bytes consumed, 0 if it needs more data.
-func (l *copyParser) parseBinary(data []byte, row func([][]byte) error) (int, error) {
-	if !l.headerRead {
-		if len(data) < len(copySignature)+8 {
-			return 0, nil
-		}
-		more := int(binary.BigEndian.Uint32(data[len(copySignature)+4:]))
-		if string(data[:len(copySignature)]) != copySignature || more > l.maxRowBytes {
-			return 0, errBadCopy("COPY file signature not recognized")
-		}
-		if len(data) < len(copySignature)+8+more {
-			return 0, nil
-		}
-		l.headerRead = true
-		return len(copySignature) + 8 + more, nil
-	}
-	if len(data) < 2 {
-		return 0, nil
-	}
-	n, at := int(int16(binary.BigEndian.Uint16(data))), 2
-	if l.ended = n == -1; l.ended {
-		return at, nil
-	}
-	l.fields = l.fields[:0]
-	for range n {
-		if len(data) < at+4 {
-			return 0, nil
-		}
-		size := int(int32(binary.BigEndian.Uint32(data[at:])))
-		if at += 4; size == -1 {
-			l.fields = append(l.fields, nil)
-			continue
-		}
-		if size < 0 || size > l.maxRowBytes {
-			return 0, errBadCopy("invalid field size")
-		}
-		if len(data) < at+size {
-			return 0, nil
-		}
-		l.fields = append(l.fields, data[at:at+size:at+size])
-		at += size
-	}
-	l.line++
-	return at, row(l.fields)
-}
-
 // parseValues converts the fields of a row to the types of their columns, into row. Missing and extra fields are errors.
 func (l *copyParser) parseValues(fields [][]byte, row []value.Value) (err error) {
+	if len(l.columns) == 0 && !l.Binary && len(l.raw) == 0 { // an empty line has no field then
+		return nil
+	}
 	if len(fields) > len(l.columns) {
 		return l.failField("", l.raw, errBadCopy("extra data after last expected column"))
 	}

@@ -3,8 +3,8 @@
 //
 // A [Server] accepts connections from listeners and creates a query.Session for each. It supports simple
 // queries with several statements, extended queries with pipelining, parameters and results as text and in
-// binary, COPY as text, CSV and in binary, cancel requests, and errors with the SQLSTATE, position and
-// hint of package sqlstate.
+// binary, COPY as text, CSV and in binary in both kinds of queries, cancel requests, and errors with the
+// SQLSTATE, position and hint of package sqlstate. Clients that ask for a later minor version get 3.0.
 //
 // # Authentication
 //

@@ -1,6 +1,7 @@
 package pgwire
 
 import (
+	"errors"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
@@ -63,6 +64,9 @@ func (c *conn) handleExtended(kind byte, body []byte) error {
 		return c.sync()
 	}
 	if err != nil && c.out.err == nil {
+		if errors.As(err, new(connectionEnd)) { // while a COPY waited for rows
+			return err
+		}
 		c.sendError(c.session.Fail(err))
 		c.skipping = true
 		_ = c.out.flush() // the client may wait for the error before it sends Sync; out keeps an error of its own
@@ -259,6 +263,9 @@ func (c *conn) execute(body []byte) error {
 	if err != nil {
 		return err
 	}
+	if p.result != nil && p.result.Copy != nil {
+		return sqlstate.New(sqlstate.NotInPrerequisiteState, "portal %q cannot be run", m.Portal)
+	}
 	if p.result == nil {
 		switch c.in.peekKind() {
 		case 'S':
@@ -268,12 +275,21 @@ func (c *conn) execute(body []byte) error {
 			c.session.BeginStatements() // shared with the statements up to the next Sync
 		}
 		began := time.Now()
-		p.result, err = c.session.RunPrepared(c.beginStatement(), p.Prepared, p.args)
+		ctx := c.beginStatement()
+		p.result, err = c.session.RunPortal(ctx, p.Prepared, p.args)
+		if err == nil && p.result.Copy != nil { // to which the row limit does not apply
+			err = c.runCopy(ctx, p.result)
+		}
 		c.finishStatement(began, err)
-		if err != nil {
+		if err != nil || p.result.Copy != nil {
 			return err
 		}
 	}
+	return c.sendPortalRows(p, m.MaxRows)
+}
+
+// sendPortalRows sends up to maxRows of a portal's remaining rows, or all for 0, and then CommandComplete or PortalSuspended.
+func (c *conn) sendPortalRows(p *portal, maxRows uint32) (err error) {
 	if p.result.More != nil { // sending it may take long, so it can be cancelled
 		c.beginStatement()
 		defer c.endCancellation()
@@ -281,7 +297,7 @@ func (c *conn) execute(body []byte) error {
 	sent := 0
 	for {
 		rows := p.result.Rows[p.next:]
-		if left := int64(m.MaxRows) - int64(sent); m.MaxRows > 0 && int64(len(rows)) > left {
+		if left := int64(maxRows) - int64(sent); maxRows > 0 && int64(len(rows)) > left {
 			rows = rows[:left]
 		}
 		if err := c.sendRows(rows, p.result.Columns, p.formats); err != nil {

@@ -23,10 +23,7 @@ func (c *conn) handleQuery(body []byte) error {
 	ctx := c.beginStatement()
 	err := c.session.RunAll(ctx, string(text), func(r *query.Result) (err error) {
 		if r.Copy != nil {
-			if r.Changed, err = c.runCopy(ctx, r); err == nil {
-				c.commandComplete(r, 0)
-			}
-			return err
+			return c.runCopy(ctx, r)
 		}
 		if r.Columns != nil || r.Command == "SELECT" {
 			c.out.finishMessage(appendDescription(c.out.startMessage(), r.Columns, nil))
@@ -97,13 +94,11 @@ func (c *conn) commandComplete(r *query.Result, rows int) {
 		b = strconv.AppendInt(append(b, " 0 "...), int64(r.Changed), 10)
 	case "UPDATE", "DELETE", "MERGE", "COPY", "MOVE":
 		b = strconv.AppendInt(append(b, ' '), int64(r.Changed), 10)
-	case "SET", "RESET", "DISCARD ALL", "COMMIT", "ROLLBACK":
-		c.out.finishMessage(setLength(append(b, 0), at, 0))
-		c.reportSettings(false)
-		return
 	}
 	c.out.finishMessage(setLength(append(b, 0), at, 0))
-	if r.Set {
+	sets := r.Set || r.Command == "SET" || r.Command == "RESET" || r.Command == "DISCARD ALL"
+	c.settingsChanged = c.settingsChanged || sets
+	if sets || r.Command == "COMMIT" || r.Command == "ROLLBACK" {
 		c.reportSettings(false)
 	}
 }
