@@ -87,8 +87,10 @@ func TestKubernetes(t *testing.T) {
 			APIVersion string `yaml:"apiVersion"`
 			Kind       string
 			Spec       struct {
-				Replicas int
-				Template struct {
+				Replicas       int
+				MaxUnavailable int                   `yaml:"maxUnavailable"`
+				UpdateStrategy struct{ Type string } `yaml:"updateStrategy"`
+				Template       struct {
 					Spec struct{ Containers []container }
 				}
 			}
@@ -99,10 +101,14 @@ func TestKubernetes(t *testing.T) {
 		}
 		require.NoError(t, err)
 		require.NotEmpty(t, o.APIVersion)
+		if o.Kind == "PodDisruptionBudget" {
+			require.Equal(t, 1, o.Spec.MaxUnavailable)
+		}
 		if kinds = append(kinds, o.Kind); o.Kind != "StatefulSet" {
 			continue
 		}
 		require.Equal(t, 3, o.Spec.Replicas)
+		require.Equal(t, "OnDelete", o.Spec.UpdateStrategy.Type, "the controller would delete pods without asking the disruption budget")
 		c := o.Spec.Template.Spec.Containers[0]
 		for i, a := range c.Args {
 			c.Args[i] = strings.ReplaceAll(a, "$(NAME)", "phantomdb-0")

@@ -13,6 +13,16 @@
 #   kubectl delete configmap phantomdb-new
 #
 # From then on a pod whose disk is lost makes no second database beside that of the others.
+#
+# A change of the StatefulSet, such as a new image, restarts no pod. Evict one after the other:
+#
+#   for pod in phantomdb-2 phantomdb-1 phantomdb-0; do
+#     until printf '{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": "%s"}}' $pod |
+#       kubectl create --raw /api/v1/namespaces/${NAMESPACE:-default}/pods/$pod/eviction -f -; do sleep 5; done
+#   done
+#
+# The disruption budget refuses an eviction while another pod is not ready, and a pod is ready when its
+# replicas have caught up. kubectl delete pod does not ask the budget.
 apiVersion: v1
 kind: Service
 metadata:
@@ -56,10 +66,10 @@ spec:
   serviceName: phantomdb
   replicas: 3
   podManagementPolicy: Parallel
-  # An update replaces one pod after the other. Each is ready when its replicas have caught up, so the
-  # next one is never the only one with the latest writes.
+  # With Parallel, RollingUpdate would delete a pod while another one is down, and lose the quorum.
+  # OrderedReady cannot start a stopped cluster: its first pod is not ready without a second one.
   updateStrategy:
-    type: RollingUpdate
+    type: OnDelete
   selector:
     matchLabels:
       app: phantomdb
