@@ -63,6 +63,9 @@ func (st *statement) alterTableIn(ctx context.Context, tx *txn.Tx, schema *catal
 		return nil, err
 	}
 	old := schema.Tables[a.Table.QualifiedName()]
+	if err := st.e.requireDefaultFormat(schema, old, a.Table); err != nil {
+		return nil, err
+	}
 	if err := st.refusePendingChecks(tx, "ALTER TABLE", old); err != nil {
 		return nil, err
 	}

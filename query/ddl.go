@@ -127,7 +127,7 @@ func (st *statement) runSchemaChange(ctx context.Context) (*Result, error) {
 		st.afterSchemaChange(ctx)
 		if st.temporary != 0 {
 			if err := st.refreshSchema(ctx); err != nil {
-				return nil, err
+				st.warnAfterCommit("the change is committed, but the catalog could not be read again", err)
 			}
 		}
 	}
@@ -429,7 +429,7 @@ func (st *statement) createTableIn(tx *txn.Tx, schema *catalog.Schema) (*catalog
 			return nil, err
 		}
 	}
-	if err := st.e.requireConstraintFormat(t); err != nil {
+	if err := cmp.Or(st.e.requireConstraintFormat(t), st.e.requireDefaultFormat(schema, nil, t)); err != nil {
 		return nil, err
 	}
 	t.Access = st.newAccess(schema, catalog.TableObject, t.SchemaName())

@@ -30,7 +30,8 @@ func exceedsLegacyRange(v value.Value) bool { return exceedsLegacyScale(v) || v.
 // cluster's format is raised.
 func (e *Engine) requireColumnFormat(columns []catalog.Column) error {
 	for _, c := range columns {
-		if (c.Type.Kind >= value.UUID || c.Type.OID != 0 || c.Type.Wide()) && !e.supportsFormat(formatUUID) {
+		_, rounds := c.Type.Precision()
+		if (c.Type.Kind >= value.UUID || c.Type.OID != 0 || c.Type.Wide() || rounds) && !e.supportsFormat(formatUUID) {
 			return errBeforeUpgrade(fmt.Sprintf("column %q of type %v is", c.Name, system.TypeText(c.Type)), "Nodes of the old version cannot read it.")
 		}
 		if c.Generated != "" && !e.supportsFormat(catalog.FormatTypes) {

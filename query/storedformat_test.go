@@ -14,6 +14,8 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/released"
 	"github.com/phantomdb/phantomdb/query/plan"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
@@ -98,4 +100,40 @@ func TestIndexWithLiteralOfLocalTime(t *testing.T) {
 	r, err := s.Run(t.Context(), "explain select i from t where coalesce(at, '2024-01-01') = '2024-02-01'")
 	require.NoError(t, err)
 	require.Contains(t, strings.Join(rows(r), "\n"), "since")
+}
+
+// Each node binds the text of a default itself, so until the upgrade is finished it must be one that 0.1.0 can compute.
+func TestDefaultsBeforeUpgrade(t *testing.T) {
+	w := bootWith(t, 1, 1, func(o *cluster.Options) { o.Format = meta.FirstFormat })
+	s := w.engines[0].Session()
+	defer s.Close(t.Context())
+	refused := []string{"!0A000"}
+	play(t, s, []step{
+		{`create table t (a text default current_user || upper('x'), b timestamptz default now() + interval '1 day', c date default '2024-01-02',
+			d bigint default extract(epoch from current_timestamp), e varchar default 'today', f char(3) default case when 1 < 2 then 'x' end)`, nil},
+		{"create table u (at timestamp(0))", refused},
+		{"create table u (a float8 default random())", refused},
+		{"alter table t add g float8 default random()", refused},
+	})
+	later := []string{
+		"gen_random_uuid()", "md5(random()::text)", "clock_timestamp()", "current_timestamp(3)", "(now() at time zone 'utc')", "date_trunc('day', now(), 'UTC')",
+		"'{}'::jsonb", "'12:00'::time", "1::numeric(50)", "'NaN'::numeric", "array[1]", "row(1)", "('a' similar to 'a')", "('a' ~ '(?=a)')", "~ 1", "length('a'::bytea)",
+		"date 'Jan 2 2024'", "date '20240102'", "date 'today'", "date 'infinity'", "interval 'P1D'", "interval '1 2:03'", "now() + '1 day'", "to_char(1, 'RN')",
+	}
+	for _, sql := range later {
+		play(t, s, []step{{"alter table t alter a set default " + sql, refused}})
+	}
+	require.NoError(t, w.Node(1).Raise(t.Context(), 2))
+	_, err := w.Node(1).Await(t.Context(), func(s *meta.State) bool { return s.Format == 2 })
+	require.NoError(t, err)
+	for _, sql := range later {
+		play(t, s, []step{{"alter table t alter a set default " + sql, nil}})
+	}
+}
+
+// From format 2 on, defaults, constraints, indexes and views are stored unchecked. That is right while 0.2.0 has all functions.
+func TestSecondFormatHasAllFunctions(t *testing.T) {
+	for _, id := range function.WireIDs() {
+		require.LessOrEqual(t, released.Since(id), uint64(2), "%s is new: refuse stored SQL that calls it until the format is raised, as requireDefaultFormat does", id)
+	}
 }

@@ -77,6 +77,9 @@ func asInterrupted(ctx context.Context, err error, advice string) error {
 	return err
 }
 
+// protocolViolation is how 0.1.0 answers a backup command: it takes the CALL for one without parameters.
+const protocolViolation = "08P01"
+
 // isPermanent reports whether a retry would return the same error.
 func isPermanent(err error) bool {
 	var e *pgconn.PgError
@@ -85,7 +88,7 @@ func isPermanent(err error) bool {
 	}
 	switch e.Code[:2] {
 	case "08", "40", "53", "57", "XX":
-		return e.Code == "XX001"
+		return e.Code == "XX001" || e.Code == protocolViolation
 	}
 	return true
 }
@@ -104,6 +107,9 @@ func (n *backupNode) send(ctx context.Context, command string, message []byte) (
 	n.mu.Lock()
 	n.idle = append(n.idle, conn)
 	n.mu.Unlock()
+	if e := (*pgconn.PgError)(nil); errors.As(r.Err, &e) && e.Code == protocolViolation {
+		return nil, fmt.Errorf("the server has no backups, like 0.1.0; docs/upgrade.md has other ways to save and load its data: %w", r.Err)
+	}
 	if r.Err != nil {
 		return nil, r.Err
 	}

@@ -92,6 +92,16 @@ type upgradeRun struct {
 	want     []string
 }
 
+// releasedPrograms returns the programs in releasedVar, or skips the test.
+func releasedPrograms(t *testing.T) []string {
+	t.Helper()
+	programs := strings.TrimSpace(os.Getenv(releasedVar))
+	if programs == "" {
+		t.Skipf("%s names no program of a release; .ci/released builds them", releasedVar)
+	}
+	return strings.Split(programs, "\n")
+}
+
 // releasedFormat returns the latest storage format that a program supports.
 func releasedFormat(t *testing.T, program string) uint64 {
 	t.Helper()
@@ -105,12 +115,12 @@ func releasedFormat(t *testing.T, program string) uint64 {
 	return format
 }
 
-// launchReleased starts three nodes of a release, and fills them with all that its format can store.
-func launchReleased(t *testing.T, program string) *upgradeRun {
+// launchReleased starts nodes of a release, and fills them with all that its format can store.
+func launchReleased(t *testing.T, program string, nodes int) *upgradeRun {
 	t.Helper()
 	u := &upgradeRun{testCluster: launch(t, 0), released: program, format: releasedFormat(t, program)}
 	u.program = program
-	for range 3 {
+	for range nodes {
 		u.add()
 	}
 	u.execEach(1, mixedTables)
@@ -188,14 +198,10 @@ func (f *testCluster) execEach(i int, text string) {
 // A database of each release is upgraded node by node while clients write and read. Nodes can be downgraded until the format
 // is raised.
 func TestUpgrade(t *testing.T) {
-	programs := strings.TrimSpace(os.Getenv(releasedVar))
-	if programs == "" {
-		t.Skipf("%s names no program of a release; .ci/released builds them", releasedVar)
-	}
-	for program := range strings.SplitSeq(programs, "\n") {
+	for _, program := range releasedPrograms(t) {
 		t.Run(filepath.Base(program), func(t *testing.T) {
 			t.Parallel()
-			u := launchReleased(t, program)
+			u := launchReleased(t, program, 3)
 			l := &ledger{f: u.testCluster, said: map[string]int{}}
 			ctx, stop := context.WithCancel(t.Context())
 			var work sync.WaitGroup
@@ -242,8 +248,11 @@ func (u *upgradeRun) replaceNodes() {
 	// The release must be able to read what only new nodes have written.
 	u.execEach(1, "create table late (id int primary key, v text); insert into late select i, i::text from generate_series(1, 100) i; create index on late (v)")
 	u.addQueries([]string{"select count(*), max(v) from late", "select id from late where v = '42'"})
+	u.query(1, "create table plain (a text default upper('x'), at timestamptz default now() + interval '1 day')")
+	u.execEach(1, "alter table plain add rowid int default 7; alter table plain add primary key (a)")
 	u.requireWorking("all nodes are new")
 	u.restartWith(2, u.released)
+	require.Equal(u.t, "X7", string(u.query(2, "insert into plain default values returning a || rowid")[0][0]))
 	u.requireWorking("one has gone back")
 	u.restartWith(2, "")
 	u.execEach(1, "create table gone (id int primary key); insert into gone values (1); drop table gone")
@@ -253,12 +262,9 @@ func (u *upgradeRun) replaceNodes() {
 func (u *upgradeRun) raiseFormat() {
 	if u.format < 2 {
 		u.requireRefused(1, "create table early (id uuid primary key)", "before the cluster's upgrade is finished")
+		u.requireRefused(1, "create table early (x float8 default random())", "before the cluster's upgrade is finished")
 	}
-	require.EventuallyWithT(u.t, func(t *assert.CollectT) { // a node that has just restarted may still be suspect
-		state, err := requestUpgrade(u.t.Context(), http.MethodPost, u.nodes[0].web())
-		require.NoError(t, err)
-		require.True(t, state.Done())
-	}, time.Minute, 100*time.Millisecond)
+	u.requestRaise()
 	if u.format < 2 {
 		u.addFormat2Tables()
 	}
@@ -272,6 +278,15 @@ func (u *upgradeRun) raiseFormat() {
 	u.nodes[1].program = ""
 	u.start(2)
 	u.requireWorking("after")
+}
+
+// requestRaise does what phantom upgrade --raise does.
+func (u *upgradeRun) requestRaise() {
+	require.EventuallyWithT(u.t, func(t *assert.CollectT) { // a node that has just restarted may still be suspect
+		state, err := requestUpgrade(u.t.Context(), http.MethodPost, u.nodes[0].web())
+		require.NoError(t, err)
+		require.True(t, state.Done())
+	}, time.Minute, 100*time.Millisecond)
 }
 
 // downgradeAll goes all the way back from an upgrade that has no format to raise. An attempt to raise it must not prevent that.
