@@ -55,6 +55,9 @@ func (b *binder) splitConstraints(list []*pgquery.Constraint) (keys, others []*p
 // withoutRepeatedKeys returns the keys of a CREATE TABLE without the unnamed UNIQUE constraints that repeat the primary key or an
 // earlier one. PostgreSQL creates no index for them either.
 func withoutRepeatedKeys(keys []*pgquery.Constraint) (kept []*pgquery.Constraint) {
+	if len(keys) < 2 {
+		return keys
+	}
 	for _, c := range keys {
 		repeats := func(other *pgquery.Constraint) bool {
 			return (other.Contype == pgquery.ConstrType_CONSTR_PRIMARY || slices.Contains(kept, other)) &&
