@@ -27,6 +27,7 @@ type Host struct {
 	watchdog    *watchdog
 	readAhead   readAheadBudget
 	configCache configCache
+	logExpiry   logExpiry
 
 	replicas     sync.Map     // GroupID -> *replica
 	destroying   sync.Map     // GroupID -> struct{}: replica destroyed, machine not yet

@@ -27,7 +27,7 @@ func (h *Host) tickLoop() {
 
 // tickBucket runs step n of the tick loop: it posts a tick to each worker with awake replicas in the
 // step's bucket. The first step of each tick also checks the watchdog, sends the node heartbeats,
-// cancels the snapshots of silent nodes, and at intervals truncates long logs. For a dead host it
+// cancels the snapshots of silent nodes, and at intervals truncates long and old logs. For a dead host it
 // does nothing.
 func (h *Host) tickBucket(n int) {
 	if h.dead.Load() {
@@ -53,6 +53,9 @@ func (h *Host) tickBucket(n int) {
 	h.snapshots.cancelSilent()
 	if tick%storeLogCheckTicks == 0 {
 		h.truncateLongestLogs()
+	}
+	if h.opts.LogTailTime > 0 && tick%h.opts.logExpiryTicks() == 0 {
+		h.expireLogs()
 	}
 }
 

@@ -56,6 +56,7 @@ type Disk struct {
 	tailLimit        int64             // guarded by mu; size of the segment at tail
 	prevSegmentEnd   uint32            // guarded by mu; end of the previous segment
 	nextSegmentBytes int64             // guarded by mu; size of the next segment
+	shrunkAt         uint32            // guarded by mu; the segment that Shrink started last, 0 if none
 	segments         []*segment        // guarded by mu; consecutively numbered, never empty
 	spares           []spare           // guarded by mu
 	written          position          // guarded by mu; written up to here

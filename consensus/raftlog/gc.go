@@ -34,7 +34,7 @@ func (d *Disk) gcAndPreallocateLoop() {
 // live records. Without it a small log would be rewritten constantly.
 const gcSlackSegments = 2
 
-// needsGC reports whether the oldest segment should be collected: it is almost empty, or more than
+// needsGC reports whether the oldest segment should be collected: it is almost empty, it precedes a Shrink, or more than
 // half of the log is garbage.
 func (d *Disk) needsGC() bool {
 	d.mu.Lock()
@@ -43,7 +43,7 @@ func (d *Disk) needsGC() bool {
 	if oldest.num >= d.written.seg || oldest.readers > 0 || d.closed || d.Err() != nil {
 		return false
 	}
-	if oldest.live <= oldest.limit/8 {
+	if oldest.live <= oldest.limit/8 || oldest.num < d.shrunkAt {
 		return true
 	}
 	var total, live int64

@@ -15,7 +15,7 @@ type spare struct {
 func (d *Disk) takeSpare(bytes int64) (spare, error) {
 	d.mu.Lock()
 	for i, sp := range d.spares {
-		if sp.bytes >= bytes {
+		if sp.bytes >= bytes && !d.isOversized(sp) {
 			d.spares = append(d.spares[:i], d.spares[i+1:]...)
 			d.mu.Unlock()
 			d.stats.recycled.Add(1)
@@ -61,24 +61,24 @@ func (d *Disk) makeSpare(bytes, fill int64) (spare, error) {
 	return sp, nil
 }
 
-// prepareSpare keeps one spare of the next segment's size ready, and deletes smaller ones. With Options.Unprepared it
+// prepareSpare keeps one spare of the next segment's size ready, and deletes smaller and oversized ones. With Options.Unprepared it
 // creates none.
 func (d *Disk) prepareSpare() error {
 	d.mu.Lock()
 	want := d.nextSegmentBytes
-	var small []spare
+	var unfit []spare
 	kept := d.spares[:0]
 	for _, sp := range d.spares {
-		if sp.bytes >= want {
+		if sp.bytes >= want && !d.isOversized(sp) {
 			kept = append(kept, sp)
 		} else {
-			small = append(small, sp)
+			unfit = append(unfit, sp)
 		}
 	}
 	d.spares = kept
 	ready := len(kept) > 0
 	d.mu.Unlock()
-	for _, sp := range small {
+	for _, sp := range unfit {
 		if err := d.fs.Remove(d.path(sp.name)); err != nil {
 			return fmt.Errorf("raftlog: remove %s: %w", sp.name, err)
 		}
@@ -97,7 +97,7 @@ func (d *Disk) prepareSpare() error {
 }
 
 // retireSegment turns the file of a collected segment into a spare, or deletes it if there are
-// enough spares or it is too small. It removes the name durably before the file is overwritten, one
+// enough spares or it has the wrong size. It removes the name durably before the file is overwritten, one
 // segment at a time, so that a crash leaves no gap.
 func (d *Disk) retireSegment(s *segment) error {
 	if err := s.file.Close(); err != nil {
@@ -106,7 +106,7 @@ func (d *Disk) retireSegment(s *segment) error {
 	d.stats.retired.Add(1)
 	sp := spare{name: fmt.Sprintf("%08x%s", d.spareNum.Add(1), spareSuffix), bytes: s.limit}
 	d.mu.Lock()
-	keep := len(d.spares) < maxSpares && sp.bytes >= d.nextSegmentBytes
+	keep := len(d.spares) < maxSpares && sp.bytes >= d.nextSegmentBytes && !d.isOversized(sp)
 	d.mu.Unlock()
 	name := segmentName(s.num)
 	if !keep {
