@@ -26,6 +26,9 @@ const (
 	maxExpiredProtections = 16
 	// sweepBatch bounds the versions that one call of Sweep visits.
 	sweepBatch = 1 << 12
+	// maxSweepBatches bounds the batches of a replica in one round of maintenance. There is more than one while much of them is
+	// garbage, or large updates would outrun the collection.
+	maxSweepBatches = 8
 )
 
 // maintain runs garbage collection and recovery for this node's replicas, and aborts abandoned lock holders. It
@@ -52,14 +55,20 @@ func (p *Participant) forEachReplica(visit func(r *cluster.Replica, store *mvcc.
 	}
 }
 
-// maintainReplica garbage collects a batch of a replica's old versions. If the node leads the shard, it first runs
+// maintainReplica garbage collects some of a replica's old versions. If the node leads the shard, it first runs
 // maintainShard.
 func (p *Participant) maintainReplica(r *cluster.Replica, store *mvcc.Store) {
 	if l, ok := r.Holds(); ok || l.Term != 0 && !isStalled(r) {
 		p.maintainShard(r, store, l.Term)
 	}
-	if _, _, err := store.Sweep(sweepBatch, func() meta.Span { return r.Header().Span }); err != nil && !errors.Is(err, mvcc.ErrClosed) {
-		p.o.Logger.Warn("txn: MVCC garbage collection failed", "shard", uint64(r.Shard()), "err", err)
+	for range maxSweepBatches {
+		removed, ended, err := store.Sweep(sweepBatch, func() meta.Span { return r.Header().Span })
+		if err != nil && !errors.Is(err, mvcc.ErrClosed) {
+			p.o.Logger.Warn("txn: MVCC garbage collection failed", "shard", uint64(r.Shard()), "err", err)
+		}
+		if err != nil || ended || removed < sweepBatch/4 {
+			return
+		}
 	}
 }
 

@@ -93,6 +93,7 @@ func (a *applier) setVersions(h *Header, b *Block, flag byte, each func(key stri
 func (a *applier) stageClear(start, end string) error {
 	clear(a.s.counters)
 	a.cleared, a.deletesRange = append(a.cleared, meta.Span{Start: start, End: end}), true
+	a.s.garbage.spans = append(a.s.garbage.spans, meta.Span{Start: start, End: end})
 	lower, upper := bounds(a.s.shard, tableVersions, start, end)
 	return a.batch.DeleteRange(lower, upper, nil)
 }

@@ -59,16 +59,17 @@ const maxMemTables = 4
 
 // An Engine stores the rows of all shards of a node. It is safe for concurrent use.
 type Engine struct {
-	opts     Options
-	db       *pebble.DB
-	opened   atomic.Pointer[pebble.DB] // db, for compactions that begin while it is opened
-	options  *pebble.Options
-	pool     sync.Pool // of *Reader
-	work     sync.WaitGroup
-	flushed  chan struct{} // receives after each flush
-	ingested chan struct{} // receives after each ingestion of a block
-	closed   chan struct{} // closed by Close
-	stop     func()        // closes closed, once
+	opts                Options
+	db                  *pebble.DB
+	opened              atomic.Pointer[pebble.DB] // db, for compactions that begin while it is opened
+	options             *pebble.Options
+	pool                sync.Pool // of *Reader
+	work                sync.WaitGroup
+	flushed             chan struct{} // receives after each flush
+	ingested            chan struct{} // receives after each ingestion of a block
+	closed              chan struct{} // closed by Close
+	compactionRequested chan struct{} // receives after requestCompaction
+	stop                func()        // closes closed, once
 
 	users   atomic.Int64  // number of operations between enter and leave
 	closing atomic.Bool   // set once, before Close waits for unused
@@ -85,6 +86,7 @@ type Engine struct {
 	views       map[*snapshotView]bool  // guarded by mu; open views
 	stagedFiles uint64                  // guarded by mu; number of files staged so far, for their names
 	nextFlush   *sharedFlush            // guarded by mu; the next flush, nil if none is requested
+	toCompact   []pebble.KeyRange       // guarded by mu; see requestCompaction
 	flushMu     sync.Mutex              // held while a flush is running
 }
 
@@ -104,7 +106,8 @@ func Open(o Options) (*Engine, error) {
 	}
 	e := &Engine{
 		opts: o, flushed: make(chan struct{}, 1), ingested: make(chan struct{}, 1), closed: make(chan struct{}),
-		unused: make(chan struct{}, 1), stores: map[meta.ShardID]*Store{}, views: map[*snapshotView]bool{},
+		compactionRequested: make(chan struct{}, 1),
+		unused:              make(chan struct{}, 1), stores: map[meta.ShardID]*Store{}, views: map[*snapshotView]bool{},
 	}
 	e.stop = sync.OnceFunc(func() { close(e.closed) })
 	if err := o.FS.RemoveAll(e.stageDir()); err != nil {
@@ -123,7 +126,7 @@ func Open(o Options) (*Engine, error) {
 		return nil, fmt.Errorf("mvcc: open %s: %w", o.Dir, err)
 	}
 	e.work.Go(e.trackDurability)
-	e.work.Go(e.mergeSmallTablesAfterIngestion)
+	e.work.Go(e.compactLoop)
 	return e, nil
 }
 

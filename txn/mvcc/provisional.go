@@ -301,6 +301,7 @@ func (a *applier) discardProvisional(txn id.Key, start, end string) error {
 	return a.s.eachVersion(start, end, func(key string, v *Version) bool {
 		if v.Writer == txn && v.provisional {
 			discard(key, v.TS)
+			a.s.garbage.addVersion(key, v)
 		}
 		return true
 	})

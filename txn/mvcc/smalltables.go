@@ -20,8 +20,9 @@ const (
 	maxMergedBytes  = 64 << 20
 )
 
-// mergeSmallTablesAfterIngestion calls mergeSmallTables after each ingestion, until the engine is closed.
-func (e *Engine) mergeSmallTablesAfterIngestion() {
+// compactLoop runs the compactions that Pebble does not start by itself, until the engine is closed: mergeSmallTables after each
+// ingestion, and compactRequested.
+func (e *Engine) compactLoop() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	e.work.Go(func() {
@@ -29,16 +30,19 @@ func (e *Engine) mergeSmallTablesAfterIngestion() {
 		cancel()
 	})
 	for {
+		compact := e.compactRequested
 		select {
+		case <-e.compactionRequested:
 		case <-e.ingested:
+			compact = func(ctx context.Context) error { return e.mergeSmallTables(ctx, maxSmallTables) }
 		case <-e.closed:
 			return
 		}
 		if e.enter() != nil {
 			return
 		}
-		if err := e.mergeSmallTables(ctx, maxSmallTables); err != nil && ctx.Err() == nil && e.Err() == nil {
-			e.opts.Logger.Warn("mvcc: merging small SSTables failed; retrying after the next ingestion", "dir", e.opts.Dir, "err", err)
+		if err := compact(ctx); err != nil && ctx.Err() == nil && e.Err() == nil {
+			e.opts.Logger.Warn("mvcc: compaction failed; its disk space is freed by a later one", "dir", e.opts.Dir, "err", err)
 		}
 		e.leave()
 	}

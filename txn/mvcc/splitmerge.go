@@ -24,6 +24,7 @@ func (s *Store) Drop(start, end string, rows []consensus.Row) error {
 	a := &s.apply
 	a.begin(s)
 	err := a.stageHostRows(rows)
+	s.garbage.spans = append(s.garbage.spans, meta.Span{Start: start, End: end})
 	for t := tableIntents; t < tableEnd && err == nil; t++ {
 		lower, upper := bounds(s.shard, t, start, end)
 		err = a.batch.DeleteRange(lower, upper, nil)

@@ -45,6 +45,7 @@ type Store struct {
 	lastAddition     uint64                       // guarded by mu; no entry above this index has read a counter
 	observers        []*observer                  // guarded by mu
 	sweepState       sweep                        // guarded by mu
+	garbage          garbage                      // guarded by mu
 	latestReplacing  hlc.Timestamp                // guarded by mu; no version above it is a tombstone or replaces another version
 
 	apply applier // scratch of Apply

@@ -25,6 +25,7 @@ type removal struct {
 	generation uint64 // generation of the store when the rows were read
 	batch      *pebble.Batch
 	removed    int
+	garbage    garbage
 	// aborted and preventedIntents are the store's counts when the rows were read. left has the actual numbers that
 	// remain, by table.
 	aborted, preventedIntents int
@@ -38,7 +39,7 @@ type removal struct {
 //
 // Each replica sweeps independently. If the store's contents were replaced during a call, the call removes
 // nothing and the next one starts over. A complete pass is repeated only when the threshold has risen and
-// there may be new garbage.
+// there may be new garbage. After a pass, Sweep has the files compacted in the background if much of them is garbage.
 //
 // Sweep stays in the span that within returns, which it calls after it has read the threshold. The store may
 // still have rows of a shard that was split off, and that shard may have a lower threshold.
@@ -74,6 +75,7 @@ func (s *Store) Sweep(limit int, within func() meta.Span) (removed int, ended bo
 		return 0, false, fmt.Errorf("mvcc: shard %d: sweep: %w", s.id, ErrClosed)
 	}
 	if idle {
+		s.reclaimSpace()
 		return 0, true, nil
 	}
 	span := within()
@@ -90,6 +92,7 @@ func (s *Store) Sweep(limit int, within func() meta.Span) (removed int, ended bo
 		return r.removed, false, err
 	}
 	next.complete = true
+	s.reclaimSpace()
 	return r.removed + rows.removed, true, nil
 }
 
@@ -122,6 +125,7 @@ func (s *Store) commitRemoval(r *removal) (ok bool, err error) {
 			return false, err
 		}
 	}
+	s.garbage.bytes += r.garbage.bytes
 	s.aborted += r.left[tableRecords] - r.aborted
 	s.preventedIntents += r.left[tablePreventedIntents] - r.preventedIntents
 	return true, nil
@@ -156,6 +160,7 @@ func (s *Store) collectVersions(generation uint64, span meta.Span, threshold hlc
 		}
 		if below || v.Deleted {
 			g.removed++
+			g.garbage.addVersion(k, v)
 			_ = g.batch.Delete(appendVersion(nil, s.shard, k, r.storedAt), nil) // fails only on a committed batch
 		}
 		below = true

@@ -1,0 +1,87 @@
+package mvcc
+
+import (
+	"context"
+	"errors"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/phantomdb/phantomdb/cluster/meta"
+)
+
+// Removing a version only writes a tombstone. Pebble frees the space when a compaction merges the two, and it compacts only
+// as writes arrive. So the engine compacts by itself where much has been removed.
+const (
+	// minReclaimBytes is the least garbage that is worth a compaction.
+	minReclaimBytes = 1 << 20
+	// A shard is compacted when 1/reclaimDivisor of its files is garbage. That bounds the bytes written for a byte that is freed.
+	reclaimDivisor = 3
+	// versionOverheadBytes estimates what a version takes in a file besides its key and value.
+	versionOverheadBytes = 12
+)
+
+// A garbage is what a store has removed since its last compaction.
+type garbage struct {
+	bytes   int64       // of versions, before compression
+	spans   []meta.Span // removed by range deletions, and not yet in bytes
+	checked int64       // bytes when it was last found too little
+}
+
+// addVersion counts a removed version.
+func (g *garbage) addVersion(key string, v *Version) {
+	g.bytes += int64(len(key) + len(v.Value) + versionOverheadBytes)
+}
+
+// reclaimSpace requests compactions for the store's garbage: of each large span that was removed as a whole, and of the shard if
+// the rest is a large part of it. Only Sweep calls it.
+func (s *Store) reclaimSpace() {
+	s.mu.Lock()
+	g := s.garbage
+	s.garbage = garbage{}
+	s.mu.Unlock()
+	for _, span := range g.spans {
+		if size := s.SizeOf(span.Start, span.End); size < minReclaimBytes {
+			g.bytes += size
+		} else {
+			s.e.requestCompaction(bounds(s.shard, tableVersions, span.Start, span.End))
+		}
+	}
+	if g.bytes >= minReclaimBytes && g.bytes != g.checked && g.bytes >= s.SizeBytes()/reclaimDivisor {
+		s.e.requestCompaction(appendKey(nil, s.shard, tableRows, ""), appendKey(nil, s.shard, tableEnd, ""))
+		return
+	}
+	s.mu.Lock()
+	s.garbage.bytes, s.garbage.checked = s.garbage.bytes+g.bytes, g.bytes
+	s.mu.Unlock()
+}
+
+// requestCompaction queues a compaction of the keys in [lower, upper), unless one is queued already.
+func (e *Engine) requestCompaction(lower, upper []byte) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, r := range e.toCompact {
+		if string(r.Start) == string(lower) && string(r.End) == string(upper) {
+			return
+		}
+	}
+	e.toCompact = append(e.toCompact, pebble.KeyRange{Start: lower, End: upper})
+	select {
+	case e.compactionRequested <- struct{}{}:
+	default:
+	}
+}
+
+// compactRequested runs the queued compactions. The caller keeps the engine open.
+func (e *Engine) compactRequested(ctx context.Context) error {
+	e.mu.Lock()
+	list := e.toCompact
+	e.toCompact = nil
+	e.mu.Unlock()
+	var errs []error
+	for _, r := range list {
+		if ctx.Err() == nil && e.Err() == nil {
+			errs = append(errs, e.db.Compact(ctx, r.Start, r.End, true)) // in parts, between which L0 gets its turn
+		}
+	}
+	return errors.Join(errs...)
+}

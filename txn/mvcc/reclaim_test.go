@@ -1,0 +1,39 @@
+package mvcc
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/txn/hlc"
+)
+
+// The files shrink after versions were collected or a span was cleared, although no further write makes Pebble compact.
+func TestIdleStoreFreesDiskSpace(t *testing.T) {
+	const keys, valueBytes = 100, 8 << 10
+	for name, remove := range map[string]func(r *rig){
+		"collected": func(r *rig) { r.must(Header{}, threshold(900)) },
+		"cleared":   func(r *rig) { r.must(Header{}, clearing("k010", "l", 1)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, random, value := newRig(t), rand.NewChaCha8([32]byte{}), make([]byte, valueBytes)
+			for version := range 6 {
+				for key := range keys {
+					_, _ = random.Read(value)
+					r.apply(r.put(1, hlc.Timestamp(10+version), fmt.Sprintf("k%03d", key), string(value)))
+				}
+			}
+			require.NoError(t, r.e.flush(t.Context()))
+			require.Greater(t, r.s.SizeBytes(), int64(5*keys*valueBytes))
+			r.must(Header{Closed: 900}, threshold(0))
+			r.must(Header{}, threshold(1))
+			remove(r)
+			r.sweep()
+			require.Eventually(t, func() bool { return r.e.db.Metrics().Total().TablesSize < 2*keys*valueBytes }, time.Minute, time.Millisecond)
+			require.Greater(t, r.s.SizeBytes(), int64(10*valueBytes))
+		})
+	}
+}
