@@ -115,6 +115,8 @@ type Client struct {
 	observed atomic.Uint64
 
 	hedges hedges
+
+	bufferedBytes atomic.Int64 // of large write buffers: see countBuffer
 }
 
 // NewClient returns a client on a node. The error wraps ErrParticipant unless p serves n.

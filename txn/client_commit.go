@@ -52,6 +52,7 @@ func (t *Tx) Rollback(ctx context.Context) {
 // writes unless a commit has taken them over.
 func (t *Tx) close(ctx context.Context) {
 	t.ended = ErrEnded
+	t.countBuffer()
 	if len(t.streamed) > 0 && !t.finishing {
 		t.finishing = true // abortStreamed removes it from the registry
 		t.abortStreamed()

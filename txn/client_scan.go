@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -15,30 +16,45 @@ import (
 // Scan returns the rows with keys in [start, end) in order of keys, at most limit of them. A limit of 0 means no limit; an
 // empty end means no upper bound. It sees the transaction's own writes, and adds the scanned span to the read set.
 func (t *Tx) Scan(ctx context.Context, start, end string, limit int) ([]Row, error) {
+	rows, _, err := t.scanUpTo(ctx, start, end, limit, math.MaxInt)
+	return rows, err
+}
+
+// ScanPage is Scan for a caller that reads a span in pages: it also stops after a few megabytes. next is the start of the next
+// page, and empty if the span has no more rows. A page before the last one may have no rows.
+func (t *Tx) ScanPage(ctx context.Context, start, end string, limit int) (rows []Row, next string, err error) {
+	return t.scanUpTo(ctx, start, end, limit, maxScanBytes/2)
+}
+
+// scanUpTo implements Scan and ScanPage. It sends no further request once it has maxBytes of values.
+func (t *Tx) scanUpTo(ctx context.Context, start, end string, limit, maxBytes int) (rows []Row, next string, err error) {
 	if err := t.checkOpen("scan"); err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	if limit < 0 {
-		return nil, fmt.Errorf("txn: scan [%q, %q): limit %d, expected 0 or more", start, end, limit)
+		return nil, "", fmt.Errorf("txn: scan [%q, %q): limit %d, expected 0 or more", start, end, limit)
 	}
 	if end != "" && end < start {
-		return nil, fmt.Errorf("txn: scan [%q, %q): expected the lower one first", start, end)
+		return nil, "", fmt.Errorf("txn: scan [%q, %q): expected the lower one first", start, end)
 	}
 	t.limitReadSet()
 	for {
-		rows, again, err := t.scan(ctx, meta.Span{Start: start, End: end}, limit)
-		if err != nil {
-			return nil, t.abortIfRefused(ctx, err)
-		}
-		if !again {
-			return rows, nil
+		rows, at, err := t.scan(ctx, meta.Span{Start: start, End: end}, limit, maxBytes)
+		switch {
+		case err != nil:
+			return nil, "", t.abortIfRefused(ctx, err)
+		case at.restart:
+		case limit > 0 && len(rows) >= limit:
+			return rows[:limit], rows[limit-1].Key + "\x00", nil
+		default:
+			return rows, at.key, nil
 		}
 	}
 }
 
-// scan makes one attempt of Scan, and adds the span to the read set. again is set if the read timestamp has moved,
-// so that the scan must be repeated.
-func (t *Tx) scan(ctx context.Context, span meta.Span, limit int) (rows []Row, again bool, err error) {
+// scan makes one attempt of Scan, and adds the span to the read set. It can return more than limit rows. stop has a key
+// if the scan has reached maxBytes before its limit and its end.
+func (t *Tx) scan(ctx context.Context, span meta.Span, limit, maxBytes int) (rows []Row, stop scanPosition, err error) {
 	own := t.writesIn(span)
 	want := limit
 	if limit > 0 {
@@ -55,10 +71,10 @@ func (t *Tx) scan(ctx context.Context, span meta.Span, limit int) (rows []Row, a
 			continue
 		}
 		if err != nil {
-			return nil, false, err
+			return nil, stop, err
 		}
 		if next.restart {
-			return nil, true, nil
+			return nil, next, nil
 		}
 		if len(rows) == 0 {
 			rows = got
@@ -68,22 +84,24 @@ func (t *Tx) scan(ctx context.Context, span meta.Span, limit int) (rows []Row, a
 		if at = next.key; want > 0 && len(rows) >= want || next.end {
 			break
 		}
+		for i := range got {
+			maxBytes -= len(got[i].Value)
+		}
+		if maxBytes <= 0 && at != span.End {
+			stop.key = at
+			own = slices.DeleteFunc(own, func(w *mvcc.Write) bool { return w.Key >= at })
+			break
+		}
 	}
 	read := span
-	if limit > 0 && len(rows) >= want {
+	if limit > 0 && len(rows) >= want || stop.key != "" {
 		read.End = at
 	}
 	if read.Start != read.End || read.End == "" {
 		t.spans = append(t.spans, read)
 	}
 	rows = mergeWrites(rows, own)
-	if err := t.applyAdditions(rows); err != nil {
-		return nil, false, err
-	}
-	if limit > 0 && len(rows) > limit {
-		rows = rows[:limit]
-	}
-	return rows, false, nil
+	return rows, stop, t.applyAdditions(rows)
 }
 
 // A scanPosition is where a scan continues.

@@ -3,6 +3,7 @@ package txn
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -54,16 +55,24 @@ func (t *Tx) mayStream() bool {
 
 // Stream sends the buffered writes to the shards if they are large. A transaction that calls it regularly has no size
 // limit; ClientOptions.MaxBytes applies to the writes between two calls. Stream does nothing while the transaction has
-// savepoints, or in a cluster of format 1. If it fails after shards may have received some of the writes, the transaction
+// savepoints, or in a cluster of format 1, but it may return ErrBuffersFull. If it fails after shards may have received some of the writes, the transaction
 // ends.
 func (t *Tx) Stream(ctx context.Context) error {
 	if err := t.checkOpen("stream"); err != nil {
 		return err
 	}
-	if t.bytes < min(streamBytes, t.c.o.MaxBytes/4) && len(t.list) < streamWrites || !t.mayStream() {
+	others, limit := t.countBuffer(), int64(t.c.o.MaxBytes)
+	crowded := others > 0 && others+t.countedBytes > limit/2
+	switch {
+	case !crowded && t.bytes < min(streamBytes, t.c.o.MaxBytes/4) && len(t.list) < streamWrites:
 		return nil
+	case t.mayStream():
+		defer t.countBuffer()
+		return t.stream(ctx)
+	case others > limit/2 && others+t.countedBytes > limit:
+		return fmt.Errorf("txn: stream in %v: %w", t.id.Key, ErrBuffersFull)
 	}
-	return t.stream(ctx)
+	return nil
 }
 
 // stream sends the buffered writes to their shards as provisional versions, and removes them from the buffer. Writes

@@ -33,6 +33,8 @@ type Tx struct {
 	list   []mvcc.Write   // buffered writes in order; a key may occur several times
 	writes map[string]int // index of a key's latest write in list; nil before the first write
 	bytes  int
+	// countedBytes is its part of Client.bufferedBytes.
+	countedBytes int64
 	// sortedWrites are the keys of writes, if Wrote has needed them since the last change.
 	sortedWrites []string
 	fill         *packedRows // the span that Fill writes, instead of list
