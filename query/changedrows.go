@@ -23,32 +23,35 @@ const maxChunkBytes = 4 << 20
 // changedRows are the rows of a plan.Change. They can be read several times. Beyond a limit they are in
 // a temporary file.
 type changedRows struct {
-	ctx  context.Context //nolint:containedctx // of the statement, which outlives its rows; may be nil
-	e    *Engine
-	rows [][]value.Value
-	more *exec.RowSpool // the rows after rows; may be nil
+	ctx     context.Context //nolint:containedctx // of the statement, which outlives its rows; may be nil
+	e       *Engine
+	rows    [][]value.Value
+	more    *exec.RowSpool // the rows after rows; may be nil
+	repeats rowSet         // see findRepeats; nil before its first use
 }
 
 // eachDistinctChunk is eachChunk without the later matches of a row that an UPDATE or a DELETE matches several times.
-func (c *changedRows) eachDistinctChunk(of *plan.Change, fn func(rows [][]value.Value) error) error {
-	var seen map[string]bool
-	if of.Old && !of.Once {
-		seen = map[string]bool{}
+func (c *changedRows) eachDistinctChunk(of *plan.Change, fn func(rows [][]value.Value) error) (err error) {
+	if !of.Old || of.Once || len(c.rows) <= 1 && c.more == nil {
+		return c.eachChunk(fn)
 	}
-	again := func(row []value.Value) bool {
-		key := of.Table.RowKey(row[:len(of.Table.Columns)])
-		was := seen[key]
-		seen[key] = true
-		return was
-	}
-	return c.eachChunk(func(rows [][]value.Value) error {
-		if seen != nil {
-			rows = slices.DeleteFunc(slices.Clone(rows), again)
+	if c.repeats == nil {
+		if c.repeats, err = c.findRepeats(of.Table); err != nil {
+			return err
 		}
-		if len(rows) == 0 {
+	}
+	n := 0
+	return c.eachChunk(func(rows [][]value.Value) error {
+		first := make([][]value.Value, 0, len(rows))
+		for i, row := range rows {
+			if !c.repeats.has(n + i) {
+				first = append(first, row)
+			}
+		}
+		if n += len(rows); len(first) == 0 {
 			return nil
 		}
-		return fn(rows)
+		return fn(first)
 	})
 }
 
@@ -84,7 +87,7 @@ func (c *changedRows) eachChunk(fn func(rows [][]value.Value) error) error {
 // their stored form.
 func (c *changedRows) nextChunk() (rows [][]value.Value, err error) {
 	for bytes := 0; len(rows) < rowsPerWrite && bytes < maxChunkBytes; {
-		some, err := c.more.Take(64)
+		some, err := c.more.Take(min(64, c.more.RowsWithin(maxChunkBytes/4)))
 		if err != nil {
 			return nil, err
 		}
@@ -113,8 +116,12 @@ func (c *changedRows) close() {
 // rowsPerLock is how many rows are sorted and locked at a time.
 const rowsPerLock = 1 << 17
 
-// maxLockedRows bounds the rows that a retried statement locks: leaseholders keep locks in memory.
-const maxLockedRows = 1 << 20
+// lockBytes is the memory of a row lock, in the transaction and at the leaseholder together.
+const lockBytes = 512
+
+// maxLockedRows bounds the rows that a change locks, since locks are in memory. Conflicts on the other rows are found when
+// they are written.
+func (e *Engine) maxLockedRows() int { return int(min(e.o.MemoryBytes/2/lockBytes, 1<<20)) }
 
 // lock locks the changed rows of table t, and then, unless one has changed, further keys that entries appends for a row. entries
 // may be nil. A key of an index comes after its row, because the holder of the row may need it.
@@ -134,11 +141,11 @@ func (c *changedRows) lockKeys(ctx context.Context, tx *txn.Tx, keysOf func(list
 	if c.more != nil {
 		c.more.Rewind()
 	}
-	for rows := c.rows; ; {
-		keys := make([]string, 0, len(rows))
-		for _, r := range rows {
-			keys = keysOf(keys, r)
-		}
+	keys := make([]string, 0, len(c.rows))
+	for _, r := range c.rows {
+		keys = keysOf(keys, r)
+	}
+	for rows := len(c.rows); ; {
 		slices.Sort(keys)
 		for some := range slices.Chunk(slices.Compact(keys), rowsPerWrite) {
 			if err := lockAll(ctx, tx, some); errors.Is(err, txn.ErrStatementStale) {
@@ -147,12 +154,27 @@ func (c *changedRows) lockKeys(ctx context.Context, tx *txn.Tx, keysOf func(list
 				return err
 			}
 		}
-		if n += len(rows); c.more == nil || n >= maxLockedRows {
+		if n += rows; c.more == nil || n >= c.e.maxLockedRows() {
 			return stale
 		}
 		var err error
-		if rows, err = c.more.Take(rowsPerLock); err != nil || len(rows) == 0 {
+		if keys, rows, err = c.nextKeys(min(rowsPerLock, c.e.maxLockedRows()-n), keysOf); err != nil || rows == 0 {
 			return cmp.Or(err, stale)
 		}
 	}
+}
+
+// nextKeys returns the keys of the next rows from the file, at most limit, and the number of these rows.
+func (c *changedRows) nextKeys(limit int, keysOf func(list []string, row []value.Value) []string) (keys []string, n int, err error) {
+	for n < limit {
+		rows, err := c.more.Take(min(limit-n, c.more.RowsWithin(maxChunkBytes)))
+		if err != nil || len(rows) == 0 {
+			return keys, n, err
+		}
+		for _, r := range rows {
+			keys = keysOf(keys, r)
+		}
+		n += len(rows)
+	}
+	return keys, n, nil
 }

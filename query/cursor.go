@@ -147,15 +147,34 @@ func (s *Session) fetch(as *Prepared, f *pgquery.FetchStmt) (*Result, error) {
 		}
 	}
 	r := &Result{Command: "FETCH", Columns: c.columns}
-	for some := []([]value.Value)(nil); ; r.Rows = append(r.Rows, some...) {
-		if some, err = more(); err != nil || len(some) == 0 {
-			return r, err
-		}
-		if !s.implicit && len(r.Rows) == 0 && len(some) == rowsPerFetch { // otherwise the cursor may be closed before the rows are sent
-			r.Rows, r.More = some, more
-			return r, nil
-		}
+	return r, s.fetchRows(r, more)
+}
+
+// fetchRows gives r the rows of a FETCH. It leaves those beyond resultBytes or rowsPerFetch to Result.More, if it can.
+func (s *Session) fetchRows(r *Result, more cursorBatches) error {
+	c := rowCollector{e: s.e}
+	if s.Streams {
+		c.held = &s.held
 	}
+	// In an implicit block the cursor may be closed before the rows are sent.
+	for s.implicit || len(r.Rows) < rowsPerFetch && (!s.Streams || c.bytes < resultBytes) {
+		some, err := more()
+		if err != nil || len(some) == 0 {
+			return err
+		}
+		if err := c.reserve(boxedRowBytes(some)); err != nil {
+			return err
+		}
+		r.Rows = append(r.Rows, some...)
+	}
+	r.by, r.More = s, func() ([][]value.Value, error) {
+		rows, err := more()
+		if err != nil {
+			return nil, err
+		}
+		return r.holdFetched(rows)
+	}
+	return nil
 }
 
 // closeCursors closes the cursors for which some returns true.

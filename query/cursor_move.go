@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// rowsPerFetch is how many rows are read from a cursor at a time.
+	// rowsPerFetch is the most rows that are read from a cursor at a time.
 	rowsPerFetch = 1_000
 	// allRows stands for ALL. Sums with it do not overflow.
 	allRows = 1 << 61
@@ -18,6 +18,9 @@ const (
 
 // A cursorBatches returns the next rows of a FETCH and moves the cursor over them. It returns none at the end.
 type cursorBatches func() ([][]value.Value, error)
+
+// step returns how many rows are read at a time.
+func (c *cursor) step() int64 { return int64(min(rowsPerFetch, c.rows.RowsWithin(resultBytes/4))) }
 
 // position returns the number of the current row: 0 before the first one, and one more than there are after the last.
 func (c *cursor) position() int64 {
@@ -70,7 +73,7 @@ func (c *cursor) oneRow(position int64) (cursorBatches, error) {
 // forward returns the next n rows.
 func (c *cursor) forward(n int64) cursorBatches {
 	return func() ([][]value.Value, error) {
-		rows, err := c.take(min(n, rowsPerFetch))
+		rows, err := c.take(min(n, c.step()))
 		n -= int64(len(rows))
 		return rows, err
 	}
@@ -83,7 +86,7 @@ func (c *cursor) backward(n int64) cursorBatches {
 			return nil, nil
 		}
 		from := c.position()
-		count := min(n, rowsPerFetch, max(from-1, 0))
+		count := min(n, rowsPerFetch, int64(c.rows.RowsWithin(resultBytes)), max(from-1, 0))
 		if err := c.seek(max(from-count-1, 0)); err != nil || count == 0 {
 			return nil, err
 		}
@@ -116,7 +119,7 @@ func (c *cursor) seek(position int64) error {
 		c.at, c.beyond = 0, false
 	}
 	for c.at < position && !c.beyond {
-		if _, err := c.take(min(position-c.at, rowsPerFetch)); err != nil {
+		if _, err := c.take(min(position-c.at, c.step())); err != nil {
 			return err
 		}
 	}

@@ -29,7 +29,7 @@ func (st *statement) executeChange(ctx context.Context, tx *txn.Tx, p *compiled,
 		return r, st.applyMerge(ctx, tx, c, all, r, foreign)
 	}
 	if st.outerChanges != nil {
-		return r, st.outerChanges.add(ctx, tx, &cteChange{of: c, rows: all, foreign: foreign}, r)
+		return r, st.outerChanges.add(ctx, tx, &cteChange{of: c, rows: all, foreign: foreign}, r, &st.held)
 	}
 	if c.Old { // the next try may lock them
 		st.changed, st.of = all, c.Table

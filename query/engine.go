@@ -30,7 +30,8 @@ type Options struct {
 	Buckets int
 	// MemoryBytes bounds the rows that all statements keep to sort, group or join them. More rows go to
 	// temporary files in TempDir. Data that cannot spill, such as a single value or the input of a
-	// subquery, makes the statement fail. Default: 256 MiB.
+	// subquery, makes the statement fail. The same amount, and at least 64 MiB, is for values in flight: results
+	// of functions, large values, and the results of sessions with Streams. Default: 256 MiB.
 	MemoryBytes int64
 	// StatementBytes is the part of MemoryBytes that one statement can use. Default: a quarter.
 	StatementBytes int64

@@ -44,6 +44,9 @@ func toSQLError(err error, schema *catalog.Schema) error {
 	case errors.Is(err, txn.ErrOutcomeExpired):
 		return sqlstate.Wrap(sqlstate.StatementUnknown, err, "the outcome of the transaction is unknown").
 			With("It was not learned in time, and is no longer recorded.", "Check whether its changes are there before you retry it.")
+	case errors.Is(err, txn.ErrBuffersFull):
+		return sqlstate.Wrap(sqlstate.OutOfMemory, err, "out of memory").
+			With("Open transactions use all memory that the node has for their writes.", "A transaction without savepoints needs little of it.")
 	case errors.Is(err, txn.ErrTooLarge):
 		return errTooLarge(err)
 	case errors.As(err, &aborted):

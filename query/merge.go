@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -15,7 +16,7 @@ import (
 // enforces the foreign keys, and closes all. foreign may be nil.
 func (st *statement) applyMerge(ctx context.Context, tx *txn.Tx, c *plan.Change, all *changedRows, r *Result, foreign *foreignKeys) error {
 	defer all.close()
-	byEvent, err := splitMerge(c, all)
+	byEvent, err := splitMerge(c, all, &st.held)
 	if err != nil {
 		return err
 	}
@@ -39,11 +40,15 @@ func (st *statement) applyMerge(ctx context.Context, tx *txn.Tx, c *plan.Change,
 	return st.enforceForeignKeys(ctx, foreign)
 }
 
-// splitMerge groups the rows of a MERGE by their action, in memory. An insert keeps only the new values, the others
+// splitMerge groups the rows of a MERGE by their action, in memory, which held counts. An insert keeps only the new values, the others
 // the old and the new ones. It returns an error if the statement affects a target row twice.
-func splitMerge(c *plan.Change, all *changedRows) (map[catalog.Event][][]value.Value, error) {
+func splitMerge(c *plan.Change, all *changedRows, held *exec.Hold) (map[catalog.Event][][]value.Value, error) {
 	n, byEvent, seen := len(c.Table.Columns), map[catalog.Event][][]value.Value{}, map[string]bool{}
+	kept := rowCollector{e: all.e, held: held}
 	return byEvent, all.eachChunk(func(rows [][]value.Value) error {
+		if err := kept.reserve(boxedRowBytes(rows)); err != nil {
+			return err
+		}
 		for _, row := range rows {
 			e := c.Merges[row[2*n].Int()]
 			if e == catalog.Insert {

@@ -8,6 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -112,22 +113,28 @@ func withClause(n *pgquery.Node) **pgquery.WithClause {
 	return new(*pgquery.WithClause)
 }
 
-// add queues a change to be written later, and adds its row count and RETURNING rows to r. At READ COMMITTED it locks
+// planFactor is about how many times their size the changed rows of a WITH query take, with their RETURNING columns as constants in
+// the outer statement's plan.
+const planFactor = 2
+
+// add queues a change to be written later, and adds its row count and RETURNING rows to r. held counts these. At READ COMMITTED it locks
 // the old rows.
-func (l *cteChanges) add(ctx context.Context, tx *txn.Tx, c *cteChange, r *Result) error {
+func (l *cteChanges) add(ctx context.Context, tx *txn.Tx, c *cteChange, r *Result, held *exec.Hold) error {
 	l.list = append(l.list, c)
 	if c.of.Old && tx.PerStatement() {
 		if err := c.rows.lock(ctx, tx, c.of.Table, removedKeys(ctx, tx, c.of)); err != nil {
 			return err
 		}
 	}
+	kept := rowCollector{e: c.rows.e, held: held}
 	return c.rows.eachDistinctChunk(c.of, func(rows [][]value.Value) error {
-		if r.Changed += len(rows); c.of.Returns {
-			for _, row := range rows {
-				r.Rows = append(r.Rows, row[len(row)-c.of.Returned:])
-			}
+		if r.Changed += len(rows); !c.of.Returns {
+			return nil
 		}
-		return nil
+		if err := r.addReturned(rows, c.of.Returned); err != nil {
+			return err
+		}
+		return kept.reserve(planFactor * boxedRowBytes(rows))
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
@@ -28,10 +29,7 @@ func (s *Session) RunAll(ctx context.Context, sql string, each func(*Result) err
 		return s.deliver(ctx, r, true, each)
 	}
 	for _, p := range parts {
-		bare, _, err := parse.CutShardClause(sql[p.Start:p.End])
-		if err == nil {
-			_, err = parse.Parse(bare)
-		}
+		err := s.checkSyntax(sql[p.Start:p.End])
 		if err == nil {
 			err = ctx.Err()
 		}
@@ -66,6 +64,20 @@ func (s *Session) deliver(ctx context.Context, r *Result, last bool, each func(*
 		return errors.Join(s.fail(err), s.EndImplicitBlock(ctx))
 	}
 	return nil
+}
+
+// checkSyntax parses a statement for its errors.
+func (s *Session) checkSyntax(sql string) error {
+	var tree exec.Hold
+	defer tree.Release()
+	if err := s.holdForParser(&tree, sql); err != nil {
+		return err
+	}
+	bare, _, err := parse.CutShardClause(sql)
+	if err == nil {
+		_, err = parse.Parse(bare)
+	}
+	return err
 }
 
 // atOffset converts the position of an error from the statement to the whole text.

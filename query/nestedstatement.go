@@ -20,13 +20,14 @@ type suspendedStatement struct {
 	received            time.Time
 	streams, setsConfig bool
 	nested              bool
+	held                exec.Hold
 }
 
 // suspendStatement prepares the session for a statement inside the running one.
 func (s *Session) suspendStatement() suspendedStatement {
-	outer := suspendedStatement{s.scan, s.text, s.unread, s.changed, s.of, s.lockedKeys, s.received, s.Streams, s.setsConfig, s.nested}
+	outer := suspendedStatement{s.scan, s.text, s.unread, s.changed, s.of, s.lockedKeys, s.received, s.Streams, s.setsConfig, s.nested, s.held}
 	s.scan, s.text, s.unread, s.changed, s.of, s.lockedKeys, s.Streams, s.setsConfig = parse.Scanner{}, nil, nil, nil, nil, nil, true, false
-	s.nested = true
+	s.nested, s.held = true, exec.Hold{}
 	return outer
 }
 
@@ -35,5 +36,6 @@ func (s *Session) resumeStatement(outer suspendedStatement) {
 	s.changed.close()
 	s.scan, s.text, s.unread, s.changed, s.of, s.lockedKeys = outer.scan, outer.text, outer.unread, outer.changed, outer.of, outer.lockedKeys
 	s.received, s.Streams, s.setsConfig = outer.received, outer.streams, outer.setsConfig || s.setsConfig
-	s.nested = outer.nested
+	s.held.Release()
+	s.nested, s.held = outer.nested, outer.held
 }

@@ -60,16 +60,16 @@ func (d *writeBuffer) write(w bufferedWrite) error {
 	return nil
 }
 
-// flush applies the buffered writes to the transaction in order, and calls Tx.Stream after every rowsPerWrite of them.
+// flush applies the buffered writes to the transaction in order, and calls Tx.Stream after each of them.
 func (d *writeBuffer) flush(ctx context.Context) error {
-	for i, w := range d.list {
+	for _, w := range d.list {
 		var err error
 		if w.gone {
 			err = d.tx.Delete(w.key)
 		} else {
 			err = d.tx.Put(w.key, w.value)
 		}
-		if err == nil && i%rowsPerWrite == rowsPerWrite-1 {
+		if err == nil {
 			err = d.tx.Stream(ctx)
 		}
 		if err != nil {

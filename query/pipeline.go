@@ -10,6 +10,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/internal/stats"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -42,6 +43,11 @@ func (s *Session) runWithTimeout(ctx context.Context, st *statement) (*Result, e
 		s.endPendingSettings(err == nil)
 	}
 	s.countStatement(st, began, r, err)
+	if err != nil || r == nil || len(r.Rows) == 0 {
+		s.held.Release()
+	} else if s.held.Bytes() > 0 {
+		r.by = s
+	}
 	if r == nil || r.More == nil { // otherwise More has the time limit, and reports it
 		s.scan.Trim()
 		if cap(s.text) > maxKey {
@@ -69,6 +75,12 @@ func (s *Session) run(ctx context.Context, st *statement) (r *Result, err error)
 		}
 	}()
 	s.closeUnread()
+	s.held.Release()
+	var tree exec.Hold
+	defer tree.Release()
+	if err := s.holdForParser(&tree, st.sql); err != nil {
+		return nil, s.fail(err)
+	}
 	if err := st.scanText(); err != nil {
 		return nil, s.fail(err)
 	}

@@ -143,6 +143,7 @@ func (st *statement) param(c *compiled, n int) (value.Value, error) {
 // Limits of the plan cache. Long statements are not cached, as they rarely repeat.
 const (
 	maxTexts     = 4 << 10
+	maxTextBytes = 512 << 10 // of all keys; a plan takes about a hundred times as much as its text
 	maxPlans     = 8
 	maxKey       = 16 << 10
 	maxConstants = 100
@@ -153,6 +154,9 @@ const (
 type planCache struct {
 	mu    sync.RWMutex
 	texts map[string][]*compiled // guarded by mu; the latest plan first. A list is never changed, only replaced
+	// textBytes is the size of the keys, each counted for each of its plans. version is the latest schema version of a plan.
+	textBytes int    // guarded by mu
+	version   uint64 // guarded by mu
 }
 
 // find returns the plans for a key.
@@ -164,12 +168,16 @@ func (c *planCache) find(key []byte) []*compiled {
 
 // add caches a plan. It replaces one for the same constants and arguments, and removes plans with older
 // statistics or an outdated schema. Plans for the previous schema stay, as open transactions may still
-// see it. If the cache has maxTexts keys, add first clears it.
+// see it. If the cache is full, add first clears it.
 func (c *planCache) add(key []byte, p *compiled) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.texts == nil || len(c.texts) >= maxTexts {
-		c.texts = map[string][]*compiled{} // clearing is enough: active statements soon return
+	if c.texts == nil || len(c.texts) >= maxTexts || c.textBytes >= maxTextBytes {
+		c.texts, c.textBytes = map[string][]*compiled{}, 0 // clearing is enough: active statements soon return
+	}
+	if p.schema.Version > c.version {
+		c.version = p.schema.Version
+		c.removeOutdated()
 	}
 	list := []*compiled{p}
 	for _, old := range c.texts[string(key)] {
@@ -178,7 +186,24 @@ func (c *planCache) add(key []byte, p *compiled) {
 			list = append(list, old)
 		}
 	}
+	c.textBytes += len(key) * (len(list) - len(c.texts[string(key)]))
 	c.texts[string(key)] = list
+}
+
+// removeOutdated removes the plans for schemas before the previous one. A plan keeps its whole version of the catalog in memory,
+// and its text may never come again. The caller holds mu.
+func (c *planCache) removeOutdated() {
+	outdated := func(p *compiled) bool { return p.schema.Version+1 < c.version }
+	for key, list := range c.texts {
+		if !slices.ContainsFunc(list, outdated) {
+			continue
+		}
+		kept := slices.DeleteFunc(slices.Clone(list), outdated)
+		c.textBytes -= len(key) * (len(list) - len(kept))
+		if c.texts[key] = kept; len(kept) == 0 {
+			delete(c.texts, key)
+		}
+	}
 }
 
 // compile returns a plan for the statement, from the cache if possible. It refuses a plan for which the session lacks a

@@ -12,6 +12,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -60,7 +61,12 @@ func (s *Session) prepareWith(ctx context.Context, sql string, declared []value.
 	ctx, cancel := s.withTimeouts(ctx)
 	defer cancel()
 	p := &Prepared{sql: sql}
-	err := s.prepare(ctx, p, declared)
+	var tree exec.Hold
+	defer tree.Release()
+	err := s.holdForParser(&tree, sql)
+	if err == nil {
+		err = s.prepare(ctx, p, declared)
+	}
 	if err != nil {
 		return nil, s.fail(asTimeoutError(ctx, err))
 	}

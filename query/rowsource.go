@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -138,6 +139,9 @@ type txnSource struct {
 	// unread receives the result rows beyond inMemory bytes, unless it is nil.
 	unread   **exec.RowSpool
 	inMemory int64
+	// held counts the result rows in memory against the node's limit, unless it is nil.
+	held          *exec.Hold
+	extraRowBytes int64 // see rowCollector
 	// calls computes functions of the session. It is nil if there is none.
 	calls sessionCalls
 	// procedures runs the user-defined functions that return rows. It is nil if the plan calls no user-defined function.
@@ -169,14 +173,11 @@ func (s txnSource) Open(ctx context.Context, start, end string) exec.Rows {
 			if start == end {
 				return false, nil
 			}
-			if page, err = s.tx.Scan(ctx, start, end, limit); err != nil {
+			var next string
+			if page, next, err = s.tx.ScanPage(ctx, start, end, limit); err != nil {
 				return false, err
 			}
-			if len(page) < limit {
-				start = end
-			} else {
-				start = page[limit-1].Key + "\x00"
-			}
+			start = cmp.Or(next, end)
 			limit = min(4*limit, maxPageRows)
 		}
 	}
@@ -270,31 +271,7 @@ func (s txnSource) runQuery(ctx context.Context, q *plannedQuery, params []value
 		s.spool.Close() // from an earlier try
 		return nil, q.program.Run(ctx, &in, s.spool.Add)
 	}
-	size := int64(0)
-	err = q.program.Run(ctx, &in, func(b *batch.Batch) error {
-		if size > s.inMemory {
-			if *s.unread == nil {
-				*s.unread = exec.NewRowSpool(s.e.disk)
-			}
-			return (*s.unread).Add(b)
-		}
-		if s.unread != nil {
-			size += batchMemoryBytes(b)
-		}
-		rows = b.AppendValues(rows)
-		return nil
-	})
-	return rows, err
+	c := rowCollector{e: s.e, held: s.held, overflow: s.unread, maxBytes: s.inMemory, extraRowBytes: s.extraRowBytes}
+	err = q.program.Run(ctx, &in, c.add)
+	return c.rows, err
 }
-
-func batchMemoryBytes(b *batch.Batch) (n int64) {
-	for _, c := range b.Columns {
-		if c != nil {
-			n += c.Bytes()
-		}
-	}
-	return n
-}
-
-// resultBytes bounds the result rows in memory, if the client reads the rest from a file.
-const resultBytes = 4 << 20

@@ -31,17 +31,25 @@ func (e *Engine) applyChange(ctx context.Context, tx *txn.Tx, c *plan.Change, ro
 		})
 	}
 	// All deletions come before all writes, so that rows can swap keys.
-	var kept []map[int]row.Large
+	kept, n := map[int]map[int]row.Large{}, 0 // by number of the row: most have no large values
 	if err := rows.eachDistinctChunk(c, func(some [][]value.Value) error {
 		list, err := e.deleteOldRows(ctx, tx, c, some)
-		kept = append(kept, list...)
+		for _, large := range list {
+			if n++; large != nil {
+				kept[n] = large
+			}
+		}
 		return err
 	}); err != nil {
 		return err
 	}
+	n = 0
 	return rows.eachDistinctChunk(c, func(some [][]value.Value) error {
-		list := kept[:len(some)]
-		kept = kept[len(some):]
+		list := make([]map[int]row.Large, len(some))
+		for i := range list {
+			n++
+			list[i] = kept[n]
+		}
 		return e.putNewRows(ctx, tx, c, some, list, r)
 	})
 }
@@ -105,12 +113,10 @@ func (e *Engine) putNewRows(ctx context.Context, tx *txn.Tx, c *plan.Change, row
 		}
 	}
 	r.Changed += len(rows)
-	if c.Returns {
-		for _, row := range rows {
-			r.Rows = append(r.Rows, row[len(row)-c.Returned:])
-		}
+	if !c.Returns {
+		return nil
 	}
-	return nil
+	return r.addReturned(rows, c.Returned)
 }
 
 // A replacedRow is the row that an UPDATE replaces. values is nil if the row is new. large has, by column, the large

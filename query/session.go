@@ -35,13 +35,21 @@ type Result struct {
 
 	by     *Session
 	unread *exec.RowSpool // the rows for More; nil if there are none, or if a cursor has them
+	// detached counts the rows in memory after Detach. Until then the session does.
+	detached *exec.Hold
+	// returning limits the RETURNING rows in memory while they are collected; may be nil.
+	returning *rowCollector
 }
 
 // Detach keeps the rows of More when the session runs its next statement, which would otherwise discard them. The
 // caller must call Close.
 func (r *Result) Detach() error {
+	if r.by != nil && r.detached == nil {
+		held := r.by.held
+		r.detached, r.by.held = &held, exec.Hold{}
+	}
 	if r.unread == nil {
-		return r.ReadAll()
+		return r.spoolRest()
 	}
 	if r.by.unread == r.unread {
 		r.by.unread = nil
@@ -49,8 +57,12 @@ func (r *Result) Detach() error {
 	return nil
 }
 
-// Close removes the rows that More has not returned yet.
+// Close removes the rows that More has not returned yet. From then on Rows no longer counts against the node's memory, as it
+// otherwise does until the session's next statement.
 func (r *Result) Close() {
+	if r.by != nil {
+		r.hold().Release()
+	}
 	if r.unread != nil {
 		r.unread.Close()
 	}
@@ -164,6 +176,8 @@ type Session struct {
 
 	// unread are the rows of the last result that are not in memory; may be nil.
 	unread *exec.RowSpool
+	// held counts the rows that the running statement, or its result, has in memory.
+	held exec.Hold
 
 	// numbers are the last numbers of sequences in this session, by the sequence's OID. lastSequence is the
 	// OID of the last call of nextval, 0 if there was none.
@@ -219,6 +233,7 @@ func (s *Session) Close(ctx context.Context) {
 func (s *Session) reset(ctx context.Context) {
 	s.endTransaction(ctx)
 	s.closeUnread()
+	s.held.Release()
 	s.closeCursors(func(*cursor) bool { return true })
 }
 

@@ -1,7 +1,6 @@
 package query
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -149,7 +148,7 @@ func (st *statement) executePlan(ctx context.Context, tx *txn.Tx, p *compiled, n
 	}
 	r.Set = st.setsConfig
 	if c != nil {
-		return st.executeChange(ctx, tx, p, rows, now, r)
+		return st.executeChangeAndReturn(ctx, tx, p, rows, now, r)
 	}
 	if r.Rows = rows; st.unread != nil {
 		st.attachUnread(r)
@@ -157,10 +156,26 @@ func (st *statement) executePlan(ctx context.Context, tx *txn.Tx, p *compiled, n
 	return r, nil
 }
 
+// executeChangeAndReturn is executeChange, whose RETURNING rows go to a temporary file if they are many and the client reads
+// them in parts.
+func (st *statement) executeChangeAndReturn(ctx context.Context, tx *txn.Tx, p *compiled, rows [][]value.Value, now value.Value, r *Result) (_ *Result, err error) {
+	many := p.change.Returns && st.spool != nil && (st.spool.more != nil || len(rows) > rowsPerWrite)
+	if !many || !st.Streams || st.nested || st.explained != nil || st.outerChanges != nil || !st.e.supportsFormat(formatWideScale) {
+		return st.executeChange(ctx, tx, p, rows, now, r)
+	}
+	st.closeUnread() // from an earlier try
+	r.returning = &rowCollector{e: st.e, held: &st.held, overflow: &st.unread, maxBytes: resultBytes}
+	if r, err = st.executeChange(ctx, tx, p, rows, now, r); err == nil && st.unread != nil {
+		st.attachUnread(r)
+	}
+	return r, err
+}
+
 // beginExecution does what precedes the query of a plan. It decides whether rows are locked while they are read and where
 // they go, and fires the BEFORE STATEMENT triggers.
 func (st *statement) beginExecution(ctx context.Context, tx *txn.Tx, p *compiled, now value.Value) error {
 	c := p.change
+	st.held.Release() // the rows of an earlier try
 	if st.watched != nil {
 		st.watched.noteReads(p, st.args)
 	}
@@ -188,19 +203,6 @@ func (st *statement) beginExecution(ctx context.Context, tx *txn.Tx, p *compiled
 		return sqlstate.New(sqlstate.FeatureNotSupported, "a WITH query that changes rows of table %q, which has triggers, is not supported", c.Table.Name)
 	}
 	return st.fireForStatement(ctx, tx, c.Table, c.Event(), c.Sets, true, time.UnixMicro(now.Int()))
-}
-
-// attachUnread lets the client fetch the rows of a result that are in the session's temporary file.
-func (s *Session) attachUnread(r *Result) {
-	r.by, r.unread = s, s.unread
-	r.More = func() ([][]value.Value, error) {
-		rows, err := r.unread.Take(rowsPerFetch)
-		if len(rows) == 0 { // the next statement removes the file, but it may come hours later
-			r.Close()
-			return nil, cmp.Or(err, r.Detach())
-		}
-		return rows, err
-	}
 }
 
 // runUncached optimizes and runs a bound query, without the plan cache. It rewrites q for the session's text style.
@@ -259,6 +261,12 @@ func (st *statement) runQuery(ctx context.Context, tx *txn.Tx, q *plannedQuery, 
 	if st.spool != nil && !st.verify && q.Hidden == 0 {
 		st.spool.close() // from an earlier try
 		from.unread, from.inMemory = &st.spool.more, st.e.changeBytes
+	}
+	if st.Streams { // other callers have asked for all rows in memory
+		from.held = &st.held
+	}
+	if from.unread == nil && from.spool == nil && (q.Hidden > 0 && st.keepsTransaction() || !st.reads) { // FOR UPDATE and ON CONFLICT lock each row
+		from.extraRowBytes = lockBytes
 	}
 	from.alone = slices.ContainsFunc(params, needsNewFormat) && !st.e.supportsFormat(formatWideScale)
 	rows, err := from.runQuery(ctx, q, params, now, st.report)

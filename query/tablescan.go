@@ -22,9 +22,9 @@ func (w tablePosition) isDone(t *catalog.Table) bool { return w.bucket == t.Grou
 // readBatch returns up to limit rows of one bucket, and the position after them. It can return none before the end.
 func (w tablePosition) readBatch(ctx context.Context, tx *txn.Tx, t *catalog.Table, limit int) ([]txn.Row, tablePosition, error) {
 	start, end := t.Span(w.bucket)
-	rows, err := tx.Scan(ctx, max(start, w.from), end, limit)
-	if len(rows) == limit {
-		return rows, tablePosition{w.bucket, rows[limit-1].Key + "\x00"}, err
+	rows, next, err := tx.ScanPage(ctx, max(start, w.from), end, limit)
+	if next != "" {
+		return rows, tablePosition{w.bucket, next}, err
 	}
 	return rows, tablePosition{bucket: w.bucket + 1}, err
 }

@@ -28,6 +28,9 @@ func (c *compiler) aggregate(a *plan.Aggregate, need needs) (operator, layout, e
 	if err != nil {
 		return nil, from, err
 	}
+	if in, err = c.precomputeArguments(in, &from, aggs); err != nil {
+		return nil, from, err
+	}
 	l, by, err := c.compileGrouping(a, aggs, &from)
 	if err != nil {
 		return nil, l, err
@@ -49,6 +52,9 @@ func (c *compiler) partialAggregate(a *plan.Partial, need needs) (operator, layo
 	aggs, below := neededAggregates(&a.Aggregate, all)
 	in, from, err := c.rel(a.Input, below)
 	if err != nil {
+		return nil, from, err
+	}
+	if in, err = c.precomputeArguments(in, &from, aggs); err != nil {
 		return nil, from, err
 	}
 	l, by, err := c.compileGrouping(&a.Aggregate, aggs, &from)
@@ -133,6 +139,23 @@ func neededAggregates(a *plan.Aggregate, need needs) (aggs []compiledAggregate, 
 		}
 	}
 	return aggs, below
+}
+
+// precomputeArguments calls precompute for the arguments of aggregates. It leaves out those with a FILTER, which must not be
+// evaluated for all rows.
+func (c *compiler) precomputeArguments(in operator, l *layout, aggs []compiledAggregate) (operator, error) {
+	var places []**plan.Expr
+	for i := range aggs {
+		if aggs[i].Filter != nil || !slices.ContainsFunc(aggs[i].Args, func(x *plan.Expr) bool { return kindOf(x.Type).Bytes() }) {
+			continue
+		}
+		own := *aggs[i].Aggregation // the plan must not change
+		own.Args, aggs[i].Aggregation = slices.Clone(own.Args), &own
+		for j := range own.Args {
+			places = append(places, &own.Args[j])
+		}
+	}
+	return c.precompute(in, l, places)
 }
 
 // compileGrouping compiles the arguments of the aggregates. It returns a layout of the GROUP BY columns, and their

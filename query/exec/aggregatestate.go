@@ -496,13 +496,18 @@ func (s *genericState) bytes(groups int) int64 {
 
 // addRows passes the arguments of each row to the state of its group.
 func (s *genericState) addRows(args []*batch.Vector, rows []int32, group func(int32) int32) error {
-	values := make([]value.Value, len(args))
+	values, gathers := make([]value.Value, len(args)), s.Func.Gathers()
 	for _, i := range rows {
 		for j, v := range args {
 			values[j] = v.Value(int(i))
-			if v.Kind == value.Text {
-				s.textBytes += int64(len(v.Texts[i]))
+			if v.Kind == value.Text || gathers {
+				s.textBytes += int64(len(values[j].Text()))
 			}
+		}
+		if s.Func.Name == "array_agg" {
+			s.textBytes += boxedValueBytes
+		} else if gathers && !args[len(args)-1].Kind.Bytes() {
+			s.textBytes += 8 // about the text of a number
 		}
 		if err := cmp.Or(s.states[group(i)].Add(values), s.r.pollValues(value.Value{}, values...)); err != nil {
 			return err

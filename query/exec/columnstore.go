@@ -83,6 +83,9 @@ func (s *columnStore) cursorOf(l *layout, rows []int32, columns int) cursor {
 			return nil, nil
 		}
 		some := rows[:min(len(rows), batch.Size)]
+		if s.bytes > maxSpareBytes && s.bytes/int64(s.rows) > batchBytes/batch.Size { // operators above copy a batch before they account for it
+			some = some[:rowsWithin(s.columns[:columns], some, batchBytes)]
+		}
 		rows = rows[len(some):]
 		out.Rows = len(some)
 		for i, v := range out.Columns {

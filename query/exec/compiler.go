@@ -140,6 +140,9 @@ func (c *compiler) rel(r plan.Rel, need needs) (operator, layout, error) {
 	at := len(c.rels)
 	c.rels = append(c.rels, r)
 	op, l, err := c.operator(r, need)
+	if err == nil && repeatsTexts(r, &l) {
+		op = c.splitWideBatches(op)
+	}
 	return withCounts(op, at), l, err
 }
 

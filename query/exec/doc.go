@@ -45,7 +45,11 @@
 //     ends.
 //   - Cached results of subqueries are dropped and computed again.
 //
-// A statement fails if it needs more memory for data that cannot be partitioned: one long text of
+// A batch ends at about 1 MiB of texts, or after one row that is wider. Expressions that build long texts are
+// evaluated for some rows at a time: see buildMeter. The values of the batches in flight count against a limit of the
+// node: see Memory.
+//
+// A statement fails if it needs more memory for data that cannot be partitioned: one row, one long text of
 // string_agg, or rows that are sent with a fragment. Without a disk, as on nodes that run fragments
 // for others, every operator fails; the node that sent the fragment then reads the rows itself.
 package exec

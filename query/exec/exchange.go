@@ -76,6 +76,7 @@ type exchangeBuffer struct {
 	bucketRows    [][]int32 // the indexes of each bucket's rows
 	encoded       [][]byte  // the encoded rows of each bucket
 	bytes         int64
+	textBytes     int // of rows
 	maxBytes      int // the length of the longest of encoded
 	key           []byte
 }
@@ -104,7 +105,7 @@ func (o *gatherOp) partitionRows(r *run, op operator, i int) ([][]byte, error) {
 			if !r.input.canSend(b) {
 				return nil, errors.Join(errTooLarge, r.reserve(-d.bytes))
 			}
-			if d.add(b); d.rows.Rows < batch.Size*len(d.encoded) { // about one batch for each bucket
+			if d.add(b); d.rows.Rows < batch.Size*len(d.encoded) && d.textBytes < maxSpareBytes { // about one batch for each bucket
 				continue
 			}
 		}
@@ -138,6 +139,7 @@ func (d *exchangeBuffer) add(b *batch.Batch) {
 		v.Append(b.Columns[j], b.SelectedRows())
 	}
 	d.rows.Rows += b.Len()
+	d.textBytes += textBytes(b.Columns, b.SelectedRows())
 }
 
 // encode encodes the collected rows by bucket, and empties the buffer of rows.
@@ -154,7 +156,7 @@ func (d *exchangeBuffer) encode() {
 	for _, v := range d.rows.Columns {
 		v.Truncate(0)
 	}
-	d.rows.Rows = 0
+	d.rows.Rows, d.textBytes = 0, 0
 }
 
 // indexes returns the indexes of some columns, or an error if one is missing.

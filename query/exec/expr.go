@@ -24,8 +24,8 @@ type expr struct {
 // oneRow is a batch of one row without columns, to evaluate expressions that need none.
 var oneRow = batch.Batch{Rows: 1}
 
-// expr compiles an expression. Its columns come from the layout, or from the outer row of a subquery.
-func (c *compiler) expr(x *plan.Expr, l *layout) (expr, error) {
+// compileExpr is expr without the metering of texts.
+func (c *compiler) compileExpr(x *plan.Expr, l *layout) (expr, error) {
 	interrupt.Check(c.ctx)
 	switch x.Op {
 	case plan.Constant, plan.Param, plan.Now:
@@ -96,8 +96,11 @@ func (c *compiler) fixedValue(k value.Kind, of func(*run) (value.Value, error)) 
 	return expr{kind: k, fixed: true, eval: func(r *run, b *batch.Batch, rows []int32) (*batch.Vector, error) {
 		v, o := &r.scratch[to], &r.fixed[place]
 		if !o.known && len(rows) > 0 {
-			var err error
-			if o.value, err = of(r); err != nil {
+			err := o.meter.measure(r, false, func() (err error) { // the value stays until the run ends
+				o.value, err = of(r)
+				return err
+			})
+			if err != nil {
 				return nil, err
 			}
 			o.known = true
@@ -160,7 +163,7 @@ func (c *compiler) rowAtATime(x *plan.Expr, args []expr) eval {
 			for j, v := range of {
 				values[j] = v.Value(int(i))
 			}
-			v, err := x.ApplyContext(r.ctx, values)
+			v, err := apply(r, x, values)
 			if err == nil {
 				err = r.pollValues(v, values...)
 			}
@@ -171,6 +174,21 @@ func (c *compiler) rowAtATime(x *plan.Expr, args []expr) eval {
 		}
 		return out, nil
 	}
+}
+
+// apply computes a scalar operator or call for one row, and counts the text that it builds.
+func apply(r *run, x *plan.Expr, args []value.Value) (value.Value, error) {
+	if !x.Type.Kind.Bytes() {
+		return x.ApplyContext(r.ctx, args)
+	}
+	if err := r.meter.expect(r, x.ExpectedBytes(args)); err != nil {
+		return value.Value{}, err
+	}
+	v, err := x.ApplyContext(r.ctx, args)
+	if err != nil {
+		return v, err
+	}
+	return v, r.meter.add(r, v)
 }
 
 // evalAll evaluates several expressions for the same rows.

@@ -226,10 +226,12 @@ func (g *gatherIter) begin() (cursor, error) {
 		return nil, err
 	}
 	if calls == nil {
-		in.Bucket, in.received = -1, in.receivedFor(-1)
-		return g.localRun.begin(o.program, r, in), nil
+		return g.runAllBuckets(), nil
 	}
 	answers, err := o.runFragment(r, in, calls, buckets)
+	if err == nil && o.Order != nil && mostlyUnanswered(answers) { // a sort for each bucket would keep its rows until the merge ends
+		return g.runAllBuckets(), nil
+	}
 	if err == nil && in.Report != nil {
 		err = in.Report.extractFragmentReports(o, buckets, answers)
 	}
@@ -237,6 +239,28 @@ func (g *gatherIter) begin() (cursor, error) {
 		return nil, err
 	}
 	return g.answeredRows(answers, buckets, here)
+}
+
+// runAllBuckets runs the fragment once on this node, for the rows of all buckets.
+func (g *gatherIter) runAllBuckets() cursor {
+	in := &g.input
+	in.Bucket, in.received = -1, in.receivedFor(-1)
+	return g.localRun.begin(g.program, g.r, in)
+}
+
+// mostlyUnanswered reports whether this node must run the fragment for several buckets, and for at least half of them.
+func mostlyUnanswered(answers [][][]byte) bool {
+	n := 0
+	for _, list := range answers {
+		answered, err := isAnswered(list)
+		if err != nil {
+			return false
+		}
+		if !answered {
+			n++
+		}
+	}
+	return n > 2 && 2*n >= len(answers)
 }
 
 // answeredRows returns the rows in the answers of all buckets, in the order of the fragment. Answers that exceed the memory limit

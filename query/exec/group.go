@@ -112,7 +112,7 @@ func (g *groupIter) aggregatePartition(p *groupPartition) (*hashPartitions, erro
 	if of.overflow != nil {
 		err = of.overflow.finish()
 	}
-	if st.rows <= batch.Size {
+	if st.bytes = of.bytes(); st.rows <= batch.Size && st.bytes <= maxSpareBytes {
 		of.page = batch.Batch{Rows: st.rows, Columns: st.columns}
 		g.page = &of.page
 	} else {
@@ -181,7 +181,7 @@ const maxSpareGroups = 1 << 14
 // unless that was large.
 func (g *groupIter) newTable(times int) *groupTable {
 	n := g.last
-	if n == nil || n.groups.count > maxSpareGroups {
+	if n == nil || n.groups.count > maxSpareGroups || n.groups.size > maxSpareBytes {
 		n = &groupTable{groups: newHashTable(g.layout.kinds[:len(g.Group)]), states: make([]aggregateState, len(g.aggs)), keys: make([]*batch.Vector, len(g.groupColumns))}
 		g.last = n
 	} else {

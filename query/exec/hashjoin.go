@@ -39,7 +39,7 @@ func (b *hashJoin) next() (*batch.Batch, error) {
 		}
 		if !b.moreChunks {
 			b.setReserved(0)
-			if b.grace.partitions = emptyCursor; b.shared || b.store.rows > maxSpareGroups {
+			if b.grace.partitions = emptyCursor; b.shared || b.store.rows > maxSpareGroups || b.store.bytes+b.table.size > maxSpareBytes {
 				b.store, b.spareTable = nil, nil
 			} else {
 				b.spareTable = b.table

@@ -21,22 +21,24 @@ type LargeValueSource interface {
 var errLargeValue = errors.New("exec: the source cannot read large values")
 
 // maxBatchLargeBytes is how many bytes of large values end a batch.
-const maxBatchLargeBytes = 8 << 20
+const maxBatchLargeBytes = batchBytes
 
-// readLargeValues reads the large values of row i, if the decoder's error err says that they are missing, and returns
-// their size. It reports any other err as corruption.
-func (s *scanIter) readLargeValues(key string, i int, err error) (size int, _ error) {
+// readLargeValues reads the large values of row i, if the decoder's error err says that they are missing, and adds
+// their size to s.largeBytes. It reports any other err as corruption.
+func (s *scanIter) readLargeValues(key string, i int, err error) error {
 	var large *catalog.LargeError
 	if !errors.As(err, &large) {
-		return 0, sqlstate.New(sqlstate.DataCorrupted, "row at %q of table %q: %w", key, s.table.Name, err)
+		return sqlstate.New(sqlstate.DataCorrupted, "row at %q of table %q: %w", key, s.table.Name, err)
 	}
 	from, ok := s.r.input.Source.(LargeValueSource)
 	if !ok {
-		return 0, errLargeValue
+		return errLargeValue
 	}
-	err = large.Resolve(s.out.Columns, i, func(l row.Large) (string, error) {
-		size += int(l.Bytes)
+	return large.Resolve(s.out.Columns, i, func(l row.Large) (string, error) {
+		s.largeBytes += int64(l.Bytes)
+		if err := s.r.hold(&s.held, s.largeBytes); err != nil {
+			return "", err
+		}
 		return from.Large(s.r.ctx, key, l)
 	})
-	return size, err
 }

@@ -98,7 +98,7 @@ func (l *lookupIter) next() (*batch.Batch, error) {
 func (l *lookupIter) nextBatch() error {
 	var rows []byte
 	list := []span{}
-	for n := 0; n < lookupRows; {
+	for n := 0; n < lookupRows && len(rows) < batchBytes; {
 		b, err := l.left()
 		if err != nil {
 			return err

@@ -8,17 +8,19 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// A Memory is the memory limit of all statements together. It is safe for concurrent use.
+// A Memory is the memory limit of all statements together. It applies once to what operators store, and once more to values in
+// flight. It is safe for concurrent use.
 type Memory struct {
-	limit int64
-	used  atomic.Int64
+	limit  int64
+	used   atomic.Int64
+	values atomic.Int64 // see holdValues
 }
 
 // NewMemory returns a Memory of limit bytes, of which none are reserved.
 func NewMemory(limit int64) *Memory { return &Memory{limit: limit} }
 
 // Used returns how many bytes are reserved.
-func (m *Memory) Used() int64 { return m.used.Load() }
+func (m *Memory) Used() int64 { return m.used.Load() + m.values.Load() }
 
 // A budget is the memory limit of one statement with its subqueries. It is for one goroutine. A nil
 // budget has no limit.

@@ -146,13 +146,16 @@ func (m *mergeIter) next() (*batch.Batch, error) {
 	for _, v := range m.out.Columns {
 		v.Reset(v.Kind, 0)
 	}
-	for m.out.Rows < m.size && len(m.heads) > 0 {
+	for size := 0; m.out.Rows < m.size && size < batchBytes && len(m.heads) > 0; {
 		h := m.heads[0]
 		for i, v := range m.out.Columns {
 			if from := h.batch.Columns[i]; from.Kind == value.Null {
 				v.Append(from, h.rows[:1])
 			} else {
 				v.AppendValue(from, int(h.rows[0]))
+			}
+			if len(v.Texts) > 0 {
+				size += len(v.Texts[len(v.Texts)-1])
 			}
 		}
 		m.out.Rows++

@@ -39,6 +39,9 @@ func (c *compiler) predicate(x *plan.Expr, l *layout) (predicate, error) {
 		}
 		return anyOf(parts), nil
 	case plan.Compare:
+		if kindOf(x.Args[0].Type).Bytes() && traitsOf(x).builds {
+			break // as one expression it needs the texts of only some rows at a time
+		}
 		between, _, err := c.intervals([]*plan.Expr{x}, l)
 		if err != nil {
 			return nil, err

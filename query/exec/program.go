@@ -87,6 +87,9 @@ type run struct {
 	budget       budget        // storage for ownInput.budget
 	outer        []value.Value // the outer row of a subquery
 	reserved     int64         // reserved bytes, with those of the runs within
+	held         int64         // likewise for values in flight: see hold
+	wide         bool          // an operator has had several batchBytes in flight
+	meter        *buildMeter   // counts the texts of the expression that is being evaluated; may be nil
 	spill        spill.File    // the temporary file
 	parent       *run          // the run that this one is part of, which also releases its memory; may be nil
 	counts       []Counts      // by operator; nil without a report
@@ -118,6 +121,7 @@ type memo struct {
 	results map[string]value.Value
 	members *subqueryValues // of an uncorrelated subquery
 	share   reservation     // memory of results or members
+	meter   buildMeter      // of an expression that builds texts
 }
 
 // A reusable is the state of an operator, kept for the next run of its program.
@@ -172,12 +176,18 @@ func (r *run) release() {
 		r.input.budget.add(-n)
 		r.addReserved(-n)
 	}
+	if n := r.held; n != 0 {
+		r.input.Memory.values.Add(-n)
+		r.addHeld(-n)
+	}
 	r.spill.Close()
 }
 
-// recycle ends a run, and keeps its buffers for the next one.
+// recycle ends a run, and keeps its buffers for the next one, unless they may refer to long texts.
 func (p *Program) recycle(r *run) {
-	r.release()
+	if r.release(); r.wide {
+		return
+	}
 	clear(r.fixed)
 	clear(r.minMaxFilters)
 	for i := range r.spares {
@@ -285,7 +295,9 @@ type compiler struct {
 	filteredColumns []filteredColumn    // filters for the operators compiled next
 	constants       map[*plan.Expr]expr // constants and parameters: see constant
 	scans           []compiledScan
-	spooled         bool // an operator above is a spool
+	spooled         bool    // an operator above is a spool
+	metered         bool    // the expression that is being compiled needs no meter of its own
+	precomputed     plan.ID // the number of columns that precompute has added
 }
 
 // rowList returns the run's buffer with index list (see addRowList), resized to rows. Its content is undefined.

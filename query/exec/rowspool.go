@@ -15,6 +15,8 @@ type RowSpool struct {
 	next      int             // index of the block to take next; len(blocks) is pending, and after that there is nothing
 	undecoded []byte          // encoded rows of the current block
 	rows      [][]value.Value // decoded rows of the current block
+	count     int             // rows added
+	rowBytes  int             // memory of a decoded row, on average in the piece where that is most
 }
 
 // NewRowSpool returns an empty spool. It must be closed.
@@ -22,18 +24,24 @@ func NewRowSpool(d *Disk) *RowSpool { return &RowSpool{file: d.file()} }
 
 // Add appends the rows of a batch.
 func (s *RowSpool) Add(b *batch.Batch) error {
+	s.count += b.Len()
 	some := batch.Batch{Rows: b.Rows, Some: true, Columns: b.Columns}
 	for rows := b.SelectedRows(); len(rows) > 0; {
-		some.Pick = rows[:min(firstBatchRows, len(rows))] // texts can be long
+		some.Pick = rows[:rowsWithin(b.Columns, rows[:min(firstBatchRows, len(rows))], maxBlock)]
 		rows = rows[len(some.Pick):]
-		if s.pending = batch.Append(s.pending, &some); len(s.pending) < maxBlock {
+		had := len(s.pending)
+		s.pending = batch.Append(s.pending, &some)
+		s.rowBytes = max(s.rowBytes, (len(s.pending)-had)/len(some.Pick)+len(b.Columns)*int(boxedValueBytes))
+		if len(s.pending) < maxBlock {
 			continue
 		}
 		at, err := s.file.Write(s.pending)
 		if err != nil {
 			return err
 		}
-		s.blocks, s.pending = append(s.blocks, at), s.pending[:0]
+		if s.blocks, s.pending = append(s.blocks, at), s.pending[:0]; at.Bytes > holdUnit {
+			s.pending = nil
+		}
 	}
 	return nil
 }
@@ -58,12 +66,21 @@ func (s *RowSpool) AddRows(rows [][]value.Value, kinds []value.Kind) error {
 	return nil
 }
 
+// Len returns how many rows were added.
+func (s *RowSpool) Len() int { return s.count }
+
+// RowsWithin returns how many consecutive rows take at most about that many bytes in memory, wherever they begin. It is at least
+// one.
+func (s *RowSpool) RowsWithin(bytes int) int { return max(bytes/max(s.rowBytes, 1), 1) }
+
 // Take returns the next n rows, or fewer at the end. After that, nothing can be added.
 func (s *RowSpool) Take(n int) (rows [][]value.Value, err error) {
 	for len(rows) < n {
 		if len(s.rows) > 0 {
 			some := s.rows[:min(n-len(rows), len(s.rows))]
-			rows, s.rows = append(rows, some...), s.rows[len(some):]
+			if rows, s.rows = append(rows, some...), s.rows[len(some):]; len(s.rows) == 0 {
+				s.rows = nil // an open cursor must not keep its last block
+			}
 			continue
 		}
 		if len(s.undecoded) == 0 {
@@ -83,7 +100,9 @@ func (s *RowSpool) Take(n int) (rows [][]value.Value, err error) {
 		if s.undecoded, err = batch.Read(s.undecoded, &b); err != nil {
 			return nil, errMalformed
 		}
-		s.rows = b.AppendValues(nil)
+		if s.rows = b.AppendValues(nil); len(s.undecoded) == 0 {
+			s.undecoded = nil
+		}
 	}
 	return rows, nil
 }

@@ -74,7 +74,7 @@ func (c *compiler) scan(s *plan.Scan, cond *plan.Expr, need needs) (operator, la
 			s.table, s.columns, s.decoder, s.skips, s.out.Columns, s.cutoff, s.greatestFirst, s.order = t, columns, d, skips, newVectors(&l), first, back, order
 		}
 		s.r, s.access, s.onlySpan, s.rows, s.columnCursor, s.size, s.known, s.backward, s.out.Rows, s.text = r, a, span{}, nil, nil, firstBatchRows, false, nil, 0, ""
-		if s.counts = nil; r.counts != nil {
+		if s.counts, s.held = nil, 0; r.counts != nil {
 			s.counts = &r.counts[at]
 		}
 		return s.nextFunc
@@ -117,6 +117,9 @@ type scanIter struct {
 	ends  []int
 	text  string // copy of bytes while rows remain to be decoded
 	done  int    // rows decoded so far
+
+	largeBytes int64 // of the large values in out
+	held       int64 // see run.hold
 }
 
 // next returns the next rows of the table: from columnar storage if the source has it, otherwise decoded from
@@ -162,7 +165,7 @@ func (s *scanIter) next() (*batch.Batch, error) {
 		if s.columnCursor != nil {
 			return s.next()
 		}
-		return nil, nil
+		return nil, s.r.hold(&s.held, 0)
 	}
 	if s.size == firstBatchRows && s.rows != nil && !firstRows {
 		if s.columnCursor = s.switchToCachedColumns(); s.columnCursor != nil {
@@ -232,8 +235,8 @@ func (s *scanIter) openNextSpan() (err error) {
 // decode decodes the key-value pairs that readRows has read into a batch, and fetches their large values. If these exceed
 // maxBatchLargeBytes, it leaves the remaining rows for the next call.
 func (s *scanIter) decode() (*batch.Batch, error) {
-	n, from, large := len(s.ends)/2-s.done, 0, 0
-	if s.done > 0 {
+	n, from := len(s.ends)/2-s.done, 0
+	if s.largeBytes = 0; s.done > 0 {
 		from = s.ends[2*s.done-1]
 	}
 	s.decoder.Begin(s.out.Columns, n)
@@ -245,11 +248,10 @@ func (s *scanIter) decode() (*batch.Batch, error) {
 		if err == nil {
 			continue
 		}
-		size, err := s.readLargeValues(key, i, err)
-		if err != nil {
+		if err := s.readLargeValues(key, i, err); err != nil {
 			return nil, err
 		}
-		if large += size; large > maxBatchLargeBytes && i < n-1 {
+		if s.largeBytes > maxBatchLargeBytes && i < n-1 {
 			for _, v := range s.out.Columns {
 				v.Truncate(i + 1)
 			}

@@ -25,6 +25,13 @@ func (c *compiler) sort(s *plan.Sort, most limitBounds, need needs) (operator, l
 	if err != nil {
 		return nil, below, err
 	}
+	places := make([]**plan.Expr, len(exprs))
+	for i := range exprs {
+		places[i] = &exprs[i]
+	}
+	if in, err = c.precompute(in, &below, places); err != nil {
+		return nil, below, err
+	}
 	l, from := layout{}, []int{}
 	for i, id := range below.ids {
 		if need[id] {
@@ -167,7 +174,7 @@ func (s *sortIter) sortInput(next cursor) (cursor, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.rows.rows <= batch.Size {
+	if s.rows.rows <= batch.Size && s.rows.bytes <= maxSpareBytes {
 		if s.out.Columns == nil {
 			s.out.Columns, s.singlePage = newVectors(&layout{s.layout.ids[:s.width], s.layout.kinds[:s.width]}), s.page
 		}
@@ -231,7 +238,7 @@ func (s *sortIter) writeRun() error {
 	return run.finish()
 }
 
-// mergeRuns returns a cursor that merges the runs. While there are more than hashFanout, it first merges that many at a
+// mergeRuns returns a cursor that merges the runs. While there are more than mergeFanIn, it first merges that many at a
 // time into longer ones on disk.
 func (s *sortIter) mergeRuns() (cursor, error) {
 	if s.rows.rows > 0 {
@@ -240,9 +247,9 @@ func (s *sortIter) mergeRuns() (cursor, error) {
 		}
 	}
 	s.setReserved(int64(3 * hashFanout * s.blockBytes()))
-	for len(s.runs) > hashFanout {
+	for fanIn := s.mergeFanIn(); len(s.runs) > fanIn; {
 		var longer []*spillStream
-		for some := range slices.Chunk(s.runs, hashFanout) {
+		for some := range slices.Chunk(s.runs, fanIn) {
 			run, left := s.newStream(s.layout), s.limit
 			for next := mergeSorted(cursors(some), s.keys, s.keyIndexes, s.layout); left > 0; {
 				b, err := next()
@@ -269,6 +276,21 @@ func (s *sortIter) mergeRuns() (cursor, error) {
 		columns[i] = i
 	}
 	return s.releaseAtEnd(selectColumns(mergeSorted(cursors(s.runs), s.keys, s.keyIndexes, s.layout), columns)), nil
+}
+
+// mergeFanIn returns how many runs are merged at a time. Each needs a block in memory, which is as long as its widest row.
+func (s *sortIter) mergeFanIn() int {
+	widest := int64(holdUnit)
+	for _, run := range s.runs {
+		for _, b := range run.blocks {
+			widest = max(widest, b.Bytes)
+		}
+	}
+	if widest == holdUnit {
+		return hashFanout
+	}
+	free := min(s.r.input.budget.limit, s.r.input.Memory.freeValueBytes()/4) // other sorts may merge at the same time
+	return int(min(max(free/widest, 2), hashFanout))
 }
 
 // cursors opens a cursor on each spilled stream.

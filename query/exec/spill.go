@@ -77,7 +77,7 @@ func (s *spillStream) add(b *batch.Batch) error {
 	size := s.spiller.blockBytes()
 	some := batch.Batch{Rows: b.Rows, Some: true, Columns: b.Columns}
 	for rows := b.SelectedRows(); len(rows) > 0; {
-		some.Pick = rows[:min(s.step, len(rows))]
+		some.Pick = rows[:rowsWithin(b.Columns, rows[:min(s.step, len(rows))], maxBlock)]
 		rows = rows[len(some.Pick):]
 		had := len(s.pending)
 		s.pending = batch.Append(s.pending, &some)
@@ -102,7 +102,9 @@ func (s *spillStream) flush() error {
 		return err
 	}
 	s.blocks, s.pending = append(s.blocks, b), s.pending[:0]
-	s.bytes += b.Bytes
+	if s.bytes += b.Bytes; b.Bytes > holdUnit { // an operator has many streams
+		s.pending = nil
+	}
 	return s.spiller.r.ctx.Err()
 }
 
@@ -135,13 +137,14 @@ func (s *spillStream) finish() error {
 func (s *spillStream) read() cursor {
 	root, blocks := s.spiller.r.root(), s.blocks
 	var buffer, rest []byte
+	var held int64
 	out, piece := batch.Batch{Columns: newVectors(s.layout)}, batch.Batch{}
 	return func() (*batch.Batch, error) {
 		out.Rows = 0
 		for i, v := range out.Columns {
 			v.Reset(s.layout.kinds[i], 0)
 		}
-		for out.Rows < batch.Size/4 {
+		for size := 0; out.Rows < batch.Size/4 && size < holdUnit/2; {
 			var err error
 			if len(rest) == 0 {
 				if len(blocks) == 0 {
@@ -150,21 +153,29 @@ func (s *spillStream) read() cursor {
 				if err := s.spiller.r.ctx.Err(); err != nil {
 					return nil, err
 				}
+				if err := s.spiller.r.hold(&held, blocks[0].Bytes); err != nil {
+					return nil, err
+				}
 				if buffer, err = root.spill.Read(blocks[0], buffer); err != nil {
 					return nil, err
 				}
-				rest, blocks = buffer, blocks[1:]
+				if rest, blocks = buffer, blocks[1:]; held > 0 {
+					buffer = nil
+				}
 			}
+			size += len(rest)
 			if rest, err = batch.Read(rest, &piece); err != nil || len(piece.Columns) != len(out.Columns) {
 				return nil, errMalformed
 			}
 			for i, v := range out.Columns { // combines short pieces into one batch
 				v.Append(piece.Columns[i], batch.All(piece.Rows))
 			}
-			out.Rows += piece.Rows
+			if out.Rows, size = out.Rows+piece.Rows, size-len(rest); len(rest) == 0 {
+				rest = nil
+			}
 		}
 		if out.Rows == 0 {
-			return nil, nil
+			return nil, s.spiller.r.hold(&held, 0)
 		}
 		return &out, nil
 	}

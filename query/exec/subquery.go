@@ -93,6 +93,9 @@ func (c *compiler) correlatedSubquery(x *plan.Expr, q *subquery, depends []expr,
 				if v, err = ask(r, values); err != nil {
 					return nil, err
 				}
+				if err := r.meter.add(r, v); err != nil {
+					return nil, err
+				}
 				if volatile { // each row has a result of its own
 					out.Set(int(i), v)
 					continue

@@ -41,6 +41,9 @@ func (c *compiler) callSession(x *plan.Expr, args []expr) eval {
 		}
 		for i, row := range rows {
 			out.Set(int(row), values[i])
+			if err := r.meter.add(r, values[i]); err != nil {
+				return nil, err
+			}
 		}
 		return out, nil
 	}

@@ -32,7 +32,7 @@ type page struct {
 func (p *partition) write(columns []*batch.Vector, rows int) error {
 	size := p.spiller.blockBytes()
 	for some := rowIndexes(rows); len(some) > 0; {
-		b := batch.Batch{Rows: rows, Some: true, Pick: some[:min(p.step, len(some))], Columns: columns}
+		b := batch.Batch{Rows: rows, Some: true, Pick: some[:rowsWithin(columns, some[:min(p.step, len(some))], maxBlock)], Columns: columns}
 		some = some[len(b.Pick):]
 		at, err := p.spiller.writeBlock(batch.Append(nil, &b))
 		if err != nil {

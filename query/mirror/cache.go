@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/phantomdb/phantomdb/query/batch"
@@ -12,11 +13,20 @@ import (
 
 // A Cache keeps the mirrors of a node within a memory limit. It is safe for concurrent use.
 type Cache struct {
-	limit int64 // bytes
+	memory sharedLimit
 
 	mu      sync.Mutex
 	mirrors map[mirrorKey]*mirror // guarded by mu
 }
+
+// A sharedLimit is the memory of all mirrors of a cache. They grow concurrently: while they are built, and with each change.
+type sharedLimit struct {
+	limit int64 // bytes
+	used  atomic.Int64
+}
+
+// exceeded reports whether the mirrors have more than the limit.
+func (l *sharedLimit) exceeded() bool { return l.used.Load() > l.limit }
 
 // A mirrorKey identifies a mirror: a key range of a table in the store of a shard.
 type mirrorKey struct {
@@ -26,7 +36,9 @@ type mirrorKey struct {
 }
 
 // New returns a cache that keeps about limit bytes at most.
-func New(limit int64) *Cache { return &Cache{limit: limit, mirrors: map[mirrorKey]*mirror{}} }
+func New(limit int64) *Cache {
+	return &Cache{memory: sharedLimit{limit: limit}, mirrors: map[mirrorKey]*mirror{}}
+}
 
 // rebuildDelay is how long the rows of an abandoned mirror are read from the store before the mirror is built
 // again.
@@ -67,7 +79,10 @@ func (c *Cache) open(rows *txn.Rows, t *catalog.Table, start, end string, column
 	}
 	at := mirrorKey{rows.Store(), start, end, t.Layout()}
 	m := c.mirrorOf(at, t)
-	m.once.Do(func() { m.build(at.store, c.evictFor(m)) })
+	m.once.Do(func() {
+		c.evictFor(m)
+		m.build(at.store)
+	})
 	return m.open(rows, columns, skip, back)
 }
 
@@ -81,7 +96,7 @@ func (c *Cache) mirrorOf(at mirrorKey, t *catalog.Table) *mirror {
 		m = nil
 	}
 	if m == nil {
-		m = newMirror(t, at.start, at.end)
+		m = newMirror(t, at.start, at.end, &c.memory)
 		c.mirrors[at] = m
 	}
 	return m
@@ -95,9 +110,8 @@ func (c *Cache) drop(at mirrorKey, m *mirror) {
 	}
 }
 
-// evictFor evicts the least recently read mirrors other than m until half of the limit is free, and returns the free
-// bytes.
-func (c *Cache) evictFor(m *mirror) int64 {
+// evictFor evicts the least recently read mirrors other than m until half of the limit is free.
+func (c *Cache) evictFor(m *mirror) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for {
@@ -112,8 +126,8 @@ func (c *Cache) evictFor(m *mirror) int64 {
 				oldest, last = at, o
 			}
 		}
-		if last == nil || used <= c.limit/2 {
-			return c.limit - used
+		if last == nil || used <= c.memory.limit/2 {
+			return
 		}
 		c.drop(oldest, last)
 	}

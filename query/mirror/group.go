@@ -9,6 +9,9 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
+// groupBytes is the size of its rows at which a group is full, so that a batch of wide rows is short.
+const groupBytes = 1 << 20
+
 // A group has up to batch.Size versions. When it is full it is sealed: its columns are packed and no longer
 // change. Only the timestamps at which versions end can still change.
 type group struct {

@@ -25,6 +25,7 @@ type mirror struct {
 	decoder    *catalog.Decoder
 	once       sync.Once
 	size       atomic.Int64 // estimated bytes
+	memory     *sharedLimit // includes size
 	lastRead   atomic.Int64 // time of the last read, in Unix nanoseconds
 
 	mu          sync.RWMutex
@@ -40,6 +41,8 @@ type mirror struct {
 	built            []keyIndex       // guarded by mu
 	latest           map[string]int32 // guarded by mu
 	liveRows         int              // guarded by mu; number of current rows
+	versions         int              // guarded by mu; number of rows in groups
+	openBytes        int              // guarded by mu; size of the rows in the last group, unless it is sealed
 	changesSinceRead int              // guarded by mu; changes since the last read
 
 	large   []bool          // guarded by mu; columns with large values, which are stored apart and not in the mirror
@@ -47,12 +50,12 @@ type mirror struct {
 }
 
 // newMirror returns an empty mirror of all columns of t for the keys from start to end.
-func newMirror(t *catalog.Table, start, end string) *mirror {
+func newMirror(t *catalog.Table, start, end string, memory *sharedLimit) *mirror {
 	all := make([]int, len(t.Columns))
 	for i := range all {
 		all[i] = i
 	}
-	m := &mirror{start: start, end: end, table: t, decoder: t.Decoder(all), latest: map[string]int32{}, large: make([]bool, len(all))}
+	m := &mirror{start: start, end: end, memory: memory, table: t, decoder: t.Decoder(all), latest: map[string]int32{}, large: make([]bool, len(all))}
 	for range all {
 		m.scratch = append(m.scratch, new(batch.Vector))
 	}
@@ -85,8 +88,14 @@ func (m *mirror) abandon() {
 	m.pending = nil
 	if m.ready {
 		m.groups, m.built, m.latest, m.liveRows = nil, nil, nil, 0
-		m.size.Store(0)
+		m.grow(-m.size.Load())
 	}
+}
+
+// grow adds to the size of the mirror.
+func (m *mirror) grow(bytes int64) {
+	m.size.Add(bytes)
+	m.memory.used.Add(bytes)
 }
 
 // abandonForRebuild abandons the mirror so that the next read builds it again without a delay. The caller holds
@@ -98,11 +107,15 @@ func (m *mirror) abandonForRebuild() {
 	}
 }
 
+// emptyMirrorBytes is about the memory of a mirror without rows. A table has one for each bucket.
+const emptyMirrorBytes = 1536
+
 var errFull = errors.New("mirror: the memory limit is exceeded")
 
 // build starts to observe the store and reads the existing rows. It abandons the mirror if that fails, or if the rows
-// take more than maxBytes.
-func (m *mirror) build(s *mvcc.Store, maxBytes int64) {
+// do not fit.
+func (m *mirror) build(s *mvcc.Store) {
+	m.grow(emptyMirrorBytes)
 	err := errUnread
 	defer func() { m.finishBuild(err) }() // also after a panic: otherwise pending would grow forever
 	var r *mvcc.Reader
@@ -112,24 +125,25 @@ func (m *mirror) build(s *mvcc.Store, maxBytes int64) {
 	m.mu.Unlock()
 	if err == nil {
 		err = errUnread
-		err = m.readRows(r, maxBytes)
+		err = m.readRows(r)
 	}
 }
 
 var errUnread = errors.New("mirror: the rows were not read to the end")
 
 // readRows adds the latest version of each existing row, in sealed groups, and closes r. It returns errFull beyond
-// maxBytes. It needs no lock, because readers wait for ready.
-func (m *mirror) readRows(r *mvcc.Reader, maxBytes int64) (err error) {
+// the limit. It needs no lock, because readers wait for ready.
+func (m *mirror) readRows(r *mvcc.Reader) (err error) {
 	defer func() { err = errors.Join(err, r.Close()) }()
-	rows := m.table.BatchDecoder()
+	rows, size := m.table.BatchDecoder(), 0
 	bad := r.Last(m.start, m.end, func(key string, v *mvcc.Version) bool {
 		// A deletion still counts for newest: the mirror cannot answer reads before it.
 		m.newest = max(m.newest, v.TS)
-		if v.Deleted || rows.Add(key, v.Value) < batch.Size {
+		if size += len(v.Value); v.Deleted || rows.Add(key, v.Value) < batch.Size && size < groupBytes {
 			return true
 		}
-		if err = m.addSealedGroup(rows); err == nil && m.size.Load() > maxBytes {
+		size = 0
+		if err = m.addSealedGroup(rows); err == nil && m.memory.exceeded() {
 			err = errFull
 		}
 		return err == nil
@@ -150,9 +164,10 @@ func (m *mirror) finishBuild(err error) {
 		m.abandon()
 		return
 	}
-	for i := range m.pending {
+	for _, c := range m.pending {
 		if m.abandonedAt.IsZero() {
-			m.apply(&m.pending[i])
+			m.grow(-versionBytes(&c))
+			m.apply(&c)
 		}
 	}
 	m.pending = nil
@@ -170,7 +185,8 @@ func (m *mirror) addSealedGroup(rows *catalog.BatchDecoder) error {
 	}
 	g, k := &group{rows: b.Rows, columns: b.Columns}, newKeyIndex(list)
 	m.groups, m.built, m.liveRows = append(m.groups, g), append(m.built, k), m.liveRows+b.Rows
-	m.size.Add(k.bytes() + g.seal())
+	m.versions += b.Rows
+	m.grow(k.bytes() + g.seal())
 	return nil
 }
 
@@ -197,7 +213,7 @@ func (m *mirror) add(key string, data []byte, from hlc.Timestamp) error {
 		n++
 	}
 	m.groups[n-1].add(m.scratch, from)
-	m.liveRows++
+	m.liveRows, m.versions, m.openBytes = m.liveRows+1, m.versions+1, m.openBytes+len(data)
 	return nil
 }
 
@@ -227,7 +243,7 @@ func (m *mirror) apply(c *mvcc.Change) {
 			return
 		}
 		if g.validTo == nil {
-			m.size.Add(int64(8 * g.rows))
+			m.grow(int64(8 * g.rows))
 		}
 		g.deleteRow(row, c.TS)
 		m.liveRows--
@@ -243,14 +259,18 @@ func (m *mirror) apply(c *mvcc.Change) {
 	n := len(m.groups)
 	g := m.groups[n-1]
 	m.latest[strings.Clone(c.Key)] = int32((n-1)*batch.Size + g.rows - 1)
-	m.size.Add(int64(len(c.Value) + 2*len(c.Key) + 48))
-	if g.rows == batch.Size {
-		m.size.Add(g.seal())
+	m.grow(versionBytes(c))
+	if g.rows == batch.Size || m.openBytes >= groupBytes {
+		m.openBytes = 0
+		m.grow(g.seal())
 	}
 }
 
+// versionBytes estimates the memory of a change that the mirror has queued or applied.
+func versionBytes(c *mvcc.Change) int64 { return int64(len(c.Value) + 2*len(c.Key) + 48) }
+
 // Applied implements mvcc.Observer. It applies the changes in the mirror's range, or queues them during the build. It
-// abandons a mirror that has had many changes and no read.
+// abandons a mirror that has had many changes and no read, or that grows beyond the limit.
 func (m *mirror) Applied(_ uint64, changes []mvcc.Change) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -262,7 +282,12 @@ func (m *mirror) Applied(_ uint64, changes []mvcc.Change) {
 		if c.Key < m.start || c.Key >= m.end {
 			continue
 		}
+		if m.memory.exceeded() {
+			m.abandon()
+			return
+		}
 		if !m.ready {
+			m.grow(versionBytes(c))
 			p := *c
 			p.Key, p.Value = strings.Clone(c.Key), append([]byte(nil), c.Value...)
 			m.pending = append(m.pending, p)
@@ -294,7 +319,7 @@ func (m *mirror) open(rows *txn.Rows, columns []int, skip func([]batch.Zone) boo
 		return nil
 	}
 	m.changesSinceRead = 0
-	if dead := len(m.groups)*batch.Size - m.liveRows; dead > m.liveRows+8*batch.Size {
+	if dead := m.versions - m.liveRows; dead > m.liveRows+8*batch.Size {
 		m.abandonForRebuild() // the new mirror has no old versions
 		return nil
 	}
@@ -401,7 +426,7 @@ func (r *scan) selectVisible(g *group) ([]*batch.Packed, []batch.Zone) {
 // Sealed returns a cursor of rows that do not change, in sealed groups of size rows. It serves callers that have
 // rows but no shard.
 func Sealed(t *catalog.Table, rows iter.Seq2[string, []byte], size int, columns []int, skip func([]batch.Zone) bool) (func() (*batch.Batch, error), error) {
-	m := newMirror(t, "", "")
+	m := newMirror(t, "", "", new(sharedLimit))
 	decoder := t.BatchDecoder()
 	for key, data := range rows {
 		if decoder.Add(key, data) < size {

@@ -50,7 +50,7 @@ func TestMirrorAtPastTimestamps(t *testing.T) {
 	t.Logf("seed %d (PHANTOM_SEED)", seed)
 	rng := rand.New(rand.NewPCG(seed, 4))
 	begin, end := table.Span(0)
-	m, all := newMirror(table, begin, end), past{}
+	m, all := newMirror(table, begin, end, &sharedLimit{limit: 1 << 40}), past{}
 	now := hlc.Timestamp(1)
 	change := func(a int64) mvcc.Change {
 		values := []value.Value{value.NewInt(value.Int8, a), value.NewInt(value.Int4, int64(now)+rng.Int64N(50)), {}}
@@ -149,8 +149,8 @@ func TestKeys(t *testing.T) {
 
 // A mirror that could not be built does not buffer changes.
 func TestMirrorAfterPanic(t *testing.T) {
-	m := newMirror(&catalog.Table{Key: []int{0}, Columns: []catalog.Column{{Type: value.Type{Kind: value.Int8}}}}, "a", "b")
-	require.Panics(t, func() { m.build(nil, 1) })
+	m := newMirror(&catalog.Table{Key: []int{0}, Columns: []catalog.Column{{Type: value.Type{Kind: value.Int8}}}}, "a", "b", new(sharedLimit))
+	require.Panics(t, func() { m.build(nil) })
 	m.Applied(1, []mvcc.Change{{Key: "a"}})
 	require.Empty(t, m.pending)
 }

@@ -72,6 +72,7 @@ func (c *conn) copyOut(r *query.Result) (sent int, err error) {
 		if sent += len(rows); r.More == nil || len(rows) == 0 {
 			break
 		}
+		r.Rows = nil // they no longer count against the node's memory
 		if rows, err = c.nextRows(r); err != nil {
 			return sent, err
 		}

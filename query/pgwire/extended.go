@@ -321,6 +321,8 @@ func (c *conn) sendPortalRows(p *portal, maxRows uint32) (err error) {
 			break
 		}
 	}
+	p.result.Close()
+	p.result.Rows, p.result.More, p.next = nil, nil, 0 // the portal may stay until the block ends
 	c.commandComplete(p.result, sent)
 	return nil
 }

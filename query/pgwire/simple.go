@@ -22,6 +22,7 @@ func (c *conn) handleQuery(body []byte) error {
 	began := time.Now()
 	ctx := c.beginStatement()
 	err := c.session.RunAll(ctx, string(text), func(r *query.Result) (err error) {
+		defer r.Close()
 		if r.Copy != nil {
 			return c.runCopy(ctx, r)
 		}
@@ -36,6 +37,7 @@ func (c *conn) handleQuery(body []byte) error {
 			if sent += len(rows); r.More == nil || len(rows) == 0 {
 				break
 			}
+			r.Rows = nil // they no longer count against the node's memory
 			if rows, err = c.nextRows(r); err != nil {
 				return err
 			}

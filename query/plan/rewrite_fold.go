@@ -56,12 +56,19 @@ func fold(e *Expr) *Expr {
 		for i, a := range e.Args {
 			args[i] = a.Value
 		}
-		if v, err := e.ApplyContext(interrupt.Expired, args); err == nil {
+		if e.Op == Call && e.Type.Kind.Bytes() && e.ExpectedBytes(args) > maxFoldedBytes {
+			return e
+		}
+		if v, err := e.ApplyContext(interrupt.Expired, args); err == nil && (e.Op != Call || len(v.Text()) <= maxFoldedBytes) {
 			return constantFor(e, v)
 		}
 	}
 	return e
 }
+
+// maxFoldedBytes bounds the result of a call that becomes a constant. Plans are cached, and no limit counts their memory. The
+// executor also computes such a call only once, and counts its result.
+const maxFoldedBytes = 64 << 10
 
 // compareUnconverted removes the cast of a column from a comparison with a constant, if the constant can be
 // converted to the column's type exactly. The comparison can then use indexes and skip blocks of the column
