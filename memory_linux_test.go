@@ -5,10 +5,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/internal/cgrouptest"
 )
 
 // A service with MemoryMax= and a container that sees the host's control groups have their limit in a
@@ -21,7 +22,10 @@ func TestMemoryOfTheControlGroup(t *testing.T) {
 		t.Logf("default of %d bytes", o.MemoryBytes)
 		return
 	}
-	outer := limitedGroup(t, 1<<30)
+	outer := cgrouptest.New(t, 1<<30)
+	if outer == "" {
+		t.Skip("the test may not make a control group with a limit of memory")
+	}
 	inner := filepath.Join(outer, "inner")
 	require.NoError(t, os.Mkdir(inner, 0o755))
 	t.Cleanup(func() { require.NoError(t, os.Remove(inner)) })
@@ -31,30 +35,4 @@ func TestMemoryOfTheControlGroup(t *testing.T) {
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	require.Contains(t, string(out), "default of "+strconv.Itoa(1<<29)+" bytes")
-}
-
-// limitedGroup makes a control group with a limit of memory below that of the test, and skips the test
-// where it may not.
-func limitedGroup(t *testing.T, limit int) string {
-	own, err := os.ReadFile("/proc/self/cgroup")
-	require.NoError(t, err)
-	for line := range strings.Lines(string(own)) {
-		field := strings.SplitN(strings.TrimSpace(line), ":", 3)
-		root, file := "/sys/fs/cgroup/memory", "memory.limit_in_bytes"
-		if field[1] == "" {
-			root, file = "/sys/fs/cgroup", "memory.max"
-		} else if field[1] != "memory" {
-			continue
-		}
-		dir, err := os.MkdirTemp(filepath.Join(root, field[2]), "phantomdb-test-") //nolint:usetesting // a control group is no temporary folder
-		if err != nil {
-			continue
-		}
-		t.Cleanup(func() { require.NoError(t, os.Remove(dir)) })
-		if os.WriteFile(filepath.Join(dir, file), []byte(strconv.Itoa(limit)), 0) == nil {
-			return dir
-		}
-	}
-	t.Skip("the test may not make a control group with a limit of memory")
-	return ""
 }

@@ -108,9 +108,6 @@ spec:
             - --http=0.0.0.0:7480
             - --http-open
           env:
-            # Below the limit, so that memory is collected sooner instead of the pod being killed.
-            - name: GOMEMLIMIT
-              value: 3500MiB
             - name: NAME
               valueFrom:
                 fieldRef:

@@ -1,0 +1,2 @@
+// Package cgrouptest creates control groups of Linux for tests.
+package cgrouptest
