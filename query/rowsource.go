@@ -136,12 +136,6 @@ type txnSource struct {
 	locks []plan.Lock
 	// spool receives all result rows, unless it is nil.
 	spool *exec.RowSpool
-	// unread receives the result rows beyond inMemory bytes, unless it is nil.
-	unread   **exec.RowSpool
-	inMemory int64
-	// held counts the result rows in memory against the node's limit, unless it is nil.
-	held          *exec.Hold
-	extraRowBytes int64 // see rowCollector
 	// calls computes functions of the session. It is nil if there is none.
 	calls sessionCalls
 	// procedures runs the user-defined functions that return rows. It is nil if the plan calls no user-defined function.
@@ -257,8 +251,15 @@ func (s txnSource) callsByShard(c *exec.Call, list []txn.Call) []txn.Call {
 	return list
 }
 
-// runQuery runs a query and returns its rows, except those that go to s.spool or s.unread. report may be nil.
-func (s txnSource) runQuery(ctx context.Context, q *plannedQuery, params []value.Value, now value.Value, report *exec.Report) (rows [][]value.Value, err error) {
+// runQuery runs a query and returns its rows, without a limit on their memory. report may be nil.
+func (s txnSource) runQuery(ctx context.Context, q *plannedQuery, params []value.Value, now value.Value, report *exec.Report) ([][]value.Value, error) {
+	return s.collectRows(ctx, q, params, now, report, &rowCollector{e: s.e})
+}
+
+// collectRows runs a query and returns the rows that c keeps in memory, none if they go to s.spool.
+func (s txnSource) collectRows(
+	ctx context.Context, q *plannedQuery, params []value.Value, now value.Value, report *exec.Report, c *rowCollector,
+) (rows [][]value.Value, err error) {
 	from := &s
 	in := exec.Input{
 		Params: params, Now: now, Source: from, Remote: from, Format: s.e.format(), Bucket: -1, Local: s.e.isSingleNode(),
@@ -271,7 +272,6 @@ func (s txnSource) runQuery(ctx context.Context, q *plannedQuery, params []value
 		s.spool.Close() // from an earlier try
 		return nil, q.program.Run(ctx, &in, s.spool.Add)
 	}
-	c := rowCollector{e: s.e, held: s.held, overflow: s.unread, maxBytes: s.inMemory, extraRowBytes: s.extraRowBytes}
 	err = q.program.Run(ctx, &in, c.add)
 	return c.rows, err
 }

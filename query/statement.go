@@ -254,22 +254,23 @@ func (st *statement) runQuery(ctx context.Context, tx *txn.Tx, q *plannedQuery, 
 	if !st.verify && q.Hidden == 0 {
 		from.spool = st.cursorRows
 	}
+	to := rowCollector{e: st.e}
 	if st.streams && !st.verify && q.Hidden == 0 {
 		st.closeUnread() // from an earlier try
-		from.unread, from.inMemory = &st.unread, resultBytes
+		to.overflow, to.maxBytes = &st.unread, resultBytes
 	}
 	if st.spool != nil && !st.verify && q.Hidden == 0 {
 		st.spool.close() // from an earlier try
-		from.unread, from.inMemory = &st.spool.more, st.e.changeBytes
+		to.overflow, to.maxBytes = &st.spool.more, st.e.changeBytes
 	}
 	if st.Streams { // other callers have asked for all rows in memory
-		from.held = &st.held
+		to.held = &st.held
 	}
-	if from.unread == nil && from.spool == nil && (q.Hidden > 0 && st.keepsTransaction() || !st.reads) { // FOR UPDATE and ON CONFLICT lock each row
-		from.extraRowBytes = lockBytes
+	if to.overflow == nil && from.spool == nil && (q.Hidden > 0 && st.keepsTransaction() || !st.reads) { // FOR UPDATE and ON CONFLICT lock each row
+		to.extraRowBytes = lockBytes
 	}
 	from.alone = slices.ContainsFunc(params, needsNewFormat) && !st.e.supportsFormat(formatWideScale)
-	rows, err := from.runQuery(ctx, q, params, now, st.report)
+	rows, err := from.collectRows(ctx, q, params, now, st.report, &to)
 	if err == nil && st.verify {
 		err = st.verifyResult(ctx, tx, q, params, now, rows)
 	}
