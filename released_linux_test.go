@@ -157,9 +157,9 @@ func (r release) raiseFormat(t *testing.T, n *phantomdb.Node) {
 	t.Helper()
 	db := n.Engine().DB()
 	defer db.Close()
-	before := r.runScript(t, n, "queries.sql")
 	run(t, db, "create table later (id int primary key, v text)")
 	run(t, db, "insert into later select id, t from kinds where id < 100")
+	before := r.runScript(t, n, "queries.sql")
 	require.EventuallyWithT(t, func(c *assert.CollectT) { // nodes that have just started may still be suspect
 		require.NoError(c, n.Cluster().Raise(within(t, time.Minute), meta.Format))
 	}, time.Minute, 10*time.Millisecond)

@@ -46,7 +46,9 @@ func TestInvalidOptions(t *testing.T) {
 		{"first node", func(o *cluster.Options) { o.Init, o.Node = 7, 2 }, "expected 1: the first node"},
 		{"id of a member", func(o *cluster.Options) { o.Join, o.Node = members, l.Node(2).ID() }, "a new node cannot have its id"},
 		{"id of the first node", func(o *cluster.Options) { o.Join, o.Node = members, 1 }, "node 1 is live at"},
-		{"later format", func(o *cluster.Options) { o.Join, o.Profile.Formats = members, meta.Range{Min: 3, Max: 4} }, "raise the cluster's format first"},
+		{"later format", func(o *cluster.Options) {
+			o.Join, o.Profile.Formats = members, meta.Range{Min: meta.Format + 1, Max: meta.Format + 2}
+		}, "raise the cluster's format first"},
 		{"address of a member", func(o *cluster.Options) { o.Join, o.Wire = members, &cluster.TCP{Advertise: members[0]} }, fmt.Sprintf("node %d is live at", l.Node(2).ID())},
 		{"address of another machine", func(o *cluster.Options) {
 			o.Join, o.Wire = members, &cluster.TCP{Options: transport.TCPOptions{Listen: "192.0.2.1:1"}}
@@ -89,9 +91,9 @@ func TestDirectoryOfAnotherNode(t *testing.T) {
 func TestDirectoryOfLaterVersion(t *testing.T) {
 	fs := vfs.NewMem()
 	require.NoError(t, fs.MkdirAll("node", 0o755))
-	require.NoError(t, writeTestFile(fs, "node/identity.json", `{"Format": 3, "Request": 1, "Cluster": 5, "Node": 7}`))
+	require.NoError(t, writeTestFile(fs, "node/identity.json", `{"Format": 99, "Request": 1, "Cluster": 5, "Node": 7}`))
 	_, err := startNode(t, func(o *cluster.Options) { o.FS = fs })
-	require.ErrorContains(t, err, "node 7 has storage format 3, but this version supports at most 2")
+	require.ErrorContains(t, err, fmt.Sprint("node 7 has storage format 99, but this version supports at most ", meta.Format))
 }
 
 // A copy of a node's directory does not start, neither while the node runs nor under an epoch that

@@ -1,6 +1,7 @@
 package cluster_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -44,7 +45,7 @@ func TestRaise(t *testing.T) {
 	for _, n := range l.Nodes() {
 		require.NoError(t, n.Joined(within(t, time.Minute)))
 	}
-	require.ErrorContains(t, l.Node(2).Raise(t.Context(), 3), "expected at most 2")
+	require.ErrorContains(t, l.Node(2).Raise(t.Context(), meta.Format+1), fmt.Sprint("expected at most ", meta.Format))
 	require.NoError(t, l.Node(2).Raise(within(t, time.Minute), 2))
 	await(t, l, "the format", func(s *meta.State) bool { return s.Format == 2 })
 	put(t, l, id, "k", "w")
