@@ -37,6 +37,13 @@ func (h *Host) Propose(ctx context.Context, g GroupID, c Command) (Result, error
 	return h.propose(ctx, g, kind, c)
 }
 
+// Steady reports whether this node leads g, does not transfer the leadership, and has applied all standalone commands
+// that it was given. If it does so in Command.Placed, only a fault can keep that command from the log.
+func (h *Host) Steady(g GroupID) bool {
+	r, err := h.replica(g)
+	return err == nil && !r.transferring.Load() && r.standalone.Load() == 0 && r.leading.Load()
+}
+
 // propose queues a command for the next batch of entries, and waits for its result.
 func (h *Host) propose(ctx context.Context, g GroupID, kind byte, c Command) (Result, error) {
 	r, err := h.replica(g)
@@ -117,6 +124,9 @@ func (r *replica) enqueue(kind byte, c *Command) (*batch, int, error) {
 	}
 	pos := b.add(kind, c)
 	b.bytes += size
+	if b.standalone {
+		r.standalone.Add(1)
+	}
 	wake := !r.queued
 	r.queued = true
 	r.mu.Unlock()
@@ -163,5 +173,8 @@ func (r *replica) notLeaderError() error {
 // finishBatch releases the quota of a batch, and wakes the callers that wait for it. err is nil if it was applied.
 func (r *replica) finishBatch(b *batch, err error) {
 	r.releaseQuota(b.bytes)
+	if b.standalone {
+		r.standalone.Add(-1)
+	}
 	b.finish(err)
 }

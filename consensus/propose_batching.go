@@ -20,21 +20,34 @@ func (r *replica) proposeBatches() {
 	if r.delayBatch() {
 		return
 	}
-	for r.canPropose() {
-		b := r.dequeue()
-		if b == nil {
-			return
-		}
-		r.wake()
-		r.idleTicks = 0
-		data := b.seal()
-		if err := r.rn.Propose(data); err != nil {
-			r.finishBatch(b, rejected(r.group, fmt.Errorf("raft: %w", err)))
-			continue
-		}
-		r.proposed = append(r.proposed, b)
-		r.recycleBuffer(b) // Raft has copied it
-		r.handleReady()
+	for r.canPropose() && r.proposeNext() {
+	}
+}
+
+// proposeNext gives the oldest queued batch to Raft. It returns false if there is none.
+func (r *replica) proposeNext() bool {
+	b := r.dequeue()
+	if b == nil {
+		return false
+	}
+	r.wake()
+	r.idleTicks = 0
+	if err := r.rn.Propose(b.seal()); err != nil {
+		r.finishBatch(b, rejected(r.group, fmt.Errorf("raft: %w", err)))
+		return true
+	}
+	r.proposed = append(r.proposed, b)
+	r.recycleBuffer(b) // Raft has copied it
+	r.handleReady()
+	return true
+}
+
+// flushQueue gives the batches that are queued now to Raft, without waiting for the log.
+func (r *replica) flushQueue() {
+	r.mu.Lock()
+	n := len(r.queue)
+	r.mu.Unlock()
+	for ; n > 0 && r.proposeNext(); n-- {
 	}
 }
 

@@ -37,6 +37,8 @@ type replica struct {
 
 	pendingBytes atomic.Int64                 // commands queued or in flight
 	leading      atomic.Bool                  // accepts proposals
+	standalone   atomic.Int32                 // standalone commands queued or in flight
+	transferring atomic.Bool                  // a transfer of the leadership is in progress
 	quiesced     atomic.Bool                  // the group is quiesced
 	leader       atomic.Uint64                // ReplicaID of the leader, 0 if unknown
 	leaseSupport atomic.Pointer[leaseSupport] // what the lease rests on, nil if there is none

@@ -72,6 +72,12 @@ func (r *replica) beginTransfer(t *pendingTransfer) {
 		t.finish(rejected(r.group, errors.New("another transfer is in progress")))
 	default:
 		r.wake()
+		r.transferring.Store(true)
+		r.flushQueue() // Raft drops proposals during a transfer: see Host.Steady
+		if err := r.checkRunning(); err != nil {
+			t.finish(err)
+			return
+		}
 		r.transfer = t
 		r.rn.TransferLeader(uint64(t.to))
 	}
@@ -97,6 +103,7 @@ func (r *replica) checkTransfer() {
 		return
 	}
 	r.transfer = nil
+	r.transferring.Store(false)
 }
 
 // isLate reports whether the node of another replica has sent no heartbeat for the length of a lease.

@@ -113,6 +113,19 @@ func (t *Tx) RefreshSnapshot(ctx context.Context) error {
 	return nil
 }
 
+// AdvanceSnapshot moves the read timestamp to the present, so that the transaction sees the commits of those that held
+// its locks before. It is aborted if its read set has changed. It does nothing if the timestamp is fixed.
+func (t *Tx) AdvanceSnapshot(ctx context.Context) error {
+	if err := t.checkOpen("advance the snapshot"); err != nil || t.fixedTimestamp {
+		return err
+	}
+	now, err := t.c.now(ctx)
+	if err != nil || now <= t.at {
+		return err
+	}
+	return t.abortIfRefused(ctx, t.advanceReadTimestamp(ctx, now))
+}
+
 // ReadOnly reports whether the transaction refuses writes.
 func (t *Tx) ReadOnly() bool { return t.readOnly }
 

@@ -29,18 +29,21 @@ const (
 // A nodeEpoch identifies a node from one start to the next.
 type nodeEpoch struct{ node, epoch uint64 }
 
-// deadNodesIn returns the dead nodes that have intents or open provisional versions in a span. A node is dead if it has a
-// later epoch, was declared dead or was removed.
+// isDead reports whether the node has a later epoch, was declared dead or was removed.
+func (e nodeEpoch) isDead(s *meta.State) bool {
+	n, ok := s.Node(consensus.NodeID(e.node))
+	return s.Removed(consensus.NodeID(e.node)) || ok && (n.Epoch > e.epoch || n.Epoch == e.epoch && n.Condition == meta.Dead)
+}
+
+// deadNodesIn returns the dead nodes that have intents or open provisional versions in a span.
 func (p *Participant) deadNodesIn(store *mvcc.Store, span meta.Span) map[nodeEpoch]bool {
 	s, _ := p.node.Load().View()
 	isDead := map[nodeEpoch]bool{}
 	store.OpenTransactions(span.Start, span.End, func(txn id.Txn, _ hlc.Timestamp) bool {
 		epoch := nodeEpoch{txn.Node, txn.Epoch}
-		if _, known := isDead[epoch]; known {
-			return true
+		if _, known := isDead[epoch]; !known {
+			isDead[epoch] = epoch.isDead(s)
 		}
-		n, ok := s.Node(consensus.NodeID(epoch.node))
-		isDead[epoch] = s.Removed(consensus.NodeID(epoch.node)) || ok && (n.Epoch > epoch.epoch || n.Epoch == epoch.epoch && n.Condition == meta.Dead)
 		return true
 	})
 	for epoch, dead := range isDead {

@@ -496,5 +496,13 @@ func (p *Participant) LoseLocks(txn id.Key, key string) {
 	}
 }
 
+// Locks returns the number of locks in the node's lock tables.
+func (p *Participant) Locks() (count int) {
+	for _, s := range p.allLeaseholders() {
+		count += s.locks.Stats().Locks
+	}
+	return count
+}
+
 // RefusalOf converts an error of the lock table.
 var RefusalOf = refusalOf

@@ -3,6 +3,7 @@ package txn
 import (
 	"slices"
 
+	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
@@ -47,12 +48,13 @@ func (s *leaseholder) keysWithWaiters(w *writeRequest) (list []string) {
 	return list
 }
 
-// releaseEarly releases the locks of keys, and publishes their new versions to the next holders.
+// releaseEarly releases the locks of keys, and publishes their new versions to the next holders. It keeps them if a
+// split, a merge or a transfer may reject the command: the transaction needs them to commit at the next leaseholder.
 func (h *requestLocks) releaseEarly(w *writeRequest, at hlc.Timestamp, keys []string) {
-	if len(keys) == 0 {
+	s := h.s
+	if len(keys) == 0 || !s.r.Node().Host().Steady(consensus.GroupID(s.r.Shard())) || s.r.Header().Generation != s.generation {
 		return
 	}
-	s := h.s
 	s.mu.Lock()
 	for i := range w.writes {
 		if wr := &w.writes[i]; slices.Contains(keys, wr.Key) {

@@ -3,10 +3,13 @@ package txn_test
 import (
 	"context"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/cluster"
@@ -220,6 +223,72 @@ func TestPlannedChangesKeepLocks(t *testing.T) {
 	}
 }
 
+// Nor do they abort the writers of a hot row, each of which gets the lock before the last one's commit is durable.
+func TestPlannedChangesKeepHotRow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 1, participant: waits})
+		w.slow(2 * time.Millisecond)
+		ctx := contextWithin(t, 5*time.Minute)
+		var work sync.WaitGroup
+		var stop atomic.Bool
+		var commits atomic.Int64
+		for i := range 6 {
+			c := w.client(1+i%3, txn.ClientOptions{})
+			work.Go(func() {
+				for !stop.Load() && assert.NoError(t, incrementOnce(ctx, c, "50/hot")) {
+					commits.Add(1)
+				}
+			})
+		}
+		for i := range 6 {
+			w.awaitLeader(1+i%3, "50/hot")
+			time.Sleep(100 * time.Millisecond) // virtual; the writers queue up again
+		}
+		for i := range 6 {
+			_, err := w.Node(1).Split(ctx, []string{"40", "60"}[i%2])
+			require.NoError(t, err)
+			require.NoError(t, w.Node(1).Merge(ctx, w.ids[0]))
+		}
+		stop.Store(true)
+		work.Wait()
+		require.Len(t, w.read(1, "50/hot"), int(commits.Load()))
+	})
+}
+
+// incrementOnce makes the value at a key one byte longer, at ReadCommitted and without a retry.
+func incrementOnce(ctx context.Context, c *txn.Client, key string) error {
+	tx, err := c.Begin(ctx, txn.TxOptions{Set: true, Level: txn.ReadCommitted})
+	if err != nil {
+		return err
+	}
+	defer tx.Rollback(ctx)
+	value, _, err := tx.SpeculativeGetForUpdate(ctx, key)
+	if err == nil {
+		err = tx.Put(key, append(value, '+'))
+	}
+	if err != nil {
+		return err
+	}
+	return tx.Commit(ctx)
+}
+
+// Locks of ended transactions go away although no request waits for them. Those of an idle one remain.
+func TestOrphanedLocksAreReleased(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 1, participant: waits})
+		w.awaitLeader(1, "10")
+		idle := w.holder(2, readCommitted, "10/idle")
+		w.holder(3, readCommitted, "10/of a dead node")
+		require.NoError(t, txn.LockVia(t.Context(), w.Node(2), w.orphan(2, "10/lost unlock"), "10/lost unlock"))
+		w.crash(3)
+		require.NoError(t, w.start(t.Context(), 3))
+		require.Equal(t, 3, w.parts[0].Locks())
+		time.Sleep(30 * time.Second) // virtual; two searches
+		require.Equal(t, 1, w.parts[0].Locks())
+		require.NoError(t, idle.Commit(t.Context()))
+	})
+}
+
 // A node that stops in order hands its locks over first, more than fit in one reply, although no request needs them.
 func TestStoppingNodeHandsLocksOver(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1, participant: waits})
@@ -276,6 +345,43 @@ func TestLocksAreTakenInOrder(t *testing.T) {
 	require.NoError(t, <-done)
 	require.Len(t, w.lockedKeys(3, keys...), 5)
 	require.NoError(t, second.Commit(t.Context()))
+}
+
+// While a transaction waits, it keeps the later locks that it had before.
+func TestEarlierLocksOutlastAWait(t *testing.T) {
+	w := boot(t, worldOptions{nodes: 3, shards: 3, participant: waits})
+	first, second := w.holder(1, readCommitted, "10/a"), w.holder(2, txn.TxOptions{Level: txn.Serializable})
+	_, _, err := second.GetForUpdate(t.Context(), "90/z")
+	require.NoError(t, err)
+	done := make(chan error, 1)
+	go func() {
+		_, err := second.Lock(t.Context(), []string{"10/a", "90/z"}, txn.LockOptions{})
+		done <- err
+	}()
+	w.awaitWaiters(1)
+	require.Len(t, w.lockedKeys(3, "90/z"), 1)
+	first.Rollback(t.Context())
+	require.NoError(t, <-done)
+	require.NoError(t, second.Commit(t.Context()))
+}
+
+// A statement finds a key unused, although a nested one has locked a later version. It must not overwrite that version.
+func TestNestedLockHidesNoConflict(t *testing.T) {
+	w := boot(t, worldOptions{nodes: 3, shards: 1, participant: waits})
+	tx, ctx := w.holder(1, readCommitted), t.Context()
+	w.put(w.client(1, txn.ClientOptions{}), "10/k", "theirs")
+	require.NoError(t, tx.Nest(func() error {
+		require.NoError(t, tx.NextSnapshot(ctx))
+		_, err := tx.Lock(ctx, []string{"10/k"}, txn.LockOptions{})
+		return err
+	}))
+	_, there, err := tx.Get(ctx, "10/k")
+	require.NoError(t, err)
+	require.False(t, there)
+	require.NoError(t, tx.Put("10/k", []byte("mine")))
+	var aborted *txn.AbortedError
+	require.ErrorAs(t, tx.Commit(ctx), &aborted)
+	require.Equal(t, "theirs", w.read(1, "10/k"))
 }
 
 // A fixedLease expires at a timestamp.

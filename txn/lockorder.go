@@ -55,6 +55,12 @@ func (t *Tx) keepUntilBusy(ctx context.Context, keys []string, found []lockResul
 	for ; !byKey[keys[busy]].busy; busy++ {
 		visit(byKey[keys[busy]])
 	}
-	later := slices.DeleteFunc(slices.Clone(keys[busy+1:]), func(key string) bool { return byKey[key].busy || t.guards[key].mode != 0 })
+	for _, key := range t.granted { // it had these locks before
+		delete(byKey, key)
+	}
+	later := slices.DeleteFunc(slices.Clone(keys[busy+1:]), func(key string) bool {
+		f, isNew := byKey[key]
+		return !isNew || f.busy || t.guards[key].mode != 0
+	})
 	return busy, t.c.unlockKeys(ctx, t.id.Key, later)
 }

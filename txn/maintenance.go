@@ -3,9 +3,7 @@ package txn
 import (
 	"context"
 	"errors"
-	"maps"
 	"math/bits"
-	"slices"
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster"
@@ -13,7 +11,6 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
-	"github.com/phantomdb/phantomdb/txn/lock"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
@@ -34,9 +31,11 @@ const (
 // maintain runs garbage collection and recovery for this node's replicas, and aborts abandoned lock holders. It
 // repeats that every maintenanceInterval until the participant closes.
 func (p *Participant) maintain() {
+	var orphans orphanSearch
 	for p.ctx.Err() == nil {
 		p.forEachReplica(p.maintainReplica)
 		p.abortAbandonedBlockers()
+		orphans.run(p)
 		sleep(p.ctx, maintenanceInterval)
 	}
 }
@@ -200,41 +199,6 @@ func (s *leaseholder) recoverIfAbandoned(txn id.Txn, ago time.Duration) {
 			} else if err != nil || rec != nil {
 				s.p.recover(txn, s.recoveryHint(txn))
 			}
-		}
-	})
-}
-
-// abortAbandonedBlockers aborts the lock holders that block a waiter, if their coordinators do not answer or do not
-// know them as open. It skips prepared locks: the requests that wait for those push their holders.
-func (p *Participant) abortAbandonedBlockers() {
-	p.mu.Lock()
-	leaseholders := make([]*leaseholder, 0, len(p.leaseholders))
-	for _, s := range p.leaseholders {
-		leaseholders = append(leaseholders, s)
-	}
-	p.mu.Unlock()
-	type blockedWait struct {
-		s   *leaseholder
-		key string
-		by  id.Key
-	}
-	holders := map[id.Key][]blockedWait{}
-	for _, s := range leaseholders {
-		for _, w := range s.locks.Waits() {
-			for _, h := range s.locks.Holders(w.Key) {
-				if !h.Prepared && h.Owner != w.Owner {
-					holders[h.Owner] = append(holders[h.Owner], blockedWait{s, w.Key, w.Owner})
-				}
-			}
-		}
-	}
-	list := slices.Collect(maps.Keys(holders))
-	inParallel(len(list), func(i int) {
-		if st, err := p.askHolder(p.ctx, list[i]); err == nil && st.open() || p.ctx.Err() != nil {
-			return
-		}
-		for _, at := range holders[list[i]] {
-			at.s.locks.Abort(list[i], &lock.WoundedError{Owner: list[i], By: at.by, Key: at.key})
 		}
 	})
 }

@@ -88,10 +88,10 @@ func (t *Tx) Nest(fn func() error) error {
 	return fn()
 }
 
-// KeepSnapshot makes a transaction at ReadCommitted serializable from here on: its later reads must not have changed at its
-// commit.
+// KeepSnapshot makes a transaction at ReadCommitted or Snapshot serializable from here on: what it reads from its snapshot
+// must not have changed at its commit.
 func (t *Tx) KeepSnapshot() {
-	if t.level == ReadCommitted {
+	if t.level == ReadCommitted || t.level == Snapshot {
 		t.level = Serializable
 	}
 }
@@ -148,6 +148,8 @@ func (t *Tx) writeSince(w *mvcc.Write) hlc.Timestamp {
 	switch {
 	case w.Kind == mvcc.Add:
 		return unguarded
+	case guarded && g.since > t.at && !g.fresh && t.hasRead(w.Key):
+		return t.at // a nested statement has locked a later version than this one has read
 	case guarded:
 		return g.since
 	case t.level == ReadCommitted:

@@ -83,6 +83,18 @@ func (t *Table) Holders(key string) (all []Holder) {
 	return all
 }
 
+// PendingOwners returns the owners that have locks, but no prepared ones, in no particular order.
+func (t *Table) PendingOwners() (all []id.Key) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for who, o := range t.owners {
+		if len(o.holds) > 0 && o.prepared == 0 {
+			all = append(all, who)
+		}
+	}
+	return all
+}
+
 // A Waiter describes a waiting request.
 type Waiter struct {
 	Owner id.Key
