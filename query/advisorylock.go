@@ -25,8 +25,6 @@ const (
 	advisoryPoll = time.Second
 	// advisoryWake bounds how long a session that releases a lock waits until the node of the next holder knows.
 	advisoryWake = 250 * time.Millisecond
-	// advisoryRelease bounds a release. If it fails the node repeats it.
-	advisoryRelease = 5 * time.Second
 )
 
 // advisoryLocks is a node's state for the advisory locks of its sessions.
@@ -35,17 +33,12 @@ type advisoryLocks struct {
 	waiting       map[string][]chan struct{} // by key: signals for the sessions that wait
 	sessions      map[*Session]bool          // that request locks, and whether they have any
 	abandoned     []abandonedClaim           // that could not be removed yet
+	removing      chan struct{}              // has a token while abandoned claims are removed
 	leaseDuration time.Duration              // advisoryLease, or less in a test
 	leaseExpiry   time.Time                  // when the node's lease expires
 	term          *leaseTerm                 // nil before the first lease
 	renewing      chan struct{}              // has a token during a renewal
 	stop          context.CancelFunc         // ends keepAdvisoryLocks; nil if it does not run
-}
-
-// An abandonedClaim is a claim of a lock that its session has given up.
-type abandonedClaim struct {
-	key string
-	advisory.Claim
 }
 
 // registerAdvisorySession records that a session requests a lock, and starts keepAdvisoryLocks if it is not running.
@@ -54,7 +47,8 @@ func (e *Engine) registerAdvisorySession(s *Session) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.sessions == nil {
-		a.sessions, a.waiting, a.renewing = map[*Session]bool{}, map[string][]chan struct{}{}, make(chan struct{}, 1)
+		a.sessions, a.waiting = map[*Session]bool{}, map[string][]chan struct{}{}
+		a.renewing, a.removing = make(chan struct{}, 1), make(chan struct{}, 1)
 	}
 	a.sessions[s] = len(s.locked.held) > 0
 	if a.stop == nil {
@@ -139,27 +133,12 @@ func (e *Engine) keepAdvisoryLocks(ctx context.Context) {
 	}
 }
 
-// removeAbandonedClaims retries the releases that have failed.
-func (e *Engine) removeAbandonedClaims(ctx context.Context) {
-	a := &e.advisory
-	a.mu.Lock()
-	left := a.abandoned
-	a.abandoned = nil
-	a.mu.Unlock()
-	for _, c := range left {
-		e.removeClaim(ctx, c)
-	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.stopIfIdle()
-}
-
-// changeAdvisoryLock changes a lock in a transaction, and returns the result. It first removes the sessions of dead
+// changeAdvisoryLock changes a lock in a transaction. It first removes the sessions of dead
 // nodes, and afterwards wakes the new holders.
-func (e *Engine) changeAdvisoryLock(ctx context.Context, key string, change func(ctx context.Context, tx *txn.Tx, l *advisory.Lock) error) (l advisory.Lock, err error) {
-	var before advisory.Lock
+func (e *Engine) changeAdvisoryLock(ctx context.Context, key string, alwaysWrite bool, change func(ctx context.Context, tx *txn.Tx, l *advisory.Lock) error) error {
+	var l, before advisory.Lock
 	var at hlc.Timestamp
-	err = e.runOnLocks(ctx, nil, func(tx *txn.Tx) error {
+	err := e.runOnLocks(ctx, nil, func(tx *txn.Tx) error {
 		b, there, err := tx.GetForUpdate(ctx, key)
 		if err != nil {
 			return err
@@ -180,9 +159,9 @@ func (e *Engine) changeAdvisoryLock(ctx context.Context, key string, change func
 		switch {
 		case err != nil:
 			return err
-		case l.Free() && there:
+		case l.Free() && (there || alwaysWrite):
 			return tx.Delete(key)
-		case l.Free() || string(next) == string(b):
+		case l.Free() || string(next) == string(b) && !alwaysWrite:
 			return nil
 		}
 		return tx.Put(key, next)
@@ -190,7 +169,7 @@ func (e *Engine) changeAdvisoryLock(ctx context.Context, key string, change func
 	if err == nil {
 		e.wakeHolders(ctx, key, at, before.Holders, l.Holders)
 	}
-	return l, err
+	return err
 }
 
 // wakeHolders wakes the sessions, on any node, that are among the holders now and were not before.
@@ -239,6 +218,9 @@ func (s *Session) acquireAdvisory(ctx context.Context, all string, lock heldLock
 	}
 	e, key, c := s.e, lock.key, s.claim(lock)
 	e.registerAdvisorySession(s)
+	if err := e.finishRemoval(ctx, abandonedClaim{key, c}); err != nil {
+		return false, err
+	}
 	signal, end := e.advisory.subscribe(key)
 	defer end()
 	defer func() {
@@ -254,7 +236,7 @@ func (s *Session) acquireAdvisory(ctx context.Context, all string, lock heldLock
 			}
 			term = e.advisory.currentTerm()
 		}
-		_, err := e.changeAdvisoryLock(ctx, key, func(ctx context.Context, tx *txn.Tx, l *advisory.Lock) error {
+		err := e.changeAdvisoryLock(ctx, key, false, func(ctx context.Context, tx *txn.Tx, l *advisory.Lock) error {
 			if granted = l.Acquire(c, wait); granted || time.Since(began) < advisoryPoll {
 				return nil
 			}
@@ -297,24 +279,4 @@ func checkAdvisoryDeadlock(ctx context.Context, tx *txn.Tx, all, key string, l *
 		return sqlstate.New(sqlstate.DeadlockDetected, "deadlock detected").With("Sessions wait for each other's advisory locks.", "")
 	}
 	return nil
-}
-
-// removeClaim releases a lock, or ends the wait for it. If that fails, the node repeats it.
-func (e *Engine) removeClaim(ctx context.Context, c abandonedClaim) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), advisoryRelease)
-	defer cancel()
-	_, err := e.changeAdvisoryLock(ctx, c.key, func(_ context.Context, _ *txn.Tx, l *advisory.Lock) error {
-		l.Remove(c.Claim)
-		return nil
-	})
-	if err != nil && e.n.Err() == nil {
-		e.advisory.removeLater(c)
-	}
-}
-
-// removeLater queues a claim for removal by keepAdvisoryLocks.
-func (a *advisoryLocks) removeLater(c abandonedClaim) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.abandoned = append(a.abandoned, c)
 }

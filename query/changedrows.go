@@ -133,9 +133,9 @@ func (c *changedRows) lock(ctx context.Context, tx *txn.Tx, t *catalog.Table, en
 	return c.lockKeys(ctx, tx, entries)
 }
 
-// lockKeys locks the keys that keysOf appends for each row, in key order, up to maxLockedRows. Rows from the file are
-// sorted only rowsPerLock at a time. After txn.ErrStatementStale it locks the other keys too before it returns that
-// error, so that the retry holds all locks.
+// lockKeys locks the keys that keysOf appends for each row, up to maxLockedRows. It locks in the order of their values,
+// like an index scan of PostgreSQL. Rows from the file are sorted only rowsPerLock at a time. After txn.ErrStatementStale
+// it locks the other keys too before it returns that error, so that the retry holds all locks.
 func (c *changedRows) lockKeys(ctx context.Context, tx *txn.Tx, keysOf func(list []string, row []value.Value) []string) (stale error) {
 	n := 0
 	if c.more != nil {
@@ -146,7 +146,7 @@ func (c *changedRows) lockKeys(ctx context.Context, tx *txn.Tx, keysOf func(list
 		keys = keysOf(keys, r)
 	}
 	for rows := len(c.rows); ; {
-		slices.Sort(keys)
+		slices.SortFunc(keys, catalog.CompareValues)
 		for some := range slices.Chunk(slices.Compact(keys), rowsPerWrite) {
 			if err := lockAll(ctx, tx, some); errors.Is(err, txn.ErrStatementStale) {
 				stale = err

@@ -306,3 +306,14 @@ func (e *Engine) FreezeAdvisoryLease() (thaw func()) {
 	a.stop = stop
 	return func() { go e.keepAdvisoryLocks(ctx) }
 }
+
+// AbandonAdvisoryLocks releases the session's advisory locks as if each release had failed.
+func (s *Session) AbandonAdvisoryLocks() {
+	for lock := range s.locked.held {
+		delete(s.locked.held, lock)
+		s.e.advisory.removeLater(abandonedClaim{lock.key, s.claim(lock)})
+	}
+}
+
+// RemoveAbandonedClaims repeats the failed releases of advisory locks now.
+func (e *Engine) RemoveAbandonedClaims(ctx context.Context) { e.removeAbandonedClaims(ctx) }

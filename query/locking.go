@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -67,7 +68,7 @@ func (st *statement) queryAndLock(ctx context.Context, tx *txn.Tx, q *plannedQue
 			}
 		}
 		if !q.Locks[i].Ordered { // the order of the rows may differ between two runs
-			slices.Sort(st.lockedKeys[i])
+			slices.SortFunc(st.lockedKeys[i], catalog.CompareValues)
 		}
 		st.lockedKeys[i] = slices.Compact(st.lockedKeys[i])
 		if err := lockKeys(ctx, tx, &q.Locks[i], st.lockedKeys[i]); err != nil {

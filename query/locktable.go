@@ -37,10 +37,14 @@ func (st *statement) lockTable(ctx context.Context, s *pgquery.LockStmt) (*Resul
 				return err
 			}
 		}
-		if s.Mode >= shareLock {
-			st.tx.KeepSnapshot()
+		if s.Mode < shareLock {
+			return nil
 		}
-		return nil
+		if !st.tx.PerStatement() && !st.readsTables { // as in PostgreSQL, LOCK TABLE does not fix the snapshot
+			err = st.tx.AdvanceSnapshot(ctx)
+		}
+		st.tx.KeepSnapshot()
+		return err
 	})
 	return &Result{Command: "LOCK TABLE"}, err
 }

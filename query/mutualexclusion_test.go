@@ -165,6 +165,44 @@ func TestAdvisoryLockFencesCommits(t *testing.T) {
 	play(t, s, []step{{"select count(*) from t", []string{"0"}}, {"select from u", []string{"!42P01"}}})
 }
 
+// A session takes a lock again whose release has failed. The repeated release does not take it away.
+func TestAdvisoryLockAfterFailedRelease(t *testing.T) {
+	w := bootWaiting(t, 1, 1)
+	s, other := w.sessions(t)[0], w.sessions(t)[0]
+	play(t, s, []step{{"select pg_advisory_lock(1)", nil}})
+	s.AbandonAdvisoryLocks()
+	play(t, s, []step{{"select pg_advisory_lock(1)", nil}})
+	w.engines[0].RemoveAbandonedClaims(t.Context())
+	play(t, other, []step{{"select pg_try_advisory_lock(1)", []string{"f"}}})
+	s.AbandonAdvisoryLocks()
+	w.engines[0].RemoveAbandonedClaims(t.Context())
+	play(t, other, []step{{"select pg_try_advisory_lock(1)", []string{"t"}}})
+}
+
+// At each level, the next holder of a table lock sees the commit of the last one. A writer that does not lock the table
+// cannot commit together with it either.
+func TestTableLockExcludes(t *testing.T) {
+	w := bootWaiting(t, 3, 2)
+	all := w.sessions(t)
+	s, other := all[0], all[1]
+	play(t, s, []step{{"create table t (id int primary key)", nil}, {"create table u (id int)", nil}})
+	for _, level := range []string{"read committed", "repeatable read", "serializable"} {
+		begin := "begin isolation level " + level
+		for _, mode := range []string{"share", "share row exclusive", "access exclusive"} {
+			play(t, s, []step{{"delete from t", nil}, {begin, nil}, {"lock table t in " + mode + " mode", nil}, {"insert into t values (1)", nil}})
+			play(t, other, []step{{begin, nil}})
+			second := later(t, other, "lock table t")
+			awaitLockWait(t, all[2])
+			play(t, s, []step{{"commit", nil}})
+			require.Empty(t, <-second, "%s, %s", level, mode)
+			play(t, other, []step{{"select count(*) from t", []string{"1"}}, {"commit", nil}})
+		}
+		play(t, s, []step{{"delete from t", nil}, {begin, nil}, {"lock table t in share mode", nil}, {"select count(*) from t", []string{"0"}}})
+		play(t, other, []step{{"insert into t values (2)", nil}})
+		play(t, s, []step{{"insert into u values (1)", nil}, {"commit", []string{"!40001"}}})
+	}
+}
+
 // An upsert waits for the row's writer without a lock that the writer needs next.
 func TestUpsertWaitsForTheRow(t *testing.T) {
 	w := bootWaiting(t, 3, 4)
@@ -183,7 +221,25 @@ func TestUpsertWaitsForTheRow(t *testing.T) {
 	}
 }
 
-// Transactions that touch rows in the order of their names never deadlock, whatever they do, and however rows are
+// UPDATE, DELETE and FOR UPDATE lock rows by primary key, whichever shards have them. So they do not deadlock with an
+// upsert of ascending keys.
+func TestRowsAreLockedByPrimaryKey(t *testing.T) {
+	w := bootWaiting(t, 3, 4)
+	all := w.sessions(t)
+	s, other := all[0], all[1]
+	play(t, s, []step{{"create table t (id int primary key, n int)", nil}, {"insert into t select i, 0 from generate_series(1, 20) i", nil}})
+	for _, sql := range []string{"update t set n = n + 1", "select from t for update", "delete from t"} {
+		play(t, s, []step{{beginReadCommitted, nil}, {"update t set n = 1 where id = 1", nil}})
+		play(t, other, []step{{beginReadCommitted, nil}})
+		second := later(t, other, sql)
+		awaitLockWait(t, all[2])
+		play(t, s, []step{{"select count(*) from (select from t for update skip locked) free", []string{"20"}}, {"commit", nil}})
+		require.NotContains(t, <-second, "!40P01", sql)
+		play(t, other, []step{{"commit", nil}})
+	}
+}
+
+// Upserts and changes of single rows never deadlock if they come in the order of their names, however rows are
 // distributed. Nor do they fail otherwise.
 func TestOrderedWritersDoNotDeadlock(t *testing.T) {
 	seed := harness.Seed()

@@ -185,8 +185,11 @@ func (e *Engine) sweepTemporary(ctx context.Context) error {
 // hasSession reports whether a session still holds the lock of its temporary tables. It first removes the sessions of dead
 // nodes from that lock.
 func (e *Engine) hasSession(ctx context.Context, token int64) (alive bool, err error) {
-	l, err := e.changeAdvisoryLock(ctx, temporaryLock(token).key, func(context.Context, *txn.Tx, *advisory.Lock) error { return nil })
-	return len(l.Holders) > 0, err
+	err = e.changeAdvisoryLock(ctx, temporaryLock(token).key, false, func(_ context.Context, _ *txn.Tx, l *advisory.Lock) error {
+		alive = len(l.Holders) > 0
+		return nil
+	})
+	return alive, err
 }
 
 // hasOnCommitTables reports whether the session has a temporary table with ON COMMIT DROP or DELETE ROWS.

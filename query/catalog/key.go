@@ -24,6 +24,17 @@ func (t *Table) appendIndexPrefix(b []byte, bucket int, index uint16) []byte {
 	return binary.BigEndian.AppendUint16(b, index)
 }
 
+// bucketEnd is the length of a key up to and including its bucket.
+const bucketEnd = len(Prefix) + 4 + 2
+
+// CompareValues orders keys of rows and index entries by table, index and values, whichever buckets they are in.
+func CompareValues(a, b string) int {
+	if c := strings.Compare(a[bucketEnd:], b[bucketEnd:]); c != 0 {
+		return c
+	}
+	return strings.Compare(a, b)
+}
+
 // Bucket returns the bucket of a row.
 func (t *Table) Bucket(values []value.Value) int {
 	if t.Group.Buckets <= 1 {

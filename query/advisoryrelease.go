@@ -1,0 +1,84 @@
+package query
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/phantomdb/phantomdb/query/internal/advisory"
+	"github.com/phantomdb/phantomdb/txn"
+)
+
+// advisoryRelease bounds the release of an advisory lock. If it fails the node repeats it.
+const advisoryRelease = 5 * time.Second
+
+// An abandonedClaim is a claim of a lock that its session has given up.
+type abandonedClaim struct {
+	key string
+	advisory.Claim
+}
+
+// removeClaim releases a lock, or ends the wait for it. If that fails, the node repeats it.
+func (e *Engine) removeClaim(ctx context.Context, c abandonedClaim) {
+	if err := e.tryRemoveClaim(context.WithoutCancel(ctx), c); err != nil && e.n.Err() == nil {
+		e.advisory.removeLater(c)
+	}
+}
+
+// tryRemoveClaim removes a claim from its lock. It writes the row even if the claim is not there, so that an earlier
+// change with an unknown outcome cannot commit afterwards.
+func (e *Engine) tryRemoveClaim(ctx context.Context, c abandonedClaim) error {
+	ctx, cancel := context.WithTimeout(ctx, advisoryRelease)
+	defer cancel()
+	return e.changeAdvisoryLock(ctx, c.key, true, func(_ context.Context, _ *txn.Tx, l *advisory.Lock) error {
+		l.Remove(c.Claim)
+		return nil
+	})
+}
+
+// removeLater queues a claim for removal by keepAdvisoryLocks.
+func (a *advisoryLocks) removeLater(c abandonedClaim) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.abandoned = append(a.abandoned, c)
+}
+
+// abandonedClaims returns the claims whose removal has not succeeded yet.
+func (a *advisoryLocks) abandonedClaims() []abandonedClaim {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return slices.Clone(a.abandoned)
+}
+
+// removeAbandonedClaims retries the releases that have failed.
+func (e *Engine) removeAbandonedClaims(ctx context.Context) {
+	for _, c := range e.advisory.abandonedClaims() {
+		_ = e.finishRemoval(ctx, c) // otherwise in the next round
+	}
+}
+
+// finishRemoval removes a claim now if it is abandoned. A session calls it before it makes the same claim again, which a
+// late removal would take away.
+func (e *Engine) finishRemoval(ctx context.Context, c abandonedClaim) error {
+	a := &e.advisory
+	if !slices.Contains(a.abandonedClaims(), c) {
+		return nil
+	}
+	select {
+	case a.removing <- struct{}{}:
+		defer func() { <-a.removing }()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	if !slices.Contains(a.abandonedClaims(), c) {
+		return nil
+	}
+	if err := e.tryRemoveClaim(ctx, c); err != nil {
+		return err
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.abandoned = slices.DeleteFunc(a.abandoned, func(o abandonedClaim) bool { return o == c })
+	a.stopIfIdle()
+	return nil
+}
