@@ -103,7 +103,7 @@ func (t *Tx) Commit(ctx context.Context) error {
 		return nil
 	}
 	t.id = t.ID() // other transactions may ask for its outcome from now on
-	t.c.p.registry.begin(t.id.Key)
+	t.register()
 	ts, err := t.commit(ctx, writes)
 	t.close(ctx)
 	var refusal *Refusal

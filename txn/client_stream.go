@@ -90,7 +90,7 @@ func (t *Tx) stream(ctx context.Context) error {
 	if len(blocks) == 0 {
 		return nil
 	}
-	t.c.p.registry.begin(t.id.Key)
+	t.register()
 	t.c.p.registry.allowPush(t.id.Key) // it will commit in two phases
 	t.streamed = append(t.streamed, blocks...)
 	if err := t.prewriteAll(ctx, blocks, t.aboveStreamed(at)); err != nil {

@@ -286,7 +286,7 @@ func (t *Tx) fetch(ctx context.Context, key string, mode lock.Mode, early bool) 
 // open, for status requests.
 func (t *Tx) noteLocks(keys ...string) {
 	if len(t.locked) == 0 {
-		t.c.p.registry.begin(t.id.Key)
+		t.register()
 	}
 	t.locked = append(t.locked, keys...)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/lock"
 )
 
 // coordinatorRegistry has the status of the transactions that clients of this node are committing, for
@@ -29,6 +30,8 @@ type txnStatus struct {
 	// ts is the commit timestamp. With txnPushable the transaction will commit above it, and with
 	// txnDeciding at it, if it commits.
 	ts hlc.Timestamp
+	// keepsLocks says that an older waiter is no reason to abort the transaction: see Tx.register.
+	keepsLocks bool
 }
 
 // open reports whether the coordinator knows the transaction, and it is neither committed nor aborted.
@@ -106,13 +109,23 @@ func (c *coordinatorRegistry) set(txn id.Key, s txnStatus) {
 	c.status[txn] = &s
 }
 
-// begin records a transaction as open unless it is known already.
-func (c *coordinatorRegistry) begin(txn id.Key) {
+// begin records a transaction as open unless it is known already, and sets txnStatus.keepsLocks.
+func (c *coordinatorRegistry) begin(txn id.Key, keepsLocks bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.status[txn] == nil {
-		c.status[txn] = &txnStatus{state: txnOpen}
+	s := c.status[txn]
+	if s == nil {
+		s = &txnStatus{state: txnOpen}
+		c.status[txn] = s
 	}
+	s.keepsLocks = keepsLocks
+}
+
+// register records the transaction as open, for status requests. Waiters abort a younger transaction with intents after
+// some milliseconds, which ends deadlocks between intents and the validation of reads. At ReadCommitted few reads are
+// validated, and clients expect no such aborts. There deadlock detection and the usual grace are enough.
+func (t *Tx) register() {
+	t.c.p.registry.begin(t.id.Key, t.PerStatement() && t.c.p.o.Policy == lock.Detect)
 }
 
 // drop forgets the status of a transaction. Status requests then get txnUnknown.
@@ -173,7 +186,11 @@ func (p *Participant) serveStatus(_ context.Context, _ consensus.NodeID, req []b
 	if oldFormat && s.open() {
 		s = txnStatus{state: txnOpen} // nodes of 0.1.0 know no other state
 	}
-	return binary.BigEndian.AppendUint64([]byte{s.state}, uint64(s.ts)), nil
+	b := binary.BigEndian.AppendUint64([]byte{s.state}, uint64(s.ts))
+	if s.keepsLocks && p.canFence() {
+		b = append(b, 1)
+	}
+	return b, nil
 }
 
 // askStatus asks a transaction's coordinator for its status. above is the timestamp of a read that
@@ -196,6 +213,7 @@ func (p *Participant) askStatus(ctx context.Context, txn id.Key, above hlc.Times
 	p.roundTrips.record(txn.Node, time.Since(began))
 	r := newReader(b)
 	s := txnStatus{state: r.Byte(), ts: r.ts()}
+	s.keepsLocks = len(r.Rest) > 0 && r.Bool()
 	return s, r.finish(serviceStatus)
 }
 

@@ -308,7 +308,7 @@ func (s *leaseholder) olderWaits(p *push) bool {
 // waited is how long others have waited for it, older whether one of them is older, and age its age
 // when they began to wait.
 func shouldRecover(older bool, st txnStatus, waited, age time.Duration) bool {
-	switch {
+	switch older = older && !st.keepsLocks; {
 	case st.state == txnUnknown:
 		return true // it has ended without resolving its intents
 	case st.state == txnDeciding:

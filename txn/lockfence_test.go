@@ -2,6 +2,7 @@ package txn_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -382,6 +383,37 @@ func TestNestedLockHidesNoConflict(t *testing.T) {
 	var aborted *txn.AbortedError
 	require.ErrorAs(t, tx.Commit(ctx), &aborted)
 	require.Equal(t, "theirs", w.read(1, "10/k"))
+}
+
+// A commit at ReadCommitted may take longer than an older transaction would wait at other levels.
+func TestOlderWaiterLetsReadCommittedFinish(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 3, participant: waits})
+		for i, streams := range []bool{false, true} {
+			first, second := fmt.Sprint("10/", i), fmt.Sprint("90/", i)
+			locker, delay := w.holder(2, readCommitted), w.holder(3, readCommitted)
+			time.Sleep(time.Millisecond) // virtual; the holder is the youngest
+			holder := w.holder(1, readCommitted, first)
+			_, err := delay.Lock(t.Context(), []string{second}, txn.LockOptions{})
+			require.NoError(t, errors.Join(err, holder.Put(first, []byte("v"))))
+			if streams {
+				require.NoError(t, holder.StreamNow(t.Context()))
+			}
+			require.NoError(t, holder.Put(second, []byte("v")))
+			var work sync.WaitGroup
+			work.Go(func() { assert.NoError(t, holder.Commit(t.Context())) })
+			w.awaitWaiters(1)
+			work.Go(func() {
+				value, _, err := locker.GetForUpdate(t.Context(), first)
+				assert.NoError(t, err)
+				assert.Equal(t, "v", string(value))
+			})
+			time.Sleep(300 * time.Millisecond) // virtual
+			delay.Rollback(t.Context())
+			work.Wait()
+			locker.Rollback(t.Context())
+		}
+	})
 }
 
 // A fixedLease expires at a timestamp.
