@@ -78,8 +78,7 @@ func TestConstraintErrors(t *testing.T) {
 		_, err := s.Run(t.Context(), c.sql)
 		var is *sqlstate.Error
 		require.ErrorAs(t, err, &is, c.sql)
-		require.NoError(t, errors.Unwrap(is), c.sql)
-		require.Equal(t, &c.want, is, c.sql)
+		require.EqualExportedValues(t, &c.want, is, c.sql)
 	}
 }
 

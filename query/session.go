@@ -103,9 +103,7 @@ type Session struct {
 	began time.Time
 	// received is when the current statement began, for statement_timestamp. It is zero between statements.
 	received time.Time
-	// failed says that a statement of the block has failed: the block can only be rolled back.
-	failed bool
-	saved  []savepoint
+	saved    []savepoint
 	// asked are the options of BEGIN, from which isolation and readOnly follow. used says that the
 	// block has run a statement.
 	asked      []*pgquery.Node
@@ -113,6 +111,7 @@ type Session struct {
 	readOnly   bool
 	restricted bool // SET TRANSACTION has made the rest of a block read-only, which may have written
 	used       bool
+	failed     bool // a statement has failed: the block can only be rolled back
 	// together says that statements share a transaction (see BeginImplicitBlock), and implicit that tx is that
 	// one.
 	together   bool
@@ -121,7 +120,6 @@ type Session struct {
 	lockedKeys [][]string     // keys that the first statement of a block has locked, for its next try
 	changed    *changedRows   // rows that the last try of a statement matched
 	of         *catalog.Table // the table of changed, at that time
-	copies     bool           // whether the client can send the rows of a COPY
 
 	// scan has the constants of the current statement, and text is the buffer for its key in the plan
 	// cache.
@@ -137,8 +135,9 @@ type Session struct {
 		at     hlc.Timestamp // read timestamp
 	}
 
-	// setsConfig says that the current statement has called set_config.
-	setsConfig bool
+	setsConfig bool // the current statement has called set_config
+	copies     bool // the client can send the rows of a COPY
+	nested     bool // the running statement is inside another one: see suspendStatement
 
 	// resets are the sequences whose numbers all nodes must give up after the commit: see revokeNumbers.
 	resets []string
@@ -195,7 +194,6 @@ type Session struct {
 	ownRoles         *catalog.Roles
 
 	watched  *staleReads          // the running function reports its reads to this; may be nil
-	nested   bool                 // the running statement is inside another one: see suspendStatement
 	calls    int                  // how deep created functions and triggers have called each other
 	prepared map[string]*Prepared // by name
 	open     map[string]*cursor   // cursors, by name
