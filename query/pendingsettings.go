@@ -5,33 +5,27 @@ package query
 // majority, and a later BEGIN must still be able to choose the isolation level. So changes before the transaction are
 // pending until one adopts them, or until the statement or the implicit block ends.
 
-// pendingSettings is the undo state for settings that were changed outside of a transaction.
-type pendingSettings struct {
-	changed bool
-	before  settings
-}
-
 // beforeSettingChange must precede each change of a setting.
 func (s *Session) beforeSettingChange() {
-	if s.tx == nil && !s.pending.changed {
-		s.pending = pendingSettings{true, s.kept}
+	if s.tx == nil && s.beforePending == nil {
+		s.beforePending = new(s.kept)
 	}
 }
 
 // adoptPendingSettings makes the pending changes part of the transaction that has just begun.
 func (s *Session) adoptPendingSettings() {
-	if s.pending.changed {
-		s.before, s.pending = s.pending.before, pendingSettings{}
+	if s.beforePending != nil {
+		s.before, s.beforePending = *s.beforePending, nil
 	}
 }
 
 // endPendingSettings commits or rolls back the pending changes. Those of SET LOCAL end either way.
 func (s *Session) endPendingSettings(commit bool) {
-	if !s.pending.changed || s.tx != nil { // a statement's own block has no say about them
+	if s.beforePending == nil || s.tx != nil { // a statement's own block has no say about them
 		return
 	}
 	if !commit {
-		s.kept = s.pending.before
+		s.kept = *s.beforePending
 	}
-	s.now, s.pending = s.kept, pendingSettings{}
+	s.now, s.beforePending = s.kept, nil
 }

@@ -171,7 +171,7 @@ type Session struct {
 	// now are the current settings. kept are those after COMMIT, and before those after ROLLBACK.
 	// initial are those at the start of the session.
 	now, kept, before, initial settings
-	pending                    pendingSettings
+	beforePending              *settings // undoes the changes outside of a transaction; nil if there are none
 
 	// unread are the rows of the last result that are not in memory; may be nil.
 	unread *exec.RowSpool
