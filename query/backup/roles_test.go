@@ -43,3 +43,33 @@ func TestRestoreRoles(t *testing.T) {
 	require.Equal(t, sqlstate.FeatureNotSupported, sqlstate.Of(err))
 	require.ErrorContains(t, err, "CREATE ROLE is not supported before the cluster's upgrade is finished")
 }
+
+// An object that acts as its owner must not go to a superuser because the cluster lacks that owner.
+func TestRestoreNeedsOwnersOfCode(t *testing.T) {
+	from, to := boot(t, 1, 1)[0], boot(t, 1, 1)[0]
+	ask(t, from, "create role boss superuser", "create role clerk", "create role viewer", "create role refresher", "create role definer", "create role firer", "create role setter",
+		"create table t (id int primary key)", "alter table t owner to clerk",
+		"create function fire() returns trigger language plpgsql as 'begin return old; end'", "alter function fire owner to clerk",
+		"create view invoked with (security_invoker) as select * from t", "alter view invoked owner to clerk",
+		"create view all_rows as select * from t", "alter view all_rows owner to boss",
+		"create view v as select * from t", "alter view v owner to viewer",
+		"create materialized view m as select * from t", "alter materialized view m owner to refresher",
+		"create function f() returns text language sql security definer as 'select current_user::text'", "alter function f owner to definer",
+		"create table fires (id int references t on delete cascade)", "alter table fires owner to firer",
+		"create trigger g before delete on fires for each row execute function fire()",
+		"create table sets (id int references t on update set default)", "alter table sets owner to setter")
+	dir := t.TempDir()
+	_, err := backup.Create(t.Context(), from, dir, backup.CreateOptions{})
+	require.NoError(t, err)
+	restore := func(o backup.RestoreOptions) error {
+		_, err := backup.Restore(t.Context(), to, open(t, dir), o)
+		return err
+	}
+	database := backup.RestoreOptions{Database: "phantom", As: "copy"}
+	require.ErrorContains(t, restore(database), "do not exist: viewer (owner of view v), refresher (owner of materialized view m), "+
+		"definer (owner of function f), firer (owner of table fires), setter (owner of table sets)")
+	require.ErrorContains(t, restore(backup.RestoreOptions{Table: "m"}), "do not exist: refresher")
+	require.NoError(t, restore(backup.RestoreOptions{Table: "fires"}), "it loses its trigger")
+	ask(t, to, "create role viewer", "create role refresher", "create role definer", "create role firer", "create role setter")
+	require.NoError(t, restore(database))
+}

@@ -5,9 +5,11 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -98,4 +100,77 @@ func defaultWithRolesOf(record []byte, from, to *Roles) ([]byte, error) {
 	}
 	d.Role, d.Grants = a.Owner, a.Grants
 	return json.Marshal(&d)
+}
+
+// A missing owner is replaced by FirstRole, a superuser. That is harmless for data. But an object that acts as its owner would let
+// the author of its SQL act as a superuser, so its restore is refused.
+
+// requireOwnersOfDatabase is requireOwners for all objects of a database in the backup.
+func (b Backup) requireOwnersOfDatabase(ctx context.Context, tx *txn.Tx, name string) error {
+	db, err := b.database(name)
+	if err != nil {
+		return err
+	}
+	tables, err := b.tables(db.Root())
+	if err != nil {
+		return err
+	}
+	objects := map[uint32]string{}
+	for _, t := range tables {
+		if t.actsAsOwner() {
+			objects[t.Access.OwnerID()] = t.Kind() + " " + t.Name
+		}
+	}
+	for _, row := range b.rowsWithPrefix(db.Root().prefix + functionObjects) {
+		f, err := parseFunction(&row)
+		if err != nil {
+			return err
+		}
+		if f.SecurityDefiner {
+			objects[f.Access.OwnerID()] = f.Kind() + " " + f.Name
+		}
+	}
+	return b.requireOwners(ctx, tx, objects)
+}
+
+// requireOwnerOfTable is requireOwners for a table that is restored by itself, and still has the Access of the backup.
+func (b Backup) requireOwnerOfTable(ctx context.Context, tx *txn.Tx, t *Table) error {
+	if !t.actsAsOwner() {
+		return nil
+	}
+	return b.requireOwners(ctx, tx, map[uint32]string{t.Access.OwnerID(): t.Kind() + " " + t.Name})
+}
+
+// actsAsOwner reports whether a view reads as its owner, or the actions of a table's foreign keys run triggers or defaults.
+func (t *Table) actsAsOwner() bool {
+	if t.View != nil {
+		return !t.View.Invoker
+	}
+	return slices.ContainsFunc(t.ForeignKeys, func(k ForeignKey) bool {
+		return k.OnDelete == SetDefault || k.OnUpdate == SetDefault || len(t.Triggers) > 0 && max(k.OnDelete, k.OnUpdate) >= Cascade
+	})
+}
+
+// requireOwners returns an error that names the owners which this cluster lacks, except superusers. objects describes one object
+// of each owner, by the owner's OID in the backup.
+func (b Backup) requireOwners(ctx context.Context, tx *txn.Tx, objects map[uint32]string) error {
+	from, err := b.roles()
+	if err != nil {
+		return err
+	}
+	to, err := LoadRoles(ctx, tx, nil)
+	if err != nil {
+		return err
+	}
+	var missing []string
+	for _, oid := range slices.Sorted(maps.Keys(objects)) {
+		if role := from.Get(oid); role != nil && !role.Superuser && to.Find(role.Name) == nil {
+			missing = append(missing, role.Name+" (owner of "+objects[oid]+")")
+		}
+	}
+	if missing == nil {
+		return nil
+	}
+	return sqlstate.New(sqlstate.UndefinedObject, "roles of the backup do not exist: %s", strings.Join(missing, ", ")).
+		With("These objects act with the privileges of their owners.", "Create the roles, and restore again.")
 }

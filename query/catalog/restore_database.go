@@ -54,6 +54,9 @@ func (b Backup) ReserveDatabase(ctx context.Context, tx *txn.Tx, name, as string
 		return nil, nil, sqlstate.New(sqlstate.DuplicateDatabase, "database %q already exists", as)
 	}
 	db, err := b.database(name)
+	if err == nil {
+		err = b.requireOwnersOfDatabase(ctx, tx, name)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -98,6 +101,9 @@ func (b Backup) PublishDatabase(ctx context.Context, tx *txn.Tx, name, as string
 	}
 	if d.Databases[as] != nil {
 		return sqlstate.New(sqlstate.DuplicateDatabase, "database %q already exists", as)
+	}
+	if err := b.requireOwnersOfDatabase(ctx, tx, name); err != nil { // one may have been dropped since ReserveDatabase
+		return err
 	}
 	if b, err = b.withRolesOf(ctx, tx); err != nil {
 		return err

@@ -50,6 +50,9 @@ func (b Backup) ReserveTable(ctx context.Context, tx *txn.Tx, s *Schema, databas
 		return nil, nil, err
 	}
 	s.renameRestored(t, as)
+	if err := b.requireOwnerOfTable(ctx, tx, t); err != nil {
+		return nil, nil, err
+	}
 	return t, appendRelocations(nil, old, t), next.saveVersion(tx)
 }
 
@@ -100,6 +103,9 @@ func (s *Schema) renameRestored(t *Table, qualified string) {
 func (b Backup) PublishTable(ctx context.Context, tx *txn.Tx, s *Schema, database, name string, t *Table) error {
 	if s.IsNameTaken(t.QualifiedName()) {
 		return sqlstate.New(sqlstate.DuplicateTable, "relation %q already exists", t.Name)
+	}
+	if err := b.requireOwnerOfTable(ctx, tx, t); err != nil { // it may have been dropped since ReserveTable
+		return err
 	}
 	b, err := b.withRolesOf(ctx, tx)
 	if err != nil {
