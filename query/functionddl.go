@@ -50,15 +50,14 @@ func (st *statement) createFunctionIn(ctx context.Context, tx *txn.Tx, schema *c
 			f.Access = catalog.OwnedBy(f.Access.OwnerID()) // as on the nodes of the old version
 		}
 	}
-	if schema, err = st.putFunction(tx, schema, f); err != nil {
+	next, err := st.putFunction(tx, schema, f)
+	if err == nil && (old == nil || !slices.EqualFunc(old.Args, f.Args, func(a, b catalog.Argument) bool { return a.Name == b.Name && a.Default == b.Default })) {
+		err = st.refuseRedirectedCalls(schema, next, f)
+	}
+	if err != nil {
 		return err
 	}
-	if a := st.cachedAuthority; old == nil && a != nil && !a.super {
-		if err := a.refuseCapturedCalls(schema, schema.Functions[f.Key()]); err != nil {
-			return err
-		}
-	}
-	return st.checkBody(ctx, schema, f)
+	return st.checkBody(ctx, next, f)
 }
 
 // forbiddenChange describes a difference between a function and its replacement that would break its callers, "" if there is none.

@@ -9,6 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/plan"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -82,20 +83,19 @@ func (st *statement) permitValidation(ctx context.Context, schema *catalog.Schem
 	return st.requirePrivileges(ctx, schema, plan.CallsOfChecks(schema, a.Table, checks))
 }
 
-// refuseCapturedCalls returns an error if the stored SQL of another role would call f, a new function of schema, instead of the overload
-// that it has called so far. Stored SQL is bound by names at each use, so f would run as whichever role uses it.
-func (a *authority) refuseCapturedCalls(schema *catalog.Schema, f *catalog.Function) error {
-	if len(schema.FunctionsNamed(f.SchemaName(), f.Name)) == 1 {
+// refuseRedirectedCalls returns an error if f, which is new or replaced in after, changes which overload stored SQL calls. For
+// the SQL of another role, f would run as whichever role uses that. For an index, the entries would no longer match the rows.
+func (st *statement) refuseRedirectedCalls(before, after *catalog.Schema, f *catalog.Function) error {
+	if len(after.FunctionsNamed(f.SchemaName(), f.Name)) == 1 {
 		return nil
 	}
-	for _, t := range sortedTables(schema) {
-		if !a.owns(t.Access.OwnerID()) && plan.TableCalls(schema, t, f) {
-			return denied("permission denied to overload function %s: it would change what %s calls", f.Name, describeRelation(schema, t))
+	for _, c := range plan.RedirectedCallers(before, after, f) {
+		if a := st.cachedAuthority; a != nil && !a.owns(c.Owner) {
+			return denied("permission denied to overload function %s: it would change what %s %s calls", f.Name, c.Kind, c.Name)
 		}
-	}
-	for _, o := range plan.DefaultsCalling(schema, f) {
-		if !a.owns(o.Access.OwnerID()) {
-			return denied("permission denied to overload function %s: it would change what %s calls", f.Name, describeFunction(o))
+		if c.Stores {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "an overload that changes what a constraint, an index or a generated column calls is not supported").
+				With(c.Kind+" "+c.Name+" calls another function "+f.Name, "Cast the arguments of that call to the types of its parameters.")
 		}
 	}
 	return nil

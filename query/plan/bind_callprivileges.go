@@ -114,29 +114,6 @@ func CallsOfCopy(schema *catalog.Schema, t *catalog.Table, into []int) ([]Requir
 	return b.needs, err
 }
 
-// TableCalls reports whether the query of a view, or a default, constraint, index, generated column or trigger condition of a table,
-// calls f if it is bound in schema.
-func TableCalls(schema *catalog.Schema, t *catalog.Table, f *catalog.Function) bool {
-	schema = schema.WithoutSearchPath()
-	b := &binder{schema: schema}
-	if t.View != nil {
-		b, _, _ = bindStoredQuery(schema, t)
-	}
-	for i := range t.Columns {
-		_, _ = b.defaultOrNull(&t.Columns[i])
-		if n, err := parseExpr(t.Columns[i].Generated); err == nil {
-			_, _ = b.expr(b.rowScope(t), n)
-		}
-	}
-	for i := range t.Triggers {
-		if n, err := parseExpr(t.Triggers[i].Condition); err == nil {
-			_, _ = b.triggerCondition(t, &t.Triggers[i], n)
-		}
-	}
-	needs := slices.Concat(b.needs, CallsOfChecks(schema, t, t.Checks), CallsOfIndexes(schema, t, t.Indexes...))
-	return slices.ContainsFunc(needs, func(n RequiredPrivilege) bool { return n.Function != nil && n.Function.Key() == f.Key() })
-}
-
 // WithoutUnusedCalls removes from needs the functions of views that the optimized query r does not call, such as those in columns
 // that it does not select.
 func WithoutUnusedCalls(needs []RequiredPrivilege, r Rel) []RequiredPrivilege {
