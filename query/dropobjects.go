@@ -133,7 +133,7 @@ func (st *statement) droppedName(schema *catalog.Schema, items []*pgquery.Node, 
 		return "", errOtherDatabase(part(3), space, name)
 	case system.Lookup(schema, space, name) != nil:
 		return "", sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied: %q is a system catalog", name)
-	case space == "" || system.Exists(schema, space):
+	case space == "" || system.Exists(schema, space) || space == catalog.OwnTemporary && schema.TemporaryNamespace() != "":
 		return schema.Lookup(space, name), nil
 	case missingOK:
 		st.noticeSkipped("schema %q does not exist", space)

@@ -150,11 +150,34 @@ func TestOverloadCannotCaptureStoredCalls(t *testing.T) {
 		{"create index x on t (f(a))", "drop index x"},
 		{"create trigger g before insert on t for each row when (f(new.a) = 1) execute function fire()", "drop trigger g on t"},
 		{"create function g(n int default f(1)) returns int language sql as 'select n'", "drop function g"},
+		{"create domain d as int default f(1)", "drop domain d"},
+		{"create domain d as int check (f(value) = 1)", "drop domain d"},
 	} {
 		play(t, s, []step{{caller[0], nil}})
-		play(t, app, []step{{overload, []string{"!42501"}}})
+		play(t, app, []step{
+			{overload, []string{"!42501"}},
+			{"create function f(numeric, b int default 0) returns int language sql immutable as 'select 2'", []string{"!42501"}}, // ambiguous
+		})
 		play(t, s, []step{{caller[1], nil}})
 	}
+	play(t, s, []step{{"create view v as select f(1)", nil}})
+	play(t, app, []step{
+		{"create function f(int, b int) returns int language sql as 'select 2'", nil},
+		{"create or replace function f(int, b int default 0) returns int language sql as 'select 2'", []string{"!42501"}},
+	})
+	play(t, s, []step{{"drop view v", nil}, {"drop function f(int, int)", nil}})
+	play(t, s, []step{{"create index x on t (f(a))", nil}, {overload, []string{"!0A000"}}, {"drop index x", nil}, {"create index x on t (f(a::numeric))", nil}})
 	play(t, s, []step{{"create view v as select f(1.5)", nil}})
 	play(t, app, []step{{overload, nil}})
+}
+
+// A temporary table that hides another one can be dropped by its schema, and no materialized view can depend on it.
+func TestTemporaryTableHidesAnother(t *testing.T) {
+	play(t, logIn(t, boot(t, 1, 1).engines[0], "admin"), []step{
+		{"create table t as select 1 as n", nil},
+		{"create temporary table t (n int)", nil},
+		{"create materialized view m as select * from t", []string{"!0A000"}},
+		{"drop table pg_temp.t", nil},
+		{"select n from t", []string{"1"}},
+	})
 }

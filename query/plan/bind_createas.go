@@ -31,8 +31,12 @@ func BindCreateAsContext(ctx context.Context, schema *catalog.Schema, sql string
 	}
 	if s.Objtype == pgquery.ObjectType_OBJECT_MATVIEW {
 		t.View = &catalog.View{Materialized: true, Unfilled: into.SkipData}
-		if t.View.Query, _, _, err = bindViewQuery(ctx, schema, sql, s.Query, into.ColNames); err != nil {
+		temporary := false
+		if t.View.Query, _, temporary, err = bindViewQuery(ctx, schema, sql, s.Query, into.ColNames); err != nil {
 			return nil, nil, err
+		}
+		if temporary { // no dump of it could be restored
+			return nil, nil, sqlstate.New(sqlstate.FeatureNotSupported, "materialized views must not use temporary tables or views")
 		}
 		query = s.Query.GetSelectStmt()
 	}
