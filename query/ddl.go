@@ -118,6 +118,9 @@ func (st *statement) runSchemaChange(ctx context.Context) (*Result, error) {
 			return nil, err
 		}
 	}
+	if err := st.e.requireCallFormat(st.node); err != nil {
+		return nil, err
+	}
 	filled, err := st.dispatchSchemaChange(ctx, command)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -88,6 +89,11 @@ var (
 	firstOperators = strings.Fields("= <> != < <= > >= + - * / % ^")
 	firstFunctions = strings.Fields(`ceiling pow char_length character_length substr now transaction_timestamp current_setting
 		current_database current_schema pg_backend_pid inet_server_port inet_client_port`)
+	firstSettings = strings.Fields(`application_name bytea_output client_encoding client_min_messages datestyle default_transaction_isolation
+		default_transaction_read_only extra_float_digits idle_in_transaction_session_timeout idle_session_timeout integer_datetimes
+		intervalstyle join_filter join_strategy max_index_keys max_identifier_length read_staleness search_path server_encoding
+		server_version server_version_num standard_conforming_strings statement_timeout timezone transaction_isolation
+		transaction_read_only verify`)
 	firstKeywords = []pgquery.SQLValueFunctionOp{
 		pgquery.SQLValueFunctionOp_SVFOP_CURRENT_DATE, pgquery.SQLValueFunctionOp_SVFOP_CURRENT_TIMESTAMP, pgquery.SQLValueFunctionOp_SVFOP_LOCALTIMESTAMP,
 		pgquery.SQLValueFunctionOp_SVFOP_CURRENT_USER, pgquery.SQLValueFunctionOp_SVFOP_CURRENT_ROLE, pgquery.SQLValueFunctionOp_SVFOP_USER,
@@ -106,6 +112,10 @@ func laterSyntax(n any) string {
 		return unless(slices.Contains(firstKeywords, n.Op), strings.TrimSuffix(strings.TrimPrefix(n.Op.String(), "SVFOP_"), "_N"))
 	case *pgquery.FuncCall:
 		name := lastName(n.Funcname)
+		if name == "current_setting" && len(n.Args) > 0 {
+			setting := strings.ToLower(cmp.Or(n.Args[0].GetTypeCast().GetArg(), n.Args[0]).GetAConst().GetSval().GetSval())
+			return unless(strings.Contains(setting, ".") || slices.Contains(firstSettings, setting), "this setting")
+		}
 		return unless(!n.FuncVariadic && (slices.Contains(firstFunctions, name) || isFirstScalar(name)), "function "+name)
 	case *pgquery.A_Expr:
 		return laterOperator(n)

@@ -4,7 +4,10 @@ import (
 	"fmt"
 	"slices"
 
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -24,7 +27,9 @@ const formatUUID = 2
 func needsNewFormat(v value.Value) bool { return v.Kind() >= value.UUID || exceedsLegacyRange(v) }
 
 // exceedsLegacyRange reports whether v is a numeric, date or timestamp that format 1 does not have.
-func exceedsLegacyRange(v value.Value) bool { return exceedsLegacyScale(v) || v.ExtendedYear() }
+func exceedsLegacyRange(v value.Value) bool {
+	return exceedsLegacyScale(v) || v.ExtendedYear() || v.Infinite()
+}
 
 // requireColumnFormat refuses column types and generated columns that nodes of older releases do not know, until the
 // cluster's format is raised.
@@ -39,6 +44,23 @@ func (e *Engine) requireColumnFormat(columns []catalog.Column) error {
 		}
 	}
 	return nil
+}
+
+// requireCallFormat refuses DDL that would store a call of has_function_privilege, the one function that 0.2.0 lacks.
+func (e *Engine) requireCallFormat(statement *pgquery.Node) error {
+	if e.supportsFormat(catalog.FormatFunctionOptions) {
+		return nil
+	}
+	var err error
+	parse.Walk(statement.ProtoReflect(), func(n any) bool {
+		if f, ok := n.(*pgquery.FuncCall); ok {
+			if in, name := parse.QualifiedName(f.Funcname); name == "has_function_privilege" && (in == "" || in == system.Catalog) {
+				err = errBeforeUpgrade(name+" in a definition is", "Nodes of the old version do not have the function.")
+			}
+		}
+		return err == nil
+	})
+	return err
 }
 
 // exceedsLegacyScale reports whether v is a numeric that is wide or has more than legacyMaxScale decimal places.
@@ -63,7 +85,7 @@ func (e *Engine) supportsFormat(format uint64) bool {
 
 // toStoredForm converts rows to the cluster's format. In a legacy format it rounds numerics to 38 digits and
 // legacyMaxScale decimal places, or returns an error if that is impossible or would lose most of their digits. It
-// refuses years outside 1 to 9999.
+// refuses years outside 1 to 9999 and infinity.
 func (e *Engine) toStoredForm(rows [][]value.Value) ([][]value.Value, error) {
 	if e.supportsFormat(formatWideScale) || !slices.ContainsFunc(rows, func(r []value.Value) bool { return slices.ContainsFunc(r, exceedsLegacyRange) }) {
 		return rows, nil
@@ -72,8 +94,8 @@ func (e *Engine) toStoredForm(rows [][]value.Value) ([][]value.Value, error) {
 	for i, r := range rows {
 		next[i] = slices.Clone(r)
 		for j, v := range r {
-			if v.ExtendedYear() {
-				return nil, errBeforeUpgrade("years outside 1 to 9999 are", "Nodes of the old version cannot read them.")
+			if v.ExtendedYear() || v.Infinite() {
+				return nil, errBeforeUpgrade("years outside 1 to 9999 and infinity are", "Nodes of the old version cannot read them.")
 			}
 			if exceedsLegacyScale(v) {
 				d, err := v.RoundToDecimal(legacyMaxScale)

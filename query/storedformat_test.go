@@ -39,6 +39,9 @@ func TestWideValuesBeforeUpgrade(t *testing.T) {
 		{"select n::text from t where i = 2", []string{ninth}},
 		{"select max(n * n) from t", []string{ninth}},
 		{"update t set d = d + 1", []string{"!0A000"}},
+		{"update t set d = 'infinity'", []string{"!0A000"}},
+		{"create table u as select timestamp '-infinity'", []string{"!0A000"}},
+		{"select count(*) from t where d < 'infinity'", []string{"1"}},
 	})
 	require.NoError(t, w.Node(1).Raise(t.Context(), 2))
 	_, err := w.Node(1).Await(t.Context(), func(s *meta.State) bool { return s.Format == 2 })
@@ -110,7 +113,8 @@ func TestDefaultsBeforeUpgrade(t *testing.T) {
 	refused := []string{"!0A000"}
 	play(t, s, []step{
 		{`create table t (a text default current_user || upper('x'), b timestamptz default now() + interval '1 day', c date default '2024-01-02',
-			d bigint default extract(epoch from current_timestamp), e varchar default 'today', f char(3) default case when 1 < 2 then 'x' end)`, nil},
+			d bigint default extract(epoch from current_timestamp), e varchar default 'today', f char(3) default case when 1 < 2 then 'x' end,
+			h text default current_setting('TimeZone') || current_setting('app.user'::text))`, nil},
 		{"create table u (at timestamp(0))", refused},
 		{"create table u (a float8 default random())", refused},
 		{"alter table t add g float8 default random()", refused},
@@ -119,6 +123,7 @@ func TestDefaultsBeforeUpgrade(t *testing.T) {
 		"gen_random_uuid()", "md5(random()::text)", "clock_timestamp()", "current_timestamp(3)", "(now() at time zone 'utc')", "date_trunc('day', now(), 'UTC')",
 		"'{}'::jsonb", "'12:00'::time", "1::numeric(50)", "'NaN'::numeric", "array[1]", "row(1)", "('a' similar to 'a')", "('a' ~ '(?=a)')", "~ 1", "length('a'::bytea)",
 		"date 'Jan 2 2024'", "date '20240102'", "date 'today'", "date 'infinity'", "interval 'P1D'", "interval '1 2:03'", "now() + '1 day'", "to_char(1, 'RN')",
+		"current_setting('work_mem')",
 	}
 	for _, sql := range later {
 		play(t, s, []step{{"alter table t alter a set default " + sql, refused}})
@@ -131,9 +136,26 @@ func TestDefaultsBeforeUpgrade(t *testing.T) {
 	}
 }
 
-// From format 2 on, defaults, constraints, indexes and views are stored unchecked. That is right while 0.2.0 has all functions.
+// A view with a function that 0.2.0 lacks would fail on its nodes.
+func TestNewFunctionInDefinitionBeforeUpgrade(t *testing.T) {
+	w := bootWith(t, 1, 1, func(o *cluster.Options) { o.Format = 2 })
+	s := w.engines[0].Session()
+	defer s.Close(t.Context())
+	const call = "has_function_privilege('lower(text)', 'execute')"
+	play(t, s, []step{
+		{"select " + call, []string{"t"}},
+		{"create view v as select " + call, []string{"!0A000"}},
+		{"create table t (may bool default pg_catalog." + call + ")", []string{"!0A000"}},
+	})
+	require.NoError(t, w.Node(1).Raise(t.Context(), 3))
+	_, err := w.Node(1).Await(t.Context(), func(s *meta.State) bool { return s.Format == 3 })
+	require.NoError(t, err)
+	play(t, s, []step{{"create view v as select " + call, nil}})
+}
+
+// From format 2 on, stored SQL is not checked for the functions of package function. That is right while 0.2.0 has them all.
 func TestSecondFormatHasAllFunctions(t *testing.T) {
 	for _, id := range function.WireIDs() {
-		require.LessOrEqual(t, released.Since(id), uint64(2), "%s is new: refuse stored SQL that calls it until the format is raised, as requireDefaultFormat does", id)
+		require.LessOrEqual(t, released.Since(id), uint64(2), "%s is new: refuse stored SQL that calls it until the format is raised, in requireCallFormat", id)
 	}
 }

@@ -48,7 +48,7 @@ func visitSent(v reflect.Value, note func(line string)) {
 	case reflect.Struct:
 		if x, ok := v.Interface().(value.Value); ok {
 			note(enumeratorLine(reflect.ValueOf(x.Kind())))
-			if x.ExtendedYear() {
+			if x.ExtendedYear() || x.Infinite() {
 				note("extended year")
 			}
 			if x.Kind() == value.Numeric && exceedsFirstFormat(x) {
@@ -102,7 +102,7 @@ type formatSource interface{ Format() uint64 }
 
 // exceedsFirstFormat reports whether v is a numeric, date or timestamp that nodes of format 1 cannot read.
 func exceedsFirstFormat(v value.Value) bool {
-	return v.Kind() == value.Numeric && v.InlineDecimal().Scale() > value.MaxDigits || v.ExtendedYear()
+	return v.Kind() == value.Numeric && v.InlineDecimal().Scale() > value.MaxDigits || v.ExtendedYear() || v.Infinite()
 }
 
 // canSend reports whether all nodes can read the selected rows of b. If not, the fragment runs on the client's node. Rounding the
