@@ -183,6 +183,32 @@ func (b *binder) refuseZoneArithmetic(t *catalog.Table, s *pgquery.IndexStmt) er
 	return check(s.WhereClause, "predicate", b.indexCondition)
 }
 
+// countInIndex returns how many nodes in the expressions and the condition of an index pass a test. It is 0 if they do not bind.
+func countInIndex(t *catalog.Table, x catalog.Index, test func(*Expr) bool) (n int) {
+	b := &binder{schema: t.Scope()}
+	list, condition, _ := b.indexParts(b.rowScope(t), &x)
+	if condition != nil {
+		list = append(list, condition)
+	}
+	for _, e := range list {
+		e.Walk(func(e *Expr) bool {
+			if test(e) {
+				n++
+			}
+			return true
+		})
+	}
+	return n
+}
+
+// UsesZoneRules reports whether the entries of an index may depend on the rules of a time zone: it converts between instants and
+// local times, or has the literal of an instant, which can name a zone.
+func UsesZoneRules(t *catalog.Table, x catalog.Index) bool {
+	return countInIndex(t, x, func(e *Expr) bool {
+		return e.Op == Call && e.Func.Name == "timezone" || e.Op != Column && isTimestampTZ(e.Type)
+	}) > 0
+}
+
 func errNotImmutableInIndex(part string) error {
 	return sqlstate.New(sqlstate.InvalidObjectDefinition, "functions in index %s must be marked IMMUTABLE", part)
 }
