@@ -31,3 +31,25 @@ func TestDependentsOfRetypedColumn(t *testing.T) {
 		{"alter table u alter s type int using s::int, alter s drop default, drop constraint u_s_check", nil},
 	})
 }
+
+// An expression that only fits the old type keeps the casts that it had implicitly, and an index cannot become mutable.
+func TestRetypedColumnKeepsImplicitCasts(t *testing.T) {
+	s := boot(t, 1, 1).engines[0].Session()
+	defer s.Close(t.Context())
+	play(t, s, []step{
+		{"create table t (zip varchar(9) check (length(zip) = 5), kind varchar check (kind in ('1', 'b')), n int check (round(n, 1) < 9), at timestamp)", nil},
+		{"create unique index on t (sqrt(n)) where kind in ('1', 'b')", nil},
+		{"create index on t ((at + interval '1 day'))", nil},
+		{"insert into t values ('12345', '1', 4)", nil},
+		{"alter table t alter zip type int using zip::int, alter kind type int using kind::int, alter n type text", nil},
+		{"insert into t values (1234, 1, '1')", []string{"!23514"}},
+		{"insert into t values (12345, 2, '1')", []string{"!23514"}},
+		{"insert into t values (12345, 1, '9')", []string{"!23514"}},
+		{"insert into t values (12345, 1, '4.0')", []string{"!23505"}},
+		{"insert into t values (12345, 1, '1')", nil},
+		{"alter table t alter at type timestamptz", []string{"!42P17"}},
+		{"create table u (s text check (length(s) > 0), n int check (n + 1 > 0))", nil}, // which have no casts
+		{"alter table u alter s type int using 1", []string{"!42883"}},
+		{"alter table u alter n type text", []string{"!42883"}},
+	})
+}

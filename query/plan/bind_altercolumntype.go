@@ -140,51 +140,6 @@ func (b *binder) retypeDefault(c *catalog.Column, to value.Type) error {
 	return nil
 }
 
-// retypeDependents adapts the table's indexes and CHECK constraints to new types of columns. It runs after all commands of the
-// statement, since an expression may only fit the types that several of them set.
-func (b *binder) retypeDependents(t *catalog.Table) error {
-	if len(b.rewrite.values) == 0 {
-		return nil
-	}
-	before := slices.Clone(t.Indexes)
-	if err := rebindIndexes(t, func(name string) string { return name }); err != nil {
-		return err
-	}
-	for i := range t.Indexes {
-		if !slices.EqualFunc(before[i].Expressions, t.Indexes[i].Expressions, func(was, now catalog.Expression) bool { return was.Type.Kind == now.Type.Kind }) {
-			b.rewrite.needed = true // the stored entries have other keys
-		}
-	}
-	return typeLiteralsOfChecks(b.rewrite.old, t)
-}
-
-// typeLiteralsOfChecks writes the types that literals have had in old into the CHECK constraints on retyped columns of t. The
-// new types would read them anew: '2024-01-01 12:00' as a date has no time.
-func typeLiteralsOfChecks(old, t *catalog.Table) error {
-	b := &binder{schema: old.Scope()}
-	for i := range t.Checks {
-		c := &t.Checks[i]
-		if !slices.Contains(old.Checks, *c) || !strings.Contains(c.Condition, "'") {
-			continue
-		}
-		columns, err := CheckColumns(old, *c)
-		if err != nil {
-			return err
-		}
-		if !slices.ContainsFunc(columns, func(i int) bool { return changesLiterals(old.Columns[i].Type, t.Columns[i].Type) }) {
-			continue
-		}
-		n, err := parseExpr(c.Condition)
-		if err == nil {
-			c.Condition, err = b.indexText(old, b.rowScope(old), n, b.checkCondition)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // convertColumn returns the new value of column i, whose type changes from was to that of c. using is the USING
 // expression, or nil.
 func (b *binder) convertColumn(w *tableRewrite, i int, was value.Type, c *catalog.Column, using *pgquery.Node) (*Expr, error) {
