@@ -30,6 +30,7 @@ type Copy struct {
 	table    *catalog.Table
 	into     []int           // by column of the rows: its index in table
 	defaults []defaultColumn // the other columns
+	calls    *procedureCalls // runs the user-defined functions of defaults; nil if they call none
 	filter   *plannedQuery   // WHERE, with a row as its parameters; may be nil
 	skipped  int             // rows that it has left out
 	last     bool            // no other statement follows in its transaction
@@ -191,6 +192,11 @@ func (c *Copy) bindTable(ctx context.Context, st *statement, s *pgquery.CopyStmt
 	if err := c.bindDefaults(ctx, st, schema); err != nil {
 		return err
 	}
+	if c.calls != nil { // the functions must see the rows of earlier loads
+		if err := st.writeLoadsInBlock(ctx); err != nil {
+			return err
+		}
+	}
 	if s.WhereClause != nil {
 		q, err := plan.BindCopyCondition(schema, st.sql, c.table, s.WhereClause)
 		if err == nil {
@@ -223,8 +229,12 @@ func (c *Copy) bindDefaults(ctx context.Context, st *statement, schema *catalog.
 			q.Rel = st.now.textStyle().apply(q.Rel)
 			u.query, err = optimizeQuery(ctx, q, st.now.joinOptions(), nil, nil)
 		}
+		if err == nil && q.Procedures && c.calls == nil { // which read and write in the transaction, so the rows must too
+			c.frozen = false
+			c.calls, err = c.newWatchedCalls(ctx)
+		}
 		if err == nil && !plan.Volatile(q.Rel) { // a volatile one is only computed for rows
-			u.value, err = st.evalScalar(ctx, u.query)
+			u.value, err = c.evalScalar(ctx, u.query)
 		}
 		if err != nil {
 			return err
@@ -238,9 +248,14 @@ func (c *Copy) bindDefaults(ctx context.Context, st *statement, schema *catalog.
 }
 
 // evalScalar returns the value of a query that reads no table. args are its parameters.
-func (s *Session) evalScalar(ctx context.Context, q *plannedQuery, args ...value.Value) (value.Value, error) {
+func (c *Copy) evalScalar(ctx context.Context, q *plannedQuery, args ...value.Value) (value.Value, error) {
+	s := c.s
 	args = append(slices.Clip(args), s.factValues(q.Facts)...)
-	rows, err := txnSource{e: s.e, tx: s.tx, calls: s.callSession}.runQuery(ctx, q, args, value.NewTimestamp(s.began.UTC().UnixMicro()), nil)
+	from := txnSource{e: s.e, tx: s.tx, calls: s.callSession}
+	if c.calls != nil {
+		from.calls, from.procedures = c.calls.call, c.calls
+	}
+	rows, err := from.runQuery(ctx, q, args, value.NewTimestamp(s.began.UTC().UnixMicro()), nil)
 	if err != nil {
 		return value.Value{}, err
 	}
@@ -261,12 +276,12 @@ func (c *Copy) Add(ctx context.Context, row []value.Value) error {
 			continue
 		}
 		var err error
-		if values[u.index], err = c.s.evalScalar(ctx, u.query); err != nil {
+		if values[u.index], err = c.evalScalar(ctx, u.query); err != nil {
 			return err
 		}
 	}
 	if c.filter != nil {
-		if keep, err := c.s.evalScalar(ctx, c.filter, values...); err != nil || keep.IsNull() || !keep.Bool() {
+		if keep, err := c.evalScalar(ctx, c.filter, values...); err != nil || keep.IsNull() || !keep.Bool() {
 			c.skipped++
 			c.progress.rows.Add(-1)
 			return err
@@ -295,7 +310,7 @@ func (c *Copy) nextRow() []value.Value {
 // maybeBeginLoad switches the COPY to a bulk load if it has written nothing yet and the table allows one, or continues
 // the block's load of the table.
 func (c *Copy) maybeBeginLoad(ctx context.Context) error {
-	if c.wrote || c.frozen || c.s.implicit && c.followed {
+	if c.wrote || c.frozen || c.calls != nil || c.s.implicit && c.followed {
 		return nil
 	}
 	if l := c.s.bulkLoadOf(c.table.QualifiedName()); l != nil { // of an earlier COPY in the block
@@ -314,6 +329,9 @@ func (c *Copy) maybeBeginLoad(ctx context.Context) error {
 func (c *Copy) write(ctx context.Context) error {
 	rows, lines := c.rows, c.lines
 	c.lines = lines[:0]
+	if err := c.checkReadsOfDefaults(); err != nil {
+		return err
+	}
 	if err := c.writeRows(ctx); err != nil {
 		return c.s.discloseRow(c.locateViolation(err, rows, lines), []plan.RequiredPrivilege{c.insertPrivilege()})
 	}

@@ -24,9 +24,7 @@ func (c *Copy) fireBefore(ctx context.Context, rows [][]value.Value) ([][]value.
 	if len(list) == 0 {
 		return rows, c.completeRows(ctx, rows)
 	}
-	st := c.newStatement()
-	st.staleReads = newStaleReads(&plan.Change{Table: c.table, New: true})
-	calls, err := st.newProcedureCalls(ctx, c.s.tx, c.s.began)
+	calls, err := c.newWatchedCalls(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -41,7 +39,7 @@ func (c *Copy) fireBefore(ctx context.Context, rows [][]value.Value) ([][]value.
 			kept = append(kept, row)
 		}
 	}
-	if err := st.staleReads.checkRows(&changedRows{e: st.e, rows: kept}); err != nil {
+	if err := calls.st.staleReads.checkRows(&changedRows{e: c.s.e, rows: kept}); err != nil {
 		return nil, err
 	}
 	return kept, c.completeRows(ctx, kept)
@@ -68,3 +66,21 @@ func (c *Copy) fireForStatement(ctx context.Context, before bool) error {
 }
 
 func (c *Copy) newStatement() *statement { return &statement{Session: c.s, scan: &c.s.scan} }
+
+// newWatchedCalls returns the state for functions that run before the rows of their batch are written: see staleReads.
+func (c *Copy) newWatchedCalls(ctx context.Context) (*procedureCalls, error) {
+	st := c.newStatement()
+	st.staleReads = newStaleReads(&plan.Change{Table: c.table, New: true})
+	return st.newProcedureCalls(ctx, c.s.tx, c.s.began)
+}
+
+// checkReadsOfDefaults returns an error if the function of a default may have missed one of the collected rows. It then
+// watches the next batch.
+func (c *Copy) checkReadsOfDefaults() error {
+	if c.calls == nil {
+		return nil
+	}
+	watched := c.calls.st.staleReads
+	c.calls.st.staleReads = newStaleReads(watched.change)
+	return watched.checkRows(&changedRows{e: c.s.e, rows: c.rows})
+}

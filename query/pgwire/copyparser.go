@@ -307,13 +307,8 @@ func (l *copyParser) parseValues(fields [][]byte, row []value.Value) (err error)
 			return l.failField("", l.raw, errBadCopy("missing data for column %q", c.Name))
 		case fields[i] == nil:
 			row[i] = value.Value{}
-		case l.Binary && c.Type.OfRecords():
-			row[i], err = decodeRecords(fields[i], c.Type)
 		case l.Binary:
-			oid, _, _ := wireType(c.Type)
-			if row[i], err = decodeParameter(fields[i], oid, c.Type.Kind, formatBinary); err == nil && (c.Type.Size > 0 || c.Type.Fixed || c.Type.Definition != "") {
-				row[i], err = value.Parse(row[i].String(), c.Type)
-			}
+			row[i], err = decodeColumn(fields[i], c.Type)
 		default:
 			row[i], err = value.ParseIn(rest[:len(fields[i])], c.Type, l.locale)
 			rest = rest[len(fields[i]):]

@@ -1,6 +1,12 @@
 package pgwire
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/system"
+	"github.com/phantomdb/phantomdb/query/value"
+)
 
 // parseBinary parses a row of the binary format and calls row with its fields, or consumes the header or the
 // trailer. It returns the bytes consumed, 0 if it needs more data.
@@ -57,4 +63,26 @@ func (l *copyParser) parseBinaryHeader(data []byte) (int, error) {
 	}
 	l.headerRead = true
 	return fixedBytes + int(extension), nil
+}
+
+// decodeColumn decodes a binary field to a value of exactly the type t. Unlike a parameter, it is stored without a conversion.
+func decodeColumn(data []byte, t value.Type) (v value.Value, err error) {
+	switch {
+	case t.OfRecords():
+		return decodeRecords(data, t)
+	case t.Kind == value.Array && t.Element != value.Enum: // labels are parsed below
+		v, err = parseArrayWith(data, func(data []byte, of uint32) (value.Value, error) {
+			if kind, _ := declaredKind(of); kind != t.Element {
+				return value.Value{}, sqlstate.New(sqlstate.DatatypeMismatch, "binary data has array element type %d instead of expected %d (%s)",
+					of, system.TypeOID(t.ElementType()), system.NameOf(t.ElementType()))
+			}
+			return decodeElement(data, of)
+		})
+	default:
+		v, err = decodeParameter(data, system.TypeOID(t), t.Kind, formatBinary)
+	}
+	if err == nil && (t.Size > 0 || t.Fixed || t.Definition != "") {
+		return value.Parse(v.String(), t)
+	}
+	return v, err
 }

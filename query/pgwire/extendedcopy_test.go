@@ -158,3 +158,15 @@ func TestCopyLosesNothingSilently(t *testing.T) {
 	}
 	require.Equal(t, "COPY 2, I", c.exchange(simple("copy nothing from stdin"), copyData("\n\n")))
 }
+
+// A binary array names the type of its elements, and COPY must not store those of another type in a column.
+func TestCopyChecksElementsOfArrays(t *testing.T) {
+	c := serve(t, boot(t), pgwire.Options{}).connectRaw(t)
+	c.exchange(simple("create table t (a int[])"))
+	for element, want := range map[string]string{"\x00\x17": "COPY 1, I", "\x02\xbc": "42804, I"} { // integer and real
+		array := "\x00\x00\x00\x01" + "\x00\x00\x00\x00" + "\x00\x00" + element + "\x00\x00\x00\x01\x00\x00\x00\x01" + "\x00\x00\x00\x04\x00\x00\x00\x07"
+		file := binaryHeader + "\x00\x01\x00\x00\x00\x1c" + array + binaryTrailer
+		require.Equal(t, want, c.exchange(simple("copy t from stdin (format binary)"), copyData(file)))
+	}
+	require.Equal(t, "{7}, SELECT 1, I", c.exchange(simple("select a from t")))
+}

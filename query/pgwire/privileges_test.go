@@ -81,7 +81,8 @@ var privilegeSuites = []privilegeSuite{{
 		"!select nextval('app.computed_n_seq') > 0",
 	},
 	direct: []string{
-		"!copy @ (a, b, c, d) from stdin\n1\t1\t1\t1\n", "!create view own.v as select code.called(1)", "!create table own.t (a int default code.called(1))",
+		"!copy @ (a, b, c, d) from stdin\n1\t1\t1\t1\n", "!copy @ (a, b, d) from stdin\n1\t1\t1\n",
+		"!create view own.v as select code.called(1)", "!create table own.t (a int default code.called(1))",
 		"!create index on own.mine (code.inlined(a))", "!alter table own.mine add check (code.inlined(a) < 5)", "!alter table own.mine add b int default code.inlined(1)",
 		"!alter table own.mine alter a type bigint using code.inlined(a)", "!create trigger g before insert on own.mine for each row execute function code.fired()",
 		"!create function own.f(a int default code.called(1)) returns int language sql as 'select a'", "!alter function code.called security definer",

@@ -389,5 +389,6 @@ func BindDefault(schema *catalog.Schema, c *catalog.Column) (*Query, error) {
 	return &Query{
 		Rel:     &Project{Input: &Values{Rows: [][]*Expr{{}}}, Columns: []Computed{{id, e}}},
 		Columns: []Output{{Name: c.Name, ID: id, Type: c.Type}}, Last: b.last, Params: b.params, Facts: b.facts, Needs: b.needs,
+		Procedures: b.procedures,
 	}, nil
 }
