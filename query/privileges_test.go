@@ -181,3 +181,22 @@ func TestTemporaryTableHidesAnother(t *testing.T) {
 		{"select n from t", []string{"1"}},
 	})
 }
+
+// Naming a sequence needs USAGE on its schema, also in a cached plan. A default, a view and an OID do not name it.
+func TestSequenceNeedsItsSchema(t *testing.T) {
+	e := boot(t, 1, 1).engines[0]
+	play(t, logIn(t, e, "admin"), []step{
+		{"create user app", nil}, {"create schema closed", nil}, {"create sequence closed.s cache 1", nil}, {"create sequence s", nil},
+		{"create table t (n int default nextval('closed.s'))", nil}, {"create view v as select nextval('closed.s')", nil},
+		{"grant all on closed.s, s, t, v to app", nil},
+	})
+	play(t, logIn(t, e, "app"), []step{
+		{"select nextval('public.s')", []string{"1"}},
+		{"select nextval('closed.s')", []string{"!42501"}},
+		{"select setval('closed.s'::regclass, 9)", []string{"!42501"}},
+		{"insert into t values (default), (default) returning n", []string{"1", "2"}},
+		{"select * from v", []string{"3"}},
+		{"select nextval(oid) from pg_class where relname = 's' and relnamespace <> 'public'::regnamespace", []string{"4"}},
+		{"select currval('closed.s')", []string{"!42501"}},
+	})
+}

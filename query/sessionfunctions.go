@@ -29,6 +29,11 @@ func (s *Session) callSession(ctx context.Context, f *function.Scalar, args [][]
 	list := make([]value.Value, 0, len(args))
 	for len(list) < len(args) {
 		next := args[len(list):]
+		if f.ByName {
+			if err := s.useSchemaOfSequence(ctx, next[0][0].Int()); err != nil {
+				return nil, err
+			}
+		}
 		if f.Name == function.Nextval {
 			n := 1
 			for n < len(next) && next[n][0] == next[0][0] {
@@ -160,6 +165,19 @@ func (s *Session) permitSequence(ctx context.Context, q *catalog.Sequence, one c
 		return err
 	}
 	return a.requireAny(sequenceObject(q), one)
+}
+
+// useSchemaOfSequence returns an error unless the session has USAGE on the schema of a sequence.
+func (s *Session) useSchemaOfSequence(ctx context.Context, oid int64) error {
+	a, err := s.authority(ctx)
+	if err != nil || a.super {
+		return err
+	}
+	q, err := s.sequenceByOID(oid)
+	if err != nil {
+		return err
+	}
+	return a.requireUse(s.latestSchema(), q.SchemaName())
 }
 
 // sequenceFunction evaluates lastval, currval, setval, or an internal function that reads a sequence's state

@@ -31,6 +31,8 @@ type Scalar struct {
 	Former bool
 	// Session says that the session computes the function, on its own node: see exec.Input. It must be Volatile too.
 	Session bool
+	// ByName says that the statement gives this function of a sequence a name, which needs USAGE on the schema.
+	ByName bool
 	// User is set for a user-defined function.
 	User *UserCall
 

@@ -35,6 +35,7 @@ var rowStatements = []string{
 	"update @ set a = 30", "update @ set a = 30 where secret = 'one'", "update @ set secret = secret || '!'", "update @ set a = null where id = 1",
 	"update @ set a = 100 where id = 1", "update @ set a = 11", "update @ set secret = 'same'", "update @ set id = 5 where a = 20",
 	"delete from @", "delete from @ where id = 1 returning secret", "with gone as (delete from @ where id = 1 returning a) select * from gone",
+	"!select nextval('app.numbers'), currval('app.numbers')", "!select setval('app.numbers'::regclass, 1)",
 	"with changed as (update @ set a = null where id = 1) select 1",
 	"!merge into @ t using (values ('one')) s (v) on t.secret = s.v when matched then update set a = 30",
 	"!merge into @ t using (values (1)) s (v) on t.id = s.v when matched and t.secret = 'one' then delete",

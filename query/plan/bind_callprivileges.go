@@ -6,7 +6,9 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/parse"
+	"github.com/phantomdb/phantomdb/query/system"
 )
 
 // A statement needs EXECUTE on each user-defined function that it calls: by name, or through a view, a default, a constraint, an index
@@ -48,6 +50,20 @@ func (b *binder) parseDefault(c *catalog.Column) (*pgquery.Node, error) {
 func (b *binder) requireExecute(s *scope, f *pgquery.FuncCall, of *catalog.Function) {
 	stored := len(f.Funcname) == 1 || f.Location == storedCall || slices.Contains(storedPlaces, s.place)
 	b.needs = append(b.needs, RequiredPrivilege{Function: of, May: catalog.MayExecute, Stored: stored})
+}
+
+// markSequenceName returns e, the bound call f, with Scalar.ByName if it names a sequence outside of stored SQL. The name is often a
+// parameter of a cached plan, so only the session can check its schema.
+func (b *binder) markSequenceName(f *pgquery.FuncCall, e *Expr) *Expr {
+	if e.Op != Call || !slices.Contains([]string{function.Nextval, function.Currval, function.Setval}, e.Func.Name) || f.Location == storedCall || len(b.views) > 0 {
+		return e
+	}
+	if of := e.Args[0]; of.Op == Call && of.Func.Name == system.ClassOf {
+		named := *e.Func
+		named.ByName = true
+		e.Func = &named
+	}
+	return e
 }
 
 // requireOfInlined records that the plan has the body of f instead of a call. needs are those of the body.

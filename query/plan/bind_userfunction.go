@@ -32,8 +32,10 @@ func (b *binder) functionCall(s *scope, f *pgquery.FuncCall) (*Expr, error) {
 	}
 	list := b.schema.VisibleFunctions(namespace, name)
 	if len(list) == 0 || mayBeBuiltIn(f) {
-		if e, err := b.builtInCall(s, f); len(list) == 0 || sqlstate.Of(err) != sqlstate.UndefinedFunction {
-			return e, err
+		if e, err := b.builtInCall(s, f); err == nil {
+			return b.markSequenceName(f, e), nil
+		} else if len(list) == 0 || sqlstate.Of(err) != sqlstate.UndefinedFunction {
+			return nil, err
 		}
 	}
 	c, err := b.resolveUserCall(s, f, list, false)

@@ -30,6 +30,8 @@ alter table app.whole add foreign key (a) references app.kinds;
 alter table app.parts add foreign key (a) references app.kinds;
 insert into app.whole values (1, 10, 'one'), (2, 20, 'two');
 insert into app.parts values (1, 10, 'one'), (2, 20, 'two');
+create sequence app.numbers;
+grant all on app.numbers to public;
 create table app.users (whole int references app.whole, parts int references app.parts);
 insert into app.users values (2, 2);
 
