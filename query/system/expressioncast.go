@@ -127,7 +127,7 @@ func commonType(a, b uint32) uint32 {
 			return list[max(i, j)]
 		}
 	}
-	if real := kindOIDs[value.Float4]; a == real && slices.Contains(numberTypes, b) || b == real && slices.Contains(numberTypes, a) {
+	if float4 := kindOIDs[value.Float4]; a == float4 && slices.Contains(numberTypes, b) || b == float4 && slices.Contains(numberTypes, a) {
 		return floatOID
 	}
 	return opaqueOID
