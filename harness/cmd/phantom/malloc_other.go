@@ -2,5 +2,9 @@
 
 package main
 
-// tuneMalloc does nothing: only glibc needs it.
+import "context"
+
+// tuneMalloc and trimMalloc do nothing: only glibc needs them.
 func tuneMalloc() {}
+
+func trimMalloc(context.Context, int64) {}

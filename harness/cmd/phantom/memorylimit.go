@@ -36,6 +36,7 @@ func limitProcessMemory(ctx context.Context, memoryBytes int64, getenv func(stri
 	if ctx.Value(ownsProcess{}) == nil {
 		return
 	}
+	go trimMalloc(ctx, memoryBytes+memoryBytes/slackDivisor)
 	if tuneMalloc(); getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(goMemoryLimit(memoryBytes, !builtWith("CGO_ENABLED", "0")))
 	}
