@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
@@ -65,6 +66,8 @@ type ClientOptions struct {
 	// MaxBytes bounds the keys and values that one transaction buffers. Writes that Tx.Stream has
 	// sent to the shards do not count. At most a million writes are buffered. Default: 256 MiB.
 	MaxBytes int
+	// TotalBytes bounds the large write buffers of all transactions together: see Tx.Stream. Default: no limit.
+	TotalBytes int64
 	// MaxReads bounds the keys and spans in a transaction's read set. A transaction that reads more
 	// merges neighbouring spans, and so conflicts with more writes. Default: 65,536.
 	MaxReads int
@@ -80,6 +83,9 @@ type ClientOptions struct {
 func (o ClientOptions) withDefaults() (ClientOptions, error) {
 	if o.MaxBytes == 0 {
 		o.MaxBytes = 256 << 20
+	}
+	if o.TotalBytes <= 0 {
+		o.TotalBytes = math.MaxInt64
 	}
 	if o.MaxReads == 0 {
 		o.MaxReads = maxSpans

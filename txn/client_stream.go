@@ -61,7 +61,7 @@ func (t *Tx) Stream(ctx context.Context) error {
 	if err := t.checkOpen("stream"); err != nil {
 		return err
 	}
-	others, limit := t.countBuffer(), int64(t.c.o.MaxBytes)
+	others, limit := t.countBuffer(), t.c.o.TotalBytes
 	crowded := others > 0 && others+t.countedBytes > limit/2
 	switch {
 	case !crowded && t.bytes < min(streamBytes, t.c.o.MaxBytes/4) && len(t.list) < streamWrites:

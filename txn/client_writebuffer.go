@@ -2,7 +2,7 @@ package txn
 
 import "errors"
 
-// The write buffers of a client's transactions share ClientOptions.MaxBytes. If several are large at the same time, Stream sends
+// The write buffers of a client's transactions share ClientOptions.TotalBytes. If several are large at the same time, Stream sends
 // them earlier, and refuses those that it cannot send.
 const (
 	// bufferedWriteBytes estimates the memory of a buffered write besides its key and value.

@@ -13,7 +13,7 @@ import (
 // A transaction that cannot stream is refused while another one has a large buffer, and no longer once that has ended.
 func TestWriteBuffersShareTheLimit(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	ctx, c := contextWithin(t, time.Minute), w.client(1, txn.ClientOptions{MaxBytes: 16 << 20})
+	ctx, c := contextWithin(t, time.Minute), w.client(1, txn.ClientOptions{TotalBytes: 16 << 20})
 	buffer := func(name string, megabytes int) *txn.Tx {
 		tx, err := c.Begin(ctx, txn.TxOptions{})
 		require.NoError(t, err)
