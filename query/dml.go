@@ -67,7 +67,7 @@ func (st *statement) writeChange(ctx context.Context, tx *txn.Tx, p *compiled, a
 	}
 	st.db.counters.addChange(c.Table, p.command, r.Changed)
 	if foreign != nil {
-		if err := all.eachDistinctChunk(c, func(rows [][]value.Value) error { return foreign.addChanges(ctx, c, rows) }); err != nil {
+		if err := all.eachDistinctChunk(c, func(rows [][]value.Value) error { return foreign.addWrittenChanges(ctx, st, c, rows) }); err != nil {
 			return err
 		}
 		if err := st.enforceForeignKeys(ctx, foreign); err != nil {

@@ -36,8 +36,6 @@ func (s *Session) doStatement(ctx context.Context, _ *statement, n *pgquery.Node
 	if err != nil {
 		return nil, err
 	}
-	defer func(streams bool) { s.Streams = streams }(s.Streams)
-	s.Streams = false
 	if s.tx != nil {
 		return &Result{Command: "DO"}, s.runDo(ctx, of)
 	}
@@ -72,13 +70,15 @@ type doHost struct{ s *Session }
 
 func (h doHost) notice(n *sqlstate.Error) { h.s.notice(n) }
 
+func (h doHost) engine() *Engine { return h.s.e }
+
 func (h doHost) visibleSchema(ctx context.Context) (*catalog.Schema, error) {
 	schema, err := h.s.schemaFor(ctx, h.s.tx)
 	return h.s.underSearchPath(schema), err
 }
 
-// run runs one SQL statement of the DO block in the session's transaction, and reads all its rows. It refuses
-// transaction commands and COPY.
+// run runs one SQL statement of the DO block in the session's transaction. Its rows stay readable while others run. It
+// refuses transaction commands and COPY.
 func (h doHost) run(ctx context.Context, q *embeddedSQL, args []typedValue) (r *Result, err error) {
 	s, sql, n := h.s, q.text, q.node
 	if n == nil {
@@ -102,7 +102,7 @@ func (h doHost) run(ctx context.Context, q *embeddedSQL, args []typedValue) (r *
 		}
 	}
 	if err == nil {
-		err = r.ReadAll()
+		err = r.Detach()
 	}
 	return r, withProcedureContext(err, sql)
 }

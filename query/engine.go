@@ -31,7 +31,8 @@ type Options struct {
 	// MemoryBytes bounds the rows that all statements keep to sort, group or join them. More rows go to
 	// temporary files in TempDir. Data that cannot spill, such as a single value or the input of a
 	// subquery, makes the statement fail. The same amount, and at least 64 MiB, is for values in flight: results
-	// of functions, large values, and the results of sessions with Streams. Default: 256 MiB.
+	// of functions, large values, and the results of sessions with Streams. It also limits the long messages of clients, and
+	// half of it their long prepared statements. Default: 256 MiB.
 	MemoryBytes int64
 	// StatementBytes is the part of MemoryBytes that one statement can use. Default: a quarter.
 	StatementBytes int64
@@ -75,7 +76,9 @@ type Engine struct {
 	covered atomic.Uint64
 	members atomic.Pointer[clusterSize] // the latest
 	memory  *exec.Memory
-	disk    *exec.Disk
+	// retainedMemory and messageMemory limit the sessionMemory of all sessions.
+	retainedMemory, messageMemory *exec.Memory
+	disk                          *exec.Disk
 	// changeBytes bounds the rows of a change in memory.
 	changeBytes int64
 	// sortBytes bounds the memory in which a load sorts.
@@ -121,6 +124,7 @@ func New(n *cluster.Node, c *txn.Client, o Options) (*Engine, error) {
 		o.Defects = new(sqlstate.Defects)
 	}
 	e := &Engine{n: n, c: c, o: o, started: time.Now(), memory: exec.NewMemory(o.MemoryBytes), changeBytes: changeBytes, disk: &exec.Disk{FS: vfs.Default, Dir: o.TempDir}}
+	e.retainedMemory, e.messageMemory = exec.NewMemory(o.MemoryBytes/2), exec.NewMemory(o.MemoryBytes)
 	e.sortBytes = int(min(sortBytes, max(o.MemoryBytes/8, blockBytes)))
 	e.first = newDatabase(e, "", catalog.First)
 	e.advisory.leaseDuration = advisoryLease

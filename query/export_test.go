@@ -317,3 +317,6 @@ func (s *Session) AbandonAdvisoryLocks() {
 
 // RemoveAbandonedClaims repeats the failed releases of advisory locks now.
 func (e *Engine) RemoveAbandonedClaims(ctx context.Context) { e.removeAbandonedClaims(ctx) }
+
+// RetainedMemory returns the limit of what sessions keep between statements.
+func (e *Engine) RetainedMemory() *exec.Memory { return e.retainedMemory }

@@ -115,7 +115,7 @@ func (f *foreignKeys) addChanges(ctx context.Context, c *plan.Change, rows [][]v
 			return err
 		}
 	}
-	return nil
+	return f.checkMemory()
 }
 
 // addRow queues the checks for a changed row. old is nil if it is new, and next if it was deleted. It looks up

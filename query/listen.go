@@ -91,6 +91,7 @@ type outbox struct {
 	list    []channelPayload
 	has     map[channelPayload]bool
 	changes []listenChange
+	bytes   int64 // the memory of list: see memoryBytes
 
 	key   string    // of the notifications in the transaction; empty if they are not part of one
 	began time.Time // of the commit
@@ -112,6 +113,7 @@ func (o *outbox) mark() outboxMark { return outboxMark{len(o.list), len(o.change
 func (o *outbox) rollbackTo(m outboxMark) {
 	for _, n := range o.list[m.notifications:] {
 		delete(o.has, n)
+		o.bytes -= n.memoryBytes()
 	}
 	o.list, o.changes = o.list[:m.notifications], o.changes[:m.changes]
 }
@@ -163,12 +165,20 @@ func (s *Session) notify(channel, payload string) error {
 	if s.outbox.has[n] {
 		return nil
 	}
-	if s.outbox.has == nil {
+	if s.outbox.bytes >= minRetainedBytes {
+		if err := s.countRetained(n.memoryBytes()); err != nil {
+			return err
+		}
+	}
+	if s.outbox.bytes += n.memoryBytes(); s.outbox.has == nil {
 		s.outbox.has = map[channelPayload]bool{}
 	}
 	s.outbox.has[n], s.outbox.list = true, append(s.outbox.list, n)
 	return nil
 }
+
+// memoryBytes estimates the memory of a notification in an outbox, with its entries in the list and the set.
+func (n channelPayload) memoryBytes() int64 { return int64(len(n.Channel) + len(n.Payload) + 128) }
 
 // notifyFunction implements pg_notify(channel, payload): it queues a notification for the commit of the transaction.
 func (s *Session) notifyFunction(args []value.Value) (value.Value, error) {

@@ -3,7 +3,10 @@ package query
 import (
 	"fmt"
 
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
 	"github.com/phantomdb/phantomdb/query/exec"
+	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -19,30 +22,34 @@ const (
 	heldTreeDivisor = 3
 )
 
-// holdForParser counts the memory that it takes to parse and plan a long text of a client. It fails if the node lacks that.
+// holdForParser is Engine.holdForParser for the text of a client, unless that has asked for all rows in memory.
 func (s *Session) holdForParser(held *exec.Hold, sql string) error {
-	if len(sql) < minCountedText || !s.Streams {
+	if !s.Streams {
 		return nil
 	}
-	size := textCopies*int64(len(sql)) + tokenBytes*countTokens(sql)
-	if size > maxTreeFactor*s.e.o.MemoryBytes {
+	return s.e.holdForParser(held, sql)
+}
+
+// parseEmbedded is parseOne for a statement of a procedure, which may have computed it.
+func (e *Engine) parseEmbedded(sql string) (*pgquery.Node, error) {
+	var tree exec.Hold
+	defer tree.Release()
+	if err := e.holdForParser(&tree, sql); err != nil {
+		return nil, err
+	}
+	return parseOne(sql)
+}
+
+// holdForParser counts the memory that it takes to parse and plan a long text. It fails if the node lacks that.
+func (e *Engine) holdForParser(held *exec.Hold, sql string) error {
+	if len(sql) < minCountedText {
+		return nil
+	}
+	size := textCopies*int64(len(sql)) + tokenBytes*int64(parse.CountTokens(sql))
+	if size > maxTreeFactor*e.o.MemoryBytes {
 		return sqlstate.New(sqlstate.OutOfMemory, "out of memory").With(
 			fmt.Sprintf("A statement of %d bytes needs about %d MiB to be parsed and planned.", len(sql), size>>20),
 			"Pass long values as parameters, and many rows by COPY or in several statements.")
 	}
-	return held.Resize(s.e.memory, size/heldTreeDivisor)
-}
-
-// countTokens estimates the tokens of a text: words, punctuation and strings in single quotes.
-func countTokens(sql string) (n int64) {
-	inWord, inString := false, false
-	for i := range len(sql) {
-		c := sql[i]
-		word := c >= 0x80 || c == '_' || c >= '0' && c <= '9' || c|0x20 >= 'a' && c|0x20 <= 'z'
-		if !inString && c > ' ' && (!word || !inWord) {
-			n++
-		}
-		inWord, inString = word, inString != (c == '\'')
-	}
-	return n
+	return held.Resize(e.memory, size/heldTreeDivisor)
 }

@@ -43,6 +43,7 @@ func (s *Session) runWithTimeout(ctx context.Context, st *statement) (*Result, e
 		s.endPendingSettings(err == nil)
 	}
 	s.countStatement(st, began, r, err)
+	s.releaseRetained()
 	if err != nil || r == nil || len(r.Rows) == 0 {
 		s.held.Release()
 	} else if s.held.Bytes() > 0 {

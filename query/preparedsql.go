@@ -26,6 +26,12 @@ func (s *Session) StorePrepared(name string, p *Prepared) error {
 	if err := s.CheckPreparedName(name); err != nil {
 		return err
 	}
+	if more := p.retainedBytes(); more > 0 && name != "" { // the next statement replaces an unnamed one
+		if err := s.countRetained(more); err != nil {
+			return err
+		}
+		s.memory.preparedBytes += more
+	}
 	if s.prepared == nil {
 		s.prepared = map[string]*Prepared{}
 	}
@@ -60,7 +66,17 @@ func (s *Session) PreparedNamed(name string) (*Prepared, error) {
 func (s *Session) FindPrepared(name []byte) *Prepared { return s.prepared[string(name)] }
 
 // DropPrepared removes the statement with a name, if there is one.
-func (s *Session) DropPrepared(name string) { delete(s.prepared, name) }
+func (s *Session) DropPrepared(name string) {
+	if name != "" {
+		s.memory.preparedBytes -= s.prepared[name].retainedBytes()
+	}
+	delete(s.prepared, name)
+}
+
+func (s *Session) dropAllPrepared() {
+	clear(s.prepared)
+	s.memory.preparedBytes = 0
+}
 
 // runPreparedCommand runs PREPARE, EXECUTE and DEALLOCATE. It returns nil for other statements.
 func (s *Session) runPreparedCommand(ctx context.Context, st *statement, n *pgquery.Node) (*Result, error) {
@@ -91,7 +107,7 @@ func (s *Session) runPreparedCommand(ctx context.Context, st *statement, n *pgqu
 	case n.GetDeallocateStmt() != nil:
 		name := n.GetDeallocateStmt().Name
 		if name == "" {
-			clear(s.prepared)
+			s.dropAllPrepared()
 			return &Result{Command: "DEALLOCATE ALL"}, nil
 		}
 		_, err := s.PreparedNamed(name)

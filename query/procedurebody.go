@@ -109,7 +109,7 @@ func (st *statement) checkBody(ctx context.Context, schema *catalog.Schema, of *
 	if err != nil {
 		return err
 	}
-	check := &bindingHost{schema: schema}
+	check := &bindingHost{e: st.e, schema: schema}
 	f := newCallFrame(check, of, body, call, nil)
 	f.readOnly = false // PostgreSQL only notices when it runs
 	r := new(Result)
@@ -126,12 +126,15 @@ func (st *statement) checkBody(ctx context.Context, schema *catalog.Schema, of *
 
 // A bindingHost binds statements instead of running them. Their results have columns, but no rows.
 type bindingHost struct {
-	procedureHost // nil: a function in SQL needs only run
+	procedureHost // nil: a function in SQL needs only run and engine
+	e             *Engine
 	schema        *catalog.Schema
 	// unknown says that a statement may be right although it could not be bound, because it uses a feature that is missing. Its function
 	// can be created, and fails when it is called.
 	unknown bool
 }
+
+func (h *bindingHost) engine() *Engine { return h.e }
 
 // run binds a statement. It only returns the errors that PostgreSQL would have too.
 func (h *bindingHost) run(ctx context.Context, q *embeddedSQL, args []typedValue) (*Result, error) {

@@ -142,6 +142,8 @@ type callHost struct {
 
 func (c callHost) notice(n *sqlstate.Error) { c.st.notice(n) }
 
+func (c callHost) engine() *Engine { return c.st.e }
+
 func (c callHost) visibleSchema(context.Context) (*catalog.Schema, error) {
 	return c.st.underSearchPath(c.schema), nil
 }

@@ -27,6 +27,7 @@ func (f *frame) runBody(ctx context.Context) (jump, error) {
 		for _, c := range f.cursors {
 			c.Close()
 		}
+		f.held.Release()
 	}()
 	return f.runBlock(ctx, f.of.Body)
 }
@@ -60,6 +61,7 @@ func (f *frame) openCursor(ctx context.Context, s *plpgsql.Open) error {
 func (f *frame) queryForRows(ctx context.Context, q plpgsql.Query) (*Result, error) {
 	r, _, err := f.query(ctx, q)
 	if err == nil && !returnsRows(r) {
+		r.Close()
 		return nil, sqlstate.New(invalidCursorDefinition, "cannot open %s query as cursor", r.Command)
 	}
 	return r, err

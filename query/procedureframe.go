@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
 	"github.com/phantomdb/phantomdb/query/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -20,6 +21,7 @@ type procedureHost interface {
 	// guard runs fn, and undoes its changes if it fails. caught is the error of fn; err reports that the undo has failed.
 	guard(ctx context.Context, fn func() error) (caught, err error)
 	notice(n *sqlstate.Error)
+	engine() *Engine
 	// visibleSchema returns the schema under the session's search path.
 	visibleSchema(ctx context.Context) (*catalog.Schema, error)
 }
@@ -67,6 +69,7 @@ type frame struct {
 	rowCount int                                // ROW_COUNT
 	caught   error                              // in a handler, for RAISE
 	cursors  map[*plpgsql.Variable]*localCursor // the open ones
+	held     exec.Hold                          // the long values of the variables: see countVariables
 
 	result functionResult
 }
@@ -183,6 +186,7 @@ func (f *frame) convert(ctx context.Context, v typedValue, to value.Type) (typed
 	if err != nil {
 		return v, err
 	}
+	defer r.Close()
 	c, err := value.Assign(r.Rows[0][0], to) // for the length or the precision
 	return typedValue{c, to}, err
 }
@@ -249,7 +253,30 @@ func (f *frame) assign(ctx context.Context, to plpgsql.Target, v typedValue) (er
 	if *cell = v; to.Field != "" {
 		state.row.null = false
 	}
-	return nil
+	return f.countVariables(len(v.v.Text()))
+}
+
+// minCountedVariable is the size from which a variable counts against the node's memory.
+const minCountedVariable = 16 << 10
+
+// countVariables counts the variables as values in flight, after one has received a value of that size.
+func (f *frame) countVariables(assigned int) error {
+	if assigned < minCountedVariable && f.held.Bytes() == 0 {
+		return nil
+	}
+	size := 0
+	for i := range f.variables {
+		size += len(f.variables[i].v.Text()) + f.variables[i].row.textBytes()
+	}
+	return f.held.Resize(f.host.engine().memory, int64(size))
+}
+
+// textBytes returns the size of the texts of a record, which may be nil.
+func (r *record) textBytes() (n int) {
+	for i := 0; r != nil && i < len(r.cells); i++ {
+		n += len(r.cells[i].v.Text())
+	}
+	return n
 }
 
 // assignRow sets a record variable to a copy of a record, or to null for nil. Declared fields are assigned by position: further
@@ -264,7 +291,7 @@ func (f *frame) assignRow(ctx context.Context, to *plpgsql.Variable, from *recor
 		return nil
 	case !state.fixed:
 		state.row = &record{from.names, slices.Clone(from.cells), from.null, from.named}
-		return nil
+		return f.countVariables(from.textBytes())
 	}
 	next := &record{state.row.names, make([]typedValue, len(state.row.cells)), from == nil || from.null, state.t}
 	for i := range next.cells {
@@ -273,7 +300,7 @@ func (f *frame) assignRow(ctx context.Context, to *plpgsql.Variable, from *recor
 		}
 	}
 	state.row = next
-	return nil
+	return f.countVariables(next.textBytes())
 }
 
 // store sets the targets of INTO or of a loop to a row: one record variable to all of it, or each target to a column.

@@ -110,20 +110,27 @@ func (f *frame) runForEach(ctx context.Context, s *plpgsql.ForEach) (jump, error
 	if err != nil {
 		return jump{}, err
 	}
-	items, dimensions := array.v.Elements(), array.v.Dimensions()
+	items, dimensions := array.v.ReadElements(), array.v.Dimensions()
 	dimensions, size := dimensions[len(dimensions)-s.Slice:], 1
 	for _, d := range dimensions {
 		size *= d.Length
 	}
 	return f.loopAndSetFound(ctx, &s.Loop, func() (bool, error) {
-		if len(items) == 0 {
+		if items.Len() == 0 {
 			return false, nil
 		}
-		item := typedValue{items[0], array.t.ElementType()}
+		item := typedValue{items.Next(), array.t.ElementType()}
 		if s.Slice > 0 {
-			item = typedValue{value.NewArray(items[:size], dimensions...), array.t}
+			var slice value.ArrayBuilder
+			err := slice.Add(item.v)
+			for err == nil && slice.Len() < size {
+				err = slice.Add(items.Next())
+			}
+			if item = (typedValue{slice.Array(dimensions...), array.t}); err != nil {
+				return false, err
+			}
 		}
-		if items = items[size:]; len(s.Targets) == 1 {
+		if len(s.Targets) == 1 {
 			return true, f.assign(ctx, s.Targets[0], item)
 		}
 		row, err := recordOf(item)

@@ -176,7 +176,8 @@ type Session struct {
 	// unread are the rows of the last result that are not in memory; may be nil.
 	unread *exec.RowSpool
 	// held counts the rows that the running statement, or its result, has in memory.
-	held exec.Hold
+	held   exec.Hold
+	memory sessionMemory
 
 	// numbers are the last numbers of sequences in this session, by the sequence's OID. lastSequence is the
 	// OID of the last call of nextval, 0 if there was none.
@@ -223,6 +224,8 @@ func (s *Session) Close(ctx context.Context) {
 	_ = s.dropTemporary(ctx) // otherwise Maintain does so
 	s.releaseAdvisory(ctx, func(n *lockCount) { *n = lockCount{} })
 	s.disconnect()
+	s.memory.retained.Release()
+	s.ReleaseMessage()
 	s.e.activities.remove(s)
 	s.e.logins.remove(s.login)
 }

@@ -142,7 +142,7 @@ func (s *Session) settingStatement(ctx context.Context, _ *statement, n *pgquery
 		if d.Target == pgquery.DiscardMode_DISCARD_ALL {
 			s.changeSetting("", "", false, false)
 			s.changeSetting(sessionSetting, "", false, false)
-			clear(s.prepared)
+			s.dropAllPrepared()
 			s.releaseAdvisory(ctx, func(n *lockCount) { n.session = 0 })
 			s.closeCursors(func(*cursor) bool { return true })
 			s.changeChannels([]listenChange{{}})
@@ -177,6 +177,9 @@ func (s *Session) settingStatement(ctx context.Context, _ *statement, n *pgquery
 	}
 	if err == nil && here && isRoleSetting(name) {
 		err = s.checkRoleSetting(ctx, name, text)
+	}
+	if err == nil {
+		err = s.reserveSetting(text)
 	}
 	if err != nil {
 		return nil, err
@@ -246,6 +249,9 @@ func (s *Session) setConfig(ctx context.Context, args []value.Value) (value.Valu
 	}
 	if err == nil && isRoleSetting(name) && here {
 		err = s.checkRoleSetting(ctx, name, text)
+	}
+	if err == nil {
+		err = s.reserveSetting(text)
 	}
 	if err != nil {
 		return value.Value{}, err

@@ -494,6 +494,9 @@ func (s *genericState) bytes(groups int) int64 {
 	return n
 }
 
+// jsonbMemberBytes is the memory of a member in the state of jsonb_agg, besides its bytes.
+const jsonbMemberBytes = 72
+
 // addRows passes the arguments of each row to the state of its group.
 func (s *genericState) addRows(args []*batch.Vector, rows []int32, group func(int32) int32) error {
 	values, gathers := make([]value.Value, len(args)), s.Func.Gathers()
@@ -504,8 +507,8 @@ func (s *genericState) addRows(args []*batch.Vector, rows []int32, group func(in
 				s.textBytes += int64(len(values[j].Text()))
 			}
 		}
-		if s.Func.Name == "array_agg" {
-			s.textBytes += boxedValueBytes
+		if s.Func.Result == value.JSONB {
+			s.textBytes += jsonbMemberBytes
 		} else if gathers && !args[len(args)-1].Kind.Bytes() {
 			s.textBytes += 8 // about the text of a number
 		}

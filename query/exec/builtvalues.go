@@ -54,11 +54,11 @@ type buildMeter struct {
 }
 
 // expect reserves memory for a text that is about to be built.
-func (m *buildMeter) expect(r *run, bytes int) error {
-	if m == nil || m.kept+m.built+int64(bytes) < m.held+holdUnit {
+func (m *buildMeter) expect(r *run, bytes int64) error {
+	if m == nil || m.kept+m.built+bytes < m.held+holdUnit {
 		return nil
 	}
-	err := r.hold(&m.held, m.kept+m.built+int64(bytes))
+	err := r.hold(&m.held, m.kept+m.built+bytes)
 	if err != nil && m.mayRepeat {
 		return errTooManyRows
 	}

@@ -176,21 +176,6 @@ func (c *compiler) rowAtATime(x *plan.Expr, args []expr) eval {
 	}
 }
 
-// apply computes a scalar operator or call for one row, and counts the text that it builds.
-func apply(r *run, x *plan.Expr, args []value.Value) (value.Value, error) {
-	if !x.Type.Kind.Bytes() {
-		return x.ApplyContext(r.ctx, args)
-	}
-	if err := r.meter.expect(r, x.ExpectedBytes(args)); err != nil {
-		return value.Value{}, err
-	}
-	v, err := x.ApplyContext(r.ctx, args)
-	if err != nil {
-		return v, err
-	}
-	return v, r.meter.add(r, v)
-}
-
 // evalAll evaluates several expressions for the same rows.
 func evalAll(list []expr, r *run, b *batch.Batch, rows []int32) ([]*batch.Vector, error) {
 	return appendEvaluated(make([]*batch.Vector, 0, len(list)), list, r, b, rows)

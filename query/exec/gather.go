@@ -9,6 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/released"
 	"github.com/phantomdb/phantomdb/query/plan"
 )
 
@@ -465,7 +466,7 @@ const maxPointReads = 16
 func (g *gatherIter) planCalls() (calls []Call, buckets []int, err error) {
 	o, r, in := g.gatherOp, g.r, &g.input
 	single := len(o.tables) == 1
-	if in.Remote == nil || in.Format != 0 && o.minFormat() > in.Format || in.Format == 1 && slices.ContainsFunc(in.Params, exceedsFirstFormat) {
+	if in.Remote == nil || in.Format != 0 && in.Format < released.Next() && o.minFormat() > in.Format || in.Format == 1 && slices.ContainsFunc(in.Params, exceedsFirstFormat) {
 		return nil, nil, nil // some nodes run an older version
 	}
 	if o.access == nil {

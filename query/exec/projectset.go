@@ -2,6 +2,7 @@ package exec
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/phantomdb/phantomdb/query/batch"
@@ -79,6 +80,7 @@ type seriesIter struct {
 	out        batch.Batch
 	rowsOf     []int32 // by output row: its input row
 	rowBytes   int64   // reserved for the rows of user-defined functions
+	held       int64   // for the lists of the generators: see run.hold
 }
 
 // next returns the next rows of the input, each repeated for the rows that its set-returning functions
@@ -133,7 +135,10 @@ func (s *seriesIter) expandRow(made []*batch.Vector) error {
 			if of := s.calls[i].SetFunction; of.CallsForRows() {
 				err = s.callForRows(i, rowValues(s.args[i], row))
 			} else if of.Field == 0 {
-				err = s.generators[i].begin(of, rowValues(s.args[i], row))
+				args := rowValues(s.args[i], row)
+				if err = s.holdList(args[0]); err == nil {
+					err = s.generators[i].begin(of, args)
+				}
 			}
 			if err != nil {
 				return err
@@ -148,7 +153,7 @@ func (s *seriesIter) expandRow(made []*batch.Vector) error {
 		if !more {
 			s.remaining, s.number = s.remaining[1:], 0
 			s.releaseRows()
-			return nil
+			return s.r.hold(&s.held, 0)
 		}
 		s.number++
 		made[0].Ints[n] = s.number
@@ -162,6 +167,18 @@ func (s *seriesIter) expandRow(made []*batch.Vector) error {
 	return nil
 }
 
+// holdList reserves the memory for the elements of a long json or jsonb, which a generator lists at once.
+func (s *seriesIter) holdList(v value.Value) error {
+	n := 0
+	switch {
+	case v.Kind() == value.JSONB:
+		n = v.Document().Len()
+	case v.Kind() == value.JSON && len(v.Text()) > batch.Size:
+		n = 2 * strings.Count(v.Text(), ",") // the list grows as they are found
+	}
+	return s.r.hold(&s.held, s.held+int64(n)*boxedValueBytes)
+}
+
 // A seriesGenerator generates the values of one call.
 type seriesGenerator struct {
 	more              bool
@@ -170,7 +187,8 @@ type seriesGenerator struct {
 	x, last, add      int64
 	integers          bool
 	list              []value.Value
-	zone              *time.Location // of timestamps with time zone
+	elements          value.ElementReader // of an array, instead of list
+	zone              *time.Location      // of timestamps with time zone
 }
 
 // begin resets the generator to the first value of a call: of a series, or of the elements of an array or JSON document. A null
@@ -186,6 +204,11 @@ func (s *seriesGenerator) begin(of *plan.SetFunction, args []value.Value) (err e
 		s.list, err = function.DocumentElements(args[0])
 		s.more = len(s.list) > 0
 		return err
+	}
+	if of.List != nil && args[0].Kind() == value.Array {
+		s.elements = args[0].ReadElements()
+		s.more = s.elements.Len() > 0
+		return nil
 	}
 	if of.List != nil {
 		s.list, err = function.ElementsOf(args[0])
@@ -241,6 +264,9 @@ func (s *seriesGenerator) writeNext(v *batch.Vector, n int) (err error) {
 	switch {
 	case !s.more:
 		v.SetNull(n)
+	case s.elements.Len() > 0:
+		v.Set(n, s.elements.Next())
+		s.more = s.elements.Len() > 0
 	case s.list != nil:
 		v.Set(n, s.list[0])
 		s.list = s.list[1:]

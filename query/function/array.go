@@ -1,6 +1,7 @@
 package function
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -75,8 +76,8 @@ func anyOrAll(x, list value.Value, all bool, operator func(x, e value.Value) (va
 		return list, nil
 	}
 	result := value.NewBool(all)
-	for _, e := range list.Elements() {
-		var v value.Value
+	for r := list.ReadElements(); r.Len() > 0; {
+		e, v := r.Next(), value.Value{}
 		if !x.IsNull() && !e.IsNull() {
 			var err error
 			if v, err = operator(x, e); err != nil {
@@ -120,7 +121,7 @@ var arrayFunctions = []Scalar{
 		return value.Value{}, nil
 	}},
 	{Name: "array_dims", Args: kind{value.Array}, Result: text, call: arrayDims},
-	{Name: "cardinality", Args: kind{value.Array}, Result: int4, call: func(a args) (value.Value, error) { return value.NewInt(int4, int64(len(a[0].Elements()))), nil }},
+	{Name: "cardinality", Args: kind{value.Array}, Result: int4, call: func(a args) (value.Value, error) { return value.NewInt(int4, int64(a[0].ElementCount())), nil }},
 	{Name: "array_fill", Args: kind{value.Null, value.Array}, Result: value.Array, Nulls: true, call: arrayFill},
 	{Name: "array_fill", Args: kind{value.Null, value.Array, value.Array}, Result: value.Array, Nulls: true, call: arrayFill},
 	{Name: "trim_array", Args: kind{value.Array, int4}, Result: value.Array, call: trimArray},
@@ -141,9 +142,12 @@ func dimensionFrom1(n int) value.Dimension { return value.Dimension{Lower: 1, Le
 // arrayOf implements ARRAY[...]. Arguments that are arrays must have equal dimensions, and the result has one more.
 func arrayOf(a args) (value.Value, error) {
 	if !slices.ContainsFunc(a, func(v value.Value) bool { return v.Kind() == value.Array }) {
+		if totalBytes(a) > MaxTextBytes && len(a) > 1 {
+			return value.Value{}, errTooLong()
+		}
 		return value.NewArray(a), nil
 	}
-	var items []value.Value
+	var items value.ArrayBuilder
 	var inner []value.Dimension
 	for i, v := range a {
 		d := v.Dimensions()
@@ -153,12 +157,14 @@ func arrayOf(a args) (value.Value, error) {
 		if !slices.Equal(inner, d) {
 			return value.Value{}, sqlstate.New(sqlstate.ArraySubscriptError, "multidimensional arrays must have array expressions with matching dimensions")
 		}
-		items = append(items, v.Elements()...)
+		if err := items.AddElements(v); err != nil {
+			return value.Value{}, err
+		}
 	}
 	if len(inner) == value.MaxDimensions {
 		return value.Value{}, errDimensions(len(inner) + 1)
 	}
-	return value.NewArray(items, append([]value.Dimension{dimensionFrom1(len(a))}, inner...)...), nil
+	return items.Array(append([]value.Dimension{dimensionFrom1(len(a))}, inner...)...), nil
 }
 
 func errDimensions(n int) error {
@@ -179,7 +185,11 @@ func elementOf(a args) (value.Value, error) {
 		}
 		at = at*d.Length + n
 	}
-	return a[0].Elements()[at], nil
+	r := a[0].ReadElements()
+	for range at {
+		r.Next()
+	}
+	return r.Next(), nil
 }
 
 // sliceOf returns a slice of the array a[0]. a[1:] has the first and the last subscript of each dimension. Subscripts are
@@ -201,21 +211,21 @@ func sliceOf(a args) (value.Value, error) {
 			from[i], cut[i].Length = low-d.Lower, high-low+1
 		}
 	}
-	var items []value.Value
-	all := a[0].Elements()
-	var visit func(dimension, at int)
-	visit = func(dimension, at int) {
-		at = at*dimensions[dimension].Length + from[dimension]
-		for n := range cut[dimension].Length {
-			if dimension+1 < len(cut) {
-				visit(dimension+1, at+n)
-			} else {
-				items = append(items, all[at+n])
-			}
+	var items value.ArrayBuilder
+	for at, e := range a[0].AllElements() {
+		inside := true
+		for i, d := range slices.Backward(dimensions) {
+			n := at%d.Length - from[i]
+			inside, at = inside && n >= 0 && n < cut[i].Length, at/d.Length
+		}
+		if !inside {
+			continue
+		}
+		if err := items.Add(e); err != nil {
+			return value.Value{}, err
 		}
 	}
-	visit(0, 0)
-	return value.NewArray(items, cut...), nil
+	return items.Array(cut...), nil
 }
 
 // vectorOf converts a vector of the system catalog, such as an int2vector, to an array of its numbers. Its subscripts begin at 0.
@@ -236,18 +246,27 @@ func insertElement(list, e value.Value, first bool) (value.Value, error) {
 	if list.IsNull() {
 		return value.NewArray(args{e}), nil
 	}
-	dimensions, items := list.Dimensions(), list.Elements()
+	dimensions := list.Dimensions()
 	switch {
 	case len(dimensions) > 1:
 		return value.Value{}, sqlstate.New(sqlstate.DataException, "argument must be empty or one-dimensional array")
 	case len(dimensions) == 0:
 		return value.NewArray(args{e}), nil
 	}
-	at := len(items)
-	if first {
-		at = 0
+	x, y := list, value.NewArray(args{e})
+	if dimensions[0].Length++; first {
+		x, y = y, x
 	}
-	return value.NewArray(slices.Insert(items, at, e), value.Dimension{Lower: dimensions[0].Lower, Length: len(items) + 1}), nil
+	return joinElements(x, y, dimensions)
+}
+
+// joinElements returns an array with the elements of x, followed by those of y.
+func joinElements(x, y value.Value, dimensions []value.Dimension) (value.Value, error) {
+	var items value.ArrayBuilder
+	if err := cmp.Or(items.AddElements(x), items.AddElements(y)); err != nil {
+		return value.Value{}, err
+	}
+	return items.Array(dimensions...), nil
 }
 
 // arrayCat implements array_cat: an array and one of as many dimensions, or of one less, which is then an element of it. A
@@ -282,7 +301,7 @@ func arrayCat(a args) (value.Value, error) {
 	if !slices.Equal(p[1:], q[1:]) {
 		return bad()
 	}
-	return value.NewArray(append(x.Elements(), y.Elements()...), all...), nil
+	return joinElements(x, y, all)
 }
 
 // notDistinct reports whether two elements are equal. A null is equal to another one.
@@ -299,11 +318,19 @@ func removeElement(a args) (value.Value, error) {
 	if len(dimensions) > 1 {
 		return value.Value{}, sqlstate.New(sqlstate.FeatureNotSupported, "removing elements from multidimensional arrays is not supported")
 	}
-	items := slices.DeleteFunc(a[0].Elements(), func(e value.Value) bool { return notDistinct(e, a[1]) })
-	if len(items) == 0 {
+	var items value.ArrayBuilder
+	for _, e := range a[0].AllElements() {
+		if notDistinct(e, a[1]) {
+			continue
+		}
+		if err := items.Add(e); err != nil {
+			return value.Value{}, err
+		}
+	}
+	if items.Len() == 0 {
 		return value.NewArray(nil), nil
 	}
-	return value.NewArray(items, value.Dimension{Lower: dimensions[0].Lower, Length: len(items)}), nil
+	return items.Array(value.Dimension{Lower: dimensions[0].Lower, Length: items.Len()}), nil
 }
 
 // replaceElement implements array_replace: it replaces all elements equal to a[1] by a[2].
@@ -311,13 +338,16 @@ func replaceElement(a args) (value.Value, error) {
 	if a[0].IsNull() {
 		return a[0], nil
 	}
-	items := a[0].Elements()
-	for i, e := range items {
+	var items value.ArrayBuilder
+	for _, e := range a[0].AllElements() {
 		if notDistinct(e, a[1]) {
-			items[i] = a[2]
+			e = a[2]
+		}
+		if err := items.Add(e); err != nil {
+			return value.Value{}, err
 		}
 	}
-	return value.NewArray(items, a[0].Dimensions()...), nil
+	return items.Array(a[0].Dimensions()...), nil
 }
 
 func errMultidimensionalSearch() error {
@@ -336,7 +366,7 @@ func arrayPosition(a args) (value.Value, error) {
 	case len(a) > 2 && a[2].IsNull():
 		return value.Value{}, sqlstate.New(sqlstate.NullNotAllowed, "initial position must not be null")
 	}
-	for i, e := range a[0].Elements() {
+	for i, e := range a[0].AllElements() {
 		at := int64(dimensions[0].Lower + i)
 		if notDistinct(e, a[1]) && (len(a) < 3 || at >= a[2].Int()) {
 			return value.NewInt(int4, at), nil
@@ -416,7 +446,13 @@ func arrayFill(a args) (value.Value, error) {
 			return value.Value{}, sqlstate.New(sqlstate.ProgramLimit, "array size exceeds the maximum allowed (%d)", value.MaxElements)
 		}
 	}
-	return value.NewArray(slices.Repeat(args{a[0]}, n), dimensions...), nil
+	var items value.ArrayBuilder
+	for range n {
+		if err := items.Add(a[0]); err != nil {
+			return value.Value{}, err
+		}
+	}
+	return items.Array(dimensions...), nil
 }
 
 // trimArray implements trim_array: the array a[0] without the last a[1] elements of its first dimension.
@@ -442,23 +478,24 @@ func stringToArray(a args) (value.Value, error) {
 	if a[0].IsNull() {
 		return a[0], nil
 	}
-	var parts []string
-	switch s := a[0].Text(); {
-	case s == "":
-	case a[1].IsNull():
-		parts = strings.Split(s, "")
-	case a[1].Text() == "":
-		parts = []string{s}
-	default:
-		parts = strings.Split(s, a[1].Text())
+	s := a[0].Text()
+	parts := strings.SplitSeq(s, a[1].Text())
+	if s == "" {
+		return value.NewArray(nil), nil
+	} else if !a[1].IsNull() && a[1].Text() == "" {
+		parts = slices.Values([]string{s})
 	}
-	items := make([]value.Value, len(parts))
-	for i, p := range parts {
+	var items value.ArrayBuilder
+	for p := range parts {
+		var e value.Value
 		if len(a) < 3 || a[2].IsNull() || a[2].Text() != p {
-			items[i] = value.NewText(p)
+			e = value.NewText(p)
+		}
+		if err := items.Add(e); err != nil {
+			return value.Value{}, err
 		}
 	}
-	return value.NewArray(items), nil
+	return items.Array(), nil
 }
 
 // arrayToString implements array_to_string. It skips null elements, unless a[2] is a text to write for them.
@@ -466,15 +503,20 @@ func arrayToString(a args) (value.Value, error) {
 	if a[0].IsNull() || a[1].IsNull() {
 		return value.Value{}, nil
 	}
-	var texts []string
-	for _, e := range a[0].Elements() {
-		if !e.IsNull() {
-			texts = append(texts, e.String())
-		} else if len(a) > 2 && !a[2].IsNull() {
-			texts = append(texts, a[2].Text())
+	var b []byte
+	separator := ""
+	for _, e := range a[0].AllElements() {
+		if e.IsNull() && len(a) > 2 {
+			e = a[2]
+		}
+		if e.IsNull() {
+			continue
+		}
+		if b, separator = e.Append(append(b, separator...)), a[1].Text(); len(b) > MaxTextBytes {
+			return value.Value{}, errTooLong()
 		}
 	}
-	return value.NewText(strings.Join(texts, a[1].Text())), nil
+	return value.NewText(string(b)), nil
 }
 
 // containsAll implements @>: whether the array a[0] has all elements of a[1]. Null is equal to nothing.
@@ -498,9 +540,8 @@ func arraysOverlap(ctx context.Context, a args) (value.Value, error) {
 // An arrayAgg is array_agg. Its argument is an array of the row's value alone, so that nulls count too. The result is null without
 // rows.
 type arrayAgg struct {
-	items      []value.Value
+	items      value.ArrayBuilder
 	dimensions []value.Dimension
-	bytes      int
 }
 
 // Add appends the array a[0] along the first dimension. It must not be empty, and its other dimensions must match.
@@ -516,16 +557,12 @@ func (g *arrayAgg) Add(a []value.Value) error {
 	default:
 		g.dimensions[0].Length++
 	}
-	if g.bytes += len(a[0].Text()); g.bytes > MaxTextBytes {
-		return errTooLong()
-	}
-	g.items = append(g.items, a[0].Elements()...)
-	return nil
+	return g.items.AddElements(a[0])
 }
 
 func (g *arrayAgg) Result() (value.Value, error) {
-	if len(g.items) == 0 {
+	if g.items.Len() == 0 {
 		return value.Value{}, nil
 	}
-	return value.NewArray(g.items, g.dimensions...), nil
+	return g.items.Array(g.dimensions...), nil
 }

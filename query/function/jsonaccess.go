@@ -127,8 +127,20 @@ func jsonArrayLength(a args) (value.Value, error) {
 	case t != jsonb.Array:
 		return value.Value{}, sqlstate.New(sqlstate.InvalidParameterValue, "cannot get array length of a scalar")
 	}
-	list, err := DocumentElements(a[0])
-	return value.NewInt(int4, int64(len(list))), err
+	n, err := documentLength(a[0])
+	return value.NewInt(int4, int64(n)), err
+}
+
+// documentLength returns the number of elements of a json or jsonb that is an array.
+func documentLength(v value.Value) (n int, err error) {
+	if v.Kind() == value.JSONB {
+		return v.Document().Len(), nil
+	}
+	_, err = jsonb.Text(v.Text()).Parts(func(string, jsonb.Text) error {
+		n++
+		return nil
+	})
+	return n, err
 }
 
 // requireJSONArray implements JSONElements: it returns its first argument if that is an array, and otherwise an error.

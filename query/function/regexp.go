@@ -192,7 +192,7 @@ func regexpPosition(ctx context.Context, a args) (value.Value, error) {
 	if group = s.subexpression(group); err != nil || s.group(m, group).IsNull() {
 		return value.NewInt(int4, 0), err
 	}
-	return value.NewInt(int4, int64(len([]rune(s.text[:m[2*group+end]]))+1)), nil
+	return value.NewInt(int4, int64(utf8.RuneCountInString(s.text[:m[2*group+end]])+1)), nil
 }
 
 // substringRegexp implements substring(text from pattern): the first group if there is one, otherwise the match.
@@ -280,26 +280,33 @@ func (s *search) expand(b *strings.Builder, m []int, with string) {
 	}
 }
 
-// split returns the parts of the text between matches. It ignores an empty match at the beginning, at the end or right
+// split returns an array of the parts of the text between matches. It ignores an empty match at the beginning, at the end or right
 // after another match.
-func (s *search) split(ctx context.Context) (parts []value.Value, err error) {
+func (s *search) split(ctx context.Context) (value.Value, error) {
+	var parts value.ArrayBuilder
+	var tooLong error
 	at := 0
-	err = s.each(ctx, func(m []int) bool {
+	err := s.each(ctx, func(m []int) bool {
 		if m[0] < m[1] || m[0] != at && m[0] != len(s.text) {
-			parts = append(parts, value.NewText(s.text[at:m[0]]))
-			at = m[1]
+			tooLong, at = parts.Add(value.NewText(s.text[at:m[0]])), m[1]
 		}
-		return true
+		return tooLong == nil
 	})
-	return append(parts, value.NewText(s.text[at:])), err
+	if err = cmp.Or(err, tooLong, parts.Add(value.NewText(s.text[at:]))); err != nil {
+		return value.Value{}, err
+	}
+	return parts.Array(), nil
 }
 
-// capture returns the groups of a match, or the match if there are none.
-func (s *search) capture(m []int) (list []value.Value) {
+// capture returns an array of the groups of a match, or the match if there are none.
+func (s *search) capture(m []int) (value.Value, error) {
+	var list value.ArrayBuilder
 	for i := min(s.re.Groups, 1); i <= s.re.Groups; i++ {
-		list = append(list, s.group(m, int64(i)))
+		if err := list.Add(s.group(m, int64(i))); err != nil {
+			return value.Value{}, err
+		}
 	}
-	return list
+	return list.Array(), nil
 }
 
 // RegexpMatches names the internal function that returns the groups of each match of a regular expression, as the text of an
@@ -316,7 +323,7 @@ func regexpMatch(ctx context.Context, a args) (value.Value, error) {
 	if m == nil {
 		return value.Value{}, err
 	}
-	return value.NewArray(s.capture(m)), nil
+	return s.capture(m)
 }
 
 // allRegexpMatches implements RegexpMatches: all matches with the flag g, otherwise the first.
@@ -325,12 +332,16 @@ func allRegexpMatches(ctx context.Context, a args) (value.Value, error) {
 	if err != nil {
 		return value.Value{}, err
 	}
-	var list []value.Value
+	var list value.ArrayBuilder
+	var tooLong error
 	err = s.each(ctx, func(m []int) bool {
-		list = append(list, value.NewText(value.NewArray(s.capture(m)).String()))
-		return s.all
+		var groups value.Value
+		if groups, tooLong = s.capture(m); tooLong == nil {
+			tooLong = list.Add(value.NewText(groups.String()))
+		}
+		return s.all && tooLong == nil
 	})
-	return value.NewArray(list), err
+	return list.Array(), cmp.Or(err, tooLong)
 }
 
 // splitByRegexp implements regexp_split_to_array.
@@ -339,8 +350,7 @@ func splitByRegexp(ctx context.Context, a args) (value.Value, error) {
 	if err != nil {
 		return value.Value{}, err
 	}
-	parts, err := s.split(ctx)
-	return value.NewArray(parts), err
+	return s.split(ctx)
 }
 
 var regexpFunctions = []Scalar{

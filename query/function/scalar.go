@@ -40,6 +40,8 @@ type Scalar struct {
 	// slowCall replaces call in a function whose time is not linear in the size of its arguments and result. It polls ctx: see
 	// package interrupt.
 	slowCall func(ctx context.Context, args []value.Value) (value.Value, error)
+	// memory replaces the usual estimate of ExpectedBytes; may be nil.
+	memory func(args) int64
 }
 
 // Call calls the function. The arguments must have its kinds.
@@ -117,7 +119,7 @@ var scalars = func() map[string][]*Scalar {
 	for _, list := range [][]Scalar{mathFunctions, moreMathFunctions, textFunctions, stringFunctions, timeFunctions, zoneFunctions, numberFormatFunctions, bitFunctions, arrayFunctions, anyAllComparisons, legacyArrayFunctions, regexpFunctions, volatileFunctions, sampleFunctions, sequenceFunctions, advisoryFunctions, sessionTableFunctions, jsonFunctions, byteFunctions, degreeFunctions, fromCharFunctions, makeTimeFunctions, jsonOperators, jsonOperatorFunctions, jsonBuilders, jsonAccessors, jsonPathFunctions, networkFunctions, bitStringFunctions, textSearchFunctions, cryptoFunctions, createdTypeFunctions, recordFunctions, orderedSetFunctions, unicodeFunctions, sendFunctions, lexemeFunctions} {
 		for i := range list {
 			f := &list[i]
-			all[f.Name] = append(all[f.Name], f)
+			all[f.Name], f.memory = append(all[f.Name], f), memoryEstimates[f.Name]
 		}
 	}
 	for name, of := range map[string]string{

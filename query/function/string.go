@@ -94,9 +94,9 @@ func concatWS(a args) (value.Value, error) {
 			list = append(list, v.String())
 			size += len(list[len(list)-1]) + len(a[0].Text())
 		}
-	}
-	if size > MaxTextBytes {
-		return value.Value{}, errTooLong()
+		if size > MaxTextBytes {
+			return value.Value{}, errTooLong()
+		}
 	}
 	return value.NewText(strings.Join(list, a[0].Text())), nil
 }

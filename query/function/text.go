@@ -144,20 +144,23 @@ func position(s, part string) int {
 // splitPart implements split_part: field a[2] of a[0], split at a[1], or "" if there is none. Fields count from 1, and
 // negative ones from the end.
 func splitPart(a args) (value.Value, error) {
-	parts, n := []string{a[0].Text()}, a[2].Int()
-	if a[1].Text() != "" {
-		parts = strings.Split(a[0].Text(), a[1].Text())
-	}
+	s, separator, n := a[0].Text(), a[1].Text(), a[2].Int()
 	switch {
 	case n == 0:
 		return value.Value{}, sqlstate.New(sqlstate.InvalidParameterValue, "field position must not be zero")
-	case n < 0:
-		n += int64(len(parts)) + 1
-	}
-	if n < 1 || n > int64(len(parts)) {
+	case separator == "" && (n == 1 || n == -1):
+		return a[0], nil
+	case separator == "":
 		return value.NewText(""), nil
+	case n < 0:
+		n += int64(strings.Count(s, separator)) + 2
 	}
-	return value.NewText(parts[n-1]), nil
+	for part := range strings.SplitSeq(s, separator) {
+		if n--; n == 0 {
+			return value.NewText(part), nil
+		}
+	}
+	return value.NewText(""), nil
 }
 
 // reverse returns the characters of s in reverse order.
@@ -175,10 +178,9 @@ func reverse(s string) string {
 func concat(a args) (value.Value, error) {
 	var b []byte
 	for _, v := range a {
-		b = v.Append(b)
-	}
-	if len(b) > MaxTextBytes {
-		return value.Value{}, errTooLong()
+		if b = v.Append(b); len(b) > MaxTextBytes {
+			return value.Value{}, errTooLong()
+		}
 	}
 	return value.NewText(string(b)), nil
 }

@@ -1,6 +1,8 @@
 package function
 
 import (
+	"context"
+	"io"
 	"strconv"
 	"strings"
 	"unicode/utf16"
@@ -8,35 +10,45 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
 var unicodeFunctions = []Scalar{
 	{Name: "unistr", Args: kind{text}, Result: text, call: unescapeUnicode},
-	{Name: "normalize", Args: kind{text}, Result: text, call: normalize},
-	{Name: "normalize", Args: kind{text, text}, Result: text, call: normalize},
-	{Name: "is_normalized", Args: kind{text}, Result: value.Bool, call: isNormalized},
-	{Name: "is_normalized", Args: kind{text, text}, Result: value.Bool, call: isNormalized},
+	{Name: "normalize", Args: kind{text}, Result: text, slowCall: normalize},
+	{Name: "normalize", Args: kind{text, text}, Result: text, slowCall: normalize},
+	{Name: "is_normalized", Args: kind{text}, Result: value.Bool, slowCall: isNormalized},
+	{Name: "is_normalized", Args: kind{text, text}, Result: value.Bool, slowCall: isNormalized},
 }
 
 var normalForms = map[string]norm.Form{"NFC": norm.NFC, "NFD": norm.NFD, "NFKC": norm.NFKC, "NFKD": norm.NFKD}
 
+// normalizedPiece is how many bytes are normalized at a time. A text can grow elevenfold, at a few megabytes per second.
+const normalizedPiece = 64 << 10
+
 // normalize returns a text in the Unicode normal form that the second argument names, by default NFC.
-func normalize(a args) (value.Value, error) {
+func normalize(ctx context.Context, a args) (value.Value, error) {
 	form, ok := normalForms[strings.ToUpper(optionalText(a, 1))]
 	if !ok && len(a) > 1 {
 		return value.Value{}, sqlstate.New(sqlstate.InvalidParameterValue, "invalid normalization form: %s", a[1].Text())
 	}
-	s := form.String(a[0].Text())
-	if len(s) > MaxTextBytes {
-		return value.Value{}, errTooLong()
+	s := a[0].Text()
+	if len(s) <= normalizedPiece {
+		return value.NewText(form.String(s)), nil
 	}
-	return value.NewText(s), nil
+	var b strings.Builder
+	for from := form.Reader(strings.NewReader(s)); b.Len() <= MaxTextBytes; interrupt.Check(ctx) {
+		if n, _ := io.CopyN(&b, from, normalizedPiece); n == 0 { // only the end of the text is an error
+			return value.NewText(b.String()), nil
+		}
+	}
+	return value.Value{}, errTooLong()
 }
 
-func isNormalized(a args) (value.Value, error) {
-	v, err := normalize(a)
+func isNormalized(ctx context.Context, a args) (value.Value, error) {
+	v, err := normalize(ctx, a)
 	return value.NewBool(v.Text() == a[0].Text()), err
 }
 

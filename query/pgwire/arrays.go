@@ -3,7 +3,6 @@ package pgwire
 import (
 	"encoding/binary"
 	"math"
-	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -37,18 +36,17 @@ func appendTyped(b []byte, v value.Value, t value.Type) ([]byte, error) {
 // appendArray appends an array in binary: the number of dimensions, whether it has nulls, the element type, the length
 // and lower bound of each dimension, and the elements with their lengths.
 func appendArray(b []byte, v value.Value, of value.Type) (_ []byte, err error) {
-	items, dimensions, nulls := v.Elements(), v.Dimensions(), uint32(0)
-	if slices.ContainsFunc(items, value.Value.IsNull) {
-		nulls = 1
-	}
-	b = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(b, uint32(len(dimensions))), nulls)
+	dimensions, nullsAt := v.Dimensions(), len(b)+7
+	b = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(b, uint32(len(dimensions))), 0)
 	b = binary.BigEndian.AppendUint32(b, system.TypeOID(of))
 	for _, d := range dimensions {
 		b = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(b, uint32(d.Length)), uint32(d.Lower))
 	}
-	for _, e := range items {
+	for r := v.ReadElements(); r.Len() > 0; {
+		e := r.Next()
 		b = append(b, 0xff, 0xff, 0xff, 0xff)
 		if e.IsNull() {
+			b[nullsAt] = 1
 			continue
 		}
 		at := len(b) - 4
@@ -111,26 +109,30 @@ func parseArrayWith(data []byte, decode func(data []byte, of uint32) (value.Valu
 			return bad()
 		}
 	}
-	list, rest := make([]value.Value, all), data[12+8*n:]
-	for i := range list {
+	list, rest := value.ArrayBuilder{SourceBytes: len(data)}, data[12+8*n:]
+	for range all {
 		if len(rest) < 4 {
 			return bad()
 		}
+		var e value.Value
+		var err error
 		size := int32(binary.BigEndian.Uint32(rest))
-		if rest = rest[4:]; size == -1 {
-			continue
-		}
-		if size < 0 || int(size) > len(rest) {
+		if rest = rest[4:]; size < -1 || int(size) > len(rest) {
 			return bad()
 		}
-		var err error
-		if list[i], err = decode(rest[:size], of); err != nil {
+		if size >= 0 {
+			e, err = decode(rest[:size], of)
+			rest = rest[size:]
+		}
+		if err == nil {
+			err = list.Add(e)
+		}
+		if err != nil {
 			return value.Value{}, err
 		}
-		rest = rest[size:]
 	}
 	if len(rest) > 0 {
 		return bad()
 	}
-	return value.NewArray(list, dimensions...), nil
+	return list.Array(dimensions...), nil
 }

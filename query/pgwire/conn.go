@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"crypto/subtle"
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"strings"
@@ -151,6 +152,7 @@ func (c *conn) serveClient() (err error) {
 	if err := c.startUp(); err != nil {
 		return err
 	}
+	c.in.session = c.session
 	return c.serveMessages()
 }
 
@@ -221,6 +223,9 @@ func (c *conn) receive() (kind byte, body []byte, err error) {
 		kind, body, err = c.in.message()
 		if size := (*sizeError)(nil); errors.As(err, &size) && size.size > 0 && strings.IndexByte("BPQd", kind) >= 0 {
 			c.in.skipNext(size)
+			if refusal := (*sqlstate.Error)(nil); errors.As(size.refusal, &refusal) {
+				return kind, nil, messageTooLongError{refusal.With(fmt.Sprintf("The node has no room for a message of %d bytes.", size.size), "")}
+			}
 			return kind, nil, messageTooLongError{sqlstate.New(sqlstate.ProgramLimit, "%w", size).
 				With("", "The limit is that of phantom serve --message-size.")}
 		}
@@ -258,6 +263,7 @@ func errShutdown() error {
 // readyForQuery sends a ReadyForQuery message, flushes the output and sets the idle timeout. Outside of a transaction
 // block it first closes the portals and sends the notifications, and returns errShutdown if the server is draining.
 func (c *conn) readyForQuery() error {
+	c.session.ReleaseMessage()
 	state := c.session.State()
 	if c.settingsChanged {
 		c.reportSettings(false)

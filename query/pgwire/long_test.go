@@ -42,3 +42,19 @@ func TestLongMessages(t *testing.T) {
 		require.Equal(t, "0", string(r[0].Rows[0][0]), name)
 	}
 }
+
+// A long message is skipped while those of other clients take the node's memory, and it counts no longer than its statement.
+func TestLongMessagesShareMemory(t *testing.T) {
+	e := boot(t)
+	c, other := serve(t, e, pgwire.Options{}).connect(t, "").PgConn(), e.Session()
+	defer other.Close(t.Context())
+	send := func(megabytes int) error {
+		return c.ExecParams(t.Context(), "select length($1::text)", [][]byte{[]byte(strings.Repeat("x", megabytes<<20))}, nil, nil, nil).Read().Err
+	}
+	require.NoError(t, other.HoldMessage(124<<20))
+	var refused *pgconn.PgError
+	require.ErrorAs(t, send(5), &refused)
+	require.Equal(t, "53200", refused.Code)
+	require.NoError(t, send(3))
+	require.NoError(t, other.HoldMessage(127<<20))
+}

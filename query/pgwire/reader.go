@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"sync"
+
+	"github.com/phantomdb/phantomdb/query"
 )
 
 const (
@@ -12,15 +14,18 @@ const (
 	// buffers that active connections use.
 	idleBufferBytes = 512
 	bufferBytes     = 32 << 10
+	// minCountedMessage is the length from which a message counts against the node's memory.
+	minCountedMessage = 1 << 20
 )
 
 // buffers has the buffers of active connections.
 var buffers = sync.Pool{New: func() any { return new([bufferBytes]byte) }}
 
-// A sizeError reports a message with an invalid length.
+// A sizeError reports a message with an invalid length, or one for which there is no memory.
 type sizeError struct {
 	kind      byte
 	size, max int
+	refusal   error // why there is no memory; may be nil
 }
 
 func (e *sizeError) Error() string {
@@ -32,6 +37,8 @@ func (e *sizeError) Error() string {
 type messageReader struct {
 	conn     io.Reader
 	maxBytes int // maximum length of a message, in bytes
+	// session reserves the memory for a long message. It is nil before the login.
+	session *query.Session
 
 	idleBuffer [idleBufferBytes]byte
 	pooled     *[bufferBytes]byte // from buffers, or nil
@@ -69,7 +76,12 @@ func (r *messageReader) readFrame(skip int, kind byte) ([]byte, error) {
 	}
 	size := int(int32(binary.BigEndian.Uint32(r.buf[r.begin+skip:]))) - 4
 	if size < 0 || size > r.maxBytes {
-		return nil, &sizeError{kind, size, r.maxBytes}
+		return nil, &sizeError{kind, size, r.maxBytes, nil}
+	}
+	if size >= minCountedMessage && r.session != nil {
+		if err := r.session.HoldMessage(size); err != nil {
+			return nil, &sizeError{kind, size, r.maxBytes, err}
+		}
 	}
 	if err := r.fill(skip + 4 + size); err != nil {
 		return nil, err

@@ -2,8 +2,6 @@ package plan
 
 import (
 	"context"
-	"math"
-	"strings"
 
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -60,37 +58,13 @@ func (e *Expr) ApplyContext(ctx context.Context, args []value.Value) (value.Valu
 	return value.Value{}, sqlstate.New(sqlstate.InternalError, "cannot evaluate expression %v", e)
 }
 
-// ExpectedBytes estimates the memory that Apply needs to build a text, so that it can be reserved first. Functions that multiply
-// their input are known by name. For others it is the size of the arguments.
-func (e *Expr) ExpectedBytes(args []value.Value) int {
-	var n int64
-	for i := range args {
-		n += int64(len(args[i].Text()))
-	}
-	if e.Op == Call && len(args) > 1 {
-		switch e.Func.Name {
-		case "repeat":
-			n *= max(args[1].Int(), 0)
-		case "lpad", "rpad":
-			n = max(args[1].Int(), 0)
-		}
-	}
-	return int(min(min(n, function.MaxTextBytes)+elementBytes*e.parsedElements(args), math.MaxInt32))
-}
-
-// elementBytes is the memory of an element while a text is parsed into an array or a jsonb.
-const elementBytes = 100
-
-// parsedElements estimates into how many elements Apply divides a long text.
-func (e *Expr) parsedElements(args []value.Value) int64 {
-	if len(args) == 0 || len(args[0].Text()) <= maxFoldedBytes || args[0].Kind() != value.Text && args[0].Kind() != value.JSON {
-		return 0
-	}
-	switch text := args[0].Text(); {
-	case e.Op == Call && e.Func.Name == "string_to_array" && len(args) > 1 && (args[1].IsNull() || args[1].Text() != ""):
-		return int64(strings.Count(text, args[1].Text())) // without a delimiter each character is an element
-	case (e.Op == Cast || e.Op == Assign) && (e.Type.Kind == value.JSONB || e.Type.Kind == value.Array):
-		return int64(strings.Count(text, ","))
+// ExpectedBytes estimates the memory that Apply needs for its work and its result, so that it can be reserved first.
+func (e *Expr) ExpectedBytes(args []value.Value) int64 {
+	switch e.Op {
+	case Call:
+		return e.Func.ExpectedBytes(args)
+	case Cast, Assign:
+		return function.ExpectedCastBytes(args[0], e.Type.Kind)
 	}
 	return 0
 }

@@ -56,7 +56,7 @@ func fold(e *Expr) *Expr {
 		for i, a := range e.Args {
 			args[i] = a.Value
 		}
-		if e.Op == Call && e.Type.Kind.Bytes() && e.ExpectedBytes(args) > maxFoldedBytes {
+		if e.Op == Call && e.ExpectedBytes(args) > maxFoldingBytes {
 			return e
 		}
 		if v, err := e.ApplyContext(interrupt.Expired, args); err == nil && (e.Op != Call || len(v.Text()) <= maxFoldedBytes) {
@@ -69,6 +69,9 @@ func fold(e *Expr) *Expr {
 // maxFoldedBytes bounds the result of a call that becomes a constant. Plans are cached, and no limit counts their memory. The
 // executor also computes such a call only once, and counts its result.
 const maxFoldedBytes = 64 << 10
+
+// maxFoldingBytes bounds the memory for computing such a call, which is not counted either.
+const maxFoldingBytes = 4 * maxFoldedBytes
 
 // compareUnconverted removes the cast of a column from a comparison with a constant, if the constant can be
 // converted to the column's type exactly. The comparison can then use indexes and skip blocks of the column

@@ -9,7 +9,7 @@ import (
 // same first elements.
 func appendArray(b []byte, v value.Value) []byte {
 	var inside []byte
-	for _, e := range v.Elements() {
+	for _, e := range v.AllElements() {
 		inside = AppendKey(inside, e)
 	}
 	inside = append(inside, 0)

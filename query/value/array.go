@@ -39,19 +39,16 @@ func NewArray(items []Value, dimensions ...Dimension) Value {
 	if len(dimensions) == 0 {
 		dimensions = []Dimension{{1, len(items)}}
 	}
-	of, nulls := Null, byte(0)
+	of, nulls := Null, false
 	for _, v := range items {
 		if v.kind == Null {
-			nulls = 1
+			nulls = true
 		} else {
 			of = v.kind
 		}
 	}
-	b := append(make([]byte, 0, 4+2*len(items)), byte(of), byte(2*len(dimensions))+nulls)
-	for _, d := range dimensions {
-		b = binary.AppendVarint(binary.AppendUvarint(b, uint64(d.Length)), int64(d.Lower))
-	}
-	if nulls != 0 {
+	b := appendArrayHeader(make([]byte, 0, 4+2*len(items)), of, dimensions, nulls)
+	if nulls {
 		at := len(b)
 		b = append(b, make([]byte, (len(items)+7)/8)...)
 		for i, v := range items {
@@ -96,59 +93,33 @@ func (v Value) ElementKind() Kind {
 // Dimensions returns the dimensions of an array, none if it has no elements.
 func (v Value) Dimensions() []Dimension {
 	r := arrayReader{v.s}
-	_, dimensions, _ := r.header()
+	h := r.readBytes(2)
+	if h == "" {
+		return nil
+	}
+	dimensions := make([]Dimension, min(h[1]/2, MaxDimensions))
+	for i := range dimensions {
+		dimensions[i].Length = int(r.uvarint())
+		dimensions[i].Lower = int(r.varint())
+	}
 	return dimensions
 }
 
 // Elements returns the elements of an array, those of several dimensions in row-major order.
 func (v Value) Elements() []Value {
-	r := arrayReader{v.s}
-	of, dimensions, nulls := r.header()
-	n := elementCount(dimensions)
-	if n == 0 || n > 8*len(v.s) && of != Null { // corrupt: the bytes cannot hold that many
+	r := v.ReadElements()
+	if r.Len() == 0 {
 		return nil
 	}
-	bitmap := ""
-	if nulls {
-		bitmap = r.readBytes((n + 7) / 8)
-	}
-	items := make([]Value, n)
+	items := make([]Value, r.Len())
 	for i := range items {
-		if i/8 >= len(bitmap) || bitmap[i/8]>>(i%8)&1 == 0 {
-			items[i] = r.element(of)
-		}
+		items[i] = r.Next()
 	}
 	return items
 }
 
-// elementCount returns the number of elements of an array, 0 if it has no dimensions.
-func elementCount(dimensions []Dimension) int {
-	if len(dimensions) == 0 {
-		return 0
-	}
-	n := 1
-	for _, d := range dimensions {
-		n *= d.Length
-	}
-	return n
-}
-
 // An arrayReader reads the bytes of an array. It returns zeros after their end.
 type arrayReader struct{ rest string }
-
-// header reads the kind of the elements, the dimensions, and whether a bitmap of nulls follows.
-func (r *arrayReader) header() (of Kind, dimensions []Dimension, nulls bool) {
-	h := r.readBytes(2)
-	if h == "" {
-		return Null, nil, false
-	}
-	dimensions = make([]Dimension, min(h[1]/2, MaxDimensions))
-	for i := range dimensions {
-		dimensions[i].Length = int(r.uvarint())
-		dimensions[i].Lower = int(r.varint())
-	}
-	return Kind(h[0]), dimensions, h[1]&1 == 1
-}
 
 // element decodes the next element, which has kind k and is not null: see appendElement.
 func (r *arrayReader) element(k Kind) Value {
@@ -207,23 +178,23 @@ func (r *arrayReader) varint() int64 {
 // compareArrays compares arrays by their elements, then by the number of these, then by the dimensions. Null is greater than other
 // elements.
 func compareArrays(a, b Value) int {
-	x, y := a.Elements(), b.Elements()
-	for i := range min(len(x), len(y)) {
+	xs, ys := a.ReadElements(), b.ReadElements()
+	for xs.Len() > 0 && ys.Len() > 0 {
 		c := 0
-		switch {
-		case x[i].IsNull() && y[i].IsNull():
-		case x[i].IsNull():
+		switch x, y := xs.Next(), ys.Next(); {
+		case x.IsNull() && y.IsNull():
+		case x.IsNull():
 			c = 1
-		case y[i].IsNull():
+		case y.IsNull():
 			c = -1
 		default:
-			c = Compare(x[i], y[i])
+			c = Compare(x, y)
 		}
 		if c != 0 {
 			return c
 		}
 	}
-	if c := cmp.Compare(len(x), len(y)); c != 0 {
+	if c := cmp.Compare(xs.Len(), ys.Len()); c != 0 {
 		return c
 	}
 	p, q := a.Dimensions(), b.Dimensions()
@@ -259,15 +230,17 @@ func convertArray(v Value, t Type, convert func(Value, Type) (Value, error)) (Va
 	if k := v.ElementKind(); k == Null || of.Kind == Null || k == of.Kind && !of.hasModifier() {
 		return v, nil
 	}
-	items := v.Elements()
-	for i := range items {
-		var err error
-		if items[i], err = convert(items[i], of); err != nil {
+	converted := ArrayBuilder{SourceBytes: len(v.s)}
+	for r := v.ReadElements(); r.Len() > 0; {
+		e, err := convert(r.Next(), of)
+		if err == nil {
+			err = converted.Add(padElement(e, of))
+		}
+		if err != nil {
 			return Value{}, err
 		}
-		items[i] = padElement(items[i], of)
 	}
-	return NewArray(items, v.Dimensions()...), nil
+	return converted.Array(v.Dimensions()...), nil
 }
 
 // padElement pads an element of a char(n)[] with blanks to n characters, as arrays store them. It returns others unchanged.
@@ -280,8 +253,8 @@ func padElement(v Value, of Type) Value {
 
 // AppendArray appends an array in text format, such as {1,"a b",NULL}. element appends an element that is not null.
 func (v Value) AppendArray(b []byte, element func([]byte, Value) []byte) []byte {
-	dimensions, items := v.Dimensions(), v.Elements()
-	if len(items) == 0 {
+	dimensions, items := v.Dimensions(), v.ReadElements()
+	if items.Len() == 0 {
 		return append(b, "{}"...)
 	}
 	for _, d := range dimensions {
@@ -306,13 +279,12 @@ func (v Value) AppendArray(b []byte, element func([]byte, Value) []byte) []byte 
 				level(depth + 1)
 				continue
 			}
-			if item := items[0]; item.IsNull() {
+			if item := items.Next(); item.IsNull() {
 				b = append(b, "NULL"...)
 			} else {
 				at := len(b)
 				b = quoteElement(element(b, item), at)
 			}
-			items = items[1:]
 		}
 		b = append(b, '}')
 	}

@@ -9,7 +9,7 @@ import (
 
 // parseArray parses an array in text format, such as {1,"a b",NULL}, {{1,2},{3,4}} or [0:1]={1,2}.
 func parseArray(text string, t Type, in Locale) (Value, error) {
-	p := arrayParser{text: text, rest: text, of: t.ElementType(), in: in}
+	p := arrayParser{text: text, rest: text, of: t.ElementType(), in: in, items: ArrayBuilder{SourceBytes: len(text)}}
 	bounds, err := p.bounds()
 	if err == nil {
 		err = p.level(0)
@@ -20,7 +20,7 @@ func parseArray(text string, t Type, in Locale) (Value, error) {
 	if err != nil {
 		return Value{}, err
 	}
-	if len(p.items) == 0 {
+	if p.items.Len() == 0 {
 		return NewArray(nil), nil
 	}
 	dimensions := make([]Dimension, len(p.lengths))
@@ -28,14 +28,14 @@ func parseArray(text string, t Type, in Locale) (Value, error) {
 		dimensions[i] = Dimension{1, n}
 	}
 	if bounds == nil {
-		return NewArray(p.items, dimensions...), nil
+		return p.items.Array(dimensions...), nil
 	}
 	for i := range dimensions {
 		if len(bounds) != len(dimensions) || bounds[i].Length != dimensions[i].Length {
 			return Value{}, p.malformed("Specified array dimensions do not match array contents.")
 		}
 	}
-	return NewArray(p.items, bounds...), nil
+	return p.items.Array(bounds...), nil
 }
 
 // An arrayParser parses the text of an array.
@@ -43,7 +43,7 @@ type arrayParser struct {
 	text, rest string
 	of         Type
 	in         Locale
-	items      []Value
+	items      ArrayBuilder
 	lengths    []int // by dimension
 	depth      int   // number of dimensions, as the first element has shown; 0: there was none
 }
@@ -206,10 +206,11 @@ func (p *arrayParser) element() error {
 	case !quoted && len(text) == 0:
 		return p.malformed(`Unexpected "` + p.rest[:1] + `" character.`)
 	case !quoted && !escaped && strings.EqualFold(string(text), "null"):
-		p.items = append(p.items, Value{})
-		return nil
+		return p.items.Add(Value{})
 	}
 	v, err := ParsePart(string(text), p.of, p.in)
-	p.items = append(p.items, v)
-	return err
+	if err != nil {
+		return err
+	}
+	return p.items.Add(v)
 }

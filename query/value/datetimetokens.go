@@ -32,10 +32,16 @@ const (
 	blankSet  = " \t\n\v\f\r"
 )
 
+// maxDateTimeTokens is more than a valid text has, in which each unit occurs once. PostgreSQL stops at 25.
+const maxDateTimeTokens = 64
+
 // tokenizeDateTime splits the text of a date, time or interval into tokens, as PostgreSQL does (ParseDateTime). Words are in
 // lower case. Blanks and punctuation only separate tokens. ok is false if the text is malformed.
 func tokenizeDateTime(text string) (all []token, ok bool) {
 	for text = strings.ToLower(text); text != ""; {
+		if len(all) > maxDateTimeTokens {
+			return nil, false
+		}
 		var kind tokenKind
 		var rest string
 		switch c := text[0]; {

@@ -32,6 +32,7 @@ func quoteBytes(v Value, width int) int {
 	switch {
 	case v.kind == Record:
 		parts = v.Fields()
+	case v.kind == Array && (v.ElementKind() == Null || v.ElementKind() == Bool || v.ElementKind().Number()):
 	case v.kind == Array:
 		parts = v.Elements()
 	case v.kind == Null || v.kind == Bool || v.kind.Number():

@@ -95,6 +95,7 @@ func TestResidentMemoryIsBounded(t *testing.T) {
 	const wide = "repeat('wide text, ', 200000 + i)"
 	n.expect(1, "select max(length("+wide+")) from generate_series(1, 250) i")
 	n.expect(200, "select "+wide+" from generate_series(1, 200) i")
+	n.expect(1, "select cardinality(array_fill(7, array[10000000]))")
 	n.expectCrowd(16, "select octet_length(repeat('wide text, ', 3000000 + i)), pg_sleep(0.1) from generate_series(1, 2) i")
 	if harness.CurrentMode() != harness.ModeStandard {
 		return
@@ -106,6 +107,10 @@ func TestResidentMemoryIsBounded(t *testing.T) {
 	n.expect(500, "select * from wide order by v")
 	n.expect(500, "begin; declare c cursor for select distinct v from wide; fetch all from c")
 	n.expectCrowd(40, "select * from wide where i <= 20")
+	n.expect(0, "create table inline (i int primary key, v text)") // whose blocks fragment the C heap
+	n.expect(0, "insert into inline select i, repeat(md5(i::text), 6000) from generate_series(1, 4000) i")
+	n.expect(4000, "select * from inline order by i desc")
+	n.expect(0, "delete from inline")
 	n.expect(0, "create table long (i int primary key, n int, v text)")
 	n.expect(0, "insert into long select i, i, md5(i::text) from generate_series(1, 2000000) i")
 	n.expect(2_000_000, "update long set n = n + 1 returning *")

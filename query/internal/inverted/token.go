@@ -75,7 +75,7 @@ func (c Column) AppendTokens(list []string, v value.Value) []string {
 // elementTerms calls add for each element of an array that is not null. Equal elements, such as 1.0 and 1.00, have the same term.
 func elementTerms(array value.Value, add func(term string)) {
 	var b []byte
-	for _, e := range array.Elements() {
+	for _, e := range array.AllElements() {
 		if !e.IsNull() {
 			b = row.AppendKey(b[:0], e)
 			add(string(b))

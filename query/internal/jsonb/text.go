@@ -74,18 +74,21 @@ func (t Text) Element(i int) (found Text, ok bool, err error) {
 	if err := t.checkEscapes(); err != nil {
 		return "", false, err
 	}
-	var all []Text
+	if i < 0 {
+		if _, err := t.Parts(func(string, Text) error { i++; return nil }); err != nil {
+			return "", false, err
+		}
+	}
 	of, err := t.Parts(func(_ string, v Text) error {
-		all = append(all, v)
+		if i--; i == -1 {
+			found, ok = v, true
+		}
 		return nil
 	})
-	if i < 0 {
-		i += len(all)
-	}
-	if err != nil || of != Array || i < 0 || i >= len(all) {
+	if err != nil || of != Array {
 		return "", false, err
 	}
-	return all[i], true, nil
+	return found, ok, nil
 }
 
 // Plain returns a string without quotes and escapes, and any other document as it is. It reports false for null.

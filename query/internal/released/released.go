@@ -38,12 +38,14 @@ var loadList = sync.OnceValue(func() *list {
 // Since returns the cluster format whose embedded list first has a line. For a line that no list has, it returns the
 // format after the latest released one.
 func Since(line string) uint64 {
-	l := loadList()
-	if format, ok := l.since[line]; ok {
+	if format, ok := loadList().since[line]; ok {
 		return format
 	}
-	return l.latest + 1
+	return Next()
 }
+
+// Next returns the format after the latest released one, in which nodes can run all fragments.
+func Next() uint64 { return loadList().latest + 1 }
 
 // Lines returns the lines with a prefix, without that, in the order of their release.
 func Lines(prefix string) (found []string) {

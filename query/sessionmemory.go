@@ -1,0 +1,75 @@
+package query
+
+import (
+	"unsafe"
+
+	"github.com/phantomdb/phantomdb/query/exec"
+	"github.com/phantomdb/phantomdb/query/parse"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+)
+
+// What sessions keep between their statements, and the messages of their clients, have limits of their own. With that of the values
+// in flight, idle sessions could make all long statements fail.
+
+// minRetainedBytes is the size from which a prepared statement or a setting counts. Drivers prepare many shorter statements on each
+// connection.
+const minRetainedBytes = 8 << 10
+
+// sessionMemory counts a session's memory outside of its statements.
+type sessionMemory struct {
+	retained      exec.Hold // prepared statements, settings and pending notifications
+	preparedBytes int64
+	message       exec.Hold
+}
+
+// countRetained counts what the session keeps, with more bytes that it is about to add. It fails if the node lacks the memory.
+func (s *Session) countRetained(more int64) error {
+	size := more + s.memory.preparedBytes + s.outbox.bytes
+	for _, text := range s.now {
+		if len(text) >= minRetainedBytes {
+			size += int64(len(text))
+		}
+	}
+	if s.memory.retained.Resize(s.e.retainedMemory, size) != nil {
+		return sqlstate.New(sqlstate.OutOfMemory, "out of memory").
+			With("Long prepared statements, settings and pending notifications use all memory that the node has for them.", "")
+	}
+	return nil
+}
+
+// releaseRetained updates the count after a statement, which may have dropped some of it.
+func (s *Session) releaseRetained() {
+	if s.memory.retained.Bytes() > 0 {
+		_ = s.countRetained(0) // it can only have grown by a rollback of settings, which must not fail
+	}
+}
+
+// reserveSetting counts the new value of a setting.
+func (s *Session) reserveSetting(text string) error {
+	if len(text) < minRetainedBytes {
+		return nil
+	}
+	return s.countRetained(int64(len(text)))
+}
+
+// retainedBytes returns what the statement counts: its text, that without its constants, and their places. p may be nil.
+func (p *Prepared) retainedBytes() int64 {
+	if p == nil {
+		return 0
+	}
+	n := len(p.sql) + len(p.scan.Text()) + cap(p.scan.Constants)*int(unsafe.Sizeof(parse.Constant{}))
+	if n < minRetainedBytes {
+		return 0
+	}
+	return int64(n)
+}
+
+// HoldMessage counts a message of the client, of that many bytes, before it is received. The longest one counts until
+// ReleaseMessage. It fails if the node lacks the memory.
+func (s *Session) HoldMessage(bytes int) error {
+	const copies = 2 // the buffer, and the values that are made of it
+	return s.memory.message.Resize(s.e.messageMemory, max(copies*int64(bytes), s.memory.message.Bytes()))
+}
+
+// ReleaseMessage ends the count of HoldMessage.
+func (s *Session) ReleaseMessage() { s.memory.message.Release() }
