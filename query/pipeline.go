@@ -90,7 +90,7 @@ func (s *Session) run(ctx context.Context, st *statement) (r *Result, err error)
 		st.key, st.reads = s.text, list[0].change == nil
 		return s.runInTransaction(ctx, st)
 	}
-	n, err := st.parse()
+	n, err := st.parse(ctx)
 	if err != nil {
 		return nil, s.fail(err)
 	}
@@ -126,13 +126,13 @@ func (st *statement) scanText() error {
 }
 
 // parse returns the syntax tree, nil for an empty statement. It first removes SHARD BY, which PostgreSQL's grammar lacks.
-func (st *statement) parse() (*pgquery.Node, error) {
+func (st *statement) parse(ctx context.Context) (*pgquery.Node, error) {
 	bare, shardBy, err := parse.CutShardClause(st.sql)
 	if err != nil {
 		return nil, err
 	}
 	st.bare, st.shardBy = bare, shardBy
-	return parseCached(bare)
+	return st.e.parseUntilCanceled(ctx, bare)
 }
 
 // runInTransaction runs a statement in the open block, or in a transaction of its own, which it commits and retries after a

@@ -94,7 +94,7 @@ func (st *statement) checkBody(ctx context.Context, schema *catalog.Schema, of *
 	if st.now["check_function_bodies"] == "off" {
 		return nil
 	}
-	body, err := parseBody(ctx, of)
+	body, err := st.e.parseNewBody(ctx, of)
 	if err != nil || of.Language != "sql" || slices.ContainsFunc(of.Args, catalog.Argument.IsPolymorphic) {
 		return err
 	}

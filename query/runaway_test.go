@@ -42,6 +42,7 @@ func TestTimeoutStopsTheWork(t *testing.T) {
 		"select count(*) from t where " + endless + " = ''",
 		"select repeat('a', 2000000) like any (array['%' || repeat('_a', 500000) || 'b%'])",
 		"select jsonb_path_match('[1]', ('$' || repeat('[0,0]', 60) || ' ? (@ < 0) == 1')::jsonpath, silent => true)",
+		"select count(*) from generate_series(1e100000, 2e100000)",
 		"create table copied as select " + endless + " from t",
 		"create materialized view hashed as select " + endless + " from t",
 		"insert into checked values ('x')",

@@ -50,6 +50,9 @@ func TestWorkingMemoryCounts(t *testing.T) {
 		play(t, s, []step{{sql, []string{"!53200"}}})
 		require.Equal(t, held, e.Memory().Used(), "%.100s", sql)
 	}
+	for _, sql := range []string{"do 'begin %s end'", "create function long() returns int language sql as '%s'"} {
+		play(t, s, []step{{fmt.Sprintf(sql, strings.Repeat("select 1,1,1,1;", 300_000)), []string{"!53200"}}})
+	}
 	// These need little more than the encoding of their arrays, or a few rows.
 	play(t, s, []step{
 		{"select cardinality(array_remove(array_fill(7, array[400000]) || 8, 7))", []string{"1"}},

@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"context"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/plan"
@@ -43,18 +44,28 @@ func canAbandon(x *plan.Expr) bool {
 }
 
 // applyUntilCanceled returns when the operator has ended, or the statement. Only functions whose time is not linear poll the context.
-// The others finish their pass in the background, and its memory, of that many bytes, counts until then.
 func applyUntilCanceled(r *run, x *plan.Expr, args []value.Value, bytes int64) (value.Value, error) {
+	ctx := r.ctx
+	return UntilCanceled(ctx, r.input.Memory, bytes, func() (value.Value, error) { return x.ApplyContext(ctx, args) })
+}
+
+// UntilCanceled returns the result of work that does not poll ctx, or the error of ctx if that ends first. The work then finishes in
+// the background, so it must share no state with its statement. Until then its memory, of that many bytes, counts in m, which may be
+// nil.
+func UntilCanceled[T any](ctx context.Context, m *Memory, bytes int64, work func() (T, error)) (none T, _ error) {
+	if err := ctx.Err(); err != nil {
+		return none, err
+	}
 	var result struct {
-		v        value.Value
+		v        T
 		err      error
 		panicked any
 	}
-	ctx, memory, done := r.ctx, r.input.Memory, make(chan struct{})
+	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		defer func() { result.panicked = recover() }()
-		result.v, result.err = x.ApplyContext(ctx, args)
+		result.v, result.err = work()
 	}()
 	select {
 	case <-done:
@@ -64,12 +75,12 @@ func applyUntilCanceled(r *run, x *plan.Expr, args []value.Value, bytes int64) (
 		return result.v, result.err
 	case <-ctx.Done():
 	}
-	if memory != nil {
-		memory.values.Add(bytes)
+	if m != nil {
+		m.values.Add(bytes)
 		go func() {
 			<-done
-			memory.values.Add(-bytes)
+			m.values.Add(-bytes)
 		}()
 	}
-	return value.Value{}, ctx.Err()
+	return none, ctx.Err()
 }

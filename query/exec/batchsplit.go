@@ -90,7 +90,7 @@ func (c *compiler) splitWideBatches(in operator) operator {
 		if s.nextFunc == nil {
 			s.nextFunc = s.next
 		}
-		s.input, s.remaining = in(r), nil
+		s.r, s.input, s.remaining = r, in(r), nil
 		return s.nextFunc
 	}
 }
@@ -98,6 +98,7 @@ func (c *compiler) splitWideBatches(in operator) operator {
 // A splitIter is a run of splitWideBatches.
 type splitIter struct {
 	batchSplitter
+	r        *run
 	input    cursor
 	nextFunc cursor // the method value next, kept to allocate it once
 }
@@ -110,6 +111,9 @@ func (s *splitIter) next() (*batch.Batch, error) {
 			return b, err
 		}
 		s.from, s.remaining = b, b.SelectedRows()
+	}
+	if err := s.r.ctx.Err(); err != nil { // the input polls only once for all parts
+		return nil, err
 	}
 	part := s.first(rowsWithin(s.from.Columns, s.remaining, batchBytes))
 	s.remaining = s.remaining[part.Rows:]

@@ -80,6 +80,7 @@ type seriesIter struct {
 	out        batch.Batch
 	rowsOf     []int32 // by output row: its input row
 	rowBytes   int64   // reserved for the rows of user-defined functions
+	wideBytes  int     // of the long numerics that series have written to out
 	held       int64   // for the lists of the generators: see run.hold
 }
 
@@ -108,7 +109,7 @@ func (s *seriesIter) next() (*batch.Batch, error) {
 		v.Reset(s.layout.kinds[len(s.inputColumns)+i], batch.Size)
 	}
 	s.rowsOf = s.rowsOf[:0]
-	for len(s.remaining) > 0 && len(s.rowsOf) < batch.Size {
+	for s.wideBytes = 0; len(s.remaining) > 0 && len(s.rowsOf) < batch.Size && s.wideBytes < batchBytes; {
 		if err := s.expandRow(made); err != nil {
 			return nil, err
 		}
@@ -145,7 +146,7 @@ func (s *seriesIter) expandRow(made []*batch.Vector) error {
 			}
 		}
 	}
-	for n := len(s.rowsOf); n < batch.Size; n++ {
+	for n := len(s.rowsOf); n < batch.Size && s.wideBytes < batchBytes; n++ {
 		more := false
 		for i := range s.generators {
 			more = more || s.generators[i].more
@@ -158,6 +159,7 @@ func (s *seriesIter) expandRow(made []*batch.Vector) error {
 		s.number++
 		made[0].Ints[n] = s.number
 		for i := range s.generators {
+			s.wideBytes += len(s.generators[i].current.Text())
 			if err := s.generators[i].writeNext(made[i+1], n); err != nil {
 				return err
 			}

@@ -159,8 +159,8 @@ func TestValuesThatDoNotFit(t *testing.T) {
 	for _, sql := range []string{
 		"select repeat('a', 30000000), repeat('b', 30000000), repeat('c', 30000000)",
 		"select jsonb_array_length(('[' || repeat('1,', 3000000) || '1]')::jsonb)",
-		"select cardinality(string_to_array(repeat('a', 3000000), null))",
-		"select cardinality(array_agg(i)) from generate_series(1, 300000) i",
+		"select string_to_array(repeat('a', 3000000), null) @> '{a}'",
+		"select cardinality(array_agg(repeat('x', 100000 + i))) from generate_series(1, 200) i",
 		"select length(string_agg(repeat('x', 100000 + i)::bytea, '')) from generate_series(1, 200) i",
 		"select length(json_agg(to_json(repeat('x', 100000 + i)))::text) from generate_series(1, 200) i",
 	} {
