@@ -67,15 +67,16 @@ func (s *Session) FindPrepared(name []byte) *Prepared { return s.prepared[string
 
 // DropPrepared removes the statement with a name, if there is one.
 func (s *Session) DropPrepared(name string) {
-	if name != "" {
+	if name != "" && s.memory != nil {
 		s.memory.preparedBytes -= s.prepared[name].retainedBytes()
 	}
 	delete(s.prepared, name)
 }
 
 func (s *Session) dropAllPrepared() {
-	clear(s.prepared)
-	s.memory.preparedBytes = 0
+	if clear(s.prepared); s.memory != nil {
+		s.memory.preparedBytes = 0
+	}
 }
 
 // runPreparedCommand runs PREPARE, EXECUTE and DEALLOCATE. It returns nil for other statements.

@@ -177,7 +177,7 @@ type Session struct {
 	unread *exec.RowSpool
 	// held counts the rows that the running statement, or its result, has in memory.
 	held   exec.Hold
-	memory sessionMemory
+	memory *sessionMemory // nil until something counts
 
 	// numbers are the last numbers of sequences in this session, by the sequence's OID. lastSequence is the
 	// OID of the last call of nextval, 0 if there was none.
@@ -224,8 +224,7 @@ func (s *Session) Close(ctx context.Context) {
 	_ = s.dropTemporary(ctx) // otherwise Maintain does so
 	s.releaseAdvisory(ctx, func(n *lockCount) { *n = lockCount{} })
 	s.disconnect()
-	s.memory.retained.Release()
-	s.ReleaseMessage()
+	s.memory.release()
 	s.e.activities.remove(s)
 	s.e.logins.remove(s.login)
 }

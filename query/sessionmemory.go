@@ -22,9 +22,25 @@ type sessionMemory struct {
 	message       exec.Hold
 }
 
+// ownMemory returns s.memory, which most sessions never need.
+func (s *Session) ownMemory() *sessionMemory {
+	if s.memory == nil {
+		s.memory = new(sessionMemory)
+	}
+	return s.memory
+}
+
+// release ends all counts. m may be nil.
+func (m *sessionMemory) release() {
+	if m != nil {
+		m.retained.Release()
+		m.message.Release()
+	}
+}
+
 // countRetained counts what the session keeps, with more bytes that it is about to add. It fails if the node lacks the memory.
 func (s *Session) countRetained(more int64) error {
-	size := more + s.memory.preparedBytes + s.outbox.bytes
+	size := more + s.ownMemory().preparedBytes + s.outbox.bytes
 	for _, text := range s.now {
 		if len(text) >= minRetainedBytes {
 			size += int64(len(text))
@@ -39,7 +55,7 @@ func (s *Session) countRetained(more int64) error {
 
 // releaseRetained updates the count after a statement, which may have dropped some of it.
 func (s *Session) releaseRetained() {
-	if s.memory.retained.Bytes() > 0 {
+	if s.memory != nil && s.memory.retained.Bytes() > 0 {
 		_ = s.countRetained(0) // it can only have grown by a rollback of settings, which must not fail
 	}
 }
@@ -68,8 +84,13 @@ func (p *Prepared) retainedBytes() int64 {
 // ReleaseMessage. It fails if the node lacks the memory.
 func (s *Session) HoldMessage(bytes int) error {
 	const copies = 2 // the buffer, and the values that are made of it
-	return s.memory.message.Resize(s.e.messageMemory, max(copies*int64(bytes), s.memory.message.Bytes()))
+	held := &s.ownMemory().message
+	return held.Resize(s.e.messageMemory, max(copies*int64(bytes), held.Bytes()))
 }
 
 // ReleaseMessage ends the count of HoldMessage.
-func (s *Session) ReleaseMessage() { s.memory.message.Release() }
+func (s *Session) ReleaseMessage() {
+	if s.memory != nil {
+		s.memory.message.Release()
+	}
+}
