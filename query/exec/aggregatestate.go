@@ -495,7 +495,7 @@ func (s *genericState) bytes(groups int) int64 {
 }
 
 // jsonbMemberBytes is the memory of a member in the state of jsonb_agg, besides its bytes.
-const jsonbMemberBytes = 72
+const jsonbMemberBytes = 80
 
 // addRows passes the arguments of each row to the state of its group.
 func (s *genericState) addRows(args []*batch.Vector, rows []int32, group func(int32) int32) error {

@@ -15,7 +15,8 @@ const MaxBytes = 64 << 20
 type Node struct {
 	text    string // of a scalar, or the whole encoding
 	members []Member
-	size    int // of the encoding
+	packed  *packedElements // of an array, before members; may be nil
+	size    int             // of the encoding
 	typ     Type
 	width   uint8 // the binary logarithm of the width of integers
 	encoded bool  // text is the whole encoding
@@ -25,6 +26,19 @@ type Node struct {
 type Member struct {
 	Key   string
 	Value Node
+}
+
+// packedElements are elements of an array in their encoding, which is a small fraction of their memory as a Member each.
+type packedElements struct {
+	data []byte
+	ends []uint32
+}
+
+func (p *packedElements) add(list []Member) {
+	for i := range list {
+		p.data = list[i].Value.append(p.data)
+		p.ends = append(p.ends, uint32(len(p.data)))
+	}
 }
 
 // Scalar returns a node without text: Null, False or True.
@@ -48,13 +62,19 @@ func NumberOf(text string) Node { return Node{typ: Number, text: text, size: 1 +
 func (d Doc) Node() Node { return Node{text: string(d), typ: d.Type(), size: len(d), encoded: true} }
 
 // ArrayOf returns an array, which retains the list.
-func ArrayOf(list []Member) Node {
-	n := Node{typ: Array, members: list}
-	size := 0
+func ArrayOf(list []Member) Node { return arrayAfter(nil, list) }
+
+// arrayAfter is ArrayOf for an array that begins with packed elements, unless these are nil.
+func arrayAfter(packed *packedElements, list []Member) Node {
+	n := Node{typ: Array, members: list, packed: packed}
+	size, length := 0, len(list)
+	if packed != nil {
+		size, length = len(packed.data), length+len(packed.ends)
+	}
 	for i := range list {
 		size += list[i].Value.size
 	}
-	n.setSize(1+len(list), len(list), size, size)
+	n.setSize(1+length, length, size, size)
 	return n
 }
 
@@ -166,7 +186,11 @@ func (n *Node) append(b []byte) []byte {
 	if n.typ != Array && n.typ != Object {
 		return append(b, n.text...)
 	}
-	b = n.appendInt(b, len(n.members))
+	var packed packedElements
+	if n.packed != nil {
+		packed = *n.packed
+	}
+	b = n.appendInt(b, len(packed.ends)+len(n.members))
 	if n.typ == Object {
 		end := 0
 		for i := range n.members {
@@ -174,11 +198,15 @@ func (n *Node) append(b []byte) []byte {
 			b = n.appendInt(b, end)
 		}
 	}
-	end := 0
+	for _, end := range packed.ends {
+		b = n.appendInt(b, int(end))
+	}
+	end := len(packed.data)
 	for i := range n.members {
 		end += n.members[i].Value.size
 		b = n.appendInt(b, end)
 	}
+	b = append(b, packed.data...)
 	for i := range n.members {
 		b = append(b, n.members[i].Key...)
 	}

@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"unsafe"
 
 	"github.com/phantomdb/phantomdb/query/internal/nesting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -108,7 +109,7 @@ func (p *parser) container(t Type) (n Node, err error) {
 	if t == Object && p.token != end && p.token != stringToken {
 		return n, p.unexpected(`string or "}"`)
 	}
-	from := len(p.open)
+	from, array := len(p.open), openArray{open: len(p.open), closed: len(p.closed)}
 	for more := p.token != end; more; {
 		m := Member{}
 		if t == Object {
@@ -121,7 +122,9 @@ func (p *parser) container(t Type) (n Node, err error) {
 			return n, err
 		}
 		if p.decode {
-			p.open = append(p.open, m)
+			if p.open = append(p.open, m); t == Array {
+				p.pack(&array, m.Value.size)
+			}
 		}
 		switch p.token {
 		case ',':
@@ -145,7 +148,31 @@ func (p *parser) container(t Type) (n Node, err error) {
 	if t == Object {
 		return ObjectOf(list), nil
 	}
-	return ArrayOf(list), nil
+	return arrayAfter(array.packed, list), nil
+}
+
+// An openArray is an array that is being parsed.
+type openArray struct {
+	open, closed int // where its members, and those of its containers, begin in the parser's lists
+	bytes        int // of the encoding of these members
+	packed       *packedElements
+}
+
+// An array is packed when it has minPacked members, at all levels, and they take more memory than their encoding. So a long
+// element is not copied at each level around it.
+const minPacked, memberBytes = 256, int(unsafe.Sizeof(Member{}))
+
+// pack encodes the elements of an array so far, if they are many. The last one has that size.
+func (p *parser) pack(a *openArray, size int) {
+	n := len(p.open) - a.open + len(p.closed) - a.closed
+	if a.bytes += size; n < minPacked || n*memberBytes < a.bytes {
+		return
+	}
+	if a.packed == nil {
+		a.packed = new(packedElements)
+	}
+	a.packed.add(p.open[a.open:])
+	p.open, p.closed, a.bytes = p.open[:a.open], p.closed[:a.closed], 0
 }
 
 // key parses the key of a member with its colon.

@@ -226,7 +226,13 @@ func ParseVector(text string) (Vector, error) {
 		if err != nil {
 			return "", err
 		}
-		list = append(list, l)
+		if list = append(list, l); len(list) > maxVectorBytes { // most are repeated, or the vector is too long
+			merged, err := NewVector(list)
+			if err != nil {
+				return "", err
+			}
+			list = merged.Lexemes()
+		}
 	}
 	return NewVector(list)
 }
