@@ -1,11 +1,13 @@
 package query
 
 import (
+	"fmt"
 	"unsafe"
 
 	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/txn"
 )
 
 // What sessions keep between their statements, and the messages of their clients, have limits of their own. With that of the values
@@ -93,4 +95,14 @@ func (s *Session) ReleaseMessage() {
 	if s.memory != nil {
 		s.memory.message.Release()
 	}
+}
+
+// checkLockMemory fails if the row locks of a transaction leave no room for another statement that locks rows. Those of one statement
+// have their own limits.
+func (e *Engine) checkLockMemory(tx *txn.Tx) error {
+	if int64(tx.Locks())*lockBytes <= e.o.MemoryBytes*3/2 {
+		return nil
+	}
+	return sqlstate.New(sqlstate.OutOfMemory, "out of memory").
+		With(fmt.Sprintf("The transaction has locked %d rows.", tx.Locks()), "Lock or change fewer rows in one transaction.")
 }

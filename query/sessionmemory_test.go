@@ -87,3 +87,20 @@ func TestRetainedMemoryCounts(t *testing.T) {
 		require.Equal(t, held, e.RetainedMemory().Used(), undo)
 	}
 }
+
+// Each statement's locks fit, but a transaction keeps them all.
+func TestLocksOfATransactionCount(t *testing.T) {
+	w := boot(t, 1, 1)
+	e, err := query.New(w.Node(1), w.clients[0], query.Options{MemoryBytes: 1 << 20, TempDir: t.TempDir()})
+	require.NoError(t, err)
+	play(t, streamingSession(t, e), []step{
+		{"create table t (i int primary key)", nil},
+		{"insert into t select generate_series(1, 4000)", nil},
+		{"begin isolation level read committed", nil},
+		{"do $$ begin for n in 0..6 loop perform from t where i / 500 = n for update; end loop; end $$", nil},
+		{"select count(*) from t", []string{"4000"}},
+		{"select i from t where i = 4000 for update", []string{"!53200"}},
+		{"rollback", nil},
+		{"select i from t where i = 4000 for update", []string{"4000"}},
+	})
+}

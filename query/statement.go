@@ -176,6 +176,11 @@ func (st *statement) executeChangeAndReturn(ctx context.Context, tx *txn.Tx, p *
 func (st *statement) beginExecution(ctx context.Context, tx *txn.Tx, p *compiled, now value.Value) error {
 	c := p.change
 	st.held.Release() // the rows of an earlier try
+	if tx != nil && (c != nil && c.Old || c == nil && p.query.Hidden > 0) {
+		if err := st.e.checkLockMemory(tx); err != nil {
+			return err
+		}
+	}
 	if st.watched != nil {
 		st.watched.noteReads(p, st.args)
 	}
