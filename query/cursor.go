@@ -110,6 +110,9 @@ func (s *Session) declare(ctx context.Context, st *statement, d *pgquery.Declare
 		}
 		err = c.rows.AddRows(r.Rows, kinds) // a query that locks rows, or is verified, has them in memory
 	}
+	if err == nil && c.rows.MemoryBytes() >= minRetainedBytes {
+		err = s.countRetained(c.rows.MemoryBytes())
+	}
 	if err != nil {
 		c.rows.Close()
 		return atOffset(err, st.sql, start)

@@ -13,13 +13,13 @@ import (
 // What sessions keep between their statements, and the messages of their clients, have limits of their own. With that of the values
 // in flight, idle sessions could make all long statements fail.
 
-// minRetainedBytes is the size from which a prepared statement or a setting counts. Drivers prepare many shorter statements on each
+// minRetainedBytes is the size from which a cursor, a prepared statement or a setting counts. Drivers prepare many shorter statements on each
 // connection.
 const minRetainedBytes = 8 << 10
 
 // sessionMemory counts a session's memory outside of its statements.
 type sessionMemory struct {
-	retained      exec.Hold // prepared statements, settings and pending notifications
+	retained      exec.Hold // cursors, prepared statements, settings and pending notifications
 	preparedBytes int64
 	message       exec.Hold
 }
@@ -43,6 +43,9 @@ func (m *sessionMemory) release() {
 // countRetained counts what the session keeps, with more bytes that it is about to add. It fails if the node lacks the memory.
 func (s *Session) countRetained(more int64) error {
 	size := more + s.ownMemory().preparedBytes + s.outbox.bytes
+	for _, c := range s.open {
+		size += c.rows.MemoryBytes()
+	}
 	for _, text := range s.now {
 		if len(text) >= minRetainedBytes {
 			size += int64(len(text))
@@ -50,7 +53,7 @@ func (s *Session) countRetained(more int64) error {
 	}
 	if s.memory.retained.Resize(s.e.retainedMemory, size) != nil {
 		return sqlstate.New(sqlstate.OutOfMemory, "out of memory").
-			With("Long prepared statements, settings and pending notifications use all memory that the node has for them.", "")
+			With("Cursors, long prepared statements, settings and pending notifications use all memory that the node has for them.", "")
 	}
 	return nil
 }

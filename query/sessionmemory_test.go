@@ -72,6 +72,7 @@ func TestRetainedMemoryCounts(t *testing.T) {
 	for undo, sql := range map[string]string{
 		"deallocate all": "prepare p%d as select '" + long + "'",
 		"discard all":    "prepare q%d as select '" + long + "'",
+		"close all":      "declare c%d cursor with hold for select repeat('x', 500000)",
 		"reset all":      "select set_config('my.s%d', repeat('x', 1000000), false) is null",
 		"rollback":       "select count(pg_notify('c%d', repeat('x', 5000) || i)) from generate_series(1, 200) i",
 	} {

@@ -69,6 +69,15 @@ func (s *RowSpool) AddRows(rows [][]value.Value, kinds []value.Kind) error {
 // Len returns how many rows were added.
 func (s *RowSpool) Len() int { return s.count }
 
+// MemoryBytes estimates the memory of the spool while it is read: the last rows, and one block both encoded and decoded.
+func (s *RowSpool) MemoryBytes() int64 {
+	block := int64(len(s.pending))
+	if len(s.blocks) > 0 {
+		block = max(block, s.blocks[0].Bytes)
+	}
+	return int64(cap(s.pending)) + 2*block
+}
+
 // RowsWithin returns how many consecutive rows take at most about that many bytes in memory, wherever they begin. It is at least
 // one.
 func (s *RowSpool) RowsWithin(bytes int) int { return max(bytes/max(s.rowBytes, 1), 1) }
