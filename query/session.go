@@ -88,12 +88,18 @@ type Session struct {
 	// warnings are errors.
 	Warn func(*sqlstate.Error)
 
+	// Client is the user of the session. It may be empty.
+	Client Client
+
 	// Streams says that the caller reads the rows of a long SELECT from Result.More, which has them in
 	// a file. Without it all rows are in Result.Rows, and so in memory.
 	Streams bool
 
-	// Client is the user of the session. It may be empty.
-	Client Client
+	setsConfig  bool // the current statement has called set_config
+	copies      bool // the client can send the rows of a COPY
+	nested      bool // the running statement is inside another one: see suspendStatement
+	readsTables bool // a statement of the block has named a table
+	locksTables bool // the block has run LOCK TABLE
 
 	e  *Engine
 	db *database
@@ -135,10 +141,6 @@ type Session struct {
 		at     hlc.Timestamp // read timestamp
 	}
 
-	setsConfig bool // the current statement has called set_config
-	copies     bool // the client can send the rows of a COPY
-	nested     bool // the running statement is inside another one: see suspendStatement
-
 	// resets are the sequences whose numbers all nodes must give up after the commit: see revokeNumbers.
 	resets []string
 
@@ -158,11 +160,8 @@ type Session struct {
 	outbox outbox
 	inbox  *inbox // nil if it has never listened
 
-	// loaded are the loads of the block, which COMMIT publishes. readsTables says that a statement of
-	// the block has named a table, and locksTables that it has run LOCK TABLE.
-	loaded      []*bulkLoad
-	readsTables bool
-	locksTables bool
+	// loaded are the loads of the block, which COMMIT publishes.
+	loaded []*bulkLoad
 
 	// deferred are the foreign keys that COMMIT checks. constraintModes are those of SET CONSTRAINTS.
 	deferred        []*foreignKeyCheck
