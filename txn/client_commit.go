@@ -152,21 +152,24 @@ func (t *Tx) findOutcome(ctx context.Context) error {
 	return t.commitWait(ctx, o.TS)
 }
 
+// maxOnePhasePushes is how often a commit in one shard is pushed before it writes intents instead. Frequent reads of a key
+// would push it forever, but they cannot pass an intent.
+const maxOnePhasePushes = 2
+
 // commit commits writes and returns the commit timestamp. It tries again after a split, and at a later timestamp
 // after a push.
 func (t *Tx) commit(ctx context.Context, writes []mvcc.Write) (hlc.Timestamp, error) {
-	floor := t.at
-	for try := 1; ; try++ {
+	for floor, pushes := t.at, 0; ; {
 		at, err := t.c.now(ctx)
 		if err != nil {
 			return 0, err
 		}
-		ts, err := t.commitOnce(ctx, writes, max(at, floor))
+		ts, err := t.commitOnce(ctx, writes, max(at, floor), pushes < maxOnePhasePushes)
 		var refusal *Refusal
 		switch {
 		case errors.Is(err, cluster.ErrSplit) && ctx.Err() == nil: // retry with the new shards
-		case errors.As(err, &refusal) && refusal.Reason == pushed && try < maxWriteTries:
-			floor = max(floor, refusal.TS)
+		case errors.As(err, &refusal) && refusal.Reason == pushed && pushes < maxWriteTries:
+			floor, pushes = max(floor, refusal.TS), pushes+1
 			t.locked = append(t.locked, keysOf(writes)...) // the shard keeps their locks
 		default:
 			return ts, err
@@ -183,8 +186,8 @@ func keysOf(writes []mvcc.Write) []string {
 }
 
 // commitOnce tries to commit at a timestamp of at least at. After cluster.ErrSplit or a Refusal the
-// transaction has no effect.
-func (t *Tx) commitOnce(ctx context.Context, writes []mvcc.Write, at hlc.Timestamp) (hlc.Timestamp, error) {
+// transaction has no effect. onePhase permits a single command if all writes are in one shard.
+func (t *Tx) commitOnce(ctx context.Context, writes []mvcc.Write, at hlc.Timestamp, onePhase bool) (hlc.Timestamp, error) {
 	at = t.aboveStreamed(at)
 	if err := t.checkLease(at); err != nil {
 		return 0, err
@@ -197,12 +200,12 @@ func (t *Tx) commitOnce(ctx context.Context, writes []mvcc.Write, at hlc.Timesta
 		return 0, fmt.Errorf("%w: %w", consensus.ErrRejected, err)
 	}
 	w := &writeRequest{txn: t.id, at: at, read: t.at, writes: writes}
-	if len(parts) > 1 || !t.addDependencies(w) {
+	if onePhase = onePhase && len(parts) == 1; !onePhase || !t.addDependencies(w) {
 		if err := t.confirmEarlyReads(ctx); err != nil {
 			return 0, err
 		}
 	}
-	if len(parts) > 1 {
+	if !onePhase {
 		return t.commitParts(ctx, parts, at)
 	}
 	w.firstCommitterWins = t.level == Snapshot && t.points.len()+len(t.spans)+len(t.uncommittedReads) > 0

@@ -496,6 +496,13 @@ func (p *Participant) LoseLocks(txn id.Key, key string) {
 	}
 }
 
+// RecordRead makes writes of a key commit above a timestamp, as a read there does.
+func (p *Participant) RecordRead(key string, at hlc.Timestamp) {
+	for _, s := range p.allLeaseholders() {
+		s.reads.Read(key, at, id.Key{})
+	}
+}
+
 // Locks returns the number of locks in the node's lock tables.
 func (p *Participant) Locks() (count int) {
 	for _, s := range p.allLeaseholders() {

@@ -259,11 +259,11 @@ func (s *leaseholder) commit(ctx context.Context, w *writeRequest) (ts hlc.Times
 }
 
 // releaseAfterCommit is release for a commit with the result err. A pushed commit keeps its locks: the client commits
-// again at once, and others must not write in between.
+// again at once, and others must not write in between. It then still needs the pending versions that it depends on.
 func (h *requestLocks) releaseAfterCommit(err error) {
 	var refusal *Refusal
 	if errors.As(err, &refusal) && refusal.Reason == pushed {
-		h.keys = nil
+		h.keys, h.dependencies = nil, nil
 	}
 	h.written = err == nil
 	h.release()

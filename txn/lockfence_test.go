@@ -227,7 +227,7 @@ func TestPlannedChangesKeepLocks(t *testing.T) {
 // Nor do they abort the writers of a hot row, each of which gets the lock before the last one's commit is durable.
 func TestPlannedChangesKeepHotRow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := boot(t, worldOptions{nodes: 3, shards: 1, participant: waits})
+		w := boot(t, worldOptions{nodes: 3, shards: 2, participant: waits})
 		w.slow(2 * time.Millisecond)
 		ctx := contextWithin(t, 5*time.Minute)
 		var work sync.WaitGroup
@@ -236,28 +236,35 @@ func TestPlannedChangesKeepHotRow(t *testing.T) {
 		for i := range 6 {
 			c := w.client(1+i%3, txn.ClientOptions{})
 			work.Go(func() {
-				for !stop.Load() && assert.NoError(t, incrementOnce(ctx, c, "50/hot")) {
+				for !stop.Load() && assert.NoError(t, incrementOnce(ctx, c, "70/hot", i < 4)) {
 					commits.Add(1)
 				}
 			})
 		}
+		work.Go(func() { // reads raise the timestamps of commits
+			for !stop.Load() {
+				w.read(1, "70/hot")
+				time.Sleep(time.Millisecond)
+			}
+		})
 		for i := range 6 {
-			w.awaitLeader(1+i%3, "50/hot")
+			w.awaitLeader(1+i%3, "70/hot")
 			time.Sleep(100 * time.Millisecond) // virtual; the writers queue up again
 		}
 		for i := range 6 {
-			_, err := w.Node(1).Split(ctx, []string{"40", "60"}[i%2])
+			_, err := w.Node(1).Split(ctx, []string{"60", "80"}[i%2])
 			require.NoError(t, err)
-			require.NoError(t, w.Node(1).Merge(ctx, w.ids[0]))
+			require.NoError(t, w.Node(1).Merge(ctx, w.ids[1]))
 		}
 		stop.Store(true)
 		work.Wait()
-		require.Len(t, w.read(1, "50/hot"), int(commits.Load()))
+		require.Len(t, w.read(1, "70/hot"), int(commits.Load()))
 	})
 }
 
-// incrementOnce makes the value at a key one byte longer, at ReadCommitted and without a retry.
-func incrementOnce(ctx context.Context, c *txn.Client, key string) error {
+// incrementOnce makes the value at a key one byte longer, at ReadCommitted and without a retry. With holds it depends
+// on a key of the first shard. That fixes its commit timestamp, so the shard may ask it to try a later one.
+func incrementOnce(ctx context.Context, c *txn.Client, key string, holds bool) error {
 	tx, err := c.Begin(ctx, txn.TxOptions{Set: true, Level: txn.ReadCommitted})
 	if err != nil {
 		return err
@@ -267,10 +274,39 @@ func incrementOnce(ctx context.Context, c *txn.Client, key string) error {
 	if err == nil {
 		err = tx.Put(key, append(value, '+'))
 	}
+	if err == nil && holds {
+		err = tx.Hold("10/schema")
+	}
 	if err != nil {
 		return err
 	}
 	return tx.Commit(ctx)
+}
+
+// A commit that depends on an uncommitted version is pushed. Its next try still finds that version.
+func TestPushedCommitKeepsItsDependency(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 2, participant: waits})
+		w.awaitLeader(1, "70/hot")
+		time.Sleep(time.Second) // virtual; the first timestamps of a lease are ahead of the clocks
+		ctx := t.Context()
+		first := w.holder(1, readCommitted, "70/hot")
+		second := w.holder(1, txn.TxOptions{Level: txn.ReadCommitted, Lease: &fixedLease{first.At().Add(time.Hour)}}) // fixes its timestamp
+		require.NoError(t, first.Put("70/hot", []byte("first")))
+		w.slow(20 * time.Millisecond)
+		var work sync.WaitGroup
+		work.Go(func() {
+			w.awaitWaiters(1)
+			assert.NoError(t, first.Commit(ctx))
+		})
+		value, _, err := second.SpeculativeGetForUpdate(ctx, "70/hot")
+		require.NoError(t, err)
+		w.parts[0].RecordRead("70/hot", second.At().Add(5*time.Millisecond))
+		require.NoError(t, second.Put("70/hot", append(value, " second"...)))
+		assert.NoError(t, second.Commit(ctx))
+		work.Wait()
+		require.Equal(t, "first second", w.read(1, "70/hot"))
+	})
 }
 
 // Locks of ended transactions go away although no request waits for them. Those of an idle one remain.
