@@ -62,7 +62,7 @@ func TestSelectForUpdate(t *testing.T) {
 		play(t, third, []step{
 			{"begin", nil}, {"select n from hot where id = 1 for share nowait", []string{"!55P03"}}, {"rollback", nil},
 			{"begin", nil}, {"select n from hot where n >= 0 for update nowait", []string{"!55P03"}}, {"rollback", nil},
-			{"select count(*) from hot where id = 1", []string{"1"}}, {sql + " nowait", now}, // by itself it only reads
+			{"select count(*) from hot where id = 1", []string{"1"}}, {sql + " nowait", []string{"!55P03"}},
 		})
 		play(t, other, []step{{"begin", nil}})
 		waits := later(t, other, sql)
@@ -142,7 +142,7 @@ func TestSkipLocked(t *testing.T) {
 		play(t, worker.s, []step{{"begin", nil}, {next, worker.gets}})
 	}
 	play(t, third, []step{
-		{next, []string{"1", "2"}}, // by itself it only reads
+		{next, []string{"5", "6"}}, // by itself it keeps no locks
 		{"begin", nil},
 		{"select id from jobs where state = 'new' order by id limit 2 offset 1 for update skip locked", []string{"6", "7"}},
 		{"select id from jobs where id < 9 order by id for update skip locked", []string{"5", "6", "7", "8"}},
@@ -169,8 +169,8 @@ func TestLockingSubqueries(t *testing.T) {
 		{"insert into jobs select id + 100, state from jobs where id < 4 for update skip locked returning id", []string{"103"}},
 		{"update jobs set state = 'x' where id in (select id from jobs where id = 1 for update nowait)", []string{"!55P03"}},
 		{"update jobs set state = 'x' where id in (select id from jobs where id = 99 for update) returning id", []string{}},
-		{"select state from (select * from jobs where id = 1 for update) x", []string{"new"}},
-		{"select (select state from jobs j where j.id = k.id for update) from jobs k where id = 4", []string{"new"}}, // by itself it only reads
+		{"select state from (select * from jobs where id = 1 for update nowait) x", []string{"!55P03"}},
+		{"select (select state from jobs j where j.id = k.id for update) from jobs k where id = 4", []string{"new"}}, // by itself a correlated one only reads
 		{"begin", nil}, {"select (select state from jobs j where j.id = k.id for update) from jobs k", []string{"!0A000"}}, {"rollback", nil},
 		{"begin read only", nil}, {"select state from (select * from jobs where id = 5 for update) x", []string{"!25006"}}, {"rollback", nil},
 		{"set default_transaction_read_only = on", nil}, {"select state from (select * from jobs where id = 5 for update) x", []string{"!25006"}}, {"reset default_transaction_read_only", nil},

@@ -14,8 +14,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// queryRows returns the rows of a query. In a block it locks the rows of SELECT ... FOR UPDATE or FOR SHARE until the block
-// ends. Outside of a block such a SELECT only reads, unless it is part of a change. In a read-only transaction it fails.
+// queryRows returns the rows of a query. It locks the rows of SELECT ... FOR UPDATE or FOR SHARE until the transaction
+// ends. In a read-only transaction that fails.
 func (st *statement) queryRows(ctx context.Context, tx *txn.Tx, q *plannedQuery, now value.Value) (rows [][]value.Value, err error) {
 	switch {
 	case q.Hidden == 0:
@@ -24,8 +24,6 @@ func (st *statement) queryRows(ctx context.Context, tx *txn.Tx, q *plannedQuery,
 		return nil, sqlstate.New(sqlstate.ReadOnlyTransaction, "cannot execute SELECT FOR UPDATE in a read-only transaction")
 	case plan.HasSkipLocked(q.Locks):
 		rows, err = st.skipLocked(ctx, tx, q, now)
-	case !st.keepsTransaction():
-		rows, err = st.runQuery(ctx, tx, q, now)
 	default:
 		rows, err = st.queryAndLock(ctx, tx, q, now)
 	}
@@ -40,10 +38,6 @@ func (st *statement) queryRows(ctx context.Context, tx *txn.Tx, q *plannedQuery,
 	}
 	return rows, nil
 }
-
-// keepsTransaction reports whether the transaction continues after the query, so that row locks matter: the query is
-// in a block, or is part of a statement that writes.
-func (st *statement) keepsTransaction() bool { return st.tx != nil || !st.reads }
 
 // queryAndLock returns the rows of a query and locks them. It waits for transactions that hold a lock. Rows that are
 // read by their keys are locked before they are read; not with NOWAIT, which would then fail for a row that the
@@ -130,23 +124,17 @@ func (st *statement) skipLocked(ctx context.Context, tx *txn.Tx, q *plannedQuery
 		if i := slices.Index(q.Facts, system.Spare); i >= 0 {
 			st.args[len(st.args)-len(q.Facts)+i] = value.NewInt(value.Int8, int64(spare))
 		}
-		if !st.keepsTransaction() {
-			err = read()
-		} else {
-			err = tx.ReadUnvalidated(read)
-		}
-		if err != nil || len(rows) == 0 {
+		if err = tx.ReadUnvalidated(read); err != nil || len(rows) == 0 {
 			return nil, err
 		}
 		from, to, err := limitAndOffset(q, rows[0])
 		if err != nil {
 			return nil, err
 		}
-		some, all := rows, len(rows) < to || len(rows)-to < spare // otherwise, later rows may be free
-		if st.keepsTransaction() {
-			if some, err = lockAvailableRows(ctx, tx, q, rows, to); err != nil {
-				return nil, err
-			}
+		all := len(rows) < to || len(rows)-to < spare // otherwise, later rows may be free
+		some, err := lockAvailableRows(ctx, tx, q, rows, to)
+		if err != nil {
+			return nil, err
 		}
 		if all || len(some) >= to {
 			return some[min(from, len(some)):min(to, len(some))], nil

@@ -15,15 +15,6 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// needsSubqueryLocks reports whether FOR UPDATE or FOR SHARE in a subquery would have an effect: the locks outlast the
-// query, or a read-only transaction must refuse them. It does not check that there is such a subquery.
-func (st *statement) needsSubqueryLocks() bool {
-	if x := st.explained; x != nil && !x.analyze && !x.verify {
-		return false
-	}
-	return st.keepsTransaction() || st.isReadOnly()
-}
-
 // runLockingSubqueries runs the subqueries that lock rows, each once, and returns the statement with
 // their results in their place. p is the plan of the entire statement.
 func (st *statement) runLockingSubqueries(ctx context.Context, tx *txn.Tx, p *compiled, began time.Time) (*statement, error) {
@@ -46,6 +37,9 @@ func (st *statement) runLockingSubqueries(ctx context.Context, tx *txn.Tx, p *co
 		}
 		r, err := one.planAndRun(ctx, tx, began)
 		if code := sqlstate.Of(err); code == sqlstate.UndefinedColumn || code == sqlstate.UndefinedTable { // it refers to the outer query, where the name is known
+			if st.onlyLocks { // its locks would end with the statement, so it may do without
+				return nil
+			}
 			return sqlstate.New(sqlstate.FeatureNotSupported, "a query that locks rows and depends on the one around it is not supported")
 		}
 		if err != nil {

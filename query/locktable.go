@@ -11,14 +11,42 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// shareLock is the number of the mode SHARE of LOCK TABLE. The modes below it exclude only changes of the
-// table's definition, which each transaction that uses a table does anyway.
-const shareLock = 5
+// The modes of LOCK TABLE, by PostgreSQL's numbers.
+const (
+	accessShareLock = 1 + iota
+	rowShareLock
+	rowExclusiveLock
+	shareUpdateExclusiveLock
+	shareLock
+	shareRowExclusiveLock
+	exclusiveLock
+	accessExclusiveLock
+)
 
-// lockTable runs LOCK TABLE, after it has written the block's bulk loads. In the modes from SHARE on, blocks that lock a
-// table wait for each other, unless both use SHARE. Writers that do not lock it need no request for it: instead, the rows
-// that the block finds must be the same at its commit, and above SHARE the commit aborts the transactions that have written
-// to the table since.
+// formatWeakTableLocks is the cluster format in which the modes below SHARE take locks.
+const formatWeakTableLocks = 3
+
+// A tableLockPart is one of the locks that make up a mode. That without a name is on the table's version.
+type tableLockPart struct {
+	name              string
+	shared, intention bool // otherwise it is exclusive
+}
+
+// tableLockParts has the locks of each mode, so that the modes conflict as in PostgreSQL. All lists have one order.
+var tableLockParts = map[int32][]tableLockPart{
+	accessShareLock:          {{name: "/access", shared: true}},
+	rowShareLock:             {{name: "/rows", shared: true}},
+	rowExclusiveLock:         {{intention: true}},
+	shareUpdateExclusiveLock: {{intention: true}, {name: "/update"}},
+	shareLock:                {{shared: true}},
+	shareRowExclusiveLock:    {{}},
+	exclusiveLock:            {{name: "/rows"}, {}},
+	accessExclusiveLock:      {{name: "/access"}, {name: "/rows"}, {}},
+}
+
+// lockTable runs LOCK TABLE, after it has written the block's bulk loads. Blocks that lock a table in conflicting modes wait
+// for each other. Writers that do not lock it need no request for it: instead, from SHARE on, the rows that the block finds
+// must be the same at its commit, and above SHARE the commit aborts the transactions that have written to the table since.
 func (st *statement) lockTable(ctx context.Context, s *pgquery.LockStmt) (*Result, error) {
 	if st.tx == nil || st.implicit {
 		return nil, sqlstate.New(sqlstate.NoActiveTransaction, "LOCK TABLE can only be used in transaction blocks")
@@ -37,13 +65,13 @@ func (st *statement) lockTable(ctx context.Context, s *pgquery.LockStmt) (*Resul
 				return err
 			}
 		}
-		if s.Mode < shareLock {
-			return nil
-		}
-		if !st.tx.PerStatement() && !st.readsTables { // as in PostgreSQL, LOCK TABLE does not fix the snapshot
+		// As in PostgreSQL, LOCK TABLE does not fix the snapshot.
+		if !st.tx.PerStatement() && !st.readsTables && st.takesTableLock(s.Mode) {
 			err = st.tx.AdvanceSnapshot(ctx)
 		}
-		st.tx.KeepSnapshot()
+		if s.Mode >= shareLock {
+			st.tx.KeepSnapshot()
+		}
 		return err
 	})
 	return &Result{Command: "LOCK TABLE"}, err
@@ -57,6 +85,9 @@ func (st *statement) lockTableNamed(ctx context.Context, schema *catalog.Schema,
 		t, err := plan.Table(st.underSearchPath(schema), st.sql, name)
 		if err == nil {
 			err = st.permitLock(ctx, schema, t, s.Mode)
+		}
+		if err == nil && (!st.tx.PerStatement() || t.ID == locked && s.Mode < shareLock) {
+			err = catalog.HoldTableVersion(st.tx, t) // the commit fails if the table is replaced
 		}
 		if err != nil || t.ID == locked {
 			return schema, err
@@ -74,26 +105,31 @@ func (st *statement) lockTableNamed(ctx context.Context, schema *catalog.Schema,
 	}
 }
 
-// lockOne locks one table in the mode of s. Modes below SHARE take no lock, and only make the commit fail if the table
-// was replaced by then. Modes above SHARE also change the table's version, unless the transaction is read-only.
+// takesTableLock reports whether LOCK TABLE acquires locks in a mode. Those below SHARE do not in a read-only transaction,
+// as of pg_dump: its snapshot needs no protection.
+func (st *statement) takesTableLock(mode int32) bool {
+	return mode >= shareLock || !st.tx.ReadOnly() && st.e.supportsFormat(formatWeakTableLocks)
+}
+
+// lockOne locks one table in the mode of s. Modes above SHARE also change the table's version, unless the transaction is read-only.
 func (st *statement) lockOne(ctx context.Context, t *catalog.Table, s *pgquery.LockStmt) error {
-	if !st.tx.PerStatement() || s.Mode < shareLock {
-		if err := catalog.HoldTableVersion(st.tx, t); err != nil || s.Mode < shareLock {
+	if !st.takesTableLock(s.Mode) {
+		return nil
+	}
+	for _, part := range tableLockParts[s.Mode] {
+		var busy bool
+		err := awaitLock(ctx, func(ctx context.Context) (err error) {
+			busy, err = catalog.LockTablePart(ctx, st.tx, t, part.name, txn.LockOptions{Shared: part.shared, Intention: part.intention, NoWait: s.Nowait})
+			return err
+		})
+		if err != nil {
 			return err
 		}
+		if busy {
+			return sqlstate.New(sqlstate.LockNotAvailable, "could not obtain lock on relation %q", t.Name).On(t.QualifiedName(), "", "")
+		}
 	}
-	var left bool
-	err := awaitLock(ctx, func(ctx context.Context) (err error) {
-		left, err = catalog.LockTableVersion(ctx, st.tx, t, txn.LockOptions{Shared: s.Mode == shareLock, NoWait: s.Nowait})
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	if left {
-		return sqlstate.New(sqlstate.LockNotAvailable, "could not obtain lock on relation %q", t.Name).On(t.QualifiedName(), "", "")
-	}
-	if st.tx.ReadOnly() || s.Mode == shareLock {
+	if st.tx.ReadOnly() || s.Mode <= shareLock {
 		return nil
 	}
 	return catalog.ChangeTableVersion(st.tx, t)

@@ -203,6 +203,50 @@ func TestTableLockExcludes(t *testing.T) {
 	}
 }
 
+// The modes of LOCK TABLE conflict as in PostgreSQL.
+func TestTableLockModes(t *testing.T) {
+	w := bootWaiting(t, 3, 2)
+	all := w.sessions(t)
+	s, other := all[0], all[1]
+	play(t, s, []step{{"create table t (id int primary key)", nil}})
+	modes := []struct{ name, conflicts string }{
+		{"access share", "       X"}, {"row share", "      XX"}, {"row exclusive", "    XXXX"}, {"share update exclusive", "   XXXXX"},
+		{"share", "  XX XXX"}, {"share row exclusive", "  XXXXXX"}, {"exclusive", " XXXXXXX"}, {"access exclusive", "XXXXXXXX"},
+	}
+	for _, begin := range []string{beginReadCommitted, "begin"} {
+		for _, held := range modes {
+			play(t, s, []step{{begin, nil}, {"lock t in " + held.name + " mode", nil}})
+			for i, asked := range modes {
+				want := map[byte][]string{'X': {"!55P03"}}[held.conflicts[i]]
+				play(t, other, []step{{begin, nil}, {"lock t in " + asked.name + " mode nowait", want}, {"rollback", nil}})
+			}
+			play(t, s, []step{{"insert into t select count(*) from t", nil}, {"commit", nil}})
+		}
+	}
+	play(t, s, []step{{beginReadCommitted, nil}, {"lock t in row exclusive mode", nil}, {"lock t in share mode", nil}})
+	play(t, other, []step{{"begin", nil}, {"lock t in row exclusive mode nowait", []string{"!55P03"}}, {"rollback", nil}})
+	play(t, other, []step{{"begin", nil}, {"lock t in share mode nowait", []string{"!55P03"}}, {"rollback", nil}})
+}
+
+// FOR UPDATE respects the locks of others outside of a block too.
+func TestRowLocksOutsideOfBlock(t *testing.T) {
+	w := bootWaiting(t, 3, 2)
+	all := w.sessions(t)
+	s, other := all[0], all[1]
+	play(t, s, []step{
+		{"create table t (id int primary key, n int)", nil}, {"insert into t values (1, 0), (2, 0)", nil},
+		{"begin", nil}, {"update t set n = 1 where id = 1", nil},
+	})
+	play(t, other, []step{
+		{"select id from t for update skip locked", []string{"2"}}, {"select id from (select id from t for share skip locked) free", []string{"2"}},
+		{"select n from t where id = 1 for update nowait", []string{"!55P03"}}, {"explain select n from t for update", nil},
+	})
+	second := later(t, other, "select n from t where id = 1 for update")
+	awaitLockWait(t, all[2])
+	play(t, s, []step{{"commit", nil}})
+	require.Equal(t, []string{"1"}, <-second)
+}
+
 // An upsert waits for the row's writer without a lock that the writer needs next.
 func TestUpsertWaitsForTheRow(t *testing.T) {
 	w := bootWaiting(t, 3, 4)

@@ -215,17 +215,19 @@ func (st *statement) runInBlock(ctx context.Context) (*Result, error) {
 }
 
 // planAndRun finds or builds a plan for the schema that tx sees, and runs it. began is the time that now() returns. It first
-// runs data-modifying WITH queries and locking subqueries. Outside of a block it returns errNeedsBlock for a plan that calls
-// user-defined functions or triggers.
+// runs data-modifying WITH queries and locking subqueries. Outside of a block it can return errNeedsBlock.
 func (st *statement) planAndRun(ctx context.Context, tx *txn.Tx, began time.Time) (*Result, error) {
 	p, err := st.plan(ctx, tx)
-	if err == nil && (p.query.bound.Procedures || p.actionsFire) && st.tx == nil && st.isExecuted() {
-		return nil, errNeedsBlock
+	if err == nil && st.tx == nil && st.isExecuted() {
+		calls := p.query.bound.Procedures || p.actionsFire
+		if st.onlyLocks = !calls && st.reads && (len(p.query.Locks) > 0 || p.query.bound.Within); calls || st.onlyLocks {
+			return nil, errNeedsBlock
+		}
 	}
 	if err == nil && p.query.bound.Changes && st.isExecuted() {
 		return st.runWithCTEChanges(ctx, tx, p, began)
 	}
-	if err == nil && p.query.bound.Within && st.needsSubqueryLocks() {
+	if err == nil && p.query.bound.Within && st.isExecuted() {
 		if st, err = st.runLockingSubqueries(ctx, tx, p, began); err == nil {
 			p, err = st.plan(ctx, tx)
 		}
@@ -289,5 +291,6 @@ func asTimeoutError(ctx context.Context, err error) error {
 	return err
 }
 
-// errNeedsBlock says that a statement calls functions or triggers, which need a block: see procedureCalls.
+// errNeedsBlock says that a statement calls functions or triggers, which need a block (see procedureCalls), or is a query
+// that locks rows.
 var errNeedsBlock = errors.New("query: the statement needs a block")

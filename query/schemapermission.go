@@ -362,12 +362,6 @@ func (st *statement) permitLock(ctx context.Context, schema *catalog.Schema, t *
 	return a.requireAny(tableObject(t), one)
 }
 
-// The modes of LOCK TABLE for which other privileges are enough.
-const (
-	accessShareLock  = 1
-	rowExclusiveLock = 3
-)
-
 // permitDatabase checks whether the session may run CREATE, DROP, ALTER and COMMENT ON DATABASE, and ALTER SYSTEM.
 func (st *statement) permitDatabase(ctx context.Context) error {
 	a, err := st.authority(ctx)

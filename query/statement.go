@@ -51,6 +51,7 @@ type statement struct {
 	spool      *changedRows          // receives the rows to change; nil: they must be in memory
 	streams    bool                  // the client reads the result in parts
 	isSubquery bool                  // a locking subquery, which runs before the statement around it
+	onlyLocks  bool                  // a query that runs in a block of its own only because it locks rows
 	returned   []plan.SubqueryResult // results of such subqueries
 
 	outerChanges *cteChanges // the statement is a query of WITH, whose rows are written later; nil for others
@@ -271,7 +272,7 @@ func (st *statement) runQuery(ctx context.Context, tx *txn.Tx, q *plannedQuery, 
 	if st.Streams { // other callers have asked for all rows in memory
 		to.held = &st.held
 	}
-	if to.overflow == nil && from.spool == nil && (q.Hidden > 0 && st.keepsTransaction() || !st.reads) { // FOR UPDATE and ON CONFLICT lock each row
+	if to.overflow == nil && from.spool == nil && (q.Hidden > 0 || !st.reads) { // FOR UPDATE and ON CONFLICT lock each row
 		to.extraRowBytes = lockBytes
 	}
 	from.alone = slices.ContainsFunc(params, needsNewFormat) && !st.e.supportsFormat(formatWideScale)

@@ -263,7 +263,7 @@ func refuseKeptReferrers(schema *catalog.Schema, t *catalog.Table) error {
 }
 
 // runInOwnBlock runs a statement in a transaction block of its own, and commits it if the statement succeeds. Functions,
-// triggers and ON COMMIT of temporary tables need a block.
+// triggers, row locks of a query and ON COMMIT of temporary tables need a block.
 func (st *statement) runInOwnBlock(ctx context.Context) (r *Result, err error) {
 	err = st.inOwnBlock(ctx, func() error {
 		r, err = st.runInBlock(ctx)

@@ -23,6 +23,8 @@ const serviceLockMany = "txn.claim"
 type LockOptions struct {
 	// Shared acquires shared locks, which exclude writes but not each other.
 	Shared bool
+	// Intention acquires locks that exclude shared and exclusive ones, but not each other. It needs format 3.
+	Intention bool
 	// NoWait skips keys that other transactions have locked or wait for.
 	NoWait bool
 	// Same skips keys that were written since the read timestamp. Otherwise the transaction moves
@@ -40,10 +42,13 @@ func (t *Tx) Lock(ctx context.Context, keys []string, c LockOptions) (skipped ma
 	return t.lockMany(ctx, t.withoutLocked(keys, c.mode()), c, nil)
 }
 
-// mode returns the mode of the locks to acquire: shared or exclusive.
+// mode returns the mode of the locks to acquire.
 func (c *LockOptions) mode() lock.Mode {
-	if c.Shared {
+	switch {
+	case c.Shared:
 		return lock.Shared
+	case c.Intention:
+		return lock.Add
 	}
 	return lock.Exclusive
 }
@@ -247,7 +252,7 @@ func (q *lockManyRequest) encode() []byte {
 func parseLockMany(b []byte) (q lockManyRequest, err error) {
 	r := newReader(b)
 	q.readView, q.mode, q.noWait = r.readView(), lock.Mode(r.Byte()), r.Bool()
-	if q.mode < lock.Shared || q.mode > lock.Exclusive {
+	if q.mode < lock.Shared || q.mode > lock.Add {
 		r.Fail()
 	}
 	for n := r.Count(maxKeys); n > 0 && !r.Bad; n-- {

@@ -114,7 +114,7 @@ func (t *Tx) addGuard(key string, g guard) {
 		t.guards = map[string]guard{}
 	}
 	if old, known := t.guards[key]; known {
-		g = guard{min(g.since, old.since), cmp.Or(old.grant, g.grant), max(g.mode, old.mode), g.fresh && old.fresh}
+		g = guard{min(g.since, old.since), cmp.Or(old.grant, g.grant), g.mode.Join(old.mode), g.fresh && old.fresh}
 	}
 	t.guards[key] = g
 }
@@ -123,7 +123,7 @@ func (t *Tx) addGuard(key string, g guard) {
 // nested statement may have locked a later version.
 func (t *Tx) hasLockedSnapshot(key string, mode lock.Mode) bool {
 	g := t.guards[key]
-	return g.mode >= mode && g.since <= t.at
+	return g.mode.Join(mode) == g.mode && g.since <= t.at
 }
 
 // notePoint adds a key to the read set, unless the transaction began at ReadCommitted and has locked it: its guard

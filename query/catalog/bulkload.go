@@ -131,7 +131,12 @@ func ChangeTableVersion(tx *txn.Tx, t *Table) error { return tx.Delete(tableVers
 // LockTableVersion locks a table against other calls of LockTableVersion. skipped is true if another transaction holds the lock
 // and the options have NoWait.
 func LockTableVersion(ctx context.Context, tx *txn.Tx, t *Table, o txn.LockOptions) (skipped bool, err error) {
-	left, err := tx.Lock(ctx, []string{tableVersionKey(t)}, o)
+	return LockTablePart(ctx, tx, t, "", o)
+}
+
+// LockTablePart is LockTableVersion for a further lock of the table, which has a name and no other meaning.
+func LockTablePart(ctx context.Context, tx *txn.Tx, t *Table, part string, o txn.LockOptions) (skipped bool, err error) {
+	left, err := tx.Lock(ctx, []string{tableVersionKey(t) + part}, o)
 	return len(left) > 0, err
 }
 
