@@ -44,8 +44,6 @@ func layerOf(dir string) (layer string, ok bool) {
 			}
 		}
 		return "harness", true
-	case dir == "internal/cgrouptest": // for tests of the root and of the command
-		return "harness", true
 	case first == "consensus":
 		return "consensus", slices.Contains(consensusPackages, dir)
 	case slices.Contains(layers, first):

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/internal/cgrouptest"
+	"github.com/phantomdb/phantomdb/harness/cgrouptest"
 )
 
 // A service with MemoryMax= and a container that sees the host's control groups have their limit in a

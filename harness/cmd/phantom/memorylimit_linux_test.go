@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
-	"github.com/phantomdb/phantomdb/internal/cgrouptest"
+	"github.com/phantomdb/phantomdb/harness/cgrouptest"
 )
 
 // A cappedNode is a process of serve that must stay within one and a half times its --memory.
