@@ -97,7 +97,7 @@ func (n *server) serveStatus(w http.ResponseWriter, r *http.Request) {
 		for _, sh := range state.Shards() {
 			s.Places[sh.ID] = describeShard(sh, func(group uint32) string { return n.node.Engine().GroupName(ctx, group) })
 		}
-		s.Verdict.Detail = strings.TrimSpace(describeUnavailable(s.Cluster, s.Places) + s.Verdict.Detail + " " + remainingSteps(cluster.UpgradeOf(state)))
+		s.Verdict.Detail = strings.TrimSpace(s.Verdict.Detail + " " + describeUnavailable(s.Cluster, s.Places) + remainingSteps(cluster.UpgradeOf(state)))
 		s.Facts = []string{
 			fmt.Sprintf("cluster %#x", at.Cluster()), "nodes at " + at.Address(), "SQL at " + n.sqlAddress,
 			fmt.Sprintf("format %d", state.Format), "up since " + n.began.UTC().Format("2 January 15:04 UTC"), version(), runtime.Version(),
