@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
 	"sync"
@@ -16,6 +17,7 @@ import (
 	"golang.org/x/perf/benchfmt"
 
 	"github.com/phantomdb/phantomdb/harness/internal/disk"
+	"github.com/phantomdb/phantomdb/harness/internal/machineload"
 )
 
 // Some promises are about a whole test process: what it prints, how it ends,
@@ -49,8 +51,11 @@ func child(t *testing.T, which string, env []string, args ...string) (stdout, st
 	if err != nil && !errors.As(err, &exit) {
 		require.NoError(t, err)
 	}
-	return out.String(), errs.String(), cmd.ProcessState.ExitCode()
+	return busyMark.ReplaceAllString(out.String(), ""), errs.String(), cmd.ProcessState.ExitCode()
 }
+
+// busyMark is the metric that a line has only while other programs, such as other tests, keep the machine busy.
+var busyMark = regexp.MustCompile(`\t *[0-9.]+ ` + machineload.Unit)
 
 var benchArgs = []string{"-test.run=^$", "-test.bench=^BenchmarkChild$"}
 
