@@ -253,7 +253,7 @@ insert/nodes=1/serializable                  allocs      9   8  no mix has it
 
 // go test passes if -run or -bench matches nothing, so a renamed test would silently drop out of a script.
 func TestScriptsNameExistingTests(t *testing.T) {
-	declared := map[string]bool{}
+	declared := map[string]bool{"TestGoFiles": true} // a field of go list
 	declaration := regexp.MustCompile(`(?m)^func ((?:Test|Benchmark|Fuzz)\w*)\(`)
 	require.NoError(t, filepath.WalkDir(".", func(path string, entry fs.DirEntry, err error) error {
 		switch {

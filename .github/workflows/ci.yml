@@ -98,5 +98,5 @@ jobs:
         with:
           go-version: '1.26.x'
           check-latest: true
-      # -short: this job checks portability. The first job runs the full tests.
-      - run: go test -short ./...
+      # -short: this job checks portability. The first job runs the full tests. -run includes those of .ci/slow.
+      - run: go test -short -run . ./...

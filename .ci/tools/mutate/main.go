@@ -245,7 +245,8 @@ func (p *pkg) test(work, overlay string, limit time.Duration) (result string, te
 	// The tests end by themselves at the limit; a little later they are killed, with all that they started.
 	ctx, cancel := context.WithTimeout(context.Background(), limit+10*time.Second)
 	defer cancel()
-	test := exec.CommandContext(ctx, binary, "-test.failfast", "-test.timeout="+limit.String())
+	// -run includes the tests of .ci/slow.
+	test := exec.CommandContext(ctx, binary, "-test.run=.", "-test.failfast", "-test.timeout="+limit.String())
 	test.Dir, test.Env = p.Dir, append(env, "TMPDIR="+temp)
 	test.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	kill := func() error { return syscall.Kill(-test.Process.Pid, syscall.SIGKILL) }

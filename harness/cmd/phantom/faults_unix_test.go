@@ -26,6 +26,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/listhistory"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/verify/isolation"
 )
 
@@ -89,6 +90,7 @@ func newFaultClients(f *testCluster) *faultClients {
 // Processes are killed, suspended, partitioned, restarted and added while clients work. Transactions stay isolated, locks
 // exclude, and no acknowledged write is lost.
 func TestProcessesUnderFaults(t *testing.T) {
+	slowtest.Mark(t)
 	if testing.Short() {
 		t.Skip("this test starts processes and kills them")
 	}

@@ -22,6 +22,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // releasedVar names the programs of the releases that are upgraded from, one on each line, as .ci/released prints them.
@@ -198,6 +199,7 @@ func (f *testCluster) execEach(i int, text string) {
 // A database of each release is upgraded node by node while clients write and read. Nodes can be downgraded until the format
 // is raised.
 func TestUpgrade(t *testing.T) {
+	slowtest.Mark(t)
 	for _, program := range releasedPrograms(t) {
 		t.Run(filepath.Base(program), func(t *testing.T) {
 			t.Parallel()

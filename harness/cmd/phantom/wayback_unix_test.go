@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 	"github.com/phantomdb/phantomdb/query/backup"
 )
@@ -20,6 +21,7 @@ import (
 // Each way back in docs/upgrade.md leads from a raised format to a working database of the release. PHANTOM_MODE=standard
 // uses three nodes.
 func TestWayBack(t *testing.T) {
+	slowtest.Mark(t)
 	nodes := 1
 	if harness.CurrentMode() == harness.ModeStandard {
 		nodes = 3

@@ -1,0 +1,51 @@
+package slowtest_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
+)
+
+func TestMain(m *testing.M) { harness.Main(m) }
+
+// TestMarked is the subject of the other tests, which check its result.
+func TestMarked(t *testing.T) {
+	slowtest.Mark(t)
+}
+
+func TestRunSelectsMarkedTests(t *testing.T) {
+	self, err := os.Executable()
+	require.NoError(t, err)
+	for run, want := range map[string]string{"": "--- SKIP: TestMarked", ".": "--- PASS: TestMarked", "Marked$": "--- PASS: TestMarked"} {
+		out, err := exec.CommandContext(t.Context(), self, "-test.v", "-test.skip=^Test(Run|Script)", "-test.run="+run).CombinedOutput()
+		require.NoError(t, err, "%s", out)
+		require.Contains(t, string(out), want)
+	}
+}
+
+// A test that is marked in a way that the script does not see would run nowhere.
+func TestScriptFindsEveryMarkedTest(t *testing.T) {
+	bash, err := exec.LookPath("bash")
+	if err != nil || runtime.GOOS == "windows" {
+		t.Skip("this test runs a script")
+	}
+	list := func(pkg string) (string, error) {
+		out, err := exec.CommandContext(t.Context(), bash, filepath.Join("..", "..", ".ci", "slow"), "--list", pkg).CombinedOutput()
+		return string(out), err
+	}
+	out, err := list("./harness/slowtest")
+	require.NoError(t, err, out)
+	require.Equal(t, "./harness/slowtest TestMarked\n", out)
+	for _, pkg := range []string{"helper", "late", "renamed"} {
+		out, err := list("./harness/slowtest/testdata/" + pkg)
+		require.Error(t, err, out)
+		require.Regexp(t, pkg+`_test.go:\d+: expected `, out)
+	}
+}

@@ -1,0 +1,13 @@
+package helper
+
+import (
+	"testing"
+
+	"github.com/phantomdb/phantomdb/harness/slowtest"
+)
+
+func launch(t *testing.T) {
+	slowtest.Mark(t)
+}
+
+func TestLaunch(t *testing.T) { launch(t) }

@@ -1,0 +1,11 @@
+package renamed
+
+import (
+	"testing"
+
+	slow "github.com/phantomdb/phantomdb/harness/slowtest"
+)
+
+func TestRenamed(t *testing.T) {
+	slow.Mark(t)
+}
