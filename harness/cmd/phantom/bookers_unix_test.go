@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strconv"
+	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 )
 
@@ -29,7 +29,7 @@ func newBookers(c *faultClients) *bookers {
 func (b *bookers) work(ctx context.Context, client int, rng *rand.Rand) {
 	room := client % len(roomLocks)
 	for ctx.Err() == nil {
-		conn, err := b.c.f.connect(ctx, 1+rng.IntN(3))
+		conn, err := b.c.f.dial(ctx, 1+rng.IntN(3))
 		for err == nil {
 			err = book(ctx, conn, room, rng.Int64())
 			time.Sleep(10 * time.Millisecond) // leaves the processors to the other clients
@@ -45,12 +45,13 @@ func (b *bookers) work(ctx context.Context, client int, rng *rand.Rand) {
 }
 
 // book adds a booking with the next number. Each statement is a round trip, so that faults fall between them.
-func book(ctx context.Context, conn *pgconn.PgConn, room int, id int64) error {
+func book(ctx context.Context, conn *faultSession, room int, id int64) error {
+	conn.advisory = strings.Contains(roomLocks[room], "advisory")
 	for _, sql := range []string{
 		"begin isolation level read committed", roomLocks[room],
 		fmt.Sprintf("insert into bookings select %d, coalesce(max(number), 0) + 1, %d from bookings where room = %[1]d", room, id), "commit",
 	} {
-		if _, err := conn.Exec(ctx, sql).ReadAll(); err != nil {
+		if _, err := conn.exec(ctx, sql, sql == "commit"); err != nil {
 			return err
 		}
 	}

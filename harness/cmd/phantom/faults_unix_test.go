@@ -7,9 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -163,7 +161,7 @@ func (c *faultClients) fault(kind, victim int) {
 	case 4:
 		f.outage()
 	case 5:
-		f.inject(victim, "sync "+filepath.Join(f.dir, fmt.Sprint("node", victim), "log"))
+		f.injectFatal(victim, "sync "+filepath.Join(f.dir, fmt.Sprint("node", victim), "log"))
 		f.awaitFailure(victim)
 		c.awaitProgress(fmt.Sprint("without node ", victim, ", whose log was not synced"))
 		f.start(victim)
@@ -200,13 +198,13 @@ func (c *faultClients) awaitProgress(what string) {
 
 // work runs transactions until ctx ends.
 func (c *faultClients) work(ctx context.Context, client int, rng *rand.Rand) {
-	var conn *pgconn.PgConn
+	var conn *faultSession
 	for ctx.Err() == nil {
 		// As long as a client waits for a node that does not answer.
 		short, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
 		if conn == nil || conn.IsClosed() {
 			var err error
-			if conn, err = c.f.connect(short, 1+rng.IntN(3)); err != nil {
+			if conn, err = c.f.dial(short, 1+rng.IntN(3)); err != nil {
 				c.failed(err)
 			}
 		}
@@ -217,7 +215,7 @@ func (c *faultClients) work(ctx context.Context, client int, rng *rand.Rand) {
 			if rng.IntN(3) == 0 {
 				err = transfer(short, conn, rng)
 			} else {
-				err = c.lists.Edit(short, conn, client, rng)
+				err = conn.check(short, c.lists.Edit(short, conn.PgConn, client, rng), true)
 			}
 			if err == nil {
 				c.committed.Add(1)
@@ -232,36 +230,8 @@ func (c *faultClients) work(ctx context.Context, client int, rng *rand.Rand) {
 	}
 }
 
-// faultCodes are the SQLSTATEs that a fault may cause. Each tells the client what to do next.
-var faultCodes = map[string]bool{
-	"40001": true, // retry the transaction
-	"40P01": true, // likewise, after a deadlock
-	"40003": true, // the outcome of the commit is unknown
-	"57P01": true, // the client's own node is stopping
-	"57P03": true, // the client's node cannot serve now
-}
-
-// checkFaultError fails the test unless err is nil or a fault may cause it: one of faultCodes, the loss of the connection,
-// or the client's own timeout.
-func checkFaultError(t testing.TB, err error) {
-	t.Helper()
-	var told *pgconn.PgError
-	switch {
-	case err == nil, errors.Is(err, errNodeDown):
-	case errors.As(err, &told):
-		if !faultCodes[told.Code] {
-			t.Errorf("no fault may cause this error: %v; detail: %s", err, told.Detail)
-		}
-	case errors.As(err, new(*pgconn.ConnectError)), errors.As(err, new(net.Error)), pgconn.SafeToRetry(err),
-		errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF), errors.Is(err, context.Canceled), errors.Is(err, pgconn.ErrConnClosed):
-	default:
-		t.Errorf("no fault may cause this error: %v", err)
-	}
-}
-
-// failed checks and counts an error of a client.
+// failed counts an error of a client.
 func (c *faultClients) failed(err error) {
-	checkFaultError(c.f.t, err)
 	text := err.Error()
 	if told := new(pgconn.PgError); errors.As(err, &told) {
 		text = told.Code + " " + told.Message
@@ -272,13 +242,13 @@ func (c *faultClients) failed(err error) {
 }
 
 // transfer moves money from one account to another.
-func transfer(ctx context.Context, conn *pgconn.PgConn, rng *rand.Rand) error {
+func transfer(ctx context.Context, conn *faultSession, rng *rand.Rand) error {
 	from, to, amount := rng.IntN(accounts), rng.IntN(accounts), rng.IntN(deposit/10)
-	_, err := listhistory.Do(ctx, conn, []string{
+	outcome, err := listhistory.Do(ctx, conn.PgConn, []string{
 		fmt.Sprintf("update accounts set balance = balance - %d where id = %d", amount, from),
 		fmt.Sprintf("update accounts set balance = balance + %d where id = %d", amount, to),
 	}, nil)
-	return err
+	return conn.check(ctx, err, outcome == isolation.Unknown)
 }
 
 // audit compares the final data with the acknowledged writes.

@@ -29,7 +29,7 @@ func TestProcessWithFullDisk(t *testing.T) {
 	}
 	for _, folder := range folders {
 		full := filepath.Join(f.dir, "node2", folder)
-		f.inject(2, "full "+full)
+		f.injectFatal(2, "full "+full)
 		m, ended := f.nodes[1], make(chan error, 1)
 		var reaping sync.WaitGroup
 		process := m.process.Process

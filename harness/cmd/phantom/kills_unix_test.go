@@ -33,13 +33,11 @@ type ledger struct {
 
 // write inserts one row after the other at any node until ctx ends.
 func (l *ledger) write(ctx context.Context, rng *rand.Rand) {
-	var conn *pgconn.PgConn
+	var conn *faultSession
 	for ctx.Err() == nil {
 		short, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 		if conn == nil || conn.IsClosed() {
-			var err error
-			conn, err = l.f.connect(short, 1+rng.IntN(len(l.f.nodes)))
-			checkFaultError(l.f.t, err)
+			conn, _ = l.f.dial(short, 1+rng.IntN(len(l.f.nodes))) // it checks the error
 		}
 		if conn == nil {
 			time.Sleep(time.Millisecond)
@@ -53,13 +51,12 @@ func (l *ledger) write(ctx context.Context, rng *rand.Rand) {
 	}
 }
 
-func (l *ledger) insert(ctx context.Context, conn *pgconn.PgConn) {
+func (l *ledger) insert(ctx context.Context, conn *faultSession) {
 	l.mu.Lock()
 	l.last++
 	row := l.last
 	l.mu.Unlock()
-	_, err := conn.Exec(ctx, fmt.Sprintf("insert into ledger values (%d)", row)).ReadAll()
-	checkFaultError(l.f.t, err)
+	_, err := conn.exec(ctx, fmt.Sprintf("insert into ledger values (%d)", row), true)
 	var told *pgconn.PgError
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -119,7 +116,8 @@ func (l *ledger) check(from int) {
 // outage kills all nodes at once, and starts them again.
 func (f *testCluster) outage() {
 	f.t.Helper()
-	for _, m := range f.nodes {
+	for i, m := range f.nodes {
+		f.faults.stop(i + 1)
 		_ = m.process.Process.Kill()
 	}
 	for i, m := range f.nodes {
@@ -140,17 +138,16 @@ func (f *testCluster) execWithFailover(statement string) [][][]byte {
 	for end := time.Now().Add(time.Minute); time.Now().Before(end); {
 		for i := range f.nodes {
 			ctx, cancel := context.WithTimeout(f.t.Context(), 5*time.Second)
-			c, err := f.connect(ctx, i+1)
+			c, err := f.dial(ctx, i+1)
 			if err == nil {
 				var all []*pgconn.Result
-				all, err = c.Exec(ctx, statement).ReadAll()
+				all, err = c.exec(ctx, statement, !isSelect(statement))
 				_ = c.Close(ctx)
 				if err == nil {
 					cancel()
 					return all[len(all)-1].Rows
 				}
 			}
-			checkFaultError(f.t, err)
 			last = err
 			cancel()
 		}

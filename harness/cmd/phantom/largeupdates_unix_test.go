@@ -35,13 +35,13 @@ func newUpdater(f *testCluster) *updater {
 func (u *updater) query(ctx context.Context, rng *rand.Rand, sql string) (row []string) {
 	short, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
 	defer cancel()
-	conn, err := u.f.connect(short, 1+rng.IntN(3))
-	if checkFaultError(u.f.t, err); err != nil {
+	conn, err := u.f.dial(short, 1+rng.IntN(3))
+	if err != nil {
 		return nil
 	}
 	defer func() { _ = conn.Close(short) }()
-	results, err := conn.Exec(short, sql).ReadAll()
-	if checkFaultError(u.f.t, err); err != nil {
+	results, err := conn.exec(short, sql, !isSelect(sql))
+	if err != nil {
 		return nil
 	}
 	row = []string{}

@@ -37,8 +37,7 @@ func (l *loader) run(ctx context.Context, rng *rand.Rand) {
 	}
 	for ctx.Err() == nil {
 		short, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
-		conn, err := l.f.connect(short, 1+rng.IntN(3))
-		if checkFaultError(l.f.t, err); err == nil {
+		if conn, err := l.f.dial(short, 1+rng.IntN(3)); err == nil {
 			l.load(short, conn, lines.String(), rng.IntN(2) == 0)
 			_ = conn.Close(short)
 		}
@@ -48,26 +47,25 @@ func (l *loader) run(ctx context.Context, rng *rand.Rand) {
 }
 
 // load fills the next table, perhaps in a block.
-func (l *loader) load(ctx context.Context, conn *pgconn.PgConn, lines string, block bool) {
+func (l *loader) load(ctx context.Context, conn *faultSession, lines string, block bool) {
 	table := fmt.Sprint("load", len(l.outcomes))
 	create := "create table if not exists " + table + " (a int primary key, b int, c text)"
 	if len(l.outcomes)%2 == 0 {
 		create += " shard by hash (a) buckets 1"
 	}
-	if _, err := conn.Exec(ctx, create).ReadAll(); err != nil {
-		checkFaultError(l.f.t, err)
+	if _, err := conn.exec(ctx, create, true); err != nil {
 		return
 	}
 	if block {
-		if _, err := conn.Exec(ctx, "begin").ReadAll(); err != nil {
-			checkFaultError(l.f.t, err)
+		if _, err := conn.exec(ctx, "begin", false); err != nil {
 			return
 		}
 	}
 	_, err := conn.CopyFrom(ctx, strings.NewReader(lines), "copy "+table+" from stdin")
+	err = conn.check(ctx, err, !block)
 	ended := !block || err == nil // otherwise it is never committed
 	if block && err == nil {
-		_, err = conn.Exec(ctx, "commit").ReadAll()
+		_, err = conn.exec(ctx, "commit", true)
 	}
 	var known *pgconn.PgError
 	var outcome *bool
@@ -81,10 +79,9 @@ func (l *loader) load(ctx context.Context, conn *pgconn.PgConn, lines string, bl
 	}
 	indexed := false
 	if err == nil {
-		_, err = conn.Exec(ctx, "create unique index on "+table+" (b)").ReadAll()
+		_, err = conn.exec(ctx, "create unique index on "+table+" (b)", true)
 		indexed = err == nil
 	}
-	checkFaultError(l.f.t, err)
 	l.outcomes, l.indexed = append(l.outcomes, outcome), append(l.indexed, indexed)
 }
 

@@ -18,7 +18,8 @@ import (
 // A testCluster is a local cluster that is closed when its test ends.
 type testCluster struct {
 	*localCluster
-	t testing.TB
+	t      testing.TB
+	faults faultLog
 }
 
 // launch starts a cluster whose links the test can cut.
@@ -33,6 +34,7 @@ func launchIn(t testing.TB, dir string, l *linkProxy, nodes int) *testCluster {
 	f := &testCluster{t: t, localCluster: &localCluster{
 		dir: dir, links: l, env: []string{commandVar + "=" + commandPlain}, sizeFlags: []string{"--buckets", "4", "--memory", "256MiB", "--clock-bound", "100ms"},
 	}}
+	f.faults.stopped, f.faults.restarted = map[int]bool{}, map[int]time.Time{}
 	t.Cleanup(f.tearDown)
 	for range nodes {
 		f.add()
@@ -85,6 +87,34 @@ func (f *testCluster) add() {
 func (f *testCluster) start(i int) {
 	f.t.Helper()
 	require.NoError(f.t, f.localCluster.start(i))
+	f.faults.serve(i)
+}
+
+// awaitServing waits for a process that begin has started, and reports whether it serves.
+func (f *testCluster) awaitServing(i int) bool {
+	if !f.localCluster.awaitServing(i) {
+		return false
+	}
+	f.faults.serve(i)
+	return true
+}
+
+// kill kills a node.
+func (f *testCluster) kill(i int) {
+	f.faults.stop(i)
+	f.localCluster.kill(i)
+}
+
+// isolate cuts or heals all links of a node.
+func (f *testCluster) isolate(i int, cut bool) {
+	f.faults.impair()
+	f.localCluster.isolate(i, cut)
+}
+
+// partition cuts or heals the link between two nodes.
+func (f *testCluster) partition(i, j int, cut bool) {
+	f.faults.impair()
+	f.localCluster.partition(i, j, cut)
 }
 
 // begin starts a process, which await waits for.
@@ -103,8 +133,16 @@ func (f *testCluster) try(i int) bool {
 // inject injects a fault into a node of a cluster from launchFaulty.
 func (f *testCluster) inject(i int, fault string) {
 	f.t.Helper()
+	f.faults.impair()
 	_, err := f.localCluster.inject(i, fault)
 	require.NoError(f.t, err)
+}
+
+// injectFatal injects a fault on which the node is to exit.
+func (f *testCluster) injectFatal(i int, fault string) {
+	f.t.Helper()
+	f.faults.stop(i)
+	f.inject(i, fault)
 }
 
 // awaitFailure waits until a process exits with an error.
@@ -120,12 +158,14 @@ func (f *testCluster) awaitFailure(i int) {
 // stopGracefully stops a node gracefully.
 func (f *testCluster) stopGracefully(i int) {
 	f.t.Helper()
+	f.faults.stop(i)
 	require.NoError(f.t, f.localCluster.shutDown(i))
 }
 
 // pause suspends or resumes a node.
 func (f *testCluster) pause(i int, still bool) {
 	f.t.Helper()
+	f.faults.impair()
 	require.NoError(f.t, f.localCluster.setPaused(i, still))
 	if !still {
 		return
