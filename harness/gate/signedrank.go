@@ -72,7 +72,7 @@ func criticalRank(n int, alpha float64) int {
 		ranks[i] = i + 1
 	}
 	sum := 0.0
-	for k, p := range rankSumDistribution(ranks) {
+	for k, p := range rankSumDistribution(ranks, n*(n+1)/2) {
 		if sum += p; sum > alpha {
 			return k
 		}
@@ -110,31 +110,27 @@ func signedRankP(d []float64) float64 {
 		}
 	}
 	p := 0.0
-	for sum, chance := range rankSumDistribution(ranks) {
-		if sum > min(up, all-up) {
-			break
-		}
+	for _, chance := range rankSumDistribution(ranks, min(up, all-up)) {
 		p += chance
 	}
 	return min(1, 2*p)
 }
 
-// rankSumDistribution returns the probability of each rank sum if every rank is included with probability 1/2.
-func rankSumDistribution(ranks []int) []float64 {
-	all := 0
-	for _, r := range ranks {
-		all += r
-	}
-	chance := make([]float64, all+1)
+// rankSumDistribution returns the probability of each rank sum up to limit, if every rank is included with probability 1/2.
+// The work grows with limit, which is small for a clear effect.
+func rankSumDistribution(ranks []int, limit int) []float64 {
+	chance := make([]float64, limit+1)
 	chance[0] = 1
 	reach := 0
 	for _, r := range ranks {
 		for s := reach; s >= 0; s-- {
 			half := chance[s] / 2
 			chance[s] = half
-			chance[s+r] += half
+			if s+r <= limit {
+				chance[s+r] += half
+			}
 		}
-		reach += r
+		reach = min(reach+r, limit)
 	}
 	return chance
 }
