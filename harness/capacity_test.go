@@ -40,6 +40,16 @@ func exponential(mean time.Duration) func() time.Duration {
 	return func() time.Duration { return time.Duration(r.ExpFloat64() * float64(mean)) }
 }
 
+// someOf returns the numbers below n in the standard mode. The quick mode takes one in every so many, chosen by the seed.
+func someOf(n, every int) (chosen []int) {
+	for i := range n {
+		if CurrentMode() != ModeQuick || uint64(i%every) == Seed()%uint64(every) {
+			chosen = append(chosen, i)
+		}
+	}
+	return chosen
+}
+
 func capacityOf(t *testing.T, benchtime string, s Spec, slo SLO, op func() Op) (c CapacityResult, res testing.BenchmarkResult, remarks []string) {
 	t.Helper()
 	res = inBubble(t, benchtime, func(b *testing.B) { c = Capacity(b, s, slo, op()) })
@@ -130,7 +140,7 @@ func stalling(stall time.Duration, phase int) Op {
 // A server that stalls for a twentieth of the time is late for one operation in twenty at every rate. No capacity is reported,
 // wherever the steps fall.
 func TestNoCapacityOfAStallingServer(t *testing.T) {
-	for phase := range 12 {
+	for _, phase := range someOf(12, 4) {
 		c, res, remarks := capacityOf(t, "10s", Spec{Clients: 512, Seed: 3}, SLO{Latency: 10 * time.Millisecond}, func() Op {
 			return stalling(200*time.Millisecond, phase)
 		})
@@ -147,7 +157,7 @@ func TestNoCapacityOfAStallingServer(t *testing.T) {
 // backlog must drain and because of the confidence bound. A short run sees it once or twice, and cannot estimate its
 // frequency.
 func TestCapacityOfAServerThatStallsALittle(t *testing.T) {
-	for phase := range 2 {
+	for _, phase := range someOf(2, 2) {
 		little := func() Op { return stalling(20*time.Millisecond, 6*phase) }
 		c, _, remarks := capacityOf(t, "60s", Spec{Clients: 512, Seed: 3}, SLO{Latency: 10 * time.Millisecond}, little)
 		require.GreaterOrEqual(t, c.Rate, 4500.0, "phase %d: %v", phase, remarks)
@@ -160,8 +170,8 @@ func TestCapacityOfAServerThatStallsALittle(t *testing.T) {
 
 // Without stalls, every run finds the capacity of the same server.
 func TestCapacityIsFoundWithEverySeed(t *testing.T) {
-	for seed := range uint64(8) {
-		c, res, remarks := capacityOf(t, "10s", Spec{Clients: 512, Seed: 1 + seed}, SLO{Latency: 10 * time.Millisecond}, func() Op {
+	for _, seed := range someOf(8, 4) {
+		c, res, remarks := capacityOf(t, "10s", Spec{Clients: 512, Seed: 1 + uint64(seed)}, SLO{Latency: 10 * time.Millisecond}, func() Op {
 			return stalling(0, 0)
 		})
 		require.InEpsilon(t, 10_000, c.Rate, 0.1, "%v", remarks)

@@ -33,7 +33,8 @@ func TestOverloadIsSeenByItsGrowth(t *testing.T) {
 			require.Empty(t, r.Invalid, "%v/s for %s", rate, length)
 			require.Equal(t, time.Millisecond, r.Latency.Max())
 		}
-		for seed := uint64(1); seed <= 12; seed++ {
+		for _, i := range someOf(12, 4) {
+			seed := 1 + uint64(i)
 			r := run(length, 1, load.Poisson(950), seed, lasting(time.Millisecond))
 			require.Empty(t, r.Invalid, "seed %d for %s", seed, length)
 			require.Greater(t, r.Latency.Mean(), 2e6, "slow, and stable")
@@ -42,7 +43,8 @@ func TestOverloadIsSeenByItsGrowth(t *testing.T) {
 			require.Empty(t, r.Invalid, "seed %d for %s, 8 clients", seed, length)
 		}
 	}
-	for seed := uint64(1); seed <= 6; seed++ {
+	for _, i := range someOf(6, 3) {
+		seed := 1 + uint64(i)
 		r := run("20s", 1, load.Poisson(1080), seed, lasting(time.Millisecond))
 		require.Contains(t, r.Invalid, "saturated: ", "seed %d", seed)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/internal/webpage/pagetest"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // pageCheck is the report of testdata/selfcheck.js on one page.
@@ -76,6 +77,7 @@ func requireLooks(t *testing.T, l looks, width int, dark bool) {
 // The page is opened as people open it: from a file, light and dark, on a
 // phone, a tablet and a desk.
 func TestPageInChromium(t *testing.T) {
+	slowtest.Mark(t)
 	chromium, page := pagetest.Browser(t), written(t, build(t, fixture(t)).WriteHTML)
 	widths := []int{390, 768, 1280}
 	for _, dark := range []bool{false, true} {

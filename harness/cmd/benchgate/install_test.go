@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 const (
@@ -165,6 +167,7 @@ func shop(t *testing.T) {
 
 // The documented commands work in an unrelated repository, both through a proxy and directly from git.
 func TestForeignRepository(t *testing.T) {
+	slowtest.Mark(t)
 	if testing.Short() {
 		t.Skip("this test installs benchgate twice")
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/cli/clitest"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/query/backup"
 )
 
@@ -36,6 +37,7 @@ func (f *testCluster) addresses() string {
 // A node dies in the middle of a backup, and another one in the middle of its restore, while clients transfer
 // money: the sum is right, and the commands continue.
 func TestBackupAndRestoreOutliveNodes(t *testing.T) {
+	slowtest.Mark(t)
 	if testing.Short() {
 		t.Skip("this test starts processes and kills them")
 	}
@@ -79,6 +81,7 @@ func TestBackupAndRestoreOutliveNodes(t *testing.T) {
 
 // Folders that were copied while all nodes were stopped start at other addresses.
 func TestMovedFolders(t *testing.T) {
+	slowtest.Mark(t)
 	if testing.Short() {
 		t.Skip("this test starts processes")
 	}
@@ -102,6 +105,7 @@ func TestMovedFolders(t *testing.T) {
 // A node that has lost its folder comes back with an empty one in seconds, with the id that it had, and the old folder is refused by
 // name when it comes back. One whose files are damaged does so after phantom repair.
 func TestLostFolder(t *testing.T) {
+	slowtest.Mark(t)
 	if testing.Short() {
 		t.Skip("this test starts processes")
 	}
@@ -139,6 +143,7 @@ func TestLostFolder(t *testing.T) {
 
 // A node that has lost its folder is known by its certificate, at another address too, and comes back as the node that it was.
 func TestLostFolderWithCertificate(t *testing.T) {
+	slowtest.Mark(t)
 	if testing.Short() {
 		t.Skip("this test starts processes")
 	}
@@ -167,6 +172,7 @@ func TestLostFolderWithCertificate(t *testing.T) {
 
 // A backup and a restore that were interrupted are completed by the same command, given again.
 func TestInterruptedCommandsResume(t *testing.T) {
+	slowtest.Mark(t)
 	from, to, dir := launchIn(t, t.TempDir(), nil, 1), launchIn(t, t.TempDir(), nil, 1), t.TempDir()
 	from.query(1, "create table t (id int primary key, text text); insert into t select g, repeat(md5(g::text), 32) from generate_series(1, 3000) g")
 	const sum = "select count(*), min(id), max(id), sum(length(text)), min(text), max(text) from t"
@@ -207,6 +213,7 @@ func TestInterruptedCommandsResume(t *testing.T) {
 
 // A backup of a node that does not answer says why it waits, and an interrupted one what to do.
 func TestBackupReportsWhyItWaits(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -235,6 +242,7 @@ func TestBackupReportsWhyItWaits(t *testing.T) {
 
 // The commands back up, list, verify, restore one table, and say what is wrong.
 func TestBackupCommands(t *testing.T) {
+	t.Parallel()
 	f, dir := launchIn(t, t.TempDir(), nil, 1), t.TempDir()
 	f.query(1, "create table t (id int primary key); insert into t values (1), (2)")
 	at := f.addresses()

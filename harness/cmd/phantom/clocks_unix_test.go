@@ -16,12 +16,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/verify/isolation"
 )
 
 // Clocks differ by nearly the bound, which does not affect strict transactions. Then one exceeds it: its node reports that, and
 // serves nothing until its clock is correct.
 func TestProcessesWithWrongClocks(t *testing.T) {
+	slowtest.Mark(t)
 	if testing.Short() {
 		t.Skip("this test starts processes")
 	}

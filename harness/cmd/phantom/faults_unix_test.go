@@ -35,6 +35,7 @@ const (
 
 // The shell is terminated during a statement that ends only with its session.
 func TestShellIsAskedToEnd(t *testing.T) {
+	t.Parallel()
 	at, _ := serving(t)
 	_, errs, status := sqlWith(t, "create table t (k int primary key); insert into t values (1)", at["sql"]+"/shop")
 	require.Zero(t, status, errs)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/internal/nodemetrics"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // statements cover each kind of request to other nodes. Each affects two rows.
@@ -36,6 +37,7 @@ func statements(a, b int) []string {
 // TestFrozenNodeHoldsUpNoStatement suspends a node, and disconnects another, until all
 // statements have ended on the others: those that were under way, and some more of each kind.
 func TestFrozenNodeHoldsUpNoStatement(t *testing.T) {
+	slowtest.Mark(t)
 	if testing.Short() {
 		t.Skip("this test starts processes")
 	}
@@ -113,6 +115,7 @@ func (f *testCluster) during(t *testing.T, node int, moment <-chan struct{}, beg
 
 // A node without a quorum names the missing nodes instead of waiting for them. It serves again when they return.
 func TestWithoutMajority(t *testing.T) {
+	slowtest.Mark(t)
 	if testing.Short() {
 		t.Skip("this test starts processes")
 	}

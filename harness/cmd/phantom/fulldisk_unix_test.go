@@ -12,11 +12,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // A node runs out of disk space for rows, and with PHANTOM_MODE=standard for its log. It stops and logs where, the
 // other nodes continue, and it recovers once space is freed.
 func TestProcessWithFullDisk(t *testing.T) {
+	slowtest.Mark(t)
 	if testing.Short() {
 		t.Skip("this test starts processes")
 	}

@@ -40,7 +40,12 @@ func scriptFile(t *testing.T, name, text string) string {
 	return path
 }
 
+// ampleClients is more than a second at 50 per second has transactions. No transaction then waits for a client, so a busy machine
+// cannot make the server seem overloaded.
+const ampleClients = "-c=80"
+
 func TestLoad(t *testing.T) {
+	t.Parallel()
 	at, _ := serving(t)
 	_, errs, status := sqlWith(t, "create table orders (id bigint generated always as identity, n int); create table stock (id int primary key, n int); insert into stock select i, 0 from generate_series(1, 3) i", at["sql"])
 	require.Zero(t, status, errs)
@@ -52,7 +57,7 @@ end;
 `)
 	read := scriptFile(t, "Read-2.sql", "select n from stock where id = 1;\n")
 	out, page, folder := filepath.Join(t.TempDir(), "out.txt"), filepath.Join(t.TempDir(), "page.html"), filepath.Join(t.TempDir(), "artifacts")
-	stdout, errs, status := phantom(t, clitest.NoGo, "load", order+"@1", read+"@4", at["sql"], "--rate=100", "--for=1s", "--warmup=0s", "-M=prepared", "--lag=1", "--out="+out, "--page="+page, "--watch", "--artifacts="+folder,
+	stdout, errs, status := phantom(t, clitest.NoGo, "load", order+"@1", read+"@4", at["sql"], "--rate=50", ampleClients, "--for=1s", "--warmup=0s", "-M=prepared", "--lag=1", "--out="+out, "--page="+page, "--watch", "--artifacts="+folder,
 		"--level=order p99 < 1h", "--level=errors < 1%", "--check=order = select count(*) from orders", "--check=-order = select sum(n) from stock",
 		"--check=constant = select count(*) from stock", "--check=empty = select * from stock where n > 0")
 	require.Zero(t, status, stdout+errs)
@@ -72,7 +77,7 @@ end;
 			}
 		}
 	}
-	name := "BenchmarkLoad/script=order@1+read2@4/clients=20/rate=100"
+	name := "BenchmarkLoad/script=order@1+read2@4/clients=80/rate=50"
 	require.Equal(t, []string{name, name + "/kind=order", name + "/kind=read2"}, lines)
 
 	require.True(t, strings.HasSuffix(string(text), "\nPASS\n"), "readers take it for whole")
@@ -164,9 +169,10 @@ constant = select count(*) from shop_customer
 
 // A workload makes its tables, uses them again, and removes them.
 func TestLoadOfAWorkload(t *testing.T) {
+	t.Parallel()
 	at, _ := serving(t)
 	file := scriptFile(t, "shop.load", shopWorkload)
-	flags := []string{"--rate=50", "--for=1s", "--warmup=0s", "--lag=1", "-s=2", "-M=extended"}
+	flags := []string{"--rate=50", ampleClients, "--for=1s", "--warmup=0s", "--lag=1", "-s=2", "-M=extended"}
 	for _, mix := range []string{"", "/orders"} {
 		stdout, errs, status := phantom(t, clitest.NoGo, append([]string{"load", file + mix, at["sql"]}, flags...)...)
 		require.Zero(t, status, stdout+errs)
@@ -186,6 +192,7 @@ func TestLoadOfAWorkload(t *testing.T) {
 // The log was written by PostgreSQL 15, for two pgbench clients and some manual statements. The replay must reach the same final
 // state.
 func TestLoadReplaysALog(t *testing.T) {
+	t.Parallel()
 	at, _ := serving(t)
 	_, errs, status := sqlWith(t, "create table account (id int primary key, balance int); insert into account select i, 100 from generate_series(1, 3) i;"+
 		"create table transfer (at int generated always as identity, sender int, receiver int, amount int, remark text)", at["sql"])
@@ -207,10 +214,11 @@ func TestLoadReplaysALog(t *testing.T) {
 
 // Two servers get the same transactions in turns.
 func TestVersus(t *testing.T) {
+	t.Parallel()
 	at, _ := serving(t)
 	page := filepath.Join(t.TempDir(), "page.html")
 	script := scriptFile(t, "one.sql", "select 1;\n")
-	stdout, errs, status := phantom(t, clitest.NoGo, "versus", script, "old="+at["sql"], at["sql"], "--rate=50", "--rounds=1", "--for=1s", "--warmup=0s", "--lag=1", "-c=2", "--page="+page)
+	stdout, errs, status := phantom(t, clitest.NoGo, "versus", script, "old="+at["sql"], at["sql"], "--rate=50", "--rounds=1", "--for=1s", "--warmup=0s", "--lag=1", ampleClients, "--page="+page)
 	require.Zero(t, status, stdout+errs)
 	require.Regexp(t, `fsync +on +on\n`, stdout)
 	require.Regexp(t, `reached through +TCP +TCP\n`, stdout)
@@ -338,11 +346,12 @@ func (s *breakingServer) answer(c net.Conn) {
 
 // A transaction whose connection breaks is retried at another node, unless it may have been committed.
 func TestLoadOutlivesNodes(t *testing.T) {
+	t.Parallel()
 	script := scriptFile(t, "a.sql", "begin;\nupdate t set n = n + 1;\nend;\n")
 	for breaks, unknown := range map[string]int{"update": 0, "end": 3} {
 		s := listenBreaking(t, breaks, 3)
 		address := fmt.Sprintf("postgres://u@%s/d?sslmode=disable", s.Addr())
-		stdout, errs, status := phantom(t, clitest.NoGo, "load", script, address, address, "--rate=50", "--for=1s", "--warmup=0s", "--lag=1", "-c=2", "--level=errors < 50%")
+		stdout, errs, status := phantom(t, clitest.NoGo, "load", script, address, address, "--rate=50", "--for=1s", "--warmup=0s", "--lag=1", ampleClients, "--level=errors < 50%")
 		require.Zero(t, status, stdout+errs)
 		if unknown == 0 {
 			require.NotContains(t, stdout, "failed:")

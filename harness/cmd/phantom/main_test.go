@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"flag"
 	"io"
 	"os"
 	"slices"
@@ -25,6 +26,8 @@ const commandPlain = "1"
 
 func TestMain(m *testing.M) {
 	if os.Getenv(commandVar) == "" {
+		// The parallel tests mostly wait. The command line overrides this.
+		_ = flag.Set("test.parallel", "4")
 		harness.Main(m)
 	}
 	if !slices.Contains(os.Args, "--"+testFaultsFlag) { // such a node reads its input itself

@@ -15,6 +15,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/cgrouptest"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // A cappedNode is a process of serve that must stay within one and a half times its --memory.
@@ -88,6 +89,7 @@ func (n *cappedNode) checkPeak(after string) {
 
 // Each statement handles more than the cap.
 func TestResidentMemoryIsBounded(t *testing.T) {
+	slowtest.Mark(t)
 	if builtWith("-race", "true") {
 		t.Skip("the race detector multiplies the memory of a process")
 	}

@@ -41,6 +41,7 @@ func TestMissingPassword(t *testing.T) {
 }
 
 func TestSQLAtTheWrongPort(t *testing.T) {
+	t.Parallel()
 	at, _ := serving(t)
 	for _, port := range []string{"http", "listen"} {
 		_, errs, status := phantom(t, clitest.NoGo, "sql", at[port], "-c", "select 1")

@@ -258,6 +258,7 @@ func TestProbeReportsAllInvalidFlags(t *testing.T) {
 
 // Any server will do that speaks PostgreSQL's protocol.
 func TestProbeOfPostgreSQL(t *testing.T) {
+	t.Parallel()
 	at := postgres.Need(t).Address()
 	out, errs, status := phantom(t, clitest.NoGo, append([]string{"probe", at, at, "--rate=50", "--for=200ms"}, strings.Fields(patient)...)...)
 	require.Zero(t, status, out+errs)

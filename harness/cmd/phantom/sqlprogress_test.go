@@ -13,6 +13,7 @@ import (
 )
 
 func TestProgressOfALongStatement(t *testing.T) {
+	t.Parallel()
 	at, _ := serving(t)
 	config, err := sqladdress.Parse(at["sql"])
 	require.NoError(t, err)

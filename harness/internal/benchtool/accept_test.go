@@ -10,10 +10,12 @@ import (
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/threshold"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // A regression that a commit accepts passes, and is shown with its reason.
 func TestGateOfAnAcceptedRegression(t *testing.T) {
+	slowtest.Mark(t)
 	tinyModule(t)
 	write(t, "tiny_test.go", strange)
 	commit(t, "work_test.go", "package tiny\n\nconst allocations, hits = 2, 0.9\n")

@@ -17,6 +17,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/cli/clitest"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // A bisectRepository is a git repository in the working directory, with commits that tests know by their subjects.
@@ -98,6 +99,7 @@ func BenchmarkWork(b *testing.B) {
 
 // This one builds and runs real binaries of real revisions.
 func TestBisectOfRevisions(t *testing.T) {
+	slowtest.Mark(t)
 	r := newBisectRepository(t)
 	buffers := func(n string) []string {
 		return []string{"work_test.go", "package tiny\n\nconst buffers = " + n + "\n"}

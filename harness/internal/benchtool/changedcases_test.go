@@ -14,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/cli/clitest"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // git runs git as a user who has a name.
@@ -87,6 +88,7 @@ func TestDefaultBase(t *testing.T) {
 
 // Without names, the gate measures what differs.
 func TestGateSelectsChangedPackages(t *testing.T) {
+	slowtest.Mark(t)
 	tinyModule(t)
 	require.NoError(t, os.RemoveAll("testdata"))
 	for _, dir := range []string{"same", "other"} {
@@ -148,6 +150,7 @@ func TestGateFitsItsBudget(t *testing.T) {
 
 // What a vendor folder holds can change without the version that go.mod names.
 func TestGateOfAVendoredModule(t *testing.T) {
+	slowtest.Mark(t)
 	tinyModule(t)
 	git(t, "rm", "-q", "-r", "testdata", "work_test.go")
 	write(t, "go.mod", "module example.com/tiny\n\ngo 1.24\n\nrequire example.com/dep v1.0.0\n")
@@ -183,6 +186,7 @@ func BenchmarkFill(b *testing.B) {
 
 // Of a package all sources count that the go command compiles, in whatever language.
 func TestFingerprintOfForeignLanguages(t *testing.T) {
+	slowtest.Mark(t)
 	tinyModule(t)
 	t.Setenv("CGO_ENABLED", "1") // nothing is compiled here
 	write(t, "tiny.go", "package tiny\n\nimport \"C\"\n")

@@ -22,6 +22,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/cli/clitest"
 	"github.com/phantomdb/phantomdb/harness/results"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // tiny is a benchmark whose figures come from the seed of the run, so that no
@@ -88,6 +89,7 @@ func (x *bench) quickGate(ctx context.Context, args ...string) (stdout, stderr s
 
 // This one builds and runs real binaries of real revisions.
 func TestGateOfRevisions(t *testing.T) {
+	slowtest.Mark(t)
 	tinyModule(t)
 	x := &bench{cli.ExecGo, cli.ExecProgram}
 	short := []string{"HEAD", "--benchtime", "1x", "--pairs", "6", "--confirm", "9"}
@@ -514,6 +516,7 @@ func TestGateRefuses(t *testing.T) {
 
 // A gate can be a pre-commit hook: neither it nor what it runs touches the index of the commit.
 func TestGateInAHook(t *testing.T) {
+	slowtest.Mark(t)
 	tinyModule(t)
 	write(t, "work_test.go", "package tiny\n\nconst work = 1 // changed\n")
 	git(t, "add", ".")

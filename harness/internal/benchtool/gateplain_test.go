@@ -12,6 +12,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/results"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // strange are benchmarks that know nothing of the harness. Their times come from a constant, so that no machine is too
@@ -70,6 +71,7 @@ func commit(t *testing.T, name, text string) {
 
 // Allocations and the metrics that a benchmark has made up are judged, and package testing profiles what regressed.
 func TestGateOfPlainBenchmarks(t *testing.T) {
+	slowtest.Mark(t)
 	tinyModule(t)
 	write(t, "tiny_test.go", strange)
 	commit(t, "work_test.go", "package tiny\n\nconst allocations, hits = 2, 0.9\n")
@@ -103,6 +105,7 @@ func TestGateOfPlainBenchmarks(t *testing.T) {
 
 // A base that is newer than the head is no reason to compare the head with itself.
 func TestGateOfANewerBase(t *testing.T) {
+	slowtest.Mark(t)
 	tinyModule(t)
 	write(t, "tiny_test.go", strange)
 	commit(t, "work_test.go", "package tiny\n\nconst allocations, hits = 3, 0.9\n")

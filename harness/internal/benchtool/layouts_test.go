@@ -18,6 +18,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // A linkScript is a script with a linker. A binary holds the seed of its layout.
@@ -145,6 +146,7 @@ func TestLinkerArguments(t *testing.T) {
 
 // The real linker moves functions and keeps the user's flags, also after the sources were edited.
 func TestRelink(t *testing.T) {
+	slowtest.Mark(t)
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, "go.mod"), "module example.com/tiny\n\ngo 1.26\n")
 	source := filepath.Join(dir, "tiny_test.go")

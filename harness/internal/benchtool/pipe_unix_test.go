@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
@@ -41,8 +42,10 @@ func TestReportWritesToAPipe(t *testing.T) {
 
 func TestRunWritesToAPipe(t *testing.T) {
 	path, text := readPipe(t)
-	out, errs, status := phantom(t, (&fakeGo{}).run, "run", "--count", "1", "--out", path, "./a")
-	require.Zero(t, status, errs)
-	require.Contains(t, out, "A/k=2", "the table is of what was written")
+	synctest.Test(t, func(t *testing.T) {
+		out, errs, status := phantom(t, (&fakeGo{}).run, "run", "--count", "1", "--out", path, "./a")
+		require.Zero(t, status, errs)
+		require.Contains(t, out, "A/k=2", "the table is of what was written")
+	})
 	require.Contains(t, text(), "BenchmarkA/k=2")
 }

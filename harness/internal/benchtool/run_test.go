@@ -22,6 +22,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/cli/clitest"
 	"github.com/phantomdb/phantomdb/harness/results"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // fakeGo is a go command with two packages of two cases each. A case takes a
@@ -337,6 +338,7 @@ func TestTextThatEndsInALine(t *testing.T) {
 
 // One real run, of a benchmark that takes no time.
 func TestRunDrivesGoTest(t *testing.T) {
+	slowtest.Mark(t)
 	if _, err := exec.LookPath("go"); err != nil || testing.Short() {
 		t.Skip("this test builds and runs a test binary with the go command")
 	}

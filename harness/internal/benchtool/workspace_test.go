@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // nested are benchmarks of a module that does not stand alone: of two modules beside it, one is a submodule, the other one
@@ -85,6 +86,7 @@ replace (
 
 // A revision is built with all that the working tree has beside it.
 func TestGateOfAModuleThatDoesNotStandAlone(t *testing.T) {
+	slowtest.Mark(t)
 	nestedModule(t)
 	t.Setenv("GOFLAGS", "") // -trimpath would make paths the same by itself
 	x := &bench{cli.ExecGo, cli.ExecProgram}

@@ -12,6 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // folder is that of the action.
@@ -163,6 +165,7 @@ var pull = []string{"GITHUB_EVENT_NAME=pull_request", "GITHUB_BASE_REF=main"}
 
 // A pull request that allocates more and takes longer fails for the first, and is warned of the second.
 func TestActionJudgesAPullRequest(t *testing.T) {
+	slowtest.Mark(t)
 	if testing.Short() {
 		t.Skip("builds and measures two versions")
 	}
@@ -186,6 +189,7 @@ func TestActionJudgesAPullRequest(t *testing.T) {
 
 // A pull request that changes no program passes, whatever the machine does.
 func TestActionPassesOtherChanges(t *testing.T) {
+	slowtest.Mark(t)
 	if testing.Short() {
 		t.Skip("builds the gate")
 	}
@@ -206,6 +210,7 @@ func TestActionPassesOtherChanges(t *testing.T) {
 
 // A change that does not build is reported with the compiler's output.
 func TestActionReportsBuildErrors(t *testing.T) {
+	slowtest.Mark(t)
 	if testing.Short() {
 		t.Skip("builds the gate")
 	}

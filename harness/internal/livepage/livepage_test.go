@@ -19,6 +19,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/internal/livepage"
 	"github.com/phantomdb/phantomdb/harness/internal/webpage/pagetest"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // hostile is a name that is no markup.
@@ -237,6 +238,7 @@ const lookScript = `addEventListener("load", () => setTimeout(() => {
 }, 300));`
 
 func TestLivePageInChromium(t *testing.T) {
+	slowtest.Mark(t)
 	chromium := pagetest.Browser(t)
 	var page bytes.Buffer
 	synctest.Test(t, func(t *testing.T) {

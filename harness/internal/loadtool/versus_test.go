@@ -23,6 +23,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/webpage/pagetest"
 	"github.com/phantomdb/phantomdb/harness/load"
 	"github.com/phantomdb/phantomdb/harness/measure"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // compared is a comparison of two servers of which the second one stops at 300 transactions a second.
@@ -248,6 +249,7 @@ const cutScript = `addEventListener("load", () => parent.postMessage(document.do
 	[...document.querySelectorAll(".scroll")].filter((e) => e.scrollWidth > e.clientWidth).length, "*"));`
 
 func TestVersusPageInChromium(t *testing.T) {
+	slowtest.Mark(t)
 	chromium := pagetest.Browser(t)
 	v := compared(t)
 	v.compared = slices.Repeat(v.compared, 3)

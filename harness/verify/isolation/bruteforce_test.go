@@ -221,10 +221,8 @@ func TestCheckAgainstBruteForce(t *testing.T) {
 				for round := range uint64(4000) {
 					txns, orders := randomHistory(rand.New(rand.NewPCG(seed, round)), c.lists, c.tell)
 					h := &isolation.History{}
-					text := fmt.Sprint("round ", round, ", order ", orders)
 					for _, x := range txns {
 						h.Add(x)
-						text += "\n" + x.String()
 					}
 					for key, order := range orders {
 						h.Order(key, order)
@@ -233,12 +231,12 @@ func TestCheckAgainstBruteForce(t *testing.T) {
 					require.NoError(t, err)
 					switch err := report.Err(); {
 					case explainable(txns, level, orders):
-						require.NoError(t, err, text)
+						require.NoError(t, err, "round %d, order %v:%v", round, orders, listed(txns))
 						fine++
 					case err != nil:
 						found++
 					default:
-						require.False(t, (c.lists || c.tell) && level > isolation.Snapshot, "nothing is found wrong with %s", text)
+						require.False(t, (c.lists || c.tell) && level > isolation.Snapshot, "nothing is found wrong with round %d, order %v:%v", round, orders, listed(txns))
 						missed++
 					}
 				}
@@ -247,4 +245,14 @@ func TestCheckAgainstBruteForce(t *testing.T) {
 			})
 		}
 	}
+}
+
+// listed formats transactions only when a message is printed.
+type listed []isolation.Txn
+
+func (l listed) String() (text string) {
+	for i := range l {
+		text += "\n" + l[i].String()
+	}
+	return text
 }

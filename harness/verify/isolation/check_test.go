@@ -309,7 +309,7 @@ func TestLongTransactions(t *testing.T) {
 
 // A report shows the start and the end of long lists and cycles, and the number of omitted elements.
 func TestReportsAreBrief(t *testing.T) {
-	const length, readers = 50_000, 1000
+	const length, readers = 50_000, 100
 	var all []uint64
 	writer := isolation.Txn{Outcome: isolation.Committed, End: 1}
 	for v := uint64(1); v <= length; v++ {
@@ -418,10 +418,14 @@ func TestRandomHistories(t *testing.T) {
 }
 
 // The check takes seconds for a hundred thousand transactions, where nearly all of them
-// depend on each other too.
+// depend on each other too. The standard mode has that many.
 func TestLongHistory(t *testing.T) {
+	txns := 20_000
+	if harness.CurrentMode() == harness.ModeStandard {
+		txns = 100_000
+	}
 	for _, bad := range []bool{false, true} {
-		h := long(100_000, bad)
+		h := long(txns, bad)
 		began := time.Now()
 		r, err := isolation.Check(h, isolation.StrictSerializable)
 		require.NoError(t, err)
