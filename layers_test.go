@@ -37,7 +37,7 @@ func layerOf(dir string) (layer string, ok bool) {
 	switch first, _, _ := strings.Cut(dir, "/"); {
 	case dir == ".":
 		return "root", true
-	case first == "harness":
+	case first == "harness" || dir == "internal/virtualtime":
 		for _, pkg := range benchPackages {
 			if dir == pkg || strings.HasPrefix(dir, pkg+"/") {
 				return "bench", true
