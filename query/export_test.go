@@ -44,9 +44,9 @@ func (e *Engine) LeasedBy(ctx context.Context, o txn.TxOptions) (leased bool, er
 // NumberBlocks returns how many blocks of sequences the node has after it has had numbers of some that were dropped since.
 func (e *Engine) NumberBlocks(dropped int) int {
 	for i := range dropped {
-		b := e.numbers.lock(fmt.Sprint("dropped ", i))
+		b, _ := e.numbers.lock(context.Background(), fmt.Sprint("dropped ", i))
 		b.left = 1
-		b.mu.Unlock()
+		b.unlock()
 	}
 	return len(e.numbers.blocks)
 }
@@ -232,6 +232,11 @@ func (e *Engine) HorizonLeased(ctx context.Context, o txn.TxOptions) (at hlc.Tim
 
 // GiveUp ends leases, and returns the timestamp up to which transactions may have used one.
 func (e *Engine) GiveUp(at hlc.Timestamp) hlc.Timestamp { return e.first.leases.giveUp(at) }
+
+// ReadUnderLease acts like a transaction that can read under a schema lease until some time from now.
+func (e *Engine) ReadUnderLease(d time.Duration) {
+	e.first.leases.horizon.Store(uint64(hlc.At(time.Now().Add(d))))
+}
 
 // PiecesFormat is the cluster's format from which on large values are written in pieces.
 const PiecesFormat = piecesFormat

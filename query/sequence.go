@@ -31,7 +31,9 @@ const (
 
 // A numberBlock has the numbers of a sequence that a node may give out.
 type numberBlock struct {
-	mu sync.Mutex // held while a block is reserved
+	// locked has an element while a session uses the block. That can take as long as another transaction has locked the
+	// sequence, so it is no mutex, whose waiters could not be canceled.
+	locked chan struct{}
 	numberRange
 	size        int64 // of the last block
 	resets      uint64
@@ -41,6 +43,17 @@ type numberBlock struct {
 	// removed says that numberBlocks does not have it any more.
 	removed bool
 }
+
+func (k *numberBlock) tryLock() bool {
+	select {
+	case k.locked <- struct{}{}:
+		return true
+	default:
+		return false
+	}
+}
+
+func (k *numberBlock) unlock() { <-k.locked }
 
 // A numberRange is a run of numbers of a sequence: left numbers from next on.
 type numberRange struct{ next, left, last int64 }
@@ -68,14 +81,22 @@ type numberBlocks struct {
 // fewBlocks is the number of blocks below which a node evicts none.
 const fewBlocks = 1 << 10
 
-// lock returns the block of a sequence with its mutex held, an empty one if the node has none. The caller unlocks it.
-func (b *numberBlocks) lock(key string) *numberBlock {
+// lock returns the locked block of a sequence, an empty one if the node has none. The caller unlocks it. It only fails if
+// ctx ends.
+func (b *numberBlocks) lock(ctx context.Context, key string) (*numberBlock, error) {
 	for {
 		k := b.blockFor(key)
-		if k.mu.Lock(); !k.removed {
-			return k
+		if !k.tryLock() { // ctx.Done allocates
+			select {
+			case k.locked <- struct{}{}:
+			case <-ctx.Done():
+				return nil, ctx.Err()
+			}
 		}
-		k.mu.Unlock()
+		if !k.removed {
+			return k, nil
+		}
+		k.unlock()
 	}
 }
 
@@ -92,7 +113,7 @@ func (b *numberBlocks) blockFor(key string) *numberBlock {
 	if b.blocks == nil {
 		b.blocks = map[string]*numberBlock{}
 	}
-	b.blocks[key] = new(numberBlock)
+	b.blocks[key] = &numberBlock{locked: make(chan struct{}, 1)}
 	return b.blocks[key]
 }
 
@@ -101,13 +122,13 @@ func (b *numberBlocks) blockFor(key string) *numberBlock {
 func (b *numberBlocks) removeUnused() {
 	known := b.known()
 	for key, k := range b.blocks {
-		if !k.mu.TryLock() {
+		if !k.tryLock() {
 			continue
 		}
 		if k.removed = (k.left == 0 || !known[key]) && time.Since(k.taken) > busyBlock; k.removed {
 			delete(b.blocks, key)
 		}
-		k.mu.Unlock()
+		k.unlock()
 	}
 	b.most = 2 * len(b.blocks)
 }
@@ -129,8 +150,8 @@ func (e *Engine) sequenceKeys() map[string]bool {
 
 // revoke gives up the block of a sequence.
 func (b *numberBlocks) revoke(key string) {
-	k := b.lock(key)
-	defer k.mu.Unlock()
+	k, _ := b.lock(context.Background(), key) // this context never ends
+	defer k.unlock()
 	k.left = 0
 }
 
@@ -150,8 +171,11 @@ func (s *Session) nextNumbers(ctx context.Context, q *catalog.Sequence, n int) (
 		}
 		return list, nil
 	}
-	b := s.e.numbers.lock(key)
-	defer b.mu.Unlock()
+	b, err := s.e.numbers.lock(ctx, key)
+	if err != nil {
+		return nil, err
+	}
+	defer b.unlock()
 	if b.incarnation != q.Incarnation {
 		b.left, b.incarnation = 0, q.Incarnation
 	}
@@ -347,8 +371,11 @@ func (s *Session) lastNumber(ctx context.Context, q *catalog.Sequence) (last int
 		return state.Last, state.Called, err
 	}
 	if s.e.isSingleNode() { // the state has the end of the block
-		b := s.e.numbers.lock(key)
-		defer b.mu.Unlock()
+		b, err := s.e.numbers.lock(ctx, key)
+		if err != nil {
+			return 0, false, err
+		}
+		defer b.unlock()
 		if b.left > 0 {
 			return b.last, true, nil
 		}
@@ -359,13 +386,16 @@ func (s *Session) lastNumber(ctx context.Context, q *catalog.Sequence) (last int
 // returnNumbers empties this node's block. It gives the unused numbers back to the sequence, unless that was reset or other
 // nodes have reserved some since.
 func (e *Engine) returnNumbers(ctx context.Context, root *catalog.Root, q *catalog.Sequence) error {
-	b := e.numbers.lock(root.SequenceKey(q))
-	defer b.mu.Unlock()
+	b, err := e.numbers.lock(ctx, root.SequenceKey(q))
+	if err != nil {
+		return err
+	}
+	defer b.unlock()
 	if b.left == 0 {
 		return nil
 	}
 	end := b.next + (b.left-1)*q.Increment
-	err := e.run(ctx, txn.TxOptions{Level: txn.Serializable, Set: true}, func(tx *txn.Tx) error {
+	err = e.run(ctx, txn.TxOptions{Level: txn.Serializable, Set: true}, func(tx *txn.Tx) error {
 		state, err := root.SequenceState(ctx, tx, q, true)
 		if err != nil || state.Resets != b.resets || state.Last != end {
 			return err
