@@ -154,7 +154,7 @@ func withCounts(op operator, at int) operator {
 		return func() (*batch.Batch, error) {
 			began := time.Now()
 			b, err := next()
-			c.Time += time.Since(began)
+			c.Time += max(time.Since(began), 1) // a coarse clock may not have moved, and 0 means that the operator did not run
 			if b != nil {
 				c.Rows += int64(b.Len())
 				c.Batches++
