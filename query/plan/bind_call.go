@@ -149,6 +149,8 @@ func (b *binder) callFunction(name string, args []*Expr, at int) (*Expr, error) 
 	}
 	i, unique := resolveOverload(args, signatures)
 	switch {
+	case i < 0 && len(b.schema.VisibleFunctions("", name)) > 0: // each call of a user-defined function gets here, and suggestions are slow
+		return nil, errNoOverload(name, args, at)
 	case i < 0:
 		return nil, errNoFunction(name, args, at)
 	case !unique:

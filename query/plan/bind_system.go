@@ -74,13 +74,17 @@ func (b *binder) visibleRows(of *system.Relation, v *Values, out []namedColumn, 
 }
 
 // constantRows converts values to constant expressions.
+// constantRows returns rows as constants. Most cells of a system table equal the one above, and share its expression.
 func constantRows(rows [][]value.Value, types []value.Type) [][]*Expr {
 	list := make([][]*Expr, len(rows))
 	for i, values := range rows {
-		cells := make([]Expr, len(values))
+		list[i] = make([]*Expr, len(values))
 		for j, c := range values {
-			cells[j] = Expr{Op: Constant, Type: types[j], Value: c}
-			list[i] = append(list[i], &cells[j])
+			if i > 0 && rows[i-1][j] == c {
+				list[i][j] = list[i-1][j]
+			} else {
+				list[i][j] = &Expr{Op: Constant, Type: types[j], Value: c}
+			}
 		}
 	}
 	return list

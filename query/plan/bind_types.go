@@ -330,16 +330,21 @@ func errNoOperator(operator string, x, y *Expr, at int) error {
 
 // errNoFunction returns the error that no function fits the types of args. If the name is unknown it suggests a similar one.
 func errNoFunction(name string, args []*Expr, at int) error {
-	kinds := make([]string, len(args))
-	for i, a := range args {
-		kinds[i] = typeText(a.Type)
-	}
-	err := sqlstate.New(sqlstate.UndefinedFunction, "function %s(%s) does not exist", name, strings.Join(kinds, ", ")).
-		With("", strings.Replace(castHint, "%s", "function", 1)).At(at)
+	err := errNoOverload(name, args, at)
 	if function.Scalars(name) == nil && function.Aggregates(name) == nil && !system.IsFunction(name) {
 		err = err.SuggestName(name, function.Names())
 	}
 	return err
+}
+
+// errNoOverload is errNoFunction for a name that is known.
+func errNoOverload(name string, args []*Expr, at int) *sqlstate.Error {
+	kinds := make([]string, len(args))
+	for i, a := range args {
+		kinds[i] = typeText(a.Type)
+	}
+	return sqlstate.New(sqlstate.UndefinedFunction, "function %s(%s) does not exist", name, strings.Join(kinds, ", ")).
+		With("", strings.Replace(castHint, "%s", "function", 1)).At(at)
 }
 
 // convertArguments converts arguments to the parameter kinds of a function. kind returns that of parameter i;

@@ -99,7 +99,7 @@ func chooseOverload(list []*catalog.Function, f *pgquery.FuncCall, args []*Expr,
 	}
 	switch i, unique := resolveOverload(args, signatures); {
 	case i < 0:
-		return nil, errNoFunction(functionName(f), args, at)
+		return nil, errNoOverload(functionName(f), args, at)
 	case !unique:
 		return nil, errAmbiguousFunction(functionName(f), args, at)
 	default:
