@@ -192,7 +192,7 @@ func (e *evaluator) join(r *plan.Join) (out [][]value.Value, err error) {
 		}
 	}
 	ls, rs := r.Left.Outputs(), r.Right.Outputs()
-	partners := matchCandidates(r, right)
+	partners := e.matchCandidates(r, right)
 	used := make([]bool, len(right)) // the right rows that have matched
 	for _, l := range left {
 		if err := e.ctx.Err(); err != nil { // the rows may be many
@@ -251,44 +251,6 @@ func (e *evaluator) matches(on *plan.Expr, ls, rs []plan.ID, l []value.Value, ri
 		}
 	}
 	return list, nil
-}
-
-// matchCandidates returns a function that finds the rows of the right side that can match a left row: those
-// with equal values in one pair of columns that the condition compares, or all rows. The whole condition is
-// still evaluated for each, but joining two large tables without this would take too long.
-func matchCandidates(r *plan.Join, right [][]value.Value) func(left []value.Value) []int {
-	if r.On == nil {
-		return allCandidates(len(right))
-	}
-	ls, rs := r.Left.Outputs(), r.Right.Outputs()
-	for _, c := range plan.Conjuncts(r.On) {
-		if c.Op != plan.Compare || c.Test != plan.Equal || c.Args[0].Op != plan.Column || c.Args[1].Op != plan.Column || c.Args[0].Type != c.Args[1].Type {
-			continue
-		}
-		i, j := slices.Index(ls, c.Args[0].ID), slices.Index(rs, c.Args[1].ID)
-		if i < 0 || j < 0 {
-			i, j = slices.Index(ls, c.Args[1].ID), slices.Index(rs, c.Args[0].ID)
-		}
-		if i < 0 || j < 0 {
-			continue
-		}
-		with := map[string][]int{}
-		for n, values := range right {
-			key := string(groupKey(values[j : j+1]))
-			with[key] = append(with[key], n)
-		}
-		return func(left []value.Value) []int { return with[string(groupKey(left[i:i+1]))] }
-	}
-	return allCandidates(len(right))
-}
-
-// allCandidates returns all rows of the right side for each left row.
-func allCandidates(n int) func([]value.Value) []int {
-	list := make([]int, n)
-	for i := range list {
-		list[i] = i
-	}
-	return func([]value.Value) []int { return list }
 }
 
 // A group has the aggregates of the rows with equal grouping columns.
