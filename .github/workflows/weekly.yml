@@ -165,8 +165,18 @@ jobs:
           if-no-files-found: error
           retention-days: 90
 
+  answers:
+    runs-on: ubuntu-24.04
+    container: golang:1.26-bookworm # Debian 12 has PostgreSQL 15
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
+        with:
+          persist-credentials: false
+      - run: .ci/answers
+
   notify:
-    needs: [stress, soak, faults, mutate, programs, versus, timezones]
+    needs: [stress, soak, faults, mutate, programs, versus, timezones, answers]
     if: ${{ !cancelled() }}
     runs-on: ubuntu-24.04
     timeout-minutes: 10
@@ -178,7 +188,7 @@ jobs:
       - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
         with:
           persist-credentials: false
-      - run: .ci/tell 'The weekly run has failed' "stress=$STRESS" "soak=$SOAK" "faults=$FAULTS" "mutate=$MUTATE" "programs=$PROGRAMS" "versus=$VERSUS" "timezones=$TIMEZONES"
+      - run: .ci/tell 'The weekly run has failed' "stress=$STRESS" "soak=$SOAK" "faults=$FAULTS" "mutate=$MUTATE" "programs=$PROGRAMS" "versus=$VERSUS" "timezones=$TIMEZONES" "answers=$ANSWERS"
         env:
           GH_TOKEN: ${{ github.token }}
           STRESS: ${{ needs.stress.result }}
@@ -188,3 +198,4 @@ jobs:
           PROGRAMS: ${{ needs.programs.result }}
           VERSUS: ${{ needs.versus.result }}
           TIMEZONES: ${{ needs.timezones.result }}
+          ANSWERS: ${{ needs.answers.result }}

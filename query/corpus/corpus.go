@@ -35,12 +35,8 @@ func Read(t testing.TB, dir string, run func(statements []string) []Answer) (fil
 		t.Fatalf("no statements in %s: %v", dir, err)
 	}
 	for _, path := range paths {
-		b, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
 		f := File{Name: strings.TrimSuffix(filepath.Base(path), ".sql")}
-		for text := range strings.SplitSeq(string(b), ";\n") {
+		for text := range strings.SplitSeq(readText(t, path), ";\n") {
 			var lines []string
 			for line := range strings.Lines(text) {
 				if !strings.HasPrefix(line, "--") {
@@ -57,14 +53,20 @@ func Read(t testing.TB, dir string, run func(statements []string) []Answer) (fil
 	return files
 }
 
-// Queries returns the numbered statements of a file. Each follows a comment with only its number, from 1.
-func Queries(t testing.TB, path string) (list []string) {
+// readText returns the text of a file with Unix line ends, which a checkout on Windows may have changed.
+func readText(t testing.TB, path string) string {
 	t.Helper()
 	b, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for rest := string(b); ; {
+	return strings.ReplaceAll(string(b), "\r\n", "\n")
+}
+
+// Queries returns the numbered statements of a file. Each follows a comment with only its number, from 1.
+func Queries(t testing.TB, path string) (list []string) {
+	t.Helper()
+	for rest := readText(t, path); ; {
 		_, after, found := strings.Cut(rest, fmt.Sprintf("\n-- %d\n", len(list)+1))
 		if !found {
 			return list

@@ -1,31 +1,51 @@
 package exec_test
 
 import (
+	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/harness/target/postgres"
 	"github.com/phantomdb/phantomdb/query/corpus"
+	"github.com/phantomdb/phantomdb/query/internal/answers"
 	"github.com/phantomdb/phantomdb/query/memory"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // TestAgainstPostgreSQL compares the results of the corpus with those of PostgreSQL.
 func TestAgainstPostgreSQL(t *testing.T) {
-	server := postgres.Need(t)
-	for _, f := range corpus.Read(t, "../testdata", server.Ask(t)) {
+	for _, f := range answers.Scripts(t, "../testdata") {
 		if slices.Contains([]string{"changes", "definitions", "sessions"}, f.Name) {
 			continue // which need more than tables in memory
 		}
-		for _, way := range memory.ExecutionModes() {
+		for i, way := range memory.ExecutionModes() {
+			script := f
+			if i > 0 {
+				script = withoutBareExpressions(f)
+			}
 			t.Run(f.Name+"/"+way.Name, func(t *testing.T) {
+				t.Parallel()
 				tables := memory.New(way.Answer, 3)
-				f.Compare(t, func(sql string) ([][]value.Value, error) { return tables.Run(t.Context(), sql) })
+				script.Compare(t, func(sql string) ([][]value.Value, error) { return tables.Run(t.Context(), sql) })
 			})
 		}
 	}
+}
+
+// operators matches the words by which a query gets operators that execution modes run in different ways.
+var operators = regexp.MustCompile(`(?i)\b(from|select|values|table|distinct|order|group|over|into)\b`)
+
+// withoutBareExpressions returns a script without the queries that only compute expressions. All modes run those alike.
+func withoutBareExpressions(f corpus.File) corpus.File {
+	kept := corpus.File{Name: f.Name}
+	for i, sql := range f.Statements {
+		if list, isQuery := strings.CutPrefix(sql, "select "); !isQuery || operators.MatchString(list) {
+			kept.Statements, kept.Want = append(kept.Statements, sql), append(kept.Want, f.Want[i])
+		}
+	}
+	return kept
 }
 
 // If the rows to send exceed the memory limit, the join runs on this node, with the parameters that both
@@ -33,11 +53,11 @@ func TestAgainstPostgreSQL(t *testing.T) {
 func TestComputedParametersWithoutMemory(t *testing.T) {
 	const sql = `select count(*), sum(t.a), max(x.a) from t join (select * from t where d < (select max(i) * 2 from n)) x on t.c = x.c
 		where t.a < (select max(i) * 20 from n) and t.a > (select min(i) + 10 from n)`
-	want, err := filled(t, memory.Executed).Run(t.Context(), sql)
+	d := filled(t, memory.Executed)
+	want, err := d.Run(t.Context(), sql)
 	require.NoError(t, err)
 	for _, way := range memory.ExecutionModes() {
 		t.Run(way.Name, func(t *testing.T) {
-			d := filled(t, memory.Executed)
 			d.Answer(way.Answer)
 			for range 5 { // servers do not answer each time
 				got, err := d.Run(t.Context(), sql)
@@ -50,8 +70,8 @@ func TestComputedParametersWithoutMemory(t *testing.T) {
 
 // OFFSET plus LIMIT can exceed 64 bits.
 func TestHugeLimits(t *testing.T) {
+	d := filled(t, memory.Executed)
 	for _, way := range memory.ExecutionModes() {
-		d := filled(t, memory.Executed)
 		d.Answer(way.Answer)
 		for _, sql := range []string{
 			"select * from (select c, count(*) k from u group by c) x order by k, c limit 9223372036854775807 offset 1",

@@ -10,8 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/harness/target/postgres"
-	"github.com/phantomdb/phantomdb/query/corpus"
+	"github.com/phantomdb/phantomdb/query/internal/answers"
 	"github.com/phantomdb/phantomdb/query/memory"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -19,8 +18,7 @@ import (
 // TestAgainstPostgreSQL runs the statements of the corpus with and without the optimizer, and compares the results with
 // PostgreSQL's.
 func TestAgainstPostgreSQL(t *testing.T) {
-	server := postgres.Need(t)
-	for _, f := range corpus.Read(t, "../testdata", server.Ask(t)) {
+	for _, f := range answers.Scripts(t, "../testdata") {
 		if slices.Contains([]string{"changes", "definitions", "sessions"}, f.Name) {
 			continue // which need more than tables in memory
 		}
@@ -61,4 +59,5 @@ func TestJoinsOfManyRows(t *testing.T) {
 	run("insert into many select i, nullif(i % 40000, 7) from (select 300 * a + b as i from generate_series(0, 199) a, generate_series(1, 300) b) n")
 	require.Equal(t, "99996", run("select count(*) from many a join many b on a.j = b.j")[0][0].String())
 	require.Equal(t, "80002", run("select count(*) from many a full join many b on b.j = a.i")[0][0].String())
+	require.Equal(t, "59998", run("select count(*) from many a join many b on a.i::bigint = b.i + 2::bigint")[0][0].String())
 }

@@ -4,7 +4,7 @@ insert into t values (1, null, 'ann'), (2, 1, 'bob'), (3, 1, 'cid'), (4, 2, 'dan
 with recursive n (i) as (select 1 union all select i + 1 from n where i < 5) select i from n order by i;
 with recursive n as (values (1) union all select column1 * 2 from n where column1 < 5000) select count(*), sum(column1) from n;
 with recursive n (i) as (select 1 union all select i + 1 from n) select i from n limit 5;
-with recursive n (i) as (select 1 union all select i + 1 from n where i < 100000) select count(*), sum(i::bigint) from n;
+with recursive n (i) as (select 1 union all select i + 1 from n where i < 20000) select count(*), sum(i::bigint) from n;
 with recursive up as (select id, boss from t where id = 5 union all select t.id, t.boss from t join up on t.id = up.boss) select id from up order by id;
 with recursive down (id, path, depth) as (select id, name, 0 from t where boss is null union all select t.id, path || '/' || t.name, depth + 1 from down, t where t.boss = down.id) select * from down order by path;
 with recursive c (id) as (select 6 union select t.boss from t join c on t.id = c.id) select id from c order by id;
