@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
@@ -13,31 +14,35 @@ import (
 // A transaction is committed, and its notifications cannot be written again after the slow commit. That is no error: the
 // client would repeat the transaction.
 func TestLateNotificationsDoNotFailCommit(t *testing.T) {
-	w := boot(t, 1, 1)
-	w.engines[0].KeepNotifications(0) // all commits are late
-	s := w.engines[0].Session()
-	defer s.Close(t.Context())
-	play(t, s, []step{{"create table t (a int)", nil}})
-	var warnings []string
-	s.Warn = func(w *sqlstate.Error) { warnings = append(warnings, w.Message) }
-	require.NoError(t, s.NotifyAndThen(t.Context(), "c", func(cancel context.CancelFunc) { cancel() }))
-	require.Empty(t, warnings, "a cancellation does not stop the second write")
-	require.NoError(t, s.NotifyAndThen(t.Context(), "c", func(context.CancelFunc) { w.stepClock() }))
-	require.Len(t, warnings, 1)
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 1, 1)
+		w.engines[0].KeepNotifications(0) // all commits are late
+		s := w.engines[0].Session()
+		defer s.Close(t.Context())
+		play(t, s, []step{{"create table t (a int)", nil}})
+		var warnings []string
+		s.Warn = func(w *sqlstate.Error) { warnings = append(warnings, w.Message) }
+		require.NoError(t, s.NotifyAndThen(t.Context(), "c", func(cancel context.CancelFunc) { cancel() }))
+		require.Empty(t, warnings, "a cancellation does not stop the second write")
+		require.NoError(t, s.NotifyAndThen(t.Context(), "c", func(context.CancelFunc) { w.StepClocks() }))
+		require.Len(t, warnings, 1)
+	})
 }
 
 // COMMIT AND CHAIN reports its commit even if no transaction can begin. The statements that follow are refused, and do not
 // commit one by one.
 func TestChainDoesNotFailCommit(t *testing.T) {
-	w := boot(t, 1, 1)
-	s := w.engines[0].Session()
-	defer s.Close(t.Context())
-	play(t, s, []step{{"begin", nil}})
-	w.stepClock()
-	r, err := s.Run(t.Context(), "commit and chain")
-	require.NoError(t, err)
-	require.Equal(t, "COMMIT", r.Command)
-	require.Equal(t, query.Failed, s.State())
-	play(t, s, []step{{"select 1", []string{"!25P02"}}, {"rollback", nil}})
-	require.Equal(t, query.Idle, s.State())
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 1, 1)
+		s := w.engines[0].Session()
+		defer s.Close(t.Context())
+		play(t, s, []step{{"begin", nil}})
+		w.StepClocks()
+		r, err := s.Run(t.Context(), "commit and chain")
+		require.NoError(t, err)
+		require.Equal(t, "COMMIT", r.Command)
+		require.Equal(t, query.Failed, s.State())
+		play(t, s, []step{{"select 1", []string{"!25P02"}}, {"rollback", nil}})
+		require.Equal(t, query.Idle, s.State())
+	})
 }

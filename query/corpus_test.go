@@ -1,28 +1,29 @@
 package query_test
 
 import (
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/harness/target/postgres"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
-	"github.com/phantomdb/phantomdb/query/corpus"
+	"github.com/phantomdb/phantomdb/query/internal/answers"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// A cluster returns the same results as PostgreSQL, with any number of buckets and on any node.
+// A cluster returns the recorded results of PostgreSQL, on any node.
 func TestAgainstPostgreSQL(t *testing.T) {
-	server := postgres.Need(t)
-	files := append(corpus.Read(t, "testdata", server.Ask(t)), corpus.Read(t, "testdata/schema", server.Ask(t))...)
-	w := boot(t, 3, 3)
-	for i, f := range files {
+	t.Parallel()
+	for i, f := range slices.Concat(answers.Scripts(t, "testdata"), answers.Scripts(t, "testdata/schema")) {
 		if f.Name == "expressions" {
 			continue // which needs no tables
 		}
-		// Each file on tables of its own.
-		s := w.engines[i%len(w.engines)].Session()
-		t.Run(f.Name, func(t *testing.T) {
+		virtualtime.Run(t, f.Name, func(t *testing.T) {
+			// Virtual time begins in 2000, and scripts compare the clock with later dates.
+			time.Sleep(time.Until(time.Date(2030, time.June, 1, 12, 0, 0, 0, time.UTC)))
+			s := boot(t, 3, 3).sessions(t)[i%3]
 			f.Compare(t, func(sql string) ([][]value.Value, error) {
 				r, err := s.Run(t.Context(), sql)
 				if err != nil {
@@ -30,8 +31,8 @@ func TestAgainstPostgreSQL(t *testing.T) {
 				}
 				return r.Rows, nil
 			})
+			dropAll(t, s)
 		})
-		dropAll(t, s)
 	}
 }
 

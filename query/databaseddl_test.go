@@ -14,6 +14,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -56,71 +57,75 @@ func tryEnter(t *testing.T, e *query.Engine, name string) (*databaseSession, err
 // The tables of a database are its own, on whichever node; and a name that was never created is an empty one,
 // which its first table creates.
 func TestDatabasesAreIsolated(t *testing.T) {
-	w := boot(t, 2, 0)
-	shop, test := enter(t, w.engines[0], "shop"), enter(t, w.engines[1], "test")
-	require.Len(t, shop.notices, 1)
-	require.Contains(t, shop.notices[0], `database "shop" does not exist; it will be created`)
-	early := enter(t, w.engines[1], "shop")
-	play(t, shop.Session, []step{
-		{"select * from users", []string{"!42P01"}},
-		{"drop table if exists users", nil}, {"drop table users", []string{"!42P01"}}, {"truncate users", []string{"!42P01"}},
-		{"select count(*) from pg_database where datname = 'shop'", []string{"0"}},
-		{"create table users (id int primary key, name text)", nil}, {"insert into users values (1, 'ann')", nil},
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 2, 0)
+		shop, test := enter(t, w.engines[0], "shop"), enter(t, w.engines[1], "test")
+		require.Len(t, shop.notices, 1)
+		require.Contains(t, shop.notices[0], `database "shop" does not exist; it will be created`)
+		early := enter(t, w.engines[1], "shop")
+		play(t, shop.Session, []step{
+			{"select * from users", []string{"!42P01"}},
+			{"drop table if exists users", nil}, {"drop table users", []string{"!42P01"}}, {"truncate users", []string{"!42P01"}},
+			{"select count(*) from pg_database where datname = 'shop'", []string{"0"}},
+			{"create table users (id int primary key, name text)", nil}, {"insert into users values (1, 'ann')", nil},
+		})
+		require.Contains(t, shop.notices, `created database "shop"`)
+		play(t, test.Session, []step{
+			{"create table users (id text primary key)", nil}, {"insert into users values ('x'), ('y')", nil},
+			{"select * from users order by 1", []string{"x", "y"}}, {"select current_database()", []string{"test"}},
+			{"select count(*) from pg_class where relname = 'users'", []string{"1"}},
+			{"analyze", nil}, {"explain (analyze, verify) select * from users", nil},
+			{"begin", nil}, {"declare c cursor for select * from users order by 1", nil}, {"fetch 1 from c", []string{"x"}}, {"commit", nil},
+		})
+		play(t, early.Session, []step{{"select * from users", []string{"1|ann"}}})
+		play(t, enter(t, w.engines[1], "shop").Session, []step{
+			{"select * from users", []string{"1|ann"}}, {"select name from shop.public.users", []string{"ann"}},
+			{"select * from test.public.users", []string{"!0A000"}}, {"delete from test.public.users", []string{"!0A000"}}, {"drop table test.public.users", []string{"!0A000"}},
+			{"select datname from pg_database order by 1", []string{"phantom", "postgres", "shop", "test"}},
+		})
+		play(t, test.Session, []step{{"drop table users", nil}, {"select * from users", []string{"!42P01"}}})
+		play(t, shop.Session, []step{{"select * from users", []string{"1|ann"}}})
+		play(t, w.engines[0].Session(), []step{{"select * from users", []string{"!42P01"}}, {"select current_database()", []string{"phantom"}}})
 	})
-	require.Contains(t, shop.notices, `created database "shop"`)
-	play(t, test.Session, []step{
-		{"create table users (id text primary key)", nil}, {"insert into users values ('x'), ('y')", nil},
-		{"select * from users order by 1", []string{"x", "y"}}, {"select current_database()", []string{"test"}},
-		{"select count(*) from pg_class where relname = 'users'", []string{"1"}},
-		{"analyze", nil}, {"explain (analyze, verify) select * from users", nil},
-		{"begin", nil}, {"declare c cursor for select * from users order by 1", nil}, {"fetch 1 from c", []string{"x"}}, {"commit", nil},
-	})
-	play(t, early.Session, []step{{"select * from users", []string{"1|ann"}}})
-	play(t, enter(t, w.engines[1], "shop").Session, []step{
-		{"select * from users", []string{"1|ann"}}, {"select name from shop.public.users", []string{"ann"}},
-		{"select * from test.public.users", []string{"!0A000"}}, {"delete from test.public.users", []string{"!0A000"}}, {"drop table test.public.users", []string{"!0A000"}},
-		{"select datname from pg_database order by 1", []string{"phantom", "postgres", "shop", "test"}},
-	})
-	play(t, test.Session, []step{{"drop table users", nil}, {"select * from users", []string{"!42P01"}}})
-	play(t, shop.Session, []step{{"select * from users", []string{"1|ann"}}})
-	play(t, w.engines[0].Session(), []step{{"select * from users", []string{"!42P01"}}, {"select current_database()", []string{"phantom"}}})
 }
 
 func TestCreateAndDropDatabase(t *testing.T) {
-	w := boot(t, 2, 0)
-	s := enter(t, w.engines[0], "postgres")
-	require.Empty(t, s.notices)
-	play(t, s.Session, []step{
-		{"create database shop owner ann encoding 'utf8' template template0", nil}, {"create database shop", []string{"!42P04"}},
-		{"create database " + strings.Repeat("n", 70), nil}, {"create database x template shop", []string{"!0A000"}}, {"create database x template nix", []string{"!3D000"}},
-		{"create database x encoding 'latin1'", []string{"!0A000"}}, {"create database x tablespace nix", []string{"!42704"}},
-		{"drop database nix", []string{"!3D000"}}, {"drop database if exists nix", nil},
-		{"drop database postgres", []string{"!55006"}}, {"drop database phantom", []string{"!0A000"}},
-		{"create database y with owner = ann connection limit = -1 is_template = False allow_connections true", nil}, {"drop database y", nil},
-		{"begin", nil}, {"create database x", []string{"!25001"}}, {"rollback", nil},
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 2, 0)
+		s := enter(t, w.engines[0], "postgres")
+		require.Empty(t, s.notices)
+		play(t, s.Session, []step{
+			{"create database shop owner ann encoding 'utf8' template template0", nil}, {"create database shop", []string{"!42P04"}},
+			{"create database " + strings.Repeat("n", 70), nil}, {"create database x template shop", []string{"!0A000"}}, {"create database x template nix", []string{"!3D000"}},
+			{"create database x encoding 'latin1'", []string{"!0A000"}}, {"create database x tablespace nix", []string{"!42704"}},
+			{"drop database nix", []string{"!3D000"}}, {"drop database if exists nix", nil},
+			{"drop database postgres", []string{"!55006"}}, {"drop database phantom", []string{"!0A000"}},
+			{"create database y with owner = ann connection limit = -1 is_template = False allow_connections true", nil}, {"drop database y", nil},
+			{"begin", nil}, {"create database x", []string{"!25001"}}, {"rollback", nil},
+		})
+		require.Contains(t, s.notices, `database "nix" does not exist, skipping`)
+		require.Empty(t, enter(t, w.engines[1], strings.Repeat("n", 70)).notices, "names are cut off alike wherever they come from")
+		other := enter(t, w.engines[1], "shop")
+		require.Empty(t, other.notices)
+		play(t, other.Session, []step{{"create table t (a int primary key)", nil}, {"insert into t select * from generate_series(1, 1500)", nil}, {"drop database shop", []string{"!55006"}}})
+		play(t, s.Session, []step{{"drop database shop", []string{"!55006"}}, {"alter database shop rename to store", []string{"!55006"}}})
+		require.False(t, other.ended)
+
+		// FORCE terminates the sessions, and rolls back their transactions.
+		play(t, other.Session, []step{{"begin", nil}, {"insert into t values (0)", nil}})
+		play(t, s.Session, []step{{"drop database shop with (force)", nil}})
+		require.True(t, other.ended)
+		_, err := other.Run(t.Context(), "commit")
+		require.Error(t, err)
+		_, err = other.Run(t.Context(), "select * from t")
+		require.Equal(t, sqlstate.UndefinedDatabase, sqlstate.Of(err), "%v", err)
+		other.Close(t.Context())
+
+		// A new database of the same name has nothing of the dropped one.
+		play(t, s.Session, []step{{"create database shop", nil}})
+		play(t, enter(t, w.engines[1], "shop").Session, []step{{"select * from t", []string{"!42P01"}}, {"create table t (a int)", nil}, {"select * from t", nil}})
+		require.Equal(t, 0, rowsLeft(t, w))
 	})
-	require.Contains(t, s.notices, `database "nix" does not exist, skipping`)
-	require.Empty(t, enter(t, w.engines[1], strings.Repeat("n", 70)).notices, "names are cut off alike wherever they come from")
-	other := enter(t, w.engines[1], "shop")
-	require.Empty(t, other.notices)
-	play(t, other.Session, []step{{"create table t (a int primary key)", nil}, {"insert into t select * from generate_series(1, 1500)", nil}, {"drop database shop", []string{"!55006"}}})
-	play(t, s.Session, []step{{"drop database shop", []string{"!55006"}}, {"alter database shop rename to store", []string{"!55006"}}})
-	require.False(t, other.ended)
-
-	// FORCE terminates the sessions, and rolls back their transactions.
-	play(t, other.Session, []step{{"begin", nil}, {"insert into t values (0)", nil}})
-	play(t, s.Session, []step{{"drop database shop with (force)", nil}})
-	require.True(t, other.ended)
-	_, err := other.Run(t.Context(), "commit")
-	require.Error(t, err)
-	_, err = other.Run(t.Context(), "select * from t")
-	require.Equal(t, sqlstate.UndefinedDatabase, sqlstate.Of(err), "%v", err)
-	other.Close(t.Context())
-
-	// A new database of the same name has nothing of the dropped one.
-	play(t, s.Session, []step{{"create database shop", nil}})
-	play(t, enter(t, w.engines[1], "shop").Session, []step{{"select * from t", []string{"!42P01"}}, {"create table t (a int)", nil}, {"select * from t", nil}})
-	require.Equal(t, 0, rowsLeft(t, w))
 }
 
 // rowsLeft is how many keys of rows there are in the cluster.
@@ -136,267 +141,289 @@ func rowsLeft(t *testing.T, w *testCluster) (n int) {
 
 // Concurrent CREATE DATABASE and DROP DATABASE do not affect each other's databases.
 func TestConcurrentCreateDatabase(t *testing.T) {
-	w := boot(t, 2, 0)
-	var work sync.WaitGroup
-	for i := range 8 {
-		work.Go(func() {
-			s, e := w.engines[i%2].Session(), w.engines[(i+1)%2]
-			for j := range 3 {
-				name := fmt.Sprintf("d%d_%d", i, j)
-				_, err := s.Run(t.Context(), "create database "+name)
-				assert.NoError(t, err)
-				in, err := e.Connect(t.Context(), query.Client{Database: name}, nil, func() {})
-				if !assert.NoError(t, err) {
-					return
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 2, 0)
+		var work sync.WaitGroup
+		for i := range 8 {
+			work.Go(func() {
+				s, e := w.engines[i%2].Session(), w.engines[(i+1)%2]
+				for j := range 3 {
+					name := fmt.Sprintf("d%d_%d", i, j)
+					_, err := s.Run(t.Context(), "create database "+name)
+					assert.NoError(t, err)
+					in, err := e.Connect(t.Context(), query.Client{Database: name}, nil, func() {})
+					if !assert.NoError(t, err) {
+						return
+					}
+					_, err = in.Run(t.Context(), "create table t (a int primary key)")
+					assert.NoError(t, err)
+					in.Close(t.Context())
+					if j > 0 {
+						_, err = s.Run(t.Context(), "drop database "+name)
+						assert.NoError(t, err, name)
+					}
 				}
-				_, err = in.Run(t.Context(), "create table t (a int primary key)")
-				assert.NoError(t, err)
-				in.Close(t.Context())
-				if j > 0 {
-					_, err = s.Run(t.Context(), "drop database "+name)
-					assert.NoError(t, err, name)
-				}
-			}
-		})
-	}
-	work.Wait()
-	play(t, w.engines[0].Session(), []step{{"select count(*), count(distinct oid) from pg_database where datname like 'd%0'", []string{"8|8"}}, {"select count(*) from pg_database", []string{"10"}}})
+			})
+		}
+		work.Wait()
+		play(t, w.engines[0].Session(), []step{{"select count(*), count(distinct oid) from pg_database where datname like 'd%0'", []string{"8|8"}}, {"select count(*) from pg_database", []string{"10"}}})
+	})
 }
 
 // An engine evicts databases without sessions. A transaction that still uses one sees its current tables.
 func TestIdleDatabases(t *testing.T) {
-	w := boot(t, 2, 0)
-	shop, other := enter(t, w.engines[0], "shop"), enter(t, w.engines[1], "shop")
-	play(t, shop.Session, []step{{"create table t (a int)", nil}, {"insert into t values (1)", nil}, {"select * from t", []string{"1"}}})
-	shop.Close(t.Context())
-	for i := range 200 {
-		enter(t, w.engines[0], fmt.Sprint("test", i)).Close(t.Context())
-	}
-	require.Less(t, w.engines[0].Opened(), 100)
-	for i := range 5 {
-		for range 3 {
-			play(t, shop.Session, []step{{"select count(*) from t", []string{"1"}}})
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 2, 0)
+		shop, other := enter(t, w.engines[0], "shop"), enter(t, w.engines[1], "shop")
+		play(t, shop.Session, []step{{"create table t (a int)", nil}, {"insert into t values (1)", nil}, {"select * from t", []string{"1"}}})
+		shop.Close(t.Context())
+		for i := range 200 {
+			enter(t, w.engines[0], fmt.Sprint("test", i)).Close(t.Context())
 		}
-		require.False(t, shop.KeepLease(), "which no node would have it give up")
-		play(t, other.Session, []step{{fmt.Sprintf("alter table t add column c%d int", i), nil}})
-		r, err := shop.Run(t.Context(), "select * from t")
-		require.NoError(t, err)
-		require.Len(t, r.Columns, i+2)
-	}
+		require.Less(t, w.engines[0].Opened(), 100)
+		for i := range 5 {
+			for range 3 {
+				play(t, shop.Session, []step{{"select count(*) from t", []string{"1"}}})
+			}
+			require.False(t, shop.KeepLease(), "which no node would have it give up")
+			play(t, other.Session, []step{{fmt.Sprintf("alter table t add column c%d int", i), nil}})
+			r, err := shop.Run(t.Context(), "select * from t")
+			require.NoError(t, err)
+			require.Len(t, r.Columns, i+2)
+		}
+	})
 }
 
 // An engine forgets a session that has ended, in whichever database it was.
 func TestClosedSessionsAreReleased(t *testing.T) {
-	w := boot(t, 1, 0)
-	for _, name := range []string{"phantom", "postgres", "shop"} {
-		g := enter(t, w.engines[0], name)
-		play(t, g.Session, []step{{"select 1", []string{"1"}}})
-		g.Close(t.Context())
-	}
-	require.Zero(t, w.engines[0].SessionCount())
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 1, 0)
+		for _, name := range []string{"phantom", "postgres", "shop"} {
+			g := enter(t, w.engines[0], name)
+			play(t, g.Session, []step{{"select 1", []string{"1"}}})
+			g.Close(t.Context())
+		}
+		require.Zero(t, w.engines[0].SessionCount())
+	})
 }
 
 // A transaction that is older than the database of its session finds no tables there, and gets no error that the database
 // was dropped.
 func TestTransactionOlderThanItsDatabase(t *testing.T) {
-	w := boot(t, 1, 0)
-	for i := range 4 { // the first time the transaction may restart, when the first shard is created
-		name := fmt.Sprint("shop", i)
-		old, s := enter(t, w.engines[0], name), enter(t, w.engines[0], name)
-		play(t, old.Session, []step{{"begin read only", nil}})
-		play(t, s.Session, []step{{"create table t (a int)", nil}})
-		if _, err := old.Run(t.Context(), "select * from t"); err != nil {
-			require.Equal(t, sqlstate.UndefinedTable, sqlstate.Of(err), "%v", err)
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 1, 0)
+		for i := range 4 { // the first time the transaction may restart, when the first shard is created
+			name := fmt.Sprint("shop", i)
+			old, s := enter(t, w.engines[0], name), enter(t, w.engines[0], name)
+			play(t, old.Session, []step{{"begin read only", nil}})
+			play(t, s.Session, []step{{"create table t (a int)", nil}})
+			if _, err := old.Run(t.Context(), "select * from t"); err != nil {
+				require.Equal(t, sqlstate.UndefinedTable, sqlstate.Of(err), "%v", err)
+			}
+			play(t, old.Session, []step{{"rollback", nil}, {"select * from t", nil}})
 		}
-		play(t, old.Session, []step{{"rollback", nil}, {"select * from t", nil}})
-	}
+	})
 }
 
 // A node that does not know yet that the cluster's format was raised does not confuse databases.
 func TestConnectBeforeNodeKnowsFormat(t *testing.T) {
-	w := bootWith(t, 1, 0, func(o *cluster.Options) { o.Format = meta.FirstFormat })
-	play(t, enter(t, w.engines[0], "shop").Session, []step{{"create table t (a int)", nil}})
-	require.NoError(t, w.clients[0].Run(t.Context(), txn.TxOptions{}, func(tx *txn.Tx) error {
-		d, err := catalog.CreateDirectory(t.Context(), tx)
-		if err == nil {
-			_, _, err = d.Create(t.Context(), tx, catalog.Database{Name: "shop"})
-		}
-		return err
-	}))
-	play(t, enter(t, w.engines[0], "shop").Session, []step{{"select * from t", []string{"!42P01"}}})
-	play(t, enter(t, w.engines[0], "phantom").Session, []step{{"select * from t", nil}})
+	virtualtime.Test(t, func(t *testing.T) {
+		w := bootWith(t, 1, 0, func(o *cluster.Options) { o.Format = meta.FirstFormat })
+		play(t, enter(t, w.engines[0], "shop").Session, []step{{"create table t (a int)", nil}})
+		require.NoError(t, w.clients[0].Run(t.Context(), txn.TxOptions{}, func(tx *txn.Tx) error {
+			d, err := catalog.CreateDirectory(t.Context(), tx)
+			if err == nil {
+				_, _, err = d.Create(t.Context(), tx, catalog.Database{Name: "shop"})
+			}
+			return err
+		}))
+		play(t, enter(t, w.engines[0], "shop").Session, []step{{"select * from t", []string{"!42P01"}}})
+		play(t, enter(t, w.engines[0], "phantom").Session, []step{{"select * from t", nil}})
+	})
 }
 
 func TestAlterDatabase(t *testing.T) {
-	w := boot(t, 2, 0)
-	s := enter(t, w.engines[0], "postgres")
-	play(t, s.Session, []step{
-		{"create database shop", nil}, {"alter database shop set statement_timeout = '7s'", nil}, {"alter database shop set default_transaction_read_only to on", nil},
-		{"alter database shop set nix = 1", []string{"!42704"}}, {"alter database nix set statement_timeout = 1", []string{"!3D000"}},
-		{"alter database shop owner to bob", nil},
-		{"alter database postgres rename to other", []string{"!0A000"}}, {"alter database shop rename to postgres", []string{"!42P04"}},
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 2, 0)
+		s := enter(t, w.engines[0], "postgres")
+		play(t, s.Session, []step{
+			{"create database shop", nil}, {"alter database shop set statement_timeout = '7s'", nil}, {"alter database shop set default_transaction_read_only to on", nil},
+			{"alter database shop set nix = 1", []string{"!42704"}}, {"alter database nix set statement_timeout = 1", []string{"!3D000"}},
+			{"alter database shop owner to bob", nil},
+			{"alter database postgres rename to other", []string{"!0A000"}}, {"alter database shop rename to postgres", []string{"!42P04"}},
+		})
+		in := enter(t, w.engines[1], "shop")
+		play(t, in.Session, []step{{"show statement_timeout", []string{"7s"}}, {"create table t (a int)", []string{"!25006"}}, {"set statement_timeout = 0", nil}, {"reset all", nil}, {"show statement_timeout", []string{"7s"}}})
+		in.Close(t.Context())
+		play(t, s.Session, []step{{"alter database shop reset default_transaction_read_only", nil}, {"alter database shop rename to store", nil}})
+		in = enter(t, w.engines[1], "store")
+		play(t, in.Session, []step{{"show statement_timeout", []string{"7s"}}, {"create table t (a int)", nil}, {"select current_database()", []string{"store"}}})
+		in = enter(t, w.engines[1], "shop")
+		play(t, in.Session, []step{{"select * from t", []string{"!42P01"}}, {"show statement_timeout", []string{"0"}}})
 	})
-	in := enter(t, w.engines[1], "shop")
-	play(t, in.Session, []step{{"show statement_timeout", []string{"7s"}}, {"create table t (a int)", []string{"!25006"}}, {"set statement_timeout = 0", nil}, {"reset all", nil}, {"show statement_timeout", []string{"7s"}}})
-	in.Close(t.Context())
-	play(t, s.Session, []step{{"alter database shop reset default_transaction_read_only", nil}, {"alter database shop rename to store", nil}})
-	in = enter(t, w.engines[1], "store")
-	play(t, in.Session, []step{{"show statement_timeout", []string{"7s"}}, {"create table t (a int)", nil}, {"select current_database()", []string{"store"}}})
-	in = enter(t, w.engines[1], "shop")
-	play(t, in.Session, []step{{"select * from t", []string{"!42P01"}}, {"show statement_timeout", []string{"0"}}})
 }
 
 // The policy for unknown database names is a setting of the cluster.
 func TestUnknownDatabases(t *testing.T) {
-	w := boot(t, 2, 0)
-	s := w.engines[0].Session()
-	play(t, s, []step{
-		{"show unknown_databases", nil}, {"create database shop", nil}, {"alter system set unknown_databases = refused", nil},
-		{"show unknown_databases", []string{"refused"}}, {"alter system set unknown_databases = nix", []string{"!22023"}}, {"alter system set work_mem = 1", []string{"!0A000"}},
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 2, 0)
+		s := w.engines[0].Session()
+		play(t, s, []step{
+			{"show unknown_databases", nil}, {"create database shop", nil}, {"alter system set unknown_databases = refused", nil},
+			{"show unknown_databases", []string{"refused"}}, {"alter system set unknown_databases = nix", []string{"!22023"}}, {"alter system set work_mem = 1", []string{"!0A000"}},
+		})
+		_, err := tryEnter(t, w.engines[1], "shpo")
+		var known *sqlstate.Error
+		require.ErrorAs(t, err, &known)
+		require.Equal(t, sqlstate.UndefinedDatabase, known.Code)
+		require.Equal(t, `database "shpo" does not exist`, known.Message)
+		require.Equal(t, `Perhaps you meant "shop".`, known.Hint)
+		enter(t, w.engines[1], "shop")
+		play(t, s, []step{{"alter system reset unknown_databases", nil}})
+		enter(t, w.engines[1], "shpo")
 	})
-	_, err := tryEnter(t, w.engines[1], "shpo")
-	var known *sqlstate.Error
-	require.ErrorAs(t, err, &known)
-	require.Equal(t, sqlstate.UndefinedDatabase, known.Code)
-	require.Equal(t, `database "shpo" does not exist`, known.Message)
-	require.Equal(t, `Perhaps you meant "shop".`, known.Hint)
-	enter(t, w.engines[1], "shop")
-	play(t, s, []step{{"alter system reset unknown_databases", nil}})
-	enter(t, w.engines[1], "shpo")
 }
 
 // The first statement in a database that does not exist yet can be about its schema public.
 func TestPublicSchemaOfNewDatabase(t *testing.T) {
-	e := boot(t, 1, 0).engines[0]
-	play(t, enter(t, e, "a").Session, []step{
-		{"grant create on schema public to public", nil}, {"create user u", nil}, {"select has_schema_privilege('u', 'public', 'create')", []string{"t"}},
+	virtualtime.Test(t, func(t *testing.T) {
+		e := boot(t, 1, 0).engines[0]
+		play(t, enter(t, e, "a").Session, []step{
+			{"grant create on schema public to public", nil}, {"create user u", nil}, {"select has_schema_privilege('u', 'public', 'create')", []string{"t"}},
+		})
+		play(t, enter(t, e, "b").Session, []step{{"drop schema public", nil}, {"create schema public", nil}})
 	})
-	play(t, enter(t, e, "b").Session, []step{{"drop schema public", nil}, {"create schema public", nil}})
 }
 
 // A cluster that had one database for all names keeps doing so until its operator decides otherwise,
 // and DROP DATABASE does not touch them.
 func TestUpgradedSingleDatabaseCluster(t *testing.T) {
-	w := bootWith(t, 2, 0, func(o *cluster.Options) { o.Format = meta.FirstFormat })
-	s := enter(t, w.engines[0], "production")
-	play(t, s.Session, []step{
-		{"create table t (a int primary key)", nil}, {"create database test", []string{"!0A000"}}, {"alter system set unknown_databases = refused", []string{"!0A000"}},
-		{"select current_database()", []string{"production"}}, {"select datname from pg_database", []string{"production"}}, {"show unknown_databases", []string{"shared"}},
-	})
-	play(t, enter(t, w.engines[1], "staging").Session, []step{{"select count(*) from t", []string{"0"}}, {"create table u (a int)", nil}, {"drop table u", nil}, {"analyze t", nil}})
-	require.Empty(t, s.notices)
-	require.NoError(t, w.clients[0].Run(t.Context(), txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
-		rows, err := tx.Scan(t.Context(), catalog.Home, catalog.First.Span().Start, 0)
-		require.Empty(t, rows, "keys that no release before has read")
-		return err
-	}))
-	require.NoError(t, w.Node(1).Raise(t.Context(), 2))
-	for i := range w.engines {
-		_, err := w.Node(i+1).Await(t.Context(), func(s *meta.State) bool { return s.Format == 2 })
-		require.NoError(t, err)
-	}
+	virtualtime.Test(t, func(t *testing.T) {
+		w := bootWith(t, 2, 0, func(o *cluster.Options) { o.Format = meta.FirstFormat })
+		s := enter(t, w.engines[0], "production")
+		play(t, s.Session, []step{
+			{"create table t (a int primary key)", nil}, {"create database test", []string{"!0A000"}}, {"alter system set unknown_databases = refused", []string{"!0A000"}},
+			{"select current_database()", []string{"production"}}, {"select datname from pg_database", []string{"production"}}, {"show unknown_databases", []string{"shared"}},
+		})
+		play(t, enter(t, w.engines[1], "staging").Session, []step{{"select count(*) from t", []string{"0"}}, {"create table u (a int)", nil}, {"drop table u", nil}, {"analyze t", nil}})
+		require.Empty(t, s.notices)
+		require.NoError(t, w.clients[0].Run(t.Context(), txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
+			rows, err := tx.Scan(t.Context(), catalog.Home, catalog.First.Span().Start, 0)
+			require.Empty(t, rows, "keys that no release before has read")
+			return err
+		}))
+		require.NoError(t, w.Node(1).Raise(t.Context(), 2))
+		for i := range w.engines {
+			_, err := w.Node(i+1).Await(t.Context(), func(s *meta.State) bool { return s.Format == 2 })
+			require.NoError(t, err)
+		}
 
-	s = enter(t, w.engines[0], "production")
-	require.Len(t, s.notices, 1)
-	require.Contains(t, s.notices[0], `database "production" does not exist, and was never created: this is database "phantom"`)
-	play(t, s.Session, []step{
-		{"select count(*) from t", []string{"0"}}, {"select current_database()", []string{"production"}},
-		{"select datname from pg_database", []string{"production"}}, {"select count(*) from production.public.t", []string{"0"}},
-		{"drop database staging", []string{"!3D000"}}, {"drop database if exists production", nil}, {"select count(*) from t", []string{"0"}},
-		{"create database staging", []string{"!55000"}}, // its programs would find none of their tables
-	})
-	play(t, enter(t, w.engines[1], "staging").Session, []step{{"select count(*) from t", []string{"0"}}})
+		s = enter(t, w.engines[0], "production")
+		require.Len(t, s.notices, 1)
+		require.Contains(t, s.notices[0], `database "production" does not exist, and was never created: this is database "phantom"`)
+		play(t, s.Session, []step{
+			{"select count(*) from t", []string{"0"}}, {"select current_database()", []string{"production"}},
+			{"select datname from pg_database", []string{"production"}}, {"select count(*) from production.public.t", []string{"0"}},
+			{"drop database staging", []string{"!3D000"}}, {"drop database if exists production", nil}, {"select count(*) from t", []string{"0"}},
+			{"create database staging", []string{"!55000"}}, // its programs would find none of their tables
+		})
+		play(t, enter(t, w.engines[1], "staging").Session, []step{{"select count(*) from t", []string{"0"}}})
 
-	// The operator renames the database, and refuses other names.
-	play(t, s.Session, []step{{"alter database phantom rename to production", nil}, {"alter system set unknown_databases = created", nil}})
-	s = enter(t, w.engines[1], "production")
-	require.Empty(t, s.notices)
-	play(t, s.Session, []step{{"select count(*) from t", []string{"0"}}})
-	play(t, enter(t, w.engines[1], "staging").Session, []step{{"select * from t", []string{"!42P01"}}})
-	play(t, w.engines[1].Session(), []step{{"select count(*) from t", []string{"0"}}, {"select current_database()", []string{"production"}}})
+		// The operator renames the database, and refuses other names.
+		play(t, s.Session, []step{{"alter database phantom rename to production", nil}, {"alter system set unknown_databases = created", nil}})
+		s = enter(t, w.engines[1], "production")
+		require.Empty(t, s.notices)
+		play(t, s.Session, []step{{"select count(*) from t", []string{"0"}}})
+		play(t, enter(t, w.engines[1], "staging").Session, []step{{"select * from t", []string{"!42P01"}}})
+		play(t, w.engines[1].Session(), []step{{"select count(*) from t", []string{"0"}}, {"select current_database()", []string{"production"}}})
+	})
 }
 
 // Changes of tables in one database neither end the transactions of another nor the leases by which it is read.
 func TestDatabasesDoNotConflict(t *testing.T) {
-	w := boot(t, 2, 1)
-	ctx := t.Context()
-	shop, test := enter(t, w.engines[0], "shop"), enter(t, w.engines[1], "test")
-	for _, s := range []*databaseSession{shop, test} {
-		play(t, s.Session, []step{{"create table t (a int primary key, b int)", nil}, {"insert into t values (1, 1)", nil}})
-	}
-	changes := []string{
-		"create table u (a int primary key)", "alter table t add column c int default 1", "create index on t (b)", "truncate t",
-		"alter table t rename to v", "drop table v", "create table t (a int primary key, b int)",
-	}
-	rows := 10
-	commits := func(by *databaseSession) (failed int) {
-		for _, change := range changes {
-			rows++
-			play(t, shop.Session, []step{{"begin", nil}, {"select b from t where a = 1", nil}, {"insert into t values (" + fmt.Sprint(rows) + ", 0)", nil}})
-			if by == shop {
-				by = enter(t, w.engines[0], "shop")
-			}
-			_, err := by.Run(ctx, change)
-			require.NoError(t, err, change)
-			if _, err := shop.Run(ctx, "commit"); err != nil {
-				failed++
-				_, _ = shop.Run(ctx, "rollback")
-			}
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 2, 1)
+		ctx := t.Context()
+		shop, test := enter(t, w.engines[0], "shop"), enter(t, w.engines[1], "test")
+		for _, s := range []*databaseSession{shop, test} {
+			play(t, s.Session, []step{{"create table t (a int primary key, b int)", nil}, {"insert into t values (1, 1)", nil}})
 		}
-		return failed
-	}
-	require.Zero(t, commits(test))
-	changes = []string{"alter table t add column d int", "alter table t drop column d"}
-	require.NotZero(t, commits(shop), "changes of the same tables do")
+		changes := []string{
+			"create table u (a int primary key)", "alter table t add column c int default 1", "create index on t (b)", "truncate t",
+			"alter table t rename to v", "drop table v", "create table t (a int primary key, b int)",
+		}
+		rows := 10
+		commits := func(by *databaseSession) (failed int) {
+			for _, change := range changes {
+				rows++
+				play(t, shop.Session, []step{{"begin", nil}, {"select b from t where a = 1", nil}, {"insert into t values (" + fmt.Sprint(rows) + ", 0)", nil}})
+				if by == shop {
+					by = enter(t, w.engines[0], "shop")
+				}
+				_, err := by.Run(ctx, change)
+				require.NoError(t, err, change)
+				if _, err := shop.Run(ctx, "commit"); err != nil {
+					failed++
+					_, _ = shop.Run(ctx, "rollback")
+				}
+			}
+			return failed
+		}
+		require.Zero(t, commits(test))
+		changes = []string{"alter table t add column d int", "alter table t drop column d"}
+		require.NotZero(t, commits(shop), "changes of the same tables do")
 
-	// A reader of one database keeps its schema lease while others change.
-	reader := enter(t, w.engines[1], "shop")
-	require.Eventually(t, func() bool {
-		play(t, reader.Session, []step{{"select count(*) from t", nil}})
-		return reader.KeepLease()
-	}, time.Minute, time.Nanosecond)
-	play(t, test.Session, []step{{"drop table t", nil}, {"create table t (a int)", nil}, {"create database more", nil}})
-	require.True(t, reader.KeepLease())
-	play(t, enter(t, w.engines[0], "shop").Session, []step{{"alter table t add column d int", nil}})
-	require.False(t, reader.KeepLease())
+		// A reader of one database keeps its schema lease while others change.
+		reader := enter(t, w.engines[1], "shop")
+		require.Eventually(t, func() bool {
+			play(t, reader.Session, []step{{"select count(*) from t", nil}})
+			return reader.KeepLease()
+		}, time.Minute, time.Millisecond)
+		play(t, test.Session, []step{{"drop table t", nil}, {"create table t (a int)", nil}, {"create database more", nil}})
+		require.True(t, reader.KeepLease())
+		play(t, enter(t, w.engines[0], "shop").Session, []step{{"alter table t add column d int", nil}})
+		require.False(t, reader.KeepLease())
+	})
 }
 
 // Ids of tables are unique in the cluster, however many a database has, and identify their database.
 func TestIDsOfTables(t *testing.T) {
-	w := boot(t, 1, 0)
-	a, b := enter(t, w.engines[0], "a"), enter(t, w.engines[0], "b")
-	for i := range 40 {
-		play(t, a.Session, []step{{fmt.Sprintf("create table t%d (k int primary key, v text) shard by range", i), nil}})
-		play(t, b.Session, []step{{fmt.Sprintf("create table t%d (k int primary key)", i), nil}})
-	}
-	play(t, a.Session, []step{{"insert into t39 values (1, 'x')", nil}})
-	list := make([]string, 40)
-	for i := range list {
-		list[i] = fmt.Sprintf("t%d", i)
-	}
-	play(t, a.Session, []step{{"truncate " + strings.Join(list, ", "), nil}, {"insert into t39 values (2, 'y')", nil}, {"select * from t39", []string{"2|y"}}})
-	play(t, a.Session, []step{{"select count(distinct oid) from pg_class where relkind = 'r' and oid >= 16384", []string{"40"}}})
-	require.NoError(t, w.clients[0].Run(t.Context(), txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
-		d, err := catalog.LoadDirectory(t.Context(), tx, nil)
-		require.NoError(t, err)
-		ids := map[uint32]bool{}
-		for _, name := range []string{"a", "b"} {
-			root := d.Databases[name].Root()
-			s, err := root.Load(t.Context(), tx, nil)
-			require.NoError(t, err)
-			spans, err := root.Rows(t.Context(), tx)
-			require.NoError(t, err)
-			for _, table := range s.Tables {
-				require.False(t, ids[table.ID])
-				ids[table.ID] = true
-				owner, err := catalog.Owner(t.Context(), tx, table.ID)
-				require.NoError(t, err)
-				require.Equal(t, root.ID(), owner.ID())
-				key, _ := table.Span(0)
-				require.True(t, slices.ContainsFunc(spans, func(s meta.Span) bool { return s.Contains(key) }))
-			}
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 1, 0)
+		a, b := enter(t, w.engines[0], "a"), enter(t, w.engines[0], "b")
+		for i := range 40 {
+			play(t, a.Session, []step{{fmt.Sprintf("create table t%d (k int primary key, v text) shard by range", i), nil}})
+			play(t, b.Session, []step{{fmt.Sprintf("create table t%d (k int primary key)", i), nil}})
 		}
-		require.Len(t, ids, 80)
-		return nil
-	}))
+		play(t, a.Session, []step{{"insert into t39 values (1, 'x')", nil}})
+		list := make([]string, 40)
+		for i := range list {
+			list[i] = fmt.Sprintf("t%d", i)
+		}
+		play(t, a.Session, []step{{"truncate " + strings.Join(list, ", "), nil}, {"insert into t39 values (2, 'y')", nil}, {"select * from t39", []string{"2|y"}}})
+		play(t, a.Session, []step{{"select count(distinct oid) from pg_class where relkind = 'r' and oid >= 16384", []string{"40"}}})
+		require.NoError(t, w.clients[0].Run(t.Context(), txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
+			d, err := catalog.LoadDirectory(t.Context(), tx, nil)
+			require.NoError(t, err)
+			ids := map[uint32]bool{}
+			for _, name := range []string{"a", "b"} {
+				root := d.Databases[name].Root()
+				s, err := root.Load(t.Context(), tx, nil)
+				require.NoError(t, err)
+				spans, err := root.Rows(t.Context(), tx)
+				require.NoError(t, err)
+				for _, table := range s.Tables {
+					require.False(t, ids[table.ID])
+					ids[table.ID] = true
+					owner, err := catalog.Owner(t.Context(), tx, table.ID)
+					require.NoError(t, err)
+					require.Equal(t, root.ID(), owner.ID())
+					key, _ := table.Span(0)
+					require.True(t, slices.ContainsFunc(spans, func(s meta.Span) bool { return s.Contains(key) }))
+				}
+			}
+			require.Len(t, ids, 80)
+			return nil
+		}))
+	})
 }

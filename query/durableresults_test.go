@@ -3,14 +3,16 @@ package query_test
 import (
 	"context"
 	"slices"
-	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/lock"
 )
@@ -18,52 +20,38 @@ import (
 // A block can continue with rows whose commit is not durable yet. But the client gets no result that
 // depends on them before they are durable: neither rows, nor an empty result, nor rows of a cursor.
 func TestResultsWaitForDurableCommit(t *testing.T) {
-	var disk sync.RWMutex // a write lock blocks all syncs
-	syncs := []errorfs.OpKind{errorfs.OpFileSync, errorfs.OpFileSyncData, errorfs.OpFileSyncTo}
-	wait := errorfs.InjectorFunc(func(op errorfs.Op) error {
-		if slices.Contains(syncs, op.Kind) {
-			disk.RLock()
-			defer disk.RUnlock()
-		}
-		return nil
-	})
-	w := bootOn(t, 1, 1, func(fs vfs.FS) vfs.FS { return errorfs.Wrap(fs, wait) }, func(o *txn.Options) { o.Policy = lock.Detect })
-	s, other := w.engines[0].Session(), w.engines[0].Session()
-	defer other.Close(t.Context())
-	play(t, s, []step{{"create table hot (id int primary key, n int)", nil}, {"insert into hot values (1, 0), (2, 0)", nil}})
-	add := "update hot set n = n + 1 where id = 1"
-	for _, sql := range []string{
-		"select n from hot where id = 2", "select n from hot where id = 2 and n < 0", "update hot set n = 0 where id = 2 and n < 0", "declare c cursor for select n from hot where id = 2",
-	} {
-		for tries := 1; ; tries++ {
+	virtualtime.Test(t, func(t *testing.T) {
+		var stall atomic.Pointer[chan struct{}] // syncs wait until it is closed
+		syncs := []errorfs.OpKind{errorfs.OpFileSync, errorfs.OpFileSyncData, errorfs.OpFileSyncTo}
+		wait := errorfs.InjectorFunc(func(op errorfs.Op) error {
+			if resumed := stall.Load(); resumed != nil && slices.Contains(syncs, op.Kind) {
+				<-*resumed
+			}
+			return nil
+		})
+		w := bootOn(t, 1, 1, func(fs vfs.FS) vfs.FS { return errorfs.Wrap(fs, wait) }, func(o *txn.Options) { o.Policy = lock.Detect })
+		s, other := w.engines[0].Session(), w.engines[0].Session()
+		defer other.Close(t.Context())
+		play(t, s, []step{{"create table hot (id int primary key, n int)", nil}, {"insert into hot values (1, 0), (2, 0)", nil}})
+		add := "update hot set n = n + 1 where id = 1"
+		for _, sql := range []string{
+			"select n from hot where id = 2", "select n from hot where id = 2 and n < 0", "update hot set n = 0 where id = 2 and n < 0", "declare c cursor for select n from hot where id = 2",
+		} {
 			play(t, s, []step{{"begin", nil}, {add, nil}})
 			play(t, other, []step{{"begin", nil}})
 			added := later(t, other, add)
-			for range 10 * tries { // until it waits for the lock
-				play(t, s, []step{{"select n from hot where id = 2", []string{"0"}}})
-			}
-			disk.Lock()
+			requireWaits(t, added)
+			resumed := make(chan struct{})
+			stall.Store(&resumed)
 			committed := later(t, s, "commit")
-			handed, err := false, error(nil)
-			select {
-			case <-added:
-				ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-				_, err = other.Run(ctx, sql)
-				cancel()
-				handed = true
-			case <-time.After(100 * time.Millisecond): // it was not there yet
-			}
-			disk.Unlock()
+			assert.Empty(t, <-added)
+			ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+			_, err := other.Run(ctx, sql)
+			cancel()
+			close(resumed)
 			require.Empty(t, <-committed)
-			if handed {
-				require.ErrorIs(t, err, context.DeadlineExceeded, sql)
-			} else {
-				<-added
-			}
+			require.ErrorIs(t, err, context.DeadlineExceeded, sql)
 			play(t, other, []step{{"rollback", nil}})
-			if handed {
-				break
-			}
 		}
-	}
+	})
 }

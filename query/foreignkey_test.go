@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
@@ -21,12 +22,13 @@ import (
 // Sessions on several nodes insert rows that refer to others, while these are deleted or get other keys. On no isolation
 // level a row remains that refers to nothing. Each key is removed only once, so that nothing hides such a row.
 func TestForeignKeysUnderConcurrency(t *testing.T) {
+	t.Parallel()
 	const keys = 60
-	w := boot(t, 3, 2)
 	seed := harness.Seed()
 	t.Logf("seed %d (PHANTOM_SEED)", seed)
 	for n, level := range []string{"read committed", "repeatable read", "serializable"} {
-		t.Run(level, func(t *testing.T) {
+		virtualtime.Run(t, level, func(t *testing.T) {
+			w := boot(t, 3, 2)
 			s := w.engines[0].Session()
 			defer s.Close(t.Context())
 			play(t, s, []step{
@@ -96,71 +98,77 @@ func transact(t *testing.T, s *query.Session, level string, list ...string) bool
 // Of two transactions that break a foreign key together, the one that commits last fails, on each isolation level. An
 // UPDATE of other columns conflicts with neither.
 func TestForeignKeyConflicts(t *testing.T) {
-	w := boot(t, 2, 2)
-	s, other := w.engines[0].Session(), w.engines[1].Session()
-	defer s.Close(t.Context())
-	defer other.Close(t.Context())
-	id := 0
-	for _, to := range []string{"p", "p (u)"} {
-		for _, index := range []string{"create index on c (p)", "select"} {
-			play(t, s, []step{
-				{"create table p (id int primary key, u int unique, n int)", nil},
-				{"create table c (id int primary key, p int references " + to + ", n int)", nil},
-				{index, nil},
-				{"insert into p select i, i, 0 from generate_series(1, 99) i", nil},
-				{"insert into c select i, i from generate_series(90, 99) i", nil},
-			})
-			for _, level := range []string{"repeatable read", "serializable"} {
-				for _, c := range []struct {
-					own, others string
-					fails       bool
-				}{
-					{"insert into c values ($, $)", "update p set n = n + 1", false},
-					{"insert into c values ($, $)", "delete from p where id = $", true},
-					{"insert into c values ($, $)", "update p set id = -id, u = -u where id = $", true},
-					{"delete from p where id = $", "insert into c values ($, $)", true},
-					{"update p set id = -id, u = -u where id = $", "insert into c values ($, $)", true},
-				} {
-					id = id%80 + 1
-					own, others := strings.ReplaceAll(c.own, "$", strconv.Itoa(id)), strings.ReplaceAll(c.others, "$", strconv.Itoa(id))
-					play(t, s, []step{{"begin isolation level " + level, nil}, {own, nil}})
-					play(t, other, []step{{others, nil}})
-					_, err := s.Run(t.Context(), "commit")
-					require.Equal(t, c.fails, err != nil, "%s to %s, then %s; %s: %v", own, to, others, level, err)
-					if c.fails {
-						require.Equal(t, sqlstate.SerializationFailure, sqlstate.Of(err), "%v", err)
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 2, 2)
+		s, other := w.engines[0].Session(), w.engines[1].Session()
+		defer s.Close(t.Context())
+		defer other.Close(t.Context())
+		id := 0
+		for _, to := range []string{"p", "p (u)"} {
+			for _, index := range []string{"create index on c (p)", "select"} {
+				play(t, s, []step{
+					{"create table p (id int primary key, u int unique, n int)", nil},
+					{"create table c (id int primary key, p int references " + to + ", n int)", nil},
+					{index, nil},
+					{"insert into p select i, i, 0 from generate_series(1, 99) i", nil},
+					{"insert into c select i, i from generate_series(90, 99) i", nil},
+				})
+				for _, level := range []string{"repeatable read", "serializable"} {
+					for _, c := range []struct {
+						own, others string
+						fails       bool
+					}{
+						{"insert into c values ($, $)", "update p set n = n + 1", false},
+						{"insert into c values ($, $)", "delete from p where id = $", true},
+						{"insert into c values ($, $)", "update p set id = -id, u = -u where id = $", true},
+						{"delete from p where id = $", "insert into c values ($, $)", true},
+						{"update p set id = -id, u = -u where id = $", "insert into c values ($, $)", true},
+					} {
+						id = id%80 + 1
+						own, others := strings.ReplaceAll(c.own, "$", strconv.Itoa(id)), strings.ReplaceAll(c.others, "$", strconv.Itoa(id))
+						play(t, s, []step{{"begin isolation level " + level, nil}, {own, nil}})
+						play(t, other, []step{{others, nil}})
+						_, err := s.Run(t.Context(), "commit")
+						require.Equal(t, c.fails, err != nil, "%s to %s, then %s; %s: %v", own, to, others, level, err)
+						if c.fails {
+							require.Equal(t, sqlstate.SerializationFailure, sqlstate.Of(err), "%v", err)
+						}
 					}
 				}
+				play(t, s, []step{{"drop table c, p", nil}})
 			}
-			play(t, s, []step{{"drop table c, p", nil}})
 		}
-	}
+	})
 }
 
 // Rows can refer to those that another part of the statement writes, however many there are.
 func TestForeignKeysWithinStatement(t *testing.T) {
-	w := boot(t, 1, 2)
-	s := w.engines[0].Session()
-	defer s.Close(t.Context())
-	play(t, s, []step{
-		{"create table p (id int primary key)", nil},
-		{"create table c (id int primary key, p int references p)", nil},
-		{"with p as (insert into p select i from generate_series(1, 5000) i) insert into c select i, i from generate_series(1, 5000) i", nil},
-		{"with c as (insert into c select i, i from generate_series(5001, 10000) i) insert into p select i from generate_series(5001, 10000) i", nil},
-		{"with c as (insert into c select i, i from generate_series(10001, 15000) i) insert into p select i from generate_series(10001, 14999) i", []string{"!23503"}},
-		{"select count(*) from c join p on p = p.id", []string{"10000"}},
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 1, 2)
+		s := w.engines[0].Session()
+		defer s.Close(t.Context())
+		play(t, s, []step{
+			{"create table p (id int primary key)", nil},
+			{"create table c (id int primary key, p int references p)", nil},
+			{"with p as (insert into p select i from generate_series(1, 5000) i) insert into c select i, i from generate_series(1, 5000) i", nil},
+			{"with c as (insert into c select i, i from generate_series(5001, 10000) i) insert into p select i from generate_series(5001, 10000) i", nil},
+			{"with c as (insert into c select i, i from generate_series(10001, 15000) i) insert into p select i from generate_series(10001, 14999) i", []string{"!23503"}},
+			{"select count(*) from c join p on p = p.id", []string{"10000"}},
+		})
 	})
 }
 
 // ON UPDATE CASCADE runs one statement for 4,096 keys. Rows must not move twice where a cycle of keys meets that boundary.
 func TestCascadeOfKeysInCycles(t *testing.T) {
-	play(t, boot(t, 1, 1).engines[0].Session(), []step{
-		{"create table p (id int primary key)", nil},
-		{"create table c (was int primary key, p int references p on update cascade)", nil},
-		{"insert into p select generate_series(0, 4097)", nil},
-		{"insert into c select id, id from p", nil},
-		{"update p set id = (id + 1) % 4098", []string{"!0A000"}},
-		{"update p set id = id / 3 * 3 + (id + 1) % 3", nil},
-		{"select count(*) from c where p <> was / 3 * 3 + (was + 1) % 3", []string{"0"}},
+	virtualtime.Test(t, func(t *testing.T) {
+		play(t, boot(t, 1, 1).engines[0].Session(), []step{
+			{"create table p (id int primary key)", nil},
+			{"create table c (was int primary key, p int references p on update cascade)", nil},
+			{"insert into p select generate_series(0, 4097)", nil},
+			{"insert into c select id, id from p", nil},
+			{"update p set id = (id + 1) % 4098", []string{"!0A000"}},
+			{"update p set id = id / 3 * 3 + (id + 1) % 3", nil},
+			{"select count(*) from c where p <> was / 3 * 3 + (was + 1) % 3", []string{"0"}},
+		})
 	})
 }

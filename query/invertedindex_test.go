@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
@@ -112,36 +113,38 @@ func (d documentSource) condition(depth int) string {
 
 // Inverted indexes find what a scan finds, also among the uncommitted changes of a block.
 func TestInvertedIndexesFindWhatScansFind(t *testing.T) {
-	for stream, sharding := range []string{"", " shard by range"} {
-		w, d := boot(t, 3-2*stream, 3), newDocumentSource(t, uint64(stream))
-		s := w.engines[0].Session()
-		play(t, s, []step{
-			{searchedTable + sharding, nil},
-			{"create index t_some on t using gin (doc jsonb_path_ops, words) where n > 0", nil},
-			{"create index t_all on t using gin (doc, tags, (doc->'a') jsonb_path_ops)", nil},
-			{"create index t_words on t using gin (words)", nil},
-		})
-		for round := range 6 {
-			for range 20 {
-				if _, err := s.Run(t.Context(), d.change()); err != nil {
-					require.Equal(t, sqlstate.UniqueViolation, sqlstate.Of(err), "%v", err)
+	virtualtime.Test(t, func(t *testing.T) {
+		for stream, sharding := range []string{"", " shard by range"} {
+			w, d := boot(t, 3-2*stream, 3), newDocumentSource(t, uint64(stream))
+			s := w.engines[0].Session()
+			play(t, s, []step{
+				{searchedTable + sharding, nil},
+				{"create index t_some on t using gin (doc jsonb_path_ops, words) where n > 0", nil},
+				{"create index t_all on t using gin (doc, tags, (doc->'a') jsonb_path_ops)", nil},
+				{"create index t_words on t using gin (words)", nil},
+			})
+			for round := range 6 {
+				for range 20 {
+					if _, err := s.Run(t.Context(), d.change()); err != nil {
+						require.Equal(t, sqlstate.UniqueViolation, sqlstate.Of(err), "%v", err)
+					}
 				}
+				w.kept(t)
+				play(t, s, []step{{"begin", nil}})
+				if round%2 == 1 {
+					said(t, s, fmt.Sprintf("update t set doc = %v, tags = %v, words = %v, n = %v where id %% 4 = 0", d.values()...))
+				}
+				for range 25 {
+					where := d.condition(2) + d.oneOf("", " and n = 1", " and id > 9")
+					scan := "case when " + where + " then 1 end = 1"
+					require.Contains(t, said(t, s, "explain select id from t where "+where), "by index t_", where)
+					require.NotContains(t, said(t, s, "explain select id from t where "+scan), "index", where)
+					require.Equal(t, ids(t, s, scan), ids(t, s, where), where)
+				}
+				play(t, s, []step{{"commit", nil}})
 			}
-			w.kept(t)
-			play(t, s, []step{{"begin", nil}})
-			if round%2 == 1 {
-				said(t, s, fmt.Sprintf("update t set doc = %v, tags = %v, words = %v, n = %v where id %% 4 = 0", d.values()...))
-			}
-			for range 25 {
-				where := d.condition(2) + d.oneOf("", " and n = 1", " and id > 9")
-				scan := "case when " + where + " then 1 end = 1"
-				require.Contains(t, said(t, s, "explain select id from t where "+where), "by index t_", where)
-				require.NotContains(t, said(t, s, "explain select id from t where "+scan), "index", where)
-				require.Equal(t, ids(t, s, scan), ids(t, s, where), where)
-			}
-			play(t, s, []step{{"commit", nil}})
 		}
-	}
+	})
 }
 
 // rowsSearched runs a query, and returns how many rows its search of an inverted index has read.
@@ -159,190 +162,207 @@ func rowsSearched(t *testing.T, s *query.Session, sql string, args ...value.Valu
 
 // A search reads the rows of its rare tokens, and the whole table if all of them are common.
 func TestInvertedIndexReadsFewRows(t *testing.T) {
-	for _, sharding := range []string{"", " shard by range"} {
-		w := boot(t, 1, 2)
-		s := w.engines[0].Session()
-		play(t, s, []step{
-			{"create table t (id int primary key, doc jsonb, tags varchar(9)[], body text)" + sharding, nil},
-			{"create index on t using gin (doc, tags)", nil},
-			{"insert into t select i, jsonb_build_object('all', 1, 'a', i % 50, 'b', i % 60), array['t' || i], 'cat w' || i from generate_series(1, 3000) i", nil},
-			{"create index on t using gin (to_tsvector('english', body))", nil},
-		})
-		require.Equal(t, 3000*(1+6+1+2), w.kept(t))
-		if sharding != "" { // most rows are then in another shard than the entries
-			schema, _ := w.engines[0].Schemas()
-			_, err := w.Node(1).Split(t.Context(), schema.Tables["t"].RowKey([]value.Value{value.NewInt(value.Int4, 2000)}))
-			require.NoError(t, err)
+	virtualtime.Test(t, func(t *testing.T) {
+		for _, sharding := range []string{"", " shard by range"} {
+			w := boot(t, 1, 2)
+			s := w.engines[0].Session()
+			play(t, s, []step{
+				{"create table t (id int primary key, doc jsonb, tags varchar(9)[], body text)" + sharding, nil},
+				{"create index on t using gin (doc, tags)", nil},
+				{"insert into t select i, jsonb_build_object('all', 1, 'a', i % 50, 'b', i % 60), array['t' || i], 'cat w' || i from generate_series(1, 3000) i", nil},
+				{"create index on t using gin (to_tsvector('english', body))", nil},
+			})
+			require.Equal(t, 3000*(1+6+1+2), w.kept(t))
+			if sharding != "" { // most rows are then in another shard than the entries
+				schema, _ := w.engines[0].Schemas()
+				_, err := w.Node(1).Split(t.Context(), schema.Tables["t"].RowKey([]value.Value{value.NewInt(value.Int4, 2000)}))
+				require.NoError(t, err)
+			}
+			for where, want := range map[string]int{
+				`doc @> '{"all": 1, "a": 7}'`:                           60,
+				`doc @> '{"a": 7, "b": 7}'`:                             10,
+				`doc @> '{"a": 7}' and id > 1500`:                       30,
+				`doc ? 'none' or tags && '{t5,t6}'`:                     2,
+				`tags @> array['t5']`:                                   1,
+				`tags @> (select tags from t where id = 5)`:             1,
+				`to_tsvector('english', body) @@ 'cat & w123:* & !dog'`: 11,
+				`doc @> '{"a": 7}' or doc @> '{"b": 8}'`:                map[bool]int{true: 110, false: 3000}[sharding == ""], // the session's node gives up sooner
+				`doc @> '{}'`:                                           3000,
+				`doc ? 'all' and id + 0 = 1`:                            3000,
+			} {
+				require.Equal(t, want, rowsSearched(t, s, "select id from t where "+where), where)
+			}
+			require.Equal(t, 1, rowsSearched(t, s, "select id from t where tags @> $1", value.NewText("{t7}")))
+			require.Equal(t, 1, rowsSearched(t, s, "select id from t, plainto_tsquery('cats w5') q where to_tsvector('english', body) @@ q"))
+			play(t, s, []step{
+				{`select id from t where doc @> '{"a": 7}' order by id desc limit 2`, []string{"2957", "2907"}},
+				// Each side of the join has a parameter that the session's node computes.
+				{"select a.id from t a join t b using (id) where a.tags && (select tags || '{t6}' from t where id = 5) and b.tags && (select tags from t where id = 6)", []string{"6"}},
+			})
+			if sharding == "" { // the search goes on after its first batch, although the bucket is in memory by column
+				require.Equal(t, 180, rowsSearched(t, s, `select id from t where doc @> '{"a": 1}' or doc @> '{"a": 2}' or doc @> '{"a": 3}'`))
+			}
+			require.NotContains(t, said(t, s, "explain select id from t where id in (1, 2) and doc ? 'a'"), "search")
 		}
-		for where, want := range map[string]int{
-			`doc @> '{"all": 1, "a": 7}'`:                           60,
-			`doc @> '{"a": 7, "b": 7}'`:                             10,
-			`doc @> '{"a": 7}' and id > 1500`:                       30,
-			`doc ? 'none' or tags && '{t5,t6}'`:                     2,
-			`tags @> array['t5']`:                                   1,
-			`tags @> (select tags from t where id = 5)`:             1,
-			`to_tsvector('english', body) @@ 'cat & w123:* & !dog'`: 11,
-			`doc @> '{"a": 7}' or doc @> '{"b": 8}'`:                map[bool]int{true: 110, false: 3000}[sharding == ""], // the session's node gives up sooner
-			`doc @> '{}'`:                                           3000,
-			`doc ? 'all' and id + 0 = 1`:                            3000,
-		} {
-			require.Equal(t, want, rowsSearched(t, s, "select id from t where "+where), where)
-		}
-		require.Equal(t, 1, rowsSearched(t, s, "select id from t where tags @> $1", value.NewText("{t7}")))
-		require.Equal(t, 1, rowsSearched(t, s, "select id from t, plainto_tsquery('cats w5') q where to_tsvector('english', body) @@ q"))
-		play(t, s, []step{
-			{`select id from t where doc @> '{"a": 7}' order by id desc limit 2`, []string{"2957", "2907"}},
-			// Each side of the join has a parameter that the session's node computes.
-			{"select a.id from t a join t b using (id) where a.tags && (select tags || '{t6}' from t where id = 5) and b.tags && (select tags from t where id = 6)", []string{"6"}},
-		})
-		if sharding == "" { // the search goes on after its first batch, although the bucket is in memory by column
-			require.Equal(t, 180, rowsSearched(t, s, `select id from t where doc @> '{"a": 1}' or doc @> '{"a": 2}' or doc @> '{"a": 3}'`))
-		}
-		require.NotContains(t, said(t, s, "explain select id from t where id in (1, 2) and doc ? 'a'"), "search")
-	}
+	})
 }
 
 // A search that lacks memory, or whose operand fails, leaves the rows to the scan and its filter.
 func TestInvertedIndexFallsBackToScan(t *testing.T) {
-	s := boot(t, 1, 1, func(o *txn.Options) { o.Programs = query.ProgramsOf(exec.NewMemory(4 << 10)) }).engines[0].Session()
-	const failing = "select id from t where tags @> array[1.0 / (select count(*) from t where id < 0)]"
-	play(t, s, []step{
-		{searchedTable, nil}, {"create index on t using gin (tags)", nil}, {failing, nil},
-		{"insert into t (id, tags) select i, array[i % 2, i] from generate_series(1, 400) i", nil}, {failing, []string{"!22012"}},
+	virtualtime.Test(t, func(t *testing.T) {
+		s := boot(t, 1, 1, func(o *txn.Options) { o.Programs = query.ProgramsOf(exec.NewMemory(4 << 10)) }).engines[0].Session()
+		const failing = "select id from t where tags @> array[1.0 / (select count(*) from t where id < 0)]"
+		play(t, s, []step{
+			{searchedTable, nil}, {"create index on t using gin (tags)", nil}, {failing, nil},
+			{"insert into t (id, tags) select i, array[i % 2, i] from generate_series(1, 400) i", nil}, {failing, []string{"!22012"}},
+		})
+		require.Equal(t, 1, rowsSearched(t, s, "select id from t where tags @> '{7}'"))
+		require.Equal(t, 400, rowsSearched(t, s, "select id from t where tags @> '{0}' and id + 0 = 2"))
 	})
-	require.Equal(t, 1, rowsSearched(t, s, "select id from t where tags @> '{7}'"))
-	require.Equal(t, 400, rowsSearched(t, s, "select id from t where tags @> '{0}' and id + 0 = 2"))
 }
 
 // A transaction that has searched an index conflicts with one that adds a matching row.
 func TestInvertedIndexForbidsWriteSkew(t *testing.T) {
-	for _, sharding := range []string{"", " shard by range"} {
-		w := boot(t, 1, 2)
-		a, b := w.engines[0].Session(), w.engines[0].Session()
-		play(t, a, []step{{searchedTable + sharding, nil}, {"create index on t using gin (tags)", nil}})
-		for _, s := range []*query.Session{a, b} {
-			play(t, s, []step{{"begin", nil}, {"select count(*) from t where tags @> '{1}'", []string{"0"}}})
+	virtualtime.Test(t, func(t *testing.T) {
+		for _, sharding := range []string{"", " shard by range"} {
+			w := boot(t, 1, 2)
+			a, b := w.engines[0].Session(), w.engines[0].Session()
+			play(t, a, []step{{searchedTable + sharding, nil}, {"create index on t using gin (tags)", nil}})
+			for _, s := range []*query.Session{a, b} {
+				play(t, s, []step{{"begin", nil}, {"select count(*) from t where tags @> '{1}'", []string{"0"}}})
+			}
+			play(t, a, []step{{"insert into t (id, tags) values (1, '{1}')", nil}, {"commit", nil}})
+			_, err := b.Run(t.Context(), "insert into t (id, tags) values (2, '{1}')")
+			if err == nil {
+				_, err = b.Run(t.Context(), "commit")
+			}
+			require.Equal(t, sqlstate.SerializationFailure, sqlstate.Of(err), "%v", err)
+			b.Close(t.Context())
 		}
-		play(t, a, []step{{"insert into t (id, tags) values (1, '{1}')", nil}, {"commit", nil}})
-		_, err := b.Run(t.Context(), "insert into t (id, tags) values (2, '{1}')")
-		if err == nil {
-			_, err = b.Run(t.Context(), "commit")
-		}
-		require.Equal(t, sqlstate.SerializationFailure, sqlstate.Of(err), "%v", err)
-		b.Close(t.Context())
-	}
+	})
 }
 
 // A row that fails the recheck is not locked.
 func TestInvertedIndexLocksOnlyMatches(t *testing.T) {
-	w := bootWaiting(t, 1, 2)
-	a, b := w.engines[0].Session(), w.engines[0].Session()
-	play(t, a, []step{
-		{searchedTable + " shard by range", nil}, {"create index on t using gin (tags)", nil},
-		{"insert into t (id, tags, n) values (1, '{1}', 1), (2, '{1}', 2)", nil},
-		{"begin isolation level read committed", nil}, {"select id from t where tags @> '{1}' and n = 1 for update", []string{"1"}},
+	virtualtime.Test(t, func(t *testing.T) {
+		w := bootWaiting(t, 1, 2)
+		a, b := w.engines[0].Session(), w.engines[0].Session()
+		play(t, a, []step{
+			{searchedTable + " shard by range", nil}, {"create index on t using gin (tags)", nil},
+			{"insert into t (id, tags, n) values (1, '{1}', 1), (2, '{1}', 2)", nil},
+			{"begin isolation level read committed", nil}, {"select id from t where tags @> '{1}' and n = 1 for update", []string{"1"}},
+		})
+		play(t, b, []step{{"begin isolation level read committed", nil}, {"select id from t where id = 2 for update nowait", []string{"2"}}, {"commit", nil}})
+		play(t, a, []step{{"commit", nil}})
 	})
-	play(t, b, []step{{"begin isolation level read committed", nil}, {"select id from t where id = 2 for update nowait", []string{"2"}}, {"commit", nil}})
-	play(t, a, []step{{"commit", nil}})
 }
 
 // An UPDATE, also that of ON CONFLICT, writes no entry of a token that stays.
 func TestUpdateWritesOnlyChangedTokens(t *testing.T) {
-	w := boot(t, 1, 1)
-	s, ctx := w.engines[0].Session(), t.Context()
-	play(t, s, []step{{searchedTable, nil}, {"create index on t using gin (tags)", nil}, {"insert into t (id, tags) values (1, '{1,2}')", nil}})
-	require.NoError(t, w.clients[0].Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { // removes the entry of 1, to see whether it is written again
-		schema, err := catalog.Load(ctx, tx, nil)
-		if err != nil {
-			return err
-		}
-		start, end := schema.Tables["t"].IndexSpan(0, 1)
-		first, err := tx.Scan(ctx, start, end, 1)
-		if err != nil {
-			return err
-		}
-		return tx.Delete(first[0].Key)
-	}))
-	play(t, s, []step{
-		{"update t set tags = '{3,1.0}'", nil},
-		{"insert into t (id) values (1) on conflict (id) do update set tags[3] = 4", nil},
-		{"select count(*) from t where tags @> '{3,4}'", []string{"1"}},
-		{"select count(*) from t where tags @> '{1}'", []string{"0"}},
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 1, 1)
+		s, ctx := w.engines[0].Session(), t.Context()
+		play(t, s, []step{{searchedTable, nil}, {"create index on t using gin (tags)", nil}, {"insert into t (id, tags) values (1, '{1,2}')", nil}})
+		require.NoError(t, w.clients[0].Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { // removes the entry of 1, to see whether it is written again
+			schema, err := catalog.Load(ctx, tx, nil)
+			if err != nil {
+				return err
+			}
+			start, end := schema.Tables["t"].IndexSpan(0, 1)
+			first, err := tx.Scan(ctx, start, end, 1)
+			if err != nil {
+				return err
+			}
+			return tx.Delete(first[0].Key)
+		}))
+		play(t, s, []step{
+			{"update t set tags = '{3,1.0}'", nil},
+			{"insert into t (id) values (1) on conflict (id) do update set tags[3] = 4", nil},
+			{"select count(*) from t where tags @> '{3,4}'", []string{"1"}},
+			{"select count(*) from t where tags @> '{1}'", []string{"0"}},
+		})
 	})
 }
 
 // Values that are stored out of line have tokens like others.
 func TestInvertedIndexOfLargeValues(t *testing.T) {
-	s := boot(t, 1, 2).engines[0].Session()
-	play(t, s, []step{
-		{"create table t (id int primary key, doc jsonb)", nil},
-		{"insert into t values (1, jsonb_build_object('a', repeat('x', 300000)))", nil},
-		{"create index on t using gin (doc)", nil},
-		{"select id from t where doc ? 'a'", []string{"1"}},
-		{`insert into t values (1) on conflict (id) do update set doc = '{"b": 1}'`, nil},
+	virtualtime.Test(t, func(t *testing.T) {
+		s := boot(t, 1, 2).engines[0].Session()
+		play(t, s, []step{
+			{"create table t (id int primary key, doc jsonb)", nil},
+			{"insert into t values (1, jsonb_build_object('a', repeat('x', 300000)))", nil},
+			{"create index on t using gin (doc)", nil},
+			{"select id from t where doc ? 'a'", []string{"1"}},
+			{`insert into t values (1) on conflict (id) do update set doc = '{"b": 1}'`, nil},
+		})
+		require.Zero(t, rowsSearched(t, s, "select id from t where doc ? 'a'"))
 	})
-	require.Zero(t, rowsSearched(t, s, "select id from t where doc ? 'a'"))
 }
 
 // An inverted index that is created during writes has exactly the entries of the rows.
 func TestInvertedIndexWhileRowsChange(t *testing.T) {
-	w := boot(t, 3, 2)
-	s := w.engines[0].Session()
-	play(t, s, []step{{searchedTable, nil}, {"insert into t (id, tags, n) select i, array[i % 3, 2, i], 1 from generate_series(1, 40) i", nil}})
-	ctx, cancel := context.WithCancel(t.Context())
-	var work sync.WaitGroup
-	defer work.Wait()
-	defer cancel()
-	for i, e := range w.engines[1:] {
-		d := newDocumentSource(t, uint64(i))
-		work.Go(func() {
-			for s := e.Session(); ctx.Err() == nil; {
-				_, err := s.Run(ctx, d.change())
-				code := sqlstate.Of(err)
-				assert.True(t, err == nil || ctx.Err() != nil || code == sqlstate.UniqueViolation || code == sqlstate.SerializationFailure, "%v", err)
-			}
-		})
-	}
-	for range 5 {
-		play(t, s, []step{{"create index x on t using gin (doc, tags, words)", nil}})
-		w.kept(t)
-		play(t, s, []step{{"drop index x", nil}})
-	}
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 3, 2)
+		s := w.engines[0].Session()
+		play(t, s, []step{{searchedTable, nil}, {"insert into t (id, tags, n) select i, array[i % 3, 2, i], 1 from generate_series(1, 40) i", nil}})
+		ctx, cancel := context.WithCancel(t.Context())
+		var work sync.WaitGroup
+		defer work.Wait()
+		defer cancel()
+		for i, e := range w.engines[1:] {
+			d := newDocumentSource(t, uint64(i))
+			work.Go(func() {
+				for s := e.Session(); ctx.Err() == nil; {
+					_, err := s.Run(ctx, d.change())
+					code := sqlstate.Of(err)
+					assert.True(t, err == nil || ctx.Err() != nil || code == sqlstate.UniqueViolation || code == sqlstate.SerializationFailure, "%v", err)
+					pause(d.Rand)
+				}
+			})
+		}
+		for range 5 {
+			play(t, s, []step{{"create index x on t using gin (doc, tags, words)", nil}})
+			w.kept(t)
+			play(t, s, []step{{"drop index x", nil}})
+		}
+	})
 }
 
 // An index of an earlier version has no entries. No query reads it until REINDEX has built it.
 func TestInvertedIndexWithoutEntries(t *testing.T) {
-	w := boot(t, 1, 2)
-	s, ctx := w.engines[0].Session(), t.Context()
-	play(t, s, []step{{searchedTable, nil}})
-	addIndex := func(name string, column int) {
-		require.NoError(t, w.clients[0].Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
-			schema, err := catalog.Load(ctx, tx, nil)
-			if err != nil {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 1, 2)
+		s, ctx := w.engines[0].Session(), t.Context()
+		play(t, s, []step{{searchedTable, nil}})
+		addIndex := func(name string, column int) {
+			require.NoError(t, w.clients[0].Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
+				schema, err := catalog.Load(ctx, tx, nil)
+				if err != nil {
+					return err
+				}
+				c := schema.Tables["t"].Copy()
+				c.AddIndex(catalog.Index{Name: name, Columns: []int{column}, Form: &catalog.IndexForm{Method: catalog.Gin, Suffixes: []string{""}}})
+				_, err = schema.Alter(tx, schema.Tables["t"], c)
 				return err
-			}
-			c := schema.Tables["t"].Copy()
-			c.AddIndex(catalog.Index{Name: name, Columns: []int{column}, Form: &catalog.IndexForm{Method: catalog.Gin, Suffixes: []string{""}}})
-			_, err = schema.Alter(tx, schema.Tables["t"], c)
-			return err
-		}))
-	}
-	addIndex("x", 1)
-	addIndex("y", 2)
-	const find = "select id from t where tags @> '{2}'"
-	play(t, s, []step{{`insert into t values (1, '[7]', '{1,2}')`, nil}, {find, []string{"1"}}})
-	require.Equal(t, 1, w.kept(t))
-	play(t, s, []step{
-		{"begin read only", nil}, {"reindex index y", []string{"!25006"}}, {"rollback", nil},
-		{"begin", nil}, {"reindex index y", nil}, {find, []string{"1"}}, {"rollback", nil},
-		{"reindex index x", nil},
+			}))
+		}
+		addIndex("x", 1)
+		addIndex("y", 2)
+		const find = "select id from t where tags @> '{2}'"
+		play(t, s, []step{{`insert into t values (1, '[7]', '{1,2}')`, nil}, {find, []string{"1"}}})
+		require.Equal(t, 1, w.kept(t))
+		play(t, s, []step{
+			{"begin read only", nil}, {"reindex index y", []string{"!25006"}}, {"rollback", nil},
+			{"begin", nil}, {"reindex index y", nil}, {find, []string{"1"}}, {"rollback", nil},
+			{"reindex index x", nil},
+		})
+		require.Equal(t, 2, w.kept(t))
+		require.NotContains(t, said(t, s, "explain "+find), "index")
+		play(t, s, []step{{"reindex table t", nil}})
+		require.Equal(t, 4, w.kept(t))
+		require.Equal(t, 1, rowsSearched(t, s, find))
+		addIndex("z", 3)
+		require.NoError(t, w.engines[0].BeginMove(ctx, "t", w.Node(1).Epoch()))
+		play(t, s, []step{{"reindex index z", []string{"!55006"}}})
 	})
-	require.Equal(t, 2, w.kept(t))
-	require.NotContains(t, said(t, s, "explain "+find), "index")
-	play(t, s, []step{{"reindex table t", nil}})
-	require.Equal(t, 4, w.kept(t))
-	require.Equal(t, 1, rowsSearched(t, s, find))
-	addIndex("z", 3)
-	require.NoError(t, w.engines[0].BeginMove(ctx, "t", w.Node(1).Epoch()))
-	play(t, s, []step{{"reindex index z", []string{"!55006"}}})
 }

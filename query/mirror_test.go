@@ -16,6 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -26,126 +27,134 @@ import (
 // Columnar mirrors return the same as rows at any timestamp, while rows change, shards are split and
 // leaders change.
 func TestMirrorsWhileRowsChange(t *testing.T) {
-	const rows = 3_000
-	w := boot(t, 3, 2)
-	s := w.engines[0].Session()
-	defer s.Close(t.Context())
-	play(t, s, []step{
-		{"create table t (a int primary key, b int, c text)", nil},
-		{"insert into t select i * 60 + j, i, 'c' || j from (values " + numbers(50) + ") x (i), (values " + numbers(60) + ") y (j)", nil},
-	})
-	seed := harness.Seed()
-	t.Logf("seed %d (PHANTOM_SEED)", seed)
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	var work sync.WaitGroup
-	var changed atomic.Int64
-	for i, e := range w.engines {
-		work.Go(func() {
-			s, rng := e.Session(), rand.New(rand.NewPCG(seed, uint64(i)))
-			for ctx.Err() == nil {
-				a := rng.IntN(rows)
-				_, err := s.Run(ctx, []string{
-					fmt.Sprintf("update t set b = b + 1 where a = %d", a), fmt.Sprintf("delete from t where a = %d", a),
-					fmt.Sprintf("insert into t values (%d, 7, null) on conflict do nothing", a),
-				}[rng.IntN(3)])
-				if err == nil {
-					changed.Add(1)
-				} else if ctx.Err() == nil && !assert.Equal(t, sqlstate.SerializationFailure, sqlstate.Of(err), "%v", err) {
-					return
+	virtualtime.Test(t, func(t *testing.T) {
+		const rows = 3_000
+		w := boot(t, 3, 2)
+		s := w.engines[0].Session()
+		defer s.Close(t.Context())
+		play(t, s, []step{
+			{"create table t (a int primary key, b int, c text)", nil},
+			{"insert into t select i * 60 + j, i, 'c' || j from (values " + numbers(50) + ") x (i), (values " + numbers(60) + ") y (j)", nil},
+		})
+		seed := harness.Seed()
+		t.Logf("seed %d (PHANTOM_SEED)", seed)
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		var work sync.WaitGroup
+		var changed atomic.Int64
+		for i, e := range w.engines {
+			work.Go(func() {
+				s, rng := e.Session(), rand.New(rand.NewPCG(seed, uint64(i)))
+				for ctx.Err() == nil {
+					a := rng.IntN(rows)
+					_, err := s.Run(ctx, []string{
+						fmt.Sprintf("update t set b = b + 1 where a = %d", a), fmt.Sprintf("delete from t where a = %d", a),
+						fmt.Sprintf("insert into t values (%d, 7, null) on conflict do nothing", a),
+					}[rng.IntN(3)])
+					if err == nil {
+						changed.Add(1)
+					} else if ctx.Err() == nil && !assert.Equal(t, sqlstate.SerializationFailure, sqlstate.Of(err), "%v", err) {
+						return
+					}
+				}
+			})
+		}
+		work.Go(func() { w.splitAndTransfer(ctx, t, rand.New(rand.NewPCG(seed, 9)), "t", rows) })
+		sessions, columns, left := 0, 0, 0
+		for began := time.Now(); sessions < 40 || changed.Load() < 40 || time.Since(began) < time.Second; sessions++ {
+			s := w.engines[sessions%3].Session()
+			r, err := s.Run(t.Context(), "explain (analyze, dist, verify) "+[]string{
+				"select c, count(*), sum(b) from t where b > 3 group by c", "select count(*), sum(a) from t where b > 45",
+				"select a, b, c from t where b > 47", "select a, b from t order by b desc, a limit 4",
+				"select c, count(*), sum(b) from t where a between 700 and 2400 group by c",
+			}[sessions%5])
+			require.NoError(t, err)
+			for _, line := range r.Rows {
+				if strings.Contains(line[0].Text(), "as columns") {
+					columns++
+				}
+				if strings.Contains(line[0].Text(), "groups left out") {
+					left++
 				}
 			}
-		})
-	}
-	work.Go(func() { w.splitAndTransfer(ctx, t, rand.New(rand.NewPCG(seed, 9)), "t", rows) })
-	sessions, columns, left := 0, 0, 0
-	for began := time.Now(); sessions < 40 || changed.Load() < 40 || time.Since(began) < time.Second; sessions++ {
-		s := w.engines[sessions%3].Session()
-		r, err := s.Run(t.Context(), "explain (analyze, dist, verify) "+[]string{
-			"select c, count(*), sum(b) from t where b > 3 group by c", "select count(*), sum(a) from t where b > 45",
-			"select a, b, c from t where b > 47", "select a, b from t order by b desc, a limit 4",
-			"select c, count(*), sum(b) from t where a between 700 and 2400 group by c",
-		}[sessions%5])
-		require.NoError(t, err)
-		for _, line := range r.Rows {
-			if strings.Contains(line[0].Text(), "as columns") {
-				columns++
-			}
-			if strings.Contains(line[0].Text(), "groups left out") {
-				left++
-			}
+			s.Close(t.Context())
 		}
-		s.Close(t.Context())
-	}
-	cancel()
-	work.Wait()
-	require.Greater(t, columns, 20, "of %d answers", sessions)
-	require.Positive(t, left, "of %d answers", sessions)
+		cancel()
+		work.Wait()
+		require.Greater(t, columns, 20, "of %d answers", sessions)
+		require.Positive(t, left, "of %d answers", sessions)
+	})
 }
 
 // A node limits the memory of its mirrors: it keeps the most recently used ones, and reads tables by
 // row if they do not fit. The results are the same.
 func TestMirrorsBeyondMemoryLimit(t *testing.T) {
-	w := boot(t, 1, 1, func(o *txn.Options) { o.Programs = query.MirrorPrograms(100_000) })
-	s := w.engines[0].Session()
-	defer s.Close(t.Context())
-	play(t, s, []step{
-		{"create table small (a int primary key, b int)", nil},
-		{"create table other (a int primary key, b int)", nil},
-		{"create table large (a int primary key, b text)", nil},
-		{"insert into small select 60 * i + j, i from (values " + numbers(40) + ") x (i), (values " + numbers(60) + ") y (j)", nil},
-		{"insert into other select a, b from small", nil},
-		{"insert into large select a, a || '" + strings.Repeat("x", 100) + "' from small", nil},
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 1, 1, func(o *txn.Options) { o.Programs = query.MirrorPrograms(100_000) })
+		s := w.engines[0].Session()
+		defer s.Close(t.Context())
+		play(t, s, []step{
+			{"create table small (a int primary key, b int)", nil},
+			{"create table other (a int primary key, b int)", nil},
+			{"create table large (a int primary key, b text)", nil},
+			{"insert into small select 60 * i + j, i from (values " + numbers(40) + ") x (i), (values " + numbers(60) + ") y (j)", nil},
+			{"insert into other select a, b from small", nil},
+			{"insert into large select a, a || '" + strings.Repeat("x", 100) + "' from small", nil},
+		})
+		columns := func(table string) bool {
+			return strings.Contains(said(t, s, "explain (analyze, dist, verify) select count(b) from "+table), "as columns")
+		}
+		for range 3 {
+			require.True(t, columns("small"))
+			require.True(t, columns("other"))
+			require.False(t, columns("large"))
+		}
 	})
-	columns := func(table string) bool {
-		return strings.Contains(said(t, s, "explain (analyze, dist, verify) select count(b) from "+table), "as columns")
-	}
-	for range 3 {
-		require.True(t, columns("small"))
-		require.True(t, columns("other"))
-		require.False(t, columns("large"))
-	}
 }
 
 // A large key range is read by column once there is a mirror, even if other rows have changed since. A
 // small one never is.
 func TestMirrorsOfRangesOfKeys(t *testing.T) {
-	w := boot(t, 1, 1)
-	s := w.engines[0].Session()
-	defer s.Close(t.Context())
-	play(t, s, []step{
-		{"create table t (a int primary key, b int) shard by hash (a) buckets 2", nil},
-		{"insert into t select i, i from generate_series(1, 3000) i", nil},
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 1, 1)
+		s := w.engines[0].Session()
+		defer s.Close(t.Context())
+		play(t, s, []step{
+			{"create table t (a int primary key, b int) shard by hash (a) buckets 2", nil},
+			{"insert into t select i, i from generate_series(1, 3000) i", nil},
+		})
+		columns := func(cond string) bool {
+			return strings.Contains(said(t, s, "explain (analyze, dist, verify) select count(b), sum(b) from t where "+cond), "as columns")
+		}
+		require.False(t, columns("a > 1000"))
+		require.True(t, columns("b > 0"))
+		require.True(t, columns("a > 1000"))
+		require.False(t, columns("a between 1000 and 1020"))
+		play(t, s, []step{{"delete from t where a % 10 = 0", nil}, {"update t set b = 0 where a = 1001", nil}, {"insert into t values (1010, 7), (4000, 1)", nil}})
+		require.True(t, columns("a > 1000"))
+		play(t, s, []step{{"select count(*), sum(b) from t where a > 1000", []string{"1802|3599007"}}})
 	})
-	columns := func(cond string) bool {
-		return strings.Contains(said(t, s, "explain (analyze, dist, verify) select count(b), sum(b) from t where "+cond), "as columns")
-	}
-	require.False(t, columns("a > 1000"))
-	require.True(t, columns("b > 0"))
-	require.True(t, columns("a > 1000"))
-	require.False(t, columns("a between 1000 and 1020"))
-	play(t, s, []step{{"delete from t where a % 10 = 0", nil}, {"update t set b = 0 where a = 1001", nil}, {"insert into t values (1010, 7), (4000, 1)", nil}})
-	require.True(t, columns("a > 1000"))
-	play(t, s, []step{{"select count(*), sum(b) from t where a > 1000", []string{"1802|3599007"}}})
 }
 
 // After a merge of shards, the next query builds a mirror of the merged shard.
 func TestMirrorsAfterMerge(t *testing.T) {
-	w := boot(t, 1, 1)
-	s := w.engines[0].Session()
-	defer s.Close(t.Context())
-	play(t, s, []step{
-		{"create table t (a int primary key, b int) shard by hash (a) buckets 2", nil},
-		{"insert into t select i, i from generate_series(1, 1000) i", nil},
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 1, 1)
+		s := w.engines[0].Session()
+		defer s.Close(t.Context())
+		play(t, s, []step{
+			{"create table t (a int primary key, b int) shard by hash (a) buckets 2", nil},
+			{"insert into t select i, i from generate_series(1, 1000) i", nil},
+		})
+		columns := func() int {
+			return strings.Count(said(t, s, "explain (analyze, dist, verify) select count(b) from t"), "as columns")
+		}
+		before := columns()
+		require.Positive(t, before)
+		shards := w.Node(1).Parts(meta.Span{Start: catalog.Prefix})
+		require.NoError(t, w.Node(1).Merge(t.Context(), shards[len(shards)-2].Shard))
+		require.Equal(t, before, columns())
 	})
-	columns := func() int {
-		return strings.Count(said(t, s, "explain (analyze, dist, verify) select count(b) from t"), "as columns")
-	}
-	before := columns()
-	require.Positive(t, before)
-	shards := w.Node(1).Parts(meta.Span{Start: catalog.Prefix})
-	require.NoError(t, w.Node(1).Merge(t.Context(), shards[len(shards)-2].Shard))
-	require.Equal(t, before, columns())
 }
 
 // splitAndTransfer splits the shards of a table, and transfers their leadership.

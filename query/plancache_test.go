@@ -10,159 +10,166 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // Statements that only differ in constants share a plan, unless the plan depends on the constant.
 func TestConstants(t *testing.T) {
-	s := boot(t, 1, 3).engines[0].Session()
-	defer s.Close(t.Context())
-	ask := func(sql string) [][]string {
-		t.Helper()
-		r, err := s.Run(t.Context(), sql)
-		require.NoError(t, err, sql)
-		rows := [][]string{}
-		for _, row := range r.Rows {
-			texts := []string{}
-			for _, v := range row {
-				texts = append(texts, v.String())
+	virtualtime.Test(t, func(t *testing.T) {
+		s := boot(t, 1, 3).engines[0].Session()
+		defer s.Close(t.Context())
+		ask := func(sql string) [][]string {
+			t.Helper()
+			r, err := s.Run(t.Context(), sql)
+			require.NoError(t, err, sql)
+			rows := [][]string{}
+			for _, row := range r.Rows {
+				texts := []string{}
+				for _, v := range row {
+					texts = append(texts, v.String())
+				}
+				rows = append(rows, texts)
 			}
-			rows = append(rows, texts)
+			return rows
 		}
-		return rows
-	}
-	ask("create table t (a int primary key, b text, c numeric(10, 2))")
-	ask("insert into t values (1, 'z', 1.5), (2, 'y', 2.5), (3, 'x', 3.5)")
-	ask("insert into t values (4, 'w', 4.5), (5, 'v', 5.5), (6, 'u', 6.5)")
-	for _, c := range []struct {
-		sql  string
-		want [][]string
-	}{
-		{"select a from t where a = 1", [][]string{{"1"}}},
-		{"select a from t where a = 2", [][]string{{"2"}}},
-		{"select a from t where a = 2000000000000", [][]string{}},
-		{"select a, b from t where a < 3 order by 1", [][]string{{"1", "z"}, {"2", "y"}}},
-		{"select a, b from t where a < 4 order by 2", [][]string{{"3", "x"}, {"2", "y"}, {"1", "z"}}},
-		{"select a from t order by a limit 1", [][]string{{"1"}}},
-		{"select a from t order by a limit 2", [][]string{{"1"}, {"2"}}},
-		{"select date '2000-01-31' + interval '1' month", [][]string{{"2000-02-29 00:00:00"}}},
-		{"select date '2000-01-31' + interval '2' month", [][]string{{"2000-03-31 00:00:00"}}},
-		{"select 1.50::numeric(5, 1), 'abc'", [][]string{{"1.5", "abc"}}},
-		{"select 1.55::numeric(5, 2), 'abd'", [][]string{{"1.55", "abd"}}},
-		{"select a + 1, count(*) from t where a < 2 group by a + 1", [][]string{{"2", "1"}}},
-		{"select a + 2, count(*) from t where a < 2 group by a + 2", [][]string{{"3", "1"}}},
-		{"select a % 2, count(*) from t group by 1 order by 1", [][]string{{"0", "3"}, {"1", "3"}}},
-		{"select a % 3, count(*) from t group by 1 order by 1", [][]string{{"0", "2"}, {"1", "2"}, {"2", "2"}}},
-		{"select extract(year from date '2001-02-03') + a from t where a = 1", [][]string{{"2002"}}},
-		{"select extract(day from date '2001-02-03') + a from t where a = 2", [][]string{{"5"}}},
-		{"select extract('day' from date '2001-02-04') + a from t where a = 2", [][]string{{"6"}}},
-		{"select extract('month' from date '2001-02-04') + a from t where a = 2", [][]string{{"4"}}},
-		{"select b from t where c = 1.5 and b like 'z%'", [][]string{{"z"}}},
-		{"select b from t where c = 1.5 and b like 'y%'", [][]string{}},
-		{"select - -5, -(-(6)), -7 - -8", [][]string{{"5", "6", "1"}}},
-	} {
-		for range 2 {
-			require.Equal(t, c.want, ask(c.sql), c.sql)
+		ask("create table t (a int primary key, b text, c numeric(10, 2))")
+		ask("insert into t values (1, 'z', 1.5), (2, 'y', 2.5), (3, 'x', 3.5)")
+		ask("insert into t values (4, 'w', 4.5), (5, 'v', 5.5), (6, 'u', 6.5)")
+		for _, c := range []struct {
+			sql  string
+			want [][]string
+		}{
+			{"select a from t where a = 1", [][]string{{"1"}}},
+			{"select a from t where a = 2", [][]string{{"2"}}},
+			{"select a from t where a = 2000000000000", [][]string{}},
+			{"select a, b from t where a < 3 order by 1", [][]string{{"1", "z"}, {"2", "y"}}},
+			{"select a, b from t where a < 4 order by 2", [][]string{{"3", "x"}, {"2", "y"}, {"1", "z"}}},
+			{"select a from t order by a limit 1", [][]string{{"1"}}},
+			{"select a from t order by a limit 2", [][]string{{"1"}, {"2"}}},
+			{"select date '2000-01-31' + interval '1' month", [][]string{{"2000-02-29 00:00:00"}}},
+			{"select date '2000-01-31' + interval '2' month", [][]string{{"2000-03-31 00:00:00"}}},
+			{"select 1.50::numeric(5, 1), 'abc'", [][]string{{"1.5", "abc"}}},
+			{"select 1.55::numeric(5, 2), 'abd'", [][]string{{"1.55", "abd"}}},
+			{"select a + 1, count(*) from t where a < 2 group by a + 1", [][]string{{"2", "1"}}},
+			{"select a + 2, count(*) from t where a < 2 group by a + 2", [][]string{{"3", "1"}}},
+			{"select a % 2, count(*) from t group by 1 order by 1", [][]string{{"0", "3"}, {"1", "3"}}},
+			{"select a % 3, count(*) from t group by 1 order by 1", [][]string{{"0", "2"}, {"1", "2"}, {"2", "2"}}},
+			{"select extract(year from date '2001-02-03') + a from t where a = 1", [][]string{{"2002"}}},
+			{"select extract(day from date '2001-02-03') + a from t where a = 2", [][]string{{"5"}}},
+			{"select extract('day' from date '2001-02-04') + a from t where a = 2", [][]string{{"6"}}},
+			{"select extract('month' from date '2001-02-04') + a from t where a = 2", [][]string{{"4"}}},
+			{"select b from t where c = 1.5 and b like 'z%'", [][]string{{"z"}}},
+			{"select b from t where c = 1.5 and b like 'y%'", [][]string{}},
+			{"select - -5, -(-(6)), -7 - -8", [][]string{{"5", "6", "1"}}},
+		} {
+			for range 2 {
+				require.Equal(t, c.want, ask(c.sql), c.sql)
+			}
 		}
-	}
-	plans, err := s.Plans("select extract(year from date '2001-02-03') + a from t where a = 1")
-	require.NoError(t, err)
-	require.NotEmpty(t, plans)
-	for _, c := range []struct {
-		number string
-		kind   value.Kind
-	}{
-		{"-2147483649", value.Int8}, {"-2147483648", value.Int4},
-		{"-9223372036854775809", value.Numeric}, {"-9223372036854775808", value.Int8},
-	} {
-		r, err := s.Run(t.Context(), "select "+c.number)
+		plans, err := s.Plans("select extract(year from date '2001-02-03') + a from t where a = 1")
 		require.NoError(t, err)
-		require.Equal(t, c.kind, r.Columns[0].Type.Kind, c.number)
-		require.Equal(t, c.number, r.Rows[0][0].String())
-	}
-	for i := 1; i < 4; i++ {
-		sql := fmt.Sprintf("select a + - /* 9 */ %d from t where a = 4 and c > -%d.5", i, i)
-		require.Equal(t, [][]string{{strconv.Itoa(4 - i)}}, ask(sql))
-		plans, err := s.Plans(sql)
-		require.NoError(t, err)
-		require.Len(t, plans, 1, "a number is a parameter with its sign")
-	}
-	ask("alter table t rename column b to d")
-	_, err = s.Run(t.Context(), "select b from t where c = 1.5 and b like 'z%'")
-	require.ErrorContains(t, err, `column "b" does not exist`, "a plan is one for the tables that it was made for")
+		require.NotEmpty(t, plans)
+		for _, c := range []struct {
+			number string
+			kind   value.Kind
+		}{
+			{"-2147483649", value.Int8}, {"-2147483648", value.Int4},
+			{"-9223372036854775809", value.Numeric}, {"-9223372036854775808", value.Int8},
+		} {
+			r, err := s.Run(t.Context(), "select "+c.number)
+			require.NoError(t, err)
+			require.Equal(t, c.kind, r.Columns[0].Type.Kind, c.number)
+			require.Equal(t, c.number, r.Rows[0][0].String())
+		}
+		for i := 1; i < 4; i++ {
+			sql := fmt.Sprintf("select a + - /* 9 */ %d from t where a = 4 and c > -%d.5", i, i)
+			require.Equal(t, [][]string{{strconv.Itoa(4 - i)}}, ask(sql))
+			plans, err := s.Plans(sql)
+			require.NoError(t, err)
+			require.Len(t, plans, 1, "a number is a parameter with its sign")
+		}
+		ask("alter table t rename column b to d")
+		_, err = s.Run(t.Context(), "select b from t where c = 1.5 and b like 'z%'")
+		require.ErrorContains(t, err, `column "b" does not exist`, "a plan is one for the tables that it was made for")
+	})
 }
 
 // Sessions that see the same schema share plans, also while others still see the one before a change.
 func TestPlansWhileTablesChange(t *testing.T) {
-	w := boot(t, 2, 1)
-	const sql = "select count(*) from t where id = 1"
-	s, late := w.engines[1].Session(), w.engines[1].Session()
-	defer s.Close(t.Context())
-	defer late.Close(t.Context())
-	play(t, w.engines[0].Session(), []step{{"create table t (id int primary key)", nil}})
-	play(t, late, []step{{"begin", nil}, {sql, []string{"0"}}})
-	before, _ := w.engines[1].Schemas()
-	play(t, w.engines[0].Session(), []step{{"alter table t add column n int", nil}})
-	var work sync.WaitGroup
-	for range 16 {
-		work.Go(func() {
-			s := w.engines[1].Session()
-			defer s.Close(t.Context())
-			_, err := s.Run(t.Context(), sql)
-			assert.NoError(t, err)
-		})
-	}
-	work.Wait()
-	latest, past := w.engines[1].Schemas()
-	require.NotSame(t, before, latest)
-	require.Same(t, before, past)
-	play(t, late, []step{{sql, []string{"0"}}, {"commit", nil}})
-	plans, err := s.Plans(sql)
-	require.NoError(t, err)
-	require.Len(t, plans, 2)
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 2, 1)
+		const sql = "select count(*) from t where id = 1"
+		s, late := w.engines[1].Session(), w.engines[1].Session()
+		defer s.Close(t.Context())
+		defer late.Close(t.Context())
+		play(t, w.engines[0].Session(), []step{{"create table t (id int primary key)", nil}})
+		play(t, late, []step{{"begin", nil}, {sql, []string{"0"}}})
+		before, _ := w.engines[1].Schemas()
+		play(t, w.engines[0].Session(), []step{{"alter table t add column n int", nil}})
+		var work sync.WaitGroup
+		for range 16 {
+			work.Go(func() {
+				s := w.engines[1].Session()
+				defer s.Close(t.Context())
+				_, err := s.Run(t.Context(), sql)
+				assert.NoError(t, err)
+			})
+		}
+		work.Wait()
+		latest, past := w.engines[1].Schemas()
+		require.NotSame(t, before, latest)
+		require.Same(t, before, past)
+		play(t, late, []step{{sql, []string{"0"}}, {"commit", nil}})
+		plans, err := s.Plans(sql)
+		require.NoError(t, err)
+		require.Len(t, plans, 2)
+	})
 }
 
 // A statement has separate plans for rare and for common values, and only a few in all.
 func TestPlansBySelectivity(t *testing.T) {
-	w := boot(t, 1, 4)
-	s := w.engines[0].Session()
-	defer s.Close(t.Context())
-	var large, small []string
-	for i := range 2000 {
-		state := "open"
-		if i%500 == 0 {
-			state = "stuck"
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 1, 4)
+		s := w.engines[0].Session()
+		defer s.Close(t.Context())
+		var large, small []string
+		for i := range 2000 {
+			state := "open"
+			if i%500 == 0 {
+				state = "stuck"
+			}
+			large = append(large, fmt.Sprintf("(%d, %d, '%s')", i, i%300, state))
 		}
-		large = append(large, fmt.Sprintf("(%d, %d, '%s')", i, i%300, state))
-	}
-	for i := range 300 {
-		small = append(small, fmt.Sprintf("(%d, 'n%d')", i, i))
-	}
-	play(t, s, []step{
-		{"create table job (id int primary key, owner int, state text)", nil},
-		{"create table person (number int primary key, name text)", nil},
-		{"insert into job values " + strings.Join(large, ", "), nil},
-		{"insert into person values " + strings.Join(small, ", "), nil},
-		{"analyze", nil},
-	})
-	require.NotNil(t, w.engines[0].Statistics(t.Context(), "job"))
-	const sql = "select count(*), min(name) from job join person on owner = number where state = '%s'"
-	for _, c := range []struct {
-		state, want string
-		plans       int
-	}{{"open", "1996|n0", 1}, {"stuck", "4|n0", 2}, {"open", "1996|n0", 2}, {"stuck", "4|n0", 2}} {
-		play(t, s, []step{{fmt.Sprintf(sql, c.state), []string{c.want}}})
-		plans, err := s.Plans(fmt.Sprintf(sql, c.state))
+		for i := range 300 {
+			small = append(small, fmt.Sprintf("(%d, 'n%d')", i, i))
+		}
+		play(t, s, []step{
+			{"create table job (id int primary key, owner int, state text)", nil},
+			{"create table person (number int primary key, name text)", nil},
+			{"insert into job values " + strings.Join(large, ", "), nil},
+			{"insert into person values " + strings.Join(small, ", "), nil},
+			{"analyze", nil},
+		})
+		require.NotNil(t, w.engines[0].Statistics(t.Context(), "job"))
+		const sql = "select count(*), min(name) from job join person on owner = number where state = '%s'"
+		for _, c := range []struct {
+			state, want string
+			plans       int
+		}{{"open", "1996|n0", 1}, {"stuck", "4|n0", 2}, {"open", "1996|n0", 2}, {"stuck", "4|n0", 2}} {
+			play(t, s, []step{{fmt.Sprintf(sql, c.state), []string{c.want}}})
+			plans, err := s.Plans(fmt.Sprintf(sql, c.state))
+			require.NoError(t, err)
+			require.Len(t, plans, c.plans, c.state)
+		}
+		plans, err := s.Plans(fmt.Sprintf(sql, "open"))
 		require.NoError(t, err)
-		require.Len(t, plans, c.plans, c.state)
-	}
-	plans, err := s.Plans(fmt.Sprintf(sql, "open"))
-	require.NoError(t, err)
-	require.NotEqual(t, plans[0], plans[1])
-	for i := range 40 {
-		play(t, s, []step{{fmt.Sprintf("select count(*) from job where id < %d and owner < %d", 1<<(i%11), 1<<(i%7)), nil}})
-	}
-	plans, err = s.Plans("select count(*) from job where id < 1 and owner < 1")
-	require.NoError(t, err)
-	require.LessOrEqual(t, len(plans), 8)
+		require.NotEqual(t, plans[0], plans[1])
+		for i := range 40 {
+			play(t, s, []step{{fmt.Sprintf("select count(*) from job where id < %d and owner < %d", 1<<(i%11), 1<<(i%7)), nil}})
+		}
+		plans, err = s.Plans("select count(*) from job where id < 1 and owner < 1")
+		require.NoError(t, err)
+		require.LessOrEqual(t, len(plans), 8)
+	})
 }

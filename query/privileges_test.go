@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
@@ -36,167 +37,185 @@ func detailOf(t *testing.T, s *query.Session, list ...string) string {
 
 // Nodes of 0.2.0 would ignore the options of a function and let all roles call it.
 func TestFunctionOptionsBeforeUpgrade(t *testing.T) {
-	w := bootWith(t, 1, 1, func(o *cluster.Options) { o.Format = 2 })
-	s := logIn(t, w.engines[0], "admin")
-	play(t, s, []step{
-		{"create user app", nil},
-		{"alter default privileges revoke execute on functions from public", nil},
-		{"create function f() returns int language sql as 'select 1'", nil},
-		{"grant execute on function f to app", nil},
+	virtualtime.Test(t, func(t *testing.T) {
+		w := bootWith(t, 1, 1, func(o *cluster.Options) { o.Format = 2 })
+		s := logIn(t, w.engines[0], "admin")
+		play(t, s, []step{
+			{"create user app", nil},
+			{"alter default privileges revoke execute on functions from public", nil},
+			{"create function f() returns int language sql as 'select 1'", nil},
+			{"grant execute on function f to app", nil},
+		})
+		needFormat := []string{
+			"create function g() returns int language sql security definer as 'select 1'", "create procedure p() language sql set search_path = '' as 'select 1'",
+			"alter function f security definer", "alter function f set search_path = ''", "revoke execute on all functions in schema public from public",
+		}
+		for _, sql := range needFormat {
+			_, err := s.Run(t.Context(), sql)
+			require.ErrorContains(t, err, "before the cluster's upgrade is finished", sql)
+		}
+		play(t, s, []step{{"select has_function_privilege('public', 'f()', 'execute')", []string{"t"}}})
+		require.NoError(t, w.Node(1).Raise(t.Context(), 3))
+		_, err := w.Node(1).Await(t.Context(), func(s *meta.State) bool { return s.Format == 3 })
+		require.NoError(t, err)
+		for _, sql := range needFormat {
+			play(t, s, []step{{sql, nil}})
+		}
+		play(t, logIn(t, w.engines[0], "app"), []step{{"select f()", []string{"1"}}, {"select g()", []string{"!42501"}}})
 	})
-	needFormat := []string{
-		"create function g() returns int language sql security definer as 'select 1'", "create procedure p() language sql set search_path = '' as 'select 1'",
-		"alter function f security definer", "alter function f set search_path = ''", "revoke execute on all functions in schema public from public",
-	}
-	for _, sql := range needFormat {
-		_, err := s.Run(t.Context(), sql)
-		require.ErrorContains(t, err, "before the cluster's upgrade is finished", sql)
-	}
-	play(t, s, []step{{"select has_function_privilege('public', 'f()', 'execute')", []string{"t"}}})
-	require.NoError(t, w.Node(1).Raise(t.Context(), 3))
-	_, err := w.Node(1).Await(t.Context(), func(s *meta.State) bool { return s.Format == 3 })
-	require.NoError(t, err)
-	for _, sql := range needFormat {
-		play(t, s, []step{{sql, nil}})
-	}
-	play(t, logIn(t, w.engines[0], "app"), []step{{"select f()", []string{"1"}}, {"select g()", []string{"!42501"}}})
 }
 
 // A REVOKE reaches the cached plans of other nodes, also one that has inlined the function and reads no table.
 func TestRevokeReachesCachedPlans(t *testing.T) {
-	w := boot(t, 2, 1)
-	s := logIn(t, w.engines[0], "admin")
-	play(t, s, []step{{"create user app", nil}, {"create function f(int) returns int language sql immutable as 'select $1'", nil}})
-	app := logIn(t, w.engines[1], "app")
-	play(t, app, []step{{"select f(1)", []string{"1"}}, {"select f(2)", []string{"2"}}})
-	play(t, s, []step{{"revoke execute on function f from public", nil}})
-	play(t, app, []step{{"select f(3)", []string{"!42501"}}})
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 2, 1)
+		s := logIn(t, w.engines[0], "admin")
+		play(t, s, []step{{"create user app", nil}, {"create function f(int) returns int language sql immutable as 'select $1'", nil}})
+		app := logIn(t, w.engines[1], "app")
+		play(t, app, []step{{"select f(1)", []string{"1"}}, {"select f(2)", []string{"2"}}})
+		play(t, s, []step{{"revoke execute on function f from public", nil}})
+		play(t, app, []step{{"select f(3)", []string{"!42501"}}})
+	})
 }
 
 // Errors at the commit and those of conflicts show a key only to a role that may read it.
 func TestLateErrorsHideKeys(t *testing.T) {
-	e := boot(t, 1, 1).engines[0]
-	s, other := logIn(t, e, "admin"), logIn(t, e, "admin")
-	play(t, s, []step{
-		{"create role app", nil},
-		{"create table parent (id text primary key, n int)", nil},
-		{"create table child (id text references parent deferrable initially deferred)", nil},
-		{"insert into parent values ('secret', 0)", nil},
-		{"insert into child values ('secret')", nil},
-		{"grant delete, update, select (n) on parent to app", nil},
+	virtualtime.Test(t, func(t *testing.T) {
+		e := boot(t, 1, 1).engines[0]
+		s, other := logIn(t, e, "admin"), logIn(t, e, "admin")
+		play(t, s, []step{
+			{"create role app", nil},
+			{"create table parent (id text primary key, n int)", nil},
+			{"create table child (id text references parent deferrable initially deferred)", nil},
+			{"insert into parent values ('secret', 0)", nil},
+			{"insert into child values ('secret')", nil},
+			{"grant delete, update, select (n) on parent to app", nil},
+		})
+		conflict := func() string {
+			play(t, s, []step{{"begin isolation level repeatable read", nil}, {"set local role app", nil}, {"select n from parent", nil}})
+			play(t, other, []step{{"update parent set n = n + 1", nil}})
+			return detailOf(t, s, "update parent set n = 0", "commit")
+		}
+		deferred := func() string { return detailOf(t, s, "begin", "set local role app", "delete from parent", "commit") }
+		require.Equal(t, `40001 A row of table "parent" was changed by another transaction.`, conflict())
+		require.Equal(t, `23503 Key is still referenced from table "child".`, deferred())
+		play(t, s, []step{{"grant select (id) on parent to app", nil}})
+		require.Equal(t, `40001 Key (id)=(secret) of table "parent" was changed by another transaction.`, conflict())
+		require.Equal(t, `23503 Key (id)=(secret) is still referenced from table "child".`, deferred())
 	})
-	conflict := func() string {
-		play(t, s, []step{{"begin isolation level repeatable read", nil}, {"set local role app", nil}, {"select n from parent", nil}})
-		play(t, other, []step{{"update parent set n = n + 1", nil}})
-		return detailOf(t, s, "update parent set n = 0", "commit")
-	}
-	deferred := func() string { return detailOf(t, s, "begin", "set local role app", "delete from parent", "commit") }
-	require.Equal(t, `40001 A row of table "parent" was changed by another transaction.`, conflict())
-	require.Equal(t, `23503 Key is still referenced from table "child".`, deferred())
-	play(t, s, []step{{"grant select (id) on parent to app", nil}})
-	require.Equal(t, `40001 Key (id)=(secret) of table "parent" was changed by another transaction.`, conflict())
-	require.Equal(t, `23503 Key (id)=(secret) is still referenced from table "child".`, deferred())
 }
 
 // A session keeps its role when that is renamed, and does not become another one of the same name.
 func TestSessionOutlivesNameOfRole(t *testing.T) {
-	e := boot(t, 1, 1).engines[0]
-	s := logIn(t, e, "admin")
-	play(t, s, []step{{"create user app", nil}, {"create table secret (n int)", nil}})
-	app := logIn(t, e, "app")
-	play(t, s, []step{{"alter role app rename to former", nil}, {"create user app superuser", nil}})
-	play(t, app, []step{{"select current_user, session_user", []string{"former|former"}}, {"table secret", []string{"!42501"}}, {"set role app", []string{"!42501"}}})
-	play(t, s, []step{{"drop role former", nil}})
-	play(t, app, []step{{"table secret", []string{"!42501"}}, {"set session authorization app", []string{"!42501"}}})
-	// All roles may create temporary objects. These would belong to the first superuser.
-	play(t, app, []step{{"create temporary view v as table secret", []string{"!42501"}}})
+	virtualtime.Test(t, func(t *testing.T) {
+		e := boot(t, 1, 1).engines[0]
+		s := logIn(t, e, "admin")
+		play(t, s, []step{{"create user app", nil}, {"create table secret (n int)", nil}})
+		app := logIn(t, e, "app")
+		play(t, s, []step{{"alter role app rename to former", nil}, {"create user app superuser", nil}})
+		play(t, app, []step{{"select current_user, session_user", []string{"former|former"}}, {"table secret", []string{"!42501"}}, {"set role app", []string{"!42501"}}})
+		play(t, s, []step{{"drop role former", nil}})
+		play(t, app, []step{{"table secret", []string{"!42501"}}, {"set session authorization app", []string{"!42501"}}})
+		// All roles may create temporary objects. These would belong to the first superuser.
+		play(t, app, []step{{"create temporary view v as table secret", []string{"!42501"}}})
+	})
 }
 
 // A client that names no database needs CONNECT on the first one.
 func TestConnectWithoutDatabaseName(t *testing.T) {
-	e := boot(t, 1, 1).engines[0]
-	play(t, logIn(t, e, "admin"), []step{{"create user app", nil}, {"revoke connect on database phantom from public", nil}})
-	_, err := e.Connect(t.Context(), query.Client{User: "app"}, nil, nil)
-	require.Equal(t, sqlstate.InsufficientPrivilege, sqlstate.Of(err))
+	virtualtime.Test(t, func(t *testing.T) {
+		e := boot(t, 1, 1).engines[0]
+		play(t, logIn(t, e, "admin"), []step{{"create user app", nil}, {"revoke connect on database phantom from public", nil}})
+		_, err := e.Connect(t.Context(), query.Client{User: "app"}, nil, nil)
+		require.Equal(t, sqlstate.InsufficientPrivilege, sqlstate.Of(err))
+	})
 }
 
 // The temporary tables of other sessions are hidden even from a superuser.
 func TestInformationSchemaHidesTemporaryTables(t *testing.T) {
-	e := boot(t, 1, 1).engines[0]
-	const count = "select count(*) from information_schema.tables join information_schema.columns using (table_name) where table_name = 'mine'"
-	play(t, logIn(t, e, "ann"), []step{{"create temporary table mine (n int)", nil}, {count, []string{"1"}}})
-	play(t, logIn(t, e, "bob"), []step{{count, []string{"0"}}})
+	virtualtime.Test(t, func(t *testing.T) {
+		e := boot(t, 1, 1).engines[0]
+		const count = "select count(*) from information_schema.tables join information_schema.columns using (table_name) where table_name = 'mine'"
+		play(t, logIn(t, e, "ann"), []step{{"create temporary table mine (n int)", nil}, {count, []string{"1"}}})
+		play(t, logIn(t, e, "bob"), []step{{count, []string{"0"}}})
+	})
 }
 
 // A role must not make the views and tables of others call its code, by an overload that suits their arguments better.
 func TestOverloadCannotCaptureStoredCalls(t *testing.T) {
-	e := boot(t, 1, 1).engines[0]
-	s := logIn(t, e, "admin")
-	play(t, s, []step{
-		{"create user app", nil},
-		{"grant create on schema public to app", nil},
-		{"create function f(numeric) returns int language sql immutable as 'select 1'", nil},
-		{"create function fire() returns trigger language plpgsql as 'begin return new; end'", nil},
-		{"create table t (a int)", nil},
-	})
-	app := logIn(t, e, "app")
-	const overload = "create function f(int) returns int language sql immutable as 'select 2'"
-	for _, caller := range [][2]string{
-		{"create view v as select f(1)", "drop view v"},
-		{"create materialized view v as select f(1)", "drop materialized view v"},
-		{"alter table t add b int default f(1)", "alter table t drop b"},
-		{"alter table t add b int generated always as (f(a)) stored", "alter table t drop b"},
-		{"alter table t add constraint c check (f(a) = 1)", "alter table t drop constraint c"},
-		{"create index x on t (f(a))", "drop index x"},
-		{"create trigger g before insert on t for each row when (f(new.a) = 1) execute function fire()", "drop trigger g on t"},
-		{"create function g(n int default f(1)) returns int language sql as 'select n'", "drop function g"},
-		{"create domain d as int default f(1)", "drop domain d"},
-		{"create domain d as int check (f(value) = 1)", "drop domain d"},
-	} {
-		play(t, s, []step{{caller[0], nil}})
-		play(t, app, []step{
-			{overload, []string{"!42501"}},
-			{"create function f(numeric, b int default 0) returns int language sql immutable as 'select 2'", []string{"!42501"}}, // ambiguous
+	virtualtime.Test(t, func(t *testing.T) {
+		e := boot(t, 1, 1).engines[0]
+		s := logIn(t, e, "admin")
+		play(t, s, []step{
+			{"create user app", nil},
+			{"grant create on schema public to app", nil},
+			{"create function f(numeric) returns int language sql immutable as 'select 1'", nil},
+			{"create function fire() returns trigger language plpgsql as 'begin return new; end'", nil},
+			{"create table t (a int)", nil},
 		})
-		play(t, s, []step{{caller[1], nil}})
-	}
-	play(t, s, []step{{"create view v as select f(1)", nil}})
-	play(t, app, []step{
-		{"create function f(int, b int) returns int language sql as 'select 2'", nil},
-		{"create or replace function f(int, b int default 0) returns int language sql as 'select 2'", []string{"!42501"}},
+		app := logIn(t, e, "app")
+		const overload = "create function f(int) returns int language sql immutable as 'select 2'"
+		for _, caller := range [][2]string{
+			{"create view v as select f(1)", "drop view v"},
+			{"create materialized view v as select f(1)", "drop materialized view v"},
+			{"alter table t add b int default f(1)", "alter table t drop b"},
+			{"alter table t add b int generated always as (f(a)) stored", "alter table t drop b"},
+			{"alter table t add constraint c check (f(a) = 1)", "alter table t drop constraint c"},
+			{"create index x on t (f(a))", "drop index x"},
+			{"create trigger g before insert on t for each row when (f(new.a) = 1) execute function fire()", "drop trigger g on t"},
+			{"create function g(n int default f(1)) returns int language sql as 'select n'", "drop function g"},
+			{"create domain d as int default f(1)", "drop domain d"},
+			{"create domain d as int check (f(value) = 1)", "drop domain d"},
+		} {
+			play(t, s, []step{{caller[0], nil}})
+			play(t, app, []step{
+				{overload, []string{"!42501"}},
+				{"create function f(numeric, b int default 0) returns int language sql immutable as 'select 2'", []string{"!42501"}}, // ambiguous
+			})
+			play(t, s, []step{{caller[1], nil}})
+		}
+		play(t, s, []step{{"create view v as select f(1)", nil}})
+		play(t, app, []step{
+			{"create function f(int, b int) returns int language sql as 'select 2'", nil},
+			{"create or replace function f(int, b int default 0) returns int language sql as 'select 2'", []string{"!42501"}},
+		})
+		play(t, s, []step{{"drop view v", nil}, {"drop function f(int, int)", nil}})
+		play(t, s, []step{{"create index x on t (f(a))", nil}, {overload, []string{"!0A000"}}, {"drop index x", nil}, {"create index x on t (f(a::numeric))", nil}})
+		play(t, s, []step{{"create view v as select f(1.5)", nil}})
+		play(t, app, []step{{overload, nil}})
 	})
-	play(t, s, []step{{"drop view v", nil}, {"drop function f(int, int)", nil}})
-	play(t, s, []step{{"create index x on t (f(a))", nil}, {overload, []string{"!0A000"}}, {"drop index x", nil}, {"create index x on t (f(a::numeric))", nil}})
-	play(t, s, []step{{"create view v as select f(1.5)", nil}})
-	play(t, app, []step{{overload, nil}})
 }
 
 // A temporary table that hides another one can be dropped by its schema, and no materialized view can depend on it.
 func TestTemporaryTableHidesAnother(t *testing.T) {
-	play(t, logIn(t, boot(t, 1, 1).engines[0], "admin"), []step{
-		{"create table t as select 1 as n", nil},
-		{"create temporary table t (n int)", nil},
-		{"create materialized view m as select * from t", []string{"!0A000"}},
-		{"drop table pg_temp.t", nil},
-		{"select n from t", []string{"1"}},
+	virtualtime.Test(t, func(t *testing.T) {
+		play(t, logIn(t, boot(t, 1, 1).engines[0], "admin"), []step{
+			{"create table t as select 1 as n", nil},
+			{"create temporary table t (n int)", nil},
+			{"create materialized view m as select * from t", []string{"!0A000"}},
+			{"drop table pg_temp.t", nil},
+			{"select n from t", []string{"1"}},
+		})
 	})
 }
 
 // Naming a sequence needs USAGE on its schema, also in a cached plan. A default, a view and an OID do not name it.
 func TestSequenceNeedsItsSchema(t *testing.T) {
-	e := boot(t, 1, 1).engines[0]
-	play(t, logIn(t, e, "admin"), []step{
-		{"create user app", nil}, {"create schema closed", nil}, {"create sequence closed.s cache 1", nil}, {"create sequence s", nil},
-		{"create table t (n int default nextval('closed.s'))", nil}, {"create view v as select nextval('closed.s')", nil},
-		{"grant all on closed.s, s, t, v to app", nil},
-	})
-	play(t, logIn(t, e, "app"), []step{
-		{"select nextval('public.s')", []string{"1"}},
-		{"select nextval('closed.s')", []string{"!42501"}},
-		{"select setval('closed.s'::regclass, 9)", []string{"!42501"}},
-		{"insert into t values (default), (default) returning n", []string{"1", "2"}},
-		{"select * from v", []string{"3"}},
-		{"select nextval(oid) from pg_class where relname = 's' and relnamespace <> 'public'::regnamespace", []string{"4"}},
-		{"select currval('closed.s')", []string{"!42501"}},
+	virtualtime.Test(t, func(t *testing.T) {
+		e := boot(t, 1, 1).engines[0]
+		play(t, logIn(t, e, "admin"), []step{
+			{"create user app", nil}, {"create schema closed", nil}, {"create sequence closed.s cache 1", nil}, {"create sequence s", nil},
+			{"create table t (n int default nextval('closed.s'))", nil}, {"create view v as select nextval('closed.s')", nil},
+			{"grant all on closed.s, s, t, v to app", nil},
+		})
+		play(t, logIn(t, e, "app"), []step{
+			{"select nextval('public.s')", []string{"1"}},
+			{"select nextval('closed.s')", []string{"!42501"}},
+			{"select setval('closed.s'::regclass, 9)", []string{"!42501"}},
+			{"insert into t values (default), (default) returning n", []string{"1", "2"}},
+			{"select * from v", []string{"3"}},
+			{"select nextval(oid) from pg_class where relname = 's' and relnamespace <> 'public'::regnamespace", []string{"4"}},
+			{"select currval('closed.s')", []string{"!42501"}},
+		})
 	})
 }

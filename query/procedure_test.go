@@ -7,110 +7,135 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
 // What functions cannot do is refused by name.
 func TestMissingFeaturesOfFunctionsAreRefused(t *testing.T) {
-	refused := []string{"!0A000"}
-	play(t, boot(t, 1, 1).engines[0].Session(), []step{
-		{"do $$ declare c cursor for select 1; n int; begin open c; fetch last from c into n; end $$", refused},
-		{"do $$ declare c cursor for select 1; begin perform c; end $$", refused},
-		{"do $$ begin commit; end $$", refused},
-		{"do $$ declare t text; begin get diagnostics t = pg_context; end $$", refused},
-		{"create function f(a anyelement = 1) returns int language sql as 'select 1'", refused},
-		{"create table t (a int)", nil},
-		{"create function rows_of_t() returns setof t language sql as 'table t'", nil},
-		{"select count(*) from pg_depend where objid = 'rows_of_t'::regproc and refobjid = 't'::regclass", []string{"1"}}, // pg_dump creates t first
-		{"select * from t, rows from (rows_of_t(), generate_series(1, t.a)) r", refused},
-		{"create view v as select * from rows_of_t() with ordinality as r(a, n)", nil},
-		{"alter table t add column b int", refused}, // n would be b
-		{"do $$ " + strings.Repeat("begin ", 600) + strings.Repeat("end; ", 600) + "$$", []string{"!54001"}},
+	virtualtime.Test(t, func(t *testing.T) {
+		refused := []string{"!0A000"}
+		play(t, boot(t, 1, 1).engines[0].Session(), []step{
+			{"do $$ declare c cursor for select 1; n int; begin open c; fetch last from c into n; end $$", refused},
+			{"do $$ declare c cursor for select 1; begin perform c; end $$", refused},
+			{"do $$ begin commit; end $$", refused},
+			{"do $$ declare t text; begin get diagnostics t = pg_context; end $$", refused},
+			{"create function f(a anyelement = 1) returns int language sql as 'select 1'", refused},
+			{"create table t (a int)", nil},
+			{"create function rows_of_t() returns setof t language sql as 'table t'", nil},
+			{"select count(*) from pg_depend where objid = 'rows_of_t'::regproc and refobjid = 't'::regclass", []string{"1"}}, // pg_dump creates t first
+			{"select * from t, rows from (rows_of_t(), generate_series(1, t.a)) r", refused},
+			{"create view v as select * from rows_of_t() with ordinality as r(a, n)", nil},
+			{"alter table t add column b int", refused}, // n would be b
+			{"do $$ " + strings.Repeat("begin ", 600) + strings.Repeat("end; ", 600) + "$$", []string{"!54001"}},
+		})
 	})
 }
 
 // The rows that a function returns count against the statement's memory, until those of the next call replace them.
 func TestRowsOfFunctionsAreWithinMemoryLimit(t *testing.T) {
-	w := boot(t, 1, 1)
-	e, err := query.New(w.Node(1), w.clients[0], query.Options{StatementBytes: 4 << 20})
-	require.NoError(t, err)
-	play(t, e.Session(), []step{
-		{"create function kilobytes(n int) returns setof text language sql as $$select repeat('x', 1000) from generate_series(1, n)$$", nil},
-		{"select count(*) from kilobytes(5000)", []string{"!53200"}},
-		{"select count(*) from generate_series(1, 5) i, kilobytes(1000 + i)", []string{"5015"}},
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 1, 1)
+		e, err := query.New(w.Node(1), w.clients[0], query.Options{StatementBytes: 4 << 20})
+		require.NoError(t, err)
+		play(t, e.Session(), []step{
+			{"create function kilobytes(n int) returns setof text language sql as $$select repeat('x', 1000) from generate_series(1, n)$$", nil},
+			{"select count(*) from kilobytes(5000)", []string{"!53200"}},
+			{"select count(*) from generate_series(1, 5) i, kilobytes(1000 + i)", []string{"5015"}},
+		})
 	})
 }
 
 // EXPLAIN shows a function by its name. Its key in the catalog has zero bytes, at which clients cut a text off.
 func TestExplainNamesUserFunction(t *testing.T) {
-	s := boot(t, 1, 1).engines[0].Session()
-	play(t, s, []step{{"create function f(int) returns setof int language sql as 'select 1'", nil}})
-	r, err := s.Run(t.Context(), "explain select * from f(2)")
-	require.NoError(t, err)
-	require.Contains(t, fmt.Sprint(r.Rows), "function public.f(2)")
+	virtualtime.Test(t, func(t *testing.T) {
+		s := boot(t, 1, 1).engines[0].Session()
+		play(t, s, []step{{"create function f(int) returns setof int language sql as 'select 1'", nil}})
+		r, err := s.Run(t.Context(), "explain select * from f(2)")
+		require.NoError(t, err)
+		require.Contains(t, fmt.Sprint(r.Rows), "function public.f(2)")
+	})
 }
 
 // Recursion without a call of a function's body fails too, instead of overflowing the stack of the node.
 func TestEndlessRecursionFails(t *testing.T) {
-	play(t, boot(t, 1, 1).engines[0].Session(), []step{
-		{"create function f(a int default 1) returns int language sql as 'select a'", nil},
-		{"create function g() returns int language sql immutable as 'select f()'", nil},
-		{"create or replace function f(a int default g()) returns int language sql as 'select a'", nil},
-		{"select f()", []string{"!54001"}},
-		{"create or replace function f(a int default f(2) + f(3)) returns int language sql as 'select a'", nil},
-		{"create or replace function f(a int default f()) returns int language sql as 'select a'", nil},
-		{"select f()", []string{"!54001"}},
-		{"create table code as select 'do $$ begin execute (table code); end $$' as text", nil},
-		{"do $$ begin execute (table code); end $$", []string{"!54001"}},
-		{"do $$ begin end $$", nil},
+	virtualtime.Test(t, func(t *testing.T) {
+		play(t, boot(t, 1, 1).engines[0].Session(), []step{
+			{"create function f(a int default 1) returns int language sql as 'select a'", nil},
+			{"create function g() returns int language sql immutable as 'select f()'", nil},
+			{"create or replace function f(a int default g()) returns int language sql as 'select a'", nil},
+			{"select f()", []string{"!54001"}},
+			{"create or replace function f(a int default f(2) + f(3)) returns int language sql as 'select a'", nil},
+			{"create or replace function f(a int default f()) returns int language sql as 'select a'", nil},
+			{"select f()", []string{"!54001"}},
+			{"create table code as select 'do $$ begin execute (table code); end $$' as text", nil},
+			{"do $$ begin execute (table code); end $$", []string{"!54001"}},
+			{"do $$ begin end $$", nil},
+		})
 	})
 }
 
 // A role needs USAGE on a schema to name its functions, but not for those that views, defaults and constraints call.
 func TestCallNeedsUsageOfSchema(t *testing.T) {
-	forbidden := []string{"!42501"}
-	play(t, boot(t, 1, 1).engines[0].Session(), []step{
-		{"create schema private", nil},
-		{"create function private.one() returns int language sql immutable as 'select 1'", nil},
-		{"create function private.ones() returns setof int language sql as 'select 1'", nil},
-		{"create procedure private.run() language sql as 'select 1'", nil},
-		{"create view v as select private.one()", nil},
-		{"create table t (a int default private.one() check (a = private.one()))", nil},
-		{"create role guest", nil},
-		{"grant all on v, t to guest", nil},
-		{"set role guest", nil},
-		{"select private.one()", forbidden},
-		{"select * from private.ones()", forbidden},
-		{"call private.run()", forbidden},
-		{"table v", []string{"1"}},
-		{"insert into t default values returning a", []string{"1"}},
-		{"reset role", nil},
-		{"grant usage on schema private to guest", nil},
-		{"set role guest", nil},
-		{"select private.one()", []string{"1"}},
+	virtualtime.Test(t, func(t *testing.T) {
+		forbidden := []string{"!42501"}
+		play(t, boot(t, 1, 1).engines[0].Session(), []step{
+			{"create schema private", nil},
+			{"create function private.one() returns int language sql immutable as 'select 1'", nil},
+			{"create function private.ones() returns setof int language sql as 'select 1'", nil},
+			{"create procedure private.run() language sql as 'select 1'", nil},
+			{"create view v as select private.one()", nil},
+			{"create table t (a int default private.one() check (a = private.one()))", nil},
+			{"create role guest", nil},
+			{"grant all on v, t to guest", nil},
+			{"set role guest", nil},
+			{"select private.one()", forbidden},
+			{"select * from private.ones()", forbidden},
+			{"call private.run()", forbidden},
+			{"table v", []string{"1"}},
+			{"insert into t default values returning a", []string{"1"}},
+			{"reset role", nil},
+			{"grant usage on schema private to guest", nil},
+			{"set role guest", nil},
+			{"select private.one()", []string{"1"}},
+		})
 	})
 }
 
 // pg_dump orders objects by pg_depend, and must create a function before the stored SQL that calls it.
 func TestStoredCallsAreInPgDepend(t *testing.T) {
-	const dependents = "select classid::regclass::text from pg_depend where refobjid = "
-	play(t, boot(t, 1, 1).engines[0].Session(), []step{
-		{"create function one() returns int language sql immutable as 'select 1'", nil},
-		{"create sequence s", nil},
-		{"create function f(a int default one()) returns int language sql as 'select a'", nil},
-		{"create table t (a int default one() check (a = one()), b int default nextval('s'))", nil},
-		{"create view v as select one()", nil},
-		{dependents + "'one'::regproc order by 1", []string{"pg_attrdef", "pg_constraint", "pg_proc", "pg_rewrite"}},
-		{dependents + "'s'::regclass", []string{"pg_attrdef"}},
+	virtualtime.Test(t, func(t *testing.T) {
+		const dependents = "select classid::regclass::text from pg_depend where refobjid = "
+		play(t, boot(t, 1, 1).engines[0].Session(), []step{
+			{"create function one() returns int language sql immutable as 'select 1'", nil},
+			{"create sequence s", nil},
+			{"create function f(a int default one()) returns int language sql as 'select a'", nil},
+			{"create table t (a int default one() check (a = one()), b int default nextval('s'))", nil},
+			{"create view v as select one()", nil},
+			{dependents + "'one'::regproc order by 1", []string{"pg_attrdef", "pg_constraint", "pg_proc", "pg_rewrite"}},
+			{dependents + "'s'::regclass", []string{"pg_attrdef"}},
+		})
+	})
+}
+
+// A call of a user-defined function with wrong arguments is not taken for a misspelled built-in one.
+func TestWrongArgumentsOfUserFunction(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		s := boot(t, 1, 1).sessions(t)[0]
+		run(t, s, "create function uper(int) returns int language sql as 'select 1'")
+		err := fails(t, func() error { _, err := s.Run(t.Context(), "select uper(true)"); return err })
+		require.Contains(t, err.Hint, "explicit type casts")
 	})
 }
 
 // The level of RAISE is the severity of its notice, whatever its code is.
 func TestRaiseKeepsLevelWithCode(t *testing.T) {
-	s := boot(t, 1, 1).engines[0].Session()
-	var got []string
-	s.Warn = func(n *sqlstate.Error) { got = append(got, n.Severity+" "+string(n.Code)) }
-	play(t, s, []step{{"do $$ begin raise notice unique_violation; raise info 'a'; end $$", nil}})
-	require.Equal(t, []string{"NOTICE 23505", "INFO 00000"}, got)
+	virtualtime.Test(t, func(t *testing.T) {
+		s := boot(t, 1, 1).engines[0].Session()
+		var got []string
+		s.Warn = func(n *sqlstate.Error) { got = append(got, n.Severity+" "+string(n.Code)) }
+		play(t, s, []step{{"do $$ begin raise notice unique_violation; raise info 'a'; end $$", nil}})
+		require.Equal(t, []string{"NOTICE 23505", "INFO 00000"}, got)
+	})
 }

@@ -22,6 +22,7 @@ import (
 // A cluster returns the same results as PostgreSQL for random statements, and the results are consistent with each other.
 // PHANTOM_MODE=standard runs more of them.
 func TestRandomStatements(t *testing.T) {
+	t.Parallel()
 	compared(t, 200, func(i, seed uint64, s *query.Session, ask random.Ask) random.Counts {
 		_, err := s.Run(t.Context(), "set join_strategy = "+[]string{"auto", "repartition", "broadcast", "repartition"}[i%4])
 		require.NoError(t, err)
@@ -107,6 +108,7 @@ func withArgs(text string) (string, []value.Value) {
 
 // Random sessions get the same results as on PostgreSQL, whatever they have changed before.
 func TestRandomSessions(t *testing.T) {
+	t.Parallel()
 	compared(t, 100, func(_, seed uint64, s *query.Session, ask random.Ask) random.Counts {
 		return random.Session(t, seed, 60, ask, func(sql string) ([][]value.Value, error) { return rowsOf(t, s, sql) })
 	})

@@ -9,87 +9,96 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
 // A cached plan that reads no table follows changes of the types that it names.
 func TestPlansFollowRowTypes(t *testing.T) {
-	s := boot(t, 1, 1).engines[0].Session()
-	defer s.Close(t.Context())
-	const ofTable, ofType = `select json_populate_record(null::t, '{"a": 1}')`, `select json_populate_record(null::c, '{"a": 1}')`
-	play(t, s, []step{
-		{"create table t (a int)", nil},
-		{ofTable, []string{"(1)"}},
-		{"alter table t add b int", nil},
-		{ofTable, []string{"(1,)"}},
-		{"create type c as (a int)", nil},
-		{ofType, []string{"(1)"}},
-		{"drop type c", nil},
-		{"create type c as (b int, a int)", nil},
-		{ofType, []string{"(,1)"}},
+	virtualtime.Test(t, func(t *testing.T) {
+		s := boot(t, 1, 1).engines[0].Session()
+		defer s.Close(t.Context())
+		const ofTable, ofType = `select json_populate_record(null::t, '{"a": 1}')`, `select json_populate_record(null::c, '{"a": 1}')`
+		play(t, s, []step{
+			{"create table t (a int)", nil},
+			{ofTable, []string{"(1)"}},
+			{"alter table t add b int", nil},
+			{ofTable, []string{"(1,)"}},
+			{"create type c as (a int)", nil},
+			{ofType, []string{"(1)"}},
+			{"drop type c", nil},
+			{"create type c as (b int, a int)", nil},
+			{ofType, []string{"(,1)"}},
+		})
 	})
 }
 
 // Records whose fields differ are refused where their bytes, or the type of just one of them, would give a wrong answer.
 func TestDissimilarRecords(t *testing.T) {
-	s := boot(t, 1, 1).engines[0].Session()
-	defer s.Close(t.Context())
-	for _, sql := range []string{
-		"select x = y from (select row('a'::char(3)) x, row('a'::char(5)) y) s",
-		"select row('a'::char(3)) union select row('a'::char(5))",
-		"select greatest(row(2), row(1::bigint))",
-		"select array_position(array[row(1)], row(1::bigint))",
-		"select to_json(lag(row(1), 1, row(2, 3)) over ())",
-		"select to_json(x) from (select row(1) x) a full join (select s x from (select 2 k) s) b using (x)",
-	} {
-		play(t, s, []step{{sql, []string{"!0A000"}}})
-	}
+	virtualtime.Test(t, func(t *testing.T) {
+		s := boot(t, 1, 1).engines[0].Session()
+		defer s.Close(t.Context())
+		for _, sql := range []string{
+			"select x = y from (select row('a'::char(3)) x, row('a'::char(5)) y) s",
+			"select row('a'::char(3)) union select row('a'::char(5))",
+			"select greatest(row(2), row(1::bigint))",
+			"select array_position(array[row(1)], row(1::bigint))",
+			"select to_json(lag(row(1), 1, row(2, 3)) over ())",
+			"select to_json(x) from (select row(1) x) a full join (select s x from (select 2 k) s) b using (x)",
+		} {
+			play(t, s, []step{{sql, []string{"!0A000"}}})
+		}
+	})
 }
 
 // The text of a nested record, and the definition of its type, can double with each level.
 func TestNestedRecordsAreLimited(t *testing.T) {
-	s := boot(t, 1, 1).engines[0].Session()
-	defer s.Close(t.Context())
-	nest := func(n int, before, inside, after string) string {
-		return strings.Repeat(before, n) + inside + strings.Repeat(after, n)
-	}
-	play(t, s, []step{
-		{"select length(" + nest(10, "row(", "1", ")") + "::text)", []string{"1043"}},
-		{"select num_nulls(" + nest(30, "row(", "1", ")") + ")", []string{"!54000"}},
-		{"select num_nulls(" + nest(10, "row(array[", `repeat('"', 100)`, "])") + ")", []string{"!54000"}},
-		{"select 1 from " + nest(18, "(select row(x, x) x from ", "(select 1 x) s", ") s") + " where false", []string{"!54000"}},
-		{"select 1 from " + nest(18, "(select s x, s y from ", "(select 1 x) s", ") s") + " where false", []string{"!54000"}},
-	})
-	play(t, s, []step{{"create type c0 as (a int)", nil}})
-	for i := range 30 {
-		play(t, s, []step{{fmt.Sprintf("create type c%d as (a c%d)", i+1, i), nil}})
-	}
-	play(t, s, []step{
-		{"select num_nulls(json_populate_record(null::c30, '" + nest(31, `{"a":`, "1", "}") + "'))", []string{"!54000"}},
-	})
-	wide := func(name, of string) string {
-		fields := make([]string, 100)
-		for i := range fields {
-			fields[i] = fmt.Sprintf("f%d %s", i, of)
+	virtualtime.Test(t, func(t *testing.T) {
+		s := boot(t, 1, 1).engines[0].Session()
+		defer s.Close(t.Context())
+		nest := func(n int, before, inside, after string) string {
+			return strings.Repeat(before, n) + inside + strings.Repeat(after, n)
 		}
-		return fmt.Sprintf("create type %s as (%s)", name, strings.Join(fields, ", "))
-	}
-	play(t, s, []step{{wide("w1", "c30"), nil}, {wide("w2", "w1"), []string{"!54000"}}})
+		play(t, s, []step{
+			{"select length(" + nest(10, "row(", "1", ")") + "::text)", []string{"1043"}},
+			{"select num_nulls(" + nest(30, "row(", "1", ")") + ")", []string{"!54000"}},
+			{"select num_nulls(" + nest(10, "row(array[", `repeat('"', 100)`, "])") + ")", []string{"!54000"}},
+			{"select 1 from " + nest(18, "(select row(x, x) x from ", "(select 1 x) s", ") s") + " where false", []string{"!54000"}},
+			{"select 1 from " + nest(18, "(select s x, s y from ", "(select 1 x) s", ") s") + " where false", []string{"!54000"}},
+		})
+		play(t, s, []step{{"create type c0 as (a int)", nil}})
+		for i := range 30 {
+			play(t, s, []step{{fmt.Sprintf("create type c%d as (a c%d)", i+1, i), nil}})
+		}
+		play(t, s, []step{
+			{"select num_nulls(json_populate_record(null::c30, '" + nest(31, `{"a":`, "1", "}") + "'))", []string{"!54000"}},
+		})
+		wide := func(name, of string) string {
+			fields := make([]string, 100)
+			for i := range fields {
+				fields[i] = fmt.Sprintf("f%d %s", i, of)
+			}
+			return fmt.Sprintf("create type %s as (%s)", name, strings.Join(fields, ", "))
+		}
+		play(t, s, []step{{wide("w1", "c30"), nil}, {wide("w2", "w1"), []string{"!54000"}}})
+	})
 }
 
 // Until the upgrade is finished no composite type is stored. Queries can use rows, as those parts of a plan stay on the client's node.
 func TestRecordsBeforeUpgrade(t *testing.T) {
-	w := bootWith(t, 2, 4, func(o *cluster.Options) { o.Format = meta.FirstFormat })
-	s := w.engines[0].Session()
-	defer s.Close(t.Context())
-	play(t, s, []step{
-		{"create type c as (a int)", []string{"!0A000"}},
-		{"create table t (i int primary key, n numeric)", nil},
-		{"insert into t values (1, 1.0), (2, 1.00), (3, null), (4, 2)", nil},
-		{"select count(distinct row(n)) from t", []string{"3"}},
-		{"select a from t a join t b on a = b where a.i = 4", []string{"(4,2)"}},
+	virtualtime.Test(t, func(t *testing.T) {
+		w := bootWith(t, 2, 4, func(o *cluster.Options) { o.Format = meta.FirstFormat })
+		s := w.engines[0].Session()
+		defer s.Close(t.Context())
+		play(t, s, []step{
+			{"create type c as (a int)", []string{"!0A000"}},
+			{"create table t (i int primary key, n numeric)", nil},
+			{"insert into t values (1, 1.0), (2, 1.00), (3, null), (4, 2)", nil},
+			{"select count(distinct row(n)) from t", []string{"3"}},
+			{"select a from t a join t b on a = b where a.i = 4", []string{"(4,2)"}},
+		})
+		require.NoError(t, w.Node(1).Raise(t.Context(), 2))
+		_, err := w.Node(1).Await(t.Context(), func(s *meta.State) bool { return s.Format == 2 })
+		require.NoError(t, err)
+		play(t, s, []step{{"create type c as (a int)", nil}, {"select count(distinct row(n)) from t", []string{"3"}}})
 	})
-	require.NoError(t, w.Node(1).Raise(t.Context(), 2))
-	_, err := w.Node(1).Await(t.Context(), func(s *meta.State) bool { return s.Format == 2 })
-	require.NoError(t, err)
-	play(t, s, []step{{"create type c as (a int)", nil}, {"select count(distinct row(n)) from t", []string{"3"}}})
 }

@@ -7,44 +7,47 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
 // REINDEX computes the entries of an index again after the rules of its time zone have changed.
 func TestReindexAppliesZoneRules(t *testing.T) {
-	w := boot(t, 1, 1)
-	s, ctx := w.engines[0].Session(), t.Context()
-	defer s.Close(ctx)
-	// Another zone in the definition stands for other rules of the same one.
-	changeRules := func(from, to string) {
-		require.NoError(t, w.clients[0].Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
-			schema, err := catalog.Load(ctx, tx, nil)
-			if err != nil {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 1, 1)
+		s, ctx := w.engines[0].Session(), t.Context()
+		defer s.Close(ctx)
+		// Another zone in the definition stands for other rules of the same one.
+		changeRules := func(from, to string) {
+			require.NoError(t, w.clients[0].Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
+				schema, err := catalog.Load(ctx, tx, nil)
+				if err != nil {
+					return err
+				}
+				c := schema.Tables["t"].Copy()
+				x := &c.Indexes[0]
+				x.Expressions = slices.Clone(x.Expressions)
+				x.Expressions[0].Text = strings.Replace(x.Expressions[0].Text, from, to, 1)
+				_, err = schema.Alter(tx, schema.Tables["t"], c)
 				return err
-			}
-			c := schema.Tables["t"].Copy()
-			x := &c.Indexes[0]
-			x.Expressions = slices.Clone(x.Expressions)
-			x.Expressions[0].Text = strings.Replace(x.Expressions[0].Text, from, to, 1)
-			_, err = schema.Alter(tx, schema.Tables["t"], c)
-			return err
-		}))
-	}
-	for _, object := range []string{"index x", "table t", "schema public", "database"} {
-		play(t, s, []step{
-			{"create table t (id int primary key, at timestamptz)", nil},
-			{"create unique index x on t ((at at time zone 'Asia/Tokyo'))", nil},
-			{"comment on index x is 'local'", nil},
-			{"insert into t values (1, '2024-01-01 00:00+00')", nil},
-		})
-		changeRules("Asia/Tokyo", "Asia/Manila")
-		play(t, s, []step{
-			{"reindex " + object, nil},
-			{"insert into t values (2, '2024-01-01 00:00+00')", []string{"!23505"}},
-			{"insert into t values (3, '2024-01-01 01:00+00')", nil}, // which has the key of the old entry
-			{"select obj_description('x'::regclass, 'pg_class')", []string{"local"}},
-			{"drop table t", nil},
-		})
-	}
+			}))
+		}
+		for _, object := range []string{"index x", "table t", "schema public", "database"} {
+			play(t, s, []step{
+				{"create table t (id int primary key, at timestamptz)", nil},
+				{"create unique index x on t ((at at time zone 'Asia/Tokyo'))", nil},
+				{"comment on index x is 'local'", nil},
+				{"insert into t values (1, '2024-01-01 00:00+00')", nil},
+			})
+			changeRules("Asia/Tokyo", "Asia/Manila")
+			play(t, s, []step{
+				{"reindex " + object, nil},
+				{"insert into t values (2, '2024-01-01 00:00+00')", []string{"!23505"}},
+				{"insert into t values (3, '2024-01-01 01:00+00')", nil}, // which has the key of the old entry
+				{"select obj_description('x'::regclass, 'pg_class')", []string{"local"}},
+				{"drop table t", nil},
+			})
+		}
+	})
 }

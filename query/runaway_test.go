@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/internal/interrupt"
@@ -28,6 +29,7 @@ func enumerate(text string, n int, separator string) string {
 
 // Each statement would take hours, so the test only ends if it stops. It must stop on the other nodes too.
 func TestTimeoutStopsTheWork(t *testing.T) {
+	t.Parallel()
 	const endless = "crypt(b, '$2a$31$' || repeat('a', 22))"
 	s := boot(t, 3, 4).engines[0].Session()
 	play(t, s, []step{
@@ -78,32 +80,34 @@ func TestPlanningIsCanceled(t *testing.T) {
 
 // Statements that are long rather than nested, and values that deepen at run time, end with an error or a result.
 func TestLongStatements(t *testing.T) {
-	many, tooDeep, tooLarge := strings.Repeat, []string{"!54001"}, []string{"!54000"}
-	play(t, boot(t, 1, 1).engines[0].Session(), []step{
-		{"create table t (a int primary key)", nil},
-		{"insert into t values (1), (2)", nil},
-		{"select from " + enumerate("t t#", 1001, ", "), tooDeep},
-		{"select from t " + enumerate("cross join t t#", 1001, " "), tooDeep},
-		{"select (" + enumerate("#", 600, ", ") + ") < (" + enumerate("#", 600, ", ") + ")", tooDeep},
-		{"select from t group by rollup (" + enumerate("a + #", 5000, ", ") + ")", tooLarge},
-		{"select ('$' || repeat('*2', 50000))::jsonpath", tooDeep},
-		{"select (repeat('!(', 50000) || 'a' || repeat(')', 50000))::tsquery", tooDeep},
-		{"select websearch_to_tsquery(repeat('-', 50000) || 'a')", tooDeep},
-		{"with recursive r (q) as (select 'a'::tsquery union all select q && q from r) select count(*) from r", tooDeep},
-		{"with recursive r (j) as (select '" + many("[", 4990) + many("]", 4990) + "'::jsonb union all select jsonb_build_object('k', j) from r) select count(*) from r", tooDeep},
-		{"select jsonb_pretty((repeat('[', 4900) || repeat(']', 4900))::jsonb)", tooLarge},
-		{"select to_char(now(), repeat('HH', 200000))", tooLarge},
-		{"create function f0(a int = 0) returns int language sql immutable as 'select a + 1'", nil},
-		{"set check_function_bodies = off", nil},
-		{`do $$ begin for i in 1..7 loop
+	virtualtime.Test(t, func(t *testing.T) {
+		many, tooDeep, tooLarge := strings.Repeat, []string{"!54001"}, []string{"!54000"}
+		play(t, boot(t, 1, 1).engines[0].Session(), []step{
+			{"create table t (a int primary key)", nil},
+			{"insert into t values (1), (2)", nil},
+			{"select from " + enumerate("t t#", 1001, ", "), tooDeep},
+			{"select from t " + enumerate("cross join t t#", 1001, " "), tooDeep},
+			{"select (" + enumerate("#", 600, ", ") + ") < (" + enumerate("#", 600, ", ") + ")", tooDeep},
+			{"select from t group by rollup (" + enumerate("a + #", 5000, ", ") + ")", tooLarge},
+			{"select ('$' || repeat('*2', 50000))::jsonpath", tooDeep},
+			{"select (repeat('!(', 50000) || 'a' || repeat(')', 50000))::tsquery", tooDeep},
+			{"select websearch_to_tsquery(repeat('-', 50000) || 'a')", tooDeep},
+			{"with recursive r (q) as (select 'a'::tsquery union all select q && q from r) select count(*) from r", tooDeep},
+			{"with recursive r (j) as (select '" + many("[", 4990) + many("]", 4990) + "'::jsonb union all select jsonb_build_object('k', j) from r) select count(*) from r", tooDeep},
+			{"select jsonb_pretty((repeat('[', 4900) || repeat(']', 4900))::jsonb)", tooLarge},
+			{"select to_char(now(), repeat('HH', 200000))", tooLarge},
+			{"create function f0(a int = 0) returns int language sql immutable as 'select a + 1'", nil},
+			{"set check_function_bodies = off", nil},
+			{`do $$ begin for i in 1..7 loop
 			execute format('create function f%s(a int) returns int language sql immutable as %L', i, 'select 0' || repeat(format(' + f%s(a)', i - 1), 40));
 		end loop; end $$`, nil},
-		{"select f7(a), a from t", tooDeep},
+			{"select f7(a), a from t", tooDeep},
 
-		{"select count(*) from t where a in (" + enumerate("#", 5000, ", ") + ")", []string{"2"}},
-		{"select count(*) from t where " + enumerate("a = #", 3000, " or "), []string{"2"}},
-		{"select '7'::jsonb @? '$ ? (" + enumerate("@ == #", 2000, " || ") + ")'", []string{"t"}},
-		{"select jsonb_typeof(jsonb_path_query((repeat('[', 5000) || repeat(']', 5000))::jsonb, 'strict $'))", []string{"array"}},
-		{"select btrim('abécé', repeat('é', 200) || 'a')", []string{"béc"}},
+			{"select count(*) from t where a in (" + enumerate("#", 5000, ", ") + ")", []string{"2"}},
+			{"select count(*) from t where " + enumerate("a = #", 3000, " or "), []string{"2"}},
+			{"select '7'::jsonb @? '$ ? (" + enumerate("@ == #", 2000, " || ") + ")'", []string{"t"}},
+			{"select jsonb_typeof(jsonb_path_query((repeat('[', 5000) || repeat(']', 5000))::jsonb, 'strict $'))", []string{"array"}},
+			{"select btrim('abécé', repeat('é', 200) || 'a')", []string{"béc"}},
+		})
 	})
 }

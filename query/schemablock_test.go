@@ -1,12 +1,12 @@
 package query_test
 
 import (
-	"context"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -16,97 +16,88 @@ import (
 // Other sessions see the schema changes of a block from its COMMIT on, on every node, and writers that
 // began before cannot write rows in the old form.
 func TestSchemaChangesInBlock(t *testing.T) {
-	w := boot(t, 3, 2)
-	ctx := t.Context()
-	s, other, third := w.engines[0].Session(), w.engines[1].Session(), w.engines[2].Session()
-	play(t, s, []step{{"create table t (id int primary key, v int)", nil}, {"insert into t values (1, 2)", nil}})
-	for range 10 { // with a lease of the schema
-		play(t, other, []step{{"select * from t", []string{"1|2"}}})
-	}
-	play(t, s, []step{
-		{"begin", nil}, {"create table u (id int primary key)", nil}, {"insert into u values (7)", nil},
-		{"alter table t add column w int default 3", nil}, {"create index t_v on t (v)", nil}, {"update t set v = 4", nil},
-		{"select * from t", []string{"1|4|3"}},
-	})
-	play(t, other, []step{{"select * from t", []string{"1|2"}}, {"select * from u", []string{"!42P01"}}})
-	play(t, third, []step{{"begin", nil}, {"insert into t values (2, 5)", nil}})
-	play(t, s, []step{{"commit", nil}})
-	for _, e := range w.engines {
-		play(t, e.Session(), []step{
-			{"select * from t", []string{"1|4|3"}}, {"select id from t where v = 4", []string{"1"}}, {"select * from u", []string{"7"}},
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 3, 2)
+		s, other, third := w.engines[0].Session(), w.engines[1].Session(), w.engines[2].Session()
+		play(t, s, []step{{"create table t (id int primary key, v int)", nil}, {"insert into t values (1, 2)", nil}})
+		for range 10 { // with a lease of the schema
+			play(t, other, []step{{"select * from t", []string{"1|2"}}})
+		}
+		play(t, s, []step{
+			{"begin", nil}, {"create table u (id int primary key)", nil}, {"insert into u values (7)", nil},
+			{"alter table t add column w int default 3", nil}, {"create index t_v on t (v)", nil}, {"update t set v = 4", nil},
+			{"select * from t", []string{"1|4|3"}},
 		})
-	}
-	play(t, third, []step{{"commit", []string{"!40001"}}, {"insert into t values (2, 5)", nil}, {"select id from t where v = 5", []string{"2"}}})
+		play(t, other, []step{{"select * from t", []string{"1|2"}}, {"select * from u", []string{"!42P01"}}})
+		play(t, third, []step{{"begin", nil}, {"insert into t values (2, 5)", nil}})
+		play(t, s, []step{{"commit", nil}})
+		for _, e := range w.engines {
+			play(t, e.Session(), []step{
+				{"select * from t", []string{"1|4|3"}}, {"select id from t where v = 4", []string{"1"}}, {"select * from u", []string{"7"}},
+			})
+		}
+		play(t, third, []step{{"commit", []string{"!40001"}}, {"insert into t values (2, 5)", nil}, {"select id from t where v = 5", []string{"2"}}})
 
-	// Another schema change waits for the block, and finds what it has left.
-	play(t, s, []step{{"begin", nil}, {"alter table t drop column w", nil}})
-	done := make(chan error, 1)
-	go func() {
-		_, err := other.Run(ctx, "alter table t add column w text default 'new'")
-		done <- err
-	}()
-	select {
-	case err := <-done:
-		require.Fail(t, "not waited", "%v", err)
-	case <-time.After(50 * time.Millisecond):
-	}
-	play(t, s, []step{{"commit", nil}})
-	require.NoError(t, <-done)
-	play(t, third, []step{{"select * from t order by id", []string{"1|4|new", "2|5|new"}}})
+		// Another schema change waits for the block, and finds what it has left.
+		play(t, s, []step{{"begin", nil}, {"alter table t drop column w", nil}})
+		done := later(t, other, "alter table t add column w text default 'new'")
+		requireWaits(t, done)
+		play(t, s, []step{{"commit", nil}})
+		require.Empty(t, <-done)
+		play(t, third, []step{{"select * from t order by id", []string{"1|4|new", "2|5|new"}}})
+	})
 }
 
 // The statements of one text are one transaction, also if they change the schema.
 func TestScriptsWithSchemaChanges(t *testing.T) {
-	s := boot(t, 1, 1).engines[0].Session()
-	run := func(sql string) error { return s.RunAll(t.Context(), sql, func(*query.Result) error { return nil }) }
-	require.Error(t, run("create table t (id int primary key); insert into t values (1); create table t (a int)"))
-	play(t, s, []step{{"select * from t", []string{"!42P01"}}})
-	require.NoError(t, run("create table t (id int primary key); insert into t values (1); create index on t (id)"))
-	play(t, s, []step{{"select * from t", []string{"1"}}})
-	require.Error(t, run("drop table t; select nothing"))
-	play(t, s, []step{{"select * from t", []string{"1"}}})
-	require.NoError(t, run("begin; alter table t add column b int; commit; insert into t values (2, 3)"))
-	play(t, s, []step{{"select * from t order by id", []string{"1|NULL", "2|3"}}})
+	virtualtime.Test(t, func(t *testing.T) {
+		s := boot(t, 1, 1).engines[0].Session()
+		run := func(sql string) error { return s.RunAll(t.Context(), sql, func(*query.Result) error { return nil }) }
+		require.Error(t, run("create table t (id int primary key); insert into t values (1); create table t (a int)"))
+		play(t, s, []step{{"select * from t", []string{"!42P01"}}})
+		require.NoError(t, run("create table t (id int primary key); insert into t values (1); create index on t (id)"))
+		play(t, s, []step{{"select * from t", []string{"1"}}})
+		require.Error(t, run("drop table t; select nothing"))
+		play(t, s, []step{{"select * from t", []string{"1"}}})
+		require.NoError(t, run("begin; alter table t add column b int; commit; insert into t values (2, 3)"))
+		play(t, s, []step{{"select * from t order by id", []string{"1|NULL", "2|3"}}})
+	})
 }
 
 // SELECT INTO makes a table, by each protocol.
 func TestSelectInto(t *testing.T) {
-	s := boot(t, 1, 1).engines[0].Session()
-	play(t, s, []step{{"create table t (a int)", nil}, {"insert into t values (1), (2)", nil}, {"select a * 2 as b into u from t", nil}, {"select sum(b) from u", []string{"6"}}})
-	p, err := s.Prepare(t.Context(), "select a into v from t", nil)
-	require.NoError(t, err)
-	r, err := s.RunPrepared(t.Context(), p, nil)
-	require.NoError(t, err)
-	require.Equal(t, "SELECT 2", r.Command)
-	play(t, s, []step{{"select count(*) from v", []string{"2"}}})
+	virtualtime.Test(t, func(t *testing.T) {
+		s := boot(t, 1, 1).engines[0].Session()
+		play(t, s, []step{{"create table t (a int)", nil}, {"insert into t values (1), (2)", nil}, {"select a * 2 as b into u from t", nil}, {"select sum(b) from u", []string{"6"}}})
+		p, err := s.Prepare(t.Context(), "select a into v from t", nil)
+		require.NoError(t, err)
+		r, err := s.RunPrepared(t.Context(), p, nil)
+		require.NoError(t, err)
+		require.Equal(t, "SELECT 2", r.Command)
+		play(t, s, []step{{"select count(*) from v", []string{"2"}}})
+	})
 }
 
 // If another session considers the COMMIT of a schema change abandoned, the block is rolled back, and the schema can be
 // changed again.
 func TestAbandonedCommitOfSchemaChange(t *testing.T) {
-	w := boot(t, 1, 1)
-	s := w.engines[0].Session()
-	play(t, s, []step{{"create table t (id int primary key)", nil}, {"begin", nil}, {"alter table t add column a int", nil}})
-	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		for ctx.Err() == nil {
-			_ = w.clients[0].Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
-				list, err := catalog.LeaseBarriers(ctx, tx)
-				for i := 0; err == nil && i < len(list); i++ {
-					_, err = list[i].Remove(ctx, tx)
-				}
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 1, 1)
+		s := w.engines[0].Session()
+		play(t, s, []step{{"create table t (id int primary key)", nil}, {"begin", nil}, {"alter table t add column a int", nil}})
+		w.engines[0].ReadUnderLease(time.Second) // the commit waits for it, with the catalog closed
+		committed := later(t, s, "commit")
+		requireWaits(t, committed)
+		require.NoError(t, w.clients[0].Run(t.Context(), txn.TxOptions{}, func(tx *txn.Tx) error {
+			list, err := catalog.LeaseBarriers(t.Context(), tx)
+			if err != nil {
 				return err
-			})
-		}
-	}()
-	_, err := s.Run(t.Context(), "commit")
-	cancel()
-	<-done
-	if err == nil {
-		t.Skip("the commit was faster")
-	}
-	require.Equal(t, sqlstate.ObjectInUse, sqlstate.Of(err))
-	play(t, s, []step{{"select a from t", []string{"!42703"}}, {"alter table t add column a int", nil}, {"select a from t", nil}})
+			}
+			require.Len(t, list, 1)
+			_, err = list[0].Remove(t.Context(), tx)
+			return err
+		}))
+		require.Equal(t, []string{"!" + string(sqlstate.ObjectInUse)}, <-committed)
+		play(t, s, []step{{"select a from t", []string{"!42703"}}, {"alter table t add column a int", nil}, {"select a from t", nil}})
+	})
 }

@@ -3,66 +3,73 @@ package query_test
 import (
 	"testing"
 
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 )
 
 // Sessions share plans, and each sees its own session information.
 func TestSessionInformation(t *testing.T) {
-	w := boot(t, 1, 2)
-	ask := "select current_user, session_user, current_database(), pg_backend_pid(), inet_server_port(), current_schema, current_schemas(true)"
-	s, other := w.engines[0].Session(), w.engines[0].Session()
-	other.Client = query.Client{User: "ann", Database: "shop", Backend: 7, ServerPort: 5432}
-	play(t, s, []step{{"create table who (id int primary key, by text default current_user)", nil}, {ask, []string{"phantom|phantom|phantom|0|NULL|public|{pg_catalog,public}"}}})
-	put, all := "insert into who (id) values ((select count(*) from who)) returning by", "select id from who where by = user"
-	play(t, s, []step{{put, []string{"phantom"}}, {all, []string{"0"}}})
-	play(t, other, []step{
-		{ask, []string{"ann|ann|shop|7|5432|public|{pg_catalog,public}"}}, {put, []string{"ann"}}, {all, []string{"1"}},
-		{"set verify = on", nil}, {all, []string{"1"}}, {"explain (verify) " + all, nil},
-		{"select datname from pg_database where datname = current_catalog", []string{"shop"}},
-		{"select table_name from information_schema.tables where table_catalog = current_database() and table_schema = 'public'", []string{"who"}},
-		{"select rolname, oid::regrole, pg_get_userbyid(oid), 'ann'::regrole from pg_roles where oid = 10", []string{"ann|ann|ann|ann"}},
-		{"insert into who values (1, '') on conflict (id) do update set by = current_user || who.by || excluded.by returning by", []string{"annann"}},
-		{"alter table who add seen text default current_user", nil}, {"select distinct seen from who", []string{"ann"}},
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 1, 2)
+		ask := "select current_user, session_user, current_database(), pg_backend_pid(), inet_server_port(), current_schema, current_schemas(true)"
+		s, other := w.engines[0].Session(), w.engines[0].Session()
+		other.Client = query.Client{User: "ann", Database: "shop", Backend: 7, ServerPort: 5432}
+		play(t, s, []step{{"create table who (id int primary key, by text default current_user)", nil}, {ask, []string{"phantom|phantom|phantom|0|NULL|public|{pg_catalog,public}"}}})
+		put, all := "insert into who (id) values ((select count(*) from who)) returning by", "select id from who where by = user"
+		play(t, s, []step{{put, []string{"phantom"}}, {all, []string{"0"}}})
+		play(t, other, []step{
+			{ask, []string{"ann|ann|shop|7|5432|public|{pg_catalog,public}"}}, {put, []string{"ann"}}, {all, []string{"1"}},
+			{"set verify = on", nil}, {all, []string{"1"}}, {"explain (verify) " + all, nil},
+			{"select datname from pg_database where datname = current_catalog", []string{"shop"}},
+			{"select table_name from information_schema.tables where table_catalog = current_database() and table_schema = 'public'", []string{"who"}},
+			{"select rolname, oid::regrole, pg_get_userbyid(oid), 'ann'::regrole from pg_roles where oid = 10", []string{"ann|ann|ann|ann"}},
+			{"insert into who values (1, '') on conflict (id) do update set by = current_user || who.by || excluded.by returning by", []string{"annann"}},
+			{"alter table who add seen text default current_user", nil}, {"select distinct seen from who", []string{"ann"}},
+		})
+		play(t, s, []step{{ask, []string{"phantom|phantom|phantom|0|NULL|public|{pg_catalog,public}"}}})
 	})
-	play(t, s, []step{{ask, []string{"phantom|phantom|phantom|0|NULL|public|{pg_catalog,public}"}}})
 }
 
 // SET, set_config, SHOW, current_setting and pg_settings agree.
 func TestSettingsAgree(t *testing.T) {
-	w := boot(t, 1, 2)
-	s, other := w.engines[0].Session(), w.engines[0].Session()
-	if err := s.SetInitial("application_name", "tests"); err != nil {
-		t.Fatal(err)
-	}
-	row := "select setting, unit, source, boot_val, reset_val, vartype, min_val from pg_settings where name = 'statement_timeout'"
-	now := "select current_setting('statement_timeout')"
-	play(t, s, []step{
-		{row, []string{"0|ms|default|0|0|integer|0"}}, {"set statement_timeout = '5s'", nil}, {row, []string{"5000|ms|session|0|0|integer|0"}}, {now, []string{"5s"}},
-		{"begin", nil}, {"select set_config('statement_timeout', '60000', true)", []string{"1min"}}, {now, []string{"1min"}}, {"commit", nil}, {now, []string{"5s"}},
-		{"select set_config('statement_timeout', null, false), set_config('my.own', 'x' || 1, false)", []string{"0|x1"}}, {"show statement_timeout", []string{"0"}},
-		{"select current_setting('my.own'), current_setting('no.such', true)", []string{"x1|NULL"}}, {"select current_setting('nothing')", []string{"!42704"}},
-		{"select set_config('nothing', 'x', false)", []string{"!42704"}}, {"select set_config(null, 'x', false)", []string{"!22004"}}, {"select set_config('join_filter', 'maybe', false)", []string{"!22023"}},
-		{"with s as (select upper(set_config('my.own', 'x1', false)) as own) select own from s", []string{"X1"}}, {"select set_config('my.own', 'y', false) where false", []string{}}, {"show my.own", []string{"x1"}},
-		{"select name from pg_settings where setting is distinct from current_setting(name) and unit is null", []string{}},
-		{"select source, reset_val from pg_settings where name = 'application_name'", []string{"client|tests"}},
-		{"set application_name = 'other'", nil}, {"show application_name", []string{"other"}}, {"reset application_name", nil}, {"show application_name", []string{"tests"}},
-		{"set application_name = 'other'", nil}, {"reset all", nil}, {"show application_name", []string{"tests"}}, {"show my.own", []string{"!42704"}},
-		{"show transaction_read_only", []string{"off"}}, {"begin read only", nil}, {"show transaction_read_only", []string{"on"}}, {"rollback", nil},
-		{"set transaction_read_only = on", []string{"!55P02"}},
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 1, 2)
+		s, other := w.engines[0].Session(), w.engines[0].Session()
+		if err := s.SetInitial("application_name", "tests"); err != nil {
+			t.Fatal(err)
+		}
+		row := "select setting, unit, source, boot_val, reset_val, vartype, min_val from pg_settings where name = 'statement_timeout'"
+		now := "select current_setting('statement_timeout')"
+		play(t, s, []step{
+			{row, []string{"0|ms|default|0|0|integer|0"}}, {"set statement_timeout = '5s'", nil}, {row, []string{"5000|ms|session|0|0|integer|0"}}, {now, []string{"5s"}},
+			{"begin", nil}, {"select set_config('statement_timeout', '60000', true)", []string{"1min"}}, {now, []string{"1min"}}, {"commit", nil}, {now, []string{"5s"}},
+			{"select set_config('statement_timeout', null, false), set_config('my.own', 'x' || 1, false)", []string{"0|x1"}}, {"show statement_timeout", []string{"0"}},
+			{"select current_setting('my.own'), current_setting('no.such', true)", []string{"x1|NULL"}}, {"select current_setting('nothing')", []string{"!42704"}},
+			{"select set_config('nothing', 'x', false)", []string{"!42704"}}, {"select set_config(null, 'x', false)", []string{"!22004"}}, {"select set_config('join_filter', 'maybe', false)", []string{"!22023"}},
+			{"with s as (select upper(set_config('my.own', 'x1', false)) as own) select own from s", []string{"X1"}}, {"select set_config('my.own', 'y', false) where false", []string{}}, {"show my.own", []string{"x1"}},
+			{"select name from pg_settings where setting is distinct from current_setting(name) and unit is null", []string{}},
+			{"select source, reset_val from pg_settings where name = 'application_name'", []string{"client|tests"}},
+			{"set application_name = 'other'", nil}, {"show application_name", []string{"other"}}, {"reset application_name", nil}, {"show application_name", []string{"tests"}},
+			{"set application_name = 'other'", nil}, {"reset all", nil}, {"show application_name", []string{"tests"}}, {"show my.own", []string{"!42704"}},
+			{"show transaction_read_only", []string{"off"}}, {"begin read only", nil}, {"show transaction_read_only", []string{"on"}}, {"rollback", nil},
+			{"set transaction_read_only = on", []string{"!55P02"}},
+		})
+		play(t, other, []step{{now, []string{"0"}}, {"select current_setting('application_name')", []string{""}}})
+		if r := run(t, s, "show all"); len(r.Rows) != len(run(t, s, "select 1 from pg_settings").Rows) || len(r.Columns) != 3 {
+			t.Fatalf("SHOW ALL shows %d settings", len(r.Rows))
+		}
 	})
-	play(t, other, []step{{now, []string{"0"}}, {"select current_setting('application_name')", []string{""}}})
-	if r := run(t, s, "show all"); len(r.Rows) != len(run(t, s, "select 1 from pg_settings").Rows) || len(r.Columns) != 3 {
-		t.Fatalf("SHOW ALL shows %d settings", len(r.Rows))
-	}
 }
 
 // The settings at the head of each pg_dump file have PostgreSQL's values, and refuse others.
 func TestSettingsOfDumps(t *testing.T) {
-	w := boot(t, 1, 2)
-	play(t, w.engines[0].Session(), []step{
-		{"set lock_timeout = 0", nil}, {"set check_function_bodies = false", nil}, {"set xmloption = content", nil}, {"set row_security = off", nil},
-		{"set default_tablespace = ''", nil}, {"set default_table_access_method = heap", nil}, {"set synchronous_commit = off", nil},
-		{"show check_function_bodies", []string{"off"}}, {"show synchronous_commit", []string{"off"}}, {"show default_tablespace", []string{""}},
-		{"set xmloption = maybe", []string{"!22023"}}, {"set default_tablespace = fast", []string{"!22023"}},
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 1, 2)
+		play(t, w.engines[0].Session(), []step{
+			{"set lock_timeout = 0", nil}, {"set check_function_bodies = false", nil}, {"set xmloption = content", nil}, {"set row_security = off", nil},
+			{"set default_tablespace = ''", nil}, {"set default_table_access_method = heap", nil}, {"set synchronous_commit = off", nil},
+			{"show check_function_bodies", []string{"off"}}, {"show synchronous_commit", []string{"off"}}, {"show default_tablespace", []string{""}},
+			{"set xmloption = maybe", []string{"!22023"}}, {"set default_tablespace = fast", []string{"!22023"}},
+		})
 	})
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/query/corpus"
 	"github.com/phantomdb/phantomdb/query/slt"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -13,24 +14,26 @@ import (
 
 // The files of package slt pass on a cluster, including the counts of changed rows.
 func TestRecords(t *testing.T) {
-	paths, err := filepath.Glob("testdata/*.slt")
-	require.NoError(t, err)
-	require.NotEmpty(t, paths)
-	w := boot(t, 3, 2)
-	for i, path := range paths {
-		s := w.engines[i%len(w.engines)].Session()
-		run := func(sql string) slt.Answer {
-			r, err := s.Run(t.Context(), sql)
-			if err != nil {
-				return slt.Answer{Error: string(sqlstate.Of(err))}
+	virtualtime.Test(t, func(t *testing.T) {
+		paths, err := filepath.Glob("testdata/*.slt")
+		require.NoError(t, err)
+		require.NotEmpty(t, paths)
+		w := boot(t, 3, 2)
+		for i, path := range paths {
+			s := w.engines[i%len(w.engines)].Session()
+			run := func(sql string) slt.Answer {
+				r, err := s.Run(t.Context(), sql)
+				if err != nil {
+					return slt.Answer{Error: string(sqlstate.Of(err))}
+				}
+				return slt.Answer{Rows: corpus.FormatCopy(r.Rows), Changed: r.Changed}
 			}
-			return slt.Answer{Rows: corpus.FormatCopy(r.Rows), Changed: r.Changed}
+			for _, table := range []string{"shops", "staff", "sales", "empty", "v"} {
+				require.Empty(t, run("drop table if exists "+table).Error)
+			}
+			r := slt.Runner{Engine: "phantomdb", Run: run}
+			r.File(t, path, false)
+			s.Close(t.Context())
 		}
-		for _, table := range []string{"shops", "staff", "sales", "empty", "v"} {
-			require.Empty(t, run("drop table if exists "+table).Error)
-		}
-		r := slt.Runner{Engine: "phantomdb", Run: run}
-		r.File(t, path, false)
-		s.Close(t.Context())
-	}
+	})
 }

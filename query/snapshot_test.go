@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
@@ -20,33 +21,35 @@ import (
 // Every query reads a consistent snapshot of all shards: the sum of all accounts never changes during
 // transfers.
 func TestSumIsConstantDuringTransfers(t *testing.T) {
-	const accounts, each = 20, 100
-	w := boot(t, 3, 4)
-	s := w.engines[0].Session()
-	play(t, s, []step{{"create table accounts (id int primary key, balance int not null)", nil}})
-	rows := make([]string, accounts)
-	for i := range rows {
-		rows[i] = fmt.Sprintf("(%d, %d)", i, each)
-	}
-	play(t, s, []step{{"insert into accounts values " + strings.Join(rows, ", "), nil}})
+	virtualtime.Test(t, func(t *testing.T) {
+		const accounts, each = 20, 100
+		w := boot(t, 3, 4)
+		s := w.engines[0].Session()
+		play(t, s, []step{{"create table accounts (id int primary key, balance int not null)", nil}})
+		rows := make([]string, accounts)
+		for i := range rows {
+			rows[i] = fmt.Sprintf("(%d, %d)", i, each)
+		}
+		play(t, s, []step{{"insert into accounts values " + strings.Join(rows, ", "), nil}})
 
-	seed := harness.Seed()
-	t.Logf("seed %d (PHANTOM_SEED)", seed)
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	var work sync.WaitGroup
-	var moved atomic.Int64
-	for i, e := range w.engines {
-		work.Go(func() { transfers(ctx, t, e.Session(), rand.New(rand.NewPCG(seed, uint64(i))), accounts, &moved) })
-	}
-	for i := 0; i < 60 || moved.Load() < 30; i++ {
-		r, err := w.engines[i%3].Session().Run(t.Context(), "select sum(balance), count(*), min(balance) is not null from accounts")
-		require.NoError(t, err)
-		require.EqualValues(t, accounts*each, r.Rows[0][0].Int())
-		require.EqualValues(t, accounts, r.Rows[0][1].Int())
-	}
-	cancel()
-	work.Wait()
+		seed := harness.Seed()
+		t.Logf("seed %d (PHANTOM_SEED)", seed)
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		var work sync.WaitGroup
+		var moved atomic.Int64
+		for i, e := range w.engines {
+			work.Go(func() { transfers(ctx, t, e.Session(), rand.New(rand.NewPCG(seed, uint64(i))), accounts, &moved) })
+		}
+		for i := 0; i < 60 || moved.Load() < 30; i++ {
+			r, err := w.engines[i%3].Session().Run(t.Context(), "select sum(balance), count(*), min(balance) is not null from accounts")
+			require.NoError(t, err)
+			require.EqualValues(t, accounts*each, r.Rows[0][0].Int())
+			require.EqualValues(t, accounts, r.Rows[0][1].Int())
+		}
+		cancel()
+		work.Wait()
+	})
 }
 
 // transfers moves money from account to account until ctx ends, and counts how often.
@@ -67,26 +70,28 @@ func transfers(ctx context.Context, t testing.TB, s *query.Session, rng *rand.Ra
 
 // Concurrent INSERT ... ON CONFLICT DO UPDATE lose no update.
 func TestConcurrentUpserts(t *testing.T) {
-	const each = 25
-	w := boot(t, 3, 3)
-	play(t, w.engines[0].Session(), []step{{"create table hits (page text primary key, n int not null)", nil}})
-	var work sync.WaitGroup
-	for i, e := range w.engines {
-		work.Go(func() {
-			s := e.Session()
-			for j := range each {
-				for {
-					_, err := s.Run(t.Context(), fmt.Sprintf("insert into hits values ('p%d', 1), ('q%d', 1) on conflict (page) do update set n = hits.n + excluded.n", j%2, (i+j)%3))
-					if err == nil {
-						break
-					}
-					if !assert.Equal(t, sqlstate.SerializationFailure, sqlstate.Of(err), "%v", err) {
-						return
+	virtualtime.Test(t, func(t *testing.T) {
+		const each = 25
+		w := boot(t, 3, 3)
+		play(t, w.engines[0].Session(), []step{{"create table hits (page text primary key, n int not null)", nil}})
+		var work sync.WaitGroup
+		for i, e := range w.engines {
+			work.Go(func() {
+				s := e.Session()
+				for j := range each {
+					for {
+						_, err := s.Run(t.Context(), fmt.Sprintf("insert into hits values ('p%d', 1), ('q%d', 1) on conflict (page) do update set n = hits.n + excluded.n", j%2, (i+j)%3))
+						if err == nil {
+							break
+						}
+						if !assert.Equal(t, sqlstate.SerializationFailure, sqlstate.Of(err), "%v", err) {
+							return
+						}
 					}
 				}
-			}
-		})
-	}
-	work.Wait()
-	play(t, w.engines[1].Session(), []step{{"select sum(n), count(*) from hits", []string{fmt.Sprintf("%d|5", 2*3*each)}}})
+			})
+		}
+		work.Wait()
+		play(t, w.engines[1].Session(), []step{{"select sum(n), count(*) from hits", []string{fmt.Sprintf("%d|5", 2*3*each)}}})
+	})
 }

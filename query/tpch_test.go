@@ -12,7 +12,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/corpus"
 	"github.com/phantomdb/phantomdb/query/parse"
@@ -129,18 +131,22 @@ func (w *testCluster) load(t testing.TB, tables []string, rows iter.Seq2[string,
 
 // A cluster returns the right results for the queries of TPC-H, which cover most kinds of joins and subqueries.
 func TestTPCH(t *testing.T) {
-	w := boot(t, 3, 3)
-	w.load(t, tpch.Tables, tpch.Rows(smallTPCH, seedTPCH))
-	for i, sql := range corpus.Queries(t, "testdata/tpch.sql") {
-		r, err := w.engines[i%3].Session().Run(t.Context(), sql)
-		require.NoError(t, err, sql)
-		rows := corpus.FormatCopy(r.Rows)
-		require.Equal(t, sumsTPCH[smallTPCH][i], sumOf(rows), "%d has another answer than that of PostgreSQL: %q", i+1, rows)
-	}
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 3, 3, defaultMemTable)
+		w.load(t, tpch.Tables, tpch.Rows(smallTPCH, seedTPCH))
+		for i, sql := range corpus.Queries(t, "testdata/tpch.sql") {
+			r, err := w.engines[i%3].Session().Run(t.Context(), sql)
+			require.NoError(t, err, sql)
+			rows := corpus.FormatCopy(r.Rows)
+			require.Equal(t, sumsTPCH[smallTPCH][i], sumOf(rows), "%d has another answer than that of PostgreSQL: %q", i+1, rows)
+		}
+	})
 }
 
 // The checksums are those of PostgreSQL's answers, and there is something to compare.
 func TestSumsOfTPCH(t *testing.T) {
+	slowtest.Mark(t)
+	t.Parallel()
 	server := postgres.Need(t, "jit=off")
 	for scale, want := range sumsTPCH {
 		var sums []uint32

@@ -4,45 +4,52 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
 // Volatile functions have a value for each row in defaults, prepared statements, cached plans, ON CONFLICT and COPY.
 func TestVolatileFunctions(t *testing.T) {
-	s := boot(t, 1, 2).engines[0].Session()
-	defer s.Close(t.Context())
-	several := "select count(*), count(distinct r) from t"
-	play(t, s, []step{
-		{"create table t (i int primary key, r float8 default random())", nil},
-		{"insert into t select i from generate_series(1, 50) i", nil}, {several, []string{"50|50"}},
-		{"insert into t values (51, default), (52, default), (53, default), (54, random())", nil}, {several, []string{"54|54"}},
-		{"insert into t values (55, default), (56, default), (57, default), (58, random())", nil}, {several, []string{"58|58"}}, // by the cached plan
-		{"prepare put (int) as insert into t select i from generate_series($1, $1 + 1) i", nil},
-		{"execute put (61)", nil}, {"execute put (63)", nil}, {several, []string{"62|62"}},
-		{"insert into t values (1), (2) on conflict (i) do update set r = random() + 1", nil}, {several + " where r > 1", []string{"2|2"}},
-		{"update t set r = random() + 2 returning r > 2 and r < 3 and i < 0", nil}, {several + " where r > 2", []string{"62|62"}},
-		{"set verify = on", nil}, {several + " where random() < 2", []string{"62|62"}}, {"select count(*) > 100 from t where random() < 0.5", []string{"f"}}, {"set verify = off", nil},
-		{"with x as (select random() r from t) select count(*) from x", []string{"62"}},
-		{"with x as (select random() r from t), y as (select * from x) select count(*) from y", []string{"62"}},
-		{"with x as (select random() r from t) select count(*) from x join x y on x.r = y.r", []string{"!0A000"}},
-		{"create table coins (i int, side text default case floor(random() * 2) when 0 then 'head' when 1 then 'tail' end)", nil},
-		{"insert into coins select i from generate_series(1, 60) i", nil}, {"select distinct side from coins order by side", []string{"head", "tail"}},
-		{"select proname, provolatile from pg_proc where proname in ('random', 'sqrt') order by proname limit 2", []string{"random|v", "sqrt|i"}},
-		{"begin", nil}, {"select now() < statement_timestamp(), statement_timestamp() < clock_timestamp()", []string{"t|t"}}, {"commit", nil},
-		{"select now() = statement_timestamp()", []string{"t"}},
+	virtualtime.Test(t, func(t *testing.T) {
+		s := boot(t, 1, 2).engines[0].Session()
+		defer s.Close(t.Context())
+		several := "select count(*), count(distinct r) from t"
+		play(t, s, []step{
+			{"create table t (i int primary key, r float8 default random())", nil},
+			{"insert into t select i from generate_series(1, 50) i", nil}, {several, []string{"50|50"}},
+			{"insert into t values (51, default), (52, default), (53, default), (54, random())", nil}, {several, []string{"54|54"}},
+			{"insert into t values (55, default), (56, default), (57, default), (58, random())", nil}, {several, []string{"58|58"}}, // by the cached plan
+			{"prepare put (int) as insert into t select i from generate_series($1, $1 + 1) i", nil},
+			{"execute put (61)", nil}, {"execute put (63)", nil}, {several, []string{"62|62"}},
+			{"insert into t values (1), (2) on conflict (i) do update set r = random() + 1", nil}, {several + " where r > 1", []string{"2|2"}},
+			{"update t set r = random() + 2 returning r > 2 and r < 3 and i < 0", nil}, {several + " where r > 2", []string{"62|62"}},
+			{"set verify = on", nil}, {several + " where random() < 2", []string{"62|62"}}, {"select count(*) > 100 from t where random() < 0.5", []string{"f"}}, {"set verify = off", nil},
+			{"with x as (select random() r from t) select count(*) from x", []string{"62"}},
+			{"with x as (select random() r from t), y as (select * from x) select count(*) from y", []string{"62"}},
+			{"with x as (select random() r from t) select count(*) from x join x y on x.r = y.r", []string{"!0A000"}},
+			{"create table coins (i int, side text default case floor(random() * 2) when 0 then 'head' when 1 then 'tail' end)", nil},
+			{"insert into coins select i from generate_series(1, 60) i", nil}, {"select distinct side from coins order by side", []string{"head", "tail"}},
+			{"select proname, provolatile from pg_proc where proname in ('random', 'sqrt') order by proname limit 2", []string{"random|v", "sqrt|i"}},
+			{"begin", nil}, {"select pg_sleep(0.001)", nil},
+			{"select now() < statement_timestamp(), statement_timestamp() < clock_timestamp() from pg_sleep(0.001)", []string{"t|t"}}, {"commit", nil},
+			{"select now() = statement_timestamp()", []string{"t"}},
+		})
+		rows := run(t, s, "explain (verify) select random()").Rows
+		require.Contains(t, rows[len(rows)-1][0].Text(), "not verified")
 	})
-	rows := run(t, s, "explain (verify) select random()").Rows
-	require.Contains(t, rows[len(rows)-1][0].Text(), "not verified")
 }
 
 // A volatile default of a new column has a value for each old row.
 func TestVolatileDefaultOfNewColumn(t *testing.T) {
-	s := boot(t, 1, 2).engines[0].Session()
-	defer s.Close(t.Context())
-	play(t, s, []step{
-		{"create table t (i int primary key)", nil}, {"alter table t add r float8 not null default random()", nil},
-		{"insert into t values (1), (2)", nil}, {"select count(distinct r) from t", []string{"2"}},
-		{"alter table t add s float8", nil}, {"alter table t alter s set default random()", nil}, {"insert into t values (3), (4)", nil},
-		{"select count(s), count(distinct s) from t", []string{"2|2"}},
-		{"alter table t add id uuid not null default gen_random_uuid()", nil}, {"select count(distinct id) from t", []string{"4"}},
+	virtualtime.Test(t, func(t *testing.T) {
+		s := boot(t, 1, 2).engines[0].Session()
+		defer s.Close(t.Context())
+		play(t, s, []step{
+			{"create table t (i int primary key)", nil}, {"alter table t add r float8 not null default random()", nil},
+			{"insert into t values (1), (2)", nil}, {"select count(distinct r) from t", []string{"2"}},
+			{"alter table t add s float8", nil}, {"alter table t alter s set default random()", nil}, {"insert into t values (3), (4)", nil},
+			{"select count(s), count(distinct s) from t", []string{"2|2"}},
+			{"alter table t add id uuid not null default gen_random_uuid()", nil}, {"select count(distinct id) from t", []string{"4"}},
+		})
 	})
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/backup"
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -39,37 +40,41 @@ func cleared(t *testing.T, list []*query.Engine, c *txn.Client) {
 
 // A dropped table is removed even if most of its shards were never written.
 func TestSparseTableIsRemoved(t *testing.T) {
-	list, c := bootMaintained(t, 3, 4)
-	ask(t, list[0], "create table t (a int primary key, b int)", "insert into t values (1, 1)", "drop table t")
-	cleared(t, list, c)
+	virtualtime.Test(t, func(t *testing.T) {
+		list, c := bootMaintained(t, 3, 4)
+		ask(t, list[0], "create table t (a int primary key, b int)", "insert into t values (1, 1)", "drop table t")
+		cleared(t, list, c)
+	})
 }
 
 // A restored table can get the number of a table that was dropped and removed. It must not have rows of
 // that table in its columnar mirror, and a late sweep of the dropped table must not remove its rows.
 func TestRestoredNumber(t *testing.T) {
-	const create = "create table t (a int primary key, b int)" // the first table of each cluster has the same number
-	of, ctx := boot(t, 1, 1)[0], t.Context()
-	ask(t, of, create, "insert into t select g, 1 from generate_series(1, 3000) g")
-	dir := t.TempDir() + "/b"
-	_, err := backup.Create(ctx, of, dir, backup.CreateOptions{})
-	require.NoError(t, err)
+	virtualtime.Test(t, func(t *testing.T) {
+		const create = "create table t (a int primary key, b int)" // the first table of each cluster has the same number
+		of, ctx := boot(t, 1, 1)[0], t.Context()
+		ask(t, of, create, "insert into t select g, 1 from generate_series(1, 3000) g")
+		dir := t.TempDir() + "/b"
+		_, err := backup.Create(ctx, of, dir, backup.CreateOptions{})
+		require.NoError(t, err)
 
-	list, c := bootMaintained(t, 1, 1)
-	e := list[0]
-	ask(t, e, create, "insert into t select g, 1 from generate_series(1, 3500) g")
-	for range 3 { // so that the table has a columnar mirror
-		require.Equal(t, "3500", ask(t, e, "select sum(b) from t"))
-	}
-	ask(t, e, "drop table t")
-	stale := remnants(t, c)
-	require.Len(t, stale, 1)
-	cleared(t, list, c)
-	_, err = backup.Restore(ctx, e, open(t, dir), backup.RestoreOptions{})
-	require.NoError(t, err)
-	require.Equal(t, "3000", ask(t, e, "select sum(b) from t"))
-	start, end := stale[0].Span(0)
-	done, err := c.Clear(ctx, start, end, stale[0].Dropped, stale[0].Dropped)
-	require.NoError(t, err)
-	require.False(t, done, "by what was known before the restore")
-	require.Equal(t, "3000", ask(t, e, "select sum(b) from t"))
+		list, c := bootMaintained(t, 1, 1)
+		e := list[0]
+		ask(t, e, create, "insert into t select g, 1 from generate_series(1, 3500) g")
+		for range 3 { // so that the table has a columnar mirror
+			require.Equal(t, "3500", ask(t, e, "select sum(b) from t"))
+		}
+		ask(t, e, "drop table t")
+		stale := remnants(t, c)
+		require.Len(t, stale, 1)
+		cleared(t, list, c)
+		_, err = backup.Restore(ctx, e, open(t, dir), backup.RestoreOptions{})
+		require.NoError(t, err)
+		require.Equal(t, "3000", ask(t, e, "select sum(b) from t"))
+		start, end := stale[0].Span(0)
+		done, err := c.Clear(ctx, start, end, stale[0].Dropped, stale[0].Dropped)
+		require.NoError(t, err)
+		require.False(t, done, "by what was known before the restore")
+		require.Equal(t, "3000", ask(t, e, "select sum(b) from t"))
+	})
 }

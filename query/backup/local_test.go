@@ -11,11 +11,11 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/testnodes"
 	"github.com/phantomdb/phantomdb/txn"
-	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
-// retention is how long versions are kept in tests: longer than a busy machine takes to begin a backup.
+// retention is how long versions are kept in tests.
 const retention = time.Second
 
 // boot starts a cluster in this process, and returns an engine on each node. Tables have so many buckets.
@@ -34,29 +34,12 @@ func bootFormat(t testing.TB, nodes, buckets int, format uint64) []*query.Engine
 // bootOptions is bootFormat with other options of the engines. It also returns the client of each.
 func bootOptions(t testing.TB, nodes int, format uint64, o query.Options) (list []*query.Engine, clients []*txn.Client) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	parts := make([]*txn.Participant, nodes)
-	l, err := cluster.NewLocal(ctx, nodes, cluster.LocalOptions{Node: func(i int, o *cluster.Options) {
-		po := txn.Options{Programs: query.Programs(), Retention: retention, ClosedLag: retention / 4}
+	l := testnodes.Start(t, nodes, func(o *cluster.Options, po *txn.Options) {
+		po.Programs, po.Retention, po.ClosedLag = query.Programs(), retention, retention/4
 		po.Store.MemTableBytes = 1 << 20
-		var err error
-		po.Clock, err = hlc.NewClock(time.Now, 30*time.Millisecond)
-		require.NoError(t, err)
-		parts[i-1], err = txn.NewParticipant(po)
-		require.NoError(t, err)
-		parts[i-1].Join(o)
 		o.Format = format
-	}})
-	require.NoError(t, err)
-	t.Cleanup(func() {
-		require.NoError(t, l.Close())
-		for _, p := range parts {
-			p.Close()
-		}
 	})
-	for i, p := range parts {
-		p.Serve(l.Node(i + 1))
+	for i, p := range l.Participants {
 		c, err := txn.NewClient(l.Node(i+1), p, txn.ClientOptions{Level: txn.Strict})
 		require.NoError(t, err)
 		e, err := query.New(l.Node(i+1), c, o)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/query/backup"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
@@ -12,64 +13,68 @@ import (
 // A restored table belongs to the roles with the names that they had, whatever their OIDs are, and never to another role. A
 // restore of the cluster includes the roles. A cluster that still has the first format refuses roles.
 func TestRestoreRoles(t *testing.T) {
-	e := boot(t, 1, 1)[0]
-	ask(t, e, "create role ann", "create role bob", "create role carl", "create table t (id int primary key)", "create table u (id int primary key)",
-		"grant select on t to bob, carl", "alter table t owner to ann", "alter table u owner to carl",
-		"create function f() returns text language sql security definer set search_path = '' as 'select current_user::text'", "alter function f owner to ann",
-		"revoke execute on function f from public", "grant execute on function f to bob")
-	dir := t.TempDir()
-	_, err := backup.Create(t.Context(), e, dir, backup.CreateOptions{})
-	require.NoError(t, err)
-	const access = "select relname, relowner::regrole, relacl from pg_class where relname in ('t', 'u') order by 1"
-	want := ask(t, e, access)
-
-	other := boot(t, 1, 1)[0]
-	ask(t, other, "create role dora", "create role bob", "create role ann", "create table own (id int primary key)")
-	for _, name := range []string{"t", "u"} {
-		_, err = backup.Restore(t.Context(), other, open(t, dir), backup.RestoreOptions{Table: name})
+	virtualtime.Test(t, func(t *testing.T) {
+		e := boot(t, 1, 1)[0]
+		ask(t, e, "create role ann", "create role bob", "create role carl", "create table t (id int primary key)", "create table u (id int primary key)",
+			"grant select on t to bob, carl", "alter table t owner to ann", "alter table u owner to carl",
+			"create function f() returns text language sql security definer set search_path = '' as 'select current_user::text'", "alter function f owner to ann",
+			"revoke execute on function f from public", "grant execute on function f to bob")
+		dir := t.TempDir()
+		_, err := backup.Create(t.Context(), e, dir, backup.CreateOptions{})
 		require.NoError(t, err)
-	}
-	require.Equal(t, "t|ann|{ann=arwdDxt/ann,bob=r/ann}\nu|phantom|NULL", ask(t, other, access))
+		const access = "select relname, relowner::regrole, relacl from pg_class where relname in ('t', 'u') order by 1"
+		want := ask(t, e, access)
 
-	ask(t, other, "drop table t, u, own")
-	_, err = backup.Restore(t.Context(), other, open(t, dir), backup.RestoreOptions{})
-	require.NoError(t, err)
-	require.Equal(t, want, ask(t, other, access))
-	require.Equal(t, `ann|{"search_path=\"\""}|{ann=X/ann,bob=X/ann}`, ask(t, other, "select f(), proconfig, proacl from pg_proc where proname = 'f'"))
+		other := boot(t, 1, 1)[0]
+		ask(t, other, "create role dora", "create role bob", "create role ann", "create table own (id int primary key)")
+		for _, name := range []string{"t", "u"} {
+			_, err = backup.Restore(t.Context(), other, open(t, dir), backup.RestoreOptions{Table: name})
+			require.NoError(t, err)
+		}
+		require.Equal(t, "t|ann|{ann=arwdDxt/ann,bob=r/ann}\nu|phantom|NULL", ask(t, other, access))
 
-	s := bootFormat(t, 1, 1, 1)[0].Session()
-	defer s.Close(t.Context())
-	_, err = s.Run(t.Context(), "create role ann")
-	require.Equal(t, sqlstate.FeatureNotSupported, sqlstate.Of(err))
-	require.ErrorContains(t, err, "CREATE ROLE is not supported before the cluster's upgrade is finished")
+		ask(t, other, "drop table t, u, own")
+		_, err = backup.Restore(t.Context(), other, open(t, dir), backup.RestoreOptions{})
+		require.NoError(t, err)
+		require.Equal(t, want, ask(t, other, access))
+		require.Equal(t, `ann|{"search_path=\"\""}|{ann=X/ann,bob=X/ann}`, ask(t, other, "select f(), proconfig, proacl from pg_proc where proname = 'f'"))
+
+		s := bootFormat(t, 1, 1, 1)[0].Session()
+		defer s.Close(t.Context())
+		_, err = s.Run(t.Context(), "create role ann")
+		require.Equal(t, sqlstate.FeatureNotSupported, sqlstate.Of(err))
+		require.ErrorContains(t, err, "CREATE ROLE is not supported before the cluster's upgrade is finished")
+	})
 }
 
 // An object that acts as its owner must not go to a superuser because the cluster lacks that owner.
 func TestRestoreNeedsOwnersOfCode(t *testing.T) {
-	from, to := boot(t, 1, 1)[0], boot(t, 1, 1)[0]
-	ask(t, from, "create role boss superuser", "create role clerk", "create role viewer", "create role refresher", "create role definer", "create role firer", "create role setter",
-		"create table t (id int primary key)", "alter table t owner to clerk",
-		"create function fire() returns trigger language plpgsql as 'begin return old; end'", "alter function fire owner to clerk",
-		"create view invoked with (security_invoker) as select * from t", "alter view invoked owner to clerk",
-		"create view all_rows as select * from t", "alter view all_rows owner to boss",
-		"create view v as select * from t", "alter view v owner to viewer",
-		"create materialized view m as select * from t", "alter materialized view m owner to refresher",
-		"create function f() returns text language sql security definer as 'select current_user::text'", "alter function f owner to definer",
-		"create table fires (id int references t on delete cascade)", "alter table fires owner to firer",
-		"create trigger g before delete on fires for each row execute function fire()",
-		"create table sets (id int references t on update set default)", "alter table sets owner to setter")
-	dir := t.TempDir()
-	_, err := backup.Create(t.Context(), from, dir, backup.CreateOptions{})
-	require.NoError(t, err)
-	restore := func(o backup.RestoreOptions) error {
-		_, err := backup.Restore(t.Context(), to, open(t, dir), o)
-		return err
-	}
-	database := backup.RestoreOptions{Database: "phantom", As: "copy"}
-	require.ErrorContains(t, restore(database), "do not exist: viewer (owner of view v), refresher (owner of materialized view m), "+
-		"definer (owner of function f), firer (owner of table fires), setter (owner of table sets)")
-	require.ErrorContains(t, restore(backup.RestoreOptions{Table: "m"}), "do not exist: refresher")
-	require.NoError(t, restore(backup.RestoreOptions{Table: "fires"}), "it loses its trigger")
-	ask(t, to, "create role viewer", "create role refresher", "create role definer", "create role firer", "create role setter")
-	require.NoError(t, restore(database))
+	virtualtime.Test(t, func(t *testing.T) {
+		from, to := boot(t, 1, 1)[0], boot(t, 1, 1)[0]
+		ask(t, from, "create role boss superuser", "create role clerk", "create role viewer", "create role refresher", "create role definer", "create role firer", "create role setter",
+			"create table t (id int primary key)", "alter table t owner to clerk",
+			"create function fire() returns trigger language plpgsql as 'begin return old; end'", "alter function fire owner to clerk",
+			"create view invoked with (security_invoker) as select * from t", "alter view invoked owner to clerk",
+			"create view all_rows as select * from t", "alter view all_rows owner to boss",
+			"create view v as select * from t", "alter view v owner to viewer",
+			"create materialized view m as select * from t", "alter materialized view m owner to refresher",
+			"create function f() returns text language sql security definer as 'select current_user::text'", "alter function f owner to definer",
+			"create table fires (id int references t on delete cascade)", "alter table fires owner to firer",
+			"create trigger g before delete on fires for each row execute function fire()",
+			"create table sets (id int references t on update set default)", "alter table sets owner to setter")
+		dir := t.TempDir()
+		_, err := backup.Create(t.Context(), from, dir, backup.CreateOptions{})
+		require.NoError(t, err)
+		restore := func(o backup.RestoreOptions) error {
+			_, err := backup.Restore(t.Context(), to, open(t, dir), o)
+			return err
+		}
+		database := backup.RestoreOptions{Database: "phantom", As: "copy"}
+		require.ErrorContains(t, restore(database), "do not exist: viewer (owner of view v), refresher (owner of materialized view m), "+
+			"definer (owner of function f), firer (owner of table fires), setter (owner of table sets)")
+		require.ErrorContains(t, restore(backup.RestoreOptions{Table: "m"}), "do not exist: refresher")
+		require.NoError(t, restore(backup.RestoreOptions{Table: "fires"}), "it loses its trigger")
+		ask(t, to, "create role viewer", "create role refresher", "create role definer", "create role firer", "create role setter")
+		require.NoError(t, restore(database))
+	})
 }

@@ -13,6 +13,7 @@ import (
 
 // A connection receives notifications while it is idle, and after its transaction.
 func TestNotification(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{IdleTimeout: time.Minute})
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
@@ -60,6 +61,7 @@ func TestNotification(t *testing.T) {
 
 // Sessions see what others do, and can cancel their statements and end them.
 func TestActivity(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	ctx, c, other := t.Context(), s.connect(t, ""), s.connect(t, "&application_name=other")
 	state := func() (text string) {

@@ -10,6 +10,7 @@ import (
 
 // Clients read the types that only the catalog has, and send and read arrays.
 func TestCatalogTypes(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	for _, mode := range []string{"cache_statement", "exec", "simple_protocol"} {
 		t.Run(mode, func(t *testing.T) {
@@ -50,6 +51,7 @@ func TestCatalogTypes(t *testing.T) {
 
 // An array that is truncated anywhere, or has trailing bytes, is refused.
 func TestMalformedLists(t *testing.T) {
+	t.Parallel()
 	c, ctx := serve(t, boot(t), pgwire.Options{}).connect(t, ""), t.Context()
 	whole := []byte{0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 23, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 4, 0, 0, 0, 7}
 	ask := func(data []byte) error {
@@ -75,6 +77,7 @@ func TestMalformedLists(t *testing.T) {
 
 // A client may declare a parameter as an array of each type that it may declare.
 func TestDeclaredArrayParameters(t *testing.T) {
+	t.Parallel()
 	c := serve(t, boot(t), pgwire.Options{}).connect(t, "")
 	for _, p := range []struct {
 		oid        uint32

@@ -53,6 +53,7 @@ func passwords(t *testing.T) func(string) (pgwire.Secret, bool) {
 }
 
 func TestPassword(t *testing.T) {
+	t.Parallel()
 	server, client := certificate(t)
 	s := serve(t, boot(t), pgwire.Options{Password: passwords(t), TLS: server})
 	for _, x := range []struct {
@@ -97,6 +98,7 @@ func TestPassword(t *testing.T) {
 
 // With channel binding, a man in the middle cannot use the client's password exchange.
 func TestChannelBinding(t *testing.T) {
+	t.Parallel()
 	server, _ := certificate(t)
 	s := serve(t, boot(t), pgwire.Options{Password: passwords(t), TLS: server})
 	ask := func(more string) (string, error) {
@@ -141,6 +143,7 @@ func TestChannelBinding(t *testing.T) {
 // Unknown users get the same kind of authentication request as known ones, and always the same one, so
 // that clients cannot tell which users exist.
 func TestDecoy(t *testing.T) {
+	t.Parallel()
 	secret, err := pgwire.NewSecret("secret")
 	require.NoError(t, err)
 	secret, err = pgwire.ParseSecret(strings.Replace(secret.String(), "$4096:", "$10000:", 1))
@@ -174,6 +177,7 @@ type far struct{ net.Conn }
 func (far) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(192, 0, 2, 2), Port: 1} }
 
 func TestRemoteClients(t *testing.T) {
+	t.Parallel()
 	e := boot(t)
 	listen := func() net.Listener {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -204,6 +208,7 @@ func TestRemoteClients(t *testing.T) {
 
 // A panic only ends its own connection.
 func TestPanicEndsOnlyItsConnection(t *testing.T) {
+	t.Parallel()
 	allow := passwords(t)
 	engine := boot(t)
 	engine.Defects().Logger = slog.New(slog.DiscardHandler)
@@ -223,6 +228,7 @@ func TestPanicEndsOnlyItsConnection(t *testing.T) {
 
 // psql logs in with each password, whether SASLprep changes it, or refuses it so that its bytes count.
 func TestPasswordsArePreparedAsByLibpq(t *testing.T) {
+	t.Parallel()
 	list := []string{
 		"5\u00b5m\u00b2", "\uff21\u2122\u2026", "e\u0301", "a\u00adb", "a\u200bb", "\u00ad", // normalized and mapped
 		"\u00b5\U0001f511", "\u00a0\ue000", "\u00b5\u0340", "\u00b5\U0001f130", "\u00b5\x07", "\u00a0\xff", // prohibited, before normalization

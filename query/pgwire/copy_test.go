@@ -17,6 +17,7 @@ import (
 )
 
 func TestCopy(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	c, ctx := s.connect(t, ""), t.Context()
 	_, err := c.Exec(ctx, "create table t (a int primary key, b text, c numeric(6,2), d date default '2026-01-02', e char(3))")
@@ -102,6 +103,7 @@ func TestCopy(t *testing.T) {
 
 // Errors in the rows of a COPY name the place, as PostgreSQL does: the line counts those inside of quotes and the header.
 func TestCopyErrorNamesLine(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	c, ctx := s.connect(t, ""), t.Context()
 	_, err := c.Exec(ctx, "create table t (a int primary key check (a > 0), b text unique)")
@@ -130,6 +132,7 @@ func TestCopyErrorNamesLine(t *testing.T) {
 
 // Files as spreadsheets save them have the rows of the plain file, also if they arrive byte by byte.
 func TestCopyOfSavedFiles(t *testing.T) {
+	t.Parallel()
 	c, ctx := serve(t, boot(t), pgwire.Options{}).connect(t, ""), t.Context()
 	_, err := c.Exec(ctx, "create table t (a int, b text)")
 	require.NoError(t, err)
@@ -149,6 +152,7 @@ func TestCopyOfSavedFiles(t *testing.T) {
 
 // Options decide what is a null in a CSV file, and whether its header must fit.
 func TestCopyNulls(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	c, ctx := s.connect(t, ""), t.Context()
 	_, err := c.Exec(ctx, "create table t (a int, b text, c text)")
@@ -163,6 +167,7 @@ func TestCopyNulls(t *testing.T) {
 // COPY WITH (FREEZE) writes in parallel transactions. It finds a duplicate key in another batch, and writes nothing after
 // it has returned.
 func TestManyFrozenRows(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	c, ctx := s.connect(t, ""), t.Context()
 	const rows = 30_000
@@ -216,6 +221,7 @@ func (s *slow) Read(b []byte) (int, error) {
 
 // COPY FROM leaves out the rows that WHERE rejects. COPY TO takes neither a view nor a generated column.
 func TestCopyConditionAndSources(t *testing.T) {
+	t.Parallel()
 	c, ctx := serve(t, boot(t), pgwire.Options{}).connect(t, ""), t.Context()
 	_, err := c.Exec(ctx, "create table t (a int, b text default 'd', g int generated always as (a * 2) stored); create view v as select 1")
 	require.NoError(t, err)

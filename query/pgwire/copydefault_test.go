@@ -11,6 +11,7 @@ import (
 
 // COPY calls the user-defined function of a default for each row, in its own transaction, also where it would be a bulk load.
 func TestCopyCallsFunctionsOfDefaults(t *testing.T) {
+	t.Parallel()
 	c := serve(t, boot(t), pgwire.Options{}).connect(t, "")
 	_, err := c.Exec(t.Context(), `create table log (id serial primary key);
 		create function ticket() returns int language sql as 'insert into log default values returning id';

@@ -15,6 +15,7 @@ import (
 // A driver finds enums in the catalog, and sends and receives them, bit strings and tsvectors in both formats. COPY computes generated
 // columns and checks domains.
 func TestCreatedTypes(t *testing.T) {
+	t.Parallel()
 	c, ctx := serve(t, boot(t), pgwire.Options{}).connect(t, ""), t.Context()
 	_, err := c.Exec(ctx, `create type mood as enum ('sad', 'ok'); create domain positive as int default 7 check (value > 0);
 		create table t (id positive, twice int generated always as (2 * id) stored, m mood, past mood[], b varbit, words tsvector)`)

@@ -13,6 +13,7 @@ import (
 // The programs of PostgreSQL make databases, go from one to the other and drop them, and what one does in its own
 // changes no other.
 func TestProgramsOfDatabases(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	run := func(input, name string, args ...string) (string, string) {
 		t.Helper()

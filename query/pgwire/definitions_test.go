@@ -12,6 +12,7 @@ import (
 
 // The definitions that pg_dump reads mean the same as the constraints and the defaults that they describe.
 func TestDefinitionsKeepTheirMeaning(t *testing.T) {
+	t.Parallel()
 	c := serve(t, boot(t), pgwire.Options{}).connectRaw(t)
 	require.Equal(t, "CREATE TABLE, INSERT 0 1, I", c.exchange(simple(`create table t (i int default 3, big bigint default 15000000000, n numeric default 1.5,
 		r real default 2.6, ch char(4) default 'ab', codes char(2)[] default '{ab}', tx text default 'ab ', v varchar(5) default 'ab ', d date default '2024-01-02',

@@ -85,6 +85,7 @@ const (
 
 // A Sync during a COPY from the client is ignored. The one after it commits, or ends the skipping after an error.
 func TestCopyInExtendedProtocol(t *testing.T) {
+	t.Parallel()
 	c := serve(t, boot(t), pgwire.Options{}).connectRaw(t)
 	c.exchange(simple("create table t (a int primary key)"))
 	in := extended("copy t from stdin")
@@ -113,6 +114,7 @@ func TestCopyInExtendedProtocol(t *testing.T) {
 
 // Many rows for an empty table are loaded in bulk, which must wait for the Sync too.
 func TestBulkLoadInExtendedProtocol(t *testing.T) {
+	t.Parallel()
 	c := serve(t, boot(t), pgwire.Options{}).connectRaw(t)
 	c.exchange(simple("create table t (a int primary key, b text)"))
 	var rows strings.Builder
@@ -128,6 +130,7 @@ func TestBulkLoadInExtendedProtocol(t *testing.T) {
 
 // No data of a COPY is dropped or changed without an error or a warning.
 func TestCopyLosesNothingSilently(t *testing.T) {
+	t.Parallel()
 	c := serve(t, boot(t), pgwire.Options{}).connectRaw(t)
 	c.exchange(simple("create table t (a text); create table nothing ()"))
 	const file, refused = binaryHeader + binaryRow + binaryTrailer, "22P04, I"
@@ -161,6 +164,7 @@ func TestCopyLosesNothingSilently(t *testing.T) {
 
 // A binary array names the type of its elements, and COPY must not store those of another type in a column.
 func TestCopyChecksElementsOfArrays(t *testing.T) {
+	t.Parallel()
 	c := serve(t, boot(t), pgwire.Options{}).connectRaw(t)
 	c.exchange(simple("create table t (a int[])"))
 	for element, want := range map[string]string{"\x00\x17": "COPY 1, I", "\x02\xbc": "42804, I"} { // integer and real

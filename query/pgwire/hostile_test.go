@@ -47,6 +47,7 @@ func message(t testing.TB, list ...pgproto3.FrontendMessage) string {
 
 // Malformed messages of one client do not affect others.
 func TestMalformedMessages(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{MaxMessageBytes: 1 << 20})
 	c := s.connect(t, "")
 	sync := &pgproto3.Sync{}
@@ -100,6 +101,7 @@ func TestMalformedMessages(t *testing.T) {
 
 // A client that does not read its results blocks no others, and is disconnected after a while.
 func TestSlowReader(t *testing.T) {
+	t.Parallel()
 	engine := boot(t)
 	s := serve(t, engine, pgwire.Options{IdleTimeout: 200 * time.Millisecond})
 	slow, err := net.Dial("tcp", "127.0.0.1:"+strconv.Itoa(s.port))
@@ -130,6 +132,7 @@ func TestSlowReader(t *testing.T) {
 }
 
 func TestMaxConnections(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{MaxConnections: 2})
 	first, _ := s.connect(t, ""), s.connect(t, "")
 	_, err := pgx.Connect(t.Context(), s.address(""))

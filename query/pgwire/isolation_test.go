@@ -31,6 +31,7 @@ var compared = flag.Bool("postgres", false, "run the scripts of concurrent sessi
 //
 //	go test ./query/pgwire -run=TestConcurrentSessions -postgres -rewrite
 func TestConcurrentSessions(t *testing.T) {
+	t.Parallel()
 	address := ""
 	if *compared {
 		address = postgres.Need(t).Address()

@@ -74,6 +74,7 @@ func count(t *testing.T, c *pgx.Conn, sql string) (n int) {
 // The rows of a COPY into an empty table become visible at once, together with rows that others have
 // inserted meanwhile. Transactions on other tables continue.
 func TestLoadAppearsAtOnce(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	loader, other, busy, ctx := s.connect(t, ""), s.connect(t, ""), s.connect(t, ""), t.Context()
 	for i, table := range []string{"a int primary key, b int", "a int, b int", "a int primary key, b int unique"} {
@@ -104,6 +105,7 @@ func TestLoadAppearsAtOnce(t *testing.T) {
 
 // Concurrent loads of the same table keep the rows of all.
 func TestLoadsOfOneTable(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	c := s.connect(t, "")
 	_, err := c.Exec(t.Context(), "create table t (a int primary key, b int)")
@@ -126,6 +128,7 @@ func TestLoadsOfOneTable(t *testing.T) {
 // A transaction that has read the schema before a load, and continues with a later timestamp, writes to
 // the loaded table or fails.
 func TestLoadWithConcurrentBlock(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	loader, other, block, ctx := s.connect(t, ""), s.connect(t, ""), s.connect(t, ""), t.Context()
 	for _, level := range []string{"read committed", "repeatable read", "serializable"} {
@@ -151,6 +154,7 @@ func TestLoadWithConcurrentBlock(t *testing.T) {
 // The loads of a block become visible with its commit. The block itself sees them before, and a
 // rollback removes them.
 func TestLoadsInBlock(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	c, other, ctx := s.connect(t, ""), s.connect(t, ""), t.Context()
 	exec := func(sql string) {
@@ -220,6 +224,7 @@ func TestLoadsInBlock(t *testing.T) {
 // A load fails if a table has changed that its transaction has read before. Otherwise two loads could
 // show write skew.
 func TestLoadsAndWriteSkew(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	loader, other, ctx := s.connect(t, ""), s.connect(t, ""), t.Context()
 	for i, sql := range []string{"select count(*) from u; copy t from stdin", "copy t from stdin"} {
@@ -235,6 +240,7 @@ func TestLoadsAndWriteSkew(t *testing.T) {
 
 // A failed load leaves no rows, and a load whose table has changed fails.
 func TestLoadsFail(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	c, loader, ctx := s.connect(t, ""), s.connect(t, ""), t.Context()
 	for _, x := range []struct{ meanwhile, last, code string }{

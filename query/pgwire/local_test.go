@@ -14,17 +14,12 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/testnodes"
 	"github.com/phantomdb/phantomdb/query/pgwire"
 	"github.com/phantomdb/phantomdb/txn"
-	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
 func TestMain(m *testing.M) { harness.Main(m) }
-
-var began = time.Now()
-
-// steady is a wall clock that is never set.
-func steady() time.Time { return began.Add(time.Since(began)) }
 
 // A testCluster is a cluster with an engine on each node.
 type testCluster struct {
@@ -41,35 +36,19 @@ func boot(t testing.TB) *query.Engine {
 // bootNodes boots a cluster of nodes with other options. Tables have as many buckets, or with 0 share a shard.
 func bootNodes(t testing.TB, nodes, buckets int, with func(*cluster.Options, *txn.Options)) *testCluster {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	parts := make([]*txn.Participant, nodes)
-	l, err := cluster.NewLocal(ctx, nodes, cluster.LocalOptions{Node: func(i int, o *cluster.Options) {
-		clock, err := hlc.NewClock(steady, 30*time.Millisecond) // schema changes wait for this maximum offset
-		require.NoError(t, err)
-		po := txn.Options{Programs: query.Programs(), Clock: clock}
-		with(o, &po)
-		parts[i-1], err = txn.NewParticipant(po)
-		require.NoError(t, err)
-		parts[i-1].Join(o)
-	}})
-	require.NoError(t, err)
-	t.Cleanup(func() {
-		require.NoError(t, l.Close())
-		for _, p := range parts {
-			p.Close()
-		}
+	l := testnodes.Start(t, nodes, func(o *cluster.Options, po *txn.Options) {
+		po.Programs = query.Programs()
+		with(o, po)
 	})
-	w := &testCluster{Local: l}
-	for i, p := range parts {
-		p.Serve(l.Node(i + 1))
+	w := &testCluster{Local: l.Local}
+	for i, p := range l.Participants {
 		c, err := txn.NewClient(l.Node(i+1), p, txn.ClientOptions{})
 		require.NoError(t, err)
 		e, err := query.New(l.Node(i+1), c, query.Options{Buckets: buckets})
 		require.NoError(t, err)
 		w.engines = append(w.engines, e)
 	}
-	_, err = w.engines[0].Session().Run(ctx, "create database shop") // to which tests connect
+	_, err := w.engines[0].Session().Run(t.Context(), "create database shop") // to which tests connect
 	require.NoError(t, err)
 	return w
 }

@@ -12,6 +12,7 @@ import (
 
 // A message that is too long is an error, and the connection continues with the next one.
 func TestLongMessages(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{MaxMessageBytes: 1 << 20})
 	c := s.connect(t, "").PgConn()
 	ctx, long := t.Context(), strings.Repeat("x", 2<<20)
@@ -45,6 +46,7 @@ func TestLongMessages(t *testing.T) {
 
 // A long message is skipped while those of other clients take the node's memory, and it counts no longer than its statement.
 func TestLongMessagesShareMemory(t *testing.T) {
+	t.Parallel()
 	e := boot(t)
 	c, other := serve(t, e, pgwire.Options{}).connect(t, "").PgConn(), e.Session()
 	defer other.Close(t.Context())

@@ -13,6 +13,7 @@ import (
 // Results name the table and the number of the column that a result column comes from. Drivers use that
 // to update rows.
 func TestOrigin(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	ctx, c := t.Context(), s.connect(t, "")
 	for _, sql := range []string{

@@ -21,6 +21,7 @@ import (
 
 // Both drivers of database/sql work, and accept the same values.
 func TestDatabaseSQL(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	for _, name := range []string{"pgx", "postgres"} {
 		db, err := sql.Open(name, s.address(""))
@@ -84,6 +85,7 @@ func TestDatabaseSQL(t *testing.T) {
 
 // A connection pool works with many concurrent users: each gets the results of its own statements.
 func TestPool(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{MaxConnections: 8})
 	pool, err := pgxpool.New(t.Context(), s.address("&pool_max_conns=8"))
 	require.NoError(t, err)
@@ -122,6 +124,7 @@ const { Client } = require('pg');
 `
 
 func TestNode(t *testing.T) {
+	t.Parallel()
 	run := func(args ...string) (string, error) {
 		c := exec.CommandContext(t.Context(), "node", args...)
 		if out, err := exec.CommandContext(t.Context(), "npm", "root", "-g").Output(); err == nil {

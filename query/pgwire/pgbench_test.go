@@ -12,6 +12,7 @@ import (
 
 // pgbench makes its tables and runs its scripts, and one of ours, by each protocol that it knows.
 func TestPgbench(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	_, errs, err := s.program(t, "", "pgbench", "-i", "-s", "1", "-q")
 	require.NoError(t, err, errs)

@@ -21,6 +21,7 @@ import (
 
 // pg_dump writes tables, keys, constraints, sequences, comments and rows in a way that psql restores to the same.
 func TestDumpIsRestored(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	run := func(input, name string, args ...string) string {
 		t.Helper()
@@ -80,6 +81,7 @@ func withSortedRows(dump string) string {
 // After random DDL a dump restores to the same database here, and in PostgreSQL to the one that the DDL has made there.
 // PHANTOM_MODE=standard runs more rounds.
 func TestRandomMigrationsAreDumped(t *testing.T) {
+	t.Parallel()
 	rounds := uint64(1)
 	if harness.CurrentMode() == harness.ModeStandard {
 		rounds = 40

@@ -19,6 +19,7 @@ import (
 
 // pgx prepares statements and takes values in binary, or does neither.
 func TestPgx(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	for _, mode := range []string{"cache_statement", "cache_describe", "describe_exec", "exec", "simple_protocol"} {
 		t.Run(mode, func(t *testing.T) {
@@ -71,6 +72,7 @@ func TestPgx(t *testing.T) {
 
 // Errors have a code, a position and a hint, and end a block.
 func TestErrors(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	for _, mode := range []string{"cache_statement", "simple_protocol"} {
 		c, ctx := s.connect(t, "&default_query_exec_mode="+mode), t.Context()
@@ -96,6 +98,7 @@ func TestErrors(t *testing.T) {
 
 // Several statements of one text, and those between two Syncs, share a transaction.
 func TestImplicitTransaction(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	c, ctx := s.connect(t, ""), t.Context()
 	var n int
@@ -158,6 +161,7 @@ func TestImplicitTransaction(t *testing.T) {
 
 // Statements are forgotten by their names, or all at once; rows are fetched one part after the other.
 func TestPortals(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	ctx, c := t.Context(), s.connect(t, "")
 	for _, name := range []string{"a", "b"} {
@@ -191,6 +195,7 @@ func TestPortals(t *testing.T) {
 
 // A portal that waits keeps its rows, whatever becomes of the cursor that they are from.
 func TestPortalOfCursor(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	said := s.say(t, hello+message(t, &pgproto3.Query{String: "begin; declare c cursor for select i from generate_series(1, 1500) i"},
 		&pgproto3.Parse{Query: "fetch all in c"}, &pgproto3.Bind{DestinationPortal: "p"},
@@ -205,6 +210,7 @@ func TestPortalOfCursor(t *testing.T) {
 
 // A client can cancel its statement and continue.
 func TestCancel(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	c := s.connect(t, "")
 	began := make(chan struct{})
@@ -230,6 +236,7 @@ func TestCancel(t *testing.T) {
 
 // Shutdown waits for open blocks.
 func TestShutdown(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	idle, busy := s.connect(t, ""), s.connect(t, "")
 	tx, err := busy.Begin(t.Context())

@@ -36,6 +36,7 @@ func (s *server) program(t testing.TB, input, name string, args ...string) (out,
 }
 
 func TestPsql(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	out, errs, err := s.program(t, `
 create table t (a int primary key, b text);
@@ -96,6 +97,7 @@ LINE 1: select nix;
 
 // The commands of psql that describe tables work.
 func TestPsqlDescribes(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	out, errs, err := s.program(t, `
 create table public.seen (a int primary key, b varchar(3) not null default 'x');

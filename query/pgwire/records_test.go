@@ -12,6 +12,7 @@ import (
 
 // A driver finds composite types and the row types of tables in the catalog, and sends and receives their values in both formats.
 func TestRecords(t *testing.T) {
+	t.Parallel()
 	c, ctx := serve(t, boot(t), pgwire.Options{}).connect(t, ""), t.Context()
 	_, err := c.Exec(ctx, `create type mood as enum ('sad', 'ok'); create type item as (n int, code char(2), m mood);
 		create table t (id int primary key, one item, many item[])`)
@@ -72,6 +73,7 @@ func TestRecords(t *testing.T) {
 
 // What PostgreSQL can do with records and PhantomDB cannot is refused as such.
 func TestRecordsRefused(t *testing.T) {
+	t.Parallel()
 	c, ctx := serve(t, boot(t), pgwire.Options{}).connect(t, ""), t.Context()
 	_, err := c.Exec(ctx, `create type mood as enum ('sad'); create domain positive as int check (value > 0);
 		create type item as (m mood); create type counted as (n positive); create table t (one item)`)

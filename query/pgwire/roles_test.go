@@ -34,6 +34,7 @@ func (s *server) logIn(t *testing.T, user, password string) (*pgx.Conn, string) 
 // Users of the node's own list are superusers until they have a role. From then on the role counts, and its password if it has
 // one, at once and on all nodes.
 func TestRolesLogIn(t *testing.T) {
+	t.Parallel()
 	w := bootNodes(t, 2, 0, func(*cluster.Options, *txn.Options) {})
 	secret, err := pgwire.NewSecret("of the file")
 	require.NoError(t, err)
@@ -102,6 +103,7 @@ func TestRolesLogIn(t *testing.T) {
 
 // Without passwords each user may log in, with or without a role, but what the role may not do is refused.
 func TestRolesWithoutPasswords(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	ann, code := s.logIn(t, "ann", "")
 	require.Empty(t, code)
@@ -134,6 +136,7 @@ func (c *interruptedLogin) Write(b []byte) (int, error) {
 
 // The name of a client that has the password of a role must not come to mean another role, or a user without one, who is a superuser.
 func TestRoleChangesDuringLogin(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{Password: passwords(t)})
 	ann, code := s.logIn(t, "ann", "se cret")
 	require.Empty(t, code)

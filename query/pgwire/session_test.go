@@ -16,6 +16,7 @@ import (
 // The protocol and PREPARE share the names of statements. The client is notified of settings that SET,
 // set_config and RESET change.
 func TestSession(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	ctx, c, other := t.Context(), s.connect(t, "&application_name=first"), s.connect(t, "")
 	one := func(c *pgx.Conn, sql string, args ...any) (text string) {
@@ -52,6 +53,7 @@ func TestSession(t *testing.T) {
 
 // Rows of a cursor are fetched by either protocol, with what the query was given when it was declared.
 func TestCursor(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	ctx, c := t.Context(), s.connect(t, "")
 	tx, err := c.Begin(ctx)
@@ -93,6 +95,7 @@ func TestCursor(t *testing.T) {
 
 // An error is sent at once, as a client may wait for it before it continues.
 func TestErrorIsSentBeforeSync(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	c := s.connect(t, "").PgConn()
 	require.NoError(t, c.Conn().SetDeadline(time.Now().Add(time.Minute)))
@@ -107,6 +110,7 @@ func TestErrorIsSentBeforeSync(t *testing.T) {
 
 // The statements by which pools reset a connection work.
 func TestReset(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	_, err := s.connect(t, "").Exec(t.Context(), "select pg_advisory_unlock_all(); close all; unlisten *; reset all")
 	require.NoError(t, err)

@@ -12,6 +12,7 @@ import (
 
 // A SET shares the fate of the text or the pipeline that it is in. The client is told, and values are formatted accordingly.
 func TestFailedBatchUndoesSet(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	const set = "set timezone = 'Asia/Tokyo'; "
 	for sql, kept := range map[string]bool{

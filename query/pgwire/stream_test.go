@@ -19,6 +19,7 @@ import (
 
 // Long results, of which the server only keeps a part in memory, arrive complete and in order.
 func TestLongResults(t *testing.T) {
+	t.Parallel()
 	const count, sql = 200_000, "select i, repeat('x', 40) from generate_series(1, 200000) i order by i desc"
 	s := serve(t, boot(t), pgwire.Options{})
 	c := s.connect(t, "")
@@ -58,6 +59,7 @@ func TestLongResults(t *testing.T) {
 
 // A long result that is fetched in parts arrives complete, whatever the client does in between.
 func TestLongPortal(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	said := s.say(t, hello+message(t, &pgproto3.Query{String: "begin"},
 		&pgproto3.Parse{Query: "select repeat('x', 1000) from generate_series(1, 10000) i"}, &pgproto3.Bind{DestinationPortal: "p"},
@@ -71,6 +73,7 @@ func TestLongPortal(t *testing.T) {
 
 // Cancelling a statement also ends a long result that the client is reading.
 func TestCancelOfALongResult(t *testing.T) {
+	t.Parallel()
 	const count, sql = 60_000, "select repeat('x', 1000) from generate_series(1, 60000) i"
 	s := serve(t, boot(t), pgwire.Options{})
 	c := s.connect(t, "").PgConn()
@@ -103,6 +106,7 @@ func TestCancelOfALongResult(t *testing.T) {
 
 // A statement ends when its client disconnects, even if it sends nothing.
 func TestDisconnectCancelsStatement(t *testing.T) {
+	t.Parallel()
 	if runtime.GOOS != "linux" {
 		t.Skip("other systems do not tell while a statement runs")
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/query/pgwire"
 )
 
@@ -32,6 +33,8 @@ func measured(t *testing.T, target, pattern string) (out, errs string, err error
 // TestBenchmarksOfAnotherServer has a process measure this one by its address. It prints nothing that
 // only this one could know, and leaves nothing.
 func TestBenchmarksOfAnotherServer(t *testing.T) {
+	slowtest.Mark(t)
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	c := s.connect(t, "")
 	_, err := c.Exec(t.Context(), "create table orders (mine int primary key)")

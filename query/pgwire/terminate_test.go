@@ -14,6 +14,7 @@ import (
 
 // A statement that ends with its connection or its server reports 57P01, on which pools reconnect, and not a cancel request.
 func TestInterruptedStatementReportsShutdown(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	admin := s.connect(t, "")
 	const sleeper = " from pg_stat_activity where state = 'active' and query = 'select pg_sleep(600)'"

@@ -13,6 +13,7 @@ import (
 
 // No command of psql that lists or describes objects fails.
 func TestPsqlListsAllKinds(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	script := `create table t (a serial primary key); create view v as select a from t;
 		create function f(varchar) returns int language sql as 'select 1';
@@ -40,6 +41,7 @@ func TestPsqlListsAllKinds(t *testing.T) {
 
 // A session sees the addresses, the encryption and the limit of its connection.
 func TestConnectionIsDescribed(t *testing.T) {
+	t.Parallel()
 	server, client := certificate(t)
 	s := serve(t, boot(t), pgwire.Options{TLS: server, MaxConnections: 7})
 	config, err := pgx.ParseConfig(s.address(""))
@@ -61,6 +63,7 @@ func TestConnectionIsDescribed(t *testing.T) {
 
 // pg_blocking_pids names the holder of the advisory lock for which a session waits.
 func TestBlockingSessions(t *testing.T) {
+	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	ctx, holder, waiter := t.Context(), s.connect(t, ""), s.connect(t, "")
 	blockers := func(c *pgx.Conn) (list []uint32) {

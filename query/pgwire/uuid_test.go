@@ -13,6 +13,7 @@ import (
 
 // Drivers send and receive uuids as text or in binary, alone, in arrays and by COPY.
 func TestUUIDs(t *testing.T) {
+	t.Parallel()
 	s, ctx := serve(t, boot(t), pgwire.Options{}), t.Context()
 	const text = "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11"
 	var id pgtype.UUID

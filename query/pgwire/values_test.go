@@ -15,6 +15,7 @@ import (
 
 // A parameter of 32 bits is the float that these say, as text and in binary.
 func TestFloat4Parameters(t *testing.T) {
+	t.Parallel()
 	c, ctx := serve(t, boot(t), pgwire.Options{}).connect(t, ""), t.Context()
 	for format, data := range [][]byte{[]byte("0.1"), binary.BigEndian.AppendUint32(nil, math.Float32bits(0.1))} {
 		r := c.PgConn().ExecParams(ctx, "select $1 * 1::float8, $1 = 0.1::float8", [][]byte{data}, []uint32{700}, []int16{int16(format)}, nil).Read()
@@ -29,6 +30,7 @@ func TestFloat4Parameters(t *testing.T) {
 
 // Floats are written with as many digits as the client has set.
 func TestExtraFloatDigits(t *testing.T) {
+	t.Parallel()
 	c, ctx := serve(t, boot(t), pgwire.Options{}).connect(t, ""), t.Context()
 	for _, x := range []struct{ set, want string }{
 		{"set extra_float_digits = 0", "3.3 1e+20 0.333333333333333 NaN 100000"}, {"set extra_float_digits = -12", "3.3 1e+20 0.333 NaN 1e+05"},
@@ -54,6 +56,7 @@ func TestExtraFloatDigits(t *testing.T) {
 
 // Intervals are written in the style that the client has set, in results and by COPY.
 func TestIntervalStyle(t *testing.T) {
+	t.Parallel()
 	c, ctx := serve(t, boot(t), pgwire.Options{}).connect(t, ""), t.Context()
 	for style, want := range map[string]string{"postgres": "1 mon 02:00:00", "iso_8601": "P1MT2H", "sql_standard": "+0-1 +0 +2:00:00", "postgres_verbose": "@ 1 mon 2 hours"} {
 		results, err := c.PgConn().Exec(ctx, "set intervalstyle = "+style+"; select interval '1 mon 2 hours'").ReadAll()
@@ -68,6 +71,7 @@ func TestIntervalStyle(t *testing.T) {
 
 // Closing a statement closes its own portals, and no others.
 func TestClosedStatement(t *testing.T) {
+	t.Parallel()
 	c := serve(t, boot(t), pgwire.Options{}).connect(t, "")
 	f := c.PgConn().Frontend()
 	for _, m := range []pgproto3.FrontendMessage{

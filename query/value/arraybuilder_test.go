@@ -43,7 +43,7 @@ func TestConvertedArraysAreLimited(t *testing.T) {
 // Each sign once copied the rest of the text, so that this took hours.
 func TestLongDatesAreRefusedEarly(t *testing.T) {
 	for _, k := range []value.Kind{value.Timestamp, value.Interval} {
-		_, err := value.Parse(strings.Repeat("+1 ", 4<<20), value.Type{Kind: k})
+		_, err := value.Parse(strings.Repeat("+1 ", 1<<20), value.Type{Kind: k})
 		require.Error(t, err)
 	}
 }

@@ -1,0 +1,2 @@
+// Package testnodes starts a cluster with transactions in one process, for the tests and benchmarks of SQL.
+package testnodes
