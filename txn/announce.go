@@ -158,7 +158,7 @@ func clockRequest(at hlc.Timestamp) []byte { return codec.AppendBool(appendTS(ni
 // announce sends req, which announces at, to the nodes in parallel, and advances this node's clock to at and to
 // their clocks. It returns the highest result of their callbacks.
 func (p *Participant) announce(ctx context.Context, list []consensus.NodeID, at hlc.Timestamp, req []byte) (until hlc.Timestamp, err error) {
-	if err := p.observe(at); err != nil {
+	if err := p.observeAnnounced(ctx, at); err != nil {
 		return 0, err
 	}
 	untils, errs := make([]hlc.Timestamp, len(list)), make([]error, len(list))
@@ -185,7 +185,7 @@ func (p *Participant) announce(ctx context.Context, list []consensus.NodeID, at 
 // serveAnnounce advances this node's clock to an announced timestamp, and runs the callbacks if the request asks for it.
 // It replies with its own clock and the highest result of the callbacks. It records the sender in startingNodes, so that
 // later announcements reach it.
-func (p *Participant) serveAnnounce(_ context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
+func (p *Participant) serveAnnounce(ctx context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
 	r := newReader(req)
 	at, notify, subject := r.ts(), r.Bool(), ""
 	if len(r.Rest) > 0 {
@@ -199,7 +199,7 @@ func (p *Participant) serveAnnounce(_ context.Context, from consensus.NodeID, re
 	t.startingNodes[uint64(from)] = time.Now()
 	callbacks := t.callbacks
 	t.mu.Unlock()
-	if err := p.observe(at); err != nil {
+	if err := p.observeAnnounced(ctx, at); err != nil {
 		return nil, err
 	}
 	var until hlc.Timestamp
@@ -209,6 +209,17 @@ func (p *Participant) serveAnnounce(_ context.Context, from consensus.NodeID, re
 		}
 	}
 	return appendTS(appendTS(nil, p.clock.Now()), until), nil
+}
+
+// observeAnnounced is observe for an announced timestamp. A new leaseholder writes ahead of its own clock by the bound, so
+// a node whose clock is behind that one must wait for the difference before it may advance its clock that far.
+func (p *Participant) observeAnnounced(ctx context.Context, at hlc.Timestamp) error {
+	err := p.observe(at)
+	// awaitClock ignores the logical counter, which takes another microsecond.
+	if errors.Is(err, consensus.ErrRejected) && p.awaitClock(ctx, at.Add(time.Microsecond-p.clock.Bound())) == nil {
+		return p.observe(at)
+	}
+	return err
 }
 
 // announceTargets returns the nodes on which transactions may begin, including this one: all of them, or the live ones.
