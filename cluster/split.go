@@ -34,10 +34,11 @@ func (n *Node) Split(ctx context.Context, key string) (meta.ShardID, error) {
 		} else if refused != nil {
 			return 0, refused // and no other node has split it
 		}
-		if _, err := n.awaitShard(ctx, at, func(s *meta.State) bool {
-			sh, ok := s.Shard(at)
-			_, moving := s.Move(at)
-			return !ok || !moving && sh.Into == 0 && sh.Generation > 0
+		if _, err := n.awaitShard(ctx, at, func(view *meta.State) bool {
+			sh, ok := view.Shard(at)
+			_, moving := view.Move(at)
+			// The view follows s after a delay, and may not have the move yet.
+			return view.Index >= s.Index && (!ok || !moving && sh.Into == 0 && sh.Generation > 0)
 		}); err != nil {
 			return 0, fmt.Errorf("cluster: split at %q: %w", key, err)
 		}
