@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -38,7 +38,7 @@ func bootWithHangingResolves(t *testing.T) (w *world, hangs *atomic.Bool) {
 // A coordinator that stops waiting for a shard drops the transaction at once. Other requests then
 // recover it as soon as the shard answers again.
 func TestCoordinatorAnnouncesAbandonment(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		w, hangs := bootWithHangingResolves(t)
 		_, _ = w.leader("00")
 		_, _ = w.leader("90")
@@ -58,7 +58,7 @@ func TestCoordinatorAnnouncesAbandonment(t *testing.T) {
 
 // Recoveries that wait for an unavailable shard do not delay those that need other shards.
 func TestUnavailableShardDoesNotDelayRecoveries(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		w, hangs := bootWithHangingResolves(t)
 		hangs.Store(true)
 		c, known := w.client(1, txn.ClientOptions{}), make(chan error, 400)

@@ -14,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
@@ -84,83 +85,116 @@ func (d *deafWorld) beginsAbove(node int, ts hlc.Timestamp) bool {
 // A transaction that begins on another node after a strict commit has a later timestamp. The commit
 // waits for the clock bound only if a node does not receive the announcement.
 func TestAnnounce(t *testing.T) {
-	d := bootDeafWorld(t)
-	for heard := false; !heard; {
-		ts := d.commit()
-		two, three := d.beginsAbove(2, ts), d.beginsAbove(3, ts)
-		heard = two && three
-	}
+	virtualtime.Test(t, func(t *testing.T) {
+		d := bootDeafWorld(t)
+		for heard := false; !heard; {
+			ts := d.commit()
+			two, three := d.beginsAbove(2, ts), d.beginsAbove(3, ts)
+			heard = two && three
+		}
 
-	d.to.Store(1 << 3)
-	for range 2 {
-		d.beginsAbove(3, d.commit())
-	}
-	d.to.Store(0)
+		d.to.Store(1 << 3)
+		for range 2 {
+			d.beginsAbove(3, d.commit())
+		}
+		d.to.Store(0)
 
-	// The same holds for a node that has restarted since.
-	for heard := false; !heard; {
+		// The same holds for a node that has restarted since.
+		for heard := false; !heard; {
+			ts := d.commit()
+			d.crash(2)
+			require.NoError(t, d.start(contextWithin(t, 20*time.Second), 2))
+			heard = d.beginsAbove(2, ts)
+		}
 		ts := d.commit()
 		d.crash(2)
+		d.to.Store(1<<1 | 1<<3)
 		require.NoError(t, d.start(contextWithin(t, 20*time.Second), 2))
-		heard = d.beginsAbove(2, ts)
-	}
-	ts := d.commit()
-	d.crash(2)
-	d.to.Store(1<<1 | 1<<3)
-	require.NoError(t, d.start(contextWithin(t, 20*time.Second), 2))
-	d.beginsAbove(2, ts)
+		d.beginsAbove(2, ts)
+	})
 }
 
 // An announcement also goes to nodes that have asked for the time and are not yet in the list of
 // nodes, or are still joining.
 func TestAnnounceReachesNewNodes(t *testing.T) {
-	w := boot(t, worldOptions{nodes: 1})
-	const stranger = 99
-	told := func(who consensus.NodeID) bool {
-		list := w.parts[0].AnnounceTargets()
-		require.Contains(t, list, w.Node(1).ID())
-		return slices.Contains(list, who)
-	}
-	require.Eventually(t, func() bool {
-		require.NoError(t, w.parts[0].ReceiveAnnouncement(stranger))
-		return told(stranger)
-	}, time.Minute, time.Nanosecond)
-	require.Eventually(t, func() bool { return !told(stranger) }, time.Minute, time.Millisecond, "it has been removed since")
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 1})
+		const stranger = 99
+		told := func(who consensus.NodeID) bool {
+			list := w.parts[0].AnnounceTargets()
+			require.Contains(t, list, w.Node(1).ID())
+			return slices.Contains(list, who)
+		}
+		require.Eventually(t, func() bool {
+			require.NoError(t, w.parts[0].ReceiveAnnouncement(stranger))
+			return told(stranger)
+		}, time.Minute, time.Millisecond)
+		require.Eventually(t, func() bool { return !told(stranger) }, time.Minute, time.Millisecond, "it has been removed since")
 
-	a, err := w.Node(1).Propose(contextWithin(t, 10*time.Second), &meta.Join{Request: 7, Profile: meta.Profile{Formats: meta.Range{Min: meta.Format, Max: meta.Format}}})
-	require.NoError(t, err)
-	joined := consensus.NodeID(a.ID)
-	_, err = w.Node(1).Await(contextWithin(t, 10*time.Second), func(s *meta.State) bool {
-		_, there := s.Node(joined)
-		return there
+		a, err := w.Node(1).Propose(contextWithin(t, 10*time.Second), &meta.Join{Request: 7, Profile: meta.Profile{Formats: meta.Range{Min: meta.Format, Max: meta.Format}}})
+		require.NoError(t, err)
+		joined := consensus.NodeID(a.ID)
+		_, err = w.Node(1).Await(contextWithin(t, 10*time.Second), func(s *meta.State) bool {
+			_, there := s.Node(joined)
+			return there
+		})
+		require.NoError(t, err)
+		require.False(t, told(joined))
+		require.NoError(t, w.parts[0].ReceiveAnnouncement(joined))
+		for range 3 {
+			require.True(t, told(joined))
+		}
 	})
-	require.NoError(t, err)
-	require.False(t, told(joined))
-	require.NoError(t, w.parts[0].ReceiveAnnouncement(joined))
-	for range 3 {
-		require.True(t, told(joined))
-	}
 }
 
 // A commit under a new lease is visible on other nodes at once.
 func TestCommitUnderNewLeaseIsVisible(t *testing.T) {
-	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	ctx := contextWithin(t, 30*time.Second)
-	for i := range 30 {
-		key := fmt.Sprintf("%02d", i)
-		w.put(w.client(1+i%3, txn.ClientOptions{}), key, "there")
-		for node := range 3 {
-			tx, err := w.client(1+node, txn.ClientOptions{}).Begin(ctx, txn.TxOptions{ReadOnly: true})
-			require.NoError(t, err)
-			_, there, err := tx.Get(ctx, key)
-			require.NoError(t, err)
-			require.True(t, there, "%s at node %d", key, 1+node)
-			tx.Rollback(ctx)
-		}
-		if i%10 == 9 {
-			for _, p := range w.parts[:3] {
-				p.EndLeaseholders()
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 1})
+		ctx := contextWithin(t, 30*time.Second)
+		for i := range 30 {
+			key := fmt.Sprintf("%02d", i)
+			w.put(w.client(1+i%3, txn.ClientOptions{}), key, "there")
+			for node := range 3 {
+				tx, err := w.client(1+node, txn.ClientOptions{}).Begin(ctx, txn.TxOptions{ReadOnly: true})
+				require.NoError(t, err)
+				_, there, err := tx.Get(ctx, key)
+				require.NoError(t, err)
+				require.True(t, there, "%s at node %d", key, 1+node)
+				tx.Rollback(ctx)
+			}
+			if i%10 == 9 {
+				for _, p := range w.parts[:3] {
+					p.EndLeaseholders()
+				}
 			}
 		}
+	})
+}
+
+// The same holds on nodes whose clocks are behind the leaseholder's, although the commit is then ahead of them by more than
+// the bound.
+func TestCommitUnderNewLeaseIsVisibleBehind(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		var c clocks
+		c.set(1, 10*time.Millisecond)
+		w := c.boot(t, 3, 1)
+		w.awaitLeader(1, "00")
+		for writer := 1; writer <= 3; writer++ {
+			w.parts[0].EndLeaseholders()
+			key := fmt.Sprint("00/", writer)
+			w.put(w.client(writer, txn.ClientOptions{}), key, "there")
+			w.requireVisible(key, "there")
+		}
+	})
+}
+
+// requireVisible requires that a transaction without an uncertainty interval reads a value, on each node.
+func (w *world) requireVisible(key, want string) {
+	w.t.Helper()
+	for i := range w.Nodes() {
+		tx := w.beginAt(w.client(i+1, txn.ClientOptions{}), 0, false)
+		require.Equal(w.t, want, first(w.get(tx, key)), "%s at node %d", key, i+1)
+		tx.Rollback(w.t.Context())
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -21,6 +22,7 @@ type bank struct {
 	t        testing.TB
 	accounts int
 	pairs    int
+	faults   faultSet
 
 	moved, audited, fell atomic.Int64
 }
@@ -54,8 +56,9 @@ func (b *bank) createAccounts(ctx context.Context, c *txn.Client) {
 	}))
 }
 
-// runRandom runs one random transaction. It may fail as checkFaultError allows.
+// runRandom runs one random transaction. It may fail as the faults explain.
 func (b *bank) runRandom(ctx context.Context, c *txn.Client, rng *rand.Rand) {
+	time.Sleep(time.Millisecond) // a stopped node fails at once
 	switch rng.IntN(4) {
 	case 0:
 		b.audit(ctx, c, txn.TxOptions{Set: true, Level: txn.Level(rng.IntN(3)), ReadOnly: true, Followers: rng.IntN(3) == 0})
@@ -94,22 +97,25 @@ func (b *bank) transfer(ctx context.Context, c *txn.Client, rng *rand.Rand) {
 		}
 		return nil
 	})
-	if err == nil {
+	var aborted *txn.AbortedError
+	switch {
+	case err == nil:
 		b.moved.Add(1)
-	} else if !errors.Is(err, errTooLow) {
-		checkFaultError(b.t, err)
+	case errors.Is(err, errTooLow), adds && errors.As(err, &aborted) && aborted.Reason == txn.OutOfRange:
+	default:
+		b.faults.check(ctx, b.t, c, err)
 	}
 }
 
 // audit sums all accounts in one snapshot.
 func (b *bank) audit(ctx context.Context, c *txn.Client, o txn.TxOptions) {
 	tx, err := c.Begin(ctx, o)
-	if checkFaultError(b.t, err); err != nil {
+	if b.faults.check(ctx, b.t, c, err); err != nil {
 		return
 	}
 	defer tx.Rollback(ctx)
 	rows, err := tx.Scan(ctx, "", "", 0)
-	if checkFaultError(b.t, err); err != nil {
+	if b.faults.check(ctx, b.t, c, err); err != nil {
 		return
 	}
 	sum, n := int64(0), 0
@@ -155,7 +161,7 @@ func (b *bank) togglePair(ctx context.Context, c *txn.Client, rng *rand.Rand) {
 		b.t.Errorf("neither of %v stands at %v", keys, tx.At())
 		return tx.Put(keys[0], []byte("yes"))
 	})
-	if checkFaultError(b.t, err); err == nil {
+	if b.faults.check(ctx, b.t, c, err); err == nil {
 		b.fell.Add(1)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/verify/isolation"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -185,18 +186,20 @@ func TestAuditOfLostWrites(t *testing.T) {
 
 // A worker counts the results of its tries, without those that could not begin a transaction.
 func TestWorkersCountTries(t *testing.T) {
-	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	k := &worker{c: w.client(1, txn.ClientOptions{}), numbers: new(atomic.Uint64), ctx: t.Context()}
-	tries := 0
-	require.NoError(t, k.run(txn.TxOptions{}, func(s *session) error {
-		if tries++; tries < 3 {
-			return &txn.AbortedError{Refusal: txn.Refusal{Reason: txn.Conflict}}
-		}
-		return s.put("a", nil)
-	}))
-	require.Equal(t, []int64{2, 2}, []int64{k.retries, k.aborts})
-	require.ErrorIs(t, k.run(txn.TxOptions{}, func(*session) error { return errUnfunded }), errUnfunded)
-	require.Equal(t, []int64{2, 3}, []int64{k.retries, k.aborts})
-	require.ErrorIs(t, k.run(txn.TxOptions{Set: true, Level: 99}, func(*session) error { return nil }), txn.ErrLevel)
-	require.Equal(t, []int64{2, 3}, []int64{k.retries, k.aborts})
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 1})
+		k := &worker{c: w.client(1, txn.ClientOptions{}), numbers: new(atomic.Uint64), ctx: t.Context()}
+		tries := 0
+		require.NoError(t, k.run(txn.TxOptions{}, func(s *session) error {
+			if tries++; tries < 3 {
+				return &txn.AbortedError{Refusal: txn.Refusal{Reason: txn.Conflict}}
+			}
+			return s.put("a", nil)
+		}))
+		require.Equal(t, []int64{2, 2}, []int64{k.retries, k.aborts})
+		require.ErrorIs(t, k.run(txn.TxOptions{}, func(*session) error { return errUnfunded }), errUnfunded)
+		require.Equal(t, []int64{2, 3}, []int64{k.retries, k.aborts})
+		require.ErrorIs(t, k.run(txn.TxOptions{Set: true, Level: 99}, func(*session) error { return nil }), txn.ErrLevel)
+		require.Equal(t, []int64{2, 3}, []int64{k.retries, k.aborts})
+	})
 }

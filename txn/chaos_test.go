@@ -14,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/verify/isolation"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
@@ -49,7 +50,7 @@ func bootSkewed(t *testing.T, nodes int, seed uint64) worldOptions {
 		require.NoError(t, err)
 		o.Clock = clock
 	}}
-	o.local.Network.Seed = seed
+	o.local.Network.Seed, o.local.Network.Default = seed, loadLink
 	o.local.Node = func(_ int, o *cluster.Options) { lan(o) }
 	return o
 }
@@ -57,71 +58,73 @@ func bootSkewed(t *testing.T, nodes int, seed uint64) worldOptions {
 // Transactions remain isolated while nodes crash and are partitioned, shards split, merge and move,
 // and clocks differ by up to the bound.
 func TestTransactionsUnderFaults(t *testing.T) {
-	nodes, length := 20, 5*time.Second
-	switch {
-	case harness.CurrentMode() == harness.ModeStandard:
-		length = 60 * time.Second
-	case testing.Short():
-		nodes, length = 5, 2*time.Second
-	case raceEnabled:
-		nodes = 5 // more nodes would be too slow to answer each other in time
-	}
-	seed := harness.Seed()
-	t.Logf("seed %d (PHANTOM_SEED)", seed)
-	w := boot(t, bootSkewed(t, nodes, seed))
-	m := &listWorkload{w: w, keys: 12, faults: true, began: time.Now(), options: txn.TxOptions{Set: true, Protocol: txn.Protocol(seed % 2)}}
-	f := &faults{w: w, rng: rand.New(rand.NewPCG(seed, 7)), down: map[int]bool{}}
-	b := &bank{t: t, accounts: 20, pairs: 5}
-	b.createAccounts(contextWithin(t, 20*time.Second), w.client(1, txn.ClientOptions{}))
-	ctx, stop := context.WithCancel(t.Context())
-	var work sync.WaitGroup
-	for i := range 8 {
-		rng := rand.New(rand.NewPCG(seed, uint64(i)))
-		work.Go(func() {
-			for ctx.Err() == nil {
-				if c := f.client(rng); c != nil {
-					m.runOne(contextWithin(t, 20*time.Second), c, i, rng)
-				} else {
-					time.Sleep(time.Millisecond)
-				}
-			}
-		})
-	}
-	for i := range 4 {
-		rng := rand.New(rand.NewPCG(seed, uint64(100+i)))
-		work.Go(func() {
-			for ctx.Err() == nil {
-				if c := f.client(rng); c != nil {
-					b.runRandom(contextWithin(t, 20*time.Second), c, rng)
-				} else {
-					time.Sleep(time.Millisecond)
-				}
-			}
-		})
-	}
-	for time.Since(m.began) < length {
-		f.disturb(t)
-		time.Sleep(time.Duration(f.rng.Int64N(int64(200 * time.Millisecond))))
-	}
-	f.heal(t)
-	before := m.counts[isolation.Committed].Load()
-	deadline := time.Now().Add(40 * time.Second)
-	for m.counts[isolation.Committed].Load() < before+50 {
-		if time.Now().After(deadline) {
-			w.dump()
-			t.Fatal("no transaction commits any more")
+	virtualtime.Test(t, func(t *testing.T) {
+		nodes, length := 20, 5*time.Second
+		switch {
+		case harness.CurrentMode() == harness.ModeStandard:
+			length = 60 * time.Second
+		case testing.Short():
+			nodes, length = 5, 2*time.Second
+		case raceEnabled:
+			nodes = 5 // idle nodes are expensive with the detector
 		}
-		f.restart(t)
-		time.Sleep(10 * time.Millisecond)
-	}
-	stop()
-	work.Wait()
-	m.readAll(t)
-	m.check(isolation.Serializable)
-	w.agree()
-	b.audit(contextWithin(t, 20*time.Second), w.client(1, txn.ClientOptions{}), latest)
-	t.Logf("%d movements, %d audits, %d falls", b.moved.Load(), b.audited.Load(), b.fell.Load())
-	require.NotZero(t, b.moved.Load()*b.audited.Load()*b.fell.Load())
+		seed := harness.Seed()
+		t.Logf("seed %d (PHANTOM_SEED)", seed)
+		w := boot(t, bootSkewed(t, nodes, seed))
+		m := &listWorkload{w: w, keys: 12, faults: lostNodes, began: time.Now(), options: txn.TxOptions{Set: true, Protocol: txn.Protocol(seed % 2)}}
+		f := &faults{w: w, rng: rand.New(rand.NewPCG(seed, 7)), down: map[int]bool{}}
+		b := &bank{t: t, accounts: 20, pairs: 5, faults: lostNodes}
+		b.createAccounts(contextWithin(t, 20*time.Second), w.client(1, txn.ClientOptions{}))
+		ctx, stop := context.WithCancel(t.Context())
+		var work sync.WaitGroup
+		for i := range 8 {
+			rng := rand.New(rand.NewPCG(seed, uint64(i)))
+			work.Go(func() {
+				for ctx.Err() == nil {
+					if c := f.client(rng); c != nil {
+						m.runOne(contextWithin(t, 20*time.Second), c, i, rng)
+					} else {
+						time.Sleep(time.Millisecond)
+					}
+				}
+			})
+		}
+		for i := range 4 {
+			rng := rand.New(rand.NewPCG(seed, uint64(100+i)))
+			work.Go(func() {
+				for ctx.Err() == nil {
+					if c := f.client(rng); c != nil {
+						b.runRandom(contextWithin(t, 20*time.Second), c, rng)
+					} else {
+						time.Sleep(time.Millisecond)
+					}
+				}
+			})
+		}
+		for time.Since(m.began) < length {
+			f.disturb(t)
+			time.Sleep(time.Duration(f.rng.Int64N(int64(200 * time.Millisecond))))
+		}
+		f.heal(t)
+		before := m.counts[isolation.Committed].Load()
+		deadline := time.Now().Add(40 * time.Second)
+		for m.counts[isolation.Committed].Load() < before+50 {
+			if time.Now().After(deadline) {
+				w.dump()
+				t.Fatal("no transaction commits any more")
+			}
+			f.restart(t)
+			time.Sleep(10 * time.Millisecond)
+		}
+		stop()
+		work.Wait()
+		m.readAll(t)
+		m.check(isolation.Serializable)
+		w.agree()
+		b.audit(contextWithin(t, 20*time.Second), w.client(1, txn.ClientOptions{}), latest)
+		t.Logf("%d movements, %d audits, %d falls", b.moved.Load(), b.audited.Load(), b.fell.Load())
+		require.NotZero(t, b.moved.Load()*b.audited.Load()*b.fell.Load())
+	})
 }
 
 // readAll records the final state.
@@ -152,8 +155,8 @@ func (m *listWorkload) readAll(t *testing.T) {
 type faults struct {
 	w   *world
 	rng *rand.Rand
-	mu  sync.RWMutex
-	// nodes that are down; guarded by mu
+	mu  sync.RWMutex // never held while a node starts or stops, which would stop virtual time
+	// nodes that are down; guarded by mu, and written only by the goroutine that injects faults
 	down map[int]bool
 	cut  bool
 	// timestamp source of clients, if not their nodes' clocks
@@ -182,22 +185,16 @@ func (f *faults) disturb(t *testing.T) {
 	ctx := contextWithin(t, 20*time.Second)
 	switch f.rng.IntN(5) {
 	case 0:
-		f.mu.Lock()
-		defer f.mu.Unlock()
 		if f.down[victim] {
-			require.NoError(t, f.w.start(ctx, victim))
-			delete(f.down, victim)
+			f.start(t, victim)
 		} else if len(f.down) < (nodes-1)/2-1 || len(f.down) == 0 {
-			f.down[victim] = true
-			f.w.crash(victim)
+			f.crash(victim)
 		}
 	case 1:
 		if f.cut = !f.cut; !f.cut {
 			f.w.Network().Heal()
 			return
 		}
-		f.mu.RLock()
-		defer f.mu.RUnlock()
 		for _, n := range f.w.Nodes() {
 			if v := f.w.Node(victim); v != nil && n != v {
 				f.w.Network().Cut(n.ID(), v.ID())
@@ -211,6 +208,20 @@ func (f *faults) disturb(t *testing.T) {
 	case 4:
 		f.transfer(ctx)
 	}
+}
+
+func (f *faults) crash(i int) {
+	f.mu.Lock()
+	f.down[i] = true
+	f.mu.Unlock()
+	f.w.crash(i)
+}
+
+func (f *faults) start(t *testing.T, i int) {
+	require.NoError(t, f.w.start(contextWithin(t, 20*time.Second), i))
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	delete(f.down, i)
 }
 
 func (f *faults) up() *cluster.Node {
@@ -247,22 +258,17 @@ func (f *faults) transfer(ctx context.Context) {
 // heal ends all faults.
 func (f *faults) heal(t *testing.T) {
 	f.w.Network().Heal()
-	f.mu.Lock()
-	defer f.mu.Unlock()
 	for i := range f.down {
-		require.NoError(t, f.w.start(contextWithin(t, 20*time.Second), i))
+		f.start(t, i)
 	}
-	clear(f.down)
 }
 
 // restart restarts the nodes that were declared dead and have stopped.
 func (f *faults) restart(t *testing.T) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
 	for i := range f.w.Dirs() {
 		if f.w.Node(i+1).Err() != nil {
-			f.w.crash(i + 1)
-			require.NoError(t, f.w.start(contextWithin(t, 20*time.Second), i+1))
+			f.crash(i + 1)
+			f.start(t, i+1)
 		}
 	}
 }

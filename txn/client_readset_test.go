@@ -11,6 +11,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -46,26 +47,28 @@ func TestMergeSpans(t *testing.T) {
 
 // The read set can be of any size, and the commit still validates all of it.
 func TestReadSetOfAnySize(t *testing.T) {
-	w := boot(t, worldOptions{nodes: 3, shards: 10})
-	ctx := contextWithin(t, time.Minute)
-	c := w.client(1, txn.ClientOptions{MaxReads: 4, Level: txn.Serializable})
-	for _, changed := range []string{"", "07/3", "57/9"} {
-		tx, err := c.Begin(ctx, txn.TxOptions{})
-		require.NoError(t, err)
-		for i := range 100 {
-			_, _, err := tx.Get(ctx, fmt.Sprintf("%d7/%d", i/10, i%10))
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 10})
+		ctx := contextWithin(t, time.Minute)
+		c := w.client(1, txn.ClientOptions{MaxReads: 4, Level: txn.Serializable})
+		for _, changed := range []string{"", "07/3", "57/9"} {
+			tx, err := c.Begin(ctx, txn.TxOptions{})
 			require.NoError(t, err)
-		}
-		_, err = tx.Scan(ctx, "57/1", "57/4", 0)
-		require.NoError(t, err)
-		require.NoError(t, tx.Put("33", []byte("x")))
-		if changed != "" {
-			require.NoError(t, c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return tx.Put(changed, []byte("y")) }))
-		}
-		if err = tx.Commit(ctx); changed == "" {
+			for i := range 100 {
+				_, _, err := tx.Get(ctx, fmt.Sprintf("%d7/%d", i/10, i%10))
+				require.NoError(t, err)
+			}
+			_, err = tx.Scan(ctx, "57/1", "57/4", 0)
 			require.NoError(t, err)
-		} else {
-			require.ErrorAs(t, err, new(*txn.AbortedError), changed)
+			require.NoError(t, tx.Put("33", []byte("x")))
+			if changed != "" {
+				require.NoError(t, c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return tx.Put(changed, []byte("y")) }))
+			}
+			if err = tx.Commit(ctx); changed == "" {
+				require.NoError(t, err)
+			} else {
+				require.ErrorAs(t, err, new(*txn.AbortedError), changed)
+			}
 		}
-	}
+	})
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/verify/isolation"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
@@ -125,68 +126,73 @@ func TestDriftOnABusyMachine(t *testing.T) {
 
 // Isolation holds while clocks differ by up to the bound.
 func TestClocksWithinTheBound(t *testing.T) {
-	seed := harness.Seed()
-	t.Logf("seed %d (PHANTOM_SEED)", seed)
-	rng := rand.New(rand.NewPCG(seed, 11))
-	var c clocks
-	// At most two other clocks are far from any clock, so that no node disagrees with a majority.
-	skews := []time.Duration{0, 0, 0, skewBound, skewBound}
-	skews[2] = skewBound/4 + time.Duration(rng.Int64N(int64(skewBound/2)))
-	rng.Shuffle(len(skews), func(i, j int) { skews[i], skews[j] = skews[j], skews[i] })
-	for i, d := range skews {
-		c.set(i+1, d)
-	}
-	w := c.boot(t, 5, 4)
-	m := &listWorkload{w: w, keys: 8, options: txn.TxOptions{Set: true, Level: txn.Strict, Protocol: txn.Protocol(seed % 2)}}
-	m.run(8, 2*time.Second)
-	m.readAll(t)
-	m.check(isolation.StrictSerializable)
-	for i := range skews {
-		v := w.parts[i].ClockOffsets()
-		require.False(t, v.Fence(), "%+v", v)
-		require.Equal(t, 4, v.Known)
-	}
+	virtualtime.Test(t, func(t *testing.T) {
+		seed := harness.Seed()
+		t.Logf("seed %d (PHANTOM_SEED)", seed)
+		rng := rand.New(rand.NewPCG(seed, 11))
+		var c clocks
+		// At most two other clocks are far from any clock, so that no node disagrees with a majority.
+		skews := []time.Duration{0, 0, 0, skewBound, skewBound}
+		skews[2] = skewBound/4 + time.Duration(rng.Int64N(int64(skewBound/2)))
+		rng.Shuffle(len(skews), func(i, j int) { skews[i], skews[j] = skews[j], skews[i] })
+		for i, d := range skews {
+			c.set(i+1, d)
+		}
+		w := c.boot(t, 5, 4)
+		m := &listWorkload{w: w, keys: 8, options: txn.TxOptions{Set: true, Level: txn.Strict, Protocol: txn.Protocol(seed % 2)}}
+		m.run(8)
+		m.readAll(t)
+		m.check(isolation.StrictSerializable)
+		time.Sleep(time.Second) // until each node has compared its clock with all others
+		for i := range skews {
+			v := w.parts[i].ClockOffsets()
+			require.False(t, v.Fence(), "%+v", v)
+			require.Equal(t, 4, v.Known)
+		}
+	})
 }
 
 // A node with a wrong clock serves nothing until the clock is right again, and the other nodes
 // continue.
 func TestWrongClockFencesNode(t *testing.T) {
-	seed := harness.Seed()
-	t.Logf("seed %d (PHANTOM_SEED)", seed)
-	var c clocks
-	w := c.boot(t, 3, 1)
-	victim := 1 + int(seed%3)
-	r := w.awaitLeader(victim, "00")
-	require.NoError(t, w.putOnNode(victim, "00"))
-	open, err := w.client(victim, txn.ClientOptions{}).Begin(t.Context(), txn.TxOptions{})
-	require.NoError(t, err)
-	require.NoError(t, open.Put("01", nil))
+	virtualtime.Test(t, func(t *testing.T) {
+		seed := harness.Seed()
+		t.Logf("seed %d (PHANTOM_SEED)", seed)
+		var c clocks
+		w := c.boot(t, 3, 1)
+		victim := 1 + int(seed%3)
+		r := w.awaitLeader(victim, "00")
+		require.NoError(t, w.putOnNode(victim, "00"))
+		open, err := w.client(victim, txn.ClientOptions{}).Begin(t.Context(), txn.TxOptions{})
+		require.NoError(t, err)
+		require.NoError(t, open.Put("01", nil))
 
-	// The clock drifts slowly, so that only the comparison with others can detect it.
-	off := skewBound * 99 / 100
-	for d := time.Duration(0); d < off; d += skewBound / 50 {
-		c.set(victim, d)
-		time.Sleep(20 * time.Millisecond)
-	}
-	err = w.awaitFenced(victim, true)
-	var skewed *txn.SkewedError
-	require.ErrorAs(t, err, &skewed)
-	require.ErrorIs(t, err, consensus.ErrRejected)
-	require.ErrorIs(t, open.Commit(t.Context()), txn.ErrSkewed)
-	require.Equal(t, skewBound, skewed.Bound)
-	require.Contains(t, err.Error(), skewBound.String())
-	for i := range 3 {
-		if i+1 != victim {
-			require.NoError(t, w.putOnNode(i+1, "00"))
+		// The clock drifts slowly, so that only the comparison with others can detect it.
+		off := skewBound * 99 / 100
+		for d := time.Duration(0); d < off; d += skewBound / 50 {
+			c.set(victim, d)
+			time.Sleep(20 * time.Millisecond)
 		}
-	}
-	require.Eventually(t, func() bool { return !r.Leads() }, 5*time.Second, time.Millisecond, "it leads yet")
+		err = w.awaitFenced(victim, true)
+		var skewed *txn.SkewedError
+		require.ErrorAs(t, err, &skewed)
+		require.ErrorIs(t, err, consensus.ErrRejected)
+		require.ErrorIs(t, open.Commit(t.Context()), txn.ErrSkewed)
+		require.Equal(t, skewBound, skewed.Bound)
+		require.Contains(t, err.Error(), skewBound.String())
+		for i := range 3 {
+			if i+1 != victim {
+				require.NoError(t, w.putOnNode(i+1, "00"))
+			}
+		}
+		require.Eventually(t, func() bool { return !r.Leads() }, 5*time.Second, time.Millisecond, "it leads yet")
 
-	c.set(victim, 0)
-	require.NoError(t, w.awaitFenced(victim, false))
-	require.NoError(t, w.putOnNode(victim, "02"))
-	w.awaitLeader(victim, "00")
-	require.NoError(t, w.putOnNode(victim, "00"))
+		c.set(victim, 0)
+		require.NoError(t, w.awaitFenced(victim, false))
+		require.NoError(t, w.putOnNode(victim, "02"))
+		w.awaitLeader(victim, "00")
+		require.NoError(t, w.putOnNode(victim, "00"))
+	})
 }
 
 // A clockSettingSource is a timestamp source that sets the node's clock before it returns.
@@ -203,124 +209,130 @@ func (s clockSettingSource) Timestamp(ctx context.Context) (hlc.Timestamp, error
 // A node whose clock was set serves nothing until it has compared the clock with others. Requests
 // that wait there fail.
 func TestClockThatWasSetFencesNode(t *testing.T) {
-	var c clocks
-	w := c.boot(t, 3, 0)
-	shard, err := w.Node(1).CreateShard(contextWithin(t, 10*time.Second), cluster.ShardSpec{Want: 1, Require: []string{"rack1"}})
-	require.NoError(t, err)
-	w.ids = append(w.ids, shard)
-	leader, p := w.leader("00")
-	victim := 1 + slices.Index(w.Nodes(), leader)
-	r, err := leader.Replica(shard)
-	require.NoError(t, err)
-	require.NoError(t, p.InheritReads(r))
+	virtualtime.Test(t, func(t *testing.T) {
+		var c clocks
+		w := c.boot(t, 3, 0)
+		shard, err := w.Node(1).CreateShard(contextWithin(t, 10*time.Second), cluster.ShardSpec{Want: 1, Require: []string{"rack1"}})
+		require.NoError(t, err)
+		w.ids = append(w.ids, shard)
+		leader, p := w.leader("00")
+		victim := 1 + slices.Index(w.Nodes(), leader)
+		r, err := leader.Replica(shard)
+		require.NoError(t, err)
+		require.NoError(t, p.InheritReads(r))
 
-	// The shard must have no other replica, so that the node leads it whatever its clock shows.
-	other := w.client(1+victim%3, txn.ClientOptions{})
-	holder, err := other.Begin(t.Context(), txn.TxOptions{})
-	require.NoError(t, err)
-	_, _, err = holder.GetForUpdate(t.Context(), "00")
-	require.NoError(t, err)
-	waiter, err := other.Begin(t.Context(), txn.TxOptions{})
-	require.NoError(t, err)
-	ctx, cancel := context.WithCancel(t.Context())
-	waited := make(chan error, 1)
-	go func() {
-		_, _, err := waiter.GetForUpdate(ctx, "00")
-		waited <- err
-	}()
-	require.Eventually(t, func() bool { return p.Waiting() == 1 }, 5*time.Second, time.Millisecond)
+		// The shard must have no other replica, so that the node leads it whatever its clock shows.
+		other := w.client(1+victim%3, txn.ClientOptions{})
+		holder, err := other.Begin(t.Context(), txn.TxOptions{})
+		require.NoError(t, err)
+		_, _, err = holder.GetForUpdate(t.Context(), "00")
+		require.NoError(t, err)
+		waiter, err := other.Begin(t.Context(), txn.TxOptions{})
+		require.NoError(t, err)
+		ctx, cancel := context.WithCancel(t.Context())
+		waited := make(chan error, 1)
+		go func() {
+			_, _, err := waiter.GetForUpdate(ctx, "00")
+			waited <- err
+		}()
+		require.Eventually(t, func() bool { return p.Waiting() == 1 }, 5*time.Second, time.Millisecond)
 
-	// A clock that is set during a call is detected too.
-	far := 16 * skewBound
-	client, err := txn.NewClient(leader, p, txn.ClientOptions{Source: clockSettingSource{p.Clock(), func() { c.set(victim, far) }}})
-	require.NoError(t, err)
-	_, err = client.Begin(t.Context(), txn.TxOptions{})
-	require.ErrorIs(t, err, txn.ErrSkewed)
-	now := p.Clock().Last()
-	require.ErrorIs(t, p.InheritReads(r), txn.ErrSkewed)
-	left := id.Txn{Key: id.Key{Node: uint64(leader.ID()), Epoch: leader.Epoch(), Seq: 1 << 40, Start: now}, Anchor: "01"}
-	require.ErrorIs(t, p.WriteOrphanIntent(contextWithin(t, 5*time.Second), r, left, "01", now, true), txn.ErrSkewed)
-	require.Eventually(t, func() bool { return p.Waiting() == 0 }, 5*time.Second, time.Millisecond, "it waits yet")
-	cancel()
-	require.Error(t, <-waited)
-	waiter.Rollback(t.Context())
-	holder.Rollback(t.Context())
+		// A clock that is set during a call is detected too.
+		far := 16 * skewBound
+		client, err := txn.NewClient(leader, p, txn.ClientOptions{Source: clockSettingSource{p.Clock(), func() { c.set(victim, far) }}})
+		require.NoError(t, err)
+		_, err = client.Begin(t.Context(), txn.TxOptions{})
+		require.ErrorIs(t, err, txn.ErrSkewed)
+		now := p.Clock().Last()
+		require.ErrorIs(t, p.InheritReads(r), txn.ErrSkewed)
+		left := id.Txn{Key: id.Key{Node: uint64(leader.ID()), Epoch: leader.Epoch(), Seq: 1 << 40, Start: now}, Anchor: "01"}
+		require.ErrorIs(t, p.WriteOrphanIntent(contextWithin(t, 5*time.Second), r, left, "01", now, true), txn.ErrSkewed)
+		require.Eventually(t, func() bool { return p.Waiting() == 0 }, 5*time.Second, time.Millisecond, "it waits yet")
+		cancel()
+		require.Error(t, <-waited)
+		waiter.Rollback(t.Context())
+		holder.Rollback(t.Context())
 
-	// Rejected requests do not advance the clock.
-	last := p.Clock().Last()
-	require.NotNil(t, w.awaitFenced(victim, true))
-	require.Equal(t, last, p.Clock().Last())
-
-	// The node needs answers from a majority; missing answers are not enough.
-	c.silent.Store(true)
-	c.set(victim, 0)
-	for range 40 {
+		// Rejected requests do not advance the clock.
+		last := p.Clock().Last()
 		require.NotNil(t, w.awaitFenced(victim, true))
-		time.Sleep(20 * time.Millisecond)
-	}
-	c.silent.Store(false)
+		require.Equal(t, last, p.Clock().Last())
 
-	// The timestamps issued meanwhile must not be ahead of what other clocks may show.
-	require.NoError(t, w.awaitFenced(victim, false))
-	require.LessOrEqual(t, p.Clock().Last().Sub(hlc.At(p.Clock().Wall())), skewBound)
-	require.NoError(t, w.putOnNode(1+victim%3, "00"))
+		// The node needs answers from a majority; missing answers are not enough.
+		c.silent.Store(true)
+		c.set(victim, 0)
+		for range 40 {
+			require.NotNil(t, w.awaitFenced(victim, true))
+			time.Sleep(20 * time.Millisecond)
+		}
+		c.silent.Store(false)
+
+		// The timestamps issued meanwhile must not be ahead of what other clocks may show.
+		require.NoError(t, w.awaitFenced(victim, false))
+		require.LessOrEqual(t, p.Clock().Last().Sub(hlc.At(p.Clock().Wall())), skewBound)
+		require.NoError(t, w.putOnNode(1+victim%3, "00"))
+	})
 }
 
 // No committed write is lost while clocks are set by more than the bound.
 func TestClocksJump(t *testing.T) {
-	seed := harness.Seed()
-	t.Logf("seed %d (PHANTOM_SEED)", seed)
-	var c clocks
-	nodes := 20
-	if testing.Short() || raceEnabled {
-		nodes = 5
-	}
-	wrong := (nodes - 1) / 2 // a minority
-	w := c.boot(t, nodes, 4)
-	m := &listWorkload{w: w, keys: 8, faults: true, began: time.Now(), options: txn.TxOptions{Set: true, Protocol: txn.Protocol(seed % 2)}}
-	f := &faults{w: w, rng: rand.New(rand.NewPCG(seed, 7)), down: map[int]bool{}}
-	ctx, stop := context.WithCancel(t.Context())
-	var work sync.WaitGroup
-	for i := range 8 {
-		rng := rand.New(rand.NewPCG(seed, uint64(i)))
-		work.Go(func() {
-			for ctx.Err() == nil {
-				m.runOne(contextWithin(t, 5*time.Second), f.client(rng), i, rng)
-				time.Sleep(time.Millisecond) // a fenced node fails at once
-			}
-		})
-	}
-	for time.Since(m.began) < 2*time.Second {
-		c.set(1+f.rng.IntN(wrong), time.Duration(f.rng.Int64N(int64(8*skewBound)))-4*skewBound)
-		f.transfer(contextWithin(t, time.Second))
-		time.Sleep(time.Duration(f.rng.Int64N(int64(200 * time.Millisecond))))
-	}
-	for i := range wrong {
-		c.set(i+1, 0)
-	}
-	for i := range wrong {
-		require.NoError(t, w.awaitFenced(i+1, false))
-	}
-	before := m.counts[isolation.Committed].Load()
-	require.Eventually(t, func() bool { return m.counts[isolation.Committed].Load() > before+20 }, 10*time.Second, time.Millisecond)
-	stop()
-	work.Wait()
-	m.readAll(t)
-	m.check(isolation.Serializable)
-	w.agree()
+	virtualtime.Test(t, func(t *testing.T) {
+		seed := harness.Seed()
+		t.Logf("seed %d (PHANTOM_SEED)", seed)
+		var c clocks
+		nodes := 20
+		if testing.Short() || raceEnabled {
+			nodes = 5
+		}
+		wrong := (nodes - 1) / 2 // a minority
+		w := c.boot(t, nodes, 4)
+		w.slow(2 * time.Millisecond)
+		m := &listWorkload{w: w, keys: 8, faults: wrongClocks, began: time.Now(), options: txn.TxOptions{Set: true, Protocol: txn.Protocol(seed % 2)}}
+		f := &faults{w: w, rng: rand.New(rand.NewPCG(seed, 7)), down: map[int]bool{}}
+		ctx, stop := context.WithCancel(t.Context())
+		var work sync.WaitGroup
+		for i := range 8 {
+			rng := rand.New(rand.NewPCG(seed, uint64(i)))
+			work.Go(func() {
+				for ctx.Err() == nil {
+					m.runOne(contextWithin(t, 5*time.Second), f.client(rng), i, rng)
+				}
+			})
+		}
+		for time.Since(m.began) < byMode(2*time.Second, 20*time.Second) {
+			c.set(1+f.rng.IntN(wrong), time.Duration(f.rng.Int64N(int64(8*skewBound)))-4*skewBound)
+			f.transfer(contextWithin(t, time.Second))
+			time.Sleep(time.Duration(f.rng.Int64N(int64(200 * time.Millisecond))))
+		}
+		for i := range wrong {
+			c.set(i+1, 0)
+		}
+		for i := range wrong {
+			require.NoError(t, w.awaitFenced(i+1, false))
+		}
+		before := m.counts[isolation.Committed].Load()
+		require.Eventually(t, func() bool { return m.counts[isolation.Committed].Load() > before+20 }, 10*time.Second, time.Millisecond)
+		stop()
+		work.Wait()
+		m.readAll(t)
+		m.check(isolation.Serializable)
+		w.agree()
+	})
 }
 
 // A node that restarts with a wrong clock serves nothing from the beginning.
 func TestWrongClockFromTheBeginning(t *testing.T) {
-	var c clocks
-	w := c.boot(t, 3, 0)
-	for _, i := range []int{2, 3} {
-		w.crash(i)
-		c.set(i, 16*skewBound)
-		require.NoError(t, w.start(contextWithin(t, 20*time.Second), i))
-		_, err := w.client(i, txn.ClientOptions{}).Begin(contextWithin(t, 10*time.Second), txn.TxOptions{})
-		require.ErrorIs(t, err, txn.ErrSkewed)
-		c.set(i, 0)
-		require.NoError(t, w.awaitFenced(i, false))
-	}
+	virtualtime.Test(t, func(t *testing.T) {
+		var c clocks
+		w := c.boot(t, 3, 0)
+		for _, i := range []int{2, 3} {
+			w.crash(i)
+			c.set(i, 16*skewBound)
+			require.NoError(t, w.start(contextWithin(t, 20*time.Second), i))
+			_, err := w.client(i, txn.ClientOptions{}).Begin(contextWithin(t, 10*time.Second), txn.TxOptions{})
+			require.ErrorIs(t, err, txn.ErrSkewed)
+			c.set(i, 0)
+			require.NoError(t, w.awaitFenced(i, false))
+		}
+	})
 }

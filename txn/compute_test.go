@@ -16,6 +16,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
@@ -83,167 +84,186 @@ func total(t *testing.T, answers [][]byte) (n int) {
 // A program reads single rows of its span at the transaction's snapshot, and no row outside of the
 // span.
 func TestComputeGets(t *testing.T) {
-	w, calls := bootWithProgram(t, 2, 3)
-	get := func(tx *txn.Tx, key string) (string, error) {
-		b, err := tx.Compute(t.Context(), "sum", []txn.Call{{Start: calls[0].Start, End: calls[0].End, Arg: []byte("get " + key)}})
-		return string(slices.Concat(b...)), err
-	}
-	require.NoError(t, w.client(1, txn.ClientOptions{}).Run(t.Context(), txn.TxOptions{}, func(tx *txn.Tx) error {
-		return errors.Join(tx.Put("00/1", []byte("7")), tx.Delete("00/2"), tx.Put("00/3", nil))
-	}))
-	c := w.clientSeeingAccounts(2, calls)
-	for key, want := range map[string]string{"00/0": "100 true", "00/1": "7 true", "00/2": " false", "00/3": " true", "00/4": " false"} {
-		require.NoError(t, c.Run(t.Context(), txn.TxOptions{Level: txn.Strict}, func(tx *txn.Tx) error {
-			got, err := get(tx, key)
-			if err == nil {
-				require.Equal(t, want, got, key)
-			}
-			return err
+	virtualtime.Test(t, func(t *testing.T) {
+		w, calls := bootWithProgram(t, 2, 3)
+		get := func(tx *txn.Tx, key string) (string, error) {
+			b, err := tx.Compute(t.Context(), "sum", []txn.Call{{Start: calls[0].Start, End: calls[0].End, Arg: []byte("get " + key)}})
+			return string(slices.Concat(b...)), err
+		}
+		require.NoError(t, w.client(1, txn.ClientOptions{}).Run(t.Context(), txn.TxOptions{}, func(tx *txn.Tx) error {
+			return errors.Join(tx.Put("00/1", []byte("7")), tx.Delete("00/2"), tx.Put("00/3", nil))
 		}))
-	}
-	require.ErrorContains(t, c.Run(t.Context(), txn.TxOptions{}, func(tx *txn.Tx) error {
-		_, err := get(tx, "50/1")
-		return err
-	}), "expected a key of")
-}
-
-// Concurrent calls in all shards see one snapshot while money moves between them.
-func TestComputeSeesOneSnapshot(t *testing.T) {
-	const shards, accounts = 4, 3
-	w, calls := bootWithProgram(t, shards, accounts)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-	defer cancel()
-	var movers sync.WaitGroup
-	for i := range 2 {
-		c := w.client(i+1, txn.ClientOptions{})
-		movers.Go(func() {
-			for n := i; ctx.Err() == nil; n++ {
-				from, to := fmt.Sprintf("%02d/%d", n%shards*25, n%accounts), fmt.Sprintf("%02d/%d", (n+1)%shards*25, n*7%accounts)
-				_ = c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
-					for key, d := range map[string]int{from: -1, to: 1} {
-						b, _, err := tx.Get(ctx, key)
-						if err != nil {
-							return err
-						}
-						old, _ := strconv.Atoi(string(b))
-						if err := tx.Put(key, strconv.AppendInt(nil, int64(old+d), 10)); err != nil {
-							return err
-						}
-					}
-					return nil
-				})
-			}
-		})
-	}
-	sums := 0
-	for _, level := range []txn.Level{txn.Snapshot, txn.Serializable, txn.Strict} {
-		c := w.clientSeeingAccounts(3, calls)
-		for range 30 {
-			require.NoError(t, c.Run(t.Context(), txn.TxOptions{Level: level, Set: true, ReadOnly: true}, func(tx *txn.Tx) error {
-				answers, err := tx.Compute(t.Context(), "sum", calls)
+		c := w.clientSeeingAccounts(2, calls)
+		for key, want := range map[string]string{"00/0": "100 true", "00/1": "7 true", "00/2": " false", "00/3": " true", "00/4": " false"} {
+			require.NoError(t, c.Run(t.Context(), txn.TxOptions{Level: txn.Strict}, func(tx *txn.Tx) error {
+				got, err := get(tx, key)
 				if err == nil {
-					require.Equal(t, 100*shards*accounts, total(t, answers))
-					sums++
+					require.Equal(t, want, got, key)
 				}
 				return err
 			}))
 		}
-	}
-	require.GreaterOrEqual(t, sums, 90)
-	cancel()
-	movers.Wait()
+		require.ErrorContains(t, c.Run(t.Context(), txn.TxOptions{}, func(tx *txn.Tx) error {
+			_, err := get(tx, "50/1")
+			return err
+		}), "expected a key of")
+	})
+}
+
+// Concurrent calls in all shards see one snapshot while money moves between them.
+func TestComputeSeesOneSnapshot(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		const shards, accounts = 4, 3
+		w, calls := bootWithProgram(t, shards, accounts)
+		w.slow(2 * time.Millisecond)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		var movers sync.WaitGroup
+		for i := range 2 {
+			c := w.client(i+1, txn.ClientOptions{})
+			movers.Go(func() {
+				for n := i; ctx.Err() == nil; n++ {
+					from, to := fmt.Sprintf("%02d/%d", n%shards*25, n%accounts), fmt.Sprintf("%02d/%d", (n+1)%shards*25, n*7%accounts)
+					_ = c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
+						for key, d := range map[string]int{from: -1, to: 1} {
+							b, _, err := tx.Get(ctx, key)
+							if err != nil {
+								return err
+							}
+							old, _ := strconv.Atoi(string(b))
+							if err := tx.Put(key, strconv.AppendInt(nil, int64(old+d), 10)); err != nil {
+								return err
+							}
+						}
+						return nil
+					})
+				}
+			})
+		}
+		sums := 0
+		for _, level := range []txn.Level{txn.Snapshot, txn.Serializable, txn.Strict} {
+			c := w.clientSeeingAccounts(3, calls)
+			for range 30 {
+				require.NoError(t, c.Run(t.Context(), txn.TxOptions{Level: level, Set: true, ReadOnly: true}, func(tx *txn.Tx) error {
+					answers, err := tx.Compute(t.Context(), "sum", calls)
+					if err == nil {
+						require.Equal(t, 100*shards*accounts, total(t, answers))
+						sums++
+					}
+					return err
+				}))
+			}
+		}
+		require.GreaterOrEqual(t, sums, 90)
+		cancel()
+		movers.Wait()
+	})
 }
 
 // Compute counts as a read: of two transactions that each write what the other has summed, at most
 // one can commit.
 func TestComputePreventsWriteSkew(t *testing.T) {
-	w, calls := bootWithProgram(t, 2, 1)
-	c := w.clientSeeingAccounts(1, calls)
-	var txs []*txn.Tx
-	for i := range 2 {
-		tx, err := c.Begin(t.Context(), txn.TxOptions{})
-		require.NoError(t, err)
-		_, err = tx.Compute(t.Context(), "sum", calls)
-		require.NoError(t, err)
-		require.NoError(t, tx.Put(fmt.Sprintf("%02d/0", 50*i), []byte("0")))
-		require.True(t, tx.Wrote(calls[i].Start, calls[i].End))
-		require.False(t, tx.Wrote(calls[1-i].Start, calls[1-i].End))
-		txs = append(txs, tx)
-	}
-	first, second := txs[0].Commit(t.Context()), txs[1].Commit(t.Context())
-	var aborted *txn.AbortedError
-	require.ErrorAs(t, errors.Join(first, second), &aborted)
+	virtualtime.Test(t, func(t *testing.T) {
+		w, calls := bootWithProgram(t, 2, 1)
+		c := w.clientSeeingAccounts(1, calls)
+		var txs []*txn.Tx
+		for i := range 2 {
+			tx, err := c.Begin(t.Context(), txn.TxOptions{})
+			require.NoError(t, err)
+			_, err = tx.Compute(t.Context(), "sum", calls)
+			require.NoError(t, err)
+			require.NoError(t, tx.Put(fmt.Sprintf("%02d/0", 50*i), []byte("0")))
+			require.True(t, tx.Wrote(calls[i].Start, calls[i].End))
+			require.False(t, tx.Wrote(calls[1-i].Start, calls[1-i].End))
+			txs = append(txs, tx)
+		}
+		first, second := txs[0].Commit(t.Context()), txs[1].Commit(t.Context())
+		var aborted *txn.AbortedError
+		require.ErrorAs(t, errors.Join(first, second), &aborted)
+	})
 }
 
 func TestComputeRefuses(t *testing.T) {
-	w, calls := bootWithProgram(t, 2, 1)
-	tx, err := w.clientSeeingAccounts(2, calls).Begin(t.Context(), txn.TxOptions{})
-	require.NoError(t, err)
-	_, err = tx.Compute(t.Context(), "sum", []txn.Call{{Start: calls[0].Start, End: calls[1].End}})
-	require.ErrorIs(t, err, cluster.ErrSplit)
-	_, err = tx.Compute(t.Context(), "product", calls)
-	require.ErrorContains(t, err, `no program "product"`)
-	_, err = tx.Compute(t.Context(), "sum", []txn.Call{{Start: calls[0].Start, End: calls[0].End, Arg: []byte("beyond")}})
-	require.ErrorContains(t, err, "expected a part of")
-	answers, err := tx.Compute(t.Context(), "sum", calls)
-	require.NoError(t, err)
-	require.Equal(t, 200, total(t, answers), "what was refused has not ended the transaction")
-	require.NoError(t, tx.Commit(t.Context()))
-	_, err = tx.Compute(t.Context(), "sum", calls)
-	require.ErrorContains(t, err, "compute")
+	virtualtime.Test(t, func(t *testing.T) {
+		w, calls := bootWithProgram(t, 2, 1)
+		tx, err := w.clientSeeingAccounts(2, calls).Begin(t.Context(), txn.TxOptions{})
+		require.NoError(t, err)
+		_, err = tx.Compute(t.Context(), "sum", []txn.Call{{Start: calls[0].Start, End: calls[1].End}})
+		require.ErrorIs(t, err, cluster.ErrSplit)
+		_, err = tx.Compute(t.Context(), "product", calls)
+		require.ErrorContains(t, err, `no program "product"`)
+		_, err = tx.Compute(t.Context(), "sum", []txn.Call{{Start: calls[0].Start, End: calls[0].End, Arg: []byte("beyond")}})
+		require.ErrorContains(t, err, "expected a part of")
+		answers, err := tx.Compute(t.Context(), "sum", calls)
+		require.NoError(t, err)
+		require.Equal(t, 200, total(t, answers), "what was refused has not ended the transaction")
+		require.NoError(t, tx.Commit(t.Context()))
+		_, err = tx.Compute(t.Context(), "sum", calls)
+		require.ErrorContains(t, err, "compute")
+	})
 }
 
 // The timestamp cache records Compute: a later write to the span gets a later timestamp.
 func TestLaterWriteIsAboveCompute(t *testing.T) {
-	w, calls := bootWithProgram(t, 2, 1)
-	c := w.clientSeeingAccounts(1, calls)
-	time.Sleep(hlc.DefaultBound) // a new shard assumes that all keys were read up to this time ahead
-	early, err := c.Begin(t.Context(), txn.TxOptions{})
-	require.NoError(t, err)
-	late, err := c.Begin(t.Context(), txn.TxOptions{At: early.At().Add(200 * time.Millisecond)})
-	require.NoError(t, err)
-	for range 2 {
-		answers, err := late.Compute(t.Context(), "sum", calls)
+	virtualtime.Test(t, func(t *testing.T) {
+		w, calls := bootWithProgram(t, 2, 1)
+		c := w.clientSeeingAccounts(1, calls)
+		time.Sleep(hlc.DefaultBound) // a new shard assumes that all keys were read up to this time ahead
+		early, err := c.Begin(t.Context(), txn.TxOptions{})
 		require.NoError(t, err)
-		require.Equal(t, 200, total(t, answers))
-		if early != nil {
-			require.NoError(t, early.Put("00/0", []byte("1")))
-			require.NoError(t, early.Commit(t.Context()))
-			early = nil
+		late, err := c.Begin(t.Context(), txn.TxOptions{At: early.At().Add(200 * time.Millisecond)})
+		require.NoError(t, err)
+		for range 2 {
+			answers, err := late.Compute(t.Context(), "sum", calls)
+			require.NoError(t, err)
+			require.Equal(t, 200, total(t, answers))
+			if early != nil {
+				require.NoError(t, early.Put("00/0", []byte("1")))
+				require.NoError(t, early.Commit(t.Context()))
+				early = nil
+			}
 		}
-	}
+	})
 }
 
 // An offsetClock clock has an adjustable offset.
-type offsetClock struct{ ahead atomic.Int64 }
+type offsetClock struct {
+	start time.Time
+	ahead atomic.Int64
+}
 
-func (*offsetClock) Wall() time.Time       { return steadyClock() }
-func (c *offsetClock) Mono() time.Duration { return time.Since(began) + time.Duration(c.ahead.Load()) }
+func (*offsetClock) Wall() time.Time { return steadyClock() }
+func (c *offsetClock) Mono() time.Duration {
+	return time.Since(c.start) + time.Duration(c.ahead.Load())
+}
 
 // Compute succeeds if the Raft lease expires for a moment, as under heavy load, and the node has
 // led all the time.
 func TestComputeBeyondTheLease(t *testing.T) {
-	const lease = 500 * time.Millisecond
-	clocks, runs := [3]offsetClock{}, atomic.Int64{}
-	w := boot(t, worldOptions{
-		nodes: 3, shards: 1,
-		local: cluster.LocalOptions{Node: func(i int, c *cluster.Options) {
-			c.Consensus = func(o *consensus.Options) { o.Clock, o.LeaseDuration = &clocks[i-1], lease }
-		}},
-		participant: func(i int, o *txn.Options) {
-			o.Programs = map[string]txn.Program{"count": func(context.Context, *txn.Rows, []byte) ([]byte, error) {
-				n := runs.Add(1)
-				if n == 1 {
-					clocks[i-1].ahead.Add(int64(2 * lease))
-				}
-				return strconv.AppendInt(nil, n, 10), nil
-			}}
-		},
+	virtualtime.Test(t, func(t *testing.T) {
+		const lease = 500 * time.Millisecond
+		clocks, runs := [3]offsetClock{}, atomic.Int64{}
+		w := boot(t, worldOptions{
+			nodes: 3, shards: 1,
+			local: cluster.LocalOptions{Node: func(i int, c *cluster.Options) {
+				clocks[i-1].start = time.Now()
+				c.Consensus = func(o *consensus.Options) { o.Clock, o.LeaseDuration = &clocks[i-1], lease }
+			}},
+			participant: func(i int, o *txn.Options) {
+				o.Programs = map[string]txn.Program{"count": func(context.Context, *txn.Rows, []byte) ([]byte, error) {
+					n := runs.Add(1)
+					if n == 1 {
+						clocks[i-1].ahead.Add(int64(2 * lease))
+					}
+					return strconv.AppendInt(nil, n, 10), nil
+				}}
+			},
+		})
+		require.NoError(t, w.client(1, txn.ClientOptions{}).Run(t.Context(), txn.TxOptions{}, func(tx *txn.Tx) error {
+			answers, err := tx.Compute(t.Context(), "count", []txn.Call{{Start: "a", End: "b"}})
+			require.NoError(t, err)
+			require.Equal(t, "1", string(answers[0]))
+			return nil
+		}))
 	})
-	require.NoError(t, w.client(1, txn.ClientOptions{}).Run(t.Context(), txn.TxOptions{}, func(tx *txn.Tx) error {
-		answers, err := tx.Compute(t.Context(), "count", []txn.Call{{Start: "a", End: "b"}})
-		require.NoError(t, err)
-		require.Equal(t, "1", string(answers[0]))
-		return nil
-	}))
 }

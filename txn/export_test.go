@@ -513,3 +513,13 @@ func (p *Participant) Locks() (count int) {
 
 // RefusalOf converts an error of the lock table.
 var RefusalOf = refusalOf
+
+// Stopped reports whether the client's node has stopped.
+func (c *Client) Stopped() bool {
+	select {
+	case <-c.n.Done():
+		return true
+	default:
+		return false
+	}
+}

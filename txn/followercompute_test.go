@@ -14,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/codec"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
@@ -66,81 +67,85 @@ func (w *world) sums(c *txn.Client, at hlc.Timestamp, followers bool, calls []tx
 // Programs run on the nearest replicas, on as few nodes as possible, with the same results as on
 // the leaders.
 func TestComputeOnFollowers(t *testing.T) {
-	w, calls, at, _ := bootForFollowerCompute(t, 8)
-	c := w.client(2, txn.ClientOptions{})
-	var by []uint64
-	require.Eventually(t, func() bool {
-		var total, near int
-		total, by, near = w.sums(c, at, true, calls)
-		require.Equal(t, 800, total)
-		return near == len(calls)
-	}, 20*time.Second, 5*time.Millisecond, "leaders are asked")
-	for i, id := range w.ids {
-		if _, err := w.Node(2).Replica(id); err == nil {
-			require.EqualValues(t, w.Node(2).ID(), by[i], "its own replicas are the nearest")
+	virtualtime.Test(t, func(t *testing.T) {
+		w, calls, at, _ := bootForFollowerCompute(t, 8)
+		c := w.client(2, txn.ClientOptions{})
+		var by []uint64
+		require.Eventually(t, func() bool {
+			var total, near int
+			total, by, near = w.sums(c, at, true, calls)
+			require.Equal(t, 800, total)
+			return near == len(calls)
+		}, 20*time.Second, 5*time.Millisecond, "leaders are asked")
+		for i, id := range w.ids {
+			if _, err := w.Node(2).Replica(id); err == nil {
+				require.EqualValues(t, w.Node(2).ID(), by[i], "its own replicas are the nearest")
+			}
 		}
-	}
-	slices.Sort(by)
-	require.LessOrEqual(t, len(slices.Compact(by)), 4, "%v", by)
-	w.put(c, "00/1", "7")
-	total, _, near := w.sums(c, at, true, calls)
-	require.Equal(t, []int{800, len(calls)}, []int{total, near})
-	total, _, near = w.sums(c, at, false, calls)
-	require.Equal(t, []int{800, 0}, []int{total, near})
-	total, _, _ = w.sums(c, w.after(c), true, calls)
-	require.Equal(t, 707, total, "the leaders know what is not closed yet")
+		slices.Sort(by)
+		require.LessOrEqual(t, len(slices.Compact(by)), 4, "%v", by)
+		w.put(c, "00/1", "7")
+		total, _, near := w.sums(c, at, true, calls)
+		require.Equal(t, []int{800, len(calls)}, []int{total, near})
+		total, _, near = w.sums(c, at, false, calls)
+		require.Equal(t, []int{800, 0}, []int{total, near})
+		total, _, _ = w.sums(c, w.after(c), true, calls)
+		require.Equal(t, 707, total, "the leaders know what is not closed yet")
 
-	_, err := w.beginAt(c, at, true).Compute(t.Context(), "product", calls)
-	require.ErrorContains(t, err, `no program "product"`)
-	_, err = w.beginAt(c, at, true).Compute(t.Context(), "sum", []txn.Call{{Start: "00", End: "99"}})
-	require.ErrorIs(t, err, cluster.ErrSplit)
+		_, err := w.beginAt(c, at, true).Compute(t.Context(), "product", calls)
+		require.ErrorContains(t, err, `no program "product"`)
+		_, err = w.beginAt(c, at, true).Compute(t.Context(), "sum", []txn.Call{{Start: "00", End: "99"}})
+		require.ErrorIs(t, err, cluster.ErrSplit)
+	})
 }
 
 // A replica without a connection to its leader does not close timestamps. Other replicas run the
 // program.
 func TestComputeAvoidsPartitionedFollower(t *testing.T) {
-	w, calls, at, _ := bootForFollowerCompute(t, 1)
-	asks := 1 + slices.IndexFunc(w.Nodes(), func(n *cluster.Node) bool { _, err := n.Replica(w.ids[0]); return err != nil })
-	c := w.client(asks, txn.ClientOptions{})
-	follower := uint64(0)
-	require.Eventually(t, func() bool {
-		_, by, near := w.sums(c, at, true, calls)
-		follower = by[0]
-		return near == 1
-	}, 20*time.Second, 5*time.Millisecond)
-	// All nodes that could be asked are followers.
-	state, _ := w.Node(1).View()
-	shard, _ := state.Shard(w.ids[0])
-	other := shard.Members[slices.IndexFunc(shard.Members, func(m meta.Member) bool { return uint64(m.Node) != follower })]
-	require.Eventually(t, func() bool {
-		leader, _ := w.leader("00")
-		if uint64(leader.ID()) != follower {
-			return true
-		}
-		_ = leader.Host().Transfer(contextWithin(t, time.Second), consensus.GroupID(w.ids[0]), other.Replica)
-		return false
-	}, 20*time.Second, 5*time.Millisecond)
-	for _, m := range shard.Members {
-		if uint64(m.Node) != follower {
-			w.Network().Cut(m.Node, consensus.NodeID(follower))
-			w.Network().Cut(consensus.NodeID(follower), m.Node)
-		}
-	}
-	for i := range 5 {
-		w.put(c, "00/1", fmt.Sprint(i))
-		now := w.after(c)
+	virtualtime.Test(t, func(t *testing.T) {
+		w, calls, at, _ := bootForFollowerCompute(t, 1)
+		asks := 1 + slices.IndexFunc(w.Nodes(), func(n *cluster.Node) bool { _, err := n.Replica(w.ids[0]); return err != nil })
+		c := w.client(asks, txn.ClientOptions{})
+		follower := uint64(0)
 		require.Eventually(t, func() bool {
-			total, by, near := w.sums(c, now, true, calls)
-			require.Equal(t, i, total)
-			require.Zero(t, near)
-			require.NotEqual(t, follower, by[0])
-			return w.closedBy(now, w.ids[0]) == 2
-		}, 20*time.Second, 5*time.Millisecond, "the others have not closed it")
-	}
-	total, by, near := w.sums(c, at, true, calls)
-	require.Equal(t, 100, total)
-	require.Equal(t, []uint64{follower}, by, "what it has closed before it still knows")
-	require.Equal(t, 1, near)
+			_, by, near := w.sums(c, at, true, calls)
+			follower = by[0]
+			return near == 1
+		}, 20*time.Second, 5*time.Millisecond)
+		// All nodes that could be asked are followers.
+		state, _ := w.Node(1).View()
+		shard, _ := state.Shard(w.ids[0])
+		other := shard.Members[slices.IndexFunc(shard.Members, func(m meta.Member) bool { return uint64(m.Node) != follower })]
+		require.Eventually(t, func() bool {
+			leader, _ := w.leader("00")
+			if uint64(leader.ID()) != follower {
+				return true
+			}
+			_ = leader.Host().Transfer(contextWithin(t, time.Second), consensus.GroupID(w.ids[0]), other.Replica)
+			return false
+		}, 20*time.Second, 5*time.Millisecond)
+		for _, m := range shard.Members {
+			if uint64(m.Node) != follower {
+				w.Network().Cut(m.Node, consensus.NodeID(follower))
+				w.Network().Cut(consensus.NodeID(follower), m.Node)
+			}
+		}
+		for i := range 5 {
+			w.put(c, "00/1", fmt.Sprint(i))
+			now := w.after(c)
+			require.Eventually(t, func() bool {
+				total, by, near := w.sums(c, now, true, calls)
+				require.Equal(t, i, total)
+				require.Zero(t, near)
+				require.NotEqual(t, follower, by[0])
+				return w.closedBy(now, w.ids[0]) == 2
+			}, 20*time.Second, 5*time.Millisecond, "the others have not closed it")
+		}
+		total, by, near := w.sums(c, at, true, calls)
+		require.Equal(t, 100, total)
+		require.Equal(t, []uint64{follower}, by, "what it has closed before it still knows")
+		require.Equal(t, 1, near)
+	})
 }
 
 // closedBy returns the number of replicas of a shard that have closed a timestamp.
@@ -155,8 +160,9 @@ func (w *world) closedBy(at hlc.Timestamp, id meta.ShardID) (n int) {
 
 // If a node crashes while it runs a program, other nodes run it.
 func TestComputeSurvivesCrash(t *testing.T) {
+	t.Parallel()
 	for _, followers := range []bool{false, true} {
-		t.Run(fmt.Sprintf("followers=%t", followers), func(t *testing.T) {
+		virtualtime.Run(t, fmt.Sprintf("followers=%t", followers), func(t *testing.T) {
 			w, calls, at, first := bootForFollowerCompute(t, 2)
 			c := w.client(1, txn.ClientOptions{})
 			require.Eventually(t, func() bool {
@@ -187,27 +193,29 @@ func TestComputeSurvivesCrash(t *testing.T) {
 // If a node is much slower than the others, another one repeats its work, and the first call is
 // cancelled. If all nodes are slow, few calls are repeated.
 func TestComputeHedges(t *testing.T) {
-	w, calls, at, first := bootForFollowerCompute(t, 8)
-	c := w.client(1, txn.ClientOptions{})
-	var by []uint64
-	require.Eventually(t, func() bool {
-		var near int
-		_, by, near = w.sums(c, at, true, calls)
-		return near == len(calls)
-	}, 20*time.Second, 5*time.Millisecond)
-	slow := by[slices.IndexFunc(by, func(n uint64) bool { return n != uint64(w.Node(1).ID()) })]
-	stopped := make(chan struct{})
-	first.Store(slow, func(ctx context.Context) {
-		<-ctx.Done()
-		close(stopped)
-	})
-	total, now, _ := w.sums(c, at, true, calls)
-	require.Equal(t, 800, total)
-	require.NotContains(t, now, slow)
-	<-stopped
+	virtualtime.Test(t, func(t *testing.T) {
+		w, calls, at, first := bootForFollowerCompute(t, 8)
+		c := w.client(1, txn.ClientOptions{})
+		var by []uint64
+		require.Eventually(t, func() bool {
+			var near int
+			_, by, near = w.sums(c, at, true, calls)
+			return near == len(calls)
+		}, 20*time.Second, 5*time.Millisecond)
+		slow := by[slices.IndexFunc(by, func(n uint64) bool { return n != uint64(w.Node(1).ID()) })]
+		stopped := make(chan struct{})
+		first.Store(slow, func(ctx context.Context) {
+			<-ctx.Done()
+			close(stopped)
+		})
+		total, now, _ := w.sums(c, at, true, calls)
+		require.Equal(t, 800, total)
+		require.NotContains(t, now, slow)
+		<-stopped
 
-	require.Equal(t, 8, txn.AllowedHedges(8), "a few are nothing")
-	require.Equal(t, 8+50, txn.AllowedHedges(1000))
+		require.Equal(t, 8, txn.AllowedHedges(8), "a few are nothing")
+		require.Equal(t, 8+50, txn.AllowedHedges(1000))
+	})
 }
 
 // Requests for followers and their responses survive encoding. Malformed ones are rejected.

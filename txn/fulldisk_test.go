@@ -19,6 +19,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/verify/isolation"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -45,8 +46,9 @@ func (f *fillableFS) fs() vfs.FS {
 // Transactions continue while one replica of each shard has no free disk space, for its log or its
 // rows. No transaction is lost or half applied afterwards.
 func TestFullDisk(t *testing.T) {
+	t.Parallel()
 	for name, only := range map[string]string{"all": "", "rows": "stores", "manifest": "stores/MANIFEST"} {
-		t.Run(name, func(t *testing.T) { fillDisk(t, only) })
+		virtualtime.Run(t, name, func(t *testing.T) { fillDisk(t, only) })
 	}
 }
 
@@ -61,7 +63,7 @@ func fillDisk(t *testing.T, only string) {
 	o.local.FS = func(node int) (vfs.FS, string) { return disks[node-1].fs(), "node" }
 	o.local.Node = func(_ int, o *cluster.Options) { lan(o) }
 	w := boot(t, o)
-	m := &listWorkload{w: w, keys: 12, faults: true, began: time.Now()}
+	m := &listWorkload{w: w, keys: 12, faults: lostNodes, began: time.Now()}
 	ctx, stop := context.WithCancel(t.Context())
 	var work sync.WaitGroup
 	for i := range 8 {
@@ -108,33 +110,35 @@ func fillDisk(t *testing.T, only string) {
 // Requests that wait at a leader whose log can no longer be written move to the next leader,
 // although the leader has no pending proposal for that shard.
 func TestWaitersLeaveLeaderWithFullDisk(t *testing.T) {
-	disks := make([]fillableFS, 3)
-	o := worldOptions{nodes: 3, shards: 2}
-	o.local.FS = func(node int) (vfs.FS, string) { return disks[node-1].fs(), "node" }
-	o.local.Node = func(_ int, o *cluster.Options) { lan(o) }
-	w := boot(t, o)
-	leader, p := w.leader("00")
-	number := 1 + slices.Index(w.Nodes(), leader)
-	at, _ := leader.Locate("00")
-	r, err := leader.Replica(at.Shard)
-	require.NoError(t, err)
-	_, waiting, err := p.HoldLatch(contextWithin(t, 20*time.Second), r, "00/key")
-	require.NoError(t, err)
-	put := func(key string) <-chan error {
-		c, ended := w.client(1+number%3, txn.ClientOptions{}), make(chan error, 1)
-		ctx := contextWithin(t, 20*time.Second)
-		go func() {
-			ended <- c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return tx.Put(key, nil) })
-		}()
-		return ended
-	}
-	waits := put("00/key")
-	require.Eventually(t, func() bool { return waiting() > 0 }, 10*time.Second, time.Millisecond)
-	disks[number-1].full.Store(true)
-	defer disks[number-1].full.Store(false)
-	require.NoError(t, <-put("90/key"))
-	require.NoError(t, <-waits)
-	require.ErrorIs(t, leader.Err(), syscall.ENOSPC)
-	disks[number-1].full.Store(false)
-	w.Crash(number)
+	virtualtime.Test(t, func(t *testing.T) {
+		disks := make([]fillableFS, 3)
+		o := worldOptions{nodes: 3, shards: 2}
+		o.local.FS = func(node int) (vfs.FS, string) { return disks[node-1].fs(), "node" }
+		o.local.Node = func(_ int, o *cluster.Options) { lan(o) }
+		w := boot(t, o)
+		leader, p := w.leader("00")
+		number := 1 + slices.Index(w.Nodes(), leader)
+		at, _ := leader.Locate("00")
+		r, err := leader.Replica(at.Shard)
+		require.NoError(t, err)
+		_, waiting, err := p.HoldLatch(contextWithin(t, 20*time.Second), r, "00/key")
+		require.NoError(t, err)
+		put := func(key string) <-chan error {
+			c, ended := w.client(1+number%3, txn.ClientOptions{}), make(chan error, 1)
+			ctx := contextWithin(t, 20*time.Second)
+			go func() {
+				ended <- c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return tx.Put(key, nil) })
+			}()
+			return ended
+		}
+		waits := put("00/key")
+		require.Eventually(t, func() bool { return waiting() > 0 }, 10*time.Second, time.Millisecond)
+		disks[number-1].full.Store(true)
+		defer disks[number-1].full.Store(false)
+		require.NoError(t, <-put("90/key"))
+		require.NoError(t, <-waits)
+		require.ErrorIs(t, leader.Err(), syscall.ENOSPC)
+		disks[number-1].full.Store(false)
+		w.Crash(number)
+	})
 }

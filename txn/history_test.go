@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -17,6 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/verify/isolation"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -28,7 +28,7 @@ type listWorkload struct {
 	value   atomic.Uint64
 	keys    int
 	options txn.TxOptions
-	faults  bool            // the errors of checkFaultError are expected
+	faults  faultSet
 	counts  [3]atomic.Int64 // by outcome
 }
 
@@ -41,29 +41,13 @@ func listOf(b []byte) (list []uint64) {
 	return list
 }
 
-// faultErrors are the kinds of error, besides an abort, that a fault may cause. SQL has a code for each; any other error
-// would reach its clients as an internal one.
-var faultErrors = []error{
-	txn.ErrRejected, txn.ErrUnanswered, txn.ErrOutcomeExpired, txn.ErrSnapshotTooOld,
-	txn.ErrClosed,            // the client's own node
-	txn.ErrFuture,            // a clock was set
-	context.DeadlineExceeded, // the client's own
-}
-
-// checkFaultError fails the test unless err is nil, an abort or one of faultErrors.
-func checkFaultError(t testing.TB, err error) {
-	t.Helper()
-	if err != nil && !errors.As(err, new(*txn.AbortedError)) && !slices.ContainsFunc(faultErrors, func(kind error) bool { return errors.Is(err, kind) }) {
-		t.Errorf("no fault may cause this error: %v", err)
-	}
-}
-
-// runOne runs one transaction.
+// runOne runs one transaction after a pause, which orders it after those that have just ended.
 func (m *listWorkload) runOne(ctx context.Context, c *txn.Client, client int, rng *rand.Rand) {
+	time.Sleep(time.Millisecond)
 	h := isolation.Txn{Client: client, Begin: time.Since(m.began)}
 	tx, err := c.Begin(ctx, m.options)
 	if err != nil {
-		checkFaultError(m.w.t, err)
+		m.faults.check(ctx, m.w.t, c, err)
 		return
 	}
 	for range 1 + rng.IntN(4) {
@@ -97,33 +81,26 @@ func (m *listWorkload) runOne(ctx context.Context, c *txn.Client, client int, rn
 	} else {
 		tx.Rollback(ctx)
 	}
-	var aborted *txn.AbortedError
+	m.faults.check(ctx, m.w.t, c, err)
 	switch {
 	case err == nil:
 		h.Outcome = isolation.Committed
-	case errors.As(err, &aborted):
-		h.Outcome = isolation.Aborted
-	case errors.Is(err, consensus.ErrUnknown):
+	case committing && errors.Is(err, consensus.ErrUnknown):
 		h.Outcome = isolation.Unknown
-	case m.faults:
-		checkFaultError(m.w.t, err)
-		h.Outcome = isolation.Unknown
-		if !committing {
-			h.Outcome = isolation.Aborted
-		}
 	default:
-		m.w.t.Errorf("client %d: %v", client, err)
-		return
+		h.Outcome = isolation.Aborted
 	}
 	h.End = time.Since(m.began)
 	m.counts[h.Outcome].Add(1)
 	m.history.Add(h)
 }
 
-// run makes clients run transactions for a while.
-func (m *listWorkload) run(clients int, d time.Duration) {
+// run makes clients run transactions for a while. All links have the same delay, so that requests often arrive at the same
+// instant and run concurrently.
+func (m *listWorkload) run(clients int) {
+	m.w.slow(2 * time.Millisecond)
 	m.began = time.Now()
-	ctx, cancel := context.WithTimeout(m.w.t.Context(), d)
+	ctx, cancel := context.WithTimeout(m.w.t.Context(), byMode(time.Second, 20*time.Second))
 	defer cancel()
 	var work sync.WaitGroup
 	for i := range clients {
@@ -155,22 +132,25 @@ func (m *listWorkload) check(level isolation.Level) {
 
 // Transactions in one shard are serializable.
 func TestHistoryOfOneShard(t *testing.T) {
-	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	m := &listWorkload{w: w, keys: 6}
-	m.run(8, 2*time.Second)
-	m.check(isolation.Serializable)
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 1})
+		m := &listWorkload{w: w, keys: 6}
+		m.run(8)
+		m.check(isolation.Serializable)
+	})
 }
 
 // So are transactions in several shards, with either protocol.
 func TestHistory(t *testing.T) {
+	t.Parallel()
 	for _, protocol := range []txn.Protocol{txn.OneRound, txn.TwoPhase} {
 		for level, want := range map[txn.Level]isolation.Level{
 			txn.Snapshot: isolation.Snapshot, txn.Serializable: isolation.Serializable, txn.Strict: isolation.StrictSerializable,
 		} {
-			t.Run(fmt.Sprintf("%v/%v", protocol, level), func(t *testing.T) {
+			virtualtime.Run(t, fmt.Sprintf("%v/%v", protocol, level), func(t *testing.T) {
 				w := boot(t, worldOptions{nodes: 5, shards: 4})
 				m := &listWorkload{w: w, keys: 8, options: txn.TxOptions{Set: true, Level: level, Protocol: protocol}}
-				m.run(8, 2*time.Second)
+				m.run(8)
 				m.check(want)
 			})
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/lock"
 )
@@ -19,8 +20,9 @@ import (
 // With early lock release, many transactions add to the same two values, each based on the
 // uncommitted one before it. No addition is lost when the leader changes.
 func TestEarlyLockReleaseLosesNoAddition(t *testing.T) {
+	t.Parallel()
 	for _, level := range []txn.Level{txn.Snapshot, txn.Serializable, txn.Strict} {
-		t.Run(level.String(), func(t *testing.T) {
+		virtualtime.Run(t, level.String(), func(t *testing.T) {
 			w := boot(t, worldOptions{nodes: 3, shards: 1, participant: func(_ int, o *txn.Options) { o.Policy = lock.Detect }})
 			const clients, times = 8, 12
 			var work sync.WaitGroup
@@ -82,86 +84,90 @@ func addToBoth(ctx context.Context, tx *txn.Tx, settle bool) error {
 // before and after the failure is known, if it writes other keys, if it only reads, and if it calls
 // Settle.
 func TestReaderOfAbortedVersionIsAborted(t *testing.T) {
-	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx, c := contextWithin(t, 30*time.Second), w.client(1, txn.ClientOptions{})
-	n, p := w.leader("00/k")
-	at, ok := n.Locate("00/k")
-	require.True(t, ok)
-	r, err := n.Replica(at.Shard)
-	require.NoError(t, err)
-	for name, end := range map[string]func(tx *txn.Tx, release func()) error{
-		"while it is under way": func(tx *txn.Tx, release func()) error {
-			defer release()
-			return cmp.Or(tx.Put("00/k", nil), tx.Commit(ctx))
-		},
-		"after it": func(tx *txn.Tx, release func()) error {
-			release()
-			return cmp.Or(tx.Put("00/k", nil), tx.Commit(ctx))
-		},
-		"in two shards": func(tx *txn.Tx, release func()) error {
-			release()
-			return cmp.Or(tx.Put("00/k", nil), tx.Put("90/k", nil), tx.Commit(ctx))
-		},
-		"only reads": func(tx *txn.Tx, release func()) error {
-			release()
-			return tx.Commit(ctx)
-		},
-		"writes another key": func(tx *txn.Tx, release func()) error {
-			release()
-			return cmp.Or(tx.Put("00/other", nil), tx.Commit(ctx))
-		},
-		"settles": func(tx *txn.Tx, release func()) error {
-			release()
-			return tx.AwaitDependencies(ctx)
-		},
-		"settles after a timeout": func(tx *txn.Tx, release func()) error {
-			release()
-			free, _, err := p.HoldLatch(ctx, r, "00/k")
-			require.NoError(t, err)
-			require.ErrorIs(t, tx.AwaitDependencies(contextWithin(t, 10*time.Millisecond)), context.DeadlineExceeded)
-			free()
-			return cmp.Or(tx.Put("00/k", nil), tx.Commit(ctx))
-		},
-	} {
-		for _, level := range []txn.Level{txn.Snapshot, txn.Serializable} {
-			release, err := p.InjectPendingVersion(ctx, r, "00/k", "promised")
-			require.NoError(t, err)
-			tx, err := c.Begin(ctx, txn.TxOptions{Set: true, Level: level})
-			require.NoError(t, err)
-			b, _, err := tx.SpeculativeGetForUpdate(ctx, "00/k")
-			require.NoError(t, err)
-			require.Equal(t, "promised", string(b))
-			var aborted *txn.AbortedError
-			err = end(tx, release)
-			require.ErrorAs(t, err, &aborted, "%s, %v", name, level)
-			require.Equal(t, txn.Conflict, aborted.Reason)
-			require.NotErrorIs(t, err, consensus.ErrUnknown)
-			for _, key := range []string{"00/k", "90/k", "00/other"} {
-				require.Equal(t, "-", w.read(1, key), "%s, %v", name, level)
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 2})
+		ctx, c := contextWithin(t, 30*time.Second), w.client(1, txn.ClientOptions{})
+		n, p := w.leader("00/k")
+		at, ok := n.Locate("00/k")
+		require.True(t, ok)
+		r, err := n.Replica(at.Shard)
+		require.NoError(t, err)
+		for name, end := range map[string]func(tx *txn.Tx, release func()) error{
+			"while it is under way": func(tx *txn.Tx, release func()) error {
+				defer release()
+				return cmp.Or(tx.Put("00/k", nil), tx.Commit(ctx))
+			},
+			"after it": func(tx *txn.Tx, release func()) error {
+				release()
+				return cmp.Or(tx.Put("00/k", nil), tx.Commit(ctx))
+			},
+			"in two shards": func(tx *txn.Tx, release func()) error {
+				release()
+				return cmp.Or(tx.Put("00/k", nil), tx.Put("90/k", nil), tx.Commit(ctx))
+			},
+			"only reads": func(tx *txn.Tx, release func()) error {
+				release()
+				return tx.Commit(ctx)
+			},
+			"writes another key": func(tx *txn.Tx, release func()) error {
+				release()
+				return cmp.Or(tx.Put("00/other", nil), tx.Commit(ctx))
+			},
+			"settles": func(tx *txn.Tx, release func()) error {
+				release()
+				return tx.AwaitDependencies(ctx)
+			},
+			"settles after a timeout": func(tx *txn.Tx, release func()) error {
+				release()
+				free, _, err := p.HoldLatch(ctx, r, "00/k")
+				require.NoError(t, err)
+				require.ErrorIs(t, tx.AwaitDependencies(contextWithin(t, 10*time.Millisecond)), context.DeadlineExceeded)
+				free()
+				return cmp.Or(tx.Put("00/k", nil), tx.Commit(ctx))
+			},
+		} {
+			for _, level := range []txn.Level{txn.Snapshot, txn.Serializable} {
+				release, err := p.InjectPendingVersion(ctx, r, "00/k", "promised")
+				require.NoError(t, err)
+				tx, err := c.Begin(ctx, txn.TxOptions{Set: true, Level: level})
+				require.NoError(t, err)
+				b, _, err := tx.SpeculativeGetForUpdate(ctx, "00/k")
+				require.NoError(t, err)
+				require.Equal(t, "promised", string(b))
+				var aborted *txn.AbortedError
+				err = end(tx, release)
+				require.ErrorAs(t, err, &aborted, "%s, %v", name, level)
+				require.Equal(t, txn.Conflict, aborted.Reason)
+				require.NotErrorIs(t, err, consensus.ErrUnknown)
+				for _, key := range []string{"00/k", "90/k", "00/other"} {
+					require.Equal(t, "-", w.read(1, key), "%s, %v", name, level)
+				}
+				tx.Rollback(ctx)
 			}
-			tx.Rollback(ctx)
 		}
-	}
+	})
 }
 
 // A transaction that cannot confirm that its reads are committed leaves no locks or intents.
 func TestUnconfirmedCommitLeavesNothing(t *testing.T) {
-	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx, c := contextWithin(t, 30*time.Second), w.client(1, txn.ClientOptions{})
-	n, p := w.leader("00/k")
-	at, _ := n.Locate("00/k")
-	r, err := n.Replica(at.Shard)
-	require.NoError(t, err)
-	release, err := p.InjectPendingVersion(ctx, r, "00/k", "promised")
-	require.NoError(t, err)
-	tx, err := c.Begin(ctx, txn.TxOptions{})
-	require.NoError(t, err)
-	_, _, err = tx.SpeculativeGetForUpdate(ctx, "00/k")
-	require.NoError(t, err)
-	release()
-	free, _, err := p.HoldLatch(ctx, r, "00/k")
-	require.NoError(t, err)
-	require.ErrorIs(t, tx.Commit(contextWithin(t, 10*time.Millisecond)), consensus.ErrRejected)
-	free()
-	w.requireFree("00/k")
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 2})
+		ctx, c := contextWithin(t, 30*time.Second), w.client(1, txn.ClientOptions{})
+		n, p := w.leader("00/k")
+		at, _ := n.Locate("00/k")
+		r, err := n.Replica(at.Shard)
+		require.NoError(t, err)
+		release, err := p.InjectPendingVersion(ctx, r, "00/k", "promised")
+		require.NoError(t, err)
+		tx, err := c.Begin(ctx, txn.TxOptions{})
+		require.NoError(t, err)
+		_, _, err = tx.SpeculativeGetForUpdate(ctx, "00/k")
+		require.NoError(t, err)
+		release()
+		free, _, err := p.HoldLatch(ctx, r, "00/k")
+		require.NoError(t, err)
+		require.ErrorIs(t, tx.Commit(contextWithin(t, 10*time.Millisecond)), consensus.ErrRejected)
+		free()
+		w.requireFree("00/k")
+	})
 }

@@ -7,13 +7,13 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
@@ -70,103 +70,110 @@ func (r *absentReader) writes(node int) {
 // A write gets a timestamp above all reads of its keys, in one shard or several, whatever its
 // client's clock shows.
 func TestWritesStayAboveReads(t *testing.T) {
-	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx := contextWithin(t, 30*time.Second)
-	w.reads(1, "00/one").writes(2)
-	w.reads(1, "00/two", "90/two").writes(2)
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 2})
+		ctx := contextWithin(t, 30*time.Second)
+		w.reads(1, "00/one").writes(2)
+		w.reads(1, "00/two", "90/two").writes(2)
 
-	for i, keys := range [][]string{{"00/scanned"}, {"00/spanned", "90/spanned"}} {
-		r := w.reads(1)
-		for _, key := range keys {
-			w.put(w.client(1, txn.ClientOptions{}), key+"/beside", "")
+		for i, keys := range [][]string{{"00/scanned"}, {"00/spanned", "90/spanned"}} {
+			r := w.reads(1)
+			for _, key := range keys {
+				w.put(w.client(1, txn.ClientOptions{}), key+"/beside", "")
+			}
+			require.Equal(t, "", w.read(1, keys[0]+"/beside"))
+			c := w.client(1, txn.ClientOptions{})
+			require.NoError(t, c.Run(ctx, txn.TxOptions{Set: true, Level: txn.Strict}, func(tx *txn.Tx) error {
+				_, err := tx.Scan(ctx, "00", "", 0)
+				return err
+			}))
+			var err error
+			r.tx, err = c.Begin(ctx, txn.TxOptions{})
+			require.NoError(t, err)
+			scan := func() int {
+				rows, err := r.tx.Scan(ctx, keys[0], keys[len(keys)-1]+"/", 0)
+				require.NoError(t, err)
+				return len(rows)
+			}
+			before := scan()
+			r.keys = keys
+			r.writes(2)
+			require.Equal(t, before, scan(), "%d", i)
 		}
-		require.Equal(t, "", w.read(1, keys[0]+"/beside"))
+
+		// A lock request is a read too. An older transaction may take the lock.
+		r := w.reads(1)
 		c := w.client(1, txn.ClientOptions{})
-		require.NoError(t, c.Run(ctx, txn.TxOptions{Set: true, Level: txn.Strict}, func(tx *txn.Tx) error {
-			_, err := tx.Scan(ctx, "00", "", 0)
-			return err
-		}))
+		w.put(c, "00/locked/beside", "")
 		var err error
 		r.tx, err = c.Begin(ctx, txn.TxOptions{})
 		require.NoError(t, err)
-		scan := func() int {
-			rows, err := r.tx.Scan(ctx, keys[0], keys[len(keys)-1]+"/", 0)
-			require.NoError(t, err)
-			return len(rows)
-		}
-		before := scan()
-		r.keys = keys
+		_, there, err := r.tx.GetForUpdate(ctx, "00/locked")
+		require.NoError(t, err)
+		require.False(t, there)
+		r.keys = []string{"00/locked"}
 		r.writes(2)
-		require.Equal(t, before, scan(), "%d", i)
-	}
-
-	// A lock request is a read too. An older transaction may take the lock.
-	r := w.reads(1)
-	c := w.client(1, txn.ClientOptions{})
-	w.put(c, "00/locked/beside", "")
-	var err error
-	r.tx, err = c.Begin(ctx, txn.TxOptions{})
-	require.NoError(t, err)
-	_, there, err := r.tx.GetForUpdate(ctx, "00/locked")
-	require.NoError(t, err)
-	require.False(t, there)
-	r.keys = []string{"00/locked"}
-	r.writes(2)
+	})
 }
 
 // A write gets a timestamp above earlier versions, whatever its client's clock shows.
 func TestWritesStayAboveWrites(t *testing.T) {
-	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx := contextWithin(t, 30*time.Second)
-	for _, keys := range [][]string{{"00/one"}, {"00/two", "90/two"}} {
-		c := w.client(1, txn.ClientOptions{})
-		for _, key := range keys {
-			w.put(c, key, "")
-		}
-		w.awaitClocksPast(c)
-		var before hlc.Timestamp
-		for _, value := range []string{"first", "second"} {
-			require.NoError(t, c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
-				before = tx.At()
-				for _, key := range keys {
-					if err := tx.Put(key, []byte(value)); err != nil {
-						return err
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 2})
+		ctx := contextWithin(t, 30*time.Second)
+		for _, keys := range [][]string{{"00/one"}, {"00/two", "90/two"}} {
+			c := w.client(1, txn.ClientOptions{})
+			for _, key := range keys {
+				w.put(c, key, "")
+			}
+			w.awaitClocksPast(c)
+			var before hlc.Timestamp
+			for _, value := range []string{"first", "second"} {
+				require.NoError(t, c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
+					before = tx.At()
+					for _, key := range keys {
+						if err := tx.Put(key, []byte(value)); err != nil {
+							return err
+						}
 					}
-				}
-				return nil
-			}))
-			c = w.client(2, txn.ClientOptions{Source: fixedSource(before)})
+					return nil
+				}))
+				c = w.client(2, txn.ClientOptions{Source: fixedSource(before)})
+			}
+			for _, key := range keys {
+				require.Equal(t, "second", w.read(3, key))
+			}
 		}
-		for _, key := range keys {
-			require.Equal(t, "second", w.read(3, key))
-		}
-	}
+	})
 }
 
 // A leaseholder does not know the reads under the lease before, and assumes that all keys were read
 // at the highest possible timestamp: after a leader change, a split and a merge.
 func TestReadsOutliveTheLeaseholder(t *testing.T) {
+	t.Parallel()
 	const bound = 2 * time.Second // longer than a leader change takes
-	var lead time.Duration        // how far node 1's clock is ahead
-	bounded := func(node int, o *txn.Options) {
-		by := lead
-		if node > 1 {
-			by = 0
+	firstAhead := func(lead time.Duration) func(int, *txn.Options) {
+		return func(node int, o *txn.Options) {
+			by := lead
+			if node > 1 {
+				by = 0
+			}
+			clock, err := hlc.NewClock(func() time.Time { return steadyClock().Add(by) }, bound)
+			require.NoError(t, err)
+			o.Clock = clock
 		}
-		clock, err := hlc.NewClock(func() time.Time { return steadyClock().Add(by) }, bound)
-		require.NoError(t, err)
-		o.Clock = clock
 	}
-	for _, lead = range []time.Duration{bound * 7 / 10, 0} {
-		t.Run("leader/ahead="+lead.String(), func(t *testing.T) {
-			w := boot(t, worldOptions{nodes: 3, shards: 1, participant: bounded})
+	bounded := firstAhead(0)
+	for _, lead := range []time.Duration{bound * 7 / 10, 0} {
+		virtualtime.Run(t, "leader/ahead="+lead.String(), func(t *testing.T) {
+			w := boot(t, worldOptions{nodes: 3, shards: 1, participant: firstAhead(lead)})
 			w.awaitLeader(1, "00")
 			r := w.reads(1, "00/k")
 			w.awaitLeader(2, "00")
 			r.writes(2)
 		})
 	}
-	t.Run("clock", func(t *testing.T) {
+	virtualtime.Run(t, "clock", func(t *testing.T) {
 		w := boot(t, worldOptions{nodes: 3, shards: 1, participant: bounded})
 		w.awaitLeader(1, "00")
 		ahead := fixedSource(w.parts[0].Clock().Now().Add(bound * 9 / 10))
@@ -177,7 +184,7 @@ func TestReadsOutliveTheLeaseholder(t *testing.T) {
 		w.awaitLeader(2, "00")
 		r.writes(2)
 	})
-	t.Run("split", func(t *testing.T) {
+	virtualtime.Run(t, "split", func(t *testing.T) {
 		w := boot(t, worldOptions{nodes: 3, shards: 1, participant: bounded})
 		left, right := w.reads(1, "10/k"), w.reads(1, "90/k")
 		_, err := w.Node(1).Split(contextWithin(t, 10*time.Second), "50")
@@ -185,7 +192,7 @@ func TestReadsOutliveTheLeaseholder(t *testing.T) {
 		left.writes(2)
 		right.writes(2)
 	})
-	t.Run("merge", func(t *testing.T) {
+	virtualtime.Run(t, "merge", func(t *testing.T) {
 		w := boot(t, worldOptions{nodes: 3, shards: 2, participant: bounded})
 		w.awaitLeader(1, "00")
 		w.awaitLeader(2, "90")
@@ -195,7 +202,7 @@ func TestReadsOutliveTheLeaseholder(t *testing.T) {
 		left.writes(2)
 		right.writes(2)
 	})
-	t.Run("split and merge", func(t *testing.T) {
+	virtualtime.Run(t, "split and merge", func(t *testing.T) {
 		w := boot(t, worldOptions{nodes: 3, shards: 1, participant: bounded})
 		w.reads(1, "10/k")
 		_, err := w.Node(1).Split(contextWithin(t, 10*time.Second), "50")
@@ -209,145 +216,154 @@ func TestReadsOutliveTheLeaseholder(t *testing.T) {
 // A command that was evaluated under a lease is rejected after the next lease has begun. The
 // client's request is evaluated again there and succeeds.
 func TestCommandOfFormerLeaseIsRejected(t *testing.T) {
-	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx, c := contextWithin(t, 30*time.Second), w.client(2, txn.ClientOptions{})
-	for i, keys := range [][]string{{"00/k"}, {"00/k", "90/k"}} {
-		w.awaitLeader(1, "00")
-		r, err := w.Node(1).Replica(w.ids[0])
-		require.NoError(t, err)
-		for round := range 3 {
-			left, err := w.parts[0].SupersedeLease(ctx, r)
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 2})
+		ctx, c := contextWithin(t, 30*time.Second), w.client(2, txn.ClientOptions{})
+		for i, keys := range [][]string{{"00/k"}, {"00/k", "90/k"}} {
+			w.awaitLeader(1, "00")
+			r, err := w.Node(1).Replica(w.ids[0])
 			require.NoError(t, err)
-			tx, err := c.Begin(ctx, txn.TxOptions{})
-			require.NoError(t, err)
-			require.NoError(t, tx.Add("00/n", 1))
-			for _, key := range keys {
-				require.NoError(t, tx.Put(key, []byte{byte(round)}))
+			for round := range 3 {
+				left, err := w.parts[0].SupersedeLease(ctx, r)
+				require.NoError(t, err)
+				tx, err := c.Begin(ctx, txn.TxOptions{})
+				require.NoError(t, err)
+				require.NoError(t, tx.Add("00/n", 1))
+				for _, key := range keys {
+					require.NoError(t, tx.Put(key, []byte{byte(round)}))
+				}
+				require.NoError(t, tx.Commit(ctx))
+				require.True(t, left(), "it was carried out as it was evaluated")
+				for _, key := range keys {
+					require.Equal(t, string([]byte{byte(round)}), w.read(3, key))
+				}
+				require.Equal(t, string(mvcc.AppendCounter(nil, int64(3*i+round+1))), w.read(3, "00/n"))
 			}
-			require.NoError(t, tx.Commit(ctx))
-			require.True(t, left(), "it was carried out as it was evaluated")
-			for _, key := range keys {
-				require.Equal(t, string([]byte{byte(round)}), w.read(3, key))
-			}
-			require.Equal(t, string(mvcc.AppendCounter(nil, int64(3*i+round+1))), w.read(3, "00/n"))
 		}
-	}
+	})
 }
 
 // When a leader without a quorum steps down, its waiting requests fail with an unknown outcome,
 // although the node's maintenance waits for the quorum too.
 func TestLeaseholderEndsWithLeadership(t *testing.T) {
-	w := boot(t, worldOptions{nodes: 3, shards: 1, participant: func(_ int, o *txn.Options) {
-		o.ClosedLag, o.Retention, o.MaxSnapshotAge = 100*time.Millisecond, 100*time.Millisecond, 1
-	}})
-	leader, _ := w.leader("00")
-	for _, n := range w.Nodes() {
-		if n != leader {
-			w.Network().Cut(leader.ID(), n.ID())
-			w.Network().Cut(n.ID(), leader.ID())
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 1, participant: func(_ int, o *txn.Options) {
+			o.ClosedLag, o.Retention, o.MaxSnapshotAge = 100*time.Millisecond, 100*time.Millisecond, 1
+		}})
+		leader, _ := w.leader("00")
+		for _, n := range w.Nodes() {
+			if n != leader {
+				w.Network().Cut(leader.ID(), n.ID())
+				w.Network().Cut(n.ID(), leader.ID())
+			}
 		}
-	}
-	ended := make(chan error, 1)
-	go func() {
-		_, err := txn.CommitOnce(context.WithoutCancel(t.Context()), leader, w.orphan(1, "00"), putOf("00", ""))
-		ended <- err
-	}()
-	defer w.Network().Heal()
-	select {
-	case err := <-ended:
-		require.ErrorIs(t, err, consensus.ErrUnknown)
-	case <-time.After(30 * time.Second):
-		t.Fatal("it waits for a quorum that does not come")
-	}
+		ended := make(chan error, 1)
+		go func() {
+			_, err := txn.CommitOnce(context.WithoutCancel(t.Context()), leader, w.orphan(1, "00"), putOf("00", ""))
+			ended <- err
+		}()
+		defer w.Network().Heal()
+		select {
+		case err := <-ended:
+			require.ErrorIs(t, err, consensus.ErrUnknown)
+		case <-time.After(30 * time.Second):
+			t.Fatal("it waits for a quorum that does not come")
+		}
+	})
 }
 
 // No request is evaluated for a key that a command in progress changes: all wait for its latch.
 func TestAllRequestsWaitForLatches(t *testing.T) {
-	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx := contextWithin(t, time.Minute)
-	c := w.client(1, txn.ClientOptions{})
-	away, reader := id.Txn{}, (*txn.Tx)(nil)
-	writes := func(key string) func(string) error {
-		return func(string) error { return errors.Join(reader.Put(key, nil), reader.Commit(ctx)) }
-	}
-	for _, v := range []struct {
-		name string
-		fn   func(key string) error
-	}{
-		{"get", func(key string) error {
-			return c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return third(tx.Get(ctx, key)) })
-		}},
-		{"scan", func(key string) error {
-			return c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { _, err := tx.Scan(ctx, "00", "01", 0); return err })
-		}},
-		{"lock", func(key string) error {
-			return c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return third(tx.GetForUpdate(ctx, key)) })
-		}},
-		{"put", func(key string) error {
-			return c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return tx.Put(key, nil) })
-		}},
-		{"add", func(key string) error {
-			return c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return tx.Add(key+"/", 1) })
-		}},
-		{"prepare", func(key string) error {
-			return c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return errors.Join(tx.Put(key, nil), tx.Put("90", nil)) })
-		}},
-		{"outcome", func(key string) error { return second(c.Outcome(ctx, w.orphan(1, key))) }},
-		{"prevent", func(string) error { return second(c.Outcome(ctx, away)) }},
-		{"was-read/here", writes("10/reader")},
-		{"was-read/elsewhere", writes("90/reader")},
-	} {
-		t.Run(v.name, func(t *testing.T) {
-			key := "00/" + v.name
-			if v.name == "add" {
-				key += "/"
-			}
-			away = w.orphan(1, "90/"+v.name)
-			if v.name == "prevent" {
-				require.NoError(t, txn.Prepare(ctx, w.Node(1), away, []string{away.Anchor, key}, putOf(away.Anchor, "")))
-			}
-			w.awaitLeader(1, "00")
-			r, err := w.Node(1).Replica(w.ids[0])
-			require.NoError(t, err)
-			reader, err = c.Begin(ctx, txn.TxOptions{})
-			require.NoError(t, err)
-			w.get(reader, key)
-			release, waiting, err := w.parts[0].HoldLatch(ctx, r, key)
-			require.NoError(t, err)
-			done := make(chan error, 1)
-			go func() { done <- v.fn("00/" + v.name) }()
-			require.Eventually(t, func() bool { return waiting() > 0 }, 10*time.Second, time.Millisecond)
-			require.Empty(t, done)
-			release()
-			require.NoError(t, <-done)
-		})
-	}
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 2})
+		ctx := contextWithin(t, time.Minute)
+		c := w.client(1, txn.ClientOptions{})
+		away, reader := id.Txn{}, (*txn.Tx)(nil)
+		writes := func(key string) func(string) error {
+			return func(string) error { return errors.Join(reader.Put(key, nil), reader.Commit(ctx)) }
+		}
+		for _, v := range []struct {
+			name string
+			fn   func(key string) error
+		}{
+			{"get", func(key string) error {
+				return c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return third(tx.Get(ctx, key)) })
+			}},
+			{"scan", func(key string) error {
+				return c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { _, err := tx.Scan(ctx, "00", "01", 0); return err })
+			}},
+			{"lock", func(key string) error {
+				return c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return third(tx.GetForUpdate(ctx, key)) })
+			}},
+			{"put", func(key string) error {
+				return c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return tx.Put(key, nil) })
+			}},
+			{"add", func(key string) error {
+				return c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return tx.Add(key+"/", 1) })
+			}},
+			{"prepare", func(key string) error {
+				return c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return errors.Join(tx.Put(key, nil), tx.Put("90", nil)) })
+			}},
+			{"outcome", func(key string) error { return second(c.Outcome(ctx, w.orphan(1, key))) }},
+			{"prevent", func(string) error { return second(c.Outcome(ctx, away)) }},
+			{"was-read/here", writes("10/reader")},
+			{"was-read/elsewhere", writes("90/reader")},
+		} {
+			virtualtime.Case(t, v.name, func(t *testing.T) {
+				key := "00/" + v.name
+				if v.name == "add" {
+					key += "/"
+				}
+				away = w.orphan(1, "90/"+v.name)
+				if v.name == "prevent" {
+					require.NoError(t, txn.Prepare(ctx, w.Node(1), away, []string{away.Anchor, key}, putOf(away.Anchor, "")))
+				}
+				w.awaitLeader(1, "00")
+				r, err := w.Node(1).Replica(w.ids[0])
+				require.NoError(t, err)
+				reader, err = c.Begin(ctx, txn.TxOptions{})
+				require.NoError(t, err)
+				w.get(reader, key)
+				release, waiting, err := w.parts[0].HoldLatch(ctx, r, key)
+				require.NoError(t, err)
+				done := make(chan error, 1)
+				go func() { done <- v.fn("00/" + v.name) }()
+				require.Eventually(t, func() bool { return waiting() > 0 }, 10*time.Second, time.Millisecond)
+				require.Empty(t, done)
+				release()
+				require.NoError(t, <-done)
+			})
+		}
+	})
 }
 
 // A new leaseholder restores the locks of intents.
 func TestLeaseholderRestoresLocks(t *testing.T) {
-	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx, c := contextWithin(t, 30*time.Second), w.client(1, txn.ClientOptions{})
-	w.awaitLeader(1, "00")
-	for _, key := range []string{"00/k", "90/k"} {
-		w.put(c, key, "old")
-	}
-	older, err := c.Begin(ctx, txn.TxOptions{})
-	require.NoError(t, err)
-	name := w.orphan(2, "90/k")
-	name.Start = older.At().Next() // above all reads and writes
-	require.NoError(t, txn.Prepare(ctx, w.Node(1), name, []string{"90/k", "00/k"}, putOf("90/k", "new")))
-	require.NoError(t, txn.Prepare(ctx, w.Node(1), name, nil, putOf("00/k", "new")))
-	w.awaitLeader(2, "00")
-	value, _, err := older.GetForUpdate(ctx, "00/k")
-	require.NoError(t, err)
-	require.Equal(t, "new", string(value))
-	older.Rollback(ctx)
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 2})
+		ctx, c := contextWithin(t, 30*time.Second), w.client(1, txn.ClientOptions{})
+		w.awaitLeader(1, "00")
+		for _, key := range []string{"00/k", "90/k"} {
+			w.put(c, key, "old")
+		}
+		older, err := c.Begin(ctx, txn.TxOptions{})
+		require.NoError(t, err)
+		name := w.orphan(2, "90/k")
+		name.Start = older.At().Next() // above all reads and writes
+		require.NoError(t, txn.Prepare(ctx, w.Node(1), name, []string{"90/k", "00/k"}, putOf("90/k", "new")))
+		require.NoError(t, txn.Prepare(ctx, w.Node(1), name, nil, putOf("00/k", "new")))
+		w.awaitLeader(2, "00")
+		value, _, err := older.GetForUpdate(ctx, "00/k")
+		require.NoError(t, err)
+		require.Equal(t, "new", string(value))
+		older.Rollback(ctx)
+	})
 }
 
 // A request that waits for a latch while a split moves its key to another shard is served by that
 // shard, and does not find the key missing.
 func TestRequestFollowsKeyToNewShard(t *testing.T) {
+	t.Parallel()
 	for _, v := range []struct {
 		name string
 		fn   func(ctx context.Context, c *txn.Client, tx *txn.Tx) (string, error)
@@ -379,7 +395,7 @@ func TestRequestFollowsKeyToNewShard(t *testing.T) {
 			return string(value), err
 		}},
 	} {
-		t.Run(v.name, func(t *testing.T) {
+		virtualtime.Run(t, v.name, func(t *testing.T) {
 			w := boot(t, worldOptions{nodes: 3, shards: 1})
 			ctx, c := contextWithin(t, 30*time.Second), w.client(1, txn.ClientOptions{})
 			w.put(c, "90/k", "value")
@@ -412,7 +428,7 @@ func TestRequestFollowsKeyToNewShard(t *testing.T) {
 // A commit whose command is in the log while the shard's span changes gets that command's result, and is sent again if it
 // came too late. It is not aborted.
 func TestCommitsSurviveSplits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		o := worldOptions{nodes: 3, shards: 1}
 		o.local.Network.Default.Delay = 2 * time.Millisecond
 		w := boot(t, o)
@@ -444,27 +460,29 @@ func TestCommitsSurviveSplits(t *testing.T) {
 // A new leaseholder assumes that keys may have been written under earlier leases, and knows the
 // writes under its own.
 func TestWriteCacheAfterLeaseChange(t *testing.T) {
-	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	ctx := contextWithin(t, 30*time.Second)
-	c := w.client(1, txn.ClientOptions{})
-	for i := range 40 {
-		key := fmt.Sprintf("%02d", i)
-		for _, again := range []func(){func() {}, func() {
-			for _, p := range w.parts[:3] {
-				p.EndLeaseholders()
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 1})
+		ctx := contextWithin(t, 30*time.Second)
+		c := w.client(1, txn.ClientOptions{})
+		for i := range 40 {
+			key := fmt.Sprintf("%02d", i)
+			for _, again := range []func(){func() {}, func() {
+				for _, p := range w.parts[:3] {
+					p.EndLeaseholders()
+				}
+			}} {
+				w.put(c, key, "before")
+				reader, err := c.Begin(ctx, txn.TxOptions{})
+				require.NoError(t, err)
+				_, _, err = reader.Get(ctx, key)
+				require.NoError(t, err)
+				w.put(c, key, "since")
+				again()
+				require.NoError(t, reader.Put("99", nil))
+				var aborted *txn.AbortedError
+				require.ErrorAs(t, reader.Commit(ctx), &aborted)
+				require.Equal(t, txn.Conflict, aborted.Reason)
 			}
-		}} {
-			w.put(c, key, "before")
-			reader, err := c.Begin(ctx, txn.TxOptions{})
-			require.NoError(t, err)
-			_, _, err = reader.Get(ctx, key)
-			require.NoError(t, err)
-			w.put(c, key, "since")
-			again()
-			require.NoError(t, reader.Put("99", nil))
-			var aborted *txn.AbortedError
-			require.ErrorAs(t, reader.Commit(ctx), &aborted)
-			require.Equal(t, txn.Conflict, aborted.Reason)
 		}
-	}
+	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
@@ -31,6 +32,10 @@ type isolationTest struct {
 
 // forEachIsolation runs a test with all isolation levels and commit protocols.
 func forEachIsolation(t *testing.T, fn func(*testing.T, *isolationTest)) {
+	virtualtime.Test(t, func(t *testing.T) { runEachIsolation(t, fn) })
+}
+
+func runEachIsolation(t *testing.T, fn func(*testing.T, *isolationTest)) {
 	w := boot(t, worldOptions{nodes: 3, shards: 3, participant: func(_ int, o *txn.Options) {
 		clock, err := hlc.NewClock(steadyClock, skewBound) // strict commits wait for the clock bound
 		require.NoError(t, err)
@@ -59,7 +64,7 @@ func forEachIsolation(t *testing.T, fn func(*testing.T, *isolationTest)) {
 				continue // snapshot isolation permits this
 			}
 			n++
-			t.Run(fmt.Sprintf("isolation=%v/%s", level, c.name), func(t *testing.T) {
+			virtualtime.Case(t, fmt.Sprintf("isolation=%v/%s", level, c.name), func(t *testing.T) {
 				s := &isolationTest{
 					t: t, w: w, ctx: contextWithin(t, 30*time.Second), wide: c.wide, stale: c.stale,
 					o: txn.TxOptions{Set: true, Level: level, Protocol: c.protocol},
@@ -279,6 +284,7 @@ func TestDirtyRead(t *testing.T) {
 // clock of its node is behind by the bound: the reader considers its uncertainty interval, and the
 // writer announces its timestamp to all nodes.
 func TestStaleRead(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		writer, reader txn.Level
 		fresh          bool
@@ -291,7 +297,7 @@ func TestStaleRead(t *testing.T) {
 		{txn.Serializable, txn.Serializable, false}, // a control: without strict transactions, the difference of the clocks shows
 	} {
 		for _, scan := range []bool{false, true} {
-			t.Run(fmt.Sprintf("writer=%v/reader=%v/scan=%t", c.writer, c.reader, scan), func(t *testing.T) {
+			virtualtime.Run(t, fmt.Sprintf("writer=%v/reader=%v/scan=%t", c.writer, c.reader, scan), func(t *testing.T) {
 				var clocks clocks
 				clocks.set(1, skewBound*7/10) // no node is so far from most others that it is fenced
 				w := clocks.boot(t, 3, 1)
@@ -316,6 +322,7 @@ func TestStaleRead(t *testing.T) {
 					return
 				}
 				for i := 0; found(fmt.Sprintf("%08d", i)); i++ { // until the lease is not new any more
+					time.Sleep(10 * time.Millisecond)
 				}
 			})
 		}

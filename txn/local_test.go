@@ -26,6 +26,20 @@ func contextWithin(t testing.TB, d time.Duration) context.Context {
 	return ctx
 }
 
+// byMode returns the size of a random test: quick, or full in the standard mode.
+func byMode[T any](quick, full T) T {
+	if harness.CurrentMode() == harness.ModeStandard {
+		return full
+	}
+	return quick
+}
+
+// loadLink is the link for clients that never pause. Its delay lets virtual time pass, and limits their rate.
+var loadLink = transport.Link{Delay: time.Millisecond, Jitter: time.Millisecond}
+
+// largeMemTables spares a test of large transactions the compactions, which would take most of its time.
+func largeMemTables(_ int, o *txn.Options) { o.Store.MemTableBytes = 64 << 20 }
+
 // A world is a cluster whose nodes run transactions.
 type world struct {
 	*cluster.Local

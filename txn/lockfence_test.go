@@ -7,7 +7,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -16,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
@@ -104,129 +104,139 @@ func commitAt(t *testing.T, tx *txn.Tx, place string) error {
 // A transaction commits only if it has held its lock all the time, even if it has got it back, and no other transaction
 // has written anything.
 func TestLostLockAbortsCommit(t *testing.T) {
-	w := boot(t, worldOptions{nodes: 3, shards: 3, participant: waits})
-	n := 0
-	for _, level := range []txn.Level{txn.ReadCommitted, txn.Snapshot, txn.Serializable} {
-		for place := range writePlaces {
-			for _, fate := range []string{"kept", "lost", "regained"} {
-				n++
-				key, what := fmt.Sprintf("10/%03d", n), fmt.Sprintf("%v, writes %s, %s", level, place, fate)
-				tx := w.holder(1, txn.TxOptions{Level: level}, key)
-				if fate != "kept" {
-					w.loseLocksAt(tx, key)
-				}
-				if fate == "regained" {
-					_, _, err := tx.GetForUpdate(t.Context(), key)
-					require.NoError(t, err)
-				}
-				writeAt(t, tx, place, key)
-				if err := commitAt(t, tx, place); fate == "kept" {
-					require.NoError(t, err, what)
-				} else {
-					requireLockLost(t, err, what)
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 3, participant: waits})
+		n := 0
+		for _, level := range []txn.Level{txn.ReadCommitted, txn.Snapshot, txn.Serializable} {
+			for place := range writePlaces {
+				for _, fate := range []string{"kept", "lost", "regained"} {
+					n++
+					key, what := fmt.Sprintf("10/%03d", n), fmt.Sprintf("%v, writes %s, %s", level, place, fate)
+					tx := w.holder(1, txn.TxOptions{Level: level}, key)
+					if fate != "kept" {
+						w.loseLocksAt(tx, key)
+					}
+					if fate == "regained" {
+						_, _, err := tx.GetForUpdate(t.Context(), key)
+						require.NoError(t, err)
+					}
+					writeAt(t, tx, place, key)
+					if err := commitAt(t, tx, place); fate == "kept" {
+						require.NoError(t, err, what)
+					} else {
+						requireLockLost(t, err, what)
+					}
 				}
 			}
 		}
-	}
+	})
 }
 
 // The locks of a node that dies are lost, and their holders abort.
 func TestLocksOfDeadLeader(t *testing.T) {
-	w := boot(t, worldOptions{nodes: 3, shards: 3, participant: waits})
-	w.awaitLeader(3, "10/room")
-	first := w.holder(1, readCommitted, "10/room")
-	w.crash(3)
-	second := w.holder(2, readCommitted, "10/room")
-	require.NoError(t, second.Put("90/second", nil))
-	require.NoError(t, second.Commit(contextWithin(t, 20*time.Second)))
-	require.NoError(t, first.Put("90/first", nil))
-	requireLockLost(t, first.Commit(contextWithin(t, 20*time.Second)))
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 3, participant: waits})
+		w.awaitLeader(3, "10/room")
+		first := w.holder(1, readCommitted, "10/room")
+		w.crash(3)
+		second := w.holder(2, readCommitted, "10/room")
+		require.NoError(t, second.Put("90/second", nil))
+		require.NoError(t, second.Commit(contextWithin(t, 20*time.Second)))
+		require.NoError(t, first.Put("90/first", nil))
+		requireLockLost(t, first.Commit(contextWithin(t, 20*time.Second)))
+	})
 }
 
 // The first holder loses its lock after the commit has validated it, and before its writes arrive. The second holder does
 // not see them, so they must not commit.
 func TestLockLostDuringCommit(t *testing.T) {
-	w := boot(t, worldOptions{nodes: 3, shards: 3, participant: waits})
-	for i, o := range []struct {
-		protocol txn.Protocol
-		writes   []string
-	}{{txn.OneRound, []string{"50"}}, {txn.OneRound, []string{"50", "90"}}, {txn.TwoPhase, []string{"90", "50"}}} {
-		room, booking := fmt.Sprint("10/room", i), fmt.Sprint("50/booking", i)
-		first := w.holder(1, txn.TxOptions{Level: txn.ReadCommitted, Protocol: o.protocol}, room)
-		for _, shard := range o.writes {
-			require.NoError(t, first.Put(shard+booking[2:], []byte("first")))
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 3, participant: waits})
+		for i, o := range []struct {
+			protocol txn.Protocol
+			writes   []string
+		}{{txn.OneRound, []string{"50"}}, {txn.OneRound, []string{"50", "90"}}, {txn.TwoPhase, []string{"90", "50"}}} {
+			room, booking := fmt.Sprint("10/room", i), fmt.Sprint("50/booking", i)
+			first := w.holder(1, txn.TxOptions{Level: txn.ReadCommitted, Protocol: o.protocol}, room)
+			for _, shard := range o.writes {
+				require.NoError(t, first.Put(shard+booking[2:], []byte("first")))
+			}
+			delay := w.holder(3, readCommitted, booking)
+			done := make(chan error, 1)
+			go func() { done <- first.Commit(t.Context()) }()
+			w.awaitWaiters(1)
+			w.loseLocksAt(first, room)
+			second := w.holder(2, readCommitted, room)
+			require.NoError(t, second.NextSnapshot(t.Context()))
+			_, booked, err := second.Get(t.Context(), booking)
+			require.NoError(t, err)
+			require.False(t, booked)
+			delay.Rollback(t.Context())
+			requireLockLost(t, <-done, "case %d", i)
+			require.NoError(t, second.Commit(t.Context()))
 		}
-		delay := w.holder(3, readCommitted, booking)
-		done := make(chan error, 1)
-		go func() { done <- first.Commit(t.Context()) }()
-		w.awaitWaiters(1)
-		w.loseLocksAt(first, room)
-		second := w.holder(2, readCommitted, room)
-		require.NoError(t, second.NextSnapshot(t.Context()))
-		_, booked, err := second.Get(t.Context(), booking)
-		require.NoError(t, err)
-		require.False(t, booked)
-		delay.Rollback(t.Context())
-		requireLockLost(t, <-done, "case %d", i)
-		require.NoError(t, second.Commit(t.Context()))
-	}
+	})
 }
 
 // A new leaseholder writes ahead of all clocks. The next holder of a lock sees such a commit, although it is on another
 // node and the locked key has not changed.
 func TestNextHolderSeesTheLastCommit(t *testing.T) {
-	w := boot(t, worldOptions{nodes: 3, shards: 3, participant: waits})
-	for i := range 3 {
-		booking := fmt.Sprint("90/booking", i)
-		first := w.holder(1, readCommitted, "10/room")
-		for j := range w.Nodes() {
-			w.parts[j].EndLeaseholders()
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 3, participant: waits})
+		for i := range 3 {
+			booking := fmt.Sprint("90/booking", i)
+			first := w.holder(1, readCommitted, "10/room")
+			for j := range w.Nodes() {
+				w.parts[j].EndLeaseholders()
+			}
+			w.awaitLeader(1+i, booking)
+			require.NoError(t, first.Put(booking, []byte("first")))
+			require.NoError(t, first.Commit(t.Context()))
+			second := w.holder(2, readCommitted, "10/room")
+			require.NoError(t, second.NextSnapshot(t.Context()))
+			value, _ := w.get(second, booking)
+			require.Equal(t, "first", value)
+			second.Rollback(t.Context())
 		}
-		w.awaitLeader(1+i, booking)
-		require.NoError(t, first.Put(booking, []byte("first")))
-		require.NoError(t, first.Commit(t.Context()))
-		second := w.holder(2, readCommitted, "10/room")
-		require.NoError(t, second.NextSnapshot(t.Context()))
-		value, _ := w.get(second, booking)
-		require.Equal(t, "first", value)
-		second.Rollback(t.Context())
-	}
+	})
 }
 
 // Transfers, splits and merges carry locks along: they still exclude, their holders commit, and they end with them.
 func TestPlannedChangesKeepLocks(t *testing.T) {
-	w := boot(t, worldOptions{nodes: 3, shards: 3, participant: waits})
-	ctx := contextWithin(t, 2*time.Minute)
-	split := func(key string) {
-		_, err := w.Node(1).Split(ctx, key)
-		require.NoError(t, err)
-	}
-	merge := func() { require.NoError(t, w.Node(1).Merge(ctx, w.ids[0])) }
-	for i, change := range []func(){
-		func() { w.awaitLeader(2, "10"); w.awaitLeader(3, "10"); w.awaitLeader(1, "10") },
-		func() { split("25"); split("15") },
-		func() { merge(); merge() },
-		func() { split("15"); merge() },
-	} {
-		holders := map[string]*txn.Tx{}
-		var keys []string
-		for place := range writePlaces {
-			low, high := fmt.Sprintf("10/%d/%s", i, place), fmt.Sprintf("30/%d/%s", i, place)
-			holders[place], keys = w.holder(1, readCommitted, low, high), append(keys, low, high)
-			writeAt(t, holders[place], place, low)
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 3, participant: waits})
+		ctx := contextWithin(t, 2*time.Minute)
+		split := func(key string) {
+			_, err := w.Node(1).Split(ctx, key)
+			require.NoError(t, err)
 		}
-		change()
-		require.Len(t, w.lockedKeys(2, keys...), len(keys), "change %d", i)
-		for place, tx := range holders {
-			require.NoError(t, commitAt(t, tx, place), "change %d, writes %s", i, place)
+		merge := func() { require.NoError(t, w.Node(1).Merge(ctx, w.ids[0])) }
+		for i, change := range []func(){
+			func() { w.awaitLeader(2, "10"); w.awaitLeader(3, "10"); w.awaitLeader(1, "10") },
+			func() { split("25"); split("15") },
+			func() { merge(); merge() },
+			func() { split("15"); merge() },
+		} {
+			holders := map[string]*txn.Tx{}
+			var keys []string
+			for place := range writePlaces {
+				low, high := fmt.Sprintf("10/%d/%s", i, place), fmt.Sprintf("30/%d/%s", i, place)
+				holders[place], keys = w.holder(1, readCommitted, low, high), append(keys, low, high)
+				writeAt(t, holders[place], place, low)
+			}
+			change()
+			require.Len(t, w.lockedKeys(2, keys...), len(keys), "change %d", i)
+			for place, tx := range holders {
+				require.NoError(t, commitAt(t, tx, place), "change %d, writes %s", i, place)
+			}
+			require.Empty(t, w.lockedKeys(2, keys...), "change %d", i)
 		}
-		require.Empty(t, w.lockedKeys(2, keys...), "change %d", i)
-	}
+	})
 }
 
 // Nor do they abort the writers of a hot row, each of which gets the lock before the last one's commit is durable.
 func TestPlannedChangesKeepHotRow(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, worldOptions{nodes: 3, shards: 2, participant: waits})
 		w.slow(2 * time.Millisecond)
 		ctx := contextWithin(t, 5*time.Minute)
@@ -285,7 +295,7 @@ func incrementOnce(ctx context.Context, c *txn.Client, key string, holds bool) e
 
 // A commit that depends on an uncommitted version is pushed. Its next try still finds that version.
 func TestPushedCommitKeepsItsDependency(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, worldOptions{nodes: 3, shards: 2, participant: waits})
 		w.awaitLeader(1, "70/hot")
 		time.Sleep(time.Second) // virtual; the first timestamps of a lease are ahead of the clocks
@@ -311,7 +321,7 @@ func TestPushedCommitKeepsItsDependency(t *testing.T) {
 
 // Locks of ended transactions go away although no request waits for them. Those of an idle one remain.
 func TestOrphanedLocksAreReleased(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, worldOptions{nodes: 3, shards: 1, participant: waits})
 		w.awaitLeader(1, "10")
 		idle := w.holder(2, readCommitted, "10/idle")
@@ -328,102 +338,112 @@ func TestOrphanedLocksAreReleased(t *testing.T) {
 
 // A node that stops in order hands its locks over first, more than fit in one reply, although no request needs them.
 func TestStoppingNodeHandsLocksOver(t *testing.T) {
-	w := boot(t, worldOptions{nodes: 3, shards: 1, participant: waits})
-	w.awaitLeader(3, "10")
-	keys := make([]string, 3000)
-	for i := range keys {
-		keys[i] = fmt.Sprintf("10/%0500d", i)
-	}
-	tx := w.holder(1, readCommitted, keys...)
-	route, _ := w.Node(3).Locate("10")
-	for _, m := range route.Members {
-		if m.Node == w.Node(2).ID() {
-			require.NoError(t, w.Node(3).Host().Transfer(contextWithin(t, 20*time.Second), consensus.GroupID(route.Shard), m.Replica))
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 1, participant: waits})
+		w.awaitLeader(3, "10")
+		keys := make([]string, 3000)
+		for i := range keys {
+			keys[i] = fmt.Sprintf("10/%0500d", i)
 		}
-	}
-	require.NoError(t, w.parts[2].HandOverLocks(contextWithin(t, 20*time.Second)))
-	w.crash(3)
-	require.NoError(t, tx.Put("90/booking", nil))
-	require.NoError(t, tx.Commit(contextWithin(t, 20*time.Second)))
+		tx := w.holder(1, readCommitted, keys...)
+		route, _ := w.Node(3).Locate("10")
+		for _, m := range route.Members {
+			if m.Node == w.Node(2).ID() {
+				require.NoError(t, w.Node(3).Host().Transfer(contextWithin(t, 20*time.Second), consensus.GroupID(route.Shard), m.Replica))
+			}
+		}
+		require.NoError(t, w.parts[2].HandOverLocks(contextWithin(t, 20*time.Second)))
+		w.crash(3)
+		require.NoError(t, tx.Put("90/booking", nil))
+		require.NoError(t, tx.Commit(contextWithin(t, 20*time.Second)))
+	})
 }
 
 // Until the format is raised, locks work as in the release before, and requests and the log have nothing new.
 func TestLocksBeforeTheFormatIsRaised(t *testing.T) {
-	w := boot(t, worldOptions{nodes: 3, shards: 3, participant: waits, local: cluster.LocalOptions{Node: func(_ int, o *cluster.Options) { o.Format = 2 }}})
-	old := w.holder(1, readCommitted, "90/b", "10/a")
-	require.Len(t, w.lockedKeys(2, "10/a", "90/b"), 2)
-	_, store := w.store(1, w.ids[0])
-	require.Empty(t, store.State().LockTables(meta.Span{}))
-	require.NoError(t, w.Node(1).Raise(contextWithin(t, 20*time.Second), 3))
-	_, err := w.Node(1).Await(contextWithin(t, 20*time.Second), func(s *meta.State) bool { return s.Format == 3 })
-	require.NoError(t, err)
-	fenced := w.holder(1, readCommitted, "10/c")
-	w.loseLocksAt(fenced, "10/c")
-	requireLockLost(t, fenced.Commit(t.Context()))
-	require.NoError(t, old.Put("10/a", nil))
-	require.NoError(t, old.Commit(t.Context()))
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 3, participant: waits, local: cluster.LocalOptions{Node: func(_ int, o *cluster.Options) { o.Format = 2 }}})
+		old := w.holder(1, readCommitted, "90/b", "10/a")
+		require.Len(t, w.lockedKeys(2, "10/a", "90/b"), 2)
+		_, store := w.store(1, w.ids[0])
+		require.Empty(t, store.State().LockTables(meta.Span{}))
+		require.NoError(t, w.Node(1).Raise(contextWithin(t, 20*time.Second), 3))
+		_, err := w.Node(1).Await(contextWithin(t, 20*time.Second), func(s *meta.State) bool { return s.Format == 3 })
+		require.NoError(t, err)
+		fenced := w.holder(1, readCommitted, "10/c")
+		w.loseLocksAt(fenced, "10/c")
+		requireLockLost(t, fenced.Commit(t.Context()))
+		require.NoError(t, old.Put("10/a", nil))
+		require.NoError(t, old.Commit(t.Context()))
+	})
 }
 
 // While a transaction waits for a key it holds none of the later ones, in whichever shard they are.
 func TestLocksAreTakenInOrder(t *testing.T) {
-	w := boot(t, worldOptions{nodes: 3, shards: 3, participant: waits})
-	keys := []string{"90/a", "50/b", "10/c", "50/a", "90/z", "90/a"}
-	first, second := w.holder(1, readCommitted, keys[1]), w.holder(2, readCommitted, keys[4])
-	done := make(chan error, 1)
-	go func() {
-		_, err := second.Lock(t.Context(), keys, txn.LockOptions{})
-		done <- err
-	}()
-	w.awaitWaiters(1)
-	require.Equal(t, map[string]bool{"90/a": true, "50/b": true, "90/z": true}, w.lockedKeys(3, keys...))
-	_, err := first.Lock(t.Context(), keys[2:4], txn.LockOptions{})
-	require.NoError(t, err)
-	require.NoError(t, first.Commit(t.Context()))
-	require.NoError(t, <-done)
-	require.Len(t, w.lockedKeys(3, keys...), 5)
-	require.NoError(t, second.Commit(t.Context()))
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 3, participant: waits})
+		keys := []string{"90/a", "50/b", "10/c", "50/a", "90/z", "90/a"}
+		first, second := w.holder(1, readCommitted, keys[1]), w.holder(2, readCommitted, keys[4])
+		done := make(chan error, 1)
+		go func() {
+			_, err := second.Lock(t.Context(), keys, txn.LockOptions{})
+			done <- err
+		}()
+		w.awaitWaiters(1)
+		require.Equal(t, map[string]bool{"90/a": true, "50/b": true, "90/z": true}, w.lockedKeys(3, keys...))
+		_, err := first.Lock(t.Context(), keys[2:4], txn.LockOptions{})
+		require.NoError(t, err)
+		require.NoError(t, first.Commit(t.Context()))
+		require.NoError(t, <-done)
+		require.Len(t, w.lockedKeys(3, keys...), 5)
+		require.NoError(t, second.Commit(t.Context()))
+	})
 }
 
 // While a transaction waits, it keeps the later locks that it had before.
 func TestEarlierLocksOutlastAWait(t *testing.T) {
-	w := boot(t, worldOptions{nodes: 3, shards: 3, participant: waits})
-	first, second := w.holder(1, readCommitted, "10/a"), w.holder(2, txn.TxOptions{Level: txn.Serializable})
-	_, _, err := second.GetForUpdate(t.Context(), "90/z")
-	require.NoError(t, err)
-	done := make(chan error, 1)
-	go func() {
-		_, err := second.Lock(t.Context(), []string{"10/a", "90/z"}, txn.LockOptions{})
-		done <- err
-	}()
-	w.awaitWaiters(1)
-	require.Len(t, w.lockedKeys(3, "90/z"), 1)
-	first.Rollback(t.Context())
-	require.NoError(t, <-done)
-	require.NoError(t, second.Commit(t.Context()))
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 3, participant: waits})
+		first, second := w.holder(1, readCommitted, "10/a"), w.holder(2, txn.TxOptions{Level: txn.Serializable})
+		_, _, err := second.GetForUpdate(t.Context(), "90/z")
+		require.NoError(t, err)
+		done := make(chan error, 1)
+		go func() {
+			_, err := second.Lock(t.Context(), []string{"10/a", "90/z"}, txn.LockOptions{})
+			done <- err
+		}()
+		w.awaitWaiters(1)
+		require.Len(t, w.lockedKeys(3, "90/z"), 1)
+		first.Rollback(t.Context())
+		require.NoError(t, <-done)
+		require.NoError(t, second.Commit(t.Context()))
+	})
 }
 
 // A statement finds a key unused, although a nested one has locked a later version. It must not overwrite that version.
 func TestNestedLockHidesNoConflict(t *testing.T) {
-	w := boot(t, worldOptions{nodes: 3, shards: 1, participant: waits})
-	tx, ctx := w.holder(1, readCommitted), t.Context()
-	w.put(w.client(1, txn.ClientOptions{}), "10/k", "theirs")
-	require.NoError(t, tx.Nest(func() error {
-		require.NoError(t, tx.NextSnapshot(ctx))
-		_, err := tx.Lock(ctx, []string{"10/k"}, txn.LockOptions{})
-		return err
-	}))
-	_, there, err := tx.Get(ctx, "10/k")
-	require.NoError(t, err)
-	require.False(t, there)
-	require.NoError(t, tx.Put("10/k", []byte("mine")))
-	var aborted *txn.AbortedError
-	require.ErrorAs(t, tx.Commit(ctx), &aborted)
-	require.Equal(t, "theirs", w.read(1, "10/k"))
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 1, participant: waits})
+		tx, ctx := w.holder(1, readCommitted), t.Context()
+		w.put(w.client(1, txn.ClientOptions{}), "10/k", "theirs")
+		require.NoError(t, tx.Nest(func() error {
+			require.NoError(t, tx.NextSnapshot(ctx))
+			_, err := tx.Lock(ctx, []string{"10/k"}, txn.LockOptions{})
+			return err
+		}))
+		_, there, err := tx.Get(ctx, "10/k")
+		require.NoError(t, err)
+		require.False(t, there)
+		require.NoError(t, tx.Put("10/k", []byte("mine")))
+		var aborted *txn.AbortedError
+		require.ErrorAs(t, tx.Commit(ctx), &aborted)
+		require.Equal(t, "theirs", w.read(1, "10/k"))
+	})
 }
 
 // A commit at ReadCommitted may take longer than an older transaction would wait at other levels.
 func TestOlderWaiterLetsReadCommittedFinish(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, worldOptions{nodes: 3, shards: 3, participant: waits})
 		for i, streams := range []bool{false, true} {
 			first, second := fmt.Sprint("10/", i), fmt.Sprint("90/", i)
@@ -459,56 +479,60 @@ func (l *fixedLease) Expiry() hlc.Timestamp { return l.expiry }
 
 // A transaction with a lease commits before its expiry or not at all, also if it begins to commit in time.
 func TestLeaseLimitsTheCommitTimestamp(t *testing.T) {
-	w := boot(t, worldOptions{nodes: 3, shards: 3, participant: waits})
-	c, ctx := w.client(1, txn.ClientOptions{}), t.Context()
-	for i, shards := range [][]string{nil, {"50"}, {"50", "90"}} {
-		for _, expired := range []bool{false, true} {
-			lease := new(fixedLease)
-			tx, err := c.Begin(ctx, txn.TxOptions{Lease: lease})
-			require.NoError(t, err)
-			key := fmt.Sprintf("/%d/%v", i, expired)
-			for _, shard := range shards {
-				require.NoError(t, tx.Put(shard+key, nil))
-			}
-			switch lease.expiry = tx.At().Add(time.Hour); {
-			case !expired:
-				require.NoError(t, tx.Commit(ctx))
-				continue
-			case shards == nil:
-				lease.expiry = tx.At()
-			default: // the next holder of the lock reads just above the expiry, which is still ahead of all clocks
-				now, err := w.parts[0].Clock().Timestamp(ctx)
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 3, participant: waits})
+		c, ctx := w.client(1, txn.ClientOptions{}), t.Context()
+		for i, shards := range [][]string{nil, {"50"}, {"50", "90"}} {
+			for _, expired := range []bool{false, true} {
+				lease := new(fixedLease)
+				tx, err := c.Begin(ctx, txn.TxOptions{Lease: lease})
 				require.NoError(t, err)
-				lease.expiry = now.Add(w.parts[0].Clock().Bound() - time.Millisecond)
-				next := w.beginAt(w.client(1, txn.ClientOptions{}), lease.expiry.Next(), false)
-				w.get(next, shards[0]+key)
-				next.Rollback(ctx)
+				key := fmt.Sprintf("/%d/%v", i, expired)
+				for _, shard := range shards {
+					require.NoError(t, tx.Put(shard+key, nil))
+				}
+				switch lease.expiry = tx.At().Add(time.Hour); {
+				case !expired:
+					require.NoError(t, tx.Commit(ctx))
+					continue
+				case shards == nil:
+					lease.expiry = tx.At()
+				default: // the next holder of the lock reads just above the expiry, which is still ahead of all clocks
+					now, err := w.parts[0].Clock().Timestamp(ctx)
+					require.NoError(t, err)
+					lease.expiry = now.Add(w.parts[0].Clock().Bound() - time.Millisecond)
+					next := w.beginAt(w.client(1, txn.ClientOptions{}), lease.expiry.Next(), false)
+					w.get(next, shards[0]+key)
+					next.Rollback(ctx)
+				}
+				requireLockLost(t, tx.Commit(ctx), "%v", shards)
 			}
-			requireLockLost(t, tx.Commit(ctx), "%v", shards)
 		}
-	}
+	})
 }
 
 // A holder keeps its lock although its node is slow to say that it is open.
 func TestSlowHolderKeepsItsLock(t *testing.T) {
-	var asked atomic.Int64
-	w := boot(t, worldOptions{nodes: 3, shards: 1, participant: waits, joined: func(_ int, o *cluster.Options) {
-		answer := o.NodeServices["txn.status"]
-		o.NodeServices["txn.status"] = func(ctx context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
-			if asked.Add(1) == 1 {
-				select {
-				case <-ctx.Done():
-				case <-t.Context().Done():
+	virtualtime.Test(t, func(t *testing.T) {
+		var asked atomic.Int64
+		w := boot(t, worldOptions{nodes: 3, shards: 1, participant: waits, joined: func(_ int, o *cluster.Options) {
+			answer := o.NodeServices["txn.status"]
+			o.NodeServices["txn.status"] = func(ctx context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
+				if asked.Add(1) == 1 {
+					select {
+					case <-ctx.Done():
+					case <-t.Context().Done():
+					}
+					return nil, context.Canceled
 				}
-				return nil, context.Canceled
+				return answer(ctx, from, req)
 			}
-			return answer(ctx, from, req)
-		}
-	}})
-	w.awaitLeader(3, "10")
-	asked.Store(0)
-	tx := w.holder(1, readCommitted, "10/room")
-	require.Len(t, w.lockedKeys(2, "10/room"), 1)
-	require.Greater(t, asked.Load(), int64(1))
-	require.NoError(t, tx.Commit(t.Context()))
+		}})
+		w.awaitLeader(3, "10")
+		asked.Store(0)
+		tx := w.holder(1, readCommitted, "10/room")
+		require.Len(t, w.lockedKeys(2, "10/room"), 1)
+		require.Greater(t, asked.Load(), int64(1))
+		require.NoError(t, tx.Commit(t.Context()))
+	})
 }

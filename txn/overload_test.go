@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -25,7 +25,7 @@ const late = 500 * time.Millisecond
 // Transactions on the same rows commit although every lease expires, and each commit takes longer
 // than the normal timeout of waiting transactions.
 func TestSlowTransactionsCommit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		const clients = 4
 		w := boot(t, worldOptions{nodes: 3, shards: 3})
 		keys := []string{"00/k", "40/k", "90/k"}
@@ -68,7 +68,7 @@ func TestSlowTransactionsCommit(t *testing.T) {
 // A transaction whose coordinator reports it as open is not recovered while no request waits for
 // it. After that it gets as much time as its age, although the coordinator answers slowly.
 func TestActiveTransactionIsGivenTime(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		const age = 10 * time.Second
 		w := boot(t, worldOptions{nodes: 3, shards: 1})
 		leader, _ := w.leader("00")
@@ -90,7 +90,7 @@ func TestActiveTransactionIsGivenTime(t *testing.T) {
 // A request that takes a shard longer than the timeout of one attempt succeeds in the end, from the
 // transaction's coordinator, which does not give up while there is progress, and from a recovery.
 func TestSlowResolutionCompletes(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		w := bootInterceptingResolves(t, func(ctx context.Context, q *cluster.Request, next service) ([]byte, error) {
 			select {
 			case <-time.After(1500 * time.Millisecond):
@@ -116,7 +116,7 @@ func TestSlowResolutionCompletes(t *testing.T) {
 // Waiting transactions continue at once when a transaction has ended, after any time, and an older
 // one does not wait as long as the younger ones.
 func TestWaitersWakeAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		const soon = 50 * time.Millisecond
 		w := boot(t, worldOptions{nodes: 3, shards: 1})
 		leader, _ := w.leader("00")
@@ -152,7 +152,7 @@ func TestWaitersWakeAtOnce(t *testing.T) {
 
 // Abandoned transactions are recovered even if no lease lasts.
 func TestSlowShardsAreCleanedUp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, worldOptions{nodes: 3, shards: 1})
 		leader, _ := w.leader("00")
 		name := w.orphan(w.follower("00"), "00/k")

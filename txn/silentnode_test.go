@@ -5,13 +5,13 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -37,7 +37,7 @@ func silentNode(silent int, hangs *atomic.Bool) worldOptions {
 // The transactions of a node that does not answer are recovered soon, however long it has been
 // silent and however slow it was before.
 func TestSilentNodeIsRecoveredSoon(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		const silent = 3
 		var hangs atomic.Bool
 		w := boot(t, silentNode(silent, &hangs))
@@ -59,7 +59,7 @@ func TestSilentNodeIsRecoveredSoon(t *testing.T) {
 
 // A large transaction that has run for some time survives a short silence of its node, even if others read its keys.
 func TestLargeTransactionSurvivesSilence(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		var hangs atomic.Bool
 		w := boot(t, silentNode(3, &hangs))
 		w.awaitLeader(1, "00")
@@ -80,7 +80,7 @@ func TestLargeTransactionSurvivesSilence(t *testing.T) {
 
 // If a shard loses its leader after a streamed write has waited there for long, the write is sent again.
 func TestStreamIsRepeatedAfterLongWait(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		var failed atomic.Bool
 		w := boot(t, worldOptions{nodes: 3, shards: 1, joined: func(_ int, o *cluster.Options) {
 			inner := o.Services["txn.prewrite"]
@@ -103,7 +103,7 @@ func TestStreamIsRepeatedAfterLongWait(t *testing.T) {
 
 // A writer does not wait long for a large transaction whose node has failed, however long that transaction has run.
 func TestLargeTransactionOfSilentNodeIsRecovered(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		var hangs atomic.Bool
 		w := boot(t, silentNode(3, &hangs))
 		w.awaitLeader(1, "00")

@@ -16,6 +16,7 @@ import (
 // If a node's store hangs, so that the node does not even notice that another one leads its shard,
 // its clients continue at the next leader: those that wait at its leaseholder, and new ones.
 func TestClientsLeaveStalledLeader(t *testing.T) {
+	t.Parallel() // in real time: the store hangs while it holds a mutex
 	o := worldOptions{nodes: 3, shards: 1}
 	o.local.Node = func(_ int, o *cluster.Options) {
 		pool, err := consensus.NewPool(consensus.PoolOptions{Workers: 1}) // the other nodes continue

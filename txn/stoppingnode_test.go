@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/id"
 	"github.com/phantomdb/phantomdb/txn/latch"
@@ -22,7 +22,7 @@ import (
 // A node stops again right after its start, while a request of another node waits for its first comparison of clocks.
 // The request is repeated.
 func TestLeaseholderStopsDuringItsStart(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, worldOptions{nodes: 3, local: cluster.LocalOptions{Node: func(i int, o *cluster.Options) {
 			o.DeadAfter, o.Profile.Locality = time.Hour, []string{fmt.Sprint("rack", i)}
 		}}})
@@ -47,7 +47,7 @@ func TestLeaseholderStopsDuringItsStart(t *testing.T) {
 
 // A request is repeated if the state of the leaseholder's node made it fail. Other errors keep their kind.
 func TestTransientErrorsOfLeaseholder(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		var failure atomic.Pointer[error]
 		failOnce := func(context.Context, *txn.Rows, []byte) ([]byte, error) {
 			if err := failure.Swap(nil); err != nil {
@@ -82,7 +82,7 @@ func TestFullLockTableAborts(t *testing.T) {
 
 // A computation that waits for intents ends with its context. A busy loop would stop virtual time, and hang the test.
 func TestComputeEndsWhileItWaitsForIntents(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		w, calls := bootWithProgram(t, 1, 1)
 		n, p := w.leader("00")
 		r, err := n.Replica(w.ids[0])

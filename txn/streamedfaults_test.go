@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
@@ -133,72 +134,74 @@ func (k *equalKeys) read(ctx context.Context, tx *txn.Tx) error {
 // A lost, early or half visible write shows as a number that differs between keys, falls with time, or is not that of the
 // committed transactions.
 func TestStreamedTransactionsUnderFaults(t *testing.T) {
-	length := 4 * time.Second
-	switch {
-	case harness.CurrentMode() == harness.ModeStandard:
-		length = 30 * time.Second
-	case testing.Short():
-		length = 2 * time.Second
-	}
-	seed := harness.Seed()
-	t.Logf("seed %d (PHANTOM_SEED)", seed)
-	o := bootSkewed(t, 5, seed)
-	clocks := o.participant
-	o.participant = func(node int, o *txn.Options) {
-		clocks(node, o)
-		o.ClosedLag, o.Retention = 50*time.Millisecond, 2*time.Second
-	}
-	w := boot(t, o)
-	k := &equalKeys{t: t, f: &faults{w: w, rng: rand.New(rand.NewPCG(seed, 7)), down: map[int]bool{}}, keys: streamedKeys(200)}
-	c := w.client(1, txn.ClientOptions{})
-	require.NoError(t, c.Run(contextWithin(t, 20*time.Second), txn.TxOptions{}, func(tx *txn.Tx) (err error) {
-		for _, key := range k.keys {
-			err = errors.Join(err, tx.Put(key, []byte("0")))
+	virtualtime.Test(t, func(t *testing.T) {
+		length := 4 * time.Second
+		switch {
+		case harness.CurrentMode() == harness.ModeStandard:
+			length = 30 * time.Second
+		case testing.Short():
+			length = 2 * time.Second
 		}
-		return err
-	}))
-	after, err := c.Begin(t.Context(), txn.TxOptions{ReadOnly: true})
-	require.NoError(t, err)
-	k.since = after.At()
-	after.Rollback(t.Context())
-
-	ctx, stop := context.WithCancel(t.Context())
-	var work sync.WaitGroup
-	for i := range 6 {
-		rng := rand.New(rand.NewPCG(seed, uint64(i)))
-		work.Go(func() {
-			for ; ctx.Err() == nil; time.Sleep(time.Millisecond) {
-				c := k.f.client(rng)
-				if c == nil {
-					continue
-				}
-				ctx := contextWithin(t, 20*time.Second)
-				tx, err := c.Begin(ctx, txn.TxOptions{ReadOnly: i > 2, Followers: i > 3})
-				if err == nil && i > 2 {
-					err = k.read(ctx, tx)
-				} else if err == nil {
-					err = k.raise(ctx, tx, rng)
-				}
-				if !errors.Is(err, errRolledBack) {
-					checkFaultError(t, err)
-				}
+		seed := harness.Seed()
+		t.Logf("seed %d (PHANTOM_SEED)", seed)
+		o := bootSkewed(t, 5, seed)
+		clocks := o.participant
+		o.participant = func(node int, o *txn.Options) {
+			clocks(node, o)
+			o.ClosedLag, o.Retention = 50*time.Millisecond, 2*time.Second
+		}
+		w := boot(t, o)
+		k := &equalKeys{t: t, f: &faults{w: w, rng: rand.New(rand.NewPCG(seed, 7)), down: map[int]bool{}}, keys: streamedKeys(200)}
+		c := w.client(1, txn.ClientOptions{})
+		require.NoError(t, c.Run(contextWithin(t, 20*time.Second), txn.TxOptions{}, func(tx *txn.Tx) (err error) {
+			for _, key := range k.keys {
+				err = errors.Join(err, tx.Put(key, []byte("0")))
 			}
-		})
-	}
-	for began := time.Now(); time.Since(began) < length && !t.Failed(); {
-		k.f.disturb(t)
-		time.Sleep(time.Duration(k.f.rng.Int64N(int64(300 * time.Millisecond))))
-	}
-	k.f.heal(t)
-	stop()
-	work.Wait()
-	k.f.restart(t)
-	t.Logf("%d transactions committed, %d reads", k.raised.Load(), len(k.reads))
-	slices.SortStableFunc(k.reads, func(a, b numberRead) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.number, b.number)) })
-	require.True(t, slices.IsSortedFunc(k.reads, func(a, b numberRead) int { return cmp.Compare(a.number, b.number) }), "a later read misses a commit")
-	n, err := strconv.Atoi(w.read(1, k.keys[0]))
-	require.NoError(t, err)
-	require.GreaterOrEqual(t, int64(n), k.raised.Load())
-	require.LessOrEqual(t, int64(n), k.raised.Load()+k.lost.Load())
-	w.agree()
+			return err
+		}))
+		after, err := c.Begin(t.Context(), txn.TxOptions{ReadOnly: true})
+		require.NoError(t, err)
+		k.since = after.At()
+		after.Rollback(t.Context())
+
+		ctx, stop := context.WithCancel(t.Context())
+		var work sync.WaitGroup
+		for i := range 6 {
+			rng := rand.New(rand.NewPCG(seed, uint64(i)))
+			work.Go(func() {
+				for ; ctx.Err() == nil; time.Sleep(time.Millisecond) {
+					c := k.f.client(rng)
+					if c == nil {
+						continue
+					}
+					ctx := contextWithin(t, 20*time.Second)
+					tx, err := c.Begin(ctx, txn.TxOptions{ReadOnly: i > 2, Followers: i > 3})
+					if err == nil && i > 2 {
+						err = k.read(ctx, tx)
+					} else if err == nil {
+						err = k.raise(ctx, tx, rng)
+					}
+					if !errors.Is(err, errRolledBack) {
+						(lostNodes | shortRetention).check(ctx, t, c, err)
+					}
+				}
+			})
+		}
+		for began := time.Now(); time.Since(began) < length && !t.Failed(); {
+			k.f.disturb(t)
+			time.Sleep(time.Duration(k.f.rng.Int64N(int64(300 * time.Millisecond))))
+		}
+		k.f.heal(t)
+		stop()
+		work.Wait()
+		k.f.restart(t)
+		t.Logf("%d transactions committed, %d reads", k.raised.Load(), len(k.reads))
+		slices.SortStableFunc(k.reads, func(a, b numberRead) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.number, b.number)) })
+		require.True(t, slices.IsSortedFunc(k.reads, func(a, b numberRead) int { return cmp.Compare(a.number, b.number) }), "a later read misses a commit")
+		n, err := strconv.Atoi(w.read(1, k.keys[0]))
+		require.NoError(t, err)
+		require.GreaterOrEqual(t, int64(n), k.raised.Load())
+		require.LessOrEqual(t, int64(n), k.raised.Load()+k.lost.Load())
+		w.agree()
+	})
 }

@@ -7,12 +7,14 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -42,49 +44,53 @@ func bootWithFailingResolves(t *testing.T) (w *world, unled *atomic.Bool) {
 
 // Recoveries that wait for an unavailable shard do not delay others.
 func TestRecoveriesOfManyTransactionsWithUnavailableShard(t *testing.T) {
-	w, unled := bootWithFailingResolves(t)
-	ctx := contextWithin(t, 30*time.Second)
-	unled.Store(true)
-	c, known := w.client(1, txn.ClientOptions{}), make(chan error, 600)
-	for range cap(known) {
-		name := w.orphan(1, "90/never")
-		go func() { known <- second(c.Outcome(ctx, name)) }()
-	}
-	time.Sleep(100 * time.Millisecond)
-	began := time.Now()
-	for range 10 {
-		_, err := c.Outcome(ctx, w.orphan(1, "00/never"))
-		require.NoError(t, err)
-	}
-	require.Less(t, time.Since(began), 5*time.Second)
-	require.Empty(t, known)
-	unled.Store(false)
-	for range cap(known) {
-		require.NoError(t, <-known)
-	}
+	virtualtime.Test(t, func(t *testing.T) {
+		w, unled := bootWithFailingResolves(t)
+		ctx := contextWithin(t, 30*time.Second)
+		unled.Store(true)
+		c, known := w.client(1, txn.ClientOptions{}), make(chan error, 600)
+		for range cap(known) {
+			name := w.orphan(1, "90/never")
+			go func() { known <- second(c.Outcome(ctx, name)) }()
+		}
+		time.Sleep(100 * time.Millisecond)
+		began := time.Now()
+		for range 10 {
+			_, err := c.Outcome(ctx, w.orphan(1, "00/never"))
+			require.NoError(t, err)
+		}
+		require.Less(t, time.Since(began), 5*time.Second)
+		require.Empty(t, known)
+		unled.Store(false)
+		for range cap(known) {
+			require.NoError(t, <-known)
+		}
+	})
 }
 
 // If a shard does not receive the outcome of a committed transaction, the coordinator leaves it to
 // recovery after a while. The number of recoveries stays bounded, and they succeed when the shard
 // is available again.
 func TestCoordinatorLeavesUnavailableShard(t *testing.T) {
-	w, unled := bootWithFailingResolves(t)
-	c := w.client(1, txn.ClientOptions{})
-	_, _ = w.leader("00")
-	_, _ = w.leader("90")
-	unled.Store(true)
-	for i := range 20 {
-		require.NoError(t, c.Run(contextWithin(t, 10*time.Second), txn.TxOptions{}, func(tx *txn.Tx) error {
-			require.NoError(t, tx.Put(fmt.Sprintf("00/%d", i), nil))
-			return tx.Put(fmt.Sprintf("90/%d", i), nil)
-		}))
-	}
-	require.Equal(t, 20, w.parts[0].Committing())
-	require.Eventually(t, func() bool { return w.parts[0].Committing() == 0 }, 10*time.Second, 10*time.Millisecond)
-	time.Sleep(2 * time.Second)
-	stacks := make([]byte, 16<<20)
-	stacks = stacks[:runtime.Stack(stacks, true)]
-	require.LessOrEqual(t, strings.Count(string(stacks), "(*leaseholder).abandoned"), 2*20)
-	unled.Store(false)
-	require.Eventually(t, func() bool { return w.intents() == 0 }, 10*time.Second, 10*time.Millisecond)
+	synctest.Test(t, func(t *testing.T) { // alone, because it counts goroutines
+		w, unled := bootWithFailingResolves(t)
+		c := w.client(1, txn.ClientOptions{})
+		_, _ = w.leader("00")
+		_, _ = w.leader("90")
+		unled.Store(true)
+		for i := range 20 {
+			require.NoError(t, c.Run(contextWithin(t, 10*time.Second), txn.TxOptions{}, func(tx *txn.Tx) error {
+				require.NoError(t, tx.Put(fmt.Sprintf("00/%d", i), nil))
+				return tx.Put(fmt.Sprintf("90/%d", i), nil)
+			}))
+		}
+		require.Equal(t, 20, w.parts[0].Committing())
+		require.Eventually(t, func() bool { return w.parts[0].Committing() == 0 }, 10*time.Second, 10*time.Millisecond)
+		time.Sleep(2 * time.Second)
+		stacks := make([]byte, 16<<20)
+		stacks = stacks[:runtime.Stack(stacks, true)]
+		require.LessOrEqual(t, strings.Count(string(stacks), "(*leaseholder).abandoned"), 2*20)
+		unled.Store(false)
+		require.Eventually(t, func() bool { return w.intents() == 0 }, 10*time.Second, 10*time.Millisecond)
+	})
 }

@@ -14,7 +14,9 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/consensus/transport"
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/saga"
 )
@@ -72,64 +74,66 @@ func (d *crashPoint) open(t testing.TB, w *world, node int, o saga.Options) *sag
 // After a crash of the orchestrator at any point, another one continues. In the end every step was
 // done once, or done once and compensated once.
 func TestEveryCrash(t *testing.T) {
-	w := boot(t, 3, cluster.LocalOptions{})
-	out := newExternalService()
-	out.set(nil, false, true)
-	var mortal *crashPoint
-	mortalCall := func(ctx context.Context, c *saga.Context) ([]byte, error) {
-		if mortal.die() {
-			return nil, errDead
-		}
-		b, err := out.call(ctx, c)
-		if mortal.die() {
-			return nil, errDead
-		}
-		return b, err
-	}
-	call := out.step("b", out.check, "a")
-	call.Do, call.Undo = saga.Call(mortalCall, out.check), saga.Call(mortalCall, out.check)
-	away := adds("b", "40/b", "a")
-	away.At = func([]byte) string { return "40/" }
-	list := []*saga.Definition{
-		define("good", adds("a", "10/a"), adds("b", "40/b", "a"), adds("c", "80/c", "b")),
-		define("away", adds("a", "10/a"), away, adds("c", "80/c", "b")),
-		define("bad", adds("a", "10/a"), away, locks("80/c", adds("c", "80/c", "b")), failing("d", "c")),
-		define("wide", adds("a", "10/a"), adds("b", "40/b"), adds("c", "80/c")),
-		define("calls", adds("a", "10/a"), call, adds("c", "80/c", "b")),
-		define("calls back", adds("a", "10/a"), call, failing("c", "b")),
-	}
-	rescuer := w.open(2, saga.Options{Name: "rescuer", Definitions: list, Scan: -1})
-	for _, d := range list {
-		t.Run(d.Name, func(t *testing.T) {
-			for at := int64(1); ; at++ {
-				name := fmt.Sprintf("%s %d", d.Name, at)
-				mortal = &crashPoint{at: at}
-				o := mortal.open(t, w, 1, saga.Options{Name: "mortal", Definitions: list})
-				s, err := o.Start(within(t, 20*time.Second), id(name), d.Name, 1, []byte("in"))
-				if err == nil {
-					_, err = s.Wait(within(t, 20*time.Second))
-				}
-				survived := mortal.passed.Load() < at
-				if survived {
-					mortal.at = 0
-				}
-				require.NoError(t, o.Close(t.Context()))
-				require.Equal(t, survived, err == nil, "moment %d: %v", at, err)
-				mortal = &crashPoint{}
-				err = rescuer.TakeOver(within(t, 20*time.Second), id(name))
-				if !errors.Is(err, saga.ErrNotFound) { // it was not started before the crash
-					require.NoError(t, err)
-				}
-				s, err = rescuer.Start(within(t, 20*time.Second), id(name), d.Name, 1, []byte("in"))
-				require.NoError(t, err)
-				checkOutcome(t, w, out, d, finish(t, s))
-				if survived {
-					t.Logf("%d moments", at-1)
-					break
-				}
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 3, cluster.LocalOptions{})
+		out := newExternalService()
+		out.set(nil, false, true)
+		var mortal *crashPoint
+		mortalCall := func(ctx context.Context, c *saga.Context) ([]byte, error) {
+			if mortal.die() {
+				return nil, errDead
 			}
-		})
-	}
+			b, err := out.call(ctx, c)
+			if mortal.die() {
+				return nil, errDead
+			}
+			return b, err
+		}
+		call := out.step("b", out.check, "a")
+		call.Do, call.Undo = saga.Call(mortalCall, out.check), saga.Call(mortalCall, out.check)
+		away := adds("b", "40/b", "a")
+		away.At = func([]byte) string { return "40/" }
+		list := []*saga.Definition{
+			define("good", adds("a", "10/a"), adds("b", "40/b", "a"), adds("c", "80/c", "b")),
+			define("away", adds("a", "10/a"), away, adds("c", "80/c", "b")),
+			define("bad", adds("a", "10/a"), away, locks("80/c", adds("c", "80/c", "b")), failing("d", "c")),
+			define("wide", adds("a", "10/a"), adds("b", "40/b"), adds("c", "80/c")),
+			define("calls", adds("a", "10/a"), call, adds("c", "80/c", "b")),
+			define("calls back", adds("a", "10/a"), call, failing("c", "b")),
+		}
+		rescuer := w.open(2, saga.Options{Name: "rescuer", Definitions: list, Scan: -1})
+		for _, d := range list {
+			virtualtime.Case(t, d.Name, func(t *testing.T) {
+				for at := int64(1); ; at++ {
+					name := fmt.Sprintf("%s %d", d.Name, at)
+					mortal = &crashPoint{at: at}
+					o := mortal.open(t, w, 1, saga.Options{Name: "mortal", Definitions: list})
+					s, err := o.Start(within(t, 20*time.Second), id(name), d.Name, 1, []byte("in"))
+					if err == nil {
+						_, err = s.Wait(within(t, 20*time.Second))
+					}
+					survived := mortal.passed.Load() < at
+					if survived {
+						mortal.at = 0
+					}
+					require.NoError(t, o.Close(t.Context()))
+					require.Equal(t, survived, err == nil, "moment %d: %v", at, err)
+					mortal = &crashPoint{}
+					err = rescuer.TakeOver(within(t, 20*time.Second), id(name))
+					if !errors.Is(err, saga.ErrNotFound) { // it was not started before the crash
+						require.NoError(t, err)
+					}
+					s, err = rescuer.Start(within(t, 20*time.Second), id(name), d.Name, 1, []byte("in"))
+					require.NoError(t, err)
+					checkOutcome(t, w, out, d, finish(t, s))
+					if survived {
+						t.Logf("%d moments", at-1)
+						break
+					}
+				}
+			})
+		}
+	})
 }
 
 // checkOutcome requires that a finished saga has done every step once, and compensated each one once if it
@@ -163,112 +167,118 @@ func checkOutcome(t *testing.T, w *world, out *externalService, d *saga.Definiti
 // Nothing is done twice while orchestrators take over running sagas from each other, crash at any
 // point, and lose the connection to the database.
 func TestTakeoverOfRunningSagas(t *testing.T) {
-	seed := harness.Seed()
-	t.Logf("seed %d (PHANTOM_SEED)", seed)
-	rng := rand.New(rand.NewPCG(seed, 1))
-	w := boot(t, 3, cluster.LocalOptions{})
-	away := adds("b", "40/b", "a")
-	away.At = func([]byte) string { return "40/" }
-	list := []*saga.Definition{
-		define("good", adds("a", "10/a"), away, adds("c", "80/c", "b")),
-		define("bad", adds("a", "10/a"), away, adds("c", "80/c", "a"), failing("d", "b", "c")),
-	}
-	const sagas = 40
-	length := 2 * time.Second
-	if harness.CurrentMode() == harness.ModeStandard {
-		length = 30 * time.Second
-	}
-	var work sync.WaitGroup
-	end := time.Now().Add(length)
-	for i := range 3 {
-		mine := rand.New(rand.NewPCG(rng.Uint64(), 2))
-		work.Go(func() {
-			for time.Now().Before(end) {
-				d := &crashPoint{at: 1 + mine.Int64N(200)}
-				o := d.open(t, w, 1+mine.IntN(3), saga.Options{Name: fmt.Sprint("o", i), Definitions: list})
-				for !d.o.Crashed() && time.Now().Before(end) {
-					n := mine.IntN(sagas)
-					ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-					if mine.IntN(2) == 0 {
-						_ = o.TakeOver(ctx, id(fmt.Sprint(n)))
-					} else {
-						_, _ = o.Start(ctx, id(fmt.Sprint(n)), list[n%2].Name, 1, nil)
-					}
-					cancel()
-				}
-				if err := o.Close(context.Background()); !errors.Is(err, errDead) {
-					require.NoError(t, err)
-				}
-			}
-		})
-	}
-	work.Wait()
-	last := w.open(1, saga.Options{Name: "last", Definitions: list, Scan: -1})
-	for n := range sagas {
-		err := last.TakeOver(within(t, 20*time.Second), id(fmt.Sprint(n)))
-		if !errors.Is(err, saga.ErrNotFound) {
-			require.NoError(t, err)
+	virtualtime.Test(t, func(t *testing.T) {
+		seed := harness.Seed()
+		t.Logf("seed %d (PHANTOM_SEED)", seed)
+		rng := rand.New(rand.NewPCG(seed, 1))
+		w := boot(t, 3, cluster.LocalOptions{Network: transport.NetworkOptions{Seed: seed, Default: transport.Link{Delay: time.Millisecond, Jitter: time.Millisecond}}})
+		away := adds("b", "40/b", "a")
+		away.At = func([]byte) string { return "40/" }
+		list := []*saga.Definition{
+			define("good", adds("a", "10/a"), away, adds("c", "80/c", "b")),
+			define("bad", adds("a", "10/a"), away, adds("c", "80/c", "a"), failing("d", "b", "c")),
 		}
-		checkOutcome(t, w, nil, list[n%2], finish(t, start(t, last, fmt.Sprint(n), list[n%2].Name, "")))
-	}
+		const sagas = 40
+		length := 2 * time.Second
+		if harness.CurrentMode() == harness.ModeStandard {
+			length = 30 * time.Second
+		}
+		var work sync.WaitGroup
+		end := time.Now().Add(length)
+		for i := range 3 {
+			mine := rand.New(rand.NewPCG(rng.Uint64(), 2))
+			work.Go(func() {
+				for time.Now().Before(end) {
+					d := &crashPoint{at: 1 + mine.Int64N(200)}
+					o := d.open(t, w, 1+mine.IntN(3), saga.Options{Name: fmt.Sprint("o", i), Definitions: list})
+					for ; !d.o.Crashed() && time.Now().Before(end); time.Sleep(time.Millisecond) {
+						n := mine.IntN(sagas)
+						ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+						if mine.IntN(2) == 0 {
+							_ = o.TakeOver(ctx, id(fmt.Sprint(n)))
+						} else {
+							_, _ = o.Start(ctx, id(fmt.Sprint(n)), list[n%2].Name, 1, nil)
+						}
+						cancel()
+					}
+					if err := o.Close(context.Background()); !errors.Is(err, errDead) {
+						require.NoError(t, err)
+					}
+				}
+			})
+		}
+		work.Wait()
+		last := w.open(1, saga.Options{Name: "last", Definitions: list, Scan: -1})
+		for n := range sagas {
+			err := last.TakeOver(within(t, 20*time.Second), id(fmt.Sprint(n)))
+			if !errors.Is(err, saga.ErrNotFound) {
+				require.NoError(t, err)
+			}
+			checkOutcome(t, w, nil, list[n%2], finish(t, start(t, last, fmt.Sprint(n), list[n%2].Name, "")))
+		}
+	})
 }
 
 // A transaction that an orchestrator began before another one took over does not commit.
 func TestFence(t *testing.T) {
-	w := boot(t, 3, cluster.LocalOptions{})
-	var first atomic.Bool
-	first.Store(true)
-	entered, leave := make(chan struct{}), make(chan struct{})
-	for _, at := range []string{"10/", "40/"} {
-		slow := adds("b", at+"b", "a")
-		slow.At = func([]byte) string { return at }
-		do := func(_ context.Context, c *saga.Context) ([]byte, error) {
-			if first.Swap(false) {
-				entered <- struct{}{}
-				<-leave
-			}
-			return nil, c.Tx.Add(at+"b/"+c.Saga.Name, 1)
-		}
-		slow.Do = saga.Data(do)
-		list := []*saga.Definition{define("d", adds("a", "10/a"), slow)}
-		name := "at" + at[:2]
-		old := w.open(1, saga.Options{Name: "old" + name, Definitions: list, Scan: -1})
-		next := w.open(2, saga.Options{Name: "next" + name, Definitions: list, Scan: -1})
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 3, cluster.LocalOptions{})
+		var first atomic.Bool
 		first.Store(true)
-		s := start(t, old, name, "d", "")
-		<-entered
-		require.NoError(t, next.TakeOver(within(t, time.Minute), id(name)))
-		require.Equal(t, saga.Done, finish(t, start(t, next, name, "d", "")).State)
-		leave <- struct{}{}
-		require.Equal(t, saga.Done, finish(t, s).State)
-		require.EqualValues(t, 1, w.counter(at+"b/"+name))
-		in, err := old.Inspect(within(t, time.Minute), id(name))
-		require.NoError(t, err)
-		require.EqualValues(t, 2, in.Token)
-		require.Contains(t, in.Orchestrator, "next"+name)
-	}
+		entered, leave := make(chan struct{}), make(chan struct{})
+		for _, at := range []string{"10/", "40/"} {
+			slow := adds("b", at+"b", "a")
+			slow.At = func([]byte) string { return at }
+			do := func(_ context.Context, c *saga.Context) ([]byte, error) {
+				if first.Swap(false) {
+					entered <- struct{}{}
+					<-leave
+				}
+				return nil, c.Tx.Add(at+"b/"+c.Saga.Name, 1)
+			}
+			slow.Do = saga.Data(do)
+			list := []*saga.Definition{define("d", adds("a", "10/a"), slow)}
+			name := "at" + at[:2]
+			old := w.open(1, saga.Options{Name: "old" + name, Definitions: list, Scan: -1})
+			next := w.open(2, saga.Options{Name: "next" + name, Definitions: list, Scan: -1})
+			first.Store(true)
+			s := start(t, old, name, "d", "")
+			<-entered
+			require.NoError(t, next.TakeOver(within(t, time.Minute), id(name)))
+			require.Equal(t, saga.Done, finish(t, start(t, next, name, "d", "")).State)
+			leave <- struct{}{}
+			require.Equal(t, saga.Done, finish(t, s).State)
+			require.EqualValues(t, 1, w.counter(at+"b/"+name))
+			in, err := old.Inspect(within(t, time.Minute), id(name))
+			require.NoError(t, err)
+			require.EqualValues(t, 2, in.Token)
+			require.Contains(t, in.Orchestrator, "next"+name)
+		}
+	})
 }
 
 // Sagas with the same name in different homes do not confuse their steps, even if these have the
 // same key.
 func TestSameNameInDifferentHomes(t *testing.T) {
-	w := boot(t, 3, cluster.LocalOptions{})
-	var g gate
-	away := g.step("b", "40/b", "a")
-	away.At, away.Retry = func([]byte) string { return "40/" }, soon
-	list := []*saga.Definition{define("d", adds("a", "10/a"), away, adds("c", "80/c", "b"))}
-	homes := []string{"10/", "20/", "40/"}
-	o := w.open(1, saga.Options{Name: "o", Homes: homes, Definitions: list, Scan: -1})
-	next := w.open(2, saga.Options{Name: "next", Homes: homes, Definitions: list, Scan: -1})
-	for i, home := range homes {
-		g.open.Store(false)
-		s, err := o.Start(within(t, time.Minute), saga.ID{Home: home, Name: "one"}, "d", 1, nil)
-		require.NoError(t, err)
-		require.NoError(t, next.TakeOver(within(t, time.Minute), s.ID()))
-		g.open.Store(true)
-		require.Equal(t, saga.Done, finish(t, s).State)
-		for _, key := range []string{"10/a/one", "40/b/one", "80/c/one"} {
-			require.EqualValues(t, i+1, w.counter(key), "%s after the one at %q", key, home)
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 3, cluster.LocalOptions{})
+		var g gate
+		away := g.step("b", "40/b", "a")
+		away.At, away.Retry = func([]byte) string { return "40/" }, soon
+		list := []*saga.Definition{define("d", adds("a", "10/a"), away, adds("c", "80/c", "b"))}
+		homes := []string{"10/", "20/", "40/"}
+		o := w.open(1, saga.Options{Name: "o", Homes: homes, Definitions: list, Scan: -1})
+		next := w.open(2, saga.Options{Name: "next", Homes: homes, Definitions: list, Scan: -1})
+		for i, home := range homes {
+			g.open.Store(false)
+			s, err := o.Start(within(t, time.Minute), saga.ID{Home: home, Name: "one"}, "d", 1, nil)
+			require.NoError(t, err)
+			require.NoError(t, next.TakeOver(within(t, time.Minute), s.ID()))
+			g.open.Store(true)
+			require.Equal(t, saga.Done, finish(t, s).State)
+			for _, key := range []string{"10/a/one", "40/b/one", "80/c/one"} {
+				require.EqualValues(t, i+1, w.counter(key), "%s after the one at %q", key, home)
+			}
 		}
-	}
+	})
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/saga"
 )
@@ -99,61 +100,63 @@ func unreliableRunner(seed uint64, inner saga.Runner) saga.Runner {
 // For any graph, and any crash of the orchestrator, either all steps are done, or all that were
 // done are compensated.
 func TestRandomGraphs(t *testing.T) {
-	seed := harness.Seed()
-	t.Logf("seed %d (PHANTOM_SEED)", seed)
-	w := boot(t, 3, cluster.LocalOptions{})
-	out := newExternalService()
-	out.set(nil, false, true)
-	rounds := 100
-	if harness.CurrentMode() == harness.ModeStandard {
-		rounds = 2000
-	}
-	states, deaths := map[saga.State]int{}, 0
-	for round := range rounds {
-		rng := rand.New(rand.NewPCG(seed, uint64(round)))
-		name := fmt.Sprint("random ", round)
-		d := &crashPoint{at: int64(rng.IntN(40))}
-		list := []*saga.Definition{randomDefinition(rng, name, out, d)}
-		o, err := saga.OpenIdle(within(t, time.Minute), d.runner(w.clients[0]), saga.Options{Name: "mortal", Homes: []string{home}, Definitions: list})
-		require.NoError(t, err)
-		d.o = o
-		o.WrapClient(func(r saga.Runner) saga.Runner { return unreliableRunner(seed+uint64(round), r) })
-		s, err := o.Start(within(t, 20*time.Second), id(name), name, 1, nil)
-		if err == nil {
-			_, err = s.Wait(within(t, 20*time.Second))
+	virtualtime.Test(t, func(t *testing.T) {
+		seed := harness.Seed()
+		t.Logf("seed %d (PHANTOM_SEED)", seed)
+		w := boot(t, 3, cluster.LocalOptions{})
+		out := newExternalService()
+		out.set(nil, false, true)
+		rounds := 100
+		if harness.CurrentMode() == harness.ModeStandard {
+			rounds = 2000
 		}
-		require.Equal(t, o.Crashed(), err != nil, "%v", err)
-		_ = o.Close(context.Background())
-		if err != nil {
-			deaths++
-		}
-		d.at = 0
-		rescuer := w.open(2, saga.Options{Name: "rescuer", Definitions: list, Scan: -1})
-		if err := rescuer.TakeOver(within(t, 20*time.Second), id(name)); !errors.Is(err, saga.ErrNotFound) {
+		states, deaths := map[saga.State]int{}, 0
+		for round := range rounds {
+			rng := rand.New(rand.NewPCG(seed, uint64(round)))
+			name := fmt.Sprint("random ", round)
+			d := &crashPoint{at: int64(rng.IntN(40))}
+			list := []*saga.Definition{randomDefinition(rng, name, out, d)}
+			o, err := saga.OpenIdle(within(t, time.Minute), d.runner(w.clients[0]), saga.Options{Name: "mortal", Homes: []string{home}, Definitions: list})
 			require.NoError(t, err)
+			d.o = o
+			o.WrapClient(func(r saga.Runner) saga.Runner { return unreliableRunner(seed+uint64(round), r) })
+			s, err := o.Start(within(t, 20*time.Second), id(name), name, 1, nil)
+			if err == nil {
+				_, err = s.Wait(within(t, 20*time.Second))
+			}
+			require.Equal(t, o.Crashed(), err != nil, "%v", err)
+			_ = o.Close(context.Background())
+			if err != nil {
+				deaths++
+			}
+			d.at = 0
+			rescuer := w.open(2, saga.Options{Name: "rescuer", Definitions: list, Scan: -1})
+			if err := rescuer.TakeOver(within(t, 20*time.Second), id(name)); !errors.Is(err, saga.ErrNotFound) {
+				require.NoError(t, err)
+			}
+			res := finish(t, start(t, rescuer, name, name, ""))
+			states[res.State]++
+			for _, step := range list[0].Steps {
+				if step.NoUndo {
+					require.Equal(t, saga.Compensated, res.State)
+					continue
+				}
+				_, done := out.counts(saga.CallKey(id(name), step.Name))
+				_, undone := out.counts(saga.CallKey(id(name), step.Name) + "/undo")
+				for _, place := range []string{"10/", "40/", "80/"} {
+					n := int(w.counter(place + step.Name + "/" + name))
+					done, undone = done+n%100, undone+n/100
+				}
+				if res.State == saga.Done {
+					require.Equal(t, []int{1, 0}, []int{done, undone}, "%s of %v", step.Name, res)
+				}
+				require.LessOrEqual(t, done, 1, "%s of %v", step.Name, res)
+				require.Equal(t, res.State == saga.Compensated && done == 1, undone == 1, "%s of %v: %d, %d", step.Name, res, done, undone)
+			}
+			require.NoError(t, rescuer.Close(t.Context()))
 		}
-		res := finish(t, start(t, rescuer, name, name, ""))
-		states[res.State]++
-		for _, step := range list[0].Steps {
-			if step.NoUndo {
-				require.Equal(t, saga.Compensated, res.State)
-				continue
-			}
-			_, done := out.counts(saga.CallKey(id(name), step.Name))
-			_, undone := out.counts(saga.CallKey(id(name), step.Name) + "/undo")
-			for _, place := range []string{"10/", "40/", "80/"} {
-				n := int(w.counter(place + step.Name + "/" + name))
-				done, undone = done+n%100, undone+n/100
-			}
-			if res.State == saga.Done {
-				require.Equal(t, []int{1, 0}, []int{done, undone}, "%s of %v", step.Name, res)
-			}
-			require.LessOrEqual(t, done, 1, "%s of %v", step.Name, res)
-			require.Equal(t, res.State == saga.Compensated && done == 1, undone == 1, "%s of %v: %d, %d", step.Name, res, done, undone)
-		}
-		require.NoError(t, rescuer.Close(t.Context()))
-	}
-	t.Logf("%v, %d died", states, deaths)
-	require.Len(t, states, 2)
-	require.Positive(t, deaths)
+		t.Logf("%v, %d died", states, deaths)
+		require.Len(t, states, 2)
+		require.Positive(t, deaths)
+	})
 }
