@@ -15,11 +15,12 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/transport"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
 // A call without a deadline ends when its node falls silent for good.
 func TestCallToSilentNode(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		l := newCluster(t, 3, withNetworkDelay(map[string]cluster.Handler{
 			"hang": func(ctx context.Context, _ *cluster.Request) ([]byte, error) { <-ctx.Done(); return nil, ctx.Err() },
 		}))
@@ -45,6 +46,7 @@ func TestCallToSilentNode(t *testing.T) {
 
 // A silent node is logged as reachable only when its heartbeats resume, not when this node stops monitoring it.
 func TestReachabilityLog(t *testing.T) {
+	t.Parallel()
 	for _, returns := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			var log lockedBuffer
@@ -91,7 +93,7 @@ func (b *lockedBuffer) String() string {
 
 // A call to a live node may take any time.
 func TestSlowCall(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		l := newCluster(t, 3, withNetworkDelay(map[string]cluster.Handler{
 			"slow": func(context.Context, *cluster.Request) ([]byte, error) {
 				time.Sleep(10 * time.Minute)
@@ -108,7 +110,7 @@ func TestSlowCall(t *testing.T) {
 // A node without a majority of a shard's nodes returns an error that names the missing ones,
 // instead of waiting.
 func TestUnavailableShard(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		l := newCluster(t, 3, withNetworkDelay(nil))
 		leader, other := leaderAndFollower(t, l)
 		for _, n := range []*cluster.Node{leader, other} {

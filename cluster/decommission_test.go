@@ -11,12 +11,14 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
 // The number of replicas of the meta group follows the size of the cluster.
 func TestMetaGroupGrows(t *testing.T) {
+	t.Parallel()
 	for nodes, want := range map[int]int{1: 1, 2: 1, 3: 3, 4: 3, 6: 5} {
-		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
+		virtualtime.Run(t, fmt.Sprint(nodes), func(t *testing.T) {
 			l := newCluster(t, nodes, nil)
 			await(t, l, "the meta group", func(s *meta.State) bool {
 				sh, ok := s.Shard(meta.MetaShard)
@@ -28,40 +30,43 @@ func TestMetaGroupGrows(t *testing.T) {
 
 // A decommissioned node loses all its replicas and can be removed.
 func TestDecommission(t *testing.T) {
-	l := newCluster(t, 4, nil)
-	ids := createShards(t, l, 12)
-	for _, id := range ids {
-		put(t, l, id, "k", "v")
-	}
-	n := l.Node(4)
-	require.NoError(t, l.Node(2).Decommission(within(t, time.Minute), n.ID()))
-	await(t, l, "the node to be empty", func(s *meta.State) bool {
-		for _, sh := range s.Shards() {
-			if _, ok := sh.On(n.ID()); ok {
-				return false
-			}
+	virtualtime.Test(t, func(t *testing.T) {
+		l := newCluster(t, 4, nil)
+		ids := createShards(t, l, 12)
+		for _, id := range ids {
+			put(t, l, id, "k", "v")
 		}
-		return isStable(s)
-	})
-	require.NoError(t, l.Node(1).Remove(within(t, time.Minute), n.ID()))
-	for _, id := range ids {
-		put(t, l, id, "k", "w")
-	}
-	require.Eventually(t, func() bool { return n.Err() != nil }, 20*time.Second, time.Millisecond, "a removed node keeps running")
+		n := l.Node(4)
+		require.NoError(t, l.Node(2).Decommission(within(t, time.Minute), n.ID()))
+		await(t, l, "the node to be empty", func(s *meta.State) bool {
+			for _, sh := range s.Shards() {
+				if _, ok := sh.On(n.ID()); ok {
+					return false
+				}
+			}
+			return isStable(s)
+		})
+		require.NoError(t, l.Node(1).Remove(within(t, time.Minute), n.ID()))
+		for _, id := range ids {
+			put(t, l, id, "k", "w")
+		}
+		require.Eventually(t, func() bool { return n.Err() != nil }, 20*time.Second, time.Millisecond, "a removed node keeps running")
 
-	// It cannot come back from its directory either.
-	l.Crash(4)
-	require.ErrorIs(t, l.Start(within(t, 20*time.Second), 4), meta.ErrRemoved)
-	s, err := l.Node(1).Latest(within(t, 20*time.Second))
-	require.NoError(t, err)
-	require.True(t, s.Removed(n.ID()))
-	for _, n := range l.Nodes()[:3] {
-		require.NoError(t, n.Err())
-	}
+		// It cannot come back from its directory either.
+		l.Crash(4)
+		require.ErrorIs(t, l.Start(within(t, 20*time.Second), 4), meta.ErrRemoved)
+		s, err := l.Node(1).Latest(within(t, 20*time.Second))
+		require.NoError(t, err)
+		require.True(t, s.Removed(n.ID()))
+		for _, n := range l.Nodes()[:3] {
+			require.NoError(t, n.Err())
+		}
+	})
 }
 
 // A removed node does not start: it knows of its removal, or else the other nodes tell it.
 func TestRemovedNodeDoesNotStart(t *testing.T) {
+	t.Parallel()
 	for _, wasDown := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			l := newCluster(t, 2, withNetworkDelay(nil))
@@ -86,62 +91,67 @@ func TestRemovedNodeDoesNotStart(t *testing.T) {
 // An empty replica is removed if its move was given up, and stays if the node's view predates the
 // move.
 func TestEmptyReplicaOfAbandonedMove(t *testing.T) {
-	l := newCluster(t, 2, nil)
-	old, err := l.Node(1).CreateShard(within(t, time.Minute), cluster.ShardSpec{Span: meta.Span{End: "m"}, Want: 1})
-	require.NoError(t, err)
-	s, err := l.Node(2).Latest(within(t, time.Minute))
-	require.NoError(t, err)
-	sh, ok := s.Shard(old)
-	require.True(t, ok)
-	other := l.Node(1)
-	if _, here := sh.On(other.ID()); here {
-		other = l.Node(2)
-	}
-	_, err = other.Await(within(t, time.Minute), func(s *meta.State) bool { _, ok := s.Shard(old); return ok })
-	require.NoError(t, err)
-	g := consensus.GroupID(old)
-	require.NoError(t, other.Host().Create(g, sh.Replicas, consensus.Initial{}))
-	other.ReconcileReplicas()
-	_, err = other.Host().Status(g)
-	require.ErrorIs(t, err, consensus.ErrNoReplica)
-	require.Eventually(t, func() bool {
-		return other.Host().Create(g, sh.Replicas+1, consensus.Initial{}) == nil
-	}, 20*time.Second, time.Millisecond)
-	other.ReconcileReplicas()
-	_, err = other.Host().Status(g)
-	require.NoError(t, err)
+	virtualtime.Test(t, func(t *testing.T) {
+		l := newCluster(t, 2, nil)
+		old, err := l.Node(1).CreateShard(within(t, time.Minute), cluster.ShardSpec{Span: meta.Span{End: "m"}, Want: 1})
+		require.NoError(t, err)
+		s, err := l.Node(2).Latest(within(t, time.Minute))
+		require.NoError(t, err)
+		sh, ok := s.Shard(old)
+		require.True(t, ok)
+		other := l.Node(1)
+		if _, here := sh.On(other.ID()); here {
+			other = l.Node(2)
+		}
+		_, err = other.Await(within(t, time.Minute), func(s *meta.State) bool { _, ok := s.Shard(old); return ok })
+		require.NoError(t, err)
+		g := consensus.GroupID(old)
+		require.NoError(t, other.Host().Create(g, sh.Replicas, consensus.Initial{}))
+		other.ReconcileReplicas()
+		_, err = other.Host().Status(g)
+		require.ErrorIs(t, err, consensus.ErrNoReplica)
+		require.Eventually(t, func() bool {
+			return other.Host().Create(g, sh.Replicas+1, consensus.Initial{}) == nil
+		}, 20*time.Second, time.Millisecond)
+		other.ReconcileReplicas()
+		_, err = other.Host().Status(g)
+		require.NoError(t, err)
+	})
 }
 
 // An empty replica of an abandoned move is replaced by that of the next move.
 func TestEmptyReplicaIsReplacedByNextMove(t *testing.T) {
-	l := newCluster(t, 4, nil)
-	ids := createShards(t, l, 1)
-	await(t, l, "all replicas", isStable)
-	s, _ := l.Node(1).View()
-	sh, _ := s.Shard(ids[0])
-	var other *cluster.Node
-	for _, n := range l.Nodes() {
-		if _, here := sh.On(n.ID()); !here {
-			other = n
-		}
-	}
-	g := consensus.GroupID(ids[0])
-	require.NoError(t, other.Host().Create(g, sh.Replicas, consensus.Initial{}))
-	_, err := l.Node(1).Propose(within(t, time.Minute), &meta.Begin{
-		Shard: ids[0], Kind: meta.MoveSwap, From: sh.Members[0].Node, To: other.ID(), Why: "test",
-	})
-	require.NoError(t, err)
-	await(t, l, "the move", func(s *meta.State) bool {
+	virtualtime.Test(t, func(t *testing.T) {
+		l := newCluster(t, 4, nil)
+		ids := createShards(t, l, 1)
+		await(t, l, "all replicas", isStable)
+		s, _ := l.Node(1).View()
 		sh, _ := s.Shard(ids[0])
-		_, here := sh.On(other.ID())
-		return here && isStable(s)
+		var other *cluster.Node
+		for _, n := range l.Nodes() {
+			if _, here := sh.On(n.ID()); !here {
+				other = n
+			}
+		}
+		g := consensus.GroupID(ids[0])
+		require.NoError(t, other.Host().Create(g, sh.Replicas, consensus.Initial{}))
+		_, err := l.Node(1).Propose(within(t, time.Minute), &meta.Begin{
+			Shard: ids[0], Kind: meta.MoveSwap, From: sh.Members[0].Node, To: other.ID(), Why: "test",
+		})
+		require.NoError(t, err)
+		await(t, l, "the move", func(s *meta.State) bool {
+			sh, _ := s.Shard(ids[0])
+			_, here := sh.On(other.ID())
+			return here && isStable(s)
+		})
 	})
 }
 
 // A cluster of any size can shrink by one node.
 func TestClusterShrinks(t *testing.T) {
+	t.Parallel()
 	for nodes, want := range map[int]int{5: 3, 3: 1} {
-		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
+		virtualtime.Run(t, fmt.Sprint(nodes), func(t *testing.T) {
 			l := newCluster(t, nodes, nil)
 			await(t, l, "the meta group", func(s *meta.State) bool {
 				sh, ok := s.Shard(meta.MetaShard)

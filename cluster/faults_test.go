@@ -17,6 +17,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/transport"
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
 // TestClusterUnderFaults crashes, restarts, partitions and drains nodes, and splits and merges
@@ -26,34 +27,36 @@ import (
 // shard has its replicas on live nodes, and all acknowledged writes are there. PHANTOM_SEED repeats
 // the schedule of faults, but not the interleaving of goroutines.
 func TestClusterUnderFaults(t *testing.T) {
-	nodes, length := 7, 4*time.Second
-	switch {
-	case harness.CurrentMode() == harness.ModeStandard:
-		nodes, length = 20, 60*time.Second
-	case testing.Short():
-		length = time.Second
-	}
-	seed := harness.Seed()
-	t.Logf("seed %d (PHANTOM_SEED)", seed)
-	c := newFaultTest(t, nodes, seed)
-	ctx, stop := context.WithCancel(t.Context())
-	var work sync.WaitGroup
-	for i := range faultTestClients {
-		work.Go(func() { c.write(ctx, i) })
-		work.Go(func() { c.read(ctx, i) })
-	}
-	work.Go(func() { c.splitAndMerge(ctx) })
-	work.Go(func() { c.checkViews(ctx) })
-	work.Go(func() { c.checkLeases(ctx) })
-	for began := time.Now(); time.Since(began) < length; {
-		c.injectFault()
-		time.Sleep(time.Duration(c.rng.Int64N(int64(200 * time.Millisecond))))
-	}
-	c.healAll()
-	c.awaitStable()
-	stop()
-	work.Wait()
-	c.verify()
+	virtualtime.Test(t, func(t *testing.T) {
+		nodes, length := 7, 4*time.Second
+		switch {
+		case harness.CurrentMode() == harness.ModeStandard:
+			nodes, length = 20, 60*time.Second
+		case testing.Short():
+			length = time.Second
+		}
+		seed := harness.Seed()
+		t.Logf("seed %d (PHANTOM_SEED)", seed)
+		c := newFaultTest(t, nodes, seed)
+		ctx, stop := context.WithCancel(t.Context())
+		var work sync.WaitGroup
+		for i := range faultTestClients {
+			work.Go(func() { c.write(ctx, i) })
+			work.Go(func() { c.read(ctx, i) })
+		}
+		work.Go(func() { c.splitAndMerge(ctx) })
+		work.Go(func() { c.checkViews(ctx) })
+		work.Go(func() { c.checkLeases(ctx) })
+		for began := time.Now(); time.Since(began) < length; {
+			c.injectFault()
+			time.Sleep(time.Duration(c.rng.Int64N(int64(200 * time.Millisecond))))
+		}
+		c.healAll()
+		c.awaitStable()
+		stop()
+		work.Wait()
+		c.verify()
+	})
 }
 
 // A faultTest is a cluster under faults, with the expected values of its data.
@@ -100,7 +103,7 @@ func newFaultTest(t *testing.T, nodes int, seed uint64) *faultTest {
 			}
 			o.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 		}
-		o.Network = transport.NetworkOptions{Seed: seed, Default: transport.Link{Delay: 100 * time.Microsecond, Jitter: 100 * time.Microsecond}}
+		o.Network = transport.NetworkOptions{Seed: seed, Default: transport.Link{Delay: 500 * time.Microsecond, Jitter: 500 * time.Microsecond}}
 	})
 	c := &faultTest{t: t, l: l, seed: seed, rng: rand.New(rand.NewPCG(seed, 3)), down: map[int]bool{}, registers: map[string]*register{}}
 	for client := range faultTestClients {

@@ -15,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/kv"
 	"github.com/phantomdb/phantomdb/consensus/transport"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
 // kvStores returns stores with machines of package kv, wrapped by wrap.
@@ -29,6 +30,7 @@ func kvStores(wrap func(*kv.Machine) shard.Store) func(vfs.FS, string) (shard.St
 
 // Invalid options are refused before anything changes, with an error that says what to do.
 func TestInvalidOptions(t *testing.T) {
+	t.Parallel()
 	l := newCluster(t, 3, func(o *cluster.LocalOptions) { o.TCP = true })
 	members := []string{l.Node(2).Address()}
 	for _, c := range []struct {
@@ -55,6 +57,7 @@ func TestInvalidOptions(t *testing.T) {
 		}, "192.0.2.1:1"},
 	} {
 		t.Run(c.what, func(t *testing.T) {
+			t.Parallel()
 			n, err := startNode(t, c.change)
 			require.ErrorContains(t, err, c.says)
 			require.Nil(t, n)
@@ -64,6 +67,7 @@ func TestInvalidOptions(t *testing.T) {
 
 // A directory belongs to one node of one cluster.
 func TestDirectoryOfAnotherNode(t *testing.T) {
+	t.Parallel()
 	l := newCluster(t, 2, func(o *cluster.LocalOptions) { o.TCP = true })
 	fs := vfs.NewMem()
 	n, err := startNode(t, func(o *cluster.Options) { o.FS, o.Join = fs, []string{l.Node(1).Address()} })
@@ -99,6 +103,7 @@ func TestDirectoryOfLaterVersion(t *testing.T) {
 // A copy of a node's directory does not start, neither while the node runs nor under an epoch that
 // was used. The node itself is not affected.
 func TestCopiedDirectory(t *testing.T) {
+	t.Parallel()
 	l := newCluster(t, 1, func(o *cluster.LocalOptions) { o.TCP = true })
 	fs := vfs.NewMem()
 	n, err := startNode(t, func(o *cluster.Options) { o.FS, o.Join = fs, []string{l.Node(1).Address()} })
@@ -134,33 +139,36 @@ func TestCopiedDirectory(t *testing.T) {
 
 // After a restart of all nodes, each finds the others by its stored view.
 func TestRestartOfAllNodes(t *testing.T) {
-	l := newCluster(t, 4, nil)
-	id, err := l.Node(2).CreateShard(within(t, time.Minute), cluster.ShardSpec{})
-	require.NoError(t, err)
-	put(t, l, id, "k", "v")
-	for i := range 4 {
-		l.Crash(i + 1)
-	}
-	for i := range 4 {
-		require.NoError(t, l.Start(within(t, time.Minute), i+1))
-	}
-	for _, n := range l.Nodes() {
-		require.NoError(t, n.Joined(within(t, time.Minute)))
-		require.Equal(t, uint64(2), n.Epoch())
-	}
-	await(t, l, "second epochs", func(s *meta.State) bool {
-		for _, n := range s.Nodes() {
-			if n.Epoch != 2 {
-				return false
-			}
+	virtualtime.Test(t, func(t *testing.T) {
+		l := newCluster(t, 4, nil)
+		id, err := l.Node(2).CreateShard(within(t, time.Minute), cluster.ShardSpec{})
+		require.NoError(t, err)
+		put(t, l, id, "k", "v")
+		for i := range 4 {
+			l.Crash(i + 1)
 		}
-		return true
+		for i := range 4 {
+			require.NoError(t, l.Start(within(t, time.Minute), i+1))
+		}
+		for _, n := range l.Nodes() {
+			require.NoError(t, n.Joined(within(t, time.Minute)))
+			require.Equal(t, uint64(2), n.Epoch())
+		}
+		await(t, l, "second epochs", func(s *meta.State) bool {
+			for _, n := range s.Nodes() {
+				if n.Epoch != 2 {
+					return false
+				}
+			}
+			return true
+		})
+		put(t, l, id, "k", "w")
 	})
-	put(t, l, id, "k", "w")
 }
 
 // A node that crashes while it joins gets the same id when it tries again.
 func TestRepeatedJoin(t *testing.T) {
+	t.Parallel()
 	l := newCluster(t, 1, func(o *cluster.LocalOptions) { o.TCP = true })
 	fs := vfs.NewMem()
 	n, err := startNode(t, func(o *cluster.Options) { o.FS, o.Join = fs, []string{l.Node(1).Address()} })
@@ -186,6 +194,7 @@ func TestRepeatedJoin(t *testing.T) {
 // A majority of nodes restarts with new addresses. The remaining node cannot record them alone, but the nodes still
 // find each other.
 func TestMajorityWithNewAddresses(t *testing.T) {
+	t.Parallel()
 	l := newCluster(t, 3, func(o *cluster.LocalOptions) { o.TCP = true })
 	await(t, l, "a meta group of three replicas", func(s *meta.State) bool {
 		sh, ok := s.Shard(meta.MetaShard)

@@ -16,6 +16,7 @@ import (
 func TestLocal(t *testing.T) {
 	for _, tcp := range []bool{false, true} {
 		t.Run(fmt.Sprintf("tcp=%v", tcp), func(t *testing.T) {
+			t.Parallel()
 			l := newCluster(t, 5, func(o *cluster.LocalOptions) { o.TCP = tcp })
 			ids := map[consensus.NodeID]bool{}
 			for _, n := range l.Nodes() {

@@ -21,6 +21,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus/kv"
 	"github.com/phantomdb/phantomdb/consensus/transport"
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
 // These tests lose a node while others wait for it. They run in virtual time.
@@ -70,6 +71,7 @@ var operations = []operation{
 // Whichever node crashes or is cut off at whichever moment of an operation, all shards serve again, all moves end, and
 // the node's replicas are replaced. The standard mode tries all cases, the others a sample.
 func TestNodeLostDuringOperation(t *testing.T) {
+	t.Parallel()
 	const nodes, moments, sampleOneIn = 5, 16, 32
 	seed := harness.Seed()
 	t.Logf("seed %d (PHANTOM_SEED)", seed)
@@ -81,10 +83,8 @@ func TestNodeLostDuringOperation(t *testing.T) {
 		}
 		for _, c := range cases {
 			crash, victim, after := c%2 == 0, 1+c/2%nodes, op.length*time.Duration(c/2/nodes)/moments
-			t.Run(fmt.Sprintf("%s/node=%d/crash=%t/after=%v", op.name, victim, crash, after), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					loseNodeDuring(t, newNumberedCluster(t, nodes, func(int, *cluster.Options) {}), op, victim, crash, after)
-				})
+			virtualtime.Run(t, fmt.Sprintf("%s/node=%d/crash=%t/after=%v", op.name, victim, crash, after), func(t *testing.T) {
+				loseNodeDuring(t, newNumberedCluster(t, nodes, func(int, *cluster.Options) {}), op, victim, crash, after)
 			})
 		}
 	}
@@ -159,6 +159,7 @@ func (s uninstallable) Install(context.Context) error {
 
 // A merge does not wait for a stopped replica, which would not be replaced meanwhile.
 func TestMergeWithStoppedReplica(t *testing.T) {
+	t.Parallel()
 	for _, key := range []string{"a", "z"} { // in the left or the right shard
 		synctest.Test(t, func(t *testing.T) {
 			var fail [4]atomic.Bool
@@ -178,38 +179,37 @@ func TestMergeWithStoppedReplica(t *testing.T) {
 
 // A move is given up if its learner cannot catch up although its node is live.
 func TestLearnerThatCannotCatchUp(t *testing.T) {
+	t.Parallel()
 	for _, why := range []string{"cut off from the leader", "stopped"} {
-		t.Run(why, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				var broken atomic.Bool
-				l := newNumberedCluster(t, 5, func(i int, o *cluster.Options) {
-					o.Stores = kvStores(func(m *kv.Machine) shard.Store { return uninstallableStore{m, &broken} })
-					if neverDead(i, o); why != "stopped" {
-						o.Consensus = func(o *consensus.Options) { o.SnapshotTimeout = time.Second }
-					}
-				})
-				moveLeader(t, l, meta.MetaShard, l.Node(1))
-				sh := shardRecord(t, l, createSingleShard(t, l))
-				others := slices.DeleteFunc(slices.Clone(sh.Members), func(m meta.Member) bool { return m.Node == 1 })
-				leader, from, to := others[0].Node, others[1].Node, consensus.NodeID(2)
-				for _, on := sh.On(to); on; _, on = sh.On(to) {
-					to++
+		virtualtime.Run(t, why, func(t *testing.T) {
+			var broken atomic.Bool
+			l := newNumberedCluster(t, 5, func(i int, o *cluster.Options) {
+				o.Stores = kvStores(func(m *kv.Machine) shard.Store { return uninstallableStore{m, &broken} })
+				if neverDead(i, o); why != "stopped" {
+					o.Consensus = func(o *consensus.Options) { o.SnapshotTimeout = time.Second }
 				}
-				moveLeader(t, l, sh.ID, l.Node(int(leader)))
-				if broken.Store(why == "stopped"); why != "stopped" {
-					l.Network().Cut(leader, to)
-				}
-				move, err := l.Node(1).Propose(t.Context(), &meta.Begin{Shard: sh.ID, Kind: meta.MoveSwap, From: from, To: to, Why: "test"})
-				require.NoError(t, err)
-				await(t, l, "the learner", func(s *meta.State) bool {
-					sh, _ := s.Shard(sh.ID)
-					learner, ok := sh.On(to)
-					return ok && learner.Learner
-				})
-				await(t, l, "the end of the move", func(s *meta.State) bool {
-					m, moving := s.Move(sh.ID)
-					return !moving || m.ID != move.ID
-				})
+			})
+			moveLeader(t, l, meta.MetaShard, l.Node(1))
+			sh := shardRecord(t, l, createSingleShard(t, l))
+			others := slices.DeleteFunc(slices.Clone(sh.Members), func(m meta.Member) bool { return m.Node == 1 })
+			leader, from, to := others[0].Node, others[1].Node, consensus.NodeID(2)
+			for _, on := sh.On(to); on; _, on = sh.On(to) {
+				to++
+			}
+			moveLeader(t, l, sh.ID, l.Node(int(leader)))
+			if broken.Store(why == "stopped"); why != "stopped" {
+				l.Network().Cut(leader, to)
+			}
+			move, err := l.Node(1).Propose(t.Context(), &meta.Begin{Shard: sh.ID, Kind: meta.MoveSwap, From: from, To: to, Why: "test"})
+			require.NoError(t, err)
+			await(t, l, "the learner", func(s *meta.State) bool {
+				sh, _ := s.Shard(sh.ID)
+				learner, ok := sh.On(to)
+				return ok && learner.Learner
+			})
+			await(t, l, "the end of the move", func(s *meta.State) bool {
+				m, moving := s.Move(sh.ID)
+				return !moving || m.ID != move.ID
 			})
 		})
 	}
@@ -217,34 +217,33 @@ func TestLearnerThatCannotCatchUp(t *testing.T) {
 
 // A shard that stayed frozen after its merge was given up is reported, and thaws whatever has become of its left neighbour.
 func TestThawAfterNeighbourHasChanged(t *testing.T) {
+	t.Parallel()
 	for _, change := range []string{"split", "merged"} {
-		t.Run(change, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				l := newNumberedCluster(t, 3, neverDead)
-				ctx, n := within(t, time.Minute), l.Node(1)
-				ids := []meta.ShardID{createSingleShard(t, l)}
-				for _, key := range []string{"g", "m", "t", "x"} {
-					id, err := n.Split(ctx, key)
-					require.NoError(t, err)
-					ids = append(ids, id)
-				}
-				left, right := ids[1], ids[2]
-				time.Sleep(time.Second)
-				leader, _ := leaderOf(l, right)
-				_, err := leader.ProposeControl(ctx, right, &shard.Control{ // by a move that has ended
-					Kind: shard.Freeze, Generation: shardHeaders(l, right)[0].Generation, Move: shardHeaders(l, ids[3])[0].Over, Other: left,
-				})
+		virtualtime.Run(t, change, func(t *testing.T) {
+			l := newNumberedCluster(t, 3, neverDead)
+			ctx, n := within(t, time.Minute), l.Node(1)
+			ids := []meta.ShardID{createSingleShard(t, l)}
+			for _, key := range []string{"g", "m", "t", "x"} {
+				id, err := n.Split(ctx, key)
 				require.NoError(t, err)
-				if change == "split" {
-					_, err = n.Split(ctx, "h")
-				} else {
-					err = n.Merge(ctx, ids[0])
-				}
-				require.NoError(t, err)
-				require.Equal(t, map[meta.ShardID]string{right: "frozen for a merge"}, unavailable(ctx, n))
-				require.NoError(t, write(within(t, 10*time.Second), n, "p", "v"))
-				require.Empty(t, unavailable(ctx, n))
+				ids = append(ids, id)
+			}
+			left, right := ids[1], ids[2]
+			time.Sleep(time.Second)
+			leader, _ := leaderOf(l, right)
+			_, err := leader.ProposeControl(ctx, right, &shard.Control{ // by a move that has ended
+				Kind: shard.Freeze, Generation: shardHeaders(l, right)[0].Generation, Move: shardHeaders(l, ids[3])[0].Over, Other: left,
 			})
+			require.NoError(t, err)
+			if change == "split" {
+				_, err = n.Split(ctx, "h")
+			} else {
+				err = n.Merge(ctx, ids[0])
+			}
+			require.NoError(t, err)
+			require.Equal(t, map[meta.ShardID]string{right: "frozen for a merge"}, unavailable(ctx, n))
+			require.NoError(t, write(within(t, 10*time.Second), n, "p", "v"))
+			require.Empty(t, unavailable(ctx, n))
 		})
 	}
 }
@@ -262,7 +261,7 @@ func unavailable(ctx context.Context, n *cluster.Node) map[meta.ShardID]string {
 
 // A split that is lost with its leader's term blocks no reads when that replica leads again.
 func TestLostSplitUnblocksReads(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		l := newNumberedCluster(t, 3, neverDead)
 		id := createSingleShard(t, l)
 		leader, cut := leaderOf(l, id)
@@ -280,7 +279,7 @@ func TestLostSplitUnblocksReads(t *testing.T) {
 
 // A shard without a majority is reported, although its quiesced leader still answers. Nothing waits for it for ever.
 func TestShardWithoutMajority(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		l := newNumberedCluster(t, 5, neverDead)
 		ctx, id := within(t, time.Minute), createSingleShard(t, l)
 		time.Sleep(3 * time.Second) // until it has quiesced
@@ -310,7 +309,7 @@ func TestShardWithoutMajority(t *testing.T) {
 // A node joins through the next address if the first member is cut off, and a node that never starts after joining
 // holds nothing up.
 func TestNodeLostDuringJoin(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		var join []string
 		l := newNumberedCluster(t, 3, func(i int, o *cluster.Options) {
 			if neverDead(i, o); join != nil {

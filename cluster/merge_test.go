@@ -9,113 +9,125 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
 // A shard is not frozen while one of its replicas is down. It accepts writes, and is merged when
 // the replica is back.
 func TestMergeWaitsForStoppedNode(t *testing.T) {
-	l := newCluster(t, 3, slowHeartbeats)
-	left := createSingleShard(t, l)
-	ctx := within(t, time.Minute)
-	right, err := l.Node(1).Split(ctx, "m")
-	require.NoError(t, err)
-	require.NoError(t, write(ctx, l.Node(1), "z", "v"))
-	away := findFollower(t, l, left, right)
-	l.Crash(away)
-	merged := make(chan error, 1)
-	asked := l.Nodes()[0]
-	go func() { merged <- asked.Merge(ctx, left) }()
-	for range 50 {
-		require.NoError(t, write(ctx, asked, "z", "w"))
-		for _, h := range shardHeaders(l, right) {
-			require.Zero(t, h.Frozen)
+	virtualtime.Test(t, func(t *testing.T) {
+		l := newCluster(t, 3, slowHeartbeats)
+		left := createSingleShard(t, l)
+		ctx := within(t, time.Minute)
+		right, err := l.Node(1).Split(ctx, "m")
+		require.NoError(t, err)
+		require.NoError(t, write(ctx, l.Node(1), "z", "v"))
+		away := findFollower(t, l, left, right)
+		l.Crash(away)
+		merged := make(chan error, 1)
+		asked := l.Nodes()[0]
+		go func() { merged <- asked.Merge(ctx, left) }()
+		for range 50 {
+			require.NoError(t, write(ctx, asked, "z", "w"))
+			for _, h := range shardHeaders(l, right) {
+				require.Zero(t, h.Frozen)
+			}
+			time.Sleep(10 * time.Millisecond)
 		}
-		time.Sleep(10 * time.Millisecond)
-	}
-	require.NoError(t, l.Start(ctx, away))
-	require.NoError(t, <-merged)
-	value, err := read(ctx, l.Node(away), "z")
-	require.NoError(t, err)
-	require.Equal(t, "w", value)
+		require.NoError(t, l.Start(ctx, away))
+		require.NoError(t, <-merged)
+		value, err := read(ctx, l.Node(away), "z")
+		require.NoError(t, err)
+		require.Equal(t, "w", value)
+	})
 }
 
 // A merge waits for a replica that has not applied the freeze, because it could not be subsumed on
 // that node. After a while the merge is given up, even if the node is not declared dead.
 func TestMergeWaitsForAllReplicas(t *testing.T) {
-	l := newCluster(t, 3, slowHeartbeats)
-	left := createSingleShard(t, l)
-	ctx := within(t, time.Minute)
-	right, err := l.Node(1).Split(ctx, "m")
-	require.NoError(t, err)
-	require.NoError(t, write(ctx, l.Node(1), "z", "v"))
-	await(t, l, "all replicas", isStable)
-	for _, id := range []meta.ShardID{meta.MetaShard, left} {
-		moveLeader(t, l, id, l.Node(1))
-	}
-	moveLeader(t, l, right, l.Node(2))
-	l.Network().Cut(l.Node(2).ID(), l.Node(3).ID())
-	merged := make(chan error, 1)
-	go func() { merged <- l.Node(1).Merge(ctx, left) }()
-	frozen := func() (count int) {
-		for _, h := range shardHeaders(l, right) {
-			if h.Frozen != 0 {
-				count++
-			}
-		}
-		return count
-	}
-	require.Eventually(t, func() bool { return frozen() == 2 }, time.Minute, time.Millisecond, "the right shard is not frozen")
-	require.Eventually(t, func() bool {
-		for _, h := range shardHeaders(l, left) {
-			require.Equal(t, "m", h.Span.End, "merged although a replica still accepts writes")
-		}
-		return frozen() == 0
-	}, 20*time.Second, time.Millisecond, "the shard stays frozen")
-	require.NoError(t, write(ctx, l.Node(1), "z", "w"))
-	l.Network().Heal()
-	require.NoError(t, <-merged)
-	value, err := read(ctx, l.Node(3), "z")
-	require.NoError(t, err)
-	require.Equal(t, "w", value)
-	for _, n := range l.Nodes() {
-		st, err := n.Host().Status(consensus.GroupID(left))
+	virtualtime.Test(t, func(t *testing.T) {
+		l := newCluster(t, 3, slowHeartbeats)
+		left := createSingleShard(t, l)
+		ctx := within(t, time.Minute)
+		right, err := l.Node(1).Split(ctx, "m")
 		require.NoError(t, err)
-		require.NoError(t, st.Err)
-	}
+		require.NoError(t, write(ctx, l.Node(1), "z", "v"))
+		await(t, l, "all replicas", isStable)
+		for _, id := range []meta.ShardID{meta.MetaShard, left} {
+			moveLeader(t, l, id, l.Node(1))
+		}
+		moveLeader(t, l, right, l.Node(2))
+		l.Network().Cut(l.Node(2).ID(), l.Node(3).ID())
+		merged := make(chan error, 1)
+		go func() { merged <- l.Node(1).Merge(ctx, left) }()
+		frozen := func() (count int) {
+			for _, h := range shardHeaders(l, right) {
+				if h.Frozen != 0 {
+					count++
+				}
+			}
+			return count
+		}
+		require.Eventually(t, func() bool { return frozen() == 2 }, time.Minute, time.Millisecond, "the right shard is not frozen")
+		require.Eventually(t, func() bool {
+			for _, h := range shardHeaders(l, left) {
+				require.Equal(t, "m", h.Span.End, "merged although a replica still accepts writes")
+			}
+			return frozen() == 0
+		}, 20*time.Second, time.Millisecond, "the shard stays frozen")
+		require.NoError(t, write(ctx, l.Node(1), "z", "w"))
+		l.Network().Heal()
+		require.NoError(t, <-merged)
+		value, err := read(ctx, l.Node(3), "z")
+		require.NoError(t, err)
+		require.Equal(t, "w", value)
+		for _, n := range l.Nodes() {
+			st, err := n.Host().Status(consensus.GroupID(left))
+			require.NoError(t, err)
+			require.NoError(t, st.Err)
+		}
+	})
 }
 
 // A merge that lost a node is given up: a Fence prevents it in the left shard, and the right one
 // accepts writes again.
 func TestAbandonedMerge(t *testing.T) {
-	l := newCluster(t, 3, fastDetection)
-	left := createSingleShard(t, l)
-	ctx := within(t, time.Minute)
-	right, err := l.Node(1).Split(ctx, "m")
-	require.NoError(t, err)
-	l.Crash(findFollower(t, l, left, right))
-	try, cancel := context.WithTimeout(ctx, 3*time.Second)
-	defer cancel()
-	require.Error(t, l.Nodes()[0].Merge(try, left))
-	await(t, l, "no move", func(s *meta.State) bool { return len(s.Moves()) == 0 })
-	require.NoError(t, write(ctx, l.Nodes()[0], "z", "v"))
-	over := func(id meta.ShardID) (most uint64) {
-		for _, h := range shardHeaders(l, id) {
-			most = max(most, h.Over)
+	virtualtime.Test(t, func(t *testing.T) {
+		l := newCluster(t, 3, fastDetection)
+		left := createSingleShard(t, l)
+		ctx := within(t, time.Minute)
+		right, err := l.Node(1).Split(ctx, "m")
+		require.NoError(t, err)
+		l.Crash(findFollower(t, l, left, right))
+		try, cancel := context.WithTimeout(ctx, 3*time.Second)
+		defer cancel()
+		require.Error(t, l.Nodes()[0].Merge(try, left))
+		await(t, l, "no move", func(s *meta.State) bool { return len(s.Moves()) == 0 })
+		require.NoError(t, write(ctx, l.Nodes()[0], "z", "v"))
+		over := func(id meta.ShardID) (most uint64) {
+			for _, h := range shardHeaders(l, id) {
+				most = max(most, h.Over)
+			}
+			return most
 		}
-		return most
-	}
-	require.GreaterOrEqual(t, over(left), over(right), "a delayed Subsume could still be applied")
-	require.Greater(t, over(right), uint64(1))
+		require.GreaterOrEqual(t, over(left), over(right), "a delayed Subsume could still be applied")
+		require.Greater(t, over(right), uint64(1))
+	})
 }
 
 // The replica of a merged shard stays while its neighbour may need it to replay the merge, and is
 // removed afterwards, whatever happens to that neighbour and however often the node crashes.
 func TestMergedReplicaStaysForReplay(t *testing.T) {
+	t.Parallel()
 	for _, key := range []string{"g", "p"} { // split left of the former boundary, or right of it
-		t.Run(key, func(t *testing.T) {
-			l := newCluster(t, 3, slowHeartbeats)
+		virtualtime.Run(t, key, func(t *testing.T) {
+			l := newCluster(t, 3, func(o *cluster.LocalOptions) {
+				slowHeartbeats(o)
+				o.Network.Default.Delay = 100 * time.Microsecond // so that the crash comes before the next step
+			})
 			left := createSingleShard(t, l)
 			ctx := within(t, time.Minute)
 			right, err := l.Node(1).Split(ctx, "m")
@@ -134,6 +146,7 @@ func TestMergedReplicaStaysForReplay(t *testing.T) {
 			go func() { merged <- asked.Merge(ctx, left) }()
 			for r.Header().Span.End == "m" { // crash right after it has applied the merge
 				require.NoError(t, ctx.Err())
+				time.Sleep(10 * time.Microsecond)
 			}
 			l.Crash(late)
 			require.NoError(t, <-merged)

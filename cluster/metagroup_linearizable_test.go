@@ -16,72 +16,75 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/verify"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
 // Reads and changes of the meta group through any node are linearizable, while nodes crash and are
 // partitioned. The registers are the Draining flags of three nodes.
 func TestMetaGroupIsLinearizable(t *testing.T) {
-	seed := harness.Seed()
-	t.Logf("seed %d (PHANTOM_SEED)", seed)
-	l := newCluster(t, 5, fastDetection)
-	await(t, l, "all replicas", isStable)
-	var guests []consensus.NodeID
-	for i := range 3 {
-		a, err := l.Node(1).Propose(within(t, time.Minute), &meta.Join{Request: uint64(100 + i), Profile: meta.Profile{Formats: meta.Range{Min: 1, Max: meta.Format}}})
-		require.NoError(t, err)
-		guests = append(guests, consensus.NodeID(a.ID))
-	}
-	h := verify.NewHistory(0)
-	for _, id := range guests {
-		h.Put(0, registerName(id), "false").OK() // the initial value
-	}
-	ctx, stop := context.WithCancel(t.Context())
-	var mu sync.Mutex
-	nodes := l.Nodes()
-	some := func(r *rand.Rand) *cluster.Node {
-		mu.Lock()
-		defer mu.Unlock()
-		return nodes[r.IntN(len(nodes))]
-	}
-	var work sync.WaitGroup
-	for client := range 6 {
-		r := rand.New(rand.NewPCG(seed, uint64(client)))
-		work.Go(func() {
-			for ctx.Err() == nil {
-				readOrDrain(t.Context(), h, client, r, some(r), guests[r.IntN(len(guests))])
-			}
-		})
-	}
-	r := rand.New(rand.NewPCG(seed, 99))
-	for range 8 {
-		time.Sleep(time.Duration(100+r.IntN(150)) * time.Millisecond)
-		victim := 1 + r.IntN(5)
-		if r.IntN(2) == 0 {
-			id := l.Node(victim).ID()
-			for _, n := range l.Nodes() {
-				if n.ID() != id {
-					l.Network().Partition([]consensus.NodeID{id}, []consensus.NodeID{n.ID()})
+	virtualtime.Test(t, func(t *testing.T) {
+		seed := harness.Seed()
+		t.Logf("seed %d (PHANTOM_SEED)", seed)
+		l := newCluster(t, 5, withLoadLinks(fastDetection))
+		await(t, l, "all replicas", isStable)
+		var guests []consensus.NodeID
+		for i := range 3 {
+			a, err := l.Node(1).Propose(within(t, time.Minute), &meta.Join{Request: uint64(100 + i), Profile: meta.Profile{Formats: meta.Range{Min: 1, Max: meta.Format}}})
+			require.NoError(t, err)
+			guests = append(guests, consensus.NodeID(a.ID))
+		}
+		h := verify.NewHistory(0)
+		for _, id := range guests {
+			h.Put(0, registerName(id), "false").OK() // the initial value
+		}
+		ctx, stop := context.WithCancel(t.Context())
+		var mu sync.Mutex
+		nodes := l.Nodes()
+		some := func(r *rand.Rand) *cluster.Node {
+			mu.Lock()
+			defer mu.Unlock()
+			return nodes[r.IntN(len(nodes))]
+		}
+		var work sync.WaitGroup
+		for client := range 6 {
+			r := rand.New(rand.NewPCG(seed, uint64(client)))
+			work.Go(func() {
+				for ; ctx.Err() == nil; time.Sleep(time.Millisecond) { // a lease read takes no time
+					readOrDrain(t.Context(), h, client, r, some(r), guests[r.IntN(len(guests))])
+				}
+			})
+		}
+		r := rand.New(rand.NewPCG(seed, 99))
+		for range 8 {
+			time.Sleep(time.Duration(100+r.IntN(150)) * time.Millisecond)
+			victim := 1 + r.IntN(5)
+			if r.IntN(2) == 0 {
+				id := l.Node(victim).ID()
+				for _, n := range l.Nodes() {
+					if n.ID() != id {
+						l.Network().Partition([]consensus.NodeID{id}, []consensus.NodeID{n.ID()})
+					}
+				}
+				time.Sleep(time.Duration(50+r.IntN(150)) * time.Millisecond)
+				l.Network().Heal()
+				if l.Node(victim).Err() == nil {
+					continue
 				}
 			}
-			time.Sleep(time.Duration(50+r.IntN(150)) * time.Millisecond)
-			l.Network().Heal()
-			if l.Node(victim).Err() == nil {
-				continue
-			}
+			l.Crash(victim)
+			mu.Lock()
+			nodes = l.Nodes()
+			mu.Unlock()
+			require.NoError(t, l.Start(within(t, time.Minute), victim))
+			mu.Lock()
+			nodes = l.Nodes()
+			mu.Unlock()
 		}
-		mu.Lock()
-		l.Crash(victim)
-		nodes = l.Nodes()
-		mu.Unlock()
-		require.NoError(t, l.Start(within(t, time.Minute), victim))
-		mu.Lock()
-		nodes = l.Nodes()
-		mu.Unlock()
-	}
-	stop()
-	work.Wait()
-	verify.Require(t, h, seed)
-	t.Logf("%d operations", h.Len())
+		stop()
+		work.Wait()
+		verify.Require(t, h, seed)
+		t.Logf("%d operations", h.Len())
+	})
 }
 
 func registerName(id consensus.NodeID) string { return strconv.FormatUint(uint64(id), 10) }

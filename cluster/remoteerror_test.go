@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -14,13 +13,14 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
 // The error of a handler on another node keeps its kind, and never says that the caller's node has stopped.
 func TestErrorsKeepTheirKind(t *testing.T) {
 	errRegistered := errors.New("the registered error")
 	kinds := []error{consensus.ErrRejected, consensus.ErrUnknown, errRegistered, consensus.ErrClosed, context.Canceled}
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		var failure error
 		l := newNumberedCluster(t, 3, func(_ int, o *cluster.Options) {
 			o.Errors = []error{errRegistered}
@@ -50,7 +50,7 @@ func TestErrorsKeepTheirKind(t *testing.T) {
 
 // Calls at a node that has stopped say so, and not that the caller has cancelled them.
 func TestCallsAtStoppedNode(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		l := newNumberedCluster(t, 3, neverDead)
 		_, n := leaderAndFollower(t, l)
 		require.NoError(t, n.Close())
@@ -67,7 +67,7 @@ func TestCallsAtStoppedNode(t *testing.T) {
 
 // A request succeeds although a leader of an old release reports its stop as a failure, or stays without a lease.
 func TestLeaderOfOldRelease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		var stopping atomic.Int32
 		var leaseless atomic.Uint64
 		l := newNumberedCluster(t, 3, func(i int, o *cluster.Options) {

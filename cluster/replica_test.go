@@ -10,13 +10,15 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/shard"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/kv"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
 // When a frozen shard's replica closes, commands for the generation before the freeze are known not
 // to be applied. The outcome of others is unknown.
 func TestProposalWhenReplicaCloses(t *testing.T) {
+	t.Parallel()
 	for _, late := range []bool{false, true} {
-		t.Run(fmt.Sprintf("late=%t", late), func(t *testing.T) {
+		virtualtime.Run(t, fmt.Sprintf("late=%t", late), func(t *testing.T) {
 			l := newCluster(t, 3, nil)
 			id := createSingleShard(t, l)
 			require.NoError(t, write(within(t, time.Minute), l.Node(1), "k", "v"))
@@ -56,39 +58,41 @@ func TestProposalWhenReplicaCloses(t *testing.T) {
 // A command that was refused as stale can be repeated with the same sequence number. A command that
 // was applied before the change is not applied again.
 func TestSessionAcrossGenerations(t *testing.T) {
-	l := newCluster(t, 3, nil)
-	id := createSingleShard(t, l)
-	require.NoError(t, write(within(t, time.Minute), l.Node(1), "a", "v"))
-	at, _ := leaderOf(l, id)
-	ctx := within(t, time.Minute)
-	session, err := at.Host().OpenSession(ctx, consensus.GroupID(id))
-	require.NoError(t, err)
-	r, err := at.Replica(id)
-	require.NoError(t, err)
-	add := func(sequence, generation uint64) ([]byte, error) {
-		return r.Propose(ctx, generation, consensus.Command{Session: session, Sequence: sequence, Data: kv.EncodeAdd(nil, []byte("n"), 1)})
-	}
-	old := r.Header().Generation
-	before, err := add(1, old)
-	require.NoError(t, err)
-	h, err := at.ProposeControl(ctx, id, &shard.Control{Kind: shard.Fence, Generation: old, Move: 1 << 40})
-	require.NoError(t, err)
-	var stale *shard.StaleError
-	for range 2 {
-		_, err = add(2, old)
-		require.ErrorAs(t, err, &stale)
-	}
-	for range 2 {
-		_, err = add(2, h.Generation)
+	virtualtime.Test(t, func(t *testing.T) {
+		l := newCluster(t, 3, nil)
+		id := createSingleShard(t, l)
+		require.NoError(t, write(within(t, time.Minute), l.Node(1), "a", "v"))
+		at, _ := leaderOf(l, id)
+		ctx := within(t, time.Minute)
+		session, err := at.Host().OpenSession(ctx, consensus.GroupID(id))
 		require.NoError(t, err)
-	}
-	for _, generation := range []uint64{old, h.Generation} {
-		again, err := add(1, generation)
+		r, err := at.Replica(id)
 		require.NoError(t, err)
-		require.Equal(t, before, again)
-	}
-	n, ok := r.Store().(*kv.Machine).Get([]byte("n"))
-	require.True(t, ok)
-	sum, _ := kv.Counter(n)
-	require.Equal(t, int64(2), sum)
+		add := func(sequence, generation uint64) ([]byte, error) {
+			return r.Propose(ctx, generation, consensus.Command{Session: session, Sequence: sequence, Data: kv.EncodeAdd(nil, []byte("n"), 1)})
+		}
+		old := r.Header().Generation
+		before, err := add(1, old)
+		require.NoError(t, err)
+		h, err := at.ProposeControl(ctx, id, &shard.Control{Kind: shard.Fence, Generation: old, Move: 1 << 40})
+		require.NoError(t, err)
+		var stale *shard.StaleError
+		for range 2 {
+			_, err = add(2, old)
+			require.ErrorAs(t, err, &stale)
+		}
+		for range 2 {
+			_, err = add(2, h.Generation)
+			require.NoError(t, err)
+		}
+		for _, generation := range []uint64{old, h.Generation} {
+			again, err := add(1, generation)
+			require.NoError(t, err)
+			require.Equal(t, before, again)
+		}
+		n, ok := r.Store().(*kv.Machine).Get([]byte("n"))
+		require.True(t, ok)
+		sum, _ := kv.Counter(n)
+		require.Equal(t, int64(2), sum)
+	})
 }

@@ -14,151 +14,175 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/shard"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/kv"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
 // During splits and merges, requests through any node reach the shard that contains the key.
 func TestSplitAndMerge(t *testing.T) {
-	l := newCluster(t, 5, nil)
-	first := createSingleShard(t, l)
-	ctx := within(t, time.Minute)
-	for i := range 100 {
-		require.NoError(t, write(ctx, l.Node(i%5+1), fmt.Sprintf("%02d", i), fmt.Sprint("v", i)))
-	}
-	ids := map[string]meta.ShardID{"": first}
-	for _, at := range []string{"50", "25", "75", "60"} {
-		id, err := l.Node(2).Split(ctx, at)
-		require.NoError(t, err)
-		again, err := l.Node(3).Split(ctx, at)
-		require.NoError(t, err)
-		require.Equal(t, id, again)
-		ids[at] = id
-	}
-	_, err := l.Node(2).Split(ctx, "")
-	require.NoError(t, err, "a shard begins there")
-	check := func(generation string) {
-		t.Helper()
+	virtualtime.Test(t, func(t *testing.T) {
+		l := newCluster(t, 5, nil)
+		first := createSingleShard(t, l)
+		ctx := within(t, time.Minute)
 		for i := range 100 {
-			value, err := read(ctx, l.Node(i%5+1), fmt.Sprintf("%02d", i))
-			require.NoError(t, err)
-			require.Equal(t, fmt.Sprint(generation, i), value)
+			require.NoError(t, write(ctx, l.Node(i%5+1), fmt.Sprintf("%02d", i), fmt.Sprint("v", i)))
 		}
-	}
-	check("v")
-	for i := range 100 {
-		require.NoError(t, write(ctx, l.Node(i%5+1), fmt.Sprintf("%02d", i), fmt.Sprint("w", i)))
-	}
-	check("w")
-	for at, id := range ids {
-		r, ok := l.Node(4).Locate(at + "1")
-		require.True(t, ok)
-		require.Equal(t, id, r.Shard)
-	}
-	parts := l.Node(4).Parts(meta.Span{Start: "3", End: "61"})
-	require.Len(t, parts, 3)
-	require.Equal(t, meta.Span{Start: "3", End: "50"}, parts[0].Span)
-	require.Equal(t, meta.Span{Start: "60", End: "61"}, parts[2].Span)
-	_, err = l.Node(4).CallSpan(ctx, "get", meta.Span{Start: "3", End: "61"}, nil)
-	require.ErrorIs(t, err, cluster.ErrSplit)
-
-	require.NoError(t, l.Node(5).Merge(ctx, ids["50"])) // merges shard 60
-	require.NoError(t, l.Node(5).Merge(ctx, first))     // merges shard 25
-	check("w")
-	for i := range 100 {
-		require.NoError(t, write(ctx, l.Node(i%5+1), fmt.Sprintf("%02d", i), fmt.Sprint("x", i)))
-	}
-	require.NoError(t, l.Node(5).Merge(ctx, first)) // merges shard 50
-	require.NoError(t, l.Node(5).Merge(ctx, first)) // merges shard 75
-	check("x")
-	require.ErrorContains(t, l.Node(5).Merge(ctx, first), "it has no right neighbour")
-	require.ErrorIs(t, l.Node(5).Merge(ctx, ids["50"]), meta.ErrNoShard)
-	await(t, l, "one shard", func(s *meta.State) bool { return len(s.Shards()) == 2 })
-	require.Eventually(t, func() bool {
-		for _, n := range l.Nodes() {
-			if len(n.Host().Groups()) > 2 {
-				return false
+		ids := map[string]meta.ShardID{"": first}
+		for _, at := range []string{"50", "25", "75", "60"} {
+			id, err := l.Node(2).Split(ctx, at)
+			require.NoError(t, err)
+			again, err := l.Node(3).Split(ctx, at)
+			require.NoError(t, err)
+			require.Equal(t, id, again)
+			ids[at] = id
+		}
+		_, err := l.Node(2).Split(ctx, "")
+		require.NoError(t, err, "a shard begins there")
+		check := func(generation string) {
+			t.Helper()
+			for i := range 100 {
+				value, err := read(ctx, l.Node(i%5+1), fmt.Sprintf("%02d", i))
+				require.NoError(t, err)
+				require.Equal(t, fmt.Sprint(generation, i), value)
 			}
 		}
-		return true
-	}, 20*time.Second, time.Millisecond, "replicas of merged shards are not removed")
-	_, err = l.Node(1).Split(ctx, "50")
-	require.NoError(t, err)
-	check("x")
+		check("v")
+		for i := range 100 {
+			require.NoError(t, write(ctx, l.Node(i%5+1), fmt.Sprintf("%02d", i), fmt.Sprint("w", i)))
+		}
+		check("w")
+		for at, id := range ids {
+			r, ok := l.Node(4).Locate(at + "1")
+			require.True(t, ok)
+			require.Equal(t, id, r.Shard)
+		}
+		parts := l.Node(4).Parts(meta.Span{Start: "3", End: "61"})
+		require.Len(t, parts, 3)
+		require.Equal(t, meta.Span{Start: "3", End: "50"}, parts[0].Span)
+		require.Equal(t, meta.Span{Start: "60", End: "61"}, parts[2].Span)
+		_, err = l.Node(4).CallSpan(ctx, "get", meta.Span{Start: "3", End: "61"}, nil)
+		require.ErrorIs(t, err, cluster.ErrSplit)
+
+		require.NoError(t, l.Node(5).Merge(ctx, ids["50"])) // merges shard 60
+		require.NoError(t, l.Node(5).Merge(ctx, first))     // merges shard 25
+		check("w")
+		for i := range 100 {
+			require.NoError(t, write(ctx, l.Node(i%5+1), fmt.Sprintf("%02d", i), fmt.Sprint("x", i)))
+		}
+		require.NoError(t, l.Node(5).Merge(ctx, first)) // merges shard 50
+		require.NoError(t, l.Node(5).Merge(ctx, first)) // merges shard 75
+		check("x")
+		require.ErrorContains(t, l.Node(5).Merge(ctx, first), "it has no right neighbour")
+		require.ErrorIs(t, l.Node(5).Merge(ctx, ids["50"]), meta.ErrNoShard)
+		await(t, l, "one shard", func(s *meta.State) bool { return len(s.Shards()) == 2 })
+		require.Eventually(t, func() bool {
+			for _, n := range l.Nodes() {
+				if len(n.Host().Groups()) > 2 {
+					return false
+				}
+			}
+			return true
+		}, 20*time.Second, time.Millisecond, "replicas of merged shards are not removed")
+		_, err = l.Node(1).Split(ctx, "50")
+		require.NoError(t, err)
+		check("x")
+	})
 }
 
 // While shards are split and merged, no increment of a counter is lost or applied twice.
 func TestCountersDuringSplitsAndMerges(t *testing.T) {
-	l := newCluster(t, 3, nil)
-	first := createSingleShard(t, l)
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-	defer cancel()
-	var work sync.WaitGroup
-	done := make([]int64, 8)
-	for i := range done {
-		work.Go(func() {
-			key := fmt.Sprint(i)
-			for ctx.Err() == nil {
-				// Without retries: each attempt is applied exactly once, or certainly not.
-				if _, err := l.Node(i%3+1).Call(t.Context(), "do", key, kv.EncodeAdd(nil, []byte(key), 1)); err != nil {
-					t.Errorf("client %d: %v", i, err)
-					return
+	virtualtime.Test(t, func(t *testing.T) {
+		l := newCluster(t, 3, withLoadLinks(nil))
+		first := createSingleShard(t, l)
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		var work sync.WaitGroup
+		done := make([]int64, 8)
+		for i := range done {
+			work.Go(func() {
+				key := fmt.Sprint(i)
+				for ctx.Err() == nil {
+					// Without retries: each attempt is applied exactly once, or certainly not.
+					if _, err := l.Node(i%3+1).Call(t.Context(), "do", key, kv.EncodeAdd(nil, []byte(key), 1)); err != nil {
+						t.Errorf("client %d: %v", i, err)
+						return
+					}
+					done[i]++
 				}
-				done[i]++
-			}
-		})
-	}
-	rounds := 0
-	for ; ctx.Err() == nil; rounds++ {
-		_, err := l.Node(1).Split(t.Context(), fmt.Sprint(1+rounds%6))
-		require.NoError(t, err)
-		require.NoError(t, l.Node(2).Merge(t.Context(), first))
-	}
-	work.Wait()
-	require.Greater(t, rounds, 2)
-	for i, want := range done {
-		value, err := read(t.Context(), l.Node(1), fmt.Sprint(i))
-		require.NoError(t, err)
-		n, _ := kv.Counter([]byte(value))
-		require.Equal(t, want, n, "client %d", i)
-	}
-	t.Logf("%d rounds, %v commands", rounds, done)
+			})
+		}
+		rounds := 0
+		for ; ctx.Err() == nil; rounds++ {
+			_, err := l.Node(1).Split(t.Context(), fmt.Sprint(1+rounds%6))
+			require.NoError(t, err)
+			require.NoError(t, l.Node(2).Merge(t.Context(), first))
+		}
+		work.Wait()
+		require.Greater(t, rounds, 2)
+		for i, want := range done {
+			value, err := read(t.Context(), l.Node(1), fmt.Sprint(i))
+			require.NoError(t, err)
+			n, _ := kv.Counter([]byte(value))
+			require.Equal(t, want, n, "client %d", i)
+		}
+		t.Logf("%d rounds, %v commands", rounds, done)
+	})
 }
 
 // A replica of a new shard is not created empty if the parent's replica on the node has yet to
 // apply the split, or is applying it.
 func TestMayStartEmpty(t *testing.T) {
-	l := newCluster(t, 3, nil)
-	first := createSingleShard(t, l)
-	id, err := l.Node(1).Split(within(t, time.Minute), "m")
-	require.NoError(t, err)
-	n := l.Node(1)
-	s, _ := n.View()
-	sh, ok := s.Shard(id)
-	require.True(t, ok)
-	require.Equal(t, first, sh.Parent)
-	require.Eventually(t, func() bool { return n.MayStartEmpty(sh, false) }, time.Minute, time.Millisecond)
-	require.False(t, n.MayStartEmpty(sh, true), "the replica is being created from the split")
-	later := *sh
-	later.Born++
-	require.False(t, n.MayStartEmpty(&later, false), "the parent has yet to apply the split")
-	later.Parent = 99
-	require.True(t, n.MayStartEmpty(&later, false), "the parent has no replica here")
+	virtualtime.Test(t, func(t *testing.T) {
+		l := newCluster(t, 3, nil)
+		first := createSingleShard(t, l)
+		id, err := l.Node(1).Split(within(t, time.Minute), "m")
+		require.NoError(t, err)
+		n := l.Node(1)
+		s, _ := n.View()
+		sh, ok := s.Shard(id)
+		require.True(t, ok)
+		require.Equal(t, first, sh.Parent)
+		require.Eventually(t, func() bool { return n.MayStartEmpty(sh, false) }, time.Minute, time.Millisecond)
+		require.False(t, n.MayStartEmpty(sh, true), "the replica is being created from the split")
+		later := *sh
+		later.Born++
+		require.False(t, n.MayStartEmpty(&later, false), "the parent has yet to apply the split")
+		later.Parent = 99
+		require.True(t, n.MayStartEmpty(&later, false), "the parent has no replica here")
+	})
 }
 
 // Before it proposes a split, the leader blocks reads of the right half, because the new shard may
 // accept writes before the leader has applied the split.
 func TestLeaderBlocksReadsDuringSplit(t *testing.T) {
-	l := newCluster(t, 3, nil)
-	id := createSingleShard(t, l)
-	require.NoError(t, write(within(t, time.Minute), l.Node(1), "z", "v"))
-	leader, cut := leaderOf(l, id)
-	r, err := leader.Replica(id)
-	require.NoError(t, err)
-	h := r.Header()
-	require.True(t, h.Accepts("z"))
-	cut()
-	split := &shard.Control{Kind: shard.Split, Generation: h.Generation, Move: 1 << 40, Key: "m", Other: 99}
-	_, err = leader.ProposeControl(within(t, 50*time.Millisecond), id, split)
-	require.ErrorIs(t, err, consensus.ErrUnknown)
-	require.True(t, r.Header().Accepts("a"))
-	require.False(t, r.Header().Accepts("z"))
+	virtualtime.Test(t, func(t *testing.T) {
+		l := newCluster(t, 3, nil)
+		id := createSingleShard(t, l)
+		require.NoError(t, write(within(t, time.Minute), l.Node(1), "z", "v"))
+		leader, cut := leaderOf(l, id)
+		r, err := leader.Replica(id)
+		require.NoError(t, err)
+		h := r.Header()
+		require.True(t, h.Accepts("z"))
+		cut()
+		split := &shard.Control{Kind: shard.Split, Generation: h.Generation, Move: 1 << 40, Key: "m", Other: 99}
+		_, err = leader.ProposeControl(within(t, 50*time.Millisecond), id, split)
+		require.ErrorIs(t, err, consensus.ErrUnknown)
+		require.True(t, r.Header().Accepts("a"))
+		require.False(t, r.Header().Accepts("z"))
+	})
+}
+
+// A node that waits for its split does not propose it again and again while its view is behind the meta group.
+func TestSplitIsProposedOnce(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		l := newCluster(t, 3, func(o *cluster.LocalOptions) { o.Network.Default.Delay = time.Microsecond })
+		createSingleShard(t, l)
+		before, err := l.Node(1).Latest(t.Context())
+		require.NoError(t, err)
+		_, err = l.Node(1).Split(within(t, time.Minute), "m")
+		require.NoError(t, err)
+		after, err := l.Node(1).Latest(t.Context())
+		require.NoError(t, err)
+		require.Less(t, after.Index-before.Index, uint64(15), "entries of the meta group")
+	})
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
 // A replaceableFolder is a file system that can be exchanged between two starts of a node.
@@ -44,36 +45,40 @@ func newClusterWithFolders(t *testing.T, node func(i int, o *cluster.Options)) (
 // A copy of a folder made while the node ran lacks later acknowledged entries. The node does not
 // start from it, but still starts from its own folder.
 func TestStaleFolder(t *testing.T) {
-	l, slots, id := newClusterWithFolders(t, nil)
-	old := cloneFolder(t, slots[2].FS)
-	for i := range 10 { // a put alone needs only the other two nodes
-		end := l.Node(3).LogEnd()
-		put(t, l, id, "k", fmt.Sprint(i))
-		require.Eventually(t, func() bool { return end.Before(l.Node(3).LogEnd()) }, time.Minute, time.Millisecond)
-	}
-	require.Eventually(t, func() bool { return l.Node(1).HasLogMarkOf(l.Node(3)) || l.Node(2).HasLogMarkOf(l.Node(3)) }, time.Minute, time.Millisecond)
-	l.Crash(3)
-	latest := slots[2].FS
-	slots[2].FS = old
-	err := l.Start(within(t, time.Minute), 3)
-	require.ErrorIs(t, err, meta.ErrEpoch)
-	require.ErrorContains(t, err, "has seen it reach segment ")
+	virtualtime.Test(t, func(t *testing.T) {
+		l, slots, id := newClusterWithFolders(t, nil)
+		old := cloneFolder(t, slots[2].FS)
+		for i := range 10 { // a put alone needs only the other two nodes
+			end := l.Node(3).LogEnd()
+			put(t, l, id, "k", fmt.Sprint(i))
+			require.Eventually(t, func() bool { return end.Before(l.Node(3).LogEnd()) }, time.Minute, time.Millisecond)
+		}
+		require.Eventually(t, func() bool { return l.Node(1).HasLogMarkOf(l.Node(3)) || l.Node(2).HasLogMarkOf(l.Node(3)) }, time.Minute, time.Millisecond)
+		l.Crash(3)
+		latest := slots[2].FS
+		slots[2].FS = old
+		err := l.Start(within(t, time.Minute), 3)
+		require.ErrorIs(t, err, meta.ErrEpoch)
+		require.ErrorContains(t, err, "has seen it reach segment ")
 
-	slots[2].FS = latest
-	require.NoError(t, l.Start(within(t, time.Minute), 3))
-	require.NoError(t, l.Node(3).Joined(within(t, time.Minute)))
-	put(t, l, id, "k", "last")
+		slots[2].FS = latest
+		require.NoError(t, l.Start(within(t, time.Minute), 3))
+		require.NoError(t, l.Node(3).Joined(within(t, time.Minute)))
+		put(t, l, id, "k", "last")
+	})
 }
 
 // Copies of all folders, made while all nodes were stopped, start.
 func TestCopiesOfAllFolders(t *testing.T) {
-	l, slots, id := newClusterWithFolders(t, nil)
-	for i := range 3 {
-		l.Crash(i + 1)
-		slots[i].FS = cloneFolder(t, slots[i].FS)
-	}
-	for i := range 3 {
-		require.NoError(t, l.Start(within(t, time.Minute), i+1))
-	}
-	put(t, l, id, "k", "w")
+	virtualtime.Test(t, func(t *testing.T) {
+		l, slots, id := newClusterWithFolders(t, nil)
+		for i := range 3 {
+			l.Crash(i + 1)
+			slots[i].FS = cloneFolder(t, slots[i].FS)
+		}
+		for i := range 3 {
+			require.NoError(t, l.Start(within(t, time.Minute), i+1))
+		}
+		put(t, l, id, "k", "w")
+	})
 }

@@ -191,6 +191,16 @@ func withNetworkDelay(services map[string]cluster.Handler) func(*cluster.LocalOp
 	}
 }
 
+// withLoadLinks adds links for clients that never pause. Their delay lets virtual time pass, and limits the clients' rate.
+func withLoadLinks(change func(*cluster.LocalOptions)) func(*cluster.LocalOptions) {
+	return func(o *cluster.LocalOptions) {
+		if change != nil {
+			change(o)
+		}
+		o.Network.Default = transport.Link{Delay: 500 * time.Microsecond, Jitter: 500 * time.Microsecond}
+	}
+}
+
 // isolate partitions a node from all others.
 func isolate(l *cluster.Local, n *cluster.Node) {
 	for _, other := range l.Nodes() {

@@ -10,11 +10,13 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
 // A cluster of the first format is upgraded node by node. Its format can be raised when all nodes
 // support the next one. From then on nodes with an older program are refused.
 func TestRaise(t *testing.T) {
+	t.Parallel()
 	old := map[int]bool{1: true, 2: true, 3: true}
 	l := newCluster(t, 3, func(o *cluster.LocalOptions) {
 		o.TCP = true
@@ -66,23 +68,25 @@ func TestRaise(t *testing.T) {
 // The identity of a node has the cluster's format, not that of the program. Until the format is
 // raised, an older program can run there again.
 func TestIdentityHasClusterFormat(t *testing.T) {
-	fs := []vfs.FS{vfs.NewMem(), vfs.NewMem()}
-	l := newCluster(t, 2, func(o *cluster.LocalOptions) {
-		o.FS = func(i int) (vfs.FS, string) { return fs[i-1], "node" }
-		o.Node = func(_ int, o *cluster.Options) { o.Format = 1 }
+	virtualtime.Test(t, func(t *testing.T) {
+		fs := []vfs.FS{vfs.NewMem(), vfs.NewMem()}
+		l := newCluster(t, 2, func(o *cluster.LocalOptions) {
+			o.FS = func(i int) (vfs.FS, string) { return fs[i-1], "node" }
+			o.Node = func(_ int, o *cluster.Options) { o.Format = 1 }
+		})
+		require.NoError(t, l.Node(1).Joined(within(t, time.Minute)))
+		for _, fs := range fs {
+			text, err := readTestFile(fs, "node/identity.json")
+			require.NoError(t, err)
+			require.Contains(t, text, `"Format": 1`)
+		}
+		require.NoError(t, l.Node(2).Raise(within(t, time.Minute), 2))
+		await(t, l, "the format", func(s *meta.State) bool { return s.Format == 2 })
+		for _, fs := range fs {
+			text, err := readTestFile(fs, "node/identity.json")
+			require.NoError(t, err)
+			require.Contains(t, text, `"Format": 2`, "the node uses a format that its identity does not have")
+			require.Contains(t, text, `"Joined": true`)
+		}
 	})
-	require.NoError(t, l.Node(1).Joined(within(t, time.Minute)))
-	for _, fs := range fs {
-		text, err := readTestFile(fs, "node/identity.json")
-		require.NoError(t, err)
-		require.Contains(t, text, `"Format": 1`)
-	}
-	require.NoError(t, l.Node(2).Raise(within(t, time.Minute), 2))
-	await(t, l, "the format", func(s *meta.State) bool { return s.Format == 2 })
-	for _, fs := range fs {
-		text, err := readTestFile(fs, "node/identity.json")
-		require.NoError(t, err)
-		require.Contains(t, text, `"Format": 2`, "the node uses a format that its identity does not have")
-		require.Contains(t, text, `"Joined": true`)
-	}
 }
