@@ -7,30 +7,33 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
 // If one node leads all groups, the loads must show it, although all nodes apply the same commands.
 func TestLoadsCountLeadersOnly(t *testing.T) {
-	const groups = 4
-	c := newCluster(t, clusterOptions{groups: groups, disk: "none", net: "sim"})
-	work := c.newLeaderOps()
-	loads := work.loads(groups)
-	require.Equal(t, make([]int64, len(c.hosts)), loads())
-	first := c.hosts[0]
-	for g := range consensus.GroupID(groups) {
-		c.lead(t, g+1, first)
-		_, err := first.Propose(t.Context(), g+1, consensus.Command{Data: putOf("k", 10)})
-		require.NoError(t, err)
-		work.count(first)
-	}
-	require.Equal(t, []int64{groups, 0, 0}, loads())
-	require.Eventually(t, func() bool {
-		return c.hosts[0].Stats().Applied == c.hosts[2].Stats().Applied
-	}, 10*time.Second, time.Millisecond)
+	virtualtime.Test(t, func(t *testing.T) {
+		const groups = 4
+		c := newCluster(t, clusterOptions{groups: groups, disk: "none", net: "sim"})
+		work := c.newLeaderOps()
+		loads := work.loads(groups)
+		require.Equal(t, make([]int64, len(c.hosts)), loads())
+		first := c.hosts[0]
+		for g := range consensus.GroupID(groups) {
+			c.lead(t, g+1, first)
+			_, err := first.Propose(t.Context(), g+1, consensus.Command{Data: putOf("k", 10)})
+			require.NoError(t, err)
+			work.count(first)
+		}
+		require.Equal(t, []int64{groups, 0, 0}, loads())
+		require.Eventually(t, func() bool {
+			return c.hosts[0].Stats().Applied == c.hosts[2].Stats().Applied
+		}, 10*time.Second, time.Millisecond)
 
-	work.count(c.hosts[2])
-	require.Equal(t, []int64{groups, 0, 1}, loads())
-	require.Nil(t, c.newLeaderOps().loads(1), "one group has no spread")
+		work.count(c.hosts[2])
+		require.Equal(t, []int64{groups, 0, 1}, loads())
+		require.Nil(t, c.newLeaderOps().loads(1), "one group has no spread")
+	})
 }
 
 // lead makes h the leader of a group.

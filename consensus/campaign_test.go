@@ -7,13 +7,13 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/transport"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
 // After the loss of a node its groups have a new leader in less than a second, although writes have
@@ -31,7 +31,7 @@ func TestFailoverWithSlowNetwork(t *testing.T) {
 func failover(t *testing.T, link transport.Link, rounds int, most time.Duration) {
 	const groups, writers = 12, 4
 	rng := rand.New(rand.NewPCG(1, 1))
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		s := withLatency(clusterOptions{groups: groups})
 		s.link = link
 		c := newCluster(t, s)

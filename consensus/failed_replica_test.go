@@ -13,6 +13,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/raftlog"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
 // A failed replica is destroyed once, even by concurrent callers. Otherwise the references of its
@@ -147,23 +148,25 @@ func (s *cancellableStaged) Install(ctx context.Context) error {
 
 // Destroy returns when the host crashes, although the crashed log completes no write.
 func TestDestroyReturnsWhenHostCrashes(t *testing.T) {
-	const groups = 200
-	c := newCluster(t, clusterOptions{nodes: 1, replicas: 1, groups: groups})
-	h := c.hosts[0]
-	begun, done := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(done)
-		for g := range consensus.GroupID(groups) {
-			if _ = h.Destroy(g + 1); g == groups/10 {
-				close(begun)
+	virtualtime.Test(t, func(t *testing.T) {
+		const groups = 200
+		c := newCluster(t, clusterOptions{nodes: 1, replicas: 1, groups: groups})
+		h := c.hosts[0]
+		begun, done := make(chan struct{}), make(chan struct{})
+		go func() {
+			defer close(done)
+			for g := range consensus.GroupID(groups) {
+				if _ = h.Destroy(g + 1); g == groups/10 {
+					close(begun)
+				}
 			}
+		}()
+		<-begun
+		h.Crash()
+		select {
+		case <-done:
+		case <-time.After(20 * time.Second):
+			t.Fatal("Install is still running")
 		}
-	}()
-	<-begun
-	h.Crash()
-	select {
-	case <-done:
-	case <-time.After(20 * time.Second):
-		t.Fatal("Install is still running")
-	}
+	})
 }

@@ -41,6 +41,9 @@ type faultClusterOptions struct {
 	shared bool
 }
 
+// loadLink is the link for clients that never pause. Its delay lets virtual time pass, and limits their rate.
+var loadLink = transport.Link{Delay: 500 * time.Microsecond, Jitter: 500 * time.Microsecond}
+
 // A faultNode is a node across its restarts.
 type faultNode struct {
 	id    consensus.NodeID

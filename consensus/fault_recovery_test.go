@@ -11,7 +11,7 @@ import (
 )
 
 // confirmedLeader returns a node that leads g, confirmed by a ReadIndex, and its status. It returns
-// false if there is none.
+// false after a pause if there is none, so that callers can try again in a loop.
 func (a *faultCluster) confirmedLeader(ctx context.Context, g consensus.GroupID) (*consensus.Host, consensus.Status, bool) {
 	for _, n := range a.nodes {
 		h := n.Host()
@@ -28,6 +28,7 @@ func (a *faultCluster) confirmedLeader(ctx context.Context, g consensus.GroupID)
 			return h, st, true
 		}
 	}
+	time.Sleep(time.Millisecond)
 	return nil, consensus.Status{}, false
 }
 
@@ -63,12 +64,11 @@ func (a *faultCluster) awaitConvergence(g consensus.GroupID) consensus.Status {
 			why = fmt.Sprintf("replicas are at %v, joint %v", digests, st.Joint)
 		}
 	}
-	a.tb.Fatalf("group %d did not converge: %s", g, why)
+	a.tb.Fatalf("group %d did not converge: %s\n%s", g, why, a.describe(g))
 	return consensus.Status{}
 }
 
-// recovery bounds the time in which a complete majority elects a leader and applies a command, on a
-// busy machine.
+// recovery bounds the time in which a complete majority elects a leader and applies a command.
 const recovery = 20 * time.Second
 
 // awaitWrites waits, for at most recovery, until each group has applied a new command. On failure

@@ -177,6 +177,7 @@ func (c *ledgerClient) proposeUntilApplied(ctx context.Context, work context.Con
 		s := c.session(ctx, g)
 		if s == nil {
 			c.guess[g] = 0
+			time.Sleep(time.Millisecond)
 			continue
 		}
 		s.sequence++

@@ -134,9 +134,13 @@ func (c *historyClient) attempt(ctx context.Context, g consensus.GroupID, comman
 	h := c.a.hostOf(c.guess[g])
 	for h == nil {
 		c.guess[g] = consensus.NodeID(1 + c.rng.IntN(len(c.a.nodes)))
-		if h = c.a.hostOf(c.guess[g]); h == nil && ctx.Err() != nil {
+		if h = c.a.hostOf(c.guess[g]); h != nil {
+			break
+		}
+		if ctx.Err() != nil {
 			return consensus.Result{}, consensus.ErrRejected // the command never left the client
 		}
+		time.Sleep(time.Millisecond) // all nodes may be down
 	}
 	wait := time.Duration(50+c.rng.IntN(400)) * time.Millisecond
 	if c.rng.IntN(20) == 0 {

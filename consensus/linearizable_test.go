@@ -17,6 +17,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/fault"
 	"github.com/phantomdb/phantomdb/harness/verify"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
 // lossyLink loses, duplicates and reorders messages.
@@ -42,13 +43,15 @@ func safetyPhase() time.Duration {
 // in the end, and a complete majority must always make progress. PHANTOM_SEED repeats workload and
 // faults, but not the interleaving of goroutines.
 func TestLinearizableUnderFaults(t *testing.T) {
-	runFaults(t, faultRun{nodes: 3, groups: 3, seed: harness.Seed()})
+	virtualtime.Test(t, func(t *testing.T) { runFaults(t, faultRun{nodes: 3, groups: 3, seed: harness.Seed()}) })
 }
 
 // TestLinearizableWhileReconfiguring also moves replicas between nodes: they join as learners, and
 // one joint change promotes them and removes others. Their ids are never reused.
 func TestLinearizableWhileReconfiguring(t *testing.T) {
-	runFaults(t, faultRun{nodes: 5, groups: 4, seed: harness.Seed() + 1, reconfigure: true})
+	virtualtime.Test(t, func(t *testing.T) {
+		runFaults(t, faultRun{nodes: 5, groups: 4, seed: harness.Seed() + 1, reconfigure: true})
+	})
 }
 
 type faultRun struct {
@@ -186,14 +189,15 @@ func newClients(t *testing.T, a *faultCluster, h *verify.History, seed uint64, n
 // The tests above prove something only if the checker detects violations. Each case here violates
 // one rule, like a careless client.
 func TestCheckerDetectsViolations(t *testing.T) {
-	ctx := t.Context()
+	t.Parallel()
+	ctx := context.Background()
 	key := []byte("register")
 	violates := func(t *testing.T, h *verify.History) {
 		t.Helper()
 		var v *verify.Violation
 		require.ErrorAs(t, h.Check(0), &v)
 	}
-	t.Run("local read on a follower", func(t *testing.T) {
+	virtualtime.Run(t, "local read on a follower", func(t *testing.T) {
 		c, h := newCluster(t, clusterOptions{}), verify.NewHistory(0)
 		c.put(ctx, 1, "register", "old")
 		l := c.leader(1)
@@ -201,10 +205,12 @@ func TestCheckerDetectsViolations(t *testing.T) {
 		require.NoError(t, c.hosts[away-1].ReadIndex(ctx, 1))
 		h.Put(1, "register", "old").OK()
 		c.wire.Partition([]consensus.NodeID{away}, []consensus.NodeID{l.Node(), c.otherNodes(l)[1]})
+		time.Sleep(time.Millisecond) // calls at the same instant would be concurrent
 		w := h.Put(1, "register", "new")
 		_, err := l.Propose(ctx, 1, put("register", "new"))
 		require.NoError(t, err)
 		w.OK()
+		time.Sleep(time.Millisecond)
 		r := h.Get(2, "register")
 		v, found := c.machine(int(away-1), 1).Get(key)
 		r.Value(string(v), found)
@@ -237,14 +243,14 @@ func TestCheckerDetectsViolations(t *testing.T) {
 		require.True(t, ok)
 		return fmt.Sprint(n)
 	}
-	t.Run("unknown taken for rejected", func(t *testing.T) {
+	virtualtime.Run(t, "unknown taken for rejected", func(t *testing.T) {
 		c, l := unknownAdd(t)
 		h := verify.NewHistory(0)
 		h.Add(1, "counter", 1).Failed()
 		h.Get(1, "counter").Value(sum(t, c, l), true)
 		violates(t, h)
 	})
-	t.Run("retry without a session", func(t *testing.T) {
+	virtualtime.Run(t, "retry without a session", func(t *testing.T) {
 		c, l := unknownAdd(t)
 		h := verify.NewHistory(0)
 		call := h.Add(1, "counter", 1) // one addition, as the client sees it

@@ -12,6 +12,7 @@ import (
 
 // Loads reports the load of each group, and which nodes have the leaders.
 func TestLoads(t *testing.T) {
+	t.Parallel() // in real time, where work takes time
 	c := newCluster(t, clusterOptions{groups: 2, workers: 1})
 	for i := range 2000 {
 		c.put(t.Context(), 1, fmt.Sprint("k", i), "v")

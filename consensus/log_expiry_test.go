@@ -2,17 +2,17 @@ package consensus_test
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
 // Groups that have become quiet keep their entries for LogTailTime. Then they truncate them, and the files shrink.
 func TestQuietLogsExpire(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		const tail, written = 10 * time.Second, 12 << 20
 		cl := newCluster(t, clusterOptions{nodes: 1, replicas: 1, groups: 3, options: func(o *consensus.Options) { o.LogTailTime = tail }})
 		cl.leaders()

@@ -14,6 +14,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/raftlog"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
 // load writes n commands with values of size bytes to each group except the first, concurrently and
@@ -36,6 +37,7 @@ func (c *cluster) load(ctx context.Context, n, size int) error {
 // Many groups keep less log than each may, but together more than the store may. One check
 // truncates the log to its limit, whether its bytes or its index memory exceed it.
 func TestStoreLogLimit(t *testing.T) {
+	t.Parallel()
 	const groups = 200
 	for _, c := range []struct {
 		commands, size int
@@ -45,37 +47,35 @@ func TestStoreLogLimit(t *testing.T) {
 		{16, 4 << 10, 1 << 20}, // less than a quarter of the log
 		{150, 1, 4 << 20},
 	} {
-		t.Run(fmt.Sprintf("size=%d/bound=%d", c.size, c.bound), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				cl := newCluster(t, clusterOptions{nodes: 1, replicas: 1, groups: groups, options: func(o *consensus.Options) {
-					o.LogTailBytes, o.MaxStoreLogBytes = 1<<20, c.bound
-					o.MaxBatchCommands = 1
-				}})
-				cl.leaders()
-				require.NoError(t, cl.load(t.Context(), c.commands, c.size))
-				status := func(g consensus.GroupID) consensus.Status {
-					st, err := cl.hosts[0].Status(g)
-					require.NoError(t, err)
-					return st
-				}
-				for g := range consensus.GroupID(groups) {
-					require.Less(t, status(g+1).LogBytes, int64(1<<20))
-				}
-				cost := func() int64 {
-					st := cl.disks[0].Stats()
-					return st.LiveBytes + st.LiveEntries*raftlog.IndexBytes
-				}
-				before, short := cost(), status(1).First
-				require.Greater(t, before, c.bound)
-				time.Sleep(20 * 50 * time.Millisecond) // ticks, so that the next check is due
-				synctest.Wait()
-				require.LessOrEqual(t, cost(), c.bound)
-				require.Greater(t, cost(), c.bound-2*before/groups, "no log is truncated without need")
-				if c.bound > before/4 {
-					require.Equal(t, short, status(1).First, "the short log is not truncated")
-				}
-				require.NoError(t, cl.load(t.Context(), 1, 1), "the groups accept proposals")
-			})
+		virtualtime.Run(t, fmt.Sprintf("size=%d/bound=%d", c.size, c.bound), func(t *testing.T) {
+			cl := newCluster(t, clusterOptions{nodes: 1, replicas: 1, groups: groups, options: func(o *consensus.Options) {
+				o.LogTailBytes, o.MaxStoreLogBytes = 1<<20, c.bound
+				o.MaxBatchCommands = 1
+			}})
+			cl.leaders()
+			require.NoError(t, cl.load(t.Context(), c.commands, c.size))
+			status := func(g consensus.GroupID) consensus.Status {
+				st, err := cl.hosts[0].Status(g)
+				require.NoError(t, err)
+				return st
+			}
+			for g := range consensus.GroupID(groups) {
+				require.Less(t, status(g+1).LogBytes, int64(1<<20))
+			}
+			cost := func() int64 {
+				st := cl.disks[0].Stats()
+				return st.LiveBytes + st.LiveEntries*raftlog.IndexBytes
+			}
+			before, short := cost(), status(1).First
+			require.Greater(t, before, c.bound)
+			time.Sleep(20 * 50 * time.Millisecond) // ticks, so that the next check is due
+			synctest.Wait()
+			require.LessOrEqual(t, cost(), c.bound)
+			require.Greater(t, cost(), c.bound-2*before/groups, "no log is truncated without need")
+			if c.bound > before/4 {
+				require.Equal(t, short, status(1).First, "the short log is not truncated")
+			}
+			require.NoError(t, cl.load(t.Context(), 1, 1), "the groups accept proposals")
 		})
 	}
 }

@@ -68,6 +68,7 @@ func TestInvalidOptions(t *testing.T) {
 // A transport with the smallest limit that New accepts carries the largest command, and catches up
 // a follower that lacks many tiny entries.
 func TestSmallestMessageLimit(t *testing.T) {
+	t.Parallel()
 	const command = 2 << 20
 	c := newCluster(t, clusterOptions{
 		net:     "tcp",

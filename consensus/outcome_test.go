@@ -11,6 +11,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
 // TestOutcomesAreNeverConfused proposes commands without sessions, many of them with short
@@ -18,42 +19,44 @@ import (
 // acknowledged command is applied exactly once, no rejected one is applied, and each outcome was
 // one of the three.
 func TestOutcomesAreNeverConfused(t *testing.T) {
-	seed := harness.Seed()
-	t.Logf("seed %d (PHANTOM_SEED)", seed)
-	a := newFaultCluster(t, faultClusterOptions{nodes: 4, groups: 3, seed: seed})
-	l := newOutcomeLedger()
-	ctx, cancel := context.WithTimeout(context.Background(), 100*time.Second)
-	defer cancel()
-	work, stop := context.WithCancel(ctx)
-	defer stop()
-	var wg sync.WaitGroup
-	for i := range 16 {
-		c := newLedgerClient(a, l, seed, i, "k")
-		c.hasty = 20
-		c.patience = 20 * time.Second // so that the fault ends the wait, not the timeout
-		wg.Go(func() { c.run(work) })
-	}
-	rounds := 40
-	if testing.Short() {
-		rounds = 10
-	}
-	d := &leaderDisturber{a: a, mover: &replicaMover{a: a, rng: rand.New(rand.NewPCG(seed, 12))}, rng: rand.New(rand.NewPCG(seed, 11))}
-	for done := 0; done < rounds; {
-		require.NoError(t, ctx.Err())
-		if d.disturb(ctx) {
-			done++
+	virtualtime.Test(t, func(t *testing.T) {
+		seed := harness.Seed()
+		t.Logf("seed %d (PHANTOM_SEED)", seed)
+		a := newFaultCluster(t, faultClusterOptions{nodes: 4, groups: 3, seed: seed, link: loadLink})
+		l := newOutcomeLedger()
+		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Second)
+		defer cancel()
+		work, stop := context.WithCancel(ctx)
+		defer stop()
+		var wg sync.WaitGroup
+		for i := range 16 {
+			c := newLedgerClient(a, l, seed, i, "k")
+			c.hasty = 20
+			c.patience = 20 * time.Second // so that the fault ends the wait, not the timeout
+			wg.Go(func() { c.run(work) })
 		}
-		time.Sleep(time.Duration(d.rng.IntN(30)) * time.Millisecond)
-	}
-	require.True(t, a.awaitWrites(ctx), "no progress")
-	stop()
-	wg.Wait()
-	l.checkAll(a)
-	n := l.counts()
-	t.Logf("%d applied, %d rejected, %d unknown; disturbed %v", n[applied], n[certainlyNot], n[outcomeUnknown], d.done)
-	for _, end := range n {
-		require.NotZero(t, end, "an outcome never occurred: %v", n)
-	}
+		rounds := 40
+		if testing.Short() {
+			rounds = 10
+		}
+		d := &leaderDisturber{a: a, mover: &replicaMover{a: a, rng: rand.New(rand.NewPCG(seed, 12))}, rng: rand.New(rand.NewPCG(seed, 11))}
+		for done := 0; done < rounds; {
+			require.NoError(t, ctx.Err())
+			if d.disturb(ctx) {
+				done++
+			}
+			time.Sleep(time.Duration(d.rng.IntN(30)) * time.Millisecond)
+		}
+		require.True(t, a.awaitWrites(ctx), "no progress")
+		stop()
+		wg.Wait()
+		l.checkAll(a)
+		n := l.counts()
+		t.Logf("%d applied, %d rejected, %d unknown; disturbed %v", n[applied], n[certainlyNot], n[outcomeUnknown], d.done)
+		for _, end := range n {
+			require.NotZero(t, end, "an outcome never occurred: %v", n)
+		}
+	})
 }
 
 // A leaderDisturber interrupts the proposals of leaders.

@@ -3,18 +3,18 @@ package consensus_test
 import (
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
 // With PoolOptions.Charge virtual time passes: with one worker, a command takes at least the
 // charged time of the passes that it needs.
 func TestPoolCharges(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		var price atomic.Int64
 		var work atomic.Int64
 		c := newCluster(t, clusterOptions{workers: 1, charge: func(w consensus.Work) time.Duration {

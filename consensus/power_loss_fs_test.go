@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"sync"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
@@ -49,6 +50,14 @@ func (d *powerLossFS) cutAfter(n int, rng *rand.Rand) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.opsUntilCut, d.rng = n, rng
+}
+
+// awaitCut is cutAfter, and returns just after the cut. In virtual time, cut alone never comes between two operations
+// that a goroutine does in a row.
+func (d *powerLossFS) awaitCut(n int, rng *rand.Rand) {
+	for d.cutAfter(n, rng); !d.isOff(); {
+		time.Sleep(100 * time.Microsecond)
+	}
 }
 
 // checkPower reports whether the power is off. If it is on, it cancels a planned cut.

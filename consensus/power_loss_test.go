@@ -11,7 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/consensus/kv"
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
 // crashSeeds returns the number of seeds of a crash test.
@@ -29,6 +31,7 @@ func crashSeeds() int {
 // restarts it. Each acknowledged command is applied exactly once, however often its client retried,
 // and the replicas are equal.
 func TestPowerLoss(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name   string
 		lose   string
@@ -39,22 +42,20 @@ func TestPowerLoss(t *testing.T) {
 		{"all nodes of a shared disk", "all", true},
 		{"one node of a shared disk", "one", true},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			for i := range crashSeeds() {
-				seed := harness.Seed() + uint64(i)
-				t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
-					t.Parallel()
-					powerLoss(t, seed, c.lose, c.shared)
-				})
-			}
-		})
+		for i := range crashSeeds() {
+			seed := harness.Seed() + uint64(i)
+			virtualtime.Run(t, fmt.Sprintf("%s/seed=%d", c.name, seed), func(t *testing.T) { powerLoss(t, seed, c.lose, c.shared) })
+		}
 	}
 }
 
 func powerLoss(t *testing.T, seed uint64, lose string, shared bool) {
-	a := newFaultCluster(t, faultClusterOptions{nodes: 3, groups: 2, seed: seed, shared: shared, options: func(o *consensus.Options) {
+	a := newFaultCluster(t, faultClusterOptions{nodes: 3, groups: 2, seed: seed, link: loadLink, shared: shared, options: func(o *consensus.Options) {
 		o.TickInterval = 3 * time.Millisecond
 	}})
+	for _, n := range a.nodes {
+		n.slow.Store(int64(500 * time.Microsecond)) // so that writes are in flight at most moments
+	}
 	l, rng := newOutcomeLedger(), rand.New(rand.NewPCG(seed, 9))
 	ctx, cancel := context.WithTimeout(context.Background(), 100*time.Second)
 	defer cancel()
@@ -68,6 +69,10 @@ func powerLoss(t *testing.T, seed uint64, lose string, shared bool) {
 	for range 3 {
 		require.True(t, a.awaitWrites(ctx), "seed %d: no progress", seed)
 		time.Sleep(time.Duration(rng.IntN(40_000)) * time.Microsecond) // a random moment
+		id := uint64(1 + rng.IntN(len(a.nodes)))
+		if lose == "all" || !shared {
+			a.nodes[id-1].disk.awaitCut(1+rng.IntN(20), rng)
+		}
 		if lose == "all" {
 			a.powerLoss()
 			for _, i := range rng.Perm(len(a.nodes)) {
@@ -75,7 +80,6 @@ func powerLoss(t *testing.T, seed uint64, lose string, shared bool) {
 			}
 			continue
 		}
-		id := uint64(1 + rng.IntN(len(a.nodes)))
 		require.NoError(t, a.Crash(id))
 		time.Sleep(time.Duration(rng.IntN(40_000)) * time.Microsecond)
 		require.NoError(t, a.Restart(id), "seed %d", seed)
@@ -92,43 +96,46 @@ func powerLoss(t *testing.T, seed uint64, lose string, shared bool) {
 // TestCrashWhileSnapshotIsInstalled cuts the power of a follower at successive disk operations
 // while it receives, stages and installs a snapshot, resets its log and continues.
 func TestCrashWhileSnapshotIsInstalled(t *testing.T) {
-	seed := harness.Seed()
-	a := newFaultCluster(t, faultClusterOptions{nodes: 3, groups: 1, seed: seed, options: func(o *consensus.Options) {
-		o.TickInterval = 3 * time.Millisecond
-	}})
-	ctx, cancel := context.WithTimeout(context.Background(), 100*time.Second)
-	defer cancel()
-	l := newOutcomeLedger()
-	rng := rand.New(rand.NewPCG(seed, 10))
-	crashes, step := 0, 1
-	if testing.Short() {
-		step = 7
-	}
-	for at := 1; at < 200; at += step {
-		require.True(t, a.awaitWrites(ctx))
-		victim := a.fallBehind(ctx, l, at)
-		n := a.nodes[victim-1]
-		before := n.Host().Stats().SnapshotsReceived
-		n.disk.cutAfter(at, rng)
-		a.isolate(victim, false)
-		last := a.lastIndex(ctx)
-		require.Eventually(t, func() bool {
-			st, err := n.Host().Status(1)
-			return n.disk.isOff() || err == nil && st.Applied >= last
-		}, 30*time.Second, time.Millisecond, "seed %d operation %d", seed, at)
-		if !n.disk.checkPower() {
-			if n.Host().Stats().SnapshotsReceived > before {
-				break
-			}
-			continue // caught up from the log of another leader, which has kept more
+	virtualtime.Test(t, func(t *testing.T) {
+		seed := harness.Seed()
+		a := newFaultCluster(t, faultClusterOptions{nodes: 3, groups: 1, seed: seed, link: loadLink, options: func(o *consensus.Options) {
+			o.TickInterval = 3 * time.Millisecond
+		}})
+		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Second)
+		defer cancel()
+		l := newOutcomeLedger()
+		rng := rand.New(rand.NewPCG(seed, 10))
+		crashes, step := 0, 1
+		if testing.Short() {
+			step = 7
 		}
-		crashes++
-		require.NoError(t, a.Crash(victim))
-		require.NoError(t, a.Restart(victim), "seed %d operation %d", seed, at)
+		for at := 1; at < 200; at += step {
+			require.True(t, a.awaitWrites(ctx))
+			victim := a.fallBehind(ctx, l, at)
+			n := a.nodes[victim-1]
+			before := n.Host().Stats().SnapshotsReceived
+			n.disk.cutAfter(at, rng)
+			a.isolate(victim, false)
+			last := a.lastIndex(ctx)
+			require.Eventually(t, func() bool {
+				st, err := n.Host().Status(1)
+				return n.disk.isOff() || err == nil && st.Applied >= last
+			}, 30*time.Second, time.Millisecond, "seed %d operation %d", seed, at)
+			if !n.disk.checkPower() {
+				if n.Host().Stats().SnapshotsReceived > before {
+					break
+				}
+				continue // caught up from the log of another leader, which has kept more
+			}
+			crashes++
+			require.NoError(t, a.Crash(victim))
+			require.NoError(t, a.Restart(victim), "seed %d operation %d", seed, at)
+			l.checkAll(a)
+		}
 		l.checkAll(a)
-	}
-	l.checkAll(a)
-	require.GreaterOrEqual(t, crashes, 14/step, "too few power failures")
+		t.Logf("%d power failures, %d commands", crashes, l.counts()[applied])
+		require.GreaterOrEqual(t, crashes, 14/step, "too few power failures")
+	})
 }
 
 // fallBehind isolates a follower until the log that it needs is truncated.
@@ -147,8 +154,10 @@ func (a *faultCluster) fallBehind(ctx context.Context, l *outcomeLedger, round i
 	for {
 		require.NoError(a.tb, ctx.Err())
 		c.ops++
-		key := fmt.Sprintf("%s.%d.%0200d", c.incarnation, c.ops, 0) // long, to fill the log quickly
+		key := fmt.Sprintf("%s.%d.%020d", c.incarnation, c.ops, 0)
 		l.book(1, key, c.once(ctx, 1, key, time.Second))
+		// This fills the log quickly, and keeps the snapshot small. Its outcome does not matter.
+		_, _ = c.attempt(ctx, 1, consensus.Command{Data: kv.EncodeNop(nil, make([]byte, 1<<10))})
 		behind, err := a.nodes[victim-1].Host().Status(1)
 		require.NoError(a.tb, err)
 		if _, st, ok = a.confirmedLeader(ctx, 1); ok && st.First > behind.Last+1 {
@@ -185,28 +194,30 @@ func (a *faultCluster) lastIndex(ctx context.Context) uint64 {
 // The loss of synced data in a machine is detected. This shows that the tests above can tell a
 // faulty disk from a correct one.
 func TestLostSyncIsDetected(t *testing.T) {
-	a := newFaultCluster(t, faultClusterOptions{nodes: 3, groups: 1, seed: harness.Seed()})
-	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
-	defer cancel()
-	require.True(t, a.awaitWrites(ctx))
-	l := newOutcomeLedger()
-	c := newLedgerClient(a, l, 1, 0, "k")
-	n := a.nodes[0]
-	begins := func() uint64 {
-		st, err := n.Host().Status(1)
-		require.NoError(t, err)
-		return st.First
-	}
-	for whole := begins(); begins() == whole; { // until this node has truncated its log
-		require.NoError(t, ctx.Err())
-		c.ops++
-		key := fmt.Sprintf("%d.%0200d", c.ops, 0)
-		l.book(1, key, c.once(ctx, 1, key, time.Second))
-	}
-	a.awaitConvergence(1)
-	require.NoError(t, a.stopNode(n))
-	require.NoError(t, n.disk.RemoveAll(n.disk.PathJoin("kv", "1", "1")))
-	err := a.startNode(n)
-	require.ErrorContains(t, err, "entries between them are lost")
-	require.NoError(t, n.log.Close())
+	virtualtime.Test(t, func(t *testing.T) {
+		a := newFaultCluster(t, faultClusterOptions{nodes: 3, groups: 1, seed: harness.Seed(), link: loadLink})
+		ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
+		defer cancel()
+		require.True(t, a.awaitWrites(ctx))
+		l := newOutcomeLedger()
+		c := newLedgerClient(a, l, 1, 0, "k")
+		n := a.nodes[0]
+		begins := func() uint64 {
+			st, err := n.Host().Status(1)
+			require.NoError(t, err)
+			return st.First
+		}
+		for whole := begins(); begins() == whole; { // until this node has truncated its log
+			require.NoError(t, ctx.Err())
+			c.ops++
+			key := fmt.Sprintf("%d.%0200d", c.ops, 0)
+			l.book(1, key, c.once(ctx, 1, key, time.Second))
+		}
+		a.awaitConvergence(1)
+		require.NoError(t, a.stopNode(n))
+		require.NoError(t, n.disk.RemoveAll(n.disk.PathJoin("kv", "1", "1")))
+		err := a.startNode(n)
+		require.ErrorContains(t, err, "entries between them are lost")
+		require.NoError(t, n.log.Close())
+	})
 }

@@ -12,29 +12,32 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/transport"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
 // Commands of many clients share entries, which is what makes the Host fast.
 func TestCommandsShareEntries(t *testing.T) {
-	c := newCluster(t, clusterOptions{})
-	h := c.leader(1)
-	before, err := h.Status(1)
-	require.NoError(t, err)
-	const clients, each = 64, 50
-	var wg sync.WaitGroup
-	for i := range clients {
-		wg.Go(func() {
-			for range each {
-				if _, err := h.Propose(context.Background(), 1, put(fmt.Sprint(i), "v")); err != nil {
-					t.Error(err)
+	virtualtime.Test(t, func(t *testing.T) {
+		c := newCluster(t, clusterOptions{})
+		h := c.leader(1)
+		before, err := h.Status(1)
+		require.NoError(t, err)
+		const clients, each = 64, 50
+		var wg sync.WaitGroup
+		for i := range clients {
+			wg.Go(func() {
+				for range each {
+					if _, err := h.Propose(context.Background(), 1, put(fmt.Sprint(i), "v")); err != nil {
+						t.Error(err)
+					}
 				}
-			}
-		})
-	}
-	wg.Wait()
-	after, err := h.Status(1)
-	require.NoError(t, err)
-	require.Less(t, after.Last-before.Last, uint64(clients*each/2), "entries for %d commands", clients*each)
+			})
+		}
+		wg.Wait()
+		after, err := h.Status(1)
+		require.NoError(t, err)
+		require.Less(t, after.Last-before.Last, uint64(clients*each/2), "entries for %d commands", clients*each)
+	})
 }
 
 // passHooks run once: applied after a batch was applied, passed at the end of a pass of a manual

@@ -8,13 +8,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
 // Each node crashes once while the others continue, and restarts with its data. In the end all
 // replicas are equal.
 func TestRestart(t *testing.T) {
+	t.Parallel()
 	for _, disk := range []string{"none", "sync", "shared"} {
-		t.Run(disk, func(t *testing.T) {
+		virtualtime.Run(t, disk, func(t *testing.T) {
 			c := newCluster(t, clusterOptions{groups: 3, disk: disk, dir: t.TempDir()})
 			n := 0
 			write := func(count int) {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -13,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/raftlog"
 	"github.com/phantomdb/phantomdb/consensus/transport"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
 // withLatency returns options with slow disks and networks, in a synctest bubble. A goroutine that
@@ -41,39 +41,38 @@ func (c *cluster) crashLeader(g consensus.GroupID) int {
 }
 
 func TestFailover(t *testing.T) {
+	t.Parallel()
 	for _, async := range []bool{false, true} {
-		t.Run(fmt.Sprintf("asyncapply=%v", async), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				c := newCluster(t, withLatency(clusterOptions{groups: 3, options: func(o *consensus.Options) { o.AsyncApply = async }}))
-				start := time.Now()
-				for round := range 6 {
-					for g := consensus.GroupID(1); g <= 3; g++ {
-						c.put(t.Context(), g, fmt.Sprint("k", round), fmt.Sprint(g))
-					}
-					down := c.crashLeader(consensus.GroupID(round%3 + 1))
-					for g := consensus.GroupID(1); g <= 3; g++ {
-						c.put(t.Context(), g, "last", fmt.Sprint(round))
-					}
-					time.Sleep(time.Duration(round) * time.Second)
-					c.start(down)
-				}
-				require.Less(t, time.Since(start), time.Minute, "of virtual time")
+		virtualtime.Run(t, fmt.Sprintf("asyncapply=%v", async), func(t *testing.T) {
+			c := newCluster(t, withLatency(clusterOptions{groups: 3, options: func(o *consensus.Options) { o.AsyncApply = async }}))
+			start := time.Now()
+			for round := range 6 {
 				for g := consensus.GroupID(1); g <= 3; g++ {
-					for i, h := range c.hosts {
-						require.NoError(t, h.ReadIndex(t.Context(), g))
-						require.Equal(t, 7, c.machine(i, g).Len())
-						v, _ := c.machine(i, g).Get([]byte("last"))
-						require.Equal(t, "5", string(v))
-					}
+					c.put(t.Context(), g, fmt.Sprint("k", round), fmt.Sprint(g))
 				}
-			})
+				down := c.crashLeader(consensus.GroupID(round%3 + 1))
+				for g := consensus.GroupID(1); g <= 3; g++ {
+					c.put(t.Context(), g, "last", fmt.Sprint(round))
+				}
+				time.Sleep(time.Duration(round) * time.Second)
+				c.start(down)
+			}
+			require.Less(t, time.Since(start), time.Minute, "of virtual time")
+			for g := consensus.GroupID(1); g <= 3; g++ {
+				for i, h := range c.hosts {
+					require.NoError(t, h.ReadIndex(t.Context(), g))
+					require.Equal(t, 7, c.machine(i, g).Len())
+					v, _ := c.machine(i, g).Get([]byte("last"))
+					require.Equal(t, "5", string(v))
+				}
+			}
 		})
 	}
 }
 
 // The leader is partitioned while clients keep proposing.
 func TestLeaderPartitionUnderLoad(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		c := newCluster(t, withLatency(clusterOptions{}))
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan int)
@@ -137,7 +136,7 @@ func (c *cluster) term(h *consensus.Host) uint64 {
 // A quiesced group keeps its leader and lease for minutes, sends nothing, and wakes. Then its
 // leader's node is lost while the group is quiesced.
 func TestQuiescedGroupIsSilent(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		s := withLatency(clusterOptions{groups: 4})
 		s.link.Loss, s.link.Duplicate, s.link.Reorder = 0, 0, 0
 		c := newCluster(t, s)
@@ -192,7 +191,7 @@ func (c *cluster) messagesSent() uint64 {
 
 // A rate-limited snapshot takes seconds while the log advances.
 func TestPacedSnapshotUnderLoad(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		c := newCluster(t, withLatency(clusterOptions{options: func(o *consensus.Options) {
 			o.LogTailBytes, o.SnapshotBytesPerSecond = 32<<10, 64<<10
 		}}))
