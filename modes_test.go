@@ -19,6 +19,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/gate"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // The quick mode is what a newcomer runs, so it has a budget: so many cases,
@@ -155,6 +156,7 @@ func expected(t *testing.T, cases map[string]string) (sum time.Duration) {
 // TestModesKeepTheirBudgets counts the cases of the modes and adds up their
 // time. What booting adds is measured by .ci/run, which runs every case once.
 func TestModesKeepTheirBudgets(t *testing.T) {
+	slowtest.Mark(t)
 	if _, err := exec.LookPath("go"); err != nil || testing.Short() {
 		t.Skip("this test links the test binaries of all packages with benchmarks with the go command")
 	}
