@@ -37,9 +37,32 @@ jobs:
           if-no-files-found: error
           retention-days: 90
 
+  faults:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    steps:
+      - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
+        with:
+          go-version: '1.26.x'
+          check-latest: true
+      - run: .ci/faults
+        env:
+          # Different faults every night; the log has the seeds.
+          PHANTOM_SEED: ${{ github.run_number }}
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        if: always()
+        with:
+          name: faults
+          path: _artifacts/faults
+          if-no-files-found: error
+          retention-days: 90
+
   # This job has write access to the repository, so it runs as little as possible.
   record:
-    needs: measure
+    needs: [measure, faults]
     # Runs that missed a baseline are recorded too; manual runs on other branches are not.
     if: ${{ !cancelled() && (github.event_name == 'schedule' || github.ref == 'refs/heads/main') }}
     runs-on: ubuntu-24.04
@@ -63,11 +86,12 @@ jobs:
           GH_TOKEN: ${{ github.token }}
           PHANTOM_PUSH: origin
           PHANTOM_ISSUE: '1'
-      - run: .ci/tell 'The nightly run has failed' "nightly=$RESULT"
+      - run: .ci/tell 'The nightly run has failed' "nightly=$RESULT" "faults=$FAULTS"
         if: ${{ !cancelled() }}
         env:
           GH_TOKEN: ${{ github.token }}
           RESULT: ${{ needs.measure.result }}
+          FAULTS: ${{ needs.faults.result }}
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: always()
         with:

@@ -57,29 +57,6 @@ jobs:
           if-no-files-found: error
           retention-days: 90
 
-  faults:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 240
-    steps:
-      - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
-        with:
-          persist-credentials: false
-      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
-        with:
-          go-version: '1.26.x'
-          check-latest: true
-      - run: .ci/faults
-        env:
-          # Different faults every week; the log has the seeds.
-          PHANTOM_SEED: ${{ github.run_number }}
-      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
-        if: always()
-        with:
-          name: faults
-          path: _artifacts/faults
-          if-no-files-found: error
-          retention-days: 90
-
   mutate:
     runs-on: ubuntu-24.04
     timeout-minutes: 240
@@ -176,7 +153,7 @@ jobs:
       - run: .ci/answers
 
   notify:
-    needs: [stress, soak, faults, mutate, programs, versus, timezones, answers]
+    needs: [stress, soak, mutate, programs, versus, timezones, answers]
     if: ${{ !cancelled() }}
     runs-on: ubuntu-24.04
     timeout-minutes: 10
@@ -188,12 +165,11 @@ jobs:
       - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
         with:
           persist-credentials: false
-      - run: .ci/tell 'The weekly run has failed' "stress=$STRESS" "soak=$SOAK" "faults=$FAULTS" "mutate=$MUTATE" "programs=$PROGRAMS" "versus=$VERSUS" "timezones=$TIMEZONES" "answers=$ANSWERS"
+      - run: .ci/tell 'The weekly run has failed' "stress=$STRESS" "soak=$SOAK" "mutate=$MUTATE" "programs=$PROGRAMS" "versus=$VERSUS" "timezones=$TIMEZONES" "answers=$ANSWERS"
         env:
           GH_TOKEN: ${{ github.token }}
           STRESS: ${{ needs.stress.result }}
           SOAK: ${{ needs.soak.result }}
-          FAULTS: ${{ needs.faults.result }}
           MUTATE: ${{ needs.mutate.result }}
           PROGRAMS: ${{ needs.programs.result }}
           VERSUS: ${{ needs.versus.result }}
