@@ -187,7 +187,7 @@ released_source() {
 	printf '%s\n' "$kept/source"
 }
 
-# budget_reasons [FILE] prints arguments for gate, one on each line, that accept a rise of a wire mix's counter if the
+# budget_reasons FILE prints arguments for gate, one on each line, that accept a rise of a wire mix's counter if the
 # budget of the same statements, nodes and counter has a reason.
 budget_reasons() {
 	awk 'BEGIN {
@@ -202,7 +202,7 @@ budget_reasons() {
 		if (!(path[1] in mix) || !($2 in units)) next
 		n = split(units[$2], unit, " ")
 		for (i = 1; i <= n; i++) printf "--accept=%s/mix=%s/* %s %s\n", benchmark[path[parts - 1]], mix[path[1]], unit[i], reason
-	}' "${1:-testdata/budgets.txt}"
+	}' "$1"
 }
 
 # fetch_trend REMOTE updates the branch trend. It fails if it cannot determine whether the branch exists: without it
