@@ -54,8 +54,8 @@ func child(t *testing.T, which string, env []string, args ...string) (stdout, st
 	return busyMark.ReplaceAllString(out.String(), ""), errs.String(), cmd.ProcessState.ExitCode()
 }
 
-// busyMark is the metric that a line has only while other programs, such as other tests, keep the machine busy.
-var busyMark = regexp.MustCompile(`\t *[0-9.]+ ` + machineload.Unit)
+// busyMark is the metric that a line has only while other programs, such as other tests, keep the machine busy, and its declaration.
+var busyMark = regexp.MustCompile(`\t *[0-9.]+ ` + machineload.Unit + `|Unit ` + machineload.Unit + ` .*\n`)
 
 var benchArgs = []string{"-test.run=^$", "-test.bench=^BenchmarkChild$"}
 
