@@ -216,6 +216,7 @@ func (s *Session) acquireAdvisory(ctx context.Context, all string, lock heldLock
 	if s.locked == nil {
 		s.initAdvisoryLocks()
 	}
+	defer func() { err = lockRequestError(ctx, err) }()
 	e, key, c := s.e, lock.key, s.claim(lock)
 	e.registerAdvisorySession(s)
 	if err := e.finishRemoval(ctx, abandonedClaim{key, c}); err != nil {
@@ -260,6 +261,19 @@ func (s *Session) acquireAdvisory(ctx context.Context, all string, lock heldLock
 			return false, context.Cause(ctx)
 		}
 	}
+}
+
+// lockRequestError converts the error of a transaction that a lock request has run on its own into the statement's error.
+// Neither the timeout of that transaction nor its unknown outcome is the statement's: the claim is removed, and the client can retry.
+func lockRequestError(ctx context.Context, err error) error {
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	var converted *sqlstate.Error
+	if errors.As(asSQL(err), &converted) && (converted.Code == sqlstate.QueryCanceled || converted.Code == sqlstate.StatementUnknown) {
+		return fmt.Errorf("%w: the request for an advisory lock got no answer in time", txn.ErrRejected)
+	}
+	return err
 }
 
 // checkAdvisoryDeadlock returns an error if a session is in a cycle of waits among the advisory locks of the database.

@@ -14,6 +14,22 @@ import (
 	"github.com/phantomdb/phantomdb/query"
 )
 
+// The timeout of a lease renewal is not that of the statement, which has none.
+func TestSlowLeaseRenewalAsksForARetry(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := bootWaiting(t, 3, 1)
+		s := w.engines[0].Session()
+		defer s.Close(t.Context())
+		play(t, s, []step{{"select pg_try_advisory_xact_lock(1)", []string{"t"}}})
+		resume := w.engines[0].StallAdvisoryRenewals()
+		time.Sleep(5 * time.Second) // the lease expires
+		play(t, s, []step{{"begin", nil}, {"select 1", []string{"1"}}, {"select pg_advisory_xact_lock(1)", []string{"!40001"}}, {"rollback", nil}})
+		play(t, s, []step{{"select pg_advisory_lock(1)", []string{"!40001"}}})
+		resume()
+		play(t, s, []step{{"select pg_try_advisory_xact_lock(1)", []string{"t"}}})
+	})
+}
+
 // One session at a time has an advisory lock, on whichever node it is, while the shard of the locks changes its leader.
 func TestAdvisoryLockExcludes(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {

@@ -312,6 +312,12 @@ func (e *Engine) FreezeAdvisoryLease() (thaw func()) {
 	return func() { go e.keepAdvisoryLocks(ctx) }
 }
 
+// StallAdvisoryRenewals makes renewals of the node's lease time out, until resume. The node must have had a lease.
+func (e *Engine) StallAdvisoryRenewals() (resume func()) {
+	e.advisory.renewing <- struct{}{}
+	return func() { <-e.advisory.renewing }
+}
+
 // AbandonAdvisoryLocks releases the session's advisory locks as if each release had failed.
 func (s *Session) AbandonAdvisoryLocks() {
 	for lock := range s.locked.held {
