@@ -8,38 +8,47 @@ import (
 )
 
 // matchCandidates returns a function that finds the rows of the right side that can match a left row: those
-// with equal values in one pair of keys that the condition compares, or all rows. The whole condition is
+// with equal values in the keys that the condition compares, or all rows. The whole condition is
 // still evaluated for each, but joining two large tables without this would take too long.
 func (e *evaluator) matchCandidates(r *plan.Join, right [][]value.Value) func(left []value.Value) []int {
 	all := allCandidates(len(right))
 	ls, rs := r.Left.Outputs(), r.Right.Outputs()
-	leftKey, rightKey := joinKeys(r.On, ls, rs)
-	if leftKey == nil {
+	leftKeys, rightKeys := joinKeys(r.On, ls, rs)
+	if len(leftKeys) == 0 {
 		return all
 	}
-	// If a key fails, the condition decides whether that is an error: it may not get to the key.
 	with := map[string][]int{}
 	for n, values := range right {
-		e.setFrame(rs, values)
-		v, err := e.eval(rightKey)
-		if err != nil {
+		key, ok := e.joinKey(rightKeys, rs, values)
+		if !ok {
 			return all
 		}
-		key := string(groupKey([]value.Value{v}))
 		with[key] = append(with[key], n)
 	}
 	return func(left []value.Value) []int {
-		e.setFrame(ls, left)
-		v, err := e.eval(leftKey)
-		if err != nil {
-			return all(left)
+		if key, ok := e.joinKey(leftKeys, ls, left); ok {
+			return with[key]
 		}
-		return with[string(groupKey([]value.Value{v}))]
+		return all(left)
 	}
 }
 
-// joinKeys returns the operands of an equality in a join's condition, one for each side. It returns nil if there is none.
-func joinKeys(on *plan.Expr, ls, rs []plan.ID) (left, right *plan.Expr) {
+// joinKey encodes the keys of a row. It returns false if one fails: the condition then decides whether that is an
+// error, as it may not get to the key.
+func (e *evaluator) joinKey(keys []*plan.Expr, columns []plan.ID, values []value.Value) (string, bool) {
+	e.setFrame(columns, values)
+	results := make([]value.Value, len(keys))
+	for i, key := range keys {
+		var err error
+		if results[i], err = e.eval(key); err != nil {
+			return "", false
+		}
+	}
+	return string(groupKey(results)), true
+}
+
+// joinKeys returns the operands of the equalities in a join's condition that have one operand of each side.
+func joinKeys(on *plan.Expr, ls, rs []plan.ID) (left, right []*plan.Expr) {
 	if on == nil {
 		return nil, nil
 	}
@@ -48,24 +57,24 @@ func joinKeys(on *plan.Expr, ls, rs []plan.ID) (left, right *plan.Expr) {
 			continue
 		}
 		switch a, b := c.Args[0], c.Args[1]; {
-		case isKeyOf(a, ls) && isKeyOf(b, rs):
-			return a, b
-		case isKeyOf(b, ls) && isKeyOf(a, rs):
-			return b, a
+		case dependsOnlyOn(a, ls) && dependsOnlyOn(b, rs):
+			left, right = append(left, a), append(right, b)
+		case dependsOnlyOn(b, ls) && dependsOnlyOn(a, rs):
+			left, right = append(left, b), append(right, a)
 		}
 	}
-	return nil, nil
+	return left, right
 }
 
-// isKeyOf reports whether x is one of some columns, possibly with casts and arithmetic.
-func isKeyOf(x *plan.Expr, columns []plan.ID) bool {
+// dependsOnlyOn reports whether x is computed from constants, parameters and some columns, without subqueries and effects.
+func dependsOnlyOn(x *plan.Expr, columns []plan.ID) bool {
 	switch x.Op {
+	case plan.Constant, plan.Param:
+		return true
 	case plan.Column:
 		return slices.Contains(columns, x.ID)
-	case plan.Cast:
-		return isKeyOf(x.Args[0], columns)
-	case plan.Calculate:
-		return isKeyOf(x.Args[0], columns) && (x.Args[1].Op == plan.Constant || isKeyOf(x.Args[1], columns))
+	case plan.Cast, plan.Calculate, plan.Call:
+		return !x.Volatile() && !slices.ContainsFunc(x.Args, func(a *plan.Expr) bool { return !dependsOnlyOn(a, columns) })
 	}
 	return false
 }
