@@ -50,6 +50,7 @@ func run(t testing.TB, db *sql.DB, statement string) {
 
 // Three nodes with real disks and sockets form one database, and restart.
 func TestNodes(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	folder := func(name string) string { return filepath.Join(dir, name) }
 	first := start(t, phantomdb.Options{Dir: folder("1")})
@@ -94,6 +95,7 @@ func TestNodes(t *testing.T) {
 
 // A node stores its data through the file system in its options.
 func TestFileSystemOfANode(t *testing.T) {
+	t.Parallel()
 	d := newDisk()
 	db := start(t, phantomdb.Options{Dir: t.TempDir(), FS: d}).Engine().DB()
 	t.Cleanup(func() { _ = db.Close() })
@@ -116,9 +118,32 @@ func unused(t testing.TB) string {
 	}
 }
 
+// A joinLog is the log of a node that cannot join its cluster.
+type joinLog struct {
+	bytes.Buffer
+	cancel context.CancelFunc
+}
+
+// untilJoinFails returns a log, and a context that ends when the log says that the node has tried all join addresses.
+func untilJoinFails(t *testing.T) (context.Context, *joinLog) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	t.Cleanup(cancel)
+	return ctx, &joinLog{cancel: cancel}
+}
+
+func (l *joinLog) Write(line []byte) (int, error) {
+	if bytes.Contains(line, []byte("cannot join the cluster yet")) {
+		l.cancel()
+	}
+	return l.Buffer.Write(line)
+}
+
+func (l *joinLog) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, nil)) }
+
 // TestFirstNodeOfJoinListCreatesCluster starts nodes with the same list: only the first one in it creates a
 // cluster.
 func TestFirstNodeOfJoinListCreatesCluster(t *testing.T) {
+	t.Parallel()
 	self := unused(t)
 	first := start(t, phantomdb.Options{Dir: filepath.Join(t.TempDir(), "1"), Listen: self, Join: []string{self, "127.0.0.1:1"}, New: true, FoundAfter: time.Millisecond})
 	second := start(t, phantomdb.Options{Dir: filepath.Join(t.TempDir(), "2"), Join: []string{self, "127.0.0.1:1"}})
@@ -126,23 +151,23 @@ func TestFirstNodeOfJoinListCreatesCluster(t *testing.T) {
 	require.NoError(t, first.Close())
 	// A node that has lost its data joins the existing cluster, and does not create another one.
 	listed := []string{self, second.Cluster().Address()}
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-	defer cancel()
-	_, err := phantomdb.Start(ctx, phantomdb.Options{Dir: filepath.Join(t.TempDir(), "3"), Listen: self, Join: listed, New: true, FoundAfter: time.Minute})
+	ctx, log := untilJoinFails(t)
+	_, err := phantomdb.Start(ctx, phantomdb.Options{
+		Dir: filepath.Join(t.TempDir(), "3"), Listen: self, Join: listed, New: true, FoundAfter: time.Minute, Logger: log.logger(),
+	})
 	require.ErrorContains(t, err, "cannot join the cluster at any join address")
 }
 
 // TestEmptyFolderMakesNoSecondCluster starts a node that cannot reach any other. That alone does not
 // make it the first one.
 func TestEmptyFolderMakesNoSecondCluster(t *testing.T) {
+	t.Parallel()
 	self := unused(t)
-	var log bytes.Buffer
+	ctx, log := untilJoinFails(t)
 	o := phantomdb.Options{
 		Dir: filepath.Join(t.TempDir(), "1"), Listen: self, Join: []string{self, "127.0.0.1:1"}, FoundAfter: time.Millisecond,
-		Logger: slog.New(slog.NewTextHandler(&log, nil)),
+		Logger: log.logger(),
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	defer cancel()
 	_, err := phantomdb.Start(ctx, o)
 	require.ErrorContains(t, err, "cannot join the cluster at any join address")
 	require.Contains(t, log.String(), "joining a cluster")
@@ -161,6 +186,7 @@ func TestEmptyFolderMakesNoSecondCluster(t *testing.T) {
 
 // A node accepts statements right after its start, before it knows its cluster.
 func TestFirstStatementComesAtOnce(t *testing.T) {
+	t.Parallel()
 	for range 3 {
 		db := start(t, phantomdb.Options{Dir: t.TempDir()}).Engine().DB()
 		run(t, db, "create table t (k int primary key)")

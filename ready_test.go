@@ -14,6 +14,7 @@ import (
 
 // A node is ready without a shard of rows, but not without the roles, even if the rest of the catalog can be read.
 func TestReadyNeedsWhatLoginsNeed(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		lost  meta.Span
 		ready bool
@@ -22,6 +23,7 @@ func TestReadyNeedsWhatLoginsNeed(t *testing.T) {
 		"roles": {meta.Span{Start: catalog.RolesSubject, End: catalog.RolesSubject + "~"}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			first := start(t, phantomdb.Options{Dir: t.TempDir(), Locality: []string{"stays"}})
 			second := start(t, phantomdb.Options{Dir: t.TempDir(), Locality: []string{"stops"}, Join: []string{first.Cluster().Address()}})
 			for span, at := range map[meta.Span]string{{Start: catalog.Home, End: c.lost.Start}: "stays", c.lost: "stops", {Start: c.lost.End}: "stays"} {
