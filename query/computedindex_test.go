@@ -33,7 +33,7 @@ func TestComputedIndexesFindWhatScansFind(t *testing.T) {
 		seed := harness.Seed()
 		t.Logf("seed %d (PHANTOM_SEED)", seed)
 		rng := rand.New(rand.NewPCG(seed, 1))
-		for i := range 160 {
+		for i := range rounds(80, 160) {
 			sql := randomChange(rng)
 			if _, err := w.engines[i%3].Session().Run(t.Context(), sql); err != nil {
 				require.Equal(t, sqlstate.UniqueViolation, sqlstate.Of(err), "%s: %v", sql, err)

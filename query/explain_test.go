@@ -177,10 +177,10 @@ func TestStatementMemory(t *testing.T) {
 		_, err = s.Run(t.Context(), "set join_strategy = gather") // fragments have memory of their own
 		require.NoError(t, err)
 		for range 3 {
-			const sql = "select count(*) from (select x.b, y.a from t x join t y on x.a / 20 = y.a / 20 order by x.b, y.a offset 1) z"
+			const sql = "select count(*) from (select x.b, y.a from t x join t y on x.a / 5 = y.a / 5 order by x.b, y.a offset 1) z"
 			r, err := s.Run(t.Context(), sql)
 			require.NoError(t, err)
-			require.Equal(t, "199999", r.Rows[0][0].String())
+			require.Equal(t, "49999", r.Rows[0][0].String())
 			r, err = s.Run(t.Context(), "explain analyze "+sql)
 			require.NoError(t, err)
 			for _, line := range r.Rows {

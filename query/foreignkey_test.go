@@ -23,7 +23,7 @@ import (
 // level a row remains that refers to nothing. Each key is removed only once, so that nothing hides such a row.
 func TestForeignKeysUnderConcurrency(t *testing.T) {
 	t.Parallel()
-	const keys = 60
+	keys := rounds(30, 60)
 	seed := harness.Seed()
 	t.Logf("seed %d (PHANTOM_SEED)", seed)
 	for n, level := range []string{"read committed", "repeatable read", "serializable"} {

@@ -272,7 +272,7 @@ func TestIndexesWhileRowsChange(t *testing.T) {
 				}
 			})
 		}
-		for range 8 {
+		for range rounds(3, 8) {
 			play(t, s, []step{{"create index x on t (c)", nil}})
 			_, err := w.engines[1].Session().Run(t.Context(), "create unique index y on t (b)")
 			if err != nil {

@@ -123,7 +123,7 @@ func TestInvertedIndexesFindWhatScansFind(t *testing.T) {
 				{"create index t_all on t using gin (doc, tags, (doc->'a') jsonb_path_ops)", nil},
 				{"create index t_words on t using gin (words)", nil},
 			})
-			for round := range 6 {
+			for round := range rounds(2, 6) {
 				for range 20 {
 					if _, err := s.Run(t.Context(), d.change()); err != nil {
 						require.Equal(t, sqlstate.UniqueViolation, sqlstate.Of(err), "%v", err)

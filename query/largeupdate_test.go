@@ -20,7 +20,8 @@ import (
 // shards are split, and others write to the same shards.
 func TestLargeUpdatesAreAtomic(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		const rows, updates = 9_000, 5
+		const rows = 9_000
+		updates := rounds(2, 5)
 		w := boot(t, 3, 2, defaultMemTable)
 		s := w.engines[0].Session()
 		defer s.Close(t.Context())

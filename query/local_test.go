@@ -11,11 +11,15 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/ballast"
 	"github.com/phantomdb/phantomdb/query/internal/testnodes"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-func TestMain(m *testing.M) { harness.Main(m) }
+func TestMain(m *testing.M) {
+	ballast.Hold()
+	harness.Main(m)
+}
 
 // bound is the maximum clock offset in tests: each commit waits for as long.
 const bound = testnodes.MaxOffset
@@ -31,6 +35,14 @@ type testCluster struct {
 
 // defaultMemTable is for tests with many megabytes, which the small memtables of the others would compact again and again.
 func defaultMemTable(o *txn.Options) { o.Store.MemTableBytes = 0 }
+
+// rounds returns how long a random test runs: the full length with PHANTOM_MODE=standard.
+func rounds(quick, standard int) int {
+	if harness.CurrentMode() == harness.ModeStandard {
+		return standard
+	}
+	return quick
+}
 
 // pause lets a background client wait for some round trips. Work takes no virtual time, so without it the client's
 // statements would far outnumber those of the test.

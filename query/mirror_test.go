@@ -60,8 +60,8 @@ func TestMirrorsWhileRowsChange(t *testing.T) {
 			})
 		}
 		work.Go(func() { w.splitAndTransfer(ctx, t, rand.New(rand.NewPCG(seed, 9)), "t", rows) })
-		sessions, columns, left := 0, 0, 0
-		for began := time.Now(); sessions < 40 || changed.Load() < 40 || time.Since(began) < time.Second; sessions++ {
+		sessions, columns, left, length := 0, 0, 0, time.Duration(rounds(300, 1000))*time.Millisecond
+		for began := time.Now(); sessions < 40 || changed.Load() < 40 || time.Since(began) < length; sessions++ {
 			s := w.engines[sessions%3].Session()
 			r, err := s.Run(t.Context(), "explain (analyze, dist, verify) "+[]string{
 				"select c, count(*), sum(b) from t where b > 3 group by c", "select count(*), sum(a) from t where b > 45",

@@ -51,18 +51,14 @@ func TestRandomStatements(t *testing.T) {
 
 // compared compares rounds of random statements with PostgreSQL, the given number in the standard mode. Each has a session
 // and a seed of its own.
-func compared(t *testing.T, standard uint64, round func(i, seed uint64, s *query.Session, ask random.Ask) random.Counts) {
+func compared(t *testing.T, standard int, round func(i, seed uint64, s *query.Session, ask random.Ask) random.Counts) {
 	t.Helper()
-	rounds := uint64(4)
-	if harness.CurrentMode() == harness.ModeStandard {
-		rounds = standard
-	}
 	ask := postgres.Need(t, "jit=off", "statement_timeout=1s").Ask(t)
 	w := boot(t, 3, 3)
 	first := harness.Seed()
 	t.Logf("seeds from %d (PHANTOM_SEED)", first)
 	var all random.Counts
-	for i := range rounds {
+	for i := range uint64(rounds(4, standard)) {
 		s := w.engines[i%3].Session()
 		s.Warn = func(*sqlstate.Error) {} // COMMIT without a block is no error
 		all.Add(round(i, first+i, s, ask))

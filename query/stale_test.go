@@ -173,7 +173,7 @@ func TestStaleSums(t *testing.T) {
 		}
 		work.Go(func() { w.splitAndTransfer(ctx, t, rand.New(rand.NewPCG(seed, 9)), "accounts", accounts) })
 		followers := 0
-		for i := 0; i < 100 || moved.Load() < 100; i++ {
+		for i := 0; i < rounds(45, 100) || moved.Load() < int64(rounds(45, 100)); i++ {
 			s := w.engines[i%5].Session()
 			play(t, s, []step{
 				{"set read_staleness = " + []string{"auto", "'30ms'", "'200ms'"}[i%3], nil},

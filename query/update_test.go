@@ -56,7 +56,7 @@ func TestUpdatesKeepEntries(t *testing.T) {
 			"e": {"e", "e + 1", "1", "null"},
 		}
 		failed, changed := 0, 0
-		for i := range 600 {
+		for i := range rounds(180, 600) {
 			table := []string{"p", "h", "q"}[i%3]
 			if i%60 < 3 {
 				play(t, s, []step{{"delete from " + table, nil},

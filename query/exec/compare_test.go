@@ -20,10 +20,11 @@ func TestAgainstPostgreSQL(t *testing.T) {
 		if slices.Contains([]string{"changes", "definitions", "sessions"}, f.Name) {
 			continue // which need more than tables in memory
 		}
-		for i, way := range memory.ExecutionModes() {
-			script := f
-			if i > 0 {
-				script = withoutBareExpressions(f)
+		onTables := withTables(f)
+		for _, way := range memory.ExecutionModes() {
+			script := onTables // the other modes only differ from these two in how they distribute tables
+			if way.Name == "single node" || way.Name == "low memory" {
+				script = f
 			}
 			t.Run(f.Name+"/"+way.Name, func(t *testing.T) {
 				t.Parallel()
@@ -34,14 +35,18 @@ func TestAgainstPostgreSQL(t *testing.T) {
 	}
 }
 
-// operators matches the words by which a query gets operators that execution modes run in different ways.
-var operators = regexp.MustCompile(`(?i)\b(from|select|values|table|distinct|order|group|over|into)\b`)
+var word = regexp.MustCompile(`\w+`)
 
-// withoutBareExpressions returns a script without the queries that only compute expressions. All modes run those alike.
-func withoutBareExpressions(f corpus.File) corpus.File {
-	kept := corpus.File{Name: f.Name}
+// withTables returns a script without the queries that name none of its tables.
+func withTables(f corpus.File) corpus.File {
+	kept, tables := corpus.File{Name: f.Name}, []string(nil)
 	for i, sql := range f.Statements {
-		if list, isQuery := strings.CutPrefix(sql, "select "); !isQuery || operators.MatchString(list) {
+		text := strings.ToLower(sql)
+		if strings.HasPrefix(text, "create table") {
+			tables = append(tables, word.FindAllString(text, 3)[2])
+		}
+		isQuery := strings.HasPrefix(text, "select") || strings.HasPrefix(text, "with")
+		if !isQuery || slices.ContainsFunc(word.FindAllString(text, -1), func(w string) bool { return slices.Contains(tables, w) }) {
 			kept.Statements, kept.Want = append(kept.Statements, sql), append(kept.Want, f.Want[i])
 		}
 	}

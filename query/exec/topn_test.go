@@ -29,7 +29,11 @@ func TestTopN(t *testing.T) {
 	run(fmt.Sprintf(`insert into t select i, 7, nullif(i * 7919 %% %d, 2), i * 7907 %% 1009, i / 9, -i / 400, 'w' || nullif(i * 31 %% 40, 3), (i * 17 %% 90) / 8.0,
 		case when i > 2000 or i = 3 then i %% 50 end, null, sign(i %% 701) from generate_series(1, %d) i`, 3+rng.IntN(5), rows))
 	columns := []string{"same", "few", "many", "up", "down", "word", "part", "late", "none", "rare", "few + same", "-i / 9", "many::int"}
-	for range 100 {
+	queries := 40
+	if harness.CurrentMode() == harness.ModeStandard {
+		queries = 100
+	}
+	for range queries {
 		var keys []string
 		for _, at := range rng.Perm(len(columns))[:1+rng.IntN(3)] {
 			keys = append(keys, columns[at]+[]string{"", " desc", " nulls first", " desc nulls last"}[rng.IntN(4)])

@@ -11,11 +11,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/query/internal/ballast"
 	"github.com/phantomdb/phantomdb/query/memory"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-func TestMain(m *testing.M) { harness.Main(m) }
+func TestMain(m *testing.M) {
+	ballast.Hold()
+	harness.Main(m)
+}
 
 // FuzzStatement runs any text as a statement. It must end in time, with rows or with an error of the user's: no internal error.
 func FuzzStatement(f *testing.F) {

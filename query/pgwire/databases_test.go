@@ -7,12 +7,14 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/query/pgwire"
 )
 
 // The programs of PostgreSQL make databases, go from one to the other and drop them, and what one does in its own
 // changes no other.
 func TestProgramsOfDatabases(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	run := func(input, name string, args ...string) (string, string) {

@@ -1,8 +1,6 @@
 package pgwire_test
 
 import (
-	"context"
-	"errors"
 	"io"
 	"math/rand/v2"
 	"net"
@@ -103,27 +101,30 @@ func TestMalformedMessages(t *testing.T) {
 func TestSlowReader(t *testing.T) {
 	t.Parallel()
 	engine := boot(t)
+	stall := func(s *server) {
+		slow, err := net.Dial("tcp", "127.0.0.1:"+strconv.Itoa(s.port))
+		require.NoError(t, err)
+		t.Cleanup(func() { _ = slow.Close() })
+		rows := "(0)" + strings.Repeat(",(0)", 999)
+		_, err = slow.Write([]byte(hello + strings.Repeat(message(t, &pgproto3.Query{String: "select repeat('x', 20000) from (values " + rows + ") v"}), 3)))
+		require.NoError(t, err)
+		_, err = io.CopyN(io.Discard, slow, 10_000) // so the first result has begun
+		require.NoError(t, err)
+	}
+	patient := serve(t, engine, pgwire.Options{})
+	stall(patient)
+	require.NoError(t, patient.connect(t, "").Ping(t.Context()))
+	require.EqualValues(t, 2, patient.Stats().Connections)
+
 	s := serve(t, engine, pgwire.Options{IdleTimeout: 200 * time.Millisecond})
-	slow, err := net.Dial("tcp", "127.0.0.1:"+strconv.Itoa(s.port))
-	require.NoError(t, err)
-	defer slow.Close()
-	rows := "(0)" + strings.Repeat(",(0)", 999)
-	_, err = slow.Write([]byte(hello + strings.Repeat(message(t, &pgproto3.Query{String: "select repeat('x', 20000) from (values " + rows + ") v"}), 3)))
-	require.NoError(t, err)
-	require.Eventually(t, func() bool { // a connection can fail while the server is busy, so try again
-		c, err := pgx.Connect(t.Context(), s.address(""))
-		if err == nil {
-			err = errors.Join(c.Ping(t.Context()), c.Close(t.Context()))
-		}
-		return err == nil
-	}, time.Minute, time.Millisecond)
+	stall(s)
 	require.Eventually(t, func() bool { return s.Stats().Connections == 0 }, time.Minute, time.Millisecond)
-	_, err = s.connect(t, "").PgConn().ReceiveMessage(t.Context()) // for it has nothing to say
+	_, err := s.connect(t, "").PgConn().ReceiveMessage(t.Context()) // for it has nothing to say
 	var e *pgconn.PgError
 	require.ErrorAs(t, err, &e)
 	require.Equal(t, "57P05", e.Code)
 
-	c := serve(t, engine, pgwire.Options{}).connect(t, "&idle_in_transaction_session_timeout=10ms")
+	c := patient.connect(t, "&idle_in_transaction_session_timeout=10ms")
 	_, err = c.Begin(t.Context())
 	require.NoError(t, err)
 	_, err = c.PgConn().ReceiveMessage(t.Context())
@@ -140,13 +141,8 @@ func TestMaxConnections(t *testing.T) {
 	require.ErrorAs(t, err, &e)
 	require.Equal(t, "53300", e.Code)
 	require.NoError(t, first.Close(t.Context()))
-	require.Eventually(t, func() bool {
-		c, err := pgx.Connect(t.Context(), s.address(""))
-		if err == nil {
-			_ = c.Close(context.Background())
-		}
-		return err == nil
-	}, time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { return s.Stats().Connections == 1 }, time.Minute, time.Millisecond)
+	s.connect(t, "")
 }
 
 // FuzzConn sends arbitrary bytes after a valid startup message.

@@ -144,7 +144,8 @@ func TestLoadWithConcurrentBlock(t *testing.T) {
 			_, err = block.Exec(ctx, "insert into t values (-1, -1)")
 		}
 		want := 4_501
-		if tag, late := block.Exec(ctx, "commit"); err != nil || late != nil || tag.String() != "COMMIT" {
+		if _, late := block.Exec(ctx, "commit"); err != nil || late != nil {
+			require.Equal(t, "40001", code(errors.Join(err, late)), "%s: %v, %v", level, err, late)
 			want = 4_500
 		}
 		require.Equal(t, want, count(t, other, "select count(*) from t"), level)

@@ -14,12 +14,16 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/ballast"
 	"github.com/phantomdb/phantomdb/query/internal/testnodes"
 	"github.com/phantomdb/phantomdb/query/pgwire"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-func TestMain(m *testing.M) { harness.Main(m) }
+func TestMain(m *testing.M) {
+	ballast.Hold()
+	harness.Main(m)
+}
 
 // A testCluster is a cluster with an engine on each node.
 type testCluster struct {

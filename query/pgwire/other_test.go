@@ -75,12 +75,19 @@ func TestDatabaseSQL(t *testing.T) {
 	var text string
 	require.NoError(t, db.QueryRow("select b from t").Scan(&text))
 	require.Equal(t, "x\ty", text)
-	require.Eventually(t, func() bool { // for the time may be over before the statement begins
-		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-		defer cancel()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	ended, observer := make(chan error, 1), s.connect(t, "")
+	go func() {
 		_, err := db.ExecContext(ctx, "with n (i) as (values "+strings.Repeat("(1),", 60)+" (0)) select count(*) from n a, n b, n c, n d, n e, n f, n g, n h")
-		return err != nil && s.Stats().Canceled > 0
+		ended <- err
+	}()
+	require.Eventually(t, func() bool {
+		return count(t, observer, "select count(*) from pg_stat_activity where state = 'active' and query like 'with n%'") == 1
 	}, time.Minute, time.Millisecond)
+	cancel()
+	require.ErrorContains(t, <-ended, "canceling statement")
+	require.Positive(t, s.Stats().Canceled)
 }
 
 // A connection pool works with many concurrent users: each gets the results of its own statements.

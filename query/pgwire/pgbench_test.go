@@ -7,11 +7,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/query/pgwire"
 )
 
 // pgbench makes its tables and runs its scripts, and one of ours, by each protocol that it knows.
 func TestPgbench(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	_, errs, err := s.program(t, "", "pgbench", "-i", "-s", "1", "-q")

@@ -41,7 +41,9 @@ func TestInterruptedStatementReportsShutdown(t *testing.T) {
 	over, cancel := context.WithCancel(t.Context())
 	cancel()
 	require.ErrorIs(t, s.Shutdown(over), context.Canceled)
-	if errors.As(<-ended, &e) { // unless the socket is closed first
+	err = <-ended
+	require.Error(t, err)
+	if errors.As(err, &e) { // Shutdown does not wait for the message before it closes the socket
 		require.Equal(t, "57P01", e.Code)
 	}
 }

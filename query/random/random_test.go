@@ -9,6 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
+	"github.com/phantomdb/phantomdb/query/internal/ballast"
 	"github.com/phantomdb/phantomdb/query/memory"
 	"github.com/phantomdb/phantomdb/query/random"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -16,7 +17,10 @@ import (
 
 var length = flag.Duration("for", 0, "minimum `duration` for which random statements are generated")
 
-func TestMain(m *testing.M) { harness.Main(m) }
+func TestMain(m *testing.M) {
+	ballast.Hold()
+	harness.Main(m)
+}
 
 // on answers statements on tables in memory.
 func on(t testing.TB, answer memory.Answer, buckets int) random.Run {

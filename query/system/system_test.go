@@ -14,13 +14,17 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 	"github.com/phantomdb/phantomdb/query/corpus"
+	"github.com/phantomdb/phantomdb/query/internal/ballast"
 	"github.com/phantomdb/phantomdb/query/memory"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-func TestMain(m *testing.M) { harness.Main(m) }
+func TestMain(m *testing.M) {
+	ballast.Hold()
+	harness.Main(m)
+}
 
 // A clientQuery is a query that a client sends to the catalog.
 type clientQuery struct {
