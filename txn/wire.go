@@ -3,6 +3,7 @@ package txn
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
@@ -411,7 +412,11 @@ func (r *reader) timestamps(n int) []hlc.Timestamp {
 }
 
 func appendKeys(b []byte, keys []string) []byte {
-	b = binary.AppendUvarint(b, uint64(len(keys)))
+	size := binary.MaxVarintLen32
+	for _, k := range keys {
+		size += 2 + len(k) // the length of a key takes two bytes at most
+	}
+	b = binary.AppendUvarint(slices.Grow(b, size), uint64(len(keys))) // growing to megabytes by appends copies five times as much
 	for _, k := range keys {
 		b = codec.AppendText(b, k)
 	}
