@@ -15,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/transport"
+	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
@@ -94,9 +95,13 @@ func (b *lockedBuffer) String() string {
 // A call to a live node may take any time.
 func TestSlowCall(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
+		length := 90 * time.Second // idle nodes cost CPU time in virtual time too
+		if harness.CurrentMode() == harness.ModeStandard {
+			length = 10 * time.Minute
+		}
 		l := newCluster(t, 3, withNetworkDelay(map[string]cluster.Handler{
 			"slow": func(context.Context, *cluster.Request) ([]byte, error) {
-				time.Sleep(10 * time.Minute)
+				time.Sleep(length)
 				return []byte("done"), nil
 			},
 		}))

@@ -19,7 +19,7 @@ func TestMetaGroupGrows(t *testing.T) {
 	t.Parallel()
 	for nodes, want := range map[int]int{1: 1, 2: 1, 3: 3, 4: 3, 6: 5} {
 		virtualtime.Run(t, fmt.Sprint(nodes), func(t *testing.T) {
-			l := newCluster(t, nodes, nil)
+			l := newGrowingCluster(t, nodes, nil)
 			await(t, l, "the meta group", func(s *meta.State) bool {
 				sh, ok := s.Shard(meta.MetaShard)
 				return ok && len(sh.Members) == want && len(s.Moves()) == 0

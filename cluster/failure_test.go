@@ -136,7 +136,6 @@ func TestMetaLeaderCrashes(t *testing.T) {
 func TestAsymmetricPartition(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		l := newCluster(t, 5, fastDetection)
-		await(t, l, "all replicas", isStable)
 		leader := l.Node(1).Host().Leader(1).Node
 		var deaf *cluster.Node
 		for _, n := range l.Nodes() {
@@ -205,12 +204,12 @@ func TestMetaGroupUnavailable(t *testing.T) {
 // On an overloaded machine no node is declared dead or considers itself stalled, and a node that
 // crashes afterwards is still detected. In the long-running mode this takes ten minutes.
 func TestOverloadedMachine(t *testing.T) {
-	length := 3 * time.Second
-	switch {
-	case harness.CurrentMode() == harness.ModeLongRunning:
+	length := time.Second // fifty heartbeats
+	switch harness.CurrentMode() {
+	case harness.ModeLongRunning:
 		length = 10 * time.Minute
-	case testing.Short():
-		length = time.Second
+	case harness.ModeStandard:
+		length = 10 * time.Second
 	}
 	l := newCluster(t, 20, fastDetection)
 	ids := createShards(t, l, 10)

@@ -19,7 +19,7 @@ func (c *faultTest) checkViews(ctx context.Context) {
 		nodes := c.runningNodes()
 		for _, n := range nodes {
 			s, _ := n.View()
-			if s.Cluster == 0 {
+			if s.Cluster == 0 || s == last[n.ID()] {
 				continue
 			}
 			if err := s.Check(); err != nil {

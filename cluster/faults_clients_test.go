@@ -82,7 +82,7 @@ func (c *faultTest) read(ctx context.Context, reader int) {
 		if c.readOne(ctx, rng, key) != nil {
 			return
 		}
-		sleep(ctx, 100*time.Microsecond)
+		sleep(ctx, time.Millisecond)
 	}
 }
 

@@ -20,7 +20,7 @@ func TestCrashWhileGroupGrows(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		var second atomic.Int64 // the first node but node 1 that creates a replica of the meta group
 		var open atomic.Bool    // until then no other one can
-		l := newCluster(t, 3, func(o *cluster.LocalOptions) {
+		l := newGrowingCluster(t, 3, func(o *cluster.LocalOptions) {
 			fastDetection(o)
 			o.FS = func(node int) (vfs.FS, string) {
 				return errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {

@@ -28,15 +28,13 @@ import (
 
 // newNumberedCluster starts a cluster whose node ids are their numbers, with a delay of 1 ms on each link.
 func newNumberedCluster(t *testing.T, nodes int, change func(i int, o *cluster.Options)) *cluster.Local {
-	l := newCluster(t, nodes, func(o *cluster.LocalOptions) {
+	return newCluster(t, nodes, func(o *cluster.LocalOptions) {
 		o.Network.Default = transport.Link{Delay: time.Millisecond}
 		o.Node = func(i int, o *cluster.Options) {
 			withCertificateID(i, o)
 			change(i, o)
 		}
 	})
-	await(t, l, "the meta group", isStable)
-	return l
 }
 
 func neverDead(_ int, o *cluster.Options) { o.DeadAfter = time.Hour }

@@ -26,7 +26,6 @@ func TestMetaGroupIsLinearizable(t *testing.T) {
 		seed := harness.Seed()
 		t.Logf("seed %d (PHANTOM_SEED)", seed)
 		l := newCluster(t, 5, withLoadLinks(fastDetection))
-		await(t, l, "all replicas", isStable)
 		var guests []consensus.NodeID
 		for i := range 3 {
 			a, err := l.Node(1).Propose(within(t, time.Minute), &meta.Join{Request: uint64(100 + i), Profile: meta.Profile{Formats: meta.Range{Min: 1, Max: meta.Format}}})

@@ -17,7 +17,6 @@ import (
 func TestLatest(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		l := newCluster(t, 7, fastDetection)
-		await(t, l, "all replicas", isStable)
 		for round := range uint64(50) {
 			a, err := l.Node(int(round)%7+1).Propose(within(t, time.Minute), &meta.Join{Request: 1000 + round, Profile: meta.Profile{Formats: meta.Range{Min: 1, Max: meta.Format}}})
 			require.NoError(t, err)
@@ -48,7 +47,6 @@ func TestLatest(t *testing.T) {
 func TestEmptyReplicaOfMetaGroup(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		l := newCluster(t, 7, fastDetection)
-		await(t, l, "all replicas", isStable)
 		s, _ := l.Node(1).View()
 		sh, _ := s.Shard(meta.MetaShard)
 		var outside *cluster.Node

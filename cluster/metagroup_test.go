@@ -30,7 +30,6 @@ func TestFindMetaGroup(t *testing.T) {
 		require.Equal(t, []consensus.NodeID{1, 2, 3, 4, 5}, asked([]consensus.NodeID{1, 2}, []consensus.NodeID{3, 4, 5}))
 
 		l := newCluster(t, 7, fastDetection)
-		await(t, l, "all replicas", isStable)
 		strangers := 0
 		for _, n := range l.Nodes() {
 			if _, err := n.Host().Machine(1); err == nil {

@@ -19,8 +19,16 @@ import (
 	"github.com/phantomdb/phantomdb/consensus/transport"
 )
 
-// newCluster starts a cluster for a test.
+// newCluster starts a cluster for a test, and waits until the meta group has all its voters.
 func newCluster(t testing.TB, nodes int, change func(*cluster.LocalOptions)) *cluster.Local {
+	t.Helper()
+	l := newGrowingCluster(t, nodes, change)
+	await(t, l, "the meta group", isStable)
+	return l
+}
+
+// newGrowingCluster returns as soon as all nodes are live.
+func newGrowingCluster(t testing.TB, nodes int, change func(*cluster.LocalOptions)) *cluster.Local {
 	t.Helper()
 	var o cluster.LocalOptions
 	if change != nil {

@@ -59,14 +59,9 @@ func bootSkewed(t *testing.T, nodes int, seed uint64) worldOptions {
 // and clocks differ by up to the bound.
 func TestTransactionsUnderFaults(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		nodes, length := 20, 5*time.Second
-		switch {
-		case harness.CurrentMode() == harness.ModeStandard:
-			length = 60 * time.Second
-		case testing.Short():
-			nodes, length = 5, 2*time.Second
-		case raceEnabled:
-			nodes = 5 // idle nodes are expensive with the detector
+		nodes, length := 20, runLength(time.Minute)
+		if testing.Short() || raceEnabled {
+			nodes = 5
 		}
 		seed := harness.Seed()
 		t.Logf("seed %d (PHANTOM_SEED)", seed)

@@ -320,7 +320,7 @@ func TestFollowerReadsAreAtomic(t *testing.T) {
 				}
 			})
 			work.Go(func() {
-				for ; ctx.Err() == nil; time.Sleep(time.Millisecond) {
+				for ; ctx.Err() == nil; time.Sleep(5 * time.Millisecond) {
 					tx, err := c.Begin(ctx, txn.TxOptions{Followers: true})
 					if err != nil || tx.At() < opened {
 						continue

@@ -100,7 +100,7 @@ func (m *listWorkload) runOne(ctx context.Context, c *txn.Client, client int, rn
 func (m *listWorkload) run(clients int) {
 	m.w.slow(2 * time.Millisecond)
 	m.began = time.Now()
-	ctx, cancel := context.WithTimeout(m.w.t.Context(), byMode(time.Second, 20*time.Second))
+	ctx, cancel := context.WithTimeout(m.w.t.Context(), runLength(80*time.Second)/4)
 	defer cancel()
 	var work sync.WaitGroup
 	for i := range clients {

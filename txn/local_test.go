@@ -34,6 +34,14 @@ func byMode[T any](quick, full T) T {
 	return quick
 }
 
+// runLength returns how long a random workload runs, in virtual time.
+func runLength(full time.Duration) time.Duration {
+	if testing.Short() || raceEnabled {
+		return byMode(1500*time.Millisecond, full)
+	}
+	return byMode(4*time.Second, full)
+}
+
 // loadLink is the link for clients that never pause. Its delay lets virtual time pass, and limits their rate.
 var loadLink = transport.Link{Delay: time.Millisecond, Jitter: time.Millisecond}
 
@@ -60,6 +68,14 @@ type worldOptions struct {
 // boot boots a cluster whose shards begin at keys of two digits: 10 shards begin at "", "10", "20"
 // and so on.
 func boot(t testing.TB, o worldOptions) *world {
+	t.Helper()
+	w := startNodes(t, o)
+	w.create(o.shards)
+	return w
+}
+
+// startNodes starts the nodes of a world without shards. The meta group is still growing when it returns.
+func startNodes(t testing.TB, o worldOptions) *world {
 	t.Helper()
 	w := &world{t: t, parts: make([]*txn.Participant, cluster.MaxLocal)}
 	inner := o.local.Node
@@ -99,7 +115,6 @@ func boot(t testing.TB, o worldOptions) *world {
 	for i := range o.nodes {
 		w.parts[i].Serve(l.Node(i + 1))
 	}
-	w.create(o.shards)
 	return w
 }
 
@@ -131,7 +146,9 @@ func (w *world) create(n int) {
 					return false
 				}
 			}
-			return len(s.Shards()) == n+1
+			// The meta group wants one replica until the rebalancer has seen the other nodes.
+			group, ok := s.Shard(meta.MetaShard)
+			return ok && group.Want == min(5, (len(w.Nodes())-1)/2*2+1) && len(s.Shards()) == n+1
 		})
 		if err != nil {
 			w.dump()

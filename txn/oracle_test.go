@@ -31,10 +31,7 @@ type issuedTimestamp struct {
 // splits, merges and moves.
 func TestOracleUnderFaults(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		length := byMode(4*time.Second, 40*time.Second)
-		if testing.Short() {
-			length = time.Second
-		}
+		length := runLength(40 * time.Second)
 		seed := harness.Seed()
 		t.Logf("seed %d (PHANTOM_SEED)", seed)
 		w := boot(t, bootSkewed(t, 5, seed))

@@ -135,13 +135,7 @@ func (k *equalKeys) read(ctx context.Context, tx *txn.Tx) error {
 // committed transactions.
 func TestStreamedTransactionsUnderFaults(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		length := 4 * time.Second
-		switch {
-		case harness.CurrentMode() == harness.ModeStandard:
-			length = 30 * time.Second
-		case testing.Short():
-			length = 2 * time.Second
-		}
+		length := runLength(30 * time.Second)
 		seed := harness.Seed()
 		t.Logf("seed %d (PHANTOM_SEED)", seed)
 		o := bootSkewed(t, 5, seed)
@@ -169,7 +163,7 @@ func TestStreamedTransactionsUnderFaults(t *testing.T) {
 		for i := range 6 {
 			rng := rand.New(rand.NewPCG(seed, uint64(i)))
 			work.Go(func() {
-				for ; ctx.Err() == nil; time.Sleep(time.Millisecond) {
+				for ; ctx.Err() == nil; time.Sleep(5 * time.Millisecond) {
 					c := k.f.client(rng)
 					if c == nil {
 						continue

@@ -98,7 +98,9 @@ func (w *world) shards(n int) {
 					return false
 				}
 			}
-			return len(s.Shards()) == n+1
+			// The meta group wants one replica until the rebalancer has seen the other nodes.
+			group, ok := s.Shard(meta.MetaShard)
+			return ok && group.Want == min(5, (len(w.Nodes())-1)/2*2+1) && len(s.Shards()) == n+1
 		})
 		require.NoError(w.t, err)
 	}
