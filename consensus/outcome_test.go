@@ -35,10 +35,7 @@ func TestOutcomesAreNeverConfused(t *testing.T) {
 			c.patience = 20 * time.Second // so that the fault ends the wait, not the timeout
 			wg.Go(func() { c.run(work) })
 		}
-		rounds := 40
-		if testing.Short() {
-			rounds = 10
-		}
+		rounds := byMode(40, 400)
 		d := &leaderDisturber{a: a, mover: &replicaMover{a: a, rng: rand.New(rand.NewPCG(seed, 12))}, rng: rand.New(rand.NewPCG(seed, 11))}
 		for done := 0; done < rounds; {
 			require.NoError(t, ctx.Err())

@@ -258,12 +258,12 @@ func TestOpenTransactionsKeepWhatTheyRead(t *testing.T) {
 			w.put(c, "00", "new")
 			return w.versions("00", long.At()) == 0
 		}
-		require.Eventually(t, swept, 20*time.Second, time.Millisecond)
+		require.Eventually(t, swept, 20*time.Second, 10*time.Millisecond)
 
 		w.put(c, "00", "old")
 		long, err = c.Begin(ctx, txn.TxOptions{})
 		require.NoError(t, err)
-		require.Eventually(t, swept, 20*time.Second, time.Millisecond, "a transaction that is never ended keeps all versions forever")
+		require.Eventually(t, swept, 20*time.Second, 10*time.Millisecond, "a transaction that is never ended keeps all versions forever")
 		_, _, err = long.Get(ctx, "00")
 		require.ErrorIs(t, err, txn.ErrSnapshotTooOld)
 		long.Rollback(ctx)

@@ -2,12 +2,15 @@ package txn_test
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/id"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
@@ -49,7 +52,7 @@ func (w *world) replicaDifference() string {
 			store := r.Store().(*mvcc.Store)
 			stores, from = append(stores, store), max(from, store.State().Threshold)
 		}
-		var first []string
+		var first []storedVersion
 		for i, store := range stores {
 			list, err := rowsOf(store, from)
 			switch {
@@ -57,7 +60,7 @@ func (w *world) replicaDifference() string {
 				return err.Error()
 			case i == 0:
 				first = list
-			case !slices.Equal(first, list):
+			case !reflect.DeepEqual(first, list):
 				return fmt.Sprintf("shard %d has %d versions above %v at node %d, and others, %d, at node %d",
 					sh.ID, len(first), from, sh.Members[0].Node, len(list), sh.Members[i].Node)
 			}
@@ -66,15 +69,23 @@ func (w *world) replicaDifference() string {
 	return ""
 }
 
+// A storedVersion is a version with its key.
+type storedVersion struct {
+	key string
+	mvcc.Version
+}
+
 // rowsOf returns the versions of a store above a timestamp.
-func rowsOf(s *mvcc.Store, from hlc.Timestamp) (list []string, err error) {
+func rowsOf(s *mvcc.Store, from hlc.Timestamp) (list []storedVersion, err error) {
 	r, err := s.Reader()
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = r.Close() }()
 	err = r.Versions("", "", from, hlc.Max, func(key string, v *mvcc.Version) bool {
-		list = append(list, fmt.Sprintf("%q %+v", key, *v))
+		row := storedVersion{strings.Clone(key), *v}
+		row.Value, row.Others = append([]byte{}, v.Value...), append([]id.Key{}, v.Others...) // copies, and never nil
+		list = append(list, row)
 		return true
 	})
 	return list, err

@@ -20,7 +20,11 @@ func TestRandomCommands(t *testing.T) {
 	seed := harness.Seed()
 	t.Logf("seed %d (PHANTOM_SEED)", seed)
 	raised := 0
-	for round := range uint64(20) {
+	rounds := uint64(8)
+	if harness.CurrentMode() == harness.ModeStandard {
+		rounds = 20
+	}
+	for round := range rounds {
 		r := rand.New(rand.NewPCG(seed, round))
 		m, second := newTestMachine(t), newTestMachine(t)
 		m.apply(&meta.Init{Cluster: 7, Format: 1, Request: 1, Profile: profileFormat1})

@@ -7,14 +7,19 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/cluster/placement"
+	"github.com/phantomdb/phantomdb/harness"
 )
 
 // With 1,000 shards of lognormal load on up to 50 nodes, no node exceeds its share of replicas and leaders
 // by more than 5 %, nor that of other loads by more than 10 %. After each of the usual changes this takes
 // at most 1.2 times the copies of the lower bound.
 func TestBalanceWithFewCopies(t *testing.T) {
+	seeds := uint64(1)
+	if harness.CurrentMode() == harness.ModeStandard {
+		seeds = 4
+	}
 	for _, n := range []int{5, 20, 50} {
-		for seed := range uint64(4) {
+		for seed := range seeds {
 			born := newCluster(t, seed, n, 1000, nil)
 			even, _ := planAndApply(t, born, placement.Options{})
 			requireEven(t, even, "%d nodes, seed %d", n, seed)

@@ -6,12 +6,17 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/cluster/placement"
+	"github.com/phantomdb/phantomdb/harness"
 )
 
 // The power of two choices balances much better than one random choice, which at 60 replicas a node leaves
 // one of 50 nodes half above its share.
 func TestPlaceIsEven(t *testing.T) {
-	for seed := range uint64(5) {
+	seeds := uint64(1)
+	if harness.CurrentMode() == harness.ModeStandard {
+		seeds = 5
+	}
+	for seed := range seeds {
 		e, err := placement.Measure(newCluster(t, seed, 50, 1000, nil))
 		require.NoError(t, err)
 		require.Less(t, e.Replicas, 0.12)

@@ -137,9 +137,10 @@ func (r *modelTest) matchPrefix() {
 // Whenever the power fails, and whatever happens to unsynced blocks, no acknowledged write is lost
 // and no truncated one returns.
 func TestCrash(t *testing.T) {
-	chains, cycles := uint64(100), 110
-	if testing.Short() || raceEnabled {
-		chains = 8
+	const cycles = 110
+	chains := uint64(12)
+	if harness.CurrentMode() == harness.ModeStandard {
+		chains = 100
 	}
 	first := harness.Seed()
 	t.Logf("seeds %d to %d; PHANTOM_SEED=%d repeats them", first, first+chains-1, first)

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness"
 )
 
 // sends adds requests to the outputs of a machine.
@@ -209,7 +211,7 @@ func TestMutations(t *testing.T) {
 			r := explore(v.in, 3_000_000)
 			require.ErrorContains(t, r.err, v.want, "%v", r)
 			t.Logf("%v", r)
-			if testing.Short() || raceEnabled {
+			if harness.CurrentMode() != harness.ModeStandard {
 				return
 			}
 			v.in.broken = mutation{}

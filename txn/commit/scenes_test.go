@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
 )
@@ -69,9 +70,9 @@ func chained(p, q Protocol, floating bool, limits budget) *scene {
 type size uint8
 
 const (
-	brief size = iota // in short tests, and under the race detector, which finds nothing here
-	usual
-	huge // with -large
+	brief size = iota
+	usual      // with PHANTOM_MODE=standard
+	huge       // with -large
 )
 
 func scenes(s size) []*scene {
@@ -140,14 +141,14 @@ func (s size) up(n uint8) uint8   { return n * min(1, uint8(s)) }
 func (s size) more(n uint8) uint8 { return n * (uint8(s) / 2) }
 
 // The explorer visits all states of the scenes, in every order of events, and finds no error. By
-// default the scenes are small; go test -large takes longer.
+// default the scenes are small; PHANTOM_MODE=standard and go test -large take longer.
 func TestExplore(t *testing.T) {
-	s, limit := usual, 3_000_000
+	s, limit := brief, 3_000_000
 	switch {
 	case *large:
 		s, limit = huge, 20_000_000
-	case testing.Short() || raceEnabled:
-		s = brief
+	case harness.CurrentMode() == harness.ModeStandard:
+		s = usual
 	}
 	states, began := 0, time.Now()
 	for _, sc := range scenes(s) {

@@ -25,9 +25,9 @@ func everything(p, q Protocol, floating bool) *scene {
 
 // Random walks through a large scene find no error.
 func TestWalks(t *testing.T) {
-	walks := 500
-	if testing.Short() || raceEnabled {
-		walks = 100
+	walks := 100
+	if harness.CurrentMode() == harness.ModeStandard {
+		walks = 500
 	}
 	rng := rand.New(rand.NewPCG(harness.Seed(), 1))
 	for _, sc := range []*scene{

@@ -175,10 +175,14 @@ func (w *walk) finish() {
 func TestWalk(t *testing.T) {
 	seed := harness.Seed()
 	t.Logf("seed %d (PHANTOM_SEED)", seed)
+	rounds := 40
+	if harness.CurrentMode() == harness.ModeStandard {
+		rounds = 150
+	}
 	for policy := WoundWait; policy <= Detect; policy++ {
 		for _, parallel := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%v/parallel=%v", policy, parallel), func(t *testing.T) {
-				for round := range 150 {
+				for round := range rounds {
 					w := &walk{
 						t: t, r: rand.New(rand.NewPCG(seed, uint64(round))), parallel: parallel, round: round,
 						waits: map[int][]*waiter{}, ended: map[int]bool{}, ready: map[int]bool{},

@@ -40,11 +40,15 @@ type walker struct {
 
 // A store and the model agree after random commands, sweeps, power losses and snapshots.
 func TestRandomCommands(t *testing.T) {
-	const walks, steps = 8, 250
+	const steps = 250
+	walks := uint64(4)
+	if harness.CurrentMode() == harness.ModeStandard {
+		walks = 8
+	}
 	first := harness.Seed()
 	t.Logf("seeds %d to %d; PHANTOM_SEED=%d repeats them", first, first+walks-1, first)
 	seen := map[Verdict]int{}
-	for i := range uint64(walks) {
+	for i := range walks {
 		t.Run(fmt.Sprint("seed=", first+i), func(t *testing.T) {
 			w := &walker{rig: newRig(t), rng: rand.New(rand.NewPCG(first+i, 3)), m: newModel(), now: 100, seen: seen}
 			w.observe()

@@ -36,7 +36,11 @@ func TestModel(t *testing.T) {
 	seed := harness.Seed()
 	t.Logf("seed %d (PHANTOM_SEED)", seed)
 	keys := []string{"", "\x00", "a", "a\x00", "b", "ba", "c", "d", "e", "f", "\xff", "\xff\xff"}
-	for round := range 60 {
+	rounds := 20
+	if harness.CurrentMode() == harness.ModeStandard {
+		rounds = 60
+	}
+	for round := range rounds {
 		r := rand.New(rand.NewPCG(seed, uint64(round)))
 		low := hlc.Timestamp(r.IntN(10))
 		bounded := round%2 == 0
