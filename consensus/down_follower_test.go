@@ -28,7 +28,7 @@ func TestMemoryBoundWithFollowerDown(t *testing.T) {
 		quota         = 1 << 20
 	)
 	pushed := int64(48 << 20)
-	if testing.Short() {
+	if isBrief() {
 		pushed /= 3
 	}
 	c := newCluster(t, clusterOptions{

@@ -14,8 +14,11 @@ func (h *Host) SetReadAheadLimit(bytes int64) int64 {
 	h.readAhead.mu.Lock()
 	defer h.readAhead.mu.Unlock()
 	h.readAhead.limit = bytes
-	return readAheadBytes
+	return h.opts.readAheadBytes()
 }
+
+// SetAppendBytes sets the size of append messages. A read-ahead window has four of them.
+func (o *Options) SetAppendBytes(bytes int64) { o.appendBytes = bytes }
 
 // DestroyTwice destroys the replica of g like two callers that found it at the same time, and
 // returns both results.

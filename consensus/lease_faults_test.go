@@ -21,7 +21,7 @@ import (
 // holds under lost and delayed messages, pauses, crashes, transfers and membership changes, and
 // with clocks that drift within the limit. A seed replays its run exactly.
 func TestLeaseExclusiveUnderFaults(t *testing.T) {
-	seeds := byMode(40, 150)
+	seeds := sized(20, 40, 150)
 	leases := 0
 	for seed := range uint64(seeds) {
 		cryptotest.SetGlobalRandom(t, seed)

@@ -26,17 +26,6 @@ var lossyLink = transport.Link{
 	Loss: 0.01, Duplicate: 0.02, Reorder: 0.05,
 }
 
-// safetyPhase is the duration of the faults. PHANTOM_MODE=standard selects that of a nightly run.
-func safetyPhase() time.Duration {
-	switch {
-	case harness.CurrentMode() == harness.ModeStandard:
-		return 60 * time.Second
-	case testing.Short():
-		return 2 * time.Second
-	}
-	return 5 * time.Second
-}
-
 // TestLinearizableUnderFaults checks histories of clients that use all kinds of command and read on
 // all nodes. Meanwhile nodes crash, pause and are partitioned, disks are slow, messages are lost,
 // logs are truncated and leaders change. The histories must be linearizable and the replicas equal
@@ -127,8 +116,8 @@ func checkFaultRun(t *testing.T, a *faultCluster, history *verify.History, clien
 	}
 	t.Logf("%d operations: %+v; moves %+v; %+v", history.Len(), told, m.done, a.counters())
 	atLeast := 100
-	if testing.Short() {
-		atLeast = 10 // two seconds on any machine
+	if isBrief() {
+		atLeast = 10
 	} else {
 		require.NotZero(t, a.counters().truncations, "no log was truncated")
 	}
@@ -152,7 +141,7 @@ func checkFaultRun(t *testing.T, a *faultCluster, history *verify.History, clien
 // three replicas only waits.
 func faultPlan(t *testing.T, a *faultCluster, run faultRun) fault.Plan {
 	o := fault.Options{
-		Seed: run.seed, Kinds: fault.Supported(a), Safety: safetyPhase(), Liveness: recovery,
+		Seed: run.seed, Kinds: fault.Supported(a), Safety: sized(2*time.Second, 5*time.Second, time.Minute), Liveness: recovery,
 		MaxDown: 1, MeanGap: 120 * time.Millisecond, MinFor: 50 * time.Millisecond, MaxFor: 600 * time.Millisecond,
 		MaxDiskDelay: 10 * time.Millisecond,
 	}

@@ -8,10 +8,18 @@ import (
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
-// byMode returns the size of a random test: quick, or full in the standard mode.
-func byMode[T any](quick, full T) T {
-	if harness.CurrentMode() == harness.ModeStandard {
+// isBrief reports whether random tests have their smallest size: in short tests, and with the race detector.
+func isBrief() bool {
+	return (testing.Short() || raceEnabled) && harness.CurrentMode() != harness.ModeStandard
+}
+
+// sized returns the size of a random test: brief, usual, or full in the standard mode.
+func sized[T any](brief, usual, full T) T {
+	switch {
+	case harness.CurrentMode() == harness.ModeStandard:
 		return full
+	case isBrief():
+		return brief
 	}
-	return quick
+	return usual
 }

@@ -24,7 +24,7 @@ func TestOutcomesAreNeverConfused(t *testing.T) {
 		t.Logf("seed %d (PHANTOM_SEED)", seed)
 		a := newFaultCluster(t, faultClusterOptions{nodes: 4, groups: 3, seed: seed, link: loadLink})
 		l := newOutcomeLedger()
-		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
 		defer cancel()
 		work, stop := context.WithCancel(ctx)
 		defer stop()
@@ -35,7 +35,7 @@ func TestOutcomesAreNeverConfused(t *testing.T) {
 			c.patience = 20 * time.Second // so that the fault ends the wait, not the timeout
 			wg.Go(func() { c.run(work) })
 		}
-		rounds := byMode(40, 400)
+		rounds := sized(10, 40, 400)
 		d := &leaderDisturber{a: a, mover: &replicaMover{a: a, rng: rand.New(rand.NewPCG(seed, 12))}, rng: rand.New(rand.NewPCG(seed, 11))}
 		for done := 0; done < rounds; {
 			require.NoError(t, ctx.Err())

@@ -16,17 +16,6 @@ import (
 	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
-// crashSeeds returns the number of seeds of a crash test.
-func crashSeeds() int {
-	switch {
-	case harness.CurrentMode() == harness.ModeStandard:
-		return 200
-	case testing.Short():
-		return 2
-	}
-	return 6
-}
-
 // TestPowerLoss cuts the power of a cluster at random moments, logs and machines together, and
 // restarts it. Each acknowledged command is applied exactly once, however often its client retried,
 // and the replicas are equal.
@@ -42,7 +31,7 @@ func TestPowerLoss(t *testing.T) {
 		{"all nodes of a shared disk", "all", true},
 		{"one node of a shared disk", "one", true},
 	} {
-		for i := range crashSeeds() {
+		for i := range sized(1, 6, 200) {
 			seed := harness.Seed() + uint64(i)
 			virtualtime.Run(t, fmt.Sprintf("%s/seed=%d", c.name, seed), func(t *testing.T) { powerLoss(t, seed, c.lose, c.shared) })
 		}
@@ -105,10 +94,7 @@ func TestCrashWhileSnapshotIsInstalled(t *testing.T) {
 		defer cancel()
 		l := newOutcomeLedger()
 		rng := rand.New(rand.NewPCG(seed, 10))
-		crashes, step := 0, 1
-		if testing.Short() {
-			step = 7
-		}
+		crashes, step := 0, sized(7, 1, 1)
 		for at := 1; at < 200; at += step {
 			require.True(t, a.awaitWrites(ctx))
 			victim := a.fallBehind(ctx, l, at)

@@ -27,14 +27,15 @@ import (
 //     have caught up.
 
 const (
-	// readAheadBytes bounds one window, except for a single larger entry. It is four appends of the
-	// largest size, so that one is in flight while the next window is read.
-	readAheadBytes = 4 << 20
 	// maxReadAheadWindows bounds the windows of one replica: in a group of five, one per follower.
 	maxReadAheadWindows = 4
 	// readAheadBudgetBytes bounds the windows of a host, including reads in progress.
 	readAheadBudgetBytes = 64 << 20
 )
+
+// readAheadBytes bounds one window, except for a single larger entry. It is four appends of the
+// largest size, so that one is in flight while the next window is read.
+func (o *Options) readAheadBytes() int64 { return 4 * o.appendBytes }
 
 // A readAheadBudget limits the memory of a host's windows. Reads beyond it wait in a queue.
 type readAheadBudget struct {
@@ -170,7 +171,7 @@ func (r *replica) startReadAhead(lo uint64) {
 		return
 	}
 	// a larger entry is read as a whole
-	req := &readAheadRequest{r: r, lo: lo, bytes: max(readAheadBytes, r.log.SizeTo(lo)-r.log.SizeTo(lo-1))}
+	req := &readAheadRequest{r: r, lo: lo, bytes: max(r.host.opts.readAheadBytes(), r.log.SizeTo(lo)-r.log.SizeTo(lo-1))}
 	r.readAhead.pending = req
 	r.host.readAhead.request(req)
 }
@@ -220,7 +221,7 @@ func (b *readAheadBudget) startQueued() {
 
 // run reads the window and passes it to the worker.
 func (req *readAheadRequest) run() {
-	got, err := req.r.log.ReadAhead(req.lo, readAheadBytes)
+	got, err := req.r.log.ReadAhead(req.lo, req.r.host.opts.readAheadBytes())
 	req.r.runOnWorker(func() { req.r.readAheadDone(req, got, err) })
 }
 

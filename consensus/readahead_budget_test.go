@@ -10,12 +10,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
 // The read-ahead of many groups stays within its budget. Each group gets its turn, and unused
 // windows are dropped.
 func TestReadAheadBudget(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		const groups = 5
 		c := newColdCluster(t, clusterOptions{nodes: 3, groups: groups})
 		away := c.hosts[2]
@@ -61,13 +62,13 @@ func TestReadAheadBudget(t *testing.T) {
 
 // A short window is charged its actual size.
 func TestReadAheadIsChargedActualSize(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		c := newColdCluster(t, clusterOptions{})
 		l := c.leader(1)
 		away := c.hosts[c.otherNodes(l)[0]-1]
 		cut := func() { c.wire.Partition([]consensus.NodeID{away.Node()}, c.otherNodes(away)) }
 		cut()
-		const value = 64 << 10
+		const value = coldValueBytes
 		for i := range 8 {
 			c.put(t.Context(), 1, fmt.Sprint("k", i), strings.Repeat("v", value))
 		}
@@ -86,25 +87,24 @@ func TestReadAheadIsChargedActualSize(t *testing.T) {
 
 // A destroyed replica releases its windows, including those being read.
 func TestDestroyReleasesReadAhead(t *testing.T) {
+	t.Parallel()
 	for _, underWay := range []bool{false, true} {
-		t.Run(fmt.Sprintf("underway=%v", underWay), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				c := newColdCluster(t, clusterOptions{})
-				l := c.leader(1)
-				away := c.hosts[c.otherNodes(l)[0]-1]
-				c.wire.Partition([]consensus.NodeID{away.Node()}, c.otherNodes(away))
-				c.fill(t, 1)
-				open := func() {}
-				if underWay {
-					open = c.blockReads(t, int(l.Node()-1))
-				}
-				c.wire.Heal()
-				require.Eventually(t, func() bool { return l.Stats().WarmBytes > 0 }, time.Minute, 100*time.Microsecond)
-				require.NoError(t, l.Destroy(1))
-				open()
-				time.Sleep(time.Second)
-				require.Zero(t, l.Stats().WarmBytes)
-			})
+		virtualtime.Run(t, fmt.Sprintf("underway=%v", underWay), func(t *testing.T) {
+			c := newColdCluster(t, clusterOptions{})
+			l := c.leader(1)
+			away := c.hosts[c.otherNodes(l)[0]-1]
+			c.wire.Partition([]consensus.NodeID{away.Node()}, c.otherNodes(away))
+			c.fill(t, 1)
+			open := func() {}
+			if underWay {
+				open = c.blockReads(t, int(l.Node()-1))
+			}
+			c.wire.Heal()
+			require.Eventually(t, func() bool { return l.Stats().WarmBytes > 0 }, time.Minute, 100*time.Microsecond)
+			require.NoError(t, l.Destroy(1))
+			open()
+			time.Sleep(time.Second)
+			require.Zero(t, l.Stats().WarmBytes)
 		})
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/raftlog"
+	"github.com/phantomdb/phantomdb/internal/virtualtime"
 )
 
 // A coldCluster keeps almost nothing of its logs in memory, and reads of its disks can block. All
@@ -33,7 +33,7 @@ func newColdCluster(t *testing.T, s clusterOptions) *coldCluster {
 	delay := w.raftlog
 	w.raftlog = func(o *raftlog.Options) {
 		delay(o)
-		o.CacheBytes = 16 << 10
+		o.CacheBytes = coldValueBytes / 4
 	}
 	w.fs = func(_ int, fs vfs.FS) vfs.FS {
 		c.disks = append(c.disks, &blockingFS{FS: fs})
@@ -42,6 +42,7 @@ func newColdCluster(t *testing.T, s clusterOptions) *coldCluster {
 	with := s.options
 	w.options = func(o *consensus.Options) {
 		o.LogTailBytes = 1 << 30
+		o.SetAppendBytes(coldAppendBytes)
 		if with != nil {
 			with(o)
 		}
@@ -53,14 +54,18 @@ func newColdCluster(t *testing.T, s clusterOptions) *coldCluster {
 	return c
 }
 
-// missingBytes is what a follower lacks or a node replays: several windows.
-const missingBytes = 10 << 20
+// The sizes in a coldCluster, a sixteenth of the usual ones.
+const (
+	coldAppendBytes = 64 << 10
+	coldValueBytes  = coldAppendBytes / 16
+	// missingBytes is what a follower lacks or a node replays: several windows.
+	missingBytes = 10 * coldAppendBytes
+)
 
 // fill writes missingBytes to g and returns the index of the last entry.
 func (c *coldCluster) fill(t *testing.T, g consensus.GroupID) uint64 {
-	const size = 64 << 10
-	value := strings.Repeat("v", size)
-	for i := range missingBytes / size {
+	value := strings.Repeat("v", coldValueBytes)
+	for i := range missingBytes / coldValueBytes {
 		c.put(t.Context(), g, fmt.Sprint("k", i), value)
 	}
 	st, err := c.leader(g).Status(g)
@@ -99,63 +104,61 @@ func (c *coldCluster) awaitCaughtUp(t *testing.T, i int, g consensus.GroupID, in
 // While entries for a follower are read from a blocked disk, the leader's worker serves all groups,
 // including this one. A change of leaders meanwhile does no harm.
 func TestCatchUpFromDiskDoesNotBlockWorker(t *testing.T) {
+	t.Parallel()
 	for _, during := range []string{"nothing", "transfer"} {
-		t.Run("during="+during, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				c := newColdCluster(t, clusterOptions{groups: 2})
-				l := c.leader(1)
-				away := int(c.otherNodes(l)[0] - 1)
-				third := c.otherNodes(l)[1]
-				c.wire.Partition([]consensus.NodeID{c.hosts[away].Node()}, c.otherNodes(c.hosts[away]))
-				last := c.fill(t, 1)
-				open := c.blockReads(t, int(l.Node()-1))
-				c.wire.Heal()
-				c.disks[l.Node()-1].read.await(t)
-				for g := consensus.GroupID(1); g <= 2; g++ {
-					c.put(t.Context(), g, "during", "v")
-				}
-				if during == "transfer" {
-					require.NoError(t, l.Transfer(t.Context(), 1, consensus.ReplicaID(third)))
-					c.put(t.Context(), 1, "during", "w")
-				}
-				st, err := c.hosts[away].Status(1)
-				require.NoError(t, err)
-				if during == "nothing" {
-					require.Less(t, st.Last, last)
-				}
-				open()
-				c.awaitCaughtUp(t, away, 1, last)
-				require.Greater(t, c.hosts[c.leader(1).Node()-1].Stats().ReadAheads, uint64(2), "the entries came from memory")
-			})
+		virtualtime.Run(t, "during="+during, func(t *testing.T) {
+			c := newColdCluster(t, clusterOptions{groups: 2})
+			l := c.leader(1)
+			away := int(c.otherNodes(l)[0] - 1)
+			third := c.otherNodes(l)[1]
+			c.wire.Partition([]consensus.NodeID{c.hosts[away].Node()}, c.otherNodes(c.hosts[away]))
+			last := c.fill(t, 1)
+			open := c.blockReads(t, int(l.Node()-1))
+			c.wire.Heal()
+			c.disks[l.Node()-1].read.await(t)
+			for g := consensus.GroupID(1); g <= 2; g++ {
+				c.put(t.Context(), g, "during", "v")
+			}
+			if during == "transfer" {
+				require.NoError(t, l.Transfer(t.Context(), 1, consensus.ReplicaID(third)))
+				c.put(t.Context(), 1, "during", "w")
+			}
+			st, err := c.hosts[away].Status(1)
+			require.NoError(t, err)
+			if during == "nothing" {
+				require.Less(t, st.Last, last)
+			}
+			open()
+			c.awaitCaughtUp(t, away, 1, last)
+			require.Greater(t, c.hosts[c.leader(1).Node()-1].Stats().ReadAheads, uint64(2), "the entries came from memory")
 		})
 	}
 }
 
 // The same for a replica that replays its log.
 func TestReplayFromDiskDoesNotBlockWorker(t *testing.T) {
+	t.Parallel()
 	for _, async := range []bool{false, true} {
-		t.Run(fmt.Sprintf("async=%v", async), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				c := newColdCluster(t, clusterOptions{groups: 2, options: func(o *consensus.Options) { o.AsyncApply = async }})
-				last := c.fill(t, 1)
-				i := int(c.otherNodes(c.leader(1))[0] - 1)
-				time.Sleep(time.Second)
-				c.crash(i)
-				c.put(t.Context(), 2, "k", "v") // on another leader if necessary
-				open := func() {}
-				c.slowStart = func(int) { open = c.blockReads(t, i) }
-				c.start(i)
-				c.disks[i].read.await(t)
-				for g := consensus.GroupID(1); g <= 2; g++ {
-					c.put(t.Context(), g, "during", "v")
-				}
-				st, err := c.hosts[i].Status(1)
-				require.NoError(t, err)
-				require.Less(t, st.Applied, last)
-				open()
-				c.awaitCaughtUp(t, i, 1, last)
-				require.Greater(t, c.hosts[i].Stats().ReadAheads, uint64(2))
-			})
+		virtualtime.Run(t, fmt.Sprintf("async=%v", async), func(t *testing.T) {
+			c := newColdCluster(t, clusterOptions{groups: 2, options: func(o *consensus.Options) { o.AsyncApply = async }})
+			last := c.fill(t, 1)
+			i := int(c.otherNodes(c.leader(1))[0] - 1)
+			time.Sleep(time.Second)
+			c.crash(i)
+			c.put(t.Context(), 2, "k", "v") // on another leader if necessary
+			open := func() {}
+			c.slowStart = func(int) { open = c.blockReads(t, i) }
+			c.start(i)
+			c.disks[i].read.await(t)
+			for g := consensus.GroupID(1); g <= 2; g++ {
+				c.put(t.Context(), g, "during", "v")
+			}
+			st, err := c.hosts[i].Status(1)
+			require.NoError(t, err)
+			require.Less(t, st.Applied, last)
+			open()
+			c.awaitCaughtUp(t, i, 1, last)
+			require.Greater(t, c.hosts[i].Stats().ReadAheads, uint64(2))
 		})
 	}
 }
@@ -163,7 +166,7 @@ func TestReplayFromDiskDoesNotBlockWorker(t *testing.T) {
 // A replaying replica does not campaign, not even on request, because Raft would read all of its
 // log at once. It campaigns when it has caught up.
 func TestReplayingReplicaCampaignsLater(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		c := newColdCluster(t, clusterOptions{nodes: 1, replicas: 1, options: func(o *consensus.Options) { o.ElectionTicks = 100 }})
 		last := c.fill(t, 1)
 		c.crash(0)
@@ -187,7 +190,7 @@ func TestReplayingReplicaCampaignsLater(t *testing.T) {
 
 // A failed background read stops the host, like one on the worker.
 func TestReadErrorStopsTheHost(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		c := newColdCluster(t, clusterOptions{})
 		l := c.leader(1)
 		i := int(l.Node() - 1)
@@ -210,7 +213,7 @@ func TestReadErrorStopsTheHost(t *testing.T) {
 // A finished read must not count as a response of a silent follower, or a leader without a quorum
 // would stay in office.
 func TestReadAheadDoesNotCountAsResponse(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		c := newColdCluster(t, clusterOptions{})
 		l := c.leader(1)
 		i := int(l.Node() - 1)
@@ -242,7 +245,7 @@ func TestReadAheadDoesNotCountAsResponse(t *testing.T) {
 
 // A follower gets the entries as soon as they are read, not with the next heartbeat.
 func TestReadAheadResumesFollowerAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		c := newColdCluster(t, clusterOptions{options: func(o *consensus.Options) { o.HeartbeatTicks, o.ElectionTicks = 20, 100 }})
 		l := c.leader(1)
 		away := int(c.otherNodes(l)[0] - 1)
@@ -261,7 +264,7 @@ func TestReadAheadResumesFollowerAtOnce(t *testing.T) {
 
 // A replaying replica does not become leader by a transfer either: the transfer fails.
 func TestReplayingReplicaRejectsTransfer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		c := newColdCluster(t, clusterOptions{})
 		c.fill(t, 1)
 		l := c.leader(1)

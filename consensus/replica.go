@@ -152,7 +152,7 @@ func newReplica(h *Host, g GroupID, lg *raftlog.Group, sm StateMachine, state St
 		Storage:                   storage{lg, r},
 		Applied:                   state.Index,
 		AsyncStorageWrites:        true,
-		MaxSizePerMsg:             maxMessageBytes,
+		MaxSizePerMsg:             uint64(h.opts.appendBytes),
 		MaxCommittedSizePerReady:  16 << 20,
 		MaxUncommittedEntriesSize: uint64(2 * h.opts.MaxGroupBytes),
 		MaxInflightMsgs:           256,

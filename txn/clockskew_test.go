@@ -299,7 +299,7 @@ func TestClocksJump(t *testing.T) {
 				}
 			})
 		}
-		for time.Since(m.began) < byMode(2*time.Second, 20*time.Second) {
+		for time.Since(m.began) < runLength(40*time.Second)/2 {
 			c.set(1+f.rng.IntN(wrong), time.Duration(f.rng.Int64N(int64(8*skewBound)))-4*skewBound)
 			f.transfer(contextWithin(t, time.Second))
 			time.Sleep(time.Duration(f.rng.Int64N(int64(200 * time.Millisecond))))

@@ -297,7 +297,7 @@ func TestFollowerReadsAreAtomic(t *testing.T) {
 		}))
 		opened := w.after(c)
 		w.slow(4 * time.Millisecond)
-		ctx, stop := context.WithTimeout(t.Context(), byMode(1200*time.Millisecond, 20*time.Second))
+		ctx, stop := context.WithTimeout(t.Context(), runLength(time.Minute)/3)
 		defer stop()
 		var work sync.WaitGroup
 		var moved, read, nearby atomic.Int64
