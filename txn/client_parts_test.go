@@ -20,9 +20,6 @@ import (
 // its reads, or more bytes than the log accepts as one command.
 func TestLargeTransactionInOneShard(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		if raceEnabled {
-			t.Skip("it takes long, by one goroutine")
-		}
 		w := boot(t, worldOptions{nodes: 3, shards: 1, participant: largeMemTables})
 		ctx := contextWithin(t, time.Minute)
 		for _, of := range []struct {
@@ -91,9 +88,6 @@ func TestLargeTransactionIsChecked(t *testing.T) {
 // keys are. If the coordinator stops after the decision, recovery finds all intents.
 func TestLongKeysAreDecidedAndRecovered(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		if raceEnabled {
-			t.Skip("it takes long, by one goroutine")
-		}
 		const resolve, query = 3, 1 // first byte of a request
 		var longest atomic.Int64
 		var recovered atomic.Bool

@@ -192,9 +192,6 @@ func (w *world) requireAbortedFor(before error, why txn.Reason, err error) {
 // A transaction with too many small writes is rejected before it sends any.
 func TestTooManyWrites(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		if raceEnabled {
-			t.Skip("it takes long, by one goroutine")
-		}
 		w := boot(t, worldOptions{nodes: 3, shards: 1})
 		tx, err := w.client(1, txn.ClientOptions{}).Begin(t.Context(), txn.TxOptions{})
 		require.NoError(t, err)

@@ -129,7 +129,7 @@ func TestOutcomeExpires(t *testing.T) {
 				w.put(c, "00/done", "new")
 				w.put(c, "90/done", "new")
 				return err != nil
-			}, 20*time.Second, time.Millisecond)
+			}, 20*time.Second, 10*time.Millisecond)
 			if v.name == done {
 				require.NotZero(t, times, "the test is too slow")
 			}

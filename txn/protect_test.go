@@ -166,7 +166,7 @@ func TestRetention(t *testing.T) {
 		w.put(c, "00", "old")
 		at, r := w.after(c), w.awaitLeader(1, "00")
 		store := r.Store().(*mvcc.Store)
-		for end, rose := time.Now().Add(20*time.Second), false; !rose; time.Sleep(time.Millisecond) {
+		for end, rose := time.Now().Add(20*time.Second), false; !rose; time.Sleep(5 * time.Millisecond) {
 			require.True(t, time.Now().Before(end), "the threshold does not rise")
 			w.put(c, "00", "new")
 			st := store.State()
@@ -190,7 +190,7 @@ func TestIntentsKeepVersionsRead(t *testing.T) {
 		c := w.client(1, txn.ClientOptions{})
 		looked, at := 0, store.IntentsOf(left.Key)[0].TS
 		// Recovery resolves it when it has no coordinator any more, and then the threshold rises.
-		for end, rose := time.Now().Add(20*time.Second), false; !rose; time.Sleep(time.Millisecond) {
+		for end, rose := time.Now().Add(20*time.Second), false; !rose; time.Sleep(5 * time.Millisecond) {
 			require.True(t, time.Now().Before(end), "the threshold does not rise")
 			w.put(c, "00/other", "x")
 			st := store.State() // read before the intents: they existed already then

@@ -145,7 +145,7 @@ func TestStreamedTransactionsUnderFaults(t *testing.T) {
 			o.ClosedLag, o.Retention = 50*time.Millisecond, 2*time.Second
 		}
 		w := boot(t, o)
-		k := &equalKeys{t: t, f: &faults{w: w, rng: rand.New(rand.NewPCG(seed, 7)), down: map[int]bool{}}, keys: streamedKeys(200)}
+		k := &equalKeys{t: t, f: &faults{w: w, rng: rand.New(rand.NewPCG(seed, 7)), down: map[int]bool{}}, keys: streamedKeys(byMode(100, 200))}
 		c := w.client(1, txn.ClientOptions{})
 		require.NoError(t, c.Run(contextWithin(t, 20*time.Second), txn.TxOptions{}, func(tx *txn.Tx) (err error) {
 			for _, key := range k.keys {

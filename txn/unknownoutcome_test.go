@@ -31,7 +31,7 @@ func TestCommitIsRetried(t *testing.T) {
 		w.slow(100 * time.Microsecond) // so that contexts end in all phases of a commit
 		c := w.client(1, txn.ClientOptions{})
 		var want, unknown int64
-		for i := range 600 {
+		for i := range byMode(240, 600) {
 			tx, err := c.Begin(t.Context(), txn.TxOptions{Set: true, Protocol: txn.Protocol(i % 2)})
 			require.NoError(t, err)
 			require.NoError(t, tx.Add("10/sum", 1))
