@@ -1,12 +1,14 @@
 package query_test
 
 import (
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/internal/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/internal/answers"
@@ -21,8 +23,10 @@ func TestAgainstPostgreSQL(t *testing.T) {
 			continue // which needs no tables
 		}
 		virtualtime.Run(t, f.Name, func(t *testing.T) {
-			// Virtual time begins in 2000, and scripts compare the clock with later dates.
-			time.Sleep(time.Until(time.Date(2030, time.June, 1, 12, 0, 0, 0, time.UTC)))
+			// Virtual time begins in 2000, and scripts compare the clock with later dates. Any such day and hour must do.
+			hours := rand.New(rand.NewPCG(harness.Seed(), uint64(i))).IntN(4 * 365 * 24)
+			time.Sleep(time.Until(time.Date(2030, time.January, 1, hours, 0, 0, 0, time.UTC)))
+			t.Logf("seed %d (PHANTOM_SEED), at %v", harness.Seed(), time.Now().UTC())
 			s := boot(t, 3, 3).sessions(t)[i%3]
 			f.Compare(t, func(sql string) ([][]value.Value, error) {
 				r, err := s.Run(t.Context(), sql)
