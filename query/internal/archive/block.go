@@ -89,6 +89,16 @@ var coders = sync.OnceValues(func() (z blockCoder, err error) {
 	return z, errors.Join(errs[:]...)
 })
 
+// InitCoders creates the coders that all clusters of the process share, which otherwise happens at their first use. They
+// contain channels, so a test must call it before it runs backups in more than one synctest bubble.
+func InitCoders() error {
+	c, err := coders()
+	if err == nil {
+		c.pack.EncodeAll([]byte{0}, nil) // the encoder makes its channel at its first block
+	}
+	return err
+}
+
 // ErrDamaged is wrapped by errors about corrupted blocks.
 var ErrDamaged = errors.New("damaged")
 
