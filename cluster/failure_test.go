@@ -211,7 +211,11 @@ func TestOverloadedMachine(t *testing.T) {
 	case harness.ModeStandard:
 		length = 10 * time.Second
 	}
-	l := newCluster(t, 20, fastDetection)
+	nodes := 20
+	if raceEnabled {
+		nodes = 5 // the heartbeats of more nodes alone would overload the machine
+	}
+	l := newCluster(t, nodes, fastDetection)
 	ids := createShards(t, l, 10)
 	await(t, l, "all replicas", isStable)
 	stop := loadProcessors(4)
@@ -238,9 +242,9 @@ func TestOverloadedMachine(t *testing.T) {
 		}
 	}
 	t.Logf("%d writes, the slowest in %v, %d elections", writes, slowest, elections()-before)
-	victim := l.Node(20).ID()
+	victim := l.Node(nodes).ID()
 	stop()
-	l.Crash(20)
+	l.Crash(nodes)
 	await(t, l, "the node to be dead", hasCondition(victim, meta.Dead))
 }
 
