@@ -21,7 +21,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus/kv"
 	"github.com/phantomdb/phantomdb/consensus/transport"
 	"github.com/phantomdb/phantomdb/harness"
-	"github.com/phantomdb/phantomdb/internal/virtualtime"
+	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
 // These tests lose a node while others wait for it. They run in virtual time.

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/consensus"
-	"github.com/phantomdb/phantomdb/internal/virtualtime"
+	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
 // If one node leads all groups, the loads must show it, although all nodes apply the same commands.

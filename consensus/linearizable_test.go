@@ -17,7 +17,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/fault"
 	"github.com/phantomdb/phantomdb/harness/verify"
-	"github.com/phantomdb/phantomdb/internal/virtualtime"
+	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
 // lossyLink loses, duplicates and reorders messages.

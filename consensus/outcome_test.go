@@ -11,7 +11,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness"
-	"github.com/phantomdb/phantomdb/internal/virtualtime"
+	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
 // TestOutcomesAreNeverConfused proposes commands without sessions, many of them with short

@@ -12,7 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/raftlog"
 	"github.com/phantomdb/phantomdb/consensus/transport"
-	"github.com/phantomdb/phantomdb/internal/virtualtime"
+	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
 // withLatency returns options with slow disks and networks, in a synctest bubble. A goroutine that

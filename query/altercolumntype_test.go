@@ -3,7 +3,7 @@ package query_test
 import (
 	"testing"
 
-	"github.com/phantomdb/phantomdb/internal/virtualtime"
+	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
 // Indexes, constraints and defaults follow a column to its new type.

@@ -3,7 +3,7 @@ package query_test
 import (
 	"testing"
 
-	"github.com/phantomdb/phantomdb/internal/virtualtime"
+	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
 // A UNIQUE constraint that repeats another key of CREATE TABLE gets no index, and so is not dumped.

@@ -3,7 +3,7 @@ package query_test
 import (
 	"testing"
 
-	"github.com/phantomdb/phantomdb/internal/virtualtime"
+	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
 // WHERE CURRENT OF finds its row by the primary key, so it is refused if another row may have that key.

@@ -3,7 +3,7 @@ package query_test
 import (
 	"testing"
 
-	"github.com/phantomdb/phantomdb/internal/virtualtime"
+	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
 // lock_timeout ends a statement that waits for a lock, whichever kind of lock it is, and statement_timeout does too.

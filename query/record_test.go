@@ -9,7 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
-	"github.com/phantomdb/phantomdb/internal/virtualtime"
+	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
 // A cached plan that reads no table follows changes of the types that it names.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/internal/virtualtime"
+	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/corpus"
 	"github.com/phantomdb/phantomdb/query/slt"
 	"github.com/phantomdb/phantomdb/query/sqlstate"

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/internal/virtualtime"
+	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
 // System tables show the tables that the transaction sees.
