@@ -23,7 +23,7 @@ type Options struct {
 	// only one process can use it at a time. Required.
 	Dir string
 	// FS is the file system for Dir, except for temporary files of statements. Tests use it to simulate slow or failing
-	// disks. It must be based on vfs.Default, which is the default.
+	// disks. Default: vfs.Default.
 	FS vfs.FS
 	// Listen is the address for connections of other nodes. Default: a free port of the loopback interface.
 	Listen string

@@ -14,11 +14,9 @@ import (
 // ignores replicas that were removed or stopped after an error, and shards that have lost their majority
 // while the meta group has one. CatchUp retries until ctx ends.
 func (n *Node) CatchUp(ctx context.Context) error {
-	for g := range n.lostReplicas() {
-		for !n.isReplaced(meta.ShardID(g)) && !n.isLostAlone(meta.ShardID(g)) {
-			if sleep(ctx, pollInterval); ctx.Err() != nil {
-				return fmt.Errorf("cluster: node %d: the lost replica of shard %d is not replaced: %w", n.id.Node, g, context.Cause(ctx))
-			}
+	for id := n.unreplacedShard(); id != 0; id = n.unreplacedShard() {
+		if sleep(ctx, pollInterval); ctx.Err() != nil {
+			return fmt.Errorf("cluster: node %d: the lost replica of shard %d is not replaced: %w", n.id.Node, id, context.Cause(ctx))
 		}
 	}
 	for _, g := range n.host.Groups() {
@@ -35,6 +33,16 @@ func (n *Node) CatchUp(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// unreplacedShard returns a shard whose lost replica on this node can still be replaced, or 0. A split may add such shards at any time.
+func (n *Node) unreplacedShard() meta.ShardID {
+	for g := range n.lostReplicas() {
+		if id := meta.ShardID(g); !n.isReplaced(id) && !n.isLostAlone(id) {
+			return id
+		}
+	}
+	return 0
 }
 
 // isLostAlone reports whether a shard has lost its majority while the meta group has one. If that has none either, the

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -27,10 +28,12 @@ type circuitBreakers struct {
 
 // A circuitBreaker tracks the calls to one node and its silence.
 type circuitBreaker struct {
-	used     atomic.Bool // there was a call since the last updateBreakers
-	late     atomic.Bool // silent for so long that others may lead its shards
-	silent   atomic.Bool // the breaker is open: calls are refused
-	lastUsed time.Time   // time of the last update that found used set; only for updateBreakers
+	used     atomic.Bool   // there was a call since the last updateBreakers
+	late     atomic.Bool   // silent for so long that others may lead its shards
+	silent   atomic.Bool   // the breaker is open: calls are refused
+	lastUsed time.Time     // time of the last update that found used set; only for updateBreakers
+	relay    atomic.Uint64 // the node through which the silent one can be called, or 0
+	probing  atomic.Bool   // findRelay runs
 }
 
 // A SilentError is the error of a call that was refused because its node is silent.
@@ -46,9 +49,20 @@ func (e *SilentError) Error() string {
 // Unwrap returns transport.ErrUnreachable: the request was not sent.
 func (e *SilentError) Unwrap() error { return transport.ErrUnreachable }
 
-// call calls a service of another node through its circuit breaker. It returns a *SilentError at
-// once while the breaker is open, and a running call ends when the node falls silent.
+// call is callDirectly, unless the node is silent and has a relay.
 func (n *Node) call(ctx context.Context, to consensus.NodeID, service string, req []byte) ([]byte, error) {
+	b, err := n.callDirectly(ctx, to, service, req)
+	if err != nil && errors.As(err, new(*SilentError)) {
+		if via := n.breaker(to).relay.Load(); via != 0 {
+			return n.callVia(ctx, consensus.NodeID(via), to, service, req)
+		}
+	}
+	return b, err
+}
+
+// callDirectly calls a service of another node through its circuit breaker. It returns a *SilentError at
+// once while the breaker is open, and a running call ends when the node falls silent.
+func (n *Node) callDirectly(ctx context.Context, to consensus.NodeID, service string, req []byte) ([]byte, error) {
 	c := n.breaker(to)
 	if !c.used.Load() {
 		c.used.Store(true)
@@ -56,6 +70,10 @@ func (n *Node) call(ctx context.Context, to consensus.NodeID, service string, re
 	if c.silent.Load() {
 		quiet, _, _ := n.host.Silence(to)
 		return nil, &SilentError{to, quiet}
+	}
+	if rarely("lose a reply") {
+		_, _ = n.net.Call(ctx, to, service, req)
+		return nil, transport.ErrBroken
 	}
 	return n.net.Call(ctx, to, service, req)
 }
@@ -78,8 +96,8 @@ func (n *Node) isLate(id consensus.NodeID) bool {
 	return id != 0 && id != n.id.Node && n.breaker(id).late.Load()
 }
 
-// updateBreakers opens and closes the circuit breakers, and cancels the calls to silent nodes. It
-// also makes the Host exchange heartbeats with the nodes that were called within monitorTimeout. It
+// updateBreakers opens and closes the circuit breakers, cancels the calls to silent nodes, and looks for relays to
+// them. It also makes the Host exchange heartbeats with the nodes that were called within monitorTimeout. It
 // is called once per heartbeat interval.
 func (n *Node) updateBreakers(now time.Time) {
 	for id, v := range n.breakers.all.Range {
@@ -95,7 +113,12 @@ func (n *Node) updateBreakers(now time.Time) {
 			c.lastUsed = time.Time{}
 		}
 		quiet, late, silent := n.host.Silence(id)
-		c.late.Store(late)
+		if !silent {
+			c.relay.Store(0)
+		} else if c.probing.CompareAndSwap(false, true) {
+			n.background.Go(func() { n.findRelay(c, id) })
+		}
+		c.late.Store(late && c.relay.Load() == 0)
 		was := c.silent.Swap(silent)
 		if b, ok := n.net.(transport.Breaker); ok && silent && (used || !was) { // again if used: a call may have begun just before the breaker opened
 			b.Break(id)

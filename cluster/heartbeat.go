@@ -139,9 +139,7 @@ const maxHeartbeatsInFlight = 4
 func (n *Node) sendHeartbeat(to consensus.NodeID, beat heartbeat) {
 	began := time.Now()
 	var reply heartbeatReply
-	if beat.loads != nil {
-		defer func() { n.loadMeter.frameAnswered(to, beat.loads, reply.frameStatus) }()
-	}
+	defer func() { n.loadMeter.frameAnswered(to, beat.loads, reply.frameStatus) }()
 	if to == n.id.Node {
 		reply = n.monitor.receive(to, beat)
 	} else {

@@ -37,8 +37,10 @@ func (n *Node) join(ctx context.Context) (identity, error) {
 			var refused *meta.RefusedError
 			var local *localError
 			// The cluster may still believe that the former process of this node runs.
-			mayBeSuspectSoon := errors.Is(err, meta.ErrNodeID) && time.Since(began) < maxDetectionTime
-			if err == nil || errors.As(err, &refused) && !mayBeSuspectSoon || errors.As(err, &local) {
+			mayBeSuspectSoon := errors.Is(err, meta.ErrNodeID) && (time.Since(began) < maxDetectionTime || n.isFormerProcessGone(ctx))
+			// The member's view is outdated: it still has a removed node at this address.
+			isViewOld := errors.Is(err, meta.ErrRemoved) && n.o.Node == 0
+			if err == nil || errors.As(err, &refused) && !mayBeSuspectSoon && !isViewOld || errors.As(err, &local) {
 				return id, err
 			}
 			tried = append(tried, fmt.Errorf("%s: %w", addr, err))
@@ -52,6 +54,18 @@ func (n *Node) join(ctx context.Context) (identity, error) {
 			return identity{}, fmt.Errorf("cluster: cannot join the cluster at any join address: %w: %w", context.Cause(ctx), errors.Join(tried...))
 		}
 	}
+}
+
+// isFormerProcessGone reports whether the node rejoins, and nothing answers at its former address. The failure detector then suspects
+// that process sooner or later, however often the meta group changes its leader meanwhile.
+func (n *Node) isFormerProcessGone(ctx context.Context) bool {
+	if n.formerAddress == "" {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	defer cancel()
+	_, _, err := n.o.Wire.Who(ctx, n.formerAddress)
+	return err != nil
 }
 
 // A localError is a failure of this node, which no other member can resolve.
@@ -124,6 +138,7 @@ func (n *Node) requestJoin(ctx context.Context, tr transport.Transport, cluster 
 	}
 	if err == nil && former != 0 {
 		n.logger.Warn("cluster: rejoining with an empty data folder; the replicas of this node will be rebuilt", "node", uint64(former))
+		sometimes("node rejoins with an empty disk")
 		n.lost = newLostFolder(n.view.state.Load(), former)
 		err = n.lost.write(n.o.FS, n.o.Dir) // before the identity, which allows the node to start
 	}

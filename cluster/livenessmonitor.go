@@ -74,7 +74,12 @@ func (m *livenessMonitor) tick() {
 	if state.Changed != m.watchedIndex {
 		m.watchNodes(state)
 	}
-	for _, a := range m.detector.Tick(m.now()) {
+	actions := m.detector.Tick(m.now())
+	if self, ok := state.Node(m.n.id.Node); ok && self.Condition == meta.Suspect && len(m.undeclared) == 0 {
+		// An earlier leader has suspected this node, which no detector watches now.
+		actions = append(actions, liveness.Action{Kind: liveness.DeclareAlive, Node: self.ID, Epoch: self.Epoch})
+	}
+	for _, a := range actions {
 		if a.Kind == liveness.Probe {
 			m.n.background.Go(func() { m.probe(a) })
 			continue
@@ -96,6 +101,10 @@ func (m *livenessMonitor) watchNodes(state *meta.State) {
 	}
 	for _, node := range state.Nodes() {
 		if node.ID != m.n.id.Node && node.Condition != meta.Joining {
+			// The declaration of an earlier leader may arrive after this detector was created.
+			if c, _ := m.detector.Condition(node.ID, m.now()); c != detectorConditions[node.Condition] && len(m.undeclared) == 0 {
+				m.detector.Forget(node.ID)
+			}
 			m.detector.Watch(node.ID, node.Epoch, detectorConditions[node.Condition], m.now())
 		}
 	}
@@ -121,16 +130,20 @@ func (m *livenessMonitor) receive(from consensus.NodeID, beat heartbeat) heartbe
 	if !confirmed {
 		reply.status = heartbeatUnconfirmed
 	}
+	// The State comes first: the detector does not watch this node, and may have missed a declaration of an earlier leader.
+	if node, ok := state.Node(from); ok && (node.Epoch > beat.epoch || node.Epoch == beat.epoch && node.Condition == meta.Dead) {
+		reply.status = heartbeatDeadNode
+		return reply
+	}
 	if from == m.n.id.Node || m.detector.Heartbeat(from, beat.epoch, beat.lag, m.now()) {
 		if beat.loads != nil {
 			reply.frameStatus = m.loads.apply(from, beat.epoch, beat.loads)
+		} else if !m.loads.has(from, beat.epoch) {
+			reply.frameStatus = frameGap // the table was reset, and the node's loads may never change again
 		}
 		return reply
 	}
 	reply.status = heartbeatUnknownNode
-	if node, ok := state.Node(from); ok && (node.Epoch > beat.epoch || node.Epoch == beat.epoch && node.Condition == meta.Dead) {
-		reply.status = heartbeatDeadNode
-	}
 	return reply
 }
 

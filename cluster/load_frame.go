@@ -62,11 +62,12 @@ func (m *loadMeter) nextFrameOf(to consensus.NodeID, loads func() map[meta.Shard
 }
 
 // frameAnswered records the receiver's status for a frame, and allows the next one. An applied
-// frame becomes the base of the next one; after a gap the next one has all loads.
+// frame becomes the base of the next one; after a gap the next one has all loads. f is nil for a heartbeat
+// without a frame, which can also reveal a gap.
 func (m *loadMeter) frameAnswered(to consensus.NodeID, f *loadFrame, status byte) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if to != m.receiver || f.from != m.confirmed {
+	if to != m.receiver || f != nil && f.from != m.confirmed || f == nil && (m.pending || status != frameGap) {
 		return
 	}
 	m.pending = false

@@ -46,6 +46,14 @@ func (t *loadTable) apply(from consensus.NodeID, epoch uint64, f *loadFrame) byt
 	return frameApplied
 }
 
+// has reports whether the table has the loads of a node in an epoch.
+func (t *loadTable) has(node consensus.NodeID, epoch uint64) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	n := t.nodes[node]
+	return n != nil && n.epoch == epoch
+}
+
 // reset clears the table when the node does not lead the meta group, or leads it in a new term.
 func (t *loadTable) reset() {
 	t.mu.Lock()

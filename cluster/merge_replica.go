@@ -40,6 +40,7 @@ func (n *Node) isNeededByMerge(g consensus.GroupID) bool {
 	}
 	switch by := into.Header(); {
 	case by.Over < h.By:
+		sometimes("merged replica waits for its neighbour")
 		return true
 	case by.Carried < h.By:
 		return false // the merge was given up, and this replica was removed before it applied the Thaw

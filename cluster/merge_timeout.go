@@ -42,7 +42,7 @@ func (n *Node) thawExpired(since map[meta.ShardID]time.Time) {
 		if since[id].IsZero() {
 			since[id] = time.Now()
 		}
-		if time.Since(since[id]) < maxFreezeTime {
+		if time.Since(since[id]) < maxFreezeTime && !rarely("give up a merge early") {
 			continue
 		}
 		if err := n.thawShard(r); err != nil && n.ctx.Err() == nil {
@@ -65,6 +65,7 @@ func (n *Node) thawShard(r *Replica) error {
 	if _, err := n.proposeControl(ctx, consensus.GroupID(r.id), newThaw(h, h.By)); err != nil {
 		return err
 	}
+	sometimes("frozen shard thaws itself")
 	n.logger.Warn("cluster: merge aborted: timed out", "shard", uint64(r.id), "into", uint64(h.Into), "move", h.By)
 	return nil
 }

@@ -83,7 +83,7 @@ func (n *Node) startUp(ctx context.Context) error {
 	if err := n.startHost(); err != nil {
 		return err
 	}
-	if n.o.Init != 0 && !n.id.Joined {
+	if n.isFounder() {
 		if err := n.createMetaGroup(); err != nil {
 			return err
 		}
@@ -105,6 +105,10 @@ func (n *Node) startUp(ctx context.Context) error {
 	n.background.Go(n.monitor.run)
 	return nil
 }
+
+// isFounder reports whether this start must create the meta group. Node 1 must not do so again after it has rejoined with an empty
+// folder, even if it stopped before the cluster had recorded that start: there would be two clusters with one identity.
+func (n *Node) isFounder() bool { return n.o.Init != 0 && !n.id.Joined && len(n.lost.Replicas) == 0 }
 
 // acquireIdentity joins a cluster or creates one, and stores the node's identity.
 func (n *Node) acquireIdentity(ctx context.Context) error {
@@ -192,18 +196,20 @@ func (n *Node) newStateMachine(g consensus.GroupID) (consensus.StateMachine, err
 // registerServices registers the handlers for requests of other nodes.
 func (n *Node) registerServices() {
 	for format := uint64(meta.FirstFormat); format <= meta.Format; format++ {
-		n.net.Handle(proposeService(format), n.servePropose)
+		n.handle(proposeService(format), n.servePropose)
 	}
-	n.net.Handle(serviceWatch, n.serveWatch)
-	n.net.Handle(serviceJoin, n.serveJoin)
-	n.net.Handle(serviceShard, n.serveShard)
-	n.net.Handle(serviceAddress, n.serveAddress)
-	n.net.Handle(serviceLastStart, n.serveLastStart)
-	n.net.Handle(serviceHeartbeat, n.serveHeartbeat)
-	n.net.Handle(servicePing, n.servePing)
-	n.net.Handle(serviceProbe, n.serveProbe)
-	n.net.Handle(serviceLatest, n.serveLatest)
-	n.net.Handle(serviceLoads, n.serveLoads)
+	n.handle(serviceWatch, n.serveWatch)
+	n.handle(serviceJoin, n.serveJoin)
+	n.handle(serviceShard, n.serveShard)
+	n.handle(serviceAddress, n.serveAddress)
+	n.handle(serviceLastStart, n.serveLastStart)
+	n.handle(serviceHeartbeat, n.serveHeartbeat)
+	n.handle(servicePing, n.servePing)
+	n.handle(serviceProbe, n.serveProbe)
+	n.handle(serviceLatest, n.serveLatest)
+	n.handle(serviceLoads, n.serveLoads)
+	n.net.Handle(serviceRelay, n.serveRelay)
+	n.net.Handle(serviceRelayed, n.serveRelayed)
 	for name, h := range n.o.NodeServices {
 		n.handleNodeService(name, h)
 	}
@@ -218,7 +224,7 @@ func (n *Node) registerStart() {
 	commands := []meta.Command{&meta.Start{
 		Cluster: n.id.Cluster, Node: n.id.Node, Epoch: n.host.Epoch(), Nonce: rand.Uint64(), Address: n.address, Profile: n.o.Profile,
 	}}
-	if n.o.Init != 0 && !n.id.Joined {
+	if n.isFounder() {
 		first := &meta.Init{Cluster: n.id.Cluster, Format: n.o.Format, Request: n.id.Request, Profile: n.o.Profile}
 		commands = append([]meta.Command{first}, commands...)
 	}

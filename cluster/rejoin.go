@@ -129,6 +129,7 @@ func (n *Node) previousNodeID(ctx context.Context, tr transport.Transport, membe
 		// request.
 		started := other.Epoch > 0 || other.Request != n.id.Request
 		if started && other.ID == n.o.Node || n.o.Node == 0 && other.Epoch > 0 && other.Address == address {
+			n.formerAddress = other.Address
 			return other.ID, nil
 		}
 	}

@@ -32,7 +32,7 @@ func (n *Node) kindForRemote(ctx context.Context, err error) error {
 // handleNodeService registers the handler of a node service. The transport only carries the text of an error, so the text
 // begins with the kind.
 func (n *Node) handleNodeService(service string, h NodeHandler) {
-	n.net.Handle(nodeService+service, func(ctx context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
+	n.handle(nodeService+service, func(ctx context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
 		b, err := h(ctx, from, req)
 		if err == nil {
 			return b, nil

@@ -21,7 +21,7 @@ func (n *Node) reconcileReplicas() {
 	for n.ctx.Err() == nil {
 		changed := n.view.nextChange()
 		r.reconcile(n.view.state.Load())
-		delay := time.Hour
+		delay := reportInterval // for replicas that splits create
 		if len(r.pending) > 0 {
 			delay = retryDelay
 		}
@@ -43,6 +43,10 @@ func (r *replicaReconciler) reconcile(s *meta.State) {
 		return
 	}
 	r.markChanged(s)
+	// The shard may have been moved or merged since its split, and no State that this node sees need have it.
+	for _, id := range r.n.splitReplicas.takeEnded() {
+		r.pending[id] = true
+	}
 	for id := range r.pending {
 		if r.n.ctx.Err() == nil && r.n.reconcileShard(s, id) {
 			delete(r.pending, id)
@@ -162,6 +166,7 @@ func (n *Node) removeStaleReplica(s *meta.State, sh *meta.Shard) bool {
 		return false
 	}
 	if st.ConfigIndex == 0 || st.Err != nil { // or it stopped after an error and cannot ask
+		sometimes("replica of an abandoned move is destroyed")
 		err = n.host.Destroy(g)
 	} else {
 		err = n.host.AskRemoved(g, votingMembers(sh))

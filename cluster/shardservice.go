@@ -31,7 +31,7 @@ const shardService = "shard."
 
 // handleShardService registers the handler of a service for requests from other nodes.
 func (n *Node) handleShardService(service string, h Handler) {
-	n.net.Handle(shardService+service, func(ctx context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
+	n.handle(shardService+service, func(ctx context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
 		id, span, body, err := decodeRequest(req)
 		if err != nil {
 			return nil, err
@@ -56,6 +56,9 @@ func (n *Node) serveRequest(ctx context.Context, h Handler, from consensus.NodeI
 	header := r.Header()
 	if !header.Covers(span) {
 		return requestReply{outcome: outcomeStaleSpan, header: header}
+	}
+	if rarely("reject a request to a shard") {
+		return requestReply{outcome: outcomeNotLeader}
 	}
 	r.counted = true
 	r.countOperation(from)

@@ -16,6 +16,7 @@ func (n *Node) Split(ctx context.Context, key string) (meta.ShardID, error) {
 	ctx, cancel := n.whileAvailable(ctx, meta.MetaShard)
 	defer cancel()
 	var refused error
+	var tried *meta.Shard
 	for {
 		s, err := n.Latest(ctx)
 		if err != nil {
@@ -31,8 +32,8 @@ func (n *Node) Split(ctx context.Context, key string) (meta.ShardID, error) {
 				return sh.ID, nil
 			}
 			at = sh.Parent
-		} else if refused != nil {
-			return 0, refused // and no other node has split it
+		} else if refused != nil && sh.ID == tried.ID && sh.Generation == tried.Generation {
+			return 0, refused // and not because of another split or a merge
 		}
 		if _, err := n.awaitShard(ctx, at, func(view *meta.State) bool {
 			sh, ok := view.Shard(at)
@@ -45,6 +46,7 @@ func (n *Node) Split(ctx context.Context, key string) (meta.ShardID, error) {
 		if sh.Span.Start == key {
 			continue
 		}
+		tried = sh
 		_, refused = n.Propose(ctx, &meta.Begin{Shard: at, Kind: meta.MoveSplit, Key: key, Why: "requested"})
 		if errors.Is(refused, meta.ErrMoving) {
 			refused = nil

@@ -17,6 +17,7 @@ import (
 type splitReplicas struct {
 	mu      sync.Mutex
 	pending map[meta.ShardID]int // guarded by mu
+	ended   []meta.ShardID       // guarded by mu; see takeEnded
 }
 
 // adjust adds n to the number of attempts to create the replica of a shard.
@@ -28,7 +29,17 @@ func (f *splitReplicas) adjust(id meta.ShardID, n int) {
 	}
 	if f.pending[id] += n; f.pending[id] == 0 {
 		delete(f.pending, id)
+		f.ended = append(f.ended, id)
 	}
+}
+
+// takeEnded returns the shards whose attempts have ended since the last call.
+func (f *splitReplicas) takeEnded() []meta.ShardID {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	list := f.ended
+	f.ended = nil
+	return list
 }
 
 // isPending reports whether a split is still creating a replica of the shard on this node.

@@ -63,7 +63,7 @@ func (n *Node) checkAvailable(id meta.ShardID, members []meta.Member, waited tim
 		if known, ok := state.Node(m.Node); ok {
 			node.Address = known.Address
 		}
-		q, _, silent := n.host.Silence(m.Node)
+		q, _, silent := n.Silence(m.Node)
 		if m.Node == n.id.Node && n.host.Stalled() {
 			q, silent = unavailableAfter, true
 		}

@@ -75,7 +75,11 @@ func (h *Host) Create(g GroupID, id ReplicaID, init Initial) error {
 		}
 	}
 	if err != nil {
-		return errors.Join(fmt.Errorf("consensus: create replica %d of group %d: %w", id, g, err), sm.Close())
+		release := sm.Close
+		if errors.As(err, new(*raftlog.ExistsError)) {
+			release = sm.Destroy // no replica will ever own the rows of the fork
+		}
+		return errors.Join(fmt.Errorf("consensus: create replica %d of group %d: %w", id, g, err), release())
 	}
 	return h.startReplica(g, lg, sm, state)
 }

@@ -16,6 +16,9 @@ import (
 // prevents it. It counts bytes, not entries, because entries differ widely in size.
 func (r *replica) compactLog() {
 	tail := r.host.opts.LogTailBytes
+	if rarely("truncate the log early") {
+		r.truncateLog(0)
+	}
 	if r.log.Bytes() <= tail {
 		return
 	}

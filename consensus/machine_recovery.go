@@ -94,6 +94,7 @@ func (r *replica) reconcileLog(state State) error {
 			return nil
 		}
 	}
+	sometimes("crash during snapshot install")
 	hs := r.log.HardState()
 	term, vote := hs.GetTerm(), hs.GetVote()
 	if state.Term > term {

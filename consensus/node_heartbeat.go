@@ -117,6 +117,10 @@ func (t *peerTable) recordHeartbeat(p *peer, hb nodeHeartbeat) (effect heartbeat
 	if hb.epoch < p.epoch || hb.epoch == p.epoch && hb.sent <= p.lastSent && p.lastSent != 0 {
 		return heartbeatEffect{stale: true}
 	}
+	if p.noteContact(o, hb); p.deaf {
+		p.lastSent, p.referencesUs = hb.sent, hb.references
+		return heartbeatEffect{}
+	}
 	effect.restarted = p.epoch != 0 && hb.epoch > p.epoch
 	if effect.newSupport = hb.epoch > p.epoch || now > p.until; effect.newSupport {
 		// A restarted node holds no lease, so the support for its earlier epoch ends. Expired
@@ -124,7 +128,6 @@ func (t *peerTable) recordHeartbeat(p *peer, hb nodeHeartbeat) (effect heartbeat
 		p.gen = t.gens.Add(1)
 	}
 	p.epoch, p.lastSent, p.until, p.supported, p.referencesUs = hb.epoch, hb.sent, now+o.LeaseDuration, true, hb.references
-	p.silentNanos.Store(0)
 	if hb.ackEpoch != o.Epoch || hb.ackSent == 0 {
 		return effect
 	}
@@ -135,6 +138,17 @@ func (t *peerTable) recordHeartbeat(p *peer, hb nodeHeartbeat) (effect heartbeat
 		p.supportFrom.Store(s)
 	}
 	return effect
+}
+
+// noteContact records that a heartbeat has arrived, and whether the peer still hears this node. A deaf one gets no support: its
+// replicas could neither lead nor, unless a single message arrives, release their followers. The caller holds mu.
+func (p *peer) noteContact(o *Options, hb nodeHeartbeat) {
+	wasAway := time.Duration(p.silentNanos.Swap(0)) > o.LeaseDuration || hb.epoch > p.epoch // so it could acknowledge nothing
+	if wasAway || hb.ackSent != p.lastAck {
+		p.lastAck = hb.ackSent
+		p.unheardNanos.Store(0)
+	}
+	p.deaf = time.Duration(p.unheardNanos.Load()) > silentLeases*o.LeaseDuration
 }
 
 // attachPayload returns the hooks' payload for the next heartbeat to a peer, or nil if it is too

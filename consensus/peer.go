@@ -54,6 +54,7 @@ type peer struct {
 	supportFrom     atomic.Pointer[support]
 	lastUnreachable atomic.Int64 // Clock.Mono at the last Unreachable
 	silentNanos     atomic.Int64 // time since its last heartbeat, without pauses of this process
+	unheardNanos    atomic.Int64 // likewise since it has acknowledged a new heartbeat, and without stalls
 	// heartbeatMu serializes the peer's heartbeats, hooks included. It is locked before mu.
 	heartbeatMu sync.Mutex
 	oversized   bool // the last payload was too large; owned by the ticker
@@ -63,7 +64,9 @@ type peer struct {
 	gen          uint64        // guarded by mu; generation of the support for the peer
 	until        time.Duration // guarded by mu; end of the support for the peer
 	lastSent     uint64        // guarded by mu; the peer's clock in its latest heartbeat
+	lastAck      uint64        // guarded by mu; this node's clock in the latest heartbeat that the peer has acknowledged
 	supported    bool          // guarded by mu; the support was valid at the last tick
+	deaf         bool          // guarded by mu; its latest heartbeat has not extended the support: see noteContact
 	referencesUs bool          // guarded by mu; its latest heartbeat referenced this node
 }
 
@@ -189,6 +192,9 @@ func (t *peerTable) tick(n int) {
 	t.lastTick = now
 	for _, p := range t.all() {
 		p.silentNanos.Add(int64(passed))
+		if !t.h.watchdog.stalled.Load() {
+			p.unheardNanos.Add(int64(passed))
+		}
 		referenced := p.refs.Load() > 0
 		p.mu.Lock()
 		ended := p.epoch == 0 || now > p.until
@@ -200,6 +206,9 @@ func (t *peerTable) tick(n int) {
 		hb := nodeHeartbeat{
 			epoch: o.Epoch, sent: uint64(now) + 1, ackEpoch: p.epoch, ackSent: p.lastSent, ackGen: p.gen,
 			supportNanos: uint64(o.LeaseDuration), references: referenced,
+		}
+		if p.deaf {
+			hb.supportNanos = 1 // the acknowledgement promises nothing, but shows the peer that it is heard
 		}
 		p.mu.Unlock()
 		if lost {
@@ -253,13 +262,15 @@ const (
 )
 
 // Silence returns how long no heartbeat has arrived from a node that shares a group with this one
-// or that MonitorNode named: its process may be stopped, its disk stalled or the network broken. Time in
-// which this process did not run does not count. For other nodes, and for this one, it is 0.
+// or that MonitorNode named: its process may be stopped, its disk stalled or the network broken. Heartbeats of a node
+// that receives none from this one do not count. Time in which this process did not run does not count. For other nodes, and for this one, it is 0.
 //
 // late reports that other nodes may have taken over the node's leaderships. silent reports that
 // callers should not wait for the node.
 func (h *Host) Silence(node NodeID) (silentFor time.Duration, late, silent bool) {
-	silentFor = time.Duration(h.peers.find(node).silentNanos.Load())
+	p := h.peers.find(node)
+	// An acknowledgement takes longer than a heartbeat, so it gets a lease duration more.
+	silentFor = max(time.Duration(p.silentNanos.Load()), time.Duration(p.unheardNanos.Load())-h.opts.LeaseDuration)
 	return silentFor, silentFor > h.opts.LeaseDuration, silentFor >= max(silentLeases*h.opts.LeaseDuration, minSilence)
 }
 

@@ -50,6 +50,9 @@ func (h *Host) propose(ctx context.Context, g GroupID, kind byte, c Command) (Re
 	if err != nil {
 		return Result{}, err
 	}
+	if rarely("reject a proposal") {
+		return Result{}, r.overloadError("bytes", 0, 0)
+	}
 	b, pos, err := r.enqueue(kind, &c)
 	if err != nil {
 		return Result{}, err

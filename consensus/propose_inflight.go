@@ -61,6 +61,7 @@ func (r *replica) resolveInflightBySnapshot(index, term uint64) {
 		b := r.inflight[0]
 		switch {
 		case b.index <= index:
+			sometimes("snapshot covers a proposal")
 			r.popInflight()
 			r.finishBatch(b, unknown(r.group, fmt.Errorf("a snapshot at index %d replaced the log at index %d", index, b.index)))
 		case b.term < term:

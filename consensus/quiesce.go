@@ -15,7 +15,7 @@ import (
 func (r *replica) maybeQuiesce() {
 	r.idleTicks++
 	limit := r.host.opts.QuiesceTicks
-	if limit < 0 || r.idleTicks < limit || !r.canQuiesce() {
+	if limit < 0 || r.idleTicks < limit && !rarely("quiesce early") || !r.canQuiesce() {
 		return
 	}
 	last, err := r.log.LastIndex()

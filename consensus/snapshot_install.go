@@ -58,6 +58,7 @@ func (r *replica) installDone(err error) {
 		r.fail(fmt.Errorf("install snapshot at index %d: %w", state.index, err))
 		return
 	}
+	sometimes("snapshot installed")
 	r.setMachineState(state)
 	old := r.log.HardState()
 	hs := &pb.HardState{Term: new(old.GetTerm()), Vote: new(old.GetVote()), Commit: new(max(old.GetCommit(), state.index))}

@@ -42,7 +42,7 @@ func (r *replica) verifyStaged(s Staged, meta *pb.SnapshotMetadata) (*stagedSnap
 // byte 1 if staging fails or all receive slots are in use.
 func (s *snapshotter) receive(ctx context.Context, from NodeID, conn io.ReadWriteCloser) {
 	defer func() { _ = conn.Close() }()
-	if !tryAcquire(s.receiveSlots) {
+	if rarely("refuse a snapshot") || !tryAcquire(s.receiveSlots) {
 		_, _ = conn.Write([]byte{1})
 		return
 	}

@@ -123,6 +123,7 @@ func (r *replica) campaignAfterFailedTransfer() {
 	if r.role != raft.StateLeader || r.fortification.leaseEndedTerm != r.term || r.rn.BasicStatus().LeadTransferee != 0 {
 		return
 	}
+	sometimes("leader campaigns after a failed transfer")
 	// Raft has no call to step down. The first check marks all followers as inactive, so the second one fails.
 	for range 2 {
 		_ = r.rn.Step(&pb.Message{Type: pb.MsgCheckQuorum.Enum(), From: new(raft.LocalAppendThread)})

@@ -101,11 +101,12 @@ func (e *Engine) renewAdvisoryLease(ctx context.Context) error {
 var errLeaseLapsed = errors.New("query: the lease of advisory locks has expired")
 
 // writeAdvisoryLease writes the node's lease, and returns its expiry. term is the one to extend, or nil. A single node
-// needs no lease.
+// needs no lease, but keeps one that it has: nodes that join later would go by its row.
 func (e *Engine) writeAdvisoryLease(ctx context.Context, term *leaseTerm) (expiry hlc.Timestamp, err error) {
-	if e.isSingleNode() {
+	if e.isSingleNode() && !e.advisory.isLeased.Load() {
 		return hlc.Max, nil
 	}
+	e.advisory.isLeased.Store(true)
 	var before txn.Lease
 	if term != nil {
 		before = term
@@ -189,9 +190,7 @@ func (a *advisoryLocks) endHolders() {
 // isDead reports whether the sessions of a node in an epoch have ended: the node has started again or is not live, and
 // the lease of that epoch has expired by all clocks.
 func (e *Engine) isDead(ctx context.Context, tx *txn.Tx, view *meta.State, o advisory.Owner) (bool, error) {
-	nodes := view.Nodes()
-	i := slices.IndexFunc(nodes, func(n *meta.Node) bool { return uint64(n.ID) == o.Node })
-	if i >= 0 && nodes[i].Epoch <= o.Epoch && nodes[i].Condition == meta.Live || o.Node == uint64(e.n.ID()) && o.Epoch == e.n.Epoch() {
+	if isLive(view, o) || e.isOwn(o) {
 		return false, nil
 	}
 	l, err := readAdvisoryLease(ctx, tx, catalog.AdvisoryLease(o.Node))
@@ -199,4 +198,34 @@ func (e *Engine) isDead(ctx context.Context, tx *txn.Tx, view *meta.State, o adv
 		l, err = readAdvisoryLease(ctx, tx, formerLeaseKey(o.Node))
 	}
 	return err == nil && tx.At() > l.expiry.Add(e.c.MaxUncertainty()), err
+}
+
+func isLive(view *meta.State, o advisory.Owner) bool {
+	return slices.ContainsFunc(view.Nodes(), func(n *meta.Node) bool {
+		return uint64(n.ID) == o.Node && n.Epoch <= o.Epoch && n.Condition == meta.Live
+	})
+}
+
+func (e *Engine) isOwn(o advisory.Owner) bool {
+	return o.Node == uint64(e.n.ID()) && o.Epoch == e.n.Epoch()
+}
+
+// formatLeaseTerms is the cluster format in which all nodes commit only within their lease.
+const formatLeaseTerms = 3
+
+// hasLostLocks is isDead for the owner of a claim. That also holds for a live node whose lease has expired: it may send heartbeats,
+// and receive nothing.
+func (e *Engine) hasLostLocks(ctx context.Context, tx *txn.Tx, view *meta.State, o advisory.Owner) (bool, error) {
+	if !isLive(view, o) || e.isOwn(o) || view.Format < formatLeaseTerms {
+		return e.isDead(ctx, tx, view, o)
+	}
+	if seen, ok := e.advisory.seenExpiries.Load(o.Node); ok && tx.At() <= seen.(hlc.Timestamp) {
+		return false, nil
+	}
+	l, err := readAdvisoryLease(ctx, tx, catalog.AdvisoryLease(o.Node))
+	if err != nil || l.epoch != o.Epoch { // it was a single node until a moment ago, and has no lease yet
+		return false, err
+	}
+	e.advisory.seenExpiries.Store(o.Node, l.expiry)
+	return tx.At() > l.expiry.Add(e.c.MaxUncertainty()), nil
 }

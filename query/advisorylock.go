@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/phantomdb/phantomdb/query/internal/advisory"
@@ -39,6 +40,9 @@ type advisoryLocks struct {
 	term          *leaseTerm                 // nil before the first lease
 	renewing      chan struct{}              // has a token during a renewal
 	stop          context.CancelFunc         // ends keepAdvisoryLocks; nil if it does not run
+
+	isLeased     atomic.Bool // the node may have written its lease
+	seenExpiries sync.Map    // the hlc.Timestamp of each other node's lease when it was last read, which saves most reads
 }
 
 // registerAdvisorySession records that a session requests a lock, and starts keepAdvisoryLocks if it is not running.
@@ -201,7 +205,7 @@ func (e *Engine) removeDeadSessions(ctx context.Context, tx *txn.Tx, l *advisory
 			continue
 		}
 		var err error
-		if dead[o], err = e.isDead(ctx, tx, view, o); err != nil {
+		if dead[o], err = e.hasLostLocks(ctx, tx, view, o); err != nil {
 			return err
 		}
 	}

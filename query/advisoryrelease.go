@@ -38,6 +38,7 @@ func (e *Engine) tryRemoveClaim(ctx context.Context, c abandonedClaim) error {
 
 // removeLater queues a claim for removal by keepAdvisoryLocks.
 func (a *advisoryLocks) removeLater(c abandonedClaim) {
+	sometimes("advisory lock is released in the background")
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.abandoned = append(a.abandoned, c)

@@ -52,7 +52,7 @@ const (
 // covering returns the lease if it is valid for all timestamps that a transaction can see, and nil
 // otherwise. It raises s.horizon to the transaction's horizon, so that a schema change commits above its reads.
 func (s *leases[T]) covering(tx *txn.Tx) *lease[T] {
-	if !s.latest.Load().covers(tx) {
+	if !s.latest.Load().covers(tx) || rarely("read the catalog despite a lease") {
 		return nil
 	}
 	for now := uint64(tx.Horizon()); ; {

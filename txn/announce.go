@@ -95,12 +95,12 @@ func (p *Participant) checkNodeList() error {
 // depend on them.
 const announceLiveTimeout = 50 * time.Millisecond
 
-// announceToLive announces a commit timestamp to the live nodes if it is ahead of the wall clock, so that a client
+// announceToLive announces a commit timestamp to the live nodes if it is ahead of the slowest of their clocks, so that a client
 // reads its writes through any of them. It waits until they answer or ts has passed, at most announceLiveTimeout, and
-// ignores errors. Most commit timestamps have passed when the commit is applied. Under a new lease they are ahead by
-// the clock bound for a while.
+// ignores errors. If the clocks differ by less than a commit takes, most commit timestamps have passed everywhere when the commit is
+// applied. Under a new lease they are ahead by the clock bound for a while.
 func (p *Participant) announceToLive(ctx context.Context, ts hlc.Timestamp) {
-	ahead := ts.Sub(hlc.At(p.clock.Wall()))
+	ahead := ts.Sub(p.wall()) + time.Duration(p.clockMonitor.peerLag.Load())
 	if ahead <= 0 {
 		return
 	}
@@ -115,7 +115,7 @@ const announcePausePerNode = 100 * time.Microsecond
 
 // announceCommit announces a commit timestamp to all nodes, or only to the live ones, unless an earlier announcement
 // covers it. With all it fails if the list of nodes is too old. Without all, a failed announcement also covers later
-// calls.
+// calls, if the nodes have had time to answer.
 func (p *Participant) announceCommit(ctx context.Context, ts hlc.Timestamp, all bool) error {
 	t := &p.announcer
 	select {
@@ -141,9 +141,13 @@ func (p *Participant) announceCommit(ctx context.Context, ts hlc.Timestamp, all 
 		sleep(ctx, time.Until(t.lastSent.Add(announcePausePerNode*time.Duration(len(list)))))
 		t.lastSent = time.Now()
 	}
+	if err := p.CheckClock(); err != nil {
+		return err // before the wrong clock advances
+	}
 	at := max(ts, p.clock.Now()) // above most of the commits that wait for the token
+	began := time.Now()
 	_, err := p.announce(ctx, list, at, clockRequest(at))
-	if err == nil || !all {
+	if cutShort := ctx.Err() != nil && time.Since(began) < announceLiveTimeout/2; err == nil || !all && !cutShort {
 		*upTo = at
 	}
 	return err
@@ -202,13 +206,14 @@ func (p *Participant) serveAnnounce(ctx context.Context, from consensus.NodeID, 
 	if err := p.observeAnnounced(ctx, at); err != nil {
 		return nil, err
 	}
+	p.measureNewPeer(uint64(from))
 	var until hlc.Timestamp
 	if notify {
 		for _, fn := range callbacks {
 			until = max(until, fn(subject, at))
 		}
 	}
-	return appendTS(appendTS(nil, p.clock.Now()), until), nil
+	return appendTS(appendTS(nil, p.peekClock()), until), nil
 }
 
 // observeAnnounced is observe for an announced timestamp. A new leaseholder writes ahead of its own clock by the bound, so

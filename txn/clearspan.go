@@ -83,7 +83,7 @@ func (s *leaseholder) clear(ctx context.Context, span meta.Span, dropped, until 
 		return false, err
 	}
 	defer guard.Release()
-	if hlc.At(s.p.clock.Wall()) >= until {
+	if s.p.wall() >= until {
 		return false, nil
 	}
 	h := s.header()

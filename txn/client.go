@@ -213,7 +213,7 @@ func (c *Client) begin(ctx context.Context, o TxOptions, age hlc.Timestamp) (*Tx
 	t.at = now
 	if o.Followers && o.At == 0 {
 		if o.At = c.p.followerReadTimestamp(); o.Staleness > 0 {
-			o.At = max(1, hlc.At(c.p.clock.Wall()).Add(-o.Staleness))
+			o.At = max(1, c.p.wall().Add(-o.Staleness))
 		}
 	}
 	if o.At != 0 {

@@ -164,7 +164,7 @@ func (t *Tx) commit(ctx context.Context, writes []mvcc.Write) (hlc.Timestamp, er
 		if err != nil {
 			return 0, err
 		}
-		ts, err := t.commitOnce(ctx, writes, max(at, floor), pushes < maxOnePhasePushes)
+		ts, err := t.commitOnce(ctx, writes, max(at, floor), pushes < maxOnePhasePushes && !rarely("write intents in one shard"))
 		var refusal *Refusal
 		switch {
 		case errors.Is(err, cluster.ErrSplit) && ctx.Err() == nil: // retry with the new shards
@@ -264,6 +264,7 @@ func (t *Tx) commitInShard(ctx context.Context, service string, writes meta.Span
 		ts, err = parseCommitted(b)
 	}
 	if errors.Is(err, consensus.ErrUnknown) {
+		sometimes("outcome of a commit in one shard is looked up")
 		return t.c.resolveUnknown(ctx, t.id, err)
 	}
 	return ts, err

@@ -40,7 +40,7 @@ func (t *Tx) commitParts(ctx context.Context, parts []*shardPart, ts hlc.Timesta
 	if blocks && t.points.len()+len(t.spans) > 0 {
 		plan.Floating = false // shards do not validate reads when they write blocks
 	}
-	if keys, bytes := countKeys(parts); blocks || bytes > maxPromisedBytes || keys > maxPartWrites {
+	if keys, bytes := countKeys(parts); blocks || bytes > maxPromisedBytes || keys > maxPartWrites || rarely("commit in two phases") {
 		plan.Protocol = commit.TwoPhase // its record need not list the keys, and pushes can raise its timestamp
 		c.omitPromises = blocks || bytes > maxCommandBytes
 	}
@@ -385,6 +385,7 @@ func (c *committer) retryPart(ctx context.Context, a partReply) {
 // splitPart divides part i, whose shard was split, and makes the coordinator continue with the new parts. It
 // refreshes the reads that no new part covers, and gives up the commit if that fails.
 func (c *committer) splitPart(ctx context.Context, i int) {
+	sometimes("split during commit")
 	old := c.parts[i]
 	list, spans, guards := c.t.splitWrites(old.writes), old.spans, old.guards
 	var keys [][]string

@@ -64,7 +64,7 @@ func (t *Tx) Stream(ctx context.Context) error {
 	others, limit := t.countBuffer(), t.c.o.TotalBytes
 	crowded := others > 0 && others+t.countedBytes > limit/2
 	switch {
-	case !crowded && t.bytes < min(streamBytes, t.c.o.MaxBytes/4) && len(t.list) < streamWrites:
+	case !crowded && t.bytes < min(streamBytes, t.c.o.MaxBytes/4) && len(t.list) < streamWrites && !rarely("stream a small transaction"):
 		return nil
 	case t.mayStream():
 		defer t.countBuffer()

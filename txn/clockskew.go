@@ -36,6 +36,9 @@ type clockMonitor struct {
 	failure   atomic.Pointer[SkewedError] // why the node is fenced, nil if it serves
 	baseDrift atomic.Int64                // drift when the clock was last found correct
 	verdict   atomic.Pointer[hlc.Verdict] // latest result
+	peerLag   atomic.Int64                // how far the slowest clock of a live node is behind this one, in nanoseconds
+	lagMu     sync.Mutex                  // held while peerLag is computed
+	greeted   sync.Map                    // the peers for which measureNewPeer has run
 
 	// Only used by watchClock.
 	peers      map[uint64]bool // peers in the last comparison
@@ -97,6 +100,20 @@ func (p *Participant) CheckClock() error {
 	}
 	return why
 }
+
+// wall returns the time of the wall clock. If that was set and is not checked yet, it returns what the clock would show otherwise.
+// Requests in progress go on for a moment, and a command with a closed timestamp an hour ahead would stop its shard for that hour.
+func (p *Participant) wall() hlc.Timestamp {
+	k, now := &p.clockMonitor, p.clock.Wall()
+	if expected := time.Unix(0, k.baseDrift.Load()).Add(time.Since(k.began)); now.Sub(expected).Abs() > maxStep(p.clock) {
+		now = expected
+	}
+	return hlc.At(now)
+}
+
+// peekClock returns the time of the node's clock without advancing it, for callers that have not checked it. If a wall clock that is
+// an hour ahead advanced it, the node would be fenced for that hour, even after the wall clock is corrected.
+func (p *Participant) peekClock() hlc.Timestamp { return max(p.clock.Last(), p.wall()) }
 
 // awaitClockCheck waits for the first comparison of clocks, and returns the error of CheckClock.
 func (p *Participant) awaitClockCheck(ctx context.Context) error {
@@ -189,7 +206,36 @@ func (p *Participant) compareClocks() {
 	}
 	v := k.offsets.Judge(peers, p.clock.Wall())
 	k.verdict.Store(&v)
+	p.updatePeerLag()
 	p.fenceOrServe(v, before)
+}
+
+// updatePeerLag sets peerLag from the latest measurements. It leaves out their errors: those are below the time in which any message
+// reaches the peer, also one of a client. It also leaves out a clock beyond the bound, whose node serves nothing.
+func (p *Participant) updatePeerLag() {
+	k, lag := &p.clockMonitor, time.Duration(0)
+	k.lagMu.Lock()
+	defer k.lagMu.Unlock()
+	for _, peer := range p.announceTargets(false) {
+		if offset, ok := k.offsets.Of(uint64(peer), p.clock.Wall()); ok && -offset.Ahead <= p.clock.Bound() {
+			lag = max(lag, -offset.Ahead)
+		}
+	}
+	k.peerLag.Store(int64(lag))
+}
+
+// measureNewPeer measures the clock of a starting node before that serves, once, unless it is known.
+func (p *Participant) measureNewPeer(peer uint64) {
+	if n := p.node.Load(); n == nil || peer == uint64(n.ID()) {
+		return
+	}
+	if _, known := p.clockMonitor.offsets.Of(peer, p.clock.Wall()); known {
+		return
+	}
+	if _, tried := p.clockMonitor.greeted.LoadOrStore(peer, true); !tried {
+		p.measureOffsets([]uint64{peer})
+		p.updatePeerLag()
+	}
 }
 
 // peers returns the other live nodes that this node knows.

@@ -33,7 +33,7 @@ func (s *clockSource) commitWait(ctx context.Context, level Level, ts hlc.Timest
 		return err
 	}
 	every := ts.Add(p.clock.Bound())
-	short, cancel := context.WithTimeout(ctx, every.Sub(hlc.At(p.clock.Wall())))
+	short, cancel := context.WithTimeout(ctx, every.Sub(p.wall()))
 	defer cancel()
 	if p.announceCommit(short, ts, true) == nil {
 		return nil
@@ -53,7 +53,7 @@ func (s *externalSource) commitWait(ctx context.Context, level Level, ts hlc.Tim
 // awaitClock returns when the node's wall clock has passed a timestamp.
 func (p *Participant) awaitClock(ctx context.Context, ts hlc.Timestamp) error {
 	for {
-		left := ts.Sub(hlc.At(p.clock.Wall()))
+		left := ts.Sub(p.wall())
 		if left <= 0 {
 			return nil
 		}

@@ -225,7 +225,7 @@ const holderPatience = 2 * time.Second
 func (p *Participant) askHolder(ctx context.Context, txn id.Key) (txnStatus, error) {
 	for began := time.Now(); ; {
 		st, err := p.askStatus(ctx, txn, 0)
-		_, late, _ := p.node.Load().Host().Silence(consensus.NodeID(txn.Node))
+		_, late, _ := p.node.Load().Silence(consensus.NodeID(txn.Node))
 		slow := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, consensus.ErrUnknown)
 		if !slow || late || ctx.Err() != nil || time.Since(began) > holderPatience {
 			return st, err

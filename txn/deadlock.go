@@ -111,6 +111,7 @@ func (p *Participant) probeDeadlock(ctx context.Context, txn id.Key) {
 		}
 		next, cycle := at.Step(whom)
 		if cycle != nil {
+			sometimes("deadlock over several shards")
 			_, _ = p.askWaitsFor(ctx, lock.Victim(cycle), cycle) // if this fails, the next probe repeats it
 			return
 		}

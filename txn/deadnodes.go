@@ -78,6 +78,7 @@ func (s *leaseholder) fenceNodes(nodes map[nodeEpoch]bool) error {
 // command. After the fence these transactions cannot write intents here, nor a record where the
 // anchor's shard has the fence. Those with a staging record or provisional versions are recovered one by one.
 func (s *leaseholder) resolveDeadNodes(nodes map[nodeEpoch]bool) error {
+	sometimes("intents of a dead node are resolved")
 	if err := s.fenceNodes(nodes); err != nil {
 		return err
 	}

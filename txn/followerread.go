@@ -28,7 +28,7 @@ const (
 // may be far ahead.
 func (p *Participant) followerReadTimestamp() hlc.Timestamp {
 	lag := p.o.ClosedLag
-	return hlc.At(p.clock.Wall()).Add(-lag - min(lag, p.o.Retention-lag)/2)
+	return p.wall().Add(-lag - min(lag, p.o.Retention-lag)/2)
 }
 
 // A localRead is the result of a read from this node's own replica.
@@ -190,7 +190,7 @@ func (p *Participant) closeThen(h func(context.Context, *leaseholder, *cluster.R
 // present request itself. It does nothing if an earlier call is in progress, or began less than half a ClosedLag ago.
 func (s *leaseholder) closeTimestamp(at hlc.Timestamp) {
 	lag := s.p.o.ClosedLag
-	if s.store.State().Closed >= at || hlc.At(s.p.clock.Wall()).Add(-lag) < at || !s.closer.inProgress.TryLock() {
+	if s.store.State().Closed >= at || s.p.wall().Add(-lag) < at || !s.closer.inProgress.TryLock() {
 		return
 	}
 	now := time.Now()

@@ -32,8 +32,9 @@ type leaseholder struct {
 	lease      uint64 // unique among leaseholders, see mvcc.Header
 	span       meta.Span
 
-	ready   chan struct{} // closed when the lease has begun or failure is set
-	failure error         // why the lease did not begin; set before ready is closed
+	ready      chan struct{} // closed when the lease has begun or failure is set
+	failure    error         // why the lease did not begin; set before ready is closed
+	neverBegan bool          // the log certainly lacks the lease; set before ready is closed
 
 	latches *latch.Manager
 	locks   *lock.Table
@@ -183,7 +184,7 @@ func (s *leaseholder) checkActive() error {
 // readToRecord returns at if a command must record a read at that timestamp, because it is ahead of the wall clock
 // and of the recorded reads; otherwise 0. See recordRead.
 func (s *leaseholder) readToRecord(at hlc.Timestamp) hlc.Timestamp {
-	if at <= s.store.State().Reads || at <= hlc.At(s.p.clock.Wall()) {
+	if at <= s.store.State().Reads || at <= s.p.wall() {
 		return 0
 	}
 	return at
@@ -206,7 +207,7 @@ func (s *leaseholder) recordRead(at hlc.Timestamp) error {
 		return nil
 	}
 	h := s.header()
-	h.Reads = max(at, hlc.At(s.p.clock.Wall()).Add(s.p.clock.Bound())) // covers later reads too
+	h.Reads = max(at, s.p.wall().Add(s.p.clock.Bound())) // covers later reads too
 	a, err := s.propose(mvcc.AppendHeader(nil, &h))
 	if errors.Is(err, consensus.ErrUnknown) {
 		return errLeaseEnded // recording reads twice does no harm
@@ -259,7 +260,7 @@ func (s *leaseholder) confirmLease(ctx context.Context) error {
 	if l.Term != s.term {
 		return errLeaseEnded
 	}
-	if ok {
+	if ok && !rarely("confirm a valid lease") {
 		return s.checkGeneration()
 	}
 	// The wait ends with the lease: a leader without a quorum steps down.
@@ -279,7 +280,7 @@ func (s *leaseholder) confirmLease(ctx context.Context) error {
 // header returns the header of a new command, with the lease number. It advances the closed timestamp to ClosedLag
 // ago.
 func (s *leaseholder) header() mvcc.Header {
-	closed := hlc.At(s.p.clock.Wall()).Add(-s.p.o.ClosedLag)
+	closed := s.p.wall().Add(-s.p.o.ClosedLag)
 	for {
 		old := s.closed.Load()
 		if uint64(closed) <= old {

@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"github.com/phantomdb/phantomdb/consensus"
-	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
 	"github.com/phantomdb/phantomdb/txn/lock"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
@@ -34,13 +33,14 @@ func (s *leaseholder) beginLease(old *leaseholder) error {
 		}
 	}
 	data, err := s.r.Propose(s.ctx, s.generation, s.leaseCommand())
-	if err != nil {
-		if errors.Is(err, consensus.ErrUnknown) {
-			err = errLeaseEnded // the lease number is not used
-		}
+	if errors.Is(err, consensus.ErrUnknown) {
+		return errLeaseEnded // the lease number is not used
+	}
+	if s.neverBegan = err != nil; err != nil {
 		return err
 	}
 	if a, err := mvcc.ParseAnswer(data); err != nil || a.Verdict != mvcc.Done {
+		s.neverBegan = err == nil
 		return errors.Join(errLeaseEnded, err)
 	}
 	if err := s.inheritReads(old); err != nil {
@@ -70,7 +70,7 @@ func (s *leaseholder) leaseCommand() consensus.Command {
 // version may be ahead of the closed timestamp of its command.
 func (s *leaseholder) trackWrites() error {
 	st := s.store.State()
-	low := max(hlc.At(s.p.clock.Wall()), st.Closed.Add(s.p.o.ClosedLag), st.Reads).Add(3 * s.p.clock.Bound())
+	low := max(s.p.wall(), st.Closed.Add(s.p.o.ClosedLag), st.Reads).Add(3 * s.p.clock.Bound())
 	if err := s.p.CheckClock(); err != nil {
 		return err // low depends on a clock that was set
 	}
@@ -94,7 +94,7 @@ func (s *leaseholder) trackWrites() error {
 // inheritReads takes over the timestamp cache of the previous lease. If that is not available, it
 // assumes that all keys were read at the latest possible timestamp.
 func (s *leaseholder) inheritReads(old *leaseholder) (err error) {
-	low := hlc.At(s.p.clock.Wall()).Add(s.p.clock.Bound())
+	low := s.p.wall().Add(s.p.clock.Bound())
 	low = max(low, s.p.clock.Last(), s.store.State().Reads)
 	if err := s.p.CheckClock(); err != nil {
 		return err // low depends on a clock that was set

@@ -229,7 +229,7 @@ func (s *leaseholder) runPush(p *push) {
 		close(p.resolved)
 	}()
 	known, older, silent, began := false, false, time.Time{}, time.Now()
-	age := hlc.At(s.p.clock.Wall()).Sub(p.txn.Start)
+	age := s.p.wall().Sub(p.txn.Start)
 	next := began // when to ask the coordinator again; the interval grows with the waiting time, up to grace
 	for wait := 200 * time.Microsecond; s.ctx.Err() == nil && s.hasWrites(p.txn.Key); {
 		newlyOlder, q, above := !older && s.olderWaits(p), s.takeQuery(p), hlc.Timestamp(0)
@@ -274,7 +274,7 @@ func (s *leaseholder) silentGrace(txn id.Txn) time.Duration {
 	if s.store.Provisional(txn.Key) == nil || s.store.State().Fenced(txn.Node, txn.Epoch) {
 		return graceSilentCoordinator
 	}
-	age := hlc.At(s.p.clock.Wall()).Sub(txn.Start)
+	age := s.p.wall().Sub(txn.Start)
 	return max(graceSilentCoordinator, min(age/8, maxGraceLargeTxn))
 }
 

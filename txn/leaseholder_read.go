@@ -30,7 +30,7 @@ const (
 // the bound writes ahead of that by another bound.
 func (p *Participant) observe(ts hlc.Timestamp) error {
 	err := p.clock.Observe(ts)
-	switch ahead := ts.Sub(hlc.At(p.clock.Wall())); {
+	switch ahead := ts.Sub(p.wall()); {
 	case err == nil:
 		return nil
 	case ahead <= 2*p.clock.Bound()+time.Millisecond:

@@ -305,7 +305,7 @@ func (s *leaseholder) commitCommand(w *writeRequest, at hlc.Timestamp, pending [
 // retryTimestamp returns the timestamp at which a write is evaluated again after it was too low. It
 // must be well above the closed timestamp, which other commands in progress raise.
 func (s *leaseholder) retryTimestamp(a mvcc.Answer) hlc.Timestamp {
-	return max(a.TS.Next(), hlc.At(s.p.clock.Wall()))
+	return max(a.TS.Next(), s.p.wall())
 }
 
 // writeRefusal converts the verdict on a write to an error for the client.

@@ -175,6 +175,7 @@ func (s *leaseholder) lockLost(key string) error {
 	if err := s.checkActive(); err != nil {
 		return err
 	}
+	sometimes("fence refuses a lost lock")
 	return &Refusal{Reason: LockLost, Key: key}
 }
 

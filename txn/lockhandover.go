@@ -127,6 +127,10 @@ func (t *recordedTable) retire() {
 	t.locks = s.locks.Bequeath()
 	slices.SortFunc(t.locks, func(a, b lock.Lock) int { return strings.Compare(a.Key, b.Key) })
 	close(t.closed)
+	if <-s.ready; s.neverBegan {
+		// The earlier table still has these locks. If this one asked for a lease too, each failed attempt would double the attempts.
+		return
+	}
 	ctx, cancel := context.WithTimeout(p.ctx, maxRetirement)
 	defer cancel()
 	n := p.node.Load()
@@ -225,6 +229,9 @@ func (s *leaseholder) inheritLocks(st *mvcc.State) (inherited bool) {
 				s.p.o.Logger.Debug("txn: cannot take over the locks of a shard", "shard", uint64(s.r.Shard()), "from", t.Node, "err", err)
 				break
 			}
+			if len(page) > 0 {
+				sometimes("leaseholder takes over locks")
+			}
 			s.locks.Inherit(page)
 			skip, inherited = skip+len(page), inherited || len(page) > 0
 		}
@@ -235,7 +242,7 @@ func (s *leaseholder) inheritLocks(st *mvcc.State) (inherited bool) {
 // fetchLocks returns a page of a table's locks after the first skip, and whether more follow.
 func (s *leaseholder) fetchLocks(t mvcc.LockTable, skip int) (page []lock.Lock, more bool, err error) {
 	n, from := s.r.Node(), consensus.NodeID(t.Node)
-	if silence, late, _ := n.Host().Silence(from); late { // a failover must not wait for the failed node
+	if silence, late, _ := n.Silence(from); late { // a failover must not wait for the failed node
 		return nil, false, fmt.Errorf("no heartbeat for %v", silence)
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, handOverTimeout)

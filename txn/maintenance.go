@@ -136,7 +136,7 @@ func (p *Participant) overdueWorkIn(store *mvcc.Store, span meta.Span, now hlc.T
 // records and expired protections, and raises the GC threshold. It needs no Raft lease, because all of it goes
 // through the log.
 func (p *Participant) maintainShard(r *cluster.Replica, store *mvcc.Store, term uint64) {
-	now, h := hlc.At(p.clock.Wall()), r.Header()
+	now, h := p.wall(), r.Header()
 	o := p.overdueWorkIn(store, h.Span, now)
 	if len(o.unfinished) == 0 && len(o.dead) == 0 && len(o.expired) == 0 && !o.raise && !o.ended {
 		return
@@ -249,7 +249,7 @@ func (p *Participant) shutDownStaleLeaseholders() {
 		l, ok := s.r.Holds()
 		_, err := p.node.Load().Replica(id)
 		deposed := err != nil || !ok && (!s.r.Leads() || isStalled(s.r)) || l.Term != 0 && l.Term != s.term
-		if deposed || s.r.Header().Generation != s.generation {
+		if deposed || s.r.Header().Generation != s.generation || rarely("end a lease") {
 			s.shutDown(errLeaseEnded)
 		}
 		if deposed {

@@ -83,7 +83,7 @@ func (p *Participant) protectSnapshots() {
 	g := protectRequest{name: rand.Uint64()}
 	failed, logged := false, time.Time{}
 	for ; p.ctx.Err() == nil; sleep(p.ctx, every) {
-		now := hlc.At(p.clock.Wall())
+		now := p.wall()
 		at := p.snapshots.oldest(now.Add(-p.o.MaxSnapshotAge), now.Add(-p.o.Retention/4))
 		if at != 0 && now.Sub(at) > p.o.Retention && (logged.IsZero() || time.Since(logged) > openLogInterval) {
 			p.o.Logger.Info("txn: garbage collection waits for an open transaction", "since", at.Time(), "at-most", p.o.MaxSnapshotAge)

@@ -95,6 +95,9 @@ func (r *recovery) run(p *Participant, m *commit.Recovery) {
 			case commit.Send:
 				todo = o.Request
 			case commit.Ack:
+				if o.Outcome.Status == commit.Committed {
+					sometimes("recovery finds a commit")
+				}
 				r.outcome, acked = o.Outcome, true
 				close(r.known)
 			case commit.Finished:

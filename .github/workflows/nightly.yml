@@ -60,9 +60,32 @@ jobs:
           if-no-files-found: error
           retention-days: 90
 
+  # Other seeds every night.
+  simulate:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    steps:
+      - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
+        with:
+          go-version: '1.26.x'
+          check-latest: true
+      - run: .ci/simulate --saved 20 --seed "$((GITHUB_RUN_NUMBER * 10000))" --seeds 10000
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        if: failure()
+        with:
+          name: simulate
+          path: |
+            _artifacts/simulate
+            !_artifacts/simulate/build
+          if-no-files-found: ignore
+          retention-days: 90
+
   # This job has write access to the repository, so it runs as little as possible.
   record:
-    needs: [measure, faults]
+    needs: [measure, faults, simulate]
     # Runs that missed a baseline are recorded too; manual runs on other branches are not.
     if: ${{ !cancelled() && (github.event_name == 'schedule' || github.ref == 'refs/heads/main') }}
     runs-on: ubuntu-24.04
@@ -86,12 +109,13 @@ jobs:
           GH_TOKEN: ${{ github.token }}
           PHANTOM_PUSH: origin
           PHANTOM_ISSUE: '1'
-      - run: .ci/tell 'The nightly run has failed' "nightly=$RESULT" "faults=$FAULTS"
+      - run: .ci/tell 'The nightly run has failed' "nightly=$RESULT" "faults=$FAULTS" "simulate=$SIMULATE"
         if: ${{ !cancelled() }}
         env:
           GH_TOKEN: ${{ github.token }}
           RESULT: ${{ needs.measure.result }}
           FAULTS: ${{ needs.faults.result }}
+          SIMULATE: ${{ needs.simulate.result }}
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: always()
         with:

@@ -152,8 +152,31 @@ jobs:
           persist-credentials: false
       - run: .ci/answers
 
+  # The simulator must find the faults behind past fixes again.
+  undo:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    steps:
+      - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
+        with:
+          go-version: '1.26.x'
+          check-latest: true
+      - run: .ci/simulate --undo each
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        if: failure()
+        with:
+          name: undo
+          path: |
+            _artifacts/simulate
+            !_artifacts/simulate/build
+          if-no-files-found: ignore
+          retention-days: 90
+
   notify:
-    needs: [stress, soak, mutate, programs, versus, timezones, answers]
+    needs: [stress, soak, mutate, programs, versus, timezones, answers, undo]
     if: ${{ !cancelled() }}
     runs-on: ubuntu-24.04
     timeout-minutes: 10
@@ -165,7 +188,7 @@ jobs:
       - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
         with:
           persist-credentials: false
-      - run: .ci/tell 'The weekly run has failed' "stress=$STRESS" "soak=$SOAK" "mutate=$MUTATE" "programs=$PROGRAMS" "versus=$VERSUS" "timezones=$TIMEZONES" "answers=$ANSWERS"
+      - run: .ci/tell 'The weekly run has failed' "stress=$STRESS" "soak=$SOAK" "mutate=$MUTATE" "programs=$PROGRAMS" "versus=$VERSUS" "timezones=$TIMEZONES" "answers=$ANSWERS" "undo=$UNDO"
         env:
           GH_TOKEN: ${{ github.token }}
           STRESS: ${{ needs.stress.result }}
@@ -175,3 +198,4 @@ jobs:
           VERSUS: ${{ needs.versus.result }}
           TIMEZONES: ${{ needs.timezones.result }}
           ANSWERS: ${{ needs.answers.result }}
+          UNDO: ${{ needs.undo.result }}

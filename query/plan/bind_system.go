@@ -73,7 +73,6 @@ func (b *binder) visibleRows(of *system.Relation, v *Values, out []namedColumn, 
 	return p, nil
 }
 
-// constantRows converts values to constant expressions.
 // constantRows returns rows as constants. Most cells of a system table equal the one above, and share its expression.
 func constantRows(rows [][]value.Value, types []value.Type) [][]*Expr {
 	list := make([][]*Expr, len(rows))

@@ -110,6 +110,16 @@ func Compare(t testing.TB, seed uint64, statements int, ask Ask, run Run) Counts
 	return c.counts
 }
 
+// Workload generates small tables and statements on them, for a caller that checks the answers itself.
+func Workload(seed uint64) (script []string, next func(*rand.Rand) string) {
+	r := rand.New(rand.NewPCG(seed, 3))
+	s := newSchema(r)
+	for s.large {
+		s = newSchema(r)
+	}
+	return s.Script(), func(r *rand.Rand) string { return s.newStatement(r).String() }
+}
+
 // reportFirst runs the statements, and fails the test with a shrunk form of the first that gets a wrong answer.
 func (c *comparison) reportFirst(seed uint64, s *Schema, list []*Statement) {
 	c.t.Helper()

@@ -333,14 +333,19 @@ func (e *Engine) refreshDurable() error {
 	return errors.Join(e.raiseDurable(list, it), it.Close())
 }
 
-// storesNotDurable returns the stores that have applied more than they know to be durable, each with its durable index.
-func (e *Engine) storesNotDurable() map[*Store]*atomic.Uint64 {
+// A durableIndex is a store with the durable index that it had at some time: see Store.resetDurable.
+type durableIndex struct {
+	store *Store
+	index *atomic.Uint64
+}
+
+// storesNotDurable returns the stores that have applied more than they know to be durable.
+func (e *Engine) storesNotDurable() (list []durableIndex) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	list := map[*Store]*atomic.Uint64{}
 	for _, s := range e.stores {
 		if durable := s.durable.Load(); durable.Load() < s.applied.Load() {
-			list[s] = durable
+			list = append(list, durableIndex{s, durable})
 		}
 	}
 	return list
@@ -348,9 +353,9 @@ func (e *Engine) storesNotDurable() map[*Store]*atomic.Uint64 {
 
 // raiseDurable raises the durable index of stores to what an iterator reads. The list is older than the
 // iterator: a replica that was destroyed since then has another index, which stays zero.
-func (e *Engine) raiseDurable(list map[*Store]*atomic.Uint64, it *pebble.Iterator) error {
-	for s, durable := range list {
-		p, ok, err := s.readPosition(it)
+func (e *Engine) raiseDurable(list []durableIndex, it *pebble.Iterator) error {
+	for _, d := range list {
+		p, ok, err := d.store.readPosition(it)
 		if err != nil {
 			return err
 		}
@@ -358,7 +363,7 @@ func (e *Engine) raiseDurable(list map[*Store]*atomic.Uint64, it *pebble.Iterato
 			return err
 		}
 		if ok {
-			raise(durable, p.index)
+			raise(d.index, p.index)
 		}
 	}
 	return nil

@@ -1,0 +1,120 @@
+package simulation
+
+import (
+	"context"
+	"math/rand/v2"
+	"syscall"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/phantomdb/phantomdb/cluster/meta"
+)
+
+func (i *injection) slowDisk(context.Context) bool {
+	if i.node.diskDelay > 0 {
+		return false
+	}
+	i.node.diskDelay = time.Duration(1+i.Pick%1000) * pick(i, 1, time.Millisecond/50, time.Millisecond/2)
+	defer func() { i.node.diskDelay = 0 }()
+	return i.lastWhile(func() int { return i.node.syncs })
+}
+
+func (i *injection) stallDisk(context.Context) bool {
+	if i.node.diskStall != nil {
+		return false
+	}
+	stall := make(chan struct{})
+	defer close(stall)
+	i.node.diskStall = stall
+	defer func() { i.node.diskStall = nil }()
+	return i.lastWhile(func() int { return i.node.syncs })
+}
+
+// fillDisk leaves little free space, or none.
+func (i *injection) fillDisk(ctx context.Context) bool {
+	disk, nearly := i.node.disk, pick(i, 1, true, false)
+	disk.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: 1 << 10, TotalBytes: 1 << 30, UsedBytes: 1<<30 - 1<<10})
+	defer disk.TestingSetDiskUsage(vfs.DiskUsage{})
+	if nearly {
+		return i.lastWhile(func() int { return i.node.syncs })
+	}
+	return i.failWrites(ctx, func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpRemove || op.Kind == errorfs.OpRemoveAll {
+			return nil
+		}
+		return syscall.ENOSPC
+	})
+}
+
+// breakDisk lets all changes fail, or a few.
+func (i *injection) breakDisk(ctx context.Context) bool {
+	every := pick(i, 1, 1, 10, 100)
+	return i.failWrites(ctx, func(errorfs.Op) error {
+		if rand.N(every) > 0 {
+			return nil
+		}
+		return syscall.EIO
+	})
+}
+
+// noticeLimit is how soon a node must notice a failed write, if it has to stop because of it.
+const noticeLimit = 500 * time.Millisecond
+
+// failWrites gives changes of the disk the errors of fail. If the node stops, it is restarted after the fault.
+func (i *injection) failWrites(ctx context.Context, fail func(errorfs.Op) error) bool {
+	m, p := i.node, i.node.process
+	if m.busy {
+		return false
+	}
+	failed := false
+	m.busy, p.beforeWrite = true, func(op errorfs.Op) error {
+		err := fail(op)
+		failed = failed || err != nil
+		return err
+	}
+	ended, closed := make(chan struct{}), make(chan bool)
+	go func() { // as phantom serve does
+		select {
+		case <-p.Done():
+		case <-ended:
+			if p.Err() == nil {
+				closed <- false
+				return
+			}
+		}
+		m.process = nil
+		i.w.note("%v has stopped: %v", m, p.Err())
+		p.run(func() { _ = p.Close() }) // its disk fails
+		closed <- true
+	}()
+	i.last()
+	p.beforeWrite = nil
+	time.Sleep(noticeLimit)
+	if close(ended); <-closed {
+		i.startAgain(ctx, m)
+	} else {
+		m.busy = false
+	}
+	return failed
+}
+
+// loseDisk restarts a node with an empty disk.
+func (i *injection) loseDisk(ctx context.Context) bool {
+	if i.node.busy || i.w.degraded {
+		return false
+	}
+	if view, _ := i.node.process.Cluster().View(); view.Format < meta.RequiredFormat(new(meta.Rejoin)) || i.w.unreplicated() != nil {
+		return false
+	}
+	i.w.degraded = true
+	i.whileDown(ctx, []*machine{i.node}, func(list []*process) {
+		list[0].die()
+		i.node.disk = vfs.NewCrashableMem()
+	})
+	i.w.afterward("lost replicas", func() error {
+		return i.w.through(ctx, i.node, func(ctx context.Context, p *process) error { return p.Cluster().CatchUp(ctx) })
+	})
+	return true
+}

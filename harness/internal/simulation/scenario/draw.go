@@ -1,0 +1,83 @@
+package scenario
+
+import (
+	"cmp"
+	"math/rand/v2"
+	"slices"
+)
+
+const (
+	lengthMilliseconds = 6000
+	clientsPerWorkload = 3
+)
+
+// Draw returns the scenario of a seed. points are the names of all points in the code. Each scenario has only some
+// workloads, points and kinds of faults: with all of them, the frequent ones would keep the others from having an effect (swarm
+// testing; Groce et al., 2012).
+func Draw(seed uint64, points []string) Scenario {
+	r := rand.New(rand.NewPCG(seed, 0))
+	s := Scenario{
+		Seed: seed, YieldEvery: oneOf[uint64](r, 0, 10, 100),
+		Nodes: oneOf(r, 3, 3, 3, 4, 5), Format: oneOf[uint64](r, 0, 0, 0, 0, 0, 0, 1, 2), Strict: r.IntN(4) == 0,
+		LinkDelay: milliseconds(oneOf(r, 1, 1, 10, 20)) / 10, SyncDelay: milliseconds(oneOf(r, 1, 10, 50)) / 10, AdvisoryLease: milliseconds(oneOf(r, 1000, 1000, 5000)),
+		Lease: milliseconds(oneOf(r, 200, 400, 800)), DeadAfter: milliseconds(oneOf(r, 1000, 300_000)), Retention: milliseconds(oneOf(r, 2000, 300_000)),
+		SegmentBytes: oneOf[int64](r, 16<<10, 32<<10), LogTailBytes: oneOf[int64](r, 4<<10, 16<<20),
+		Length: milliseconds(lengthMilliseconds), Think: milliseconds(oneOf(r, 50, 100, 200)),
+	}
+	supported := slices.DeleteFunc(slices.Clone(Workloads), func(w Workload) bool { return !w.RunsAt(s.Format) })
+	for _, w := range someOf(r, supported, 2) {
+		for range clientsPerWorkload {
+			s.Clients = append(s.Clients, Client{Workload: w, Seed: r.Uint64N(1e6), Until: s.Length})
+		}
+	}
+	kinds := someOf(r, planned, len(planned))
+	if r.IntN(8) > 0 { // the others have only planned operations, and allow no errors
+		kinds = someOf(r, Kinds, 10)
+		s.Points = slices.DeleteFunc(slices.Clone(points), func(string) bool { return r.IntN(4) > 0 })
+		if r.IntN(2) == 0 {
+			f := s.drawFault(r, oneOf(r, staying...), milliseconds(lengthMilliseconds/2+r.IntN(lengthMilliseconds/2)))
+			f.Stays, f.AtCommit = true, r.IntN(2) == 0
+			s.Faults = append(s.Faults, f)
+		}
+	}
+	if s.Format != 0 {
+		kinds = append(kinds, Upgrade)
+	}
+	s.drawFaults(r, kinds)
+	return s
+}
+
+// drawFaults adds faults of some kinds, from a few up to a storm of short ones.
+func (s *Scenario) drawFaults(r *rand.Rand, kinds []Kind) {
+	gap, longest := oneOf(r, 20, 40, 150, 1000), oneOf(r, 300, 1000, 2000, 7000)
+	var nextStop Duration // clients must get something done in between
+	for at := milliseconds(r.IntN(gap)); at < s.Length; at += milliseconds(r.IntN(gap)) {
+		f := s.drawFault(r, oneOf(r, kinds...), at)
+		if f.For = milliseconds(r.IntN(gap)); r.IntN(2000) < gap { // about six per run outlast leases and timeouts
+			f.For = milliseconds(r.IntN(longest))
+		}
+		if slices.Contains(stopping, f.Kind) {
+			if at < nextStop {
+				continue
+			}
+			nextStop = at + milliseconds(r.IntN(1000))
+		}
+		s.Faults = append(s.Faults, f)
+	}
+	slices.SortStableFunc(s.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
+}
+
+func (s *Scenario) drawFault(r *rand.Rand, kind Kind, at Duration) Fault {
+	node := r.IntN(s.Nodes)
+	return Fault{Kind: kind, At: at, Node: node, Other: (node + 1 + r.IntN(s.Nodes-1)) % s.Nodes, Pick: r.IntN(1000), AtCommit: r.IntN(4) == 0}
+}
+
+func oneOf[T any](r *rand.Rand, list ...T) T { return list[r.IntN(len(list))] }
+
+// someOf returns from one to most elements of a list.
+func someOf[T any](r *rand.Rand, list []T, most int) (chosen []T) {
+	for _, i := range r.Perm(len(list))[:1+r.IntN(most)] {
+		chosen = append(chosen, list[i])
+	}
+	return chosen
+}

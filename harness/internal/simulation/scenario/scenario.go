@@ -1,0 +1,153 @@
+package scenario
+
+import (
+	"slices"
+	"time"
+)
+
+// A Scenario determines a run completely, for one commit, version of Go and architecture.
+type Scenario struct {
+	// Comment says what a saved scenario is for.
+	Comment string `json:",omitempty"`
+	// Reaches names a rare state. A saved scenario that no longer reaches it has lost its purpose, and fails.
+	Reaches string `json:",omitempty"`
+
+	// Seed decides the order of goroutines and all delays.
+	Seed uint64
+	// YieldEvery says that one in so many locks of a mutex lets another goroutine run; 0 for none.
+	YieldEvery uint64
+
+	Nodes  int    // at the start
+	Format uint64 // of the cluster at the start; 0 for the latest
+	Strict bool   // the default isolation level is strict serializable
+	// LinkDelay and SyncDelay are the least latencies of healthy links and disks. High ones make more operations overlap.
+	LinkDelay, SyncDelay Duration
+	// Lease, AdvisoryLease, DeadAfter and Retention are options of the nodes.
+	Lease, AdvisoryLease, DeadAfter, Retention Duration
+	// SegmentBytes and LogTailBytes are those of the Raft log.
+	SegmentBytes, LogTailBytes int64
+
+	// Length is when all clients and faults end, and Think the mean pause of a client between two transactions.
+	Length, Think Duration
+	Clients       []Client
+	// Points names the points of the code that sometimes take their rare path.
+	Points []string `json:",omitempty"`
+	Faults []Fault  // in the order of At
+}
+
+// A Client runs transactions of a workload from one time until another.
+type Client struct {
+	Workload    Workload
+	Seed        uint64 // of its statements
+	From, Until Duration
+}
+
+// A Workload names what some clients do, and what must hold afterwards.
+type Workload string
+
+// The workloads.
+const (
+	Appends              Workload = "appends"
+	AppendsSnapshot      Workload = "appends at repeatable read"
+	AppendsReadCommitted Workload = "appends at read committed"
+	Transfers            Workload = "transfers"
+	RowMutex             Workload = "row lock as mutex"
+	AdvisoryMutex        Workload = "advisory lock as mutex"
+	Totals               Workload = "trigger keeps totals"
+	Unique               Workload = "unique index"
+	Sequence             Workload = "sequence"
+	Inserts              Workload = "inserts without conflicts"
+	Copy                 Workload = "copy"
+	DDL                  Workload = "DDL beside writers"
+	Sagas                Workload = "sagas"
+	Backup               Workload = "backup and restore"
+	Queries              Workload = "random queries"
+)
+
+// Workloads lists all workloads.
+var Workloads = []Workload{
+	Appends, AppendsSnapshot, AppendsReadCommitted, Transfers, RowMutex, AdvisoryMutex, Totals, Unique, Sequence, Inserts, Copy, DDL, Sagas, Backup, Queries,
+}
+
+// RunsAt reports whether a cluster of a format supports the workload.
+func (w Workload) RunsAt(format uint64) bool {
+	switch w {
+	case RowMutex, AdvisoryMutex: // earlier formats do not fence locks
+		return format == 0
+	case Totals, Sequence, Backup, Queries:
+		return format != 1
+	}
+	return true
+}
+
+// A Fault begins at a time after the start of the clients, and ends after For.
+type Fault struct {
+	Kind    Kind
+	At, For Duration
+	// Node and Other are indexes among the members at that time. Pick makes the remaining choices, such as that of a shard.
+	Node, Other, Pick int
+	// AtCommit delays it until a client commits, and aims it at the client's node.
+	AtCommit bool `json:",omitempty"`
+	// Stays makes it last until the other nodes have proved that they work without this one.
+	Stays bool `json:",omitempty"`
+}
+
+// A Kind is a kind of fault.
+type Kind string
+
+// The kinds of faults.
+const (
+	PowerLoss Kind = "power loss" // at one of the node's next disk operations; unsynced blocks are lost at random
+	Blackout  Kind = "power loss of all nodes"
+	Kill      Kind = "kill" // the disk keeps all writes, but they are still unsynced
+	Restart   Kind = "orderly restart"
+	Pause     Kind = "pause"
+	SlowCPU   Kind = "slow processor" // single goroutines stall
+	ClockStep Kind = "clock step"     // within the bound of the clocks
+	ClockJump Kind = "clock jump"     // far beyond the bound, and back
+
+	Cut       Kind = "one-way cut"
+	Isolation Kind = "node cut off"
+	Partition Kind = "partition"
+	BadLink   Kind = "loss, duplicates and reordering"
+
+	SlowDisk    Kind = "slow disk"
+	StalledDisk Kind = "stalled disk"
+	FullDisk    Kind = "full disk"
+	FailingDisk Kind = "failing disk"
+	LostDisk    Kind = "lost disk"
+
+	Split    Kind = "split"
+	Merge    Kind = "merge"
+	Transfer Kind = "leadership transfer"
+	Join     Kind = "join"
+	Removal  Kind = "removal"
+	Upgrade  Kind = "format upgrade"
+)
+
+var (
+	// planned are the operations of a healthy cluster, which clients must not notice.
+	planned = []Kind{Split, Merge, Transfer, Join, Upgrade}
+	// stopping are the faults after which a node needs a while to serve again.
+	stopping = []Kind{PowerLoss, Blackout, Kill, Restart, ClockJump, FullDisk, FailingDisk, LostDisk, Removal}
+	// staying are the faults that only affect one node and its links, so that each shard keeps a quorum.
+	staying = []Kind{PowerLoss, Kill, Restart, Pause, Cut, Isolation, StalledDisk, FailingDisk}
+
+	// Kinds lists all kinds of faults.
+	Kinds = slices.Concat(planned, stopping, []Kind{Pause, SlowCPU, ClockStep, Cut, Isolation, Partition, BadLink, SlowDisk, StalledDisk})
+)
+
+// A Duration is a time.Duration that JSON shows as text, such as "1.5s".
+type Duration time.Duration
+
+// MarshalText implements encoding.TextMarshaler.
+func (d Duration) MarshalText() ([]byte, error) { return []byte(time.Duration(d).String()), nil }
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (d *Duration) UnmarshalText(text []byte) error {
+	v, err := time.ParseDuration(string(text))
+	*d = Duration(v)
+	return err
+}
+
+func milliseconds(n int) Duration { return Duration(time.Duration(n) * time.Millisecond) }

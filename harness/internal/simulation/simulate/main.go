@@ -1,0 +1,125 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/phantomdb/phantomdb/harness/internal/simulation/scenario"
+)
+
+// simulationDir is relative to the root of the repository.
+const simulationDir = "harness/internal/simulation"
+
+// options are the flags.
+type options struct {
+	seed, seeds, faults, repeat, saved uint64
+	limit, shrink                      time.Duration
+	file, out, undo, write             string
+	logs, all                          bool
+}
+
+// A simulator runs what the options ask for.
+type simulator struct {
+	options
+	names
+	program program
+}
+
+var errFailed = errors.New("a run has failed")
+
+func main() {
+	var o options
+	flag.Uint64Var(&o.seed, "seed", 1, "the seed to replay, or the first one of a search")
+	flag.StringVar(&o.file, "scenario", "", "use the scenario in this `file` instead of drawing one; a search varies its schedule")
+	flag.StringVar(&o.write, "write", "", "only write the scenario of the seed to this `file`")
+	flag.BoolVar(&o.logs, "logs", false, "add the logs of the nodes to the timeline of a replay")
+	flag.Uint64Var(&o.seeds, "seeds", 0, "search so many seeds")
+	flag.Uint64Var(&o.faults, "faults", 0, "search until so many faults have taken effect")
+	flag.DurationVar(&o.limit, "for", 0, "search for so long")
+	flag.BoolVar(&o.all, "all", false, "list all seeds that fail, instead of stopping at the first one and shrinking it")
+	flag.Uint64Var(&o.repeat, "repeat", 5, "run so many seeds of a search twice, and compare their traces")
+	flag.Uint64Var(&o.saved, "saved", 0, "run each scenario of "+savedDir+" with so many seeds, before a search or alone")
+	flag.DurationVar(&o.shrink, "shrink", 5*time.Minute, "the time for shrinking a failure")
+	flag.StringVar(&o.undo, "undo", "", "undo the past fixes with these `names`, separated by commas; \"each\" expects a search to fail for each of them")
+	flag.StringVar(&o.out, "out", filepath.Join("_artifacts", "simulate"), "the `directory` for the program, and for failures")
+	if flag.Parse(); flag.NArg() > 0 {
+		fmt.Fprintf(os.Stderr, "simulate: expected only flags, not %q: see --help\n", flag.Arg(0))
+		os.Exit(2)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	err := (&simulator{options: o}).run(ctx)
+	stop()
+	switch {
+	case errors.Is(err, errFailed):
+		os.Exit(1)
+	case err != nil:
+		fmt.Fprintln(os.Stderr, "simulate:", err)
+		os.Exit(2)
+	}
+}
+
+func (o *options) searches() bool { return o.seeds > 0 || o.limit > 0 || o.faults > 0 }
+
+func (s *simulator) run(ctx context.Context) (err error) {
+	if s.names, err = findNames("."); err != nil {
+		return err
+	}
+	draw := func(seed uint64) scenario.Scenario { return scenario.Draw(seed, s.points) }
+	if s.file != "" {
+		saved, err := s.read(s.file)
+		if err != nil {
+			return err
+		}
+		first := s.seed
+		draw = func(seed uint64) scenario.Scenario { return withSeed(saved, saved.Seed+seed-first) }
+	}
+	if s.write != "" {
+		return draw(s.seed).Write(s.write)
+	}
+	if err := checkUndo(s.undo); err != nil {
+		return err
+	}
+	if s.program, err = build(ctx, s.out, s.undo); err != nil {
+		return err
+	}
+	if s.undo == undoEach {
+		return s.findUndoneFixes(ctx, draw)
+	}
+	if s.saved > 0 {
+		if err := s.runSaved(ctx); err != nil || !s.searches() {
+			return err
+		}
+	}
+	if s.searches() {
+		return s.searchAndReport(ctx, draw)
+	}
+	r, err := s.program.run(ctx, draw(s.seed), s.logs)
+	if fmt.Print(r.output); err == nil && r.failure != "" {
+		return errFailed
+	}
+	return err
+}
+
+// read reads a scenario, and checks that the code has the names in it.
+func (s *simulator) read(path string) (scenario.Scenario, error) {
+	saved, err := scenario.Read(path)
+	for _, point := range saved.Points {
+		if err == nil && !slices.Contains(s.points, point) {
+			err = fmt.Errorf("scenario %s: point %q, expected one of %q", path, point, s.points)
+		}
+	}
+	return saved, err
+}
+
+func withSeed(s scenario.Scenario, seed uint64) scenario.Scenario {
+	s.Seed = seed
+	return s
+}

@@ -1,0 +1,28 @@
+package simulation
+
+import "context"
+
+// sequence draws numbers, and remembers them. None may come twice, also after a loss of power.
+type sequence struct {
+	infallible
+	drawn map[int64]bool
+}
+
+func (*sequence) setup(ctx context.Context, c *client) error {
+	return c.exec(ctx, "create sequence numbers")
+}
+
+func (s *sequence) step(ctx context.Context, c *client) error {
+	rows, err := c.query(ctx, "select nextval('numbers') from generate_series(1, 20)")
+	for _, row := range rows {
+		if s.drawn[row[0].Int()] {
+			c.w.fail("sequence", "%v: %v was drawn before", c.process.m, row[0])
+		}
+		s.drawn[row[0].Int()] = true
+	}
+	return err
+}
+
+func (s *sequence) touch(ctx context.Context, c *client) error { return s.step(ctx, c) }
+
+func (s *sequence) check(ctx context.Context, c *client) error { return s.step(ctx, c) }
