@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"maps"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
@@ -14,7 +15,8 @@ import (
 // ignores replicas that were removed or stopped after an error, and shards that have lost their majority
 // while the meta group has one. CatchUp retries until ctx ends.
 func (n *Node) CatchUp(ctx context.Context) error {
-	for id := n.unreplacedShard(); id != 0; id = n.unreplacedShard() {
+	lost := map[consensus.GroupID]consensus.ReplicaID{}
+	for id := n.unreplacedShard(lost); id != 0; id = n.unreplacedShard(lost) {
 		if sleep(ctx, pollInterval); ctx.Err() != nil {
 			return fmt.Errorf("cluster: node %d: the lost replica of shard %d is not replaced: %w", n.id.Node, id, context.Cause(ctx))
 		}
@@ -35,9 +37,11 @@ func (n *Node) CatchUp(ctx context.Context) error {
 	return nil
 }
 
-// unreplacedShard returns a shard whose lost replica on this node can still be replaced, or 0. A split may add such shards at any time.
-func (n *Node) unreplacedShard() meta.ShardID {
-	for g := range n.lostReplicas() {
+// unreplacedShard returns a shard whose lost replica on this node can still be replaced, or 0. It collects the lost replicas in
+// lost: a split may add one at any time, and one that is removed is not replaced yet.
+func (n *Node) unreplacedShard(lost map[consensus.GroupID]consensus.ReplicaID) meta.ShardID {
+	maps.Copy(lost, n.lostReplicas())
+	for g := range lost {
 		if id := meta.ShardID(g); !n.isReplaced(id) && !n.isLostAlone(id) {
 			return id
 		}

@@ -143,14 +143,29 @@ func TestNoQuiesceWithoutReachableMember(t *testing.T) {
 				m.elect(1)
 				m.lose = cut
 				m.mustPut(1, "k", "v")
-				m.tick(40)
+				m.tick(24) // later a node that receives nothing loses its support
 				require.False(t, m.allQuiesced(1))
+				m.tick(16)
 				m.lose = nil
 				m.untilQuiesced(1, 2, 3)
 				require.Equal(t, "v", m.get(3, "k"))
 			})
 		})
 	}
+}
+
+// The followers of a quiesced leader stop supporting it if its node sends heartbeats, but receives nothing.
+func TestDeafLeaderIsReplaced(t *testing.T) {
+	runManual(t, manualOptions{}, func(t *testing.T, m *manualCluster) {
+		m.elect(1)
+		m.untilQuiesced(1, 2, 3)
+		m.lose = func(p transport.Pending) bool { return p.To == 1 }
+		m.tick(80)
+		require.Contains(t, []string{m.status(2).Role, m.status(3).Role}, "leader")
+		m.lose = nil
+		m.untilQuiesced(1, 2, 3)
+		require.Equal(t, "follower", m.status(1).Role)
+	})
 }
 
 // A follower that does not know that the last entry is committed does not quiesce, and neither does

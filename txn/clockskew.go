@@ -192,10 +192,12 @@ func (p *Participant) compareClocks() {
 	}
 	now := map[uint64]bool{}
 	for _, peer := range peers {
-		now[peer] = true
+		if now[peer] = true; set {
+			k.offsets.Forget(peer) // also one that only measureNewPeer knows
+		}
 	}
 	for peer := range k.peers {
-		if set || !now[peer] {
+		if !now[peer] {
 			k.offsets.Forget(peer)
 		}
 	}

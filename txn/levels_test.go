@@ -282,19 +282,18 @@ func TestDirtyRead(t *testing.T) {
 
 // A strict transaction that begins after another one has returned reads its writes, even if the
 // clock of its node is behind by the bound: the reader considers its uncertainty interval, and the
-// writer announces its timestamp to all nodes.
+// writer announces its timestamp to all nodes. While all nodes answer, the announcement does that for other levels too.
 func TestStaleRead(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		writer, reader txn.Level
-		fresh          bool
 	}{
-		{txn.Strict, txn.Strict, true},
-		{txn.Serializable, txn.Strict, true},
-		{txn.Snapshot, txn.Strict, true},
-		{txn.Strict, txn.Serializable, true},
-		{txn.Strict, txn.Snapshot, true},
-		{txn.Serializable, txn.Serializable, false}, // a control: without strict transactions, the difference of the clocks shows
+		{txn.Strict, txn.Strict},
+		{txn.Serializable, txn.Strict},
+		{txn.Snapshot, txn.Strict},
+		{txn.Strict, txn.Serializable},
+		{txn.Strict, txn.Snapshot},
+		{txn.Serializable, txn.Serializable},
 	} {
 		for _, scan := range []bool{false, true} {
 			virtualtime.Run(t, fmt.Sprintf("writer=%v/reader=%v/scan=%t", c.writer, c.reader, scan), func(t *testing.T) {
@@ -317,12 +316,9 @@ func TestStaleRead(t *testing.T) {
 					require.NoError(t, err)
 					return there
 				}
-				if c.fresh {
-					require.True(t, found("00"))
-					return
-				}
-				for i := 0; found(fmt.Sprintf("%08d", i)); i++ { // until the lease is not new any more
-					time.Sleep(10 * time.Millisecond)
+				for i := range 8 { // also when the lease is not new any more
+					require.True(t, found(fmt.Sprintf("%08d", i)), "read %d", i)
+					time.Sleep(skewBound / 2)
 				}
 			})
 		}

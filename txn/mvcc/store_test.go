@@ -170,7 +170,7 @@ func TestDestroyDuringRefresh(t *testing.T) {
 	r := newRig(t)
 	r.apply(r.put(1, 10, "a", "x"))
 	list := r.e.storesNotDurable()
-	require.Contains(t, list, r.s)
+	require.Same(t, r.s, list[0].store)
 	require.NoError(t, r.s.Flush(t.Context(), r.index))
 	it, err := r.e.db.NewIter(&pebble.IterOptions{OnlyReadGuaranteedDurable: true})
 	require.NoError(t, err)
