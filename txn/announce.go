@@ -96,7 +96,7 @@ func (p *Participant) checkNodeList() error {
 const announceLiveTimeout = 50 * time.Millisecond
 
 // announceToLive announces a commit timestamp to the live nodes if it is ahead of the slowest of their clocks, so that a client
-// reads its writes through any of them. It waits until they answer or ts has passed, at most announceLiveTimeout, and
+// reads its writes through any of them. It waits until they answer or ts has passed, at most announceLiveTimeout longer than they need, and
 // ignores errors. If the clocks differ by less than a commit takes, most commit timestamps have passed everywhere when the commit is
 // applied. Under a new lease they are ahead by the clock bound for a while.
 func (p *Participant) announceToLive(ctx context.Context, ts hlc.Timestamp) {
@@ -104,7 +104,8 @@ func (p *Participant) announceToLive(ctx context.Context, ts hlc.Timestamp) {
 	if ahead <= 0 {
 		return
 	}
-	short, cancel := context.WithTimeout(ctx, min(ahead, announceLiveTimeout))
+	catchUp := max(0, ahead-p.clock.Bound()) // the slowest node waits that long in observeAnnounced
+	short, cancel := context.WithTimeout(ctx, min(ahead, catchUp+announceLiveTimeout))
 	defer cancel()
 	_ = p.announceCommit(short, ts, false)
 }

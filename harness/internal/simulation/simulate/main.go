@@ -23,7 +23,7 @@ type options struct {
 	seed, seeds, faults, repeat, saved uint64
 	limit, shrink                      time.Duration
 	file, out, undo, write             string
-	logs, all                          bool
+	logs, all, seedGiven               bool
 }
 
 // A simulator runs what the options ask for.
@@ -38,7 +38,7 @@ var errFailed = errors.New("a run has failed")
 func main() {
 	var o options
 	flag.Uint64Var(&o.seed, "seed", 1, "the seed to replay, or the first one of a search")
-	flag.StringVar(&o.file, "scenario", "", "use the scenario in this `file` instead of drawing one; a search varies its schedule")
+	flag.StringVar(&o.file, "scenario", "", "use the scenario in this `file` instead of drawing one; seeds then only choose its schedule")
 	flag.StringVar(&o.write, "write", "", "only write the scenario of the seed to this `file`")
 	flag.BoolVar(&o.logs, "logs", false, "add the logs of the nodes to the timeline of a replay")
 	flag.Uint64Var(&o.seeds, "seeds", 0, "search so many seeds")
@@ -54,6 +54,7 @@ func main() {
 		fmt.Fprintf(os.Stderr, "simulate: expected only flags, not %q: see --help\n", flag.Arg(0))
 		os.Exit(2)
 	}
+	flag.Visit(func(f *flag.Flag) { o.seedGiven = o.seedGiven || f.Name == "seed" })
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := (&simulator{options: o}).run(ctx)
 	stop()
@@ -78,8 +79,10 @@ func (s *simulator) run(ctx context.Context) (err error) {
 		if err != nil {
 			return err
 		}
-		first := s.seed
-		draw = func(seed uint64) scenario.Scenario { return withSeed(saved, saved.Seed+seed-first) }
+		if !s.seedGiven {
+			s.seed = saved.Seed
+		}
+		draw = func(seed uint64) scenario.Scenario { return withSeed(saved, seed) }
 	}
 	if s.write != "" {
 		return draw(s.seed).Write(s.write)

@@ -27,7 +27,7 @@ func (s *simulator) runSaved(ctx context.Context) error {
 		case err != nil:
 			return err
 		case len(t.failed) > 0:
-			fmt.Printf("%s fails with Seed %d: %s\n", path, t.failed[0].seed, t.failed[0].reason)
+			fmt.Printf("%s\nReplay it: .ci/simulate --scenario %s --seed %d\n", t.failed[0].reason, path, t.failed[0].seed)
 			return errFailed
 		case saved.Reaches != "" && t.reached[saved.Reaches] == 0:
 			fmt.Printf("%s no longer reaches %q\n", path, saved.Reaches)
