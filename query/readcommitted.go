@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/plan"
+	"github.com/phantomdb/phantomdb/query/row"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -34,8 +35,8 @@ func (st *statement) repeatWhileStale(ctx context.Context, tx *txn.Tx, run func(
 		}
 		at := tx.At()
 		r, err := run()
-		if err == nil && st.reads && tx.At() != at && st.db.leases.covering(tx) == nil {
-			// It has waited for a lock, and the definition of the table may have changed meanwhile.
+		if (err == nil && st.reads || errors.Is(err, row.ErrMalformed)) && tx.At() != at && st.db.leases.covering(tx) == nil {
+			// It has waited for a lock, and the definition of the table may have changed meanwhile. A row may then have more columns.
 			err = txn.ErrStatementStale
 		}
 		if !errors.Is(err, txn.ErrStatementStale) {
