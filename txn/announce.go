@@ -173,7 +173,8 @@ func (p *Participant) announce(ctx context.Context, list []consensus.NodeID, at 
 			r := newReader(b)
 			now := r.ts()
 			untils[i] = r.ts()
-			if err = r.finish(serviceAnnounce); err == nil {
+			// Not this node's own clock, which is unchecked at its start: observe would accept any time from that.
+			if err = r.finish(serviceAnnounce); err == nil && list[i] != p.node.Load().ID() {
 				err = p.observe(now)
 			}
 		}
