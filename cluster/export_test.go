@@ -105,3 +105,6 @@ func (w *TCP) OpenTransports() int {
 
 // LearnRoute adds a header to the node's routeCache.
 func (n *Node) LearnRoute(h *shard.Header) bool { return n.routeCache.recordHeader(h) }
+
+// HasAllLoads reports whether this node, as the leader of the meta group, has the loads of all live nodes.
+func (n *Node) HasAllLoads() bool { return n.monitor.loads.isComplete(n.view.state.Load()) }

@@ -43,6 +43,18 @@ func TestRestartWithinDeadAfter(t *testing.T) {
 	})
 }
 
+// hasNoDataOn returns the condition that a node has no replica, except of the meta group.
+func hasNoDataOn(node consensus.NodeID) func(*meta.State) bool {
+	return func(s *meta.State) bool {
+		for _, sh := range s.Shards() {
+			if _, ok := sh.On(node); ok && sh.ID != meta.MetaShard {
+				return false
+			}
+		}
+		return true
+	}
+}
+
 // A crashed node is declared dead and its replicas are replaced. When it comes back it is live
 // under another epoch.
 func TestReplicasReplacedAfterCrash(t *testing.T) {
@@ -53,14 +65,7 @@ func TestReplicasReplacedAfterCrash(t *testing.T) {
 		victim := l.Node(3).ID()
 		l.Crash(3)
 		await(t, l, "the node to be dead", hasCondition(victim, meta.Dead))
-		await(t, l, "repair", func(s *meta.State) bool {
-			for _, sh := range s.Shards() {
-				if _, ok := sh.On(victim); ok && sh.ID != meta.MetaShard {
-					return false
-				}
-			}
-			return true
-		})
+		await(t, l, "repair", hasNoDataOn(victim))
 		for _, id := range ids {
 			put(t, l, id, "k", "v")
 		}
@@ -121,14 +126,7 @@ func TestMetaLeaderCrashes(t *testing.T) {
 			}
 		}
 		await(t, l, "the node to be dead", hasCondition(leader, meta.Dead))
-		await(t, l, "repair", func(s *meta.State) bool {
-			for _, sh := range s.Shards() {
-				if _, ok := sh.On(leader); ok && sh.ID != meta.MetaShard {
-					return false
-				}
-			}
-			return true
-		})
+		await(t, l, "repair", hasNoDataOn(leader))
 	})
 }
 

@@ -15,16 +15,25 @@ import (
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
+// newClusterWithNeighbours starts three nodes, of which none is declared dead, with the shards [, m) and [m, ). The right one
+// has the key z.
+func newClusterWithNeighbours(t *testing.T) (l *cluster.Local, left, right meta.ShardID) {
+	t.Helper()
+	l = newCluster(t, 3, slowHeartbeats)
+	left = createSingleShard(t, l)
+	ctx := within(t, time.Minute)
+	right, err := l.Node(1).Split(ctx, "m")
+	require.NoError(t, err)
+	require.NoError(t, write(ctx, l.Node(1), "z", "v"))
+	return l, left, right
+}
+
 // A shard is not frozen while one of its replicas is down. It accepts writes, and is merged when
 // the replica is back.
 func TestMergeWaitsForStoppedNode(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		l := newCluster(t, 3, slowHeartbeats)
-		left := createSingleShard(t, l)
+		l, left, right := newClusterWithNeighbours(t)
 		ctx := within(t, time.Minute)
-		right, err := l.Node(1).Split(ctx, "m")
-		require.NoError(t, err)
-		require.NoError(t, write(ctx, l.Node(1), "z", "v"))
 		away := findFollower(t, l, left, right)
 		l.Crash(away)
 		merged := make(chan error, 1)
@@ -49,12 +58,8 @@ func TestMergeWaitsForStoppedNode(t *testing.T) {
 // that node. After a while the merge is given up, even if the node is not declared dead.
 func TestMergeWaitsForAllReplicas(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		l := newCluster(t, 3, slowHeartbeats)
-		left := createSingleShard(t, l)
+		l, left, right := newClusterWithNeighbours(t)
 		ctx := within(t, time.Minute)
-		right, err := l.Node(1).Split(ctx, "m")
-		require.NoError(t, err)
-		require.NoError(t, write(ctx, l.Node(1), "z", "v"))
 		await(t, l, "all replicas", isStable)
 		for _, id := range []meta.ShardID{meta.MetaShard, left} {
 			moveLeader(t, l, id, l.Node(1))

@@ -15,19 +15,20 @@ import (
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
+// handleEcho replies with the caller and its request, and fails if that is empty.
+func handleEcho(_ context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
+	if len(req) == 0 {
+		return nil, errors.New("nothing to echo")
+	}
+	return fmt.Appendf(nil, "%d: %s", from, req), nil
+}
+
 // Ask reaches a node's services, on other nodes and on the node itself.
 func TestAsk(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		l := newCluster(t, 2, func(o *cluster.LocalOptions) {
 			o.Node = func(_ int, o *cluster.Options) {
-				o.NodeServices = map[string]cluster.NodeHandler{
-					"echo": func(_ context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
-						if len(req) == 0 {
-							return nil, errors.New("nothing to echo")
-						}
-						return fmt.Appendf(nil, "%d: %s", from, req), nil
-					},
-				}
+				o.NodeServices = map[string]cluster.NodeHandler{"echo": handleEcho}
 			}
 		})
 		asker := l.Node(1)

@@ -1,7 +1,11 @@
 package cluster_test
 
 import (
+	"context"
+	"errors"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -9,7 +13,9 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/cluster/shard"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/consensus/transport"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
@@ -99,5 +105,146 @@ func TestCatchUpWaitsForLostReplicas(t *testing.T) {
 			require.False(t, m.Learner, "shard %d", sh.ID)
 			require.Greater(t, m.Replica, before[sh.ID], "shard %d", sh.ID)
 		}
+	})
+}
+
+// heldStores create no store for shards above an id, until that is reset to 0.
+type heldStores struct {
+	shard.Stores
+	above *atomic.Uint64
+}
+
+func (s heldStores) Store(id meta.ShardID) (shard.Store, error) {
+	if above := s.above.Load(); above != 0 && uint64(id) > above {
+		return nil, errors.New("the store is held back")
+	}
+	return s.Stores.Store(id)
+}
+
+// A split copies a lost replica to the new shard. CatchUp waits for that one too, although the split is later than the call.
+func TestCatchUpWaitsForShardSplitMeanwhile(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		var above atomic.Uint64
+		l, slots, id := newClusterWithFolders(t, func(i int, o *cluster.Options) {
+			withCertificateID(i, o)
+			neverDead(i, o)
+			if open := o.Stores; i == 3 {
+				o.Stores = func(fs vfs.FS, dir string) (shard.Stores, error) {
+					s, err := open(fs, dir)
+					return heldStores{s, &above}, err
+				}
+			}
+		})
+		moveLeader(t, l, id, l.Node(1))
+		l.Crash(3)
+		slots[2].FS = vfs.NewMem()
+		above.Store(uint64(id))
+		ctx := within(t, time.Minute)
+		require.NoError(t, l.Start(ctx, 3))
+		caughtUp := make(chan error, 1)
+		go func() { caughtUp <- l.Node(3).CatchUp(ctx) }()
+		synctest.Wait()
+		_, err := l.Node(1).Split(ctx, "m")
+		require.NoError(t, err)
+		time.Sleep(5 * time.Second) // the other lost replicas are replaced
+		require.Empty(t, caughtUp)
+		above.Store(0)
+		require.NoError(t, <-caughtUp)
+	})
+}
+
+// The first node rejoins with an empty folder, and stops before the cluster has recorded that start. With Init it then
+// continues in that cluster, and creates no second meta group.
+func TestRejoinedFirstNodeFoundsNoCluster(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		var join []string
+		l, slots, id := newClusterWithFolders(t, func(i int, o *cluster.Options) {
+			withCertificateID(i, o)
+			if join != nil {
+				o.Init, o.Join = 0, join
+				o.Stores = func(vfs.FS, string) (shard.Stores, error) { return nil, errFull }
+			}
+		})
+		l.Crash(1)
+		slots[0].FS = vfs.NewMem()
+		ctx := within(t, time.Minute)
+		join = []string{l.Node(2).Address()}
+		require.ErrorIs(t, l.Start(ctx, 1), errFull)
+
+		join = nil
+		require.NoError(t, l.Start(ctx, 1))
+		if st, err := l.Node(1).Host().Status(consensus.GroupID(meta.MetaShard)); err == nil {
+			require.NotEqual(t, 1, len(st.Voters), "the node has a meta group of its own")
+		}
+		require.NoError(t, l.Node(1).Joined(ctx))
+		require.NoError(t, l.Node(1).CatchUp(ctx))
+		_, member := shardRecord(t, l, id).On(1)
+		require.True(t, member)
+	})
+}
+
+// A node that rejoins waits until its former process is suspect, however long the failure detector takes.
+func TestRejoinWaitsForSlowFailureDetector(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		l, slots, _ := newClusterWithFolders(t, func(i int, o *cluster.Options) {
+			withCertificateID(i, o)
+			o.Interval = 3 * time.Second
+		})
+		moveLeader(t, l, meta.MetaShard, l.Node(1))
+		l.Crash(3)
+		slots[2].FS = vfs.NewMem()
+		require.NoError(t, l.Start(within(t, time.Minute), 3))
+		require.NoError(t, l.Node(3).Joined(within(t, time.Minute)))
+	})
+}
+
+// A staleWire gives a node an address, and answers its first request for the cluster's state with an old one.
+type staleWire struct {
+	cluster.Wire
+	address string
+	state   *meta.State
+}
+
+func (w *staleWire) Open(id uint64, node consensus.NodeID, resolve func(consensus.NodeID) (string, error)) (transport.Transport, string, error) {
+	tr, address, err := w.Wire.Open(id, node, resolve)
+	if state := w.state; state != nil {
+		w.state = nil
+		return staleTransport{tr, state}, w.address, err
+	}
+	return tr, address, err
+}
+
+type staleTransport struct {
+	transport.Transport
+	state *meta.State
+}
+
+func (s staleTransport) Call(ctx context.Context, to consensus.NodeID, service string, req []byte) ([]byte, error) {
+	if service == "cluster.watch" {
+		d := s.state.Whole()
+		return d.Append(nil), nil
+	}
+	return s.Transport.Call(ctx, to, service, req)
+}
+
+// A new node joins at the address of a removed one, although the member that it asks first has not seen the removal.
+func TestJoinAtAddressOfRemovedNode(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		var wire staleWire
+		l := newCluster(t, 2, func(o *cluster.LocalOptions) {
+			o.Node = func(i int, o *cluster.Options) {
+				if i == 3 {
+					wire.Wire, o.Wire = o.Wire, &wire
+				}
+			}
+		})
+		ctx, removed := within(t, time.Minute), l.Node(2).ID()
+		wire.address = l.Node(2).Address()
+		wire.state, _ = l.Node(1).View()
+		require.NoError(t, l.Node(1).Decommission(ctx, removed))
+		l.Crash(2)
+		require.NoError(t, l.Node(1).Remove(ctx, removed))
+		require.NoError(t, l.Add(ctx))
+		require.Greater(t, l.Node(3).ID(), removed)
 	})
 }

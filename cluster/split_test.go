@@ -186,3 +186,68 @@ func TestSplitIsProposedOnce(t *testing.T) {
 		require.Less(t, after.Index-before.Index, uint64(15), "entries of the meta group")
 	})
 }
+
+// While Split waits for another split or a merge, its key moves to another shard. It then splits that one.
+func TestSplitFollowsItsKey(t *testing.T) {
+	t.Parallel()
+	for name, move := range map[string]func(left, right meta.ShardID) *meta.Begin{
+		"split": func(_, right meta.ShardID) *meta.Begin {
+			return &meta.Begin{Shard: right, Kind: meta.MoveSplit, Key: "p"}
+		},
+		"merge": func(left, right meta.ShardID) *meta.Begin {
+			return &meta.Begin{Shard: left, Kind: meta.MoveMerge, Other: right}
+		},
+	} {
+		virtualtime.Run(t, name, func(t *testing.T) {
+			l := newNumberedCluster(t, 3, neverDead)
+			left, n, ctx := createSingleShard(t, l), l.Node(1), within(t, time.Minute)
+			right, err := n.Split(ctx, "m")
+			require.NoError(t, err)
+			await(t, l, "all replicas", isStable)
+			_, err = n.Propose(ctx, move(left, right))
+			require.NoError(t, err)
+			id, err := n.Split(ctx, "t")
+			require.NoError(t, err)
+			require.Equal(t, meta.Span{Start: "t"}, shardRecord(t, l, id).Span)
+		})
+	}
+}
+
+// A node applies a split long after the new shard was merged away, so that no State it sees has that shard. It removes the
+// replica that the split creates.
+func TestReplicaOfShortLivedShardIsRemoved(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		l := newNumberedCluster(t, 3, neverDead)
+		parent, ctx := createSingleShard(t, l), within(t, time.Minute)
+		leader, late := l.Node(2), l.Node(3)
+		moveLeader(t, l, meta.MetaShard, l.Node(1))
+		moveLeader(t, l, parent, leader)
+		isolate(l, late)
+		_, err := leader.Await(ctx, hasCondition(late.ID(), meta.Suspect)) // so that it gets no new replicas
+		require.NoError(t, err)
+		var children []meta.ShardID
+		for _, key := range []string{"t", "m"} {
+			id, err := leader.Split(ctx, key)
+			require.NoError(t, err)
+			_, err = leader.Propose(ctx, &meta.Begin{Shard: id, Kind: meta.MoveRemove, From: late.ID()})
+			require.NoError(t, err)
+			children = append(children, id)
+		}
+		gone := children[0]
+		require.NoError(t, leader.Merge(ctx, children[1]))
+
+		// The node learns of the merge from the other nodes before the leader sends it the splits.
+		l.Network().Heal()
+		l.Network().Cut(leader.ID(), late.ID())
+		_, err = late.Await(ctx, func(s *meta.State) bool { return s.Merged(gone) })
+		require.NoError(t, err)
+		time.Sleep(time.Second)
+		r, err := late.Replica(parent)
+		require.NoError(t, err)
+		require.Empty(t, r.Header().Span.End)
+		l.Network().Heal()
+		require.Eventually(t, func() bool { return r.Header().Span.End == "m" }, 10*time.Second, 10*time.Millisecond)
+		time.Sleep(3 * time.Second)
+		require.NotContains(t, late.Host().Groups(), consensus.GroupID(gone))
+	})
+}
