@@ -13,6 +13,8 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/kv"
+	"github.com/phantomdb/phantomdb/consensus/raftlog"
+	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
 // A forkingMachine takes a view before each standalone command.
@@ -219,4 +221,28 @@ func TestForkInterrupted(t *testing.T) {
 	st, err := c.hosts[0].Status(2)
 	require.NoError(t, err)
 	require.Equal(t, f.Index, st.Applied)
+}
+
+// A fork that is repeated after its replica was destroyed leaves no rows behind.
+func TestForkOfDestroyedReplicaLeavesNoRows(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		c, machine := forkingCluster(t, 0)
+		c.put(t.Context(), 1, "z", "1")
+		_, err := c.leader(1).Propose(t.Context(), 1, consensus.Command{Data: standaloneCommand, Alone: true})
+		require.NoError(t, err)
+		require.Eventually(t, func() bool { return machine(0).fork(0) != nil }, 10*time.Second, time.Millisecond)
+		h, fork := c.hosts[0], consensus.Initial{Fork: machine(0).fork(0)}
+		require.NoError(t, h.Create(2, 1, fork))
+		require.NoError(t, h.Destroy(2))
+		require.Eventually(t, func() bool { // the removal takes a moment
+			return errors.As(h.Create(2, 1, fork), new(*raftlog.ExistsError))
+		}, 10*time.Second, time.Millisecond)
+
+		m, err := kv.New(kv.Options{FS: c.fs[0], Dir: c.fs[0].PathJoin(c.path(0), "kv", "2")})
+		require.NoError(t, err)
+		_, err = m.Open()
+		require.NoError(t, err)
+		require.Zero(t, m.Len())
+		require.NoError(t, m.Close())
+	})
 }

@@ -283,3 +283,19 @@ type payloadReceiver struct{ arrived func([]byte) }
 func (h *payloadReceiver) Attach(_ consensus.NodeID, buf []byte) []byte { return buf }
 
 func (h *payloadReceiver) Arrived(_ consensus.NodeID, _ uint64, payload []byte) { h.arrived(payload) }
+
+// A node whose heartbeats arrive is silent all the same if it receives none: calls to it would hang.
+func TestDeafNodeIsSilent(t *testing.T) {
+	runManual(t, manualOptions{}, func(t *testing.T, m *manualCluster) {
+		m.elect(1)
+		isSilent := func(id consensus.NodeID) bool {
+			_, _, silent := m.host(1).Silence(id)
+			return silent
+		}
+		m.lose = func(p transport.Pending) bool { return p.To == 3 }
+		m.tickUntil("silence", func() bool { return isSilent(3) })
+		require.False(t, isSilent(2))
+		m.lose = nil
+		m.tickUntil("an acknowledgement", func() bool { return !isSilent(3) })
+	})
+}

@@ -154,12 +154,13 @@ func TestNoQuiesceWithoutReachableMember(t *testing.T) {
 	}
 }
 
-// The followers of a quiesced leader stop supporting it if its node sends heartbeats, but receives nothing.
+// The followers of a quiesced leader stop supporting it if its node sends heartbeats, but receives nothing. They do not
+// depend on the message with which it releases them.
 func TestDeafLeaderIsReplaced(t *testing.T) {
 	runManual(t, manualOptions{}, func(t *testing.T, m *manualCluster) {
 		m.elect(1)
 		m.untilQuiesced(1, 2, 3)
-		m.lose = func(p transport.Pending) bool { return p.To == 1 }
+		m.lose = func(p transport.Pending) bool { return p.To == 1 || p.From == 1 && kindOf(p) != "NodeHeartbeat" }
 		m.tick(80)
 		require.Contains(t, []string{m.status(2).Role, m.status(3).Role}, "leader")
 		m.lose = nil
