@@ -173,19 +173,71 @@ func TestCommitUnderNewLeaseIsVisible(t *testing.T) {
 }
 
 // The same holds on nodes whose clocks are behind the leaseholder's, although the commit is then ahead of them by more than
-// the bound.
+// the bound. They may need longer to catch up than a commit waits for nodes that do not answer.
 func TestCommitUnderNewLeaseIsVisibleBehind(t *testing.T) {
+	t.Parallel()
+	for _, ahead := range []time.Duration{10 * time.Millisecond, 70 * time.Millisecond} {
+		virtualtime.Run(t, ahead.String(), func(t *testing.T) {
+			var c clocks
+			c.set(1, ahead)
+			w := c.boot(t, 3, 1)
+			time.Sleep(2 * time.Second) // until each node has compared its clock with all others
+			w.awaitLeader(1, "00")
+			for writer := 1; writer <= 3; writer++ {
+				w.parts[0].EndLeaseholders()
+				key := fmt.Sprint("00/", writer)
+				w.put(w.client(writer, txn.ClientOptions{}), key, "there")
+				w.requireVisible(key, "there")
+			}
+		})
+	}
+}
+
+// A commit whose timestamp has passed on its own node is visible at once on a node with a slower clock.
+func TestCommitIsVisibleOnSlowClock(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		var c clocks
-		c.set(1, 10*time.Millisecond)
+		c.set(3, -70*time.Millisecond)
 		w := c.boot(t, 3, 1)
 		w.awaitLeader(1, "00")
-		for writer := 1; writer <= 3; writer++ {
-			w.parts[0].EndLeaseholders()
-			key := fmt.Sprint("00/", writer)
-			w.put(w.client(writer, txn.ClientOptions{}), key, "there")
-			w.requireVisible(key, "there")
-		}
+		writer := w.client(1, txn.ClientOptions{})
+		w.put(writer, "00", "first")
+		time.Sleep(2 * time.Second) // the lease is no longer new
+		w.put(writer, "00", "second")
+		w.requireVisible("00", "second")
+	})
+}
+
+// The same holds for a node that has started since the last periodic comparison of clocks.
+func TestCommitIsVisibleOnSlowClockOfNewNode(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		var c clocks
+		c.set(4, -70*time.Millisecond)
+		w := c.boot(t, 3, 1)
+		w.awaitLeader(1, "00")
+		writer := w.client(1, txn.ClientOptions{})
+		w.put(writer, "00", "first")
+		time.Sleep(2 * time.Second) // the lease is no longer new
+		w.addNode()
+		w.put(writer, "00", "second")
+		w.requireVisible("00", "second")
+	})
+}
+
+// An announcement that its caller gives up before the nodes can answer does not cover later commits.
+func TestAbandonedAnnouncementIsRepeated(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		d := bootDeafWorld(t)
+		d.commit()
+		d.slow(10 * time.Millisecond)
+		p := d.parts[0]
+		ts := p.Clock().Now().Add(100 * time.Millisecond)
+		d.to.Store(1<<2 | 1<<3) // in case the request arrives
+		require.Error(t, p.AnnounceToLive(contextWithin(t, time.Millisecond), ts))
+		time.Sleep(10 * time.Millisecond)
+		d.to.Store(0)
+		require.NoError(t, p.AnnounceToLive(contextWithin(t, time.Second), ts))
+		require.True(t, d.beginsAbove(3, ts))
 	})
 }
 

@@ -320,14 +320,14 @@ func TestClocksJump(t *testing.T) {
 	})
 }
 
-// A node that restarts with a wrong clock serves nothing from the beginning.
+// A node that restarts with a wrong clock serves nothing from the beginning, and serves as soon as the clock is corrected.
 func TestWrongClockFromTheBeginning(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		var c clocks
 		w := c.boot(t, 3, 0)
 		for _, i := range []int{2, 3} {
 			w.crash(i)
-			c.set(i, 16*skewBound)
+			c.set(i, time.Hour)
 			require.NoError(t, w.start(contextWithin(t, 20*time.Second), i))
 			_, err := w.client(i, txn.ClientOptions{}).Begin(contextWithin(t, 10*time.Second), txn.TxOptions{})
 			require.ErrorIs(t, err, txn.ErrSkewed)

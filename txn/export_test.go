@@ -523,3 +523,30 @@ func (c *Client) Stopped() bool {
 		return false
 	}
 }
+
+// AnnounceToLive announces a commit timestamp to the live nodes, within ctx.
+func (p *Participant) AnnounceToLive(ctx context.Context, ts hlc.Timestamp) error {
+	return p.announceCommit(ctx, ts, false)
+}
+
+// ProposeAfter proposes an empty command for a request that has passed the check of the clock before meanwhile runs.
+func (p *Participant) ProposeAfter(ctx context.Context, r *cluster.Replica, meanwhile func()) error {
+	s, err := p.leaseholder(ctx, r, r.Header().Generation)
+	if err != nil {
+		return err
+	}
+	meanwhile()
+	h := s.header()
+	_, err = s.propose(mvcc.AppendHeader(nil, &h))
+	return err
+}
+
+// FailNextLeases ends the leaseholders, and makes their shards refuse the next n leases, whose numbers are too low.
+func (p *Participant) FailNextLeases(n uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, s := range p.leaseholders {
+		s.lease -= n + 1
+		s.shutDown(errLeaseEnded)
+	}
+}

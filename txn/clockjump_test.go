@@ -1,0 +1,81 @@
+package txn_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness/virtualtime"
+	"github.com/phantomdb/phantomdb/txn"
+)
+
+// addNode starts another node, and returns when it serves.
+func (w *world) addNode() {
+	w.t.Helper()
+	require.NoError(w.t, w.Add(contextWithin(w.t, 20*time.Second)))
+	i := len(w.Dirs())
+	w.parts[i-1].Serve(w.Node(i))
+	require.NoError(w.t, w.awaitFenced(i, false))
+}
+
+// The leaseholder's clock jumps ahead during a request. The command closes no timestamp of that clock, above which all
+// later writes would have to commit.
+func TestClockJumpDoesNotStopShard(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		var c clocks
+		w := c.boot(t, 3, 1)
+		r := w.awaitLeader(1, "00")
+		require.NoError(t, w.parts[0].ProposeAfter(contextWithin(t, 5*time.Second), r, func() { c.set(1, time.Hour) }))
+		require.ErrorIs(t, w.awaitFenced(1, true), txn.ErrSkewed)
+		w.put(w.client(2, txn.ClientOptions{}), "00", "after")
+		tx := w.beginAt(w.client(3, txn.ClientOptions{}), 0, false)
+		defer tx.Rollback(t.Context())
+		require.Equal(t, "after", first(w.get(tx, "00")))
+	})
+}
+
+// Nothing advances the hybrid clock to a wall clock that has jumped ahead. So the node serves as soon as that is corrected,
+// and not only after as long as the jump.
+func TestNodeServesAfterClockJumpIsCorrected(t *testing.T) {
+	t.Parallel()
+	// These calls may fail while the clock is wrong.
+	for name, call := range map[string]func(w *world, p *txn.Participant){
+		"receive an announcement": func(w *world, p *txn.Participant) { _ = p.ReceiveAnnouncement(w.Node(2).ID()) },
+		"announce a commit": func(w *world, p *txn.Participant) {
+			_ = p.AnnounceToLive(contextWithin(w.t, time.Second), p.Clock().Last().Next())
+		},
+		"protect": func(w *world, p *txn.Participant) {
+			_, _ = w.client(1, txn.ClientOptions{}).Protect(contextWithin(w.t, time.Second), "00", "01", p.Clock().Last(), time.Minute)
+		},
+	} {
+		virtualtime.Run(t, name, func(t *testing.T) {
+			var c clocks
+			w := c.boot(t, 3, 1)
+			w.awaitLeader(2, "00")
+			require.NoError(t, w.putOnNode(1, "00"))
+			c.set(1, time.Hour)
+			call(w, w.parts[0])
+			require.ErrorIs(t, w.awaitFenced(1, true), txn.ErrSkewed)
+			c.set(1, 0)
+			require.NoError(t, w.awaitFenced(1, false))
+		})
+	}
+}
+
+// After its clock was set, a node also forgets the reading of a peer that has started since the last comparison. That
+// reading would confirm the wrong clock.
+func TestClockStepForgetsReadingOfNewPeer(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		var c clocks
+		w := c.boot(t, 2, 0)
+		time.Sleep(time.Second) // just after a periodic comparison
+		w.addNode()
+		require.Equal(t, 1, w.parts[0].ClockOffsets().Peers, "the comparison is older than node 3")
+		c.set(1, 16*skewBound)
+		require.ErrorIs(t, w.parts[0].CheckClock(), txn.ErrSkewed)
+		time.Sleep(500 * time.Millisecond)
+		require.Equal(t, 2, w.parts[0].ClockOffsets().Far)
+		require.ErrorIs(t, w.parts[0].CheckClock(), txn.ErrSkewed)
+	})
+}
