@@ -4,15 +4,18 @@ import (
 	"bytes"
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"net"
+	"os"
 	"path/filepath"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb"
@@ -103,6 +106,35 @@ func TestFileSystemOfANode(t *testing.T) {
 	before := d.syncs.Load()
 	run(t, db, "insert into t values (1)")
 	require.Greater(t, d.syncs.Load(), before)
+}
+
+// A powerLossFS loses power when the first directory is created inside dir. Of the changes that were not synced, only that one
+// survives.
+type powerLossFS struct {
+	*vfs.MemFS
+	dir       string
+	surviving *vfs.MemFS
+}
+
+var errPowerLoss = errors.New("loss of power")
+
+func (fs *powerLossFS) MkdirAll(dir string, perm os.FileMode) error {
+	if dir == fs.dir {
+		return fs.MemFS.MkdirAll(dir, perm)
+	}
+	fs.surviving = fs.CrashClone(vfs.CrashCloneCfg{})
+	return errors.Join(errPowerLoss, fs.surviving.MkdirAll(dir, perm))
+}
+
+// After a loss of power during its first start, a node does not mistake its folder for that of another program.
+func TestPowerLossDuringFirstStart(t *testing.T) {
+	t.Parallel()
+	dir, err := filepath.Abs("/data")
+	require.NoError(t, err)
+	fs := &powerLossFS{MemFS: vfs.NewCrashableMem(), dir: dir}
+	_, err = phantomdb.Start(within(t, time.Minute), phantomdb.Options{Dir: fs.dir, FS: fs})
+	require.ErrorIs(t, err, errPowerLoss)
+	start(t, phantomdb.Options{Dir: fs.dir, FS: fs.surviving})
 }
 
 // unused returns an address without a listener. Its port is below the range of ephemeral ports, so no

@@ -331,3 +331,21 @@ func (e *Engine) RemoveAbandonedClaims(ctx context.Context) { e.removeAbandonedC
 
 // RetainedMemory returns the limit of what sessions keep between statements.
 func (e *Engine) RetainedMemory() *exec.Memory { return e.retainedMemory }
+
+// AdvisoryLeaseLeft returns how long the node's lease of advisory locks lasts, according to its row.
+func (e *Engine) AdvisoryLeaseLeft(ctx context.Context) (left time.Duration, err error) {
+	err = e.run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
+		l, err := readAdvisoryLease(ctx, tx, catalog.AdvisoryLease(uint64(e.n.ID())))
+		left = l.expiry.Sub(tx.At())
+		return err
+	})
+	return left, err
+}
+
+// RenewAdvisoryLeaseAmongOthers renews the lease as if the node were not alone in its cluster.
+func (e *Engine) RenewAdvisoryLeaseAmongOthers(ctx context.Context) error {
+	view, _ := e.n.View()
+	e.members.Store(&clusterSize{view, false})
+	defer e.members.Store(nil)
+	return e.renewAdvisoryLease(ctx)
+}

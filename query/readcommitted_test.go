@@ -82,6 +82,32 @@ func TestReadCommittedMaintainsNewIndexes(t *testing.T) {
 	})
 }
 
+// While a statement waits for a row, the table gets another column and the row a value in it. The statement runs again with
+// the new definition, and does not report the row as corrupt.
+func TestReadCommittedWaitsWhileColumnIsAdded(t *testing.T) {
+	t.Parallel()
+	for name, sql := range map[string]string{
+		"select": "select n from t where id = 1 for update",
+		"update": "update t set n = n where id = 1 returning n",
+		"upsert": "insert into t values (1, 0) on conflict (id) do update set n = t.n returning n",
+		"delete": "delete from t where id = 1 returning n",
+	} {
+		virtualtime.Run(t, name, func(t *testing.T) {
+			w := bootWaiting(t, 1, 1)
+			holder, waiter := w.sessions(t)[0], w.sessions(t)[0]
+			play(t, holder, []step{
+				{"create table t (id int primary key, n int)", nil}, {"insert into t values (1, 0)", nil},
+				{beginReadCommitted, nil}, {"select from t where id = 1 for update", nil},
+			})
+			play(t, waiter, []step{{beginReadCommitted, nil}})
+			done := later(t, waiter, sql)
+			requireWaits(t, done)
+			play(t, holder, []step{{"alter table t add c int", nil}, {"update t set n = 1, c = 2", nil}, {"commit", nil}})
+			require.Equal(t, []string{"1"}, <-done)
+		})
+	}
+}
+
 // Of two blocks that wait for each other one fails, as on other levels.
 func TestReadCommittedDeadlock(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {

@@ -1,0 +1,77 @@
+package query_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/harness/virtualtime"
+)
+
+// A node that sends heartbeats and receives nothing stays live, but cannot renew its lease. It loses its advisory locks when
+// the lease expires, and not before.
+func TestLiveNodeLosesAdvisoryLocksWithItsLease(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := bootWaiting(t, 3, 1)
+		w.engines[2].KeepAdvisoryLocks(time.Second)
+		sessions := w.sessions(t)
+		s, holder := sessions[0], sessions[2]
+		play(t, holder, []step{{"create table t (id int)", nil}, {"select pg_advisory_lock(1)", nil}})
+		for range 2 {
+			play(t, s, []step{{"select pg_try_advisory_lock(1)", []string{"f"}}})
+			time.Sleep(1500 * time.Millisecond)
+		}
+		w.engines[2].FreezeAdvisoryLease()
+		time.Sleep(1500 * time.Millisecond)
+		view, _ := w.Node(1).View()
+		node, _ := view.Node(w.Node(3).ID())
+		require.Equal(t, meta.Live, node.Condition)
+		play(t, s, []step{{"select pg_try_advisory_lock(1)", []string{"t"}}})
+		play(t, holder, []step{{"insert into t values (1)", []string{"!40001"}}})
+	})
+}
+
+// A node stops renewing its lease when its last session with advisory locks ends. Its index builds continue.
+func TestExpiredAdvisoryLeaseKeepsIndexBuild(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := bootWaiting(t, 3, 1)
+		s := w.sessions(t)[0]
+		play(t, s, []step{{"create table t (a int)", nil}, {"create table u (a int)", nil}})
+		for i, table := range []string{"t", "u"} { // at least one of the two nodes does not maintain the catalog
+			e := w.engines[i]
+			e.KeepAdvisoryLocks(time.Second)
+			holder := e.Session()
+			play(t, holder, []step{{"select pg_advisory_xact_lock(1)", nil}})
+			holder.Close(t.Context())
+			require.NoError(t, e.BeginIndex(t.Context(), table, w.Node(i+1).Epoch()))
+		}
+		time.Sleep(1500 * time.Millisecond)
+		for _, e := range w.engines[:2] {
+			left, err := e.AdvisoryLeaseLeft(t.Context())
+			require.NoError(t, err)
+			require.Negative(t, left)
+		}
+		for _, e := range w.engines {
+			require.NoError(t, e.Maintain(t.Context(), 1<<30))
+		}
+		// The unfinished indexes are unique.
+		play(t, s, []step{{"insert into t values (1), (1)", []string{"!23505"}}, {"insert into u values (1), (1)", []string{"!23505"}}})
+	})
+}
+
+// A single node that has written a lease continues to renew it. Nodes that join later would take its locks otherwise.
+func TestSingleNodeRenewsItsAdvisoryLease(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := bootWaiting(t, 1, 1)
+		e, s := w.engines[0], w.sessions(t)[0]
+		e.KeepAdvisoryLocks(time.Second)
+		play(t, s, []step{{"select pg_advisory_lock(1)", nil}})
+		require.NoError(t, e.RenewAdvisoryLeaseAmongOthers(t.Context()))
+		time.Sleep(2 * time.Second)
+		left, err := e.AdvisoryLeaseLeft(t.Context())
+		require.NoError(t, err)
+		require.Positive(t, left)
+	})
+}
