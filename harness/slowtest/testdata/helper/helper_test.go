@@ -1,3 +1,4 @@
+// Package helper marks a test as slow in a helper function, which .ci/slow must refuse.
 package helper
 
 import (

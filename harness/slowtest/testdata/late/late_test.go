@@ -1,3 +1,4 @@
+// Package late marks only a subtest as slow, which .ci/slow must refuse.
 package late
 
 import (

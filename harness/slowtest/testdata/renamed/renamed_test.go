@@ -1,3 +1,4 @@
+// Package renamed imports package slowtest under another name, which .ci/slow must refuse.
 package renamed
 
 import (
