@@ -41,7 +41,7 @@ type Participant struct {
 
 	ctx        context.Context // ends with Close
 	cancel     context.CancelFunc
-	background sync.WaitGroup
+	background tasks
 
 	mu           sync.Mutex
 	leaseholders map[meta.ShardID]*leaseholder // guarded by mu; the latest of each shard
