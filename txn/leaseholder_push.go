@@ -46,7 +46,6 @@ type push struct {
 type statusQuery struct {
 	above        hlc.Timestamp // highest read timestamp
 	horizon      hlc.Timestamp // highest end of an uncertainty interval
-	older        bool          // one of the readers is an older transaction
 	answered     chan struct{} // closed after commitsAbove and failed are set
 	commitsAbove bool          // the transaction will commit above horizon, if at all
 	failed       bool          // the coordinator did not answer
@@ -111,16 +110,14 @@ func (s *leaseholder) pushRead(txn id.Txn, l *readView) (*push, *statusQuery) {
 	p := s.pushTxn(txn, id.Key{})
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	older := !l.txn.Zero() && l.txn.Compare(txn.Key) < 0
 	if p.fixed {
-		p.older = p.older || older
 		return p, nil
 	}
 	if p.nextQuery == nil {
 		p.nextQuery = &statusQuery{answered: make(chan struct{})}
 	}
 	q := p.nextQuery
-	q.above, q.horizon, q.older = max(q.above, l.at), max(q.horizon, l.at, l.horizon), q.older || older
+	q.above, q.horizon = max(q.above, l.at), max(q.horizon, l.at, l.horizon)
 	select {
 	case p.wake <- struct{}{}:
 	default:
@@ -148,12 +145,20 @@ func (s *leaseholder) awaitTxn(ctx context.Context, txn id.Txn, ended bool, l *r
 		default:
 		}
 	}
+	var graceEnded <-chan time.Time
 	for {
 		var answered chan struct{}
 		if q != nil {
 			answered = q.answered
+		} else if graceEnded == nil && !l.txn.Zero() && l.txn.Compare(txn.Key) < 0 {
+			graceEnded = time.After(graceOlderWaiter)
 		}
 		select {
+		case <-graceEnded:
+			// A reader without locks and intents, which its coordinator does not know, is in no deadlock. So it aborts no writer.
+			if st, err := s.p.askStatus(ctx, l.txn, 0); err != nil || st.open() {
+				s.pushTxn(txn, l.txn)
+			}
 		case <-answered:
 			switch {
 			case q.commitsAbove:
@@ -188,10 +193,10 @@ func (s *leaseholder) takeQuery(p *push) *statusQuery {
 }
 
 // answerReads passes the coordinator's status, or the error of asking for it, to the reads that wait for q, which may
-// be nil. It reports whether an older transaction must keep waiting for the pushed one.
-func (s *leaseholder) answerReads(p *push, q *statusQuery, st txnStatus, err error) (older bool) {
+// be nil.
+func (s *leaseholder) answerReads(p *push, q *statusQuery, st txnStatus, err error) {
 	if q == nil {
-		return false
+		return
 	}
 	q.failed = err != nil
 	// A transaction in the state txnDeciding may be committed already, and other reads may have
@@ -201,7 +206,6 @@ func (s *leaseholder) answerReads(p *push, q *statusQuery, st txnStatus, err err
 	p.pushable, p.fixed = q.commitsAbove, !q.commitsAbove && !q.failed
 	s.mu.Unlock()
 	close(q.answered)
-	return q.older && p.fixed && st.state != txnDeciding
 }
 
 // commitsAbove pushes a transaction above ts, and reports whether it can now only commit there. It asks the coordinator
@@ -240,7 +244,7 @@ func (s *leaseholder) runPush(p *push) {
 		if (!known || time.Since(began) > grace) && (newlyOlder || q != nil || !time.Now().Before(next)) {
 			asked := time.Now()
 			st, err := s.p.askStatus(s.ctx, p.txn.Key, above)
-			older = s.answerReads(p, q, st, err) || older
+			s.answerReads(p, q, st, err)
 			if err == nil {
 				silent, next = time.Time{}, time.Now().Add(min(time.Since(began)/8, grace))
 			} else if silent.IsZero() {
