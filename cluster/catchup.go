@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"maps"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
@@ -15,8 +14,7 @@ import (
 // ignores replicas that were removed or stopped after an error, and shards that have lost their majority
 // while the meta group has one. CatchUp retries until ctx ends.
 func (n *Node) CatchUp(ctx context.Context) error {
-	lost := map[consensus.GroupID]consensus.ReplicaID{}
-	for id := n.unreplacedShard(lost); id != 0; id = n.unreplacedShard(lost) {
+	for id := n.unreplacedShard(); id != 0; id = n.unreplacedShard() {
 		if sleep(ctx, pollInterval); ctx.Err() != nil {
 			return fmt.Errorf("cluster: node %d: the lost replica of shard %d is not replaced: %w", n.id.Node, id, context.Cause(ctx))
 		}
@@ -37,13 +35,15 @@ func (n *Node) CatchUp(ctx context.Context) error {
 	return nil
 }
 
-// unreplacedShard returns a shard whose lost replica on this node can still be replaced, or 0. It collects the lost replicas in
-// lost: a split may add one at any time, and one that is removed is not replaced yet.
-func (n *Node) unreplacedShard(lost map[consensus.GroupID]consensus.ReplicaID) meta.ShardID {
-	maps.Copy(lost, n.lostReplicas())
-	for g := range lost {
-		if id := meta.ShardID(g); !n.isReplaced(id) && !n.isLostAlone(id) {
-			return id
+// unreplacedShard returns a shard whose lost replica on this node can still be replaced, or 0. It checks all shards that lack a
+// voter, because the lost replica may be removed already.
+func (n *Node) unreplacedShard() meta.ShardID {
+	if len(n.lost.Replicas) == 0 {
+		return 0
+	}
+	for _, sh := range n.view.state.Load().Shards() {
+		if !n.isReplaced(sh) && !n.isLostAlone(sh.ID) {
+			return sh.ID
 		}
 	}
 	return 0
@@ -72,12 +72,8 @@ func (n *Node) hasWorkingReplica(g consensus.GroupID) bool {
 }
 
 // isReplaced reports whether this node's lost replica of a shard was replaced: the shard has a new
-// voter here, has as many voters as it wants, or no longer exists.
-func (n *Node) isReplaced(id meta.ShardID) bool {
-	sh, ok := n.view.state.Load().Shard(id)
-	if !ok {
-		return true // merged into another shard
-	}
+// voter here, or as many voters as it wants.
+func (n *Node) isReplaced(sh *meta.Shard) bool {
 	voters := 0
 	for _, m := range sh.Members {
 		if m.Learner || m.Node == n.id.Node && n.lost.includesReplica(sh, m.Replica) {
