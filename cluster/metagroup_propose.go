@@ -81,7 +81,10 @@ func (n *Node) proposeLocally(ctx context.Context, data []byte) (byte, []byte) {
 	command := consensus.Command{Data: data}
 	if c, err := meta.Decode(data); err == nil && meta.RequiredFormat(c) > meta.FirstFormat {
 		// Refuse it here: a replica of an older program would stop at the command.
-		if m, ok := n.metaMachine(); ok {
+		if m, ok := n.metaMachine(); ok && m.State().Admits(c).Err() != nil {
+			if n.host.ReadIndex(ctx, metaGroup) != nil { // this replica may be behind
+				return outcomeRejected, nil
+			}
 			if a := m.State().Admits(c); a.Err() != nil {
 				return outcomeAnswered, a.Append(nil)
 			}
