@@ -17,7 +17,7 @@ const maxFreezeTime = 5 * time.Second
 func (n *Node) abandonExpiredMerges() {
 	t := time.NewTicker(maxFreezeTime / 5)
 	defer t.Stop()
-	for since := map[meta.ShardID]time.Time{}; ; {
+	for since := map[uint64]time.Time{}; ; {
 		select {
 		case <-t.C:
 			n.thawExpired(since)
@@ -29,27 +29,26 @@ func (n *Node) abandonExpiredMerges() {
 
 // thawExpired thaws the shards that this node leads and that were frozen for too long. That happens
 // if a replica is unreachable, or if the meta group is down and no rebalancer carries the merge
-// out. since is when each shard was first seen frozen.
-func (n *Node) thawExpired(since map[meta.ShardID]time.Time) {
-	frozen := map[meta.ShardID]bool{}
+// out. since is when this node first saw each merge freeze its shard, also as a follower: a new leader does not wait anew.
+func (n *Node) thawExpired(since map[uint64]time.Time) {
+	freezing := map[uint64]bool{}
 	for _, g := range n.host.Groups() {
 		r, err := n.Replica(meta.ShardID(g))
-		if err != nil || r.Header().Frozen == 0 || !r.Leads() {
+		if err != nil || r.Header().Frozen == 0 {
 			continue
 		}
-		id := r.Shard()
-		frozen[id] = true
-		if since[id].IsZero() {
-			since[id] = time.Now()
+		id, move := r.Shard(), r.Header().By
+		if freezing[move] = true; since[move].IsZero() {
+			since[move] = time.Now()
 		}
-		if time.Since(since[id]) < maxFreezeTime && !rarely("give up a merge early") {
+		if !r.Leads() || time.Since(since[move]) < maxFreezeTime && !rarely("give up a merge early") {
 			continue
 		}
 		if err := n.thawShard(r); err != nil && n.ctx.Err() == nil {
 			n.logger.Warn("cluster: cannot abort a merge, the shard stays frozen; retrying", "shard", uint64(id), "header", r.Header().String(), "err", err)
 		}
 	}
-	maps.DeleteFunc(since, func(id meta.ShardID, _ time.Time) bool { return !frozen[id] })
+	maps.DeleteFunc(since, func(move uint64, _ time.Time) bool { return !freezing[move] })
 }
 
 // thawShard gives up the merge of a frozen shard that this node leads: it fences the left neighbour
