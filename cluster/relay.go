@@ -55,6 +55,7 @@ func (n *Node) Silence(id consensus.NodeID) (silentFor time.Duration, late, sile
 // findRelay probes a silent node through its present relay, or through a random node that this one hears, and records the result.
 func (n *Node) findRelay(c *circuitBreaker, id consensus.NodeID) {
 	defer c.probing.Store(false)
+	defer sleep(n.ctx, relayProbeInterval)
 	state := n.view.state.Load()
 	target, ok := state.Node(id)
 	others := slices.DeleteFunc(slices.Clone(state.Nodes()), func(o *meta.Node) bool {
@@ -75,7 +76,6 @@ func (n *Node) findRelay(c *circuitBreaker, id consensus.NodeID) {
 	} else if c.relay.Swap(uint64(via)) == 0 {
 		n.logger.Warn("cluster: the link to a peer is broken; requests go through another node", "peer", uint64(id), "via", uint64(via))
 	}
-	sleep(n.ctx, relayProbeInterval)
 }
 
 // callVia calls a service of a node through another one. Its errors are those of transport.Transport.Call.
