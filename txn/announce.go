@@ -208,7 +208,6 @@ func (p *Participant) serveAnnounce(ctx context.Context, from consensus.NodeID, 
 	if err := p.observeAnnounced(ctx, at); err != nil {
 		return nil, err
 	}
-	p.measureNewPeer(uint64(from))
 	var until hlc.Timestamp
 	if notify {
 		for _, fn := range callbacks {

@@ -224,6 +224,36 @@ func TestCommitIsVisibleOnSlowClockOfNewNode(t *testing.T) {
 	})
 }
 
+// It also holds for a node whose clock has become slow while it was down, or was set back.
+func TestCommitIsVisibleOnChangedClock(t *testing.T) {
+	restart := func(down time.Duration) func(*world, func()) {
+		return func(w *world, setBack func()) {
+			w.crash(3)
+			time.Sleep(down)
+			setBack()
+			require.NoError(w.t, w.start(contextWithin(w.t, 20*time.Second), 3))
+		}
+	}
+	step := func(_ *world, setBack func()) { setBack() }
+	for name, change := range map[string]func(*world, func()){"restart": restart(0), "outage": restart(3 * time.Second), "step": step} {
+		virtualtime.Run(t, name, func(t *testing.T) {
+			var c clocks
+			w := c.boot(t, 3, 1)
+			w.awaitLeader(1, "00")
+			writer := w.client(1, txn.ClientOptions{})
+			w.put(writer, "00", "first")
+			time.Sleep(2 * time.Second)
+			change(w, func() { c.set(3, -70*time.Millisecond) })
+			require.NoError(t, w.awaitFenced(3, false))
+			for _, value := range []string{"a", "b", "c", "d", "e"} {
+				w.put(writer, "00", value)
+				w.requireVisible("00", value)
+				time.Sleep(100 * time.Millisecond)
+			}
+		})
+	}
+}
+
 // An announcement that its caller gives up before the nodes can answer does not cover later commits.
 func TestAbandonedAnnouncementIsRepeated(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
-// serviceClock returns the time of a node's wall clock.
+// serviceClock returns the time of a node's wall clock. A request with a body also asks the node to measure the caller's clock anew.
 const serviceClock = "txn.clock"
 
 // Intervals and limits of the comparison of clocks.
@@ -38,7 +38,6 @@ type clockMonitor struct {
 	verdict   atomic.Pointer[hlc.Verdict] // latest result
 	peerLag   atomic.Int64                // how far the slowest clock of a live node is behind this one, in nanoseconds
 	lagMu     sync.Mutex                  // held while peerLag is computed
-	greeted   sync.Map                    // the peers for which measureNewPeer has run
 
 	// Only used by watchClock.
 	peers      map[uint64]bool // peers in the last comparison
@@ -133,7 +132,12 @@ func (p *Participant) awaitClockCheck(ctx context.Context) error {
 }
 
 // serveClock returns the time of the wall clock.
-func (p *Participant) serveClock(context.Context, consensus.NodeID, []byte) ([]byte, error) {
+func (p *Participant) serveClock(_ context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
+	if len(req) > 0 && p.node.Load() != nil {
+		p.clockMonitor.offsets.Forget(uint64(from))
+		p.measureOffsets([]uint64{uint64(from)})
+		p.updatePeerLag()
+	}
 	return binary.BigEndian.AppendUint64(nil, uint64(p.clock.Wall().UnixNano())), nil
 }
 
@@ -193,7 +197,7 @@ func (p *Participant) compareClocks() {
 	now := map[uint64]bool{}
 	for _, peer := range peers {
 		if now[peer] = true; set {
-			k.offsets.Forget(peer) // also one that only measureNewPeer knows
+			k.offsets.Forget(peer) // also one that only serveClock has measured
 		}
 	}
 	for peer := range k.peers {
@@ -201,8 +205,11 @@ func (p *Participant) compareClocks() {
 			k.offsets.Forget(peer)
 		}
 	}
+	first := k.peers == nil
 	k.peers = now
-	p.measureOffsets(peers)
+	if p.measureOffsets(peers); first || set {
+		p.requestMeasurements(peers)
+	}
 	if p.ctx.Err() != nil || (k.drift(p.clock)-before).Abs() > maxStep(p.clock) {
 		return // the clock was set during the comparison: the result is invalid, and CheckClock reports the jump
 	}
@@ -218,7 +225,7 @@ func (p *Participant) updatePeerLag() {
 	k, lag := &p.clockMonitor, time.Duration(0)
 	k.lagMu.Lock()
 	defer k.lagMu.Unlock()
-	for _, peer := range p.announceTargets(false) {
+	for _, peer := range p.announceTargets(true) { // a node that starts may not be live yet
 		if offset, ok := k.offsets.Of(uint64(peer), p.clock.Wall()); ok && -offset.Ahead <= p.clock.Bound() {
 			lag = max(lag, -offset.Ahead)
 		}
@@ -226,18 +233,16 @@ func (p *Participant) updatePeerLag() {
 	k.peerLag.Store(int64(lag))
 }
 
-// measureNewPeer measures the clock of a starting node before that serves, once, unless it is known.
-func (p *Participant) measureNewPeer(peer uint64) {
-	if n := p.node.Load(); n == nil || peer == uint64(n.ID()) {
-		return
-	}
-	if _, known := p.clockMonitor.offsets.Of(peer, p.clock.Wall()); known {
-		return
-	}
-	if _, tried := p.clockMonitor.greeted.LoadOrStore(peer, true); !tried {
-		p.measureOffsets([]uint64{peer})
-		p.updatePeerLag()
-	}
+// requestMeasurements makes the peers that answer measure this node's clock, before it serves after a start or a step. Until then they
+// might not announce their commits to it.
+func (p *Participant) requestMeasurements(peers []uint64) {
+	ctx, cancel := context.WithTimeout(p.ctx, compareTimeout)
+	defer cancel()
+	inParallel(len(peers), func(i int) {
+		if _, answers := p.clockMonitor.offsets.Of(peers[i], p.clock.Wall()); answers {
+			_, _ = p.node.Load().CallNode(ctx, consensus.NodeID(peers[i]), serviceClock, []byte{1}) // or at their next comparison
+		}
+	})
 }
 
 // peers returns the other live nodes that this node knows.
