@@ -20,7 +20,9 @@
 // a commit has returned sees it. The commit returns when all nodes have received its timestamp, or
 // when all clocks have passed it by the bound of package hlc (commit wait). A read that finds a
 // version up to twice the bound above its timestamp, in the uncertainty interval, moves its
-// timestamp there.
+// timestamp there. That aborts even a transaction without writes if an earlier read has changed, so
+// the other levels have no such interval. Their commits are announced to the nodes whose clocks are
+// behind, which makes them visible at once on all nodes that answer.
 //
 // # Writes
 //
