@@ -27,6 +27,8 @@ func (*queries) expects(code sqlstate.Code) bool {
 }
 
 func (q *queries) step(ctx context.Context, c *client) error {
+	ctx, cancel := c.w.withWorkLimit(ctx)
+	defer cancel()
 	return c.exec(ctx, "set verify = on", "set statement_timeout = '200ms'", q.next(c.Rand))
 }
 

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -40,6 +41,10 @@ type world struct {
 	// explained are the errors that the faults so far can cause.
 	explained []sqlstate.Code
 
+	// locks counts the locks of mutexes in all processes, as a measure of work. atLocks has what to call at a count.
+	locks   int
+	atLocks map[int]func()
+
 	began    time.Time // of the clients
 	active   bool      // points of the code take their rare paths
 	reached  []string  // see sometimes
@@ -55,8 +60,30 @@ func newWorld(s scenario.Scenario, o Options) *world {
 	for i := range s.Nodes + spareMachines {
 		w.machines = append(w.machines, newMachine(w, i))
 	}
-	setHooks(w.rarely, w.sometimes, func(owner int32, goroutine uint64) { w.processes[owner-1].beforeLock(goroutine) })
+	w.atLocks = map[int]func(){}
+	setHooks(w.rarely, w.sometimes, w.beforeLock)
 	return w
+}
+
+func (w *world) beforeLock(owner int32, goroutine uint64) {
+	if w.locks++; w.atLocks[w.locks] != nil {
+		w.atLocks[w.locks]()
+	}
+	w.processes[owner-1].beforeLock(goroutine)
+}
+
+// withWorkLimit returns a context that ends after about a second of real work. A timeout would not, because work takes no virtual time.
+func (w *world) withWorkLimit(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	limit := w.locks + 1_000_000
+	for w.atLocks[limit] != nil {
+		limit++
+	}
+	w.atLocks[limit] = cancel
+	return ctx, func() {
+		delete(w.atLocks, limit)
+		cancel()
+	}
 }
 
 // close stops all processes and the network.

@@ -35,8 +35,10 @@ func Draw(seed uint64, points []string) Scenario {
 		kinds = someOf(r, Kinds, 10)
 		s.Points = slices.DeleteFunc(slices.Clone(points), func(string) bool { return r.IntN(4) > 0 })
 		if r.IntN(2) == 0 {
-			f := s.drawFault(r, oneOf(r, staying...), milliseconds(lengthMilliseconds/2+r.IntN(lengthMilliseconds/2)))
-			f.Stays, f.AtCommit = true, r.IntN(2) == 0
+			// Pauses are more frequent: only after those does a node go on as if no time had passed.
+			kind := oneOf(r, slices.Concat(staying, []Kind{Pause, Pause})...)
+			f := s.drawFault(r, kind, milliseconds(lengthMilliseconds/2+r.IntN(lengthMilliseconds/2)))
+			f.Stays, f.AtCommit = true, r.IntN(4) > 0
 			s.Faults = append(s.Faults, f)
 		}
 	}
@@ -54,7 +56,7 @@ func (s *Scenario) drawFaults(r *rand.Rand, kinds []Kind) {
 	for at := milliseconds(r.IntN(gap)); at < s.Length; at += milliseconds(r.IntN(gap)) {
 		f := s.drawFault(r, oneOf(r, kinds...), at)
 		if f.For = milliseconds(r.IntN(gap)); r.IntN(2000) < gap { // about six per run outlast leases and timeouts
-			f.For = milliseconds(r.IntN(longest))
+			f.For, f.AtCommit = milliseconds(r.IntN(longest)), r.IntN(2) == 0
 		}
 		if slices.Contains(stopping, f.Kind) {
 			if at < nextStop {
