@@ -11,6 +11,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/cluster/shard"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
@@ -93,6 +94,25 @@ func TestMergeWaitsForAllReplicas(t *testing.T) {
 			st, err := n.Host().Status(consensus.GroupID(left))
 			require.NoError(t, err)
 			require.NoError(t, st.Err)
+		}
+	})
+}
+
+// A frozen shard thaws itself even if none of its leaders stays for the whole timeout.
+func TestFreezeTimeoutOutlastsLeaders(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		l, left, right := newClusterWithNeighbours(t)
+		await(t, l, "all replicas", isStable)
+		moveLeader(t, l, right, l.Node(1))
+		freeze := &shard.Control{Kind: shard.Freeze, Generation: shardRecord(t, l, right).Generation, Move: 1000, Other: left}
+		_, err := l.Node(1).ProposeControl(within(t, time.Minute), right, freeze) // no rebalancer knows this merge
+		require.NoError(t, err)
+		for i, frozen := range []bool{true, false} {
+			moveLeader(t, l, right, l.Node(i+2))
+			time.Sleep(4 * time.Second) // less than maxFreezeTime
+			for _, h := range shardHeaders(l, right) {
+				require.Equal(t, frozen, h.Frozen != 0, "under node %d: %v", i+2, h)
+			}
 		}
 	})
 }

@@ -121,23 +121,49 @@ func (s heldStores) Store(id meta.ShardID) (shard.Store, error) {
 	return s.Stores.Store(id)
 }
 
+// newClusterWithLostFolder returns three nodes with a shard. The third one is stopped and has lost its folder. above controls its
+// heldStores.
+func newClusterWithLostFolder(t *testing.T) (l *cluster.Local, id meta.ShardID, above *atomic.Uint64) {
+	above = new(atomic.Uint64)
+	l, slots, id := newClusterWithFolders(t, func(i int, o *cluster.Options) {
+		withCertificateID(i, o)
+		neverDead(i, o)
+		if open := o.Stores; i == 3 {
+			o.Stores = func(fs vfs.FS, dir string) (shard.Stores, error) {
+				s, err := open(fs, dir)
+				return heldStores{s, above}, err
+			}
+		}
+	})
+	moveLeader(t, l, id, l.Node(1))
+	l.Crash(3)
+	slots[2].FS = vfs.NewMem()
+	return l, id, above
+}
+
+// CatchUp also waits for a lost replica that was removed before the call, and is not replaced yet.
+func TestCatchUpWaitsForRemovedReplica(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		l, id, above := newClusterWithLostFolder(t)
+		lost, _ := shardRecord(t, l, id).On(3)
+		above.Store(uint64(id) - 1)
+		ctx := within(t, time.Minute)
+		require.NoError(t, l.Start(ctx, 3))
+		await(t, l, "the removal", func(s *meta.State) bool {
+			sh, _ := s.Shard(id)
+			m, _ := sh.On(3)
+			return m.Replica != lost.Replica
+		})
+		require.ErrorContains(t, l.Node(3).CatchUp(within(t, 5*time.Second)), "is not replaced")
+		above.Store(0)
+		require.NoError(t, l.Node(3).CatchUp(ctx))
+	})
+}
+
 // A split copies a lost replica to the new shard. CatchUp waits for that one too, although the split is later than the call.
 func TestCatchUpWaitsForShardSplitMeanwhile(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		var above atomic.Uint64
-		l, slots, id := newClusterWithFolders(t, func(i int, o *cluster.Options) {
-			withCertificateID(i, o)
-			neverDead(i, o)
-			if open := o.Stores; i == 3 {
-				o.Stores = func(fs vfs.FS, dir string) (shard.Stores, error) {
-					s, err := open(fs, dir)
-					return heldStores{s, &above}, err
-				}
-			}
-		})
-		moveLeader(t, l, id, l.Node(1))
-		l.Crash(3)
-		slots[2].FS = vfs.NewMem()
+		l, id, above := newClusterWithLostFolder(t)
 		above.Store(uint64(id))
 		ctx := within(t, time.Minute)
 		require.NoError(t, l.Start(ctx, 3))

@@ -65,6 +65,31 @@ func TestRaise(t *testing.T) {
 	require.ErrorIs(t, err, meta.ErrFormat)
 }
 
+// A replica of the meta group that has missed the upgrade does not refuse a command of the new format.
+func TestStaleReplicaRefusesNoFormat(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		l := newCluster(t, 3, func(o *cluster.LocalOptions) {
+			o.Node = func(i int, o *cluster.Options) {
+				neverDead(i, o)
+				o.Format = 1
+			}
+		})
+		ctx, stale := within(t, time.Minute), l.Node(3)
+		moveLeader(t, l, meta.MetaShard, l.Node(1))
+		rejoin := &meta.Rejoin{
+			Cluster: stale.Cluster(), Request: 1000, Node: l.Node(1).ID(), Profile: meta.Profile{Formats: meta.Range{Min: 1, Max: meta.Format}},
+		}
+		_, err := stale.Propose(ctx, rejoin)
+		require.ErrorIs(t, err, meta.ErrFormat)
+
+		isolate(l, stale)
+		require.NoError(t, l.Node(1).Raise(ctx, 2))
+		time.AfterFunc(10*time.Second, l.Network().Heal) // until then it knows no leader, and also asks its own replica
+		_, err = stale.Propose(ctx, rejoin)
+		require.ErrorIs(t, err, meta.ErrNodeID, "the command is applied, and finds that the node still runs")
+	})
+}
+
 // The identity of a node has the cluster's format, not that of the program. Until the format is
 // raised, an older program can run there again.
 func TestIdentityHasClusterFormat(t *testing.T) {
