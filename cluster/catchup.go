@@ -36,13 +36,15 @@ func (n *Node) CatchUp(ctx context.Context) error {
 }
 
 // unreplacedShard returns a shard whose lost replica on this node can still be replaced, or 0. It checks all shards that lack a
-// voter, because the lost replica may be removed already.
+// voter and may get one here, because the lost replica may be removed already.
 func (n *Node) unreplacedShard() meta.ShardID {
-	if len(n.lost.Replicas) == 0 {
+	s := n.view.state.Load()
+	self, ok := s.Node(n.id.Node)
+	if !ok || len(n.lost.Replicas) == 0 {
 		return 0
 	}
-	for _, sh := range n.view.state.Load().Shards() {
-		if !n.isReplaced(sh) && !n.isLostAlone(sh.ID) {
+	for _, sh := range s.Shards() {
+		if _, on := sh.On(self.ID); (on || mayHost(self, sh)) && !n.isReplaced(sh) && !n.isLostAlone(sh.ID) {
 			return sh.ID
 		}
 	}

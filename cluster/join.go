@@ -38,9 +38,7 @@ func (n *Node) join(ctx context.Context) (identity, error) {
 			var local *localError
 			// The cluster may still believe that the former process of this node runs.
 			mayBeSuspectSoon := errors.Is(err, meta.ErrNodeID) && (time.Since(began) < maxDetectionTime || n.isFormerProcessGone(ctx))
-			// The member's view is outdated: it still has a removed node at this address.
-			isViewOld := errors.Is(err, meta.ErrRemoved) && n.o.Node == 0
-			if err == nil || errors.As(err, &refused) && !mayBeSuspectSoon && !isViewOld || errors.As(err, &local) {
+			if err == nil || errors.As(err, &refused) && !mayBeSuspectSoon || errors.As(err, &local) {
 				return id, err
 			}
 			tried = append(tried, fmt.Errorf("%s: %w", addr, err))
@@ -106,10 +104,17 @@ func (n *Node) joinAt(ctx context.Context, addr string) (identity, error) {
 	return identity{Request: n.id.Request, Cluster: cluster, Node: consensus.NodeID(answer.ID), Format: n.view.state.Load().Format}, nil
 }
 
+// errOutdatedView replaces the refusal of a request that an outdated view has led to.
+var errOutdatedView = errors.New("the member's view of the cluster was outdated")
+
 // requestJoin sends a Join, or a Rejoin if the node lost its folder, and copies the member's view.
 // After a Rejoin it records the loss in the new folder.
 func (n *Node) requestJoin(ctx context.Context, tr transport.Transport, cluster uint64, member consensus.NodeID, address string) (meta.Answer, error) {
-	former, err := n.previousNodeID(ctx, tr, member, address)
+	view, err := tr.Call(ctx, member, serviceWatch, binary.AppendUvarint(nil, 0))
+	if err != nil {
+		return meta.Answer{}, err
+	}
+	former, err := n.previousNodeID(view, address)
 	if err != nil {
 		return meta.Answer{}, err
 	}
@@ -126,13 +131,16 @@ func (n *Node) requestJoin(ctx context.Context, tr transport.Transport, cluster 
 		return meta.Answer{}, fmt.Errorf("cluster: %s: malformed answer of %d bytes", serviceJoin, len(b))
 	}
 	a, err := meta.ParseAnswer(b[k : k+int(size)])
-	if err == nil {
-		err = a.Err()
-	}
 	if err != nil {
 		return a, err
 	}
-	d, err := meta.ParseDelta(b[k+int(size):])
+	if view = b[k+int(size):]; a.Err() != nil {
+		if now, err := n.previousNodeID(view, address); err == nil && now != former {
+			return a, errOutdatedView
+		}
+		return a, a.Err()
+	}
+	d, err := meta.ParseDelta(view)
 	if err == nil {
 		err = n.view.applyDelta(d)
 	}
@@ -146,7 +154,7 @@ func (n *Node) requestJoin(ctx context.Context, tr transport.Transport, cluster 
 }
 
 // serveJoin proposes the Join or Rejoin of another node, and returns the answer and this node's view. If the node is
-// accepted, it first waits until the view has it.
+// accepted, it first waits until the view has it. With a refusal it returns the latest state.
 func (n *Node) serveJoin(ctx context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
 	c, err := meta.Decode(req)
 	if err != nil {
@@ -166,16 +174,20 @@ func (n *Node) serveJoin(ctx context.Context, _ consensus.NodeID, req []byte) ([
 	if err != nil && !errors.As(err, &refused) {
 		return nil, err
 	}
-	if err == nil { // the view must have the new node, which uses it to find the meta group
-		if _, err := n.Await(ctx, func(s *meta.State) bool {
+	var state *meta.State
+	if err != nil {
+		state, err = n.Latest(ctx)
+	} else { // the view must have the new node, which uses it to find the meta group
+		state, err = n.Await(ctx, func(s *meta.State) bool {
 			node, ok := s.Node(consensus.NodeID(a.ID))
 			return ok && node.Request == request
-		}); err != nil {
-			return nil, err
-		}
+		})
+	}
+	if err != nil {
+		return nil, err
 	}
 	answer := a.Append(nil)
 	b := append(binary.AppendUvarint(nil, uint64(len(answer))), answer...)
-	d := n.view.state.Load().Whole()
+	d := state.Whole()
 	return d.Append(b), nil
 }

@@ -17,8 +17,7 @@ func attainableReplicas(state *meta.State, id meta.ShardID) int {
 	}
 	nodes := 0
 	for _, n := range state.Nodes() {
-		lacks := func(domain string) bool { return !slices.Contains(n.Locality, domain) }
-		if n.Condition != meta.Joining && n.Condition != meta.Dead && !n.Draining && !slices.ContainsFunc(sh.Require, lacks) {
+		if n.Condition != meta.Joining && n.Condition != meta.Dead && mayHost(n, sh) {
 			nodes++
 		}
 	}
@@ -80,4 +79,9 @@ func (r *rebalancer) promoteLearnersOf(id meta.ShardID) {
 func isVoter(sh *meta.Shard, n consensus.NodeID) bool {
 	m, ok := sh.On(n)
 	return ok && !m.Learner
+}
+
+// mayHost reports whether a node may get a replica of a shard.
+func mayHost(n *meta.Node, sh *meta.Shard) bool {
+	return !n.Draining && !slices.ContainsFunc(sh.Require, func(domain string) bool { return !slices.Contains(n.Locality, domain) })
 }

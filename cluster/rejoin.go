@@ -1,8 +1,6 @@
 package cluster
 
 import (
-	"context"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,7 +11,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/folder"
-	"github.com/phantomdb/phantomdb/consensus/transport"
 )
 
 // A node that lost its folder rejoins with an empty one and keeps its id, which is known from its
@@ -108,15 +105,10 @@ func (n *Node) lostReplicas() map[consensus.GroupID]consensus.ReplicaID {
 	return list
 }
 
-// previousNodeID asks member for the cluster's state, and returns the id that this node had before
-// it lost its folder: that of a node with its certificate's id or its address. It returns 0 for a
-// new node.
-func (n *Node) previousNodeID(ctx context.Context, tr transport.Transport, member consensus.NodeID, address string) (consensus.NodeID, error) {
-	b, err := tr.Call(ctx, member, serviceWatch, binary.AppendUvarint(nil, 0))
-	if err != nil {
-		return 0, err
-	}
-	d, err := meta.ParseDelta(b)
+// previousNodeID returns the id that this node had before it lost its folder, according to a member's whole state: that of a node
+// with its certificate's id or its address. It returns 0 for a new node.
+func (n *Node) previousNodeID(state []byte, address string) (consensus.NodeID, error) {
+	d, err := meta.ParseDelta(state)
 	if err != nil {
 		return 0, err
 	}

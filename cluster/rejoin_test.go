@@ -3,6 +3,7 @@ package cluster_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -272,5 +273,64 @@ func TestJoinAtAddressOfRemovedNode(t *testing.T) {
 		require.NoError(t, l.Node(1).Remove(ctx, removed))
 		require.NoError(t, l.Add(ctx))
 		require.Greater(t, l.Node(3).ID(), removed)
+	})
+}
+
+// A node rejoins through a member that has missed the upgrade of the format, which a rejoin needs.
+func TestRejoinThroughOutdatedMember(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		var wire staleWire
+		var folder *replaceableFolder // of the last node
+		l := newCluster(t, 1, func(o *cluster.LocalOptions) {
+			o.FS = func(int) (vfs.FS, string) {
+				folder = &replaceableFolder{vfs.NewMem()}
+				return folder, "node"
+			}
+			o.Node = func(i int, o *cluster.Options) {
+				withCertificateID(i, o)
+				if o.Format = 1; wire.state != nil {
+					wire.Wire, o.Wire = slowWire{o.Wire}, &wire
+				}
+			}
+		})
+		ctx := within(t, time.Minute)
+		for range 2 { // at this format ids must come in order
+			require.NoError(t, l.Add(ctx))
+		}
+		await(t, l, "all nodes", allLive(3))
+		await(t, l, "all replicas", isStable)
+		wire.state, _ = l.Node(1).View()
+		require.NoError(t, l.Node(1).Raise(ctx, 2))
+		l.Crash(3)
+		folder.FS = vfs.NewMem()
+		require.NoError(t, l.Start(ctx, 3))
+	})
+}
+
+// A slowWire takes longer to open than a node waits for the failure detector.
+type slowWire struct{ cluster.Wire }
+
+func (w slowWire) Open(id uint64, node consensus.NodeID, resolve func(consensus.NodeID) (string, error)) (transport.Transport, string, error) {
+	time.Sleep(3500 * time.Millisecond)
+	return w.Wire.Open(id, node, resolve)
+}
+
+// A node that has rejoined does not wait for a replica that it cannot get.
+func TestCatchUpIgnoresShardsOfOtherDomains(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		l, slots, id := newClusterWithFolders(t, func(i int, o *cluster.Options) {
+			withCertificateID(i, o)
+			o.Profile.Locality = []string{fmt.Sprint("rack", i)}
+		})
+		ctx := within(t, time.Minute)
+		for want := 1; want <= 2; want++ {
+			_, err := l.Node(1).Propose(ctx, &meta.Want{Shard: id, Want: want, Require: []string{"rack1"}})
+			require.NoError(t, err)
+			require.Eventually(t, func() bool { return len(shardRecord(t, l, id).Members) == 1 }, time.Minute, 100*time.Millisecond)
+		}
+		l.Crash(3)
+		slots[2].FS = vfs.NewMem()
+		require.NoError(t, l.Start(ctx, 3))
+		require.NoError(t, l.Node(3).CatchUp(ctx))
 	})
 }
