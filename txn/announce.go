@@ -55,6 +55,13 @@ const maxSubject = 1 << 10
 
 func (t *announcer) init() { t.token, t.startingNodes = make(chan struct{}, 1), map[uint64]time.Time{} }
 
+// noteStarting makes later announcements reach a node, even if the list of nodes does not have it yet.
+func (t *announcer) noteStarting(node uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.startingNodes[node] = time.Now()
+}
+
 // OnAnnounce registers fn to run on this node for each announcement. Announce and AnnounceSubject, called on any node,
 // return only after fn has returned.
 func (c *Client) OnAnnounce(fn AnnounceFunc) {
@@ -201,8 +208,8 @@ func (p *Participant) serveAnnounce(ctx context.Context, from consensus.NodeID, 
 		return nil, err
 	}
 	t := &p.announcer
+	t.noteStarting(uint64(from))
 	t.mu.Lock()
-	t.startingNodes[uint64(from)] = time.Now()
 	callbacks := t.callbacks
 	t.mu.Unlock()
 	if err := p.observeAnnounced(ctx, at); err != nil {

@@ -132,11 +132,9 @@ func (p *Participant) awaitClockCheck(ctx context.Context) error {
 }
 
 // serveClock returns the time of the wall clock.
-func (p *Participant) serveClock(_ context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
+func (p *Participant) serveClock(ctx context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
 	if len(req) > 0 && p.node.Load() != nil {
-		p.clockMonitor.offsets.Forget(uint64(from))
-		p.measureOffsets([]uint64{uint64(from)})
-		p.updatePeerLag()
+		p.measureAnew(ctx, uint64(from))
 	}
 	return binary.BigEndian.AppendUint64(nil, uint64(p.clock.Wall().UnixNano())), nil
 }
@@ -197,7 +195,7 @@ func (p *Participant) compareClocks() {
 	now := map[uint64]bool{}
 	for _, peer := range peers {
 		if now[peer] = true; set {
-			k.offsets.Forget(peer) // also one that only serveClock has measured
+			k.offsets.Forget(peer) // also one that only measureAnew knows
 		}
 	}
 	for peer := range k.peers {
@@ -243,6 +241,20 @@ func (p *Participant) requestMeasurements(peers []uint64) {
 			_, _ = p.node.Load().CallNode(ctx, consensus.NodeID(peers[i]), serviceClock, []byte{1}) // or at their next comparison
 		}
 	})
+}
+
+// measureAnew replaces the readings of a peer's clock. It retries, because calls to a node that was down are refused for a moment.
+func (p *Participant) measureAnew(ctx context.Context, peer uint64) {
+	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
+	defer cancel()
+	p.announcer.noteStarting(peer)
+	for p.clockMonitor.offsets.Forget(peer); ctx.Err() == nil; sleep(ctx, 5*time.Millisecond) {
+		p.measureOffsets([]uint64{peer})
+		if _, known := p.clockMonitor.offsets.Of(peer, p.clock.Wall()); known {
+			p.updatePeerLag()
+			return
+		}
+	}
 }
 
 // peers returns the other live nodes that this node knows.

@@ -155,8 +155,8 @@ func (s *leaseholder) awaitTxn(ctx context.Context, txn id.Txn, ended bool, l *r
 		}
 		select {
 		case <-graceEnded:
-			// A reader without locks and intents, which its coordinator does not know, is in no deadlock. So it aborts no writer.
-			if st, err := s.p.askStatus(ctx, l.txn, 0); err != nil || st.open() {
+			// A reader without locks and intents, which its coordinator does not know, is in no deadlock: the writer keeps the usual grace.
+			if st, err := s.p.askHolder(ctx, l.txn); err == nil && st.open() {
 				s.pushTxn(txn, l.txn)
 			}
 		case <-answered:
