@@ -14,7 +14,7 @@ var (
 	startSeeded      func(seed, yieldEvery uint64)
 	seededHash       func() uint64
 	setOwner         func(owner int32) (previous int32)
-	setHooks         func(rarely func(string) bool, sometimes func(string), beforeLock func(owner int32, goroutine uint64))
+	setHooks         func(rarely func(string) bool, sometimes func(string), polled func(), beforeLock func(owner int32, goroutine uint64))
 	setAdvisoryLease func(*query.Engine, time.Duration)
 	countLocks       func(*txn.Participant) int
 )

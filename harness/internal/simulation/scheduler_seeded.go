@@ -3,6 +3,7 @@
 package simulation
 
 import (
+	"context"
 	"runtime"
 
 	"github.com/phantomdb/phantomdb/query"
@@ -15,6 +16,7 @@ var (
 	countLocks                        = (*txn.Participant).SimulatedLocks
 )
 
-func setHooks(rarely func(string) bool, sometimes func(string), beforeLock func(owner int32, goroutine uint64)) {
+func setHooks(rarely func(string) bool, sometimes func(string), polled func(), beforeLock func(owner int32, goroutine uint64)) {
 	runtime.SeededRarely, runtime.SeededSometimes, runtime.SeededBeforeLock = rarely, sometimes, beforeLock
+	context.SeededPolled = polled
 }

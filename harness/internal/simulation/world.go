@@ -41,9 +41,9 @@ type world struct {
 	// explained are the errors that the faults so far can cause.
 	explained []sqlstate.Code
 
-	// locks counts the locks of mutexes in all processes, as a measure of work. atLocks has what to call at a count.
-	locks   int
-	atLocks map[int]func()
+	// polls counts how often contexts are asked for their error, as a measure of work. atPolls has what to call at a count.
+	polls   int
+	atPolls map[int]func()
 
 	began    time.Time // of the clients
 	active   bool      // points of the code take their rare paths
@@ -60,28 +60,27 @@ func newWorld(s scenario.Scenario, o Options) *world {
 	for i := range s.Nodes + spareMachines {
 		w.machines = append(w.machines, newMachine(w, i))
 	}
-	w.atLocks = map[int]func(){}
-	setHooks(w.rarely, w.sometimes, w.beforeLock)
+	w.atPolls = map[int]func(){}
+	setHooks(w.rarely, w.sometimes, w.countPoll, func(owner int32, goroutine uint64) { w.processes[owner-1].beforeLock(goroutine) })
 	return w
 }
 
-func (w *world) beforeLock(owner int32, goroutine uint64) {
-	if w.locks++; w.atLocks[w.locks] != nil {
-		w.atLocks[w.locks]()
+func (w *world) countPoll() {
+	if w.polls++; w.atPolls[w.polls] != nil {
+		w.atPolls[w.polls]()
 	}
-	w.processes[owner-1].beforeLock(goroutine)
 }
 
 // withWorkLimit returns a context that ends after about a second of real work. A timeout would not, because work takes no virtual time.
 func (w *world) withWorkLimit(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
-	limit := w.locks + 1_000_000
-	for w.atLocks[limit] != nil {
+	limit := w.polls + 100_000
+	for w.atPolls[limit] != nil {
 		limit++
 	}
-	w.atLocks[limit] = cancel
+	w.atPolls[limit] = cancel
 	return ctx, func() {
-		delete(w.atLocks, limit)
+		delete(w.atPolls, limit)
 		cancel()
 	}
 }

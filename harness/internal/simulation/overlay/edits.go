@@ -32,8 +32,9 @@ var edits = map[string][]edit{
 	"runtime/sema.go":        {{"internal_sync_nanotime", atStart, "", "if b := getg().bubble; b != nil { return b.now }"}},
 	"internal/sync/mutex.go": {{"Mutex.Lock", atStart, "", "seededLock()"}, {"Mutex.Unlock", atStart, "", "seededUnlock()"}},
 
-	// A context cancels its children in the order of their creation, not in that of their addresses.
+	// A context cancels its children in the order of their creation, not in that of their addresses. Long loops poll it.
 	"context/context.go": {
+		{"cancelCtx.Err", atStart, "", "SeededPolled()"},
 		{"cancelCtx", instead, "map[canceler]struct{}", "map[canceler]uint64"},
 		{"cancelCtx.propagateCancel", instead, "map[canceler]struct{}", "map[canceler]uint64"},
 		{"cancelCtx.propagateCancel", instead, "struct{}{}", "seededChildren.Add(1)"},
