@@ -104,17 +104,10 @@ func (n *Node) joinAt(ctx context.Context, addr string) (identity, error) {
 	return identity{Request: n.id.Request, Cluster: cluster, Node: consensus.NodeID(answer.ID), Format: n.view.state.Load().Format}, nil
 }
 
-// errOutdatedView replaces the refusal of a request that an outdated view has led to.
-var errOutdatedView = errors.New("the member's view of the cluster was outdated")
-
 // requestJoin sends a Join, or a Rejoin if the node lost its folder, and copies the member's view.
 // After a Rejoin it records the loss in the new folder.
 func (n *Node) requestJoin(ctx context.Context, tr transport.Transport, cluster uint64, member consensus.NodeID, address string) (meta.Answer, error) {
-	view, err := tr.Call(ctx, member, serviceWatch, binary.AppendUvarint(nil, 0))
-	if err != nil {
-		return meta.Answer{}, err
-	}
-	former, err := n.previousNodeID(view, address)
+	former, err := n.previousNodeID(ctx, tr, member, address)
 	if err != nil {
 		return meta.Answer{}, err
 	}
@@ -131,16 +124,13 @@ func (n *Node) requestJoin(ctx context.Context, tr transport.Transport, cluster 
 		return meta.Answer{}, fmt.Errorf("cluster: %s: malformed answer of %d bytes", serviceJoin, len(b))
 	}
 	a, err := meta.ParseAnswer(b[k : k+int(size)])
+	if err == nil {
+		err = a.Err()
+	}
 	if err != nil {
 		return a, err
 	}
-	if view = b[k+int(size):]; a.Err() != nil {
-		if now, err := n.previousNodeID(view, address); err == nil && now != former {
-			return a, errOutdatedView
-		}
-		return a, a.Err()
-	}
-	d, err := meta.ParseDelta(view)
+	d, err := meta.ParseDelta(b[k+int(size):])
 	if err == nil {
 		err = n.view.applyDelta(d)
 	}
@@ -154,7 +144,7 @@ func (n *Node) requestJoin(ctx context.Context, tr transport.Transport, cluster 
 }
 
 // serveJoin proposes the Join or Rejoin of another node, and returns the answer and this node's view. If the node is
-// accepted, it first waits until the view has it. With a refusal it returns the latest state.
+// accepted, it first waits until the view has it.
 func (n *Node) serveJoin(ctx context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
 	c, err := meta.Decode(req)
 	if err != nil {
@@ -174,20 +164,16 @@ func (n *Node) serveJoin(ctx context.Context, _ consensus.NodeID, req []byte) ([
 	if err != nil && !errors.As(err, &refused) {
 		return nil, err
 	}
-	var state *meta.State
-	if err != nil {
-		state, err = n.Latest(ctx)
-	} else { // the view must have the new node, which uses it to find the meta group
-		state, err = n.Await(ctx, func(s *meta.State) bool {
+	if err == nil { // the view must have the new node, which uses it to find the meta group
+		if _, err := n.Await(ctx, func(s *meta.State) bool {
 			node, ok := s.Node(consensus.NodeID(a.ID))
 			return ok && node.Request == request
-		})
-	}
-	if err != nil {
-		return nil, err
+		}); err != nil {
+			return nil, err
+		}
 	}
 	answer := a.Append(nil)
 	b := append(binary.AppendUvarint(nil, uint64(len(answer))), answer...)
-	d := state.Whole()
+	d := n.view.state.Load().Whole()
 	return d.Append(b), nil
 }

@@ -207,6 +207,7 @@ func (n *Node) registerServices() {
 	n.handle(servicePing, n.servePing)
 	n.handle(serviceProbe, n.serveProbe)
 	n.handle(serviceLatest, n.serveLatest)
+	n.handle(serviceLatestState, n.serveLatestState)
 	n.handle(serviceLoads, n.serveLoads)
 	n.net.Handle(serviceRelay, n.serveRelay)
 	n.net.Handle(serviceRelayed, n.serveRelayed)
