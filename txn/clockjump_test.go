@@ -1,6 +1,7 @@
 package txn_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -78,4 +79,30 @@ func TestClockStepForgetsReadingOfNewPeer(t *testing.T) {
 		require.Equal(t, 2, w.parts[0].ClockOffsets().Far)
 		require.ErrorIs(t, w.parts[0].CheckClock(), txn.ErrSkewed)
 	})
+}
+
+// A node starts with a clock that is an hour ahead, and cannot ask enough peers for theirs. One answer fences it. Without any it begins
+// transactions, and still serves as soon as its clock is corrected.
+func TestWrongClockAtStartWithFewPeers(t *testing.T) {
+	t.Parallel()
+	for answering := range 2 {
+		virtualtime.Run(t, fmt.Sprint(answering, " answering"), func(t *testing.T) {
+			var c clocks
+			w := c.boot(t, 3, 1)
+			id := w.Node(3).ID()
+			w.crash(3)
+			for peer := 1 + answering; peer <= 2; peer++ {
+				w.Network().Cut(w.Node(peer).ID(), id)
+				w.Network().Cut(id, w.Node(peer).ID())
+			}
+			c.set(3, time.Hour)
+			require.NoError(t, w.start(contextWithin(t, 20*time.Second), 3))
+			err := w.awaitFenced(3, answering > 0)
+			require.Equal(t, answering > 0, err != nil, "%v", err)
+			w.Network().Heal()
+			require.Error(t, w.awaitFenced(3, true))
+			c.set(3, 0)
+			require.NoError(t, w.awaitFenced(3, false))
+		})
+	}
 }

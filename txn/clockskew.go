@@ -19,7 +19,7 @@ const serviceClock = "txn.clock"
 // Intervals and limits of the comparison of clocks.
 const (
 	compareInterval           = time.Second
-	fencedCompareInterval     = 200 * time.Millisecond // while the node is fenced
+	fencedCompareInterval     = 200 * time.Millisecond // while the node is fenced, or its clock is not confirmed
 	compareTimeout            = 300 * time.Millisecond
 	membershipTimeout         = time.Second // timeout for the list of nodes at the start
 	maxConcurrentMeasurements = 16
@@ -35,6 +35,7 @@ type clockMonitor struct {
 
 	failure   atomic.Pointer[SkewedError] // why the node is fenced, nil if it serves
 	baseDrift atomic.Int64                // drift when the clock was last found correct
+	confirmed atomic.Bool                 // enough peers have answered since the start to judge the clock
 	verdict   atomic.Pointer[hlc.Verdict] // latest result
 	peerLag   atomic.Int64                // how far the slowest clock of a live node is behind this one, in nanoseconds
 	lagMu     sync.Mutex                  // held while peerLag is computed
@@ -151,7 +152,7 @@ func (p *Participant) watchClock() {
 			close(p.clockMonitor.compared)
 		}
 		wait := compareInterval
-		if p.clockMonitor.failure.Load() != nil {
+		if p.clockMonitor.failure.Load() != nil || !p.clockMonitor.confirmed.Load() {
 			wait = fencedCompareInterval
 		}
 		t := time.NewTimer(wait)
@@ -304,13 +305,16 @@ func (p *Participant) measureOffsets(peers []uint64) {
 
 // fenceOrServe fences the node or lets it serve, by the verdict on its clock. A fenced node gives up its leases and leaderships.
 // It serves again when a majority, itself included, is known to be close, and when its wall clock has passed the timestamps
-// that it issued while it was wrong.
+// that it issued while it was wrong. Until its clock is confirmed, one distant peer is enough to fence it.
 func (p *Participant) fenceOrServe(v hlc.Verdict, drift time.Duration) {
 	k, bound := &p.clockMonitor, p.clock.Bound()
 	near := v.Known - v.Far + 1
 	ahead := p.clock.Last().Sub(hlc.At(p.clock.Wall()))
+	if 2*near > v.Peers+1 || v.Known == v.Peers {
+		k.confirmed.Store(true)
+	}
 	switch why := k.failure.Load(); {
-	case v.Fence():
+	case v.Fence(), v.Far > 0 && !k.confirmed.Load():
 		k.failure.Store(&SkewedError{Offset: v.Worst, Node: v.Node, Limit: bound * 4 / 5, Bound: bound})
 	case why != nil && 2*near <= v.Peers+1:
 	case why != nil && ahead > bound:
