@@ -107,7 +107,11 @@ func (n *Node) findMovedNodes() {
 				continue
 			}
 			known, ok := n.view.state.Load().Node(id)
-			if !ok || known.Address == addr || known.Address != "" && n.answersAt(id, known.Address) {
+			if !ok { // the stored view is older than that node, and may have no other one
+				n.view.recordAddress(id, knownAddress{address: addr})
+				continue
+			}
+			if known.Address == addr || known.Address != "" && n.answersAt(id, known.Address) {
 				continue
 			}
 			n.logger.Info("cluster: a node has a new address", "peer", uint64(id), "from", known.Address, "to", addr)

@@ -153,6 +153,12 @@ func (n *Node) sendHeartbeat(to consensus.NodeID, beat heartbeat) {
 			n.metaLeader.CompareAndSwap(uint64(to), 0)
 			return
 		}
+		if reply.status == heartbeatUnknownNode && reply.leader != to && n.host.Leader(metaGroup).Node == to {
+			n.notMetaLeader.Store(uint64(to))
+			n.metaLeader.CompareAndSwap(uint64(to), 0)
+		} else {
+			n.notMetaLeader.CompareAndSwap(uint64(to), 0)
+		}
 	}
 	if reply.leader != 0 {
 		n.metaLeader.Store(uint64(reply.leader))

@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
@@ -36,7 +38,7 @@ func (n *Node) metaMachine() (*meta.Machine, bool) {
 // metaGroupTarget returns the node to ask for the meta group: its leader if known, else a candidate
 // that changes with i, the number of the attempt. It returns false if it knows no node.
 func (n *Node) metaGroupTarget(i int) (consensus.NodeID, bool) {
-	if m := n.host.Leader(metaGroup); m.Node != 0 {
+	if m := n.host.Leader(metaGroup); m.Node != 0 && uint64(m.Node) != n.notMetaLeader.Load() {
 		return m.Node, true
 	}
 	// This node knows itself whether it leads, so a hint that names it is outdated.
@@ -60,11 +62,11 @@ func (n *Node) metaGroupTarget(i int) (consensus.NodeID, bool) {
 			others = append(others, node.ID)
 		}
 	}
-	if len(members)+len(others) == 0 {
-		n.view.mu.Lock()
-		defer n.view.mu.Unlock()
-		for id := range n.view.addresses {
-			members = append(members, id)
+	n.view.mu.Lock()
+	defer n.view.mu.Unlock()
+	for _, id := range slices.Sorted(maps.Keys(n.view.addresses)) {
+		if _, listed := state.Node(id); !listed && !state.Removed(id) { // it has joined after the view
+			others = append(others, id)
 		}
 	}
 	return alternateTarget(i, members, others)

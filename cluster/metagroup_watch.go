@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
@@ -23,11 +24,11 @@ const (
 )
 
 // followMetaGroup keeps the node's view up to date, from the local replica of the meta group or
-// another node, and saves it at most once a second. It stops the node if that was removed or
+// another node, and saves it once a second or when an address changes. It stops the node if that was removed or
 // superseded. After a removal it first saves the view.
 func (n *Node) followMetaGroup() {
 	var saved time.Time
-	var savedIndex uint64 // index of the last stored view
+	stored := new(meta.State)
 	for i := 0; n.ctx.Err() == nil; i++ {
 		var err error
 		// A replica without a leader may be cut off because the other members have new addresses,
@@ -51,13 +52,17 @@ func (n *Node) followMetaGroup() {
 			n.logger.Debug("cluster: changes of the meta group not received; retrying", "err", err)
 			sleep(n.ctx, watchRetryDelay)
 		}
-		if index := n.view.state.Load().Index; index != savedIndex && time.Since(saved) > time.Second {
-			saved, savedIndex = time.Now(), index
+		// After a restart the node finds the meta group by the stored addresses, also if it has lost its own replica meanwhile.
+		s := n.view.state.Load()
+		if s.Index != stored.Index && (time.Since(saved) > time.Second || !slices.EqualFunc(s.Nodes(), stored.Nodes(), haveSameAddress)) {
+			saved, stored = time.Now(), s
 			n.saveView()
 		}
 		sleep(n.ctx, batchDelay)
 	}
 }
+
+func haveSameAddress(a, b *meta.Node) bool { return a.ID == b.ID && a.Address == b.Address }
 
 // saveView stores the node's view of the cluster, and logs a failure.
 func (n *Node) saveView() {

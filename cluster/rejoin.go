@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"context"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/folder"
+	"github.com/phantomdb/phantomdb/consensus/transport"
 )
 
 // A node that lost its folder rejoins with an empty one and keeps its id, which is known from its
@@ -91,12 +94,20 @@ func (n *Node) failSuperseded() {
 	n.fail(n.staleFolder("it runs in epoch %d, but the cluster has recorded a later epoch", n.host.Epoch()))
 }
 
-// lostReplicas returns the lost replicas that the cluster has not replaced yet.
+// lostReplicas returns the lost or destroyed replicas that the cluster has not replaced yet.
 func (n *Node) lostReplicas() map[consensus.GroupID]consensus.ReplicaID {
-	if len(n.lost.Replicas) == 0 {
-		return nil
-	}
 	list := map[consensus.GroupID]consensus.ReplicaID{}
+	for g, id := range n.destroyedReplicas.Range {
+		g, id := g.(consensus.GroupID), id.(consensus.ReplicaID)
+		if sh, ok := n.view.state.Load().Shard(meta.ShardID(g)); ok {
+			if m, on := sh.On(n.id.Node); on && m.Replica == id {
+				list[g] = id
+			}
+		}
+	}
+	if len(n.lost.Replicas) == 0 {
+		return list
+	}
 	for _, sh := range n.view.state.Load().Shards() {
 		if m, ok := sh.On(n.id.Node); ok && n.lost.includesReplica(sh, m.Replica) {
 			list[consensus.GroupID(sh.ID)] = m.Replica
@@ -105,10 +116,30 @@ func (n *Node) lostReplicas() map[consensus.GroupID]consensus.ReplicaID {
 	return list
 }
 
-// previousNodeID returns the id that this node had before it lost its folder, according to a member's whole state: that of a node
-// with its certificate's id or its address. It returns 0 for a new node.
-func (n *Node) previousNodeID(state []byte, address string) (consensus.NodeID, error) {
-	d, err := meta.ParseDelta(state)
+// serviceLatestState returns the whole latest state. A node that took a member's view could join as a new node when it must rejoin.
+const serviceLatestState = "cluster.state"
+
+func (n *Node) serveLatestState(ctx context.Context, _ consensus.NodeID, _ []byte) ([]byte, error) {
+	s, err := n.Latest(ctx)
+	if err != nil {
+		return nil, err
+	}
+	d := s.Whole()
+	return d.Append(nil), nil
+}
+
+// previousNodeID asks member for the cluster's state, and returns the id that this node had before
+// it lost its folder: that of a node with its certificate's id or its address. It returns 0 for a
+// new node.
+func (n *Node) previousNodeID(ctx context.Context, tr transport.Transport, member consensus.NodeID, address string) (consensus.NodeID, error) {
+	b, err := tr.Call(ctx, member, serviceLatestState, nil)
+	if errors.Is(err, transport.ErrNoService) { // a member of 0.2.0 or earlier
+		b, err = tr.Call(ctx, member, serviceWatch, binary.AppendUvarint(nil, 0))
+	}
+	if err != nil {
+		return 0, err
+	}
+	d, err := meta.ParseDelta(b)
 	if err != nil {
 		return 0, err
 	}

@@ -1,10 +1,12 @@
 package cluster
 
 import (
+	"errors"
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/consensus/raftlog"
 )
 
 // retryDelay is the delay before a failed step is repeated, reportInterval the longest time between
@@ -125,12 +127,18 @@ func (n *Node) reconcileShard(s *meta.State, id meta.ShardID) bool {
 }
 
 // createReplica creates a replica unless the node has one of the group, and reports whether replica
-// id exists now. The first voter of a new shard also campaigns.
+// id exists now, or never will. The first voter of a new shard also campaigns.
 func (n *Node) createReplica(g consensus.GroupID, id consensus.ReplicaID, init consensus.Initial) bool {
 	if st, err := n.host.Status(g); err == nil {
 		return st.Replica == id // else the node still has an earlier replica
 	}
-	if err := n.host.Create(g, id, init); err != nil {
+	err := n.host.Create(g, id, init)
+	if exists, ok := errors.AsType[*raftlog.ExistsError](err); ok && exists.Destroyed {
+		// Its move was given up, and the shard has added it all the same. Or the view is outdated, and the report does no harm.
+		n.destroyedReplicas.Store(g, id)
+		return true
+	}
+	if err != nil {
 		n.logger.Warn("cluster: cannot create a replica; retrying", "shard", uint64(g), "replica", uint64(id), "err", err)
 		return false
 	}
