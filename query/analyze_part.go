@@ -196,7 +196,7 @@ func (c *tableAnalysis) analyzeOnLeaseholder(ctx context.Context, span meta.Span
 		answers, err = tx.Compute(ctx, analyzePart, []txn.Call{{Start: first.Start, End: first.End, Arg: arg.Bytes()}})
 		return err
 	})
-	if errors.Is(err, cluster.ErrSplit) && ctx.Err() == nil {
+	if errors.Is(err, cluster.ErrSplit) {
 		return c.analyzeLocally(ctx, span) // by then this node knows the new shards
 	}
 	if err != nil {

@@ -121,7 +121,7 @@ func (e *Engine) sizesOf(ctx context.Context, spans []meta.Span) ([]int64, error
 			answers, err = tx.Compute(ctx, sizeProgram, calls)
 			return err
 		})
-		if errors.Is(err, cluster.ErrSplit) && ctx.Err() == nil { // by then this node knows the new shards
+		if errors.Is(err, cluster.ErrSplit) { // by then this node knows the new shards
 			continue
 		}
 		if err != nil {

@@ -216,7 +216,7 @@ func (s txnSource) Ask(ctx context.Context, calls []exec.Call) ([][][]byte, erro
 			ends[i] = len(list)
 		}
 		answers, err := s.tx.Compute(ctx, fragmentProgram, list)
-		if errors.Is(err, cluster.ErrSplit) && ctx.Err() == nil {
+		if errors.Is(err, cluster.ErrSplit) {
 			continue // a shard was split or moved meanwhile
 		}
 		if err != nil {

@@ -29,7 +29,9 @@ func (t *Tx) abortIfRefused(ctx context.Context, err error) error {
 		return err
 	}
 	t.Rollback(ctx)
-	return t.abortedError(refusal)
+	err = t.abortedError(refusal)
+	t.ended = errors.Join(ErrEnded, err) // a caller may drop the error of a read that it did not need, and must still retry
+	return err
 }
 
 // abortedError returns the client's error for a Refusal. The client's next transaction begins above the

@@ -137,6 +137,9 @@ func (t *Tx) Compute(ctx context.Context, program string, calls []Call) ([][]byt
 	if err := t.checkOpen("compute"); err != nil {
 		return nil, err
 	}
+	if ctx.Err() != nil { // ends the callers' retries after ErrSplit
+		return nil, fmt.Errorf("txn: compute: %w", context.Cause(ctx))
+	}
 	if t.readsFollowers {
 		return t.computeOnFollowers(ctx, program, calls)
 	}
