@@ -24,11 +24,12 @@ type client struct {
 	id         int // 0 for checks
 	process    *process
 	session    *query.Session
+	began      time.Time
 	statements []string // so far, for the timeline
 }
 
 func connect(p *process, id int, r *rand.Rand) *client {
-	return &client{Rand: r, w: p.m.w, id: id, process: p, session: p.Engine().Session()}
+	return &client{Rand: r, w: p.m.w, id: id, process: p, session: p.Engine().Session(), began: time.Now()}
 }
 
 // do runs a request, which the timeline shows as text, in the client's process.
@@ -123,7 +124,8 @@ func (c *client) report(l workload, err error) {
 		return
 	}
 	c.w.note("%s: %v", text, err)
-	if !errors.Is(err, errDead) && !slices.Contains(c.w.explained, code) && !l.expects(code) {
+	expired := code == sqlstate.SerializationFailure && time.Since(c.began) > time.Duration(c.w.Retention)
+	if !errors.Is(err, errDead) && !expired && !slices.Contains(c.w.explained, code) && !l.expects(code) {
 		c.w.fail("error "+string(code), "%s: %v", text, err)
 	}
 }

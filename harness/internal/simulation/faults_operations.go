@@ -17,6 +17,9 @@ import (
 const (
 	// operationLimit bounds one attempt of an operator's command.
 	operationLimit = 2 * time.Second
+	// minTenure is the time between two transfers of a shard in a run that allows no errors. A leader needs several syncs for its lease
+	// and a commit, so ceaseless transfers would make statements time out.
+	minTenure = 200 * time.Millisecond
 	// maxShards keeps runs quick.
 	maxShards = 12
 )
@@ -99,6 +102,10 @@ func (i *injection) merge(ctx context.Context) bool {
 func (i *injection) transfer(ctx context.Context) bool {
 	return i.onShard(ctx, func(ctx context.Context, p *process, s *meta.Shard) error {
 		g := consensus.GroupID(s.ID)
+		if time.Since(i.w.transferred[g]) < minTenure && !i.w.hadOutage() {
+			return errSkipped
+		}
+		i.w.transferred[g] = time.Now()
 		for _, leader := range i.w.running() {
 			host := leader.Cluster().Host()
 			others := slices.DeleteFunc(slices.Clone(s.Members), func(m meta.Member) bool { return m.Node == leader.m.id })

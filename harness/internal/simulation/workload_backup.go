@@ -55,7 +55,7 @@ func (b *backups) step(ctx context.Context, c *client) error {
 
 func (b *backups) create(ctx context.Context, c *client) error {
 	var archive bytes.Buffer
-	err := c.do(ctx, "back up", func(ctx context.Context) error {
+	err := runTool(ctx, c, "back up", func(ctx context.Context) error {
 		_, err := backup.Stream(ctx, backupNode{c.process}, &archive, backup.CreateOptions{})
 		return err
 	})
@@ -72,7 +72,7 @@ func (b *backups) path(c *client) string { return filepath.Join(c.w.Dir, "backup
 func (b *backups) restore(ctx context.Context, c *client) error {
 	c.w.explain(schemaChangeCodes)
 	restored := transfers{table: fmt.Sprint("restored", b.count)}
-	err := c.do(ctx, "restore as "+restored.table, func(ctx context.Context) error {
+	err := runTool(ctx, c, "restore as "+restored.table, func(ctx context.Context) error {
 		from, err := backup.Open(b.path(c))
 		if err != nil {
 			return err
@@ -99,4 +99,13 @@ func (b *backups) check(ctx context.Context, c *client) error {
 		}
 	}
 	return b.transfers.check(ctx, c)
+}
+
+// runTool runs a backup or a restore. These notice their timeout also between statements.
+func runTool(ctx context.Context, c *client, text string, tool func(context.Context) error) error {
+	err := c.do(ctx, text, tool)
+	if errors.Is(err, context.DeadlineExceeded) {
+		return sqlstate.New(sqlstate.QueryCanceled, "%w", err)
+	}
+	return err
 }

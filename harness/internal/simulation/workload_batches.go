@@ -3,6 +3,7 @@ package simulation
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -48,6 +49,7 @@ func (b *batches) add(ctx context.Context, c *client, rows int) error {
 // readElsewhere checks that another node has a batch at once, as behind a load balancer. Only the strict level promises that during
 // an outage too.
 func (b *batches) readElsewhere(ctx context.Context, c *client, batch, rows int) {
+	time.Sleep(time.Duration(c.w.LinkDelay)) // a client's messages take time too
 	running := c.w.running()
 	if len(running) == 0 {
 		return

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/transport"
 	"github.com/phantomdb/phantomdb/harness/internal/simulation/scenario"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -38,6 +39,8 @@ type world struct {
 	keepsBuckets bool
 	// committers passes the machine of a client that is about to commit to a fault that waits for one.
 	committers chan *machine
+	// transferred has the time of each shard's last transfer.
+	transferred map[consensus.GroupID]time.Time
 	// explained are the errors that the faults so far can cause.
 	explained []sqlstate.Code
 
@@ -60,7 +63,7 @@ func newWorld(s scenario.Scenario, o Options) *world {
 	for i := range s.Nodes + spareMachines {
 		w.machines = append(w.machines, newMachine(w, i))
 	}
-	w.atPolls = map[int]func(){}
+	w.atPolls, w.transferred = map[int]func(){}, map[consensus.GroupID]time.Time{}
 	setHooks(w.rarely, w.sometimes, w.countPoll, func(owner int32, goroutine uint64) { w.processes[owner-1].beforeLock(goroutine) })
 	return w
 }
