@@ -34,15 +34,9 @@ func (o *optimizer) simplifyOperator(r Rel) Rel {
 		}
 		return &Sort{in, keys}
 	case *Window:
-		if c := r.rebuild(o.simplify(r.Input), o.expr); !isEmpty(c.Input) {
-			return c
-		}
-		return emptyRel(r)
+		return emptyIfInputIs(r.rebuild(o.simplify(r.Input), o.expr))
 	case *ProjectSet:
-		if c := r.rebuild(o.simplify(r.Input), o.expr); !isEmpty(c.Input) {
-			return c
-		}
-		return emptyRel(r)
+		return emptyIfInputIs(r.rebuild(o.simplify(r.Input), o.expr))
 	case *Limit:
 		return o.limit(r)
 	case *Set:
@@ -68,6 +62,15 @@ func emptyRel(r Rel) Rel {
 		v.Types = append(v.Types, columnType(r, id))
 	}
 	return v
+}
+
+// emptyIfInputIs returns an operator without rows if the only input of r has none, and otherwise r. The input must be
+// simplified already: r passes on its columns, and the operators above refer to the originals of those that were copies.
+func emptyIfInputIs(r Rel) Rel {
+	if isEmpty(r.Inputs()[0]) {
+		return emptyRel(r)
+	}
+	return r
 }
 
 // project simplifies a Project, and merges it with the one below. exact says that its output columns and their order must

@@ -86,3 +86,8 @@ select 'a '::text union all select 'b'::char(4);
 select length('\x00ff'::bytea), length('é');
 select interval '2147483647 days' / 5, interval '10 days' / 49, interval '7 months' / 11, interval '1 day' * 0.1;
 select 1e10::numeric ^ -2.5, 10::numeric ^ 2.5, 0.001 ^ 1.5, 1.0001 ^ 2.5, power(123.4, -3.7);
+select z, count(*) over () from (select false as f, (select max(u.b) from u where u.a = t.a) as z from t) x where f;
+select z, generate_series(1, 2) from (select false as f, (select max(u.b) from u where u.a = t.a) as z from t) x where f;
+select count(z), count(n) from (select z, rank() over (order by z) as n from (select false as f, (select max(u.b) from u where u.a = t.a) as z from t) x where f) w;
+select u.a, w.z, w.n from u left join (select z, row_number() over () as n from (select false as f, (select max(v.b) from u v where v.a = t.a) as z from t) x where f) w on w.z = u.b order by 1;
+select z, sum(m) over () from (select false as f, max(a) over () as m, (select max(u.b) from u, (select t.b) v) as z from t) x where (z = 'x') <> all (array[case when f then f end]);
