@@ -251,12 +251,7 @@ func TestNodeStopsOnLogError(t *testing.T) {
 	var full atomic.Bool
 	n, err := startNode(t, func(o *cluster.Options) {
 		o.Init = 7
-		o.FS = errorfs.Wrap(o.FS, errorfs.InjectorFunc(func(op errorfs.Op) error {
-			if full.Load() && op.Kind.ReadOrWrite() == errorfs.OpIsWrite && strings.Contains(op.Path, "node/log") {
-				return errorfs.ErrInjected
-			}
-			return nil
-		}))
+		o.FS = withFailingLog(o.FS, &full)
 	})
 	require.NoError(t, err)
 	full.Store(true)
@@ -265,6 +260,42 @@ func TestNodeStopsOnLogError(t *testing.T) {
 	<-n.Done()
 	require.ErrorIs(t, n.Err(), errorfs.ErrInjected)
 	_ = n.Close() // may return the error of the disk
+}
+
+// withFailingLog returns a file system on which writes to the Raft log fail while full is set.
+func withFailingLog(fs vfs.FS, full *atomic.Bool) vfs.FS {
+	return errorfs.Wrap(fs, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if full.Load() && op.Kind.ReadOrWrite() == errorfs.OpIsWrite && strings.Contains(op.Path, "node/log") {
+			return errorfs.ErrInjected
+		}
+		return nil
+	}))
+}
+
+// A node without replicas stops too. Otherwise the cluster would try for ever to give it one.
+func TestNodeWithoutReplicasStopsOnLogError(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		var full atomic.Bool
+		l := newCluster(t, 2, func(o *cluster.LocalOptions) {
+			o.Node = func(i int, o *cluster.Options) {
+				if i == 2 {
+					o.FS = withFailingLog(o.FS, &full)
+				}
+			}
+		})
+		defer l.Crash(2) // Close may return the error of the disk
+		n := l.Node(2)
+		require.Empty(t, n.Host().Groups())
+		full.Store(true)
+		_, err := l.Node(1).CreateShard(within(t, time.Second), cluster.ShardSpec{Want: 2})
+		require.Error(t, err)
+		select {
+		case <-n.Done():
+		default:
+			require.Fail(t, "the node still runs")
+		}
+		require.ErrorIs(t, n.Err(), errorfs.ErrInjected)
+	})
 }
 
 // A node that can only write its log stops as well. Otherwise its replicas would be replaced on it

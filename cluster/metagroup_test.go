@@ -1,13 +1,19 @@
 package cluster_test
 
 import (
+	"fmt"
 	"slices"
+	"sync/atomic"
 	"testing"
+	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/cluster"
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/consensus/transport"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
@@ -43,5 +49,122 @@ func TestFindMetaGroup(t *testing.T) {
 			}
 		}
 		require.Positive(t, strangers)
+	})
+}
+
+const viewFile = "node/cluster.book"
+
+// A node stores a new address without the usual delay. After a restart it may need it to find the meta group.
+func TestViewIsStoredWhenAddressAppears(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		fs := vfs.NewMem()
+		l := newCluster(t, 1, withFirstNode(func(o *cluster.Options) { o.FS = fs }))
+		for i := 2; i <= 3; i++ {
+			require.NoError(t, l.Add(within(t, time.Minute)))
+			time.Sleep(100 * time.Millisecond)
+			text, err := readTestFile(fs, viewFile)
+			require.NoError(t, err)
+			d, err := meta.ParseDelta([]byte(text))
+			require.NoError(t, err)
+			stored, err := new(meta.State).Follow(d)
+			require.NoError(t, err)
+			added, ok := stored.Node(l.Node(i).ID())
+			require.True(t, ok, "node %d", i)
+			require.Equal(t, l.Node(i).Address(), added.Address)
+		}
+	})
+}
+
+func withFirstNode(change func(*cluster.Options)) func(*cluster.LocalOptions) {
+	return func(o *cluster.LocalOptions) {
+		o.Node = func(i int, o *cluster.Options) {
+			if i == 1 {
+				change(o)
+			}
+		}
+	}
+}
+
+// decommissionFromMetaGroup returns when a node has destroyed its replica of the meta group.
+func decommissionFromMetaGroup(t *testing.T, n *cluster.Node) {
+	t.Helper()
+	require.NoError(t, n.Decommission(within(t, time.Minute), n.ID()))
+	require.Eventually(t, func() bool { return len(n.Host().Groups()) == 0 }, time.Minute, 10*time.Millisecond)
+}
+
+// The first node restarts without a replica of the meta group. Its stored view has no other node, or only one that is down.
+func TestRestartFindsMetaGroupByJoinAddress(t *testing.T) {
+	for stored := 1; stored <= 2; stored++ {
+		virtualtime.Run(t, fmt.Sprint(stored, " stored"), func(t *testing.T) {
+			fs := vfs.NewMem()
+			var join []string
+			l := newCluster(t, stored, withFirstNode(func(o *cluster.Options) {
+				if o.FS = fs; join != nil {
+					o.Init, o.Join = 0, join
+				}
+			}))
+			time.Sleep(2 * time.Second) // the view is stored
+			old, err := readTestFile(fs, viewFile)
+			require.NoError(t, err)
+			ctx := within(t, time.Minute)
+			require.NoError(t, l.Add(ctx))
+			await(t, l, "the new node", allLive(stored+1))
+			for i := stored; i >= 1; i-- {
+				decommissionFromMetaGroup(t, l.Node(i))
+				l.Crash(i)
+			}
+			require.NoError(t, writeTestFile(fs, viewFile, old))
+			join = []string{l.Node(stored + 1).Address()}
+			require.NoError(t, l.Start(ctx, 1))
+			require.NoError(t, l.Node(1).Joined(ctx))
+		})
+	}
+}
+
+// A metaGroupFilter drops the meta group's messages to the node in deaf.
+type metaGroupFilter struct {
+	transport.Transport
+	deaf *atomic.Uint64
+}
+
+func (f metaGroupFilter) Send(to consensus.NodeID, c transport.Class, list []transport.Message) {
+	if uint64(to) == f.deaf.Load() {
+		list = slices.DeleteFunc(slices.Clone(list), func(m transport.Message) bool { return uint64(m.Group) == uint64(meta.MetaShard) })
+	}
+	f.Transport.Send(to, c, list)
+}
+
+// A replica of the meta group misses its removal, and still follows a leader that has left the group too. Its node
+// reaches the new leader all the same.
+func TestRemovedMetaReplicaDoesNotHideLeader(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		var deaf atomic.Uint64
+		l := newCluster(t, 3, func(o *cluster.LocalOptions) {
+			o.Node = func(i int, o *cluster.Options) {
+				withCertificateID(i, o)
+				neverDead(i, o)
+				o.Wire = wrappingWire{o.Wire, func(tr transport.Transport) transport.Transport { return metaGroupFilter{tr, &deaf} }}
+			}
+		})
+		former, n, g := l.Node(1), l.Node(3), consensus.GroupID(meta.MetaShard)
+		moveLeader(t, l, meta.MetaShard, former)
+		require.Eventually(t, func() bool { // then it expects no message of its leader
+			st, err := n.Host().Status(g)
+			return err == nil && st.Asleep
+		}, time.Minute, 10*time.Millisecond)
+		deaf.Store(uint64(n.ID()))
+		require.NoError(t, former.Decommission(within(t, time.Minute), n.ID()))
+		decommissionFromMetaGroup(t, former)
+		time.Sleep(2 * time.Second)
+
+		require.Equal(t, former.ID(), n.Host().Leader(g).Node)
+		_, age := n.View()
+		require.Less(t, age, time.Second, "heartbeats confirm the view")
+		ctx := within(t, 5*time.Second)
+		_, err := n.Propose(ctx, &meta.Join{Cluster: 1, Request: 1000, Node: 9, Profile: meta.Profile{Formats: meta.Range{Min: 1, Max: meta.Format}}})
+		require.NoError(t, err)
+		_, err = n.Await(ctx, hasCondition(9, meta.Joining))
+		require.NoError(t, err)
+		require.Equal(t, former.ID(), n.Host().Leader(g).Node)
 	})
 }

@@ -334,3 +334,26 @@ func TestCatchUpIgnoresShardsOfOtherDomains(t *testing.T) {
 		require.NoError(t, l.Node(3).CatchUp(ctx))
 	})
 }
+
+// Members of 0.2.0 lack the service for the latest state. Nodes join and rejoin through them all the same.
+func TestJoinThroughMemberWithoutStateService(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		l, slots, _ := newClusterWithFolders(t, func(i int, o *cluster.Options) {
+			withCertificateID(i, o)
+			o.Wire = wrappingWire{o.Wire, func(tr transport.Transport) transport.Transport { return withoutStateService{tr} }}
+		})
+		l.Crash(3)
+		slots[2].FS = vfs.NewMem()
+		ctx := within(t, time.Minute)
+		require.NoError(t, l.Start(ctx, 3))
+		require.NoError(t, l.Node(3).CatchUp(ctx))
+	})
+}
+
+type withoutStateService struct{ transport.Transport }
+
+func (tr withoutStateService) Handle(service string, h transport.Handler) {
+	if service != "cluster.state" {
+		tr.Transport.Handle(service, h)
+	}
+}

@@ -3,10 +3,12 @@ package cluster_test
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/cluster/shard"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/kv"
@@ -94,5 +96,26 @@ func TestSessionAcrossGenerations(t *testing.T) {
 		require.True(t, ok)
 		sum, _ := kv.Counter(n)
 		require.Equal(t, int64(2), sum)
+	})
+}
+
+// A node cannot create a replica again that it has destroyed. If the shard lists it as a member, it is replaced.
+func TestDestroyedMemberIsReplaced(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		l := newCluster(t, 3, nil)
+		id := createSingleShard(t, l)
+		moveLeader(t, l, id, l.Node(1))
+		n := l.Node(3)
+		destroyed, _ := shardRecord(t, l, id).On(n.ID())
+		require.NoError(t, n.Host().Destroy(consensus.GroupID(id)))
+		synctest.Wait()       // its machine is deleted
+		n.ReconcileReplicas() // as after a change of the shard's members
+		await(t, l, "a new replica", func(s *meta.State) bool {
+			sh, _ := s.Shard(id)
+			m, _ := sh.On(n.ID())
+			return m.Replica > destroyed.Replica && isStable(s)
+		})
+		moveLeader(t, l, id, n)
+		put(t, l, id, "k", "v")
 	})
 }

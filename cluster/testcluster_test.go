@@ -338,3 +338,17 @@ func countLeaders(l *cluster.Local, ids []meta.ShardID) map[consensus.NodeID]int
 	}
 	return count
 }
+
+// A wrappingWire passes the transports that it opens through wrap.
+type wrappingWire struct {
+	cluster.Wire
+	wrap func(transport.Transport) transport.Transport
+}
+
+func (w wrappingWire) Open(id uint64, node consensus.NodeID, resolve func(consensus.NodeID) (string, error)) (transport.Transport, string, error) {
+	tr, address, err := w.Wire.Open(id, node, resolve)
+	if err != nil {
+		return nil, "", err
+	}
+	return w.wrap(tr), address, nil
+}
