@@ -94,12 +94,16 @@ func TestWrongClockAtStartWithFewPeers(t *testing.T) {
 			for peer := 1 + answering; peer <= 2; peer++ {
 				w.Network().Cut(w.Node(peer).ID(), id)
 				w.Network().Cut(id, w.Node(peer).ID())
+				c.muted[peer-1].Store(true) // else it answers through a relay
 			}
 			c.set(3, time.Hour)
 			require.NoError(t, w.start(contextWithin(t, 20*time.Second), 3))
 			err := w.awaitFenced(3, answering > 0)
 			require.Equal(t, answering > 0, err != nil, "%v", err)
+			require.Equal(t, answering, w.parts[2].ClockOffsets().Known)
 			w.Network().Heal()
+			c.muted[0].Store(false)
+			c.muted[1].Store(false)
 			require.Error(t, w.awaitFenced(3, true))
 			c.set(3, 0)
 			require.NoError(t, w.awaitFenced(3, false))

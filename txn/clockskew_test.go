@@ -29,16 +29,17 @@ const skewBound = 100 * time.Millisecond
 // process's clock.
 type clocks struct {
 	at     [cluster.MaxLocal]atomic.Int64
-	silent atomic.Bool // nodes do not answer requests for the time
+	silent atomic.Bool                   // nodes do not answer requests for the time
+	muted  [cluster.MaxLocal]atomic.Bool // the same for single nodes
 }
 
 func (c *clocks) set(node int, d time.Duration) { c.at[node-1].Store(int64(d)) }
 
-func (c *clocks) joined(_ int, o *cluster.Options) {
+func (c *clocks) joined(node int, o *cluster.Options) {
 	const clock = "txn.clock"
 	inner := o.NodeServices[clock]
 	o.NodeServices[clock] = func(ctx context.Context, from consensus.NodeID, b []byte) ([]byte, error) {
-		if c.silent.Load() {
+		if c.silent.Load() || c.muted[node-1].Load() {
 			return nil, errors.New("silent")
 		}
 		return inner(ctx, from, b)

@@ -267,3 +267,19 @@ func TestComputeBeyondTheLease(t *testing.T) {
 		}))
 	})
 }
+
+// Callers repeat Compute after ErrSplit. The error of the context ends that.
+func TestComputeReportsEndedContextBeforeSplit(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w, calls := bootWithProgram(t, 2, 1)
+		tx := w.beginAt(w.client(1, txn.ClientOptions{}), 0, false)
+		defer tx.Rollback(t.Context())
+		across := []txn.Call{{Start: calls[0].Start, End: calls[1].End}}
+		ctx := contextWithin(t, time.Second)
+		require.ErrorIs(t, second(tx.Compute(ctx, "sum", across)), cluster.ErrSplit)
+		<-ctx.Done()
+		_, err := tx.Compute(ctx, "sum", across)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.NotErrorIs(t, err, cluster.ErrSplit)
+	})
+}

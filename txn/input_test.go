@@ -355,3 +355,25 @@ func TestSavepoints(t *testing.T) {
 		younger.Rollback(ctx)
 	})
 }
+
+// A caller that drops the error of a read still learns from its next call that it must retry.
+func TestCallsAfterAbortedReadReportAbort(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 1})
+		ctx, c := contextWithin(t, 30*time.Second), w.client(1, txn.ClientOptions{})
+		tx, err := c.Begin(ctx, txn.TxOptions{})
+		require.NoError(t, err)
+		require.NoError(t, third(tx.Get(ctx, "00/k")))
+		w.put(c, "00/k", "changed")
+		var cause *txn.AbortedError
+		require.ErrorAs(t, third(tx.GetForUpdate(ctx, "00/k")), &cause)
+		require.True(t, cause.Retry())
+		tx.Rollback(ctx) // does not replace the cause
+		for _, err := range []error{third(tx.Get(ctx, "00/other")), tx.Put("00/other", nil), tx.Commit(ctx)} {
+			require.ErrorIs(t, err, txn.ErrEnded)
+			var aborted *txn.AbortedError
+			require.ErrorAs(t, err, &aborted)
+			require.Equal(t, cause, aborted)
+		}
+	})
+}
