@@ -3,7 +3,7 @@ package query
 import (
 	"cmp"
 	"context"
-	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -382,8 +382,8 @@ func (s *Session) setIsolation(o *txn.TxOptions, isolation string) {
 	}
 }
 
-// errTimeout is the cause when statement_timeout cancels a statement.
-var errTimeout = errors.New("statement timeout")
+// errTimeout is the cause when statement_timeout cancels a statement. Lower layers may return it in place of the context's error.
+var errTimeout = fmt.Errorf("statement timeout: %w", context.DeadlineExceeded)
 
 // withTimeouts applies statement_timeout and lock_timeout.
 func (s *Session) withTimeouts(ctx context.Context) (context.Context, context.CancelFunc) {

@@ -138,7 +138,7 @@ func (t *Tx) Compute(ctx context.Context, program string, calls []Call) ([][]byt
 		return nil, err
 	}
 	if ctx.Err() != nil { // ends the callers' retries after ErrSplit
-		return nil, fmt.Errorf("txn: compute: %w", context.Cause(ctx))
+		return nil, fmt.Errorf("txn: compute: %w", ctx.Err())
 	}
 	if t.readsFollowers {
 		return t.computeOnFollowers(ctx, program, calls)
