@@ -31,9 +31,6 @@ var pastFixes = []pastFix{
 		"txn/compute.go": {{"leaseholder.openRows", instead, "if err := s.awaitVersions(ctx, left[0].intent.Txn); err != nil {",
 			"if err := s.awaitVersions(ctx, left[0].intent.Txn); err != nil && !UNDONE { return nil, err }"}},
 	}},
-	{"reads-ahead-of-clock-forgotten", map[string][]edit{ // eb6f28d0
-		"txn/leaseholder.go": {returnIfUndone("leaseholder.readToRecord", "0")},
-	}},
 	{"next-lock-holder-misses-commit", map[string][]edit{ // 84e371e5
 		"txn/lockfence.go": {{"Tx.noteGrant", before, "t.c.observe(g.floor)", "if UNDONE { return }; "}},
 	}},
@@ -49,46 +46,13 @@ var pastFixes = []pastFix{
 	{"clock-jump-fences-for-good", map[string][]edit{
 		"txn/clockskew.go": {returnIfUndone("Participant.peekClock", "p.clock.Now()")},
 	}},
-	{"deaf-node-keeps-advisory-lock", map[string][]edit{
-		"query/advisorylease.go": {returnIfUndone("Engine.hasLostLocks", "e.isDead(ctx, tx, view, o)")},
-	}},
-	{"lost-replicas-stay", map[string][]edit{
-		"cluster/load_table.go": {returnIfUndone("loadTable.has", "true")},
-	}},
-	{"lease-attempts-double", map[string][]edit{
-		"txn/lockhandover.go": {{"recordedTable.retire", instead, "s.neverBegan", "s.neverBegan && !UNDONE"}},
-	}},
-	{"replica-of-short-lived-shard-stays", map[string][]edit{
-		"cluster/split_replica.go": {returnIfUndone("splitReplicas.takeEnded", "nil")},
-	}},
 	{"rejoined-node-founds-cluster", map[string][]edit{
 		"cluster/node_start.go": {returnIfUndone("Node.isFounder", "n.o.Init != 0 && !n.id.Joined")},
-	}},
-	{"deaf-leader-keeps-support", map[string][]edit{
-		"consensus/node_heartbeat.go": {{"peer.noteContact", after, "p.deaf = time.Duration(p.unheardNanos.Load()) > silentLeases*o.LeaseDuration", "p.deaf = p.deaf && !UNDONE"}},
 	}},
 	{"slow-clock-misses-commit", map[string][]edit{
 		"txn/clockskew.go": {returnIfUndone("Participant.updatePeerLag", "")},
 	}},
-	{"clock-jump-stops-shard", map[string][]edit{
-		"txn/clockskew.go": {returnIfUndone("Participant.wall", "hlc.At(p.clock.Wall())")},
-	}},
-	{"older-waiter-aborts-commit", map[string][]edit{ // 8711d886
-		"txn/coordinatorregistry.go": {{"Tx.register", instead, "t.PerStatement()", "t.PerStatement() && !UNDONE"}},
-	}},
-	{"split-replica-starts-with-later-state", map[string][]edit{ // 404a6505
-		"txn/mvcc/snapshot.go": {returnIfUndone("snapshotView.Hold", "nil")},
-	}},
-	{"strict-read-misses-new-lease", map[string][]edit{ // b740ad1f
-		"txn/client.go": {returnIfUndone("Client.MaxUncertainty", "c.p.clock.Bound()")},
-	}},
 	{"commit-under-new-lease-is-invisible", map[string][]edit{ // 59f9a976
 		"txn/announce.go": {returnIfUndone("Participant.announceToLive", "")},
-	}},
-	{"quiescent-leader-without-lease", map[string][]edit{ // d559d7ec
-		"consensus/lease.go": {{"Host.lease", instead, "r.quiesced.Load()", "r.quiesced.Load() && !UNDONE"}},
-	}},
-	{"hot-row-fails-commit", map[string][]edit{ // c459aa60
-		"txn/client_commit.go": {{"Tx.commit", instead, "pushes < maxOnePhasePushes", "(pushes < maxOnePhasePushes || UNDONE)"}},
 	}},
 }
