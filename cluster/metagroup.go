@@ -38,11 +38,11 @@ func (n *Node) metaMachine() (*meta.Machine, bool) {
 // metaGroupTarget returns the node to ask for the meta group: its leader if known, else a candidate
 // that changes with i, the number of the attempt. It returns false if it knows no node.
 func (n *Node) metaGroupTarget(i int) (consensus.NodeID, bool) {
-	if m := n.host.Leader(metaGroup); m.Node != 0 && uint64(m.Node) != n.notMetaLeader.Load() {
-		return m.Node, true
+	if leader := n.followedMetaLeader(); leader != 0 {
+		return leader, true
 	}
 	// This node knows itself whether it leads, so a hint that names it is outdated.
-	if hint := consensus.NodeID(n.metaLeader.Load()); hint != 0 && hint != n.id.Node {
+	if hint := consensus.NodeID(n.metaLeader.Load()); hint != 0 && hint != n.id.Node && uint64(hint) != n.notMetaLeader.Load() {
 		return hint, true
 	}
 	state := n.view.state.Load()
@@ -72,6 +72,15 @@ func (n *Node) metaGroupTarget(i int) (consensus.NodeID, bool) {
 	return alternateTarget(i, members, others)
 }
 
+// followedMetaLeader returns the leader that this node's replica of the meta group follows. It returns 0 if there is none, or if
+// that node has denied it.
+func (n *Node) followedMetaLeader() consensus.NodeID {
+	if leader := n.host.Leader(metaGroup).Node; uint64(leader) != n.notMetaLeader.Load() {
+		return leader
+	}
+	return 0
+}
+
 // alternateTarget returns a member of the meta group, another one for each i. Every third time it
 // returns another node, since the view may be so old that all members have changed.
 func alternateTarget(i int, members, others []consensus.NodeID) (consensus.NodeID, bool) {
@@ -80,6 +89,9 @@ func alternateTarget(i int, members, others []consensus.NodeID) (consensus.NodeI
 	}
 	if len(members) == 0 {
 		return 0, false
+	}
+	if len(others) > 0 {
+		i -= i / 3 // the turns of the others
 	}
 	return members[i%len(members)], true
 }

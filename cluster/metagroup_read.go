@@ -36,7 +36,7 @@ func (n *Node) Latest(ctx context.Context) (*meta.State, error) {
 	delay := firstPollInterval
 	for i := 0; ; i++ {
 		var err error
-		if m, ok := n.metaMachine(); ok && i%2 == 0 && n.host.Leader(metaGroup).Node != 0 {
+		if m, ok := n.metaMachine(); ok && i%2 == 0 && n.followedMetaLeader() != 0 {
 			if err = n.host.ReadIndex(ctx, metaGroup); err == nil {
 				return m.State(), nil
 			}

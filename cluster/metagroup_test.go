@@ -3,6 +3,7 @@ package cluster_test
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -34,6 +35,7 @@ func TestFindMetaGroup(t *testing.T) {
 		require.Equal(t, []consensus.NodeID{1, 2}, asked([]consensus.NodeID{1, 2}, nil))
 		require.Equal(t, []consensus.NodeID{3, 4}, asked(nil, []consensus.NodeID{3, 4}))
 		require.Equal(t, []consensus.NodeID{1, 2, 3, 4, 5}, asked([]consensus.NodeID{1, 2}, []consensus.NodeID{3, 4, 5}))
+		require.Equal(t, []consensus.NodeID{1, 2, 3, 4}, asked([]consensus.NodeID{1, 2, 3}, []consensus.NodeID{4}))
 
 		l := newCluster(t, 7, fastDetection)
 		strangers := 0
@@ -137,34 +139,38 @@ func (f metaGroupFilter) Send(to consensus.NodeID, c transport.Class, list []tra
 // A replica of the meta group misses its removal, and still follows a leader that has left the group too. Its node
 // reaches the new leader all the same.
 func TestRemovedMetaReplicaDoesNotHideLeader(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		var deaf atomic.Uint64
-		l := newCluster(t, 3, func(o *cluster.LocalOptions) {
-			o.Node = func(i int, o *cluster.Options) {
-				withCertificateID(i, o)
-				neverDead(i, o)
-				o.Wire = wrappingWire{o.Wire, func(tr transport.Transport) transport.Transport { return metaGroupFilter{tr, &deaf} }}
-			}
-		})
-		former, n, g := l.Node(1), l.Node(3), consensus.GroupID(meta.MetaShard)
-		moveLeader(t, l, meta.MetaShard, former)
-		require.Eventually(t, func() bool { // then it expects no message of its leader
-			st, err := n.Host().Status(g)
-			return err == nil && st.Asleep
-		}, time.Minute, 10*time.Millisecond)
-		deaf.Store(uint64(n.ID()))
-		require.NoError(t, former.Decommission(within(t, time.Minute), n.ID()))
-		decommissionFromMetaGroup(t, former)
-		time.Sleep(2 * time.Second)
+	for follower := 2; follower <= 3; follower++ { // before and after the new leader in the order of attempts
+		virtualtime.Run(t, strconv.Itoa(follower), func(t *testing.T) {
+			var deaf atomic.Uint64
+			l := newCluster(t, 3, func(o *cluster.LocalOptions) {
+				o.Node = func(i int, o *cluster.Options) {
+					withCertificateID(i, o)
+					neverDead(i, o)
+					o.Wire = wrappingWire{o.Wire, func(tr transport.Transport) transport.Transport { return metaGroupFilter{tr, &deaf} }}
+				}
+			})
+			former, n, g := l.Node(1), l.Node(follower), consensus.GroupID(meta.MetaShard)
+			moveLeader(t, l, meta.MetaShard, former)
+			require.Eventually(t, func() bool { // then it expects no message of its leader
+				st, err := n.Host().Status(g)
+				return err == nil && st.Asleep
+			}, time.Minute, 10*time.Millisecond)
+			deaf.Store(uint64(n.ID()))
+			require.NoError(t, former.Decommission(within(t, time.Minute), n.ID()))
+			decommissionFromMetaGroup(t, former)
+			time.Sleep(2 * time.Second)
 
-		require.Equal(t, former.ID(), n.Host().Leader(g).Node)
-		_, age := n.View()
-		require.Less(t, age, time.Second, "heartbeats confirm the view")
-		ctx := within(t, 5*time.Second)
-		_, err := n.Propose(ctx, &meta.Join{Cluster: 1, Request: 1000, Node: 9, Profile: meta.Profile{Formats: meta.Range{Min: 1, Max: meta.Format}}})
-		require.NoError(t, err)
-		_, err = n.Await(ctx, hasCondition(9, meta.Joining))
-		require.NoError(t, err)
-		require.Equal(t, former.ID(), n.Host().Leader(g).Node)
-	})
+			require.Equal(t, former.ID(), n.Host().Leader(g).Node)
+			_, age := n.View()
+			require.Less(t, age, time.Second, "heartbeats confirm the view")
+			ctx := within(t, 5*time.Second)
+			_, err := n.Propose(ctx, &meta.Join{Cluster: 1, Request: 1000, Node: 9, Profile: meta.Profile{Formats: meta.Range{Min: 1, Max: meta.Format}}})
+			require.NoError(t, err)
+			_, err = n.Latest(ctx)
+			require.NoError(t, err)
+			_, err = n.Await(ctx, hasCondition(9, meta.Joining))
+			require.NoError(t, err)
+			require.Equal(t, former.ID(), n.Host().Leader(g).Node)
+		})
+	}
 }
