@@ -30,7 +30,7 @@ func (t *Tx) abortIfRefused(ctx context.Context, err error) error {
 	}
 	t.Rollback(ctx)
 	err = t.abortedError(refusal)
-	t.ended = errors.Join(ErrEnded, err) // a caller may drop the error of a read that it did not need, and must still retry
+	t.ended = fmt.Errorf("%w: %w", ErrEnded, err) // a caller may drop the error of a read that it did not need, and must still retry
 	return err
 }
 

@@ -110,3 +110,19 @@ func TestWrongClockAtStartWithFewPeers(t *testing.T) {
 		})
 	}
 }
+
+// One distant peer also fences a starting node if the third node is known to be down.
+func TestWrongClockAtStartDuringOutage(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		var c clocks
+		w := c.boot(t, 3, 1)
+		w.crash(2)
+		time.Sleep(5 * time.Second)
+		w.crash(3)
+		c.set(3, time.Hour)
+		require.NoError(t, w.start(contextWithin(t, 20*time.Second), 3))
+		require.Error(t, w.awaitFenced(3, true))
+		c.set(3, 0)
+		require.NoError(t, w.awaitFenced(3, false))
+	})
+}

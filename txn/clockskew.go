@@ -310,7 +310,7 @@ func (p *Participant) fenceOrServe(v hlc.Verdict, drift time.Duration) {
 	k, bound := &p.clockMonitor, p.clock.Bound()
 	near := v.Known - v.Far + 1
 	ahead := p.clock.Last().Sub(hlc.At(p.clock.Wall()))
-	if 2*near > v.Peers+1 || v.Known == v.Peers {
+	if 2*near > v.Peers+1 || v.Known == v.Peers && len(p.announceTargets(true)) == v.Peers+1 { // a majority agrees, or all have answered
 		k.confirmed.Store(true)
 	}
 	switch why := k.failure.Load(); {
