@@ -63,7 +63,7 @@ func TestViewIsStoredWhenAddressAppears(t *testing.T) {
 		l := newCluster(t, 1, withFirstNode(func(o *cluster.Options) { o.FS = fs }))
 		for i := 2; i <= 3; i++ {
 			require.NoError(t, l.Add(within(t, time.Minute)))
-			time.Sleep(100 * time.Millisecond)
+			time.Sleep(100 * time.Millisecond) // well below the usual delay
 			text, err := readTestFile(fs, viewFile)
 			require.NoError(t, err)
 			d, err := meta.ParseDelta([]byte(text))
@@ -158,7 +158,7 @@ func TestRemovedMetaReplicaDoesNotHideLeader(t *testing.T) {
 			deaf.Store(uint64(n.ID()))
 			require.NoError(t, former.Decommission(within(t, time.Minute), n.ID()))
 			decommissionFromMetaGroup(t, former)
-			time.Sleep(2 * time.Second)
+			time.Sleep(2 * time.Second) // until heartbeats to the former leader no longer count
 
 			require.Equal(t, former.ID(), n.Host().Leader(g).Node)
 			_, age := n.View()

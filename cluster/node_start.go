@@ -107,7 +107,7 @@ func (n *Node) startUp(ctx context.Context) error {
 }
 
 // isFounder reports whether this start must create the meta group. Node 1 must not do so again after it has rejoined with an empty
-// folder, even if it stopped before the cluster had recorded that start: there would be two clusters with one identity.
+// directory, even if it stopped before the cluster had recorded that start: there would be two clusters with one identity.
 func (n *Node) isFounder() bool { return n.o.Init != 0 && !n.id.Joined && len(n.lost.Replicas) == 0 }
 
 // acquireIdentity joins a cluster or creates one, and stores the node's identity.

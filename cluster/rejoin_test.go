@@ -122,7 +122,7 @@ func (s heldStores) Store(id meta.ShardID) (shard.Store, error) {
 	return s.Stores.Store(id)
 }
 
-// newClusterWithLostFolder returns three nodes with a shard. The third one is stopped and has lost its folder. above controls its
+// newClusterWithLostFolder returns three nodes with a shard. The third one is stopped and has lost its disk. above controls its
 // heldStores.
 func newClusterWithLostFolder(t *testing.T) (l *cluster.Local, id meta.ShardID, above *atomic.Uint64) {
 	above = new(atomic.Uint64)
@@ -180,7 +180,7 @@ func TestCatchUpWaitsForShardSplitMeanwhile(t *testing.T) {
 	})
 }
 
-// The first node rejoins with an empty folder, and stops before the cluster has recorded that start. With Init it then
+// The first node rejoins with an empty directory, and stops before the cluster has recorded that start. With Init it then
 // continues in that cluster, and creates no second meta group.
 func TestRejoinedFirstNodeFoundsNoCluster(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
@@ -311,7 +311,7 @@ func TestRejoinThroughOutdatedMember(t *testing.T) {
 type slowWire struct{ cluster.Wire }
 
 func (w slowWire) Open(id uint64, node consensus.NodeID, resolve func(consensus.NodeID) (string, error)) (transport.Transport, string, error) {
-	time.Sleep(3500 * time.Millisecond)
+	time.Sleep(3500 * time.Millisecond) // above maxDetectionTime
 	return w.Wire.Open(id, node, resolve)
 }
 

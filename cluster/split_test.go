@@ -241,13 +241,13 @@ func TestReplicaOfShortLivedShardIsRemoved(t *testing.T) {
 		l.Network().Cut(leader.ID(), late.ID())
 		_, err = late.Await(ctx, func(s *meta.State) bool { return s.Merged(gone) })
 		require.NoError(t, err)
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // its reconciler has processed that State
 		r, err := late.Replica(parent)
 		require.NoError(t, err)
 		require.Empty(t, r.Header().Span.End)
 		l.Network().Heal()
 		require.Eventually(t, func() bool { return r.Header().Span.End == "m" }, 10*time.Second, 10*time.Millisecond)
-		time.Sleep(3 * time.Second)
+		time.Sleep(3 * time.Second) // the replica is created, and then removed
 		require.NotContains(t, late.Host().Groups(), consensus.GroupID(gone))
 	})
 }

@@ -37,7 +37,7 @@ type clockMonitor struct {
 	baseDrift atomic.Int64                // drift when the clock was last found correct
 	confirmed atomic.Bool                 // enough peers have answered since the start to judge the clock
 	verdict   atomic.Pointer[hlc.Verdict] // latest result
-	peerLag   atomic.Int64                // how far the slowest clock of a live node is behind this one, in nanoseconds
+	peerLag   atomic.Int64                // how far the slowest measured clock is behind this one, in nanoseconds
 	lagMu     sync.Mutex                  // held while peerLag is computed
 
 	// Only used by watchClock.

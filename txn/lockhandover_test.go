@@ -29,7 +29,7 @@ func TestFailedLeasesDoNotMultiplyAttempts(t *testing.T) {
 		w.slow(2 * time.Millisecond)
 		tx := w.holder(2, readCommitted, "10")
 		w.parts[0].FailNextLeases(failures)
-		time.Sleep(5 * time.Second)
+		time.Sleep(5 * time.Second) // until all attempts have ended
 		require.InDelta(t, failures, requests.Load(), 1)
 		require.NoError(t, tx.Put("10", nil))
 		require.NoError(t, tx.Commit(contextWithin(t, 20*time.Second)))
