@@ -155,7 +155,6 @@ func (n *Node) sendHeartbeat(to consensus.NodeID, beat heartbeat) {
 		}
 		if reply.status == heartbeatUnknownNode && reply.leader != to && n.host.Leader(metaGroup).Node == to {
 			n.notMetaLeader.Store(uint64(to))
-			n.metaLeader.CompareAndSwap(uint64(to), 0)
 		} else {
 			n.notMetaLeader.CompareAndSwap(uint64(to), 0)
 		}

@@ -45,6 +45,11 @@ func (n *Node) metaGroupTarget(i int) (consensus.NodeID, bool) {
 	if hint := consensus.NodeID(n.metaLeader.Load()); hint != 0 && hint != n.id.Node && uint64(hint) != n.notMetaLeader.Load() {
 		return hint, true
 	}
+	return n.metaGroupCandidate(i)
+}
+
+// metaGroupCandidate is metaGroupTarget without regard to who leads.
+func (n *Node) metaGroupCandidate(i int) (consensus.NodeID, bool) {
 	state := n.view.state.Load()
 	sh, ok := state.Shard(meta.MetaShard)
 	_, noReplica := n.host.Machine(metaGroup)

@@ -28,16 +28,18 @@ const (
 // superseded. After a removal it first saves the view.
 func (n *Node) followMetaGroup() {
 	var saved time.Time
+	var watch watchAttempts
 	stored := new(meta.State)
 	for i := 0; n.ctx.Err() == nil; i++ {
 		var err error
 		// A replica without a leader may be cut off because the other members have new addresses,
 		// which other nodes may know.
-		led := n.host.Leader(metaGroup).Node != 0
+		led := n.followedMetaLeader() != 0
 		if m, ok := n.metaMachine(); ok && n.view.isCurrent(m.State()) && (led || i%2 == 0) {
 			err = n.followLocalReplica(m)
 		} else {
-			err = n.followOtherNode(i)
+			err = n.followOtherNode(watch.nextTarget(n))
+			watch.failed = err != nil
 		}
 		if n.view.state.Load().Removed(n.id.Node) {
 			n.saveView() // so that the next start fails at once
@@ -83,11 +85,26 @@ func (n *Node) followLocalReplica(m *meta.Machine) error {
 	return nil
 }
 
-// followOtherNode asks another node for the changes since the view, waits for them, and applies
-// them. i, the number of the attempt, selects the node.
-func (n *Node) followOtherNode(i int) error {
-	to, ok := n.metaGroupTarget(i)
-	if !ok || to == n.id.Node {
+// watchAttempts chooses the nodes that are asked for changes.
+type watchAttempts struct {
+	count  int
+	failed bool // the last one
+}
+
+// nextTarget returns the leader of the meta group, or 0 if it knows no node. After a failure it returns the others in turn: if
+// only the link to the leader is broken, they keep naming it, and have the changes too.
+func (w *watchAttempts) nextTarget(n *Node) (to consensus.NodeID) {
+	if w.count++; w.failed {
+		to, _ = n.metaGroupCandidate(w.count)
+	} else {
+		to, _ = n.metaGroupTarget(w.count)
+	}
+	return to
+}
+
+// followOtherNode asks a node for the changes since the view, waits for them, and applies them.
+func (n *Node) followOtherNode(to consensus.NodeID) error {
+	if to == 0 || to == n.id.Node {
 		return errors.New("no other member of the meta group is known")
 	}
 	ctx, cancel := context.WithTimeout(n.ctx, 2*watchTimeout)

@@ -2,6 +2,7 @@ package cluster_test
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -51,6 +52,30 @@ func TestCallsAreRelayedAroundBrokenLink(t *testing.T) {
 				_, _, silent := caller.Silence(3)
 				return silent && errors.As(err, &refused)
 			}, 10*time.Second, 100*time.Millisecond)
+		})
+	}
+}
+
+// A node that cannot reach the leader of the meta group gets the changes from another node, although that keeps naming the leader.
+func TestViewFollowsAroundBrokenLink(t *testing.T) {
+	t.Parallel()
+	for _, cut := range [][2]consensus.NodeID{{1, 3}, {3, 1}} {
+		virtualtime.Run(t, fmt.Sprint(cut), func(t *testing.T) {
+			l := newNumberedCluster(t, 3, neverDead)
+			await(t, l, "all replicas", isStable)
+			moveLeader(t, l, meta.MetaShard, l.Node(1))
+			l.Network().Cut(cut[0], cut[1])
+			for id := consensus.NodeID(10); id < 20; id++ {
+				ctx, n := within(t, 5*time.Second), l.Node(3)
+				join := &meta.Join{Cluster: 1, Request: uint64(1000 + id), Node: id, Profile: meta.Profile{Formats: meta.Range{Min: 1, Max: meta.Format}}}
+				_, err := l.Node(1).Propose(ctx, join)
+				require.NoError(t, err)
+				for s, _ := n.View(); !hasCondition(id, meta.Joining)(s); s, _ = n.View() {
+					require.NoError(t, ctx.Err(), "node %d is not in the view", id)
+					_, _ = n.CallNode(within(t, 10*time.Millisecond), 1, "none", nil) // as clients do: it opens the circuit breaker
+					time.Sleep(10 * time.Millisecond)
+				}
+			}
 		})
 	}
 }
