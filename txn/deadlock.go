@@ -28,6 +28,12 @@ const (
 	maxDetectInterval = 100 * time.Millisecond
 )
 
+const (
+	// readProbeAfter is detectAfter for a read that waits for an intent. Most commits end sooner.
+	readProbeAfter = 25 * time.Millisecond
+	probeTimeout   = time.Second
+)
+
 // detectDeadlocks sends probes for a waiting transaction until stop is called, if the policy is lock.Detect.
 func (s *leaseholder) detectDeadlocks(ctx context.Context, txn id.Key) (stop func()) {
 	if s.p.o.Policy != lock.Detect {
@@ -95,10 +101,18 @@ func (p *Participant) serveWaitsElsewhere(_ context.Context, _ consensus.NodeID,
 
 // probeDeadlock searches the waits-for graph for a cycle through txn, and aborts the victim.
 func (p *Participant) probeDeadlock(ctx context.Context, txn id.Key) {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
+	if cycle := p.findCycle(ctx, lock.NewProbe(txn)); cycle != nil {
+		sometimes("deadlock over several shards")
+		_, _ = p.askWaitsFor(ctx, lock.Victim(cycle), cycle) // if this fails, the next probe repeats it
+	}
+}
+
+// findCycle follows the waits for locks from a probe, and returns a cycle through its initiator, or nil.
+func (p *Participant) findCycle(ctx context.Context, from lock.Probe) []id.Key {
 	been := map[id.Key]bool{}
-	for todo := []lock.Probe{lock.NewProbe(txn)}; len(todo) > 0 && ctx.Err() == nil; {
+	for todo := []lock.Probe{from}; len(todo) > 0 && ctx.Err() == nil; {
 		at := todo[0]
 		todo = todo[1:]
 		if been[at.At()] {
@@ -111,11 +125,49 @@ func (p *Participant) probeDeadlock(ctx context.Context, txn id.Key) {
 		}
 		next, cycle := at.Step(whom)
 		if cycle != nil {
-			sometimes("deadlock over several shards")
-			_, _ = p.askWaitsFor(ctx, lock.Victim(cycle), cycle) // if this fails, the next probe repeats it
-			return
+			return cycle
 		}
 		todo = append(todo, next...)
+	}
+	return nil
+}
+
+// watchWaitingRead ends the deadlocks of a read that waits for the outcome of a writer, until stop is called. No lock table
+// knows of that wait. An older reader shortens the writer's grace. Under lock.Detect the writer is also aborted if it
+// waits for the reader, directly or not.
+func (s *leaseholder) watchWaitingRead(ctx context.Context, reader id.Key, writer id.Txn) (stop func()) {
+	older, detects, after := reader.Compare(writer.Key) < 0, s.p.o.Policy == lock.Detect, readProbeAfter
+	if older {
+		after = graceOlderWaiter
+	} else if !detects {
+		return func() {}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	first := time.AfterFunc(after, func() {
+		// A reader without locks and intents, which its coordinator does not know, is in no deadlock.
+		if st, err := s.p.askHolder(ctx, reader); err != nil || !st.open() || ctx.Err() != nil {
+			return
+		}
+		if older {
+			s.pushTxn(writer, reader)
+		}
+		for sleep(ctx, readProbeAfter-after); detects && ctx.Err() == nil; sleep(ctx, maxDetectInterval) {
+			s.probeRead(ctx, reader, writer)
+		}
+	})
+	return func() {
+		first.Stop()
+		cancel()
+	}
+}
+
+// probeRead aborts a writer that waits for a reader of its intents.
+func (s *leaseholder) probeRead(ctx context.Context, reader id.Key, writer id.Txn) {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	if s.p.findCycle(ctx, lock.Probe{Path: []id.Key{reader, writer.Key}}) != nil && ctx.Err() == nil {
+		sometimes("deadlock of a read and a commit")
+		s.p.background.Go(func() { s.recoverTxn(writer) })
 	}
 }
 

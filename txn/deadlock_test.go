@@ -1,6 +1,7 @@
 package txn_test
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -62,4 +63,42 @@ func TestDeadlockAcrossShards(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A transaction with a lock reads an intent of another one, whose commit waits for that lock. The writer is aborted long before its
+// grace ends, whichever is older: that time begins anew under each lease.
+func TestDeadlockOfReadAndCommit(t *testing.T) {
+	t.Parallel()
+	for name, writerFirst := range map[string]bool{"older writer": true, "older reader": false} {
+		virtualtime.Run(t, name, func(t *testing.T) {
+			w := boot(t, worldOptions{nodes: 3, shards: 2, participant: func(_ int, o *txn.Options) { o.Policy = lock.Detect }})
+			ctx, c := contextWithin(t, 30*time.Second), w.client(2, txn.ClientOptions{})
+			w.put(c, "00/a", "old")
+			w.put(c, "90/a", "old")
+			var txs [2]*txn.Tx
+			for i := range txs {
+				var err error
+				txs[i], err = c.Begin(ctx, txn.TxOptions{Set: true, Level: txn.ReadCommitted})
+				require.NoError(t, err)
+			}
+			reader, writer := txs[0], txs[1]
+			if writerFirst {
+				reader, writer = writer, reader
+			}
+			_, _, err := reader.GetForUpdate(ctx, "00/a")
+			require.NoError(t, err)
+			require.NoError(t, errors.Join(writer.Put("00/a", []byte("new")), writer.Put("90/a", []byte("new"))))
+			committed := make(chan error, 1)
+			go func() { committed <- writer.Commit(ctx) }()
+			time.Sleep(time.Second) // until new snapshots are above the intent
+			require.Equal(t, 1, w.intents())
+
+			require.NoError(t, reader.NextSnapshot(ctx))
+			value, _, err := reader.Get(contextWithin(t, 500*time.Millisecond), "90/a")
+			require.NoError(t, err)
+			require.Equal(t, "old", string(value))
+			require.NoError(t, reader.Commit(ctx))
+			require.ErrorAs(t, <-committed, new(*txn.AbortedError))
+		})
+	}
 }

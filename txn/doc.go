@@ -82,7 +82,8 @@
 // The policy of package lock resolves conflicts by the age of the transactions. With [lock.Detect]
 // all transactions wait, and probes find cycles over several shards: a request that has waited for
 // a millisecond follows the waits-for graph from coordinator to coordinator (Chandy, Misra and
-// Haas, 1983). The youngest transaction of a cycle is aborted.
+// Haas, 1983). The youngest transaction of a cycle is aborted. A read that waits for an intent sends
+// probes too, and aborts the writer if that waits for the reader.
 //
 // # Counters
 //

@@ -145,20 +145,15 @@ func (s *leaseholder) awaitTxn(ctx context.Context, txn id.Txn, ended bool, l *r
 		default:
 		}
 	}
-	var graceEnded <-chan time.Time
-	for {
+	for watched := l.txn.Zero(); ; {
 		var answered chan struct{}
 		if q != nil {
 			answered = q.answered
-		} else if graceEnded == nil && !l.txn.Zero() && l.txn.Compare(txn.Key) < 0 {
-			graceEnded = time.After(graceOlderWaiter)
+		} else if !watched {
+			watched = true
+			defer s.watchWaitingRead(ctx, l.txn, txn)()
 		}
 		select {
-		case <-graceEnded:
-			// A reader without locks and intents, which its coordinator does not know, is in no deadlock: the writer keeps the usual grace.
-			if st, err := s.p.askHolder(ctx, l.txn); err == nil && st.open() {
-				s.pushTxn(txn, l.txn)
-			}
 		case <-answered:
 			switch {
 			case q.commitsAbove:
