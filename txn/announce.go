@@ -107,14 +107,21 @@ const announceLiveTimeout = 50 * time.Millisecond
 // ignores errors. If the clocks differ by less than a commit takes, most commit timestamps have passed everywhere when the commit is
 // applied. Under a new lease they are ahead by the clock bound for a while.
 func (p *Participant) announceToLive(ctx context.Context, ts hlc.Timestamp) {
-	ahead := ts.Sub(p.wall()) + time.Duration(p.clockMonitor.peerLag.Load())
+	slowest := p.slowestClock()
+	ahead := ts.Sub(slowest)
 	if ahead <= 0 {
 		return
 	}
-	catchUp := max(0, ahead-p.clock.Bound()) // the slowest node waits that long in observeAnnounced
+	// The slowest node waits that long in observeAnnounced, for this commit or for a later one that is announced first.
+	catchUp := max(0, max(ts, p.clock.Last()).Sub(slowest)-p.clock.Bound())
 	short, cancel := context.WithTimeout(ctx, min(ahead, catchUp+announceLiveTimeout))
 	defer cancel()
 	_ = p.announceCommit(short, ts, false)
+}
+
+// slowestClock returns the time of the slowest wall clock in the cluster.
+func (p *Participant) slowestClock() hlc.Timestamp {
+	return p.wall().Add(-time.Duration(p.clockMonitor.peerLag.Load()))
 }
 
 // announcePausePerNode is the pause between announcements per receiver. It bounds the number of messages
@@ -152,7 +159,8 @@ func (p *Participant) announceCommit(ctx context.Context, ts hlc.Timestamp, all 
 	if err := p.CheckClock(); err != nil {
 		return err // before the wrong clock advances
 	}
-	at := max(ts, p.clock.Now()) // above most of the commits that wait for the token
+	// Above most of the commits that wait for the token, but not so far that a node has to wait for them.
+	at := max(ts, min(p.clock.Now(), p.slowestClock().Add(p.clock.Bound())))
 	began := time.Now()
 	_, err := p.announce(ctx, list, at, clockRequest(at))
 	if cutShort := ctx.Err() != nil && time.Since(began) < announceLiveTimeout/2; err == nil || !all && !cutShort {

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -206,6 +208,31 @@ func TestCommitIsVisibleOnSlowClock(t *testing.T) {
 		w.put(writer, "00", "second")
 		w.requireVisible("00", "second")
 	})
+}
+
+// The same holds if the node has seen a timestamp so far ahead that the slow one would have to wait before it advances to that.
+func TestCommitIsVisibleOnSlowClockBesideLaterOne(t *testing.T) {
+	t.Parallel()
+	for name, announced := range map[string]bool{"only seen": false, "being announced": true} {
+		virtualtime.Run(t, name, func(t *testing.T) {
+			var c clocks
+			c.set(3, -70*time.Millisecond)
+			w := c.boot(t, 3, 1)
+			time.Sleep(2 * time.Second) // until each node has compared its clock with all others
+			ctx, p := contextWithin(t, 5*time.Second), w.parts[0]
+			ts := p.Clock().Now()
+			later := ts.Add(p.Clock().Bound() - time.Millisecond)
+			require.NoError(t, p.Clock().Observe(later))
+			var other sync.WaitGroup
+			defer other.Wait()
+			if announced {
+				other.Go(func() { p.AnnounceCommit(ctx, later) })
+				synctest.Wait()
+			}
+			p.AnnounceCommit(ctx, ts)
+			require.GreaterOrEqual(t, w.parts[2].Clock().Now(), ts)
+		})
+	}
 }
 
 // The same holds for a node that has started since the last periodic comparison of clocks.

@@ -550,3 +550,8 @@ func (p *Participant) FailNextLeases(n uint64) {
 		s.shutDown(errLeaseEnded)
 	}
 }
+
+// AnnounceCommit does what follows a commit below the strict level.
+func (p *Participant) AnnounceCommit(ctx context.Context, ts hlc.Timestamp) {
+	p.announceToLive(ctx, ts)
+}
