@@ -31,6 +31,7 @@ func TestLockTimeout(t *testing.T) {
 		}
 		play(t, other, []step{
 			{"drop table l", []string{"!55P03"}}, {"set lock_timeout = 0", nil}, {"set statement_timeout = '20ms'", nil},
+			{"select pg_advisory_lock(5)", []string{"!57014"}},
 			{"begin", nil}, {"update l set n = 3 where id = 1", []string{"!57014"}}, {"rollback", nil},
 		})
 		play(t, s, []step{{"commit", nil}})

@@ -35,7 +35,7 @@ func (st *statement) repeatWhileStale(ctx context.Context, tx *txn.Tx, run func(
 		}
 		at := tx.At()
 		r, err := run()
-		if (err == nil && st.reads || errors.Is(err, row.ErrMalformed)) && tx.At() != at && st.db.leases.covering(tx) == nil {
+		if (err == nil && st.reads || errors.Is(err, row.ErrMalformed)) && tx.At() != at && !st.db.leases.coversSince(tx, at) {
 			// It has waited for a lock, and the definition of the table may have changed meanwhile. A row may then have more columns.
 			err = txn.ErrStatementStale
 		}

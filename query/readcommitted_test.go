@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -104,6 +105,30 @@ func TestReadCommittedWaitsWhileColumnIsAdded(t *testing.T) {
 			requireWaits(t, done)
 			play(t, holder, []step{{"alter table t add c int", nil}, {"update t set n = 1, c = 2", nil}, {"commit", nil}})
 			require.Equal(t, []string{"1"}, <-done)
+		})
+	}
+}
+
+// The same holds if the node has a lease on the new definition by the time that the statement continues.
+func TestReadCommittedWaitsUntilNewSchemaIsLeased(t *testing.T) {
+	t.Parallel()
+	for name, sql := range map[string]string{
+		"select": "select n from t where id in (1, 2) for update",
+		"upsert": "insert into t values (1, 0), (2, 0) on conflict (id) do update set n = t.n returning n",
+	} {
+		virtualtime.Run(t, name, func(t *testing.T) {
+			w := bootWaiting(t, 1, 1)
+			holder, waiter, other := w.sessions(t)[0], w.sessions(t)[0], w.sessions(t)[0]
+			play(t, holder, []step{
+				{"create table t (id int primary key, n int)", nil}, {"insert into t values (1, 1), (2, 0)", nil},
+				{beginReadCommitted, nil}, {"select from t where id = 1 for update", nil},
+			})
+			play(t, waiter, []step{{beginReadCommitted, nil}, {"select from t where id = 0", nil}})
+			done := later(t, waiter, sql)
+			requireWaits(t, done)
+			play(t, other, []step{{"alter table t add c int", nil}, {"select from t where id = 0", nil}, {"update t set n = 1, c = 2 where id = 2", nil}})
+			play(t, holder, []step{{"rollback", nil}})
+			require.Equal(t, []string{"1"}, slices.Compact(<-done))
 		})
 	}
 }

@@ -67,6 +67,12 @@ func (s *leases[T]) covering(tx *txn.Tx) *lease[T] {
 	return nil
 }
 
+// coversSince reports whether one lease covers a transaction and its earlier read timestamp, so that nothing has changed in between.
+func (s *leases[T]) coversSince(tx *txn.Tx, earlier hlc.Timestamp) bool {
+	l := s.covering(tx)
+	return l != nil && l.from <= earlier
+}
+
 func (l *lease[T]) covers(tx *txn.Tx) bool {
 	return l != nil && tx.At() >= l.from && tx.Horizon() <= l.until
 }
