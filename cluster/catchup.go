@@ -52,11 +52,12 @@ func (n *Node) unreplacedShard() meta.ShardID {
 }
 
 // isLostAlone reports whether a shard has lost its majority while the meta group has one. If that has none either, the
-// other nodes are probably about to start too.
+// other nodes are probably about to start too, or this one is cut off. So the view must have been confirmed well after
+// the shard's nodes fell silent.
 func (n *Node) isLostAlone(id meta.ShardID) bool {
 	n.monitorMembers(id)
 	_, age := n.View()
-	return n.checkShardAvailable(id) != nil && age >= 0 && age < unavailableAfter
+	return n.checkShardAvailable(id) != nil && age >= 0 && age < unavailableAfter/3
 }
 
 // hasWorkingReplica reports whether the node has a replica of the group that is a member and has

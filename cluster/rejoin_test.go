@@ -161,6 +161,20 @@ func TestCatchUpWaitsForRemovedReplica(t *testing.T) {
 	})
 }
 
+// A node that is cut off does not take its shards for lost. Its view was confirmed a moment after the last heartbeats of its peers.
+func TestCatchUpWaitsWhileCutOff(t *testing.T) {
+	t.Parallel()
+	for delay := time.Duration(0); delay < 200*time.Millisecond; delay += 50 * time.Millisecond {
+		virtualtime.Run(t, delay.String(), func(t *testing.T) {
+			l, id, above := newClusterWithLostFolder(t)
+			above.Store(uint64(id) - 1)
+			require.NoError(t, l.Start(within(t, time.Minute), 3))
+			time.AfterFunc(time.Second+delay, func() { l.Network().Partition([]consensus.NodeID{1, 2}, []consensus.NodeID{3}) })
+			require.ErrorContains(t, l.Node(3).CatchUp(within(t, 6*time.Second)), "is not replaced")
+		})
+	}
+}
+
 // A split copies a lost replica to the new shard. CatchUp waits for that one too, although the split is later than the call.
 func TestCatchUpWaitsForShardSplitMeanwhile(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
