@@ -15,7 +15,7 @@ func (i *injection) whileDown(ctx context.Context, list []*machine, stop func([]
 	var stopped []*process
 	for _, m := range list {
 		if !m.busy {
-			m.busy, stopped = true, append(stopped, m.process)
+			m.busy, m.stopping, stopped = true, true, append(stopped, m.process)
 		}
 	}
 	if len(stopped) == 0 {
@@ -24,6 +24,7 @@ func (i *injection) whileDown(ctx context.Context, list []*machine, stop func([]
 	stop(stopped)
 	var starts sync.WaitGroup
 	for _, p := range stopped {
+		p.m.stopping = false
 		starts.Go(func() {
 			p.discarded.Wait()
 			i.stayDown(p.m)

@@ -38,8 +38,9 @@ type machine struct {
 	syncs, stalls int
 	sent          map[consensus.NodeID]int
 
-	process *process // nil while it is down or starts
-	busy    bool     // a fault is about to stop the process, or has stopped it
+	process  *process // nil while it is down or starts
+	busy     bool     // a fault is about to stop the process, or has stopped it
+	stopping bool     // only the former
 }
 
 func newMachine(w *world, index int) *machine {

@@ -90,6 +90,7 @@ func (w *world) work(ctx context.Context, byName map[scenario.Workload]workload,
 	}
 	time.Sleep(w.remaining())
 	if w.active = false; w.victim != nil {
+		w.awaitStops()
 		w.note("only %v is still broken", w.victim)
 		w.checkLiveness(ctx, "liveness of a quorum", w.victim, list)
 	}
@@ -99,6 +100,21 @@ func (w *world) work(ctx context.Context, byName map[scenario.Workload]workload,
 	w.checkLiveness(ctx, "liveness", nil, list)
 	rest.Wait()
 	w.repairs.Wait()
+}
+
+// awaitStops waits for the faults that have yet to stop a process, except the victim's. The others are not healed before that.
+func (w *world) awaitStops() {
+	err := w.await(func() error {
+		for _, m := range w.machines {
+			if m.stopping && m != w.victim {
+				return fmt.Errorf("%v has not stopped", m)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		w.fail("stop", "%v", err)
+	}
 }
 
 // runClient runs transactions of a workload, each on a random node. Their times and statements do not depend on when the client
