@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
@@ -34,7 +35,8 @@ const maxNodeListAge = 200 * time.Millisecond
 
 // An announcer holds the state of a participant's announcements.
 type announcer struct {
-	token chan struct{} // holds a token while a goroutine announces
+	highest atomic.Uint64 // the latest timestamp that announceToLive was called for
+	token   chan struct{} // holds a token while a goroutine announces
 	// Guarded by token: the latest timestamp announced to all nodes, and to the live ones, and
 	// the time of the last announcement.
 	announcedToAll, announcedToLive hlc.Timestamp
@@ -107,14 +109,12 @@ const announceLiveTimeout = 50 * time.Millisecond
 // ignores errors. If the clocks differ by less than a commit takes, most commit timestamps have passed everywhere when the commit is
 // applied. Under a new lease they are ahead by the clock bound for a while.
 func (p *Participant) announceToLive(ctx context.Context, ts hlc.Timestamp) {
-	slowest := p.slowestClock()
-	ahead := ts.Sub(slowest)
+	ahead := ts.Sub(p.slowestClock())
 	if ahead <= 0 {
 		return
 	}
-	// The slowest node waits that long in observeAnnounced, for this commit or for a later one that is announced first.
-	catchUp := max(0, max(ts, p.clock.Last()).Sub(slowest)-p.clock.Bound())
-	short, cancel := context.WithTimeout(ctx, min(ahead, catchUp+announceLiveTimeout))
+	raise(&p.announcer.highest, ts) // a later commit may be announced first
+	short, cancel := context.WithTimeout(ctx, min(ahead, p.catchUpTime(hlc.Timestamp(p.announcer.highest.Load()))+announceLiveTimeout))
 	defer cancel()
 	_ = p.announceCommit(short, ts, false)
 }
@@ -122,6 +122,11 @@ func (p *Participant) announceToLive(ctx context.Context, ts hlc.Timestamp) {
 // slowestClock returns the time of the slowest wall clock in the cluster.
 func (p *Participant) slowestClock() hlc.Timestamp {
 	return p.wall().Add(-time.Duration(p.clockMonitor.peerLag.Load()))
+}
+
+// catchUpTime returns how long the slowest node waits in observeAnnounced for a timestamp.
+func (p *Participant) catchUpTime(at hlc.Timestamp) time.Duration {
+	return max(0, at.Sub(p.slowestClock())-p.clock.Bound())
 }
 
 // announcePausePerNode is the pause between announcements per receiver. It bounds the number of messages
@@ -161,9 +166,9 @@ func (p *Participant) announceCommit(ctx context.Context, ts hlc.Timestamp, all 
 	}
 	// Above most of the commits that wait for the token, but not so far that a node has to wait for them.
 	at := max(ts, min(p.clock.Now(), p.slowestClock().Add(p.clock.Bound())))
-	began := time.Now()
+	due := time.Now().Add(p.catchUpTime(at) + announceLiveTimeout/2)
 	_, err := p.announce(ctx, list, at, clockRequest(at))
-	if cutShort := ctx.Err() != nil && time.Since(began) < announceLiveTimeout/2; err == nil || !all && !cutShort {
+	if cutShort := ctx.Err() != nil && time.Now().Before(due); err == nil || !all && !cutShort {
 		*upTo = at
 	}
 	return err

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -213,23 +212,27 @@ func TestCommitIsVisibleOnSlowClock(t *testing.T) {
 // The same holds if the node has seen a timestamp so far ahead that the slow one would have to wait before it advances to that.
 func TestCommitIsVisibleOnSlowClockBesideLaterOne(t *testing.T) {
 	t.Parallel()
-	for name, announced := range map[string]bool{"only seen": false, "being announced": true} {
+	for name, before := range map[string]func(*testing.T, *txn.Participant, hlc.Timestamp){
+		"seen": func(t *testing.T, p *txn.Participant, later hlc.Timestamp) {
+			require.NoError(t, p.Clock().Observe(later))
+		},
+		"being announced": func(t *testing.T, p *txn.Participant, later hlc.Timestamp) {
+			go p.AnnounceCommit(contextWithin(t, time.Second), later.Add(10*time.Millisecond)) // too far for this node's clock too
+			synctest.Wait()
+		},
+		"given up": func(t *testing.T, p *txn.Participant, later hlc.Timestamp) {
+			p.AnnounceCommit(contextWithin(t, 30*time.Millisecond), later)
+		},
+	} {
 		virtualtime.Run(t, name, func(t *testing.T) {
 			var c clocks
 			c.set(3, -70*time.Millisecond)
 			w := c.boot(t, 3, 1)
 			time.Sleep(2 * time.Second) // until each node has compared its clock with all others
-			ctx, p := contextWithin(t, 5*time.Second), w.parts[0]
+			p := w.parts[0]
 			ts := p.Clock().Now()
-			later := ts.Add(p.Clock().Bound() - time.Millisecond)
-			require.NoError(t, p.Clock().Observe(later))
-			var other sync.WaitGroup
-			defer other.Wait()
-			if announced {
-				other.Go(func() { p.AnnounceCommit(ctx, later) })
-				synctest.Wait()
-			}
-			p.AnnounceCommit(ctx, ts)
+			before(t, p, ts.Add(p.Clock().Bound()-time.Millisecond))
+			p.AnnounceCommit(t.Context(), ts)
 			require.GreaterOrEqual(t, w.parts[2].Clock().Now(), ts)
 		})
 	}

@@ -226,7 +226,7 @@ func (t *Tx) fetch(ctx context.Context, key string, mode lock.Mode, early bool) 
 				return value, there, err
 			}
 		}
-		end := func() {} // a read without a lock is in no lock's queue, and so in no deadlock
+		end := func() {} // a read without a lock is in no lock's queue: see watchWaitingRead
 		if mode == 0 {
 			body = l.append(t.request[:0])
 		} else {

@@ -134,7 +134,7 @@ func (p *Participant) findCycle(ctx context.Context, from lock.Probe) []id.Key {
 
 // watchWaitingRead ends the deadlocks of a read that waits for the outcome of a writer, until stop is called. No lock table
 // knows of that wait. An older reader shortens the writer's grace. Under lock.Detect the writer is also aborted if it
-// waits for the reader, directly or not.
+// waits for the reader through locks. A cycle with two such reads lasts until the grace of a writer ends.
 func (s *leaseholder) watchWaitingRead(ctx context.Context, reader id.Key, writer id.Txn) (stop func()) {
 	older, detects, after := reader.Compare(writer.Key) < 0, s.p.o.Policy == lock.Detect, readProbeAfter
 	if older {
@@ -145,10 +145,11 @@ func (s *leaseholder) watchWaitingRead(ctx context.Context, reader id.Key, write
 	ctx, cancel := context.WithCancel(ctx)
 	first := time.AfterFunc(after, func() {
 		// A reader without locks and intents, which its coordinator does not know, is in no deadlock.
-		if st, err := s.p.askHolder(ctx, reader); err != nil || !st.open() || ctx.Err() != nil {
+		st, err := s.p.askHolder(ctx, reader)
+		if err == nil && !st.open() || ctx.Err() != nil {
 			return
 		}
-		if older {
+		if err == nil && older {
 			s.pushTxn(writer, reader)
 		}
 		for sleep(ctx, readProbeAfter-after); detects && ctx.Err() == nil; sleep(ctx, maxDetectInterval) {
