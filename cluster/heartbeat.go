@@ -153,7 +153,8 @@ func (n *Node) sendHeartbeat(to consensus.NodeID, beat heartbeat) {
 			n.metaLeader.CompareAndSwap(uint64(to), 0)
 			return
 		}
-		if reply.status == heartbeatUnknownNode && reply.leader != to && n.host.Leader(metaGroup).Node == to {
+		// Only a leader reports changes. It may not know this node's epoch yet.
+		if reply.status == heartbeatUnknownNode && reply.changed == 0 && reply.leader != to && n.host.Leader(metaGroup).Node == to {
 			n.notMetaLeader.Store(uint64(to))
 		} else {
 			n.notMetaLeader.CompareAndSwap(uint64(to), 0)

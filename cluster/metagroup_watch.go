@@ -38,8 +38,7 @@ func (n *Node) followMetaGroup() {
 		if m, ok := n.metaMachine(); ok && n.view.isCurrent(m.State()) && (led || i%2 == 0) {
 			err = n.followLocalReplica(m)
 		} else {
-			err = n.followOtherNode(watch.nextTarget(n))
-			watch.failed = err != nil
+			err = watch.next(n)
 		}
 		if n.view.state.Load().Removed(n.id.Node) {
 			n.saveView() // so that the next start fails at once
@@ -88,18 +87,24 @@ func (n *Node) followLocalReplica(m *meta.Machine) error {
 // watchAttempts chooses the nodes that are asked for changes.
 type watchAttempts struct {
 	count  int
-	failed bool // the last one
+	failed consensus.NodeID // the node of the last attempt, if that has failed
 }
 
-// nextTarget returns the leader of the meta group, or 0 if it knows no node. After a failure it returns the others in turn: if
-// only the link to the leader is broken, they keep naming it, and have the changes too.
-func (w *watchAttempts) nextTarget(n *Node) (to consensus.NodeID) {
-	if w.count++; w.failed {
+// next asks the leader of the meta group, or another node if that has just failed. If only the link to the leader is broken,
+// the others keep naming it, and have the changes too.
+func (w *watchAttempts) next(n *Node) error {
+	const maxDraws = 8 // this node may know no other
+	w.count++
+	to, _ := n.metaGroupTarget(w.count)
+	for i := 0; i < maxDraws && (to == w.failed || to == n.id.Node); i++ {
+		w.count++
 		to, _ = n.metaGroupCandidate(w.count)
-	} else {
-		to, _ = n.metaGroupTarget(w.count)
 	}
-	return to
+	err := n.followOtherNode(to)
+	if w.failed = 0; err != nil {
+		w.failed = to
+	}
+	return err
 }
 
 // followOtherNode asks a node for the changes since the view, waits for them, and applies them.
