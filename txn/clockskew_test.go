@@ -140,16 +140,17 @@ func TestClocksWithinTheBound(t *testing.T) {
 			c.set(i+1, d)
 		}
 		w := c.boot(t, 5, 4)
-		m := &listWorkload{w: w, keys: 8, options: txn.TxOptions{Set: true, Level: txn.Strict, Protocol: txn.Protocol(seed % 2)}}
-		m.run(8)
-		m.readAll(t)
-		m.check(isolation.StrictSerializable)
-		time.Sleep(time.Second) // until each node has compared its clock with all others
+		// Among the first nodes to join, one does disagree with a majority.
+		time.Sleep(2 * time.Second) // until each node has compared its clock with all others
 		for i := range skews {
 			v := w.parts[i].ClockOffsets()
 			require.False(t, v.Fence(), "%+v", v)
 			require.Equal(t, 4, v.Known)
 		}
+		m := &listWorkload{w: w, keys: 8, options: txn.TxOptions{Set: true, Level: txn.Strict, Protocol: txn.Protocol(seed % 2)}}
+		m.run(8)
+		m.readAll(t)
+		m.check(isolation.StrictSerializable)
 	})
 }
 
