@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
+	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/saga"
 )
 
@@ -362,5 +364,32 @@ func TestResolveMeetsCheck(t *testing.T) {
 			asked, _ := out.counts(saga.CallKey(id(name), "call"))
 			require.Equal(t, 1, asked)
 		}
+	})
+}
+
+// Close waits for the record of a call that was answered, also through the pauses between attempts to store it. If it spun
+// meanwhile, virtual time would stand still.
+func TestCloseWaitsForRecordOfCall(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 3, cluster.LocalOptions{})
+		var broken atomic.Bool
+		call := saga.Call(func(context.Context, *saga.Context) ([]byte, error) {
+			broken.Store(true)
+			return nil, nil
+		}, nil)
+		options := saga.Options{Name: "o", Homes: []string{home}, Definitions: []*saga.Definition{define("only", saga.Step{Name: "call", Do: call, NoUndo: true})}}
+		ctx := within(t, time.Minute)
+		o, err := saga.OpenIdle(ctx, func(ctx context.Context, o txn.TxOptions, fn func(*txn.Tx) error) error {
+			if broken.Load() {
+				return &txn.AbortedError{Refusal: txn.Refusal{Reason: txn.Wounded}}
+			}
+			return w.clients[0].Run(ctx, o, fn)
+		}, options)
+		require.NoError(t, err)
+		s := start(t, o, "s", "only", "")
+		require.Eventually(t, broken.Load, time.Second, time.Millisecond)
+		time.AfterFunc(time.Second, func() { broken.Store(false) })
+		require.NoError(t, o.Close(ctx))
+		require.Equal(t, saga.Done, finish(t, s).State)
 	})
 }

@@ -62,6 +62,7 @@ func (o *Orchestrator) newRun(id ID, g *graph) *run {
 func (r *run) loop() {
 	defer r.release()
 	results := make(chan jobResult)
+	var closing <-chan struct{} = r.o.stop
 	for busy := 0; ; {
 		jobs, wait, over := r.planJobs(busy)
 		if over && busy == 0 {
@@ -84,7 +85,7 @@ func (r *run) loop() {
 			busy++
 			go func() { results <- r.runJob(j) }()
 		}
-		stop, swap := r.o.stop, r.o.slotSwap
+		stop, swap := closing, r.o.slotSwap
 		if busy > 0 {
 			stop = nil
 		}
@@ -104,6 +105,7 @@ func (r *run) loop() {
 		case <-timer.C:
 			r.refreshIfWaiting()
 		case <-stop:
+			closing = r.o.ctx.Done() // a record that is not stored yet may wait for its next attempt
 		}
 		timer.Stop()
 	}
