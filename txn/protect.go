@@ -86,7 +86,10 @@ func (p *Participant) serveProtect(_ context.Context, s *leaseholder, q *cluster
 // ErrSnapshotTooOld if a shard's GC threshold is above the timestamp, and ErrProtections if a shard
 // has too many protections.
 func (c *Client) Protect(ctx context.Context, start, end string, at hlc.Timestamp, d time.Duration) (release func(context.Context) error, err error) {
-	now := c.p.peekClock()
+	now, err := c.now(ctx)
+	if err != nil {
+		return nil, err
+	}
 	latest := now.Add(c.p.clock.Bound())
 	switch {
 	case end != "" && end <= start:

@@ -291,3 +291,18 @@ func TestExpiredProtectionsAreRemoved(t *testing.T) {
 		}, 10*time.Second, 10*time.Millisecond)
 	})
 }
+
+// A client can protect the timestamp of any of its transactions, also one that is ahead of the node's clock by more than the bound.
+func TestProtectTimestampAheadOfTheClock(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		var c clocks
+		w := c.boot(t, 3, 1)
+		ahead, err := hlc.NewClock(func() time.Time { return steadyClock().Add(skewBound * 3 / 2) }, skewBound)
+		require.NoError(t, err)
+		client := w.client(1, txn.ClientOptions{Source: struct{ hlc.Source }{ahead}})
+		ctx := contextWithin(t, 5*time.Second)
+		release, err := client.Protect(ctx, "", "", w.after(client), time.Minute)
+		require.NoError(t, err)
+		require.NoError(t, release(ctx))
+	})
+}
