@@ -126,3 +126,20 @@ func TestWrongClockAtStartDuringOutage(t *testing.T) {
 		require.NoError(t, w.awaitFenced(3, false))
 	})
 }
+
+// A node that has started with a wrong clock, and has got no reading of another one, writes nothing in a shard that it leads.
+func TestNoLeaseBeforeAnotherClockAgrees(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		var c clocks
+		w := c.boot(t, 3, 1)
+		w.crash(3)
+		c.silent.Store(true)
+		c.set(3, time.Hour)
+		require.NoError(t, w.start(contextWithin(t, 20*time.Second), 3))
+		require.NoError(t, w.awaitFenced(3, false))
+		w.awaitLeader(3, "00")
+		require.Error(t, w.putOnNode(3, "00"))
+		c.silent.Store(false)
+		require.NoError(t, w.putOnNode(1, "00"))
+	})
+}

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -130,6 +131,29 @@ func (p *Participant) awaitClockCheck(ctx context.Context) error {
 	case <-ctx.Done():
 		return fmt.Errorf("txn: the node's clock is not yet compared with others: %w: %w", consensus.ErrRejected, context.Cause(ctx))
 	}
+}
+
+// hasClockWitness reports whether this node's clock is known to agree with another one, if a shard has other voters. A node
+// that starts serves even if no peer answers, but a shard keeps a timestamp that is an hour ahead for that hour. A lease needs answers
+// of its voters anyway, so they are asked.
+func (p *Participant) hasClockWitness(r *cluster.Replica) bool {
+	k := &p.clockMonitor
+	if v := k.verdict.Load(); k.confirmed.Load() || v.Known > v.Far {
+		return true
+	}
+	status, err := r.Node().Host().Status(consensus.GroupID(r.Shard()))
+	if err != nil {
+		return false
+	}
+	var others []uint64
+	for _, m := range status.Voters {
+		if m.Node != r.Node().ID() {
+			others = append(others, uint64(m.Node))
+		}
+	}
+	p.measureOffsets(others)
+	v := k.offsets.Judge(others, p.clock.Wall())
+	return len(others) == 0 || v.Known > v.Far
 }
 
 // serveClock returns the time of the wall clock.

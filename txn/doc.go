@@ -101,7 +101,8 @@
 // leaderships, and its clients get [ErrSkewed]. So is a node whose clock was set by more than one
 // fifth of the bound, until the next comparison. It serves again when its clock is known to agree
 // with a majority. Two nodes alone cannot tell which clock is wrong, and both serve unless one
-// clock was set.
+// clock was set. A node that has started begins no lease of a replicated shard before another clock
+// has agreed with its own.
 //
 // # Outcomes
 //

@@ -26,6 +26,9 @@ func (s *leaseholder) beginLease(old *leaseholder) error {
 	if old != nil {
 		<-old.ready // the old lease has ended; its reads do not change after this
 	}
+	if !s.p.hasClockWitness(s.r) {
+		return errLeaseEnded
+	}
 	if _, applied := s.r.Node().Host().Lease(consensus.GroupID(s.r.Shard())); !applied && s.p.canFence() {
 		// The entry that names the last lock table may not be applied here yet.
 		if s.r.Node().Host().ReadIndex(s.ctx, consensus.GroupID(s.r.Shard())) != nil {
