@@ -117,6 +117,22 @@ func TestFreezeTimeoutOutlastsLeaders(t *testing.T) {
 	})
 }
 
+// A frozen shard does not wait out the timeout for a replica whose node is down.
+func TestFrozenShardThawsWithoutSilentReplica(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		l, left, right := newClusterWithNeighbours(t)
+		await(t, l, "all replicas", isStable)
+		for _, id := range []meta.ShardID{meta.MetaShard, left, right} {
+			moveLeader(t, l, id, l.Node(1))
+		}
+		freeze := &shard.Control{Kind: shard.Freeze, Generation: shardRecord(t, l, right).Generation, Move: 1000, Other: left}
+		_, err := l.Node(1).ProposeControl(within(t, time.Minute), right, freeze)
+		require.NoError(t, err)
+		l.Crash(3)
+		require.NoError(t, write(within(t, 4*time.Second), l.Node(1), "z", "w")) // less than maxFreezeTime
+	})
+}
+
 // A merge that lost a node is given up: a Fence prevents it in the left shard, and the right one
 // accepts writes again.
 func TestAbandonedMerge(t *testing.T) {

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
@@ -27,8 +28,8 @@ func (n *Node) abandonExpiredMerges() {
 	}
 }
 
-// thawExpired thaws the shards that this node leads and that were frozen for too long. That happens
-// if a replica is unreachable, or if the meta group is down and no rebalancer carries the merge
+// thawExpired thaws the frozen shards that this node leads if they have a silent replica, or were frozen for too long. The latter
+// happens if a replica is slow, or if the meta group is down and no rebalancer carries the merge
 // out. since is when this node first saw each merge freeze its shard, also as a follower: a new leader does not wait anew.
 func (n *Node) thawExpired(since map[uint64]time.Time) {
 	freezing := map[uint64]bool{}
@@ -41,7 +42,7 @@ func (n *Node) thawExpired(since map[uint64]time.Time) {
 		if freezing[move] = true; since[move].IsZero() {
 			since[move] = time.Now()
 		}
-		if !r.Leads() || time.Since(since[move]) < maxFreezeTime && !rarely("give up a merge early") {
+		if !r.Leads() || time.Since(since[move]) < maxFreezeTime && !rarely("give up a merge early") && !n.hasSilentMember(id) {
 			continue
 		}
 		if err := n.thawShard(r); err != nil && n.ctx.Err() == nil {
@@ -49,6 +50,15 @@ func (n *Node) thawExpired(since map[uint64]time.Time) {
 		}
 	}
 	maps.DeleteFunc(since, func(move uint64, _ time.Time) bool { return !freezing[move] })
+}
+
+// hasSilentMember reports whether a replica of a shard is on a node that has gone silent. A merge would wait for it.
+func (n *Node) hasSilentMember(id meta.ShardID) bool {
+	sh, ok := n.view.state.Load().Shard(id)
+	return ok && slices.ContainsFunc(sh.Members, func(m meta.Member) bool {
+		_, _, silent := n.host.Silence(m.Node)
+		return silent
+	})
 }
 
 // thawShard gives up the merge of a frozen shard that this node leads: it fences the left neighbour
@@ -65,7 +75,7 @@ func (n *Node) thawShard(r *Replica) error {
 		return err
 	}
 	sometimes("frozen shard thaws itself")
-	n.logger.Warn("cluster: merge aborted: timed out", "shard", uint64(r.id), "into", uint64(h.Into), "move", h.By)
+	n.logger.Warn("cluster: merge aborted: timed out, or a replica is unreachable", "shard", uint64(r.id), "into", uint64(h.Into), "move", h.By)
 	return nil
 }
 
