@@ -108,6 +108,15 @@ func TestFileSystemOfANode(t *testing.T) {
 	require.Greater(t, d.syncs.Load(), before)
 }
 
+// Temporary files of statements go to that file system too.
+func TestTemporaryFilesOfANode(t *testing.T) {
+	t.Parallel()
+	o := phantomdb.Options{Dir: filepath.Join(t.TempDir(), "absent"), FS: vfs.NewMem()}
+	db := start(t, o).Engine().DB()
+	t.Cleanup(func() { _ = db.Close() })
+	run(t, db, "select count(*) from (select repeat('x', 10000) || i from generate_series(1, 2500) i order by 1 offset 1) s")
+}
+
 // A powerLossFS loses power when the first directory is created inside dir. Of the changes that were not synced, only that one
 // survives.
 type powerLossFS struct {

@@ -22,8 +22,7 @@ type Options struct {
 	// Dir is the folder for all data of the node. It is created if necessary. It belongs to one node permanently, and
 	// only one process can use it at a time. Required.
 	Dir string
-	// FS is the file system for Dir, except for temporary files of statements. Tests use it to simulate slow or failing
-	// disks. Default: vfs.Default.
+	// FS is the file system for Dir. Tests use it to simulate slow or failing disks. Default: vfs.Default.
 	FS vfs.FS
 	// Listen is the address for connections of other nodes. Default: a free port of the loopback interface.
 	Listen string

@@ -39,6 +39,8 @@ type Options struct {
 	// TempDir is the directory of temporary files. They are removed at the end of their statement.
 	// Default: os.TempDir().
 	TempDir string
+	// FS is the file system for TempDir. Default: vfs.Default.
+	FS vfs.FS
 	// Tended says that the node calls Maintain every few seconds. DROP TABLE then returns before the
 	// rows are removed.
 	Tended bool
@@ -117,13 +119,16 @@ func New(n *cluster.Node, c *txn.Client, o Options) (*Engine, error) {
 	if o.StatementBytes < 1<<18 || o.StatementBytes > o.MemoryBytes {
 		return nil, fmt.Errorf("query: options: StatementBytes %d, expected 256 KiB up to the %d of MemoryBytes", o.StatementBytes, o.MemoryBytes)
 	}
+	if o.FS == nil {
+		o.FS = vfs.Default
+	}
 	if o.TempDir == "" {
 		o.TempDir = os.TempDir()
 	}
 	if o.Defects == nil {
 		o.Defects = new(sqlstate.Defects)
 	}
-	e := &Engine{n: n, c: c, o: o, started: time.Now(), memory: exec.NewMemory(o.MemoryBytes), changeBytes: changeBytes, disk: &exec.Disk{FS: vfs.Default, Dir: o.TempDir}}
+	e := &Engine{n: n, c: c, o: o, started: time.Now(), memory: exec.NewMemory(o.MemoryBytes), changeBytes: changeBytes, disk: &exec.Disk{FS: o.FS, Dir: o.TempDir}}
 	e.retainedMemory, e.messageMemory = exec.NewMemory(o.MemoryBytes/2), exec.NewMemory(o.MemoryBytes)
 	e.sortBytes = int(min(sortBytes, max(o.MemoryBytes/8, blockBytes)))
 	e.first = newDatabase(e, "", catalog.First)
