@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"syscall"
 	"time"
@@ -79,7 +80,7 @@ func (i *injection) failWrites(ctx context.Context, fail func(errorfs.Op) error)
 		select {
 		case <-p.Done():
 		case <-ended:
-			if p.Err() == nil {
+			if p.Err() == nil && (!failed || i.w.replacesStopped(p)) {
 				closed <- false
 				return
 			}
@@ -98,6 +99,36 @@ func (i *injection) failWrites(ctx context.Context, fail func(errorfs.Op) error)
 		m.busy = false
 	}
 	return failed
+}
+
+// replacesStopped reports whether the cluster can be left to replace the replicas of a process that have stopped after an error, and
+// then expects that. If another fault has used up its redundancy, an operator has to restart the node, as its log says.
+func (w *world) replacesStopped(p *process) bool {
+	if stoppedReplica(p) == nil {
+		return true
+	}
+	if w.degraded {
+		return false
+	}
+	w.degraded = true
+	w.afterward("stopped replicas", func() error {
+		if p.m.process != p {
+			return w.unreplicated()
+		}
+		return errors.Join(stoppedReplica(p), w.unreplicated())
+	})
+	return true
+}
+
+// stoppedReplica returns the error with which a replica of a process has stopped, nil if all run.
+func stoppedReplica(p *process) error {
+	host := p.Cluster().Host()
+	for _, g := range host.Groups() {
+		if status, _ := host.Status(g); status.Err != nil {
+			return status.Err
+		}
+	}
+	return nil
 }
 
 // loseDisk restarts a node with an empty disk.
