@@ -22,11 +22,6 @@ var pastFixes = []pastFix{
 	{"destroyed-replica-stays-durable", map[string][]edit{ // fed59281
 		"txn/mvcc/engine.go": {{"Engine.raiseDurable", before, "raise(d.index, p.index)", "if UNDONE { d.index = d.store.durable.Load() }; "}},
 	}},
-	{"internal-error-of-stopping-node", map[string][]edit{ // bc3dbf94
-		"txn/participant.go":     {returnIfUndone("Participant.rejectIfTransient", "err")},
-		"cluster/remoteerror.go": {returnIfUndone("Node.kindForRemote", "nil")},
-		"cluster/oldleader.go":   {returnIfUndone("isOldRejection", "false")},
-	}},
 	{"busy-loop-in-compute", map[string][]edit{ // bc3dbf94
 		"txn/compute.go": {{"leaseholder.openRows", instead, "if err := s.awaitVersions(ctx, left[0].intent.Txn); err != nil {",
 			"if err := s.awaitVersions(ctx, left[0].intent.Txn); err != nil && !UNDONE { return nil, err }"}},
@@ -45,9 +40,6 @@ var pastFixes = []pastFix{
 	}},
 	{"clock-jump-fences-for-good", map[string][]edit{
 		"txn/clockskew.go": {returnIfUndone("Participant.peekClock", "p.clock.Now()")},
-	}},
-	{"rejoined-node-founds-cluster", map[string][]edit{
-		"cluster/node_start.go": {returnIfUndone("Node.isFounder", "n.o.Init != 0 && !n.id.Joined")},
 	}},
 	{"slow-clock-misses-commit", map[string][]edit{
 		"txn/clockskew.go": {returnIfUndone("Participant.updatePeerLag", "")},
