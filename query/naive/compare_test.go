@@ -61,3 +61,11 @@ func TestJoinsOfManyRows(t *testing.T) {
 	require.Equal(t, "80002", run("select count(*) from many a full join many b on b.j = a.i")[0][0].String())
 	require.Equal(t, "59998", run("select count(*) from many a join many b on a.i::bigint = b.i + 2::bigint")[0][0].String())
 }
+
+// The frames of a large partition would take minutes. A statement that computes them can be canceled.
+func TestWindowOfManyRowsIsCanceled(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	_, err := memory.New(memory.Answer(memory.Naive), 1).Run(ctx, "select sum(a) over (order by b) from generate_series(1, 300) a, generate_series(1, 300) b")
+	require.ErrorIs(t, err, context.DeadlineExceeded)
+}

@@ -202,6 +202,9 @@ func (p *partition) frame(f *plan.Frame, row int) (list []int, err error) {
 		return nil, err
 	}
 	for i := range p.rows {
+		if i%256 == 255 && p.ctx.Err() != nil { // all frames together take quadratic time
+			return nil, p.ctx.Err()
+		}
 		if after(i) >= 0 && before(i) <= 0 && !f.Excludes(i == row, p.groups[i] == p.groups[row]) {
 			list = append(list, i)
 		}
