@@ -117,20 +117,32 @@ func TestFreezeTimeoutOutlastsLeaders(t *testing.T) {
 	})
 }
 
-// A frozen shard does not wait out the timeout for a replica whose node is down.
-func TestFrozenShardThawsWithoutSilentReplica(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		l, left, right := newClusterWithNeighbours(t)
-		await(t, l, "all replicas", isStable)
-		for _, id := range []meta.ShardID{meta.MetaShard, left, right} {
-			moveLeader(t, l, id, l.Node(1))
-		}
-		freeze := &shard.Control{Kind: shard.Freeze, Generation: shardRecord(t, l, right).Generation, Move: 1000, Other: left}
-		_, err := l.Node(1).ProposeControl(within(t, time.Minute), right, freeze)
-		require.NoError(t, err)
-		l.Crash(3)
-		require.NoError(t, write(within(t, 4*time.Second), l.Node(1), "z", "w")) // less than maxFreezeTime
-	})
+// A frozen shard does not wait out the timeout of a merge that cannot go on.
+func TestFrozenShardThawsEarly(t *testing.T) {
+	t.Parallel()
+	const move = 1000 // no rebalancer knows this merge
+	for name, obstruct := range map[string]func(t *testing.T, l *cluster.Local, left meta.ShardID){
+		"silent replica": func(_ *testing.T, l *cluster.Local, _ meta.ShardID) { l.Crash(3) },
+		"fenced neighbour": func(t *testing.T, l *cluster.Local, left meta.ShardID) {
+			t.Helper()
+			fence := &shard.Control{Kind: shard.Fence, Generation: shardRecord(t, l, left).Generation, Move: move}
+			_, err := l.Node(1).ProposeControl(within(t, time.Minute), left, fence)
+			require.NoError(t, err)
+		},
+	} {
+		virtualtime.Run(t, name, func(t *testing.T) {
+			l, left, right := newClusterWithNeighbours(t)
+			await(t, l, "all replicas", isStable)
+			for _, id := range []meta.ShardID{meta.MetaShard, left, right} {
+				moveLeader(t, l, id, l.Node(1))
+			}
+			freeze := &shard.Control{Kind: shard.Freeze, Generation: shardRecord(t, l, right).Generation, Move: move, Other: left}
+			_, err := l.Node(1).ProposeControl(within(t, time.Minute), right, freeze)
+			require.NoError(t, err)
+			obstruct(t, l, left)
+			require.NoError(t, write(within(t, 4*time.Second), l.Node(1), "z", "w")) // less than maxFreezeTime
+		})
+	}
 }
 
 // A merge that lost a node is given up: a Fence prevents it in the left shard, and the right one

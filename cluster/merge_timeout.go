@@ -28,7 +28,7 @@ func (n *Node) abandonExpiredMerges() {
 	}
 }
 
-// thawExpired thaws the frozen shards that this node leads if they have a silent replica, or were frozen for too long. The latter
+// thawExpired thaws the frozen shards that this node leads if their merge cannot go on, or if they were frozen for too long. The latter
 // happens if a replica is slow, or if the meta group is down and no rebalancer carries the merge
 // out. since is when this node first saw each merge freeze its shard, also as a follower: a new leader does not wait anew.
 func (n *Node) thawExpired(since map[uint64]time.Time) {
@@ -42,7 +42,7 @@ func (n *Node) thawExpired(since map[uint64]time.Time) {
 		if freezing[move] = true; since[move].IsZero() {
 			since[move] = time.Now()
 		}
-		if !r.Leads() || time.Since(since[move]) < maxFreezeTime && !rarely("give up a merge early") && !n.hasSilentMember(id) {
+		if !r.Leads() || time.Since(since[move]) < maxFreezeTime && !rarely("give up a merge early") && n.mayStillMerge(r.Header()) {
 			continue
 		}
 		if err := n.thawShard(r); err != nil && n.ctx.Err() == nil {
@@ -52,10 +52,14 @@ func (n *Node) thawExpired(since map[uint64]time.Time) {
 	maps.DeleteFunc(since, func(move uint64, _ time.Time) bool { return !freezing[move] })
 }
 
-// hasSilentMember reports whether a replica of a shard is on a node that has gone silent. A merge would wait for it.
-func (n *Node) hasSilentMember(id meta.ShardID) bool {
-	sh, ok := n.view.state.Load().Shard(id)
-	return ok && slices.ContainsFunc(sh.Members, func(m meta.Member) bool {
+// mayStillMerge reports whether the merge of a frozen shard is worth waiting for: the left neighbour is not known to be fenced, and no
+// replica is on a node that has gone silent.
+func (n *Node) mayStillMerge(frozen *shard.Header) bool {
+	if left, err := n.Replica(frozen.Into); err == nil && left.Header().Over >= frozen.By && left.Header().Carried < frozen.By {
+		return false
+	}
+	sh, ok := n.view.state.Load().Shard(frozen.Shard)
+	return !ok || !slices.ContainsFunc(sh.Members, func(m meta.Member) bool {
 		_, _, silent := n.host.Silence(m.Node)
 		return silent
 	})
@@ -75,7 +79,7 @@ func (n *Node) thawShard(r *Replica) error {
 		return err
 	}
 	sometimes("frozen shard thaws itself")
-	n.logger.Warn("cluster: merge aborted: timed out, or a replica is unreachable", "shard", uint64(r.id), "into", uint64(h.Into), "move", h.By)
+	n.logger.Warn("cluster: merge aborted: it has timed out or cannot go on", "shard", uint64(r.id), "into", uint64(h.Into), "move", h.By)
 	return nil
 }
 
