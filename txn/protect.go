@@ -90,7 +90,7 @@ func (c *Client) Protect(ctx context.Context, start, end string, at hlc.Timestam
 	if err != nil {
 		return nil, err
 	}
-	latest := now.Add(c.p.clock.Bound())
+	latest := now.Add(c.MaxUncertainty())
 	switch {
 	case end != "" && end <= start:
 		return nil, fmt.Errorf("txn: protect [%q, %q): expected the lower one first", start, end)
@@ -100,6 +100,9 @@ func (c *Client) Protect(ctx context.Context, start, end string, at hlc.Timestam
 		return nil, fmt.Errorf("txn: protect at %v: %w: expected at most %v", at, ErrFuture, latest)
 	case d <= 0:
 		return nil, fmt.Errorf("txn: protect for %v: the duration must be positive", d)
+	}
+	if err := c.p.awaitClock(ctx, at.Add(-c.p.clock.Bound())); err != nil { // until transactions may begin at it
+		return nil, fmt.Errorf("txn: protect at %v: %w", at, err)
 	}
 	g := protectRequest{name: rand.Uint64(), at: at, until: now.Add(d)}
 	held, errs := c.sendProtection(ctx, meta.Span{Start: start, End: end}, &g)

@@ -292,17 +292,19 @@ func TestExpiredProtectionsAreRemoved(t *testing.T) {
 	})
 }
 
-// A client can protect the timestamp of any of its transactions, also one that is ahead of the node's clock by more than the bound.
+// A commit may be ahead of a node's clock by twice the bound. Its timestamp can be protected there, and then read.
 func TestProtectTimestampAheadOfTheClock(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		var c clocks
 		w := c.boot(t, 3, 1)
-		ahead, err := hlc.NewClock(func() time.Time { return steadyClock().Add(skewBound * 3 / 2) }, skewBound)
+		client, ctx := w.client(1, txn.ClientOptions{}), contextWithin(t, 5*time.Second)
+		at := hlc.At(w.parts[0].Clock().Wall()).Add(2 * skewBound)
+		release, err := client.Protect(ctx, "", "", at, time.Minute)
 		require.NoError(t, err)
-		client := w.client(1, txn.ClientOptions{Source: struct{ hlc.Source }{ahead}})
-		ctx := contextWithin(t, 5*time.Second)
-		release, err := client.Protect(ctx, "", "", w.after(client), time.Minute)
-		require.NoError(t, err)
+		require.NoError(t, client.Run(ctx, txn.TxOptions{At: at}, func(tx *txn.Tx) error {
+			_, _, err := tx.Get(ctx, "00")
+			return err
+		}))
 		require.NoError(t, release(ctx))
 	})
 }

@@ -100,7 +100,7 @@ func (s *Server) begin(ctx context.Context, q *Begin) (*Snapshot, error) {
 	}
 	tx.Rollback(ctx)
 	// Commits on a node whose clock is ahead may have higher timestamps than this transaction. Use a timestamp above
-	// all of them, and wait until this node's clock has passed it.
+	// all of them, and wait as long, so that reads at it do not push later commits far ahead.
 	reach := s.Client.MaxUncertainty()
 	at := tx.At().Add(reach)
 	select {
