@@ -146,7 +146,7 @@ func (r *run) releaseSlot() {
 }
 
 // acquireSlot waits until the run counts towards Options.Limit again. It returns false if the orchestrator is
-// closing. If there is no free slot, it can swap with a run that has one but only waits. Without this
+// closing and no slot is free. If there is no free slot, it can swap with a run that has one but only waits. Without this
 // swap, sagas could deadlock: those with slots may wait for a lock that this one holds.
 func (r *run) acquireSlot() bool {
 	if !r.waits {
@@ -155,14 +155,17 @@ func (r *run) acquireSlot() bool {
 	select {
 	case r.o.slots <- struct{}{}:
 		<-r.o.waiting
-		r.waits = false
-		return true
 	case r.o.slotSwap <- struct{}{}:
-		r.waits = false
-		return true
 	case <-r.o.stop:
-		return false
+		select {
+		case r.o.slots <- struct{}{}: // for a record that is not stored yet
+			<-r.o.waiting
+		default:
+			return false
+		}
 	}
+	r.waits = false
+	return true
 }
 
 // notify makes loop read the saga's rows, and with retryNow end all pauses.
