@@ -84,7 +84,8 @@ func (p *Participant) serveProtect(_ context.Context, s *leaseholder, q *cluster
 // A split shard keeps its protections. After a merge with a shard whose GC threshold is higher,
 // reads at the timestamp may fail, but never return wrong results. The error wraps
 // ErrSnapshotTooOld if a shard's GC threshold is above the timestamp, and ErrProtections if a shard
-// has too many protections.
+// has too many protections. The timestamp may be ahead of the node's clock by MaxUncertainty, like that of a commit; Protect then
+// waits until transactions may begin at it. A later one is ErrFuture. As Begin does, Protect fails with ErrSkewed on a fenced node.
 func (c *Client) Protect(ctx context.Context, start, end string, at hlc.Timestamp, d time.Duration) (release func(context.Context) error, err error) {
 	now, err := c.now(ctx)
 	if err != nil {
@@ -104,7 +105,7 @@ func (c *Client) Protect(ctx context.Context, start, end string, at hlc.Timestam
 	if err := c.p.awaitClock(ctx, at.Add(-c.p.clock.Bound())); err != nil { // until transactions may begin at it
 		return nil, fmt.Errorf("txn: protect at %v: %w", at, err)
 	}
-	g := protectRequest{name: rand.Uint64(), at: at, until: now.Add(d)}
+	g := protectRequest{name: rand.Uint64(), at: at, until: max(now, c.p.peekClock()).Add(d)}
 	held, errs := c.sendProtection(ctx, meta.Span{Start: start, End: end}, &g)
 	release = func(ctx context.Context) error {
 		var failed []error
