@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/cluster"
+	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -141,5 +143,25 @@ func TestNoLeaseBeforeAnotherClockAgrees(t *testing.T) {
 		require.Error(t, w.putOnNode(3, "00"))
 		c.silent.Store(false)
 		require.NoError(t, w.putOnNode(1, "00"))
+	})
+}
+
+// A node that has started gets its leases although its peers are too far away for the periodic comparison of clocks.
+func TestLeaseAfterStartFarFromPeers(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		o := worldOptions{nodes: 3, shards: 1}
+		o.local.Node = func(_ int, o *cluster.Options) {
+			o.Consensus = func(c *consensus.Options) {
+				c.TickInterval, c.HeartbeatTicks, c.ElectionTicks, c.LeaseDuration = 200*time.Millisecond, 1, 10, 2*time.Second
+			}
+		}
+		w := boot(t, o)
+		w.slow(350 * time.Millisecond)
+		w.crash(3)
+		require.NoError(t, w.start(contextWithin(t, 20*time.Second), 3))
+		require.NoError(t, w.awaitFenced(3, false))
+		w.awaitLeader(3, "00")
+		require.Zero(t, w.parts[2].ClockOffsets().Known)
+		require.NoError(t, w.putOnNode(3, "00"))
 	})
 }

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -131,29 +130,6 @@ func (p *Participant) awaitClockCheck(ctx context.Context) error {
 	case <-ctx.Done():
 		return fmt.Errorf("txn: the node's clock is not yet compared with others: %w: %w", consensus.ErrRejected, context.Cause(ctx))
 	}
-}
-
-// hasClockWitness reports whether this node's clock is known to agree with another one, if a shard has other voters. A node
-// that starts serves even if no peer answers, but a shard keeps a timestamp that is an hour ahead for that hour. A lease needs answers
-// of its voters anyway, so they are asked.
-func (p *Participant) hasClockWitness(r *cluster.Replica) bool {
-	k := &p.clockMonitor
-	if v := k.verdict.Load(); k.confirmed.Load() || v.Known > v.Far {
-		return true
-	}
-	status, err := r.Node().Host().Status(consensus.GroupID(r.Shard()))
-	if err != nil {
-		return false
-	}
-	var others []uint64
-	for _, m := range status.Voters {
-		if m.Node != r.Node().ID() {
-			others = append(others, uint64(m.Node))
-		}
-	}
-	p.measureOffsets(others)
-	v := k.offsets.Judge(others, p.clock.Wall())
-	return len(others) == 0 || v.Known > v.Far
 }
 
 // serveClock returns the time of the wall clock.
@@ -334,7 +310,11 @@ func (p *Participant) fenceOrServe(v hlc.Verdict, drift time.Duration) {
 	k, bound := &p.clockMonitor, p.clock.Bound()
 	near := v.Known - v.Far + 1
 	ahead := p.clock.Last().Sub(hlc.At(p.clock.Wall()))
-	if 2*near > v.Peers+1 || v.Known == v.Peers && len(p.announceTargets(true)) == v.Peers+1 { // a majority agrees, or all have answered
+	n := p.node.Load()
+	view, _ := n.View()
+	_, listed := view.Node(n.ID()) // else the node does not know its peers
+	// A majority agrees, or all have answered.
+	if listed && (2*near > v.Peers+1 || v.Known == v.Peers && len(p.announceTargets(true)) == v.Peers+1) {
 		k.confirmed.Store(true)
 	}
 	switch why := k.failure.Load(); {

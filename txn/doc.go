@@ -102,7 +102,7 @@
 // fifth of the bound, until the next comparison. It serves again when its clock is known to agree
 // with a majority. Two nodes alone cannot tell which clock is wrong, and both serve unless one
 // clock was set. A node that has started begins no lease of a replicated shard before another clock
-// has agreed with its own.
+// has agreed with its own, or all nodes have answered.
 //
 // # Outcomes
 //

@@ -26,7 +26,7 @@ func (s *leaseholder) beginLease(old *leaseholder) error {
 	if old != nil {
 		<-old.ready // the old lease has ended; its reads do not change after this
 	}
-	if !s.p.hasClockWitness(s.r) {
+	if !s.p.hasClockWitness(s.ctx, s.r) {
 		return errLeaseEnded
 	}
 	if _, applied := s.r.Node().Host().Lease(consensus.GroupID(s.r.Shard())); !applied && s.p.canFence() {

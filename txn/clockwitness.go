@@ -1,0 +1,53 @@
+package txn
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/phantomdb/phantomdb/cluster"
+	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/txn/hlc"
+)
+
+// hasClockWitness reports whether this node's clock may be trusted with a lease. A node that starts serves even if no peer
+// answers, but a shard keeps a timestamp that is an hour ahead for that hour. A lease needs answers of the shard's other voters
+// anyway, so until the node has compared its clock, one of theirs must agree.
+func (p *Participant) hasClockWitness(ctx context.Context, r *cluster.Replica) bool {
+	if v := p.clockMonitor.verdict.Load(); p.clockMonitor.confirmed.Load() || v.Known > v.Far {
+		return true
+	}
+	status, err := r.Node().Host().Status(consensus.GroupID(r.Shard()))
+	if err != nil {
+		return false
+	}
+	others := slices.DeleteFunc(slices.Clone(status.Voters), func(m consensus.Member) bool { return m.Node == r.Node().ID() })
+	ctx, cancel := context.WithTimeout(ctx, maxStatusTimeout)
+	defer cancel()
+	var agreed atomic.Bool
+	inParallel(len(others), func(i int) {
+		if p.clockAgreesWith(ctx, others[i].Node) {
+			agreed.Store(true)
+			cancel()
+		}
+	})
+	if len(others) == 0 || agreed.Load() {
+		return true
+	}
+	p.o.Logger.Info("txn: no lease yet: no other replica's clock is known to agree with this node's", "shard", uint64(r.Shard()))
+	return false
+}
+
+// clockAgreesWith reports whether a peer answers with a time that is within the bound of this node's, as far as the round trip tells.
+// The reading is not kept, because it may be too coarse for the verdict.
+func (p *Participant) clockAgreesWith(ctx context.Context, peer consensus.NodeID) bool {
+	began := time.Now()
+	b, err := p.node.Load().CallNode(ctx, peer, serviceClock, nil)
+	if err != nil {
+		return false
+	}
+	r, half := newReader(b), time.Since(began)/2
+	offset := hlc.Offset{Ahead: time.Unix(0, int64(r.Uint64())).Add(half).Sub(p.clock.Wall()), Error: half}
+	return r.finish(serviceClock) == nil && offset.AtLeast() <= p.clock.Bound()
+}
