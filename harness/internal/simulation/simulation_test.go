@@ -3,8 +3,10 @@ package simulation
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"runtime/debug"
+	"slices"
 	"testing"
 	"testing/cryptotest"
 	"testing/synctest"
@@ -49,10 +51,6 @@ func TestScenario(t *testing.T) {
 }
 
 func TestAllNamesAreImplemented(t *testing.T) {
-	for _, name := range scenario.Workloads {
-		require.Contains(t, workloads, name)
-	}
-	for _, kind := range scenario.Kinds {
-		require.Contains(t, faultKinds, kind)
-	}
+	require.ElementsMatch(t, scenario.Workloads, slices.Collect(maps.Keys(workloads)))
+	require.ElementsMatch(t, scenario.Kinds, slices.Collect(maps.Keys(faultKinds)))
 }

@@ -66,6 +66,10 @@ func (s *Scenario) drawFaults(r *rand.Rand, kinds []Kind) {
 		}
 		s.Faults = append(s.Faults, f)
 	}
+	s.sortFaults()
+}
+
+func (s *Scenario) sortFaults() {
 	slices.SortStableFunc(s.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"regexp"
 	"slices"
@@ -26,33 +27,62 @@ func (s Scenario) Write(path string) error {
 	return os.WriteFile(path, append(insideElement.ReplaceAll(b, []byte(" $1")), '\n'), 0o600)
 }
 
-// Read returns the scenario in a file, which people may have edited.
+// Read returns the scenario in a file, which people may have edited. It sorts the faults by time.
 func Read(path string) (s Scenario, err error) {
 	b, err := os.ReadFile(path)
 	if err != nil {
 		return s, err
 	}
-	d := json.NewDecoder(transform.NewReader(bytes.NewReader(b), unicode.BOMOverride(transform.Nop)))
-	d.DisallowUnknownFields()
-	if err = d.Decode(&s); err == nil {
+	if b, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), b); err == nil {
+		err = s.decode(b)
+	}
+	if err == nil {
 		err = s.check()
 	}
 	if err != nil {
 		return s, fmt.Errorf("scenario %s: %w", path, err)
 	}
+	s.sortFaults()
 	return s, nil
 }
 
-func (s Scenario) check() error {
-	if s.Nodes < 3 || s.Think <= 0 {
-		return fmt.Errorf("it has %d nodes and a think time of %v, expected at least 3 and above 0", s.Nodes, time.Duration(s.Think))
+func (s *Scenario) decode(b []byte) error {
+	d := json.NewDecoder(bytes.NewReader(b))
+	d.DisallowUnknownFields()
+	err := d.Decode(s)
+	var syntax *json.SyntaxError
+	switch {
+	case errors.As(err, &syntax):
+		return fmt.Errorf("line %d: %w", 1+bytes.Count(b[:syntax.Offset], []byte("\n")), err)
+	case errors.Is(err, io.EOF):
+		return errors.New("the file is empty")
+	case err == nil && len(bytes.TrimSpace(b[d.InputOffset():])) > 0:
+		return errors.New("there is more text after its closing brace")
 	}
-	if min(s.LinkDelay, s.SyncDelay, s.AdvisoryLease) <= 0 {
-		return errors.New("expected LinkDelay, SyncDelay and AdvisoryLease above 0")
+	return err
+}
+
+// Limits of a scenario, beyond which a run would not end in the real time that it gets.
+const (
+	maxNodes  = 20
+	maxLength = Duration(10 * time.Minute)
+)
+
+func (s Scenario) check() error {
+	switch {
+	case s.Nodes < 3 || s.Nodes > maxNodes:
+		return fmt.Errorf("%d Nodes, expected at least 3 and at most %d", s.Nodes, maxNodes)
+	case s.Length < 0 || s.Length > maxLength:
+		return fmt.Errorf("a Length of %v, expected from 0 to %v", time.Duration(s.Length), time.Duration(maxLength))
+	case min(s.Think, s.LinkDelay, s.SyncDelay, s.AdvisoryLease) <= 0:
+		return errors.New("expected Think, LinkDelay, SyncDelay and AdvisoryLease above 0")
 	}
 	for _, c := range s.Clients {
 		if !slices.Contains(Workloads, c.Workload) {
 			return fmt.Errorf("workload %q, expected one of %q", c.Workload, Workloads)
+		}
+		if c.From < 0 || c.Until < c.From {
+			return fmt.Errorf("workload %q from %v until %v, expected times from 0 in this order", c.Workload, time.Duration(c.From), time.Duration(c.Until))
 		}
 		if !c.Workload.RunsAt(s.Format) {
 			return fmt.Errorf("workload %q needs a later Format than %d; 0 is the latest", c.Workload, s.Format)
@@ -64,6 +94,8 @@ func (s Scenario) check() error {
 			return fmt.Errorf("fault %q, expected one of %q", f.Kind, Kinds)
 		case min(f.Node, f.Other, f.Pick) < 0:
 			return fmt.Errorf("fault %q at %v: expected Node, Other and Pick from 0", f.Kind, time.Duration(f.At))
+		case f.At < 0 || f.At > s.Length || f.For < 0:
+			return fmt.Errorf("fault %q at %v for %v: expected times from 0, and At within Length", f.Kind, time.Duration(f.At), time.Duration(f.For))
 		case f.Stays && !slices.Contains(staying, f.Kind):
 			return fmt.Errorf("fault %q stays, expected one of %q", f.Kind, staying)
 		}

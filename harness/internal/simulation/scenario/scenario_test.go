@@ -51,11 +51,22 @@ func TestMistakesInFilesAreNamed(t *testing.T) {
 		`workload "serial"`: {"sequence", "serial"}, `fault "spilt"`: {"split", "spilt"}, "Pick from 0": {": 2", ": -2"},
 		`unknown field "Nods"`: {"Nodes", "Nods"}, "missing unit": {"1s", "1"}, "expected at least 3": {": 3", ": 1"},
 		"needs a later Format": {"{", `{"Format": 1,`}, `fault "split" stays`: {`"Node":`, `"Stays": true, "Node":`},
+		"line 2: invalid character": {"}]}", "},]}"}, "more text": {"}]}", "}]} {}"}, "is empty": {validFile, ""}, "at most 20": {": 3", ": 1000"},
+		"At within Length": {`"Node":`, `"At": "1s", "Node":`}, "in this order": {`"sequence"`, `"sequence", "Until": "-2s"`},
 	} {
 		require.NoError(t, os.WriteFile(path, []byte(strings.Replace(validFile, change[0], change[1], 1)), 0o600))
 		_, err := Read(path)
 		require.ErrorContains(t, err, want)
 	}
+}
+
+func TestEditedFaultsAreSorted(t *testing.T) {
+	s, path := Draw(1, points), filepath.Join(t.TempDir(), "s.json")
+	s.Faults = []Fault{{Kind: Kill, At: milliseconds(1500)}, {Kind: Pause, At: milliseconds(1000)}}
+	require.NoError(t, s.Write(path))
+	read, err := Read(path)
+	require.NoError(t, err)
+	require.Equal(t, []Fault{s.Faults[1], s.Faults[0]}, read.Faults)
 }
 
 func TestFilesFromOtherEditors(t *testing.T) {

@@ -22,7 +22,7 @@ const simulationDir = "harness/internal/simulation"
 type options struct {
 	seed, seeds, faults, repeat, saved uint64
 	limit, shrink                      time.Duration
-	file, out, undo, write             string
+	root, file, out, undo, write       string
 	logs, all, seedGiven               bool
 }
 
@@ -50,14 +50,26 @@ func main() {
 	flag.DurationVar(&o.shrink, "shrink", 5*time.Minute, "the time for shrinking a failure")
 	flag.StringVar(&o.undo, "undo", "", "undo the past fixes with these `names`, separated by commas; \"each\" expects a search to fail for each of them")
 	flag.StringVar(&o.out, "out", filepath.Join("_artifacts", "simulate"), "the `directory` for the program, and for failures")
-	if flag.Parse(); flag.NArg() > 0 {
-		fmt.Fprintf(os.Stderr, "simulate: expected only flags, not %q: see --help\n", flag.Arg(0))
-		os.Exit(2)
+	flag.StringVar(&o.root, "root", ".", "the `directory` of the repository")
+	flag.Usage = func() {
+		fmt.Fprintln(os.Stderr, ".ci/simulate runs a whole cluster under faults in a deterministic simulator: see docs/simulation.md. Flags:")
+		flag.PrintDefaults()
 	}
-	flag.Visit(func(f *flag.Flag) { o.seedGiven = o.seedGiven || f.Name == "seed" })
+	flag.Parse()
+	given := map[string]bool{}
+	flag.Visit(func(f *flag.Flag) { given[f.Name] = true })
+	o.seedGiven = given["seed"]
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := (&simulator{options: o}).run(ctx)
-	stop()
+	err := o.check(given, flag.Args())
+	if err == nil {
+		err = o.enterRoot(given["out"])
+	}
+	if err == nil {
+		err = (&simulator{options: o}).run(ctx)
+	}
+	if stop(); errors.Is(err, context.Canceled) {
+		err = errors.New("interrupted")
+	}
 	switch {
 	case errors.Is(err, errFailed):
 		os.Exit(1)
@@ -68,6 +80,31 @@ func main() {
 }
 
 func (o *options) searches() bool { return o.seeds > 0 || o.limit > 0 || o.faults > 0 }
+
+// check refuses flags that would be ignored, so that a mistake does not pass for a search without failures.
+func (o *options) check(given map[string]bool, args []string) error {
+	switch {
+	case len(args) > 0:
+		return fmt.Errorf("expected only flags, not %q: see --help", args[0])
+	case given["seeds"] && o.seeds == 0, given["faults"] && o.faults == 0, given["for"] && o.limit <= 0:
+		return errors.New("expected --seeds, --faults and --for above 0")
+	case o.all && !o.searches():
+		return errors.New("--all needs a search: add --seeds, --faults or --for")
+	case o.logs && o.searches():
+		return errors.New("--logs needs a replay, not a search")
+	}
+	return nil
+}
+
+// enterRoot changes to the repository. The paths that the user has given stay relative to where the command was called.
+func (o *options) enterRoot(outGiven bool) (err error) {
+	for path, given := range map[*string]bool{&o.file: o.file != "", &o.write: o.write != "", &o.out: outGiven} {
+		if given && err == nil {
+			*path, err = filepath.Abs(*path)
+		}
+	}
+	return errors.Join(err, os.Chdir(o.root))
+}
 
 func (s *simulator) run(ctx context.Context) (err error) {
 	if s.names, err = findNames("."); err != nil {
@@ -118,6 +155,9 @@ func (s *simulator) read(path string) (scenario.Scenario, error) {
 		if err == nil && !slices.Contains(s.points, point) {
 			err = fmt.Errorf("scenario %s: point %q, expected one of %q", path, point, s.points)
 		}
+	}
+	if err == nil && saved.Reaches != "" && !slices.Contains(s.toReach(), saved.Reaches) {
+		err = fmt.Errorf("scenario %s: it reaches %q, expected one of %q", path, saved.Reaches, s.toReach())
 	}
 	return saved, err
 }

@@ -110,6 +110,10 @@ func (s *simulator) searchAndReport(ctx context.Context, draw func(uint64) scena
 		return cmp.Or(s.save(ctx, t.failed[0]), errFailed)
 	}
 	unreached := 0
+	if state := draw(s.seed).Reaches; state != "" && t.reached[state] == 0 {
+		fmt.Printf("no seed has reached %q\n", state)
+		unreached++
+	}
 	if t.seeds >= longSearch && s.file == "" || s.all {
 		fmt.Println("seeds that have reached each state:")
 		for _, name := range s.toReach() {
