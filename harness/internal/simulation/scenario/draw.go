@@ -26,12 +26,11 @@ func Draw(seed uint64, points []string) Scenario {
 	}
 	supported := slices.DeleteFunc(slices.Clone(Workloads), func(w Workload) bool { return !w.RunsAt(s.Format) })
 	for _, w := range someOf(r, supported, 2) {
-		for range clientsPerWorkload {
-			s.Clients = append(s.Clients, Client{Workload: w, Seed: r.Uint64N(1e6), Until: s.Length})
-		}
+		s.addClients(r, w)
 	}
 	kinds := someOf(r, planned, len(planned))
-	if r.IntN(8) > 0 { // the others have only planned operations, and allow no errors
+	onlyPlanned := r.IntN(8) == 0 // these allow no errors
+	if !onlyPlanned {
 		kinds = someOf(r, Kinds, 10)
 		s.Points = slices.DeleteFunc(slices.Clone(points), func(string) bool { return r.IntN(4) > 0 })
 		if r.IntN(2) == 0 {
@@ -45,13 +44,49 @@ func Draw(seed uint64, points []string) Scenario {
 	if s.Format != 0 {
 		kinds = append(kinds, Upgrade)
 	}
-	s.drawFaults(r, kinds)
+	s.drawFaults(r, kinds, oneOf(r, 20, 40, 150, 1000))
+	if onlyPlanned && r.IntN(6) == 0 {
+		s.addRushHour(r)
+	} else if !onlyPlanned {
+		s.challengeLocks(r)
+	}
 	return s
 }
 
-// drawFaults adds faults of some kinds, from a few up to a storm of short ones.
-func (s *Scenario) drawFaults(r *rand.Rand, kinds []Kind) {
-	gap, longest := oneOf(r, 20, 40, 150, 1000), oneOf(r, 300, 1000, 2000, 7000)
+// addRushHour adds busy clients that tolerate no error, and a storm of splits and merges. An operation takes effect in a moment, which
+// a few clients rarely hit.
+func (s *Scenario) addRushHour(r *rand.Rand) {
+	s.Think = milliseconds(50)
+	s.addClients(r, Inserts)
+	s.addClients(r, Copy)
+	s.drawFaults(r, []Kind{Split, Merge}, 60)
+}
+
+// challengeLocks lets holders of locks pause for longer than any lease. Most other faults are too short to make a lock change hands.
+func (s *Scenario) challengeLocks(r *rand.Rand) {
+	if !slices.ContainsFunc(s.Clients, func(c Client) bool { return c.Workload == RowMutex || c.Workload == AdvisoryMutex }) {
+		return
+	}
+	s.addClients(r, AdvisoryMutex) // more waiters: clients of the paused node cannot take the lock
+	s.AdvisoryLease = milliseconds(1000)
+	for at := milliseconds(r.IntN(300)); at < s.Length; at += milliseconds(2200) {
+		f := s.drawFault(r, Pause, at)
+		f.For, f.AtCommit = milliseconds(1900), true
+		f.Stays = at+f.For > s.Length && !slices.ContainsFunc(s.Faults, func(f Fault) bool { return f.Stays })
+		s.Faults = append(s.Faults, f)
+	}
+	s.sortFaults()
+}
+
+func (s *Scenario) addClients(r *rand.Rand, w Workload) {
+	for range clientsPerWorkload {
+		s.Clients = append(s.Clients, Client{Workload: w, Seed: r.Uint64N(1e6), Until: s.Length})
+	}
+}
+
+// drawFaults adds faults of some kinds, at most gap milliseconds apart. Most of them are shorter than that.
+func (s *Scenario) drawFaults(r *rand.Rand, kinds []Kind, gap int) {
+	longest := oneOf(r, 300, 1000, 2000, 7000)
 	var nextStop Duration // clients must get something done in between
 	for at := milliseconds(r.IntN(gap)); at < s.Length; at += milliseconds(r.IntN(gap)) {
 		f := s.drawFault(r, oneOf(r, kinds...), at)
