@@ -2,12 +2,14 @@ package txn_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/cluster"
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
@@ -139,7 +141,14 @@ func TestNoLeaseBeforeAnotherClockAgrees(t *testing.T) {
 		c.set(3, time.Hour)
 		require.NoError(t, w.start(contextWithin(t, 20*time.Second), 3))
 		require.NoError(t, w.awaitFenced(3, false))
-		w.awaitLeader(3, "00")
+		at, _ := w.Node(1).Locate("00")
+		g, to := consensus.GroupID(at.Shard), at.Members[slices.IndexFunc(at.Members, func(m meta.Member) bool { return m.Node == w.Node(3).ID() })]
+		require.Eventually(t, func() bool { // awaitLeader would write
+			for _, n := range w.Nodes() {
+				_ = n.Host().Transfer(contextWithin(t, time.Second), g, to.Replica) // only the leader can
+			}
+			return w.Node(3).Host().Leader(g).Node == to.Node
+		}, 20*time.Second, 5*time.Millisecond)
 		require.Error(t, w.putOnNode(3, "00"))
 		c.silent.Store(false)
 		require.NoError(t, w.putOnNode(1, "00"))
