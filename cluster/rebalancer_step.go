@@ -78,6 +78,8 @@ func nextReplicaStep(m *meta.Move, state replicaMoveState) moveStep {
 	switch {
 	case state.abandoned && learns:
 		return state.memberChangeStep(consensus.Remove, learner)
+	case learns && learner.Replica < m.Replica: // a late step of an earlier move added it, and its node has replaced it with this move's
+		return state.memberChangeStep(consensus.Remove, learner)
 	case state.abandoned, !learns && state.status.Highest >= m.Replica: // Highest: an earlier attempt added the replica and removed it again
 		return moveStep{done: true}
 	case !learns:

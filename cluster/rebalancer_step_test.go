@@ -74,6 +74,8 @@ func TestNextReplicaStep(t *testing.T) {
 		"abandoned before":               {move: swap, voters: "1@1 2@2 3@3", highest: 9, want: "done"},
 		"other replicas came since":      {move: swap, voters: "1@1 2@2 3@3", highest: 8, want: "learner 9"},
 		"abandoned with a learner":       {move: swap, voters: "1@1 2@2 3@3", learners: "9@4", match: 6, seen: 6, givenUp: true, want: "remove 9"},
+		"learner of an earlier move":     {move: swap, voters: "1@1 2@2 3@3", learners: "8@4", seen: 6, want: "remove 8"},
+		"learner of a later move":        {move: swap, voters: "1@1 2@2 3@3", learners: "10@4", seen: 6, want: "wait: the new replica catches up"},
 		"abandoned too late":             {move: swap, voters: "1@1 2@2 9@4", learners: "3@3", givenUp: true, want: "remove 3"},
 		"addition":                       {move: add, voters: "1@1 2@2", learners: "9@4", match: 6, seen: 6, want: "promote 9"},
 		"added":                          {move: add, voters: "1@1 2@2 9@4", want: "done"},
