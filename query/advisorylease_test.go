@@ -33,6 +33,22 @@ func TestLiveNodeLosesAdvisoryLocksWithItsLease(t *testing.T) {
 	})
 }
 
+// A change of a lock reads the leases of the nodes that have claims. Their renewals do not abort it.
+func TestRenewalDoesNotAbortChangeOfAdvisoryLock(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := bootWaiting(t, 3, 1)
+		e, other := w.engines[0], w.engines[2]
+		play(t, w.sessions(t)[2], []step{{"select pg_advisory_lock(1)", nil}})
+		renew := func() error { return other.RenewAdvisoryLeaseAmongOthers(t.Context()) }
+		for range 2 { // the first change makes the claim
+			time.Sleep(time.Second)
+			tries, err := e.ClaimAdvisoryLock(t.Context(), other, renew)
+			require.NoError(t, err)
+			require.Equal(t, 1, tries)
+		}
+	})
+}
+
 // A node stops renewing its lease when its last session with advisory locks ends. Its index builds continue.
 func TestExpiredAdvisoryLeaseKeepsIndexBuild(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {

@@ -153,7 +153,9 @@ func (e *Engine) changeAdvisoryLock(ctx context.Context, key string, alwaysWrite
 				return fmt.Errorf("query: advisory lock at %q: %w", key, err)
 			}
 		}
-		if err := e.removeDeadSessions(ctx, tx, &l); err != nil {
+		// A renewal of a lease must not abort this transaction: with claims of several nodes it might never commit. None can
+		// revive a claim, because a lease that has expired is not extended.
+		if err := tx.ReadUnvalidated(func() error { return e.removeDeadSessions(ctx, tx, &l) }); err != nil {
 			return err
 		}
 		if err := change(ctx, tx, &l); err != nil {

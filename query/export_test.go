@@ -9,6 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
+	"github.com/phantomdb/phantomdb/query/internal/advisory"
 	"github.com/phantomdb/phantomdb/query/mirror"
 	"github.com/phantomdb/phantomdb/query/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -348,4 +349,25 @@ func (e *Engine) RenewAdvisoryLeaseAmongOthers(ctx context.Context) error {
 	e.members.Store(&clusterSize{view, false})
 	defer e.members.Store(nil)
 	return e.renewAdvisoryLease(ctx)
+}
+
+// ClaimAdvisoryLock claims a lock for the node of another engine. In the first try it calls meanwhile, and then makes the commit
+// later. It returns the number of tries.
+func (e *Engine) ClaimAdvisoryLock(ctx context.Context, of *Engine, meanwhile func() error) (tries int, err error) {
+	key := catalog.AdvisoryLease(0)
+	err = e.changeAdvisoryLock(ctx, key, true, func(ctx context.Context, _ *txn.Tx, l *advisory.Lock) error {
+		l.Acquire(advisory.Claim{Owner: advisory.Owner{Node: uint64(of.n.ID()), Epoch: of.n.Epoch()}}, true)
+		if tries++; tries > 1 {
+			return nil
+		}
+		if err := meanwhile(); err != nil {
+			return err
+		}
+		time.Sleep(10 * time.Millisecond)
+		return e.c.Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
+			_, _, err := tx.Get(ctx, key)
+			return err
+		})
+	})
+	return tries, err
 }
