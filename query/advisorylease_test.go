@@ -41,7 +41,7 @@ func TestRenewalDoesNotAbortChangeOfAdvisoryLock(t *testing.T) {
 		play(t, w.sessions(t)[2], []step{{"select pg_advisory_lock(1)", nil}})
 		renew := func() error { return other.RenewAdvisoryLeaseAmongOthers(t.Context()) }
 		for range 2 { // the first change makes the claim
-			time.Sleep(time.Second)
+			time.Sleep(time.Second) // new leases of shards push commits ahead for a while, whatever is read
 			tries, err := e.ClaimAdvisoryLock(t.Context(), other, renew)
 			require.NoError(t, err)
 			require.Equal(t, 1, tries)

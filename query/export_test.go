@@ -363,7 +363,7 @@ func (e *Engine) ClaimAdvisoryLock(ctx context.Context, of *Engine, meanwhile fu
 		if err := meanwhile(); err != nil {
 			return err
 		}
-		time.Sleep(10 * time.Millisecond)
+		time.Sleep(10 * time.Millisecond) // so that the read, and with it the commit, is later than what meanwhile wrote
 		return e.c.Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
 			_, _, err := tx.Get(ctx, key)
 			return err
