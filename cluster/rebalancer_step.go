@@ -76,9 +76,7 @@ func nextReplicaStep(m *meta.Move, state replicaMoveState) moveStep {
 	}
 	learner, learns := state.learnerOn(m.To)
 	switch {
-	case state.abandoned && learns:
-		return state.memberChangeStep(consensus.Remove, learner)
-	case learns && learner.Replica < m.Replica: // a late step of an earlier move added it, and its node has replaced it with this move's
+	case learns && (state.abandoned || learner.Replica < m.Replica): // lower: a late step of an earlier move added it, and its node has replaced it with this move's
 		return state.memberChangeStep(consensus.Remove, learner)
 	case state.abandoned, !learns && state.status.Highest >= m.Replica: // Highest: an earlier attempt added the replica and removed it again
 		return moveStep{done: true}

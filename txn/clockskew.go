@@ -270,6 +270,17 @@ func (p *Participant) peers() (list []uint64) {
 	return list
 }
 
+// readClock asks a peer for the time on its wall clock.
+func (p *Participant) readClock(ctx context.Context, peer consensus.NodeID) (time.Time, error) {
+	b, err := p.node.Load().CallNode(ctx, peer, serviceClock, nil)
+	if err != nil {
+		return time.Time{}, err
+	}
+	r := newReader(b)
+	shown := time.Unix(0, int64(r.Uint64()))
+	return shown, r.finish(serviceClock)
+}
+
 // measureOffsets reads the clock of each peer, and records its offset and the round-trip time.
 func (p *Participant) measureOffsets(peers []uint64) {
 	ctx, cancel := context.WithTimeout(p.ctx, compareTimeout)
@@ -281,8 +292,8 @@ func (p *Participant) measureOffsets(peers []uint64) {
 		work.Go(func() {
 			defer func() { <-slots }()
 			began, t := time.Now(), hlc.RoundTrip{Sent: p.clock.Wall()}
-			b, err := p.node.Load().CallNode(ctx, consensus.NodeID(peer), serviceClock, nil)
-			t.Received = p.clock.Wall()
+			shown, err := p.readClock(ctx, consensus.NodeID(peer))
+			t.Shown, t.Received = shown, p.clock.Wall()
 			if err != nil {
 				if ctx.Err() != nil {
 					p.measureRoundTrip(peer)
@@ -290,12 +301,7 @@ func (p *Participant) measureOffsets(peers []uint64) {
 				return
 			}
 			p.roundTrips.record(peer, time.Since(began))
-			r := newReader(b)
-			t.Shown = time.Unix(0, int64(r.Uint64()))
-			if err = r.finish(serviceClock); err == nil {
-				err = p.clockMonitor.offsets.Add(peer, t)
-			}
-			if err != nil {
+			if err := p.clockMonitor.offsets.Add(peer, t); err != nil {
 				p.o.Logger.Debug("txn: invalid clock reading", "peer", peer, "err", err)
 			}
 		})

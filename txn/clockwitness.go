@@ -43,11 +43,11 @@ func (p *Participant) hasClockWitness(ctx context.Context, r *cluster.Replica) b
 // The reading is not kept, because it may be too coarse for the verdict.
 func (p *Participant) clockAgreesWith(ctx context.Context, peer consensus.NodeID) bool {
 	began := time.Now()
-	b, err := p.node.Load().CallNode(ctx, peer, serviceClock, nil)
+	shown, err := p.readClock(ctx, peer)
 	if err != nil {
 		return false
 	}
-	r, half := newReader(b), time.Since(began)/2
-	offset := hlc.Offset{Ahead: time.Unix(0, int64(r.Uint64())).Add(half).Sub(p.clock.Wall()), Error: half}
-	return r.finish(serviceClock) == nil && offset.AtLeast() <= p.clock.Bound()
+	half := time.Since(began) / 2
+	offset := hlc.Offset{Ahead: shown.Add(half).Sub(p.clock.Wall()), Error: half}
+	return offset.AtLeast() <= p.clock.Bound()
 }
