@@ -308,3 +308,19 @@ func TestProtectTimestampAheadOfTheClock(t *testing.T) {
 		require.NoError(t, release(ctx))
 	})
 }
+
+// The wait for a timestamp that is ahead does not use up a protection that is shorter than the wait.
+func TestProtectionLastsAfterTheWait(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		var c clocks
+		w := c.boot(t, 3, 1)
+		client, clock := w.client(1, txn.ClientOptions{}), w.parts[0].Clock()
+		_, err := client.Protect(contextWithin(t, 5*time.Second), "", "", hlc.At(clock.Wall()).Add(2*skewBound), skewBound/2)
+		require.NoError(t, err)
+		time.Sleep(skewBound / 8) // until every replica has it
+		var left time.Duration
+		_, store := w.store(1, w.ids[0])
+		store.State().Protected(func(_ uint64, p mvcc.Protection) { left = p.Until.Sub(hlc.At(clock.Wall())) })
+		require.Greater(t, left, skewBound/4)
+	})
+}
