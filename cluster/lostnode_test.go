@@ -213,6 +213,34 @@ func TestLearnerThatCannotCatchUp(t *testing.T) {
 	}
 }
 
+// A move that was given up can still add its learner. The removal of the surplus must not leave two voters and that learner.
+func TestRemovalKeepsTheNumberOfVoters(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		l := newNumberedCluster(t, 4, neverDead)
+		ctx, sh := within(t, time.Minute), shardRecord(t, l, createSingleShard(t, l))
+		leader, from, to := l.Node(int(sh.Members[0].Node)), sh.Members[1].Node, consensus.NodeID(1)
+		for _, on := sh.On(to); on; _, on = sh.On(to) {
+			to++
+		}
+		moveLeader(t, l, sh.ID, leader)
+		late, err := leader.Propose(ctx, &meta.Begin{Shard: sh.ID, Kind: meta.MoveAdd, To: to, Why: "test"})
+		require.NoError(t, err)
+		_, err = leader.Propose(ctx, &meta.End{Shard: sh.ID, Move: late.ID})
+		require.NoError(t, err)
+		group, learner := consensus.GroupID(sh.ID), consensus.Member{Replica: sh.Replicas + 1, Node: to}
+		require.NoError(t, leader.AddLearner(ctx, sh.ID, learner))
+		_, err = leader.Propose(ctx, &meta.Begin{Shard: sh.ID, Kind: meta.MoveRemove, From: from, Why: "test"})
+		require.NoError(t, err)
+		for learners := 1; learners > 0; time.Sleep(time.Millisecond) { // it is promoted, or removed if its node has destroyed it already
+			st, err := leader.Host().Status(group)
+			require.NoError(t, err)
+			require.NoError(t, ctx.Err())
+			require.GreaterOrEqual(t, len(st.Voters), 3)
+			learners = len(st.Learners)
+		}
+	})
+}
+
 // A shard that stayed frozen after its merge was given up is reported, and thaws whatever has become of its left neighbour.
 func TestThawAfterNeighbourHasChanged(t *testing.T) {
 	t.Parallel()

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -78,10 +79,11 @@ func (r *rebalancer) runMove(ctx context.Context, m *meta.Move) {
 
 // A moveProgress is what runMove remembers of a replica move between two polls.
 type moveProgress struct {
-	commit       uint64    // of the shard, at the last poll
-	missingSince time.Time // when the new replica was first found missing
-	match        uint64    // of the learner
-	matchSince   time.Time // when match last changed
+	commit       uint64     // of the shard, at the last poll
+	missingSince time.Time  // when the new replica was first found missing
+	match        uint64     // of the learner
+	matchSince   time.Time  // when match last changed
+	swap         *meta.Move // what a removal has turned into: see removalAsSwap
 }
 
 // nextTimedStep is nextReplicaStep with time limits. It gives the move up if the target does not create its replica within
@@ -89,6 +91,9 @@ type moveProgress struct {
 // from the shard's leader.
 func (r *rebalancer) nextTimedStep(ctx context.Context, m *meta.Move, st consensus.Status, p *moveProgress) moveStep {
 	state := r.moveState(m, st, p.commit)
+	if p.swap = cmp.Or(p.swap, state.removalAsSwap(m)); p.swap != nil {
+		m, state = p.swap, r.moveState(p.swap, st, p.commit)
+	}
 	p.commit = st.Commit
 	if _, learns := state.learnerOn(m.To); learns {
 		if match := st.Match[m.Replica]; match != p.match || p.matchSince.IsZero() {

@@ -96,6 +96,16 @@ func nextReplicaStep(m *meta.Move, state replicaMoveState) moveStep {
 	return state.stepIfQuorumRemains(steps)
 }
 
+// removalAsSwap returns the swap that takes the place of a removal, or nil. The planner counts learners as replicas, so it may
+// find a voter in surplus that the shard cannot spare. The learner then gets that vote first, or is itself removed.
+func (state *replicaMoveState) removalAsSwap(m *meta.Move) *meta.Move {
+	st := &state.status
+	if _, votes := state.voterOn(m.From); m.Kind != meta.MoveRemove || !votes || st.Joint || len(st.Learners) == 0 || len(st.Voters) > state.attainable {
+		return nil
+	}
+	return &meta.Move{ID: m.ID, Shard: m.Shard, Kind: meta.MoveSwap, From: m.From, To: st.Learners[0].Node, Replica: st.Learners[0].Replica}
+}
+
 // hasCaughtUp reports whether a learner is live and has all entries that were committed at the
 // previous check.
 func (state *replicaMoveState) hasCaughtUp(learner consensus.Member) bool {
