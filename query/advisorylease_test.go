@@ -91,3 +91,20 @@ func TestSingleNodeRenewsItsAdvisoryLease(t *testing.T) {
 		require.Positive(t, left)
 	})
 }
+
+// A waiter whose node has lost its lease takes up its claim in the next term. A change that began before must not remove it then.
+func TestNewTermAbortsRemovalOfItsClaims(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := bootWaiting(t, 3, 1)
+		e, other := w.engines[0], w.engines[2]
+		other.KeepAdvisoryLocks(time.Second)
+		play(t, w.sessions(t)[2], []step{{"select pg_advisory_lock(1)", nil}})
+		_, err := e.ClaimAdvisoryLock(t.Context(), other, func() error { return nil })
+		require.NoError(t, err)
+		other.FreezeAdvisoryLease()
+		time.Sleep(3 * time.Second)
+		tries, err := e.ClaimAdvisoryLock(t.Context(), other, func() error { return other.RenewAdvisoryLeaseAmongOthers(t.Context()) })
+		require.NoError(t, err)
+		require.Greater(t, tries, 1)
+	})
+}

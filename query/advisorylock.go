@@ -153,9 +153,7 @@ func (e *Engine) changeAdvisoryLock(ctx context.Context, key string, alwaysWrite
 				return fmt.Errorf("query: advisory lock at %q: %w", key, err)
 			}
 		}
-		// A renewal of a lease must not abort this transaction: with claims of several nodes it might never commit. None can
-		// revive a claim, because a lease that has expired is not extended.
-		if err := tx.ReadUnvalidated(func() error { return e.removeDeadSessions(ctx, tx, &l) }); err != nil {
+		if err := e.removeDeadSessions(ctx, tx, &l); err != nil {
 			return err
 		}
 		if err := change(ctx, tx, &l); err != nil {
@@ -197,7 +195,9 @@ func (e *Engine) wakeHolders(ctx context.Context, key string, at hlc.Timestamp, 
 	}
 }
 
-// removeDeadSessions removes the sessions of dead nodes from a lock.
+// removeDeadSessions removes the sessions of dead nodes from a lock. The commit validates only the leases that have expired.
+// Renewals of the others must not abort the transaction, or it might never commit. But a node that begins another term
+// takes up the claims that it still finds, so their removal must not commit after that.
 func (e *Engine) removeDeadSessions(ctx context.Context, tx *txn.Tx, l *advisory.Lock) error {
 	view, _ := e.n.View()
 	dead := map[advisory.Owner]bool{} // by node and epoch
@@ -206,8 +206,15 @@ func (e *Engine) removeDeadSessions(ctx context.Context, tx *txn.Tx, l *advisory
 		if _, known := dead[o]; known {
 			continue
 		}
-		var err error
-		if dead[o], err = e.hasLostLocks(ctx, tx, view, o); err != nil {
+		check := func() (err error) {
+			dead[o], err = e.hasLostLocks(ctx, tx, view, o)
+			return err
+		}
+		err := tx.ReadUnvalidated(check)
+		if err == nil && dead[o] {
+			err = check()
+		}
+		if err != nil {
 			return err
 		}
 	}
