@@ -114,3 +114,6 @@ func (n *Node) AddLearner(ctx context.Context, id meta.ShardID, m consensus.Memb
 	_, err := n.requestLeader(ctx, shardRequest{Shard: id, Steps: []consensus.ChangeStep{{Kind: consensus.AddLearner, Member: m}}})
 	return err
 }
+
+// CampaignForNewShard is campaignForNewShard.
+func (n *Node) CampaignForNewShard(g consensus.GroupID) { n.campaignForNewShard(g) }

@@ -196,11 +196,14 @@ func votingMembers(sh *meta.Shard) []consensus.Member {
 	return list
 }
 
+// maxCampaignDelay is the pause between campaigns for a new shard from which on the election timeout does as well.
+const maxCampaignDelay = 2 * time.Second
+
 // campaignForNewShard makes this node the first leader of a new shard without waiting for an
 // election timeout. It repeats the campaign, since the other nodes may not have created their
-// replicas yet.
+// replicas yet: on a busy disk that takes hundreds of milliseconds.
 func (n *Node) campaignForNewShard(g consensus.GroupID) {
-	for delay := time.Millisecond; delay < retryDelay && n.ctx.Err() == nil && n.host.Leader(g).Node == 0; delay *= 2 {
+	for delay := time.Millisecond; delay < maxCampaignDelay && n.ctx.Err() == nil && n.host.Leader(g).Node == 0; delay *= 2 {
 		if err := n.host.Campaign(g); err != nil {
 			return
 		}

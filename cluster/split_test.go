@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/cluster"
@@ -249,5 +250,23 @@ func TestReplicaOfShortLivedShardIsRemoved(t *testing.T) {
 		require.Eventually(t, func() bool { return r.Header().Span.End == "m" }, 10*time.Second, 10*time.Millisecond)
 		time.Sleep(3 * time.Second) // the replica is created, and then removed
 		require.NotContains(t, late.Host().Groups(), consensus.GroupID(gone))
+	})
+}
+
+// A new shard does not wait for an election timeout because its followers were slow to create their replicas.
+func TestCampaignOutlastsSlowReplicas(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		l := newNumberedCluster(t, 3, func(_ int, o *cluster.Options) {
+			o.Consensus = func(o *consensus.Options) { o.ElectionTicks = 1000 }
+		})
+		const group = 99
+		voters := []consensus.Member{{Replica: 1, Node: 1}, {Replica: 2, Node: 2}, {Replica: 3, Node: 3}}
+		create := func(m consensus.Member) {
+			assert.NoError(t, l.Node(int(m.Node)).Host().Create(group, m.Replica, consensus.Initial{Voters: voters}))
+		}
+		create(voters[0])
+		time.AfterFunc(200*time.Millisecond, func() { create(voters[1]) })
+		l.Node(1).CampaignForNewShard(group)
+		require.Equal(t, consensus.NodeID(1), l.Node(1).Host().Leader(group).Node)
 	})
 }
