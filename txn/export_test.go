@@ -555,3 +555,11 @@ func (p *Participant) FailNextLeases(n uint64) {
 func (p *Participant) AnnounceCommit(ctx context.Context, ts hlc.Timestamp) {
 	p.announceToLive(ctx, ts)
 }
+
+// LookForStaleLeaseholders is a step of the maintenance loop. It reports whether a recovery is running.
+func (p *Participant) LookForStaleLeaseholders() (recovers bool) {
+	p.shutDownStaleLeaseholders()
+	p.recoveries.mu.Lock()
+	defer p.recoveries.mu.Unlock()
+	return len(p.recoveries.running) > 0
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
@@ -49,6 +50,7 @@ type leaseholder struct {
 	// until then, also after the lease: a change of the span must not leave their outcome unknown.
 	leadership    context.Context
 	endLeadership context.CancelCauseFunc
+	deposedAt     time.Time // since when the node is known not to lead; guarded by the Participant's mu
 
 	ctx            context.Context // ends with the lease, and with the leadership
 	cancel         context.CancelCauseFunc

@@ -457,6 +457,38 @@ func TestCommitsSurviveSplits(t *testing.T) {
 	})
 }
 
+// A leader that hands over its shard waits for the results of its last proposals. Recovery would abort those that the log has
+// rejected, which can be sent again.
+func TestTransferLeavesNoOutcomeUnknown(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		o := worldOptions{nodes: 3, shards: 1}
+		o.local.Network.Default.Delay = 2 * time.Millisecond
+		w := boot(t, o)
+		ctx, c := contextWithin(t, time.Minute), w.client(1, txn.ClientOptions{})
+		w.awaitLeader(1, "00")
+		var stop, recovered atomic.Bool
+		var writers sync.WaitGroup
+		writers.Go(func() {
+			for i := 0; !stop.Load(); i++ {
+				time.Sleep(700 * time.Microsecond)
+				for _, p := range w.parts[:o.nodes] {
+					recovered.CompareAndSwap(false, p.LookForStaleLeaseholders())
+				}
+				writers.Go(func() {
+					assert.NoError(t, c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return tx.Put(fmt.Sprint("00/", i), nil) }))
+				})
+			}
+		})
+		for _, node := range []int{2, 3, 1, 2} {
+			time.Sleep(20 * time.Millisecond)
+			w.awaitLeader(node, "00")
+		}
+		stop.Store(true)
+		writers.Wait()
+		require.False(t, recovered.Load())
+	})
+}
+
 // A new leaseholder assumes that keys may have been written under earlier leases, and knows the
 // writes under its own.
 func TestWriteCacheAfterLeaseChange(t *testing.T) {

@@ -252,7 +252,13 @@ func (p *Participant) shutDownStaleLeaseholders() {
 		if deposed || s.r.Header().Generation != s.generation || rarely("end a lease") {
 			s.shutDown(errLeaseEnded)
 		}
-		if deposed {
+		if !deposed {
+			s.deposedAt = time.Time{}
+		} else if s.deposedAt.IsZero() {
+			s.deposedAt = time.Now()
+		}
+		// A leader that has just handed over its shard learns the results of its last proposals within moments.
+		if deposed && (err != nil || isStalled(s.r) || time.Since(s.deposedAt) >= maintenanceInterval/2) {
 			s.endLeadership(errLeaseEnded)
 		}
 		if err != nil {
