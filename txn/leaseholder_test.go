@@ -9,10 +9,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/consensus/transport"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -463,6 +466,15 @@ func TestTransferLeavesNoOutcomeUnknown(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		o := worldOptions{nodes: 3, shards: 1}
 		o.local.Network.Default.Delay = 2 * time.Millisecond
+		var slow atomic.Bool // node 2 has the whole log before a second node has stored it
+		o.local.FS = func(node int) (vfs.FS, string) {
+			return errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+				if node == 1 && slow.Load() && (op.Kind == errorfs.OpFileSync || op.Kind == errorfs.OpFileSyncData) {
+					time.Sleep(30 * time.Millisecond)
+				}
+				return nil
+			})), "data"
+		}
 		w := boot(t, o)
 		ctx, c := contextWithin(t, time.Minute), w.client(1, txn.ClientOptions{})
 		w.awaitLeader(1, "00")
@@ -479,10 +491,10 @@ func TestTransferLeavesNoOutcomeUnknown(t *testing.T) {
 				})
 			}
 		})
-		for _, node := range []int{2, 3, 1, 2} {
-			time.Sleep(20 * time.Millisecond)
-			w.awaitLeader(node, "00")
-		}
+		w.Network().SetLink(1, 3, transport.Link{Delay: 30 * time.Millisecond})
+		slow.Store(true)
+		time.Sleep(20 * time.Millisecond)
+		w.awaitLeader(2, "00")
 		stop.Store(true)
 		writers.Wait()
 		require.False(t, recovered.Load())
