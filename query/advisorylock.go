@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/advisory"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
@@ -206,13 +207,15 @@ func (e *Engine) removeDeadSessions(ctx context.Context, tx *txn.Tx, l *advisory
 		if _, known := dead[o]; known {
 			continue
 		}
-		check := func() (err error) {
-			dead[o], err = e.hasLostLocks(ctx, tx, view, o)
+		var latest storedLease
+		err := tx.ReadUnvalidated(func() (err error) {
+			if dead[o], err = e.hasLostLocks(ctx, tx, view, o); dead[o] && err == nil {
+				latest, err = readAdvisoryLease(ctx, tx, catalog.AdvisoryLease(o.Node))
+			}
 			return err
-		}
-		err := tx.ReadUnvalidated(check)
-		if err == nil && dead[o] {
-			err = check()
+		})
+		if err == nil && dead[o] && latest.epoch <= o.Epoch { // a later epoch takes up no claim of this one
+			_, err = readAdvisoryLease(ctx, tx, catalog.AdvisoryLease(o.Node))
 		}
 		if err != nil {
 			return err
