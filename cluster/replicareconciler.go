@@ -196,15 +196,20 @@ func votingMembers(sh *meta.Shard) []consensus.Member {
 	return list
 }
 
-// maxCampaignDelay is the pause between campaigns for a new shard from which on the election timeout does as well.
-const maxCampaignDelay = 2 * time.Second
+// firstCampaignTimeout is how long the first leader of a new shard waits for its followers. Then the election timeout does as well.
+const firstCampaignTimeout = 2 * time.Second
 
 // campaignForNewShard makes this node the first leader of a new shard without waiting for an
 // election timeout. It repeats the campaign, since the other nodes may not have created their
 // replicas yet: on a busy disk that takes hundreds of milliseconds.
 func (n *Node) campaignForNewShard(g consensus.GroupID) {
-	for delay := time.Millisecond; delay < maxCampaignDelay && n.ctx.Err() == nil && n.host.Leader(g).Node == 0; delay *= 2 {
-		if err := n.host.Campaign(g); err != nil {
+	for began, delay := time.Now(), time.Millisecond; time.Since(began) < firstCampaignTimeout && n.ctx.Err() == nil; delay = min(2*delay, retryDelay/2) {
+		st, err := n.host.Status(g)
+		if err != nil || n.host.Leader(g).Node != 0 {
+			return
+		}
+		// A candidate has reached its followers. Another campaign would drop the votes that they are storing.
+		if st.Role != "candidate" && n.host.Campaign(g) != nil {
 			return
 		}
 		sleep(n.ctx, delay)

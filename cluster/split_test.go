@@ -15,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/shard"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/kv"
+	"github.com/phantomdb/phantomdb/consensus/transport"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
@@ -253,7 +254,7 @@ func TestReplicaOfShortLivedShardIsRemoved(t *testing.T) {
 	})
 }
 
-// A new shard does not wait for an election timeout because its followers were slow to create their replicas.
+// A new shard does not wait for an election timeout because its followers are slow to create their replicas, or to vote.
 func TestCampaignOutlastsSlowReplicas(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		l := newNumberedCluster(t, 3, func(_ int, o *cluster.Options) {
@@ -265,8 +266,14 @@ func TestCampaignOutlastsSlowReplicas(t *testing.T) {
 			assert.NoError(t, l.Node(int(m.Node)).Host().Create(group, m.Replica, consensus.Initial{Voters: voters}))
 		}
 		create(voters[0])
+		l.Network().SetLink(2, 1, transport.Link{Delay: 150 * time.Millisecond})
+		first, err := l.Node(1).Host().Status(group)
+		require.NoError(t, err)
 		time.AfterFunc(200*time.Millisecond, func() { create(voters[1]) })
 		l.Node(1).CampaignForNewShard(group)
-		require.Equal(t, consensus.NodeID(1), l.Node(1).Host().Leader(group).Node)
+		st, err := l.Node(1).Host().Status(group)
+		require.NoError(t, err)
+		require.Equal(t, "leader", st.Role)
+		require.Equal(t, first.Term+1, st.Term)
 	})
 }
