@@ -109,9 +109,9 @@ func (n *Node) LearnRoute(h *shard.Header) bool { return n.routeCache.recordHead
 // HasAllLoads reports whether this node, as the leader of the meta group, has the loads of all live nodes.
 func (n *Node) HasAllLoads() bool { return n.monitor.loads.isComplete(n.view.state.Load()) }
 
-// AddLearner takes the first step of a move, without a move.
-func (n *Node) AddLearner(ctx context.Context, id meta.ShardID, m consensus.Member) error {
-	_, err := n.requestLeader(ctx, shardRequest{Shard: id, Steps: []consensus.ChangeStep{{Kind: consensus.AddLearner, Member: m}}})
+// ChangeMember takes a step of a move, without a move.
+func (n *Node) ChangeMember(ctx context.Context, id meta.ShardID, kind consensus.ChangeKind, m consensus.Member) error {
+	_, err := n.requestLeader(ctx, shardRequest{Shard: id, Steps: []consensus.ChangeStep{{Kind: kind, Member: m}}})
 	return err
 }
 

@@ -228,7 +228,7 @@ func TestRemovalKeepsTheNumberOfVoters(t *testing.T) {
 		_, err = leader.Propose(ctx, &meta.End{Shard: sh.ID, Move: late.ID})
 		require.NoError(t, err)
 		group, learner := consensus.GroupID(sh.ID), consensus.Member{Replica: sh.Replicas + 1, Node: to}
-		require.NoError(t, leader.AddLearner(ctx, sh.ID, learner))
+		require.NoError(t, leader.ChangeMember(ctx, sh.ID, consensus.AddLearner, learner))
 		_, err = leader.Propose(ctx, &meta.Begin{Shard: sh.ID, Kind: meta.MoveRemove, From: from, Why: "test"})
 		require.NoError(t, err)
 		for learners := 1; learners > 0; time.Sleep(time.Millisecond) { // it is promoted, or removed if its node has destroyed it already
@@ -238,6 +238,25 @@ func TestRemovalKeepsTheNumberOfVoters(t *testing.T) {
 			require.GreaterOrEqual(t, len(st.Voters), 3)
 			learners = len(st.Learners)
 		}
+	})
+}
+
+// A change of members that continues after its caller has gone is reported.
+func TestChangeIsReportedAfterCallerHasGone(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		l := newNumberedCluster(t, 3, neverDead)
+		sh := shardRecord(t, l, createSingleShard(t, l))
+		leader, gone := l.Node(int(sh.Members[0].Node)), sh.Members[1].Member
+		moveLeader(t, l, sh.ID, leader)
+		time.Sleep(time.Second) // the report of the new leader
+		for _, m := range sh.Members[1:] {
+			l.Network().SetLink(leader.ID(), m.Node, transport.Link{Delay: 10 * time.Millisecond})
+		}
+		require.Error(t, leader.ChangeMember(within(t, time.Millisecond), sh.ID, consensus.Demote, gone))
+		await(t, l, "the report", func(s *meta.State) bool {
+			now, _ := s.Shard(sh.ID)
+			return now.Version > sh.Version
+		})
 	})
 }
 

@@ -53,7 +53,7 @@ func (n *Node) rebalance() {
 	defer r.stopMoves()
 	for n.ctx.Err() == nil {
 		changed := n.view.nextChange()
-		// A deposed leader does no harm: every step is safe to take on any node, at any time.
+		// A deposed leader does no harm: any node may take the steps of a move, once it has confirmed that the move is current.
 		if n.host.Leader(metaGroup).Node != n.id.Node {
 			r.stopMoves()
 			sleep(n.ctx, pollInterval)

@@ -62,6 +62,7 @@ func (r *rebalancer) runMove(ctx context.Context, m *meta.Move) {
 			if r.endMove(ctx, m, reply) {
 				return
 			}
+		case len(next.request.Steps) > 0 && !r.isCurrent(ctx, m):
 		case next.request.Shard != 0:
 			if _, err := r.requestLeader(ctx, next.request); err != nil {
 				r.n.logger.Debug("cluster: step of a move failed; retrying", "move", m.String(), "err", err)
@@ -130,6 +131,14 @@ func (r *rebalancer) hasEnded(m *meta.Move) bool {
 	}
 	now, ok := machine.State().Move(m.Shard)
 	return !ok || now.ID != m.ID
+}
+
+// isCurrent reports whether the move is certainly still under way. A node that was stalled may not know that it has ended, and
+// would remove a replica that a later move has put on the same node.
+func (r *rebalancer) isCurrent(ctx context.Context, m *meta.Move) bool {
+	ctx, cancel := context.WithTimeout(ctx, shardRequestTimeout)
+	defer cancel()
+	return r.n.host.ReadIndex(ctx, metaGroup) == nil && !r.hasEnded(m)
 }
 
 // replicaExists reports whether the node has created the new replica of a move. A learner is added

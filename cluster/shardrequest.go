@@ -77,9 +77,7 @@ func (n *Node) runShardRequest(ctx context.Context, request shardRequest) shardR
 		}
 	}
 	if len(request.Steps) > 0 {
-		if err = n.host.Reconfigure(ctx, g, consensus.Change{Steps: request.Steps}); err == nil {
-			n.reportQueue.add(g)
-		}
+		err = n.changeMembers(ctx, g, request.Steps)
 	}
 	st, failed := n.host.Status(g)
 	if failed != nil || st.Role != "leader" {
@@ -179,4 +177,23 @@ func (n *Node) requestNode(ctx context.Context, to consensus.NodeID, request sha
 		err = json.Unmarshal(b, &reply)
 	}
 	return reply, err
+}
+
+// changeMembers changes the members of a shard that this node leads, and reports them. The change continues if ctx ends, and so
+// must the report: no later one may come.
+func (n *Node) changeMembers(ctx context.Context, g consensus.GroupID, steps []consensus.ChangeStep) error {
+	result := make(chan error, 1)
+	n.background.Go(func() {
+		err := n.host.Reconfigure(n.ctx, g, consensus.Change{Steps: steps})
+		if err == nil {
+			n.reportQueue.add(g)
+		}
+		result <- err
+	})
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return fmt.Errorf("cluster: change of shard %d: %w: %w", g, consensus.ErrUnknown, context.Cause(ctx))
+	}
 }
