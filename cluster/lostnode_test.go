@@ -248,7 +248,7 @@ func TestChangeIsReportedAfterCallerHasGone(t *testing.T) {
 		sh := shardRecord(t, l, createSingleShard(t, l))
 		leader, gone := l.Node(int(sh.Members[0].Node)), sh.Members[1].Member
 		moveLeader(t, l, sh.ID, leader)
-		time.Sleep(time.Second) // the report of the new leader
+		time.Sleep(time.Second) // until the new leader has sent its report, which would otherwise carry the change
 		for _, m := range sh.Members[1:] {
 			l.Network().SetLink(leader.ID(), m.Node, transport.Link{Delay: 10 * time.Millisecond})
 		}

@@ -62,7 +62,7 @@ func (r *rebalancer) runMove(ctx context.Context, m *meta.Move) {
 			if r.endMove(ctx, m, reply) {
 				return
 			}
-		case len(next.request.Steps) > 0 && !r.isCurrent(ctx, m):
+		case len(next.request.Steps) > 0 && !r.isCurrent(ctx, m): // the next round returns, or asks again
 		case next.request.Shard != 0:
 			if _, err := r.requestLeader(ctx, next.request); err != nil {
 				r.n.logger.Debug("cluster: step of a move failed; retrying", "move", m.String(), "err", err)

@@ -102,7 +102,7 @@ func TestNewTermAbortsRemovalOfItsClaims(t *testing.T) {
 		_, err := e.ClaimAdvisoryLock(t.Context(), other, func() error { return nil })
 		require.NoError(t, err)
 		other.FreezeAdvisoryLease()
-		time.Sleep(3 * time.Second)
+		time.Sleep(3 * time.Second) // until the lease has expired by all clocks
 		tries, err := e.ClaimAdvisoryLock(t.Context(), other, func() error { return other.RenewAdvisoryLeaseAmongOthers(t.Context()) })
 		require.NoError(t, err)
 		require.Greater(t, tries, 1)

@@ -46,8 +46,8 @@ type leaseholder struct {
 	isTableRecorded atomic.Bool   // the log names the lock table
 	lastGrant       atomic.Uint64 // see newGrant
 
-	// leadership ends when the node no longer leads the shard in this term, or is stalled. Proposals wait for their results
-	// until then, also after the lease: a change of the span must not leave their outcome unknown.
+	// leadership ends shortly after the node has ceased to lead the shard in this term, or when it is stalled. Proposals wait for
+	// their results until then, also after the lease: a transfer or a change of the span must not leave their outcome unknown.
 	leadership    context.Context
 	endLeadership context.CancelCauseFunc
 	deposedAt     time.Time // since when the node is known not to lead; guarded by the Participant's mu

@@ -470,7 +470,7 @@ func TestTransferLeavesNoOutcomeUnknown(t *testing.T) {
 		o.local.FS = func(node int) (vfs.FS, string) {
 			return errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
 				if node == 1 && slow.Load() && (op.Kind == errorfs.OpFileSync || op.Kind == errorfs.OpFileSyncData) {
-					time.Sleep(30 * time.Millisecond)
+					time.Sleep(30 * time.Millisecond) // a slow disk, for longer than the transfer takes
 				}
 				return nil
 			})), "data"
@@ -482,7 +482,7 @@ func TestTransferLeavesNoOutcomeUnknown(t *testing.T) {
 		var writers sync.WaitGroup
 		writers.Go(func() {
 			for i := 0; !stop.Load(); i++ {
-				time.Sleep(700 * time.Microsecond)
+				time.Sleep(700 * time.Microsecond) // several commits in each round trip
 				for _, p := range w.parts[:o.nodes] {
 					recovered.CompareAndSwap(false, p.LookForStaleLeaseholders())
 				}
@@ -493,7 +493,7 @@ func TestTransferLeavesNoOutcomeUnknown(t *testing.T) {
 		})
 		w.Network().SetLink(1, 3, transport.Link{Delay: 30 * time.Millisecond})
 		slow.Store(true)
-		time.Sleep(20 * time.Millisecond)
+		time.Sleep(20 * time.Millisecond) // until proposals wait for the slow disk
 		w.awaitLeader(2, "00")
 		stop.Store(true)
 		writers.Wait()
