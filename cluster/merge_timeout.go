@@ -72,7 +72,6 @@ func (n *Node) thawShard(r *Replica) error {
 	defer cancel()
 	h := r.Header()
 	if fenced, err := n.fenceMerge(ctx, h); !fenced {
-		n.reportQueue.add(consensus.GroupID(r.id)) // for isMergeAbandoned: a Freeze whose request timed out was not reported
 		return err
 	}
 	if _, err := n.proposeControl(ctx, consensus.GroupID(r.id), newThaw(h, h.By)); err != nil {

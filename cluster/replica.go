@@ -113,7 +113,7 @@ func (r *Replica) countOperation(client consensus.NodeID) {
 	r.n.ops.Add(1)
 }
 
-// proposeControl proposes a change of the shard's header and returns the new header. Before a split
+// proposeControl proposes a change of the shard's header, queues its report, and returns the new header. Before a split
 // it blocks reads of the keys that move, until the split is applied or rejected.
 func (n *Node) proposeControl(ctx context.Context, g consensus.GroupID, c *shard.Control) (*shard.Header, error) {
 	r, err := n.Replica(meta.ShardID(g))
@@ -131,15 +131,17 @@ func (n *Node) proposeControl(ctx context.Context, g consensus.GroupID, c *shard
 		if err == nil {
 			h, err = shard.ParseControlResult(result.Data)
 		}
-		if err != nil && !errors.Is(err, consensus.ErrUnknown) {
+		if err == nil {
+			n.reportQueue.add(g)
+		} else if !errors.Is(err, consensus.ErrUnknown) {
 			undo()
 		}
 		return h, err
 	}
 	result, err := n.host.Propose(ctx, g, consensus.Command{Data: c.Encode(), Alone: true})
 	var pending *consensus.PendingError
-	if c.Kind == shard.Split && errors.As(err, &pending) {
-		// Otherwise only a repeated split would unblock the reads, and that needs the meta group.
+	if errors.As(err, &pending) {
+		// Otherwise only a repeated request would unblock the reads or report the header, and none may come.
 		n.background.Go(func() { _, _ = finish(pending.Wait(n.ctx)) })
 	}
 	return finish(result, err)

@@ -72,9 +72,7 @@ func (n *Node) runShardRequest(ctx context.Context, request shardRequest) shardR
 	}
 	var err error
 	if request.Control != nil {
-		if _, err = n.proposeControl(ctx, g, request.Control); err == nil {
-			n.reportQueue.add(g)
-		}
+		_, err = n.proposeControl(ctx, g, request.Control)
 	}
 	if len(request.Steps) > 0 {
 		err = n.changeMembers(ctx, g, request.Steps)
