@@ -282,11 +282,8 @@ func (s *Session) acquireAdvisory(ctx context.Context, all string, lock heldLock
 // lockRequestError converts the error of a transaction that a lock request has run on its own into the statement's error.
 // Neither the timeout of that transaction nor its unknown outcome is the statement's: the claim is removed, and the client can retry.
 func lockRequestError(ctx context.Context, err error) error {
-	if err == nil || ctx.Err() != nil {
-		return err
-	}
-	var converted *sqlstate.Error
-	if errors.As(asSQL(err), &converted) && (converted.Code == sqlstate.QueryCanceled || converted.Code == sqlstate.StatementUnknown) {
+	err = errOfPreparation(ctx, err)
+	if err != nil && ctx.Err() == nil && sqlstate.Of(asSQL(err)) == sqlstate.QueryCanceled {
 		return fmt.Errorf("%w: the request for an advisory lock got no answer in time", txn.ErrRejected)
 	}
 	return err

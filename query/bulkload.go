@@ -74,7 +74,7 @@ func (s *Session) beginLoad(ctx context.Context, t *catalog.Table, sql string) (
 		return err
 	})
 	if err != nil {
-		return nil, err
+		return nil, errOfPreparation(ctx, err)
 	}
 	l.beginRows(ctx, sql)
 	ctx, l.cancel = context.WithCancel(context.WithoutCancel(ctx)) // in a block, a load outlives its statement

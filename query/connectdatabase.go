@@ -223,7 +223,7 @@ func (e *Engine) createDirectory(ctx context.Context) (dir *catalog.Directory, e
 	if err == nil {
 		e.lastDirectory.CompareAndSwap(nil, dir)
 	}
-	return dir, err
+	return dir, errOfPreparation(ctx, err)
 }
 
 // databaseName returns the name of the session's database.

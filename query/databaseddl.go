@@ -189,7 +189,7 @@ func (st *statement) ensureSessionDatabase(ctx context.Context) error {
 		return next, err
 	})
 	if err != nil {
-		return err
+		return errOfPreparation(ctx, err)
 	}
 	st.db.root.CompareAndSwap(nil, db.Root())
 	if made {

@@ -380,12 +380,6 @@ func (st *statement) createTable(ctx context.Context) error {
 	return errors.Join(err, st.e.createGroupShards(ctx, t.Group, st.shardBy.Buckets+st.e.o.Buckets > 0))
 }
 
-// isAmbiguous reports whether a transaction that ended with an error may have been committed.
-func isAmbiguous(err error) bool {
-	var unknown *txn.UnknownError
-	return errors.As(err, &unknown)
-}
-
 // defaultBuckets is the default number of buckets of a table, and so the most shards that it can grow to.
 const defaultBuckets = 16
 

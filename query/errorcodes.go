@@ -73,6 +73,21 @@ func toSQLError(err error, schema *catalog.Schema) error {
 	return sqlstate.New(sqlstate.InternalError, "%w", err)
 }
 
+// isAmbiguous reports whether a transaction that ended with an error may have been committed.
+func isAmbiguous(err error) bool {
+	_, unknown := errors.AsType[*txn.UnknownError](err)
+	return unknown || errors.Is(err, txn.ErrOutcomeExpired)
+}
+
+// errOfPreparation converts the error of a transaction that only prepares a statement's work, such as one that reserves
+// numbers. Whatever its outcome, the statement has had no effect, and the client can retry.
+func errOfPreparation(ctx context.Context, err error) error {
+	if !isAmbiguous(err) {
+		return err
+	}
+	return cmp.Or(context.Cause(ctx), txn.ErrUnanswered)
+}
+
 // errUnavailable is the error of a statement that too few nodes can serve. For code 57P03, pools replace
 // the connection, and drivers with a list of hosts try the next one. 08006 would say that the
 // connection is broken, which it is not.

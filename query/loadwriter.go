@@ -152,13 +152,17 @@ func (w *loadWriter) writeRowsAsync(rows [][]value.Value) error {
 
 // run runs fn in a transaction, with the current table.
 func (w *loadWriter) run(ctx context.Context, fn func(tx *txn.Tx, t *catalog.Table) error) error {
-	return w.e.run(ctx, w.options, func(tx *txn.Tx) error {
+	err := w.e.run(ctx, w.options, func(tx *txn.Tx) error {
 		t, err := w.current(ctx, tx)
 		if err != nil {
 			return err
 		}
 		return fn(tx, t)
 	})
+	if w.visible {
+		return err
+	}
+	return errOfPreparation(ctx, err)
 }
 
 // writeBlock writes a block by one transaction for each of its shards. Where that is refused, it writes keys one by one.

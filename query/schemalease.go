@@ -160,7 +160,7 @@ func (e *Engine) withClosedCatalog(ctx context.Context, root *catalog.Root, subj
 		return err
 	})
 	if err != nil {
-		return err
+		return errOfPreparation(ctx, err)
 	}
 	if err = e.endLeases(ctx, subject); err == nil {
 		err = change(&c)
@@ -170,10 +170,11 @@ func (e *Engine) withClosedCatalog(ctx context.Context, root *catalog.Root, subj
 	}
 	undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
 	defer cancel()
-	return errors.Join(err, e.run(undo, o, func(tx *txn.Tx) error {
+	notReopened := e.run(undo, o, func(tx *txn.Tx) error {
 		_, err := c.Remove(undo, tx)
 		return err
-	}))
+	})
+	return errors.Join(err, errOfPreparation(ctx, notReopened))
 }
 
 // reopenCatalog removes a lease barrier in the transaction that makes the change.

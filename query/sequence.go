@@ -240,7 +240,7 @@ func (e *Engine) refillBlock(ctx context.Context, root *catalog.Root, q *catalog
 	}
 	if err != nil {
 		b.left = 0
-		return err
+		return errOfPreparation(ctx, err)
 	}
 	b.size, b.resets, b.read, b.taken = size, resets, began, time.Now()
 	return nil
@@ -404,5 +404,5 @@ func (e *Engine) returnNumbers(ctx context.Context, root *catalog.Root, q *catal
 		return root.SetSequence(tx, q, state)
 	})
 	b.left = 0
-	return err
+	return errOfPreparation(ctx, err)
 }
