@@ -241,6 +241,30 @@ func TestRemovalKeepsTheNumberOfVoters(t *testing.T) {
 	})
 }
 
+// A rebalancer takes no step of a move that has ended while it waited for the shard's leader.
+func TestNoStepOfEndedMove(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		const delay = 50 * time.Millisecond
+		l := newNumberedCluster(t, 3, neverDead)
+		ctx, sh := within(t, time.Minute), shardRecord(t, l, createSingleShard(t, l))
+		rebalancer, leader := l.Node(1), l.Node(2)
+		moveLeader(t, l, meta.MetaShard, rebalancer)
+		moveLeader(t, l, sh.ID, leader)
+		before, err := leader.Host().Status(consensus.GroupID(sh.ID))
+		require.NoError(t, err)
+		l.Network().SetLink(leader.ID(), rebalancer.ID(), transport.Link{Delay: delay})
+		move, err := rebalancer.Propose(ctx, &meta.Begin{Shard: sh.ID, Kind: meta.MoveRemove, From: l.Node(3).ID(), Why: "test"})
+		require.NoError(t, err)
+		time.Sleep(delay / 2) // the shard's status is on its way
+		_, err = rebalancer.Propose(ctx, &meta.End{Shard: sh.ID, Move: move.ID})
+		require.NoError(t, err)
+		time.Sleep(4 * delay) // for a step
+		after, err := leader.Host().Status(consensus.GroupID(sh.ID))
+		require.NoError(t, err)
+		require.Equal(t, before.ConfigIndex, after.ConfigIndex)
+	})
+}
+
 // A change of members that continues after its caller has gone is reported.
 func TestChangeIsReportedAfterCallerHasGone(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
