@@ -20,7 +20,15 @@ const (
 
 // checkLiveness checks that each member, except for one, soon commits to all tables.
 func (w *world) checkLiveness(ctx context.Context, check string, except *machine, list []workload) {
-	deadline := time.Now().Add(recoveryLimit)
+	healed := time.Now()
+	w.firstStop = time.Time{}
+	deadline := func() time.Time {
+		// A node learns that it was declared dead only once there is a quorum, which its restart breaks again.
+		if except != nil && !w.firstStop.IsZero() {
+			return w.firstStop.Add(recoveryLimit)
+		}
+		return healed.Add(recoveryLimit)
+	}
 	var all sync.WaitGroup
 	for _, l := range list {
 		all.Go(func() {
@@ -35,7 +43,7 @@ func (w *world) checkLiveness(ctx context.Context, check string, except *machine
 }
 
 // retryUntil calls try with a new client of a member until it succeeds. The check fails at the deadline.
-func (w *world) retryUntil(ctx context.Context, deadline time.Time, check string, m *machine, l workload, try func(context.Context, *client) error) {
+func (w *world) retryUntil(ctx context.Context, deadline func() time.Time, check string, m *machine, l workload, try func(context.Context, *client) error) {
 	for err := errDead; m.member; time.Sleep(100 * time.Millisecond) {
 		if p := m.process; p != nil {
 			c := connect(p, 0, nil)
@@ -44,7 +52,7 @@ func (w *world) retryUntil(ctx context.Context, deadline time.Time, check string
 				c.report(l, err)
 			}
 		}
-		if late := time.Since(deadline); late > 0 {
+		if late := time.Since(deadline()); late > 0 {
 			w.fail(check, "%v, %v after the limit: %v", m, late, err)
 			return
 		}
@@ -60,7 +68,8 @@ func (w *world) checkRecovery(ctx context.Context, list []workload) {
 	for _, m := range w.members() {
 		for _, l := range list {
 			if !w.result.Failed {
-				w.retryUntil(ctx, time.Now().Add(2*recoveryLimit), "liveness", m, l, l.check)
+				deadline := time.Now().Add(2 * recoveryLimit)
+				w.retryUntil(ctx, func() time.Time { return deadline }, "liveness", m, l, l.check)
 			}
 		}
 	}

@@ -49,6 +49,9 @@ func (w *world) supervise(ctx context.Context, p *process, err error) {
 		return
 	}
 	w.sometimes("node is declared dead and stops")
+	if w.firstStop.IsZero() {
+		w.firstStop = time.Now()
+	}
 	p.m.busy, p.m.process = true, nil
 	w.repairs.Go(func() {
 		w.note("%v has stopped: %v", p.m, err)

@@ -35,6 +35,8 @@ type world struct {
 	// victim is the machine of a fault that stays, until released is closed.
 	victim   *machine
 	released chan struct{}
+	// firstStop is when the first node stopped during a check of liveness, because it was declared dead.
+	firstStop time.Time
 	// keepsBuckets says that splits must not divide a hash bucket, because joins rely on its rows being together.
 	keepsBuckets bool
 	// committers passes the machine of a client that is about to commit to a fault that waits for one.
