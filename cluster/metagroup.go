@@ -86,6 +86,22 @@ func (n *Node) followedMetaLeader() consensus.NodeID {
 	return 0
 }
 
+// reachesMetaLeader reports whether this node's replica of the meta group follows a leader that hears it. A replica whose
+// answers are lost keeps its leader, but cannot catch up.
+func (n *Node) reachesMetaLeader() bool {
+	leader := n.followedMetaLeader()
+	return leader != 0 && !n.isLinkSilent(leader)
+}
+
+// isLinkSilent reports whether a node cannot be called directly, whether or not it has a relay.
+func (n *Node) isLinkSilent(id consensus.NodeID) bool {
+	if id == 0 || id == n.id.Node {
+		return false
+	}
+	_, _, silent := n.host.Silence(id)
+	return silent
+}
+
 // alternateTarget returns a member of the meta group, another one for each i. Every third time it
 // returns another node, since the view may be so old that all members have changed.
 func alternateTarget(i int, members, others []consensus.NodeID) (consensus.NodeID, bool) {

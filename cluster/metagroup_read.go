@@ -36,8 +36,10 @@ func (n *Node) Latest(ctx context.Context) (*meta.State, error) {
 	delay := firstPollInterval
 	for i := 0; ; i++ {
 		var err error
-		if m, ok := n.metaMachine(); ok && i%2 == 0 && n.followedMetaLeader() != 0 {
-			if err = n.host.ReadIndex(ctx, metaGroup); err == nil {
+		if m, ok := n.metaMachine(); ok && i%2 == 0 && n.reachesMetaLeader() {
+			attempt, cancel := context.WithTimeout(ctx, attemptTimeout) // the link to the leader may be broken
+			err = n.host.ReadIndex(attempt, metaGroup)
+			if cancel(); err == nil {
 				return m.State(), nil
 			}
 		} else {

@@ -34,7 +34,7 @@ func (n *Node) followMetaGroup() {
 		var err error
 		// A replica without a leader may be cut off because the other members have new addresses,
 		// which other nodes may know.
-		led := n.followedMetaLeader() != 0
+		led := n.reachesMetaLeader()
 		if m, ok := n.metaMachine(); ok && n.view.isCurrent(m.State()) && (led || i%2 == 0) {
 			err = n.followLocalReplica(m)
 		} else {
@@ -87,18 +87,19 @@ func (n *Node) followLocalReplica(m *meta.Machine) error {
 // watchAttempts chooses the nodes that are asked for changes.
 type watchAttempts struct {
 	count  int
+	draws  int              // of other nodes; with one counter for both, a leader that always fails would lead to the same ones
 	failed consensus.NodeID // the node of the last attempt, if that has failed
 }
 
-// next asks the leader of the meta group, or another node if that has just failed. If only the link to the leader is broken,
+// next asks the leader of the meta group, or another node if that has just failed or is silent. If only the link to the leader is broken,
 // the others keep naming it, and have the changes too.
 func (w *watchAttempts) next(n *Node) error {
 	const maxDraws = 8 // this node may know no other
 	w.count++
 	to, _ := n.metaGroupTarget(w.count)
-	for i := 0; i < maxDraws && (to == w.failed || to == n.id.Node); i++ {
-		w.count++
-		to, _ = n.metaGroupCandidate(w.count)
+	for i := 0; i < maxDraws && (to == w.failed || to == n.id.Node || n.isLinkSilent(to)); i++ {
+		w.draws++
+		to, _ = n.metaGroupCandidate(w.draws)
 	}
 	err := n.followOtherNode(to)
 	if w.failed = 0; err != nil {

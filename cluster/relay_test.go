@@ -2,7 +2,6 @@ package cluster_test
 
 import (
 	"errors"
-	"fmt"
 	"testing"
 	"time"
 
@@ -59,20 +58,35 @@ func TestCallsAreRelayedAroundBrokenLink(t *testing.T) {
 // A node that cannot reach the leader of the meta group gets the changes from another node, although that keeps naming the leader.
 func TestViewFollowsAroundBrokenLink(t *testing.T) {
 	t.Parallel()
-	for _, cut := range [][2]consensus.NodeID{{1, 3}, {3, 1}} {
-		virtualtime.Run(t, fmt.Sprint(cut), func(t *testing.T) {
+	for name, c := range map[string]struct {
+		from, to consensus.NodeID
+		lags     bool
+	}{"appends": {1, 3, false}, "answers": {3, 1, false}, "answers of a replica that lags": {3, 1, true}} {
+		virtualtime.Run(t, name, func(t *testing.T) {
 			l := newNumberedCluster(t, 3, neverDead)
 			await(t, l, "all replicas", isStable)
 			moveLeader(t, l, meta.MetaShard, l.Node(1))
-			l.Network().Cut(cut[0], cut[1])
-			for id := consensus.NodeID(10); id < 20; id++ {
-				ctx, n := within(t, 5*time.Second), l.Node(3)
-				join := &meta.Join{Cluster: 1, Request: uint64(1000 + id), Node: id, Profile: meta.Profile{Formats: meta.Range{Min: 1, Max: meta.Format}}}
-				_, err := l.Node(1).Propose(ctx, join)
+			join := func(id consensus.NodeID) {
+				_, err := l.Node(1).Propose(within(t, 5*time.Second), &meta.Join{
+					Cluster: 1, Request: uint64(1000 + id), Node: id, Profile: meta.Profile{Formats: meta.Range{Min: 1, Max: meta.Format}},
+				})
 				require.NoError(t, err)
+			}
+			if c.lags {
+				l.Crash(3)
+				join(9)
+			}
+			l.Network().Cut(c.from, c.to)
+			if c.lags {
+				require.NoError(t, l.Start(within(t, time.Minute), 3))
+			}
+			_, err := l.Node(3).Latest(within(t, 10*time.Second))
+			require.NoError(t, err)
+			for id := consensus.NodeID(10); id < 20; id++ {
+				ctx, n := within(t, time.Second), l.Node(3)
+				join(id)
 				for s, _ := n.View(); !hasCondition(id, meta.Joining)(s); s, _ = n.View() {
 					require.NoError(t, ctx.Err(), "node %d is not in the view", id)
-					_, _ = n.CallNode(within(t, 10*time.Millisecond), 1, "none", nil) // as clients do: it opens the circuit breaker
 					time.Sleep(10 * time.Millisecond)
 				}
 			}
