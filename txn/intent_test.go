@@ -210,8 +210,8 @@ func TestHolderTakesConstantTime(t *testing.T) {
 		holder, holds := store.OpenTransaction(left.Key)
 		require.True(t, holds)
 		require.Equal(t, left, holder)
-		// The cluster allocates concurrently, but less than a list of a thousand keys would need.
-		require.Less(t, testing.AllocsPerRun(1000, func() { store.OpenTransaction(left.Key) }), 5.0)
+		synctest.Wait() // the followers allocate while they apply the writes
+		require.Zero(t, testing.AllocsPerRun(1000, func() { store.OpenTransaction(left.Key) }))
 		p.SetOpen(left, false)
 		require.Eventually(t, func() bool {
 			_, holds := store.OpenTransaction(left.Key)
