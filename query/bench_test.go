@@ -198,22 +198,23 @@ func BenchmarkExecute(b *testing.B) {
 // a match.
 //
 //	PHANTOM_MATRIX=full go test -run='^$' -bench=Join -count=10 ./query
-func BenchmarkJoin(b *testing.B) {
+func BenchmarkJoin(parent *testing.B) {
+	testCluster := shared(parent, 20, 20, func(b *testing.B, w *testCluster) {
+		w.shop(b)
+		_, err := w.engines[0].Session().Run(b.Context(), "create table parcel (o_id bigint primary key, place text not null, weight int not null)")
+		require.NoError(b, err)
+		w.fill(b, "parcel", orders(), func(i int) string { return fmt.Sprintf("(%d, 'P%d', %d)", i, i%97, i*31%100) })
+		w.analyze(b)
+	})
 	for _, kind := range harness.Points([]string{"lookup"}, []string{"colocated", "broadcast", "lookup"}) {
-		b.Run(harness.Name("kind", kind, "rows", orders()), func(b *testing.B) {
-			w := bootBench(b, 20, 20)
-			_, err := w.engines[0].Session().Run(b.Context(), "create table parcel (o_id bigint primary key, place text not null, weight int not null)")
-			require.NoError(b, err)
-			w.fill(b, "parcel", orders(), func(i int) string { return fmt.Sprintf("(%d, 'P%d', %d)", i, i%97, i*31%100) })
-			w.analyze(b)
-			w.measure(b, harness.Spec{Clients: harness.Clients()}, ask(kind))
+		parent.Run(harness.Name("kind", kind, "rows", orders()), func(b *testing.B) {
+			testCluster(b).measure(b, harness.Spec{Clients: harness.Clients()}, ask(kind))
 		})
 	}
 	for _, kind := range []string{"gather", "repartition"} {
 		for _, filter := range harness.Points([]string{"bloom"}, []string{"bloom", "none"}) {
-			b.Run(harness.Name("kind", kind, "filter", filter, "rows", orders()), func(b *testing.B) {
-				w := bootBench(b, 20, 20)
-				w.analyze(b)
+			parent.Run(harness.Name("kind", kind, "filter", filter, "rows", orders()), func(b *testing.B) {
+				w := testCluster(b)
 				w.settings = []string{"set join_strategy = " + kind, "set join_filter = " + map[string]string{"bloom": "on", "none": "off"}[filter]}
 				w.measure(b, harness.Spec{Clients: harness.Clients()}, ask("apart"))
 			})

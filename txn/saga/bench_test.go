@@ -173,7 +173,7 @@ func (w *bench) verify(b *testing.B, steps, fail, shards int) int {
 		work.Go(func() {
 			for n := c; n < all && errs[c] == nil; n += len(errs) {
 				input := benchInput(n%benchNodes, uint32(firstOwn+n))
-				errs[c] = errors.Join(w.saga(b.Context(), c, fmt.Sprint("verified.", n), input, fail), w.requireRows(b.Context(), input, steps, fail, shards))
+				errs[c] = errors.Join(w.saga(b.Context(), c, fmt.Sprint("verified.", n), input, fail), w.requireRows(b.Context(), steps, fail, shards, input))
 			}
 		})
 	}
@@ -182,8 +182,9 @@ func (w *bench) verify(b *testing.B, steps, fail, shards int) int {
 	return all
 }
 
-// requireRows requires that the rows of an ended saga are right.
-func (w *bench) requireRows(ctx context.Context, input []byte, steps, fail, shards int) error {
+// requireRows requires that the rows of ended sagas are right. One transaction reads them all, because each
+// strict one begins with a wait.
+func (w *bench) requireRows(ctx context.Context, steps, fail, shards int, inputs ...[]byte) error {
 	return w.clients[0].Run(ctx, txn.TxOptions{Set: true, Level: txn.Strict, ReadOnly: true}, func(tx *txn.Tx) error {
 		for i := range steps {
 			var want []byte
@@ -193,12 +194,14 @@ func (w *bench) requireRows(ctx context.Context, input []byte, steps, fail, shar
 			case i < fail:
 				want = undid
 			}
-			got, found, err := tx.Get(ctx, rowOf(input, i, shards))
-			if err != nil {
-				return err
-			}
-			if !bytes.Equal(got, want) || found != (want != nil) {
-				return fmt.Errorf("row %q is %q, expected %q", rowOf(input, i, shards), got, want)
+			for _, input := range inputs {
+				got, found, err := tx.Get(ctx, rowOf(input, i, shards))
+				if err != nil {
+					return err
+				}
+				if !bytes.Equal(got, want) || found != (want != nil) {
+					return fmt.Errorf("row %q is %q, expected %q", rowOf(input, i, shards), got, want)
+				}
 			}
 		}
 		return nil
@@ -237,15 +240,18 @@ func BenchmarkSagaResume(b *testing.B) {
 				if err == nil && n != sagas {
 					err = fmt.Errorf("%d of %d sagas were resumed", n, sagas)
 				}
-				for n := 0; err == nil && n < sagas; n++ {
-					if wrong := w.requireRows(b.Context(), inputOf(i, n, sagas), 3, -1, 3); wrong != nil {
-						b.Fatal(wrong)
-					}
-					if i > 0 { // after the warm-up
-						verified++
-					}
+				if err != nil {
+					return harness.Event{}, err
 				}
-				return harness.Event{Took: took, Entries: int64(sagas)}, err
+				inputs := make([][]byte, sagas)
+				for n := range inputs {
+					inputs[n] = inputOf(i, n, sagas)
+				}
+				require.NoError(b, w.requireRows(b.Context(), 3, -1, 3, inputs...))
+				if i > 0 { // after the warm-up
+					verified += sagas
+				}
+				return harness.Event{Took: took, Entries: int64(sagas)}, nil
 			})
 			b.ReportMetric(float64(verified), "verified-ops")
 		})
