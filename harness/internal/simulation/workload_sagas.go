@@ -156,13 +156,25 @@ func (s *sagas) check(ctx context.Context, c *client) error {
 				done++
 			}
 		}
-		return o.client.Run(ctx, txn.TxOptions{Level: txn.Strict, ReadOnly: true}, func(tx *txn.Tx) error {
-			stock, err := tx.Count(ctx, stockKey)
-			shipped, shippedErr := tx.Count(ctx, shippedKey)
-			if err = errors.Join(err, shippedErr); err == nil && (stock != -done || shipped != done) {
-				c.w.fail("saga", "%d orders are done, %d articles taken and %d shipped", done, -stock, shipped)
-			}
-			return err
+		var stock, shipped int64
+		err = o.client.Run(ctx, txn.TxOptions{Level: txn.Strict, ReadOnly: true}, func(tx *txn.Tx) error {
+			var stockErr, shippedErr error
+			stock, stockErr = tx.Count(ctx, stockKey)
+			shipped, shippedErr = tx.Count(ctx, shippedKey)
+			return errors.Join(stockErr, shippedErr)
 		})
+		if err != nil || stock == -done && shipped == done {
+			return err
+		}
+		// An order whose client has given up can still start, also between the two snapshots.
+		again, err := o.List(ctx, sagaHome, true, "", s.orders+1)
+		switch {
+		case err != nil:
+			return err
+		case len(again) > len(list):
+			return errors.New("an order has started during the check")
+		}
+		c.w.fail("saga", "%d orders are done, %d articles taken and %d shipped", done, -stock, shipped)
+		return nil
 	})
 }
