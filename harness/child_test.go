@@ -18,6 +18,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/disk"
 	"github.com/phantomdb/phantomdb/harness/internal/machineload"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // Some promises are about a whole test process: what it prints, how it ends,
@@ -197,6 +198,7 @@ func TestEverySampleBoots(t *testing.T) {
 }
 
 func TestHangingBenchmarkIsKilled(t *testing.T) {
+	slowtest.Mark(t)
 	_, stderr, status := child(t, "hang", []string{"PHANTOM_WATCHDOG=1s"}, benchArgs...)
 	require.Equal(t, 3, status)
 	require.Contains(t, stderr, "no progress for 1s")
@@ -206,6 +208,7 @@ func TestHangingBenchmarkIsKilled(t *testing.T) {
 // A loop that is longer than the watchdog's limit and silent is no hang. (The
 // limit cannot be shorter than a second.)
 func TestLongLoopIsNoHang(t *testing.T) {
+	slowtest.Mark(t)
 	_, stderr, status := child(t, "long", []string{"PHANTOM_WATCHDOG=1s"}, append(benchArgs, "-test.benchtime=1200ms")...)
 	require.Zero(t, status, stderr)
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/load"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 func readsAndWrites(t testing.TB) load.Mix {
@@ -152,6 +153,7 @@ func benchmarkInvalid(b *testing.B) {
 // invalid, nor leave a value on their own lines. The recorded artifacts show that they are
 // invalid.
 func TestInvalidSample(t *testing.T) {
+	slowtest.Mark(t)
 	dir := t.TempDir()
 	args := append(benchArgs, "-test.benchtime=100x", "-test.count=3", "-test.artifacts", "-test.outputdir="+dir)
 	stdout, stderr, status := child(t, "invalid", []string{fileVar + "=" + filepath.Join(dir, "n")}, args...)

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/parse"
@@ -22,6 +23,7 @@ import (
 // A cluster returns the same results as PostgreSQL for random statements, and the results are consistent with each other.
 // PHANTOM_MODE=standard runs more of them.
 func TestRandomStatements(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	compared(t, 200, func(i, seed uint64, s *query.Session, ask random.Ask) random.Counts {
 		_, err := s.Run(t.Context(), "set join_strategy = "+[]string{"auto", "repartition", "broadcast", "repartition"}[i%4])
@@ -104,6 +106,7 @@ func withArgs(text string) (string, []value.Value) {
 
 // Random sessions get the same results as on PostgreSQL, whatever they have changed before.
 func TestRandomSessions(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	compared(t, 100, func(_, seed uint64, s *query.Session, ask random.Ask) random.Counts {
 		return random.Session(t, seed, 60, ask, func(sql string) ([][]value.Value, error) { return rowsOf(t, s, sql) })

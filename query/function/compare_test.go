@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -35,6 +36,7 @@ func draw(rng *rand.Rand, limit float64) string {
 
 // TestNumericsAgainstPostgreSQL compares results with many digits, digit by digit.
 func TestNumericsAgainstPostgreSQL(t *testing.T) {
+	slowtest.Mark(t)
 	seed := harness.Seed()
 	t.Logf("seed %d (PHANTOM_SEED)", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))
@@ -81,6 +83,7 @@ func TestNumericsAgainstPostgreSQL(t *testing.T) {
 
 // TestNumberFormatsAgainstPostgreSQL compares to_char of numbers in random formats.
 func TestNumberFormatsAgainstPostgreSQL(t *testing.T) {
+	slowtest.Mark(t)
 	seed := harness.Seed()
 	t.Logf("seed %d (PHANTOM_SEED)", seed)
 	rng := rand.New(rand.NewPCG(seed, 1))

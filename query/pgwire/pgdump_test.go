@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 	"github.com/phantomdb/phantomdb/query/pgwire"
 	"github.com/phantomdb/phantomdb/query/random"
@@ -21,6 +22,7 @@ import (
 
 // pg_dump writes tables, keys, constraints, sequences, comments and rows in a way that psql restores to the same.
 func TestDumpIsRestored(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
 	run := func(input, name string, args ...string) string {
@@ -81,6 +83,7 @@ func withSortedRows(dump string) string {
 // After random DDL a dump restores to the same database here, and in PostgreSQL to the one that the DDL has made there.
 // PHANTOM_MODE=standard runs more rounds.
 func TestRandomMigrationsAreDumped(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	rounds := uint64(1)
 	if harness.CurrentMode() == harness.ModeStandard {

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 	"github.com/phantomdb/phantomdb/query/pgwire"
 )
@@ -173,6 +174,7 @@ func outcomeAsCaller(t *testing.T, c *pgconn.PgConn, sql string) string {
 // Each kind of statement, by each way to reach a table, ends as in PostgreSQL: with all privileges, and with each one missing in turn.
 // A privilege belongs to a role of its own, so that revoking it does not change the schema, and cached plans are used again.
 func TestPrivilegesAgainstPostgreSQL(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	reference, err := pgconn.Connect(t.Context(), postgres.Need(t).Address())
 	require.NoError(t, err)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 	"github.com/phantomdb/phantomdb/query/internal/ballast"
 	"github.com/phantomdb/phantomdb/query/memory"
@@ -49,6 +50,7 @@ func rounds(t *testing.T, n uint64, one func(i, seed uint64) random.Counts) {
 
 // Random statements return the same as PostgreSQL. -for=10m runs for that long.
 func TestAgainstPostgreSQL(t *testing.T) {
+	slowtest.Mark(t)
 	ask := postgres.Need(t, "jit=off", "statement_timeout=1s").Ask(t)
 	ways := append([]memory.ExecutionMode{{Name: "naive", Answer: memory.Naive}, {Name: "optimized", Answer: memory.Optimized}}, memory.ExecutionModes()...)
 	rounds(t, 12, func(i, seed uint64) random.Counts {

@@ -3,6 +3,7 @@ package random_test
 import (
 	"testing"
 
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 	"github.com/phantomdb/phantomdb/query/memory"
 	"github.com/phantomdb/phantomdb/query/random"
@@ -10,6 +11,7 @@ import (
 
 // Values, constants, casts, operators and functions are as those of PostgreSQL. -for=10m runs for that long.
 func TestValues(t *testing.T) {
+	slowtest.Mark(t)
 	ask := postgres.Need(t, "jit=off", "statement_timeout=1s").Ask(t)
 	ways := append([]memory.ExecutionMode{{Name: "naive", Answer: memory.Naive}}, memory.ExecutionModes()...)
 	rounds(t, 3, func(i, seed uint64) random.Counts {

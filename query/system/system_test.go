@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 	"github.com/phantomdb/phantomdb/query/corpus"
 	"github.com/phantomdb/phantomdb/query/internal/ballast"
@@ -81,6 +82,7 @@ var numbers = regexp.MustCompile(`\{([a-z]\w*)\}`)
 
 // The catalog queries of clients return the same as in PostgreSQL, except where they must differ.
 func TestClients(t *testing.T) {
+	slowtest.Mark(t)
 	ask := postgres.Need(t).Ask(t)
 	setup, err := os.ReadFile("testdata/schema.sql")
 	require.NoError(t, err)

@@ -23,6 +23,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/exposition"
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/cli/clitest"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 )
 
@@ -258,6 +259,7 @@ func TestProbeReportsAllInvalidFlags(t *testing.T) {
 
 // Any server will do that speaks PostgreSQL's protocol.
 func TestProbeOfPostgreSQL(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	at := postgres.Need(t).Address()
 	out, errs, status := phantom(t, clitest.NoGo, append([]string{"probe", at, at, "--rate=50", "--for=200ms"}, strings.Fields(patient)...)...)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/pgbench"
 	"github.com/phantomdb/phantomdb/harness/internal/workload"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 )
 
@@ -45,6 +46,7 @@ analyze`
 
 // Each of the twelve consistency conditions finds a planted violation.
 func TestOrderEntryChecksFindViolations(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	conn := connect(t)
 	w, err := workload.OpenStandard("orderentry")
@@ -83,6 +85,7 @@ func TestOrderEntryChecksFindViolations(t *testing.T) {
 
 // All of sysbench's transactions run on the same small tables, in two runs, and only inserts change what the checks count.
 func TestSysbenchChecksHoldInAnyMix(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	const rows, rounds = 100, 10
 	ctx, conn := t.Context(), connect(t)

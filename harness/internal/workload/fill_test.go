@@ -10,6 +10,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/pgbench"
 	"github.com/phantomdb/phantomdb/harness/internal/workload"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // interruptible fails at the place that the variable stop names: in [setup], in the rows of the second table, or in [finish].
@@ -40,6 +41,7 @@ func newFiller(t *testing.T, conn *pgconn.PgConn, name string, stop int) *worklo
 }
 
 func TestFillResumesAndDropLeavesNothing(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	ctx, conn := t.Context(), connect(t)
 	const tables = "select tablename from pg_tables where schemaname = 'public'"

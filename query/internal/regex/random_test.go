@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 	"github.com/phantomdb/phantomdb/query/internal/regex"
 )
@@ -63,6 +64,7 @@ func (g *generator) join(n int, words ...string) (s string) {
 
 // Matches, captures and syntax errors are those of PostgreSQL.
 func TestRandomPatternsAgainstPostgreSQL(t *testing.T) {
+	slowtest.Mark(t)
 	t.Logf("seed %d (PHANTOM_SEED)", harness.Seed())
 	g := generator{Rand: rand.New(rand.NewPCG(harness.Seed(), 0))}
 	var statements []string
