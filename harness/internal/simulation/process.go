@@ -3,6 +3,7 @@ package simulation
 import (
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -37,6 +38,8 @@ type process struct {
 	died      chan struct{}  // closed with dead
 	discarded sync.WaitGroup // done when it has no goroutines and open files
 
+	lockHistories map[uint64]lockHistory // by goroutine
+
 	paused  bool
 	resumed chan struct{} // closed at the end of the pause
 	backlog []func()      // delivers the messages that have arrived meanwhile
@@ -46,7 +49,7 @@ type process struct {
 }
 
 func (m *machine) newProcess() *process {
-	p := &process{m: m, disk: m.disk, owner: int32(len(m.w.processes) + 1), died: make(chan struct{})}
+	p := &process{m: m, disk: m.disk, owner: int32(len(m.w.processes) + 1), died: make(chan struct{}), lockHistories: map[uint64]lockHistory{}}
 	p.FS = errorfs.Wrap(m.disk, errorfs.InjectorFunc(p.beforeDiskOperation))
 	m.w.processes = append(m.w.processes, p)
 	return p
@@ -106,11 +109,45 @@ func (p *process) beforeLock(goroutine uint64) {
 	if w := p.m.w; (goroutine+w.Seed)%7 == 0 && !p.dead && w.rarely("stall a few goroutines") {
 		time.Sleep(time.Duration(rand.N(60*w.SyncDelay + 10*w.LinkDelay)))
 	}
+	p.stallAfterIdling(goroutine)
 	if p.m.maxStall > 0 && !p.dead && rand.N(stallEvery) == 0 {
 		p.m.stalls++
 		time.Sleep(rand.N(p.m.maxStall))
 	}
 	p.awaitResume()
+}
+
+// A goroutine counts as a background task when it wakes after idleTime without a lock. In one of four such wake-ups it stalls
+// before one of its next wakeupLocks locks, for up to maxWakeupStall.
+const (
+	idleTime       = 250 * time.Millisecond
+	wakeupLocks    = 16
+	maxWakeupStall = time.Second
+)
+
+// A lockHistory says when a goroutine last took a lock, and before which of its next locks it stalls: none unless positive.
+type lockHistory struct {
+	last       time.Time
+	untilStall int
+}
+
+// stallAfterIdling makes background tasks act on what they have read long ago. They take too few locks for the other stalls to
+// hit them, and those are shorter than the operations that they race with.
+func (p *process) stallAfterIdling(goroutine uint64) {
+	w := p.m.w
+	if !w.active || p.dead || !slices.Contains(w.Points, "stall a few goroutines") {
+		return
+	}
+	h, known := p.lockHistories[goroutine]
+	if known && time.Since(h.last) > idleTime && rand.N(4) == 0 {
+		h.untilStall = 1 + rand.N(wakeupLocks)
+	}
+	if h.untilStall--; h.untilStall == 0 {
+		w.explain(outageCodes)
+		time.Sleep(rand.N(maxWakeupStall))
+	}
+	h.last = time.Now()
+	p.lockHistories[goroutine] = h
 }
 
 func (p *process) awaitResume() {
