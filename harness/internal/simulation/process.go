@@ -144,7 +144,7 @@ func (p *process) stallAfterIdling(goroutine uint64) {
 	}
 	if h.untilStall--; h.untilStall == 0 {
 		w.explain(outageCodes)
-		time.Sleep(rand.N(maxWakeupStall))
+		time.Sleep(rand.N(maxWakeupStall)) // the injected stall, in virtual time
 	}
 	h.last = time.Now()
 	p.lockHistories[goroutine] = h
