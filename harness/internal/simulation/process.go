@@ -3,7 +3,6 @@ package simulation
 import (
 	"errors"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"time"
 
@@ -135,7 +134,7 @@ type lockHistory struct {
 // hit them, and those are shorter than the operations that they race with.
 func (p *process) stallAfterIdling(goroutine uint64) {
 	w := p.m.w
-	if !w.active || p.dead || !slices.Contains(w.Points, "stall a few goroutines") {
+	if p.dead || !w.hasPoint("stall a few goroutines") {
 		return
 	}
 	h, known := p.lockHistories[goroutine]
@@ -143,6 +142,7 @@ func (p *process) stallAfterIdling(goroutine uint64) {
 		h.untilStall = 1 + rand.N(wakeupLocks)
 	}
 	if h.untilStall--; h.untilStall == 0 {
+		w.result.RarePaths++
 		w.explain(outageCodes)
 		time.Sleep(rand.N(maxWakeupStall)) // the injected stall, in virtual time
 	}

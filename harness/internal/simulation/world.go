@@ -122,8 +122,11 @@ func (w *world) remaining() time.Duration { return time.Duration(w.Length) - tim
 // rareEvery says that a point of the scenario takes its rare path once in so many times.
 const rareEvery = 16
 
+// hasPoint reports whether a point may take its rare path now.
+func (w *world) hasPoint(name string) bool { return w.active && slices.Contains(w.Points, name) }
+
 func (w *world) rarely(name string) bool {
-	if !w.active || !slices.Contains(w.Points, name) || rand.N(rareEvery) > 0 {
+	if !w.hasPoint(name) || rand.N(rareEvery) > 0 {
 		return false
 	}
 	w.result.RarePaths++
