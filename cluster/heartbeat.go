@@ -165,6 +165,10 @@ func (n *Node) sendHeartbeat(to consensus.NodeID, beat heartbeat) {
 		return
 	}
 	switch reply.status {
+	case heartbeatUnknownNode:
+		if reply.changed == 0 { // it neither leads nor knows the leader, and never will if its replica has stopped
+			n.metaLeader.CompareAndSwap(uint64(to), 0)
+		}
 	case heartbeatDeadNode:
 		latest, cancel := context.WithTimeout(n.ctx, attemptTimeout)
 		s, err := n.Latest(latest)

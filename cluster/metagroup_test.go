@@ -174,3 +174,38 @@ func TestRemovedMetaReplicaDoesNotHideLeader(t *testing.T) {
 		})
 	}
 }
+
+// The leader of the meta group drops out of it, but still answers calls. A node without a replica finds the new leader,
+// although the former one names none.
+func TestFormerMetaLeaderThatKnowsNoSuccessor(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		var deaf atomic.Uint64
+		l := newCluster(t, 6, func(o *cluster.LocalOptions) {
+			o.Node = func(i int, o *cluster.Options) {
+				neverDead(i, o)
+				o.Wire = wrappingWire{o.Wire, func(tr transport.Transport) transport.Transport { return metaGroupFilter{tr, &deaf} }}
+			}
+		})
+		await(t, l, "all replicas", isStable)
+		var members []*cluster.Node
+		var outsider *cluster.Node
+		for i := 1; i <= 6; i++ {
+			if _, err := l.Node(i).Host().Status(consensus.GroupID(meta.MetaShard)); err == nil {
+				members = append(members, l.Node(i))
+			} else {
+				outsider = l.Node(i)
+			}
+		}
+		require.NotNil(t, outsider)
+		former := members[0]
+		moveLeader(t, l, meta.MetaShard, former)
+		time.Sleep(2 * time.Second) // until the outsider sends its heartbeats there
+		deaf.Store(uint64(former.ID()))
+
+		ctx := within(t, 20*time.Second)
+		_, err := members[1].Propose(ctx, &meta.Join{Cluster: 1, Request: 1000, Node: 9, Profile: meta.Profile{Formats: meta.Range{Min: 1, Max: meta.Format}}})
+		require.NoError(t, err)
+		_, err = outsider.Await(ctx, hasCondition(9, meta.Joining))
+		require.NoError(t, err)
+	})
+}
