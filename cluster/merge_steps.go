@@ -59,9 +59,14 @@ func (r *rebalancer) nextSubsumeStep(ctx context.Context, m *meta.Move, left, ri
 		tooLarge = cmp.Or(tooLarge, reply.TooLarge)
 		return reply.Header != nil
 	}
+	exists := func(reply shardReply) bool { return reply.Status != nil }
 	switch rightHeader := right.Header; {
-	case rightHeader.Frozen == 0 && !r.allVotersAccept(ctx, attemptTimeout, right, shardRequest{StatusOnly: true}, func(reply shardReply) bool { return reply.Status != nil }):
+	case rightHeader.Frozen == 0 && !r.allVotersAccept(ctx, attemptTimeout, right, shardRequest{StatusOnly: true}, exists):
 		return waitStep("all replicas of the right shard are reachable")
+	case rightHeader.Frozen == 0 && !r.allVotersAccept(ctx, attemptTimeout, left, shardRequest{StatusOnly: true}, exists):
+		// A node that has yet to apply the left shard's split would remove its right replica before the Subsume copies it: see
+		// isNeededByMerge.
+		return waitStep("all replicas of the left shard exist")
 	case rightHeader.Frozen == 0 && !r.allVotersAccept(ctx, flushTimeout, right, shardRequest{Flush: true}, isFlushed):
 		// Flush while the shard still accepts writes, so that little is left to flush while it is
 		// frozen.

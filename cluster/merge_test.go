@@ -3,6 +3,7 @@ package cluster_test
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/cluster/shard"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/consensus/transport"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
@@ -229,4 +231,34 @@ func TestMergedReplicaStaysForReplay(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A node that has not applied the split of the left shard yet has no replica of it. It keeps that of the right shard, which the
+// left one copies when it has caught up.
+func TestMergeIntoShardThatANodeHasYetToSplitOff(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		const parent = meta.MetaShard + 1
+		var deaf atomic.Uint64
+		l := newNumberedCluster(t, 3, func(i int, o *cluster.Options) {
+			neverDead(i, o)
+			o.Wire = wrappingWire{o.Wire, func(tr transport.Transport) transport.Transport { return groupFilter{tr, parent, &deaf} }}
+		})
+		require.Equal(t, parent, createSingleShard(t, l))
+		ctx, n, lagging := within(t, time.Minute), l.Node(1), l.Node(3)
+		_, err := n.Split(ctx, "t")
+		require.NoError(t, err)
+		require.NoError(t, write(ctx, n, "z", "v"))
+		moveLeader(t, l, parent, n)
+		deaf.Store(uint64(lagging.ID()))
+		left, err := n.Split(ctx, "m")
+		require.NoError(t, err)
+
+		time.AfterFunc(time.Second, func() { deaf.Store(0) })
+		require.NoError(t, n.Merge(ctx, left))
+		require.Eventually(t, func() bool {
+			r, err := lagging.Replica(left)
+			return err == nil && r.Header().Accepts("z")
+		}, 30*time.Second, 10*time.Millisecond)
+		require.Zero(t, lagging.Host().Stats().Failures, "replicas that have stopped")
+	})
 }

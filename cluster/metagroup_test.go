@@ -123,15 +123,16 @@ func TestRestartFindsMetaGroupByJoinAddress(t *testing.T) {
 	}
 }
 
-// A metaGroupFilter drops the meta group's messages to the node in deaf.
-type metaGroupFilter struct {
+// A groupFilter drops the Raft messages of a shard to the node in deaf.
+type groupFilter struct {
 	transport.Transport
-	deaf *atomic.Uint64
+	shard meta.ShardID
+	deaf  *atomic.Uint64
 }
 
-func (f metaGroupFilter) Send(to consensus.NodeID, c transport.Class, list []transport.Message) {
+func (f groupFilter) Send(to consensus.NodeID, c transport.Class, list []transport.Message) {
 	if uint64(to) == f.deaf.Load() {
-		list = slices.DeleteFunc(slices.Clone(list), func(m transport.Message) bool { return uint64(m.Group) == uint64(meta.MetaShard) })
+		list = slices.DeleteFunc(slices.Clone(list), func(m transport.Message) bool { return uint64(m.Group) == uint64(f.shard) })
 	}
 	f.Transport.Send(to, c, list)
 }
@@ -146,7 +147,7 @@ func TestRemovedMetaReplicaDoesNotHideLeader(t *testing.T) {
 				o.Node = func(i int, o *cluster.Options) {
 					withCertificateID(i, o)
 					neverDead(i, o)
-					o.Wire = wrappingWire{o.Wire, func(tr transport.Transport) transport.Transport { return metaGroupFilter{tr, &deaf} }}
+					o.Wire = wrappingWire{o.Wire, func(tr transport.Transport) transport.Transport { return groupFilter{tr, meta.MetaShard, &deaf} }}
 				}
 			})
 			former, n, g := l.Node(1), l.Node(follower), consensus.GroupID(meta.MetaShard)
@@ -183,7 +184,7 @@ func TestFormerMetaLeaderThatKnowsNoSuccessor(t *testing.T) {
 		l := newCluster(t, 6, func(o *cluster.LocalOptions) {
 			o.Node = func(i int, o *cluster.Options) {
 				neverDead(i, o)
-				o.Wire = wrappingWire{o.Wire, func(tr transport.Transport) transport.Transport { return metaGroupFilter{tr, &deaf} }}
+				o.Wire = wrappingWire{o.Wire, func(tr transport.Transport) transport.Transport { return groupFilter{tr, meta.MetaShard, &deaf} }}
 			}
 		})
 		await(t, l, "all replicas", isStable)
