@@ -81,7 +81,11 @@ func TestTCPUserTimeout(t *testing.T) {
 
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
-	go a.Call(ctx, 9, "x", nil)
+	called := make(chan error, 1)
+	go func() {
+		_, err := a.Call(ctx, 9, "x", nil)
+		called <- err
+	}()
 	session := func() net.Conn {
 		c := a.peer(9).calls
 		c.mu.Lock()
@@ -93,8 +97,7 @@ func TestTCPUserTimeout(t *testing.T) {
 	}
 	eventually(t, "connected", func() bool { return session() != nil })
 	fill(t, session())
-	_, err = a.Call(ctx, 9, "x", nil)
-	require.Error(t, err)
+	require.Error(t, <-called)
 	require.NoError(t, ctx.Err(), "the connection for calls is closed")
 
 	require.Empty(t, full, "the stream waits for its reader")
@@ -103,15 +106,20 @@ func TestTCPUserTimeout(t *testing.T) {
 }
 
 // fill writes until the socket buffers are full. On a loaded machine a single attempt can miss its
-// deadline, so several must fail in a row.
+// deadline, so several must fail in a row. The timeout under test may close the connection meanwhile.
 func fill(t *testing.T, c net.Conn) {
+	setDeadline := func(deadline time.Time) {
+		if err := c.SetWriteDeadline(deadline); err != nil {
+			require.ErrorIs(t, err, net.ErrClosed)
+		}
+	}
 	for failed := 0; failed < 5; {
-		require.NoError(t, c.SetWriteDeadline(time.Now().Add(20*time.Millisecond)))
+		setDeadline(time.Now().Add(20 * time.Millisecond))
 		if n, err := c.Write(make([]byte, 64<<10)); err == nil || n > 0 {
 			failed = 0
 		} else {
 			failed++
 		}
 	}
-	require.NoError(t, c.SetWriteDeadline(time.Time{}))
+	setDeadline(time.Time{})
 }
