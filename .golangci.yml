@@ -31,6 +31,8 @@ linters:
     - revive
     # Packages that something better has replaced; the list is below.
     - depguard
+    # Calls that behave differently from build to build; the list is below.
+    - forbidigo
     # An exception names its linter and its reason.
     - nolintlint
 
@@ -90,6 +92,11 @@ linters:
               desc: use fmt.Errorf with %w
             - pkg: io/ioutil
               desc: use io and os
+    forbidigo:
+      analyze-types: true
+      forbid:
+        - pattern: ^protoreflect\.Message\.Range$
+          msg: its order depends on a hash of the binary; use syntaxtree.Children
     nolintlint:
       require-explanation: true
       require-specific: true

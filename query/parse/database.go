@@ -4,7 +4,6 @@ import (
 	"bytes"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
-	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
 // CrossDatabaseReference returns a table reference that names another database than name, nil if there is none.
@@ -14,25 +13,12 @@ func CrossDatabaseReference(text []byte, n *pgquery.Node, name string) *pgquery.
 		return nil
 	}
 	var found *pgquery.RangeVar
-	var look func(m protoreflect.Message)
-	look = func(m protoreflect.Message) {
-		if r, ok := m.Interface().(*pgquery.RangeVar); ok && r.Catalogname != "" && r.Catalogname != name {
+	Walk(n.ProtoReflect(), func(n any) bool {
+		if r, ok := n.(*pgquery.RangeVar); ok && found == nil && r.Catalogname != "" && r.Catalogname != name {
 			found = r
 		}
-		m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
-			switch {
-			case f.Message() == nil || f.IsMap():
-			case f.IsList():
-				for i := range v.List().Len() {
-					look(v.List().Get(i).Message())
-				}
-			default:
-				look(v.Message())
-			}
-			return found == nil
-		})
-	}
-	look(n.ProtoReflect())
+		return found == nil
+	})
 	return found
 }
 

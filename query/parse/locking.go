@@ -6,6 +6,8 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/phantomdb/phantomdb/query/internal/syntaxtree"
 )
 
 // EachLockingSubquery calls fn for each subquery with a locking clause, until fn returns an error. fn may replace the
@@ -47,18 +49,11 @@ func (l *lockingSubqueries) visit(m protoreflect.Message, named []*pgquery.Node)
 		}
 		named = append(withoutNames(named, with.Ctes), with.Ctes...)
 	}
-	m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
-		switch {
-		case f.Message() == nil || f.IsMap() || with != nil && f.Name() == "with_clause":
-		case f.IsList():
-			for i := 0; i < v.List().Len() && l.err == nil; i++ {
-				l.visit(v.List().Get(i).Message(), named)
-			}
-		default:
-			l.visit(v.Message(), named)
+	for field, child := range syntaxtree.Children(m) {
+		if l.err == nil && (with == nil || field != "with_clause") {
+			l.visit(child, named)
 		}
-		return l.err == nil
-	})
+	}
 }
 
 // withoutNames returns the WITH queries of list whose names are not among those of others.

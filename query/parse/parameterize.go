@@ -6,6 +6,8 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/phantomdb/phantomdb/query/internal/syntaxtree"
 )
 
 // Parameterize replaces constants in a syntax tree by parameters, numbered from first, so that statements that
@@ -107,28 +109,20 @@ func (l *parameterizer) visitFields(m protoreflect.Message) {
 	}
 	// With two different parameters, SELECT a + 1 would not be the expression of ROLLUP (a + 1, a), but be computed from a.
 	sets := slices.ContainsFunc(query.GetGroupClause(), func(n *pgquery.Node) bool { return n.GetGroupingSet() != nil })
-	m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
+	for field, child := range syntaxtree.Children(m) {
+		n, _ := child.Interface().(*pgquery.Node)
 		switch {
-		case l.queries > 1 && (f.Name() == "limit_count" || f.Name() == "limit_offset"):
-		case sets && !slices.Contains(clausesWithoutGroups, f.Name()):
-		case f.Message() == nil || f.IsMap():
-		case f.IsList():
-			for i := range v.List().Len() {
-				item := v.List().Get(i).Message()
-				if n, ok := item.Interface().(*pgquery.Node); ok && (f.Name() == "group_clause" || f.Name() == "distinct_clause") && n.GetAConst() != nil {
-					continue
-				}
-				l.visit(item)
-			}
-		case f.Name() == "where_clause":
+		case l.queries > 1 && (field == "limit_count" || field == "limit_offset"):
+		case sets && !slices.Contains(clausesWithoutGroups, field):
+		case (field == "group_clause" || field == "distinct_clause") && n.GetAConst() != nil:
+		case field == "where_clause":
 			l.where++
-			l.visit(v.Message())
+			l.visit(child)
 			l.where--
 		default:
-			l.visit(v.Message())
+			l.visit(child)
 		}
-		return true
-	})
+	}
 }
 
 // visit dispatches a message to visitNode or visitFields. It skips type names.

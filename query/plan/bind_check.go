@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
-	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -150,30 +150,17 @@ func rewriteReferences(text string, rename func(name string) string) (string, er
 	if err != nil {
 		return "", err
 	}
-	var visit func(m protoreflect.Message)
-	visit = func(m protoreflect.Message) {
-		if r, ok := m.Interface().(*pgquery.ColumnRef); ok {
+	parse.Walk(n.ProtoReflect(), func(n any) bool {
+		r, ok := n.(*pgquery.ColumnRef)
+		if ok {
 			last := r.Fields[len(r.Fields)-1]
 			if s := last.GetString_(); s != nil {
 				s.Sval = rename(s.Sval)
 			}
 			r.Fields = []*pgquery.Node{last}
-			return
 		}
-		m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
-			switch {
-			case f.Message() == nil || f.IsMap():
-			case f.IsList():
-				for i := range v.List().Len() {
-					visit(v.List().Get(i).Message())
-				}
-			default:
-				visit(v.Message())
-			}
-			return true
-		})
-	}
-	visit(n.ProtoReflect())
+		return !ok
+	})
 	return deparse(n)
 }
 

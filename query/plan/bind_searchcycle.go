@@ -230,7 +230,7 @@ func (t *traversal) withParentColumns(q *pgquery.SelectStmt) (*pgquery.SelectStm
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "with a SEARCH or CYCLE clause, the recursive reference to WITH query %q must be at the top level of its right-hand SELECT", t.of.Ctename)
 	}
 	with := new(pgquery.SelectStmt)
-	q.ProtoReflect().Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
+	q.ProtoReflect().Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool { //nolint:forbidigo // a copy has no order
 		with.ProtoReflect().Set(f, v)
 		return true
 	})

@@ -3,6 +3,8 @@ package plan
 import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/phantomdb/phantomdb/query/internal/syntaxtree"
 )
 
 // A selfReference is a reference of a CTE to itself. place names the construct around it, if that does not allow it.
@@ -107,18 +109,11 @@ func (f *selfReferenceFinder) searchUntilHidden(w *pgquery.WithClause, place str
 
 // searchFields searches the fields of a message for which want returns true.
 func (f *selfReferenceFinder) searchFields(m protoreflect.Message, place string, want func(name protoreflect.Name) bool) {
-	m.Range(func(d protoreflect.FieldDescriptor, v protoreflect.Value) bool {
-		switch {
-		case d.Message() == nil || d.IsMap() || !want(d.Name()):
-		case d.IsList():
-			for i := range v.List().Len() {
-				f.search(v.List().Get(i).Message(), place)
-			}
-		default:
-			f.search(v.Message(), place)
+	for field, child := range syntaxtree.Children(m) {
+		if want(field) {
+			f.search(child, place)
 		}
-		return true
-	})
+	}
 }
 
 // definesCTE reports whether a WITH clause has a query of this name, which then hides others.
