@@ -177,7 +177,7 @@ func (n *Node) sendHeartbeat(to consensus.NodeID, beat heartbeat) {
 			n.failSuperseded()
 			return
 		}
-		n.fail(fmt.Errorf("cluster: node %d under epoch %d: %w: it was declared dead: restart it", n.id.Node, beat.epoch, meta.ErrEpoch))
+		n.failDead()
 	case heartbeatConfirmed, heartbeatUnconfirmed:
 		n.metaLeader.Store(uint64(to))
 		n.view.recordLatestChange(reply.changed)
@@ -186,6 +186,17 @@ func (n *Node) sendHeartbeat(to consensus.NodeID, beat heartbeat) {
 			n.view.confirm(began)
 		}
 	}
+}
+
+// isDeclaredDead reports whether a node was declared dead under an epoch, which is final.
+func isDeclaredDead(s *meta.State, id consensus.NodeID, epoch uint64) bool {
+	node, ok := s.Node(id)
+	return ok && node.Epoch == epoch && node.Condition == meta.Dead
+}
+
+// failDead stops a node that was declared dead.
+func (n *Node) failDead() {
+	n.fail(fmt.Errorf("cluster: node %d under epoch %d: %w: it was declared dead: restart it", n.id.Node, n.host.Epoch(), meta.ErrEpoch))
 }
 
 // serveHeartbeat passes another node's heartbeat to the liveness monitor, and returns the encoded heartbeatReply.

@@ -131,7 +131,7 @@ func (m *livenessMonitor) receive(from consensus.NodeID, beat heartbeat) heartbe
 		reply.status = heartbeatUnconfirmed
 	}
 	// The State comes first: the detector does not watch this node, and may have missed a declaration of an earlier leader.
-	if node, ok := state.Node(from); ok && (node.Epoch > beat.epoch || node.Epoch == beat.epoch && node.Condition == meta.Dead) {
+	if node, ok := state.Node(from); ok && node.Epoch > beat.epoch || isDeclaredDead(state, from, beat.epoch) {
 		reply.status = heartbeatDeadNode
 		return reply
 	}

@@ -67,3 +67,22 @@ func TestUnchangedLoadsAreSentInNewTerm(t *testing.T) {
 		require.Eventually(t, leader.HasAllLoads, 5*time.Second, 10*time.Millisecond)
 	})
 }
+
+// A dead node that cannot reach the leader of the meta group learns its condition from the others. If it ran on, it would
+// keep its leaderships, and the nodes that cannot reach it would look for no relay to it.
+func TestDeadNodeStopsBehindBrokenLink(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		l := newNumberedCluster(t, 3, neverDead)
+		await(t, l, "all replicas", isStable)
+		moveLeader(t, l, meta.MetaShard, l.Node(1))
+		s, err := l.Node(1).Latest(within(t, time.Minute))
+		require.NoError(t, err)
+		node, _ := s.Node(2)
+		l.Network().Cut(1, 2)
+		l.Network().Cut(2, 1)
+		_, err = l.Node(1).Propose(within(t, time.Minute), &meta.Declare{Node: 2, Epoch: node.Epoch, Condition: meta.Dead, Turn: node.Told})
+		require.NoError(t, err)
+		require.Eventually(t, func() bool { return l.Node(2).Err() != nil }, 10*time.Second, 100*time.Millisecond)
+		require.ErrorIs(t, l.Node(2).Err(), meta.ErrEpoch)
+	})
+}

@@ -24,8 +24,8 @@ const (
 )
 
 // followMetaGroup keeps the node's view up to date, from the local replica of the meta group or
-// another node, and saves it once a second or when an address changes. It stops the node if that was removed or
-// superseded. After a removal it first saves the view.
+// another node, and saves it once a second or when an address changes. It stops the node if that was removed,
+// superseded or declared dead. After a removal it first saves the view.
 func (n *Node) followMetaGroup() {
 	var saved time.Time
 	var watch watchAttempts
@@ -47,6 +47,11 @@ func (n *Node) followMetaGroup() {
 		}
 		if n.isSuperseded(n.view.state.Load()) {
 			n.failSuperseded()
+			return
+		}
+		// The reply to a heartbeat says so too, but the link to the leader may be broken.
+		if isDeclaredDead(n.view.state.Load(), n.id.Node, n.host.Epoch()) {
+			n.failDead()
 			return
 		}
 		if err != nil {
