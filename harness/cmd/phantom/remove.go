@@ -132,6 +132,12 @@ func (n *server) serveRemove(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusConflict)
 		return
 	}
+	if left == 0 {
+		if err := n.showChanges(ctx); err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+			return
+		}
+	}
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(removal{left}) // an error means that the reader has gone
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/cli/clitest"
 )
@@ -20,9 +21,17 @@ func TestRemove(t *testing.T) {
 	first, _ := serving(t)
 	dir := filepath.Join(t.TempDir(), "second")
 	second, ended := serving(t, "--data", dir, "--join", first["listen"], "--new")
+	shownNodes := func() []cluster.NodeStatus {
+		_, text := get(t, "http://"+first["http"]+"/status.json", "")
+		var shown status
+		require.NoError(t, json.Unmarshal([]byte(text), &shown))
+		return shown.Cluster.Nodes
+	}
+	require.Eventually(t, func() bool { return len(shownNodes()) == 2 }, time.Minute, 10*time.Millisecond) // and cached
 	out, errs, code := phantom(t, clitest.NoGo, "remove", "2", first["http"])
 	require.Zero(t, code, errs)
 	require.Equal(t, "node 2 removed\n", out)
+	require.Len(t, shownNodes(), 1, "the status page agrees with the command at once")
 	require.Eventually(t, func() bool { _, err := net.Dial("tcp", second["sql"]); return err != nil }, time.Minute, 10*time.Millisecond)
 	code, log := ended()
 	require.Zero(t, code, log)
@@ -33,10 +42,6 @@ func TestRemove(t *testing.T) {
 	require.Contains(t, deployed(t, "phantomdb.service"), fmt.Sprintf("\nRestartPreventExitStatus=%d\n", code))
 	require.Empty(t, out, "a removed node is never ready")
 	require.Contains(t, errs, "node 2: node was removed")
-	_, text := get(t, "http://"+first["http"]+"/status.json", "")
-	var shown status
-	require.NoError(t, json.Unmarshal([]byte(text), &shown))
-	require.Len(t, shown.Cluster.Nodes, 1)
 	out, errs, code = phantom(t, clitest.NoGo, "remove", "2", first["http"])
 	require.Zero(t, code, errs)
 	require.Equal(t, "node 2 removed\n", out, "the same command may come again")

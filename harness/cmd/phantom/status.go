@@ -83,6 +83,30 @@ func (p *statusCache) status(ctx context.Context, n *cluster.Node) *cluster.Stat
 	return p.last
 }
 
+// showChanges waits until the status page and the metrics show every change that the cluster has acknowledged. An admin
+// request calls it before it replies: the node's view follows the meta group after a delay, and the status is cached.
+func (n *server) showChanges(ctx context.Context) error {
+	at := n.node.Cluster()
+	latest, err := at.Latest(ctx)
+	if err != nil {
+		return err
+	}
+	if _, err := at.Await(ctx, func(view *meta.State) bool { return view.Index >= latest.Changed }); err != nil {
+		return err
+	}
+	n.poll.dropBefore(latest.Changed)
+	return nil
+}
+
+// dropBefore drops the cached status if it lacks the change at an index of the meta group's log.
+func (p *statusCache) dropBefore(index uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.last != nil && p.last.Index < index {
+		p.last = nil
+	}
+}
+
 // serveStatus returns the data of the status page as JSON.
 func (n *server) serveStatus(w http.ResponseWriter, r *http.Request) {
 	points, marks := n.activity.snapshot()

@@ -128,14 +128,13 @@ func (n *server) serveRaise(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the node is starting or stopping", http.StatusServiceUnavailable)
 		return
 	}
-	at := n.node.Cluster()
 	ctx, cancel := context.WithTimeout(r.Context(), adminTimeout)
 	defer cancel()
-	if err := at.Raise(ctx, meta.Format); err != nil {
+	if err := n.node.Cluster().Raise(ctx, meta.Format); err != nil {
 		http.Error(w, err.Error(), http.StatusConflict)
 		return
 	}
-	if _, err := at.Await(ctx, func(s *meta.State) bool { return s.Format >= meta.Format }); err != nil {
+	if err := n.showChanges(ctx); err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
