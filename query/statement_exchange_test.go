@@ -57,3 +57,29 @@ func TestExchange(t *testing.T) {
 		require.Regexp(t, `"way": "gather",\s+"cost": \d+`, said(t, s, "explain (format json) select count(*) from t join u on t.b = u.b"))
 	})
 }
+
+// A node keeps the build side of a broadcast join between statements. It must not use it for other rows, nor for keys that depend on a
+// parameter.
+func TestKeptBuildSideFollowsItsInput(t *testing.T) {
+	s := boot(t, 3, 4).engines[0].Session()
+	run(t, s, "create table many (i int primary key, near int)")
+	run(t, s, "insert into many select i, i % 40 from generate_series(1, 4000) i")
+	run(t, s, "create table few (k int primary key, near int, word text) shard by reference")
+	run(t, s, "insert into few select k, k, 'w' || k from generate_series(1, 20) k")
+	run(t, s, "analyze")
+	run(t, s, "set verify = on")
+	for _, change := range []string{
+		"select", "update few set word = 'x' || k", "update few set near = 21 - k", "update few set near = 7 where k < 4", "update few set near = k",
+		"delete from few", "insert into few values (1, 1, 'a')",
+	} {
+		run(t, s, change)
+		for _, on := range []string{"m.near = f.near and m.i > $1", "m.near = f.near + $1"} {
+			for _, join := range []string{"join", "left join"} {
+				for shift := range 3 {
+					_, err := s.Run(t.Context(), "select f.word, count(*), sum(m.i) from many m "+join+" few f on "+on+" group by 1", integer(shift))
+					require.NoError(t, err, "after %s: %s on %s", change, join, on)
+				}
+			}
+		}
+	}
+}

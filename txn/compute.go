@@ -286,7 +286,12 @@ func (s *leaseholder) openRows(ctx context.Context, span meta.Span, c *computeRe
 	guard, left, err := s.latchSpan(ctx, &c.readView, span)
 	// Programs that cache results need complete versions. Small transactions resolve their intents
 	// within moments.
-	for began := time.Now(); err == nil && len(left) > 0 && time.Since(began) < resolveWait; {
+	for began := (time.Time{}); err == nil && len(left) > 0; {
+		if began.IsZero() {
+			began = time.Now()
+		} else if time.Since(began) >= resolveWait {
+			break
+		}
 		guard.Release()
 		if err := s.awaitVersions(ctx, left[0].intent.Txn); err != nil {
 			return nil, err
@@ -303,7 +308,7 @@ func (s *leaseholder) openRows(ctx context.Context, span meta.Span, c *computeRe
 	s.noteRead(span, c.at, c.txn)
 	var rest *unresolved
 	if len(left) > 0 {
-		rest = &left
+		rest = new(left)
 	}
 	return &Rows{replica: s.r, store: s.store, span: span, view: c.readView, unresolved: rest}, nil
 }

@@ -28,7 +28,7 @@ const (
 // all if a new key is too far from the others.
 func (t *hashTable) lookupDirect(v *batch.Vector, rows, numbers []int32, add bool) int {
 	d, fresh := t.direct, rows
-	if len(v.Nulls) == 0 {
+	if len(v.Nulls) == 0 && (t.count > 0 || !add) {
 		if all := d.find(v.Ints, rows, numbers); all || !add {
 			return len(rows)
 		}
@@ -37,6 +37,9 @@ func (t *hashTable) lookupDirect(v *batch.Vector, rows, numbers []int32, add boo
 	}
 	if keys := &t.keys[0]; add && len(fresh) < len(rows) {
 		keys.Ints = batch.Grow(keys.Ints, len(fresh))
+	}
+	if add && len(v.Nulls) == 0 && d.null == 0 {
+		fresh = t.insertDirect(v.Ints, fresh, numbers)
 	}
 	for n, i := range fresh {
 		if v.Null(int(i)) {
@@ -68,6 +71,26 @@ func (t *hashTable) lookupDirect(v *batch.Vector, rows, numbers []int32, add boo
 		numbers[i] = d.slots[at] - 1
 	}
 	return len(rows)
+}
+
+// insertDirect is lookupDirect with add, where no key is null. It stops at the first row without a slot, and returns the rows from there.
+func (t *hashTable) insertDirect(of []int64, rows, numbers []int32) (left []int32) {
+	slots, low, keys := t.direct.slots, uint64(t.direct.low), t.keys[0].Ints
+	for n, i := range rows {
+		at := uint64(of[i]) - low
+		if at >= uint64(len(slots)) {
+			left = rows[n:]
+			break
+		}
+		if slots[at] == 0 {
+			keys = append(keys, of[i])
+			slots[at] = int32(len(keys))
+		}
+		numbers[i] = slots[at] - 1
+	}
+	t.size += int64(len(keys)-t.count) * valueBytes(value.Int8)
+	t.keys[0].Ints, t.count = keys, len(keys)
+	return left
 }
 
 // withoutNumber returns the rows whose key number is -1, in the memory of list. It does not branch: which rows
@@ -179,18 +202,39 @@ func (t *hashTable) keyHashes() []uint64 {
 
 // A textCache caches the key numbers of recent texts. In a column with few distinct values, most rows
 // then need no hash.
-type textCache [256]struct {
+type textCache [256]cachedText
+
+type cachedText struct {
 	text   string
-	number int32 // key number + 1; 0: free
+	sample uint32 // see textSample
+	number int32  // key number + 1; 0: free
 }
 
-// textSlot returns the only slot that can hold a text. It depends on the length and three bytes.
-func textSlot(s string) int {
+// textSample returns the length of a text, up to 255, and three of its bytes. Texts of up to maxSampledLength bytes are equal if their samples are.
+func textSample(s string) uint32 {
 	n := len(s)
 	if n == 0 {
 		return 0
 	}
-	return (n + 7*int(s[0]) + 31*int(s[n/2]) + int(s[n-1])) & 255
+	return uint32(min(n, math.MaxUint8))<<24 | uint32(s[0])<<16 | uint32(s[n/2])<<8 | uint32(s[n-1])
+}
+
+const maxSampledLength = 3
+
+// textSlot returns the only slot that can hold a text with a sample.
+func textSlot(sample uint32) uint8 {
+	return uint8(sample>>24 + 7*(sample>>16) + 31*(sample>>8) + sample)
+}
+
+// clear empties the cache. keys has all texts that it can hold.
+func (c *textCache) clear(keys []string) {
+	if len(keys) >= len(c) {
+		*c = textCache{}
+		return
+	}
+	for _, s := range keys {
+		c[textSlot(textSample(s))] = cachedText{}
+	}
 }
 
 // find writes the key numbers of cached texts, and appends the other rows to left.
@@ -198,7 +242,8 @@ func (c *textCache) find(v *batch.Vector, rows, numbers, left []int32) []int32 {
 	for _, i := range rows {
 		if !v.Null(int(i)) {
 			s := v.Texts[i]
-			if e := &c[textSlot(s)]; e.number > 0 && e.text == s {
+			sample := textSample(s)
+			if e := &c[textSlot(sample)]; e.number > 0 && e.sample == sample && (len(s) <= maxSampledLength || e.text == s) {
 				numbers[i] = e.number - 1
 				continue
 			}
@@ -213,8 +258,8 @@ func (c *textCache) find(v *batch.Vector, rows, numbers, left []int32) []int32 {
 func (c *textCache) put(v *batch.Vector, rows, numbers []int32, own []string) {
 	for _, i := range rows {
 		if g := numbers[i]; g >= 0 && !v.Null(int(i)) {
-			e := &c[textSlot(own[g])]
-			e.text, e.number = own[g], g+1
+			sample := textSample(own[g])
+			c[textSlot(sample)] = cachedText{own[g], sample, g + 1}
 		}
 	}
 }

@@ -315,21 +315,32 @@ func decodeError(b []byte) error {
 
 // decodingCursor returns a cursor of encoded rows: answers, or rows sent with a fragment.
 func decodingCursor(list [][]byte, l *layout) cursor {
-	return (&receiver{list: list, layout: l, out: batch.Batch{Columns: newVectors(l)}}).next
+	return new(receiver).begin(list, l)
 }
 
 // A receiver decodes rows.
 type receiver struct {
-	list   [][]byte
-	rest   []byte // of the current list element
-	layout *layout
-	out    batch.Batch
+	list     [][]byte
+	rest     []byte // of the current list element
+	layout   *layout
+	out      batch.Batch
+	nextFunc cursor // the method value next, kept to allocate it once
+}
+
+// begin returns a cursor of the rows in list. It decodes them into the vectors of the last such cursor.
+func (r *receiver) begin(list [][]byte, l *layout) cursor {
+	if r.nextFunc == nil {
+		r.nextFunc, r.out.Columns = r.next, newVectors(l)
+	}
+	r.list, r.rest, r.layout = list, nil, l
+	return r.nextFunc
 }
 
 // next decodes the next batch that another node has sent.
 func (r *receiver) next() (*batch.Batch, error) {
 	for len(r.rest) == 0 {
 		if len(r.list) == 0 {
+			r.list, r.rest = nil, nil // the receiver may be kept for the next run
 			return nil, nil
 		}
 		r.rest, r.list = r.list[0], r.list[1:]
@@ -352,6 +363,7 @@ func (c *compiler) received(s *plan.Received) (operator, layout, error) {
 	for _, t := range s.Types {
 		l.kinds = append(l.kinds, kindOf(t))
 	}
+	spare := c.addReusable()
 	return func(r *run) cursor {
 		if x := r.input.local; x != nil && s.N < len(x.inputs) {
 			return x.inputs[s.N].sliceCursor()
@@ -359,6 +371,6 @@ func (c *compiler) received(s *plan.Received) (operator, layout, error) {
 		if s.N >= len(r.input.received) {
 			return func() (*batch.Batch, error) { return nil, errMalformed }
 		}
-		return decodingCursor(r.input.received[s.N:s.N+1], &l)
+		return reuse[receiver](r, spare).begin(r.input.received[s.N:s.N+1], &l)
 	}, l, nil
 }

@@ -44,6 +44,7 @@ type gatherOp struct {
 	layouts        []layout // of the operators in inputs
 	layout         layout
 	reportIndex    int // its index in Report
+	decoderIndex   int // of its answerDecoder, for reuse
 	// compileWithInputs compiles the fragment together with its inputs, to run both on this node.
 	compileWithInputs func() (*Program, error)
 	looksUp           bool         // see onlyLooksUp
@@ -55,7 +56,7 @@ func (c *compiler) gather(g *plan.Gather, need needs) (operator, layout, error) 
 	for _, k := range g.Order {
 		need = need.with(k.Expr)
 	}
-	o := &gatherOp{Gather: g, reportIndex: len(c.rels) - 1}
+	o := &gatherOp{Gather: g, reportIndex: len(c.rels) - 1, decoderIndex: c.addReusable()}
 	var result []plan.ID
 	for _, id := range g.Outputs() {
 		if need[id] {
@@ -283,7 +284,7 @@ func (g *gatherIter) answeredRows(answers [][][]byte, buckets []int, here func(b
 	spilled, kept := spiller{reservation: reservation{r: r}, reportIndex: o.reportIndex}, int64(0)
 	end := func() (err error) {
 		if len(held) > 0 {
-			parts, err = o.readAnswers(parts, held, by)
+			parts, err = o.readAnswers(r, parts, held, by)
 			held = held[len(held):]
 		}
 		return err
@@ -348,16 +349,16 @@ const smallAnswersBytes = 8 << 10
 
 // readAnswers appends cursors of the rows in some answers to parts. If the fragment has an order, each cursor is
 // sorted.
-func (o *gatherOp) readAnswers(parts []cursor, answers [][]byte, by []int) ([]cursor, error) {
+func (o *gatherOp) readAnswers(r *run, parts []cursor, answers [][]byte, by []int) ([]cursor, error) {
 	if o.Order == nil {
-		return append(parts, decodingCursor(answers, &o.layout)), nil
+		return append(parts, reuse[answerDecoder](r, o.decoderIndex).begin(answers, &o.layout)), nil
 	}
 	size := 0
 	for _, b := range answers {
 		size += len(b)
 	}
 	if size <= smallAnswersBytes {
-		all, err := mergeEncodedRuns(answers, o.Order, by, &o.layout)
+		all, err := reuse[answerDecoder](r, o.decoderIndex).merge(answers, o.Order, by, &o.layout)
 		return append(parts, all), err
 	}
 	runs := make([]cursor, len(answers))

@@ -27,7 +27,9 @@ func (b *hashJoin) beginBuild() (cursor, error) {
 	} else {
 		b.table = newHashTable(b.kinds)
 	}
-	if b.spareTable = nil; !b.moreChunks {
+	if b.spareTable, b.builtFrom = nil, b.builtFrom[:0]; !b.moreChunks {
+		b.store.clear()
+		b.rowChains = rowChains{first: b.first[:0], last: b.last[:0], chain: b.chain[:0]}
 		return b.right(b.r), nil
 	}
 	b.store, b.first, b.last, b.chain = newColumnStore(&b.buildLayout), nil, nil, nil

@@ -10,8 +10,9 @@ type hashJoin struct {
 	joinProbe
 	spiller
 	right    operator
-	grace    graceJoin // used if the right side does not fit in memory
-	nextFunc cursor    // the method value next, kept to allocate it once
+	grace    graceJoin       // used if the right side does not fit in memory
+	stored   []*batch.Vector // buffer: the columns of a batch that go to the store
+	nextFunc cursor          // the method value next, kept to allocate it once
 }
 
 // next builds the hash table, and then returns the matches of the probe side. If the build side exceeds
@@ -21,7 +22,7 @@ func (b *hashJoin) next() (*batch.Batch, error) {
 	for {
 		if b.table == nil {
 			shared, err := b.useSharedBuild()
-			if err == nil && !shared {
+			if err == nil && !shared && !b.useKeptBuild() {
 				err = b.build()
 			}
 			if err != nil {
@@ -57,7 +58,8 @@ func (b *hashJoin) build() error {
 	if err != nil {
 		return err
 	}
-	from, all := make([]*batch.Vector, len(b.rightColumns)), false
+	b.stored = batch.Resize(b.stored, len(b.rightColumns))
+	from, all := b.stored, false
 	for _, at := range b.filters {
 		if at >= 0 {
 			b.r.minMaxFilters[at].known = false
@@ -96,15 +98,23 @@ func (b *hashJoin) build() error {
 		}
 	}
 	b.last = b.last[:0]
-	for i, at := range b.filters {
-		if at >= 0 && all {
-			b.r.minMaxFilters[at] = minMaxOf(&b.table.keys[i])
-		}
+	if all {
+		b.setFilters()
+		b.builtFrom = append(b.builtFrom, b.keepableInput()...)
 	}
 	if b.kind == plan.Full {
 		b.buildMatched = make([]bool, b.store.rows)
 	}
 	return nil
+}
+
+// setFilters sets the min/max filters of the keys. The table must have the whole build side.
+func (b *hashJoin) setFilters() {
+	for i, at := range b.filters {
+		if at >= 0 {
+			b.r.minMaxFilters[at] = minMaxOf(&b.table.keys[i])
+		}
+	}
 }
 
 // rowChains links the rows of the build side that have the same key.
@@ -117,22 +127,27 @@ type rowChains struct {
 // add appends rows to the build side, each at the end of its key's chain. numbers has the key number of each row; a row with a
 // negative one has a null key, and joins no chain.
 func (c *rowChains) add(rows, numbers []int32) {
-	c.chain, c.first, c.last = batch.Grow(c.chain, len(rows)), batch.Grow(c.first, len(rows)), batch.Grow(c.last, len(rows))
-	for _, i := range rows {
-		row, g := int32(len(c.chain)), numbers[i]
-		if g < 0 { // a null key matches nothing
-			c.chain = append(c.chain, -1)
+	from := len(c.chain)
+	c.chain = batch.Grow(c.chain, len(rows))[:from+len(rows)]
+	added, first, last := c.chain[from:], batch.Grow(c.first, len(rows)), batch.Grow(c.last, len(rows))
+	for n, i := range rows {
+		row, g := int32(from+n), numbers[i]
+		if added[n] = -1; int(g) == len(first) { // the usual case: a hash table numbers its keys as they come
+			first, last = append(first, row), append(last, row)
 			continue
 		}
-		for int(g) >= len(c.first) {
-			c.first, c.last = append(c.first, -1), append(c.last, -1)
+		if g < 0 {
+			continue
 		}
-		c.chain = append(c.chain, -1)
-		if c.first[g] < 0 {
-			c.first[g] = row
+		for int(g) >= len(first) {
+			first, last = append(first, -1), append(last, -1)
+		}
+		if first[g] < 0 {
+			first[g] = row
 		} else {
-			c.chain[c.last[g]], c.several = row, true
+			c.chain[last[g]], c.several = row, true
 		}
-		c.last[g] = row
+		last[g] = row
 	}
+	c.first, c.last = first, last
 }

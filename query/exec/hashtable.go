@@ -52,6 +52,9 @@ func newHashTable(kinds []value.Kind) *hashTable {
 
 // clear removes all keys.
 func (t *hashTable) clear() {
+	if t.recent != nil {
+		t.recent.clear(t.keys[0].Texts)
+	}
 	for i := range t.keys {
 		t.keys[i].Truncate(0)
 	}
@@ -60,9 +63,6 @@ func (t *hashTable) clear() {
 		if t.direct != nil {
 			clear(t.direct.slots)
 			t.direct.null = 0
-		}
-		if t.recent != nil {
-			*t.recent = textCache{}
 		}
 	}
 	if t.grid != nil {

@@ -69,7 +69,7 @@ func (c *compiler) join(j *plan.Join, need needs) (operator, layout, error) {
 	at := len(c.rels) - 1
 	equal, rest := splitCondition(j)
 	below := need.with(j.On)
-	p := joinOp{kind: j.Kind, inputIndex: sharedBuildInput(j)}
+	p := joinOp{kind: j.Kind, inputIndex: sharedBuildInput(j), columnKeys: hasColumnKeys(equal)}
 	for _, m := range equal {
 		at := -1
 		if (j.Kind == plan.Inner || j.Kind == plan.Semi) && !m.nulls {
@@ -119,6 +119,7 @@ type joinOp struct {
 	kinds               []value.Kind
 	nulls               []bool
 	inputIndex          int   // which input of the fragment the right side is; -1: none
+	columnKeys          bool  // see hasColumnKeys
 	filters             []int // by key: the min-max filter that the build side sets for the left side; -1: none
 	// condition is the remaining condition. unconditional says that there is none.
 	condition     predicate
@@ -167,7 +168,8 @@ type joinProbe struct {
 	table  *hashTable
 	shared bool // store, table and rowChains belong to a sharedBuild, and must not change
 	rowChains
-	buildMatched []bool // full join: rows of the build side that have matched
+	buildMatched []bool          // full join: rows of the build side that have matched
+	keys         []*batch.Vector // buffer of evalKeys
 	numbers      []int32
 
 	left          *batch.Batch // current batch of the left side
@@ -186,26 +188,25 @@ type joinProbe struct {
 	out                 batch.Batch
 	inPlace             batch.Batch // the result of joinInPlace
 	spareTable          *hashTable  // hash table of the last run, for its buffers
+	builtFrom           []byte      // the received rows of the last build side, if that can be used again: see useKeptBuild
 }
 
 func newJoinProbe(p *joinOp, r *run, from cursor) joinProbe {
 	return joinProbe{joinOp: p, r: r, leftInput: from, store: newColumnStore(&p.buildLayout), out: batch.Batch{Columns: newVectors(&p.pairLayout)}}
 }
 
-// reset prepares the probe for another run, and keeps its buffers.
+// reset prepares the probe for another run, and keeps its buffers and its build side.
 func (p *joinProbe) reset(r *run, from cursor) {
 	old := *p
 	if old.shared {
 		old.store, old.rowChains = nil, rowChains{}
 	}
 	if old.store == nil {
-		old.store = newColumnStore(&p.buildLayout)
-	} else {
-		old.store.clear()
+		old.store, old.builtFrom = newColumnStore(&p.buildLayout), nil
 	}
 	*p = joinProbe{
 		joinOp: p.joinOp, r: r, leftInput: from, store: old.store, spareTable: old.spareTable, out: old.out, inPlace: old.inPlace,
-		rowChains: rowChains{first: old.first[:0], last: old.last[:0], chain: old.chain[:0]}, numbers: old.numbers, matched: old.matched[:0],
+		rowChains: old.rowChains, builtFrom: old.builtFrom, keys: old.keys, numbers: old.numbers, matched: old.matched[:0],
 		pairLeft: old.pairLeft, pairRight: old.pairRight,
 	}
 }
@@ -213,10 +214,10 @@ func (p *joinProbe) reset(r *run, from cursor) {
 // evalKeys computes the join keys of rows. keyed are the rows that can match: those without a null in a
 // key, unless null matches null.
 func (p *joinProbe) evalKeys(b *batch.Batch, rows []int32, by []expr) (keys []*batch.Vector, keyed []int32, err error) {
-	if keys, err = evalAll(by, p.r, b, rows); err != nil {
+	if keys, err = appendEvaluated(p.keys[:0], by, p.r, b, rows); err != nil {
 		return nil, nil, err
 	}
-	keyed = rows
+	p.keys, keyed = keys, rows
 	for i, v := range keys {
 		if !p.nulls[i] {
 			keyed = nonNull(keyed, v)

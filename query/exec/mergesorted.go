@@ -42,34 +42,53 @@ func newMergeIter(parts []cursor, keys []plan.Key, by []int, l *layout) *mergeIt
 	return m
 }
 
-// mergeEncodedRuns merges answers, each a sorted run of encoded rows from a fragment. It decodes all of them at once.
-func mergeEncodedRuns(answers [][]byte, keys []plan.Key, by []int, l *layout) (cursor, error) {
-	all, ends := &batch.Batch{Columns: newVectors(l)}, make([]int, len(answers))
-	from := receiver{layout: l, out: batch.Batch{Columns: newVectors(l)}}
+// An answerDecoder decodes the answers of a Gather. It keeps its buffers for the next run.
+type answerDecoder struct {
+	receiver
+	all    batch.Batch // the rows of all answers
+	ends   []int       // of each answer in all
+	heads  []mergeInput
+	merger mergeIter
+	merged cursor // the method value merger.next, kept to allocate it once
+}
+
+// merge merges answers, each a sorted run of encoded rows from a fragment. It decodes all of them at once.
+func (d *answerDecoder) merge(answers [][]byte, keys []plan.Key, by []int, l *layout) (cursor, error) {
+	m := &d.merger
+	if d.merged == nil {
+		d.merged, d.all.Columns, m.out.Columns = m.next, newVectors(l), newVectors(l)
+	}
+	for _, v := range d.all.Columns {
+		v.Truncate(0)
+	}
+	d.all.Rows, d.ends, d.heads = 0, d.ends[:0], batch.Resize(d.heads[:0], len(answers))
+	m.heads, m.keys, m.keyColumns, m.size = m.heads[:0], keys, by, 0
 	for i := range answers {
-		from.list = answers[i : i+1]
-		for {
-			b, err := from.next()
-			if err != nil {
-				return nil, err
-			}
-			if b == nil {
-				break
-			}
-			for j, v := range all.Columns {
-				v.Append(b.Columns[j], b.SelectedRows())
-			}
-			all.Rows += b.Rows
+		if err := d.appendAll(d.begin(answers[i:i+1], l)); err != nil {
+			return nil, err
 		}
-		ends[i] = all.Rows
+		d.ends = append(d.ends, d.all.Rows)
 	}
-	m := &mergeIter{heads: make([]*mergeInput, 0, len(answers)), keys: keys, keyColumns: by, out: batch.Batch{Columns: newVectors(l)}}
-	heads, rows, start := make([]mergeInput, len(answers)), batch.All(all.Rows), 0
-	for i, end := range ends {
-		heads[i] = mergeInput{index: i, next: emptyCursor, batch: all, rows: rows[start:end]}
-		m.heads, start = append(m.heads, &heads[i]), end
+	rows, start := batch.All(d.all.Rows), 0
+	for i, end := range d.ends {
+		d.heads[i] = mergeInput{index: i, next: emptyCursor, batch: &d.all, rows: rows[start:end]}
+		m.heads, start = append(m.heads, &d.heads[i]), end
 	}
-	return m.next, nil
+	return d.merged, nil
+}
+
+// appendAll appends the rows of a cursor to all.
+func (d *answerDecoder) appendAll(next cursor) error {
+	for {
+		b, err := next()
+		if b == nil || err != nil {
+			return err
+		}
+		for j, v := range d.all.Columns {
+			v.Append(b.Columns[j], b.SelectedRows())
+		}
+		d.all.Rows += b.Rows
+	}
 }
 
 // load reads the next batch if there are no rows left, and reports whether there are any.

@@ -319,8 +319,16 @@ func compareRows(keys []plan.Key, of []*batch.Vector) func(a, b int32) int {
 // compareRow compares the rows a and b by key columns, and equal rows by their indexes.
 func compareRow(keys []plan.Key, of []*batch.Vector, a, b int32) int {
 	for i := range keys {
-		if c := compareByKey(&keys[i], of[i], int(a), of[i], int(b)); c != 0 {
-			return c
+		v := of[i]
+		if len(v.Nulls) > 0 || !integral(v.Kind) {
+			if c := compareByKey(&keys[i], v, int(a), v, int(b)); c != 0 {
+				return c
+			}
+		} else if x, y := v.Ints[a], v.Ints[b]; x != y {
+			if x < y == keys[i].Desc {
+				return 1
+			}
+			return -1
 		}
 	}
 	return int(a) - int(b)

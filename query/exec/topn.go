@@ -330,19 +330,22 @@ func (s *scanIter) prefersBackward(of BackwardColumnar, at span) bool {
 
 // edgeZones returns the zone maps of a table's first group of rows, or with back of the last. It returns
 // nil if there are none.
-func (s *scanIter) edgeZones(of BackwardColumnar, at span, back bool) (found []batch.Zone) {
+func (s *scanIter) edgeZones(of BackwardColumnar, at span, back bool) []batch.Zone {
 	open := of.Columns
 	if back {
 		open = of.ColumnsBackward
 	}
-	next := open(s.table, at.start, at.end, nil, func(zones []batch.Zone) bool {
-		found = zones
-		return false
-	})
-	for next != nil && found == nil { // a group that still grows has no zone maps
+	if s.edge = nil; s.keepEdge == nil {
+		s.keepEdge = func(zones []batch.Zone) bool {
+			s.edge = zones
+			return false
+		}
+	}
+	next := open(s.table, at.start, at.end, nil, s.keepEdge)
+	for next != nil && s.edge == nil { // a group that still grows has no zone maps
 		if b, err := next(); b == nil || err != nil {
 			break
 		}
 	}
-	return found
+	return s.edge
 }

@@ -340,8 +340,11 @@ func (m *mirror) open(rows *txn.Rows, columns []int, skip func([]batch.Zone) boo
 // It omits sealed groups for whose zone maps skip returns true. With back it returns the last group first. The caller holds
 // mu.
 func (m *mirror) read(at hlc.Timestamp, columns []int, skip func([]batch.Zone) bool, back bool) func() (*batch.Batch, error) {
-	r, ok := scanPool.Get().(*scan)
-	if !ok {
+	var r *scan
+	if len(columns) > 0 { // a scan for zone maps alone stops early, and so would never give its buffers back
+		r, _ = scanPool.Get().(*scan)
+	}
+	if r == nil {
 		r = new(scan)
 		r.nextFunc = r.next
 	}
@@ -388,8 +391,9 @@ func (r *scan) next() (*batch.Batch, error) {
 		}
 	}
 	r.m, r.skip, r.groups = nil, nil, nil
-	clear(r.shared)
-	scanPool.Put(r)
+	if clear(r.shared); len(r.columns) > 0 {
+		scanPool.Put(r)
+	}
 	return nil, nil
 }
 
