@@ -294,3 +294,6 @@ func (e *Engine) RenewAdvisoryLeaseAmongOthers(ctx context.Context) error {
 
 // WroteRows reports whether the open transaction has written rows of any table.
 func (s *Session) WroteRows() bool { return s.block.tx.Wrote(catalog.Prefix, catalog.Prefix+"\xff") }
+
+// KeptPlans returns the number of plans that a prepared statement keeps in memory.
+func (p *Prepared) KeptPlans() int { return len(p.kept.entry.plans()) }

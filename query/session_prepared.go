@@ -43,7 +43,7 @@ type Prepared struct {
 	shown    string    // the query string of its PREPARE, empty if it comes from the protocol
 	since    time.Time // when it got its name
 	runs     int64
-	kept     *keptPlanKey // nil until it has run twice
+	kept     *keptPlan // nil until it has run twice
 }
 
 // Prepare parses and binds a statement without running it. declared are the types of the first

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -155,17 +156,53 @@ const (
 // safe for concurrent use.
 type planCache struct {
 	mu    sync.RWMutex
-	texts map[string][]*compiled // guarded by mu; the latest plan first. A list is never changed, only replaced
+	texts map[string]*planEntry // guarded by mu
 	// textBytes is the size of the keys, each counted for each of its plans. version is the latest schema version of a plan.
 	textBytes int    // guarded by mu
 	version   uint64 // guarded by mu
 }
 
-// find returns the plans for a key.
-func (c *planCache) find(key []byte) []*compiled {
+// A planEntry has the plans for one key. A prepared statement keeps its entry, and so finds them without a search or a lock. An entry
+// that leaves the cache loses its plans: an idle session must not keep old versions of the catalog in memory.
+type planEntry struct {
+	cache *planCache
+	key   string
+	list  atomic.Pointer[[]*compiled] // the latest plan first; nil once it has left the cache. A list is never changed, only replaced
+}
+
+// plans returns the plans of an entry, which may be nil.
+func (e *planEntry) plans() []*compiled {
+	if e != nil {
+		if list := e.list.Load(); list != nil {
+			return *list
+		}
+	}
+	return nil
+}
+
+// entry returns the entry for a key, nil if there is none.
+func (c *planCache) entry(key []byte) *planEntry {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.texts[string(key)]
+}
+
+// find returns the plans for a key.
+func (c *planCache) find(key []byte) []*compiled { return c.entry(key).plans() }
+
+// plansIn returns the plans for a key, from the entry that a prepared statement has kept if that is the right one.
+func (st *statement) plansIn(c *planCache, key []byte) []*compiled {
+	p := st.preparedStmt
+	if p == nil || p.kept == nil || c != &st.session.db.plans { // the cache of a transaction block ends with it
+		return c.find(key)
+	}
+	if e := p.kept.entry; e != nil && e.cache == c && e.key == string(key) {
+		if list := e.plans(); list != nil {
+			return list
+		}
+	}
+	p.kept.entry = c.entry(key)
+	return p.kept.entry.plans()
 }
 
 // add caches a plan. It replaces one for the same constants and arguments, and removes plans with older
@@ -175,34 +212,44 @@ func (c *planCache) add(key []byte, p *compiled) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.texts == nil || len(c.texts) >= maxTexts || c.textBytes >= maxTextBytes {
-		c.texts, c.textBytes = map[string][]*compiled{}, 0 // clearing is enough: active statements soon return
+		for _, e := range c.texts {
+			e.list.Store(nil)
+		}
+		c.texts, c.textBytes = map[string]*planEntry{}, 0 // clearing is enough: active statements soon return
 	}
 	if p.schema.Version > c.version {
 		c.version = p.schema.Version
 		c.removeOutdated()
 	}
+	e := c.texts[string(key)]
+	if e == nil {
+		e = &planEntry{cache: c, key: string(key)}
+		c.texts[e.key] = e
+	}
 	list := []*compiled{p}
-	for _, old := range c.texts[string(key)] {
+	for _, old := range e.plans() {
 		same := old.schema == p.schema && slices.Equal(old.fixed, p.fixed) && slices.Equal(old.classes, p.classes)
 		if !same && old.schema.Version+1 >= p.schema.Version && old.statistics == p.statistics && len(list) < maxPlans {
 			list = append(list, old)
 		}
 	}
-	c.textBytes += len(key) * (len(list) - len(c.texts[string(key)]))
-	c.texts[string(key)] = list
+	c.textBytes += len(key) * (len(list) - len(e.plans()))
+	e.list.Store(&list)
 }
 
 // removeOutdated removes the plans for schemas before the previous one. A plan keeps its whole version of the catalog in memory, and
 // its query string may never come again. The caller holds mu.
 func (c *planCache) removeOutdated() {
 	outdated := func(p *compiled) bool { return p.schema.Version+1 < c.version }
-	for key, list := range c.texts {
+	for key, e := range c.texts {
+		list := e.plans()
 		if !slices.ContainsFunc(list, outdated) {
 			continue
 		}
 		kept := slices.DeleteFunc(slices.Clone(list), outdated)
 		c.textBytes -= len(key) * (len(list) - len(kept))
-		if c.texts[key] = kept; len(kept) == 0 {
+		if e.list.Store(&kept); len(kept) == 0 {
+			e.list.Store(nil)
 			delete(c.texts, key)
 		}
 	}
@@ -227,7 +274,7 @@ func (st *statement) findPlan(ctx context.Context, schema *catalog.Schema) (*com
 	if st.key != nil {
 		var other *compiled
 		plans := 0
-		for _, c := range st.session.plans().find(st.key) {
+		for _, c := range st.plansIn(st.session.plans(), st.key) {
 			if c.schema != schema || c.statistics != st.statistics {
 				continue
 			}
@@ -335,9 +382,10 @@ func (st *statement) params(c *compiled) ([]value.Value, error) {
 	return append(list, st.session.factValues(c.facts)...), nil
 }
 
-// A keptPlanKey is the key of a prepared statement in the plan cache, as long as its session has the same settings.
-type keptPlanKey struct {
+// A keptPlan is the key of a prepared statement in the plan cache, as long as its session has the same settings, and its last entry.
+type keptPlan struct {
 	key      string
+	entry    *planEntry // may be nil
 	settings settings.Values
 }
 
@@ -363,7 +411,7 @@ func (s *Session) planCacheKey(st *statement) []byte {
 	}
 	key = append(append(now.AppendPlanKey(key), 0xff), st.scan.Text()...)
 	if p != nil && p.runs > 1 && len(key) <= maxKey { // most unnamed statements run once
-		p.kept = &keptPlanKey{string(key), now}
+		p.kept = &keptPlan{key: string(key), settings: now}
 	}
 	return key
 }
@@ -371,12 +419,12 @@ func (s *Session) planCacheKey(st *statement) []byte {
 // planWithoutTables returns the plan of a statement that reads no table, and so needs no transaction.
 // It returns nil for other statements, without a cached plan, and in a shared transaction.
 func (st *statement) planWithoutTables() *compiled {
-	if st.session.block.tx != nil || st.session.batch != batchNone || st.key == nil || st.session.settings.Now()["verify"] == "on" {
+	if st.session.block.tx != nil || st.session.batch != batchNone || st.key == nil {
 		return nil
 	}
-	schema := st.session.underSearchPath(st.session.db.LastSchema())
-	for _, c := range st.session.db.plans.find(st.key) {
-		if c.tableless && c.schema == schema && c.fitsText(st.sql, st.scan.Constants) {
+	for _, c := range st.plansIn(&st.session.db.plans, st.key) {
+		if c.tableless && c.schema == st.session.underSearchPath(st.session.db.LastSchema()) && c.fitsText(st.sql, st.scan.Constants) &&
+			st.session.settings.Now()["verify"] != "on" {
 			return c
 		}
 	}

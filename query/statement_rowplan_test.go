@@ -11,6 +11,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
+	"github.com/phantomdb/phantomdb/query/internal/stats"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -292,6 +293,31 @@ func TestPreparedFollowsSettings(t *testing.T) {
 				require.NoError(t, err)
 				require.Equal(t, c[1], r.Rows[0][0].Text())
 			}
+		}
+	})
+}
+
+// A prepared statement keeps its entry of the plan cache. When that is dropped, it plans once and keeps the new one.
+func TestPreparedOutlivesItsPlans(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		s := boot(t, 1, 0).engines[0].Session()
+		defer s.Close(t.Context())
+		run(t, s, "create table d as select 0 as n")
+		p, err := s.Prepare(t.Context(), "select n from d", nil)
+		require.NoError(t, err)
+		for n := range int64(4) {
+			misses := stats.PlanCacheMisses.Load()
+			for range 5 {
+				r, err := s.RunPrepared(t.Context(), p, nil)
+				require.NoError(t, err)
+				require.Equal(t, n, r.Rows[0][0].Int())
+			}
+			require.Equal(t, misses+1, stats.PlanCacheMisses.Load())
+			require.Positive(t, p.KeptPlans())
+			run(t, s, "drop table d")
+			run(t, s, fmt.Sprintf("create table d as select %d as n", n+1))
+			run(t, s, "select 1 from d")
+			require.Zero(t, p.KeptPlans(), "an idle statement keeps an old version of the catalog")
 		}
 	})
 }
