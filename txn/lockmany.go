@@ -225,30 +225,13 @@ type lockManyRequest struct {
 	fenced, probe, confined bool
 }
 
-// Bits of the last byte of a lockManyRequest, which is omitted if it is 0.
-const (
-	lockExistence = 1 << iota
-	lockFenced
-	lockProbe
-	lockConfined
-)
-
 func (q *lockManyRequest) encode() []byte {
 	b := codec.AppendBool(append(q.append(nil), byte(q.mode)), q.noWait)
 	b = binary.AppendUvarint(b, uint64(len(q.keys)))
 	for _, key := range q.keys {
 		b = codec.AppendText(b, key)
 	}
-	var flags byte
-	for i, set := range [...]bool{q.existence, q.fenced, q.probe, q.confined} {
-		if set {
-			flags |= 1 << i
-		}
-	}
-	if flags != 0 {
-		b = append(b, flags)
-	}
-	return b
+	return appendFlags(b, q.existence, q.fenced, q.probe, q.confined)
 }
 
 func parseLockMany(b []byte) (q lockManyRequest, err error) {
@@ -260,14 +243,7 @@ func parseLockMany(b []byte) (q lockManyRequest, err error) {
 	for n := r.Count(maxKeys); n > 0 && !r.Bad; n-- {
 		q.keys = append(q.keys, r.key())
 	}
-	if len(r.Rest) > 0 {
-		flags := r.Byte()
-		if flags == 0 || flags >= lockConfined<<1 {
-			r.Fail()
-		}
-		q.existence, q.fenced, q.probe = flags&lockExistence != 0, flags&lockFenced != 0, flags&lockProbe != 0
-		q.confined = flags&lockConfined != 0
-	}
+	r.flags(&q.existence, &q.fenced, &q.probe, &q.confined)
 	return q, r.finish(serviceLockMany)
 }
 

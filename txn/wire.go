@@ -41,6 +41,35 @@ func newReader(b []byte) *reader { return &reader{codec.Read(b)} }
 
 func (r *reader) ts() hlc.Timestamp { return hlc.Timestamp(r.Uint64()) }
 
+// appendFlags ends a message with a byte of flags, the first one in the lowest bit. It omits the byte if none is set, because a node of an
+// older version refuses it.
+func appendFlags(b []byte, flags ...bool) []byte {
+	var bits byte
+	for i, set := range flags {
+		if set {
+			bits |= 1 << i
+		}
+	}
+	if bits == 0 {
+		return b
+	}
+	return append(b, bits)
+}
+
+// flags reads what appendFlags has written. It fails for an unknown flag.
+func (r *reader) flags(flags ...*bool) {
+	if len(r.Rest) == 0 {
+		return
+	}
+	bits := r.Byte()
+	if bits == 0 || bits>>len(flags) != 0 {
+		r.Fail()
+	}
+	for i, f := range flags {
+		*f = bits&(1<<i) != 0
+	}
+}
+
 // key reads the key of a row, of at most mvcc.MaxKeyBytes.
 func (r *reader) key() string { return r.Text(mvcc.MaxKeyBytes) }
 
@@ -204,25 +233,9 @@ type lockRequest struct {
 	confined bool
 }
 
-// The flags at the end of a lockRequest. Without any the byte is left out.
-const (
-	flagFenced = 1 << iota
-	flagConfined
-)
-
 func (l *lockRequest) encode() []byte {
 	b := codec.AppendBool(append(codec.AppendText(l.append(nil), l.key), byte(l.mode)), l.early)
-	var flags byte
-	if l.fenced {
-		flags |= flagFenced
-	}
-	if l.confined {
-		flags |= flagConfined
-	}
-	if flags != 0 {
-		b = append(b, flags)
-	}
-	return b
+	return appendFlags(b, l.fenced, l.confined)
 }
 
 func parseLock(b []byte) (l lockRequest, err error) {
@@ -231,12 +244,7 @@ func parseLock(b []byte) (l lockRequest, err error) {
 	if l.mode < lock.Shared || l.mode > lock.Exclusive {
 		r.Fail()
 	}
-	if len(r.Rest) > 0 {
-		flags := r.Byte()
-		if l.fenced, l.confined = flags&flagFenced != 0, flags&flagConfined != 0; flags == 0 || flags > flagFenced|flagConfined {
-			r.Fail()
-		}
-	}
+	r.flags(&l.fenced, &l.confined)
 	return l, r.finish(serviceLock)
 }
 

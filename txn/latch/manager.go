@@ -20,16 +20,17 @@ type Options struct {
 type Manager struct {
 	maxWaiting int
 
-	mu     sync.Mutex
-	closed error                     // guarded by mu; the argument of Close, nil before
-	seq    uint64                    // guarded by mu; number of the latest set
-	points btree.Map[string, *queue] // guarded by mu
-	spans  waitList                  // guarded by mu
-	parked set                       // guarded by mu; root of the ring of waiting sets
-	drains map[*drain]struct{}       // guarded by mu
-	count  int                       // guarded by mu; waiting sets and drains. Invariant: count <= maxWaiting.
-	sets   []*set                    // guarded by mu; unused, for later requests
-	queues []*queue                  // guarded by mu; unused, for later requests
+	mu          sync.Mutex
+	closed      error                     // guarded by mu; the argument of Close, nil before
+	seq         uint64                    // guarded by mu; number of the latest set
+	points      btree.Map[string, *queue] // guarded by mu
+	spans       waitList                  // guarded by mu
+	strongSpans int                       // guarded by mu; how many of them have another mode than Read
+	parked      set                       // guarded by mu; root of the ring of waiting sets
+	drains      map[*drain]struct{}       // guarded by mu
+	count       int                       // guarded by mu; waiting sets and drains. Invariant: count <= maxWaiting.
+	sets        []*set                    // guarded by mu; unused, for later requests
+	queues      []*queue                  // guarded by mu; unused, for later requests
 }
 
 // maxSpares bounds how many unused sets and queues are kept.

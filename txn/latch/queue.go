@@ -79,6 +79,9 @@ func (m *Manager) enqueueSet(want []Want) *set {
 		if w.span {
 			s.latches = append(s.latches, latch{Want: w, set: s})
 			m.spans.push(&s.latches[len(s.latches)-1])
+			if w.Mode != Read {
+				m.strongSpans++
+			}
 			continue
 		}
 		q := m.queueOf(w.start)
@@ -104,9 +107,12 @@ func (m *Manager) enqueueSet(want []Want) *set {
 	return s
 }
 
+// mayConflictWithSpans is false for a read while all spans are read too. That is usual, and saves each reader a pass over all of them.
+func (m *Manager) mayConflictWithSpans(x *latch) bool { return x.Mode != Read || m.strongSpans > 0 }
+
 // countSpanConflicts counts the earlier latches that conflict with x, if one of the two is a span.
 func (m *Manager) countSpanConflicts(x *latch) (n int) {
-	for o := m.spans.head; o != nil && o.set.seq < x.set.seq; o = o.next {
+	for o := m.spans.head; o != nil && o.set.seq < x.set.seq && m.mayConflictWithSpans(x); o = o.next {
 		if o.conflicts(x.Want) {
 			n++
 		}
@@ -145,7 +151,9 @@ func (m *Manager) remove(s *set) {
 	for i := range s.latches {
 		x := &s.latches[i]
 		if x.span {
-			m.spans.remove(x)
+			if m.spans.remove(x); x.Mode != Read {
+				m.strongSpans--
+			}
 			m.eachConflictingPoint(x.Want, func(o *latch) {
 				if o.set.seq > s.seq {
 					m.unblock(o.set)
@@ -154,7 +162,7 @@ func (m *Manager) remove(s *set) {
 		} else {
 			m.leaveQueue(x)
 		}
-		for o := m.spans.tail; o != nil && o.set.seq > s.seq; o = o.prev {
+		for o := m.spans.tail; o != nil && o.set.seq > s.seq && m.mayConflictWithSpans(x); o = o.prev {
 			if o.conflicts(x.Want) {
 				m.unblock(o.set)
 			}
