@@ -10,6 +10,9 @@ import (
 	"github.com/phantomdb/phantomdb/consensus/raftlog"
 )
 
+// PlanInterval is how often the rebalancer plans while nothing changes.
+const PlanInterval = planInterval
+
 // SendHeartbeat sends a heartbeat and returns after the reply.
 func (n *Node) SendHeartbeat(ctx context.Context, to consensus.NodeID) error {
 	b, err := n.net.Call(ctx, to, serviceHeartbeat, heartbeat{epoch: n.host.Epoch()}.encode())

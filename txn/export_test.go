@@ -23,6 +23,13 @@ import (
 // MaxProtections is the maximum number of protections per shard.
 const MaxProtections = maxProtections
 
+// The pace of garbage collection.
+const (
+	MaintenanceInterval = maintenanceInterval
+	SweepBatch          = sweepBatch
+	SparseGarbage       = sparseGarbage
+)
+
 // RequestForget is the first byte of a request to remove a record.
 const RequestForget = requestForget
 
