@@ -89,7 +89,7 @@ func (s *Session) run(ctx context.Context, st *statement) (r *Result, err error)
 		return nil, s.fail(err)
 	}
 	s.running.planKey = s.planCacheKey(st)
-	if list := st.plansIn(s.plans(), s.running.planKey); !s.block.isFailed() && list != nil {
+	if list := st.plansIn(s.plans(), s.running.planKey); !s.block.isFailed() && len(list) > 0 {
 		st.key, st.reads = s.running.planKey, list[0].change == nil
 		return s.runInTransaction(ctx, st)
 	}

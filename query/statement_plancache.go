@@ -167,7 +167,7 @@ type planCache struct {
 type planEntry struct {
 	cache *planCache
 	key   string
-	list  atomic.Pointer[[]*compiled] // the latest plan first; nil once it has left the cache. A list is never changed, only replaced
+	list  atomic.Pointer[[]*compiled] // the latest plan first; never empty, but nil once it has left the cache. A list is never changed, only replaced
 }
 
 // plans returns the plans of an entry, which may be nil.
@@ -248,10 +248,12 @@ func (c *planCache) removeOutdated() {
 		}
 		kept := slices.DeleteFunc(slices.Clone(list), outdated)
 		c.textBytes -= len(key) * (len(list) - len(kept))
-		if e.list.Store(&kept); len(kept) == 0 {
-			e.list.Store(nil)
-			delete(c.texts, key)
+		if len(kept) > 0 {
+			e.list.Store(&kept)
+			continue
 		}
+		e.list.Store(nil)
+		delete(c.texts, key)
 	}
 }
 

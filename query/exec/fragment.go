@@ -318,6 +318,25 @@ func decodingCursor(list [][]byte, l *layout) cursor {
 	return new(receiver).begin(list, l)
 }
 
+// maxReusedDecoderBytes bounds the input of a decoder that is kept for the next run: it goes on referring to its rows.
+const maxReusedDecoderBytes = 64 << 10
+
+// decoderFor returns the decoder that an operator had in the last run, or a new one if the encoded rows are too large.
+func decoderFor(r *run, spare int, list [][]byte) *answerDecoder {
+	if totalBytes(list) > maxReusedDecoderBytes {
+		return new(answerDecoder)
+	}
+	return reuse[answerDecoder](r, spare)
+}
+
+// totalBytes returns the size of encoded rows.
+func totalBytes(list [][]byte) (n int) {
+	for _, b := range list {
+		n += len(b)
+	}
+	return n
+}
+
 // A receiver decodes rows.
 type receiver struct {
 	list     [][]byte
@@ -340,7 +359,6 @@ func (r *receiver) begin(list [][]byte, l *layout) cursor {
 func (r *receiver) next() (*batch.Batch, error) {
 	for len(r.rest) == 0 {
 		if len(r.list) == 0 {
-			r.list, r.rest = nil, nil // the receiver may be kept for the next run
 			return nil, nil
 		}
 		r.rest, r.list = r.list[0], r.list[1:]
@@ -371,6 +389,7 @@ func (c *compiler) received(s *plan.Received) (operator, layout, error) {
 		if s.N >= len(r.input.received) {
 			return func() (*batch.Batch, error) { return nil, errMalformed }
 		}
-		return reuse[receiver](r, spare).begin(r.input.received[s.N:s.N+1], &l)
+		list := r.input.received[s.N : s.N+1]
+		return decoderFor(r, spare, list).begin(list, &l)
 	}, l, nil
 }

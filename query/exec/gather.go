@@ -351,14 +351,10 @@ const smallAnswersBytes = 8 << 10
 // sorted.
 func (o *gatherOp) readAnswers(r *run, parts []cursor, answers [][]byte, by []int) ([]cursor, error) {
 	if o.Order == nil {
-		return append(parts, reuse[answerDecoder](r, o.decoderIndex).begin(answers, &o.layout)), nil
+		return append(parts, decoderFor(r, o.decoderIndex, answers).begin(answers, &o.layout)), nil
 	}
-	size := 0
-	for _, b := range answers {
-		size += len(b)
-	}
-	if size <= smallAnswersBytes {
-		all, err := reuse[answerDecoder](r, o.decoderIndex).merge(answers, o.Order, by, &o.layout)
+	if totalBytes(answers) <= smallAnswersBytes {
+		all, err := decoderFor(r, o.decoderIndex, answers).merge(answers, o.Order, by, &o.layout)
 		return append(parts, all), err
 	}
 	runs := make([]cursor, len(answers))

@@ -42,7 +42,7 @@ func newMergeIter(parts []cursor, keys []plan.Key, by []int, l *layout) *mergeIt
 	return m
 }
 
-// An answerDecoder decodes the answers of a Gather. It keeps its buffers for the next run.
+// An answerDecoder decodes rows from other nodes. It keeps its buffers for the next run.
 type answerDecoder struct {
 	receiver
 	all    batch.Batch // the rows of all answers

@@ -341,7 +341,7 @@ func (m *mirror) open(rows *txn.Rows, columns []int, skip func([]batch.Zone) boo
 // mu.
 func (m *mirror) read(at hlc.Timestamp, columns []int, skip func([]batch.Zone) bool, back bool) func() (*batch.Batch, error) {
 	var r *scan
-	if len(columns) > 0 { // a scan for zone maps alone stops early, and so would never give its buffers back
+	if columns != nil { // otherwise the caller only wants zone maps: it stops early, and would never give the buffers back
 		r, _ = scanPool.Get().(*scan)
 	}
 	if r == nil {
@@ -391,7 +391,7 @@ func (r *scan) next() (*batch.Batch, error) {
 		}
 	}
 	r.m, r.skip, r.groups = nil, nil, nil
-	if clear(r.shared); len(r.columns) > 0 {
+	if clear(r.shared); r.columns != nil {
 		scanPool.Put(r)
 	}
 	return nil, nil
