@@ -38,7 +38,7 @@ type spec struct {
 	Processors int
 	Seed       uint64
 	Warm, Span time.Duration // Span is measured, after Warm
-	Cold       bool          // bootTrial neither balances the leaders nor warms the routes
+	Cold       bool          // leaders do not move by load, and bootTrial does not warm the routes
 	Costs      costTable     // in virtual time; default: costs
 }
 
@@ -128,7 +128,9 @@ func (t *trial) configureNode(i int, o *cluster.Options, began time.Time) {
 		n.machine = t.machines[i%len(t.machines)]
 	}
 	if t.spec.own() {
-		o.LoadWindow = loadWindow
+		if !t.spec.Cold {
+			o.LoadWindow = loadWindow
+		}
 		o.Log.Delay = func(_ int, sync bool) time.Duration {
 			if !sync {
 				return 0
