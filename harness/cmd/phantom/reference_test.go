@@ -37,6 +37,7 @@ over the '--config' file.
 |---|---|
 | 'PGUSER', 'PGPASSWORD' and the other variables of libpq | defaults for SQL addresses |
 | 'GOMEMLIMIT' | replaces the limit that 'serve' derives from '--memory' for the Go runtime |
+| 'GOMAXPROCS' | replaces the number of threads on which 'serve' runs Go code: one more than the CPUs, or its CPU quota |
 | 'GOGC' | replaces the lower value with which large results files are compared |
 | 'NO_COLOR' | if set, output has no colours |
 | 'TERM' | 'dumb' turns off colours and the live progress line |

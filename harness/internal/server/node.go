@@ -83,6 +83,7 @@ func (s *config) serve(ctx context.Context, c *cli.Console) (err error) {
 		return err
 	}
 	limitProcessMemory(ctx, n.node.MemoryBytes(), c.Getenv)
+	addSpareThread(ctx, c.Getenv)
 	background, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	var work sync.WaitGroup
