@@ -34,7 +34,7 @@ func TestSweepPausesAfterSparseBatch(t *testing.T) {
 		write(sparse, txn.SparseGarbage-1)
 		write(dense, txn.SparseGarbage)
 		write(last, 1)
-		time.Sleep(5 * time.Second)
+		time.Sleep(5 * time.Second) // until the GC threshold has reached the protection, and the sweep is idle
 		require.NoError(t, release(t.Context()))
 
 		roundsUntilSwept := func(i int) int {
