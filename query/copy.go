@@ -14,7 +14,6 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/bulk"
 	"github.com/phantomdb/phantomdb/query/internal/monitor"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
-	"github.com/phantomdb/phantomdb/query/internal/rowsource"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -31,16 +30,16 @@ type Copy struct {
 	// SourceLine is the line of the client's data in which the next row for Add ends, for errors. 0: the number of the row.
 	SourceLine int
 
-	s          *Session
-	table      *catalog.Table
-	tableIndex []int           // the position in table of each copied column
-	defaults   []defaultColumn // the other columns
-	calls      *procedureCalls // runs the user-defined functions of defaults; nil if they call none
-	filter     *plannedQuery   // WHERE, with a row as its parameters; may be nil
-	skipped    int             // rows that filter has rejected
-	last       bool            // no other statement follows in its transaction
-	followed   bool            // another one does; neither is set if that is unknown, as in the extended protocol
-	added      int             // rows added so far
+	s              *Session
+	table          *catalog.Table
+	tableIndex     []int           // the position in table of each copied column
+	defaults       []defaultColumn // the other columns
+	callsFunctions bool            // defaults call user-defined functions
+	filter         *plannedQuery   // WHERE, with a row as its parameters; may be nil
+	skipped        int             // rows that filter or a trigger has rejected
+	last           bool            // no other statement follows in its transaction
+	followed       bool            // another one does; neither is set if that is unknown, as in the extended protocol
+	added          int             // rows added so far
 	// rows have not been written yet; bytes is their size.
 	rows       [][]value.Value
 	bytes      int
@@ -50,10 +49,12 @@ type Copy struct {
 	frozenRows *bulk.Writer    // for COPY WITH (FREEZE); nil before its first write
 	load       *bulk.Load      // for another COPY of many rows into an empty table
 	wrote      bool
-	fired      bool         // the triggers before the statement have run
-	foreign    *foreignKeys // nil if the table has none
-	progress   *monitor.Progress
-	shown      bool
+	// st has a command if triggers or functions can see the rows. These are then pending until they are written.
+	st       *statement
+	events   *rowEvents
+	before   *triggerList // nil without BEFORE row triggers
+	progress *monitor.Progress
+	shown    bool
 }
 
 // A defaultColumn is a column that the rows of a COPY do not have. It gets its default.
@@ -76,7 +77,7 @@ func (st *statement) copy(ctx context.Context, s *pgquery.CopyStmt) (*Result, er
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "COPY to or from a file on the server is not supported").
 			With("", "Anyone can COPY to stdout or from stdin. psql's \\copy command also works for anyone.")
 	}
-	c := &Copy{In: s.IsFrom, s: st.session, id: rand.Int64()}
+	c := &Copy{In: s.IsFrom, s: st.session, st: &statement{session: st.session}, id: rand.Int64()}
 	var err error
 	if c.CopyFormat, err = parseCopyFormat(s.Options, c.In); err != nil {
 		return nil, err
@@ -186,15 +187,9 @@ func (c *Copy) bindTable(ctx context.Context, st *statement, s *pgquery.CopyStmt
 				return err
 			}
 		}
-		c.foreign = st.foreignKeyChecker(st.session.block.tx, schema, value.NewTimestamp(st.session.block.began.UTC().UnixMicro()))
 	}
 	if err := c.bindDefaults(ctx, st, schema); err != nil {
 		return err
-	}
-	if c.calls != nil { // the functions must see the rows of earlier loads
-		if err := st.session.writeLoadsInBlock(ctx); err != nil {
-			return err
-		}
 	}
 	if s.WhereClause != nil {
 		q, err := binder.BindCopyCondition(schema, st.sql, c.table, s.WhereClause)
@@ -212,7 +207,10 @@ func (c *Copy) bindTable(ctx context.Context, st *statement, s *pgquery.CopyStmt
 	for _, i := range c.tableIndex {
 		c.Columns = append(c.Columns, plan.Output{Name: c.table.Columns[i].Name, Type: c.table.Columns[i].Type})
 	}
-	return c.bindOptions()
+	if err := c.bindOptions(); err != nil {
+		return err
+	}
+	return c.beginEvents(ctx, schema)
 }
 
 // bindDefaults prepares the defaults of the columns that the rows do not have.
@@ -228,9 +226,8 @@ func (c *Copy) bindDefaults(ctx context.Context, st *statement, schema *catalog.
 			q.Rel = st.session.settings.Now().TextStyle().Apply(q.Rel)
 			u.query, err = optimizeQuery(ctx, q, st.session.settings.Now().JoinOptions(), nil, nil)
 		}
-		if err == nil && q.Procedures && c.calls == nil { // these functions read and write in the transaction, so the rows must too
-			c.frozen = false
-			c.calls, err = c.newWatchedCalls(ctx)
+		if err == nil && q.Procedures { // these functions read and write in the transaction, so the rows must too
+			c.frozen, c.callsFunctions = false, true
 		}
 		if err == nil && !plan.Volatile(q.Rel) { // a volatile one is only computed for rows
 			u.value, err = c.evalScalar(ctx, u.query)
@@ -250,11 +247,7 @@ func (c *Copy) bindDefaults(ctx context.Context, st *statement, schema *catalog.
 func (c *Copy) evalScalar(ctx context.Context, q *plannedQuery, args ...value.Value) (value.Value, error) {
 	s := c.s
 	args = append(slices.Clip(args), s.factValues(q.Facts)...)
-	from := rowsource.Transaction{Runner: s.engine.runner, Tx: s.block.tx, Calls: s.callSession}
-	if c.calls != nil {
-		from.Calls, from.CallRows = c.calls.call, c.calls.callForRows
-	}
-	rows, err := from.RunQuery(ctx, q.program, args, value.NewTimestamp(s.block.began.UTC().UnixMicro()), nil)
+	rows, err := c.st.rowSource(s.block.tx, nil).RunQuery(ctx, q.program, args, value.NewTimestamp(s.block.began.UTC().UnixMicro()), nil)
 	if err != nil {
 		return value.Value{}, err
 	}
@@ -279,12 +272,10 @@ func (c *Copy) Add(ctx context.Context, row []value.Value) error {
 			return err
 		}
 	}
-	if c.filter != nil {
-		if keep, err := c.evalScalar(ctx, c.filter, values...); err != nil || keep.IsNull() || !keep.Bool() {
-			c.skipped++
-			c.progress.Rows.Add(-1)
-			return err
-		}
+	if keep, err := c.keeps(ctx, values); !keep || err != nil {
+		c.skipped++
+		c.progress.Rows.Add(-1)
+		return c.s.discloseRow(err, []plan.RequiredPrivilege{c.insertPrivilege()})
 	}
 	c.rows, c.lines = append(c.rows, values), append(c.lines, cmp.Or(c.SourceLine, c.added))
 	c.bytes += rowwriter.RowMemoryBytes(row)
@@ -306,25 +297,22 @@ func (c *Copy) nextRow() []value.Value {
 	return make([]value.Value, len(c.table.Columns))
 }
 
-// Done ends a COPY from the client: it writes the remaining rows, fires the AFTER statement triggers, checks foreign keys, publishes a
+// Done ends a COPY from the client: it writes the remaining rows, fires the AFTER triggers, checks foreign keys, publishes a
 // bulk load, and commits an implicit transaction block that ends with the COPY. It returns the number of rows.
 func (c *Copy) Done(ctx context.Context) (int, error) {
 	var err error
 	if len(c.rows) > 0 {
 		err = c.write(ctx)
 	}
-	if c.added == c.skipped && len(c.table.Triggers) > 0 { // otherwise the first write has fired the triggers
-		err = c.fireForStatement(ctx, true)
-	}
 	if err == nil && c.frozenRows != nil {
 		err = c.frozenRows.Finish()
 	}
-	if err == nil && len(c.table.Triggers) > 0 {
-		err = c.fireForStatement(ctx, false)
+	if err == nil && c.st.command != nil {
+		err = c.st.command.finish(ctx, c.st)
+	} else if err == nil {
+		err = c.st.enforceForeignKeys(ctx, c.events.foreign)
 	}
-	if err == nil && c.foreign != nil {
-		err = c.foreign.st.enforceForeignKeys(ctx, c.foreign)
-	}
+	c.endCommand()
 	if err == nil && c.load != nil {
 		err = c.publish(ctx)
 	}
@@ -357,6 +345,7 @@ func (c *Copy) publish(ctx context.Context) error {
 // finished. The caller must call it even if Done has failed.
 func (c *Copy) Close() error {
 	c.s.engine.progress.Remove(c.progress)
+	c.endCommand()
 	return c.abortLoad(context.Background())
 }
 

@@ -21,83 +21,6 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// fireBefore runs the BEFORE row triggers of a COPY, and at its first call the statement-level ones before them. It returns
-// the rows that they have not suppressed. If the table has triggers, it also sets their generated columns and checks domains.
-func (c *Copy) fireBefore(ctx context.Context, rows [][]value.Value) ([][]value.Value, error) {
-	if len(c.table.Triggers) == 0 {
-		return rows, nil
-	}
-	if !c.fired {
-		c.fired = true
-		if err := c.fireForStatement(ctx, true); err != nil {
-			return nil, err
-		}
-	}
-	list := c.table.TriggersFor(catalog.Insert, true, true, nil)
-	if len(list) == 0 {
-		return rows, c.completeRows(ctx, rows)
-	}
-	calls, err := c.newWatchedCalls(ctx)
-	if err != nil {
-		return nil, err
-	}
-	var kept [][]value.Value
-	for _, row := range rows {
-		for i := 0; row != nil && i < len(list); i++ {
-			if row, err = calls.runTrigger(ctx, c.table, list[i], catalog.Insert, changedRow{after: row}); err != nil {
-				return nil, err
-			}
-		}
-		if row != nil {
-			kept = append(kept, row)
-		}
-	}
-	if err := calls.st.volatileReads.checkRows(rowwriter.NewChangedRows(ctx, c.s.engine.runner, kept)); err != nil {
-		return nil, err
-	}
-	return kept, c.completeRows(ctx, kept)
-}
-
-// fireAfter runs the AFTER row triggers for rows that were written.
-func (c *Copy) fireAfter(ctx context.Context, rows [][]value.Value) error {
-	list := c.table.TriggersFor(catalog.Insert, false, true, nil)
-	if len(list) == 0 {
-		return nil
-	}
-	calls, err := c.newStatement().newProcedureCalls(ctx, c.s.block.tx, c.s.block.began)
-	for _, row := range rows {
-		for i := 0; err == nil && i < len(list); i++ {
-			_, err = calls.runTrigger(ctx, c.table, list[i], catalog.Insert, changedRow{after: row})
-		}
-	}
-	return err
-}
-
-// fireForStatement runs the statement-level BEFORE or AFTER triggers of a COPY.
-func (c *Copy) fireForStatement(ctx context.Context, before bool) error {
-	return c.newStatement().fireForStatement(ctx, c.s.block.tx, c.table, catalog.Insert, nil, before, c.s.block.began)
-}
-
-func (c *Copy) newStatement() *statement { return &statement{session: c.s, scan: &c.s.running.scan} }
-
-// newWatchedCalls returns the state for functions that run before the rows of their batch are written: see volatileReadCheck.
-func (c *Copy) newWatchedCalls(ctx context.Context) (*procedureCalls, error) {
-	st := c.newStatement()
-	st.volatileReads = newVolatileReadCheck(&binder.Change{Table: c.table, New: true})
-	return st.newProcedureCalls(ctx, c.s.block.tx, c.s.block.began)
-}
-
-// checkReadsOfDefaults returns an error if the function of a default may have missed one of the collected rows. It then
-// watches the next batch.
-func (c *Copy) checkReadsOfDefaults(ctx context.Context) error {
-	if c.calls == nil {
-		return nil
-	}
-	watched := c.calls.st.volatileReads
-	c.calls.st.volatileReads = newVolatileReadCheck(watched.change)
-	return watched.checkRows(rowwriter.NewChangedRows(ctx, c.s.engine.runner, c.rows))
-}
-
 // A compiledCompletion computes the generated columns of a table, and checks its domains, for rows that come from no plan.
 type compiledCompletion struct {
 	columns []int
@@ -220,9 +143,6 @@ func hasDuplicateKey(t *catalog.Table, values []value.Value, constraint, key str
 func (c *Copy) write(ctx context.Context) error {
 	rows, lines := c.rows, c.lines
 	c.lines = lines[:0]
-	if err := c.checkReadsOfDefaults(ctx); err != nil {
-		return err
-	}
 	if err := c.writeRows(ctx); err != nil {
 		return c.s.discloseRow(c.locateViolation(err, rows, lines), []plan.RequiredPrivilege{c.insertPrivilege()})
 	}
@@ -230,7 +150,7 @@ func (c *Copy) write(ctx context.Context) error {
 }
 
 // writeRows completes the collected rows, and passes them to the bulk load or to the writer of COPY WITH (FREEZE).
-// Without either it inserts them in the session's transaction, fires their triggers and queues their foreign key
+// Without either it inserts them in the session's transaction, and queues their AFTER triggers and foreign key
 // checks.
 func (c *Copy) writeRows(ctx context.Context) error {
 	if !c.wrote && c.load == nil && !c.s.block.loads.IsEmpty() { // a few rows, in a transaction block with loads
@@ -240,7 +160,7 @@ func (c *Copy) writeRows(ctx context.Context) error {
 	}
 	c.wrote = true
 	rows, err := c.s.engine.runner.ToStoredForm(c.rows)
-	if err == nil && len(c.table.Triggers) == 0 { // otherwise fireBefore has completed them
+	if err == nil {
 		err = c.completeRows(ctx, rows)
 	}
 	if err != nil {
@@ -258,15 +178,9 @@ func (c *Copy) writeRows(ctx context.Context) error {
 		if err := c.s.writeLoadsInBlock(ctx); err != nil {
 			return err
 		}
-		if rows, err = c.fireBefore(ctx, rows); err != nil {
-			return err
-		}
 		err := c.s.engine.rows.PutRows(ctx, c.s.block.tx, c.table, rows, true, id, nil)
-		if err == nil {
-			err = c.fireAfter(ctx, rows)
-		}
-		for i := 0; err == nil && c.foreign != nil && i < len(rows); i++ {
-			err = c.foreign.AddRow(ctx, c.table, nil, rows[i])
+		for i := 0; err == nil && i < len(rows); i++ {
+			err = c.events.add(ctx, changedRow{after: rows[i]})
 		}
 		return err
 	}
@@ -300,7 +214,7 @@ func (c *Copy) frozenTable(ctx context.Context, tx *txn.Tx) (*catalog.Table, err
 // maybeBeginLoad switches the COPY to a bulk load if it has written nothing yet and the table allows one, or continues the
 // transaction's load of the table.
 func (c *Copy) maybeBeginLoad(ctx context.Context) error {
-	if c.wrote || c.frozen || c.calls != nil || c.s.block.isImplicit() && c.followed {
+	if c.wrote || c.frozen || c.st.command != nil || c.s.block.isImplicit() && c.followed {
 		return nil
 	}
 	if l := c.s.block.loads.Find(c.table); l != nil { // of an earlier COPY in the transaction

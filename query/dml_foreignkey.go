@@ -2,11 +2,11 @@ package query
 
 import (
 	"context"
+	"math"
 	"slices"
 	"time"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/acl"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
 	"github.com/phantomdb/phantomdb/query/internal/sqlerror"
@@ -43,6 +43,7 @@ type foreignKeyCheck struct {
 	known      map[string]bool // the keys, as they are stored
 	// lookupAt is the number of pending keys at which the existing ones are looked up and removed, before the statement ends.
 	lookupAt int
+	due      int // the position in the queue of triggers before which it runs
 }
 
 // A foreignKeyValue is one value of a foreign key, or of the key that it references.
@@ -58,18 +59,20 @@ type foreignKeyValue struct {
 // foreignKeys checks the foreign keys of a statement. It runs their actions, which change rows of other tables, whose
 // foreign keys are then checked too.
 type foreignKeys struct {
-	st     *statement
-	tx     *txn.Tx
-	schema *catalog.Schema
-	began  time.Time // what now() returns
-	queue  []*foreignKeyCheck
+	session *Session
+	tx      *txn.Tx
+	schema  *catalog.Schema
+	began   time.Time // what now() returns
+	queue   []*foreignKeyCheck
 	// deferred are the checks for the commit. It is empty if immediate is set.
 	deferred  []*foreignKeyCheck
 	immediate bool
 	// scans is true if the statement of an action scans the referencing table: see prefersScan.
 	scans bool
-	// caller is the security context of the statement that caused the running action. The action itself runs as the referencing table's owner.
-	caller acl.SecurityContext
+	// triggers has the AFTER trigger events of the statement, and is nil if it fires none. New checks are due after those that it has,
+	// or at the position dueAt - 1 unless that is negative.
+	triggers *triggerQueue
+	dueAt    int
 }
 
 // foreignKeyChecker returns a new checker of foreign keys, or that of the outer statement if st is a referential
@@ -78,7 +81,7 @@ func (st *statement) foreignKeyChecker(tx *txn.Tx, schema *catalog.Schema, now v
 	if st.foreign != nil { // the change is an action of a foreign key
 		return st.foreign
 	}
-	return &foreignKeys{st: st, tx: tx, schema: schema, began: time.UnixMicro(now.Int())}
+	return &foreignKeys{session: st.session, tx: tx, schema: schema, began: time.UnixMicro(now.Int())}
 }
 
 // enforceForeignKeys runs the checks and referential actions queued in f, and leaves deferred checks to the commit of the transaction.
@@ -129,6 +132,11 @@ func (f *foreignKeys) AddRow(ctx context.Context, t *catalog.Table, old, next []
 			return err
 		}
 	}
+	return f.addReferences(ctx, t, old, next)
+}
+
+// addReferences queues the checks for the keys that the new version of a row refers to, and the old one did not.
+func (f *foreignKeys) addReferences(ctx context.Context, t *catalog.Table, old, next []value.Value) error {
 	if next == nil {
 		return nil
 	}
@@ -210,7 +218,10 @@ func (f *foreignKeys) queuedCheck(r catalog.Referrer, event foreignKeyEvent) *fo
 			return c
 		}
 	}
-	c := &foreignKeyCheck{Referrer: r, event: event, referenced: f.schema.Tables[r.References], known: map[string]bool{}, lookupAt: maxPendingKeys}
+	c := &foreignKeyCheck{Referrer: r, event: event, referenced: f.schema.Tables[r.References], known: map[string]bool{}, lookupAt: maxPendingKeys, due: f.dueAt - 1}
+	if c.due < 0 && f.triggers != nil {
+		c.due = len(f.triggers.events)
+	}
 	f.queue = append(f.queue, c)
 	return c
 }
@@ -338,9 +349,19 @@ func (c *foreignKeyCheck) errReferenced(v *foreignKeyValue) error {
 }
 
 // Finish checks all keys, and runs the actions of the foreign keys. These can add more.
-func (f *foreignKeys) Finish(ctx context.Context) error {
-	for len(f.queue) > 0 {
-		n := slices.IndexFunc(f.queue, func(c *foreignKeyCheck) bool { return c.event != keyReferenced || f.isDeferred(c.ForeignKey) })
+func (f *foreignKeys) Finish(ctx context.Context) error { return f.finishUpTo(ctx, math.MaxInt) }
+
+// finishUpTo is Finish for the checks that are due at a position in the queue of triggers. f may be nil.
+func (f *foreignKeys) finishUpTo(ctx context.Context, position int) error {
+	if f != nil && f.triggers != nil && len(f.queue) > 0 { // triggers may have waited for others' commits
+		if err := f.tx.NextSnapshot(ctx); err != nil {
+			return err
+		}
+	}
+	for f != nil && len(f.queue) > 0 && f.queue[0].due <= position {
+		n := slices.IndexFunc(f.queue, func(c *foreignKeyCheck) bool {
+			return c.event != keyReferenced || f.isDeferred(c.ForeignKey) || c.due > position
+		})
 		if n < 0 {
 			n = len(f.queue)
 		}
@@ -381,7 +402,7 @@ func (f *foreignKeys) checkDeferred(ctx context.Context, list []*foreignKeyCheck
 
 // isDeferred reports whether a foreign key is checked at the commit.
 func (f *foreignKeys) isDeferred(k *catalog.ForeignKey) bool {
-	return !f.immediate && f.st.session.isDeferred(k)
+	return !f.immediate && f.session.isDeferred(k)
 }
 
 // enforce handles the deleted or updated keys of a check by its referential action, or defers the check. Finish handles the immediate

@@ -123,11 +123,13 @@ func (s *keyStatement) tableSQL() string { return syntax.QuotedTable(s.c.From) }
 
 // run runs sql with the keys as its parameters, in the transaction of the check, as the owner of the referencing table.
 func (s *keyStatement) run(ctx context.Context, sql string) (*Result, error) {
-	f, session := s.f, s.f.st.session
+	f, session := s.f, s.f.session
 	defer session.resumeStatement(session.suspendStatement())
-	f.caller = session.identity.SwitchRole(s.c.From.Access.OwnerID())
-	defer session.identity.SwitchContext(f.caller)
+	defer session.identity.SwitchContext(session.identity.SwitchRole(s.c.From.Access.OwnerID()))
+	defer f.queueAt(f.queueAt(-1))
 	defer session.block.takeBack(session.block.lend(f.tx, f.schema))
+	session.calls.triggerDepth++ // in PostgreSQL a trigger runs it
+	defer func() { session.calls.triggerDepth-- }()
 	session.Streams = false
 	inner := &statement{session: session, sql: sql, args: s.args, types: s.types, scan: &session.running.scan, foreign: f}
 	inner.trusted = strings.HasPrefix(sql, "select") // like the checks that read without SQL
@@ -306,7 +308,7 @@ func (f *foreignKeys) prefersScan(ctx context.Context, c *foreignKeyCheck) bool 
 	if len(c.keys) < manyKeys {
 		return false
 	}
-	statistics := f.st.session.db.Statistics(ctx)
+	statistics := f.session.db.Statistics(ctx)
 	return statistics == nil || statistics.Tables[c.From.ID] == nil || statistics.Tables[c.From.ID].Rows < int64(len(c.keys))*rowsPerLookup
 }
 

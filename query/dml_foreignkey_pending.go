@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/rowsource"
+	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
@@ -108,7 +109,7 @@ func (s *Session) checkDeferred(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	f := &foreignKeys{st: &statement{session: s}, tx: s.block.tx, schema: schema, began: s.block.began, immediate: true}
+	f := &foreignKeys{session: s, tx: s.block.tx, schema: schema, began: s.block.began, immediate: true}
 	if err = f.checkDeferred(ctx, immediate); err == nil {
 		s.block.deferred = later
 	}
@@ -124,8 +125,11 @@ func (s *Session) checkAllDeferred(ctx context.Context) error {
 	return s.checkDeferred(ctx)
 }
 
-// refusePendingChecks refuses to change a table for which foreign keys are still to be checked.
+// refusePendingChecks refuses to change a table for which foreign keys are still to be checked, or that a running statement uses.
 func (s *Session) refusePendingChecks(tx *txn.Tx, command string, t *catalog.Table) error {
+	if err := s.calls.refuseInUse(command, t); err != nil {
+		return err
+	}
 	if tx != s.block.tx || !slices.ContainsFunc(s.block.deferred, func(c *foreignKeyCheck) bool {
 		return c.From.QualifiedName() == t.QualifiedName() || c.References == t.QualifiedName()
 	}) {
@@ -150,24 +154,26 @@ func keyBytes(checks []*foreignKeyCheck) (n int64) {
 
 // checkMemory fails if the keys that wait for the end of the statement, or of the transaction, take too much memory.
 func (f *foreignKeys) checkMemory() error {
-	if keyBytes(f.queue)+keyBytes(f.deferred) <= max(f.st.session.engine.runner.MemoryBytes, function.MaxTextBytes) {
+	if keyBytes(f.queue)+keyBytes(f.deferred) <= max(f.session.engine.runner.MemoryBytes, function.MaxTextBytes) {
 		return nil
 	}
 	return sqlstate.New(sqlstate.OutOfMemory, "out of memory").
 		With("The keys that foreign keys must check exceed the memory for a statement.", "Change the rows in several statements.")
 }
 
-// addWrittenChanges is addChanges for a statement that has written all its rows. The keys of a DELETE do not depend on each other, so
-// it enforces them whenever they fill the statement's memory.
-func (f *foreignKeys) addWrittenChanges(ctx context.Context, st *statement, c *binder.Change, rows [][]value.Value) error {
-	if err := f.addChanges(ctx, c, rows); err != nil || c.New || f == st.foreign || keyBytes(f.queue) < st.session.engine.runner.StatementBytes {
-		return err
-	}
-	if slices.ContainsFunc(f.queue, func(c *foreignKeyCheck) bool { return c.event != keyDeleted }) {
-		return nil
-	}
-	if err := f.tx.NextSnapshot(ctx); err != nil {
-		return err
-	}
-	return f.Finish(ctx)
+// addWritten queues the checks for the rows that a change has written. last is true if the statement writes no others. The keys of a DELETE
+// do not depend on each other, so it then enforces them whenever they fill the statement's memory.
+func (f *foreignKeys) addWritten(ctx context.Context, c *binder.Change, changed *rowwriter.ChangedRows, last bool) error {
+	return changed.EachDistinctChunk(c, func(rows [][]value.Value) error {
+		if err := f.addChanges(ctx, c, rows); err != nil || c.New || !last || keyBytes(f.queue) < f.session.engine.runner.StatementBytes {
+			return err
+		}
+		if slices.ContainsFunc(f.queue, func(c *foreignKeyCheck) bool { return c.event != keyDeleted }) {
+			return nil
+		}
+		if err := f.tx.NextSnapshot(ctx); err != nil {
+			return err
+		}
+		return f.Finish(ctx)
+	})
 }

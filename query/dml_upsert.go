@@ -1,162 +1,208 @@
 package query
 
 import (
+	"cmp"
 	"context"
-	"math/rand/v2"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// upsert inserts rows one by one, and runs ON CONFLICT for those whose keys exist. It adds the row count and the
-// RETURNING rows to r, and returns how many of the rows it has updated. foreign collects the foreign key checks, and may be nil.
-func (st *statement) upsert(ctx context.Context, tx *txn.Tx, p *compiled, rows [][]value.Value, now value.Value, r *Result, foreign *foreignKeys) (updated int, err error) {
-	c := p.change
-	t, n := c.Table, len(c.Table.Columns)
-	d := &rowwriter.WriteBuffer{Tx: tx, Latest: map[string]int{}, Locked: map[string]rowwriter.BufferedWrite{}}
-	full, violation := rowwriter.PrepareRows(ctx, tx, t, rows)
-	computed := t.Computed()
-	locks, err := d.BeginUpsertLocks(ctx, t, c.Conflict.Keys, full, p.update != nil)
+// An upsert runs INSERT ... ON CONFLICT: it inserts rows one by one, and runs ON CONFLICT for those whose keys exist. Its writes are pending
+// in a buffer, where its key checks see them.
+type upsert struct {
+	p              *compiled
+	session        *Session
+	number         txn.Command // of its command, 0 without one
+	insert, update *stageRunner
+	result         *Result
+	events         *rowEvents
+	buffer         rowwriter.WriteBuffer
+	written        map[string]bool // the keys of the rows that it has written
+}
+
+// executeUpsert runs an upsert that has no command, for the rows that its source has returned. foreign may be nil.
+func (st *statement) executeUpsert(ctx context.Context, tx *txn.Tx, p *compiled, rows [][]value.Value, now value.Value, r *Result, foreign *foreignKeys) error {
+	u, err := st.newUpsert(tx, p, now, r, &rowEvents{table: p.change.Table, foreign: foreign})
+	if err == nil {
+		err = u.addAll(ctx, &rowwriter.ChangedRows{Rows: rows})
+	}
+	if err == nil {
+		err = u.flush(ctx, true)
+	}
 	if err != nil {
-		return 0, err
+		return err
 	}
-	var written []changedRow
-	if st.fired = nil; st.volatileReads != nil { // now for the calls of DO UPDATE
-		st.volatileReads = newVolatileReadCheck(c)
+	return st.enforceForeignKeys(ctx, foreign)
+}
+
+// newUpsert returns an upsert that adds its row count and its RETURNING rows to r.
+func (st *statement) newUpsert(tx *txn.Tx, p *compiled, now value.Value, r *Result, events *rowEvents) (u *upsert, err error) {
+	u = &upsert{p: p, session: st.session, result: r, events: events, written: map[string]bool{}}
+	u.buffer = rowwriter.WriteBuffer{Tx: tx, Latest: map[string]int{}, Locked: map[string]rowwriter.BufferedWrite{}}
+	if st.command != nil {
+		u.number = st.command.number
 	}
-	writtenKeys := map[string]bool{} // keys of the rows that this statement has written
+	if u.insert, err = st.newStageRunner(tx, p.change, p.stages, now); err == nil && p.update != nil {
+		u.update, err = st.newStageRunner(tx, p.change.Conflict.Update, p.updateStages, now)
+	}
+	return u, err
+}
+
+func (u *upsert) changedTable() *catalog.Table { return u.p.change.Table }
+
+func (u *upsert) flush(ctx context.Context, _ bool) error { return u.buffer.Flush(ctx) }
+
+func (u *upsert) close() {}
+
+// addAll takes the rows, which are in memory, together unless each must pass triggers first.
+func (u *upsert) addAll(ctx context.Context, rows *rowwriter.ChangedRows) (err error) {
+	if len(u.insert.triggers) == 0 {
+		return u.propose(ctx, rows.Rows)
+	}
+	for i := 0; err == nil && i < len(rows.Rows); i++ {
+		err = u.add(ctx, rows.Rows[i])
+	}
+	return err
+}
+
+func (u *upsert) add(ctx context.Context, row []value.Value) error {
+	row, err := u.insert.complete(ctx, row)
+	if row == nil || err != nil {
+		return err
+	}
+	return u.propose(ctx, [][]value.Value{row})
+}
+
+// propose inserts complete rows, or resolves their conflicts.
+func (u *upsert) propose(ctx context.Context, rows [][]value.Value) error {
+	c, d := u.p.change, &u.buffer
+	t, n, computed := c.Table, len(c.Table.Columns), c.Table.Computed()
+	full, violation := rowwriter.PrepareRows(ctx, d.Tx, t, rows)
+	locks, err := d.BeginUpsertLocks(ctx, t, c.Conflict.Keys, full, u.update != nil)
+	if err != nil {
+		return err
+	}
 	for i, row := range rows {
-		if err := rowwriter.CompleteRow(t, row[:n], true, rand.Int64()); err != nil {
-			return 0, err
+		if err := rowwriter.CompleteRow(t, row[:n], true, u.session.engine.runner.RowIDs.Reserve(1)); err != nil {
+			return err
 		}
 		if i == len(full) {
-			return 0, violation
+			return violation
 		}
 		next := full[i][:len(computed.Columns)]
 		copy(next, row[:n]) // the upsert has completed the row by now
 		if err := locks.LockFrom(ctx, i); err != nil {
-			return 0, err
+			return err
 		}
 		key, err := rowwriter.ConflictingKey(ctx, d, computed, c.Conflict.Keys, next)
+		if err == nil && key == "" {
+			err = u.insertRow(ctx, row, next)
+		} else if err == nil && u.update != nil {
+			err = u.updateRow(ctx, key, row[:n])
+		}
 		if err != nil {
-			return 0, err
-		}
-		var old []value.Value
-		if key != "" {
-			if p.update == nil {
-				continue
-			}
-			if writtenKeys[key] {
-				return 0, errAffectedTwice()
-			}
-			if old, row, err = st.resolveConflict(ctx, d, p, key, row[:n], now); err != nil {
-				return 0, err
-			}
-			if row == nil {
-				continue
-			}
-			if next, err = d.PrepareUpdatedRow(ctx, t, old, row[:n]); err != nil {
-				return 0, err
-			}
-		} else if err := st.checkInsertedRow(ctx, tx, p, row[:n], now); err != nil {
-			return 0, err
-		}
-		if err := st.session.engine.rows.PutRow(ctx, d, computed, next, old); err != nil {
-			return 0, err
-		}
-		if err := st.recordUpsert(ctx, t, foreign, old[:min(n, len(old))], row[:n]); err != nil {
-			return 0, err
-		}
-		if writtenKeys[t.RowKey(row[:n])] = true; st.volatileReads != nil {
-			written = append(written, changedRow{old, row})
-		}
-		if r.Changed++; old != nil {
-			updated++
-		}
-		if c.Returns {
-			r.Rows = append(r.Rows, row[n:])
+			return err
 		}
 	}
-	if err := st.volatileReads.checkUpserted(written); err != nil {
-		return 0, err
-	}
-	return updated, st.finishUpsert(ctx, c, d, foreign)
+	return nil
 }
 
-// checkInsertedRow returns an error if a row without a conflict violates the check option of a view.
-func (st *statement) checkInsertedRow(ctx context.Context, tx *txn.Tx, p *compiled, row []value.Value, now value.Value) error {
-	if p.check == nil {
-		return nil
+// insertRow writes a row without a conflict, unless it violates the check option of a view. next has the values that indexes compute.
+func (u *upsert) insertRow(ctx context.Context, row, next []value.Value) error {
+	n := len(u.p.change.Table.Columns)
+	if s := u.insert; u.p.check != nil {
+		if _, err := s.run(ctx, u.p.check, slices.Concat(s.params[:len(s.st.args)], row[:n])); err != nil {
+			return err
+		}
 	}
-	inner := *st
-	inner.args = slices.Concat(st.args, row)
-	_, err := inner.runQuery(ctx, tx, p.check, now)
-	return err
+	if err := u.put(ctx, nil, next); err != nil {
+		return err
+	}
+	return u.insert.report(ctx, row, u.result)
 }
 
-// finishUpsert flushes the buffered writes to the transaction. In a data-modifying CTE it queues them for the outer
-// statement instead.
-func (st *statement) finishUpsert(ctx context.Context, c *binder.Change, d *rowwriter.WriteBuffer, foreign *foreignKeys) error {
-	if st.outerChanges != nil {
-		st.outerChanges.list = append(st.outerChanges.list, &cteChange{change: c, upserts: d, foreign: foreign})
-		return nil
+// updateRow runs DO UPDATE for the existing row at a key. excluded is the proposed row.
+func (u *upsert) updateRow(ctx context.Context, key string, excluded []value.Value) error {
+	t, d, s := u.p.change.Table, &u.buffer, u.update
+	if last, exact := d.Tx.LastWrite(key); u.written[key] || exact && last >= u.number && u.number != 0 { // also by its functions
+		return errAffectedTwice()
 	}
-	return d.Flush(ctx)
+	data, found, err := d.GetToUpdate(ctx, key)
+	if err == nil && !found {
+		err = sqlstate.New(sqlstate.DataCorrupted, "an index entry refers to the missing row %q of table %q", key, t.Name)
+	}
+	if err != nil {
+		return err
+	}
+	old, err := rowwriter.DecodeRow(ctx, d.Tx, t, key, string(data))
+	if err != nil {
+		return err
+	}
+	row, err := u.updatedRow(ctx, key, old, excluded)
+	if row == nil || err != nil {
+		return err
+	}
+	if _, err := rowwriter.ReleaseLargeValues(ctx, d, t, old, nil); err != nil {
+		return err
+	}
+	before, err := rowwriter.WithComputedOrNone(ctx, d.Tx, t, [][]value.Value{old})
+	if err != nil {
+		return err
+	}
+	next, err := d.PrepareUpdatedRow(ctx, t, before[0], versionsOf(s.change, row).after)
+	if err == nil {
+		err = u.put(ctx, before[0], next)
+	}
+	if err != nil {
+		return err
+	}
+	return s.report(ctx, row, u.result)
+}
+
+// updatedRow evaluates DO UPDATE and its BEFORE triggers. It returns nil if its WHERE clause is false, or a trigger skips the row.
+func (u *upsert) updatedRow(ctx context.Context, key string, old, excluded []value.Value) ([]value.Value, error) {
+	s, tx, began := u.update, u.buffer.Tx, txn.Command(0)
+	if u.number != 0 {
+		began = tx.NextCommand()
+	}
+	s.params = append(append(s.params[:len(s.st.args)], old...), excluded...)
+	row, err := s.run(ctx, u.p.update, s.params)
+	if row != nil {
+		row, err = s.complete(ctx, row)
+	}
+	if row == nil || err != nil || began == 0 {
+		return row, err
+	}
+	if last, exact := tx.LastWrite(key); last > began && exact {
+		return nil, errChangedByTrigger(true)
+	} else if last > began {
+		if same, err := rowwriter.HasRow(ctx, tx, s.change.Table, key, old); !same {
+			return nil, cmp.Or(err, errChangedByTrigger(true))
+		}
+	}
+	return row, nil
+}
+
+// put buffers the writes of a row, and queues its checks and triggers. Its versions have the values that indexes compute, and old is nil
+// for an inserted row.
+func (u *upsert) put(ctx context.Context, old, next []value.Value) error {
+	t := u.p.change.Table
+	if err := u.session.engine.rows.PutRow(ctx, &u.buffer, t.Computed(), next, old); err != nil {
+		return err
+	}
+	row := changedRow{old[:min(len(t.Columns), len(old))], next[:len(t.Columns)]}
+	u.written[t.RowKey(row.after)] = true
+	u.session.db.counters.AddChange(t, string(row.event()), 1)
+	return u.events.add(ctx, row)
 }
 
 // errAffectedTwice returns the error for a conflict with a row that the same statement has written.
 func errAffectedTwice() error {
 	return sqlstate.New(sqlstate.CardinalityViolation, "ON CONFLICT DO UPDATE command cannot affect row a second time").
 		With("", "Ensure that no rows proposed for insertion within the same command have duplicate constrained values.")
-}
-
-// recordUpsert records a written row for the checks of foreign keys and for AFTER triggers. old is nil for an inserted row.
-func (st *statement) recordUpsert(ctx context.Context, t *catalog.Table, foreign *foreignKeys, old, row []value.Value) error {
-	if foreign != nil {
-		if err := foreign.AddRow(ctx, t, old, row); err != nil {
-			return err
-		}
-	}
-	if len(t.Triggers) > 0 {
-		st.fired = append(st.fired, changedRow{old, slices.Clone(row)})
-	}
-	return nil
-}
-
-// resolveConflict evaluates DO UPDATE for the existing row at key, and deletes its large values. It returns it with the
-// values that indexes compute, and the updated one with what RETURNING needs. It returns nil rows, and deletes nothing, if the WHERE
-// of DO UPDATE is false.
-func (st *statement) resolveConflict(
-	ctx context.Context, d *rowwriter.WriteBuffer, p *compiled, key string, values []value.Value, now value.Value,
-) (old, next []value.Value, err error) {
-	t := p.change.Table
-	b, found, err := d.GetToUpdate(ctx, key)
-	if err != nil {
-		return nil, nil, err
-	}
-	if !found {
-		return nil, nil, sqlstate.New(sqlstate.DataCorrupted, "an index entry refers to the missing row %q of table %q", key, t.Name)
-	}
-	if old, err = rowwriter.DecodeRow(ctx, d.Tx, t, key, string(b)); err != nil {
-		return nil, nil, err
-	}
-	inner := *st
-	inner.args = slices.Concat(st.args, old, values)
-	rows, err := inner.runQuery(ctx, d.Tx, p.update, now)
-	if err != nil || len(rows) == 0 {
-		return nil, nil, err
-	}
-	if _, err := rowwriter.ReleaseLargeValues(ctx, d, t, old, nil); err != nil {
-		return nil, nil, err
-	}
-	before, err := rowwriter.WithComputedOrNone(ctx, d.Tx, t, [][]value.Value{old})
-	if err != nil {
-		return nil, nil, err
-	}
-	return before[0], rows[0][len(t.Columns):], nil
 }

@@ -6,12 +6,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
-	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// Two parts of a statement that replace the same version of a row are refused, and change nothing. So are cursors
-// that would change rows.
-func TestOverlappingWithChanges(t *testing.T) {
+// A cursor that would change rows is refused, and changes nothing.
+func TestCursorWithChanges(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		s := boot(t, 1, 1).engines[0].Session()
 		run := func(sql string) error {
@@ -20,14 +18,6 @@ func TestOverlappingWithChanges(t *testing.T) {
 		}
 		require.NoError(t, run("create table t (id int primary key, n int unique)"))
 		require.NoError(t, run("insert into t values (1, 10), (2, 20)"))
-		for _, sql := range []string{
-			"with a as (update t set n = 11 where id = 1) update t set n = 12 where id = 1",
-			"with a as (delete from t where id = 1), b as (update t set n = 12 where id = 1) select 1",
-			"with a as (insert into t values (1, 10) on conflict (id) do update set n = 13) delete from t",
-			"with a as (insert into t values (3, 30)), b as (insert into t values (3, 31) on conflict do nothing) select 1",
-		} {
-			require.Equal(t, sqlstate.FeatureNotSupported, sqlstate.Of(run(sql)), sql)
-		}
 		require.NoError(t, run("begin"))
 		require.ErrorContains(t, run("declare c cursor for with a as (delete from t returning id) select id from a"), "must not contain data-modifying statements")
 		require.NoError(t, run("rollback"))

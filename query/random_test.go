@@ -113,3 +113,12 @@ func TestRandomSessions(t *testing.T) {
 		return random.Session(t, seed, 60, ask, func(sql string) ([][]value.Value, error) { return rowsOf(t, s, sql) })
 	})
 }
+
+// Triggers, functions with side effects and cascades run in PostgreSQL's order, and see the same rows.
+func TestRandomTriggers(t *testing.T) {
+	slowtest.Mark(t)
+	t.Parallel()
+	compared(t, 200, func(_, seed uint64, s *query.Session, ask random.Ask) random.Counts {
+		return random.Triggers(t, seed, 25, ask, func(sql string) ([][]value.Value, error) { return rowsOf(t, s, sql) })
+	})
+}

@@ -126,6 +126,7 @@ type Result struct {
 	// discards them, unless Detach was called.
 	More func() ([][]value.Value, error)
 
+	call    *compiled // the plan of a CALL; nil for other statements
 	session *Session
 	unread  *exec.RowSpool // the rows for More; nil if there are none, or if a cursor has them
 	// detached counts the rows in memory after Detach. Until then the session does.

@@ -240,6 +240,7 @@ func (s *Session) rollbackToSavepoint(name string) error {
 	}
 	if b.ownSchema != nil {
 		b.ownSchema.schema = nil
+		s.calls.definitions++
 	}
 	b.ownRoles, b.deferred, b.constraintModes, b.savepoints = p.roles, p.deferred, p.modes, b.savepoints[:i+1]
 	b.handle(eventRecover)

@@ -87,8 +87,6 @@ func (s *Session) factValue(f system.Fact) value.Value {
 		return function.Table(system.TimeZoneRows(time.Now()))
 	case system.RowEstimates:
 		return system.EncodeRowEstimates(s.db.LastStatistics())
-	case system.Set:
-		return function.Table(s.settings.ValueRows(s.Setting))
 	case system.Settings:
 		return function.Table(s.settings.CatalogRows(s.Setting))
 	case system.Statements:

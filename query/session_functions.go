@@ -9,6 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/acl"
 	"github.com/phantomdb/phantomdb/query/internal/advisory"
+	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -67,6 +68,10 @@ func (s *Session) callForRow(ctx context.Context, name string, args []value.Valu
 	switch name {
 	case function.Notify:
 		return s.notifyFunction(args)
+	case plan.CurrentSetting.Name:
+		return s.currentSetting(args[0].Text(), args[1].Bool())
+	case plan.TriggerDepth.Name:
+		return value.NewInt(value.Int4, int64(s.calls.triggerDepth)), nil
 	case function.Sleep:
 		return sleep(ctx, args[0].Float())
 	case function.SetConfig:

@@ -193,3 +193,15 @@ func (s *Session) Locale() value.Locale {
 
 // TimeZone returns the time zone of the session, nil for UTC.
 func (s *Session) TimeZone() *time.Location { return settings.ZoneNamed(s.settings.Now().ZoneName()) }
+
+// currentSetting computes current_setting. An unknown name is an error, or null with missingOK.
+func (s *Session) currentSetting(name string, missingOK bool) (value.Value, error) {
+	_, text, err := s.setting(name)
+	switch {
+	case err == nil:
+		return value.NewText(text), nil
+	case missingOK:
+		return value.Value{}, nil
+	}
+	return value.Value{}, err
+}

@@ -10,11 +10,12 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/bulk"
 	"github.com/phantomdb/phantomdb/query/internal/cursor"
-	"github.com/phantomdb/phantomdb/query/internal/nesting"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/plexec"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/value"
+	"github.com/phantomdb/phantomdb/txn"
 )
 
 // A statement is a statement that a session runs, with retries if necessary.
@@ -48,24 +49,23 @@ type statement struct {
 
 	spool      *rowwriter.ChangedRows  // receives the rows to change; nil: they must be in memory
 	streams    bool                    // the client reads the result in parts
+	isPart     bool                    // a WITH query that changes rows
 	isSubquery bool                    // a locking subquery, which runs before the statement around it
 	onlyLocks  bool                    // a query that runs in a transaction block of its own only because it locks rows
 	returned   []binder.SubqueryResult // results of such subqueries
 
-	outerChanges *cteChanges // the statement is a data-modifying WITH query, whose rows are written later; nil for others
-	withChanges  *cteChanges // such changes of this statement
+	command *command                      // nil unless it runs other statements, or is a part of one that does
+	before  txn.Command                   // it reads the writes before this command; 0: those before its own
+	eachRow func(row []value.Value) error // receives each row before the next is computed; may be nil
 
 	foreign *foreignKeys // the statement is an action of a foreign key; nil for others
 
-	volatileReads *volatileReadCheck // nil unless it changes rows and calls functions
-
-	fired []changedRow // rows of ON CONFLICT for the AFTER triggers
-
-	trusted   bool           // it is a part of another statement, whose privileges were checked
-	truncates bool           // it deletes rows for TRUNCATE, and so fires no triggers
-	embedded  bool           // a procedure runs it, and reads its rows
-	refreshed *catalog.Table // the materialized view that it fills from the stored query; nil for other statements
-	load      bulk.Inserter  // may take its rows if it fills a new table; nil for other statements
+	trusted   bool              // it is a part of another statement, whose privileges were checked
+	truncates bool              // it deletes rows for TRUNCATE, and so fires no triggers
+	embedded  *plexec.Statement // it as a statement of a procedure, which reads its rows; may be nil
+	variables exec.Variables    // of that procedure; may be nil
+	refreshed *catalog.Table    // the materialized view that it fills from the stored query; nil for other statements
+	load      bulk.Inserter     // may take its rows if it fills a new table; nil for other statements
 }
 
 // A runningStatement holds the state of the session's current statement that outlives one try of it. A statement that a function or a
@@ -123,20 +123,3 @@ func (r *runningStatement) discardResult() {
 	r.closeUnread()
 	r.held.Release()
 }
-
-// A callStack describes the functions, triggers and DO statements that are running.
-type callStack struct {
-	depth   int
-	watched *volatileReadCheck // the innermost function reports its reads to this; may be nil
-}
-
-// push counts a call, and fails if calls are nested too deeply. Otherwise pop must follow.
-func (c *callStack) push() error {
-	err := nesting.Calls.Check(c.depth + 1)
-	if err == nil {
-		c.depth++
-	}
-	return err
-}
-
-func (c *callStack) pop() { c.depth-- }

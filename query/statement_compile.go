@@ -9,6 +9,7 @@ import (
 	"time"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
@@ -25,7 +26,9 @@ import (
 // syntaxTree returns the tree to bind, without an EXPLAIN around it. With private, the caller may change the tree.
 func (st *statement) syntaxTree(private bool) (*pgquery.Node, error) {
 	n := st.node
-	if n == nil || private {
+	if n != nil && st.embedded != nil && !private { // sessions share the tree, and the binder can change it
+		n = proto.CloneOf(n)
+	} else if n == nil || private {
 		list, err := parse.Parse(st.sql)
 		if err != nil {
 			return nil, err
@@ -43,7 +46,7 @@ func (st *statement) syntaxTree(private bool) (*pgquery.Node, error) {
 func (st *statement) bind(ctx context.Context, c *compiled, n *pgquery.Node, lift bool) (q *plan.Query, err error) {
 	params := st.knownTypes()
 	if st.scan.Params > len(params) { // its number would be that of a lifted constant
-		return nil, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", st.scan.Params)
+		return nil, errNoParameter(st.scan.Params)
 	}
 	if lift {
 		if params, err = st.liftConstants(c, n, params); err != nil {
@@ -62,11 +65,9 @@ func (st *statement) bind(ctx context.Context, c *compiled, n *pgquery.Node, lif
 	if err := refuseUnfilled(q.Tables); err != nil {
 		return nil, err
 	}
-	if st.embedded {
+	if st.embedded != nil {
 		q.KeepStoredForm()
-	}
-	if style := st.session.settings.Now().TextStyle(); style != (settings.TextStyle{}) {
-		q.Rel = style.Apply(q.Rel)
+		limitRows(q, st.embedded.RowLimit)
 	}
 	c.facts, c.needs = q.Facts, q.Needs
 	c.forOwners = slices.ContainsFunc(c.needs, func(n plan.RequiredPrivilege) bool { return n.Owner() != 0 })
@@ -77,6 +78,17 @@ func (st *statement) bind(ctx context.Context, c *compiled, n *pgquery.Node, lif
 	}
 	c.tableless = c.change == nil && !q.Tells && !q.Procedures && len(q.Tables) == 0 && !plan.ReadsTables(q.Rel) && len(q.Needs) == 0
 	return q, nil
+}
+
+func errNoParameter(n int) error {
+	return sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", n)
+}
+
+// limitRows ends a query of a procedure after the rows that it reads, unless n is 0. SKIP LOCKED applies a limit by itself.
+func limitRows(q *plan.Query, n int) {
+	if n > 0 && plan.SoleExpression(q) == nil && !plan.HasSkipLocked(q.Locks) {
+		q.Rel = plan.LimitRows(q.Rel, n)
+	}
 }
 
 // bindStatement binds a SELECT, CALL, INSERT, UPDATE, DELETE or MERGE, and sets c.command and c.change. It returns the query for the
@@ -91,7 +103,9 @@ func (c *compiled) bindStatement(ctx context.Context, locale value.Locale, sql s
 		return binder.BindContext(ctx, c.schema, sql, n.GetSelectStmt(), params, returned...)
 	case n.GetCallStmt() != nil:
 		c.command = "CALL"
-		return binder.BindCall(c.schema, sql, n.GetCallStmt(), params)
+		q, err = binder.BindCall(c.schema, sql, n.GetCallStmt(), params)
+		c.outputArguments = n.GetCallStmt().Outargs
+		return q, err
 	case n.GetInsertStmt() != nil:
 		c.command = "INSERT"
 		c.change, err = binder.BindChange(ctx, settings.SchemaForInsert(c.schema, n.GetInsertStmt(), locale), sql, n, params, returned...)
@@ -113,17 +127,20 @@ func (c *compiled) bindStatement(ctx context.Context, locale value.Locale, sql s
 	return c.change.Rows, nil
 }
 
-// optimize completes c with the plans of the bound query q and of ON CONFLICT DO UPDATE. With cached, it also records the
-// selectivity classes of the arguments, by which the plan cache chooses among plans.
+// optimize completes c with the plans of the bound query q, of the further stages of a change, and of ON CONFLICT DO UPDATE. With cached,
+// it also records the selectivity classes of the arguments, by which the plan cache chooses among plans.
 func (st *statement) optimize(ctx context.Context, c *compiled, q *plan.Query, cached bool) error {
 	args, err := st.params(c)
+	if err == nil && c.change != nil {
+		q, c.stages, err = st.optimizeStages(ctx, c.change)
+	}
+	if err == nil {
+		c.query, err = st.optimizeForSession(ctx, q, args)
+	}
 	if err != nil {
 		return err
 	}
-	if c.query, err = optimizeQuery(ctx, q, st.session.settings.Now().JoinOptions(), st.statistics, args); err != nil {
-		return err
-	}
-	if c.change == nil || c.change.Conflict == nil {
+	if c.change == nil || c.change.Conflict == nil && q == c.change.Rows {
 		c.needs = c.query.needs
 	}
 	if cached {
@@ -135,21 +152,46 @@ func (st *statement) optimize(ctx context.Context, c *compiled, q *plan.Query, c
 	if c.change == nil || c.change.Conflict == nil {
 		return nil
 	}
-	forRow := func(q *plan.Query) (*plannedQuery, error) {
-		q.Rel = st.session.settings.Now().TextStyle().Apply(q.Rel)
-		planned, err := optimizeQuery(ctx, q, st.session.settings.Now().JoinOptions(), st.statistics, nil)
-		if err == nil {
-			planned.compileRowPlan()
-		}
-		return planned, err
-	}
 	if update := c.change.Conflict.Update; update != nil {
-		c.update, err = forRow(update.Rows)
+		if q, c.updateStages, err = st.optimizeStages(ctx, update); err == nil {
+			c.update, err = st.optimizeForRow(ctx, q)
+		}
 	}
-	if check := c.change.Conflict.Check; check != nil && err == nil {
-		c.check, err = forRow(check)
+	if err == nil {
+		c.check, err = st.optimizeForRow(ctx, c.change.Conflict.Check)
 	}
 	return err
+}
+
+// optimizeStages optimizes the stages of a change after its source, and returns that.
+func (st *statement) optimizeStages(ctx context.Context, c *binder.Change) (source *plan.Query, stages changeStages, err error) {
+	bound := binder.StagesOf(c)
+	stages.triggers = bound.Triggers
+	if stages.completion, err = st.optimizeForRow(ctx, bound.Completion); err == nil {
+		stages.returning, err = st.optimizeForRow(ctx, bound.Returning)
+	}
+	return bound.Source, stages, err
+}
+
+// optimizeForRow optimizes a query that runs for each row of a change. It returns nil for nil.
+func (st *statement) optimizeForRow(ctx context.Context, q *plan.Query) (*plannedQuery, error) {
+	if q == nil {
+		return nil, nil
+	}
+	planned, err := st.optimizeForSession(ctx, q, nil)
+	if err == nil {
+		planned.compileRowPlan()
+	}
+	return planned, err
+}
+
+// optimizeForSession is optimizeQuery with the session's settings. It rewrites q for the session's text style.
+func (st *statement) optimizeForSession(ctx context.Context, q *plan.Query, args []value.Value) (*plannedQuery, error) {
+	now := st.session.settings.Now()
+	if style := now.TextStyle(); style != (settings.TextStyle{}) {
+		q.Rel = style.Apply(q.Rel)
+	}
+	return optimizeQuery(ctx, q, now.JoinOptions(), st.statistics, args)
 }
 
 // A plannedQuery is a query with its plan and program. It is safe for concurrent use.
@@ -160,6 +202,7 @@ type plannedQuery struct {
 	choices []plan.ParameterPredicate
 	program *exec.Program
 	rowPlan *exec.RowPlan          // nil unless the query reads few rows by key
+	calls   plan.Calls             // of user-defined functions; 0 unless bound.Procedures
 	rows    func(plan.Rel) float64 // estimated rows of an operator; may be nil
 }
 
@@ -185,15 +228,16 @@ func optimizeQuery(ctx context.Context, q *plan.Query, joins plan.JoinOptions, s
 		r.needs = binder.WithoutUnusedCalls(q.Needs, best.Rel)
 	}
 	r.Query, r.choices = distributed, plan.ParameterPredicates(best.Rel, known)
+	if q.Procedures {
+		r.calls = plan.CallsBelow(r.Rel)
+	}
 	r.program, err = exec.CompileContext(ctx, r.Rel, r.Outputs())
 	return r, err
 }
 
 // compileRowPlan lets a query that reads few rows by key run one row at a time. That pays if it runs more than once.
 func (q *plannedQuery) compileRowPlan() {
-	if !q.bound.Procedures {
-		q.rowPlan = exec.CompileRows(q.Rel, q.Outputs())
-	}
+	q.rowPlan = exec.CompileRows(q.Rel, q.Outputs())
 }
 
 // refuseUnfilled returns an error if one of the tables of a statement is a materialized view WITH NO DATA.

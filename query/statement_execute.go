@@ -3,6 +3,7 @@ package query
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -26,69 +27,55 @@ func (st *statement) executePlan(ctx context.Context, tx *txn.Tx, p *compiled, n
 		return nil, sqlstate.New(sqlstate.ReadOnlyTransaction, "cannot execute %s in a read-only transaction", p.command)
 	}
 	r := &Result{Command: p.command, Columns: p.columns(p.query.Query)}
-	if st.session.running.setsConfig = false; st.explained == nil {
+	if p.outputArguments != nil {
+		r.call = p
+	}
+	if st.explained == nil {
 		if err := st.preparedStmt.checkResultColumns(r.Columns); err != nil {
 			return nil, err
 		}
 	}
-	if err := st.beginExecution(ctx, tx, p, now); err != nil {
-		return nil, err
-	}
-	rows, err := st.queryRows(ctx, tx, p.query, now)
-	if err == nil && st.volatileReads != nil {
-		changed := rowwriter.NewChangedRows(ctx, st.session.engine.runner, rows)
-		if st.spool != nil {
-			changed.More = st.spool.More
-		}
-		err = st.volatileReads.checkRows(changed)
-	}
-	if err == nil {
-		err = st.writeCTEChanges(ctx, tx, c, rows)
+	err := st.beginExecution(ctx, tx, p)
+	switch {
+	case err != nil:
+	case c == nil:
+		r.Rows, err = st.queryRows(ctx, tx, p.query, now)
+	case st.command != nil && !st.truncates && (st.load == nil || st.command.hasParts):
+		err = st.changeRowByRow(ctx, p, now, r)
+	default:
+		err = st.executeChange(ctx, tx, p, now, r)
 	}
 	if err != nil {
-		st.spool.Close()
 		return nil, err
 	}
-	r.Set = st.session.running.setsConfig
-	if c != nil {
-		return st.executeChangeAndReturn(ctx, tx, p, rows, now, r)
-	}
-	if r.Rows = rows; st.session.running.unread != nil {
+	if r.Set = st.session.running.setsConfig; (c == nil || r.returning != nil) && !st.isPart && st.session.running.unread != nil {
 		st.session.attachUnread(r)
 	}
 	return r, nil
 }
 
-// executeChangeAndReturn is executeChange, whose RETURNING rows go to a temporary file if they are many and the client reads
-// them in parts.
-func (st *statement) executeChangeAndReturn(ctx context.Context, tx *txn.Tx, p *compiled, rows [][]value.Value, now value.Value, r *Result) (_ *Result, err error) {
-	large := p.change.Returns && st.spool != nil && (st.spool.More != nil || len(rows) > rowwriter.RowsPerWrite)
-	if !large || !st.session.Streams || st.session.running.nested || st.explained != nil || st.outerChanges != nil || !st.session.engine.runner.SupportsFormat(runner.FormatWideScale) {
-		return st.executeChange(ctx, tx, p, rows, now, r)
+// spoolReturned sends the RETURNING rows of a change to a temporary file once they are many, if the client reads them in parts.
+func (st *statement) spoolReturned(r *Result) {
+	s := st.session
+	if st.isPart && s.Streams { // they stay in memory, but within its limit
+		r.returning = &rowsource.Collector{Runner: s.engine.runner, Held: &s.running.held, Overflow: new(*exec.RowSpool), MaxBytes: math.MaxInt64}
 	}
-	st.session.running.closeUnread() // from an earlier try
-	r.returning = &rowsource.Collector{Runner: st.session.engine.runner, Held: &st.session.running.held, Overflow: &st.session.running.unread, MaxBytes: rowsource.ResultBytes}
-	if r, err = st.executeChange(ctx, tx, p, rows, now, r); err == nil && st.session.running.unread != nil {
-		st.session.attachUnread(r)
+	if !s.Streams || s.running.nested || st.explained != nil || st.isPart || !s.engine.runner.SupportsFormat(runner.FormatWideScale) {
+		return
 	}
-	return r, err
+	s.running.closeUnread() // from an earlier try
+	r.returning = &rowsource.Collector{Runner: s.engine.runner, Held: &s.running.held, Overflow: &s.running.unread, MaxBytes: rowsource.ResultBytes}
 }
 
 // beginExecution prepares to run the query of a plan. It decides whether rows are locked while they are read and where they go, and
 // fires the BEFORE STATEMENT triggers.
-func (st *statement) beginExecution(ctx context.Context, tx *txn.Tx, p *compiled, now value.Value) error {
+func (st *statement) beginExecution(ctx context.Context, tx *txn.Tx, p *compiled) error {
 	c := p.change
 	st.session.running.held.Release() // the rows of an earlier try
 	if tx != nil && (c != nil && c.Old || c == nil && p.query.Hidden > 0) {
 		if err := st.session.engine.checkLockMemory(tx); err != nil {
 			return err
 		}
-	}
-	if st.session.calls.watched != nil {
-		st.session.calls.watched.noteReads(p, st.args)
-	}
-	if c != nil && p.query.bound.Procedures {
-		st.volatileReads = newVolatileReadCheck(c)
 	}
 	// Outside a transaction block a conflict is rare, and a retry costs less than locks.
 	if c != nil && c.Old && c.Merges == nil && (st.session.block.tx != nil || st.tries > 1 || lockwait.HasTimeout(ctx)) {
@@ -104,21 +91,32 @@ func (st *statement) beginExecution(ctx context.Context, tx *txn.Tx, p *compiled
 	if p.query.bound.Changes && st.isExecuted() {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "a WITH query that changes rows is not supported here")
 	}
-	if c == nil || len(c.Table.Triggers) == 0 {
+	if st.command == nil {
 		return nil
 	}
-	if st.outerChanges != nil {
-		return sqlstate.New(sqlstate.FeatureNotSupported, "a WITH query that changes rows of table %q, which has triggers, is not supported", c.Table.Name)
+	if c != nil && !st.truncates {
+		st.command.pin(st.command.hasParts || p.readsLater || plan.Reads(p.query.Rel))
+		if err := st.command.beginChange(ctx, c); err != nil {
+			return err
+		}
 	}
-	return st.fireForStatement(ctx, tx, c.Table, c.Event(), c.Sets, true, time.UnixMicro(now.Int()))
+	st.command.pin(st.command.hasParts || p.readsLater)
+	return nil
 }
 
 // runUncached optimizes and runs a bound query, without the plan cache. It rewrites q for the session's text style.
 func (st *statement) runUncached(ctx context.Context, tx *txn.Tx, q *plan.Query, now value.Value) ([][]value.Value, error) {
-	q.Rel = st.session.settings.Now().TextStyle().Apply(q.Rel)
-	r, err := optimizeQuery(ctx, q, st.session.settings.Now().JoinOptions(), st.statistics, st.args)
+	r, err := st.optimizeForSession(ctx, q, st.args)
 	if err != nil {
 		return nil, err
+	}
+	if q.Procedures {
+		schema, err := st.session.schemaFor(ctx, tx)
+		if err != nil {
+			return nil, err
+		}
+		defer st.beginCommand(tx, schema, q.Tables, time.UnixMicro(now.Int())).end()
+		st.command.pin(plan.Reads(r.Rel))
 	}
 	return st.runQuery(ctx, tx, r, now)
 }
@@ -134,7 +132,7 @@ func (s *Session) castParameter(v value.Value, t value.Type) (value.Value, error
 // runQuery casts the arguments to the parameter types of an optimized query, runs it, and returns its rows. Rows may
 // instead go to the statement's cursor, or to a temporary file for a streamed result or a large change.
 func (st *statement) runQuery(ctx context.Context, tx *txn.Tx, q *plannedQuery, now value.Value) ([][]value.Value, error) {
-	params, err := st.castArguments(q)
+	params, err := st.castArguments(q.Params)
 	if err != nil {
 		return nil, err
 	}
@@ -155,13 +153,16 @@ func (st *statement) runQuery(ctx context.Context, tx *txn.Tx, q *plannedQuery, 
 	return st.session.engine.runner.ToStoredForm(rows) // DML may store them
 }
 
-// castArguments returns the arguments as values of the query's parameter types.
-func (st *statement) castArguments(q *plannedQuery) ([]value.Value, error) {
-	if len(q.Params) != len(st.args) {
-		return nil, sqlstate.New(sqlstate.UndefinedParameter, "bind message supplies %d parameters, but the statement requires %d", len(st.args), len(q.Params))
+// castArguments returns the arguments as values of the types of a query's parameters.
+func (st *statement) castArguments(types []value.Type) ([]value.Value, error) {
+	if len(types) != len(st.args) {
+		return nil, sqlstate.New(sqlstate.UndefinedParameter, "bind message supplies %d parameters, but the statement requires %d", len(st.args), len(types))
 	}
 	params, copied := st.args, false
-	for i, t := range q.Params {
+	for i, t := range types {
+		if st.embedded != nil && i < len(st.types) && st.types[i] == t { // a cast would copy an array or a record
+			continue
+		}
 		v, err := st.session.castParameter(params[i], t)
 		if err != nil {
 			return nil, st.withArgumentPosition(err, i)
@@ -180,14 +181,10 @@ func (st *statement) castArguments(q *plannedQuery) ([]value.Value, error) {
 // runRowPlan runs a query one row at a time. Its few rows stay in memory.
 func (st *statement) runRowPlan(ctx context.Context, tx *txn.Tx, q *plannedQuery, params []value.Value, now value.Value) ([][]value.Value, error) {
 	s := st.session
-	in := exec.Input{Params: params, Now: now, Memory: s.engine.runner.Memory}
-	if q.rowPlan.CallsSession() {
-		in.Calls = s.callSession
-	}
 	if st.streams {
 		s.running.closeUnread() // from an earlier try
 	}
-	rows, err := rowsource.Transaction{Tx: tx, Changes: st.changes, Locks: st.locks}.RunRowPlan(ctx, q.rowPlan, &in)
+	rows, err := st.evalRowPlan(ctx, rowsource.Transaction{Tx: tx, Before: st.readsBefore(), Changes: st.changes, Locks: st.locks}, q, params, now)
 	if err != nil || !s.Streams {
 		return rows, err
 	}
@@ -195,20 +192,47 @@ func (st *statement) runRowPlan(ctx context.Context, tx *txn.Tx, q *plannedQuery
 	return rows, collector.Reserve(rowsource.BoxedRowBytes(rows))
 }
 
+// evalRowPlan returns the rows of a row-at-a-time plan.
+func (st *statement) evalRowPlan(ctx context.Context, from rowsource.Transaction, q *plannedQuery, params []value.Value, now value.Value) ([][]value.Value, error) {
+	in := exec.Input{Params: params, Now: now, Memory: st.session.engine.runner.Memory}
+	if len(params) == len(st.args) { // the further ones of a stage are no variables
+		in.Variables = st.variables
+	}
+	if q.rowPlan.CallsSession() && st.command != nil {
+		in.Calls = st.command.call
+	} else if q.rowPlan.CallsSession() {
+		in.Calls = st.session.callSession
+	}
+	return from.RunRowPlan(ctx, q.rowPlan, &in)
+}
+
+// readsBefore returns the command whose writes, and later ones, the statement's queries do not see. It is 0 if they see all.
+func (st *statement) readsBefore() txn.Command {
+	if st.command != nil {
+		return st.command.before
+	}
+	return st.before
+}
+
+// rowSource returns the source of a program of the statement.
+func (st *statement) rowSource(tx *txn.Tx, params []value.Value) rowsource.Transaction {
+	r := st.session.engine.runner
+	from := rowsource.Transaction{Runner: r, Tx: tx, Before: st.readsBefore(), Calls: st.session.callSession}
+	if st.command != nil {
+		from.Calls, from.CallRows = st.command.call, st.command.callForRows
+	}
+	from.Alone = slices.ContainsFunc(params, runner.NeedsNewFormat) && !r.SupportsFormat(runner.FormatWideScale)
+	return from
+}
+
 // runProgram runs a query in the vectorized executor.
 func (st *statement) runProgram(ctx context.Context, tx *txn.Tx, q *plannedQuery, params []value.Value, now value.Value) ([][]value.Value, error) {
-	from := rowsource.Transaction{Runner: st.session.engine.runner, Tx: tx, Changes: st.changes, Locks: st.locks, Calls: st.session.callSession}
-	if q.bound.Procedures {
-		c, err := st.newProcedureCalls(ctx, tx, time.UnixMicro(now.Int()))
-		if err != nil {
-			return nil, err
-		}
-		from.Calls, from.CallRows = c.call, c.callForRows
-	}
+	from := st.rowSource(tx, params)
+	from.Changes, from.Locks = st.changes, st.locks
 	if !st.verify && q.Hidden == 0 {
 		from.Spool = st.cursorRows
 	}
-	collector := rowsource.Collector{Runner: st.session.engine.runner}
+	collector := rowsource.Collector{Runner: st.session.engine.runner, Each: st.eachRow}
 	if st.streams && !st.verify && q.Hidden == 0 {
 		st.session.running.closeUnread() // from an earlier try
 		collector.Overflow, collector.MaxBytes = &st.session.running.unread, rowsource.ResultBytes
@@ -223,7 +247,6 @@ func (st *statement) runProgram(ctx context.Context, tx *txn.Tx, q *plannedQuery
 	if collector.Overflow == nil && from.Spool == nil && (q.Hidden > 0 || !st.reads) { // FOR UPDATE and ON CONFLICT lock each row
 		collector.ExtraRowBytes = rowwriter.LockBytes
 	}
-	from.Alone = slices.ContainsFunc(params, runner.NeedsNewFormat) && !st.session.engine.runner.SupportsFormat(runner.FormatWideScale)
 	return from.CollectRows(ctx, q.program, params, now, st.report, &collector)
 }
 

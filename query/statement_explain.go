@@ -175,7 +175,7 @@ func (st *statement) explainText(q *plannedQuery, x explainOptions, took time.Du
 	if x.analyze {
 		text += "execution: " + formatMillis(took) + "\n"
 	}
-	if x.verify && plan.Volatile(q.bound.Rel) {
+	if x.verify && !isVerifiable(q) {
 		text += "not verified: it calls volatile functions, so the reference evaluator has another answer\n"
 	} else if x.verify {
 		text += "verified: the reference evaluator has the same answer at the same timestamp\n"
@@ -297,16 +297,21 @@ func (st *statement) explainDocument(q *plannedQuery, x explainOptions, took tim
 		Relations []relationDocument `json:"relations,omitempty"`
 		Millis    float64            `json:"executionMillis,omitempty"`
 		Verified  bool               `json:"verified,omitempty"`
-	}{describe(q.Rel), relationsIn(q.bound), float64(took) / 1e6, x.verify && !plan.Volatile(q.bound.Rel)}
+	}{describe(q.Rel), relationsIn(q.bound), float64(took) / 1e6, x.verify && isVerifiable(q)}
+}
+
+// isVerifiable reports whether package naive, which has no session, can compute the same result as a query.
+func isVerifiable(q *plannedQuery) bool {
+	return !plan.Volatile(q.bound.Rel) && plan.CallsBelow(q.bound.Rel) == 0
 }
 
 // verifyResult runs a query again with package naive, at the same timestamp and from the leaseholders, and returns an
 // error if the result differs. A query that calls volatile functions has another result each time, and is not compared.
 func (st *statement) verifyResult(ctx context.Context, tx *txn.Tx, q *plannedQuery, params []value.Value, now value.Value, rows [][]value.Value) error {
-	if plan.Volatile(q.bound.Rel) {
+	if !isVerifiable(q) {
 		return nil
 	}
-	from := rowsource.Transaction{Runner: st.session.engine.runner, Tx: tx}
+	from := rowsource.Transaction{Runner: st.session.engine.runner, Tx: tx, Before: st.readsBefore()}
 	if tx.ReadsFollowers() {
 		var err error
 		if from.Tx, err = st.session.engine.runner.Client.Begin(ctx, txn.TxOptions{At: tx.At()}); err != nil {

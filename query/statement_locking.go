@@ -199,7 +199,7 @@ func (st *statement) runLockingSubqueries(ctx context.Context, tx *txn.Tx, p *co
 		st.session.running.lockedKeys = nil
 		inner := &statement{
 			session: st.session, sql: st.sql, node: &pgquery.Node{Node: &pgquery.Node_SelectStmt{SelectStmt: proto.CloneOf(q)}}, args: st.args, types: outer.types,
-			scan: st.scan, reads: st.reads, tries: st.tries, isSubquery: true, returned: outer.returned,
+			scan: st.scan, reads: st.reads, tries: st.tries, isSubquery: true, returned: outer.returned, command: st.command, before: st.before,
 		}
 		r, err := inner.planAndRun(ctx, tx, began)
 		if code := sqlstate.Of(err); code == sqlstate.UndefinedColumn || code == sqlstate.UndefinedTable { // it refers to the outer query, where the name is known

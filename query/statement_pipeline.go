@@ -30,7 +30,9 @@ func (s *Session) runWithTimeout(ctx context.Context, st *statement) (*Result, e
 	}
 	began := time.Now()
 	s.observed.activity.MarkActive(st.sql, s.settings.Now(), began)
+	s.calls.cache = nil // a COPY leaves one
 	r, err := s.run(s.locks.WithLease(ctx), st)
+	s.calls.cache = nil
 	if s.block.isLost() {
 		s.block.tx.Rollback(ctx) // it cannot continue, and others wait for its locks
 	}
@@ -77,6 +79,7 @@ func (s *Session) run(ctx context.Context, st *statement) (r *Result, err error)
 		}
 	}()
 	s.running.discardResult()
+	s.running.setsConfig = false
 	if p := st.preparedStmt; p != nil && p.control != nil {
 		return s.transactionStatement(ctx, p.control)
 	}
@@ -209,7 +212,7 @@ func (st *statement) retryInBlock(ctx context.Context, run func() error) error {
 // runInBlock runs a statement in a transaction block. Before the client sees rows, the lack of rows, or an error, it waits until the
 // commits that these depend on are durable. So do cursors, whose rows are seen later.
 func (st *statement) runInBlock(ctx context.Context) (*Result, error) {
-	r, err := st.runAtSnapshots(ctx, st.session.block.tx)
+	r, err := st.runAtSnapshots(ctx, st.session.block.tx, st.session.block.began)
 	if err != nil || len(r.Rows) > 0 || r.Changed == 0 {
 		err = cmp.Or(st.session.block.tx.AwaitDependencies(ctx), err)
 	}
@@ -226,8 +229,15 @@ func (st *statement) planAndRun(ctx context.Context, tx *txn.Tx, began time.Time
 			return nil, errNeedsBlock
 		}
 	}
+	if err == nil && st.command == nil && p.runsOthers() && st.isExecuted() {
+		defer func(st *statement) {
+			st.command.end()
+			st.command = nil
+		}(st)
+		st.beginCommand(tx, p.schema, p.tables, began)
+	}
 	if err == nil && p.query.bound.Changes && st.isExecuted() {
-		return st.runWithCTEChanges(ctx, tx, p, began)
+		return st.runWithCTEChanges(ctx, p)
 	}
 	if err == nil && p.query.bound.Within && st.isExecuted() {
 		if st, err = st.runLockingSubqueries(ctx, tx, p, began); err == nil {
@@ -240,10 +250,17 @@ func (st *statement) planAndRun(ctx context.Context, tx *txn.Tx, began time.Time
 	return st.runPlan(ctx, tx, p, began)
 }
 
-// buildPlan parses, binds and optimizes the statement. With lift, constants become parameters where possible, so that the plan
-// can be cached.
+// buildPlan parses, binds and optimizes the statement. With lift, the plan is for the cache, and the constants of a client's statement become
+// parameters where possible.
 func (st *statement) buildPlan(ctx context.Context, schema *catalog.Schema, lift bool) (*compiled, error) {
 	stats.PlanCacheMisses.Add(1)
+	cached := lift
+	if st.embedded != nil {
+		var scan parse.Scanner // its constants stay in the plan, but its parameters must exist
+		if lift = false; scan.Scan(st.sql) == nil && scan.Params > len(st.types) {
+			return nil, errNoParameter(scan.Params)
+		}
+	}
 	n, err := st.syntaxTree(lift) // lifting changes the tree
 	if err != nil {
 		return nil, err
@@ -253,7 +270,11 @@ func (st *statement) buildPlan(ctx context.Context, schema *catalog.Schema, lift
 	if err != nil {
 		return nil, err
 	}
-	return c, st.optimize(ctx, c, q, lift)
+	if err := st.optimize(ctx, c, q, cached); err != nil {
+		return nil, err
+	}
+	c.readsLater = c.runsOthers() && c.mayReadLater()
+	return c, nil
 }
 
 // runPlan executes plan p with the statement's arguments, or explains it for EXPLAIN. tx is nil if p reads no table.
@@ -295,7 +316,7 @@ func asTimeoutError(ctx context.Context, err error) error {
 	return err
 }
 
-// errNeedsBlock reports that a statement calls functions or triggers, which need a transaction block (see procedureCalls), or is a
+// errNeedsBlock reports that a statement calls functions or triggers, which need a transaction block (see procedure_call.go), or is a
 // query that locks rows.
 var errNeedsBlock = errors.New("query: the statement needs a transaction block")
 

@@ -23,20 +23,24 @@ import (
 // A compiled statement is a cached plan. Any number of sessions can run it at the same time, also for
 // statements that only differ in lifted constants.
 type compiled struct {
-	schema      *catalog.Schema
-	statistics  *catalog.AllStatistics // the statistics that the plan is based on
-	command     string
-	query       *plannedQuery            // returns the result rows, or the rows to change
-	change      *binder.Change           // nil for a query
-	update      *plannedQuery            // ON CONFLICT DO UPDATE; may be nil
-	check       *plannedQuery            // see binder.Conflict.Check; may be nil
-	tables      []*catalog.Table         // tables that the statement names, or that its foreign keys read or change
-	needs       []plan.RequiredPrivilege // privileges that the statement needs
-	forOwners   bool                     // other roles need some of them: the owners of views and functions
-	permitted   permitted
-	tableless   bool // it names no table and no user-defined type, and does not show the schema
-	references  bool // the changed table has foreign keys, or others refer to it
-	actionsFire bool // the actions of these foreign keys may fire triggers
+	schema          *catalog.Schema
+	statistics      *catalog.AllStatistics // the statistics that the plan is based on
+	command         string
+	query           *plannedQuery            // returns the result rows, or the rows to change
+	change          *binder.Change           // nil for a query
+	stages          changeStages             // what follows query for each row of a change
+	update          *plannedQuery            // ON CONFLICT DO UPDATE; may be nil
+	updateStages    changeStages             // what follows update
+	check           *plannedQuery            // see binder.Conflict.Check; may be nil
+	tables          []*catalog.Table         // tables that the statement names, or that its foreign keys read or change
+	needs           []plan.RequiredPrivilege // privileges that the statement needs
+	forOwners       bool                     // other roles need some of them: the owners of views and functions
+	permitted       permitted
+	outputArguments []*pgquery.Node // of a CALL
+	tableless       bool            // it names no table and no user-defined type, and does not show the schema
+	readsLater      bool            // it may read after a statement inside it has written: see command.pin
+	references      bool            // the changed table has foreign keys, or others refer to it
+	actionsFire     bool            // the actions of these foreign keys may fire triggers
 	// The parameters of the plan are those of the statement, then lifted (constants that became
 	// parameters), then facts (such as current_user). fixed are the constants that are part of the
 	// plan.
@@ -353,7 +357,7 @@ func (c *compiled) columns(q *plan.Query) []plan.Output {
 
 // knownTypes returns the types of the parameters, as far as they are known before binding.
 func (st *statement) knownTypes() []value.Type {
-	if st.types != nil {
+	if st.types != nil || st.embedded != nil {
 		return st.types
 	}
 	if st.preparedStmt != nil {

@@ -3,6 +3,7 @@ package query
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/row"
@@ -15,11 +16,11 @@ import (
 
 // runAtSnapshots runs a statement of a transaction. At READ COMMITTED it takes a new snapshot, and repeats the statement at a later
 // one while it finds changed rows.
-func (st *statement) runAtSnapshots(ctx context.Context, tx *txn.Tx) (*Result, error) {
+func (st *statement) runAtSnapshots(ctx context.Context, tx *txn.Tx, began time.Time) (*Result, error) {
 	if !tx.PerStatement() {
-		return st.planAndRun(ctx, tx, st.session.block.began)
+		return st.planAndRun(ctx, tx, began)
 	}
-	return st.repeatWhileStale(ctx, tx, func() (*Result, error) { return st.planAndRun(ctx, tx, st.session.block.began) })
+	return st.repeatWhileStale(ctx, tx, func() (*Result, error) { return st.planAndRun(ctx, tx, began) })
 }
 
 // repeatWhileStale calls run, which runs the statement, at a new snapshot until it finds no changed rows.

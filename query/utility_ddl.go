@@ -246,7 +246,7 @@ func (h ddlHost) DeleteAllRows(ctx context.Context, schema *catalog.Schema, t *c
 		_, err := inner.planAndRun(ctx, h.st.session.block.tx, h.st.session.block.began)
 		return err
 	}
-	inner.foreign = &foreignKeys{st: inner, tx: h.st.session.block.tx, schema: &catalog.Schema{}}
+	inner.foreign = &foreignKeys{session: h.st.session, tx: h.st.session.block.tx, schema: &catalog.Schema{}}
 	if err := h.st.session.changeTableVersion(t); err != nil {
 		return err
 	}
@@ -257,7 +257,7 @@ func (h ddlHost) DeleteAllRows(ctx context.Context, schema *catalog.Schema, t *c
 }
 
 func (h ddlHost) ForeignKeyChecker(tx *txn.Tx, schema *catalog.Schema) ddl.ForeignKeyChecker {
-	return &foreignKeys{st: h.st, tx: tx, schema: schema, immediate: true}
+	return &foreignKeys{session: h.st.session, tx: tx, schema: schema, immediate: true}
 }
 
 // CheckBody checks the body of a new function, which is already in schema, unless check_function_bodies is off.
@@ -290,4 +290,27 @@ func (h ddlHost) ShowIndexProgress(ctx context.Context, t *catalog.Table, index 
 	p.SetPhase(monitor.PhaseScan)
 	h.st.session.engine.progress.Add(p)
 	return p, func() { h.st.session.engine.progress.Remove(p) }
+}
+
+func (h ddlHost) WithTruncateTriggers(ctx context.Context, schema *catalog.Schema, tables []*catalog.Table, truncate func() error) error {
+	s := h.st.session
+	if !slices.ContainsFunc(tables, func(t *catalog.Table) bool { return len(t.Triggers) > 0 }) {
+		return truncate()
+	}
+	c := (&statement{session: s}).beginCommand(s.block.tx, schema, tables, s.block.began)
+	defer c.end()
+	fire := func(before bool) (err error) {
+		for i := 0; err == nil && i < len(tables); i++ {
+			err = c.fireForStatement(ctx, &triggerGroup{table: tables[i], event: catalog.Truncate}, before)
+		}
+		return err
+	}
+	err := fire(true)
+	if err == nil {
+		err = truncate()
+	}
+	if err != nil {
+		return err
+	}
+	return fire(false)
 }

@@ -12,7 +12,7 @@ import (
 // write between them then counts as a conflict.
 func (t *Tx) limitReadSet() {
 	if t.points.len()+len(t.spans) >= t.c.o.MaxReads {
-		t.spans, t.points = mergeSpans(t.readSpans(), max(1, t.c.o.MaxReads/2)), keySet{}
+		t.spans, t.points = mergeSpans(appendPoints(slices.Clone(t.spans), t.points.list()), max(1, t.c.o.MaxReads/2)), keySet{}
 	}
 }
 
@@ -101,12 +101,33 @@ func commonPrefixLen(a, b string) int {
 	return n
 }
 
+// A readSet is a part of the read set.
+type readSet struct {
+	points keySet
+	spans  []meta.Span
+}
+
+// setReadsAside moves the read set to t.otherReads, and returns it for restoreReads. That takes constant time.
+func (t *Tx) setReadsAside() readSet {
+	outer := readSet{t.points, t.spans}
+	if outer.points.len()+len(outer.spans) > 0 {
+		t.otherReads = append(t.otherReads, outer)
+	}
+	t.points, t.spans = keySet{}, nil
+	return outer
+}
+
+// restoreReads undoes setReadsAside, and forgets the reads since.
+func (t *Tx) restoreReads(outer readSet) {
+	if outer.points.len()+len(outer.spans) > 0 {
+		t.otherReads = t.otherReads[:len(t.otherReads)-1]
+	}
+	t.points, t.spans = outer.points, outer.spans
+}
+
 // ReadUnvalidated calls fn. The commit does not validate the reads of fn: other transactions may
 // have changed them since. All reads of the transaction still see one snapshot.
 func (t *Tx) ReadUnvalidated(fn func() error) error {
-	points, spans, before := t.points, t.spans, t.otherReads
-	t.otherReads = t.readSpans()
-	t.points, t.spans = keySet{}, nil
-	defer func() { t.points, t.spans, t.otherReads = points, spans, before }()
+	defer t.restoreReads(t.setReadsAside())
 	return fn()
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
@@ -55,7 +54,7 @@ func (t *Tx) scanUpTo(ctx context.Context, start, end string, limit, maxBytes in
 // scan makes one attempt of Scan, and adds the span to the read set. It can return more than limit rows. stop has a key
 // if the scan has reached maxBytes before its limit and its end.
 func (t *Tx) scan(ctx context.Context, span meta.Span, limit, maxBytes int) (rows []Row, stop scanPosition, err error) {
-	own := t.writesIn(span)
+	own := t.appendWritesIn(nil, &span, limit)
 	want := limit
 	if limit > 0 {
 		want += len(own) // the transaction may delete that many of the rows
@@ -161,17 +160,6 @@ func positionAfter(span meta.Span, next string) scanPosition {
 	return scanPosition{key: next, end: next == ""}
 }
 
-// writesIn returns the transaction's writes in a span, sorted by key.
-func (t *Tx) writesIn(span meta.Span) (list []*mvcc.Write) {
-	for key, i := range t.writes {
-		if span.Contains(key) {
-			list = append(list, &t.list[i])
-		}
-	}
-	slices.SortFunc(list, func(a, b *mvcc.Write) int { return strings.Compare(a.Key, b.Key) })
-	return list
-}
-
 // mergeWrites applies the transaction's own writes to the rows that it has read. Where it adds to a
 // counter, Value remains what was read, or nil.
 func mergeWrites(rows []Row, own []*mvcc.Write) []Row {
@@ -203,15 +191,15 @@ func mergeWrites(rows []Row, own []*mvcc.Write) []Row {
 // applyAdditions adds the transaction's own additions to the counters that it has read.
 func (t *Tx) applyAdditions(rows []Row) error {
 	for i := range rows {
-		w, ok := t.writes[rows[i].Key]
-		if !ok || t.list[w].Kind != mvcc.Add {
+		w := t.visibleWrite(rows[i].Key)
+		if w == nil || w.Kind != mvcc.Add {
 			continue
 		}
 		n, ok := mvcc.Counter(&mvcc.Version{TS: 1, Deleted: rows[i].Value == nil, Value: rows[i].Value})
 		if !ok {
 			return &Refusal{Reason: NoCounter, Key: rows[i].Key}
 		}
-		rows[i].Value = mvcc.AppendCounter(nil, n+t.list[w].Delta)
+		rows[i].Value = mvcc.AppendCounter(nil, n+w.Delta)
 	}
 	return nil
 }

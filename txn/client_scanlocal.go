@@ -43,9 +43,10 @@ func (t *Tx) ScanLocal(ctx context.Context, spans []meta.Span, keys []string, li
 	}
 	t.limitReadSet()
 	t.spans = append(t.spans, spans...)
-	own := slices.DeleteFunc(t.writesIn(meta.Span{Start: spans[0].Start, End: spans[len(spans)-1].End}), func(w *mvcc.Write) bool {
-		return !inSpans(spans, w.Key)
-	})
+	var own []*mvcc.Write
+	for i := 0; len(t.list) > 0 && i < len(spans); i++ {
+		own = t.appendWritesIn(own, &spans[i], 0)
+	}
 	rows = mergeWrites(rows, own)
 	return rows, true, t.applyAdditions(rows)
 }

@@ -38,6 +38,7 @@ type block struct {
 	writes       []mvcc.Write
 	lowestCommit hlc.Timestamp // lowest possible commit timestamp; zero before the shard has written the block
 	stored       hlc.Timestamp // timestamp of its versions
+	lastCommand  Command       // no write has a later one
 }
 
 // supportsProvisional reports whether the transaction can write provisional versions: the cluster's format has them, and
@@ -48,14 +49,14 @@ func (t *Tx) supportsProvisional() bool {
 }
 
 // mayStream reports whether Stream can send the buffered writes. Sent writes cannot be rolled back
-// to a savepoint.
+// to a savepoint, nor hidden from a command.
 func (t *Tx) mayStream() bool {
-	return len(t.openSavepoints) == 0 && !t.readOnly && t.supportsProvisional()
+	return len(t.openSavepoints) == 0 && (t.commands == nil || t.commands.pins == 0) && !t.readOnly && t.supportsProvisional()
 }
 
 // Stream sends the buffered writes to the shards if they are large. A transaction that calls it regularly has no size
 // limit; ClientOptions.MaxBytes applies to the writes between two calls. Stream does nothing while the transaction has
-// savepoints, or in a cluster of format 1, but it may return ErrBuffersFull. If it fails after shards may have received some of the writes, the transaction
+// savepoints or pinned commands, or in a cluster of format 1, but it may return ErrBuffersFull. If it fails after shards may have received some of the writes, the transaction
 // ends.
 func (t *Tx) Stream(ctx context.Context) error {
 	if err := t.checkOpen("stream"); err != nil {
@@ -90,6 +91,9 @@ func (t *Tx) stream(ctx context.Context) error {
 	if len(blocks) == 0 {
 		return nil
 	}
+	for i := 0; t.commands != nil && i < len(blocks); i++ {
+		blocks[i].lastCommand = t.commands.last
+	}
 	t.register()
 	t.c.p.registry.allowPush(t.id.Key) // it will commit in two phases
 	t.streamed = append(t.streamed, blocks...)
@@ -107,7 +111,8 @@ func (t *Tx) stream(ctx context.Context) error {
 		return wrote
 	})
 	t.dropStreamedGuards(rest)
-	t.list, t.bytes, t.sortedWrites = rest, 0, nil
+	t.keepLinks(rest)
+	t.list, t.bytes, t.index = rest, 0, nil
 	t.writes = make(map[string]int, len(rest))
 	for i := range rest {
 		t.writes[rest[i].Key] = i

@@ -39,8 +39,8 @@ type Tx struct {
 	bytes  int
 	// countedBytes is its part of Client.bufferedBytes.
 	countedBytes int64
-	// sortedWrites are the keys of writes, if Wrote has needed them since the last change.
-	sortedWrites []string
+	index        *writeIndex // nil until a scan needs it
+	commands     *commandLog // nil until a savepoint or a command number needs it
 	fill         *packedRows // the span that Fill writes, instead of list
 	// streamed are the blocks of writes that Stream has sent to their shards.
 	streamed []*block
@@ -50,7 +50,7 @@ type Tx struct {
 
 	points           keySet               // keys in the read set
 	spans            []meta.Span          // spans in the read set
-	otherReads       []meta.Span          // the rest of the read set while ReadUnvalidated runs
+	otherReads       []readSet            // the rest of the read set while ReadUnvalidated or HoldReads runs
 	absent           map[string]bool      // keys without a value that PrefetchAbsent has read and Get has not returned yet
 	uncommittedReads map[string]versionID // by key, the uncommitted version that was read there
 	held             []string             // keys that Commit validates on any isolation level
@@ -190,12 +190,9 @@ func (t *Tx) get(ctx context.Context, key string, mode lock.Mode, early bool) ([
 	if err := errors.Join(t.checkOpen("get"), checkKey(key)); err != nil {
 		return nil, false, err
 	}
-	var own *mvcc.Write
-	if i, ok := t.writes[key]; ok {
-		own = &t.list[i]
-		if own.Kind != mvcc.Add {
-			return slices.Clone(own.Value), own.Kind == mvcc.Put, nil
-		}
+	own := t.visibleWrite(key)
+	if own != nil && own.Kind != mvcc.Add {
+		return slices.Clone(own.Value), own.Kind == mvcc.Put, nil
 	}
 	if mode == 0 && own == nil && t.absent[key] {
 		delete(t.absent, key) // most absent keys are read once and then written
@@ -341,12 +338,14 @@ func (t *Tx) refreshReads(ctx context.Context, spans []meta.Span, to hlc.Timesta
 
 // readSpans returns the spans of the read set.
 func (t *Tx) readSpans() []meta.Span {
-	n := t.points.len() + len(t.spans) + len(t.otherReads)
-	if n == 0 {
-		return nil
+	var list []meta.Span
+	if n := t.points.len() + len(t.spans); n > 0 {
+		list = append(appendPoints(make([]meta.Span, 0, n), t.points.list()), t.spans...)
 	}
-	list := appendPoints(make([]meta.Span, 0, n), t.points.list())
-	return append(append(list, t.spans...), t.otherReads...)
+	for i := range t.otherReads {
+		list = append(appendPoints(list, t.otherReads[i].points.list()), t.otherReads[i].spans...)
+	}
+	return list
 }
 
 // spansToValidate returns the spans that must not have changed at the commit timestamp. At Snapshot these are the held

@@ -69,7 +69,13 @@ func (t *Tx) write(w mvcc.Write) error {
 	if t.guarding {
 		t.writtenSince = appendFew(t.writtenSince, t.writeSince(&w))
 	}
-	t.writes[w.Key], t.sortedWrites = len(t.list), nil
+	if l := t.commands; l != nil {
+		if !ok {
+			i = -1
+		}
+		l.links = appendFew(l.links, writeLink{l.writing, i})
+	}
+	t.writes[w.Key] = len(t.list)
 	t.list = appendFew(t.list, w)
 	return nil
 }
@@ -115,6 +121,7 @@ type Savepoint struct {
 
 // Savepoint returns a savepoint of the present state.
 func (t *Tx) Savepoint() Savepoint {
+	t.commandLog() // by which RollbackTo undoes each write in constant time
 	t.savepoints++
 	t.openSavepoints = append(t.openSavepoints, t.savepoints)
 	return Savepoint{t, t.savepoints, len(t.list), t.bytes, t.fill}
@@ -144,11 +151,26 @@ func (t *Tx) RollbackTo(s Savepoint) error {
 
 // truncateWrites undoes the buffered writes after the first n. bytes is the size of those that remain.
 func (t *Tx) truncateWrites(n, bytes int) {
-	t.list, t.bytes = t.list[:n], bytes
-	t.writtenSince = t.writtenSince[:min(n, len(t.writtenSince))]
-	clear(t.writes)
-	t.sortedWrites = nil
-	for i := range t.list {
-		t.writes[t.list[i].Key] = i
+	l := t.commandLog()
+	if n < l.first {
+		l.first, l.links, t.index = n, nil, nil
+		clear(t.writes)
+		for i := range t.list[:n] {
+			t.writes[t.list[i].Key] = i
+		}
 	}
+	for i := l.first + len(l.links) - 1; i >= n; i-- {
+		key := t.list[i].Key
+		if t.writes[key] = l.link(i).previous; t.writes[key] >= 0 {
+			continue
+		}
+		if delete(t.writes, key); t.index != nil {
+			t.index.keys.Delete(key)
+		}
+	}
+	if t.index != nil {
+		t.index.covered = min(t.index.covered, n)
+	}
+	t.list, t.bytes, l.links = t.list[:n], bytes, l.links[:n-l.first]
+	t.writtenSince = t.writtenSince[:min(n, len(t.writtenSince))]
 }

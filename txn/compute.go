@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -218,28 +217,6 @@ func (t *Tx) compute(ctx context.Context, program string, calls []Call, logged b
 	}
 	return answers, late, nil
 }
-
-// Wrote reports whether the transaction has written a key in [start, end). An empty end means no upper bound. After Stream
-// it may also report true for a span between written keys. The rows of Fill do not count.
-func (t *Tx) Wrote(start, end string) bool {
-	span := meta.Span{Start: start, End: end}
-	if len(t.writes) > maxUnsortedWrites {
-		if t.sortedWrites == nil {
-			t.sortedWrites = slices.Sorted(maps.Keys(t.writes))
-		}
-		i, _ := slices.BinarySearch(t.sortedWrites, start)
-		return i < len(t.sortedWrites) && span.Contains(t.sortedWrites[i]) || t.wroteBlock(span)
-	}
-	for key := range t.writes {
-		if span.Contains(key) {
-			return true
-		}
-	}
-	return t.wroteBlock(span)
-}
-
-// maxUnsortedWrites is up to how many writes Wrote searches without sorting them. A query calls it for each bucket of a table.
-const maxUnsortedWrites = 256
 
 // serveCompute runs a Program on the rows of the request's span, and replies with its result.
 func (p *Participant) serveCompute(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {

@@ -29,24 +29,23 @@ func (t *Tx) Hold(key string) error {
 // level. This also holds for keys that did not exist, in the spans that fn has scanned. As with Hold, a transaction
 // without writes commits without this check.
 func (t *Tx) HoldReads(fn func() error) (err error) {
-	points, spans, before := t.points, t.spans, t.otherReads
-	t.otherReads = t.readSpans()
-	t.points, t.spans = keySet{}, nil
+	outer := t.setReadsAside()
 	defer func() {
-		perStatement := t.PerStatement()
-		for _, key := range t.points.list() {
-			if points.add(key); !perStatement {
+		perStatement, inner := t.PerStatement(), readSet{t.points, t.spans}
+		t.restoreReads(outer)
+		for _, key := range inner.points.list() {
+			if t.points.add(key); !perStatement {
 				t.addHeld(key)
 			} else if err == nil { // otherwise the statement runs again, or the transaction ends
 				t.addGuard(key, guard{since: t.at})
 			}
 		}
-		if perStatement && err == nil && len(t.spans) > 0 {
-			t.guardedReads = append(t.guardedReads, guardedSpans{since: t.at, spans: t.spans})
+		if perStatement && err == nil && len(inner.spans) > 0 {
+			t.guardedReads = append(t.guardedReads, guardedSpans{since: t.at, spans: inner.spans})
 		} else if !perStatement {
-			t.heldSpans = append(t.heldSpans, t.spans...)
+			t.heldSpans = append(t.heldSpans, inner.spans...)
 		}
-		t.points, t.spans, t.otherReads = points, slices.Concat(spans, t.spans), before
+		t.spans = append(t.spans, inner.spans...)
 		t.limitReadSet()
 		t.limitHeldReads()
 	}()

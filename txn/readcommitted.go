@@ -81,11 +81,18 @@ func (t *Tx) NextSnapshot(ctx context.Context) error {
 }
 
 // Nest calls fn in the middle of a statement at ReadCommitted. fn may begin statements of its own with NextSnapshot.
-// Afterwards the outer statement continues at its snapshot.
+// Afterwards the outer statement continues at its snapshot. If fn has raised the isolation level, the later snapshot stays, and the
+// commit validates what the outer statement has read.
 func (t *Tx) Nest(fn func() error) error {
-	at, points, spans, otherReads, absent := t.at, t.points, t.spans, t.otherReads, t.absent
+	at, outer, otherReads, absent := t.at, readSet{t.points, t.spans}, t.otherReads, t.absent
 	t.points, t.spans, t.otherReads, t.absent = keySet{}, nil, nil, nil
-	defer func() { t.at, t.points, t.spans, t.otherReads, t.absent = at, points, spans, otherReads, absent }()
+	defer func() {
+		if t.otherReads = otherReads; t.PerStatement() {
+			t.at, t.points, t.spans, t.absent = at, outer.points, outer.spans, absent
+		} else if spans := appendPoints(outer.spans, outer.points.list()); len(spans) > 0 {
+			t.guardedReads = append(t.guardedReads, guardedSpans{since: at, spans: spans})
+		}
+	}()
 	return fn()
 }
 
@@ -137,7 +144,10 @@ func (t *Tx) notePoint(key string) {
 
 // hasRead reports whether the statement has read a key.
 func (t *Tx) hasRead(key string) bool {
-	return t.points.has(key) || slices.ContainsFunc(slices.Concat(t.spans, t.otherReads), func(sp meta.Span) bool { return sp.Contains(key) })
+	has := func(s readSet) bool {
+		return s.points.has(key) || slices.ContainsFunc(s.spans, func(sp meta.Span) bool { return sp.Contains(key) })
+	}
+	return has(readSet{t.points, t.spans}) || slices.ContainsFunc(t.otherReads, has)
 }
 
 // writeSince returns since when no other transaction may have written a key that this one writes now.

@@ -21,18 +21,26 @@ type Trigger struct {
 	Columns []int `json:",omitempty"`
 	// Condition is the WHEN clause as SQL, empty if there is none.
 	Condition string `json:",omitempty"`
-	Disabled  bool   `json:",omitempty"`
-	Comment   string `json:",omitempty"`
+	// OldTable and NewTable are the names of REFERENCING, by which an AFTER trigger reads all rows that its statement has changed.
+	OldTable string `json:",omitempty"`
+	NewTable string `json:",omitempty"`
+	Disabled bool   `json:",omitempty"`
+	Comment  string `json:",omitempty"`
 }
+
+// FormatStoredSQL is the cluster format from which all nodes know transition tables and triggers on TRUNCATE, NULLS NOT DISTINCT, keys
+// of jsonb and interval, and all immutable functions in indexes and generated columns.
+const FormatStoredSQL = 3
 
 // An Event is a statement that changes rows, as TG_OP has it.
 type Event string
 
 // The events.
 const (
-	Insert Event = "INSERT"
-	Update Event = "UPDATE"
-	Delete Event = "DELETE"
+	Insert   Event = "INSERT"
+	Update   Event = "UPDATE"
+	Delete   Event = "DELETE"
+	Truncate Event = "TRUNCATE"
 )
 
 // TriggersFor returns the triggers of an event in the order in which they run. sets are the columns that an UPDATE sets.

@@ -22,7 +22,9 @@ func CompileContext(ctx context.Context, r plan.Rel, result []plan.ID) (_ *Progr
 
 // compile compiles a query that can refer to the columns outer of an outer row.
 func compile(ctx context.Context, r plan.Rel, result []plan.ID, outer layout) (*Program, error) {
-	return (&compiler{ctx: ctx, outer: outer}).program(r, result)
+	c := &compiler{ctx: ctx, outer: outer}
+	c.beginRowByRow(r)
+	return c.program(r, result)
 }
 
 // program compiles a plan with the given result columns.
@@ -135,7 +137,8 @@ func kindOf(t value.Type) value.Kind {
 func (c *compiler) rel(r plan.Rel, need needs) (operator, layout, error) {
 	interrupt.Check(c.ctx)
 	if c.needsSpool(r) {
-		return c.spool(r, need)
+		op, l, err := c.spool(r, need)
+		return c.paced(r, op, &l, 0), l, err
 	}
 	at := len(c.rels)
 	c.rels = append(c.rels, r)
@@ -143,7 +146,7 @@ func (c *compiler) rel(r plan.Rel, need needs) (operator, layout, error) {
 	if err == nil && repeatsTexts(r, &l) {
 		op = c.splitWideBatches(op)
 	}
-	return withCounts(op, at), l, err
+	return c.paced(r, withCounts(op, at), &l, at), l, err
 }
 
 // operator calls the compile method for the type of r, without the wrappers that rel adds. It returns the operator

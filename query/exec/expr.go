@@ -49,7 +49,7 @@ func (c *compiler) compileExpr(x *plan.Expr, l *layout) (expr, error) {
 		return c.let(x, l)
 	}
 	args := make([]expr, len(x.Args))
-	fixed := x.Op != plan.Call || !x.Func.Volatile
+	fixed := x.Op != plan.Call || !x.Func.Volatile && (!x.Func.Session || c.singleRows == nil) // other calls can change the session
 	for i, a := range x.Args {
 		var err error
 		if args[i], err = c.expr(a, l); err != nil {

@@ -15,7 +15,7 @@ func (c *compiler) filter(f *plan.Filter, need needs) (operator, layout, error) 
 		at := len(c.rels)
 		c.rels = append(c.rels, s)
 		in, l, err = c.scan(s, f.Cond, need)
-		in = withCounts(in, at)
+		in = c.paced(s, withCounts(in, at), &l, at)
 	} else {
 		in, l, err = c.rel(f.Input, need)
 	}

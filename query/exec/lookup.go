@@ -20,6 +20,7 @@ type lookupOp struct {
 	keys       []expr
 	keyColumns []int // by key: its column in the table
 	access     accessPath
+	batchRows  int // of the left side, for one read of the right side
 	// pairs joins the collected rows, which it receives, with the rows read.
 	pairs       *Program
 	reportIndex int // where its operators begin in Report
@@ -32,7 +33,10 @@ func (c *compiler) lookup(j *plan.Lookup, need needs) (operator, layout, error) 
 		return nil, ofLeft, err
 	}
 	table := j.Scan().Table
-	o := &lookupOp{left: left, keyColumns: table.Key[:len(j.Keys)], access: accessPath{table: table}}
+	o := &lookupOp{left: left, keyColumns: table.Key[:len(j.Keys)], access: accessPath{table: table}, batchRows: lookupRows}
+	if c.singleRows != nil && plan.CallsBelow(j.Left) != 0 {
+		o.batchRows = 1
+	}
 	for _, k := range j.Keys {
 		e, err := c.expr(k, &ofLeft)
 		if err != nil {
@@ -98,7 +102,7 @@ func (l *lookupIter) next() (*batch.Batch, error) {
 func (l *lookupIter) nextBatch() error {
 	var rows []byte
 	list := []span{}
-	for n := 0; n < lookupRows && len(rows) < batchBytes; {
+	for n := 0; n < l.batchRows && len(rows) < batchBytes; {
 		b, err := l.left()
 		if err != nil {
 			return err

@@ -59,6 +59,8 @@ type Input struct {
 	Calls func(ctx context.Context, f *function.Scalar, args [][]value.Value) ([]value.Value, error)
 	// CallRows calls a user-defined function, and passes each row of its result to emit. It is nil if the plan has no such calls.
 	CallRows func(ctx context.Context, f *function.UserCall, args []value.Value, emit func(row []value.Value) error) error
+	// Variables has the parameters of a RowPlan that are variables of a procedure. It may be nil.
+	Variables Variables
 	// Report receives what the operators do, unless it is nil.
 	Report *Report
 
@@ -300,6 +302,9 @@ type compiler struct {
 	metered         bool    // the expression that is being compiled needs no meter of its own
 	perCode         bool    // it is part of one that is evaluated once for each dictionary code
 	precomputed     plan.ID // the number of columns that precompute has added
+	// singleRows are the operators that must return one row at a time. It is nil unless the plan runs row by row.
+	singleRows map[plan.Rel]bool
+	readAhead  plan.Rel // see plan.ReadAhead; may be nil
 }
 
 // rowList returns the run's buffer with index list (see addRowList), resized to rows. Its content is undefined.

@@ -54,7 +54,7 @@ type rowRun struct {
 // CallsSession reports whether Run needs Input.Calls.
 func (p *RowPlan) CallsSession() bool { return p.calls }
 
-// Run returns the rows of the query. Of in it uses Params, Now, Memory and Calls.
+// Run returns the rows of the query. Of in it uses Params, Now, Memory, Calls and Variables.
 func (p *RowPlan) Run(ctx context.Context, in *Input, source RowSource) ([][]value.Value, error) {
 	r, ok := p.idle.Get().(*rowRun)
 	if !ok {
@@ -63,6 +63,7 @@ func (p *RowPlan) Run(ctx context.Context, in *Input, source RowSource) ([][]val
 	}
 	r.ctx, r.poller, r.source = ctx, interrupt.NewPoller(ctx), source
 	r.ownInput.Params, r.ownInput.Now, r.ownInput.Memory, r.ownInput.Calls = in.Params, in.Now, in.Memory, in.Calls
+	r.ownInput.Variables = in.Variables
 	defer p.recycle(r)
 	for _, row := range p.values {
 		if err := p.runRow(r, row); err != nil {
@@ -107,7 +108,7 @@ func (p *RowPlan) recycle(r *rowRun) {
 	r.release()
 	clear(r.slots)
 	clear(r.stack[:cap(r.stack)])
-	r.ownInput.Params, r.ownInput.Calls = nil, nil
+	r.ownInput.Params, r.ownInput.Calls, r.ownInput.Variables = nil, nil, nil
 	r.ctx, r.poller, r.source, r.built, r.stack, r.results = nil, interrupt.Poller{}, nil, buildMeter{}, r.stack[:0], nil
 	if !r.wide {
 		p.idle.Put(r)

@@ -15,6 +15,7 @@ type rowCompiler struct {
 	slotOf map[plan.ID]int
 	sent   []plan.Rel   // the inputs of the Gather above
 	lookup *plan.Lookup // whose right side is being compiled; may be nil
+	lazy   bool         // parameters come from Input.Variables
 	joined bool         // an input of a join is being compiled, which must not add rows
 }
 

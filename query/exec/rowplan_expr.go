@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/batch"
@@ -20,6 +21,12 @@ func (c *rowCompiler) expr(x *plan.Expr) rowExpr {
 		v := asKind(x.Value, k)
 		return func(*rowRun) (value.Value, error) { return v, nil }
 	case plan.Param:
+		if c.lazy {
+			return func(r *rowRun) (value.Value, error) {
+				v, err := r.input.Variables.Value(x.N)
+				return asKind(v, k), err
+			}
+		}
 		return func(r *rowRun) (value.Value, error) { return asKind(r.input.Params[x.N-1], k), nil }
 	case plan.Now:
 		return func(r *rowRun) (value.Value, error) { return asKind(r.input.Now, k), nil }
@@ -48,8 +55,46 @@ func (c *rowCompiler) expr(x *plan.Expr) rowExpr {
 	case plan.Coalesce:
 		return rowCoalesce(args, k)
 	}
+	if e := rowIntegerOperator(x, args); e != nil {
+		return e
+	}
 	c.plan.calls = c.plan.calls || x.Op == plan.Call && x.Func.Session
-	return func(r *rowRun) (value.Value, error) { return r.call(x, args, k) }
+	return withArrayVariable(x, args, func(r *rowRun) (value.Value, error) { return r.call(x, args, k) })
+}
+
+// rowIntegerOperator compiles arithmetic, a comparison or a widening cast of integers, and returns nil for other expressions. They
+// need none of the accounting of apply, which would take most of the time of a loop.
+func rowIntegerOperator(x *plan.Expr, args []rowExpr) rowExpr {
+	if len(args) == 0 || slices.ContainsFunc(x.Args, func(a *plan.Expr) bool { return !a.Kind().Integer() }) {
+		return nil
+	}
+	left, right, k := args[0], args[len(args)-1], x.Kind()
+	switch {
+	case x.Op == plan.Cast && k.Integer() && x.Args[0].Kind().CastsImplicitly(k):
+		return func(r *rowRun) (value.Value, error) {
+			v, err := left(r)
+			if v.IsNull() {
+				return v, err
+			}
+			return value.NewInt(k, v.Int()), err
+		}
+	case x.Op != plan.Compare && (x.Op != plan.Calculate || x.Args[0].Kind() != k):
+		return nil
+	}
+	return func(r *rowRun) (value.Value, error) {
+		a, err := left(r)
+		if err != nil {
+			return a, err
+		}
+		switch b, err := right(r); {
+		case err != nil || a.IsNull() || b.IsNull():
+			return value.Value{}, err
+		case x.Op == plan.Compare:
+			return value.NewBool(x.Test.Holds(cmp.Compare(a.Int(), b.Int()))), nil
+		default:
+			return value.Calculate(value.Op(x.N), a, b)
+		}
+	}
 }
 
 func (c *rowCompiler) let(x *plan.Expr) rowExpr {

@@ -42,13 +42,17 @@ func (c *compiler) values(v *plan.Values, need needs) (operator, layout, error) 
 			}
 		}
 	}
+	size := batch.Size
+	if c.singleRows != nil && plan.OwnCalls(v) != 0 {
+		size = 1
+	}
 	return func(r *run) cursor {
 		left, out := rows, batch.Batch{Columns: newVectors(&l)}
 		return func() (*batch.Batch, error) {
 			if len(left) == 0 {
 				return nil, nil
 			}
-			some := left[:min(len(left), batch.Size)]
+			some := left[:min(len(left), size)]
 			left = left[len(some):]
 			out.Rows = len(some)
 			for j, v := range out.Columns {

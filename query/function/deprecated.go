@@ -35,3 +35,19 @@ func List(a []value.Value) (value.Value, error) { return legacyArrayText(a) }
 //
 // Deprecated: The type of a json is value.JSON.
 const TypeJSON = 114
+
+// The names of functions that no plan calls.
+//
+// Deprecated: the session runs triggers between the stages of a statement.
+const (
+	FireTriggers = "fire triggers"
+	FiredColumn  = "fired column"
+)
+
+// Functions that no plan calls.
+//
+// Deprecated: the session runs triggers between the stages of a statement.
+var (
+	FireTriggersCall = &Scalar{Name: FireTriggers, Args: kind{text, text, text, value.Null}, More: true, Result: value.Int8, Nulls: true, Volatile: true, Session: true}
+	FiredColumnCall  = &Scalar{Name: FiredColumn, Args: kind{value.Int8, value.Int8}, Result: value.Null, Volatile: true, Session: true}
+)

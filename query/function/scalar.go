@@ -29,7 +29,8 @@ type Scalar struct {
 	Volatile bool
 	// Former says that only fragments of nodes with an older version call the function.
 	Former bool
-	// Session says that the session computes the function, on its own node: see exec.Input. It must be Volatile too.
+	// Session says that the session computes the function, on its own node: see exec.Input. Unless it is Volatile, it only reads
+	// the state of the session.
 	Session bool
 	// ByName says that the statement gives this function of a sequence a name, which needs USAGE on the schema.
 	ByName bool

@@ -150,6 +150,10 @@ type comparison struct {
 	run    Run
 	loaded *Schema // the schema that PhantomDB has
 	counts Counts
+	// strict is true if all statements have one correct answer, so that a refusal or another error is a difference too.
+	strict bool
+	// definitions replace the script of a generated schema, unless they are nil.
+	definitions []string
 	// findDifference returns the first statement with a wrong answer, nil if there is none.
 	findDifference func(s *Schema, list []*Statement) *difference
 }
@@ -266,14 +270,14 @@ func (c *comparison) countAndCompare(d *difference, rows [][]value.Value, err er
 	case err != nil && strings.Contains(err.Error(), "overflows numeric format"):
 		c.counts.Open++ // PostgreSQL has more digits
 		return false
-	case code == string(sqlstate.FeatureNotSupported), want.Error == string(sqlstate.FeatureNotSupported):
+	case !c.strict && (code == string(sqlstate.FeatureNotSupported) || want.Error == string(sqlstate.FeatureNotSupported)):
 		c.counts.Refused++
 		return false
 	case code != "" && code == want.Error:
 		c.counts.Errors++
 		return false
 	case code != "" || want.Error != "":
-		if d.statement.errorIsAmbiguous(code, want.Error) || d.statement.Exact && len(d.schema.tables[0].rows) == 0 {
+		if !c.strict && (d.statement.errorIsAmbiguous(code, want.Error) || d.statement.Exact && len(d.schema.tables[0].rows) == 0) {
 			c.counts.Open++
 			return false
 		}

@@ -11,7 +11,7 @@ import (
 // same tables in the schema public, so the caller can go on to compare their dumps.
 func Migration(t testing.TB, seed uint64, steps int, ask Ask, run Run) Counts {
 	t.Helper()
-	return compareSteps(t, seed, ask, run, func(s *Schema, r *rand.Rand) (list []step) {
+	return (&comparison{t: t, ask: ask, run: run}).compareSteps(seed, func(s *Schema, r *rand.Rand) (list []step) {
 		for len(list) < steps {
 			sql := ""
 			if r.IntN(2) == 0 {

@@ -29,13 +29,13 @@ func (s *step) String() string {
 // reports the first difference, with as few steps before it as reproduce it.
 func Session(t testing.TB, seed uint64, steps int, ask Ask, run Run) Counts {
 	t.Helper()
-	return compareSteps(t, seed, ask, run, func(first *Schema, r *rand.Rand) []step { return first.sessionSteps(r, steps) })
+	return (&comparison{t: t, ask: ask, run: run}).compareSteps(seed, func(first *Schema, r *rand.Rand) []step { return first.sessionSteps(r, steps) })
 }
 
 // compareSteps is Session for the steps of a generator.
-func compareSteps(t testing.TB, seed uint64, ask Ask, run Run, generate func(*Schema, *rand.Rand) []step) Counts {
+func (c *comparison) compareSteps(seed uint64, generate func(*Schema, *rand.Rand) []step) Counts {
+	t := c.t
 	t.Helper()
-	c := &comparison{t: t, ask: ask, run: run}
 	r := rand.New(rand.NewPCG(seed, 3))
 	first := newSchema(r)
 	for first.large {
@@ -62,12 +62,20 @@ func compareSteps(t testing.TB, seed uint64, ask Ask, run Run, generate func(*Sc
 		}
 	}
 	c.counts = counts
-	script := first.Script()
+	script := c.setup(first)
 	for i := range list {
 		script = append(script, list[i].String())
 	}
 	t.Errorf("PHANTOM_SEED=%d generates\n%s;\nis       %s\nexpected %s", seed, strings.Join(script, ";\n"), d.ours, d.theirs)
 	return c.counts
+}
+
+// setup returns the statements that precede the steps.
+func (c *comparison) setup(first *Schema) []string {
+	if c.definitions != nil {
+		return c.definitions
+	}
+	return first.Script()
 }
 
 // compareSession runs a session on both sides, and returns the index and the difference of the first step with
@@ -76,7 +84,7 @@ func compareSteps(t testing.TB, seed uint64, ask Ask, run Run, generate func(*Sc
 func (c *comparison) compareSession(first *Schema, list []step) (int, *difference) {
 	c.t.Helper()
 	ask := []string{dropAll, createAll}
-	for _, sql := range first.Script() {
+	for _, sql := range c.setup(first) {
 		bare, _, err := parse.CutShardClause(sql)
 		if err != nil {
 			c.t.Fatal(err)
@@ -89,7 +97,14 @@ func (c *comparison) compareSession(first *Schema, list []step) (int, *differenc
 	}
 	answers := c.ask(ask)[made:]
 	c.loaded = nil
-	c.loadSchema(first)
+	if c.definitions == nil {
+		c.loadSchema(first)
+	}
+	for i := 0; c.definitions != nil && i < made; i++ {
+		if _, err := c.runRecovered(ask[i]); err != nil {
+			c.t.Fatalf("%s: %v", ask[i], err)
+		}
+	}
 	c.loaded = nil
 	defer func() { _, _ = c.runRecovered("rollback") }()
 	for i := range list {

@@ -144,7 +144,7 @@ func fillTriggers(w *pgCatalog, add func(row)) {
 			add(row{
 				"oid": t.triggerOID(i), "tgrelid": t.oid, "tgname": g.Name, "tgfoid": oid, "tgtype": triggerType(g), "tgenabled": enabled,
 				"tgattr": joinInts(len(g.Columns), func(i int) int { return t.ColumnNumber(g.Columns[i]) }), "tgqual": orNull(g.Condition),
-				"tgnargs": len(g.Arguments), "tgargs": value.NewBytes(strings.Join(append(slices.Clip(g.Arguments), ""), "\x00")),
+				"tgoldtable": orNull(g.OldTable), "tgnewtable": orNull(g.NewTable), "tgnargs": len(g.Arguments), "tgargs": value.NewBytes(strings.Join(append(slices.Clip(g.Arguments), ""), "\x00")),
 			})
 		}
 	}
@@ -159,7 +159,7 @@ func triggerType(g *catalog.Trigger) (bits int) {
 		bits |= 1 << 1
 	}
 	for _, e := range g.Events {
-		bits |= map[catalog.Event]int{catalog.Insert: 1 << 2, catalog.Delete: 1 << 3, catalog.Update: 1 << 4}[e]
+		bits |= map[catalog.Event]int{catalog.Insert: 1 << 2, catalog.Delete: 1 << 3, catalog.Update: 1 << 4, catalog.Truncate: 1 << 5}[e]
 	}
 	return bits
 }
@@ -219,7 +219,7 @@ func (w *pgCatalog) triggerDefinition(t *table, g *catalog.Trigger, pretty bool)
 		on = w.quotedName(&t.object)
 	}
 	var events []string
-	for _, e := range []catalog.Event{catalog.Insert, catalog.Delete, catalog.Update} {
+	for _, e := range []catalog.Event{catalog.Insert, catalog.Delete, catalog.Update, catalog.Truncate} {
 		for _, has := range g.Events {
 			if has == e && e == catalog.Update && len(g.Columns) > 0 {
 				events = append(events, "UPDATE OF "+t.columnList(g.Columns))
@@ -228,7 +228,17 @@ func (w *pgCatalog) triggerDefinition(t *table, g *catalog.Trigger, pretty bool)
 			}
 		}
 	}
-	text := "CREATE TRIGGER " + function.QuoteName(g.Name) + " " + when + " " + strings.Join(events, " OR ") + " ON " + on + " FOR EACH " + each
+	text := "CREATE TRIGGER " + function.QuoteName(g.Name) + " " + when + " " + strings.Join(events, " OR ") + " ON " + on
+	if g.OldTable+g.NewTable != "" {
+		text += " REFERENCING"
+	}
+	if g.OldTable != "" {
+		text += " OLD TABLE AS " + function.QuoteName(g.OldTable)
+	}
+	if g.NewTable != "" {
+		text += " NEW TABLE AS " + function.QuoteName(g.NewTable)
+	}
+	text += " FOR EACH " + each
 	if g.Condition != "" {
 		text += " WHEN (" + w.triggerCondition(t, g, pretty) + ")"
 	}

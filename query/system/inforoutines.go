@@ -84,12 +84,16 @@ func fillInfoTriggers(w *pgCatalog, add func(row)) {
 		for _, g := range slices.SortedFunc(slices.Values(t.Triggers), byName) {
 			when, each := triggerTiming(&g)
 			for _, e := range g.Events {
+				if e == catalog.Truncate { // the SQL standard has no such triggers
+					continue
+				}
 				group := [3]string{string(e), when, each}
 				fired[group]++
 				add(row{
 					"trigger_catalog": Database, "trigger_schema": t.schema, "trigger_name": g.Name, "event_manipulation": string(e),
 					"event_object_catalog": Database, "event_object_schema": t.schema, "event_object_table": t.Name, "action_order": fired[group],
 					"action_condition": orNull(w.triggerCondition(t, &g, false)), "action_statement": w.triggerAction(&g), "action_orientation": each, "action_timing": when,
+					"action_reference_old_table": orNull(g.OldTable), "action_reference_new_table": orNull(g.NewTable),
 					seenBy: t.audience(anyChange), ownedBy: ownerOf(t.Access),
 				})
 			}

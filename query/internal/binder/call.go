@@ -85,6 +85,9 @@ func (b *binder) scalarCall(name string, args []*plan.Expr, at int) (*plan.Expr,
 	if name == "array_to_json" && len(args) == 1 && isArray(args[0]) {
 		name = "to_json"
 	}
+	if name == plan.TriggerDepth.Name && len(args) == 0 {
+		return &plan.Expr{Op: plan.Call, Type: value.Type{Kind: value.Int4}, Func: plan.TriggerDepth, At: at}, nil
+	}
 	if name == "current_setting" && (len(args) == 1 || len(args) == 2) {
 		return b.setting(args, at)
 	}

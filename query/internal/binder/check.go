@@ -86,7 +86,7 @@ func (b *binder) checkCondition(s *scope, n *pgquery.Node) (*plan.Expr, error) {
 		return nil, err
 	case plan.ContainsSubquery(e):
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cannot use subquery in check constraint").At(e.At)
-	case len(b.facts) > 0: // nodes evaluate constraints without a session, as in COPY
+	case len(b.facts) > 0 || readsSession(e): // nodes evaluate constraints without a session, as in COPY
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a function of the session in a CHECK constraint is not supported").At(e.At)
 	case len(b.params) > 0:
 		return nil, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", len(b.params)).At(e.At)

@@ -120,7 +120,7 @@ func isImmutable(e *plan.Expr) bool {
 		case plan.Call:
 			withZone := e.Func.Name != "timezone" && slices.ContainsFunc(e.Args, func(a *plan.Expr) bool { return a.Kind() == value.TimestampTZ })
 			writesRecord := e.Func.Result == value.Text && slices.ContainsFunc(e.Args, func(a *plan.Expr) bool { return a.Type.OfRecords() })
-			immutable = immutable && !writesRecord && !function.TakesLocale(e.Func.Name)
+			immutable = immutable && !writesRecord && !e.Func.Session && !function.TakesLocale(e.Func.Name)
 			immutable = immutable && !withZone && !e.Func.IsZonedPath() && !e.Func.UsesDefaultConfiguration() && !slices.Contains([]string{"to_char", "concat", "concat_ws", "format", "to_date", "to_timestamp", function.TimestampOfText, "age"}, e.Func.Name)
 		}
 		return immutable

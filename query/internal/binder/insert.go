@@ -17,7 +17,7 @@ import (
 // Every DML statement is bound as a query that returns the affected rows: the old row, the new row and the RETURNING
 // columns side by side. The plan writes nothing. The session runs it, and writes the rows and their index entries.
 // buildChange stacks the steps in PostgreSQL's order: BEFORE row triggers, generated columns and domain checks, the check
-// options of views, RETURNING.
+// options of views, RETURNING. Where the session must act between two steps, StagesOf cuts the plan.
 
 // A Change is a bound INSERT, UPDATE, DELETE or MERGE.
 type Change struct {
@@ -42,6 +42,11 @@ type Change struct {
 	Cursor string
 	// Conflict is the ON CONFLICT clause, nil if a duplicate key is an error.
 	Conflict *Conflict
+
+	// before are the BEFORE row triggers. triggerInput and returningInput are the operators of Rows at which StagesOf cuts it. All may
+	// be nil.
+	before                       []*catalog.Trigger
+	triggerInput, returningInput *plan.Project
 }
 
 // BindInsert binds an INSERT. The parameters are those of Bind.
@@ -210,11 +215,11 @@ func (b *binder) buildChange(t *catalog.Table, rel plan.Rel, old []namedColumn, 
 	}
 	c := &Change{Table: t, Old: old != nil, New: next != nil, Once: isSingleTable(rel)}
 	for i, e := range next {
-		if old != nil && (e.Op != plan.Column || e.ID != old[i].id) {
+		if old != nil && (e.Op != plan.Column || e.ID != old[i].id || slices.Contains(b.assigned, i)) {
 			c.Sets = append(c.Sets, i)
 		}
 	}
-	rel, next = b.withTriggers(t, rel, c.Event(), c.Sets, old, next, s.sources)
+	rel, next = b.withTriggerInput(c, rel, old, next, s.sources)
 	rel, completed, err := b.withCompletedRow(t, rel, old, next, s.sources)
 	if err != nil {
 		return nil, err
@@ -322,7 +327,7 @@ func (b *binder) bindReturning(c *Change, p *plan.Project, all []namedColumn, in
 		all = append(all, n)
 		last.Columns = append(last.Columns, plan.Computed{ID: n.id, Expr: e})
 	}
-	c.Rows.Rel, c.Returns, c.Returned = last, true, len(targets)
+	c.Rows.Rel, c.Returns, c.Returned, c.returningInput = last, true, len(targets), p
 	return all, nil
 }
 

@@ -51,7 +51,7 @@ func (b *binder) bindModifyingCTE(w *pgquery.WithClause, i int) (*pgquery.WithCl
 		}
 	}
 	b.needs, b.systemTables = append(b.needs, c.Rows.Needs...), append(b.systemTables, c.Rows.SystemTables...)
-	b.hasModifyingCTE = true
+	b.hasModifyingCTE, b.procedures = true, b.procedures || c.Rows.Procedures
 	b.returned = append(slices.Clip(b.returned), SubqueryResult{Columns: c.Rows.Columns[len(c.Rows.Columns)-c.Returned:]})
 	w = ReplaceWithQuery(w, i, len(b.returned))
 	return w, w.Ctes[i].GetCommonTableExpr().Ctequery.GetSelectStmt(), nil

@@ -153,6 +153,7 @@ type binder struct {
 	// partial is true if the statement is a query of WITH. The rest of the text can determine the types of parameters.
 	partial  bool
 	inserted insertedQuery
+	assigned []int // the columns that SET names
 	// generations are those of new generated columns.
 	generations []generation
 	// called are the user-defined functions that the statement calls without their schemas, by name.

@@ -104,5 +104,18 @@ func (b *binder) setting(args []*plan.Expr, at int) (*plan.Expr, error) {
 	if len(args) == 1 {
 		args = append(args, &plan.Expr{Op: plan.Constant, Type: plan.Boolean, Value: value.NewBool(false)})
 	}
-	return b.callFunction(function.Setting, append([]*plan.Expr{b.sessionValue(system.Set, at)}, args...), at)
+	e, err := b.callFunction(function.Setting, append([]*plan.Expr{plan.TextConstant("")}, args...), at) // converts the arguments
+	if err != nil {
+		return nil, err
+	}
+	return &plan.Expr{Op: plan.Call, Type: e.Type, Func: plan.CurrentSetting, Args: e.Args[1:], At: at}, nil
+}
+
+// readsSession reports whether an expression calls a function that reads the state of the session, as a fact does.
+func readsSession(e *plan.Expr) (found bool) {
+	e.Walk(func(e *plan.Expr) bool {
+		found = found || e.Op == plan.Call && e.Func.Session && !e.Func.Volatile
+		return !found
+	})
+	return found
 }

@@ -1,15 +1,13 @@
 package binder
 
 import (
-	"strings"
+	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
-	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // Event returns the event for which the change runs triggers.
@@ -23,47 +21,20 @@ func (c *Change) Event() catalog.Event {
 	return catalog.Update
 }
 
-// withTriggers adds a call of the BEFORE row triggers for event e above rel. It returns the rows that they do not skip,
-// and the new row as they return it, which RETURNING then sees. Without such triggers it returns rel and next.
-// sets are the columns that an UPDATE assigns, old and next the old and the new row, others the other joined tables.
-//
-// One call fires all the triggers for a row, and is null if one of them skips the row. Further calls read the columns of
-// the row that they returned.
-func (b *binder) withTriggers(t *catalog.Table, rel plan.Rel, e catalog.Event, sets []int, old []namedColumn, next []*plan.Expr, others []*source) (plan.Rel, []*plan.Expr) {
-	list := t.TriggersFor(e, true, true, sets)
-	if len(list) == 0 {
+// withTriggerInput adds the projection whose rows the BEFORE row triggers of a change get, if it has any: the old row, the proposed one
+// next, and the columns of others, the other joined tables. It returns that, and the row as the triggers return it.
+func (b *binder) withTriggerInput(c *Change, rel plan.Rel, old []namedColumn, next []*plan.Expr, others []*source) (plan.Rel, []*plan.Expr) {
+	if c.before = c.Table.TriggersFor(c.Event(), true, true, c.Sets); len(c.before) == 0 {
 		return rel, next
 	}
-	b.procedures = true
-	kept := keepColumns(rel, old, others)
-	names := make([]string, len(list))
-	for i, g := range list {
-		names[i] = g.Name
-	}
-	text := func(s string) *plan.Expr {
-		return &plan.Expr{Op: plan.Constant, Type: value.Type{Kind: value.Text}, Value: value.NewText(s)}
-	}
-	args := []*plan.Expr{text(t.QualifiedName()), text(string(e)), text(strings.Join(names, "\x00"))}
-	for _, c := range old {
-		args = append(args, plan.ColumnRef(c.id, c.typ))
-	}
-	for i, e := range next {
-		id := b.newID()
-		kept.Columns = append(kept.Columns, plan.Computed{ID: id, Expr: e})
-		args = append(args, plan.ColumnRef(id, t.Columns[i].Type))
-	}
-	long := value.Type{Kind: value.Int8}
-	row := plan.ColumnRef(b.newID(), long)
-	fired := &plan.Project{Input: kept, Columns: []plan.Computed{{ID: row.ID, Expr: &plan.Expr{Op: plan.Call, Type: long, Func: function.FireTriggersCall, Args: args}}}}
-	for _, c := range kept.Columns {
-		fired.Columns = append(fired.Columns, plan.Computed{ID: c.ID, Expr: plan.ColumnRef(c.ID, c.Expr.Type)})
-	}
+	p := keepColumns(rel, old, nil)
 	var after []*plan.Expr
-	for i := range next {
-		position := &plan.Expr{Op: plan.Constant, Type: long, Value: value.NewInt(value.Int8, int64(i))}
-		after = append(after, &plan.Expr{Op: plan.Call, Type: t.Columns[i].Type, Func: function.FiredColumnCall, Args: []*plan.Expr{row, position}})
+	for i, e := range next {
+		after = append(after, plan.ColumnRef(b.newID(), c.Table.Columns[i].Type))
+		p.Columns = append(p.Columns, plan.Computed{ID: after[i].ID, Expr: e})
 	}
-	return &plan.Filter{Input: fired, Cond: plan.Negation(&plan.Expr{Op: plan.IsNull, Type: plan.Boolean, Args: []*plan.Expr{row}})}, after
+	p.Columns, c.triggerInput = append(p.Columns, keepColumns(nil, old, others).Columns[len(old):]...), p
+	return p, after
 }
 
 // keepColumns returns a projection of the old row of a change and of the other tables of its statement.
@@ -97,17 +68,23 @@ func BindTrigger(schema *catalog.Schema, sql string, s *pgquery.CreateTrigStmt) 
 		name    string
 		present bool
 	}{
-		{"CREATE CONSTRAINT TRIGGER", s.Isconstraint}, {"INSTEAD OF", s.Timing&triggerInstead != 0}, {"REFERENCING", len(s.TransitionRels) > 0},
-		{"a trigger on TRUNCATE", s.Events&triggerTruncate != 0},
+		{"CREATE CONSTRAINT TRIGGER", s.Isconstraint}, {"INSTEAD OF", s.Timing&triggerInstead != 0},
 	} {
 		if part.present {
 			return nil, g, b.unsupported(s.Relation, part.name)
 		}
 	}
-	for bit, e := range map[int32]catalog.Event{triggerInsert: catalog.Insert, triggerUpdate: catalog.Update, triggerDelete: catalog.Delete} {
+	for bit, e := range map[int32]catalog.Event{triggerInsert: catalog.Insert, triggerUpdate: catalog.Update, triggerDelete: catalog.Delete, triggerTruncate: catalog.Truncate} {
 		if s.Events&bit != 0 {
 			g.Events = append(g.Events, e)
 		}
+	}
+	slices.Sort(g.Events)
+	if g.EachRow && s.Events&triggerTruncate != 0 {
+		return nil, g, sqlstate.New(sqlstate.FeatureNotSupported, "TRUNCATE FOR EACH ROW triggers are not supported")
+	}
+	if err := bindTransitionTables(&g, s); err != nil {
+		return nil, g, err
 	}
 	for _, n := range s.Columns {
 		i, err := tableColumn(t, n.GetString_().GetSval(), 0)
@@ -126,6 +103,39 @@ func BindTrigger(schema *catalog.Schema, sql string, s *pgquery.CreateTrigStmt) 
 		g.Condition, err = b.triggerCondition(t, &g, s.WhenClause)
 	}
 	return t, g, err
+}
+
+// bindTransitionTables sets the names of a trigger's REFERENCING clause.
+func bindTransitionTables(g *catalog.Trigger, s *pgquery.CreateTrigStmt) error {
+	for _, n := range s.TransitionRels {
+		r := n.GetTriggerTransition()
+		name, word, without := &g.OldTable, "OLD", catalog.Insert
+		if r.IsNew {
+			name, word, without = &g.NewTable, "NEW", catalog.Delete
+		}
+		switch {
+		case !r.IsTable:
+			return sqlstate.New(sqlstate.FeatureNotSupported, "ROW variable naming in the REFERENCING clause is not supported").
+				With("", "Use OLD TABLE or NEW TABLE for naming transition tables.")
+		case g.Before:
+			return sqlstate.New(sqlstate.InvalidObjectDefinition, "transition table name can only be specified for an AFTER trigger")
+		case slices.Contains(g.Events, catalog.Truncate):
+			return sqlstate.New(sqlstate.FeatureNotSupported, "TRUNCATE triggers with transition tables are not supported")
+		case len(g.Events) > 1:
+			return sqlstate.New(sqlstate.FeatureNotSupported, "transition tables cannot be specified for triggers with more than one event")
+		case len(s.Columns) > 0:
+			return sqlstate.New(sqlstate.FeatureNotSupported, "transition tables cannot be specified for triggers with column lists")
+		case g.Events[0] == without:
+			return sqlstate.New(sqlstate.InvalidObjectDefinition, "%s TABLE cannot be specified for a trigger on %s", word, without)
+		case *name != "":
+			return sqlstate.New(sqlstate.InvalidObjectDefinition, "%s TABLE cannot be specified multiple times", word)
+		}
+		*name = r.Name
+	}
+	if g.OldTable != "" && g.OldTable == g.NewTable {
+		return sqlstate.New(sqlstate.InvalidObjectDefinition, "OLD TABLE name and NEW TABLE name cannot be the same")
+	}
+	return nil
 }
 
 // The bits of a trigger's timing and events, as pg_trigger.tgtype has them.

@@ -59,7 +59,7 @@ func (b *binder) assignments(t *catalog.Table, s *scope, list []*pgquery.Node) (
 		if wasWhole, assigned := whole[i]; assigned && (wasWhole || len(r.Indirection) == 0) {
 			return nil, sqlstate.New(sqlstate.SyntaxError, "multiple assignments to same column %q", r.Name).At(at)
 		}
-		whole[i] = len(r.Indirection) == 0
+		whole[i], b.assigned = len(r.Indirection) == 0, append(b.assigned, i)
 		if next[i], err = b.assignment(s, &t.Columns[i], next[i], r); err != nil {
 			return nil, err
 		}

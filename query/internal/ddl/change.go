@@ -2,6 +2,7 @@ package ddl
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -66,6 +67,9 @@ func (ch *Change) Run(ctx context.Context) (tag string, err error) {
 		err = ch.truncateInBlock(ctx, s)
 	} else if err = ch.requireCallFormat(ch.node); err == nil {
 		filled, err = ch.dispatch(ctx, tag)
+	}
+	if errors.Is(err, errTruncateFires) {
+		err = ch.Host.InTransaction(ctx, func() error { return ch.truncateInBlock(ctx, ch.node.GetTruncateStmt()) })
 	}
 	if err != nil {
 		return "", err

@@ -2,6 +2,7 @@ package ddl
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -51,6 +52,9 @@ func (ch *Change) dropObjects(ctx context.Context, tx *txn.Tx, schema *catalog.S
 	if s := ch.node.GetTruncateStmt(); s != nil {
 		ch.notices = nil
 		list, err := ch.truncatedTables(tx, schema, s)
+		if slices.ContainsFunc(list, firesOnTruncate) {
+			return errTruncateFires
+		}
 		if err == nil {
 			schema, err = schema.Reserve(ctx, tx, len(list)) // CASCADE adds tables
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/released"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/query/parse"
@@ -56,6 +57,9 @@ func (ch *Change) requireCallFormat(statement *pgquery.Node) (err error) {
 func lacksFunction(format uint64, name string) bool {
 	if name == "has_function_privilege" { // the binder expands it, so package released does not list it
 		return format < catalog.FormatFunctionOptions
+	}
+	if name == plan.TriggerDepth.Name {
+		return format < catalog.FormatStoredSQL
 	}
 	overloads := function.Scalars(name)
 	return len(overloads) > 0 && !slices.ContainsFunc(overloads, func(f *function.Scalar) bool { return released.Since(f.Wire()) <= format })

@@ -183,7 +183,7 @@ func laterOperation(e *plan.Expr, sql string) string {
 		return "type " + system.TypeText(e.Type)
 	case e.Op == plan.Constant && runner.NeedsNewFormat(e.Value):
 		return fmt.Sprintf("the value %.50s", e.Value)
-	case e.Op != plan.Call:
+	case e.Op != plan.Call, e.Func == plan.CurrentSetting: // laterSyntax checks the name of the setting
 		return ""
 	case strings.Contains(e.Func.Name, "~"), e.Func.Name == "substring" && e.Args[1].Kind() == value.Text: // 0.1.0 has another dialect
 		return "a regular expression"

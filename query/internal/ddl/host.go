@@ -69,6 +69,8 @@ type Host interface {
 	KeepLoad(l *bulk.NewTableLoad)
 	// DeleteAllRows empties a table in the transaction, without triggers and the checks and actions of foreign keys.
 	DeleteAllRows(ctx context.Context, schema *catalog.Schema, t *catalog.Table) error
+	// WithTruncateTriggers calls truncate between the BEFORE and the AFTER TRUNCATE triggers of some tables.
+	WithTruncateTriggers(ctx context.Context, schema *catalog.Schema, tables []*catalog.Table, truncate func() error) error
 	// ForeignKeyChecker returns a checker that defers nothing.
 	ForeignKeyChecker(tx *txn.Tx, schema *catalog.Schema) ForeignKeyChecker
 	// CheckBody checks the body of a new function, which is already in schema.

@@ -13,6 +13,8 @@ type Search struct {
 }
 
 // Searches returns a Search for each scan of t in a bound query with the parameters args. It covers the rows that the scan contributes.
+//
+// Deprecated: nothing needs to know what a function reads.
 func (q *Query) Searches(t *catalog.Table, args []value.Value) (list []Search) {
 	var visit func(r Rel, conds []*Expr)
 	visit = func(r Rel, conds []*Expr) {

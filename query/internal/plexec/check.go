@@ -31,48 +31,41 @@ func CheckNewBody(ctx context.Context, r *runner.Runner, schema *catalog.Schema,
 	if err != nil {
 		return err
 	}
-	check := &bindingHost{node: r, bind: bind}
-	f := newCallFrame(check, definition, body, call, nil)
-	f.readOnly = false // PostgreSQL only notices when it runs
-	var last Result
+	f := newCallFrame(nil, NewCache(r), definition, body, call, nil)
+	var columns []plan.Output
 	for _, e := range body.statements {
-		if last, _, err = f.query(ctx, plpgsql.Query{Expr: e}); err != nil || check.unknown {
+		var known bool
+		if columns, known, err = f.bindStatement(e, bind); err != nil || !known {
 			return WithContext(err, e.SQL)
 		}
 	}
 	if definition.Returns != catalog.ReturnsVoid {
-		return binder.CheckSQLResult(definition, call, last.Columns)
+		return binder.CheckSQLResult(definition, call, columns)
 	}
 	return nil
 }
 
-// A bindingHost binds statements instead of running them. Their results have columns, but no rows.
-type bindingHost struct {
-	Host // nil: a function in SQL needs only Run and Runner
-	node *runner.Runner
-	bind bindFunc
-	// unknown is true if a statement may be valid although it could not be bound, because it uses a feature that is missing. Its function
-	// can be created, and fails when it is called.
-	unknown bool
-}
-
-func (h *bindingHost) Runner() *runner.Runner { return h.node }
-
-// Run binds a statement. It only returns the errors that PostgreSQL would have too.
-func (h *bindingHost) Run(_ context.Context, q *Statement, args []TypedValue) (Result, error) {
-	types := make([]value.Type, len(args))
-	for i, a := range args {
-		types[i] = a.Type
+// bindStatement binds a statement of a function in SQL, and returns its columns. It only returns the errors that PostgreSQL would have
+// too. known is false if the statement may be valid although it could not be bound, because it is DDL or uses a feature that is
+// missing. Its function can then be created.
+func (f *frame) bindStatement(e *plpgsql.Expr, bind bindFunc) (columns []plan.Output, known bool, err error) {
+	q, err := f.parse(e, asWritten)
+	if err != nil || q.IsUtility {
+		return nil, false, err
 	}
-	columns, params, err := h.bind(q.Text, q.Node, types)
+	_, types, err := f.argumentsOf(q)
+	if err != nil {
+		return nil, false, err
+	}
+	columns, params, err := bind(q.Text, q.Node, types)
 	switch {
-	case err == nil && params > len(args):
-		return Result{}, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", params)
-	case err == nil:
-		return Result{Columns: columns}, nil
-	case slices.Contains([]sqlstate.Code{sqlstate.UndefinedTable, sqlstate.UndefinedColumn, sqlstate.AmbiguousColumn, sqlstate.GroupingError, sqlstate.DatatypeMismatch}, sqlstate.Of(err)):
-		return Result{}, err
+	case err == nil && params > len(types):
+		return nil, false, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", params)
+	case err == nil, slices.Contains(definiteErrors, sqlstate.Of(err)):
+		return columns, true, err
 	}
-	h.unknown = true
-	return Result{}, nil
+	return nil, false, nil
 }
+
+// definiteErrors are the errors of binding that no missing feature causes.
+var definiteErrors = []sqlstate.Code{sqlstate.UndefinedTable, sqlstate.UndefinedColumn, sqlstate.AmbiguousColumn, sqlstate.GroupingError, sqlstate.DatatypeMismatch}

@@ -59,7 +59,7 @@ func (f *frame) openCursor(ctx context.Context, s *plpgsql.Open) error {
 
 // queryForRows runs a statement that must return rows.
 func (f *frame) queryForRows(ctx context.Context, q plpgsql.Query) (Result, error) {
-	r, _, err := f.query(ctx, q)
+	r, _, err := f.query(ctx, q, asWritten)
 	if err == nil && !returnsRows(r) {
 		r.close()
 		return Result{}, sqlstate.New(invalidCursorDefinition, "cannot open %s query as cursor", r.Command)

@@ -5,12 +5,13 @@ import (
 	"slices"
 	"strings"
 
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
-	"github.com/phantomdb/phantomdb/query/internal/binder"
+	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
-	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -18,14 +19,20 @@ import (
 
 // A Host runs the SQL of a function, a trigger or a DO statement.
 type Host interface {
-	// Run runs a statement with the values of its parameters. The caller reads the result with readRows.
-	Run(ctx context.Context, q *Statement, args []TypedValue) (Result, error)
-	// Guard runs fn, and undoes its changes if it fails. caught is the error of fn; err reports that the undo has failed.
+	// Environment returns what a Plan depends on.
+	Environment() Environment
+	// Prepare completes a plan that has its statement and types.
+	Prepare(ctx context.Context, p *Plan) error
+	// Run runs a plan with the values of its parameters. The caller reads the result with readRows.
+	Run(ctx context.Context, p *Plan, args []value.Value, variables exec.Variables) (Result, error)
+	// Call computes a function of the session or a user-defined one for p.Expr, as exec.Input.Calls does.
+	Call(ctx context.Context, p *Plan, f *function.Scalar, args [][]value.Value) ([]value.Value, error)
+	// Now returns the start of the transaction.
+	Now() value.Value
+	// Guard runs fn, and undoes its changes if it fails. caught is the error of fn. No handler may catch err.
 	Guard(ctx context.Context, fn func() error) (caught, err error)
 	// Notice sends a notice to the client.
 	Notice(n *sqlstate.Error)
-	// Runner returns the runner with the memory that long statements and values count against.
-	Runner() *runner.Runner
 	// VisibleSchema returns the schema under the session's search path.
 	VisibleSchema(ctx context.Context) (*catalog.Schema, error)
 }
@@ -44,6 +51,8 @@ type variable struct {
 	// and otherwise each assignment does.
 	isRow, fixed bool
 	row          *record
+	// mutable is the value in a form that changes in place. It is nil until that is needed, and after each other assignment.
+	mutable *mutableValue
 }
 
 // variableOf returns a variable with the type and the value of v.
@@ -64,11 +73,11 @@ func nullOf(t value.Type) variable { return variableOf(TypedValue{Type: t}) }
 // A frame is one run of a function, a trigger or a DO block.
 type frame struct {
 	host      Host
-	function  *plpgsql.Function
+	cache     *Cache
+	function  *functionBody
 	variables []variable // by plpgsql.Variable.Index
 	// numbered are the variables that $1 and so on mean.
 	numbered int
-	parsed   StatementCache                     // nil: each statement is parsed each time
 	readOnly bool                               // the function is not VOLATILE
 	rowCount int                                // ROW_COUNT
 	caught   error                              // in a handler, for RAISE
@@ -76,11 +85,14 @@ type frame struct {
 	held     exec.Hold                          // the long values of the variables: see countVariables
 
 	result functionResult
+	// transitions are the names by which the statements of a trigger read its old and its new rows; empty if it has none.
+	transitions [2]string
+	parsing     *Statement // collects the assumptions of the statement that is being parsed; nil otherwise
 }
 
 // newFrame returns a frame in which all variables are null, and FOUND is false.
-func newFrame(host Host, body *plpgsql.Function, parsed StatementCache) *frame {
-	f := &frame{host: host, function: body, variables: make([]variable, len(body.Variables)), parsed: parsed}
+func newFrame(host Host, cache *Cache, body *functionBody) *frame {
+	f := &frame{host: host, cache: cache, function: body, variables: make([]variable, len(body.Variables))}
 	f.setFound(false)
 	return f
 }
@@ -117,15 +129,18 @@ func (f *frame) nullOfDeclaration(ctx context.Context, d *plpgsql.Variable) (var
 		_ = f.closeCursor(d) // the cursor of an earlier run of the block, if it is open
 		return variable{}, nil
 	}
-	schema, err := f.host.VisibleSchema(ctx)
-	if err != nil {
-		return variable{}, err
-	}
-	t, err := binder.BindVariableType(schema, d.Type)
-	return nullOf(t), WithContext(err, "declare "+d.Name+" "+d.Type)
+	t, err := f.declaredType(ctx, d)
+	return nullOf(t), err
 }
 
-func (f *frame) hasFields(v *plpgsql.Variable) bool { return f.variables[v.Index].isRow }
+// hasFields reports whether a variable is a record. A statement that is being parsed then depends on the answer.
+func (f *frame) hasFields(v *plpgsql.Variable) bool {
+	isRow := f.variables[v.Index].isRow
+	if f.parsing != nil {
+		f.parsing.assume(assumption{variable: v, isRow: isRow})
+	}
+	return isRow
+}
 
 // assignedRow returns the record in a variable. It fails if there is none yet.
 func (f *frame) assignedRow(variable *plpgsql.Variable) (*record, error) {
@@ -165,9 +180,11 @@ func (f *frame) valueOf(t plpgsql.Target) (TypedValue, error) {
 		}
 		return *cell, nil
 	case v.isRow:
-		return v.row.pack()
+		packed, err := v.row.packedValue()
+		return TypedValue{packed, v.row.packedType()}, err
 	default:
-		return v.TypedValue, nil
+		err := v.flatten()
+		return v.TypedValue, err
 	}
 }
 
@@ -178,15 +195,16 @@ func (f *frame) convert(ctx context.Context, v TypedValue, typ value.Type) (Type
 		return v, nil
 	case v.Value.IsNull():
 		return TypedValue{Type: typ}, nil
-	case v.Type.Kind == typ.Kind && v.Type.Element == typ.Element && (v.Type.OID == typ.OID || typ.OfRecords()):
+	case v.Type.Kind == typ.Kind && v.Type.Element == typ.Element && (v.Type.OID == typ.OID || typ.OfRecords()),
+		v.Type.Kind.Number() && typ.Kind.Number() && v.Type.OID == 0 && typ.OID == 0:
 		c, err := value.Assign(v.Value, typ)
 		return TypedValue{c, typ}, err
 	}
-	from := "$1"
-	if !value.Castable(v.Type.Kind, typ.Kind) { // PL/pgSQL then converts through the text form
-		from = "$1::text"
+	cast, err := f.castPlan(ctx, v.Type, typ)
+	if err != nil {
+		return v, err
 	}
-	r, err := f.host.Run(ctx, &Statement{Text: "select cast(" + from + " as " + unboundedTypeName(typ) + ")"}, []TypedValue{v})
+	r, err := f.host.Run(ctx, cast, []value.Value{v.Value}, nil)
 	if err != nil {
 		return v, err
 	}
@@ -221,11 +239,7 @@ func (f *frame) assignExpr(ctx context.Context, target plpgsql.Target, e *plpgsq
 		}
 		return f.assignRow(ctx, target.Variable, r)
 	}
-	v, err := f.eval(ctx, e)
-	if err != nil {
-		return err
-	}
-	return f.assign(ctx, target, v)
+	return f.assignForm(ctx, target, e, asWritten)
 }
 
 func errNullAssigned(v *plpgsql.Variable) error {
@@ -256,7 +270,7 @@ func (f *frame) assign(ctx context.Context, target plpgsql.Target, v TypedValue)
 	if v, err = f.convert(ctx, v, declared); err != nil {
 		return err
 	}
-	if *cell = v; target.Field != "" {
+	if *cell, state.mutable = v, nil; target.Field != "" {
 		state.row.null = false
 	}
 	return f.countVariables(len(v.Value.Text()))
@@ -272,9 +286,9 @@ func (f *frame) countVariables(assigned int) error {
 	}
 	size := 0
 	for i := range f.variables {
-		size += len(f.variables[i].Value.Text()) + f.variables[i].row.textBytes()
+		size += len(f.variables[i].Value.Text()) + f.variables[i].row.textBytes() + f.variables[i].mutable.memoryBytes()
 	}
-	return f.held.Resize(f.host.Runner().Memory, int64(size))
+	return f.held.Resize(f.cache.runner.Memory, int64(size))
 }
 
 // textBytes returns the size of the strings in a record, which may be nil.
@@ -331,6 +345,8 @@ type Result struct {
 	Rows    [][]value.Value
 	// More returns the rows after Rows, in batches, until it returns none. It may be nil.
 	More func() ([][]value.Value, error)
+	// OutputArguments are the arguments of a CALL that its columns are for.
+	OutputArguments []*pgquery.Node
 	// Resources is closed when the rows are no longer needed. It may be nil.
 	Resources interface{ Close() }
 }
@@ -341,6 +357,3 @@ func (r Result) close() {
 		r.Resources.Close()
 	}
 }
-
-// A StatementCache keeps the parsed statements of functions between their calls. It is for one goroutine.
-type StatementCache map[*plpgsql.Expr]*Statement

@@ -58,8 +58,8 @@ var int4 = value.Type{Kind: value.Int4}
 
 func integer(n int64) value.Value { return value.NewInt(value.Int4, n) }
 
-func (h *fakeHost) Run(_ context.Context, q *plexec.Statement, args []plexec.TypedValue) (plexec.Result, error) {
-	h.ran = append(h.ran, q)
+func (h *fakeHost) Run(_ context.Context, q *plexec.Plan, args []value.Value, _ exec.Variables) (plexec.Result, error) {
+	h.ran = append(h.ran, q.Statement)
 	fields := strings.Fields(q.Text)
 	expression := fields[len(fields)-1]
 	first, resultType := integer(1), int4
@@ -68,7 +68,7 @@ func (h *fakeHost) Run(_ context.Context, q *plexec.Statement, args []plexec.Typ
 	case err == nil:
 		first = integer(n)
 	case len(args) == 1:
-		first, resultType = args[0].Value, args[0].Type
+		first, resultType = args[0], q.Types[0]
 	case expression == "three()":
 		rest := [][]value.Value{{integer(2)}, {integer(3)}}
 		more = func() (rows [][]value.Value, _ error) {
@@ -101,7 +101,15 @@ func (h *fakeHost) Guard(_ context.Context, fn func() error) (caught, err error)
 
 func (h *fakeHost) Notice(n *sqlstate.Error) { h.notices = append(h.notices, sqlstate.MessageOf(n)) }
 
-func (h *fakeHost) Runner() *runner.Runner { return &h.runner }
+func (h *fakeHost) Environment() plexec.Environment { return plexec.Environment{} }
+
+func (h *fakeHost) Prepare(context.Context, *plexec.Plan) error { return nil }
+
+func (h *fakeHost) Now() value.Value { return value.NewTimestamp(0) }
+
+func (h *fakeHost) Call(_ context.Context, _ *plexec.Plan, f *function.Scalar, _ [][]value.Value) ([]value.Value, error) {
+	return nil, fmt.Errorf("the fake host cannot call %s", f.Name)
+}
 
 func (h *fakeHost) VisibleSchema(context.Context) (*catalog.Schema, error) {
 	return &catalog.Schema{}, nil
@@ -118,7 +126,7 @@ func (h *fakeHost) do(t *testing.T, code string) error {
 	var others exec.Hold
 	defer others.Release()
 	require.NoError(t, others.Resize(h.runner.Memory, memoryBytes-freeBytes))
-	err = plexec.RunInline(ctx, h, body)
+	err = plexec.RunInline(ctx, h, plexec.NewCache(&h.runner), body)
 	require.Empty(t, h.open, code)
 	require.NoError(t, others.Resize(h.runner.Memory, memoryBytes), "memory is still held after %s", code)
 	return err

@@ -3,6 +3,7 @@ package plexec
 import (
 	"context"
 	"slices"
+	"sync"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
@@ -12,12 +13,13 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// A functionBody is the parsed body of a user-defined function. It is immutable.
+// A functionBody is the parsed body of a user-defined function. It is safe for concurrent use.
 type functionBody struct {
 	*plpgsql.Function // for an SQL function, only the parameters
 	// parameters are those that are variables: all in PL/pgSQL, and those for input in SQL.
 	parameters []catalog.Parameter
 	statements []*plpgsql.Expr // the body of an SQL function
+	parsed     sync.Map        // by *plpgsql.Expr, its []*Statement: see frame.statement
 }
 
 // parsedBody returns the body of a function, which the schema caches.
@@ -67,8 +69,8 @@ func parseBody(ctx context.Context, definition *catalog.Function) (body *functio
 }
 
 // newCallFrame returns the frame for a call of a function. args are the values of its input parameters, or nil for nulls.
-func newCallFrame(host Host, definition *catalog.Function, body *functionBody, call *function.UserCall, args []value.Value) *frame {
-	f := newFrame(host, body.Function, nil)
+func newCallFrame(host Host, cache *Cache, definition *catalog.Function, body *functionBody, call *function.UserCall, args []value.Value) *frame {
+	f := newFrame(host, cache, body)
 	f.readOnly, f.result.UserCall = definition.Volatility != "volatile", call
 	for i, p := range definition.Parameters() {
 		if definition.Language == "sql" && !p.Mode.IsInput() {
@@ -93,22 +95,24 @@ type Procedure struct {
 	schema   *catalog.Schema
 	function *catalog.Function
 	body     *functionBody
-	parsed   StatementCache
+	cache    *Cache
 }
 
 // Load returns a function of a schema, ready to be called. It parses the body unless the schema has cached that.
-func Load(host Host, schema *catalog.Schema, f *catalog.Function, parsed StatementCache) (Procedure, error) {
-	body, err := parsedBody(schema, f)
-	return Procedure{host, schema, f, body, parsed}, err
+func Load(host Host, schema *catalog.Schema, f *catalog.Function, cache *Cache) (Procedure, error) {
+	body, err := cache.bodies[f], error(nil)
+	if body == nil {
+		if body, err = parsedBody(schema, f); err == nil {
+			cache.bodies[f] = body
+		}
+	}
+	return Procedure{host, schema, f, body, cache}, err
 }
 
 // Call runs the function with the values of its input parameters, and passes the rows of its result to emit: nil for a row that is null.
 func (p Procedure) Call(ctx context.Context, call *function.UserCall, args []value.Value, emit func(row []value.Value) error) error {
-	f := newCallFrame(p.host, p.function, p.body, call, args)
+	f := newCallFrame(p.host, p.cache, p.function, p.body, call, args)
 	f.result.emit = emit
-	if !slices.ContainsFunc(p.function.Args, catalog.Argument.IsPolymorphic) { // whose types decide which names are fields
-		f.parsed = p.parsed
-	}
 	if p.function.Language == "sql" {
 		return f.runSQLFunction(ctx, p.function, p.body.statements)
 	}
@@ -116,7 +120,7 @@ func (p Procedure) Call(ctx context.Context, call *function.UserCall, args []val
 }
 
 // RunInline runs the body of a DO statement.
-func RunInline(ctx context.Context, host Host, body *plpgsql.Function) error {
-	_, err := newFrame(host, body, StatementCache{}).runBody(ctx)
+func RunInline(ctx context.Context, host Host, cache *Cache, body *plpgsql.Function) error {
+	_, err := newFrame(host, cache, &functionBody{Function: body}).runBody(ctx)
 	return err
 }

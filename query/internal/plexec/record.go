@@ -81,28 +81,38 @@ func recordOf(v TypedValue) (*record, error) {
 	return nil, sqlstate.New(sqlstate.DatatypeMismatch, "cannot use a non-composite value as a row")
 }
 
-// pack returns the record, which may be nil, as one value.
-func (r *record) pack() (v TypedValue, err error) {
+// packedType returns the type of the record as one value. r may be nil.
+func (r *record) packedType() value.Type {
+	switch {
+	case r == nil:
+		return value.AnyRecord
+	case r.named.Kind != value.Null:
+		return r.named
+	}
+	fields := make([]value.Field, len(r.cells))
+	for i := range r.cells {
+		fields[i] = value.Field{Name: r.names[i], Type: r.cells[i].Type}
+	}
+	return value.AnonymousRecord(fields)
+}
+
+// packedValue returns the record, which may be nil, as one value.
+func (r *record) packedValue() (value.Value, error) {
 	if r == nil {
-		return TypedValue{Type: value.AnyRecord}, nil
+		return value.Value{}, nil
 	}
-	fields, row := make([]value.Field, len(r.cells)), make([]value.Value, len(r.cells))
-	for i, cell := range r.cells {
-		if cell.Type.Kind == value.Int8 && strings.HasPrefix(system.NameOf(cell.Type), "reg") { // a record stores such a value as its name
-			return v, sqlstate.New(sqlstate.FeatureNotSupported, "a record variable with a field of type %s is not supported as a value", system.NameOf(cell.Type))
+	row := make([]value.Value, len(r.cells))
+	for i := range r.cells {
+		t := &r.cells[i].Type
+		if t.Kind == value.Int8 && t.OID != 0 && strings.HasPrefix(system.NameOf(*t), "reg") { // a record stores such a value as its name
+			return value.Value{}, sqlstate.New(sqlstate.FeatureNotSupported, "a record variable with a field of type %s is not supported as a value", system.NameOf(*t))
 		}
-		fields[i], row[i] = value.Field{Name: r.names[i], Type: cell.Type}, cell.Value
-	}
-	if v.Type = r.named; v.Type.Kind == value.Null {
-		v.Type = value.AnonymousRecord(fields)
-	}
-	for i, f := range fields {
-		if f.Type.Fixed && row[i].Kind() == value.Text {
-			row[i] = value.NewText(fmt.Sprintf("%-*s", f.Type.Size, row[i].Text()))
+		if row[i] = r.cells[i].Value; t.Fixed && row[i].Kind() == value.Text {
+			row[i] = value.NewText(fmt.Sprintf("%-*s", t.Size, row[i].Text()))
 		}
 	}
-	if !r.null {
-		v.Value, err = value.NewLimitedRecord(row)
+	if r.null {
+		return value.Value{}, nil
 	}
-	return v, err
+	return value.NewLimitedRecord(row)
 }

@@ -84,6 +84,9 @@ func (f *frame) emitRecord(ctx context.Context, r *record) error {
 	if r == nil || r.null {
 		return f.result.emit(nil)
 	}
+	if r.named.Kind == value.Record && r.named == f.result.Record {
+		return f.emitRow(ctx, r)
+	}
 	if err := checkStructure(r, f.result.Columns, "returned record type does not match expected record type"); err != nil {
 		return err
 	}
@@ -92,7 +95,7 @@ func (f *frame) emitRecord(ctx context.Context, r *record) error {
 
 // runReturnQuery returns the rows of a query, and sets ROW_COUNT and FOUND.
 func (f *frame) runReturnQuery(ctx context.Context, s *plpgsql.ReturnQuery) error {
-	r, _, err := f.query(ctx, s.Query)
+	r, _, err := f.query(ctx, s.Query, asWritten)
 	if err != nil {
 		return err
 	}
@@ -151,9 +154,13 @@ func (f *frame) runPLpgSQL(ctx context.Context, definition *catalog.Function) er
 func (f *frame) runSQLFunction(ctx context.Context, definition *catalog.Function, statements []*plpgsql.Expr) error {
 	r := Result{}
 	defer func() { r.close() }()
-	for _, e := range statements {
+	for i, e := range statements {
 		r.close()
-		next, _, err := f.query(ctx, plpgsql.Query{Expr: e})
+		form := asWritten
+		if i == len(statements)-1 && !definition.Set && definition.Returns != catalog.ReturnsVoid {
+			form = asFirstRow
+		}
+		next, _, err := f.query(ctx, plpgsql.Query{Expr: e}, form)
 		if err != nil {
 			return err
 		}

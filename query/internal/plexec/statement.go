@@ -9,7 +9,6 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
-	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -150,11 +149,7 @@ func (f *frame) runAssign(ctx context.Context, s *plpgsql.Assign) error {
 	if !s.Subscripted {
 		return f.assignExpr(ctx, s.Target, s.Value)
 	}
-	v, err := f.evalForm(ctx, s.Value, asSubscriptedValue)
-	if err != nil {
-		return err
-	}
-	return f.assign(ctx, s.Target, v)
+	return f.assignForm(ctx, s.Target, s.Value, asSubscriptedValue)
 }
 
 // runChoice runs the first branch of an IF or a CASE whose condition is true, and returns that branch's jump. A CASE without one
@@ -192,7 +187,13 @@ func (f *frame) runExit(ctx context.Context, s *plpgsql.Exit) (jump, error) {
 // runSQL runs an SQL statement, PERFORM or EXECUTE. It sets ROW_COUNT and, for a query or DML without EXECUTE, FOUND. It stores the
 // first row in the targets of INTO, or in the output arguments of CALL.
 func (f *frame) runSQL(ctx context.Context, s *plpgsql.SQL) error {
-	r, q, err := f.query(ctx, s.Query)
+	form := asWritten
+	if s.Strict {
+		form = asFirstTwoRows
+	} else if s.Into != nil {
+		form = asFirstRow
+	}
+	r, q, err := f.query(ctx, s.Query, form)
 	if err != nil {
 		return err
 	}
@@ -206,10 +207,10 @@ func (f *frame) runSQL(ctx context.Context, s *plpgsql.SQL) error {
 	if err != nil {
 		return err
 	}
-	if call := q.Node.GetCallStmt(); call != nil && !s.Query.Dynamic {
-		return f.storeOutputArguments(ctx, q, call, newRecord(r.Columns, first))
+	if q.Node.GetCallStmt() != nil && !s.Query.Dynamic {
+		return f.storeOutputArguments(ctx, q, r.OutputArguments, newRecord(r.Columns, first))
 	}
-	if f.rowCount = max(r.Changed, n); !s.Query.Dynamic && syntax.IsQueryOrDML(q.Node) {
+	if f.rowCount = max(r.Changed, n); !s.Query.Dynamic && !q.IsUtility {
 		f.setFound(f.rowCount > 0)
 	}
 	switch {
@@ -228,9 +229,9 @@ func (f *frame) runSQL(ctx context.Context, s *plpgsql.SQL) error {
 }
 
 // storeOutputArguments assigns the result of a CALL to the variables that it has passed for output.
-func (f *frame) storeOutputArguments(ctx context.Context, q *Statement, call *pgquery.CallStmt, result *record) error {
+func (f *frame) storeOutputArguments(ctx context.Context, q *Statement, arguments []*pgquery.Node, result *record) error {
 	first := f.numberedIn(q)
-	for i, n := range call.Outargs {
+	for i, n := range arguments {
 		if fields := n.GetColumnRef().GetFields(); len(fields) > 0 {
 			n = fields[len(fields)-1] // the mark
 		}

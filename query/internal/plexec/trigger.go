@@ -6,60 +6,143 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
-	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// A Firing is one run of a trigger's function.
-type Firing struct {
-	// Row is the row to continue with: OLD for a DELETE, and otherwise NEW. Only the run of a BEFORE row trigger changes it, or sets it
-	// to nil to suppress the row.
-	Row []value.Value
+// A Trigger runs the function of a trigger for the rows of one statement, one at a time.
+type Trigger struct {
+	*catalog.Trigger
+	Function *catalog.Function
 
-	procedure Procedure
 	table     *catalog.Table
-	trigger   *catalog.Trigger
+	condition *plpgsql.Expr // nil without WHEN
 	frame     *frame
+	initial   []variable // the predeclared variables
+	versions  [2]record  // OLD and NEW
+	row       []value.Value
+	returned  []value.Value
 }
 
-// CheckCondition reports whether the trigger's WHEN clause holds, or is absent.
-func (f *Firing) CheckCondition(ctx context.Context) (bool, error) {
-	if f.trigger.Condition == "" {
+// triggerVariables are the variables that describe to a function what has fired it, in the order of NewTrigger. The last two have the
+// rows of its transition tables, and no statement can name them.
+var triggerVariables = []string{
+	"old", "new", "tg_op", "tg_name", "tg_when", "tg_level", "tg_table_name", "tg_relname", "tg_table_schema", "tg_relid", "tg_nargs", "tg_argv",
+	"\x00old rows", "\x00new rows",
+}
+
+// The positions of some of triggerVariables.
+const operationVariable, firstTransitionVariable = 2, 12
+
+// NewTrigger returns the function as that of a trigger of a table.
+func (p Procedure) NewTrigger(t *catalog.Table, g *catalog.Trigger) *Trigger {
+	f := newFrame(p.host, p.cache, p.body)
+	r := &Trigger{Trigger: g, Function: p.function, table: t, frame: f}
+	f.readOnly, f.transitions = p.function.Volatility != "volatile", [2]string{g.OldTable, g.NewTable}
+	f.result.UserCall, f.result.emit = p.triggerResult(t), r.keepReturned
+	if g.Condition != "" {
+		r.condition = p.triggerCondition(g)
+	}
+	for i := range r.versions {
+		r.versions[i] = nullRowOf(t, f.result.Record)
+		f.variables[i] = variable{TypedValue: TypedValue{Type: f.result.Record}, isRow: true, fixed: true, row: &r.versions[i]}
+	}
+	timing, level := "AFTER", "STATEMENT"
+	if g.Before {
+		timing = "BEFORE"
+	}
+	if g.EachRow {
+		level = "ROW"
+	}
+	oid, _ := system.Type("oid")
+	rows := TypedValue{Type: value.ArrayOf(f.result.Record)}
+	for i, v := range []TypedValue{
+		textValue(""), textValue(g.Name), textValue(timing), textValue(level), textValue(t.Name), textValue(t.Name), textValue(t.SchemaName()),
+		{value.NewInt(value.Int8, int64(system.PlaceOf(t, 0).Table)), oid}, {value.NewInt(value.Int4, int64(len(g.Arguments))), value.Type{Kind: value.Int4}},
+		triggerArguments(g), rows, rows,
+	} {
+		f.variables[operationVariable+i] = variableOf(v)
+	}
+	r.initial = slices.Clone(f.variables[:len(triggerVariables)])
+	return r
+}
+
+// triggerArguments returns TG_ARGV.
+func triggerArguments(g *catalog.Trigger) TypedValue {
+	args := TypedValue{Type: value.ArrayOf(value.Type{Kind: value.Text})}
+	if n := len(g.Arguments); n > 0 {
+		items := make([]value.Value, n)
+		for i, a := range g.Arguments {
+			items[i] = value.NewText(a)
+		}
+		args.Value = value.NewArray(items, value.Dimension{Lower: 0, Length: n})
+	}
+	return args
+}
+
+// nullRowOf returns a record with the visible columns of a table.
+func nullRowOf(t *catalog.Table, rowType value.Type) record {
+	r := record{names: make([]string, 0, len(t.Columns)), cells: make([]TypedValue, 0, len(t.Columns)), null: true, named: rowType}
+	for i := range t.Columns {
+		if c := &t.Columns[i]; !c.Hidden {
+			r.names, r.cells = append(r.names, c.Name), append(r.cells, TypedValue{Type: c.Type})
+		}
+	}
+	return r
+}
+
+// setRow gives a record of nullRowOf the values of a row, which may be nil.
+func (r *record) setRow(t *catalog.Table, row []value.Value) {
+	r.null = row == nil
+	cells := r.cells
+	for i := range t.Columns {
+		if t.Columns[i].Hidden {
+			continue
+		}
+		if cells[0].Value = (value.Value{}); row != nil {
+			cells[0].Value = row[i]
+		}
+		cells = cells[1:]
+	}
+}
+
+// Begin prepares a run for an event, and reports whether the trigger's WHEN clause holds or is absent. before and after are the row's
+// versions, nil if the event has none.
+func (r *Trigger) Begin(ctx context.Context, e catalog.Event, before, after []value.Value) (fires bool, err error) {
+	f := r.frame
+	copy(f.variables, r.initial)
+	f.variables[operationVariable].Value, f.rowCount, f.cursors = value.NewText(string(e)), 0, nil
+	f.setFound(false)
+	r.versions[0].setRow(r.table, before)
+	r.versions[1].setRow(r.table, after)
+	if r.row = after; e == catalog.Delete {
+		r.row = before
+	}
+	if r.condition == nil {
 		return true, nil
 	}
-	return f.frame.evalStoredCondition(ctx, f.procedure.triggerCondition(f.trigger))
+	v, err := f.evalForm(ctx, r.condition, asStored)
+	return err == nil && !v.Value.IsNull() && v.Value.Bool(), err
 }
 
-// Run runs the function, and updates f.Row.
-func (f *Firing) Run(ctx context.Context) error {
-	var next []value.Value
-	t, row := f.table, f.Row
-	f.frame.result.emit = func(returned []value.Value) error {
-		next = withVisibleColumns(t, row, returned)
-		return nil
+// Run runs the function after Begin. It returns the row that the function returns, nil for null.
+func (r *Trigger) Run(ctx context.Context) ([]value.Value, error) {
+	r.returned = nil
+	j, err := r.frame.runBody(ctx)
+	if err == nil && j.kind != jumpReturn {
+		err = sqlstate.New(sqlstate.NoReturn, "control reached end of trigger procedure without RETURN").In("PL/pgSQL function " + r.Function.Name)
 	}
-	j, err := f.frame.runBody(ctx)
-	switch {
-	case err != nil:
-		return err
-	case j.kind != jumpReturn:
-		return sqlstate.New(sqlstate.NoReturn, "control reached end of trigger procedure without RETURN").In("PL/pgSQL function " + f.procedure.function.Name)
-	case f.trigger.Before && f.trigger.EachRow:
-		f.Row = next
+	return r.returned, err
+}
+
+// keepReturned receives the result of the function, which only matters for a BEFORE row trigger.
+func (r *Trigger) keepReturned(values []value.Value) error {
+	if r.Before && r.EachRow {
+		r.returned = withVisibleColumns(r.table, r.row, values)
 	}
 	return nil
-}
-
-// NewFiring returns a run of the function as that of a trigger. before and after are the row's versions, nil if the event has none.
-func (p Procedure) NewFiring(t *catalog.Table, g *catalog.Trigger, e catalog.Event, before, after []value.Value) Firing {
-	f := Firing{Row: after, procedure: p, table: t, trigger: g, frame: p.newTriggerFrame(t, g, e, before, after)}
-	if e == catalog.Delete {
-		f.Row = before
-	}
-	return f
 }
 
 // triggerCondition returns the WHEN clause of a trigger as an expression of its function.
@@ -68,19 +151,6 @@ func (p Procedure) triggerCondition(g *catalog.Trigger) *plpgsql.Expr {
 		return &plpgsql.Expr{SQL: "select " + g.Condition, Scope: p.body.Scope}
 	}).(*plpgsql.Expr)
 	return e
-}
-
-// evalStoredCondition evaluates a WHEN clause, whose names were resolved when its trigger was created.
-func (f *frame) evalStoredCondition(ctx context.Context, e *plpgsql.Expr) (bool, error) {
-	if f.parsed[e] == nil {
-		q, err := f.prepare(e, asWritten)
-		if err != nil {
-			return false, err
-		}
-		binder.MarkStored(q.Node)
-		q.Variant += "\x00stored"
-	}
-	return f.evalCondition(ctx, e)
 }
 
 // withVisibleColumns returns a copy of a table's row in which the columns that are not hidden have the given values. It returns nil
@@ -98,42 +168,6 @@ func withVisibleColumns(t *catalog.Table, row, values []value.Value) []value.Val
 	return row
 }
 
-// triggerVariables are the variables that describe to a function what has fired it, in the order of newTriggerFrame.
-var triggerVariables = []string{
-	"old", "new", "tg_op", "tg_name", "tg_when", "tg_level", "tg_table_name", "tg_relname", "tg_table_schema", "tg_relid", "tg_nargs", "tg_argv",
-}
-
-// newTriggerFrame returns the frame for a run of a trigger's function, with triggerVariables set.
-func (p Procedure) newTriggerFrame(t *catalog.Table, g *catalog.Trigger, e catalog.Event, before, after []value.Value) *frame {
-	timing, level := "AFTER", "STATEMENT"
-	if g.Before {
-		timing = "BEFORE"
-	}
-	if g.EachRow {
-		level = "ROW"
-	}
-	args := TypedValue{Type: value.ArrayOf(value.Type{Kind: value.Text})}
-	if n := len(g.Arguments); n > 0 {
-		items := make([]value.Value, n)
-		for i, a := range g.Arguments {
-			items[i] = value.NewText(a)
-		}
-		args.Value = value.NewArray(items, value.Dimension{Lower: 0, Length: n})
-	}
-	oid, _ := system.Type("oid")
-	f := newFrame(p.host, p.body.Function, p.parsed)
-	f.readOnly = p.function.Volatility != "volatile"
-	f.result.UserCall = p.triggerResult(t)
-	f.variables[0], f.variables[1] = rowVariable(t, f.result.Record, before), rowVariable(t, f.result.Record, after)
-	for i, v := range []TypedValue{
-		textValue(string(e)), textValue(g.Name), textValue(timing), textValue(level), textValue(t.Name), textValue(t.Name), textValue(t.SchemaName()),
-		{value.NewInt(value.Int8, int64(system.PlaceOf(t, 0).Table)), oid}, {value.NewInt(value.Int4, int64(len(g.Arguments))), value.Type{Kind: value.Int4}}, args,
-	} {
-		f.variables[2+i] = variableOf(v)
-	}
-	return f
-}
-
 // triggerResult returns the types of what the triggers of a table return, which the schema caches.
 func (p Procedure) triggerResult(t *catalog.Table) *function.UserCall {
 	result, _ := p.schema.Derive("trigger result\x00"+t.QualifiedName(), func() any {
@@ -145,19 +179,4 @@ func (p Procedure) triggerResult(t *catalog.Table) *function.UserCall {
 		return userCall
 	}).(*function.UserCall)
 	return result
-}
-
-// rowVariable returns OLD or NEW for a row of a table, which is nil if the event has none.
-func rowVariable(t *catalog.Table, rowType value.Type, row []value.Value) variable {
-	r := &record{null: row == nil, named: rowType}
-	for i := range t.Columns {
-		if c := &t.Columns[i]; !c.Hidden {
-			cell := TypedValue{Type: c.Type}
-			if row != nil {
-				cell.Value = row[i]
-			}
-			r.names, r.cells = append(r.names, c.Name), append(r.cells, cell)
-		}
-	}
-	return variable{TypedValue: TypedValue{Type: rowType}, isRow: true, fixed: true, row: r}
 }

@@ -36,6 +36,9 @@ type Collector struct {
 	// ExtraRowBytes is the memory that the statement will need for each row besides its values.
 	ExtraRowBytes int64
 
+	// Each receives the rows instead, one at a time, unless it is nil.
+	Each func(row []value.Value) error
+
 	Rows       [][]value.Value
 	Bytes      int64 // the memory of Rows
 	heldBefore int64
@@ -44,6 +47,9 @@ type Collector struct {
 
 // add appends the rows of a batch. The first row of all stays in memory: a result without rows there is empty.
 func (c *Collector) add(b *batch.Batch) error {
+	if c.Each != nil {
+		return c.visit(b)
+	}
 	if c.Overflow != nil && *c.Overflow != nil {
 		return (*c.Overflow).Add(b)
 	}
@@ -64,6 +70,16 @@ func (c *Collector) add(b *batch.Batch) error {
 	}
 	*c.Overflow = exec.NewRowSpool(c.Runner.Disk)
 	return (*c.Overflow).Add(&rest)
+}
+
+// visit passes the rows of a batch to c.Each.
+func (c *Collector) visit(b *batch.Batch) error {
+	for _, row := range b.AppendValues(nil) {
+		if err := c.Each(row); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // keep appends the rows of a batch in memory, where they take size bytes.

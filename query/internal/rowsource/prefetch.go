@@ -26,11 +26,9 @@ func (s *Transaction) ReadsDirectly(first, last string) bool {
 	return s.Changes == nil && len(s.Locks) == 0 && s.Tx.LeadsKeys(first, last)
 }
 
-// Prefetch implements exec.LocalSource. It does nothing in a query with user-defined functions, which could change the rows.
+// Prefetch implements exec.LocalSource.
 func (s *Transaction) Prefetch(ctx context.Context, spans []meta.Span, keys []string, limit int) (bool, error) {
-	if s.CallRows != nil {
-		return false, nil
-	}
+	defer s.Tx.ReadBefore(s.Tx.ReadBefore(s.Before))
 	rows, ok, err := s.Tx.ScanLocal(ctx, spans, keys, limit)
 	if !ok || err != nil {
 		return false, err

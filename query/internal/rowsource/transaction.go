@@ -35,6 +35,8 @@ type Transaction struct {
 	Calls func(ctx context.Context, f *function.Scalar, args [][]value.Value) ([]value.Value, error)
 	// CallRows runs the user-defined functions that return rows. It is nil if the plan calls no user-defined function.
 	CallRows func(ctx context.Context, call *function.UserCall, args []value.Value, emit func(row []value.Value) error) error
+	// Before hides the writes of this command and of later ones, unless it is 0.
+	Before txn.Command
 	// Alone runs all fragments on this node, because others lack something that the query needs.
 	Alone bool
 
@@ -68,7 +70,9 @@ func (s Transaction) Open(ctx context.Context, start, end string) exec.Rows {
 				return false, nil
 			}
 			var next string
-			if page, next, err = s.Tx.ScanPage(ctx, start, end, limit); err != nil {
+			visible := s.Tx.ReadBefore(s.Before)
+			page, next, err = s.Tx.ScanPage(ctx, start, end, limit)
+			if s.Tx.ReadBefore(visible); err != nil {
 				return false, err
 			}
 			start = cmp.Or(next, end)
@@ -90,6 +94,7 @@ func (s Transaction) rowAt(ctx context.Context, key string) exec.Rows {
 
 // Row returns the row at a key. It locks the row first if the statement changes or locks its table. It implements exec.RowSource.
 func (s Transaction) Row(ctx context.Context, key string, used exec.Projection) ([]byte, bool, error) {
+	defer s.Tx.ReadBefore(s.Tx.ReadBefore(s.Before))
 	for i := range s.Locks {
 		if s.Locks[i].Table.Has(key) {
 			if err := lockwait.LockRows(ctx, s.Tx, &s.Locks[i], []string{key}); err != nil {
@@ -108,6 +113,7 @@ func (s Transaction) Row(ctx context.Context, key string, used exec.Projection) 
 
 // GetUnlocked returns the row at a key, without the lock that rowAt takes. It implements exec.LockingSource.
 func (s Transaction) GetUnlocked(ctx context.Context, key string) ([]byte, bool, error) {
+	defer s.Tx.ReadBefore(s.Tx.ReadBefore(s.Before))
 	return s.Tx.Get(ctx, key)
 }
 
@@ -182,7 +188,7 @@ func (s Transaction) CollectRows(
 // idleSources spares RunRowPlan the allocation of its source.
 var idleSources = sync.Pool{New: func() any { return new(Transaction) }}
 
-// RunRowPlan runs a query one row at a time. It uses only Tx, Changes and Locks.
+// RunRowPlan runs a query one row at a time. It uses only Tx, Before, Changes and Locks.
 func (s Transaction) RunRowPlan(ctx context.Context, p *exec.RowPlan, in *exec.Input) ([][]value.Value, error) {
 	source := idleSources.Get().(*Transaction) //nolint:forcetypeassert // the pool has no others
 	*source = s
@@ -194,6 +200,7 @@ func (s Transaction) RunRowPlan(ctx context.Context, p *exec.RowPlan, in *exec.I
 
 // Large reads a large value of the row at key from its pieces. It implements exec.LargeValueSource.
 func (s Transaction) Large(ctx context.Context, key string, l row.Large) (string, error) {
+	defer s.Tx.ReadBefore(s.Tx.ReadBefore(s.Before))
 	return rowwriter.ReadLarge(ctx, s.Tx, key, l)
 }
 

@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"unsafe"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/lockwait"
+	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
@@ -30,6 +32,9 @@ type ChangedRows struct {
 	Rows    [][]value.Value
 	More    *exec.RowSpool // the rows after Rows; may be nil
 	repeats rowSet         // see findRepeats; nil before its first use
+
+	appended int          // the memory of the rows that Append has added
+	kinds    []value.Kind // of these, for the file
 }
 
 // EachDistinctChunk is EachChunk without the later matches of a row that an UPDATE or a DELETE matches several times.
@@ -128,17 +133,44 @@ func (c *ChangedRows) maxLockedRows() int { return int(min(c.Runner.MemoryBytes/
 // Lock locks the changed rows of table t, and then, unless one has changed, further keys that entries appends for a row. entries
 // may be nil. A key of an index comes after its row, because the holder of the row may need it.
 func (c *ChangedRows) Lock(ctx context.Context, tx *txn.Tx, t *catalog.Table, entries func(list []string, row []value.Value) []string) error {
-	err := c.lockKeys(ctx, tx, func(list []string, row []value.Value) []string { return append(list, t.RowKey(row[:len(t.Columns)])) })
+	err := c.LockKeys(ctx, tx, func(list []string, row []value.Value) []string { return append(list, t.RowKey(row[:len(t.Columns)])) })
 	if err != nil || entries == nil {
 		return err
 	}
-	return c.lockKeys(ctx, tx, entries)
+	return c.LockKeys(ctx, tx, entries)
 }
 
-// lockKeys locks the keys that keysOf appends for each row, up to maxLockedRows. It locks in the order of their values,
+// Append adds a row, which the caller must not change afterwards. columns describe its values.
+func (c *ChangedRows) Append(row []value.Value, columns []plan.Output) error {
+	if c.appended += rowHeaderBytes + len(row)*valueBytes + RowMemoryBytes(row); c.More == nil && int64(c.appended) <= c.Runner.ChangeBytes {
+		c.Rows = append(c.Rows, row)
+		return nil
+	}
+	if c.More == nil {
+		c.More = exec.NewRowSpool(c.Runner.Disk)
+		for _, column := range columns[len(c.kinds):] {
+			c.kinds = append(c.kinds, cmp.Or(column.Type.Kind, value.Text))
+		}
+	}
+	return c.More.AddRows([][]value.Value{row}, c.kinds)
+}
+
+// The memory of a row without its values, and of a value without its string.
+const rowHeaderBytes, valueBytes = int(unsafe.Sizeof([]value.Value{})), int(unsafe.Sizeof(value.Value{}))
+
+// IsEmpty reports whether there are no rows.
+func (c *ChangedRows) IsEmpty() bool { return len(c.Rows) == 0 && c.More == nil }
+
+// Reset removes all rows.
+func (c *ChangedRows) Reset() {
+	c.Close()
+	c.Rows, c.repeats, c.appended = nil, nil, 0
+}
+
+// LockKeys locks the keys that keysOf appends for each row, up to maxLockedRows. It locks in the order of their values,
 // like an index scan of PostgreSQL. Rows from the file are sorted only rowsPerLock at a time. After txn.ErrStatementStale
 // it locks the other keys too before it returns that error, so that the retry holds all locks.
-func (c *ChangedRows) lockKeys(ctx context.Context, tx *txn.Tx, keysOf func(list []string, row []value.Value) []string) (stale error) {
+func (c *ChangedRows) LockKeys(ctx context.Context, tx *txn.Tx, keysOf func(list []string, row []value.Value) []string) (stale error) {
 	n := 0
 	if c.More != nil {
 		c.More.Rewind()

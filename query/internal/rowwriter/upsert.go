@@ -8,14 +8,15 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// A WriteBuffer holds the writes of a statement until its end. The statement's own key checks see them,
+// A WriteBuffer holds the writes of a statement until Flush. The statement's own key checks see them,
 // its queries do not.
 type WriteBuffer struct {
-	Tx     *txn.Tx
-	list   []BufferedWrite
-	Latest map[string]int           // by key: the index of the last write in list
-	locks  bool                     // the statement locks what it writes
-	Locked map[string]BufferedWrite // what the transaction has read at keys that it has locked
+	Tx      *txn.Tx
+	list    []BufferedWrite
+	Latest  map[string]int           // by key: the index of the last write in list
+	flushed bool                     // other statements may have written since the keys were locked
+	locks   bool                     // the statement locks what it writes
+	Locked  map[string]BufferedWrite // what the transaction has read at keys that it has locked
 }
 
 // Get returns the value that the statement has written to a key, or else the stored one.
@@ -23,7 +24,7 @@ func (d *WriteBuffer) Get(ctx context.Context, key string) ([]byte, bool, error)
 	if i, ok := d.Latest[key]; ok {
 		return d.list[i].value, !d.list[i].deleted, nil
 	}
-	if w, ok := d.Locked[key]; ok {
+	if w, ok := d.Locked[key]; ok && !(d.flushed && d.Tx.Wrote(key, key+"\x00")) {
 		return w.value, !w.deleted, nil
 	}
 	return d.Tx.Get(ctx, key)
@@ -62,6 +63,8 @@ func (d *WriteBuffer) Flush(ctx context.Context) error {
 			return err
 		}
 	}
+	clear(d.Latest)
+	d.list, d.flushed = d.list[:0], true
 	return nil
 }
 

@@ -432,3 +432,18 @@ func New(r *runner.Runner) Writer { return Writer{r} }
 
 // A writtenFunc receives the rows of a change, in chunks, when they are written.
 type writtenFunc = func(c *binder.Change, rows [][]value.Value) error
+
+// HasRow reports whether the transaction sees a row with exactly these values at a key.
+func HasRow(ctx context.Context, tx *txn.Tx, t *catalog.Table, key string, values []value.Value) (bool, error) {
+	data, found, err := tx.Get(ctx, key)
+	if !found || err != nil {
+		return false, err
+	}
+	stored, err := DecodeRow(ctx, tx, t, key, string(data))
+	for i := 0; err == nil && i < len(stored); i++ {
+		if stored[i] != values[i] && !t.Columns[i].Dropped() {
+			return false, nil
+		}
+	}
+	return err == nil, err
+}

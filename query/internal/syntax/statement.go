@@ -69,3 +69,30 @@ func OnlySelects(n *pgquery.Node) bool {
 func IsQueryOrDML(n *pgquery.Node) bool {
 	return HasPlan(n) && n.GetSelectStmt().GetIntoClause() == nil
 }
+
+// RefersTo reports whether a statement has an unqualified reference to the relation or WITH query name.
+func RefersTo(n *pgquery.Node, name string) (found bool) {
+	parse.Walk(n.ProtoReflect(), func(n any) bool {
+		r, _ := n.(*pgquery.RangeVar)
+		found = found || r.GetRelname() == name && r.Schemaname == ""
+		return !found
+	})
+	return found
+}
+
+// WithClause returns a pointer to the field with a statement's WITH clause, nil if it can have none.
+func WithClause(n *pgquery.Node) **pgquery.WithClause {
+	switch q := n.GetNode().(type) {
+	case *pgquery.Node_SelectStmt:
+		return &q.SelectStmt.WithClause
+	case *pgquery.Node_InsertStmt:
+		return &q.InsertStmt.WithClause
+	case *pgquery.Node_UpdateStmt:
+		return &q.UpdateStmt.WithClause
+	case *pgquery.Node_DeleteStmt:
+		return &q.DeleteStmt.WithClause
+	case *pgquery.Node_MergeStmt:
+		return &q.MergeStmt.WithClause
+	}
+	return nil
+}

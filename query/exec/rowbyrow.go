@@ -1,0 +1,86 @@
+package exec
+
+import (
+	"github.com/phantomdb/phantomdb/query/batch"
+	"github.com/phantomdb/phantomdb/query/internal/plan"
+)
+
+// beginRowByRow prepares the compiler for a plan whose functions must be called one row at a time: see plan.RunsRowByRow.
+func (c *compiler) beginRowByRow(r plan.Rel) {
+	if !plan.RunsRowByRow(r) {
+		return
+	}
+	c.singleRows = map[plan.Rel]bool{}
+	c.readAhead, _ = plan.ReadAhead(r)
+	var mark func(r plan.Rel)
+	mark = func(r plan.Rel) {
+		if _, isGather := r.(*plan.Gather); !isGather && len(r.Inputs()) > 0 && plan.OwnCalls(r) != 0 {
+			c.singleRows[r.Inputs()[0]] = true
+		}
+		for _, in := range r.Inputs() {
+			mark(in)
+		}
+	}
+	mark(r)
+}
+
+// paced returns the operator of r as its consumer needs it: with all rows read ahead, and one row at a time.
+func (c *compiler) paced(r plan.Rel, op operator, l *layout, reportIndex int) operator {
+	if r == c.readAhead {
+		op = readAhead(op, *l, reportIndex)
+	}
+	if c.singleRows[r] {
+		op = singleRows(op)
+	}
+	return op
+}
+
+// singleRows returns the rows of an operator in batches of one. Unlike rowByRow it copies them, because expressions reset vectors as
+// long as the batch.
+func singleRows(in operator) operator {
+	return func(r *run) cursor {
+		next, s := in(r), new(batchSplitter)
+		return func() (*batch.Batch, error) {
+			for len(s.remaining) == 0 {
+				b, err := next()
+				if b == nil || err != nil || b.Rows == 1 {
+					return b, err
+				}
+				s.from, s.remaining = b, b.SelectedRows()
+			}
+			part := s.first(1)
+			s.remaining = s.remaining[1:]
+			return part, r.ctx.Err()
+		}
+	}
+}
+
+// readAhead returns an operator that reads all rows of another before it returns the first.
+func readAhead(in operator, l layout, reportIndex int) operator {
+	return func(r *run) cursor {
+		var kept cursor
+		return func() (*batch.Batch, error) {
+			if kept != nil {
+				return kept()
+			}
+			rows := &workingRows{spiller: spiller{reservation: reservation{r: r}, reportIndex: reportIndex}, layout: &l, store: newColumnStore(&l)}
+			for next := in(r); ; {
+				b, err := next()
+				if b == nil && err == nil {
+					break
+				}
+				if err == nil {
+					err = rows.add(b)
+				}
+				if err != nil {
+					return nil, err
+				}
+			}
+			if err := rows.finish(); err != nil {
+				return nil, err
+			}
+			kept = rows.releaseAtEnd(rows.cursor())
+			return kept()
+		}
+	}
+}

@@ -1,0 +1,171 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/value"
+)
+
+// PostgreSQL takes one row at a time through a plan, and a function with an effect can tell: it sees the rows that its statement has
+// written so far, and it is not called for rows beyond a LIMIT. So an operator that calls such a function gets its input one row at a
+// time. Operators below it, and plans without such calls, stay vectorized.
+
+// Functions that read the state of the session.
+var (
+	// CurrentSetting has the arguments of current_setting: the name and missing_ok.
+	CurrentSetting = &function.Scalar{Name: "current_setting", Args: []value.Kind{value.Text, value.Bool}, Result: value.Text, Session: true}
+	TriggerDepth   = &function.Scalar{Name: "pg_trigger_depth", Result: value.Int4, Session: true}
+)
+
+// Calls is a set of kinds of calls.
+type Calls byte
+
+// The kinds of calls.
+const (
+	// CallsWriter is a user-defined volatile function, which can write any row.
+	CallsWriter Calls = 1 << iota
+	// CallsReader is a user-defined stable or immutable function, which reads the snapshot of its caller.
+	CallsReader
+	// CallsEffect is a built-in function other than nextval that changes the session or depends on such changes, such as set_config.
+	CallsEffect
+	CallsNextval
+	// CallsSession is any function that the session computes.
+	CallsSession
+)
+
+// CallsOf returns the calls in an expression and its subqueries.
+func CallsOf(e *Expr) (calls Calls) {
+	if e.Op == Call && e.Func.Session {
+		switch calls = CallsSession; {
+		case e.Func.User != nil && e.Func.User.Stable:
+			calls |= CallsReader
+		case e.Func.User != nil:
+			calls |= CallsWriter
+		case e.Func.Name == function.Nextval:
+			calls |= CallsNextval
+		case e.Func.Volatile && !function.IsSize(e.Func.Name) && e.Func.Name != function.BlockingBackends: // these ask other nodes, for a batch
+			calls |= CallsEffect
+		}
+	}
+	if e.Sub != nil {
+		calls |= CallsBelow(e.Sub)
+	}
+	for _, a := range e.Args {
+		calls |= CallsOf(a)
+	}
+	return calls
+}
+
+// OwnCalls returns the calls in the expressions of an operator.
+func OwnCalls(r Rel) (calls Calls) {
+	EachExpr(r, func(e *Expr) { calls |= CallsOf(e) })
+	if g, ok := r.(*Gather); ok {
+		for _, e := range g.Given {
+			calls |= CallsOf(e)
+		}
+	}
+	return calls
+}
+
+// CallsBelow returns the calls of an operator and of those below it.
+func CallsBelow(r Rel) Calls {
+	calls := OwnCalls(r)
+	for _, in := range r.Inputs() {
+		calls |= CallsBelow(in)
+	}
+	return calls
+}
+
+// RunsRowByRow reports whether the result or the effects of a plan could show that it calls functions for a batch of rows. nextval
+// alone shows it only below a limit, or if a row has several calls for one sequence. So most inserts with a serial key stay vectorized.
+func RunsRowByRow(r Rel) bool {
+	calls := CallsBelow(r)
+	return calls&(CallsWriter|CallsReader|CallsEffect) != 0 || calls&CallsNextval != 0 && showsSequenceOrder(r, false, new([]*Expr))
+}
+
+// showsSequenceOrder implements RunsRowByRow for nextval. sequences collects the arguments of the calls.
+func showsSequenceOrder(r Rel, limited bool, sequences *[]*Expr) (shows bool) {
+	if _, isList := r.(*Values); isList { // it computes row after row anyway
+		return limited && OwnCalls(r)&CallsNextval != 0
+	}
+	EachExpr(r, func(e *Expr) {
+		e.Walk(func(e *Expr) bool {
+			if e.Op == Call && e.Func.Session && e.Func.Name == function.Nextval {
+				shows = shows || limited || slices.ContainsFunc(*sequences, e.Args[0].Same)
+				*sequences = append(*sequences, e.Args[0])
+			}
+			return !shows
+		})
+	})
+	_, isLimit := r.(*Limit)
+	return shows || slices.ContainsFunc(r.Inputs(), func(in Rel) bool { return showsSequenceOrder(in, limited || isLimit, sequences) })
+}
+
+// ReadAhead returns the operator of a plan whose rows should all be read before the first call of a volatile user-defined function,
+// nil if there is none. It also reports whether the plan still reads rows after that call. Only then the transaction must be able to
+// hide later writes from it, which bounds their size.
+func ReadAhead(r Rel) (ahead Rel, readsLater bool) {
+	limited, top := false, r
+	for CallsBelow(r)&CallsWriter != 0 {
+		in := r.Inputs()
+		if OwnCalls(r)&CallsReader != 0 || subqueriesScan(r) || len(in) > 1 && Reads(r) {
+			return nil, true
+		}
+		if len(in) != 1 {
+			return nil, false
+		}
+		_, isLimit := r.(*Limit)
+		r, limited = in[0], limited || isLimit
+	}
+	switch {
+	case r == top || !Reads(r):
+		return nil, false
+	case limited: // most rows may never be needed
+		return nil, true
+	}
+	return r, false
+}
+
+// Reads reports whether a plan reads stored rows, by itself or through a stable function.
+func Reads(r Rel) bool {
+	_, isScan := r.(*Scan)
+	return isScan || OwnCalls(r)&CallsReader != 0 || subqueriesScan(r) || slices.ContainsFunc(r.Inputs(), Reads)
+}
+
+// subqueriesScan reports whether Reads is true for a subquery in the expressions of an operator.
+func subqueriesScan(r Rel) (found bool) {
+	EachExpr(r, func(e *Expr) { found = found || slices.ContainsFunc(subqueries(e), Reads) })
+	return found
+}
+
+// Replace returns a plan with another operator in the place of old, which must not be in a subquery.
+func Replace(r, old, with Rel) Rel {
+	if r == old {
+		return with
+	}
+	return rebuild(r, func(in Rel) Rel { return Replace(in, old, with) }, func(e *Expr) *Expr { return e })
+}
+
+// SoleExpression returns the expression of a query that selects one and has nothing else, nil for other queries.
+func SoleExpression(q *Query) *Expr {
+	if len(q.Columns) != 1 {
+		return nil
+	}
+	p, ok := q.Rel.(*Project)
+	if !ok || len(p.Columns) != 1 || p.Columns[0].ID != q.Columns[0].ID {
+		return nil
+	}
+	if v, ok := p.Input.(*Values); !ok || len(v.Rows) != 1 || len(v.Columns) > 0 {
+		return nil
+	}
+	return p.Columns[0].Expr
+}
+
+// LimitRows returns the first n rows of a query. The limit goes below projections, as a LIMIT clause would.
+func LimitRows(r Rel, n int) Rel {
+	if p, ok := r.(*Project); ok {
+		return &Project{Input: LimitRows(p.Input, n), Columns: p.Columns}
+	}
+	return &Limit{Input: r, Count: &Expr{Op: Constant, Type: value.Type{Kind: value.Int8}, Value: value.NewInt(value.Int8, int64(n))}}
+}

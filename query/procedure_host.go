@@ -1,0 +1,228 @@
+package query
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"slices"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/exec"
+	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/plexec"
+	"github.com/phantomdb/phantomdb/query/parse"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/system"
+	"github.com/phantomdb/phantomdb/query/value"
+	"github.com/phantomdb/phantomdb/txn"
+)
+
+// A callHost has what the hosts of volatile and stable functions share. c is the command of their caller.
+type callHost struct{ c *command }
+
+func (h callHost) Notice(n *sqlstate.Error) { h.c.session.notice(n) }
+
+func (h callHost) Now() value.Value { return value.NewTimestamp(h.c.began.UnixMicro()) }
+
+func (h callHost) Environment() plexec.Environment {
+	s := h.c.session
+	return plexec.Environment{Settings: s.settings.Now(), Role: s.identity.ContextRole(), Definitions: s.calls.definitions}
+}
+
+func (h callHost) VisibleSchema(ctx context.Context) (schema *catalog.Schema, err error) {
+	s := h.c.session
+	if schema = h.c.schema; s.block.ownSchema != nil {
+		schema, err = s.schemaFor(ctx, h.c.tx)
+	}
+	return s.underSearchPath(schema), err
+}
+
+// Prepare gives a plan its key in the plan cache. It plans an expression at once, to see whether the interpreter can evaluate it.
+func (h callHost) Prepare(ctx context.Context, p *plexec.Plan) error {
+	if p.Key = h.c.session.embeddedPlanKey(p); !p.IsExpression {
+		return nil
+	}
+	c, err := h.statement(p, make([]value.Value, len(p.Types))).plan(ctx, h.c.tx)
+	if err != nil {
+		return plexec.WithContext(err, p.Text)
+	}
+	q, sameKind := c.query, func(a, b value.Type) bool { return a.Kind == b.Kind }
+	const both = plan.CallsReader | plan.CallsWriter // the first must not see what the second writes, which needs a command
+	if e := plan.SoleExpression(q.Query); e != nil && !plan.ContainsSubquery(e) && q.calls&both != both && slices.EqualFunc(q.Params, p.Types, sameKind) {
+		p.Expr, p.Columns, p.Schema = e, q.Columns, c.schema
+	}
+	return nil
+}
+
+// embeddedPlanKey returns the key of a procedure's statement in the plan cache, nil if it is too long. No key of a client's statement
+// begins with the same byte.
+func (s *Session) embeddedPlanKey(p *plexec.Plan) []byte {
+	if len(p.Text) > maxKey {
+		return nil
+	}
+	key := append(make([]byte, 0, 64+len(p.Text)+len(p.Variant)+16*len(p.Types)), 0xfa)
+	key = append(append(append(s.settings.Now().AppendPlanKey(key), 0xff), p.Text...), 0)
+	key = append(key, p.Variant...)
+	for _, t := range p.Types {
+		key = append(key, 0, byte(t.Kind), byte(t.Element))
+		for _, n := range []uint32{system.TypeOID(t), uint32(t.Size), uint32(t.Scale)} {
+			key = binary.LittleEndian.AppendUint32(key, n)
+		}
+		key = append(key, t.Definition...)
+	}
+	return key
+}
+
+// noConstants stands for the scanner of a statement whose constants are all part of its plan. It is never changed.
+var noConstants parse.Scanner
+
+// statement returns a query or a DML statement of a procedure.
+func (h callHost) statement(p *plexec.Plan, args []value.Value) *statement {
+	return &statement{
+		session: h.c.session, sql: p.Text, node: p.Node, args: args, types: slices.Clip(p.Types), scan: &noConstants, key: p.Key, reads: !p.Writes,
+		embedded: p.Statement,
+	}
+}
+
+// runNested calls run, which runs a statement inside the session's present one. The rows of a long result are in a temporary file.
+func (h callHost) runNested(sql string, run func() (*Result, error)) (plexec.Result, error) {
+	s := h.c.session
+	defer s.resumeStatement(s.suspendStatement())
+	r, err := run()
+	if err != nil {
+		s.running.closeUnread()
+		return plexec.Result{}, plexec.WithContext(err, sql)
+	}
+	result := plexec.Result{Command: r.Command, Changed: r.Changed, Columns: r.Columns, Rows: r.Rows, More: r.More, Resources: r}
+	if r.call != nil {
+		result.OutputArguments = r.call.outputArguments
+	}
+	return result, nil
+}
+
+// blockSavepoint names the savepoints of exception handlers. No client can use this name.
+const blockSavepoint = "\x00handler"
+
+// Guard runs fn under a savepoint, and rolls back to it if fn fails. It first writes what is pending, which that must not undo.
+func (h callHost) Guard(ctx context.Context, fn func() error) (caught, err error) {
+	s := h.c.session
+	if err := cmp.Or(s.writeLoadsInBlock(ctx), s.calls.flush(ctx)); err != nil {
+		return nil, err
+	}
+	s.addSavepoint(blockSavepoint)
+	if caught = fn(); caught != nil {
+		err = s.rollbackToSavepoint(blockSavepoint)
+	}
+	return caught, cmp.Or(err, s.block.releaseSavepoint(blockSavepoint))
+}
+
+// callFor calls a function for an expression that the interpreter evaluates. A stable function reads the writes before a command.
+func (h callHost) callFor(ctx context.Context, p *plexec.Plan, before txn.Command, f *function.Scalar, args [][]value.Value) ([]value.Value, error) {
+	if f.User == nil {
+		return h.c.session.callSession(ctx, f, args)
+	}
+	return (&command{session: h.c.session, tx: h.c.tx, schema: p.Schema, began: h.c.began, before: before}).call(ctx, f, args)
+}
+
+// A stableHost runs the queries of a stable or immutable function, which read what its caller reads.
+type stableHost struct{ callHost }
+
+func (h stableHost) Run(ctx context.Context, p *plexec.Plan, args []value.Value, variables exec.Variables) (plexec.Result, error) {
+	st := h.statement(p, args)
+	st.before, st.variables = h.c.before, variables
+	return h.runNested(p.Text, func() (*Result, error) { return st.planAndRun(ctx, h.c.tx, h.c.began) })
+}
+
+func (h stableHost) Call(ctx context.Context, p *plexec.Plan, f *function.Scalar, args [][]value.Value) ([]value.Value, error) {
+	return h.callFor(ctx, p, h.c.before, f, args)
+}
+
+// A volatileHost runs the statements of a volatile function or of DO. Each is a command of its own, and sees all earlier writes. At READ
+// COMMITTED it also sees all that was committed before it, such as the work of the last holder of a lock for which the function has waited.
+type volatileHost struct{ callHost }
+
+func (h volatileHost) Run(ctx context.Context, p *plexec.Plan, args []value.Value, variables exec.Variables) (r plexec.Result, err error) {
+	st, tx := h.statement(p, args), h.c.tx
+	if err := h.flushFor(ctx, st); err != nil {
+		return r, err
+	}
+	st.variables = variables
+	defer tx.WriteAs(tx.WriteAs(tx.NextCommand()))
+	return h.runNested(p.Text, func() (r *Result, err error) {
+		run := func() (*Result, error) { return st.runAtSnapshots(ctx, tx, h.c.began) }
+		if p.IsUtility {
+			run = func() (*Result, error) { return h.runUtility(ctx, p, args) }
+		}
+		if !tx.PerStatement() {
+			return run()
+		}
+		err = tx.Nest(func() (err error) {
+			r, err = run()
+			return err
+		})
+		return r, err
+	})
+}
+
+// flushFor writes the pending rows of the running commands, unless a statement cannot notice them.
+func (h volatileHost) flushFor(ctx context.Context, st *statement) error {
+	calls := &h.c.session.calls
+	if !calls.isChanging(func(*catalog.Table) bool { return true }) {
+		return nil
+	}
+	if st.key != nil && !st.embedded.IsUtility {
+		if p, err := st.plan(ctx, h.c.tx); err == nil && !p.runsOthers() && !calls.isChanging(p.uses) {
+			return nil
+		}
+	}
+	return calls.flush(ctx)
+}
+
+// runUtility runs a statement without a plan, such as DDL, as in a transaction block.
+func (h volatileHost) runUtility(ctx context.Context, p *plexec.Plan, args []value.Value) (*Result, error) {
+	s := h.c.session
+	if p.Node.GetTransactionStmt() != nil || p.Node.GetCopyStmt() != nil {
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "unsupported transaction command or COPY in a function")
+	}
+	defer func(state blockState) { s.block.state = state }(s.block.state) // a handler may catch the error
+	s.block.handle(eventBegin)
+	s.calls.definitions++
+	r, err := s.run(ctx, &statement{session: s, sql: p.Text, args: args, types: p.Types, scan: &s.running.scan})
+	if err != nil {
+		return nil, err
+	}
+	s.running.setsConfig = s.running.setsConfig || p.Node.GetVariableSetStmt() != nil
+	if s.block.ownSchema != nil && slices.ContainsFunc(s.calls.commands, func(c *command) bool { return len(c.tables) > 0 }) {
+		schema, err := s.schemaFor(ctx, h.c.tx)
+		if err == nil {
+			err = s.calls.checkDefinitions(schema)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return r, r.Detach()
+}
+
+func (h volatileHost) Call(ctx context.Context, p *plexec.Plan, f *function.Scalar, args [][]value.Value) (list []value.Value, err error) {
+	tx := h.c.tx
+	if f.User == nil || !f.User.Stable || p.Schema.Functions[f.User.Key].Volatility == "immutable" {
+		return h.callFor(ctx, p, 0, f, args)
+	}
+	if err := h.c.session.calls.flush(ctx); err != nil {
+		return nil, err
+	}
+	call := func() (err error) {
+		if err = tx.NextSnapshot(ctx); err == nil {
+			list, err = h.callFor(ctx, p, tx.NextCommand(), f, args)
+		}
+		return err
+	}
+	if tx.PerStatement() {
+		err = tx.Nest(call)
+	} else {
+		err = call()
+	}
+	return list, err
+}

@@ -1,0 +1,117 @@
+package txn
+
+import (
+	"slices"
+
+	"github.com/phantomdb/phantomdb/txn/mvcc"
+)
+
+// A Command is a command number. It lets a statement run others in its transaction, and still read the rows as they were when it began:
+// each write carries the number of its statement, and a read can be limited to the writes before a number. Writes before the first call
+// of NextCommand carry 0.
+type Command int64
+
+// A commandLog has the command numbers of the buffered writes, and links the writes of a key. Most transactions never need one.
+type commandLog struct {
+	first int         // the index in Tx.list of the write that links[0] describes
+	links []writeLink // of the writes from first on
+
+	last    Command // the latest result of NextCommand
+	writing Command // see WriteAs
+	reading Command // see ReadBefore
+	pins    int     // see PinCommands
+}
+
+// A writeLink describes a buffered write.
+type writeLink struct {
+	command  Command
+	previous int // the index in Tx.list of the key's previous write, -1 if there is none
+}
+
+// commandLog returns the log, which begins with the next write if there is none yet.
+func (t *Tx) commandLog() *commandLog {
+	if t.commands == nil {
+		t.commands = &commandLog{first: len(t.list)}
+	}
+	return t.commands
+}
+
+// link returns the description of the write with an index in Tx.list. l may be nil.
+func (l *commandLog) link(i int) writeLink {
+	if l == nil || i < l.first {
+		return writeLink{previous: -1}
+	}
+	return l.links[i-l.first]
+}
+
+// NextCommand returns a command number above all earlier ones.
+func (t *Tx) NextCommand() Command {
+	l := t.commandLog()
+	l.last++
+	return l.last
+}
+
+// WriteAs makes the next writes carry a command number, and returns the one that they would have carried.
+func (t *Tx) WriteAs(c Command) (previous Command) {
+	l := t.commandLog()
+	previous, l.writing = l.writing, c
+	return previous
+}
+
+// ReadBefore hides the writes of command c and of later ones from the next reads, or none if c is 0. It returns the previous limit.
+// Only buffered writes can be hidden: see PinCommands.
+func (t *Tx) ReadBefore(c Command) (previous Command) {
+	if t.commands != nil {
+		previous, t.commands.reading = t.commands.reading, c
+	}
+	return previous
+}
+
+// PinCommands keeps Stream from sending writes until UnpinCommands is called, so that ReadBefore can hide them. Calls nest.
+func (t *Tx) PinCommands() { t.commandLog().pins++ }
+
+// UnpinCommands undoes PinCommands.
+func (t *Tx) UnpinCommands() { t.commands.pins-- }
+
+// LastWrite returns the command number of the transaction's latest write of a key, 0 if there is none. If Stream may have sent such a
+// write, the number is an upper bound, and exact is false.
+func (t *Tx) LastWrite(key string) (c Command, exact bool) {
+	if i, buffered := t.writes[key]; buffered {
+		return t.commands.link(i).command, true
+	}
+	for _, b := range slices.Backward(t.streamed) {
+		if b.span.Contains(key) {
+			return b.lastCommand, false
+		}
+	}
+	return 0, true
+}
+
+// visibleWrite returns the latest buffered write of a key that ReadBefore does not hide, nil if there is none.
+func (t *Tx) visibleWrite(key string) *mvcc.Write {
+	i, ok := t.writes[key]
+	if !ok {
+		return nil
+	}
+	if l := t.commands; l != nil && l.reading != 0 {
+		for l.link(i).command >= l.reading {
+			if i = l.link(i).previous; i < 0 {
+				return nil
+			}
+		}
+	}
+	return &t.list[i]
+}
+
+// keepLinks reduces the log to the writes that remain in the buffer after Stream. t.writes still has their old indexes.
+func (t *Tx) keepLinks(rest []mvcc.Write) {
+	l := t.commands
+	if l == nil {
+		return
+	}
+	links := make([]writeLink, len(rest))
+	for i := range rest {
+		links[i] = writeLink{l.link(t.writes[rest[i].Key]).command, -1}
+	}
+	l.first, l.links = 0, links
+}

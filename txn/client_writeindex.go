@@ -1,0 +1,81 @@
+package txn
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/tidwall/btree"
+
+	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/txn/mvcc"
+)
+
+// maxUnindexedWrites is up to how many buffered writes a search of all is faster than an index. A query searches once for each bucket
+// of a table.
+const maxUnindexedWrites = 64
+
+// A writeIndex has the keys of the buffered writes in order. Only a scan updates it, so other writes do not pay for it.
+type writeIndex struct {
+	keys    btree.Set[string]
+	covered int // how many of Tx.list it has
+}
+
+// orderedWrites returns the keys of the buffered writes.
+func (t *Tx) orderedWrites() *btree.Set[string] {
+	if t.index == nil {
+		t.index = new(writeIndex)
+	}
+	for x := t.index; x.covered < len(t.list); x.covered++ {
+		x.keys.Insert(t.list[x.covered].Key)
+	}
+	return &t.index.keys
+}
+
+// Wrote reports whether the transaction has written a key in [start, end). An empty end means no upper bound. After Stream
+// it may also report true for a span between written keys. The rows of Fill do not count.
+func (t *Tx) Wrote(start, end string) (found bool) {
+	span := meta.Span{Start: start, End: end}
+	switch {
+	case start == "" && end == "":
+		found = len(t.list) > 0
+	case len(t.list) <= maxUnindexedWrites:
+		for i := 0; !found && i < len(t.list); i++ {
+			found = span.Contains(t.list[i].Key)
+		}
+	default:
+		t.orderedWrites().Ascend(start, func(key string) bool {
+			found = span.Contains(key)
+			return false
+		})
+	}
+	return found || t.wroteBlock(span)
+}
+
+// appendWritesIn appends the visible buffered writes in a span, sorted by key. Unless limit is 0, it may stop after that many values,
+// and then shortens the span.
+func (t *Tx) appendWritesIn(list []*mvcc.Write, span *meta.Span, limit int) []*mvcc.Write {
+	if len(t.list) <= maxUnindexedWrites {
+		had := len(list)
+		for i := range t.list {
+			if w := &t.list[i]; span.Contains(w.Key) && t.visibleWrite(w.Key) == w {
+				list = append(list, w)
+			}
+		}
+		slices.SortFunc(list[had:], func(a, b *mvcc.Write) int { return strings.Compare(a.Key, b.Key) })
+		return list
+	}
+	t.orderedWrites().Ascend(span.Start, func(key string) bool {
+		if !span.Contains(key) {
+			return false
+		}
+		if w := t.visibleWrite(key); w != nil {
+			if list = append(list, w); w.Kind != mvcc.Delete {
+				if limit--; limit == 0 {
+					span.End = key + "\x00"
+				}
+			}
+		}
+		return true
+	})
+	return list
+}
