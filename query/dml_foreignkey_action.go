@@ -19,7 +19,7 @@ import (
 
 // keysPerStatement are the allowed sizes of a statement's list of keys, so that few plans are needed. A shorter list is
 // padded with nulls, which match nothing.
-var keysPerStatement = []int{1, 8, 64, 512, 4096}
+var keysPerStatement = []int{1, 8, 64, 256, 1024, 4096}
 
 // A keyStatement is a statement about rows that refer to some keys.
 type keyStatement struct {

@@ -129,6 +129,9 @@ type Result struct {
 	call    *compiled // the plan of a CALL; nil for other statements
 	session *Session
 	unread  *exec.RowSpool // the rows for More; nil if there are none, or if a cursor has them
+	// rest has all rows of a portal whose query ran with a limit. extend is nil unless a query has stopped at its limit.
+	rest   *cursor.Rows
+	extend cursor.Extension
 	// detached counts the rows in memory after Detach. Until then the session does.
 	detached *exec.Hold
 	// returning limits the RETURNING rows in memory while they are collected; may be nil.
@@ -141,6 +144,9 @@ func (r *Result) Detach() error {
 	if r.session != nil && r.detached == nil {
 		held := r.session.running.held
 		r.detached, r.session.running.held = &held, exec.Hold{}
+	}
+	if r.rest != nil {
+		return nil
 	}
 	if r.unread == nil {
 		return r.spoolRest()
@@ -159,6 +165,9 @@ func (r *Result) Close() {
 	}
 	if r.unread != nil {
 		r.unread.Close()
+	}
+	if r.rest != nil {
+		r.rest.Close()
 	}
 }
 

@@ -72,6 +72,7 @@ type transactionBlock struct {
 	savepoints []savepoint
 	seen       seenSchema
 	ownSchema  *blockSchema   // nil unless the transaction block has changed the schema
+	incomplete []*cursor.Rows // of cursors and portals whose queries have stopped early
 	ownRoles   *catalog.Roles // nil unless the transaction block has changed the roles
 
 	// The remaining fields hold work that is deferred to the commit.

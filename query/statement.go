@@ -44,6 +44,7 @@ type statement struct {
 	tries       int                // tries so far, outside a transaction block
 	changes     *catalog.Table     // the table whose rows it locks while it reads them; may be nil
 	locks       []plan.Lock        // likewise for SELECT ... FOR UPDATE
+	firstRows   int64              // the client fetches this many rows at first; 0: all
 	cursorRows  *exec.RowSpool     // receives the rows for a cursor; may be nil
 	cursorLocks *cursor.LockedRows // receives their keys if it locks them; may be nil
 
@@ -83,9 +84,10 @@ type runningStatement struct {
 	unread *exec.RowSpool // the rows of the result that are not in memory; may be nil
 	held   exec.Hold      // counts the rows in memory, until the next statement
 
-	setsConfig  bool // it has called set_config
-	nested      bool // it runs inside another statement
-	acceptsCopy bool // the client can send the rows of a COPY
+	setsConfig  bool  // it has called set_config
+	nested      bool  // it runs inside another statement
+	acceptsCopy bool  // the client can send the rows of a COPY
+	firstRows   int64 // see RunPortalFor
 }
 
 // A suspendedStatement is a statement that waits for a nested statement.

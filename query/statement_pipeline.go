@@ -156,6 +156,9 @@ func (s *Session) runInTransaction(ctx context.Context, st *statement) (*Result,
 		return nil, err
 	}
 	if s.block.tx != nil {
+		if err := s.completeQueries(ctx); err != nil {
+			return nil, err
+		}
 		s.running.lockedKeys = nil
 		var r *Result
 		err := st.retryInBlock(ctx, func() (err error) {

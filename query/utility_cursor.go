@@ -18,7 +18,7 @@ func (s *Session) cursorStatement(ctx context.Context, st *statement, n *pgquery
 	case n.GetDeclareCursorStmt() != nil:
 		return &Result{Command: "DECLARE CURSOR"}, s.declare(ctx, st, n.GetDeclareCursorStmt())
 	case n.GetFetchStmt() != nil:
-		return s.fetch(st.preparedStmt, n.GetFetchStmt())
+		return s.fetch(ctx, st.preparedStmt, n.GetFetchStmt())
 	case n.GetClosePortalStmt() != nil:
 		name := n.GetClosePortalStmt().Portalname
 		if name == "" {
@@ -39,8 +39,8 @@ func (s *Session) Cursor(name string) ([]plan.Output, bool) {
 	return c.Columns, true
 }
 
-// declare runs DECLARE: it runs the query to its end and opens a cursor on the rows. They are kept in a RowSpool,
-// so there can be any number of them.
+// declare runs DECLARE: it runs the query, to its end or for its first rows, and opens a cursor on the rows. They are kept in a
+// RowSpool, so there can be any number of them.
 func (s *Session) declare(ctx context.Context, st *statement, d *pgquery.DeclareCursorStmt) error {
 	c, err := s.cursors.NewCursor(st.sql, d, s.block.tx != nil || s.batch != batchNone, s.engine.runner.Disk)
 	if err != nil {
@@ -48,7 +48,10 @@ func (s *Session) declare(ctx context.Context, st *statement, d *pgquery.Declare
 	}
 	start := parse.AfterKeyword(st.sql, "for")
 	inner := &statement{session: s, sql: st.sql[start:], args: st.args, scan: new(parse.Scanner)}
-	inner.cursorRows, inner.cursorLocks = c.Rows, &c.Locked
+	inner.cursorRows, inner.cursorLocks = c.Rows.Spool, &c.Locked
+	if !c.Holds() {
+		inner.firstRows = 1
+	}
 	r, err := s.run(ctx, inner)
 	if err == nil {
 		c.Columns = r.Columns
@@ -56,7 +59,7 @@ func (s *Session) declare(ctx context.Context, st *statement, d *pgquery.Declare
 		for i, col := range c.Columns {
 			kinds[i] = col.Type.Kind
 		}
-		err = c.Rows.AddRows(r.Rows, kinds) // a query that locks rows, or is verified, has them in memory
+		err = c.Rows.Spool.AddRows(r.Rows, kinds) // a query that locks rows, or is verified, has them in memory
 	}
 	if err == nil && c.Rows.MemoryBytes() >= minRetainedBytes {
 		err = s.countRetained(c.Rows.MemoryBytes())
@@ -65,13 +68,14 @@ func (s *Session) declare(ctx context.Context, st *statement, d *pgquery.Declare
 		c.Rows.Close()
 		return atOffset(err, st.sql, start)
 	}
+	s.deferRest(c.Rows, r.extend)
 	s.cursors.Add(d.Portalname, c, s.block.tx != nil)
 	return nil
 }
 
 // fetch runs FETCH and MOVE. prepared is the prepared statement, or nil: since it was prepared, the name may have been given to
 // another cursor.
-func (s *Session) fetch(prepared *Prepared, f *pgquery.FetchStmt) (*Result, error) {
+func (s *Session) fetch(ctx context.Context, prepared *Prepared, f *pgquery.FetchStmt) (*Result, error) {
 	c, err := s.cursors.Find(f.Portalname)
 	if err == nil && !f.Ismove {
 		err = prepared.checkResultColumns(c.Columns)
@@ -79,7 +83,7 @@ func (s *Session) fetch(prepared *Prepared, f *pgquery.FetchStmt) (*Result, erro
 	if err != nil {
 		return nil, err
 	}
-	more, err := c.Move(f)
+	more, err := c.Move(ctx, f)
 	if err != nil {
 		return nil, err
 	}

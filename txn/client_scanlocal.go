@@ -87,7 +87,7 @@ func (s *leaseholder) hasOpenWrites(sp meta.Span) (some bool) {
 // readSpans returns the rows of spans, and records the reads in the timestamp cache. The caller has latches on them.
 func (s *leaseholder) readSpans(l *readView, spans []meta.Span, keys []string, limit int) (rows []Row, ok bool) {
 	found := localRows{limit: limit}
-	if keys == nil || !s.readCached(l, keys, &found) {
+	if !s.readCached(l, spans, keys, &found) {
 		found = localRows{limit: limit}
 		r, err := s.readerAs(l.txn, l.at)
 		if err != nil {
@@ -95,6 +95,9 @@ func (s *leaseholder) readSpans(l *readView, spans []meta.Span, keys []string, l
 		}
 		above, err := r.ScanSpans(spans, l.at, l.horizon, found.add)
 		if errors.Join(err, r.Close()) != nil || found.full || above > l.at {
+			return nil, false
+		}
+		if keys == nil && len(spans) > 1 && len(found.rows) == 0 && s.store.LearnEmpty(spans) != nil {
 			return nil, false
 		}
 	}
@@ -108,9 +111,10 @@ func (s *leaseholder) readSpans(l *readView, spans []meta.Span, keys []string, l
 // the cache is too small.
 const maxCacheMisses = 2
 
-// readCached adds the rows of keys from the row cache. It returns false if that lacks too many, or has one that is too new.
-func (s *leaseholder) readCached(l *readView, keys []string, found *localRows) bool {
-	if s.store.Provisional(l.txn) != nil { // see readerAs
+// readCached adds the rows of keys from the row cache. It returns false if that lacks too many, or has one that is too new. Without keys
+// it returns false unless the spans are known to be empty.
+func (s *leaseholder) readCached(l *readView, spans []meta.Span, keys []string, found *localRows) bool {
+	if keys == nil && !s.store.KnowsEmpty(spans) || s.store.Provisional(l.txn) != nil { // see readerAs
 		return false
 	}
 	found.rows = make([]Row, 0, min(len(keys), found.limit))

@@ -79,6 +79,7 @@ func (r *Rows) Scan(start, end string, visit func(key string, value []byte) bool
 	if err := r.openReader(); err != nil {
 		return err
 	}
+	r.r.ScanAhead(r.span.End)
 	read := meta.Span{Start: start, End: end}
 	above, err := r.unresolved.scan(r.r, &r.view, start, end, func(key string, v *mvcc.Version) bool {
 		more := visit(key, v.Value)
@@ -90,6 +91,14 @@ func (r *Rows) Scan(start, end string, visit func(key string, value []byte) bool
 	r.read.add(read)
 	r.above = max(r.above, above)
 	return err
+}
+
+// TailStart returns about where the last n rows of [start, end) begin, for a scan that wants these first. It reads no row.
+func (r *Rows) TailStart(start, end string, n int) (string, error) {
+	if err := r.openReader(); err != nil {
+		return "", err
+	}
+	return r.r.TailStart(start, end, n)
 }
 
 // Get returns the value of a key in the span, and false if there is none. The value is valid until

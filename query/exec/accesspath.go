@@ -18,6 +18,8 @@ type accessPath struct {
 	table *catalog.Table
 	// equal lists the possible values of columns, by the column's index in the table.
 	equal map[int][]expr
+	// among has an array with the possible values of columns that are not in equal.
+	among map[int]expr
 	// ranges lists the bounds of columns, by the column's index in the table.
 	ranges map[int][]bound
 	// isNull and isNotNull are the columns with IS NULL and IS NOT NULL.
@@ -68,7 +70,7 @@ func (c *compiler) accessPath(s *plan.Scan, cond *plan.Expr) (*accessPath, error
 		a.byIndex = a.knownColumns(a.index.Columns)
 		a.byIndex.viaIndex = len(a.byIndex.columns) == len(a.index.Columns)
 	}
-	if k := s.Table.Key; len(a.ranges[k[0]]) == 0 && !slices.ContainsFunc(k, func(i int) bool { return a.equal[i] != nil }) {
+	if k := s.Table.Key; len(a.ranges[k[0]]) == 0 && !slices.ContainsFunc(k, a.isKnown) {
 		a.allBuckets = sync.OnceValue(func() []span {
 			list := make([]span, s.Table.Group.Buckets)
 			for b := range list {
@@ -91,6 +93,17 @@ func (c *compiler) collectPredicates(a *accessPath, s *plan.Scan, cond *plan.Exp
 			} else {
 				a.isNotNull = append(a.isNotNull, column)
 			}
+			continue
+		}
+		if column, array := plan.ComparedWithArray(s, x); column >= 0 && isFixedExpr(array, c.isOuter) {
+			e, err := c.expr(array, &layout{})
+			if err != nil {
+				return err
+			}
+			if a.among == nil {
+				a.among = map[int]expr{}
+			}
+			a.among[column] = e
 			continue
 		}
 		column, list, err := c.columnValues(s, x)
@@ -116,7 +129,7 @@ func (c *compiler) collectPredicates(a *accessPath, s *plan.Scan, cond *plan.Exp
 		}
 	}
 	known := func(columns []int) bool {
-		return !slices.ContainsFunc(columns, func(i int) bool { return a.equal[i] == nil })
+		return !slices.ContainsFunc(columns, func(i int) bool { return !a.isKnown(i) })
 	}
 	if !known(s.Table.Key) {
 		for i := range s.Table.Indexes {
@@ -127,6 +140,24 @@ func (c *compiler) collectPredicates(a *accessPath, s *plan.Scan, cond *plan.Exp
 		}
 	}
 	return nil
+}
+
+// isKnown reports whether the condition lists the values of a column.
+func (a *accessPath) isKnown(column int) bool {
+	_, inArray := a.among[column]
+	return inArray || a.equal[column] != nil
+}
+
+// isFixed reports whether the condition allows one value of a column.
+func (a *accessPath) isFixed(column int) bool { return len(a.equal[column]) == 1 }
+
+func (c *compiler) isOuter(id plan.ID) bool { return c.outer.index(id) >= 0 }
+
+// isFixedExpr reports whether an expression is not volatile, and has no other columns than outer ones.
+func isFixedExpr(x *plan.Expr, isOuter func(plan.ID) bool) bool {
+	fixed := x.Sub == nil && !x.Volatile()
+	x.ReferencedColumns(func(id plan.ID) { fixed = fixed && isOuter(id) })
+	return fixed
 }
 
 // nullTest recognizes IS NULL and IS NOT NULL of a column of the table. It returns the column's index, and true for IS NULL. For
@@ -163,12 +194,12 @@ func (c *compiler) columnValues(s *plan.Scan, x *plan.Expr) (column int, list []
 // It returns the column's index, the test with the column on its left, and the compiled expression. Otherwise it returns
 // -1.
 func (c *compiler) columnComparison(s *plan.Scan, x *plan.Expr) (column int, test plan.Test, with expr, err error) {
-	column, test, other := comparisonWithConstant(s, x, func(id plan.ID) bool { return c.outer.index(id) >= 0 })
+	column, test, other := comparisonWithConstant(s, x, c.isOuter)
 	if column < 0 {
 		return -1, 0, with, nil
 	}
 	with, err = c.expr(other, &layout{})
-	if err == nil && with.kind != s.Table.Columns[column].Type.Kind {
+	if err == nil && !plan.SameKeyKind(with.kind, s.Table.Columns[column].Type.Kind) {
 		return -1, 0, with, nil
 	}
 	return column, test, with, err
@@ -181,16 +212,11 @@ func comparisonWithConstant(s *plan.Scan, x *plan.Expr, isOuter func(plan.ID) bo
 	if x.Op != plan.Compare {
 		return -1, 0, nil
 	}
-	a, b, test := x.Args[0], x.Args[1], x.Test
+	a, b, test := plan.WithoutWidening(x.Args[0]), x.Args[1], x.Test
 	if a.Op != plan.Column || slices.Index(s.Columns, a.ID) < 0 {
-		a, b, test = b, a, test.Mirror()
+		a, b, test = plan.WithoutWidening(b), x.Args[0], test.Mirror()
 	}
-	if a.Op != plan.Column || a.ID == 0 {
-		return -1, 0, nil
-	}
-	fixed := b.Sub == nil && !b.Volatile()
-	b.ReferencedColumns(func(id plan.ID) { fixed = fixed && isOuter(id) })
-	if !fixed {
+	if a.Op != plan.Column || a.ID == 0 || !isFixedExpr(b, isOuter) {
 		return -1, 0, nil
 	}
 	return slices.Index(s.Columns, a.ID), test, b
@@ -232,7 +258,11 @@ type keyColumns struct {
 func (a *accessPath) knownColumns(key []int) (n keyColumns) {
 	points := 1
 	for _, i := range key {
-		if more := len(a.equal[i]); more > 0 && points*more <= maxPoints {
+		more := len(a.equal[i])
+		if more == 0 && a.isKnown(i) { // an array can have any length, so only single values combine with it
+			more = maxPoints
+		}
+		if more > 0 && points*more <= maxPoints {
 			n.columns, points = append(n.columns, i), points*more
 		}
 	}
@@ -249,6 +279,9 @@ func (a *accessPath) appendSpans(r *run, by *keyColumns, n int, list []span) ([]
 		return a.appendMatching(r, by.columns, r.values, list)
 	}
 	at := by.columns[n]
+	if a.equal[at] == nil {
+		return a.appendSpansOfArray(r, by, n, list)
+	}
 	for _, e := range a.equal[at] {
 		v, err := e.eval(r, &oneRow, batch.All(1))
 		if err != nil {
@@ -263,6 +296,23 @@ func (a *accessPath) appendSpans(r *run, by *keyColumns, n int, list []span) ([]
 		}
 	}
 	return list, nil
+}
+
+// appendSpansOfArray is appendSpans for a column whose values are in an array.
+func (a *accessPath) appendSpansOfArray(r *run, by *keyColumns, n int, list []span) ([]span, error) {
+	array, err := a.among[by.columns[n]].eval(r, &oneRow, batch.All(1))
+	if err != nil {
+		return nil, err
+	}
+	for elements := array.Value(0).ReadElements(); err == nil && elements.Len() > 0; {
+		if r.values[by.columns[n]] = elements.Next(); r.values[by.columns[n]].IsNull() {
+			continue
+		}
+		if list, err = a.appendSpans(r, by, n+1, list); err == nil && len(list)%batch.Size == 0 {
+			err = r.ctx.Err()
+		}
+	}
+	return list, err
 }
 
 // appendIndexedRow looks up the index entry for r.values, and appends the span of the row that it points to, if there

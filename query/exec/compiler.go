@@ -195,6 +195,12 @@ func (c *compiler) operator(r plan.Rel, need needs) (operator, layout, error) {
 		return c.recursive(r)
 	case *plan.WorkingTable:
 		return c.workingTable(r)
+	case *plan.WithParams:
+		return c.withParams(r, need)
+	case *plan.Attempts:
+		return c.attempts(r, need)
+	case *plan.Prefix:
+		return c.prefix(r, need)
 	case *plan.Values:
 		return c.values(r, need)
 	}

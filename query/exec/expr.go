@@ -148,6 +148,9 @@ func (c *compiler) compileOperator(x *plan.Expr, args []expr) eval {
 		if x.Func.Session {
 			return c.callSession(x, args)
 		}
+		if f := c.inArray(x, args); f != nil {
+			return f
+		}
 	}
 	return c.rowAtATime(x, args)
 }

@@ -3,58 +3,110 @@ package exec
 import (
 	"slices"
 
+	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 )
 
-// A keyOrder is the top-N sort above a scan that wants rows in the order in which they are stored: by the first column of the
-// primary key that has no known value. Where no other condition can remove rows, the first N of a span are enough. Reading them one
-// by one then costs less than scanning a group of columns.
+// A keyOrder is the top-N sort above a scan that wants rows in the order in which they are stored, or in the opposite one: by the first
+// columns of the key that have no known value. The scan can then leave each span once it has passed the sort's N-th row.
 type keyOrder struct {
-	filter int // number of the sort's minMaxFilter + 1; 0: there is none
-	column int // that column, as an index in the batch
+	filter  int        // number of the sort's minMaxFilter + 1; 0: there is none
+	keys    []plan.Key // the leading sort keys that follow the key
+	columns []int      // their columns, as indexes in the batch
+	desc    bool
+	// complete is true if the sort has no further keys, and exact if no condition can remove rows of a span.
+	complete, exact bool
 }
 
-// maxFirstRows is the largest N for which rows are read.
+// maxFirstRows is the largest N for which reading rows one by one costs less than scanning groups of columns.
 const maxFirstRows = 256
 
-// keyOrder returns the top-N sort above the scan s that wants its key order, ascending. It returns the zero keyOrder if there
-// is none, if the scan uses an index, or if it has conditions on other columns. conditions is the number of all its conditions.
+// keyOrder returns the top-N sort above the scan s that wants its key order. It returns the zero keyOrder if there is none. conditions
+// is the number of all its conditions.
 func (c *compiler) keyOrder(s *plan.Scan, a *accessPath, columns []int, conditions int) keyOrder {
-	key, fixed := s.Table.Key, 0
-	// The spans of a lookup follow from its keys, and not from the conditions.
-	for s.Given == 0 && fixed < len(key)-1 && len(a.equal[key[fixed]]) == 1 {
-		fixed++
-	}
-	first := key[fixed]
-	used := fixed + len(a.ranges[first])
-	if a.equal[first] != nil {
-		used++
-	}
-	at := slices.Index(columns, first)
-	if s.Table.Index != 0 || at < 0 || a.index != nil || used != conditions {
-		return keyOrder{}
-	}
 	for _, m := range c.filteredColumns {
-		if m.keys != nil && !m.desc && m.id == s.Columns[first] && m.keys[0].Expr.Op == plan.Column {
-			return keyOrder{m.filter + 1, at}
+		if m.keys == nil {
+			continue
+		}
+		if o := a.orderOf(s, m.keys, columns); len(o.keys) > 0 {
+			first := slices.Index(s.Columns, o.keys[0].Expr.ID)
+			used := slices.Index(s.Table.Key, first) + len(a.ranges[first])
+			if a.equal[first] != nil {
+				used++
+			}
+			o.filter, o.exact = m.filter+1, used == conditions
+			return o
 		}
 	}
 	return keyOrder{}
 }
 
-// readsFirstRows reports whether the scan reads row by row and stops early, because a top-N sort above it needs at
-// most maxFirstRows rows in key order.
-func (s *scanIter) readsFirstRows() bool {
-	if s.order.filter == 0 {
-		return false
+// orderOf returns the leading sort keys in whose order, or in its opposite, the spans of a bucket have their rows.
+func (a *accessPath) orderOf(s *plan.Scan, keys []plan.Key, columns []int) (o keyOrder) {
+	if a.index != nil || s.Search != nil {
+		return o
 	}
-	m := &s.r.minMaxFilters[s.order.filter-1]
-	return m.boundary != nil && m.limit <= maxFirstRows
+	key := s.Table.Key
+	// The spans of a lookup follow from its keys, and not from the conditions.
+	for s.Given == 0 && len(key) > 1 && a.isFixed(key[0]) && keys[0].Expr.ID != s.Columns[key[0]] {
+		key = key[1:]
+	}
+	n := plan.KeysInOrder(s, key, keys)
+	for _, column := range key[:n] {
+		o.columns = append(o.columns, slices.Index(columns, column))
+	}
+	if slices.Contains(o.columns, -1) {
+		return keyOrder{}
+	}
+	o.keys, o.desc, o.complete = keys[:n], keys[0].Desc, n == len(keys)
+	return o
 }
 
-// hasFirstRows reports whether the scan can stop: its last row sorts after the N-th row that the top-N sort has.
-func (s *scanIter) hasFirstRows() bool {
+// stopsEarly reports whether the scan has a top-N sort above it for which it can stop.
+func (s *scanIter) stopsEarly() bool {
+	return s.order.filter != 0 && s.r.minMaxFilters[s.order.filter-1].boundary != nil
+}
+
+// readsFirstRows reports whether the scan should read rows even if it could read columns, because it will stop after a few.
+func (s *scanIter) readsFirstRows() bool {
+	return s.stopsEarly() && (s.table.Index != 0 || s.order.exact && s.r.minMaxFilters[s.order.filter-1].limit <= maxFirstRows)
+}
+
+// isPastBoundary reports whether no row that the span has after a row of the last batch, in the order of the sort, can be among its first
+// N.
+func (s *scanIter) isPastBoundary(row int) bool {
 	last := s.r.minMaxFilters[s.order.filter-1].boundary
-	v := s.out.Columns[s.order.column]
-	return last.rows > 0 && compareByKey(&plan.Key{}, v, s.out.Rows-1, last.columns[0], 0) > 0
+	if last.rows == 0 {
+		return false
+	}
+	for i := range s.order.keys {
+		if c := compareByKey(&s.order.keys[i], s.out.Columns[s.order.columns[i]], row, last.columns[i], 0); c != 0 {
+			return c > 0
+		}
+	}
+	return s.order.complete // a row that ties comes later, and loses
+}
+
+// paceOrderedScan leaves the current span if the last batch has passed the boundary, and sets the size of the next batch. All that the
+// scan reads can conflict with a writer, so each span begins with as few rows as may suffice.
+func (s *scanIter) paceOrderedScan() {
+	switch n := s.out.Rows; {
+	case n == 0:
+	case s.backward != nil && s.isPastBoundary(0): // the rest of its range comes before that row
+		s.backward = nil
+	case s.rows != nil && !s.order.desc && s.isPastBoundary(n-1):
+		s.rows = nil
+	}
+	if !s.readsFirstRows() {
+		return
+	}
+	m := &s.r.minMaxFilters[s.order.filter-1]
+	switch {
+	case s.rows != nil || s.backward != nil:
+		s.size = min(4*s.out.Rows+1, batch.Size)
+	case m.boundary.rows > 0: // a span has its share of the first rows
+		s.size = int(min(m.limit/4+1, batch.Size))
+	default:
+		s.size = int(min(m.limit+1, batch.Size))
+	}
 }

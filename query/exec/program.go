@@ -64,11 +64,13 @@ type Input struct {
 	// Report receives what the operators do, unless it is nil.
 	Report *Report
 
-	given    int            // how many of the last Params an outer Gather has computed
-	budget   *budget        // nil: no limit
-	received [][]byte       // encoded rows that were sent with the fragment
-	local    *localExchange // has these rows instead, if the fragment runs in the Gather's process; may be nil
-	divided  [][][]byte     // by input and bucket: rows sent to one bucket only; nil: the same for all
+	// prefixEnded is set when the Prefix of the running attempt has returned all rows of its table. It may be nil.
+	prefixEnded *bool
+	given       int            // how many of the last Params an outer Gather has computed
+	budget      *budget        // nil: no limit
+	received    [][]byte       // encoded rows that were sent with the fragment
+	local       *localExchange // has these rows instead, if the fragment runs in the Gather's process; may be nil
+	divided     [][][]byte     // by input and bucket: rows sent to one bucket only; nil: the same for all
 	// points are the sorted keys to read in the only table, if they are known already.
 	points []span
 }

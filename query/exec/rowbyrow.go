@@ -58,29 +58,29 @@ func singleRows(in operator) operator {
 // readAhead returns an operator that reads all rows of another before it returns the first.
 func readAhead(in operator, l layout, reportIndex int) operator {
 	return func(r *run) cursor {
-		var kept cursor
-		return func() (*batch.Batch, error) {
-			if kept != nil {
-				return kept()
-			}
-			rows := &workingRows{spiller: spiller{reservation: reservation{r: r}, reportIndex: reportIndex}, layout: &l, store: newColumnStore(&l)}
-			for next := in(r); ; {
-				b, err := next()
-				if b == nil && err == nil {
-					break
-				}
-				if err == nil {
-					err = rows.add(b)
-				}
-				if err != nil {
-					return nil, err
-				}
-			}
-			if err := rows.finish(); err != nil {
+		return lazyCursor(func() (cursor, error) {
+			rows, err := keepRows(r, in(r), &l, reportIndex)
+			if err != nil {
 				return nil, err
 			}
-			kept = rows.releaseAtEnd(rows.cursor())
-			return kept()
+			return rows.releaseAtEnd(rows.cursor()), nil
+		})
+	}
+}
+
+// keepRows returns all rows of a cursor, in memory or in the temporary file.
+func keepRows(r *run, next cursor, l *layout, reportIndex int) (*workingRows, error) {
+	rows := &workingRows{spiller: spiller{reservation: reservation{r: r}, reportIndex: reportIndex}, layout: l, store: newColumnStore(l)}
+	for {
+		b, err := next()
+		if b == nil && err == nil {
+			return rows, rows.finish()
+		}
+		if err == nil {
+			err = rows.add(b)
+		}
+		if err != nil {
+			return nil, err
 		}
 	}
 }

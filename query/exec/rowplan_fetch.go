@@ -59,7 +59,7 @@ func (c *rowCompiler) keyValues(s *plan.Scan, cond *plan.Expr, columns []int, fi
 	for n, column := range columns {
 		for _, x := range plan.Conjuncts(cond) {
 			at, test, with := comparisonWithConstant(s, x, func(plan.ID) bool { return false })
-			if len(list) > n || at != column || test != plan.Equal || kindOf(with.Type) != s.Table.Columns[column].Type.Kind {
+			if len(list) > n || at != column || test != plan.Equal || !plan.SameKeyKind(kindOf(with.Type), s.Table.Columns[column].Type.Kind) {
 				continue
 			}
 			if e := c.expr(with); e != nil {

@@ -67,7 +67,7 @@ func (c *compiler) scan(s *plan.Scan, cond *plan.Expr, need needs) (operator, la
 		}
 	}
 	order := c.keyOrder(s, a, columns, len(list))
-	a.stopsEarly = order.filter != 0
+	a.stopsEarly = order.filter != 0 && (order.exact || t.Index != 0)
 	return func(r *run) cursor {
 		s := reuse[scanIter](r, spare)
 		if s.nextFunc == nil {
@@ -108,7 +108,7 @@ type scanIter struct {
 	order         keyOrder
 	greatestFirst bool // a top-N sort above wants the greatest values of a column first; later rows often have them
 	// backward is the backward scan of the current span, nil for a forward one.
-	backward     *backwardSpans
+	backward     *backwardScan
 	rows         Rows
 	columnCursor cursor // columns of the current bucket, nil when reading rows
 	size         int
@@ -157,12 +157,8 @@ func (s *scanIter) next() (*batch.Batch, error) {
 	if n := s.out.Rows; s.rows != nil && n > 0 && s.cutoff.filter > 0 && s.cutoff.endsAt(s.r, s.out.Columns[s.cutoff.column].Ints[n-1]) {
 		s.rows = nil // no later row can match
 	}
-	firstRows := s.readsFirstRows()
-	if firstRows && s.out.Rows == 0 { // one more shows that they are the first. All that it reads can conflict with a writer
-		s.size = min(s.size, int(s.r.minMaxFilters[s.order.filter-1].limit)+1)
-	}
-	if firstRows && s.rows != nil && s.out.Rows > 0 && s.hasFirstRows() {
-		s.rows = nil
+	if s.stopsEarly() {
+		s.paceOrderedScan()
 	}
 	if err := s.readRows(); err != nil {
 		return nil, err
@@ -173,14 +169,12 @@ func (s *scanIter) next() (*batch.Batch, error) {
 		}
 		return nil, s.r.hold(&s.held, 0)
 	}
-	if s.size == firstBatchRows && s.rows != nil && !firstRows {
+	if s.size == firstBatchRows && s.rows != nil && !s.readsFirstRows() && !s.order.desc {
 		if s.columnCursor = s.switchToCachedColumns(); s.columnCursor != nil {
 			return s.next()
 		}
 	}
-	if s.size = batch.Size; firstRows {
-		s.size = min(batch.Size, 2*len(s.ends)) // four times the rows of this batch
-	}
+	s.size = batch.Size
 	s.text, s.done = string(s.bytes), 0 // one allocation, which the texts of all rows share
 	return s.decode()
 }
@@ -189,9 +183,15 @@ func (s *scanIter) next() (*batch.Batch, error) {
 // s.columnCursor for it.
 func (s *scanIter) readRows() error {
 	for len(s.ends) < 2*s.size && len(s.bytes) < batchBytes {
+		if s.rows == nil && len(s.ends) > 0 && s.stopsEarly() { // the sort must see these rows before the scan goes on
+			break
+		}
 		if s.rows == nil && s.backward != nil {
-			at, more := s.nextRange()
-			if !more {
+			at, err := s.backward.nextRange(s.r.ctx)
+			if err != nil {
+				return err
+			}
+			if at.start == at.end {
 				s.backward = nil
 				continue
 			}
@@ -206,13 +206,9 @@ func (s *scanIter) readRows() error {
 			}
 			continue
 		}
-		had := len(s.ends)
 		more, err := s.rows(s.visit)
 		if err != nil {
 			return err
-		}
-		if s.backward != nil && len(s.ends) > had {
-			s.backward.found = true
 		}
 		if !more {
 			s.rows = nil

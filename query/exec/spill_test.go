@@ -250,3 +250,7 @@ func TestLongRows(t *testing.T) {
 	require.Len(t, rows, 300)
 	require.GreaterOrEqual(t, w.batches, 4, "of 3 MB")
 }
+
+func (s watched) TailStart(ctx context.Context, start, end string, n int) (string, error) {
+	return s.Source.(exec.TailSource).TailStart(ctx, start, end, n)
+}

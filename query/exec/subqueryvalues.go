@@ -23,11 +23,7 @@ func (q *subquery) collectValues(r *run, outer []value.Value, keep *reservation)
 	m := &subqueryValues{table: newHashTable(q.kinds[:1])}
 	keep.r = r
 	err := q.run(r, outer, func(b *batch.Batch) error {
-		all := b.SelectedRows()
-		rows := nonNull(all, b.Columns[0])
-		m.hasRows, m.hasNull = true, m.hasNull || len(rows) < len(all)
-		m.growNumbers(b.Rows)
-		if m.table.lookup(b.Columns[:1], rows, m.numbers, true); !keep.tryGrowTo(m.table.bytesAfterBatch()) {
+		if !m.add(b.Columns[0], b.SelectedRows(), keep) {
 			return errTooLarge
 		}
 		return nil
@@ -49,6 +45,15 @@ func (q *subquery) collectValues(r *run, outer []value.Value, keep *reservation)
 		}
 	}
 	return m, nil
+}
+
+// add adds some values, and reports whether they fit in memory.
+func (m *subqueryValues) add(v *batch.Vector, all []int32, keep *reservation) bool {
+	rows := nonNull(all, v)
+	m.hasRows, m.hasNull = true, m.hasNull || len(rows) < len(all)
+	m.growNumbers(v.Len())
+	m.table.lookup([]*batch.Vector{v}, rows, m.numbers, true)
+	return keep.tryGrowTo(m.table.bytesAfterBatch())
 }
 
 // growNumbers grows the buffer for the key numbers of a batch.

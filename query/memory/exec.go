@@ -258,3 +258,19 @@ func (c columnarRange) ColumnsBackward(t *catalog.Table, start, end string, list
 		}
 	}
 }
+
+// TailStart implements exec.TailSource.
+func (d *Tables) TailStart(_ context.Context, start, end string, n int) (string, error) {
+	if keys := d.keysBetween(start, end); len(keys) > n {
+		return keys[len(keys)-n], nil
+	}
+	return start, nil
+}
+
+func (p rowRange) TailStart(ctx context.Context, start, end string, n int) (string, error) {
+	key, err := p.d.TailStart(ctx, max(start, p.start), min(end, p.end), n)
+	if key <= p.start {
+		key = start
+	}
+	return key, err
+}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"math"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
@@ -261,6 +262,7 @@ func (c *conn) execute(body []byte) error {
 	if len(maxRows) < 4 {
 		return errMalformed(errors.New("malformed Execute message"))
 	}
+	limit := binary.BigEndian.Uint32(maxRows)
 	p, err := c.findPortal(string(name))
 	if err != nil {
 		return err
@@ -278,7 +280,7 @@ func (c *conn) execute(body []byte) error {
 		}
 		began := time.Now()
 		ctx := c.beginStatement()
-		p.result, err = c.session.RunPortal(ctx, p.Prepared, p.args)
+		p.result, err = c.session.RunPortalFor(ctx, p.Prepared, p.args, withNext(limit))
 		if err == nil && p.result.Copy != nil { // to which the row limit does not apply
 			err = c.runCopy(ctx, p.result)
 		}
@@ -287,14 +289,25 @@ func (c *conn) execute(body []byte) error {
 			return err
 		}
 	}
-	return c.sendPortalRows(p, binary.BigEndian.Uint32(maxRows))
+	return c.sendPortalRows(p, limit)
+}
+
+// withNext returns how many rows an Execute needs: one more than its limit tells whether the portal is suspended. 0 stands for all.
+func withNext(maxRows uint32) int {
+	if maxRows == 0 || maxRows >= math.MaxInt32 {
+		return 0
+	}
+	return int(maxRows) + 1
 }
 
 // sendPortalRows sends up to maxRows of a portal's remaining rows, or all for 0, and then CommandComplete or PortalSuspended.
 func (c *conn) sendPortalRows(p *portal, maxRows uint32) (err error) {
 	if p.result.More != nil { // sending it may take long, so it can be cancelled
-		c.beginStatement()
+		ctx := c.beginStatement()
 		defer c.endCancellation()
+		if err := p.result.Compute(ctx, withNext(maxRows)); err != nil {
+			return err
+		}
 	}
 	sent := 0
 	for {

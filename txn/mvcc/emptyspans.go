@@ -1,10 +1,12 @@
 package mvcc
 
 import (
+	"errors"
 	"slices"
 	"sort"
 	"sync"
 
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/internal/rowcache"
 )
 
@@ -127,18 +129,24 @@ func searchLimit(key string) string {
 	return ""
 }
 
+// nextKey returns the first key from key on that has a version, or else its searchLimit.
+func (r *Reader) nextKey(key string) (string, error) {
+	r.reads.Keys++
+	var end []byte
+	next := searchLimit(key)
+	r.key, end = bounds(r.s.shard, tableVersions, key, next)
+	if r.it.SetBounds(r.key, end); r.it.First() {
+		next = keyOf(r.it.Key())
+	}
+	return next, r.it.Error()
+}
+
 // newestOrSpan is Reader.newest. If the key is absent, it may add the empty span after it.
 func (r *Reader) newestOrSpan(owner rowcache.Owner, batches uint64, key string) (v Version, ok bool, err error) {
 	e := &r.s.empty
 	if r.s.e.rows != nil && e.paySearch() {
-		r.reads.Keys++
-		var end []byte
-		next := searchLimit(key)
-		r.key, end = bounds(r.s.shard, tableVersions, key, next)
-		if r.it.SetBounds(r.key, end); r.it.First() {
-			next = keyOf(r.it.Key())
-		}
-		if err := r.it.Error(); err != nil {
+		next, err := r.nextKey(key)
+		if err != nil {
 			return v, false, err
 		}
 		if next != key {
@@ -149,4 +157,45 @@ func (r *Reader) newestOrSpan(owner rowcache.Owner, batches uint64, key string) 
 	v, ok, err = r.newest(key)
 	e.noteMiss(ok && v.TS == 0)
 	return v, ok, err
+}
+
+// A probe of a hashed table's index reads a short span in each bucket. While the table is being filled, or at the end of an index, these
+// are in the same empty spans each time.
+
+// KnowsEmpty reports whether the store is known to have no version in some bounded spans. It costs no read.
+func (s *Store) KnowsEmpty(spans []meta.Span) bool {
+	e := &s.emptyProbes
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.owner != rowcache.Owner(s.cacheOwner.Load()) {
+		return false
+	}
+	for _, sp := range spans {
+		at, contains := e.find(sp.Start)
+		if !contains || e.list[at].before != "" && e.list[at].before < sp.End {
+			return false
+		}
+	}
+	e.debt = max(0, e.debt-searchPrice)
+	return true
+}
+
+// LearnEmpty searches for the empty spans around spans in which a scan has found no row, as often as that has paid.
+func (s *Store) LearnEmpty(spans []meta.Span) error {
+	e, owner := &s.emptyProbes, rowcache.Owner(s.cacheOwner.Load())
+	if e.noteMiss(true); s.e.rows == nil || !e.paySearch() {
+		return nil
+	}
+	_, batches := e.contain(owner, "")
+	r, err := s.Reader()
+	if err != nil {
+		return err
+	}
+	for i := 0; i < len(spans) && err == nil; i++ {
+		start, next := spans[i].Start, ""
+		if next, err = r.nextKey(start); err == nil && next != start {
+			e.add(owner, batches, start, next)
+		}
+	}
+	return errors.Join(err, r.Close())
 }

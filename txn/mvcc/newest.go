@@ -127,6 +127,8 @@ func (a *applier) updateCache() {
 		s.dropCache()
 		return
 	}
+	s.dead.update(a)
+	s.emptyProbes.update(a)
 	s.empty.update(a) // first: a read that still finds a key there has a ticket from before the writes below
 	owner := rowcache.Owner(s.cacheOwner.Load())
 	for _, b := range a.blocks {

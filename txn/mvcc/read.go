@@ -37,13 +37,16 @@ func (v *Version) decodeAt(it *pebble.Iterator) error {
 
 // A Reader reads a consistent state of a store. It is for one goroutine, and must be closed.
 type Reader struct {
-	s        *Store
-	it       *pebble.Iterator
-	key      []byte
-	value    []byte // buffer of fillCache
-	table    *commitTable
-	asTxn    id.Key        // the open transaction whose provisional versions are visible; see ReadAs
-	storedAt hlc.Timestamp // the stored timestamp of the version that walkVersions visits
+	s            *Store
+	it           *pebble.Iterator
+	idle         scanCursor // of the last scan
+	ahead        string     // see ScanAhead
+	lower, upper []byte     // buffers for its bounds
+	key          []byte
+	value        []byte // buffer of fillCache
+	table        *commitTable
+	asTxn        id.Key        // the open transaction whose provisional versions are visible; see ReadAs
+	storedAt     hlc.Timestamp // the stored timestamp of the version that walkVersions visits
 	// withReplaced makes walkVersions also visit provisional versions that a later write of the same transaction
 	// replaces.
 	withReplaced bool
@@ -104,7 +107,8 @@ func (r *Reader) seekFrom(ts hlc.Timestamp) hlc.Timestamp {
 
 // Close releases the reader.
 func (r *Reader) Close() error {
-	err := r.it.Close()
+	err := errors.Join(r.it.Close(), r.putCursor(scanCursor{}))
+	r.ahead = ""
 	stats.AddReads(r.reads)
 	e := r.s.e
 	r.s, r.it, r.table = nil, nil, nil
@@ -207,47 +211,6 @@ func (r *Reader) Changed(start, end string, after, upTo hlc.Timestamp, except id
 	return ts, err
 }
 
-// Scan calls visit for each key in [start, end) that has a value at a timestamp, in order, until visit
-// returns false. above is the highest timestamp of a version between at and horizon among the keys up to the
-// last one visited, zero if there is none. An empty end means no upper bound. The value is valid during the
-// call.
-func (r *Reader) Scan(start, end string, at, horizon hlc.Timestamp, visit func(key string, v *Version) bool) (above hlc.Timestamp, err error) {
-	return r.ScanSpans([]meta.Span{{Start: start, End: end}}, at, horizon, visit)
-}
-
-// ScanSpans is Scan of several spans, one after the other. They share one iterator.
-func (r *Reader) ScanSpans(spans []meta.Span, at, horizon hlc.Timestamp, visit func(key string, v *Version) bool) (above hlc.Timestamp, err error) {
-	if len(spans) == 0 {
-		return 0, nil
-	}
-	lower, upper := bounds(r.s.shard, tableVersions, spans[0].Start, spans[0].End)
-	it, err := r.it.Clone(pebble.CloneOptions{IterOptions: &pebble.IterOptions{LowerBound: lower, UpperBound: upper}})
-	if err != nil {
-		return 0, err
-	}
-	r.reads.Iterators++
-	defer func() { err = errors.Join(err, it.Close()) }() // also after a panic in visit
-	stopped := false
-	for i := 0; i < len(spans) && err == nil && !stopped; i++ {
-		if i > 0 {
-			lower, upper = appendBounds(lower[:0], upper[:0], r.s.shard, tableVersions, spans[i].Start, spans[i].End)
-			it.SetBounds(lower, upper) // copies them
-		}
-		err = r.walkIterator(it, func(string) hlc.Timestamp { return max(at, horizon) }, func(key string, v *Version) (versionCursor, error) {
-			switch {
-			case v.TS > at:
-				above = max(above, v.TS)
-				return nextVersion, nil
-			case !v.Deleted && !visit(key, v):
-				stopped = true
-				return done, nil
-			}
-			return nextKey, nil
-		})
-	}
-	return above, err
-}
-
 // Last calls visit for the latest version of each key in [start, end), in order, until visit returns false.
 // Deleted keys are included. The value is valid during the call.
 func (r *Reader) Last(start, end string, visit func(key string, v *Version) bool) error {
@@ -284,16 +247,24 @@ func (r *Reader) walkVersions(start, end string, from func(key string) hlc.Times
 // walkIterator does the work of walkVersions on an iterator that is already bounded to the span. It skips
 // provisional versions that the reader must not see.
 func (r *Reader) walkIterator(it *pebble.Iterator, from func(key string) hlc.Timestamp, visit func(key string, v *Version) (versionCursor, error)) error {
+	it.First()
+	return r.walkFrom(it, "", from, visit)
+}
+
+// walkFrom is walkIterator from the iterator's position. Unless end is empty, it stops at the first version from that key on.
+func (r *Reader) walkFrom(it *pebble.Iterator, end string, from func(key string) hlc.Timestamp, visit func(key string, v *Version) (versionCursor, error)) error {
 	var key string
 	var seekKey []byte
 	var v Version                  // of all calls of visit, so that it is allocated once
 	var upTo, last hlc.Timestamp   // last: timestamp of the previous version of the same key
 	began, leaving := false, false // leaving: the remaining versions of key are skipped
-	ok := it.First()
-	for ok {
+	for ok := it.Valid(); ok; {
 		k := it.Key()
 		n := suffixOffset(k)
 		isNew := !began || string(k[prefixBytes:n-1]) != key
+		if isNew && end != "" && string(k[prefixBytes:n-1]) >= end {
+			return nil
+		}
 		if !isNew && leaving {
 			ok = it.NextPrefix()
 			continue

@@ -32,6 +32,9 @@ type Store struct {
 	// cacheOwner is the rowcache.Owner of its keys in the row cache.
 	cacheOwner atomic.Uint64
 	empty      emptySpans
+	// emptyProbes is like empty, for scans of short spans.
+	emptyProbes emptySpans
+	dead        deadSpans
 	// See OnBulkWrite.
 	onSpan atomic.Pointer[func(start, end string, ts hlc.Timestamp, by id.Key)]
 

@@ -33,6 +33,7 @@ func (b *binder) fromFunction(s *scope, r *pgquery.RangeFunction) (plan.Rel, []*
 	defer func(place string) { s.place = place }(s.place)
 	s.place = "functions in FROM"
 	c := functionColumns{binder: b, scope: s, positional: len(r.Alias.GetColnames()) > 0 && (r.Ordinality || len(r.Functions) > 1)}
+	c.alone = len(r.Functions) == 1 && !r.Ordinality
 	for _, item := range r.Functions {
 		parts := item.GetList().GetItems()
 		if err := c.addFunction(parts[0], slices.Concat(r.Coldeflist, parts[1].GetList().GetItems())); err != nil {
@@ -75,6 +76,9 @@ type functionColumns struct {
 	positional bool
 	// rowType is the type of the last function that returns records, the zero type if none does.
 	rowType value.Type
+	// alone is true if there is one function and no row number. query is then that of the function, if it is inlined.
+	alone bool
+	query plan.Rel
 }
 
 // addFunction binds one function of FROM, and adds its columns. definitions are those of its column definition list. It chooses
@@ -168,7 +172,9 @@ func (c *functionColumns) project(ordinality bool) plan.Rel {
 	one := &plan.Expr{Op: plan.Constant, Type: long, Value: value.NewInt(value.Int8, 1)}
 	p := &plan.Project{Input: &plan.Values{Rows: [][]*plan.Expr{{}}}}
 	number := one
-	if c.rows.series == nil && len(c.exprs) > 1 {
+	if c.query != nil {
+		p.Input = c.query
+	} else if c.rows.series == nil && len(c.exprs) > 1 {
 		c.rows.series = &plan.ProjectSet{Number: c.newID()}
 	}
 	if c.rows.series != nil {

@@ -15,7 +15,7 @@ import (
 // maxInlineDepth bounds how deep inlined functions call each other.
 const maxInlineDepth = 8
 
-// inline returns the body of an immutable SQL function with args substituted, to replace its call. Any node can then
+// inline returns the body of a SQL function with args substituted, to replace its call. Any node can then
 // compute it without a session, so constraints and indexes can call it. It returns nil if the body is not one immutable
 // expression, or if an argument is volatile or has a subquery. stored is true if the call is part of a table's
 // definition.
@@ -26,51 +26,61 @@ func (b *binder) inline(f *catalog.Function, args []*plan.Expr, stored bool) *pl
 	if body == nil || !stored && !f.SetsOnlyPath() || len(b.inlined) >= maxInlineDepth || slices.Contains(b.inlined, f.Key()) || slices.ContainsFunc(args, plan.IsVolatile) || slices.ContainsFunc(args, plan.ContainsSubquery) {
 		return nil
 	}
-	inner := &binder{ctx: b.ctx, schema: b.schema, lastID: b.lastID, inlined: append(slices.Clip(b.inlined), f.Key())}
-	s := &scope{sources: []*source{{name: f.Name}}, place: "functions"}
+	inner, s, substitute := b.enterFunction(f, args)
 	if stored || len(f.Settings) > 0 {
 		inner.schema = b.schema.WithSearchPath(f.InlinePath(), "")
 	}
 	if stored {
 		s.place = constraintPlace
 	}
-	substitution := map[plan.ID]*plan.Expr{}
-	for i, a := range f.Args {
-		id := inner.newID()
-		substitution[id], inner.params = args[i], append(inner.params, a.Type)
-		s.sources[0].columns = append(s.sources[0].columns, namedColumn{name: a.Name, id: id, typ: a.Type})
-	}
 	e, err := inner.expr(s, body)
 	b.nodes += inner.nodes // functions that call each other several times grow exponentially
 	if err == nil {
 		e, err = inner.assign(e, &catalog.Column{Type: f.Result})
 	}
-	if err != nil || plan.ContainsSubquery(e) || len(inner.facts) > 0 || len(inner.params) > len(args) || !isImmutable(e) || inner.functions != nil {
+	if err != nil || plan.ContainsSubquery(e) || !inner.isSelfContained(f) || !isImmutable(e) {
 		return nil // the call reports an error of the body
 	}
-	b.lastID = inner.lastID
-	e = withoutPositions(e).Rewrite(func(e *plan.Expr) *plan.Expr {
-		arg := e
-		if e.Op == plan.Param {
-			arg = args[e.N-1]
-		} else if e.Op == plan.Column && substitution[e.ID] != nil {
-			arg = substitution[e.ID]
-		}
-		if arg != e && err == nil {
-			err = b.countCopies(arg, 1)
-		}
-		return arg
-	})
-	if err != nil {
+	if e = e.Rewrite(substitute); b.checkComplexity() != nil {
 		return nil
 	}
+	b.lastID = inner.lastID
 	b.requireOfInlined(f, inner.needs)
 	return nullIfAnyNull(e, args, f.Strict)
 }
 
-// inlineBody returns the expression that an immutable SQL function selects, nil if it is another function or does more.
+// enterFunction returns a binder and a scope for the body of a function. substitute then puts the arguments of a call in the place of the
+// parameters, and removes positions, which refer to the body.
+func (b *binder) enterFunction(f *catalog.Function, args []*plan.Expr) (inner *binder, s *scope, substitute func(*plan.Expr) *plan.Expr) {
+	inner = &binder{ctx: b.ctx, schema: b.schema, lastID: b.lastID, inlined: append(slices.Clip(b.inlined), f.Key())}
+	s = &scope{sources: []*source{{name: f.Name}}, place: "functions"}
+	byName := map[plan.ID]*plan.Expr{}
+	for i, a := range f.Args {
+		id := inner.newID()
+		byName[id], inner.params = args[i], append(inner.params, a.Type)
+		s.sources[0].columns = append(s.sources[0].columns, namedColumn{name: a.Name, id: id, typ: a.Type})
+	}
+	return inner, s, func(e *plan.Expr) *plan.Expr {
+		var arg *plan.Expr
+		switch {
+		case e.Op == plan.Param:
+			arg = args[e.N-1]
+		case e.Op == plan.Column && byName[e.ID] != nil:
+			arg = byName[e.ID]
+		case e.At == 0:
+			return e
+		default:
+			e.At = 0 // the node is new, and a copy would hide its operands from Rewrite
+			return e
+		}
+		b.nodes += plan.ExprSize(arg, b.maxNodes())
+		return arg
+	}
+}
+
+// inlineBody returns the expression that a SQL function selects, nil if it is another function or does more.
 func (b *binder) inlineBody(f *catalog.Function) *pgquery.Node {
-	if f.Language != "sql" || f.Volatility != "immutable" || f.Returns != "" || system.IsRowType(f.Result) ||
+	if f.Language != "sql" || f.Returns != "" || system.IsRowType(f.Result) ||
 		slices.ContainsFunc(f.Args, func(a catalog.Argument) bool { return a.IsPolymorphic() || system.IsRowType(a.Type) }) {
 		return nil
 	}

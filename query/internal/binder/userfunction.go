@@ -212,6 +212,11 @@ func (b *binder) userCallValue(s *scope, c *userCall) (*plan.Expr, error) {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "function %s in a constraint, an index or a generated column is not supported", c.function.Name).
 			With("", "These can call built-in functions, and IMMUTABLE functions in SQL that select one immutable expression.").At(c.at)
 	}
+	if s.place == "" || s.place == "WHERE" { // the select list and WHERE of a query
+		if e := b.inlineAggregate(c); e != nil {
+			return e, nil
+		}
+	}
 	return b.callExpr(c, false), nil
 }
 

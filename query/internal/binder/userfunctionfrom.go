@@ -48,6 +48,15 @@ func (c *functionColumns) addUserFunction(f *pgquery.FuncCall, list []*catalog.F
 	if t := system.TableOfRowType(c.schema, call.record); t != nil {
 		c.dependOnRowType(t)
 	}
+	if c.alone && call.function.Set && !call.function.Strict {
+		if p := c.inlineQuery(call, func(plan.Rel) bool { return true }); p != nil {
+			for i, column := range p.Columns {
+				c.addColumn(cmp.Or(call.columns[i].name, call.function.Name), plan.ColumnRef(column.ID, call.columns[i].typ))
+			}
+			c.query = p
+			return nil
+		}
+	}
 	for i, e := range c.addUserSeries(&c.rows, call) {
 		c.addColumn(cmp.Or(call.columns[i].name, call.function.Name), e)
 	}

@@ -1,12 +1,12 @@
 package cursor
 
 import (
+	"context"
 	"slices"
 	"time"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/rowsource"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -20,7 +20,7 @@ type Cursor struct {
 	hold      bool // WITH HOLD: it survives the commit
 	committed bool // its transaction has committed
 	Columns   []plan.Output
-	Rows      *exec.RowSpool
+	Rows      *Rows
 	scrolls   bool  // it can move backward
 	taken     int64 // rows taken so far; the last one is the current row
 	beyond    bool  // it is after the last row
@@ -46,6 +46,9 @@ const (
 // A Batches returns the next rows of a FETCH and moves the cursor over them. It returns none at the end.
 type Batches func() ([][]value.Value, error)
 
+// Holds reports whether the cursor survives the commit.
+func (c *Cursor) Holds() bool { return c.hold }
+
 // step returns how many rows are read at a time.
 func (c *Cursor) step() int64 {
 	return int64(min(RowsPerFetch, c.Rows.RowsWithin(rowsource.ResultBytes/4)))
@@ -59,9 +62,26 @@ func (c *Cursor) position() int64 {
 	return c.taken
 }
 
+// rowsFor returns how many rows after the current one a FETCH or MOVE can reach.
+func (c *Cursor) rowsFor(f *pgquery.FetchStmt) int64 {
+	n := min(max(f.HowMany, -allRows), allRows)
+	switch absolute := f.Direction == pgquery.FetchDirection_FETCH_ABSOLUTE; {
+	case absolute && n < 0:
+		return allRows
+	case absolute:
+		return n - c.taken
+	case f.Direction == pgquery.FetchDirection_FETCH_BACKWARD:
+		return -n
+	}
+	return n
+}
+
 // Move begins a FETCH or MOVE, and returns a function that reads its rows in batches. The cursor reaches its new position only
 // when all are read. Without SCROLL, a move backward is an error.
-func (c *Cursor) Move(f *pgquery.FetchStmt) (Batches, error) {
+func (c *Cursor) Move(ctx context.Context, f *pgquery.FetchStmt) (Batches, error) {
+	if err := c.Rows.Ensure(ctx, c.rowsFor(f)); err != nil {
+		return nil, err
+	}
 	n := min(max(f.HowMany, -allRows), allRows)
 	if f.Direction == pgquery.FetchDirection_FETCH_BACKWARD {
 		n = -n
@@ -144,7 +164,7 @@ func (c *Cursor) seek(position int64) error {
 		if !c.scrolls {
 			return errForwardOnly()
 		}
-		c.Rows.Rewind()
+		c.Rows.rewind()
 		c.taken, c.beyond = 0, false
 	}
 	for c.taken < position && !c.beyond {

@@ -26,7 +26,7 @@ func declare(t *testing.T, set *cursor.Set, sql string, count int64) *cursor.Cur
 	for i := range rows {
 		rows[i] = []value.Value{value.NewInt(value.Int8, int64(i+1))}
 	}
-	require.NoError(t, c.Rows.AddRows(rows, []value.Kind{value.Int8}))
+	require.NoError(t, c.Rows.Spool.AddRows(rows, []value.Kind{value.Int8}))
 	set.Add(tree.GetDeclareCursorStmt().Portalname, c, true)
 	t.Cleanup(set.CloseAll)
 	return c
@@ -34,7 +34,7 @@ func declare(t *testing.T, set *cursor.Set, sql string, count int64) *cursor.Cur
 
 func fetch(t *testing.T, c *cursor.Cursor, f *pgquery.FetchStmt) (numbers []int64) {
 	t.Helper()
-	next, err := c.Move(f)
+	next, err := c.Move(t.Context(), f)
 	require.NoError(t, err)
 	for {
 		rows, err := next()

@@ -78,7 +78,7 @@ func (s *Set) NewCursor(sql string, d *pgquery.DeclareCursorStmt, inTransaction 
 	case len(s.byName) >= maxCursors:
 		return nil, sqlstate.New(sqlstate.ConfigurationLimit, "too many open cursors (%d): close some first", maxCursors)
 	}
-	return &Cursor{sql: sql, since: time.Now(), hold: hold, scrolls: d.Options&cursorNoScroll == 0 && !locks, Rows: exec.NewRowSpool(disk)}, nil
+	return &Cursor{sql: sql, since: time.Now(), hold: hold, scrolls: d.Options&cursorNoScroll == 0 && !locks, Rows: &Rows{Spool: exec.NewRowSpool(disk)}}, nil
 }
 
 // Add opens a cursor. Outside a transaction it is committed at once.

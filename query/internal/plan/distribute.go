@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -104,7 +105,7 @@ func (j JoinOptions) Distribute(q *Query, rows func(Rel) float64) *Query {
 
 func (j JoinOptions) distribute(ctx context.Context, q *Query, rows func(Rel) float64) *Query {
 	c := *q
-	d := &distributor{ctx: ctx, lastID: q.Last, params: len(q.Params), rows: rows, options: j, bindIndexes: q.bindIndexes}
+	d := &distributor{ctx: ctx, lastID: q.Last, params: len(q.Params), rows: rows, options: j, bindIndexes: q.bindIndexes, locks: q.Locks}
 	if rows != nil {
 		d.costs, d.reduced = map[Rel]float64{}, map[*Join]bool{}
 	}
@@ -124,8 +125,9 @@ type distributor struct {
 	params  int
 	rows    func(Rel) float64
 	options JoinOptions
-	// bindIndexes is that of the query.
+	// bindIndexes and locks are those of the query.
 	bindIndexes IndexBinder
+	locks       []Lock
 	// costs are the estimated costs of joins. reduced are joins whose result is reduced before it is sent, by an
 	// aggregate or a limit.
 	costs   map[Rel]float64
@@ -171,7 +173,10 @@ func (d *distributor) distribute(r Rel) (Rel, *fragment) {
 		if sessionConds, others := r.splitSessionConditions(); sessionConds != nil {
 			return &Filter{d.gatherRows(others), d.distributeSubqueries(Conjunction(sessionConds))}, nil
 		}
-		in, s := d.distributeFilterInput(r)
+		if in, s := d.searchTable(r); in != nil || s != nil {
+			return in, s
+		}
+		in, s := d.distribute(r.Input)
 		if s == nil {
 			return &Filter{in, d.distributeSubqueries(r.Cond)}, nil
 		}
@@ -199,7 +204,10 @@ func (d *distributor) distribute(r Rel) (Rel, *fragment) {
 	case *ProjectSet:
 		return RebuildProjectSet(r, d.gatherRows(r.Input), d.distributeSubqueries), nil
 	case *Limit:
-		return d.limit(r)
+		full := d.limitAll(r)
+		return cmp.Or(d.limitWithGoal(r, full), full), nil
+	case *Prefix, *Lookup: // of a goal, and distributed already
+		return r, nil
 	case *Set:
 		c := *r
 		c.Left, c.Right = d.gatherRows(r.Left), d.gatherRows(r.Right)
@@ -216,13 +224,16 @@ func (d *distributor) distributeSubqueries(e *Expr) *Expr {
 }
 
 // distributeCorrelated distributes the parts of a correlated subquery that do not depend on the outer row. Their
-// rows are read once and kept. Lookups by key stay as they are, and so do volatile conditions.
+// rows are read once and kept, unless an index serves each outer row. Lookups by key stay as they are, and so do volatile conditions.
 //
-// The subquery runs once per outer row, so a fragment that depended on that row would cost a round trip to every bucket
+// The subquery runs once per outer row, so a fragment that depends on that row costs a round trip to every bucket
 // each time.
 func (d *distributor) distributeCorrelated(r Rel) Rel {
 	if !isCorrelated(r) {
 		return d.gatherRows(r)
+	}
+	if own := d.perOuterRow(r); own != nil {
+		return own
 	}
 	f, ok := r.(*Filter)
 	if !ok {
@@ -348,12 +359,12 @@ func (d *distributor) sort(r *Sort) (Rel, *fragment) {
 	return d.gather(s), nil
 }
 
-// limit gathers the input of a limit and applies the limit there. If the count is known in advance, each bucket also
+// limitAll gathers the input of a limit and applies the limit there. If the count is known in advance, each bucket also
 // returns at most count plus offset rows.
 //
 // No bucket can apply the offset, because it does not know how many earlier rows the other buckets hold. Above a Sort this
 // is a distributed top-N.
-func (d *distributor) limit(r *Limit) (Rel, *fragment) {
+func (d *distributor) limitAll(r *Limit) Rel {
 	if r.Count != nil {
 		d.markReduced(r.Input)
 	}
@@ -367,21 +378,25 @@ func (d *distributor) limit(r *Limit) (Rel, *fragment) {
 	}
 	g, ok := in.(*Gather)
 	if !ok || r.Count == nil || !isKnownCount(c.Count) || c.Offset != nil && !IsCheapConstant(c.Offset) {
-		return c, nil
-	}
-	bucketLimit := c.Count
-	if c.Offset != nil {
-		bucketLimit = &Expr{Op: Calculate, Type: bucketLimit.Type, N: int(value.Add), Args: []*Expr{ClampCount(c.Count), ClampCount(c.Offset)}}
+		return c
 	}
 	limited := *g
-	limited.Input = &Limit{Input: g.Input, Count: bucketLimit}
+	limited.Input = &Limit{Input: g.Input, Count: rowsToRead(c.Count, c.Offset)}
 	c.Input = &limited
-	return c, nil
+	return c
+}
+
+// rowsToRead returns the sum of a LIMIT and an OFFSET, which may be nil.
+func rowsToRead(count, offset *Expr) *Expr {
+	if offset == nil {
+		return count
+	}
+	return &Expr{Op: Calculate, Type: count.Type, N: int(value.Add), Args: []*Expr{ClampCount(count), ClampCount(offset)}}
 }
 
 // isKnownCount reports whether a limit can be computed before the plan runs.
 func isKnownCount(e *Expr) bool {
-	if e.Op == Calculate && e.N == int(value.Add) || e.Op == Least {
+	if e.Op == Calculate && (e.N == int(value.Add) || e.N == int(value.Mul)) || e.Op == Least {
 		return !slices.ContainsFunc(e.Args, func(a *Expr) bool { return !isKnownCount(a) })
 	}
 	return IsCheapConstant(e)

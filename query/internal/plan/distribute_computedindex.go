@@ -12,20 +12,19 @@ import (
 // index may lack rows of the result. IsImplied is a small version of PostgreSQL's predicate_implied_by. It never sees the
 // values of parameters: a cached plan must be right for all of them.
 
-// computedIndexPath returns the scan of an index that has expressions or a condition, nil if the query's conditions do not
-// bound it, do not imply its condition, or if a full scan is cheaper. In the scan, the expressions are columns:
-// see catalog.Table.Computed.
-func (d *distributor) computedIndexPath(s *Scan, x *catalog.Index, conds []*Expr) *indexPath {
+// computedIndexScan returns the scan of a table in which the expressions of an index are columns: see catalog.Table.Computed. It also
+// returns the conditions in terms of these, and the rows that are in the index. The scan is nil if the conditions do not imply the index's.
+func (d *distributor) computedIndexScan(s *Scan, x *catalog.Index, conds []*Expr) (*Scan, []*Expr, Rel) {
 	if x.Inverted() {
-		return nil
+		return nil, nil, nil
 	}
 	expressions, condition := d.indexExpressions(s, x)
 	predicates := make([]*Expr, len(conds))
 	for i, c := range conds {
 		predicates[i] = WithoutRelabels(c)
 	}
-	if x.Filling || len(expressions) != len(x.Expressions) || condition != nil && !IsImplied(condition, predicates) {
-		return nil
+	if len(expressions) != len(x.Expressions) || condition != nil && !IsImplied(condition, predicates) {
+		return nil, nil, nil
 	}
 	t := s.Table.Computed()
 	next := &Scan{Table: t, Columns: append(slices.Clone(s.Columns), make([]ID, len(t.Columns)-len(s.Columns))...)}
@@ -47,7 +46,7 @@ func (d *distributor) computedIndexPath(s *Scan, x *catalog.Index, conds []*Expr
 	if condition != nil {
 		indexedRows = &Filter{computed, condition}
 	}
-	return d.indexPathFor(next, x, predicates, indexedRows)
+	return next, predicates, indexedRows
 }
 
 // indexExpressions returns the expressions of an index and its condition in terms of the scan's columns. The condition

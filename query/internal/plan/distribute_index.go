@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // Access path selection. The entries of an index form a table of their own (catalog.Table.EntriesOf), so an index scan
@@ -41,59 +43,135 @@ type indexPath struct {
 	cost     float64
 }
 
-// distributeFilterInput distributes the input of a filter. For a table it chooses an index scan if one is cheaper than a
-// full scan.
-func (d *distributor) distributeFilterInput(f *Filter) (Rel, *fragment) {
+// searchTable plans a filter of a table that an index or the primary key can serve. It returns an operator that runs in one place, or
+// a fragment, or neither if the filter needs no more than a plain scan.
+func (d *distributor) searchTable(f *Filter) (Rel, *fragment) {
 	s, ok := f.Input.(*Scan)
-	if !ok || len(s.Table.Indexes) == 0 || isUniqueLookup(f) {
-		return d.distribute(f.Input)
+	if !ok || isUniqueLookup(f) {
+		return nil, nil
 	}
-	var best *indexPath
-	for i := range s.Table.Indexes {
-		x, path := &s.Table.Indexes[i], (*indexPath)(nil)
-		if x.Computes() {
-			path = d.computedIndexPath(s, x, Conjuncts(f.Cond))
+	// Values that the session's node computes first are as good as parameters.
+	var given fragment
+	var conds, later []*Expr
+	for _, c := range d.withPrefixBounds(s, Conjuncts(f.Cond)) {
+		if e, ok := d.precompute(&given, c); ok {
+			conds = append(conds, e)
 		} else {
-			path = d.indexPathFor(s, x, Conjuncts(f.Cond), s)
-		}
-		if path != nil && (best == nil || path.cost < best.cost) {
-			best = path
+			later = append(later, d.distributeSubqueries(c))
 		}
 	}
-	if best == nil || isKeyLookup(f, nil) && !d.beatsKeyRange(best, s, Conjuncts(f.Cond)) {
-		return d.distribute(f.Input)
+	best := d.chooseIndex(f, conds, given.Given)
+	if best == nil && !s.findsByKey(conds) {
+		return nil, nil
 	}
-	if best.covering {
-		_, in := d.distribute(&Scan{Table: best.entries, Columns: best.scan.Columns})
-		if !best.colocated {
-			in.partitionedBy = nil
+	in, part := d.readBy(s, best)
+	if part == nil {
+		if in = addFilter(in, conds); given.Given != nil {
+			in = &WithParams{in, given.Given}
 		}
-		return nil, in
+		return addFilter(in, later), nil
 	}
-	return d.scanIndex(s, best)
+	if cond := Conjunction(conds); cond != nil {
+		part.Input, part.Given = &Filter{d.withTokenSearch(part.Input, cond), cond}, given.Given
+	}
+	if later != nil {
+		return &Filter{d.gather(part), Conjunction(later)}, nil
+	}
+	return nil, part
 }
 
-// indexPathFor returns the path for a scan of index x. It is nil if the conditions do not bound the index, if a full
-// scan is cheaper, or if they fix a whole unique key, which package exec looks up by itself. from has the rows that are
-// in the index: with statistics, even a full scan of a partial index can pay. Without statistics, the conditions must fix
-// all columns of the index, or the first column of a covering one.
-func (d *distributor) indexPathFor(s *Scan, x *catalog.Index, conds []*Expr, from Rel) *indexPath {
-	if x.Filling {
+// chooseIndex returns the index for the conditions of a filter, nil if a scan or the primary key is better. given are the values of their
+// last parameters.
+func (d *distributor) chooseIndex(f *Filter, conds, given []*Expr) *indexPath {
+	if estimate := d.rows; estimate != nil && given != nil {
+		defer func() { d.rows = estimate }()
+		d.rows = func(r Rel) float64 { return estimate(withValues(r, d.params, given)) }
+	}
+	s := f.Input.(*Scan) //nolint:forcetypeassert // the caller has checked it
+	best := d.cheapestIndex(s, conds)
+	if best != nil && (isKeyLookup(f, nil) || d.rows != nil && s.findsByKey(conds)) && !d.beatsKeyRange(best, s, conds) {
 		return nil
 	}
-	w := &indexPath{scan: s, entries: s.Table.EntriesOf(x), colocated: !x.Unique && s.Table.Group.Method != catalog.Range}
+	return best
+}
+
+// withValues returns a filter with values in the place of the parameters after the first ones. It returns other operators unchanged.
+func withValues(r Rel, first int, values []*Expr) Rel {
+	f, ok := r.(*Filter)
+	if !ok {
+		return r
+	}
+	return &Filter{f.Input, f.Cond.Rewrite(func(e *Expr) *Expr {
+		if e.Op == Param && e.N > first {
+			return values[e.N-first-1]
+		}
+		return e
+	})}
+}
+
+// findsByKey reports whether conditions bound the first column of the primary key.
+func (r *Scan) findsByKey(conds []*Expr) bool {
+	used, _ := r.prefixConditions(r.Table.Key[:1], conds)
+	return used != nil
+}
+
+// readBy plans the read of a table through an index, or without one for nil.
+func (d *distributor) readBy(s *Scan, w *indexPath) (Rel, *fragment) {
+	switch {
+	case w == nil:
+		return d.distribute(s)
+	case !w.covering:
+		return d.scanIndex(s, w)
+	}
+	_, in := d.distribute(&Scan{Table: w.entries, Columns: w.scan.Columns})
+	if !w.colocated {
+		in.partitionedBy = nil
+	}
+	return nil, in
+}
+
+// cheapestIndex returns the best index scan for some conditions, nil if none is cheaper than a full scan.
+func (d *distributor) cheapestIndex(s *Scan, conds []*Expr) (best *indexPath) {
+	for i := range s.Table.Indexes {
+		x := &s.Table.Indexes[i]
+		if w, _, from := d.indexCandidate(s, x, conds); w != nil && d.indexPays(w, x, from) && (best == nil || w.cost < best.cost) {
+			best = w
+		}
+	}
+	return best
+}
+
+// indexCandidate returns the path for a scan of index x, without a cost. It is nil if the index cannot answer the query. It also returns
+// the conditions in terms of the path's scan, and the rows that are in the index.
+func (d *distributor) indexCandidate(s *Scan, x *catalog.Index, conds []*Expr) (w *indexPath, _ []*Expr, from Rel) {
+	if from = s; x.Filling {
+		return nil, nil, nil
+	}
+	if x.Computes() {
+		if s, conds, from = d.computedIndexScan(s, x, conds); s == nil {
+			return nil, nil, nil
+		}
+		x = s.Table.IndexByID(x.ID)
+	}
+	w = &indexPath{scan: s, entries: s.Table.EntriesOf(x), colocated: !x.Unique && s.Table.Group.Method != catalog.Range}
 	w.covering = len(x.Expressions) == 0 && s.coveredBy(w.entries)
 	w.conds, w.fixed = s.prefixConditions(x.Columns, conds)
+	return w, conds, from
+}
+
+// indexPays sets the cost of a path. It returns false if the conditions do not bound the index, if a full
+// scan is cheaper, or if they fix a whole unique key, which package exec looks up by itself. from has the rows that are
+// in the index: with statistics, even a full scan of a partial index can pay. Without statistics, the conditions must fix
+// the first column of the index.
+func (d *distributor) indexPays(w *indexPath, x *catalog.Index, from Rel) bool {
+	s := w.scan
 	equal := w.fixed
 	if len(w.conds) == 0 && x.Condition == "" || x.Unique && equal == len(x.Columns) && !x.Computes() {
-		return nil // package exec looks up unique keys by itself
+		return false // package exec looks up unique keys by itself
 	}
 	if d.rows == nil { // without statistics, assume that the index was created for such queries
 		w.cost = 1 / float64(1+equal)
-		if equal < len(x.Columns) && !(w.covering && equal > 0) {
-			return nil
-		}
-		return w
+		return equal > 0
 	}
 	costPerRow := costEntry
 	if !w.covering {
@@ -101,7 +179,7 @@ func (d *distributor) indexPathFor(s *Scan, x *catalog.Index, conds []*Expr, fro
 	}
 	matches := d.rows(addFilter(from, w.conds))
 	seeks := s.Table.Group.Buckets
-	if w.colocated && !slices.ContainsFunc(s.Table.Shard, func(i int) bool { return !slices.Contains(x.Columns[:equal], i) }) {
+	if w.colocated && !slices.ContainsFunc(s.Table.Shard, func(i int) bool { return !slices.Contains(w.entries.Key[:equal], i) }) {
 		seeks = 1
 	}
 	w.cost = float64(seeks*costSeek) + matches*float64(costPerRow)
@@ -109,10 +187,8 @@ func (d *distributor) indexPathFor(s *Scan, x *catalog.Index, conds []*Expr, fro
 	for len(table.Inputs()) > 0 {
 		table = table.Inputs()[0]
 	}
-	if all := d.rows(table); w.cost >= all && matches > min(fewMatches, all*fewMatchesShare) {
-		return nil
-	}
-	return w
+	all := d.rows(table)
+	return w.cost < all || matches <= min(fewMatches, all*fewMatchesShare)
 }
 
 // prefixConditions returns the conditions that bound a scan of a key with these columns, and how many leading columns they fix.
@@ -175,15 +251,51 @@ func (r *Scan) boundsColumn(column int, c *Expr) (bounds, point bool) {
 		}
 		return true, true
 	}
+	if at, array := ComparedWithArray(r, c); at == column && isKeyValue(array) {
+		return true, true
+	}
 	if c.Op != Compare || c.Test == NotEqual {
 		return false, false
 	}
 	for i, a := range c.Args {
-		if a.Op == Column && a.ID == r.Columns[column] && a.ID != 0 && IsCheapConstant(c.Args[1-i]) && c.Args[1-i].Type.Kind == r.Table.Columns[column].Type.Kind {
+		a, other := WithoutWidening(a), c.Args[1-i]
+		if a.Op == Column && a.ID == r.Columns[column] && a.ID != 0 && isKeyValue(other) && SameKeyKind(other.Kind(), r.Table.Columns[column].Type.Kind) {
 			return true, c.Test == Equal
 		}
 	}
 	return false, false
+}
+
+// isKeyValue reports whether any node can compute an expression before it reads rows, as with now() - interval '1 day'.
+func isKeyValue(e *Expr) bool {
+	if e.Op == Column || e.Sub != nil || e.Op == Call && (e.Func.Volatile || e.Func.Local || e.Func.Session) {
+		return false
+	}
+	return !slices.ContainsFunc(e.Args, func(a *Expr) bool { return !isKeyValue(a) })
+}
+
+// SameKeyKind reports whether keys encode the values of two kinds alike, as they do integers of all sizes.
+func SameKeyKind(a, b value.Kind) bool { return a == b || a.Integer() && b.Integer() }
+
+// WithoutWidening returns the operand of a cast of an integer to a wider one, and otherwise e.
+func WithoutWidening(e *Expr) *Expr {
+	if e.Op == Cast && e.Kind().Integer() && e.Args[0].Kind().Integer() && e.Args[0].Kind().CastsImplicitly(e.Kind()) {
+		return e.Args[0]
+	}
+	return e
+}
+
+// ComparedWithArray recognizes column = ANY (array). It returns the position of the column in a scan's table, and the array. For other
+// conditions it returns -1.
+func ComparedWithArray(s *Scan, c *Expr) (column int, array *Expr) {
+	if c.Op != Call || c.Func.Name != function.AnyTest("=", false) || c.Args[1].Kind() != value.Array {
+		return -1, nil
+	}
+	a := WithoutWidening(WithoutRelabels(c.Args[0]))
+	if column = slices.Index(s.Columns, a.ID); a.Op != Column || a.ID == 0 || column < 0 || !SameKeyKind(c.Args[1].Type.Element, a.Kind()) || a.Type.Fixed {
+		return -1, nil
+	}
+	return column, c.Args[1]
 }
 
 // scanIndex plans a scan of the index entries of w, with a lookup of their rows in s. It returns a fragment if
@@ -230,16 +342,11 @@ func (d *distributor) indexLookupOption(r *Join, outer *joinInput, s *Scan, f *F
 		}
 		construct := func(c *Join) (Rel, *fragment) { return d.newLookup(c, outer.gatherRows(d), index, f, keys), nil }
 		if !s.coveredBy(index.Table) {
-			// Several entries could match one row, which an outer or semi join must return once.
-			unique := x.Unique && len(keys) == len(x.Columns)
-			if r.Kind != Inner && !unique {
-				continue
-			}
 			if d.rows != nil {
 				cost, _ = d.lookupCost(&joinInput{input: pairs, joinCostSide: joinCostSide{rows: d.rows(pairs), cost: cost}}, pairs, s, 1)
 			}
 			construct = func(c *Join) (Rel, *fragment) {
-				return d.newIndexLookup(c, outer, s, f, index.Table, keys, Conjuncts(pairs.On)), nil
+				return d.newIndexLookup(c, outer.gatherRows(d), s, f, index.Table, keys), nil
 			}
 		}
 		if best == nil || cost < best.Cost {
@@ -249,19 +356,15 @@ func (d *distributor) indexLookupOption(r *Join, outer *joinInput, s *Scan, f *F
 	return best
 }
 
-// newIndexLookup plans the join r as two lookups: from the rows of outer into an index by keys, and from its entries into
-// the table s. entryTable holds the entries, conds are the conditions of the first lookup, and f is the filter on s.
-func (d *distributor) newIndexLookup(r *Join, outer *joinInput, s *Scan, f *Filter, entryTable *catalog.Table, keys, conds []*Expr) *Lookup {
-	entries, on := d.indexEntries(s, entryTable, conds)
+// newIndexLookup plans the join r as a lookup whose right side finds entries of an index by keys, and then their rows in the table s.
+// entryTable holds the entries, and f is the filter on s, or nil.
+func (d *distributor) newIndexLookup(r *Join, left Rel, s *Scan, f *Filter, entryTable *catalog.Table, keys []*Expr) *Lookup {
+	entries, _ := d.indexEntries(s, entryTable, nil)
 	rows, primaryKey, sameKey := d.rowsOfEntries(s, entries)
-	first := &Join{Left: outer.input, Right: entries, On: on}
-	// Outer rows without an index entry must reach the second lookup, which decides their fate.
-	if r.Kind == Left || r.Kind == Anti {
-		first.Kind = Left
-	}
-	second := *r
-	second.On = Conjunction([]*Expr{r.On, sameKey})
-	return d.newLookup(&second, d.newLookup(first, outer.gatherRows(d), entries, nil, keys), rows, f, primaryKey)
+	l := d.newLookup(r, left, entries, nil, keys)
+	fetch := d.newLookup(&Join{Left: entries, Right: rows, On: sameKey}, l.Right, rows, f, primaryKey)
+	fetch.Columns, l.Right = s.Outputs(), fetch
+	return l
 }
 
 // keyConditions returns the conditions that equate a listed column with an expression that uses only columns of the set.

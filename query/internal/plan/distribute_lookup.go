@@ -105,6 +105,9 @@ func subqueries(e *Expr) (list []Rel) {
 // lookupOption returns the cheapest way to look up each row of outer in the side in, by its primary key or an index,
 // labelled with the method w. It returns nil if there is none.
 func (d *distributor) lookupOption(r *Join, outer, in *joinInput, w JoinMethod) *joinOption {
+	if o := d.lookupBelow(r, outer, in, w); o != nil {
+		return o
+	}
 	conds := Conjuncts(r.On)
 	f, _ := in.input.(*Filter)
 	s, ok := in.input.(*Scan)
@@ -131,6 +134,59 @@ func (d *distributor) lookupOption(r *Join, outer, in *joinInput, w JoinMethod) 
 		best.Way = w
 	}
 	return best
+}
+
+// lookupBelow is lookupOption for a side that groups, filters or projects the rows of a table. Those operators then get only the rows with
+// the keys of a batch. That gives them whole groups if the keys are among their grouping columns.
+func (d *distributor) lookupBelow(r *Join, outer, in *joinInput, w JoinMethod) *joinOption {
+	table, passed := tableBelow(in.input)
+	if table == nil || table == in.input || Volatile(in.input) {
+		return nil
+	}
+	own := OutputSet(in.input)
+	conds := slices.DeleteFunc(slices.Clone(Conjuncts(r.On)), func(c *Expr) bool { return !ExprColumns(c).intersect(own).isSubsetOf(passed) })
+	if len(conds) == 0 {
+		return nil
+	}
+	direct := &Join{Left: outer.input, Right: table, On: Conjunction(conds)}
+	o := d.lookupOption(direct, outer, &joinInput{input: table}, w)
+	if o == nil {
+		return nil
+	}
+	build := o.build
+	o.build = func(c *Join) (Rel, *fragment) {
+		built, _ := build(direct)
+		l := built.(*Lookup) //nolint:forcetypeassert // as all options of lookupOption
+		right := Replace(in.input, table, l.Right)
+		return &Lookup{Join: Join{Kind: c.Kind, Left: l.Left, Right: right, On: c.On, alternatives: c.alternatives}, Keys: l.Keys, Columns: c.Outputs()}, nil
+	}
+	return o
+}
+
+// tableBelow returns the scan, with its filter, below a chain of groupings, filters and projections without subqueries. It also returns
+// the columns by which its rows can be restricted instead of those of the chain. It returns nil for other operators.
+func tableBelow(r Rel) (table Rel, passed ColumnSet) {
+	hasSubquery := false
+	EachExpr(r, func(e *Expr) { hasSubquery = hasSubquery || ContainsSubquery(e) })
+	if hasSubquery {
+		return nil, nil
+	}
+	switch r := r.(type) {
+	case *Scan:
+		return r, OutputSet(r)
+	case *Filter:
+		if _, ok := r.Input.(*Scan); ok {
+			return r, OutputSet(r)
+		}
+		return tableBelow(r.Input)
+	case *Project:
+		table, passed = tableBelow(r.Input)
+		return table, passed.intersect(OutputSet(r))
+	case *Aggregate:
+		table, passed = tableBelow(r.Input)
+		return table, passed.intersect(newColumnSet(r.Group))
+	}
+	return nil, nil
 }
 
 // newLookup joins rows with the rows of a table that have the given keys and pass the filter f, which may be
@@ -211,6 +267,10 @@ func isSelective(r Rel) bool {
 	case *Filter:
 		s, ok := r.Input.(*Scan)
 		return isKeyLookup(r, nil) || isSelective(r.Input) || ok && s.hasIndexFor(Conjuncts(r.Cond))
+	case *Values:
+		return len(r.Rows) <= fewMatches
+	case *WorkingTable:
+		return true
 	case *Project, *Aggregate, *Window, *Sort, *Limit:
 		return isSelective(r.Inputs()[0])
 	case *Join:

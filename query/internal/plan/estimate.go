@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -139,8 +140,8 @@ func (e *Estimator) estimate(r Rel) float64 {
 		return in
 	case *ProjectSet:
 		return e.Rows(r.Input) * e.projectSetFanout(r)
-	case *Sort:
-		return e.Rows(r.Input)
+	case *Sort, *Prefix, *WithParams, *Attempts:
+		return e.Rows(r.Inputs()[0])
 	case *Limit:
 		return e.limit(r)
 	case *Set:
@@ -165,7 +166,7 @@ func (e *Estimator) limit(r *Limit) float64 {
 		if x == nil {
 			continue
 		}
-		n := e.withParams(x)
+		n := foldDeep(e.withParams(x))
 		switch {
 		case n.Op != Constant || n.Value.IsNull():
 		case x == r.Offset:
@@ -422,6 +423,9 @@ func (e *Estimator) selectivity(c *Expr) float64 {
 	case Compare:
 		return e.comparisonSelectivity(c)
 	case Call:
+		if s, ok := e.arraySelectivity(c); ok {
+			return s
+		}
 		if s, ok := e.sampledSelectivity(c); ok {
 			return s
 		}
@@ -431,6 +435,31 @@ func (e *Estimator) selectivity(c *Expr) float64 {
 		return s
 	}
 	return defaultRange
+}
+
+// defaultElements is the assumed length of an array that is not known, as in PostgreSQL.
+const defaultElements = 10
+
+// arraySelectivity estimates = ANY of an array, and reports false for other calls.
+func (e *Estimator) arraySelectivity(c *Expr) (float64, bool) {
+	if c.Func.Name != function.AnyTest("=", false) {
+		return 0, false
+	}
+	column, array := e.statsOf(WithoutWidening(c.Args[0]), defaultRows), c.Args[1]
+	if array.Op != Constant {
+		return min(defaultElements/column.distinct, 1), true
+	}
+	elements := array.Value.ReadElements()
+	if column.distribution == nil || elements.Len() > defaultDistinct || c.Args[0].Op != Column {
+		return min(float64(elements.Len())/column.distinct, 1), true
+	}
+	share := 0.0
+	for elements.Len() > 0 {
+		if v := elements.Next(); !v.IsNull() {
+			share += column.distribution.Equal(v)
+		}
+	}
+	return min(share, 1), true
 }
 
 // comparisonSelectivity returns the fraction of rows for which a comparison is true. It uses the column's distribution

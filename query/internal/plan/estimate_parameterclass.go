@@ -20,7 +20,18 @@ type parameterBound struct {
 	test  Test
 	param int // from 1
 	kind  value.Type
+	// form is how the parameter bounds the column.
+	form boundForm
 }
+
+// A boundForm is the role of a parameter in a condition.
+type boundForm byte
+
+const (
+	asOperand boundForm = iota
+	asArray             // of = ANY
+	asPattern           // of LIKE
+)
 
 // ParameterPredicates returns the comparisons with parameters for which a query may need different plans, given
 // the statistics.
@@ -45,6 +56,12 @@ func scanParameterPredicates(s *Scan, conds []*Expr, k *OptimizerInput) (list []
 	for i, id := range s.Columns {
 		c := ParameterPredicate{distribution: &stats.Columns[i], rows: float64(stats.Rows)}
 		for _, x := range conds {
+			if column, array := ComparedWithArray(s, x); column == i && array.Op == Param {
+				c.tests = append(c.tests, parameterBound{param: array.N, kind: array.Type, form: asArray})
+			}
+			if operand, pattern, _ := prefixMatch(x); operand != nil && operand.Op == Column && operand.ID == id && pattern.Op == Param && s.mayOrderBy(operand) {
+				c.tests = append(c.tests, parameterBound{param: pattern.N, kind: pattern.Type, form: asPattern})
+			}
 			if x.Op != Compare || x.Test == NotEqual {
 				continue
 			}
@@ -54,7 +71,7 @@ func scanParameterPredicates(s *Scan, conds []*Expr, k *OptimizerInput) (list []
 			}
 			// An equality only matters if some values are more common than others.
 			if a.Op == Column && a.ID == id && id != 0 && b.Op == Param && (test != Equal || len(c.distribution.Common) > 0) {
-				c.tests = append(c.tests, parameterBound{test, b.N, b.Type})
+				c.tests = append(c.tests, parameterBound{test: test, param: b.N, kind: b.Type})
 			}
 		}
 		if c.tests != nil {
@@ -79,9 +96,15 @@ func (c *ParameterPredicate) Class(param func(n int) (value.Value, error)) int8 
 		if err != nil || v.IsNull() {
 			return -1
 		}
-		if t.test == Equal {
+		switch {
+		case t.form == asArray:
+			selectivity = min(selectivity, float64(v.ElementCount())/max(float64(c.distribution.Distinct), 1))
+		case t.form == asPattern:
+			prefix := literalPrefix(v.Text(), `\`)
+			selectivity = min(selectivity, c.distribution.Below(value.NewText(prefix+"\xff"), false, false)-c.distribution.Below(value.NewText(prefix), false, false))
+		case t.test == Equal:
 			selectivity = min(selectivity, c.distribution.Equal(v))
-		} else {
+		default:
 			selectivity -= 1 - c.distribution.Nulls - c.distribution.Below(v, t.test == LessEqual || t.test == Greater, t.test == Greater || t.test == GreaterEqual)
 		}
 	}

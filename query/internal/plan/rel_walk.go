@@ -44,6 +44,10 @@ func EachExpr(r Rel, visit func(*Expr)) {
 	case *Limit:
 		visitOptional(r.Count)
 		visitOptional(r.Offset)
+	case *WithParams:
+		for _, e := range r.Values {
+			visit(e)
+		}
 	case *Values:
 		for _, row := range r.Rows {
 			for _, e := range row {
@@ -124,6 +128,16 @@ func rebuild(r Rel, rel func(Rel) Rel, fn func(*Expr) *Expr) Rel {
 		return &c
 	case *Recursive:
 		return r.rebuild(rel)
+	case *WithParams:
+		return &WithParams{rel(r.Input), MapExprs(r.Values, fn)}
+	case *Prefix:
+		return &Prefix{rel(r.Input), r.Count}
+	case *Attempts:
+		c := &Attempts{Count: r.Count}
+		for _, p := range r.Plans {
+			c.Plans = append(c.Plans, rel(p))
+		}
+		return c
 	case *Values:
 		c := &Values{Columns: r.Columns, Rows: make([][]*Expr, len(r.Rows)), Types: r.Types}
 		for i := range r.Rows {

@@ -224,4 +224,4 @@ func (s Transaction) Scan(ctx context.Context, t *catalog.Table, visit func([]va
 }
 
 // Pages of rows from other nodes grow from firstPageRows to maxPageRows rows.
-const firstPageRows, maxPageRows = 256, 16 << 10
+const firstPageRows, maxPageRows = 64, 16 << 10

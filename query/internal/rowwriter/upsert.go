@@ -16,18 +16,22 @@ type WriteBuffer struct {
 	Latest  map[string]int           // by key: the index of the last write in list
 	flushed bool                     // other statements may have written since the keys were locked
 	locks   bool                     // the statement locks what it writes
+	read    BufferedWrite            // what Get has last read from the transaction, until GetToUpdate
 	Locked  map[string]BufferedWrite // what the transaction has read at keys that it has locked
 }
 
 // Get returns the value that the statement has written to a key, or else the stored one.
 func (d *WriteBuffer) Get(ctx context.Context, key string) ([]byte, bool, error) {
+	d.read.key = ""
 	if i, ok := d.Latest[key]; ok {
 		return d.list[i].value, !d.list[i].deleted, nil
 	}
 	if w, ok := d.Locked[key]; ok && !(d.flushed && d.Tx.Wrote(key, key+"\x00")) {
 		return w.value, !w.deleted, nil
 	}
-	return d.Tx.Get(ctx, key)
+	data, found, err := d.Tx.Get(ctx, key)
+	d.read = BufferedWrite{key: key, value: data, deleted: !found || err != nil}
+	return data, found, err
 }
 
 // Put buffers a write of key until Flush.

@@ -170,6 +170,10 @@ func (d *WriteBuffer) lockToUpdate(ctx context.Context, keys []string) error {
 // GetToUpdate returns a row that the statement will change, and whether it exists. It locks the row if the statement locks.
 func (d *WriteBuffer) GetToUpdate(ctx context.Context, key string) ([]byte, bool, error) {
 	_, wrote := d.Latest[key]
+	if w := d.read; w.key == key && !w.deleted && !wrote && !d.locks { // the search for the conflict has just read it
+		d.read.key = ""
+		return w.value, true, nil
+	}
 	if _, locked := d.Locked[key]; wrote || locked || !d.locks {
 		return d.Get(ctx, key)
 	}

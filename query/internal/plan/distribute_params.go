@@ -1,0 +1,85 @@
+package plan
+
+import (
+	"slices"
+	"strings"
+)
+
+// WithParams runs its input with further parameters, which are numbered after those that it has itself. So a fragment or an index can use
+// a value that only the session's node can compute, such as a column of an outer row.
+type WithParams struct {
+	Input  Rel
+	Values []*Expr
+}
+
+// Outputs implements Rel.
+func (r *WithParams) Outputs() []ID { return r.Input.Outputs() }
+
+// Inputs implements Rel.
+func (r *WithParams) Inputs() []Rel { return []Rel{r.Input} }
+
+func (r *WithParams) explainLine() string {
+	list := make([]string, len(r.Values))
+	for i, e := range r.Values {
+		list[i] = e.String()
+	}
+	return "with parameters " + strings.Join(list, ", ")
+}
+
+// minIndexedRows is the size of a table from which a search of an index for each outer row costs less than to filter all rows in memory.
+const minIndexedRows = 5_000
+
+// perOuterRow plans a correlated subquery as a query of its own that runs for each outer row, if an index or a key then finds the rows
+// of a large table. Otherwise it returns nil.
+func (d *distributor) perOuterRow(r Rel) Rel {
+	if d.rows == nil || ReadsWorkingTable(r) {
+		return nil
+	}
+	var own ColumnSet
+	own.addAllOutputs(r)
+	w := new(WithParams)
+	in := Map(r, func(e *Expr) *Expr {
+		return RewriteDeep(e, func(e *Expr) *Expr {
+			if e.Op == Let {
+				own.Add(e.ID)
+			}
+			if e.Op != Column || own.Has(e.ID) {
+				return e
+			}
+			i := slices.IndexFunc(w.Values, func(v *Expr) bool { return v.ID == e.ID })
+			if i < 0 {
+				i, w.Values = len(w.Values), append(w.Values, e)
+			}
+			return &Expr{Op: Param, Type: e.Type, N: d.params + i + 1, At: e.At}
+		})
+	})
+	if isCorrelated(in) || !d.searchesByParams(in) {
+		return nil
+	}
+	defer func(params int) { d.params = params }(d.params)
+	d.params += len(w.Values)
+	w.Input = d.gatherRows(in)
+	return w
+}
+
+// searchesByParams reports whether a condition with a parameter beyond d.params lets a large table be searched instead of scanned. A
+// lookup by key needs no query of its own.
+func (d *distributor) searchesByParams(r Rel) bool {
+	f, _ := r.(*Filter)
+	if f == nil {
+		return slices.ContainsFunc(r.Inputs(), d.searchesByParams)
+	}
+	s, ok := f.Input.(*Scan)
+	if !ok {
+		return d.searchesByParams(f.Input)
+	}
+	conds := Conjuncts(f.Cond)
+	others := slices.DeleteFunc(slices.Clone(conds), func(c *Expr) (outer bool) {
+		c.Walk(func(e *Expr) bool {
+			outer = outer || e.Op == Param && e.N > d.params
+			return !outer
+		})
+		return outer
+	})
+	return !isKeyLookup(f, nil) && d.rows(s) >= minIndexedRows && d.accessCost(s, conds) < d.accessCost(s, others)
+}

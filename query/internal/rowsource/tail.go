@@ -1,0 +1,63 @@
+package rowsource
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"math"
+
+	"github.com/phantomdb/phantomdb/cluster"
+	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/query/exec"
+	"github.com/phantomdb/phantomdb/txn"
+)
+
+const (
+	// tailProgram is the txn.Program that finds the last rows of a span. Its argument is their number, as a uvarint.
+	tailProgram = "query.tail"
+	// formatTail is the cluster format from which all nodes have it.
+	formatTail = 3
+)
+
+var _, _ exec.TailSource = Transaction{}, shardSource{}
+
+// findTail implements tailProgram.
+func findTail(_ context.Context, rows *txn.Rows, arg []byte) ([]byte, error) {
+	n, _ := binary.Uvarint(arg)
+	start, end := rows.Span()
+	key, err := rows.TailStart(start, end, int(min(n, math.MaxInt32)))
+	return []byte(key), err
+}
+
+// TailStart implements exec.TailSource.
+func (s shardSource) TailStart(_ context.Context, start, end string, n int) (string, error) {
+	from, to := s.rows.Span()
+	if from, to = max(start, from), min(end, to); from >= to {
+		return start, nil
+	}
+	key, err := s.rows.TailStart(from, to, n)
+	if key == from {
+		key = start
+	}
+	return key, err
+}
+
+// TailStart implements exec.TailSource. It asks the last shard of the span, and ignores the transaction's own writes.
+func (s Transaction) TailStart(ctx context.Context, start, end string, n int) (string, error) {
+	parts := s.Runner.Node.Parts(meta.Span{Start: start, End: end})
+	if _, known := s.prefetchedRows(start, end); known || len(parts) == 0 || !s.Runner.SupportsFormat(formatTail) {
+		return start, nil
+	}
+	last := parts[len(parts)-1].Span
+	var answers [][]byte
+	err := s.Tx.ReadUnvalidated(func() (err error) { // the answer changes no result
+		answers, err = s.Tx.Compute(ctx, tailProgram, []txn.Call{{Start: last.Start, End: last.End, Arg: binary.AppendUvarint(nil, uint64(n))}})
+		return err
+	})
+	if errors.Is(err, cluster.ErrSplit) {
+		return start, nil
+	} else if err != nil {
+		return "", err
+	}
+	return string(answers[0]), nil
+}

@@ -1,0 +1,206 @@
+package mvcc
+
+import (
+	"errors"
+	"slices"
+	"sort"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/rowcache"
+)
+
+// A queue is read from its beginning, where all rows are deleted. Their tombstones stay until garbage collection, and each scan would pass
+// them again. So a store remembers long runs of deleted keys, and scans jump over them.
+
+const (
+	// deadLookupKeys is after how many deleted keys in a row a scan looks for a dead span. Other scans pay nothing.
+	deadLookupKeys = 8
+	// minDeadKeys is the length of a run that is worth a span.
+	minDeadKeys = 32
+	// maxDeadSpans bounds the list, which is cleared when it is full.
+	maxDeadSpans = 1 << 12
+	// deadSpanAge is how much older than a new span two others must be to merge. The result is of no use to readers before the later of
+	// them.
+	deadSpanAge = 2 * time.Second
+)
+
+// deadSpans are spans in which the newest version of each key is a tombstone. It is a cache, and safe for concurrent use.
+type deadSpans struct {
+	mu      sync.Mutex
+	owner   rowcache.Owner // guarded by mu; the list is valid as long as the store has it
+	list    []deadSpan     // guarded by mu; sorted and disjoint
+	tickets uint64         // guarded by mu
+}
+
+// A deadSpan has no row at the timestamp since or later.
+type deadSpan struct {
+	start, end string
+	since      hlc.Timestamp
+	ticket     uint64 // not 0 while the span is being verified. Writes cut it meanwhile
+}
+
+// find returns the position of the first span that ends above a key. mu must be held.
+func (d *deadSpans) find(key string) int {
+	return sort.Search(len(d.list), func(i int) bool { return d.list[i].end > key })
+}
+
+// skip returns the end of the dead spans from a key on, for a read at a timestamp. That is the key itself if there is none.
+func (d *deadSpans) skip(owner rowcache.Owner, key string, at hlc.Timestamp) string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for i := d.find(key); d.owner == owner && i < len(d.list); i++ {
+		s := &d.list[i]
+		if s.start > key || s.ticket != 0 || s.since > at {
+			break
+		}
+		key = s.end
+	}
+	return key
+}
+
+// skipBackward returns the start of the dead spans that reach up to a key, at any timestamp. That is the key itself if there is none.
+func (d *deadSpans) skipBackward(owner rowcache.Owner, key string) string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	i := d.find(key)
+	if d.owner != owner || i == len(d.list) || d.list[i].start > key {
+		return key
+	}
+	for i > 0 && d.list[i-1].end == d.list[i].start {
+		i--
+	}
+	return d.list[i].start
+}
+
+// reserve adds the part of a span before the first known one, to be verified. It returns its end, and 0 as the ticket if there is none.
+func (d *deadSpans) reserve(owner rowcache.Owner, start, end string) (_ string, ticket uint64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if owner > d.owner || len(d.list) >= maxDeadSpans {
+		d.owner, d.list = max(owner, d.owner), nil
+	}
+	i := d.find(start)
+	if i < len(d.list) {
+		end = min(end, d.list[i].start)
+	}
+	if owner != d.owner || start >= end || max(len(start), len(end)) > maxEmptySpanKeyBytes {
+		return end, 0
+	}
+	d.tickets++
+	d.list = slices.Insert(d.list, i, deadSpan{start: start, end: end, ticket: d.tickets})
+	return end, d.tickets
+}
+
+// confirm keeps what writes have left of a reserved span below end, and merges adjacent spans that have become old.
+func (d *deadSpans) confirm(ticket uint64, end string, since hlc.Timestamp) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	kept, old := d.list[:0], since.Add(-deadSpanAge)
+	for _, s := range d.list {
+		if s.ticket == ticket {
+			s.end, s.since, s.ticket = min(s.end, end), since, 0
+		}
+		if n := len(kept) - 1; n >= 0 && kept[n].end == s.start && kept[n].ticket|s.ticket == 0 && max(kept[n].since, s.since) < old {
+			kept[n].end, kept[n].since = s.end, max(kept[n].since, s.since)
+		} else if s.start < s.end {
+			kept = append(kept, s)
+		}
+	}
+	d.list = kept
+}
+
+// update cuts the keys of an applied batch out of the spans.
+func (d *deadSpans) update(a *applier) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for i := 0; i < len(a.staged) && len(d.list) > 0; i++ {
+		d.cut(a.staged[i].key)
+	}
+	for i := 0; i < len(a.blocks) && len(d.list) > 0; i++ {
+		for _, key := range a.blocks[i].keys {
+			d.cut(key)
+		}
+	}
+}
+
+// cut removes a key from its span. mu must be held.
+func (d *deadSpans) cut(key string) {
+	i := d.find(key)
+	if i == len(d.list) || d.list[i].start > key {
+		return
+	}
+	below, above := d.list[i], d.list[i]
+	below.end, above.start = strings.Clone(key), key+"\x00"
+	parts := slices.DeleteFunc([]deadSpan{below, above}, func(s deadSpan) bool { return s.start >= s.end })
+	if d.list = slices.Replace(d.list, i, i+1, parts...); len(d.list) > maxDeadSpans {
+		d.list = nil
+	}
+}
+
+// markDead remembers a span in which a scan has found only tombstones, as far as that is still true. The scan may have read an old
+// state, so the span is first reserved, and then read again.
+func (s *Store) markDead(start, end string) error {
+	end, ticket := s.dead.reserve(rowcache.Owner(s.cacheOwner.Load()), start, end)
+	if ticket == 0 {
+		return nil
+	}
+	var since hlc.Timestamp
+	verified := start
+	defer func() { s.dead.confirm(ticket, verified, since) }()
+	open := false
+	s.ProvisionalsIn(start, end, func(*Provisional) bool {
+		open = true // its commit would add versions without writing their keys
+		return false
+	})
+	if open {
+		return nil
+	}
+	r, err := s.Reader()
+	if err != nil {
+		return err
+	}
+	err = r.Last(start, end, func(key string, v *Version) bool {
+		if !v.Deleted {
+			end = key
+			return false
+		}
+		since = max(since, v.TS)
+		return true
+	})
+	if err = errors.Join(err, r.Close()); err == nil {
+		verified = end
+	}
+	return err
+}
+
+// A deadRun counts the deleted keys that a scan has passed since the last row.
+type deadRun struct {
+	start, last string
+	keys        int
+}
+
+// add counts a deleted key, and returns the key at which the scan should continue, "" for the next.
+func (run *deadRun) add(s *Store, key string, at hlc.Timestamp) string {
+	if run.keys++; run.start == "" {
+		run.start = key
+	}
+	if run.last = key; run.keys%deadLookupKeys != 0 || s.e.rows == nil {
+		return ""
+	}
+	if next := s.dead.skip(rowcache.Owner(s.cacheOwner.Load()), key, at); next != key {
+		return next
+	}
+	return ""
+}
+
+// end ends the run, and begins the next at a key, which may be empty.
+func (run *deadRun) end(s *Store, next string) (err error) {
+	if run.keys >= minDeadKeys && s.e.rows != nil { // without the row cache nothing reports the writes
+		err = s.markDead(run.start, run.last+"\x00")
+	}
+	*run = deadRun{start: next}
+	return err
+}

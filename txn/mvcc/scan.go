@@ -1,0 +1,126 @@
+package mvcc
+
+import (
+	"cmp"
+	"errors"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/txn/hlc"
+)
+
+// A lookup join scans many short spans in the order of their keys. A seek in Pebble costs as much as dozens of steps, so the scans of a
+// Reader share an iterator that stays where the last one has ended. A span that ends before that key is empty, and one that has it needs
+// no seek.
+
+// A scanCursor is the iterator of a Reader's scans. The zero value has none.
+type scanCursor struct {
+	it *pebble.Iterator
+	// If parked, it is at the first version from gap on, or exhausted if there is none below limit.
+	parked     bool
+	gap, limit string
+}
+
+// ScanAhead says that more scans will follow in the order of their keys, up to end.
+func (r *Reader) ScanAhead(end string) { r.ahead = end }
+
+// Scan calls visit for each key in [start, end) that has a value at a timestamp, in order, until visit
+// returns false. above is the highest timestamp of a version between at and horizon among the keys up to the
+// last one visited, zero if there is none. An empty end means no upper bound. The value is valid during the
+// call.
+func (r *Reader) Scan(start, end string, at, horizon hlc.Timestamp, visit func(key string, v *Version) bool) (above hlc.Timestamp, err error) {
+	return r.ScanSpans([]meta.Span{{Start: start, End: end}}, at, horizon, visit)
+}
+
+// ScanSpans is Scan of several spans, one after the other.
+func (r *Reader) ScanSpans(spans []meta.Span, at, horizon hlc.Timestamp, visit func(key string, v *Version) bool) (above hlc.Timestamp, err error) {
+	c := r.takeCursor()
+	defer func() { err = errors.Join(err, r.putCursor(c)) }() // also after a panic in visit
+	var dead deadRun
+	stopped, resume := false, ""
+	step := func(key string, v *Version) (versionCursor, error) {
+		switch {
+		case v.TS > at:
+			above = max(above, v.TS)
+			return nextVersion, nil
+		case v.Deleted:
+			if resume = dead.add(r.s, key, at); resume != "" {
+				return done, nil
+			}
+			return nextKey, nil
+		}
+		if stopped = !visit(key, v); stopped {
+			return done, nil
+		}
+		return nextKey, dead.end(r.s, "")
+	}
+	for i := 0; i < len(spans) && err == nil && !stopped; i++ {
+		for start, end := spans[i].Start, spans[i].End; err == nil; start = resume {
+			if err = r.seek(&c, start, end); err != nil {
+				return 0, err
+			}
+			resume = ""
+			err = r.walkFrom(c.it, c.before(end), func(string) hlc.Timestamp { return max(at, horizon) }, step)
+			c.parked, c.gap = err == nil && !stopped && resume == "" && end != "", max(start, end)
+			if err = cmp.Or(err, dead.end(r.s, resume)); resume == "" || end != "" && resume >= end {
+				break
+			}
+		}
+		dead = deadRun{}
+	}
+	return above, err
+}
+
+// before returns the end of a span if the iterator can go beyond it, and otherwise "".
+func (c *scanCursor) before(end string) string {
+	if end == c.limit {
+		return ""
+	}
+	return end
+}
+
+// seek moves a cursor to the first version from start on. It can then reach end.
+func (r *Reader) seek(c *scanCursor, start, end string) error {
+	if c.parked && start >= c.gap && end != "" && end <= c.limit {
+		if r.lower = appendKey(r.lower[:0], r.s.shard, tableVersions, start); c.it.Valid() && comparer.Compare(c.it.Key(), r.lower) < 0 {
+			skipTo(c.it, r.lower)
+		}
+		return nil
+	}
+	if end != "" {
+		end = max(end, r.ahead)
+	}
+	err := r.bound(c, start, end)
+	if err == nil {
+		c.it.First()
+	}
+	return err
+}
+
+// bound limits a cursor to the versions in a span.
+func (r *Reader) bound(c *scanCursor, start, end string) (err error) {
+	if c.parked, c.limit = false, end; c.it == nil {
+		lower, upper := bounds(r.s.shard, tableVersions, start, end)
+		r.reads.Iterators++
+		c.it, err = r.it.Clone(pebble.CloneOptions{IterOptions: &pebble.IterOptions{LowerBound: lower, UpperBound: upper}})
+		return err
+	}
+	r.lower, r.upper = appendBounds(r.lower[:0], r.upper[:0], r.s.shard, tableVersions, start, end)
+	c.it.SetBounds(r.lower, r.upper) // copies them
+	return nil
+}
+
+// takeCursor returns the cursor of the last scan. A scan within a scan gets an empty one.
+func (r *Reader) takeCursor() (c scanCursor) {
+	c, r.idle = r.idle, scanCursor{}
+	return c
+}
+
+// putCursor keeps a cursor for the next scan, and closes any other.
+func (r *Reader) putCursor(c scanCursor) error {
+	if c, r.idle = r.idle, c; c.it != nil {
+		return c.it.Close()
+	}
+	return nil
+}
