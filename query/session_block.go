@@ -113,6 +113,7 @@ type seenSchema struct {
 // transaction can commit a different schema with the same number.
 type blockSchema struct {
 	schema *catalog.Schema // nil: it has changed since it was read
+	loaded *catalog.Schema // the last one that it has read; nil before its first change
 	plans  planCache
 }
 
@@ -190,6 +191,7 @@ type savepoint struct {
 	name     string
 	at       txn.Savepoint
 	mode     transactionMode // RELEASE restores it too
+	schema   *catalog.Schema // blockSchema.loaded; may be nil
 	roles    *catalog.Roles
 	deferred []*foreignKeyCheck
 	modes    constraintModes
@@ -201,8 +203,12 @@ type savepoint struct {
 // addSavepoint runs SAVEPOINT.
 func (s *Session) addSavepoint(name string) {
 	b := &s.block
+	var schema *catalog.Schema
+	if b.ownSchema != nil {
+		schema = b.ownSchema.loaded
+	}
 	b.savepoints = append(b.savepoints, savepoint{
-		name: name, at: b.tx.Savepoint(), mode: b.mode, roles: b.ownRoles, deferred: slices.Clip(b.deferred), modes: b.constraintModes,
+		schema: schema, name: name, at: b.tx.Savepoint(), mode: b.mode, roles: b.ownRoles, deferred: slices.Clip(b.deferred), modes: b.constraintModes,
 		settings: s.settings.Mark(), cursors: s.cursors.Mark(), mailbox: s.mailbox.Mark(),
 	})
 }
@@ -240,7 +246,7 @@ func (s *Session) rollbackToSavepoint(name string) error {
 		return sqlerror.SavepointLost(err)
 	}
 	if b.ownSchema != nil {
-		b.ownSchema.schema = nil
+		b.ownSchema.schema, b.ownSchema.loaded = nil, p.schema
 		s.calls.definitions++
 	}
 	b.ownRoles, b.deferred, b.constraintModes, b.savepoints = p.roles, p.deferred, p.modes, b.savepoints[:i+1]

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -67,12 +68,18 @@ func (s *Session) schemaFor(ctx context.Context, tx *txn.Tx) (*catalog.Schema, e
 	if s.block.ownSchema == nil || tx != s.block.tx {
 		return s.db.SchemaFor(ctx, tx)
 	}
-	if s.block.ownSchema.schema == nil {
-		schema, err := s.db.Root().Load(ctx, tx, nil)
+	if own := s.block.ownSchema; own.schema == nil {
+		earlier := cmp.Or(own.loaded, s.db.LastSchema()) // the block has locked the schema, so no later one is committed
+		schema, err := s.db.Root().LoadSince(ctx, tx, func(version uint64) *catalog.Schema {
+			if earlier == nil || earlier.Version != version {
+				return nil
+			}
+			return earlier
+		}, earlier)
 		if err != nil {
 			return nil, err
 		}
-		s.block.ownSchema.schema = schema
+		own.schema, own.loaded = schema, schema
 	}
 	return s.block.ownSchema.schema, nil
 }

@@ -77,6 +77,7 @@ func (s *Session) afterSchemaChange(ctx context.Context) {
 	_ = s.engine.sequences.RevokeBlocks(ctx, s.block.resetSequences...) // only fails if the client has gone or the node stops; the reserved numbers then expire by themselves
 	s.block.resetSequences = nil
 	s.engine.runner.RemoveDropped(ctx)
+	_ = s.db.TrimChanges(ctx) // the next call deletes what this one leaves
 }
 
 // roleStatement runs a statement about roles, in the open transaction or in one of its own. It returns nil for other statements.

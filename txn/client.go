@@ -339,3 +339,9 @@ func backoff(ctx context.Context, try int) {
 	case <-ctx.Done():
 	}
 }
+
+// Format returns the cluster's format as the transaction's node knows it.
+func (t *Tx) Format() uint64 {
+	view, _ := t.c.n.View()
+	return view.Format
+}

@@ -96,11 +96,11 @@ func (s *Schema) SetDefaultAccess(tx *txn.Tx, d DefaultAccess) (next *Schema, er
 	next.Defaults = slices.DeleteFunc(slices.Clone(s.Defaults), func(o DefaultAccess) bool { return o.sameTarget(&d) })
 	key := fmt.Sprintf("%s%s%08x/%c/%s", next.root.prefix, defaultObjects, d.Role, d.Kind, d.Namespace)
 	if slices.Equal(d.Grants, s.InitialGrants(d)) {
-		return next, errors.Join(tx.Delete(key), next.saveVersion(tx))
+		return next, errors.Join(next.deleteDefinition(tx, key), next.saveVersion(tx))
 	}
 	next.Defaults = append(next.Defaults, d)
 	b, err := json.Marshal(&d)
-	return next, errors.Join(err, tx.Put(key, b), next.saveVersion(tx))
+	return next, errors.Join(err, next.putDefinition(tx, key, b), next.saveVersion(tx))
 }
 
 // AccessFor returns the Access of a new object: its owner, and the grants of ALTER DEFAULT PRIVILEGES.

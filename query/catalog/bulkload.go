@@ -137,7 +137,7 @@ func SameDefinition(a, b *Table) bool {
 	return errX == nil && errY == nil && string(x) == string(y)
 }
 
-// tableVersionKeys begin the keys of which HoldTableVersion holds one for each table. They never have a value: EndLoad
+// tableVersionKeys begin the keys of which HoldTableVersion holds one for each table. They never have a value: a change
 // writes a tombstone.
 const tableVersionKeys = Home + "form/"
 
@@ -149,8 +149,8 @@ func tableVersionKey(t *Table) string {
 	return fmt.Sprintf("%s%08x", tableVersionKeys, t.ID)
 }
 
-// HoldTableVersion makes a transaction that depends on the rows of a table fail if the table gets another ID before it
-// commits. Root.Load does that for other changes of tables.
+// HoldTableVersion makes a transaction that depends on the rows of a table fail if the table gets another ID or definition
+// before it commits.
 func HoldTableVersion(tx *txn.Tx, t *Table) error { return tx.Hold(tableVersionKey(t)) }
 
 // HoldTablesSince makes a transaction fail if a table definition of the database, or the ID of one of the tables,
@@ -173,9 +173,13 @@ func (r *Root) HoldTablesVouched(tx *txn.Tx, tables []*Table, lease txn.Voucher)
 	return err
 }
 
-// ChangesDefinitions reports whether a transaction has written a change that fails concurrent ones: see Root.Load.
+// outdatedKey is deleted by a change of an existing definition. No transaction holds it.
+const outdatedKey = "outdated"
+
+// ChangesDefinitions reports whether a transaction has changed an existing definition, so that all leases of the schema must end before it
+// commits.
 func (r *Root) ChangesDefinitions(tx *txn.Tx) bool {
-	return tx.Wrote(r.definitionsKey, r.definitionsKey+"\x00")
+	return tx.Wrote(r.definitionsKey, r.definitionsKey+"\x00") || tx.Wrote(r.prefix+outdatedKey, r.prefix+outdatedKey+"\x00")
 }
 
 // ChangeTableVersion aborts the transactions that have called HoldTableVersion for a table.

@@ -33,13 +33,15 @@
 //	a-z...                the first database, whose ID is 0
 //	D/ID/...              another database; the keys below are the same as for the first one after Home
 //	    version           number of schema changes, and the next free IDs
-//	    forms             written when an existing table changes or is dropped; transactions hold it until they commit
+//	    forms             written when the database is dropped; transactions hold it until they commit
+//	    changes/...       which definitions each version has changed
 //	    table/NAME        a table of the namespace public
 //	    object/           KIND/NAMESPACE 0x00 NAME: sequences, functions, types, and tables of other namespaces.
 //	                      schema/NAME is a Namespace
 //	    sequence/ID       the state of a sequence
 //	    ids/ID            a block of IDs that belongs to the database
 //	    census, statistics/ID, closing/...
+//	form/ID               written when a table changes; transactions hold it for the tables that they use
 //	remnant/...           dropped tables and indexes of all databases whose rows have yet to be removed
 //	advisory/...          advisory locks and notifications of all databases
 //	C/version             number of changes of the directory, and the policy for unknown database names

@@ -220,14 +220,14 @@ func (s *Schema) putFunction(tx *txn.Tx, f *Function) error {
 		return err
 	}
 	s.addFunction(f)
-	return errors.Join(tx.Put(s.root.prefix+functionObjects+f.Key(), b), s.saveVersion(tx))
+	return errors.Join(s.putDefinition(tx, s.root.prefix+functionObjects+f.Key(), b), s.saveVersion(tx))
 }
 
-// DropFunction drops a function. Unless that is temporary, concurrent transactions that have loaded the schema fail.
+// DropFunction drops a function.
 func (s *Schema) DropFunction(tx *txn.Tx, f *Function) (next *Schema, err error) {
 	next = s.nextVersion()
 	delete(next.Functions, f.Key())
-	return next, errors.Join(next.invalidateLoadedSchemas(tx, f.Namespace), tx.Delete(next.root.prefix+functionObjects+f.Key()), next.saveVersion(tx))
+	return next, errors.Join(next.invalidateLoadedSchemas(tx, f.Namespace), next.deleteDefinition(tx, next.root.prefix+functionObjects+f.Key()), next.saveVersion(tx))
 }
 
 // RenameRowType replaces the row type of a table that was renamed or moved, in the parameters and results of all functions. row

@@ -139,13 +139,12 @@ const temporaryPrefix = "pg_temp_"
 // IsTemporary reports whether a namespace is one for temporary tables, by its name.
 func IsTemporary(namespace string) bool { return strings.HasPrefix(namespace, temporaryPrefix) }
 
-// invalidateLoadedSchemas makes concurrent transactions that have loaded the schema fail at their commit. Changes in a namespace for
-// temporary tables do not affect other sessions.
+// invalidateLoadedSchemas is outdateLeases for a change in a namespace. One for temporary tables does not affect other sessions.
 func (s *Schema) invalidateLoadedSchemas(tx *txn.Tx, namespace string) error {
 	if IsTemporary(namespace) {
 		return nil
 	}
-	return tx.Put(s.root.definitionsKey, nil)
+	return s.root.outdateLeases(tx)
 }
 
 // AlterNamespace replaces the definition of a namespace. It must have no tables and sequences if it gets another name. Its
@@ -164,7 +163,7 @@ func (s *Schema) AlterNamespace(tx *txn.Tx, old *Namespace, n Namespace) (next *
 		}
 	}
 	next = next.nextVersion()
-	return next, errors.Join(tx.Put(next.root.definitionsKey, nil), next.putNamespace(tx, &n))
+	return next, errors.Join(next.root.outdateLeases(tx), next.putNamespace(tx, &n))
 }
 
 // defaultsIn returns the default privileges that are limited to a namespace.
@@ -188,7 +187,7 @@ func (s *Schema) DropNamespace(tx *txn.Tx, n *Namespace) (next *Schema, err erro
 		return next, next.putNamespace(tx, &Namespace{Name: PublicNamespace, Dropped: true})
 	}
 	delete(next.Namespaces, n.Name)
-	return next, errors.Join(tx.Delete(next.root.namespaceKey(n.Name)), next.saveVersion(tx))
+	return next, errors.Join(next.deleteDefinition(tx, next.root.namespaceKey(n.Name)), next.saveVersion(tx))
 }
 
 // putNamespace stores a namespace and the schema's version, and adds the namespace to s, which must be a new version.
@@ -198,7 +197,7 @@ func (s *Schema) putNamespace(tx *txn.Tx, n *Namespace) error {
 		return err
 	}
 	s.addNamespace(n)
-	return errors.Join(tx.Put(s.root.namespaceKey(n.Name), b), s.saveVersion(tx))
+	return errors.Join(s.putDefinition(tx, s.root.namespaceKey(n.Name), b), s.saveVersion(tx))
 }
 
 // addNamespace puts n into s in place. It writes nothing to the catalog.
@@ -264,56 +263,37 @@ func parseNamespace(r *txn.Row) (*Namespace, error) {
 	return n, nil
 }
 
-// loadObjects adds the objects below objectKeys that a transaction sees: namespaces, sequences, functions, types,
-// default privileges, and the tables outside PublicNamespace.
-func (s *Schema) loadObjects(ctx context.Context, tx *txn.Tx) error {
-	prefix := s.rootOrFirst().prefix
-	rows, err := tx.Scan(ctx, prefix+objectKeys, prefix+objectKeys+"\xff", 0)
-	if err != nil {
-		return err
-	}
-	for i := range rows {
-		r := &rows[i]
-		switch rest := r.Key[len(prefix):]; {
-		case isTableKey(rest):
-			t, err := parseTable(r)
-			if err == nil {
-				err = s.addTable(t)
-			}
-			if err != nil {
-				return err
-			}
-		case strings.HasPrefix(rest, sequenceObjects):
-			q, err := parseSequence(r)
-			if err != nil {
-				return err
-			}
-			s.addSequence(q)
-		case strings.HasPrefix(rest, functionObjects):
-			f, err := parseFunction(r)
-			if err != nil {
-				return err
-			}
-			s.addFunction(f)
-		case strings.HasPrefix(rest, typeObjects):
-			t, err := parseType(r)
-			if err != nil {
-				return err
-			}
-			s.addType(t)
-		case strings.HasPrefix(rest, schemaObjects):
-			n, err := parseNamespace(r)
-			if err != nil {
-				return err
-			}
-			s.addNamespace(n)
-		case strings.HasPrefix(rest, defaultObjects):
-			var d DefaultAccess
-			if err := json.Unmarshal(r.Value, &d); err != nil {
-				return fmt.Errorf("catalog: default privileges at %q: %w", r.Key, err)
-			}
-			s.Defaults = append(s.Defaults, d)
+// addObject adds the object of a catalog row to s in place.
+func (s *Schema) addObject(r *txn.Row) error {
+	switch rest := r.Key[len(s.root.prefix):]; {
+	case isTableKey(rest):
+		t, err := parseTable(r)
+		if err != nil {
+			return err
 		}
+		return s.addTable(t)
+	case strings.HasPrefix(rest, sequenceObjects):
+		return addParsed(r, parseSequence, s.addSequence)
+	case strings.HasPrefix(rest, functionObjects):
+		return addParsed(r, parseFunction, s.addFunction)
+	case strings.HasPrefix(rest, typeObjects):
+		return addParsed(r, parseType, s.addType)
+	case strings.HasPrefix(rest, schemaObjects):
+		return addParsed(r, parseNamespace, s.addNamespace)
+	case strings.HasPrefix(rest, defaultObjects):
+		var d DefaultAccess
+		if err := json.Unmarshal(r.Value, &d); err != nil {
+			return fmt.Errorf("catalog: default privileges at %q: %w", r.Key, err)
+		}
+		s.Defaults = append(s.Defaults, d)
 	}
 	return nil
+}
+
+func addParsed[T any](r *txn.Row, parse func(*txn.Row) (T, error), add func(T)) error {
+	object, err := parse(r)
+	if err == nil {
+		add(object)
+	}
+	return err
 }

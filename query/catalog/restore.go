@@ -68,7 +68,7 @@ func (b Backup) checkClusterEmpty(ctx context.Context, tx *txn.Tx) (*Directory, 
 		if db.ID != 0 && db.Name != postgresName && names[db.Name] == nil {
 			return nil, sqlstate.New(sqlstate.ObjectInUse, "the cluster has database %q: a backup of all databases can only be restored into an empty cluster", db.Name).With("", hint)
 		}
-		s, err := db.Root().load(ctx, tx, nil)
+		s, err := db.Root().load(ctx, tx, nil, nil)
 		if err != nil {
 			return nil, err
 		}
@@ -95,7 +95,7 @@ func (b Backup) ReserveAll(ctx context.Context, tx *txn.Tx) ([]Relocation, error
 		return nil, sqlstate.New(sqlstate.ObjectInUse, "rows of dropped tables are still being removed: try again in a few seconds")
 	}
 	for _, db := range d.Databases {
-		s, err := db.Root().load(ctx, tx, nil)
+		s, err := db.Root().load(ctx, tx, nil, nil)
 		if err != nil {
 			return nil, err
 		}
@@ -141,7 +141,7 @@ func (b Backup) PublishAll(ctx context.Context, tx *txn.Tx, keep string) error {
 	for _, r := range b {
 		_, name := splitRootKey(r.Key)
 		switch {
-		case strings.HasPrefix(name, advisoryKeys):
+		case strings.HasPrefix(name, advisoryKeys), strings.HasPrefix(name, changeKeys):
 			continue
 		case strings.HasPrefix(name, "closing/") || strings.HasPrefix(r.Key, Cluster.barriersPrefix()):
 			continue // the node that wrote the lease barrier is not in this cluster

@@ -31,6 +31,7 @@ type Schema struct {
 	Numbers uint32
 
 	root        *Root         // of the database, nil: the first one
+	log         string        // the prefix of the log rows of changes to the loaded version; empty: they are not logged
 	derived     sync.Map      // by key: see Derive
 	path        *searchPath   // nil: defaultPath
 	withoutPath *Schema       // the same without a path; may be nil

@@ -161,7 +161,7 @@ func (s *Schema) dropOwnedSequences(tx *txn.Tx, old, t *Table) error {
 			t.Disown(q.ID)
 		}
 		delete(s.Sequences, q.QualifiedName())
-		if err := errors.Join(tx.Delete(s.root.sequenceDefinitionKey(q.QualifiedName())), tx.Delete(s.root.SequenceKey(q))); err != nil {
+		if err := errors.Join(s.deleteDefinition(tx, s.root.sequenceDefinitionKey(q.QualifiedName())), tx.Delete(s.root.SequenceKey(q))); err != nil {
 			return err
 		}
 	}
@@ -173,7 +173,7 @@ func (s *Schema) dropOwnedSequences(tx *txn.Tx, old, t *Table) error {
 func (s *Schema) withoutSequence(tx *txn.Tx, q *Sequence) (*Schema, error) {
 	next := s.nextVersion()
 	delete(next.Sequences, q.QualifiedName())
-	return next, errors.Join(next.invalidateLoadedSchemas(tx, q.Namespace), tx.Delete(next.root.sequenceDefinitionKey(q.QualifiedName())))
+	return next, errors.Join(next.invalidateLoadedSchemas(tx, q.Namespace), next.deleteDefinition(tx, next.root.sequenceDefinitionKey(q.QualifiedName())))
 }
 
 // putSequence stores a sequence's definition and the schema's version, and adds the sequence to s, which must be a new
@@ -184,7 +184,7 @@ func (s *Schema) putSequence(tx *txn.Tx, q *Sequence) error {
 		return err
 	}
 	s.addSequence(q)
-	return errors.Join(tx.Put(s.root.sequenceDefinitionKey(q.QualifiedName()), b), s.saveVersion(tx))
+	return errors.Join(s.putDefinition(tx, s.root.sequenceDefinitionKey(q.QualifiedName()), b), s.saveVersion(tx))
 }
 
 // SequenceState reads the state of a sequence. With update it reads for update, as the transaction will change the

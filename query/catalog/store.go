@@ -24,11 +24,17 @@ func Load(ctx context.Context, tx *txn.Tx, known func(version uint64) *Schema) (
 // Load returns the tables that a transaction sees. known returns a schema by its version, nil if it does not
 // have it, and may be nil itself.
 //
-// At every isolation level, the transaction fails at its commit if the definition of an existing table has
-// changed since.
+// At every isolation level, the transaction fails at its commit if the database has been dropped since, or before format 3 if any
+// definition has changed. It must call HoldTableVersion for the tables that it depends on.
 func (r *Root) Load(ctx context.Context, tx *txn.Tx, known func(version uint64) *Schema) (s *Schema, err error) {
+	return r.LoadSince(ctx, tx, known, nil)
+}
+
+// LoadSince is Load that reads only what has changed since earlier, if it can. That is a result of Load that the transaction would have
+// seen at some time, or nil.
+func (r *Root) LoadSince(ctx context.Context, tx *txn.Tx, known func(version uint64) *Schema, earlier *Schema) (s *Schema, err error) {
 	err = tx.ReadUnvalidated(func() error {
-		s, err = r.load(ctx, tx, known)
+		s, err = r.load(ctx, tx, known, earlier)
 		return err
 	})
 	return s, errors.Join(err, tx.Hold(r.definitionsKey))
@@ -49,7 +55,7 @@ func (r *Root) Lock(ctx context.Context, tx *txn.Tx) error {
 }
 
 // load reads the schema, unless known has its version. Unlike Load it holds no key.
-func (r *Root) load(ctx context.Context, tx *txn.Tx, known func(version uint64) *Schema) (*Schema, error) {
+func (r *Root) load(ctx context.Context, tx *txn.Tx, known func(version uint64) *Schema, earlier *Schema) (*Schema, error) {
 	b, there, err := tx.Get(ctx, r.versionKey)
 	if err != nil {
 		return nil, err
@@ -63,20 +69,22 @@ func (r *Root) load(ctx context.Context, tx *txn.Tx, known func(version uint64) 
 			return k, nil
 		}
 	}
-	rows, err := tx.Scan(ctx, r.tablesPrefix(), r.tablesPrefix()+"\xff", 0)
-	if err != nil {
-		return nil, err
+	if tx.Format() >= formatPerObject {
+		s.log = r.changesOf(s.Version)
 	}
-	for i := range rows {
-		t, err := parseTable(&rows[i])
+	if done, err := s.loadChanges(ctx, tx, earlier); done || err != nil {
+		return s, err
+	}
+	for _, prefix := range []string{r.tablesPrefix(), r.prefix + objectKeys} {
+		rows, err := tx.Scan(ctx, prefix, prefix+"\xff", 0)
+		for i := 0; err == nil && i < len(rows); i++ {
+			err = s.addObject(&rows[i])
+		}
 		if err != nil {
 			return nil, err
 		}
-		if err := s.addTable(t); err != nil {
-			return nil, err
-		}
 	}
-	return s, s.loadObjects(ctx, tx)
+	return s, nil
 }
 
 // decodeVersion decodes the version row, and returns a schema without tables. The row has the version and the
@@ -180,8 +188,8 @@ func parseTable(r *txn.Row) (*Table, error) {
 }
 
 // Create creates a table. It returns the table with its IDs, and the new schema, which others see after the commit. If the
-// table is the first one of a group, the caller must create its shards. If the table has foreign keys or can shadow another
-// one, concurrent transactions that have loaded the schema fail.
+// table is the first one of a group, the caller must create its shards. Concurrent transactions that use the tables of its foreign
+// keys fail.
 func (s *Schema) Create(tx *txn.Tx, t *Table, by Method, buckets int, shard []int) (created *Table, next *Schema, err error) {
 	c := *t
 	next = s.nextVersion()
@@ -192,21 +200,47 @@ func (s *Schema) Create(tx *txn.Tx, t *Table, by Method, buckets int, shard []in
 	if err := next.assignID(&c, by, buckets, shard); err != nil {
 		return nil, nil, err
 	}
-	// Concurrent transactions must not change the referenced tables without checking the new foreign keys, and must not commit if
-	// one of their names now resolves to the new table.
-	if len(c.ForeignKeys) > 0 || s.HidesOthers(&c) {
-		if err := tx.Put(next.root.definitionsKey, nil); err != nil {
-			return nil, nil, err
+	if s.HidesOthers(&c) { // a name may now resolve to the new table
+		err = next.root.outdateLeases(tx)
+	}
+	return &c, next, errors.Join(err, s.outdateReferenced(tx, nil, &c), next.putTable(tx, &c))
+}
+
+// outdateReferenced aborts the transactions that use a table to which t has a foreign key and old has none. They would change it without
+// checking that key. old may be nil.
+func (s *Schema) outdateReferenced(tx *txn.Tx, old, t *Table) (err error) {
+	for _, k := range t.ForeignKeys {
+		isKnown := old != nil && slices.ContainsFunc(old.ForeignKeys, func(o ForeignKey) bool { return o.References == k.References })
+		if to := s.Tables[k.References]; !isKnown && to != nil {
+			err = errors.Join(err, s.outdateTable(tx, to))
 		}
 	}
-	return &c, next, next.putTable(tx, &c)
+	return err
+}
+
+// outdateTable ends the leases of the schema, and aborts the transactions that hold the version of a table. No other session can use a
+// temporary one.
+func (s *Schema) outdateTable(tx *txn.Tx, t *Table) error {
+	if IsTemporary(t.Namespace) {
+		return nil
+	}
+	return errors.Join(s.rootOrFirst().outdateLeases(tx), ChangeTableVersion(tx, t))
+}
+
+// outdateLeases notes that a transaction changes what a lease of the schema vouches for: see ChangesDefinitions. Before
+// formatPerObject that aborts all concurrent writers, because not all of them hold the versions of their tables.
+func (r *Root) outdateLeases(tx *txn.Tx) error {
+	if tx.Format() < formatPerObject {
+		return tx.Put(r.definitionsKey, nil)
+	}
+	return tx.Delete(r.prefix + outdatedKey)
 }
 
 // nextVersion returns a copy of the schema with the next version number.
 func (s *Schema) nextVersion() *Schema {
 	return &Schema{
 		Version: s.Version + 1, Tables: maps.Clone(s.Tables), Sequences: maps.Clone(s.Sequences), Functions: maps.Clone(s.Functions), Types: maps.Clone(s.Types),
-		Namespaces: maps.Clone(s.Namespaces), Defaults: s.Defaults, Groups: s.Groups[:len(s.Groups):len(s.Groups)], Next: s.Next, End: s.End, Numbers: s.Numbers, root: s.rootOrFirst(), path: s.path,
+		Namespaces: maps.Clone(s.Namespaces), Defaults: s.Defaults, Groups: s.Groups[:len(s.Groups):len(s.Groups)], Next: s.Next, End: s.End, Numbers: s.Numbers, root: s.rootOrFirst(), log: s.log, path: s.path,
 	}
 }
 
@@ -247,13 +281,13 @@ func (s *Schema) assignID(t *Table, by Method, buckets int, shard []int) (err er
 }
 
 // Alter replaces the definition old of a table by t, and returns the next schema. It drops the sequences of dropped columns,
-// and makes concurrent transactions that have loaded the schema fail.
+// and makes concurrent transactions that use the table fail.
 func (s *Schema) Alter(tx *txn.Tx, old, t *Table) (next *Schema, err error) {
 	if next, err = s.withoutTable(tx, old); err == nil {
-		err = next.dropOwnedSequences(tx, old, t)
+		err = errors.Join(next.dropOwnedSequences(tx, old, t), s.outdateReferenced(tx, old, t))
 	}
 	if was := old.QualifiedName(); err == nil && was != t.QualifiedName() {
-		err = tx.Delete(s.rootOrFirst().tableKey(was))
+		err = s.deleteDefinition(tx, s.rootOrFirst().tableKey(was))
 	}
 	if err == nil {
 		err = next.putTable(tx, t)
@@ -285,7 +319,7 @@ func (s *Schema) Drop(tx *txn.Tx, t *Table) (next *Schema, err error) {
 		err = errors.Join(err, recordRemnant(tx, t, 0), abandonMove(tx, t), tx.Delete(s.rootOrFirst().statisticsKey(t)))
 	}
 	if err == nil {
-		err = errors.Join(next.dropOwnedSequences(tx, t, nil), tx.Delete(s.rootOrFirst().tableKey(t.QualifiedName())))
+		err = errors.Join(next.dropOwnedSequences(tx, t, nil), s.deleteDefinition(tx, s.rootOrFirst().tableKey(t.QualifiedName())))
 	}
 	if err == nil {
 		err = next.saveVersion(tx)
@@ -304,11 +338,11 @@ func (s *Schema) DropIndex(tx *txn.Tx, t *Table, x Index) (next *Schema, err err
 }
 
 // withoutTable returns the next version of the schema without a table, for the caller to replace or drop it. It makes
-// concurrent transactions that have loaded the schema fail.
+// concurrent transactions that use the table fail.
 func (s *Schema) withoutTable(tx *txn.Tx, t *Table) (*Schema, error) {
 	next := s.nextVersion()
 	delete(next.Tables, t.QualifiedName())
-	return next, next.invalidateLoadedSchemas(tx, t.Namespace)
+	return next, next.outdateTable(tx, t)
 }
 
 // putTable sets a table's Dependencies, stores the table and the schema's version, and adds the table to s, which must
@@ -322,7 +356,7 @@ func (s *Schema) putTable(tx *txn.Tx, t *Table) error {
 		err = s.addTable(t)
 	}
 	if err == nil {
-		err = tx.Put(s.rootOrFirst().tableKey(t.QualifiedName()), b)
+		err = s.putDefinition(tx, s.rootOrFirst().tableKey(t.QualifiedName()), b)
 	}
 	if err == nil {
 		err = s.saveVersion(tx)
@@ -335,6 +369,11 @@ func (s *Schema) saveVersion(tx *txn.Tx) error {
 	b := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, s.Version), s.Next)
 	if s.rootOrFirst().id != 0 {
 		b = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(b, s.End), s.Numbers)
+	}
+	if s.log != "" {
+		if err := tx.Put(s.log, b[:8]); err != nil {
+			return err
+		}
 	}
 	return tx.Put(s.rootOrFirst().versionKey, b)
 }

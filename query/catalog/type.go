@@ -227,14 +227,14 @@ func (s *Schema) putType(tx *txn.Tx, t *Type) error {
 		return err
 	}
 	s.addType(t)
-	return errors.Join(tx.Put(s.root.prefix+typeObjects+t.QualifiedName(), b), s.saveVersion(tx))
+	return errors.Join(s.putDefinition(tx, s.root.prefix+typeObjects+t.QualifiedName(), b), s.saveVersion(tx))
 }
 
-// DropType drops a type on which nothing depends. Concurrent transactions that have loaded the schema fail.
+// DropType drops a type on which nothing depends.
 func (s *Schema) DropType(tx *txn.Tx, t *Type) (next *Schema, err error) {
 	next = s.nextVersion()
 	delete(next.Types, t.QualifiedName())
-	return next, errors.Join(next.invalidateLoadedSchemas(tx, t.Namespace), tx.Delete(next.root.prefix+typeObjects+t.QualifiedName()), next.saveVersion(tx))
+	return next, errors.Join(next.invalidateLoadedSchemas(tx, t.Namespace), next.deleteDefinition(tx, next.root.prefix+typeObjects+t.QualifiedName()), next.saveVersion(tx))
 }
 
 // Check returns the position in Checks of the named constraint, -1 if the domain has none.

@@ -66,7 +66,7 @@ func (s *Schema) CreateView(tx *txn.Tx, t *Table) (created *Table, next *Schema,
 		return nil, nil, err
 	}
 	if s.HidesOthers(&c) {
-		err = tx.Put(next.root.definitionsKey, nil)
+		err = next.root.outdateLeases(tx)
 	}
 	return &c, next, errors.Join(err, next.putTable(tx, &c))
 }

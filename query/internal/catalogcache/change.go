@@ -233,3 +233,21 @@ func (c *Cluster) endLeases(ctx context.Context, subject string) error {
 		}
 	}
 }
+
+// keptChanges is how many versions of the schema the log of changes has at least.
+const keptChanges = 256
+
+// TrimChanges shortens the log of changes, once in keptChanges versions.
+func (d *Database) TrimChanges(ctx context.Context) (err error) {
+	version, last := d.LastSchemaOrEmpty().Version, d.trimmed.Load()
+	if version < last+keptChanges || !d.trimmed.CompareAndSwap(last, version) {
+		return nil
+	}
+	for more := true; more && err == nil; {
+		err = d.runner.Run(ctx, txn.TxOptions{Level: txn.Snapshot, Set: true}, func(tx *txn.Tx) (err error) {
+			more, err = d.Root().TrimChanges(ctx, tx, version-keptChanges)
+			return err
+		})
+	}
+	return err
+}

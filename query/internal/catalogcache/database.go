@@ -34,6 +34,7 @@ type Database struct {
 	past     atomic.Pointer[catalog.Schema]
 	schemaMu sync.Mutex
 	leases   leases[*catalog.Schema]
+	trimmed  atomic.Uint64 // the version at the last TrimChanges
 	// latestStatistics holds the latest statistics. statisticsDue is when to look for newer ones, in nanoseconds of the wall clock.
 	latestStatistics atomic.Pointer[catalog.AllStatistics]
 	statisticsDue    atomic.Int64
@@ -97,7 +98,7 @@ func (d *Database) GiveUpLease(at hlc.Timestamp) (until hlc.Timestamp) {
 }
 
 // SchemaFor returns the tables that a transaction sees. For the same version it returns the same *catalog.Schema, as the
-// plan cache compares pointers. It makes the commit fail if a definition changes. A database that does not exist yet has an
+// plan cache compares pointers. A writer must hold the versions of its tables. A database that does not exist yet has an
 // empty schema, and a dropped one gives an error.
 func (d *Database) SchemaFor(ctx context.Context, tx *txn.Tx) (*catalog.Schema, error) {
 	root := d.root.Load()
@@ -107,7 +108,7 @@ func (d *Database) SchemaFor(ctx context.Context, tx *txn.Tx) (*catalog.Schema, 
 			return d.empty, err
 		}
 	}
-	s, err := root.Load(ctx, tx, d.SchemaOfVersion)
+	s, err := root.LoadSince(ctx, tx, d.SchemaOfVersion, d.schema.Load())
 	if errors.Is(err, catalog.ErrDropped) && tx.ReadsFollowers() {
 		return d.empty, nil // a read of the past, before the database was created
 	}

@@ -116,7 +116,11 @@ func (ch *Change) movingTable(ctx context.Context, tx *txn.Tx, target *catalog.T
 	if err != nil {
 		return nil, err
 	}
-	return tableBeingMoved(schema, target)
+	t, err := tableBeingMoved(schema, target)
+	if err != nil {
+		return nil, err
+	}
+	return t, catalog.HoldTableVersion(tx, t)
 }
 
 // A bucketCursor is a position in one bucket of a table.

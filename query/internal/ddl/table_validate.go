@@ -89,7 +89,7 @@ func (ch *Change) tableWithConstraints(ctx context.Context, tx *txn.Tx, a *binde
 	if t == nil || t.ID != a.Table.ID {
 		return nil, nil, sqlstate.New(sqlstate.ObjectInUse, "table %q was changed while its constraints were validated", a.Table.Name)
 	}
-	return schema, t, nil
+	return schema, t, catalog.HoldTableVersion(tx, t)
 }
 
 // ChangeConstraints changes the constraints of a table in a transaction of its own, also if the table was renamed since a. It

@@ -1,0 +1,140 @@
+package catalog
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/phantomdb/phantomdb/txn"
+)
+
+// A node that has one version of a schema reads only the definitions that have changed since. Each change lists their keys below the
+// version from which it began:
+//
+//	changes/VERSION/      the version at which the change ended
+//	changes/VERSION/KEY   the definition at KEY has changed
+//
+// The log only saves work. Where it has a gap, because it was trimmed or a restore has written the catalog, the node reads all.
+
+const (
+	changeKeys = "changes/"
+	// formatPerObject is the cluster format from which changes are logged, and abort only the transactions that use their tables.
+	formatPerObject = 3
+	// maxChangeRows is the length of the log from which reading all definitions is no more work.
+	maxChangeRows = 2_000
+)
+
+// changesOf returns the prefix of the log rows of the change that began at a version.
+func (r *Root) changesOf(version uint64) string {
+	return fmt.Sprintf("%s%s%016x/", r.prefix, changeKeys, version)
+}
+
+// putDefinition writes the definition of an object, and logs that.
+func (s *Schema) putDefinition(tx *txn.Tx, key string, definition []byte) error {
+	if err := tx.Put(key, definition); err != nil {
+		return err
+	}
+	return s.logChange(tx, key)
+}
+
+// deleteDefinition deletes the definition of an object, and logs that.
+func (s *Schema) deleteDefinition(tx *txn.Tx, key string) error {
+	if err := tx.Delete(key); err != nil {
+		return err
+	}
+	return s.logChange(tx, key)
+}
+
+func (s *Schema) logChange(tx *txn.Tx, key string) error {
+	if s.log == "" {
+		return nil
+	}
+	return tx.Put(s.log+key[len(s.root.prefix):], nil)
+}
+
+// changedKeys returns the sorted keys of the definitions that have changed between two versions. ok is false if the log does not tell.
+func (r *Root) changedKeys(ctx context.Context, tx *txn.Tx, from, to uint64) (keys []string, ok bool, err error) {
+	rows, err := tx.Scan(ctx, r.changesOf(from), r.changesOf(to), maxChangeRows)
+	if err != nil || len(rows) == maxChangeRows {
+		return nil, false, err
+	}
+	current := "" // the prefix of the change whose rows these are
+	for _, row := range rows {
+		switch {
+		case current != "" && strings.HasPrefix(row.Key, current):
+			keys = append(keys, r.prefix+row.Key[len(current):])
+		case row.Key == r.changesOf(from) && len(row.Value) == 8:
+			current, from = row.Key, binary.BigEndian.Uint64(row.Value)
+		default:
+			return nil, false, nil
+		}
+	}
+	slices.Sort(keys)
+	return slices.Compact(keys), from == to, nil
+}
+
+// loadChanges gives s, which has no objects yet, those of an earlier version with the changes since. It returns false if it cannot.
+func (s *Schema) loadChanges(ctx context.Context, tx *txn.Tx, earlier *Schema) (bool, error) {
+	if earlier == nil || earlier.log == "" || earlier.Version >= s.Version {
+		return false, nil
+	}
+	keys, ok, err := s.root.changedKeys(ctx, tx, earlier.Version, s.Version)
+	if !ok || slices.ContainsFunc(keys, func(key string) bool { return strings.HasPrefix(key, s.root.prefix+defaultObjects) }) {
+		return false, err
+	}
+	s.Tables, s.Sequences, s.Functions = maps.Clone(earlier.Tables), maps.Clone(earlier.Sequences), maps.Clone(earlier.Functions)
+	s.Types, s.Namespaces, s.Defaults, s.Groups = maps.Clone(earlier.Types), maps.Clone(earlier.Namespaces), earlier.Defaults, slices.Clip(earlier.Groups)
+	for _, key := range keys {
+		definition, found, err := tx.Get(ctx, key)
+		if s.forget(key[len(s.root.prefix):]); found && err == nil {
+			err = s.addObject(&txn.Row{Key: key, Value: definition})
+		}
+		if err != nil {
+			return false, err
+		}
+	}
+	s.dropEmptyGroups()
+	return true, nil
+}
+
+// forget removes an object from s in place. rest is the key of its definition without the prefix of the root.
+func (s *Schema) forget(rest string) {
+	if name, ok := strings.CutPrefix(rest, "table/"); ok {
+		delete(s.Tables, name)
+	} else if name, ok := strings.CutPrefix(rest, tableObjects); ok {
+		delete(s.Tables, name)
+	} else if name, ok := strings.CutPrefix(rest, sequenceObjects); ok {
+		namespace, name, _ := strings.Cut(name, "\x00")
+		delete(s.Sequences, QualifiedName(namespace, name))
+	} else if name, ok := strings.CutPrefix(rest, functionObjects); ok {
+		delete(s.Functions, name)
+	} else if name, ok := strings.CutPrefix(rest, typeObjects); ok {
+		delete(s.Types, name)
+	} else if name, ok := strings.CutPrefix(rest, schemaObjects); ok {
+		delete(s.Namespaces, name)
+	}
+}
+
+// dropEmptyGroups removes the groups without tables from s, as a new table must not join one whose shards are being removed.
+func (s *Schema) dropEmptyGroups() {
+	s.Groups = slices.DeleteFunc(slices.Clone(s.Groups), func(g Group) bool {
+		for _, t := range s.Tables {
+			if t.Group.ID == g.ID {
+				return false
+			}
+		}
+		return true
+	})
+}
+
+// TrimChanges deletes some rows of the log of changes before a version, and reports whether more are left.
+func (r *Root) TrimChanges(ctx context.Context, tx *txn.Tx, before uint64) (more bool, err error) {
+	rows, err := tx.Scan(ctx, r.changesOf(0), r.changesOf(before), maxChangeRows)
+	for i := 0; err == nil && i < len(rows); i++ { // the first row of a change goes first, and without it the others do not count
+		err = tx.Delete(rows[i].Key)
+	}
+	return len(rows) == maxChangeRows, err
+}
