@@ -325,7 +325,7 @@ func (c *Copy) Done(ctx context.Context) (int, error) {
 	if err != nil {
 		return c.added - c.skipped, c.s.discloseRow(err, []plan.RequiredPrivilege{c.insertPrivilege()})
 	}
-	c.s.db.counters.AddChange(c.table, "INSERT", c.added-c.skipped)
+	c.s.observed.changes.Add(c.table, "INSERT", c.added-c.skipped)
 	return c.added - c.skipped, nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/bulk"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/plexec"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
 	"github.com/phantomdb/phantomdb/query/internal/sqlerror"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
@@ -25,6 +26,7 @@ import (
 type compiledCompletion struct {
 	columns []int
 	program *exec.RowExpressions
+	calls   exec.Caller
 	err     error
 }
 
@@ -34,7 +36,7 @@ func compileCompletion(t *catalog.Table) *compiledCompletion {
 	if err != nil {
 		return &compiledCompletion{err: err}
 	}
-	c := &compiledCompletion{columns: bound.Places}
+	c := &compiledCompletion{columns: bound.Places, calls: plexec.CallsOf(t)}
 	c.program, c.err = exec.CompileRowExpressions(bound.List, bound.Columns, bound.Types)
 	return c
 }
@@ -49,7 +51,7 @@ func (c *Copy) completeRows(ctx context.Context, rows [][]value.Value) error {
 	if compiled.err != nil || len(compiled.columns) == 0 {
 		return compiled.err
 	}
-	in := exec.Input{Now: value.NewTimestamp(c.s.block.began.UTC().UnixMicro()), Bucket: -1}
+	in := exec.Input{Now: value.NewTimestamp(c.s.block.began.UTC().UnixMicro()), Bucket: -1, Calls: compiled.calls}
 	computed := make([][]value.Value, len(rows))
 	if err := compiled.program.Eval(ctx, &in, rows, computed); err != nil {
 		return err

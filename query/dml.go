@@ -54,7 +54,7 @@ func (st *statement) executeChange(ctx context.Context, tx *txn.Tx, p *compiled,
 	}
 	if changed.ExceedsChunk() {
 		if r.Changed, err = st.loadRows(ctx, tx, c, changed); r.Changed > 0 || err != nil {
-			st.session.db.counters.AddChange(c.Table, p.command, r.Changed)
+			st.session.observed.changes.Add(c.Table, p.command, r.Changed)
 			return err
 		}
 		if c.Returns {
@@ -90,7 +90,7 @@ func (st *statement) writeChange(ctx context.Context, tx *txn.Tx, p *compiled, c
 	if err := st.session.engine.rows.ApplyChange(ctx, tx, c, changed, r.addWritten); err != nil {
 		return err
 	}
-	if st.session.db.counters.AddChange(c.Table, p.command, r.Changed); foreign == nil {
+	if st.session.observed.changes.Add(c.Table, p.command, r.Changed); foreign == nil {
 		return nil
 	}
 	if err := foreign.addWritten(ctx, c, changed, st.foreign == nil); err != nil {
@@ -138,7 +138,7 @@ func (s *Session) writeMerge(ctx context.Context, tx *txn.Tx, c *binder.Change, 
 		if err != nil {
 			return 0, err
 		}
-		s.db.counters.AddChange(c.Table, string(e), len(rows.Rows))
+		s.observed.changes.Add(c.Table, string(e), len(rows.Rows))
 		n += len(rows.Rows)
 	}
 	return n, nil

@@ -258,7 +258,7 @@ func (w *rowChange) changeRow(ctx context.Context, row []value.Value) (err error
 	width := len(c.Rows.Columns)
 	if c.Merges == nil {
 		width -= c.Returned
-		w.command.session.db.counters.AddChange(c.Table, string(c.Event()), 1)
+		w.command.session.observed.changes.Add(c.Table, string(c.Event()), 1)
 	}
 	if err := w.rows.Append(row[:width:width], c.Rows.Columns[:width]); err != nil {
 		return err

@@ -50,7 +50,7 @@ type triggerList struct {
 func (c *command) loadTriggers(t *catalog.Table, triggers []*catalog.Trigger) (*triggerList, error) {
 	l := &triggerList{session: c.session}
 	for _, g := range triggers {
-		definition := c.schema.Functions[g.Function]
+		definition := c.schema.FunctionOf(g)
 		if definition == nil {
 			return nil, sqlstate.New(sqlstate.UndefinedFunction, "the function of trigger %q does not exist", g.Name)
 		}

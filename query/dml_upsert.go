@@ -197,7 +197,7 @@ func (u *upsert) put(ctx context.Context, old, next []value.Value) error {
 	}
 	row := changedRow{old[:min(len(t.Columns), len(old))], next[:len(t.Columns)]}
 	u.written[t.RowKey(row.after)] = true
-	u.session.db.counters.AddChange(t, string(row.event()), 1)
+	u.session.observed.changes.Add(t, string(row.event()), 1)
 	return u.events.add(ctx, row)
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/advisory"
+	"github.com/phantomdb/phantomdb/query/internal/analyze"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -42,6 +43,20 @@ func (e *Engine) Maintain(ctx context.Context, bytes int64) error {
 		}
 	}
 	return nil
+}
+
+// RefreshStatistics analyzes some of the tables that this node's sessions have changed much, or have read without statistics. The node
+// calls it every few seconds.
+func (e *Engine) RefreshStatistics(ctx context.Context) (err error) {
+	e.opening.Lock()
+	list := append([]*database{e.first}, e.databases...)
+	e.opening.Unlock()
+	for _, d := range list {
+		if failure := analyze.Refresh(ctx, e.runner, d.Database, &d.counters); sqlstate.Of(failure) != sqlstate.UndefinedDatabase {
+			err = errors.Join(err, failure)
+		}
+	}
+	return err
 }
 
 // middleKey returns the key at which a shard can be halved, and "" if there is none.

@@ -2,12 +2,10 @@ package query
 
 import (
 	"context"
-	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/plexec"
-	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -39,38 +37,11 @@ func (c *command) callForValue(ctx context.Context, call *function.UserCall, arg
 	return v, err
 }
 
-// callForRows calls a user-defined function or procedure, and passes the rows of its result to emit. A function that returns no set
-// has exactly one row, and a procedure without output parameters has none.
+// callForRows calls a user-defined function or procedure, and passes the rows of its result to emit.
 func (c *command) callForRows(ctx context.Context, call *function.UserCall, args []value.Value, emit func(row []value.Value) error) error {
-	definition := c.schema.Functions[call.Key]
-	if definition == nil {
-		return sqlstate.New(sqlstate.UndefinedFunction, "the function has been dropped")
-	}
-	rows := 0
-	emitOrNulls := func(row []value.Value) error {
-		if rows++; row == nil {
-			row = make([]value.Value, len(call.Returned()))
-		} else if call.Packed {
-			v, err := value.Assign(value.NewRecord(row), call.Record) // the assignment pads a char(n)
-			if row = []value.Value{v}; err != nil {
-				return err
-			}
-		}
-		return emit(row)
-	}
-	isCalled := !definition.Strict || !slices.ContainsFunc(args, value.Value.IsNull)
-	if isCalled {
-		if err := c.runFunction(ctx, definition, call, args, emitOrNulls); err != nil {
-			return err
-		}
-	}
-	switch {
-	case rows > 0 || definition.Set || definition.Procedure && definition.Returns == catalog.ReturnsVoid:
-		return nil
-	case isCalled && definition.Returns == catalog.ReturnsVoid && definition.Language != "sql":
-		return emit([]value.Value{value.NewText("")})
-	}
-	return emitOrNulls(nil)
+	return plexec.CallForRows(c.schema, call, args, emit, func(f *catalog.Function, emit func(row []value.Value) error) error {
+		return c.runFunction(ctx, f, call, args, emit)
+	})
 }
 
 // runFunction runs the body of a function. emit receives nil for a row that is null.

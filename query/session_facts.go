@@ -100,7 +100,8 @@ func (s *Session) factValue(f system.Fact) value.Value {
 		return function.Table(system.ProgressRows(f, s.engine.progress.Snapshot()))
 	case system.Channels:
 		return s.channelsFact()
-	case system.Activity, system.DatabaseStatistics, system.TableStatistics, system.StatementStatistics, system.StatementInfo, system.Locks, system.Encryption, system.GSSAPI, system.Conflicts:
+	case system.Activity, system.DatabaseStatistics, system.TableStatistics, system.IndexStatistics, system.StatementStatistics, system.StatementInfo,
+		system.Locks, system.Encryption, system.GSSAPI, system.Conflicts:
 		return function.Table(s.statisticRows(f))
 	case system.Spare:
 		return value.Value{}

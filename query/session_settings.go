@@ -32,6 +32,9 @@ func (s *Session) setting(name string) (shown, text string, err error) {
 		return name, settings.OnOff(s.isReadOnly()), nil
 	case name == settings.MaxConnections:
 		return name, strconv.Itoa(s.Client.MaxConnections), nil
+	case name == "is_superuser":
+		a := s.knownAuthority()
+		return name, settings.OnOff(a == nil || a.Super), nil
 	case name == "transaction_deferrable":
 		return name, s.deferrable(), nil
 	case name == settings.UnknownDatabases:
@@ -48,7 +51,7 @@ func (s *Session) setting(name string) (shown, text string, err error) {
 		text, _ = s.userNames()
 		return name, text, nil
 	}
-	return s.settings.Now().Lookup(name)
+	return s.settings.Lookup(name)
 }
 
 // show runs SHOW.

@@ -2,12 +2,14 @@ package query
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/advisory"
 	"github.com/phantomdb/phantomdb/query/internal/monitor"
+	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -65,7 +67,28 @@ func (s *Session) countStatement(st *statement, began time.Time, r *Result, err 
 
 // countTransactionEnd counts a commit or a rollback, by the outcome of the statement that has ended a transaction.
 func (s *Session) countTransactionEnd(r *Result, err error) {
-	s.db.counters.AddTransaction(err == nil && (r == nil || r.Command != "ROLLBACK"), err)
+	committed := err == nil && (r == nil || r.Command != "ROLLBACK")
+	s.db.counters.AddTransaction(committed, err)
+	s.db.counters.EndChanges(&s.observed.changes, committed)
+}
+
+// countScans counts a run of a plan for the tables and indexes that it reads.
+func (s *Session) countScans(q *plannedQuery) {
+	counters := q.scans.Load()
+	if counters == nil {
+		counters = new([]*atomic.Int64)
+		plan.EachAccess(q.Rel, func(t *catalog.Table, index uint16, sequential bool) {
+			id := int(index)
+			if sequential {
+				id = monitor.SequentialScan
+			}
+			*counters = append(*counters, s.db.counters.ScanCounter(t, id))
+		})
+		q.scans.Store(counters)
+	}
+	for _, n := range *counters {
+		n.Add(1)
+	}
 }
 
 // statisticRows returns the rows of a pg_stat_* view or of pg_locks. If it cannot read the locks, it sends a warning instead of failing.
@@ -78,6 +101,8 @@ func (s *Session) statisticRows(f system.Fact) [][]value.Value {
 		return sessions.DatabaseRows(v, func(db *catalog.Database) *monitor.DatabaseCounters { return &s.engine.databaseOf(db.Root()).counters })
 	case system.TableStatistics:
 		return s.db.counters.TableRows(s.latestSchema(), s.db.LastStatistics())
+	case system.IndexStatistics:
+		return s.db.counters.IndexRows(s.latestSchema())
 	case system.StatementStatistics:
 		return s.engine.statements.Rows(v)
 	case system.StatementInfo:
@@ -117,7 +142,8 @@ func (e *Engine) lockView(locks []advisory.StoredLock) monitor.LockView {
 // An observedSession is a session's part of the statistics views.
 type observedSession struct {
 	activity *monitor.Activity // nil if Connect has not made the session
-	key      []byte            // the buffer for a statement's key in pg_stat_statements
+	changes  monitor.PendingChanges
+	key      []byte // the buffer for a statement's key in pg_stat_statements
 }
 
 // OnCancel makes pg_cancel_backend call cancel to end the session's statement. It must be called before the first statement.

@@ -201,9 +201,10 @@ type plannedQuery struct {
 	needs   []plan.RequiredPrivilege // those of bound that remain after optimization
 	choices []plan.ParameterPredicate
 	program *exec.Program
-	rowPlan *exec.RowPlan          // nil unless the query reads few rows by key
-	calls   plan.Calls             // of user-defined functions; 0 unless bound.Procedures
-	rows    func(plan.Rel) float64 // estimated rows of an operator; may be nil
+	rowPlan *exec.RowPlan                   // nil unless the query reads few rows by key
+	scans   atomic.Pointer[[]*atomic.Int64] // see Session.countScans
+	calls   plan.Calls                      // of user-defined functions; 0 unless bound.Procedures
+	rows    func(plan.Rel) float64          // estimated rows of an operator; may be nil
 }
 
 // optimizeQuery rewrites a bound query, orders its joins, distributes it over shards and compiles it for package exec. The

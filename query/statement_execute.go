@@ -138,6 +138,7 @@ func (st *statement) runQuery(ctx context.Context, tx *txn.Tx, q *plannedQuery, 
 	if err != nil {
 		return nil, err
 	}
+	st.session.countScans(q)
 	toCursor := st.cursorRows != nil && !st.verify && q.Hidden == 0
 	rows, err := [][]value.Value(nil), exec.ErrNeedsProgram
 	if q.rowPlan != nil && st.report == nil && !toCursor {

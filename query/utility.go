@@ -15,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -79,7 +80,7 @@ func (st *statement) runUtility(ctx context.Context, n *pgquery.Node) (*Result, 
 // views are. Applications create them before they create their tables.
 var builtInExtensions = []string{"pg_stat_statements", "pgcrypto", "plpgsql", "uuid-ossp"}
 
-// extensionStatement runs CREATE and DROP EXTENSION. They only check that the name is one of builtInExtensions: there
+// extensionStatement runs the statements that dumps have about extensions and languages. They only check that the name is one of builtInExtensions: there
 // is nothing to install or to remove. It returns nil for other statements.
 func (s *Session) extensionStatement(_ context.Context, _ *statement, n *pgquery.Node) (*Result, error) {
 	if c := n.GetCreateExtensionStmt(); c != nil {
@@ -89,16 +90,29 @@ func (s *Session) extensionStatement(_ context.Context, _ *statement, n *pgquery
 		}
 		return &Result{Command: "CREATE EXTENSION"}, nil
 	}
+	if c := n.GetCommentStmt(); c.GetObjtype() == pgquery.ObjectType_OBJECT_EXTENSION || c.GetObjtype() == pgquery.ObjectType_OBJECT_LANGUAGE {
+		return &Result{Command: "COMMENT"}, requireExtension(c.Object)
+	}
+	if o := n.GetAlterOwnerStmt(); o.GetObjectType() == pgquery.ObjectType_OBJECT_LANGUAGE {
+		return &Result{Command: "ALTER LANGUAGE"}, requireExtension(o.Object)
+	}
 	d := n.GetDropStmt()
 	if d.GetRemoveType() != pgquery.ObjectType_OBJECT_EXTENSION {
 		return nil, nil
 	}
 	for _, o := range d.Objects {
-		if name := o.GetString_().GetSval(); !d.MissingOk && !slices.Contains(builtInExtensions, name) {
-			return nil, sqlstate.New(sqlstate.UndefinedObject, "extension %q does not exist", name)
+		if err := requireExtension(o); err != nil && !d.MissingOk {
+			return nil, err
 		}
 	}
 	return &Result{Command: "DROP EXTENSION"}, nil
+}
+
+func requireExtension(name *pgquery.Node) error {
+	if text := name.GetString_().GetSval(); !slices.Contains(builtInExtensions, text) {
+		return sqlstate.New(sqlstate.UndefinedObject, "extension %q does not exist", text)
+	}
+	return nil
 }
 
 // commandWords are the commands of statements that are not supported, where they differ from the name of their node in the syntax tree.
@@ -169,9 +183,21 @@ func (st *statement) analyze(ctx context.Context, s *pgquery.VacuumStmt) (*Resul
 		return err
 	})
 	if err == nil && analyzes {
-		err = analyze.Run(ctx, st.session.engine.runner, st.session.db.Database, tables)
+		err = st.session.analyzeTables(ctx, tables)
 	}
 	return &Result{Command: command}, err
+}
+
+// analyzeTables collects the statistics of tables for ANALYZE.
+func (s *Session) analyzeTables(ctx context.Context, tables []*catalog.Table) error {
+	uses := s.db.counters.Uses()
+	if err := analyze.Run(ctx, s.engine.runner, s.db.Database, tables); err != nil {
+		return err
+	}
+	for _, t := range tables {
+		s.db.counters.NoteAnalyzed(t, uses[system.TableOID(t)].Changes, false)
+	}
+	return nil
 }
 
 // filterOwnedTables returns the tables that the session may analyze, and warns of the others.

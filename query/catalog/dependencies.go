@@ -1,7 +1,9 @@
 package catalog
 
 import (
+	"regexp"
 	"slices"
+	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -201,7 +203,7 @@ func (c *collector) addDefinition(t *Type) {
 	}
 }
 
-// addFunction adds a function once, after the types of its signature and the dependencies of an SQL body.
+// addFunction adds a function once, after the types of its signature and the dependencies of its body.
 func (c *collector) addFunction(f *Function) {
 	if !c.markSeen(f) {
 		return
@@ -212,10 +214,41 @@ func (c *collector) addFunction(f *Function) {
 	}
 	if f.Language == "sql" {
 		if list, err := parse.Parse(f.Body); err == nil && len(list) > 0 {
-			c.addNames(list[0].Stmt, true, f.InlinePath())
+			for _, s := range list {
+				c.addNames(s.Stmt, true, f.InlinePath())
+			}
 		}
+	} else {
+		c.addWords(f.Body, f.InlinePath())
 	}
 	c.Functions = append(c.Functions, f)
+}
+
+// wordPattern matches a name in a procedure, with its namespace and with the parenthesis of a call.
+var wordPattern = regexp.MustCompile(`(?:("[^"]+"|[\pL_][\pL\d_$]*)\s*\.\s*)?("[^"]+"|[\pL_][\pL\d_$]*)(\s*\()?`)
+
+// addWords adds the types and functions that the words of a PL/pgSQL body can name.
+func (c *collector) addWords(body string, path []string) {
+	nameOf := func(word string) string {
+		if unquoted := strings.Trim(word, `"`); unquoted != word {
+			return unquoted
+		}
+		return strings.ToLower(word)
+	}
+	for _, m := range wordPattern.FindAllStringSubmatch(body, -1) {
+		namespaces, name := path, nameOf(m[2])
+		if m[1] != "" {
+			namespaces = []string{nameOf(m[1])}
+		}
+		for _, in := range namespaces {
+			if c.addType(c.schema.FindType(in, name)); m[3] == "" {
+				continue
+			}
+			for _, f := range c.schema.FunctionsNamed(in, name) {
+				c.addFunction(f)
+			}
+		}
+	}
 }
 
 // addSQL adds the types that the SQL of a part names, and for a check, an index or a generated column also the

@@ -46,7 +46,7 @@ func (t *Table) DescribeDuplicate(key, data string) (constraint, columns string)
 		switch {
 		case x.Unique && values == nil:
 			return x.Name, ""
-		case x.Unique && !slices.ContainsFunc(x.Columns, func(c int) bool { return values[c].IsNull() }):
+		case x.NullsNotDistinct, x.Unique && !slices.ContainsFunc(x.Columns, func(c int) bool { return values[c].IsNull() }):
 			return x.Name, t.Text(x.Columns, values)
 		}
 		key, _ = t.Owner(data) // the key of any other entry ends with the primary key; if malformed, no columns are shown
@@ -64,8 +64,7 @@ func indexOfKey(key string) uint16 {
 	return binary.BigEndian.Uint16([]byte(key[prefixBytes-2 : prefixBytes]))
 }
 
-// decodeKeyColumns returns a row with the columns with which a key begins. It returns nil if the key does not have their values,
-// as for an interval.
+// decodeKeyColumns returns a row with the columns with which a key begins. It returns nil if the key is malformed.
 func (t *Table) decodeKeyColumns(key string, columns []int) []value.Value {
 	values, rest := make([]value.Value, len(t.Columns)), key[min(len(key), prefixBytes):]
 	for _, c := range columns {

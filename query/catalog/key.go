@@ -234,7 +234,7 @@ func (t *Table) IndexEntry(x *Index, values []value.Value) Entry {
 		nulls = nulls || values[i].IsNull()
 		columns = row.AppendKey(columns, values[i])
 	}
-	e := Entry{Unique: x.Unique && !nulls, Name: x.Name, Columns: x.Columns, Filling: x.Filling} // nulls are all different
+	e := Entry{Unique: x.Unique && (!nulls || x.NullsNotDistinct), Name: x.Name, Columns: x.Columns, Filling: x.Filling}
 	var b []byte
 	if e.Unique {
 		b = []byte(t.UniqueKey(x, values))

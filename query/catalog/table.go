@@ -45,6 +45,8 @@ type Table struct {
 	// the ID.
 	Number uint32  `json:",omitempty"`
 	Access *Access `json:",omitempty"`
+	// ManualStatistics is true if only ANALYZE collects its statistics: the option autovacuum_enabled is off.
+	ManualStatistics bool `json:",omitempty" wire:"optional"`
 	// Triggers are in no order. See TriggersFor.
 	Triggers []Trigger `json:",omitempty"`
 	// View is the query whose rows the table has, nil if it is no view.
@@ -94,6 +96,8 @@ type Column struct {
 	Generated string `json:",omitempty"`
 	// Domain is the QualifiedName of the column's domain, whose base type Type is. It is empty if there is none.
 	Domain string `json:",omitempty"`
+	// ASCIICase says that only ASCII letters have a case, as with COLLATE "C". It needs FormatStoredSQL.
+	ASCIICase bool `json:",omitempty" wire:"optional"`
 	// Former is the column's missing value, like PostgreSQL's attmissingval: the text of its value in rows that were
 	// stored before the column was added. nil means null.
 	Former *string
@@ -144,6 +148,8 @@ type Index struct {
 	// Columns are the columns of the key. Negative numbers refer to Expressions: -1 is the first.
 	Columns []int
 	Unique  bool
+	// NullsNotDistinct says that a unique index takes nulls for equal. It needs FormatStoredSQL.
+	NullsNotDistinct bool `json:",omitempty" wire:"optional"`
 	// Constraint says that the index implements a constraint, and can only be dropped with it.
 	Constraint bool
 	// Filling says that the index is still being built: writes maintain it, but queries do not use it.

@@ -31,6 +31,9 @@ type sizes struct {
 	filters  int // minMaxFilters
 }
 
+// A Caller is the type of Input.Calls.
+type Caller = func(ctx context.Context, f *function.Scalar, args [][]value.Value) ([]value.Value, error)
+
 // An Input has what a run needs other than the plan.
 type Input struct {
 	// Params are the values of the statement's parameters, of their types.

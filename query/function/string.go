@@ -362,6 +362,8 @@ var stringFunctions = []Scalar{
 	{Name: "bit_length", Args: kind{text}, Result: int4, call: textToInt(func(s string) int { return 8 * len(s) })},
 	{Name: "md5", Args: kind{text}, Result: text, call: textFunction(md5Hex)},
 	{Name: "md5", Args: kind{value.Bytea}, Result: text, call: textFunction(md5Hex)},
+	{Name: "hashtext", Args: kind{text}, Result: int4, call: hashText},
+	{Name: "hashtextextended", Args: kind{text, value.Int8}, Result: value.Int8, call: hashTextWithSeed},
 	{Name: "quote_literal", Args: kind{text}, Result: text, call: textFunction(quoteLiteral)},
 	{Name: "quote_literal", Args: kind{value.Null}, Result: text, call: quoteValue},
 	{Name: "quote_nullable", Args: kind{text}, Result: text, Nulls: true, call: quoteValue},

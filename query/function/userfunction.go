@@ -24,6 +24,8 @@ type UserCall struct {
 	Rows bool
 	// Stable says that the function is declared STABLE or IMMUTABLE, so that a call whose result is not used can be left out.
 	Stable bool
+	// Immutable says that its result depends only on its arguments.
+	Immutable bool
 }
 
 // Returned returns the types of the columns that the plan reads.
@@ -37,5 +39,5 @@ func (c *UserCall) Returned() []value.Type {
 // Scalar returns the function by which the plan makes the call with arguments of the given kinds.
 func (c *UserCall) Scalar(args []value.Kind) *Scalar {
 	result, name := c.Returned()[0], strings.SplitN(c.Key, "\x00", 3)
-	return &Scalar{Name: userFunctionPrefix + name[0] + "." + name[1], Args: args, Result: result.Kind, OID: result.OID, Nulls: true, Volatile: true, Session: true, User: c}
+	return &Scalar{Name: userFunctionPrefix + name[0] + "." + name[1], Args: args, Result: result.Kind, OID: result.OID, Nulls: true, Volatile: !c.Immutable, Session: true, User: c}
 }

@@ -76,12 +76,21 @@ func (l *parameterizer) visitNode(n *pgquery.Node) {
 			}
 			return
 		}
+	case *pgquery.Node_CoalesceExpr: // what follows a constant must not be computed
+		args := of.CoalesceExpr.Args
+		for i, arg := range args {
+			if arg.GetAConst() == nil || i == len(args)-1 {
+				l.visitNode(arg)
+			}
+		}
+		return
 	case *pgquery.Node_TypeName:
 		return
 	case *pgquery.Node_TypeCast:
 		t := of.TypeCast.TypeName
-		names := len(t.GetArrayBounds()) > 0 && strings.HasPrefix(t.Names[len(t.Names)-1].GetString_().GetSval(), "reg") // '{int,text}'::regtype[]
-		if len(t.GetTypmods()) == 0 && !names || of.TypeCast.Arg.GetAConst() == nil {
+		name := t.Names[len(t.Names)-1].GetString_().GetSval()
+		names := len(t.GetArrayBounds()) > 0 && strings.HasPrefix(name, "reg") // '{int,text}'::regtype[]
+		if len(t.GetTypmods()) == 0 && !names && name != "bpchar" || of.TypeCast.Arg.GetAConst() == nil {
 			l.visitNode(of.TypeCast.Arg)
 		}
 		return

@@ -7,6 +7,7 @@ import (
 	"math/bits"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/query/internal/jsonb"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -68,7 +69,8 @@ func appendScalar(b []byte, v value.Value) []byte {
 	return appendInt(b, v.Int())
 }
 
-// DecodeKey decodes a value that AppendKey has encoded, and returns the bytes after it.
+// DecodeKey decodes a value that AppendKey has encoded, and returns the bytes after it. Unless the kind is exact, the result
+// is only equal to that value.
 func DecodeKey(b string, k value.Kind) (v value.Value, rest string, err error) {
 	if b == "" {
 		return v, "", ErrMalformed
@@ -85,7 +87,16 @@ func DecodeKey(b string, k value.Kind) (v value.Value, rest string, err error) {
 	if k == value.Array {
 		return decodeArray(b)
 	}
+	if k == value.JSONB {
+		d, rest, ok := jsonb.DecodeKey(b[1:])
+		if !ok || b[0] != present {
+			return v, "", ErrMalformed
+		}
+		return value.NewJSONB(d), rest, nil
+	}
 	switch k.Layout() {
+	case value.LayoutPeriods:
+		return decodePeriod(b)
 	case value.LayoutFloats:
 		return decodeFloat(b, k)
 	case value.LayoutDecimals:
@@ -95,6 +106,21 @@ func DecodeKey(b string, k value.Kind) (v value.Value, rest string, err error) {
 	}
 	n, rest, err := decodeInt(b)
 	return value.NewInt(k, n), rest, err
+}
+
+// decodePeriod decodes the interval at the start of the key b, and returns the rest. It has months only if the days would overflow.
+func decodePeriod(b string) (value.Value, string, error) {
+	days, rest, err := decodeInt(b)
+	if err != nil || rest == "" {
+		return value.Value{}, "", ErrMalformed
+	}
+	micros, rest, err := decodeInt(rest)
+	p := value.Period{Days: int32(days), Micros: micros}
+	if int64(p.Days) != days {
+		months := min(max(days/30, math.MinInt32), math.MaxInt32)
+		p.Months, p.Days = int32(months), int32(days-30*months)
+	}
+	return value.NewInterval(p), rest, err
 }
 
 // appendInt appends the order-preserving encoding of an integer: see the package comment.

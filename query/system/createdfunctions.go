@@ -200,12 +200,16 @@ func (w *pgCatalog) triggerCondition(t *table, g *catalog.Trigger, pretty bool) 
 
 // triggerAction returns the EXECUTE clause of a trigger.
 func (w *pgCatalog) triggerAction(g *catalog.Trigger) string {
-	if f := w.schema.Functions[g.Function]; f != nil {
+	if f := w.schema.FunctionOf(g); f != nil {
+		name := f.Name
+		if !g.IsBuiltIn() {
+			name = w.functionName(f)
+		}
 		list := make([]string, len(g.Arguments))
 		for i, a := range g.Arguments {
 			list[i] = "'" + strings.ReplaceAll(a, "'", "''") + "'"
 		}
-		return "EXECUTE FUNCTION " + w.functionName(f) + "(" + strings.Join(list, ", ") + ")"
+		return "EXECUTE FUNCTION " + name + "(" + strings.Join(list, ", ") + ")"
 	}
 	return ""
 }

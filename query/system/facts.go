@@ -64,6 +64,8 @@ const (
 	// ServerAddress and ClientAddress are null for connections that are not TCP.
 	ServerAddress
 	ClientAddress
+	// IndexStatistics are the rows of pg_stat_user_indexes.
+	IndexStatistics
 	// The other facts are the rows of relations about roles.
 	roleRows
 	userRows
@@ -112,7 +114,7 @@ func FactsWithoutSession(list []Fact) []value.Value {
 		case Databases:
 			values[i] = function.Table((&View{Roles: catalog.NewRoles()}).DatabaseRows([]*catalog.Database{{Name: Database}}))
 		case Set, Settings, Statements, Cursors, CopyProgress, IndexProgress,
-			Activity, DatabaseStatistics, TableStatistics, StatementStatistics, StatementInfo, Locks, Encryption, GSSAPI, Conflicts:
+			Activity, DatabaseStatistics, TableStatistics, IndexStatistics, StatementStatistics, StatementInfo, Locks, Encryption, GSSAPI, Conflicts:
 			values[i] = function.Table(nil)
 		case TimeZones:
 			values[i] = function.Table(TimeZoneRows(time.Now()))
@@ -165,6 +167,7 @@ var relationFacts = map[string]Fact{
 	Catalog + ".pg_settings": Settings, Catalog + ".pg_prepared_statements": Statements, Catalog + ".pg_cursors": Cursors,
 	Catalog + ".pg_stat_activity": Activity, Catalog + ".pg_stat_database": DatabaseStatistics, Catalog + ".pg_locks": Locks,
 	Catalog + ".pg_stat_user_tables": TableStatistics, Catalog + ".pg_stat_all_tables": TableStatistics,
+	Catalog + ".pg_stat_user_indexes": IndexStatistics, Catalog + ".pg_stat_all_indexes": IndexStatistics,
 	Catalog + ".pg_stat_statements": StatementStatistics, Catalog + ".pg_stat_statements_info": StatementInfo,
 	Catalog + ".pg_database": Databases, Catalog + ".pg_stat_progress_copy": CopyProgress, Catalog + ".pg_stat_progress_create_index": IndexProgress,
 	Catalog + ".pg_roles": roleRows, Catalog + ".pg_user": userRows, Catalog + ".pg_group": groupRows, Catalog + ".pg_auth_members": memberRows,

@@ -120,6 +120,7 @@ func (w *pgCatalog) indexDefinition(x *index, pretty bool) string {
 	if len(f.Include) > 0 {
 		write(" INCLUDE (", x.of.columnList(f.Include), ")")
 	}
+	write(x.nullsClause())
 	if f.With != "" {
 		write(" WITH (", f.With, ")")
 	}

@@ -82,7 +82,7 @@ func fillInfoColumns(w *pgCatalog, add func(row)) {
 				more["domain_catalog"], more["domain_schema"], more["domain_name"], notNull = Database, d.SchemaName(), d.Name, notNull || d.Domain.NotNull
 			}
 			if t.IsView() {
-				more = row{"is_updatable": yesOrNo(assignable != nil && assignable[i])}
+				more["is_updatable"] = yesOrNo(assignable != nil && assignable[i])
 			}
 			more[seenBy] = t.columnAudience(i)
 			column(t.schema, t.Name, c.Name, t.ColumnNumber(i), c.Type, notNull, standard, more)

@@ -233,7 +233,15 @@ func (x *index) constraintDefinition() string {
 	if x.primary {
 		return "PRIMARY KEY (" + x.of.columnList(x.columns) + ")"
 	}
-	return "UNIQUE (" + x.of.columnList(x.columns) + ")"
+	return "UNIQUE" + x.nullsClause() + " (" + x.of.columnList(x.columns) + ")"
+}
+
+// nullsClause returns " NULLS NOT DISTINCT" if the index has that clause.
+func (x *index) nullsClause() string {
+	if x.stored != nil && x.stored.NullsNotDistinct {
+		return " NULLS NOT DISTINCT"
+	}
+	return ""
 }
 
 // sequenceName matches calls of nextval as catalog.NextvalDefault writes them.

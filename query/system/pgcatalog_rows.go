@@ -187,7 +187,8 @@ func fillIndex(w *pgCatalog, add func(row)) {
 			expressions, condition := x.expressionsAndPredicate()
 			add(row{
 				"indexrelid": x.oid, "indrelid": t.oid, "indnatts": len(x.allColumns()), "indnkeyatts": len(x.columns), "indisunique": x.unique,
-				"indisprimary": x.primary, "indimmediate": true, "indisvalid": !x.filling, "indisready": true, "indislive": true, "indkey": x.columnNumbers(),
+				"indnullsnotdistinct": x.nullsClause() != "",
+				"indisprimary":        x.primary, "indimmediate": true, "indisvalid": !x.filling, "indisready": true, "indislive": true, "indkey": x.columnNumbers(),
 				"indcollation": joinInts(len(x.columns), func(i int) int {
 					return int(parseOID(typeInfoOf(x.typeOf(x.columns[i])).fields[19]))
 				}), "indoption": joinInts(len(x.columns), x.option), "indexprs": expressions, "indpred": condition,

@@ -4,6 +4,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // TableOID returns the OID of a table.
@@ -41,4 +42,18 @@ func SpansOf(s *catalog.Schema, oid int64, size string) (spans []meta.Span, ok b
 		}
 	}
 	return spans, true
+}
+
+// IndexStatisticRows returns the rows of pg_stat_user_indexes. scans returns the scans of a table, by its OID, with an index, by its ID.
+// That of a primary key is 0.
+func IndexStatisticRows(s *catalog.Schema, scans func(table uint32, index uint16) int64) [][]value.Value {
+	var list []map[string]any
+	for _, t := range pgCatalogOf(s).tables {
+		for _, x := range t.indexes {
+			list = append(list, row{
+				"relid": t.oid, "indexrelid": x.oid, "schemaname": t.schema, "relname": t.Name, "indexrelname": x.name, "idx_scan": scans(t.oid, x.number),
+			})
+		}
+	}
+	return RowsOf("pg_stat_user_indexes", list)
 }

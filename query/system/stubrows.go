@@ -56,15 +56,6 @@ func fillUserTables(w *pgCatalog, add func(row)) {
 // fillZeros adds the only row of a relation such as pg_stat_wal, whose counters are all 0: see zeroRows.
 func fillZeros(_ *pgCatalog, add func(row)) { add(row{}) }
 
-// fillUserIndexes adds the rows of pg_stat_user_indexes and pg_stat_all_indexes. Their counters are null.
-func fillUserIndexes(w *pgCatalog, add func(row)) {
-	for _, t := range w.tables {
-		for _, x := range t.indexes {
-			add(row{"relid": t.oid, "indexrelid": x.oid, "schemaname": t.schema, "relname": t.Name, "indexrelname": x.name})
-		}
-	}
-}
-
 // extensions are those that are built in, and so always installed.
 var extensions = []struct{ name, version, comment string }{
 	{"plpgsql", "1.0", "PL/pgSQL procedural language"},

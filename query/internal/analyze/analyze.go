@@ -18,16 +18,21 @@ import (
 // Run reads tables in transactions of its own, and stores their statistics. The planner of this node uses them at once,
 // and those of others when they next read the statistics.
 func Run(ctx context.Context, r *runner.Runner, db *catalogcache.Database, tables []*catalog.Table) (err error) {
-	root := db.Root()
-	if root == nil {
+	if db.Root() == nil {
 		return nil
 	}
 	found := map[*catalog.Table]*catalog.Statistics{}
 	for _, t := range tables {
-		if found[t], err = collectStatistics(ctx, r, t); err != nil {
+		if found[t], err = collectStatistics(ctx, r, t, t.Group.Buckets); err != nil {
 			return err
 		}
 	}
+	return save(ctx, r, db, found)
+}
+
+// save stores the statistics of some tables, and gives them to the node's planner.
+func save(ctx context.Context, r *runner.Runner, db *catalogcache.Database, found map[*catalog.Table]*catalog.Statistics) (err error) {
+	root := db.Root()
 	var statistics *catalog.AllStatistics
 	err = r.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
 		if err := root.SaveStatistics(ctx, tx, found); err != nil {

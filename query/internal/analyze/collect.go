@@ -141,9 +141,9 @@ type tableAnalysis struct {
 	page  rowwriter.BatchSize          // guarded by mu; the page size of analyzeLocally
 }
 
-// collectStatistics collects the statistics of a table, from several parts at a time, on the nodes that have them.
+// collectStatistics collects the statistics of a table from its first buckets, several parts at a time, on the nodes that have them.
 // Each part has a transaction of its own, so no snapshot stays open for long.
-func collectStatistics(ctx context.Context, r *runner.Runner, t *catalog.Table) (*catalog.Statistics, error) {
+func collectStatistics(ctx context.Context, r *runner.Runner, t *catalog.Table, buckets int) (*catalog.Statistics, error) {
 	if loaded, err := TakeLoaded(ctx, r, t); loaded != nil || err != nil {
 		return loaded, err
 	}
@@ -155,7 +155,7 @@ func collectStatistics(ctx context.Context, r *runner.Runner, t *catalog.Table) 
 	group, ctx := errgroup.WithContext(ctx)
 	s, _ := r.Node.View()
 	group.SetLimit(runtime.GOMAXPROCS(0) * max(1, len(s.Nodes())))
-	for bucket := range t.Group.Buckets {
+	for bucket := range buckets {
 		start, end := t.Span(bucket)
 		for _, span := range shardsOf(r, meta.Span{Start: start, End: end}) {
 			group.Go(func() error {
@@ -172,7 +172,11 @@ func collectStatistics(ctx context.Context, r *runner.Runner, t *catalog.Table) 
 	if err := group.Wait(); err != nil {
 		return nil, err
 	}
-	return c.total.Statistics()
+	statistics, err := c.total.Statistics()
+	if err == nil && buckets < t.Group.Buckets {
+		extrapolate(statistics, float64(buckets)/float64(t.Group.Buckets))
+	}
+	return statistics, err
 }
 
 // shardsOf splits a span at the bounds of shards, as far as this node knows them.

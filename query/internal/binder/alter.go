@@ -124,10 +124,15 @@ func (b *binder) alter(a *Alteration, c *pgquery.AlterTableCmd, r *pgquery.Range
 		return b.unsupported(r, "OWNER TO together with other changes of ALTER TABLE")
 	case pgquery.AlterTableType_AT_SetStatistics, pgquery.AlterTableType_AT_SetStorage, pgquery.AlterTableType_AT_SetCompression,
 		pgquery.AlterTableType_AT_ClusterOn, pgquery.AlterTableType_AT_DropCluster, pgquery.AlterTableType_AT_SetLogged, pgquery.AlterTableType_AT_SetUnLogged,
-		pgquery.AlterTableType_AT_ReplicaIdentity, pgquery.AlterTableType_AT_DropOids:
+		pgquery.AlterTableType_AT_ReplicaIdentity, pgquery.AlterTableType_AT_DropOids, pgquery.AlterTableType_AT_SetOptions, pgquery.AlterTableType_AT_ResetOptions:
 		return nil // accepted without effect, so that dumps and migrations run
+	case pgquery.AlterTableType_AT_SetTableSpace:
+		if isDefaultTablespace(c.Name) {
+			return nil
+		}
+		return b.unsupported(r, "TABLESPACE")
 	case pgquery.AlterTableType_AT_SetRelOptions, pgquery.AlterTableType_AT_ResetRelOptions:
-		return checkStorageOptions(c)
+		return cmp.Or(checkStorageOptions(c), applyStorageOptions(t, c.Def.GetList().GetItems(), c.Subtype == pgquery.AlterTableType_AT_ResetRelOptions))
 	case pgquery.AlterTableType_AT_AddConstraint:
 		return b.alterAddConstraint(a, c.Def.GetConstraint())
 	case pgquery.AlterTableType_AT_AlterConstraint:
@@ -161,10 +166,10 @@ func (b *binder) alter(a *Alteration, c *pgquery.AlterTableCmd, r *pgquery.Range
 	return b.unsupported(r, "ALTER TABLE ... "+alterKeywords(c.Subtype))
 }
 
-// checkStorageOptions checks the options of SET (...) and RESET (...), which have no effect.
+// checkStorageOptions checks the options of SET (...) and RESET (...).
 func checkStorageOptions(c *pgquery.AlterTableCmd) error {
 	for _, n := range c.Def.GetList().GetItems() {
-		if !isStorageOption(n.GetDefElem().GetDefname()) {
+		if !isStorageOption(n.GetDefElem()) {
 			return sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized parameter %q", n.GetDefElem().GetDefname())
 		}
 	}

@@ -100,9 +100,15 @@ func emptyIfNullArray(e *plan.Expr) *plan.Expr {
 
 // arrayOf returns ARRAY[items...], with the items converted to their common type.
 func (b *binder) arrayOf(items []*plan.Expr, at int) (*plan.Expr, error) {
+	padded := plan.MapExprs(items, b.padChar)
 	elementType, err := b.unify(items, "ARRAY")
 	if err != nil {
 		return nil, err
+	}
+	for i, item := range padded {
+		if isChar(elementType) && item.Op == plan.Call && item.Func.Name == "rpad" {
+			items[i] = item
+		}
 	}
 	e, err := b.callFunction(function.ArrayOf, plan.MapExprs(items, emptyIfNullArray), at)
 	if err == nil {

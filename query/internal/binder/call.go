@@ -53,6 +53,9 @@ func (b *binder) builtInCall(s *scope, f *pgquery.FuncCall) (*plan.Expr, error) 
 	if err != nil {
 		return nil, err
 	}
+	if (name == "upper" || name == "lower") && len(args) == 1 && (args[0].Kind() == value.Text || isUntyped(args[0])) && b.usesASCIICase(s, f.Args[0], args[0]) {
+		return b.changeASCIICase(name, args[0], at)
+	}
 	return b.scalarCall(name, args, at)
 }
 

@@ -1,6 +1,8 @@
 package binder
 
 import (
+	"slices"
+
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/internal/plan"
@@ -79,6 +81,9 @@ func (b *binder) coalesce(s *scope, op plan.Op, list []*pgquery.Node, name strin
 		if args[i], err = b.expr(s, n); err != nil {
 			return nil, err
 		}
+	}
+	if slices.ContainsFunc(args, isArray) {
+		args = plan.MapExprs(args, b.vectorAsArray)
 	}
 	t, err := b.unify(args, name)
 	if err == nil && op != plan.Coalesce {

@@ -2,11 +2,14 @@ package binder
 
 import (
 	"slices"
+	"strings"
+	"unicode/utf8"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -27,6 +30,12 @@ func (b *binder) cast(s *scope, c *pgquery.TypeCast) (*plan.Expr, error) {
 	t, fields, err := b.typeName(c.TypeName)
 	if err != nil {
 		return nil, err
+	}
+	// N'text ' is a char of its own length. Without trailing blanks it is the same as text.
+	if text := c.Arg.GetAConst().GetSval().GetSval(); strings.HasSuffix(text, " ") && t == (value.Type{Kind: value.Text}) {
+		if _, name := parse.QualifiedName(c.TypeName.Names); name == "bpchar" {
+			t.Size, t.Fixed = int32(utf8.RuneCountInString(text)), true
+		}
 	}
 	return b.castAs(s, c, t, fields)
 }
@@ -90,6 +99,11 @@ func (b *binder) castTo(e *plan.Expr, t value.Type, at int) (*plan.Expr, error) 
 	}
 	if t.Kind == value.Int8 && t.OID != 0 && e.Type.OID == 0 && !plan.IsNullConstant(e) {
 		return b.castOID(e, t, at)
+	}
+	if e.Op == plan.Constant && e.Value.Kind() == value.Text {
+		if now := clockLiteral(e, t); now != nil && !isUntyped(e) { // 'now'::text is converted at each use, also in a definition
+			return b.castTo(now, t, at)
+		}
 	}
 	if isUntyped(e) {
 		typed, err := b.setType(e, value.Type{Kind: t.Kind, OID: t.OID, Element: t.Element, Definition: t.Definition}) // without the length: a cast truncates, a literal of the type would fail

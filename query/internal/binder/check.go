@@ -72,9 +72,9 @@ const constraintPlace = "check constraints"
 func (b *binder) rowScope(t *catalog.Table) *scope {
 	row := &source{name: t.Name}
 	for _, c := range t.Columns {
-		row.columns = append(row.columns, namedColumn{name: c.Name, id: b.newID(), typ: c.Type, hidden: c.Hidden})
+		row.columns = append(row.columns, namedColumn{name: c.Name, id: b.newID(), typ: c.Type, hidden: c.Hidden, asciiCase: c.ASCIICase})
 	}
-	return &scope{sources: []*source{row}, place: constraintPlace}
+	return &scope{sources: []*source{row}, place: constraintPlace, ofTable: true}
 }
 
 // checkCondition binds the condition of a CHECK constraint. It refuses subqueries, parameters and functions of the

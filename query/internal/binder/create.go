@@ -10,6 +10,8 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/syntax"
+	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -93,6 +95,9 @@ func (b *binder) createTable(s *pgquery.CreateStmt) (*catalog.Table, error) {
 	if s.Oncommit > pgquery.OnCommitAction_ONCOMMIT_NOOP && !catalog.IsTemporary(namespace) {
 		return nil, sqlstate.New(sqlstate.InvalidTableDefinition, "ON COMMIT can only be used on temporary tables")
 	}
+	if err := applyStorageOptions(t, s.Options, false); err != nil {
+		return nil, err
+	}
 	keys, like, err := b.createColumns(t, s.TableElts)
 	if err != nil {
 		return nil, err
@@ -136,8 +141,8 @@ func (b *binder) refuseTableClauses(s *pgquery.CreateStmt) error {
 		{"INHERITS", len(s.InhRelations) > 0 && s.Partbound == nil},
 		{"PARTITION", s.Partbound != nil || s.Partspec != nil},
 		{"CREATE TABLE OF a type", s.OfTypename != nil},
-		{"a WITH option other than a storage parameter", slices.ContainsFunc(s.Options, func(n *pgquery.Node) bool { return !isStorageOption(n.GetDefElem().GetDefname()) })},
-		{"TABLESPACE", s.Tablespacename != "" && s.Tablespacename != "pg_default"},
+		{"a WITH option other than a storage parameter", slices.ContainsFunc(s.Options, func(n *pgquery.Node) bool { return !isStorageOption(n.GetDefElem()) })},
+		{"TABLESPACE", !isDefaultTablespace(s.Tablespacename)},
 		{"USING", s.AccessMethod != "" && s.AccessMethod != "heap"},
 	} {
 		if part.present {
@@ -192,10 +197,28 @@ func yieldKeyName(t *catalog.Table, name string) {
 }
 
 // isStorageOption reports whether a table option concerns PostgreSQL's page storage or vacuum. Such options are
-// accepted and ignored.
-func isStorageOption(option string) bool {
-	return option == "fillfactor" || strings.HasPrefix(option, "autovacuum_")
+// accepted, and ignored except by applyStorageOptions.
+func isStorageOption(d *pgquery.DefElem) bool {
+	if name := d.GetDefname(); name != "oids" {
+		return strings.HasPrefix(name, "autovacuum_") || slices.Contains([]string{
+			"fillfactor", "parallel_workers", "toast_tuple_target", "vacuum_index_cleanup", "vacuum_truncate", "log_autovacuum_min_duration",
+		}, name)
+	}
+	on, err := isOptionOn(d)
+	return !on && err == nil
 }
+
+// isOptionOn returns the value of a Boolean option of a table.
+func isOptionOn(d *pgquery.DefElem) (on bool, err error) {
+	text := syntax.OptionText(d)
+	if word := d.Arg.GetTypeName(); word != nil { // the grammar reads off as the name of a type
+		_, text = parse.QualifiedName(word.Names)
+	}
+	err = syntax.Options{d.Defname: text}.SetBool(d.Defname, &on)
+	return on, err
+}
+
+func isDefaultTablespace(name string) bool { return name == "" || name == "pg_default" }
 
 // createColumn adds a column to a table. It returns the column's PRIMARY KEY, UNIQUE, FOREIGN KEY and CHECK
 // constraints, which the caller binds for the table.
@@ -215,6 +238,7 @@ func (b *binder) createColumn(t *catalog.Table, d *pgquery.ColumnDef) (keys []*p
 		if err = b.checkCollation(d.CollClause, c.Type); err != nil {
 			return nil, err
 		}
+		c.ASCIICase = hasASCIICase(d.CollClause)
 	}
 	seen := map[pgquery.ConstrType]bool{}
 	for _, n := range d.Constraints {
@@ -356,8 +380,8 @@ func (b *binder) createKey(t *catalog.Table, c *pgquery.Constraint) (*catalog.In
 		name    string
 		present bool
 	}{
-		{"NULLS NOT DISTINCT", c.NullsNotDistinct}, {"INCLUDE", len(c.Including) > 0}, {"WITH", len(c.Options) > 0},
-		{"USING INDEX", c.Indexname != ""}, {"TABLESPACE", c.Indexspace != ""}, {"DEFERRABLE", c.Deferrable || c.Initdeferred},
+		{"INCLUDE", len(c.Including) > 0}, {"WITH", len(c.Options) > 0},
+		{"USING INDEX", c.Indexname != ""}, {"TABLESPACE", !isDefaultTablespace(c.Indexspace)}, {"DEFERRABLE", c.Deferrable || c.Initdeferred},
 	} {
 		if part.present {
 			return nil, b.unsupported(c, part.name)
@@ -376,7 +400,7 @@ func (b *binder) createKey(t *catalog.Table, c *pgquery.Constraint) (*catalog.In
 		return nil, err
 	}
 	if !primary {
-		x := catalog.Index{Name: c.Conname, Columns: columns, Unique: true, Constraint: true}
+		x := catalog.Index{Name: c.Conname, Columns: columns, Unique: true, NullsNotDistinct: c.NullsNotDistinct, Constraint: true}
 		if unfinished := unfinishedIndex(t, x); unfinished != nil {
 			return unfinished, nil
 		}
@@ -410,4 +434,20 @@ func (b *binder) unsupportedConstraint(c *pgquery.Constraint) error {
 		name = "this constraint"
 	}
 	return b.unsupported(c, name)
+}
+
+// applyStorageOptions applies the one storage option that has an effect, autovacuum_enabled. With reset they get their defaults.
+func applyStorageOptions(t *catalog.Table, options []*pgquery.Node, reset bool) error {
+	for _, n := range options {
+		d := n.GetDefElem()
+		if d.GetDefname() != "autovacuum_enabled" || d.Defnamespace != "" {
+			continue
+		}
+		enabled, err := isOptionOn(d)
+		if err != nil {
+			return err
+		}
+		t.ManualStatistics = !enabled && !reset
+	}
+	return nil
 }

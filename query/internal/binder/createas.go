@@ -65,7 +65,7 @@ func BindCreateAsContext(ctx context.Context, schema *catalog.Schema, sql string
 		if c.Type.OID != 0 {
 			c.Type = c.Type.Bare()
 		}
-		t.Columns = append(t.Columns, catalog.Column{Name: name, Type: c.Type})
+		t.Columns = append(t.Columns, columnLike(columnAt(q.Tables, c.From), name, c.Type))
 	}
 	t.Key = []int{len(t.Columns)}
 	t.Columns = append(t.Columns, hiddenKey())

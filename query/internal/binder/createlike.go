@@ -97,7 +97,7 @@ func (b *binder) copyIndexes(t, from *catalog.Table, positions map[int]int) erro
 			label = "key"
 		}
 		next := catalog.Index{
-			Columns: move(x.Columns), Unique: x.Unique, Constraint: x.Constraint, HasTokens: x.Inverted(),
+			Columns: move(x.Columns), Unique: x.Unique, NullsNotDistinct: x.NullsNotDistinct, Constraint: x.Constraint, HasTokens: x.Inverted(),
 			Expressions: x.Expressions, Condition: x.Condition, Reads: move(x.Reads), Form: remapIndexForm(x.Form, move),
 		}
 		var err error

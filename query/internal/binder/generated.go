@@ -93,7 +93,8 @@ func (b *binder) generatedValue(t *catalog.Table, column int, row []*plan.Expr) 
 	if err != nil {
 		return nil, nil, err
 	}
-	b.lastID, b.needs = inner.lastID, append(b.needs, inner.needs...)
+	b.lastID, b.needs, b.procedures = inner.lastID, append(b.needs, inner.needs...), b.procedures || inner.procedures
+	b.callsStored = b.callsStored || inner.callsStored
 	substitution := map[plan.ID]*plan.Expr{}
 	for i, v := range row {
 		substitution[s.sources[0].columns[i].id] = v

@@ -19,7 +19,7 @@ const maxIndexes = 1<<16 - 2
 // repeats one whose backfill did not finish, BindIndex returns the existing index.
 func BindIndex(schema *catalog.Schema, sql string, s *pgquery.IndexStmt) (*catalog.Table, catalog.Index, error) {
 	b := &binder{schema: schema, sql: sql}
-	x := catalog.Index{Name: s.Idxname, Unique: s.Unique}
+	x := catalog.Index{Name: s.Idxname, Unique: s.Unique, NullsNotDistinct: s.Unique && s.NullsNotDistinct}
 	t, err := b.relation(s.Relation)
 	if err == nil && t.IsView() {
 		err = sqlstate.New(sqlstate.WrongObjectType, "cannot create index on relation %q", t.Name).With("This operation is not supported for views.", "")
@@ -31,10 +31,7 @@ func BindIndex(schema *catalog.Schema, sql string, s *pgquery.IndexStmt) (*catal
 		return nil, x, err
 	}
 	at := b.positionOf(s.Relation.Location)
-	switch {
-	case s.NullsNotDistinct:
-		return nil, x, b.unsupported(s.Relation, "NULLS NOT DISTINCT")
-	case s.TableSpace != "":
+	if !isDefaultTablespace(s.TableSpace) {
 		return nil, x, b.unsupported(s.Relation, "TABLESPACE")
 	}
 	if err := b.bindIndexForm(t, &x, s); err != nil {
@@ -74,7 +71,8 @@ func BindIndex(schema *catalog.Schema, sql string, s *pgquery.IndexStmt) (*catal
 // there is none. If x has no name, any name matches.
 func unfinishedIndex(t *catalog.Table, x catalog.Index) *catalog.Index {
 	i := slices.IndexFunc(t.Indexes, func(o catalog.Index) bool {
-		return o.Filling && o.Unique == x.Unique && o.Inverted() == x.Inverted() && o.HasTokens == x.HasTokens && o.Constraint == x.Constraint && slices.Equal(o.Columns, x.Columns) && sameComputed(&o, &x) && (x.Name == "" || o.Name == x.Name)
+		return o.Filling && o.Unique == x.Unique && o.NullsNotDistinct == x.NullsNotDistinct &&
+			o.Inverted() == x.Inverted() && o.HasTokens == x.HasTokens && o.Constraint == x.Constraint && slices.Equal(o.Columns, x.Columns) && sameComputed(&o, &x) && (x.Name == "" || o.Name == x.Name)
 	})
 	if i < 0 {
 		return nil

@@ -118,6 +118,10 @@ func isImmutable(e *plan.Expr) bool {
 		case plan.Cast, plan.Assign:
 			immutable = immutable && isImmutableCast(e.Args[0].Kind(), e.Kind())
 		case plan.Call:
+			if e.Func.User != nil {
+				immutable = immutable && e.Func.User.Immutable
+				break
+			}
 			withZone := e.Func.Name != "timezone" && slices.ContainsFunc(e.Args, func(a *plan.Expr) bool { return a.Kind() == value.TimestampTZ })
 			writesRecord := e.Func.Result == value.Text && slices.ContainsFunc(e.Args, func(a *plan.Expr) bool { return a.Type.OfRecords() })
 			immutable = immutable && !writesRecord && !e.Func.Session && !function.TakesLocale(e.Func.Name)

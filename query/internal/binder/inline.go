@@ -17,10 +17,12 @@ const maxInlineDepth = 8
 
 // inline returns the body of a SQL function with args substituted, to replace its call. Any node can then
 // compute it without a session, so constraints and indexes can call it. It returns nil if the body is not one immutable
-// expression, or if an argument is volatile or has a subquery. stored is true if the call is part of a table's
-// definition.
-func (b *binder) inline(f *catalog.Function, args []*plan.Expr, stored bool) *plan.Expr {
-	body := b.inlineBody(f)
+// expression, or if an argument is volatile or has a subquery. in is the scope of the call.
+func (b *binder) inline(f *catalog.Function, args []*plan.Expr, in *scope) *plan.Expr {
+	body, stored := b.inlineBody(f), slices.Contains(storedPlaces, in.place)
+	if stored && !in.ofTable && f.Volatility != "immutable" {
+		return nil
+	}
 	// The body may use a parameter any number of times, so substitution would repeat or drop the evaluation of an
 	// argument.
 	if body == nil || !stored && !f.SetsOnlyPath() || len(b.inlined) >= maxInlineDepth || slices.Contains(b.inlined, f.Key()) || slices.ContainsFunc(args, plan.IsVolatile) || slices.ContainsFunc(args, plan.ContainsSubquery) {
@@ -31,7 +33,7 @@ func (b *binder) inline(f *catalog.Function, args []*plan.Expr, stored bool) *pl
 		inner.schema = b.schema.WithSearchPath(f.InlinePath(), "")
 	}
 	if stored {
-		s.place = constraintPlace
+		s.place, s.ofTable = constraintPlace, in.ofTable
 	}
 	e, err := inner.expr(s, body)
 	b.nodes += inner.nodes // functions that call each other several times grow exponentially
@@ -44,7 +46,8 @@ func (b *binder) inline(f *catalog.Function, args []*plan.Expr, stored bool) *pl
 	if e = e.Rewrite(substitute); b.checkComplexity() != nil {
 		return nil
 	}
-	b.lastID = inner.lastID
+	b.lastID, b.procedures = inner.lastID, b.procedures || inner.procedures
+	b.callsStored = b.callsStored || inner.callsStored || stored && f.Volatility != "immutable"
 	b.requireOfInlined(f, inner.needs)
 	return nullIfAnyNull(e, args, f.Strict)
 }

@@ -114,7 +114,7 @@ func (b *binder) setting(args []*plan.Expr, at int) (*plan.Expr, error) {
 // readsSession reports whether an expression calls a function that reads the state of the session, as a fact does.
 func readsSession(e *plan.Expr) (found bool) {
 	e.Walk(func(e *plan.Expr) bool {
-		found = found || e.Op == plan.Call && e.Func.Session && !e.Func.Volatile
+		found = found || e.Op == plan.Call && e.Func.Session && !e.Func.Volatile && e.Func.User == nil
 		return !found
 	})
 	return found

@@ -3,6 +3,7 @@ package binder
 import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -25,7 +26,7 @@ func (b *binder) resolveLiteral(e *plan.Expr, t value.Type) (*plan.Expr, error) 
 	if b.storedDefault { // 0.1.0 stored literals as they were written, and had only this locale
 		locale = &value.Locale{}
 	}
-	if locale == nil || !plan.DependsOnLocale(e.Value.Text(), t) {
+	if locale == nil || !plan.DependsOnLocale(e.Value.Text(), t) && (b.storedDefault || clockLiteral(e, t) == nil) {
 		return e, nil
 	}
 	v, err := value.ParseIn(e.Value.Text(), t, *locale)
@@ -34,11 +35,28 @@ func (b *binder) resolveLiteral(e *plan.Expr, t value.Type) (*plan.Expr, error) 
 	}
 	resolved := *e
 	resolved.Value = value.NewText(string(v.AppendIn(nil, locale.Zone)))
+	b.storeLiteralAs(e, resolved.Value.Text())
+	return &resolved, nil
+}
+
+func (b *binder) storeLiteralAs(e *plan.Expr, text string) {
 	if b.resolvedLiterals == nil {
 		b.resolvedLiterals = map[writtenLiteral]string{}
 	}
-	b.resolvedLiterals[writtenLiteral{e.At, e.Value.Text()}] = resolved.Value.Text()
-	return &resolved, nil
+	b.resolvedLiterals[writtenLiteral{e.At, e.Value.Text()}] = text
+}
+
+// resolveRelationLiteral records the qualified name of the table or the sequence that an untyped literal of a new definition names. Only
+// views are bound under the reader's search path, so elsewhere a name in the namespace public needs none.
+func (b *binder) resolveRelationLiteral(e *plan.Expr) {
+	if b.schema.Locale() == nil || b.storedDefault || len(b.views) > 0 || e.Op != plan.Constant || e.Value.IsNull() {
+		return
+	}
+	name := b.schema.Lookup(catalog.SplitRelationLiteral(e.Value.Text()))
+	if namespace, _ := catalog.SplitName(name); (b.names != nil || namespace != catalog.PublicNamespace) && !catalog.IsTemporary(namespace) &&
+		(b.schema.Tables[name] != nil || b.schema.Sequences[name] != nil) {
+		b.storeLiteralAs(e, catalog.RelationLiteral(name))
+	}
 }
 
 // replaceResolvedLiterals changes the literals in a tree of the statement to what resolveLiteral has returned for them.

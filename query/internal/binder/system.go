@@ -137,6 +137,9 @@ func (b *binder) castRegType(e *plan.Expr, t value.Type, at int) (*plan.Expr, er
 	case !isRegType(t):
 		return plan.Convert(b.objectName(e), t), nil
 	case isUntyped(e), e.Kind() == value.Text:
+		if isUntyped(e) && system.Casts[t.OID][0] == system.ClassOf {
+			b.resolveRelationLiteral(e)
+		}
 		n, err := b.callFunction(system.Casts[t.OID][0], []*plan.Expr{e}, at)
 		if err != nil {
 			return nil, err

@@ -74,6 +74,9 @@ func (w *tableRewrite) newRowsQuery(b *binder, t *catalog.Table) (*plan.Query, e
 		row[i] = plan.ColumnRef(b.newID(), c.Type)
 		p.Columns = append(p.Columns, plan.Computed{ID: row[i].ID, Expr: e})
 	}
+	if key := w.old.Key[0]; w.old.Columns[key].Hidden && plan.Volatile(p) { // such as nextval: row IDs ascend in the order of insertion
+		p.Input = &plan.Sort{Input: w.rel, Keys: []plan.Key{{Expr: w.oldValue(key, w.old.Columns[key].Type)}}}
+	}
 	row, err := b.completeRow(t, row, func(i int) bool { return i >= len(w.old.Columns) || w.values[i] != nil })
 	if err != nil {
 		return nil, err
@@ -84,7 +87,7 @@ func (w *tableRewrite) newRowsQuery(b *binder, t *catalog.Table) (*plan.Query, e
 		p.Columns = append(p.Columns, plan.Computed{ID: b.newID(), Expr: row[i]})
 		q.Columns = append(q.Columns, plan.Output{Name: c.Name, ID: b.lastID, Type: c.Type})
 	}
-	q.Last, q.Params, q.Facts, q.Tables = b.lastID, b.params, b.facts, b.tables
+	q.Last, q.Params, q.Facts, q.Tables, q.Procedures = b.lastID, b.params, b.facts, b.tables, b.procedures
 	q.Needs = slices.DeleteFunc(b.needs, func(n plan.RequiredPrivilege) bool { return n.Function == nil }) // the owner needs no SELECT
 	return q, nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/system"
 )
 
 // Event returns the event for which the change runs triggers.
@@ -99,6 +100,10 @@ func BindTrigger(schema *catalog.Schema, sql string, s *pgquery.CreateTrigStmt) 
 	if g.Function, err = b.triggerFunction(s.Funcname); err != nil {
 		return nil, g, err
 	}
+	if g.IsBuiltIn() && (len(g.Arguments) < 3 || !g.Before || !g.EachRow || slices.Contains(g.Events, catalog.Delete)) {
+		return nil, g, sqlstate.New(sqlstate.InvalidObjectDefinition, "tsvector_update_trigger must be fired BEFORE INSERT or UPDATE, for each row").
+			With("Its arguments are a tsvector column, a text search configuration, and text columns.", "")
+	}
 	if s.WhenClause != nil {
 		g.Condition, err = b.triggerCondition(t, &g, s.WhenClause)
 	}
@@ -162,6 +167,9 @@ func (b *binder) triggerFunction(names []*pgquery.Node) (string, error) {
 			return "", sqlstate.New(sqlstate.InvalidObjectDefinition, "function %s must return type trigger", name)
 		}
 		return f.Key(), nil
+	}
+	if key := catalog.BuiltInTriggerKey(name); key != "" && (namespace == "" || namespace == system.Catalog) {
+		return key, nil
 	}
 	return "", sqlstate.New(sqlstate.UndefinedFunction, "function %s() does not exist", name)
 }

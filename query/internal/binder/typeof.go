@@ -62,10 +62,18 @@ func (b *binder) domainOfValue(s *scope, n *pgquery.Node) *catalog.Type {
 
 // domainAt returns the domain of a column of one of the statement's tables, nil if it has none.
 func (b *binder) domainAt(p system.Place) *catalog.Type {
-	for _, t := range b.tables {
+	if c := columnAt(b.tables, p); c != nil {
+		return b.schema.Types[c.Domain]
+	}
+	return nil
+}
+
+// columnAt returns a column of one of some tables, nil if there is none at that place.
+func columnAt(tables []*catalog.Table, p system.Place) *catalog.Column {
+	for _, t := range tables {
 		for i := range t.Columns {
 			if system.PlaceOf(t, i) == p {
-				return b.schema.Types[t.Columns[i].Domain]
+				return &t.Columns[i]
 			}
 		}
 	}

@@ -18,7 +18,7 @@ import (
 
 // A call of a user-defined function becomes a call that only the session's node can evaluate, because the body may run SQL
 // in the transaction. A simple immutable SQL function is inlined instead: see inline.go. Built-in functions take
-// precedence, as they do in PostgreSQL when pg_catalog is first in the search path.
+// precedence, unless the search path names pg_catalog after the function's schema.
 
 // functionCall binds a function call. A user-defined function is called if its schema is named, or if no built-in one
 // takes the arguments.
@@ -36,6 +36,11 @@ func (b *binder) functionCall(s *scope, f *pgquery.FuncCall) (*plan.Expr, error)
 		return b.nextIdentity(s, f)
 	}
 	list := b.schema.VisibleFunctions(namespace, name)
+	if len(list) > 0 && mayBeBuiltIn(f) && b.precedesBuiltIns(list[0]) {
+		if c, err := b.resolveUserCall(s, f, list, false); err == nil && b.precedesBuiltIns(c.function) {
+			return b.userCallValue(s, c)
+		}
+	}
 	if len(list) == 0 || mayBeBuiltIn(f) {
 		if e, err := b.builtInCall(s, f); err == nil {
 			return b.markSequenceName(f, e), nil
@@ -48,6 +53,14 @@ func (b *binder) functionCall(s *scope, f *pgquery.FuncCall) (*plan.Expr, error)
 		return nil, err
 	}
 	return b.userCallValue(s, c)
+}
+
+// precedesBuiltIns reports whether the search path has the schema of a function before pg_catalog. Stored SQL names such a function with its
+// schema, so the path does not change what a view calls.
+func (b *binder) precedesBuiltIns(f *catalog.Function) bool {
+	path := b.schema.SearchPath()
+	i := slices.Index(path, f.SchemaName())
+	return i >= 0 && i < slices.Index(path, system.Catalog) && len(b.views) == 0
 }
 
 // nextIdentity binds the call of nextval in the default of an identity column.
@@ -178,7 +191,8 @@ func (b *binder) resultColumns(f *catalog.Function, elements elementTypes) (colu
 // callExpr returns the call as the session evaluates it. With rows, it is the List of a SetFunction.
 func (b *binder) callExpr(c *userCall, rows bool) *plan.Expr {
 	b.procedures = true
-	call := &function.UserCall{Key: c.function.Key(), Parameters: c.parameters, Record: c.record, Packed: c.packed, Rows: rows, Stable: c.function.Volatility != "volatile"}
+	call := &function.UserCall{Key: c.function.Key(), Parameters: c.parameters, Record: c.record, Packed: c.packed, Rows: rows}
+	call.Stable, call.Immutable = c.function.Volatility != "volatile", c.function.Volatility == "immutable" && !rows
 	for _, column := range c.columns {
 		call.Columns = append(call.Columns, column.typ)
 	}
@@ -205,12 +219,16 @@ func (b *binder) userCallValue(s *scope, c *userCall) (*plan.Expr, error) {
 		return b.addUserSeries(s.series, c)[0], nil
 	}
 	stored := slices.Contains(storedPlaces, s.place)
-	if e := b.inline(c.function, c.args, stored); e != nil {
+	if e := b.inline(c.function, c.args, s); e != nil {
 		return e, nil
+	}
+	if f := c.function; stored && s.ofTable && f.Volatility == "immutable" && f.SetsOnlyPath() {
+		b.callsStored = true
+		return b.callExpr(c, false), nil
 	}
 	if stored && (s.place == constraintPlace || c.function.Volatility == "immutable") { // the others are refused as not immutable
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "function %s in a constraint, an index or a generated column is not supported", c.function.Name).
-			With("", "These can call built-in functions, and IMMUTABLE functions in SQL that select one immutable expression.").At(c.at)
+			With("", "Declare it IMMUTABLE, without SET clauses other than search_path. For a domain it must be in SQL, and select one expression.").At(c.at)
 	}
 	if s.place == "" || s.place == "WHERE" { // the select list and WHERE of a query
 		if e := b.inlineAggregate(c); e != nil {

@@ -192,7 +192,7 @@ func bindViewQuery(ctx context.Context, schema *catalog.Schema, sql string, n *p
 	case len(b.locks) > 0 || b.subqueriesLock:
 		err = b.unsupported(n, "a view that locks rows")
 	default:
-		columns, err = columnsOfQuery(out, aliases)
+		columns, err = b.columnsOfQuery(out, aliases)
 	}
 	if err != nil {
 		return "", nil, false, err
@@ -215,7 +215,7 @@ func isOnTemporary(n plan.RequiredPrivilege) bool {
 
 // columnsOfQuery returns the columns of a view for the output of its query. aliases rename the first ones. Duplicate
 // names are an error.
-func columnsOfQuery(out []namedColumn, aliases []*pgquery.Node) (columns []catalog.Column, err error) {
+func (b *binder) columnsOfQuery(out []namedColumn, aliases []*pgquery.Node) (columns []catalog.Column, err error) {
 	if len(aliases) > len(out) {
 		return nil, sqlstate.New(sqlstate.SyntaxError, "CREATE VIEW specifies more column names than columns")
 	}
@@ -233,9 +233,18 @@ func columnsOfQuery(out []namedColumn, aliases []*pgquery.Node) (columns []catal
 		if c.typ.Kind == value.Null {
 			c.typ.Kind = value.Text
 		}
-		columns = append(columns, catalog.Column{Name: name, Type: c.typ})
+		columns = append(columns, columnLike(columnAt(b.tables, c.from), name, c.typ))
 	}
 	return columns, nil
+}
+
+// columnLike returns a column for a result of a query. It keeps the domain and the collation of its origin, which may be nil.
+func columnLike(origin *catalog.Column, name string, t value.Type) catalog.Column {
+	c := catalog.Column{Name: name, Type: t}
+	if origin != nil {
+		c.Domain, c.ASCIICase = origin.Domain, origin.ASCIICase
+	}
+	return c
 }
 
 // replaceColumns sets the columns of a view for CREATE OR REPLACE. It can only append: existing columns must keep their

@@ -55,7 +55,7 @@ var definitions = []struct{ sql, tag string }{
 // load creates the database at scale times the smaller size.
 func load(cl *client, scale int) {
 	for _, t := range tables {
-		cl.do(simple(fmt.Sprintf("create table %s (%s)", t.name, t.columns), "CREATE TABLE"))
+		cl.do(simple(fmt.Sprintf("create table %s (%s) with (autovacuum_enabled = off)", t.name, t.columns), "CREATE TABLE"))
 	}
 	for _, d := range definitions {
 		cl.do(simple(d.sql, d.tag))

@@ -224,6 +224,9 @@ func (ch *Change) dropSequence(tx *txn.Tx, schema *catalog.Schema, name string, 
 			With("", "You can drop column "+t.Columns[i].Name+" of table "+t.Name+" instead.")
 	}
 	schema, err := dropDefaults(tx, schema, q, nil, "sequence "+q.Name, r)
+	if err == nil {
+		schema, err = ch.dropNamingViews(tx, schema, name, "sequence "+q.Name, r)
+	}
 	if err != nil {
 		return nil, err
 	}

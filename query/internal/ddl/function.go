@@ -319,8 +319,8 @@ func (ch *Change) createTriggerIn(tx *txn.Tx, schema *catalog.Schema) error {
 	if err != nil {
 		return err
 	}
-	if (len(s.TransitionRels) > 0 || slices.Contains(g.Events, catalog.Truncate)) && !ch.Runner.SupportsFormat(catalog.FormatStoredSQL) {
-		return runner.ErrBeforeUpgrade("transition tables and triggers on TRUNCATE are", "Nodes of the old version would not run them.")
+	if (len(s.TransitionRels) > 0 || slices.Contains(g.Events, catalog.Truncate) || g.IsBuiltIn()) && !ch.Runner.SupportsFormat(catalog.FormatStoredSQL) {
+		return runner.ErrBeforeUpgrade("transition tables, built-in trigger functions and triggers on TRUNCATE are", "Nodes of the old version would not run them.")
 	}
 	next := t.Copy()
 	if i := next.Trigger(g.Name); i >= 0 && !s.Replace {

@@ -183,7 +183,7 @@ func (ch *Change) restartSequences(ctx context.Context, tx *txn.Tx, schema *cata
 	return nil
 }
 
-// renameSequence gives a sequence another qualified name, also in the defaults of columns.
+// renameSequence gives a sequence another qualified name, also in stored SQL.
 func renameSequence(tx *txn.Tx, schema *catalog.Schema, old *catalog.Sequence, name string) (*catalog.Schema, error) {
 	q := *old
 	q.Rename(name)
@@ -191,10 +191,14 @@ func renameSequence(tx *txn.Tx, schema *catalog.Schema, old *catalog.Sequence, n
 	if err != nil {
 		return nil, err
 	}
-	return replaceDefaults(tx, schema, old, nil, func(_ *catalog.Table, c *catalog.Column, call string) error {
+	schema, err = replaceDefaults(tx, schema, old, nil, func(_ *catalog.Table, c *catalog.Column, call string) error {
 		c.Default = strings.ReplaceAll(c.Default, call, catalog.NextvalDefault(name))
 		return nil
 	})
+	if err != nil {
+		return nil, err
+	}
+	return schema.RenameInLiterals(tx, old.QualifiedName(), name)
 }
 
 // dropDefaults drops the defaults that call nextval for a sequence, except those of one table. Without cascade it returns an error if

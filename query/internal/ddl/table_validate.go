@@ -21,6 +21,14 @@ import (
 // requireConstraintFormat refuses constraints, and indexes that compute something, while nodes that would not maintain them
 // can join the cluster.
 func (ch *Change) requireConstraintFormat(t *catalog.Table) error {
+	if t != nil && !ch.Runner.SupportsFormat(catalog.FormatStoredSQL) {
+		if what := binder.NeedsStoredSQL(ch.Host.LatestSchema(), t); what != "" {
+			return runner.ErrBeforeUpgrade(what, "Nodes of the old version could not maintain the table.")
+		}
+		for i := range t.Columns {
+			t.Columns[i].ASCIICase = false // they would compute other index entries
+		}
+	}
 	if t == nil || len(t.Checks)+len(t.ForeignKeys) == 0 && !t.Computes() || ch.Runner.SupportsFormat(catalog.FormatConstraints) {
 		return nil
 	}

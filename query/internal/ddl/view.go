@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 
@@ -12,6 +13,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
+	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -106,6 +108,29 @@ func (ch *Change) dropDependentViews(tx *txn.Tx, schema *catalog.Schema, t *cata
 		}
 		r.cascaded = append(r.cascaded, describeRelation(schema, v))
 		var err error
+		if schema, err = ch.dropRelation(tx, schema, v, r); err != nil {
+			return nil, err
+		}
+	}
+	return schema, nil
+}
+
+// dropNamingViews drops the views that name a relation in a string, or read it if it is a sequence, before that is dropped. Without CASCADE
+// it fails if there are any.
+func (ch *Change) dropNamingViews(tx *txn.Tx, schema *catalog.Schema, relation, description string, r *dropSet) (_ *catalog.Schema, err error) {
+	isRead := func(n plan.RequiredPrivilege) bool {
+		return n.Sequence != nil && n.Sequence.QualifiedName() == relation
+	}
+	for _, name := range slices.Sorted(maps.Keys(schema.Tables)) {
+		v := schema.Tables[name]
+		if v == nil || v.View == nil || name == relation || r.names[name] || !v.NamesRelation(relation) && !slices.ContainsFunc(binder.ViewReads(schema, v), isRead) {
+			continue
+		}
+		if !r.cascade {
+			return nil, sqlstate.New(sqlstate.DependentObjects, "cannot drop %s because other objects depend on it", description).
+				With(describeRelation(schema, v)+" depends on "+description, "Use DROP ... CASCADE to drop the dependent objects too.")
+		}
+		r.cascaded = append(r.cascaded, describeRelation(schema, v))
 		if schema, err = ch.dropRelation(tx, schema, v, r); err != nil {
 			return nil, err
 		}
@@ -263,5 +288,8 @@ func renameInViews(tx *txn.Tx, before, schema *catalog.Schema, old, t *catalog.T
 				With("", "Drop the view, and create it again.")
 		}
 	}
-	return schema, nil
+	if old.QualifiedName() == t.QualifiedName() {
+		return schema, nil
+	}
+	return schema.RenameInLiterals(tx, old.QualifiedName(), t.QualifiedName())
 }

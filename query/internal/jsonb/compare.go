@@ -3,6 +3,8 @@ package jsonb
 import (
 	"cmp"
 	"encoding/binary"
+	"fmt"
+	"strconv"
 	"strings"
 )
 
@@ -157,4 +159,102 @@ func appendKeyNumber(b []byte, text string) []byte {
 		}
 	}
 	return b
+}
+
+// DecodeKey decodes what AppendKey has appended, and returns the rest of the key. The document equals the original, but its numbers have
+// no trailing zeros.
+func DecodeKey(key string) (d Doc, rest string, ok bool) {
+	if strings.HasPrefix(key, "\x00") {
+		d, err := Parse("[]")
+		return d, key[1:], err == nil
+	}
+	r := keyReader{rest: key}
+	text := r.appendValue(nil, 0)
+	if r.failed {
+		return d, "", false
+	}
+	d, err := Parse(string(text))
+	return d, r.rest, err == nil
+}
+
+// A keyReader turns a key into JSON.
+type keyReader struct {
+	rest   string
+	failed bool
+}
+
+// maxKeyDepth is more than a key of the greatest length can nest.
+const maxKeyDepth = 1 << 14
+
+func (r *keyReader) next() byte {
+	if r.failed = r.failed || r.rest == ""; r.failed {
+		return 0
+	}
+	c := r.rest[0]
+	r.rest = r.rest[1:]
+	return c
+}
+
+// uint32 reads four bytes, each of which is inverted by mask.
+func (r *keyReader) uint32(mask byte) (n uint32) {
+	for range 4 {
+		n = n<<8 | uint32(r.next()^mask)
+	}
+	return n
+}
+
+func (r *keyReader) appendValue(b []byte, depth int) []byte {
+	t := Type(r.next() - 1)
+	switch r.failed = r.failed || t > Object || depth > maxKeyDepth; {
+	case r.failed:
+		return b
+	case t == String:
+		return r.appendText(b)
+	case t == Number:
+		return r.appendNumber(b)
+	case t != Array && t != Object:
+		return append(b, [...]string{Null: "null", False: "false", True: "true"}[t]...)
+	}
+	brackets := [...]string{Array: "[]", Object: "{}"}[t]
+	b = append(b, brackets[0])
+	for i, n := uint32(0), r.uint32(0); i < n && !r.failed; i++ {
+		if i > 0 {
+			b = append(b, ',')
+		}
+		if t == Object {
+			b = append(r.appendText(b), ':')
+		}
+		b = r.appendValue(b, depth+1)
+	}
+	return append(b, brackets[1])
+}
+
+func (r *keyReader) appendText(b []byte) []byte {
+	b = append(b, '"')
+	for c := r.next(); c != 0; c = r.next() {
+		if c == 1 {
+			c = r.next()
+		}
+		if c < ' ' || c == '"' || c == '\\' {
+			b = fmt.Appendf(b, `\u%04x`, c)
+		} else {
+			b = append(b, c)
+		}
+	}
+	return append(b, '"')
+}
+
+func (r *keyReader) appendNumber(b []byte) []byte {
+	mask := byte(0)
+	switch r.next() {
+	case 0:
+		b, mask = append(b, '-'), 0xff
+	case 1:
+		return append(b, '0')
+	}
+	exponent := int64(r.uint32(mask)) - 1<<31
+	for c := r.next() ^ mask; c != 0 && !r.failed; c = r.next() ^ mask {
+		b, exponent = append(b, c), exponent-1
+	}
+	return strconv.AppendInt(append(b, 'e'), exponent, 10)
 }

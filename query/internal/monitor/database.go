@@ -1,9 +1,6 @@
 package monitor
 
 import (
-	"cmp"
-	"maps"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,34 +18,7 @@ type DatabaseCounters struct {
 	since atomic.Int64 // when Clear was called, in microseconds since 1970; 0: never
 
 	mu     sync.Mutex
-	tables map[string]*tableCounters // guarded by mu; by catalog.Table.QualifiedName, as a load of rows changes the ID
-}
-
-// AddChange counts the rows that a statement has changed.
-func (c *DatabaseCounters) AddChange(t *catalog.Table, command string, rows int) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.tables == nil {
-		c.tables = map[string]*tableCounters{}
-	}
-	name := t.QualifiedName()
-	counts := c.tables[name]
-	if counts == nil {
-		counts = new(tableCounters)
-		c.tables[name] = counts
-	}
-	n := int64(rows)
-	switch command {
-	case "INSERT":
-		counts.inserted += n
-		c.inserted.Add(n)
-	case "UPDATE":
-		counts.updated += n
-		c.updated.Add(n)
-	case "DELETE":
-		counts.deleted += n
-		c.deleted.Add(n)
-	}
+	tables map[uint32]*tableCounters // guarded by mu; by OID, as a load of rows changes the ID
 }
 
 // AddTransaction counts a commit or a rollback. err is the reason for a rollback, and may be nil.
@@ -77,36 +47,10 @@ func (c *DatabaseCounters) Clear() {
 	c.since.Store(time.Now().UnixMicro())
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.tables = nil
-}
-
-// TableRows returns the rows of pg_stat_user_tables, which has no views. What is not counted, such as scans, is null.
-func (c *DatabaseCounters) TableRows(schema *catalog.Schema, statistics *catalog.AllStatistics) [][]value.Value {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	var list []map[string]any
-	for _, t := range slices.SortedFunc(maps.Values(schema.Tables), func(a, b *catalog.Table) int { return cmp.Compare(a.ID, b.ID) }) {
-		if t.IsView() {
-			continue
-		}
-		r := map[string]any{"relid": system.TableOID(t), "schemaname": t.SchemaName(), "relname": t.Name}
-		counts := c.tables[t.QualifiedName()]
-		if counts == nil {
-			counts = new(tableCounters)
-		}
-		r["n_tup_ins"], r["n_tup_upd"], r["n_tup_del"], r["n_tup_hot_upd"], r["n_dead_tup"] = counts.inserted, counts.updated, counts.deleted, 0, 0
-		if statistics != nil && statistics.Tables[t.ID] != nil {
-			r["n_live_tup"] = statistics.Tables[t.ID].Rows
-		} else {
-			r["n_live_tup"] = max(0, counts.inserted-counts.deleted)
-		}
-		list = append(list, r)
+	for _, t := range c.tables {
+		t.clear()
 	}
-	return system.RowsOf("pg_stat_user_tables", list)
 }
-
-// tableCounters count the rows of a table that statements have changed.
-type tableCounters struct{ inserted, updated, deleted int64 }
 
 // ConflictRows returns the rows of pg_stat_database_conflicts. Their counters are 0, as only a standby of PostgreSQL has such conflicts.
 func ConflictRows(v Viewer) [][]value.Value {

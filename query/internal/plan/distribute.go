@@ -171,6 +171,9 @@ func (d *distributor) distribute(r Rel) (Rel, *fragment) {
 		return nil, s
 	case *Filter:
 		if sessionConds, others := r.splitSessionConditions(); sessionConds != nil {
+			if in := d.searchByCalls(r); in != nil {
+				return in, nil
+			}
 			return &Filter{d.gatherRows(others), d.distributeSubqueries(Conjunction(sessionConds))}, nil
 		}
 		if in, s := d.searchTable(r); in != nil || s != nil {

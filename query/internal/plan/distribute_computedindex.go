@@ -179,3 +179,20 @@ func (x *IndexExpressions) Guarded(t *catalog.Table) (list []*Expr) {
 	}
 	return list
 }
+
+// searchByCalls plans a filter that calls a user-defined function, if an index has the results of that call. It returns nil otherwise.
+func (d *distributor) searchByCalls(f *Filter) Rel {
+	s, ok := f.Input.(*Scan)
+	if !ok || !s.Table.Computes() || IsVolatile(f.Cond) || isKeyLookup(f, nil) {
+		return nil
+	}
+	w := d.cheapestIndex(s, Conjuncts(f.Cond))
+	if w == nil || w.covering || slices.ContainsFunc(w.conds, NeedsSessionNode) {
+		return nil
+	}
+	in, part := d.readBy(s, w)
+	if part != nil {
+		in = d.gather(part)
+	}
+	return &Filter{in, d.distributeSubqueries(f.Cond)}
+}

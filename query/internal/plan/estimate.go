@@ -198,7 +198,7 @@ func (e *Estimator) setOperation(r *Set) float64 {
 // scan returns the number of rows of a table, and records the statistics of its columns.
 func (e *Estimator) scan(r *Scan) float64 {
 	s := e.input.Tables[r.Table.ID]
-	if s == nil || len(s.Columns) != len(r.Columns) {
+	if s == nil || len(s.Columns) > len(r.Columns) {
 		for i, id := range r.Columns {
 			if id != 0 && len(r.Table.Key) == 1 && r.Table.Key[0] == i {
 				e.setStats(id, columnStats{distinct: defaultRows})
@@ -206,7 +206,7 @@ func (e *Estimator) scan(r *Scan) float64 {
 		}
 		return defaultRows
 	}
-	for i, id := range r.Columns {
+	for i, id := range r.Columns[:len(s.Columns)] { // the others were added since
 		if id != 0 {
 			d := &s.Columns[i]
 			e.setStats(id, columnStats{distinct: float64(d.Distinct), nulls: d.Nulls, distribution: d})

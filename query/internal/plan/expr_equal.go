@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/function"
 )
 
 // EqualUpToIDs reports whether two expressions are equal, except for their positions and the column IDs that their
@@ -65,3 +66,8 @@ func equalOperators(a, b Rel) bool {
 
 // SameTable reports whether two definitions are of the same table.
 func SameTable(a, b *catalog.Table) bool { return a.QualifiedName() == b.QualifiedName() }
+
+// sameFunction reports whether two calls, whose functions may be nil, have the same result for the same arguments.
+func sameFunction(a, b *function.Scalar) bool {
+	return a == b || a != nil && b != nil && a.User != nil && b.User != nil && a.User.Immutable && a.User.Key == b.User.Key
+}

@@ -124,3 +124,40 @@ func RunInline(ctx context.Context, host Host, cache *Cache, body *plpgsql.Funct
 	_, err := newFrame(host, cache, &functionBody{Function: body}).runBody(ctx)
 	return err
 }
+
+// CallForRows passes the rows of a call to emit. run runs the body of the function, unless that is strict and an argument is null. A
+// function that returns no set has exactly one row, and a procedure without output parameters has none.
+func CallForRows(
+	schema *catalog.Schema, call *function.UserCall, args []value.Value, emit func(row []value.Value) error,
+	run func(f *catalog.Function, emit func(row []value.Value) error) error,
+) error {
+	definition := schema.Functions[call.Key]
+	if definition == nil {
+		return sqlstate.New(sqlstate.UndefinedFunction, "the function has been dropped")
+	}
+	rows := 0
+	emitOrNulls := func(row []value.Value) error {
+		if rows++; row == nil {
+			row = make([]value.Value, len(call.Returned()))
+		} else if call.Packed {
+			v, err := value.Assign(value.NewRecord(row), call.Record) // the assignment pads a char(n)
+			if row = []value.Value{v}; err != nil {
+				return err
+			}
+		}
+		return emit(row)
+	}
+	isCalled := !definition.Strict || !slices.ContainsFunc(args, value.Value.IsNull)
+	if isCalled {
+		if err := run(definition, emitOrNulls); err != nil {
+			return err
+		}
+	}
+	switch {
+	case rows > 0 || definition.Set || definition.Procedure && definition.Returns == catalog.ReturnsVoid:
+		return nil
+	case isCalled && definition.Returns == catalog.ReturnsVoid && definition.Language != "sql":
+		return emit([]value.Value{value.NewText("")})
+	}
+	return emitOrNulls(nil)
+}

@@ -6,6 +6,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
+	"github.com/phantomdb/phantomdb/query/internal/plexec"
 	"github.com/phantomdb/phantomdb/query/internal/sqlerror"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -16,12 +17,13 @@ import (
 type Checks struct {
 	bound      *binder.Checks
 	conditions *exec.Conditions
+	calls      exec.Caller
 	err        error
 }
 
 // CompileChecks binds and compiles CHECK constraints of a table. It keeps an error for FirstViolation to return.
 func CompileChecks(t *catalog.Table, list []catalog.Check) *Checks {
-	c := new(Checks)
+	c := &Checks{calls: plexec.CallsOf(t)}
 	if c.bound, c.err = binder.BindChecks(t, list); c.err == nil {
 		c.conditions, c.err = exec.CompileConditions(c.bound.Conditions, c.bound.Columns, c.bound.Types)
 	}
@@ -34,7 +36,7 @@ func (c *Checks) FirstViolation(ctx context.Context, tx *txn.Tx, rows [][]value.
 	if c.err != nil {
 		return 0, nil, c.err
 	}
-	in := exec.Input{Now: value.NewTimestamp(tx.At().Time().UnixMicro()), Bucket: -1}
+	in := exec.Input{Now: value.NewTimestamp(tx.At().Time().UnixMicro()), Bucket: -1, Calls: c.calls}
 	row, i, err := c.conditions.FirstFalse(ctx, &in, rows)
 	switch {
 	case err != nil:

@@ -8,6 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
+	"github.com/phantomdb/phantomdb/query/internal/plexec"
 	"github.com/phantomdb/phantomdb/query/internal/sqlerror"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
@@ -20,13 +21,14 @@ import (
 // A compiledIndexes computes the expressions and predicates of a table's indexes.
 type compiledIndexes struct {
 	program *exec.RowExpressions
+	calls   exec.Caller
 	count   int // the number of computed values
 	err     error
 }
 
 // compileIndexes compiles the expressions and predicates of a table's indexes. An error is part of the result.
 func compileIndexes(t *catalog.Table) *compiledIndexes {
-	c := new(compiledIndexes)
+	c := &compiledIndexes{calls: plexec.CallsOf(t)}
 	bound, err := binder.BindIndexExpressions(t)
 	if c.err = err; err == nil {
 		c.count = len(bound.List)
@@ -56,7 +58,7 @@ func WithComputed(ctx context.Context, tx *txn.Tx, t *catalog.Table, rows [][]va
 	if c.err != nil {
 		return nil, c.err
 	}
-	in := exec.Input{Now: value.NewTimestamp(tx.At().Time().UnixMicro()), Bucket: -1}
+	in := exec.Input{Now: value.NewTimestamp(tx.At().Time().UnixMicro()), Bucket: -1, Calls: c.calls}
 	list := RowsWithCapacity(t, rows, c.count)
 	err := c.program.Eval(ctx, &in, rows, list)
 	if err == nil {

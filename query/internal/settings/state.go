@@ -20,6 +20,8 @@ type State struct {
 	pendingUndo *Values // undoes the pending changes; nil if there are none
 
 	inTransaction bool
+	// custom has the names of the custom settings that the session has ever changed.
+	custom map[string]bool
 }
 
 // Now returns the current settings.
@@ -35,6 +37,12 @@ func (s *State) Change(name, text string, set, local bool) {
 		s.current, s.afterCommit = s.initial.withRoleOf(s.current), s.initial.withRoleOf(s.afterCommit)
 		return
 	}
+	if strings.Contains(name, ".") && !s.custom[name] {
+		if s.custom == nil {
+			s.custom = map[string]bool{}
+		}
+		s.custom[name] = true
+	}
 	if name == SessionAuthorization {
 		s.Change(Role, "", false, local)
 	}
@@ -48,6 +56,14 @@ func (s *State) Change(name, text string, set, local bool) {
 	if !local {
 		s.afterCommit = s.afterCommit.with(name, text, set)
 	}
+}
+
+// Lookup is Values.Lookup for the current settings. A custom setting stays known, and empty, after its change was undone.
+func (s *State) Lookup(name string) (shown, text string, err error) {
+	if shown, text, err = s.current.Lookup(name); err != nil && s.custom[name] {
+		return name, "", nil
+	}
+	return shown, text, err
 }
 
 // SetInitial checks and sets a setting at the start of the session. RESET restores this value.

@@ -1,0 +1,149 @@
+package analyze
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"math"
+	"slices"
+	"sort"
+	"time"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/catalogcache"
+	"github.com/phantomdb/phantomdb/query/internal/monitor"
+	"github.com/phantomdb/phantomdb/query/internal/runner"
+	"github.com/phantomdb/phantomdb/query/system"
+	"github.com/phantomdb/phantomdb/txn"
+)
+
+// Each node counts the rows that its own sessions change, and analyzes a table when these are enough. New statistics discard all plans of
+// the database, so a table whose size stays about the same waits longer.
+
+const (
+	// A table is due after minChanges and changedShare of its rows have changed. These are the defaults of PostgreSQL.
+	minChanges, changedShare = 50, 0.1
+	// steadyInterval is the least time between analyses of a table, unless half as many rows as it had were added or removed.
+	steadyInterval = time.Minute
+	// sampleRows is about how many rows of a large table are read.
+	sampleRows = 200_000
+	// roundTime is the time after which Refresh begins no further table.
+	roundTime = time.Second
+)
+
+// isDue reports whether a table needs new statistics. known may be nil. Each of the cluster's nodes may have made as many changes.
+func isDue(use monitor.TableUse, known *catalog.Statistics, nodes int) bool {
+	if known == nil {
+		return use.Rows() >= minChanges || use.Planned && use.AnalyzedAt.IsZero()
+	}
+	rows, changed := float64(known.Rows), float64(use.Rows())
+	if changed < minChanges+changedShare*rows/float64(nodes) {
+		return false
+	}
+	return math.Abs(float64(use.Inserted-use.Deleted)) >= rows/2/float64(nodes) || time.Since(use.AnalyzedAt) >= steadyInterval
+}
+
+// Refresh analyzes some tables of a database that are due, those that have waited longest first.
+func Refresh(ctx context.Context, r *runner.Runner, db *catalogcache.Database, counters *monitor.DatabaseCounters) error {
+	uses := counters.Uses()
+	due, err := dueTables(ctx, r, db, counters, uses)
+	if len(due) == 0 || err != nil {
+		return err
+	}
+	found, began, known := map[*catalog.Table]*catalog.Statistics{}, time.Now(), db.LastStatistics()
+	for _, t := range due {
+		use, rows := uses[system.TableOID(t)], int64(0)
+		old := statisticsOf(known, t)
+		if old != nil {
+			rows = old.Rows
+		}
+		s, failure := collectStatistics(ctx, r, t, sampledBuckets(t, rows+use.Inserted-use.Deleted))
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		counters.NoteAnalyzed(t, use.Changes, true) // also after a failure, which would otherwise hold up all other tables
+		if failure != nil {
+			err = failure
+		} else if s.Rows > 0 || old != nil { // a new table that is still empty will not stay so
+			found[t] = s
+		}
+		if time.Since(began) > roundTime {
+			break
+		}
+	}
+	if len(found) == 0 {
+		return err
+	}
+	return cmp.Or(save(ctx, r, db, found), err)
+}
+
+func statisticsOf(all *catalog.AllStatistics, t *catalog.Table) *catalog.Statistics {
+	if all == nil {
+		return nil
+	}
+	return all.Tables[t.ID]
+}
+
+// dueTables returns the tables to analyze, and removes the counters of dropped ones. It reads the catalog only if a table may be due.
+func dueTables(
+	ctx context.Context, r *runner.Runner, db *catalogcache.Database, counters *monitor.DatabaseCounters, uses map[uint32]monitor.TableUse,
+) ([]*catalog.Table, error) {
+	view, _ := r.Node.View()
+	find := func(schema *catalog.Schema, statistics *catalog.AllStatistics) (due []*catalog.Table, unknown map[uint32]monitor.TableUse) {
+		unknown = maps.Clone(uses)
+		for _, t := range schema.Tables {
+			use, used := uses[system.TableOID(t)]
+			delete(unknown, system.TableOID(t))
+			if used && !t.IsView() && !t.ManualStatistics && !catalog.IsTemporary(t.Namespace) && isDue(use, statisticsOf(statistics, t), max(len(view.Nodes()), 1)) {
+				due = append(due, t)
+			}
+		}
+		return due, unknown
+	}
+	if len(uses) == 0 {
+		return nil, nil
+	}
+	if due, unknown := find(db.LastSchemaOrEmpty(), db.LastStatistics()); len(due)+len(unknown) == 0 {
+		return nil, nil
+	}
+	var schema *catalog.Schema
+	err := r.Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) (err error) {
+		schema, err = db.SchemaFor(ctx, tx)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	due, dropped := find(schema, db.Statistics(ctx))
+	for oid := range dropped {
+		counters.Forget(oid)
+	}
+	slices.SortFunc(due, func(a, b *catalog.Table) int {
+		return cmp.Or(uses[system.TableOID(a)].AnalyzedAt.Compare(uses[system.TableOID(b)].AnalyzedAt), cmp.Compare(a.ID, b.ID))
+	})
+	return due, nil
+}
+
+// sampledBuckets returns how many buckets of a table with about that many rows to read. A bucket is a random sample if the table is
+// sharded by its whole key.
+func sampledBuckets(t *catalog.Table, rows int64) int {
+	if len(t.Shard) < len(t.Key) || rows <= sampleRows {
+		return t.Group.Buckets
+	}
+	return int(math.Ceil(float64(t.Group.Buckets) * sampleRows / float64(rows)))
+}
+
+// extrapolate turns the statistics of a share of a table's rows into those of all.
+func extrapolate(s *catalog.Statistics, share float64) {
+	rows := float64(s.Rows) / share
+	for i := range s.Columns {
+		d := &s.Columns[i]
+		// If each of n values is equally frequent, the sample has n (1 - (1 - share) ^ (values / n)) of them, which grows with n.
+		values := rows * (1 - d.Nulls)
+		d.Distinct += int64(sort.Search(max(int(values)-int(d.Distinct), 0), func(more int) bool {
+			n := float64(d.Distinct) + float64(more)
+			return n*(1-math.Pow(1-share, values/n)) >= float64(d.Distinct)-0.5
+		}))
+	}
+	s.Rows = int64(rows)
+}

@@ -1,0 +1,205 @@
+package monitor
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/system"
+	"github.com/phantomdb/phantomdb/query/value"
+)
+
+// Changes are the rows of a table that statements have changed.
+type Changes struct{ Inserted, Updated, Deleted int64 }
+
+// Rows returns the number of all changed rows.
+func (c Changes) Rows() int64 { return c.Inserted + c.Updated + c.Deleted }
+
+func (c *Changes) add(o Changes, sign int64) {
+	c.Inserted, c.Updated, c.Deleted = c.Inserted+sign*o.Inserted, c.Updated+sign*o.Updated, c.Deleted+sign*o.Deleted
+}
+
+// PendingChanges are the changes of a session's transaction. The zero value has none.
+type PendingChanges struct{ list []tableChanges }
+
+type tableChanges struct {
+	oid uint32
+	Changes
+}
+
+// Add counts the rows that a statement has changed.
+func (p *PendingChanges) Add(t *catalog.Table, command string, rows int) {
+	oid := system.TableOID(t)
+	i := slices.IndexFunc(p.list, func(c tableChanges) bool { return c.oid == oid })
+	if i < 0 {
+		i, p.list = len(p.list), append(p.list, tableChanges{oid: oid})
+	}
+	switch c := &p.list[i]; command {
+	case "INSERT":
+		c.Inserted += int64(rows)
+	case "UPDATE":
+		c.Updated += int64(rows)
+	case "DELETE":
+		c.Deleted += int64(rows)
+	}
+}
+
+// SequentialScan stands for the ID of an index where a statement reads a table without one. That of the primary key is 0.
+const SequentialScan = -1
+
+// tableCounters count what this node's sessions do with a table. DatabaseCounters.mu guards the fields.
+type tableCounters struct {
+	changes Changes
+	scans   map[int]*atomic.Int64 // by the ID of an index, or SequentialScan
+	TableUse
+	manual, automatic analyses
+}
+
+// A TableUse is what has happened to a table since its last analysis on this node.
+type TableUse struct {
+	Changes // the committed ones
+	// AnalyzedAt is zero if this node has never analyzed it.
+	AnalyzedAt time.Time
+	// Planned is true if a plan reads the table.
+	Planned bool
+}
+
+// analyses count the analyses of a table of one kind.
+type analyses struct {
+	count int64
+	last  time.Time
+}
+
+// clear resets the counters that views show. Plans keep pointers to those of scans.
+func (t *tableCounters) clear() {
+	t.changes, t.manual, t.automatic = Changes{}, analyses{}, analyses{}
+	for _, n := range t.scans {
+		n.Store(0)
+	}
+}
+
+// table returns the counters of a table. mu must be held.
+func (c *DatabaseCounters) table(oid uint32) *tableCounters {
+	if c.tables[oid] == nil {
+		if c.tables == nil {
+			c.tables = map[uint32]*tableCounters{}
+		}
+		c.tables[oid] = &tableCounters{scans: map[int]*atomic.Int64{}}
+	}
+	return c.tables[oid]
+}
+
+// EndChanges counts the changes of a transaction that has ended, and empties p.
+func (c *DatabaseCounters) EndChanges(p *PendingChanges, committed bool) {
+	if len(p.list) == 0 {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, of := range p.list {
+		t := c.table(of.oid)
+		if t.changes.add(of.Changes, 1); committed {
+			t.add(of.Changes, 1)
+		}
+		c.inserted.Add(of.Inserted)
+		c.updated.Add(of.Updated)
+		c.deleted.Add(of.Deleted)
+	}
+	p.list = p.list[:0]
+}
+
+// ScanCounter returns the counter of the scans of a table by the ID of an index, or SequentialScan.
+func (c *DatabaseCounters) ScanCounter(t *catalog.Table, index int) *atomic.Int64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	counts := c.table(system.TableOID(t))
+	if counts.Planned = true; counts.scans[index] == nil {
+		counts.scans[index] = new(atomic.Int64)
+	}
+	return counts.scans[index]
+}
+
+// Uses returns the use of each table by its OID.
+func (c *DatabaseCounters) Uses() map[uint32]TableUse {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	uses := make(map[uint32]TableUse, len(c.tables))
+	for oid, t := range c.tables {
+		uses[oid] = t.TableUse
+	}
+	return uses
+}
+
+// Forget removes the counters of a table that was dropped.
+func (c *DatabaseCounters) Forget(oid uint32) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.tables, oid)
+}
+
+// NoteAnalyzed counts an analysis of a table. seen are the changes before it began.
+func (c *DatabaseCounters) NoteAnalyzed(t *catalog.Table, seen Changes, automatic bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	counts := c.table(system.TableOID(t))
+	kind := &counts.manual
+	if automatic {
+		kind = &counts.automatic
+	}
+	counts.AnalyzedAt = time.Now()
+	counts.add(seen, -1)
+	kind.count, kind.last = kind.count+1, counts.AnalyzedAt
+}
+
+// storedTables returns the tables of a schema that have rows, in the order of their IDs.
+func storedTables(schema *catalog.Schema) []*catalog.Table {
+	tables := slices.SortedFunc(maps.Values(schema.Tables), func(a, b *catalog.Table) int { return cmp.Compare(a.ID, b.ID) })
+	return slices.DeleteFunc(tables, (*catalog.Table).IsView)
+}
+
+// scansBy returns the number of scans by an index.
+func (t *tableCounters) scansBy(index int) int64 {
+	if t == nil || t.scans[index] == nil {
+		return 0
+	}
+	return t.scans[index].Load()
+}
+
+// TableRows returns the rows of pg_stat_user_tables. What is not counted, such as the rows that scans have read, is null.
+func (c *DatabaseCounters) TableRows(schema *catalog.Schema, statistics *catalog.AllStatistics) [][]value.Value {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var list []map[string]any
+	for _, t := range storedTables(schema) {
+		n := cmp.Or(c.tables[system.TableOID(t)], new(tableCounters))
+		r := map[string]any{
+			"relid": system.TableOID(t), "schemaname": t.SchemaName(), "relname": t.Name, "seq_scan": n.scansBy(SequentialScan),
+			"n_tup_ins": n.changes.Inserted, "n_tup_upd": n.changes.Updated, "n_tup_del": n.changes.Deleted, "n_tup_hot_upd": 0, "n_dead_tup": 0,
+			"n_mod_since_analyze": n.Rows(), "analyze_count": n.manual.count, "autoanalyze_count": n.automatic.count,
+			"last_analyze": timestampOrNull(n.manual.last), "last_autoanalyze": timestampOrNull(n.automatic.last), "vacuum_count": 0, "autovacuum_count": 0,
+		}
+		indexScans, live := n.scansBy(0), n.Inserted-n.Deleted
+		for _, x := range t.Indexes {
+			indexScans += n.scansBy(int(x.ID))
+		}
+		if t.HasPrimaryKey() || len(t.Indexes) > 0 {
+			r["idx_scan"] = indexScans
+		}
+		if statistics != nil && statistics.Tables[t.ID] != nil {
+			live += statistics.Tables[t.ID].Rows
+		}
+		r["n_live_tup"] = max(0, live)
+		list = append(list, r)
+	}
+	return system.RowsOf("pg_stat_user_tables", list)
+}
+
+// IndexRows returns the rows of pg_stat_user_indexes.
+func (c *DatabaseCounters) IndexRows(schema *catalog.Schema) [][]value.Value {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return system.IndexStatisticRows(schema, func(table uint32, index uint16) int64 { return c.tables[table].scansBy(int(index)) })
+}

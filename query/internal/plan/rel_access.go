@@ -1,0 +1,72 @@
+package plan
+
+import "github.com/phantomdb/phantomdb/query/catalog"
+
+// EachAccess calls visit for each read of a table in a distributed plan, with the ID of its index, which is 0 for the primary key. The
+// lookup of the rows of index entries belongs to the read of the index.
+func EachAccess(r Rel, visit func(t *catalog.Table, index uint16, sequential bool)) {
+	EachExpr(r, func(e *Expr) {
+		for _, sub := range subqueries(e) {
+			EachAccess(sub, visit)
+		}
+	})
+	inputs := r.Inputs()
+	switch r := r.(type) {
+	case *Attempts:
+		inputs = r.Plans[:1]
+	case *Lookup:
+		if s := r.Scan(); s.Table.Index == 0 && readsEntriesOf(r.Left, s.Table) {
+			inputs = []Rel{r.Left}
+		}
+	case *Scan:
+		r.visitAccess(nil, visit)
+	case *Filter:
+		if s, ok := r.Input.(*Scan); ok {
+			s.visitAccess(Conjuncts(r.Cond), visit)
+			return
+		}
+	}
+	for _, in := range inputs {
+		EachAccess(in, visit)
+	}
+}
+
+// readsEntriesOf reports whether the rows of an operator are the entries of an index of a table.
+func readsEntriesOf(r Rel, t *catalog.Table) bool {
+	switch r := r.(type) {
+	case *Scan:
+		return r.Table.ID == t.ID && r.Table.Index != 0
+	case *Lookup:
+		return readsEntriesOf(r.Right, t)
+	}
+	return len(r.Inputs()) == 1 && readsEntriesOf(r.Inputs()[0], t)
+}
+
+// visitAccess is EachAccess for a scan with conditions.
+func (r *Scan) visitAccess(conds []*Expr, visit func(t *catalog.Table, index uint16, sequential bool)) {
+	if r.Table.Index != 0 || r.Given > 0 || r.findsByKey(conds) {
+		visit(r.Table, r.Table.Index, false)
+		return
+	}
+	if r.Search != nil {
+		r.Search.eachIndex(func(id uint16) { visit(r.Table, id, false) })
+		return
+	}
+	for _, x := range r.Table.Indexes { // package exec looks up unique keys by itself
+		if _, fixed := r.prefixConditions(x.Columns, conds); x.Unique && !x.Filling && !x.Computes() && fixed == len(x.Columns) {
+			visit(r.Table, x.ID, false)
+			return
+		}
+	}
+	visit(r.Table, 0, true)
+}
+
+// eachIndex calls visit for the ID of the index of each part of a search.
+func (s *TokenSearch) eachIndex(visit func(id uint16)) {
+	if s.Op == Call {
+		visit(s.Column.Index)
+	}
+	for _, part := range s.Args {
+		part.eachIndex(visit)
+	}
+}
