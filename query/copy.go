@@ -50,11 +50,12 @@ type Copy struct {
 	load       *bulk.Load      // for another COPY of many rows into an empty table
 	wrote      bool
 	// st has a command if triggers or functions can see the rows. These are then pending until they are written.
-	st       *statement
-	events   *rowEvents
-	before   *triggerList // nil without BEFORE row triggers
-	progress *monitor.Progress
-	shown    bool
+	st          statement
+	events      *rowEvents
+	plainEvents rowEvents    // events without a command
+	before      *triggerList // nil without BEFORE row triggers
+	progress    *monitor.Progress
+	shown       bool
 }
 
 // A defaultColumn is a column that the rows of a COPY do not have. It gets its default.
@@ -77,7 +78,7 @@ func (st *statement) copy(ctx context.Context, s *pgquery.CopyStmt) (*Result, er
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "COPY to or from a file on the server is not supported").
 			With("", "Anyone can COPY to stdout or from stdin. psql's \\copy command also works for anyone.")
 	}
-	c := &Copy{In: s.IsFrom, s: st.session, st: &statement{session: st.session}, id: rand.Int64()}
+	c := &Copy{In: s.IsFrom, s: st.session, st: statement{session: st.session}, id: rand.Int64()}
 	var err error
 	if c.CopyFormat, err = parseCopyFormat(s.Options, c.In); err != nil {
 		return nil, err
@@ -308,7 +309,7 @@ func (c *Copy) Done(ctx context.Context) (int, error) {
 		err = c.frozenRows.Finish()
 	}
 	if err == nil && c.st.command != nil {
-		err = c.st.command.finish(ctx, c.st)
+		err = c.st.command.finish(ctx, &c.st)
 	} else if err == nil {
 		err = c.st.enforceForeignKeys(ctx, c.events.foreign)
 	}

@@ -16,7 +16,7 @@ import (
 func (c *Copy) beginEvents(ctx context.Context, schema *catalog.Schema) (err error) {
 	s, t, references := c.s, c.table, len(c.table.ForeignKeys) > 0
 	if len(t.Triggers) == 0 && !c.callsFunctions {
-		if c.events = (&rowEvents{table: t}); references {
+		if c.plainEvents, c.events = (rowEvents{table: t}), &c.plainEvents; references {
 			c.events.foreign = &foreignKeys{session: s, tx: s.block.tx, schema: schema, began: s.block.began}
 		}
 		return nil

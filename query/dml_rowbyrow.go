@@ -39,9 +39,9 @@ type stageRunner struct {
 	given  int           // the number of the former
 }
 
-func (st *statement) newStageRunner(tx *txn.Tx, c *binder.Change, stages changeStages, now value.Value) (*stageRunner, error) {
+func (st *statement) newStageRunner(tx *txn.Tx, c *binder.Change, stages changeStages, now value.Value) (stageRunner, error) {
 	params, err := st.castArguments(st.argumentTypes(c))
-	return &stageRunner{changeStages: stages, st: st, tx: tx, change: c, now: now, params: slices.Clip(params), given: len(c.Rows.Params)}, err
+	return stageRunner{changeStages: stages, st: st, tx: tx, change: c, now: now, params: slices.Clip(params), given: len(c.Rows.Params)}, err
 }
 
 // argumentTypes returns the types of the statement's own parameters in a plan of a change.
@@ -147,7 +147,7 @@ func (st *statement) newRowSink(ctx context.Context, p *compiled, now value.Valu
 		return st.newUpsert(st.command.tx, p, now, r, events)
 	}
 	stages, err := st.newStageRunner(st.command.tx, p.change, p.stages, now)
-	return &rowChange{stageRunner: stages, command: st.command, result: r, events: events, rows: rowwriter.NewChangedRows(ctx, st.session.engine.runner, nil)}, err
+	return &rowChange{stageRunner: &stages, command: st.command, result: r, events: events, rows: rowwriter.NewChangedRows(ctx, st.session.engine.runner, nil)}, err
 }
 
 // feed runs the source of a change, and passes its rows to a sink.

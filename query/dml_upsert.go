@@ -19,10 +19,11 @@ type upsert struct {
 	session        *Session
 	number         txn.Command // of its command, 0 without one
 	insert, update *stageRunner
+	runners        [2]stageRunner // these two, as each allocation counts in a statement of one row
 	result         *Result
 	events         *rowEvents
 	buffer         rowwriter.WriteBuffer
-	written        map[string]bool // the keys of the rows that it has written
+	written        map[string]bool // the keys that it has flushed; nil before that
 }
 
 // executeUpsert runs an upsert that has no command, for the rows that its source has returned. foreign may be nil.
@@ -32,7 +33,7 @@ func (st *statement) executeUpsert(ctx context.Context, tx *txn.Tx, p *compiled,
 		err = u.addAll(ctx, &rowwriter.ChangedRows{Rows: rows})
 	}
 	if err == nil {
-		err = u.flush(ctx, true)
+		err = u.buffer.Flush(ctx)
 	}
 	if err != nil {
 		return err
@@ -42,20 +43,30 @@ func (st *statement) executeUpsert(ctx context.Context, tx *txn.Tx, p *compiled,
 
 // newUpsert returns an upsert that adds its row count and its RETURNING rows to r.
 func (st *statement) newUpsert(tx *txn.Tx, p *compiled, now value.Value, r *Result, events *rowEvents) (u *upsert, err error) {
-	u = &upsert{p: p, session: st.session, result: r, events: events, written: map[string]bool{}}
+	u = &upsert{p: p, session: st.session, result: r, events: events}
 	u.buffer = rowwriter.WriteBuffer{Tx: tx, Latest: map[string]int{}, Locked: map[string]rowwriter.BufferedWrite{}}
 	if st.command != nil {
 		u.number = st.command.number
 	}
-	if u.insert, err = st.newStageRunner(tx, p.change, p.stages, now); err == nil && p.update != nil {
-		u.update, err = st.newStageRunner(tx, p.change.Conflict.Update, p.updateStages, now)
+	u.insert = &u.runners[0]
+	if *u.insert, err = st.newStageRunner(tx, p.change, p.stages, now); err == nil && p.update != nil {
+		u.update = &u.runners[1]
+		*u.update, err = st.newStageRunner(tx, p.change.Conflict.Update, p.updateStages, now)
 	}
 	return u, err
 }
 
 func (u *upsert) changedTable() *catalog.Table { return u.p.change.Table }
 
-func (u *upsert) flush(ctx context.Context, _ bool) error { return u.buffer.Flush(ctx) }
+func (u *upsert) flush(ctx context.Context, _ bool) error {
+	if u.written == nil {
+		u.written = make(map[string]bool, len(u.buffer.Latest))
+	}
+	for key := range u.buffer.Latest {
+		u.written[key] = true
+	}
+	return u.buffer.Flush(ctx)
+}
 
 func (u *upsert) close() {}
 
@@ -129,7 +140,8 @@ func (u *upsert) insertRow(ctx context.Context, row, next []value.Value) error {
 // updateRow runs DO UPDATE for the existing row at a key. excluded is the proposed row.
 func (u *upsert) updateRow(ctx context.Context, key string, excluded []value.Value) error {
 	t, d, s := u.p.change.Table, &u.buffer, u.update
-	if last, exact := d.Tx.LastWrite(key); u.written[key] || exact && last >= u.number && u.number != 0 { // also by its functions
+	_, pending := d.Latest[key]
+	if last, exact := d.Tx.LastWrite(key); pending || u.written[key] || exact && last >= u.number && u.number != 0 { // also by its functions
 		return errAffectedTwice()
 	}
 	data, found, err := d.GetToUpdate(ctx, key)
@@ -170,7 +182,7 @@ func (u *upsert) updatedRow(ctx context.Context, key string, old, excluded []val
 	if u.number != 0 {
 		began = tx.NextCommand()
 	}
-	s.params = append(append(s.params[:len(s.st.args)], old...), excluded...)
+	s.params = append(append(slices.Grow(s.params[:len(s.st.args)], len(old)+len(excluded)), old...), excluded...)
 	row, err := s.run(ctx, u.p.update, s.params)
 	if row != nil {
 		row, err = s.complete(ctx, row)
@@ -196,7 +208,6 @@ func (u *upsert) put(ctx context.Context, old, next []value.Value) error {
 		return err
 	}
 	row := changedRow{old[:min(len(t.Columns), len(old))], next[:len(t.Columns)]}
-	u.written[t.RowKey(row.after)] = true
 	u.session.observed.changes.Add(t, string(row.event()), 1)
 	return u.events.add(ctx, row)
 }

@@ -7,10 +7,13 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
+	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/rowsource"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
+	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -27,7 +30,9 @@ func (st *statement) isExecuted() bool {
 type withRun struct {
 	outer statement // with the results of the queries that have run
 	with  *pgquery.WithClause
-	held  exec.Hold // counts these results
+	// shared marks the queries that only read, but must run once for all parts because each run could return other rows.
+	shared []bool
+	held   exec.Hold // counts these results
 }
 
 // runWithCTEChanges runs a statement whose WITH clause changes rows. p is the plan of the entire statement.
@@ -49,6 +54,7 @@ func (st *statement) runWithCTEChanges(ctx context.Context, p *compiled) (*Resul
 		err = c.beginChange(ctx, p.change)
 	}
 	read := w.readBy(n, len(w.with.Ctes))
+	w.findShared(p.schema, read)
 	if err == nil {
 		err = w.runParts(ctx, read)
 	}
@@ -70,8 +76,43 @@ func (st *statement) runWithCTEChanges(ctx context.Context, p *compiled) (*Resul
 
 func (w *withRun) query(i int) *pgquery.Node { return w.with.Ctes[i].GetCommonTableExpr().Ctequery }
 
-// isWaiting reports whether a query of the clause changes rows, and has not run.
-func (w *withRun) isWaiting(i int) bool { return w.query(i).GetSelectStmt() == nil }
+// isWaiting reports whether a query of the clause runs by itself, and has not run.
+func (w *withRun) isWaiting(i int) bool { return w.query(i).GetSelectStmt() == nil || w.shared[i] }
+
+// findShared sets w.shared. read are the queries that the main statement reads.
+func (w *withRun) findShared(schema *catalog.Schema, read []int) {
+	readers := make([]int, len(w.with.Ctes))
+	for i := range readers {
+		if w.query(i).GetSelectStmt() == nil {
+			read = append(slices.Clip(read), w.readBy(w.query(i), i)...)
+		}
+	}
+	for _, i := range read {
+		readers[i]++
+	}
+	w.shared = make([]bool, len(readers))
+	for i, n := range readers {
+		q := w.query(i)
+		recursive := w.with.Recursive && syntax.RefersTo(q, w.with.Ctes[i].GetCommonTableExpr().Ctename)
+		w.shared[i] = n > 1 && q.GetSelectStmt() != nil && !recursive && mayVary(schema, q)
+	}
+}
+
+// mayVary reports whether a query has a limit, or calls a function that may be volatile.
+func mayVary(schema *catalog.Schema, query *pgquery.Node) (varies bool) {
+	parse.Walk(query.ProtoReflect(), func(n any) bool {
+		switch n := n.(type) {
+		case *pgquery.SelectStmt:
+			varies = varies || n.LimitCount != nil || n.LimitOffset != nil || len(n.LockingClause) > 0
+		case *pgquery.FuncCall:
+			namespace, name := parse.QualifiedName(n.Funcname)
+			varies = varies || slices.ContainsFunc(function.Scalars(name), func(f *function.Scalar) bool { return f.Volatile }) ||
+				slices.ContainsFunc(schema.VisibleFunctions(namespace, name), func(f *catalog.Function) bool { return f.Volatility == "volatile" })
+		}
+		return !varies
+	})
+	return varies
+}
 
 // readBy returns the positions of the first count queries that a statement refers to, also through others, in ascending order.
 func (w *withRun) readBy(n *pgquery.Node, count int) (list []int) {
@@ -121,7 +162,7 @@ func (w *withRun) runParts(ctx context.Context, positions []int) error {
 			return err
 		}
 		st.returned = append(slices.Clip(st.returned), binder.SubqueryResult{Columns: r.Columns, Rows: r.Rows})
-		w.with = binder.ReplaceWithQuery(w.with, i, len(st.returned))
+		w.with, w.shared[i] = binder.ReplaceWithQuery(w.with, i, len(st.returned)), false
 	}
 	return nil
 }

@@ -95,8 +95,8 @@ func (h callHost) runNested(sql string, run func() (*Result, error)) (plexec.Res
 		return plexec.Result{}, plexec.WithContext(err, sql)
 	}
 	result := plexec.Result{Command: r.Command, Changed: r.Changed, Columns: r.Columns, Rows: r.Rows, More: r.More, Resources: r}
-	if r.call != nil {
-		result.OutputArguments = r.call.outputArguments
+	if call := s.running.call; call != nil {
+		result.OutputArguments = call.outputArguments
 	}
 	return result, nil
 }

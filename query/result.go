@@ -32,7 +32,7 @@ func (r *Result) addReturned(rows [][]value.Value, n int) error {
 // attachUnread lets the client fetch the rows of a result that are in the session's temporary file.
 func (s *Session) attachUnread(r *Result) {
 	if r.session = s; s.running.nested { // when the rows are read, the session counts those of the outer statement
-		r.detached = new(exec.Hold)
+		r.detached = new(detachedRows)
 	}
 	r.readFrom(s.running.unread)
 }
@@ -65,7 +65,7 @@ func (r *Result) holdFetched(rows [][]value.Value) ([][]value.Value, error) {
 // hold returns the exec.Hold that accounts for the memory of the result's rows. r.session must be set.
 func (r *Result) hold() *exec.Hold {
 	if r.detached != nil {
-		return r.detached
+		return &r.detached.held
 	}
 	return &r.session.running.held
 }
@@ -126,26 +126,34 @@ type Result struct {
 	// discards them, unless Detach was called.
 	More func() ([][]value.Value, error)
 
-	call    *compiled // the plan of a CALL; nil for other statements
 	session *Session
 	unread  *exec.RowSpool // the rows for More; nil if there are none, or if a cursor has them
-	// rest has all rows of a portal whose query ran with a limit. extend is nil unless a query has stopped at its limit.
-	rest   *cursor.Rows
-	extend cursor.Extension
 	// detached counts the rows in memory after Detach. Until then the session does.
-	detached *exec.Hold
+	detached *detachedRows
 	// returning limits the RETURNING rows in memory while they are collected; may be nil.
 	returning *rowsource.Collector
+}
+
+// detachedRows are the rows of a result that outlive their statement.
+type detachedRows struct {
+	held   exec.Hold
+	portal *cursor.Rows // nil unless the query ran with a limit: see Session.RunPortalFor
+}
+
+func (r *Result) portalRows() *cursor.Rows {
+	if r.detached == nil {
+		return nil
+	}
+	return r.detached.portal
 }
 
 // Detach keeps the rows of More when the session runs its next statement, which would otherwise discard them. The
 // caller must call Close.
 func (r *Result) Detach() error {
 	if r.session != nil && r.detached == nil {
-		held := r.session.running.held
-		r.detached, r.session.running.held = &held, exec.Hold{}
+		r.detached, r.session.running.held = &detachedRows{held: r.session.running.held}, exec.Hold{}
 	}
-	if r.rest != nil {
+	if r.portalRows() != nil {
 		return nil
 	}
 	if r.unread == nil {
@@ -166,8 +174,8 @@ func (r *Result) Close() {
 	if r.unread != nil {
 		r.unread.Close()
 	}
-	if r.rest != nil {
-		r.rest.Close()
+	if rows := r.portalRows(); rows != nil {
+		rows.Close()
 	}
 }
 

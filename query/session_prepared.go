@@ -210,7 +210,7 @@ func (s *Session) RunPrepared(ctx context.Context, p *Prepared, args []value.Val
 		return nil, s.fail(sqlstate.New(sqlstate.ProtocolViolation, "bind message supplies %d parameters, but prepared statement requires %d", len(args), len(p.declared)))
 	}
 	p.runs++
-	return s.runWithTimeout(ctx, &statement{session: s, sql: p.sql, args: args, scan: &p.scan, preparedStmt: p, firstRows: s.running.firstRows})
+	return s.runWithTimeout(ctx, &statement{session: s, sql: p.sql, args: args, scan: &p.scan, preparedStmt: p, firstRows: int64(s.running.firstRows)})
 }
 
 // RunPortal is RunPrepared for a caller that can exchange the rows of a COPY: see Result.Copy. Outside a transaction block, the rows

@@ -45,7 +45,7 @@ type statement struct {
 	changes     *catalog.Table     // the table whose rows it locks while it reads them; may be nil
 	locks       []plan.Lock        // likewise for SELECT ... FOR UPDATE
 	firstRows   int64              // the client fetches this many rows at first; 0: all
-	cursorRows  *exec.RowSpool     // receives the rows for a cursor; may be nil
+	cursorRows  *cursor.Rows       // receives the rows for a cursor; may be nil
 	cursorLocks *cursor.LockedRows // receives their keys if it locks them; may be nil
 
 	spool      *rowwriter.ChangedRows  // receives the rows to change; nil: they must be in memory
@@ -84,10 +84,11 @@ type runningStatement struct {
 	unread *exec.RowSpool // the rows of the result that are not in memory; may be nil
 	held   exec.Hold      // counts the rows in memory, until the next statement
 
-	setsConfig  bool  // it has called set_config
-	nested      bool  // it runs inside another statement
-	acceptsCopy bool  // the client can send the rows of a COPY
-	firstRows   int64 // see RunPortalFor
+	setsConfig  bool      // it has called set_config
+	nested      bool      // it runs inside another statement
+	acceptsCopy bool      // the client can send the rows of a COPY
+	firstRows   int32     // see RunPortalFor
+	call        *compiled // the plan of a CALL; nil for other statements
 }
 
 // A suspendedStatement is a statement that waits for a nested statement.

@@ -28,7 +28,7 @@ func (st *statement) executePlan(ctx context.Context, tx *txn.Tx, p *compiled, n
 	}
 	r := &Result{Command: p.command, Columns: p.columns(p.query.Query)}
 	if p.outputArguments != nil {
-		r.call = p
+		st.session.running.call = p
 	}
 	if st.explained == nil {
 		if err := st.preparedStmt.checkResultColumns(r.Columns); err != nil {
@@ -86,7 +86,8 @@ func (st *statement) beginExecution(ctx context.Context, tx *txn.Tx, p *compiled
 			return err
 		}
 	}
-	st.streams = st.session.Streams && c == nil && !st.isSubquery && st.explained == nil && st.cursorRows == nil && st.session.engine.runner.SupportsFormat(runner.FormatWideScale)
+	st.streams = st.session.Streams && c == nil && !st.isSubquery && !st.isPart && st.explained == nil && st.cursorRows == nil &&
+		st.session.engine.runner.SupportsFormat(runner.FormatWideScale)
 	if st.spool = nil; c != nil && c.Conflict == nil {
 		st.spool = rowwriter.NewChangedRows(ctx, st.session.engine.runner, nil)
 	}
@@ -232,8 +233,8 @@ func (st *statement) rowSource(tx *txn.Tx, params []value.Value) rowsource.Trans
 func (st *statement) runProgram(ctx context.Context, tx *txn.Tx, q *plannedQuery, params []value.Value, now value.Value) ([][]value.Value, error) {
 	from := st.rowSource(tx, params)
 	from.Changes, from.Locks = st.changes, st.locks
-	if !st.verify && q.Hidden == 0 {
-		from.Spool = st.cursorRows
+	if !st.verify && q.Hidden == 0 && st.cursorRows != nil {
+		from.Spool = st.cursorRows.Spool
 	}
 	collector := rowsource.Collector{Runner: st.session.engine.runner, Each: st.eachRow}
 	if st.streams && !st.verify && q.Hidden == 0 {

@@ -1,8 +1,9 @@
 package query
 
 import (
+	"cmp"
 	"context"
-	"errors"
+	"math"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/exec"
@@ -58,38 +59,38 @@ func (st *statement) mayStopEarly(tx *txn.Tx, p *compiled) bool {
 		len(p.tables) > 0 && !q.bound.Tells && len(st.returned) == 0 && (!tx.PerStatement() || s.engine.runner.IsSingleNode())
 }
 
-// queryFirstRows gives r the first rows of a query, and sets r.extend if it may have more.
+// queryFirstRows computes the first rows of a query, for st.cursorRows or else for r, and gives them an extension if there may be more.
 func (st *statement) queryFirstRows(ctx context.Context, tx *txn.Tx, p *compiled, now value.Value, r *Result) error {
 	q, limit, err := st.limitedPlan(ctx, p, st.firstRows)
 	if err != nil {
 		return err
 	}
 	if limit > 0 && st.cursorRows == nil {
-		r.rest = &cursor.Rows{Spool: exec.NewRowSpool(st.session.engine.runner.Disk)}
-		st.cursorRows, st.streams = r.rest.Spool, false
+		st.cursorRows, st.streams = &cursor.Rows{Spool: exec.NewRowSpool(st.session.engine.runner.Disk)}, false
+		r.detached = &detachedRows{portal: st.cursorRows}
 	}
-	if r.Rows, err = st.runQuery(ctx, tx, q, now); err != nil && r.rest != nil {
-		r.rest.Close()
-	}
-	if err != nil || limit == 0 || int64(st.cursorRows.Len()) < limit {
+	if r.Rows, err = st.runQuery(ctx, tx, q, now); err != nil {
+		r.Close()
 		return err
+	}
+	if limit == 0 || int64(st.cursorRows.Spool.Len()) < limit {
+		return nil
 	}
 	again := *st
 	again.args = slices.Clone(st.args)
-	r.extend = func(ctx context.Context, n int64, to *exec.RowSpool) (all bool, err error) {
-		again.cursorRows = to
+	st.cursorRows.Extend = func(ctx context.Context, n int64) (all bool, err error) {
 		q, limit, err := again.limitedPlan(ctx, p, n)
 		if err == nil {
 			_, err = again.runQuery(ctx, tx, q, now)
 		}
-		return limit == 0 || int64(to.Len()) < limit, errors.Join(err, tx.AwaitDependencies(ctx))
+		return limit == 0 || int64(again.cursorRows.Spool.Len()) < limit, cmp.Or(err, tx.AwaitDependencies(ctx))
 	}
 	return nil
 }
 
-// deferRest notes that a query has more rows than it has computed, unless extend is nil.
-func (s *Session) deferRest(rows *cursor.Rows, extend cursor.Extension) {
-	if rows.Extend = extend; extend != nil {
+// noteIncomplete remembers the rows of a cursor or a portal if its query has more.
+func (s *Session) noteIncomplete(rows *cursor.Rows) {
+	if rows.Extend != nil {
 		s.block.incomplete = append(slices.DeleteFunc(s.block.incomplete, func(r *cursor.Rows) bool { return r.Extend == nil }), rows)
 	}
 }
@@ -109,13 +110,14 @@ func (s *Session) completeQueries(ctx context.Context) error {
 // RunPortalFor is RunPortal for a client that fetches n rows at first, or all for 0. The caller must call Result.Compute before it takes
 // rows.
 func (s *Session) RunPortalFor(ctx context.Context, p *Prepared, args []value.Value, n int) (*Result, error) {
-	s.running.firstRows = int64(n)
+	s.running.firstRows = int32(min(n, math.MaxInt32))
 	r, err := s.RunPortal(ctx, p, args)
-	if s.running.firstRows = 0; err == nil && r.rest != nil {
-		s.deferRest(r.rest, r.extend)
-		r.session, r.detached = s, new(exec.Hold)
+	if s.running.firstRows = 0; err == nil && r.portalRows() != nil {
+		rest := r.portalRows()
+		s.noteIncomplete(rest)
+		r.session = s
 		r.More = func() ([][]value.Value, error) {
-			rows, err := r.rest.Take(min(cursor.RowsPerFetch, r.rest.RowsWithin(rowsource.FetchBytes)))
+			rows, err := rest.Take(min(cursor.RowsPerFetch, rest.RowsWithin(rowsource.FetchBytes)))
 			if err != nil {
 				return nil, err
 			}
@@ -127,19 +129,20 @@ func (s *Session) RunPortalFor(ctx context.Context, p *Prepared, args []value.Va
 
 // Compute makes sure that More can return n rows, or all for 0, unless the result has fewer. Only a result of RunPortalFor needs it.
 func (r *Result) Compute(ctx context.Context, n int) error {
-	if r.rest == nil {
+	rest := r.portalRows()
+	if rest == nil {
 		return nil
 	}
 	s := r.session
-	if r.rest.Extend != nil && s.block.isFailed() {
+	if rest.Extend != nil && s.block.isFailed() {
 		return errBlockFailed()
 	}
 	ctx, cancel := s.withTimeouts(ctx)
 	defer cancel()
 	if n == 0 {
-		if err := r.rest.Complete(ctx); err != nil {
+		if err := rest.Complete(ctx); err != nil {
 			return asTimeoutError(ctx, s.fail(err))
 		}
 	}
-	return asTimeoutError(ctx, s.fail(r.rest.Ensure(ctx, int64(n))))
+	return asTimeoutError(ctx, s.fail(rest.Ensure(ctx, int64(n))))
 }

@@ -195,7 +195,7 @@ func (s *Session) analyzeTables(ctx context.Context, tables []*catalog.Table) er
 		return err
 	}
 	for _, t := range tables {
-		s.db.counters.NoteAnalyzed(t, uses[system.TableOID(t)].Changes, false)
+		s.db.counters.NoteAnalyzed(t, uses[system.TableOID(t)].Total, false)
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ func (s *Session) declare(ctx context.Context, st *statement, d *pgquery.Declare
 	}
 	start := parse.AfterKeyword(st.sql, "for")
 	inner := &statement{session: s, sql: st.sql[start:], args: st.args, scan: new(parse.Scanner)}
-	inner.cursorRows, inner.cursorLocks = c.Rows.Spool, &c.Locked
+	inner.cursorRows, inner.cursorLocks = c.Rows, &c.Locked
 	if !c.Holds() {
 		inner.firstRows = 1
 	}
@@ -68,7 +68,7 @@ func (s *Session) declare(ctx context.Context, st *statement, d *pgquery.Declare
 		c.Rows.Close()
 		return atOffset(err, st.sql, start)
 	}
-	s.deferRest(c.Rows, r.extend)
+	s.noteIncomplete(c.Rows)
 	s.cursors.Add(d.Portalname, c, s.block.tx != nil)
 	return nil
 }

@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
@@ -9,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/value"
+	"github.com/phantomdb/phantomdb/txn"
 )
 
 // Dependencies are copies of the types that a table uses, and of the functions that its constraints, indexes and generated columns call.
@@ -224,31 +224,70 @@ func (c *collector) addFunction(f *Function) {
 	c.Functions = append(c.Functions, f)
 }
 
-// wordPattern matches a name in a procedure, with its namespace and with the parenthesis of a call.
-var wordPattern = regexp.MustCompile(`(?:("[^"]+"|[\pL_][\pL\d_$]*)\s*\.\s*)?("[^"]+"|[\pL_][\pL\d_$]*)(\s*\()?`)
-
-// addWords adds the types and functions that the words of a PL/pgSQL body can name.
+// addWords adds the functions that a PL/pgSQL body calls, and the types of its casts and declarations.
 func (c *collector) addWords(body string, path []string) {
-	nameOf := func(word string) string {
-		if unquoted := strings.Trim(word, `"`); unquoted != word {
-			return unquoted
+	words := wordsOf(body)
+	at := func(i int) string {
+		if i < 0 || i >= len(words) {
+			return ""
 		}
-		return strings.ToLower(word)
+		return words[i]
 	}
-	for _, m := range wordPattern.FindAllStringSubmatch(body, -1) {
-		namespaces, name := path, nameOf(m[2])
-		if m[1] != "" {
-			namespaces = []string{nameOf(m[1])}
+	declares := false
+	for i, word := range words {
+		if declares = declares && word != "begin" || word == "declare"; at(i+1) == "." {
+			continue
 		}
+		namespaces, first := path, i
+		if at(i-1) == "." {
+			namespaces, first = []string{strings.Trim(at(i-2), `"`)}, i-2
+		}
+		before, name := at(first-1), strings.Trim(word, `"`)
+		isType := before == "::" || before == "as" && at(i+1) != "," || at(i+1) == "'" && before != "" ||
+			declares && (before == "constant" || at(first-2) == ";" || at(first-2) == "declare")
 		for _, in := range namespaces {
-			if c.addType(c.schema.FindType(in, name)); m[3] == "" {
-				continue
+			if isType {
+				c.addType(c.schema.FindType(in, name))
 			}
 			for _, f := range c.schema.FunctionsNamed(in, name) {
-				c.addFunction(f)
+				if at(i+1) == "(" {
+					c.addFunction(f)
+				}
 			}
 		}
 	}
+}
+
+// wordsOf returns the tokens of a body without comments, in lower case unless they are quoted names. A string is a single quote.
+func wordsOf(body string) (words []string) {
+	tokens, err := pgquery.Scan(body)
+	if err != nil {
+		return nil
+	}
+	for _, t := range tokens.Tokens {
+		switch text := body[t.Start:t.End]; {
+		case t.Token == pgquery.Token_SQL_COMMENT || t.Token == pgquery.Token_C_COMMENT:
+		case t.Token == pgquery.Token_SCONST:
+			words = append(words, "'")
+		case strings.HasPrefix(text, `"`):
+			words = append(words, text)
+		default:
+			words = append(words, strings.ToLower(text))
+		}
+	}
+	return words
+}
+
+// refreshDependencies stores the tables again whose functions can call a new function.
+func (s *Schema) refreshDependencies(tx *txn.Tx, f *Function) (next *Schema, err error) {
+	next = s
+	for _, t := range s.Tables {
+		if err == nil && t.Dependencies != nil && len(t.Dependencies.Functions) > 0 && !t.Dependencies.HasFunction(f) && s.DependenciesOf(t).HasFunction(f) &&
+			!slices.ContainsFunc(t.Dependencies.Functions, func(o *Function) bool { return o.Name == f.Name }) { // an overload must not change stored values
+			next, err = next.Alter(tx, t, t.Copy())
+		}
+	}
+	return next, err
 }
 
 // addSQL adds the types that the SQL of a part names, and for a check, an index or a generated column also the

@@ -209,7 +209,10 @@ func (s *Schema) PutFunction(tx *txn.Tx, f Function) (next *Schema, err error) {
 	} else if f.Number, err = next.newNumber(); err != nil {
 		return nil, err
 	}
-	return next, next.putFunction(tx, &f)
+	if err := next.putFunction(tx, &f); err != nil {
+		return nil, err
+	}
+	return next.refreshDependencies(tx, &f)
 }
 
 // putFunction stores a function and the schema's version, and adds the function to s, which must be a new version.

@@ -120,12 +120,15 @@ func (r *Roles) SeenBy(user string) *Roles {
 
 // first returns the initial superuser (see FirstRole), under the name that SeenBy has set unless another role has it.
 func (r *Roles) first() *Role {
-	name := FirstRoleName
-	if r.firstName != "" && r.byName[r.firstName] == nil {
-		name = r.firstName
+	if r.firstName == "" || r.firstName == FirstRoleName || r.byName[r.firstName] != nil {
+		return firstRole
 	}
-	return &Role{OID: FirstRole, Name: name, Superuser: true, CreateRole: true, CreateDB: true, Login: true, Replication: true, BypassRLS: true}
+	renamed := *firstRole
+	renamed.Name = r.firstName
+	return &renamed
 }
+
+var firstRole = &Role{OID: FirstRole, Name: FirstRoleName, Superuser: true, CreateRole: true, CreateDB: true, Login: true, Replication: true, BypassRLS: true}
 
 // Get returns the role with an OID, nil if there is none.
 func (r *Roles) Get(oid uint32) *Role {

@@ -81,7 +81,7 @@ func (c *compiler) prefix(p *plan.Prefix, need needs) (operator, layout, error) 
 			if b != nil {
 				rows += int64(b.Len())
 			}
-			if b != nil || err != nil || r.input.prefixEnded == nil {
+			if b != nil || err != nil || !p.Tried {
 				return b, err
 			}
 			_, count, err := bounds(r)

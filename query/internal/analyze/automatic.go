@@ -61,7 +61,7 @@ func Refresh(ctx context.Context, r *runner.Runner, db *catalogcache.Database, c
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		counters.NoteAnalyzed(t, use.Changes, true) // also after a failure, which would otherwise hold up all other tables
+		counters.NoteAnalyzed(t, use.Total, true) // also after a failure, which would otherwise hold up all other tables
 		if failure != nil {
 			err = failure
 		} else if s.Rows > 0 || old != nil { // a new table that is still empty will not stay so

@@ -84,10 +84,29 @@ func (b *binder) inlineAggregate(c *userCall) *plan.Expr {
 			r = p.Input
 		}
 		a, ok := r.(*plan.Aggregate)
-		return ok && len(a.Group) == 0
+		return ok && len(a.Group) == 0 && cannotFail(a)
 	})
 	if p == nil {
 		return nil
 	}
 	return nullIfAnyNull(&plan.Expr{Op: plan.Scalar, Type: c.columns[0].typ, Sub: p, At: c.at}, c.args, c.function.Strict)
+}
+
+// cannotFail reports whether a plan only compares and aggregates stored values. As a join, a subquery can be computed for rows that no
+// call would have read.
+func cannotFail(r plan.Rel) bool {
+	ok := true
+	plan.EachExpr(r, func(e *plan.Expr) {
+		e.Walk(func(e *plan.Expr) bool {
+			switch e.Op {
+			case plan.Column, plan.Constant, plan.Param, plan.Now, plan.Compare, plan.And, plan.Or, plan.Not, plan.IsNull, plan.Coalesce:
+			case plan.Cast:
+				ok = ok && e.Args[0].Kind().Integer() && e.Args[0].Kind().CastsImplicitly(e.Kind())
+			default:
+				ok = false
+			}
+			return ok
+		})
+	})
+	return ok && !slices.ContainsFunc(r.Inputs(), func(in plan.Rel) bool { return !cannotFail(in) })
 }

@@ -82,6 +82,8 @@ func ChangingWithQuery(w *pgquery.WithClause, i int) *pgquery.Node {
 		clause = &q.UpdateStmt.WithClause
 	case *pgquery.Node_DeleteStmt:
 		clause = &q.DeleteStmt.WithClause
+	case *pgquery.Node_SelectStmt:
+		clause = &q.SelectStmt.WithClause
 	}
 	if clause != nil && len(with.Ctes) > 0 {
 		if *clause != nil { // its own queries hide those around it

@@ -31,7 +31,16 @@ func TestBudgets(t *testing.T) {
 		t.Run(fmt.Sprint("nodes=", nodes), func(t *testing.T) {
 			small, large := measureCluster(t, nodes, 1), measureCluster(t, nodes, 10)
 			for i, r := range small {
-				file.CheckSizes(t, r.operation, r.counts, large[i].counts)
+				if !r.changesPlan {
+					file.CheckSizes(t, r.operation, r.counts, large[i].counts)
+					continue
+				}
+				file.Check(t, r.operation, r.counts)
+				file.Check(t, r.operation+"/large", large[i].counts)
+				require.Less(t, large[i].counts["keys"], r.counts["keys"], "%s must not read more of a larger table", r.operation)
+			}
+			for _, r := range large[len(small):] {
+				file.Check(t, r.operation, r.counts)
 			}
 		})
 	}
@@ -39,8 +48,9 @@ func TestBudgets(t *testing.T) {
 
 // A result is the cost of a path in one configuration.
 type result struct {
-	operation string
-	counts    budget.Counts
+	operation   string
+	counts      budget.Counts
+	changesPlan bool
 }
 
 // measureCluster measures all paths on a new cluster with a database of scale times the smaller size.
@@ -55,13 +65,16 @@ func measureCluster(t *testing.T, nodes, scale int) (results []result) {
 			for _, p := range paths {
 				for i, level := range levels {
 					name := fmt.Sprintf("%s/nodes=%d/%s", p.name, nodes, strings.ReplaceAll(level, " ", "-"))
-					results = append(results, result{name, c.measure(p, level, firstID+i*idsPerLevel)})
+					results = append(results, result{name, c.measure(p, level, firstID+i*idsPerLevel), p.changesPlan})
 				}
 			}
 		}
 		measureAll(pathsWithoutStatistics)
 		analyze(admin)
 		measureAll(paths)
+		if nodes == 1 && scale > 1 { // the planner would scan the tables of the smaller size
+			results = append(results, c.measureApplication(admin)...)
+		}
 		admin.close()
 	})
 	return results

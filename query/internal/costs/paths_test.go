@@ -17,6 +17,8 @@ type sqlPath struct {
 	exchanges func(cl *client, id int) []exchange
 	// appends says that the path inserts ascending keys. The first one in each bucket costs a search, so it runs with lower ids first.
 	appends bool
+	// changesPlan says that the planner scans the tables at the smaller size only. Each size then has its own budgets.
+	changesPlan bool
 }
 
 // newKey returns the first of a thousand keys that no table has.
@@ -66,7 +68,7 @@ var paths = []sqlPath{
 	{name: "short-range", exchanges: func(cl *client, _ int) []exchange {
 		return []exchange{cl.prepared("select sum(score) from users where id between $1 and $2", "210; SELECT 1", 701, 770)}
 	}},
-	{name: "join-order-limit", exchanges: func(cl *client, _ int) []exchange {
+	{name: "join-order-limit", changesPlan: true, exchanges: func(cl *client, _ int) []exchange {
 		want := selected(20, func(i int) string { return fmt.Sprintf("%d|user%d", 1+i, 1+i/5) })
 		return []exchange{cl.prepared("select o.id, u.name from orders o join users u on u.id = o.user_id order by o.placed limit 20", want)}
 	}},

@@ -13,8 +13,8 @@ import (
 // Many clients fetch a few rows and close the cursor. So a query that can find its first rows quickly runs with a LIMIT at first, and again
 // at the same snapshot when the client wants more. Between fetches it then holds no goroutine, iterator or memory of the executor.
 
-// An Extension runs a query again for at least n rows, and adds them to an empty spool. all is true if these are all its rows.
-type Extension func(ctx context.Context, n int64, to *exec.RowSpool) (all bool, err error)
+// An Extension runs a query again for at least n rows, and adds them to the empty Spool. all is true if these are all its rows.
+type Extension func(ctx context.Context, n int64) (all bool, err error)
 
 // Rows are the rows of a cursor or a portal, as far as they have been computed.
 type Rows struct {
@@ -43,7 +43,7 @@ func (r *Rows) Ensure(ctx context.Context, n int64) error {
 		return err
 	}
 	r.Spool.Close()
-	all, err := r.Extend(ctx, int64(taken)+n, r.Spool)
+	all, err := r.Extend(ctx, int64(taken)+n)
 	if r.err = err; all || err != nil {
 		r.Extend = nil
 	}

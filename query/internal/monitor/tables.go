@@ -61,6 +61,8 @@ type tableCounters struct {
 // A TableUse is what has happened to a table since its last analysis on this node.
 type TableUse struct {
 	Changes // the committed ones
+	// Total are all committed changes, also those before.
+	Total Changes
 	// AnalyzedAt is zero if this node has never analyzed it.
 	AnalyzedAt time.Time
 	// Planned is true if a plan reads the table.
@@ -103,6 +105,7 @@ func (c *DatabaseCounters) EndChanges(p *PendingChanges, committed bool) {
 		t := c.table(of.oid)
 		if t.changes.add(of.Changes, 1); committed {
 			t.add(of.Changes, 1)
+			t.Total.add(of.Changes, 1)
 		}
 		c.inserted.Add(of.Inserted)
 		c.updated.Add(of.Updated)
@@ -140,7 +143,7 @@ func (c *DatabaseCounters) Forget(oid uint32) {
 	delete(c.tables, oid)
 }
 
-// NoteAnalyzed counts an analysis of a table. seen are the changes before it began.
+// NoteAnalyzed counts an analysis of a table. seen is TableUse.Total when it began. Analyses can overlap.
 func (c *DatabaseCounters) NoteAnalyzed(t *catalog.Table, seen Changes, automatic bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -150,7 +153,10 @@ func (c *DatabaseCounters) NoteAnalyzed(t *catalog.Table, seen Changes, automati
 		kind = &counts.automatic
 	}
 	counts.AnalyzedAt = time.Now()
-	counts.add(seen, -1)
+	since := counts.Total
+	if since.add(seen, -1); since.Rows() < counts.Rows() {
+		counts.Changes = since
+	}
 	kind.count, kind.last = kind.count+1, counts.AnalyzedAt
 }
 

@@ -25,6 +25,8 @@ type Attempts struct {
 type Prefix struct {
 	Input Rel
 	Count *Expr
+	// Tried is true if it is that of a plan of Attempts, and false if it is known to have enough rows.
+	Tried bool
 }
 
 // Outputs implements Rel.
@@ -61,6 +63,7 @@ type goal struct {
 	conds []*Expr
 	// keepsRows is true if each row of table leads to a row of the result, and joins if other tables are involved.
 	keepsRows, joins bool
+	tried            bool    // see Prefix.Tried
 	rows             float64 // LIMIT plus OFFSET
 	count            *Expr   // the same
 }
@@ -209,7 +212,8 @@ func (d *distributor) limitWithGoal(r *Limit, full Rel) Rel {
 		return nil
 	}
 	path, tableCost := d.orderedIndex(g), d.accessCost(g.scan, g.conds)
-	if path != nil && path.cost(g.rows/path.share) > tableCost*goalShare {
+	// As for a filter, an index that finds a few rows is used although a scan of the small table would be quicker.
+	if path != nil && path.cost(g.rows/path.share) > tableCost*goalShare && g.rows/path.share > min(fewMatches, tableCost*fewMatchesShare) {
 		path = nil
 	}
 	if path == nil && !g.joins || len(d.locks) > 0 && !HasSkipLocked(d.locks) && (g.joins || !path.exact) { // lookups would lock too many rows
@@ -222,6 +226,7 @@ func (d *distributor) limitWithGoal(r *Limit, full Rel) Rel {
 		return d.attempt(g, path, 1)
 	}
 	a := &Attempts{Count: r.Count}
+	g.tried = true
 	share := path.share * min(d.rows(r.Input)/max(d.rows(g.table), 1), 1)
 	factor := math.Ceil(prefixMargin / max(share, 1.0/maxGoalRows))
 	if factor > prefixGrowth { // the rows that pass are often the first ones, and to try that adds little
@@ -312,11 +317,11 @@ func overInput(r, old, with Rel) Rel {
 func (d *distributor) firstRows(g *goal, path *orderPath, count *Expr) Rel {
 	w := path.index
 	if w == nil {
-		return &Prefix{d.limitAll(&Limit{Input: &Sort{g.table, g.keys}, Count: count}), count}
+		return &Prefix{d.limitAll(&Limit{Input: &Sort{g.table, g.keys}, Count: count}), count, g.tried}
 	}
 	if w.covering {
 		first := d.limitAll(&Limit{Input: &Sort{addFilter(&Scan{Table: w.entries, Columns: w.scan.Columns}, w.conds), g.keys}, Count: count})
-		return addFilter(&Prefix{first, count}, g.conds)
+		return addFilter(&Prefix{first, count, g.tried}, g.conds)
 	}
 	entries, cond := d.indexEntries(w.scan, w.entries, w.conds)
 	rows, primaryKey, sameKey := d.rowsOfEntries(g.scan, entries)
@@ -325,7 +330,7 @@ func (d *distributor) firstRows(g *goal, path *orderPath, count *Expr) Rel {
 	if cond != nil {
 		first = &Filter{entries, cond}
 	}
-	first = &Prefix{d.limitAll(&Limit{Input: &Sort{first, keys}, Count: count}), count}
+	first = &Prefix{d.limitAll(&Limit{Input: &Sort{first, keys}, Count: count}), count, g.tried}
 	lookup := d.newLookup(&Join{Left: first, Right: rows, On: sameKey}, first, rows, nil, primaryKey)
 	lookup.Columns = g.scan.Outputs()
 	return addFilter(lookup, g.conds)

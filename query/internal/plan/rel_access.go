@@ -53,7 +53,10 @@ func (r *Scan) visitAccess(conds []*Expr, visit func(t *catalog.Table, index uin
 		return
 	}
 	for _, x := range r.Table.Indexes { // package exec looks up unique keys by itself
-		if _, fixed := r.prefixConditions(x.Columns, conds); x.Unique && !x.Filling && !x.Computes() && fixed == len(x.Columns) {
+		if !x.Unique || x.Filling || x.Computes() {
+			continue
+		}
+		if _, fixed := r.prefixConditions(x.Columns, conds); fixed == len(x.Columns) {
 			visit(r.Table, x.ID, false)
 			return
 		}

@@ -131,7 +131,7 @@ func rebuild(r Rel, rel func(Rel) Rel, fn func(*Expr) *Expr) Rel {
 	case *WithParams:
 		return &WithParams{rel(r.Input), MapExprs(r.Values, fn)}
 	case *Prefix:
-		return &Prefix{rel(r.Input), r.Count}
+		return &Prefix{rel(r.Input), r.Count, r.Tried}
 	case *Attempts:
 		c := &Attempts{Count: r.Count}
 		for _, p := range r.Plans {

@@ -95,7 +95,12 @@ type BufferedWrite struct {
 // ConflictingKey returns the key of an existing row with the same values in one of the unique keys, empty if
 // there is none.
 func ConflictingKey(ctx context.Context, s rowStore, t *catalog.Table, keys []int, values []value.Value) (string, error) {
-	entries := t.Entries(values)
+	var entries []catalog.Entry
+	if len(keys) == 1 && keys[0] == 0 { // the usual case needs neither the encoded row nor its index entries
+		entries = []catalog.Entry{{Key: t.RowKey(values), Unique: true}}
+	} else {
+		entries = t.Entries(values)
+	}
 	for _, i := range keys {
 		if !entries[i].Unique {
 			continue // a key with a null is never a duplicate

@@ -49,6 +49,13 @@ select id from streams where kind(name) = 'cart:large';
 alter table streams add head text generated always as (part(name, 1)) stored;
 select kind(name), head, sum from streams group by kind(name), head, sum order by 1;
 drop function kind;
+create type status as enum ('a');
+create function unquoted(t text) returns text language plpgsql immutable as $$ declare status text := replace(t, '"', ''); begin return replace(later(status), '"', ''); end $$;
+create table quotes (t text check (unquoted(t) <> 'x'));
+create function later(t text) returns text language plpgsql immutable as $$ begin return lower(t); end $$;
+drop type status;
+insert into quotes values ('a');
+insert into quotes values ('"X"');
 create function changing(s text) returns text language plpgsql as $$ begin return s; end $$;
 create index on streams (changing(name));
 

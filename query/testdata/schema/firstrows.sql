@@ -63,3 +63,28 @@ declare total bigint; list int[] := '{}'; copy int[]; begin
 select scratch(3), scratch(4);
 with gone as (delete from log returning what), added as (insert into log select 'again ' || what from gone returning what) select * from added order by 1;
 select * from log order by 1;
+
+-- A WITH query that can vary runs once for all parts.
+create table parents (id uuid primary key);
+create table children (id uuid primary key);
+with n as (select gen_random_uuid() id), p as (insert into parents select id from n) insert into children select id from n;
+select count(*) from parents join children using (id);
+create table done (id int primary key);
+with pick as (select id from orders order by random() limit 5), gone as (delete from orders where id in (select id from pick)) insert into done select id from pick;
+select count(*) from (select id from orders union select id from done) x;
+
+-- The first rows of a subquery say nothing about those of its query.
+create table ranks (id int primary key, rank int);
+insert into ranks select g, 10001 - g from generate_series(1, 10000) g;
+create table people (id int primary key);
+insert into people select generate_series(1, 10000);
+analyze ranks, people;
+select p.id, (select z.rank from orders o left join ranks z on z.id = o.id where o.total + 0 < 0 order by o.id limit 1) from people p join ranks r on r.id = p.id where r.rank + 0 < 9988 order by p.id limit 5;
+
+-- A function is not computed for rows that no call reads.
+create table texts (k int primary key, t text);
+insert into texts values (0, 'n/a'), (2, '2');
+create index on texts (lower(t));
+create function total_of(p int) returns bigint language sql stable as 'select sum(t::int) from texts where k = p';
+select sum(total_of(id)) from people where id < 500;
+select k from texts where t <> '2';
