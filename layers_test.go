@@ -51,9 +51,10 @@ var queryTiers = [][]string{
 	{"_lockwait", "_runner", "_settings"},
 	{"_acl"},
 	{"_notify", "_sequence", "_sqlerror", "_syntax"},
-	{"_advisory", "_catalogcache", "_rowwriter"},
 	{"_plexec"},
-	{"_analyze", "_bulk", "_monitor"},
+	{"_advisory", "_catalogcache", "_rowwriter"},
+	{"_bulk", "_monitor"},
+	{"_analyze"},
 	{"_ddl", "_rowsource"},
 	{"_cursor"},
 	// Engine and Session, and the protocol.

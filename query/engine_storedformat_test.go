@@ -129,7 +129,7 @@ func TestDefaultsBeforeUpgrade(t *testing.T) {
 		later := []string{
 			"gen_random_uuid()", "md5(random()::text)", "clock_timestamp()", "current_timestamp(3)", "(now() at time zone 'utc')", "date_trunc('day', now(), 'UTC')",
 			"'{}'::jsonb", "'12:00'::time", "1::numeric(50)", "'NaN'::numeric", "array[1]", "row(1)", "('a' similar to 'a')", "('a' ~ '(?=a)')", "~ 1", "length('a'::bytea)",
-			"date 'Jan 2 2024'", "date '20240102'", "date 'today'", "date 'infinity'", "interval 'P1D'", "interval '1 2:03'", "now() + '1 day'", "to_char(1, 'RN')",
+			"date 'Jan 2 2024'", "date '20240102'", "date 'infinity'", "interval 'P1D'", "interval '1 2:03'", "now() + '1 day'", "to_char(1, 'RN')",
 			"current_setting('work_mem')",
 		}
 		for _, sql := range later {

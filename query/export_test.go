@@ -297,3 +297,12 @@ func (s *Session) WroteRows() bool { return s.block.tx.Wrote(catalog.Prefix, cat
 
 // KeptPlans returns the number of plans that a prepared statement keeps in memory.
 func (p *Prepared) KeptPlans() int { return len(p.kept.entry.plans()) }
+
+// WholeSchema reads all definitions of the first database, without the node's cache.
+func (e *Engine) WholeSchema(ctx context.Context) (schema *catalog.Schema, err error) {
+	err = e.runner.Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) (err error) {
+		schema, err = catalog.First.Load(ctx, tx, nil)
+		return err
+	})
+	return schema, err
+}

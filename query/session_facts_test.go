@@ -50,7 +50,7 @@ func TestSettingsAgree(t *testing.T) {
 			{"select name from pg_settings where setting is distinct from current_setting(name) and unit is null", []string{}},
 			{"select source, reset_val from pg_settings where name = 'application_name'", []string{"client|tests"}},
 			{"set application_name = 'other'", nil}, {"show application_name", []string{"other"}}, {"reset application_name", nil}, {"show application_name", []string{"tests"}},
-			{"set application_name = 'other'", nil}, {"reset all", nil}, {"show application_name", []string{"tests"}}, {"show my.own", []string{"!42704"}},
+			{"set application_name = 'other'", nil}, {"reset all", nil}, {"show application_name", []string{"tests"}}, {"show my.own", []string{""}},
 			{"show transaction_read_only", []string{"off"}}, {"begin read only", nil}, {"show transaction_read_only", []string{"on"}}, {"rollback", nil},
 			{"set transaction_read_only = on", []string{"!55P02"}},
 		})

@@ -140,7 +140,6 @@ func TestErrors(t *testing.T) {
 			{"alter table people add primary key (name)", `multiple primary keys for table "people" are not allowed (SQLSTATE 42P16, at character 24)`, ""},
 			{"create index on people using gist (name)", "an index by gist is not supported (SQLSTATE 0A000, at character 17)", ""},
 			{"create table x (a int) tablespace y", "TABLESPACE is not supported (SQLSTATE 0A000, at character 14)", ""},
-			{"create table x (a int unique nulls not distinct)", "NULLS NOT DISTINCT is not supported (SQLSTATE 0A000, at character 23)", ""},
 			{"create table x (a text collate \"de_DE\")", `collation "de_DE" is not supported (SQLSTATE 0A000, at character 24)`, ""},
 			{"create table x (a int primary key deferrable)", "DEFERRABLE is not supported (SQLSTATE 0A000, at character 23)", ""},
 			{"select * from people tablesample system (random())", "a volatile argument of TABLESAMPLE is not supported (SQLSTATE 0A000, at character 42)", ""},

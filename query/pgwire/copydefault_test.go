@@ -31,5 +31,8 @@ func TestCopyCallsFunctionsOfDefaults(t *testing.T) {
 	require.Equal(t, [2]int{4100, 4100}, [2]int{tickets, logged})
 
 	require.NoError(t, load("copy u (a) from stdin", "1\n"))
-	require.ErrorContains(t, load("copy u (a) from stdin", "2\n3\n"), "0A000", "both rows would get the same number")
+	require.NoError(t, load("copy u (a) from stdin", "2\n3\n"))
+	var numbers []int32
+	require.NoError(t, c.QueryRow(t.Context(), "select array_agg(n order by a) from u").Scan(&numbers))
+	require.Equal(t, []int32{1, 2, 3}, numbers, "each call sees the rows before")
 }

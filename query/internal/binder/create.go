@@ -10,7 +10,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
-	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -210,12 +209,20 @@ func isStorageOption(d *pgquery.DefElem) bool {
 
 // isOptionOn returns the value of a Boolean option of a table.
 func isOptionOn(d *pgquery.DefElem) (on bool, err error) {
-	text := syntax.OptionText(d)
-	if word := d.Arg.GetTypeName(); word != nil { // the grammar reads off as the name of a type
-		_, text = parse.QualifiedName(word.Names)
+	text := d.Arg.GetString_().GetSval()
+	switch {
+	case d.Arg == nil:
+		return true, nil
+	case d.Arg.GetInteger() != nil:
+		return d.Arg.GetInteger().Ival != 0, nil
+	case d.Arg.GetTypeName() != nil: // the grammar reads off as the name of a type
+		_, text = parse.QualifiedName(d.Arg.GetTypeName().Names)
 	}
-	err = syntax.Options{d.Defname: text}.SetBool(d.Defname, &on)
-	return on, err
+	v, err := value.Parse(text, plan.Boolean)
+	if err != nil {
+		return false, sqlstate.New(sqlstate.InvalidParameterValue, "invalid value for boolean option %q: %s", d.Defname, text)
+	}
+	return v.Bool(), nil
 }
 
 func isDefaultTablespace(name string) bool { return name == "" || name == "pg_default" }

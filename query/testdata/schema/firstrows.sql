@@ -67,10 +67,10 @@ select * from log order by 1;
 -- A WITH query that can vary runs once for all parts.
 create table parents (id uuid primary key);
 create table children (id uuid primary key);
-with n as (select gen_random_uuid() id), p as (insert into parents select id from n) insert into children select id from n;
+with n as (select gen_random_uuid() id), p as (insert into parents select id from n) insert into children select id from n returning 1;
 select count(*) from parents join children using (id);
 create table done (id int primary key);
-with pick as (select id from orders order by random() limit 5), gone as (delete from orders where id in (select id from pick)) insert into done select id from pick;
+with pick as (select id from orders order by random() limit 5), gone as (delete from orders where id in (select id from pick)) insert into done select id from pick returning 1;
 select count(*) from (select id from orders union select id from done) x;
 
 -- The first rows of a subquery say nothing about those of its query.
