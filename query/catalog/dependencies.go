@@ -2,10 +2,10 @@ package catalog
 
 import (
 	"slices"
-	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
@@ -226,56 +226,21 @@ func (c *collector) addFunction(f *Function) {
 
 // addWords adds the functions that a PL/pgSQL body calls, and the types of its casts and declarations.
 func (c *collector) addWords(body string, path []string) {
-	words := wordsOf(body)
-	at := func(i int) string {
-		if i < 0 || i >= len(words) {
-			return ""
+	for _, r := range plpgsql.References(body) {
+		namespaces := path
+		if r.Namespace != "" {
+			namespaces = []string{r.Namespace}
 		}
-		return words[i]
-	}
-	declares := false
-	for i, word := range words {
-		if declares = declares && word != "begin" || word == "declare"; at(i+1) == "." {
-			continue
-		}
-		namespaces, first := path, i
-		if at(i-1) == "." {
-			namespaces, first = []string{strings.Trim(at(i-2), `"`)}, i-2
-		}
-		before, name := at(first-1), strings.Trim(word, `"`)
-		isType := before == "::" || before == "as" && at(i+1) != "," || at(i+1) == "'" && before != "" ||
-			declares && (before == "constant" || at(first-2) == ";" || at(first-2) == "declare")
 		for _, in := range namespaces {
-			if isType {
-				c.addType(c.schema.FindType(in, name))
+			if r.IsType {
+				c.addType(c.schema.FindType(in, r.Name))
+				continue
 			}
-			for _, f := range c.schema.FunctionsNamed(in, name) {
-				if at(i+1) == "(" {
-					c.addFunction(f)
-				}
+			for _, f := range c.schema.FunctionsNamed(in, r.Name) {
+				c.addFunction(f)
 			}
 		}
 	}
-}
-
-// wordsOf returns the tokens of a body without comments, in lower case unless they are quoted names. A string is a single quote.
-func wordsOf(body string) (words []string) {
-	tokens, err := pgquery.Scan(body)
-	if err != nil {
-		return nil
-	}
-	for _, t := range tokens.Tokens {
-		switch text := body[t.Start:t.End]; {
-		case t.Token == pgquery.Token_SQL_COMMENT || t.Token == pgquery.Token_C_COMMENT:
-		case t.Token == pgquery.Token_SCONST:
-			words = append(words, "'")
-		case strings.HasPrefix(text, `"`):
-			words = append(words, text)
-		default:
-			words = append(words, strings.ToLower(text))
-		}
-	}
-	return words
 }
 
 // refreshDependencies stores the tables again whose functions can call a new function.

@@ -1,0 +1,36 @@
+package plpgsql
+
+// A Reference is a name in a body that stands where a type or a function does.
+type Reference struct {
+	Namespace, Name string // the first is empty if it is not written
+	IsType          bool
+}
+
+// References returns the calls in a body, and the types of its casts, typed literals and declarations. It goes by the tokens alone, so
+// keywords are among them. It returns none if the body has a lexical error.
+func References(body string) (list []Reference) {
+	tokens, err := tokenize(body)
+	if err != nil {
+		return nil
+	}
+	is := func(i int, kind tokenKind, text string) bool {
+		return i >= 0 && i < len(tokens) && tokens[i].kind == kind && (text == "" || tokens[i].text == text)
+	}
+	declares := false
+	for i, t := range tokens {
+		declares = declares && !is(i, wordToken, "begin") || is(i, wordToken, "declare")
+		if t.kind != wordToken && t.kind != nameToken || is(i+1, symbolToken, ".") {
+			continue
+		}
+		r, first := Reference{Name: t.text}, i
+		if is(i-1, symbolToken, ".") && i >= 2 {
+			r.Namespace, first = tokens[i-2].text, i-2
+		}
+		r.IsType = is(first-1, symbolToken, "::") || is(first-1, wordToken, "as") && !is(i+1, symbolToken, ",") || is(i+1, stringToken, "") ||
+			declares && (is(first-1, wordToken, "constant") || is(first-2, symbolToken, ";") || is(first-2, wordToken, "declare"))
+		if r.IsType || is(i+1, symbolToken, "(") {
+			list = append(list, r)
+		}
+	}
+	return list
+}

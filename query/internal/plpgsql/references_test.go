@@ -1,0 +1,22 @@
+package plpgsql
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestReferences(t *testing.T) {
+	got := References(`declare status text := f('"'); n constant App."Size" = 1; -- g(1)
+		begin status := other.h(status::mood, 'i(1)'); end`)
+	require.Equal(t, []Reference{{"", "text", true}, {"", "f", false}, {"app", "Size", true}, {"other", "h", false}, {"", "mood", true}}, dropKeywords(got))
+}
+
+func dropKeywords(list []Reference) (kept []Reference) {
+	for _, r := range list {
+		if r.Name != "constant" {
+			kept = append(kept, r)
+		}
+	}
+	return kept
+}
