@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"sort"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -63,22 +62,6 @@ func (t *Tx) close(ctx context.Context) {
 	}
 	t.c.p.snapshots.remove(t)
 	t.unlock(ctx)
-}
-
-// finalWrites returns the latest write of each key, sorted by key.
-func (t *Tx) finalWrites() []mvcc.Write {
-	list := make([]mvcc.Write, 0, len(t.writes))
-	once := len(t.writes) == len(t.list)
-	for i := range t.list { // not in map order: most transactions write their keys in order
-		if once || t.writes[t.list[i].Key] == i {
-			list = append(list, t.list[i])
-		}
-	}
-	byKey := func(a, b mvcc.Write) int { return strings.Compare(a.Key, b.Key) }
-	if !slices.IsSortedFunc(list, byKey) {
-		slices.SortFunc(list, byKey)
-	}
-	return list
 }
 
 // Commit commits the transaction. It has three outcomes. Committed: the error is nil. Aborted: the error is an

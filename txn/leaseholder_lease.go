@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
@@ -95,7 +96,7 @@ func (s *leaseholder) trackWrites() error {
 	context.AfterFunc(s.ctx, stop)
 	context.AfterFunc(s.ctx, s.store.OnBulkWrite(func(start, end string, ts hlc.Timestamp, by id.Key) {
 		writes.ReadSpan(start, end, ts, by)
-		s.recent.addUnknown(ts)
+		s.recent.addSpan(meta.Span{Start: start, End: end}, ts)
 	}))
 	s.writes = writes
 	return nil

@@ -16,6 +16,13 @@ type recentWrites struct {
 	mu      sync.Mutex
 	low     hlc.Timestamp // guarded by mu; the list has all versions above it
 	entries []recentWrite // guarded by mu; in the order of their application
+	spans   []recentSpan  // guarded by mu; likewise
+}
+
+// A recentSpan has versions whose keys are not listed.
+type recentSpan struct {
+	meta.Span
+	highest hlc.Timestamp // of its versions and those of all earlier ones
 }
 
 type recentWrite struct {
@@ -27,6 +34,7 @@ type recentWrite struct {
 const (
 	// maxRecentWrites bounds the list of a shard. The older half is dropped when it is full.
 	maxRecentWrites = 8 << 10
+	maxRecentSpans  = 1 << 10
 	// maxRecentKeyBytes bounds the memory of its keys. A longer key counts as a write of all keys.
 	maxRecentKeyBytes = 256
 	// recentWritesPerSeek is how many entries can be checked in the time of one seek in the store.
@@ -53,6 +61,25 @@ func (w *recentWrites) add(key string, ts hlc.Timestamp) {
 	w.entries = append(w.entries, recentWrite{key, ts, highest})
 }
 
+// addSpan records that any key of a span may have a version at or below a timestamp.
+func (w *recentWrites) addSpan(span meta.Span, ts hlc.Timestamp) {
+	if span.End == "" || len(span.Start)+len(span.End) > 2*maxRecentKeyBytes {
+		w.addUnknown(ts)
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.spans) == maxRecentSpans {
+		const half = maxRecentSpans / 2
+		w.low = max(w.low, w.spans[half-1].highest)
+		w.spans = slices.Delete(w.spans, 0, half)
+	}
+	if n := len(w.spans); n > 0 {
+		ts = max(ts, w.spans[n-1].highest)
+	}
+	w.spans = append(w.spans, recentSpan{span, ts})
+}
+
 // addUnknown records that any key may have a version at or below a timestamp.
 func (w *recentWrites) addUnknown(ts hlc.Timestamp) {
 	w.mu.Lock()
@@ -76,6 +103,12 @@ func (w *recentWrites) mayHaveChanged(spans []meta.Span, after, at hlc.Timestamp
 	later := w.entries[sort.Search(len(w.entries), func(i int) bool { return w.entries[i].highest > after }):]
 	if after < w.low || len(later) > recentWritesPerSeek*len(spans) {
 		return spans
+	}
+	for i := len(w.spans) - 1; i >= 0 && w.spans[i].highest > after; i-- {
+		n := sort.Search(len(spans), func(n int) bool { return spans[n].Start >= w.spans[i].End })
+		if n > 0 && ends[n-1] > w.spans[i].Start {
+			return spans
+		}
 	}
 	var changed []meta.Span
 	for _, e := range later {

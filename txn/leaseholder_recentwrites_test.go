@@ -44,3 +44,22 @@ func TestRecentWritesMissNoChange(t *testing.T) {
 	}
 	require.Greater(t, cleared, 5000)
 }
+
+// A bulk write makes only reads of its own spans search the store, for as long as it is remembered.
+func TestRecentSpans(t *testing.T) {
+	var w recentWrites
+	w.addSpan(meta.Span{Start: "c", End: "e"}, 20)
+	w.addSpan(meta.Span{Start: "m", End: "n"}, 10)
+	mayHaveChanged := func(start, end string, after hlc.Timestamp) bool {
+		return len(w.mayHaveChanged([]meta.Span{{Start: start, End: end}}, after, 100)) > 0
+	}
+	require.False(t, mayHaveChanged("a", "c", 5))
+	require.False(t, mayHaveChanged("e", "m", 5))
+	require.True(t, mayHaveChanged("a", "z", 15))
+	require.True(t, mayHaveChanged("d", "d\x00", 15))
+	require.False(t, mayHaveChanged("d", "d\x00", 20))
+	for range maxRecentSpans {
+		w.addSpan(meta.Span{Start: "x", End: "y"}, 30)
+	}
+	require.True(t, mayHaveChanged("d", "d\x00", 15))
+}

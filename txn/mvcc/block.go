@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"sort"
 	"strings"
 	"unsafe"
 
@@ -131,6 +132,26 @@ func (b *Block) Keys() []string { return b.keys }
 // must not keep the block alive.
 func (b *Block) span() meta.Span {
 	return meta.Span{Start: strings.Clone(b.keys[0]), End: b.keys[len(b.keys)-1] + "\x00"}
+}
+
+// maxRuns bounds the result of runs.
+const maxRuns = 64
+
+// runs returns spans that together have all rows, one for each value of the first byte in which the keys differ. The rows of a hashed table
+// are in such runs, one in each bucket, and between these are the rows of all other tables.
+func (b *Block) runs() (list []meta.Span) {
+	first, last, shared := b.keys[0], b.keys[len(b.keys)-1], 0
+	for shared < min(len(first), len(last)) && first[shared] == last[shared] {
+		shared++
+	}
+	for keys := b.keys; len(keys) > 0; {
+		if len(list) == maxRuns || len(keys[0]) == shared {
+			return []meta.Span{b.span()}
+		}
+		n := sort.Search(len(keys), func(i int) bool { return keys[i][shared] > keys[0][shared] })
+		list, keys = append(list, (&Block{keys: keys[:n]}).span()), keys[n:]
+	}
+	return list
 }
 
 // HasValues reports whether the block does more than delete rows.

@@ -100,3 +100,16 @@ func TestSpanDoesNotKeepBlockAlive(t *testing.T) {
 	require.Nil(t, raw.Value())
 	require.Equal(t, meta.Span{Start: "a0", End: "a7\x00"}, span)
 }
+
+// A large block resets the observers of its own rows, and not those of the keys between its runs.
+func TestFillLeavesOtherObserversAlone(t *testing.T) {
+	r := newRig(t)
+	var own, between recordingObserver
+	defer r.s.Observe(&own, "b1", "b2", func(uint64) {})()
+	defer r.s.Observe(&between, "a2", "b1", func(uint64) {})()
+	large := string(make([]byte, ingestBytes))
+	r.apply(command(r.header(1, 10), fillWith(packed("a1x", large, "a1y", "", "b1x", ""))))
+	require.Len(t, own.events, 1)
+	require.Contains(t, own.events[0], "reset")
+	require.Empty(t, between.events)
+}

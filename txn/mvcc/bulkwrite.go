@@ -58,16 +58,18 @@ func (f *stagedBlock) version(key string) (v Version, found bool) {
 	return Version{TS: f.ts, Writer: f.writer, Value: f.block.value(i)}, true
 }
 
-// stageFill applies a bulk write and reports its span to the OnBulkWrite hook. It ingests a large block into the
+// stageFill applies a bulk write and reports its spans to the OnBulkWrite hook. It ingests a large block into the
 // storage engine if it can, and otherwise adds the rows to the batch as versions.
 func (a *applier) stageFill(h *Header, b *Block) {
 	clear(a.s.counters)
-	span := b.span()
+	runs := b.runs()
 	if note := a.s.onSpan.Load(); note != nil {
-		(*note)(span.Start, span.End, h.TS, h.Writer)
+		for _, span := range runs {
+			(*note)(span.Start, span.End, h.TS, h.Writer)
+		}
 	}
 	if b.isLarge() {
-		a.cleared = append(a.cleared, span) // also if it is not ingested: it may have been before a crash
+		a.cleared = append(a.cleared, runs...) // also if it is not ingested: it may have been before a crash
 		if a.ingest(h, b) {
 			return
 		}
@@ -111,8 +113,8 @@ func (a *applier) stageClear(start, end string) error {
 	return a.batch.DeleteRange(lower, upper, nil)
 }
 
-// OnBulkWrite has fn called for each bulk write and each commit of provisional versions, with a span that contains the
-// keys. OnVersion reports all other versions. fn must not block. The next call of OnBulkWrite replaces fn, and stop ends
+// OnBulkWrite has fn called for each bulk write and each commit of provisional versions, once or more, with spans that contain
+// the keys. OnVersion reports all other versions. fn must not block. The next call of OnBulkWrite replaces fn, and stop ends
 // the calls.
 func (s *Store) OnBulkWrite(fn func(start, end string, ts hlc.Timestamp, by id.Key)) (stop func()) {
 	s.onSpan.Store(&fn)

@@ -37,6 +37,10 @@ func (r *Reader) Scan(start, end string, at, horizon hlc.Timestamp, visit func(k
 func (r *Reader) ScanSpans(spans []meta.Span, at, horizon hlc.Timestamp, visit func(key string, v *Version) bool) (above hlc.Timestamp, err error) {
 	c := r.takeCursor()
 	defer func() { err = errors.Join(err, r.putCursor(c)) }() // also after a panic in visit
+	if len(spans) > 1 && r.ahead == "" {                      // new bounds would make Pebble open the files of each span again
+		defer r.ScanAhead("")
+		r.ScanAhead(spans[len(spans)-1].End)
+	}
 	var dead deadRun
 	stopped, resume := false, ""
 	step := func(key string, v *Version) (versionCursor, error) {
@@ -84,7 +88,7 @@ func (c *scanCursor) before(end string) string {
 func (r *Reader) seek(c *scanCursor, start, end string) error {
 	if c.parked && start >= c.gap && end != "" && end <= c.limit {
 		if r.lower = appendKey(r.lower[:0], r.s.shard, tableVersions, start); c.it.Valid() && comparer.Compare(c.it.Key(), r.lower) < 0 {
-			skipTo(c.it, r.lower)
+			c.it.SeekGE(r.lower) // which first tries a few steps in each level
 		}
 		return nil
 	}
