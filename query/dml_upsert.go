@@ -58,7 +58,10 @@ func (st *statement) newUpsert(tx *txn.Tx, p *compiled, now value.Value, r *Resu
 
 func (u *upsert) changedTable() *catalog.Table { return u.p.change.Table }
 
-func (u *upsert) flush(ctx context.Context, _ bool) error {
+func (u *upsert) flush(ctx context.Context, last bool) error {
+	if last {
+		return u.buffer.Flush(ctx)
+	}
 	if u.written == nil {
 		u.written = make(map[string]bool, len(u.buffer.Latest))
 	}

@@ -41,11 +41,7 @@ func (t *Table) Bucket(values []value.Value) int {
 		return 0
 	}
 	var buffer [64]byte
-	b := buffer[:0]
-	for _, i := range t.Shard {
-		b = row.AppendKey(b, values[i])
-	}
-	return BucketOf(b, t.Group.Buckets)
+	return BucketOf(appendKeyColumns(buffer[:0], t.Shard, values), t.Group.Buckets)
 }
 
 // BucketOf returns the bucket of encoded column values: a hash modulo the number of buckets. It is part of the
@@ -59,11 +55,7 @@ func (t *Table) RowKey(values []value.Value) string {
 
 // AppendRowKey appends the key of a row.
 func (t *Table) AppendRowKey(b []byte, values []value.Value) []byte {
-	b = t.appendIndexPrefix(b, t.Bucket(values), 0)
-	for _, i := range t.Key {
-		b = row.AppendKey(b, values[i])
-	}
-	return b
+	return appendKeyColumns(t.appendIndexPrefix(b, t.Bucket(values), 0), t.Key, values)
 }
 
 // Span returns the key range of the table's rows in a bucket.
@@ -228,28 +220,30 @@ func (t *Table) IndexEntry(x *Index, values []value.Value) Entry {
 	if !x.HasEntry(values) || x.Inverted() {
 		return Entry{}
 	}
-	var columns []byte
-	nulls := false
-	for _, i := range x.Columns {
-		nulls = nulls || values[i].IsNull()
-		columns = row.AppendKey(columns, values[i])
-	}
+	nulls := slices.ContainsFunc(x.Columns, func(i int) bool { return values[i].IsNull() })
 	e := Entry{Unique: x.Unique && (!nulls || x.NullsNotDistinct), Name: x.Name, Columns: x.Columns, Filling: x.Filling}
-	var b []byte
+	var buffer [128]byte
 	if e.Unique {
-		b = []byte(t.UniqueKey(x, values))
+		e.Key = t.UniqueKey(x, values)
 	} else {
-		b = append(t.appendIndexPrefix(make([]byte, 0, 64), t.Bucket(values), x.ID), columns...)
+		b := t.appendIndexPrefix(buffer[:0], t.Bucket(values), x.ID)
+		e.Key = string(appendKeyColumns(appendKeyColumns(b, x.Columns, values), t.Key, values))
 	}
-	key := make([]value.Value, len(t.Key))
-	for i, k := range t.Key {
-		key[i] = values[k]
-		if !e.Unique {
-			b = row.AppendKey(b, values[k])
-		}
+	var few [4]value.Value
+	key := few[:0]
+	for _, i := range t.Key {
+		key = append(key, values[i])
 	}
-	e.Key, e.Value = string(b), row.Append(nil, key)
+	e.Value = row.Append(make([]byte, 0, 16), key)
 	return e
+}
+
+// appendKeyColumns appends some columns of a row to a key.
+func appendKeyColumns(b []byte, columns []int, values []value.Value) []byte {
+	for _, i := range columns {
+		b = row.AppendKey(b, values[i])
+	}
+	return b
 }
 
 // Has reports whether a key, which must have the prefix of a row's key, is in the range of the table's rows.
@@ -268,10 +262,8 @@ func InBucket(key string) string { return key[len(Prefix)+4+2:] }
 
 // UniqueKey returns the key of a unique index's entry. None of its columns may be null.
 func (t *Table) UniqueKey(x *Index, values []value.Value) string {
-	var columns []byte
-	for _, i := range x.Columns {
-		columns = row.AppendKey(columns, values[i])
-	}
+	var buffer [64]byte
+	columns := appendKeyColumns(buffer[:0], x.Columns, values)
 	return string(append(t.appendIndexPrefix(make([]byte, 0, 64), BucketOf(columns, t.Group.Buckets), x.ID), columns...))
 }
 

@@ -59,7 +59,11 @@ func appendScalar(b []byte, v value.Value) []byte {
 	case value.LayoutFloats:
 		return appendFloat(append(b, present), v.Float())
 	case value.LayoutDecimals:
-		return appendNumeric(b, v.String())
+		if d := v.InlineDecimal(); !d.Wide() {
+			var buffer [32]byte // the longest string that stays on the stack
+			return appendNumeric(b, string(d.Append(buffer[:0])))
+		}
+		return appendNumeric(b, v.Text())
 	case value.LayoutTexts:
 		return appendEscaped(append(b, present), v.Text())
 	case value.LayoutPeriods:

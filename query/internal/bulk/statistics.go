@@ -43,7 +43,7 @@ func newRowStatistics(t *catalog.Table) *rowStatistics {
 	return s
 }
 
-// add counts rows. It does not keep them.
+// add counts rows. It does not keep them, nor read their dropped columns, which another goroutine may be clearing.
 func (s *rowStatistics) add(rows [][]value.Value) {
 	for chunk := range slices.Chunk(rows, batch.Size) {
 		s.batch.Rows = len(chunk)
@@ -52,7 +52,11 @@ func (s *rowStatistics) add(rows [][]value.Value) {
 		}
 		for i, values := range chunk {
 			for c, v := range s.batch.Columns {
-				v.Set(i, values[c])
+				if s.table.Columns[c].Dropped() {
+					v.Set(i, value.Value{})
+				} else {
+					v.Set(i, values[c])
+				}
 			}
 		}
 		s.collector.AddBatch(&s.batch)

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"sync/atomic"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/extsort"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
@@ -97,15 +99,26 @@ func NewWriter(ctx context.Context, r *runner.Runner, sql string, t *catalog.Tab
 // Finish writes the remaining rows, and waits for all writes. It leaves the statistics of the rows to the node's next ANALYZE.
 func (w *Writer) Finish() error {
 	collected := w.statistics
-	w.statistics = nil // a load can stay open for long
-	if err := w.BlockWriter.Finish(); err != nil || collected == nil {
-		return err
+	if w.statistics = nil; collected == nil { // a load can stay open for long
+		return w.BlockWriter.Finish()
 	}
-	s, err := collected.collector.Statistics()
+	var s *catalog.Statistics
+	err := w.concurrently(w.BlockWriter.Finish, func() (err error) {
+		s, err = collected.collector.Statistics()
+		return err
+	})
 	if err == nil {
 		w.runner.Loads.Put(w.table, runner.LoadStatistics{Statistics: s, Fingerprint: w.Fingerprint()})
 	}
 	return err
+}
+
+// concurrently calls own in this goroutine and other in a second one, and waits for both.
+func (w *Writer) concurrently(own, other func() error) (err error) {
+	var group errgroup.Group
+	group.Go(w.runner.Recovering(w.work.sql, other))
+	defer func() { err = cmp.Or(err, group.Wait()) }() // also after a panic, which ends only the statement
+	return own()
 }
 
 // Fingerprint returns the fingerprint of the rows that are written.
@@ -132,19 +145,22 @@ func (w *Writer) addIndexEntries(t *catalog.Table, values []value.Value) {
 // Write checks a batch of rows and queues them and their index entries for writing, which only Finish completes. It does not keep the
 // rows. Their hidden row ids must be set.
 func (w *Writer) Write(rows [][]value.Value) error {
-	var err error
-	if w.Visible && len(w.table.Indexes) > 0 {
-		err = w.writeRowsAsync(rows)
-	} else {
-		err = w.sortRows(rows)
+	write := func() error {
+		if w.Visible && len(w.table.Indexes) > 0 {
+			return w.writeRowsAsync(rows)
+		}
+		return w.sortRows(rows)
 	}
 	if len(rows) > 0 && !fitsSample(rows[0], w.runner.SortBytes) {
 		w.statistics = nil // a load must not need much more memory for an ANALYZE that may never come
 	}
-	if err == nil && w.statistics != nil {
-		w.statistics.add(rows)
+	if w.statistics == nil || len(rows) == 0 {
+		return write()
 	}
-	return err
+	return w.concurrently(write, func() error {
+		w.statistics.add(rows)
+		return nil
+	})
 }
 
 // sortRows checks and encodes rows, and passes their pairs to the sorter as one batch. Rows with large values bypass it.

@@ -4,6 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"runtime"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/bulk"
@@ -24,6 +28,8 @@ const (
 	backfillTries = 3
 	// maxRecheckRows bounds the rows that one transaction reads again.
 	maxRecheckRows = 200
+	// maxBackfillReaders is how many goroutines it takes to keep the one sorter busy.
+	maxBackfillReaders = 4
 )
 
 // A backfill writes the index entries of the rows at one timestamp.
@@ -33,7 +39,8 @@ type backfill struct {
 	namespace string         // the namespace of the index
 	table     *catalog.Table // as it was when the backfill began
 	reader    *txn.Tx
-	entries   *bulk.BlockWriter
+	adding    sync.Mutex
+	entries   *bulk.BlockWriter // guarded by adding
 	progress  *monitor.Progress
 }
 
@@ -101,34 +108,59 @@ func (b *backfill) tableBeingFilled(ctx context.Context, tx *txn.Tx) (*catalog.T
 	return t, catalog.HoldTableVersion(tx, t)
 }
 
-// collectEntries reads all rows of the table, and adds their index entries to the block writer, which sorts them.
+// collectEntries reads all rows of the table, and adds their index entries to the block writer, which sorts them. Several goroutines each
+// read a share of the buckets.
 func (b *backfill) collectEntries(ctx context.Context) error {
-	t := b.table
-	var key []byte
-	for rows, err := range rowwriter.ScanTable(ctx, b.reader, t) {
+	r, buckets := b.change.Runner, b.table.Group.Buckets
+	group, ctx := errgroup.WithContext(ctx)
+	n := min(buckets, runtime.GOMAXPROCS(0), maxBackfillReaders)
+	for i := range n {
+		group.Go(r.Recovering(b.change.sql, func() error { return b.collectBuckets(ctx, i*buckets/n, (i+1)*buckets/n) }))
+	}
+	return group.Wait()
+}
+
+// collectBuckets is collectEntries for the buckets in [from, to).
+func (b *backfill) collectBuckets(ctx context.Context, from, to int) error {
+	reader, err := b.change.Runner.Client.Begin(ctx, txn.TxOptions{At: b.reader.At()})
+	if err != nil {
+		return err
+	}
+	defer reader.Rollback(ctx)
+	for rows, err := range rowwriter.ScanBuckets(ctx, reader, b.table, from, to) {
 		if err != nil {
 			return err
 		}
-		list, err := rowwriter.IndexEntriesOf(ctx, b.reader, t, b.x, rows)
+		list, err := rowwriter.IndexEntriesOf(ctx, reader, b.table, b.x, rows)
+		if err == nil {
+			err = b.addEntries(list)
+		}
 		if err != nil {
-			return err
-		}
-		for _, e := range list {
-			if e.Key != "" {
-				key = append(key[:0], e.Key...)
-				b.entries.Add(key, e.Value)
-			}
-			for token, data := range e.TokenEntries() {
-				key = append(key[:0], token...)
-				b.entries.Add(key, data)
-			}
-		}
-		b.progress.Rows.Add(int64(len(rows)))
-		if err := b.entries.EndBatch(); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// addEntries passes the entries of some rows to the block writer, as one batch.
+func (b *backfill) addEntries(list []rowwriter.IndexedRow) error {
+	b.adding.Lock()
+	defer b.adding.Unlock()
+	var key []byte
+	for i := range list {
+		e := &list[i]
+		if e.Key != "" {
+			key = append(key[:0], e.Key...)
+			b.entries.Add(key, e.Value)
+			continue
+		}
+		for token, data := range e.TokenEntries() {
+			key = append(key[:0], token...)
+			b.entries.Add(key, data)
+		}
+	}
+	b.progress.Rows.Add(int64(len(list)))
+	return b.entries.EndBatch()
 }
 
 // writeBlock writes a block of entries. If it is rejected it tries halves, so that only entries near changed

@@ -159,9 +159,11 @@ func IndexEntriesOf(ctx context.Context, tx *txn.Tx, t *catalog.Table, x catalog
 		t.Indexes = []catalog.Index{x}
 	}
 	values, inputs := make([][]value.Value, len(rows)), x.Inputs()
+	n := len(t.Columns)
+	all := make([]value.Value, len(rows)*n)
 	for i, r := range rows {
 		var err error
-		if values[i], err = DecodeRow(ctx, tx, t, r.Key, string(r.Value), inputs...); err != nil {
+		if values[i], err = decodeRowInto(ctx, tx, t, r.Key, string(r.Value), all[i*n:][:n:n], inputs); err != nil {
 			return nil, err
 		}
 	}

@@ -130,12 +130,17 @@ func errCorruptRow(t *catalog.Table, key string, err error) error {
 // DecodeRow returns the values of a row. It reads the pieces of large values: of all, or only of the given
 // columns. For the others it returns references.
 func DecodeRow(ctx context.Context, tx *txn.Tx, t *catalog.Table, key, data string, columns ...int) ([]value.Value, error) {
-	values := make([]value.Value, len(t.Columns))
+	return decodeRowInto(ctx, tx, t, key, data, make([]value.Value, len(t.Columns)), columns)
+}
+
+// decodeRowInto is DecodeRow with the memory of its result.
+func decodeRowInto(ctx context.Context, tx *txn.Tx, t *catalog.Table, key, data string, values []value.Value, columns []int) ([]value.Value, error) {
 	err := t.Decode(key, data, values)
-	var large *catalog.LargeError
 	if err == nil {
 		return values, nil
-	} else if !errors.As(err, &large) {
+	}
+	large, ok := errors.AsType[*catalog.LargeError](err)
+	if !ok {
 		return nil, errCorruptRow(t, key, err)
 	}
 	for _, c := range large.Places {

@@ -17,9 +17,6 @@ type TablePosition struct {
 	from   string // first key that remains in the bucket, empty for the whole bucket
 }
 
-// isDone reports whether there are no rows left.
-func (w TablePosition) isDone(t *catalog.Table) bool { return w.Bucket == t.Group.Buckets }
-
 // ReadBatch returns up to limit rows of one bucket, and the position after them. It can return none before the end.
 func (w TablePosition) ReadBatch(ctx context.Context, tx *txn.Tx, t *catalog.Table, limit int) ([]txn.Row, TablePosition, error) {
 	start, end := t.Span(w.Bucket)
@@ -73,9 +70,14 @@ func StoredBytes(rows []txn.Row) (bytes int) {
 
 // ScanTable returns all rows of a table that a transaction sees, in batches. An error ends the sequence.
 func ScanTable(ctx context.Context, tx *txn.Tx, t *catalog.Table) iter.Seq2[[]txn.Row, error] {
+	return ScanBuckets(ctx, tx, t, 0, t.Group.Buckets)
+}
+
+// ScanBuckets is ScanTable for the buckets in [from, to).
+func ScanBuckets(ctx context.Context, tx *txn.Tx, t *catalog.Table, from, to int) iter.Seq2[[]txn.Row, error] {
 	return func(yield func([]txn.Row, error) bool) {
 		var size BatchSize
-		for position := (TablePosition{}); !position.isDone(t); {
+		for position := (TablePosition{Bucket: from}); position.Bucket < to; {
 			rows, next, err := position.ReadBatch(ctx, tx, t, size.Rows())
 			if !yield(rows, err) || err != nil {
 				return
