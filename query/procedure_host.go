@@ -47,10 +47,9 @@ func (h callHost) Prepare(ctx context.Context, p *plexec.Plan) error {
 	if err != nil {
 		return plexec.WithContext(err, p.Text)
 	}
-	q, sameKind := c.query, func(a, b value.Type) bool { return a.Kind == b.Kind }
 	const both = plan.CallsReader | plan.CallsWriter // the first must not see what the second writes, which needs a command
-	if e := plan.SoleExpression(q.Query); e != nil && !plan.ContainsSubquery(e) && q.calls&both != both && slices.EqualFunc(q.Params, p.Types, sameKind) {
-		p.Expr, p.Columns, p.Schema = e, q.Columns, c.schema
+	if c.query.calls&both != both {
+		p.SetExpression(c.query.Query, c.schema)
 	}
 	return nil
 }

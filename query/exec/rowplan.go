@@ -49,6 +49,7 @@ type rowRun struct {
 	stack   []value.Value // the arguments of the calls in progress
 	key     []byte
 	results [][]value.Value
+	failure error // see integerExpr
 }
 
 // CallsSession reports whether Run needs Input.Calls.

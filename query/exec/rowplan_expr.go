@@ -1,7 +1,6 @@
 package exec
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/batch"
@@ -41,6 +40,9 @@ func (c *rowCompiler) expr(x *plan.Expr) rowExpr {
 	case plan.Let:
 		return c.let(x)
 	}
+	if isIntegerOperator(x) {
+		return c.integerValue(x)
+	}
 	args := make([]rowExpr, len(x.Args))
 	for i, a := range x.Args {
 		if args[i] = c.expr(a); args[i] == nil {
@@ -55,46 +57,8 @@ func (c *rowCompiler) expr(x *plan.Expr) rowExpr {
 	case plan.Coalesce:
 		return rowCoalesce(args, k)
 	}
-	if e := rowIntegerOperator(x, args); e != nil {
-		return e
-	}
 	c.plan.calls = c.plan.calls || x.Op == plan.Call && x.Func.Session
 	return withArrayVariable(x, args, func(r *rowRun) (value.Value, error) { return r.call(x, args, k) })
-}
-
-// rowIntegerOperator compiles arithmetic, a comparison or a widening cast of integers, and returns nil for other expressions. They
-// need none of the accounting of apply, which would take most of the time of a loop.
-func rowIntegerOperator(x *plan.Expr, args []rowExpr) rowExpr {
-	if len(args) == 0 || slices.ContainsFunc(x.Args, func(a *plan.Expr) bool { return !a.Kind().Integer() }) {
-		return nil
-	}
-	left, right, k := args[0], args[len(args)-1], x.Kind()
-	switch {
-	case x.Op == plan.Cast && k.Integer() && x.Args[0].Kind().CastsImplicitly(k):
-		return func(r *rowRun) (value.Value, error) {
-			v, err := left(r)
-			if v.IsNull() {
-				return v, err
-			}
-			return value.NewInt(k, v.Int()), err
-		}
-	case x.Op != plan.Compare && (x.Op != plan.Calculate || x.Args[0].Kind() != k):
-		return nil
-	}
-	return func(r *rowRun) (value.Value, error) {
-		a, err := left(r)
-		if err != nil {
-			return a, err
-		}
-		switch b, err := right(r); {
-		case err != nil || a.IsNull() || b.IsNull():
-			return value.Value{}, err
-		case x.Op == plan.Compare:
-			return value.NewBool(x.Test.Holds(cmp.Compare(a.Int(), b.Int()))), nil
-		default:
-			return value.Calculate(value.Op(x.N), a, b)
-		}
-	}
 }
 
 func (c *rowCompiler) let(x *plan.Expr) rowExpr {

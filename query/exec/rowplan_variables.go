@@ -13,6 +13,8 @@ import (
 type Variables interface {
 	// Value returns a variable.
 	Value(param int) (value.Value, error)
+	// Integer is Value for an integer or a boolean. ok is false for null.
+	Integer(param int) (n int64, ok bool)
 	// Elements returns the elements of a one-dimensional array, and the subscript of the first. It returns nil if the variable has
 	// another value, or if decoding it would not pay.
 	Elements(param int) (elements []value.Value, lower int)
@@ -74,18 +76,27 @@ func ofFirstDimension(dimension, bound int) value.Value {
 
 // An Expression is a compiled expression of a procedure, which runs without a plan. It is safe for concurrent use.
 type Expression struct {
-	eval  rowExpr
-	slots int
+	eval    rowExpr
+	integer integerExpr // the same; nil unless it is an integer or a boolean
+	slots   int
 }
 
 // CompileExpression compiles an expression without columns. It returns nil if that has a subquery.
 func CompileExpression(x *plan.Expr) *Expression {
 	c := rowCompiler{plan: new(RowPlan), slotOf: map[plan.ID]int{}, lazy: true}
-	if e := c.expr(x); e != nil {
-		return &Expression{e, c.plan.slots}
+	e := &Expression{eval: c.expr(x)}
+	if e.eval == nil {
+		return nil
 	}
-	return nil
+	if k := x.Kind(); k.Integer() || k == value.Bool {
+		e.integer = c.integer(x)
+	}
+	e.slots = c.plan.slots
+	return e
 }
+
+// IsInteger reports whether Evaluator.EvalInteger can compute the expression.
+func (x *Expression) IsInteger() bool { return x.integer != nil }
 
 // An Evaluator evaluates one Expression at a time, and keeps its buffers for the next.
 type Evaluator struct{ r rowRun }
@@ -99,6 +110,23 @@ func NewEvaluator(in *Input) *Evaluator {
 
 // Eval returns the value of an expression.
 func (e *Evaluator) Eval(ctx context.Context, x *Expression) (value.Value, error) {
+	e.begin(ctx, x)
+	v, err := x.eval(&e.r)
+	e.end()
+	return v, err
+}
+
+// EvalInteger is Eval for an integer, or a boolean as 0 or 1. ok is false for null.
+func (e *Evaluator) EvalInteger(ctx context.Context, x *Expression) (n int64, ok bool, err error) {
+	e.begin(ctx, x)
+	if n, ok = x.integer(&e.r); !ok {
+		err = e.r.takeFailure()
+	}
+	e.end()
+	return n, ok, err
+}
+
+func (e *Evaluator) begin(ctx context.Context, x *Expression) {
 	r := &e.r
 	if r.ctx != ctx {
 		r.ctx, r.poller = ctx, interrupt.NewPoller(ctx)
@@ -107,11 +135,13 @@ func (e *Evaluator) Eval(ctx context.Context, x *Expression) (value.Value, error
 		r.slots = make([]value.Value, x.slots)
 	}
 	r.stack = r.stack[:0]
-	v, err := x.eval(r)
-	if r.built.built != 0 || r.held != 0 {
+}
+
+// end releases the memory of the values that the expression has built.
+func (e *Evaluator) end() {
+	if r := &e.r; r.built.built != 0 || r.held != 0 {
 		r.release()
 		clear(r.stack[:cap(r.stack)])
 		r.built = buildMeter{}
 	}
-	return v, err
 }

@@ -88,14 +88,19 @@ func (b *binder) inlineBody(f *catalog.Function) *pgquery.Node {
 		return nil
 	}
 	list, err := parse.Parse(f.Body)
-	if err != nil || len(list) != 1 || len(list[0].Stmt.GetSelectStmt().GetTargetList()) != 1 {
+	if err != nil || len(list) != 1 {
 		return nil
 	}
-	q := list[0].Stmt.GetSelectStmt()
-	if !proto.Equal(q, &pgquery.SelectStmt{TargetList: q.TargetList, LimitOption: q.LimitOption, Op: q.Op}) {
+	return SoleExpression(list[0].Stmt)
+}
+
+// SoleExpression returns the expression of a SELECT that has one and no other clause, nil for other statements.
+func SoleExpression(n *pgquery.Node) *pgquery.Node {
+	s := n.GetSelectStmt()
+	if len(s.GetTargetList()) != 1 || !proto.Equal(s, &pgquery.SelectStmt{TargetList: s.TargetList, LimitOption: s.LimitOption, Op: s.Op}) {
 		return nil
 	}
-	return q.TargetList[0].GetResTarget().Val
+	return s.TargetList[0].GetResTarget().Val
 }
 
 // nullIfAnyNull makes the body of a strict function null if an argument is.

@@ -101,7 +101,7 @@ func cannotFail(r plan.Rel) bool {
 			switch e.Op {
 			case plan.Column, plan.Constant, plan.Param, plan.Now, plan.Compare, plan.And, plan.Or, plan.Not, plan.IsNull, plan.Coalesce:
 			case plan.Cast:
-				ok = ok && e.Args[0].Kind().Integer() && e.Args[0].Kind().CastsImplicitly(e.Kind())
+				ok = ok && plan.WithoutWidening(e) != e
 			default:
 				ok = false
 			}

@@ -57,6 +57,17 @@ func (e *evaluator) Value(param int) (value.Value, error) {
 	}
 }
 
+// Integer implements exec.Variables.
+func (e *evaluator) Integer(param int) (int64, bool) {
+	a := &e.site.arguments[param-1]
+	v := &e.frame.variables[a.Variable.Index]
+	cell := &v.Value
+	if a.Field != "" {
+		cell = &v.row.cells[a.field].Value
+	}
+	return cell.Int(), !cell.IsNull()
+}
+
 // Elements implements exec.Variables. It decodes an array when that is subscripted for the second time.
 func (e *evaluator) Elements(param int) ([]value.Value, int) {
 	if param > len(e.site.arguments) { // a fact of the session
@@ -83,6 +94,31 @@ func (f *frame) evaluate(ctx context.Context, s *site, x *exec.Expression) (valu
 		return v, WithContext(err, s.Text)
 	}
 	return v, nil
+}
+
+// evaluateInteger computes the expression of a site for which isInteger is true. ok is false for null.
+func (f *frame) evaluateInteger(ctx context.Context, s *site) (n int64, ok bool, err error) {
+	e := f.takeEvaluator(s)
+	n, ok, err = e.EvalInteger(ctx, s.direct)
+	if f.cache.putEvaluator(e); err != nil {
+		err = WithContext(err, s.Text)
+	}
+	return n, ok, err
+}
+
+// isInteger reports whether the interpreter evaluates a site, whose value is an integer or a boolean.
+func (s *site) isInteger() bool { return s.direct != nil && s.direct.IsInteger() }
+
+// assignInteger evaluates a site for a variable of its own integer type.
+func (f *frame) assignInteger(ctx context.Context, target *plpgsql.Variable, s *site) error {
+	n, ok, err := f.evaluateInteger(ctx, s)
+	switch v := &f.variables[target.Index]; {
+	case ok:
+		v.Value = value.NewInt(v.declared.Kind, n)
+	case err == nil:
+		return f.assign(ctx, plpgsql.Target{Variable: target}, TypedValue{})
+	}
+	return err
 }
 
 // soleRow runs an expression, and returns its row, which has nulls if there is none.
@@ -130,6 +166,9 @@ func (f *frame) assignForm(ctx context.Context, target plpgsql.Target, e *plpgsq
 	if err != nil {
 		return err
 	}
+	if t := &f.variables[target.Variable.Index].declared; s.isInteger() && target.Field == "" && t.Kind.Integer() && *t == s.Columns[0].Type {
+		return f.assignInteger(ctx, target.Variable, s)
+	}
 	if s.update != nil && f.updatesInPlace(target, s) {
 		return f.updateInPlace(ctx, target, s)
 	}
@@ -158,6 +197,14 @@ func (f *frame) evalAs(ctx context.Context, e *plpgsql.Expr, k value.Kind) (valu
 func (f *frame) evalCondition(ctx context.Context, e *plpgsql.Expr) (bool, error) {
 	if e == nil {
 		return true, nil
+	}
+	s, err := f.site(ctx, e, asWritten)
+	if err != nil {
+		return false, err
+	}
+	if s.isInteger() && s.Columns[0].Type.Kind == value.Bool {
+		n, ok, err := f.evaluateInteger(ctx, s)
+		return ok && n != 0, err
 	}
 	v, err := f.evalAs(ctx, e, value.Bool)
 	return err == nil && !v.IsNull() && v.Bool(), err

@@ -84,6 +84,9 @@ type frame struct {
 	cursors  map[*plpgsql.Variable]*localCursor // the open ones
 	held     exec.Hold                          // the long values of the variables: see countVariables
 
+	declarations int // how often it has declared a variable
+	statements   int // how many it has begun
+
 	result functionResult
 	// transitions are the names by which the statements of a trigger read its old and its new rows; empty if it has none.
 	transitions [2]string
@@ -106,6 +109,7 @@ func (f *frame) setFound(found bool) {
 
 // declare gives a variable its type and its first value.
 func (f *frame) declare(ctx context.Context, d *plpgsql.Variable) (err error) {
+	f.declarations++
 	if f.variables[d.Index], err = f.nullOfDeclaration(ctx, d); err != nil || d.Default == nil {
 		return err
 	}

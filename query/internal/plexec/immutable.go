@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
+	"github.com/phantomdb/phantomdb/query/internal/nesting"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
@@ -22,12 +23,8 @@ import (
 // The constraints, indexes and generated columns of a table are computed without a session, as in a load or a backfill. The functions that
 // they call are immutable, so they need none: their statements run here, and can use no table and no setting.
 
-const (
-	// maxImmutableDepth bounds the nesting of calls.
-	maxImmutableDepth = 1_000
-	// immutableMemoryBytes bounds the variables and queries of all calls that a node is running.
-	immutableMemoryBytes = 256 << 20
-)
+// immutableMemoryBytes bounds the variables and queries of all calls that a node is running.
+const immutableMemoryBytes = 256 << 20
 
 var immutableRunner = sync.OnceValue(func() *runner.Runner { return &runner.Runner{Memory: exec.NewMemory(immutableMemoryBytes)} })
 
@@ -126,10 +123,7 @@ func (h *immutableHost) Prepare(ctx context.Context, p *Plan) error {
 	if err != nil {
 		return err
 	}
-	sameKind := func(a, b value.Type) bool { return a.Kind == b.Kind }
-	if e := plan.SoleExpression(q.Query); e != nil && !plan.ContainsSubquery(e) && slices.EqualFunc(q.Params, p.Types, sameKind) {
-		p.Expr, p.Columns, p.Schema = e, q.Columns, h.schema
-	}
+	p.SetExpression(q.Query, h.schema)
 	return nil
 }
 
@@ -182,8 +176,8 @@ func (h *immutableHost) Call(ctx context.Context, _ *Plan, f *function.Scalar, a
 }
 
 func (h *immutableHost) callForRows(ctx context.Context, call *function.UserCall, args []value.Value, emit func(row []value.Value) error) error {
-	if len(h.running) == maxImmutableDepth {
-		return sqlstate.New(sqlstate.StatementTooComplex, "stack depth limit exceeded")
+	if err := nesting.Calls.Check(len(h.running) + 1); err != nil {
+		return err
 	}
 	return CallForRows(h.schema, call, args, emit, func(f *catalog.Function, emit func(row []value.Value) error) error {
 		h.running = append(h.running, f)

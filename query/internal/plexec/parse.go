@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
@@ -129,7 +128,7 @@ func (f *frame) parse(e *plpgsql.Expr, form sqlForm) (*Statement, error) {
 	if form == asStored {
 		binder.MarkStored(q.Node)
 	}
-	sole := soleExpression(q.Node)
+	sole := binder.SoleExpression(q.Node)
 	q.isRowVariable = form == asRow && !q.isRowConstructor && len(q.references) == 1 && sole.GetColumnRef() != nil && f.isWholeRow(q.references[0])
 	q.IsExpression = sole != nil && !hasSubquery(sole)
 	q.references = append(q.references, f.addTransitionTables(q.Node, first+len(q.references))...)
@@ -146,15 +145,6 @@ func hasSubquery(n *pgquery.Node) (found bool) {
 	return found
 }
 
-// soleExpression returns the expression of a SELECT that has nothing else, nil for other statements.
-func soleExpression(n *pgquery.Node) *pgquery.Node {
-	s := n.GetSelectStmt()
-	if len(s.GetTargetList()) != 1 || !proto.Equal(s, &pgquery.SelectStmt{TargetList: s.TargetList, LimitOption: s.LimitOption, Op: s.Op}) {
-		return nil
-	}
-	return s.TargetList[0].GetResTarget().Val
-}
-
 // applyForm changes the statement's tree.
 func (q *Statement) applyForm(form sqlForm) {
 	s := q.Node.GetSelectStmt()
@@ -163,8 +153,8 @@ func (q *Statement) applyForm(form sqlForm) {
 		q.RowLimit = 1
 	case form == asFirstTwoRows && s != nil:
 		q.RowLimit = 2
-	case form == asRow && soleExpression(q.Node).GetRowExpr() != nil:
-		fields := soleExpression(q.Node).GetRowExpr().Args
+	case form == asRow && binder.SoleExpression(q.Node).GetRowExpr() != nil:
+		fields := binder.SoleExpression(q.Node).GetRowExpr().Args
 		s.TargetList, q.isRowConstructor = nil, true
 		for i, n := range fields {
 			s.TargetList = append(s.TargetList, pgquery.MakeResTargetNodeWithNameAndVal("f"+strconv.Itoa(i+1), n, -1))

@@ -27,6 +27,14 @@ type Plan struct {
 	Schema  *catalog.Schema
 }
 
+// SetExpression lets the interpreter evaluate the statement, if its optimized query is one expression of the parameters as they are.
+func (p *Plan) SetExpression(q *plan.Query, schema *catalog.Schema) {
+	sameKind := func(a, b value.Type) bool { return a.Kind == b.Kind }
+	if e := plan.SoleExpression(q); e != nil && !plan.ContainsSubquery(e) && slices.EqualFunc(q.Params, p.Types, sameKind) {
+		p.Expr, p.Columns, p.Schema = e, q.Columns, schema
+	}
+}
+
 // An Environment is the state of a session that a Plan depends on.
 type Environment struct {
 	Settings settings.Values
@@ -46,6 +54,9 @@ type site struct {
 	arguments   []argument
 	direct      *exec.Expression // of Plan.Expr; nil if the host must run the statement
 	update      *inPlaceUpdate   // the same as a change of its first operand; may be nil
+	// fitted is a frame whose variables keep the types of the plan until it declares one again, and declarations its count of these.
+	fitted       *frame
+	declarations int
 }
 
 // An argument is the variable or the field that a parameter stands for.
@@ -73,7 +84,7 @@ func NewCache(r *runner.Runner) *Cache {
 // site returns the site of a statement, with a plan for the present types of its variables.
 func (f *frame) site(ctx context.Context, e *plpgsql.Expr, form sqlForm) (*site, error) {
 	environment := f.host.Environment()
-	if s := f.cache.sites[e]; s != nil && s.environment.is(environment) && f.suits(s.Statement) && f.hasTypesOf(s) {
+	if s := f.cache.sites[e]; s != nil && s.environment.is(environment) && (s.fitted == f && s.declarations == f.declarations || f.fits(s)) {
 		return s, nil
 	}
 	q, err := f.statement(e, form)
@@ -123,6 +134,19 @@ func (f *frame) argumentsOf(q *Statement) ([]argument, []value.Type, error) {
 		}
 	}
 	return list, types, nil
+}
+
+// fits reports whether the plan of a site is valid for the variables. If only a declaration can change that, it notes so in the site.
+func (f *frame) fits(s *site) bool {
+	if !f.suits(s.Statement) || !f.hasTypesOf(s) {
+		return false
+	}
+	varies := func(d *plpgsql.Variable) bool { return f.variables[d.Index].declared.Kind == value.Null }
+	if !slices.ContainsFunc(s.arguments, func(a argument) bool { return varies(a.Variable) }) &&
+		!slices.ContainsFunc(s.assumptions, func(a assumption) bool { return varies(a.variable) }) {
+		s.fitted, s.declarations = f, f.declarations
+	}
+	return true
 }
 
 // hasTypesOf reports whether the variables have the types for which a site was planned, and its fields the same positions.
