@@ -79,3 +79,21 @@ func (t *Tx) appendWritesIn(list []*mvcc.Write, span *meta.Span, limit int) []*m
 	})
 	return list
 }
+
+// TailOfWrites returns the key from which on [start, end) has the transaction's last n buffered values, or start if it has few. It tells a
+// scan that wants the last rows of the span where to begin.
+func (t *Tx) TailOfWrites(start, end string, n int) string {
+	tail := start
+	if len(t.list) <= maxUnindexedWrites || end == "" {
+		return tail
+	}
+	t.orderedWrites().Descend(end, func(key string) bool {
+		if w := t.visibleWrite(key); key >= start && key < end && w != nil && w.Kind != mvcc.Delete {
+			if n--; n <= 0 {
+				tail = key
+			}
+		}
+		return key > start && n > 0
+	})
+	return tail
+}

@@ -70,7 +70,7 @@ func (c *compiler) accessPath(s *plan.Scan, cond *plan.Expr) (*accessPath, error
 		a.byIndex = a.knownColumns(a.index.Columns)
 		a.byIndex.viaIndex = len(a.byIndex.columns) == len(a.index.Columns)
 	}
-	if k := s.Table.Key; len(a.ranges[k[0]]) == 0 && !slices.ContainsFunc(k, a.isKnown) {
+	if k := s.Table.Key; len(a.ranges[k[0]]) == 0 && !a.excludesNull(k[0]) && !slices.ContainsFunc(k, a.isKnown) {
 		a.allBuckets = sync.OnceValue(func() []span {
 			list := make([]span, s.Table.Group.Buckets)
 			for b := range list {
@@ -146,6 +146,11 @@ func (c *compiler) collectPredicates(a *accessPath, s *plan.Scan, cond *plan.Exp
 func (a *accessPath) isKnown(column int) bool {
 	_, inArray := a.among[column]
 	return inArray || a.equal[column] != nil
+}
+
+// excludesNull reports whether a column can be null, and the condition is not true then.
+func (a *accessPath) excludesNull(column int) bool {
+	return !a.table.Columns[column].NotNull && (len(a.ranges[column]) > 0 || slices.Contains(a.isNotNull, column))
 }
 
 // isFixed reports whether the condition allows one value of a column.
@@ -386,6 +391,9 @@ func (a *accessPath) appendMatching(r *run, columns []int, values []value.Value,
 // upper bound. A comparison with null makes the range empty.
 func (a *accessPath) keyBounds(r *run, column int, prefix []byte) (low, high []byte, empty bool, err error) {
 	low, high = prefix, prefixEnd(prefix)
+	if a.excludesNull(column) {
+		high = row.AppendKey(slices.Clone(prefix), value.Value{}) // keys have nulls last
+	}
 	for _, b := range a.ranges[column] {
 		v, err := b.value.eval(r, &oneRow, batch.All(1))
 		if err != nil {

@@ -195,7 +195,7 @@ func (d *distributor) distribute(r Rel) (Rel, *fragment) {
 	case *Join:
 		return d.join(r)
 	case *Aggregate:
-		return d.aggregate(withFirstRow(r))
+		return d.aggregate(d.withExtremeRows(r))
 	case *Sort:
 		return d.sort(r)
 	case *Window:

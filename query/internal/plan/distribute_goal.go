@@ -136,7 +136,7 @@ func (p *orderPath) cost(n float64) float64 {
 
 // orderedIndex returns the best index that has the rows of a goal's table in its order, nil if there is none or the primary key does.
 func (d *distributor) orderedIndex(g *goal) (best *orderPath) {
-	if _, fixed := g.scan.singleValues(g.scan.Table.Key, g.conds); KeysInOrder(g.scan, g.scan.Table.Key[fixed:], g.keys) > 0 {
+	if fixed := g.scan.singleValues(g.scan.Table.Key, g.conds); KeysInOrder(g.scan, g.scan.Table.Key[fixed:], g.keys) > 0 {
 		return nil
 	}
 	for i := range g.scan.Table.Indexes {
@@ -145,7 +145,7 @@ func (d *distributor) orderedIndex(g *goal) (best *orderPath) {
 			continue
 		}
 		key := w.entries.Key
-		_, fixed := w.scan.singleValues(key, conds)
+		fixed := w.scan.singleValues(key, conds)
 		if KeysInOrder(w.scan, key[fixed:], g.keys) < len(g.keys) && !d.hasFewTies(w, key[fixed:], g.keys) {
 			continue
 		}
@@ -159,6 +159,16 @@ func (d *distributor) orderedIndex(g *goal) (best *orderPath) {
 		}
 	}
 	return best
+}
+
+// goalPath returns the orderedIndex of a goal if it pays, and otherwise nil.
+func (d *distributor) goalPath(g *goal) *orderPath {
+	path, tableCost := d.orderedIndex(g), d.accessCost(g.scan, g.conds)
+	// As for a filter, an index that finds a few rows is used although a scan of the small table would be quicker.
+	if path != nil && path.cost(g.rows/path.share) > tableCost*goalShare && g.rows/path.share > min(fewMatches, tableCost*fewMatchesShare) {
+		return nil
+	}
+	return path
 }
 
 // hasFewTies reports whether an index begins with some of the sort keys and has the columns of the others, and few rows agree in the
@@ -177,19 +187,16 @@ func (d *distributor) hasFewTies(w *indexPath, key []int, keys []Key) bool {
 	return leading.Group != nil && d.rows(w.scan) <= fewMatches*d.rows(leading)
 }
 
-// singleValues returns the conditions that give the leading columns of a key one value each, and the number of these columns.
-func (r *Scan) singleValues(key []int, conds []*Expr) (used []*Expr, fixed int) {
-	for _, column := range key {
-		i := slices.IndexFunc(conds, func(c *Expr) bool {
-			_, point := r.boundsColumn(column, c)
-			return point && c.Op == Compare
-		})
-		if i < 0 {
-			break
-		}
-		used, fixed = append(used, conds[i]), fixed+1
+// singleValues returns to how many leading columns of a key the conditions give one value each.
+func (r *Scan) singleValues(key []int, conds []*Expr) (fixed int) {
+	isSingle := func(c *Expr) bool {
+		_, point := r.boundsColumn(key[fixed], c)
+		return point && c.Op == Compare
 	}
-	return used, fixed
+	for fixed < len(key) && slices.ContainsFunc(conds, isSingle) {
+		fixed++
+	}
+	return fixed
 }
 
 // KeysInOrder returns how many of the leading sort keys are the leading columns of a key of a scan's table, all ascending or all
@@ -211,11 +218,7 @@ func (d *distributor) limitWithGoal(r *Limit, full Rel) Rel {
 	if g == nil {
 		return nil
 	}
-	path, tableCost := d.orderedIndex(g), d.accessCost(g.scan, g.conds)
-	// As for a filter, an index that finds a few rows is used although a scan of the small table would be quicker.
-	if path != nil && path.cost(g.rows/path.share) > tableCost*goalShare && g.rows/path.share > min(fewMatches, tableCost*fewMatchesShare) {
-		path = nil
-	}
+	path, tableCost := d.goalPath(g), d.accessCost(g.scan, g.conds)
 	if path == nil && !g.joins || len(d.locks) > 0 && !HasSkipLocked(d.locks) && (g.joins || !path.exact) { // lookups would lock too many rows
 		return nil
 	}

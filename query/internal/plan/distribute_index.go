@@ -254,6 +254,10 @@ func (r *Scan) boundsColumn(column int, c *Expr) (bounds, point bool) {
 	if at, array := ComparedWithArray(r, c); at == column && isKeyValue(array) {
 		return true, true
 	}
+	if c.Op == Not && c.Args[0].Op == IsNull { // keys have nulls last
+		a := c.Args[0].Args[0]
+		return a.Op == Column && a.ID != 0 && a.ID == r.Columns[column] && !r.Table.Columns[column].NotNull, false
+	}
 	if c.Op != Compare || c.Test == NotEqual {
 		return false, false
 	}

@@ -84,10 +84,16 @@ func (d *distributor) join(r *Join) (Rel, *fragment) {
 	if r.Lateral {
 		return d.lateralJoin(r), nil
 	}
+	if j := d.joinBySearch(r); j != nil {
+		return j, nil
+	}
 	x, y := d.distributeSide(r.Left), d.distributeSide(r.Right)
 	list := d.joinOptions(r, &x, &y)
 	c := *r
 	first, byKey := singleRowLookup(r)
+	if !byKey && r.looksUpBelow(list[0].Way) {
+		first = list[0].Way
+	}
 	if i := slices.IndexFunc(list, func(o joinOption) bool { return o.Way == first }); i > 0 && d.options.Strategy == Cheapest && (byKey || d.rows != nil) {
 		list = slices.Insert(slices.Delete(slices.Clone(list), i, i+1), 0, list[i])
 	}
@@ -109,6 +115,16 @@ func (d *distributor) join(r *Join) (Rel, *fragment) {
 		}
 	}
 	panic("plan: a join that cannot be carried out")
+}
+
+// looksUpBelow reports whether a method looks up rows below other operators: see lookupBelow. Join ordering does not consider that.
+func (r *Join) looksUpBelow(w JoinMethod) bool {
+	side := r.Right
+	if w == LookupLeft {
+		side = r.Left
+	}
+	table, _ := tableBelow(side)
+	return (w == LookupLeft || w == LookupRight) && table != nil && table != side
 }
 
 // lateralJoin runs a lateral join in one place.

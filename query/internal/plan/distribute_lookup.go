@@ -163,8 +163,8 @@ func (d *distributor) lookupBelow(r *Join, outer, in *joinInput, w JoinMethod) *
 	return o
 }
 
-// tableBelow returns the scan, with its filter, below a chain of groupings, filters and projections without subqueries. It also returns
-// the columns by which its rows can be restricted instead of those of the chain. It returns nil for other operators.
+// tableBelow returns the scan, with its filter, below a chain of groupings, windows, filters and projections without subqueries. It
+// also returns the columns by which its rows can be restricted instead of those of the chain. It returns nil for other operators.
 func tableBelow(r Rel) (table Rel, passed ColumnSet) {
 	hasSubquery := false
 	EachExpr(r, func(e *Expr) { hasSubquery = hasSubquery || ContainsSubquery(e) })
@@ -185,6 +185,17 @@ func tableBelow(r Rel) (table Rel, passed ColumnSet) {
 	case *Aggregate:
 		table, passed = tableBelow(r.Input)
 		return table, passed.intersect(newColumnSet(r.Group))
+	case *Sort:
+		return tableBelow(r.Input)
+	case *Window:
+		var partitioning ColumnSet
+		for _, e := range r.By {
+			if e.Op == Column {
+				partitioning.Add(e.ID)
+			}
+		}
+		table, passed = tableBelow(r.Input)
+		return table, passed.intersect(partitioning)
 	}
 	return nil, nil
 }

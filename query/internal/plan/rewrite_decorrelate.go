@@ -3,6 +3,8 @@ package plan
 import (
 	"maps"
 	"slices"
+
+	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // Decorrelation pulls the conditions that refer to outer columns up through a subquery, operator by operator, until the
@@ -52,9 +54,7 @@ func (p *decorrelator) decorrelate(r Rel) (Rel, bool) {
 	if a, ok := r.(*Aggregate); ok {
 		r = a.withExplicitOrder()
 	}
-	saved := *p
-	saved.conds = slices.Clone(p.conds)
-	saved.deferred = maps.Clone(p.deferred)
+	saved := p.save()
 	if n, ok := p.extract(r); ok {
 		return n, true
 	}
@@ -63,6 +63,13 @@ func (p *decorrelator) decorrelate(r Rel) (Rel, bool) {
 		return nil, false
 	}
 	return p.joinDomain(r)
+}
+
+// save returns a copy of the state, to which p can return if a rule fails.
+func (p *decorrelator) save() decorrelator {
+	saved := *p
+	saved.conds, saved.deferred = slices.Clone(p.conds), maps.Clone(p.deferred)
+	return saved
 }
 
 // extract decorrelates an operator by the rule for its type. It reports false if no rule applies.
@@ -92,12 +99,16 @@ func (p *decorrelator) extract(r Rel) (Rel, bool) {
 	case *Sort:
 		return p.decorrelate(r.Input)
 	case *Limit:
-		// The limit applies per outer row. It can only be dropped, and only if it never removes a row.
+		// The limit applies per outer row. It is dropped if it never removes a row.
 		if r.Offset != nil || r.Count.Op != Constant || r.Count.Value.Int() < 1 {
 			return nil, false
 		}
-		in, ok := p.decorrelate(r.Input)
-		return in, ok && p.hasAtMostOneMatch(in)
+		saved := p.save()
+		if in, ok := p.decorrelate(r.Input); ok && p.hasAtMostOneMatch(in) {
+			return in, true
+		}
+		*p = saved
+		return p.firstRowsOfGroups(r)
 	}
 	return nil, false
 }
@@ -139,8 +150,20 @@ func (p *decorrelator) hasAtMostOneMatch(r Rel) bool {
 	return isUniqueOn(r, determinedColumns(nil, p.conds, own), false)
 }
 
-// project decorrelates a projection. It defers the columns that refer to outer columns, and keeps those that the join
-// conditions need.
+// rejectsValues reports whether an expression has a division or a cast from a string. The query's correlation may be what keeps it
+// from rows on which that fails, so it must be computed after the join.
+func rejectsValues(e *Expr) (rejects bool) {
+	e.Walk(func(e *Expr) bool {
+		divides := e.Op == Calculate && (value.Op(e.N) == value.Div || value.Op(e.N) == value.Mod) && !IsCheapConstant(e.Args[1])
+		parses := e.Op == Cast && e.Kind() != value.Text && (e.Args[0].Kind() == value.Text || e.Args[0].Kind() == value.JSONB)
+		rejects = rejects || (divides || parses) && len(ExprColumns(e)) > 0
+		return !rejects
+	})
+	return rejects && !ContainsSubquery(e)
+}
+
+// project decorrelates a projection. It defers the columns that refer to outer columns or can reject values, and keeps those that the
+// join conditions need.
 func (p *decorrelator) project(r *Project) (Rel, bool) {
 	in, ok := p.decorrelate(r.Input)
 	if !ok {
@@ -153,7 +176,7 @@ func (p *decorrelator) project(r *Project) (Rel, bool) {
 			overNoRows[col.ID] = p.evalOverNoRows(col.Expr)
 		}
 		e := Substitute(col.Expr, p.deferred)
-		if !ExprColumns(e).Intersects(p.outer) {
+		if !ExprColumns(e).Intersects(p.outer) && !rejectsValues(e) {
 			c.Columns = append(c.Columns, Computed{col.ID, e})
 			continue
 		}
@@ -193,7 +216,7 @@ func (p *decorrelator) aggregate(r *Aggregate) (Rel, bool) {
 	p.ignoreDuplicates = ignoreDuplicates && len(r.Aggs) == 0                       // aggregate functions count duplicates
 	in, ok := p.decorrelate(r.Input)
 	p.ignoreDuplicates = ignoreDuplicates
-	if !ok || p.overNoRows != nil {
+	if !ok || p.overNoRows != nil || slices.ContainsFunc(r.Aggs, func(a Aggregation) bool { return slices.ContainsFunc(a.Args, rejectsValues) }) {
 		return nil, false
 	}
 	if p.ignoreDuplicates && !r.One && len(r.Aggs) == 0 {

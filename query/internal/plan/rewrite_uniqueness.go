@@ -13,8 +13,9 @@ func isUniqueOn(r Rel, given ColumnSet, nulls bool) bool {
 	case *Scan:
 		return r.isUniqueOn(given, nulls)
 	case *Filter:
-		own := OutputSet(r)
-		return isUniqueOn(r.Input, determinedColumns(given, Conjuncts(r.Cond), own), nulls)
+		given = determinedColumns(given, Conjuncts(r.Cond), OutputSet(r))
+		key, ok := r.firstRowKey()
+		return ok && key.isSubsetOf(given) || isUniqueOn(r.Input, given, nulls)
 	case *Project:
 		for _, c := range r.Columns {
 			if c.Expr.Op == Column && given.Has(c.ID) {

@@ -42,8 +42,10 @@ func (s shardSource) TailStart(_ context.Context, start, end string, n int) (str
 	return key, err
 }
 
-// TailStart implements exec.TailSource. It asks the last shard of the span, and ignores the transaction's own writes.
+// TailStart implements exec.TailSource. It asks the last shard about the keys from the transaction's own last rows on.
 func (s Transaction) TailStart(ctx context.Context, start, end string, n int) (string, error) {
+	defer s.Tx.ReadBefore(s.Tx.ReadBefore(s.Before))
+	start = s.Tx.TailOfWrites(start, end, n)
 	parts := s.Runner.Node.Parts(meta.Span{Start: start, End: end})
 	if _, known := s.prefetchedRows(start, end); known || len(parts) == 0 || !s.Runner.SupportsFormat(formatTail) {
 		return start, nil

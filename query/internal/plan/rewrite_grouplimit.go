@@ -1,0 +1,71 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/phantomdb/phantomdb/query/value"
+)
+
+// A correlated LIMIT asks for the first rows of each group, such as the latest order of each customer. To search an index for each outer
+// row costs seeks in all buckets. If the groups are small, it is cheaper to join with all their rows, in batches, and to number these.
+
+// maxRankedRows is up to how many rows a group may have on average for that.
+const maxRankedRows = 64
+
+// firstRowsOfGroups decorrelates a limit above a filtered table, as row_number() <= count over the columns that the conditions equate with
+// outer rows. It reports false without statistics, or if the groups are large.
+func (p *decorrelator) firstRowsOfGroups(r *Limit) (Rel, bool) {
+	if c, ok := r.Input.(*Project); ok {
+		return p.project(&Project{Input: &Limit{Input: c.Input, Count: r.Count}, Columns: c.Columns})
+	}
+	sort, _ := r.Input.(*Sort)
+	if sort == nil || len(p.conds) > 0 || slices.ContainsFunc(sort.Keys, func(k Key) bool { return k.Expr.Op != Column || p.outer.Has(k.Expr.ID) }) {
+		return nil, false
+	}
+	table, _ := tableBelow(sort.Input)
+	if f, ok := table.(*Filter); ok {
+		table = f.Input
+	}
+	if s, ok := table.(*Scan); !ok || Volatile(sort) || p.estimator.input.Tables[s.Table.ID] == nil {
+		return nil, false
+	}
+	defer func(ignores bool) { p.ignoreDuplicates = ignores }(p.ignoreDuplicates)
+	p.ignoreDuplicates = false // they count towards the limit
+	in, ok := p.decorrelate(sort.Input)
+	if !ok || p.overNoRows != nil || p.deferred != nil {
+		return nil, false
+	}
+	groups := new(Aggregate)
+	if groups.Input, ok = p.groupBy(in, &groups.Group); !ok || len(groups.Group) == 0 {
+		return nil, false
+	}
+	if p.estimator.Rows(in) > maxRankedRows*p.estimator.Rows(groups) {
+		return nil, false
+	}
+	number := ColumnRef(p.newID(), value.Type{Kind: value.Int8})
+	w := &Window{Keys: sort.Keys, Funcs: []Windowed{{ID: number.ID, Type: number.Type, Name: rowNumber, Frame: DefaultFrame}}}
+	var keys []Key
+	for _, id := range groups.Group {
+		column := ColumnRef(id, ColumnType(groups.Input, id))
+		w.By, keys = append(w.By, column), append(keys, Key{Expr: column})
+	}
+	w.Input = &Sort{groups.Input, append(keys, sort.Keys...)}
+	return &Filter{w, &Expr{Op: Compare, Type: Boolean, Test: LessEqual, Args: []*Expr{number, r.Count}}}, true
+}
+
+const rowNumber = "row_number"
+
+// firstRowKey returns the partitioning columns of a window if a filter passes only its rows with the number 1.
+func (r *Filter) firstRowKey() (key ColumnSet, ok bool) {
+	w, ok := r.Input.(*Window)
+	if !ok || slices.ContainsFunc(w.By, func(e *Expr) bool { return e.Op != Column }) {
+		return nil, false
+	}
+	for _, e := range w.By {
+		key.Add(e.ID)
+	}
+	return key, slices.ContainsFunc(Conjuncts(r.Cond), func(c *Expr) bool {
+		return c.Op == Compare && c.Test == LessEqual && c.Args[0].Op == Column && c.Args[1].Op == Constant && c.Args[1].Value.Int() == 1 &&
+			slices.ContainsFunc(w.Funcs, func(f Windowed) bool { return f.ID == c.Args[0].ID && f.Name == rowNumber })
+	})
+}
