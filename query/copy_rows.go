@@ -73,7 +73,7 @@ func (st *statement) copiedColumns(ctx context.Context, s *pgquery.CopyStmt) (li
 			return err
 		}
 		schema, list = st.session.underSearchPath(schema), nil
-		if name := syntax.RelationName(schema, s.Relation); schema.Tables[name] == nil && schema.Sequences[name] == nil { // a system relation, or none
+		if name := syntax.RelationName(schema, s.Relation); schema.Table(name) == nil && schema.Sequence(name) == nil { // a system relation, or none
 			for _, n := range s.Attlist {
 				list = append(list, syntax.QuoteName(n.GetString_().GetSval()))
 			}
@@ -206,7 +206,7 @@ func (c *Copy) frozenTable(ctx context.Context, tx *txn.Tx) (*catalog.Table, err
 	if err != nil {
 		return nil, err
 	}
-	t := schema.Tables[c.table.QualifiedName()]
+	t := schema.Table(c.table.QualifiedName())
 	if t == nil || t.ID != c.table.ID || len(t.Columns) != len(c.table.Columns) || t.Moving != nil {
 		return nil, sqlstate.New(sqlstate.ObjectInUse, "table %q was changed while rows were copied into it", c.table.Name)
 	}

@@ -218,7 +218,7 @@ func (f *foreignKeys) queuedCheck(r catalog.Referrer, event foreignKeyEvent) *fo
 			return c
 		}
 	}
-	c := &foreignKeyCheck{Referrer: r, event: event, referenced: f.schema.Tables[r.References], known: map[string]bool{}, lookupAt: maxPendingKeys, due: f.dueAt - 1}
+	c := &foreignKeyCheck{Referrer: r, event: event, referenced: f.schema.Table(r.References), known: map[string]bool{}, lookupAt: maxPendingKeys, due: f.dueAt - 1}
 	if c.due < 0 && f.triggers != nil {
 		c.due = len(f.triggers.events)
 	}

@@ -279,7 +279,7 @@ func (f *foreignKeys) statisticsForChecks(actual *catalog.AllStatistics) *catalo
 		if scans {
 			return c
 		}
-		for _, t := range f.schema.Tables {
+		for t := range f.schema.AllTables() {
 			s := &catalog.Statistics{Rows: 1 << 30}
 			for range t.Columns {
 				s.Columns = append(s.Columns, catalog.Distribution{Distinct: 1 << 30})

@@ -74,7 +74,7 @@ func (s *Session) constraintsStatement(ctx context.Context, st *statement, n *pg
 // checkSetConstraint returns an error if no constraint has the name, or if deferred is set and one is not DEFERRABLE.
 func checkSetConstraint(schema *catalog.Schema, name string, deferred bool) error {
 	found := false
-	for _, t := range schema.Tables {
+	for t := range schema.AllTables() {
 		i := slices.IndexFunc(t.ForeignKeys, func(k catalog.ForeignKey) bool { return k.Name == name })
 		if i < 0 && !t.HasConstraint(name) {
 			continue

@@ -150,7 +150,7 @@ func (e *Engine) sequenceKeys() map[string]bool {
 	keys := map[string]bool{}
 	for _, d := range append([]*database{e.first}, e.databases...) {
 		if root, schema := d.Root(), d.LastSchema(); root != nil && schema != nil {
-			for _, q := range schema.Sequences {
+			for q := range schema.AllSequences() {
 				keys[root.SequenceKey(q)] = true
 			}
 		}

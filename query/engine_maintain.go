@@ -116,7 +116,7 @@ func (e *Engine) isRangeSharded(ctx context.Context, group uint32) (ranged bool,
 		if err != nil {
 			return err
 		}
-		for _, t := range s.Tables {
+		for t := range s.AllTables() {
 			ranged = ranged || t.Group.ID == group && t.Group.Method == catalog.Range
 		}
 		return nil

@@ -25,10 +25,10 @@ import (
 func (e *Engine) Statistics(ctx context.Context, table string) *catalog.Statistics {
 	e.first.ExpireStatistics()
 	c, s := e.first.Statistics(ctx), e.first.LastSchema()
-	if c == nil || s == nil || s.Tables[table] == nil {
+	if c == nil || s == nil || s.Table(table) == nil {
 		return nil
 	}
-	return c.Tables[s.Tables[table].ID]
+	return c.Tables[s.Table(table).ID]
 }
 
 // Leased reports whether a statement that only reads needs no read of the catalog.
@@ -94,7 +94,7 @@ func (e *Engine) BeginMove(ctx context.Context, table string, epoch uint64) erro
 	return e.first.Change(ctx, func(tx *txn.Tx, s *catalog.Schema) (err error) {
 		build, err := s.BeginBuild(tx, uint64(e.runner.Node.ID()), epoch)
 		if err == nil {
-			_, err = s.BeginMove(tx, s.Tables[table], s.Tables[table], build)
+			_, err = s.BeginMove(tx, s.Table(table), s.Table(table), build)
 		}
 		return err
 	})
@@ -103,11 +103,11 @@ func (e *Engine) BeginMove(ctx context.Context, table string, epoch uint64) erro
 // BeginIndex begins to make a unique index of the first column of a table, likewise.
 func (e *Engine) BeginIndex(ctx context.Context, table string, epoch uint64) error {
 	return e.first.Change(ctx, func(tx *txn.Tx, s *catalog.Schema) (err error) {
-		c := s.Tables[table].Copy()
+		c := s.Table(table).Copy()
 		x := catalog.Index{Name: table + "_x", Columns: []int{0}, Unique: true, Filling: true}
 		if x.Build, err = s.BeginBuild(tx, uint64(e.runner.Node.ID()), epoch); err == nil {
 			c.AddIndex(x)
-			_, err = s.Alter(tx, s.Tables[table], c)
+			_, err = s.Alter(tx, s.Table(table), c)
 		}
 		return err
 	})
@@ -267,7 +267,7 @@ func (e *Engine) KeepSorted(bytes int) { e.runner.SortBytes = bytes }
 
 // BeginValidation returns the last step of ADD CONSTRAINT for the first check of a table, so that a test can change the table before it.
 func (s *Session) BeginValidation(table string) (finish func(context.Context) error) {
-	t := s.db.LastSchema().Tables[table]
+	t := s.db.LastSchema().Table(table)
 	return func(ctx context.Context) error {
 		st := &statement{session: s, scan: &s.running.scan}
 		return st.newSchemaChange().ChangeConstraints(ctx, &binder.Alteration{Table: t}, func(c *catalog.Table) { c.MarkValid([]uint16{t.Checks[0].ID}) })

@@ -159,7 +159,7 @@ func hasOnCommitTables(schema *catalog.Schema) bool {
 	if own == "" {
 		return false
 	}
-	for _, t := range schema.Tables {
+	for t := range schema.AllTables() {
 		if t.Namespace == own && t.OnCommit != "" {
 			return true
 		}

@@ -194,7 +194,7 @@ func (c *callStack) refuseInUse(command string, t *catalog.Table) error {
 func (c *callStack) checkDefinitions(schema *catalog.Schema) error {
 	for _, running := range c.commands {
 		for _, old := range running.tables {
-			t, name := schema.Tables[old.QualifiedName()], old.QualifiedName()
+			t, name := schema.Table(old.QualifiedName()), old.QualifiedName()
 			same := t != nil && t.ID == old.ID && t.Layout() == old.Layout() && t.LastIndex == old.LastIndex && len(t.Indexes) == len(old.Indexes)
 			if !same || len(running.pending) > 0 && len(schema.ReferencesTo(name)) > len(running.schema.ReferencesTo(name)) {
 				return c.refuseInUse("change", old)

@@ -335,7 +335,7 @@ func indexConstants(s *catalog.Schema) map[string]bool {
 				known[constantText(text[c.Start:c.End])] = true
 			}
 		}
-		for _, t := range s.Tables {
+		for t := range s.AllTables() {
 			for _, x := range t.Indexes {
 				for _, e := range x.Expressions {
 					add(e.Text)

@@ -163,7 +163,7 @@ func (w *testCluster) splitAndTransfer(ctx context.Context, t *testing.T, rng *r
 	if err := w.clients[0].Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
 		schema, err := catalog.Load(ctx, tx, nil)
 		if err == nil {
-			table = schema.Tables[name]
+			table = schema.Table(name)
 		}
 		return err
 	}); !assert.NoError(t, err) {

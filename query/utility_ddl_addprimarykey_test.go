@@ -85,9 +85,9 @@ func TestCanceledDefinitions(t *testing.T) {
 			sql   string
 			there func(s *catalog.Schema) bool // the first step of the statement
 		}{
-			{"create table u (a date primary key, b int)", func(s *catalog.Schema) bool { return s.Tables["u"] != nil }},
+			{"create table u (a date primary key, b int)", func(s *catalog.Schema) bool { return s.Table("u") != nil }},
 			{"alter table t add primary key (a)", func(s *catalog.Schema) bool {
-				t := s.Tables["t"]
+				t := s.Table("t")
 				return t.Moving != nil || !t.Columns[t.Key[0]].Hidden
 			}},
 		} {

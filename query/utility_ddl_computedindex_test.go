@@ -193,12 +193,12 @@ func TestFillingIndexThatFails(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			c := schema.Tables["t"].Copy()
+			c := schema.Table("t").Copy()
 			c.AddIndex(catalog.Index{
 				Name: "x", Columns: []int{-1}, Expressions: []catalog.Expression{{Text: "(10 / b)", Type: value.Type{Kind: value.Int4}, Name: "expr"}},
 				Reads: []int{1}, Filling: true,
 			})
-			_, err = schema.Alter(tx, schema.Tables["t"], c)
+			_, err = schema.Alter(tx, schema.Table("t"), c)
 			return err
 		}))
 		play(t, s, []step{

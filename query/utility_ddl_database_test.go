@@ -412,7 +412,7 @@ func TestIDsOfTables(t *testing.T) {
 				require.NoError(t, err)
 				spans, err := root.Rows(t.Context(), tx)
 				require.NoError(t, err)
-				for _, table := range s.Tables {
+				for table := range s.AllTables() {
 					require.False(t, ids[table.ID])
 					ids[table.ID] = true
 					owner, err := catalog.Owner(t.Context(), tx, table.ID)

@@ -59,7 +59,7 @@ func eachRow(ctx context.Context, tx *txn.Tx, visit func(table *catalog.Table, v
 	if err != nil {
 		return err
 	}
-	for _, table := range schema.Tables {
+	for table := range schema.AllTables() {
 		for bucket := range table.Group.Buckets {
 			start, end := table.Span(bucket)
 			rows, err := tx.Scan(ctx, start, end, 0)
@@ -119,7 +119,7 @@ func TestIndexes(t *testing.T) {
 		require.NoError(t, w.clients[0].Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
 			schema, err := catalog.Load(ctx, tx, nil)
 			if err == nil {
-				_, err = schema.Drop(tx, schema.Tables["t"])
+				_, err = schema.Drop(tx, schema.Table("t"))
 			}
 			return err // the node fails here, before it has removed the rows
 		}))
@@ -140,7 +140,7 @@ func TestAddedColumns(t *testing.T) {
 		require.NoError(t, w.clients[0].Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
 			schema, err := catalog.Load(ctx, tx, nil)
 			require.NoError(t, err)
-			table := schema.Tables["t"]
+			table := schema.Table("t")
 			start, end := table.Span(0)
 			rows, err := tx.Scan(ctx, start, end, 0)
 			require.NoError(t, err)
@@ -188,9 +188,9 @@ func TestFillingIndex(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			c := schema.Tables["t"].Copy()
+			c := schema.Table("t").Copy()
 			c.AddIndex(catalog.Index{Name: "x", Columns: []int{1}, Unique: true, Filling: true})
-			_, err = schema.Alter(tx, schema.Tables["t"], c)
+			_, err = schema.Alter(tx, schema.Table("t"), c)
 			return err
 		}))
 		play(t, s, []step{
@@ -232,9 +232,9 @@ func TestUnfinishedIndex(t *testing.T) {
 		} {
 			c.x.Filling = true
 			change(func(schema *catalog.Schema, tx *txn.Tx) error {
-				next := schema.Tables["t"].Copy()
+				next := schema.Table("t").Copy()
 				next.AddIndex(c.x)
-				_, err := schema.Alter(tx, schema.Tables["t"], next)
+				_, err := schema.Alter(tx, schema.Table("t"), next)
 				return err
 			})
 			var known *sqlstate.Error

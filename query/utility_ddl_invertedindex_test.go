@@ -175,7 +175,7 @@ func TestInvertedIndexReadsFewRows(t *testing.T) {
 			require.Equal(t, 3000*(1+6+1+2), w.kept(t))
 			if sharding != "" { // most rows are then in another shard than the entries
 				schema, _ := w.engines[0].Schemas()
-				_, err := w.Node(1).Split(t.Context(), schema.Tables["t"].RowKey([]value.Value{value.NewInt(value.Int4, 2000)}))
+				_, err := w.Node(1).Split(t.Context(), schema.Table("t").RowKey([]value.Value{value.NewInt(value.Int4, 2000)}))
 				require.NoError(t, err)
 			}
 			for where, want := range map[string]int{
@@ -268,7 +268,7 @@ func TestUpdateWritesOnlyChangedTokens(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			start, end := schema.Tables["t"].IndexSpan(0, 1)
+			start, end := schema.Table("t").IndexSpan(0, 1)
 			first, err := tx.Scan(ctx, start, end, 1)
 			if err != nil {
 				return err
@@ -340,9 +340,9 @@ func TestInvertedIndexWithoutEntries(t *testing.T) {
 				if err != nil {
 					return err
 				}
-				c := schema.Tables["t"].Copy()
+				c := schema.Table("t").Copy()
 				c.AddIndex(catalog.Index{Name: name, Columns: []int{column}, Form: &catalog.IndexForm{Method: catalog.Gin, Suffixes: []string{""}}})
-				_, err = schema.Alter(tx, schema.Tables["t"], c)
+				_, err = schema.Alter(tx, schema.Table("t"), c)
 				return err
 			}))
 		}

@@ -195,7 +195,7 @@ func TestConcurrentCreateTable(t *testing.T) {
 				return err
 			}
 			clear(ids)
-			for _, table := range schema.Tables {
+			for table := range schema.AllTables() {
 				ids[table.ID] = table.Name
 			}
 			return nil

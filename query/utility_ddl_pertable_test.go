@@ -9,6 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -83,20 +84,19 @@ func TestSchemaFromChangesIsComplete(t *testing.T) {
 			got, _ := w.engines[0].Schemas()
 			want, err := w.engines[0].WholeSchema(t.Context())
 			require.NoError(t, err)
-			wantText, err := json.Marshal(want)
-			require.NoError(t, err)
-			gotText, err := json.Marshal(got)
-			require.NoError(t, err)
+			require.Same(t, want.Table("kept"), want.Tables["kept"], "Load fills the exported maps")
 			if len(want.Defaults) == len(before.Defaults) {
-				require.Same(t, before.Tables["kept"], got.Tables["kept"], "%s has read all definitions", statements)
+				require.Same(t, before.Table("kept"), got.Table("kept"), "%s has read all definitions", statements)
 			}
-			require.Equal(t, normalized(t, wantText), normalized(t, gotText), "%s", statements)
+			require.Equal(t, normalized(t, want), normalized(t, got), "%s", statements)
 		}
 	})
 }
 
-// normalized decodes a schema's JSON. An empty map and a missing one are the same, and groups have no order.
-func normalized(t *testing.T, text []byte) map[string]any {
+// normalized returns a schema as decoded JSON. An empty map and a missing one are the same, and groups have no order.
+func normalized(t *testing.T, s *catalog.Schema) map[string]any {
+	text, err := json.Marshal(s)
+	require.NoError(t, err)
 	var fields map[string]any
 	require.NoError(t, json.Unmarshal(text, &fields))
 	for name, v := range fields {
@@ -104,6 +104,13 @@ func normalized(t *testing.T, text []byte) map[string]any {
 			fields[name] = nil
 		}
 	}
+	sequences := map[string]any{}
+	for q := range s.AllSequences() {
+		sequences[q.QualifiedName()] = *q
+	}
+	tables, err := json.Marshal(s.TablesByName(nil))
+	require.NoError(t, err)
+	fields["Tables"], fields["Sequences"] = string(tables), sequences
 	groups, _ := fields["Groups"].([]any)
 	fields["Groups"] = len(groups)
 	return fields

@@ -25,11 +25,11 @@ func TestReindexAppliesZoneRules(t *testing.T) {
 				if err != nil {
 					return err
 				}
-				c := schema.Tables["t"].Copy()
+				c := schema.Table("t").Copy()
 				x := &c.Indexes[0]
 				x.Expressions = slices.Clone(x.Expressions)
 				x.Expressions[0].Text = strings.Replace(x.Expressions[0].Text, from, to, 1)
-				_, err = schema.Alter(tx, schema.Tables["t"], c)
+				_, err = schema.Alter(tx, schema.Table("t"), c)
 				return err
 			}))
 		}

@@ -116,7 +116,7 @@ func (s *Schema) CommitLoad(ctx context.Context, tx *txn.Tx, to *Table) error {
 	if err != nil {
 		return err
 	}
-	for _, t := range now.Tables {
+	for t := range now.AllTables() {
 		if t.ID == to.ID {
 			return ended
 		}
@@ -213,6 +213,6 @@ func (s *Schema) EndLoad(tx *txn.Tx, old, to *Table) (next *Schema, err error) {
 		return nil, err
 	}
 	next = s.nextVersion()
-	delete(next.Tables, old.QualifiedName())
+	next.tables.set(&next.Tables, old.QualifiedName(), nil)
 	return next, next.putTable(tx, to)
 }

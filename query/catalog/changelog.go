@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -78,15 +77,14 @@ func (r *Root) changedKeys(ctx context.Context, tx *txn.Tx, from, to uint64) (ke
 
 // loadChanges gives s, which has no objects yet, those of an earlier version with the changes since. It returns false if it cannot.
 func (s *Schema) loadChanges(ctx context.Context, tx *txn.Tx, earlier *Schema) (bool, error) {
-	if earlier == nil || earlier.log == "" || earlier.Version >= s.Version {
+	if earlier == nil || earlier.tables.root == nil || earlier.log == "" || earlier.Version >= s.Version {
 		return false, nil
 	}
 	keys, ok, err := s.root.changedKeys(ctx, tx, earlier.Version, s.Version)
 	if !ok || slices.ContainsFunc(keys, func(key string) bool { return strings.HasPrefix(key, s.root.prefix+defaultObjects) }) {
 		return false, err
 	}
-	s.Tables, s.Sequences, s.Functions = maps.Clone(earlier.Tables), maps.Clone(earlier.Sequences), maps.Clone(earlier.Functions)
-	s.Types, s.Namespaces, s.Defaults, s.Groups = maps.Clone(earlier.Types), maps.Clone(earlier.Namespaces), earlier.Defaults, slices.Clip(earlier.Groups)
+	s.shareObjects(earlier)
 	for _, key := range keys {
 		definition, found, err := tx.Get(ctx, key)
 		if s.forget(key[len(s.root.prefix):]); found && err == nil {
@@ -103,25 +101,25 @@ func (s *Schema) loadChanges(ctx context.Context, tx *txn.Tx, earlier *Schema) (
 // forget removes an object from s in place. rest is the key of its definition without the prefix of the root.
 func (s *Schema) forget(rest string) {
 	if name, ok := strings.CutPrefix(rest, "table/"); ok {
-		delete(s.Tables, name)
+		s.tables.set(&s.Tables, name, nil)
 	} else if name, ok := strings.CutPrefix(rest, tableObjects); ok {
-		delete(s.Tables, name)
+		s.tables.set(&s.Tables, name, nil)
 	} else if name, ok := strings.CutPrefix(rest, sequenceObjects); ok {
 		namespace, name, _ := strings.Cut(name, "\x00")
-		delete(s.Sequences, QualifiedName(namespace, name))
+		s.sequences.set(&s.Sequences, QualifiedName(namespace, name), nil)
 	} else if name, ok := strings.CutPrefix(rest, functionObjects); ok {
-		delete(s.Functions, name)
+		s.functions.set(&s.Functions, name, nil)
 	} else if name, ok := strings.CutPrefix(rest, typeObjects); ok {
-		delete(s.Types, name)
+		s.types.set(&s.Types, name, nil)
 	} else if name, ok := strings.CutPrefix(rest, schemaObjects); ok {
-		delete(s.Namespaces, name)
+		s.namespaces.set(&s.Namespaces, name, nil)
 	}
 }
 
 // dropEmptyGroups removes the groups without tables from s, as a new table must not join one whose shards are being removed.
 func (s *Schema) dropEmptyGroups() {
 	s.Groups = slices.DeleteFunc(slices.Clone(s.Groups), func(g Group) bool {
-		for _, t := range s.Tables {
+		for t := range s.AllTables() {
 			if t.Group.ID == g.ID {
 				return false
 			}

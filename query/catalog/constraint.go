@@ -112,7 +112,7 @@ func (t *Table) markValid(is func(id uint16) bool) {
 func (s *Schema) ReferencesTo(table string) []Referrer {
 	all := s.Derive("references", func() any {
 		to := map[string][]Referrer{}
-		for _, t := range s.Tables {
+		for t := range s.AllTables() {
 			for i := range t.ForeignKeys {
 				k := &t.ForeignKeys[i]
 				to[k.References] = append(to[k.References], Referrer{k, t})
@@ -139,7 +139,7 @@ func (s *Schema) Related(t *Table) (list []*Table) {
 	}
 	for i := 0; i < len(changed); i++ {
 		for _, k := range changed[i].ForeignKeys {
-			add(&list, s.Tables[k.References])
+			add(&list, s.Table(k.References))
 		}
 		for _, r := range s.ReferencesTo(changed[i].QualifiedName()) {
 			add(&list, r.From)

@@ -246,7 +246,7 @@ func (c *collector) addWords(body string, path []string) {
 // refreshDependencies stores the tables again whose functions can call a new function.
 func (s *Schema) refreshDependencies(tx *txn.Tx, f *Function) (next *Schema, err error) {
 	next = s
-	for _, t := range s.Tables {
+	for t := range s.AllTables() {
 		if err == nil && t.Dependencies != nil && len(t.Dependencies.Functions) > 0 && !t.Dependencies.HasFunction(f) && s.DependenciesOf(t).HasFunction(f) &&
 			!slices.ContainsFunc(t.Dependencies.Functions, func(o *Function) bool { return o.Name == f.Name }) { // an overload must not change stored values
 			next, err = next.Alter(tx, t, t.Copy())

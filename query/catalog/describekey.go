@@ -16,7 +16,7 @@ func (s *Schema) Describe(key string) (t *Table, index, columns string) {
 		return nil, "", ""
 	}
 	id := binary.BigEndian.Uint32([]byte(key[prefixBytes-6 : prefixBytes]))
-	for _, c := range s.Tables {
+	for c := range s.AllTables() {
 		if c.ID == id {
 			t = c
 		}

@@ -156,10 +156,7 @@ func parseFunction(r *txn.Row) (*Function, error) {
 
 // addFunction adds f to s.Functions, in memory only.
 func (s *Schema) addFunction(f *Function) {
-	if s.Functions == nil {
-		s.Functions = map[string]*Function{}
-	}
-	s.Functions[f.Key()] = f
+	s.functions.set(&s.Functions, f.Key(), f)
 }
 
 // FunctionsNamed returns the overloads of a name in a namespace, or in the whole search path if that is empty. They are
@@ -229,7 +226,7 @@ func (s *Schema) putFunction(tx *txn.Tx, f *Function) error {
 // DropFunction drops a function.
 func (s *Schema) DropFunction(tx *txn.Tx, f *Function) (next *Schema, err error) {
 	next = s.nextVersion()
-	delete(next.Functions, f.Key())
+	next.functions.set(&next.Functions, f.Key(), nil)
 	return next, errors.Join(next.invalidateLoadedSchemas(tx, f.Namespace), next.deleteDefinition(tx, next.root.prefix+functionObjects+f.Key()), next.saveVersion(tx))
 }
 

@@ -72,19 +72,19 @@ func Builds(ctx context.Context, tx *txn.Tx) ([]Build, error) {
 // AbandonBuild aborts a build: it drops the index that is being filled, or aborts the move of the table's rows, and
 // removes the build's record.
 func (s *Schema) AbandonBuild(tx *txn.Tx, id uint64) (err error) {
-	for _, t := range s.Tables {
+	for t := range s.AllTables() {
 		if t.Moving != nil && t.Moving.Build == id {
 			if s, err = s.AbortMove(tx, t); err != nil {
 				return err
 			}
-			t = s.Tables[t.QualifiedName()]
+			t = s.Table(t.QualifiedName())
 		}
 		for _, x := range t.Indexes {
 			if x.Filling && x.Build == id {
 				if s, err = s.DropIndex(tx, t, x); err != nil {
 					return err
 				}
-				t = s.Tables[t.QualifiedName()]
+				t = s.Table(t.QualifiedName())
 			}
 		}
 	}

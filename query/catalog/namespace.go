@@ -89,7 +89,7 @@ func (q *Sequence) Rename(qualified string) {
 // path. It ignores temporary tables.
 func (s *Schema) HidesOthers(t *Table) bool {
 	for _, n := range s.AllNamespaces() {
-		if n.Name != t.SchemaName() && n.Temporary == 0 && !IsTemporary(t.Namespace) && s.Tables[QualifiedName(n.Name, t.Name)] != nil {
+		if n.Name != t.SchemaName() && n.Temporary == 0 && !IsTemporary(t.Namespace) && s.Table(QualifiedName(n.Name, t.Name)) != nil {
 			return true
 		}
 	}
@@ -186,7 +186,7 @@ func (s *Schema) DropNamespace(tx *txn.Tx, n *Namespace) (next *Schema, err erro
 	if n.Name == PublicNamespace {
 		return next, next.putNamespace(tx, &Namespace{Name: PublicNamespace, Dropped: true})
 	}
-	delete(next.Namespaces, n.Name)
+	next.namespaces.set(&next.Namespaces, n.Name, nil)
 	return next, errors.Join(next.deleteDefinition(tx, next.root.namespaceKey(n.Name)), next.saveVersion(tx))
 }
 
@@ -202,10 +202,7 @@ func (s *Schema) putNamespace(tx *txn.Tx, n *Namespace) error {
 
 // addNamespace puts n into s in place. It writes nothing to the catalog.
 func (s *Schema) addNamespace(n *Namespace) {
-	if s.Namespaces == nil {
-		s.Namespaces = map[string]*Namespace{}
-	}
-	s.Namespaces[n.Name] = n
+	s.namespaces.set(&s.Namespaces, n.Name, n)
 }
 
 // The kinds of objects, as the keys of the catalog have them: see the package's comment.

@@ -2,8 +2,6 @@ package catalog
 
 import (
 	"cmp"
-	"maps"
-	"slices"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -82,9 +80,9 @@ func (t *Table) NamesRelation(qualified string) bool {
 // RenameInLiterals changes the strings in all stored SQL that name a relation, which has got another QualifiedName.
 func (s *Schema) RenameInLiterals(tx *txn.Tx, old, name string) (next *Schema, err error) {
 	next = s
-	for _, key := range slices.Sorted(maps.Keys(s.Tables)) {
-		if t := s.Tables[key].withRelationLiterals(old, RelationLiteral(name)); t != nil && err == nil && old != name {
-			next, err = next.Alter(tx, s.Tables[key], t)
+	for _, was := range s.TablesByName(nil) {
+		if t := was.withRelationLiterals(old, RelationLiteral(name)); t != nil && err == nil && old != name {
+			next, err = next.Alter(tx, was, t)
 		}
 	}
 	return next, err

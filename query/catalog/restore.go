@@ -72,9 +72,9 @@ func (b Backup) checkClusterEmpty(ctx context.Context, tx *txn.Tx) (*Directory, 
 		if err != nil {
 			return nil, err
 		}
-		if names := slices.Sorted(maps.Keys(s.Tables)); len(names) > 0 {
+		if tables := s.TablesByName(nil); len(tables) > 0 {
 			return nil, sqlstate.New(sqlstate.ObjectInUse, "the cluster has table %q in database %q: a backup of all databases can only be restored into an empty cluster",
-				s.Tables[names[0]].Name, db.Name).With("", hint)
+				tables[0].Name, db.Name).With("", hint)
 		}
 	}
 	return d, nil

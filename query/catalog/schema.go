@@ -1,6 +1,9 @@
 package catalog
 
 import (
+	"cmp"
+	"iter"
+	"maps"
 	"slices"
 	"sync"
 
@@ -11,7 +14,8 @@ import (
 type Schema struct {
 	// Version grows with each change.
 	Version uint64
-	// Tables and Sequences are by QualifiedName: in PublicNamespace, that is the name.
+	// Tables and Sequences are by QualifiedName: in PublicNamespace, that is the name. They are nil in a result of Root.LoadSince
+	// and in its later versions, which share what has not changed. Table, Sequence, AllTables and AllSequences work for every Schema.
 	Tables    map[string]*Table
 	Sequences map[string]*Sequence
 	// Functions are by Function.Key.
@@ -30,12 +34,53 @@ type Schema struct {
 	// Numbers is the highest Number of a table so far.
 	Numbers uint32
 
+	tables     persistentMap[Table]
+	sequences  persistentMap[Sequence]
+	functions  copyOnWrite[Function]
+	types      copyOnWrite[Type]
+	namespaces copyOnWrite[Namespace]
+
 	root        *Root         // of the database, nil: the first one
 	log         string        // the prefix of the log rows of changes to the loaded version; empty: they are not logged
 	derived     sync.Map      // by key: see Derive
 	path        *searchPath   // nil: defaultPath
 	withoutPath *Schema       // the same without a path; may be nil
 	locale      *value.Locale // see WithLocale; may be nil
+}
+
+// Table returns the table or view with a QualifiedName, nil if there is none.
+func (s *Schema) Table(name string) *Table { return s.tables.get(s.Tables, name) }
+
+// Sequence returns the sequence with a QualifiedName, nil if there is none.
+func (s *Schema) Sequence(name string) *Sequence { return s.sequences.get(s.Sequences, name) }
+
+// AllTables returns the tables and views, in no order.
+func (s *Schema) AllTables() iter.Seq[*Table] {
+	return func(yield func(*Table) bool) { s.tables.each(s.Tables, yield) }
+}
+
+// AllSequences returns the sequences, in no order.
+func (s *Schema) AllSequences() iter.Seq[*Sequence] {
+	return func(yield func(*Sequence) bool) { s.sequences.each(s.Sequences, yield) }
+}
+
+// TablesByName returns the tables and views for which keep is true, in the order of their qualified names. keep may be nil.
+func (s *Schema) TablesByName(keep func(*Table) bool) (list []*Table) {
+	for t := range s.AllTables() {
+		if keep == nil || keep(t) {
+			list = append(list, t)
+		}
+	}
+	slices.SortFunc(list, func(a, b *Table) int { return cmp.Compare(a.QualifiedName(), b.QualifiedName()) })
+	return list
+}
+
+// shareObjects gives s the objects of an earlier version. Changes of s do not affect that.
+func (s *Schema) shareObjects(earlier *Schema) {
+	s.Tables, s.Sequences = maps.Clone(earlier.Tables), maps.Clone(earlier.Sequences) // nil if the persistent maps are in use
+	s.tables, s.sequences = earlier.tables, earlier.sequences
+	s.Functions, s.Types, s.Namespaces = earlier.Functions, earlier.Types, earlier.Namespaces
+	s.Defaults, s.Groups = earlier.Defaults, slices.Clip(earlier.Groups)
 }
 
 // Derive returns a value that is computed from the schema. It is computed once for each key, and cached with the schema. It must not
@@ -59,7 +104,7 @@ func (s *Schema) DeriveByPath(key string, of func() any) any {
 // Index finds an index by its QualifiedName, with its table. The table is nil if there is none.
 func (s *Schema) Index(name string) (*Table, Index) {
 	namespace, name := SplitName(name)
-	for _, t := range s.Tables {
+	for t := range s.AllTables() {
 		for _, x := range t.Indexes {
 			if x.Name == name && t.SchemaName() == namespace {
 				return t, x
@@ -75,7 +120,7 @@ func (s *Schema) IndexedTable(name string) *Table {
 		return t
 	}
 	namespace, name := SplitName(name)
-	for _, t := range s.Tables {
+	for t := range s.AllTables() {
 		if t.SchemaName() == namespace && t.KeyName() == name && t.HasConstraint(name) {
 			return t
 		}
@@ -85,7 +130,7 @@ func (s *Schema) IndexedTable(name string) *Table {
 
 // Names returns the names of all tables, or of all indexes, in the search path.
 func (s *Schema) Names(indexes bool) (list []string) {
-	for _, t := range s.Tables {
+	for t := range s.AllTables() {
 		if !slices.Contains(s.SearchPath(), t.SchemaName()) {
 			continue
 		}
@@ -102,5 +147,5 @@ func (s *Schema) Names(indexes bool) (list []string) {
 
 // IsNameTaken reports whether a table, a key, an index, a sequence or a composite type has a QualifiedName.
 func (s *Schema) IsNameTaken(name string) bool {
-	return s.Sequences[name] != nil || s.Tables[name] != nil || s.IndexedTable(name) != nil || s.Types[name] != nil && s.Types[name].Composite != nil
+	return s.Sequence(name) != nil || s.Table(name) != nil || s.IndexedTable(name) != nil || s.Types[name] != nil && s.Types[name].Composite != nil
 }

@@ -53,7 +53,7 @@ func (s *Schema) WithoutSearchPath() *Schema {
 func (s *Schema) withPath(path *searchPath, whole *Schema) *Schema {
 	return &Schema{
 		Version: s.Version, Tables: s.Tables, Sequences: s.Sequences, Functions: s.Functions, Types: s.Types, Namespaces: s.Namespaces, Defaults: s.Defaults,
-		Groups: s.Groups, Next: s.Next, End: s.End, Numbers: s.Numbers, root: s.root, log: s.log, path: path, withoutPath: whole,
+		tables: s.tables, sequences: s.sequences, Groups: s.Groups, Next: s.Next, End: s.End, Numbers: s.Numbers, root: s.root, log: s.log, path: path, withoutPath: whole,
 	}
 }
 
@@ -94,7 +94,7 @@ func (s *Schema) Lookup(namespace, name string) (qualified string) {
 	}
 	path := slices.DeleteFunc(slices.Clone(s.searchPath().names), func(n string) bool { return n == systemCatalog })
 	for _, n := range path {
-		if q := QualifiedName(n, name); s.Tables[q] != nil || s.Sequences[q] != nil {
+		if q := QualifiedName(n, name); s.Table(q) != nil || s.Sequence(q) != nil {
 			return q
 		}
 	}

@@ -78,15 +78,12 @@ func NextvalDefault(sequence string) string {
 
 // addSequence puts q into s in place, under its qualified name. It writes nothing to the catalog.
 func (s *Schema) addSequence(q *Sequence) {
-	if s.Sequences == nil {
-		s.Sequences = map[string]*Sequence{}
-	}
-	s.Sequences[q.QualifiedName()] = q
+	s.sequences.set(&s.Sequences, q.QualifiedName(), q)
 }
 
 // SequenceByID returns a sequence, nil if there is none.
 func (s *Schema) SequenceByID(id uint32) *Sequence {
-	for _, q := range s.Sequences {
+	for q := range s.AllSequences() {
 		if q.ID == id {
 			return q
 		}
@@ -139,7 +136,7 @@ func (s *Schema) DropSequence(tx *txn.Tx, q *Sequence) (next *Schema, err error)
 
 // OwnerOf returns the table and the column that own a sequence. The table is nil if there is none.
 func (s *Schema) OwnerOf(q *Sequence) (t *Table, column int) {
-	for _, t := range s.Tables {
+	for t := range s.AllTables() {
 		for _, o := range t.Sequences {
 			if o.Sequence == q.ID {
 				return t, o.Column
@@ -160,7 +157,7 @@ func (s *Schema) dropOwnedSequences(tx *txn.Tx, old, t *Table) error {
 		if t != nil {
 			t.Disown(q.ID)
 		}
-		delete(s.Sequences, q.QualifiedName())
+		s.sequences.set(&s.Sequences, q.QualifiedName(), nil)
 		if err := errors.Join(s.deleteDefinition(tx, s.root.sequenceDefinitionKey(q.QualifiedName())), tx.Delete(s.root.SequenceKey(q))); err != nil {
 			return err
 		}
@@ -172,7 +169,7 @@ func (s *Schema) dropOwnedSequences(tx *txn.Tx, old, t *Table) error {
 // loaded schemas. Its state remains.
 func (s *Schema) withoutSequence(tx *txn.Tx, q *Sequence) (*Schema, error) {
 	next := s.nextVersion()
-	delete(next.Sequences, q.QualifiedName())
+	next.sequences.set(&next.Sequences, q.QualifiedName(), nil)
 	return next, errors.Join(next.invalidateLoadedSchemas(tx, q.Namespace), next.deleteDefinition(tx, next.root.sequenceDefinitionKey(q.QualifiedName())))
 }
 

@@ -1,12 +1,12 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/value"
@@ -27,12 +27,19 @@ func Load(ctx context.Context, tx *txn.Tx, known func(version uint64) *Schema) (
 // At every isolation level, the transaction fails at its commit if the database has been dropped since, or before format 3 if any
 // definition has changed. It must call HoldTableVersion for the tables that it depends on.
 func (r *Root) Load(ctx context.Context, tx *txn.Tx, known func(version uint64) *Schema) (s *Schema, err error) {
-	return r.LoadSince(ctx, tx, known, nil)
+	return r.loadAndHold(ctx, tx, known, nil)
 }
 
-// LoadSince is Load that reads only what has changed since earlier, if it can. That is a result of Load that the transaction would have
-// seen at some time, or nil.
+// LoadSince is Load that reads only what has changed since earlier, if it can. That is a result of LoadSince that the transaction would
+// have seen at some time, or nil. The result shares the rest with earlier, so its Tables and Sequences are nil.
 func (r *Root) LoadSince(ctx context.Context, tx *txn.Tx, known func(version uint64) *Schema, earlier *Schema) (s *Schema, err error) {
+	return r.loadAndHold(ctx, tx, known, cmp.Or(earlier, noSchema))
+}
+
+// noSchema is an earlier version from which no changes are logged.
+var noSchema = new(Schema)
+
+func (r *Root) loadAndHold(ctx context.Context, tx *txn.Tx, known func(version uint64) *Schema, earlier *Schema) (s *Schema, err error) {
 	err = tx.ReadUnvalidated(func() error {
 		s, err = r.load(ctx, tx, known, earlier)
 		return err
@@ -54,7 +61,7 @@ func (r *Root) Lock(ctx context.Context, tx *txn.Tx) error {
 	return err
 }
 
-// load reads the schema, unless known has its version. Unlike Load it holds no key.
+// load reads the schema, unless known has its version. Unlike Load it holds no key. The schema has persistent maps unless earlier is nil.
 func (r *Root) load(ctx context.Context, tx *txn.Tx, known func(version uint64) *Schema, earlier *Schema) (*Schema, error) {
 	b, there, err := tx.Get(ctx, r.versionKey)
 	if err != nil {
@@ -68,6 +75,9 @@ func (r *Root) load(ctx context.Context, tx *txn.Tx, known func(version uint64) 
 		if k := known(s.Version); k != nil {
 			return k, nil
 		}
+	}
+	if earlier != nil {
+		s.Tables, s.tables, s.sequences = nil, newPersistentMap[Table](), newPersistentMap[Sequence]()
 	}
 	if tx.Format() >= formatPerObject {
 		s.log = r.changesOf(s.Version)
@@ -151,7 +161,7 @@ func (s *Schema) addTable(t *Table) error {
 	if err := t.initDerivedFields(); err != nil {
 		return err
 	}
-	s.Tables[t.QualifiedName()] = t
+	s.tables.set(&s.Tables, t.QualifiedName(), t)
 	if t.Group.Method == Hash && s.findHashGroup(t.Group.Kinds, t.Group.Buckets) == nil {
 		s.Groups = append(s.Groups, t.Group)
 	}
@@ -211,7 +221,7 @@ func (s *Schema) Create(tx *txn.Tx, t *Table, by Method, buckets int, shard []in
 func (s *Schema) outdateReferenced(tx *txn.Tx, old, t *Table) (err error) {
 	for _, k := range t.ForeignKeys {
 		isKnown := old != nil && slices.ContainsFunc(old.ForeignKeys, func(o ForeignKey) bool { return o.References == k.References })
-		if to := s.Tables[k.References]; !isKnown && to != nil {
+		if to := s.Table(k.References); !isKnown && to != nil {
 			err = errors.Join(err, s.outdateTable(tx, to))
 		}
 	}
@@ -238,10 +248,9 @@ func (r *Root) outdateLeases(tx *txn.Tx) error {
 
 // nextVersion returns a copy of the schema with the next version number.
 func (s *Schema) nextVersion() *Schema {
-	return &Schema{
-		Version: s.Version + 1, Tables: maps.Clone(s.Tables), Sequences: maps.Clone(s.Sequences), Functions: maps.Clone(s.Functions), Types: maps.Clone(s.Types),
-		Namespaces: maps.Clone(s.Namespaces), Defaults: s.Defaults, Groups: s.Groups[:len(s.Groups):len(s.Groups)], Next: s.Next, End: s.End, Numbers: s.Numbers, root: s.rootOrFirst(), log: s.log, path: s.path,
-	}
+	next := &Schema{Version: s.Version + 1, Next: s.Next, End: s.End, Numbers: s.Numbers, root: s.rootOrFirst(), log: s.log, path: s.path}
+	next.shareObjects(s)
+	return next
 }
 
 // rootOrFirst returns the root of the schema's database.
@@ -341,7 +350,7 @@ func (s *Schema) DropIndex(tx *txn.Tx, t *Table, x Index) (next *Schema, err err
 // concurrent transactions that use the table fail.
 func (s *Schema) withoutTable(tx *txn.Tx, t *Table) (*Schema, error) {
 	next := s.nextVersion()
-	delete(next.Tables, t.QualifiedName())
+	next.tables.set(&next.Tables, t.QualifiedName(), nil)
 	return next, next.outdateTable(tx, t)
 }
 

@@ -157,10 +157,7 @@ func parseType(r *txn.Row) (*Type, error) {
 
 // addType adds a type to the schema in memory. Unlike putType it stores nothing.
 func (s *Schema) addType(t *Type) {
-	if s.Types == nil {
-		s.Types = map[string]*Type{}
-	}
-	s.Types[t.QualifiedName()] = t
+	s.types.set(&s.Types, t.QualifiedName(), t)
 }
 
 // FindType returns the type that a name refers to, nil if there is none. The namespace may be empty.
@@ -233,7 +230,7 @@ func (s *Schema) putType(tx *txn.Tx, t *Type) error {
 // DropType drops a type on which nothing depends.
 func (s *Schema) DropType(tx *txn.Tx, t *Type) (next *Schema, err error) {
 	next = s.nextVersion()
-	delete(next.Types, t.QualifiedName())
+	next.types.set(&next.Types, t.QualifiedName(), nil)
 	return next, errors.Join(next.invalidateLoadedSchemas(tx, t.Namespace), next.deleteDefinition(tx, next.root.prefix+typeObjects+t.QualifiedName()), next.saveVersion(tx))
 }
 

@@ -30,7 +30,7 @@ func (s *Schema) AlterType(tx *txn.Tx, old, t *Type) (next *Schema, err error) {
 			err = next.putFunction(tx, c.function(f))
 		}
 	}
-	for _, table := range s.Tables {
+	for table := range s.AllTables() {
 		if err == nil && table.Dependencies.HasType(old) {
 			next, err = next.Alter(tx, table, c.table(table))
 		}

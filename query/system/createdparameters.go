@@ -135,7 +135,7 @@ func fillSignatureDepend(w *pgCatalog, add func(row)) {
 // TableOfRowType returns the table or the view whose row type is t or the element type of t. It returns nil if there is none.
 func TableOfRowType(s *catalog.Schema, t value.Type) *catalog.Table {
 	if IsRowType(t) {
-		for _, of := range s.Tables {
+		for of := range s.AllTables() {
 			if rowTypeOffset+tableOID(of) == t.OID {
 				return of
 			}

@@ -246,7 +246,7 @@ var functions = map[string][]catalogFunction{
 	}}},
 	"pg_type_is_visible": {{kindList{value.Int8}, truth, func(w *pgCatalog, a values) (value.Value, error) {
 		if of := w.tableOfRowType(uint32(a[0].Int())); of != nil {
-			return value.NewBool(w.schema.Tables[w.schema.Lookup("", of.Name)] == of.Table), nil
+			return value.NewBool(w.schema.Table(w.schema.Lookup("", of.Name)) == of.Table), nil
 		}
 		t := w.createdType(uint32(a[0].Int()))
 		return value.NewBool(t == nil || w.isTypeVisible(t)), nil

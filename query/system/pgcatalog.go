@@ -109,7 +109,7 @@ func newPGCatalog(s *catalog.Schema) *pgCatalog {
 		}
 	}
 	w.constraints, w.comments = sync.OnceValue(w.allConstraints), sync.OnceValue(w.allComments)
-	for _, t := range s.Tables {
+	for t := range s.AllTables() {
 		of := &table{Table: t, object: object{oid: tableOID(t), schema: t.SchemaName(), name: t.Name}}
 		of.table = of
 		add := func(x index, number uint32, name string) {
@@ -132,7 +132,7 @@ func newPGCatalog(s *catalog.Schema) *pgCatalog {
 			w.register(&x.object)
 		}
 	}
-	for _, q := range s.Sequences {
+	for q := range s.AllSequences() {
 		w.sequences = append(w.sequences, &object{oid: SequenceOID(q), schema: q.SchemaName(), name: q.Name, sequence: q})
 	}
 	slices.SortFunc(w.sequences, func(a, b *object) int { return cmp.Compare(a.oid, b.oid) })

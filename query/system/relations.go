@@ -93,7 +93,7 @@ func SequenceByOID(s *catalog.Schema, oid int64) *catalog.Sequence {
 // none.
 func FindSequence(s *catalog.Schema, name string) *catalog.Sequence {
 	schema, name := splitName(name)
-	return s.Sequences[s.Lookup(schema, name)]
+	return s.Sequence(s.Lookup(schema, name))
 }
 
 // RelationName returns the name of a relation by its OID, empty if there is none.

@@ -42,7 +42,7 @@ func (w *pgCatalog) tableOfRowType(oid uint32) *table {
 
 // rowTypeNamed returns the row type of the table with a name, nil if there is none. The schema may be empty.
 func (w *pgCatalog) rowTypeNamed(schema, name string) *typeInfo {
-	if t := w.schema.Tables[w.schema.Lookup(schema, name)]; t != nil {
+	if t := w.schema.Table(w.schema.Lookup(schema, name)); t != nil {
 		return w.typeByOID(rowTypeOffset + tableOID(t))
 	}
 	return nil

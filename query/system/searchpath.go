@@ -15,7 +15,7 @@ func Lookup(s *catalog.Schema, schema, name string) *Relation {
 		if r := relations[n+"."+name]; r != nil {
 			return r
 		}
-		if q := catalog.QualifiedName(n, name); n != Catalog && (s.Tables[q] != nil || s.Sequences[q] != nil) {
+		if q := catalog.QualifiedName(n, name); n != Catalog && (s.Table(q) != nil || s.Sequence(q) != nil) {
 			return nil
 		}
 	}

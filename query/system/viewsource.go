@@ -28,7 +28,7 @@ func SourceOf(schema *catalog.Schema, v *catalog.Table) *ViewSource {
 	}
 	q := list[0].Stmt.GetSelectStmt()
 	from := q.FromClause[0].GetRangeVar()
-	t := schema.Tables[schema.Lookup(from.Schemaname, from.Relname)]
+	t := schema.Table(schema.Lookup(from.Schemaname, from.Relname))
 	if t == nil {
 		return nil
 	}
@@ -59,7 +59,7 @@ func assignableColumns(schema *catalog.Schema, t *catalog.Table) []bool {
 	var sources []*ViewSource
 	for t.View != nil {
 		source := SourceOf(schema, t)
-		if source == nil || len(sources) > len(schema.Tables) { // views can read each other
+		if source == nil || slices.ContainsFunc(sources, func(o *ViewSource) bool { return o.Table == source.Table }) { // views can read each other
 			return nil
 		}
 		sources, t = append(sources, source), source.Table

@@ -2,8 +2,6 @@ package analyze
 
 import (
 	"context"
-	"maps"
-	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -50,16 +48,11 @@ func save(ctx context.Context, r *runner.Runner, db *catalogcache.Database, foun
 // Tables returns the tables that an ANALYZE names, or all if it names none. It leaves out views.
 func Tables(schema *catalog.Schema, s *pgquery.VacuumStmt) (tables []*catalog.Table, err error) {
 	if len(s.Rels) == 0 {
-		for _, name := range slices.Sorted(maps.Keys(schema.Tables)) {
-			if t := schema.Tables[name]; !t.IsView() {
-				tables = append(tables, t)
-			}
-		}
-		return tables, nil
+		return schema.TablesByName(func(t *catalog.Table) bool { return !t.IsView() }), nil
 	}
 	for _, n := range s.Rels {
 		r := n.GetVacuumRelation().Relation
-		t := schema.Tables[syntax.RelationName(schema, r)]
+		t := schema.Table(syntax.RelationName(schema, r))
 		if t == nil {
 			return nil, sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", r.Relname)
 		}

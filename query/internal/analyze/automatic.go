@@ -91,7 +91,7 @@ func dueTables(
 	view, _ := r.Node.View()
 	find := func(schema *catalog.Schema, statistics *catalog.AllStatistics) (due []*catalog.Table, unknown map[uint32]monitor.TableUse) {
 		unknown = maps.Clone(uses)
-		for _, t := range schema.Tables {
+		for t := range schema.AllTables() {
 			use, used := uses[system.TableOID(t)]
 			delete(unknown, system.TableOID(t))
 			if used && !t.IsView() && !t.ManualStatistics && !catalog.IsTemporary(t.Namespace) && isDue(use, statisticsOf(statistics, t), max(len(view.Nodes()), 1)) {

@@ -24,7 +24,7 @@ func (b *binder) constraintName(t *catalog.Table, name string, words []string, l
 		if t.HasConstraint(name) {
 			return true
 		}
-		for _, other := range b.schema.Tables {
+		for other := range b.schema.AllTables() {
 			if other.Namespace == t.Namespace && other.Name != t.Name && other.HasConstraint(name) {
 				return true
 			}
@@ -233,7 +233,7 @@ func (b *binder) revalidate(a *Alteration) error {
 	}
 	for i := range t.ForeignKeys {
 		k := &t.ForeignKeys[i]
-		if referenced := b.schema.Tables[k.References]; retyped(k.Columns) && k.References != t.QualifiedName() {
+		if referenced := b.schema.Table(k.References); retyped(k.Columns) && k.References != t.QualifiedName() {
 			if err := checkForeignKeyTypes(k, t, referenced); err != nil {
 				return err
 			}

@@ -59,7 +59,7 @@ func (b *binder) fromTable(s *scope, r *pgquery.RangeVar) (plan.Rel, []*source, 
 		b.names.addSystem(r, relation)
 		return b.withSystemColumns(rel, sources, relation.Place(0).Table, true), sources, err
 	}
-	if q := b.schema.Sequences[relationName(b.schema, r)]; q != nil {
+	if q := b.schema.Sequence(relationName(b.schema, r)); q != nil {
 		b.needs = append(b.needs, plan.RequiredPrivilege{Sequence: q, May: catalog.MaySelect})
 		b.names.addSequence(r, q)
 		return b.fromSequence(q, r)

@@ -26,8 +26,7 @@ func RedirectedCallers(before, after *catalog.Schema, f *catalog.Function) (list
 			list = append(list, c)
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(before.Tables)) {
-		t := before.Tables[name]
+	for _, t := range before.TablesByName(nil) {
 		compare(RedirectedCaller{t.Kind(), t.Name, t.Access.OwnerID(), true}, func(b *binder) { b.bindRowExpressions(t) })
 		compare(RedirectedCaller{t.Kind(), t.Name, t.Access.OwnerID(), false}, func(b *binder) { b.bindStatementExpressions(t) })
 	}

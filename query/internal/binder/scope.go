@@ -264,7 +264,7 @@ func (b *binder) relation(r *pgquery.RangeVar) (*catalog.Table, error) {
 		return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied: %q is a system catalog", systemRelation.Name).At(at)
 	}
 	name := relationName(b.schema, r)
-	if t := b.schema.Tables[name]; t != nil {
+	if t := b.schema.Table(name); t != nil {
 		if catalog.IsTemporary(t.Namespace) && t.Namespace != b.schema.TemporaryNamespace() {
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cannot access temporary tables of other sessions").At(at)
 		}

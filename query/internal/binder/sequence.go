@@ -62,7 +62,7 @@ func BindSequenceOptions(schema *catalog.Schema, sql string, q *catalog.Sequence
 func (b *binder) sequence(r *pgquery.RangeVar) (*catalog.Sequence, error) {
 	at := b.positionOf(r.Location)
 	name := relationName(b.schema, r)
-	if q := b.schema.Sequences[name]; q != nil {
+	if q := b.schema.Sequence(name); q != nil {
 		return q, nil
 	}
 	if b.schema.IsNameTaken(name) {

@@ -54,7 +54,7 @@ func (b *binder) resolveRelationLiteral(e *plan.Expr) {
 	}
 	name := b.schema.Lookup(catalog.SplitRelationLiteral(e.Value.Text()))
 	if namespace, _ := catalog.SplitName(name); (b.names != nil || namespace != catalog.PublicNamespace) && !catalog.IsTemporary(namespace) &&
-		(b.schema.Tables[name] != nil || b.schema.Sequences[name] != nil) {
+		(b.schema.Table(name) != nil || b.schema.Sequence(name) != nil) {
 		b.storeLiteralAs(e, catalog.RelationLiteral(name))
 	}
 }

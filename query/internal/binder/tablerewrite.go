@@ -24,7 +24,7 @@ type tableRewrite struct {
 // the sequences of new columns.
 func (a *Alteration) BindRows(schema *catalog.Schema, sql string) (*plan.Query, error) {
 	b := &binder{schema: schema, sql: sql}
-	w, err := b.newTableRewrite(schema.Tables[a.Table.QualifiedName()])
+	w, err := b.newTableRewrite(schema.Table(a.Table.QualifiedName()))
 	if err != nil {
 		return nil, err
 	}

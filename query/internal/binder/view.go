@@ -108,7 +108,7 @@ func BindCreateViewContext(ctx context.Context, schema *catalog.Schema, sql stri
 	if temporary {
 		s.View.Relpersistence = "t"
 	}
-	old := schema.Tables[NewRelationName(schema, s.View)]
+	old := schema.Table(NewRelationName(schema, s.View))
 	if s.Replace && old != nil {
 		if !old.IsView() {
 			return nil, sqlstate.New(sqlstate.WrongObjectType, "%q is not a view", old.Name)

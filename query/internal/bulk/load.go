@@ -99,7 +99,7 @@ var errStale = errors.New("the source rows of a bulk load have changed")
 // tableForLoad returns the current table. It fails if the table has changed so that the rows no longer
 // fit.
 func tableForLoad(schema *catalog.Schema, planned *catalog.Table) (*catalog.Table, error) {
-	if current := schema.Tables[planned.QualifiedName()]; current != nil && catalog.SameDefinition(current, planned) {
+	if current := schema.Table(planned.QualifiedName()); current != nil && catalog.SameDefinition(current, planned) {
 		return current, nil
 	}
 	return nil, sqlstate.New(sqlstate.ObjectInUse, "table %q was changed while rows were written into it", planned.Name)
@@ -191,7 +191,7 @@ func publishAll(ctx context.Context, loads []*Load, reads *txn.Tx) (done bool, e
 			}
 		}
 		for _, l := range loads {
-			current := schema.Tables[l.target.QualifiedName()]
+			current := schema.Table(l.target.QualifiedName())
 			err := catalog.HoldLoad(ctx, tx, l.target)
 			if err == nil {
 				err = rowwriter.New(l.runner).CopyTable(ctx, tx, tx, current, l.target)

@@ -58,7 +58,7 @@ func (f fixture) insert(t *testing.T, keys ...int64) {
 func (f fixture) requireOnly(t *testing.T, keys ...int64) {
 	t.Helper()
 	f.SweepByRows(t.Context())
-	table, want := f.Schema(t).Tables["t"], map[string]string{}
+	table, want := f.Schema(t).Table("t"), map[string]string{}
 	for _, row := range rowsOf(keys) {
 		for _, e := range table.Entries(row) {
 			want[e.Key] = string(e.Value)
@@ -70,7 +70,7 @@ func (f fixture) requireOnly(t *testing.T, keys ...int64) {
 // isEmpty reports whether queries see no rows in the table.
 func (f fixture) isEmpty(t *testing.T) bool {
 	t.Helper()
-	empty, err := bulk.CanLoad(t.Context(), f.Runner, f.Schema(t).Tables["t"])
+	empty, err := bulk.CanLoad(t.Context(), f.Runner, f.Schema(t).Table("t"))
 	require.NoError(t, err)
 	return empty
 }
@@ -130,9 +130,9 @@ func TestLoadFailsIfTableGetsIndex(t *testing.T) {
 		f := newFixture(t)
 		l := f.load(t, 1, 2)
 		require.NoError(t, f.Database.Alter(t.Context(), func(tx *txn.Tx, schema *catalog.Schema) error {
-			next := schema.Tables["t"].Copy()
+			next := schema.Table("t").Copy()
 			next.AddIndex(catalog.Index{Name: "late", Columns: []int{1, 0}})
-			_, err := schema.Alter(tx, schema.Tables["t"], next)
+			_, err := schema.Alter(tx, schema.Table("t"), next)
 			return err
 		}))
 		require.Equal(t, sqlstate.ObjectInUse, sqlstate.Of(l.Publish(t.Context(), nil)))

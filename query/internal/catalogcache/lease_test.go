@@ -50,7 +50,7 @@ func TestChangeEndsLeaseOfOtherNode(t *testing.T) {
 		tx, old := read(t, nodes[1])
 		require.Same(t, old, leaseAfterRenewal(t, nodes[1], tx, old))
 		require.NoError(t, nodes[0].Database.Alter(t.Context(), func(tx *txn.Tx, schema *catalog.Schema) error {
-			_, err := schema.Drop(tx, schema.Tables["t"])
+			_, err := schema.Drop(tx, schema.Table("t"))
 			return err
 		}))
 		leased, _ := nodes[1].Database.LeasedSchema(tx)
@@ -92,7 +92,7 @@ func TestNoLeaseAfterReadTimestampPassesChange(t *testing.T) {
 		nodes, ctx := start(t), t.Context()
 		var to *catalog.Table
 		require.NoError(t, nodes[0].Database.Change(ctx, func(tx *txn.Tx, s *catalog.Schema) (err error) {
-			to, err = s.BeginLoad(tx, s.Tables["t"], time.Now().Add(time.Hour))
+			to, err = s.BeginLoad(tx, s.Table("t"), time.Now().Add(time.Hour))
 			return err
 		}))
 		time.Sleep(5 * time.Second) // until all nodes see the load, and earlier leases have ended
@@ -104,7 +104,7 @@ func TestNoLeaseAfterReadTimestampPassesChange(t *testing.T) {
 					close(closed)
 					<-hasRead
 				}
-				_, err := s.EndLoad(tx, s.Tables["t"], to)
+				_, err := s.EndLoad(tx, s.Table("t"), to)
 				return err
 			})
 		}()

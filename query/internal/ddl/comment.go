@@ -36,7 +36,7 @@ func (ch *Change) commentIn(tx *txn.Tx, schema *catalog.Schema) error {
 	var t *catalog.Table
 	switch s.Objtype {
 	case pgquery.ObjectType_OBJECT_SEQUENCE:
-		q := schema.Sequences[syntax.RelationName(schema, parent)]
+		q := schema.Sequence(syntax.RelationName(schema, parent))
 		if q == nil {
 			return sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", last)
 		}

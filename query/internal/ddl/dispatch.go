@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 
@@ -137,5 +136,5 @@ func ErrOtherDatabase(names ...string) *sqlstate.Error {
 
 // sortedTables returns the tables and views of a schema in the order of their IDs.
 func sortedTables(s *catalog.Schema) []*catalog.Table {
-	return slices.SortedFunc(maps.Values(s.Tables), func(a, b *catalog.Table) int { return cmp.Compare(a.ID, b.ID) })
+	return slices.SortedFunc(s.AllTables(), func(a, b *catalog.Table) int { return cmp.Compare(a.ID, b.ID) })
 }

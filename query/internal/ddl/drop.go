@@ -103,7 +103,7 @@ func (ch *Change) dropObjects(ctx context.Context, tx *txn.Tx, schema *catalog.S
 		case next != nil:
 			schema = next
 		case schema.IsNameTaken(name):
-			return errOtherKind(schema.Tables[name], bare, kind)
+			return errOtherKind(schema.Table(name), bare, kind)
 		case d.MissingOk:
 			ch.noticeSkipped("%s %q does not exist", kind.name, bare)
 		default:
@@ -150,7 +150,7 @@ func (ch *Change) droppedName(schema *catalog.Schema, items []*pgquery.Node, mis
 // return nil if there is no object of their kind with that name.
 
 func (ch *Change) dropTable(tx *txn.Tx, schema *catalog.Schema, name string, r *dropSet) (*catalog.Schema, error) {
-	t := schema.Tables[name]
+	t := schema.Table(name)
 	if t == nil || t.View != nil {
 		return nil, nil
 	}
@@ -158,7 +158,7 @@ func (ch *Change) dropTable(tx *txn.Tx, schema *catalog.Schema, name string, r *
 }
 
 func (ch *Change) dropView(tx *txn.Tx, schema *catalog.Schema, name string, r *dropSet) (*catalog.Schema, error) {
-	t := schema.Tables[name]
+	t := schema.Table(name)
 	if t == nil || !t.IsView() {
 		return nil, nil
 	}
@@ -166,7 +166,7 @@ func (ch *Change) dropView(tx *txn.Tx, schema *catalog.Schema, name string, r *d
 }
 
 func (ch *Change) dropMaterializedView(tx *txn.Tx, schema *catalog.Schema, name string, r *dropSet) (*catalog.Schema, error) {
-	t := schema.Tables[name]
+	t := schema.Table(name)
 	if t == nil || !t.IsMaterialized() {
 		return nil, nil
 	}
@@ -175,7 +175,7 @@ func (ch *Change) dropMaterializedView(tx *txn.Tx, schema *catalog.Schema, name 
 
 // dropNamed drops a table, a view or a sequence.
 func (ch *Change) dropNamed(tx *txn.Tx, schema *catalog.Schema, name string, r *dropSet) (*catalog.Schema, error) {
-	if t := schema.Tables[name]; t != nil {
+	if t := schema.Table(name); t != nil {
 		return ch.dropRelation(tx, schema, t, r)
 	}
 	return ch.dropSequence(tx, schema, name, r)
@@ -195,7 +195,7 @@ func (ch *Change) dropRelation(tx *txn.Tx, schema *catalog.Schema, t *catalog.Ta
 			}
 		}
 	}
-	return schema.Drop(tx, schema.Tables[t.QualifiedName()])
+	return schema.Drop(tx, schema.Table(t.QualifiedName()))
 }
 
 func (ch *Change) dropIndex(tx *txn.Tx, schema *catalog.Schema, name string, r *dropSet) (*catalog.Schema, error) {
@@ -211,11 +211,11 @@ func (ch *Change) dropIndex(tx *txn.Tx, schema *catalog.Schema, name string, r *
 	if err != nil {
 		return nil, err
 	}
-	return schema.DropIndex(tx, schema.Tables[t.QualifiedName()], x)
+	return schema.DropIndex(tx, schema.Table(t.QualifiedName()), x)
 }
 
 func (ch *Change) dropSequence(tx *txn.Tx, schema *catalog.Schema, name string, r *dropSet) (*catalog.Schema, error) {
-	q := schema.Sequences[name]
+	q := schema.Sequence(name)
 	if q == nil {
 		return nil, nil
 	}

@@ -205,8 +205,8 @@ func (ch *Change) dropFunction(tx *txn.Tx, schema *catalog.Schema, f *catalog.Fu
 	schema, err := dropTriggersOf(tx, schema, f)
 	r := &dropSet{names: map[string]bool{}, cascade: true, cascaded: lines}
 	for _, name := range views {
-		if err == nil && schema.Tables[name] != nil { // it may have been dropped with another view
-			schema, err = ch.dropRelation(tx, schema, schema.Tables[name], r)
+		if err == nil && schema.Table(name) != nil { // it may have been dropped with another view
+			schema, err = ch.dropRelation(tx, schema, schema.Table(name), r)
 		}
 	}
 	if err != nil {
@@ -224,7 +224,7 @@ func (ch *Change) dropFunction(tx *txn.Tx, schema *catalog.Schema, f *catalog.Fu
 
 // dropTriggersOf drops the triggers that run a function.
 func dropTriggersOf(tx *txn.Tx, schema *catalog.Schema, f *catalog.Function) (_ *catalog.Schema, err error) {
-	for _, t := range schema.Tables {
+	for t := range schema.AllTables() {
 		next := t.Copy()
 		next.Triggers = slices.DeleteFunc(next.Triggers, func(g catalog.Trigger) bool { return g.Function == f.Key() })
 		if len(next.Triggers) == len(t.Triggers) {
@@ -340,7 +340,7 @@ func (ch *Change) dropTriggers(tx *txn.Tx, schema *catalog.Schema, d *pgquery.Dr
 		items := n.GetList().GetItems()
 		name := items[len(items)-1].GetString_().GetSval()
 		namespace, table := parse.QualifiedName(items[:len(items)-1])
-		t := schema.Tables[schema.Lookup(namespace, table)]
+		t := schema.Table(schema.Lookup(namespace, table))
 		if t == nil && !d.MissingOk {
 			return sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", table)
 		}

@@ -284,7 +284,7 @@ func (g *grant) relations(schema *catalog.Schema) (tables []*catalog.Table, sequ
 		if err := g.authority.RequireUse(schema, namespace); err != nil {
 			return nil, nil, err
 		}
-		if q := schema.Sequences[name]; q != nil {
+		if q := schema.Sequence(name); q != nil {
 			sequences = append(sequences, q)
 			continue
 		}

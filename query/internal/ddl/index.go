@@ -62,7 +62,7 @@ func (ch *Change) createIndex(ctx context.Context) error {
 
 // newIndexName returns the qualified name of an index that is about to be created, which is in the namespace of its table.
 func newIndexName(schema *catalog.Schema, s *pgquery.IndexStmt) string {
-	if t := schema.Tables[syntax.RelationName(schema, s.Relation)]; t != nil {
+	if t := schema.Table(syntax.RelationName(schema, s.Relation)); t != nil {
 		return catalog.QualifiedName(t.Namespace, s.Idxname)
 	}
 	return s.Idxname

@@ -47,7 +47,7 @@ func (ch *Change) checkReindex(p schemaPermit, s *pgquery.ReindexStmt) error {
 		return nil
 	}
 	name := syntax.RelationName(p.schema, s.Relation)
-	switch isTable := p.schema.Tables[name] != nil; {
+	switch isTable := p.schema.Table(name) != nil; {
 	case !isTable && !p.schema.IsNameTaken(name):
 		return sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", s.Relation.Relname)
 	case s.Kind == pgquery.ReindexObjectType_REINDEX_OBJECT_INDEX && p.schema.IndexedTable(name) == nil:
@@ -117,7 +117,7 @@ func (ch *Change) rebuildIndex(ctx context.Context, name string) error {
 	if schema, err = schema.DropIndex(ch.Host.Tx(), t, x); err != nil {
 		return err
 	}
-	t = schema.Tables[t.QualifiedName()]
+	t = schema.Table(t.QualifiedName())
 	c := t.Copy()
 	x.HasTokens = x.Inverted()
 	c.AddIndex(x)

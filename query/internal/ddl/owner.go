@@ -43,7 +43,7 @@ func (ch *Change) changeOwnerIn(ctx context.Context, tx *txn.Tx, schema *catalog
 		return err
 	}
 	name := syntax.RelationName(schema, s.Relation)
-	t, q := schema.Tables[name], schema.Sequences[name]
+	t, q := schema.Table(name), schema.Sequence(name)
 	if err := ch.checkNewOwner(schema, owner, name); err != nil {
 		return err
 	}
@@ -152,12 +152,12 @@ func reassignOwned(tx *txn.Tx, schema *catalog.Schema, from, newOwner uint32) (n
 // changeAccess applies change to the owner and privileges of all objects of a database.
 func changeAccess(tx *txn.Tx, schema *catalog.Schema, change func(a *catalog.Access) *catalog.Access) (*catalog.Schema, error) {
 	var err error
-	for _, t := range schema.Tables {
+	for t := range schema.AllTables() {
 		if next := change(t.Access); err == nil && next != t.Access {
 			schema, err = schema.SetTableAccess(tx, t, next)
 		}
 	}
-	for _, q := range schema.Sequences {
+	for q := range schema.AllSequences() {
 		if next := change(q.Access); err == nil && next != q.Access {
 			schema, err = schema.SetSequenceAccess(tx, q, next)
 		}
@@ -237,12 +237,13 @@ func (ch *Change) dropOwned(ctx context.Context, tx *txn.Tx, schema *catalog.Sch
 // dropOwnedRelations drops the tables and views of a role, and those of its sequences that belong to no column.
 func (ch *Change) dropOwnedRelations(tx *txn.Tx, schema *catalog.Schema, role uint32, r *dropSet) (*catalog.Schema, error) {
 	var names []string
-	for name, t := range schema.Tables {
-		if t.Access.OwnerID() == role {
+	for t := range schema.AllTables() {
+		if name := t.QualifiedName(); t.Access.OwnerID() == role {
 			names, r.names[name] = append(names, name), true
 		}
 	}
-	for name, q := range schema.Sequences {
+	for q := range schema.AllSequences() {
+		name := q.QualifiedName()
 		if ownerTable, _ := schema.OwnerOf(q); q.Access.OwnerID() == role && ownerTable == nil {
 			names, r.names[name] = append(names, name), true
 		}

@@ -197,7 +197,7 @@ func (p schemaPermit) foreignKey(c *pgquery.Constraint) error {
 	if c.GetPktable() == nil {
 		return nil
 	}
-	t := p.schema.Tables[syntax.RelationName(p.schema, c.Pktable)]
+	t := p.schema.Table(syntax.RelationName(p.schema, c.Pktable))
 	if t == nil {
 		return nil
 	}
@@ -213,7 +213,7 @@ func (p schemaPermit) foreignKey(c *pgquery.Constraint) error {
 
 // requireOnTable requires privileges on a whole table, if it exists.
 func (p schemaPermit) requireOnTable(r *pgquery.RangeVar, privileges catalog.Privileges) error {
-	if t := p.schema.Tables[syntax.RelationName(p.schema, r)]; t != nil {
+	if t := p.schema.Table(syntax.RelationName(p.schema, r)); t != nil {
 		return cmp.Or(p.RequireUse(p.schema, t.SchemaName()), p.Require(acl.TableObject(t), privileges))
 	}
 	return nil
@@ -233,7 +233,7 @@ func (p schemaPermit) requireRelationOwner(r *pgquery.RangeVar) error {
 func (p schemaPermit) requireOwnerOfName(name string) error {
 	namespace, bare := catalog.SplitName(name)
 	var err error
-	if t, q := p.schema.Tables[name], p.schema.Sequences[name]; t != nil {
+	if t, q := p.schema.Table(name), p.schema.Sequence(name); t != nil {
 		err = p.RequireOwner(acl.TableObject(t))
 	} else if q != nil {
 		err = p.RequireOwner(acl.SequenceObject(q))
@@ -263,7 +263,7 @@ func (p schemaPermit) createIndex(s *pgquery.IndexStmt) error {
 	if err := p.requireRelationOwner(s.Relation); err != nil {
 		return err
 	}
-	if t := p.schema.Tables[syntax.RelationName(p.schema, s.Relation)]; t != nil {
+	if t := p.schema.Table(syntax.RelationName(p.schema, s.Relation)); t != nil {
 		return p.RequireCreate(p.schema, t.SchemaName())
 	}
 	return nil

@@ -36,11 +36,11 @@ func (c *roleChange) refuseDependents(ctx context.Context, role *catalog.Role) e
 			return err
 		}
 		location := " in database " + name
-		for _, t := range slices.Sorted(maps.Keys(schema.Tables)) {
-			add(acl.TableObject(schema.Tables[t]), location)
+		for _, t := range schema.TablesByName(nil) {
+			add(acl.TableObject(t), location)
 		}
-		for _, q := range slices.Sorted(maps.Keys(schema.Sequences)) {
-			add(acl.SequenceObject(schema.Sequences[q]), location)
+		for _, q := range sequenceNames(schema) {
+			add(acl.SequenceObject(schema.Sequence(q)), location)
 		}
 		for _, f := range slices.Sorted(maps.Keys(schema.Functions)) {
 			add(acl.FunctionObject(schema.Functions[f]), location)

@@ -119,12 +119,12 @@ func (ch *Change) alterSchemaIn(ctx context.Context, tx *txn.Tx, schema *catalog
 
 // relationsOf returns the tables and the sequences of a schema, in the order in which they were created.
 func relationsOf(schema *catalog.Schema, name string) (tables []*catalog.Table, sequences []*catalog.Sequence) {
-	for _, t := range schema.Tables {
+	for t := range schema.AllTables() {
 		if t.SchemaName() == name {
 			tables = append(tables, t)
 		}
 	}
-	for _, q := range schema.Sequences {
+	for q := range schema.AllSequences() {
 		if q.SchemaName() == name {
 			sequences = append(sequences, q)
 		}
@@ -158,7 +158,7 @@ func (ch *Change) moveSchemaContents(tx *txn.Tx, schema *catalog.Schema, from, t
 		}
 	}
 	for _, t := range tables {
-		if schema, err = ch.moveTable(tx, schema, schema.Tables[t.QualifiedName()], target); err != nil {
+		if schema, err = ch.moveTable(tx, schema, schema.Table(t.QualifiedName()), target); err != nil {
 			return nil, err
 		}
 	}
@@ -191,7 +191,7 @@ func (ch *Change) setSchemaIn(tx *txn.Tx, schema *catalog.Schema) error {
 	s := ch.node.GetAlterObjectSchemaStmt()
 	ch.notices = nil
 	name := syntax.RelationName(schema, s.Relation)
-	t, q := schema.Tables[name], schema.Sequences[name]
+	t, q := schema.Table(name), schema.Sequence(name)
 	if t == nil && q == nil {
 		_, err := binder.Relation(schema, ch.sql, s.Relation)
 		if err != nil && s.MissingOk && sqlstate.Of(err) == sqlstate.UndefinedTable {
@@ -225,7 +225,7 @@ func (ch *Change) setSchemaIn(tx *txn.Tx, schema *catalog.Schema) error {
 			}
 		}
 	}
-	_, err = ch.moveTable(tx, schema, schema.Tables[name], target.Name)
+	_, err = ch.moveTable(tx, schema, schema.Table(name), target.Name)
 	return err
 }
 

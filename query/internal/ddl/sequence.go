@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -30,7 +29,13 @@ func (ch *Change) requireSequenceFormat() error {
 	return runner.ErrBeforeUpgrade("sequences are", "")
 }
 
-func sequenceNames(s *catalog.Schema) []string { return slices.Collect(maps.Keys(s.Sequences)) }
+func sequenceNames(s *catalog.Schema) (names []string) {
+	for q := range s.AllSequences() {
+		names = append(names, q.QualifiedName())
+	}
+	slices.Sort(names)
+	return names
+}
 
 // createSequenceIn runs CREATE SEQUENCE.
 func (ch *Change) createSequenceIn(tx *txn.Tx, schema *catalog.Schema) error {
@@ -77,9 +82,9 @@ func setOwningColumn(tx *txn.Tx, schema *catalog.Schema, q *catalog.Sequence, t 
 	case q.SchemaName() != t.SchemaName():
 		return sqlstate.New(sqlstate.NotInPrerequisiteState, "sequence must be in same schema as table it is linked to")
 	}
-	c := schema.Tables[t.QualifiedName()].Copy()
+	c := schema.Table(t.QualifiedName()).Copy()
 	c.Own(column, q.ID)
-	_, err := schema.Alter(tx, schema.Tables[t.QualifiedName()], c)
+	_, err := schema.Alter(tx, schema.Table(t.QualifiedName()), c)
 	return err
 }
 
@@ -135,14 +140,14 @@ func (ch *Change) alterSequenceIn(ctx context.Context, tx *txn.Tx, schema *catal
 	if !c.Owned {
 		return nil
 	}
-	return setOwningColumn(tx, schema, schema.Sequences[old.QualifiedName()], c.OwnerTable, c.OwnerColumn)
+	return setOwningColumn(tx, schema, schema.Sequence(old.QualifiedName()), c.OwnerTable, c.OwnerColumn)
 }
 
 // returnUnusedNumbers gives the unused numbers of this node's block back to a sequence that the statement is about to
 // alter.
 func (ch *Change) returnUnusedNumbers(ctx context.Context, name *pgquery.RangeVar) error {
 	root, schema := ch.DB.Root(), ch.Host.LatestSchema()
-	q := schema.Sequences[syntax.RelationName(schema, name)]
+	q := schema.Sequence(syntax.RelationName(schema, name))
 	if root == nil || q == nil {
 		return nil
 	}
@@ -221,11 +226,7 @@ func replaceDefaults(
 ) (*catalog.Schema, error) {
 	call := catalog.NextvalDefault(q.QualifiedName())
 	uses := func(c catalog.Column) bool { return strings.Contains(c.Default, call) }
-	for _, name := range slices.Sorted(maps.Keys(schema.Tables)) {
-		t := schema.Tables[name]
-		if t == except || !slices.ContainsFunc(t.Columns, uses) {
-			continue
-		}
+	for _, t := range schema.TablesByName(func(t *catalog.Table) bool { return t != except && slices.ContainsFunc(t.Columns, uses) }) {
 		next := t.Copy()
 		for i := range next.Columns {
 			if uses(next.Columns[i]) {

@@ -39,7 +39,7 @@ func (ch *Change) addPrimaryKey(ctx context.Context) error {
 		if target = nil; err != nil || a.Table == nil {
 			return err
 		}
-		old = schema.Tables[a.Table.QualifiedName()]
+		old = schema.Table(a.Table.QualifiedName())
 		perBucket = ch.Runner.IsSplit(old.Group)
 		if build, err = ch.beginBuild(tx, schema); err == nil {
 			target, err = schema.BeginMove(tx, old, a.Table, build)
@@ -83,7 +83,7 @@ func (ch *Change) addPrimaryKey(ctx context.Context) error {
 
 // tableBeingMoved returns the table whose rows are being copied to target. It fails if that move is no longer under way.
 func tableBeingMoved(schema *catalog.Schema, target *catalog.Table) (*catalog.Table, error) {
-	old := schema.Tables[target.QualifiedName()]
+	old := schema.Table(target.QualifiedName())
 	if old == nil || old.Moving == nil || old.Moving.ID != target.ID {
 		return nil, sqlstate.New(sqlstate.ObjectInUse, "table %q was changed while its primary key was being built", target.Name)
 	}

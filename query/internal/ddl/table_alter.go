@@ -67,7 +67,7 @@ func (ch *Change) alterTableIn(ctx context.Context, tx *txn.Tx, schema *catalog.
 	if err := ch.permitValidation(ctx, schema, a); err != nil {
 		return nil, err
 	}
-	old := schema.Tables[a.Table.QualifiedName()]
+	old := schema.Table(a.Table.QualifiedName())
 	if err := ch.requireDefaultFormat(schema, old, a.Table); err != nil {
 		return nil, err
 	}
@@ -84,7 +84,7 @@ func (ch *Change) alterTableIn(ctx context.Context, tx *txn.Tx, schema *catalog.
 	if schema, err = ch.alterSequencesOf(ctx, tx, schema, a); err != nil {
 		return nil, err
 	}
-	old = schema.Tables[old.QualifiedName()]
+	old = schema.Table(old.QualifiedName())
 	if a.Rewrites || !slices.Equal(a.Table.Key, old.Key) { // outside a transaction block, addPrimaryKey adds a key
 		return a, ch.rewriteTable(ctx, tx, schema, old, a)
 	}
@@ -110,7 +110,7 @@ func (ch *Change) alterInPlace(ctx context.Context, tx *txn.Tx, schema *catalog.
 		if schema, err = schema.DropIndex(tx, old, x); err != nil {
 			return err
 		}
-		old = schema.Tables[old.QualifiedName()]
+		old = schema.Table(old.QualifiedName())
 	}
 	if ch.Host.Tx() != nil { // the transaction fills the new index before anything reads it
 		a.Table.MarkFilled(a.Build.ID)
@@ -126,7 +126,7 @@ func (ch *Change) alterInPlace(ctx context.Context, tx *txn.Tx, schema *catalog.
 	}
 	schema, err = schema.Alter(tx, old, a.Table)
 	if err == nil && validates {
-		err = ch.validateRows(ctx, tx, schema, schema.Tables[a.Table.QualifiedName()], a.Validate)
+		err = ch.validateRows(ctx, tx, schema, schema.Table(a.Table.QualifiedName()), a.Validate)
 		a.Validate = nil
 	}
 	return err
@@ -240,7 +240,7 @@ func (ch *Change) rewriteTable(ctx context.Context, tx *txn.Tx, schema *catalog.
 	}
 	for i := 0; err == nil && i < len(a.Revalidate); i++ {
 		r := a.Revalidate[i]
-		err = ch.validateRows(ctx, tx, schema, schema.Tables[r.From.QualifiedName()], []uint16{r.ID})
+		err = ch.validateRows(ctx, tx, schema, schema.Table(r.From.QualifiedName()), []uint16{r.ID})
 	}
 	return err
 }
@@ -248,7 +248,7 @@ func (ch *Change) rewriteTable(ctx context.Context, tx *txn.Tx, schema *catalog.
 // renameIn runs ALTER ... RENAME in tx. It also updates the foreign keys and views that use the old name.
 func (ch *Change) renameIn(tx *txn.Tx, schema *catalog.Schema) error {
 	s := ch.node.GetRenameStmt()
-	if q := schema.Sequences[syntax.RelationName(schema, s.Relation)]; q != nil && s.RenameType != pgquery.ObjectType_OBJECT_COLUMN {
+	if q := schema.Sequence(syntax.RelationName(schema, s.Relation)); q != nil && s.RenameType != pgquery.ObjectType_OBJECT_COLUMN {
 		newName := catalog.QualifiedName(q.Namespace, s.Newname)
 		if schema.IsNameTaken(newName) {
 			return sqlstate.New(sqlstate.DuplicateTable, "relation %q already exists", s.Newname)

@@ -59,7 +59,7 @@ func (ch *Change) bucketsOfTable() int {
 func (ch *Change) createTableIn(tx *txn.Tx, schema *catalog.Schema) (*catalog.Table, error) {
 	s := ch.node.GetCreateStmt()
 	ch.notices = nil
-	if t := schema.Tables[binder.NewRelationName(schema, s.Relation)]; s.IfNotExists && t != nil {
+	if t := schema.Table(binder.NewRelationName(schema, s.Relation)); s.IfNotExists && t != nil {
 		ch.noticeSkipped("relation %q already exists", s.Relation.Relname)
 		return t, nil
 	}

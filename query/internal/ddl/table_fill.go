@@ -75,7 +75,7 @@ func (f *tableFill) insert(ctx context.Context, planned *catalog.Table, rows *ro
 	if err != nil {
 		return 0, err
 	}
-	t := schema.Tables[planned.QualifiedName()]
+	t := schema.Table(planned.QualifiedName())
 	if t == nil || t.ID != planned.ID || !catalog.SameDefinition(t, planned) || rowwriter.WroteRows(tx, t) {
 		return 0, nil
 	}

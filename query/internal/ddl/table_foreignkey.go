@@ -18,7 +18,7 @@ import (
 // dropForeignKeys drops foreign keys whose referenced key is dropped with CASCADE.
 func dropForeignKeys(tx *txn.Tx, schema *catalog.Schema, list []catalog.Referrer) (*catalog.Schema, error) {
 	for _, r := range list {
-		t := schema.Tables[r.From.QualifiedName()]
+		t := schema.Table(r.From.QualifiedName())
 		c := t.Copy()
 		c.ForeignKeys = slices.DeleteFunc(c.ForeignKeys, func(k catalog.ForeignKey) bool { return k.ID == r.ID })
 		var err error
@@ -87,7 +87,7 @@ func dropIndexDependents(tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, x
 
 // renameReferences makes foreign keys refer to the new name of a table. Both names are qualified.
 func renameReferences(tx *txn.Tx, schema *catalog.Schema, from, to string) (*catalog.Schema, error) {
-	for _, t := range schema.Tables {
+	for t := range schema.AllTables() {
 		if !slices.ContainsFunc(t.ForeignKeys, func(k catalog.ForeignKey) bool { return k.References == from }) {
 			continue
 		}

@@ -93,7 +93,7 @@ func (ch *Change) tableWithConstraints(ctx context.Context, tx *txn.Tx, a *binde
 	if err != nil {
 		return nil, nil, err
 	}
-	t := schema.Tables[a.Table.QualifiedName()]
+	t := schema.Table(a.Table.QualifiedName())
 	if t == nil || t.ID != a.Table.ID {
 		return nil, nil, sqlstate.New(sqlstate.ObjectInUse, "table %q was changed while its constraints were validated", a.Table.Name)
 	}
@@ -104,7 +104,7 @@ func (ch *Change) tableWithConstraints(ctx context.Context, tx *txn.Tx, a *binde
 // does nothing if the table was dropped or rewritten.
 func (ch *Change) ChangeConstraints(ctx context.Context, a *binder.Alteration, change func(t *catalog.Table)) error {
 	return ch.changeSchema(ctx, func(tx *txn.Tx, schema *catalog.Schema) error {
-		for _, t := range schema.Tables {
+		for t := range schema.AllTables() {
 			if t.ID == a.Table.ID { // it may have been renamed meanwhile
 				c := t.Copy()
 				change(c)

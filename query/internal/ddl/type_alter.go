@@ -119,9 +119,9 @@ func alterType(tx *txn.Tx, schema *catalog.Schema, old, t *catalog.Type) (*catal
 			}
 		}
 	}
-	for name, oldTable := range schema.Tables {
+	for oldTable := range schema.AllTables() {
 		if oldTable.Dependencies.HasType(old) {
-			if err := binder.VerifyTable(next, next.Tables[name]); err != nil {
+			if err := binder.VerifyTable(next, next.Table(oldTable.QualifiedName())); err != nil {
 				return nil, refuse(describeRelation(next, oldTable), err)
 			}
 		}

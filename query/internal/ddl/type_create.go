@@ -125,7 +125,7 @@ func nameType(schema *catalog.Schema, t *catalog.Type, namespace, name string) e
 		return sqlstate.New(sqlstate.UndefinedSchema, "no schema has been selected to create in")
 	case namespace == catalog.OwnTemporary || catalog.IsTemporary(namespace):
 		return sqlstate.New(sqlstate.FeatureNotSupported, "a temporary type is not supported")
-	case schema.Types[qualified] != nil || schema.Tables[qualified] != nil: // in PostgreSQL each table has a type
+	case schema.Types[qualified] != nil || schema.Table(qualified) != nil: // in PostgreSQL each table has a type
 		return sqlstate.New(sqlstate.DuplicateObject, "type %q already exists", name)
 	}
 	_, err := findSchema(schema, namespace)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 
@@ -27,7 +26,7 @@ func (ch *Change) createView(ctx context.Context) error {
 		return err
 	}
 	err := ch.changeSchema(ctx, func(tx *txn.Tx, schema *catalog.Schema) error {
-		old := schema.Tables[binder.NewRelationName(schema, ch.node.GetViewStmt().View)]
+		old := schema.Table(binder.NewRelationName(schema, ch.node.GetViewStmt().View))
 		t, err := ch.createViewIn(ctx, tx, schema)
 		if err == nil && (old != nil || schema.HidesOthers(t)) {
 			return errShadows
@@ -54,9 +53,9 @@ func (ch *Change) createViewIn(ctx context.Context, tx *txn.Tx, schema *catalog.
 	if err != nil {
 		return nil, err
 	}
-	if old := schema.Tables[t.QualifiedName()]; old != nil {
+	if old := schema.Table(t.QualifiedName()); old != nil {
 		if schema, err = keepMeaningOfViews(tx, schema, old, t); err == nil {
-			_, err = schema.Alter(tx, schema.Tables[t.QualifiedName()], t)
+			_, err = schema.Alter(tx, schema.Table(t.QualifiedName()), t)
 		}
 		return t, err
 	}
@@ -71,8 +70,8 @@ func (ch *Change) createViewIn(ctx context.Context, tx *txn.Tx, schema *catalog.
 // viewsOf returns the views that read a table, or if column is not negative that column of it. It leaves out the views whose qualified
 // names are in dropped.
 func viewsOf(schema *catalog.Schema, t *catalog.Table, column int, dropped map[string]bool) (list []*catalog.Table) {
-	for name, v := range schema.Tables {
-		if v.View == nil || dropped[name] {
+	for v := range schema.AllTables() {
+		if v.View == nil || dropped[v.QualifiedName()] {
 			continue
 		}
 		for _, n := range binder.ViewReads(schema, v) {
@@ -100,7 +99,7 @@ func describeRelation(schema *catalog.Schema, t *catalog.Table) string {
 // names it in errors. Without CASCADE it fails if there are any.
 func (ch *Change) dropDependentViews(tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, column int, description string, r *dropSet) (*catalog.Schema, error) {
 	for _, v := range viewsOf(schema, t, column, r.names) {
-		if v = schema.Tables[v.QualifiedName()]; v == nil { // dropped with another view
+		if v = schema.Table(v.QualifiedName()); v == nil { // dropped with another view
 			continue
 		}
 		if !r.cascade {
@@ -121,8 +120,9 @@ func (ch *Change) dropNamingViews(tx *txn.Tx, schema *catalog.Schema, relation, 
 	isRead := func(n plan.RequiredPrivilege) bool {
 		return n.Sequence != nil && n.Sequence.QualifiedName() == relation
 	}
-	for _, name := range slices.Sorted(maps.Keys(schema.Tables)) {
-		v := schema.Tables[name]
+	for _, v := range schema.TablesByName(nil) {
+		name := v.QualifiedName()
+		v = schema.Table(name)
 		if v == nil || v.View == nil || name == relation || r.names[name] || !v.NamesRelation(relation) && !slices.ContainsFunc(binder.ViewReads(schema, v), isRead) {
 			continue
 		}
@@ -212,7 +212,7 @@ func (ch *Change) dropViewsOfKey(tx *txn.Tx, schema *catalog.Schema, old, next *
 		return n.GetAlterTableCmd().Name == old.KeyName() && n.GetAlterTableCmd().Behavior == pgquery.DropBehavior_DROP_CASCADE
 	})
 	for _, v := range viewsOf(schema, old, -1, r.names) {
-		if v = schema.Tables[v.QualifiedName()]; v == nil || !binder.ViewNeedsKey(schema, v, schema.Tables[old.QualifiedName()]) {
+		if v = schema.Table(v.QualifiedName()); v == nil || !binder.ViewNeedsKey(schema, v, schema.Table(old.QualifiedName())) {
 			continue
 		}
 		if description := "constraint " + old.KeyName() + " on " + describeRelation(schema, old); !r.cascade {
@@ -230,7 +230,7 @@ func (ch *Change) dropViewsOfKey(tx *txn.Tx, schema *catalog.Schema, old, next *
 // keepMeaningOfViews rewrites the views that would read other columns after the columns of a table change from those of old to those of next.
 func keepMeaningOfViews(tx *txn.Tx, schema *catalog.Schema, old, next *catalog.Table) (*catalog.Schema, error) {
 	for _, v := range viewsOf(schema, old, -1, nil) {
-		v = schema.Tables[v.QualifiedName()]
+		v = schema.Table(v.QualifiedName())
 		kept, err := binder.KeepViewMeaning(schema, v, old, next)
 		if kept != nil {
 			schema, err = schema.Alter(tx, v, kept)
@@ -276,7 +276,7 @@ func renameInViews(tx *txn.Tx, before, schema *catalog.Schema, old, t *catalog.T
 		if err != nil {
 			return nil, err
 		}
-		oldView := schema.Tables[v.QualifiedName()]
+		oldView := schema.Table(v.QualifiedName())
 		next, view := oldView.Copy(), *oldView.View
 		view.Query, view.Simple = text, v.View.Simple
 		next.View = &view

@@ -22,7 +22,7 @@ func (ch *Change) setView(ctx context.Context, name string, v *catalog.View) err
 	if err != nil {
 		return err
 	}
-	t := schema.Tables[name]
+	t := schema.Table(name)
 	next := t.Copy()
 	next.View = v
 	_, err = schema.Alter(ch.Host.Tx(), t, next)

@@ -2,7 +2,6 @@ package monitor
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -162,7 +161,7 @@ func (c *DatabaseCounters) NoteAnalyzed(t *catalog.Table, seen Changes, automati
 
 // storedTables returns the tables of a schema that have rows, in the order of their IDs.
 func storedTables(schema *catalog.Schema) []*catalog.Table {
-	tables := slices.SortedFunc(maps.Values(schema.Tables), func(a, b *catalog.Table) int { return cmp.Compare(a.ID, b.ID) })
+	tables := slices.SortedFunc(schema.AllTables(), func(a, b *catalog.Table) int { return cmp.Compare(a.ID, b.ID) })
 	return slices.DeleteFunc(tables, (*catalog.Table).IsView)
 }
 

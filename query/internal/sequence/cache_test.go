@@ -39,7 +39,7 @@ func startCaches(t *testing.T, count int, revokes bool) (nodes []testnodes.Node,
 
 func create(t *testing.T, n testnodes.Node, q catalog.Sequence) (created *catalog.Sequence) {
 	t.Helper()
-	q.Name, q.Type = fmt.Sprint("s", len(n.Schema(t).Sequences)), value.Int8
+	q.Name, q.Type = fmt.Sprint("s", len(slices.Collect(n.Schema(t).AllSequences()))), value.Int8
 	require.NoError(t, n.Database.Change(t.Context(), func(tx *txn.Tx, schema *catalog.Schema) (err error) {
 		created, _, err = schema.CreateSequence(tx, q)
 		return err

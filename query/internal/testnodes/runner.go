@@ -79,7 +79,7 @@ func (n Node) CreateTable(t *testing.T, sql string, indexes ...string) *catalog.
 		_, _, err := schema.Create(tx, table, catalog.Hash, 2, table.Key)
 		return err
 	}))
-	return n.Schema(t).Tables[table.Name]
+	return n.Schema(t).Table(table.Name)
 }
 
 // Stored returns the key-value pairs of all tables: rows, index entries and pieces of large values.

@@ -1,0 +1,116 @@
+package catalog
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/cespare/xxhash/v2"
+)
+
+// A persistentMap maps names to objects. A change copies one path of a hash trie, so copies of the map share the rest and do not see
+// the change. The trie has a fixed depth, and 4,096 buckets: a lookup costs as much as one in a Go map, unlike that in a B-tree.
+//
+// The zero value is not in use, and its methods work on the Go map that they are given instead: see Schema.Tables.
+type persistentMap[T any] struct{ root *trieRoot[T] }
+
+const trieFanOut = 16
+
+type (
+	trieRoot[T any]   [trieFanOut]*trieBranch[T]
+	trieBranch[T any] [trieFanOut]*trieLeaf[T]
+	trieLeaf[T any]   [trieFanOut][]trieEntry[T]
+	trieEntry[T any]  struct {
+		name   string
+		object *T
+	}
+)
+
+func newPersistentMap[T any]() persistentMap[T] { return persistentMap[T]{new(trieRoot[T])} }
+
+// triePath returns the position of a name's bucket at each level.
+func triePath(name string) (branch, leaf, bucket uint64) {
+	h := xxhash.Sum64String(name)
+	return h % trieFanOut, h / trieFanOut % trieFanOut, h / trieFanOut / trieFanOut % trieFanOut
+}
+
+// get returns the object with a name, nil if there is none.
+func (m persistentMap[T]) get(plain map[string]*T, name string) *T {
+	if m.root == nil {
+		return plain[name]
+	}
+	i, j, k := triePath(name)
+	if branch := m.root[i]; branch != nil && branch[j] != nil {
+		for _, e := range branch[j][k] {
+			if e.name == name {
+				return e.object
+			}
+		}
+	}
+	return nil
+}
+
+// set gives a name to an object, or removes the name if that is nil.
+func (m *persistentMap[T]) set(plain *map[string]*T, name string, object *T) {
+	if m.root == nil {
+		if *plain == nil {
+			*plain = map[string]*T{}
+		}
+		if (*plain)[name] = object; object == nil {
+			delete(*plain, name)
+		}
+		return
+	}
+	i, j, k := triePath(name)
+	m.root = copyOrNew(m.root)
+	m.root[i] = copyOrNew(m.root[i])
+	m.root[i][j] = copyOrNew(m.root[i][j])
+	old := m.root[i][j][k]
+	bucket := slices.DeleteFunc(append(make([]trieEntry[T], 0, len(old)+1), old...), func(e trieEntry[T]) bool { return e.name == name })
+	if object != nil {
+		bucket = append(bucket, trieEntry[T]{name, object})
+	}
+	m.root[i][j][k] = bucket
+}
+
+func copyOrNew[T any](node *T) *T {
+	c := new(T)
+	if node != nil {
+		*c = *node
+	}
+	return c
+}
+
+// each yields all objects, in no order.
+func (m persistentMap[T]) each(plain map[string]*T, yield func(*T) bool) {
+	if m.root == nil {
+		for _, object := range plain {
+			if !yield(object) {
+				return
+			}
+		}
+		return
+	}
+	for _, branch := range m.root {
+		for j := 0; branch != nil && j < trieFanOut; j++ {
+			for k := 0; branch[j] != nil && k < trieFanOut; k++ {
+				for _, e := range branch[j][k] {
+					if !yield(e.object) {
+						return
+					}
+				}
+			}
+		}
+	}
+}
+
+// A copyOnWrite tells whether a version of a schema still shares a Go map with the version before. It suits the kinds of objects that
+// are few, or rarely change.
+type copyOnWrite[T any] struct{ copied bool }
+
+// set is persistentMap.set. The first call copies the map.
+func (c *copyOnWrite[T]) set(plain *map[string]*T, name string, object *T) {
+	if !c.copied {
+		*plain, c.copied = maps.Clone(*plain), true
+	}
+	new(persistentMap[T]).set(plain, name, object)
+}
