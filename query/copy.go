@@ -178,6 +178,7 @@ func (c *Copy) bindTable(ctx context.Context, st *statement, s *pgquery.CopyStmt
 	if err := c.permit(ctx, schema); err != nil {
 		return err
 	}
+	st.session.uses.Use(true, c.table)
 	if len(c.table.Triggers) > 0 {
 		c.frozen = false
 	}

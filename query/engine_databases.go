@@ -117,6 +117,9 @@ func (e *Engine) handleAnnouncement(subject string, at hlc.Timestamp) (until hlc
 		e.advisory.Wake(subject)
 		return 0
 	}
+	if answer, ok := e.cluster.AnswerPoll(subject, at); ok {
+		return answer
+	}
 	e.opening.Lock()
 	defer e.opening.Unlock()
 	until = e.forgotten

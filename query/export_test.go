@@ -306,3 +306,19 @@ func (e *Engine) WholeSchema(ctx context.Context) (schema *catalog.Schema, err e
 	})
 	return schema, err
 }
+
+// EntriesOfLastIndex counts the stored entries of a table's last index.
+func (e *Engine) EntriesOfLastIndex(ctx context.Context, table string) (n int, err error) {
+	err = e.runner.Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
+		schema, err := catalog.First.Load(ctx, tx, nil)
+		n = 0
+		for bucket := 0; err == nil && bucket < schema.Table(table).Group.Buckets; bucket++ {
+			var rows []txn.Row
+			start, end := schema.Table(table).IndexSpan(bucket, schema.Table(table).LastIndex)
+			rows, err = tx.Scan(ctx, start, end, 0)
+			n += len(rows)
+		}
+		return err
+	})
+	return n, err
+}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/internal/acl"
 	"github.com/phantomdb/phantomdb/query/internal/advisory"
+	"github.com/phantomdb/phantomdb/query/internal/catalogcache"
 	"github.com/phantomdb/phantomdb/query/internal/cursor"
 	"github.com/phantomdb/phantomdb/query/internal/notify"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
@@ -29,6 +30,7 @@ type Session struct {
 	Streams bool
 
 	engine *Engine
+	uses   catalogcache.Block // tells DDL of other sessions what to wait for
 	db     *database
 	end    func() // ends the client's connection; may be nil
 
@@ -88,7 +90,9 @@ func (s *Session) fail(err error) error {
 	if err == nil {
 		return nil
 	}
-	s.block.handle(eventError)
+	if s.block.handle(eventError); s.block.isLost() {
+		s.uses.End()
+	}
 	s.settings.EndPending(false)
 	return s.asSQL(err)
 }

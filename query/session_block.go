@@ -260,6 +260,7 @@ func (s *Session) rollbackToSavepoint(name string) error {
 // endTransaction rolls back the transaction unless it has committed, and tells each part of the session that it has ended.
 func (s *Session) endTransaction(ctx context.Context) {
 	s.block.end(ctx)
+	s.uses.End()
 	s.settings.End()
 	s.cursors.EndTransaction()
 	s.locks.EndTransaction(ctx)

@@ -369,6 +369,7 @@ func (st *statement) plan(ctx context.Context, tx *txn.Tx) (*compiled, error) {
 	if err != nil || block.tx == nil || len(p.tables) == 0 || st.foreign != nil && tx.PerStatement() {
 		return p, err
 	}
+	st.session.uses.Use(p.locks(), p.tables...)
 	if block.note(readTables); block.loads.IsEmpty() {
 		return p, nil
 	}

@@ -44,7 +44,7 @@ func (st *statement) runUtility(ctx context.Context, n *pgquery.Node) (*Result, 
 	st.sql, st.node, st.reads = st.bare, n, syntax.OnlySelects(cmp.Or(n.GetExplainStmt().GetQuery().GetDeclareCursorStmt().GetQuery(), n.GetExplainStmt().GetQuery(), n))
 	switch command := ddl.Command(n); {
 	case command != "":
-		standalone := ddl.DatabaseCommand(n) != "" || n.GetIndexStmt().GetConcurrent() && !s.block.isImplicit()
+		standalone := ddl.DatabaseCommand(n) != "" || (n.GetIndexStmt().GetConcurrent() || n.GetDropStmt().GetConcurrent()) && !s.block.isImplicit()
 		if err := s.prepareForDDL(ctx, !standalone); err != nil {
 			return nil, err
 		}

@@ -3,13 +3,11 @@ package catalog
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
-	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
 // A bulk load writes the rows of one statement in many transactions, under a new table ID that no query reads. At the end the table
@@ -135,66 +133,6 @@ func SameDefinition(a, b *Table) bool {
 	x, errX := json.Marshal(c)
 	y, errY := json.Marshal(b)
 	return errX == nil && errY == nil && string(x) == string(y)
-}
-
-// tableVersionKeys begin the keys of which HoldTableVersion holds one for each table. They never have a value: a change
-// writes a tombstone.
-const tableVersionKeys = Home + "form/"
-
-// tableVersionKey returns the key that HoldTableVersion holds for t.
-func tableVersionKey(t *Table) string {
-	if t.versionKey != "" {
-		return t.versionKey
-	}
-	return fmt.Sprintf("%s%08x", tableVersionKeys, t.ID)
-}
-
-// HoldTableVersion makes a transaction that depends on the rows of a table fail if the table gets another ID or definition
-// before it commits.
-func HoldTableVersion(tx *txn.Tx, t *Table) error { return tx.Hold(tableVersionKey(t)) }
-
-// HoldTablesSince makes a transaction fail if a table definition of the database, or the ID of one of the tables,
-// changes between since and its commit. It replaces Root.Load and HoldTableVersion at txn.ReadCommitted, where
-// definitions may have been read earlier.
-func (r *Root) HoldTablesSince(tx *txn.Tx, tables []*Table, since hlc.Timestamp) error {
-	err := tx.HoldSince(r.definitionsKey, since)
-	for _, t := range tables {
-		err = errors.Join(err, tx.HoldSince(tableVersionKey(t), since))
-	}
-	return err
-}
-
-// HoldTablesVouched replaces Root.Load and HoldTableVersion for a transaction whose schema comes from a lease.
-func (r *Root) HoldTablesVouched(tx *txn.Tx, tables []*Table, lease txn.Voucher) error {
-	err := tx.HoldVouched(r.definitionsKey, lease)
-	for i := 0; i < len(tables) && err == nil; i++ {
-		err = tx.HoldVouched(tableVersionKey(tables[i]), lease)
-	}
-	return err
-}
-
-// outdatedKey is deleted by a change of an existing definition. No transaction holds it.
-const outdatedKey = "outdated"
-
-// ChangesDefinitions reports whether a transaction has changed an existing definition, so that all leases of the schema must end before it
-// commits.
-func (r *Root) ChangesDefinitions(tx *txn.Tx) bool {
-	return tx.Wrote(r.definitionsKey, r.definitionsKey+"\x00") || tx.Wrote(r.prefix+outdatedKey, r.prefix+outdatedKey+"\x00")
-}
-
-// ChangeTableVersion aborts the transactions that have called HoldTableVersion for a table.
-func ChangeTableVersion(tx *txn.Tx, t *Table) error { return tx.Delete(tableVersionKey(t)) }
-
-// LockTableVersion locks a table against other calls of LockTableVersion. skipped is true if another transaction holds the lock
-// and the options have NoWait.
-func LockTableVersion(ctx context.Context, tx *txn.Tx, t *Table, o txn.LockOptions) (skipped bool, err error) {
-	return LockTablePart(ctx, tx, t, "", o)
-}
-
-// LockTablePart is LockTableVersion for a further lock of the table, which has a name and no other meaning.
-func LockTablePart(ctx context.Context, tx *txn.Tx, t *Table, part string, o txn.LockOptions) (skipped bool, err error) {
-	left, err := tx.Lock(ctx, []string{tableVersionKey(t) + part}, o)
-	return len(left) > 0, err
 }
 
 // EndLoad makes the rows of a load visible: the table gets the load's ID. It schedules the removal of the old rows, deletes their

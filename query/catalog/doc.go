@@ -41,7 +41,7 @@
 //	    sequence/ID       the state of a sequence
 //	    ids/ID            a block of IDs that belongs to the database
 //	    census, statistics/ID, closing/...
-//	form/ID               written when a table changes; transactions hold it for the tables that they use
+//	form/ID, form/ID/2    written when a table changes; transactions hold one for the tables that they use
 //	remnant/...           dropped tables and indexes of all databases whose rows have yet to be removed
 //	advisory/...          advisory locks and notifications of all databases
 //	C/version             number of changes of the directory, and the policy for unknown database names

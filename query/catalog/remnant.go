@@ -80,6 +80,9 @@ func recordRemnant(tx *txn.Tx, t *Table, index uint16) error {
 	return (&Remnant{Group: t.Group.ID, Table: t.ID, Buckets: t.Group.Buckets, Index: index}).put(tx)
 }
 
+// DropEntries has the entries of an index removed, which the table's definition no longer has.
+func DropEntries(tx *txn.Tx, t *Table, index uint16) error { return recordRemnant(tx, t, index) }
+
 // Remnants returns the remnants of all dropped tables and indexes.
 func Remnants(ctx context.Context, tx *txn.Tx) ([]Remnant, error) {
 	rows, err := tx.Scan(ctx, remnantKeys, remnantKeys+"\xff", 0)

@@ -47,6 +47,8 @@ type Table struct {
 	Access *Access `json:",omitempty"`
 	// ManualStatistics is true if only ANALYZE collects its statistics: the option autovacuum_enabled is off.
 	ManualStatistics bool `json:",omitempty" wire:"optional"`
+	// SecondVersionKey says which key HoldTableVersion holds: see Schema.AlterInSteps. It needs format 3.
+	SecondVersionKey bool `json:",omitempty" wire:"optional"`
 	// Triggers are in no order. See TriggersFor.
 	Triggers []Trigger `json:",omitempty"`
 	// View is the query whose rows the table has, nil if it is no view.

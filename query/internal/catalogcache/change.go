@@ -27,15 +27,17 @@ func (d *Database) Change(ctx context.Context, fn ChangeFunc) error {
 	if root == nil {
 		return d.DryRun(ctx, fn)
 	}
+	var outdated []uint32
 	err := d.change(ctx, root, func(tx *txn.Tx, schema *catalog.Schema) error {
 		err := fn(tx, schema)
 		if err == nil && root.ChangesDefinitions(tx) {
+			outdated = schema.OutdatedTables(tx)
 			return errOpenCatalog
 		}
 		return err
 	})
 	if errors.Is(err, errOpenCatalog) {
-		return d.changeClosed(ctx, root, fn)
+		return d.changeClosed(ctx, root, outdated, fn)
 	}
 	if err == nil {
 		d.endOwnLease(ctx)
@@ -54,8 +56,11 @@ func (d *Database) endOwnLease(ctx context.Context) {
 	d.leases.giveUp(at)
 }
 
-// changeClosed runs a change when no statement uses a lease of the old schema any more.
-func (d *Database) changeClosed(ctx context.Context, root *catalog.Root, fn ChangeFunc) error {
+// changeClosed runs a change when no statement uses a lease of the old schema any more. outdated are the tables whose writers it aborts.
+func (d *Database) changeClosed(ctx context.Context, root *catalog.Root, outdated []uint32, fn ChangeFunc) error {
+	if err := d.awaitWritersBriefly(ctx, outdated); err != nil {
+		return err
+	}
 	return d.cluster.WithClosedCatalog(ctx, root, root.Subject(), func(barrier *catalog.LeaseBarrier) error {
 		return d.change(ctx, root, func(tx *txn.Tx, schema *catalog.Schema) error {
 			if err := ReopenCatalog(ctx, tx, barrier); err != nil {
@@ -89,14 +94,19 @@ func (d *Database) change(ctx context.Context, root *catalog.Root, fn ChangeFunc
 // Alter is Change for existing objects. It runs fn twice: in a dry run to find errors, which need no wait, and again when no statement
 // uses a lease of the old schema any more.
 func (d *Database) Alter(ctx context.Context, fn ChangeFunc) error {
-	if err := d.DryRun(ctx, fn); err != nil {
+	var outdated []uint32
+	if err := d.DryRun(ctx, func(tx *txn.Tx, schema *catalog.Schema) error {
+		err := fn(tx, schema)
+		outdated = schema.OutdatedTables(tx)
+		return err
+	}); err != nil {
 		return err
 	}
 	root := d.root.Load()
 	if root == nil {
 		return nil // there are no tables, so there is nothing to change
 	}
-	return d.changeClosed(ctx, root, fn)
+	return d.changeClosed(ctx, root, outdated, fn)
 }
 
 // CommitChange commits a client's transaction that has changed the schema, when no statement uses a lease of the old one any more.

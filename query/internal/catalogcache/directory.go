@@ -22,10 +22,13 @@ type Cluster struct {
 	directories leases[*catalog.Directory]
 	latest      atomic.Pointer[catalog.Directory]
 	roles       roleCache
+	blocks      openBlocks
 }
 
 // New returns an empty cache.
-func New(r *runner.Runner) *Cluster { return &Cluster{runner: r} }
+func New(r *runner.Runner) *Cluster {
+	return &Cluster{runner: r, blocks: openBlocks{list: map[*Block]struct{}{}}}
+}
 
 // LastDirectory returns the latest database list that the node has read, nil if there is none.
 func (c *Cluster) LastDirectory() *catalog.Directory { return c.latest.Load() }

@@ -62,7 +62,7 @@ func (ch *Change) commentIn(tx *txn.Tx, schema *catalog.Schema) error {
 	if err := setComment(next, s.Objtype, last, s.Comment); err != nil {
 		return err
 	}
-	_, err := schema.Alter(tx, t, next)
+	_, err := schema.AlterSparingWriters(tx, next)
 	return err
 }
 

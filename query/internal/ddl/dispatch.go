@@ -36,6 +36,8 @@ func (ch *Change) dispatch(ctx context.Context, command string) (filled int, err
 		err = ch.createView(ctx)
 	case n.GetIndexStmt() != nil:
 		err = ch.createIndex(ctx)
+	case n.GetDropStmt().GetConcurrent() && ch.Runner.SupportsFormat(formatInSteps):
+		err = ch.dropIndexConcurrently(ctx)
 	case ownerToRole(n) != nil:
 		err = ch.changeTables(ctx, ch.catalogChange(ctx))
 	case ch.addsPrimaryKey():

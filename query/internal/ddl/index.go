@@ -25,6 +25,8 @@ func (ch *Change) createIndex(ctx context.Context) error {
 	s := ch.node.GetIndexStmt()
 	var x catalog.Index
 	var namespace string
+	var table uint32
+	inSteps := s.Concurrent && ch.Runner.SupportsFormat(formatInSteps)
 	err := ch.changeSchema(ctx, func(tx *txn.Tx, schema *catalog.Schema) error {
 		x, ch.notices = catalog.Index{}, nil
 		name := newIndexName(schema, s)
@@ -40,7 +42,7 @@ func (ch *Change) createIndex(ctx context.Context) error {
 			return err
 		}
 		c := t.Copy()
-		namespace = t.Namespace
+		namespace, table = t.Namespace, t.ID
 		if next.ID == 0 { // otherwise the session that created it has failed, or is still building it
 			next.Filling = true
 			next = c.AddIndex(next)
@@ -51,11 +53,20 @@ func (ch *Change) createIndex(ctx context.Context) error {
 		if x, err = ch.beginIndexBuild(tx, schema, c, next); err != nil {
 			return err
 		}
-		_, err = schema.Alter(tx, t, c)
+		if inSteps {
+			_, err = schema.AlterInSteps(tx, c)
+		} else {
+			_, err = schema.Alter(tx, t, c)
+		}
 		return err
 	})
 	if err != nil || x.ID == 0 {
 		return err
+	}
+	if inSteps {
+		if err := ch.endOldWriters(ctx, table, nil); err != nil {
+			return errors.Join(err, ch.abandonIndex(ctx, namespace, x))
+		}
 	}
 	return ch.buildIndex(ctx, namespace, x)
 }
@@ -71,7 +82,10 @@ func newIndexName(schema *catalog.Schema, s *pgquery.IndexStmt) string {
 // buildIndex backfills an index, and then makes it readable. On failure it removes the index. Two sessions
 // can build the same one.
 func (ch *Change) buildIndex(ctx context.Context, namespace string, x catalog.Index) error {
-	err := ch.backfillIndex(ctx, namespace, x)
+	err := ch.deleteStaleEntries(ctx, namespace, x)
+	if err == nil {
+		err = ch.backfillIndex(ctx, namespace, x)
+	}
 	if err == nil {
 		err = ch.changeSchema(ctx, func(tx *txn.Tx, schema *catalog.Schema) error {
 			t, err := indexBeingBuilt(schema, namespace, x)
@@ -81,7 +95,7 @@ func (ch *Change) buildIndex(ctx context.Context, namespace string, x catalog.In
 			if t != nil {
 				c := t.Copy()
 				c.MarkFilled(x.ID)
-				if _, err = schema.Alter(tx, t, c); err != nil {
+				if _, err = schema.AlterSparingWriters(tx, c); err != nil { // they maintain the index already
 					return err
 				}
 			}
@@ -91,9 +105,14 @@ func (ch *Change) buildIndex(ctx context.Context, namespace string, x catalog.In
 	if err == nil {
 		return nil
 	}
+	return errors.Join(err, ch.abandonIndex(ctx, namespace, x))
+}
+
+// abandonIndex drops an index that is not filled yet, even if ctx has ended.
+func (ch *Change) abandonIndex(ctx context.Context, namespace string, x catalog.Index) error {
 	undo, cancel := runner.WithUndoTimeout(ctx)
 	defer cancel()
-	err = errors.Join(err, ch.changeSchema(undo, func(tx *txn.Tx, schema *catalog.Schema) error {
+	err := ch.changeSchema(undo, func(tx *txn.Tx, schema *catalog.Schema) error {
 		t, errGone := indexBeingBuilt(schema, namespace, x)
 		if errGone == nil && t != nil {
 			if _, err := schema.DropIndex(tx, t, x); err != nil {
@@ -101,7 +120,7 @@ func (ch *Change) buildIndex(ctx context.Context, namespace string, x catalog.In
 			}
 		}
 		return catalog.EndBuild(tx, x.Build)
-	}))
+	})
 	ch.Runner.RemoveDropped(undo)
 	return err
 }

@@ -124,12 +124,29 @@ func (ch *Change) alterInPlace(ctx context.Context, tx *txn.Tx, schema *catalog.
 	if err != nil {
 		return err
 	}
-	schema, err = schema.Alter(tx, old, a.Table)
+	if old.View == nil && !slices.ContainsFunc(ch.node.GetAlterTableStmt().GetCmds(), affectsWriters) {
+		schema, err = schema.AlterSparingWriters(tx, a.Table)
+	} else {
+		schema, err = schema.Alter(tx, old, a.Table)
+	}
 	if err == nil && validates {
 		err = ch.validateRows(ctx, tx, schema, schema.Table(a.Table.QualifiedName()), a.Validate)
 		a.Validate = nil
 	}
 	return err
+}
+
+// affectsWriters reports whether a subcommand of ALTER TABLE can change how rows must be written.
+func affectsWriters(n *pgquery.Node) bool {
+	switch n.GetAlterTableCmd().Subtype {
+	case pgquery.AlterTableType_AT_SetRelOptions, pgquery.AlterTableType_AT_ResetRelOptions, pgquery.AlterTableType_AT_SetOptions,
+		pgquery.AlterTableType_AT_ResetOptions, pgquery.AlterTableType_AT_SetStatistics, pgquery.AlterTableType_AT_SetStorage,
+		pgquery.AlterTableType_AT_SetCompression, pgquery.AlterTableType_AT_ClusterOn, pgquery.AlterTableType_AT_DropCluster,
+		pgquery.AlterTableType_AT_ReplicaIdentity, pgquery.AlterTableType_AT_SetTableSpace, pgquery.AlterTableType_AT_SetLogged,
+		pgquery.AlterTableType_AT_SetUnLogged, pgquery.AlterTableType_AT_ValidateConstraint: // writers enforce a constraint that is NOT VALID too
+		return false
+	}
+	return true
 }
 
 // setMissingValue evaluates the default of a new column once, and stores it in c as the value of the existing rows. It

@@ -107,7 +107,10 @@ func (ch *Change) ChangeConstraints(ctx context.Context, a *binder.Alteration, c
 		for t := range schema.AllTables() {
 			if t.ID == a.Table.ID { // it may have been renamed meanwhile
 				c := t.Copy()
-				change(c)
+				if change(c); len(c.Checks)+len(c.ForeignKeys) == len(t.Checks)+len(t.ForeignKeys) { // it only marks them as valid
+					_, err := schema.AlterSparingWriters(tx, c)
+					return err
+				}
 				_, err := schema.Alter(tx, t, c)
 				return err
 			}

@@ -1,0 +1,117 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/phantomdb/phantomdb/txn"
+	"github.com/phantomdb/phantomdb/txn/hlc"
+)
+
+// A table has two version keys, and its definition says which one its writers hold. Most changes write both, and so abort all writers.
+// AlterInSteps switches to the other key instead. The writers of two definitions can then commit, until AbortOldWriters writes the key of
+// the older one. So at most two are in use at a time, as in F1.
+
+// tableVersionKeys begin the keys of which HoldTableVersion holds one for each table. They never have a value: a change
+// writes a tombstone.
+const tableVersionKeys = Home + "form/"
+
+// tableVersionKey returns the key that HoldTableVersion holds for t.
+func tableVersionKey(t *Table) string {
+	if t.versionKey != "" {
+		return t.versionKey
+	}
+	return versionKeyOf(t.ID, t.SecondVersionKey)
+}
+
+func versionKeyOf(table uint32, second bool) string {
+	if second {
+		return fmt.Sprintf("%s%08x/2", tableVersionKeys, table)
+	}
+	return fmt.Sprintf("%s%08x", tableVersionKeys, table)
+}
+
+// HoldTableVersion makes a transaction that depends on the rows of a table fail if the table gets another ID or definition
+// before it commits.
+func HoldTableVersion(tx *txn.Tx, t *Table) error { return tx.Hold(tableVersionKey(t)) }
+
+// HoldTablesSince makes a transaction fail if a table definition of the database, or the ID of one of the tables,
+// changes between since and its commit. It replaces Root.Load and HoldTableVersion at txn.ReadCommitted, where
+// definitions may have been read earlier.
+func (r *Root) HoldTablesSince(tx *txn.Tx, tables []*Table, since hlc.Timestamp) error {
+	err := tx.HoldSince(r.definitionsKey, since)
+	for _, t := range tables {
+		err = errors.Join(err, tx.HoldSince(tableVersionKey(t), since))
+	}
+	return err
+}
+
+// HoldTablesVouched replaces Root.Load and HoldTableVersion for a transaction whose schema comes from a lease.
+func (r *Root) HoldTablesVouched(tx *txn.Tx, tables []*Table, lease txn.Voucher) error {
+	err := tx.HoldVouched(r.definitionsKey, lease)
+	for i := 0; i < len(tables) && err == nil; i++ {
+		err = tx.HoldVouched(tableVersionKey(tables[i]), lease)
+	}
+	return err
+}
+
+// outdatedKey is deleted by a change of an existing definition. No transaction holds it.
+const outdatedKey = "outdated"
+
+// ChangesDefinitions reports whether a transaction has changed an existing definition, so that all leases of the schema must end before it
+// commits.
+func (r *Root) ChangesDefinitions(tx *txn.Tx) bool {
+	return tx.Wrote(r.definitionsKey, r.definitionsKey+"\x00") || tx.Wrote(r.prefix+outdatedKey, r.prefix+outdatedKey+"\x00")
+}
+
+// ChangeTableVersion aborts the transactions that have called HoldTableVersion for a table.
+func ChangeTableVersion(tx *txn.Tx, t *Table) error {
+	return errors.Join(tx.Delete(versionKeyOf(t.ID, false)), tx.Delete(versionKeyOf(t.ID, true))) // t may be older than an AlterInSteps
+}
+
+// LockTableVersion locks a table against other calls of LockTableVersion. skipped is true if another transaction holds the lock
+// and the options have NoWait.
+func LockTableVersion(ctx context.Context, tx *txn.Tx, t *Table, o txn.LockOptions) (skipped bool, err error) {
+	return LockTablePart(ctx, tx, t, "", o)
+}
+
+// LockTablePart is LockTableVersion for a further lock of the table, which has a name and no other meaning.
+func LockTablePart(ctx context.Context, tx *txn.Tx, t *Table, part string, o txn.LockOptions) (skipped bool, err error) {
+	left, err := tx.Lock(ctx, []string{versionKeyOf(t.ID, false) + part}, o)
+	return len(left) > 0, err
+}
+
+// AlterSparingWriters is Alter for a change on which no writer depends, such as that of a comment. From format 3 on it aborts none.
+func (s *Schema) AlterSparingWriters(tx *txn.Tx, t *Table) (next *Schema, err error) {
+	next = s.nextVersion()
+	return next, errors.Join(next.invalidateLoadedSchemas(tx, t.Namespace), next.putTable(tx, t))
+}
+
+// AlterInSteps is AlterSparingWriters for a change that is complete only after AbortOldWriters. t must be a copy. It aborts the writers
+// that an earlier call has spared. It needs format 3.
+func (s *Schema) AlterInSteps(tx *txn.Tx, t *Table) (next *Schema, err error) {
+	if err := s.AbortOldWriters(tx, t); err != nil {
+		return nil, err
+	}
+	t.SecondVersionKey = !t.SecondVersionKey
+	return s.AlterSparingWriters(tx, t)
+}
+
+// AbortOldWriters aborts the writers of a table that use the definition before its last AlterInSteps.
+func (s *Schema) AbortOldWriters(tx *txn.Tx, t *Table) error {
+	return errors.Join(s.invalidateLoadedSchemas(tx, t.Namespace), tx.Delete(versionKeyOf(t.ID, !t.SecondVersionKey)))
+}
+
+// OutdatedTables returns the IDs of the tables of which the commit of tx aborts all writers.
+func (s *Schema) OutdatedTables(tx *txn.Tx) (ids []uint32) {
+	if !tx.Wrote(tableVersionKeys, tableVersionKeys+"\xff") {
+		return nil
+	}
+	for t := range s.AllTables() {
+		if key := tableVersionKey(t); tx.Wrote(key, key+"\x00") {
+			ids = append(ids, t.ID)
+		}
+	}
+	return ids
+}
