@@ -30,7 +30,7 @@ type Session struct {
 	Streams bool
 
 	engine *Engine
-	uses   catalogcache.Block // tells DDL of other sessions what to wait for
+	uses   *catalogcache.Block // tells DDL of other sessions what to wait for
 	db     *database
 	end    func() // ends the client's connection; may be nil
 

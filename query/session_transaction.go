@@ -121,7 +121,7 @@ func (s *Session) begin(ctx context.Context, options []*pgquery.Node) error {
 		return s.asSQL(err)
 	}
 	s.block.start(tx, transactionMode{options: options, isolation: isolation, readOnly: o.ReadOnly})
-	s.uses.Begin(s.db.Database, tx)
+	s.uses = s.db.BeginBlock(s.uses, tx)
 	s.settings.Begin()
 	return nil
 }

@@ -1,8 +1,10 @@
 package query_test
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -13,7 +15,9 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/txn"
 )
 
 var blockLevels = []string{"serializable", "repeatable read", "read committed"}
@@ -183,6 +187,13 @@ func TestConcurrentIndexUnderLoad(t *testing.T) {
 						fmt.Sprint("delete from t where id = ", 100*i+r.IntN(20)), "commit",
 					} {
 						_, err := s.Run(t.Context(), sql)
+						var aborted *txn.AbortedError
+						if errors.As(err, &aborted) && level != "read committed" && !strings.HasPrefix(aborted.Key, catalog.Home) {
+							// The backfill has written an entry after the snapshot.
+							t.Logf("%s: %s: %v", level, sql, aborted)
+							_, _ = s.Run(t.Context(), "rollback") // there is no transaction after a failed COMMIT
+							break
+						}
 						assert.NoError(t, err, "%s: %s", level, sql)
 						time.Sleep(time.Duration(r.IntN(40)) * time.Millisecond)
 					}

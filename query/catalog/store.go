@@ -135,8 +135,9 @@ func (t *Table) GobDecode(b []byte) error {
 // spans, the version key and the cache of Derive.
 func (t *Table) initDerivedFields() error {
 	t.missingValues, t.layout, t.spans, t.versionKey = nil, t.computeLayout(), nil, ""
-	t.versionKey = tableVersionKey(t)
+	t.versionKey = versionKeyOf(t, true)
 	t.resetDerived()
+	t.spans = slices.Grow(t.spans, min(t.Group.Buckets, 1<<10))
 	for i := range min(t.Group.Buckets, 1<<10) {
 		start, end := t.IndexSpan(i, 0)
 		t.spans = append(t.spans, [2]string{start, end})

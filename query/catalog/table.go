@@ -61,7 +61,7 @@ type Table struct {
 	layout        uint64
 	// spans are those of the buckets, if they are known.
 	spans [][2]string
-	// versionKey is the key that HoldTableVersion holds, if it is known.
+	// versionKey is the second key of versionKeyOf, if it is known.
 	versionKey string
 	// derived has the results of Derive. nil: it keeps none.
 	derived *sync.Map

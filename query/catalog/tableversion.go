@@ -18,18 +18,19 @@ import (
 const tableVersionKeys = Home + "form/"
 
 // tableVersionKey returns the key that HoldTableVersion holds for t.
-func tableVersionKey(t *Table) string {
-	if t.versionKey != "" {
-		return t.versionKey
-	}
-	return versionKeyOf(t.ID, t.SecondVersionKey)
-}
+func tableVersionKey(t *Table) string { return versionKeyOf(t, t.SecondVersionKey) }
 
-func versionKeyOf(table uint32, second bool) string {
-	if second {
-		return fmt.Sprintf("%s%08x/2", tableVersionKeys, table)
+// versionKeyOf returns one of the two version keys of a table. The first one is a prefix of the second.
+func versionKeyOf(t *Table, second bool) string {
+	const suffix = "/2"
+	key := t.versionKey
+	if key == "" {
+		key = fmt.Sprintf(tableVersionKeys+"%08x"+suffix, t.ID)
 	}
-	return fmt.Sprintf("%s%08x", tableVersionKeys, table)
+	if second {
+		return key
+	}
+	return key[:len(key)-len(suffix)]
 }
 
 // HoldTableVersion makes a transaction that depends on the rows of a table fail if the table gets another ID or definition
@@ -67,7 +68,7 @@ func (r *Root) ChangesDefinitions(tx *txn.Tx) bool {
 
 // ChangeTableVersion aborts the transactions that have called HoldTableVersion for a table.
 func ChangeTableVersion(tx *txn.Tx, t *Table) error {
-	return errors.Join(tx.Delete(versionKeyOf(t.ID, false)), tx.Delete(versionKeyOf(t.ID, true))) // t may be older than an AlterInSteps
+	return errors.Join(tx.Delete(versionKeyOf(t, false)), tx.Delete(versionKeyOf(t, true))) // t may be older than an AlterInSteps
 }
 
 // LockTableVersion locks a table against other calls of LockTableVersion. skipped is true if another transaction holds the lock
@@ -78,7 +79,7 @@ func LockTableVersion(ctx context.Context, tx *txn.Tx, t *Table, o txn.LockOptio
 
 // LockTablePart is LockTableVersion for a further lock of the table, which has a name and no other meaning.
 func LockTablePart(ctx context.Context, tx *txn.Tx, t *Table, part string, o txn.LockOptions) (skipped bool, err error) {
-	left, err := tx.Lock(ctx, []string{versionKeyOf(t.ID, false) + part}, o)
+	left, err := tx.Lock(ctx, []string{versionKeyOf(t, false) + part}, o)
 	return len(left) > 0, err
 }
 
@@ -100,7 +101,7 @@ func (s *Schema) AlterInSteps(tx *txn.Tx, t *Table) (next *Schema, err error) {
 
 // AbortOldWriters aborts the writers of a table that use the definition before its last AlterInSteps.
 func (s *Schema) AbortOldWriters(tx *txn.Tx, t *Table) error {
-	return errors.Join(s.invalidateLoadedSchemas(tx, t.Namespace), tx.Delete(versionKeyOf(t.ID, !t.SecondVersionKey)))
+	return errors.Join(s.invalidateLoadedSchemas(tx, t.Namespace), tx.Delete(versionKeyOf(t, !t.SecondVersionKey)))
 }
 
 // OutdatedTables returns the IDs of the tables of which the commit of tx aborts all writers.

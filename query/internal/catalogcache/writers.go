@@ -35,7 +35,7 @@ const (
 	openWriter                // a transaction has written, and uses one of the tables
 )
 
-// A Block records the tables that a session's transaction block uses. The zero value is that of an idle session.
+// A Block records the tables that a session's transaction block uses. It is nil until the session begins one.
 type Block struct {
 	cluster *Cluster // nil unless it is listed there
 
@@ -55,20 +55,24 @@ type openBlocks struct {
 	list map[*Block]struct{}
 }
 
-// Begin lists the block, unless its transaction is read-only.
-func (b *Block) Begin(d *Database, tx *txn.Tx) {
+// BeginBlock lists a transaction block, unless it is read-only. It reuses b, the session's previous one.
+func (d *Database) BeginBlock(b *Block, tx *txn.Tx) *Block {
 	if b.End(); tx.ReadOnly() {
-		return
+		return b
+	}
+	if b == nil {
+		b = new(Block)
 	}
 	b.cluster, b.database, b.began, b.keepsSnapshot, b.tables, b.wrote = d.cluster, d, tx.At(), !tx.PerStatement(), b.tables[:0], false
 	b.cluster.blocks.mu.Lock()
 	defer b.cluster.blocks.mu.Unlock()
 	b.cluster.blocks.list[b] = struct{}{}
+	return b
 }
 
 // Use records the tables of a statement. writes says that it changes or locks rows.
 func (b *Block) Use(writes bool, tables ...*catalog.Table) {
-	if b.cluster == nil || !writes && !b.keepsSnapshot {
+	if b == nil || b.cluster == nil || !writes && !b.keepsSnapshot {
 		return
 	}
 	b.mu.Lock()
@@ -83,7 +87,7 @@ func (b *Block) Use(writes bool, tables ...*catalog.Table) {
 
 // End removes the block from the list, if it is there.
 func (b *Block) End() {
-	if b.cluster == nil {
+	if b == nil || b.cluster == nil {
 		return
 	}
 	b.cluster.blocks.mu.Lock()
