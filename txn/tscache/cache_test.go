@@ -125,6 +125,10 @@ func TestSpans(t *testing.T) {
 	}
 	require.EqualValues(t, 5, c.Max("c", txn(1)))
 	require.EqualValues(t, 0, c.Max("a", txn(2)))
+	c.ReadSpan("", "", 15, txn(1))
+	require.Equal(t, maxTiles, c.spans.tree.Len(), "a few intervals stay apart")
+	require.EqualValues(t, 15, c.Max("c", id.Key{}))
+	c.ReadSpan("x", "y", 16, txn(1))
 	c.ReadSpan("", "", 20, txn(1))
 	require.Equal(t, 1, c.spans.tree.Len(), "what a later scan covers becomes one")
 	require.EqualValues(t, 5, c.Max("c", txn(1)))

@@ -50,9 +50,11 @@ func (s *spans) maxExcept(key string, except id.Key) (ts hlc.Timestamp) {
 // itself, and only up to the timestamp of its own read, below which it does not write anyway.
 func (s *spans) add(start, end string, r record) {
 	s.findOverlapping(start, end)
-	if len(s.overlapping) == 1 && s.overlapping[0].start == start && s.overlapping[0].end == end { // usual for scans of a whole table
-		s.pending = s.overlapping[0]
-		s.pending.add(r)
+	if s.isTiled(start, end) { // usual for scans of a whole table
+		for _, iv := range s.overlapping {
+			iv.add(r)
+			s.tree.Set(iv.start, iv)
+		}
 		s.flush()
 		return
 	}
@@ -89,6 +91,24 @@ func (s *spans) add(start, end string, r record) {
 		s.appendMerged(interval{start: end, end: s.overlapping[n-1].end, record: s.overlapping[n-1].record})
 	}
 	s.flush()
+}
+
+// maxTiles is how many intervals a read updates in place instead of merging them. A fragment reads its whole bucket, and its commit a
+// range inside. If each such read merged the three parts, the tree would free and allocate nodes for each transaction.
+const maxTiles = 3
+
+// isTiled reports whether the overlapping intervals are few, and cover exactly [start, end).
+func (s *spans) isTiled(start, end string) bool {
+	if len(s.overlapping) == 0 || len(s.overlapping) > maxTiles {
+		return false
+	}
+	for _, iv := range s.overlapping {
+		if iv.start != start {
+			return false
+		}
+		start = iv.end
+	}
+	return start == end
 }
 
 // findOverlapping sets overlapping to the intervals that overlap [start, end), in one search of the tree.
