@@ -1,6 +1,8 @@
 package exec
 
 import (
+	"slices"
+
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -27,12 +29,15 @@ func (c *compiler) values(v *plan.Values, need needs) (operator, layout, error) 
 			columns = append(columns, i)
 		}
 	}
+	if batches := constantBatches(v, columns, &l); batches != nil {
+		return sharedBatches(batches), l, nil
+	}
 	rows := make([][]valuesCell, len(v.Rows))
 	for i, row := range v.Rows {
 		rows[i] = make([]valuesCell, len(columns))
 		for j, col := range columns {
 			e := row[col]
-			if e.Op == plan.Constant && (e.Value.IsNull() || e.Value.Kind() == l.kinds[j]) {
+			if isConstantOf(e, l.kinds[j]) {
 				rows[i][j].constant = &e.Value
 				continue
 			}
@@ -74,6 +79,53 @@ func (c *compiler) values(v *plan.Values, need needs) (operator, layout, error) 
 			return &out, nil
 		}
 	}, l, nil
+}
+
+func isConstantOf(e *plan.Expr, k value.Kind) bool {
+	return e.Op == plan.Constant && (e.Value.IsNull() || e.Value.Kind() == k)
+}
+
+// maxCopiedRows is the length up to which a list of constants is cheap to copy in each run.
+const maxCopiedRows = 16
+
+// constantBatches returns some columns of a long list of constants, such as a system table. It returns nil for other lists.
+func constantBatches(v *plan.Values, columns []int, l *layout) (list []batch.Batch) {
+	if len(v.Rows) <= maxCopiedRows {
+		return nil
+	}
+	for _, row := range v.Rows {
+		for j, column := range columns {
+			if !isConstantOf(row[column], l.kinds[j]) {
+				return nil
+			}
+		}
+	}
+	for rows := range slices.Chunk(v.Rows, batch.Size) {
+		b := batch.Batch{Rows: len(rows), Columns: newVectors(l)}
+		for j, vector := range b.Columns {
+			vector.Reset(l.kinds[j], len(rows))
+			for i, row := range rows {
+				vector.Set(i, row[columns[j]].Value)
+			}
+		}
+		list = append(list, b)
+	}
+	return list
+}
+
+// sharedBatches returns an operator whose runs all return the same vectors. Like those of a mirror, they are read-only.
+func sharedBatches(list []batch.Batch) operator {
+	return func(*run) cursor {
+		next, out := 0, batch.Batch{}
+		return func() (*batch.Batch, error) {
+			if next == len(list) {
+				return nil, nil
+			}
+			out = batch.Batch{Rows: list[next].Rows, Columns: append(out.Columns[:0], list[next].Columns...)}
+			next++
+			return &out, nil
+		}
+	}
 }
 
 // newVectors returns empty vectors for the columns of a layout.
