@@ -225,7 +225,7 @@ func (ch *Change) dropSequence(tx *txn.Tx, schema *catalog.Schema, name string, 
 	}
 	schema, err := dropDefaults(tx, schema, q, nil, "sequence "+q.Name, r)
 	if err == nil {
-		schema, err = ch.dropNamingViews(tx, schema, name, "sequence "+q.Name, r)
+		schema, err = ch.dropDependentViews(tx, schema, name, -1, "sequence "+q.Name, r)
 	}
 	if err != nil {
 		return nil, err

@@ -5,17 +5,14 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
-	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
-	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -67,96 +64,6 @@ func (ch *Change) createViewIn(ctx context.Context, tx *txn.Tx, schema *catalog.
 	return t, err
 }
 
-// viewsOf returns the views that read a table, or if column is not negative that column of it. It leaves out the views whose qualified
-// names are in dropped.
-func viewsOf(schema *catalog.Schema, t *catalog.Table, column int, dropped map[string]bool) (list []*catalog.Table) {
-	for v := range schema.AllTables() {
-		if v.View == nil || dropped[v.QualifiedName()] {
-			continue
-		}
-		for _, n := range binder.ViewReads(schema, v) {
-			if n.Table == nil || n.Table.QualifiedName() != t.QualifiedName() {
-				continue
-			}
-			if _, reads := n.Columns[column]; column < 0 || reads {
-				list = append(list, v)
-				break
-			}
-		}
-	}
-	slices.SortFunc(list, func(a, b *catalog.Table) int {
-		return int(system.PlaceOf(a, 0).Table) - int(system.PlaceOf(b, 0).Table)
-	})
-	return list
-}
-
-// describeRelation returns a table or a view as messages about dependent objects name it.
-func describeRelation(schema *catalog.Schema, t *catalog.Table) string {
-	return t.Kind() + " " + system.QuotedName(schema, t.SchemaName(), t.Name)
-}
-
-// dropDependentViews drops the views that read a table, or its column if that is not negative, before that is dropped. description
-// names it in errors. Without CASCADE it fails if there are any.
-func (ch *Change) dropDependentViews(tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, column int, description string, r *dropSet) (*catalog.Schema, error) {
-	for _, v := range viewsOf(schema, t, column, r.names) {
-		if v = schema.Table(v.QualifiedName()); v == nil { // dropped with another view
-			continue
-		}
-		if !r.cascade {
-			return nil, errDependentViews(schema, t, column, description, r)
-		}
-		r.cascaded = append(r.cascaded, describeRelation(schema, v))
-		var err error
-		if schema, err = ch.dropRelation(tx, schema, v, r); err != nil {
-			return nil, err
-		}
-	}
-	return schema, nil
-}
-
-// dropNamingViews drops the views that name a relation in a string, or read it if it is a sequence, before that is dropped. Without CASCADE
-// it fails if there are any.
-func (ch *Change) dropNamingViews(tx *txn.Tx, schema *catalog.Schema, relation, description string, r *dropSet) (_ *catalog.Schema, err error) {
-	isRead := func(n plan.RequiredPrivilege) bool {
-		return n.Sequence != nil && n.Sequence.QualifiedName() == relation
-	}
-	for _, v := range schema.TablesByName(nil) {
-		name := v.QualifiedName()
-		v = schema.Table(name)
-		if v == nil || v.View == nil || name == relation || r.names[name] || !v.NamesRelation(relation) && !slices.ContainsFunc(binder.ViewReads(schema, v), isRead) {
-			continue
-		}
-		if !r.cascade {
-			return nil, sqlstate.New(sqlstate.DependentObjects, "cannot drop %s because other objects depend on it", description).
-				With(describeRelation(schema, v)+" depends on "+description, "Use DROP ... CASCADE to drop the dependent objects too.")
-		}
-		r.cascaded = append(r.cascaded, describeRelation(schema, v))
-		if schema, err = ch.dropRelation(tx, schema, v, r); err != nil {
-			return nil, err
-		}
-	}
-	return schema, nil
-}
-
-// errDependentViews returns the error of a DROP without CASCADE, with the views that depend on the object.
-func errDependentViews(schema *catalog.Schema, t *catalog.Table, column int, description string, r *dropSet) error {
-	var lines []string
-	named := map[*catalog.Table]bool{}
-	var add func(list []*catalog.Table, description string)
-	add = func(list []*catalog.Table, description string) {
-		list = slices.DeleteFunc(list, func(v *catalog.Table) bool { return named[v] })
-		for _, v := range list {
-			lines, named[v] = append(lines, describeRelation(schema, v)+" depends on "+description), true
-		}
-		for _, v := range list {
-			add(viewsOf(schema, v, -1, r.names), describeRelation(schema, v))
-		}
-	}
-	add(viewsOf(schema, t, column, r.names), description)
-	return sqlstate.New(sqlstate.DependentObjects, "cannot drop %s because other objects depend on it", description).
-		With(strings.Join(lines, "\n"), "Use DROP ... CASCADE to drop the dependent objects too.")
-}
-
 // dropViewsOfColumns drops the views that read a column which ALTER TABLE drops, or fails without CASCADE. It also
 // fails if a view reads a column whose type changes. It rewrites the other views if they need that to keep their meaning.
 func (ch *Change) dropViewsOfColumns(tx *txn.Tx, schema *catalog.Schema, old, next *catalog.Table) (*catalog.Schema, error) {
@@ -179,7 +86,7 @@ func (ch *Change) dropViewsOfColumns(tx *txn.Tx, schema *catalog.Schema, old, ne
 		at := cmdOf(i)
 		r.cascade = at >= 0 && cmds[at].GetAlterTableCmd().Behavior == pgquery.DropBehavior_DROP_CASCADE
 		var err error
-		if schema, err = ch.dropDependentViews(tx, schema, old, i, "column "+old.Columns[i].Name+" of table "+old.Name, r); err != nil {
+		if schema, err = ch.dropDependentViews(tx, schema, old.QualifiedName(), i, "column "+old.Columns[i].Name+" of table "+old.Name, r); err != nil {
 			return nil, err
 		}
 	}

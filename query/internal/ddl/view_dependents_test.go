@@ -1,0 +1,33 @@
+package ddl
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+)
+
+func TestUnrelatedViewsAreNotBound(t *testing.T) {
+	allocations := func(unrelated int) float64 {
+		tables := map[string]*catalog.Table{"t": {ID: 1, Name: "t"}, "v": {ID: 2, Name: "v", View: &catalog.View{Query: "SELECT 'public.t'::regclass"}}}
+		for i := range unrelated {
+			name := fmt.Sprint("other", i)
+			tables[name] = &catalog.Table{Name: name, View: &catalog.View{Query: "SELECT 1 AS total"}}
+		}
+		return testing.AllocsPerRun(5, func() {
+			require.Equal(t, []*catalog.Table{tables["v"]}, dependentViews(&catalog.Schema{Tables: tables}, "t", -1, nil))
+		})
+	}
+	require.Less(t, allocations(1000), allocations(0)+100)
+}
+
+func TestMentions(t *testing.T) {
+	for name, sql := range map[string]string{
+		"t": "FROM public.t", `a"b`: `FROM public."a""b"`, "it's": `'public."it''s"'::regclass`, "täble": `FROM "täble"`, "表": `FROM "表"`, "q": "nextval('Q')",
+	} {
+		require.True(t, mentions(sql, name), name)
+	}
+	require.False(t, mentions("SELECT t1, a_t FROM public.tt", "t"))
+}
