@@ -3,7 +3,6 @@ package analyze
 import (
 	"cmp"
 	"context"
-	"maps"
 	"math"
 	"slices"
 	"sort"
@@ -31,21 +30,23 @@ const (
 	roundTime = time.Second
 )
 
-// isDue reports whether a table needs new statistics. known may be nil. Each of the cluster's nodes may have made as many changes.
-func isDue(use monitor.TableUse, known *catalog.Statistics, nodes int) bool {
+// isDue reports whether a table needs new statistics, and whether it will after steadyInterval without further changes. known may be nil.
+// Each of the cluster's nodes may have made as many changes.
+func isDue(use monitor.TableUse, known *catalog.Statistics, nodes int) (now, later bool) {
 	if known == nil {
-		return use.Rows() >= minChanges || use.Planned && use.AnalyzedAt.IsZero()
+		now = use.Rows() >= minChanges || use.Planned && use.AnalyzedAt.IsZero()
+		return now, now
 	}
 	rows, changed := float64(known.Rows), float64(use.Rows())
 	if changed < minChanges+changedShare*rows/float64(nodes) {
-		return false
+		return false, false
 	}
-	return math.Abs(float64(use.Inserted-use.Deleted)) >= rows/2/float64(nodes) || time.Since(use.AnalyzedAt) >= steadyInterval
+	return math.Abs(float64(use.Inserted-use.Deleted)) >= rows/2/float64(nodes) || time.Since(use.AnalyzedAt) >= steadyInterval, true
 }
 
 // Refresh analyzes some tables of a database that are due, those that have waited longest first.
 func Refresh(ctx context.Context, r *runner.Runner, db *catalogcache.Database, counters *monitor.DatabaseCounters) error {
-	uses := counters.Uses()
+	uses := counters.TakeChanged(db.LastSchemaOrEmpty().Version)
 	due, err := dueTables(ctx, r, db, counters, uses)
 	if len(due) == 0 || err != nil {
 		return err
@@ -85,17 +86,26 @@ func statisticsOf(all *catalog.AllStatistics, t *catalog.Table) *catalog.Statist
 }
 
 // dueTables returns the tables to analyze, and removes the counters of dropped ones. It reads the catalog only if a table may be due.
+// It marks the tables that the next round must look at again.
 func dueTables(
 	ctx context.Context, r *runner.Runner, db *catalogcache.Database, counters *monitor.DatabaseCounters, uses map[uint32]monitor.TableUse,
 ) ([]*catalog.Table, error) {
 	view, _ := r.Node.View()
-	find := func(schema *catalog.Schema, statistics *catalog.AllStatistics) (due []*catalog.Table, unknown map[uint32]monitor.TableUse) {
-		unknown = maps.Clone(uses)
-		for t := range schema.AllTables() {
-			use, used := uses[system.TableOID(t)]
-			delete(unknown, system.TableOID(t))
-			if used && !t.IsView() && !t.ManualStatistics && !catalog.IsTemporary(t.Namespace) && isDue(use, statisticsOf(statistics, t), max(len(view.Nodes()), 1)) {
-				due = append(due, t)
+	find := func(schema *catalog.Schema, statistics *catalog.AllStatistics) (due []*catalog.Table, unknown []uint32) {
+		tables := tablesByOID(schema)
+		for oid, use := range uses {
+			switch t := tables[oid]; {
+			case t == nil:
+				unknown = append(unknown, oid)
+				counters.MarkChanged(oid)
+			case !t.IsView() && !t.ManualStatistics && !catalog.IsTemporary(t.Namespace):
+				now, later := isDue(use, statisticsOf(statistics, t), max(len(view.Nodes()), 1))
+				if later {
+					counters.MarkChanged(oid)
+				}
+				if now {
+					due = append(due, t)
+				}
 			}
 		}
 		return due, unknown
@@ -115,13 +125,23 @@ func dueTables(
 		return nil, err
 	}
 	due, dropped := find(schema, db.Statistics(ctx))
-	for oid := range dropped {
+	for _, oid := range dropped {
 		counters.Forget(oid)
 	}
 	slices.SortFunc(due, func(a, b *catalog.Table) int {
 		return cmp.Or(uses[system.TableOID(a)].AnalyzedAt.Compare(uses[system.TableOID(b)].AnalyzedAt), cmp.Compare(a.ID, b.ID))
 	})
 	return due, nil
+}
+
+func tablesByOID(schema *catalog.Schema) map[uint32]*catalog.Table {
+	return schema.Derive("tables by OID", func() any {
+		tables := map[uint32]*catalog.Table{}
+		for t := range schema.AllTables() {
+			tables[system.TableOID(t)] = t
+		}
+		return tables
+	}).(map[uint32]*catalog.Table) //nolint:forcetypeassert // see the function
 }
 
 // sampledBuckets returns how many buckets of a table with about that many rows to read. A bucket is a random sample if the table is

@@ -19,6 +19,9 @@ type DatabaseCounters struct {
 
 	mu     sync.Mutex
 	tables map[uint32]*tableCounters // guarded by mu; by OID, as a load of rows changes the ID
+	// changed are the tables whose use has changed since TakeChanged, which has last seen that version of the schema. mu guards both.
+	changed map[uint32]struct{}
+	version uint64
 }
 
 // AddTransaction counts a commit or a rollback. err is the reason for a rollback, and may be nil.

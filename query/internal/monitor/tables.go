@@ -2,6 +2,7 @@ package monitor
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -86,7 +87,7 @@ func (t *tableCounters) clear() {
 func (c *DatabaseCounters) table(oid uint32) *tableCounters {
 	if c.tables[oid] == nil {
 		if c.tables == nil {
-			c.tables = map[uint32]*tableCounters{}
+			c.tables, c.changed = map[uint32]*tableCounters{}, map[uint32]struct{}{}
 		}
 		c.tables[oid] = &tableCounters{scans: map[int]*atomic.Int64{}}
 	}
@@ -105,6 +106,7 @@ func (c *DatabaseCounters) EndChanges(p *PendingChanges, committed bool) {
 		if t.changes.add(of.Changes, 1); committed {
 			t.add(of.Changes, 1)
 			t.Total.add(of.Changes, 1)
+			c.changed[of.oid] = struct{}{}
 		}
 		c.inserted.Add(of.Inserted)
 		c.updated.Add(of.Updated)
@@ -118,6 +120,7 @@ func (c *DatabaseCounters) ScanCounter(t *catalog.Table, index int) *atomic.Int6
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	counts := c.table(system.TableOID(t))
+	c.changed[system.TableOID(t)] = struct{}{}
 	if counts.Planned = true; counts.scans[index] == nil {
 		counts.scans[index] = new(atomic.Int64)
 	}
@@ -135,11 +138,38 @@ func (c *DatabaseCounters) Uses() map[uint32]TableUse {
 	return uses
 }
 
+// TakeChanged returns the uses that have changed since its last call. For another version of the schema it returns all, because their
+// tables may have been altered or dropped.
+func (c *DatabaseCounters) TakeChanged(version uint64) map[uint32]TableUse {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	oids := maps.Keys(c.changed)
+	if version != c.version {
+		oids, c.version = maps.Keys(c.tables), version
+	}
+	uses := map[uint32]TableUse{}
+	for oid := range oids {
+		uses[oid] = c.tables[oid].TableUse
+	}
+	clear(c.changed)
+	return uses
+}
+
+// MarkChanged makes the next TakeChanged return the use of a table.
+func (c *DatabaseCounters) MarkChanged(oid uint32) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.tables[oid] != nil {
+		c.changed[oid] = struct{}{}
+	}
+}
+
 // Forget removes the counters of a table that was dropped.
 func (c *DatabaseCounters) Forget(oid uint32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.tables, oid)
+	delete(c.changed, oid)
 }
 
 // NoteAnalyzed counts an analysis of a table. seen is TableUse.Total when it began. Analyses can overlap.
@@ -153,7 +183,7 @@ func (c *DatabaseCounters) NoteAnalyzed(t *catalog.Table, seen Changes, automati
 	}
 	counts.AnalyzedAt = time.Now()
 	since := counts.Total
-	if since.add(seen, -1); since.Rows() < counts.Rows() {
+	if since.add(seen, -1); since.Rows() < counts.Rows() && min(since.Inserted, since.Updated, since.Deleted) >= 0 { // Forget resets Total
 		counts.Changes = since
 	}
 	kind.count, kind.last = kind.count+1, counts.AnalyzedAt

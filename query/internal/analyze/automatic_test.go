@@ -1,0 +1,80 @@
+package analyze_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness/virtualtime"
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/analyze"
+	"github.com/phantomdb/phantomdb/query/internal/monitor"
+	"github.com/phantomdb/phantomdb/query/system"
+)
+
+// countInserts counts rows as a committed INSERT does.
+func countInserts(counters *monitor.DatabaseCounters, t *catalog.Table, rows int) {
+	var changes monitor.PendingChanges
+	changes.Add(t, "INSERT", rows)
+	counters.EndChanges(&changes, true)
+}
+
+// The counters claim so many rows that one of the two buckets is the sample.
+func TestLargeTableIsSampled(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		nodes, table := start(t)
+		n, counters := nodes[0], new(monitor.DatabaseCounters)
+		countInserts(counters, table, 400_000)
+		require.NoError(t, analyze.Refresh(t.Context(), n.Runner, n.Database, counters))
+		sampled := 0
+		first, end := table.Span(0)
+		for key := range n.Stored(t) {
+			if key >= first && key < end {
+				sampled++
+			}
+		}
+		got := stored(t, n).Tables[table.ID]
+		require.NotEqual(t, rowCount, 2*sampled, "the test could not tell a sample from the whole table")
+		require.EqualValues(t, 2*sampled, got.Rows)
+		require.InEpsilon(t, got.Rows, got.Columns[0].Distinct, 0.05, "the values of a key stay distinct")
+		require.EqualValues(t, 3, got.Columns[1].Distinct, "frequent values are all in the sample")
+		require.InDelta(t, 0.25, got.Columns[1].Nulls, 0.1)
+	})
+}
+
+func TestRefreshLooksOnlyAtChangedTables(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		nodes, table := start(t)
+		n, counters := nodes[0], new(monitor.DatabaseCounters)
+		refresh := func() { require.NoError(t, analyze.Refresh(t.Context(), n.Runner, n.Database, counters)) }
+		version := n.Schema(t).Version
+		countInserts(counters, table, 1)
+		refresh()
+		require.Empty(t, counters.TakeChanged(version))
+		countInserts(counters, table, rowCount)
+		refresh()
+		require.EqualValues(t, rowCount, stored(t, n).Tables[table.ID].Rows)
+		refresh()
+		require.Empty(t, counters.TakeChanged(version))
+		require.Len(t, counters.TakeChanged(version+1), 1, "DDL may have changed any table")
+	})
+}
+
+// Analyses can overlap, and the counters of a table can be removed during one.
+func TestChangesSinceAnalysisAreNeverNegative(t *testing.T) {
+	table, counters := &catalog.Table{ID: 1}, new(monitor.DatabaseCounters)
+	use := func() monitor.TableUse { return counters.Uses()[system.TableOID(table)] }
+	countInserts(counters, table, 100)
+	early := use().Total
+	countInserts(counters, table, 10)
+	counters.NoteAnalyzed(table, use().Total, false)
+	counters.NoteAnalyzed(table, early, true)
+	require.Zero(t, use().Rows())
+	counters.Clear()
+	counters.NoteAnalyzed(table, early, true)
+	require.Zero(t, use().Rows())
+	counters.Forget(system.TableOID(table))
+	countInserts(counters, table, 1)
+	counters.NoteAnalyzed(table, early, true)
+	require.EqualValues(t, 1, use().Rows())
+}
