@@ -77,13 +77,15 @@ func (b *binder) alterType(t *catalog.Table, i int, d *pgquery.ColumnDef) error 
 	if _, err := b.rewrite.values[i](b, b.rewrite); err != nil {
 		return err
 	}
-	if d.RawDefault != nil || !plan.Widens(c.Type, typ) || next.Domain != "" {
+	asciiCase := d.CollClause != nil && hasASCIICase(d.CollClause)
+	recomputes := asciiCase != c.ASCIICase && (t.Computes() || len(t.Checks) > 0) // they may call upper or lower
+	if d.RawDefault != nil || !plan.Widens(c.Type, typ) || next.Domain != "" || recomputes {
 		b.rewrite.needed = true
 	}
 	if err := b.retypeDefault(c, typ); err != nil {
 		return err
 	}
-	c.Type, c.Domain = typ, next.Domain
+	c.Type, c.Domain, c.ASCIICase = typ, next.Domain, asciiCase
 	return nil
 }
 

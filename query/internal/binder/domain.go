@@ -1,6 +1,7 @@
 package binder
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -54,7 +55,7 @@ func (b *binder) checkDomain(e *plan.Expr, t *catalog.Type) (*plan.Expr, error) 
 		for _, c := range slices.SortedFunc(slices.Values(t.Domain.Checks), func(a, b catalog.Check) int { return strings.Compare(a.Name, b.Name) }) {
 			condition, err := inner.storedCondition(s, c.Condition)
 			if err == nil {
-				err = b.countCopies(e, 1)
+				err = cmp.Or(inner.requireInlined(), b.countCopies(e, 1))
 			}
 			if err != nil {
 				return nil, err
@@ -64,6 +65,16 @@ func (b *binder) checkDomain(e *plan.Expr, t *catalog.Type) (*plan.Expr, error) 
 		b.lastID, b.needs = inner.lastID, append(b.needs, inner.needs...)
 		return checked, nil
 	})
+}
+
+// requireInlined refuses the check of a domain that still calls a user-defined function. Any expression can cast to the domain, also one
+// that is evaluated without a session.
+func (b *binder) requireInlined() error {
+	if !b.procedures {
+		return nil
+	}
+	return sqlstate.New(sqlstate.FeatureNotSupported, "this function in the check of a domain is not supported").
+		With("", "It must be in SQL and select one immutable expression, and so must the functions that it calls.")
 }
 
 // BindCreateDomain binds the definition in a CREATE DOMAIN, and stores it in t.Domain.
@@ -120,6 +131,9 @@ func (b *binder) addDomainConstraint(t *catalog.Type, con *pgquery.Constraint) e
 	inner := &binder{ctx: b.ctx, schema: b.schema, sql: b.sql} // the default may call functions of the session
 	s, _ := inner.domainScope(d)
 	if _, err := inner.checkCondition(s, con.RawExpr); err != nil {
+		return err
+	}
+	if err := inner.requireInlined(); err != nil {
 		return err
 	}
 	text, err := inner.storedSQL(con.RawExpr)

@@ -32,19 +32,48 @@ func (ch *Change) alterFunctionIn(tx *txn.Tx, schema *catalog.Schema) error {
 	return err
 }
 
-// putFunction stores a new or changed function. It refuses options that not all nodes would apply, and a change of what a table's
-// definition computes.
+// putFunction stores a new or changed function. It refuses options that not all nodes would apply.
 func (ch *Change) putFunction(tx *txn.Tx, schema *catalog.Schema, f *catalog.Function) (*catalog.Schema, error) {
 	if (f.SecurityDefiner || len(f.Settings) > 0) && !ch.Runner.SupportsFormat(catalog.FormatFunctionOptions) {
 		return nil, runner.ErrBeforeUpgrade("SECURITY DEFINER and SET of a function are", "Nodes of the old version would ignore them.")
 	}
-	if old := schema.Functions[f.Key()]; old != nil {
-		if caller := describeStoredCaller(schema, old); caller != "" && !(old.ComputesAs(f) && schema.ResolvesAlike(old, f)) {
-			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "replacing a function that a constraint, an index or a generated column calls is not supported").
-				With(caller+" depends on "+describeFunction(old), "Drop the objects that call it, and create them again afterwards.")
+	next, err := schema.PutFunction(tx, *f)
+	if old := schema.Functions[f.Key()]; err == nil && old != nil && !(old.ComputesAs(f) && schema.ResolvesAlike(old, f)) {
+		return ch.replaceInChecks(tx, schema, next, old)
+	}
+	return next, err
+}
+
+// replaceInChecks gives the tables that call a function its new definition, which next has. As in PostgreSQL, existing rows are not checked
+// again. It fails if an index or a generated column calls the function, because their stored values would be wrong.
+func (ch *Change) replaceInChecks(tx *txn.Tx, schema, next *catalog.Schema, old *catalog.Function) (_ *catalog.Schema, err error) {
+	if caller := describeStoredCaller(schema, old); caller != "" && !ch.Runner.SupportsFormat(catalog.FormatStoredSQL) {
+		return nil, runner.ErrBeforeUpgrade("replacements of a function that a table or a domain calls are", caller+" depends on "+describeFunction(old))
+	}
+	calls := func(d *catalog.Dependencies) bool { return d.HasFunction(old) }
+	for _, d := range schema.AllTypes() {
+		if calls(schema.DomainDependencies(d)) && d.Domain != nil {
+			if err := binder.VerifyDomain(next, d); err != nil {
+				return nil, err
+			}
 		}
 	}
-	return schema.PutFunction(tx, *f)
+	for _, t := range schema.TablesByName(func(t *catalog.Table) bool { return calls(t.Dependencies) }) {
+		for _, p := range t.Scope().PartsThatUse(t, calls) {
+			if p.Kind == catalog.IndexPart || p.Kind == catalog.GeneratedPart {
+				return nil, sqlstate.New(sqlstate.FeatureNotSupported, "replacing a function that an index or a generated column calls is not supported").
+					With(describeRelation(schema, t)+" depends on "+describeFunction(old), "Drop "+p.Name+", and create it again afterwards.")
+			}
+		}
+		c := next.Table(t.QualifiedName()).Copy()
+		if next, err = next.Alter(tx, t, c); err == nil {
+			err = binder.VerifyTable(next, c)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return next, nil
 }
 
 // applySetClauses applies the SET and RESET clauses among the options of CREATE or ALTER FUNCTION to f.
