@@ -20,14 +20,35 @@ func RelationLiteral(qualified string) string {
 	return function.QuoteName(namespace) + "." + function.QuoteName(name)
 }
 
-// SplitRelationLiteral returns the parts of such a string. The namespace is empty if it has none.
+// SplitRelationLiteral returns the parts of a string that names a relation or another object. The namespace is empty if it has none.
 func SplitRelationLiteral(text string) (namespace, name string) {
-	list, err := parse.Parse("table " + text)
-	if err != nil || len(list) != 1 || len(list[0].Stmt.GetSelectStmt().GetFromClause()) != 1 {
-		return "", strings.ToLower(text) // a keyword needs no quotes here
+	var parts []string
+	for text = strings.TrimSpace(text); ; {
+		var part string
+		if rest, quoted := strings.CutPrefix(text, `"`); quoted {
+			for {
+				before, after, found := strings.Cut(rest, `"`)
+				part += before
+				if rest = after; !found || !strings.HasPrefix(rest, `"`) {
+					break
+				}
+				part, rest = part+`"`, rest[1:]
+			}
+			text = strings.TrimSpace(rest)
+		} else {
+			end := strings.IndexByte(text+".", '.')
+			part, text = strings.ToLower(strings.TrimSpace(text[:end])), text[end:]
+		}
+		parts = append(parts, part)
+		if !strings.HasPrefix(text, ".") {
+			break
+		}
+		text = strings.TrimSpace(text[1:])
 	}
-	r := list[0].Stmt.GetSelectStmt().FromClause[0].GetRangeVar()
-	return r.GetSchemaname(), r.GetRelname()
+	if len(parts) > 1 {
+		namespace = parts[len(parts)-2]
+	}
+	return namespace, parts[len(parts)-1]
 }
 
 // relationLiteral returns the string by which a part of a syntax tree names a relation, nil if it does not.

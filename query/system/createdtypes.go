@@ -121,11 +121,11 @@ func (w *pgCatalog) unqualifySQL(sql string) string {
 	}
 	return qualifiedNames.ReplaceAllStringFunc(sql, func(text string) string {
 		if name, cast := strings.CutPrefix(text, "::"); cast {
-			if t := w.schema.FindType(splitName(name)); t != nil {
+			if t := w.schema.FindType(catalog.SplitRelationLiteral(name)); t != nil {
 				return "::" + w.createdInfo(t).sqlName
 			}
 		} else if name, call := strings.CutSuffix(text, "("); call {
-			schema, bare := splitName(name)
+			schema, bare := catalog.SplitRelationLiteral(name)
 			if list := w.schema.FunctionsNamed("", bare); len(list) > 0 && list[0].SchemaName() == schema && function.Scalars(bare) == nil {
 				return function.QuoteName(bare) + "("
 			}

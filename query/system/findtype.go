@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -37,7 +38,7 @@ func findType(w *pgCatalog, name string) (uint32, error) {
 
 // typeNamed returns a type by one of its names, nil if there is none.
 func (w *pgCatalog) typeNamed(name string) *typeInfo {
-	schema, bare := splitName(name)
+	schema, bare := catalog.SplitRelationLiteral(name)
 	if t := w.schema.FindType(schema, bare); t != nil && (schema != "" || typesByName[bare] == nil) {
 		return w.createdInfo(t)
 	}

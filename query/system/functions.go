@@ -102,7 +102,7 @@ var (
 // functions has the overloads of all catalog functions by name.
 var functions = map[string][]catalogFunction{
 	ProcOf: {{kindList{value.Text}, oid, oidByName(func(w *pgCatalog, name string) (uint32, error) {
-		schema, bare := splitName(name)
+		schema, bare := catalog.SplitRelationLiteral(name)
 		if list := w.schema.VisibleFunctions(schema, bare); len(list) == 1 {
 			return functionOID(list[0]), nil
 		}
@@ -146,7 +146,7 @@ var functions = map[string][]catalogFunction{
 		return ""
 	})}},
 	SpaceOf: {{kindList{value.Text}, oid, oidByName(func(w *pgCatalog, text string) (uint32, error) {
-		_, name := splitName(text)
+		_, name := catalog.SplitRelationLiteral(text)
 		if oid := w.namespaces[name]; oid != 0 {
 			return oid, nil
 		}
@@ -160,7 +160,7 @@ var functions = map[string][]catalogFunction{
 	})}},
 	RoleOf: {{kindList{value.Text, value.Text}, oid, func(w *pgCatalog, a values) (value.Value, error) {
 		return oidByName(func(_ *pgCatalog, name string) (uint32, error) {
-			_, bare := splitName(name)
+			_, bare := catalog.SplitRelationLiteral(name)
 			if r := w.decodeRoles(a[1]).Roles.Find(bare); r != nil {
 				return r.OID, nil
 			}

@@ -159,7 +159,7 @@ func (w *pgCatalog) register(o *object) {
 
 // findRelation returns the OID of a user's or a system relation. The name may be qualified and quoted, as in SQL.
 func (w *pgCatalog) findRelation(name string) (uint32, bool) {
-	schema, name := splitName(name)
+	schema, name := catalog.SplitRelationLiteral(name)
 	if r := Lookup(w.schema, schema, name); r != nil {
 		return r.oid, true
 	}
@@ -187,37 +187,6 @@ func (w *pgCatalog) findColumn(relation, column string) (*table, int, error) {
 
 // defaultOID returns the OID of a column's default.
 func (t *table) defaultOID(column int) uint32 { return defaultOffset + t.oid + uint32(column) }
-
-// splitName splits a qualified SQL name into schema and name. It converts unquoted parts to lower case.
-func splitName(text string) (schema, name string) {
-	var parts []string
-	for text = strings.TrimSpace(text); ; {
-		var part string
-		if rest, quoted := strings.CutPrefix(text, `"`); quoted {
-			for {
-				before, after, found := strings.Cut(rest, `"`)
-				part += before
-				if rest = after; !found || !strings.HasPrefix(rest, `"`) {
-					break
-				}
-				part, rest = part+`"`, rest[1:]
-			}
-			text = rest
-		} else {
-			end := strings.IndexByte(text+".", '.')
-			part, text = strings.ToLower(text[:end]), text[end:]
-		}
-		parts = append(parts, part)
-		if !strings.HasPrefix(text, ".") {
-			break
-		}
-		text = text[1:]
-	}
-	if len(parts) > 1 {
-		schema = parts[len(parts)-2]
-	}
-	return schema, parts[len(parts)-1]
-}
 
 // columnList returns the names of columns as a comma-separated SQL list.
 func (t *table) columnList(columns []int) string {

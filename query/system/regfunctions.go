@@ -103,7 +103,7 @@ func (w *pgCatalog) findProcedure(text string) (uint32, error) {
 			return 0, err
 		}
 	}
-	schema, bare := splitName(name)
+	schema, bare := catalog.SplitRelationLiteral(name)
 	for _, p := range w.procedures.byName[bare] {
 		if slices.Equal(p.args, args) && (schema == "" || schema == Catalog) {
 			return p.oid, nil

@@ -92,7 +92,7 @@ func SequenceByOID(s *catalog.Schema, oid int64) *catalog.Sequence {
 // FindSequence returns a sequence by its name as SQL, which may be qualified and quoted. It returns nil if there is
 // none.
 func FindSequence(s *catalog.Schema, name string) *catalog.Sequence {
-	schema, name := splitName(name)
+	schema, name := catalog.SplitRelationLiteral(name)
 	return s.Sequence(s.Lookup(schema, name))
 }
 

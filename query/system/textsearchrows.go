@@ -1,6 +1,7 @@
 package system
 
 import (
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -87,7 +88,7 @@ func dictionaryName(_ *pgCatalog, oid uint32) string {
 
 // findDictionary returns the OID of a text search dictionary.
 func findDictionary(w *pgCatalog, text string) (uint32, error) {
-	schema, name := splitName(text)
+	schema, name := catalog.SplitRelationLiteral(text)
 	for _, oid := range []uint32{simpleDictionary, englishStemmer} {
 		if dictionaryName(w, oid) == name && (schema == "" || schema == Catalog) {
 			return oid, nil

@@ -131,14 +131,11 @@ func checkKeyType(t value.Type, at int) error {
 	if k == value.Array {
 		k = t.Element
 	}
-	switch k {
-	case value.JSON:
+	switch {
+	case k == value.JSON:
 		return sqlstate.New(sqlstate.UndefinedObject, "data type %v has no default operator class for access method \"btree\"", k).
 			With("", "You must specify an operator class for the index or define a default operator class for the data type.").At(at)
-	case value.Interval, value.JSONB, value.TSQuery, value.Record:
-		if t.Kind == value.Interval || t.Kind == value.JSONB {
-			return nil
-		}
+	case k == value.TSQuery, k == value.Record, t.Kind == value.Array && (k == value.Interval || k == value.JSONB):
 		return sqlstate.New(sqlstate.FeatureNotSupported, "a key of type %v is not supported", k).At(at)
 	}
 	return nil

@@ -85,16 +85,16 @@ func VerifyTable(schema *catalog.Schema, t *catalog.Table) (err error) {
 // empty if there is nothing.
 func NeedsStoredSQL(schema *catalog.Schema, t *catalog.Table) string {
 	isNewKey := func(typ value.Type) bool { return typ.Kind == value.JSONB || typ.Kind == value.Interval }
-	keys := slices.Clone(t.Key)
+	keys, computed := slices.Clone(t.Key), t.Computed()
 	for _, x := range t.Indexes {
 		if x.NullsNotDistinct {
 			return "NULLS NOT DISTINCT is"
 		}
 		if !x.Inverted() {
-			keys = append(keys, t.Computed().IndexByID(x.ID).Columns...)
+			keys = append(keys, computed.IndexByID(x.ID).Columns...)
 		}
 	}
-	if slices.ContainsFunc(keys, func(i int) bool { return isNewKey(t.Computed().Columns[i].Type) }) {
+	if slices.ContainsFunc(keys, func(i int) bool { return isNewKey(computed.Columns[i].Type) }) {
 		return "keys of the types jsonb and interval are"
 	}
 	// Errors of the definition have been reported before.

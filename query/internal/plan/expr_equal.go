@@ -67,7 +67,12 @@ func equalOperators(a, b Rel) bool {
 // SameTable reports whether two definitions are of the same table.
 func SameTable(a, b *catalog.Table) bool { return a.QualifiedName() == b.QualifiedName() }
 
-// sameFunction reports whether two calls, whose functions may be nil, have the same result for the same arguments.
+// sameFunction reports whether two calls, whose functions may be nil, have the same result for the same arguments. The calls of a
+// polymorphic function, or of one that returns records, can differ in their types.
 func sameFunction(a, b *function.Scalar) bool {
-	return a == b || a != nil && b != nil && a.User != nil && b.User != nil && a.User.Immutable && a.User.Key == b.User.Key
+	if a == b || a == nil || b == nil || a.User == nil || b.User == nil {
+		return a == b
+	}
+	x, y := a.User, b.User
+	return x.Immutable && x.Key == y.Key && x.Rows == y.Rows && slices.Equal(x.Returned(), y.Returned())
 }
