@@ -125,10 +125,13 @@ func TestNewDefinitionsBeforeUpgrade(t *testing.T) {
 		run(t, s, "create table t (a text, d jsonb, i interval, words tsvector)")
 		run(t, s, "create function same(a text) returns text language plpgsql immutable as 'begin return a; end'")
 		run(t, s, "create function plain(a text) returns text language sql as 'select lower(a)'")
+		run(t, s, "create function nothing() returns trigger language plpgsql as 'begin return null; end'")
 		definitions := []string{
 			"create index on t (same(a))", "create index on t (plain(a))", "alter table t add check (same(a) <> '')",
 			"alter table t add g text generated always as (same(a)) stored", "create index on t (d)", "create table u (i interval primary key)",
 			"create unique index on t (a) nulls not distinct", "create view v as select hashtext('a')",
+			"create trigger e after truncate on t execute function nothing()",
+			"create trigger n after insert on t referencing new table as added execute function nothing()",
 			"create trigger w before insert on t for each row execute function tsvector_update_trigger(words, 'english', a)",
 		}
 		for _, sql := range definitions {

@@ -247,6 +247,9 @@ func (u *upgradeRun) replaceNodes() {
 	u.restartWith(3, "")
 	u.restartWith(2, "")
 	u.requireWorking("two nodes are new")
+	if u.format == 2 {
+		u.requireOldSchemaChanges()
+	}
 	u.restartWith(1, "")
 	// The release must be able to read what only new nodes have written.
 	u.execEach(1, "create table late (id int primary key, v text); insert into late select i, i::text from generate_series(1, 100) i; create index on late (v)")
@@ -272,6 +275,7 @@ func (u *upgradeRun) raiseFormat() {
 		u.addFormat2Tables()
 	}
 	u.format = meta.Format
+	u.requireNewSchemaChanges()
 	u.requireWorking("the format is raised")
 	u.stopGracefully(2)
 	u.Nodes[1].Program = u.released
