@@ -7,5 +7,7 @@
 //	roles              reloaded after a change is announced, and at least every 3 s (roles.go)
 //	statistics         reloaded every 10 s; old ones only cost performance (statistics.go)
 //
-// Package catalog defines the stored form. All types are safe for concurrent use.
+// A change can also wait for the open transactions that it would abort (writers.go).
+//
+// Package catalog defines the stored form. All types are safe for concurrent use, except that a [Block] belongs to one session.
 package catalogcache
