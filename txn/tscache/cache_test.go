@@ -150,8 +150,10 @@ func TestSpans(t *testing.T) {
 	c = newCache(t, Options{}, 0)
 	c.ReadSpan("b", "c", 20, txn(1))
 	c.ReadSpan("c", "d", 20, txn(1))
-	require.Equal(t, 2, c.spans.tree.Len())
-	c.ReadSpan("b", "d", 10, txn(2))
+	c.ReadSpan("d", "e", 20, txn(1))
+	c.ReadSpan("e", "f", 20, txn(1))
+	require.Equal(t, maxTiles+1, c.spans.tree.Len())
+	c.ReadSpan("b", "f", 10, txn(2))
 	require.Equal(t, 1, c.spans.tree.Len(), "neighbours that are alike become one")
 }
 

@@ -59,18 +59,23 @@ func viewsMentioning(schema *catalog.Schema, relation string, dropped map[string
 
 // mentions reports whether SQL can have a name, in any case. It compares only the first word of a name that needs quotes.
 func mentions(sql, name string) bool {
-	separates := func(r rune) bool {
-		return r != '_' && (r < '0' || r > '9') && (r < 'a' || r > 'z') && (r < 'A' || r > 'Z')
-	}
-	for first := range strings.FieldsFuncSeq(name, separates) {
-		for word := range strings.FieldsFuncSeq(sql, separates) {
-			if len(word) == len(first) && strings.EqualFold(word, first) {
-				return true
-			}
+	first, _ := cutWord(name)
+	for word, rest := cutWord(sql); first != "" && word != ""; word, rest = cutWord(rest) {
+		if strings.EqualFold(word, first) {
+			return true
 		}
-		return false
 	}
-	return true
+	return first == ""
+}
+
+// cutWord returns the first run of ASCII letters, digits and underscores in a string, and what follows it.
+func cutWord(text string) (word, rest string) {
+	inWord := func(r rune) bool {
+		return r == '_' || r >= '0' && r <= '9' || r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z'
+	}
+	text = strings.TrimLeftFunc(text, func(r rune) bool { return !inWord(r) })
+	rest = strings.TrimLeftFunc(text, inWord)
+	return text[:len(text)-len(rest)], rest
 }
 
 // describeRelation returns a table or a view as messages about dependent objects name it.

@@ -11,7 +11,7 @@ import (
 
 func TestUnrelatedViewsAreNotBound(t *testing.T) {
 	allocations := func(unrelated int) float64 {
-		tables := map[string]*catalog.Table{"t": {ID: 1, Name: "t"}, "v": {ID: 2, Name: "v", View: &catalog.View{Query: "SELECT 'public.t'::regclass"}}}
+		tables := map[string]*catalog.Table{"t": {ID: 1, Name: "t"}, "v": {ID: 2, Name: "v", View: &catalog.View{Query: "SELECT 1 FROM public.t"}}}
 		for i := range unrelated {
 			name := fmt.Sprint("other", i)
 			tables[name] = &catalog.Table{Name: name, View: &catalog.View{Query: "SELECT 1 AS total"}}
