@@ -7,11 +7,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/value"
 )
 
 func TestUnrelatedViewsAreNotBound(t *testing.T) {
 	allocations := func(unrelated int) float64 {
-		tables := map[string]*catalog.Table{"t": {ID: 1, Name: "t"}, "v": {ID: 2, Name: "v", View: &catalog.View{Query: "SELECT 1 FROM public.t"}}}
+		read := &catalog.Table{ID: 1, Name: "t", Columns: []catalog.Column{{Name: "k", Type: value.Type{Kind: value.Int4}}}, Key: []int{0}}
+		tables := map[string]*catalog.Table{"t": read, "v": {ID: 2, Name: "v", View: &catalog.View{Query: "SELECT 1 FROM public.t"}}}
 		for i := range unrelated {
 			name := fmt.Sprint("other", i)
 			tables[name] = &catalog.Table{Name: name, View: &catalog.View{Query: "SELECT 1 AS total"}}
