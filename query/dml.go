@@ -2,6 +2,7 @@ package query
 
 import (
 	"context"
+	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
@@ -103,6 +104,9 @@ func (st *statement) writeChange(ctx context.Context, tx *txn.Tx, p *compiled, c
 // loads, and have no savepoints. It must not have locked tables either, for which publishing the load would wait.
 func (s *Session) canBulkLoad(ctx context.Context, t *catalog.Table) (bool, error) {
 	if s.block.tx != nil && (s.block.ownSchema != nil || s.block.has(lockedTables) || s.block.tx.Wrote("", "") || len(s.block.savepoints) > 0) {
+		return false, nil
+	}
+	if slices.ContainsFunc(s.suspended, (*suspendedQuery).reads) { // a load has no command number, and may be written at any time
 		return false, nil
 	}
 	return bulk.CanLoad(ctx, s.engine.runner, t)

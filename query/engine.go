@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -82,6 +83,7 @@ type Engine struct {
 
 	// retainedMemory and messageMemory limit the sessionMemory of all sessions.
 	retainedMemory, messageMemory *exec.Memory
+	suspendedBytes                atomic.Int64 // see suspendedQuery.countMemory
 	progress                      monitor.ProgressList
 	sequences                     *sequence.Cache
 	rows                          rowwriter.Writer

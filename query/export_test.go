@@ -283,6 +283,9 @@ func (e *Engine) Advisory() *advisory.Manager { return e.advisory }
 // RemoveAbandonedClaims repeats the failed releases of advisory locks now.
 func (e *Engine) RemoveAbandonedClaims(ctx context.Context) { e.advisory.RemoveAbandonedClaims(ctx) }
 
+// SuspendedBytes returns the memory of the suspended queries.
+func (e *Engine) SuspendedBytes() int64 { return e.suspendedBytes.Load() }
+
 // RetainedMemory returns the limit of what sessions keep between statements.
 func (e *Engine) RetainedMemory() *exec.Memory { return e.retainedMemory }
 

@@ -44,6 +44,8 @@ func (s *Session) doStatement(ctx context.Context, st *statement, n *pgquery.Nod
 	if s.block.tx != nil {
 		return &Result{Command: "DO"}, run()
 	}
+	s.calls.mayCommit = true
+	defer func() { s.calls.mayCommit = false }()
 	return &Result{Command: "DO"}, st.inOwnBlock(ctx, run)
 }
 

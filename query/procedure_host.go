@@ -78,10 +78,14 @@ var noConstants parse.Scanner
 
 // statement returns a query or a DML statement of a procedure.
 func (h callHost) statement(p *plexec.Plan, args []value.Value) *statement {
-	return &statement{
+	st := &statement{
 		session: h.c.session, sql: p.Text, node: p.Node, args: args, types: slices.Clip(p.Types), scan: &noConstants, key: p.Key, reads: !p.Writes,
 		embedded: p.Statement,
 	}
+	if p.OnDemand {
+		st.consumer = fetchesByProcedure
+	}
+	return st
 }
 
 // runNested calls run, which runs a statement inside the session's present one. The rows of a long result are in a temporary file.
@@ -94,6 +98,7 @@ func (h callHost) runNested(sql string, run func() (*Result, error)) (plexec.Res
 		return plexec.Result{}, plexec.WithContext(err, sql)
 	}
 	result := plexec.Result{Command: r.Command, Changed: r.Changed, Columns: r.Columns, Rows: r.Rows, More: r.More, Resources: r}
+	result.Fetch = s.fetchForProcedure(r, sql)
 	if call := s.running.call; call != nil {
 		result.OutputArguments = call.outputArguments
 	}

@@ -137,7 +137,8 @@ type Result struct {
 // detachedRows are the rows of a result that outlive their statement.
 type detachedRows struct {
 	held   exec.Hold
-	portal *cursor.Rows // nil unless the query ran with a limit: see Session.RunPortalFor
+	portal *cursor.Rows // nil unless the query computes its rows on demand
+	sql    string       // of that query
 }
 
 func (r *Result) portalRows() *cursor.Rows {

@@ -29,6 +29,9 @@ type Session struct {
 	// all rows are in Result.Rows, and so in memory.
 	Streams bool
 
+	// RolledBack is called by ROLLBACK TO, unless it is nil. It should close the portals whose PortalMark is above mark.
+	RolledBack func(mark int)
+
 	engine *Engine
 	uses   *catalogcache.Block // tells DDL of other sessions what to wait for
 	db     *database
@@ -41,6 +44,7 @@ type Session struct {
 	identity  acl.Identity
 	prepared  preparedStatements
 	cursors   cursor.Set
+	suspended []*suspendedQuery // in the order of their start
 	locks     advisory.Locks
 	mailbox   notify.Mailbox
 	sequences sequence.History

@@ -72,7 +72,6 @@ type transactionBlock struct {
 	savepoints []savepoint
 	seen       seenSchema
 	ownSchema  *blockSchema   // nil unless the transaction block has changed the schema
-	incomplete []*cursor.Rows // of cursors and portals whose queries have stopped early
 	ownRoles   *catalog.Roles // nil unless the transaction block has changed the roles
 
 	// The remaining fields hold work that is deferred to the commit.
@@ -253,12 +252,16 @@ func (s *Session) rollbackToSavepoint(name string) error {
 	b.handle(eventRecover)
 	s.settings.RollbackTo(p.settings)
 	s.cursors.RollbackTo(p.cursors)
+	if s.stopQueries(p.cursors); s.RolledBack != nil && name != blockSavepoint {
+		s.RolledBack(int(p.cursors))
+	}
 	s.mailbox.RollbackTo(p.mailbox)
 	return nil
 }
 
 // endTransaction rolls back the transaction unless it has committed, and tells each part of the session that it has ended.
 func (s *Session) endTransaction(ctx context.Context) {
+	s.stopQueries(0)
 	s.block.end(ctx)
 	s.uses.End()
 	s.settings.End()

@@ -151,12 +151,20 @@ func (s *Session) inBlockOrReadOnly(ctx context.Context, fn func(tx *txn.Tx) err
 }
 
 // describe sets p.Params and p.Columns by the schema that tx sees. Outside a transaction block it first tries the leased schema, and
-// otherwise loads the schema and renews the lease.
-func (st *statement) describe(ctx context.Context, tx *txn.Tx, p *Prepared) error {
-	if st.session.block.tx == nil {
+// otherwise loads the schema and renews the lease. In a block it first takes the snapshot that the statement would get.
+func (st *statement) describe(ctx context.Context, tx *txn.Tx, p *Prepared) (err error) {
+	switch block := &st.session.block; {
+	case block.tx == nil:
 		if leased, _ := st.session.db.LeasedSchema(tx); leased != nil && st.describeIn(ctx, leased, p) == nil {
 			return nil
 		}
+	case tx.PerStatement():
+		err = tx.NextSnapshot(ctx)
+	case !block.has(ranStatement):
+		err = tx.RefreshSnapshot(ctx)
+	}
+	if err != nil {
+		return err
 	}
 	schema, err := st.session.schemaFor(ctx, tx)
 	if err == nil {
@@ -210,7 +218,11 @@ func (s *Session) RunPrepared(ctx context.Context, p *Prepared, args []value.Val
 		return nil, s.fail(sqlstate.New(sqlstate.ProtocolViolation, "bind message supplies %d parameters, but prepared statement requires %d", len(args), len(p.declared)))
 	}
 	p.runs++
-	return s.runWithTimeout(ctx, &statement{session: s, sql: p.sql, args: args, scan: &p.scan, preparedStmt: p, firstRows: int64(s.running.firstRows)})
+	st := &statement{session: s, sql: p.sql, args: args, scan: &p.scan, preparedStmt: p}
+	if s.running.firstRows > 0 {
+		st.consumer = fetchesByPortal
+	}
+	return s.runWithTimeout(ctx, st)
 }
 
 // RunPortal is RunPrepared for a caller that can exchange the rows of a COPY: see Result.Copy. Outside a transaction block, the rows

@@ -285,9 +285,15 @@ func (s *commitLimit) Expiry() hlc.Timestamp {
 	return min(s.locks.Expiry(), cmp.Or(s.block.commitBy, hlc.Max))
 }
 
-// prepareCommit runs the deferred checks, publishes the bulk loads, applies ON COMMIT, and writes the notifications.
+// prepareCommit completes the cursors WITH HOLD, runs the deferred checks, publishes the bulk loads, applies ON COMMIT, and writes the notifications.
 func (s *Session) prepareCommit(ctx context.Context) error {
-	err := s.checkAllDeferred(ctx)
+	err := s.cursors.CompleteHeld(ctx)
+	if s.stopQueries(0); err == nil && s.cursors.MemoryBytes() >= minRetainedBytes {
+		err = s.countRetained(0)
+	}
+	if err == nil {
+		err = s.checkAllDeferred(ctx)
+	}
 	if err == nil {
 		err = s.block.loads.Publish(ctx, s.block.readingTx())
 	}

@@ -44,7 +44,7 @@ type statement struct {
 	tries       int                // tries so far, outside a transaction block
 	changes     *catalog.Table     // the table whose rows it locks while it reads them; may be nil
 	locks       []plan.Lock        // likewise for SELECT ... FOR UPDATE
-	firstRows   int64              // the client fetches this many rows at first; 0: all
+	consumer    consumer           // of its rows
 	cursorRows  *cursor.Rows       // receives the rows for a cursor; may be nil
 	cursorLocks *cursor.LockedRows // receives their keys if it locks them; may be nil
 

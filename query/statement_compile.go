@@ -197,24 +197,23 @@ func (st *statement) optimizeForSession(ctx context.Context, q *plan.Query, args
 // A plannedQuery is a query with its plan and program. It is safe for concurrent use.
 type plannedQuery struct {
 	*plan.Query
-	bound   *plan.Query              // before optimization
-	needs   []plan.RequiredPrivilege // those of bound that remain after optimization
-	choices []plan.ParameterPredicate
-	program *exec.Program
-	rowPlan *exec.RowPlan                   // nil unless the query reads few rows by key
-	scans   atomic.Pointer[[]*atomic.Int64] // see Session.countScans
-	calls   plan.Calls                      // of user-defined functions; 0 unless bound.Procedures
-	rows    func(plan.Rel) float64          // estimated rows of an operator; may be nil
+	bound     *plan.Query              // before optimization
+	optimized *plan.Query              // before distribution
+	needs     []plan.RequiredPrivilege // those of bound that remain after optimization
+	choices   []plan.ParameterPredicate
+	program   *exec.Program
+	rowPlan   *exec.RowPlan                   // nil unless the query reads few rows by key
+	scans     atomic.Pointer[[]*atomic.Int64] // see Session.countScans
+	calls     plan.Calls                      // of user-defined functions; 0 unless bound.Procedures
+	rows      func(plan.Rel) float64          // estimated rows of an operator; may be nil
 }
 
 // optimizeQuery rewrites a bound query, orders its joins, distributes it over shards and compiles it for package exec. The
 // estimates use the statistics of tables and args, the arguments of the first execution.
 func optimizeQuery(ctx context.Context, q *plan.Query, joins plan.JoinOptions, statistics *catalog.AllStatistics, args []value.Value) (*plannedQuery, error) {
-	joins.Local = statistics != nil && statistics.Alone
-	known := &plan.OptimizerInput{Params: slices.Clone(args), Now: value.NewTimestamp(time.Now().UTC().UnixMicro()), Local: joins.Local}
+	joins, known := optimizerInput(joins, statistics, args)
 	r := &plannedQuery{bound: q}
-	if statistics != nil && len(statistics.Tables) > 0 {
-		known.Tables = statistics.Tables
+	if len(known.Tables) > 0 {
 		r.rows = func(rel plan.Rel) float64 { // an estimator is for one goroutine, a plan for many
 			e := plan.NewEstimator(known)
 			e.Rows(r.Rel) // computes the estimates for the inputs of fragments first
@@ -228,12 +227,22 @@ func optimizeQuery(ctx context.Context, q *plan.Query, joins plan.JoinOptions, s
 	if r.needs = q.Needs; !q.Changes && !q.Within { // otherwise parts of the query run by plans of their own
 		r.needs = binder.WithoutUnusedCalls(q.Needs, best.Rel)
 	}
-	r.Query, r.choices = distributed, plan.ParameterPredicates(best.Rel, known)
+	r.Query, r.optimized, r.choices = distributed, best, plan.ParameterPredicates(best.Rel, known)
 	if q.Procedures {
 		r.calls = plan.CallsBelow(r.Rel)
 	}
 	r.program, err = exec.CompileContext(ctx, r.Rel, r.Outputs())
 	return r, err
+}
+
+// optimizerInput returns what the optimizer knows of the cluster, the tables and the arguments. statistics may be nil.
+func optimizerInput(joins plan.JoinOptions, statistics *catalog.AllStatistics, args []value.Value) (plan.JoinOptions, *plan.OptimizerInput) {
+	joins.Local = statistics != nil && statistics.Alone
+	known := &plan.OptimizerInput{Params: slices.Clone(args), Now: value.NewTimestamp(time.Now().UTC().UnixMicro()), Local: joins.Local}
+	if statistics != nil && len(statistics.Tables) > 0 {
+		known.Tables = statistics.Tables
+	}
+	return joins, known
 }
 
 // compileRowPlan lets a query that reads few rows by key run one row at a time. That pays if it runs more than once.

@@ -38,8 +38,8 @@ func (st *statement) executePlan(ctx context.Context, tx *txn.Tx, p *compiled, n
 	err := st.beginExecution(ctx, tx, p)
 	switch {
 	case err != nil:
-	case c == nil && st.mayStopEarly(tx, p):
-		err = st.queryFirstRows(ctx, tx, p, now, r)
+	case c == nil && st.maySuspend(tx, p):
+		err = st.queryOnDemand(ctx, tx, p, now, r)
 	case c == nil:
 		r.Rows, err = st.queryRows(ctx, tx, p.query, now)
 	case st.command != nil && !st.truncates && (st.load == nil || st.command.hasParts):

@@ -32,13 +32,7 @@ func (s *Session) runWithTimeout(ctx context.Context, st *statement) (*Result, e
 	s.observed.activity.MarkActive(st.sql, s.settings.Now(), began)
 	s.calls.cache = nil // a COPY leaves one
 	r, err := s.run(s.locks.WithLease(ctx), st)
-	s.calls.cache = nil
-	if s.block.isLost() {
-		s.block.tx.Rollback(ctx) // it cannot continue, and others wait for its locks
-	}
-	if s.block.tx == nil || s.block.isLost() {
-		s.locks.EndTransaction(ctx)
-	}
+	s.endStatement(ctx)
 	if s.block.tx == nil && s.mailbox.HasPending() {
 		err = s.asSQL(s.mailbox.Finish(ctx, err))
 	}
@@ -59,6 +53,18 @@ func (s *Session) runWithTimeout(ctx context.Context, st *statement) (*Result, e
 		}
 	}
 	return r, asTimeoutError(ctx, err)
+}
+
+// endStatement releases the locks of a transaction that has ended or cannot continue.
+func (s *Session) endStatement(ctx context.Context) {
+	s.calls.cache = nil
+	if s.block.isLost() {
+		s.stopQueries(0)
+		s.block.tx.Rollback(ctx)
+	}
+	if s.block.tx == nil || s.block.isLost() {
+		s.locks.EndTransaction(ctx)
+	}
 }
 
 // run takes a statement from query string to rows. The steps are functions of this file:
@@ -156,7 +162,7 @@ func (s *Session) runInTransaction(ctx context.Context, st *statement) (*Result,
 		return nil, err
 	}
 	if s.block.tx != nil {
-		if err := s.completeQueries(ctx); err != nil {
+		if err := st.finishWriters(ctx); err != nil {
 			return nil, err
 		}
 		s.running.lockedKeys = nil

@@ -36,12 +36,12 @@ type compiled struct {
 	needs           []plan.RequiredPrivilege // privileges that the statement needs
 	forOwners       bool                     // other roles need some of them: the owners of views and functions
 	permitted       permitted
-	limited         [len(firstRowLimits)]atomic.Pointer[limitedQuery] // on first use
-	outputArguments []*pgquery.Node                                   // of a CALL
-	tableless       bool                                              // it names no table and no user-defined type, and does not show the schema
-	readsLater      bool                                              // it may read after a statement inside it has written: see command.pin
-	references      bool                                              // the changed table has foreign keys, or others refer to it
-	actionsFire     bool                                              // the actions of these foreign keys may fire triggers
+	stream          atomic.Pointer[streamPlan] // on first use
+	outputArguments []*pgquery.Node            // of a CALL
+	tableless       bool                       // it names no table and no user-defined type, and does not show the schema
+	readsLater      bool                       // it may read after a statement inside it has written: see command.pin
+	references      bool                       // the changed table has foreign keys, or others refer to it
+	actionsFire     bool                       // the actions of these foreign keys may fire triggers
 	// The parameters of the plan are those of the statement, then lifted (constants that became
 	// parameters), then facts (such as current_user). fixed are the constants that are part of the
 	// plan.

@@ -26,10 +26,8 @@ func (st *statement) runUtility(ctx context.Context, n *pgquery.Node) (*Result, 
 	if r := parse.CrossDatabaseReference(st.scan.Text(), n, s.databaseName()); r != nil {
 		return nil, s.fail(ddl.ErrOtherDatabase(r.Catalogname, r.Schemaname, r.Relname).At(parse.Position(st.bare, int(r.Location))))
 	}
-	if n.GetFetchStmt() == nil && n.GetClosePortalStmt() == nil {
-		if err := s.completeQueries(ctx); err != nil {
-			return nil, err
-		}
+	if err := s.shieldQueries(ctx, n); err != nil {
+		return nil, err
 	}
 	for _, run := range []func(context.Context, *statement, *pgquery.Node) (*Result, error){s.settingStatement, s.constraintsStatement, s.runPreparedCommand, s.cursorStatement, s.extensionStatement, s.roleStatement, s.backup, s.listenStatement, s.doStatement} {
 		if r, err := run(ctx, st, n); r != nil || err != nil {

@@ -39,8 +39,8 @@ func (s *Session) Cursor(name string) ([]plan.Output, bool) {
 	return c.Columns, true
 }
 
-// declare runs DECLARE: it runs the query, to its end or for its first rows, and opens a cursor on the rows. They are kept in a
-// RowSpool, so there can be any number of them.
+// declare runs DECLARE: it opens a cursor on a suspended query. A query that cannot be suspended runs to its end, as does that of a
+// cursor that a function declares, or that commits at once.
 func (s *Session) declare(ctx context.Context, st *statement, d *pgquery.DeclareCursorStmt) error {
 	c, err := s.cursors.NewCursor(st.sql, d, s.block.tx != nil || s.batch != batchNone, s.engine.runner.Disk)
 	if err != nil {
@@ -49,8 +49,8 @@ func (s *Session) declare(ctx context.Context, st *statement, d *pgquery.Declare
 	start := parse.AfterKeyword(st.sql, "for")
 	inner := &statement{session: s, sql: st.sql[start:], args: st.args, scan: new(parse.Scanner)}
 	inner.cursorRows, inner.cursorLocks = c.Rows, &c.Locked
-	if !c.Holds() {
-		inner.firstRows = 1
+	if (s.block.tx != nil || s.batch != batchNone) && !s.running.nested {
+		inner.consumer = fetchesByCursor
 	}
 	r, err := s.run(ctx, inner)
 	if err == nil {
@@ -61,14 +61,13 @@ func (s *Session) declare(ctx context.Context, st *statement, d *pgquery.Declare
 		}
 		err = c.Rows.Spool.AddRows(r.Rows, kinds) // a query that locks rows, or is verified, has them in memory
 	}
-	if err == nil && c.Rows.MemoryBytes() >= minRetainedBytes {
-		err = s.countRetained(c.Rows.MemoryBytes())
+	if size := c.Rows.Spool.MemoryBytes(); err == nil && size >= minRetainedBytes {
+		err = s.countRetained(size)
 	}
 	if err != nil {
 		c.Rows.Close()
 		return atOffset(err, st.sql, start)
 	}
-	s.noteIncomplete(c.Rows)
 	s.cursors.Add(d.Portalname, c, s.block.tx != nil)
 	return nil
 }
@@ -83,12 +82,16 @@ func (s *Session) fetch(ctx context.Context, prepared *Prepared, f *pgquery.Fetc
 	if err != nil {
 		return nil, err
 	}
+	had := c.Rows.Spool.MemoryBytes()
 	more, err := c.Move(ctx, f)
+	if size := c.Rows.Spool.MemoryBytes(); err == nil && size > had && size >= minRetainedBytes {
+		err = s.countRetained(0)
+	}
 	if err != nil {
 		return nil, err
 	}
 	if f.Ismove {
-		r := &Result{Command: "MOVE"}
+		r := &Result{Command: "MOVE", Set: s.running.setsConfig}
 		for {
 			rows, err := more()
 			if r.Changed += len(rows); err != nil || len(rows) == 0 {
@@ -96,7 +99,7 @@ func (s *Session) fetch(ctx context.Context, prepared *Prepared, f *pgquery.Fetc
 			}
 		}
 	}
-	r := &Result{Command: "FETCH", Columns: c.Columns}
+	r := &Result{Command: "FETCH", Columns: c.Columns, Set: s.running.setsConfig}
 	return r, s.fetchRows(r, more)
 }
 

@@ -20,6 +20,7 @@ type commandLog struct {
 	writing Command // see WriteAs
 	reading Command // see ReadBefore
 	pins    int     // see PinCommands
+	views   []*View // the open ones
 }
 
 // A writeLink describes a buffered write.

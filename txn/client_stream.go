@@ -56,7 +56,7 @@ func (t *Tx) mayStream() bool {
 
 // Stream sends the buffered writes to the shards if they are large. A transaction that calls it regularly has no size
 // limit; ClientOptions.MaxBytes applies to the writes between two calls. Stream does nothing while the transaction has
-// savepoints or pinned commands, or in a cluster of format 1, but it may return ErrBuffersFull. If it fails after shards may have received some of the writes, the transaction
+// savepoints, pinned commands or a View that stays open, or in a cluster of format 1, but it may return ErrBuffersFull. If it fails after shards may have received some of the writes, the transaction
 // ends.
 func (t *Tx) Stream(ctx context.Context) error {
 	if err := t.checkOpen("stream"); err != nil {
@@ -67,7 +67,7 @@ func (t *Tx) Stream(ctx context.Context) error {
 	switch {
 	case !crowded && t.bytes < min(streamBytes, t.c.o.MaxBytes/4) && len(t.list) < streamWrites && !rarely("stream a small transaction"):
 		return nil
-	case t.mayStream():
+	case t.mayStream() && t.releaseViews(ctx):
 		defer t.countBuffer()
 		return t.stream(ctx)
 	case others > limit/2 && others+t.countedBytes > limit:

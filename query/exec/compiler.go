@@ -201,6 +201,12 @@ func (c *compiler) operator(r plan.Rel, need needs) (operator, layout, error) {
 		return c.attempts(r, need)
 	case *plan.Prefix:
 		return c.prefix(r, need)
+	case *plan.Pages:
+		return c.pages(r, need)
+	case *plan.Chunks:
+		return c.chunks(r, need)
+	case *plan.Chunk:
+		return c.chunk(r)
 	case *plan.Values:
 		return c.values(r, need)
 	}

@@ -53,6 +53,23 @@ type gatherOp struct {
 
 // gather compiles an operator that runs a fragment in every bucket that can have matching rows.
 func (c *compiler) gather(g *plan.Gather, need needs) (operator, layout, error) {
+	o, err := c.gatherOp(g, need)
+	if err != nil {
+		return nil, layout{}, err
+	}
+	spare := c.addReusable()
+	return func(r *run) cursor {
+		g := reuse[gatherIter](r, spare)
+		if g.nextFunc == nil {
+			g.nextFunc = g.next
+		}
+		g.gatherOp, g.r, g.rows = o, r, nil
+		return g.nextFunc
+	}, o.layout, nil
+}
+
+// gatherOp compiles the fragment of a Gather, and what is sent with it.
+func (c *compiler) gatherOp(g *plan.Gather, need needs) (*gatherOp, error) {
 	for _, k := range g.Order {
 		need = need.with(k.Expr)
 	}
@@ -66,7 +83,7 @@ func (c *compiler) gather(g *plan.Gather, need needs) (operator, layout, error) 
 	inner := &compiler{}
 	var err error
 	if o.program, err = inner.program(g.Input, result); err != nil {
-		return nil, layout{}, err
+		return nil, err
 	}
 	o.layout = layout{result, o.program.kinds}
 	if s, cond := drivingScan(g.Input); s != nil {
@@ -77,7 +94,7 @@ func (c *compiler) gather(g *plan.Gather, need needs) (operator, layout, error) 
 		}
 		if o.access == nil {
 			if o.access, err = inner.accessPath(s, cond); err != nil {
-				return nil, layout{}, err
+				return nil, err
 			}
 			o.program.sizes = inner.sizes
 		}
@@ -91,18 +108,10 @@ func (c *compiler) gather(g *plan.Gather, need needs) (operator, layout, error) 
 		return format
 	})
 	if err := c.gatherInputs(o, g); err != nil {
-		return nil, layout{}, err
+		return nil, err
 	}
 	o.compileWithInputs = sync.OnceValues(func() (*Program, error) { return Compile(g.Inline(), result) })
-	spare := c.addReusable()
-	return func(r *run) cursor {
-		g := reuse[gatherIter](r, spare)
-		if g.nextFunc == nil {
-			g.nextFunc = g.next
-		}
-		g.gatherOp, g.r, g.rows = o, r, nil
-		return g.nextFunc
-	}, o.layout, nil
+	return o, nil
 }
 
 // gatherInputs compiles the parameters and the relations that a Gather sends along with its fragment.
@@ -203,15 +212,8 @@ func appendTables(r plan.Rel, list []*catalog.Table) []*catalog.Table {
 // runs the fragment on this node if the inputs are too large to send, or if planCalls returns no calls.
 func (g *gatherIter) begin() (cursor, error) {
 	o, r, in := g.gatherOp, g.r, &g.input
-	*in = *r.input
-	params := len(in.Params) - in.given
-	in.Params, in.given = in.Params[:params:params], len(o.paramExprs)
-	for _, e := range o.paramExprs {
-		v, err := e.eval(r, &oneRow, batch.All(1))
-		if err != nil {
-			return nil, err
-		}
-		in.Params = append(in.Params, v.Value(0))
+	if err := g.computeParams(); err != nil {
+		return nil, err
 	}
 	if fits, err := g.prepareInputs(r, in); err != nil {
 		return nil, err
@@ -245,6 +247,22 @@ func (g *gatherIter) begin() (cursor, error) {
 		return nil, err
 	}
 	return g.answeredRows(answers, buckets, here)
+}
+
+// computeParams sets g.input to the input of the run, with the parameters of the fragment.
+func (g *gatherIter) computeParams() error {
+	in := &g.input
+	*in = *g.r.input
+	params := len(in.Params) - in.given
+	in.Params, in.given = in.Params[:params:params], len(g.paramExprs)
+	for _, e := range g.paramExprs {
+		v, err := e.eval(g.r, &oneRow, batch.All(1))
+		if err != nil {
+			return err
+		}
+		in.Params = append(in.Params, v.Value(0))
+	}
+	return nil
 }
 
 // runAllBuckets runs the fragment once on this node, for the rows of all buckets.
@@ -468,8 +486,8 @@ const maxPointReads = 16
 func (g *gatherIter) planCalls() (calls []Call, buckets []int, err error) {
 	o, r, in := g.gatherOp, g.r, &g.input
 	single := len(o.tables) == 1
-	if in.Remote == nil || in.Format != 0 && in.Format < released.Next() && o.minFormat() > in.Format || in.Format == 1 && slices.ContainsFunc(in.Params, exceedsFirstFormat) {
-		return nil, nil, nil // some nodes run an older version
+	if o.staysHere(in) {
+		return nil, nil, nil
 	}
 	if o.access == nil {
 		calls, buckets = make([]Call, 0, o.Group.Buckets), make([]int, 0, o.Group.Buckets)
@@ -525,6 +543,11 @@ func (g *gatherIter) planCalls() (calls []Call, buckets []int, err error) {
 		}
 	}
 	return calls, buckets, nil
+}
+
+// staysHere reports whether the fragment cannot be sent, as when some nodes run an older version.
+func (o *gatherOp) staysHere(in *Input) bool {
+	return in.Remote == nil || in.Format != 0 && in.Format < released.Next() && o.minFormat() > in.Format || in.Format == 1 && slices.ContainsFunc(in.Params, exceedsFirstFormat)
 }
 
 // bucketCall returns a call for all rows that the fragment can read in a bucket.

@@ -69,6 +69,8 @@ type Input struct {
 
 	// prefixEnded is set when the Prefix of the running attempt has returned all rows of its table. It may be nil.
 	prefixEnded *bool
+	stream      *Stream        // nil unless the run is one
+	chunk       *workingRows   // the rows of a plan.Chunk
 	given       int            // how many of the last Params an outer Gather has computed
 	budget      *budget        // nil: no limit
 	received    [][]byte       // encoded rows that were sent with the fragment
@@ -309,7 +311,8 @@ type compiler struct {
 	precomputed     plan.ID // the number of columns that precompute has added
 	// singleRows are the operators that must return one row at a time. It is nil unless the plan runs row by row.
 	singleRows map[plan.Rel]bool
-	readAhead  plan.Rel // see plan.ReadAhead; may be nil
+	readAhead  plan.Rel     // see plan.ReadAhead; may be nil
+	stream     *streamShape // nil unless the plan is for a Stream
 }
 
 // rowList returns the run's buffer with index list (see addRowList), resized to rows. Its content is undefined.

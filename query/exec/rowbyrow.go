@@ -10,8 +10,13 @@ func (c *compiler) beginRowByRow(r plan.Rel) {
 	if !plan.RunsRowByRow(r) {
 		return
 	}
-	c.singleRows = map[plan.Rel]bool{}
 	c.readAhead, _ = plan.ReadAhead(r)
+	c.markSingleRows(r)
+}
+
+// markSingleRows fills c.singleRows with the inputs of the operators that call functions of the session.
+func (c *compiler) markSingleRows(r plan.Rel) {
+	c.singleRows = map[plan.Rel]bool{}
 	var mark func(r plan.Rel)
 	mark = func(r plan.Rel) {
 		if _, isGather := r.(*plan.Gather); !isGather && len(r.Inputs()) > 0 && plan.OwnCalls(r) != 0 {
@@ -28,6 +33,9 @@ func (c *compiler) beginRowByRow(r plan.Rel) {
 func (c *compiler) paced(r plan.Rel, op operator, l *layout, reportIndex int) operator {
 	if r == c.readAhead {
 		op = readAhead(op, *l, reportIndex)
+	}
+	if c.stream != nil {
+		op = c.stream.wrap(r, op, l)
 	}
 	if c.singleRows[r] {
 		op = singleRows(op)

@@ -12,7 +12,8 @@ type RowSpool struct {
 	file      spill.File
 	blocks    []spill.Block
 	pending   []byte          // encoded rows that are not in the file yet
-	next      int             // index of the block to take next; len(blocks) is pending, and after that there is nothing
+	next      int             // index of the block to take next; len(blocks) is pending
+	skip      int             // bytes of that block that were taken while it was pending
 	undecoded []byte          // encoded rows of the current block
 	rows      [][]value.Value // decoded rows of the current block
 	count     int             // rows added
@@ -82,7 +83,7 @@ func (s *RowSpool) MemoryBytes() int64 {
 // one.
 func (s *RowSpool) RowsWithin(bytes int) int { return max(bytes/max(s.rowBytes, 1), 1) }
 
-// Take returns the next n rows, or fewer at the end. After that, nothing can be added.
+// Take returns the next n rows, or fewer at the end. More can be added afterwards.
 func (s *RowSpool) Take(n int) (rows [][]value.Value, err error) {
 	for len(rows) < n {
 		if len(s.rows) > 0 {
@@ -92,21 +93,24 @@ func (s *RowSpool) Take(n int) (rows [][]value.Value, err error) {
 			}
 			continue
 		}
-		if len(s.undecoded) == 0 {
-			switch {
-			case s.next < len(s.blocks):
-				if s.undecoded, err = s.file.Read(s.blocks[s.next], nil); err != nil {
-					return nil, err
-				}
-			case s.next == len(s.blocks) && len(s.pending) > 0:
-				s.undecoded = s.pending
-			default:
-				return rows, nil
-			}
-			s.next++
-		}
 		var b batch.Batch
-		if s.undecoded, err = batch.Read(s.undecoded, &b); err != nil {
+		switch {
+		case len(s.undecoded) > 0:
+			s.undecoded, err = batch.Read(s.undecoded, &b)
+		case s.next < len(s.blocks):
+			block, err := s.file.Read(s.blocks[s.next], nil)
+			if err != nil {
+				return nil, err
+			}
+			s.undecoded, s.next, s.skip = block[s.skip:], s.next+1, 0
+		case s.skip < len(s.pending):
+			var rest []byte
+			rest, err = batch.Read(s.pending[s.skip:], &b)
+			s.skip = len(s.pending) - len(rest)
+		default:
+			return rows, nil
+		}
+		if err != nil {
 			return nil, errMalformed
 		}
 		if s.rows = b.AppendValues(nil); len(s.undecoded) == 0 {
@@ -118,12 +122,11 @@ func (s *RowSpool) Take(n int) (rows [][]value.Value, err error) {
 
 // Empty reports whether all rows have been taken.
 func (s *RowSpool) Empty() bool {
-	left := len(s.blocks) - s.next
-	return len(s.rows) == 0 && len(s.undecoded) == 0 && (left < 0 || left == 0 && len(s.pending) == 0)
+	return len(s.rows) == 0 && len(s.undecoded) == 0 && s.next == len(s.blocks) && s.skip == len(s.pending)
 }
 
 // Rewind makes Take start again with the first row.
-func (s *RowSpool) Rewind() { s.next, s.undecoded, s.rows = 0, nil, nil }
+func (s *RowSpool) Rewind() { s.next, s.skip, s.undecoded, s.rows = 0, 0, nil, nil }
 
 // Close removes all rows and the temporary file. The spool can be used again.
 func (s *RowSpool) Close() {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
-	"math"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
@@ -35,6 +34,7 @@ type portal struct {
 	formats []int16 // format codes of the result columns
 	result  *query.Result
 	next    int // index of the next row to send in result.Rows
+	mark    int // see query.Session.PortalMark
 }
 
 // close closes the portal's result.
@@ -100,6 +100,16 @@ func (c *conn) closePortals() {
 		c.sparePortal = p
 	}
 	clear(c.portals)
+}
+
+// closePortalsAfter closes the portals that were bound after a savepoint.
+func (c *conn) closePortalsAfter(mark int) {
+	for name, p := range c.portals {
+		if p.mark > mark {
+			p.close()
+			delete(c.portals, name)
+		}
+	}
 }
 
 func errMalformed(err error) error { return sqlstate.New(sqlstate.ProtocolViolation, "%w", err) }
@@ -189,7 +199,7 @@ func (c *conn) bind(body []byte) error {
 	}
 	delete(c.portals, string(m.portal)) // even if the new one fails
 	p.close()
-	p.Prepared, p.result, p.next = s, nil, 0
+	p.Prepared, p.result, p.next, p.mark = s, nil, 0, c.session.PortalMark()
 	p.formats, p.args = append(p.formats[:0], m.results...), p.args[:0]
 	for i, data := range m.params {
 		var v value.Value
@@ -262,7 +272,7 @@ func (c *conn) execute(body []byte) error {
 	if len(maxRows) < 4 {
 		return errMalformed(errors.New("malformed Execute message"))
 	}
-	limit := binary.BigEndian.Uint32(maxRows)
+	limit := max(int(int32(binary.BigEndian.Uint32(maxRows))), 0)
 	p, err := c.findPortal(string(name))
 	if err != nil {
 		return err
@@ -280,7 +290,7 @@ func (c *conn) execute(body []byte) error {
 		}
 		began := time.Now()
 		ctx := c.beginStatement()
-		p.result, err = c.session.RunPortalFor(ctx, p.Prepared, p.args, withNext(limit))
+		p.result, err = c.session.RunPortalFor(ctx, p.Prepared, p.args, limit)
 		if err == nil && p.result.Copy != nil { // to which the row limit does not apply
 			err = c.runCopy(ctx, p.result)
 		}
@@ -292,38 +302,37 @@ func (c *conn) execute(body []byte) error {
 	return c.sendPortalRows(p, limit)
 }
 
-// withNext returns how many rows an Execute needs: one more than its limit tells whether the portal is suspended. 0 stands for all.
-func withNext(maxRows uint32) int {
-	if maxRows == 0 || maxRows >= math.MaxInt32 {
-		return 0
-	}
-	return int(maxRows) + 1
-}
-
-// sendPortalRows sends up to maxRows of a portal's remaining rows, or all for 0, and then CommandComplete or PortalSuspended.
-func (c *conn) sendPortalRows(p *portal, maxRows uint32) (err error) {
+// sendPortalRows sends up to maxRows of a portal's remaining rows, or all for 0, and then CommandComplete or PortalSuspended. As in
+// PostgreSQL, it does not look for a row after the limit, whose functions would run too early.
+func (c *conn) sendPortalRows(p *portal, maxRows int) (err error) {
 	if p.result.More != nil { // sending it may take long, so it can be cancelled
 		ctx := c.beginStatement()
 		defer c.endCancellation()
-		if err := p.result.Compute(ctx, withNext(maxRows)); err != nil {
-			return err
+		if missing := max(maxRows-len(p.result.Rows[p.next:]), 0); missing > 0 || maxRows == 0 {
+			if err := p.result.Compute(ctx, missing); err != nil {
+				return err
+			}
 		}
 	}
 	sent := 0
 	for {
 		rows := p.result.Rows[p.next:]
-		if left := int64(maxRows) - int64(sent); maxRows > 0 && int64(len(rows)) > left {
+		if left := maxRows - sent; maxRows > 0 && len(rows) > left {
 			rows = rows[:left]
 		}
 		if err := c.sendRows(rows, p.result.Columns, p.formats); err != nil {
 			return err
 		}
 		sent += len(rows)
-		if p.next += len(rows); p.next < len(p.result.Rows) {
+		if p.next += len(rows); maxRows > 0 && sent == maxRows {
 			if err := p.result.Detach(); err != nil { // the client may run other statements before it fetches more
 				return err
 			}
 			c.out.finishMessage(append(c.out.startMessage(), 's', 0, 0, 0, 4))
+			if p.result.Set {
+				c.settingsChanged = true
+				c.reportSettings(false)
+			}
 			return nil
 		}
 		if p.result.More == nil {

@@ -84,7 +84,7 @@ func (c *conn) beginSession(who query.Client) error {
 		return connectionEnd{known}
 	}
 	if err == nil {
-		s.Streams = true
+		s.Streams, s.RolledBack = true, c.closePortalsAfter
 		s.OnNotification(c.notify)
 		s.OnCancel(c.cancelStatement)
 	}

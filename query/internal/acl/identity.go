@@ -72,6 +72,9 @@ func (i *Identity) LastAuthority() *Authority { return i.effective }
 // LoginRole returns the OID of the role that has logged in. A user without a role acts as the first one.
 func (i *Identity) LoginRole() uint32 { return cmp.Or(i.Login, catalog.FirstRole) }
 
+// Context returns the security context.
+func (i *Identity) Context() SecurityContext { return i.security }
+
 // ContextRole returns the OID of the role of the security context, 0 in a client's statement.
 func (i *Identity) ContextRole() uint32 { return i.security.role }
 

@@ -24,7 +24,7 @@ type Cursor struct {
 	scrolls   bool  // it can move backward
 	taken     int64 // rows taken so far; the last one is the current row
 	beyond    bool  // it is after the last row
-	number    int   // sequence number in the session
+	mark      Mark  // tells which savepoints precede it
 	Locked    LockedRows
 }
 
@@ -39,19 +39,16 @@ const (
 const (
 	// RowsPerFetch is the maximum number of rows that are read from a cursor at a time.
 	RowsPerFetch = 1_000
-	// allRows stands for ALL. Sums with it do not overflow.
-	allRows = 1 << 61
+	// AllRows stands for ALL. Sums with it do not overflow.
+	AllRows = 1 << 61
 )
 
 // A Batches returns the next rows of a FETCH and moves the cursor over them. It returns none at the end.
 type Batches func() ([][]value.Value, error)
 
-// Holds reports whether the cursor survives the commit.
-func (c *Cursor) Holds() bool { return c.hold }
-
 // step returns how many rows are read at a time.
 func (c *Cursor) step() int64 {
-	return int64(min(RowsPerFetch, c.Rows.RowsWithin(rowsource.ResultBytes/4)))
+	return int64(min(RowsPerFetch, c.Rows.Spool.RowsWithin(rowsource.ResultBytes/4)))
 }
 
 // position returns the number of the current row: 0 before the first one, and one more than there are after the last.
@@ -64,10 +61,10 @@ func (c *Cursor) position() int64 {
 
 // rowsFor returns how many rows after the current one a FETCH or MOVE can reach.
 func (c *Cursor) rowsFor(f *pgquery.FetchStmt) int64 {
-	n := min(max(f.HowMany, -allRows), allRows)
+	n := min(max(f.HowMany, -AllRows), AllRows)
 	switch absolute := f.Direction == pgquery.FetchDirection_FETCH_ABSOLUTE; {
 	case absolute && n < 0:
-		return allRows
+		return AllRows
 	case absolute:
 		return n - c.taken
 	case f.Direction == pgquery.FetchDirection_FETCH_BACKWARD:
@@ -82,13 +79,13 @@ func (c *Cursor) Move(ctx context.Context, f *pgquery.FetchStmt) (Batches, error
 	if err := c.Rows.Ensure(ctx, c.rowsFor(f)); err != nil {
 		return nil, err
 	}
-	n := min(max(f.HowMany, -allRows), allRows)
+	n := min(max(f.HowMany, -AllRows), AllRows)
 	if f.Direction == pgquery.FetchDirection_FETCH_BACKWARD {
 		n = -n
 	}
 	switch absolute := f.Direction == pgquery.FetchDirection_FETCH_ABSOLUTE; {
 	case absolute && n < 0:
-		if err := c.seek(allRows); err != nil {
+		if err := c.seek(AllRows); err != nil {
 			return nil, err
 		}
 		return c.oneRow(c.position() + n)
@@ -135,7 +132,7 @@ func (c *Cursor) backward(n int64) Batches {
 			return nil, nil
 		}
 		from := c.position()
-		count := min(n, RowsPerFetch, int64(c.Rows.RowsWithin(rowsource.ResultBytes)), max(from-1, 0))
+		count := min(n, RowsPerFetch, int64(c.Rows.Spool.RowsWithin(rowsource.ResultBytes)), max(from-1, 0))
 		if err := c.seek(max(from-count-1, 0)); err != nil || count == 0 {
 			return nil, err
 		}

@@ -2,117 +2,109 @@ package cursor
 
 import (
 	"context"
-	"slices"
 
 	"github.com/phantomdb/phantomdb/query/exec"
-	"github.com/phantomdb/phantomdb/query/internal/rowsource"
-	"github.com/phantomdb/phantomdb/query/row"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// Many clients fetch a few rows and close the cursor. So a query that can find its first rows quickly runs with a LIMIT at first, and again
-// at the same snapshot when the client wants more. Between fetches it then holds no goroutine, iterator or memory of the executor.
-
-// An Extension runs a query again for at least n rows, and adds them to the empty Spool. all is true if these are all its rows.
-type Extension func(ctx context.Context, n int64) (all bool, err error)
-
-// Rows are the rows of a cursor or a portal, as far as they have been computed.
-type Rows struct {
-	// Spool has the rows of the last run of the query.
-	Spool *exec.RowSpool
-	// Extend is nil if these are all.
-	Extend Extension
-
-	// earlier are the rows of the runs before. Rows that tie in the order can come differently in each run, so the spool's rows are
-	// compared with these by value. repeated counts those that the spool has yet to repeat, by their encoding.
-	earlier  [][]value.Value
-	repeated map[string]int
-	taken    int // of earlier and then of the spool
-	err      error
+// A Query is a suspended execution.
+type Query interface {
+	// Fetch adds at least n rows to a spool, or reports that the rows have ended.
+	Fetch(ctx context.Context, n int64, to *exec.RowSpool) (ended bool, err error)
+	Close()
 }
 
-// Ensure computes rows until there are n after those that were taken, or all.
+// Rows are the rows of a cursor or a portal: those that its query has computed, and the query for the others.
+type Rows struct {
+	Spool *exec.RowSpool
+	// Query is nil if it has ended.
+	Query Query
+
+	keeps    bool  // the spool keeps the rows that were taken, for rewind
+	taken    int   // of the spool
+	err      error // that follows the last row of the spool
+	failed   bool  // a fetch has returned err
+	fetching bool
+}
+
+var errCannotRun = sqlstate.New(sqlstate.NotInPrerequisiteState, "portal cannot be run")
+
+// Ensure computes rows until there are n after those that were taken, or all. As in PostgreSQL, a cursor that has failed stays so.
 func (r *Rows) Ensure(ctx context.Context, n int64) error {
-	if r.Extend == nil || r.err != nil || int64(r.taken)+n <= int64(r.Spool.Len()) {
+	if r.failed || r.fetching {
+		return errCannotRun
+	}
+	missing := func() int64 { return n - int64(r.Spool.Len()-r.taken) }
+	if missing() > 0 {
+		r.fetch(ctx, missing())
+	}
+	if r.failed = r.err != nil && missing() > 0; r.failed {
 		return r.err
 	}
-	taken := r.taken
-	r.rewind()
-	rows, err := r.Take(r.Spool.Len() + len(r.earlier))
-	if err != nil {
-		return err
-	}
-	r.Spool.Close()
-	all, err := r.Extend(ctx, int64(taken)+n)
-	if r.err = err; all || err != nil {
-		r.Extend = nil
-	}
-	r.earlier = rows
-	r.rewind()
-	r.taken = taken
-	return err
+	return nil
 }
 
-// Complete computes all rows. Ensure returns its error again.
+// Complete computes all rows, unless the query is the caller. Ensure returns its error again, for the row that has caused it.
 func (r *Rows) Complete(ctx context.Context) error {
-	if r.Extend == nil {
+	if r.Query == nil || r.fetching {
 		return nil
 	}
-	return r.Ensure(ctx, allRows)
+	r.fetch(ctx, AllRows)
+	return r.err
+}
+
+// fetch runs the query for n more rows, and closes it at its end.
+func (r *Rows) fetch(ctx context.Context, n int64) {
+	q := r.Query
+	if q == nil {
+		return
+	}
+	if !r.keeps && r.taken > 0 && r.taken == r.Spool.Len() {
+		r.Spool.Close()
+		r.taken = 0
+	}
+	ended, err := true, error(errCannotRun) // the outcome of a panic
+	r.fetching = true
+	defer func() {
+		r.fetching = false
+		if closed := r.Query == nil; closed { // by one of its own functions
+			r.Spool.Close()
+			q.Close()
+		} else if ended || err != nil {
+			r.Stop(err)
+		}
+	}()
+	ended, err = q.Fetch(ctx, n, r.Spool)
+}
+
+// Stop closes the query, unless it has ended. A fetch of the rows that it has not computed returns err.
+func (r *Rows) Stop(err error) {
+	q := r.Query
+	if q == nil {
+		return
+	}
+	if r.Query, r.err = nil, err; !r.fetching {
+		q.Close()
+	}
 }
 
 // rewind makes Take start again with the first row.
 func (r *Rows) rewind() {
 	r.Spool.Rewind()
-	if r.taken = 0; len(r.earlier) == 0 {
-		return
-	}
-	r.repeated = make(map[string]int, len(r.earlier))
-	for _, values := range r.earlier {
-		r.repeated[string(row.Append(nil, values))]++
-	}
+	r.taken = 0
 }
 
 // Take returns the next n rows, or fewer at the end of those that are computed.
 func (r *Rows) Take(n int) ([][]value.Value, error) {
-	rows := slices.Clone(r.earlier[min(r.taken, len(r.earlier)):min(r.taken+n, len(r.earlier))])
-	for len(rows) < n {
-		more, err := r.Spool.Take(n - len(rows))
-		if err != nil {
-			return nil, err
-		}
-		if len(more) == 0 {
-			break
-		}
-		if len(r.repeated) > 0 {
-			more = slices.DeleteFunc(more, r.isRepeated)
-		}
-		rows = append(rows, more...)
-	}
+	rows, err := r.Spool.Take(n)
 	r.taken += len(rows)
-	return rows, nil
+	return rows, err
 }
 
-// isRepeated reports whether a row of the spool is an earlier one that has not been repeated yet, and notes that it now has.
-func (r *Rows) isRepeated(values []value.Value) bool {
-	key := string(row.Append(nil, values))
-	left := r.repeated[key]
-	if r.repeated[key] = left - 1; left <= 1 {
-		delete(r.repeated, key)
-	}
-	return left > 0
-}
-
-// RowsWithin returns how many consecutive rows take at most about that many bytes in memory. It is at least one.
-func (r *Rows) RowsWithin(bytes int) int { return r.Spool.RowsWithin(bytes) }
-
-// MemoryBytes returns the memory that the rows take.
-func (r *Rows) MemoryBytes() int64 {
-	return r.Spool.MemoryBytes() + 2*rowsource.BoxedRowBytes(r.earlier)
-}
-
-// Close removes all rows.
+// Close ends the query, and removes all rows.
 func (r *Rows) Close() {
+	r.Stop(errCannotRun)
 	r.Spool.Close()
-	*r = Rows{Spool: r.Spool}
+	r.taken = 0
 }

@@ -1,6 +1,7 @@
 package cursor
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"time"
@@ -34,6 +35,23 @@ func (s *Set) closeIf(closes func(*Cursor) bool) {
 	}
 }
 
+// CompleteHeld computes the remaining rows of the cursors WITH HOLD, before their transaction commits.
+func (s *Set) CompleteHeld(ctx context.Context) error {
+	var held []*Cursor
+	for _, c := range s.byName {
+		if c.hold && !c.committed {
+			held = append(held, c)
+		}
+	}
+	slices.SortFunc(held, func(a, b *Cursor) int { return int(a.mark - b.mark) })
+	for _, c := range held {
+		if err := c.Rows.Complete(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // Commit marks the cursors WITH HOLD as committed, so that the end of their transaction does not close them.
 func (s *Set) Commit() {
 	for _, c := range s.byName {
@@ -54,8 +72,8 @@ func (s *Set) CatalogRows() (rows [][]value.Value) {
 
 // A Set holds the cursors of one session. The zero value is empty.
 type Set struct {
-	byName   map[string]*Cursor
-	declared int // the number of cursors declared so far
+	byName map[string]*Cursor
+	last   Mark // see NextMark
 }
 
 // NewCursor returns a cursor for a DECLARE statement, whose rows are yet to be added. It fails if the options do not fit the query or the set
@@ -78,7 +96,8 @@ func (s *Set) NewCursor(sql string, d *pgquery.DeclareCursorStmt, inTransaction 
 	case len(s.byName) >= maxCursors:
 		return nil, sqlstate.New(sqlstate.ConfigurationLimit, "too many open cursors (%d): close some first", maxCursors)
 	}
-	return &Cursor{sql: sql, since: time.Now(), hold: hold, scrolls: d.Options&cursorNoScroll == 0 && !locks, Rows: &Rows{Spool: exec.NewRowSpool(disk)}}, nil
+	scrolls := d.Options&cursorNoScroll == 0 && !locks
+	return &Cursor{sql: sql, since: time.Now(), hold: hold, scrolls: scrolls, Rows: &Rows{Spool: exec.NewRowSpool(disk), keeps: scrolls}}, nil
 }
 
 // Add opens a cursor. Outside a transaction it is committed at once.
@@ -86,8 +105,7 @@ func (s *Set) Add(name string, c *Cursor, inTransaction bool) {
 	if s.byName == nil {
 		s.byName = map[string]*Cursor{}
 	}
-	s.declared++
-	c.committed, c.number = !inTransaction, s.declared
+	c.committed, c.mark = !inTransaction, s.NextMark()
 	s.byName[name] = c
 }
 
@@ -107,17 +125,23 @@ func (s *Set) CloseAll() { s.closeIf(func(*Cursor) bool { return true }) }
 func (s *Set) EndTransaction() { s.closeIf(func(c *Cursor) bool { return !c.committed }) }
 
 // Mark returns the current state, for a savepoint.
-func (s *Set) Mark() Mark { return Mark(s.declared) }
+func (s *Set) Mark() Mark { return s.last }
+
+// NextMark returns a mark above all earlier ones, for something that ends with the savepoints so far.
+func (s *Set) NextMark() Mark {
+	s.last++
+	return s.last
+}
 
 // RollbackTo closes the cursors that were declared after a mark. Earlier ones keep their position, as in PostgreSQL.
 func (s *Set) RollbackTo(m Mark) {
-	s.closeIf(func(c *Cursor) bool { return c.number > int(m) })
+	s.closeIf(func(c *Cursor) bool { return c.mark > m })
 }
 
 // MemoryBytes returns the memory of all cursors' rows.
 func (s *Set) MemoryBytes() (n int64) {
 	for _, c := range s.byName {
-		n += c.Rows.MemoryBytes()
+		n += c.Rows.Spool.MemoryBytes()
 	}
 	return n
 }

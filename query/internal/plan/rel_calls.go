@@ -128,9 +128,12 @@ func ReadAhead(r Rel) (ahead Rel, readsLater bool) {
 }
 
 // Reads reports whether a plan reads stored rows, by itself or through a stable function.
-func Reads(r Rel) bool {
+func Reads(r Rel) bool { return OwnReads(r) || slices.ContainsFunc(r.Inputs(), Reads) }
+
+// OwnReads is Reads for an operator without its inputs.
+func OwnReads(r Rel) bool {
 	_, isScan := r.(*Scan)
-	return isScan || OwnCalls(r)&CallsReader != 0 || subqueriesScan(r) || slices.ContainsFunc(r.Inputs(), Reads)
+	return isScan || OwnCalls(r)&CallsReader != 0 || subqueriesScan(r)
 }
 
 // subqueriesScan reports whether Reads is true for a subquery in the expressions of an operator.

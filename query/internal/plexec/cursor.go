@@ -9,8 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// A localCursor is an open cursor of PL/pgSQL. Only its frame can read it. Its query has run to the end, so it does not see later
-// changes.
+// A localCursor is an open cursor of PL/pgSQL. Only its frame can read it. It does not see later changes.
 type localCursor struct {
 	Result
 	next func() ([]value.Value, error)
@@ -53,18 +52,34 @@ func (f *frame) openCursor(ctx context.Context, s *plpgsql.Open) error {
 	if f.cursors == nil {
 		f.cursors = map[*plpgsql.Variable]*localCursor{}
 	}
-	f.cursors[s.Cursor] = &localCursor{r, rowReader(r)}
+	f.cursors[s.Cursor] = &localCursor{r, cursorReader(ctx, r, 1, 1)}
 	return nil
 }
 
 // queryForRows runs a statement that must return rows.
 func (f *frame) queryForRows(ctx context.Context, q plpgsql.Query) (Result, error) {
-	r, _, err := f.query(ctx, q, asWritten)
+	r, _, err := f.query(ctx, q, asCursor)
 	if err == nil && !returnsRows(r) {
 		r.close()
 		return Result{}, sqlstate.New(invalidCursorDefinition, "cannot open %s query as cursor", r.Command)
 	}
 	return r, err
+}
+
+// A FOR loop over a query computes this many rows at first, and then at a time, as in PostgreSQL.
+const firstLoopRows, loopRows = 10, 50
+
+// cursorReader is rowReader for the result of queryForRows. It has first rows computed, and then later at a time.
+func cursorReader(ctx context.Context, r Result, first, later int) func() ([]value.Value, error) {
+	if fetch := r.Fetch; fetch != nil {
+		n := first
+		r.More = func() ([][]value.Value, error) {
+			rows, err := fetch(ctx, n)
+			n = later
+			return rows, err
+		}
+	}
+	return rowReader(r)
 }
 
 // returnsRows reports whether a result is that of a query. A SELECT can have no columns.

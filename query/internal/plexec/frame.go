@@ -349,6 +349,9 @@ type Result struct {
 	Rows    [][]value.Value
 	// More returns the rows after Rows, in batches, until it returns none. It may be nil.
 	More func() ([][]value.Value, error)
+	// Fetch replaces Rows and More if the query of a Plan with OnDemand is suspended. It returns the next rows, none at the end. It computes
+	// n rows if it has none.
+	Fetch func(ctx context.Context, n int) ([][]value.Value, error)
 	// OutputArguments are the arguments of a CALL that its columns are for.
 	OutputArguments []*pgquery.Node
 	// Resources is closed when the rows are no longer needed. It may be nil.

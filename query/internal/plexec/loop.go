@@ -85,7 +85,7 @@ func (f *frame) runForRows(ctx context.Context, s *plpgsql.ForRows) (jump, error
 		return jump{}, err
 	}
 	defer r.close()
-	return f.loopOverRows(ctx, &s.Loop, s.Targets, r.Columns, rowReader(r))
+	return f.loopOverRows(ctx, &s.Loop, s.Targets, r.Columns, cursorReader(ctx, r, firstLoopRows, loopRows))
 }
 
 // loopOverRows runs a loop with its targets set to each row that next returns. Without rows the targets become null.

@@ -74,6 +74,7 @@ const (
 	asSubscriptedValue         // select a[i], v becomes the value of a after a[i] := v
 	asFirstRow                 // a query ends after one row
 	asFirstTwoRows
+	asCursor // as written, and its rows are computed on demand
 	asStored // the names were resolved when a definition was stored
 )
 

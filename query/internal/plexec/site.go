@@ -20,6 +20,8 @@ type Plan struct {
 	Types []value.Type
 	// Key finds it in the plan cache. It is nil if the plan is not kept.
 	Key []byte
+	// OnDemand is true if the procedure may not need all rows, and reads them with Result.Fetch.
+	OnDemand bool
 	// Expr is the bound and folded expression of a statement that needs no more than that, and otherwise nil. Columns has its name and
 	// type, and Schema the functions that it calls.
 	Expr    *plan.Expr
@@ -91,7 +93,7 @@ func (f *frame) site(ctx context.Context, e *plpgsql.Expr, form sqlForm) (*site,
 	if err != nil {
 		return nil, err
 	}
-	s := &site{Plan: Plan{Statement: q}, environment: environment}
+	s := &site{Plan: Plan{Statement: q, OnDemand: form == asCursor}, environment: environment}
 	if !q.IsUtility && !q.isRowVariable {
 		if s.arguments, s.Types, err = f.argumentsOf(q); err != nil {
 			return nil, err

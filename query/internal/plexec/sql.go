@@ -14,7 +14,7 @@ import (
 // query runs a statement of the procedure. For EXECUTE it first evaluates the query string and the arguments.
 func (f *frame) query(ctx context.Context, source plpgsql.Query, form sqlForm) (Result, *Statement, error) {
 	if source.Dynamic {
-		return f.execute(ctx, source)
+		return f.execute(ctx, source, form == asCursor)
 	}
 	s, err := f.site(ctx, source.Expr, form)
 	if err != nil {
@@ -55,7 +55,7 @@ func (f *frame) runPlan(ctx context.Context, p *Plan, args []value.Value, variab
 }
 
 // execute runs the statements of EXECUTE, and returns the result of the last one. A syntax error in any keeps all from running.
-func (f *frame) execute(ctx context.Context, source plpgsql.Query) (r Result, last *Statement, err error) {
+func (f *frame) execute(ctx context.Context, source plpgsql.Query, onDemand bool) (r Result, last *Statement, err error) {
 	text, err := f.evalAs(ctx, source.Expr, value.Text)
 	if err != nil {
 		return r, nil, err
@@ -73,7 +73,7 @@ func (f *frame) execute(ctx context.Context, source plpgsql.Query) (r Result, la
 	for i := 0; err == nil && i < len(list); i++ {
 		r.close()
 		last = list[i]
-		r, err = f.executeOne(ctx, last, using)
+		r, err = f.executeOne(ctx, last, using, onDemand && i == len(list)-1)
 	}
 	return r, last, err
 }
@@ -95,11 +95,11 @@ func (f *frame) parseCommands(sql string) (list []*Statement, err error) {
 }
 
 // executeOne runs a statement of EXECUTE with the values of USING.
-func (f *frame) executeOne(ctx context.Context, q *Statement, using []TypedValue) (Result, error) {
+func (f *frame) executeOne(ctx context.Context, q *Statement, using []TypedValue, onDemand bool) (Result, error) {
 	for _, t := range f.addTransitionTables(q.Node, len(using)) {
 		using = append(slices.Clip(using), f.variables[t.Variable.Index].TypedValue)
 	}
-	p, args := &Plan{Statement: q}, make([]value.Value, len(using))
+	p, args := &Plan{Statement: q, OnDemand: onDemand}, make([]value.Value, len(using))
 	for i, v := range using {
 		p.Types, args[i] = append(p.Types, v.Type), v.Value
 	}

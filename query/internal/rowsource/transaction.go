@@ -172,17 +172,26 @@ func (s Transaction) RunQuery(ctx context.Context, program *exec.Program, params
 func (s Transaction) CollectRows(
 	ctx context.Context, program *exec.Program, params []value.Value, now value.Value, report *exec.Report, c *Collector,
 ) (rows [][]value.Value, err error) {
-	from := &s
-	in := exec.Input{
-		Params: params, Now: now, Source: from, Remote: from, Format: s.Runner.Format(), Bucket: -1, Local: s.Runner.IsSingleNode(),
-		Memory: s.Runner.Memory, MemoryBytes: s.Runner.StatementBytes, Disk: s.Runner.Disk, Report: report, Calls: s.Calls, CallRows: s.CallRows,
-	}
+	in := s.input(params, now, report)
 	if s.Spool != nil {
 		s.Spool.Close() // from an earlier try
 		return nil, program.Run(ctx, &in, s.Spool.Add)
 	}
 	err = program.Run(ctx, &in, c.add)
 	return c.Rows, err
+}
+
+// OpenStream begins a query whose rows are computed on demand.
+func (s Transaction) OpenStream(ctx context.Context, program *exec.StreamProgram, params []value.Value, now value.Value) *exec.Stream {
+	in := s.input(params, now, nil)
+	return program.Open(ctx, &in)
+}
+
+func (s *Transaction) input(params []value.Value, now value.Value, report *exec.Report) exec.Input {
+	return exec.Input{
+		Params: params, Now: now, Source: s, Remote: s, Format: s.Runner.Format(), Bucket: -1, Local: s.Runner.IsSingleNode(),
+		Memory: s.Runner.Memory, MemoryBytes: s.Runner.StatementBytes, Disk: s.Runner.Disk, Report: report, Calls: s.Calls, CallRows: s.CallRows,
+	}
 }
 
 // idleSources spares RunRowPlan the allocation of its source.

@@ -1,0 +1,316 @@
+package query
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"github.com/phantomdb/phantomdb/query/exec"
+	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/acl"
+	"github.com/phantomdb/phantomdb/query/internal/cursor"
+	"github.com/phantomdb/phantomdb/query/internal/ddl"
+	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/settings"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/value"
+	"github.com/phantomdb/phantomdb/txn"
+)
+
+// The query of a cursor, a portal or a PL/pgSQL loop is suspended between fetches, while its transaction runs other statements. It keeps
+// its snapshot, and its command number hides their writes. That no longer works once the transaction sends its writes to the shards, or
+// changes a definition. So the query first reads ahead: it does its remaining reads, but still computes each row when it is fetched.
+
+// A consumer is what fetches the rows of a statement.
+type consumer byte
+
+const (
+	takesAll consumer = iota
+	fetchesByCursor
+	fetchesByPortal
+	fetchesByProcedure
+)
+
+// A streamPlan is the plan of a query for its first rows.
+type streamPlan struct {
+	plannedQuery
+	stream *exec.StreamProgram
+	// lazy is false if the first row costs about as much as all, and no call could show the difference.
+	lazy bool
+}
+
+// streamPlan returns the plan of a query for its first rows, which it makes on first use.
+func (st *statement) streamPlan(ctx context.Context, p *compiled) (*streamPlan, error) {
+	if known := p.stream.Load(); known != nil {
+		return known, nil
+	}
+	joins, known := optimizerInput(st.session.settings.Now().JoinOptions(), p.statistics, st.args)
+	q, paged, err := plan.Stream(ctx, p.query.optimized, joins, known)
+	if err != nil {
+		return nil, err
+	}
+	r := &streamPlan{plannedQuery: plannedQuery{Query: q, calls: plan.CallsBelow(q.Rel)}}
+	r.lazy = paged || r.calls != 0 || plan.GeneratesRows(q.Rel)
+	if r.stream, err = exec.CompileStream(ctx, q.Rel, q.Outputs()); err != nil {
+		return nil, err
+	}
+	p.stream.CompareAndSwap(nil, r)
+	return p.stream.Load(), nil
+}
+
+// maySuspend reports whether a query may compute its rows on demand. One that locks or changes rows does not: it may have to start again.
+func (st *statement) maySuspend(tx *txn.Tx, p *compiled) bool {
+	q := p.query
+	if st.consumer == takesAll || tx == nil || p.command != "SELECT" || st.verify || q.Hidden > 0 || len(st.returned) > 0 {
+		return false
+	}
+	if st.command != nil && st.command.hasParts {
+		return false
+	}
+	return st.consumer == fetchesByCursor || q.rowPlan == nil || q.rowPlan.CallsSession() && plan.SoleExpression(q.Query) == nil
+}
+
+// queryOnDemand suspends a query before its first row, for st.cursorRows or else for r. If that does not pay, it runs the query.
+func (st *statement) queryOnDemand(ctx context.Context, tx *txn.Tx, p *compiled, now value.Value, r *Result) error {
+	s := st.session
+	sp, err := st.streamPlan(ctx, p)
+	if err != nil {
+		return err
+	}
+	inProcedure := st.consumer == fetchesByProcedure
+	if !sp.lazy && (inProcedure || s.block.tx == nil) || inProcedure && sp.stream.Writes() { // see finishWriters
+		r.Rows, err = st.runQuery(ctx, tx, p.query, now)
+		return err
+	}
+	rows := cmp.Or(st.cursorRows, &cursor.Rows{Spool: exec.NewRowSpool(s.engine.runner.Disk)})
+	if err := st.suspend(ctx, tx, p, now, rows); err != nil || st.cursorRows != nil {
+		return err
+	}
+	if r.session, r.detached = s, (&detachedRows{portal: rows, sql: st.sql}); inProcedure {
+		return nil
+	}
+	r.More = r.takeComputed
+	if err = rows.Ensure(ctx, int64(s.running.firstRows)); err == nil { // within the statement, which is retried after a conflict
+		r.Rows, err = r.More()
+	}
+	if err != nil {
+		r.Close()
+	} else if s.block.tx == nil {
+		rows.Stop(errPortalEnded)
+	}
+	return err
+}
+
+var errPortalEnded = sqlstate.New(sqlstate.InvalidCursorName, "portal does not exist: its transaction has ended")
+
+// A suspendedQuery is a query between two fetches. It implements cursor.Query.
+type suspendedQuery struct {
+	st     statement // runs the functions of the plan
+	plan   *compiled
+	tx     *txn.Tx
+	began  time.Time
+	rows   *cursor.Rows
+	stream *exec.Stream
+	view   *txn.View   // nil once it reads no more
+	mark   cursor.Mark // tells which savepoints precede it
+
+	// cancel ends the context of the stream, which outlives those of the fetches. It is nil in a procedure, where they are the same.
+	cancel context.CancelFunc
+	ctx    context.Context //nolint:containedctx // of the running fetch; nil between fetches
+	// security and settings are those of the statement that has opened it.
+	security acl.SecurityContext
+	settings settings.Mark
+	counted  int64 // its part of Engine.suspendedBytes
+}
+
+// suspend gives rows a query that has computed no row yet.
+func (st *statement) suspend(ctx context.Context, tx *txn.Tx, p *compiled, now value.Value, rows *cursor.Rows) error {
+	s, sp := st.session, p.stream.Load()
+	params, err := st.castArguments(sp.Params)
+	if err != nil {
+		return err
+	}
+	s.countScans(&sp.plannedQuery)
+	q := &suspendedQuery{
+		st: statement{session: s, consumer: st.consumer, before: cmp.Or(st.before, tx.NextCommand())}, plan: p, tx: tx, began: time.UnixMicro(now.Int()),
+		rows: rows, mark: s.cursors.NextMark(), security: s.identity.Context(), settings: s.settings.Mark(),
+	}
+	if st.consumer != fetchesByProcedure { // each statement of a procedure gets a number anyway
+		ctx, q.cancel = context.WithCancel(context.WithoutCancel(ctx))
+		if tx.WriteAs(q.st.before); st.command != nil {
+			st.command.outer = q.st.before
+		}
+	}
+	from := q.st.rowSource(tx, params)
+	from.Calls, from.CallRows = q.call, q.callForRows
+	if q.stream = from.OpenStream(ctx, sp.stream, slices.Clone(params), now); q.stream.Reads() {
+		q.view = tx.OpenView(q.readAhead)
+	}
+	rows.Query, s.suspended = q, append(s.suspended, q)
+	return nil
+}
+
+// call and callForRows call functions with the context of the running fetch, which has its lock timeout and its leases.
+func (q *suspendedQuery) call(_ context.Context, f *function.Scalar, args [][]value.Value) ([]value.Value, error) {
+	if q.st.command == nil {
+		return q.st.session.callSession(q.ctx, f, args)
+	}
+	return q.st.command.call(q.ctx, f, args)
+}
+
+func (q *suspendedQuery) callForRows(_ context.Context, call *function.UserCall, args []value.Value, emit func(row []value.Value) error) error {
+	return q.st.command.callForRows(q.ctx, call, args, emit)
+}
+
+// resume calls fn, which runs the stream, at the query's snapshot and under its command. The end of ctx ends the query for good.
+func (q *suspendedQuery) resume(ctx context.Context, fn func() error) (err error) {
+	defer func(outer context.Context, c *command) { q.ctx, q.st.command = outer, c }(q.ctx, q.st.command)
+	if q.ctx = ctx; q.cancel != nil {
+		stop := context.AfterFunc(ctx, q.cancel)
+		defer func() {
+			if !stop() {
+				err = ctx.Err()
+			}
+		}()
+	}
+	if q.plan.query.bound.Procedures {
+		defer q.st.beginCommand(q.tx, q.plan.schema, q.plan.tables, q.began).end()
+	}
+	if q.view == nil {
+		return fn()
+	}
+	defer func() {
+		if !q.stream.Reads() {
+			q.closeView()
+		}
+	}()
+	return q.view.Read(fn)
+}
+
+// Fetch implements cursor.Query. It computes all rows if the node lacks the memory to suspend the query again.
+func (q *suspendedQuery) Fetch(ctx context.Context, n int64, to *exec.RowSpool) (ended bool, err error) {
+	err = q.resume(ctx, func() (err error) {
+		if ended, err = q.stream.Fetch(n, to); err == nil && !ended && !q.countMemory(q.stream.MemoryBytes()+streamBufferBytes) {
+			ended, err = q.stream.Fetch(cursor.AllRows, to)
+		}
+		return err
+	})
+	return ended, q.st.session.discloseRow(cmp.Or(q.tx.AwaitDependencies(ctx), err), q.plan.needs)
+}
+
+// streamBufferBytes estimates the batches of a suspended query, which its operators do not count.
+const streamBufferBytes = 256 << 10
+
+// countMemory sets the memory of the query between fetches, and reports whether the node has that much for suspended queries.
+func (q *suspendedQuery) countMemory(bytes int64) bool {
+	e := q.st.session.engine
+	if bytes == q.counted {
+		return true
+	}
+	total := e.suspendedBytes.Add(bytes - q.counted)
+	q.counted = bytes
+	return total <= max(e.runner.MemoryBytes/4, minSuspendedBytes)
+}
+
+// minSuspendedBytes lets a node with little memory suspend a few queries.
+const minSuspendedBytes = 8 << 20
+
+// readAhead does the remaining reads of the query, if it can. The caller may be a function with another owner, so the functions of the
+// query run as they would have at its start.
+func (q *suspendedQuery) readAhead(ctx context.Context) {
+	if q.view == nil {
+		return
+	}
+	s, fetching := q.st.session, q.ctx != nil
+	defer s.identity.SwitchContext(s.identity.SwitchContext(q.security))
+	defer s.settings.RollbackTo(s.settings.Mark())
+	s.settings.RollbackTo(q.settings)
+	_ = q.resume(ctx, func() error { // the fetch of these rows returns the error
+		q.stream.ReadAhead(fetching)
+		return nil
+	})
+}
+
+func (q *suspendedQuery) closeView() {
+	if q.view != nil {
+		q.view.Close()
+		q.view = nil
+	}
+}
+
+// Close implements cursor.Query.
+func (q *suspendedQuery) Close() {
+	s := q.st.session
+	s.suspended = slices.DeleteFunc(s.suspended, func(other *suspendedQuery) bool { return other == q })
+	q.closeView()
+	q.stream.Close()
+	if q.countMemory(0); q.cancel != nil {
+		q.cancel()
+	}
+}
+
+func (q *suspendedQuery) reads() bool { return q.view != nil }
+
+// writesWhileReading reports whether the query cannot read ahead, because its volatile functions would run.
+func (q *suspendedQuery) writesWhileReading() bool {
+	return q.reads() && q.plan.stream.Load().stream.Writes()
+}
+
+// shieldQueries prepares the suspended queries for a statement without a plan. They read ahead if it may change a definition, load a
+// table, or raise the isolation level.
+func (s *Session) shieldQueries(ctx context.Context, n *pgquery.Node) error {
+	if len(s.suspended) == 0 {
+		return nil
+	}
+	changes := ddl.Command(n) != "" || n.GetReindexStmt() != nil || n.GetLockStmt() != nil || n.GetCopyStmt().GetIsFrom() || isBackup(n)
+	if !changes && n.GetDoStmt() == nil && n.GetConstraintsSetStmt() == nil {
+		return nil
+	}
+	if err := s.completeQueries(ctx, (*suspendedQuery).writesWhileReading); err != nil || !changes {
+		return err
+	}
+	for _, q := range slices.Clone(s.suspended) {
+		q.readAhead(ctx)
+	}
+	return s.fail(ctx.Err())
+}
+
+// finishWriters completes the queries that cannot read ahead, before a statement that may write. They would keep all its writes in the
+// buffer, and their functions cannot run in the middle of it.
+func (st *statement) finishWriters(ctx context.Context) error {
+	s := st.session
+	if st.consumer == fetchesByCursor || !slices.ContainsFunc(s.suspended, (*suspendedQuery).writesWhileReading) {
+		return nil
+	}
+	if st.reads {
+		if p, err := st.plan(ctx, s.block.tx); err == nil && !p.runsOthers() {
+			return nil
+		}
+	}
+	return s.completeQueries(ctx, (*suspendedQuery).writesWhileReading)
+}
+
+// completeQueries computes the remaining rows of some queries. An error in their data is left to the fetch of that row, unless a
+// function may have left its writes half done.
+func (s *Session) completeQueries(ctx context.Context, test func(*suspendedQuery) bool) error {
+	for _, q := range slices.Clone(s.suspended) {
+		if !test(q) {
+			continue
+		}
+		err := s.asSQL(q.rows.Complete(ctx))
+		if err != nil && (sqlstate.Of(err)[:2] != sqlstate.DivisionByZero[:2] || q.plan.query.calls&plan.CallsWriter != 0) {
+			return s.fail(err)
+		}
+	}
+	return nil
+}
+
+// stopQueries ends the queries that began after a mark, with their transaction or savepoint.
+func (s *Session) stopQueries(after cursor.Mark) {
+	for i := len(s.suspended) - 1; i >= 0 && s.suspended[i].mark > after; i-- {
+		s.suspended[i].rows.Stop(errPortalEnded)
+	}
+}
