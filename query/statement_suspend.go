@@ -38,8 +38,7 @@ const (
 type streamPlan struct {
 	plannedQuery
 	stream *exec.StreamProgram
-	// lazy is false if the first row costs about as much as all, and no call could show the difference.
-	lazy bool
+	lazy   bool // see plan.Stream
 }
 
 // streamPlan returns the plan of a query for its first rows, which it makes on first use.
@@ -48,12 +47,11 @@ func (st *statement) streamPlan(ctx context.Context, p *compiled) (*streamPlan, 
 		return known, nil
 	}
 	joins, known := optimizerInput(st.session.settings.Now().JoinOptions(), p.statistics, st.args)
-	q, paged, err := plan.Stream(ctx, p.query.optimized, joins, known)
+	q, lazy, err := plan.Stream(ctx, p.query.optimized, joins, known)
 	if err != nil {
 		return nil, err
 	}
-	r := &streamPlan{plannedQuery: plannedQuery{Query: q, calls: plan.CallsBelow(q.Rel)}}
-	r.lazy = paged || r.calls != 0 || plan.GeneratesRows(q.Rel)
+	r := &streamPlan{plannedQuery: plannedQuery{Query: q, calls: plan.CallsBelow(q.Rel)}, lazy: lazy}
 	if r.stream, err = exec.CompileStream(ctx, q.Rel, q.Outputs()); err != nil {
 		return nil, err
 	}

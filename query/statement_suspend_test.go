@@ -135,14 +135,11 @@ func testCursorReadsInProportion(t *testing.T) {
 		for _, sql := range statements {
 			run(t, s, sql)
 		}
-		t.Log(keys()-before, statements)
-		if keys()-before >= most {
-			t.Errorf("%q read %d keys, expected less than %d", statements, keys()-before, most)
-		}
+		require.Less(t, keys()-before, most, statements)
 		run(t, s, "rollback")
 	}
 	for _, sql := range []string{
-		"select * from items", "select * from items order by k", "select * from items order by k desc", "select * from items order by v, k",
+		"select * from items", "select * from items order by k", "select * from items order by k desc", "select k from items order by v, k",
 		"select twice(k) from items order by k", "select k from items where twice(k) > 0 order by k",
 		"select k, name from items join kinds on id = kind order by k",
 	} {

@@ -214,6 +214,9 @@ func (c *conn) bind(body []byte) error {
 	if c.portals == nil {
 		c.portals = map[string]*portal{}
 	}
+	if c.session.RolledBack == nil && c.session.State() != query.Idle { // only now, because it allocates
+		c.session.RolledBack = c.closePortalsAfter
+	}
 	c.portals[string(m.portal)] = p
 	c.out.finishMessage(append(c.out.startMessage(), '2', 0, 0, 0, 4))
 	return nil
@@ -303,7 +306,7 @@ func (c *conn) execute(body []byte) error {
 }
 
 // sendPortalRows sends up to maxRows of a portal's remaining rows, or all for 0, and then CommandComplete or PortalSuspended. As in
-// PostgreSQL, it does not look for a row after the limit, whose functions would run too early.
+// PostgreSQL, it does not compute a row after the limit, whose functions would run too early.
 func (c *conn) sendPortalRows(p *portal, maxRows int) (err error) {
 	if p.result.More != nil { // sending it may take long, so it can be cancelled
 		ctx := c.beginStatement()
@@ -324,7 +327,7 @@ func (c *conn) sendPortalRows(p *portal, maxRows int) (err error) {
 			return err
 		}
 		sent += len(rows)
-		if p.next += len(rows); maxRows > 0 && sent == maxRows {
+		if p.next += len(rows); p.next < len(p.result.Rows) || maxRows > 0 && sent == maxRows && p.result.More != nil {
 			if err := p.result.Detach(); err != nil { // the client may run other statements before it fetches more
 				return err
 			}

@@ -84,7 +84,7 @@ func (c *conn) beginSession(who query.Client) error {
 		return connectionEnd{known}
 	}
 	if err == nil {
-		s.Streams, s.RolledBack = true, c.closePortalsAfter
+		s.Streams = true
 		s.OnNotification(c.notify)
 		s.OnCancel(c.cancelStatement)
 	}

@@ -71,9 +71,9 @@ func (r *Chunks) explainLine() string { return "for each chunk" }
 
 func (r *Chunk) explainLine() string { return "chunk " + formatIDs(r.Columns) }
 
-// Stream distributes an optimized query for a client that may only fetch its first rows. paged is false if the plan reads its tables
-// whole before the first row.
-func Stream(ctx context.Context, q *Query, j JoinOptions, k *OptimizerInput) (_ *Query, paged bool, err error) {
+// Stream distributes an optimized query for a client that may only fetch its first rows. lazy is false if the first row costs about
+// as much as all, and no call or error could show the difference.
+func Stream(ctx context.Context, q *Query, j JoinOptions, k *OptimizerInput) (_ *Query, lazy bool, err error) {
 	defer interrupt.Catch(&err)
 	e := NewEstimator(k)
 	e.ctx = ctx
@@ -84,21 +84,26 @@ func Stream(ctx context.Context, q *Query, j JoinOptions, k *OptimizerInput) (_ 
 		s.rows = e.Rows
 	}
 	c := *q
-	c.Rel, paged = s.stream(q.Rel)
-	if !paged && s.rows != nil && !j.Unsifted && !j.Local {
+	if c.Rel, lazy = s.stream(q.Rel); !lazy && s.rows != nil && !j.Unsifted && !j.Local {
 		c.Rel = (&bloomPlacer{rows: s.rows}).place(c.Rel)
 	}
 	c.Last = s.lastID
-	return &c, paged, nil
+	top, _ := q.Rel.(*Project)
+	mayFail := top != nil && slices.ContainsFunc(top.Columns, func(c Computed) bool { return c.Expr.Op != Column }) && e.Rows(top) > 1
+	return &c, lazy || mayFail || CallsBelow(c.Rel) != 0 || generatesRows(q.Rel, e), nil
 }
 
-// GeneratesRows reports whether a plan can return many rows without reading as many.
-func GeneratesRows(r Rel) bool {
-	switch r.(type) {
-	case *ProjectSet, *Recursive:
+// generatesRows reports whether a plan can return many rows without reading as many.
+func generatesRows(r Rel, e *Estimator) bool {
+	switch r := r.(type) {
+	case *Recursive:
 		return true
+	case *ProjectSet:
+		if slices.ContainsFunc(r.Runs, func(run SetFunction) bool { return run.From != nil }) && e.Rows(r) > minPagedRows {
+			return true
+		}
 	}
-	return slices.ContainsFunc(r.Inputs(), GeneratesRows)
+	return slices.ContainsFunc(r.Inputs(), func(in Rel) bool { return generatesRows(in, e) })
 }
 
 // A streamer distributes a plan for its first rows.
@@ -230,14 +235,16 @@ func (s *streamer) pathForPages(g *goal) *orderPath {
 	if s.rows(addFilter(g.scan, byKey)) <= minPagedRows || index != nil && index.conds != nil && s.rows(addFilter(index.scan, index.conds)) <= minPagedRows {
 		return nil
 	}
-	if g.keys == nil {
-		if byKey != nil {
-			index = nil
+	var path *orderPath
+	if g.keys != nil {
+		if path = s.orderedIndex(g); path != nil && !path.exact && path.cost(FirstChunkRows/path.share) > s.accessCost(g.scan, g.conds) {
+			return nil
 		}
-		return &orderPath{index: index}
+	} else if index != nil && byKey == nil {
+		path = &orderPath{index: index}
 	}
-	path := s.orderedIndex(g)
-	if path != nil && !path.exact && path.cost(FirstChunkRows/path.share) > s.accessCost(g.scan, g.conds) {
+	// The first pages of a rare condition pass much of the table anyway, and only a scan of whole buckets can read columns.
+	if all, found := s.rows(g.scan), s.rows(g.table); path == nil && byKey == nil && all > LargeChunkRows && found <= min(all/16, 16*minPagedRows) {
 		return nil
 	}
 	return cmp.Or(path, &orderPath{})
