@@ -79,7 +79,7 @@ func (st *statement) queryOnDemand(ctx context.Context, tx *txn.Tx, p *compiled,
 		return err
 	}
 	inProcedure := st.consumer == fetchesByProcedure
-	if !sp.lazy && (inProcedure || s.block.tx == nil) || inProcedure && sp.stream.Writes() { // see finishWriters
+	if !sp.lazy && st.consumer != fetchesByCursor || inProcedure && sp.stream.Writes() { // see finishWriters
 		r.Rows, err = st.runQuery(ctx, tx, p.query, now)
 		return err
 	}
