@@ -14,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/internal/stats"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/testdata/reads"
 )
@@ -150,6 +151,50 @@ func testCursorReadsInProportion(t *testing.T) {
 		requireKeys(2500, "do $$ declare r record; begin for r in execute '"+sql+"' loop exit; end loop; end $$")
 		requireKeys(2500, "do $$ declare r record; c cursor for "+sql+"; begin open c; fetch c into r; fetch c into r; end $$")
 	}
+}
+
+// A cursor goes on when its shard is split between two pages, and when its joins change to the plan for large chunks.
+func TestCursorAcrossSplits(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 3, 2)
+		s := w.engines[0].Session()
+		defer s.Close(t.Context())
+		run(t, s, "create table t (k int primary key, v int) shard by range")
+		run(t, s, "insert into t select g, g % 300 from generate_series(1, 25000) g")
+		run(t, s, "create table names as select g id, 'n' || g as name from generate_series(1, 299) g")
+		run(t, s, "analyze")
+		for i, sql := range []string{"select k from t order by k", "select k from t order by k desc", "select k, name from t join names on id = v order by k"} {
+			want := rows(run(t, s, sql))
+			play(t, s, []step{{"begin", nil}, {"declare c cursor for " + sql, nil}, {"fetch 70 c", want[:70]}})
+			schema, _ := w.engines[0].Schemas()
+			for _, k := range []int{200 + i, 24800 - i} {
+				_, err := w.Node(1).Split(t.Context(), schema.Tables["t"].RowKey([]value.Value{value.NewInt(value.Int4, int64(k)), {}}))
+				require.NoError(t, err)
+			}
+			rest := run(t, s, "fetch all c")
+			require.NoError(t, rest.ReadAll())
+			require.Equal(t, want[70:], rows(rest), sql)
+			run(t, s, "commit")
+		}
+	})
+}
+
+// Cursors beyond the node's memory for suspended queries compute all their rows instead of failing.
+func TestCursorCompletesWithoutMemory(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 1, 2)
+		e, err := query.New(w.Node(1), w.clients[0], query.Options{MemoryBytes: 1 << 20, TempDir: t.TempDir()})
+		require.NoError(t, err)
+		s := e.Session()
+		defer s.Close(t.Context())
+		run(t, s, "begin")
+		for i := range 50 {
+			run(t, s, fmt.Sprintf("declare c%d cursor for select -g from generate_series(1, 2000) g", i))
+			play(t, s, []step{{fmt.Sprintf("fetch c%d", i), []string{"-1"}}})
+			require.LessOrEqual(t, e.SuspendedBytes(), int64(8<<20))
+		}
+		play(t, s, []step{{"fetch last c0", []string{"-2000"}}, {"fetch last c49", []string{"-2000"}}})
+	})
 }
 
 // Functions run, and errors occur, at the FETCH that reaches their row. The answers are PostgreSQL's.

@@ -56,8 +56,8 @@ func (t *Tx) mayStream() bool {
 
 // Stream sends the buffered writes to the shards if they are large. A transaction that calls it regularly has no size
 // limit; ClientOptions.MaxBytes applies to the writes between two calls. Stream does nothing while the transaction has
-// savepoints, pinned commands or a View that stays open, or in a cluster of format 1, but it may return ErrBuffersFull. If it fails after shards may have received some of the writes, the transaction
-// ends.
+// savepoints, pinned commands or a View that stays open, or in a cluster of format 1, but it may return ErrBuffersFull. If it fails after
+// shards may have received some of the writes, the transaction ends.
 func (t *Tx) Stream(ctx context.Context) error {
 	if err := t.checkOpen("stream"); err != nil {
 		return err
