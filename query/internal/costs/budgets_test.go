@@ -1,7 +1,6 @@
 package costs_test
 
 import (
-	"cmp"
 	"fmt"
 	"go/version"
 	"os"
@@ -109,7 +108,7 @@ func (c *testCluster) measure(p sqlPath, level string, id int) budget.Counts {
 	var began time.Time
 	run := 0
 	return budget.Measure(budget.Operation{
-		Runs: cmp.Or(p.runs, runs), Counters: c.counters(),
+		Runs: runs, Counters: c.counters(),
 		Before: func() {
 			if run%runsPerLease == 0 {
 				c.endSchemaLeases()

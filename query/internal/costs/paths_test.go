@@ -19,8 +19,6 @@ type sqlPath struct {
 	appends bool
 	// changesPlan says that the planner scans the tables at the smaller size only. Each size then has its own budgets.
 	changesPlan bool
-	// runs, if not 0, replaces the constant for a path of which most runs grow some tree or log.
-	runs int
 }
 
 // newKey returns the first of a thousand keys that no table has.
@@ -105,7 +103,7 @@ var paths = []sqlPath{
 		cl.close()
 		return []exchange{cl.open()}
 	}},
-	{name: "copy", runs: 2 * runs, prepare: drainFreeLists, exchanges: func(_ *client, id int) []exchange {
+	{name: "copy", prepare: drainFreeLists, exchanges: func(_ *client, id int) []exchange {
 		return copyRows(newKey(id), 1000)
 	}},
 	{name: "create-table", exchanges: func(cl *client, _ int) []exchange {

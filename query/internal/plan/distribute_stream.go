@@ -307,7 +307,7 @@ func (s *streamer) pagesOf(topN Rel) (_ *Pages, ties []Key) {
 		return nil, nil
 	}
 	key, sorted := scan.Table.Key, 0
-	_, fixed := scan.singleValues(key, conds)
+	fixed := scan.singleValues(key, conds)
 	for i := range fixed + 1 {
 		sorted = max(sorted, KeysInOrder(scan, key[i:], sort.Keys))
 	}
