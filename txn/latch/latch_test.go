@@ -324,9 +324,10 @@ func TestMemory(t *testing.T) {
 	require.Len(t, m.queues, maxSpares)
 	m.sets = nil
 	acquire(t, m, points(largeSet+1)...).Release()
-	require.Empty(t, m.sets)
+	require.Zero(t, cap(m.sets[0].latches))
 	acquire(t, m, points(largeSet)...).Release()
 	require.Len(t, m.sets, 1)
+	require.Equal(t, largeSet, cap(m.sets[0].latches))
 }
 
 func points(n int) (want []Want) {

@@ -291,16 +291,19 @@ func (m *Manager) allocateSet() *set {
 	return s
 }
 
-// largeSet is the largest capacity, in latches, of a set that is kept for reuse.
+// largeSet is the largest capacity, in latches, that a spare set keeps.
 const largeSet = 64
 
-// recycle resets a removed set, which invalidates its Guard. It keeps the set for a later request, unless it is large or
-// there are enough spares.
+// recycle resets a removed set, which invalidates its Guard. It keeps the set for a later request, unless there are
+// enough spares.
 func (m *Manager) recycle(s *set) {
 	clear(s.latches) // releases the memory of the keys
 	clear(s.watchers)
 	*s = set{manager: m, ready: s.ready, latches: s.latches[:0], watchers: s.watchers[:0]}
-	if len(m.sets) < maxSpares && cap(s.latches) <= largeSet {
+	if cap(s.latches) > largeSet {
+		s.latches = nil
+	}
+	if len(m.sets) < maxSpares {
 		m.sets = append(m.sets, s)
 	}
 }

@@ -112,7 +112,7 @@ func TestMemory(t *testing.T) {
 		require.NoError(t, table.Acquire(t.Context(), txn(1), fmt.Sprint(i), Exclusive))
 	}
 	table.ReleaseAll(txn(1))
-	require.Empty(t, table.freeOwners)
+	require.Zero(t, cap(table.freeOwners[0].holds))
 	require.NoError(t, table.Acquire(t.Context(), txn(1), "k", Exclusive)) // frees memory
 	table.ReleaseAll(txn(1))
 	require.Zero(t, testing.AllocsPerRun(100, func() {

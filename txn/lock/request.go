@@ -277,7 +277,10 @@ func (t *Table) forgetUnusedOwner(o *owner) {
 	}
 	delete(t.owners, o.id)
 	*o = owner{holds: o.holds, waits: o.waits}
-	if len(t.freeOwners) < maxSpares && cap(o.holds) <= largeList {
+	if cap(o.holds) > largeList {
+		o.holds = nil
+	}
+	if len(t.freeOwners) < maxSpares {
 		t.freeOwners = append(t.freeOwners, o)
 	}
 }

@@ -1,6 +1,7 @@
 package costs_test
 
 import (
+	"cmp"
 	"fmt"
 	"go/version"
 	"os"
@@ -108,7 +109,7 @@ func (c *testCluster) measure(p sqlPath, level string, id int) budget.Counts {
 	var began time.Time
 	run := 0
 	return budget.Measure(budget.Operation{
-		Runs: runs, Counters: c.counters(),
+		Runs: cmp.Or(p.runs, runs), Counters: c.counters(),
 		Before: func() {
 			if run%runsPerLease == 0 {
 				c.endSchemaLeases()

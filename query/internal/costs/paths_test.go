@@ -19,6 +19,8 @@ type sqlPath struct {
 	appends bool
 	// changesPlan says that the planner scans the tables at the smaller size only. Each size then has its own budgets.
 	changesPlan bool
+	// runs, if not 0, replaces the constant for a path of which most runs grow some tree or log.
+	runs int
 }
 
 // newKey returns the first of a thousand keys that no table has.
@@ -103,7 +105,7 @@ var paths = []sqlPath{
 		cl.close()
 		return []exchange{cl.open()}
 	}},
-	{name: "copy", prepare: drainFreeLists, exchanges: func(_ *client, id int) []exchange {
+	{name: "copy", runs: 2 * runs, exchanges: func(_ *client, id int) []exchange {
 		return copyRows(newKey(id), 1000)
 	}},
 	{name: "create-table", exchanges: func(cl *client, _ int) []exchange {
@@ -161,16 +163,5 @@ func copyRows(first, rows int) []exchange {
 	return []exchange{
 		simple("copy events from stdin", "copy in"),
 		newExchange(fmt.Sprint("COPY ", rows), &pgproto3.CopyData{Data: data}, &pgproto3.CopyDone{}),
-	}
-}
-
-// drainFreeLists empties the free lists of the latch manager and the lock table. A transaction with many locks takes an entry
-// from them, and does not return it. So it allocates less while they have entries, whose number depends on how many of the
-// earlier requests have overlapped.
-func drainFreeLists(cl *client, id int) {
-	const transactions, rows = 40, 100 // a statement has at most 16 requests at a time
-	for i := range transactions {
-		cl.send(copyRows(newKey(id+idsPerLevel/2)+i*rows, rows))
-		cl.verify()
 	}
 }
