@@ -56,6 +56,7 @@ func (st *statement) planAtSnapshot(ctx context.Context, tx *txn.Tx) (*compiled,
 	if leased, read := st.session.db.LeasedSchema(tx); leased != nil {
 		if p, err := st.compile(ctx, leased); err == nil && !p.query.bound.Tells {
 			if p.locks() {
+				ignoreBackfills(tx, p.tables)
 				err = st.session.db.Root().HoldTablesSince(tx, p.tables, read)
 			}
 			return p, err
@@ -66,10 +67,25 @@ func (st *statement) planAtSnapshot(ctx context.Context, tx *txn.Tx) (*compiled,
 		return nil, err
 	}
 	p, err := st.compile(ctx, schema)
+	if err == nil && p.locks() {
+		ignoreBackfills(tx, p.tables)
+	}
 	for i := 0; err == nil && p.locks() && i < len(p.tables); i++ {
 		err = catalog.HoldTableVersion(tx, p.tables[i])
 	}
 	return p, err
+}
+
+// ignoreBackfills keeps a writer from conflicting with the entries that the build of an index writes for its rows. It locks those of a
+// unique index instead.
+func ignoreBackfills(tx *txn.Tx, tables []*catalog.Table) {
+	for _, t := range tables {
+		for i := range t.Indexes {
+			for bucket := 0; t.Indexes[i].Filling && !t.Indexes[i].Unique && bucket < t.Group.Buckets; bucket++ {
+				tx.WriteBlindly(t.IndexSpan(bucket, t.Indexes[i].ID))
+			}
+		}
+	}
 }
 
 // locks reports whether the statement changes or locks rows.

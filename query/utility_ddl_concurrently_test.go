@@ -125,6 +125,29 @@ func TestConcurrentIndexWaitsForOldWriters(t *testing.T) {
 	})
 }
 
+// The build writes the entry of a row after a writer has begun to replace it.
+func TestConcurrentIndexSparesWriterOfBackfilledRow(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w, old, admin := writerAndAdmin(t)
+		later := w.engines[2].Session()
+		for _, s := range []*query.Session{old, admin, later} {
+			defer s.Close(t.Context())
+		}
+		run(t, admin, "create table t (id int primary key, n int)")
+		run(t, admin, "insert into t values (1, 1)")
+		run(t, old, "begin")
+		run(t, old, "insert into t values (2, 2)")
+		done := runBehind(t, admin, "create index concurrently x on t (n)", 5*time.Second)
+		run(t, later, "begin isolation level read committed")
+		run(t, later, "update t set n = 10 where id = 1")
+		run(t, old, "commit")
+		time.Sleep(5 * time.Second)
+		run(t, later, "commit")
+		require.NoError(t, <-done)
+		requireEntries(t, w, admin)
+	})
+}
+
 // An old writer neither adds entries nor deletes those of new writers.
 func TestConcurrentIndexAfterOldWriters(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {

@@ -62,6 +62,7 @@ type Tx struct {
 	guards       map[string]guard // on other levels it only has fenced locks
 	guardedReads []guardedSpans
 	writtenSince []hlc.Timestamp // for each of list: see writeSince
+	blind        []meta.Span     // see WriteBlindly
 	granted      []string        // keys at which it was granted a lock
 
 	// resolved is closed when all intents are resolved or left to recovery. It is nil if there were

@@ -163,10 +163,20 @@ func (t *Tx) writeSince(w *mvcc.Write) hlc.Timestamp {
 		return t.at // a nested statement has locked a later version than this one has read
 	case guarded:
 		return g.since
+	case slices.ContainsFunc(t.blind, func(sp meta.Span) bool { return sp.Contains(w.Key) }):
+		return unguarded
 	case t.level == ReadCommitted:
 		return t.at
 	}
 	return unguarded // MakeStrict was called; the read set says what must not have changed
+}
+
+// WriteBlindly lets later writes in [start, end) replace whatever others have written there since the snapshot, at ReadCommitted. It is
+// for keys that follow from another key which the transaction writes, as index entries do from their row.
+func (t *Tx) WriteBlindly(start, end string) {
+	if span := (meta.Span{Start: start, End: end}); t.guarding && !slices.Contains(t.blind, span) {
+		t.blind = append(t.blind, span)
+	}
 }
 
 // sinceOf returns, for each of the buffered writes, the timestamp since which no other transaction may have written
