@@ -263,7 +263,8 @@ func (s *Session) shieldQueries(ctx context.Context, n *pgquery.Node) error {
 	if len(s.suspended) == 0 {
 		return nil
 	}
-	changes := ddl.Command(n) != "" || n.GetReindexStmt() != nil || n.GetLockStmt() != nil || n.GetCopyStmt().GetIsFrom() || isBackup(n)
+	changes := ddl.Command(n) != "" || ddl.RoleCommand(n) != "" || n.GetReindexStmt() != nil || n.GetLockStmt() != nil ||
+		n.GetCopyStmt().GetIsFrom() || isBackup(n)
 	if !changes && n.GetDoStmt() == nil && n.GetConstraintsSetStmt() == nil {
 		return nil
 	}

@@ -168,7 +168,7 @@ func TestCursorAcrossSplits(t *testing.T) {
 			play(t, s, []step{{"begin", nil}, {"declare c cursor for " + sql, nil}, {"fetch 70 c", want[:70]}})
 			schema, _ := w.engines[0].Schemas()
 			for _, k := range []int{200 + i, 24800 - i} {
-				_, err := w.Node(1).Split(t.Context(), schema.Tables["t"].RowKey([]value.Value{value.NewInt(value.Int4, int64(k)), {}}))
+				_, err := w.Node(1).Split(t.Context(), schema.Table("t").RowKey([]value.Value{value.NewInt(value.Int4, int64(k)), {}}))
 				require.NoError(t, err)
 			}
 			rest := run(t, s, "fetch all c")
@@ -330,5 +330,24 @@ func TestPrepareSeesNewTable(t *testing.T) {
 			require.NoError(t, err, before)
 			run(t, s, "rollback")
 		}
+	})
+}
+
+// A role statement makes its transaction serializable, which must not move an open cursor to the latest snapshot.
+func TestCursorOutlastsRoleStatement(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 1, 1)
+		s, other := w.engines[0].Session(), w.engines[0].Session()
+		defer s.Close(t.Context())
+		defer other.Close(t.Context())
+		run(t, s, "create table t (id int primary key, n int)")
+		run(t, s, "insert into t select g, 0 from generate_series(1, 3000) g")
+		run(t, s, "begin isolation level read committed")
+		run(t, s, "declare c cursor for select n from t order by id")
+		run(t, s, "fetch c")
+		run(t, other, "update t set n = 1 where id = 2960")
+		run(t, s, "select from t limit 1")
+		run(t, s, "create role r")
+		play(t, s, []step{{"fetch absolute 2960 c", []string{"0"}}})
 	})
 }
