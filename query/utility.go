@@ -173,7 +173,7 @@ func (st *statement) analyze(ctx context.Context, s *pgquery.VacuumStmt) (*Resul
 	err := st.session.engine.runner.Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
 		schema, err := st.session.db.SchemaFor(ctx, tx)
 		if err == nil {
-			tables, err = analyze.Tables(st.session.underSearchPath(schema), s)
+			tables, err = st.session.tablesToAnalyze(ctx, schema, s)
 		}
 		if err == nil {
 			tables, err = st.filterOwnedTables(ctx, tables)
@@ -184,6 +184,22 @@ func (st *statement) analyze(ctx context.Context, s *pgquery.VacuumStmt) (*Resul
 		err = st.session.analyzeTables(ctx, tables)
 	}
 	return &Result{Command: command}, err
+}
+
+// tablesToAnalyze returns the tables that an ANALYZE names. It reads committed rows, so it leaves out those that the open transaction has
+// created or rewritten: they get their statistics automatically after the commit.
+func (s *Session) tablesToAnalyze(ctx context.Context, committed *catalog.Schema, v *pgquery.VacuumStmt) ([]*catalog.Table, error) {
+	if s.block.ownSchema == nil {
+		return analyze.Tables(s.underSearchPath(committed), v)
+	}
+	own, err := s.schemaFor(ctx, s.block.tx)
+	if err != nil {
+		return nil, err
+	}
+	named, err := analyze.Tables(s.underSearchPath(own), v)
+	return committed.TablesByName(func(t *catalog.Table) bool {
+		return slices.ContainsFunc(named, func(o *catalog.Table) bool { return o.ID == t.ID })
+	}), err
 }
 
 // analyzeTables collects the statistics of tables for ANALYZE.
