@@ -245,15 +245,17 @@ func (d *distributor) distributeCorrelated(r Rel) Rel {
 	if d.isShortKeyRange(f) {
 		return &Filter{f.Input, d.distributeSubqueries(f.Cond)}
 	}
-	var uncorrelated, correlated []*Expr
+	var uncorrelated, correlated, last []*Expr
 	for _, c := range Conjuncts(f.Cond) {
-		if IsVolatile(c) || isCorrelated(&Filter{f.Input, c}) {
+		if rejectsValues(c) {
+			last = append(last, c)
+		} else if IsVolatile(c) || isCorrelated(&Filter{f.Input, c}) {
 			correlated = append(correlated, d.distributeSubqueries(c))
 		} else {
 			uncorrelated = append(uncorrelated, c)
 		}
 	}
-	return &Filter{d.distributeCorrelated(addFilter(f.Input, uncorrelated)), Conjunction(correlated)}
+	return &Filter{d.distributeCorrelated(addFilter(f.Input, uncorrelated)), Conjunction(append(correlated, last...))}
 }
 
 // isCorrelated reports whether a query refers to columns of an outer one.

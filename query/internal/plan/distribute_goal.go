@@ -161,14 +161,14 @@ func (d *distributor) orderedIndex(g *goal) (best *orderPath) {
 	return best
 }
 
-// goalPath returns the orderedIndex of a goal if it pays, and otherwise nil.
-func (d *distributor) goalPath(g *goal) *orderPath {
-	path, tableCost := d.orderedIndex(g), d.accessCost(g.scan, g.conds)
+// goalPath returns the orderedIndex of a goal if it pays, and otherwise nil. It also returns the accessCost of the goal's table.
+func (d *distributor) goalPath(g *goal) (path *orderPath, tableCost float64) {
+	path, tableCost = d.orderedIndex(g), d.accessCost(g.scan, g.conds)
 	// As for a filter, an index that finds a few rows is used although a scan of the small table would be quicker.
 	if path != nil && path.cost(g.rows/path.share) > tableCost*goalShare && g.rows/path.share > min(fewMatches, tableCost*fewMatchesShare) {
-		return nil
+		path = nil
 	}
-	return path
+	return path, tableCost
 }
 
 // hasFewTies reports whether an index begins with some of the sort keys and has the columns of the others, and few rows agree in the
@@ -218,7 +218,7 @@ func (d *distributor) limitWithGoal(r *Limit, full Rel) Rel {
 	if g == nil {
 		return nil
 	}
-	path, tableCost := d.goalPath(g), d.accessCost(g.scan, g.conds)
+	path, tableCost := d.goalPath(g)
 	if path == nil && !g.joins || len(d.locks) > 0 && !HasSkipLocked(d.locks) && (g.joins || !path.exact) { // lookups would lock too many rows
 		return nil
 	}

@@ -123,8 +123,11 @@ func (r *Join) looksUpBelow(w JoinMethod) bool {
 	if w == LookupLeft {
 		side = r.Left
 	}
-	table, _ := tableBelow(side)
-	return (w == LookupLeft || w == LookupRight) && table != nil && table != side
+	if f, ok := side.(*Filter); ok {
+		side = f.Input
+	}
+	_, isTable := side.(*Scan)
+	return (w == LookupLeft || w == LookupRight) && !isTable
 }
 
 // lateralJoin runs a lateral join in one place.

@@ -50,7 +50,7 @@ func (d *distributor) extremeRow(a *Aggregation, s *Scan, conds []*Expr) Rel {
 		return first
 	}
 	if g := d.goalOf(first); g != nil {
-		if path := d.goalPath(g); path != nil && path.exact {
+		if path, _ := d.goalPath(g); path != nil && path.exact {
 			return first
 		}
 	}

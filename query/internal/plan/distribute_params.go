@@ -81,5 +81,8 @@ func (d *distributor) searchesByParams(r Rel) bool {
 		})
 		return outer
 	})
-	return !isKeyLookup(f, nil) && d.rows(s) >= minIndexedRows && d.accessCost(s, conds) < d.accessCost(s, others)
+	if isKeyLookup(f, nil) || d.rows(s) < minIndexedRows {
+		return false
+	}
+	return d.accessCost(s, conds) < d.accessCost(s, others) || d.cheapestIndex(s, conds) != nil && d.cheapestIndex(s, others) == nil
 }

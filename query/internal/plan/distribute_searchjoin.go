@@ -5,7 +5,7 @@ import "slices"
 // joinBySearch plans a join without an equality as a search of one side's index for each row of the other, as for column = ANY (array) or
 // an OR of equalities. Any other method would compare all pairs of rows. It returns nil for other joins.
 func (d *distributor) joinBySearch(r *Join) Rel {
-	if r.On == nil || r.Kind == Full || d.rows == nil {
+	if r.On == nil || r.Kind == Full || d.rows == nil || !mayListValues(r.On) {
 		return nil
 	}
 	conds, left, right := Conjuncts(r.On), OutputSet(r.Left), OutputSet(r.Right)
@@ -34,11 +34,16 @@ func (d *distributor) joinBySearch(r *Join) Rel {
 	return inOrder
 }
 
-// searchForOuterRow returns the query for the rows of a side that satisfy conditions with an outer row. It is nil unless the side is a
-// table, and an index serves them.
+// mayListValues reports whether a condition has a conjunct that is an OR, or a call such as = ANY.
+func mayListValues(c *Expr) bool {
+	return c.Op == Or || c.Op == Call || c.Op == And && slices.ContainsFunc(c.Args, mayListValues)
+}
+
+// searchForOuterRow returns the query for the rows of a side that satisfy conditions with an outer row. It is nil unless the side reads
+// one table, and an index serves them.
 func (d *distributor) searchForOuterRow(side Rel, conds []*Expr) Rel {
-	if table, _ := tableBelow(side); table != side {
+	if table, _ := tableBelow(side); table == nil {
 		return nil
 	}
-	return d.perOuterRow(addFilter(side, conds))
+	return d.perOuterRow(push(d.ctx, addFilter(side, conds), nil, nil))
 }

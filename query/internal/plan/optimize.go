@@ -28,7 +28,7 @@ func (j JoinOptions) Plan(ctx context.Context, q *Query, k *OptimizerInput) (opt
 }
 
 func optimize(ctx context.Context, q *Query, k *OptimizerInput) *Query {
-	o := &optimizer{ctx: ctx, lastID: q.Last, estimator: NewEstimator(k)}
+	o := &optimizer{ctx: ctx, lastID: q.Last, estimator: NewEstimator(k), locksRows: len(q.Locks) > 0}
 	o.estimator.ctx = ctx
 	c := *q
 	c.Columns = slices.Clone(q.Columns)
@@ -68,6 +68,7 @@ type optimizer struct {
 	subqueryJoins int
 	// secondPass is true if subqueries have been optimized.
 	secondPass bool
+	locksRows  bool // the query has FOR UPDATE or the like
 }
 
 // newID allocates the next column ID of the plan.

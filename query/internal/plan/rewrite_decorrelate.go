@@ -3,8 +3,6 @@ package plan
 import (
 	"maps"
 	"slices"
-
-	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // Decorrelation pulls the conditions that refer to outer columns up through a subquery, operator by operator, until the
@@ -148,18 +146,6 @@ func foldDeep(e *Expr) *Expr {
 func (p *decorrelator) hasAtMostOneMatch(r Rel) bool {
 	own := OutputSet(r)
 	return isUniqueOn(r, determinedColumns(nil, p.conds, own), false)
-}
-
-// rejectsValues reports whether an expression has a division or a cast from a string. The query's correlation may be what keeps it
-// from rows on which that fails, so it must be computed after the join.
-func rejectsValues(e *Expr) (rejects bool) {
-	e.Walk(func(e *Expr) bool {
-		divides := e.Op == Calculate && (value.Op(e.N) == value.Div || value.Op(e.N) == value.Mod) && !IsCheapConstant(e.Args[1])
-		parses := e.Op == Cast && e.Kind() != value.Text && (e.Args[0].Kind() == value.Text || e.Args[0].Kind() == value.JSONB)
-		rejects = rejects || (divides || parses) && len(ExprColumns(e)) > 0
-		return !rejects
-	})
-	return rejects && !ContainsSubquery(e)
 }
 
 // project decorrelates a projection. It defers the columns that refer to outer columns or can reject values, and keeps those that the

@@ -26,7 +26,7 @@ func (p *decorrelator) firstRowsOfGroups(r *Limit) (Rel, bool) {
 	if f, ok := table.(*Filter); ok {
 		table = f.Input
 	}
-	if s, ok := table.(*Scan); !ok || Volatile(sort) || p.estimator.input.Tables[s.Table.ID] == nil {
+	if s, ok := table.(*Scan); !ok || Volatile(sort) || mayReject(sort, false) || p.estimator.input.Tables[s.Table.ID] == nil {
 		return nil, false
 	}
 	defer func(ignores bool) { p.ignoreDuplicates = ignores }(p.ignoreDuplicates)

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/internal/interrupt"
@@ -308,8 +309,10 @@ func (o *optimizer) limit(r *Limit) Rel {
 		return c.Input
 	case c.Count != nil && c.Count.Op == Constant && c.Count.Value.Int() == 0 && c.Offset == nil:
 		return emptyRel(c.Input)
+	case o.locksRows: // SKIP LOCKED needs the limit at the top
+		return c
 	}
-	return c
+	return cmp.Or(limitFirst(c), Rel(c))
 }
 
 // set simplifies both sides of a set operation, and removes the operation if one is empty.

@@ -16,6 +16,8 @@ import (
 //   - A scalar subquery becomes a left join, if it provably has at most one row per outer row. Otherwise it stays, and
 //     raises its error for a second row at run time.
 //   - EXISTS elsewhere becomes the scalar subquery count(*) > 0.
+//
+// A subquery stays if a join could make it fail: see rewrite_guards.go.
 
 // countAll is the aggregate count(*).
 var countAll = function.Aggregates("count")[0]
@@ -121,7 +123,7 @@ func (o *optimizer) subqueryToSemiJoin(in Rel, c *Expr) (Rel, bool) {
 	if !equal && !p.isCorrelated(c.Sub) {
 		return nil, false // an uncorrelated subquery runs once, and there is no join key
 	}
-	if !o.mayAddJoin() {
+	if c.Op != Exists && mayReject(c.Sub, true) && p.isCorrelated(c.Sub) || !o.mayAddJoin() {
 		return nil, false
 	}
 	var x *Expr
@@ -206,8 +208,9 @@ func (o *optimizer) joinSubqueries(in *Rel, e *Expr) *Expr {
 	if !ContainsSubquery(e) {
 		return e
 	}
+	guarded := guardsSubquery(e)
 	return e.Rewrite(func(e *Expr) *Expr {
-		if e.Sub != nil && IsVolatile(e) {
+		if e.Sub != nil && (IsVolatile(e) || mayReject(e.Sub, guarded)) {
 			return e
 		}
 		switch e.Op {

@@ -40,10 +40,28 @@ select sum((select note::int from orders where id = u.id)) from users u where id
 select sum((select note::int from orders where user_id = u.id order by total limit 1)) from users u where id > 1;
 select sum((select 100 / (count(*) - 5) from orders where user_id = u.id and id > 500)) from users u where id in (14, 2000);
 
+select count(case when id <> 5 then (select total from orders where id = 100 / (u.id - 5)) end) from users u where id < 9;
+select count(*) from users u where id < 9 and (id = 5 or exists (select from orders where id = 100 / (u.id - 5)));
+select sum((select count(*) from orders where user_id = u.id and note::int > 3000)) from users u where id between 2 and 30;
+select count(*) from users u where id between 2 and 30 and 77 in (select note::int from orders where user_id = u.id);
+select count(*) from users u where id between 2 and 30 and 77 not in (select note::int from orders where user_id = u.id);
+select sum((select count(*) from orders where id % 1000 = u.id and note::int > 3000)) from users u where id between 2 and 30;
+select sum(o.id) from users u, lateral (select id from orders where user_id = u.id and note::int > 3000 order by total limit 1) o where u.id > 1;
+select id, 10 / (id - 5), note::int from orders order by id limit 2;
+
+-- ANALYZE knows the tables of its transaction.
+begin;
+create table fresh as select 1 a;
+alter table orders rename to renamed;
+analyze fresh, renamed;
+analyze orders;
+rollback;
+
 -- Joins with the elements of an array.
 select u.id, f.id from users u join users f on f.id = any (u.friends) where u.id in (1, 5, 6000) order by 1, 2;
 select f.id, u.id from users f join users u on f.id = any (u.friends) and f.team <> 3 where u.id in (2, 5) order by 1, 2;
 select u.id, count(o.id) from users u left join orders o on o.user_id = any (u.friends) where u.id in (3, 4, 7, 5000) group by 1 order by 1;
+select id, (select count(*) from users f where f.born = any (u.friends)) from users u where id < 4 order by 1;
 select o.id, u.id from orders o join users u on u.id = o.user_id or u.id = o.total where o.id in (3, 539) order by 1, 2;
 select count(*) from users u where id < 100 and exists (select from users f where f.id = any (u.friends) and f.team = 1);
 select count(*) from users u where id < 100 and not exists (select from users f where f.id = any (u.friends) and f.team = 1);
