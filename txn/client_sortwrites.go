@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -25,7 +26,10 @@ func (t *Tx) finalWrites() []mvcc.Write {
 		slices.SortFunc(list, func(a, b mvcc.Write) int { return strings.Compare(a.Key, b.Key) })
 		return list
 	}
-	order := make([]abbreviatedKey, 0, len(t.writes))
+	spare := idleOrders.Get().(*[]abbreviatedKey) //nolint:forcetypeassert // the pool has no others
+	defer idleOrders.Put(spare)
+	*spare = slices.Grow(*spare, len(t.writes))
+	order := *spare
 	for i := range t.list { // not in map order: most transactions write their keys in order
 		if once || t.writes[t.list[i].Key] == i {
 			order = append(order, abbreviatedKey{write: i})
@@ -37,6 +41,9 @@ func (t *Tx) finalWrites() []mvcc.Write {
 	}
 	return list
 }
+
+// idleOrders has empty slices for finalWrites.
+var idleOrders = sync.Pool{New: func() any { return new([]abbreviatedKey) }}
 
 // An abbreviatedKey has eight bytes of the key of a write. Keys of one table share long prefixes, which a comparison of strings would
 // read again and again.

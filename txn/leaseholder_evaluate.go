@@ -180,12 +180,9 @@ func appendEffect(b []byte, txn id.Txn, e *commit.Effect) []byte {
 // above other transactions' reads of its keys and, except for additions, above their versions.
 func (s *leaseholder) lowestTimestamp(w *writeRequest, l *evaluation) hlc.Timestamp {
 	at := max(w.at, s.store.State().Closed.Next())
-	mayPush := s.reads.Top() >= at
 	for i := range w.writes {
 		wr := &w.writes[i]
-		if mayPush {
-			at = max(at, s.reads.Max(wr.Key, w.txn.Key).Next())
-		}
+		at = max(at, s.reads.Max(wr.Key, w.txn.Key).Next())
 		if wr.Kind != mvcc.Add {
 			at = max(at, l.latest[i].TS.Next())
 		}

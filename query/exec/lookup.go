@@ -159,33 +159,14 @@ func (l *lookupIter) appendKeySpans(b *batch.Batch, list []span) ([]span, error)
 // sortAndDedupSpans sorts spans by key and removes duplicates. Spans of one list have the same number of key
 // columns, so two of them are equal or disjoint.
 func sortAndDedupSpans(list []span) []span {
-	byStart := func(a, b span) int { return strings.Compare(a.start, b.start) }
-	if len(list) < minCountedSpans {
-		slices.SortFunc(list, byStart)
-		return slices.Compact(list)
-	}
-	// Keys often come in order, each with a span in every bucket. A counting sort by bucket then leaves nothing to do.
-	next := make([]int, slices.MaxFunc(list, func(a, b span) int { return a.bucket - b.bucket }).bucket+2)
-	for i := range list {
-		next[list[i].bucket+1]++
-	}
-	for b := 1; b < len(next); b++ {
-		next[b] += next[b-1]
-	}
-	sorted := make([]span, len(list))
-	for _, s := range list {
-		sorted[next[s.bucket]] = s
-		next[s.bucket]++
-	}
-	slices.SortFunc(sorted[:next[0]], byStart)
-	for b := 1; b < len(next); b++ {
-		slices.SortFunc(sorted[next[b-1]:next[b]], byStart)
-	}
-	return slices.Compact(sorted)
+	slices.SortFunc(list, func(a, b span) int {
+		if a.bucket != b.bucket { // quicker than the long common prefix of their keys
+			return a.bucket - b.bucket
+		}
+		return strings.Compare(a.start, b.start)
+	})
+	return slices.Compact(list)
 }
-
-// minCountedSpans is from how many spans on a sort by bucket pays for its memory.
-const minCountedSpans = 256
 
 // spansInBucket returns the spans in a bucket, with -1 all. The list is sorted.
 func spansInBucket(list []span, bucket int) []span {

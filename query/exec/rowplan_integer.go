@@ -29,16 +29,19 @@ func (c *rowCompiler) integerValue(x *plan.Expr) rowExpr {
 	if e == nil {
 		return nil
 	}
-	return func(r *rowRun) (value.Value, error) {
-		n, ok := e(r)
-		switch {
-		case !ok:
-			return value.Value{}, r.takeFailure()
-		case k == value.Bool:
-			return value.NewBool(n != 0), nil
-		}
-		return value.NewInt(k, n), nil
+	return func(r *rowRun) (value.Value, error) { return e.value(r, k) }
+}
+
+// value computes the expression as a value of its kind.
+func (e integerExpr) value(r *rowRun, k value.Kind) (value.Value, error) {
+	n, ok := e(r)
+	switch {
+	case !ok:
+		return value.Value{}, r.takeFailure()
+	case k == value.Bool:
+		return value.NewBool(n != 0), nil
 	}
+	return value.NewInt(k, n), nil
 }
 
 // takeFailure returns the error of an integerExpr, nil if its result was null.

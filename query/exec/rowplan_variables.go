@@ -76,20 +76,23 @@ func ofFirstDimension(dimension, bound int) value.Value {
 
 // An Expression is a compiled expression of a procedure, which runs without a plan. It is safe for concurrent use.
 type Expression struct {
-	eval    rowExpr
-	integer integerExpr // the same; nil unless it is an integer or a boolean
+	eval    rowExpr // nil if there is integer
+	integer integerExpr
+	kind    value.Kind
 	slots   int
 }
 
 // CompileExpression compiles an expression without columns. It returns nil if that has a subquery.
 func CompileExpression(x *plan.Expr) *Expression {
 	c := rowCompiler{plan: new(RowPlan), slotOf: map[plan.ID]int{}, lazy: true}
-	e := &Expression{eval: c.expr(x)}
-	if e.eval == nil {
-		return nil
-	}
-	if k := x.Kind(); k.Integer() || k == value.Bool {
+	e := &Expression{kind: x.Kind()}
+	if isLeaf := x.Op == plan.Constant || x.Op == plan.Param; isIntegerOperator(x) || isLeaf && (e.kind.Integer() || e.kind == value.Bool) {
 		e.integer = c.integer(x)
+	} else {
+		e.eval = c.expr(x)
+	}
+	if e.eval == nil && e.integer == nil {
+		return nil
 	}
 	e.slots = c.plan.slots
 	return e
@@ -109,9 +112,13 @@ func NewEvaluator(in *Input) *Evaluator {
 }
 
 // Eval returns the value of an expression.
-func (e *Evaluator) Eval(ctx context.Context, x *Expression) (value.Value, error) {
+func (e *Evaluator) Eval(ctx context.Context, x *Expression) (v value.Value, err error) {
 	e.begin(ctx, x)
-	v, err := x.eval(&e.r)
+	if x.integer != nil {
+		v, err = x.integer.value(&e.r, x.kind)
+	} else {
+		v, err = x.eval(&e.r)
+	}
 	e.end()
 	return v, err
 }

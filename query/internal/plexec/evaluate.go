@@ -106,7 +106,7 @@ func (f *frame) evaluateInteger(ctx context.Context, s *site) (n int64, ok bool,
 	return n, ok, err
 }
 
-// isInteger reports whether the interpreter evaluates a site, whose value is an integer or a boolean.
+// isInteger reports whether the interpreter evaluates a site as a machine word.
 func (s *site) isInteger() bool { return s.direct != nil && s.direct.IsInteger() }
 
 // assignInteger evaluates a site for a variable of its own integer type.
