@@ -20,7 +20,7 @@ func TestReadBeforeCommand(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		t.Logf("PHANTOM_SEED=%d repeats it", harness.Seed())
 		rng := rand.New(rand.NewPCG(harness.Seed(), 0))
-		ctx, c := contextWithin(t, time.Minute), boot(t, worldOptions{nodes: 1, shards: 1}).client(1, txn.ClientOptions{})
+		ctx, c := contextWithin(t, time.Minute), boot(t, worldOptions{nodes: 3, shards: 1}).client(1, txn.ClientOptions{})
 		key := func(n int) string { return fmt.Sprintf("k%03d", n) }
 		rows := map[string]string{}
 		require.NoError(t, c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) (err error) {
@@ -73,7 +73,7 @@ func TestReadBeforeCommand(t *testing.T) {
 // The tail of a span begins at the transaction's n-th last value in it.
 func TestTailOfWrites(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		ctx, c := contextWithin(t, time.Minute), boot(t, worldOptions{nodes: 1, shards: 1}).client(1, txn.ClientOptions{})
+		ctx, c := contextWithin(t, time.Minute), boot(t, worldOptions{nodes: 3, shards: 1}).client(1, txn.ClientOptions{})
 		tx, err := c.Begin(ctx, txn.TxOptions{})
 		require.NoError(t, err)
 		defer tx.Rollback(ctx)

@@ -88,7 +88,7 @@ func TestPageInChromium(t *testing.T) {
 				require.Equal(t, 7, s.Drawn)
 				require.Len(t, s.First.Charts, 7, "one beside the advice, percentiles of both, percentiles, heat map and three series")
 				require.Len(t, s.Tables, 7)
-				for rows := range s.AllTables() {
+				for _, rows := range s.Tables {
 					require.Positive(t, rows, "a chart has no table")
 				}
 				requireLooks(t, s.First, widths[i], dark)

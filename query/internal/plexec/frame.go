@@ -85,7 +85,6 @@ type frame struct {
 	held     exec.Hold                          // the long values of the variables: see countVariables
 
 	declarations int // how often it has declared a variable
-	statements   int // how many it has begun
 
 	result functionResult
 	// transitions are the names by which the statements of a trigger read its old and its new rows; empty if it has none.

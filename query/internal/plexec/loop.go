@@ -14,7 +14,7 @@ import (
 // other jumps.
 func (f *frame) loop(ctx context.Context, s *plpgsql.Loop, continues func() (bool, error)) (jump, error) {
 	for {
-		if err := f.checkCanceled(ctx); err != nil {
+		if err := checkCanceled(ctx); err != nil {
 			return jump{}, err
 		}
 		if more, err := continues(); err != nil || !more {

@@ -29,12 +29,9 @@ const (
 	jumpReturn
 )
 
-// statementsPerPoll is how many statements run between two checks for cancellation. One that takes long checks by itself.
-const statementsPerPoll = 16
-
 // checkCanceled returns an error if the statement that runs a procedure was canceled.
-func (f *frame) checkCanceled(ctx context.Context) error {
-	if f.statements++; f.statements%statementsPerPoll == 1 && ctx.Err() != nil {
+func checkCanceled(ctx context.Context) error {
+	if ctx.Err() != nil {
 		return sqlstate.New(sqlstate.QueryCanceled, "canceling statement due to user request")
 	}
 	return nil
@@ -43,7 +40,7 @@ func (f *frame) checkCanceled(ctx context.Context) error {
 // runAll runs PL/pgSQL statements in order until one fails or jumps, and returns that jump.
 func (f *frame) runAll(ctx context.Context, list []plpgsql.Statement) (jump, error) {
 	for _, s := range list {
-		if err := f.checkCanceled(ctx); err != nil {
+		if err := checkCanceled(ctx); err != nil {
 			return jump{}, err
 		}
 		if j, err := f.runOne(ctx, s); err != nil || j.kind != noJump {
