@@ -237,6 +237,9 @@ func (t *Tx) refreshRemoteReads(ctx context.Context, key string, writes int, at 
 	if err != nil {
 		return nil, false, err
 	}
+	if len(t.spans) >= manyReads { // of many single keys most are written too, and the leaseholder drops these
+		spans = joinSpans(spans)
+	}
 	spans, away := clip(route.Span, spans)
 	if spans, away = limitSpans(spans, away, writes); len(away) == 0 {
 		return spans, partial || t.isLeased(), nil

@@ -34,6 +34,7 @@ func (t *Tx) commitParts(ctx context.Context, parts []*shardPart, ts hlc.Timesta
 	if err != nil {
 		return 0, err
 	}
+	spans = joinSpans(spans)
 	plan := commit.Plan{Txn: t.id, Protocol: t.protocol, TS: ts, Floating: len(spans) == 0 || t.level != Snapshot && !t.hasUnprotectedReads()}
 	guards := t.guardsToValidate(ts)
 	if len(guards)+len(t.vouched.list) > 0 || partial || t.isLeased() {
@@ -240,7 +241,7 @@ func (c *committer) handleOutputs(ctx context.Context, outs []commit.Output) {
 		c.refreshTo = 0
 		err := c.t.checkLease(at)
 		if err == nil {
-			err = c.t.refreshReads(ctx, c.t.spansToValidate(), at)
+			err = c.t.refreshReads(ctx, joinSpans(c.t.spansToValidate()), at)
 		}
 		if err == nil {
 			err = c.t.refreshGuards(ctx, c.t.guardsToValidate(at), at)

@@ -68,28 +68,62 @@ func mergeSpans(list []meta.Span, limit int) []meta.Span {
 	if len(disjoint) <= limit {
 		return disjoint
 	}
-	common := make([]int, len(disjoint)) // length of the common prefix with the span before, in bytes
-	for i := 1; i < len(disjoint); i++ {
-		common[i] = commonPrefixLen(disjoint[i-1].Start, disjoint[i].Start)
+	common := make([]int, len(disjoint)-1) // length of the common prefix with the next span, in bytes
+	for i := range common {
+		common[i] = commonPrefixLen(disjoint[i].Start, disjoint[i+1].Start)
 	}
-	// The remaining spans begin where the common prefix is shortest, and at the first of equal
-	// ones.
-	order := make([]int, len(disjoint)-1)
-	for i := range order {
-		order[i] = i + 1
-	}
-	slices.SortStableFunc(order, func(a, b int) int { return common[a] - common[b] })
-	begins := append(order[:limit-1], 0)
-	slices.Sort(begins)
-	out := make([]meta.Span, limit)
-	for i, n := range begins {
-		end := len(disjoint)
-		if i+1 < limit {
-			end = begins[i+1]
+	// The remaining spans begin where the common prefix is shortest, and at the first of equal ones.
+	longest, ties := lowestValues(common, limit-1)
+	out := append(make([]meta.Span, 0, limit), disjoint[0])
+	for i, n := range common {
+		if n == longest {
+			ties--
 		}
-		out[i] = meta.Span{Start: disjoint[n].Start, End: disjoint[end-1].End}
+		if n < longest || n == longest && ties >= 0 {
+			out = append(out, disjoint[i+1])
+		} else {
+			out[len(out)-1].End = disjoint[i+1].End
+		}
 	}
 	return out
+}
+
+// lowestValues describes the n lowest of more than n small numbers: they are those below bound, and ties of those that equal it.
+func lowestValues(numbers []int, n int) (bound, ties int) {
+	counts := make([]int, slices.Max(numbers)+1)
+	for _, x := range numbers {
+		counts[x]++
+	}
+	for ; counts[bound] <= n; bound++ {
+		n -= counts[bound]
+	}
+	return bound, n
+}
+
+// manyReads is the number of spans from which a read set is sorted and joined before its validation, and leaseholders latch and record
+// wider spans in their place.
+const manyReads = 256
+
+// joinSpans joins the spans of a large read set that overlap or touch, and sorts them. It must come after validatePartialReads, which
+// counts duplicates.
+func joinSpans(list []meta.Span) []meta.Span {
+	if len(list) < manyReads {
+		return list
+	}
+	return mergeSpans(sortedSpans(list), len(list))
+}
+
+// addSpans adds spans to the read set. A loop over consecutive keys extends the spans of its last read instead.
+func (t *Tx) addSpans(spans []meta.Span) {
+	last := t.spans[max(0, len(t.spans)-len(spans)):]
+	if !slices.EqualFunc(last, spans, func(a, b meta.Span) bool { return a.End == b.Start && a.End != "" }) {
+		t.limitReadSet()
+		t.spans = appendFew(t.spans, spans...)
+		return
+	}
+	for i := range last {
+		last[i].End = spans[i].End
+	}
 }
 
 // commonPrefixLen returns the length of the common prefix of two keys.

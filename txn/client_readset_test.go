@@ -15,59 +15,82 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// mergeSpans covers a list of spans with fewer ones, whose bounds are among those of the list.
-func TestMergeSpans(t *testing.T) {
-	r := rand.New(rand.NewPCG(harness.Seed(), 0))
-	for range 500 {
-		list := make([]meta.Span, 1+r.IntN(40))
-		for i := range list {
-			n := r.IntN(500)
-			list[i] = meta.Span{Start: fmt.Sprintf("%03d", n), End: fmt.Sprintf("%03d", n+1+r.IntN(1+r.IntN(30)))}
-			if r.IntN(200) == 0 {
-				list[i].End = ""
-			}
-		}
-		most := 1 + r.IntN(20)
-		got := txn.MergeSpans(slices.Clone(list), most)
-		require.LessOrEqual(t, len(got), most)
-		for i, sp := range got {
-			require.True(t, slices.ContainsFunc(list, func(o meta.Span) bool { return o.Start == sp.Start }), "%v in %v", sp, list)
-			require.True(t, slices.ContainsFunc(list, func(o meta.Span) bool { return o.End == sp.End }), "%v in %v", sp, list)
-			require.True(t, i == 0 || got[i-1].End != "" && got[i-1].End < sp.Start, "%v", got)
-		}
-		for _, sp := range list {
-			require.True(t, slices.ContainsFunc(got, func(o meta.Span) bool {
-				return o.Contains(sp.Start) && (o.End == "" || sp.End != "" && sp.End <= o.End)
-			}), "%v in %v", sp, got)
-		}
+// A large read set is joined, and latched and recorded as wider spans. Still a write conflicts exactly if it is inside of what was read.
+func TestLargeReadSetIsValidatedExactly(t *testing.T) {
+	key := func(n int) string { return fmt.Sprintf("k%05d", n) }
+	for name, c := range map[string]struct {
+		step, written int
+		conflicts     bool
+	}{
+		"inside of separate spans":    {step: 4, written: 1201, conflicts: true},
+		"between separate spans":      {step: 4, written: 1202},
+		"inside of consecutive spans": {step: 2, written: 1199, conflicts: true},
+		"after consecutive spans":     {step: 2, written: 1200},
+		"at a single key":             {step: 2, written: 5003, conflicts: true},
+		"between single keys":         {step: 2, written: 5004},
+	} {
+		t.Run(name, func(t *testing.T) {
+			virtualtime.Test(t, func(t *testing.T) {
+				w, ctx := boot(t, worldOptions{nodes: 3, shards: 1}), contextWithin(t, time.Minute)
+				var tx *txn.Tx
+				for try := 0; tx == nil || !tx.LeadsKeys("k", "l"); try++ {
+					time.Sleep(10 * time.Millisecond) // a lease begins with heartbeats
+					client := w.client(1+try%3, txn.ClientOptions{})
+					w.put(client, "a", "the shard has a leaseholder")
+					next, err := client.Begin(ctx, txn.TxOptions{Level: txn.Serializable, Set: true})
+					require.NoError(t, err)
+					defer next.Rollback(ctx)
+					tx = next
+				}
+				for i := range 600 {
+					_, ok, err := tx.ScanLocal(ctx, []meta.Span{{Start: key(i * c.step), End: key(i*c.step + 2)}}, nil, 10)
+					require.NoError(t, err)
+					require.True(t, ok)
+				}
+				for i := range 300 {
+					_, _, err := tx.Get(ctx, key(5000+3*i))
+					require.NoError(t, err)
+				}
+				w.put(w.client(1, txn.ClientOptions{}), key(c.written), "v")
+				require.NoError(t, tx.Put("a", nil))
+				if err := tx.Commit(ctx); c.conflicts {
+					require.ErrorAs(t, err, new(*txn.AbortedError))
+				} else {
+					require.NoError(t, err)
+				}
+			})
+		})
 	}
-	list := []meta.Span{{Start: "b1", End: "b2"}, {Start: "a8", End: "a9"}, {Start: "b4", End: "b5"}, {Start: "a1", End: "a2"}, {Start: "b2", End: "b3"}}
-	require.Equal(t, []meta.Span{{Start: "a1", End: "a9"}, {Start: "b1", End: "b5"}}, txn.MergeSpans(list, 2), "not from a to b")
 }
 
-// The read set can be of any size, and the commit still validates all of it.
-func TestReadSetOfAnySize(t *testing.T) {
+// Wrote finds the buffered writes in a span, whether its index has all of them, some or none.
+func TestWroteAgreesWithTheWrites(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, worldOptions{nodes: 3, shards: 10})
-		ctx := contextWithin(t, time.Minute)
-		c := w.client(1, txn.ClientOptions{MaxReads: 4, Level: txn.Serializable})
-		for _, changed := range []string{"", "07/3", "57/9"} {
-			tx, err := c.Begin(ctx, txn.TxOptions{})
-			require.NoError(t, err)
-			for i := range 100 {
-				_, _, err := tx.Get(ctx, fmt.Sprintf("%d7/%d", i/10, i%10))
-				require.NoError(t, err)
+		t.Logf("PHANTOM_SEED=%d repeats it", harness.Seed())
+		rng := rand.New(rand.NewPCG(harness.Seed(), 0))
+		ctx, c := contextWithin(t, time.Minute), boot(t, worldOptions{nodes: 3, shards: 1}).client(1, txn.ClientOptions{})
+		key := func(n int) string { return fmt.Sprintf("k%05d", n) }
+		tx, err := c.Begin(ctx, txn.TxOptions{})
+		require.NoError(t, err)
+		defer tx.Rollback(ctx)
+		var written []int
+		ask := func() {
+			for range rng.IntN(80) {
+				from := rng.IntN(10_000)
+				want := slices.ContainsFunc(written, func(n int) bool { return from <= n && n < from+10 })
+				require.Equal(t, want, tx.Wrote(key(from), key(from+10)))
 			}
-			_, err = tx.Scan(ctx, "57/1", "57/4", 0)
-			require.NoError(t, err)
-			require.NoError(t, tx.Put("33", []byte("x")))
-			if changed != "" {
-				require.NoError(t, c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return tx.Put(changed, []byte("y")) }))
+		}
+		for range 40 {
+			savepoint, had := tx.Savepoint(), len(written)
+			for range rng.IntN(100) {
+				written = append(written, rng.IntN(10_000))
+				require.NoError(t, tx.Put(key(written[len(written)-1]), nil))
 			}
-			if err = tx.Commit(ctx); changed == "" {
-				require.NoError(t, err)
-			} else {
-				require.ErrorAs(t, err, new(*txn.AbortedError), changed)
+			if ask(); rng.IntN(3) == 0 {
+				require.NoError(t, tx.RollbackTo(savepoint))
+				written = written[:had]
+				ask()
 			}
 		}
 	})

@@ -41,8 +41,7 @@ func (t *Tx) ScanLocal(ctx context.Context, spans []meta.Span, keys []string, li
 	if rows, ok = s.scanSpans(ctx, &readView{txn: t.id.Key, at: t.at, horizon: t.horizon}, spans, keys, limit); !ok {
 		return nil, false, nil
 	}
-	t.limitReadSet()
-	t.spans = append(t.spans, spans...)
+	t.addSpans(spans)
 	var own []*mvcc.Write
 	for i := 0; len(t.list) > 0 && i < len(spans); i++ {
 		own = t.appendWritesIn(own, &spans[i], 0)

@@ -136,7 +136,7 @@ func (t *Tx) aboveStreamed(at hlc.Timestamp) hlc.Timestamp {
 func (t *Tx) splitBlocks(writes []mvcc.Write) (list []*block, rest []mvcc.Write) {
 	var bounds meta.Span
 	var b *block
-	size := 0
+	size, first := 0, 0
 	for i := range writes {
 		w := &writes[i]
 		n := sizeOf(w)
@@ -151,10 +151,14 @@ func (t *Tx) splitBlocks(writes []mvcc.Write) (list []*block, rest []mvcc.Write)
 					bounds = point(w.Key)
 				}
 			}
-			b, size = &block{}, 0
+			b, size, first = &block{}, 0, i
 			list = append(list, b)
 		}
-		b.writes = append(b.writes, *w)
+		if len(b.writes) == i-first { // a copy is needed only around a write that went to rest
+			b.writes = writes[first : i+1 : i+1]
+		} else {
+			b.writes = append(b.writes, *w)
+		}
 		size += n
 	}
 	for _, b := range list {
@@ -255,6 +259,7 @@ func (t *Tx) prewriteParts(ctx context.Context, b *block, at hlc.Timestamp) erro
 // packWrites encodes writes as an mvcc.Block.
 func packWrites(writes []mvcc.Write) []byte {
 	var p mvcc.Packer
+	p.Grow(sizeOfAll(writes))
 	for i := range writes {
 		if w := &writes[i]; w.Kind == mvcc.Delete {
 			p.Delete(w.Key)

@@ -261,10 +261,14 @@ func (t *Tx) fetch(ctx context.Context, key string, mode lock.Mode, early bool) 
 	}
 }
 
-// appendFew is append that begins with room for a small transaction, instead of doubling from one element.
+// appendFew is append that begins with room for a small transaction, instead of doubling from one element. It keeps doubling up to
+// the size at which writes are streamed: append grows long lists by a quarter, and would copy each element five times.
 func appendFew[T any](list []T, more ...T) []T {
-	if list == nil {
+	switch n := len(list); {
+	case list == nil:
 		list = make([]T, 0, max(4, len(more)))
+	case n == cap(list) && n >= manyWrites && n < streamWrites/2:
+		list = slices.Grow(list, n+1)
 	}
 	return append(list, more...)
 }

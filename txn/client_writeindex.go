@@ -18,17 +18,53 @@ const maxUnindexedWrites = 64
 type writeIndex struct {
 	keys    btree.Set[string]
 	covered int // how many of Tx.list it has
+	// compared is how many keys Wrote has compared outside of the index since that was last updated.
+	compared int
 }
+
+// comparisonsPerInsertion is how many keys can be compared with a span in the time that it takes to add one to a writeIndex.
+const comparisonsPerInsertion = 48
 
 // orderedWrites returns the keys of the buffered writes.
 func (t *Tx) orderedWrites() *btree.Set[string] {
+	x := t.writeIndex()
+	for x.compared = 0; x.covered < len(t.list); x.covered++ {
+		x.keys.Insert(t.list[x.covered].Key)
+	}
+	return &x.keys
+}
+
+func (t *Tx) writeIndex() *writeIndex {
 	if t.index == nil {
 		t.index = new(writeIndex)
 	}
-	for x := t.index; x.covered < len(t.list); x.covered++ {
-		x.keys.Insert(t.list[x.covered].Key)
+	return t.index
+}
+
+// hasWriteIn reports whether one of the writes is in a span.
+func hasWriteIn(writes []mvcc.Write, span meta.Span) bool {
+	for i := range writes {
+		if span.Contains(writes[i].Key) {
+			return true
+		}
 	}
-	return &t.index.keys
+	return false
+}
+
+// searchWrites reports whether a buffered write is in a span. It updates the index only when searches without it have cost as much: a
+// statement that has changed many rows often reads other tables once, for their foreign keys.
+func (t *Tx) searchWrites(span meta.Span) (found bool) {
+	x := t.writeIndex()
+	recent := t.list[x.covered:]
+	if x.compared += len(recent); x.compared > comparisonsPerInsertion*len(recent) {
+		t.orderedWrites()
+		recent = nil
+	}
+	x.keys.Ascend(span.Start, func(key string) bool {
+		found = span.Contains(key)
+		return false
+	})
+	return found || hasWriteIn(recent, span)
 }
 
 // Wrote reports whether the transaction has written a key in [start, end). An empty end means no upper bound. After Stream
@@ -39,14 +75,9 @@ func (t *Tx) Wrote(start, end string) (found bool) {
 	case start == "" && end == "":
 		found = len(t.list) > 0
 	case len(t.list) <= maxUnindexedWrites:
-		for i := 0; !found && i < len(t.list); i++ {
-			found = span.Contains(t.list[i].Key)
-		}
+		found = hasWriteIn(t.list, span)
 	default:
-		t.orderedWrites().Ascend(start, func(key string) bool {
-			found = span.Contains(key)
-			return false
-		})
+		found = t.searchWrites(span)
 	}
 	return found || t.wroteBlock(span)
 }
@@ -62,6 +93,9 @@ func (t *Tx) appendWritesIn(list []*mvcc.Write, span *meta.Span, limit int) []*m
 			}
 		}
 		slices.SortFunc(list[had:], func(a, b *mvcc.Write) int { return strings.Compare(a.Key, b.Key) })
+		return list
+	}
+	if len(t.list)-t.writeIndex().covered > maxUnindexedWrites && !t.searchWrites(*span) {
 		return list
 	}
 	t.orderedWrites().Ascend(span.Start, func(key string) bool {

@@ -10,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/id"
 	"github.com/phantomdb/phantomdb/txn/latch"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
+	"github.com/phantomdb/phantomdb/txn/tscache"
 )
 
 // Package commit models the protocol and package mvcc the stored record, which has no Pending or
@@ -55,6 +56,10 @@ func (s *leaseholder) evaluate(txn id.Txn, keys []string, w *writeRequest, pendi
 		}
 		return r.Latest(key, txn.Key)
 	}
+	var writes tscache.Window
+	if w != nil {
+		writes = s.writes.Window(len(keys), w.earliestRead(), id.Key{})
+	}
 	for i, key := range keys {
 		k := &l.Keys[i]
 		if in := s.intentOf(txn.Key, key); in != nil {
@@ -63,7 +68,7 @@ func (s *leaseholder) evaluate(txn id.Txn, keys []string, w *writeRequest, pendi
 		}
 		wrote := hlc.Max // the version itself is needed
 		if w != nil && !w.readsVersion(i) {
-			wrote = s.writes.Max(key, id.Key{})
+			wrote = writes.Max(key)
 		}
 		if pending != nil && pending[i] != nil {
 			l.latest[i] = *pending[i]
@@ -180,14 +185,24 @@ func appendEffect(b []byte, txn id.Txn, e *commit.Effect) []byte {
 // above other transactions' reads of its keys and, except for additions, above their versions.
 func (s *leaseholder) lowestTimestamp(w *writeRequest, l *evaluation) hlc.Timestamp {
 	at := max(w.at, s.store.State().Closed.Next())
+	reads := s.reads.Window(len(w.writes), at, w.txn.Key)
 	for i := range w.writes {
 		wr := &w.writes[i]
-		at = max(at, s.reads.Max(wr.Key, w.txn.Key).Next())
+		at = max(at, reads.Max(wr.Key).Next())
 		if wr.Kind != mvcc.Add {
 			at = max(at, l.latest[i].TS.Next())
 		}
 	}
 	return at
+}
+
+// earliestRead returns a timestamp below which the request need not tell versions apart: none of them is a conflict, or its own.
+func (w *writeRequest) earliestRead() hlc.Timestamp {
+	ts := min(w.txn.Start, w.read, w.at)
+	for _, since := range w.since {
+		ts = min(ts, since)
+	}
+	return ts
 }
 
 // snapshotConflict returns a Refusal if another transaction has written one of the keys too recently: after that key's

@@ -53,6 +53,20 @@ func (s *leaseholder) noteRead(sp meta.Span, at hlc.Timestamp, by id.Key) {
 	s.reads.ReadSpan(sp.Start, sp.End, at, by)
 }
 
+// noteReads is noteRead for several spans. For many it records fewer, wider ones, as these would only evict each other.
+func (s *leaseholder) noteReads(spans []meta.Span, at hlc.Timestamp, by id.Key) {
+	if len(spans) >= manyReads {
+		var keys []string
+		keys, spans = coverReads(spans)
+		for _, key := range keys {
+			s.reads.Read(key, at, by)
+		}
+	}
+	for _, sp := range spans {
+		s.noteRead(sp, at, by)
+	}
+}
+
 // validateReads returns a Refusal if another transaction has written in spans in (after, at], or has open writes there and
 // cannot be pushed above at. It also refuses if the check needs versions below the GC threshold. It records the read at
 // the timestamp at, so that a successful check remains true. The caller has latches on the spans.
@@ -92,8 +106,8 @@ func (s *leaseholder) validateReads(txn id.Key, spans []meta.Span, after, at hlc
 			}
 			passed = append(passed, conflicting.Txn.Key)
 		}
-		s.noteRead(sp, at, txn)
 	}
+	s.noteReads(spans, at, txn)
 	return s.checkUnchanged(txn, spans, after, at)
 }
 

@@ -185,8 +185,15 @@ func (h *requestLocks) acquireLatches(ctx context.Context, keys []string, want [
 	}
 }
 
-// wantReads appends read latches for spans.
+// wantReads appends read latches for spans. Many of them take few latches: each other request is compared with each latch on a span.
 func wantReads(want []latch.Want, spans []meta.Span) []latch.Want {
+	if len(spans) >= manyReads || len(spans) > 0 && rarely("latch few reads as a set") {
+		var keys []string
+		if keys, spans = coverReads(spans); len(keys) > 0 {
+			slices.Sort(keys)
+			want = append(want, latch.Keys(keys, latch.Read))
+		}
+	}
 	for _, sp := range spans {
 		if isPoint(sp) {
 			want = append(want, latch.Point(sp.Start, latch.Read))
@@ -195,6 +202,21 @@ func wantReads(want []latch.Want, spans []meta.Span) []latch.Want {
 		}
 	}
 	return want
+}
+
+// coverReads returns the single keys among spans, and at most manyReads spans that cover the others.
+func coverReads(spans []meta.Span) (keys []string, ranges []meta.Span) {
+	for _, sp := range spans {
+		if isPoint(sp) {
+			keys = appendFew(keys, sp.Start)
+		} else {
+			ranges = appendFew(ranges, sp)
+		}
+	}
+	if len(ranges) > manyReads {
+		ranges = mergeSpans(ranges, manyReads)
+	}
+	return keys, ranges
 }
 
 // wantGuards appends read latches for the spans of guards. A lock needs none.

@@ -260,6 +260,11 @@ func BucketOfKey(key string) int {
 // InBucket returns the part of a key after the bucket number, by which rows are sorted within each bucket.
 func InBucket(key string) string { return key[len(Prefix)+4+2:] }
 
+// AppendInBucket appends the key that differs from a row's or an index entry's key only in its bucket.
+func AppendInBucket(b []byte, key string, bucket int) []byte {
+	return append(binary.BigEndian.AppendUint16(append(b, key[:bucketEnd-2]...), uint16(bucket)), key[bucketEnd:]...)
+}
+
 // UniqueKey returns the key of a unique index's entry. None of its columns may be null.
 func (t *Table) UniqueKey(x *Index, values []value.Value) string {
 	var buffer [64]byte

@@ -3,6 +3,7 @@ package exec
 import (
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/phantomdb/phantomdb/query/batch"
@@ -339,11 +340,9 @@ func (a *accessPath) appendIndexedRow(r *run, list []span) ([]span, error) {
 // appendMatching appends a span for each bucket that can have rows in which columns have the given values. The known
 // prefix of the primary key, and the bounds of its next column, narrow each span.
 func (a *accessPath) appendMatching(r *run, columns []int, values []value.Value, list []span) ([]span, error) {
-	t := a.table
-	known := func(i int) bool { return slices.Contains(columns, i) }
-	first, last := 0, t.Group.Buckets-1
-	if t.Group.Method == catalog.Hash && !slices.ContainsFunc(t.Shard, func(i int) bool { return !known(i) }) {
-		first = t.Bucket(values)
+	first, last := 0, a.table.Group.Buckets-1
+	if a.selectsBucket(columns) {
+		first = a.table.Bucket(values)
 		last = first
 	}
 	if b := r.input.Bucket; b >= 0 {
@@ -352,37 +351,72 @@ func (a *accessPath) appendMatching(r *run, columns []int, values []value.Value,
 		}
 		first, last = b, b
 	}
-	var buffer [96]byte
-	prefix, n := buffer[:0], 0
-	for n < len(t.Key) && known(t.Key[n]) {
-		prefix = row.AppendKey(prefix, values[t.Key[n]])
-		n++
-	}
-	if n == len(t.Key) { // the whole key is known: one row at most
-		for b := first; b <= last; b++ {
-			start, _ := t.Span(b)
-			var buffer [128]byte
-			key := string(append(append(append(buffer[:0], start...), prefix...), 0))
-			list = append(list, span{key[:len(key)-1], key, b})
-		}
-		return list, nil
-	}
-	low, high, empty, err := a.keyBounds(r, t.Key[n], prefix)
+	had := len(list)
+	list, err := a.appendInBucket(r, first, columns, values, list)
 	if err != nil {
 		return nil, err
 	}
-	if empty {
-		return list, nil
+	return repeatInBuckets(list, had, last), nil
+}
+
+// repeatInBuckets appends the spans list[from:], which are in one bucket, for each later bucket up to last.
+func repeatInBuckets(list []span, from, last int) []span {
+	spans, bytes := list[from:], 0
+	if len(spans) == 0 || spans[0].bucket == last {
+		return list
 	}
-	for b := first; b <= last; b++ {
-		start, end := t.Span(b)
-		s := span{start + string(low), end, b}
-		if high != nil {
-			s.end = start + string(high)
+	for _, s := range spans {
+		bytes += len(s.start) + len(s.end)
+	}
+	copies := last - spans[0].bucket
+	list = slices.Grow(list, copies*len(spans))
+	var keys strings.Builder // one allocation for all
+	keys.Grow(copies * bytes)
+	inBucket := func(key string, bucket int) string {
+		var buffer [128]byte
+		had := keys.Len()
+		keys.Write(catalog.AppendInBucket(buffer[:0], key, bucket))
+		return keys.String()[had:]
+	}
+	for b := spans[0].bucket + 1; b <= last; b++ {
+		for _, s := range spans {
+			list = append(list, span{inBucket(s.start, b), inBucket(s.end, b), b})
 		}
-		if s.start < s.end {
-			list = append(list, s)
-		}
+	}
+	return list
+}
+
+// selectsBucket reports whether the values of some columns determine the bucket of a row.
+func (a *accessPath) selectsBucket(columns []int) bool {
+	t := a.table
+	return t.Group.Method == catalog.Hash && !slices.ContainsFunc(t.Shard, func(i int) bool { return !slices.Contains(columns, i) })
+}
+
+// appendInBucket is appendMatching for one bucket.
+func (a *accessPath) appendInBucket(r *run, bucket int, columns []int, values []value.Value, list []span) ([]span, error) {
+	t := a.table
+	var buffer [96]byte
+	prefix, n := buffer[:0], 0
+	for n < len(t.Key) && slices.Contains(columns, t.Key[n]) {
+		prefix = row.AppendKey(prefix, values[t.Key[n]])
+		n++
+	}
+	start, end := t.Span(bucket)
+	if n == len(t.Key) { // the whole key is known: one row at most
+		var buffer [128]byte
+		key := string(append(append(append(buffer[:0], start...), prefix...), 0))
+		return append(list, span{key[:len(key)-1], key, bucket}), nil
+	}
+	low, high, empty, err := a.keyBounds(r, t.Key[n], prefix)
+	if empty || err != nil {
+		return list, err
+	}
+	s := span{start + string(low), end, bucket}
+	if high != nil {
+		s.end = start + string(high)
+	}
+	if s.start < s.end {
+		list = append(list, s)
 	}
 	return list, nil
 }

@@ -123,8 +123,11 @@ func (l *lookupIter) nextBatch() error {
 	if rows == nil {
 		return nil
 	}
+	if list = joinAdjacentSpans(sortAndDedupSpans(list)); l.probesAllBuckets() {
+		list = repeatInBuckets(list, 0, l.access.table.Group.Buckets-1)
+	}
 	in := *l.r.input
-	in.received, in.local, in.points = [][]byte{rows}, nil, sortAndDedupSpans(list)
+	in.received, in.local, in.points = [][]byte{rows}, nil, list
 	l.inner = l.pairs.begin(l.r.ctx, &in, nil)
 	if l.inner.parent = l.r; l.r.counts != nil {
 		l.inner.counts = l.r.counts[l.reportIndex:]
@@ -134,7 +137,12 @@ func (l *lookupIter) nextBatch() error {
 	return nil
 }
 
-// appendKeySpans appends the keys to read for a batch.
+// probesAllBuckets reports whether each key is searched in all buckets.
+func (l *lookupIter) probesAllBuckets() bool {
+	return l.r.input.Bucket < 0 && !l.access.selectsBucket(l.keyColumns)
+}
+
+// appendKeySpans appends the keys to read for a batch. With probesAllBuckets it appends those of the first bucket only.
 func (l *lookupIter) appendKeySpans(b *batch.Batch, list []span) ([]span, error) {
 	rows := b.SelectedRows()
 	keys, err := evalAll(l.keys, l.r, b, rows)
@@ -142,6 +150,7 @@ func (l *lookupIter) appendKeySpans(b *batch.Batch, list []span) ([]span, error)
 		return nil, err
 	}
 	values := make([]value.Value, len(l.access.table.Columns))
+	inFirst := l.probesAllBuckets()
 	for _, i := range rows {
 		if slices.ContainsFunc(keys, func(v *batch.Vector) bool { return v.Null(int(i)) }) {
 			continue // a null key matches nothing
@@ -149,11 +158,29 @@ func (l *lookupIter) appendKeySpans(b *batch.Batch, list []span) ([]span, error)
 		for j, v := range keys {
 			values[l.keyColumns[j]] = v.Value(int(i))
 		}
-		if list, err = l.access.appendMatching(l.r, l.keyColumns, values, list); err != nil {
+		if inFirst {
+			list, err = l.access.appendInBucket(l.r, 0, l.keyColumns, values, list)
+		} else {
+			list, err = l.access.appendMatching(l.r, l.keyColumns, values, list)
+		}
+		if err != nil {
 			return nil, err
 		}
 	}
 	return list, nil
+}
+
+// joinAdjacentSpans joins sorted spans without a gap between them, as those of consecutive integers. One scan then replaces many seeks.
+func joinAdjacentSpans(list []span) []span {
+	joined := list[:0]
+	for _, s := range list {
+		if n := len(joined) - 1; n >= 0 && joined[n].end == s.start && joined[n].bucket == s.bucket {
+			joined[n].end = s.end
+		} else {
+			joined = append(joined, s)
+		}
+	}
+	return joined
 }
 
 // sortAndDedupSpans sorts spans by key and removes duplicates. Spans of one list have the same number of key

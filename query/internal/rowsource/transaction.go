@@ -56,6 +56,12 @@ func (s Transaction) Open(ctx context.Context, start, end string) exec.Rows {
 	if complete {
 		start = end
 	}
+	return s.pages(ctx, page, start, end)
+}
+
+// pages returns an iterator over the rows of page, and then those in [start, end). Inside Open its variables would be allocated for
+// each span, also for the many empty ones.
+func (s Transaction) pages(ctx context.Context, page []txn.Row, start, end string) exec.Rows {
 	limit := firstPageRows
 	return func(visit func(string, []byte) bool) (more bool, err error) {
 		for {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
@@ -32,12 +33,26 @@ func (t *Tx) finalWrites() []mvcc.Write {
 	order := *spare
 	for i := range t.list { // not in map order: most transactions write their keys in order
 		if once || t.writes[t.list[i].Key] == i {
-			order = append(order, abbreviatedKey{write: i})
+			order = append(order, abbreviatedKey{index: i})
 		}
 	}
-	sortAbbreviated(order, t.list, 0)
+	sortAbbreviated(order, func(i int) string { return t.list[i].Key }, 0)
 	for _, k := range order {
-		list = append(list, t.list[k.write])
+		list = append(list, t.list[k.index])
+	}
+	return list
+}
+
+// sortedSpans returns many spans in the order of their first keys.
+func sortedSpans(spans []meta.Span) []meta.Span {
+	order := make([]abbreviatedKey, len(spans))
+	for i := range order {
+		order[i].index = i
+	}
+	sortAbbreviated(order, func(i int) string { return spans[i].Start }, 0)
+	list := make([]meta.Span, len(spans))
+	for i, k := range order {
+		list[i] = spans[k.index]
 	}
 	return list
 }
@@ -45,21 +60,21 @@ func (t *Tx) finalWrites() []mvcc.Write {
 // idleOrders has empty slices for finalWrites.
 var idleOrders = sync.Pool{New: func() any { return new([]abbreviatedKey) }}
 
-// An abbreviatedKey has eight bytes of the key of a write. Keys of one table share long prefixes, which a comparison of strings would
+// An abbreviatedKey has eight bytes of a key in a list. Keys of one table share long prefixes, which a comparison of strings would
 // read again and again.
 type abbreviatedKey struct {
 	head  uint64
-	write int
+	index int
 }
 
-// sortAbbreviated sorts writes with distinct keys that agree in their first bytes, up to offset: by the next eight, and then each run of
+// sortAbbreviated sorts keys that agree in their first bytes, up to offset: by the next eight, and then each run of
 // ties likewise. A key counts as padded with zeros.
-func sortAbbreviated(order []abbreviatedKey, writes []mvcc.Write, offset int) {
-	byKey := func(a, b abbreviatedKey) int { return strings.Compare(writes[a.write].Key, writes[b.write].Key) }
+func sortAbbreviated(order []abbreviatedKey, keyAt func(index int) string, offset int) {
+	byKey := func(a, b abbreviatedKey) int { return strings.Compare(keyAt(a.index), keyAt(b.index)) }
 	longest := 0
 	for i := range order {
 		var head [8]byte
-		key := writes[order[i].write].Key
+		key := keyAt(order[i].index)
 		copy(head[:], key[min(offset, len(key)):])
 		order[i].head, longest = binary.BigEndian.Uint64(head[:]), max(longest, len(key))
 	}
@@ -74,7 +89,7 @@ func sortAbbreviated(order []abbreviatedKey, writes []mvcc.Write, offset int) {
 			n++
 		}
 		if n > 1 {
-			sortAbbreviated(order[:n], writes, offset+8)
+			sortAbbreviated(order[:n], keyAt, offset+8)
 		}
 		order = order[n:]
 	}
