@@ -120,8 +120,22 @@ func (d *deadSpans) update(a *applier) {
 		d.cut(a.staged[i].key)
 	}
 	for i := 0; i < len(a.blocks) && len(d.list) > 0; i++ {
-		for _, key := range a.blocks[i].keys {
-			d.cut(key)
+		d.cutSorted(a.blocks[i].keys)
+	}
+}
+
+// cutSorted is cut for sorted keys. It skips those between the spans. mu must be held.
+func (d *deadSpans) cutSorted(keys []string) {
+	for len(keys) > 0 {
+		switch i := d.find(keys[0]); {
+		case i == len(d.list):
+			return
+		case d.list[i].start > keys[0]:
+			n, _ := slices.BinarySearch(keys, d.list[i].start)
+			keys = keys[n:]
+		default:
+			d.cut(keys[0])
+			keys = keys[1:]
 		}
 	}
 }

@@ -16,7 +16,7 @@ type preparedTables struct {
 
 // A preparedTable is a staged SSTable with the rows of a block as versions at ts.
 type preparedTable struct {
-	name   string
+	name   string // empty if there is no file, and Apply only saves parsing the block
 	packed []byte
 	block  *Block
 	ts     hlc.Timestamp
@@ -28,22 +28,9 @@ type preparedTable struct {
 //
 // The result of the command does not depend on it: without the file, Apply writes the rows itself.
 func (s *Store) PrepareFill(h *Header, packed []byte, b *Block) (release func()) {
-	if !b.isLarge() || s.e.enter() != nil {
-		return func() {}
-	}
-	defer s.e.leave()
-	s.mu.RLock()
-	replays := s.mayReplayAddition()
-	s.mu.RUnlock()
-	if empty, _ := s.isEmpty(b.span()); replays || !empty { // Apply reports an error that lasts
-		return func() {}
-	}
-	name, err := s.buildTable(h, b)
-	if err != nil {
-		return func() {}
-	}
+	name := s.tableToIngest(h, b)
 	writer, table := h.Writer, &preparedTable{name, bytes.Clone(packed), b, h.TS}
-	if !s.prepared.add(writer, table) { // the request was repeated
+	if !s.prepared.add(writer, table) && name != "" { // the request was repeated
 		s.e.removeStaged(name)
 	}
 	return func() {
@@ -51,6 +38,21 @@ func (s *Store) PrepareFill(h *Header, packed []byte, b *Block) (release func())
 			s.e.removeStaged(name)
 		}
 	}
+}
+
+// tableToIngest builds the SSTable of a block if Apply is likely to ingest it, and returns its name, or else "".
+func (s *Store) tableToIngest(h *Header, b *Block) (name string) {
+	if !b.isLarge() || s.e.enter() != nil {
+		return ""
+	}
+	defer s.e.leave()
+	s.mu.RLock()
+	replays := s.mayReplayAddition()
+	s.mu.RUnlock()
+	if empty, _ := s.isEmpty(b.span()); empty && !replays { // Apply reports an error that lasts
+		name, _ = s.buildTable(h, b)
+	}
+	return name
 }
 
 // add adds the table of a transaction, unless that has one.

@@ -71,5 +71,5 @@ func TakeLoaded(ctx context.Context, r *runner.Runner, t *catalog.Table) (*catal
 	if sum != load.Fingerprint {
 		return nil, nil
 	}
-	return load.Statistics, nil
+	return load.Statistics()
 }

@@ -261,6 +261,7 @@ func Insert(ctx context.Context, r *runner.Runner, db *catalogcache.Database, sq
 // writeAll passes the rows of an INSERT to the load's writer, and returns their number.
 func (l *Load) writeAll(changed *rowwriter.ChangedRows) (n int, err error) {
 	t, id := l.target, rand.Int64()
+	l.Rows.statistics.expect(len(changed.Rows))
 	var chunk [][]value.Value
 	err = changed.EachChunk(func(rows [][]value.Value) error {
 		chunk = chunk[:0]

@@ -1,6 +1,7 @@
 package bulk
 
 import (
+	"math"
 	"slices"
 	"unsafe"
 
@@ -15,6 +16,8 @@ const (
 	maxSampledTextBytes = 256
 	// sampledValueBytes is the memory of a sampled value without its string. Half of the sample is decoded at the end.
 	sampledValueBytes = int(unsafe.Sizeof(value.Value{})) / 2
+	// keptSampleBytes bounds a sample that is kept after its load, until ANALYZE needs it.
+	keptSampleBytes = 8 << 20
 )
 
 // fitsSample reports whether a sample of rows like this one takes at most that much memory.
@@ -33,6 +36,7 @@ type rowStatistics struct {
 	table     *catalog.Table
 	collector *catalog.StatisticsCollector
 	batch     batch.Batch
+	isLarge   bool // the sample may exceed keptSampleBytes
 }
 
 func newRowStatistics(t *catalog.Table) *rowStatistics {
@@ -43,9 +47,18 @@ func newRowStatistics(t *catalog.Table) *rowStatistics {
 	return s
 }
 
+// expect says that at least that many rows follow. The collector then skips most of those that it would drop from its sample later.
+func (s *rowStatistics) expect(rows int) {
+	const wanted = sampleRows / 2 * 11 / 10 // the sample keeps half of sampleRows; the rest is a margin of ten standard deviations
+	if s != nil && rows > wanted {
+		s.collector.Limit(math.MaxUint64 / uint64(rows) * wanted)
+	}
+}
+
 // add counts rows. It does not keep them, nor read their dropped columns, which another goroutine may be clearing.
 func (s *rowStatistics) add(rows [][]value.Value) {
 	for chunk := range slices.Chunk(rows, batch.Size) {
+		s.isLarge = s.isLarge || !fitsSample(chunk[0], keptSampleBytes)
 		s.batch.Rows = len(chunk)
 		for c, v := range s.batch.Columns {
 			v.Reset(s.table.Columns[c].Type.Kind, len(chunk))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"sync"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
@@ -102,13 +103,15 @@ func (w *Writer) Finish() error {
 	if w.statistics = nil; collected == nil { // a load can stay open for long
 		return w.BlockWriter.Finish()
 	}
-	var s *catalog.Statistics
+	statistics := sync.OnceValues(collected.collector.Statistics)
 	err := w.concurrently(w.BlockWriter.Finish, func() (err error) {
-		s, err = collected.collector.Statistics()
+		if collected.isLarge { // a small sample waits for ANALYZE, which the client does not
+			_, err = statistics()
+		}
 		return err
 	})
 	if err == nil {
-		w.runner.Loads.Put(w.table, runner.LoadStatistics{Statistics: s, Fingerprint: w.Fingerprint()})
+		w.runner.Loads.Put(w.table, runner.LoadStatistics{Statistics: statistics, Fingerprint: w.Fingerprint()})
 	}
 	return err
 }

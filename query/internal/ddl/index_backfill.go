@@ -127,39 +127,43 @@ func (b *backfill) collectBuckets(ctx context.Context, from, to int) error {
 		return err
 	}
 	defer reader.Rollback(ctx)
+	var batch entryBatch
 	for rows, err := range rowwriter.ScanBuckets(ctx, reader, b.table, from, to) {
-		if err != nil {
-			return err
-		}
-		list, err := rowwriter.IndexEntriesOf(ctx, reader, b.table, b.x, rows)
 		if err == nil {
-			err = b.addEntries(list)
+			err = rowwriter.EachIndexEntry(ctx, reader, b.table, b.x, rows, batch.add)
+		}
+		if err == nil {
+			err = b.addEntries(&batch)
 		}
 		if err != nil {
 			return err
 		}
+		b.progress.Rows.Add(int64(len(rows)))
 	}
 	return nil
 }
 
-// addEntries passes the entries of some rows to the block writer, as one batch.
-func (b *backfill) addEntries(list []rowwriter.IndexedRow) error {
+// An entryBatch has the index entries that one goroutine has computed, until it gets its turn at the sorter.
+type entryBatch struct {
+	bytes []byte
+	ends  [][2]int // of each key and its value
+}
+
+func (e *entryBatch) add(key string, data []byte) {
+	e.bytes = append(append(e.bytes, key...), data...)
+	e.ends = append(e.ends, [2]int{len(e.bytes) - len(data), len(e.bytes)})
+}
+
+// addEntries passes a batch to the block writer, and empties it.
+func (b *backfill) addEntries(batch *entryBatch) error {
 	b.adding.Lock()
 	defer b.adding.Unlock()
-	var key []byte
-	for i := range list {
-		e := &list[i]
-		if e.Key != "" {
-			key = append(key[:0], e.Key...)
-			b.entries.Add(key, e.Value)
-			continue
-		}
-		for token, data := range e.TokenEntries() {
-			key = append(key[:0], token...)
-			b.entries.Add(key, data)
-		}
+	from := 0
+	for _, end := range batch.ends {
+		b.entries.Add(batch.bytes[from:end[0]], batch.bytes[end[0]:end[1]])
+		from = end[1]
 	}
-	b.progress.Rows.Add(int64(len(list)))
+	batch.bytes, batch.ends = batch.bytes[:0], batch.ends[:0]
 	return b.entries.EndBatch()
 }
 

@@ -60,7 +60,8 @@ func (ch *Change) copyRows(ctx context.Context, old, target *catalog.Table) erro
 		return sqlerror.AsDuplicatePrimaryKey(cmp.Or(w.Abort(), err), target)
 	}
 	if err = w.Finish(); err == nil && loaded != nil { // a restore runs ANALYZE last
-		ch.Runner.Loads.Put(target, runner.LoadStatistics{Statistics: withNewKey(loaded, old, target), Fingerprint: w.Fingerprint()})
+		loaded = withNewKey(loaded, old, target)
+		ch.Runner.Loads.Put(target, runner.LoadStatistics{Statistics: func() (*catalog.Statistics, error) { return loaded, nil }, Fingerprint: w.Fingerprint()})
 	}
 	return sqlerror.AsDuplicatePrimaryKey(err, target)
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"slices"
 
 	"github.com/phantomdb/phantomdb/query/internal/spill"
 )
@@ -34,9 +35,21 @@ const pairBytes = 24
 func (p *partition) add(key, value []byte) int {
 	var head [8]byte
 	copy(head[:], key)
+	p.pairs, p.data = withRoom(p.pairs, 1), withRoom(p.data, len(key)+len(value))
 	p.pairs = append(p.pairs, pair{binary.BigEndian.Uint64(head[:]), len(p.data), uint32(len(key)), uint32(len(value))})
 	p.data = append(append(p.data, key...), value...)
 	return pairBytes + len(key) + len(value)
+}
+
+// maxDoubled is the length up to which withRoom doubles a slice. Beyond it the unused memory would matter.
+const maxDoubled = 1 << 18
+
+// withRoom returns a slice with room for n more elements. append would grow it by a quarter, and copy each element five times.
+func withRoom[T any](list []T, n int) []T {
+	if len(list)+n <= cap(list) || len(list) > maxDoubled {
+		return list
+	}
+	return slices.Grow(list, len(list)+n)
 }
 
 func (p *partition) key(x pair) []byte { return p.data[x.at:][:x.keyBytes] }

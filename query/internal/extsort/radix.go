@@ -1,9 +1,26 @@
 package extsort
 
-import "slices"
+import (
+	"context"
+	"slices"
+
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
+)
 
 // minRadixPairs is the number of pairs from which counting 256 values in each pass is cheaper than comparisons.
 const minRadixPairs = 128
+
+// maxRadixPairs bounds a radix sort of a whole partition, which cannot be interrupted and needs a copy of the pairs.
+const maxRadixPairs = 1 << 17
+
+// sort sorts all pairs in memory.
+func (p *partition) sort(ctx context.Context) error {
+	if len(p.pairs) > maxRadixPairs {
+		return interrupt.SortFunc(ctx, p.pairs, p.compare)
+	}
+	p.sortBatch(p.pairs, nil)
+	return nil
+}
 
 // sortBatch sorts the pairs of a batch: by the bytes in which their heads differ (LSD radix sort), and then those with equal heads by
 // comparison. It returns its scratch memory for the next call.

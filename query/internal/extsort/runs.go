@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/binary"
 
-	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/internal/spill"
 )
 
@@ -21,7 +20,7 @@ func (p *partition) spillRun(ctx context.Context, to *spill.File) error {
 	if len(p.pairs) == 0 {
 		return nil
 	}
-	if err := interrupt.SortFunc(ctx, p.pairs, p.compare); err != nil {
+	if err := p.sort(ctx); err != nil {
 		return err
 	}
 	p.inOrder = false
@@ -52,7 +51,7 @@ func (p *partition) merge(ctx context.Context, file *spill.File, visit func(key,
 		return mergeRuns(file, p.runs, visit)
 	}
 	if !p.inOrder {
-		if err := interrupt.SortFunc(ctx, p.pairs, p.compare); err != nil {
+		if err := p.sort(ctx); err != nil {
 			return err
 		}
 	}

@@ -179,6 +179,32 @@ func IndexEntriesOf(ctx context.Context, tx *txn.Tx, t *catalog.Table, x catalog
 	return list, nil
 }
 
+// EachIndexEntry calls visit for the key-value pairs of stored rows in one index.
+func EachIndexEntry(ctx context.Context, tx *txn.Tx, t *catalog.Table, x catalog.Index, rows []txn.Row, visit func(key string, data []byte)) error {
+	if !x.Computes() { // needs no batch, and so only the memory of one row
+		values, inputs := make([]value.Value, len(t.Columns)), x.Inputs()
+		for _, r := range rows {
+			if _, err := decodeRowInto(ctx, tx, t, r.Key, string(r.Value), values, inputs); err != nil {
+				return err
+			}
+			e := t.IndexEntry(&x, values)
+			visit(e.Key, e.Value)
+		}
+		return nil
+	}
+	list, err := IndexEntriesOf(ctx, tx, t, x, rows)
+	for i := range list {
+		if e := &list[i]; e.Key != "" {
+			visit(e.Key, e.Value)
+			continue
+		}
+		for token, data := range list[i].TokenEntries() {
+			visit(token, data)
+		}
+	}
+	return err
+}
+
 // AddEntries writes the entries of stored rows in index x. It fails at a duplicate in a unique index. In an inverted index it writes
 // only the entries with the keys in onlyKeys, unless that is nil.
 func AddEntries(ctx context.Context, tx *txn.Tx, t *catalog.Table, x catalog.Index, rows []txn.Row, onlyKeys map[string]bool) error {
