@@ -224,6 +224,9 @@ func splitMix64(h uint64) uint64 {
 // Collectors for other parts of the table need not sample rows beyond it: see Limit.
 func (c *StatisticsCollector) Threshold() uint64 { return c.sample.threshold }
 
+// SampleBytes returns the size of the sampled rows.
+func (c *StatisticsCollector) SampleBytes() int { return c.sample.bytes }
+
 // Limit sets the sample's threshold. The collector must have no rows yet.
 func (c *StatisticsCollector) Limit(threshold uint64) { c.sample.threshold = threshold }
 

@@ -359,6 +359,9 @@ func (a *accessPath) appendMatching(r *run, columns []int, values []value.Value,
 	return repeatInBuckets(list, had, last), nil
 }
 
+// sharedKeyBytes bounds the keys that share one allocation. A key that stays in a read set keeps all of them in memory.
+const sharedKeyBytes = 1 << 10
+
 // repeatInBuckets appends the spans list[from:], which are in one bucket, for each later bucket up to last.
 func repeatInBuckets(list []span, from, last int) []span {
 	spans, bytes := list[from:], 0
@@ -370,11 +373,16 @@ func repeatInBuckets(list []span, from, last int) []span {
 	}
 	copies := last - spans[0].bucket
 	list = slices.Grow(list, copies*len(spans))
-	var keys strings.Builder // one allocation for all
-	keys.Grow(copies * bytes)
+	var keys strings.Builder
+	left := copies * bytes
 	inBucket := func(key string, bucket int) string {
+		if keys.Cap()-keys.Len() < len(key) {
+			keys.Reset()
+			keys.Grow(min(left, sharedKeyBytes))
+		}
 		var buffer [128]byte
 		had := keys.Len()
+		left -= len(key)
 		keys.Write(catalog.AppendInBucket(buffer[:0], key, bucket))
 		return keys.String()[had:]
 	}

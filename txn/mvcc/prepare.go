@@ -8,7 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/id"
 )
 
-// preparedTables are the SSTables that PrepareFill has built for commands that are not applied yet.
+// preparedTables are the blocks and SSTables that PrepareFill keeps for commands that are not applied yet.
 type preparedTables struct {
 	mu       sync.Mutex
 	byWriter map[id.Key]*preparedTable // guarded by mu
@@ -23,8 +23,8 @@ type preparedTable struct {
 }
 
 // PrepareFill builds the SSTable for a command with AppendFill that the caller is about to propose. b is the parsed form of packed.
-// Apply then only links the file, so several blocks are built in parallel, and the shard serves other requests meanwhile. The caller
-// must call release once the proposal has returned.
+// Apply then only links the file, so several blocks are built in parallel, and the shard serves other requests meanwhile. If the block
+// will not be ingested, Apply only saves parsing it. The caller must call release once the proposal has returned.
 //
 // The result of the command does not depend on it: without the file, Apply writes the rows itself.
 func (s *Store) PrepareFill(h *Header, packed []byte, b *Block) (release func()) {

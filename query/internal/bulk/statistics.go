@@ -17,7 +17,7 @@ const (
 	// sampledValueBytes is the memory of a sampled value without its string. Half of the sample is decoded at the end.
 	sampledValueBytes = int(unsafe.Sizeof(value.Value{})) / 2
 	// keptSampleBytes bounds a sample that is kept after its load, until ANALYZE needs it.
-	keptSampleBytes = 8 << 20
+	keptSampleBytes = 4 << 20
 )
 
 // fitsSample reports whether a sample of rows like this one takes at most that much memory.
@@ -36,7 +36,6 @@ type rowStatistics struct {
 	table     *catalog.Table
 	collector *catalog.StatisticsCollector
 	batch     batch.Batch
-	isLarge   bool // the sample may exceed keptSampleBytes
 }
 
 func newRowStatistics(t *catalog.Table) *rowStatistics {
@@ -58,7 +57,6 @@ func (s *rowStatistics) expect(rows int) {
 // add counts rows. It does not keep them, nor read their dropped columns, which another goroutine may be clearing.
 func (s *rowStatistics) add(rows [][]value.Value) {
 	for chunk := range slices.Chunk(rows, batch.Size) {
-		s.isLarge = s.isLarge || !fitsSample(chunk[0], keptSampleBytes)
 		s.batch.Rows = len(chunk)
 		for c, v := range s.batch.Columns {
 			v.Reset(s.table.Columns[c].Type.Kind, len(chunk))

@@ -105,7 +105,7 @@ func (w *Writer) Finish() error {
 	}
 	statistics := sync.OnceValues(collected.collector.Statistics)
 	err := w.concurrently(w.BlockWriter.Finish, func() (err error) {
-		if collected.isLarge { // a small sample waits for ANALYZE, which the client does not
+		if collected.collector.SampleBytes() > keptSampleBytes { // otherwise ANALYZE computes them, and the client need not wait
 			_, err = statistics()
 		}
 		return err
