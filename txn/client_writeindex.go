@@ -18,53 +18,17 @@ const maxUnindexedWrites = 64
 type writeIndex struct {
 	keys    btree.Set[string]
 	covered int // how many of Tx.list it has
-	// compared is how many keys Wrote has compared outside of the index since that was last updated.
-	compared int
 }
-
-// comparisonsPerInsertion is how many keys can be compared with a span in the time that it takes to add one to a writeIndex.
-const comparisonsPerInsertion = 48
 
 // orderedWrites returns the keys of the buffered writes.
 func (t *Tx) orderedWrites() *btree.Set[string] {
-	x := t.writeIndex()
-	for x.compared = 0; x.covered < len(t.list); x.covered++ {
-		x.keys.Insert(t.list[x.covered].Key)
-	}
-	return &x.keys
-}
-
-func (t *Tx) writeIndex() *writeIndex {
 	if t.index == nil {
 		t.index = new(writeIndex)
 	}
-	return t.index
-}
-
-// hasWriteIn reports whether one of the writes is in a span.
-func hasWriteIn(writes []mvcc.Write, span meta.Span) bool {
-	for i := range writes {
-		if span.Contains(writes[i].Key) {
-			return true
-		}
+	for x := t.index; x.covered < len(t.list); x.covered++ {
+		x.keys.Insert(t.list[x.covered].Key)
 	}
-	return false
-}
-
-// searchWrites reports whether a buffered write is in a span. It updates the index only when searches without it have cost as much: a
-// statement that has changed many rows often reads other tables once, for their foreign keys.
-func (t *Tx) searchWrites(span meta.Span) (found bool) {
-	x := t.writeIndex()
-	recent := t.list[x.covered:]
-	if x.compared += len(recent); x.compared > comparisonsPerInsertion*len(recent) {
-		t.orderedWrites()
-		recent = nil
-	}
-	x.keys.Ascend(span.Start, func(key string) bool {
-		found = span.Contains(key)
-		return false
-	})
-	return found || hasWriteIn(recent, span)
+	return &t.index.keys
 }
 
 // Wrote reports whether the transaction has written a key in [start, end). An empty end means no upper bound. After Stream
@@ -75,9 +39,14 @@ func (t *Tx) Wrote(start, end string) (found bool) {
 	case start == "" && end == "":
 		found = len(t.list) > 0
 	case len(t.list) <= maxUnindexedWrites:
-		found = hasWriteIn(t.list, span)
+		for i := 0; !found && i < len(t.list); i++ {
+			found = span.Contains(t.list[i].Key)
+		}
 	default:
-		found = t.searchWrites(span)
+		t.orderedWrites().Ascend(start, func(key string) bool {
+			found = span.Contains(key)
+			return false
+		})
 	}
 	return found || t.wroteBlock(span)
 }
@@ -93,9 +62,6 @@ func (t *Tx) appendWritesIn(list []*mvcc.Write, span *meta.Span, limit int) []*m
 			}
 		}
 		slices.SortFunc(list[had:], func(a, b *mvcc.Write) int { return strings.Compare(a.Key, b.Key) })
-		return list
-	}
-	if len(t.list)-t.writeIndex().covered > maxUnindexedWrites && !t.searchWrites(*span) {
 		return list
 	}
 	t.orderedWrites().Ascend(span.Start, func(key string) bool {

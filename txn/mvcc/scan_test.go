@@ -94,3 +94,23 @@ func TestDeletedRowsArePassedOnce(t *testing.T) {
 	require.Greater(t, ends(), int64(keys))
 	require.Less(t, ends(), int64(1100))
 }
+
+// Keys that were inserted and deleted many times are no rows of the tail.
+func TestTailSkipsDeletedKeysWithManyVersions(t *testing.T) {
+	r := newRig(t)
+	for step := 1; step <= 2*maxBackwardSteps; step++ {
+		writes := []part{write(putOf("a", "v")), write(putOf("b", "v")), write(putOf("c", "v"))}
+		if step%2 == 0 {
+			writes[2] = write(Write{Key: "c", Kind: Delete})
+		}
+		r.must(r.header(uint64(step), hlc.Timestamp(step)), writes...)
+	}
+	reader, err := r.s.Reader()
+	require.NoError(t, err)
+	defer reader.Close()
+	for n, want := range []string{"b", "a", ""} {
+		tail, err := reader.TailStart("", "", n+1)
+		require.NoError(t, err)
+		require.Equal(t, want, tail)
+	}
+}

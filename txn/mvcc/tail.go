@@ -52,7 +52,7 @@ func (r *Reader) TailStart(start, end string, n int) (_ string, err error) {
 }
 
 // leaveKeyBackward moves an iterator from the oldest version of a key to the key before, and reports whether the newest version is a
-// tombstone. A key with many versions counts as a row.
+// tombstone.
 func leaveKeyBackward(it *pebble.Iterator, prefix []byte) (deleted, more bool, err error) {
 	var v Version
 	for range maxBackwardSteps {
@@ -63,5 +63,11 @@ func leaveKeyBackward(it *pebble.Iterator, prefix []byte) (deleted, more bool, e
 			return v.Deleted, more, nil
 		}
 	}
-	return false, it.SeekLT(prefix), nil
+	if !it.SeekGE(prefix) {
+		return false, false, it.Error()
+	}
+	if err := v.decodeAt(it); err != nil {
+		return false, false, err
+	}
+	return v.Deleted, it.Prev(), nil
 }
