@@ -63,7 +63,7 @@ func TestLargeReadSetIsValidatedExactly(t *testing.T) {
 	}
 }
 
-// Wrote finds the buffered writes in a span, whether its index has all of them, some or none.
+// Wrote finds the buffered writes in a span, whether few or many have come since its last call.
 func TestWroteAgreesWithTheWrites(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		t.Logf("PHANTOM_SEED=%d repeats it", harness.Seed())
@@ -77,13 +77,13 @@ func TestWroteAgreesWithTheWrites(t *testing.T) {
 		ask := func() {
 			for range rng.IntN(80) {
 				from := rng.IntN(10_000)
-				want := slices.ContainsFunc(written, func(n int) bool { return from <= n && n < from+10 })
-				require.Equal(t, want, tx.Wrote(key(from), key(from+10)))
+				want := slices.ContainsFunc(written, func(n int) bool { return from <= n && n < from+2 })
+				require.Equal(t, want, tx.Wrote(key(from), key(from+2)))
 			}
 		}
 		for range 40 {
 			savepoint, had := tx.Savepoint(), len(written)
-			for range rng.IntN(100) {
+			for range rng.IntN(1 + rng.IntN(800)) {
 				written = append(written, rng.IntN(10_000))
 				require.NoError(t, tx.Put(key(written[len(written)-1]), nil))
 			}
@@ -93,5 +93,19 @@ func TestWroteAgreesWithTheWrites(t *testing.T) {
 				ask()
 			}
 		}
+		require.NoError(t, tx.Commit(ctx)) // which takes the order of the writes from the index
+		var want, got []string
+		for _, n := range slices.Compact(slices.Sorted(slices.Values(written))) {
+			want = append(want, key(n))
+		}
+		require.NoError(t, c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
+			rows, err := tx.Scan(ctx, "k", "l", 20_000)
+			got = nil
+			for _, r := range rows {
+				got = append(got, r.Key)
+			}
+			return err
+		}))
+		require.Equal(t, want, got)
 	})
 }

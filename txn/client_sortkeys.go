@@ -27,6 +27,13 @@ func (t *Tx) finalWrites() []mvcc.Write {
 		slices.SortFunc(list, func(a, b mvcc.Write) int { return strings.Compare(a.Key, b.Key) })
 		return list
 	}
+	if t.index != nil && t.index.covered > len(t.list)/4*3 { // scans have sorted most of them
+		t.orderedWrites().Scan(func(key string) bool {
+			list = append(list, t.list[t.writes[key]])
+			return true
+		})
+		return list
+	}
 	spare := idleOrders.Get().(*[]abbreviatedKey) //nolint:forcetypeassert // the pool has no others
 	defer idleOrders.Put(spare)
 	*spare = slices.Grow(*spare, len(t.writes))
@@ -45,16 +52,21 @@ func (t *Tx) finalWrites() []mvcc.Write {
 
 // sortedSpans returns many spans in the order of their first keys.
 func sortedSpans(spans []meta.Span) []meta.Span {
-	order := make([]abbreviatedKey, len(spans))
-	for i := range order {
-		order[i].index = i
-	}
-	sortAbbreviated(order, func(i int) string { return spans[i].Start }, 0)
 	list := make([]meta.Span, len(spans))
-	for i, k := range order {
+	for i, k := range sortedOrder(len(spans), func(i int) string { return spans[i].Start }) {
 		list[i] = spans[k.index]
 	}
 	return list
+}
+
+// sortedOrder returns the indexes of n keys in the order of the keys.
+func sortedOrder(n int, keyAt func(index int) string) []abbreviatedKey {
+	order := make([]abbreviatedKey, n)
+	for i := range order {
+		order[i].index = i
+	}
+	sortAbbreviated(order, keyAt, 0)
+	return order
 }
 
 // idleOrders has empty slices for finalWrites.

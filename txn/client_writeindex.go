@@ -25,10 +25,17 @@ func (t *Tx) orderedWrites() *btree.Set[string] {
 	if t.index == nil {
 		t.index = new(writeIndex)
 	}
-	for x := t.index; x.covered < len(t.list); x.covered++ {
+	x := t.index
+	if recent := t.list[x.covered:]; len(recent) >= minAbbreviatedWrites { // in order, each insertion finds its path in the CPU cache
+		for _, k := range sortedOrder(len(recent), func(i int) string { return recent[i].Key }) {
+			x.keys.Load(recent[k.index].Key)
+		}
+		x.covered = len(t.list)
+	}
+	for ; x.covered < len(t.list); x.covered++ {
 		x.keys.Insert(t.list[x.covered].Key)
 	}
-	return &t.index.keys
+	return &x.keys
 }
 
 // Wrote reports whether the transaction has written a key in [start, end). An empty end means no upper bound. After Stream
