@@ -68,6 +68,8 @@ func (d *Disk) flush(force bool) {
 			err = d.fail(err)
 		}
 	}
+	// Before the Completions: a writer that they wake must not be held back by bytes that are written.
+	d.buffered.Add(-b.recordBytes())
 	for _, w := range b.waiters {
 		if w.log == nil || !w.log.crashed.Load() {
 			w.done.Written(err)
@@ -95,21 +97,25 @@ func (d *Disk) Progress() (step uint64, busy bool) {
 	return n, n&1 == 1
 }
 
-// recycleBuffer subtracts the flushed buffer b from the buffered bytes, and keeps its memory for a
-// later buffer.
-func (d *Disk) recycleBuffer(b buffer) {
-	var largest []byte
-	var bytes int64
+// recordBytes returns the size of the records in a buffer whose frames are closed.
+func (b *buffer) recordBytes() (bytes int64) {
 	for i := range b.writes {
 		w := &b.writes[i]
 		for _, f := range w.frames {
 			bytes += int64(le.Uint32(w.buf[f.at+4:]))
 		}
-		if cap(w.buf) > cap(largest) && cap(w.buf) <= keepBufferBytes {
+	}
+	return bytes
+}
+
+// recycleBuffer keeps the memory of the flushed buffer b for a later buffer.
+func (d *Disk) recycleBuffer(b buffer) {
+	var largest []byte
+	for i := range b.writes {
+		if w := &b.writes[i]; cap(w.buf) > cap(largest) && cap(w.buf) <= keepBufferBytes {
 			largest = w.buf
 		}
 	}
-	d.buffered.Add(-bytes)
 	clear(b.waiters)
 	clear(b.writes)
 	d.flushedBuf = b

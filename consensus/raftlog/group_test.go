@@ -73,6 +73,23 @@ func contents(t testing.TB, g *raftlog.Group) string {
 	return s
 }
 
+// bufferedWhenDone is a Completion that reports what its Disk still buffers.
+type bufferedWhenDone struct {
+	disk  *raftlog.Disk
+	bytes chan int64
+}
+
+func (b bufferedWhenDone) Written(error) { b.bytes <- b.disk.Buffered() }
+
+// Writers are held back by the buffered bytes, so those of a write are gone when it is reported.
+func TestCompletionFindsNothingBuffered(t *testing.T) {
+	d := open(t, vfs.NewMem(), "log", raftlog.Options{MaxSegmentBytes: 64 << 10})
+	done := bufferedWhenDone{d, make(chan int64, 1)}
+	create(t, logOf(t, d, 1), 7, 2).Append(nil, []*pb.Entry{entry(1, 1, "a")}, done)
+	require.Zero(t, <-done.bytes)
+	require.NoError(t, d.Close())
+}
+
 // A group fulfils the contract of raft.Storage before and after its writes are durable, and after
 // it is opened again.
 func TestGroup(t *testing.T) {
