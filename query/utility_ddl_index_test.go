@@ -107,6 +107,11 @@ func TestIndexes(t *testing.T) {
 		_, err = s.Run(t.Context(), "create unique index w on t (b)")
 		require.ErrorAs(t, err, &known)
 		require.Equal(t, []string{`could not create unique index "w"`, "Key (b)=(7) is duplicated."}, []string{known.Message, known.Detail})
+		run(t, s, "create table n (a int unique nulls not distinct)")
+		_, err = s.Run(t.Context(), "insert into n values (null), (null)")
+		require.ErrorAs(t, err, &known)
+		require.Equal(t, "Key (a)=(null) already exists.", known.Detail)
+		run(t, s, "drop table n")
 		play(t, s, []step{
 			{"drop index v, u", nil}, {"begin", nil}, {"create index concurrently on t (c)", []string{"!25001"}}, {"rollback", nil},
 			{"drop index t_b_idx", nil}, {"drop index t_b_c_a_b1_idx", nil},

@@ -289,7 +289,10 @@ func (t *Table) Owner(entry string) (string, error) {
 func (t *Table) Text(columns []int, values []value.Value) string {
 	names, of := make([]string, len(columns)), make([]string, len(columns))
 	for i, c := range columns {
-		names[i], of[i] = t.Columns[c].Name, values[c].String()
+		names[i], of[i] = t.Columns[c].Name, "null"
+		if !values[c].IsNull() {
+			of[i] = values[c].String()
+		}
 	}
 	return "(" + strings.Join(names, ", ") + ")=(" + strings.Join(of, ", ") + ")"
 }
