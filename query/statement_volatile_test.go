@@ -1,6 +1,8 @@
 package query_test
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -50,6 +52,46 @@ func TestVolatileDefaultOfNewColumn(t *testing.T) {
 			{"alter table t add s float8", nil}, {"alter table t alter s set default random()", nil}, {"insert into t values (3), (4)", nil},
 			{"select count(s), count(distinct s) from t", []string{"2|2"}},
 			{"alter table t add id uuid not null default gen_random_uuid()", nil}, {"select count(distinct id) from t", []string{"4"}},
+		})
+	})
+}
+
+// Subqueries of a select list and outer joins leave the rows, and so the calls of functions, in the order of the outer query.
+func TestOuterJoinKeepsOrder(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		s := boot(t, 1, 2).engines[0].Session()
+		defer s.Close(t.Context())
+		// Odd keys have no row, 100 has rows for several batches, and the other even keys have three.
+		play(t, s, []step{
+			{"create table t (id int primary key, k int)", nil}, {"create index on t (k)", nil}, {"create sequence q", nil},
+			{"insert into t select g, case when g < 9000 then g / 3 * 2 else 100 end from generate_series(0, 13999) g", nil}, {"analyze t", nil},
+		})
+		for _, n := range []int{5, 5000} {
+			series := fmt.Sprintf(" from generate_series(1, %d) g ", n)
+			for _, sql := range []string{
+				"select g, (select count(*) from t where k = g)" + series,
+				"select g, exists (select from t where k = g and id % 2 = 0)" + series,
+				"select g, (select k from t where id = 4 * g and k % 3 = 0)" + series,
+				"select g, id" + series + "left join t on k = g",
+				"select g, id" + series + "left join t on k = g and id % 5 = g % 5",
+				"select g, id" + series + "left join t on k = g and id + g = 14099",
+				"select g, id" + series + "left join t on k = g and id + g < 0",
+			} {
+				var got []int64
+				for _, row := range run(t, s, sql).Rows {
+					got = append(got, row[0].Int())
+				}
+				require.True(t, slices.IsSorted(got), sql)
+				require.Len(t, slices.Compact(got), n, sql)
+			}
+			run(t, s, "select setval('q', 1, false)")
+			for _, row := range run(t, s, "select g, nextval('q'), (select count(*) from t where k = g)"+series).Rows {
+				require.Equal(t, row[0].Int(), row[1].Int())
+			}
+		}
+		play(t, s, []step{
+			{"select count(*), count(id) from generate_series(1, 5000) g left join t on k = g and id + g = 14099", []string{"5000|1"}},
+			{"select count(*), count(id) from generate_series(1, 5000) g left join t on k = g", []string{"15000|12500"}},
 		})
 	})
 }

@@ -41,8 +41,10 @@ type Chunk struct {
 }
 
 const (
-	// FirstChunkRows is the size of the first chunk. From LargeChunkRows on, a chunk may be worth a scan of the tables that it joins.
-	FirstChunkRows, LargeChunkRows = 64, 1 << 14
+	// FirstChunkRows is the size of the first chunk.
+	FirstChunkRows = 64
+	// LargeChunkRows is the size from which a chunk may be worth a scan of the tables that it joins.
+	LargeChunkRows = 1 << 14
 	// minPagedRows is up to how many rows a table is read at once. That is about the first page of all buckets.
 	minPagedRows = 256
 )
