@@ -22,6 +22,7 @@ type graceJoin struct {
 // beginBuild empties the hash table, and returns a cursor of the build side: all its rows, or those that earlier chunks
 // have left. For a further chunk it also rewinds the probe side.
 func (b *hashJoin) beginBuild() (cursor, error) {
+	b.bandProbe.index = nil
 	if b.table = b.spareTable; b.table != nil {
 		b.table.clear()
 	} else {
@@ -41,7 +42,7 @@ func (b *hashJoin) beginBuild() (cursor, error) {
 
 // bytes estimates the memory of the build side, once its table has grown to take the next rows.
 func (b *hashJoin) bytes() int64 {
-	return b.store.bytes + b.table.bytesAfterBatch() + int64(5*len(b.chain)+8*len(b.first)+len(b.matchedMarks))
+	return b.store.bytes + b.table.bytesAfterBatch() + int64(5*len(b.chain)+8*len(b.first)+len(b.matchedMarks)) + b.band.bytes(b.store.rows)
 }
 
 // spillBuild handles a build side that exceeds memory: it partitions both sides, or else begins to join in chunks. rest

@@ -59,7 +59,7 @@ func splitCondition(j *plan.Join) (list []joinKey, rest *plan.Expr) {
 	return list, plan.Conjunction(others)
 }
 
-// join compiles a hash join, whose build side is the right one. Without an equality it is a nested-loop
+// join compiles a hash join, whose build side is the right one. Without an equality it is a band join, or a nested-loop
 // join over the rows of the right side.
 func (c *compiler) join(j *plan.Join, need needs) (operator, layout, error) {
 	if j.Lateral {
@@ -98,6 +98,9 @@ func (c *compiler) join(j *plan.Join, need needs) (operator, layout, error) {
 		p.kinds = append(p.kinds, r.kind)
 	}
 	l, err := c.compilePairs(&p, rest, need, &ofLeft, &ofRight)
+	if err == nil && len(equal) == 0 {
+		p.band, err = c.compileBand(rest, &ofLeft, &p.buildLayout)
+	}
 	spare := c.addReusable()
 	return func(r *run) cursor {
 		b := reuse[hashJoin](r, spare)
@@ -123,6 +126,7 @@ type joinOp struct {
 	// condition is the remaining condition. unconditional says that there is none.
 	condition     predicate
 	unconditional bool
+	band          *band // of the condition, if the join has no keys
 	// The columns of a joined pair, by their indexes in the left and the right side. buildLayout has those of
 	// the right side: the hash join stores them.
 	leftColumns, rightColumns []int

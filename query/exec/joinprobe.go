@@ -19,6 +19,7 @@ type joinProbe struct {
 	table  *hashTable
 	shared bool // store, table and rowChains belong to a sharedBuild, and must not change
 	rowChains
+	bandProbe    bandProbe
 	buildMatched []bool          // full join: rows of the build side that have matched
 	keys         []*batch.Vector // buffer of evalKeys
 	numbers      []int32
@@ -161,6 +162,7 @@ func (p *joinProbe) startBatch(b *batch.Batch) error {
 	} else if p.kind != plan.Inner {
 		p.matched = append(p.matched[:0], make([]bool, b.Rows)...)
 	}
+	p.bandProbe.start(p, b, p.rows)
 	p.candidate = p.firstMatch(p.rows[0])
 	return nil
 }
@@ -176,13 +178,16 @@ func (p *joinProbe) keepsUnmatched() bool {
 
 // firstMatch returns the first candidate of a left row, -1 if there is none.
 func (p *joinProbe) firstMatch(row int32) int32 {
-	if g := p.numbers[row]; g >= 0 && len(p.first) > 0 && p.first[g] >= 0 { // first is empty if no columns of the build side are needed
-		return p.first[g]
+	first := int32(-1)
+	if p.bandProbe.active {
+		first = p.bandProbe.take(row)
+	} else if g := p.numbers[row]; g >= 0 && len(p.first) > 0 { // first is empty if no columns of the build side are needed
+		first = p.first[g]
 	}
-	if p.keepsUnmatched() && !p.matched[row] {
+	if first < 0 && p.keepsUnmatched() && !p.matched[row] {
 		return noPartner
 	}
-	return -1
+	return first
 }
 
 // nextPairs tests the next batch of candidate pairs, returns those for which the remaining condition is true, and marks their
@@ -229,6 +234,9 @@ func (p *joinProbe) nextPairs() (*batch.Batch, error) {
 // on the right.
 func (p *joinProbe) collectPairs() (n int, alone bool) {
 	p.pairLeft, p.pairRight = p.pairLeft[:0], p.pairRight[:0]
+	if (p.kind == plan.Semi || p.kind == plan.Anti) && p.matched[p.rows[0]] { // one match decides
+		p.candidate = -1
+	}
 	for len(p.pairLeft) < batch.Size && len(p.rows) > 0 {
 		right := p.candidate
 		p.candidate = -1
@@ -240,6 +248,8 @@ func (p *joinProbe) collectPairs() (n int, alone bool) {
 			continue
 		case right == noPartner:
 			right, alone = -1, true
+		case p.bandProbe.active:
+			p.candidate = p.bandProbe.take(p.rows[0])
 		case len(p.chain) > 0:
 			p.candidate = p.chain[right]
 		}

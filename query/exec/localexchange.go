@@ -157,6 +157,7 @@ type sharedBuild struct {
 	store *columnStore
 	table *hashTable
 	rowChains
+	band    bandIndex
 	filters []minMaxFilter // by key
 	buffers *rankIndexBuffers
 }
@@ -197,6 +198,7 @@ func (b *hashJoin) useSharedBuild() (bool, error) {
 		return false, nil
 	}
 	b.shared, b.store, b.table, b.rowChains = true, s.store, s.table.reader(), s.rowChains
+	b.bandProbe.index = &s.band
 	for i, at := range b.filters {
 		if at >= 0 {
 			b.r.minMaxFilters[at] = s.filters[i]
@@ -214,7 +216,7 @@ func (b *hashJoin) buildShared(x *localExchange, s *sharedBuild) error {
 		defer x.mu.Unlock()
 		return x.owner.reserve(bytes) == nil
 	}
-	if !keep(int64(sharedRowBytes * sent.rows)) {
+	if !keep(int64(sharedRowBytes*sent.rows) + b.band.bytes(sent.rows)) {
 		return nil
 	}
 	s.store, s.table = &columnStore{rows: sent.rows}, newHashTable(b.kinds)
