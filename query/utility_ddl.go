@@ -57,7 +57,7 @@ func (st *statement) runSchemaChange(ctx context.Context, command string) (*Resu
 	if st.node.GetTruncateStmt() != nil && st.session.block.tx != nil {
 		st.session.block.note(ranStatement)
 	}
-	tag, err := st.newSchemaChange().Run(ctx)
+	tag, filled, err := st.newSchemaChange().Run(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +69,7 @@ func (st *statement) runSchemaChange(ctx context.Context, command string) (*Resu
 			}
 		}
 	}
-	return &Result{Command: tag}, nil
+	return &Result{Command: tag, Changed: filled}, nil
 }
 
 // afterSchemaChange cleans up after a committed schema change: it revokes cached sequence numbers, and removes dropped rows.

@@ -55,12 +55,12 @@ func (ch *Change) part(sql string, n *pgquery.Node) *Change {
 }
 
 // Run runs a statement for which Command is not empty: in the open transaction block, or in transactions of its own. It sends the
-// notices, and returns the command tag.
-func (ch *Change) Run(ctx context.Context) (tag string, err error) {
-	tag, filled := Command(ch.node), 0
+// notices, and returns the command tag and the number of rows with which it has filled a new table.
+func (ch *Change) Run(ctx context.Context) (tag string, filled int, err error) {
+	tag = Command(ch.node)
 	if s := ch.node.GetAlterSeqStmt(); s != nil {
 		if err := ch.returnUnusedNumbers(ctx, s.Sequence); err != nil {
-			return "", err
+			return "", 0, err
 		}
 	}
 	if s := ch.node.GetTruncateStmt(); s != nil && ch.Host.Tx() != nil {
@@ -72,13 +72,13 @@ func (ch *Change) Run(ctx context.Context) (tag string, err error) {
 		err = ch.Host.InTransaction(ctx, func() error { return ch.truncateInBlock(ctx, ch.node.GetTruncateStmt()) })
 	}
 	if err != nil {
-		return "", err
+		return "", 0, err
 	}
 	ch.SendNotices()
 	if s := CreateTableAsOf(ch.node); s != nil && !s.Into.SkipData && len(ch.notices) == 0 {
-		tag = fmt.Sprintf("SELECT %d", filled)
+		return fmt.Sprintf("SELECT %d", filled), filled, nil
 	}
-	return tag, nil
+	return tag, 0, nil
 }
 
 // locale returns the settings by which the dates and intervals of a definition are read.
