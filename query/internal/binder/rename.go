@@ -21,7 +21,7 @@ func BindRename(schema *catalog.Schema, sql string, s *pgquery.RenameStmt) (old,
 	}
 	isColumn := s.RenameType == pgquery.ObjectType_OBJECT_COLUMN && relation(s.RelationType)
 	if !isColumn && !relation(s.RenameType) && s.RenameType != pgquery.ObjectType_OBJECT_TABCONSTRAINT {
-		return nil, nil, b.unsupported(s.Relation, "RENAME of anything but tables, views, columns, constraints, indexes and sequences")
+		return nil, nil, b.unsupported(s.Relation, "RENAME of this kind of object")
 	}
 	kind := s.RenameType
 	if isColumn {
