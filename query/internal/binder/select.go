@@ -536,7 +536,7 @@ func (b *binder) project(rel plan.Rel, out []namedColumn, exprs []*plan.Expr, ke
 		e = b.unknownAsText(e)
 		out[i].typ = e.Type
 		// As in PostgreSQL, a function with an effect, such as nextval, is called in the order of the result.
-		if len(keys) > 0 && distinct == (distinctness{}) && b.repeated == 0 && plan.NeedsSessionNode(e) && !hasKey(keys, e) {
+		if len(keys) > 0 && distinct == (distinctness{}) && b.repeated == 0 && callsInOrder(e) && !hasKey(keys, e) {
 			passOn(p, plan.ExprColumns(e))
 			last.Columns, needsFinalProjection = append(last.Columns, plan.Computed{ID: out[i].id, Expr: e}), true
 			continue
@@ -576,6 +576,12 @@ func (b *binder) project(rel plan.Rel, out []namedColumn, exprs []*plan.Expr, ke
 		last.Input, rel = rel, last
 	}
 	return rel, out, nil
+}
+
+// callsInOrder reports whether an expression, or a subquery in it, calls a function that could show the order of its calls. For
+// subqueries, PostgreSQL's order depends on its plan.
+func callsInOrder(e *plan.Expr) bool {
+	return plan.NeedsSessionNode(e) || plan.CallsOf(e)&(plan.CallsWriter|plan.CallsEffect|plan.CallsNextval) != 0
 }
 
 // passOn adds those of the columns that its input has to a projection.

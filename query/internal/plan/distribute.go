@@ -132,6 +132,8 @@ type distributor struct {
 	// aggregate or a limit.
 	costs   map[Rel]float64
 	reduced map[*Join]bool
+	// outer has the rows for which the current subquery runs. It is nil if they are not known.
+	outer Rel
 }
 
 // A fragment is a Gather under construction: the part of a plan that runs in each bucket of a table group.
@@ -160,6 +162,8 @@ func (d *distributor) gather(s *fragment) Rel {
 // distribute distributes an operator. It returns an operator that runs in one place, or else a fragment.
 func (d *distributor) distribute(r Rel) (Rel, *fragment) {
 	interrupt.Check(d.ctx)
+	defer func(old Rel) { d.outer = old }(d.outer)
+	d.outer = outerRowsOf(r)
 	switch r := r.(type) {
 	case *Scan:
 		s := &fragment{Gather: Gather{Input: r, Group: r.Table.Group}, partitionedBy: make([]ColumnSet, len(r.Table.Shard))}
@@ -224,6 +228,21 @@ func (d *distributor) distribute(r Rel) (Rel, *fragment) {
 // distributeSubqueries distributes the subqueries of an expression.
 func (d *distributor) distributeSubqueries(e *Expr) *Expr {
 	return mapSubqueries(e, d.distributeCorrelated)
+}
+
+// outerRowsOf returns the rows for which an operator computes its expressions, nil if that is not known.
+func outerRowsOf(r Rel) Rel {
+	switch r := r.(type) {
+	case *Filter:
+		return r.Input
+	case *Project:
+		return r.Input
+	case *Aggregate:
+		return r.Input
+	case *Join:
+		return r.Left
+	}
+	return nil
 }
 
 // distributeCorrelated distributes the parts of a correlated subquery that do not depend on the outer row. Their
@@ -316,6 +335,19 @@ func (d *distributor) precompute(s *fragment, e *Expr) (*Expr, bool) {
 	return e, ok
 }
 
+// needsRow reports whether an expression has a subquery that must not run before in has returned a row: it has an effect, or it can
+// fail and in may well have no rows. With many rows it is worth more that the fragment goes on.
+func (d *distributor) needsRow(e *Expr, in Rel) (needs bool) {
+	e.Walk(func(e *Expr) bool {
+		if e.Sub != nil && !needs {
+			canFail := mayReject(e.Sub, true) || e.Op == Scalar && !isUniqueOn(e.Sub, nil, false)
+			needs = Volatile(e.Sub) || canFail && (isSingleRow(in) || d.rows != nil && d.rows(in) <= fewMatches)
+		}
+		return !needs
+	})
+	return needs
+}
+
 // project computes a projection in its input's fragment if it can, and otherwise after gathering the rows.
 func (d *distributor) project(r *Project) (Rel, *fragment) {
 	in, s := d.distribute(r.Input)
@@ -323,7 +355,7 @@ func (d *distributor) project(r *Project) (Rel, *fragment) {
 	pushable := s != nil
 	for i, col := range r.Columns {
 		c.Columns[i].ID = col.ID
-		if pushable {
+		if pushable = pushable && !d.needsRow(col.Expr, r.Input); pushable {
 			c.Columns[i].Expr, pushable = d.precompute(s, col.Expr)
 		}
 	}

@@ -134,11 +134,13 @@ func (p *orderPath) cost(n float64) float64 {
 	return cost
 }
 
-// orderedIndex returns the best index that has the rows of a goal's table in its order, nil if there is none or the primary key does.
+// inKeyOrder reports whether the primary key has the rows of a goal's table in the order of its first sort key.
+func (g *goal) inKeyOrder() bool {
+	return KeysInOrder(g.scan, g.scan.Table.Key[g.scan.singleValues(g.scan.Table.Key, g.conds):], g.keys) > 0
+}
+
+// orderedIndex returns the best index that has the rows of a goal's table in its order, nil if there is none.
 func (d *distributor) orderedIndex(g *goal) (best *orderPath) {
-	if fixed := g.scan.singleValues(g.scan.Table.Key, g.conds); KeysInOrder(g.scan, g.scan.Table.Key[fixed:], g.keys) > 0 {
-		return nil
-	}
 	for i := range g.scan.Table.Indexes {
 		w, conds, from := d.indexCandidate(g.scan, &g.scan.Table.Indexes[i], g.conds)
 		if w == nil {
@@ -163,7 +165,15 @@ func (d *distributor) orderedIndex(g *goal) (best *orderPath) {
 
 // goalPath returns the orderedIndex of a goal if it pays, and otherwise nil. It also returns the accessCost of the goal's table.
 func (d *distributor) goalPath(g *goal) (path *orderPath, tableCost float64) {
-	path, tableCost = d.orderedIndex(g), d.accessCost(g.scan, g.conds)
+	tableCost = d.accessCost(g.scan, g.conds)
+	byKey := g.inKeyOrder()
+	if used, _ := g.scan.prefixConditions(g.scan.Table.Key, g.conds); byKey && len(used) == len(g.conds) {
+		return nil, tableCost
+	}
+	// A scan by the key passes any number of rows that fail the conditions, such as the finished jobs of a queue. An exact index has none.
+	if path = d.orderedIndex(g); path != nil && byKey && !path.exact {
+		path = nil
+	}
 	// As for a filter, an index that finds a few rows is used although a scan of the small table would be quicker.
 	if path != nil && path.cost(g.rows/path.share) > tableCost*goalShare && g.rows/path.share > min(fewMatches, tableCost*fewMatchesShare) {
 		path = nil
@@ -219,10 +229,13 @@ func (d *distributor) limitWithGoal(r *Limit, full Rel) Rel {
 		return nil
 	}
 	path, tableCost := d.goalPath(g)
-	if path == nil && !g.joins || len(d.locks) > 0 && !HasSkipLocked(d.locks) && (g.joins || !path.exact) { // lookups would lock too many rows
+	if len(d.locks) > 0 && !HasSkipLocked(d.locks) && (g.joins || path == nil || !path.exact) { // lookups would lock too many rows
 		return nil
 	}
 	if path == nil {
+		if mixed := d.limitInMixedOrder(g, full); mixed != nil || !g.joins {
+			return mixed
+		}
 		path = &orderPath{share: 1, exact: true}
 	}
 	if g.keepsRows && path.exact {
@@ -261,13 +274,17 @@ func (d *distributor) attempt(g *goal, path *orderPath, factor int) Rel {
 		count = &Expr{Op: Least, Type: long, Args: []*Expr{count, constant(maxGoalRows)}}
 		count = foldDeep(&Expr{Op: Calculate, Type: long, N: int(value.Mul), Args: []*Expr{count, constant(int64(factor))}})
 	}
-	first := d.firstRows(g, path, count)
-	trial := &Limit{Input: overInput(g.limit.Input, g.table, first), Count: g.limit.Count, Offset: g.limit.Offset}
+	trial := g.limitOver(d.firstRows(g, path, count))
 	p := d.limitAll(trial)
 	if g.joins && !hasLateralJoin(trial) && d.costOf(trial.Input) > d.costOf(g.limit.Input)*goalShare && path.index == nil {
 		return nil
 	}
 	return p
+}
+
+// limitOver returns the limit of a goal with the first rows of its table in the place of all.
+func (g *goal) limitOver(first Rel) *Limit {
+	return &Limit{Input: overInput(g.limit.Input, g.table, first), Count: g.limit.Count, Offset: g.limit.Offset}
 }
 
 // scannedRows returns the rows that an attempt reads besides its prefix and its lookups.

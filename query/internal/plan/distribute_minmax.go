@@ -33,11 +33,7 @@ func (d *distributor) withExtremeRows(r *Aggregate) *Aggregate {
 
 // extremeRow returns a query for the row that determines an aggregate, nil if there is none that stops early.
 func (d *distributor) extremeRow(a *Aggregation, s *Scan, conds []*Expr) Rel {
-	isMax := a.Func.Name == "max"
-	if a.Func.Name != "min" && !isMax || a.Filter != nil || a.Args[0].Op != Column {
-		return nil
-	}
-	column := slices.Index(s.Columns, a.Args[0].ID)
+	isMax, column := a.Func.Name == "max", s.extremeColumn(a)
 	if column < 0 {
 		return nil
 	}
@@ -55,6 +51,14 @@ func (d *distributor) extremeRow(a *Aggregation, s *Scan, conds []*Expr) Rel {
 		}
 	}
 	return nil
+}
+
+// extremeColumn returns the position of the table's column of which an aggregate is the min or max, -1 for other aggregates.
+func (r *Scan) extremeColumn(a *Aggregation) int {
+	if a.Func.Name != "min" && a.Func.Name != "max" || a.Filter != nil || a.Args[0].Op != Column {
+		return -1
+	}
+	return slices.Index(r.Columns, a.Args[0].ID)
 }
 
 // isOrderedBy reports whether the conditions select one range of keys in each bucket, which is ordered by a column.

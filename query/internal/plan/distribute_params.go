@@ -67,22 +67,49 @@ func (d *distributor) perOuterRow(r Rel) Rel {
 func (d *distributor) searchesByParams(r Rel) bool {
 	f, _ := r.(*Filter)
 	if f == nil {
-		return slices.ContainsFunc(r.Inputs(), d.searchesByParams)
+		return d.seeksByParams(r) || slices.ContainsFunc(r.Inputs(), d.searchesByParams)
 	}
 	s, ok := f.Input.(*Scan)
 	if !ok {
 		return d.searchesByParams(f.Input)
 	}
 	conds := Conjuncts(f.Cond)
-	others := slices.DeleteFunc(slices.Clone(conds), func(c *Expr) (outer bool) {
-		c.Walk(func(e *Expr) bool {
-			outer = outer || e.Op == Param && e.N > d.params
-			return !outer
-		})
-		return outer
-	})
+	others := slices.DeleteFunc(slices.Clone(conds), d.hasOuterParam)
 	if isKeyLookup(f, nil) || d.rows(s) < minIndexedRows {
 		return false
 	}
 	return d.accessCost(s, conds) < d.accessCost(s, others) || d.cheapestIndex(s, conds) != nil && d.cheapestIndex(s, others) == nil
+}
+
+// seeksByParams reports whether an operator needs only the first rows of a large table in the order of a key or an index, from where a
+// parameter beyond d.params says. The previous row of an outer row is such a query.
+func (d *distributor) seeksByParams(r Rel) bool {
+	if a, ok := r.(*Aggregate); ok {
+		extreme := d.withExtremeRows(a)
+		return extreme != a && d.searchesByParams(extreme.Input)
+	}
+	limit, ok := r.(*Limit)
+	if !ok {
+		return false
+	}
+	g := d.goalOf(limit)
+	if g == nil || g.joins || isKeyLookup(g.table, nil) || !seeksPay(d.outer, g.scan, d.rows) {
+		return false
+	}
+	bounds, _ := g.scan.prefixConditions(g.scan.Table.Key, g.conds)
+	if path, _ := d.goalPath(g); path != nil {
+		bounds = path.index.conds
+	} else if !g.inKeyOrder() || len(bounds) < len(g.conds) {
+		return false
+	}
+	return slices.ContainsFunc(bounds, d.hasOuterParam)
+}
+
+// hasOuterParam reports whether a condition has a parameter beyond d.params.
+func (d *distributor) hasOuterParam(c *Expr) (outer bool) {
+	c.Walk(func(e *Expr) bool {
+		outer = outer || e.Op == Param && e.N > d.params
+		return !outer
+	})
+	return outer
 }

@@ -27,10 +27,8 @@ func (d *distributor) joinBySearch(r *Join) Rel {
 	if search = d.searchForOuterRow(r.Left, conds); search == nil {
 		return nil
 	}
-	inOrder := &Project{Input: &Join{Left: d.gatherRows(r.Right), Right: search, Lateral: true}}
-	for _, id := range r.Outputs() {
-		inOrder.Columns = append(inOrder.Columns, Computed{id, ColumnRef(id, ColumnType(r, id))})
-	}
+	inOrder := projectColumns(r, r.Outputs())
+	inOrder.Input = &Join{Left: d.gatherRows(r.Right), Right: search, Lateral: true}
 	return inOrder
 }
 

@@ -239,7 +239,10 @@ func (s *streamer) pathForPages(g *goal) *orderPath {
 	}
 	var path *orderPath
 	if g.keys != nil {
-		if path = s.orderedIndex(g); path != nil && !path.exact && path.cost(FirstChunkRows/path.share) > s.accessCost(g.scan, g.conds) {
+		if !g.inKeyOrder() {
+			path = s.orderedIndex(g)
+		}
+		if path != nil && !path.exact && path.cost(FirstChunkRows/path.share) > s.accessCost(g.scan, g.conds) {
 			return nil
 		}
 	} else if index != nil && byKey == nil {

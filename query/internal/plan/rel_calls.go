@@ -95,6 +95,7 @@ func showsSequenceOrder(r Rel, limited bool, sequences *[]*Expr) (shows bool) {
 				shows = shows || limited || slices.ContainsFunc(*sequences, e.Args[0].Same)
 				*sequences = append(*sequences, e.Args[0])
 			}
+			shows = shows || e.Sub != nil && showsSequenceOrder(e.Sub, limited, sequences)
 			return !shows
 		})
 	})

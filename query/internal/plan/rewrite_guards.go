@@ -37,10 +37,18 @@ func guardsSubquery(e *Expr) (guards bool) {
 	return guards
 }
 
-// limitFirst moves the columns that can reject values from below the sort of a limit to above both. It returns nil if there are none.
-func limitFirst(r *Limit) Rel {
+// waitsForLimit reports whether a column should be computed only for the rows that a limit returns: it can reject values, or has a
+// subquery that no join on equalities replaces.
+func (o *optimizer) waitsForLimit(e *Expr) bool {
+	return rejectsValues(e) || slices.ContainsFunc(subqueries(e), func(sub Rel) bool {
+		return o.secondPass && isCorrelated(sub) || correlatesByInequality(sub)
+	})
+}
+
+// limitFirst moves the columns that wait for a limit from below its sort to above both. It returns nil if there are none.
+func (o *optimizer) limitFirst(r *Limit) Rel {
 	if p, ok := r.Input.(*Project); ok {
-		in := limitFirst(&Limit{p.Input, r.Count, r.Offset})
+		in := o.limitFirst(&Limit{p.Input, r.Count, r.Offset})
 		if in == nil || Volatile(p) {
 			return nil
 		}
@@ -52,7 +60,7 @@ func limitFirst(r *Limit) Rel {
 	}
 	p, _ := sort.Input.(*Project)
 	waits := func(c Computed) bool {
-		return rejectsValues(c.Expr) && !slices.ContainsFunc(sort.Keys, func(k Key) bool { return ExprColumns(k.Expr).Has(c.ID) })
+		return o.waitsForLimit(c.Expr) && !slices.ContainsFunc(sort.Keys, func(k Key) bool { return ExprColumns(k.Expr).Has(c.ID) })
 	}
 	if p == nil || !slices.ContainsFunc(p.Columns, waits) || Volatile(p) {
 		return nil
@@ -72,6 +80,9 @@ func limitFirst(r *Limit) Rel {
 		if needed.Has(id) && !slices.Contains(below.Outputs(), id) {
 			below.Columns = append(below.Columns, Computed{id, ColumnRef(id, ColumnType(p.Input, id))})
 		}
+	}
+	if !o.secondPass && slices.ContainsFunc(above.Columns, func(c Computed) bool { return ContainsSubquery(c.Expr) }) {
+		return &Sort{above, sort.Keys} // the subquery may still become a join, which need not keep the order
 	}
 	return above
 }

@@ -312,7 +312,7 @@ func (o *optimizer) limit(r *Limit) Rel {
 	case o.locksRows: // SKIP LOCKED needs the limit at the top
 		return c
 	}
-	return cmp.Or(limitFirst(c), Rel(c))
+	return cmp.Or(o.limitFirst(c), Rel(c))
 }
 
 // set simplifies both sides of a set operation, and removes the operation if one is empty.

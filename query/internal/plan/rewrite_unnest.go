@@ -17,7 +17,7 @@ import (
 //     raises its error for a second row at run time.
 //   - EXISTS elsewhere becomes the scalar subquery count(*) > 0.
 //
-// A subquery stays if a join could make it fail: see rewrite_guards.go.
+// A subquery stays if a join could make it fail (rewrite_guards.go), or if one seek finds its value (seeksNeighbor).
 
 // countAll is the aggregate count(*).
 var countAll = function.Aggregates("count")[0]
@@ -236,7 +236,7 @@ func (o *optimizer) joinSubqueries(in *Rel, e *Expr) *Expr {
 func (o *optimizer) joinScalar(in *Rel, sub Rel, t value.Type) *Expr {
 	interrupt.Check(o.ctx)
 	p := &decorrelator{optimizer: o, outer: unionOf(OutputSet(*in), OuterColumns(sub))}
-	if !p.isCorrelated(sub) || !o.mayAddJoin() {
+	if !p.isCorrelated(sub) || o.seeksNeighbor(*in, sub) || !o.mayAddJoin() {
 		return nil
 	}
 	sub, _ = o.copyWithNewIDs(sub)
