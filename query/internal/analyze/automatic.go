@@ -24,8 +24,8 @@ const (
 	minChanges, changedShare = 50, 0.1
 	// steadyInterval is the least time between analyses of a table, unless half as many rows as it had were added or removed.
 	steadyInterval = time.Minute
-	// sampleRows is about how many rows of a large table are read.
-	sampleRows = 200_000
+	// sampleRows is about how many rows of a large table are read, as in PostgreSQL.
+	sampleRows = 30_000
 	// roundTime is the time after which Refresh begins no further table.
 	roundTime = time.Second
 )
