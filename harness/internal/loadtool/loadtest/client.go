@@ -1,6 +1,7 @@
 package loadtest
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"time"
@@ -68,6 +69,10 @@ func (c *client) runOpenLoop(ctx context.Context) {
 		if !ok {
 			return
 		}
+		if c.givesUp(ctx, a) {
+			c.countDropped(append([]arrival{a}, c.queue.close(true)...))
+			return
+		}
 		c.waiting.Add(-1)
 		c.switchPhase(a.phase)
 		// Of the delay since the due time, only the time in which no client was free is the system's. The rest is the generator's.
@@ -81,6 +86,21 @@ func (c *client) runOpenLoop(ctx context.Context) {
 		a.phase.pending.Add(-1)
 		c.idleSince = c.clock.Now()
 	}
+}
+
+// givesUp reports whether to drop an operation and all after it, and records why. Until the schedule has ended, the generator decides that.
+func (c *client) givesUp(ctx context.Context, a arrival) bool {
+	switch {
+	case !c.scheduleEnded.Load():
+		return false
+	case ctx.Err() != nil:
+		a.phase.interruptedLate.Store(true)
+	case c.clock.Now()-a.due > cmp.Or(c.MaxWait, defaultMaxWait):
+		a.phase.overloadedLate.Store(true)
+	default:
+		return false
+	}
+	return true
 }
 
 // recordOperation records the latency or the error of a finished operation, and passes the operation to Workload.Ended.

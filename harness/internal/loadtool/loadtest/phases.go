@@ -52,6 +52,9 @@ type phaseState struct {
 	pending      atomic.Int64 // operations that are due and not over
 	lastEvent    atomic.Int64 // the time at which one was over, or the last was due
 	isGenerating atomic.Bool  // more operations will be due
+	dropped      atomic.Int64
+	// Why operations were dropped after the schedule had ended.
+	interruptedLate, overloadedLate atomic.Bool
 
 	// Owned by the goroutine that cuts slices.
 	slices   []Slice
@@ -144,7 +147,7 @@ const maxBacklogShare = 0.05
 // countDropped counts operations that no client will begin.
 func (r *run) countDropped(all []arrival) {
 	for _, a := range all {
-		a.phase.result.Dropped++
+		a.phase.dropped.Add(1)
 		a.phase.pending.Add(-1)
 		r.waiting.Add(-1)
 	}

@@ -3,6 +3,7 @@ package loadtest
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -64,6 +65,8 @@ type run struct {
 	backlog     func() (waiting int, due time.Duration) // how many these are, and when the first was due
 	dropsQueued bool                                    // queued operations are dropped at the end
 	current     *phaseState                             // the last one
+	// scheduleEnded says that no more operations will be due.
+	scheduleEnded atomic.Bool
 
 	mu     sync.Mutex
 	phases []*phaseState // guarded by mu
@@ -81,6 +84,7 @@ func (w *Workload) newRun(waitsFor string) *run {
 
 // finish waits until all clients have returned, stops cutSlices after a last interval, and returns a result for each phase.
 func (r *run) finish() (all []*Result) {
+	r.scheduleEnded.Store(true)
 	r.clients.Wait()
 	r.current.isGenerating.Store(false)
 	r.current.lastEvent.Store(int64(r.clock.Now()))
@@ -155,6 +159,10 @@ func (p *phaseState) cutSlice(total *Slice) {
 func (r *run) phaseResult(p *phaseState) *Result {
 	result := p.result
 	result.Elapsed, result.Slices = max(time.Duration(p.lastEvent.Load())-p.begin, result.Scheduled), p.slices
+	result.Dropped, result.Interrupted = p.dropped.Load(), result.Interrupted || p.interruptedLate.Load()
+	if result.Overloaded == "" && p.overloadedLate.Load() {
+		result.Overloaded = fmt.Sprintf("after the last operation was due, one had waited more than %v for %s", cmp.Or(r.MaxWait, defaultMaxWait), r.waitsFor)
+	}
 	result.Errors, result.Latency = p.errors, new(measure.Histogram)
 	for i, pool := range p.kinds {
 		h := pool.Histogram()

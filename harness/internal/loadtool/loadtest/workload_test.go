@@ -65,6 +65,37 @@ func TestOverload(t *testing.T) {
 	})
 }
 
+// The limit on waiting and an interrupt also apply to the operations that are still queued when the schedule ends.
+func TestBacklogAfterSchedule(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := workload(t, 1, func(context.Context, int, int) error {
+			time.Sleep(time.Second)
+			return nil
+		})
+		r := w.Run(t.Context(), load.Constant(20), 2*time.Second)
+		require.EqualValues(t, 11, r.Done())
+		require.EqualValues(t, 29, r.Dropped)
+		require.NotEmpty(t, r.Overloaded)
+		require.False(t, r.Interrupted)
+
+		ctx, cancel := context.WithTimeout(t.Context(), 3500*time.Millisecond)
+		defer cancel()
+		r = w.Run(ctx, load.Constant(20), 2*time.Second)
+		require.EqualValues(t, 4, r.Done())
+		require.EqualValues(t, 36, r.Dropped)
+		require.True(t, r.Interrupted)
+
+		// A short queue behind a frozen server is no backlog at the last arrival.
+		w.Do = func(context.Context, int, int) error {
+			time.Sleep(30 * time.Second)
+			return context.DeadlineExceeded
+		}
+		r = w.Run(t.Context(), load.Constant(1), 2*time.Second)
+		require.EqualValues(t, 1, r.Dropped)
+		require.Contains(t, r.Overloaded, "waited more than 10s for a client")
+	})
+}
+
 func TestClosedLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var underWay atomic.Int64
