@@ -74,11 +74,6 @@ func Complain(c *Console, command string, err error) {
 	}
 }
 
-// UntilInterrupt returns a context that ends when the process gets an interrupt or termination signal.
-func UntilInterrupt() (context.Context, context.CancelFunc) {
-	return signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-}
-
 // StopOnHangup makes a closed terminal end a command as an interrupt does, so that it can stop the servers that it has started. It
 // returns cmd. Under nohup, SIGHUP stays ignored.
 func StopOnHangup(cmd *Command) *Command {

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/errorkinds"
 	"github.com/phantomdb/phantomdb/harness/internal/loadtool/pgbench"
 	"github.com/phantomdb/phantomdb/harness/internal/pace"
@@ -119,9 +120,9 @@ func (l *clientPool) runAndCount(ctx context.Context, client, kind int) error {
 }
 
 // runWithRetries runs a script. It retries after a conflict, and on another connection if that broke, unless a part of it may have
-// been committed. An interrupt lets it end, so that its outcome is known.
+// been committed. The first interrupt lets it end, so that its outcome is known.
 func (l *clientPool) runWithRetries(ctx context.Context, c *client, script *pgbench.Script) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), l.plan.timeout)
+	ctx, cancel := context.WithTimeout(cli.UntilSecondInterrupt(ctx), l.plan.timeout)
 	defer cancel()
 	once := c.Run
 	for try := 1; ; try++ {

@@ -32,7 +32,7 @@ func (p *plan) measureWithChecks(ctx context.Context, c *cli.Console, clients *c
 	p.measure(probed, c, clients, r)
 	stop()
 	following.Wait()
-	checks.evaluateFinal(context.WithoutCancel(ctx))
+	checks.evaluateFinal(cli.UntilSecondInterrupt(ctx))
 	r.internalError = cmp.Or(r.internalError, clients.internalError.Load())
 	if r.stopped = context.Cause(probed); ctx.Err() != nil {
 		r.stopped = errInterrupted
