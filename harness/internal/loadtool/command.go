@@ -65,7 +65,7 @@ transactions on lists in it, whose history checks the isolation level. The table
 After a spike it reports the longest queue, and whether the server recovers. With --try-timeout clients
 time out and retry, as applications do, which can keep a server overloaded long after the spike.
 
-A PostgreSQL log (log_destination = jsonlog, log_statement = all) is replayed on a copy of the database. Each session
+A PostgreSQL log (log_destination = jsonlog or csvlog, log_statement = all) is replayed on a copy of the database. Each session
 keeps its order and its pauses. Statements that the log does not record completely are counted.
 
   {program} load postgresql-Mon.json postgresql-Tue.json.gz postgres://me@copy/shop --speed 2

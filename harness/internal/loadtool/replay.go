@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -46,8 +47,12 @@ type recordedSession struct {
 	number     int
 	begin      time.Duration // of its first statement
 	statements int
-	failed     map[int]bool // those among them that failed
-	last       string       // the text of the last one
+	roles      map[int]statementRole // by their number
+	last       string                // the text of the last one
+	// Of the last one's transaction: its ID, its first statement, and whether that lacks a BEGIN.
+	lastTransaction  string
+	transactionStart int
+	isImplicit       bool
 }
 
 // kindOf returns the index of a statement's kind: select, insert, update, delete, commit or other, by its first word.
@@ -67,10 +72,11 @@ func (rec *recording) kindOf(sql string) int {
 	return i
 }
 
-// splitLogArgs separates the arguments that name logs (.json or .json.gz) from the others.
+// splitLogArgs separates the arguments that name logs (.json or .csv, also with .gz) from the others.
 func splitLogArgs(args []string) (logs, rest []string) {
 	for _, a := range args {
-		if strings.HasSuffix(strings.TrimSuffix(a, ".gz"), ".json") && !strings.Contains(a, "://") {
+		ending := filepath.Ext(strings.TrimSuffix(strings.ToLower(a), ".gz"))
+		if (ending == ".json" || ending == ".csv") && !strings.Contains(a, "://") {
 			logs = append(logs, a)
 		} else {
 			rest = append(rest, a)
@@ -170,7 +176,7 @@ func (rec *recording) forEachEntry(ctx context.Context, f func(*jsonlog.Entry)) 
 func (rec *recording) chooseDatabase(ctx context.Context, wanted string) error {
 	counts := map[string]int{}
 	_, err := rec.forEachEntry(ctx, func(e *jsonlog.Entry) {
-		if e.Statement != nil {
+		if e.Statement != nil && !e.Statement.IsRejected {
 			counts[e.Database]++
 		}
 	})
@@ -191,9 +197,12 @@ func (rec *recording) chooseDatabase(ctx context.Context, wanted string) error {
 func (rec *recording) add(e *jsonlog.Entry) bool {
 	s, st := rec.sessions[e.Session], e.Statement
 	if st == nil {
-		if s != nil && e.Failed != "" && e.Failed == s.last { // one with a wrong syntax is not logged as a statement
-			s.failed[s.statements-1] = true
+		if s != nil && e.Failed != "" && e.Failed == s.last {
+			s.change(s.statements-1, func(r *statementRole) { r.failed = true })
 		}
+		return false
+	}
+	if st.IsRejected && s == nil { // there is no transaction that it could abort
 		return false
 	}
 	if e.Database != rec.database {
@@ -205,7 +214,7 @@ func (rec *recording) add(e *jsonlog.Entry) bool {
 		return false
 	}
 	if s == nil {
-		s = &recordedSession{number: len(rec.order), begin: e.At, failed: map[int]bool{}}
+		s = &recordedSession{number: len(rec.order), begin: e.At, roles: map[int]statementRole{}}
 		rec.sessions[e.Session], rec.order = s, append(rec.order, s)
 	}
 	if rec.statements == 0 {
@@ -213,6 +222,9 @@ func (rec *recording) add(e *jsonlog.Entry) bool {
 	}
 	if st.MayBeCut {
 		rec.mayBeCut++
+	}
+	if s.noteTransaction(e); st.IsRejected {
+		s.change(s.statements, func(r *statementRole) { r.failed = true })
 	}
 	s.statements, s.last = s.statements+1, st.SQL
 	rec.statements++

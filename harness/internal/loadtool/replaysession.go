@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/loadtool/jsonlog"
 	"github.com/phantomdb/phantomdb/harness/internal/loadtool/loadtest"
 	"github.com/phantomdb/phantomdb/harness/internal/loadtool/pgbench"
@@ -24,6 +25,7 @@ type replayedSessions struct {
 	all     []*replayedSession
 	work    sync.WaitGroup // connects
 	retries atomic.Int64
+	types   parameterTypes
 	// failedAgain counts statements that failed in the log and in the replay, and succeededNow those that failed only in the log.
 	failedAgain, succeededNow atomic.Int64
 }
@@ -38,12 +40,19 @@ type replayedSession struct {
 	// Owned by the goroutine that runs the statements.
 	conn     *pgconn.PgConn // nil: none could be made yet
 	node     int
-	prepared map[string]string // the texts of the prepared statements of the extended protocol, by their names
-	defined  map[string]bool   // the texts of PREPARE
+	prepared map[string]preparedText // the prepared statements of the extended protocol, by their names
+	defined  map[string]bool         // the texts of PREPARE
 	// transaction has the statements of the open transaction, to retry it; nil if a retry is impossible.
 	transaction []*jsonlog.Statement
 	isPartial   bool // the transaction cannot be retried
 	isLost      bool // its connection broke; its remaining statements are skipped
+	hasOwnBlock bool // the replay has begun it: see runAsLogged
+}
+
+// A preparedText is a statement with the declared types of its parameters.
+type preparedText struct {
+	sql   string
+	types []uint32
 }
 
 // newSessions returns an unconnected session for each one in the recording.
@@ -100,7 +109,7 @@ func (s *replayedSession) reconnect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.conn, s.node, s.prepared, s.defined = conn, node, map[string]string{}, map[string]bool{}
+	s.conn, s.node, s.prepared, s.defined = conn, node, map[string]preparedText{}, map[string]bool{}
 	return nil
 }
 
@@ -123,7 +132,7 @@ func (s *replayedSession) disconnect(ctx context.Context) {
 // sessionOf returns the session of a log record, nil if its statement is not replayed.
 func (r *replayedSessions) sessionOf(e *jsonlog.Entry) *replayedSession {
 	s := r.plan.recording.sessions[e.Session]
-	if s == nil || e.Statement == nil || e.Statement.Lacks != "" {
+	if s == nil || e.Statement == nil || e.Statement.Lacks != "" || e.Statement.IsRejected && r.all[s.number].next == 0 {
 		return nil
 	}
 	return r.all[s.number]
@@ -132,16 +141,16 @@ func (r *replayedSessions) sessionOf(e *jsonlog.Entry) *replayedSession {
 // step returns the replay step that runs the statement of e, and advances the session to its next statement. The
 // last step also disconnects.
 func (s *replayedSession) step(e *jsonlog.Entry) *loadtest.Step {
-	failed := s.failed[s.next]
+	role := s.roles[s.next]
 	s.next++
 	isLast := s.next == s.statements
 	return &loadtest.Step{
 		Session: s.number, Due: s.plan.recording.due(e.At), Kind: s.plan.recording.kindOf(e.Statement.SQL), IsLast: isLast,
 		Do: func(ctx context.Context) error {
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.plan.timeout)
+			ctx, cancel := context.WithTimeout(cli.UntilSecondInterrupt(ctx), s.plan.timeout)
 			defer cancel()
 			<-s.ready
-			err := s.runStatement(ctx, e.Statement, failed)
+			err := s.runAsLogged(ctx, e.Statement, role)
 			s.plan.watcher.countError(err)
 			if isLast {
 				s.disconnect(ctx)
@@ -192,7 +201,12 @@ const maxRetriedStatements = 10_000
 func (s *replayedSession) runWithRetries(ctx context.Context, st *jsonlog.Statement, failedBefore bool) error {
 	all := []*jsonlog.Statement{st}
 	for try := 1; ; try++ {
+		types := s.types.of(st.SQL)
 		mayBeCommitted, err := s.sendAll(ctx, all)
+		lacksTypes := err != nil && !failedBefore && s.types.learn(st, types, err)
+		if lacksTypes {
+			try-- // each one declares a further type
+		}
 		if err == nil || failedBefore || s.isPartial || try == s.plan.maxTries || ctx.Err() != nil {
 			return err
 		}
@@ -200,10 +214,12 @@ func (s *replayedSession) runWithRetries(ctx context.Context, st *jsonlog.Statem
 			return errUnknown
 		}
 		closed := s.conn == nil || s.conn.IsClosed()
-		if !isTransient(err, closed) {
-			return err
+		if !lacksTypes {
+			if !isTransient(err, closed) {
+				return err
+			}
+			s.retries.Add(1)
 		}
-		s.retries.Add(1)
 		if closed {
 			pace.Sleep(ctx, time.Duration(try)*20*time.Millisecond)
 		} else if s.conn.TxStatus() != 'I' {
@@ -221,7 +237,7 @@ func (s *replayedSession) sendAll(ctx context.Context, all []*jsonlog.Statement)
 	}
 	for _, st := range all {
 		status := s.conn.TxStatus()
-		if err := s.send(ctx, st); err != nil {
+		if err := s.send(ctx, st, s.types.of(st.SQL)); err != nil {
 			return pgbench.IsOutcomeUnknown(s.conn, st.SQL, status, err), err
 		}
 	}
@@ -240,8 +256,11 @@ func endsTransaction(sql string) bool {
 }
 
 // send sends a statement by the same protocol as in the log: simple or extended. It first prepares a named statement that the
-// connection does not have yet.
-func (s *replayedSession) send(ctx context.Context, st *jsonlog.Statement) error {
+// connection does not have yet. types are those of the parameters, or nil.
+func (s *replayedSession) send(ctx context.Context, st *jsonlog.Statement, types []uint32) error {
+	if st.IsRejected { // only its effect on the transaction is known
+		st = abortStatement
+	}
 	if !st.IsExtended {
 		if st.Prepare != "" && !s.defined[st.Prepare] { // before the log began
 			if err := s.conn.Exec(ctx, st.Prepare).Close(); err != nil {
@@ -256,19 +275,20 @@ func (s *replayedSession) send(ctx context.Context, st *jsonlog.Statement) error
 		return err
 	}
 	if st.Name == "" {
-		_, err := s.conn.ExecParams(ctx, st.SQL, st.Parameters, nil, nil, nil).Close()
+		_, err := s.conn.ExecParams(ctx, st.SQL, st.Parameters, types, nil, nil).Close()
 		return err
 	}
-	if text, ok := s.prepared[st.Name]; !ok || text != st.SQL {
+	if old, ok := s.prepared[st.Name]; !ok || old.sql != st.SQL || !slices.Equal(old.types, types) {
 		if ok {
 			if err := s.conn.Deallocate(ctx, st.Name); err != nil {
 				return err
 			}
+			delete(s.prepared, st.Name)
 		}
-		if _, err := s.conn.Prepare(ctx, st.Name, st.SQL, nil); err != nil {
+		if _, err := s.conn.Prepare(ctx, st.Name, st.SQL, types); err != nil {
 			return err
 		}
-		s.prepared[st.Name] = st.SQL
+		s.prepared[st.Name] = preparedText{st.SQL, types}
 	}
 	_, err := s.conn.ExecPrepared(ctx, st.Name, st.Parameters, nil, nil).Close()
 	return err

@@ -1,6 +1,6 @@
 // Package jsonlog reads the statements of clients in logs that PostgreSQL 15 and later write with
 //
-//	log_destination = jsonlog
+//	log_destination = jsonlog # or csvlog, which older versions have too
 //	logging_collector = on
 //	log_statement = all
 //

@@ -7,8 +7,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"io"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -25,9 +27,12 @@ type Entry struct {
 	User     string
 	// IsOlder says that the session had begun before the log.
 	IsOlder bool
+	// Transaction is the same for the records of one transaction of a session. It is empty if it is not known.
+	Transaction string
 	// Statement is what the client sent, or nil.
 	Statement *Statement
-	// Failed is the text of a statement if this record says that it failed.
+	// Failed is the text of a statement if this record says that it failed. If the server rejected it before its execution, this is its
+	// only record, and has the Statement too.
 	Failed string
 }
 
@@ -38,6 +43,7 @@ type record struct {
 	Database     string `json:"dbname"`
 	Session      string `json:"session_id"`
 	SessionStart string `json:"session_start"`
+	Transaction  string `json:"vxid"`
 	Severity     string `json:"error_severity"`
 	Message      string `json:"message"`
 	Detail       string `json:"detail"`
@@ -49,8 +55,10 @@ type record struct {
 type Log struct {
 	paths   []string
 	file    io.Closer // nil: none is open
+	isCSV   bool
 	objects objects
-	begin   time.Time // of the log, by the clock of its first record
+	running map[string]runningStatement // by session: the last one that has not failed
+	begin   time.Time                   // of the log, by the clock of its first record
 	shift   time.Duration
 	zone    string
 	now     time.Duration
@@ -65,7 +73,7 @@ func Open(paths ...string) (*Log, error) {
 		_, err := l.nextRecord()
 		l.Close()
 		if errors.Is(err, io.EOF) {
-			return nil, fmt.Errorf("%s: no record of a log: expected what PostgreSQL writes with log_destination = jsonlog", path)
+			return nil, fmt.Errorf("%s: no record of a log: expected what PostgreSQL writes with log_destination = jsonlog or csvlog", path)
 		}
 		if err != nil {
 			return nil, err
@@ -76,7 +84,9 @@ func Open(paths ...string) (*Log, error) {
 	return newLog(paths...), nil
 }
 
-func newLog(paths ...string) *Log { return &Log{paths: paths, objects: objects{most: MaxRecordBytes}} }
+func newLog(paths ...string) *Log {
+	return &Log{paths: paths, objects: objects{most: MaxRecordBytes}, running: map[string]runningStatement{}}
+}
 
 // Close closes the file that is open.
 func (l *Log) Close() {
@@ -97,14 +107,41 @@ func (l *Log) Next() (*Entry, error) {
 			continue
 		}
 		e := &Entry{At: l.now, Session: r.Session, Database: r.Database, User: r.User, IsOlder: l.isOlder(r.SessionStart)}
+		if !strings.HasSuffix(r.Transaction, "/0") {
+			e.Transaction = r.Transaction
+		}
 		switch {
 		case r.Severity == "LOG" && r.Context == "": // a message with a context comes from a function
-			e.Statement = parseStatement(r.Message, r.Detail)
+			if e.Statement = parseStatement(r.Message, r.Detail); e.Statement != nil {
+				l.running[e.Session] = runningStatement{maphash.String(textSeed, e.Statement.SQL), e.Transaction}
+			}
 		case r.Severity == "ERROR":
-			e.Failed = r.Statement
+			if e.Failed = r.Statement; e.Failed != "" && !l.wasRunning(e, r.Context) {
+				e.Statement = &Statement{SQL: e.Failed, IsRejected: true}
+			}
+			delete(l.running, e.Session)
 		}
 		return e, nil
 	}
+}
+
+// A runningStatement identifies a logged statement, without keeping its text.
+type runningStatement struct {
+	text        uint64
+	transaction string
+}
+
+var textSeed = maphash.MakeSeed()
+
+// bindContext matches the context of an error in a parameter's value.
+var bindContext = regexp.MustCompile(`(?m)^(unnamed portal|portal ".*") parameter \$`)
+
+// wasRunning reports whether an error is that of the session's last logged statement.
+func (l *Log) wasRunning(e *Entry, context string) bool {
+	last, ok := l.running[e.Session]
+	isLater := last.transaction != "" && e.Transaction != "" && last.transaction != e.Transaction
+	// A text with several statements can begin another transaction.
+	return ok && last.text == maphash.String(textSeed, e.Failed) && !bindContext.MatchString(context) && (!isLater || strings.Contains(e.Failed, ";"))
 }
 
 // Broken returns how many records were truncated or malformed so far, and how many were longer than MaxRecordBytes.
@@ -122,7 +159,7 @@ func (l *Log) nextRecord() (*record, error) {
 				return nil, err
 			}
 		}
-		text, err := l.objects.next()
+		r, err := l.readRecord()
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 			l.Close()
 			l.paths = l.paths[1:]
@@ -131,13 +168,24 @@ func (l *Log) nextRecord() (*record, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", l.paths[0], err)
 		}
-		r := &record{}
-		if err := json.Unmarshal(text, r); err != nil || !l.setTime(r.Timestamp) {
+		if r == nil || !l.setTime(r.Timestamp) {
 			l.broken++
 			continue
 		}
 		return r, nil
 	}
+}
+
+// readRecord returns the next record of the open file, nil if it is malformed.
+func (l *Log) readRecord() (*record, error) {
+	if l.isCSV {
+		return l.objects.nextCSV()
+	}
+	text, err := l.objects.next()
+	if r := new(record); err == nil && json.Unmarshal(text, r) == nil {
+		return r, nil
+	}
+	return nil, err
 }
 
 // open opens a file, which may be compressed or in UTF-16.
@@ -159,7 +207,7 @@ func (l *Log) open(path string) error {
 	case bytes.HasPrefix(begin, []byte{0xff, 0xfe}), bytes.HasPrefix(begin, []byte{0xfe, 0xff}):
 		in = bufio.NewReader(unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewDecoder().Reader(in))
 	}
-	l.file, l.objects.in = file, in
+	l.file, l.objects.in, l.isCSV = file, in, atCSVRecord(in)
 	return nil
 }
 

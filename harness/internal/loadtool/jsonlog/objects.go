@@ -5,7 +5,7 @@ import "bufio"
 // MaxRecordBytes bounds a record of the log, and so a statement. Longer ones are left out.
 const MaxRecordBytes = 16 << 20
 
-// objects reads flat JSON objects, which are the records of a log. It does not depend on line breaks.
+// objects reads flat JSON objects, which are the records of a log. It does not depend on line breaks. nextCSV reads a csvlog.
 type objects struct {
 	in      *bufio.Reader
 	most    int    // maximum size of an object in bytes

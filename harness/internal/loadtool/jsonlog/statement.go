@@ -19,6 +19,8 @@ type Statement struct {
 	Prepare string
 	// Lacks is the information that the log lacks to replay the statement.
 	Lacks Lack
+	// IsRejected says that the server failed to parse or bind it. The log then has neither its protocol nor its parameters.
+	IsRejected bool
 	// MayBeCut says that a parameter looks truncated by log_parameter_max_length.
 	MayBeCut bool
 }
