@@ -212,6 +212,22 @@ func TestLoadReplaysALog(t *testing.T) {
 	require.Contains(t, out, "133 5it's {\"odd\"}", "that of the copy is missing")
 }
 
+// The log is PostgreSQL 15's, of transactions that errors in parsing, binding and execution have rolled back, of pipelines, and of
+// parameters whose types the client declared. Row 100 made two of its statements fail.
+func TestReplayCommitsWhatTheLogCommitted(t *testing.T) {
+	t.Parallel()
+	at, _ := serving(t)
+	_, errs, status := sqlWith(t, "create table note (id int primary key, body text)", at["sql"])
+	require.Zero(t, status, errs)
+	stdout, errs, status := phantom(t, clitest.NoGo, "load", filepath.Join("testdata", "rollbacks.csv"), at["sql"], "--lag=1", "-n")
+	require.NotEqual(t, cli.StatusBadInput, status, stdout+errs) // a slow machine falls behind the log
+	require.Contains(t, stdout, "5 failed again")
+	require.Contains(t, stdout, "2 succeeded now")
+	require.NotContains(t, stdout, "SQLSTATE")
+	out, errs, _ := sqlWith(t, "select string_agg(id || ' ' || left(body, 8), '; ' order by id) || '.' from note", at["sql"])
+	require.Contains(t, out, `3 kept; 7 a; 8 b; 10 first; 11 say "hi"; 12 named; 14 named.`, errs)
+}
+
 // Two servers get the same transactions in turns.
 func TestVersus(t *testing.T) {
 	t.Parallel()
@@ -242,6 +258,13 @@ func TestLoadRefusesBadInput(t *testing.T) {
 		want string
 	}{
 		{[]string{"127.0.0.1:1"}, "no script: expected a file, a workload such as smallbank, or -b tpcb-like"},
+		{[]string{"tpcc", "127.0.0.1:1"}, "there is no workload tpcc: the one derived from it is orderentry"},
+		{[]string{"smalbank", "127.0.0.1:1"}, "did you mean smallbank?"},
+		{[]string{"-h", "127.0.0.1", "-p", "1", "-f", script}, "-h takes no host: give the address as an argument"},
+		{[]string{script, "127.0.0.1:1", "--rate=1,000"}, "expected a rate without a thousands separator"},
+		{[]string{scriptFile(t, "copy.sql", "select 1;\ncopy c (i) from stdin;"), "127.0.0.1:1"}, "copy.sql:2: COPY FROM STDIN"},
+		{[]string{scriptFile(t, "cr.sql", "-- a comment\rselect 1;\r\\set\r"), "127.0.0.1:1"}, `cr.sql:3: \set`},
+		{[]string{scriptFile(t, "pg.log", "2026-03-01 10:00:00.000 UTC [1] LOG:  statement: select 1\n"), "127.0.0.1:1"}, "pg.log: a server's log"},
 		{[]string{script}, "no address: expected that of a server"},
 		{[]string{"missing.sql", "127.0.0.1:1"}, "missing.sql"},
 		{[]string{script, "127.0.0.1:1", "--rate=fast"}, `--rate fast: "fast" is not a number`},

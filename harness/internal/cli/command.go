@@ -117,6 +117,10 @@ func (cmd *Command) Parse(c *Console, fs *flag.FlagSet, args []string) (rest []s
 	fs.Usage = func() {}
 	for len(args) > 0 {
 		if err := fs.Parse(args); errors.Is(err, flag.ErrHelp) {
+			if host := hostAfterH(args[:len(args)-fs.NArg()], fs.Args()); host != "" && strings.Contains(cmd.Usage, "ADDRESS") {
+				cmd.UsageError(c, fmt.Sprintf("-h takes no host: give the address as an argument, such as %s:5432", host))
+				return nil, ErrReported
+			}
 			cmd.printHelp(c, fs)
 			return nil, ErrHelp
 		} else if err != nil {
@@ -131,6 +135,19 @@ func (cmd *Command) Parse(c *Console, fs *flag.FlagSet, args []string) (rest []s
 		}
 	}
 	return rest, nil
+}
+
+// hostAfterH returns the value after -h, the last of the parsed words, or "". A job that was written for pgbench or psql must not
+// pass with only the help printed.
+func hostAfterH(parsed, rest []string) string {
+	last := parsed[len(parsed)-1]
+	if host, ok := strings.CutPrefix(last, "-h="); ok {
+		return host
+	}
+	if last == "-h" && len(rest) > 0 && !strings.HasPrefix(rest[0], "-") {
+		return rest[0]
+	}
+	return ""
 }
 
 // printHelp prints the command's usage line, its help text, and the flags of fs with their defaults.

@@ -149,7 +149,12 @@ func appendKind(to []byte, err error) []byte {
 		return append(to, "canceled"...)
 	}
 	text, _, _ := strings.Cut(err.Error(), "\n")
-	position := positionLen(text)
+	position := 0
+	if in, ok := err.(scriptError); ok { //nolint:errorlint // the position counts from the start of the message
+		if position = min(in.Position(), len(text)); in.IsKind() {
+			position = len(text)
+		}
+	}
 	to, text = append(to, text[:position]...), text[position:]
 	for len(text) > 0 {
 		if len(to) >= maxKindText && utf8.RuneStart(text[0]) {
@@ -164,15 +169,12 @@ func appendKind(to []byte, err error) []byte {
 	return to
 }
 
-// positionLen returns the length of a position in a script, such as "order.sql:3", at the start of a message, 0 if there is none.
-// Its digits do not vary.
-func positionLen(text string) int {
-	position, _, found := strings.Cut(text, ": ")
-	file := strings.TrimRight(position, "0123456789")
-	if !found || !strings.HasSuffix(file, ".sql:") && !strings.HasSuffix(file, ".load:") {
-		return 0
-	}
-	return len(position)
+// A scriptError is an error at a line of a script.
+type scriptError interface {
+	// Position returns the length of the start of the message that names the line, such as "order.sql:3".
+	Position() int
+	// IsKind reports whether no part of the message varies.
+	IsKind() bool
 }
 
 // variablePrefixLen returns the length of a number, an address or a quoted value at the start of a text, 0 if

@@ -34,10 +34,17 @@ func TestErrorKinds(t *testing.T) {
 	require.Contains(t, k.String(), otherErrors)
 }
 
+type lineError struct{ isKind bool }
+
+func (lineError) Error() string  { return "q1.pgbench:3: 0 rows" }
+func (lineError) Position() int  { return len("q1.pgbench:3") }
+func (e lineError) IsKind() bool { return e.isKind }
+
 func TestErrorKindsKeepThePositionInAScript(t *testing.T) {
 	var k Counts
-	k.Add(errors.New("q1.sql:3: 17 rows"))
-	require.Equal(t, "1 x q1.sql:3: _ rows", k.String())
+	k.Add(lineError{})
+	k.Add(lineError{isKind: true})
+	require.Equal(t, "1 x q1.pgbench:3: 0 rows, 1 x q1.pgbench:3: _ rows", k.String())
 }
 
 // Failed operations are counted while the benchmark is measured, and must not add to its allocations.

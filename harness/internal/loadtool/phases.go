@@ -179,7 +179,7 @@ func (ph phase) String() string {
 	}
 	rate := ph.rate
 	if !strings.HasPrefix(rate, replayPrefix+":") {
-		rate += "/s"
+		rate = strings.ReplaceAll(strings.ReplaceAll(rate, "/s", ""), ",", ", then ") + "/s"
 	}
 	if ph.name == "" {
 		return rate

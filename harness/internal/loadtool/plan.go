@@ -1,6 +1,7 @@
 package loadtool
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -138,6 +139,7 @@ func (w *workloadFlags) define(fs *flag.FlagSet, p *plan) {
 	})
 	fs.Int64Var(&p.options.Scale, "s", 0, "`number` for the variable scale; default: that of the tables for built-in scripts, else 1")
 	fs.StringVar(&w.protocol, "M", "simple", "`protocol`: simple, extended or prepared")
+	fs.Bool("n", false, "no effect: unlike pgbench, the command never vacuums")
 	fs.IntVar(&p.clients, "c", 20, "number of `clients`, which limits the concurrent transactions")
 	fs.Uint64Var(&p.options.Seed, "random-seed", 1, "`seed` of all random choices, as in pgbench")
 	fs.DurationVar(&p.length, "for", 10*time.Second, "`duration` of each measurement")
@@ -173,7 +175,12 @@ func (w *workloadFlags) readScriptsOrWorkload(fs *flag.FlagSet, p *plan, args []
 			addresses = append(addresses, a)
 		}
 	}
-	return addresses, errors.Join(err, p.readScripts(w.files, w.builtins))
+	if wrong := p.readScripts(w.files, w.builtins); errors.Is(wrong, errNoScript) {
+		err = errors.Join(err, cmp.Or(suggestWorkload(addresses), wrong))
+	} else {
+		err = errors.Join(err, wrong)
+	}
+	return addresses, err
 }
 
 // appendTo returns the parser of a flag that can be given several times.

@@ -130,7 +130,10 @@ func parseRates(text string) (rates []float64, isRange bool, err error) {
 		separator = ".."
 	}
 	for _, r := range strings.Split(text, separator) {
-		f, err := strconv.ParseFloat(strings.TrimSuffix(strings.TrimSpace(r), "/s"), 64)
+		if r = strings.TrimSuffix(strings.TrimSpace(r), "/s"); len(rates) > 0 && !isRange && len(r) == 3 && r[0] == '0' && r[1] != '.' {
+			return nil, false, errors.New("a comma separates steps: expected a rate without a thousands separator")
+		}
+		f, err := strconv.ParseFloat(r, 64)
 		if err != nil {
 			return nil, false, fmt.Errorf("%q is not a number", r)
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -18,6 +19,8 @@ import (
 // maxScriptBytes bounds the text of a script.
 const maxScriptBytes = 16 << 20
 
+var errNoScript = errors.New("no script: expected a file, a workload such as smallbank, or -b tpcb-like")
+
 // readScripts reads script files and built-in scripts, each given as name or name@weight, into p.scripts and p.mix.
 // A plan with a workload accepts none.
 func (p *plan) readScripts(files, builtins []string) error {
@@ -28,7 +31,7 @@ func (p *plan) readScripts(files, builtins []string) error {
 		return nil
 	}
 	if len(files)+len(builtins) == 0 {
-		return errors.New("no script: expected a file, a workload such as smallbank, or -b tpcb-like")
+		return errNoScript
 	}
 	var kinds []load.Kind
 	add := func(arg string, read func(name string) (*pgbench.Script, error)) error {
@@ -80,8 +83,14 @@ func readScript(path string) (*pgbench.Script, error) {
 	if err != nil {
 		return nil, err
 	}
+	if logLine.MatchString(text) {
+		return nil, fmt.Errorf("%s: a server's log: expected one of log_destination = jsonlog or csvlog, whose name ends in .json or .csv", path)
+	}
 	return pgbench.Parse(path, text)
 }
+
+// logLine matches the start of a log of PostgreSQL, with which no script can begin.
+var logLine = regexp.MustCompile(`^(\d{4}-\d\d-\d\d \d\d:|\{\s*"timestamp")`)
 
 // readText reads a script or a workload in UTF-8 or UTF-16.
 func readText(path string) (string, error) {
@@ -102,6 +111,9 @@ func readText(path string) (string, error) {
 	}
 	if strings.ContainsRune(text, utf8.RuneError) && !strings.ContainsRune(string(file), utf8.RuneError) {
 		return "", fmt.Errorf("%s: not in UTF-8 or UTF-16", path)
+	}
+	if !strings.Contains(text, "\n") { // otherwise a CR alone may be data in a string
+		text = strings.ReplaceAll(text, "\r", "\n")
 	}
 	return text, nil
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -20,8 +21,13 @@ func cutWorkload(arg string) (name, mix string, ok bool) {
 	if strings.Contains(arg, "://") {
 		return "", "", false
 	}
-	if before, after, cut := strings.Cut(arg, workload.Ending); cut && (after == "" || after[0] == '/') {
-		return before + workload.Ending, strings.TrimPrefix(after, "/"), true
+	if isWorkloadFile(arg) {
+		return arg, "", true
+	}
+	if i := strings.LastIndexByte(arg, '/'); i >= 0 && isWorkloadFile(arg[:i]) {
+		if info, err := os.Stat(arg[:i]); err != nil || !info.IsDir() {
+			return arg[:i], arg[i+1:], true
+		}
 	}
 	name, mix, _ = strings.Cut(arg, "/")
 	if _, err := os.Stat(arg); err == nil || !slices.Contains(workload.Standard(), name) {
@@ -30,11 +36,31 @@ func cutWorkload(arg string) (name, mix string, ok bool) {
 	return name, mix, true
 }
 
+func isWorkloadFile(name string) bool { return strings.EqualFold(filepath.Ext(name), workload.Ending) }
+
+// derivedWorkloads are the standard workloads by the benchmarks from which they are derived.
+var derivedWorkloads = map[string]string{
+	"tpcc": "orderentry", "tpch": "decision", "tpcb": "pgbench/tpcb-like", "ssb": "star", "clickbench": "clicks",
+}
+
+// suggestWorkload returns an error that names the standard workload which one of the arguments may mean, nil if there is none.
+func suggestWorkload(args []string) error {
+	for _, a := range args {
+		if name := derivedWorkloads[strings.ReplaceAll(strings.ToLower(a), "-", "")]; name != "" {
+			return fmt.Errorf("there is no workload %s: the one derived from it is %s", a, name)
+		}
+		if near := cli.Nearest(a, workload.Standard()); near != "" {
+			return fmt.Errorf("there is no workload %s: did you mean %s?", a, near)
+		}
+	}
+	return nil
+}
+
 // openWorkload reads a workload file or a standard workload. It adds to the plan the scripts with the weights of a mix, and the
 // phases, service levels and checks.
 func (p *plan) openWorkload(name, mixName string) error {
 	w, err := workload.OpenStandard(name)
-	if strings.HasSuffix(name, workload.Ending) {
+	if isWorkloadFile(name) {
 		text, problem := readText(name)
 		if problem != nil {
 			return problem

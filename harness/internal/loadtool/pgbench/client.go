@@ -348,8 +348,11 @@ func (c *Client) storeResult(s *statement, r result, last bool, err error) error
 	if err != nil || s.keeps == nothing || s.keeps == lastRow && !last {
 		return err
 	}
-	if s.keeps == lastRow && r.rows != 1 {
-		return resultError(fmt.Sprintf(`\gset: %d rows: expected one`, r.rows))
+	switch {
+	case s.keeps == lastRow && r.rows == 0:
+		return resultError(`\gset: 0 rows: expected one`)
+	case s.keeps == lastRow && r.rows > 1:
+		return resultError(`\gset: several rows: expected one`)
 	}
 	for i, text := range r.last {
 		if !isName(r.names[i]) {

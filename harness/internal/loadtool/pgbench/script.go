@@ -73,6 +73,15 @@ type Error struct {
 func (e *Error) Error() string { return fmt.Sprintf("%s:%d: %v", e.Script, e.Line, e.Err) }
 func (e *Error) Unwrap() error { return e.Err }
 
+// IsKind reports whether the whole message names a kind of error: its numbers do not vary.
+func (e *Error) IsKind() bool {
+	_, ok := errors.AsType[resultError](e.Err)
+	return ok
+}
+
+// Position returns the length of the script's name and the line at the start of the message.
+func (e *Error) Position() int { return len(e.Script) + len(":") + len(strconv.Itoa(e.Line)) }
+
 // Parse parses a script. Errors refer to it as name.
 func Parse(name, text string) (*Script, error) { return ParseAt(name, text, 1) }
 
@@ -89,6 +98,9 @@ func ParseAt(name, text string, line int) (*Script, error) {
 func (p *parser) statements() error {
 	for p.sql.pos < len(p.sql.src) {
 		statement, backslash := p.sql.statement()
+		if p.sql.readsStdin {
+			return &Error{Script: p.script.Name, Line: p.lineOf(p.sql.begin), Err: errors.New("COPY FROM STDIN: a script has no data for it: expected INSERT")}
+		}
 		if statement != "" {
 			s := newStatement(statement)
 			s.traits = p.sql.traits

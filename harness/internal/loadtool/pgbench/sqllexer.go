@@ -17,6 +17,9 @@ type sqlLexer struct {
 	words      []string        // the first ones of the statement, in lower case
 	openBlocks int             // BEGIN and CASE in the body of a function that wait for their END
 	traits     traits
+	lastWord   string
+	isCopy     bool // the statement has COPY at its start, or after \;
+	readsStdin bool // and FROM STDIN
 }
 
 // traits are the properties of a statement that decide whether it can be retried.
@@ -44,13 +47,14 @@ func traitsOf(sql string) (t traits) {
 func (l *sqlLexer) statement() (text string, backslash bool) {
 	l.text.Reset()
 	l.depth, l.words, l.openBlocks, l.traits = 0, l.words[:0], 0, traits{}
+	l.lastWord, l.isCopy, l.readsStdin = "", false, false
 	for l.pos < len(l.src) {
 		rest := l.src[l.pos:]
 		switch c := rest[0]; {
 		case strings.IndexByte(blanks+"\n", c) >= 0:
 			l.space(1)
 		case strings.HasPrefix(rest, "--"):
-			end := strings.IndexByte(rest, '\n')
+			end := strings.IndexAny(rest, "\r\n")
 			if end < 0 {
 				end = len(rest)
 			}
@@ -66,7 +70,9 @@ func (l *sqlLexer) statement() (text string, backslash bool) {
 		case isLetter(c):
 			l.word(rest)
 		case strings.HasPrefix(rest, `\;`), strings.HasPrefix(rest, `\:`):
-			l.traits.isCompound = l.traits.isCompound || rest[1] == ';'
+			if rest[1] == ';' {
+				l.traits.isCompound, l.lastWord = true, ""
+			}
 			l.pos++
 			l.consume(1)
 		case c == '\\':
@@ -121,7 +127,11 @@ func (l *sqlLexer) word(rest string) {
 	if len(l.words) == 0 {
 		l.traits.firstWord = word
 	}
-	if word == "into" || opensParenthesis(rest[n:]) && !slices.Contains(readOnlyCalls, word) {
+	if l.lastWord == "" {
+		l.isCopy = word == "copy"
+	}
+	l.readsStdin = l.readsStdin || l.isCopy && l.depth == 0 && l.lastWord == "from" && word == "stdin"
+	if l.lastWord = word; word == "into" || opensParenthesis(rest[n:]) && !slices.Contains(readOnlyCalls, word) {
 		l.traits.mayWrite = true
 	}
 	if len(l.words) < 4 {

@@ -76,7 +76,10 @@ type section struct {
 
 // Parse reads a workload. Errors name the file and the line.
 func Parse(file, text string) (*Workload, error) {
-	w := &Workload{Name: strings.TrimSuffix(path.Base(strings.ReplaceAll(file, `\`, "/")), Ending)}
+	w := &Workload{Name: path.Base(strings.ReplaceAll(file, `\`, "/"))}
+	if ending := path.Ext(w.Name); strings.EqualFold(ending, Ending) {
+		w.Name = strings.TrimSuffix(w.Name, ending)
+	}
 	about, sections := splitSections(strings.ReplaceAll(text, "\r\n", "\n"))
 	w.About = about
 	for _, s := range sections {
