@@ -86,7 +86,7 @@ var applicationStatements = []struct{ name, sql, want string }{
 	{"plpgsql-write-read", loop("n int", "insert into members values (-i, 'new' || i, 0); select count(*) into n from members where email = 'new' || i"), "DO"},
 	{"plpgsql-last-row", loop("", "insert into events select max(id) + 1, 0, '' from events"), "DO"},
 	{"temporary-table", "create temp table scratch (a int); insert into scratch values (1)", "CREATE TABLE; INSERT 0 1"},
-	// The rows get random IDs. Of 100, chance would often leave a bucket without one.
+	// Enough rows for each bucket to get some.
 	{"create-table-as", "create table copied as select * from stamped, generate_series(1, 4)", "SELECT 400"},
 	{"create-index", "create index on stamped (n)", "CREATE INDEX"},
 }

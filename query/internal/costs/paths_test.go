@@ -114,7 +114,7 @@ var paths = []sqlPath{
 	}},
 }
 
-// appendToHistory inserts into each bucket of history. Its row ids begin at random, so chance would otherwise decide how many of
+// appendToHistory inserts into each bucket of history. The hashes of its row ids would otherwise decide how many of
 // the runs are the first in their bucket, and search the store.
 func appendToHistory(cl *client, _ int) {
 	for range 300 {

@@ -10,11 +10,14 @@ import (
 // It is safe for concurrent use.
 type RowIDs struct{ next atomic.Int64 }
 
+// FirstRowID draws the start of a node's row ids. They decide the buckets of rows, so tests that count costs replace it.
+var FirstRowID = func() int64 { return 1 + rand.Int64N(1<<62) }
+
 // Reserve returns the first of n consecutive ids. Other nodes and earlier runs are very unlikely to have used them, but the
 // caller must still check.
 func (r *RowIDs) Reserve(n int) int64 {
 	if r.next.Load() == 0 {
-		r.next.CompareAndSwap(0, 1+rand.Int64N(1<<62))
+		r.next.CompareAndSwap(0, FirstRowID())
 	}
 	return r.next.Add(int64(n)) - int64(n)
 }
