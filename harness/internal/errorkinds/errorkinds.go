@@ -150,7 +150,7 @@ func appendKind(to []byte, err error) []byte {
 	}
 	text, _, _ := strings.Cut(err.Error(), "\n")
 	position := 0
-	if in, ok := err.(scriptError); ok { //nolint:errorlint // the position counts from the start of the message
+	if in, ok := err.(scriptError); ok { // not a wrapped one: the position counts from the start of the message
 		if position = min(in.Position(), len(text)); in.IsKind() {
 			position = len(text)
 		}
