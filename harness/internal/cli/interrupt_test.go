@@ -15,7 +15,7 @@ func TestEchoOfAnInterruptIsNotTheSecond(t *testing.T) {
 		second, cancel := afterSecondSignal(signals)
 		defer cancel()
 		for _, pause := range []time.Duration{time.Minute, echoTime / 2, echoTime} {
-			time.Sleep(pause)
+			time.Sleep(pause) // in virtual time: the first signal, its echo, and the second
 			require.NoError(t, second.Err())
 			signals <- os.Interrupt
 		}

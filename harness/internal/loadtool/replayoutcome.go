@@ -54,6 +54,9 @@ func (s *recordedSession) change(statement int, set func(*statementRole)) {
 
 // runAsLogged runs a statement so that its transaction ends as it did in the log.
 func (s *replayedSession) runAsLogged(ctx context.Context, st *jsonlog.Statement, role statementRole) error {
+	if role == (statementRole{}) {
+		return s.runStatement(ctx, st, false)
+	}
 	word := jsonlog.FirstWord(st.SQL)
 	isSingle := !strings.Contains(strings.TrimRight(st.SQL, "; \t\r\n"), ";") || st.IsExtended
 	if role.failed && isSingle && (word == "commit" || word == "end") {

@@ -1,7 +1,6 @@
 package loadtest
 
 import (
-	"cmp"
 	"context"
 	"math/rand/v2"
 	"time"
@@ -95,7 +94,7 @@ func (c *client) givesUp(ctx context.Context, a arrival) bool {
 		return false
 	case ctx.Err() != nil:
 		a.phase.interruptedLate.Store(true)
-	case c.clock.Now()-a.due > cmp.Or(c.MaxWait, defaultMaxWait):
+	case c.clock.Now()-a.due > c.maxWait():
 		a.phase.overloadedLate.Store(true)
 	default:
 		return false

@@ -112,7 +112,7 @@ const uninterruptibleWait = 10 * time.Millisecond
 func (r *run) enqueue(q *queue, a arrival) bool {
 	result := r.current.result
 	result.Scheduled = a.due - r.current.begin
-	if n, oldest := q.waiting(); n > 0 && a.offered-oldest > cmp.Or(r.MaxWait, defaultMaxWait) {
+	if n, oldest := q.waiting(); n > 0 && a.offered-oldest > r.maxWait() {
 		result.Overloaded = fmt.Sprintf("after %v an operation had waited %v for %s, and %d others with it",
 			a.offered.Round(time.Millisecond), (a.offered - oldest).Round(time.Millisecond), r.waitsFor, r.waiting.Load()-1)
 		r.dropsQueued = true
@@ -129,6 +129,8 @@ func (r *run) enqueue(q *queue, a arrival) bool {
 
 // defaultMaxWait is the longest wait for a client in a system that is not overloaded.
 const defaultMaxWait = 10 * time.Second
+
+func (w *Workload) maxWait() time.Duration { return cmp.Or(w.MaxWait, defaultMaxWait) }
 
 // checkBacklog records an overload in the current phase's result if too many operations are queued at its end. If the
 // oldest has waited longer than defaultMaxWait, the queued ones are dropped when the run ends.

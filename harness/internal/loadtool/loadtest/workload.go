@@ -161,7 +161,7 @@ func (r *run) phaseResult(p *phaseState) *Result {
 	result.Elapsed, result.Slices = max(time.Duration(p.lastEvent.Load())-p.begin, result.Scheduled), p.slices
 	result.Dropped, result.Interrupted = p.dropped.Load(), result.Interrupted || p.interruptedLate.Load()
 	if result.Overloaded == "" && p.overloadedLate.Load() {
-		result.Overloaded = fmt.Sprintf("after the last operation was due, one had waited more than %v for %s", cmp.Or(r.MaxWait, defaultMaxWait), r.waitsFor)
+		result.Overloaded = fmt.Sprintf("after the last operation was due, one had waited more than %v for %s", r.maxWait(), r.waitsFor)
 	}
 	result.Errors, result.Latency = p.errors, new(measure.Histogram)
 	for i, pool := range p.kinds {

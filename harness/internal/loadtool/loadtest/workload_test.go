@@ -69,7 +69,7 @@ func TestOverload(t *testing.T) {
 func TestBacklogAfterSchedule(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := workload(t, 1, func(context.Context, int, int) error {
-			time.Sleep(time.Second)
+			time.Sleep(time.Second) // in virtual time: a server that is slower than the load
 			return nil
 		})
 		r := w.Run(t.Context(), load.Constant(20), 2*time.Second)
@@ -87,7 +87,7 @@ func TestBacklogAfterSchedule(t *testing.T) {
 
 		// A short queue behind a frozen server is no backlog at the last arrival.
 		w.Do = func(context.Context, int, int) error {
-			time.Sleep(30 * time.Second)
+			time.Sleep(30 * time.Second) // in virtual time: until the transaction times out
 			return context.DeadlineExceeded
 		}
 		r = w.Run(t.Context(), load.Constant(1), 2*time.Second)
