@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/harness/internal/loadtool/jsonlog"
 	"github.com/phantomdb/phantomdb/harness/internal/loadtool/listhistory"
 	"github.com/phantomdb/phantomdb/harness/internal/loadtool/pgbench"
+	"github.com/phantomdb/phantomdb/harness/internal/loadtool/serverlog"
 )
 
 // A failOnceServer fails the first statement that contains "fail": with an SQLSTATE, or without one by closing the connection.
@@ -157,7 +157,7 @@ func TestReplayDoesNotRetryCommittedWork(t *testing.T) {
 		require.NoError(t, p.addNodes([]string{server.listen(t)}))
 		s := &replayedSession{replayedSessions: &replayedSessions{plan: p}}
 		for _, sql := range x.texts {
-			_ = s.runStatement(t.Context(), &jsonlog.Statement{SQL: sql}, false)
+			_ = s.runStatement(t.Context(), &serverlog.Statement{SQL: sql}, false)
 		}
 		s.disconnect(t.Context())
 		server.mu.Lock()

@@ -13,15 +13,15 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/loadtool/jsonlog"
 	"github.com/phantomdb/phantomdb/harness/internal/loadtool/loadtest"
+	"github.com/phantomdb/phantomdb/harness/internal/loadtool/serverlog"
 	"github.com/phantomdb/phantomdb/harness/load"
 )
 
 // A recording is a PostgreSQL log to replay. Only the statements in one database are replayed.
 type recording struct {
 	paths    []string
-	log      *jsonlog.Log // at its start
+	log      *serverlog.Log // at its start
 	speed    float64
 	database string // "": the only database in the log, or that of the address
 
@@ -31,7 +31,7 @@ type recording struct {
 	statements int
 	kinds      []load.Kind // by their first statement; the weight of one is its number of statements
 	// Missing information in the log, and possible errors.
-	missing             map[jsonlog.Lack]int
+	missing             map[serverlog.Lack]int
 	otherDatabases      map[string]int // statements in other databases
 	users               map[string]bool
 	preexistingSessions int // sessions that had begun before the log
@@ -59,7 +59,7 @@ type recordedSession struct {
 // It adds the kind if it is new.
 func (rec *recording) kindOf(sql string) int {
 	name := "other"
-	switch word := jsonlog.FirstWord(sql); word {
+	switch word := serverlog.FirstWord(sql); word {
 	case "select", "insert", "update", "delete", "commit":
 		name = word
 	case "end":
@@ -104,7 +104,7 @@ func (p *plan) checkReplay(w *workloadFlags, rest []string) error {
 			return fmt.Errorf("--check %q: only constant = and empty = can be checked for a log", check.text)
 		}
 	}
-	l, err := jsonlog.Open(p.recording.paths...)
+	l, err := serverlog.Open(p.recording.paths...)
 	if err == nil {
 		l.Close()
 	}
@@ -125,9 +125,9 @@ func (p *plan) readLog(ctx context.Context, c *cli.Console) error {
 			return err
 		}
 	}
-	rec.sessions, rec.missing, rec.otherDatabases, rec.users = map[string]*recordedSession{}, map[jsonlog.Lack]int{}, map[string]int{}, map[string]bool{}
+	rec.sessions, rec.missing, rec.otherDatabases, rec.users = map[string]*recordedSession{}, map[serverlog.Lack]int{}, map[string]int{}, map[string]bool{}
 	older := map[string]bool{}
-	l, err := rec.forEachEntry(ctx, func(e *jsonlog.Entry) {
+	l, err := rec.forEachEntry(ctx, func(e *serverlog.Entry) {
 		if rec.add(e) && e.IsOlder {
 			older[e.Session] = true
 		}
@@ -143,15 +143,15 @@ func (p *plan) readLog(ctx context.Context, c *cli.Console) error {
 	p.mix, err = load.NewMix(rec.kinds...)
 	p.clients, p.length = len(rec.order), time.Duration(float64(rec.end-rec.begin)/rec.speed)
 	if err == nil {
-		rec.log, err = jsonlog.Open(rec.paths...)
+		rec.log, err = serverlog.Open(rec.paths...)
 	}
 	return err
 }
 
 // forEachEntry reads the log from its start, and calls f with each record of a client. It returns the closed log, for
 // its counts of broken records.
-func (rec *recording) forEachEntry(ctx context.Context, f func(*jsonlog.Entry)) (*jsonlog.Log, error) {
-	l, err := jsonlog.Open(rec.paths...)
+func (rec *recording) forEachEntry(ctx context.Context, f func(*serverlog.Entry)) (*serverlog.Log, error) {
+	l, err := serverlog.Open(rec.paths...)
 	if err != nil {
 		return nil, err
 	}
@@ -175,7 +175,7 @@ func (rec *recording) forEachEntry(ctx context.Context, f func(*jsonlog.Entry)) 
 // database. It fails if there are several others.
 func (rec *recording) chooseDatabase(ctx context.Context, wanted string) error {
 	counts := map[string]int{}
-	_, err := rec.forEachEntry(ctx, func(e *jsonlog.Entry) {
+	_, err := rec.forEachEntry(ctx, func(e *serverlog.Entry) {
 		if e.Statement != nil && !e.Statement.IsRejected {
 			counts[e.Database]++
 		}
@@ -194,7 +194,7 @@ func (rec *recording) chooseDatabase(ctx context.Context, wanted string) error {
 }
 
 // add counts a log record. It reports whether the record has a statement to replay.
-func (rec *recording) add(e *jsonlog.Entry) bool {
+func (rec *recording) add(e *serverlog.Entry) bool {
 	s, st := rec.sessions[e.Session], e.Statement
 	if st == nil {
 		if s != nil && e.Failed != "" && e.Failed == s.last {
@@ -306,7 +306,7 @@ func (rec *recording) printCaveats(c *cli.Console) {
 		say(rec.otherDatabases[database], "statements in database "+database)
 	}
 	say(rec.broken, "malformed records")
-	say(rec.tooLong, fmt.Sprintf("records of more than %d MiB", jsonlog.MaxRecordBytes>>20))
+	say(rec.tooLong, fmt.Sprintf("records of more than %d MiB", serverlog.MaxRecordBytes>>20))
 	if rec.preexistingSessions+rec.mayBeCut > 0 || len(rec.users) > 1 {
 		fmt.Fprintln(c.Out, "\nmay differ from the original:")
 	}

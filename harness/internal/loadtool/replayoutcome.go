@@ -6,18 +6,18 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness/internal/loadtool/jsonlog"
+	"github.com/phantomdb/phantomdb/harness/internal/loadtool/serverlog"
 )
 
 // A replay must commit what the logged clients committed, and nothing else. A statement that failed in the log may succeed now, as after
 // a conflict, and its client has probably sent it again. The statements of a pipeline share a transaction that has no BEGIN.
 
 var (
-	beginStatement    = &jsonlog.Statement{SQL: "BEGIN"}
-	commitStatement   = &jsonlog.Statement{SQL: "COMMIT"}
-	rollbackStatement = &jsonlog.Statement{SQL: "ROLLBACK"}
+	beginStatement    = &serverlog.Statement{SQL: "BEGIN"}
+	commitStatement   = &serverlog.Statement{SQL: "COMMIT"}
+	rollbackStatement = &serverlog.Statement{SQL: "ROLLBACK"}
 	// abortStatement leaves a transaction as an error does, so that ROLLBACK TO can still save it.
-	abortStatement = &jsonlog.Statement{SQL: "SELECT 'this statement failed in the log'::integer"}
+	abortStatement = &serverlog.Statement{SQL: "SELECT 'this statement failed in the log'::integer"}
 )
 
 // A statementRole is what the rest of the log says about a statement.
@@ -28,9 +28,9 @@ type statementRole struct {
 }
 
 // noteTransaction records the transaction of the session's next statement.
-func (s *recordedSession) noteTransaction(e *jsonlog.Entry) {
+func (s *recordedSession) noteTransaction(e *serverlog.Entry) {
 	if e.Transaction == "" || e.Transaction != s.lastTransaction {
-		word := jsonlog.FirstWord(e.Statement.SQL)
+		word := serverlog.FirstWord(e.Statement.SQL)
 		s.lastTransaction, s.transactionStart = e.Transaction, s.statements
 		s.isImplicit = e.Statement.IsExtended && word != "begin" && word != "start"
 		return
@@ -53,11 +53,11 @@ func (s *recordedSession) change(statement int, set func(*statementRole)) {
 }
 
 // runAsLogged runs a statement so that its transaction ends as it did in the log.
-func (s *replayedSession) runAsLogged(ctx context.Context, st *jsonlog.Statement, role statementRole) error {
+func (s *replayedSession) runAsLogged(ctx context.Context, st *serverlog.Statement, role statementRole) error {
 	if role == (statementRole{}) {
 		return s.runStatement(ctx, st, false)
 	}
-	word := jsonlog.FirstWord(st.SQL)
+	word := serverlog.FirstWord(st.SQL)
 	isSingle := !strings.Contains(strings.TrimRight(st.SQL, "; \t\r\n"), ";") || st.IsExtended
 	if role.failed && isSingle && (word == "commit" || word == "end") {
 		s.hasOwnBlock = false

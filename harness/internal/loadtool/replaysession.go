@@ -12,9 +12,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/loadtool/jsonlog"
 	"github.com/phantomdb/phantomdb/harness/internal/loadtool/loadtest"
 	"github.com/phantomdb/phantomdb/harness/internal/loadtool/pgbench"
+	"github.com/phantomdb/phantomdb/harness/internal/loadtool/serverlog"
 	"github.com/phantomdb/phantomdb/harness/internal/pace"
 )
 
@@ -43,7 +43,7 @@ type replayedSession struct {
 	prepared map[string]preparedText // the prepared statements of the extended protocol, by their names
 	defined  map[string]bool         // the texts of PREPARE
 	// transaction has the statements of the open transaction, to retry it; nil if a retry is impossible.
-	transaction []*jsonlog.Statement
+	transaction []*serverlog.Statement
 	isPartial   bool // the transaction cannot be retried
 	isLost      bool // its connection broke; its remaining statements are skipped
 	hasOwnBlock bool // the replay has begun it: see runAsLogged
@@ -130,7 +130,7 @@ func (s *replayedSession) disconnect(ctx context.Context) {
 }
 
 // sessionOf returns the session of a log record, nil if its statement is not replayed.
-func (r *replayedSessions) sessionOf(e *jsonlog.Entry) *replayedSession {
+func (r *replayedSessions) sessionOf(e *serverlog.Entry) *replayedSession {
 	s := r.plan.recording.sessions[e.Session]
 	if s == nil || e.Statement == nil || e.Statement.Lacks != "" || e.Statement.IsRejected && r.all[s.number].next == 0 {
 		return nil
@@ -140,7 +140,7 @@ func (r *replayedSessions) sessionOf(e *jsonlog.Entry) *replayedSession {
 
 // step returns the replay step that runs the statement of e, and advances the session to its next statement. The
 // last step also disconnects.
-func (s *replayedSession) step(e *jsonlog.Entry) *loadtest.Step {
+func (s *replayedSession) step(e *serverlog.Entry) *loadtest.Step {
 	role := s.roles[s.next]
 	s.next++
 	isLast := s.next == s.statements
@@ -165,7 +165,7 @@ var errLost = errors.New("the connection broke earlier in the transaction")
 
 // runStatement runs a statement with retries, and keeps it in s.transaction for a later retry. After a broken connection it
 // skips the rest of the transaction with errLost. A failure is no error if the statement also failed in the log.
-func (s *replayedSession) runStatement(ctx context.Context, st *jsonlog.Statement, failedBefore bool) error {
+func (s *replayedSession) runStatement(ctx context.Context, st *serverlog.Statement, failedBefore bool) error {
 	if s.isLost {
 		s.isLost = !endsTransaction(st.SQL)
 		return errLost
@@ -198,8 +198,8 @@ const maxRetriedStatements = 10_000
 
 // runWithRetries runs a statement, and retries its transaction after a transient error, unless the client did so itself in the
 // log or s.isPartial is set. Instead of retrying a transaction that may have been committed, it returns errUnknown.
-func (s *replayedSession) runWithRetries(ctx context.Context, st *jsonlog.Statement, failedBefore bool) error {
-	all := []*jsonlog.Statement{st}
+func (s *replayedSession) runWithRetries(ctx context.Context, st *serverlog.Statement, failedBefore bool) error {
+	all := []*serverlog.Statement{st}
 	for try := 1; ; try++ {
 		types := s.types.of(st.SQL)
 		mayBeCommitted, err := s.sendAll(ctx, all)
@@ -231,7 +231,7 @@ func (s *replayedSession) runWithRetries(ctx context.Context, st *jsonlog.Statem
 
 // sendAll reconnects if necessary, and sends statements until one fails. mayBeCommitted says that the transaction may still
 // have been committed.
-func (s *replayedSession) sendAll(ctx context.Context, all []*jsonlog.Statement) (mayBeCommitted bool, err error) {
+func (s *replayedSession) sendAll(ctx context.Context, all []*serverlog.Statement) (mayBeCommitted bool, err error) {
 	if err := s.reconnect(ctx); err != nil {
 		return false, err
 	}
@@ -246,7 +246,7 @@ func (s *replayedSession) sendAll(ctx context.Context, all []*jsonlog.Statement)
 
 // endsTransaction reports whether a statement commits or rolls back.
 func endsTransaction(sql string) bool {
-	switch jsonlog.FirstWord(sql) {
+	switch serverlog.FirstWord(sql) {
 	case "commit", "end", "abort":
 		return true
 	case "rollback":
@@ -257,7 +257,7 @@ func endsTransaction(sql string) bool {
 
 // send sends a statement by the same protocol as in the log: simple or extended. It first prepares a named statement that the
 // connection does not have yet. types are those of the parameters, or nil.
-func (s *replayedSession) send(ctx context.Context, st *jsonlog.Statement, types []uint32) error {
+func (s *replayedSession) send(ctx context.Context, st *serverlog.Statement, types []uint32) error {
 	if st.IsRejected { // only its effect on the transaction is known
 		st = abortStatement
 	}
@@ -309,7 +309,7 @@ func (s *replayedSession) sendSimple(ctx context.Context, sql string) error {
 
 // trackPrepared keeps track of the prepared statements that the server has.
 func (s *replayedSession) trackPrepared(sql string) {
-	switch jsonlog.FirstWord(sql) {
+	switch serverlog.FirstWord(sql) {
 	case "prepare":
 		s.defined[sql] = true
 	case "deallocate", "discard":

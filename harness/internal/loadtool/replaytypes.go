@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/phantomdb/phantomdb/harness/internal/loadtool/jsonlog"
+	"github.com/phantomdb/phantomdb/harness/internal/loadtool/serverlog"
 )
 
 // parameterTypes has the types that a replay declares for the parameters of statements. The log lacks those that the client declared. So
@@ -30,7 +30,7 @@ func (p *parameterTypes) of(sql string) []uint32 {
 var namedParameter = regexp.MustCompile(`\$(\d+)`)
 
 // learn declares more types for a statement that failed for lack of them with the types tried. It reports whether to try again.
-func (p *parameterTypes) learn(st *jsonlog.Statement, tried []uint32, err error) bool {
+func (p *parameterTypes) learn(st *serverlog.Statement, tried []uint32, err error) bool {
 	answer, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok || !slices.Contains([]string{"42P18", "42P08", "42725", "42804"}, answer.Code) {
 		return false

@@ -2,13 +2,11 @@ package probe
 
 import (
 	"fmt"
-	"math"
 	"net/http"
-	"slices"
-	"time"
 
 	"github.com/phantomdb/phantomdb/harness/exposition"
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/latencyseries"
 	"github.com/phantomdb/phantomdb/harness/internal/localhttp"
 )
 
@@ -36,7 +34,7 @@ func (t *tally) expose(e exposition.Writer) {
 	defer t.mu.Unlock()
 	var latency, done, up, lag, classes []exposition.Sample
 	for kind := range probeKinds {
-		latency = append(latency, t.buckets(kind)...)
+		latency = append(latency, latencyseries.Buckets(&t.latency[kind], "kind", kind.String())...)
 	}
 	for _, n := range t.nodes {
 		serves := 1.0
@@ -65,33 +63,4 @@ func (t *tally) expose(e exposition.Writer) {
 	} {
 		e.Metric("phantomdb_probe_"+m.name, m.kind, m.help, m.samples...)
 	}
-}
-
-// buckets returns the latency histogram of a kind, with the bucket bounds that nodes use for statements. The caller
-// holds mu.
-func (t *tally) buckets(kind Kind) (list []exposition.Sample) {
-	h := &t.latency[kind]
-	counts := make([]int64, len(latencyBounds)+1)
-	for b := range h.Buckets() {
-		i, _ := slices.BinarySearch(latencyBounds, b.Low)
-		counts[i] += b.Count
-	}
-	total := int64(0)
-	for i, count := range counts {
-		total += count
-		bound := math.Inf(1)
-		if i < len(latencyBounds) {
-			bound = latencyBounds[i].Seconds()
-		}
-		list = append(list, exposition.Bucket(float64(total), bound, "kind", kind.String()))
-	}
-	return append(list, exposition.Sum(h.Mean()*float64(h.Count())/1e9, "kind", kind.String()), exposition.Count(float64(total), "kind", kind.String()))
-}
-
-// latencyBounds are the upper bounds of the latency buckets. They equal those of a node, so that the two can be compared. Importing
-// them would link the whole database.
-var latencyBounds = []time.Duration{
-	50 * time.Microsecond, 100 * time.Microsecond, 250 * time.Microsecond, 500 * time.Microsecond,
-	time.Millisecond, 2500 * time.Microsecond, 5 * time.Millisecond, 10 * time.Millisecond, 25 * time.Millisecond, 50 * time.Millisecond,
-	100 * time.Millisecond, 250 * time.Millisecond, 500 * time.Millisecond, time.Second, 2500 * time.Millisecond, 10 * time.Second,
 }

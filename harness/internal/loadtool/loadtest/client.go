@@ -51,12 +51,15 @@ func (c *client) flush() {
 	}
 }
 
-// runClosedLoop runs one random operation after another, until the run's clock reaches length or ctx ends.
+// runClosedLoop runs one random operation after another, until the run's clock reaches length, it has run PerClient, or ctx ends.
 func (c *client) runClosedLoop(ctx context.Context, length time.Duration) {
 	defer c.flush()
-	for now := c.clock.Now(); now < length && ctx.Err() == nil; now = c.clock.Now() {
+	for n, now := int64(0), c.clock.Now(); now < length && ctx.Err() == nil; now = c.clock.Now() {
 		kind := c.Mix.Pick(c.random)
 		c.recordOperation(now, kind, c.Do(ctx, c.id, kind))
+		if n++; n == c.PerClient {
+			return
+		}
 	}
 }
 
@@ -74,11 +77,15 @@ func (c *client) runOpenLoop(ctx context.Context) {
 		}
 		c.waiting.Add(-1)
 		c.switchPhase(a.phase)
+		now := c.awaitDue(a.due)
 		// Of the delay since the due time, only the time in which no client was free is the system's. The rest is the generator's.
-		c.lag.Record(a.offered - a.due + c.clock.Now() - max(a.offered, c.idleSince))
-		if a.step != nil {
+		c.lag.Record(a.offered - a.due + now - max(a.offered, c.idleSince))
+		switch {
+		case c.SkipAfter > 0 && now-a.due > c.SkipAfter:
+			a.phase.skipped.Add(1)
+		case a.step != nil:
 			c.recordOperation(a.due, a.step.Kind, a.step.Do(ctx))
-		} else {
+		default:
 			kind := c.Mix.Pick(c.random)
 			c.recordOperation(a.due, kind, c.Do(ctx, c.id, kind))
 		}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/errorkinds"
-	"github.com/phantomdb/phantomdb/harness/internal/pace"
 	"github.com/phantomdb/phantomdb/harness/load"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
@@ -53,6 +52,7 @@ type phaseState struct {
 	lastEvent    atomic.Int64 // the time at which one was over, or the last was due
 	isGenerating atomic.Bool  // more operations will be due
 	dropped      atomic.Int64
+	skipped      atomic.Int64
 	// Why operations were dropped after the schedule had ended.
 	interruptedLate, overloadedLate atomic.Bool
 
@@ -88,14 +88,18 @@ func (r *run) beginPhase(begin time.Duration) {
 // generateArrivals puts the operations of a phase on the queue when they are due, and then checks the backlog. It
 // returns false if ctx has ended, or if an operation has waited longer than MaxWait.
 func (r *run) generateArrivals(ctx context.Context, phase Phase, seed uint64) bool {
-	p, waiter := r.current, pace.NewSharing(r.clock)
-	next := phase.Schedule.Starts(phase.Length, seed)
-	for due := next(); due < phase.Length && pace.Sleep(ctx, p.begin+due-uninterruptibleWait-r.clock.Now()); due = next() {
-		if !r.enqueue(r.queue, arrival{due: p.begin + due, offered: waiter.Until(p.begin + due)}) {
+	p, next := r.current, phase.Schedule.Starts(phase.Length, seed)
+	isComplete := func() bool { return r.PerClient > 0 && p.result.Offered == r.PerClient*int64(r.Clients) }
+	for due := next(); due < phase.Length && !isComplete(); due = next() {
+		a, ok := r.awaitArrival(ctx, p.begin+due)
+		if !ok {
+			break
+		}
+		if !r.enqueue(r.queue, a) {
 			return false
 		}
 	}
-	if p.result.Interrupted = ctx.Err() != nil; !p.result.Interrupted {
+	if p.result.Interrupted = ctx.Err() != nil; !p.result.Interrupted && !isComplete() {
 		p.result.Scheduled = phase.Length
 	}
 	// The backlog at the last arrival shows whether the clients have kept up.
@@ -103,9 +107,6 @@ func (r *run) generateArrivals(ctx context.Context, phase Phase, seed uint64) bo
 	r.checkBacklog(int64(waiting), int64(r.Clients), r.clock.Now()-oldest)
 	return !p.result.Interrupted
 }
-
-// uninterruptibleWait is how long before an operation is due the generator can no longer be interrupted.
-const uninterruptibleWait = 10 * time.Millisecond
 
 // enqueue puts an operation on a queue. If the oldest one there has waited longer than MaxWait, it records an overload
 // instead and returns false.

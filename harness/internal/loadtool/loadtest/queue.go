@@ -8,7 +8,7 @@ import (
 // An arrival is an operation of an open loop. Its times are on the run's clock.
 type arrival struct {
 	due     time.Duration // when it is meant to start
-	offered time.Duration // when the generator had it ready
+	offered time.Duration // when the generator had it ready, and at least due
 	phase   *phaseState
 	step    *Step // of a recorded session; nil: the client chooses a random operation
 }

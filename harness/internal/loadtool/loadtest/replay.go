@@ -4,8 +4,6 @@ import (
 	"context"
 	"sync"
 	"time"
-
-	"github.com/phantomdb/phantomdb/harness/internal/pace"
 )
 
 // A Step is an operation of a recorded session.
@@ -29,10 +27,15 @@ func (w *Workload) Replay(ctx context.Context, next func() *Step) *Result {
 	r := &replay{run: w.newRun("those before in the session"), queues: map[int]*queue{}}
 	r.backlog = r.waitingSteps
 	r.beginPhase(0)
-	waiter, inTime := pace.NewSharing(r.clock), true
-	for s := next(); s != nil && inTime && pace.Sleep(ctx, s.Due-uninterruptibleWait-r.clock.Now()); s = next() {
+	inTime := true
+	for s := next(); s != nil && inTime; s = next() {
 		q := r.queueOf(ctx, s.Session)
-		inTime = r.enqueue(q, arrival{due: s.Due, offered: waiter.Until(s.Due), step: s})
+		a, ok := r.awaitArrival(ctx, s.Due)
+		if !ok {
+			break
+		}
+		a.step = s
+		inTime = r.enqueue(q, a)
 		if s.IsLast {
 			q.close(false)
 		}

@@ -12,6 +12,7 @@ import (
 type Result struct {
 	Offered    int64         // operations that were due
 	Dropped    int64         // those among them that no client began, because the run ended before
+	Skipped    int64         // those that were later than Workload.SkipAfter
 	MaxWaiting int64         // the longest queue of operations that waited for a client
 	Scheduled  time.Duration // the time in which operations were due; of an open loop
 	Elapsed    time.Duration // until the last operation was over, and at least Scheduled

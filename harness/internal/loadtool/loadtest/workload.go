@@ -23,9 +23,14 @@ type Workload struct {
 	Do func(ctx context.Context, client, kind int) error
 	// Seed determines all random choices.
 	Seed uint64
+	// PerClient ends a run after so many operations for each client. Default: only time ends it.
+	PerClient int64
+	// SkipAfter makes clients skip an operation that is later than this. Default: none is skipped.
+	SkipAfter time.Duration
 	// MaxWait is how long an operation may wait for a client before the system counts as overloaded. Default: 10 s.
 	MaxWait time.Duration
-	// LagShare is the maximum share of the mean latency that the load generator may add in a valid run. Default: 0.1.
+	// LagShare is the maximum share of the mean latency that the load generator may add in a valid run. Default: 0.1. From that
+	// default on, a mean lag of up to 250 us is valid too.
 	LagShare float64
 	// Slice is the length of the intervals with separate measurements. Default: 1 s.
 	Slice time.Duration
@@ -60,6 +65,7 @@ type run struct {
 	clock       measure.Clock
 	waitsFor    string // what queued operations wait for, in overload messages; "" marks a closed loop
 	queue       *queue
+	handover    handover
 	clients     sync.WaitGroup
 	waiting     atomic.Int64                            // operations that wait for a client
 	backlog     func() (waiting int, due time.Duration) // how many these are, and when the first was due
@@ -78,7 +84,7 @@ type run struct {
 // newRun returns a run whose clock has started. It has no phase and no goroutine until beginPhase.
 func (w *Workload) newRun(waitsFor string) *run {
 	r := &run{Workload: w, waitsFor: waitsFor, queue: newQueue(), clock: measure.StartClock(), stop: make(chan struct{})}
-	r.backlog = r.queue.waiting
+	r.backlog, r.handover.waiter = r.queue.waiting, pace.NewSharing(r.clock)
 	return r
 }
 
@@ -163,7 +169,7 @@ func (r *run) phaseResult(p *phaseState) *Result {
 	if result.Overloaded == "" && p.overloadedLate.Load() {
 		result.Overloaded = fmt.Sprintf("after the last operation was due, one had waited more than %v for %s", r.maxWait(), r.waitsFor)
 	}
-	result.Errors, result.Latency = p.errors, new(measure.Histogram)
+	result.Skipped, result.Errors, result.Latency = p.skipped.Load(), p.errors, new(measure.Histogram)
 	for i, pool := range p.kinds {
 		h := pool.Histogram()
 		result.Kinds = append(result.Kinds, KindResult{r.Mix.Kind(i).Name, h, pool.Failed()})
@@ -175,10 +181,18 @@ func (r *run) phaseResult(p *phaseState) *Result {
 	}
 	result.Lag = p.lag.Histogram()
 	if result.Done() > 0 { // otherwise there is no latency that the lag could distort
-		result.Invalid = pace.Late(paceTimes(result.Lag), paceTimes(result.Latency), cmp.Or(r.LagShare, pace.LagShare))
+		lag, share := paceTimes(result.Lag), cmp.Or(r.LagShare, pace.LagShare)
+		if share >= pace.LagShare && lag.Mean <= float64(wakeUpLag) {
+			lag.Mean = 0
+		}
+		result.Invalid = pace.Late(lag, paceTimes(result.Latency), share)
 	}
 	return result
 }
+
+// wakeUpLag is the mean lag that is valid whatever its share. An idle virtual machine needs up to that to wake a thread, also
+// pgbench's, and answers a read by key in little more.
+const wakeUpLag = 250 * time.Microsecond
 
 func paceTimes(h *measure.Histogram) pace.Times {
 	return pace.Times{Count: h.Count(), Mean: h.Mean(), P99: h.Quantile(0.99)}

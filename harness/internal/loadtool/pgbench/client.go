@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/phantomdb/phantomdb/harness/internal/loadtool/statementtimes"
 	"github.com/phantomdb/phantomdb/harness/internal/pace"
 	"github.com/phantomdb/phantomdb/harness/load"
 )
@@ -37,6 +38,8 @@ type Options struct {
 	Variables map[string]string
 	// Debug gets what debug() prints. Default: nothing.
 	Debug io.Writer
+	// Times gets the duration of each statement, \sleep and \endpipeline. Default: they are not timed.
+	Times *statementtimes.Table
 }
 
 // A Client runs scripts over a connection.
@@ -48,6 +51,7 @@ type Client struct {
 	variables map[string]*variable
 	rand      Rand
 	out       io.Writer
+	times     *statementtimes.Table
 	text      []byte  // of the last statement, for the next one
 	rounds    []int64 // iteration counts of the active \repeat loops
 	rows      []byte  // what Generate returns
@@ -62,7 +66,7 @@ func NewClients(n int, o Options) []*Client {
 	all := make([]*Client, n)
 	seeds, ids := NewRand(o.Seed), new(atomic.Int64)
 	for i := range all {
-		all[i] = &Client{protocol: o.Protocol, variables: map[string]*variable{}, rand: NewRand(seeds.Uint64()), out: o.Debug, ids: ids}
+		all[i] = &Client{protocol: o.Protocol, variables: map[string]*variable{}, rand: NewRand(seeds.Uint64()), out: o.Debug, times: o.Times, ids: ids}
 	}
 	hashes := int64(seeds.Uint64())
 	for i, c := range all {
@@ -155,7 +159,7 @@ func (c *Client) RunIgnoring(ctx context.Context, s *Script, ignore func(error) 
 func (c *Client) run(ctx context.Context, s *Script, ignore func(error) bool) error {
 	for i := c.checkpoint.step; i < len(s.steps); {
 		step, status := &s.steps[i], c.conn.TxStatus()
-		next, err := c.runStep(ctx, s, i)
+		next, err := c.runTimedStep(ctx, s, i)
 		isIdle := c.pipeline == nil && c.conn.TxStatus() == 'I'
 		if err != nil && (ignore == nil || !isIdle || !ignore(err)) {
 			unknown := isOutcomeUnknown(c.conn, step.mayCommit(status), err)

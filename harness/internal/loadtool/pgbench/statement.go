@@ -7,6 +7,7 @@ import (
 
 // A statement is SQL text with variables in it. pgbench knows nothing of quotes here: a ":name" in a string is a variable too.
 type statement struct {
+	text  string
 	parts []string
 	// variables are interpolated between the parts.
 	variables []string
@@ -29,7 +30,7 @@ const (
 
 // newStatement splits a text at its :name variables, and prepares its form for the extended protocol.
 func newStatement(text string) *statement {
-	s := &statement{}
+	s := &statement{text: text}
 	begin := 0
 	var extended strings.Builder
 	for i := 0; i < len(text); {

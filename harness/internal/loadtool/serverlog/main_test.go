@@ -1,4 +1,4 @@
-package jsonlog_test
+package serverlog_test
 
 import (
 	"testing"

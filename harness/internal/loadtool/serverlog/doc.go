@@ -1,4 +1,4 @@
-// Package jsonlog reads the statements of clients in logs that PostgreSQL 15 and later write with
+// Package serverlog reads the statements of clients in logs that PostgreSQL 15 and later write with
 //
 //	log_destination = jsonlog # or csvlog, which older versions have too
 //	logging_collector = on
@@ -6,4 +6,4 @@
 //
 // A log may be compressed with gzip, saved as UTF-16, or reformatted by jq. Malformed records are counted, and are not an error: a
 // log ends in the middle of a record when the disk is full or the server crashes.
-package jsonlog
+package serverlog

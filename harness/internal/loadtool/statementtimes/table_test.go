@@ -1,0 +1,42 @@
+package statementtimes
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness"
+)
+
+func TestMain(m *testing.M) { harness.Main(m) }
+
+func TestNormalize(t *testing.T) {
+	for sql, want := range map[string]string{
+		"select  a1\n from t2 where id = 17;":              "select a1 from t2 where id = ?",
+		"/* 7 */ select 'it''s -- 1', 1.5 -- end":          "select ?",
+		`select "a 1" from t where k in (1, 2,3) and x=$2`: `select "a 1" from t where k in (?) and x=?`,
+		"select 'open": "select ?",
+	} {
+		require.Equal(t, want, Normalize(sql))
+	}
+}
+
+func TestTable(t *testing.T) {
+	var table Table
+	example := func(sql string) func() Example { return func() Example { return Example{SQL: sql} } }
+	k := Key{Text: "a"}
+	table.Add(k, time.Second, errors.New("failed"), example("wrong"))
+	table.Add(k, 2*time.Second, nil, example("first"))
+	table.Add(k, 3*time.Second, nil, example("second"))
+	for i := range 2 * maxStatements {
+		table.Add(Key{Text: fmt.Sprint(i)}, time.Millisecond, nil, example("any"))
+	}
+	all := table.Take()
+	require.Len(t, all, maxStatements+1)
+	require.Equal(t, Statement{Key: k, Example: Example{SQL: "first"}, Count: 3, Failed: 1, Total: 6 * time.Second, Latency: all[0].Latency}, all[0])
+	require.Equal(t, Statement{Key: others, Count: 501, Total: 501 * time.Millisecond, Latency: all[1].Latency}, all[1])
+	require.Empty(t, table.Take())
+}
