@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -139,6 +141,17 @@ func (p *Participant) Stats() Stats {
 		s.Flushes, s.Compactions = e.Background()
 	}
 	return s
+}
+
+// LockWaiters returns the number of requests that wait for a lock in the shards whose leases the node holds.
+func (p *Participant) LockWaiters() (n int) {
+	p.mu.Lock()
+	all := slices.Collect(maps.Values(p.leaseholders))
+	p.mu.Unlock()
+	for _, s := range all {
+		n += s.locks.Stats().Waiting
+	}
+	return n
 }
 
 // Close stops the participant, and returns when its background work has ended.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/program"
+	"github.com/phantomdb/phantomdb/harness/internal/textfmt"
 )
 
 // module is the path of this module. A package path without a domain is relative to it.
@@ -117,14 +118,14 @@ func (c Command) String() string {
 	var words []string
 	for _, v := range c.Env {
 		name, value, _ := strings.Cut(v, "=")
-		words = append(words, name+"="+quote(value))
+		words = append(words, name+"="+textfmt.ShellWords(value))
 	}
 	words = append(words, "go")
 	for _, a := range c.Args {
 		if name, value, ok := strings.Cut(a, "="); ok && strings.HasPrefix(a, "-") {
-			words = append(words, name+"="+quote(value))
+			words = append(words, name+"="+textfmt.ShellWords(value))
 		} else {
-			words = append(words, quote(a))
+			words = append(words, textfmt.ShellWords(a))
 		}
 	}
 	return strings.Join(words, " ")
@@ -163,14 +164,3 @@ func packageArgument(pkg string) string {
 
 // plainName matches the names of parameters. Untrusted text may have others.
 var plainName = regexp.MustCompile(`^[a-z][a-z-]*$`)
-
-// plainWord matches words that a shell takes literally.
-var plainWord = regexp.MustCompile(`^[A-Za-z0-9_./=:,@%+-]+$`)
-
-// quote quotes a word for a shell.
-func quote(s string) string {
-	if plainWord.MatchString(s) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
-}

@@ -118,14 +118,14 @@ func perSecond(c artifact.Column, ends []float64) []float64 {
 
 // trendText describes a trend in a sentence. level is the column's median, and length the observed time in seconds.
 func trendText(c artifact.Column, t measure.Trend, level, length float64) string {
-	unit := c.Unit
-	if unit == "1" {
-		unit = "count"
+	unit := ""
+	if c.Unit != "1" {
+		unit = " " + c.Unit
 	}
 	if c.Kind == artifact.Counter {
 		unit += "/s"
 	}
-	return fmt.Sprintf("%s changes by %s %s per hour (%s to %s, %s %% sure, %d intervals, %s s) at a level of %s",
+	return fmt.Sprintf("%s changes by %s%s per hour (%s to %s, %s %% sure, %d intervals, %s s) at a level of %s",
 		c.Name, textfmt.Digits(t.Slope*3600, 4), unit, textfmt.Digits(t.Low*3600, 4), textfmt.Digits(t.High*3600, 4),
 		textfmt.Digits(100*driftConfidence, 4), t.Points, textfmt.Digits(length, 4), textfmt.Digits(level, 4))
 }

@@ -1,3 +1,3 @@
-// Package latencyseries converts latencies to chart data: time series in the columns of package artifact, and a
-// percentile curve.
+// Package latencyseries converts latencies to chart data: time series in the columns of package artifact, a
+// percentile curve, and the buckets of Prometheus.
 package latencyseries

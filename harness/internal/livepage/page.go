@@ -34,6 +34,8 @@ type About struct {
 	Kinds []string `json:"kinds"`
 	// Charts are shown in addition to those of the operations.
 	Charts []Chart `json:"charts,omitempty"`
+	// Limits are drawn in the charts of the latency of all operations.
+	Limits []Limit `json:"limits,omitempty"`
 	// Earlier names the run whose range is drawn behind the lines, and is empty without one.
 	Earlier string  `json:"earlier,omitempty"`
 	Status  Status  `json:"status"`
@@ -43,6 +45,12 @@ type About struct {
 	// ByLoad is nil unless the run has measured the latency at several shares of the capacity.
 	ByLoad *LoadChart `json:"byLoad,omitempty"`
 	Over   bool       `json:"over,omitempty"`
+}
+
+// A Limit is the latency of a service level.
+type Limit struct {
+	Name  string  `json:"name"`
+	Nanos float64 `json:"ns"`
 }
 
 // A Chart shows metrics of the servers. Each Point has the values of its lines.

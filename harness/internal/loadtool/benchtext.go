@@ -2,6 +2,7 @@ package loadtool
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -9,24 +10,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/loadtool/loadtest"
-	"github.com/phantomdb/phantomdb/harness/internal/wholefile"
 	"github.com/phantomdb/phantomdb/harness/measure"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
-
-// writeText writes benchmark text to the file path, or to standard output if path is "-".
-func (r *summary) writeText(c *cli.Console, path string) error {
-	if path == "-" {
-		r.writeBenchmarkText(c.Out)
-		return nil
-	}
-	return wholefile.Write(path, func(w io.Writer) error {
-		r.writeBenchmarkText(w)
-		return nil
-	})
-}
 
 // textPackage is the package line of the benchmark text. Baselines expect the form of an import path.
 const textPackage = "github.com/phantomdb/phantomdb/load"
@@ -46,7 +33,7 @@ func writeTextTrailer(w io.Writer, passed bool) {
 }
 
 // writeBenchmarkText writes the summary in Go's benchmark format: the server's settings, the lines of each run with its
-// faults and spike, and the results of the checks. A run that stopped early is marked as incomplete, and gets no PASS.
+// faults and spike, and the results of the checks. A run that stopped early or has no results is marked as incomplete, and gets no PASS.
 func (r *summary) writeBenchmarkText(w io.Writer) {
 	writeTextHeader(w)
 	fmt.Fprintf(w, "server: %s\n", r.server.version)
@@ -70,10 +57,14 @@ func (r *summary) writeBenchmarkText(w io.Writer) {
 		r.writeLinesOfWholeRun(w, r.benchmarkName(r.runs[len(r.runs)-1]))
 	}
 	writeComments(w, append(r.plan.unevaluatedChecks(), r.plan.checkLoadNote(), r.skippedFaultsText()))
-	if r.stopped != nil {
-		fmt.Fprintf(w, "%s%v\n", results.IncompleteMark, r.stopped)
+	incomplete := r.stopped
+	if incomplete == nil && !r.hasFigures() {
+		incomplete = errors.New("no measurement has results")
 	}
-	if passed := len(r.correctnessErrors()) == 0; !passed || r.stopped == nil {
+	if incomplete != nil {
+		fmt.Fprintf(w, "%s%v\n", results.IncompleteMark, incomplete)
+	}
+	if passed := len(r.correctnessErrors()) == 0; !passed || incomplete == nil {
 		writeTextTrailer(w, passed)
 	}
 }

@@ -25,6 +25,9 @@ type clientPool struct {
 	all           []*client
 	counts        []outcomeCounts // by script
 	retries       atomic.Int64
+	retried       atomic.Int64           // transactions
+	conflicts     atomic.Int64           // tries
+	connectTime   atomic.Int64           // in ns: of all clients at first, or with pgbench's -C of each transaction
 	internalError atomic.Pointer[string] // the first internal error that the server reports
 	probe         startProbe
 }
@@ -44,6 +47,7 @@ func (p *plan) connect(ctx context.Context, shared *pgbench.Client) (*clientPool
 		}
 		clients.all = append(clients.all, &client{Client: c, node: i % len(p.nodes)})
 	}
+	begin := time.Now()
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(16)
 	for _, c := range clients.all {
@@ -53,7 +57,22 @@ func (p *plan) connect(ctx context.Context, shared *pgbench.Client) (*clientPool
 		clients.close()
 		return nil, err
 	}
+	if p.connectsEachTime() { // the first connections have only shown that the server answers
+		clients.close()
+	} else {
+		clients.connectTime.Store(int64(time.Since(begin)))
+	}
 	return clients, nil
+}
+
+func (p *plan) connectsEachTime() bool { return p.asPgbench != nil && p.asPgbench.has("connect") }
+
+// begun returns the number of transactions so far.
+func (l *clientPool) begun() (n int64) {
+	for i := range l.counts {
+		n += l.counts[i].begun.Load()
+	}
+	return n
 }
 
 // dial connects to the first node that answers, beginning with the one given.
@@ -104,7 +123,9 @@ func (l *clientPool) runAndCount(ctx context.Context, client, kind int) error {
 	n.begun.Add(1)
 	isProbed := l.probe.begin()
 	err := l.runWithRetries(ctx, l.all[client], l.plan.scripts[kind])
-	l.probe.end(isProbed, err)
+	if l.probe.end(isProbed, err); l.plan.connectsEachTime() {
+		_ = l.all[client].conn.Close(context.WithoutCancel(ctx))
+	}
 	if answer := new(pgconn.PgError); errors.As(err, &answer) && strings.HasPrefix(answer.Code, "XX") {
 		text := errorkinds.Printable(strings.TrimSpace(err.Error() + " " + answer.Detail))
 		l.internalError.CompareAndSwap(nil, &text)
@@ -124,7 +145,7 @@ func (l *clientPool) runAndCount(ctx context.Context, client, kind int) error {
 func (l *clientPool) runWithRetries(ctx context.Context, c *client, script *pgbench.Script) error {
 	ctx, cancel := context.WithTimeout(cli.UntilSecondInterrupt(ctx), l.plan.timeout)
 	defer cancel()
-	once := c.Run
+	once, begin := c.Run, time.Now()
 	for try := 1; ; try++ {
 		err := l.reconnectIfClosed(ctx, c)
 		if err == nil {
@@ -134,6 +155,9 @@ func (l *clientPool) runWithRetries(ctx context.Context, c *client, script *pgbe
 		if err == nil {
 			return nil
 		}
+		if isConflict(err) {
+			l.conflicts.Add(1)
+		}
 		var e *pgbench.Error
 		if errors.As(err, &e) && e.Unknown {
 			return errUnknown
@@ -141,13 +165,15 @@ func (l *clientPool) runWithRetries(ctx context.Context, c *client, script *pgbe
 		if isPartial(err) && !(isConflict(err) && c.CanRetry()) { // the rest of the script needs the same session
 			return err
 		}
-		if try == l.plan.maxTries || ctx.Err() != nil || !isTransient(err, c.conn.IsClosed()) {
+		if try == l.plan.maxTries || ctx.Err() != nil || !isTransient(err, c.conn.IsClosed()) || l.plan.asPgbench.endsRetries(time.Since(begin), l.plan.length) {
 			return err
 		}
 		if answer := new(pgconn.PgError); errors.As(err, &answer) && answer.Code == "57P03" { // the node does not serve now; others may
 			_ = c.conn.Close(ctx)
 		}
-		l.retries.Add(1)
+		if l.retries.Add(1); try == 1 {
+			l.retried.Add(1)
+		}
 		if c.conn.IsClosed() { // the next node may still be electing a leader
 			pace.Sleep(ctx, time.Duration(try)*20*time.Millisecond)
 		}
@@ -170,8 +196,12 @@ func (l *clientPool) reconnectIfClosed(ctx context.Context, c *client) error {
 		return nil
 	}
 	c.node = (c.node + 1) % len(l.plan.nodes)
+	begin := time.Now()
 	if err := l.plan.reconnect(ctx, c); err != nil {
 		return fmt.Errorf("no node answers: %w", err)
+	}
+	if l.plan.connectsEachTime() {
+		l.connectTime.Add(int64(time.Since(begin)))
 	}
 	return nil
 }

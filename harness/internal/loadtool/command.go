@@ -2,7 +2,6 @@ package loadtool
 
 import (
 	"context"
-	"errors"
 
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/livepage"
@@ -81,6 +80,13 @@ Service levels: p50, p90, p99, p99.9, avg, max or errors, then < and a time or a
 a script or a phase: --level 'checkout p99 < 20ms' --level 'rush: errors < 0.1%'. A failed transaction counts as slower
 than any limit, so p99 is missed if more than 1 % fail. avg allows 1 % too, and max none.
 
+--stop-on-miss ends the run at a missed level. -r adds the latency of each statement. If the load reaches a limit or wastes
+work, the last lines name the bottleneck, the next step, and a command that tests it.
+
+--pgbench takes the rest of the line as pgbench 15 does, with its defaults, and prints its report:
+
+  {program} load --json run.json --pgbench -h db1 -U me -c 8 -T 60 -P 5 shop
+
 --watch shows the run live in a browser: rates, latencies, the queue, errors and checks, with faults on the same time
 axis, and an alert as soon as a level is missed. --page saves that page, and --baseline draws a saved run behind this one.
 
@@ -122,7 +128,12 @@ func runLoad(ctx context.Context, c *cli.Console, self *cli.Command, args []stri
 		return reportFailure(ctx, c, err)
 	}
 	r := &summary{plan: p, server: server}
-	if err := p.openPage(c, r); err != nil {
+	stopMetrics, err := p.openMetrics(c)
+	if err == nil {
+		defer stopMetrics()
+		err = p.openPage(c, r)
+	}
+	if err != nil {
 		cli.Complain(c, "load", err)
 		return cli.StatusBadInput
 	}
@@ -133,14 +144,14 @@ func runLoad(ctx context.Context, c *cli.Console, self *cli.Command, args []stri
 	if p.drop {
 		return cli.StatusOK
 	}
-	p.watcher.finish(r.verdict(), r.faultTable())
+	p.watcher.finish(r.verdict(), r.finalTables())
 	return p.reportResults(c, r)
 }
 
 // reportResults prints the results, writes the files and returns the exit status. It prints first, so that a failed write does not
 // lose the results.
 func (p *plan) reportResults(c *cli.Console, r *summary) int {
-	if p.out != "-" {
+	if p.printsTable() {
 		p.printResults(c, r)
 	}
 	if err := p.writeFiles(c, r); err != nil {
@@ -180,11 +191,15 @@ func reportFailure(ctx context.Context, c *cli.Console, err error) int {
 // prepareAndMeasure prepares the workload's tables, connects the clients and measures into r. If p.drop is set, it
 // only removes the tables. The replay of a log needs no preparation.
 func (p *plan) prepareAndMeasure(ctx context.Context, c *cli.Console, r *summary) error {
+	p.options.Times.KeepsPercentiles = p.showsStatements || p.json != ""
 	if p.recording != nil {
 		return p.measureWithChecks(ctx, c, &clientPool{plan: p}, r)
 	}
 	shared, err := p.prepareTables(ctx, c)
 	if err != nil || p.drop {
+		return err
+	}
+	if err := p.vacuum(ctx, c); err != nil {
 		return err
 	}
 	clients, err := p.connect(ctx, shared)
@@ -197,6 +212,9 @@ func (p *plan) prepareAndMeasure(ctx context.Context, c *cli.Console, r *summary
 
 // printResults prints the results for people.
 func (p *plan) printResults(c *cli.Console, r *summary) {
+	if p.asPgbench != nil && len(r.runs) > 0 {
+		r.writePgbenchReport(c.Out)
+	}
 	r.writeTable(c)
 	r.writeNodeCPU(c)
 	r.writeSpikes(c)
@@ -207,20 +225,5 @@ func (p *plan) printResults(c *cli.Console, r *summary) {
 	r.writeHistoryResult(c)
 	p.growth.write(c)
 	p.writeChecks(c)
-}
-
-// writeFiles writes the benchmark text, the artifacts and the HTML page, each if the user asked for it. It writes no
-// artifacts if nothing was measured.
-func (p *plan) writeFiles(c *cli.Console, r *summary) error {
-	var errs []error
-	if p.out != "" {
-		errs = append(errs, r.writeText(c, p.out))
-	}
-	if p.artifacts != "" && len(r.runs) > 0 {
-		errs = append(errs, r.writeArtifacts(p.artifacts))
-	}
-	if p.page != "" {
-		errs = append(errs, p.watcher.writePage(p.page))
-	}
-	return errors.Join(errs...)
+	r.writeProfile(c)
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/fault"
-	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/loadtool/loadtest"
 	"github.com/phantomdb/phantomdb/harness/internal/pace"
 	"github.com/phantomdb/phantomdb/harness/measure"
@@ -162,7 +161,7 @@ func (r *faultRecorder) injectOne(ctx context.Context, kind fault.Kind, node uin
 }
 
 // measureWithFaults measures the phases while it injects faults, and checks the history afterwards.
-func (p *plan) measureWithFaults(ctx context.Context, progress *cli.Progress, w *loadtest.Workload, faults *faultPlan, r *summary) {
+func (p *plan) measureWithFaults(ctx context.Context, progress *loadProgress, w *loadtest.Workload, faults *faultPlan, r *summary) {
 	history := p.newHistoryChecker(ctx)
 	target := &faultTarget{Cluster: p.cluster, plan: p}
 	recorder := &faultRecorder{target: target, customKinds: target.customKinds(), clock: measure.StartClock(), nodes: len(p.nodes), watcher: p.watcher}

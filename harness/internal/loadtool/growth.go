@@ -23,6 +23,8 @@ import (
 type growthMonitor struct {
 	addresses []string // metrics addresses of PhantomDB nodes, from --metrics
 	servers   []*serverSeries
+	// wasOverloaded says that a load was too high. A server's queues then grow, with their memory and goroutines, and that is no leak.
+	wasOverloaded bool
 }
 
 // A serverSeries has the samples of one server.
@@ -216,7 +218,7 @@ func (g *growthMonitor) write(c *cli.Console) {
 			continue
 		}
 		fmt.Fprintf(c.Out, "\n%s: %s at the end%s\n", s.name, strings.Join(facts, ", "), s.forecast())
-		for _, f := range s.findings() {
+		for _, f := range g.findingsOf(s) {
 			paint := cli.Red
 			if f.Reason == cacheReason {
 				paint = cli.Plain

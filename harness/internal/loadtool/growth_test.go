@@ -46,7 +46,7 @@ func TestGrowth(t *testing.T) {
 	})
 	require.Contains(t, out, "db1: 1 GB of memory, 230 goroutines, 1.36 GB of data at the end; with this load the data grows by 8.64 GB per day")
 	require.Contains(t, out, "and the disk is full in 10 days (10 to 10)")
-	require.Contains(t, out, "leak: goroutines changes by 180 count per hour")
+	require.Contains(t, out, "leak: goroutines changes by 180 per hour")
 	require.NotContains(t, out, "rss")
 
 	out = growthAfter(t, func(at float64) map[string]float64 { // with a wave of load

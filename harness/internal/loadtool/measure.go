@@ -13,7 +13,7 @@ import (
 )
 
 // measureWithChecks runs measure. Meanwhile it evaluates the checks, and samples the servers' metrics and sizes. It
-// evaluates the checks again at the end. If it is interrupted, or the first transactions all fail, it stops early, sets
+// evaluates the checks again at the end. If it is interrupted, the first transactions all fail, or --stop-on-miss applies, it stops early, sets
 // r.stopped and returns nil.
 func (p *plan) measureWithChecks(ctx context.Context, c *cli.Console, clients *clientPool, r *summary) error {
 	checks, err := clients.newChecker(ctx)
@@ -29,10 +29,16 @@ func (p *plan) measureWithChecks(ctx context.Context, c *cli.Console, clients *c
 	following.Go(func() { p.growth.sampleUntilDone(measuring, p.measurementDuration()) })
 	probed, release := clients.probe.arm(ctx)
 	defer release()
+	probed, stopEarly := context.WithCancelCause(probed)
+	defer stopEarly(nil)
+	if p.stopsOnMiss {
+		p.guard = &levelGuard{plan: p, stop: stopEarly}
+	}
 	p.measure(probed, c, clients, r)
 	stop()
 	following.Wait()
 	checks.evaluateFinal(cli.UntilSecondInterrupt(ctx))
+	r.connections = connectionCounts{clients.retried.Load(), clients.retries.Load(), time.Duration(clients.connectTime.Load())}
 	r.internalError = cmp.Or(r.internalError, clients.internalError.Load())
 	if r.stopped = context.Cause(probed); ctx.Err() != nil {
 		r.stopped = errInterrupted
@@ -66,17 +72,24 @@ func sumDurations(phases []phase) (length time.Duration) {
 
 // newWorkload returns the plan's mix as a workload of the load generator.
 func (p *plan) newWorkload(clients *clientPool) *loadtest.Workload {
-	return &loadtest.Workload{Clients: p.clients, Mix: p.mix, Seed: p.options.Seed, Do: clients.runAndCount, LagShare: p.maxLagShare, Retries: clients.retries.Load}
+	w := &loadtest.Workload{Clients: p.clients, Mix: p.mix, Seed: p.options.Seed, Do: clients.runAndCount, LagShare: p.maxLagShare, Retries: clients.retries.Load}
+	p.asPgbench.configure(w)
+	return w
 }
 
 // measure runs the load and adds the results to r: the given rate or phases with their warm-up and faults, or the recording.
 // Without these it calls measureCurve. If ctx ends during the first warm-up, it adds nothing.
 func (p *plan) measure(ctx context.Context, c *cli.Console, clients *clientPool, r *summary) {
 	w := p.newWorkload(clients)
-	progress := cli.StartProgress(c, "load")
-	defer progress.Close()
+	progress := &loadProgress{}
+	if p.asPgbench != nil {
+		progress.lines = p.asPgbench.progressWriter(c.Err)
+	} else {
+		progress.Progress = cli.StartProgress(c, "load")
+		defer progress.Close()
+	}
 	if p.recording != nil {
-		p.replay(ctx, progress, r)
+		p.profile(ctx, clients, r, func() { p.replay(ctx, progress, r) })
 		return
 	}
 	if phases := p.requestedPhases(); len(phases) > 0 {
@@ -84,24 +97,26 @@ func (p *plan) measure(ctx context.Context, c *cli.Console, clients *clientPool,
 		switch faults := p.faultPlan(); {
 		case ctx.Err() != nil:
 		case faults != nil:
-			p.measureWithFaults(ctx, progress, w, faults, r)
+			p.profile(ctx, clients, r, func() { p.measureWithFaults(ctx, progress, w, faults, r) })
 		default:
-			p.measurePhases(ctx, progress, w, phases, r)
+			p.profile(ctx, clients, r, func() { p.measurePhases(ctx, progress, w, phases, r) })
 		}
 		return
 	}
-	p.measureCurve(ctx, progress, w, r)
+	p.measureCurve(ctx, progress, clients, w, r)
 }
 
 // measureCurve measures the capacity in a closed loop, and then, except with --rate max, the latency at curveShares of it, each
 // after a warm-up. It adds the results to r, omits rates below minCurveRate, and stops when ctx ends.
-func (p *plan) measureCurve(ctx context.Context, progress *cli.Progress, w *loadtest.Workload, r *summary) {
+func (p *plan) measureCurve(ctx context.Context, progress *loadProgress, clients *clientPool, w *loadtest.Workload, r *summary) {
 	if p.runWarmUp(ctx, w, nil); ctx.Err() != nil {
 		return
 	}
-	p.showProgress(progress, w, phase{title: "measuring capacity", length: p.length})
-	capacity := w.Run(ctx, nil, p.length)
-	r.add("", capacity)
+	p.profile(ctx, clients, r, func() {
+		p.showProgress(progress, w, phase{title: "measuring capacity", length: p.length})
+		r.add("", w.Run(ctx, nil, p.length))
+	})
+	capacity := r.runs[0].result
 	if p.rateText == maxRate {
 		return
 	}
@@ -116,6 +131,9 @@ func (p *plan) measureCurve(ctx context.Context, progress *cli.Progress, w *load
 		}
 		p.showProgress(progress, w, phase{rate: formatRate(rate), length: p.length})
 		r.add(fmt.Sprintf("%g", share), w.Run(ctx, s, p.length))
+		if p.stopsOnMiss && len(r.runs[len(r.runs)-1].misses()) > 0 {
+			return
+		}
 	}
 }
 
@@ -133,8 +151,14 @@ func (p *plan) runWarmUp(ctx context.Context, w *loadtest.Workload, s load.Sched
 	}
 }
 
-// showProgress sets w.Watch so that the next measurement updates the progress line and the live page.
-func (p *plan) showProgress(progress *cli.Progress, w *loadtest.Workload, phases ...phase) {
+// A loadProgress shows the progress in a line that is redrawn, or in pgbench's lines.
+type loadProgress struct {
+	*cli.Progress
+	lines func(loadtest.Slice)
+}
+
+// showProgress sets w.Watch so that the next measurement updates the progress, the live page, the metrics and the guard of the levels.
+func (p *plan) showProgress(progress *loadProgress, w *loadtest.Workload, phases ...phase) {
 	p.watcher.beginMeasurement(phases[0], 0)
 	length, now := sumDurations(phases), 0 // the phase
 	begin, last := time.Now(), ""
@@ -145,6 +169,16 @@ func (p *plan) showProgress(progress *cli.Progress, w *loadtest.Workload, phases
 			p.watcher.beginMeasurement(phases[now], s.End-s.Begin)
 		}
 		p.watcher.addSlice(s)
+		if phases[now].name != warmPhase {
+			p.metrics.add(s)
+		}
+		if p.guard != nil && !p.isCurve() {
+			p.guard.add(phases[now].name, s)
+		}
+		if progress.lines != nil {
+			progress.lines(s)
+			return
+		}
 		var done, failed int64
 		for _, k := range s.Kinds {
 			done, failed = done+k.Count(), failed+k.Failed
@@ -160,6 +194,9 @@ func (p *plan) showProgress(progress *cli.Progress, w *loadtest.Workload, phases
 		case lines <- text:
 		default:
 		}
+	}
+	if progress.lines != nil {
+		return
 	}
 	progress.Follow(func() string {
 		select {

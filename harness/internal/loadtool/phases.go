@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/fault"
-	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/loadtool/loadtest"
 	"github.com/phantomdb/phantomdb/harness/load"
 )
@@ -122,7 +121,7 @@ func (p *plan) warmUpPhases(ctx context.Context, w *loadtest.Workload, phases []
 
 // measurePhases runs the phases without a pause, and adds a measurement to r for each that is not a warm-up. Phases
 // that never began go to r.skipped. With a spike it sets w.MaxWait to the length of the run.
-func (p *plan) measurePhases(ctx context.Context, progress *cli.Progress, w *loadtest.Workload, phases []phase, r *summary) {
+func (p *plan) measurePhases(ctx context.Context, progress *loadProgress, w *loadtest.Workload, phases []phase, r *summary) {
 	var all []loadtest.Phase
 	for _, ph := range phases {
 		all = append(all, loadtest.Phase{Schedule: ph.schedule, Length: ph.length})

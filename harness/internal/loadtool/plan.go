@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -16,6 +17,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/livepage"
 	"github.com/phantomdb/phantomdb/harness/internal/loadtool/pgbench"
+	"github.com/phantomdb/phantomdb/harness/internal/loadtool/statementtimes"
 	"github.com/phantomdb/phantomdb/harness/internal/loadtool/workload"
 	"github.com/phantomdb/phantomdb/harness/internal/pace"
 	"github.com/phantomdb/phantomdb/harness/internal/sqladdress"
@@ -43,13 +45,16 @@ type plan struct {
 	levels      []serviceLevel
 	checks      []*check
 	checkEvery  time.Duration // between two checks during the run; 0: only afterwards
-	out         string
+	stopsOnMiss bool
+	guard       *levelGuard     // nil without stopsOnMiss
+	asPgbench   *pgbenchCommand // nil without --pgbench
+	sourceArgs  []string        // name the scripts or the workload
 	hasScale    bool
 	isBuiltin   bool // a script needs the tables of pgbench
 	workload    *workload.Workload
 	mixName     string
-	page        string
-	growth      growthMonitor
+	outputs
+	growth growthMonitor
 	// Of the page that shows the run.
 	watch    string // its address; "": none
 	baseline *livepage.Earlier
@@ -59,7 +64,6 @@ type plan struct {
 	cluster    Cluster
 	faults     []fault.Kind
 	hooks      map[fault.Kind]*faultHook // commands of the user
-	artifacts  string
 	drop       bool
 	cacheMiB   int64 // of each server that a comparison starts
 	// Of servers that do not speak PostgreSQL's protocol.
@@ -69,7 +73,7 @@ type plan struct {
 
 // newPlan returns the plan before any flag is parsed: the simple protocol, and debug output to c.Err.
 func newPlan(c *cli.Console) *plan {
-	return &plan{options: pgbench.Options{Protocol: pgbench.Simple, Variables: map[string]string{}, Debug: c.Err}}
+	return &plan{options: pgbench.Options{Protocol: pgbench.Simple, Variables: map[string]string{}, Debug: c.Err, Times: &statementtimes.Table{}}}
 }
 
 // parsePlan parses flags and arguments, and prints errors.
@@ -79,6 +83,7 @@ func parsePlan(c *cli.Console, self *cli.Command, args []string) (*plan, error) 
 	var w workloadFlags
 	w.define(fs, p)
 	log := p.defineLoadFlags(fs)
+	p.defineOutputFlags(fs)
 	p.defineGrowthFlags(fs)
 	fs.Func("level", "service `level` that the run must meet, such as 'p99 < 20ms'", func(text string) error {
 		l, err := parseServiceLevel(text)
@@ -94,7 +99,13 @@ func parsePlan(c *cli.Console, self *cli.Command, args []string) (*plan, error) 
 		return err
 	})
 	p.defineFaultFlags(fs)
-	fs.StringVar(&p.artifacts, "artifacts", "", "`directory` for the latencies of each second, which report reads")
+	fs.BoolVar(&p.stopsOnMiss, "stop-on-miss", false, "end the run when 10 s miss a service level, and a curve at its first such load")
+	fs.Bool("pgbench", false, "read all arguments after it as pgbench does, with its defaults")
+	args, err := p.translatePgbench(c, args)
+	if err != nil {
+		cli.Complain(c, "load", err)
+		return nil, err
+	}
 	rest, err := self.Parse(c, fs, args)
 	if err != nil {
 		return nil, err
@@ -119,14 +130,27 @@ func parsePlan(c *cli.Console, self *cli.Command, args []string) (*plan, error) 
 	return p, nil
 }
 
-// workloadFlags are the flags that load and versus share.
+// translatePgbench replaces the arguments after --pgbench by those of load. The others follow, so that they override pgbench's defaults.
+func (p *plan) translatePgbench(c *cli.Console, args []string) (native []string, err error) {
+	i := slices.IndexFunc(args, func(arg string) bool { return arg == "--pgbench" || arg == "-pgbench" })
+	if i < 0 {
+		return args, nil
+	}
+	p.asPgbench, native, err = parsePgbench(args[i+1:], c.Getenv)
+	return append(native, args[:i]...), err
+}
+
+// defaultClients is the default of -c.
+const defaultClients = 20
+
+// workloadFlags are the flags that load, versus and tune share.
 type workloadFlags struct {
 	files, builtins []string
 	protocol        string
 }
 
-// define declares the shared flags on fs. Parsing stores the scripts and the protocol in w, and the rest in p.
-func (w *workloadFlags) define(fs *flag.FlagSet, p *plan) {
+// defineClientFlags declares the flags of scripts and clients on fs. Parsing stores the scripts and the protocol in w, and the rest in p.
+func (w *workloadFlags) defineClientFlags(fs *flag.FlagSet, p *plan) {
 	fs.Func("f", "`script`@weight to run, the same as a file argument", appendTo(&w.files))
 	fs.Func("b", "built-in `script`@weight of pgbench: tpcb-like, simple-update or select-only", appendTo(&w.builtins))
 	fs.Func("D", "`name=value` of a variable", func(text string) error {
@@ -139,13 +163,18 @@ func (w *workloadFlags) define(fs *flag.FlagSet, p *plan) {
 	})
 	fs.Int64Var(&p.options.Scale, "s", 0, "`number` for the variable scale; default: that of the tables for built-in scripts, else 1")
 	fs.StringVar(&w.protocol, "M", "simple", "`protocol`: simple, extended or prepared")
-	fs.Bool("n", false, "no effect: unlike pgbench, the command never vacuums")
-	fs.IntVar(&p.clients, "c", 20, "number of `clients`, which limits the concurrent transactions")
+	fs.IntVar(&p.clients, "c", defaultClients, "number of `clients`, which limits the concurrent transactions")
 	fs.Uint64Var(&p.options.Seed, "random-seed", 1, "`seed` of all random choices, as in pgbench")
-	fs.DurationVar(&p.length, "for", 10*time.Second, "`duration` of each measurement")
-	fs.DurationVar(&p.warmUp, "warmup", 2*time.Second, "`duration` of the unmeasured warm-up before each measurement")
 	fs.DurationVar(&p.timeout, "timeout", 30*time.Second, "`duration` after which a transaction has failed, or the query of a check is abandoned")
 	fs.IntVar(&p.maxTries, "max-tries", 10, "maximum `number` of tries per transaction")
+}
+
+// define declares the flags of load and versus on fs.
+func (w *workloadFlags) define(fs *flag.FlagSet, p *plan) {
+	w.defineClientFlags(fs, p)
+	fs.Bool("n", false, "no effect: the command vacuums only with --pgbench")
+	fs.DurationVar(&p.length, "for", 10*time.Second, "`duration` of each measurement")
+	fs.DurationVar(&p.warmUp, "warmup", 2*time.Second, "`duration` of the unmeasured warm-up before each measurement")
 	fs.DurationVar(&p.tryTimeout, "try-timeout", 0, "`duration` after which a client abandons a try and retries, as applications do; default: no timeout")
 	fs.Float64Var(&p.maxLagShare, "lag", pace.LagShare, "`share` of the mean latency that the load generator may add; beyond it there are no results")
 	fs.Func("check", "`check` of the database's contents, such as 'order = select count(*) from orders'", func(text string) error {
@@ -168,12 +197,16 @@ func (w *workloadFlags) readScriptsOrWorkload(fs *flag.FlagSet, p *plan, args []
 	p.options.Protocol = pgbench.Protocol(w.protocol)
 	for _, a := range args {
 		if name, mix, ok := cutWorkload(a); ok && p.workload == nil {
-			err = p.openWorkload(name, mix)
+			p.sourceArgs, err = []string{a}, p.openWorkload(name, mix)
 		} else if isScript(a) {
 			w.files = append(w.files, a)
 		} else {
 			addresses = append(addresses, a)
 		}
+	}
+	p.sourceArgs = append(p.sourceArgs, w.files...)
+	for _, name := range w.builtins {
+		p.sourceArgs = append(p.sourceArgs, "-b", name)
 	}
 	if wrong := p.readScripts(w.files, w.builtins); errors.Is(wrong, errNoScript) {
 		err = errors.Join(err, cmp.Or(suggestWorkload(addresses), wrong))
@@ -181,6 +214,27 @@ func (w *workloadFlags) readScriptsOrWorkload(fs *flag.FlagSet, p *plan, args []
 		err = errors.Join(err, wrong)
 	}
 	return addresses, err
+}
+
+// workloadArgs returns the arguments with which another command runs the same transactions.
+func (p *plan) workloadArgs() []string {
+	if p.recording != nil {
+		return slices.Clone(p.recording.paths)
+	}
+	args := slices.Clone(p.sourceArgs)
+	if p.hasScale {
+		args = append(args, "-s", fmt.Sprint(p.options.Scale))
+	}
+	if p.options.Protocol != pgbench.Simple {
+		args = append(args, "-M", string(p.options.Protocol))
+	}
+	if p.workload != nil && p.options.Seed != 1 { // its tables depend on it
+		args = append(args, "--random-seed", fmt.Sprint(p.options.Seed))
+	}
+	for _, name := range slices.Sorted(maps.Keys(p.options.Variables)) {
+		args = append(args, "-D", name+"="+p.options.Variables[name])
+	}
+	return args
 }
 
 // appendTo returns the parser of a flag that can be given several times.
@@ -246,9 +300,12 @@ func (p *plan) validate() error {
 	if p.localNodes < 0 || p.localNodes > maxLocalNodes {
 		errs = append(errs, fmt.Errorf("--nodes is %d, expected up to %d", p.localNodes, maxLocalNodes))
 	}
-	errs = append(errs, p.checkHooks(), p.checkFaults())
+	errs = append(errs, p.checkHooks(), p.checkFaults(), p.checkOutputs())
 	if p.baseline != nil && p.watch == "" && p.page == "" {
 		errs = append(errs, errors.New("--baseline needs a page to draw on: expected --watch or --page too"))
+	}
+	if p.stopsOnMiss && len(p.levels) == 0 {
+		errs = append(errs, errors.New("--stop-on-miss needs a level: expected --level too"))
 	}
 	if p.checkEvery < 0 {
 		errs = append(errs, fmt.Errorf("--check-every is %v, expected 0 or more", p.checkEvery))

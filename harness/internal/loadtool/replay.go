@@ -247,7 +247,7 @@ func (rec *recording) due(at time.Duration) time.Duration {
 
 // replay sends the statements of the log to the server at their due times, each in its session, and adds the measured
 // result to r. It shows the progress, and closes the log and the sessions at the end.
-func (p *plan) replay(ctx context.Context, progress *cli.Progress, r *summary) {
+func (p *plan) replay(ctx context.Context, progress *loadProgress, r *summary) {
 	rec := p.recording
 	defer rec.log.Close()
 	sessions := p.newSessions()

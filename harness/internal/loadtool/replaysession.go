@@ -15,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/loadtool/loadtest"
 	"github.com/phantomdb/phantomdb/harness/internal/loadtool/pgbench"
 	"github.com/phantomdb/phantomdb/harness/internal/loadtool/serverlog"
+	"github.com/phantomdb/phantomdb/harness/internal/loadtool/statementtimes"
 	"github.com/phantomdb/phantomdb/harness/internal/pace"
 )
 
@@ -143,14 +144,18 @@ func (r *replayedSessions) sessionOf(e *serverlog.Entry) *replayedSession {
 func (s *replayedSession) step(e *serverlog.Entry) *loadtest.Step {
 	role := s.roles[s.next]
 	s.next++
-	isLast := s.next == s.statements
+	isLast, key := s.next == s.statements, statementtimes.Key{Text: statementtimes.Normalize(e.Statement.SQL)}
 	return &loadtest.Step{
 		Session: s.number, Due: s.plan.recording.due(e.At), Kind: s.plan.recording.kindOf(e.Statement.SQL), IsLast: isLast,
 		Do: func(ctx context.Context) error {
 			ctx, cancel := context.WithTimeout(cli.UntilSecondInterrupt(ctx), s.plan.timeout)
 			defer cancel()
 			<-s.ready
+			begin := time.Now()
 			err := s.runAsLogged(ctx, e.Statement, role)
+			s.plan.options.Times.Add(key, time.Since(begin), err, func() statementtimes.Example {
+				return statementtimes.Example{SQL: e.Statement.SQL, Parameters: e.Statement.Parameters}
+			})
 			s.plan.watcher.countError(err)
 			if isLast {
 				s.disconnect(ctx)

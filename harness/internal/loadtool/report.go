@@ -10,6 +10,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/loadtool/loadtest"
+	"github.com/phantomdb/phantomdb/harness/internal/pace"
 	"github.com/phantomdb/phantomdb/harness/internal/textfmt"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
@@ -28,7 +29,16 @@ type summary struct {
 	skippedFaults []string
 
 	skipped []string // phases that the run did not reach
-	stopped error    // why the run ended before its time: errInterrupted or an errNoSuccess; nil if it did not
+	stopped error    // why the run ended before its time: errInterrupted, an errNoSuccess or a missedLevelError; nil if it did not
+
+	profile     runProfile
+	connections connectionCounts
+}
+
+// connectionCounts has the final counts of a clientPool.
+type connectionCounts struct {
+	retried, retries int64
+	connectTime      time.Duration
 }
 
 var errInterrupted = errors.New("interrupted")
@@ -59,6 +69,9 @@ func (r *summary) addMeasurement(run measurement) {
 			}
 		}
 	}
+	if run.result.Overloaded != "" {
+		r.plan.growth.wasOverloaded = true
+	}
 	r.runs = append(r.runs, run)
 	r.plan.watcher.endMeasurement(r)
 }
@@ -80,6 +93,9 @@ func (r *summary) writeTable(c *cli.Console) {
 	}
 	if slices.ContainsFunc(r.runs, func(run measurement) bool { return run.result.Invalid != "" }) {
 		fmt.Fprintf(c.Out, "\n%s\n", lateGeneratorRemedy)
+	}
+	if note := r.lagNote(); note != "" {
+		fmt.Fprintf(c.Out, "\n%s\n", note)
 	}
 	if r.stopped != nil {
 		fmt.Fprintf(c.Out, "\n%s %v\n", c.Paint(cli.Red, "incomplete:"), r.stopped)
@@ -111,6 +127,20 @@ func (r *summary) writeTable(c *cli.Console) {
 // lateGeneratorRemedy follows measurements that are invalid because the load generator was late.
 const lateGeneratorRemedy = "If the generator is late, run it on a different machine from the server, or accept more of its delay with --lag, such as --lag 0.5."
 
+// lagNote says how much of the latencies is the generator's own delay, if that is more than usual in a valid measurement.
+func (r *summary) lagNote() string {
+	most := 0.0
+	for _, run := range r.runs {
+		if x := run.result; x.Lag != nil && hasFigures(x) {
+			most = max(most, x.Lag.Mean()/x.Latency.Mean())
+		}
+	}
+	if !(most > pace.LagShare) {
+		return ""
+	}
+	return fmt.Sprintf("Up to %.0f %% of the mean latency is the delay of the load generator. --lag limits that share.", 100*most)
+}
+
 func droppedText(n int64) string {
 	return fmt.Sprintf("dropped: %s were still waiting for a client when the run ended", textfmt.Plural(int(n), "transaction"))
 }
@@ -126,7 +156,7 @@ func internalErrorText(message string) string {
 
 // table returns a table with a row for each measurement, and for each kind of transaction in it.
 func (r *summary) table() *cli.Table {
-	t := &cli.Table{Head: []string{"load", "asked", "done", "p50", "p99", "max", "failed", ""}, Right: []bool{false, true, true, true, true, true, true, false}}
+	t := &cli.Table{Head: []string{"load", "asked", "done", "p50", "p95", "p99", "max", "failed", ""}, Right: []bool{false, true, true, true, true, true, true, true, false}}
 	for _, run := range r.runs {
 		r.addRows(t, run)
 	}
@@ -180,27 +210,12 @@ func (r *summary) addRows(t *cli.Table, run measurement) {
 		asked = formatRate(x.OfferedRate())
 	}
 	row := func(name, asked string, h *measure.Histogram, failed int64, remark string) {
-		cells := []string{name, asked, formatRate(float64(h.Count()) / max(x.Elapsed.Seconds(), 1e-9)), "", "", "", "", remark}
+		latencies := make([]string, len(shownQuantiles)+1)
 		if h.Count() > 0 && x.Invalid == "" {
-			cells[5] = measure.Human(float64(h.Max()), "-ns")
-			for _, p := range measure.Percentiles(h.Count()) {
-				if column := slices.Index(t.Head, strings.TrimSuffix(p.Unit, "-ns")); column > 0 {
-					cells[column] = measure.Human(float64(h.Quantile(p.Q)), "-ns")
-				}
-			}
+			latencies = append(percentileTexts(h), formatDuration(h.Max()))
 		}
-		if failed > 0 {
-			cells[6] = fmt.Sprint(failed)
-		}
-		var texts []cli.Cell
-		for i, text := range cells {
-			p := cli.Plain
-			if i == 7 {
-				p = paint
-			}
-			texts = append(texts, cli.Text(text, p))
-		}
-		t.Add(texts...)
+		texts := slices.Concat([]string{name, asked, formatRate(float64(h.Count()) / max(x.Elapsed.Seconds(), 1e-9))}, latencies, []string{countText(failed)})
+		t.Add(append(plainCells(texts), cli.Text(remark, paint))...)
 	}
 	row(r.rowName(run), asked, x.Latency, x.Unsuccessful(), remark)
 	if len(x.Kinds) > 1 {
@@ -210,21 +225,52 @@ func (r *summary) addRows(t *cli.Table, run measurement) {
 	}
 }
 
+// shownQuantiles are those of the tables.
+var shownQuantiles = []float64{0.5, 0.95, 0.99}
+
+// percentileTexts returns the shownQuantiles of latencies. One is "" if there are too few for it.
+func percentileTexts(h *measure.Histogram) []string {
+	texts := make([]string, len(shownQuantiles))
+	for i, q := range shownQuantiles {
+		if h.Count() >= measure.MinCount(q) {
+			texts[i] = formatDuration(h.Quantile(q))
+		}
+	}
+	return texts
+}
+
+// countText returns a count for a table, in which 0 is blank.
+func countText(n int64) string {
+	if n == 0 {
+		return ""
+	}
+	return fmt.Sprint(n)
+}
+
+func plainCells(texts []string) (cells []cli.Cell) {
+	for _, text := range texts {
+		cells = append(cells, cli.Text(text, cli.Plain))
+	}
+	return cells
+}
+
 // remark returns the verdict on a measurement, for the end of its row.
 func (r *summary) remark(run measurement) (string, cli.Paint) {
 	x, levels := run.result, r.plan.levelsOf(run.phase)
-	missed := "missed " + strings.Join(run.missed, "; ")
+	misses := "missed " + strings.Join(run.missed, "; ")
 	switch {
 	case x.Invalid != "":
 		return "no results: " + x.Invalid, cli.Red
+	case x.Overloaded != "" && len(run.missed) > 0:
+		return "overloaded: " + x.Overloaded + "; " + misses, cli.Red
 	case x.Overloaded != "":
 		return "overloaded: " + x.Overloaded, cli.Red
 	case x.Interrupted && len(run.missed) > 0:
-		return cutShortText(x) + "; " + missed, cli.Red
+		return cutShortText(x) + "; " + misses, cli.Red
 	case x.Interrupted:
 		return cutShortText(x), cli.Red
 	case len(run.missed) > 0:
-		return missed, cli.Red
+		return misses, cli.Red
 	case x.Done() == 0 && x.Offered > 0:
 		return errNoSuccess.Error(), cli.Red
 	case len(levels) == 0 || x.Lag == nil || x.Offered == 0:

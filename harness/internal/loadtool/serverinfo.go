@@ -19,6 +19,8 @@ type serverInfo struct {
 // phantomDB is the name of PhantomDB in results, without a version.
 const phantomDB = "PhantomDB"
 
+func (s serverInfo) isPostgreSQL() bool { return strings.HasPrefix(s.version, "PostgreSQL ") }
+
 // guarantees are the settings that must be equal for a ratio of two servers.
 var guarantees = []string{"fsync", "synchronous_commit", "default_transaction_isolation"}
 
@@ -68,7 +70,7 @@ func describeServer(query func(sql string) string, isAdapter bool) serverInfo {
 	switch {
 	case isAdapter:
 		s.copies, _ = strconv.Atoi(query("show copies"))
-	case strings.HasPrefix(s.version, "PostgreSQL ") && !strings.Contains(s.version, "-YB-"):
+	case s.isPostgreSQL() && !strings.Contains(s.version, "-YB-"):
 		s.copies, _ = strconv.Atoi(query(copiesQuery))
 		if s.settings["fsync"] == "on" && !flushesDriveCache(fullVersion, query("show wal_sync_method")) {
 			s.settings["fsync"] = "up to the drive's cache"

@@ -16,7 +16,7 @@ func (r *summary) status() int {
 	switch {
 	case errors.Is(r.stopped, errInterrupted):
 		return cli.StatusInterrupted
-	case len(r.correctnessErrors()) > 0:
+	case len(r.correctnessErrors()) > 0 || r.stoppedAtMiss():
 		return cli.StatusMiss
 	case !r.hasFigures() || r.stopped != nil:
 		return cli.StatusMissing
@@ -28,14 +28,21 @@ func (r *summary) status() int {
 	return cli.StatusOK
 }
 
+func (r *summary) stoppedAtMiss() bool { return errors.As(r.stopped, new(missedLevelError)) }
+
+// problems returns all that went wrong, the worst first.
+func (r *summary) problems() []string {
+	return slices.Concat(r.correctnessErrors(), r.misses(), r.gaps(), r.warnings())
+}
+
 // verdict returns the final status of the run for the live page.
 func (r *summary) verdict() livepage.Status {
-	problems := slices.Concat(r.correctnessErrors(), r.misses(), r.gaps(), r.warnings())
+	problems := r.problems()
 	s := livepage.Status{State: "open"}
 	switch status := r.status(); {
 	case errors.Is(r.stopped, errInterrupted):
 		s.Sentence = "The run was interrupted: its results are incomplete."
-	case r.stopped != nil && len(r.correctnessErrors()) == 0:
+	case r.stopped != nil && !r.stoppedAtMiss() && len(r.correctnessErrors()) == 0:
 		s.State, s.Sentence, problems = "missed", "The run was stopped: its first transactions all failed.", []string{r.stopped.Error()}
 	case status == cli.StatusMiss:
 		s.State, s.Sentence, problems = "missed", problems[0], problems[1:]
@@ -85,12 +92,18 @@ func (p *plan) wrongResults(internalError *string) (all []string) {
 
 // misses returns how the server missed the requested loads or their levels. A curve only needs one load at which the levels hold.
 func (r *summary) misses() (all []string) {
+	if text := r.abortText(); text != "" {
+		all = append(all, text)
+	}
+	if r.stoppedAtMiss() {
+		all = append(all, r.stopped.Error())
+	}
 	if r.plan.isCurve() {
 		hasMiss := slices.ContainsFunc(r.runs, func(run measurement) bool { return len(run.misses()) > 0 })
 		if len(r.plan.levels) > 0 && hasMiss && r.highestSustained() == nil {
 			return []string{"The levels hold at no load."}
 		}
-		return nil
+		return all
 	}
 	for _, run := range r.runs {
 		all = append(all, run.misses()...)
@@ -111,7 +124,7 @@ func (run measurement) misses() []string {
 	case x.Invalid != "" || x.Lag == nil || x.Offered == 0:
 		return nil
 	case x.Overloaded != "":
-		return []string{overloaded + x.Overloaded}
+		return []string{strings.Join(append([]string{overloaded + x.Overloaded}, run.missed...), "; missed ")}
 	case run.spike != nil && run.spike.diagnosis != "" && !run.spike.tooShort:
 		return []string{name + run.spike.diagnosis}
 	case x.Done() == 0 && len(run.missed) == 0:
@@ -172,7 +185,7 @@ func (r *summary) warnings() (all []string) {
 	var done, failed int64
 	for _, run := range r.runs {
 		if len(r.plan.levelsOf(run.phase)) == 0 {
-			done, failed = done+run.result.Done(), failed+run.result.Errors.Total()
+			done, failed = done+run.result.Done(), failed+run.result.Unsuccessful()
 		}
 	}
 	if failed > 0 {

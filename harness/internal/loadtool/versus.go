@@ -323,7 +323,7 @@ func (v *comparison) close() {
 // forServer returns a plan of the same workload, without nodes.
 func (p *plan) forServer() *plan {
 	q := *p
-	q.nodes, q.checks = nil, nil
+	q.nodes, q.checks, q.options.Times = nil, nil, nil
 	for _, check := range p.checks {
 		one := *check
 		q.checks = append(q.checks, &one)
@@ -335,8 +335,9 @@ func (p *plan) forServer() *plan {
 // fills the tables, and connects the clients and the checker.
 func (x *comparedServer) prepare(ctx context.Context, c *cli.Console, isolation string, assumptions []assumption) error {
 	for _, node := range x.plan.nodes {
-		node.RuntimeParams["default_transaction_isolation"] = isolation
-		node.RuntimeParams["synchronous_commit"] = "on"
+		if err := requireSettings(ctx, node, map[string]string{"default_transaction_isolation": isolation, "synchronous_commit": "on"}); err != nil {
+			return err
+		}
 	}
 	var err error
 	if x.server, err = x.plan.inspect(ctx); err != nil {

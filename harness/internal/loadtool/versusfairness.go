@@ -1,12 +1,18 @@
 package loadtool
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/phantomdb/phantomdb/harness/internal/sqladdress"
 )
 
 // An assumption is a guarantee that the user states for a server that does not report it (--assume).
@@ -64,4 +70,31 @@ func guaranteeDifference(a, b serverInfo) string {
 		}
 	}
 	return ""
+}
+
+// requireSettings makes the connections to a node have some settings. It sends only those that differ from the server's, because a
+// pooler refuses startup parameters that it does not know.
+func requireSettings(ctx context.Context, node *pgconn.Config, settings map[string]string) error {
+	conn, err := sqladdress.Connect(ctx, node)
+	if err != nil { // another node may answer, and this one later
+		maps.Copy(node.RuntimeParams, settings)
+		return nil
+	}
+	var changes []string
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		if queryValue(ctx, conn, "show "+name) != settings[name] {
+			node.RuntimeParams[name] = settings[name]
+			changes = append(changes, fmt.Sprintf("ALTER ROLE %s SET %s = '%s'", node.User, name, settings[name]))
+		}
+	}
+	if _ = conn.Close(ctx); changes == nil {
+		return nil
+	}
+	if conn, err = sqladdress.Connect(ctx, node); err == nil {
+		return conn.Close(ctx)
+	}
+	if refusal, ok := errors.AsType[*pgconn.PgError](err); ok && refusal.Code == "08P01" {
+		return fmt.Errorf("%w; behind a pooler, set it on the server, and restart the pooler: %s", err, strings.Join(changes, "; "))
+	}
+	return err
 }

@@ -15,10 +15,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/wholefile"
 )
 
-// levelWindow is the period over which a service level is evaluated during the run: short, so that an alert is timely, but long enough
-// that a single slow transaction among few does not cause one.
-const levelWindow = 10 * time.Second
-
 // A watcher updates the live page of a run. It is nil without --watch and --page, and its updates then do nothing.
 type watcher struct {
 	plan     *plan
@@ -35,14 +31,8 @@ type watcher struct {
 	isWarmUp bool // the current load is not measured
 	phase    int  // which measurement it is, from 0 on
 	levels   []watchedLevel
-	recent   []recentSlice
+	recent   recentSlices
 	from     time.Duration // where the phase begins, in the time of slices
-}
-
-// A recentSlice is a slice, and the sum of its kinds.
-type recentSlice struct {
-	loadtest.Slice
-	all loadtest.SliceKind
 }
 
 // A watchedLevel is a service level with its current state.
@@ -75,6 +65,9 @@ func (p *plan) openPage(c *cli.Console, r *summary) error {
 	}
 	for _, l := range p.levels {
 		w.levels = append(w.levels, watchedLevel{serviceLevel: l})
+		if l.latency > 0 {
+			about.Limits = append(about.Limits, livepage.Limit{Name: l.text, Nanos: float64(l.latency)})
+		}
 	}
 	for _, n := range p.nodesWithMetrics() {
 		w.nodes = append(w.nodes, &watchedNode{node: n})
@@ -222,8 +215,7 @@ func (w *watcher) addSlice(s loadtest.Slice) {
 		}
 		x.P50, x.P99 = append(x.P50, latencyseries.Round(p50)), append(x.P99, latencyseries.Round(p99))
 	}
-	all := s.All()
-	add(all)
+	add(s.All())
 	if w.drawsKinds() {
 		for _, k := range s.Kinds {
 			add(k)
@@ -234,10 +226,7 @@ func (w *watcher) addSlice(s loadtest.Slice) {
 	if len(w.recent) == 0 {
 		w.from = s.Begin
 	}
-	w.recent = append(w.recent, recentSlice{s, all})
-	for s.End-w.recent[0].Begin > levelWindow+levelWindow/20 {
-		w.recent = w.recent[1:]
-	}
+	w.recent.add(s)
 	x.More = w.nodeValues(w.doneRate())
 	if !w.isWarmUp {
 		w.evaluateLevels(s)
@@ -258,11 +247,11 @@ func (w *watcher) evaluateLevels(s loadtest.Slice) {
 		if !l.applies {
 			continue
 		}
-		sum := w.recentTotal(w.plan.kindOf(l.script))
-		if sum.Count()+sum.Failed+int64(s.Waiting) == 0 {
+		miss, count := w.recent.violation(w.plan, l.serviceLevel)
+		if count == 0 {
 			continue // none was due
 		}
-		if l.missed = l.violation(withWaiting(sum, s, l.script), sum.Failed); l.missed == "" {
+		if l.missed = miss; l.missed == "" {
 			l.clearAlert()
 			continue
 		}
@@ -274,34 +263,8 @@ func (w *watcher) evaluateLevels(s loadtest.Slice) {
 
 // doneRate returns the throughput over levelWindow. The caller holds w.mu.
 func (w *watcher) doneRate() float64 {
-	sum := w.recentTotal(-1)
-	return float64(sum.Count()) / max((w.recent[len(w.recent)-1].End-w.recent[0].Begin).Seconds(), 1e-9)
-}
-
-// recentTotal sums the slices in levelWindow for a kind of transaction, or for all if kind is negative. The caller holds w.mu.
-func (w *watcher) recentTotal(kind int) (sum loadtest.SliceKind) {
-	for _, s := range w.recent {
-		k := s.all
-		if kind >= 0 {
-			k = s.Kinds[kind]
-		}
-		sum.Add(k.Capture)
-		sum.Failed += k.Failed
-	}
-	return sum
-}
-
-// withWaiting adds the transactions that wait for a client to the latencies, as if they ended now, so that a stalled server misses its
-// service levels immediately. It adds none for the level of a single script, because their kind is not known yet.
-func withWaiting(sum loadtest.SliceKind, s loadtest.Slice, script string) latencies {
-	if s.Waiting == 0 || script != "" {
-		return &sum
-	}
-	h := sum.Histogram()
-	for i := range s.Waiting { // their due times are evenly spaced
-		h.Record(s.Oldest / time.Duration(s.Waiting) * time.Duration(i+1))
-	}
-	return h
+	sum := w.recent.total(-1)
+	return float64(sum.Count()) / max(w.recent.length().Seconds(), 1e-9)
 }
 
 // clearAlert ends the alert of a level.
@@ -313,8 +276,8 @@ func (l *watchedLevel) clearAlert() {
 }
 
 // finish shows the result of the run, also in open tabs, and stops serving the page. Only its first call has an effect.
-// faults is the table of faults, nil if there were none.
-func (w *watcher) finish(s livepage.Status, faults *cli.Table) {
+// more are further tables.
+func (w *watcher) finish(s livepage.Status, more []livepage.Table) {
 	if w == nil || w.finished {
 		return
 	}
@@ -322,10 +285,7 @@ func (w *watcher) finish(s livepage.Status, faults *cli.Table) {
 	w.mu.Lock()
 	tables := w.tables()
 	w.mu.Unlock()
-	if faults != nil {
-		tables = append(tables, pageTable("Faults", faults))
-	}
-	w.page.Finish(s, tables)
+	w.page.Finish(s, append(tables, more...))
 }
 
 // writePage writes the page to a file.

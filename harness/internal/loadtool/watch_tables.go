@@ -52,7 +52,7 @@ func (w *watcher) kindTable() livepage.Table {
 		Right: []bool{false, true, true, true, true},
 	}
 	for i := range w.plan.mix.Len() {
-		k, p50, most := w.recentTotal(i), "", ""
+		k, p50, most := w.recent.total(i), "", ""
 		if k.Count() > 0 {
 			p50, most = formatDuration(k.Quantile(0.5)), formatDuration(k.Max())
 		}

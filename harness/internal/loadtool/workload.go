@@ -148,7 +148,7 @@ func (p *plan) prepareTables(ctx context.Context, c *cli.Console) (*pgbench.Clie
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
 	o := p.options
-	o.Protocol = pgbench.Simple
+	o.Protocol, o.Times = pgbench.Simple, nil
 	shared := pgbench.NewClients(1, o)[0]
 	shared.Connect(conn)
 	f := &workload.Filler{Workload: w, Conn: conn, Client: shared, Scale: max(o.Scale, 1), Seed: o.Seed}

@@ -150,7 +150,7 @@ func (n *server) exposeReplicas(e exposition.Writer) {
 			stopped++
 		}
 	})
-	s, t := host.Stats(), n.node.Participant().Stats()
+	s, t, log := host.Stats(), n.node.Participant().Stats(), n.node.Cluster().LogStats()
 	exposeScalars(e,
 		gauge("phantomdb_replicas", "Replicas on the node.", replicas),
 		gauge("phantomdb_replicas_leading", "Replicas on the node that lead their shard.", leads),
@@ -163,6 +163,9 @@ func (n *server) exposeReplicas(e exposition.Writer) {
 		counter("phantomdb_snapshots_sent_total", "Snapshots sent to other nodes.", s.SnapshotsSent),
 		counter("phantomdb_snapshots_received_total", "Snapshots received from other nodes.", s.SnapshotsReceived),
 		counter("phantomdb_distributed_transactions_total", "Multi-shard transactions coordinated by this node that have committed or aborted.", t.Commits),
+		gauge("phantomdb_lock_waiters", "Requests that wait for a row lock in the shards that the node leads.", n.node.Participant().LockWaiters()),
+		counter("phantomdb_log_syncs_total", "Syncs of the Raft log.", uint64(log.Syncs)),
+		scalar{"phantomdb_log_sync_seconds_total", exposition.Counter, "Time spent in syncs of the Raft log.", log.SyncTime.Seconds()},
 		counter("phantomdb_flushes_total", "Flushes of memtables to disk.", t.Flushes),
 		counter("phantomdb_compactions_total", "Compactions of the storage engine.", t.Compactions),
 	)

@@ -96,3 +96,17 @@ func NodeName(host string, port uint16) string {
 	}
 	return net.JoinHostPort(host, strconv.Itoa(int(port)))
 }
+
+// IsLocal reports whether a server is on this machine, as far as its address tells.
+func IsLocal(config *pgconn.Config) bool {
+	return strings.HasPrefix(config.Host, "/") || config.Host == "localhost" || net.ParseIP(config.Host).IsLoopback()
+}
+
+// WithoutPassword returns an address for a command that is shown to the user. It has only the host, the port, the user and the database.
+func WithoutPassword(config *pgconn.Config) string {
+	u := url.URL{Scheme: "postgres", User: url.User(config.User), Host: NodeName(config.Host, config.Port), Path: "/" + config.Database}
+	if strings.HasPrefix(config.Host, "/") {
+		u.Host, u.RawQuery = "", url.Values{"host": {config.Host}, "port": {fmt.Sprint(config.Port)}}.Encode()
+	}
+	return u.String()
+}

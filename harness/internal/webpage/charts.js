@@ -73,15 +73,31 @@ const phantom = (() => {
 		box.append(d);
 	};
 
-	// lines draws a chart with uPlot. x is {values, label, mark, range, marks}, y {unit, log, whole, label}, and list has a {name, values} for
-	// each line; low and high beside these bound a band behind it. more can have a key that charts with one pointer share, the padding,
+	const paintLimits = (u, limits) => {
+		const c = u.ctx, dpr = devicePixelRatio || 1, { left, width } = u.bbox;
+		c.save();
+		Object.assign(c, { strokeStyle: css("--missed"), fillStyle: css("--missed"), lineWidth: dpr, font: font(11 * dpr), textAlign: "left", textBaseline: "bottom" });
+		c.setLineDash([]);
+		for (const l of limits) {
+			const at = u.valToPos(l.value, "y", true), names = limits.filter((o) => o.value === l.value).map((o) => o.name);
+			c.beginPath();
+			c.moveTo(left, at);
+			c.lineTo(left + width, at);
+			c.stroke();
+			c.fillText(names.join(", "), left + 4 * dpr, at - 2 * dpr);
+		}
+		c.restore();
+	};
+
+	// lines draws a chart with uPlot. x is {values, label, mark, range, marks}, y {unit, log, whole, label, limits}, and list has a {name, values} for
+	// each line; a limit is the {name, value} of a horizontal line; low and high beside these bound a band behind it. more can have a key that charts with one pointer share, the padding,
 	// and hooks of uPlot. The chart's method show replaces the values, by x.range where that is given.
 	const lines = (plot, x, y, list, height, more = {}) => {
-		const bands = list.filter((l) => l.low).length, first = 1 + 2 * bands;
+		const limits = y.limits || [], bands = list.filter((l) => l.low).length, first = 1 + 2 * bands;
 		const rows = (list) => [...list.filter((l) => l.low).flatMap((l) => [l.high, l.low]),
 			...list.map((l) => y.log ? l.values.map((v) => v === undefined || v > 0 ? v : null) : l.values)];
 		const bounds = (rows) => {
-			const values = rows.flat().filter((v) => v != null && (!y.log || v > 0));
+			const values = [...rows.flat(), ...limits.map((l) => l.value)].filter((v) => v != null && (!y.log || v > 0));
 			if (!values.length) return y.log ? [1e5, 1e8] : [0, 1];
 			const high = values.reduce((a, b) => Math.max(a, b)), low = values.reduce((a, b) => Math.min(a, b));
 			return y.log ? [low / 1.25, high * 1.25] : [0, high > 0 ? high * 1.08 : 1];
@@ -101,7 +117,7 @@ const phantom = (() => {
 			series: [{}, ...Array.from({ length: 2 * bands }, () => ({ width: 0, points: { show: false } })),
 				...list.map((l, i) => ({ label: l.name, stroke: () => stroke(i), dash: dashes[i % 6], width: 2, points: { show: isSparse, size: 5 } }))],
 			bands: Array.from({ length: bands }, (_, i) => ({ series: [1 + 2 * i, 2 + 2 * i], fill: () => css("--band") })),
-			hooks: { ...more.hooks, setCursor: [(u) => list.forEach((l, i) => {
+			hooks: { ...more.hooks, draw: [(u) => paintLimits(u, limits)], setCursor: [(u) => list.forEach((l, i) => {
 				const v = u.cursor.idx == null ? null : u.data[first + i][u.cursor.idx];
 				key.children[i].querySelector("b").textContent = u.cursor.idx == null ? "" : format(v, y.unit) + (i === 0 ? " at " + x.mark(u.data[0][u.cursor.idx]) : "");
 			})] },
@@ -159,7 +175,7 @@ const phantom = (() => {
 	};
 
 	// loadChart draws latency over the offered rate, of {rates, lines: [{name, capacity, ns}]}. A dashed vertical line marks each capacity.
-	const loadChart = (plot, data, height) => {
+	const loadChart = (plot, data, height, limits) => {
 		const rate = (v) => format(v, "/s", short);
 		const markCapacities = (u) => data.lines.forEach((l, i) => {
 			if (!l.capacity) return;
@@ -175,7 +191,7 @@ const phantom = (() => {
 			c.restore();
 		});
 		const x = { values: data.rates, label: "transactions per second", mark: rate, range: [0, Math.max(...data.lines.map((l) => l.capacity), ...data.rates) * 1.02] };
-		const chart = lines(plot, x, { unit: "ns", log: true, label: "latency, log axis" }, data.lines.map((l) => ({ name: l.name, values: l.ns })), height, { hooks: { drawClear: [markCapacities] } });
+		const chart = lines(plot, x, { unit: "ns", log: true, label: "latency, log axis", limits }, data.lines.map((l) => ({ name: l.name, values: l.ns })), height, { hooks: { drawClear: [markCapacities] } });
 		table(plot, ["Rate", ...data.lines.map((l) => l.name)], () => data.rates.map((r, i) => [rate(r), ...data.lines.map((l) => format(l.ns[i], "ns"))]));
 		return chart;
 	};

@@ -54,7 +54,9 @@ phantom.timeline = (() => {
 		...Object.keys(names).filter((k) => all.some((m) => m.kind === k)).map((k) => [k, names[k]]), ...(earlier ? [["earlier", "range of " + earlier]] : []),
 	].map(([kind, text]) => make("li", {}, make("span", { className: kind }), text)));
 
-	// timeline draws charts, a {title, unit, lines} each, whose lines are {name, value} with the value of a point; low and high beside it
+	const unitLabels = { "/s": "per second", 1: "number", B: "bytes", "B/s": "bytes per second", cores: "CPUs" };
+
+	// timeline draws charts, a {title, unit, lines, limits} each, whose lines are {name, value} with the value of a point; low and high beside it
 	// bound a band. A point is at x. mark formats a moment. The method show replaces the points, the marks, and the range of the axis.
 	return (place, charts, { label, mark }) => {
 		const x = { label, mark, range: [0, 1] };
@@ -66,7 +68,7 @@ phantom.timeline = (() => {
 			const plot = make("div", { className: "plot" }), figure = make("figure", { className: "chart" }, make("figcaption", { textContent: chart.title }), plot);
 			place.append(figure);
 			const isTime = chart.unit === "ns", number = (v) => format(v, chart.unit);
-			const drawn = lines(plot, { ...x, values: [], get range() { return x.range; } }, { unit: chart.unit, log: isTime, whole: chart.unit === "1", label: isTime ? "time, log axis" : "" }, values(chart), 236,
+			const drawn = lines(plot, { ...x, values: [], get range() { return x.range; } }, { unit: chart.unit, log: isTime, whole: chart.unit === "1", label: isTime ? "time, log axis" : unitLabels[chart.unit] || chart.unit, limits: chart.limits }, values(chart), 236,
 				{ key: "time", padding: [30, 16, 0, 0], hooks: { drawClear: [(u) => paint(u, marks, points.length ? points.at(-1).at : 0)] } });
 			table(plot, ["Until", ...chart.lines.map((l) => l.name)], () => points.map((p) => [mark(p.at), ...chart.lines.map((l) => number(l.value(p)))]));
 			finish(figure, drawn);

@@ -29,10 +29,10 @@
 		let at = 0;
 		return (run.about.charts || []).map((c) => ({ ...c, lines: c.lines.map((name) => { const i = at++; return { name, value: (p) => p.more ? p.more[i] : null }; }) }));
 	};
-	const noun = run.about.noun || "Transactions";
+	const noun = run.about.noun || "Transactions", limits = (run.about.limits || []).map((l) => ({ name: l.name, value: l.ns }));
 	const charts = [
 		{ title: noun + " per second", unit: "/s", lines: [line("succeeded", "done", 0, true), line("failed", "failed", 0)] },
-		{ title: "Latency", unit: "ns", lines: [line("p50", "p50", 0, true), line("p99", "p99", 0, true)] },
+		{ title: "Latency", unit: "ns", limits, lines: [line("p50", "p50", 0, true), line("p99", "p99", 0, true)] },
 		...(run.about.noun ? [] : [{ title: "Transactions waiting for a client", unit: "1", lines: [{ name: "waiting", value: (p) => p.waiting }] }]),
 		...(several ? [
 			{ title: "Transactions per second, by kind", unit: "/s", lines: each.map((k) => line(k.name, "done", k.at)) },
@@ -98,7 +98,7 @@
 		const plot = make("div", { className: "plot" }), figure = make("figure", { className: "chart" }, make("figcaption", { textContent: caption }), plot);
 		if (old) { old.chart.destroy(); old.figure.remove(); }
 		place.append(figure);
-		const chart = draw(plot, data, 236);
+		const chart = draw(plot, data, 236, limits);
 		finish(figure, chart);
 		summaries.set(caption, { text, figure, chart });
 	};

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/phantomdb/phantomdb/harness/internal/loadtool/pgbench"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlrows"
 )
 
 // A bookkeeping table records the scale and seed of each workload, and whether its tables are complete. An
@@ -49,7 +50,7 @@ func (f *Filler) Fill(ctx context.Context) error {
 	if err := f.exec(ctx, createStateSQL); err != nil {
 		return err
 	}
-	row, err := f.queryRow(ctx, fmt.Sprintf(readStateSQL, quote(f.Name)))
+	row, err := f.queryRow(ctx, fmt.Sprintf(readStateSQL, sqlrows.Literal(f.Name)))
 	switch {
 	case err != nil:
 	case row == nil:
@@ -70,12 +71,12 @@ func (f *Filler) Fill(ctx context.Context) error {
 	if err := f.run(ctx, f.Finish, row != nil); err != nil {
 		return err
 	}
-	return f.exec(ctx, fmt.Sprintf(markFilledSQL, quote(f.Name)))
+	return f.exec(ctx, fmt.Sprintf(markFilledSQL, sqlrows.Literal(f.Name)))
 }
 
 // setUp runs [setup], or resumes it, and records that filling has begun.
 func (f *Filler) setUp(ctx context.Context) error {
-	begun, err := f.queryRow(ctx, fmt.Sprintf(readStateSQL, quote(f.Name+setupSuffix)))
+	begun, err := f.queryRow(ctx, fmt.Sprintf(readStateSQL, sqlrows.Literal(f.Name+setupSuffix)))
 	if err != nil {
 		return err
 	}
@@ -90,7 +91,7 @@ func (f *Filler) setUp(ctx context.Context) error {
 	if err := f.markBegun(ctx, f.Name); err != nil {
 		return err
 	}
-	return f.exec(ctx, fmt.Sprintf(deleteStateSQL, quote(f.Name+setupSuffix)))
+	return f.exec(ctx, fmt.Sprintf(deleteStateSQL, sqlrows.Literal(f.Name+setupSuffix)))
 }
 
 // anyTableExists reports whether a table of the workload exists, or may exist.
@@ -102,7 +103,7 @@ func (f *Filler) anyTableExists(ctx context.Context) bool {
 
 // markBegun inserts a row with this name into the bookkeeping table. The row has the scale and seed, and is not filled yet.
 func (f *Filler) markBegun(ctx context.Context, name string) error {
-	return f.exec(ctx, fmt.Sprintf(markBegunSQL, quote(name), fmt.Sprint(f.Scale), fmt.Sprint(int64(f.Seed))))
+	return f.exec(ctx, fmt.Sprintf(markBegunSQL, sqlrows.Literal(name), fmt.Sprint(f.Scale), fmt.Sprint(int64(f.Seed))))
 }
 
 // Drop removes the tables, and the bookkeeping table unless another workload is in it.
@@ -111,7 +112,7 @@ func (f *Filler) Drop(ctx context.Context) error {
 	for _, t := range slices.Backward(f.Tables) { // those that others refer to were made first
 		statements = append(statements, "drop table if exists "+t.Name)
 	}
-	for _, sql := range append(statements, createStateSQL, fmt.Sprintf(deleteStateSQL, quote(f.Name)), fmt.Sprintf(deleteStateSQL, quote(f.Name+setupSuffix))) {
+	for _, sql := range append(statements, createStateSQL, fmt.Sprintf(deleteStateSQL, sqlrows.Literal(f.Name)), fmt.Sprintf(deleteStateSQL, sqlrows.Literal(f.Name+setupSuffix))) {
 		if err := f.exec(ctx, sql); err != nil {
 			return err
 		}
@@ -122,9 +123,6 @@ func (f *Filler) Drop(ctx context.Context) error {
 	}
 	return f.exec(ctx, dropStateSQL)
 }
-
-// quote returns text as an SQL string literal.
-func quote(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
 func (f *Filler) exec(ctx context.Context, sql string) error { return f.Conn.Exec(ctx, sql).Close() }
 
