@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/probe"
 	"github.com/phantomdb/phantomdb/harness/internal/server"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlshell"
+	"github.com/phantomdb/phantomdb/harness/internal/tune"
 	"github.com/phantomdb/phantomdb/harness/internal/validate"
 )
 
@@ -43,7 +44,7 @@ func commandLine() *cli.CommandLine {
 			cli.Group("Administration", admin.BackupCommand(), admin.RestoreCommand(), admin.UpgradeCommand(), admin.RemoveCommand(),
 				admin.RepairCommand(), admin.UserCommand(), admin.CertCommand(), probe.Command()),
 			cli.Group("Validation and load testing", validate.Command(), cli.StopOnHangup(loadtool.Command(localcluster.StartForLoad)),
-				cli.StopOnHangup(loadtool.VersusCommand(localcluster.Servers))),
+				cli.StopOnHangup(loadtool.VersusCommand(localcluster.Servers)), cli.StopOnHangup(tune.Command())),
 			cli.Group("Benchmarking", benchtool.Commands()...),
 		),
 	}

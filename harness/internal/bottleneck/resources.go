@@ -92,11 +92,12 @@ func syncs(e *Evidence) *Finding {
 }
 
 func memory(e *Evidence) *Finding {
-	f := &Finding{Kind: "memory", Test: Test{Tune: true, Expect: "it measures the load with more memory"}}
+	f := &Finding{Kind: "memory", Test: moreMemoryTest}
 	n := e.highest(func(n Node) float64 { return n.CollectorCPUs })
 	switch share := e.Waits.share(e.Waits.Reads); {
 	case share >= waitShare:
 		f.Summary, f.Next = "The data does not fit into the cache.", "Raise shared_buffers, or add memory."
+		f.Test = Test{Tune: true, Flags: []string{"--only", "settings"}, Expect: "it measures the load with a larger cache on a copy"}
 		f.Evidence = []string{fmt.Sprintf("sessions waited for reads of data files in %s of their time", percent(share))}
 	case n.CPUs > 0 && n.CollectorCPUs >= 0.5*n.CPUs: // Go's estimate includes idle CPUs, so the usual threshold would be too low
 		f.Summary, f.Next = "A node is short of memory, and collects garbage constantly.", "Raise its --memory."

@@ -116,6 +116,8 @@ func scan(e *Evidence) *Finding {
 	return nil
 }
 
+var moreMemoryTest = Test{Flags: []string{"-r"}, Expect: "after a restart with more memory the statements are faster"}
+
 func spill(e *Evidence) *Finding {
 	for _, p := range e.Plans {
 		if p.SpilledBytes == 0 {
@@ -124,7 +126,7 @@ func spill(e *Evidence) *Finding {
 		f := &Finding{
 			Kind: "spill", Summary: "A statement runs out of memory, and writes temporary files.", share: e.shareOf(&p.Statement),
 			Evidence: []string{e.describe(&p.Statement), fmt.Sprintf("it spills %s MB", textfmt.Digits(p.SpilledBytes/1e6, 3))},
-			Next:     "Raise --memory of the nodes.", Test: Test{Tune: true, Expect: "it measures the load with more memory"},
+			Next:     "Raise --memory of the nodes.", Test: moreMemoryTest,
 		}
 		if e.IsPostgreSQL { // rows take about three times as much memory as disk
 			f.Next = "Raise work_mem for its sessions."

@@ -122,7 +122,7 @@ func runLoad(ctx context.Context, c *cli.Console, self *cli.Command, args []stri
 	defer stop()
 	server, err := p.inspect(ctx)
 	if err == nil && p.recording != nil {
-		err = p.readLog(ctx, c)
+		err = p.readLog(ctx, c, true)
 	}
 	if err != nil {
 		return reportFailure(ctx, c, err)

@@ -37,7 +37,12 @@ func noSuccessError(counts errorkinds.Counts) error {
 	if len(counts) == 0 {
 		return errNoSuccess
 	}
-	return fmt.Errorf("%w: %s", errNoSuccess, strings.Join(append([]string{counts.String()}, exampleLines(counts)...), "; "))
+	return fmt.Errorf("%w: %s", errNoSuccess, describeErrors(counts))
+}
+
+// describeErrors returns the numbers of errors, and examples of them.
+func describeErrors(counts errorkinds.Counts) string {
+	return strings.Join(append([]string{counts.String()}, exampleLines(counts)...), "; ")
 }
 
 // probedTransactions is the number of first transactions that must all fail to end a run. A load in which nine of ten fail by chance

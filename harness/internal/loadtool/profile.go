@@ -100,7 +100,7 @@ func (p *plan) testCommand(t bottleneck.Test) string {
 			where = append(where, sqladdress.WithoutPassword(node))
 		}
 	}
-	if p.recording != nil {
+	if p.recording != nil && !t.Tune {
 		t.Flags = []string{"-r"} // a log has its own clients and rate
 	} else if !slices.Contains(t.Flags, "-c") && p.clients != defaultClients {
 		args = append(args, "-c", fmt.Sprint(p.clients))
@@ -109,7 +109,7 @@ func (p *plan) testCommand(t bottleneck.Test) string {
 		if where = where[:1]; p.localNodes > 0 {
 			where[0] = "ADDRESS"
 		}
-		return program.Call() + " tune " + textfmt.ShellWords(append(args, where...)...)
+		return program.Call() + " tune " + textfmt.ShellWords(slices.Concat(args, where, t.Flags)...)
 	}
 	for _, address := range p.growth.addresses {
 		where = append(where, "--metrics", address)

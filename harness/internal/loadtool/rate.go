@@ -38,8 +38,12 @@ func (p *plan) defineLoadFlags(fs *flag.FlagSet) *recording {
 		return err
 	})
 	fs.Float64Var(&log.speed, "speed", 1, "`factor` by which a log is replayed faster than it was written")
-	fs.StringVar(&log.database, "log-database", "", "`name` of the database in the log; default: that of the address, or the only one")
+	log.defineDatabaseFlag(fs)
 	return log
+}
+
+func (rec *recording) defineDatabaseFlag(fs *flag.FlagSet) {
+	fs.StringVar(&rec.database, "log-database", "", "`name` of the database in the log; default: that of the address, or the only one")
 }
 
 // checkLoad returns an error for flags that conflict with phases, or that need a log. With --for it also scales the

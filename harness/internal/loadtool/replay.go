@@ -14,6 +14,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/loadtool/loadtest"
+	"github.com/phantomdb/phantomdb/harness/internal/loadtool/pgbench"
 	"github.com/phantomdb/phantomdb/harness/internal/loadtool/serverlog"
 	"github.com/phantomdb/phantomdb/harness/load"
 )
@@ -24,11 +25,13 @@ type recording struct {
 	log      *serverlog.Log // at its start
 	speed    float64
 	database string // "": the only database in the log, or that of the address
+	limit    int    // of the statements; 0: all
 
 	sessions   map[string]*recordedSession
 	order      []*recordedSession // by their first statement
 	begin, end time.Duration      // of the statements, in the time of the log
 	statements int
+	mayWrite   bool
 	kinds      []load.Kind // by their first statement; the weight of one is its number of statements
 	// Missing information in the log, and possible errors.
 	missing             map[serverlog.Lack]int
@@ -115,8 +118,8 @@ func (p *plan) checkReplay(w *workloadFlags, rest []string) error {
 const maxSpeed = 1_000_000
 
 // readLog reads the log before the replay, to find the database, the duration, and the last statement of each session.
-// It sets the plan's mix, clients and length, and opens rec.log for the replay.
-func (p *plan) readLog(ctx context.Context, c *cli.Console) error {
+// It sets the plan's mix, clients and length, and with opens it opens rec.log for the replay.
+func (p *plan) readLog(ctx context.Context, c *cli.Console, opens bool) error {
 	rec := p.recording
 	progress := cli.StartProgress(c, "reading the log")
 	defer progress.Close()
@@ -142,7 +145,7 @@ func (p *plan) readLog(ctx context.Context, c *cli.Console) error {
 	}
 	p.mix, err = load.NewMix(rec.kinds...)
 	p.clients, p.length = len(rec.order), time.Duration(float64(rec.end-rec.begin)/rec.speed)
-	if err == nil {
+	if err == nil && opens {
 		rec.log, err = serverlog.Open(rec.paths...)
 	}
 	return err
@@ -161,7 +164,7 @@ func (rec *recording) forEachEntry(ctx context.Context, f func(*serverlog.Entry)
 			return nil, err
 		}
 		e, err := l.Next()
-		if errors.Is(err, io.EOF) {
+		if errors.Is(err, io.EOF) || rec.limit > 0 && rec.statements == rec.limit {
 			return l, nil
 		}
 		if err != nil {
@@ -229,7 +232,7 @@ func (rec *recording) add(e *serverlog.Entry) bool {
 	s.statements, s.last = s.statements+1, st.SQL
 	rec.statements++
 	rec.end = e.At
-	rec.users[e.User] = true
+	rec.users[e.User], rec.mayWrite = true, rec.mayWrite || pgbench.MayWrite(st.SQL)
 	i := rec.kindOf(st.SQL) // may append to rec.kinds
 	if kind := &rec.kinds[i]; kind.Weight < maxKindWeight {
 		kind.Weight++
@@ -252,16 +255,19 @@ func (p *plan) replay(ctx context.Context, progress *loadProgress, r *summary) {
 	defer rec.log.Close()
 	sessions := p.newSessions()
 	defer sessions.close()
+	left := rec.statements
 	next := func() *loadtest.Step {
-		for {
+		for left > 0 {
 			e, err := rec.log.Next()
-			if err != nil { // the end: it was read before
+			if err != nil { // it was read before
 				return nil
 			}
 			if s := sessions.sessionOf(e); s != nil {
+				left--
 				return s.step(e)
 			}
 		}
+		return nil
 	}
 	w := &loadtest.Workload{Mix: p.mix, LagShare: p.maxLagShare, MaxWait: p.timeout, Retries: sessions.retries.Load}
 	p.showProgress(progress, w, phase{title: fmt.Sprintf("the log at speed %g", rec.speed), length: p.length})

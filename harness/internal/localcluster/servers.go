@@ -22,22 +22,27 @@ var Servers = loadtool.Servers{
 // flushingSyncMethods has a wal_sync_method for each system on which PostgreSQL's default does not flush the drive's cache.
 var flushingSyncMethods = map[string]string{"darwin": "fsync_writethrough", "windows": "fsync"}
 
-// startLocalPostgres starts a PostgreSQL that syncs each commit. Its data is under PHANTOM_DIR, on the disk of the other servers.
-// If the server's account cannot enter that directory, it prints a warning and uses the temporary directory.
 func startLocalPostgres(ctx context.Context, cacheBytes int64) (address string, stop func(), err error) {
-	settings := []string{"fsync=on", fmt.Sprintf("shared_buffers=%dkB", cacheBytes>>10)}
+	s, err := StartPostgres(ctx, fmt.Sprintf("shared_buffers=%dkB", cacheBytes>>10))
+	if err != nil {
+		return "", nil, err
+	}
+	return s.Address(), func() { _ = s.Close() }, nil
+}
+
+// StartPostgres starts a PostgreSQL that syncs each commit, unless settings say otherwise. Its data is under PHANTOM_DIR, on the disk of
+// the other servers. If the server's account cannot enter that directory, it prints a warning and uses the temporary directory.
+func StartPostgres(ctx context.Context, settings ...string) (*postgres.Server, error) {
+	settings = append([]string{"fsync=on"}, settings...)
 	if method, ok := flushingSyncMethods[runtime.GOOS]; ok {
 		settings = append(settings, "wal_sync_method="+method)
 	}
 	s, err := postgres.StartIn(ctx, os.Getenv("PHANTOM_DIR"), settings...)
 	if errors.Is(err, postgres.ErrUnreachable) {
 		fmt.Fprintf(os.Stderr, "%v: its data goes to %s, which may be on another disk; choose a PHANTOM_DIR that all users may enter\n", err, os.TempDir())
-		s, err = postgres.Start(ctx, settings...)
+		return postgres.Start(ctx, settings...)
 	}
-	if err != nil {
-		return "", nil, err
-	}
-	return s.Address(), func() { _ = s.Close() }, nil
+	return s, err
 }
 
 // StartForLoad starts the local nodes of phantom load --nodes. faulty prepares them for fault injection.

@@ -79,7 +79,7 @@ func Start(ctx context.Context, settings ...string) (*Server, error) {
 
 // StartIn is like Start, but keeps the data in a new folder under parent, unless that is "". It may return ErrUnreachable.
 func StartIn(ctx context.Context, parent string, settings ...string) (s *Server, err error) {
-	s = &Server{exited: make(chan struct{})}
+	s = &Server{}
 	if s.bin, err = Find(); err != nil {
 		return nil, err
 	}
@@ -111,16 +111,44 @@ func StartIn(ctx context.Context, parent string, settings ...string) (s *Server,
 	for _, set := range settings {
 		args = append(args, "-c", set)
 	}
-	s.process = s.command(context.WithoutCancel(ctx), "postgres", args...)
+	return s, s.launch(ctx, args)
+}
+
+// launch starts the server's process, and waits until it accepts connections.
+func (s *Server) launch(ctx context.Context, args []string) error {
+	s.log.Reset()
+	s.process, s.exited = s.command(context.WithoutCancel(ctx), "postgres", args...), make(chan struct{})
 	s.process.Stderr = &s.log
-	if err = s.process.Start(); err != nil {
-		return nil, fmt.Errorf("postgres: %w", err)
+	if err := s.process.Start(); err != nil {
+		return fmt.Errorf("postgres: %w", err)
 	}
 	go func() {
 		s.exitErr = s.process.Wait()
 		close(s.exited)
 	}()
-	return s, s.awaitReady(ctx)
+	return s.awaitReady(ctx)
+}
+
+// Restart stops the server and starts it again, so that all changes of ALTER SYSTEM apply.
+func (s *Server) Restart(ctx context.Context) error {
+	s.stop(time.Hour) // a killed server would leave its processes behind
+	return s.launch(ctx, s.process.Args[1:])
+}
+
+// stop shuts the server down, and kills it if that takes too long.
+func (s *Server) stop(patience time.Duration) {
+	if s.process == nil || s.process.Process == nil {
+		return
+	}
+	if s.process.Process.Signal(os.Interrupt) != nil { // a fast shutdown, which disconnects clients; Windows has no signals
+		patience = 0
+	}
+	select {
+	case <-s.exited:
+	case <-time.After(patience):
+		_ = s.process.Process.Kill()
+		<-s.exited
+	}
 }
 
 // makeDataDir sets dataDir to a folder that the server's account can use.
@@ -176,15 +204,7 @@ func (s *Server) Address() string { return "host=" + s.dir + " user=postgres dbn
 
 // Close stops the server and removes its folder.
 func (s *Server) Close() error {
-	if s.process != nil && s.process.Process != nil {
-		_ = s.process.Process.Signal(os.Interrupt) // a fast shutdown, which disconnects clients
-		select {
-		case <-s.exited:
-		case <-time.After(10 * time.Second):
-			_ = s.process.Process.Kill()
-			<-s.exited
-		}
-	}
+	s.stop(10 * time.Second)
 	return errors.Join(os.RemoveAll(s.dataDir), os.RemoveAll(s.dir))
 }
 

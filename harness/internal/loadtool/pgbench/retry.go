@@ -73,6 +73,12 @@ func IsOutcomeUnknown(conn *pgconn.PgConn, sql string, status byte, err error) b
 	return isOutcomeUnknown(conn, traitsOf(sql).mayCommit(status), err)
 }
 
+// MayWrite reports whether a text of SQL may change the database.
+func MayWrite(sql string) bool {
+	t := traitsOf(sql)
+	return t.mayCommit('I') && (t.isCompound || !slices.Contains([]string{"commit", "end", "rollback"}, t.firstWord))
+}
+
 // isOutcomeUnknown reports whether a transaction may have been committed in spite of err: the connection broke after a statement that
 // may commit was sent, or the server says that it does not know.
 func isOutcomeUnknown(conn *pgconn.PgConn, mayCommit bool, err error) bool {

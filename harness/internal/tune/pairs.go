@@ -1,0 +1,151 @@
+package tune
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/phantomdb/phantomdb/harness/measure"
+)
+
+// A sample is the result of one run.
+type sample struct {
+	Rate         float64
+	P99          time.Duration
+	Done, Failed int64
+	// Statements has the time and count of each statement, by its index in the profile.
+	Statements map[int]statementSum
+}
+
+type statementSum struct {
+	Count int64
+	Total time.Duration
+}
+
+// A pair has two consecutive runs, without and with a change. The machine's speed drifts, but little within a pair.
+type pair struct{ Before, After sample }
+
+// throughputRatio returns the logarithm of the ratio of the throughputs.
+func (p pair) throughputRatio() float64 {
+	return math.Log(max(p.After.Rate, 1e-3) / max(p.Before.Rate, 1e-3))
+}
+
+func (p pair) p99Ratio() float64 {
+	return math.Log(float64(max(p.After.P99, 1)) / float64(max(p.Before.P99, 1)))
+}
+
+// An estimate is a relative change with its confidence interval: 0.1 is 10 % more.
+type estimate struct {
+	Mean float64 `json:"mean"`
+	Low  float64 `json:"low"`
+	High float64 `json:"high"`
+}
+
+// estimateOf returns the geometric mean of a ratio over two or more pairs, with Student's interval.
+func estimateOf(pairs []pair, logRatio func(pair) float64, confidence float64) estimate {
+	n, mean, squares := float64(len(pairs)), 0.0, 0.0
+	for _, p := range pairs {
+		mean += logRatio(p) / n
+	}
+	for _, p := range pairs {
+		squares += (logRatio(p) - mean) * (logRatio(p) - mean)
+	}
+	half := measure.Student(confidence, len(pairs)+1) * math.Sqrt(squares/(n-1)/n)
+	return estimate{math.Expm1(mean), math.Expm1(mean - half), math.Expm1(mean + half)}
+}
+
+// formatChange formats a relative change as a percentage, or as a factor from three on.
+func formatChange(v float64) string {
+	switch {
+	case v >= 9:
+		return fmt.Sprintf("%.0fx", 1+v)
+	case v >= 2:
+		return fmt.Sprintf("%.1fx", 1+v)
+	}
+	return fmt.Sprintf("%+.0f %%", math.Round(100*v)+0) // without a negative zero
+}
+
+func (e estimate) String() string {
+	return fmt.Sprintf("%s (%s to %s)", formatChange(e.Mean), formatChange(e.Low), formatChange(e.High))
+}
+
+const (
+	// minGain is the least gain in throughput that is worth a change.
+	minGain = 0.03
+	// Screening takes minScreening to maxScreening pairs. It only has to drop the hopeless changes, so its confidence is low.
+	minScreening, maxScreening = 4, 10
+	screeningConfidence        = 0.8
+	// A confirmation looks at its pairs after firstLook, twice and four times as many. Each look confirms a useless change once in 200 times.
+	firstLook, lastLook = 6, 24
+	confidence          = 0.99
+	// p99Slack is the rise of the p99 latency that counts as noise, whatever its interval.
+	p99Slack = 0.1
+	// failureSlack is the same for the share of transactions that fail.
+	failureSlack = 0.01
+)
+
+// A nextPair measures one more pair.
+type nextPair func() (pair, error)
+
+// screen reports whether a change may gain, and returns its pairs.
+func screen(next nextPair) (pairs []pair, isPromising bool, err error) {
+	for len(pairs) < maxScreening {
+		p, err := next()
+		if err != nil {
+			return pairs, false, err
+		}
+		if pairs = append(pairs, p); len(pairs) == 2 && min(pairs[0].throughputRatio(), p.throughputRatio()) > math.Ln2 {
+			return pairs, true, nil
+		}
+		if len(pairs) < minScreening || len(pairs)%2 == 1 { // an even number has both orders equally often
+			continue
+		}
+		switch gain := estimateOf(pairs, pair.throughputRatio, screeningConfidence); {
+		case gain.High < minGain || gain.Mean < 0 && len(pairs) > minScreening:
+			return pairs, false, nil
+		case gain.Mean >= minGain && gain.Low > 0:
+			return pairs, true, nil
+		}
+	}
+	return pairs, estimateOf(pairs, pair.throughputRatio, screeningConfidence).Mean >= 2*minGain, nil
+}
+
+// confirm measures fresh pairs, and returns why they do not confirm a change, or "".
+func confirm(next nextPair) (pairs []pair, objection string, err error) {
+	for look := firstLook; ; look *= 2 {
+		for len(pairs) < look {
+			p, err := next()
+			if err != nil {
+				return pairs, "", err
+			}
+			pairs = append(pairs, p)
+		}
+		gain, tail := estimateOf(pairs, pair.throughputRatio, confidence), estimateOf(pairs, pair.p99Ratio, screeningConfidence)
+		gains := gain.Low > 0 && gain.Mean >= minGain
+		switch before, after := failureShares(pairs); {
+		case after > 1.5*before+failureSlack:
+			return pairs, fmt.Sprintf("%.1f %% of the transactions fail with it, and %.1f %% without", 100*after, 100*before), nil
+		case gains && tail.Mean <= p99Slack:
+			return pairs, "", nil
+		case gains && (tail.Low > 0 || look == lastLook):
+			return pairs, "it raises the p99 latency: " + tail.String(), nil
+		case gain.Mean < minGain || look == lastLook:
+			return pairs, "fresh pairs did not confirm a gain", nil
+		}
+	}
+}
+
+// failureShares returns the shares of the transactions that failed on each side.
+func failureShares(pairs []pair) (before, after float64) {
+	share := func(s sample) float64 {
+		return float64(s.Failed) / float64(max(s.Done+s.Failed, 1)) / float64(len(pairs))
+	}
+	for _, p := range pairs {
+		before, after = before+share(p.Before), after+share(p.After)
+	}
+	return before, after
+}
+
+// errBudget is the error of a measurement for which there is no time.
+var errBudget = errors.New("the budget has ended")

@@ -1,0 +1,125 @@
+package tune
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/phantomdb/phantomdb/harness/internal/admin"
+	"github.com/phantomdb/phantomdb/harness/internal/localcluster"
+	"github.com/phantomdb/phantomdb/harness/internal/sqladdress"
+	"github.com/phantomdb/phantomdb/query/backup"
+)
+
+// A phantomCopy is a copy on a scratch PhantomDB node, or on the user's disposable cluster. Backups make and restore it.
+type phantomCopy struct {
+	tunedServer
+	address string                    // of admin
+	scratch *localcluster.ScratchNode // nil on a disposable cluster
+	dir     string                    // for the backups
+}
+
+const memoryFlag = "memory"
+
+func (p *phantomCopy) open(ctx context.Context, s *source, o *options, r *report) (err error) {
+	if p.dir, err = os.MkdirTemp(os.Getenv("PHANTOM_DIR"), "phantom-tune"); err != nil {
+		return err
+	}
+	p.inheritSessionSettings(s)
+	p.all, p.address = knobsOf(phantomSettings, s.settings, o.trials.Clients(), func(setting) bool { return true }), s.address
+	if !o.isDisposable {
+		if err := p.startScratch(o.memoryBytes); err != nil {
+			return err
+		}
+		r.note("The copy ran on one node. --disposable measures on a cluster, with its replication.")
+	}
+	if p.admin, err = sqladdress.ParseNode(p.address, "phantom tune"); err != nil {
+		return err
+	}
+	if !s.hasRelations { // the database may exist only from its first table on
+		return execute(ctx, p.admin, dropWorkDatabase, "create database "+workDatabase)
+	}
+	dir := filepath.Join(p.dir, "source")
+	if err := backUp(ctx, s.address, s.database, dir); err != nil {
+		return err
+	}
+	return errors.Join(p.restoreFrom(ctx, dir, s.database), os.RemoveAll(dir))
+}
+
+// startScratch starts the node. If the user has named the memory of the real ones, that is a knob.
+func (p *phantomCopy) startScratch(memoryBytes int) (err error) {
+	var flags []string
+	if mib := memoryBytes >> 20; mib > 0 {
+		k := knob{Name: memoryFlag, Scope: serveFlag, IsExplicit: true, Values: []string{fmt.Sprint(mib, "MiB"), fmt.Sprint(2*mib, "MiB"), fmt.Sprint(4*mib, "MiB")}}
+		p.all, flags = append(p.all, k), []string{"--" + memoryFlag, k.Values[0]}
+	}
+	if p.scratch, err = localcluster.StartScratchNode(flags...); err == nil {
+		p.address, err = p.scratch.Address()
+	}
+	return err
+}
+
+func backUp(ctx context.Context, address, database, dir string) error {
+	n, err := admin.OpenBackupNode(address)
+	if err != nil {
+		return err
+	}
+	defer n.Close(ctx)
+	_, err = backup.Create(ctx, n, dir, backup.CreateOptions{Database: database})
+	return err
+}
+
+const dropWorkDatabase = "drop database if exists " + workDatabase + " with (force)"
+
+// restoreFrom replaces the copy by a database of a backup.
+func (p *phantomCopy) restoreFrom(ctx context.Context, dir, database string) (err error) {
+	if err := execute(ctx, p.admin, dropWorkDatabase); err != nil {
+		return err
+	}
+	folder, err := backup.Open(dir)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, folder.Close()) }()
+	n, err := admin.OpenBackupNode(p.address)
+	if err != nil {
+		return err
+	}
+	defer n.Close(ctx)
+	o := backup.RestoreOptions{Database: database, As: workDatabase}
+	if _, err = backup.Restore(ctx, n, folder, o); err != nil && p.scratch == nil {
+		_ = backup.Cancel(context.WithoutCancel(ctx), n, folder, o) // the cluster would keep the rows for a second attempt
+	}
+	return err
+}
+
+func (p *phantomCopy) save(ctx context.Context) error {
+	if err := execute(ctx, p.config(), "analyze"); err != nil {
+		return err
+	}
+	return backUp(ctx, p.address, workDatabase, filepath.Join(p.dir, "base"))
+}
+
+func (p *phantomCopy) restore(ctx context.Context) error {
+	return p.restoreFrom(ctx, filepath.Join(p.dir, "base"), workDatabase)
+}
+
+func (p *phantomCopy) set(_ context.Context, values map[string]string) error {
+	changed := p.update(values)
+	if len(changed) == 0 {
+		return nil
+	}
+	return p.scratch.Restart("--"+memoryFlag, cmp.Or(values[memoryFlag], changed[0].Values[0]))
+}
+
+func (p *phantomCopy) close(ctx context.Context) (err error) {
+	if p.scratch != nil {
+		p.scratch.Close()
+	} else if p.admin != nil {
+		err = execute(ctx, p.admin, dropWorkDatabase)
+	}
+	return errors.Join(err, os.RemoveAll(p.dir))
+}

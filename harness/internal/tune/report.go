@@ -1,0 +1,228 @@
+package tune
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/phantomdb/phantomdb/harness/internal/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/errorkinds"
+	"github.com/phantomdb/phantomdb/harness/internal/textfmt"
+	"github.com/phantomdb/phantomdb/harness/internal/wholefile"
+	"github.com/phantomdb/phantomdb/harness/measure"
+)
+
+// A report has the results.
+type report struct {
+	Workload string  `json:"workload"`
+	Server   string  `json:"server"`
+	IsLog    bool    `json:"is_log"`
+	Seconds  float64 `json:"seconds"`
+	// IsCutShort says that the budget ended before all changes were judged.
+	IsCutShort bool      `json:"cut_short"`
+	Findings   []finding `json:"findings"`
+	// Total compares all confirmed changes with none, if there are several.
+	Total *measurement `json:"total,omitempty"`
+	Notes []string     `json:"notes,omitempty"`
+
+	database string // the quoted name of the user's
+}
+
+// A verdict is the outcome of a change.
+type verdict string
+
+const (
+	confirmed  verdict = "confirmed"
+	onlyCosts  verdict = "only costs" // an existing index, whose removal is a confirmed gain
+	rejected   verdict = "rejected"
+	unmeasured verdict = "unmeasured"
+)
+
+// A finding is a change with its verdict.
+type finding struct {
+	change
+	Verdict     verdict      `json:"verdict"`
+	Reason      string       `json:"reason,omitempty"`
+	Bytes       float64      `json:"bytes,omitempty"` // of an index
+	Measurement *measurement `json:"measurement,omitempty"`
+}
+
+// A measurement summarizes pairs.
+type measurement struct {
+	Pairs int `json:"pairs"`
+	// Before and After are the geometric means of the throughputs.
+	Before float64  `json:"before_per_second"`
+	After  float64  `json:"after_per_second"`
+	Gain   estimate `json:"gain"`
+	P99    estimate `json:"p99_change"`
+	// Effects are ordered by the change of their statement's time, the largest first.
+	Effects []effect `json:"statements"`
+}
+
+// An effect is the mean latency of a statement without and with a change.
+type effect struct {
+	Place  string        `json:"place,omitempty"`
+	Text   string        `json:"text"`
+	Before time.Duration `json:"before_ns"`
+	After  time.Duration `json:"after_ns"`
+	weight float64
+}
+
+// shownCharacters bounds the text of a statement.
+const shownCharacters = 90
+
+// summarize returns the figures of two or more pairs.
+func (l *lab) summarize(pairs []pair) *measurement {
+	m := &measurement{Pairs: len(pairs), Before: 1, Gain: estimateOf(pairs, pair.throughputRatio, confidence), P99: estimateOf(pairs, pair.p99Ratio, confidence)}
+	for _, p := range pairs {
+		m.Before *= math.Pow(p.Before.Rate, 1/float64(len(pairs)))
+	}
+	m.After = m.Before * (1 + m.Gain.Mean)
+	for i, s := range l.statements {
+		var before, after statementSum
+		for _, p := range pairs {
+			a, b := p.Before.Statements[i], p.After.Statements[i]
+			before, after = statementSum{before.Count + a.Count, before.Total + a.Total}, statementSum{after.Count + b.Count, after.Total + b.Total}
+		}
+		if before.Count > 0 && after.Count > 0 {
+			e := effect{Place: s.Place(), Text: s.Short(shownCharacters), Before: before.Total / time.Duration(before.Count), After: after.Total / time.Duration(after.Count)}
+			e.weight = math.Abs(math.Log(float64(e.After+1)/float64(e.Before+1))) * math.Sqrt(float64(s.Total))
+			m.Effects = append(m.Effects, e)
+		}
+	}
+	slices.SortStableFunc(m.Effects, func(a, b effect) int { return cmp.Compare(b.weight, a.weight) })
+	return m
+}
+
+func (r *report) note(format string, args ...any) {
+	r.Notes = append(r.Notes, errorkinds.Printable(fmt.Sprintf(format, args...)))
+}
+
+// with returns the findings with one of some verdicts.
+func (r *report) with(verdicts ...verdict) []finding {
+	return slices.DeleteFunc(slices.Clone(r.Findings), func(f finding) bool { return !slices.Contains(verdicts, f.Verdict) })
+}
+
+// sentence is the result in short.
+func (r *report) sentence() string {
+	found, total := r.with(confirmed), r.Total
+	switch {
+	case len(found) == 0 && r.IsCutShort:
+		return "Nothing better found before the budget ended."
+	case len(found) == 0:
+		return "Nothing better found."
+	case len(found) == 1:
+		total = found[0].Measurement
+	case total == nil:
+		return fmt.Sprintf("%d changes raise the throughput.", len(found))
+	}
+	unit := "transactions per second"
+	if r.IsLog {
+		unit = "statements per second of their own time"
+	}
+	return fmt.Sprintf("%s the throughput from %s to %s %s: %v.", textfmt.Count(len(found), "change raises", "changes raise"),
+		measure.Human(total.Before, "ops/s"), measure.Human(total.After, "ops/s"), unit, total.Gain)
+}
+
+// Figures returns the measurements of a finding in a line.
+func (f finding) Figures() string {
+	var parts []string
+	if m := f.Measurement; m != nil {
+		parts = append(parts, fmt.Sprintf("throughput %v, p99 %s, %d pairs", m.Gain, formatChange(m.P99.Mean), m.Pairs))
+	}
+	if f.Bytes > 0 {
+		parts = append(parts, textfmt.Digits(f.Bytes/1e6, 3)+" MB")
+	}
+	return strings.Join(parts, ", ")
+}
+
+func formatDuration(d time.Duration) string { return measure.Human(float64(d), "-ns") }
+
+// printedEffects is the number of statements below a change in the text. The page has all.
+const printedEffects = 3
+
+// print prints the report as text or JSON.
+func (r *report) print(c *cli.Console, o *options) error {
+	if o.json {
+		e := json.NewEncoder(c.Out)
+		e.SetEscapeHTML(false)
+		e.SetIndent("", "  ")
+		return e.Encode(r)
+	}
+	fmt.Fprintf(c.Out, "%s, %s, %s\n\n%s\n", r.Server, r.Workload, cli.Clock(time.Duration(r.Seconds*1e9)), r.sentence())
+	for _, f := range r.with(confirmed) {
+		fmt.Fprintf(c.Out, "\n%s\n  %s\n", c.Paint(cli.Green, errorkinds.Printable(f.Apply)), f.Figures())
+		for _, e := range f.Measurement.Effects[:min(len(f.Measurement.Effects), printedEffects)] {
+			fmt.Fprintf(c.Out, "  %s -> %s  %s\n", formatDuration(e.Before), formatDuration(e.After), strings.TrimSpace(e.Place+" "+e.Text))
+		}
+	}
+	for _, f := range r.with(onlyCosts) {
+		fmt.Fprintf(c.Out, "\nThis index only costs. If no other client needs it: %s\n  %s\n", errorkinds.Printable(f.Apply), f.Figures())
+	}
+	for i, f := range r.with(rejected, unmeasured) {
+		if i == 0 {
+			fmt.Fprintln(c.Out, "\nnot recommended:")
+		}
+		fmt.Fprintf(c.Out, "  %s: %s\n", errorkinds.Printable(f.Title), strings.TrimSuffix(f.Reason+"; "+f.Figures(), "; "))
+	}
+	fmt.Fprintln(c.Out)
+	for _, note := range r.allNotes() {
+		fmt.Fprintln(c.Out, note)
+	}
+	fmt.Fprintf(c.Out, "Nothing was applied. See %s, undo.sql and tune.html.\n", filepath.Join(o.dir, "apply.sql"))
+	return nil
+}
+
+func (r *report) allNotes() []string {
+	notes := slices.Clone(r.Notes)
+	if slices.ContainsFunc(r.Findings, func(f finding) bool { return f.Measurement != nil }) {
+		notes = append(notes, fmt.Sprintf("Intervals have %.0f %% confidence. Each change was measured on top of those before it.", 100*confidence))
+	}
+	if r.IsCutShort {
+		notes = append(notes, "The same command with a larger --budget goes on from here.")
+	}
+	return notes
+}
+
+// script returns the SQL that applies or undoes the changes. Those that drop an index are comments.
+func (r *report) script(undoes bool) string {
+	var b strings.Builder
+	comment := func(text string) { fmt.Fprintf(&b, "-- %s\n", errorkinds.Printable(text)) }
+	comment(fmt.Sprintf("%s on %s. %s", r.Workload, r.Server, r.sentence()))
+	list := r.with(confirmed, onlyCosts)
+	if len(list) > 0 {
+		comment("Run it with psql -f, outside of a transaction.")
+	}
+	if undoes {
+		slices.Reverse(list)
+	}
+	for _, f := range list {
+		sql := f.Apply
+		if b.WriteString("\n"); undoes {
+			sql = f.Undo
+		}
+		if comment(f.Title + ": " + f.Figures()); f.Verdict == onlyCosts {
+			comment("Only if no other client needs the index: " + sql)
+		} else {
+			b.WriteString(sql + "\n")
+		}
+	}
+	return b.String()
+}
+
+func (r *report) writeFiles(dir string) error {
+	write := func(name, text string) error {
+		return wholefile.Write(filepath.Join(dir, name), func(w io.Writer) error {
+			_, err := io.WriteString(w, text)
+			return err
+		})
+	}
+	return errors.Join(write("apply.sql", r.script(false)), write("undo.sql", r.script(true)), wholefile.Write(filepath.Join(dir, "tune.html"), r.writePage))
+}

@@ -1,0 +1,91 @@
+package search
+
+import (
+	"cmp"
+	"math"
+	"math/rand/v2"
+	"slices"
+)
+
+// A Measure returns the value of the configuration with an index. Higher is better.
+type Measure func(configuration int) (float64, error)
+
+// A Result has the values of a configuration.
+type Result struct {
+	Configuration int
+	Values        []float64
+}
+
+// Mean returns the mean of the values.
+func (r Result) Mean() (mean float64) {
+	for _, v := range r.Values {
+		mean += v / float64(len(r.Values))
+	}
+	return mean
+}
+
+func sortBestFirst(results []Result) {
+	slices.SortStableFunc(results, func(a, b Result) int { return cmp.Compare(b.Mean(), a.Mean()) })
+}
+
+const (
+	// startShare of the runs measure the first configurations of the pool, for the first model.
+	startShare = 0.25
+	// optimism is the number of standard deviations that are added to a prediction, so that unknown regions are tried too.
+	optimism = 0.5
+)
+
+// Explore measures up to runs configurations of a pool, which has the features of each, and returns the results, the best first. It
+// begins with the first ones: these should be good guesses, followed by random ones. After an error it returns the results so far.
+func Explore(pool [][]float64, runs int, measure Measure, random *rand.Rand) (results []Result, err error) {
+	defer func() { sortBestFirst(results) }()
+	var samples []sample
+	isMeasured := make([]bool, len(pool))
+	for next := range min(runs, len(pool)) {
+		if float64(next) >= max(startShare*float64(runs), minSplit) {
+			next = mostPromising(pool, isMeasured, newForest(samples, random))
+		}
+		value, err := measure(next)
+		if err != nil {
+			return results, err
+		}
+		isMeasured[next], samples, results = true, append(samples, sample{pool[next], value}), append(results, Result{next, []float64{value}})
+	}
+	return results, nil
+}
+
+// mostPromising returns the unmeasured configuration with the highest optimistic prediction.
+func mostPromising(pool [][]float64, isMeasured []bool, f forest) (best int) {
+	highest := math.Inf(-1)
+	for i, features := range pool {
+		if mean, deviation := f.predict(features); !isMeasured[i] && mean+optimism*deviation > highest {
+			best, highest = i, mean+optimism*deviation
+		}
+	}
+	return best
+}
+
+// Halve measures the best of some results again, drops the worse half, and repeats that with twice the runs for each until one is left.
+// It uses at most runs measurements. After an error it returns the best so far. results must not be empty.
+func Halve(results []Result, runs int, measure Measure) (Result, error) {
+	n := 1
+	for rounds := 1; 2*n <= len(results) && 2*n*rounds <= runs; rounds++ { // each round has as many runs as the first
+		n *= 2
+	}
+	results = slices.Clone(results[:n])
+	for repeats := 1; len(results) > 1; repeats *= 2 {
+		for range repeats {
+			for i := range results {
+				value, err := measure(results[i].Configuration)
+				if err != nil {
+					sortBestFirst(results)
+					return results[0], err
+				}
+				results[i].Values = append(slices.Clip(results[i].Values), value)
+			}
+		}
+		sortBestFirst(results)
+		results = results[:len(results)/2]
+	}
+	return results[0], nil
+}
