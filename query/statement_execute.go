@@ -30,10 +30,8 @@ func (st *statement) executePlan(ctx context.Context, tx *txn.Tx, p *compiled, n
 	if p.outputArguments != nil {
 		st.session.running.call = p
 	}
-	if st.explained == nil {
-		if err := st.preparedStmt.checkResultColumns(r.Columns); err != nil {
-			return nil, err
-		}
+	if err := st.preparedStmt.checkResultColumns(r.Columns); err != nil {
+		return nil, err
 	}
 	err := st.beginExecution(ctx, tx, p)
 	switch {

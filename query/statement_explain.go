@@ -85,6 +85,7 @@ func (st *statement) explain(ctx context.Context, tx *txn.Tx, p *compiled, now v
 	x := *st.explained
 	outer := *st
 	outer.verify, outer.explained = x.verify, nil
+	outer.preparedStmt = nil // its columns are those of EXPLAIN
 	began := time.Now()
 	if x.analyze || x.verify {
 		outer.report = new(exec.Report)

@@ -297,6 +297,22 @@ func TestPreparedFollowsSettings(t *testing.T) {
 	})
 }
 
+// Drivers prepare every statement.
+func TestPreparedExplainAnalyze(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		s := boot(t, 1, 0).engines[0].Session()
+		defer s.Close(t.Context())
+		run(t, s, "create table d (id int primary key)")
+		for _, sql := range []string{"explain analyze insert into d values (1)", "explain analyze select * from d where id = 1", "explain (verify) select * from d"} {
+			p, err := s.Prepare(t.Context(), sql, nil)
+			require.NoError(t, err)
+			r, err := s.RunPrepared(t.Context(), p, nil)
+			require.NoError(t, err, sql)
+			require.Equal(t, "QUERY PLAN", r.Columns[0].Name)
+		}
+	})
+}
+
 // A prepared statement keeps its entry of the plan cache. When that is dropped, it plans once and keeps the new one.
 func TestPreparedOutlivesItsPlans(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {

@@ -31,11 +31,17 @@ type Capacity struct {
 // Capacities returns the capacities in some results: those that harness.Capacity measured (capacity-ops/s), and
 // if p99 is above 0, for each benchmark with several numbers of clients the highest throughput whose 99th
 // percentile is at most p99. The latter is a lower bound, because a closed loop only offers as much load as it
-// completes.
+// completes. For the results of phantom load it returns the highest rate of an open loop that the server kept up with, within p99 if that
+// is above 0.
 func Capacities(set *results.Set, p99 time.Duration) (list []Capacity) {
 	loops := map[string]*Capacity{}
 	var order []string
+	var loads []*results.Row
 	for _, row := range set.Rows() {
+		if row.Package == loadPackage {
+			loads = append(loads, row)
+			continue
+		}
 		if rates := row.Values("capacity-ops/s"); len(rates) > 0 {
 			c := capacityOf(row, rates)
 			c.Level = "the benchmark's own service level"
@@ -67,7 +73,7 @@ func Capacities(set *results.Set, p99 time.Duration) (list []Capacity) {
 			list = append(list, *c)
 		}
 	}
-	return list
+	return append(list, loadCapacities(loads, p99)...)
 }
 
 // capacityOf returns the capacity of a row whose samples reached these rates.
@@ -106,6 +112,8 @@ const minNodes = 3
 // Nodes returns how many machines a load needs if one of them can fail. The capacity is that of the given
 // number of machines, and each may use at most share of its own, in (0, 1]. It allows for an uneven load by
 // dividing the capacity by 1 + Uneven. The result is at least minNodes.
+//
+// Deprecated: It assumes that capacity grows in proportion to the nodes. phantom plan takes that from a measured curve.
 func (c *Capacity) Nodes(load float64, machines int, share float64) int {
 	each := c.LowerBound() / float64(machines) * share / (1 + c.Uneven)
 	return max(minNodes, int(math.Ceil(load/each-1e-9))+1)

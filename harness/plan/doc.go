@@ -1,8 +1,6 @@
-// Package plan does capacity planning: it computes from benchmark results how much load a cluster can serve and how
-// many nodes a load needs, and forecasts when a growing load will exceed the capacity.
+// Package plan finds in benchmark results how much load a system can serve, for phantom plan.
 //
-// Capacities returns the highest load within a service level from results, and omits benchmarks that show none.
-// NewForecast fits a line to past loads, and returns an error if they are not sufficient. The caller has to print their
+// Capacities returns the highest load within a service level, and omits benchmarks that show none. The caller has to print its
 // assumptions.
 //
 // # Concurrency

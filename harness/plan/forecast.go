@@ -76,6 +76,8 @@ type Forecast struct {
 
 // NewForecast fits the line by least squares. It returns an error for fewer than MinLoads loads, and if all
 // have the same time.
+//
+// Deprecated: A line knows no daily or weekly cycle. phantom plan --forecast does.
 func NewForecast(loads []Load) (*Forecast, error) {
 	f, err := fit(loads)
 	if err != nil {

@@ -30,6 +30,7 @@ func execute(c *cli.Console) int {
 
 // commandLine returns all commands, grouped by purpose.
 func commandLine() *cli.CommandLine {
+	load := cli.StopOnHangup(loadtool.Command(localcluster.StartForLoad))
 	return &cli.CommandLine{
 		About: "phantom runs, administers and benchmarks PhantomDB.",
 		Start: `  {program} serve --data DIR     start a node
@@ -43,9 +44,9 @@ func commandLine() *cli.CommandLine {
 			cli.Group("Database", server.Command(), sqlshell.Command(), server.VersionCommand()),
 			cli.Group("Administration", admin.BackupCommand(), admin.RestoreCommand(), admin.UpgradeCommand(), admin.RemoveCommand(),
 				admin.RepairCommand(), admin.UserCommand(), admin.CertCommand(), probe.Command()),
-			cli.Group("Validation and load testing", validate.Command(), cli.StopOnHangup(loadtool.Command(localcluster.StartForLoad)),
+			cli.Group("Validation and load testing", validate.Command(), load,
 				cli.StopOnHangup(loadtool.VersusCommand(localcluster.Servers)), cli.StopOnHangup(tune.Command())),
-			cli.Group("Benchmarking", benchtool.Commands()...),
+			cli.Group("Benchmarking", benchtool.Commands(load)...),
 		),
 	}
 }

@@ -36,6 +36,7 @@ over the '--config' file.
 | variable | effect |
 |---|---|
 | 'PGUSER', 'PGPASSWORD' and the other variables of libpq | defaults for SQL addresses |
+| 'PGDATABASE', 'PGBENCH_RANDOM_SEED' | defaults for 'load --pgbench', as for pgbench |
 | 'GOMEMLIMIT' | replaces the limit that 'serve' derives from '--memory' for the Go runtime |
 | 'GOMAXPROCS' | replaces the number of threads on which 'serve' runs Go code: one more than the CPUs, or its CPU quota |
 | 'GOGC' | replaces the lower value with which large results files are compared |
@@ -44,7 +45,7 @@ over the '--config' file.
 | 'PATH', 'GOROOT' | select the go command that builds benchmarks |
 
 The following variables configure the benchmarks that commands such as 'run' and 'gate' start. 'validate' reads those that its
-flags name, and 'PHANTOM_TARGET'. 'validate', 'load' and 'versus' keep the data of their servers under 'PHANTOM_DIR'.
+flags name, and 'PHANTOM_TARGET'. 'validate', 'load', 'versus' and 'tune' keep the data of their servers under 'PHANTOM_DIR'.
 
 | variable | effect |
 |---|---|

@@ -2,9 +2,9 @@ package benchtool
 
 import "github.com/phantomdb/phantomdb/harness/internal/cli"
 
-// Commands returns all commands for benchmarks.
-func Commands() []*cli.Command {
-	return append(BenchgateCommands(), scaleCommand(), planCommand(), bandsCommand())
+// Commands returns all commands for benchmarks. load is the command that plan --verify runs.
+func Commands(load *cli.Command) []*cli.Command {
+	return append(BenchgateCommands(), scaleCommand(), planCommand(load), bandsCommand())
 }
 
 // BenchgateCommands returns the commands of benchgate: those that are useful in any Go module.

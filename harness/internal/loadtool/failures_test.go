@@ -88,5 +88,5 @@ func TestInterruptedRunIsIncomplete(t *testing.T) {
 
 	page := shown(t, r.plan)
 	require.Contains(t, page.Status.Sentence, "interrupted")
-	require.Equal(t, "cut short after 5s", page.Tables[0].Rows[1][7].Text)
+	require.Equal(t, "cut short after 5s", page.Tables[0].Rows[1][8].Text)
 }

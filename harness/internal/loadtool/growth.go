@@ -210,7 +210,7 @@ func (g *growthMonitor) write(c *cli.Console) {
 		var facts []string
 		for _, x := range []struct{ column, text string }{{memoryColumn, "B of memory"}, {goroutinesColumn, " goroutines"}, {dataColumn, "B of data"}} {
 			if v := s.last(x.column); !math.IsNaN(v) {
-				facts = append(facts, formatSI(v)+x.text)
+				facts = append(facts, textfmt.SI(v)+x.text)
 			}
 		}
 		if len(facts) == 0 {
@@ -228,19 +228,6 @@ func (g *growthMonitor) write(c *cli.Console) {
 	}
 }
 
-// formatSI formats a number with three digits and an SI prefix, such as "1.5 M".
-func formatSI(v float64) string {
-	for _, u := range []struct {
-		size float64
-		name string
-	}{{1e12, " T"}, {1e9, " G"}, {1e6, " M"}, {1e3, " k"}} {
-		if math.Abs(v) >= 0.9995*u.size { // also what rounds to 1000 of the next smaller prefix
-			return textfmt.Digits(v/u.size, 3) + u.name
-		}
-	}
-	return textfmt.Digits(v, 3)
-}
-
 const day = 24 * 60 * 60
 
 // forecast returns a clause on the daily growth of the data and on when the disk will be full, "" if the run was too
@@ -254,7 +241,7 @@ func (s *serverSeries) forecast() string {
 	if mean <= margin {
 		return "; the data shows no significant growth"
 	}
-	text := fmt.Sprintf("; with this load the data grows by %sB per day (%sB to %sB)", formatSI(mean*day), formatSI((mean-margin)*day), formatSI((mean+margin)*day))
+	text := fmt.Sprintf("; with this load the data grows by %sB per day (%sB to %sB)", textfmt.SI(mean*day), textfmt.SI((mean-margin)*day), textfmt.SI((mean+margin)*day))
 	if free := s.last(freeColumn); !math.IsNaN(free) {
 		days := func(rate float64) string { return textfmt.Digits(free/rate/day, 3) }
 		text += fmt.Sprintf(", and the disk is full in %s days (%s to %s)", days(mean), days(mean+margin), days(mean-margin))

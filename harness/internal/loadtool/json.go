@@ -1,11 +1,11 @@
 package loadtool
 
 import (
-	"encoding/json"
 	"io"
 	"slices"
 	"time"
 
+	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/loadtool/loadtest"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
@@ -170,8 +170,5 @@ func (r *summary) writeJSON(w io.Writer) error {
 	for _, f := range r.profile.findings {
 		out.Advice = append(out.Advice, jsonFinding{f.Kind, f.Summary, slices.Clone(f.Evidence), f.Next, r.plan.testCommand(f.Test), f.Test.Expect})
 	}
-	e := json.NewEncoder(w)
-	e.SetEscapeHTML(false)
-	e.SetIndent("", "  ")
-	return e.Encode(out)
+	return cli.WriteJSON(w, out)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/drift"
+	"github.com/phantomdb/phantomdb/harness/internal/textfmt"
 )
 
 const (
@@ -151,7 +152,7 @@ func (s *serverSeries) leakSources(uptime *artifact.Series, column string) (text
 	}
 	for _, c := range costs {
 		if c.Head > c.Base && len(texts) < maxLeakSources {
-			texts = append(texts, fmt.Sprintf("%s (+%s%s)", c.Function, formatSI(c.Head-c.Base), unit))
+			texts = append(texts, fmt.Sprintf("%s (+%s%s)", c.Function, textfmt.SI(c.Head-c.Base), unit))
 		}
 	}
 	return texts

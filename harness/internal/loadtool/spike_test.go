@@ -92,6 +92,8 @@ func loadMockUntil(t *testing.T, interrupt time.Duration, dial pgconn.DialFunc, 
 		require.NoError(t, err)
 		p.nodes[0].DialFunc = dial
 		r = &summary{plan: p}
+		_, err = p.openMetrics(c)
+		require.NoError(t, err)
 		require.NoError(t, p.openPage(c, r))
 		require.NoError(t, p.prepareAndMeasure(ctx, c, r))
 		p.watcher.finish(r.verdict(), nil)

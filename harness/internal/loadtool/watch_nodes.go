@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/latencyseries"
 	"github.com/phantomdb/phantomdb/harness/internal/livepage"
 	"github.com/phantomdb/phantomdb/harness/internal/nodemetrics"
+	"github.com/phantomdb/phantomdb/harness/internal/textfmt"
 )
 
 // The metrics of a node that the page shows.
@@ -215,7 +216,7 @@ func (w *watcher) nodeTable() livepage.Table {
 	for _, n := range w.nodes {
 		row := []livepage.Cell{{Text: n.name}, {Text: "does not answer", State: "missed"}, {}, {}, {}}
 		if n.current != nil {
-			row = []livepage.Cell{{Text: n.name}, {Text: "serves", State: "kept"}, {Text: fmt.Sprint(n.current[leadsMetric])}, {Text: fmt.Sprint(n.current[copiesMetric])}, {Text: formatSI(n.current[memoryMetric]) + "B"}}
+			row = []livepage.Cell{{Text: n.name}, {Text: "serves", State: "kept"}, {Text: fmt.Sprint(n.current[leadsMetric])}, {Text: fmt.Sprint(n.current[copiesMetric])}, {Text: textfmt.SI(n.current[memoryMetric]) + "B"}}
 		}
 		t.Rows = append(t.Rows, row)
 	}

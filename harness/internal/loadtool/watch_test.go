@@ -39,7 +39,7 @@ func shown(t *testing.T, p *plan) livepage.About {
 // watchedRun measures a server that stalls from the fifth second to the eighth.
 func watchedRun(t *testing.T, levels ...string) *plan {
 	t.Helper()
-	p := &plan{clients: 2, page: "page.html", rate: load.Constant(100), rateText: "100", length: 30 * time.Second, checks: []*check{{text: "constant = select 1"}}}
+	p := &plan{clients: 2, outputs: outputs{page: "page.html"}, rate: load.Constant(100), rateText: "100", length: 30 * time.Second, checks: []*check{{text: "constant = select 1"}}}
 	var err error
 	p.mix, err = load.NewMix(load.Kind{Name: "order", Weight: 1}, load.Kind{Name: "read", Weight: 1})
 	require.NoError(t, err)
@@ -100,7 +100,7 @@ func TestMissedLevelAlertsAtOnce(t *testing.T) {
 
 // More kinds than readers can tell apart by their colours have a table.
 func TestManyKinds(t *testing.T) {
-	p := &plan{page: "page.html"}
+	p := &plan{outputs: outputs{page: "page.html"}}
 	var kinds []load.Kind
 	for _, name := range []string{"q1", "q2", "q3", "q4", "q5", "q6", "q7"} {
 		kinds = append(kinds, load.Kind{Name: name, Weight: 1})
@@ -134,7 +134,7 @@ func TestWrongCheckIsAnAlert(t *testing.T) {
 // Node events since the last scrape are marked on the time axis, and resource usage is shown per transaction.
 func TestNodesOnThePage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := &plan{page: "page.html", cluster: twoNodes{}}
+		p := &plan{outputs: outputs{page: "page.html"}, cluster: twoNodes{}}
 		var err error
 		p.mix, err = load.NewMix(load.Kind{Name: "order", Weight: 1})
 		require.NoError(t, err)
@@ -174,7 +174,7 @@ func TestNodesOnThePage(t *testing.T) {
 // 0 B would be wrong for nodes that lack the metric, and for those that only simulate syncs.
 func TestUnknownWritesAreNotShown(t *testing.T) {
 	scraped := func(metrics map[string]float64, faults ...fault.Kind) *plan {
-		p := &plan{page: "page.html", cluster: twoNodes{}, faults: faults}
+		p := &plan{outputs: outputs{page: "page.html"}, cluster: twoNodes{}, faults: faults}
 		require.NoError(t, p.openPage(&cli.Console{}, &summary{plan: p}))
 		for second := range int64(2) {
 			p.watcher.recordNodeMetrics(time.Unix(second, 0), []map[string]float64{metrics, metrics})
@@ -190,7 +190,7 @@ func TestUnknownWritesAreNotShown(t *testing.T) {
 }
 
 func TestOnlyHeavyGarbageCollectionIsMarked(t *testing.T) {
-	p := &plan{page: "page.html", cluster: twoNodes{}}
+	p := &plan{outputs: outputs{page: "page.html"}, cluster: twoNodes{}}
 	require.NoError(t, p.openPage(&cli.Console{}, &summary{plan: p}))
 	p.watcher.recordNodeMetrics(time.Now(), []map[string]float64{{gcMetric: 1}, {gcMetric: 1}})
 	p.watcher.recordNodeMetrics(time.Now(), []map[string]float64{{gcMetric: 1.01}, {gcMetric: 1.3}})
@@ -206,7 +206,7 @@ func TestNodeWithoutAnAnswer(t *testing.T) {
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer silent.Close()
-	p := &plan{page: "page.html"}
+	p := &plan{outputs: outputs{page: "page.html"}}
 	p.growth.addresses = []string{silent.Addr().String(), node.URL}
 	require.NoError(t, p.openPage(&cli.Console{}, &summary{plan: p}))
 	p.watcher.scrapeNodes(t.Context())

@@ -26,3 +26,16 @@ func SignedDigits(v float64, n int) string {
 	}
 	return text
 }
+
+// SI formats a number with three digits and an SI prefix, such as "1.5 M".
+func SI(v float64) string {
+	for _, u := range []struct {
+		size float64
+		name string
+	}{{1e12, " T"}, {1e9, " G"}, {1e6, " M"}, {1e3, " k"}} {
+		if math.Abs(v) >= 0.9995*u.size { // also what rounds to 1000 of the next smaller prefix
+			return Digits(v/u.size, 3) + u.name
+		}
+	}
+	return Digits(v, 3)
+}

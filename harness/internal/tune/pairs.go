@@ -74,10 +74,11 @@ const (
 	// minGain is the least gain in throughput that is worth a change.
 	minGain = 0.03
 	// Screening takes minScreening to maxScreening pairs. It only has to drop the hopeless changes, so its confidence is low.
-	minScreening, maxScreening = 4, 10
+	minScreening, maxScreening = 4, 12
 	screeningConfidence        = 0.8
-	// A confirmation looks at its pairs after firstLook, twice and four times as many. Each look confirms a useless change once in 200 times.
-	firstLook, lastLook = 6, 24
+	// A confirmation looks at its pairs after firstLook, and then whenever they have doubled. Each look confirms a useless change once
+	// in 200 times.
+	firstLook, lastLook = 6, 96
 	confidence          = 0.99
 	// p99Slack is the rise of the p99 latency that counts as noise, whatever its interval.
 	p99Slack = 0.1
@@ -102,13 +103,13 @@ func screen(next nextPair) (pairs []pair, isPromising bool, err error) {
 			continue
 		}
 		switch gain := estimateOf(pairs, pair.throughputRatio, screeningConfidence); {
-		case gain.High < minGain || gain.Mean < 0 && len(pairs) > minScreening:
+		case gain.High < minGain || gain.Mean < 0 && len(pairs) >= 2*minScreening:
 			return pairs, false, nil
 		case gain.Mean >= minGain && gain.Low > 0:
 			return pairs, true, nil
 		}
 	}
-	return pairs, estimateOf(pairs, pair.throughputRatio, screeningConfidence).Mean >= 2*minGain, nil
+	return pairs, estimateOf(pairs, pair.throughputRatio, screeningConfidence).Mean >= minGain, nil
 }
 
 // confirm measures fresh pairs, and returns why they do not confirm a change, or "".
@@ -130,10 +131,16 @@ func confirm(next nextPair) (pairs []pair, objection string, err error) {
 			return pairs, "", nil
 		case gains && (tail.Low > 0 || look == lastLook):
 			return pairs, "it raises the p99 latency: " + tail.String(), nil
-		case gain.Mean < minGain || look == lastLook:
+		case isHopeless(pairs) || look == lastLook:
 			return pairs, "fresh pairs did not confirm a gain", nil
 		}
 	}
+}
+
+// isHopeless reports whether more pairs are unlikely to confirm a gain. On a noisy machine the mean of a few misses a real one.
+func isHopeless(pairs []pair) bool {
+	gain := estimateOf(pairs, pair.throughputRatio, screeningConfidence)
+	return gain.High < minGain || gain.Mean < 0 && len(pairs) > firstLook || gain.Mean < minGain && len(pairs) > 2*firstLook
 }
 
 // failureShares returns the shares of the transactions that failed on each side.

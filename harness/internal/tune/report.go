@@ -2,7 +2,6 @@ package tune
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -151,10 +150,7 @@ const printedEffects = 3
 // print prints the report as text or JSON.
 func (r *report) print(c *cli.Console, o *options) error {
 	if o.json {
-		e := json.NewEncoder(c.Out)
-		e.SetEscapeHTML(false)
-		e.SetIndent("", "  ")
-		return e.Encode(r)
+		return cli.WriteJSON(c.Out, r)
 	}
 	fmt.Fprintf(c.Out, "%s, %s, %s\n\n%s\n", r.Server, r.Workload, cli.Clock(time.Duration(r.Seconds*1e9)), r.sentence())
 	for _, f := range r.with(confirmed) {

@@ -114,6 +114,47 @@ groups:
             If phantom probe is fast, the statements are expensive: run explain (analyze, dist).
             Otherwise compare the CPU usage and the disks of the nodes.
 
+      # Three times as slow as at this time yesterday, unless it was like that a week ago. A node without a day of history has no alert.
+      - alert: PhantomDBLatencyUnusual
+        expr: >-
+          histogram_quantile(0.99, sum by (job, instance, le) (rate(phantomdb_sql_statement_seconds_bucket[15m]))) > 0.005
+          > 3 * histogram_quantile(0.99, sum by (job, instance, le) (rate(phantomdb_sql_statement_seconds_bucket[1h] offset 23h30m)))
+          and sum by (job, instance) (rate(phantomdb_sql_statement_seconds_count[15m])) > 1
+          unless histogram_quantile(0.99, sum by (job, instance, le) (rate(phantomdb_sql_statement_seconds_bucket[15m])))
+          < 3 * histogram_quantile(0.99, sum by (job, instance, le) (rate(phantomdb_sql_statement_seconds_bucket[1h] offset 6d23h30m)))
+        for: 30m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The 99th percentile of statement latency at {{ $labels.instance }} is {{ $value | humanizeDuration }}, three times the usual."
+          description: >-
+            Look for what has changed: a deployment, a larger table, a dropped index. pg_stat_statements has the
+            slow statements, and phantom tune looks for indexes on a copy.
+
+      # Both windows, because a bulk load that has ended still tilts the longer one.
+      - alert: PhantomDBDiskFillsUp
+        expr: >-
+          phantomdb_disk_free_bytes
+          and predict_linear(phantomdb_disk_free_bytes[6h], 3 * 86400) < 0
+          and predict_linear(phantomdb_disk_free_bytes[20m], 3 * 86400) < 0
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} will be full within three days; {{ $value | humanize1024 }}B are free."
+          description: >-
+            Enlarge the disk, add nodes, or delete data. A transaction that stays open keeps old row versions.
+            phantom plan --forecast dates it from a longer history of phantomdb_data_bytes.
+
+      # Compactions write new files before they delete old ones, and the log preallocates.
+      - alert: PhantomDBDiskAlmostFull
+        expr: phantomdb_disk_free_bytes < 0.1 * phantomdb_data_bytes or phantomdb_disk_free_bytes < 2^30
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has only {{ $value | humanize1024 }}B free."
+          description: >-
+            A node stops when a write fails. Enlarge the disk, or remove other files from it; never those in the
+            node's directory.
+
   - name: phantomdb-probe
     rules:
       - alert: PhantomDBWritesLost

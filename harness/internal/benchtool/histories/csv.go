@@ -8,11 +8,11 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/benchtext"
+	"github.com/phantomdb/phantomdb/harness/internal/spreadsheet"
 )
 
 // csvColumns are the required columns, in any order.
@@ -20,11 +20,6 @@ var csvColumns = []string{"date", "commit", "benchmark", "unit", "value"}
 
 // csvSeparators are the separators that spreadsheets use, depending on the locale.
 const csvSeparators = ",;\t"
-
-var (
-	decimalCommaCell = regexp.MustCompile(`(?m)(^|;)"?-?[\d.]+,\d+"?(;|\r?$)`)
-	groupedNumber    = regexp.MustCompile(`^-?[1-9]\d{0,2}(\.\d{3})+(,\d+)?$`)
-)
 
 // preambleForm matches what precedes the header: empty lines, and the line that tells Excel the separator.
 var preambleForm = regexp.MustCompile(`^[ \r\n]*(?:"?sep=."?[ \r\n]+)?`)
@@ -57,7 +52,7 @@ func readCSV(name, text string) (*History, error) {
 		return nil, &benchtext.Error{Line: firstLine + 1, Text: fmt.Sprintf("no column %s: expected a line with the names %s, and perhaps package",
 			strings.Join(missing, ", "), strings.Join(csvColumns, ", "))}
 	}
-	t := &table{at: at, decimalComma: comma == ';', groupsDigits: comma == ';' && decimalCommaCell.MatchString(text), runs: map[string]*tableRun{}}
+	t := &table{at: at, numbers: spreadsheet.NumbersOf(text, comma), runs: map[string]*tableRun{}}
 	r := csv.NewReader(strings.NewReader(text[len(begin):]))
 	r.Comma, r.FieldsPerRecord, r.TrimLeadingSpace, r.ReuseRecord = comma, -1, comma != '\t', true
 	for n := 0; ; n++ {
@@ -87,11 +82,10 @@ func readCSV(name, text string) (*History, error) {
 
 // A table collects the rows of a CSV file.
 type table struct {
-	at           map[string]int // columns by name
-	decimalComma bool
-	groupsDigits bool // a value has a decimal comma, so points separate thousands
-	runs         map[string]*tableRun
-	order        []*tableRun
+	at      map[string]int // columns by name
+	numbers spreadsheet.Numbers
+	runs    map[string]*tableRun
+	order   []*tableRun
 }
 
 type tableRun struct {
@@ -115,22 +109,16 @@ func (t *table) add(line int, row []string) error {
 		return nil // spreadsheets end with such rows
 	}
 	date, commit, name, unit, number := cell("date"), cell("commit"), cell("benchmark"), unitOf(cell("unit")), cell("value")
-	at, err := parseTime(date)
+	at, err := spreadsheet.ParseTime(date)
 	if err != nil {
 		return err
 	}
 	if name == "" {
 		return errors.New("no benchmark: expected its name")
 	}
-	if t.groupsDigits && groupedNumber.MatchString(number) {
-		number = strings.ReplaceAll(number, ".", "")
-	}
-	if t.decimalComma && !strings.Contains(number, ".") {
-		number = strings.Replace(number, ",", ".", 1)
-	}
-	v, err := strconv.ParseFloat(number, 64)
-	if err != nil || v-v != 0 {
-		return fmt.Errorf("value %q: expected a number such as 1234.5", cell("value"))
+	v, err := t.numbers.Parse(number)
+	if err != nil {
+		return err
 	}
 	key := date + "\x00" + commit
 	run := t.runs[key]
@@ -150,14 +138,4 @@ func (t *table) add(line int, row []string) error {
 	r := run.samples[benchmark][sample]
 	r.values = append(r.values, value{unit, v})
 	return nil
-}
-
-// parseTime parses date formats that begin with the year. In others, day and month are ambiguous.
-func parseTime(s string) (time.Time, error) {
-	for _, form := range []string{time.RFC3339, time.DateOnly, time.DateTime, "2006-01-02T15:04:05", "2006-01-02 15:04", "2006-01-02 15:04:05 -0700", "2006/01/02"} {
-		if at, err := time.Parse(form, s); err == nil {
-			return at, nil
-		}
-	}
-	return time.Time{}, fmt.Errorf("date %q: expected one such as 2026-11-03 or 2026-11-03T04:05:06Z", s)
 }

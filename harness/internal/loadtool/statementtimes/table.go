@@ -3,6 +3,7 @@ package statementtimes
 import (
 	"cmp"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -19,12 +20,12 @@ type Key struct {
 	Text   string
 }
 
-// Place returns the script and the line, or "" for a statement of a log.
+// Place returns the script's file name and the line, or "" for a statement of a log.
 func (k Key) Place() string {
 	if k.Script == "" {
 		return ""
 	}
-	return fmt.Sprintf("%s:%d", k.Script, k.Line)
+	return fmt.Sprintf("%s:%d", filepath.Base(k.Script), k.Line)
 }
 
 // Short returns the text as one printable line of at most n characters.

@@ -1,0 +1,100 @@
+//go:build unix
+
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness/internal/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/cli/clitest"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
+	"github.com/phantomdb/phantomdb/harness/target/postgres"
+)
+
+const (
+	tunedSchema = `create table "Orders" (id int primary key, customer int, paid int, n int);
+		insert into "Orders" select i, i, 1, 0 from generate_series(1, 200000) i; analyze "Orders";`
+	tunedScript = `\set id random(1, 200000)
+update "Orders" set n = n + 1 where customer = :id;
+`
+	// tunedState shows any change that tune must not make.
+	tunedState = `select sum(n) from "Orders"; select indexname from pg_indexes where tablename = 'Orders'; select datname from pg_database order by 1;`
+)
+
+func mustRunSQL(t *testing.T, sql, address string) string {
+	out, errs, status := sqlWith(t, sql, address)
+	require.Zero(t, status, errs)
+	return out
+}
+
+// The index is found on a copy, and the scripts apply and undo it.
+func TestTuneFindsAnIndex(t *testing.T) {
+	slowtest.Mark(t)
+	t.Parallel()
+	at, dir := postgres.Need(t).Address(), t.TempDir()
+	mustRunSQL(t, tunedSchema, at)
+	before := mustRunSQL(t, tunedState, at)
+	out, errs, status := phantom(t, clitest.NoGo, "tune", scriptFile(t, "pay.sql", tunedScript), at, "--only=indexes", "--for=1s", "--warmup=0s", "-c=2", "--dir", dir, "--json")
+	require.Zero(t, status, errs)
+	var report struct {
+		Findings []struct {
+			Title, Verdict string
+			Bytes          float64
+		}
+	}
+	require.NoError(t, json.Unmarshal([]byte(out), &report))
+	require.Len(t, report.Findings, 1, out)
+	require.Equal(t, `index on public."Orders" (customer) confirmed`, report.Findings[0].Title+" "+report.Findings[0].Verdict, out)
+	require.Greater(t, report.Findings[0].Bytes, 1e6)
+	require.Equal(t, before, mustRunSQL(t, tunedState, at))
+	require.NoFileExists(t, filepath.Join(dir, "journal.json"))
+
+	read := func(name string) string {
+		text, err := os.ReadFile(filepath.Join(dir, name))
+		require.NoError(t, err)
+		return string(text)
+	}
+	require.Contains(t, read("tune.html"), "update &#34;Orders&#34; set n")
+	require.Contains(t, mustRunSQL(t, read("apply.sql")+tunedState, at), "orders_customer_idx")
+	mustRunSQL(t, read("undo.sql"), at)
+	require.Equal(t, before, mustRunSQL(t, tunedState, at))
+}
+
+// An interrupt leaves a disposable cluster as it was, and the same command resumes.
+func TestTuneResumes(t *testing.T) {
+	slowtest.Mark(t)
+	t.Parallel()
+	node, _ := serving(t)
+	at, dir := node["sql"], t.TempDir()
+	mustRunSQL(t, strings.ReplaceAll(tunedSchema, "200000", "5000"), at)
+	before := mustRunSQL(t, tunedState, at)
+	args := []string{"tune", scriptFile(t, "pay.sql", tunedScript), at, "--disposable", "--for=1s", "--warmup=0s", "-c=2", "--dir", dir}
+	for _, step := range []string{"building", "screening"} {
+		ctx, cancel := context.WithCancel(t.Context())
+		var errs clitest.Buffer
+		ended := make(chan int)
+		go func() {
+			ended <- dispatch(ctx, &cli.Console{Out: &errs, Err: &errs, Getenv: func(string) string { return "" }}, args)
+		}()
+		for journal := []byte(nil); !strings.Contains(string(journal), step); {
+			select {
+			case <-ended:
+				require.FailNow(t, "it has ended", errs.String())
+			case <-time.After(20 * time.Millisecond):
+				journal, _ = os.ReadFile(filepath.Join(dir, "journal.json"))
+			}
+		}
+		cancel()
+		require.Equal(t, cli.StatusInterrupted, <-ended, errs.String())
+		require.Equal(t, step == "screening", strings.Contains(errs.String(), "resuming after"), errs.String())
+		require.Equal(t, before, mustRunSQL(t, tunedState, at))
+	}
+}

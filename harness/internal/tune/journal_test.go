@@ -1,0 +1,31 @@
+package tune
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestJournalResumes(t *testing.T) {
+	dir, measured := t.TempDir(), 0
+	run := func(source string) (resumes bool) {
+		j, err := openJournal(dir, "flags")
+		require.NoError(t, err)
+		resumes = j.requireSource(source)
+		rate, err := remember(j, profileKey, func() (float64, error) {
+			measured++
+			return 1.5, nil
+		})
+		require.NoError(t, err)
+		require.Equal(t, 1.5, rate)
+		return resumes
+	}
+	require.False(t, run("one index"))
+	require.True(t, run("one index"))
+	require.Equal(t, 1, measured)
+	require.False(t, run("two indexes"), "the user has applied a change")
+	require.Equal(t, 2, measured)
+
+	_, err := openJournal(dir, "other flags")
+	require.ErrorContains(t, err, "remove it, or choose another --dir")
+}

@@ -1,0 +1,50 @@
+package tune
+
+import (
+	"math"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness"
+)
+
+func TestMain(m *testing.M) { harness.Main(m) }
+
+// recommendations returns how many of 400 changes pass screening and confirmation, if pairs vary by 15 %.
+func recommendations(t *testing.T, after func(random *rand.Rand) sample) (n int) {
+	for seed := range uint64(400) {
+		random := rand.New(rand.NewPCG(seed, 3))
+		next := func() (pair, error) {
+			p := pair{sample{Rate: 1, P99: time.Second, Done: 100}, after(random)}
+			p.After.Rate *= math.Exp(0.15 * random.NormFloat64())
+			p.After.P99 = time.Duration(float64(p.After.P99) * math.Exp(0.15*random.NormFloat64()))
+			return p, nil
+		}
+		if _, isPromising, _ := screen(next); isPromising {
+			_, objection, err := confirm(next)
+			if require.NoError(t, err); objection == "" {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+func TestVerdicts(t *testing.T) {
+	constant := func(s sample) func(*rand.Rand) sample { return func(*rand.Rand) sample { return s } }
+	require.LessOrEqual(t, recommendations(t, constant(sample{Rate: 1, P99: time.Second, Done: 100})), 4, "no effect")
+	require.GreaterOrEqual(t, recommendations(t, constant(sample{Rate: 1.15, P99: time.Second, Done: 100})), 360, "a gain of 15 %")
+	require.LessOrEqual(t, recommendations(t, constant(sample{Rate: 2, P99: 1500 * time.Millisecond, Done: 100})), 0, "a higher p99")
+	require.Zero(t, recommendations(t, constant(sample{Rate: 2, P99: time.Second, Done: 90, Failed: 10})), "failures are fast")
+	unstable := func(random *rand.Rand) sample {
+		return sample{Rate: []float64{1.3, 1.3, 0.55}[random.IntN(3)], P99: time.Second, Done: 100}
+	}
+	require.LessOrEqual(t, recommendations(t, unstable), 24, "it mostly gains, and sometimes collapses")
+}
+
+func TestFormatChange(t *testing.T) {
+	require.Equal(t, "+0 % (-12 % to 3.5x)", estimate{-0.001, -0.12, 2.5}.String())
+}
