@@ -128,7 +128,11 @@ func (s *planSpec) sentence(p *capacityPlan, f *forecast.Forecast) string {
 	}
 	text := subject + whenReached(f, p.Capacity, verb)
 	if peak := f.History.LastPeak(); peak > p.Capacity {
-		text = fmt.Sprintf("%sis %s already: the load has been %s in the last week", subject, verb, formatLoad(peak))
+		certainty := "may be"
+		if p.Broke > 0 && peak >= p.Broke {
+			certainty = "is"
+		}
+		text = fmt.Sprintf("%s%s %s already: the load has been %s in the last week", subject, certainty, verb, formatLoad(peak))
 	}
 	switch earliest, _, _ := f.Reaches(p.NodesHold); {
 	case p.Nodes == 0:
