@@ -73,7 +73,7 @@ func Capacities(set *results.Set, p99 time.Duration) (list []Capacity) {
 			list = append(list, *c)
 		}
 	}
-	return append(list, loadCapacities(loads, p99)...)
+	return append(list, loadCapacities(loads, set.Skips, p99)...)
 }
 
 // capacityOf returns the capacity of a row whose samples reached these rates.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/results"
@@ -17,7 +18,7 @@ const maxFailedShare = 0.01
 
 // loadCapacities returns a capacity for each script and number of clients in the rows of phantom load. Loads that vary, such as ramps, say
 // nothing about one rate. No load above the throughput of the closed loop can hold.
-func loadCapacities(rows []*results.Row, p99 time.Duration) (list []Capacity) {
+func loadCapacities(rows []*results.Row, skips []results.Skip, p99 time.Duration) (list []Capacity) {
 	level := "the rate that the server keeps up with"
 	if p99 > 0 {
 		level = fmt.Sprintf("p99 <= %v", p99)
@@ -36,7 +37,7 @@ func loadCapacities(rows []*results.Row, p99 time.Duration) (list []Capacity) {
 			i, list, broke = len(list), append(list, Capacity{Package: row.Package, Name: name, Procs: row.Procs, Level: level}), append(broke, nil)
 		}
 		asked, err := strconv.ParseFloat(last[0].Value, 64)
-		switch held, isKnown := holds(row, p99); {
+		switch held, isKnown := holds(row, countOverloads(row, skips), p99); {
 		case last[0].Value == "max":
 			broke[i] = append(broke[i], row.Median("ops/s"))
 		case err != nil || !isKnown:
@@ -56,14 +57,23 @@ func loadCapacities(rows []*results.Row, p99 time.Duration) (list []Capacity) {
 	return slices.DeleteFunc(list, func(c Capacity) bool { return c.Rate.N == 0 })
 }
 
-// holds reports whether the server kept up with the load of a row, within p99 unless that is 0. With too few transactions for a p99, the
-// maximum and the p90 may still decide it. An overloaded sample is invalid and has a throughput; one of a late generator has none.
-func holds(row *results.Row, p99 time.Duration) (held, isKnown bool) {
+// countOverloads returns how many samples of a row were overloaded. Others are invalid because of an interrupt or a late generator.
+func countOverloads(row *results.Row, skips []results.Skip) (n int) {
+	for _, s := range skips {
+		if s.Of(row.Package, row.Name) && strings.HasPrefix(s.Why, "overloaded") {
+			n++
+		}
+	}
+	return n
+}
+
+// holds reports whether the server kept up with the load of a row, in most samples, and within p99 unless that is 0. With too few
+// transactions for a p99, the maximum and the p90 may still decide it.
+func holds(row *results.Row, overloads int, p99 time.Duration) (held, isKnown bool) {
 	limit := float64(p99)
 	switch {
-	case row.Invalid() == len(row.Samples):
-		_, wasOverloaded := row.Samples[0].Get("ops/s")
-		return false, wasOverloaded
+	case overloads >= len(row.Samples)-row.Invalid():
+		return false, overloads > 0
 	case row.Median("errors/op") > maxFailedShare || row.Median("ops/s") == 0:
 		return false, true
 	case p99 <= 0 || row.Median("max-ns") <= limit:

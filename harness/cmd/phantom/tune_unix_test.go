@@ -98,3 +98,41 @@ func TestTuneResumes(t *testing.T) {
 		require.Equal(t, before, mustRunSQL(t, tunedState, at))
 	}
 }
+
+// A disposable PostgreSQL gets its settings back, also those that a killed run has left. The load reaches no other database.
+func TestTuneRestoresADisposableServer(t *testing.T) {
+	slowtest.Mark(t)
+	t.Parallel()
+	at := postgres.Need(t).Address()
+	mustRunSQL(t, strings.ReplaceAll(tunedSchema, "200000", "5000")+`
+		create foreign data wrapper elsewhere; create server audit foreign data wrapper elsewhere;
+		alter system set wal_compression = pglz; select pg_reload_conf();
+		create database phantom_tune_base; comment on database phantom_tune_base is '{"wal_compression": "", "fsync": "on"}';`, at)
+	const settings = "select name, setting from pg_file_settings where sourcefile ~ 'auto.conf'; select datname from pg_database where datname ~ 'tune'"
+	script := scriptFile(t, "pay.sql", tunedScript)
+	args := []string{"tune", script, at, "--disposable", "--only=settings", "--for=1s", "--warmup=0s", "-c=2", "--dir", t.TempDir()}
+
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var errs clitest.Buffer
+	ended := make(chan int, 1)
+	go func() {
+		ended <- dispatch(ctx, &cli.Console{Out: &errs, Err: &errs, Getenv: func(string) string { return "" }}, args)
+	}()
+	other := at + " dbname=template1" // a session in the user's database would keep it from being copied
+	for !strings.Contains(mustRunSQL(t, settings, other), "4GB") {
+		require.Empty(t, ended, errs.String())
+		time.Sleep(50 * time.Millisecond)
+	}
+	require.Equal(t, "0\n", strings.TrimLeft(mustRunSQL(t, "copy (select count(*) from pg_foreign_server) to stdout", at+" dbname=phantom_tune"), " "))
+	_, refusal, status := phantom(t, clitest.NoGo, append(args, "--dir", t.TempDir())...)
+	require.Equal(t, cli.StatusMissing, status)
+	require.Contains(t, refusal, "another phantom tune is running")
+	cancel()
+	require.Equal(t, cli.StatusInterrupted, <-ended, errs.String())
+	require.NotRegexp(t, "wal_|fsync|phantom_tune", mustRunSQL(t, settings, other))
+
+	_, refusal, status = phantom(t, clitest.NoGo, "tune", scriptFile(t, "a.sql", "select 1;\nalter system set fsync = off;"), at, "--disposable")
+	require.Equal(t, cli.StatusBadInput, status)
+	require.Contains(t, refusal, "a.sql:2: the statement changes the server")
+}

@@ -15,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/forecast"
 	"github.com/phantomdb/phantomdb/harness/internal/program"
+	"github.com/phantomdb/phantomdb/harness/internal/wholefile"
 	"github.com/phantomdb/phantomdb/harness/plan"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
@@ -50,9 +51,9 @@ several sizes. --verify runs load at --target or at the forecast load, and says 
 BenchmarkCapacity searches the load itself. For other benchmarks --p99 selects the highest throughput of a closed loop
 that meets the level.
 
-Exit status: 0 if there is headroom at --load; 1 if there is none, or --verify refutes the prediction; 2 for bad input;
-3 if the results have no capacity, the history is too short, no measurement supports the nodes for --target or --nodes,
-or the load of --verify has no result.
+Exit status: 0 if there is headroom at --load; 1 if there is none, --nodes do not hold --target, or --verify refutes the
+prediction; 2 for bad input; 3 if the results have no capacity, the history is too short, no measurement supports the
+nodes for --target or --nodes, or the load of --verify has no result.
 `,
 	}
 }
@@ -122,6 +123,10 @@ func (s *planSpec) check() error {
 		return fmt.Errorf("--nodes %d: expected at least %d, so that one can be down", s.nodes, minNodes)
 	case s.verifies && len(s.loadArgs) == 0:
 		return errors.New("--verify: expected -- and the arguments of load, such as -- order.sql db1:5432")
+	case slices.ContainsFunc(s.loadArgs, regexp.MustCompile(`^--?(pgbench|json|rate)(=|$)`).MatchString):
+		return errors.New("--verify chooses the rate and reads the results itself: expected the arguments of load without --pgbench, --rate and --json")
+	case wholefile.IsAnyOf(s.page, slices.Concat(s.files, s.scaling, []string{s.history, s.metric})):
+		return fmt.Errorf("--page %s is an input: expected another file", s.page)
 	case s.page != "" && s.history == "" && s.metric == "":
 		return errors.New("--page needs --history or --forecast")
 	case s.csv && s.json:
@@ -129,6 +134,9 @@ func (s *planSpec) check() error {
 	}
 	return nil
 }
+
+// staleAge is that of a history from which the user is told where it ends.
+const staleAge = 14 * forecast.Day
 
 // runPlan prints a forecast, or a capacity plan for each selected benchmark in the result files, and returns the exit status.
 func runPlan(ctx context.Context, c *cli.Console, self *cli.Command, args []string, load *cli.Command) int {
@@ -154,6 +162,9 @@ func runPlan(ctx context.Context, c *cli.Console, self *cli.Command, args []stri
 			cli.Complain(c, "plan", err)
 			return cli.StatusMissing
 		}
+		if last := len(history.Values) - 1; time.Since(history.At(last)) > staleAge+history.Step {
+			c.Remark("plan", "the history ends on %s, and the forecast begins there", history.Format(last))
+		}
 	}
 	if s.metric != "" {
 		return s.runForecast(c, f)
@@ -165,10 +176,18 @@ func runPlan(ctx context.Context, c *cli.Console, self *cli.Command, args []stri
 func (s *planSpec) readCapacities(c *cli.Console) ([]plan.Capacity, int) {
 	set, read := readResults(c, "plan", s.files...)
 	if read == cli.StatusBadInput {
+		if slices.ContainsFunc(s.files, func(name string) bool { return strings.HasSuffix(name, ".csv") || strings.HasSuffix(name, ".json") }) {
+			c.Remark("plan", "results are the --out of load; a history goes after --history or --forecast")
+		}
 		return nil, read
 	}
 	list := slices.DeleteFunc(plan.Capacities(set, s.p99), func(x plan.Capacity) bool { return !s.bench.MatchString(x.Name) })
 	vain := s.failedSearches(set)
+	for _, skip := range set.Skips {
+		if strings.HasPrefix(skip.Name, "Load/") && !strings.HasPrefix(skip.Why, "overloaded") {
+			c.Remark("plan", "%s has no result, so the capacity may be too low: %s", skip.Name, skip.Why)
+		}
+	}
 	switch {
 	case len(list) == 0:
 		cli.Complain(c, "plan", fmt.Errorf("no capacity in the results: %w", cmp.Or(vain, s.noCapacityReason(set))))
@@ -210,15 +229,15 @@ func (s *planSpec) failedSearches(set *results.Set) error {
 
 // noCapacityReason explains why the results have no capacity, unless a search has failed.
 func (s *planSpec) noCapacityReason(set *results.Set) error {
+	if slices.ContainsFunc(set.Samples, func(s *results.Sample) bool { return s.Base == "Load" }) {
+		return errors.New("no load held: expected the --out of phantom load with a curve or --rate, in which a load meets --p99; its table shows the latencies")
+	}
 	for _, row := range set.Rows() {
 		for _, skip := range set.Skips {
 			if s.bench.MatchString(row.Name) && row.Invalid() == len(row.Samples) && strings.TrimPrefix(skip.Name, "Benchmark") == row.Name {
 				return fmt.Errorf("%s: %s: expected a machine that is not busy with anything else", row.Name, skip.Why)
 			}
 		}
-	}
-	if slices.ContainsFunc(set.Samples, func(s *results.Sample) bool { return s.Base == "Load" }) {
-		return errors.New("no load held: expected the --out of phantom load with a curve or --rate, and with --p99 a load that meets it in 1000 transactions")
 	}
 	if !slices.ContainsFunc(set.Samples, func(s *results.Sample) bool { return s.Mode != "" }) {
 		return errors.New("a time per operation does not show the capacity at a latency limit: expected benchmarks that run through harness.Run, which measures that")

@@ -60,6 +60,10 @@ assuming that
 		require.Contains(t, out, want)
 	}
 
+	out, _, status = phantom(t, clitest.NoGo, "plan", f[0], "--machines", "3", "--nodes", "3", "--target", "50000")
+	require.Equal(t, 1, status)
+	require.Contains(t, out, "3 nodes hold 5333/s with one of them down, less than 50 k/s")
+
 	out, _, status = phantom(t, clitest.NoGo, "plan", f[0], "--load", "12000", "--json")
 	require.Equal(t, 1, status, "there is no room")
 	var doc struct{ Capacities []capacityPlan }
@@ -116,6 +120,12 @@ BenchmarkLoad/script=order/clients=20/load=0.1 900 100 ops/s 0 errors/op 3e6 p90
 BenchmarkLoad/script=order/clients=20/load=0.5 5000 500 ops/s 0 errors/op 15e6 p99-ns 9e7 max-ns
 BenchmarkLoad/script=order/clients=20/load=0.7 7000 700 ops/s 0 errors/op 4e7 p99-ns 9e7 max-ns
 BenchmarkLoad/script=order/clients=20/load=0.9 9000 800 ops/s 1 invalid 0.1 errors/op
+# skipped BenchmarkLoad/script=order/clients=20/load=0.9: overloaded: 9 of 90 operations were waiting
+BenchmarkLoad/script=order/clients=20/rate=750 9000 750 ops/s 1 invalid 0 errors/op
+# skipped BenchmarkLoad/script=order/clients=20/rate=750: cut short after 2s
+BenchmarkLoad/script=order/clients=20/rate=950 9000 950 ops/s 0 errors/op 9e7 p99-ns 9e7 max-ns
+BenchmarkLoad/script=order/clients=20/rate=950 9000 900 ops/s 1 invalid 0 errors/op
+# skipped BenchmarkLoad/script=order/clients=20/rate=950: overloaded: 9 of 90 operations were waiting
 PASS
 `
 
@@ -124,7 +134,7 @@ func TestPlanReadsTheCurveOfALoad(t *testing.T) {
 	for p99, want := range map[string]string{
 		"10ms": "capacity 100/s, n = 1, within p99 <= 10ms; 500/s broke it",
 		"20ms": "capacity 500/s, n = 1, within p99 <= 20ms; 700/s broke it",
-		"0s":   "capacity 700/s, n = 1, within the rate that the server keeps up with; 1000/s broke it",
+		"0s":   "capacity 700/s, n = 1, within the rate that the server keeps up with; 950/s broke it",
 	} {
 		out, errs, status := phantom(t, clitest.NoGo, "plan", f[0], "--p99", p99)
 		require.Zero(t, status, errs)
@@ -138,18 +148,19 @@ func TestPlanReadsTheCurveOfALoad(t *testing.T) {
 // The server of this test holds its level up to 300 per second, and the curve says 500.
 func TestPlanVerifies(t *testing.T) {
 	load := &cli.Command{Run: func(_ context.Context, c *cli.Console, _ *cli.Command, args []string) int {
-		require.Subset(t, args, []string{"order.sql", "db1:5432", "p99 < 20ms"})
+		require.Subset(t, args, []string{"order.sql", "db1:5432", "-c", "20"})
 		rate, err := strconv.ParseFloat(args[slices.Index(args, "--rate")+1], 64)
 		require.NoError(t, err)
-		fmt.Fprintf(c.Out, `{"measurements": [{"overloaded": %v, "latency_ms": {"p99": %v}}]}`, rate > 300, rate/20)
-		return map[bool]int{true: cli.StatusMiss}[rate > 300]
+		fmt.Fprintf(c.Out, `{"measurements": [{"done": 2000, "failed": %d, "overloaded": %v, "latency_ms": {"p99": %v}}]}`, map[float64]int{100: 200}[rate], rate > 800, (rate-100)/10)
+		return map[bool]int{true: cli.StatusMiss}[rate > 800]
 	}}
 	f := files(t, loadCurve)
 	for _, x := range []struct {
 		target, want string
 		status       int
 	}{
-		{"200", "The prediction held: at 200/s the level held, with a p99 of 10 ms.", 0},
+		{"200", "The prediction held: at 200/s the level held, with a p99 of 10 ms, in 2000 transactions.", 0},
+		{"100", "the level was lost, in 2200 transactions of which 200 failed.", 1},
 		{"400", "The prediction did not hold: at 400/s the level was lost", 1},
 		{"600", "No measurement predicted the level at 600/s. In a run the level was lost", 0},
 		{"900", "The prediction held: at 900/s the level was lost", 0},
@@ -178,6 +189,13 @@ func TestPlanForecastsAMetric(t *testing.T) {
 	text, err := os.ReadFile(page)
 	require.NoError(t, err)
 	require.Contains(t, string(text), "&lt;b&gt;size, 10 steps of 1 day")
+
+	var free strings.Builder
+	for day := range 20 {
+		fmt.Fprintf(&free, "2026-05-%02d,%d\n", 1+day, 300-10*day)
+	}
+	out, _, _ = phantom(t, clitest.NoGo, "plan", "--forecast", files(t, free.String())[0], "--limit", "50")
+	require.Contains(t, out, "The limit of 50 is reached from above on 26 May 2026.")
 
 	_, errs, status = phantom(t, clitest.NoGo, "plan", "--forecast", f[0], "--horizon", "30d")
 	require.Equal(t, 3, status)

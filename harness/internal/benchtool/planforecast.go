@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -173,7 +174,7 @@ func summarizeForecast(f *forecast.Forecast) *loadForecast {
 		Day: g.Format(len(g.Values) + at), Load: f.Values[at], Low: f.Low[at], High: f.High[at], Loads: len(g.Values) - g.Gaps(), Checked: f.Checked, Held: f.Held,
 	}
 	for back := (at/week + 1) * week; back <= len(g.Values)+at && s.PerDay == 0; back += week { // the same weekday
-		if earlier := g.Values[len(g.Values)+at-back]; !math.IsNaN(earlier) {
+		if earlier := g.Values[len(g.Values)+at-back]; !math.IsNaN(earlier) && !slices.Contains(f.Outliers, len(g.Values)+at-back) {
 			s.PerDay = (s.Load - earlier) / (float64(back) * float64(g.Step) / float64(forecast.Day))
 		}
 	}
@@ -204,8 +205,9 @@ func (s *loadForecast) writeCSV(c *cli.Console) {
 	c.Remark("plan", "%s", s.record())
 }
 
-// describeHistory says what was read.
-func describeHistory(g *forecast.Grid) string {
+// describeHistory says what was read, and what was left out.
+func describeHistory(f *forecast.Forecast) string {
+	g := f.History
 	step := strings.TrimSuffix(strings.TrimSuffix(g.Step.String(), "0m0s"), "m0s")
 	if g.Step%forecast.Day == 0 {
 		step = textfmt.Plural(int(g.Step/forecast.Day), "day")
@@ -222,6 +224,10 @@ func describeHistory(g *forecast.Grid) string {
 	if g.Restarts > 0 {
 		text += ", " + textfmt.Plural(g.Restarts, "restart")
 	}
+	if n := len(f.Outliers); n > 0 {
+		last := f.Outliers[n-1]
+		text += fmt.Sprintf(", %s left out (the last: %s on %s)", textfmt.Plural(n, "outlier"), textfmt.SI(g.Values[last]), g.Format(last))
+	}
 	return text
 }
 
@@ -234,8 +240,8 @@ func dateOf(f *forecast.Forecast, step int) string {
 }
 
 // whenReached completes a sentence on when a forecast reaches a limit. verb is a participle, such as "lost".
-func whenReached(f *forecast.Forecast, limit float64, verb string) string {
-	earliest, expected, latest := f.Reaches(limit)
+func whenReached(f *forecast.Forecast, reaches func(float64) (earliest, expected, latest int), limit float64, verb string) string {
+	earliest, expected, latest := reaches(limit)
 	switch end := dateOf(f, len(f.Values)-1); {
 	case earliest < 0:
 		return fmt.Sprintf("is not %s by %s, where the forecast ends", verb, end)
@@ -259,9 +265,13 @@ func (s *planSpec) runForecast(c *cli.Console, f *forecast.Forecast) int {
 	var limits []chartLimit
 	if s.limit != nil {
 		limits = []chartLimit{{"limit", *s.limit}}
-		sentence = fmt.Sprintf("The limit of %s %s. %s", number(*s.limit), whenReached(f, *s.limit, "reached"), sentence)
+		reaches, verb := f.Reaches, "reached"
+		if last := f.History.Values[len(f.History.Values)-1]; last > *s.limit { // such as free space
+			reaches, verb = f.FallsTo, "reached from above"
+		}
+		sentence = fmt.Sprintf("The limit of %s %s. %s", number(*s.limit), whenReached(f, reaches, *s.limit, verb), sentence)
 	}
-	facts := []string{describeHistory(f.History), told.record()}
+	facts := []string{describeHistory(f), told.record()}
 	var err error
 	switch {
 	case s.csv:

@@ -52,7 +52,7 @@ func (s *planSpec) report(ctx context.Context, c *cli.Console, capacities []plan
 	}
 	for i := range capacities {
 		p := s.planCapacity(&capacities[i], f, r.Forecast)
-		if p.Headroom != nil && *p.Headroom < 0 {
+		if p.Headroom != nil && *p.Headroom < 0 || p.Nodes > 0 && p.NodesHold < s.target {
 			status = cli.StatusMiss
 		} else if p.NoNodes != "" && (s.target > 0 || s.nodes > 0) && !s.verifies && status == cli.StatusOK {
 			status = cli.StatusMissing
@@ -90,7 +90,7 @@ func (s *planSpec) planCapacity(x *plan.Capacity, f *forecast.Forecast, told *lo
 	if p.Target == 0 && told != nil {
 		p.Target = slices.Max(f.High)
 	}
-	if p.Target > 0 || s.nodes > 0 {
+	if s.target > 0 || s.nodes > 0 || p.Target > 0 && (len(s.scaling) > 0 || s.machines >= minNodes) {
 		s.planNodes(&p)
 	}
 	if f == nil {
@@ -126,7 +126,7 @@ func (s *planSpec) sentence(p *capacityPlan, f *forecast.Forecast) string {
 	if s.p99 > 0 {
 		subject, verb = "The p99 level ", "lost"
 	}
-	text := subject + whenReached(f, p.Capacity, verb)
+	text := subject + whenReached(f, f.Reaches, p.Capacity, verb)
 	if peak := f.History.LastPeak(); peak > p.Capacity {
 		certainty := "may be"
 		if p.Broke > 0 && peak >= p.Broke {
@@ -179,6 +179,9 @@ func (p *capacityPlan) facts() []string {
 	}
 	if p.Nodes > 0 {
 		lines = append(lines, fmt.Sprintf("%d nodes hold %s with one of them down", p.Nodes, formatLoad(p.NodesHold)))
+		if p.NodesHold < p.Target {
+			lines[len(lines)-1] += ", less than " + formatLoad(p.Target)
+		}
 	}
 	if p.NoNodes != "" {
 		lines = append(lines, "no number of nodes: "+p.NoNodes)
@@ -191,7 +194,7 @@ func (s *loadForecast) loadFacts(f *forecast.Forecast) []string {
 	return []string{
 		fmt.Sprintf("load on %s: %s, from %s to %s with %.0f %%; %s/s per day", s.Day, formatLoad(s.Load), formatLoad(s.Low), formatLoad(s.High),
 			100*forecast.Confidence, textfmt.SignedDigits(s.PerDay, 3)),
-		"history: " + describeHistory(f.History), s.record(),
+		"history: " + describeHistory(f), s.record(),
 	}
 }
 

@@ -43,7 +43,11 @@ func explainFlagError(fs *flag.FlagSet, err error) string {
 			why = "expected no value, or true or false"
 		}
 	}
-	return fmt.Sprintf("%s %s: %s", dashed(f.Name), value, why)
+	name := "--" + f.Name // --p99 is no -p with a value
+	if len(f.Name) == 1 {
+		name = name[1:]
+	}
+	return fmt.Sprintf("%s %s: %s", name, value, why)
 }
 
 // gluedValue matches a flag of one letter with its value, as getopt accepts it: -c4 or -Mprepared.

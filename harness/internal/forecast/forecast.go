@@ -2,6 +2,7 @@ package forecast
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -18,6 +19,8 @@ type Forecast struct {
 	History *Grid
 	// Values, Low and High have an element for each step after the history.
 	Values, Low, High []float64
+	// Outliers are the steps of the history that count as gaps, because they are isolated spikes or outages.
+	Outliers []int
 	// Checked is the number of past values that had an interval, of a forecast made only from earlier values. Held were inside it.
 	Checked, Held int
 	// Error is the sum of the absolute errors of these forecasts over that of the values, and NaN if there were none.
@@ -50,13 +53,20 @@ type backtest struct {
 func New(g *Grid, horizon int) (*Forecast, error) {
 	n := len(g.Values)
 	if known := n - g.Gaps(); known < MinValues || 2*known < n {
-		return nil, fmt.Errorf("%d values in %d steps of %v: expected at least %d for a forecast, and no more gaps than values", known, n, g.Step, MinValues)
+		return nil, fmt.Errorf("%d values and %d gaps: expected at least %d for a forecast, and no more gaps than values", known, n-known, MinValues)
 	}
 	if horizon < 1 || horizon > MaxHorizon(g) {
 		return nil, fmt.Errorf("a forecast for %s: the history supports one from %s up to %s", g.Format(n+horizon-1), g.Format(n), g.Format(n+MaxHorizon(g)-1))
 	}
 	periods := periodsOf(g)
-	h, rules := newHistory(g.Values, periods), rulesOf(periods)
+	values, outliers := slices.Clone(g.Values), findOutliers(g.Values, periods[len(periods)-1])
+	for i, v := range outliers {
+		values[i] = v
+	}
+	h, rules := newHistory(values, periods), rulesOf(periods)
+	for i := range outliers {
+		h.isKnown[i] = false
+	}
 	var past []backtest
 	for _, origin := range origins(n, horizon, periods) {
 		b := backtest{origin: origin, byRule: make([][]float64, len(rules))}
@@ -67,7 +77,7 @@ func New(g *Grid, horizon int) (*Forecast, error) {
 		b.mixed = mix(b.byRule, weights(h, past, origin, len(rules)))
 		past = append(past, b)
 	}
-	f := &Forecast{History: g, Values: past[len(past)-1].mixed}
+	f := &Forecast{History: g, Values: past[len(past)-1].mixed, Outliers: slices.Sorted(maps.Keys(outliers))}
 	floor := math.Inf(-1)
 	if !slices.ContainsFunc(g.Values, func(v float64) bool { return v < 0 }) {
 		floor = 0
@@ -164,4 +174,12 @@ func (f *Forecast) Reaches(limit float64) (earliest, expected, latest int) {
 		return slices.IndexFunc(values, func(v float64) bool { return v >= limit*(1-roundingError) })
 	}
 	return first(f.High), first(f.Values), first(f.Low)
+}
+
+// FallsTo is Reaches for a limit below the values.
+func (f *Forecast) FallsTo(limit float64) (earliest, expected, latest int) {
+	first := func(values []float64) int {
+		return slices.IndexFunc(values, func(v float64) bool { return v <= limit*(1+roundingError) })
+	}
+	return first(f.Low), first(f.Values), first(f.High)
 }

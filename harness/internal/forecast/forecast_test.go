@@ -79,11 +79,37 @@ func TestIntervalsHold(t *testing.T) {
 func TestRefusals(t *testing.T) {
 	line := func(i int) float64 { return float64(i) }
 	_, err := New(gridOf(Day, 7, line), 1)
-	require.ErrorContains(t, err, "7 values in 7 steps of 24h0m0s: expected at least 8")
+	require.ErrorContains(t, err, "7 values and 0 gaps: expected at least 8")
 	_, err = New(gridOf(Day, 20, line), 11)
 	require.EqualError(t, err, "a forecast for 2026-06-03: the history supports one from 2026-05-24 up to 2026-06-02")
 
 	f, err := New(gridOf(Day, 8, func(i int) float64 { return 70 - 10*float64(i) }), 4)
 	require.NoError(t, err)
 	require.Equal(t, []float64{0, 0, 0, 0}, f.Values, "a load does not fall below zero")
+}
+
+// One spike or outage does not turn the trend, but a new level counts.
+func TestOutliers(t *testing.T) {
+	lastOf := func(change func(values []float64)) (float64, []int) {
+		random := rand.New(rand.NewPCG(1, 1))
+		g := gridOf(Day, 90, func(day int) float64 { return 100 + 2*float64(day) + 5*random.NormFloat64() })
+		change(g.Values)
+		f, err := New(g, 45)
+		require.NoError(t, err)
+		return f.Values[44], f.Outliers
+	}
+	for _, step := range []int{0, 60, 89} {
+		for _, v := range []float64{0, 5000} {
+			last, outliers := lastOf(func(values []float64) { values[step] = v })
+			require.Equal(t, []int{step}, outliers)
+			require.InEpsilon(t, 368, last, 0.05)
+		}
+	}
+	last, outliers := lastOf(func(values []float64) {
+		for i := 85; i < 90; i++ {
+			values[i] += 500
+		}
+	})
+	require.Empty(t, outliers)
+	require.Greater(t, last, 600.0)
 }

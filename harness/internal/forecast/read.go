@@ -123,10 +123,12 @@ func (m prometheusSeries) name() string {
 
 var (
 	// dataLine matches the time at the start of a line, in any notation, and the separator after it.
-	dataLine = regexp.MustCompile(`(?m)^[ \t]*"?(?:\d{1,4}[-/.]\d\d?[-/.]\d{1,4}(?:[T ]\d\d?:[\d:.]+(?:Z| ?[-+][\d:]+| [AP]M)?)?|\d{9,13}(?:\.\d+)?)"? *?([,;\t]| +[-\d])`)
+	dataLine = regexp.MustCompile(`(?m)^[ \t]*"?(?:\d{1,4}[-/.]\d\d?[-/.]\d{1,4}(?:[T ]\d\d?:[\d:.]+(?:Z| ?[-+][\d:]+| [AP]M)?)?|\d{8,13}(?:\.\d+)?)"? *?([,;\t|]| +[-\d])`)
 	// spacedTime matches a date and a time of day that a space separates, as it may the cells.
 	spacedTime = regexp.MustCompile(`(?m)^(\d{4}-\d\d-\d\d) (\d\d:)`)
-	gapCell    = regexp.MustCompile(`^(?i)(|nan|null|none|n/?a|#n/a|-|undefined)$`)
+	// rowCount matches the last line of psql's tables.
+	rowCount = regexp.MustCompile(`(?m)^\(\d+ rows?\)$`)
+	gapCell  = regexp.MustCompile(`^(?i)(|nan|null|none|n/?a|#n/a|-|undefined)$`)
 	// withUnit matches a number as dashboards format it: 1,234.5 or 1.2 GiB.
 	withUnit = regexp.MustCompile(`^(-?[\d.,]+) *(?:([kKMGT])(i?))? ?(?:B|%|[a-z]+/s|ops)?$`)
 )
@@ -136,10 +138,10 @@ func readTable(text string) (all []Series, err error) {
 	at := dataLine.FindStringSubmatchIndex(text)
 	if at == nil {
 		first, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
-		return nil, fmt.Errorf("line 1: %.60q: expected lines with a time and a number, such as 2026-05-04 1200", first)
+		return nil, fmt.Errorf("line 1: %.60q: neither it nor a later line begins with a time: expected lines such as 2026-05-04,1200", first)
 	}
 	separator, before, body := rune(text[at[2]]), text[:at[0]], text[at[0]:]
-	if separator == ' ' {
+	if body = rowCount.ReplaceAllString(body, ""); separator == ' ' {
 		body = spacedTime.ReplaceAllString(body, "${1}T$2")
 	}
 	rowsOf := func(text string) *csv.Reader {
@@ -149,7 +151,7 @@ func readTable(text string) (all []Series, err error) {
 	}
 	heading := strings.TrimSpace(before)
 	names, _ := rowsOf(heading[strings.LastIndexByte(heading, '\n')+1:]).Read() // a title is no error
-	numbers := spreadsheet.NumbersOf(body, separator)
+	numbers := spreadsheet.NumbersOf(body, separator).OfOneMagnitude(body)
 	for r := rowsOf(body); ; {
 		row, err := r.Read()
 		if errors.Is(err, io.EOF) {

@@ -34,6 +34,8 @@ func TestFormats(t *testing.T) {
 		"2026-05-04 00:00:00  1200.5\n2026-05-05 00:00:00  1300\n2026-05-07 00:00:00  1400\n",
 		"\ufeffLoad of the shop\n\ntime;tps\n2026-05-04;1.200,5\n2026-05-05;1300\n2026-05-06;\n2026-05-07;1400\n;\n",
 		"sep=,\n\"Time\",\"tps\"\n2026-05-04 00:00:00,\"1,200.5\"\n2026-05-05 00:00:00,1.3 K\n2026-05-06 00:00:00,null\n2026-05-07 00:00:00,1.4K ops/s\n",
+		"20260504|1200.5\n20260505|1300\n20260507|1400\n",
+		"  day | tps\n-----+-----\n 2026-05-04 00:00:00+00 | 1200.5\n 2026-05-05 00:00:00+00 |   1300\n 2026-05-07 00:00:00+00 |   1400\n(3 rows)\n\n",
 		"1777852800000\t1200.5\n1777939200\t1300\n2026-05-07T00:00:00Z\t1400\n",
 		`{"status":"success","data":{"resultType":"matrix","result":[{"metric":{},"values":[[1777852800,"1200.5"],[1777939200,"1300"],[1778025600,"NaN"],[1778112000,"1400"]]}]}}`,
 	} {
@@ -41,6 +43,9 @@ func TestFormats(t *testing.T) {
 		require.NoError(t, err, text)
 		require.Equal(t, "2026-05-04 24h0m0s [1200.5 1300 NaN 1400]", fmt.Sprint(g.Format(0), " ", g.Step, " ", g.Values), text)
 	}
+	g, err := read(t, "2026-05-04;996\n2026-05-05;1.002\n", Options{})
+	require.NoError(t, err)
+	require.Equal(t, []float64{996, 1002}, g.Values)
 	for text, want := range map[string]string{
 		"":                                 "line 1: ",
 		"time,tps\n05/04/2026,1\n":         `line 2: date "05/04/2026": expected one such as 2026-11-03`,

@@ -90,6 +90,9 @@ func (p *plan) nodesWithMetrics() (all []node) {
 	return all
 }
 
+// databaseSeries is the name of the series with the size of a database that has no metrics.
+const databaseSeries = "database"
+
 // findGrowthSources adds a series to p.growth for each node with a metrics address. Without such nodes it adds one for
 // pg_database_size, if the server has that function.
 func (p *plan) findGrowthSources(ctx context.Context) {
@@ -101,7 +104,7 @@ func (p *plan) findGrowthSources(ctx context.Context) {
 		}
 	}
 	if len(g.servers) == 0 && len(p.queryDatabaseSize(ctx)) > 0 {
-		g.addServer("database", p.queryDatabaseSize)
+		g.addServer(databaseSeries, p.queryDatabaseSize)
 	}
 }
 
@@ -214,7 +217,9 @@ func (g *growthMonitor) write(c *cli.Console) {
 			}
 		}
 		if len(facts) == 0 {
-			fmt.Fprintf(c.Out, "\n%s: did not report its size\n", s.name)
+			if s.name != databaseSeries { // that has answered before the run, which was then too short for a sample
+				fmt.Fprintf(c.Out, "\n%s: did not report its size\n", s.name)
+			}
 			continue
 		}
 		fmt.Fprintf(c.Out, "\n%s: %s at the end%s\n", s.name, strings.Join(facts, ", "), s.forecast())

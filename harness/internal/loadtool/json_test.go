@@ -54,6 +54,14 @@ func TestOutputsAgree(t *testing.T) {
 	require.EqualValues(t, cli.StatusMiss, families["phantomdb_load_exit_status"].GetMetric()[0].GetGauge().GetValue())
 }
 
+func TestOutputDoesNotReplaceAScript(t *testing.T) {
+	script := filepath.Join(t.TempDir(), "order.sql")
+	require.NoError(t, os.WriteFile(script, []byte("select 1"), 0o600))
+	var errs bytes.Buffer
+	_, err := parsePlan(&cli.Console{Err: &errs}, Command(nil), []string{script + "@2", "127.0.0.1:1", "--json", script})
+	require.ErrorContains(t, err, "cannot be written: it is an input")
+}
+
 // slowAt returns a server whose statements take a millisecond, except those with some numbers.
 func slowAt(isSlow func(n int64) bool) mockServer {
 	var count atomic.Int64

@@ -60,7 +60,7 @@ func (r *summary) writeJUnit(w io.Writer) error {
 		s.add("checks", o)
 	}
 	v, run := r.verdict(), junitCase{Class: "load", Name: "the run passes"}
-	message := &junitMessage{strings.Join(slices.DeleteFunc([]string{v.Sentence, v.Detail}, func(t string) bool { return t == "" }), " ")}
+	message := &junitMessage{strings.Join(slices.DeleteFunc([]string{v.Sentence, v.Detail}, func(t string) bool { return t == "" }), "\n")}
 	switch r.status() {
 	case cli.StatusOK:
 	case cli.StatusMiss:

@@ -102,6 +102,9 @@ func (p *plan) prepareOutputs() error {
 			return
 		}
 		err := probe(path)
+		if wholefile.IsAnyOf(path, p.inputFiles()) {
+			err = errors.New("it is an input")
+		}
 		if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
 			err = pathErr.Err // without the name of the temporary file
 		}

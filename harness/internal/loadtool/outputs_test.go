@@ -26,13 +26,14 @@ func TestOutputsAreCheckedBeforeTheRun(t *testing.T) {
 	_, err := parsePlan(c, Command(nil), []string{script, "--nodes=1", "--artifacts=" + script})
 	require.ErrorContains(t, err, "--artifacts "+script+" cannot be written")
 
-	folder := filepath.Join(dir, "new")
-	_, err = parsePlan(c, Command(nil), []string{script, "--nodes=1", "--artifacts=" + folder, "--page=" + filepath.Join(folder, "x"), "--out=" + script})
+	folder, earlier := filepath.Join(dir, "new"), filepath.Join(dir, "earlier.txt")
+	require.NoError(t, os.WriteFile(earlier, []byte("select 1"), 0o600))
+	_, err = parsePlan(c, Command(nil), []string{script, "--nodes=1", "--artifacts=" + folder, "--page=" + filepath.Join(folder, "x"), "--out=" + earlier})
 	require.NoError(t, err)
 	left, err := os.ReadDir(folder)
 	require.NoError(t, err)
 	require.Empty(t, left)
-	text, err := os.ReadFile(script)
+	text, err := os.ReadFile(earlier)
 	require.NoError(t, err)
 	require.Equal(t, "select 1", string(text))
 }

@@ -150,7 +150,7 @@ func parsePgbench(args []string, getenv func(string) string) (b *pgbenchCommand,
 		return nil, nil, err
 	}
 	if len(rest) > 1 {
-		return nil, nil, fmt.Errorf("%s: expected only the name of a database", strings.Join(rest, " "))
+		return nil, nil, fmt.Errorf("%d arguments: expected only the name of a database", len(rest))
 	}
 	if b.has("time") && b.has("transactions") {
 		return nil, nil, errors.New("-t and -T: expected one of them")

@@ -53,7 +53,7 @@ func TestPgbenchRefusals(t *testing.T) {
 		"-c 1.5":        "-c 1.5: expected a whole number above 0",
 		"-t 1 -T 1":     "-t and -T: expected one of them",
 		"--max-tries=0": "--max-tries 0: expected -T or -L too",
-		"a b":           "a b: expected only the name of a database",
+		"a b":           "2 arguments: expected only the name of a database",
 	} {
 		p, errs := parseAsPgbench("--pgbench "+line, nil)
 		require.Nil(t, p, line)

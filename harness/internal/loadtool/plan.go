@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"slices"
@@ -48,6 +49,7 @@ type plan struct {
 	stopsOnMiss bool
 	guard       *levelGuard     // nil without stopsOnMiss
 	asPgbench   *pgbenchCommand // nil without --pgbench
+	stdin       io.Reader       // has the script of -f -
 	sourceArgs  []string        // name the scripts or the workload
 	hasScale    bool
 	isBuiltin   bool // a script needs the tables of pgbench
@@ -73,7 +75,7 @@ type plan struct {
 
 // newPlan returns the plan before any flag is parsed: the simple protocol, and debug output to c.Err.
 func newPlan(c *cli.Console) *plan {
-	return &plan{options: pgbench.Options{Protocol: pgbench.Simple, Variables: map[string]string{}, Debug: c.Err, Times: &statementtimes.Table{}}}
+	return &plan{stdin: c.In, options: pgbench.Options{Protocol: pgbench.Simple, Variables: map[string]string{}, Debug: c.Err, Times: &statementtimes.Table{}}}
 }
 
 // parsePlan parses flags and arguments, and prints errors.
@@ -237,6 +239,18 @@ func (p *plan) workloadArgs() []string {
 	return args
 }
 
+// inputFiles returns the names of the scripts, the workload or the logs, among other words.
+func (p *plan) inputFiles() (names []string) {
+	for _, arg := range p.workloadArgs() {
+		name, _ := cutWeight(arg)
+		if file, _, ok := cutWorkload(arg); ok {
+			name = file
+		}
+		names = append(names, name)
+	}
+	return names
+}
+
 // appendTo returns the parser of a flag that can be given several times.
 func appendTo(to *[]string) func(string) error {
 	return func(text string) error {
@@ -313,8 +327,13 @@ func (p *plan) validate() error {
 	if p.maxTries < 1 {
 		errs = append(errs, fmt.Errorf("--max-tries is %d, expected 1 or more", p.maxTries))
 	}
-	if p.length < time.Second || p.warmUp < 0 || p.timeout <= 0 || p.tryTimeout < 0 {
-		errs = append(errs, fmt.Errorf("--for %v, --warmup %v, --timeout %v, --try-timeout %v: expected 1s or more, 0 or more, above 0, and 0 or more", p.length, p.warmUp, p.timeout, p.tryTimeout))
+	for _, d := range []struct {
+		flag         string
+		value, least time.Duration
+	}{{"--for", p.length, time.Second}, {"--warmup", p.warmUp, 0}, {"--timeout", p.timeout, 1}, {"--try-timeout", p.tryTimeout, 0}} {
+		if d.value < d.least {
+			errs = append(errs, fmt.Errorf("%s %v: expected %v or more", d.flag, d.value, d.least))
+		}
 	}
 	for _, l := range p.levels {
 		if l.script != "" && p.mix.Len() > 0 && p.kindOf(l.script) < 0 {

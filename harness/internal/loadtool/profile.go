@@ -109,12 +109,12 @@ func (p *plan) testCommand(t bottleneck.Test) string {
 		if where = where[:1]; p.localNodes > 0 {
 			where[0] = "ADDRESS"
 		}
-		return program.Call() + " tune " + textfmt.ShellWords(slices.Concat(args, where, t.Flags)...)
+		return program.Pasteable() + " tune " + textfmt.ShellWords(slices.Concat(args, where, t.Flags)...)
 	}
 	for _, address := range p.growth.addresses {
 		where = append(where, "--metrics", address)
 	}
-	line := program.Call() + " load " + textfmt.ShellWords(slices.Concat(args, where, t.Flags)...)
+	line := program.Pasteable() + " load " + textfmt.ShellWords(slices.Concat(args, where, t.Flags)...)
 	if t.Options != "" {
 		return "PGOPTIONS=" + textfmt.ShellWords(t.Options) + " " + line
 	}

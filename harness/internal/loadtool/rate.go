@@ -57,7 +57,7 @@ func (p *plan) checkLoad(log *recording) error {
 		errs = append(errs, p.scalePhases())
 	}
 	if p.rateText == maxRate && len(p.levels) > 0 {
-		errs = append(errs, errors.New("--level does not apply to the closed loop of --rate max: expected a rate such as 500"))
+		errs = append(errs, errors.New("--level does not apply to the closed loop of --rate max: expected a rate such as 500; with --pgbench, -R"))
 	}
 	for _, l := range p.levels {
 		if l.phase != "" && !hasPhase(p.phases, l.phase) {

@@ -21,11 +21,12 @@ import (
 
 // A recording is a PostgreSQL log to replay. Only the statements in one database are replayed.
 type recording struct {
-	paths    []string
-	log      *serverlog.Log // at its start
-	speed    float64
-	database string // "": the only database in the log, or that of the address
-	limit    int    // of the statements; 0: all
+	paths      []string
+	log        *serverlog.Log // at its start
+	speed      float64
+	database   string // "": the only database in the log, or that of the address
+	isConfined bool   // it skips the statements that change the server
+	limit      int    // of the statements; 0: all
 
 	sessions   map[string]*recordedSession
 	order      []*recordedSession // by their first statement
@@ -170,6 +171,7 @@ func (rec *recording) forEachEntry(ctx context.Context, f func(*serverlog.Entry)
 		if err != nil {
 			return nil, err
 		}
+		rec.confine(e)
 		f(e)
 	}
 }
@@ -262,6 +264,7 @@ func (p *plan) replay(ctx context.Context, progress *loadProgress, r *summary) {
 			if err != nil { // it was read before
 				return nil
 			}
+			rec.confine(e)
 			if s := sessions.sessionOf(e); s != nil {
 				left--
 				return s.step(e)

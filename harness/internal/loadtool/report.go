@@ -82,7 +82,7 @@ func (p *plan) isCurve() bool { return p.rate == nil && len(p.phases) == 0 && p.
 // writeTable prints a heading and the table of measurements, if there are any. Then it prints why the run stopped early, the
 // skipped phases, the dropped transactions, and the errors with examples.
 func (r *summary) writeTable(c *cli.Console) {
-	what := fmt.Sprintf("%d clients, %s", r.plan.clients, r.scriptNames())
+	what := textfmt.Plural(r.plan.clients, "client") + ", " + r.scriptNames()
 	if r.plan.recording != nil {
 		what = r.plan.recording.String()
 	}
@@ -142,7 +142,7 @@ func (r *summary) lagNote() string {
 }
 
 func droppedText(n int64) string {
-	return fmt.Sprintf("dropped: %s were still waiting for a client when the run ended", textfmt.Plural(int(n), "transaction"))
+	return fmt.Sprintf("dropped: %s still waiting for a client when the run ended", textfmt.Count(int(n), "transaction was", "transactions were"))
 }
 
 // cutShortText says after what time a measurement was interrupted.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -50,7 +51,7 @@ func (p *plan) readScripts(files, builtins []string) error {
 	}
 	var errs []error
 	for _, f := range files {
-		errs = append(errs, add(f, readScript))
+		errs = append(errs, add(f, p.readScript))
 	}
 	for _, b := range builtins {
 		p.isBuiltin = true
@@ -77,9 +78,13 @@ func cutWeight(arg string) (name, weight string) {
 	return arg, ""
 }
 
-// readScript reads and parses a file with a pgbench script.
-func readScript(path string) (*pgbench.Script, error) {
-	text, err := readText(path)
+// readScript reads and parses a file with a pgbench script. "-" is standard input.
+func (p *plan) readScript(path string) (*pgbench.Script, error) {
+	read := readText
+	if path == "-" && p.stdin != nil {
+		read = func(name string) (string, error) { return decodeText(name, p.stdin) }
+	}
+	text, err := read(path)
 	if err != nil {
 		return nil, err
 	}
@@ -94,16 +99,22 @@ var logLine = regexp.MustCompile(`^(\d{4}-\d\d-\d\d \d\d:|\{\s*"timestamp")`)
 
 // readText reads a script or a workload in UTF-8 or UTF-16.
 func readText(path string) (string, error) {
-	info, err := os.Stat(path)
+	f, err := os.Open(path)
 	if err != nil {
 		return "", err
 	}
-	if info.Size() > maxScriptBytes {
-		return "", fmt.Errorf("%s: %d bytes: expected a script of at most %d", path, info.Size(), maxScriptBytes)
-	}
-	file, err := os.ReadFile(path)
+	defer f.Close()
+	return decodeText(path, f)
+}
+
+// decodeText reads the text of a file with a name.
+func decodeText(path string, r io.Reader) (string, error) {
+	file, err := io.ReadAll(io.LimitReader(r, maxScriptBytes+1))
 	if err != nil {
 		return "", err
+	}
+	if len(file) > maxScriptBytes {
+		return "", fmt.Errorf("%s: expected a script of at most %d bytes", path, maxScriptBytes)
 	}
 	text, err := benchtext.Decode(file)
 	if err != nil {

@@ -7,7 +7,9 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -39,10 +41,10 @@ type Trial struct {
 
 // NewTrials defines the flags of the workload and its clients on fs.
 func NewTrials(c *cli.Console, fs *flag.FlagSet) *Trials {
-	t := &Trials{plan: newPlan(c), log: recording{speed: 1}}
+	t := &Trials{plan: newPlan(c), log: recording{speed: 1, isConfined: true}}
 	t.plan.maxLagShare = pace.LagShare
 	t.flags.defineClientFlags(fs, t.plan)
-	fs.DurationVar(&t.plan.length, "for", 2*time.Second, "`duration` of each run")
+	fs.DurationVar(&t.plan.length, "for", 2*time.Second, "`duration` of each run, 1s or more")
 	fs.DurationVar(&t.plan.warmUp, "warmup", 500*time.Millisecond, "`duration` of the unmeasured warm-up before each run")
 	t.log.defineDatabaseFlag(fs)
 	return t
@@ -61,7 +63,7 @@ func (t *Trials) Read(fs *flag.FlagSet, args []string) (address string, err erro
 	if p.checks = nil; len(args) > 1 {
 		return "", errors.Join(err, fmt.Errorf("%d addresses: expected one", len(args)))
 	}
-	if err = errors.Join(err, p.parseAddresses(args), p.validate()); err == nil && p.adapted != "" {
+	if err = errors.Join(err, p.parseAddresses(args), p.validate(), p.checkConfined()); err == nil && p.adapted != "" {
 		err = errors.New("expected the address of PostgreSQL or PhantomDB")
 	}
 	if err != nil {
@@ -94,11 +96,7 @@ func (t *Trials) NeedsSameData() bool { return t.IsLog() && t.log.mayWrite }
 func (t *Trials) Fingerprint() string {
 	p, sum := t.plan, sha256.New()
 	fmt.Fprintln(sum, p.workloadArgs(), p.clients, t.length, p.warmUp, p.maxTries, p.timeout, p.options.Seed, t.log.database)
-	for _, arg := range p.workloadArgs() {
-		name, _ := cutWeight(arg)
-		if file, _, ok := cutWorkload(arg); ok {
-			name = file
-		}
+	for _, name := range p.inputFiles() {
 		if f, err := os.Open(name); err == nil {
 			_, _ = io.Copy(sum, f) // a file that cannot be read fails later
 			_ = f.Close()
@@ -127,8 +125,16 @@ func (t *Trials) Prepare(ctx context.Context, c *cli.Console, server *pgconn.Con
 	return p.readLog(ctx, c, false)
 }
 
-// LogStatements returns the number of statements in the log, after Prepare and before the first run.
+// LogStatements returns the number of statements in the log, after Prepare.
 func (t *Trials) LogStatements() int { return t.log.statements }
+
+// Skipped describes the statements of the log that are not replayed.
+func (t *Trials) Skipped() (all []string) {
+	for _, lack := range slices.Sorted(maps.Keys(t.log.missing)) {
+		all = append(all, fmt.Sprintf("%s: %d", lack, t.log.missing[lack]))
+	}
+	return all
+}
 
 // quiet is the console of the steps that are repeated for each run.
 var quiet = &cli.Console{Out: io.Discard, Err: io.Discard}
@@ -157,7 +163,7 @@ func (t *Trials) RunScripts(ctx context.Context, server *pgconn.Config, clients 
 // RunLog replays the first statements of the log within a time.
 func (t *Trials) RunLog(ctx context.Context, server *pgconn.Config, statements int, length time.Duration) (Trial, error) {
 	p := *t.plan
-	rec := &recording{paths: t.log.paths, database: t.log.database, speed: 1, limit: statements}
+	rec := &recording{paths: t.log.paths, database: t.log.database, speed: 1, limit: statements, isConfined: true}
 	p.nodes, p.recording, p.maxLagShare = []*pgconn.Config{server}, rec, 1
 	if err := p.readLog(ctx, quiet, true); err != nil {
 		return Trial{}, err

@@ -1,6 +1,12 @@
 package program
 
-import "slices"
+import (
+	"os"
+	"os/exec"
+	"slices"
+
+	"github.com/phantomdb/phantomdb/harness/internal/wholefile"
+)
 
 // A Program is the command line with which the user starts this program.
 type Program struct {
@@ -23,6 +29,16 @@ func Name() string { return current.Name }
 
 // Call returns the command for examples in help texts.
 func Call() string { return current.Call }
+
+// Pasteable returns the command for a line that the user will paste: the program's name if the shell finds this program by it, and
+// otherwise Line.
+func Pasteable() string {
+	found, _ := exec.LookPath(current.Name) // "" is no file
+	if own, err := os.Executable(); err == nil && wholefile.IsAnyOf(own, []string{found}) {
+		return current.Name
+	}
+	return Line()
+}
 
 // Args returns the arguments with which the go command runs this program, followed by further.
 func Args(further ...string) []string { return append(slices.Clone(current.Go), further...) }

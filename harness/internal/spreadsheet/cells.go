@@ -25,6 +25,18 @@ func NumbersOf(text string, separator rune) Numbers {
 	return Numbers{separator == ';', separator == ';' && decimalCommaCell.MatchString(text)}
 }
 
+var (
+	hundredsCell  = regexp.MustCompile(`(?m);"?\d{3}"?(;|\r?$)`)
+	ungroupedCell = regexp.MustCompile(`(?m);"?-?(\d*\.(\d{1,2}|\d{4,})|(0\.\d+|\d{4,}(\.\d+)?))"?(;|\r?$)`)
+)
+
+// OfOneMagnitude also takes points for separators of thousands if a file has only numbers such as 996 and 1.002. It suits a file with
+// one metric.
+func (n Numbers) OfOneMagnitude(text string) Numbers {
+	n.groupsDigits = n.groupsDigits || n.hasDecimalComma && hundredsCell.MatchString(text) && !ungroupedCell.MatchString(text)
+	return n
+}
+
 // Parse returns the finite number in a cell.
 func (n Numbers) Parse(cell string) (float64, error) {
 	number := cell
@@ -43,7 +55,7 @@ func (n Numbers) Parse(cell string) (float64, error) {
 
 var timeForms = []string{
 	time.RFC3339, time.DateOnly, time.DateTime, "2006-01-02T15:04:05", "2006-01-02T15:04", "2006-01-02 15:04", "2006-01-02 15:04:05 -0700",
-	"2006-01-02 15:04:05Z07", "2006-01-02 15:04:05Z07:00", "2006/01/02", "2006/01/02 15:04:05", "2006/01/02 15:04",
+	"2006-01-02 15:04:05Z07", "2006-01-02 15:04:05Z07:00", "2006/01/02", "2006/01/02 15:04:05", "2006/01/02 15:04", "20060102",
 }
 
 // ParseTime parses the formats that begin with the year. In others, day and month are ambiguous. Without a zone it is UTC.

@@ -82,7 +82,7 @@ func inspectSource(ctx context.Context, address string) (*source, error) {
 }
 
 // openCopy copies the user's database. It adds what the user must know of the copy to r. The caller closes the copy after an error too.
-func openCopy(ctx context.Context, s *source, o *options, j *journal, r *report) (databaseCopy, error) {
+func openCopy(ctx context.Context, s *source, o *options, r *report) (databaseCopy, error) {
 	r.database = s.databaseSQL
 	if !o.isDisposable && !sqladdress.IsLocal(s.config) {
 		r.note("The copy ran on this machine. On the server's hardware the gains differ, those of settings most: --disposable measures on a server like it.")
@@ -92,12 +92,13 @@ func openCopy(ctx context.Context, s *source, o *options, j *journal, r *report)
 		return p, p.open(ctx, s, o, r)
 	}
 	p := &postgresCopy{}
-	return p, p.open(ctx, s, o, j, r)
+	return p, p.open(ctx, s, o, r)
 }
 
 // A tunedServer has the connections to the server with a copy, and the values of its knobs.
 type tunedServer struct {
 	admin  *pgconn.Config // to another database than the copy
+	owner  *pgconn.PgConn // claims a disposable server; nil for a scratch one
 	params map[string]string
 	all    []knob
 	values map[string]string

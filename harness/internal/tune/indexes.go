@@ -38,7 +38,7 @@ func (t *tuner) searchIndexes(ctx context.Context) error {
 	}
 	list, written := t.propose(schema)
 	if len(list) == 0 {
-		t.report.note("No index was tried: the existing ones serve all filters, joins and orderings of the workload.")
+		t.report.note("No index was tried: the statements have no filter, join or ordering that lacks one. Those inside functions and triggers are not seen.")
 	}
 	var built []candidates.Index
 	for _, x := range list {
@@ -105,6 +105,9 @@ func createIndex(x candidates.Index, name string) change {
 	if slices.ContainsFunc(x.Keys, func(key string) bool { return strings.HasPrefix(key, "(") }) { // an expression has no statistics yet
 		build, apply = build+"; analyze "+x.Table.SQL, apply+" ANALYZE "+x.Table.SQL+";"
 	}
+	if x.Table.IsPartitioned {
+		apply += " -- blocks writes to the table while it is built"
+	}
 	return change{
 		Title: "index on " + x.String(),
 		Apply: apply, Undo: fmt.Sprintf("DROP INDEX %sIF EXISTS %s;", concurrently(x.Table), qualified),
@@ -158,7 +161,11 @@ func (t *tuner) inspectIndex(ctx context.Context, table *candidates.Table, name,
 	b.IsUsed = table.IsPartitioned
 	inPlan := regexp.MustCompile(`[\s"]` + regexp.QuoteMeta(name) + `([\s"]|$)`)
 	err = withConnection(ctx, t.copy.config(), func(conn *pgconn.PgConn) error {
-		rows, err := sqlrows.Query(ctx, conn, "select pg_relation_size("+sqlrows.Literal(qualified)+")")
+		query := "select pg_relation_size(%s)"
+		if table.IsPartitioned {
+			query = "select sum(pg_relation_size(relid)) from pg_partition_tree(%s)"
+		}
+		rows, err := sqlrows.Query(ctx, conn, fmt.Sprintf(query, sqlrows.Literal(qualified)))
 		if err != nil {
 			return err
 		}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"time"
@@ -52,13 +51,10 @@ func (j *journal) save() error {
 	return wholefile.Write(j.path, func(w io.Writer) error { return json.NewEncoder(w).Encode(j) })
 }
 
-// knobsKey is that of the knobs of a server. It is in the journal while they may have other values than the user's.
-const knobsKey = "knobs"
-
 // requireSource forgets the measurements if the user's database has changed since, and reports whether there are any left.
 func (j *journal) requireSource(source string) (resumes bool) {
 	if j.Source != source {
-		maps.DeleteFunc(j.Results, func(key string, _ json.RawMessage) bool { return key != knobsKey })
+		clear(j.Results)
 		j.Source, j.begin = source, j.begin.Add(j.earlier)
 	}
 	return j.Results[profileKey] != nil

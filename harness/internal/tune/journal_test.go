@@ -1,6 +1,8 @@
 package tune
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -28,4 +30,16 @@ func TestJournalResumes(t *testing.T) {
 
 	_, err := openJournal(dir, "other flags")
 	require.ErrorContains(t, err, "remove it, or choose another --dir")
+}
+
+func TestUndoScriptSurvivesTheNextRun(t *testing.T) {
+	dir := t.TempDir()
+	found := &report{Findings: []finding{{change: change{Undo: "DROP INDEX a;"}, Verdict: confirmed, Measurement: &measurement{}}}}
+	for _, r := range []*report{found, {}, {}} {
+		require.NoError(t, r.writeFiles(dir))
+	}
+	text, err := os.ReadFile(filepath.Join(dir, "undo.1.sql"))
+	require.NoError(t, err)
+	require.Contains(t, string(text), "\nDROP INDEX a;\n")
+	require.NoFileExists(t, filepath.Join(dir, "undo.2.sql"))
 }

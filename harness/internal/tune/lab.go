@@ -75,10 +75,13 @@ func withConnection(ctx context.Context, config *pgconn.Config, f func(*pgconn.P
 	return f(conn)
 }
 
-// execute runs statements on a new connection, each by itself.
+// withoutLimits lifts the limits that a role or a database sets for the application's statements.
+const withoutLimits = "set statement_timeout = 0; set lock_timeout = 0; set default_transaction_read_only = off"
+
+// execute runs administrative statements on a new connection, each by itself.
 func execute(ctx context.Context, config *pgconn.Config, statements ...string) error {
 	return withConnection(ctx, config, func(conn *pgconn.PgConn) error {
-		for _, sql := range statements {
+		for _, sql := range append([]string{withoutLimits}, statements...) {
 			if err := conn.Exec(ctx, sql).Close(); err != nil {
 				return err
 			}

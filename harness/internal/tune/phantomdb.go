@@ -35,12 +35,14 @@ func (p *phantomCopy) open(ctx context.Context, s *source, o *options, r *report
 			return err
 		}
 		r.note("The copy ran on one node. --disposable measures on a cluster, with its replication.")
+	} else if p.owner, err = claim(ctx, s.config); err != nil {
+		return err
 	}
 	if p.admin, err = sqladdress.ParseNode(p.address, "phantom tune"); err != nil {
 		return err
 	}
 	if !s.hasRelations { // the database may exist only from its first table on
-		return execute(ctx, p.admin, dropWorkDatabase, "create database "+workDatabase)
+		return execute(ctx, p.admin, dropDatabase(workDatabase), "create database "+workDatabase)
 	}
 	dir := filepath.Join(p.dir, "source")
 	if err := backUp(ctx, s.address, s.database, dir); err != nil {
@@ -72,11 +74,9 @@ func backUp(ctx context.Context, address, database, dir string) error {
 	return err
 }
 
-const dropWorkDatabase = "drop database if exists " + workDatabase + " with (force)"
-
 // restoreFrom replaces the copy by a database of a backup.
 func (p *phantomCopy) restoreFrom(ctx context.Context, dir, database string) (err error) {
-	if err := execute(ctx, p.admin, dropWorkDatabase); err != nil {
+	if err := execute(ctx, p.admin, dropDatabase(workDatabase)); err != nil {
 		return err
 	}
 	folder, err := backup.Open(dir)
@@ -118,8 +118,8 @@ func (p *phantomCopy) set(_ context.Context, values map[string]string) error {
 func (p *phantomCopy) close(ctx context.Context) (err error) {
 	if p.scratch != nil {
 		p.scratch.Close()
-	} else if p.admin != nil {
-		err = execute(ctx, p.admin, dropWorkDatabase)
+	} else if p.owner != nil {
+		err = errors.Join(execute(ctx, p.admin, dropDatabase(workDatabase)), p.owner.Close(ctx))
 	}
 	return errors.Join(err, os.RemoveAll(p.dir))
 }

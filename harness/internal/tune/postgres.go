@@ -2,9 +2,11 @@ package tune
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
 	"os"
 	"os/exec"
@@ -25,28 +27,41 @@ import (
 // A postgresCopy is a copy on a scratch PostgreSQL, or on the user's disposable one.
 type postgresCopy struct {
 	tunedServer
-	scratch *postgres.Server // nil on a disposable server
+	scratch   *postgres.Server // nil on a disposable server
+	originals originalSettings // nil on a scratch one
 }
 
-func (p *postgresCopy) open(ctx context.Context, s *source, o *options, j *journal, r *report) (err error) {
-	p.inheritSessionSettings(s)
-	// The journal has the values from before a run that was killed on a disposable server.
-	all, err := remember(j, knobsKey, func() ([]knob, error) {
-		return knobsOf(postgresSettings, s.settings, o.trials.Clients(), func(x setting) bool {
-			return !o.isDisposable || x.context == "user" || s.isSuperuser && x.context != "postmaster"
-		}), nil
-	})
+func (p *postgresCopy) open(ctx context.Context, s *source, o *options, r *report) (err error) {
+	if o.isDisposable {
+		err = p.copyOnServer(ctx, s)
+	} else {
+		err = p.copyToScratch(ctx, s, r)
+	}
 	if err != nil {
 		return err
 	}
-	if p.all = all; !o.isDisposable {
-		return p.copyToScratch(ctx, s, r)
-	}
-	p.admin = s.config
-	if err := p.removeTraces(ctx); err != nil {
+	p.inheritSessionSettings(s)
+	p.all = knobsOf(postgresSettings, s.settings, o.trials.Clients(), func(x setting) bool {
+		return !o.isDisposable || x.context == "user" || s.isSuperuser && x.context != "postmaster"
+	})
+	return p.isolate(ctx, s, r)
+}
+
+// copyOnServer copies the database on a disposable server. It first undoes what a killed run has left, and then reads the settings again.
+func (p *postgresCopy) copyOnServer(ctx context.Context, s *source) (err error) {
+	if p.owner, err = claim(ctx, s.config); err != nil {
 		return err
 	}
-	return execute(ctx, p.admin, fmt.Sprintf("create database %s template %s", workDatabase, s.databaseSQL))
+	p.admin, p.originals = s.config, originalSettings{}
+	if err := removeTraces(ctx, p.admin); err != nil {
+		return err
+	}
+	now, err := inspectSource(ctx, s.address)
+	if err != nil {
+		return err
+	}
+	s.settings = now.settings
+	return p.owner.Exec(ctx, fmt.Sprintf("create database %s template %s", workDatabase, s.databaseSQL)).Close() // no other session may be in it
 }
 
 // copiedSettingsQuery returns the settings of a server that affect its speed and are not defaults, except those that belong to its
@@ -72,7 +87,7 @@ func (p *postgresCopy) copyToScratch(ctx context.Context, s *source, r *report) 
 	} else if err != nil {
 		return err
 	}
-	if p.admin, err = pgconn.ParseConfig(p.scratch.Address() + " port=5432 sslmode=disable options=''"); err != nil {
+	if p.admin, err = pgconn.ParseConfig(p.scratch.Address() + " sslmode=disable options=''"); err != nil {
 		return err
 	}
 	for _, role := range roles { // policies name them, and the load runs as the user's
@@ -98,10 +113,7 @@ func (p *postgresCopy) copyToScratch(ctx context.Context, s *source, r *report) 
 			return err
 		}
 	}
-	if err := p.restoreDump(ctx, s); err != nil {
-		return err
-	}
-	return p.isolate(ctx, s, r)
+	return p.restoreDump(ctx, s)
 }
 
 // restoreDump pipes pg_dump into psql. The password is not an argument, which all users of the machine could read.
@@ -115,7 +127,9 @@ func (p *postgresCopy) restoreDump(ctx context.Context, s *source) error {
 		return errors.New("pg_dump cannot read the address")
 	}
 	query := from.Query()
-	query.Del("password")
+	for _, name := range append(slices.Collect(maps.Keys(s.config.RuntimeParams)), "password", "sslpassword") { // libpq refuses settings
+		query.Del(name)
+	}
 	from.User, from.RawQuery = url.User(s.config.User), strings.ReplaceAll(query.Encode(), "+", "%20")
 	dump := exec.CommandContext(ctx, filepath.Join(bin, "pg_dump"), "--no-password", "--no-owner", "--no-privileges", "--no-tablespaces", "--no-publications",
 		"--no-subscriptions", "--no-security-labels", "--dbname", from.String())
@@ -152,7 +166,9 @@ func (p *postgresCopy) isolate(ctx context.Context, s *source, r *report) error 
 		servers, err := sqlrows.Query(ctx, conn, "select quote_ident(srvname) from pg_foreign_server")
 		for _, server := range servers {
 			r.note("The copy lacks the foreign server %s and its tables.", server[0])
-			err = errors.Join(err, conn.Exec(ctx, "drop server "+server[0]+" cascade").Close())
+			if wrong := execute(ctx, p.config(), "drop server "+server[0]+" cascade"); wrong != nil {
+				return fmt.Errorf("the load could write to real data through the foreign server %s: %w", server[0], wrong)
+			}
 		}
 		return err
 	})
@@ -171,7 +187,7 @@ func (p *postgresCopy) restore(ctx context.Context) error {
 
 // clone replaces a database by a copy of another. The checkpoint keeps the writes of that out of the next runs.
 func (p *postgresCopy) clone(ctx context.Context, to, from string) error {
-	if err := execute(ctx, p.admin, "drop database if exists "+to+" with (force)", fmt.Sprintf("create database %s template %s", to, from)); err != nil {
+	if err := execute(ctx, p.admin, dropDatabase(to), fmt.Sprintf("create database %s template %s", to, from)); err != nil {
 		return err
 	}
 	_ = execute(ctx, p.admin, "checkpoint") // not every role may
@@ -188,14 +204,12 @@ func (p *postgresCopy) set(ctx context.Context, values map[string]string) error 
 	}
 	var statements []string
 	for _, k := range changed {
-		switch value := values[k.Name]; {
-		case value != "":
-			statements = append(statements, k.statement("", value))
-		case p.scratch != nil: // RESET would remove the value that it has from the user's server
-			statements = append(statements, k.statement("", k.Values[k.Current]))
-		default:
-			statements = append(statements, k.undo(""))
+		if p.owner != nil {
+			if err := p.originals.keep(ctx, p.owner, k.Name); err != nil {
+				return err
+			}
 		}
+		statements = append(statements, k.statement("", cmp.Or(values[k.Name], k.Values[k.Current])))
 	}
 	if err := execute(ctx, p.admin, append(statements, "select pg_reload_conf()")...); err != nil {
 		return err
@@ -207,21 +221,13 @@ func (p *postgresCopy) set(ctx context.Context, values map[string]string) error 
 	return nil
 }
 
-// removeTraces undoes all that this or a killed run may have done to a disposable server.
-func (p *postgresCopy) removeTraces(ctx context.Context) error {
-	p.values = map[string]string{}
-	for _, k := range p.all {
-		p.values[k.Name] = "unknown"
-	}
-	return errors.Join(p.set(ctx, nil), execute(ctx, p.admin, "drop database if exists "+workDatabase+" with (force)", "drop database if exists "+baseDatabase+" with (force)"))
-}
-
 func (p *postgresCopy) close(ctx context.Context) error {
 	switch {
 	case p.scratch != nil:
 		return p.scratch.Close()
-	case p.admin != nil:
-		return p.removeTraces(ctx)
+	case p.owner != nil:
+		defer p.owner.Close(ctx)
+		return removeTraces(ctx, p.admin)
 	}
 	return nil
 }

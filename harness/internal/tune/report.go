@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -162,9 +164,10 @@ func (r *report) print(c *cli.Console, o *options) error {
 	for _, f := range r.with(onlyCosts) {
 		fmt.Fprintf(c.Out, "\nThis index only costs. If no other client needs it: %s\n  %s\n", errorkinds.Printable(f.Apply), f.Figures())
 	}
-	for i, f := range r.with(rejected, unmeasured) {
-		if i == 0 {
-			fmt.Fprintln(c.Out, "\nnot recommended:")
+	others := slices.Concat(r.with(rejected), r.with(unmeasured))
+	for i, f := range others {
+		if i == 0 || f.Verdict != others[i-1].Verdict {
+			fmt.Fprintf(c.Out, "\n%s:\n", f.Verdict)
 		}
 		fmt.Fprintf(c.Out, "  %s: %s\n", errorkinds.Printable(f.Title), strings.TrimSuffix(f.Reason+"; "+f.Figures(), "; "))
 	}
@@ -191,13 +194,14 @@ func (r *report) allNotes() []string {
 func (r *report) script(undoes bool) string {
 	var b strings.Builder
 	comment := func(text string) { fmt.Fprintf(&b, "-- %s\n", errorkinds.Printable(text)) }
-	comment(fmt.Sprintf("%s on %s. %s", r.Workload, r.Server, r.sentence()))
-	list := r.with(confirmed, onlyCosts)
-	if len(list) > 0 {
-		comment("Run it with psql -f, outside of a transaction.")
-	}
+	list, about := r.with(confirmed, onlyCosts), r.sentence()
 	if undoes {
 		slices.Reverse(list)
+		about = "This undoes apply.sql."
+	}
+	comment(fmt.Sprintf("%s on %s. %s", r.Workload, r.Server, about))
+	if len(list) > 0 {
+		comment("Run it with psql -f, outside of a transaction.")
 	}
 	for _, f := range list {
 		sql := f.Apply
@@ -213,7 +217,37 @@ func (r *report) script(undoes bool) string {
 	return b.String()
 }
 
+// keepEarlierScripts renames the scripts of an earlier run to apply.1.sql and undo.1.sql, or the next free number, unless they have only
+// comments. The user may have applied them, and has no other record of the old values.
+func keepEarlierScripts(dir string) error {
+	path := func(name string, number int) string {
+		return filepath.Join(dir, fmt.Sprintf("%s.%d.sql", name, number))
+	}
+	names, number := []string{"apply", "undo"}, 1
+	for slices.ContainsFunc(names, func(name string) bool {
+		_, err := os.Lstat(path(name, number))
+		return err == nil
+	}) {
+		number++
+	}
+	for _, name := range names {
+		old := filepath.Join(dir, name+".sql")
+		if text, err := os.ReadFile(old); err == nil && sqlLine.Match(text) {
+			if err := os.Rename(old, path(name, number)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// sqlLine matches a line of a script that is no comment, or one with a statement for the user to decide on.
+var sqlLine = regexp.MustCompile(`(?m)^[^-\n]|;$|^-- Restart`)
+
 func (r *report) writeFiles(dir string) error {
+	if err := keepEarlierScripts(dir); err != nil {
+		return err
+	}
 	write := func(name, text string) error {
 		return wholefile.Write(filepath.Join(dir, name), func(w io.Writer) error {
 			_, err := io.WriteString(w, text)

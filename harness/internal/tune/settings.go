@@ -124,7 +124,7 @@ func (t *tuner) findWinner(ctx context.Context, knobs []knob, pairs int) (config
 		t.add(finding{change: change{Title: tried}, Verdict: rejected, Reason: "no gain: the best had " + formatChange(gain)})
 		return nil, nil
 	}
-	t.report.note("The values of settings are those of the best of %s. Each was then judged by itself.", tried)
+	t.report.note("The values of settings are those of the best of %s, each judged by itself.", tried)
 	return t.byEffect(knobs, pool, results, pool[winner.Configuration]), nil
 }
 

@@ -34,16 +34,11 @@ func tune(ctx context.Context, c *cli.Console, o *options, j *journal) (_ *repor
 	}
 	r := &report{Workload: o.trials.Title(), Server: source.version, IsLog: o.trials.IsLog(), Findings: []finding{}}
 	progress := cli.StartProgress(c, "copying the database")
-	copied, err := openCopy(ctx, source, o, j, r)
+	copied, err := openCopy(ctx, source, o, r)
 	progress.Close()
 	defer func() {
-		wrong := copied.close(cli.UntilSecondInterrupt(ctx))
-		if wrong == nil {
-			delete(j.Results, knobsKey)
-			wrong = j.save()
-		}
-		if wrong != nil {
-			cli.Complain(c, "tune", fmt.Errorf("removing the copy: %w", wrong))
+		if wrong := errors.Join(copied.close(cli.UntilSecondInterrupt(ctx)), j.save()); wrong != nil {
+			cli.Complain(c, "tune", fmt.Errorf("removing the copy, which the next run tries again: %w", wrong))
 		}
 	}()
 	if err != nil {
@@ -118,6 +113,9 @@ func (t *tuner) profile(ctx context.Context) (err error) {
 			return err
 		}
 		t.report.note("Each run replays the first %d of the %d statements of the log. A longer --for replays more.", t.logPart.Statements, t.trials.LogStatements())
+		for _, skipped := range t.trials.Skipped() {
+			t.report.note("Not replayed: %s.", skipped)
+		}
 	}
 	t.statements, err = remember(t.journal, profileKey, func() (all []statementtimes.Statement, err error) {
 		for seed, clients := range []int{1, t.trials.Clients()} {

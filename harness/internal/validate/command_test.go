@@ -79,6 +79,7 @@ func TestVerdictsAndStatuses(t *testing.T) {
 		{"all pass", linear, nil, 0, "", "\n11 pass\n"},
 		{"a miss", only("Transactions", slow), nil, 1, baseline.Miss, "Bottleneck: scaling"},
 		{"the worst miss", only("Transactions", "4e7 avg-ns 500 ops/s"), nil, 1, baseline.Miss, "Bottleneck: transactions, throughput"},
+		{"a miss without a cause", only("Transactions", "4e7 avg-ns 500 ops/s"), nil, 1, baseline.Miss, "Measure with twice the clients"},
 		{"busy", only("Transactions", slow+" 0.9 other-cpu"), nil, 3, baseline.Busy, "transactions: other programs took 90 % of the CPU time"},
 		{"invalid", only("Transactions", "1 invalid"), nil, 3, baseline.Missing, "6 of 6 samples are missing"},
 		{"a failed baseline", only("Transactions", "fail"), nil, 1, baseline.Missing, "3 coins are <lost>"},

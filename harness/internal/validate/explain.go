@@ -7,12 +7,14 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/advice"
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/program"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
@@ -95,7 +97,29 @@ func (v *validation) diagnose(x *row, set *results.Set, profiles *artifact.Tree)
 		}
 		d.recommendations = append(d.recommendations, recommendation{Action: rule.Remedy, Evidence: evidenceOf(a), Command: v.inSource(a.WhatIf)})
 	}
+	if d.recommendations == nil && x.Verdict == baseline.Miss {
+		d.recommendations = v.recommendWithoutRule(c.Row, d.cause)
+	}
 	return d, nil
+}
+
+// recommendWithoutRule returns the next step for a miss that no rule explains.
+func (v *validation) recommendWithoutRule(r *results.Row, cause string) []recommendation {
+	if v.options.isDeployed() {
+		return []recommendation{{
+			Action: "Run a load that reads the metrics of the nodes: it names their bottleneck.", Evidence: []string{cause},
+			Command: program.Pasteable() + " load smallbank ADDRESS --rate max --metrics HTTP-ADDRESS",
+		}}
+	}
+	text, _ := r.Samples[0].Key("clients")
+	clients, err := strconv.Atoi(text)
+	if err != nil {
+		return nil
+	}
+	return []recommendation{{
+		Action:   "Measure with twice the clients: if the throughput rises with them, shorten the wait of each operation.",
+		Evidence: []string{cause}, Command: v.inSource(r.RerunCommand("", results.Key{Name: "clients", Value: strconv.Itoa(2 * clients)})),
+	}}
 }
 
 // addProfiles adds the profiles and meters of the case's profiled run, if there was one.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 )
 
@@ -130,4 +131,13 @@ func Write(path string, write func(io.Writer) error) error {
 		return errors.Join(err, f.Discard())
 	}
 	return f.Commit()
+}
+
+// IsAnyOf reports whether a path is the same regular file as one of some others, which writing it would destroy.
+func IsAnyOf(path string, others []string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular() && slices.ContainsFunc(others, func(name string) bool {
+		other, err := os.Stat(name)
+		return err == nil && os.SameFile(info, other)
+	})
 }

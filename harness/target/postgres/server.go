@@ -178,7 +178,8 @@ func (s *Server) makeDataDir(ctx context.Context, parent string) (err error) {
 func (s *Server) command(ctx context.Context, name string, args ...string) *exec.Cmd {
 	c := exec.CommandContext(ctx, filepath.Join(s.bin, name), args...)
 	c.Dir = s.dir
-	c.Env = append(os.Environ(), "TZ=UTC", "LC_ALL=C", "PGTZ=UTC")
+	c.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "PG") }) // they are meant for another server
+	c.Env = append(c.Env, "TZ=UTC", "LC_ALL=C", "PGTZ=UTC")
 	s.as.runAs(c)
 	return c
 }
@@ -200,7 +201,9 @@ func (s *Server) awaitReady(ctx context.Context) error {
 }
 
 // Address returns the connection string for clients on this machine.
-func (s *Server) Address() string { return "host=" + s.dir + " user=postgres dbname=postgres" }
+func (s *Server) Address() string {
+	return "host=" + s.dir + " port=5432 user=postgres dbname=postgres"
+}
 
 // Close stops the server and removes its folder.
 func (s *Server) Close() error {

@@ -3,6 +3,7 @@ package pgbench
 import (
 	"errors"
 	"fmt"
+	"iter"
 	"strconv"
 	"strings"
 	"time"
@@ -15,6 +16,17 @@ type Script struct {
 	// Title tells scripts of one file apart. Parse leaves it empty.
 	Title string
 	steps []step
+}
+
+// Statements yields the line and the text of each statement. A nil script has none.
+func (s *Script) Statements() iter.Seq2[int, string] {
+	return func(yield func(int, string) bool) {
+		for i := 0; s != nil && i < len(s.steps); i++ {
+			if x := &s.steps[i]; x.action == send && !yield(x.line, x.statement.text) {
+				return
+			}
+		}
+	}
 }
 
 // A step sends a statement or executes a backslash command. Conditions are jumps.

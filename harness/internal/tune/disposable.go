@@ -1,0 +1,91 @@
+package tune
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/phantomdb/phantomdb/harness/internal/pace"
+	"github.com/phantomdb/phantomdb/harness/internal/sqladdress"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlrows"
+)
+
+// ownerName is the application_name of the connection by which a run owns a disposable server.
+const ownerName = "phantom tune: owner"
+
+// claim returns a connection that marks a disposable server as in use until it is closed. It fails if another run has one: each would
+// drop the other's copy.
+func claim(ctx context.Context, config *pgconn.Config) (*pgconn.PgConn, error) {
+	config = config.Copy()
+	config.RuntimeParams["application_name"] = ownerName
+	conn, err := sqladdress.Connect(ctx, config)
+	if err != nil {
+		return nil, err
+	}
+	_ = conn.Exec(ctx, "set idle_session_timeout = 0").Close() // PostgreSQL has it from 14 on
+	owners, err := sqlrows.Query(ctx, conn, "select pid from pg_stat_activity where application_name = $1", []byte(ownerName))
+	if err == nil && len(owners) > 1 {
+		err = errors.New("another phantom tune is running on this server")
+	}
+	if err = errors.Join(err, conn.Exec(ctx, withoutLimits).Close()); err != nil {
+		_ = conn.Close(ctx)
+		return nil, err
+	}
+	return conn, nil
+}
+
+// originalSettings has the value in postgresql.auto.conf of each setting that a run has changed on a disposable PostgreSQL, "" if there
+// was none. The comment of baseDatabase holds them, so that any later run can repair what a killed one has left.
+type originalSettings map[string]string
+
+// keep records the original value of a setting, before its first change.
+func (o originalSettings) keep(ctx context.Context, conn *pgconn.PgConn, name string) error {
+	if _, ok := o[name]; ok {
+		return nil
+	}
+	value, err := sqlrows.Text(ctx, conn, "select setting from pg_file_settings where name = $1 and sourcefile ~ 'postgresql.auto.conf$' order by seqno desc limit 1", []byte(name))
+	if err != nil {
+		return err
+	}
+	o[name] = value
+	text, err := json.Marshal(o)
+	if err != nil {
+		return err
+	}
+	return conn.Exec(ctx, fmt.Sprintf("comment on database %s is %s", baseDatabase, sqlrows.Literal(string(text)))).Close()
+}
+
+// removeTraces undoes all that this or a killed run has done to a disposable PostgreSQL. It trusts only the comment of a superuser's
+// database, and only for settings of the allow-list.
+func removeTraces(ctx context.Context, config *pgconn.Config) error {
+	var originals originalSettings
+	if err := withConnection(ctx, config, func(conn *pgconn.PgConn) error {
+		text, err := sqlrows.Text(ctx, conn, `select shobj_description(d.oid, 'pg_database') from pg_database d join pg_roles r on r.oid = d.datdba
+			where d.datname = $1 and r.rolsuper`, []byte(baseDatabase))
+		if err != nil || text == "" {
+			return err
+		}
+		return json.Unmarshal([]byte(text), &originals)
+	}); err != nil {
+		return err
+	}
+	var statements []string
+	for name, value := range originals {
+		if slices.ContainsFunc(postgresSettings, func(a allowed) bool { return a.name == name }) {
+			statements = append(statements, knob{Name: name, Scope: onReload}.statement("", value))
+		}
+	}
+	if statements != nil {
+		if err := execute(ctx, config, append(statements, "select pg_reload_conf()")...); err != nil {
+			return err
+		}
+		pace.Sleep(ctx, reloadTime)
+	}
+	return execute(ctx, config, dropDatabase(workDatabase), dropDatabase(baseDatabase))
+}
+
+func dropDatabase(name string) string { return "drop database if exists " + name + " with (force)" }
