@@ -122,9 +122,9 @@ func TestTuneRestoresADisposableServer(t *testing.T) {
 	other := at + " dbname=template1" // a session in the user's database would keep it from being copied
 	for !strings.Contains(mustRunSQL(t, settings, other), "4GB") {
 		require.Empty(t, ended, errs.String())
-		time.Sleep(50 * time.Millisecond)
+		time.Sleep(50 * time.Millisecond) // the server tells of a new setting only when it is asked
 	}
-	require.Equal(t, "0\n", strings.TrimLeft(mustRunSQL(t, "copy (select count(*) from pg_foreign_server) to stdout", at+" dbname=phantom_tune"), " "))
+	require.Equal(t, "0\n", mustRunSQL(t, "copy (select count(*) from pg_foreign_server) to stdout", at+" dbname=phantom_tune"))
 	_, refusal, status := phantom(t, clitest.NoGo, append(args, "--dir", t.TempDir())...)
 	require.Equal(t, cli.StatusMissing, status)
 	require.Contains(t, refusal, "another phantom tune is running")

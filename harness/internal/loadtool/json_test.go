@@ -67,7 +67,7 @@ func slowAt(isSlow func(n int64) bool) mockServer {
 	var count atomic.Int64
 	return func(sql string) (string, string) {
 		if isSlow(count.Add(1)) {
-			time.Sleep(50 * time.Millisecond)
+			time.Sleep(50 * time.Millisecond) // in virtual time
 		}
 		return taking(time.Millisecond)(sql)
 	}

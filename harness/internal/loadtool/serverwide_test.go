@@ -11,7 +11,7 @@ func TestServerWideStatements(t *testing.T) {
 		"ALTER  SYSTEM set fsync = off":             true,
 		"select 1; /* a */ drop database shop":      true,
 		"alter role app set work_mem = '1GB'":       true,
-		"copy t to '/tmp/t'":                        true,
+		"copy t to 't.csv'":                         true,
 		"copy t from program 'cat'":                 true,
 		"copy t to stdout":                          false,
 		"insert into t values ('; alter system a')": false,

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -27,15 +28,24 @@ func claim(ctx context.Context, config *pgconn.Config) (*pgconn.PgConn, error) {
 		return nil, err
 	}
 	_ = conn.Exec(ctx, "set idle_session_timeout = 0").Close() // PostgreSQL has it from 14 on
-	owners, err := sqlrows.Query(ctx, conn, "select pid from pg_stat_activity where application_name = $1", []byte(ownerName))
-	if err == nil && len(owners) > 1 {
-		err = errors.New("another phantom tune is running on this server")
-	}
-	if err = errors.Join(err, conn.Exec(ctx, withoutLimits).Close()); err != nil {
+	if err := errors.Join(awaitSoleOwner(ctx, conn), conn.Exec(ctx, withoutLimits).Close()); err != nil {
 		_ = conn.Close(ctx)
 		return nil, err
 	}
 	return conn, nil
+}
+
+// awaitSoleOwner returns an error if another run owns the server. The session of one that has just ended may still be listed.
+func awaitSoleOwner(ctx context.Context, conn *pgconn.PgConn) error {
+	const tries, pause = 20, 100 * time.Millisecond
+	for range tries {
+		owners, err := sqlrows.Query(ctx, conn, "select pid from pg_stat_activity where application_name = $1", []byte(ownerName))
+		if err != nil || len(owners) <= 1 {
+			return err
+		}
+		pace.Sleep(ctx, pause)
+	}
+	return errors.New("another phantom tune is running on this server")
 }
 
 // originalSettings has the value in postgresql.auto.conf of each setting that a run has changed on a disposable PostgreSQL, "" if there

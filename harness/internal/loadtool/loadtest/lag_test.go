@@ -54,7 +54,7 @@ func TestLeadFollowsTheWakeUpDelay(t *testing.T) {
 		c, lag := &client{run: r}, time.Duration(0)
 		for i := range 200 {
 			a, _ := r.awaitArrival(t.Context(), time.Duration(i+1)*2*time.Millisecond)
-			time.Sleep(delay)
+			time.Sleep(delay) // in virtual time: the client wakes up
 			late := c.awaitDue(a.due) - a.due
 			if require.GreaterOrEqual(t, late, time.Duration(0)); i >= 100 {
 				lag = max(lag, late)
