@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"maps"
+	"slices"
 	"sync"
 
 	"github.com/phantomdb/phantomdb/cluster/internal/loadsplit"
@@ -60,6 +61,21 @@ func (t *loadTable) reset() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	clear(t.nodes)
+}
+
+// shardsWithStoppedReplicas returns the shards, by id, of which a node reports a replica that has stopped after an error.
+func (t *loadTable) shardsWithStoppedReplicas() (ids []meta.ShardID) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, n := range t.nodes {
+		for id, l := range n.shards {
+			if l.stopped != 0 {
+				ids = append(ids, id)
+			}
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
 }
 
 // isStopped reports whether a replica has stopped after an error.

@@ -21,8 +21,11 @@ func placementOf(s *meta.State) placement.State {
 		}
 		p.Nodes = append(p.Nodes, node)
 	}
-	for _, sh := range s.Shards() {
+	shards := s.Shards()
+	p.Shards = slices.Grow(p.Shards, len(shards))
+	for _, sh := range shards {
 		at := placement.Shard{ID: placement.ShardID(sh.ID), Want: sh.Want, Require: sh.Require}
+		at.Replicas = slices.Grow(at.Replicas, len(sh.Members))
 		for _, m := range sh.Members {
 			at.Replicas = append(at.Replicas, placement.NodeID(m.Node))
 		}

@@ -184,8 +184,9 @@ func (r *rebalancer) planMoves(state *meta.State) {
 // removalsOfStoppedReplicas returns moves that remove the replicas that stopped after an error. The next plan
 // replaces them, perhaps on the same node.
 func (r *rebalancer) removalsOfStoppedReplicas(state *meta.State) (list []*meta.Begin) {
-	for _, sh := range state.Shards() {
-		if _, moving := state.Move(sh.ID); moving || len(sh.Members) < 2 || changesSpan(state, sh) {
+	for _, id := range r.n.monitor.loads.shardsWithStoppedReplicas() {
+		sh, ok := state.Shard(id)
+		if _, moving := state.Move(id); !ok || moving || len(sh.Members) < 2 || changesSpan(state, sh) {
 			continue
 		}
 		for _, m := range sh.Members {

@@ -35,6 +35,9 @@ func (r *rebalancer) promoteLearners(state *meta.State) {
 				learners++
 			}
 		}
+		if learners == 0 {
+			continue
+		}
 		m, moving := state.Move(sh.ID)
 		if moving && m.Kind != meta.MoveMerge && m.Kind != meta.MoveSplit || promotableLearners(len(sh.Members)-learners, learners, attainableReplicas(state, sh.ID)) == 0 {
 			continue

@@ -99,6 +99,7 @@ func (l *layout) addShard(i int, s *Shard, index map[NodeID]int, locked bool) {
 	l.shards[i] = newLayoutShard(s)
 	sh := &l.shards[i]
 	sh.locked = locked
+	sh.nodes = make([]int, 0, len(s.Replicas))
 	for _, id := range s.Replicas {
 		n := index[id]
 		sh.nodes = append(sh.nodes, n)
