@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -54,35 +53,21 @@ func bootBench(b *testing.B, nodes, shards int) *testCluster {
 func (w *testCluster) shop(b *testing.B) {
 	b.Helper()
 	w.tables(b)
-	w.fill(b, "customer", customers(), func(i int) string { return fmt.Sprintf("(%d, 'R%d', 'customer-%d')", i, i%8, i) })
-	w.fill(b, "item", items(), func(i int) string { return fmt.Sprintf("(%d, %d, %d)", i, i%16, i*37%1000) })
+	w.fill(b, "customer", customers(), func(i int) string { return fmt.Sprintf("%d,R%d,customer-%d", i, i%8, i) })
+	w.fill(b, "item", items(), func(i int) string { return fmt.Sprintf("%d,%d,%d", i, i%16, i*37%1000) })
 	w.fill(b, "orders", orders(), func(i int) string {
-		return fmt.Sprintf("(%d, %d, %d, %d, %d, %d)", i*7919%customers(), i, i*104729%items(), i*31%365, i*7907%100000, i%5)
+		return fmt.Sprintf("%d,%d,%d,%d,%d,%d", i*7919%customers(), i, i*104729%items(), i*31%365, i*7907%100000, i%5)
 	})
 }
 
-// fill inserts n rows into a table, by all nodes at once.
+// fill copies n rows into a table. Commas separate the fields of a row.
 func (w *testCluster) fill(b *testing.B, table string, n int, row func(i int) string) {
 	b.Helper()
-	const each, sessions = 500, 2
-	errs := make([]error, sessions*len(w.engines))
-	var work sync.WaitGroup
-	for i := range errs {
-		work.Go(func() {
-			s := w.engines[i%len(w.engines)].Session()
-			for from := i * each; from < n && errs[i] == nil; from += each * len(errs) {
-				var rows []string
-				for at := from; at < min(n, from+each); at++ {
-					rows = append(rows, row(at))
-				}
-				_, errs[i] = s.Run(b.Context(), "insert into "+table+" values "+strings.Join(rows, ", "))
-			}
-		})
+	all := portion{table: table}
+	for i := range n {
+		all.rows = append(all.rows, strings.Split(row(i), ","))
 	}
-	work.Wait()
-	for _, err := range errs {
-		require.NoError(b, err)
-	}
+	require.NoError(b, all.copy(b.Context(), w.engines[0].Session()), table)
 }
 
 // analyze runs ANALYZE, and loads the statistics on all nodes.
@@ -178,15 +163,18 @@ func (w *testCluster) measure(b *testing.B, s harness.Spec, list ...*benchQuery)
 // and over half of all orders a sum, the ten highest, 200 groups, and the distinct values. Plans are cached.
 //
 //	PHANTOM_MATRIX=full go test -run='^$' -bench=Execute -count=10 ./query
-func BenchmarkExecute(b *testing.B) {
-	for _, name := range harness.Points([]string{"point", "scatter", "groupby"}, []string{"point", "range", "scatter", "topn", "groupby", "distinct"}) {
-		for _, shards := range harness.Points([]int{20}, []int{1, 4, 20}) {
+func BenchmarkExecute(parent *testing.B) {
+	for _, shards := range harness.Points([]int{20}, []int{1, 4, 20}) {
+		cases := &series{TB: parent}
+		shop := shared(cases, 20, shards, func(b *testing.B, w *testCluster) { w.shop(b) })
+		for _, name := range harness.Points([]string{"point", "scatter", "groupby"}, []string{"point", "range", "scatter", "topn", "groupby", "distinct"}) {
 			for _, clients := range harness.Points([]int{20}, []int{1, 20}) {
-				b.Run(harness.Name("query", name, "shards", shards, "clients", clients), func(b *testing.B) {
-					bootBench(b, 20, shards).measure(b, harness.Spec{Clients: clients}, ask(name))
+				parent.Run(harness.Name("query", name, "shards", shards, "clients", clients), func(b *testing.B) {
+					shop(b).measure(b, harness.Spec{Clients: clients}, ask(name))
 				})
 			}
 		}
+		cases.end()
 	}
 }
 
@@ -203,7 +191,7 @@ func BenchmarkJoin(parent *testing.B) {
 		w.shop(b)
 		_, err := w.engines[0].Session().Run(b.Context(), "create table parcel (o_id bigint primary key, place text not null, weight int not null)")
 		require.NoError(b, err)
-		w.fill(b, "parcel", orders(), func(i int) string { return fmt.Sprintf("(%d, 'P%d', %d)", i, i%97, i*31%100) })
+		w.fill(b, "parcel", orders(), func(i int) string { return fmt.Sprintf("%d,P%d,%d", i, i%97, i*31%100) })
 		w.analyze(b)
 	})
 	for _, kind := range harness.Points([]string{"lookup"}, []string{"colocated", "broadcast", "lookup"}) {

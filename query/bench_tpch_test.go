@@ -2,6 +2,7 @@ package query_test
 
 import (
 	"context"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -13,8 +14,8 @@ import (
 )
 
 // shared returns a function by which the cases of a benchmark have one cluster, which the first of
-// them boots and fills. It ends with the benchmark.
-func shared(of *testing.B, nodes, shards int, fill func(b *testing.B, w *testCluster), but ...func(o *txn.Options)) func(b *testing.B) *testCluster {
+// them boots and fills. It ends with of, the benchmark or a series of its cases.
+func shared(of testing.TB, nodes, shards int, fill func(b *testing.B, w *testCluster), but ...func(o *txn.Options)) func(b *testing.B) *testCluster {
 	var w *testCluster
 	return func(b *testing.B) *testCluster {
 		b.Helper()
@@ -31,11 +32,25 @@ func shared(of *testing.B, nodes, shards int, fill func(b *testing.B, w *testClu
 // A lasting benchmark is a sub-benchmark whose resources live as long as its parent.
 type lasting struct {
 	*testing.B
-	of *testing.B
+	of testing.TB
 }
 
 func (l lasting) Cleanup(f func())         { l.of.Cleanup(f) }
 func (l lasting) Context() context.Context { return l.of.Context() }
+
+// A series is some cases of a benchmark, whose resources end before the next cases begin.
+type series struct {
+	testing.TB
+	cleanups []func()
+}
+
+func (s *series) Cleanup(f func()) { s.cleanups = append(s.cleanups, f) }
+
+func (s *series) end() {
+	for _, f := range slices.Backward(s.cleanups) {
+		f()
+	}
+}
 
 // untilColumns is how often a query runs as a warm-up: by then shards have columnar mirrors of the tables.
 const untilColumns = 3

@@ -2,12 +2,11 @@ package query_test
 
 import (
 	"context"
-	"fmt"
 	"hash/crc32"
 	"iter"
+	"math"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -70,23 +69,26 @@ func portions(rows iter.Seq2[string, []string], each int) iter.Seq[portion] {
 	}
 }
 
-// insert inserts rows by a statement with parameters: inserts of as many rows share one plan.
-func (p portion) insert(ctx context.Context, s *query.Session) error {
-	var rows []string
-	var args []value.Value
-	for _, row := range p.rows {
-		var fields []string
-		for _, f := range row {
-			args = append(args, value.NewText(f))
-			fields = append(fields, fmt.Sprintf("$%d", len(args)))
+// copy writes the rows with COPY.
+func (p portion) copy(ctx context.Context, s *query.Session) error {
+	return s.RunAll(ctx, "copy "+p.table+" from stdin with (freeze)", func(r *query.Result) (err error) {
+		row := make([]value.Value, len(r.Copy.Columns))
+		for _, fields := range p.rows {
+			for i, f := range fields {
+				if row[i], err = value.Parse(f, r.Copy.Columns[i].Type); err != nil {
+					return err
+				}
+			}
+			if err := r.Copy.Add(ctx, row); err != nil {
+				return err
+			}
 		}
-		rows = append(rows, "("+strings.Join(fields, ",")+")")
-	}
-	_, err := s.Run(ctx, "insert into "+p.table+" values "+strings.Join(rows, ","), args...)
-	return err
+		_, err = r.Copy.Done(ctx)
+		return err
+	})
 }
 
-// text is the same as a text.
+// text returns an INSERT of the rows.
 func (p portion) text() string {
 	rows := make([]string, len(p.rows))
 	for i, row := range p.rows {
@@ -95,7 +97,7 @@ func (p portion) text() string {
 	return "insert into " + p.table + " values " + strings.Join(rows, ",")
 }
 
-// load creates tables, fills them from several sessions on each node, and analyzes them.
+// load creates tables, fills each with one COPY, and analyzes them.
 func (w *testCluster) load(t testing.TB, tables []string, rows iter.Seq2[string, []string]) {
 	t.Helper()
 	s := w.engines[0].Session()
@@ -103,27 +105,8 @@ func (w *testCluster) load(t testing.TB, tables []string, rows iter.Seq2[string,
 		_, err := s.Run(t.Context(), sql)
 		require.NoError(t, err, sql)
 	}
-	const each, sessions = 100, 4
-	work := make(chan portion)
-	errs := make([]error, sessions*len(w.engines))
-	var all sync.WaitGroup
-	for i := range errs {
-		all.Go(func() {
-			s := w.engines[i%len(w.engines)].Session()
-			for p := range work {
-				if errs[i] == nil {
-					errs[i] = p.insert(t.Context(), s)
-				}
-			}
-		})
-	}
-	for p := range portions(rows, each) {
-		work <- p
-	}
-	close(work)
-	all.Wait()
-	for _, err := range errs {
-		require.NoError(t, err)
+	for p := range portions(rows, math.MaxInt) {
+		require.NoError(t, p.copy(t.Context(), s), p.table)
 	}
 	_, err := s.Run(t.Context(), "analyze")
 	require.NoError(t, err)

@@ -151,6 +151,7 @@ func BenchmarkEncode(b *testing.B) {
 //
 //	go test -run='^$' -bench=Open -count=10 ./consensus/raftlog
 func BenchmarkOpen(b *testing.B) {
+	const syncBytes = 256 << 10 // a sync for each small batch would take longer than the measurement
 	total := int64(1 << 30)
 	if harness.Quick() {
 		total = 128 << 20
@@ -162,6 +163,9 @@ func BenchmarkOpen(b *testing.B) {
 			w := newWriter(b, logOf(b, d, 1), 1, 64, size)
 			w.keep = 1 << 62
 			for d.Stats().Bytes < total {
+				for range syncBytes / (w.batch * size) {
+					w.append(nil)
+				}
 				w.append(w.done)
 				require.NoError(b, <-w.done)
 			}

@@ -223,7 +223,8 @@ func benchScans(b *testing.B, s *benchStore) {
 // benchSweep measures sweeps of new stores, in the same steps as on nodes.
 func benchSweep(b *testing.B, rows, versions int) {
 	const step = 1000
-	harness.Events(b, harness.Spec{}, func(int) (harness.Event, error) {
+	// Each sweep has a store of its own, which no earlier one could warm up.
+	harness.Events(b, harness.Spec{Warmup: -1}, func(int) (harness.Event, error) {
 		s := openBench(b, rows)
 		s.load(versions + 1)
 		if err := s.add(AppendHeader(s.bytes, &Header{Closed: s.ts})); err != nil {
