@@ -18,6 +18,7 @@ var variable = regexp.MustCompile(`^PHANTOM(DB)?_[A-Z0-9_]+$`)
 // surface lists the public names that are not Go identifiers: flags, environment variables, routes, benchmarks.
 func surface(dir string) ([]string, error) {
 	var list []string
+	var flags flagDefiners
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -38,13 +39,17 @@ func surface(dir string) ([]string, error) {
 			return err
 		}
 		list = append(list, fileSurface(filepath.ToSlash(in), name, file)...)
+		if !strings.HasSuffix(name, "_test.go") {
+			flags.add(in, file)
+		}
 		return nil
 	})
+	list = append(list, flags.names()...)
 	slices.Sort(list)
 	return slices.Compact(list), err
 }
 
-// fileSurface lists the flags, environment variables, routes and benchmarks that a Go file defines. in is the folder
+// fileSurface lists the environment variables, routes and benchmarks that a Go file defines. in is the folder
 // of its package, and name its base name.
 func fileSurface(in, name string, file *ast.File) (list []string) {
 	test := strings.HasSuffix(name, "_test.go")
@@ -53,18 +58,10 @@ func fileSurface(in, name string, file *ast.File) (list []string) {
 		if ok && test && f.Recv == nil && strings.HasPrefix(f.Name.Name, "Benchmark") {
 			list = append(list, "benchmark "+in+" "+f.Name.Name)
 		}
-		command := "" // whose flags a function defines
 		ast.Inspect(d, func(n ast.Node) bool {
 			switch n := n.(type) {
 			case *ast.CallExpr:
-				kind, text := call(n)
-				switch {
-				case test:
-				case kind == "command":
-					command = text
-				case kind == "flag" && command != "":
-					list = append(list, "flag "+command+" --"+text)
-				case kind == "route":
+				if kind, text := call(n); kind == "route" && !test {
 					list = append(list, "route "+text)
 				}
 			case *ast.BasicLit:
