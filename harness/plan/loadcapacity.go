@@ -7,14 +7,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/phantomdb/phantomdb/harness/internal/sizing"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
 // loadPackage is the package of the results of phantom load.
 const loadPackage = "github.com/phantomdb/phantomdb/load"
-
-// maxFailedShare of the transactions may fail at a load that holds. Beyond it the p99 is a failure.
-const maxFailedShare = 0.01
 
 // loadCapacities returns a capacity for each script and number of clients in the rows of phantom load. Loads that vary, such as ramps, say
 // nothing about one rate. No load above the throughput of the closed loop can hold.
@@ -74,7 +72,7 @@ func holds(row *results.Row, overloads int, p99 time.Duration) (held, isKnown bo
 	switch {
 	case overloads >= len(row.Samples)-row.Invalid():
 		return false, overloads > 0
-	case row.Median("errors/op") > maxFailedShare || row.Median("ops/s") == 0:
+	case row.Median("errors/op") > sizing.MaxFailedShare || row.Median("ops/s") == 0:
 		return false, true
 	case p99 <= 0 || row.Median("max-ns") <= limit:
 		return true, true

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/harness/internal/sizing"
 	"github.com/phantomdb/phantomdb/harness/results"
 	"github.com/phantomdb/phantomdb/harness/scale"
 )
@@ -70,9 +71,6 @@ func (c *nodeCurve) String() string {
 	return fmt.Sprintf("%s with %s nodes", c.name, strings.Trim(strings.ReplaceAll(fmt.Sprint(c.sizes()), " ", ", "), "[]"))
 }
 
-// minNodes is the smallest cluster that survives the loss of a node.
-const minNodes = 3
-
 // holdsWith returns the load that some nodes hold with one of them down, each at --use, from the capacity of --machines.
 func (s *planSpec) holdsWith(capacity float64, nodes int) float64 {
 	return capacity * s.curve.at(nodes) / s.curve.at(s.machines) * float64(nodes-1) / float64(nodes) * s.use
@@ -85,14 +83,14 @@ func (s *planSpec) chooseNodes(capacity, load float64) (int, error) {
 	switch largest := sizes[len(sizes)-1]; {
 	case s.curve.at(s.machines) == 0 && len(sizes) > 1:
 		return 0, fmt.Errorf("the capacity is that of --machines %d, which the scaling curve does not cover: it is %v", s.machines, s.curve)
-	case len(sizes) == 1 && (largest < minNodes || s.nodes > 0 && s.nodes != largest):
+	case len(sizes) == 1 && (largest < sizing.MinNodes || s.nodes > 0 && s.nodes != largest):
 		return 0, errors.New("no measurement shows how the capacity grows with nodes: expected --scaling with the results of phantom scale or phantom load")
-	case s.nodes > 0 && s.curve.at(s.nodes) == 0 || largest < minNodes:
-		return 0, fmt.Errorf("no measurement supports %d nodes: the scaling curve is %v", max(s.nodes, minNodes), s.curve)
+	case s.nodes > 0 && s.curve.at(s.nodes) == 0 || largest < sizing.MinNodes:
+		return 0, fmt.Errorf("no measurement supports %d nodes: the scaling curve is %v", max(s.nodes, sizing.MinNodes), s.curve)
 	case s.nodes > 0:
 		return s.nodes, nil
 	}
-	best := max(sizes[0], minNodes)
+	best := max(sizes[0], sizing.MinNodes)
 	for nodes := best; nodes <= sizes[len(sizes)-1] && s.holdsWith(capacity, best) < load; nodes++ {
 		if s.holdsWith(capacity, nodes) > s.holdsWith(capacity, best) {
 			best = nodes

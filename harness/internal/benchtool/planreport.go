@@ -9,6 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/forecast"
+	"github.com/phantomdb/phantomdb/harness/internal/sizing"
 	"github.com/phantomdb/phantomdb/harness/internal/textfmt"
 	"github.com/phantomdb/phantomdb/harness/plan"
 )
@@ -90,7 +91,7 @@ func (s *planSpec) planCapacity(x *plan.Capacity, f *forecast.Forecast, told *lo
 	if p.Target == 0 && told != nil {
 		p.Target = slices.Max(f.High)
 	}
-	if s.target > 0 || s.nodes > 0 || p.Target > 0 && (len(s.scaling) > 0 || s.machines >= minNodes) {
+	if s.target > 0 || s.nodes > 0 || p.Target > 0 && (len(s.scaling) > 0 || s.machines >= sizing.MinNodes) {
 		s.planNodes(&p)
 	}
 	if f == nil {
@@ -155,7 +156,7 @@ func (s *planSpec) assumptions() []string {
 	if len(s.scaling) > 0 {
 		list = append(list, fmt.Sprintf("the capacity is that of %s, and grows as in %v", textfmt.Plural(s.machines, "machine"), s.curve))
 	}
-	if len(s.scaling) > 0 || s.machines >= minNodes {
+	if len(s.scaling) > 0 || s.machines >= sizing.MinNodes {
 		list = append(list, fmt.Sprintf("with one node down the others are used to %.0f %%", 100*s.use))
 	}
 	if s.history != "" {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/sizing"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -86,7 +87,7 @@ func (v *verification) judge(output []byte, status int, p99 time.Duration) error
 	switch {
 	case m.Done == 0:
 		return fmt.Errorf("no transaction succeeded: %v; load by itself shows the messages", m.Errors)
-	case m.Overloaded || float64(m.Failed) > maxFailedShare*float64(m.Done+m.Failed):
+	case m.Overloaded || float64(m.Failed) > sizing.MaxFailedShare*float64(m.Done+m.Failed):
 	case m.Invalid != "":
 		return fmt.Errorf("the load has no result: %s", m.Invalid)
 	case p99 > 0 && max(m.Latency.P90, m.Latency.P99) > limit:
@@ -99,9 +100,6 @@ func (v *verification) judge(output []byte, status int, p99 time.Duration) error
 	}
 	return nil
 }
-
-// maxFailedShare of the transactions may fail at a load that holds.
-const maxFailedShare = 0.01
 
 func (v *verification) isRefuted() bool { return v.Predicted != "" && v.Predicted != v.Measured }
 

@@ -43,6 +43,15 @@ func TestPgbenchSpellings(t *testing.T) {
 	}
 }
 
+func TestPgbenchReadsAScriptFromStandardInput(t *testing.T) {
+	var errs clitest.Buffer
+	c := &cli.Console{In: strings.NewReader("\ufeffselect 1;\r\n"), Out: &errs, Err: &errs, Getenv: func(string) string { return "" }}
+	p, err := parsePlan(c, Command(nil), strings.Fields("--pgbench -n -f - shop"))
+	require.NoError(t, err, errs.String())
+	require.Len(t, p.scripts, 1)
+	require.False(t, p.isBuiltin)
+}
+
 func TestPgbenchRefusals(t *testing.T) {
 	for line, want := range map[string]string{
 		"-i -s 10":      "-i is not supported: make the tables with pgbench -i",

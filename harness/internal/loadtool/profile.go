@@ -100,8 +100,16 @@ func (p *plan) testCommand(t bottleneck.Test) string {
 			where = append(where, sqladdress.WithoutPassword(node))
 		}
 	}
-	if p.recording != nil && !t.Tune {
-		t.Flags = []string{"-r"} // a log has its own clients and rate
+	if rec := p.recording; rec != nil {
+		if len(rec.otherDatabases) > 0 {
+			args = append(args, "--log-database", rec.database)
+		}
+		if !t.Tune {
+			t.Flags = []string{"-r"} // a log has its own clients and rate
+		}
+		if !t.Tune && rec.speed != 1 {
+			args = append(args, "--speed", fmt.Sprint(rec.speed))
+		}
 	} else if !slices.Contains(t.Flags, "-c") && p.clients != defaultClients {
 		args = append(args, "-c", fmt.Sprint(p.clients))
 	}

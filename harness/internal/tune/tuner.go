@@ -118,7 +118,11 @@ func (t *tuner) profile(ctx context.Context) (err error) {
 		}
 	}
 	t.statements, err = remember(t.journal, profileKey, func() (all []statementtimes.Statement, err error) {
-		for seed, clients := range []int{1, t.trials.Clients()} {
+		runs := []int{1}
+		if !t.trials.IsLog() { // which has its own sessions
+			runs = append(runs, t.trials.Clients())
+		}
+		for seed, clients := range runs {
 			trial, err := t.run(ctx, nil, clients, uint64(seed))
 			if err != nil {
 				return nil, err
