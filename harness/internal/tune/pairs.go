@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/measure"
@@ -22,6 +23,9 @@ type statementSum struct {
 	Count int64
 	Total time.Duration
 }
+
+// mean is in nanoseconds, and above 0. The statement must have run.
+func (s statementSum) mean() float64 { return float64(max(s.Total, 1)) / float64(s.Count) }
 
 // A pair has two consecutive runs, without and with a change. The machine's speed drifts, but little within a pair.
 type pair struct{ Before, After sample }
@@ -104,12 +108,12 @@ func screen(next nextPair) (pairs []pair, isPromising bool, err error) {
 		}
 		switch gain := estimateOf(pairs, pair.throughputRatio, screeningConfidence); {
 		case gain.High < minGain || gain.Mean < 0 && len(pairs) >= 2*minScreening:
-			return pairs, false, nil
+			return pairs, deservesPatience(pairs), nil
 		case gain.Mean >= minGain && gain.Low > 0:
 			return pairs, true, nil
 		}
 	}
-	return pairs, estimateOf(pairs, pair.throughputRatio, screeningConfidence).Mean >= minGain, nil
+	return pairs, estimateOf(pairs, pair.throughputRatio, screeningConfidence).Mean >= minGain || deservesPatience(pairs), nil
 }
 
 // confirm measures fresh pairs, and returns why they do not confirm a change, or "".
@@ -139,8 +143,32 @@ func confirm(next nextPair) (pairs []pair, objection string, err error) {
 
 // isHopeless reports whether more pairs are unlikely to confirm a gain. On a noisy machine the mean of a few misses a real one.
 func isHopeless(pairs []pair) bool {
-	gain := estimateOf(pairs, pair.throughputRatio, screeningConfidence)
-	return gain.High < minGain || gain.Mean < 0 && len(pairs) > firstLook || gain.Mean < minGain && len(pairs) > 2*firstLook
+	gain, few := estimateOf(pairs, pair.throughputRatio, screeningConfidence), firstLook
+	if deservesPatience(pairs) {
+		few *= 2
+	} else if gain.High < minGain {
+		return true
+	}
+	return gain.Mean < 0 && len(pairs) > few || gain.Mean < minGain && len(pairs) > 2*few
+}
+
+// deservesPatience reports whether a change halves the time of some statement, and a gain in throughput is not ruled out. A few pairs show
+// the first, where the noise of the whole mix still hides the second.
+func deservesPatience(pairs []pair) bool {
+	if estimateOf(pairs, pair.throughputRatio, confidence).High < minGain {
+		return false
+	}
+	for i := range pairs[0].Before.Statements {
+		ran := slices.DeleteFunc(slices.Clone(pairs), func(p pair) bool { return p.Before.Statements[i].Count == 0 || p.After.Statements[i].Count == 0 })
+		if len(ran) < minScreening {
+			continue
+		}
+		slowdown := estimateOf(ran, func(p pair) float64 { return math.Log(p.After.Statements[i].mean() / p.Before.Statements[i].mean()) }, screeningConfidence)
+		if slowdown.Mean <= -0.5 && slowdown.High < 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // failureShares returns the shares of the transactions that failed on each side.

@@ -18,7 +18,7 @@ func recommendations(t *testing.T, after func(random *rand.Rand) sample) (n int)
 	for seed := range uint64(400) {
 		random := rand.New(rand.NewPCG(seed, 3))
 		next := func() (pair, error) {
-			p := pair{sample{Rate: 1, P99: time.Second, Done: 100}, after(random)}
+			p := pair{sample{Rate: 1, P99: time.Second, Done: 100, Statements: taking(time.Second)}, after(random)}
 			p.After.Rate *= math.Exp(0.15 * random.NormFloat64())
 			p.After.P99 = time.Duration(float64(p.After.P99) * math.Exp(0.15*random.NormFloat64()))
 			return p, nil
@@ -31,6 +31,21 @@ func recommendations(t *testing.T, after func(random *rand.Rand) sample) (n int)
 		}
 	}
 	return n
+}
+
+func taking(d time.Duration) map[int]statementSum { return map[int]statementSum{0: {1, d}} }
+
+// An index for a rare statement gains less than the pairs vary.
+func TestFasterStatementGetsMorePairs(t *testing.T) {
+	count := func(rate float64, statement time.Duration) int {
+		return recommendations(t, func(*rand.Rand) sample {
+			return sample{Rate: rate, P99: time.Second, Done: 100, Statements: taking(statement)}
+		})
+	}
+	without, with, useless := count(1.07, time.Second), count(1.07, time.Second/5), count(1, time.Second/5)
+	t.Logf("a gain of 7 %%: %d without a faster statement, %d with one; no gain, but a faster statement: %d", without, with, useless)
+	require.GreaterOrEqual(t, with, 360)
+	require.LessOrEqual(t, useless, 10)
 }
 
 func TestVerdicts(t *testing.T) {
