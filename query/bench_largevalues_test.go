@@ -25,7 +25,7 @@ func BenchmarkLarge(parent *testing.B) {
 		w.shop(b)
 		w.analyze(b)
 	}, func(o *txn.Options) {
-		o.Store.MemTableBytes = 32 << 20 // so that the loaded rows are not rewritten repeatedly
+		o.Store.MemTableBytes = 32 << 20 // so that the blocks that are too small to be ingested are not rewritten repeatedly
 		o.Store.CacheBytes = 128 << 20
 		for name, program := range o.Programs {
 			o.Programs[name] = func(ctx context.Context, rows *txn.Rows, arg []byte) ([]byte, error) {

@@ -60,16 +60,6 @@ func (w *testCluster) shop(b *testing.B) {
 	})
 }
 
-// fill copies n rows into a table. Commas separate the fields of a row.
-func (w *testCluster) fill(b *testing.B, table string, n int, row func(i int) string) {
-	b.Helper()
-	all := portion{table: table}
-	for i := range n {
-		all.rows = append(all.rows, strings.Split(row(i), ","))
-	}
-	require.NoError(b, all.copy(b.Context(), w.engines[0].Session()), table)
-}
-
 // analyze runs ANALYZE, and loads the statistics on all nodes.
 func (w *testCluster) analyze(b *testing.B) {
 	b.Helper()

@@ -2,11 +2,12 @@ package query_test
 
 import (
 	"context"
+	"fmt"
 	"hash/crc32"
 	"iter"
-	"math"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -69,26 +70,23 @@ func portions(rows iter.Seq2[string, []string], each int) iter.Seq[portion] {
 	}
 }
 
-// copy writes the rows with COPY.
-func (p portion) copy(ctx context.Context, s *query.Session) error {
-	return s.RunAll(ctx, "copy "+p.table+" from stdin with (freeze)", func(r *query.Result) (err error) {
-		row := make([]value.Value, len(r.Copy.Columns))
-		for _, fields := range p.rows {
-			for i, f := range fields {
-				if row[i], err = value.Parse(f, r.Copy.Columns[i].Type); err != nil {
-					return err
-				}
-			}
-			if err := r.Copy.Add(ctx, row); err != nil {
-				return err
-			}
+// insert inserts rows by a statement with parameters: inserts of as many rows share one plan.
+func (p portion) insert(ctx context.Context, s *query.Session) error {
+	var rows []string
+	var args []value.Value
+	for _, row := range p.rows {
+		var fields []string
+		for _, f := range row {
+			args = append(args, value.NewText(f))
+			fields = append(fields, fmt.Sprintf("$%d", len(args)))
 		}
-		_, err = r.Copy.Done(ctx)
-		return err
-	})
+		rows = append(rows, "("+strings.Join(fields, ",")+")")
+	}
+	_, err := s.Run(ctx, "insert into "+p.table+" values "+strings.Join(rows, ","), args...)
+	return err
 }
 
-// text returns an INSERT of the rows.
+// text is the same as a text.
 func (p portion) text() string {
 	rows := make([]string, len(p.rows))
 	for i, row := range p.rows {
@@ -97,16 +95,35 @@ func (p portion) text() string {
 	return "insert into " + p.table + " values " + strings.Join(rows, ",")
 }
 
-// load creates tables, fills each with one COPY, and analyzes them.
-func (w *testCluster) load(t testing.TB, tables []string, rows iter.Seq2[string, []string]) {
+// insertAll creates tables, fills them from several sessions on each node, and analyzes them.
+func (w *testCluster) insertAll(t testing.TB, tables []string, rows iter.Seq2[string, []string]) {
 	t.Helper()
 	s := w.engines[0].Session()
 	for _, sql := range tables {
 		_, err := s.Run(t.Context(), sql)
 		require.NoError(t, err, sql)
 	}
-	for p := range portions(rows, math.MaxInt) {
-		require.NoError(t, p.copy(t.Context(), s), p.table)
+	const each, sessions = 100, 4
+	work := make(chan portion)
+	errs := make([]error, sessions*len(w.engines))
+	var all sync.WaitGroup
+	for i := range errs {
+		all.Go(func() {
+			s := w.engines[i%len(w.engines)].Session()
+			for p := range work {
+				if errs[i] == nil {
+					errs[i] = p.insert(t.Context(), s)
+				}
+			}
+		})
+	}
+	for p := range portions(rows, each) {
+		work <- p
+	}
+	close(work)
+	all.Wait()
+	for _, err := range errs {
+		require.NoError(t, err)
 	}
 	_, err := s.Run(t.Context(), "analyze")
 	require.NoError(t, err)
@@ -116,7 +133,7 @@ func (w *testCluster) load(t testing.TB, tables []string, rows iter.Seq2[string,
 func TestTPCH(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 3, defaultMemTable)
-		w.load(t, tpch.Tables, tpch.Rows(smallTPCH, seedTPCH))
+		w.insertAll(t, tpch.Tables, tpch.Rows(smallTPCH, seedTPCH))
 		for i, sql := range corpus.Queries(t, "testdata/tpch.sql") {
 			r, err := w.engines[i%3].Session().Run(t.Context(), sql)
 			require.NoError(t, err, sql)

@@ -151,7 +151,6 @@ func BenchmarkEncode(b *testing.B) {
 //
 //	go test -run='^$' -bench=Open -count=10 ./consensus/raftlog
 func BenchmarkOpen(b *testing.B) {
-	const syncBytes = 256 << 10 // a sync for each small batch would take longer than the measurement
 	total := int64(1 << 30)
 	if harness.Quick() {
 		total = 128 << 20
@@ -163,12 +162,11 @@ func BenchmarkOpen(b *testing.B) {
 			w := newWriter(b, logOf(b, d, 1), 1, 64, size)
 			w.keep = 1 << 62
 			for d.Stats().Bytes < total {
-				for range syncBytes / (w.batch * size) {
-					w.append(nil)
-				}
-				w.append(w.done)
-				require.NoError(b, <-w.done)
+				w.append(nil) // a sync for each batch would take longer than the measurement
+				require.NoError(b, d.Flush())
 			}
+			w.append(w.done)
+			require.NoError(b, <-w.done)
 			bytes := d.Stats().Bytes
 			require.NoError(b, d.Close())
 			d, w = nil, nil

@@ -223,7 +223,7 @@ func benchScans(b *testing.B, s *benchStore) {
 // benchSweep measures sweeps of new stores, in the same steps as on nodes.
 func benchSweep(b *testing.B, rows, versions int) {
 	const step = 1000
-	// Each sweep has a store of its own, which no earlier one could warm up.
+	// Each sweep has a store of its own, and loading that warms up the process.
 	harness.Events(b, harness.Spec{Warmup: -1}, func(int) (harness.Event, error) {
 		s := openBench(b, rows)
 		s.load(versions + 1)

@@ -64,6 +64,19 @@ func (p *plan) profile(ctx context.Context, clients *clientPool, r *summary, mea
 	if observing.Err() == nil && (r.hasFigures() || load.Late != "") {
 		r.profile.findings = bottleneck.Judge(evidence)
 	}
+	if p.recording != nil {
+		for i, f := range r.profile.findings {
+			r.profile.findings[i].Test = replayTest(f.Test)
+		}
+	}
+}
+
+// replayTest replaces a test that varies the clients, because a log has its own. The replay then tests the next step.
+func replayTest(t bottleneck.Test) bottleneck.Test {
+	if slices.Contains(t.Flags, "-c") {
+		return bottleneck.Test{Flags: []string{"-r"}, Expect: "after that step the statements take less time"}
+	}
+	return t
 }
 
 // seeksBottleneck reports whether the run gets advice. Under faults, these are the cause of what goes wrong.
@@ -103,9 +116,6 @@ func (p *plan) testCommand(t bottleneck.Test) string {
 	if rec := p.recording; rec != nil {
 		if len(rec.otherDatabases) > 0 {
 			args = append(args, "--log-database", rec.database)
-		}
-		if !t.Tune {
-			t.Flags = []string{"-r"} // a log has its own clients and rate
 		}
 		if !t.Tune && rec.speed != 1 {
 			args = append(args, "--speed", fmt.Sprint(rec.speed))

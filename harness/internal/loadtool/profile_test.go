@@ -14,9 +14,11 @@ func TestCommandRepeatsAReplay(t *testing.T) {
 	p := newPlan(&cli.Console{})
 	p.recording = &recording{paths: []string{"day.json"}, speed: 2.5, database: "shop", otherDatabases: map[string]int{"crm": 1}}
 	require.NoError(t, p.addNodes([]string{"postgres://u@127.0.0.1:1/staging"}))
-	require.Regexp(t, ` load day.json --log-database shop --speed 2.5 \S+ -r$`, p.testCommand(bottleneck.Test{Flags: []string{"-c", "4"}}))
+	test := replayTest(bottleneck.Test{Flags: []string{"--rate", "max", "-c", "4"}, Expect: "twice the clients get more done"})
+	require.NotContains(t, test.Expect, "clients")
+	require.Regexp(t, ` load day.json --log-database shop --speed 2.5 \S+ -r$`, p.testCommand(test))
 	require.Regexp(t, ` tune day.json --log-database shop \S+$`, p.testCommand(bottleneck.Test{Tune: true}))
 
 	p.recording.speed, p.recording.otherDatabases = 1, nil
-	require.Regexp(t, ` load day.json \S+ -r$`, p.testCommand(bottleneck.Test{}))
+	require.Regexp(t, ` load day.json \S+ -r$`, p.testCommand(test))
 }

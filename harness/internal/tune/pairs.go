@@ -3,6 +3,7 @@ package tune
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -155,10 +156,15 @@ func isHopeless(pairs []pair) bool {
 // deservesPatience reports whether a change halves the time of some statement, and a gain in throughput is not ruled out. A few pairs show
 // the first, where the noise of the whole mix still hides the second.
 func deservesPatience(pairs []pair) bool {
-	if estimateOf(pairs, pair.throughputRatio, confidence).High < minGain {
+	const maxLoss = 0.15 // the interval of a few pairs rules out almost nothing
+	if gain := estimateOf(pairs, pair.throughputRatio, confidence); gain.High < minGain || gain.Mean < -maxLoss {
 		return false
 	}
-	for i := range pairs[0].Before.Statements {
+	statements := map[int]statementSum{} // a rare one is missing from some runs
+	for _, p := range pairs {
+		maps.Copy(statements, p.Before.Statements)
+	}
+	for i := range statements {
 		ran := slices.DeleteFunc(slices.Clone(pairs), func(p pair) bool { return p.Before.Statements[i].Count == 0 || p.After.Statements[i].Count == 0 })
 		if len(ran) < minScreening {
 			continue

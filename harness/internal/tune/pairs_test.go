@@ -48,6 +48,14 @@ func TestFasterStatementGetsMorePairs(t *testing.T) {
 	require.LessOrEqual(t, useless, 10)
 }
 
+func TestStatementThatTheFirstRunLacksDeservesPatience(t *testing.T) {
+	pairs := []pair{{sample{Rate: 1}, sample{Rate: 1.1}}}
+	for range minScreening {
+		pairs = append(pairs, pair{sample{Rate: 1, Statements: taking(time.Second)}, sample{Rate: 1, Statements: taking(time.Millisecond)}})
+	}
+	require.True(t, deservesPatience(pairs))
+}
+
 func TestVerdicts(t *testing.T) {
 	constant := func(s sample) func(*rand.Rand) sample { return func(*rand.Rand) sample { return s } }
 	require.LessOrEqual(t, recommendations(t, constant(sample{Rate: 1, P99: time.Second, Done: 100})), 4, "no effect")
