@@ -11,8 +11,9 @@ func TestFlagsOfCalledFunctions(t *testing.T) {
 	var all flagDefiners
 	for in, text := range map[string]string{
 		"a": `package a
-			func run() { fs := flag.NewFlagSet("load", 0); fs.Bool("n", false, ""); p.define(fs) }
+			func run() { p := &plan{}; fs := flag.NewFlagSet("load", 0); fs.Bool("n", false, ""); p.define(fs) }
 			func (p *plan) define(fs *flag.FlagSet) { fs.Int("c", 1, ""); b.Common(fs); p.define(fs) }
+			func (o other) define(fs *flag.FlagSet) { fs.Int("another-receiver", 1, "") }
 			func unused(fs *flag.FlagSet) { fs.Int("removed", 1, "") }`,
 		"b": `package b
 			func Common(fs *flag.FlagSet) { fs.StringVar(&s, "out", "", "") }
