@@ -9,7 +9,7 @@ import (
 
 // A flagDefiner is a function that takes a flag set, or the part of a declaration that follows the creation of one.
 type flagDefiner struct {
-	in      string // the folder of its package
+	in      string // the directory of its package
 	name    callee // of a function that takes a flag set
 	command string // the name of a set that it creates
 	flags   []string

@@ -49,7 +49,7 @@ func surface(dir string) ([]string, error) {
 	return slices.Compact(list), err
 }
 
-// fileSurface lists the environment variables, routes and benchmarks that a Go file defines. in is the folder
+// fileSurface lists the environment variables, routes and benchmarks that a Go file defines. in is the directory
 // of its package, and name its base name.
 func fileSurface(in, name string, file *ast.File) (list []string) {
 	test := strings.HasSuffix(name, "_test.go")

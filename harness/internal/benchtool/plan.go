@@ -90,8 +90,6 @@ func parsePlan(c *cli.Console, self *cli.Command, args []string) (*planSpec, err
 	fs.BoolVar(&s.json, "json", false, "print one JSON value instead of the text")
 	fs.StringVar(&s.page, "page", "", "`file` for a page with a chart of the forecast")
 	fs.BoolVar(&s.verifies, "verify", false, "run the predicted load, with the arguments of load that follow --")
-	fs.StringVar(&s.history, "history", "", "`file` with loads of the past, whose daily peaks are forecast")
-	fs.Func("until", "`day` to forecast, such as 2027-03-01, instead of --horizon", s.parseUntil)
 	s.forecastFlags.define(fs)
 	if i := slices.Index(args, "--"); i >= 0 && slices.ContainsFunc(args[:i], func(arg string) bool { return strings.TrimLeft(arg, "-") == "verify" }) {
 		args, s.loadArgs = args[:i], args[i+1:]

@@ -28,6 +28,7 @@ type forecastFlags struct {
 }
 
 func (f *forecastFlags) define(fs *flag.FlagSet) {
+	fs.StringVar(&f.history, "history", "", "`file` with loads of the past, whose daily peaks are forecast")
 	fs.StringVar(&f.metric, "forecast", "", "`file` with the past of any metric, to forecast without results")
 	fs.StringVar(&f.options.Select, "series", "", "`name` of one of the file's series, or sum or max to combine them")
 	fs.BoolVar(&f.options.IsCounter, "counter", false, "the values count upwards: forecast their increase per second; implied by a name that ends in _total")
@@ -39,19 +40,18 @@ func (f *forecastFlags) define(fs *flag.FlagSet) {
 		f.horizon, err = parseDays(text)
 		return err
 	})
+	fs.Func("until", "`day` to forecast, such as 2027-03-01, instead of --horizon", func(text string) (err error) {
+		if f.until, err = time.Parse(time.DateOnly, text); err != nil {
+			return errors.New("expected a day such as 2027-03-01")
+		}
+		return nil
+	})
 	fs.Func("limit", "`value` of --forecast whose date is asked for, such as 500GB for a disk", func(text string) error {
 		v, err := forecast.ParseValue(text)
 		f.limit = &v
 		return err
 	})
 	fs.BoolVar(&f.csv, "csv", false, "print the forecast as time, value, lower and upper bound")
-}
-
-func (f *forecastFlags) parseUntil(text string) (err error) {
-	if f.until, err = time.Parse(time.DateOnly, text); err != nil {
-		return errors.New("expected a day such as 2027-03-01")
-	}
-	return nil
 }
 
 // parseDays reads a duration, also in days or weeks.

@@ -74,7 +74,7 @@ Exit status: 0 if all runs are kept; 2 if one is not, the others are kept then.
 // An origin has the commit and date that the user gives for results.
 type origin struct{ commit, date string }
 
-func (o *origin) addOriginFlags(fs *flag.FlagSet) {
+func (o *origin) addFlags(fs *flag.FlagSet) {
 	fs.StringVar(&o.commit, "commit", "", "`commit` that was measured, 7 hexadecimal digits or more")
 	fs.StringVar(&o.date, "date", "", "`time` of the measurement, such as 2026-11-03 or 2026-11-03T04:05:06Z")
 }
@@ -115,7 +115,7 @@ func trendAdd(_ context.Context, c *cli.Console, self *cli.Command, args []strin
 	dir := storeFlag(fs)
 	artifacts := fs.String("artifacts", "", "`directory` with the output of run --artifacts or go test -artifacts")
 	var o origin
-	o.addOriginFlags(fs)
+	o.addFlags(fs)
 	files, err := self.Parse(c, fs, args)
 	if err != nil {
 		return cli.StatusOf(err)
@@ -202,7 +202,7 @@ func trendImport(_ context.Context, c *cli.Console, self *cli.Command, args []st
 	fs := flag.NewFlagSet("import", flag.ContinueOnError)
 	dir := storeFlag(fs)
 	var o origin
-	o.addOriginFlags(fs)
+	o.addFlags(fs)
 	files, err := self.Parse(c, fs, args)
 	if err == nil && len(files) == 0 {
 		err = errors.New("no files: expected benchmark text such as old.txt")

@@ -26,6 +26,7 @@ type outputs struct {
 
 // defineOutputFlags defines the outputs that only load has.
 func (o *outputs) defineOutputFlags(fs *flag.FlagSet) {
+	fs.StringVar(&o.artifacts, "artifacts", "", "`directory` for the latencies of each second, which report reads")
 	fs.StringVar(&o.json, "json", "", "`file` for all results as JSON; -: standard output, instead of the table")
 	fs.StringVar(&o.junit, "junit", "", "`file` for the levels and checks as JUnit XML")
 	fs.StringVar(&o.prometheus, "prometheus", "", "`file` for the final metrics in the text format of Prometheus")

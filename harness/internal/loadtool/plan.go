@@ -86,7 +86,6 @@ func parsePlan(c *cli.Console, self *cli.Command, args []string) (*plan, error) 
 	w.define(fs, p)
 	log := p.defineLoadFlags(fs)
 	p.defineOutputFlags(fs)
-	fs.StringVar(&p.artifacts, "artifacts", "", "`directory` for the latencies of each second, which report reads")
 	p.defineGrowthFlags(fs)
 	fs.Func("level", "service `level` that the run must meet, such as 'p99 < 20ms'", func(text string) error {
 		l, err := parseServiceLevel(text)
