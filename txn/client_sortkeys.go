@@ -28,7 +28,7 @@ func (t *Tx) finalWrites() []mvcc.Write {
 		return list
 	}
 	if t.index != nil && t.index.covered > len(t.list)/4*3 { // scans have sorted most of them
-		t.orderedWrites().Scan(func(key string) bool {
+		orderedWrites(t).Scan(func(key string) bool {
 			list = append(list, t.list[t.writes[key]])
 			return true
 		})

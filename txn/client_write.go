@@ -165,7 +165,7 @@ func (t *Tx) truncateWrites(n, bytes int) {
 			continue
 		}
 		if delete(t.writes, key); t.index != nil {
-			t.index.keys.Delete(key)
+			keySetOf(t.index).Delete(key)
 		}
 	}
 	if t.index != nil {

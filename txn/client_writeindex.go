@@ -16,26 +16,33 @@ const maxUnindexedWrites = 64
 
 // A writeIndex has the keys of the buffered writes in order. Only a scan updates it, so other writes do not pay for it.
 type writeIndex struct {
-	keys    btree.Set[string]
+	keys    any // see keySetOf
 	covered int // how many of Tx.list it has
 }
 
+// keySetOf returns the keys in an index. The field hides their type from importers: see docs/contributing.md#build-time.
+func keySetOf(x *writeIndex) *btree.Set[string] { return x.keys.(*btree.Set[string]) }
+
 // orderedWrites returns the keys of the buffered writes.
-func (t *Tx) orderedWrites() *btree.Set[string] {
+func orderedWrites(t *Tx) *btree.Set[string] {
 	if t.index == nil {
-		t.index = new(writeIndex)
+		both := new(struct { // one allocation
+			index writeIndex
+			keys  btree.Set[string]
+		})
+		both.index.keys, t.index = &both.keys, &both.index
 	}
-	x := t.index
+	x, keys := t.index, keySetOf(t.index)
 	if recent := t.list[x.covered:]; len(recent) >= minAbbreviatedWrites { // in order, each insertion finds its path in the CPU cache
 		for _, k := range sortedOrder(len(recent), func(i int) string { return recent[i].Key }) {
-			x.keys.Load(recent[k.index].Key)
+			keys.Load(recent[k.index].Key)
 		}
 		x.covered = len(t.list)
 	}
 	for ; x.covered < len(t.list); x.covered++ {
-		x.keys.Insert(t.list[x.covered].Key)
+		keys.Insert(t.list[x.covered].Key)
 	}
-	return &x.keys
+	return keys
 }
 
 // Wrote reports whether the transaction has written a key in [start, end). An empty end means no upper bound. After Stream
@@ -50,7 +57,7 @@ func (t *Tx) Wrote(start, end string) (found bool) {
 			found = span.Contains(t.list[i].Key)
 		}
 	default:
-		t.orderedWrites().Ascend(start, func(key string) bool {
+		orderedWrites(t).Ascend(start, func(key string) bool {
 			found = span.Contains(key)
 			return false
 		})
@@ -71,7 +78,7 @@ func (t *Tx) appendWritesIn(list []*mvcc.Write, span *meta.Span, limit int) []*m
 		slices.SortFunc(list[had:], func(a, b *mvcc.Write) int { return strings.Compare(a.Key, b.Key) })
 		return list
 	}
-	t.orderedWrites().Ascend(span.Start, func(key string) bool {
+	orderedWrites(t).Ascend(span.Start, func(key string) bool {
 		if !span.Contains(key) {
 			return false
 		}
@@ -94,7 +101,7 @@ func (t *Tx) TailOfWrites(start, end string, n int) string {
 	if len(t.list) <= maxUnindexedWrites || end == "" {
 		return tail
 	}
-	t.orderedWrites().Descend(end, func(key string) bool {
+	orderedWrites(t).Descend(end, func(key string) bool {
 		if w := t.visibleWrite(key); key >= start && key < end && w != nil && w.Kind != mvcc.Delete {
 			if n--; n <= 0 {
 				tail = key

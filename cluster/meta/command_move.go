@@ -36,7 +36,7 @@ func (c *Begin) apply(t *transition) Answer {
 	if a.code != 0 {
 		return a
 	}
-	if m, ok := t.moves.Get(sh.ID); ok {
+	if m, ok := t.Move(sh.ID); ok {
 		if m.Kind == c.Kind && m.From == c.From && m.To == c.To && m.Key == c.Key && (m.Other == c.Other || c.Other == 0) {
 			return accepted(m.ID)
 		}
@@ -45,7 +45,7 @@ func (c *Begin) apply(t *transition) Answer {
 	if sh.Into != 0 && (c.Kind == MoveSplit || c.Kind == MoveMerge) { // its replicas are moving to the left neighbour's nodes
 		return refused(ErrMoving, "shard %d is being merged into shard %d", sh.ID, sh.Into)
 	}
-	if left, ok := t.shards.Get(sh.Into); ok {
+	if left, ok := t.Shard(sh.Into); ok {
 		_, sourceOnLeft := left.On(c.From)
 		if _, targetOnLeft := left.On(c.To); c.To != 0 && !targetOnLeft || c.From != 0 && sourceOnLeft {
 			return refused(ErrMoving, "shard %d is being merged into shard %d: until then its replicas only move to the nodes of that shard", sh.ID, sh.Into)
@@ -88,7 +88,7 @@ func (t *transition) checkReplicaMove(sh *Shard, c *Begin) Answer {
 	_, from := sh.On(c.From)
 	_, to := sh.On(c.To)
 	adds, removes := c.Kind == MoveAdd || c.Kind == MoveSwap, c.Kind == MoveRemove || c.Kind == MoveSwap
-	n, ok := t.nodes.Get(c.To)
+	n, ok := t.Node(c.To)
 	switch {
 	case !adds && !removes || c.Key != "" || c.Other != 0:
 		return refused(ErrInvalid, "shard %d: %v does not take key %q or shard %d", sh.ID, c.Kind, c.Key, c.Other)
@@ -118,8 +118,8 @@ func (t *transition) checkSplit(sh *Shard, c *Begin) Answer {
 		return refused(ErrInvalid, "shard %d: split at %q: expected a key inside %v, above its start", sh.ID, c.Key, sh.Span)
 	case sh.Generation == 0:
 		return refused(ErrInvalid, "shard %d: split at %q: the shard has no leader yet: try again", sh.ID, c.Key)
-	case t.shards.Len() >= MaxShards:
-		return refused(ErrFull, "%d shards, at most %d", t.shards.Len(), MaxShards)
+	case treesOf(t.State).shards.Len() >= MaxShards:
+		return refused(ErrFull, "%d shards, at most %d", treesOf(t.State).shards.Len(), MaxShards)
 	}
 	return Answer{}
 }
@@ -131,7 +131,7 @@ func (t *transition) checkMerge(sh *Shard, c *Begin) Answer {
 	if a.code != 0 {
 		return a
 	}
-	m, moving := t.moves.Get(right.ID)
+	m, moving := t.Move(right.ID)
 	switch {
 	case c.From != 0 || c.To != 0 || c.Key != "":
 		return refused(ErrInvalid, "shard %d: a merge takes no nodes and no key, got nodes %d and %d and key %q", sh.ID, c.From, c.To, c.Key)
@@ -161,14 +161,14 @@ func (c *End) decode(r *codec.Reader) { c.Shard, c.Move = ShardID(r.Uvarint()), 
 // shard no longer exists. An End of a move that is over already is accepted and changes nothing; one with a later id than
 // the shard's move is refused.
 func (c *End) apply(t *transition) Answer {
-	m, ok := t.moves.Get(c.Shard)
+	m, ok := t.Move(c.Shard)
 	switch {
 	case !ok || m.ID > c.Move:
 		return accepted(c.Move) // a repeated command
 	case m.ID != c.Move:
 		return refused(ErrMoving, "shard %d: %v, not %d", c.Shard, m, c.Move)
 	}
-	if right, ok := t.shards.Get(m.Other); ok && m.Kind == MoveMerge { // the merge was given up
+	if right, ok := t.Shard(m.Other); ok && m.Kind == MoveMerge { // the merge was given up
 		free := *right
 		free.Into = 0
 		t.putShard(&free)

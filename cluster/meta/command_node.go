@@ -32,7 +32,7 @@ func (c *Init) apply(t *transition) Answer {
 	case c.Cluster == 0 || c.Format == 0:
 		return refused(ErrInvalid, "cluster %#x with format %d: expected values above 0", c.Cluster, c.Format)
 	case t.Cluster == c.Cluster:
-		if n, ok := t.nodes.Get(1); ok && n.Request == c.Request {
+		if n, ok := t.Node(1); ok && n.Request == c.Request {
 			return accepted(1)
 		}
 		fallthrough
@@ -79,7 +79,7 @@ func (c *Join) apply(t *transition) Answer {
 	if c.Request == 0 {
 		return refused(ErrInvalid, "the request id of a join is 0: expected a random one")
 	}
-	if id, ok := t.nodesByRequest.Get(c.Request); ok {
+	if id, ok := treesOf(t.State).nodesByRequest.Get(c.Request); ok {
 		if c.Node != 0 && c.Node != id {
 			return refused(ErrNodeID, "request %#x joined as node %d, not %d", c.Request, id, c.Node)
 		}
@@ -92,8 +92,8 @@ func (c *Join) apply(t *transition) Answer {
 		}
 		id = uint64(c.Node)
 	}
-	if t.nodes.Len() >= MaxNodes {
-		return refused(ErrFull, "%d nodes, at most %d", t.nodes.Len(), MaxNodes)
+	if treesOf(t.State).nodes.Len() >= MaxNodes {
+		return refused(ErrFull, "%d nodes, at most %d", treesOf(t.State).nodes.Len(), MaxNodes)
 	}
 	if a := c.check(t.Format); a.code != 0 {
 		return a
@@ -149,7 +149,7 @@ func (c *Start) apply(t *transition) Answer {
 	if c.Address == "" {
 		return refused(ErrInvalid, "node %d has no address", n.ID)
 	}
-	if other, ok := t.nodesByAddress.Get(c.Address); ok && other != n.ID {
+	if other, ok := treesOf(t.State).nodesByAddress.Get(c.Address); ok && other != n.ID {
 		return refused(ErrAddress, "node %[2]d has address %[1]s: remove that node first, or use another address", c.Address, other)
 	}
 	n.Epoch, n.Nonce, n.Address, n.Condition, n.Profile = c.Epoch, c.Nonce, c.Address, Live, c.Profile
@@ -253,7 +253,7 @@ func (c *Drain) apply(t *transition) Answer {
 // mostReplicatedShard returns the shard with the highest Want, nil if there is none. It skips the
 // meta group, whose number of replicas follows the number of nodes.
 func (t *transition) mostReplicatedShard() (widest *Shard) {
-	t.shards.Scan(func(id ShardID, sh *Shard) bool {
+	treesOf(t.State).shards.Scan(func(id ShardID, sh *Shard) bool {
 		if id == MetaShard {
 			return true
 		}
@@ -298,8 +298,8 @@ func (c *Remove) apply(t *transition) Answer {
 // shardsWithNode counts the shards with a replica on the node or a move from or to it, and returns
 // one of them.
 func (s *State) shardsWithNode(n consensus.NodeID) (example ShardID, count int) {
-	s.shards.Scan(func(id ShardID, sh *Shard) bool {
-		m, moving := s.moves.Get(id)
+	treesOf(s).shards.Scan(func(id ShardID, sh *Shard) bool {
+		m, moving := s.Move(id)
 		if _, on := sh.On(n); on || moving && (m.From == n || m.To == n) {
 			example, count = id, count+1
 		}

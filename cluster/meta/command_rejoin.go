@@ -35,7 +35,7 @@ func (c *Rejoin) apply(t *transition) Answer {
 	if a := t.checkClusterID(c.Cluster); a.code != 0 {
 		return a
 	}
-	if id, ok := t.nodesByRequest.Get(c.Request); ok && id == c.Node {
+	if id, ok := treesOf(t.State).nodesByRequest.Get(c.Request); ok && id == c.Node {
 		return accepted(uint64(id))
 	} else if ok || c.Request == 0 {
 		return refused(ErrInvalid, "request id %#x is 0 or belongs to another node than %d: expected a new random one", c.Request, c.Node)

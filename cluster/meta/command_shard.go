@@ -43,7 +43,7 @@ func (c *Create) apply(t *transition) Answer {
 	if a := t.checkClusterID(0); a.code != 0 {
 		return a
 	}
-	if id, ok := t.shardsByRequest.Get(c.Request); ok && c.Request != 0 {
+	if id, ok := treesOf(t.State).shardsByRequest.Get(c.Request); ok && c.Request != 0 {
 		return accepted(uint64(id))
 	}
 	switch {
@@ -52,15 +52,15 @@ func (c *Create) apply(t *transition) Answer {
 			c.Request, c.Nodes, c.Want)
 	case c.Span.End != "" && c.Span.End <= c.Span.Start:
 		return refused(ErrInvalid, "span %v: expected an end above its start", c.Span)
-	case t.shards.Len() >= MaxShards:
-		return refused(ErrFull, "%d shards, at most %d", t.shards.Len(), MaxShards)
+	case treesOf(t.State).shards.Len() >= MaxShards:
+		return refused(ErrFull, "%d shards, at most %d", treesOf(t.State).shards.Len(), MaxShards)
 	}
 	if overlapping := t.In(c.Span); len(overlapping) > 0 {
 		return refused(ErrOverlap, "%v overlaps shard %d, %v", c.Span, overlapping[0].ID, overlapping[0].Span)
 	}
 	sh := &Shard{ID: ShardID(t.lastIDs.shard + 1), Span: c.Span, Want: c.Want, Require: c.Require, Request: c.Request}
 	for _, id := range t.balanceFirstLeader(c.Nodes) {
-		n, ok := t.nodes.Get(id)
+		n, ok := t.Node(id)
 		if !ok || !n.acceptsReplicas() {
 			return refused(ErrNoNode, "node %d cannot get a replica: it does not exist, is not live, or is draining", id)
 		}
@@ -81,7 +81,7 @@ const recentShards = 256
 // once, since they do not see each other's commands.
 func (t *transition) balanceFirstLeader(nodes []consensus.NodeID) []consensus.NodeID {
 	leading, examined := make([]int, len(nodes)), 0
-	t.shards.Reverse(func(id ShardID, sh *Shard) bool {
+	treesOf(t.State).shards.Reverse(func(id ShardID, sh *Shard) bool {
 		if len(sh.Members) > 0 && id != MetaShard {
 			if i := slices.Index(nodes, sh.Members[0].Node); i >= 0 {
 				leading[i]++
@@ -151,7 +151,7 @@ func (c *Report) apply(t *transition) Answer {
 // applySpanChange updates the records of the shards after a split or merge in the shard's own log. It refuses a report whose
 // span the shard's pending Move does not explain.
 func (t *transition) applySpanChange(sh *Shard, c *Report) Answer {
-	m, _ := t.moves.Get(sh.ID)
+	m, _ := t.Move(sh.ID)
 	switch {
 	case m != nil && m.Kind == MoveSplit && c.Span == Span{sh.Span.Start, m.Key}:
 		child := &Shard{
@@ -163,7 +163,7 @@ func (t *transition) applySpanChange(sh *Shard, c *Report) Answer {
 		t.putShard(child)
 		return Answer{}
 	case m != nil && m.Kind == MoveMerge:
-		right, ok := t.shards.Get(m.Other)
+		right, ok := t.Shard(m.Other)
 		if !ok || c.Span != (Span{sh.Span.Start, right.Span.End}) {
 			break
 		}
@@ -185,7 +185,7 @@ func (t *transition) checkMembers(sh *Shard, list []Member) Answer {
 		if m.Replica > sh.Replicas {
 			return refused(ErrInvalid, "report of shard %d with replica %d: only ids up to %d were given out", sh.ID, m.Replica, sh.Replicas)
 		}
-		if _, ok := t.nodes.Get(m.Node); !ok {
+		if _, ok := t.Node(m.Node); !ok {
 			return refused(ErrNoNode, "report of shard %d with a member on unknown node %d", sh.ID, m.Node)
 		}
 	}

@@ -29,19 +29,19 @@ func (s *State) Whole() Delta {
 	if s.SplitJournal.Version > 0 {
 		add(recordJournal, 0, s.SplitJournal.record())
 	}
-	s.nodes.Scan(func(id consensus.NodeID, n *Node) bool {
+	treesOf(s).nodes.Scan(func(id consensus.NodeID, n *Node) bool {
 		add(recordNode, uint64(id), n.append(nil))
 		return true
 	})
-	s.unusedIDs.Scan(func(first, last uint64) bool {
+	treesOf(s).unusedIDs.Scan(func(first, last uint64) bool {
 		add(recordUnused, first, encodeUnusedRange(first, last))
 		return true
 	})
-	s.shards.Scan(func(id ShardID, sh *Shard) bool {
+	treesOf(s).shards.Scan(func(id ShardID, sh *Shard) bool {
 		add(recordShard, uint64(id), sh.append(nil))
 		return true
 	})
-	s.moves.Scan(func(id ShardID, m *Move) bool {
+	treesOf(s).moves.Scan(func(id ShardID, m *Move) bool {
 		add(recordMove, uint64(id), m.append(nil))
 		return true
 	})

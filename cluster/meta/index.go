@@ -45,7 +45,7 @@ func (s *State) setRecord(key, value []byte) error {
 	case recordUnused:
 		recordID = r.Uvarint()
 		if last := r.Uvarint(); !r.Bad {
-			s.unusedIDs.Set(recordID, last)
+			ownTreesOf(s).unusedIDs.Set(recordID, last)
 		}
 	default:
 		r.Fail()
@@ -63,23 +63,23 @@ func (s *State) setRecord(key, value []byte) error {
 func (s *State) deleteRecord(kind byte, id uint64) error {
 	switch kind {
 	case recordNode:
-		if n, ok := s.nodes.Delete(consensus.NodeID(id)); ok {
-			s.nodesByAddress.Delete(n.Address)
-			s.nodesByRequest.Delete(n.Request)
+		if n, ok := ownTreesOf(s).nodes.Delete(consensus.NodeID(id)); ok {
+			ownTreesOf(s).nodesByAddress.Delete(n.Address)
+			ownTreesOf(s).nodesByRequest.Delete(n.Request)
 		}
 	case recordShard:
 		s.markPlacementChanged()
-		if sh, ok := s.shards.Delete(ShardID(id)); ok {
-			if at, _ := s.shardsByStart.Get(sh.Span.Start); at == sh.ID { // else another shard starts there by now
-				s.shardsByStart.Delete(sh.Span.Start)
+		if sh, ok := ownTreesOf(s).shards.Delete(ShardID(id)); ok {
+			if at, _ := treesOf(s).shardsByStart.Get(sh.Span.Start); at == sh.ID { // else another shard starts there by now
+				ownTreesOf(s).shardsByStart.Delete(sh.Span.Start)
 			}
-			s.shardsByRequest.Delete(sh.Request)
+			ownTreesOf(s).shardsByRequest.Delete(sh.Request)
 		}
 	case recordMove:
-		s.moves.Delete(ShardID(id))
+		ownTreesOf(s).moves.Delete(ShardID(id))
 		s.markPlacementChanged()
 	case recordUnused:
-		s.unusedIDs.Delete(id)
+		ownTreesOf(s).unusedIDs.Delete(id)
 	default:
 		return fmt.Errorf("meta: record %c %d: %w: records of this kind are never deleted", kind, id, codec.ErrMalformed)
 	}
@@ -88,41 +88,41 @@ func (s *State) deleteRecord(kind byte, id uint64) error {
 
 // setNode replaces a node's record and updates the indexes by address and by request.
 func (s *State) setNode(n *Node) {
-	if old, ok := s.nodes.Set(n.ID, n); ok {
+	if old, ok := ownTreesOf(s).nodes.Set(n.ID, n); ok {
 		if old.Address != n.Address {
-			s.nodesByAddress.Delete(old.Address)
+			ownTreesOf(s).nodesByAddress.Delete(old.Address)
 		}
 		if old.Request != n.Request {
-			s.nodesByRequest.Delete(old.Request)
+			ownTreesOf(s).nodesByRequest.Delete(old.Request)
 		}
 	}
 	if n.Address != "" {
-		s.nodesByAddress.Set(n.Address, n.ID)
+		ownTreesOf(s).nodesByAddress.Set(n.Address, n.ID)
 	}
-	s.nodesByRequest.Set(n.Request, n.ID)
+	ownTreesOf(s).nodesByRequest.Set(n.Request, n.ID)
 }
 
 // setShard replaces a shard's record and updates the indexes by request and by start. During a
 // split or merge another shard may already have taken over the old start.
 func (s *State) setShard(sh *Shard) {
 	s.markPlacementChanged()
-	old, ok := s.shards.Set(sh.ID, sh)
+	old, ok := ownTreesOf(s).shards.Set(sh.ID, sh)
 	if sh.Request != 0 {
-		s.shardsByRequest.Set(sh.Request, sh.ID)
+		ownTreesOf(s).shardsByRequest.Set(sh.Request, sh.ID)
 	}
 	if sh.ID == MetaShard {
 		return
 	}
 	if ok && old.Span.Start != sh.Span.Start {
-		if id, _ := s.shardsByStart.Get(old.Span.Start); id == sh.ID { // else another shard starts there by now
-			s.shardsByStart.Delete(old.Span.Start)
+		if id, _ := treesOf(s).shardsByStart.Get(old.Span.Start); id == sh.ID { // else another shard starts there by now
+			ownTreesOf(s).shardsByStart.Delete(old.Span.Start)
 		}
 	}
-	s.shardsByStart.Set(sh.Span.Start, sh.ID)
+	ownTreesOf(s).shardsByStart.Set(sh.Span.Start, sh.ID)
 }
 
 // setMove replaces the record of a shard's move, and marks the placement as changed.
 func (s *State) setMove(m *Move) {
 	s.markPlacementChanged()
-	s.moves.Set(m.Shard, m)
+	ownTreesOf(s).moves.Set(m.Shard, m)
 }

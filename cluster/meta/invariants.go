@@ -13,8 +13,8 @@ func (s *State) Check() error {
 			return fmt.Errorf("meta: node %d: %w", n.ID, err)
 		}
 	}
-	if a, j := s.nodesByAddress.Len(), s.nodesByRequest.Len(); a > s.nodes.Len() || j != s.nodes.Len() {
-		return fmt.Errorf("meta: %d addresses and %d requests of %d nodes", a, j, s.nodes.Len())
+	if a, j := treesOf(s).nodesByAddress.Len(), treesOf(s).nodesByRequest.Len(); a > treesOf(s).nodes.Len() || j != treesOf(s).nodes.Len() {
+		return fmt.Errorf("meta: %d addresses and %d requests of %d nodes", a, j, treesOf(s).nodes.Len())
 	}
 	if err := s.checkUnused(); err != nil {
 		return err
@@ -26,8 +26,8 @@ func (s *State) Check() error {
 		}
 		last = sh.Span
 	}
-	if s.Cluster != 0 && s.shardsByStart.Len() != s.shards.Len()-1 {
-		return fmt.Errorf("meta: %d spans of %d shards", s.shardsByStart.Len(), s.shards.Len())
+	if s.Cluster != 0 && treesOf(s).shardsByStart.Len() != treesOf(s).shards.Len()-1 {
+		return fmt.Errorf("meta: %d spans of %d shards", treesOf(s).shardsByStart.Len(), treesOf(s).shards.Len())
 	}
 	for _, sh := range s.Shards() {
 		if err := s.checkShard(sh); err != nil {
@@ -35,7 +35,7 @@ func (s *State) Check() error {
 		}
 	}
 	for _, m := range s.Moves() {
-		sh, ok := s.shards.Get(m.Shard)
+		sh, ok := s.Shard(m.Shard)
 		if !ok || m.ID > s.lastIDs.move || m.Replica > sh.Replicas || uint64(m.Other) > s.lastIDs.shard {
 			return fmt.Errorf("meta: %v of replica %d: no such shard, or ids that were not given out", m, m.Replica)
 		}
@@ -46,7 +46,7 @@ func (s *State) Check() error {
 // checkNode checks that a node's id was allocated, that it has an epoch and an address exactly if it has started, and
 // that the address index points to it.
 func (s *State) checkNode(n *Node) error {
-	switch at, _ := s.nodesByAddress.Get(n.Address); {
+	switch at, _ := treesOf(s).nodesByAddress.Get(n.Address); {
 	case n.ID == 0 || uint64(n.ID) > s.lastIDs.node:
 		return fmt.Errorf("only ids up to %d were given out", s.lastIDs.node)
 	case (n.Epoch == 0) != (n.Condition == Joining) || (n.Address == "") != (n.Condition == Joining):
@@ -60,7 +60,7 @@ func (s *State) checkNode(n *Node) error {
 // checkUnused checks that the ranges of unused node ids are disjoint and below the last id, and contain no node's id.
 func (s *State) checkUnused() (err error) {
 	before := uint64(0)
-	s.unusedIDs.Scan(func(first, last uint64) bool {
+	treesOf(s).unusedIDs.Scan(func(first, last uint64) bool {
 		if first <= before || last < first || last >= s.lastIDs.node {
 			err = fmt.Errorf("meta: unused ids %d to %d after %d, with last id %d", first, last, before, s.lastIDs.node)
 		}
@@ -80,7 +80,7 @@ func (s *State) checkUnused() (err error) {
 func (s *State) checkShard(sh *Shard) error {
 	var nodes []consensus.NodeID
 	for _, m := range sh.Members {
-		if _, ok := s.nodes.Get(m.Node); !ok {
+		if _, ok := s.Node(m.Node); !ok {
 			return fmt.Errorf("member on unknown node %d", m.Node)
 		}
 		if m.Replica > sh.Replicas {
@@ -88,8 +88,8 @@ func (s *State) checkShard(sh *Shard) error {
 		}
 		nodes = append(nodes, m.Node)
 	}
-	into, merging := s.moves.Get(sh.Into)
-	switch at, _ := s.shardsByStart.Get(sh.Span.Start); {
+	into, merging := s.Move(sh.Into)
+	switch at, _ := treesOf(s).shardsByStart.Get(sh.Span.Start); {
 	case sh.Into != 0 && (!merging || into.Kind != MoveMerge || into.Other != sh.ID):
 		return fmt.Errorf("is being merged into shard %d, whose move is %v", sh.Into, into)
 	case sh.ID == 0 || uint64(sh.ID) > s.lastIDs.shard:

@@ -6,8 +6,6 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/tidwall/btree"
-
 	"github.com/phantomdb/phantomdb/consensus"
 )
 
@@ -40,56 +38,39 @@ type State struct {
 
 	SplitJournal SplitJournal
 
-	lastIDs         idCounters
-	nodes           btree.Map[consensus.NodeID, *Node]
-	shards          btree.Map[ShardID, *Shard]
-	moves           btree.Map[ShardID, *Move]
-	unusedIDs       btree.Map[uint64, uint64] // skipped node ids: the first of each range, to the last
-	nodesByAddress  btree.Map[string, consensus.NodeID]
-	nodesByRequest  btree.Map[uint64, consensus.NodeID] // by Node.Request
-	shardsByRequest btree.Map[uint64, ShardID]          // by Shard.Request
-	shardsByStart   btree.Map[string, ShardID]          // by Span.Start
+	lastIDs idCounters
+	trees   any // see treesOf
 }
 
 // idCounters are the highest ids allocated.
 type idCounters struct{ node, shard, move uint64 }
 
-// clone returns a copy-on-write copy.
-func (s *State) clone() *State {
-	f := *s
-	f.nodes, f.shards, f.moves = *s.nodes.IsoCopy(), *s.shards.IsoCopy(), *s.moves.IsoCopy()
-	f.unusedIDs = *s.unusedIDs.IsoCopy()
-	f.nodesByAddress, f.nodesByRequest = *s.nodesByAddress.IsoCopy(), *s.nodesByRequest.IsoCopy()
-	f.shardsByRequest, f.shardsByStart = *s.shardsByRequest.IsoCopy(), *s.shardsByStart.IsoCopy()
-	return &f
-}
-
 // Node returns the node with an id.
-func (s *State) Node(id consensus.NodeID) (*Node, bool) { return s.nodes.Get(id) }
+func (s *State) Node(id consensus.NodeID) (*Node, bool) { return treesOf(s).nodes.Get(id) }
 
 // Nodes returns all nodes, by id.
-func (s *State) Nodes() []*Node { return s.nodes.Values() }
+func (s *State) Nodes() []*Node { return treesOf(s).nodes.Values() }
 
 // Removed reports whether id belonged to a node that was removed.
 func (s *State) Removed(id consensus.NodeID) bool {
-	_, exists := s.nodes.Get(id)
+	_, exists := treesOf(s).nodes.Get(id)
 	_, _, unused := s.unusedRange(uint64(id))
 	return !exists && !unused && id != 0 && uint64(id) <= s.lastIDs.node
 }
 
 // Shard returns the shard with an id.
-func (s *State) Shard(id ShardID) (*Shard, bool) { return s.shards.Get(id) }
+func (s *State) Shard(id ShardID) (*Shard, bool) { return treesOf(s).shards.Get(id) }
 
 // Shards returns all shards, by id. The first is MetaShard.
-func (s *State) Shards() []*Shard { return s.shards.Values() }
+func (s *State) Shards() []*Shard { return treesOf(s).shards.Values() }
 
 // Merged reports whether id belonged to a shard that was merged into another one.
 func (s *State) Merged(id ShardID) bool {
-	if _, ok := s.shards.Get(id); ok || id == 0 || uint64(id) > s.lastIDs.shard {
+	if _, ok := treesOf(s).shards.Get(id); ok || id == 0 || uint64(id) > s.lastIDs.shard {
 		return false
 	}
 	merged := true
-	s.moves.Scan(func(_ ShardID, m *Move) bool { // a split has reserved the id, but its shard is not recorded yet
+	treesOf(s).moves.Scan(func(_ ShardID, m *Move) bool { // a split has reserved the id, but its shard is not recorded yet
 		merged = m.Kind != MoveSplit || m.Other != id
 		return merged
 	})
@@ -99,8 +80,8 @@ func (s *State) Merged(id ShardID) bool {
 // Locate returns the shard that contains key.
 func (s *State) Locate(key string) (*Shard, bool) {
 	var found *Shard
-	s.shardsByStart.Descend(key, func(_ string, id ShardID) bool {
-		found, _ = s.shards.Get(id)
+	treesOf(s).shardsByStart.Descend(key, func(_ string, id ShardID) bool {
+		found, _ = treesOf(s).shards.Get(id)
 		return false
 	})
 	if found == nil || !found.Span.Contains(key) {
@@ -116,11 +97,11 @@ func (s *State) In(span Span) []*Shard {
 		from = first.Span.Start
 	}
 	var list []*Shard
-	s.shardsByStart.Ascend(from, func(start string, id ShardID) bool {
+	treesOf(s).shardsByStart.Ascend(from, func(start string, id ShardID) bool {
 		if span.End != "" && start >= span.End {
 			return false
 		}
-		sh, _ := s.shards.Get(id)
+		sh, _ := treesOf(s).shards.Get(id)
 		list = append(list, sh)
 		return true
 	})
@@ -128,18 +109,18 @@ func (s *State) In(span Span) []*Shard {
 }
 
 // Move returns the move of a shard that is under way.
-func (s *State) Move(id ShardID) (*Move, bool) { return s.moves.Get(id) }
+func (s *State) Move(id ShardID) (*Move, bool) { return treesOf(s).moves.Get(id) }
 
 // Moves returns the moves under way, oldest first.
 func (s *State) Moves() []*Move {
-	list := s.moves.Values()
+	list := treesOf(s).moves.Values()
 	slices.SortFunc(list, func(a, b *Move) int { return int(a.ID) - int(b.ID) })
 	return list
 }
 
 // countEligibleNodes returns how many nodes may get new replicas.
 func (s *State) countEligibleNodes() (n int) {
-	s.nodes.Scan(func(_ consensus.NodeID, node *Node) bool {
+	treesOf(s).nodes.Scan(func(_ consensus.NodeID, node *Node) bool {
 		if node.acceptsReplicas() {
 			n++
 		}

@@ -45,7 +45,7 @@ func (t *transition) checkClusterID(cluster uint64) Answer {
 
 // findNode returns a copy of a node, which the caller may change and put back. The Answer is a refusal if there is none.
 func (t *transition) findNode(id consensus.NodeID) (Node, Answer) {
-	if n, ok := t.nodes.Get(id); ok {
+	if n, ok := t.Node(id); ok {
 		return *n, Answer{}
 	}
 	if t.Removed(id) {
@@ -56,7 +56,7 @@ func (t *transition) findNode(id consensus.NodeID) (Node, Answer) {
 
 // findShard returns a copy of a shard, which the caller may change and put back. The Answer is a refusal if there is none.
 func (t *transition) findShard(id ShardID) (Shard, Answer) {
-	if sh, ok := t.shards.Get(id); ok {
+	if sh, ok := t.Shard(id); ok {
 		return *sh, Answer{}
 	}
 	return Shard{}, refused(ErrNoShard, "shard %d", id)
@@ -64,7 +64,7 @@ func (t *transition) findShard(id ShardID) (Shard, Answer) {
 
 // deleteMove deletes the move of a shard, if it has one.
 func (t *transition) deleteMove(id ShardID) {
-	if _, ok := t.moves.Get(id); ok {
+	if _, ok := t.Move(id); ok {
 		_ = t.deleteRecord(recordMove, uint64(id)) // fails for other kinds of record only
 		t.recordChanged(recordMove, uint64(id), nil)
 	}

@@ -10,7 +10,7 @@ const unusedFormat = 2
 
 // unusedRange returns the range of unused ids that contains id.
 func (s *State) unusedRange(id uint64) (first, last uint64, ok bool) {
-	s.unusedIDs.Descend(id, func(f, l uint64) bool {
+	treesOf(s).unusedIDs.Descend(id, func(f, l uint64) bool {
 		first, last, ok = f, l, id <= l
 		return false
 	})
@@ -21,7 +21,7 @@ func (s *State) unusedRange(id uint64) (first, last uint64, ok bool) {
 // unused or above all others.
 func (t *transition) allocateNodeID(id uint64) {
 	if first, last, ok := t.unusedRange(id); ok {
-		t.unusedIDs.Delete(first)
+		ownTreesOf(t.State).unusedIDs.Delete(first)
 		t.recordChanged(recordUnused, first, nil)
 		t.putUnusedRange(first, id-1)
 		t.putUnusedRange(id+1, last)
@@ -37,7 +37,7 @@ func (t *transition) allocateNodeID(id uint64) {
 // putUnusedRange records a range of unused ids unless it is empty.
 func (t *transition) putUnusedRange(first, last uint64) {
 	if first <= last {
-		t.unusedIDs.Set(first, last)
+		ownTreesOf(t.State).unusedIDs.Set(first, last)
 		t.recordChanged(recordUnused, first, encodeUnusedRange(first, last))
 	}
 }

@@ -61,38 +61,34 @@ func readState(r io.Reader, keep bool) (state, error) {
 
 // readTree reads n records into a new tree, or only verifies them if keep is false, and adds their
 // size to s.bytes. It requires ascending keys, because a duplicate would make the counts wrong.
-func (s *state) readTree(c *stream.Reader, n uint64, keep bool) (*optionalTree, error) {
-	var t *optionalTree
+func (s *state) readTree(c *stream.Reader, n uint64, keep bool) (tree, error) {
+	var t tree
 	var last []byte
 	for i := range n {
 		keyLen, err := c.Length("key", MaxKeyBytes)
 		if err != nil {
-			return nil, err
+			return tree{}, err
 		}
 		key, err := c.Append(make([]byte, 0, keyLen), keyLen, true)
 		if err != nil {
-			return nil, err
+			return tree{}, err
 		}
 		if i > 0 && string(key) <= string(last) {
-			return nil, fmt.Errorf("%w: key %q after %q, expected ascending keys", stream.ErrDamaged, key, last)
+			return tree{}, fmt.Errorf("%w: key %q after %q, expected ascending keys", stream.ErrDamaged, key, last)
 		}
 		last = key
 		valueLen, err := c.Length("value", MaxValueBytes)
 		if err != nil {
-			return nil, err
+			return tree{}, err
 		}
 		s.bytes += int64(keyLen + valueLen)
 		value := make([]byte, 0, min(valueLen, stream.ChunkBytes))
 		if value, err = c.Append(value, valueLen, keep); err != nil {
-			return nil, err
+			return tree{}, err
 		}
-		if !keep {
-			continue
+		if keep {
+			growable(&t).Load(unsafeString(key), value)
 		}
-		if t == nil {
-			t = new(optionalTree)
-		}
-		t.Load(unsafeString(key), value)
 	}
 	return t, nil
 }

@@ -63,10 +63,7 @@ func (v *machineView) WritePart(w io.Writer, start, end string, at consensus.Sta
 		if end != "" && key >= end {
 			return false
 		}
-		if part.data == nil {
-			part.data = new(optionalTree)
-		}
-		part.data.Load(key, value)
+		growable(&part.data).Load(key, value)
 		return true
 	})
 	if _, err := part.writeTo(context.Background(), w); err != nil {

@@ -3,61 +3,15 @@ package kv
 import (
 	"unsafe"
 
-	"github.com/tidwall/btree"
-
 	"github.com/phantomdb/phantomdb/consensus"
 )
-
-// A tree is an ordered map of pairs or rows. The zero tree is empty and allocates nothing.
-type tree = btree.Map[string, []byte]
 
 // A state is the contents of a checkpoint. Keys and values are never changed in place, because
 // views, scans and callers of Get share them.
 type state struct {
 	index, term uint64
 	bytes       int64 // Invariant: the sum of len(key)+len(value) over data and rows.
-	data        *optionalTree
-	rows        *optionalTree
-}
-
-// An optionalTree may be nil while it is empty, to save memory in a process with many idle
-// machines.
-type optionalTree struct{ tree }
-
-func (t *optionalTree) Get(key string) ([]byte, bool) {
-	if t == nil {
-		return nil, false
-	}
-	return t.tree.Get(key)
-}
-
-func (t *optionalTree) Len() int {
-	if t == nil {
-		return 0
-	}
-	return t.tree.Len()
-}
-
-// Scan visits all keys in ascending order, until visit returns false.
-func (t *optionalTree) Scan(visit func(key string, value []byte) bool) {
-	if t != nil {
-		t.tree.Scan(visit)
-	}
-}
-
-// Ascend visits the keys at or after from in ascending order, until visit returns false.
-func (t *optionalTree) Ascend(from string, visit func(key string, value []byte) bool) {
-	if t != nil {
-		t.tree.Ascend(from, visit)
-	}
-}
-
-// clone returns a copy that shares its nodes with t until either is written. A nil tree stays nil.
-func (t *optionalTree) clone() *optionalTree {
-	if t == nil {
-		return nil
-	}
-	return &optionalTree{*t.tree.IsoCopy()}
+	data, rows  tree
 }
 
 // clone returns a copy-on-write copy of the state, which later changes of s do not affect.
@@ -82,26 +36,19 @@ func (s *state) hostState() consensus.State {
 
 // put copies a pair into data and reports whether key existed.
 func (s *state) put(key, value []byte) (replaced bool) {
-	if s.data == nil {
-		s.data = new(optionalTree)
-	}
-	return s.setPair(s.data, key, value)
+	return s.setPair(&s.data, key, value)
 }
 
 func (s *state) delete(key []byte) (removed bool) {
-	return s.data != nil && s.deletePair(s.data, key)
+	return s.deletePair(s.data, key)
 }
 
 // setRows sets rows, and deletes those with a nil value.
 func (s *state) setRows(rows []consensus.Row) {
 	for _, row := range rows {
-		switch {
-		case row.Value != nil && s.rows == nil:
-			s.rows = new(optionalTree)
-			fallthrough
-		case row.Value != nil:
-			s.setPair(s.rows, row.Key, row.Value)
-		case s.rows != nil:
+		if row.Value != nil {
+			s.setPair(&s.rows, row.Key, row.Value)
+		} else {
 			s.deletePair(s.rows, row.Key)
 		}
 	}
@@ -109,11 +56,11 @@ func (s *state) setRows(rows []consensus.Row) {
 
 // setPair stores a copy of a pair in t, updates s.bytes, and reports whether key existed. Key and value share one
 // allocation. The tree replaces both, so the old pair is freed as a whole.
-func (s *state) setPair(t *optionalTree, key, value []byte) (replaced bool) {
+func (s *state) setPair(t *tree, key, value []byte) (replaced bool) {
 	pair := make([]byte, len(key)+len(value))
 	copy(pair, key)
 	copy(pair[len(key):], value)
-	old, replaced := t.Set(unsafeString(pair[:len(key)]), pair[len(key):])
+	old, replaced := growable(t).Set(unsafeString(pair[:len(key)]), pair[len(key):])
 	s.bytes += int64(len(value) - len(old))
 	if !replaced {
 		s.bytes += int64(len(key))
@@ -122,7 +69,7 @@ func (s *state) setPair(t *optionalTree, key, value []byte) (replaced bool) {
 }
 
 // deletePair deletes key from t, which is data or rows, and updates s.bytes.
-func (s *state) deletePair(t *optionalTree, key []byte) (removed bool) {
+func (s *state) deletePair(t tree, key []byte) (removed bool) {
 	old, removed := t.Delete(unsafeString(key))
 	if removed {
 		s.bytes -= int64(len(key) + len(old))

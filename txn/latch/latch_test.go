@@ -286,7 +286,7 @@ func TestClose(t *testing.T) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	require.NoError(t, m.check())
-	require.Equal(t, 1, m.points.Len())
+	require.Equal(t, 1, pointsOf(m).Len())
 	require.Panics(t, func() { newManager(t, Options{}).Close(nil) })
 }
 

@@ -21,17 +21,20 @@ type Manager struct {
 	maxWaiting int
 
 	mu          sync.Mutex
-	closed      error                     // guarded by mu; the argument of Close, nil before
-	seq         uint64                    // guarded by mu; number of the latest set
-	points      btree.Map[string, *queue] // guarded by mu
-	spans       waitList                  // guarded by mu
-	strongSpans int                       // guarded by mu; how many of them have another mode than Read
-	parked      set                       // guarded by mu; root of the ring of waiting sets
-	drains      map[*drain]struct{}       // guarded by mu
-	count       int                       // guarded by mu; waiting sets and drains. Invariant: count <= maxWaiting.
-	sets        []*set                    // guarded by mu; unused, for later requests
-	queues      []*queue                  // guarded by mu; unused, for later requests
+	closed      error               // guarded by mu; the argument of Close, nil before
+	seq         uint64              // guarded by mu; number of the latest set
+	points      any                 // guarded by mu; see pointsOf
+	spans       waitList            // guarded by mu
+	strongSpans int                 // guarded by mu; how many of them have another mode than Read
+	parked      set                 // guarded by mu; root of the ring of waiting sets
+	drains      map[*drain]struct{} // guarded by mu
+	count       int                 // guarded by mu; waiting sets and drains. Invariant: count <= maxWaiting.
+	sets        []*set              // guarded by mu; unused, for later requests
+	queues      []*queue            // guarded by mu; unused, for later requests
 }
+
+// pointsOf returns the queues of single keys. The field hides their type from importers: see docs/contributing.md#build-time.
+func pointsOf(m *Manager) *btree.Map[string, *queue] { return m.points.(*btree.Map[string, *queue]) }
 
 // maxSpares bounds how many unused sets and queues are kept.
 const maxSpares = 1024
@@ -44,11 +47,11 @@ func New(o Options) (*Manager, error) {
 	if o.MaxWaiting < 1 {
 		return nil, fmt.Errorf("latch: MaxWaiting is %d, expected at least 1", o.MaxWaiting)
 	}
-	m := &Manager{maxWaiting: o.MaxWaiting, drains: map[*drain]struct{}{}}
+	m := &Manager{maxWaiting: o.MaxWaiting, points: new(btree.Map[string, *queue]), drains: map[*drain]struct{}{}}
 	m.parked.prev, m.parked.next = &m.parked, &m.parked
 	// An empty tree frees its only node, and would allocate it again for the next latch. This
 	// queue stays, and blocks no request.
-	m.points.Set("", &queue{})
+	pointsOf(m).Set("", &queue{})
 	return m, nil
 }
 

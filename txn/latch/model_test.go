@@ -20,7 +20,7 @@ func (m *Manager) check() (err error) {
 	complain := func(format string, args ...any) { err = errors.Join(err, fmt.Errorf(format, args...)) }
 	counts := map[*set]int{}
 	var all []*latch
-	m.points.Scan(func(key string, q *queue) bool {
+	pointsOf(m).Scan(func(key string, q *queue) bool {
 		all = append(all, q.check(key, counts, complain)...)
 		return true
 	})
@@ -221,7 +221,7 @@ func TestConcurrentRequests(t *testing.T) {
 	require.NoError(t, m.check())
 	require.Zero(t, m.count)
 	require.Nil(t, m.spans.head)
-	require.Equal(t, 1, m.points.Len())
+	require.Equal(t, 1, pointsOf(m).Len())
 	require.NotEmpty(t, m.sets)
 }
 

@@ -129,7 +129,7 @@ func (m *Manager) countSpanConflicts(x *latch) (n int) {
 
 // eachConflictingPoint visits the point latches that conflict with w.
 func (m *Manager) eachConflictingPoint(w Want, visit func(*latch)) {
-	m.points.Ascend(w.start, func(key string, q *queue) bool {
+	pointsOf(m).Ascend(w.start, func(key string, q *queue) bool {
 		if !w.reaches(key) {
 			return false
 		}
@@ -201,7 +201,7 @@ func (m *Manager) leaveQueue(x *latch) {
 	if x.start == "" {
 		return
 	}
-	m.points.Delete(x.start)
+	pointsOf(m).Delete(x.start)
 	if len(m.queues) < maxSpares {
 		m.queues = append(m.queues, q)
 	}
@@ -267,7 +267,7 @@ func (m *Manager) unpark(s *set) {
 
 // queueOf returns the queue of a key. It creates one if necessary.
 func (m *Manager) queueOf(key string) *queue {
-	if q, ok := m.points.Get(key); ok {
+	if q, ok := pointsOf(m).Get(key); ok {
 		return q
 	}
 	var q *queue
@@ -276,7 +276,7 @@ func (m *Manager) queueOf(key string) *queue {
 	} else {
 		q = &queue{}
 	}
-	m.points.Set(key, q)
+	pointsOf(m).Set(key, q)
 	return q
 }
 

@@ -71,7 +71,7 @@ func (s *Store) applyBatch(b *consensus.Batch, fn func(*applier) error) (err err
 // the state in memory and in Pebble consistent.
 type applier struct {
 	s       *Store
-	batch   *pebble.Batch
+	batch   batch
 	state   State // the store's state after the batch
 	changed bool  // state differs from the store's
 	// tableCopied says that the commit table in state is a copy of the store's.
@@ -118,7 +118,7 @@ type stagedVersion struct {
 
 // begin resets the applier for the next batch of s, with a new Pebble batch and a copy of the store's state.
 func (a *applier) begin(s *Store) {
-	a.s, a.batch, a.state, a.changed = s, s.e.db.NewBatch(), *s.state.Load(), false
+	a.s, a.batch, a.state, a.changed = s, dbOf(s.e).NewBatch(), *s.state.Load(), false
 	a.staged, a.changes, a.observed, a.absorbed, a.cleared = a.staged[:0], nil, len(s.observers) > 0, false, nil
 	a.tableCopied, a.dropped, a.deletesRange = false, a.dropped[:0], false
 }

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -92,7 +94,7 @@ func (a *applier) setVersions(h *Header, b *Block, flag byte, each func(key stri
 		if value == nil {
 			head = deleted
 		}
-		d := a.batch.SetDeferred(prefixBytes+len(key)+1+len(suffix), len(head)+len(value))
+		d := a.batch.(*pebble.Batch).SetDeferred(prefixBytes+len(key)+1+len(suffix), len(head)+len(value))
 		k := append(binary.BigEndian.AppendUint64(d.Key[:0], a.s.shard), byte(tableVersions))
 		_ = append(append(append(k, key...), 0), suffix...)
 		_ = append(append(d.Value[:0], head...), value...)

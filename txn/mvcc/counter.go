@@ -28,7 +28,7 @@ const maxCounters = 1 << 12
 // versionsDownTo returns the versions of a key, including staged ones, from the latest down to the first one
 // below a timestamp.
 func (a *applier) versionsDownTo(key string, down hlc.Timestamp) (list []Version, err error) {
-	it, err := a.s.e.db.NewIter(nil)
+	it, err := dbOf(a.s.e).NewIter(nil)
 	if err != nil {
 		return nil, err
 	}
@@ -198,7 +198,7 @@ func (a *applier) cacheCounter(key string, c counter) {
 // other transactions commit. It checks only the bound in the direction of w.Delta.
 func (a *applier) staysInBounds(writer id.Key, w *Write, n int64) bool {
 	low, high := n, n
-	list, _ := a.s.intents.Get(w.Key)
+	list, _ := intentTreeOf(a.s).Get(w.Key)
 	for _, i := range list {
 		if i.Write.Kind != Add || i.Txn.Key == writer {
 			continue

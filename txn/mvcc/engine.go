@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"strings"
 	"sync"
@@ -70,9 +71,7 @@ const maxMemTables = 4
 // An Engine stores the rows of all shards of a node. It is safe for concurrent use.
 type Engine struct {
 	opts                Options
-	db                  *pebble.DB
-	opened              atomic.Pointer[pebble.DB] // db, for compactions that begin while it is opened
-	options             *pebble.Options
+	db                  io.Closer       // see dbOf
 	rows                *rowcache.Cache // nil without one
 	pool                sync.Pool       // of *Reader
 	work                sync.WaitGroup
@@ -94,7 +93,7 @@ type Engine struct {
 
 	mu          sync.Mutex
 	stores      map[meta.ShardID]*Store // guarded by mu; the latest store of each shard
-	views       map[*snapshotView]bool  // guarded by mu; open views
+	views       map[openView]bool       // guarded by mu; open views
 	stagedFiles uint64                  // guarded by mu; number of files staged so far, for their names
 	nextFlush   *sharedFlush            // guarded by mu; the next flush, nil if none is requested
 	toCompact   []pebble.KeyRange       // guarded by mu; see requestCompaction
@@ -102,6 +101,9 @@ type Engine struct {
 }
 
 var _ shard.Stores = (*Engine)(nil)
+
+// An openView is a *snapshotView.
+type openView interface{ closeSnapshot() error }
 
 // A sharedFlush is a flush for which several callers wait.
 type sharedFlush struct {
@@ -118,21 +120,22 @@ func Open(o Options) (*Engine, error) {
 	e := &Engine{
 		opts: o, flushed: make(chan struct{}, 1), ingested: make(chan struct{}, 1), closed: make(chan struct{}),
 		compactionRequested: make(chan struct{}, 1),
-		unused:              make(chan struct{}, 1), stores: map[meta.ShardID]*Store{}, views: map[*snapshotView]bool{},
+		unused:              make(chan struct{}, 1), stores: map[meta.ShardID]*Store{}, views: map[openView]bool{},
 	}
 	e.stop = sync.OnceFunc(func() { close(e.closed) })
 	if err := o.FS.RemoveAll(e.stageDir()); err != nil {
 		return nil, fmt.Errorf("mvcc: open %s: %w", o.Dir, err)
 	}
 	e.fs = newFailStopFS(o.FS, e.failStop)
+	db := &database{options: pebbleOptions(e)}
+	db.options.EnsureDefaults()
+	e.db = db
 	e.fs.pace = newPacer(func() *pebble.DB {
-		if e.closing.Load() {
+		if e.closing.Load() || !db.opened.Load() {
 			return nil // Pebble.Close waits for compactions
 		}
-		return e.opened.Load()
+		return db.DB
 	})
-	e.options = e.pebbleOptions()
-	e.options.EnsureDefaults()
 	if o.RowCacheBytes > 0 {
 		if e.rows, err = rowcache.New(o.RowCacheBytes); err != nil {
 			return nil, fmt.Errorf("mvcc: open %s: row cache of %d bytes: %w", o.Dir, o.RowCacheBytes, err)
@@ -146,14 +149,13 @@ func Open(o Options) (*Engine, error) {
 	return e, nil
 }
 
-// openPebble opens Pebble and sets e.db. If the file system fails meanwhile, it closes Pebble again and returns that error.
+// openPebble opens Pebble. If the file system fails meanwhile, it closes Pebble again and returns that error.
 func (e *Engine) openPebble() (err error) {
-	e.db, err = pebble.Open(e.opts.Dir, e.options)
-	if err == nil {
-		e.opened.Store(e.db)
-	}
+	db := dbOf(e)
+	db.DB, err = pebble.Open(e.opts.Dir, db.options)
+	db.opened.Store(err == nil)
 	if err == nil && e.Err() != nil {
-		err = e.db.Close()
+		err = db.Close()
 	}
 	if ended := e.failure.Load(); ended != nil {
 		err = errors.Join(*ended, err)
@@ -165,7 +167,7 @@ func (e *Engine) openPebble() (err error) {
 }
 
 // pebbleOptions returns the options of Pebble.
-func (e *Engine) pebbleOptions() *pebble.Options {
+func pebbleOptions(e *Engine) *pebble.Options {
 	p := &pebble.Options{
 		FS: e.fs, Comparer: comparer, DisableWAL: true,
 		FormatMajorVersion: pebble.FormatColumnarBlocks,
@@ -174,7 +176,7 @@ func (e *Engine) pebbleOptions() *pebble.Options {
 		L0CompactionThreshold:       4, L0StopWritesThreshold: 1000,
 		CompactionConcurrencyRange: func() (int, int) { return 1, 1 },
 		Logger:                     logger{e.opts.Logger},
-		EventListener:              e.eventListener(),
+		EventListener:              eventListener(e),
 	}
 	for i := range p.Levels {
 		p.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
@@ -187,7 +189,7 @@ func (e *Engine) pebbleOptions() *pebble.Options {
 //
 // Pebble also reports background errors that it retries without loss of data, such as a failed query of the
 // free space or unreadable statistics of a table.
-func (e *Engine) eventListener() *pebble.EventListener {
+func eventListener(e *Engine) *pebble.EventListener {
 	var failed atomic.Pointer[error] // error of the last failed flush or compaction, which Pebble reports as a background error next
 	note := func(err error, done *atomic.Uint64) {
 		if err != nil {
@@ -342,7 +344,7 @@ func (e *Engine) refreshDurable() error {
 	if len(list) == 0 {
 		return nil
 	}
-	it, err := e.db.NewIter(&pebble.IterOptions{OnlyReadGuaranteedDurable: true})
+	it, err := dbOf(e).NewIter(&pebble.IterOptions{OnlyReadGuaranteedDurable: true})
 	if err != nil {
 		return err
 	}
@@ -369,7 +371,7 @@ func (e *Engine) storesNotDurable() (list []durableIndex) {
 
 // raiseDurable raises the durable index of stores to what an iterator reads. The list is older than the
 // iterator: a replica that was destroyed since then has another index, which stays zero.
-func (e *Engine) raiseDurable(list []durableIndex, it *pebble.Iterator) error {
+func (e *Engine) raiseDurable(list []durableIndex, it iterator) error {
 	for _, d := range list {
 		p, ok, err := d.store.readPosition(it)
 		if err != nil {
@@ -420,7 +422,7 @@ func (e *Engine) runFlush(f *sharedFlush) {
 	if f.err = e.Err(); f.err != nil {
 		return
 	}
-	done, err := e.db.AsyncFlush()
+	done, err := dbOf(e).AsyncFlush()
 	if err != nil {
 		f.err = err
 		return

@@ -134,7 +134,7 @@ func TestBackgroundErrors(t *testing.T) {
 	}
 	require.Positive(t, space.Load(), "Pebble is to ask for free space")
 	statistics := fmt.Errorf("statistics: %w", syscall.EIO)
-	r.e.options.EventListener.BackgroundError(statistics)
+	dbOf(r.e).options.EventListener.BackgroundError(statistics)
 	require.NoError(t, r.e.Err())
 	require.NoError(t, r.e.Close())
 

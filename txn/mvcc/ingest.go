@@ -65,7 +65,7 @@ func (s *Store) mayReplayAddition() bool { return s.lastAddition > s.Durable() }
 // isEmpty reports whether Pebble has no version in a span.
 func (s *Store) isEmpty(span meta.Span) (bool, error) {
 	lower, upper := bounds(s.shard, tableVersions, span.Start, span.End)
-	it, err := s.e.db.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
+	it, err := dbOf(s.e).NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	if err != nil {
 		return false, err
 	}
@@ -81,7 +81,7 @@ func (s *Store) ingestVersions(h *Header, b *Block) error {
 	if err != nil {
 		return err
 	}
-	if err := s.e.db.Ingest(context.Background(), []string{name}); err != nil {
+	if err := dbOf(s.e).Ingest(context.Background(), []string{name}); err != nil {
 		s.e.removeStaged(name)
 		return err
 	}
@@ -91,7 +91,7 @@ func (s *Store) ingestVersions(h *Header, b *Block) error {
 
 // buildTable writes the rows of a block as versions to a staged SSTable, and returns its name.
 func (s *Store) buildTable(h *Header, b *Block) (name string, err error) {
-	name, w, err := s.e.createStagedTable()
+	name, w, err := createStagedTable(s.e)
 	if err != nil {
 		return "", err
 	}
@@ -126,6 +126,6 @@ func (e *Engine) noteIngested(bytes int) {
 	// Only a flush makes the applied index durable. Without one, a restart would apply the whole load again.
 	if e.unflushedIngestBytes.Add(int64(bytes)) >= e.opts.MemTableBytes {
 		e.unflushedIngestBytes.Store(0)
-		_, _ = e.db.AsyncFlush() // fails only on a read-only database
+		_, _ = dbOf(e).AsyncFlush() // fails only on a read-only database
 	}
 }

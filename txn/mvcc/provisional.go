@@ -102,7 +102,7 @@ func (s *Store) Provisionals(visit func(*Provisional) bool) {
 // HasOpenProvisional reports whether an open transaction has provisional versions in the store.
 func (s *Store) HasOpenProvisional() bool {
 	t := s.table.Load()
-	return t != nil && t.open.Len() > 0
+	return t != nil && entriesOf(t).open.Len() > 0
 }
 
 // ProvisionalsIn calls visit for each open transaction that may have provisional versions in [start, end), until visit returns
@@ -113,7 +113,7 @@ func (s *Store) ProvisionalsIn(start, end string, visit func(*Provisional) bool)
 		return
 	}
 	span := meta.Span{Start: start, End: end}
-	t.open.Scan(func(e tableEntry) bool { return !e.p.overlaps(span) || visit(e.p) })
+	entriesOf(t).open.Scan(func(e tableEntry) bool { return !e.p.overlaps(span) || visit(e.p) })
 }
 
 // ProvisionalAt returns the open transaction that has a provisional version at a key, nil if there is none.
@@ -333,7 +333,7 @@ func (a *applier) stagedByOthers(txn id.Key) func(key string, ts hlc.Timestamp) 
 // does not consult the commit table.
 func (s *Store) eachVersion(start, end string, visit func(key string, v *Version) bool) error {
 	lower, upper := bounds(s.shard, tableVersions, start, end)
-	it, err := s.e.db.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
+	it, err := dbOf(s.e).NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,22 @@ import (
 // table. Its trees share their nodes with those of earlier tables, so a command costs the same however many transactions
 // there are.
 type commitTable struct {
-	all, open *btree.BTreeG[tableEntry]
+	entries any // see entriesOf
+}
+
+type tableEntries struct{ all, open *btree.BTreeG[tableEntry] }
+
+// entriesOf returns the trees of a table. The field hides their type from importers: see docs/contributing.md#build-time.
+func entriesOf(t *commitTable) *tableEntries { return t.entries.(*tableEntries) }
+
+// tableOf returns a table with these trees, in one allocation.
+func tableOf(all, open *btree.BTreeG[tableEntry]) *commitTable {
+	both := &struct {
+		table   commitTable
+		entries tableEntries
+	}{entries: tableEntries{all, open}}
+	both.table.entries = &both.entries
+	return &both.table
 }
 
 // A tableEntry is an entry with its key, so that a search needs no memory.
@@ -24,7 +39,7 @@ func newCommitTable() *commitTable {
 		less := func(a, b tableEntry) bool { return a.txn.Compare(b.txn) < 0 }
 		return btree.NewBTreeGOptions(less, btree.Options{NoLocks: true})
 	}
-	return &commitTable{tree(), tree()}
+	return tableOf(tree(), tree())
 }
 
 // get returns the entry of a transaction, nil if there is none.
@@ -32,14 +47,14 @@ func (t *commitTable) get(txn id.Key) *Provisional {
 	if t == nil {
 		return nil
 	}
-	e, _ := t.all.Get(tableEntry{txn: txn})
+	e, _ := entriesOf(t).all.Get(tableEntry{txn: txn})
 	return e.p
 }
 
 // each calls visit for each entry, until visit returns false.
 func (t *commitTable) each(visit func(*Provisional) bool) {
 	if t != nil {
-		t.all.Scan(func(e tableEntry) bool { return visit(e.p) })
+		entriesOf(t).all.Scan(func(e tableEntry) bool { return visit(e.p) })
 	}
 }
 
@@ -48,7 +63,7 @@ func (t *commitTable) len() int {
 	if t == nil {
 		return 0
 	}
-	return t.all.Len()
+	return entriesOf(t).all.Len()
 }
 
 // clone returns a copy that put and remove can change. Only the goroutine that applies commands may call it.
@@ -56,23 +71,23 @@ func (t *commitTable) clone() *commitTable {
 	if t == nil {
 		return newCommitTable()
 	}
-	return &commitTable{t.all.Copy(), t.open.Copy()}
+	return tableOf(entriesOf(t).all.Copy(), entriesOf(t).open.Copy())
 }
 
 // put adds the entry of a transaction, or replaces it.
 func (t *commitTable) put(p *Provisional) {
 	e := tableEntry{p.Txn.Key, p}
-	if t.all.Set(e); p.Open() {
-		t.open.Set(e)
+	if entriesOf(t).all.Set(e); p.Open() {
+		entriesOf(t).open.Set(e)
 	} else {
-		t.open.Delete(e)
+		entriesOf(t).open.Delete(e)
 	}
 }
 
 // remove removes the entry of a transaction.
 func (t *commitTable) remove(txn id.Key) {
-	t.all.Delete(tableEntry{txn: txn})
-	t.open.Delete(tableEntry{txn: txn})
+	entriesOf(t).all.Delete(tableEntry{txn: txn})
+	entriesOf(t).open.Delete(tableEntry{txn: txn})
 }
 
 // merge returns the union of two tables. It combines the entries of a transaction that is in both, as one of them

@@ -16,13 +16,13 @@ import (
 
 // versionAt decodes the version at an iterator's position. Its value is valid until the iterator moves.
 func versionAt(it *pebble.Iterator) (v Version, err error) {
-	err = v.decodeAt(it)
+	err = decodeVersionAt(&v, it)
 	return v, err
 }
 
-// decodeAt decodes the version at an iterator's position into v. Unlike versionAt, it saves scans a copy for each
+// decodeVersionAt decodes the version at an iterator's position into v. Unlike versionAt, it saves scans a copy for each
 // row.
-func (v *Version) decodeAt(it *pebble.Iterator) error {
+func decodeVersionAt(v *Version, it *pebble.Iterator) error {
 	k := it.Key()
 	n := suffixOffset(k)
 	if len(k)-n != hlc.Size+1 {
@@ -38,7 +38,7 @@ func (v *Version) decodeAt(it *pebble.Iterator) error {
 // A Reader reads a consistent state of a store. It is for one goroutine, and must be closed.
 type Reader struct {
 	s            *Store
-	it           *pebble.Iterator
+	it           iterator
 	idle         scanCursor // of the last scan
 	ahead        string     // see ScanAhead
 	lower, upper []byte     // buffers for its bounds
@@ -73,10 +73,10 @@ func (s *Store) Reader() (*Reader, error) {
 }
 
 // newIterator returns an iterator and the commit table that matches its state.
-func (s *Store) newIterator() (*pebble.Iterator, *commitTable, error) {
+func (s *Store) newIterator() (iterator, *commitTable, error) {
 	for {
 		table := s.table.Load()
-		it, err := s.e.db.NewIter(nil)
+		it, err := dbOf(s.e).NewIter(nil)
 		if err != nil || s.table.Load() == table {
 			return it, table, err
 		}
@@ -128,7 +128,7 @@ func (r *Reader) seekKey(key string, ts hlc.Timestamp) bool {
 // version decodes the version at the iterator's position. Its value is valid until the iterator moves.
 func (r *Reader) version() (Version, error) {
 	r.reads.Versions++
-	return versionAt(r.it)
+	return versionAt(r.it.(*pebble.Iterator))
 }
 
 // Get returns the latest version of a key at or below a timestamp. above is the highest timestamp of a
@@ -235,24 +235,20 @@ const (
 // latest version at or below from(key).
 func (r *Reader) walkVersions(start, end string, from func(key string) hlc.Timestamp, visit func(key string, v *Version) (versionCursor, error)) (err error) {
 	lower, upper := bounds(r.s.shard, tableVersions, start, end)
-	it, err := r.it.Clone(pebble.CloneOptions{IterOptions: &pebble.IterOptions{LowerBound: lower, UpperBound: upper}})
+	it, err := cloneIterator(r.it, lower, upper)
 	if err != nil {
 		return err
 	}
 	r.reads.Iterators++
 	defer func() { err = errors.Join(err, it.Close()) }() // also after a panic in visit, which may end only a statement
-	return r.walkIterator(it, from, visit)
-}
-
-// walkIterator does the work of walkVersions on an iterator that is already bounded to the span. It skips
-// provisional versions that the reader must not see.
-func (r *Reader) walkIterator(it *pebble.Iterator, from func(key string) hlc.Timestamp, visit func(key string, v *Version) (versionCursor, error)) error {
 	it.First()
 	return r.walkFrom(it, "", from, visit)
 }
 
-// walkFrom is walkIterator from the iterator's position. Unless end is empty, it stops at the first version from that key on.
-func (r *Reader) walkFrom(it *pebble.Iterator, end string, from func(key string) hlc.Timestamp, visit func(key string, v *Version) (versionCursor, error)) error {
+// walkFrom does the work of walkVersions from the position of an iterator that is bounded to the span. It skips provisional versions
+// that the reader must not see. Unless end is empty, it stops at the first version from that key on.
+func (r *Reader) walkFrom(position iterator, end string, from func(key string) hlc.Timestamp, visit func(key string, v *Version) (versionCursor, error)) error {
+	it := position.(*pebble.Iterator)
 	var key string
 	var seekKey []byte
 	var v Version                  // of all calls of visit, so that it is allocated once
@@ -269,7 +265,7 @@ func (r *Reader) walkFrom(it *pebble.Iterator, end string, from func(key string)
 			ok = it.NextPrefix()
 			continue
 		}
-		if err := v.decodeAt(it); err != nil {
+		if err := decodeVersionAt(&v, it); err != nil {
 			return err
 		}
 		r.reads.Versions++
@@ -319,7 +315,7 @@ func skipTo(it *pebble.Iterator, key []byte) bool {
 func (s *Store) Intents(key string) []*Intent {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	list, _ := s.intents.Get(key)
+	list, _ := intentTreeOf(s).Get(key)
 	return list
 }
 
@@ -328,7 +324,7 @@ func (s *Store) Intents(key string) []*Intent {
 func (s *Store) IntentsIn(start, end string, visit func(*Intent) bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	s.intents.Ascend(start, func(key string, list []*Intent) bool {
+	intentTreeOf(s).Ascend(start, func(key string, list []*Intent) bool {
 		if end != "" && key >= end {
 			return false
 		}
@@ -398,7 +394,7 @@ func (s *Store) OpenTransactions(start, end string, visit func(txn id.Txn, oldes
 func (s *Store) CountIntents() (keys, txns int) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return s.intents.Len(), len(s.holders)
+	return intentTreeOf(s).Len(), len(s.holders)
 }
 
 // Record returns the record of a transaction whose anchor is here, nil if there is none.
@@ -446,7 +442,7 @@ func (s *Store) get(key []byte) ([]byte, error) {
 	}
 	defer s.e.leave()
 	stats.AddReads(stats.Reads{Iterators: 1, Keys: 1})
-	b, closer, err := s.e.db.Get(key)
+	b, closer, err := dbOf(s.e).Get(key)
 	if errors.Is(err, pebble.ErrNotFound) {
 		return nil, nil
 	}

@@ -80,7 +80,7 @@ func (e *Engine) compactRequested(ctx context.Context) error {
 	var errs []error
 	for _, r := range list {
 		if ctx.Err() == nil && e.Err() == nil {
-			errs = append(errs, e.db.Compact(ctx, r.Start, r.End, true)) // in parts, between which L0 gets its turn
+			errs = append(errs, dbOf(e).Compact(ctx, r.Start, r.End, true)) // in parts, between which L0 gets its turn
 		}
 	}
 	return errors.Join(errs...)

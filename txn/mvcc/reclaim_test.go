@@ -32,7 +32,7 @@ func TestIdleStoreFreesDiskSpace(t *testing.T) {
 			r.must(Header{}, threshold(1))
 			remove(r)
 			r.sweep()
-			require.Eventually(t, func() bool { return r.e.db.Metrics().Total().TablesSize < 2*keys*valueBytes }, time.Minute, time.Millisecond)
+			require.Eventually(t, func() bool { return dbOf(r.e).Metrics().Total().TablesSize < 2*keys*valueBytes }, time.Minute, time.Millisecond)
 			require.Greater(t, r.s.SizeBytes(), int64(10*valueBytes))
 		})
 	}

@@ -220,7 +220,7 @@ func (r *rig) contents() string {
 	defer r.s.mu.RUnlock()
 	var b strings.Builder
 	lower, upper := appendKey(nil, r.s.shard, tableRows, ""), appendKey(nil, r.s.shard, tableEnd, "")
-	it, err := r.e.db.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
+	it, err := dbOf(r.e).NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	require.NoError(r.t, err)
 	for it.First(); it.Valid(); it.Next() {
 		if string(it.Key()) != string(r.s.positionKey()) {
@@ -230,7 +230,7 @@ func (r *rig) contents() string {
 	require.NoError(r.t, it.Close())
 	st := r.s.State()
 	fmt.Fprintln(&b, st.Lease, st.Closed, st.Threshold, st.fences, st.protected, r.s.aborted, r.s.preventedIntents)
-	r.s.intents.Scan(func(_ string, list []*Intent) bool {
+	intentTreeOf(r.s).Scan(func(_ string, list []*Intent) bool {
 		for _, i := range list {
 			fmt.Fprintf(&b, "%+v\n", *i)
 		}

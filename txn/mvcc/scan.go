@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"errors"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
@@ -16,7 +14,7 @@ import (
 
 // A scanCursor is the iterator of a Reader's scans. The zero value has none.
 type scanCursor struct {
-	it *pebble.Iterator
+	it iterator
 	// If parked, it is at the first version from gap on, or exhausted if there is none below limit.
 	parked     bool
 	gap, limit string
@@ -107,7 +105,7 @@ func (r *Reader) bound(c *scanCursor, start, end string) (err error) {
 	if c.parked, c.limit = false, end; c.it == nil {
 		lower, upper := bounds(r.s.shard, tableVersions, start, end)
 		r.reads.Iterators++
-		c.it, err = r.it.Clone(pebble.CloneOptions{IterOptions: &pebble.IterOptions{LowerBound: lower, UpperBound: upper}})
+		c.it, err = cloneIterator(r.it, lower, upper)
 		return err
 	}
 	r.lower, r.upper = appendBounds(r.lower[:0], r.upper[:0], r.s.shard, tableVersions, start, end)

@@ -10,7 +10,7 @@ func (s *Store) SizeOf(start, end string) int64 {
 		return 0
 	}
 	defer s.e.leave()
-	n, err := s.e.db.EstimateDiskUsage(bounds(s.shard, tableVersions, start, end))
+	n, err := dbOf(s.e).EstimateDiskUsage(bounds(s.shard, tableVersions, start, end))
 	if err != nil {
 		return 0 // the next read of the files returns the error
 	}

@@ -50,7 +50,7 @@ func (e *Engine) compactLoop() {
 
 // mergeSmallTables merges runs of small SSTables if they have at least limit files in all. The caller keeps the engine open.
 func (e *Engine) mergeSmallTables(ctx context.Context, limit int) error {
-	levels, err := e.db.SSTables()
+	levels, err := dbOf(e).SSTables()
 	if err != nil {
 		return err
 	}
@@ -69,9 +69,9 @@ func (e *Engine) mergeSmallTables(ctx context.Context, limit int) error {
 	for _, span := range spans {
 		// Pebble rewrites files only if a higher level overlaps them. The engine has no range keys, so deleting them has no other
 		// effect.
-		err := e.db.RangeKeyDelete(span.Start, span.End, pebble.NoSync)
+		err := dbOf(e).RangeKeyDelete(span.Start, span.End, pebble.NoSync)
 		if err == nil {
-			err = e.db.Compact(ctx, span.Start, span.End, false)
+			err = dbOf(e).Compact(ctx, span.Start, span.End, false)
 		}
 		if err = errors.Join(err, e.Err()); err != nil {
 			return err

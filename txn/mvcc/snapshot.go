@@ -47,7 +47,7 @@ func (s *Store) View() (consensus.View, error) {
 	if !s.open {
 		return nil, fmt.Errorf("mvcc: shard %d: view: %w", s.id, ErrClosed)
 	}
-	f := &snapshotView{s: s, index: s.applied.Load(), term: s.term, state: s.state.Load(), snap: s.e.db.NewSnapshot()}
+	f := &snapshotView{s: s, index: s.applied.Load(), term: s.term, state: s.state.Load(), snap: dbOf(s.e).NewSnapshot()}
 	s.e.mu.Lock()
 	s.e.views[f] = true
 	s.e.mu.Unlock()
@@ -381,7 +381,7 @@ func (st *stagedSnapshot) install(ctx context.Context) error {
 	case st.state.Index <= applied:
 		return fmt.Errorf("index %d is applied, expected less", applied)
 	}
-	if err := s.e.db.Ingest(ctx, st.files.names); err != nil {
+	if err := dbOf(s.e).Ingest(ctx, st.files.names); err != nil {
 		return err
 	}
 	s.resetMemory()

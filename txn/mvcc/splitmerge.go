@@ -48,7 +48,7 @@ func (s *Store) Drop(start, end string, rows []consensus.Row) error {
 // dropMemory removes the intents and records of keys in [start, end) from memory. The caller holds mu.
 func (s *Store) dropMemory(start, end string) {
 	var out []*Intent
-	s.intents.Ascend(start, func(key string, list []*Intent) bool {
+	intentTreeOf(s).Ascend(start, func(key string, list []*Intent) bool {
 		if end != "" && key >= end {
 			return false
 		}
@@ -85,7 +85,7 @@ func (s *Store) Absorb(b *consensus.Batch, from consensus.View, start, end strin
 		s.latestReplacing = max(s.latestReplacing, a.state.Closed.Add(maxVersionAboveClosed))
 		clear(s.counters)
 		a.state.eachRow(a.stageOwnRow)
-		if err := f.withSnapshot(func(snap *pebble.Snapshot) error { return a.absorb(f, snap, start, end) }); err != nil {
+		if err := f.withSnapshot(func(snap *pebble.Snapshot) error { return absorb(a, f, snap, start, end) }); err != nil {
 			return err
 		}
 		if b.ResultRows != nil {
@@ -96,7 +96,7 @@ func (s *Store) Absorb(b *consensus.Batch, from consensus.View, start, end strin
 }
 
 // absorb stages the rows of a view with keys in [start, end), and loads their intents and records into memory.
-func (a *applier) absorb(f *snapshotView, snap *pebble.Snapshot, start, end string) error {
+func absorb(a *applier, f *snapshotView, snap *pebble.Snapshot, start, end string) error {
 	for t := tableIntents; t < tableEnd; t++ {
 		err := f.eachEntry(snap, t, start, end, func(key string, it *pebble.Iterator) error {
 			a.stageSet(append(appendShard(a.buf[:0], a.s.shard), it.Key()[8:]...), it.Value())

@@ -40,7 +40,7 @@ func appendShard(b []byte, shard uint64) []byte { return binary.BigEndian.Append
 func (e *Engine) stageDir() string { return e.opts.FS.PathJoin(e.opts.Dir, "stage") }
 
 // createStagedTable creates an SSTable for ingestion.
-func (e *Engine) createStagedTable() (name string, w *sstable.Writer, err error) {
+func createStagedTable(e *Engine) (name string, w *sstable.Writer, err error) {
 	e.mu.Lock()
 	e.stagedFiles++
 	name = e.opts.FS.PathJoin(e.stageDir(), fmt.Sprintf("%d.sst", e.stagedFiles))
@@ -52,14 +52,14 @@ func (e *Engine) createStagedTable() (name string, w *sstable.Writer, err error)
 	if err != nil {
 		return "", nil, err
 	}
-	o := e.options.MakeWriterOptions(0, e.db.TableFormat())
+	o := dbOf(e).options.MakeWriterOptions(0, dbOf(e).TableFormat())
 	o.BlockSize = stagedBlockBytes
 	return name, sstable.NewWriter(objstorageprovider.NewFileWritable(f), o), nil
 }
 
 // createFile creates the next file.
 func (t *stagedTables) createFile() error {
-	name, w, err := t.s.e.createStagedTable()
+	name, w, err := createStagedTable(t.s.e)
 	if err == nil {
 		t.names, t.w, t.bytes = append(t.names, name), w, 0
 	}

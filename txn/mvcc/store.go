@@ -39,21 +39,21 @@ type Store struct {
 	onSpan atomic.Pointer[func(start, end string, ts hlc.Timestamp, by id.Key)]
 
 	mu               sync.RWMutex
-	open             bool                         // guarded by mu
-	generation       uint64                       // guarded by mu; rises when the contents change other than by commands
-	term             uint64                       // guarded by mu; term of the entry at applied
-	intents          btree.Map[string, []*Intent] // guarded by mu; all intents by key
-	holders          map[id.Key]*intentHolder     // guarded by mu; transactions with intents
-	records          map[id.Key]*Record           // guarded by mu; records that are not Aborted
-	aborted          int                          // guarded by mu; upper bound of the number of Aborted records
-	preventedIntents int                          // guarded by mu; upper bound of the number of tombstones that prevent intents
-	youngestAborted  hlc.Timestamp                // guarded by mu; no transaction of such a record or tombstone began later
-	counters         map[string]counter           // guarded by mu; cache of latest versions
-	lastAddition     uint64                       // guarded by mu; no entry above this index has read a counter
-	observers        []*observer                  // guarded by mu
-	sweepState       sweep                        // guarded by mu
-	garbage          garbage                      // guarded by mu
-	latestReplacing  hlc.Timestamp                // guarded by mu; no version above it is a tombstone or replaces another version
+	open             bool                     // guarded by mu
+	generation       uint64                   // guarded by mu; rises when the contents change other than by commands
+	term             uint64                   // guarded by mu; term of the entry at applied
+	intents          any                      // guarded by mu; see intentTreeOf
+	holders          map[id.Key]*intentHolder // guarded by mu; transactions with intents
+	records          map[id.Key]*Record       // guarded by mu; records that are not Aborted
+	aborted          int                      // guarded by mu; upper bound of the number of Aborted records
+	preventedIntents int                      // guarded by mu; upper bound of the number of tombstones that prevent intents
+	youngestAborted  hlc.Timestamp            // guarded by mu; no transaction of such a record or tombstone began later
+	counters         map[string]counter       // guarded by mu; cache of latest versions
+	lastAddition     uint64                   // guarded by mu; no entry above this index has read a counter
+	observers        []*observer              // guarded by mu
+	sweepState       sweep                    // guarded by mu
+	garbage          garbage                  // guarded by mu
+	latestReplacing  hlc.Timestamp            // guarded by mu; no version above it is a tombstone or replaces another version
 
 	filled   filledSpans // guarded by mu
 	prepared preparedTables
@@ -65,6 +65,12 @@ var (
 	_ shard.Store        = (*Store)(nil)
 	_ shard.StatefulPart = (*snapshotView)(nil)
 )
+
+// An intentTree has intents by their key.
+type intentTree = btree.Map[string, []*Intent]
+
+// intentTreeOf returns all intents. The field hides their type from importers: see docs/contributing.md#build-time.
+func intentTreeOf(s *Store) *intentTree { return s.intents.(*intentTree) }
 
 // An intentHolder is a transaction that has intents in the store.
 type intentHolder struct {
@@ -87,7 +93,7 @@ func newStore(e *Engine, s meta.ShardID) *Store {
 // the store.
 func (s *Store) resetMemory() {
 	s.open, s.term, s.generation = false, 0, s.generation+1
-	s.intents = btree.Map[string, []*Intent]{}
+	s.intents = new(intentTree)
 	s.holders, s.records, s.counters = map[id.Key]*intentHolder{}, map[id.Key]*Record{}, map[string]counter{}
 	s.aborted, s.preventedIntents, s.youngestAborted = 0, 0, 0
 	s.applied.Store(0)
@@ -132,7 +138,7 @@ func (s *Store) Open() (consensus.State, error) {
 // have written later rows that are not flushed yet.
 func (s *Store) loadDurable() error {
 	durable := s.resetDurable()
-	it, err := s.e.db.NewIter(&pebble.IterOptions{OnlyReadGuaranteedDurable: true})
+	it, err := dbOf(s.e).NewIter(&pebble.IterOptions{OnlyReadGuaranteedDurable: true})
 	if err != nil {
 		return err
 	}
@@ -147,7 +153,7 @@ func (s *Store) loadDurable() error {
 func (s *Store) loadMemory() (rows []consensus.Row, err error) {
 	lower, _ := bounds(s.shard, tableRows, "", "")
 	_, upper := bounds(s.shard, tablePreventedIntents, "", "")
-	it, err := s.e.db.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
+	it, err := dbOf(s.e).NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	if err != nil {
 		return nil, err
 	}
@@ -217,14 +223,14 @@ func (s *Store) addPreventedIntent(txn id.Key) {
 // mu.
 func (s *Store) addIntent(i *Intent) {
 	key := i.Write.Key
-	list, _ := s.intents.Get(key)
+	list, _ := intentTreeOf(s).Get(key)
 	next := make([]*Intent, 0, len(list)+1)
 	for _, o := range list {
 		if o.Txn.Key != i.Txn.Key {
 			next = append(next, o)
 		}
 	}
-	s.intents.Set(key, append(next, i)) // a new slice, because readers share the old one
+	intentTreeOf(s).Set(key, append(next, i)) // a new slice, because readers share the old one
 	h := s.holders[i.Txn.Key]
 	if h == nil {
 		h = &intentHolder{txn: i.Txn, oldest: i.TS, keys: map[string]bool{}}
@@ -236,7 +242,7 @@ func (s *Store) addIntent(i *Intent) {
 
 // findIntent returns a transaction's intent at a key, nil if there is none. The caller holds mu.
 func (s *Store) findIntent(txn id.Key, key string) *Intent {
-	list, _ := s.intents.Get(key)
+	list, _ := intentTreeOf(s).Get(key)
 	for _, i := range list {
 		if i.Txn.Key == txn {
 			return i
@@ -248,9 +254,9 @@ func (s *Store) findIntent(txn id.Key, key string) *Intent {
 // removeIntent removes an intent from memory. The caller holds mu.
 func (s *Store) removeIntent(i *Intent) {
 	key := i.Write.Key
-	list, _ := s.intents.Get(key)
+	list, _ := intentTreeOf(s).Get(key)
 	if len(list) <= 1 {
-		s.intents.Delete(key)
+		intentTreeOf(s).Delete(key)
 	} else {
 		next := make([]*Intent, 0, len(list)-1)
 		for _, o := range list {
@@ -258,7 +264,7 @@ func (s *Store) removeIntent(i *Intent) {
 				next = append(next, o)
 			}
 		}
-		s.intents.Set(key, next)
+		intentTreeOf(s).Set(key, next)
 	}
 	h := s.holders[i.Txn.Key]
 	if delete(h.keys, key); len(h.keys) == 0 {
@@ -283,7 +289,7 @@ func (s *Store) positionKey() []byte {
 }
 
 // readPosition reads the store's position (its applied index and term) through it. ok is false if none is stored.
-func (s *Store) readPosition(it *pebble.Iterator) (p position, ok bool, err error) {
+func (s *Store) readPosition(it iterator) (p position, ok bool, err error) {
 	key := s.positionKey()
 	if !it.SeekGE(key) || !comparer.Equal(it.Key(), key) {
 		return p, false, it.Error()
@@ -345,7 +351,7 @@ func (s *Store) Destroy() error {
 	s.resetMemory()
 	defer s.resetDurable() // after the flush: until then the old position is read as durable
 	lower, upper := appendKey(nil, s.shard, tableRows, ""), appendKey(nil, s.shard, tableEnd, "")
-	err := s.e.db.DeleteRange(lower, upper, pebble.NoSync)
+	err := dbOf(s.e).DeleteRange(lower, upper, pebble.NoSync)
 	if err == nil {
 		err = s.e.flush(context.Background())
 	}

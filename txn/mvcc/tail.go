@@ -20,7 +20,7 @@ func (r *Reader) TailStart(start, end string, n int) (_ string, err error) {
 	if err := r.bound(&c, start, end); err != nil {
 		return "", err
 	}
-	it := c.it
+	it := c.it.(*pebble.Iterator)
 	var dead deadRun
 	var prefix []byte
 	for ok := it.Last(); ok && err == nil; {
@@ -56,7 +56,7 @@ func (r *Reader) TailStart(start, end string, n int) (_ string, err error) {
 func leaveKeyBackward(it *pebble.Iterator, prefix []byte) (deleted, more bool, err error) {
 	var v Version
 	for range maxBackwardSteps {
-		if err := v.decodeAt(it); err != nil {
+		if err := decodeVersionAt(&v, it); err != nil {
 			return false, false, err
 		}
 		if more = it.Prev(); !more || !bytes.Equal(it.Key()[:suffixOffset(it.Key())], prefix) {
@@ -66,7 +66,7 @@ func leaveKeyBackward(it *pebble.Iterator, prefix []byte) (deleted, more bool, e
 	if !it.SeekGE(prefix) {
 		return false, false, it.Error()
 	}
-	if err := v.decodeAt(it); err != nil {
+	if err := decodeVersionAt(&v, it); err != nil {
 		return false, false, err
 	}
 	return v.Deleted, it.Prev(), nil

@@ -23,7 +23,7 @@ type sweep struct {
 // A removal is a batch of rows that a sweep removes.
 type removal struct {
 	generation uint64 // generation of the store when the rows were read
-	batch      *pebble.Batch
+	batch      batch
 	removed    int
 	garbage    garbage
 	// aborted and preventedIntents are the store's counts when the rows were read. left has the actual numbers that
@@ -135,7 +135,7 @@ func (s *Store) commitRemoval(r *removal) (ok bool, err error) {
 // continue, empty at the end. All garbage versions of a key are removed together: otherwise a tombstone could
 // disappear before the versions that it hides.
 func (s *Store) collectVersions(generation uint64, span meta.Span, threshold hlc.Timestamp, limit int) (g *removal, next string, err error) {
-	g = &removal{generation: generation, batch: s.e.db.NewBatch()}
+	g = &removal{generation: generation, batch: dbOf(s.e).NewBatch()}
 	r, err := s.Reader()
 	if err != nil {
 		return g, "", err
@@ -171,14 +171,14 @@ func (s *Store) collectVersions(generation uint64, span meta.Span, threshold hlc
 
 // collectAbortedRows collects the Aborted records and prevented intents of old transactions in a span.
 func (s *Store) collectAbortedRows(generation uint64, span meta.Span, threshold hlc.Timestamp) (g *removal, err error) {
-	g = &removal{generation: generation, batch: s.e.db.NewBatch()}
+	g = &removal{generation: generation, batch: dbOf(s.e).NewBatch()}
 	lower, _ := bounds(s.shard, tableRecords, "", "")
 	_, upper := bounds(s.shard, tablePreventedIntents, "", "")
 	s.mu.Lock()
 	g.aborted, g.preventedIntents = s.aborted, s.preventedIntents
 	var it *pebble.Iterator
 	if g.aborted+g.preventedIntents > 0 {
-		it, err = s.e.db.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
+		it, err = dbOf(s.e).NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	}
 	s.mu.Unlock()
 	if it == nil || err != nil {

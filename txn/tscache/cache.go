@@ -36,7 +36,7 @@ func New(o Options, low hlc.Timestamp) (*Cache, error) {
 	c := &Cache{}
 	c.low.Store(uint64(low))
 	c.points.init()
-	c.spans.max = o.MaxSpans
+	c.spans.max, c.spans.tree = o.MaxSpans, new(intervalTree)
 	return c, nil
 }
 

@@ -35,7 +35,7 @@ func (c *Cache) check() error {
 	defer s.mu.RUnlock()
 	var errs []error
 	last := interval{start: "none"}
-	s.tree.Scan(func(start string, iv interval) bool {
+	treeOf(s).Scan(func(start string, iv interval) bool {
 		switch {
 		case start != iv.start || iv.end != "" && iv.end <= iv.start:
 			errs = append(errs, fmt.Errorf("interval %v at %q", iv, start))
@@ -47,8 +47,8 @@ func (c *Cache) check() error {
 		last = iv
 		return true
 	})
-	if s.tree.Len() > s.max {
-		errs = append(errs, fmt.Errorf("%d intervals, expected at most %d", s.tree.Len(), s.max))
+	if treeOf(s).Len() > s.max {
+		errs = append(errs, fmt.Errorf("%d intervals, expected at most %d", treeOf(s).Len(), s.max))
 	}
 	if len(s.overlapping) > 0 || s.pending != (interval{}) {
 		errs = append(errs, errors.New("a read has left something over"))
@@ -126,11 +126,11 @@ func TestSpans(t *testing.T) {
 	require.EqualValues(t, 5, c.Max("c", txn(1)))
 	require.EqualValues(t, 0, c.Max("a", txn(2)))
 	c.ReadSpan("", "", 15, txn(1))
-	require.Equal(t, maxTiles, c.spans.tree.Len(), "a few intervals stay apart")
+	require.Equal(t, maxTiles, treeOf(&c.spans).Len(), "a few intervals stay apart")
 	require.EqualValues(t, 15, c.Max("c", id.Key{}))
 	c.ReadSpan("x", "y", 16, txn(1))
 	c.ReadSpan("", "", 20, txn(1))
-	require.Equal(t, 1, c.spans.tree.Len(), "what a later scan covers becomes one")
+	require.Equal(t, 1, treeOf(&c.spans).Len(), "what a later scan covers becomes one")
 	require.EqualValues(t, 5, c.Max("c", txn(1)))
 	c.ReadSpan("k", "l", 20, txn(2))
 	require.EqualValues(t, 20, c.Max("k", txn(2)), "both at once")
@@ -142,7 +142,7 @@ func TestSpans(t *testing.T) {
 	c.ReadSpan("d", "e", 15, txn(2))
 	c.ReadSpan("f", "g", 16, txn(3))
 	c.ReadSpan("", "", 20, txn(1))
-	require.Equal(t, 3, c.spans.tree.Len())
+	require.Equal(t, 3, treeOf(&c.spans).Len())
 	require.EqualValues(t, 20, c.Max("b", txn(1)))
 	require.EqualValues(t, 0, c.Max("a", txn(1)), "a read at the same time counts where it was")
 	require.EqualValues(t, 16, c.Max("e", txn(1)), "earlier ones count everywhere")
@@ -152,9 +152,9 @@ func TestSpans(t *testing.T) {
 	c.ReadSpan("c", "d", 20, txn(1))
 	c.ReadSpan("d", "e", 20, txn(1))
 	c.ReadSpan("e", "f", 20, txn(1))
-	require.Equal(t, maxTiles+1, c.spans.tree.Len())
+	require.Equal(t, maxTiles+1, treeOf(&c.spans).Len())
 	c.ReadSpan("b", "f", 10, txn(2))
-	require.Equal(t, 1, c.spans.tree.Len(), "neighbours that are alike become one")
+	require.Equal(t, 1, treeOf(&c.spans).Len(), "neighbours that are alike become one")
 }
 
 // When there are too many spans, the oldest ones raise the low-water mark.
@@ -165,7 +165,7 @@ func TestTooManySpans(t *testing.T) {
 		require.NoError(t, c.check())
 	}
 	require.EqualValues(t, 102, c.Low())
-	require.Equal(t, 6, c.spans.tree.Len())
+	require.Equal(t, 6, treeOf(&c.spans).Len())
 	require.EqualValues(t, 102, c.Max("zzz", txn(1)))
 	require.EqualValues(t, 108, c.Max("i", txn(2)))
 
@@ -206,7 +206,7 @@ func TestRaise(t *testing.T) {
 		require.EqualValues(t, 20, c.Max(key, txn(1)), key)
 	}
 	require.Equal(t, 1, c.pages())
-	require.Equal(t, 1, c.spans.tree.Len())
+	require.Equal(t, 1, treeOf(&c.spans).Len())
 	c.Read("old", 40, txn(1))
 	require.EqualValues(t, 40, c.Max("old", txn(2)), "a page that was dropped comes back")
 }

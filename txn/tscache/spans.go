@@ -15,10 +15,16 @@ type spans struct {
 	max int
 
 	mu          sync.RWMutex
-	tree        btree.Map[string, interval] // guarded by mu; by start
-	overlapping []interval                  // guarded by mu; removed from tree by the add under way
-	pending     interval                    // guarded by mu; not in tree yet, as the next interval may extend it
+	tree        any        // guarded by mu; see treeOf
+	overlapping []interval // guarded by mu; removed from tree by the add under way
+	pending     interval   // guarded by mu; not in tree yet, as the next interval may extend it
 }
+
+// An intervalTree has intervals by their start.
+type intervalTree = btree.Map[string, interval]
+
+// treeOf returns the intervals. The field hides their type from importers: see docs/contributing.md#build-time.
+func treeOf(s *spans) *intervalTree { return s.tree.(*intervalTree) }
 
 // An interval has the latest reads of the keys in [start, end). An empty end means no upper bound.
 type interval struct {
@@ -33,7 +39,7 @@ func beforeEnd(key, end string) bool { return end == "" || key < end }
 func (s *spans) maxExcept(key string, except id.Key) (ts hlc.Timestamp) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	s.tree.Descend(key, func(_ string, iv interval) bool {
+	treeOf(s).Descend(key, func(_ string, iv interval) bool {
 		if beforeEnd(key, iv.end) {
 			ts = iv.maxExcept(except)
 		}
@@ -53,13 +59,13 @@ func (s *spans) add(start, end string, r record) {
 	if s.isTiled(start, end) { // usual for scans of a whole table
 		for _, iv := range s.overlapping {
 			iv.add(r)
-			s.tree.Set(iv.start, iv)
+			treeOf(s).Set(iv.start, iv)
 		}
 		s.flush()
 		return
 	}
 	for _, iv := range s.overlapping {
-		s.tree.Delete(iv.start)
+		treeOf(s).Delete(iv.start)
 	}
 	fresh := interval{start: start, end: end, record: r}
 	left := true // whether fresh is not empty
@@ -124,9 +130,9 @@ func (s *spans) findOverlapping(start, end string) {
 		return true
 	}
 	if end == "" {
-		s.tree.Reverse(collect)
+		treeOf(s).Reverse(collect)
 	} else {
-		s.tree.Descend(end, collect)
+		treeOf(s).Descend(end, collect)
 	}
 	slices.Reverse(s.overlapping)
 }
@@ -153,19 +159,19 @@ func (s *spans) flush() {
 // storePending stores the pending interval in the tree.
 func (s *spans) storePending() {
 	if s.pending.ts > 0 {
-		s.tree.Set(s.pending.start, s.pending)
+		treeOf(s).Set(s.pending.start, s.pending)
 	}
 }
 
 // evictionTimestamp returns false if there are at most max intervals. Otherwise it returns the timestamp up
 // to which intervals must be evicted. That covers at least a quarter of them, so that evictions are rare.
 func (s *spans) evictionTimestamp() (hlc.Timestamp, bool) {
-	n := s.tree.Len()
+	n := treeOf(s).Len()
 	if n <= s.max {
 		return 0, false
 	}
 	all := make([]hlc.Timestamp, 0, n)
-	s.tree.Scan(func(_ string, iv interval) bool {
+	treeOf(s).Scan(func(_ string, iv interval) bool {
 		all = append(all, iv.ts)
 		return true
 	})
@@ -176,13 +182,13 @@ func (s *spans) evictionTimestamp() (hlc.Timestamp, bool) {
 // evict removes the intervals with timestamps of at most low.
 func (s *spans) evict(low hlc.Timestamp) {
 	var old []string
-	s.tree.Scan(func(start string, iv interval) bool {
+	treeOf(s).Scan(func(start string, iv interval) bool {
 		if iv.ts <= low {
 			old = append(old, start)
 		}
 		return true
 	})
 	for _, start := range old {
-		s.tree.Delete(start)
+		treeOf(s).Delete(start)
 	}
 }

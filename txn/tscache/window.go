@@ -32,12 +32,12 @@ func (c *Cache) Window(lookups int, from hlc.Timestamp, except id.Key) Window {
 	}
 	c.spans.mu.RLock()
 	defer c.spans.mu.RUnlock()
-	if c.spans.tree.Len() > intervalsPerLookup*lookups {
+	if treeOf(&c.spans).Len() > intervalsPerLookup*lookups {
 		return w
 	}
 	w.copied, w.below, w.points = true, from.Prev(), c.Top() >= from
 	var spans []interval
-	c.spans.tree.Scan(func(_ string, iv interval) bool {
+	treeOf(&c.spans).Scan(func(_ string, iv interval) bool {
 		if iv.maxExcept(except) >= from {
 			spans = append(spans, iv)
 		}
