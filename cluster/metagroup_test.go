@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/cluster"
@@ -74,6 +76,36 @@ func TestViewIsStoredWhenAddressAppears(t *testing.T) {
 			require.True(t, ok, "node %d", i)
 			require.Equal(t, l.Node(i).Address(), added.Address)
 		}
+	})
+}
+
+// In a larger cluster a node stores at once only what it needs to find the meta group. Other joins cost it no write each.
+func TestViewIsNotStoredForEachJoin(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		var writes atomic.Int64
+		fs := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+			if op.Kind == errorfs.OpCreate && strings.HasPrefix(op.Path, viewFile) {
+				writes.Add(1)
+			}
+			return nil
+		}))
+		l := newCluster(t, 6, withFirstNode(func(o *cluster.Options) { o.FS = fs }))
+		time.Sleep(100 * time.Millisecond) // well below the usual delay
+		text, err := readTestFile(fs, viewFile)
+		require.NoError(t, err)
+		d, err := meta.ParseDelta([]byte(text))
+		require.NoError(t, err)
+		stored, err := new(meta.State).Follow(d)
+		require.NoError(t, err)
+		sh, _ := stored.Shard(meta.MetaShard)
+		require.Len(t, sh.Members, 5)
+
+		before, began := writes.Load(), time.Now()
+		for range 10 {
+			require.NoError(t, l.Add(within(t, time.Minute)))
+			time.Sleep(20 * time.Millisecond)
+		}
+		require.LessOrEqual(t, writes.Load()-before, 1+int64(time.Since(began)/time.Second))
 	})
 }
 

@@ -24,7 +24,7 @@ const (
 )
 
 // followMetaGroup keeps the node's view up to date, from the local replica of the meta group or
-// another node, and saves it once a second or when an address changes. It stops the node if that was removed,
+// another node, and saves it once a second or when the meta group moves. It stops the node if that was removed,
 // superseded or declared dead. After a removal it first saves the view.
 func (n *Node) followMetaGroup() {
 	var saved time.Time
@@ -59,8 +59,9 @@ func (n *Node) followMetaGroup() {
 			sleep(n.ctx, watchRetryDelay)
 		}
 		// After a restart the node finds the meta group by the stored addresses, also if it has lost its own replica meanwhile.
+		// Other changes can wait: otherwise each join would cost every node a copy of the state, and a sync.
 		s := n.view.state.Load()
-		if s.Index != stored.Index && (time.Since(saved) > time.Second || !slices.EqualFunc(s.Nodes(), stored.Nodes(), haveSameAddress)) {
+		if s.Index != stored.Index && (time.Since(saved) > time.Second || !locatesMetaGroup(stored, s)) {
 			saved, stored = time.Now(), s
 			n.saveView()
 		}
@@ -68,7 +69,27 @@ func (n *Node) followMetaGroup() {
 	}
 }
 
-func haveSameAddress(a, b *meta.Node) bool { return a.ID == b.ID && a.Address == b.Address }
+// enoughAddresses is the number of nodes from which on a stored State does not need the address of another one at once.
+const enoughAddresses = 5
+
+// locatesMetaGroup reports whether a stored State is as good as s to find the meta group. It has that group's members with their
+// addresses, the address of a node that is becoming a member, and enough other nodes to ask.
+func locatesMetaGroup(stored, s *meta.State) bool {
+	knows := func(id consensus.NodeID) bool {
+		is, exists := s.Node(id)
+		was, known := stored.Node(id)
+		return !exists || is.Address == "" || known && was.Address == is.Address
+	}
+	if m, moving := s.Move(meta.MetaShard); moving && !knows(m.To) {
+		return false
+	}
+	if len(stored.Nodes()) < enoughAddresses && slices.ContainsFunc(s.Nodes(), func(n *meta.Node) bool { return !knows(n.ID) }) {
+		return false
+	}
+	is, exists := s.Shard(meta.MetaShard)
+	was, known := stored.Shard(meta.MetaShard)
+	return !exists || known && slices.EqualFunc(was.Members, is.Members, func(a, b meta.Member) bool { return a.Node == b.Node && knows(b.Node) })
+}
 
 // saveView stores the node's view of the cluster, and logs a failure.
 func (n *Node) saveView() {

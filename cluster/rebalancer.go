@@ -54,6 +54,8 @@ func (n *Node) rebalance() {
 	r := &rebalancer{n: n, running: map[uint64]context.CancelFunc{}, transfers: map[meta.ShardID]leaderTransfer{}, followed: map[meta.ShardID]leaderTransfer{}, promoting: map[meta.ShardID]bool{}, moveEnded: make(chan struct{}, 1)}
 	defer r.work.Wait()
 	defer r.stopMoves()
+	standby := time.NewTicker(standbyInterval)
+	defer standby.Stop()
 	for n.ctx.Err() == nil {
 		changed := n.view.nextChange()
 		// A deposed leader does no harm: any node may take the steps of a move, once it has confirmed that the move is current.
@@ -61,7 +63,7 @@ func (n *Node) rebalance() {
 			r.stopMoves()
 			select {
 			case <-changed:
-			case <-time.After(standbyInterval):
+			case <-standby.C:
 			case <-n.ctx.Done():
 			}
 			continue

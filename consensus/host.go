@@ -29,9 +29,9 @@ type Host struct {
 	configCache configCache
 	logExpiry   logExpiry
 
-	replicas     sync.Map     // GroupID -> *replica
-	destroying   sync.Map     // GroupID -> struct{}: replica destroyed, machine not yet
-	creating     sync.Map     // GroupID -> struct{}: Create is running
+	replicas     hiddenMap    // GroupID -> *replica
+	destroying   hiddenMap    // GroupID -> struct{}: replica destroyed, machine not yet
+	creating     hiddenMap    // GroupID -> struct{}: Create is running
 	dead         atomic.Bool  // no input is handled any more
 	stopping     atomic.Bool  // no background work starts any more
 	pendingBytes atomic.Int64 // commands of all groups, queued or in flight
@@ -55,6 +55,7 @@ func New(o Options) (*Host, error) {
 		return nil, err
 	}
 	h := &Host{
+		replicas: newHiddenMap(), destroying: newHiddenMap(), creating: newHiddenMap(),
 		opts: o, pool: o.Pool, log: o.Log, net: o.Net,
 		logger: o.Logger.With("node", uint64(o.Node)),
 	}
@@ -179,7 +180,7 @@ func (h *Host) fail(err error) {
 	}
 	h.stats.fatal.Store(&err)
 	h.logger.Error("consensus: Raft log failed, host stopped; check its disk and restart the node", "err", err)
-	h.replicas.Range(func(_, v any) bool {
+	mapIn(h.replicas).Range(func(_, v any) bool {
 		v.(*replica).failPending(fmt.Errorf("%w: %w", ErrClosed, err), false)
 		return true
 	})
