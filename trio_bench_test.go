@@ -29,12 +29,13 @@ type trio struct {
 func bootTrio(b *testing.B) *trio {
 	b.Helper()
 	harness.Begin(b)
-	t, dir := &trio{}, harness.DurableDir(b)
+	t, dir, began := &trio{}, harness.DurableDir(b), time.Now()
 	var join []string
 	for i := range 3 {
 		d := newDisk()
 		n, err := phantomdb.Start(within(b, time.Minute), phantomdb.Options{
 			Dir: filepath.Join(dir, fmt.Sprint("node", i+1)), FS: d, Join: join, MemoryBytes: 256 << 20,
+			Wall: func() time.Time { return began.Add(time.Since(began)) }, // the machine's clock may be set during a benchmark
 		})
 		require.NoError(b, err)
 		t.nodes, t.disks = append(t.nodes, n), append(t.disks, d)

@@ -32,7 +32,7 @@ func BenchmarkIsolation(b *testing.B) {
 	} {
 		b.Run(harness.Name("level", c.level), func(b *testing.B) {
 			w := bootBench(b, benchSetup{participant: func(o *txn.Options) {
-				clock, err := hlc.NewClock(nil, levelBound)
+				clock, err := hlc.NewClock(steadyClock, levelBound) // time synchronization sets a wall clock by more than such a bound allows
 				require.NoError(b, err)
 				o.Clock = clock
 			}})

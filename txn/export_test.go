@@ -369,7 +369,7 @@ func (p *Participant) InheritReads(r *cluster.Replica) error {
 	s := p.newLeaseholder(r, 1, r.Header(), nil)
 	p.mu.Unlock()
 	defer s.shutDown(errLeaseEnded)
-	return s.inheritReads(nil)
+	return s.inheritReads(nil, 0)
 }
 
 // EndLeaseholders ends all leaseholders.

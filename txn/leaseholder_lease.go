@@ -38,7 +38,9 @@ func (s *leaseholder) beginLease(old *leaseholder) error {
 			return errLeaseEnded
 		}
 	}
-	data, err := s.r.Propose(s.ctx, s.generation, s.leaseCommand())
+	st := s.store.State()
+	lastRead := s.askLastRead(st, old)
+	data, err := s.r.Propose(s.ctx, s.generation, s.leaseCommand(st))
 	if errors.Is(err, consensus.ErrUnknown) {
 		return errLeaseEnded // the lease number is not used
 	}
@@ -49,7 +51,7 @@ func (s *leaseholder) beginLease(old *leaseholder) error {
 		s.neverBegan = err == nil
 		return errors.Join(errLeaseEnded, err)
 	}
-	if err := s.inheritReads(old); err != nil {
+	if err := s.inheritReads(old, lastRead()); err != nil {
 		return err
 	}
 	if err := s.trackWrites(); err != nil {
@@ -58,15 +60,20 @@ func (s *leaseholder) beginLease(old *leaseholder) error {
 	return s.restoreLocks()
 }
 
-// leaseCommand takes over the locks of the previous lease, and returns the command that begins this one. With locks, the
-// command is refused if yet another lease has begun in between: that one may have granted them again.
-func (s *leaseholder) leaseCommand() consensus.Command {
-	st := s.store.State()
-	if !s.inheritLocks(st) {
-		return consensus.Command{Data: mvcc.AppendLease(mvcc.AppendHeader(nil, &mvcc.Header{}), s.lease)}
+// leaseCommand takes over the locks of the last lease in st, and returns the command that begins this one. If this lease relies
+// on that one, the command is refused if yet another has begun in between: it may have granted the locks again, or served
+// later reads.
+func (s *leaseholder) leaseCommand(st *mvcc.State) consensus.Command {
+	var h mvcc.Header
+	hasLocks := s.inheritLocks(st)
+	if hasLocks || s.followsEarlierTerm(st) {
+		h.Lease = st.Lease
+	}
+	b := mvcc.AppendLease(mvcc.AppendHeader(nil, &h), s.lease)
+	if !hasLocks {
+		return consensus.Command{Data: b}
 	}
 	s.isTableRecorded.Store(true)
-	b := mvcc.AppendLease(mvcc.AppendHeader(nil, &mvcc.Header{Lease: st.Lease}), s.lease)
 	return consensus.Command{Data: s.appendLockTable(b), Format: formatLockFence}
 }
 
@@ -102,15 +109,19 @@ func (s *leaseholder) trackWrites() error {
 	return nil
 }
 
-// inheritReads takes over the timestamp cache of the previous lease. If that is not available, it
-// assumes that all keys were read at the latest possible timestamp.
-func (s *leaseholder) inheritReads(old *leaseholder) (err error) {
+// inheritReads takes over the timestamp cache of the previous lease. If that is not available, it assumes that all keys were
+// read at lastRead, or at the latest possible timestamp if that is 0.
+func (s *leaseholder) inheritReads(old *leaseholder, lastRead hlc.Timestamp) (err error) {
 	low := s.p.wall().Add(s.p.clock.Bound())
 	low = max(low, s.p.clock.Last(), s.store.State().Reads)
 	if err := s.p.CheckClock(); err != nil {
 		return err // low depends on a clock that was set
 	}
 	if old == nil || old.term != s.term || old.reads == nil {
+		if lastRead != 0 {
+			sometimes("leaseholder takes over the last read")
+			low = lastRead
+		}
 		s.reads, err = tscache.New(tscache.Options{}, low)
 		return err
 	}

@@ -96,6 +96,7 @@ func (p *Participant) Join(o *cluster.Options) {
 	}
 	o.NodeServices[serviceStatus] = p.serveStatus
 	o.NodeServices[serviceHandOver] = p.serveHandOver
+	o.NodeServices[serviceLastRead] = p.serveLastRead
 	o.NodeServices[serviceWaits] = p.serveWaits
 	o.NodeServices[serviceWaitsElsewhere] = p.serveWaitsElsewhere
 	o.NodeServices[serviceClock] = p.serveClock

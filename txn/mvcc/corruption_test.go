@@ -15,7 +15,7 @@ func TestCorruptFileIsNamed(t *testing.T) {
 	var log strings.Builder
 	e, err := Open(Options{FS: vfs.NewMem(), Dir: "data", Logger: slog.New(slog.NewTextHandler(&log, nil))})
 	require.NoError(t, err)
-	e.eventListener().DataCorruption(pebble.DataCorruptionInfo{Path: "data/000015.sst", Details: pebble.ErrCorruption})
+	eventListener(e).DataCorruption(pebble.DataCorruptionInfo{Path: "data/000015.sst", Details: pebble.ErrCorruption})
 	require.ErrorContains(t, e.Err(), "corrupt data file in data: data/000015.sst")
 	require.True(t, pebble.IsCorruptionError(e.Err()))
 	require.NoError(t, e.Close())

@@ -1,0 +1,124 @@
+package txn_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/cluster"
+	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/harness/virtualtime"
+	"github.com/phantomdb/phantomdb/txn"
+	"github.com/phantomdb/phantomdb/txn/hlc"
+)
+
+// commitTimestamp writes a key through a node, and returns the timestamp of the commit.
+func (w *world) commitTimestamp(node int, key string) hlc.Timestamp {
+	w.t.Helper()
+	w.put(w.client(node, txn.ClientOptions{}), key, "new")
+	return w.parts[node-1].Clock().Last()
+}
+
+// transferTo makes a node the leader of the only shard. Unlike awaitLeader it sends no request, which would begin a lease.
+func (w *world) transferTo(node int) {
+	w.t.Helper()
+	g, to := consensus.GroupID(w.ids[0]), w.Node(node)
+	view, _ := to.View()
+	sh, _ := view.Shard(w.ids[0])
+	member, _ := sh.On(to.ID())
+	require.Eventually(w.t, func() bool {
+		for _, n := range w.Nodes() {
+			_ = n.Host().Transfer(contextWithin(w.t, time.Second), g, member.Replica) // only the leader can
+		}
+		_, holds := to.Host().Holds(g)
+		return holds
+	}, 10*time.Second, time.Millisecond)
+}
+
+// leadWithOldLease makes a node the leaseholder of a key, and waits until its timestamps have passed.
+func (w *world) leadWithOldLease(node int, key string) {
+	w.t.Helper()
+	w.awaitLeader(node, key)
+	w.put(w.client(node, txn.ClientOptions{}), key, "old")
+	time.Sleep(2 * time.Second)
+}
+
+// After a leader has moved, commits are not ahead of the clocks, so no node announces them to all others.
+func TestTransferKeepsCommitsAtTheClock(t *testing.T) {
+	t.Parallel()
+	for name, pause := range map[string]time.Duration{"busy": 0, "idle": 10 * time.Second} {
+		virtualtime.Run(t, name, func(t *testing.T) {
+			w := new(clocks).boot(t, 3, 1)
+			w.leadWithOldLease(1, "00")
+			for _, to := range []int{2, 3, 1, 2} {
+				w.transferTo(to)
+				time.Sleep(pause)
+				ts := w.commitTimestamp(to, "00")
+				require.Less(t, ts.Sub(hlc.At(steadyClock())), time.Millisecond, "at node %d", to)
+			}
+		})
+	}
+}
+
+// A new leaseholder writes above a read that an earlier one has served ahead of all other clocks.
+func TestTransferKeepsReads(t *testing.T) {
+	t.Parallel()
+	for name, move := range map[string]func(w *world){
+		"one transfer": func(*world) {},
+		"through a lease": func(w *world) {
+			w.transferTo(3)
+			w.put(w.client(3, txn.ClientOptions{}), "00/other", "x")
+		},
+		"through a leader without a lease": func(w *world) { w.transferTo(3) },
+		"through a crash": func(w *world) {
+			w.transferTo(3)
+			w.crash(1)
+		},
+	} {
+		virtualtime.Run(t, name, func(t *testing.T) {
+			var c clocks
+			c.set(1, skewBound*3/4)
+			w := c.boot(t, 3, 1)
+			w.leadWithOldLease(1, "00")
+			reader := w.beginAt(w.client(1, txn.ClientOptions{}), 0, false)
+			require.Equal(t, "old", first(w.get(reader, "00")))
+			read := reader.At()
+			reader.Rollback(t.Context())
+			move(w)
+			w.transferTo(2)
+			w.put(w.client(2, txn.ClientOptions{}), "00", "new")
+			time.Sleep(skewBound)
+			again := w.beginAt(w.client(2, txn.ClientOptions{}), read, false)
+			defer again.Rollback(t.Context())
+			require.Equal(t, "old", first(w.get(again, "00")), "a read at the same timestamp")
+		})
+	}
+}
+
+// If the last leaseholder does not answer, as one of an older version, the next one assumes the latest possible read.
+func TestTransferWithoutLastRead(t *testing.T) {
+	t.Parallel()
+	for name, serve := range map[string]cluster.NodeHandler{
+		"unknown service": func(context.Context, consensus.NodeID, []byte) ([]byte, error) { return nil, errors.New("unknown") },
+		"no answer": func(ctx context.Context, _ consensus.NodeID, _ []byte) ([]byte, error) {
+			select {
+			case <-ctx.Done():
+			case <-time.After(time.Second):
+			}
+			return nil, errors.New("late")
+		},
+	} {
+		virtualtime.Run(t, name, func(t *testing.T) {
+			o := worldOptions{nodes: 3, shards: 1, joined: func(_ int, o *cluster.Options) { o.NodeServices["txn.lastread"] = serve }}
+			o.local.Node = func(_ int, o *cluster.Options) { lan(o) }
+			w := boot(t, o)
+			w.leadWithOldLease(1, "00")
+			w.transferTo(2)
+			began := hlc.At(w.parts[1].Clock().Wall())
+			require.GreaterOrEqual(t, w.commitTimestamp(2, "00").Sub(began), w.parts[1].Clock().Bound())
+		})
+	}
+}
