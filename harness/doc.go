@@ -32,6 +32,8 @@
 //   - The measured time ends when the last operation has returned.
 //   - A run with inconsistent results is repeated once. If they are inconsistent again, its line only has the unit
 //     "invalid".
+//   - So is a run during which the wall clock was set or the process was suspended, if that took 5 % of its time or
+//     operations failed. A remark calls it disturbed, and it fails no benchmark. Events and Micro do not repeat it.
 //   - A percentile is printed if at least ten values are beyond it.
 //   - A value that cannot be measured is missing, and not zero. So is the processor time of an open loop, which
 //     includes that of the load generator.

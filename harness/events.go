@@ -32,7 +32,7 @@ type Event struct {
 //
 // There are s.Warmup events before the measured ones, by default one, because the first election or recovery of a
 // process is slower than later ones. i counts all events from 0. An error counts as a failed event. b fails if all
-// measured events fail, or s.Ready.
+// measured events fail on an undisturbed machine, or s.Ready.
 func Events(b *testing.B, s Spec, op func(i int) (Event, error)) {
 	b.Helper()
 	Begin(b)
@@ -59,6 +59,10 @@ func Events(b *testing.B, s Spec, op func(i int) (Event, error)) {
 	m.stop()
 	l.finish(n)
 	t.latency = t.pool.Histogram()
+	if why := disturbances.spoiling(m.began, t.errors > 0); why != "" {
+		markInvalid(b, m, why)
+		return
+	}
 	if t.latency.Count() == 0 {
 		b.Fatalf("harness: all %d events failed: %v", t.errors, t.firstErr)
 	}

@@ -65,7 +65,12 @@ func run(m *testing.M, ignore []goleak.Option) int {
 			}
 		}
 	}
+	stopWatching := func() {}
+	if firstMachineLoad.Load() != nil { // benchmarks will run
+		stopWatching = disturbances.watch()
+	}
 	code, err := runGroups(m, list)
+	stopWatching()
 	err = firstError(err, reportedUnits.writeDeclarations(os.Stdout))
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "#", err)

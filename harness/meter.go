@@ -18,6 +18,7 @@ type meter struct {
 	heap     [2]runtime.MemStats // package testing stops counting before the drain
 	machine  [2]machineload.Reading
 	clock    measure.Clock // from the begin of the measured part
+	began    time.Time
 	elapsed  time.Duration
 }
 
@@ -40,6 +41,8 @@ func startLoopMeter(b *testing.B, s *Spec, tracks ...latencyTrack) *meter {
 // of a reading is outside of the others: reading counters can allocate, and reading the heap takes processor time.
 func (m *meter) begin() {
 	m.watcher.start()
+	disturbances.poll() // so that earlier ones do not count
+	m.began = time.Now()
 	m.machine[0] = machineload.Read()
 	m.from.readCounters(m.spec)
 	runtime.ReadMemStats(&m.heap[0])

@@ -24,6 +24,10 @@ func Micro(b *testing.B, op func() error) {
 		}
 	}
 	m.stop()
+	if why := disturbances.spoiling(m.began, false); why != "" {
+		markInvalid(b, m, why)
+		return
+	}
 	b.ReportMetric(float64(b.N)/max(m.elapsed.Seconds(), 1e-9), "ops/s")
 	reportCosts(b, b.N, m.from, m.to)
 	m.reportAllocations(b, b.N)

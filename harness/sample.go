@@ -36,7 +36,7 @@ func (w *watcher) writeArtifacts() {
 		return // the call that skipped it has left a record
 	case w.invalid != "":
 		// The measurements are kept, to find the reason.
-		writeMissing(w.b, "invalid twice: "+w.invalid)
+		writeMissing(w.b, w.invalid)
 	}
 	series := w.series()
 	if w.artifacts.drift {

@@ -3,6 +3,7 @@ package harness
 import (
 	"fmt"
 	"math"
+	"strings"
 	"testing"
 	"time"
 
@@ -172,12 +173,15 @@ func (k passStats) checkSaturation() string {
 }
 
 // markInvalid marks the result of b as invalid. Its line only has the unit "invalid", which no tool compares. Package
-// testing always prints the line, and skipping b would lose its other samples. It also queues a remark and counts b as
-// skipped, which fails the run with PHANTOM_STRICT=1.
+// testing always prints the line, and skipping b would lose its other samples. It also queues a remark. Unless the machine was
+// disturbed, it counts b as skipped, which fails the run with PHANTOM_STRICT=1.
 func markInvalid(b *testing.B, m *meter, why string) {
-	skips.Add(1)
+	if !strings.HasPrefix(why, disturbedPrefix) {
+		skips.Add(1)
+		why = "invalid twice: " + why
+	}
 	b.ReportMetric(0, "ns/op") // which is then not printed
 	b.ReportMetric(1, "invalid")
 	m.watcher.markInvalid(why)
-	pendingOutput.remark("# skipped " + b.Name() + ": invalid twice: " + why)
+	pendingOutput.remark("# skipped " + b.Name() + ": " + why)
 }

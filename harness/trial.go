@@ -56,18 +56,24 @@ func (t *trial) warmUp() {
 		count, length = max(int(s.Rate()*length.Seconds()), 1), 0
 	}
 	c.warmUp(asked, count, length)
+	// A system may refuse all operations for a moment after a disturbance. Only a lasting failure is its own.
+	for retry := time.Now().Add(aftermath); c.allFailed() && time.Now().Before(retry) && disturbances.spoiling(time.Now(), true) != ""; {
+		time.Sleep(disturbancePoll)
+		c.reset()
+		c.warmUp(asked, count, length)
+	}
 	if c.allFailed() {
 		t.b.Fatalf("harness: warm-up: all %d operations failed: %v", c.totalOps(), c.firstError())
 	}
 }
 
-// failIfBroken fails the benchmark if all operations failed, or if one ended its goroutine.
+// failIfBroken fails the benchmark if all operations failed on an undisturbed machine, or if one ended its goroutine.
 func (t *trial) failIfBroken() {
 	t.b.Helper()
 	if t.clients.hasLostWorker() {
 		t.b.Fatal("harness: a client's goroutine ended inside its operation: an Op must return")
 	}
-	if t.clients.allFailed() {
+	if t.clients.allFailed() && t.invalid == "" {
 		t.b.Fatalf("harness: all %d operations failed: %v", t.clients.totalOps(), t.clients.firstError())
 	}
 }
@@ -81,14 +87,14 @@ func (t *trial) start() {
 	t.meter = startMeter(t.b, t.spec, t.clients.tracks(t.spec.Mix)...)
 }
 
-// stop ends a pass: it stops the meter, flushes the latencies, and sets t.invalid to the reason if the measurements are
-// inconsistent. It skips that check if all operations failed or a worker was lost.
+// stop ends a pass: it stops the meter, flushes the latencies, and sets t.invalid to the reason if the machine was disturbed
+// or the measurements are inconsistent. It skips the latter check if all operations failed or a worker was lost.
 func (t *trial) stop() {
 	t.meter.stop()
 	t.elapsed = t.meter.elapsed
 	t.clients.flushLatencies()
-	t.invalid = ""
-	if !t.clients.allFailed() && !t.clients.hasLostWorker() {
+	t.invalid = disturbances.spoiling(t.meter.began, t.clients.totalErrors() > 0)
+	if t.invalid == "" && !t.clients.allFailed() && !t.clients.hasLostWorker() {
 		t.invalid = t.passStats().contradiction()
 	}
 }
