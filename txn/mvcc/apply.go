@@ -169,7 +169,7 @@ func (a *applier) commit(index, term uint64) error {
 	if a.state.table != was {
 		s.table.Store(a.state.table.withEarlier(was, a.dropped))
 	}
-	if err := a.batch.Commit(pebble.NoSync); err != nil {
+	if err := asBatch(a.batch).Commit(pebble.NoSync); err != nil {
 		return err
 	}
 	if err := a.batch.Close(); err != nil {
@@ -199,12 +199,12 @@ func (a *applier) commit(index, term uint64) error {
 // stageSet stages a row. The batch copies key and value; key becomes the scratch buffer.
 func (a *applier) stageSet(key, value []byte) {
 	a.buf = key
-	_ = a.batch.Set(key, value, nil) // fails only on a committed batch
+	_ = asBatch(a.batch).Set(key, value, nil) // fails only on a committed batch
 }
 
 func (a *applier) stageDelete(key []byte) {
 	a.buf = key
-	_ = a.batch.Delete(key, nil) // fails only on a committed batch
+	_ = asBatch(a.batch).Delete(key, nil) // fails only on a committed batch
 }
 
 // stageHostRows adds to the batch the rows that consensus.Host keeps in the store. A nil value deletes its row.

@@ -4,8 +4,6 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -94,7 +92,7 @@ func (a *applier) setVersions(h *Header, b *Block, flag byte, each func(key stri
 		if value == nil {
 			head = deleted
 		}
-		d := a.batch.(*pebble.Batch).SetDeferred(prefixBytes+len(key)+1+len(suffix), len(head)+len(value))
+		d := asBatch(a.batch).SetDeferred(prefixBytes+len(key)+1+len(suffix), len(head)+len(value))
 		k := append(binary.BigEndian.AppendUint64(d.Key[:0], a.s.shard), byte(tableVersions))
 		_ = append(append(append(k, key...), 0), suffix...)
 		_ = append(append(d.Value[:0], head...), value...)
@@ -112,7 +110,7 @@ func (a *applier) stageClear(start, end string) error {
 	a.cleared, a.deletesRange = append(a.cleared, meta.Span{Start: start, End: end}), true
 	a.s.garbage.spans = append(a.s.garbage.spans, meta.Span{Start: start, End: end})
 	lower, upper := bounds(a.s.shard, tableVersions, start, end)
-	return a.batch.DeleteRange(lower, upper, nil)
+	return asBatch(a.batch).DeleteRange(lower, upper, nil)
 }
 
 // OnBulkWrite has fn called for each bulk write and each commit of provisional versions, once or more, with spans that contain

@@ -135,10 +135,10 @@ func (r *Reader) nextKey(key string) (string, error) {
 	var end []byte
 	next := searchLimit(key)
 	r.key, end = bounds(r.s.shard, tableVersions, key, next)
-	if r.it.SetBounds(r.key, end); r.it.First() {
-		next = keyOf(r.it.Key())
+	if asIterator(r.it).SetBounds(r.key, end); asIterator(r.it).First() {
+		next = keyOf(asIterator(r.it).Key())
 	}
-	return next, r.it.Error()
+	return next, asIterator(r.it).Error()
 }
 
 // newestOrSpan is Reader.newest. If the key is absent, it may add the empty span after it.

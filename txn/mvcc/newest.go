@@ -64,7 +64,7 @@ func (s *Store) cachedVersion(owner rowcache.Owner, key string, buf []byte) (v V
 
 // newest is Store.Newest without the cache. The value is valid until the next read.
 func (r *Reader) newest(key string) (v Version, ok bool, err error) {
-	for more := r.seekKey(key, hlc.Max); more; more = r.it.Next() {
+	for more := r.seekKey(key, hlc.Max); more; more = asIterator(r.it).Next() {
 		if v, err = r.version(); err != nil || r.isOpen(key, &v) {
 			return Version{}, false, err
 		}
@@ -72,7 +72,7 @@ func (r *Reader) newest(key string) (v Version, ok bool, err error) {
 			return v, true, nil
 		}
 	}
-	return Version{}, true, r.it.Error()
+	return Version{}, true, asIterator(r.it).Error()
 }
 
 // isOpen reports whether a stored version is a provisional one of an open transaction.
@@ -105,16 +105,16 @@ func (r *Reader) fillCache(t rowcache.Ticket, owner rowcache.Owner, key string, 
 func (r *Reader) readAhead(t rowcache.Ticket, owner rowcache.Owner, after string) error {
 	var end []byte
 	r.key, end = bounds(r.s.shard, tableVersions, after+"\x00", "")
-	r.it.SetBounds(r.key, end)
-	for n, more := 0, r.it.First(); more && n < readAheadKeys; n, more = n+1, r.it.NextPrefix() {
+	asIterator(r.it).SetBounds(r.key, end)
+	for n, more := 0, asIterator(r.it).First(); more && n < readAheadKeys; n, more = n+1, asIterator(r.it).NextPrefix() {
 		r.reads.Keys++
-		key := keyOf(r.it.Key())
+		key := keyOf(asIterator(r.it).Key())
 		v, err := r.version()
 		if err != nil || v.Deleted || !r.table.resolveTimestamp(key, &v, id.Key{}) || !r.fillCache(t, owner, key, &v) {
 			return err
 		}
 	}
-	return r.it.Error()
+	return asIterator(r.it).Error()
 }
 
 // updateCache brings the cache up to date, after Pebble has committed the batch.

@@ -18,34 +18,18 @@ type database struct {
 
 func dbOf(e *Engine) *database { return e.db.(*database) }
 
-// A batch is a *pebble.Batch.
-type batch interface {
-	Set(key, value []byte, o *pebble.WriteOptions) error
-	Delete(key []byte, o *pebble.WriteOptions) error
-	DeleteRange(start, end []byte, o *pebble.WriteOptions) error
-	Commit(o *pebble.WriteOptions) error
-	Close() error
-}
+// Calls go to the concrete types: through an interface, each key would be allocated on the heap.
+type (
+	batch    interface{ Close() error } // a *pebble.Batch
+	iterator interface{ Close() error } // a *pebble.Iterator
+)
 
-// An iterator is a *pebble.Iterator. Loops over many rows use that type, whose accessors are inlined.
-type iterator interface {
-	First() bool
-	Next() bool
-	NextPrefix() bool
-	SeekGE(key []byte) bool
-	SeekGEWithLimit(key, limit []byte) pebble.IterValidityState
-	SeekPrefixGE(key []byte) bool
-	SetBounds(lower, upper []byte)
-	Valid() bool
-	Key() []byte
-	Value() []byte
-	Error() error
-	Close() error
-}
+func asBatch(b batch) *pebble.Batch           { return b.(*pebble.Batch) }
+func asIterator(it iterator) *pebble.Iterator { return it.(*pebble.Iterator) }
 
 // cloneIterator returns an iterator over the same state, with other bounds.
 func cloneIterator(it iterator, lower, upper []byte) (iterator, error) {
-	clone, err := it.(*pebble.Iterator).Clone(pebble.CloneOptions{IterOptions: &pebble.IterOptions{LowerBound: lower, UpperBound: upper}})
+	clone, err := asIterator(it).Clone(pebble.CloneOptions{IterOptions: &pebble.IterOptions{LowerBound: lower, UpperBound: upper}})
 	if err != nil {
 		return nil, err
 	}

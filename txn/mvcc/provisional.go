@@ -136,7 +136,7 @@ func (s *Store) ProvisionalAt(key string) (found *Provisional, err error) {
 // findOpenProvisionalAndClose returns the open transaction whose provisional version is the latest at a key, apart
 // from aborted ones, or nil. It closes the reader.
 func (r *Reader) findOpenProvisionalAndClose(key string) (found *Provisional, err error) {
-	for ok := r.seekKey(key, hlc.Max); ok; ok = r.it.Next() {
+	for ok := r.seekKey(key, hlc.Max); ok; ok = asIterator(r.it).Next() {
 		var v Version
 		if v, err = r.version(); err != nil || !v.provisional {
 			break
@@ -152,7 +152,7 @@ func (r *Reader) findOpenProvisionalAndClose(key string) (found *Provisional, er
 			break
 		}
 	}
-	return found, errors.Join(err, r.it.Error(), r.Close())
+	return found, errors.Join(err, asIterator(r.it).Error(), r.Close())
 }
 
 // AppendProvisional appends to the command b an operation that writes the rows of a packed Block as provisional versions

@@ -122,20 +122,20 @@ func (r *Reader) Close() error {
 func (r *Reader) seekKey(key string, ts hlc.Timestamp) bool {
 	r.reads.Keys++
 	r.key = appendVersion(r.key[:0], r.s.shard, key, ts)
-	return r.it.SeekPrefixGE(r.key)
+	return asIterator(r.it).SeekPrefixGE(r.key)
 }
 
 // version decodes the version at the iterator's position. Its value is valid until the iterator moves.
 func (r *Reader) version() (Version, error) {
 	r.reads.Versions++
-	return versionAt(r.it.(*pebble.Iterator))
+	return versionAt(asIterator(r.it))
 }
 
 // Get returns the latest version of a key at or below a timestamp. above is the highest timestamp of a
 // version between at and horizon, zero if there is none. The value is valid until the next read.
 func (r *Reader) Get(key string, at, horizon hlc.Timestamp) (v Version, above hlc.Timestamp, err error) {
 	upTo := max(at, horizon)
-	for ok := r.seekKey(key, r.seekFrom(upTo)); ok; ok = r.it.Next() {
+	for ok := r.seekKey(key, r.seekFrom(upTo)); ok; ok = asIterator(r.it).Next() {
 		v, err := r.version()
 		if err != nil {
 			return v, above, err
@@ -148,7 +148,7 @@ func (r *Reader) Get(key string, at, horizon hlc.Timestamp) (v Version, above hl
 		}
 		above = max(above, v.TS)
 	}
-	return Version{}, above, r.it.Error()
+	return Version{}, above, asIterator(r.it).Error()
 }
 
 // LeadingAbsent returns the number of keys before the first stored key, which therefore have no versions. The
@@ -158,10 +158,10 @@ func (r *Reader) LeadingAbsent(keys []string) (int, error) {
 	r.key = appendKey(r.key[:0], r.s.shard, tableVersions, keys[0])
 	// Without the limit the seek would skip all tombstones after the last key.
 	end := appendKey(nil, r.s.shard, tableVersions, keys[len(keys)-1]+"\x00")
-	if r.it.SeekGEWithLimit(r.key, end) != pebble.IterValid {
-		return len(keys), r.it.Error()
+	if asIterator(r.it).SeekGEWithLimit(r.key, end) != pebble.IterValid {
+		return len(keys), asIterator(r.it).Error()
 	}
-	next := r.it.Key()
+	next := asIterator(r.it).Key()
 	next = next[:suffixOffset(next)]
 	n, _ := slices.BinarySearchFunc(keys, next, func(key string, next []byte) int {
 		r.key = appendKey(r.key[:0], r.s.shard, tableVersions, key)
@@ -173,7 +173,7 @@ func (r *Reader) LeadingAbsent(keys []string) (int, error) {
 // Latest returns the latest version of a key, and the timestamp of the version that a transaction has
 // written, zero if there is none. The value is valid until the next read.
 func (r *Reader) Latest(key string, txn id.Key) (latest Version, wrote hlc.Timestamp, err error) {
-	for ok := r.seekKey(key, hlc.Max); ok; ok = r.it.Next() {
+	for ok := r.seekKey(key, hlc.Max); ok; ok = asIterator(r.it).Next() {
 		v, err := r.version()
 		if err != nil {
 			return latest, 0, err
@@ -192,7 +192,7 @@ func (r *Reader) Latest(key string, txn id.Key) (latest Version, wrote hlc.Times
 			break
 		}
 	}
-	return latest, 0, r.it.Error()
+	return latest, 0, asIterator(r.it).Error()
 }
 
 // Changed returns the timestamp of a version of a key in [start, end) that another transaction has written in
@@ -241,14 +241,14 @@ func (r *Reader) walkVersions(start, end string, from func(key string) hlc.Times
 	}
 	r.reads.Iterators++
 	defer func() { err = errors.Join(err, it.Close()) }() // also after a panic in visit, which may end only a statement
-	it.First()
+	asIterator(it).First()
 	return r.walkFrom(it, "", from, visit)
 }
 
 // walkFrom does the work of walkVersions from the position of an iterator that is bounded to the span. It skips provisional versions
 // that the reader must not see. Unless end is empty, it stops at the first version from that key on.
 func (r *Reader) walkFrom(position iterator, end string, from func(key string) hlc.Timestamp, visit func(key string, v *Version) (versionCursor, error)) error {
-	it := position.(*pebble.Iterator)
+	it := asIterator(position)
 	var key string
 	var seekKey []byte
 	var v Version                  // of all calls of visit, so that it is allocated once

@@ -85,8 +85,8 @@ func (c *scanCursor) before(end string) string {
 // seek moves a cursor to the first version from start on. It can then reach end.
 func (r *Reader) seek(c *scanCursor, start, end string) error {
 	if c.parked && start >= c.gap && end != "" && end <= c.limit {
-		if r.lower = appendKey(r.lower[:0], r.s.shard, tableVersions, start); c.it.Valid() && comparer.Compare(c.it.Key(), r.lower) < 0 {
-			c.it.SeekGE(r.lower) // which first tries a few steps in each level
+		if r.lower = appendKey(r.lower[:0], r.s.shard, tableVersions, start); asIterator(c.it).Valid() && comparer.Compare(asIterator(c.it).Key(), r.lower) < 0 {
+			asIterator(c.it).SeekGE(r.lower) // which first tries a few steps in each level
 		}
 		return nil
 	}
@@ -95,7 +95,7 @@ func (r *Reader) seek(c *scanCursor, start, end string) error {
 	}
 	err := r.bound(c, start, end)
 	if err == nil {
-		c.it.First()
+		asIterator(c.it).First()
 	}
 	return err
 }
@@ -109,7 +109,7 @@ func (r *Reader) bound(c *scanCursor, start, end string) (err error) {
 		return err
 	}
 	r.lower, r.upper = appendBounds(r.lower[:0], r.upper[:0], r.s.shard, tableVersions, start, end)
-	c.it.SetBounds(r.lower, r.upper) // copies them
+	asIterator(c.it).SetBounds(r.lower, r.upper) // copies them
 	return nil
 }
 

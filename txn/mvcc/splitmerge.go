@@ -27,13 +27,13 @@ func (s *Store) Drop(start, end string, rows []consensus.Row) error {
 	s.garbage.spans = append(s.garbage.spans, meta.Span{Start: start, End: end})
 	for t := tableIntents; t < tableEnd && err == nil; t++ {
 		lower, upper := bounds(s.shard, t, start, end)
-		err = a.batch.DeleteRange(lower, upper, nil)
+		err = asBatch(a.batch).DeleteRange(lower, upper, nil)
 	}
 	if err == nil {
 		err = s.e.Err()
 	}
 	if err == nil {
-		err = a.batch.Commit(pebble.NoSync)
+		err = asBatch(a.batch).Commit(pebble.NoSync)
 	}
 	if err != nil {
 		_ = a.batch.Close() // it was not committed

@@ -288,9 +288,9 @@ func (s *Store) positionKey() []byte {
 	return appendKey(nil, s.shard, tableRows, string([]byte{rowPosition}))
 }
 
-// readPosition reads the store's position (its applied index and term) through it. ok is false if none is stored.
-func (s *Store) readPosition(it iterator) (p position, ok bool, err error) {
-	key := s.positionKey()
+// readPosition reads the store's position (its applied index and term) through an iterator. ok is false if none is stored.
+func (s *Store) readPosition(through iterator) (p position, ok bool, err error) {
+	it, key := asIterator(through), s.positionKey()
 	if !it.SeekGE(key) || !comparer.Equal(it.Key(), key) {
 		return p, false, it.Error()
 	}

@@ -20,7 +20,7 @@ func (r *Reader) TailStart(start, end string, n int) (_ string, err error) {
 	if err := r.bound(&c, start, end); err != nil {
 		return "", err
 	}
-	it := c.it.(*pebble.Iterator)
+	it := asIterator(c.it)
 	var dead deadRun
 	var prefix []byte
 	for ok := it.Last(); ok && err == nil; {

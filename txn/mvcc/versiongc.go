@@ -121,7 +121,7 @@ func (s *Store) commitRemoval(r *removal) (ok bool, err error) {
 		if err := s.e.Err(); err != nil {
 			return false, err
 		}
-		if err := r.batch.Commit(pebble.NoSync); err != nil {
+		if err := asBatch(r.batch).Commit(pebble.NoSync); err != nil {
 			return false, err
 		}
 	}
@@ -161,7 +161,7 @@ func (s *Store) collectVersions(generation uint64, span meta.Span, threshold hlc
 		if below || v.Deleted {
 			g.removed++
 			g.garbage.addVersion(k, v)
-			_ = g.batch.Delete(appendVersion(nil, s.shard, k, r.storedAt), nil) // fails only on a committed batch
+			_ = asBatch(g.batch).Delete(appendVersion(nil, s.shard, k, r.storedAt), nil) // fails only on a committed batch
 		}
 		below = true
 		return nextVersion, nil
@@ -193,7 +193,7 @@ func (s *Store) collectAbortedRows(generation uint64, span meta.Span, threshold 
 		case err != nil || !counted:
 		case start <= threshold && span.Contains(keyOf(it.Key())):
 			g.removed++
-			_ = g.batch.Delete(it.Key(), nil) // fails only on a committed batch
+			_ = asBatch(g.batch).Delete(it.Key(), nil) // fails only on a committed batch
 		default:
 			g.left[t]++
 		}
