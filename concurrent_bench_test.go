@@ -50,9 +50,11 @@ func BenchmarkConcurrent(b *testing.B) {
 			}
 		}
 	}
+	open := harness.Share(b, bootBank)
 	for _, p := range harness.Points(few, all) {
 		b.Run(harness.Name("mix", p.mix, "clients", p.clients, "disk", harness.DiskLabel("sync")), func(b *testing.B) {
-			bank := openBank(b, bootTrio(b), 10_000)
+			bank := open(b, 10_000)
+			bank.verified.Store(0)
 			var kinds []load.Kind
 			for _, d := range deeds[:mixes[p.mix]] {
 				kinds = append(kinds, load.Kind{Name: d.name, Weight: d.weight})
@@ -111,9 +113,10 @@ type bank struct {
 // each is what an account begins with.
 const each = 1_000
 
-// openBank creates accounts in 6 shards. Each belongs to one of 20 branches in 5 regions.
-func openBank(b *testing.B, t *trio, accounts int) *bank {
+// bootBank boots a trio, and creates accounts in 6 shards. Each belongs to one of 20 branches in 5 regions.
+func bootBank(b *testing.B, life testing.TB, accounts int) *bank {
 	b.Helper()
+	t := bootTrio(b, life)
 	k := &bank{trio: t, moved: make([]atomic.Int64, accounts), unsure: make([]atomic.Bool, accounts)}
 	t.run(b, "create table branches (branch int primary key, region text not null)",
 		"insert into branches select i, 'region ' || i % 5 from generate_series(0, 19) i")

@@ -37,9 +37,10 @@ import (
 //	PHANTOM_MODE=standard go test -run='^$' -bench=Neighbours -count=10 .
 func BenchmarkNeighbours(b *testing.B) {
 	const clients = 8
+	open := harness.Share(b, bootBank) // a trouble ends with its event
 	for _, name := range []string{"hotshard", "slowdisk", "compaction"} {
 		b.Run(harness.Name("trouble", name, "disk", harness.DiskLabel("sync")), func(b *testing.B) {
-			k := openBank(b, bootTrio(b), 10_000)
+			k := open(b, 10_000)
 			trouble := troubles[name](b, k.trio)
 			// The cluster moves leaders to where there is less to do, every few seconds.
 			place := func() {
@@ -53,16 +54,17 @@ func BenchmarkNeighbours(b *testing.B) {
 			}
 			n := k.startNeighbours(b, clients)
 			var with, without intervalStats
-			harness.Events(b, harness.Spec{Counters: k.counters}, func(i int) (harness.Event, error) {
+			harness.Events(b, harness.Spec{Counters: k.counters, Warmup: -1}, func(i int) (harness.Event, error) {
 				trouble.prepare()
 				place()
 				half := func() { time.Sleep(turn / 2) }
+				if i == 0 {
+					half() // warms up
+				}
 				calm := n.watch(half)
 				bad := n.watch(trouble.have)
 				calm = calm.and(n.watch(half))
-				if i > 0 { // behind the warm-up
-					with, without = with.and(bad), without.and(calm)
-				}
+				with, without = with.and(bad), without.and(calm)
 				return harness.Event{Took: clients * bad.took / time.Duration(max(bad.done, 1)), Values: map[string]float64{
 					"ops/s": bad.rate(), "calm-ops/s": calm.rate(), "pause-ns": float64(bad.longest),
 				}}, nil

@@ -25,8 +25,8 @@ type trio struct {
 	disks []*disk
 }
 
-// bootTrio boots nodes as users do, with less memory.
-func bootTrio(b *testing.B) *trio {
+// bootTrio boots nodes as users do, with less memory. They end with life.
+func bootTrio(b *testing.B, life testing.TB) *trio {
 	b.Helper()
 	harness.Begin(b)
 	t, dir, began := &trio{}, harness.DurableDir(b), time.Now()
@@ -41,7 +41,7 @@ func bootTrio(b *testing.B) *trio {
 		t.nodes, t.disks = append(t.nodes, n), append(t.disks, d)
 		join = []string{t.nodes[0].Cluster().Address()}
 	}
-	b.Cleanup(func() {
+	life.Cleanup(func() {
 		var work sync.WaitGroup
 		for i, n := range t.nodes {
 			t.disks[i].hold(false) // nodes close behind their compactions

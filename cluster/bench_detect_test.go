@@ -199,7 +199,8 @@ func BenchmarkFailover(b *testing.B) {
 	b.Run(harness.Name("nodes", nodes), func(b *testing.B) {
 		c := newBenchCluster(b, nodes, "none", profileLAN)
 		ids := c.createShards(b)
-		harness.Events(b, harness.Spec{Counters: c.counters}, func(i int) (harness.Event, error) {
+		// Timeouts decide, so a warm-up has no effect.
+		harness.Events(b, harness.Spec{Counters: c.counters, Warmup: -1}, func(i int) (harness.Event, error) {
 			ctx, cancel := context.WithTimeout(b.Context(), time.Minute)
 			defer cancel()
 			if err := c.writeAll(ctx, ids); err != nil {

@@ -235,7 +235,8 @@ func benchLeaving(b *testing.B, leave func(context.Context, *benchCluster) (map[
 		ids := c.createShards(b)
 		load := c.startLoad(b.Context(), ids, harness.Clients())
 		defer load.stop()
-		harness.Events(b, harness.Spec{Counters: c.counters}, func(int) (harness.Event, error) {
+		// The join at the beginning of each event warms up.
+		harness.Events(b, harness.Spec{Counters: c.counters, Warmup: -1}, func(int) (harness.Event, error) {
 			ctx, cancel := context.WithTimeout(b.Context(), time.Minute)
 			defer cancel()
 			moved, err := c.addNode(ctx)

@@ -201,6 +201,11 @@ func BenchmarkRebalance(b *testing.B) {
 func (c *benchCluster) rebalance(b *testing.B) (harness.Event, error) {
 	ctx, cancel := context.WithTimeout(b.Context(), 5*time.Minute)
 	defer cancel()
+	if len(c.Dirs()) > c.nodes { // only now, so that the last event saves it
+		if err := c.removeNode(ctx); err != nil {
+			return harness.Event{}, err
+		}
+	}
 	if err := c.Add(ctx); err != nil {
 		return harness.Event{}, err
 	}
@@ -235,9 +240,6 @@ func (c *benchCluster) rebalance(b *testing.B) (harness.Event, error) {
 		return harness.Event{}, err
 	}
 	moved := float64(countReplicas(s, n.ID()))
-	if err := c.removeNode(ctx); err != nil {
-		return harness.Event{}, err
-	}
 	return harness.Event{Took: took, Values: map[string]float64{
 		"plan-ns": float64(planned), "moves": moved, "excess": moved / float64(max(1, bound)), "uneven-before": before.Replicas, "uneven": after.Replicas,
 	}}, nil

@@ -276,7 +276,7 @@ func (c *benchCluster) measureIdle(b *testing.B, leader *cluster.Node) map[strin
 	const calls = transport.Calls
 	u0, s0, before := measure.CPU()
 	began, in, out := time.Now(), leader.Traffic().In[calls].Messages, countMessagesOutsideCalls(c.counters())
-	time.Sleep(time.Second)
+	time.Sleep(harness.Points([]time.Duration{250 * time.Millisecond}, []time.Duration{time.Second})[0])
 	u1, s1, after := measure.CPU()
 	took, nodes := time.Since(began), float64(c.nodes)
 	values := map[string]float64{

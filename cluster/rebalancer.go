@@ -54,13 +54,14 @@ func (n *Node) rebalance() {
 	r := &rebalancer{n: n, running: map[uint64]context.CancelFunc{}, transfers: map[meta.ShardID]leaderTransfer{}, followed: map[meta.ShardID]leaderTransfer{}, promoting: map[meta.ShardID]bool{}, moveEnded: make(chan struct{}, 1)}
 	defer r.work.Wait()
 	defer r.stopMoves()
-	standby := time.NewTicker(standbyInterval)
+	standby := time.NewTimer(standbyInterval)
 	defer standby.Stop()
 	for n.ctx.Err() == nil {
 		changed := n.view.nextChange()
 		// A deposed leader does no harm: any node may take the steps of a move, once it has confirmed that the move is current.
 		if !n.leadsMetaGroup() {
 			r.stopMoves()
+			standby.Reset(standbyInterval)
 			select {
 			case <-changed:
 			case <-standby.C:

@@ -31,7 +31,7 @@ func BenchmarkCapacity(b *testing.B) {
 			if disk == "none" {
 				s.options, s.raftlog = memoryLog(1), memorySegments
 			}
-			k := newGrownCluster(b, s)
+			k := newGrownCluster(b, b, s)
 			leader := k.leaders()[0]
 			value := putOf("capacity", 128)
 			spec := harness.Spec{Clients: clients, Counters: k.counters}

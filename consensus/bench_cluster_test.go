@@ -21,12 +21,18 @@ import (
 // newBenchCluster starts a cluster for a benchmark.
 func newBenchCluster(b *testing.B, s clusterOptions) *cluster {
 	b.Helper()
+	return newBenchClusterFor(b, b, s)
+}
+
+// newBenchClusterFor starts one that ends with life.
+func newBenchClusterFor(b *testing.B, life testing.TB, s clusterOptions) *cluster {
+	b.Helper()
 	harness.Begin(b)
 	if s.durable() {
 		s.dir = harness.DurableDir(b)
 	}
 	s.seed = harness.Seed()
-	return newCluster(b, withDiskCounters(s))
+	return newCluster(life, withDiskCounters(s))
 }
 
 // withDiskCounters makes a cluster count its disk writes, if its disks are real.

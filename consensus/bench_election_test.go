@@ -34,7 +34,8 @@ func BenchmarkElection(b *testing.B) {
 				lanTimings(o)
 				o.Events = log.note
 			}})
-			c.events(b, harness.Spec{}, 30*time.Second, func(ctx context.Context, l *consensus.Host) (harness.Event, error) {
+			// Timeouts decide, so a warm-up has no effect.
+			c.events(b, harness.Spec{Warmup: -1}, 30*time.Second, func(ctx context.Context, l *consensus.Host) (harness.Event, error) {
 				return c.election(ctx, l, log, cause)
 			})
 		})

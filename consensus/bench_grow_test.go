@@ -21,7 +21,7 @@ const grownSegmentBytes = 16 << 20
 // larger ones; a short benchmark would measure the age of the store. Each log is therefore written
 // to until it reuses old segments, as a log in long use does. That is not done for many logs on one
 // disk, which write too little each for it to matter.
-func newGrownCluster(b *testing.B, s clusterOptions) *cluster {
+func newGrownCluster(b *testing.B, life testing.TB, s clusterOptions) *cluster {
 	b.Helper()
 	const manyNodes = 5
 	grown := s.disk == "sync" && s.nodes < manyNodes
@@ -30,7 +30,7 @@ func newGrownCluster(b *testing.B, s clusterOptions) *cluster {
 			o.MinSegmentBytes, o.MaxSegmentBytes = grownSegmentBytes, grownSegmentBytes
 		}
 	}
-	c := newBenchCluster(b, s)
+	c := newBenchClusterFor(b, life, s)
 	if !grown {
 		return c
 	}

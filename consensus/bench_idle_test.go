@@ -14,7 +14,12 @@ import (
 )
 
 // idleWindow is how long quiesced groups are observed.
-const idleWindow = time.Second
+func idleWindow() time.Duration {
+	if harness.Quick() {
+		return 250 * time.Millisecond
+	}
+	return time.Second
+}
 
 // BenchmarkIdle measures the cost of unused groups: three replicas of each in one process, all
 // quiesced. cpu-ns/group-s is the processor time of the process per group and second,
@@ -37,7 +42,7 @@ func benchIdle(b *testing.B, groups, clients int) {
 	}})
 	c.awaitSleep(b)
 	heap := liveHeap()
-	cpu, known := cpuWhile(func() { time.Sleep(idleWindow) })
+	cpu, known := cpuWhile(func() { time.Sleep(idleWindow()) })
 
 	l := c.leader(1)
 	values := make([][]byte, clients)
@@ -52,7 +57,7 @@ func benchIdle(b *testing.B, groups, clients int) {
 		return
 	}
 	if known {
-		b.ReportMetric(float64(cpu)/float64(groups)/idleWindow.Seconds(), "cpu-ns/group-s")
+		b.ReportMetric(float64(cpu)/float64(groups)/idleWindow().Seconds(), "cpu-ns/group-s")
 	}
 	b.ReportMetric((float64(heap)-float64(before))/float64(3*groups), "heap-B/replica")
 }

@@ -29,7 +29,7 @@ func BenchmarkOutage(b *testing.B) {
 }
 
 func benchOutage(b *testing.B, clients, size int) {
-	c := newGrownCluster(b, clusterOptions{groups: 1, disk: "sync", net: "sim"})
+	c := newGrownCluster(b, b, clusterOptions{groups: 1, disk: "sync", net: "sim"})
 	l, err := c.awaitSteadyLeader(b.Context())
 	require.NoError(b, err)
 	down := int(c.otherNodes(l)[0] - 1)

@@ -40,8 +40,8 @@ var proposeQuick = []proposeCase{
 	{0, "sync", "tcp", 1, 1, 128},
 	{0, "sync", "tcp", 1, 64, 128},
 	{0, "sync", "tcp", 1, 256, 128},
-	{0, "sync", "tcp", 48, 256, 128},
 	{0, "sync", "tcp", 1, 64, 65536},
+	{0, "sync", "tcp", 48, 256, 128},
 }
 
 // proposeWide holds cases with many nodes on one machine's disk, with one log each or a shared one.
@@ -108,16 +108,23 @@ func memorySegments(o *raftlog.Options) { o.MaxSegmentBytes = 1 << 20 }
 //
 //	go test -run='^$' -bench=Propose -count=10 ./consensus
 func BenchmarkPropose(b *testing.B) {
+	start := harness.Share(b, func(b *testing.B, life testing.TB, p proposeCase) *cluster {
+		s := clusterOptions{nodes: p.nodes, groups: p.groups, disk: p.disk, net: p.net}
+		if p.disk == "none" && p.clients*p.size <= memoryTail/4 {
+			s.options, s.raftlog = memoryLog(p.groups), memorySegments
+		}
+		return newGrownCluster(b, life, s)
+	})
 	for _, p := range proposeCases() {
 		b.Run(p.name(), func(b *testing.B) {
 			if p.nodes == 1 || p.nodes == 2 {
 				harness.Skip(b, fmt.Sprintf("nodes=%d: want 3 or more, one for each replica", p.nodes))
 			}
-			s := clusterOptions{nodes: p.nodes, groups: p.groups, disk: p.disk, net: p.net}
-			if p.disk == "none" && p.clients*p.size <= memoryTail/4 {
-				s.options, s.raftlog = memoryLog(p.groups), memorySegments
+			system := p
+			if p.disk != "none" { // only a log in memory depends on the load
+				system.clients, system.size = 0, 0
 			}
-			c := newGrownCluster(b, s)
+			c := start(b, system)
 			leaders := c.leaders()
 			values := make([][]byte, p.clients)
 			for i := range values {

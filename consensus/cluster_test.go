@@ -102,9 +102,19 @@ func newCluster(tb testing.TB, s clusterOptions) *cluster {
 		c.start(i)
 	}
 	tb.Cleanup(c.close)
-	for g := range s.groups {
-		c.create(consensus.GroupID(g + 1))
+	// Each replica waits for its log, so thousands of groups are created concurrently.
+	var work sync.WaitGroup
+	creators := 1 + s.groups/100
+	errs := make([]error, creators)
+	for i := range creators {
+		work.Go(func() {
+			for g := i; g < s.groups && errs[i] == nil; g += creators {
+				errs[i] = c.tryCreate(consensus.GroupID(g + 1))
+			}
+		})
 	}
+	work.Wait()
+	require.NoError(tb, errors.Join(errs...))
 	return c
 }
 
@@ -191,11 +201,17 @@ func (c *cluster) transport(i int) transport.Transport {
 // create creates group g with replicas on consecutive nodes.
 func (c *cluster) create(g consensus.GroupID) {
 	c.tb.Helper()
+	require.NoError(c.tb, c.tryCreate(g))
+}
+
+func (c *cluster) tryCreate(g consensus.GroupID) error {
 	members := c.members(g)
 	for _, m := range members {
-		require.NoError(c.tb, c.hosts[m.Node-1].Create(g, m.Replica, consensus.Initial{Voters: members}))
+		if err := c.hosts[m.Node-1].Create(g, m.Replica, consensus.Initial{Voters: members}); err != nil {
+			return err
+		}
 	}
-	require.NoError(c.tb, c.hosts[members[0].Node-1].Campaign(g))
+	return c.hosts[members[0].Node-1].Campaign(g)
 }
 
 func (c *cluster) members(g consensus.GroupID) []consensus.Member {

@@ -16,7 +16,7 @@ func Dir(b *testing.B) string {
 	b.Helper()
 	Begin(b)
 	root := settings().dir
-	if root == "" {
+	if root == "" && starting == nil {
 		dir := b.TempDir()
 		activeArtifactWriter.Load().watchDir(b, dir)
 		return dir
@@ -25,9 +25,13 @@ func Dir(b *testing.B) string {
 	if err != nil {
 		b.Fatalf("harness: data directory under %s: %v", root, err)
 	}
-	b.Cleanup(func() {
+	owner := testing.TB(b)
+	if starting != nil {
+		owner = starting
+	}
+	owner.Cleanup(func() {
 		if err := os.RemoveAll(dir); err != nil {
-			b.Errorf("harness: data directory: %v", err)
+			owner.Errorf("harness: data directory: %v", err)
 		}
 	})
 	activeArtifactWriter.Load().watchDir(b, dir)

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -68,7 +67,8 @@ func (w *testCluster) analyze(b *testing.B) {
 	for _, e := range w.engines {
 		_, err := e.Session().Run(b.Context(), "select from orders limit 0") // it has to know the table first
 		require.NoError(b, err)
-		require.Eventually(b, func() bool { return e.Statistics(b.Context(), "orders") != nil }, time.Minute, time.Millisecond)
+		e.AdoptStatistics(w.engines[0])
+		require.NotNil(b, e.Statistics(b.Context(), "orders"))
 	}
 }
 

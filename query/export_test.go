@@ -31,6 +31,9 @@ func (e *Engine) Statistics(ctx context.Context, table string) *catalog.Statisti
 	return c.Tables[s.Table(table).ID]
 }
 
+// AdoptStatistics gives e the statistics of another node now. Its own follower read would find them only after more than a second.
+func (e *Engine) AdoptStatistics(from *Engine) { e.first.AdoptStatistics(from.first.LastStatistics()) }
+
 // Leased reports whether a statement that only reads needs no read of the catalog.
 func (e *Engine) Leased(ctx context.Context) (bool, error) {
 	return e.LeasedBy(ctx, txn.TxOptions{ReadOnly: true})

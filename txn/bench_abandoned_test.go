@@ -36,8 +36,8 @@ func benchAbandoned(b *testing.B, crash string, shards int, protocol txn.Protoco
 		}
 	}})
 	w.slow(wideTrip)
-	// The counts of a node are lost with it, so costs would be wrong.
-	w.events(b, harness.Spec{}, func(i int) (time.Duration, error) {
+	// The counts of a node are lost with it, so costs would be wrong. Timeouts decide, so a warm-up has no effect.
+	w.events(b, harness.Spec{Warmup: -1}, func(i int) (time.Duration, error) {
 		ctx, cancel := context.WithTimeout(b.Context(), 20*time.Second)
 		defer cancel()
 		a, err := w.abandon(ctx, i, shards, protocol)

@@ -78,9 +78,15 @@ func protocolOf(name string) txn.ClientOptions {
 //
 //	go test -run='^$' -bench=Commit -count=10 ./txn
 func BenchmarkCommit(b *testing.B) {
+	bootCase := harness.Share(b, func(b *testing.B, life testing.TB, p commitCase) *bench {
+		if p.net == "wan5" {
+			return bootBenchFor(b, life, benchSetup{local: precise})
+		}
+		return bootBenchFor(b, life, benchSetup{disk: p.disk, net: p.net})
+	})
 	for _, p := range commitCases() {
 		b.Run(harness.Name("protocol", p.protocol, "shards", p.shards, "disk", harness.DiskLabel(p.disk), "net", p.net, "clients", p.clients), func(b *testing.B) {
-			w := bootBench(b, benchSetup{disk: p.disk, net: p.net})
+			w := bootCase(b, commitCase{disk: p.disk, net: p.net})
 			l := workload{
 				spec: harness.Spec{Clients: p.clients}, options: protocolOf(p.protocol), level: isolation.Serializable,
 				op: func(k *worker) error { return w.writeRows(k, p.shards) },
@@ -88,7 +94,7 @@ func BenchmarkCommit(b *testing.B) {
 			w.measure(b, l, w.newWorkers(&l))
 		})
 	}
-	benchWide(b)
+	benchWide(b, bootCase)
 }
 
 // row is the value that a case writes.
@@ -118,12 +124,12 @@ const wideTrip = 5 * time.Millisecond
 // benchWide asks how many round trips a commit takes, on links with a round trip of 5 ms: two
 // shards and one client, whose node has no replica of either (at=remote), or leads both
 // (at=beside).
-func benchWide(b *testing.B) {
+func benchWide(b *testing.B, bootCase func(*testing.B, commitCase) *bench) {
 	protocols := harness.Points([]string{"oneround"}, []string{"oneround", "2pc"})
 	for _, protocol := range protocols {
 		for _, at := range []string{"remote", "beside"} {
 			b.Run(harness.Name("protocol", protocol, "shards", 2, "disk", "none", "net", "wan5", "at", at, "clients", 1), func(b *testing.B) {
-				w := bootBench(b, benchSetup{local: precise})
+				w := bootCase(b, commitCase{net: "wan5"})
 				first, second, node := w.chooseTwoShards(b, at == "beside")
 				w.slow(wideTrip)
 				l := workload{

@@ -39,9 +39,12 @@ func BenchmarkContention(b *testing.B) {
 			all = append(all, point{theta, policy})
 		}
 	}
+	bootCase := harness.Share(b, func(b *testing.B, life testing.TB, policy lock.Policy) *bench {
+		return bootBenchFor(b, life, benchSetup{participant: func(o *txn.Options) { o.Policy = policy }})
+	})
 	for _, p := range harness.Points(few, all) {
 		b.Run(harness.Name("theta", p.theta, "policy", p.policy), func(b *testing.B) {
-			w := bootBench(b, benchSetup{participant: func(o *txn.Options) { o.Policy = p.policy }})
+			w := bootCase(b, p.policy)
 			rows := newZipf(10_000, p.theta)
 			l := workload{
 				spec: harness.Spec{Clients: contenders}, options: txn.ClientOptions{MaxTries: 1000}, level: isolation.Serializable,

@@ -19,10 +19,10 @@ import (
 //
 //	go test -run='^$' -bench=HotCounter -count=10 ./txn
 func BenchmarkHotCounter(b *testing.B) {
-	const key = "50/counter"
+	bootCase := sharedBench(b, benchSetup{})
 	for _, by := range []string{"lock", "occ", "escrow"} {
 		b.Run(harness.Name("by", by), func(b *testing.B) {
-			w := bootBench(b, benchSetup{})
+			w, key := bootCase(b), "50/counter/"+by
 			add := map[string]func(s *session) error{
 				"lock":   func(s *session) error { return addRead(s, key, s.GetForUpdate) },
 				"occ":    func(s *session) error { return addRead(s, key, s.Get) },

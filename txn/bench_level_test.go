@@ -80,9 +80,10 @@ func (w *bench) mixed(k *worker) error {
 //
 //	go test -run='^$' -bench=Timestamp -count=10 ./txn
 func BenchmarkTimestamp(b *testing.B) {
+	bootCase := sharedBench(b, benchSetup{})
 	for _, source := range []string{"hlc", "oracle"} {
 		b.Run(harness.Name("source", source), func(b *testing.B) {
-			w := bootBench(b, benchSetup{})
+			w := bootCase(b)
 			l := workload{
 				spec: harness.Spec{Clients: harness.Clients()}, level: isolation.Serializable,
 				op: w.mixed,

@@ -16,14 +16,15 @@ import (
 // proposals/op, the commands that the shards apply; entries/op, the log entries that contain them,
 // both counted once and not per replica; consensus-rounds/op, the consecutive rounds of consensus
 // that a client waits for; and rounds/op, the round trips that a single client waits for: the
-// median of 20 transactions over links with a round trip of 5 ms. All but the last two include the
+// median of 7 or 20 transactions over links with a round trip of 5 ms. All but the last two include the
 // resolution of intents after the response.
 //
 //	go test -run='^$' -bench=MultiShard -count=10 ./txn
 func BenchmarkMultiShard(b *testing.B) {
+	bootCase := sharedBench(b, benchSetup{disk: "shared", local: precise})
 	for _, shards := range []int{2, 5, 20} {
 		b.Run(harness.Name("nodes", 20, "shards", shards), func(b *testing.B) {
-			w := bootBench(b, benchSetup{disk: "shared", local: precise})
+			w := bootCase(b)
 			var before, after shardCounters
 			l := workload{
 				spec:  harness.Spec{Clients: 20, Start: func() { before = w.sumShardCounters(b) }},
@@ -83,9 +84,10 @@ func (w *bench) rounds(b *testing.B, k *worker, op func(*worker) error) float64 
 	b.Helper()
 	k.audit = nil
 	w.slow(wideTrip)
+	defer w.slow(0)
 	var took measure.Histogram
 	clock := measure.StartClock()
-	for range 20 {
+	for range harness.Points([]int{7}, []int{20})[0] {
 		began := clock.Now()
 		require.NoError(b, op(k))
 		took.Record(clock.Now() - began)

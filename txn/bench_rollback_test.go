@@ -20,14 +20,15 @@ import (
 //
 //	go test -run='^$' -bench=Rollback -count=10 ./txn
 func BenchmarkRollback(b *testing.B) {
-	for _, cause := range []string{"client", "conflict", "crash"} {
+	// First, so that the shared nodes of the other cases do not run beside them.
+	for _, shards := range []int{1, 2} {
+		b.Run(harness.Name("cause", "crash", "shards", shards), func(b *testing.B) { benchAbandoned(b, "coordinator", shards, txn.TwoPhase) })
+	}
+	bootCase := sharedBench(b, benchSetup{})
+	for _, cause := range []string{"client", "conflict"} {
 		for _, shards := range []int{1, 2} {
 			b.Run(harness.Name("cause", cause, "shards", shards), func(b *testing.B) {
-				if cause == "crash" {
-					benchAbandoned(b, "coordinator", shards, txn.TwoPhase)
-					return
-				}
-				w := bootBench(b, benchSetup{})
+				w := bootCase(b)
 				c, rival := w.client(1, txn.ClientOptions{}), w.client(2, txn.ClientOptions{})
 				w.events(b, harness.Spec{Counters: w.counters}, func(i int) (time.Duration, error) {
 					keys := make([]string, shards)

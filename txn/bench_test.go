@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -23,6 +24,7 @@ import (
 // A bench is a world in a benchmark.
 type bench struct {
 	*world
+	numbers atomic.Uint64 // of the values that its workers have written
 	disks []*raftlog.Disk // log disks of the nodes: one shared, one for each, or none
 }
 
@@ -37,6 +39,18 @@ type benchSetup struct {
 
 // bootBench boots a cluster with a shard per node, and spreads the leaders evenly.
 func bootBench(b *testing.B, s benchSetup) *bench {
+	b.Helper()
+	return bootBenchFor(b, b, s)
+}
+
+// sharedBench returns a function by which the cases of parent get a bench with the same setup: see harness.Share.
+func sharedBench(parent *testing.B, s benchSetup) func(*testing.B) *bench {
+	get := harness.Share(parent, func(b *testing.B, life testing.TB, _ struct{}) *bench { return bootBenchFor(b, life, s) })
+	return func(b *testing.B) *bench { return get(b, struct{}{}) }
+}
+
+// bootBenchFor boots a bench that ends with life.
+func bootBenchFor(b *testing.B, life testing.TB, s benchSetup) *bench {
 	b.Helper()
 	harness.Begin(b)
 	w := &bench{}
@@ -56,7 +70,7 @@ func bootBench(b *testing.B, s benchSetup) *bench {
 		for i := range logs {
 			d, err := raftlog.OpenDisk(vfs.Default, filepath.Join(dir, fmt.Sprint("log", i)), raftlog.Options{})
 			require.NoError(b, err)
-			b.Cleanup(func() { require.NoError(b, d.Close()) })
+			life.Cleanup(func() { require.NoError(life, d.Close()) })
 			w.disks = append(w.disks, d)
 		}
 	}
@@ -76,7 +90,7 @@ func bootBench(b *testing.B, s benchSetup) *bench {
 			s.participant(p)
 		}
 	}
-	w.world = boot(b, o)
+	w.world = boot(life, o)
 	w.spreadLeaders(b)
 	return w
 }
@@ -189,7 +203,7 @@ func (w *bench) events(b *testing.B, s harness.Spec, op func(i int) (time.Durati
 		if errors.Is(err, errWrong) {
 			b.Fatal(err)
 		}
-		if err == nil && i > 0 { // after the warm-up
+		if err == nil && (i > 0 || s.Warmup < 0) { // after the warm-up
 			verified++
 		}
 		return harness.Event{Took: took}, err

@@ -57,14 +57,13 @@ type session struct {
 
 // newWorkers returns the workers of a case, evenly distributed over the nodes.
 func (w *bench) newWorkers(l *workload) []*worker {
-	numbers := new(atomic.Uint64)
 	clients := make([]*txn.Client, len(w.Nodes()))
 	for i := range clients {
 		clients[i] = w.client(i+1, l.options)
 	}
 	workers := make([]*worker, l.spec.Clients)
 	for i := range workers {
-		workers[i] = &worker{id: i, c: clients[i%len(clients)], numbers: numbers, ctx: w.t.Context()}
+		workers[i] = &worker{id: i, c: clients[i%len(clients)], numbers: &w.numbers, ctx: w.t.Context()}
 	}
 	return workers
 }
@@ -120,11 +119,11 @@ func (w *bench) measure(b *testing.B, l workload, workers []*worker) harness.Res
 // meaningful.
 func (w *bench) verify(b *testing.B, l *workload, workers []*worker, ops int) int {
 	b.Helper()
-	most := 4000
+	least, most := 50, 4000
 	if harness.Quick() {
-		most = 400
+		least, most = 20, 400
 	}
-	each := (max(min(ops, most), 50) + len(workers) - 1) / len(workers)
+	each := (max(min(ops, most), least) + len(workers) - 1) / len(workers)
 	a := &audit{began: time.Now(), first: workers[0].numbers.Load() + 1}
 	errs := make([]error, len(workers))
 	var work sync.WaitGroup

@@ -130,24 +130,30 @@ func TestBudget(t *testing.T) {
 	}
 	check := func(text string) ([]string, string) {
 		var said strings.Builder
-		problems, err := checkBudget(write(t, text)[0], &said)
-		require.NoError(t, err)
-		return problems, said.String()
+		return checkCases(write(t, text)[0], &said), said.String()
 	}
-	problems, said := check(text(80, "30s"))
-	require.Empty(t, problems)
-	require.Equal(t, "quick mode: 80 cases of 200, 56s of 5m0s, of it 31s to boot\n", said)
+	problems, said := check(text(80, "1h"))
+	require.Empty(t, problems, "the time of the run does not count")
+	require.Equal(t, "quick mode: 80 cases of 200\n", said)
 	kinds := strings.ReplaceAll(text(80, "30s"), "BenchmarkX/k=0-2 1 5 ns/op\n", "BenchmarkX/k=0-2 1 5 ns/op\nBenchmarkX/k=0/kind=get-2 1 5 avg-ns\nBenchmarkX/k=0/kind=put-2 1 5 avg-ns\n")
 	_, said = check(kinds + "pkg: " + module + "/consensus/b\nBenchmarkX/k=0/kind=get-2 1 5 ns/op\n")
-	require.Contains(t, said, "quick mode: 81 cases of 200, 56s of", "the kinds of a mix are measured in one run")
+	require.Contains(t, said, "quick mode: 81 cases of 200", "the kinds of a mix are measured in one run")
 	problems, _ = check(text(201, "1s"))
 	require.Contains(t, problems, "quick mode: 201 cases: expected at most 200")
 	problems, _ = check(strings.ReplaceAll(text(70, "1s"), "/consensus", ""))
 	require.Equal(t, []string{"quick mode: the cases of the root package take 22s: expected at most 20s"}, problems)
 	problems, _ = check(strings.ReplaceAll(text(1, "1s"), "/consensus", "/elsewhere"))
 	require.Equal(t, []string{"quick mode: the cases of elsewhere have no share of the time: expected one in shares"}, problems)
-	problems, _ = check(text(80, "5m"))
-	require.Equal(t, []string{"quick mode: 5m26s: expected at most 5m0s"}, problems)
-	_, err := checkBudget(write(t, "ok  \ta\tlong\n")[0], io.Discard)
+
+	for text, want := range map[string][]string{
+		text(80, "4m"):    nil,
+		text(80, "5m10s"): {"quick mode: 5m11s: expected at most 5m0s"},
+		strings.ReplaceAll(text(80, "5m10s"), "ns/op", "ns/op 0.5 other-cpu"): nil,
+	} {
+		problems, err := checkTotal(write(t, text)[0], io.Discard)
+		require.NoError(t, err)
+		require.Equal(t, want, problems)
+	}
+	_, err := checkTotal(write(t, "ok  \ta\tlong\n")[0], io.Discard)
 	require.ErrorContains(t, err, `"ok  \ta\tlong": expected a package and its time`)
 }

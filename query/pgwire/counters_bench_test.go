@@ -21,8 +21,8 @@ import (
 
 // BenchmarkCounters asks how many syncs, messages between nodes, proposals and allocations a transaction of
 // each mix takes, those of its client included. Another node than the client's leads all shards, so that each
-// round trip to them counts, and next to nothing else goes on between the nodes. The bands of
-// testdata/baselines/counters.baseline are budgets for these transactions.
+// round trip to them counts, and next to nothing else goes on between the nodes. The limits are in
+// testdata/budgets.txt for tpcb-like and select-only, and in testdata/baselines/counters.baseline for the others.
 //
 //	go test -run='^$' -bench=Counters ./query/pgwire
 func BenchmarkCounters(b *testing.B) {
