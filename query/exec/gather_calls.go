@@ -5,8 +5,8 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/released"
 )
 
 // maxPointReads is the most rows that are read by key instead of with a fragment.
@@ -77,9 +77,10 @@ func (g *gatherIter) planCalls() (calls []Call, buckets []int, err error) {
 	return calls, buckets, nil
 }
 
-// staysHere reports whether the fragment cannot be sent, as when some nodes run an older version.
+// staysHere reports whether the fragment cannot be sent, as when some nodes run an older version. No part of a fragment
+// needs more than meta.Format, which TestWireFormat checks.
 func (o *gatherOp) staysHere(in *Input) bool {
-	return in.Remote == nil || in.Format != 0 && in.Format < released.Next() && o.minFormat() > in.Format || in.Format == 1 && slices.ContainsFunc(in.Params, exceedsFirstFormat)
+	return in.Remote == nil || in.Format != 0 && in.Format < meta.Format && o.minFormat() > in.Format || in.Format == 1 && slices.ContainsFunc(in.Params, exceedsFirstFormat)
 }
 
 // bucketCall returns a call for all rows that the fragment can read in a bucket.

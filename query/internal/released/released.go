@@ -41,11 +41,8 @@ func Since(line string) uint64 {
 	if format, ok := loadList().since[line]; ok {
 		return format
 	}
-	return Next()
+	return loadList().latest + 1
 }
-
-// Next returns the format after the latest released one, in which nodes can run all fragments.
-func Next() uint64 { return loadList().latest + 1 }
 
 // Lines returns the lines with a prefix, without that, in the order of their release.
 func Lines(prefix string) (found []string) {
