@@ -49,7 +49,7 @@
 // # Verdicts
 //
 // Pass and miss need samples. Six or more have a confidence interval; if it contains the limit, the verdict is Noise.
-// A band without tolerance must hold for every sample. An expectation without results is Missing, which is not a
+// A band without tolerance must hold for every sample. A counter that is better than its band passes, and is marked as stale. An expectation without results is Missing, which is not a
 // pass. So is one with invalid or skipped samples, unless the others miss. Unplanned elections turn a pass into
 // Noise. A level is not applicable if there are no results of its modes.
 //

@@ -150,10 +150,10 @@ func TestBands(t *testing.T) {
 		{[]float64{8.25}, baseline.Pass, 0.5, ""},
 		{[]float64{8.5}, baseline.Pass, 0, ""},
 		{[]float64{9}, baseline.Miss, -1, ""},
-		{[]float64{7}, baseline.Miss, -1, "better than the band: if that is intended, update the value"},
+		{[]float64{7}, baseline.Pass, 1, "better than the band: if that is intended, update the value"},
 		{[]float64{8, 8, 8, 8, 8, 8}, baseline.Pass, 1, ""},
 		{[]float64{8, 8, 8, 8, 8, 9}, baseline.Noise, 1, ""},
-		{[]float64{7, 8, 8, 8, 8, 8}, baseline.Noise, 1, ""},
+		{[]float64{7, 8, 8, 8, 8, 8}, baseline.Pass, 1, ""},
 		{[]float64{9, 9, 9, 9, 9, 9}, baseline.Miss, -1, ""},
 		{[]float64{8.5, 8.5, 8.5, 8.5, 8.5, 8.5}, baseline.Pass, 0, ""},
 	} {
@@ -161,6 +161,7 @@ func TestBands(t *testing.T) {
 		require.Equal(t, c.verdict, f.Verdict, "%v", c.values)
 		require.InDelta(t, c.margin, f.Margin, 1e-9, "%v", c.values)
 		require.Equal(t, c.note, f.Note, "%v", c.values)
+		require.Equal(t, c.note != "", f.Stale, "%v", c.values)
 	}
 	exact := strings.Replace(band, "allow: 0.5", "allow: 0", 1)
 	require.Equal(t, baseline.Pass, judge(t, exact, text("quick", rows(8)...))[0].Verdict)
@@ -175,7 +176,8 @@ func TestBands(t *testing.T) {
 		require.Equal(t, fmt.Sprintf("text:%d: 9: every sample must be 8", 7+n), f.Note)
 	}
 	f = judge(t, exact, text("quick", rows(8, 7, 8)...))[0]
-	require.Equal(t, "text:8: 7: every sample must be 8; better than the band: if that is intended, update the value", f.Note)
+	require.True(t, f.Verdict == baseline.Pass && f.Stale, "an improvement is no miss")
+	require.Equal(t, baseline.Miss, judge(t, exact, text("quick", rows(7, 9)...))[0].Verdict)
 }
 
 func TestAnyValueOfAKey(t *testing.T) {

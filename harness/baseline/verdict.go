@@ -44,6 +44,8 @@ type Finding struct {
 	// the limit; for a band, the share of the allowance that is left. Negative:
 	// missed.
 	Margin float64
+	// Stale says that a counter passes because it is better than its band, which then hides a regression back to its value.
+	Stale bool
 	// Note is a sentence that explains the verdict, where it needs one.
 	Note string
 }
@@ -297,46 +299,54 @@ func (f *Finding) judgeLimit() {
 	}
 }
 
-// judgeBand sets f's verdict and margin by comparing the median and its interval with the band. A better value misses it
-// too: an unexpected improvement is as suspicious as a regression, and an outdated band would hide the next one. The
-// verdict is Noise if the interval contains an end of the band.
+// judgeBand sets f's verdict and margin by comparing the median and its interval with the band. The verdict is Noise if the interval
+// contains the worse end of the band. A value beyond the better end passes, and is stale.
 func (f *Finding) judgeBand() {
 	e, s := f.Entry, f.Summary
-	low, high := e.Value-e.Allow, e.Value+e.Allow
-	f.Margin = 1 - math.Abs(s.Median-e.Value)/e.Allow
-	f.Verdict = Pass
-	if s.Median < low || s.Median > high {
-		f.Verdict = Miss
-		f.noteImprovement(s.Median > high)
-	}
-	if s.Low < s.High && (s.Covers(low) || s.Covers(high)) {
+	worse := e.worseSign()
+	off := (s.Median - e.Value) * worse
+	f.Verdict, f.Margin = Pass, 1-math.Abs(off)/e.Allow
+	switch {
+	case s.Low < s.High && s.Covers(e.Value+worse*e.Allow):
 		f.Verdict = Noise
+	case off > e.Allow:
+		f.Verdict = Miss
+	case off < -e.Allow:
+		f.markStale()
 	}
 }
 
-// judgeExact sets f's verdict for a band without tolerance: every sample must equal the expected value. A median would hide a
+// judgeExact sets f's verdict for a band without tolerance: no sample may be worse than the expected value. A median would hide a
 // single deviation.
 func (f *Finding) judgeExact(kept *results.Row) {
-	e := f.Entry
+	e, better := f.Entry, false
 	f.Verdict = Pass
 	for _, s := range kept.Samples {
 		v, ok := s.Get(e.Unit)
-		if !ok || v == e.Value {
-			continue
+		if ok && (v-e.Value)*e.worseSign() > 0 {
+			f.Verdict, f.Margin = Miss, -1
+			f.addNote(fmt.Sprintf("%s:%d: %.10g: every sample must be %.10g", s.File, s.Line, v, e.Value))
+			return
 		}
-		f.Verdict, f.Margin = Miss, -1
-		f.addNote(fmt.Sprintf("%s:%d: %.10g: every sample must be %.10g", s.File, s.Line, v, e.Value))
-		f.noteImprovement(v > e.Value)
-		return
+		better = better || ok && v != e.Value
+	}
+	if better {
+		f.markStale()
 	}
 }
 
-// noteImprovement adds advice to the note if the value is on the better side of its band. above says whether the value
-// is above the band.
-func (f *Finding) noteImprovement(above bool) {
-	if above == measure.HigherIsBetter(f.Entry.Unit) {
-		f.addNote("better than the band: if that is intended, update the value")
+// worseSign returns 1 if more of the entry's unit is worse, and -1 if less is.
+func (e *Entry) worseSign() float64 {
+	if measure.HigherIsBetter(e.Unit) {
+		return -1
 	}
+	return 1
+}
+
+// markStale records that a counter is better than its band.
+func (f *Finding) markStale() {
+	f.Stale, f.Margin = true, 1
+	f.addNote("better than the band: if that is intended, update the value")
 }
 
 // Status returns the exit status for some findings: 1 if an expectation was missed, else 3 if one is missing,

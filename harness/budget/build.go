@@ -4,6 +4,7 @@ import (
 	"go/version"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -17,6 +18,9 @@ func currentBuild() string {
 	}
 	return describeBuild(runtime.Version(), runtime.GOOS+"/"+runtime.GOARCH, settings, testing.CoverMode() != "")
 }
+
+// neutralSettings only shorten a build: they leave out debug information, and a C library that Pebble does not need.
+var neutralSettings = []string{"-gcflags=all=-dwarf=false", "-tags=pebblegozstd"}
 
 func describeBuild(goVersion, platform string, settings []debug.BuildSetting, cover bool) string {
 	goVersion, _, _ = strings.Cut(goVersion, " ") // experiments may follow
@@ -33,7 +37,9 @@ func describeBuild(goVersion, platform string, settings []debug.BuildSetting, co
 		case "-race", "-msan", "-asan", "-pgo":
 			words = append(words, s.Key)
 		case "-gcflags", "-tags", "GOEXPERIMENT", "GOFIPS140":
-			words = append(words, s.Key+"="+s.Value)
+			if setting := s.Key + "=" + s.Value; !slices.Contains(neutralSettings, setting) {
+				words = append(words, setting)
+			}
 		}
 	}
 	if cover {

@@ -17,6 +17,9 @@ const updateFlag = "budget.update"
 
 var update = flag.Bool(updateFlag, false, "rewrite the budget files with the measured counts; a rise needs a reason on its line")
 
+// strictVariable, if it is 1, makes a test fail in a build whose allocations the file does not have.
+const strictVariable = "BUDGET_STRICT"
+
 // A File is an open budget file. It is safe for concurrent use.
 type File struct {
 	path   string
@@ -33,12 +36,13 @@ type File struct {
 // reports lines that they have not checked, and with -budget.update it writes the file.
 func Open(t testing.TB, path string) *File {
 	t.Helper()
-	return open(t, path, session{update: *update, build: currentBuild(), partial: mayOmitSubtests()})
+	return open(t, path, session{update: *update, strict: os.Getenv(strictVariable) == "1", build: currentBuild(), partial: mayOmitSubtests()})
 }
 
 // A session describes how the tests run.
 type session struct {
 	update  bool
+	strict  bool // see strictVariable
 	build   string
 	partial bool // some checks may not run
 }
@@ -70,7 +74,11 @@ func open(t testing.TB, path string, s session) *File {
 	}
 	build := f.build(s.build)
 	if f.checksMemory = build == s.build; !f.checksMemory {
-		t.Logf("%s and %s are not checked: %s has those of %q, and this build is %q", Allocs, Bytes, path, build, s.build)
+		report := t.Logf
+		if s.strict {
+			report = t.Errorf
+		}
+		report("%s and %s are not checked: %s has those of %q, and this build is %q", Allocs, Bytes, path, build, s.build)
 	}
 	t.Cleanup(func() {
 		t.Helper()

@@ -94,5 +94,7 @@ func TestDescribeBuild(t *testing.T) {
 		describeBuild("go1.26.3", "linux/amd64", settings("-trimpath", "true", "CGO_ENABLED", "1", "CGO_CFLAGS", "-Og"), false))
 	require.Equal(t, "go1.27 darwin/arm64 -gcflags=-N -l -race -cover",
 		describeBuild("go1.27rc1 X:foo", "darwin/arm64", settings("-gcflags", "-N -l", "-race", "true", "CGO_ENABLED", "0"), true))
+	require.Equal(t, "go1.26 linux/amd64", describeBuild("go1.26.1", "linux/amd64", settings("-tags", "pebblegozstd", "-gcflags", "all=-dwarf=false"), false))
+	require.Equal(t, "go1.26 linux/amd64 -tags=pebblegozstd,x", describeBuild("go1.26.1", "linux/amd64", settings("-tags", "pebblegozstd,x"), false))
 	require.Regexp(t, `^\S+ `+runtime.GOOS+"/"+runtime.GOARCH, currentBuild())
 }

@@ -41,6 +41,7 @@ var judged = []unit{
 	{"errors/op", Counter, 0.01},
 	{"fsyncs/op", Counter, 0.001},
 	{"msgs/op", Counter, 0.001},
+	{"frames/op", Counter, 0.001},
 	{"wire-B/op", Counter, 0.1},
 	{"disk-B/op", Counter, 0.1},
 	// A runtime timer allocates now and then during any benchmark.

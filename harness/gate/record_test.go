@@ -20,7 +20,7 @@ func TestSummaryEscapesMarkdown(t *testing.T) {
 	require.Contains(t, s.String(), "| `a\\|b<!--'@all` |")
 	rest := strings.ReplaceAll(s.String(), "`a\\|b<!--'@all`", "") // code is shown as it is
 	require.NotContains(t, rest, "<!--")
-	require.NotContains(t, rest, "@")
+	require.NotContains(t, strings.ReplaceAll(rest, "`@all`", ""), "@")
 	require.NotContains(t, rest, "a|b")
 	require.Contains(t, rest, "m.(\\*T).F")
 }

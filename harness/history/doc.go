@@ -21,8 +21,8 @@
 //
 // # Changes
 //
-// A point is the median of the samples of a run, and a series has the points of one case, unit and machine. Analyse
-// detects change points with E-divisive (Matteson and James, 2014) and a permutation test with 999 permutations. A
+// A point is the median of the samples of a run, and a series has the points of one case, unit and machine. Counters, and
+// the gate's ratios to a base, have one series for all CPU models. Analyse detects change points with E-divisive (Matteson and James, 2014) and a permutation test with 999 permutations. A
 // change point also needs a significant rank test, and a difference of the levels that exceeds the floor of the unit.
 // A clear step, whose gap is several times wider than the noise, needs neither test, and may lie closer to the ends of
 // the series.

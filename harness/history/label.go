@@ -66,7 +66,9 @@ func (s *Series) labelAmong(namesakes []*Series) string {
 	if s.Mode != "" && slices.ContainsFunc(namesakes, func(o *Series) bool { return o.Mode != s.Mode }) {
 		details = append(details, s.Mode+" mode")
 	}
-	if slices.ContainsFunc(namesakes, func(o *Series) bool { return o.Machine != s.Machine }) {
+	if slices.ContainsFunc(namesakes, func(o *Series) bool {
+		return o.Machine != s.Machine && spansCPUModels(o.Unit) == spansCPUModels(s.Unit)
+	}) {
 		details = append(details, s.Machine)
 	}
 	if len(details) == 0 {

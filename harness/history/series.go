@@ -29,7 +29,7 @@ func (k Key) compare(o Key) int {
 		strings.Compare(k.Mode, o.Mode), strings.Compare(k.Unit, o.Unit))
 }
 
-// A Series has one quantity of all runs on a machine.
+// A Series has one quantity of all runs on a machine. For counters and ratios, machines that differ only in their CPU model are one.
 type Series struct {
 	Key
 	// Label is the benchmark's name for a reader. If other series have the same name, it says what differs:
@@ -57,7 +57,9 @@ type Point struct {
 	Measured float64   `json:"measured"` // Value before it was divided by the reference
 	Samples  int       `json:"samples"`
 
-	run *Run
+	run    *Run
+	cpu    string // the model
+	steady bool   // the samples agree within the floor of counters
 }
 
 // The parts of the reference: the times of fixed calibration work on the machine during the run.
@@ -110,11 +112,17 @@ func gatherSeries(runs []Stored, choice Choice) []*Series {
 					continue
 				}
 				k := id{Key{row.Package, row.Name, row.Procs, row.Mode, unit}, machine}
+				if spansCPUModels(unit) {
+					k.machine.CPU = "several CPU models"
+				}
 				s := index[k]
 				if s == nil {
 					s = &Series{Key: k.Key, Machine: machine.String(), otherLanguage: true}
 					index[k] = s
 					list = append(list, s)
+				}
+				if len(s.Points) > 0 && s.Points[0].cpu != machine.CPU {
+					s.Machine = k.machine.String()
 				}
 				if b := runs[i].Results.Better(unit); b != 0 {
 					s.better = b // the latest run with a declaration decides
@@ -122,7 +130,10 @@ func gatherSeries(runs []Stored, choice Choice) []*Series {
 				s.otherLanguage = s.otherLanguage && !isGoBenchmark(row, runs[i].Results)
 				s.diskBound = s.diskBound || median(syncs) > 0
 				v := median(values)
-				s.Points = append(s.Points, Point{Run: runs[i].ID, Commit: runs[i].Commit(), Time: runs[i].Environment.Start, Value: v, Measured: v, Samples: len(values), run: &runs[i].Run})
+				s.Points = append(s.Points, Point{
+					Run: runs[i].ID, Commit: runs[i].Commit(), Time: runs[i].Environment.Start, Value: v, Measured: v, Samples: len(values),
+					run: &runs[i].Run, cpu: machine.CPU, steady: slices.Max(values)-slices.Min(values) <= results.CounterFloor*math.Abs(v),
+				})
 			}
 		}
 	}
@@ -148,7 +159,7 @@ func unitsOf(row *results.Row, match *regexp.Regexp) []string {
 
 // references returns the parts of the reference that can affect the series and that every run has.
 func (s *Series) references() (parts []string) {
-	if !measure.Timed(s.Unit) {
+	if !measure.Timed(s.Unit) || unitname.IsRelative(s.Unit) {
 		return nil
 	}
 	for _, part := range []string{byCompute, bySync} {
@@ -233,11 +244,11 @@ func relativeNoise(xs []float64) float64 {
 	return robustStdDev(xs) / middle
 }
 
-// environmentDifferences lists the differences of two runs in Go version, kernel, virtualization and number of
+// environmentDifferences lists the differences of two runs in Go version, CPU model, kernel, virtualization and number of
 // processors.
 func environmentDifferences(a, b *artifact.Environment) (list []string) {
 	for _, one := range []struct{ name, before, after string }{
-		{"Go", a.Go, b.Go}, {"kernel", a.Kernel, b.Kernel}, {"virtual machine", a.Virtualization, b.Virtualization},
+		{"Go", a.Go, b.Go}, {"CPU", a.CPU, b.CPU}, {"kernel", a.Kernel, b.Kernel}, {"virtual machine", a.Virtualization, b.Virtualization},
 		{"processors", strconv.Itoa(a.Cores), strconv.Itoa(b.Cores)},
 	} {
 		if one.before != one.after && one.before != "" && one.after != "" && one.before != "0" {

@@ -7,8 +7,10 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/phantomdb/phantomdb/harness/internal/unitname"
 	"github.com/phantomdb/phantomdb/harness/measure"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
@@ -101,7 +103,11 @@ func (t *Trend) Causes() (list []string) {
 		if !c.New() || c.otherLanguage || len(list) == maxCauses {
 			continue
 		}
-		text := results.Gate(c.Good, c.Bad, c.Package, c.Benchmark, c.Mode).String()
+		benchmark := c.Benchmark
+		if at := strings.LastIndex(benchmark, "/base="); at >= 0 && unitname.IsRelative(c.Unit) {
+			benchmark = benchmark[:at]
+		}
+		text := results.Gate(c.Good, c.Bad, c.Package, benchmark, c.Mode).String()
 		if !slices.Contains(list, text) {
 			list = append(list, text)
 		}
@@ -267,6 +273,9 @@ func (s *Series) newChange(before, after float64, at, early, late int) Change {
 // level; it is empty if another level was accepted since.
 func (s *Series) classify(c *Change, edges []int, now []float64) State {
 	of := func(xs []float64) (before, after []float64) { return xs[edges[0]:edges[1]], xs[edges[1]:edges[2]] }
+	if s.mayFollowCPUModel(edges) {
+		return StateMachine
+	}
 	for _, part := range s.references() {
 		if before, after := of(s.referenceTimes(part)); rankZScore(before, after) < minRankZ {
 			continue
@@ -292,6 +301,22 @@ func (s *Series) classify(c *Change, edges []int, now []float64) State {
 		return StateRecovered
 	}
 	return StateRegressed
+}
+
+// mayFollowCPUModel reports whether another CPU model can explain the change at the middle one of three edges: no model has both
+// levels, and the counter depends on timing, as the size of a batch does.
+func (s *Series) mayFollowCPUModel(edges []int) bool {
+	before, after := s.Points[edges[0]:edges[1]], s.Points[edges[1]:edges[2]]
+	unsteady := 0
+	for _, p := range before {
+		if slices.ContainsFunc(after, func(q Point) bool { return q.cpu == p.cpu }) {
+			return false
+		}
+		if !p.steady {
+			unsteady++
+		}
+	}
+	return 2*unsteady > len(before)
 }
 
 // confirmedEdges removes the least certain edge until the levels on both sides of each remaining one

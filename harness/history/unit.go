@@ -3,6 +3,7 @@ package history
 import (
 	"strings"
 
+	"github.com/phantomdb/phantomdb/harness/internal/unitname"
 	"github.com/phantomdb/phantomdb/harness/measure"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
@@ -19,6 +20,12 @@ const (
 // floor returns the smallest relative change that counts.
 func (c class) floor() float64 {
 	return [...]float64{results.SpeedFloor, results.TailFloor, results.CounterFloor}[c]
+}
+
+// spansCPUModels reports whether values of a unit are comparable between CPU models. Hosted runners change theirs from run to run,
+// and a series for each would take that many times as long to show a change.
+func spansCPUModels(unit string) bool {
+	return classOf(unit) == counterClass || unitname.IsRelative(unit)
 }
 
 // classOf returns the class of a unit, which determines how large a change must be to count.

@@ -135,7 +135,7 @@ func TestUntrustedNamesAreEscaped(t *testing.T) {
 	require.Contains(t, page, "&lt;script&gt;alert(1)")
 	require.NotContains(t, page, "<script>alert")
 	require.NotContains(t, summary, "<script>")
-	require.NotContains(t, summary, "@everyone")
+	require.NotContains(t, strings.ReplaceAll(summary, "`@everyone`", ""), "@everyone")
 	for line := range strings.SplitSeq(summary, "\n") {
 		if strings.Contains(line, "alert") && strings.HasPrefix(line, "|") {
 			require.Equal(t, 6, strings.Count(line, "|")-strings.Count(line, `\|`), line)
@@ -146,7 +146,7 @@ func TestUntrustedNamesAreEscaped(t *testing.T) {
 // A name becomes neither a link to an issue nor strikethrough.
 func TestIssueLinksAndStrikethroughAreEscaped(t *testing.T) {
 	m := build(t, fromText(t, head+"BenchmarkB/~~a~~#12-2 100 5 avg-ns\n"))
-	require.Contains(t, written(t, m.WriteMarkdown), `\~\~a\~\~&#35;12`)
+	require.Contains(t, written(t, m.WriteMarkdown), "\\~\\~a\\~\\~`#12`")
 }
 
 // A shell reads the words of a command as they were meant.

@@ -18,11 +18,7 @@ import (
 // program runs a client of PostgreSQL, and returns its output.
 func (s *server) program(t testing.TB, input, name string, args ...string) (out, errs string, err error) {
 	t.Helper()
-	dir, err := postgres.Find()
-	if err != nil {
-		t.Skip(err)
-	}
-	path, err := exec.LookPath(filepath.Join(dir, name))
+	path, err := exec.LookPath(filepath.Join(postgres.NeedPrograms(t), name))
 	if err != nil {
 		t.Skip(err)
 	}

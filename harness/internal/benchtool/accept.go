@@ -3,6 +3,7 @@ package benchtool
 import (
 	"context"
 	"errors"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -11,8 +12,28 @@ import (
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
-// acceptKey begins the lines at the end of a commit message that accept a regression.
+// acceptKey begins the lines of a commit message that accept a regression.
 const acceptKey = "Benchmark-Accept"
+
+// acceptLine matches such a line: its indentation, with the bullet of a list, and its text.
+var acceptLine = regexp.MustCompile(`(?i)^(\s*(?:[*-] +)?)` + acceptKey + `\s*:(.*)`)
+
+// acceptedIn returns the texts of the lines with acceptKey. They count anywhere in a message, and not only as git's trailers: a
+// squash merge lists the messages of all its commits. A line that is indented further continues the text.
+func acceptedIn(message string) (texts []string) {
+	indent := -1 // of the line that is being continued
+	for line := range strings.Lines(message) {
+		text := strings.TrimSpace(line)
+		if m := acceptLine.FindStringSubmatch(line); m != nil {
+			texts, indent = append(texts, strings.TrimSpace(m[2])), len(m[1])
+		} else if indent >= 0 && text != "" && strings.Index(line, text) > indent {
+			texts[len(texts)-1] = strings.TrimSpace(texts[len(texts)-1] + " " + text)
+		} else {
+			indent = -1
+		}
+	}
+	return slices.DeleteFunc(texts, func(text string) bool { return text == "" })
+}
 
 // acceptFlags are the values of --accept.
 type acceptFlags []string
@@ -28,7 +49,7 @@ func (f *acceptFlags) Set(text string) error {
 	return nil
 }
 
-// An acceptance is a commit trailer or a flag that accepts a regression. It selects rows as a threshold does.
+// An acceptance is a line of a commit message or a flag that accepts a regression. It selects rows as a threshold does.
 type acceptance struct {
 	selector threshold.Rules
 	reason   string
@@ -76,7 +97,7 @@ func isUnit(word string, all []threshold.Quantity) bool {
 	return strings.HasSuffix(word, "/op") || strings.Contains(word, "/") && measure.Timed(word) || strings.HasSuffix(word, "-ns") || strings.HasSuffix(word, "-sec")
 }
 
-// acceptRegressions marks the rows that --accept, or trailers of the commits between base and head, accept.
+// acceptRegressions marks the rows that --accept, or the messages of the commits between base and head, accept.
 func (m *gateRun) acceptRegressions(ctx context.Context, rows []*gate.Row) error {
 	for _, text := range m.spec.accept {
 		m.acceptRows("--accept", text, rows)
@@ -84,14 +105,12 @@ func (m *gateRun) acceptRegressions(ctx context.Context, rows []*gate.Row) error
 	if m.sides[0].rev == "" || m.sides[1].rev == "" {
 		return nil // folders have no commits between them
 	}
-	text, err := m.git(ctx, "log", "--reverse", "--format=%(trailers:key="+acceptKey+",valueonly,unfold)", m.sides[0].rev+".."+m.sides[1].rev)
+	text, err := m.git(ctx, "log", "--reverse", "--no-show-signature", "--format=%B", m.sides[0].rev+".."+m.sides[1].rev)
 	if err != nil {
 		return err
 	}
-	for line := range strings.Lines(text) {
-		if line = strings.TrimSpace(line); line != "" {
-			m.acceptRows(acceptKey, line, rows)
-		}
+	for _, line := range acceptedIn(text) {
+		m.acceptRows(acceptKey, line, rows)
 	}
 	return nil
 }

@@ -63,3 +63,16 @@ func TestAcceptanceNames(t *testing.T) {
 		require.Equal(t, "why", a.reason, text)
 	}
 }
+
+func TestAcceptedAnywhereInAMessage(t *testing.T) {
+	for name, message := range map[string]string{
+		"trailer":       "Add a checksum\n\nBenchmark-Accept: Put a checksum is worth it\n",
+		"GitHub squash": "Checksums (#7)\r\n\r\n* Add a checksum\r\n\r\nBenchmark-Accept: Put a checksum is worth it\r\n\r\n* fix a typo\r\n\r\n---------\r\n\r\nCo-authored-by: a <a@example.com>\r\n",
+		"git squash":    "Squashed commit of the following:\n\ncommit 1\n\n    Add a checksum\n\n    Benchmark-Accept: Put a checksum is worth it\n    Other: text\n\ncommit 2\n\n    fix a typo\n",
+		"subject":       "Checksums\n\n* benchmark-accept: Put a checksum is worth it\n* fix a typo\n",
+		"folded":        "Add a checksum\n\nBenchmark-Accept: Put a checksum\n  is worth it\nThe end.\n",
+		"beside prose":  "Explain Benchmark-Accept: Get is no line\n\nBenchmark-Accept:\n\nBenchmark-Accept: Put a checksum is worth it\n",
+	} {
+		require.Equal(t, []string{"Put a checksum is worth it"}, acceptedIn(message), name)
+	}
+}

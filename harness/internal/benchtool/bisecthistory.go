@@ -85,13 +85,13 @@ type commitInfo struct {
 	Lacking bool `json:"lacking,omitempty"`
 
 	parents []string
-	accepts []string // the values of its Benchmark-Accept trailers
+	accepts []string // see acceptedIn
 }
 
 // readCommit describes a commit.
 func (b *bisection) readCommit(ctx context.Context, hash string) (commitInfo, error) {
 	text, err := b.ends.git(ctx, "log", "-1", "--no-show-signature", "--encoding=UTF-8",
-		"--format=%H%x00%s%x00%aN%x00%as%x00%P%x00%(trailers:key="+acceptKey+",valueonly,unfold)", hash, "--")
+		"--format=%H%x00%s%x00%aN%x00%as%x00%P%x00%B", hash, "--")
 	if err != nil {
 		return commitInfo{}, err
 	}
@@ -99,7 +99,7 @@ func (b *bisection) readCommit(ctx context.Context, hash string) (commitInfo, er
 	if len(f) != 6 {
 		return commitInfo{}, fmt.Errorf("git log %s: unexpected output %q", hash, text)
 	}
-	return commitInfo{Hash: f[0], Subject: f[1], Author: f[2], Date: f[3], parents: strings.Fields(f[4]), accepts: strings.Split(f[5], "\n")}, nil
+	return commitInfo{Hash: f[0], Subject: f[1], Author: f[2], Date: f[3], parents: strings.Fields(f[4]), accepts: acceptedIn(f[5])}, nil
 }
 
 // commitBetween returns the child among two neighbours of a path.

@@ -31,7 +31,8 @@ service levels (of the standard mode; not applicable to quick runs), bands of
 counters, and scaling. Several samples of a benchmark give a confidence interval; a limit
 inside it is "within noise", and needs more samples. The number of
 CPUs in a name does not matter. Results of benchmarks that do not use this
-harness are judged by bands and scaling alone.
+harness are judged by bands and scaling alone. A counter that is better than its
+band passes, with a note.
 
 Examples:
 
@@ -60,6 +61,7 @@ func runCheck(_ context.Context, c *cli.Console, self *cli.Command, args []strin
 	artifacts := fs.String("artifacts", "", "`directory` of go test -artifacts, for the reasons of cases that are missing")
 	all := fs.Bool("all", false, "count a baseline without results as missed")
 	allowKnown := fs.Bool("allow-known", false, "a known miss does not change the exit status while its known: bound holds")
+	failStale := fs.Bool("fail-stale", false, "count a counter that is better than its band as missed, so that a change updates the band")
 	notes := fs.String("notes", "", "write the baselines that are not met to this `file`, as Markdown for release notes")
 	asJSON := fs.Bool("json", false, "print one JSON value")
 	files, err := self.Parse(c, fs, args)
@@ -87,6 +89,11 @@ func runCheck(_ context.Context, c *cli.Console, self *cli.Command, args []strin
 		return cli.StatusBadInput
 	}
 	findings := baseline.Judge(entries, set)
+	for i := range findings {
+		if *failStale && findings[i].Stale {
+			findings[i].Verdict, findings[i].Margin = baseline.Miss, -1
+		}
+	}
 	status := baseline.Status(findings)
 	if *allowKnown {
 		demoteNoisyKnown(findings)

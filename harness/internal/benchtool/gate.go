@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -56,7 +57,7 @@ Examples:
 Without --bench it measures the cases that testdata/gate of the head names, and
 without that file the benchmarks of all packages that differ between the sides, for
 ten minutes. Everything goes to the directory of --out: base.txt
-and head.txt for benchstat, gate.json, summary.md. The same command resumes
+and head.txt for benchstat, ratios.txt for trend, gate.json, summary.md. The same command resumes
 an interrupted gate, and prints a finished verdict again without measuring, so
 that a gate cannot be retried until it passes. Remove the directory to start over.
 
@@ -71,8 +72,8 @@ With --budget every benchmark first runs once on both sides, which is enough for
 allocations. The times, or whole benchmarks, for which no time remains are left out.
 The last line counts them, and all else that has no verdict.
 
-An intended regression passes if the message of a commit between both sides ends
-in a line with its benchmark and a reason:
+An intended regression passes if the message of a commit between both sides has
+a line with its benchmark and a reason:
 
   Benchmark-Accept: Put/size=64 a checksum is worth an allocation
 
@@ -97,6 +98,7 @@ type gateSpec struct {
 	accept                                      acceptFlags
 	failOn                                      failOn
 	equal, strict, json, all                    bool
+	confirmFailures                             bool
 	given                                       map[string]bool // flags that the user set
 	args                                        []string        // all arguments, to print the command
 }
@@ -119,6 +121,7 @@ func parseGate(c *cli.Console, self *cli.Command, args []string) (*gateSpec, err
 	fs.Var(&s.thresholds, "threshold", threshold.Usage)
 	fs.Var(&s.accept, "accept", "let a regression pass, as the trailer Benchmark-Accept does: `'NAME [UNIT] reason'`; repeatable")
 	fs.Var(&s.failOn, "fail-on", "`rows` that decide the status: all, or counters, with which times and rates only warn")
+	fs.BoolVar(&s.confirmFailures, "confirm-failures", false, "measure again only what could fail the gate, and no improvement or warning")
 	fs.BoolVar(&s.strict, "strict", false, "status 3 if a verdict is inconclusive or unstable")
 	fs.BoolVar(&s.json, "json", false, "print gate.json instead of the table")
 	fs.BoolVar(&s.all, "all", false, "show every row of a long table, including equivalent ones")
@@ -225,6 +228,7 @@ func (m *gateRun) writeResults(r *gate.Record) error {
 	forms := []*outputFile{
 		{flag: "--out", quiet: true, file: filepath.Join(m.out, "base.txt"), write: m.journal.sideText(0)},
 		{flag: "--out", quiet: true, file: filepath.Join(m.out, "head.txt"), write: m.journal.sideText(1)},
+		{flag: "--out", quiet: true, file: filepath.Join(m.out, "ratios.txt"), write: func(w io.Writer) error { return writeRatios(w, r.Rows, m.sides[0].rev) }},
 		{flag: "--out", quiet: true, file: filepath.Join(m.out, "gate.json"), write: r.WriteJSON},
 		{flag: "--out", quiet: true, file: filepath.Join(m.out, "summary.md"), write: r.WriteMarkdown},
 	}

@@ -51,7 +51,7 @@ type gateRun struct {
 type gateCase struct{ pkg, name string }
 
 // run runs the whole gate and returns its record. It builds both sides, screens all benchmarks, measures flagged ones again,
-// judges them, searches for the causes of regressions, and applies the commit trailers that accept them.
+// judges them, searches for the causes of regressions, and applies the commit messages that accept them.
 func (m *gateRun) run(ctx context.Context) (*gate.Record, error) {
 	if err := m.prepareWithTimeout(ctx); err != nil {
 		return nil, err
@@ -307,7 +307,7 @@ func (m *gateRun) flaggedCases() (again, rows []int) {
 	for i := range list {
 		list[i].Confirm = nil
 		for _, r := range gate.Judge(list[i : i+1]) {
-			if r.NeedsConfirmation() {
+			if r.NeedsConfirmation() && (!m.spec.confirmFailures || m.couldFail(r)) {
 				if count[i]++; count[i] == 1 {
 					again = append(again, i)
 					worst[i] = r.Worse()
@@ -324,6 +324,11 @@ func (m *gateRun) flaggedCases() (again, rows []int) {
 		rows = append(rows, count[i])
 	}
 	return again, rows
+}
+
+// couldFail reports whether a flagged row fails the gate if it is confirmed.
+func (m *gateRun) couldFail(r *gate.Row) bool {
+	return r.Worse() > 0 && (m.spec.failOn != failOnCounters || r.Class.IsCount())
 }
 
 // parseRunOutput returns the values of a benchmark from the output of a run. why is the reason if the run is invalid.

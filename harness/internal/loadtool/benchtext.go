@@ -36,9 +36,10 @@ func writeTextTrailer(w io.Writer, passed bool) {
 // faults and spike, and the results of the checks. A run that stopped early or has no results is marked as incomplete, and gets no PASS.
 func (r *summary) writeBenchmarkText(w io.Writer) {
 	writeTextHeader(w)
-	fmt.Fprintf(w, "server: %s\n", r.server.version)
+	// As comments: benchstat compares no results whose configuration lines differ, and two versions of a server are what users compare.
+	fmt.Fprintf(w, "# server: %s\n", r.server.version)
 	for _, name := range slices.Sorted(maps.Keys(r.server.settings)) {
-		fmt.Fprintf(w, "server-%s: %s\n", strings.ReplaceAll(name, "_", "-"), r.server.settings[name])
+		fmt.Fprintf(w, "# server-%s: %s\n", strings.ReplaceAll(name, "_", "-"), r.server.settings[name])
 	}
 	_ = measure.WriteUnits(w)
 	for _, run := range r.runs {

@@ -92,3 +92,14 @@ func (u Name) Better() int {
 	}
 	return 0
 }
+
+// relativeSuffix ends the unit of a ratio to a base that was measured on the same machine.
+const relativeSuffix = "-vs-base"
+
+// Relative returns the unit of such a ratio, in a spelling that no tool takes for a time or a rate: ops_s-vs-base.
+func Relative(unit string) string {
+	return strings.NewReplacer("/", "_", "-", "_").Replace(unit) + relativeSuffix
+}
+
+// IsRelative reports whether a unit comes from Relative.
+func IsRelative(unit string) bool { return strings.HasSuffix(unit, relativeSuffix) }

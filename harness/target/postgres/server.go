@@ -27,6 +27,14 @@ var installDirs = []string{"/usr/lib/postgresql/*/bin", "/opt/homebrew/opt/postg
 
 // Find returns the folder with the programs of PostgreSQL, or ErrMissing.
 func Find() (string, error) {
+	if found := installations(); len(found) > 0 {
+		return found[0], nil
+	}
+	return "", ErrMissing
+}
+
+// installations returns the folders with the programs of PostgreSQL: that on the path, and then the latest version first.
+func installations() []string {
 	var found []string
 	for _, pattern := range installDirs {
 		list, _ := filepath.Glob(pattern)
@@ -36,16 +44,13 @@ func Find() (string, error) {
 	if path, err := exec.LookPath("initdb"); err == nil {
 		found = append([]string{filepath.Dir(path)}, found...)
 	}
-	for _, dir := range found {
+	return slices.DeleteFunc(found, func(dir string) bool {
 		// A folder may have only one of them, as a wrapper for another version's.
-		if !slices.ContainsFunc([]string{"initdb", "postgres", "psql", "pg_isready"}, func(name string) bool {
+		return slices.ContainsFunc([]string{"initdb", "postgres", "psql", "pg_isready"}, func(name string) bool {
 			_, err := exec.LookPath(filepath.Join(dir, name))
 			return err != nil
-		}) {
-			return dir, nil
-		}
-	}
-	return "", ErrMissing
+		})
+	})
 }
 
 // versionInPath matches the major version in one of installDirs, such as 15 or 9.6.
@@ -78,11 +83,17 @@ func Start(ctx context.Context, settings ...string) (*Server, error) {
 }
 
 // StartIn is like Start, but keeps the data in a new folder under parent, unless that is "". It may return ErrUnreachable.
-func StartIn(ctx context.Context, parent string, settings ...string) (s *Server, err error) {
-	s = &Server{}
-	if s.bin, err = Find(); err != nil {
+func StartIn(ctx context.Context, parent string, settings ...string) (*Server, error) {
+	bin, err := Find()
+	if err != nil {
 		return nil, err
 	}
+	return startFrom(ctx, bin, parent, settings)
+}
+
+// startFrom is StartIn with the programs in the folder bin.
+func startFrom(ctx context.Context, bin, parent string, settings []string) (s *Server, err error) {
+	s = &Server{bin: bin}
 	if s.as, err = serverAccount(); err != nil {
 		return nil, err
 	}

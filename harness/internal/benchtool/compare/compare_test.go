@@ -207,7 +207,7 @@ func TestForms(t *testing.T) {
 	require.NoError(t, c.WriteMarkdown(&text))
 	require.True(t, strings.HasPrefix(text.String(), "## 1 of 2 benchmarks regressed\n"), text.String())
 	require.Contains(t, text.String(), "| ❌ | A\\|b-8 | allocs/op | 3 ± ∞ | 4 ± ∞ | +33.33% | p=1.000 n=1 |\n")
-	require.NotContains(t, text.String(), "@me", "no user is mentioned")
+	require.NotContains(t, strings.ReplaceAll(text.String(), "`@me/`", ""), "@me", "no user is mentioned")
 	require.NotContains(t, text.String(), "<i>")
 	text.Reset()
 	require.NoError(t, c.WriteJSON(&text))
