@@ -9,8 +9,7 @@ run:
 linters:
   default: none
   enable:
-    # Wrong code: the checks of go vet, whose run here adds nothing but time to
-    # fix; kept so that an editor which runs only this tool shows them.
+    # Wrong code: two checks that go vet lacks. The others run as go vet.
     - govet
     # Wrong or pointless code beyond vet; the largest and calmest of the sets.
     - staticcheck
@@ -49,6 +48,7 @@ linters:
         - fmt.Fprintf
         - fmt.Fprintln
     govet:
+      disable-all: true
       # nilness needs the whole program's types and finds what tests miss.
       enable:
         - nilness

@@ -71,6 +71,7 @@ require (
 )
 
 tool (
+	github.com/phantomdb/phantomdb/harness/cmd/benchgate
 	github.com/phantomdb/phantomdb/harness/cmd/phantom
 	golang.org/x/perf/cmd/benchstat
 )

@@ -38,7 +38,7 @@ var (
 	// usesLine is a line that names an action, and pinned one that says which commit of it: a tag
 	// can be moved to another.
 	usesLine = regexp.MustCompile(`(?m)^[ -]*uses:.*$`)
-	pinned   = regexp.MustCompile(`uses: [\w-]+/[\w./-]+@[0-9a-f]{40} # v\d+\.\d+\.\d+$`)
+	pinned   = regexp.MustCompile(`uses: [\w-]+/[\w./-]+@[0-9a-f]{40} # v\d+\.\d+\.\d+$|uses: \./\.github/actions/\w+$`)
 	// scripts are those of this repository in a command.
 	scripts = regexp.MustCompile(`\.ci/\w+`)
 )
@@ -101,12 +101,17 @@ func TestWorkflows(t *testing.T) {
 	files, err := filepath.Glob(filepath.Join(".github", "workflows", "*.yml"))
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
-	// Others copy this one.
-	for _, file := range append(files, filepath.Join(".github", "actions", "benchgate", "comment.yml")) {
+	for _, file := range files {
 		text, err := os.ReadFile(file)
 		require.NoError(t, err)
 		require.Empty(t, checkWorkflow(string(text)), file)
 	}
+	setup := read(t, ".github/actions/setup/action.yml")
+	require.Contains(t, setup, "default: '"+goVersion()+"'")
+	for _, line := range usesLine.FindAllString(setup, -1) {
+		require.Regexp(t, pinned, line)
+	}
+	require.Contains(t, read(t, ".ci/lib.sh"), "go_version=go"+strings.TrimSuffix(goVersion(), "x"))
 }
 
 // TestWorkflowsReject shows that every rule can fail.
@@ -160,18 +165,20 @@ func TestFailedRunIsReportedInAnIssue(t *testing.T) {
 case "$1 $2" in
 "run download") exit 1 ;;
 "issue list") echo "$OPEN" ;;
+"issue view") echo "Failed jobs: $BEFORE." ;;
 *) echo "$1 $2 $3" ;;
 esac
 `
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "gh"), []byte(gh), 0o755))
-	for _, c := range []struct{ open, result, want string }{
-		{"", "failure", "issue create --title"},
-		{"7", "cancelled", "issue edit 7"},
-		{"7", "success", "issue close 7"},
-		{"", "success", ""},
+	for _, c := range []struct{ open, before, result, want string }{
+		{"", "", "failure", "issue create --title"},
+		{"7", "no-such-job", "cancelled", "issue edit 7"},
+		{"7", "another-job", "failure", "issue comment 7"},
+		{"7", "no-such-job", "success", "issue close 7"},
+		{"", "", "success", ""},
 	} {
 		cmd := exec.CommandContext(t.Context(), bash, filepath.Join(".ci", "tell"), "It has failed", "no-such-job="+c.result)
-		cmd.Env = append(os.Environ(), "PATH="+dir+string(filepath.ListSeparator)+os.Getenv("PATH"), "OPEN="+c.open, "GITHUB_RUN_ID=1")
+		cmd.Env = append(os.Environ(), "PATH="+dir+string(filepath.ListSeparator)+os.Getenv("PATH"), "OPEN="+c.open, "BEFORE="+c.before, "GITHUB_RUN_ID=1")
 		out, err := cmd.CombinedOutput()
 		require.NoError(t, err, "%s", out)
 		lines := strings.Split(strings.TrimSpace(string(out)), "\n")

@@ -1,6 +1,16 @@
 # Functions that the scripts of this folder share; they source it.
 # shellcheck shell=bash
 
+# The pinned tools. The linters in Go have their versions in .ci/tools/go.mod.
+go_version=go1.26.8 # unless the machine has another release of this minor version
+shellcheck_version=0.9.0
+ci_cache=${XDG_CACHE_HOME:-$HOME/.cache}/phantomdb-ci
+
+# sized FULL SHORT prints FULL, or SHORT in a rehearsal: see .ci/rehearse.
+sized() {
+	if [ -n "${REHEARSAL:-}" ]; then printf '%s\n' "$2"; else printf '%s\n' "$1"; fi
+}
+
 # as_root COMMAND... runs a command of the system's package manager.
 as_root() {
 	if [ "$(id -u)" = 0 ]; then "$@"; else sudo "$@"; fi
@@ -18,13 +28,45 @@ install() {
 	as_root apt-get update -q && as_root apt-get install -q -y --no-install-recommends "$@"
 }
 
-# find_go finds Go, or installs it.
+# find_programs NAME... installs the programs that are missing, from the packages of the same names.
+find_programs() {
+	local name
+	for name in "$@"; do command -v "$name" >/dev/null || install "$name" "$name" || return 1; done
+}
+
+# find_go finds or installs the Go of the cost budgets and the simulator, and sets the build environment.
 find_go() {
+	local root
 	if ! command -v go >/dev/null && [ -x /usr/local/go/bin/go ]; then
 		export PATH=$PATH:/usr/local/go/bin
 	fi
-	# Any Go from 1.21 on fetches the version that go.mod asks for.
-	command -v go >/dev/null || install Go golang-go ca-certificates
+	# Any Go from 1.21 on fetches another version.
+	command -v go >/dev/null || install Go golang-go ca-certificates || return 1
+	root=$(go env GOROOT)
+	if [[ $(go env GOVERSION) != "${go_version%.*}".* || $root == "$(go env GOMODCACHE)"/* ]]; then
+		# Through a link, because the simulator cannot change a toolchain whose path is in the module cache.
+		root=$(GOROOT='' GOTOOLCHAIN=$go_version go env GOROOT) && mkdir -p "$ci_cache" && ln -sfn "$root" "$ci_cache/$go_version" || return 1
+		export GOROOT=$ci_cache/$go_version PATH=$ci_cache/$go_version/bin:$PATH GOTOOLCHAIN=local
+	fi
+	. .ci/env
+}
+
+# find_postgres puts the reference version of PostgreSQL first on the path, and installs it if necessary. Tests compare SQL results
+# with it. They fail without it from then on, and do not skip.
+find_postgres() {
+	local version debian
+	version=$(sed -n 's/^const referenceVersion = "\(.*\)"/\1/p' harness/target/postgres/need.go)
+	debian=/usr/lib/postgresql/$version/bin
+	if [[ $(initdb --version 2>/dev/null) != *" $version."* ]]; then
+		if [ ! -x "$debian/initdb" ]; then
+			install "PostgreSQL $version" postgresql-common || return 1
+			# A distribution has one version. The project's own repository has all.
+			apt-cache show "postgresql-$version" >/dev/null 2>&1 || as_root /usr/share/postgresql-common/pgdg/apt.postgresql.org.sh -y || return 1
+			install "PostgreSQL $version" "postgresql-$version" || return 1
+		fi
+		export PATH=$debian:$PATH
+	fi
+	export PHANTOM_POSTGRES=1
 }
 
 # needs finds Go, a C compiler and PostgreSQL, or installs them.
@@ -32,13 +74,39 @@ needs() {
 	find_go || return 1
 	# The race detector needs cgo, and cgo a C compiler.
 	command -v "$(go env CC)" >/dev/null || install 'a C compiler' gcc libc6-dev || return 1
-	# SQL results are compared with PostgreSQL's. Tests skip that without a server, and fail
-	# if they are told that there is one.
-	postgres() { command -v initdb || compgen -G '/usr/lib/postgresql/*/bin/initdb'; }
-	if postgres >/dev/null || { command -v apt-get >/dev/null && install PostgreSQL postgresql; }; then
-		export PHANTOM_POSTGRES=1
-	fi
-	go version
+	find_postgres && go version
+}
+
+# from_conda DIRECTORY NAME VERSION copies conda-forge's build of a program into a directory, if micromamba is installed and finds it.
+from_conda() {
+	command -v micromamba >/dev/null && timeout 90 micromamba create -q -y --no-deps -p "$1/conda" -c conda-forge "$2==$3" &&
+		cp "$1/conda/bin/$2" "$1/" && "$1/$2" --version
+	local status=$?
+	rm -rf "$1/conda"
+	[ "$status" = 0 ] || rm -f "$1/$2"
+	return "$status"
+}
+
+# find_shellcheck puts the pinned shellcheck first on the path. Other versions have other findings.
+find_shellcheck() {
+	local dir=$ci_cache/shellcheck-$shellcheck_version
+	is_pinned() { [[ $(shellcheck --version 2>/dev/null) == *"version: $shellcheck_version"* ]]; }
+	export PATH=$dir:$PATH
+	is_pinned || { mkdir -p "$dir" && from_conda "$dir" shellcheck "$shellcheck_version"; } || install shellcheck shellcheck
+	hash -r
+	is_pinned || { printf 'shellcheck %s is missing: put it into %s\n' "$shellcheck_version" "$dir" && return 1; }
+}
+
+# find_peers installs the servers that phantom-adapter drives.
+find_peers() {
+	local server
+	PATH=$PATH:/usr/sbin
+	command -v mariadbd || install MariaDB mariadb-server-core mariadb-client-core || return 1
+	for server in etcd-server redis-server; do
+		command -v "${server/etcd-server/etcd}" && continue
+		install "$server" "$server" || return 1
+		as_root systemctl disable --now "${server/etcd-server/etcd}" || true # phantom starts its own
+	done
 }
 
 # find_browser sets PHANTOM_CHROMIUM to a browser, or installs one.
@@ -122,16 +190,19 @@ fetch_artifact() {
 	[ -d "_artifacts/$1" ] || gh run download "$GITHUB_RUN_ID" --name "$1" --dir "_artifacts/$1" || printf 'nothing is there from %s\n' "$1"
 }
 
-# issue TITLE STATE FILE opens the issue with that title, with the text of a file, or closes it,
-# with that text as a comment. It does nothing if the issue is already in that state.
+# issue TITLE STATE FILE opens the issue with that title, with the text of a file, or closes it, with that text as a comment. An open
+# issue gets the new text. An edit notifies no user, so it also gets a comment if the first line of its text changes.
 issue() {
-	local title=$1 state=$2 text number
+	local title=$1 state=$2 text number before
 	# The text of an issue holds 65,536 characters.
 	text=$(head -c 60000 "$3")
-	number=$(gh issue list --state open --search "in:title \"$title\"" --json number,title --jq "map(select(.title == \"$title\"))[0].number") || return
+	number=$(gh issue list --state open --search "in:title \"$title\"" --json number,title --jq "map(select(.title == \"$title\"))[0].number // empty") || return
 	case $state$number in
 	open) gh issue create --title "$title" --body "$text" ;;
-	open*) gh issue edit "$number" --body "$text" ;;
+	open*)
+		before=$(gh issue view "$number" --json body --jq .body) && gh issue edit "$number" --body "$text" || return
+		[ "${before%%$'\n'*}" = "${text%%$'\n'*}" ] || gh issue comment "$number" --body "${text%%$'\n'*}"
+		;;
 	closed) ;;
 	closed*) gh issue close "$number" --comment "$text" ;;
 	esac
@@ -171,12 +242,11 @@ released_commit() {
 	fi
 }
 
-# released_source VERSION prints a directory with the files of a release, which must not be changed. Go's build cache
-# is keyed by directory, so scripts that use this one compile a release once between them.
+# released_source VERSION prints a directory with the files of a release, which must not be changed.
 released_source() {
 	local commit kept work
 	commit=$(released_commit "$1") || return
-	kept=${XDG_CACHE_HOME:-$HOME/.cache}/phantomdb-ci/released-$commit
+	kept=$ci_cache/released-$commit
 	if [ ! -d "$kept/source" ]; then
 		mkdir -p "$kept" && work=$(mktemp -d "$kept/unpack.XXXXXX") && mkdir "$work/source" || return
 		# Renamed when complete. The rename fails if a concurrent script was first.
@@ -203,6 +273,24 @@ budget_reasons() {
 		n = split(units[$2], unit, " ")
 		for (i = 1; i <= n; i++) printf "--accept=%s/mix=%s/* %s %s\n", benchmark[path[parts - 1]], mix[path[1]], unit[i], reason
 	}' "$1"
+}
+
+# image_version prints the version of the image that the Kubernetes manifest names, which the next release must have.
+image_version() {
+	sed -n 's|^ *image: .*:\(.*\)|\1|p' harness/cmd/phantom/deploy/kubernetes.yaml
+}
+
+# packages_with PATTERN prints the packages whose tests have a line that matches. go test would link the others too, which are most.
+packages_with() {
+	local package dir
+	go list -find -f '{{.ImportPath}} {{.Dir}}' ./... | while read -r package dir; do
+		if grep -qs "$1" "$dir"/*_test.go; then printf '%s\n' "$package"; fi
+	done
+}
+
+# bench_pattern prints a pattern for -bench that selects the benchmarks on its input, whose lines have a package and a name.
+bench_pattern() {
+	awk '{ gsub("/", "$/^", $2); print "^Benchmark" $2 "$" }' | sort -u | paste -s -d '|' -
 }
 
 # fetch_trend REMOTE updates the branch trend. It fails if it cannot determine whether the branch exists: without it

@@ -3,7 +3,7 @@
 url=() pids=('' '') groups=('' '') replicated=false
 data=$dir/data
 chmod 755 "$dir"
-bin=$(dirname "$(realpath "$(command -v initdb || compgen -G '/usr/lib/postgresql/*/bin/initdb' | sort -V | tail -1)")")
+bin=$(dirname "$(realpath "$(command -v initdb)")")
 # PostgreSQL refuses to run as root.
 as=()
 [ "$(id -u)" != 0 ] || as=(setpriv --reuid=postgres --regid=postgres --clear-groups)
@@ -115,7 +115,7 @@ mib() { du -sm "$data/$1" 2>/dev/null | cut -f1; }
 # stop ends the servers, and removes their data.
 stop() {
 	[ -z "${limit_note:-}" ] || notes+="$limit_note The tables took $(mib primary/base) MiB of disk in PostgreSQL, and $(mib node0/stores) MiB in PhantomDB."$'\n'
-	# shellcheck disable=SC2086 # lists of numbers. SIGQUIT ends PostgreSQL without a checkpoint
+	# shellcheck disable=SC2048,SC2086 # lists of numbers. SIGQUIT ends PostgreSQL without a checkpoint
 	{ kill -QUIT ${pids[0]} || true; kill -KILL ${pids[1]} || true; [ -z "${pids[0]}${pids[1]}" ] || wait ${pids[*]} || true; } 2>/dev/null
 	remove_groups
 	rm -rf "$data"

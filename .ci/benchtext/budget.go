@@ -13,8 +13,7 @@ import (
 
 const module = "github.com/phantomdb/phantomdb"
 
-// The budget of the quick mode, which a newcomer waits for, on two cores and
-// without compiling.
+// The budget of the quick mode, which a newcomer waits for. quickTotal is on two cores and without compiling.
 const (
 	quickCases  = 200
 	quickLength = 250 * time.Millisecond
@@ -31,40 +30,50 @@ type share struct {
 }
 
 // shares divides the time of the cases among the layers; the root measures all of
-// them together. Booting counts in the total alone: it is a time that was
-// measured, on a machine that may have been busy, and the total has a margin.
+// them together. Booting counts only in the total, which is measured.
 var shares = []share{
 	{"consensus", time.Minute}, {"cluster", 30 * time.Second}, {"txn", time.Minute}, {"query", time.Minute},
 	{"", 20 * time.Second}, {"harness", 20 * time.Second},
 }
 
-// checkBudget estimates the duration of the quick mode, from a run of every case
-// once: the time of each package there is that of booting, and every case adds
-// its length. It prints the estimate to w, and returns the limits that it exceeds.
-func checkBudget(file string, w io.Writer) (problems []string, err error) {
+// checkTotal prints to w how long the packages of a run of the quick mode took, and returns a problem if that exceeds quickTotal. A
+// run in which other programs disturbed most cases has no verdict.
+func checkTotal(file string, w io.Writer) (problems []string, err error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return nil, err
 	}
-	took := map[string]time.Duration{}
-	boot := time.Duration(0)
+	var total time.Duration
+	cases, busy := 0, 0
 	for line := range strings.Lines(string(text)) {
-		f := strings.Fields(line)
-		if len(f) < 3 || f[0] != "ok" {
-			continue
+		switch f := strings.Fields(line); {
+		case len(f) >= 3 && f[0] == "ok":
+			d, err := time.ParseDuration(f[2])
+			if err != nil {
+				return nil, fmt.Errorf("%s: %q: expected a package and its time: %w", file, strings.TrimSpace(line), err)
+			}
+			total += d
+		case slices.Contains(f, "ns/op"):
+			if cases++; slices.Contains(f, "other-cpu") {
+				busy++
+			}
 		}
-		d, err := time.ParseDuration(f[2])
-		if err != nil {
-			return nil, fmt.Errorf("%s: %q: expected a package and its time: %w", file, strings.TrimSpace(line), err)
-		}
-		boot += d
 	}
+	fmt.Fprintf(w, "quick mode: %v of %v; other programs were busy during %d of %d cases\n", total.Round(time.Second), quickTotal, busy, cases)
+	if total > quickTotal && 2*busy <= cases {
+		problems = append(problems, fmt.Sprintf("quick mode: %v: expected at most %v", total.Round(time.Second), quickTotal))
+	}
+	return problems, nil
+}
+
+// checkCases prints the number of cases in a run to w, and returns the limits that their lengths in the quick mode exceed.
+func checkCases(file string, w io.Writer) (problems []string) {
+	took := map[string]time.Duration{}
 	cases := casesOf(file)
 	for c := range cases {
 		pkg, _, _ := strings.Cut(c, " ")
 		took[layerOf(pkg)] += time.Duration(quickFactor * float64(quickLength))
 	}
-	total := boot
 	for layer := range took {
 		if !slices.ContainsFunc(shares, func(s share) bool { return s.layer == layer }) {
 			problems = append(problems, fmt.Sprintf("quick mode: the cases of %s have no share of the time: expected one in shares", layer))
@@ -72,7 +81,6 @@ func checkBudget(file string, w io.Writer) (problems []string, err error) {
 	}
 	slices.Sort(problems)
 	for _, s := range shares {
-		total += took[s.layer]
 		if took[s.layer] > s.share {
 			problems = append(problems, fmt.Sprintf("quick mode: the cases of %s take %v: expected at most %v", layerName(s.layer), took[s.layer].Round(time.Second), s.share))
 		}
@@ -80,12 +88,8 @@ func checkBudget(file string, w io.Writer) (problems []string, err error) {
 	if len(cases) > quickCases {
 		problems = append(problems, fmt.Sprintf("quick mode: %d cases: expected at most %d", len(cases), quickCases))
 	}
-	if total > quickTotal {
-		problems = append(problems, fmt.Sprintf("quick mode: %v: expected at most %v", total.Round(time.Second), quickTotal))
-	}
-	fmt.Fprintf(w, "quick mode: %d cases of %d, %v of %v, of it %v to boot\n",
-		len(cases), quickCases, total.Round(time.Second), quickTotal, boot.Round(time.Second))
-	return problems, nil
+	fmt.Fprintf(w, "quick mode: %d cases of %d\n", len(cases), quickCases)
+	return problems
 }
 
 // casesOf returns the cases of a run as "package name". The line of one kind of

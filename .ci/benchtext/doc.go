@@ -16,7 +16,6 @@
 //     particular that a value declared exact is not;
 //   - benchfilter loses a result.
 //
-// Otherwise it prints benchstat's tables. With -quick the first file must be a
-// run of every case once, and it fails as well if the quick mode would break
-// its budget: the time that booting took there, and the length of the cases.
+// Otherwise it prints benchstat's tables. With -quick it fails as well if a layer has too many cases in the first file. With -timed
+// that file must be a run of the quick mode, and it fails if that took too long on an idle machine.
 package main

@@ -18,8 +18,9 @@ import (
 )
 
 func main() {
-	quick := flag.Bool("quick", false, "check the budget of the quick mode against the first file")
-	flag.Usage = func() { fmt.Fprintln(os.Stderr, "usage: benchtext [-quick] FILE...") }
+	quick := flag.Bool("quick", false, "check the number of cases of the quick mode in the first file")
+	timed := flag.Bool("timed", false, "check the duration of the quick mode in the first file")
+	flag.Usage = func() { fmt.Fprintln(os.Stderr, "usage: benchtext [-quick] [-timed] FILE...") }
 	flag.Parse()
 	if flag.NArg() == 0 {
 		flag.Usage()
@@ -27,8 +28,11 @@ func main() {
 	}
 	problems, err := run(flag.Args(), os.Stdout)
 	if err == nil && *quick {
+		problems = append(problems, checkCases(flag.Arg(0), os.Stderr)...)
+	}
+	if err == nil && *timed {
 		var more []string
-		more, err = checkBudget(flag.Arg(0), os.Stderr)
+		more, err = checkTotal(flag.Arg(0), os.Stderr)
 		problems = append(problems, more...)
 	}
 	if err != nil {

@@ -21,10 +21,7 @@ jobs:
         with:
           persist-credentials: false
           fetch-depth: 0 # .ci/nightly compares with the latest release, and bisects
-      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
-        with:
-          go-version: '1.26.x'
-          check-latest: true
+      - uses: ./.github/actions/setup
       - run: .ci/nightly
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         # The artifacts matter most when a baseline was missed.
@@ -44,10 +41,7 @@ jobs:
       - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
         with:
           persist-credentials: false
-      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
-        with:
-          go-version: '1.26.x'
-          check-latest: true
+      - uses: ./.github/actions/setup
       - run: .ci/faults
         env:
           # Different faults every night; the log has the seeds.
@@ -60,6 +54,23 @@ jobs:
           if-no-files-found: error
           retention-days: 90
 
+  quick:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - run: .ci/quick
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        if: always()
+        with:
+          name: quick
+          path: _artifacts/quick
+          if-no-files-found: error
+          retention-days: 90
+
   # Other seeds every night.
   simulate:
     runs-on: ubuntu-24.04
@@ -68,11 +79,11 @@ jobs:
       - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
         with:
           persist-credentials: false
-      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
-        with:
-          go-version: '1.26.x'
-          check-latest: true
-      - run: .ci/simulate --saved 20 --seed "$((GITHUB_RUN_NUMBER * 10000))" --seeds 10000
+      - uses: ./.github/actions/setup
+      - run: .ci/simulate --saved "$SAVED" --seed "$((GITHUB_RUN_NUMBER * 10000))" --seeds "$SEEDS"
+        env:
+          SAVED: ${{ vars.SIMULATE_SAVED || 20 }}
+          SEEDS: ${{ vars.SIMULATE_SEEDS || 10000 }}
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: failure()
         with:
@@ -85,7 +96,7 @@ jobs:
 
   # This job has write access to the repository, so it runs as little as possible.
   record:
-    needs: [measure, faults, simulate]
+    needs: measure
     # Runs that missed a baseline are recorded too; manual runs on other branches are not.
     if: ${{ !cancelled() && (github.event_name == 'schedule' || github.ref == 'refs/heads/main') }}
     runs-on: ubuntu-24.04
@@ -94,13 +105,13 @@ jobs:
       actions: read
       contents: write
       issues: write
+    outputs:
+      reported: ${{ steps.record.outputs.reported }}
     steps:
       - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
-      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
-        with:
-          go-version: '1.26.x'
-          check-latest: true
-      - run: |
+      - uses: ./.github/actions/setup
+      - id: record
+        run: |
           gh run download "$GITHUB_RUN_ID" --name nightly --dir _artifacts/nightly
           git config user.name 'github-actions[bot]'
           git config user.email '41898282+github-actions[bot]@users.noreply.github.com'
@@ -109,13 +120,6 @@ jobs:
           GH_TOKEN: ${{ github.token }}
           PHANTOM_PUSH: origin
           PHANTOM_ISSUE: '1'
-      - run: .ci/tell 'The nightly run has failed' "nightly=$RESULT" "faults=$FAULTS" "simulate=$SIMULATE"
-        if: ${{ !cancelled() }}
-        env:
-          GH_TOKEN: ${{ github.token }}
-          RESULT: ${{ needs.measure.result }}
-          FAULTS: ${{ needs.faults.result }}
-          SIMULATE: ${{ needs.simulate.result }}
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: always()
         with:
@@ -127,6 +131,29 @@ jobs:
         if: ${{ !cancelled() && vars.PAGES == 'true' }}
         with:
           path: _artifacts/record/site
+
+  notify:
+    needs: [measure, faults, quick, simulate, record]
+    if: ${{ !cancelled() && needs.record.result != 'skipped' }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    permissions:
+      actions: read
+      contents: read
+      issues: write
+    steps:
+      - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
+        with:
+          persist-credentials: false
+      - run: .ci/tell 'The nightly run has failed' "nightly=$MEASURE" "faults=$FAULTS" "quick=$QUICK" "simulate=$SIMULATE" "record=$RECORD"
+        env:
+          GH_TOKEN: ${{ github.token }}
+          MEASURE: ${{ needs.measure.result }}
+          FAULTS: ${{ needs.faults.result }}
+          QUICK: ${{ needs.quick.result }}
+          SIMULATE: ${{ needs.simulate.result }}
+          # A regression in the trend has an issue of its own.
+          RECORD: ${{ needs.record.outputs.reported && 'success' || needs.record.result }}
 
   # The last report and the trend as a website: for repositories whose Pages are built by Actions,
   # and whose variable PAGES is true.

@@ -61,10 +61,7 @@ jobs:
       - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
         with:
           persist-credentials: false
-      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
-        with:
-          go-version: '1.26.x'
-          check-latest: true
+      - uses: ./.github/actions/setup
       - run: .ci/probe
         env:
           PHANTOMDB_NODES: ${{ inputs.nodes }}

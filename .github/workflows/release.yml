@@ -1,6 +1,6 @@
 name: release
 
-# A pushed tag gets a draft with the reports, which is published when all has passed: nothing can be
+# A pushed tag gets a draft with the binaries and the reports, which is published when all has passed: nothing can be
 # added to an immutable release afterwards. If something failed, a person decides on the draft.
 on:
   push:
@@ -21,10 +21,7 @@ jobs:
       - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
         with:
           persist-credentials: false
-      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
-        with:
-          go-version: '1.26.x'
-          check-latest: true
+      - uses: ./.github/actions/setup
       - run: .ci/release
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: always()
@@ -43,10 +40,7 @@ jobs:
       - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
         with:
           persist-credentials: false
-      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
-        with:
-          go-version: '1.26.x'
-          check-latest: true
+      - uses: ./.github/actions/setup
       - run: .ci/soak
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: always()
@@ -58,26 +52,50 @@ jobs:
           if-no-files-found: error
           retention-days: 90
 
-  # This job has write access to the repository, so it runs as little as possible.
-  publish:
-    needs: [baselines, soak]
-    # The reports are attached also if a baseline was missed.
-    if: ${{ !cancelled() }}
+  binaries:
     runs-on: ubuntu-24.04
-    timeout-minutes: 10
-    permissions:
-      actions: read
-      contents: write
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
         with:
           persist-credentials: false
-      - run: .ci/attach "$TAG" release soak
+          fetch-depth: 0 # Go takes the version from the tags
+      - uses: ./.github/actions/setup
+      - run: .ci/binaries "$TAG"
+        env:
+          TAG: ${{ github.ref_name }}
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        if: always()
+        with:
+          name: binaries
+          path: |
+            _artifacts/binaries/phantomdb_*
+            _artifacts/binaries/checksums.txt
+          if-no-files-found: error
+          retention-days: 90
+
+  # This job has write access to the repository, so it runs as little as possible.
+  publish:
+    needs: [baselines, soak, binaries]
+    # The reports are attached also if a baseline was missed.
+    if: ${{ !cancelled() }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    permissions:
+      actions: read
+      contents: write
+      packages: write
+    steps:
+      - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
+        with:
+          persist-credentials: false
+      - run: .ci/attach "$TAG" release soak binaries
         env:
           GH_TOKEN: ${{ github.token }}
           TAG: ${{ github.ref_name }}
-      - run: gh release edit "$TAG" --draft=false
-        if: ${{ needs.baselines.result == 'success' && needs.soak.result == 'success' }}
+      # The image first: the release's manifest names it.
+      - run: .ci/image && gh release edit "$TAG" --draft=false
+        if: ${{ needs.baselines.result == 'success' && needs.soak.result == 'success' && needs.binaries.result == 'success' }}
         env:
           GH_TOKEN: ${{ github.token }}
           TAG: ${{ github.ref_name }}

@@ -20,10 +20,7 @@ jobs:
       - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
         with:
           persist-credentials: false
-      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
-        with:
-          go-version: '1.26.x'
-          check-latest: true
+      - uses: ./.github/actions/setup
       - run: .ci/stress
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: always()
@@ -42,10 +39,7 @@ jobs:
       - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
         with:
           persist-credentials: false
-      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
-        with:
-          go-version: '1.26.x'
-          check-latest: true
+      - uses: ./.github/actions/setup
       - run: .ci/soak
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: always()
@@ -64,10 +58,7 @@ jobs:
       - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
         with:
           persist-credentials: false
-      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
-        with:
-          go-version: '1.26.x'
-          check-latest: true
+      - uses: ./.github/actions/setup
       - run: .ci/mutate
         env:
           # Different mutants every week; the summary has the seed.
@@ -90,10 +81,7 @@ jobs:
       - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
         with:
           persist-credentials: false
-      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
-        with:
-          go-version: '1.26.x'
-          check-latest: true
+      - uses: ./.github/actions/setup
       - run: .ci/programs
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: always()
@@ -111,10 +99,7 @@ jobs:
       - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
         with:
           persist-credentials: false
-      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
-        with:
-          go-version: '1.26.x'
-          check-latest: true
+      - uses: ./.github/actions/setup
       - run: .ci/versus
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: always()
@@ -129,7 +114,7 @@ jobs:
   pgbench:
     runs-on: ubuntu-24.04
     container:
-      image: golang:1.26-bookworm # Debian 12 has PostgreSQL 15
+      image: golang:1.26-bookworm
       # The script limits the servers' memory by control groups. --init reaps the processes of a stopped PostgreSQL.
       options: --init --cgroupns=host --volume /sys/fs/cgroup:/sys/fs/cgroup:rw
     timeout-minutes: 90
@@ -167,12 +152,12 @@ jobs:
 
   answers:
     runs-on: ubuntu-24.04
-    container: golang:1.26-bookworm # Debian 12 has PostgreSQL 15
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
         with:
           persist-credentials: false
+      - uses: ./.github/actions/setup
       - run: .ci/answers
 
   # The simulator must find the faults behind past fixes again.
@@ -183,11 +168,10 @@ jobs:
       - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
         with:
           persist-credentials: false
-      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
-        with:
-          go-version: '1.26.x'
-          check-latest: true
-      - run: .ci/simulate --undo each
+      - uses: ./.github/actions/setup
+      - run: .ci/simulate --undo each --fixes "$FIXES"
+        env:
+          FIXES: ${{ vars.SIMULATE_FIXES || 0 }} # all
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: failure()
         with:
@@ -198,8 +182,48 @@ jobs:
           if-no-files-found: ignore
           retention-days: 90
 
+  upgrades:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
+        with:
+          persist-credentials: false
+          fetch-depth: 0 # the releases are built from the history
+      - uses: ./.github/actions/setup
+      - run: .ci/upgrades
+
+  # Runs the README's commands as they stand, with an empty cache.
+  readme:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
+        with:
+          go-version: '1.26.x'
+          check-latest: true
+          cache: false
+      - run: go test -timeout=80m -v -run "$TESTS" . -readme.whole
+        env:
+          TESTS: ${{ vars.README_TESTS || 'TestReadme' }}
+
+  # Runs a short form of all jobs, so that those of a release do not fail on the day.
+  rehearse:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 150
+    steps:
+      - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
+        with:
+          persist-credentials: false
+          fetch-depth: 0
+      - uses: ./.github/actions/setup
+      - run: .ci/rehearse
+
   notify:
-    needs: [stress, soak, mutate, programs, versus, pgbench, timezones, answers, undo]
+    needs: [stress, soak, mutate, programs, versus, pgbench, timezones, answers, undo, upgrades, readme, rehearse]
     if: ${{ !cancelled() }}
     runs-on: ubuntu-24.04
     timeout-minutes: 10
@@ -211,15 +235,7 @@ jobs:
       - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
         with:
           persist-credentials: false
-      - run: .ci/tell 'The weekly run has failed' "stress=$STRESS" "soak=$SOAK" "mutate=$MUTATE" "programs=$PROGRAMS" "versus=$VERSUS" "pgbench=$PGBENCH" "timezones=$TIMEZONES" "answers=$ANSWERS" "undo=$UNDO"
+      - run: jq -r 'to_entries[] | "\(.key)=\(.value.result)"' <<<"$JOBS" | xargs .ci/tell 'The weekly run has failed'
         env:
           GH_TOKEN: ${{ github.token }}
-          STRESS: ${{ needs.stress.result }}
-          SOAK: ${{ needs.soak.result }}
-          MUTATE: ${{ needs.mutate.result }}
-          PROGRAMS: ${{ needs.programs.result }}
-          VERSUS: ${{ needs.versus.result }}
-          PGBENCH: ${{ needs.pgbench.result }}
-          TIMEZONES: ${{ needs.timezones.result }}
-          ANSWERS: ${{ needs.answers.result }}
-          UNDO: ${{ needs.undo.result }}
+          JOBS: ${{ toJSON(needs) }}

@@ -24,7 +24,8 @@ import (
 	"strings"
 
 	"golang.org/x/exp/apidiff"
-	"golang.org/x/tools/go/packages"
+
+	"github.com/phantomdb/phantomdb/.ci/tools/sources"
 )
 
 func main() {
@@ -117,39 +118,18 @@ func incompatibleChanges(old, current *api) (changes []string) {
 	return changes
 }
 
-// loadAPI reads the API of the module in a directory. Types come from the compiler's export data: the tests compile
-// the working tree anyway, and .ci/released the releases, so most of it is in the build cache.
+// loadAPI reads the API of the module in a directory.
 func loadAPI(dir string) (*api, error) {
-	all, err := loadPackages(dir, packages.NeedName|packages.NeedModule, "./...")
-	if err != nil {
-		return nil, err
-	}
-	var importable []string
-	for _, p := range all {
-		if p.Name != "main" && !isInternal(p.PkgPath) {
-			importable = append(importable, p.PkgPath)
-		}
-	}
-	typed, err := loadPackages(dir, packages.NeedName|packages.NeedTypes, importable...)
+	all, err := sources.Load(sources.Options{Dir: dir}, "./...")
 	if err != nil {
 		return nil, err
 	}
 	a := &api{module: &apidiff.Module{Path: all[0].Module.Path}}
-	for _, p := range typed {
-		a.module.Packages = append(a.module.Packages, p.Types)
+	for _, p := range all {
+		if p.Name != "main" && !isInternal(p.PkgPath) {
+			a.module.Packages = append(a.module.Packages, p.Types)
+		}
 	}
 	a.names, err = surface(dir)
 	return a, err
-}
-
-// loadPackages returns at least one package, and an error if one is broken.
-func loadPackages(dir string, mode packages.LoadMode, patterns ...string) ([]*packages.Package, error) {
-	found, err := packages.Load(&packages.Config{Mode: mode, Dir: dir, BuildFlags: []string{"-buildvcs=false"}}, patterns...)
-	if err != nil {
-		return nil, err
-	}
-	if packages.PrintErrors(found) > 0 || len(found) == 0 {
-		return nil, fmt.Errorf("%s: %d packages, some of which are broken", dir, len(found))
-	}
-	return found, nil
 }

@@ -1,6 +1,6 @@
 // Command typecheck type-checks packages and their tests for another operating system:
 //
-//	GOOS=windows CGO_ENABLED=0 typecheck ./...
+//	GOOS=windows typecheck ./...
 //
 // It reads the sources of all that they import and compiles nothing, which takes a fraction of
 // the time of go vet where nothing was compiled for that system before.
@@ -10,20 +10,12 @@ import (
 	"fmt"
 	"os"
 
-	"golang.org/x/tools/go/packages"
+	"github.com/phantomdb/phantomdb/.ci/tools/sources"
 )
 
 func main() {
-	found, err := packages.Load(&packages.Config{Mode: packages.LoadAllSyntax, Tests: true}, os.Args[1:]...)
-	if err != nil {
+	if _, err := sources.Load(sources.Options{Dir: ".", Bodies: true}, os.Args[1:]...); err != nil {
 		fmt.Fprintln(os.Stderr, "typecheck:", err)
-		os.Exit(1)
-	}
-	if len(found) == 0 {
-		fmt.Fprintf(os.Stderr, "typecheck: no packages match %q\n", os.Args[1:])
-		os.Exit(1)
-	}
-	if packages.PrintErrors(found) > 0 {
 		os.Exit(1)
 	}
 }

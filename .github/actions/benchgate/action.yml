@@ -22,7 +22,7 @@ inputs:
       Smallest change that counts, one rule a line or with commas between them: 10%, allocs/op=0%, Put/*=20%, Get B/op=5%.
       By default 5 % for times and rates, 15 % for p99 and 1 % for counters.
   accept:
-    description: Intended regressions, one a line, as in the trailer Benchmark-Accept. A benchmark, optionally a unit, and a reason.
+    description: Intended regressions, one a line, as after Benchmark-Accept in a commit message. A benchmark, optionally a unit, and a reason.
   fail-on:
     description: >-
       What fails the job: "counters" for allocations, bytes and other counts, and for benchmarks that were left out, while

@@ -33,8 +33,8 @@ out=$work/results
 mkdir "$out"
 # The action's module chooses its own Go. setup-go forbids that for all later steps (GOTOOLCHAIN=local), and the flags
 # and the workspace of the measured module must not apply to this build.
-GOTOOLCHAIN=auto GOWORK=off GOFLAGS=-buildvcs=false CGO_ENABLED=0 \
-	go build -C "$GITHUB_ACTION_PATH/../../.." -o "$work/" ./harness/cmd/benchgate ./harness/internal/githubaction
+GOTOOLCHAIN=auto GOWORK=off GOFLAGS='-buildvcs=false -trimpath -gcflags=all=-dwarf=false -ldflags=-w' CGO_ENABLED=0 \
+	go build -C "$GITHUB_ACTION_PATH/../../.." -o "$work/" ./harness/cmd/benchgate ./harness/internal/githubaction golang.org/x/perf/cmd/benchstat
 
 args=("$base" --budget="$BENCHGATE_BUDGET" --out="$out")
 if [ -n "$BENCHGATE_BENCH" ]; then args+=(--bench="$BENCHGATE_BENCH"); fi
@@ -52,4 +52,9 @@ add_lines() {
 add_lines --threshold "$BENCHGATE_THRESHOLD"
 add_lines --accept "$BENCHGATE_ACCEPT"
 "$work/benchgate" gate "${args[@]}" 2>&1 | tee "$out/log.txt" || true
+if [ -f "$out/gate.json" ]; then
+	# A line of package harness has twenty units, most of which repeat each other.
+	units='.unit:(sec/op OR B/op OR allocs/op OR B/s OR ops/s OR p99-sec OR msgs/op OR fsyncs/op)'
+	"$work/benchstat" -filter "$units" "base=$out/base.txt" "head=$out/head.txt" >"$out/benchstat.txt" 2>>"$out/log.txt" || true
+fi
 exec "$work/githubaction" "$BENCHGATE_FAIL_ON" "$out" "$(git rev-parse --show-prefix)"

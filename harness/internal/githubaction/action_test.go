@@ -181,6 +181,7 @@ func TestActionJudgesAPullRequest(t *testing.T) {
 	require.Contains(t, log, "\n::warning title=benchgate,file=work_test.go::ns/op of Fill (example.com/tiny): 1 us to 1.3 us, +30.0 %25\n")
 	require.Contains(t, summary, "## Performance gate: 1 regressed; warnings for 1 of the times and rates\n")
 	require.Contains(t, summary, "\nTimes only warn here")
+	require.Regexp(t, `(?s)### benchstat.*allocs/op.*\n    Fill\S* .*\+50\.00%`, summary)
 	require.Equal(t, "1", outputs["status"])
 	for _, file := range []string{outputs["summary"], outputs["folder"] + "/gate.json", outputs["folder"] + "/head.txt"} {
 		require.FileExists(t, file)

@@ -27,17 +27,17 @@ case "$*" in
 esac
 `
 
-// A pull request has one comment, from its first regression on, by its newest commit.
+// A pull request has one comment, by its newest commit.
 func TestCommentIsKeptUpToDate(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("this test runs a script")
 	}
-	for _, program := range []string{"bash", "unzip", "jq"} {
+	for _, program := range []string{"bash", "unzip"} {
 		if _, err := exec.LookPath(program); err != nil {
 			t.Skip(err)
 		}
 	}
-	text, err := os.ReadFile(filepath.Join(folder, "comment.yml"))
+	text, err := os.ReadFile(filepath.Join(folder, "../../workflows/comment.yml"))
 	require.NoError(t, err)
 	var workflow struct {
 		Jobs map[string]struct {
@@ -53,9 +53,9 @@ func TestCommentIsKeptUpToDate(t *testing.T) {
 
 	for _, c := range []struct{ name, pull, old, record, want string }{
 		{"first regression", "5", "", `{"status": 1}`, "new repos/a/b/issues/5/comments\n"},
-		{"nothing yet", "5", "", `{"status": 0}`, ""},
+		{"no regression", "5", "", `{"status": 0}`, "new repos/a/b/issues/5/comments\n"},
 		{"fixed", "5", `11\n12\n`, `{"status": 0}`, "update repos/a/b/issues/comments/11\n"},
-		{"not measured", "5", "", "", ""},
+		{"not measured", "5", "", "", "new repos/a/b/issues/5/comments\n"},
 		{"an older commit", "", `11\n`, `{"status": 1}`, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {

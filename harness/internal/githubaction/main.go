@@ -60,6 +60,9 @@ func reportGate(out io.Writer, getenv func(string) string, failOn, folder, prefi
 	}
 	// The command in it is for other machines.
 	text = bytes.ReplaceAll(text, []byte(" --out="+folder), nil)
+	if table, _ := os.ReadFile(filepath.Join(folder, "benchstat.txt")); len(table) > 0 { // there is none without pairs
+		text = append(text, benchstatSection(string(table))...)
+	}
 	if err := os.WriteFile(summary, text, 0o666); err != nil {
 		return 0, err
 	}
@@ -67,6 +70,22 @@ func reportGate(out io.Writer, getenv func(string) string, failOn, folder, prefi
 	return v.status, errors.Join(
 		appendTo(getenv("GITHUB_STEP_SUMMARY"), truncateSummary(string(text)+v.warningNote())),
 		appendTo(getenv("GITHUB_OUTPUT"), outputs))
+}
+
+// maxTableBytes bounds benchstat's table, so that it fits into a comment of 65,536 characters beside the verdict.
+const maxTableBytes = 30_000
+
+// benchstatSection returns benchstat's output as Markdown. It is indented, because a benchmark's name could end a fenced block.
+func benchstatSection(table string) string {
+	var s strings.Builder
+	s.WriteString("\n### benchstat\n\nThe same runs, compared without pairing them. This does not affect the verdict.\n\n")
+	for line := range strings.Lines(table) {
+		if s.Len()+len(line) > maxTableBytes {
+			return s.String() + "\nThe artifact of this run has the rest.\n"
+		}
+		s.WriteString("    " + line)
+	}
+	return s.String()
 }
 
 // readRecord reads gate.json. It returns nil if the gate ended before its verdict.

@@ -39,9 +39,12 @@ func flagsOnly(t *testing.T, args ...string) string {
 	}
 	require.NotErrorIs(t, err, cli.ErrReported, "%v", c.Err)
 	require.NotErrorIs(t, err, flag.ErrHelp)
+	// Each system has its own words, and Windows has others for a missing directory.
+	_, noFile := os.Open("absent")
+	_, noDirectory := os.Open("absent/absent")
 	var rest []string
 	for line := range strings.SplitSeq(err.Error(), "\n") {
-		if !strings.Contains(line, "no such file") {
+		if !strings.Contains(line, errors.Unwrap(noFile).Error()) && !strings.Contains(line, errors.Unwrap(noDirectory).Error()) {
 			rest = append(rest, line)
 		}
 	}
@@ -70,7 +73,7 @@ func TestDockerfile(t *testing.T) {
 	text := deployed(t, "Dockerfile")
 	_, image, ok := strings.Cut(text, "\nFROM scratch\n")
 	require.True(t, ok)
-	require.Contains(t, text, "CGO_ENABLED=0 go build")
+	require.Contains(t, text, "-extldflags=-static", "the image has no libraries")
 	require.Contains(t, image, "\nUSER 65532:65532\n")
 	_, args, ok := strings.Cut(image, "\nCMD ")
 	require.True(t, ok)
@@ -81,6 +84,7 @@ func TestDockerfile(t *testing.T) {
 
 func TestKubernetes(t *testing.T) {
 	type container struct {
+		Image string
 		Args  []string
 		Ports []struct{ ContainerPort int }
 	}
@@ -94,7 +98,12 @@ func TestKubernetes(t *testing.T) {
 				MaxUnavailable int                   `yaml:"maxUnavailable"`
 				UpdateStrategy struct{ Type string } `yaml:"updateStrategy"`
 				Template       struct {
-					Spec struct{ Containers []container }
+					Spec struct {
+						Containers      []container
+						SecurityContext struct {
+							Seccomp struct{ Type string } `yaml:"seccompProfile"`
+						} `yaml:"securityContext"`
+					}
 				}
 			}
 		}
@@ -113,6 +122,8 @@ func TestKubernetes(t *testing.T) {
 		require.Equal(t, 3, o.Spec.Replicas)
 		require.Equal(t, "OnDelete", o.Spec.UpdateStrategy.Type, "the controller would delete pods without asking the disruption budget")
 		c := o.Spec.Template.Spec.Containers[0]
+		require.Regexp(t, `^ghcr\.io/phantomdb/phantomdb:\d+\.\d+\.\d+$`, c.Image, "the image that .ci/image publishes")
+		require.Equal(t, "RuntimeDefault", o.Spec.Template.Spec.SecurityContext.Seccomp.Type, "the restricted policy requires a profile")
 		for i, a := range c.Args {
 			c.Args[i] = strings.ReplaceAll(a, "$(NAME)", "phantomdb-0")
 		}

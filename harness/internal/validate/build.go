@@ -25,7 +25,7 @@ func (v *validation) build(ctx context.Context) error {
 		}
 	}
 	var out strings.Builder
-	args := append([]string{"-C", v.source.dir, "test", "-c", "-vet=off", "-o", v.scratch + string(filepath.Separator)}, packages...)
+	args := append([]string{"-C", v.source.dir, "test", "-c", "-vet=off", "-ldflags=-w", "-o", v.scratch + string(filepath.Separator)}, packages...)
 	if status, err := v.console.GoTest(ctx, args, v.source.env, &out); err != nil {
 		return err
 	} else if status != 0 {

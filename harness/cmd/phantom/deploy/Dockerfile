@@ -4,15 +4,22 @@
 #   docker run -d --name phantomdb --stop-timeout 60 -v phantomdb:/data -v "$PWD/users:/users:ro" -p 127.0.0.1:5432:5432 phantomdb serve --data /data/node --sql 0.0.0.0:5432 --users /users
 # --stop-timeout is longer than --drain, in which clients end what they have under way.
 FROM golang:1.26 AS build
+ARG TARGETARCH
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -ldflags='-s -w' -o /phantom ./harness/cmd/phantom && mkdir /data
+RUN go build -trimpath -tags=pebblegozstd,netgo,osusergo -pgo=harness/cmd/phantom/release.pgo -ldflags='-s -w -extldflags=-static' \
+	-o /programs/$TARGETARCH/ ./harness/cmd/phantom && mkdir /programs/data
+
+# A release replaces this stage by a directory with the programs of its archives.
+FROM scratch AS programs
+COPY --from=build /programs /
 
 FROM scratch
-COPY --from=build /phantom /phantom
-COPY --from=build --chown=65532:65532 /data /data
+ARG TARGETARCH
+COPY --from=programs /$TARGETARCH/phantom /phantom
+COPY --from=programs --chown=65532:65532 /data /data
 USER 65532:65532
 VOLUME /data
 EXPOSE 7400 5432 7480

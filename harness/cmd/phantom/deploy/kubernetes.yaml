@@ -84,6 +84,8 @@ spec:
         runAsNonRoot: true
         runAsUser: 65532
         fsGroup: 65532
+        seccompProfile:
+          type: RuntimeDefault
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -95,7 +97,9 @@ spec:
                     app: phantomdb
       containers:
         - name: phantomdb
-          image: phantomdb
+          image: ghcr.io/phantomdb/phantomdb:0.4.0
+          # An image of that name that was built from a clone is used too.
+          imagePullPolicy: IfNotPresent
           args:
             - serve
             - --data=/data/node

@@ -20,7 +20,7 @@ var edits = map[string][]edit{
 	"runtime/rand.go": {
 		{"randinit", before, "globalRand.state.Init(*seed)", "*seed = [32]byte{1}; "},
 		{"rand", atStart, "", "if getg().seededID != 0 { return seeded.values.next() }"},
-		{"mrandinit", instead, "rand()", "bootstrapRand()"},
+		{"mrandinit", atStart, "", "rand := bootstrapRand"},
 	},
 	"runtime/select.go": {{"selectgo", instead, "cheaprandn(uint32(norder + 1))", "seededCase(norder + 1)"}},
 	"runtime/time.go":   {{"timer.maybeAdd", instead, "cheaprand()", "uint32(seeded.choices.next())"}},

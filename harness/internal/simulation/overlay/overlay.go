@@ -13,8 +13,8 @@ import (
 	"strings"
 )
 
-// knownVersion is the release of Go for whose runtime the edits are written.
-const knownVersion = "go1.26"
+// knownVersions are the releases of Go for whose runtimes the edits are written.
+var knownVersions = []string{"go1.26", "go1.27"}
 
 // added has the new files of the standard library, each named after its package.
 //
@@ -58,8 +58,8 @@ func Write(t Toolchain, dir string, undoable bool) (string, error) {
 
 func (t Toolchain) check() error {
 	release, _, _ := strings.Cut(t.Version, " ")
-	if version.Lang(release) != knownVersion {
-		return fmt.Errorf("the simulator knows the runtime of %s, not that of %s: use that toolchain, or adapt the edits of package overlay", knownVersion, t.Version)
+	if !slices.Contains(knownVersions, version.Lang(release)) {
+		return fmt.Errorf("the simulator knows the runtime of %s, not that of %s: use such a toolchain, or adapt the edits of package overlay", strings.Join(knownVersions, " and "), t.Version)
 	}
 	if t.ModuleCache != "" && strings.HasPrefix(t.Root, t.ModuleCache+string(filepath.Separator)) {
 		return fmt.Errorf("the go command accepts no overlay for the toolchain that it has downloaded to %s: install Go %s elsewhere", t.Root, t.Version)

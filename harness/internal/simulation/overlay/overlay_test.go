@@ -1,9 +1,11 @@
 package overlay
 
 import (
+	"encoding/json"
 	"go/parser"
 	"go/token"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -71,13 +73,26 @@ func TestUnsuitableToolchainsAreExplained(t *testing.T) {
 		require.NoError(t, os.WriteFile(path, []byte("package p"), 0o600))
 	}
 	for want, toolchain := range map[string]Toolchain{
-		"knows the runtime of go1.26, not that of go1.27.1": {Root: root, Version: "go1.27.1"},
-		"has downloaded to": {Root: root, Version: "go1.26.2", ModuleCache: filepath.Dir(root)},
+		"and go1.27, not that of go1.99.1":               {Root: root, Version: "go1.99.1"},
+		"has downloaded to":                              {Root: root, Version: "go1.26.2", ModuleCache: filepath.Dir(root)},
 		"of go1.26.2 is not as the simulator expects it": {Root: root, Version: "go1.26.2"},
 	} {
 		_, err := Write(toolchain, t.TempDir(), false)
 		require.ErrorContains(t, err, want)
 	}
+}
+
+// The edits fit the runtime of the Go that runs the test, if that is a known one.
+func TestEditsFitThisToolchain(t *testing.T) {
+	out, err := exec.CommandContext(t.Context(), "go", "env", "-json", "GOROOT", "GOVERSION").Output()
+	require.NoError(t, err)
+	var toolchain Toolchain
+	require.NoError(t, json.Unmarshal(out, &toolchain))
+	if err := toolchain.check(); err != nil {
+		t.Skip(err) // .ci/simulate fails with this message
+	}
+	_, err = toolchain.sources()
+	require.NoError(t, err)
 }
 
 // The weekly job would notice a moved fix too, but only a week later.

@@ -21,6 +21,7 @@ const simulationDir = "harness/internal/simulation"
 // options are the flags.
 type options struct {
 	seed, seeds, faults, repeat, saved uint64
+	fixes                              uint64
 	limit, shrink                      time.Duration
 	root, file, out, undo, write       string
 	logs, all, seedGiven               bool
@@ -49,6 +50,7 @@ func main() {
 	flag.Uint64Var(&o.saved, "saved", 0, "run each scenario of "+savedDir+" with this `number` of seeds, before a search or alone")
 	flag.DurationVar(&o.shrink, "shrink", 5*time.Minute, "the time for shrinking a failure")
 	flag.StringVar(&o.undo, "undo", "", "undo the past fixes with these `names`, separated by commas; \"each\" expects a search to fail for each of them")
+	flag.Uint64Var(&o.fixes, "fixes", 0, "with --undo each, only the first `number` of fixes")
 	flag.StringVar(&o.out, "out", filepath.Join("_artifacts", "simulate"), "the `directory` for the program, and for failures")
 	flag.StringVar(&o.root, "root", ".", "the `directory` of the repository")
 	flag.Usage = func() {

@@ -45,7 +45,9 @@ func build(ctx context.Context, dir, undo string) (program, error) {
 	}
 	defer time.AfterFunc(10*time.Second, func() { fmt.Fprintln(os.Stderr, "building the simulator; the first time takes minutes") }).Stop()
 	path := filepath.Join(dir, "simulation.test")
-	cmd := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-ldflags=-w", "-tags=seeded", "-overlay", replacements, "-o", path, "./harness/internal/simulation")
+	cmd := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-ldflags=-w", "-tags=seeded,pebblegozstd", "-overlay", replacements, "-o", path, "./harness/internal/simulation")
+	// The changed runtime makes Go compile the SQL parser's C again. Optimizing it takes longer than all runs spend in it.
+	cmd.Env = append(os.Environ(), "CGO_CFLAGS=-O0")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return program{}, fmt.Errorf("cannot build the simulator with %s: %w\n%s", t.Version, err, out)
 	}

@@ -30,7 +30,11 @@ func checkUndo(names string) error {
 // findUndoneFixes checks the simulator itself: an ordinary search must find the fault behind each past fix.
 func (s *simulator) findUndoneFixes(ctx context.Context, draw func(uint64) scenario.Scenario) (verdict error) {
 	o := options{seed: s.seed, seeds: cmp.Or(s.seeds, undoSeeds)}
-	for _, fix := range overlay.Fixes() {
+	fixes := overlay.Fixes()
+	if s.fixes > 0 {
+		fixes = fixes[:min(s.fixes, uint64(len(fixes)))]
+	}
+	for _, fix := range fixes {
 		t, err := program{s.program.path, fix}.search(ctx, o, draw)
 		if err != nil {
 			return err

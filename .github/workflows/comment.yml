@@ -1,5 +1,5 @@
-# Copy this file to .github/workflows: it keeps one comment in a pull request up to date with benchgate's summary, also for
-# forks. It creates the comment at the first regression.
+# Keeps one comment in a pull request up to date with benchgate's verdict and benchstat's table, also for forks. Other
+# repositories can copy this file.
 #
 # The token of a pull request from a fork is read-only, so this workflow writes the comment. GitHub runs it from the default
 # branch. It runs no code of the pull request: it only copies text from an artifact, which the author could also have
@@ -20,7 +20,7 @@ concurrency:
 jobs:
   comment:
     if: github.event.workflow_run.event == 'pull_request'
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 5
     permissions:
       actions: read
@@ -47,12 +47,11 @@ jobs:
             unzip -p results.zip summary.md | head -c 60000
             printf '\n\n[The run](%s) of %s\n' "$URL" "$COMMIT"
           } >comment.md
-          status=$(unzip -p results.zip gate.json | jq .status) # empty if nothing could be measured
 
           old=$(gh api --paginate "$repository/issues/$number/comments" \
             --jq '.[] | select(.user.login == "github-actions[bot]" and (.body | startswith("<!-- benchgate -->"))) | .id' | sed -n 1p)
           if [ -n "$old" ]; then
             gh api --silent --method PATCH "$repository/issues/comments/$old" -F body=@comment.md
-          elif [ "${status:-0}" != 0 ]; then
+          else
             gh api --silent "$repository/issues/$number/comments" -F body=@comment.md
           fi

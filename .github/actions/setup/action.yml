@@ -1,0 +1,44 @@
+name: setup
+description: Installs Go, and restores the modules, the build cache and the tools of .ci.
+
+inputs:
+  go-version:
+    description: The version of Go.
+    default: '1.26.x'
+  save:
+    description: >-
+      Whether the job saves the cache, once a day. Only the job that builds the most does: a repository keeps 10 GB, and
+      the cache of setup-go has the contents of the job that ends first, for as long as go.sum stays.
+    default: 'false'
+
+runs:
+  using: composite
+  steps:
+    - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
+      with:
+        go-version: ${{ inputs.go-version }}
+        check-latest: true
+        cache: ${{ runner.os != 'Linux' }}
+    - id: cache
+      shell: bash
+      run: |
+        prefix=go-$RUNNER_OS-$(go env GOVERSION)-
+        printf 'prefix=%s\nkey=%s\n' "$prefix" "$prefix$(date -u +%F)" >>"$GITHUB_OUTPUT"
+    - if: ${{ inputs.save == 'true' }}
+      uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      with:
+        path: |
+          ~/go/pkg/mod
+          ~/.cache/go-build
+          ~/.cache/phantomdb-ci
+        key: ${{ steps.cache.outputs.key }}
+        restore-keys: ${{ steps.cache.outputs.prefix }}
+    - if: ${{ inputs.save != 'true' && runner.os == 'Linux' }}
+      uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      with:
+        path: |
+          ~/go/pkg/mod
+          ~/.cache/go-build
+          ~/.cache/phantomdb-ci
+        key: ${{ steps.cache.outputs.key }}
+        restore-keys: ${{ steps.cache.outputs.prefix }}
