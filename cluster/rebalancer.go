@@ -150,6 +150,7 @@ func (r *rebalancer) propose(c meta.Command) {
 // removal of stopped replicas.
 func (r *rebalancer) planMoves(state *meta.State) {
 	p := placementOf(state)
+	all := len(p.Shards)
 	p.Shards = slices.DeleteFunc(p.Shards, func(at placement.Shard) bool {
 		sh, _ := state.Shard(meta.ShardID(at.ID))
 		return sh.Version == 0 || changesSpan(state, sh) // it has no leader yet
@@ -173,6 +174,9 @@ func (r *rebalancer) planMoves(state *meta.State) {
 		}
 		if r.n.reshaping.Load() && strings.HasPrefix(m.Why, "balance") {
 			continue // it would copy a shard that is about to be split again or merged
+		}
+		if meta.ShardID(m.Shard) == meta.MetaShard && len(p.Shards) < all && strings.HasPrefix(m.Why, "balance") {
+			continue // the nodes of the omitted shards only seem to have room, and each move of this group is work for all nodes
 		}
 		kind := metaMoveKinds[m.Kind]
 		work.Go(func() {

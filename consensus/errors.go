@@ -101,9 +101,19 @@ func (e *PendingError) Wait(ctx context.Context) (Result, error) {
 }
 
 // rejected returns the error of a proposal to group g that was not applied, for the reason why.
-func rejected(g GroupID, why error) error {
-	return fmt.Errorf("consensus: group %d: %w: %w", g, ErrRejected, why)
+func rejected(g GroupID, why error) error { return &rejection{g, [2]error{ErrRejected, why}} }
+
+// A rejection formats its text on demand: most callers only ask whether the node has a replica, or leads it.
+type rejection struct {
+	group  GroupID
+	causes [2]error
 }
+
+func (e *rejection) Error() string {
+	return fmt.Sprintf("consensus: group %d: %v: %v", e.group, e.causes[0], e.causes[1])
+}
+
+func (e *rejection) Unwrap() []error { return e.causes[:] }
 
 // unknown returns the error of a proposal to group g whose outcome is unknown. It never wraps
 // ErrRejected.

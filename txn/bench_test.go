@@ -24,8 +24,8 @@ import (
 // A bench is a world in a benchmark.
 type bench struct {
 	*world
-	numbers atomic.Uint64 // of the values that its workers have written
-	disks []*raftlog.Disk // log disks of the nodes: one shared, one for each, or none
+	numbers atomic.Uint64   // of the values that its workers have written
+	disks   []*raftlog.Disk // log disks of the nodes: one shared, one for each, or none
 }
 
 // A benchSetup configures a bench. A zero field selects its default.
