@@ -119,7 +119,7 @@ func parseGate(c *cli.Console, self *cli.Command, args []string) (*gateSpec, err
 	fs.StringVar(&s.prepare, "prepare", "", "`command` that generates untracked files in each revision: 'make generate'")
 	fs.BoolVar(&s.equal, "equal", false, "measure base against itself (A/A test): reports the gate's false alarm rate and power")
 	fs.Var(&s.thresholds, "threshold", threshold.Usage)
-	fs.Var(&s.accept, "accept", "let a regression pass, as the trailer Benchmark-Accept does: `'NAME [UNIT] reason'`; repeatable")
+	fs.Var(&s.accept, "accept", "let a regression pass, as a line Benchmark-Accept in a commit message does: `'NAME [UNIT] reason'`; repeatable")
 	fs.Var(&s.failOn, "fail-on", "`rows` that decide the status: all, or counters, with which times and rates only warn")
 	fs.BoolVar(&s.confirmFailures, "confirm-failures", false, "measure again only what could fail the gate, and no improvement or warning")
 	fs.BoolVar(&s.strict, "strict", false, "status 3 if a verdict is inconclusive or unstable")

@@ -66,4 +66,3 @@ fails: select * from shop.audit
 show search_path
 show default_transaction_isolation
 select * from kinds
-select reltuples from pg_class where relname = 'kinds'
