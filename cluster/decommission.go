@@ -23,21 +23,22 @@ func (n *Node) Recommission(ctx context.Context, id consensus.NodeID) error {
 }
 
 // proposeDrain proposes a meta.Drain that starts to decommission a node or, if off is set, cancels
-// that. It retries if the node's drain state has changed meanwhile.
+// that.
 func (n *Node) proposeDrain(ctx context.Context, id consensus.NodeID, off bool) error {
-	for {
-		s, err := n.Latest(ctx)
-		if err != nil {
-			return err
-		}
-		c := &meta.Drain{Node: id, Off: off}
-		if node, ok := s.Node(id); ok {
-			c.Turn = node.Turns
-		}
-		if _, err = n.Propose(ctx, c); !errors.Is(err, meta.ErrChanged) || ctx.Err() != nil {
-			return err
-		}
+	s, err := n.Latest(ctx)
+	if err != nil {
+		return err
 	}
+	c := &meta.Drain{Node: id, Off: off}
+	if node, ok := s.Node(id); ok {
+		c.Turn = node.Turns
+	}
+	if _, err = n.Propose(ctx, c); errors.Is(err, meta.ErrChanged) {
+		// The flag has had both values during this call, so the call took effect, and a later one undid it. That effect may be of
+		// its own attempt whose answer was lost: proposing again would apply it twice.
+		return nil
+	}
+	return err
 }
 
 // Remove removes a node for good, dead or alive. The node must be decommissioned and without
