@@ -109,7 +109,7 @@ func newCluster(tb testing.TB, s clusterOptions) *cluster {
 	for i := range creators {
 		work.Go(func() {
 			for g := i; g < s.groups && errs[i] == nil; g += creators {
-				errs[i] = c.tryCreate(consensus.GroupID(g + 1))
+				errs[i] = c.create(consensus.GroupID(g + 1))
 			}
 		})
 	}
@@ -199,12 +199,7 @@ func (c *cluster) transport(i int) transport.Transport {
 }
 
 // create creates group g with replicas on consecutive nodes.
-func (c *cluster) create(g consensus.GroupID) {
-	c.tb.Helper()
-	require.NoError(c.tb, c.tryCreate(g))
-}
-
-func (c *cluster) tryCreate(g consensus.GroupID) error {
+func (c *cluster) create(g consensus.GroupID) error {
 	members := c.members(g)
 	for _, m := range members {
 		if err := c.hosts[m.Node-1].Create(g, m.Replica, consensus.Initial{Voters: members}); err != nil {

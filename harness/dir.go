@@ -15,8 +15,8 @@ import (
 func Dir(b *testing.B) string {
 	b.Helper()
 	Begin(b)
-	root := settings().dir
-	if root == "" && starting == nil {
+	root, shared := settings().dir, starting.Load()
+	if root == "" && shared == nil {
 		dir := b.TempDir()
 		activeArtifactWriter.Load().watchDir(b, dir)
 		return dir
@@ -26,8 +26,8 @@ func Dir(b *testing.B) string {
 		b.Fatalf("harness: data directory under %s: %v", root, err)
 	}
 	owner := testing.TB(b)
-	if starting != nil {
-		owner = starting
+	if shared != nil {
+		owner = shared
 	}
 	owner.Cleanup(func() {
 		if err := os.RemoveAll(dir); err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"flag"
 	"slices"
+	"sync/atomic"
 	"testing"
 )
 
@@ -30,16 +31,17 @@ func Share[K comparable, S any](parent *testing.B, start func(b *testing.B, life
 			return start(b, b, key)
 		}
 		b.Cleanup(func() {
-			if starting = nil; b.Failed() || b.Skipped() { // the system may be broken, or half started
+			starting.Store(nil) // start may have ended the case
+			if b.Failed() || b.Skipped() { // the system may be broken, or half started
 				end(b)
 			}
 		})
 		if current == nil || key != currentKey {
 			end(b)
 			current, currentKey = newLifetime(b), key
-			starting = current
+			starting.Store(current)
 			system = start(b, current, key)
-			starting = nil
+			starting.Store(nil)
 		}
 		current.TB = b
 		return system
@@ -52,7 +54,7 @@ func mayShare() bool {
 }
 
 // starting is the lifetime of the system that Share is starting, or nil. Benchmarks run one at a time.
-var starting *lifetime
+var starting atomic.Pointer[lifetime]
 
 // A lifetime is a testing.TB whose cleanups and context outlast the cases to which it reports.
 type lifetime struct {
