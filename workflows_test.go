@@ -176,6 +176,7 @@ esac
 		{"7", "another-job", "failure", "issue comment 7"},
 		{"7", "no-such-job", "success", "issue close 7"},
 		{"", "", "success", ""},
+		{"7", "no-such-job", "undecided", ""},
 	} {
 		cmd := exec.CommandContext(t.Context(), bash, filepath.Join(".ci", "tell"), "It has failed", "no-such-job="+c.result)
 		cmd.Env = append(os.Environ(), "PATH="+dir+string(filepath.ListSeparator)+os.Getenv("PATH"), "OPEN="+c.open, "BEFORE="+c.before, "GITHUB_RUN_ID=1")
@@ -289,5 +290,14 @@ func TestScriptsNameExistingTests(t *testing.T) {
 		for _, name := range reference.FindAllString(string(script), -1) {
 			require.True(t, declared[name], ".ci/%s names %s, which does not exist", entry.Name(), name)
 		}
+	}
+}
+
+// The gate compares the counters of each baseline's benchmark with a release, or says why not.
+func TestEachBaselineIsPaired(t *testing.T) {
+	names := regexp.MustCompile(`(?m)^bench: \S+ ([^\s*]+)`).FindAllStringSubmatch(read(t, "testdata/baselines/levels.baseline"), -1)
+	require.NotEmpty(t, names)
+	for _, name := range names {
+		require.Contains(t, read(t, ".ci/paired.txt"), " "+name[1])
 	}
 }

@@ -61,7 +61,8 @@ find_postgres() {
 		if [ ! -x "$debian/initdb" ]; then
 			install "PostgreSQL $version" postgresql-common || return 1
 			# A distribution has one version. The project's own repository has all.
-			apt-cache show "postgresql-$version" >/dev/null 2>&1 || as_root /usr/share/postgresql-common/pgdg/apt.postgresql.org.sh -y || return 1
+			# A name that another package only mentions has an empty description.
+			[ -n "$(apt-cache show "postgresql-$version" 2>/dev/null)" ] || as_root /usr/share/postgresql-common/pgdg/apt.postgresql.org.sh -y || return 1
 			install "PostgreSQL $version" "postgresql-$version" || return 1
 		fi
 		export PATH=$debian:$PATH

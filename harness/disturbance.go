@@ -131,5 +131,13 @@ func (d *disturbanceDetector) spoiling(began time.Time, failed bool) string {
 	return ""
 }
 
+// awaitCalm waits until earlier disturbances can no longer explain a failure. New ones do not prolong that.
+func (d *disturbanceDetector) awaitCalm() {
+	for until := time.Now().Add(aftermath); time.Now().Before(until) && d.spoiling(time.Now(), true) != ""; {
+		time.Sleep(disturbancePoll)
+		reportProgress()
+	}
+}
+
 // disturbedPrefix begins the reason of a sample that a disturbance has spoiled.
 const disturbedPrefix = "disturbed: "

@@ -60,6 +60,13 @@ func Events(b *testing.B, s Spec, op func(i int) (Event, error)) {
 	l.finish(n)
 	t.latency = t.pool.Histogram()
 	if why := disturbances.spoiling(m.began, t.errors > 0); why != "" {
+		if t.latency.Count() == 0 { // only a failure that outlasts the disturbance is the system's own
+			disturbances.awaitCalm()
+			began := time.Now()
+			if _, err := op(warm + n); err != nil && disturbances.spoiling(began, true) == "" {
+				b.Fatalf("harness: all %d events failed: %v", t.errors+1, err)
+			}
+		}
 		markInvalid(b, m, why)
 		return
 	}

@@ -10,7 +10,7 @@ import (
 
 // Share returns a function that gives each case of parent its system. In a quick run with one sample of each case, consecutive
 // cases with equal keys get the same system, because starting it would take longer than measuring it. In any other run each sample
-// gets a new one. Cases that inject faults should not share.
+// gets a new one. A case must leave the system healthy.
 //
 // start registers its cleanups with life, and takes its context from there. Directories from Dir and DurableDir last as long.
 func Share[K comparable, S any](parent *testing.B, start func(b *testing.B, life testing.TB, key K) S) func(b *testing.B, key K) S {

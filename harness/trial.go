@@ -57,8 +57,8 @@ func (t *trial) warmUp() {
 	}
 	c.warmUp(asked, count, length)
 	// A system may refuse all operations for a moment after a disturbance. Only a lasting failure is its own.
-	for retry := time.Now().Add(aftermath); c.allFailed() && time.Now().Before(retry) && disturbances.spoiling(time.Now(), true) != ""; {
-		time.Sleep(disturbancePoll)
+	if c.allFailed() && disturbances.spoiling(time.Now(), true) != "" {
+		disturbances.awaitCalm()
 		c.reset()
 		c.warmUp(asked, count, length)
 	}
@@ -99,6 +99,15 @@ func (t *trial) stop() {
 	}
 }
 
+// mustRepeat reports whether the pass is invalid. If all its operations have failed, it first waits until the same disturbance
+// cannot excuse the next one.
+func (t *trial) mustRepeat() bool {
+	if t.invalid != "" && t.clients.allFailed() {
+		disturbances.awaitCalm()
+	}
+	return t.invalid != ""
+}
+
 // runClosedLoop measures a closed loop, and a second pass if the first is inconsistent. b.Loop cannot run twice, so
 // the second pass repeats the number of operations of the first, in permits of the same size.
 func (t *trial) runClosedLoop() {
@@ -111,7 +120,7 @@ func (t *trial) runClosedLoop() {
 	}
 	t.stop()
 	l.finish(t.ops)
-	if t.invalid != "" {
+	if t.mustRepeat() {
 		t.start()
 		t.clients.repeatLoop(t.ops, t.elapsed)
 		t.stop()
@@ -129,7 +138,7 @@ func (t *trial) runOpenLoop() {
 		}
 		done = true
 		t.runPass()
-		if t.invalid != "" {
+		if t.mustRepeat() {
 			t.runPass()
 		}
 	}

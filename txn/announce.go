@@ -107,7 +107,7 @@ const announceLiveTimeout = 50 * time.Millisecond
 // announceToLive announces a commit timestamp to the live nodes if it is ahead of the slowest of their clocks, so that a client
 // reads its writes through any of them. It waits until they answer or ts has passed, at most announceLiveTimeout longer than they need, and
 // ignores errors. If the clocks differ by less than a commit takes, most commit timestamps have passed everywhere when the commit is
-// applied. Under a new lease they are ahead by the clock bound for a while.
+// applied. After a failover or a split they are ahead by the clock bound for a while.
 func (p *Participant) announceToLive(ctx context.Context, ts hlc.Timestamp) {
 	ahead := ts.Sub(p.slowestClock())
 	if ahead <= 0 {

@@ -27,8 +27,8 @@
 // # Writes
 //
 // A shard's new leader proposes a lease with a unique number. After that entry, commands that were
-// evaluated under other leases are not applied. The new leaseholder does not know the reads under
-// earlier leases, so it assumes that every key was read at its present time plus the clock bound.
+// evaluated under other leases are not applied. The new leaseholder asks the previous one for its
+// last read. Without an answer it assumes that every key was read at its present time plus the clock bound.
 //
 // The leaseholder acquires locks, for which requests wait in a queue, and latches, finds the lowest
 // possible timestamp of the write, and proposes it. It holds the latches until the command is

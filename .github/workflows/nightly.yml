@@ -16,13 +16,16 @@ jobs:
   measure:
     runs-on: ubuntu-24.04
     timeout-minutes: 180
+    outputs:
+      undecided: ${{ steps.nightly.outputs.undecided }}
     steps:
       - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
         with:
           persist-credentials: false
           fetch-depth: 0 # .ci/nightly compares with the latest release, and bisects
       - uses: ./.github/actions/setup
-      - run: .ci/nightly
+      - id: nightly
+        run: .ci/nightly
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         # The artifacts matter most when a baseline was missed.
         if: always()
@@ -148,7 +151,7 @@ jobs:
       - run: .ci/tell 'The nightly run has failed' "nightly=$MEASURE" "faults=$FAULTS" "quick=$QUICK" "simulate=$SIMULATE" "record=$RECORD"
         env:
           GH_TOKEN: ${{ github.token }}
-          MEASURE: ${{ needs.measure.result }}
+          MEASURE: ${{ needs.measure.result == 'success' && needs.measure.outputs.undecided && 'undecided' || needs.measure.result }}
           FAULTS: ${{ needs.faults.result }}
           QUICK: ${{ needs.quick.result }}
           SIMULATE: ${{ needs.simulate.result }}

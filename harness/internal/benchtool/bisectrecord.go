@@ -82,7 +82,7 @@ type bisectStep struct {
 	// Commits has the commit that made the change, or those that could not be told apart.
 	Commits  []commitInfo `json:"commits"`
 	MergedBy []string     `json:"merged_by,omitempty"`
-	// Accepted is the reason of a Benchmark-Accept trailer of the commit.
+	// Accepted is the reason of a Benchmark-Accept line of the commit.
 	Accepted string `json:"accepted,omitempty"`
 	stepCause
 }
