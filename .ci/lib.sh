@@ -25,7 +25,7 @@ install() {
 		return 1
 	fi
 	printf 'installing %s\n' "$what"
-	as_root apt-get update -q && as_root apt-get install -q -y --no-install-recommends "$@"
+	as_root apt-get update -q && as_root apt-get -o DPkg::Lock::Timeout=300 install -q -y --no-install-recommends "$@"
 }
 
 # find_programs NAME... installs the programs that are missing, from the packages of the same names.

@@ -31,7 +31,7 @@ func Share[K comparable, S any](parent *testing.B, start func(b *testing.B, life
 			return start(b, b, key)
 		}
 		b.Cleanup(func() {
-			starting.Store(nil) // start may have ended the case
+			starting.Store(nil)            // start may have ended the case
 			if b.Failed() || b.Skipped() { // the system may be broken, or half started
 				end(b)
 			}

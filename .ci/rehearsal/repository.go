@@ -57,7 +57,7 @@ func newRepository(ctx context.Context, workflows []*workflow, to target) (*repo
 		git checkout -q -B main "$(git -C "$1" rev-parse HEAD)"
 		git ls-files -z | xargs -0 rm -f
 		git -C "$1" ls-files -z --cached --others --exclude-standard | tar -C "$1" --null --ignore-failed-read --warning=no-failed-read -T - -c | tar -x
-		.ci/rehearsal/shorten`, here, fmt.Sprint(sharesCaches))
+		.ci/rehearsal/shorten "$3"`, here, fmt.Sprint(sharesCaches), to.workflow.file)
 	if err == nil {
 		err = r.push(ctx, "The working tree")
 	}
