@@ -57,7 +57,7 @@ func TestReadmeTutorial(t *testing.T) {
 	u := newReader(t)
 	u.follow(benchmarkTutorial)
 	require.Regexp(t, worseAllocations, u.printed["benchstat"])
-	require.Regexp(t, `(?m)^regress +allocs/op `, u.printed["gate"])
+	require.Regexp(t, `(?m)^regress +mallocs/op `, u.printed["gate"])
 	require.Contains(t, u.printed["gate"], "consensus.(*Host).Propose")
 	require.Empty(t, u.run("git status --porcelain"), "the tutorial leaves the clone as it was")
 }
