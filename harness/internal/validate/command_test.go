@@ -28,7 +28,7 @@ func TestStandardValidation(t *testing.T) {
 		`consensus commands +mean latency .* < 5 ms`, `consensus commands +throughput .* > 5,000/s`,
 		`transactions +mean latency .* < 50 ms`, `transactions +throughput .* > 1,000/s`,
 		`queries +mean latency .* < 100 ms`, `queries +throughput .* > 2,000/s`,
-		`scaling +efficiency of 50 nodes +80 % +>= 90 % +-11 % +known miss`, `scaling +loss per added node +4.7 % +< 10 %`,
+		`scaling +efficiency of 50 nodes +87 % +>= 90 % +-3 % +known miss`, `scaling +loss per added node +4.7 % +< 10 %`,
 		`scaling +variance of load +5 % +< 20 % +\+75 % +pass`,
 		`Bottleneck: scaling, efficiency of 50 nodes, has the least headroom`, `1\. scaling: Send fewer network frames`,
 		`   evidence: frames per transaction 10 with 50 nodes, 5 with 3`, `2\. cluster operations: Make the hottest functions cheaper`,
@@ -61,7 +61,7 @@ func TestStandardValidation(t *testing.T) {
 }
 
 func TestVerdictsAndStatuses(t *testing.T) {
-	const slow = "20000000 avg-ns 900 ops/s"
+	const slow = "20000000 avg-ns 980 ops/s"
 	linear := func(name string) string {
 		if nodes, ok := strings.CutPrefix(name, "Scaling/time=virtual/nodes="); ok {
 			return nodes + "000 ops/s 0.05 load-cv"

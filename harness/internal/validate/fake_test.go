@@ -128,7 +128,7 @@ func (m *fakeMachine) measure(b benchmark, name string, env map[string]string, o
 	values := fmt.Sprintf("1000000 avg-ns %d ops/s 95000 cpu-ns/op", 20_000+len(m.runs))
 	if b.role == study {
 		nodes, _ := strconv.Atoi(env["PHANTOM_NODES"])
-		cost := min(400_000+20_000*(nodes-3), 500_000)
+		cost := min(400_000+20_000*(nodes-3), 460_000)
 		values = fmt.Sprintf("%d ops/s %d cpu-ns/op 1 cpu-busy 0.3 disk-busy %d frames/op %g load-cv 1.1 load-max", nodes*1e9/cost, cost, 5+nodes/10, float64(nodes)/1000)
 	}
 	if m.values != nil && m.values(name) != "" {
