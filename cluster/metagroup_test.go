@@ -66,12 +66,7 @@ func TestViewIsStoredWhenAddressAppears(t *testing.T) {
 		for i := 2; i <= 3; i++ {
 			require.NoError(t, l.Add(within(t, time.Minute)))
 			time.Sleep(100 * time.Millisecond) // well below the usual delay
-			text, err := readTestFile(fs, viewFile)
-			require.NoError(t, err)
-			d, err := meta.ParseDelta([]byte(text))
-			require.NoError(t, err)
-			stored, err := new(meta.State).Follow(d)
-			require.NoError(t, err)
+			stored := readStoredView(t, fs)
 			added, ok := stored.Node(l.Node(i).ID())
 			require.True(t, ok, "node %d", i)
 			require.Equal(t, l.Node(i).Address(), added.Address)
@@ -91,22 +86,29 @@ func TestViewIsNotStoredForEachJoin(t *testing.T) {
 		}))
 		l := newCluster(t, 6, withFirstNode(func(o *cluster.Options) { o.FS = fs }))
 		time.Sleep(100 * time.Millisecond) // well below the usual delay
-		text, err := readTestFile(fs, viewFile)
-		require.NoError(t, err)
-		d, err := meta.ParseDelta([]byte(text))
-		require.NoError(t, err)
-		stored, err := new(meta.State).Follow(d)
-		require.NoError(t, err)
+		stored := readStoredView(t, fs)
 		sh, _ := stored.Shard(meta.MetaShard)
 		require.Len(t, sh.Members, 5)
 
 		before, began := writes.Load(), time.Now()
 		for range 10 {
 			require.NoError(t, l.Add(within(t, time.Minute)))
-			time.Sleep(20 * time.Millisecond)
+			time.Sleep(20 * time.Millisecond) // so that the first node sees each join by itself
 		}
 		require.LessOrEqual(t, writes.Load()-before, 1+int64(time.Since(began)/time.Second))
 	})
+}
+
+// readStoredView returns the view that a node has stored in its file system.
+func readStoredView(t *testing.T, fs vfs.FS) *meta.State {
+	t.Helper()
+	text, err := readTestFile(fs, viewFile)
+	require.NoError(t, err)
+	d, err := meta.ParseDelta([]byte(text))
+	require.NoError(t, err)
+	stored, err := new(meta.State).Follow(d)
+	require.NoError(t, err)
+	return stored
 }
 
 func withFirstNode(change func(*cluster.Options)) func(*cluster.LocalOptions) {

@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// runnerID is the user and the group of jobs if root starts the rehearsal. It is that of nobody: initdb needs a user with a name.
+// runnerID is the user and the group of jobs if root starts the rehearsal. initdb needs an id that /etc/passwd lists.
 const runnerID = 65534
 
 // A user runs the steps of jobs. It is never root.

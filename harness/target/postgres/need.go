@@ -12,7 +12,7 @@ import (
 // numeric power. The scripts of CI read it here.
 const referenceVersion = "15"
 
-// NeedPrograms returns the folder with the programs of PostgreSQL 15, whichever other versions are installed. Without that
+// NeedPrograms returns the directory with the programs of PostgreSQL 15, whichever other versions are installed. Without that
 // version the test is skipped, or fails if PHANTOM_POSTGRES is set.
 func NeedPrograms(t testing.TB) string {
 	t.Helper()

@@ -33,7 +33,7 @@ func Find() (string, error) {
 	return "", ErrMissing
 }
 
-// installations returns the folders with the programs of PostgreSQL: that on the path, and then the latest version first.
+// installations returns the directories with the programs of PostgreSQL: that on the path, and then the latest version first.
 func installations() []string {
 	var found []string
 	for _, pattern := range installDirs {
@@ -91,7 +91,7 @@ func StartIn(ctx context.Context, parent string, settings ...string) (*Server, e
 	return startFrom(ctx, bin, parent, settings)
 }
 
-// startFrom is StartIn with the programs in the folder bin.
+// startFrom is StartIn with the programs in the directory bin.
 func startFrom(ctx context.Context, bin, parent string, settings []string) (s *Server, err error) {
 	s = &Server{bin: bin}
 	if s.as, err = serverAccount(); err != nil {
