@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/consensus/transport"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
@@ -61,6 +62,30 @@ func TestDecommission(t *testing.T) {
 		for _, n := range l.Nodes()[:3] {
 			require.NoError(t, n.Err())
 		}
+	})
+}
+
+// A Decommission whose answer is lost is sent again. That must not undo a Recommission in between.
+func TestRepeatedDecommissionDoesNotUndoRecommission(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		l := newCluster(t, 4, slowHeartbeats)
+		leader, caller := l.Node(1), l.Node(2)
+		moveLeader(t, l, meta.MetaShard, leader)
+		draining := func(s *meta.State) bool { n, _ := s.Node(4); return n.Draining }
+		l.Network().SetLink(leader.ID(), caller.ID(), transport.Link{Delay: 100 * time.Millisecond})
+		done := make(chan error)
+		go func() { done <- caller.Decommission(within(t, time.Minute), 4) }()
+		_, err := leader.Await(within(t, time.Minute), draining)
+		require.NoError(t, err)
+
+		l.Network().Cut(leader.ID(), caller.ID())
+		require.NoError(t, leader.Recommission(within(t, time.Minute), 4))
+		time.Sleep(1500 * time.Millisecond) // until the first attempt has timed out
+		l.Network().Heal()
+		require.NoError(t, <-done)
+		s, err := leader.Latest(within(t, time.Minute))
+		require.NoError(t, err)
+		require.False(t, draining(s))
 	})
 }
 

@@ -150,10 +150,15 @@ func (r *rebalancer) propose(c meta.Command) {
 // removal of stopped replicas.
 func (r *rebalancer) planMoves(state *meta.State) {
 	p := placementOf(state)
-	all := len(p.Shards)
+	undercounted := map[placement.NodeID]bool{} // the nodes of the shards that the plan omits
 	p.Shards = slices.DeleteFunc(p.Shards, func(at placement.Shard) bool {
-		sh, _ := state.Shard(meta.ShardID(at.ID))
-		return sh.Version == 0 || changesSpan(state, sh) // it has no leader yet
+		if sh, _ := state.Shard(meta.ShardID(at.ID)); sh.Version != 0 && !changesSpan(state, sh) {
+			return false // it has had a leader, and may move
+		}
+		for _, node := range at.Replicas {
+			undercounted[node] = true
+		}
+		return true
 	})
 	due := r.addLoads(state, &p)
 	result, err := placement.Plan(p, placement.Options{OnlyReplicas: !due})
@@ -172,11 +177,8 @@ func (r *rebalancer) planMoves(state *meta.State) {
 			}
 			continue
 		}
-		if r.n.reshaping.Load() && strings.HasPrefix(m.Why, "balance") {
-			continue // it would copy a shard that is about to be split again or merged
-		}
-		if meta.ShardID(m.Shard) == meta.MetaShard && len(p.Shards) < all && strings.HasPrefix(m.Why, "balance") {
-			continue // the nodes of the omitted shards only seem to have room, and each move of this group is work for all nodes
+		if strings.HasPrefix(m.Why, "balance") && (r.n.reshaping.Load() || undercounted[m.To]) {
+			continue // the shard is about to be split again or merged, or the target only seems to have room
 		}
 		kind := metaMoveKinds[m.Kind]
 		work.Go(func() {
