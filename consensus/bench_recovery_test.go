@@ -31,17 +31,19 @@ func BenchmarkRecovery(b *testing.B) {
 	if harness.Full() {
 		sizes = []int{64 << 20, 1 << 30}
 	}
-	for _, replay := range []string{"none", "all"} {
-		for _, size := range sizes {
+	filled := harness.Share(b, newFilledCluster)
+	for _, size := range sizes {
+		for _, replay := range []string{"all", "none"} { // none flushes the machines for good
 			b.Run(harness.Name("replay", replay, "disk", harness.DiskLabel("sync"), "size", size), func(b *testing.B) {
-				benchRecovery(b, replay == "all", size)
+				benchRecovery(b, filled(b, size), replay == "all")
 			})
 		}
 	}
 }
 
-func benchRecovery(b *testing.B, replay bool, size int) {
-	c := newBenchCluster(b, clusterOptions{
+// newFilledCluster starts a node with size bytes in its log.
+func newFilledCluster(b *testing.B, life testing.TB, size int) *cluster {
+	c := newBenchClusterFor(b, life, clusterOptions{
 		nodes: 1, replicas: 1, groups: recoveryGroups, disk: "sync", net: "sim",
 		options: func(o *consensus.Options) {
 			o.MaxBatchCommands = recoveryBatch
@@ -49,6 +51,10 @@ func benchRecovery(b *testing.B, replay bool, size int) {
 		},
 	})
 	require.NoError(b, c.fillGroups(b.Context(), size))
+	return c
+}
+
+func benchRecovery(b *testing.B, c *cluster, replay bool) {
 	entries, err := c.liveEntries()
 	require.NoError(b, err)
 	if !replay {

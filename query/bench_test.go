@@ -237,22 +237,26 @@ var plans = map[string][]string{
 // results.
 //
 //	PHANTOM_MATRIX=full go test -run='^$' -bench=Plan -count=10 ./query
-func BenchmarkPlan(b *testing.B) {
+func BenchmarkPlan(parent *testing.B) {
 	for _, name := range harness.Points([]string{"point", "tpch"}, []string{"point", "range", "scatter", "join2", "join5", "tpch"}) {
+		list := plans[name]
+		if name == "tpch" {
+			list = corpus.Queries(parent, "testdata/tpch.sql")
+		}
+		cases := &series{TB: parent}
+		tables := shared(cases, 1, 4, func(b *testing.B, w *testCluster) {
+			if name != "tpch" {
+				w.tables(b)
+				return
+			}
+			for _, sql := range tpch.Tables {
+				_, err := w.engines[0].Session().Run(b.Context(), sql)
+				require.NoError(b, err)
+			}
+		})
 		for _, cache := range []string{"cold", "hit"} {
-			b.Run(harness.Name("query", name, "cache", cache), func(b *testing.B) {
-				harness.Begin(b)
-				w, list := boot(b, 1, 4), plans[name]
-				s := w.engines[0].Session()
-				if name == "tpch" {
-					list = corpus.Queries(b, "testdata/tpch.sql")
-					for _, sql := range tpch.Tables {
-						_, err := s.Run(b.Context(), sql)
-						require.NoError(b, err)
-					}
-				} else {
-					w.tables(b)
-				}
+			parent.Run(harness.Name("query", name, "cache", cache), func(b *testing.B) {
+				s := tables(b).engines[0].Session()
 				args := make([]value.Value, strings.Count(list[0], "$"))
 				for i := range args {
 					args[i] = integer(i)
@@ -268,5 +272,6 @@ func BenchmarkPlan(b *testing.B) {
 				})
 			})
 		}
+		cases.end()
 	}
 }

@@ -57,12 +57,23 @@ func counters(d *raftlog.Disk) func() harness.Counters {
 	}
 }
 
+// grownLogs returns a function that gives each case of parent an empty log on a grown disk.
+func grownLogs(parent *testing.B) func(*testing.B) (*raftlog.Disk, *raftlog.Log) {
+	grown, owner := harness.Share(parent, openGrownLog), uint64(0)
+	return func(b *testing.B) (*raftlog.Disk, *raftlog.Log) {
+		d := grown(b, struct{}{})
+		owner++
+		return d, logOf(b, d, owner)
+	}
+}
+
 // openGrownLog opens a log on a real disk and writes until it recycles segments. A new log
 // preallocates files, which would make the result depend on the length of the run.
-func openGrownLog(b *testing.B) *raftlog.Disk {
+func openGrownLog(b *testing.B, life testing.TB, _ struct{}) *raftlog.Disk {
 	b.Helper()
 	const segment, owner = 16 << 20, 1 << 32
 	d := open(b, vfs.Default, harness.DurableDir(b), raftlog.Options{MinSegmentBytes: segment, MaxSegmentBytes: segment})
+	life.Cleanup(func() { require.NoError(life, d.Close()) })
 	l := logOf(b, d, owner)
 	w := newWriter(b, l, 1, 1, 1<<20)
 	w.keep = 1
@@ -73,10 +84,20 @@ func openGrownLog(b *testing.B) *raftlog.Disk {
 		w.append(w.done)
 		require.NoError(b, <-w.done)
 	}
-	w.g.Destroy(w.done)
-	require.NoError(b, <-w.done)
-	require.NoError(b, l.Close())
+	removeLog(b, l, w)
 	return d
+}
+
+// removeLog destroys the groups of a log and closes it, so that its segments can be recycled.
+func removeLog(b *testing.B, l *raftlog.Log, writers ...*groupWriter) {
+	b.Helper()
+	for _, w := range writers {
+		w.g.Destroy(w.done)
+	}
+	for _, w := range writers {
+		require.NoError(b, <-w.done)
+	}
+	require.NoError(b, l.Close())
 }
 
 // BenchmarkAppend measures the cost of durability per entry for growing batches. An operation is a
@@ -84,17 +105,18 @@ func openGrownLog(b *testing.B) *raftlog.Disk {
 //
 //	go test -run='^$' -bench=Append/ -count=10 ./consensus/raftlog
 func BenchmarkAppend(b *testing.B) {
+	newLog := grownLogs(b)
 	for _, size := range []int{128, 8192} {
 		for _, batch := range harness.Points([]int{1, 256}, []int{1, 16, 256}) {
 			b.Run(harness.Name("disk", harness.DiskLabel("sync"), "batch", batch, "size", size), func(b *testing.B) {
-				d := openGrownLog(b)
-				w := newWriter(b, logOf(b, d, 1), 1, batch, size)
+				d, l := newLog(b)
+				w := newWriter(b, l, 1, batch, size)
 				harness.Run(b, harness.Spec{Counters: counters(d)}, func(*harness.Client) error {
 					w.append(w.done)
 					return <-w.done
 				})
 				b.ReportMetric(float64(b.N*batch)/b.Elapsed().Seconds(), "entries/s")
-				require.NoError(b, d.Close())
+				removeLog(b, l, w)
 			})
 		}
 	}
@@ -105,10 +127,10 @@ func BenchmarkAppend(b *testing.B) {
 //
 //	go test -run='^$' -bench=AppendGroups -count=10 ./consensus/raftlog
 func BenchmarkAppendGroups(b *testing.B) {
+	newLog := grownLogs(b)
 	for _, groups := range []int{1, 48} {
 		b.Run(harness.Name("disk", harness.DiskLabel("sync"), "groups", groups, "size", 128), func(b *testing.B) {
-			d := openGrownLog(b)
-			l := logOf(b, d, 1)
+			d, l := newLog(b)
 			var writers []*groupWriter
 			for g := range groups {
 				writers = append(writers, newWriter(b, l, raftlog.GroupID(g), 1, 128))
@@ -118,7 +140,7 @@ func BenchmarkAppendGroups(b *testing.B) {
 				w.append(w.done)
 				return <-w.done
 			})
-			require.NoError(b, d.Close())
+			removeLog(b, l, writers...)
 		})
 	}
 }

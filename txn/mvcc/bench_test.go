@@ -37,34 +37,30 @@ const (
 //
 //	go test -run='^$' -bench=MVCC -count=10 ./txn/mvcc
 func BenchmarkMVCC(b *testing.B) {
-	for _, c := range []struct {
-		op  string
-		run func(*testing.B, *benchStore)
-	}{{"get", benchGet}, {"put", benchPut}, {"scan", benchScans}, {"gc", nil}} {
-		for _, versions := range harness.Points([]int{1, 100}, []int{1, 10, 100}) {
-			rows := 100_000
-			if harness.Quick() {
-				rows = 1_000
-			}
-			rows = min(rows, benchVersions/versions)
-			b.Run(harness.Name("op", c.op, "versions", versions, "rows", rows), func(b *testing.B) {
-				harness.Begin(b)
-				if c.run == nil {
-					benchSweep(b, rows, versions)
-					return
-				}
-				s := openBench(b, rows)
-				s.load(versions)
-				c.run(b, s)
-				require.NoError(b, s.e.Close())
-			})
+	type size struct{ rows, versions int }
+	loaded := harness.Share(b, func(b *testing.B, life testing.TB, z size) *benchStore {
+		s := openBench(b, z.rows)
+		life.Cleanup(func() { require.NoError(life, s.e.Close()) })
+		s.load(z.versions)
+		return s
+	})
+	for _, versions := range harness.Points([]int{1, 100}, []int{1, 10, 100}) {
+		rows := 100_000
+		if harness.Quick() {
+			rows = 1_000
 		}
+		rows = min(rows, benchVersions/versions)
+		name := func(op string) string { return harness.Name("op", op, "versions", versions, "rows", rows) }
+		b.Run(name("get"), func(b *testing.B) { benchGet(b, loaded(b, size{rows, versions})) })
+		b.Run(name("scan"), func(b *testing.B) { benchScans(b, loaded(b, size{rows, versions})) })
+		b.Run(name("put"), func(b *testing.B) { benchPut(b, loaded(b, size{rows, versions})) }) // last, because it changes the store
+		b.Run(name("gc"), func(b *testing.B) { benchSweep(b, rows, versions) })
 	}
 }
 
 // A benchStore is a store in a benchmark. Each command gets the next timestamp.
 type benchStore struct {
-	b       *testing.B
+	b       *testing.B // that loads it
 	e       *Engine
 	s       *Store
 	keys    []string
