@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -103,10 +104,21 @@ func (r *Runner) splitAtBuckets(ctx context.Context, g catalog.Group) error {
 	if err := r.CreateShards(ctx, spanOf(g)); err != nil {
 		return err
 	}
-	for i := range g.Buckets {
-		if _, err := r.Node.Split(ctx, catalog.BucketStart(g.ID, i)); err != nil {
-			return fmt.Errorf("query: a shard for bucket %d of group %d: %w", i, g.ID, err)
-		}
+	return r.splitAtRange(ctx, g, 0, g.Buckets)
+}
+
+// splitAtRange splits at the buckets from first to before end. A shard takes one split at a time, so it bisects: the halves are
+// different shards, and proceed concurrently.
+func (r *Runner) splitAtRange(ctx context.Context, g catalog.Group, first, end int) error {
+	if first == end {
+		return nil
 	}
-	return nil
+	middle := (first + end) / 2
+	if _, err := r.Node.Split(ctx, catalog.BucketStart(g.ID, middle)); err != nil {
+		return fmt.Errorf("query: a shard for bucket %d of group %d: %w", middle, g.ID, err)
+	}
+	lower := make(chan error, 1)
+	go func() { lower <- r.splitAtRange(ctx, g, first, middle) }()
+	upper := r.splitAtRange(ctx, g, middle+1, end)
+	return cmp.Or(<-lower, upper)
 }
