@@ -107,6 +107,9 @@ func (r *Runner) splitAtBuckets(ctx context.Context, g catalog.Group) error {
 	return r.splitAtRange(ctx, g, 0, g.Buckets)
 }
 
+// maxConcurrentSplits bounds the splits of one group that are under way. Each wakes at every change of the cluster's state.
+const maxConcurrentSplits = 16
+
 // splitAtRange splits at the buckets from first to before end. A shard takes one split at a time, so it bisects: the halves are
 // different shards, and proceed concurrently.
 func (r *Runner) splitAtRange(ctx context.Context, g catalog.Group, first, end int) error {
@@ -116,6 +119,12 @@ func (r *Runner) splitAtRange(ctx context.Context, g catalog.Group, first, end i
 	middle := (first + end) / 2
 	if _, err := r.Node.Split(ctx, catalog.BucketStart(g.ID, middle)); err != nil {
 		return fmt.Errorf("query: a shard for bucket %d of group %d: %w", middle, g.ID, err)
+	}
+	if end-first <= g.Buckets/maxConcurrentSplits {
+		if err := r.splitAtRange(ctx, g, first, middle); err != nil {
+			return err
+		}
+		return r.splitAtRange(ctx, g, middle+1, end)
 	}
 	lower := make(chan error, 1)
 	go func() { lower <- r.splitAtRange(ctx, g, first, middle) }()
