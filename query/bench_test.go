@@ -238,25 +238,26 @@ var plans = map[string][]string{
 //
 //	PHANTOM_MATRIX=full go test -run='^$' -bench=Plan -count=10 ./query
 func BenchmarkPlan(parent *testing.B) {
+	tables := harness.Share(parent, func(b *testing.B, life testing.TB, ofTPCH bool) *testCluster {
+		w := boot(life, 1, 4)
+		if !ofTPCH {
+			w.tables(b)
+			return w
+		}
+		for _, sql := range tpch.Tables {
+			_, err := w.engines[0].Session().Run(b.Context(), sql)
+			require.NoError(b, err)
+		}
+		return w
+	})
 	for _, name := range harness.Points([]string{"point", "tpch"}, []string{"point", "range", "scatter", "join2", "join5", "tpch"}) {
 		list := plans[name]
 		if name == "tpch" {
 			list = corpus.Queries(parent, "testdata/tpch.sql")
 		}
-		cases := &series{TB: parent}
-		tables := shared(cases, 1, 4, func(b *testing.B, w *testCluster) {
-			if name != "tpch" {
-				w.tables(b)
-				return
-			}
-			for _, sql := range tpch.Tables {
-				_, err := w.engines[0].Session().Run(b.Context(), sql)
-				require.NoError(b, err)
-			}
-		})
 		for _, cache := range []string{"cold", "hit"} {
 			parent.Run(harness.Name("query", name, "cache", cache), func(b *testing.B) {
-				s := tables(b).engines[0].Session()
+				s := tables(b, name == "tpch").engines[0].Session()
 				args := make([]value.Value, strings.Count(list[0], "$"))
 				for i := range args {
 					args[i] = integer(i)
@@ -272,6 +273,5 @@ func BenchmarkPlan(parent *testing.B) {
 				})
 			})
 		}
-		cases.end()
 	}
 }

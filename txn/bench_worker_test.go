@@ -121,7 +121,7 @@ func (w *bench) verify(b *testing.B, l *workload, workers []*worker, ops int) in
 	b.Helper()
 	least, most := 50, 4000
 	if harness.Quick() {
-		least, most = 20, 60
+		least, most = 20, 400
 	}
 	each := (max(min(ops, most), least) + len(workers) - 1) / len(workers)
 	a := &audit{began: time.Now(), first: workers[0].numbers.Load() + 1}
