@@ -98,6 +98,10 @@ find_shellcheck() {
 	is_pinned || { printf 'shellcheck %s is missing: put it into %s\n' "$shellcheck_version" "$dir" && return 1; }
 }
 
+find_arm_compiler() {
+	command -v aarch64-linux-gnu-gcc >/dev/null || install 'a C compiler for Arm' gcc-aarch64-linux-gnu libc6-dev-arm64-cross
+}
+
 # find_peers installs the servers that phantom-adapter drives.
 find_peers() {
 	local server

@@ -30,6 +30,11 @@ func doNothing(context.Context, *machine, map[string]string, scope) error { retu
 // checkout fetches what actions/checkout does: one commit, or with fetch-depth 0 all branches and tags. A pull request is its merge
 // commit, without a branch.
 func checkout(ctx context.Context, m *machine, with map[string]string, _ scope) error {
+	for name := range with {
+		if name != "fetch-depth" && name != "persist-credentials" {
+			return fmt.Errorf("the rehearsal does not know the input %s of actions/checkout", name)
+		}
+	}
 	e, remote := m.run.event, m.repository.remote()
 	script := `git init -q . && git remote add origin "file://$REMOTE" && `
 	if with["fetch-depth"] == "0" {

@@ -91,8 +91,12 @@ func play(ctx context.Context, workflows []*workflow, to target) (err error) {
 	if err != nil {
 		return err
 	}
-	if scenario := scenarios[to.workflow.file]; scenario != nil {
-		return scenario(ctx, r)
+	scenario := scenarios[to.workflow.file]
+	if scenario == nil {
+		scenario = playFirstEvent
 	}
-	return playFirstEvent(ctx, r)
+	if err := scenario(ctx, r); err != nil {
+		return err
+	}
+	return r.expectAllRan()
 }

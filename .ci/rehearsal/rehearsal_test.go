@@ -43,6 +43,15 @@ func TestAllWorkflowsCanBeRead(t *testing.T) {
 	}
 }
 
+func TestUnknownTriggerFilterIsRefused(t *testing.T) {
+	for _, on := range []string{"push: {paths: [a]}", "pull_request: {branches: [main]}", "pull_request: {types: [labeled]}"} {
+		file := filepath.Join(t.TempDir(), "w.yml")
+		require.NoError(t, os.WriteFile(file, []byte("on: {"+on+"}"), 0o666))
+		_, err := readYAML[workflow](file)
+		require.ErrorContains(t, err, "does not know", on)
+	}
+}
+
 func TestJobsRunAsOnARunner(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("the jobs need Linux")
@@ -82,12 +91,13 @@ jobs:
 `), 0o666))
 	workflows, err := readWorkflows(dir)
 	require.NoError(t, err)
-	r := &repository{dir: dir, logs: dir, workflows: workflows, target: target{workflow: workflows[0]}, env: os.Environ()}
+	r := &repository{dir: dir, logs: dir, workflows: workflows, target: target{workflow: workflows[0]}, env: os.Environ(), ran: map[string]bool{}}
 	r.user, _ = newUser(dir)
 	x, err := r.expect(t.Context(), event{name: "schedule", ref: mainBranch}, "fails")
 	require.NoError(t, err)
 	require.Equal(t, map[string]string{"first": success, "fails": failure, "after": skipped, "always": success, "windows": skipped}, x.results)
 	require.ErrorContains(t, x.expectFailures(), "w/fails: unexpected result failure")
+	require.EqualError(t, r.expectAllRan(), "w/after was skipped in each run")
 	_, err = r.trigger(t.Context(), event{name: "push", ref: mainBranch})
 	require.ErrorContains(t, err, "does not start on push")
 }

@@ -24,6 +24,7 @@ type repository struct {
 	env       []string // of all jobs
 	main      string   // the commit of that branch
 	runs      int
+	ran       map[string]bool // whether each Linux job has run at least once, by workflow/job
 }
 
 const remoteName = "remote.git"
@@ -39,7 +40,7 @@ func newRepository(ctx context.Context, workflows []*workflow, to target) (*repo
 	if err != nil {
 		return nil, err
 	}
-	r := &repository{workflows: workflows, target: to, logs: filepath.Join(here, "_artifacts", "rehearse", to.workflow.file)}
+	r := &repository{workflows: workflows, target: to, ran: map[string]bool{}, logs: filepath.Join(here, "_artifacts", "rehearse", to.workflow.file)}
 	if r.dir, err = os.MkdirTemp("", "rehearsal"); err != nil {
 		return nil, err
 	}
@@ -75,11 +76,12 @@ func (r *repository) setEnvironment(ctx context.Context, sharesCaches bool) erro
 	}
 	program, err := os.ReadFile(self)
 	bin := filepath.Join(r.dir, "bin")
-	err = errors.Join(err, os.Mkdir(bin, 0o777), os.Mkdir(r.clone(), 0o777), os.WriteFile(filepath.Join(bin, "rehearsal"), program, 0o777))
+	temporary := filepath.Join(r.dir, "tmp") // removed with the repository, also if a job is killed
+	err = errors.Join(err, os.Mkdir(temporary, 0o777), os.Mkdir(bin, 0o777), os.Mkdir(r.clone(), 0o777), os.WriteFile(filepath.Join(bin, "rehearsal"), program, 0o777))
 	for name := range standIns {
 		err = errors.Join(err, os.Symlink("rehearsal", filepath.Join(bin, name)))
 	}
-	r.env = append(slices.DeleteFunc(os.Environ(), foreign.MatchString), directoryVariable+"="+r.dir, "PATH="+bin+":"+os.Getenv("PATH"))
+	r.env = append(slices.DeleteFunc(os.Environ(), foreign.MatchString), directoryVariable+"="+r.dir, "TMPDIR="+temporary, "PATH="+bin+":"+os.Getenv("PATH"))
 	// Jobs have another home directory, below which Go would look for all of these.
 	names := []string{"GOPROXY", "GOSUMDB", "GONOSUMDB", "GOPRIVATE"}
 	cache := filepath.Join(r.dir, "cache")

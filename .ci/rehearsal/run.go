@@ -98,12 +98,17 @@ func (r *repository) runJob(ctx context.Context, x *run, name string) (note stri
 	for _, system := range systems {
 		if strings.HasPrefix(system, "ubuntu-") {
 			s["matrix.os"] = system
+		} else if !strings.HasPrefix(system, "macos-") && !strings.HasPrefix(system, "windows-") {
+			return "", fmt.Errorf("the rehearsal does not know the runner %q", system)
 		}
 	}
 	if s["matrix.os"] == "" {
 		return ": for " + strings.Join(systems, " and "), nil
 	}
-	if runs, err := s.holds(j.If); !runs || err != nil {
+	runs, err := s.holds(j.If)
+	path := x.workflow.file + "/" + name
+	r.ran[path] = r.ran[path] || runs
+	if !runs || err != nil {
 		return ": by its condition", err
 	}
 	if !j.Container.IsZero() {

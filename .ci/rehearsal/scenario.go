@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -51,6 +52,17 @@ func (x *run) expectFailures(jobs ...string) error {
 			text, _ := os.ReadFile(x.logs[name]) // a skipped job has none
 			lines := strings.SplitAfter(string(text), "\n")
 			errs = append(errs, fmt.Errorf("%s/%s: unexpected result %s: %s\n%s", x.workflow.file, name, result, x.logs[name], strings.Join(lines[max(0, len(lines)-shownLines):], "")))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// expectAllRan returns an error for each Linux job that its condition has excluded from all runs.
+func (r *repository) expectAllRan() error {
+	var errs []error
+	for _, job := range slices.Sorted(maps.Keys(r.ran)) {
+		if !r.ran[job] {
+			errs = append(errs, fmt.Errorf("%s was skipped in each run", job))
 		}
 	}
 	return errors.Join(errs...)

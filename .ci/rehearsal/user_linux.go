@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"syscall"
+	"time"
 )
 
 // runnerID is the user and the group of jobs if root starts the rehearsal. initdb needs an id that /etc/passwd lists.
@@ -18,8 +19,8 @@ type user struct {
 
 // newUser returns the user for the repository in dir, and reports whether it can use the caches of this process.
 //
-// Root becomes runnerID in a user namespace. It then has no privileges, and still owns its caches, which saves compiling everything
-// again. Where the kernel allows no such namespace, it becomes that user for real.
+// Root becomes runnerID in a user namespace. It then has no capabilities, but still owns root's files, so it shares the caches.
+// Where the kernel allows no such namespace, it becomes that user for real.
 func newUser(dir string) (_ user, sharesCaches bool) {
 	if os.Geteuid() != 0 {
 		return user{}, true
@@ -41,6 +42,11 @@ func (u user) run(cmd *exec.Cmd) error {
 	}
 	cmd.SysProcAttr = &u.attributes
 	cmd.SysProcAttr.Setpgid = true
+	if cmd.Cancel != nil {
+		// As a runner does: programs then stop the process groups that they have started, and remove their files.
+		cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
+		cmd.WaitDelay = 30 * time.Second
+	}
 	if err := cmd.Start(); err != nil {
 		return err
 	}

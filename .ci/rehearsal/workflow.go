@@ -16,7 +16,7 @@ const workflowDirectory = ".github/workflows"
 // A workflow is a file of workflowDirectory. Reading it fails on a key that these types lack, which the rehearsal would ignore.
 type workflow struct {
 	Name        string
-	On          map[string]*trigger
+	On          triggers
 	Permissions map[string]string
 	Jobs        map[string]*job
 	Concurrency yaml.Node
@@ -31,13 +31,36 @@ type trigger struct {
 	Inputs                    map[string]input
 }
 
-// UnmarshalYAML ignores the times of a schedule, which are a list.
-func (t *trigger) UnmarshalYAML(n *yaml.Node) error {
-	type plain trigger
-	if n.Kind != yaml.MappingNode {
-		return nil
+// triggers are those of a workflow, by event.
+type triggers map[string]*trigger
+
+// triggerKeys are the keys that isStartedBy and the scenarios honor, by event.
+var triggerKeys = map[string][]string{
+	"push": {"branches", "tags"}, "workflow_run": {"workflows", "types"}, "workflow_dispatch": {"inputs"}, "workflow_call": {"inputs", "secrets"},
+}
+
+// UnmarshalYAML refuses other keys, and ignores the times of a schedule, which are a list.
+func (all *triggers) UnmarshalYAML(n *yaml.Node) error {
+	var events map[string]yaml.Node
+	if err := n.Decode(&events); err != nil {
+		return err
 	}
-	return n.Decode((*plain)(t))
+	*all = triggers{}
+	for name, e := range events {
+		var t *trigger
+		if e.Kind == yaml.MappingNode {
+			for pair := range slices.Chunk(e.Content, 2) {
+				if !slices.Contains(triggerKeys[name], pair[0].Value) {
+					return fmt.Errorf("the rehearsal does not know on.%s.%s", name, pair[0].Value)
+				}
+			}
+			if err := e.Decode(&t); err != nil {
+				return err
+			}
+		}
+		(*all)[name] = t
+	}
+	return nil
 }
 
 type input struct {

@@ -79,7 +79,7 @@ jobs:
       - uses: ./.github/actions/setup
         with:
           go-version: stable
-      - run: go test -timeout=30m "$PACKAGES"
+      - run: .ci/with-postgres go test -timeout=30m "$PACKAGES"
         env:
           PACKAGES: ${{ vars.TEST_PACKAGES || './...' }}
 
