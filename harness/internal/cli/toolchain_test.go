@@ -2,7 +2,6 @@ package cli
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -12,9 +11,10 @@ import (
 
 // A module is built by the Go that it selects, and not by the one that go run selected for this program.
 func TestSelectToolchain(t *testing.T) {
-	own, err := exec.LookPath("go")
-	require.NoError(t, err)
-	own = filepath.Dir(own)
+	own := t.TempDir() // not the Go of this test, which may be a downloaded one
+	for _, name := range []string{"go", "go.exe"} {
+		require.NoError(t, os.WriteFile(filepath.Join(own, name), nil, 0o777))
+	}
 	fetched := filepath.Join(t.TempDir(), "golang.org", "toolchain@v0.0.1-go1.99.0.linux-amd64")
 	path := func(list ...string) string { return strings.Join(list, string(filepath.ListSeparator)) }
 	t.Setenv("GOROOT", fetched)
