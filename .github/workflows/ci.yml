@@ -79,7 +79,7 @@ jobs:
       - uses: ./.github/actions/setup
         with:
           go-version: stable
-      - run: .ci/with-postgres go test -timeout=30m "$PACKAGES"
+      - run: .ci/postgres go test -timeout=30m "$PACKAGES"
         env:
           PACKAGES: ${{ vars.TEST_PACKAGES || './...' }}
 

@@ -206,7 +206,7 @@ jobs:
           go-version: '1.26.x'
           check-latest: true
           cache: false
-      - run: .ci/with-postgres go test -timeout=80m -v -run "$TESTS" . -readme.whole
+      - run: .ci/postgres go test -timeout=80m -v -run "$TESTS" . -readme.whole
         env:
           TESTS: ${{ vars.README_TESTS || 'TestReadme' }}
 
