@@ -119,17 +119,18 @@ func fileURL(dir string) string {
 // machine has downloaded before. The checksums of the latter were compared with go.sum then, so that no database is asked.
 func offline(t *testing.T, cache string, proxies ...string) {
 	t.Helper()
-	out, err := exec.Command("go", "env", "GOMODCACHE", "GOPROXY").Output()
+	out, err := exec.Command("go", "env", "GOMODCACHE", "GOPROXY", "GOFLAGS").Output()
 	require.NoError(t, err)
-	f := strings.Fields(string(out))
-	require.Len(t, f, 2)
+	f := strings.Split(strings.TrimSuffix(string(out), "\n"), "\n")
+	require.Len(t, f, 3)
 	proxies = append(proxies, fileURL(filepath.Join(f[0], "cache", "download")), f[1])
 	t.Setenv("GOPROXY", strings.Join(proxies, ","))
 	require.NoError(t, os.RemoveAll(cache))
 	t.Setenv("GOMODCACHE", cache)
 	t.Setenv("GONOSUMDB", ownModule)
 	t.Setenv("GOSUMDB", "off")
-	t.Setenv("GOFLAGS", "-modcacherw")
+	// With other flags than this test's, the standard library would be compiled again.
+	t.Setenv("GOFLAGS", strings.TrimSpace(f[2]+" -modcacherw"))
 }
 
 // foreign is a benchmark that does not use this module.
