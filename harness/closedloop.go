@@ -8,7 +8,7 @@ import (
 // A clockedLoop is b.Loop with an end by the clock. b.Loop alone predicts a number of iterations after one hundredth of
 // the length and adds a fifth, so a benchmark that becomes slower could take hours.
 type clockedLoop struct {
-	b      *testing.B
+	b      *testing.B    // nil in a second pass, which only the clock ends
 	count  int           // iterations; 0 means length
 	length time.Duration // to run for
 	ended  bool          // b.Loop has returned false, and must not be called again
@@ -25,7 +25,7 @@ func (l *clockedLoop) next(elapsed time.Duration) bool {
 	if l.count == 0 && elapsed >= l.length && elapsed > 0 {
 		return false
 	}
-	l.ended = l.ended || !l.b.Loop()
+	l.ended = l.ended || l.b != nil && !l.b.Loop()
 	return !l.ended
 }
 
@@ -36,6 +36,14 @@ func (l *clockedLoop) finish(n int) {
 		l.ended = !l.b.Loop()
 	}
 	l.b.N = n //nolint:staticcheck // the loop is over: from here on it is the number on the line
+}
+
+// runClocked runs a closed loop, and returns the number of operations.
+func (c *clientPool) runClocked(l *clockedLoop) int {
+	if len(c.workers) == 1 {
+		return c.loopInline(l)
+	}
+	return c.runLoop(l)
 }
 
 // loopInline runs a closed loop of a single client on the benchmark's goroutine. It returns the number of operations.

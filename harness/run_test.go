@@ -415,6 +415,37 @@ func TestSecondPassUsesBatches(t *testing.T) {
 	require.Equal(t, 1001, ops)
 }
 
+// A suspension can end the first pass after one operation. The second must last for the length, and not repeat that number.
+func TestSecondPassHasTheWholeLength(t *testing.T) {
+	for _, clients := range []int{1, 4} {
+		var ops, line int
+		inBubble(t, "1s", func(b *testing.B) {
+			s, passes := Spec{Clients: clients, Seed: 1}, 0
+			s.Start = func() { passes++ }
+			tr := &trial{b: b, spec: &s}
+			tr.clients = newClientPool(b.Context(), s, func(*Client) error {
+				var events []disturbance
+				if passes == 1 {
+					time.Sleep(time.Minute)
+					events = []disturbance{{time.Now(), time.Minute, "suspended"}}
+				}
+				time.Sleep(10 * time.Millisecond)
+				disturbances.mu.Lock()
+				defer disturbances.mu.Unlock()
+				disturbances.events = events
+				return nil
+			})
+			defer tr.clients.stop()
+			tr.runClosedLoop()
+			require.Equal(b, 2, passes)
+			require.Empty(b, tr.invalid)
+			ops, line = tr.ops, b.N
+		})
+		require.InEpsilon(t, 100*clients, ops, 0.1, "%d clients", clients)
+		require.Equal(t, ops, line)
+	}
+}
+
 func TestRunAllocatesNothingPerOperation(t *testing.T) {
 	for _, clients := range []int{1, 8} {
 		res, failed := bench(t, "100000x", func(b *testing.B) {

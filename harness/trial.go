@@ -108,23 +108,25 @@ func (t *trial) mustRepeat() bool {
 	return t.invalid != ""
 }
 
-// runClosedLoop measures a closed loop, and a second pass if the first is inconsistent. b.Loop cannot run twice, so
-// the second pass repeats the number of operations of the first, in permits of the same size.
+// runClosedLoop measures a closed loop, and a second pass if the first is invalid. b.Loop cannot run twice, so the
+// second pass runs without it.
 func (t *trial) runClosedLoop() {
 	l := newClockedLoop(t.b)
 	t.start()
-	if len(t.clients.workers) == 1 {
-		t.ops = t.clients.loopInline(l)
-	} else {
-		t.ops = t.clients.runLoop(l)
+	t.ops = t.clients.runClocked(l)
+	t.stop()
+	l.finish(t.ops)
+	if !t.mustRepeat() {
+		return
+	}
+	t.start()
+	if l.count > 0 {
+		t.clients.repeatLoop(t.ops, t.elapsed)
+	} else { // a suspended first pass may have ended after one operation
+		t.ops = t.clients.runClocked(&clockedLoop{length: l.length})
 	}
 	t.stop()
 	l.finish(t.ops)
-	if t.mustRepeat() {
-		t.start()
-		t.clients.repeatLoop(t.ops, t.elapsed)
-		t.stop()
-	}
 }
 
 // runOpenLoop measures an open loop. All arrivals are within the first iteration of b.Loop. Otherwise b.Loop
