@@ -426,10 +426,10 @@ func TestSecondPassHasTheWholeLength(t *testing.T) {
 			tr.clients = newClientPool(b.Context(), s, func(*Client) error {
 				var events []disturbance
 				if passes == 1 {
-					time.Sleep(time.Minute)
+					time.Sleep(time.Minute) // the suspension, in the bubble's virtual time
 					events = []disturbance{{time.Now(), time.Minute, "suspended"}}
 				}
-				time.Sleep(10 * time.Millisecond)
+				time.Sleep(10 * time.Millisecond) // virtual too: each client completes 100 operations in the length
 				disturbances.mu.Lock()
 				defer disturbances.mu.Unlock()
 				disturbances.events = events
