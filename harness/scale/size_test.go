@@ -141,7 +141,8 @@ func TestIdleTrafficPerNode(t *testing.T) {
 
 var clusterSize = flag.Int("size", 0, "have TestClusterSize measure a cluster of that many `nodes`")
 
-// TestClusterSize measures what a cluster costs in virtual time: under the load of BenchmarkScaling, and idle afterwards.
+// TestClusterSize measures what a cluster costs in virtual time: under the load of BenchmarkScaling, and idle afterwards. It prints
+// benchmark text.
 //
 //	go test -run='^TestClusterSize$' -v ./harness/scale -size 200
 func TestClusterSize(t *testing.T) {
@@ -156,10 +157,9 @@ func TestClusterSize(t *testing.T) {
 		var o outcome
 		loaded := meanTraffic(trial.trafficDuring(func() { o = trial.measure() }))
 		ops := float64(o.Ops)
-		fmt.Printf("%d nodes with %.1f peers each\n", nodes, trial.meanPeers())
-		fmt.Printf("loaded, per node and second: %.0f transactions, %.0f bytes\n", ops/o.Elapsed.Seconds()/float64(nodes), loaded.bytes)
-		fmt.Printf("loaded, per transaction: %.2f requests, %.1f frames sent or received, %v of CPU time, %v of latency\n",
-			float64(o.Did[requests])/ops, float64(o.Did[frames])/ops, o.Busy/time.Duration(o.Ops), o.Latency/time.Duration(o.Ops))
+		fmt.Printf("BenchmarkClusterSize/nodes=%d/state=loaded 1 %.1f peers %.0f node-ops/s %.0f node-B/s %.2f requests/op %.1f frames/op %d cpu-ns/op %d avg-ns\n",
+			nodes, trial.meanPeers(), ops/o.Elapsed.Seconds()/float64(nodes), loaded.bytes, float64(o.Did[requests])/ops,
+			float64(o.Did[frames])/2/ops, o.Busy/time.Duration(o.Ops), o.Latency/time.Duration(o.Ops)) // each frame has two ends
 
 		time.Sleep(quietTime)
 		const span = 2 * time.Second
@@ -167,7 +167,7 @@ func TestClusterSize(t *testing.T) {
 		idle := trial.trafficDuring(func() { time.Sleep(span) })
 		userAfter, systemAfter, _ := measure.CPU()
 		median, busiest := idle[nodes/2], idle[nodes-1]
-		fmt.Printf("idle, per second: median node %.0f frames and %.0f bytes, busiest node %.0f frames and %.0f bytes\n", median.messages, median.bytes, busiest.messages, busiest.bytes)
-		fmt.Printf("idle, per node and second: %v of this process's CPU time\n", (userAfter+systemAfter-user-system)/time.Duration(nodes)/(span/time.Second))
+		fmt.Printf("BenchmarkClusterSize/nodes=%d/state=idle 1 %.0f median-frames/s %.0f median-B/s %.0f busiest-frames/s %.0f busiest-B/s %d node-cpu-ns/s\n",
+			nodes, median.messages, median.bytes, busiest.messages, busiest.bytes, (userAfter+systemAfter-user-system)/time.Duration(nodes)/(span/time.Second))
 	})
 }
