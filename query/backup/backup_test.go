@@ -154,6 +154,28 @@ func TestRestoreTable(t *testing.T) {
 	})
 }
 
+// A restored database exists on all nodes when the restore returns, although they hold leases of the list of databases.
+func TestRestoredDatabaseIsVisibleAtOnce(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		e := boot(t, 3, 4)
+		ask(t, e[0], "create database shop")
+		dir := t.TempDir()
+		_, err := backup.Create(t.Context(), e[0], dir, backup.CreateOptions{})
+		require.NoError(t, err)
+		for i, name := range []string{"first", "second", "third"} {
+			count := "select count(*) from pg_database where datname = '" + name + "'"
+			for _, node := range e {
+				require.Equal(t, "0", ask(t, node, count))
+			}
+			_, err = backup.Restore(t.Context(), e[i], open(t, dir), backup.RestoreOptions{Database: "shop", As: name})
+			require.NoError(t, err)
+			for _, node := range e {
+				require.Equal(t, "1", ask(t, node, count))
+			}
+		}
+	})
+}
+
 // Damaged, missing and unfinished backups are refused, with the name of the file.
 func TestCorruptionNamesFile(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {

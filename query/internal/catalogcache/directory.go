@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -84,6 +85,16 @@ func (c *Cluster) CreateDirectory(ctx context.Context) (dir *catalog.Directory, 
 
 // A directoryChange changes the database list in a transaction. It returns the new list, nil if nothing changes.
 type directoryChange func(tx *txn.Tx, dir *catalog.Directory) (*catalog.Directory, error)
+
+// endDirectoryLeases returns when all nodes use the stored list of databases, which has changed without a lease barrier.
+func (c *Cluster) endDirectoryLeases(ctx context.Context) error {
+	if !c.runner.SupportsFormat(meta.FormatDatabases) {
+		return nil
+	}
+	return c.WithClosedCatalog(ctx, catalog.Cluster, catalog.Cluster.Subject(), func(barrier *catalog.LeaseBarrier) error {
+		return c.runner.Run(ctx, txn.TxOptions{Level: txn.Strict, Set: true}, func(tx *txn.Tx) error { return ReopenCatalog(ctx, tx, barrier) })
+	})
+}
 
 // ChangeDirectory commits a change of the database list under a lease barrier. It calls change more than once: first in a dry run, to
 // find errors and changes without effect. When it returns, all nodes use the new list.

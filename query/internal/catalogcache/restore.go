@@ -41,13 +41,13 @@ func (c archiveCatalog) Rows(ctx context.Context, tx *txn.Tx, database string) (
 	return db.Root().Rows(ctx, tx)
 }
 
-// Change runs fn as a schema change, and then makes all nodes reload the roles.
+// Change runs fn as a schema change, and then makes all nodes reload the roles and the list of databases.
 func (c archiveCatalog) Change(ctx context.Context, fn func(tx *txn.Tx) error) error {
 	if err := c.db.Change(ctx, func(tx *txn.Tx, _ *catalog.Schema) error { return fn(tx) }); err != nil {
 		return err
 	}
 	c.db.cluster.AnnounceRoles(ctx) // a restore of the cluster replaces them
-	return nil
+	return c.db.cluster.endDirectoryLeases(ctx)
 }
 
 // Sweep deletes the rows of dropped tables.

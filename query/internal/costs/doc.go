@@ -1,5 +1,5 @@
 // Package costs has only tests. They count the work of common SQL statements, and compare it with testdata/budgets.txt:
-// see docs/benchmarking/budgets.md.
+// see docs/internals/budgets.md.
 //
 // The nodes are those of phantomdb.Start with its defaults, including the TCP transport and the PostgreSQL server. Only
 // the clock, the sockets and the file system are simulated.
