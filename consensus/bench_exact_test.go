@@ -2,6 +2,7 @@ package consensus_test
 
 import (
 	"context"
+	"math"
 	"runtime"
 	"testing"
 	"time"
@@ -17,7 +18,7 @@ import (
 // exactOps is the number of operations in a round of BenchmarkExact.
 const exactOps = 1000
 
-// BenchmarkExact counts the messages, bytes and syncs that an operation costs. A manual cluster
+// BenchmarkExact counts the messages, bytes, syncs and allocations that an operation costs. A manual cluster
 // does 1,000 operations in sequence on one goroutine, without a tick in between. Timing has no
 // influence, so the counts are equal in each round, process and machine, and show a difference of a
 // single message. ns/op is the time of a round, which starts a new cluster.
@@ -28,8 +29,10 @@ func BenchmarkExact(b *testing.B) {
 		b.Run(harness.Name("op", op, "replicas", 3, "size", 128), func(b *testing.B) {
 			harness.Begin(b)
 			var first harness.Counters
+			mallocs := uint64(math.MaxUint64) // the least of the rounds: the runtime adds a few of its own
 			for i := 0; b.Loop(); i++ {
-				got := exactRound(b, op)
+				got, allocated := exactRound(b, op)
+				mallocs = min(mallocs, allocated)
 				if i == 0 {
 					first = got
 				}
@@ -40,12 +43,13 @@ func BenchmarkExact(b *testing.B) {
 			per("exact-wire-B/op", first.WireBytes)
 			per("exact-fsyncs/op", first.Fsyncs)
 			per("exact-disk-B/op", first.DiskBytes)
+			per("mallocs/op", int64(mallocs))
 		})
 	}
 }
 
 // exactRound starts a cluster, elects node 1 and counts the cost of the operations.
-func exactRound(b *testing.B, op string) harness.Counters {
+func exactRound(b *testing.B, op string) (cost harness.Counters, mallocs uint64) {
 	e := newExactCluster(b)
 	defer e.close()
 	l := e.elect()
@@ -58,15 +62,18 @@ func exactRound(b *testing.B, op string) harness.Counters {
 		}
 	}
 	require.NoError(b, e.do(b.Context(), call)) // the first operation of a term costs more
+	var heapBefore, heapAfter runtime.MemStats
 	before := e.counters()
+	runtime.ReadMemStats(&heapBefore)
 	for range exactOps {
 		require.NoError(b, e.do(b.Context(), call))
 	}
+	runtime.ReadMemStats(&heapAfter)
 	after := e.counters()
 	return harness.Counters{
 		Fsyncs: after.Fsyncs - before.Fsyncs, DiskBytes: after.DiskBytes - before.DiskBytes,
 		Messages: after.Messages - before.Messages, WireBytes: after.WireBytes - before.WireBytes,
-	}
+	}, heapAfter.Mallocs - heapBefore.Mallocs
 }
 
 // An exactCluster is a manual cluster outside a synctest bubble. It sends no snapshots, so it has
