@@ -61,7 +61,7 @@ end;
 	stdout, errs, status := phantom(t, clitest.NoGo, "load", order+"@1", read+"@4", at["sql"], "--rate=50", ampleClients, "--for=1s", "--warmup=0s", "-M=prepared", "--lag=1", "--out="+out, "--page="+page, "--watch", "--artifacts="+folder,
 		"--level=order p99 < 1h", "--level=errors < 1%", "--check=order = select count(*) from orders", "--check=-order = select sum(n) from stock",
 		"--check=constant = select count(*) from stock", "--check=empty = select * from stock where n > 0")
-	require.Zero(t, status, stdout+errs)
+	require.Equal(t, cli.StatusMissing, status, stdout+errs) // too few for the p99
 	require.Equal(t, 4, strings.Count(stdout, "holds: "), stdout)
 
 	text, err := os.ReadFile(out)
@@ -88,7 +88,7 @@ end;
 	require.NoError(t, err)
 	require.Equal(t, []string{"order", "read2"}, shown.About.Kinds)
 	require.Equal(t, "open", shown.About.Status.State)
-	require.Contains(t, shown.About.Status.Sentence, "not missed, but ")
+	require.Contains(t, shown.About.Status.Sentence, "not judged: ")
 	require.True(t, shown.About.Over)
 	tree, err := artifact.Load(folder)
 	require.NoError(t, err)

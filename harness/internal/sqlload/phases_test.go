@@ -37,11 +37,11 @@ func TestPhasesOfAWorkload(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, []byte(phasesWorkload), 0o600))
 	page := filepath.Join(t.TempDir(), "page.html")
 	out, status := loadCrowded(t, file, "--page="+page)
-	require.Zero(t, status, out)
+	require.Equal(t, cli.StatusMissing, status, out)
 	var lines []string
 	for line := range strings.Lines(out) {
 		if name, rest, ok := strings.Cut(line, "/s  "); ok {
-			require.Contains(t, rest, "not missed, but p99 needs 1000 transactions")
+			require.Contains(t, rest, "not judged: p99 needs 1000 transactions")
 			lines = append(lines, name)
 		} else if strings.HasPrefix(line, "Benchmark") && !strings.Contains(line, benchtext.BatchSuffix) {
 			lines = append(lines, line[strings.Index(line, "phase="):strings.Index(line, "\t")])
@@ -61,5 +61,5 @@ func TestPhasesOfAWorkload(t *testing.T) {
 
 	out, status = loadCrowded(t, file, "--phase=one 12h 10", "--phase=two 12h 60..10", "--for=20s", "--level=one: p99 < 1s")
 	require.Equal(t, cli.StatusMiss, status, out)
-	require.Regexp(t, `one, 10/s .* not missed.*\ntwo, 60..10/s .*p99 < 150ms: it was`, out)
+	require.Regexp(t, `one, 10/s .* not judged.*\ntwo, 60..10/s .*p99 < 150ms: it was`, out)
 }

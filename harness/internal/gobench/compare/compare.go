@@ -74,9 +74,10 @@ type Row struct {
 	NotJudged string `json:"not_judged,omitempty"`
 	counter   bool   // the unit counts events, and is no time or rate
 	// Changed is set for a significant change of a unit whose better direction is unknown.
-	Changed  bool   `json:"changed,omitempty"`
-	restates bool   // the row is the Restated of another
-	Note     string `json:"note,omitempty"`
+	Changed  bool    `json:"changed,omitempty"`
+	ruledOut float64 // for the median latency of a whole load: the rise at which its interval ends, as a factor; else 0
+	restates bool    // the row is the Restated of another
+	Note     string  `json:"note,omitempty"`
 	// Restated is the row of the same change in another unit: MB/s for ns/op. It is not among the Changes.
 	Restated *Row `json:"-"`
 }

@@ -60,6 +60,9 @@ func (j *comparer) compareBenchmark(was, is *results.TableRow) (rows []*Row) {
 		}
 		if b.ratio = nil; j.batches.whole[is] != nil {
 			b.ratio = new(j.batches.test(a.values, b.values, j.options.Alpha))
+			if r.isMedianOfAll() { // one statement, which shares its level with no other
+				r.ruledOut = math.Exp(loadBatches{quantities: 1}.test(a.values, b.values, j.options.Alpha).High)
+			}
 		}
 		if r.judge(a, b, f.exact, f.better, j.options.Alpha); b.ratio != nil {
 			j.batches.explain(r, *b.ratio, was, is, f.better)

@@ -73,8 +73,9 @@ func (b loadBatches) test(before, after []float64, alpha float64) stats.Estimate
 
 // suspectFactor returns the change of a whole run beyond which it is suspect, although its batches vary too much to show it, as after one
 // long stall.
-func suspectFactor(unit string) float64 {
-	if defaultThreshold(unit) == results.SpeedFloor {
+func suspectFactor(r *Row) float64 {
+	// The rows of single scripts are many, and each has only a part of the transactions.
+	if defaultThreshold(r.Unit) == results.SpeedFloor && !strings.Contains(r.Benchmark, "/kind=") {
 		return 1.5
 	}
 	return 3
@@ -83,15 +84,35 @@ func suspectFactor(unit string) float64 {
 // explain gives a row that was judged by batches its interval, and doubts it if the whole runs say otherwise.
 func (b loadBatches) explain(r *Row, e stats.Estimate, was, is *results.TableRow, better int) {
 	before, after := stats.Median(b.whole[was].Values(r.Unit)), stats.Median(b.whole[is].Values(r.Unit))
+	r.Doubt = false // the medians of batches are too noisy for the rule of independent samples
 	switch {
 	case before == 0 && after == 0:
 		r.Verdict, r.Note = gate.Equivalent, ""
-	case r.Verdict != gate.Regress && -float64(better)*paired.LogRatio(before, after, resolution) > math.Log(suspectFactor(r.Unit)):
+	case r.Verdict != gate.Regress && -float64(better)*paired.LogRatio(before, after, resolution) > math.Log(suspectFactor(r)):
 		r.Verdict, r.Doubt = gate.Inconclusive, true
 		r.Note = fmt.Sprintf("%s over the whole run, but its batches do not prove that: use a longer --for", paired.FormatChange(math.Expm1(paired.LogRatio(before, after, resolution))))
 	case (r.Verdict == gate.Regress || r.Verdict == gate.Improve) && r.Old.Median > 0 && r.New.Median > 0:
 		r.Note = fmt.Sprintf("%s to %s, by the variation within these two runs", paired.FormatChange(math.Expm1(e.Low)), paired.FormatChange(math.Expm1(e.High)))
 	}
+}
+
+// isMedianOfAll reports whether a row of a load has the median latency of all its scripts.
+func (r *Row) isMedianOfAll() bool {
+	return r.Unit == "p50-ns" && !strings.Contains(r.Benchmark, "/kind=")
+}
+
+// ruledOut returns the rise of the median latency that the runs of all loads rule out, as a factor. ok says that it is below the change that
+// would be suspect. Two runs can seldom show that a time is within its threshold.
+func (c *Comparison) ruledOut() (factor float64, ok bool) {
+	for _, r := range c.Rows {
+		if r.isMedianOfAll() {
+			if !(r.ruledOut > 0 && r.ruledOut < suspectFactor(r)) {
+				return 0, false
+			}
+			factor = max(factor, r.ruledOut, 1+r.Threshold)
+		}
+	}
+	return factor, factor > 0
 }
 
 // compareOverload returns a row if the server kept up with a load in only one of the files. An overloaded run has no figures to compare.

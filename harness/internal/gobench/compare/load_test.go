@@ -83,6 +83,10 @@ func TestTwoRunsOfALoad(t *testing.T) {
 	require.Equal(t, 3, c.Status)
 	require.Empty(t, c.OnlyNew)
 
+	c = build(t, loadRun(random, 60, 0, 1), loadRun(random, 60, 0, 1))
+	require.Zero(t, c.Status, c.Sentence)
+	require.Regexp(t, `^no regression seen: p50 is at most \d+ % higher`, c.Sentence)
+
 	same := run(1)
 	c = build(t, same, regexp.MustCompile(`rate=50 (.*) \S+ p99-ns`).ReplaceAllString(same, "rate=50 $1 1e9 p99-ns"))
 	require.True(t, c.Status == 3 && c.Changes[0].Doubt, "one stall")

@@ -32,11 +32,12 @@ func (c *Comparison) summarize(failOn threshold.FailOn, incomplete bool) {
 	times, judgedTimes := count(func(r *Row) bool { return !r.counter }), count(func(r *Row) bool { return !r.counter && hasVerdict(r) })
 	first := slices.IndexFunc(c.Rows, func(r *Row) bool { return asked(r) && r.NotJudged != "" })
 	of, missing := "of "+textfmt.Plural(c.countBenchmarks(func(*Row) bool { return true }), "benchmark"), incomplete || len(c.OnlyOld) > 0
+	rise, isBounded := c.ruledOut()
 	switch c.Status = statusMissing; {
 	case regressed > 0:
 		c.Status, c.Sentence = statusRegressed, fmt.Sprintf("%d %s regressed", regressed, of)
 	case doubtful > 0:
-		c.Sentence = fmt.Sprintf("%d %s may have regressed: too few samples to decide", doubtful, of)
+		c.Sentence = fmt.Sprintf("%d %s may have regressed: the samples are too few or too noisy to decide", doubtful, of)
 	case first >= 0:
 		x := c.Rows[first]
 		c.Sentence = fmt.Sprintf("%s of %d %s not judged: %s", x.Unit, count(func(r *Row) bool { return r.NotJudged != "" && r.Unit == x.Unit }), of, x.NotJudged)
@@ -44,6 +45,8 @@ func (c *Comparison) summarize(failOn threshold.FailOn, incomplete bool) {
 		c.Sentence = "nothing could be compared"
 	case count(hasVerdict) == 0:
 		c.Sentence = "these samples are inconclusive"
+	case open > 0 && isBounded:
+		c.Status, c.Sentence = 0, fmt.Sprintf("no regression seen: p50 is at most %.0f %% higher, and %d %s undecided", 100*(rise-1), open, of)
 	case times > 0 && judgedTimes == 0: // equal counters must not stand in for them
 		c.Sentence = "times not judged: their samples are inconclusive"
 	case open > 0:

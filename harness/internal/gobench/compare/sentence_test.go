@@ -30,12 +30,12 @@ func TestNotJudgedIsNoPass(t *testing.T) {
 	const allocs = "2 allocs/op"
 	steady := func(name string) string { return sampled(name, 10, 100, 0.01, allocs) }
 	for want, texts := range map[string][2]string{
-		"ns/op of 1 of 1 benchmark not judged: another machine":           {steady("A"), "cpu: Another\n" + sampled("A", 10, 130, 0.01, allocs)},
-		"ns/op of 1 of 2 benchmarks not judged: too few samples":          {steady("A") + steady("B"), steady("A") + sampled("B", 1, 100, 0, allocs)},
-		"times not judged: their samples are inconclusive":                {sampled("A", 10, 100, 1, allocs), sampled("A", 10, 110, 1, allocs)},
-		"1 of 2 benchmarks may have regressed: too few samples to decide": {steady("A") + sampled("B", 6, 100, 1.5, allocs), steady("A") + sampled("B", 6, 140, 1.5, allocs)},
-		"no regression seen, and results are missing":                     {steady("A") + steady("B"), steady("A")},
-		"no regression seen, 1 improved, and results are missing":         {steady("A"), sampled("A", 10, 50, 0.01, "")},
+		"ns/op of 1 of 1 benchmark not judged: another machine":                                {steady("A"), "cpu: Another\n" + sampled("A", 10, 130, 0.01, allocs)},
+		"ns/op of 1 of 2 benchmarks not judged: too few samples":                               {steady("A") + steady("B"), steady("A") + sampled("B", 1, 100, 0, allocs)},
+		"times not judged: their samples are inconclusive":                                     {sampled("A", 10, 100, 1, allocs), sampled("A", 10, 110, 1, allocs)},
+		"1 of 2 benchmarks may have regressed: the samples are too few or too noisy to decide": {steady("A") + sampled("B", 6, 100, 1.5, allocs), steady("A") + sampled("B", 6, 140, 1.5, allocs)},
+		"no regression seen, and results are missing":                                          {steady("A") + steady("B"), steady("A")},
+		"no regression seen, 1 improved, and results are missing":                              {steady("A"), sampled("A", 10, 50, 0.01, "")},
 	} {
 		c := build(t, header+texts[0], header+texts[1])
 		require.Equal(t, []any{3, want}, []any{c.Status, c.Sentence})

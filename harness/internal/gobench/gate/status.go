@@ -91,6 +91,7 @@ func tallyRows(rows []*gate.Row, s *gateSpec) (t tally) {
 		case fails:
 			t.unjudged++
 		case !s.asksFor(r) || r.Verdict == gate.New:
+		case r.Unit == "errors/op" && r.Verdict == gate.Equivalent: // that nothing fails says nothing about the cost
 		case r.Unit == "" && r.Verdict == gate.Equivalent:
 			t.same++
 		case r.Verdict == gate.Equivalent || r.Verdict == gate.Improve || r.NeedsConfirmation() && r.Worse() < 0:

@@ -189,6 +189,7 @@ func TestVerdictNeverContradictsTheRows(t *testing.T) {
 	kinds := []gate.Row{
 		{Verdict: gate.Equivalent}, {Verdict: gate.New}, {Verdict: gate.Gone}, {Verdict: gate.Invalid}, {Verdict: gate.Inconclusive, LeftOut: true},
 		{Unit: "ns/op", Class: gate.Time, Pairs: 1, Verdict: gate.Inconclusive, LeftOut: true},
+		{Unit: "errors/op", Class: gate.Counter, Pairs: 6, Verdict: gate.Equivalent},
 	}
 	for _, r := range []gate.Row{{Unit: "ns/op", Class: gate.Time, Pairs: 6}, {Unit: "allocs/op", Class: gate.Counter, Pairs: 6}} {
 		for _, r.Verdict = range []gate.Verdict{gate.Equivalent, gate.Equivalent, gate.Improve, gate.Regress, gate.Unstable, gate.Inconclusive} {
@@ -216,7 +217,7 @@ func TestVerdictNeverContradictsTheRows(t *testing.T) {
 		})
 		measured := slices.ContainsFunc(r.Rows, func(x *gate.Row) bool { return x.Pairs > 0 })
 		passed := has(func(x *gate.Row) bool {
-			return (x.Verdict == gate.Equivalent || x.Verdict == gate.Improve) && (x.Pairs > 0) == measured
+			return (x.Verdict == gate.Equivalent || x.Verdict == gate.Improve) && (x.Pairs > 0) == measured && x.Unit != "errors/op"
 		})
 		require.Equal(t, regressed, r.Status == cli.StatusMiss, r.Sentence)
 		require.Equal(t, regressed, len(r.Sentence) > 1 && strings.HasPrefix(r.Sentence[1:], " regressed"), r.Sentence)

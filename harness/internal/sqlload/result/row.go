@@ -15,8 +15,6 @@ type RowVerdict struct {
 	Remark string    // for the end of the row
 	Misses []string  // how the server missed the load of an open loop, or its levels
 	Gap    string    // what was asked for, but could not be measured
-	// IsUnproven says that no level is missed, but one has too few transactions.
-	IsUnproven bool
 }
 
 // JudgeRow judges a measurement.
@@ -64,7 +62,7 @@ func (r *Result) JudgeRow(run Measurement) (v RowVerdict) {
 	case v.Remark != "" || v.Gap != "":
 		v.State = slo.Undecided
 	case unproven != nil:
-		v.State, v.Remark, v.IsUnproven = slo.Undecided, "not missed, but "+unproven[0], true
+		v.State, v.Remark, v.Gap = slo.Undecided, "not judged: "+unproven[0], "not judged: "+unproven[0]
 	case len(levels) > 0:
 		v.State, v.Remark = slo.Held, "holds"
 	}

@@ -107,8 +107,15 @@ func (r *Result) highestSustained() *loadtest.Result {
 func (r *Result) gaps() (all []string) {
 	all = slices.DeleteFunc([]string{r.CurveGap(), r.SkippedFaultsText()}, func(gap string) bool { return gap == "" })
 	for _, run := range r.Measurements {
-		if gap := r.JudgeRow(run).Gap; gap != "" && (!r.Load.IsCurve() || r.highestSustained() == nil) { // a curve may lack some loads
+		// A curve may lack some loads, but not the one that its headline names.
+		if gap, best := r.JudgeRow(run).Gap, r.highestSustained(); gap != "" && (!r.Load.IsCurve() || best == nil || best == run.Result) {
 			all = append(all, r.RowName(run)+": "+gap)
+		}
+	}
+	// In a run of minutes, a cache that fills can look like a leak. So it is a suspicion, and no miss.
+	for _, f := range r.Leaks() {
+		if f.Reason != monitor.CacheReason {
+			all = append(all, f.Reason+": "+f.Text)
 		}
 	}
 	return append(all, r.Checks.Unevaluated()...)
@@ -144,24 +151,25 @@ func (r *Result) successSentence() string {
 	return "No problems in any phase."
 }
 
-// warnings returns the findings that do not change the exit status. In a run of minutes, a cache that fills can look like a leak. Failed
-// transactions are expected under faults, so only a level limits them.
+// warnings returns the findings that do not change the exit status. Failed transactions are expected under faults, so only a level
+// limits them.
 func (r *Result) warnings() (all []string) {
-	for _, f := range r.Leaks() {
-		if f.Reason != monitor.CacheReason {
-			all = append(all, f.Reason+": "+f.Text)
-		}
-	}
 	var done, failed int64
 	for _, run := range r.Measurements {
-		if len(r.Load.Levels.Of(run.Phase)) == 0 {
-			done, failed = done+run.Result.Done(), failed+run.Result.Unsuccessful()
+		x, levels := run.Result, r.Load.Levels.Of(run.Phase)
+		isLimited := func(script string) bool {
+			return slices.ContainsFunc(levels, func(l slo.Level) bool { return l.Script == "" || l.Script == script })
 		}
-		if x := run.Result; x.Skipped > 0 {
+		if !isLimited("") {
+			done, failed = done+x.Done(), failed+x.Unsuccessful()
+			for _, k := range x.Kinds {
+				if isLimited(k.Name) {
+					failed, done = failed-k.Failed, done+k.Failed
+				}
+			}
+		}
+		if x.Skipped > 0 {
 			all = append(all, fmt.Sprintf("%s: %d of %d transactions were skipped, because they were late.", r.RowName(run), x.Skipped, x.Offered))
-		}
-		if row := r.JudgeRow(run); row.IsUnproven && (!r.Load.IsCurve() || run.Result == r.highestSustained()) {
-			all = append(all, r.RowName(run)+": "+row.Remark)
 		}
 	}
 	if failed > 0 {

@@ -5,11 +5,14 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/slo"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/datacheck"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/monitor"
 )
 
 // The headline and the exit status never contradict the rows and the checks, whatever has gone wrong.
@@ -59,11 +62,36 @@ func TestVerdictAgreesWithRows(t *testing.T) {
 			require.NotZero(t, v.Status, about)
 		}
 		if !r.Load.IsCurve() && rows[slo.Undecided] > 0 {
-			require.NotEqual(t, slo.Held, v.State, about)
+			require.NotZero(t, v.Status, about)
 		}
 		if v.State == slo.Held && r.Load.Levels != nil {
 			require.Positive(t, rows[slo.Held], about)
 		}
 	}
 	require.Greater(t, min(seen[cli.StatusOK], seen[cli.StatusMiss], seen[cli.StatusMissing]), 50, seen)
+}
+
+// A level for one script does not excuse the failures of another.
+func TestFailuresWithoutALevelAreNamed(t *testing.T) {
+	operations := randomOperations(rand.New(rand.NewPCG(1, 2)), 400, 1, 0)
+	for i := range 10 {
+		operations[i].kind, operations[i].err = 1, &pgconn.PgError{Code: "23505"}
+	}
+	for text, want := range map[string]string{
+		"order errors < 50%": "10 of 400 transactions failed, and no level limits that.", "read errors < 50%": "No problems", "errors < 50%": "No problems",
+	} {
+		r := resultOf(operations, 1, 0, 1)
+		level, err := slo.Parse(text)
+		require.NoError(t, err)
+		r.Load.Levels = slo.Levels{level}
+		require.Contains(t, r.Verdict().Headline, want, text)
+	}
+}
+
+func TestSuspectedLeakHasNoStatusZero(t *testing.T) {
+	for reason, want := range map[string]int{"leak": cli.StatusMissing, monitor.CacheReason: cli.StatusOK} {
+		r := resultOf(randomOperations(rand.New(rand.NewPCG(1, 2)), 100, 1, 0), 1, 0, 1)
+		r.Growth = []monitor.GrowthReport{{Server: "node 1", Findings: []artifact.Finding{{Reason: reason, Text: "the heap grows"}}}}
+		require.Equal(t, want, r.Verdict().Status, reason)
+	}
 }
