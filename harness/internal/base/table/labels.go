@@ -7,7 +7,7 @@ import (
 )
 
 // Respell corrects the slips of typing in a column of names. A spelling that differs from one ten times as frequent only in case, in the
-// encoding of its letters or in a final period would otherwise begin a series of its own.
+// width of its letters or in a final period would otherwise begin a series of its own.
 func (t *Table) Respell(column int) {
 	counts, usual := map[string]int{}, map[string]string{}
 	for _, r := range t.Rows {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path"
 	"path/filepath"
 	"text/template"
 
@@ -33,6 +34,7 @@ var functions = template.FuncMap{
 	"ms":      func(ns float64) string { return textfmt.Thousands(ns / 1e6) },
 	"us":      func(ns float64) string { return textfmt.Thousands(ns / 1e3) },
 	"percent": func(share float64) string { return fmt.Sprintf("%.0f %%", 100*share) },
+	"base":    path.Base,
 	"over":    func(a, b float64) float64 { return a / b },
 }
 

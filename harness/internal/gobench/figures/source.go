@@ -6,11 +6,14 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"golang.org/x/perf/benchfmt"
 
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/validate"
 	"github.com/phantomdb/phantomdb/harness/internal/paired"
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
 	"github.com/phantomdb/phantomdb/harness/results"
@@ -18,6 +21,8 @@ import (
 
 // A source is a file of results. Templates call its methods, which fail for a figure that the file lacks.
 type source struct {
+	path   string
+	set    *results.Set
 	cases  []*benchmark // in the order of the file
 	missed bool
 }
@@ -45,8 +50,8 @@ func readSource(path string) (*source, error) {
 			configs[line.Name.String()] = config
 		}
 	}
-	s := new(source)
-	for _, row := range results.Read(path, bytes.NewReader(text)).Rows() {
+	s := &source{path: path, set: results.Read(path, bytes.NewReader(text))}
+	for _, row := range s.set.Rows() {
 		s.cases = append(s.cases, &benchmark{row.Name, configs[row.Samples[0].Printed()], row.Samples, s})
 	}
 	if len(s.cases) == 0 {
@@ -85,6 +90,26 @@ func (s *source) Case(parts ...string) (*benchmark, error) {
 	return nil, fmt.Errorf("%d benchmarks have %s in their name: expected one", len(s.Cases(parts...)), strings.Join(parts, " and "))
 }
 
+// Values returns the different values that a key has in the names: numbers in ascending order, others in that of the file.
+func (s *source) Values(key string) (list []string) {
+	for _, b := range s.cases {
+		if v := b.Key(key); v != "" && !slices.Contains(list, v) {
+			list = append(list, v)
+		}
+	}
+	number := func(text string) float64 {
+		v, _ := strconv.ParseFloat(text, 64)
+		return v
+	}
+	slices.SortStableFunc(list, func(a, b string) int { return cmp.Compare(number(a), number(b)) })
+	return list
+}
+
+// Baselines returns the table that phantom validate prints for the results. The baselines are beside their directory.
+func (s *source) Baselines() (string, error) {
+	return validate.Table(s.set, filepath.Join(filepath.Dir(s.path), "..", "baselines"))
+}
+
 // Key returns the value of a key in the name.
 func (b *benchmark) Key(name string) string {
 	value, _ := b.samples[0].Key(name)
@@ -113,6 +138,22 @@ func (b *benchmark) Has(unit string) bool {
 func (b *benchmark) Median(unit string) (float64, error) {
 	values, err := b.values(unit)
 	return stats.Median(values), err
+}
+
+// First returns a unit of the first sample.
+func (b *benchmark) First(unit string) (float64, error) {
+	values, err := b.values(unit)
+	if err != nil {
+		return 0, err
+	}
+	return values[0], nil
+}
+
+// PerNode returns the median of a unit, divided by the nodes in the name.
+func (b *benchmark) PerNode(unit string) (float64, error) {
+	median, err := b.Median(unit)
+	nodes, nodesErr := strconv.ParseFloat(b.Key("nodes"), 64)
+	return median / nodes, cmp.Or(err, nodesErr)
 }
 
 func (b *benchmark) values(unit string) (list []float64, err error) {

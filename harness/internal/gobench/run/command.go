@@ -183,7 +183,7 @@ func (s *runSpec) measure(ctx context.Context, c *cli.Console, p *runner.Progres
 	var watcher *runWatcher
 	args, err := s.MeasureArgs()
 	if err == nil && filepath.Dir(s.out) == runFolder() {
-		_, err = benchio.CreateIgnoredFolder(runFolder())
+		_, err = benchio.CreateIgnoredDirectory(runFolder())
 	}
 	if err == nil {
 		watcher, err = s.openPage(c)

@@ -27,7 +27,7 @@ type folderLock struct {
 func (w *Workspace) lockFolder() error {
 	dir := filepath.Join(w.Root, Folder)
 	for {
-		created, err := benchio.CreateIgnoredFolder(dir)
+		created, err := benchio.CreateIgnoredDirectory(dir)
 		if err != nil {
 			return err
 		}

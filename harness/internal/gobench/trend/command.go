@@ -87,7 +87,7 @@ func storeFlag(fs *flag.FlagSet) *string {
 // the user names can be the checkout of a branch.
 func createStore(dir string) (*history.Store, error) {
 	if dir == trendFolder && !benchio.Exists(dir) {
-		if _, err := benchio.CreateIgnoredFolder(dir); err != nil {
+		if _, err := benchio.CreateIgnoredDirectory(dir); err != nil {
 			return nil, err
 		}
 	}

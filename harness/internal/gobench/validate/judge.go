@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
@@ -57,6 +58,21 @@ func loadBaselines(dir string) (map[string]*baseline.Entry, error) {
 		}
 	}
 	return entries, nil
+}
+
+// Table returns the table of a standard validation with the default parameters, for its stored results and a directory of baselines.
+func Table(set *results.Set, baselines string) (string, error) {
+	entries, err := loadBaselines(baselines)
+	if err != nil {
+		return "", err
+	}
+	v := &validation{entries: entries, options: &options{mode: harness.ModeStandard}, source: &runner.Side{}, names: map[benchmark]string{}}
+	for _, c := range criteria {
+		v.names[c.local] = c.local.name
+	}
+	var text strings.Builder
+	(&record{Rows: v.judge(set)}).table().Write(&cli.Console{}, &text)
+	return text.String(), nil
 }
 
 // judge returns the rows of all criteria for a set of results.

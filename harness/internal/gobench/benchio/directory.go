@@ -29,9 +29,9 @@ func FindModule() (string, error) {
 // IgnoreFile is the file by which git ignores a directory.
 const IgnoreFile = ".gitignore"
 
-// CreateIgnoredFolder creates a directory that git ignores. created is its topmost directory that did not exist, "" if all
+// CreateIgnoredDirectory creates a directory that git ignores. created is its topmost directory that did not exist, "" if all
 // existed.
-func CreateIgnoredFolder(dir string) (created string, err error) {
+func CreateIgnoredDirectory(dir string) (created string, err error) {
 	for parent := dir; !Exists(parent); parent = filepath.Dir(parent) {
 		created = parent
 	}
