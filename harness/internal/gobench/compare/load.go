@@ -73,24 +73,31 @@ func (b loadBatches) test(before, after []float64, alpha float64) stats.Estimate
 
 // suspectFactor returns the change of a whole run beyond which it is suspect, although its batches vary too much to show it, as after one
 // long stall.
-func suspectFactor(r *Row) float64 {
-	// The rows of single scripts are many, and each has only a part of the transactions.
-	if defaultThreshold(r.Unit) == results.SpeedFloor && !strings.Contains(r.Benchmark, "/kind=") {
+func suspectFactor(r *Row, rise float64) float64 {
+	switch isOfOneScript := strings.Contains(r.Benchmark, "/kind="); {
+	case r.Unit == "errors/op" && rise > 0.01: // more than a few chance failures
 		return 1.5
+	case defaultThreshold(r.Unit) != results.SpeedFloor:
+		return 3
+	case isOfOneScript && r.Unit != "p50-ns": // one stall moves the mean of a rare script
+		return 3
 	}
-	return 3
+	return 1.5
 }
 
 // explain gives a row that was judged by batches its interval, and doubts it if the whole runs say otherwise.
 func (b loadBatches) explain(r *Row, e stats.Estimate, was, is *results.TableRow, better int) {
 	before, after := stats.Median(b.whole[was].Values(r.Unit)), stats.Median(b.whole[is].Values(r.Unit))
-	r.Doubt = false // the medians of batches are too noisy for the rule of independent samples
+	// The medians of batches are too noisy for the rule of independent samples, unless the batches do not overlap.
+	old, fresh := was.Values(r.Unit), is.Values(r.Unit)
+	r.Doubt = r.Doubt && (slices.Min(fresh) > slices.Max(old) || slices.Max(fresh) < slices.Min(old))
 	switch {
 	case before == 0 && after == 0:
 		r.Verdict, r.Note = gate.Equivalent, ""
-	case r.Verdict != gate.Regress && -float64(better)*paired.LogRatio(before, after, resolution) > math.Log(suspectFactor(r)):
+	case r.Verdict != gate.Regress && -float64(better)*paired.LogRatio(before, after, resolution) > math.Log(suspectFactor(r, after-before)):
 		r.Verdict, r.Doubt = gate.Inconclusive, true
-		r.Note = fmt.Sprintf("%s over the whole run, but its batches do not prove that: use a longer --for", paired.FormatChange(math.Expm1(paired.LogRatio(before, after, resolution))))
+		r.Old.Median, r.New.Median, r.Effect = before, after, effect(before, after) // most batches may not show it
+		r.Note = "the values are those over the whole run, and its batches do not prove the change: use a longer --for"
 	case (r.Verdict == gate.Regress || r.Verdict == gate.Improve) && r.Old.Median > 0 && r.New.Median > 0:
 		r.Note = fmt.Sprintf("%s to %s, by the variation within these two runs", paired.FormatChange(math.Expm1(e.Low)), paired.FormatChange(math.Expm1(e.High)))
 	}
@@ -105,8 +112,11 @@ func (r *Row) isMedianOfAll() bool {
 // would be suspect. Two runs can seldom show that a time is within its threshold.
 func (c *Comparison) ruledOut() (factor float64, ok bool) {
 	for _, r := range c.Rows {
+		if r.Package != benchtext.LoadPackage && !r.counter { // a load says nothing about other benchmarks
+			return 0, false
+		}
 		if r.isMedianOfAll() {
-			if !(r.ruledOut > 0 && r.ruledOut < suspectFactor(r)) {
+			if !(r.ruledOut > 0 && r.ruledOut < suspectFactor(r, 0)) {
 				return 0, false
 			}
 			factor = max(factor, r.ruledOut, 1+r.Threshold)

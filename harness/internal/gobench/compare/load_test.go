@@ -85,7 +85,14 @@ func TestTwoRunsOfALoad(t *testing.T) {
 
 	c = build(t, loadRun(random, 60, 0, 1), loadRun(random, 60, 0, 1))
 	require.Zero(t, c.Status, c.Sentence)
-	require.Regexp(t, `^no regression seen: p50 is at most \d+ % higher`, c.Sentence)
+	require.Regexp(t, `^no regression seen: the p50 of all scripts together is at most \d+ % higher`, c.Sentence)
+
+	steady := loadRun(random, 60, 0, 1)
+	other := "pkg: a.b/c\n"
+	c = build(t, steady+other+sampled("A", 6, 100, 1.5, ""), steady+other+sampled("A", 6, 120, 1.5, ""))
+	require.Equal(t, 3, c.Status, "the load does not stand in for another benchmark")
+	failing := func(share string) string { return strings.Replace(steady, " 0 errors/op", " "+share+" errors/op", 1) }
+	require.Equal(t, 3, build(t, failing("0.1"), failing("0.28")).Status)
 
 	same := run(1)
 	c = build(t, same, regexp.MustCompile(`rate=50 (.*) \S+ p99-ns`).ReplaceAllString(same, "rate=50 $1 1e9 p99-ns"))

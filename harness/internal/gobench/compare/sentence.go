@@ -46,7 +46,7 @@ func (c *Comparison) summarize(failOn threshold.FailOn, incomplete bool) {
 	case count(hasVerdict) == 0:
 		c.Sentence = "these samples are inconclusive"
 	case open > 0 && isBounded:
-		c.Status, c.Sentence = 0, fmt.Sprintf("no regression seen: p50 is at most %.0f %% higher, and %d %s undecided", 100*(rise-1), open, of)
+		c.Status, c.Sentence = 0, fmt.Sprintf("no regression seen: the p50 of all scripts together is at most %.0f %% higher, and %d %s undecided", 100*(rise-1), open, of)
 	case times > 0 && judgedTimes == 0: // equal counters must not stand in for them
 		c.Sentence = "times not judged: their samples are inconclusive"
 	case open > 0:

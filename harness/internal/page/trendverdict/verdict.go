@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/history"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
+	"github.com/phantomdb/phantomdb/harness/internal/stats"
 )
 
 // StateSuspect is the state of a change that too few runs confirm so far. Package history does not export it.
@@ -59,7 +60,34 @@ func Of(t *history.Trend, unreadable int) Verdict {
 		return Verdict{NotJudged, fmt.Sprintf("Not judged: too few runs of %d of %d series.", len(short), len(t.Series)),
 			fmt.Sprintf("%s has %d of the %d that a change takes. The longer series show no regression.", name(s.Label, s.Key), len(s.Points), history.LeastPoints)}
 	}
-	return Verdict{Kind: OK, Sentence: "Nothing has regressed."}
+	return Verdict{Kind: OK, Sentence: "Nothing has regressed.", Cause: describeSpike(t)}
+}
+
+// describeSpike names the series whose latest run is farthest from its level, if that is by half or more. A reader sees it in the chart,
+// and should learn why it has no row.
+func describeSpike(t *history.Trend) (text string) {
+	latest, most := "", 1.5
+	for _, s := range t.Series {
+		if n := len(s.Points); n > 0 {
+			latest = max(latest, s.Points[n-1].Run)
+		}
+	}
+	for _, s := range t.Series {
+		n := len(s.Points)
+		if n < history.LeastPoints || s.Points[n-1].Run != latest || slices.ContainsFunc(t.Changes, func(c history.Change) bool { return c.Key == s.Key }) {
+			continue
+		}
+		var values []float64
+		for _, p := range s.Points[n-history.LeastPoints:] {
+			values = append(values, p.Value)
+		}
+		level := stats.Median(values)
+		if ratio := s.Points[n-1].Value / level; level > 0 && ratio > 0 && max(ratio, 1/ratio) >= most {
+			most = max(ratio, 1/ratio)
+			text = fmt.Sprintf("The latest run of %s differs from its level by %s %%. That counts as a spike unless it lasts.", name(s.Label, s.Key), textfmt.SignedDigits(100*(ratio-1), 3))
+		}
+	}
+	return text
 }
 
 // tooShort returns the series that are still measured and have too few points. One is no longer measured if another has had enough

@@ -35,3 +35,17 @@ func TestCauseIsTheLargestRegression(t *testing.T) {
 	}}
 	require.Equal(t, Verdict{Regressed, "2 results are worse than before.", "The largest: Get in ops/s changed by -60 % between a and b."}, Of(trend, 1))
 }
+
+func TestSpikeInTheLatestRunIsNamed(t *testing.T) {
+	for last, want := range map[float64]string{400: "by +300 %", 20: "by -80 %", 120: ""} {
+		s := series("Put", 0, 30)
+		for i := range s.Points {
+			s.Points[i].Value = 100
+		}
+		s.Points[29].Value = last
+		v := Of(&history.Trend{Judged: 1, Series: []*history.Series{s}}, 0)
+		require.Equal(t, OK, v.Kind)
+		require.Contains(t, v.Cause, want)
+		require.Equal(t, want == "", v.Cause == "")
+	}
+}
