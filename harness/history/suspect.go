@@ -43,6 +43,38 @@ func (s *Series) suspect(may []bool, confirmed []Change) (Change, bool) {
 		}
 		return c, true
 	}
+	return s.intermittentSuspect(may, first)
+}
+
+// intermittentSuspect returns a change if many runs since some point, and one of the latest, are far worse than all before, although
+// others are not. A median does not show that.
+func (s *Series) intermittentSuspect(may []bool, first int) (Change, bool) {
+	const leastBase, leastBad, latest, badShare = 12, 5, 3, 0.3
+	xs := s.values()
+	if s.better == 0 || len(xs) < first+leastBase+leastBad {
+		return Change{}, false
+	}
+	costs, floor := s.costs(xs), classOf(s.Unit).floor()
+	for at := first + leastBase; at <= len(xs)-leastBad; at++ {
+		from := max(first, at-maxBasePoints)
+		level, usual := stats.Median(costs[from:at]), stats.Median(xs[from:at])
+		bound := level + max(2*(slices.Max(costs[from:at])-level), suspectDeviations*robustStdDev(costs[from:at]))
+		isBad := func(i int) bool { return costs[i] > bound && math.Abs(effect(usual, xs[i])) >= 2*suspectFloors*floor }
+		if !may[at] || !isBad(at) {
+			continue
+		}
+		bad, last := []float64(nil), 0
+		for i := at; i < len(xs); i++ {
+			if isBad(i) {
+				bad, last = append(bad, xs[i]), i
+			}
+		}
+		if len(bad) >= leastBad && float64(len(bad)) >= badShare*float64(len(xs)-at) && last >= len(xs)-latest {
+			c := s.newChange(usual, stats.Median(bad), at, at, at)
+			c.State = stateSuspect
+			return c, true
+		}
+	}
 	return Change{}, false
 }
 

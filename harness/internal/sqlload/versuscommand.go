@@ -96,6 +96,7 @@ func parseVersus(c *cli.Console, self *cli.Command, args []string) (*versus.Comp
 		}
 		return nil
 	})
+	v.JSON.DefineJSON(fs)
 	fs.IntVar(&v.Rounds, "rounds", 3, "`number` of rounds, each with one run per server")
 	fs.Int64Var(&v.CacheMiB, "cache", 1024, "`MiB` for the cache of data in each server that is started")
 	fs.Func("assume", "`guarantee` of a server that does not report it, such as 'crdb copies=3' or 'crdb fsync=on'", func(text string) error {
@@ -108,6 +109,9 @@ func parseVersus(c *cli.Console, self *cli.Command, args []string) (*versus.Comp
 		return nil, nil, err
 	}
 	v.Servers, err = p.readScriptsOrWorkload(fs, rest)
+	if v.JSON.Prints() && p.outputs.Path("out") == "-" {
+		err = errors.Join(err, errors.New("--json and --out -: expected one of them"))
+	}
 	v.Config, v.Adapters = p.Config, p.adapters
 	v.Config.Options.Times = nil // to time each statement costs the clients a lock
 	if err = errors.Join(err, p.validate(), v.Validate()); err == nil {

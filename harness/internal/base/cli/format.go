@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,13 +17,15 @@ import (
 // the text. Parse refuses a file of another kind.
 type Format struct {
 	wholefile.Output // its Path is "-" for standard output, and empty without the flag
-	// isArgument is set if --json FILE is accepted too: see AcceptSeparateFile.
+	// isArgument tells the word after the flag from its file: see AcceptSeparateFile. By default a file needs the format's extension.
 	isArgument func(word string) bool
 }
 
 // Define adds the flag. what names its output in the help.
 func (f *Format) Define(fs *flag.FlagSet, name, what string, kind wholefile.Kind) *Format {
 	f.Output = wholefile.Output{Flag: "--" + name, Kind: kind}
+	extension := "." + strings.Replace(name, "markdown", "md", 1)
+	f.AcceptSeparateFile(func(word string) bool { return filepath.Ext(word) != extension })
 	fs.Var(f, name, "print "+what+" instead of the text; --"+name+"=FILE writes it to a file")
 	return f
 }
@@ -85,7 +88,7 @@ func Show(c *Console, text func(), forms ...Form) (err error) {
 	return err
 }
 
-// joinSeparateFiles rewrites --json FILE as --json=FILE for the formats that accept it.
+// joinSeparateFiles rewrites --json FILE as --json=FILE.
 func joinSeparateFiles(fs *flag.FlagSet, args []string) []string {
 	args = slices.Clone(args)
 	for i := 0; i+1 < len(args) && args[i] != "--"; i++ {
@@ -93,7 +96,7 @@ func joinSeparateFiles(fs *flag.FlagSet, args []string) []string {
 		if f == nil || !strings.HasPrefix(args[i], "-") {
 			continue
 		}
-		if format, ok := f.Value.(*Format); ok && format.isArgument != nil && !format.isArgument(args[i+1]) {
+		if format, ok := f.Value.(*Format); ok && !format.isArgument(args[i+1]) {
 			path := args[i+1]
 			if _, err := strconv.ParseBool(path); err == nil {
 				path = "./" + path

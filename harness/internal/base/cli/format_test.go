@@ -33,7 +33,7 @@ func TestSpellingsOfAFormat(t *testing.T) {
 	for line, want := range map[string]string{
 		"a": "[a]", "a --json": "-[a]", "--json=false a": "[a]", "--json=true a": "-[a]", "--json=new.json a": "new.json[a]",
 		"--json=earlier.json": "earlier.json[]", "--json old.txt a": "-[old.txt a]", "--json --name n a": "-[a]", "--json ycsb": "-[ycsb]",
-		"--json db:5432": "-[db:5432]", "--name --json a": "[a]", "-- --json a": "[--json a]",
+		"--json new.json a": "new.json[a]", "--json db:5432": "-[db:5432]", "--name --json a": "[a]", "-- --json a": "[--json a]",
 		"--json=old.txt a": "refused", "--json=earlier.json earlier.json": "refused", "--json=s3://bucket/a": "refused",
 	} {
 		require.Equal(t, want, parse(line, false), line)

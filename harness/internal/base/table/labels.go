@@ -1,19 +1,25 @@
 package table
 
 import (
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 )
 
+// accented matches a Latin letter with a mark, composed or not.
+var accented = regexp.MustCompile(`[\x{c0}-\x{24f}\x{1e00}-\x{1eff}]\pM*|[A-Za-z]\pM+`)
+
 // Respell corrects the slips of typing in a column of names. A spelling that differs from one ten times as frequent only in case, in the
-// width of its letters or in a final period would otherwise begin a series of its own.
+// encoding of its letters or in a final period would otherwise begin a series of its own.
 func (t *Table) Respell(column int) {
 	counts, usual := map[string]int{}, map[string]string{}
 	for _, r := range t.Rows {
 		counts[r.Cell(column)]++
 	}
-	folded := func(name string) string { return strings.ToLower(strings.TrimSuffix(plainText(name), ".")) }
+	folded := func(name string) string {
+		return strings.ToLower(strings.TrimSuffix(accented.ReplaceAllString(plainText(name), "?"), "."))
+	}
 	for _, r := range t.Rows {
 		name := r.Cell(column)
 		if other, ok := usual[folded(name)]; !ok || counts[name] > counts[other] {

@@ -131,13 +131,16 @@ func split(text string, separator rune, limit int) (rows []Row) {
 	return rows
 }
 
+// ExampleLine is the row that errors show.
+const ExampleLine = "2026-05-04,1200"
+
 // noTimes returns the error for lines without any time. It quotes the first one with a number, which is probably meant to have one.
 func noTimes(lines []Row) error {
 	i := slices.IndexFunc(lines, func(r Row) bool { return digitStart.MatchString(r.Cell(0)) })
 	if i < 0 {
-		return Row{Line: 1}.errorf("no values: expected lines such as 2026-05-04,1200")
+		return Row{Line: 1}.errorf("no values: expected lines such as " + ExampleLine)
 	}
-	return lines[i].errorf("%.60q: neither it nor a later line has a time and a value: expected lines such as 2026-05-04,1200", lines[i].Cell(0))
+	return lines[i].errorf("%.60q: neither it nor a later line has a time and a value: expected lines such as "+ExampleLine, lines[i].Cell(0))
 }
 
 // checkQuotes returns an error for a quote that takes in the following rows.

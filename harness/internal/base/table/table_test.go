@@ -66,6 +66,7 @@ func TestUnitsAndLabels(t *testing.T) {
 		"Time,size\n2026-05-12,900\n2026-05-13,1.5 KiB\n2026-05-14,2 GB":                                                           "size B: 0=900 1=1536 2=2000000000",
 		"Time,rows,cpu\n2026-05-12,990 K,5%\n2026-05-13,1.2 Mil,7.5 %\n2026-05-14,2 Bil,":                                          "rows: 0=990000 1=1200000 2=2000000000; cpu %: 0=5 1=7.5",
 		"time,value,unit\n2026-05-12,900,ms\n2026-05-13,1.1,s":                                                                     "value s: 0=0.9 1=1.1",
+		"time,read_mb_s,wait_s\n2026-05-12,5,6":                                                                                    "read_mb_s: 0=5; wait_s s: 0=6",
 		"2026-05-12;996\n2026-05-13;1.002":                                                                                         "column 2: 0=996 1=1002",
 		"2026-05-12;996 ms\n2026-05-13;1.002 s":                                                                                    "column 2 s: 0=0.996 1=1.002",
 		"2026-05-12,996\n2026-05-13,1.002":                                                                                         "column 2: 0=996 1=1.002",
@@ -132,4 +133,12 @@ func FuzzReadSeries(f *testing.F) {
 		all, err := ReadSeries([]byte(file))
 		require.Equal(t, err == nil, len(all) > 0)
 	})
+}
+
+func TestRareSpellingOfALabelIsNoSeries(t *testing.T) {
+	for _, rare := range []string{"Café", "cafe\u0301", "café."} {
+		all, err := ReadSeries([]byte("time,host,n\n" + strings.Repeat("2026-05-12,café,1\n2026-05-12,cafes,1\n", 10) + "2026-05-13," + rare + ",1\n"))
+		require.NoError(t, err)
+		require.Len(t, all, 2, rare)
+	}
 }

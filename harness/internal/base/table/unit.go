@@ -28,7 +28,11 @@ var (
 
 // unitInName returns the unit that ends the name of a column, if any.
 func unitInName(name string) string {
-	if m := nameEnding.FindStringSubmatch(name); m != nil && (m[2] != "" || parseUnit(m[1]).isKnown) {
+	m := nameEnding.FindStringSubmatch(name)
+	if m != nil && unitname.Parse(m[2]).IsTime() && !unitname.Parse(name).IsTime() {
+		return "" // the time of a rate, as in rows_s
+	}
+	if m != nil && (m[2] != "" || parseUnit(m[1]).isKnown) {
 		return m[1] + m[2]
 	}
 	return ""

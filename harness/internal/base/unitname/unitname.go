@@ -38,6 +38,8 @@ var (
 	rateWord = regexp.MustCompile(`^[kmgt]?([tqrwfpec]ps|tpse|iops|bps|ibps|bitps|[tqro]pm|tpmc|nopm|[tq]ph|qphh|qphds|flops|mips|hz|throughput|thrpt|goodput|bandwidth)$|^[kmg]ops$`)
 	// sizeWord matches units of memory.
 	sizeWord = regexp.MustCompile(`^([kmgt]i?)?(b|bytes?)$`)
+	// countedWord matches what rates count.
+	countedWord = regexp.MustCompile(`^[km]?(ops|reqs?|requests|rows|txn?s|txn|transactions|queries|reads|writes|commits|items|msgs|messages|events|records|docs|packets|bits?)$`)
 	// costWord matches events of which fewer are better, even per second.
 	costWord = regexp.MustCompile(`^(err|error|fail|failure|timeout|abort|conflict|deadlock|drop|fault|stall|alloc|malloc|allocation|gc)s?$|^(failed|aborted|dropped|retry|retries|miss|misses)$`)
 	// statisticWord matches words that say how values were aggregated, and not what they are.
@@ -54,6 +56,12 @@ func Parse(unit string) Name {
 			parts, words = append(parts, words[:i]), words[i+1:]
 		}
 		parts = append(parts, words)
+	}
+	// Names of columns have no slash: rows_s and read_mb_s are rates, and query_s is a time.
+	if words := parts[0]; len(parts) == 1 && len(words) > 1 && timeWords[words[len(words)-1]] == time.Second {
+		if amount := words[len(words)-2]; countedWord.MatchString(amount) || sizeWord.MatchString(amount) {
+			parts = [][]string{words[:len(words)-1], words[len(words)-1:]}
+		}
 	}
 	return Name{parts[0], parts[1:]}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -127,10 +128,25 @@ func (f *forecastFlags) read() (*forecast.Grid, error) {
 	} else if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	if f.limit != nil {
-		*f.limit, err = table.ParseValue(f.limitText, g.Unit)
+	if f.limit == nil {
+		return g, nil
 	}
+	if g.IsRate && o.Kind == forecast.AnyKind {
+		// A size that only grows, such as row_count, looks like a counter. The limit shows which of both is meant.
+		o.Kind = forecast.Gauge
+		if gauge, err := forecast.Regular(all, o); err == nil && f.distanceOfLimit(gauge) < f.distanceOfLimit(g) {
+			g = gauge
+		}
+	}
+	*f.limit, err = table.ParseValue(f.limitText, g.Unit)
 	return g, err
+}
+
+// distanceOfLimit returns the logarithm of the factor between --limit and the last value of a grid.
+func (f *forecastFlags) distanceOfLimit(g *forecast.Grid) float64 {
+	value, _ := table.ParseValue(f.limitText, g.Unit) // the flag has checked it
+	points := measured(g)
+	return math.Abs(math.Log(value / points[len(points)-1].Value))
 }
 
 // defaultHourlyHorizon is that of a forecast by hours for which no date is asked.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/phantomdb/phantomdb/harness/internal/stats"
 	"github.com/phantomdb/phantomdb/harness/internal/stats/forecast"
 )
 
@@ -13,6 +14,8 @@ import (
 type limit struct {
 	value   float64
 	isFloor bool
+	// isGuess says that the limit may be meant the other way, and would then be exceeded.
+	isGuess bool
 }
 
 // excess returns how far a value is beyond the limit, NaN for a gap.
@@ -38,6 +41,8 @@ type crossing struct {
 	episodes    int
 	last, worst forecast.Point
 	isOngoing   bool
+	// doubt replaces the outlook of a limit that the forecast does not reach, but that is not safe either.
+	doubt string
 }
 
 const (
@@ -82,8 +87,39 @@ func (l limit) judge(f *forecast.Forecast) crossing {
 				c.verdict = notJudged
 			}
 		}
+		if step, ok := l.stepAtLatestPace(f); ok {
+			c.verdict, c.doubt = possiblyReached, "may be reached on "+c.date(step)+" if the pace of the last values goes on, which the forecast does not follow yet"
+		} else if l.isGuess {
+			c.verdict, c.doubt = notJudged, "is not judged: add --floor if the values must stay above it, and --floor=false if below"
+		}
 	}
 	return c
+}
+
+// stepAtLatestPace returns the step of the forecast at which the limit is reached if the history has just turned towards it: each of its
+// last changes is far larger than usual, and its last value is the nearest so far.
+func (l limit) stepAtLatestPace(f *forecast.Forecast) (step int, ok bool) {
+	const steps, timesUsual = 3, 4
+	var excess, changes []float64
+	for _, v := range f.History.Values {
+		if !math.IsNaN(v) {
+			excess = append(excess, l.excess(v))
+		}
+	}
+	for i := 1; i < len(excess); i++ {
+		changes = append(changes, math.Abs(excess[i]-excess[i-1]))
+	}
+	n := len(excess)
+	if n < 3*steps || excess[n-1] < slices.Max(excess) {
+		return 0, false
+	}
+	for i := n - steps; i < n; i++ {
+		if excess[i]-excess[i-1] <= timesUsual*stats.Median(changes) {
+			return 0, false
+		}
+	}
+	needed := math.Ceil(-excess[n-1] * steps / (excess[n-1] - excess[n-1-steps]))
+	return max(int(needed)-1, 0), needed <= float64(len(f.Values))
 }
 
 // measured returns the values of a history in their order, with those of incomplete steps.
@@ -120,7 +156,7 @@ func (c crossing) clause(w wording) clause {
 	case c.episodes > 1:
 		text += fmt.Sprintf("; the history went beyond it %d times, last with %s", c.episodes, last)
 	case c.episodes == 1:
-		text += "; the history went beyond it once, last with " + last
+		text += "; the history went beyond it in one period, last with " + last
 	}
 	return clause{c.verdict, text}
 }
@@ -128,12 +164,16 @@ func (c crossing) clause(w wording) clause {
 // outlook says when the forecast reaches the limit.
 func (c crossing) outlook(verb string) string {
 	switch f, end := c.forecast, c.date(len(c.forecast.Values)-1); {
+	case c.doubt != "":
+		return c.doubt
 	case c.verdict == notJudged:
 		return fmt.Sprintf("is not judged: the forecast stays near it, and its intervals held for only %d of %d past values", f.Held, f.Checked)
 	case c.earliest < 0:
 		return fmt.Sprintf("is not %s by %s, where the forecast ends", verb, end)
 	case c.expected < 0:
 		return fmt.Sprintf("may be %s from %s on, but most likely not by %s, where the forecast ends", verb, c.date(c.earliest), end)
+	case c.latest < 0 && c.earliest == c.expected:
+		return fmt.Sprintf("is most likely %s on %s", verb, c.date(c.expected))
 	case c.latest < 0:
 		return fmt.Sprintf("is most likely %s on %s, and not before %s", verb, c.date(c.expected), c.date(c.earliest))
 	case c.earliest == c.latest:

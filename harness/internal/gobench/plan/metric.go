@@ -16,6 +16,7 @@ var (
 	// spareName matches the name of something that runs out, and usageName that of something that must not grow.
 	spareName = regexp.MustCompile(`(?i)(?:^|[^a-z]|mem)(?:free|avail(?:able|ability)?|remaining|left|idle|headroom)`)
 	usageName = regexp.MustCompile(`(?i)(?:^|[^a-z])(?:used|usage|size|load|latency|p\d\d|[tqr]ps|rate|errors?)(?:$|[^a-z])|utili[sz]ation`)
+	usedName  = regexp.MustCompile(`(?i)(?:^|[^a-z])(?:used|usage)(?:$|[^a-z])`)
 	// complement matches a query such as 100 - idle.
 	complement = regexp.MustCompile(` - |^\(*\d+ *-`)
 )
@@ -27,14 +28,14 @@ func (f *forecastFlags) limitOf(g *forecast.Grid) *limit {
 		return nil
 	}
 	l := &limit{value: *f.limit}
-	switch {
+	switch isSpare, isUsage := spareName.MatchString(g.Name), usageName.MatchString(g.Name); {
 	case f.isFloor != nil:
 		l.isFloor = *f.isFloor
 	case complement.MatchString(g.Name):
-	case spareName.MatchString(g.Name):
-		l.isFloor = true
-	case !usageName.MatchString(g.Name):
-		l.isFloor = g.Falls() && g.Values[0] > l.value
+	case isSpare:
+		l.isFloor, l.isGuess = true, usedName.MatchString(g.Name)
+	case !isUsage:
+		l.isFloor, l.isGuess = g.Falls() && g.Values[0] > l.value, g.Values[0] > l.value
 	}
 	return l
 }
@@ -47,6 +48,9 @@ func (s *planSpec) reportMetric(c *cli.Console, f *forecast.Forecast, l *limit) 
 	var lines []chartLimit
 	if l != nil {
 		words, hint := wording{"the limit of " + textfmt.SI(l.value), "reached", "is exceeded", textfmt.SI}, ""
+		if f.History.IsRate {
+			words.subject += " per second"
+		}
 		switch {
 		case l.isFloor:
 			words.verb, words.already, hint = "reached from above", "is crossed from above", "the values must stay above the limit; if below, add --floor=false"
@@ -63,8 +67,9 @@ func (s *planSpec) reportMetric(c *cli.Console, f *forecast.Forecast, l *limit) 
 	err := cli.Show(c, func() { fmt.Fprintf(c.Out, "%s\n  %s\n", h.Sentence, strings.Join(facts, "\n  ")) }, told.asCSV(c, &s.csv, h), cli.JSON(&s.json, struct {
 		headline
 
+		Status   int           `json:"status"`
 		Forecast *loadForecast `json:"forecast"`
-	}{h, told}))
+	}{h, h.Verdict.status(), told}))
 	if err = errors.Join(err, s.writePage(f, h, facts, lines)); err != nil {
 		cli.Complain(c, "plan", err)
 		return cli.StatusBadInput

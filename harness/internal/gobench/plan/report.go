@@ -42,6 +42,7 @@ type capacityPlan struct {
 type planReport struct {
 	headline
 
+	Status       int            `json:"status"`
 	Capacities   []capacityPlan `json:"capacities"`
 	Forecast     *loadForecast  `json:"forecast,omitempty"`
 	Verification *verification  `json:"verification,omitempty"`
@@ -76,6 +77,7 @@ func (s *planSpec) report(ctx context.Context, c *cli.Console, capacities []plan
 	} else if len(r.Capacities) > 1 {
 		r.Sentence = "With the lowest capacity: " + slices.MinFunc(r.Capacities, func(a, b capacityPlan) int { return cmp.Compare(a.Capacity, b.Capacity) }).Sentence
 	}
+	r.Status = r.Verdict.status()
 	if err = s.print(c, r, f); f != nil {
 		err = errors.Join(err, s.writePlanPage(r, f))
 	}

@@ -98,7 +98,7 @@ func TestHeadlineNeverContradictsItsRows(t *testing.T) {
 		case episodes > 1 || slices.ContainsFunc(rows, func(p point) bool { return isBeyond(p.Lower) || isBeyond(p.Upper) }):
 			want = []string{"possibly reached"}
 		case episodes == 1:
-			require.Contains(t, doc.Sentence, "went beyond it once", about)
+			require.Contains(t, doc.Sentence, "went beyond it in one period", about)
 		}
 		require.Contains(t, want, doc.Verdict, about)
 		require.Equal(t, statuses[doc.Verdict], status, about)
@@ -138,7 +138,15 @@ func TestHeadlines(t *testing.T) {
 		{"gb", "--limit 400", forecast.Day, 30, line(450, 2), "The limit of 400 is exceeded already", 1},
 		{"gb", "--limit 400", forecast.Day, 30, line(450, 0), "The limit of 400 is exceeded already", 1},
 		{"gb_used", "--limit 400", forecast.Day, 30, line(500, -1), "The limit of 400 is exceeded already", 1},
-		{"gb", "--limit 400", forecast.Day, 30, line(500, -1), "The limit of 400 is not reached from above", 0},
+		{"gb", "--limit 400", forecast.Day, 30, line(500, -1), "The limit of 400 is not judged: add --floor", 3},
+		{"used_without_free", "--limit 400", forecast.Day, 30, line(500, 1), "The limit of 400 is not judged: add --floor", 3},
+		{"gb", "--limit 400 --floor", forecast.Day, 30, line(500, -1), "The limit of 400 is not reached from above", 0},
+		{"row_count", "--limit 900", forecast.Day, 30, line(500, 10), "The limit of 900 is reached on 10 June 2026.", 1},
+		{"x_total", "--limit 200", time.Hour, 30, line(0, 360_000), "The limit of 200 per second is not reached", 0},
+		{
+			"gb", "--limit 900", forecast.Day, 90, func(day int) float64 { return 200 + float64(day+day%2) + when(day > 86, 20*float64(day-86)) },
+			"The limit of 900 may be reached", 3,
+		},
 		{"gb", "--limit 400 --floor=false", forecast.Day, 30, line(500, -1), "The limit of 400 is exceeded already", 1},
 		{"gb", "--limit 480", forecast.Day, 30, line(500, -1), "The limit of 480 is crossed from above already, with 471", 1},
 		{"disk_free", "--limit 400", forecast.Day, 30, line(450, 0), "The limit of 400 is not reached from above", 0},
@@ -156,7 +164,7 @@ func TestHeadlines(t *testing.T) {
 		},
 		{
 			"gb", "--limit 400", forecast.Day, 90, func(day int) float64 { return 200 + 3*float64(day) - when(day >= 80, 150) },
-			"The limit of 400 is reached on 26 August 2026; the history went beyond it once", 1,
+			"The limit of 400 is reached on 26 August 2026; the history went beyond it in one period", 1,
 		},
 		{"tps", "--limit 1000", forecast.Day, 60, func(day int) float64 { return 400 + when(day == 20, 700) }, "The limit of 1 k may be reached", 3},
 		{ // in a day that is too incomplete for the forecast

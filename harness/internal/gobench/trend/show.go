@@ -126,6 +126,9 @@ func (s *trendSpec) analyse(c *cli.Console, name string) (*history.Trend, []resu
 	for _, p := range problems {
 		cli.Complain(c, name, errors.New(p.String()))
 	}
+	if len(runs)+len(problems) == s.last {
+		c.Remark(name, "only the last %d runs are analysed; --last takes more", s.last)
+	}
 	t := history.Analyse(runs, notes, choice)
 	if len(t.Series) == 0 {
 		return nil, nil, fmt.Errorf("no results in %s match: expected at least one", textfmt.Plural(len(runs), "run"))
@@ -160,7 +163,7 @@ func writeTrend(c *cli.Console, v trendverdict.Verdict, t *history.Trend, all bo
 			if one.New() {
 				paint = cli.Red
 			}
-			x.Add(cli.Text(string(one.State), paint), cli.Text(formatChange(one.Effect), cli.Plain), cli.Text(cli.Human(one.Before, one.Unit), cli.Plain), cli.Text(cli.Human(one.After, one.Unit), cli.Plain),
+			x.Add(cli.Text(string(one.State), paint), cli.Text(describeEffect(&one), cli.Plain), cli.Text(cli.Human(one.Before, one.Unit), cli.Plain), cli.Text(cli.Human(one.After, one.Unit), cli.Plain),
 				cli.Text(one.Unit+referenceSuffix(one.By), cli.Plain), cli.Text(one.Good+".."+one.Bad, cli.Plain), cli.Text(one.Time.Format("2006-01-02"), cli.Plain), cli.Text(one.ID, cli.Plain), cli.Text(strings.TrimSpace(benchio.ShortPackage(one.Package)+" "+one.Label), cli.Dim))
 		}
 		x.Write(c, c.Out)
@@ -228,4 +231,12 @@ func sparkline(points []history.Point) string {
 		s.WriteRune(bars[i])
 	}
 	return s.String()
+}
+
+// describeEffect formats the relative change, which a level of 0 does not have.
+func describeEffect(c *history.Change) string {
+	if c.Before == 0 {
+		return "from 0"
+	}
+	return formatChange(c.Effect)
 }

@@ -111,9 +111,9 @@ func (v *validation) run(ctx context.Context) int {
 		cli.Complain(v.console, "validate", err)
 		return cli.StatusBadInput
 	}
-	r.writeScreen(v.console)
+	err = cli.Show(v.console, func() { r.writeScreen(v.console) }, v.options.json.Of(r.writeJSON))
 	fmt.Fprintf(v.console.Err, "wrote %s, %s and %s to %s\n", resultsFile, pageFile, recordFile, v.options.out)
-	return r.Status
+	return benchio.Finish(v.console, "validate", err, r.Status)
 }
 
 // validate builds, measures and judges, and writes the files.

@@ -42,6 +42,7 @@ var defaultOut = filepath.Join("_artifacts", "validate")
 
 // options are the flags and arguments of a validation. A number is 0 if the mode decides it.
 type options struct {
+	json                                             cli.Format
 	mode                                             harness.Mode
 	nodes, clients, transactions, queries, dataBytes int
 	duration                                         time.Duration
@@ -80,6 +81,7 @@ func parseOptions(c *cli.Console, self *cli.Command, args []string) (*options, e
 	}
 	fs.StringVar(&o.out, "out", defaultOut, "`directory` for results.txt, report.html and validation.json")
 	fs.StringVar(&o.against, "against", "", "results.txt of an earlier run, or its directory: adds the change since that `file`")
+	o.json.DefineJSON(fs)
 	var err error
 	if o.addresses, err = self.Parse(c, fs, args); err != nil {
 		return nil, err

@@ -54,7 +54,7 @@ func Of(t *history.Trend, unreadable int) Verdict {
 		return Verdict{Incomplete, "Not judged: " + textfmt.Plural(unreadable, "file") + " cannot be read.", "The other runs show no regression."}
 	case len(undirected) > 0:
 		return Verdict{NotJudged, "Not judged: " + textfmt.Plural(len(undirected), "result") + " changed, for better or worse.",
-			fmt.Sprintf(`%s; declare a direction, as in "Unit %s better=lower", or annotate the change.`, describeLargest(undirected), undirected[0].Unit)}
+			fmt.Sprintf(`%s; annotate the change, or declare a direction: by "Unit %s better=lower" or higher in results, or by a column's name such as time_ms or rows_per_s.`, describeLargest(undirected), undirected[0].Unit)}
 	case len(short) > 0:
 		s := short[0]
 		return Verdict{NotJudged, fmt.Sprintf("Not judged: too few runs of %d of %d series.", len(short), len(t.Series)),
@@ -116,6 +116,9 @@ func describeLargest(changes []history.Change) string {
 		verb = "drifted"
 	}
 	text := fmt.Sprintf("%s %s by %s %% between %s and %s", name(c.Label, c.Key), verb, textfmt.SignedDigits(100*c.Effect, 3), c.Good, c.Bad)
+	if c.Before == 0 {
+		text = fmt.Sprintf("%s %s from 0 to %s between %s and %s", name(c.Label, c.Key), verb, textfmt.Digits(c.After, 3), c.Good, c.Bad)
+	}
 	if len(changes) > 1 {
 		text = "The largest: " + text
 	}

@@ -27,7 +27,7 @@ func TestShortSeriesAreNotJudgedWhileTheyAreMeasured(t *testing.T) {
 
 func TestCauseIsTheLargestRegression(t *testing.T) {
 	change := func(name, unit string, state history.State, effect float64) history.Change {
-		return history.Change{Key: history.Key{Benchmark: name, Unit: unit}, State: state, Effect: effect, Worse: true, Good: "a", Bad: "b"}
+		return history.Change{Key: history.Key{Benchmark: name, Unit: unit}, State: state, Before: 1, Effect: effect, Worse: true, Good: "a", Bad: "b"}
 	}
 	trend := &history.Trend{Judged: 4, Changes: []history.Change{
 		change("Put", "ns/op", history.StateRegressed, 0.9), change("Get", "ops/s", history.StateRegressed, -0.6),

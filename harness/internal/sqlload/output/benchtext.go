@@ -144,6 +144,9 @@ func writeValues(w io.Writer, name string, transactions int64, values map[string
 	fmt.Fprintln(w)
 }
 
+// Figures returns the figures of all transactions of a measurement, by their units.
+func Figures(x *loadtest.Result) map[string]float64 { return valuesOf(x, x.Latency, x.Unsuccessful()) }
+
 // valuesOf returns the figures of a line, by their units. An overloaded or interrupted result is invalid and has no latencies, because they
 // depend on how long the run lasted.
 func valuesOf(x *loadtest.Result, h *measure.Histogram, failed int64) map[string]float64 {

@@ -21,6 +21,7 @@ import (
 
 // A Comparison runs one load on several servers, and has the results.
 type Comparison struct {
+	JSON        cli.Format
 	Config      run.Config // common to all servers
 	Adapters    adapter.Set
 	CacheMiB    int64 // of each server that is started

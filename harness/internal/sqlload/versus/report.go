@@ -234,14 +234,15 @@ func (v *Comparison) ratios() (all []string) {
 // WriteResults prints the table, and writes the files that the user asked for.
 func (v *Comparison) WriteResults(c *cli.Console, out, page string) error {
 	t := v.table()
-	var errs []error
-	if out == "-" {
-		v.writeBenchmarkText(c.Out)
-	} else {
-		t.print(c, fmt.Sprintf("%s, %d clients, %s of %v", v.Config.Title(), v.Config.Clients, textfmt.Plural(v.Rounds, "round"), v.Config.Length))
-		if out != "" {
-			errs = append(errs, wholefile.Write(out, func(w io.Writer) error { v.writeBenchmarkText(w); return nil }))
+	errs := []error{cli.Show(c, func() {
+		if out == "-" {
+			v.writeBenchmarkText(c.Out)
+		} else {
+			t.print(c, fmt.Sprintf("%s, %d clients, %s of %v", v.Config.Title(), v.Config.Clients, textfmt.Plural(v.Rounds, "round"), v.Config.Length))
 		}
+	}, cli.JSON(&v.JSON, v.record(t)))}
+	if out != "" && out != "-" {
+		errs = append(errs, wholefile.Write(out, func(w io.Writer) error { v.writeBenchmarkText(w); return nil }))
 	}
 	if page != "" {
 		errs = append(errs, wholefile.Write(page, func(w io.Writer) error { return v.writePage(w, t) }))

@@ -64,6 +64,12 @@ func TestComparisonOfServers(t *testing.T) {
 	require.Equal(t, []string{"2 ms", "4 ms"}, cells["p50 at 100"])
 	require.Equal(t, []string{"2 ms", "above its capacity"}, cells["p99 at 500"])
 
+	record := v.record(table)
+	require.Equal(t, table.Ratios[0], record.Sentence)
+	require.InDelta(t, 4e6, record.Servers[1].Rounds[0].Figures["p50-ns"], 1e5)
+	_, err := json.Marshal(record)
+	require.NoError(t, err)
+
 	var page, text bytes.Buffer
 	require.NoError(t, v.writePage(&page, table))
 	require.NotContains(t, page.String(), "<two>")

@@ -2,6 +2,7 @@ package histories
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"regexp"
@@ -67,6 +68,9 @@ func readCSV(name, text string) (*History, error) {
 
 func layoutOf(text string) (*layout, error) {
 	t, err := table.Parse(text)
+	if e, ok := errors.AsType[*benchtext.Error](err); ok {
+		e.Text = strings.Replace(e.Text, table.ExampleLine, "2026-05-04,1a2b3c4,1200 below a header such as date,commit,latency_ms", 1)
+	}
 	if err != nil {
 		return nil, err
 	}
