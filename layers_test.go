@@ -26,17 +26,17 @@ var layers = []string{"consensus", "cluster", "txn", "query", "root", "bench"}
 // that the tests of every layer can use them without compiling the layers above.
 var benchPackages = []string{
 	"harness/target", "harness/scale", "harness/cmd",
-	"harness/internal/gobench", "harness/internal/node", "harness/internal/simulation", "harness/internal/localcluster", "harness/internal/tune",
+	"harness/internal/gobench", "harness/internal/node", "harness/internal/simulation", "harness/internal/testbed", "harness/internal/tune",
 }
 
 // harnessTiers orders the directories of harness/internal, the lowest first. Their packages may only import those of their own directory and
 // of earlier tiers. docs/internals/harness.md describes them.
 var harnessTiers = [][]string{
 	{"base"},
-	{"stats", "finding"},
+	{"stats", "finding", "agent"},
 	{"slo", "paired", "page"},
 	{"gobench", "sqlload", "node"},
-	{"localcluster", "simulation"},
+	{"testbed", "simulation"},
 	{"tune"},
 }
 

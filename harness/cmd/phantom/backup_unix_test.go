@@ -19,9 +19,9 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli/clitest"
-	"github.com/phantomdb/phantomdb/harness/internal/localcluster"
 	"github.com/phantomdb/phantomdb/harness/internal/node/admin"
 	"github.com/phantomdb/phantomdb/harness/internal/node/server"
+	"github.com/phantomdb/phantomdb/harness/internal/testbed"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/query/backup"
 )
@@ -86,15 +86,15 @@ func TestMovedFolders(t *testing.T) {
 	if testing.Short() {
 		t.Skip("this test starts processes")
 	}
-	f := launchIn(t, t.TempDir(), nil, 3)
+	f := launchIn(t, t.TempDir(), false, 3)
 	f.query(1, "create table t (id int primary key); insert into t values (1), (2)")
 	for i := range 3 {
 		f.Kill(i + 1)
 	}
-	to := launchIn(t, t.TempDir(), nil, 0)
+	to := launchIn(t, t.TempDir(), false, 0)
 	require.NoError(t, os.CopyFS(to.Dir, os.DirFS(f.Dir)))
 	for i := range 3 { // none is ready alone
-		to.Nodes = append(to.Nodes, new(localcluster.Node))
+		to.Nodes = append(to.Nodes, new(testbed.Node))
 		to.begin(i + 1)
 	}
 	for i := range 3 {
@@ -110,7 +110,7 @@ func TestLostFolder(t *testing.T) {
 	if testing.Short() {
 		t.Skip("this test starts processes")
 	}
-	f := launchIn(t, t.TempDir(), nil, 3)
+	f := launchIn(t, t.TempDir(), false, 3)
 	f.query(1, "create table t (id int primary key); insert into t values (1), (2)")
 	whole := func(but int) { // with any other node stopped the third has what is needed
 		t.Helper()
@@ -137,9 +137,8 @@ func TestLostFolder(t *testing.T) {
 	require.NoError(t, os.Rename(home, filepath.Join(f.Dir, "new")))
 	require.NoError(t, os.Rename(old, home))
 	f.begin(3)
-	require.Error(t, f.Nodes[2].Process.Wait())
+	require.Error(t, f.Nodes[2].Reap())
 	require.Contains(t, f.Nodes[2].Log.String(), "is a stale copy")
-	f.Nodes[2].Process = nil
 }
 
 // A node that has lost its folder is known by its certificate, at another address too, and comes back as the node that it was.
@@ -153,7 +152,7 @@ func TestLostFolderWithCertificate(t *testing.T) {
 		_, errs, status := phantom(t, clitest.NoGo, append([]string{"cert", "--certs", certs}, strings.Fields(args)...)...)
 		require.Zero(t, status, errs)
 	}
-	f := launchIn(t, t.TempDir(), nil, 0)
+	f := launchIn(t, t.TempDir(), false, 0)
 	for i := range 3 {
 		f.Flags = []string{"--certs", filepath.Join(certs, fmt.Sprint("node", i+1))} // also of the third when it starts again
 		f.Add()
@@ -174,7 +173,7 @@ func TestLostFolderWithCertificate(t *testing.T) {
 // A backup and a restore that were interrupted are completed by the same command, given again.
 func TestInterruptedCommandsResume(t *testing.T) {
 	slowtest.Mark(t)
-	from, to, dir := launchIn(t, t.TempDir(), nil, 1), launchIn(t, t.TempDir(), nil, 1), t.TempDir()
+	from, to, dir := launchIn(t, t.TempDir(), false, 1), launchIn(t, t.TempDir(), false, 1), t.TempDir()
 	from.query(1, "create table t (id int primary key, text text); insert into t select g, repeat(md5(g::text), 32) from generate_series(1, 3000) g")
 	const sum = "select count(*), min(id), max(id), sum(length(text)), min(text), max(text) from t"
 	// interrupt has a command end when it has done its first range.
@@ -243,7 +242,7 @@ func TestBackupReportsWhyItWaits(t *testing.T) {
 // The commands back up, list, verify, restore one table, and say what is wrong.
 func TestBackupCommands(t *testing.T) {
 	t.Parallel()
-	f, dir := launchIn(t, t.TempDir(), nil, 1), t.TempDir()
+	f, dir := launchIn(t, t.TempDir(), false, 1), t.TempDir()
 	f.query(1, "create table t (id int primary key); insert into t values (1), (2)")
 	at := f.addresses()
 	for range 3 {

@@ -76,7 +76,7 @@ func TestProcessesWithWrongClocks(t *testing.T) {
 	stop()
 	work.Wait()
 	c.audit(isolation.StrictSerializable)
-	require.NoError(t, f.Nodes[2].Stdin.Close())
+	require.NoError(t, f.Nodes[2].Process.Stdin.Close())
 	require.NoError(t, f.Nodes[2].Reap(), "it ends with its input")
 }
 

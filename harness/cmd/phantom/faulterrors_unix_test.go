@@ -17,7 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/harness/internal/localcluster"
+	"github.com/phantomdb/phantomdb/harness/internal/testbed"
 )
 
 // A faultLog records what a test has done to its nodes, which determines the errors that their clients may see.
@@ -81,7 +81,7 @@ func (c circumstances) explain(err error) bool {
 		}
 		return false
 	}
-	if errors.Is(err, localcluster.ErrNodeDown) {
+	if errors.Is(err, testbed.ErrNodeDown) {
 		return c.nodeStopped
 	}
 	disconnected := errors.As(err, new(*pgconn.ConnectError)) || errors.As(err, new(net.Error)) || pgconn.SafeToRetry(err) ||
@@ -154,7 +154,7 @@ func TestErrorsNeedTheirFault(t *testing.T) {
 		{reset, circumstances{fault: true, nodeStopped: true}, elsewhere},
 		{io.ErrUnexpectedEOF, circumstances{fault: true, advisory: true}, elsewhere},
 		{context.DeadlineExceeded, circumstances{gaveUp: true}, elsewhere},
-		{localcluster.ErrNodeDown, all, circumstances{fault: true, gaveUp: true}},
+		{testbed.ErrNodeDown, all, circumstances{fault: true, gaveUp: true}},
 	} {
 		require.True(t, c.yes.explain(c.err), "%v: %+v", c.err, c.yes)
 		require.False(t, c.no.explain(c.err), "%v: %+v", c.err, c.no)

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
@@ -34,10 +35,10 @@ func TestProcessWithFullDisk(t *testing.T) {
 		f.injectFatal(2, "full "+full)
 		m, ended := f.Nodes[1], make(chan error, 1)
 		var reaping sync.WaitGroup
-		process := m.Process.Process
+		process := m.Process
 		reaping.Go(func() { ended <- m.Reap() })
 		t.Cleanup(func() { // before the cluster ends, which would reap the node too
-			_ = process.Kill()
+			_ = process.Signal(agent.Kill)
 			reaping.Wait()
 		})
 		var err error

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/internal/agent"
 )
 
 // A ledger has the outcomes of the clients' inserts. Each row is inserted once.
@@ -118,7 +119,7 @@ func (f *testCluster) outage() {
 	f.t.Helper()
 	for i, m := range f.Nodes {
 		f.faults.stop(i + 1)
-		_ = m.Process.Process.Kill()
+		_ = m.Process.Signal(agent.Kill)
 	}
 	for i, m := range f.Nodes {
 		_ = m.Reap() // that it was killed

@@ -4,16 +4,17 @@ import (
 	"os"
 	"slices"
 
+	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/program"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/validate"
-	"github.com/phantomdb/phantomdb/harness/internal/localcluster"
 	"github.com/phantomdb/phantomdb/harness/internal/node/admin"
 	"github.com/phantomdb/phantomdb/harness/internal/node/server"
 	"github.com/phantomdb/phantomdb/harness/internal/node/sqlshell"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/probe"
+	"github.com/phantomdb/phantomdb/harness/internal/testbed"
 	"github.com/phantomdb/phantomdb/harness/internal/tune"
 )
 
@@ -32,7 +33,7 @@ func execute(c *cli.Console) int {
 
 // commandLine returns all commands, grouped by purpose.
 func commandLine() *cli.CommandLine {
-	load := cli.StopOnHangup(sqlload.Command(localcluster.StartForLoad))
+	load := cli.StopOnHangup(sqlload.Command(testbed.Start))
 	l := &cli.CommandLine{
 		About: "phantom runs, administers and benchmarks PhantomDB.",
 		Start: `  {program} serve --data DIR     start a node
@@ -47,7 +48,7 @@ func commandLine() *cli.CommandLine {
 			cli.Group("Administration", admin.BackupCommand(), admin.RestoreCommand(), admin.UpgradeCommand(), admin.RemoveCommand(),
 				admin.RepairCommand(), admin.UserCommand(), admin.CertCommand(), probe.Command()),
 			cli.Group("Validation and load testing", validate.Command(), load,
-				cli.StopOnHangup(sqlload.VersusCommand(localcluster.Servers)), cli.StopOnHangup(tune.Command())),
+				cli.StopOnHangup(sqlload.VersusCommand(testbed.Servers)), cli.StopOnHangup(tune.Command()), agent.Command(sqlload.AgentJobs)),
 			cli.Group("Benchmarking", gobench.Commands(load)...),
 		),
 	}

@@ -27,12 +27,13 @@ const commandVar = "TEST_PHANTOMDB_COMMAND"
 const commandPlain = "1"
 
 func TestMain(m *testing.M) {
-	if os.Getenv(commandVar) == "" {
+	role := os.Args[min(1, len(os.Args)-1)]
+	if os.Getenv(commandVar) == "" && role != "agent" && role != "serve" { // agents start this binary, on hosts with their own variables
 		// The parallel tests mostly wait. The command line overrides this.
 		_ = flag.Set("test.parallel", "4")
 		harness.Main(m)
 	}
-	if !slices.Contains(os.Args, "--"+server.TestFaultsFlag) { // such a node reads its input itself
+	if role != "agent" && !slices.Contains(os.Args, "--"+server.TestFaultsFlag) { // these read their input themselves
 		go func() {
 			_, _ = io.Copy(io.Discard, os.Stdin)
 			os.Exit(cli.StatusInterrupted)
@@ -84,7 +85,7 @@ func TestHelpIsGroupedByPurpose(t *testing.T) {
 
 Administration: backup restore upgrade remove repair user cert probe
 
-Validation and load testing: validate load versus tune
+Validation and load testing: validate load versus tune agent
 
 Benchmarking: run check compare report gate bisect trend scale plan bands
 

@@ -33,7 +33,7 @@ func launchCapped(t *testing.T, memoryMiB int) *cappedNode {
 	n.testCluster = launch(t, 0)
 	n.SizeFlags, n.Env = []string{"--memory", fmt.Sprint(memoryMiB, "MiB")}, append(n.Env, "GOMEMLIMIT=", "GOGC=400")
 	if n.Add(); group != "" {
-		require.NoError(t, os.WriteFile(group+"/cgroup.procs", []byte(strconv.Itoa(n.Nodes[0].Process.Process.Pid)), 0))
+		require.NoError(t, os.WriteFile(group+"/cgroup.procs", []byte(strconv.Itoa(n.Nodes[0].Process.PID)), 0))
 	}
 	return n
 }
@@ -82,7 +82,7 @@ func (n *cappedNode) expectCrowd(sessions int, sql string) {
 // checkPeak checks the highest resident memory that the process has had.
 func (n *cappedNode) checkPeak(after string) {
 	n.t.Helper()
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.Nodes[0].Process.Process.Pid))
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.Nodes[0].Process.PID))
 	require.NoError(n.t, err)
 	peak, err := strconv.Atoi(string(regexp.MustCompile(`VmHWM:\s*(\d+) kB`).FindSubmatch(status)[1]))
 	require.NoError(n.t, err)

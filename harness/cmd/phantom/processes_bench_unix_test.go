@@ -31,7 +31,7 @@ func BenchmarkProcesses(b *testing.B) {
 	}
 	cases := slices.DeleteFunc(shop.Cases(), func(c shop.Case) bool { return c.Client != "pgx" || !c.Prepared || c.Query == "select1" })
 	shop.Measure(b, name+"/", append(cases, shop.Mixes()...), func(b *testing.B) shop.System {
-		f := launchIn(b, harness.DurableDir(b), nil, nodes)
+		f := launchIn(b, harness.DurableDir(b), false, nodes)
 		s := shop.System{Buckets: 4, Spec: harness.Spec{Elsewhere: true, Counters: f.counters}}
 		for i := range nodes {
 			at, err := f.SQLAddress(i + 1)

@@ -45,6 +45,8 @@ over the '--config' file.
 | 'GOMEMLIMIT' | replaces the limit that 'serve' derives from '--memory' for the Go runtime |
 | 'GOMAXPROCS' | replaces the number of threads on which 'serve' runs Go code: one more than the CPUs, or its CPU quota |
 | 'GOGC' | replaces the lower value with which large results files are compared |
+| 'PHANTOM_SSH', 'PHANTOM_KUBECTL' | the programs, with their flags, that reach [other machines](../benchmarking/hosts.md) |
+| 'SSH_CONNECTION' | tells an agent the address of its host |
 | 'NO_COLOR' | if set, output has no colours |
 | 'TERM' | 'dumb' turns off colours and the live progress line |
 | 'PATH', 'GOROOT' | select the go command that builds benchmarks |

@@ -38,7 +38,7 @@ func BenchmarkRestart(b *testing.B) {
 	}
 	for _, by := range []string{"term", "kill"} {
 		b.Run(harness.Name("by", by, "disk", harness.DiskLabel("sync")), func(b *testing.B) {
-			f := launchIn(b, harness.DurableDir(b), nil, 3)
+			f := launchIn(b, harness.DurableDir(b), false, 3)
 			f.query(1, fmt.Sprintf(`create table counted (id int primary key, n bigint not null);
 				create table probed (id int primary key, n bigint not null);
 				insert into counted select i, 0 from generate_series(0, %d) i; insert into probed select * from counted`, counted-1))

@@ -5,20 +5,21 @@ package main
 import (
 	"context"
 	"errors"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
-	"github.com/phantomdb/phantomdb/harness/internal/localcluster"
+	"github.com/phantomdb/phantomdb/harness/internal/agent"
+	"github.com/phantomdb/phantomdb/harness/internal/testbed"
 )
 
 // A testCluster is a local cluster that is closed when its test ends.
 type testCluster struct {
-	*localcluster.Cluster
+	*testbed.Cluster
 	t      testing.TB
 	faults faultLog
 }
@@ -26,14 +27,16 @@ type testCluster struct {
 // launch starts a cluster whose links the test can cut.
 func launch(t testing.TB, nodes int) *testCluster {
 	t.Helper()
-	return launchIn(t, t.TempDir(), localcluster.NewLinkProxy(), nodes)
+	return launchIn(t, t.TempDir(), true, nodes)
 }
 
 // launchIn starts a database whose nodes keep their data below a folder.
-func launchIn(t testing.TB, dir string, l *localcluster.LinkProxy, nodes int) *testCluster {
+func launchIn(t testing.TB, dir string, isRelayed bool, nodes int) *testCluster {
 	t.Helper()
-	f := &testCluster{t: t, Cluster: &localcluster.Cluster{
-		Dir: dir, Links: l, Env: []string{commandVar + "=" + commandPlain}, SizeFlags: []string{"--buckets", "4", "--memory", "256MiB", "--clock-bound", "100ms"},
+	hosts, err := agent.StartAll(t.Context(), agent.Specs{{Name: agent.Local}})
+	require.NoError(t, err)
+	f := &testCluster{t: t, Cluster: &testbed.Cluster{
+		Hosts: hosts, Dir: dir, IsRelayed: isRelayed, SizeFlags: []string{"--buckets", "4", "--memory", "256MiB", "--clock-bound", "100ms"},
 	}}
 	f.faults.stopped, f.faults.restarted = map[int]bool{}, map[int]time.Time{}
 	t.Cleanup(f.tearDown)
@@ -60,7 +63,7 @@ func (f *testCluster) tearDown() {
 		if m.Process != nil {
 			if f.t.Failed() && harness.CurrentMode() == harness.ModeStandard {
 				// It writes down what its goroutines do.
-				_ = m.Process.Process.Signal(syscall.SIGQUIT)
+				_ = m.Process.Signal(agent.Quit)
 				_ = m.Reap()
 			} else {
 				f.Kill(i + 1)
@@ -103,14 +106,17 @@ func (f *testCluster) Kill(i int) {
 
 // Isolate cuts or heals all links of a node.
 func (f *testCluster) Isolate(i int, cut bool) {
-	f.faults.impair()
-	f.Cluster.Isolate(i, cut)
+	for other := 1; other <= len(f.Nodes); other++ {
+		if other != i {
+			f.Partition(i, other, cut)
+		}
+	}
 }
 
 // Partition cuts or heals the link between two nodes.
 func (f *testCluster) Partition(i, j int, cut bool) {
 	f.faults.impair()
-	f.Cluster.Partition(i, j, cut)
+	assert.NoError(f.t, errors.Join(f.SetCut(i, j, cut), f.SetCut(j, i, cut)))
 }
 
 // begin starts a process, which await waits for.
@@ -145,7 +151,8 @@ func (f *testCluster) injectFatal(i int, fault string) {
 func (f *testCluster) awaitFailure(i int) {
 	f.t.Helper()
 	m := f.Nodes[i-1]
-	patience := time.AfterFunc(time.Minute, func() { _ = m.Process.Process.Kill() })
+	process := m.Process
+	patience := time.AfterFunc(time.Minute, func() { _ = process.Signal(agent.Kill) })
 	err := m.Reap()
 	require.Error(f.t, err)
 	require.True(f.t, patience.Stop(), "node %d is still running", i)
@@ -163,17 +170,6 @@ func (f *testCluster) pause(i int, still bool) {
 	f.t.Helper()
 	f.faults.impair()
 	require.NoError(f.t, f.Cluster.SetPaused(i, still))
-	if !still {
-		return
-	}
-	// The signal takes effect later: on a busy machine the node may answer another request first.
-	var status syscall.WaitStatus
-	err := error(syscall.EINTR)
-	for errors.Is(err, syscall.EINTR) {
-		_, err = syscall.Wait4(f.Nodes[i-1].Process.Process.Pid, &status, syscall.WUNTRACED, nil)
-	}
-	require.NoError(f.t, err)
-	require.False(f.t, status.Exited(), "node %d has ended", i)
 }
 
 // connect connects a client to a node, if that is up.

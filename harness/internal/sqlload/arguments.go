@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
@@ -39,9 +40,11 @@ type arguments struct {
 	stdin               io.Reader // has the script of -f -
 
 	// Processes that the command starts.
-	localNodes int
+	layout     agent.Layout
+	generators agent.Specs
 	adapters   adapter.Set
-	adapted    string // the server, if it is behind an adapter
+	adapted    string   // the server, if it is behind an adapter
+	stops      []func() // of those that run, in the order of their starts
 }
 
 // newArguments returns the arguments before any flag is parsed: the simple protocol, and debug output to c.Err.
@@ -68,7 +71,9 @@ func parseArguments(c *cli.Console, self *cli.Command, args []string) (*argument
 	})
 	fs.DurationVar(&p.CheckEvery, "check-every", time.Second, "`duration` between two queries of checks during the run; 0: only afterwards")
 	fs.BoolVar(&p.drop, "drop", false, "remove the tables of a workload, and measure nothing")
-	fs.IntVar(&p.localNodes, "nodes", 0, "`number` of nodes of PhantomDB that are started on this machine for the run, instead of an address")
+	fs.IntVar(&p.layout.Nodes, "nodes", 0, "`number` of nodes of PhantomDB that are started for the run, instead of an address; default: one on each of --hosts, or three on a single one")
+	p.layout.DefineFlags(fs)
+	fs.Var(&p.generators, "generators", "`machines` that divide the clients and the rate, named as for --hosts; default: this process")
 	p.defineFaultFlags(fs)
 	fs.BoolVar(&p.StopsOnMiss, "stop-on-miss", false, "end the run when 10 s miss a service level, and a curve at its first such load")
 	fs.Bool("pgbench", false, "read all arguments after it as pgbench does, with its defaults")
@@ -91,7 +96,7 @@ func parseArguments(c *cli.Console, self *cli.Command, args []string) (*argument
 		rest, wrong = p.readScriptsOrWorkload(fs, rest)
 		err = errors.Join(err, wrong)
 	}
-	if err = errors.Join(err, p.parseAddresses(rest), p.checkLoad(log), p.validate()); err == nil {
+	if err = errors.Join(err, p.parseAddresses(rest), p.checkLoad(log), p.checkGenerators(), p.validate()); err == nil {
 		err = p.outputs.Prepare(p.inputFiles(), wholefile.LoadPage)
 	}
 	if err != nil {
@@ -165,14 +170,17 @@ func appendTo(to *[]string) func(string) error {
 
 // parseAddresses sets the nodes, or p.adapted for a server behind an adapter.
 func (p *arguments) parseAddresses(addresses []string) error {
-	if p.localNodes > 0 && len(addresses) == 0 {
+	switch starts := p.layout.Size() > 0; {
+	case starts && len(addresses) == 0:
 		return nil // until they are started
-	}
-	if p.localNodes > 0 {
+	case starts && p.layout.Nodes == 0:
+		return errors.New("--hosts starts a database of its own: expected no address")
+	case starts:
 		return errors.New("--nodes starts a database of its own: expected no address")
-	}
-	if len(addresses) == 0 {
+	case len(addresses) == 0:
 		return errors.New("no address: expected that of a server, such as 127.0.0.1:5432")
+	case p.layout.Latency != 0:
+		return errors.New("--latency applies between nodes that the command starts: expected --nodes instead of an address")
 	}
 	for _, a := range addresses {
 		if system := p.adapters.SystemOf(a); system != "" && a != system { // without :// it is the name of a host
@@ -183,6 +191,7 @@ func (p *arguments) parseAddresses(addresses []string) error {
 			return p.CheckAdapter(system)
 		}
 	}
+	p.Addresses = addresses
 	return p.Nodes.Add(addresses...)
 }
 
@@ -198,10 +207,7 @@ func (p *arguments) validate() error {
 	if !(p.MaxLagShare > 0 && p.MaxLagShare <= 1) {
 		errs = append(errs, fmt.Errorf("--lag is %g, expected a share above 0, up to 1", p.MaxLagShare))
 	}
-	if p.localNodes < 0 || p.localNodes > faults.MaxLocalNodes {
-		errs = append(errs, fmt.Errorf("--nodes is %d, expected up to %d", p.localNodes, faults.MaxLocalNodes))
-	}
-	errs = append(errs, p.Faults.Validate(p.Phases, p.Workload, p.localNodes), p.outputs.Validate())
+	errs = append(errs, p.layout.Validate(), p.Faults.Validate(p.Phases, p.Workload, p.layout.Size()), p.outputs.Validate())
 	if p.StopsOnMiss && len(p.Levels) == 0 {
 		errs = append(errs, errors.New("--stop-on-miss needs a level: expected --level too"))
 	}

@@ -63,6 +63,12 @@ Phases follow each other without a pause; one called warm is not measured:
   {program} load smallbank --nodes 3 --for 1h \
     --phase 'morning 2h 30 with rolling-restart' --phase 'day 16h sine:10..60x2' --phase 'night 6h 10 with backup,analyze,index-build'
 
+--nodes starts PhantomDB on this machine, and --hosts on others, by ssh or in pods. --latency delays the traffic between
+those nodes. --generators divides the clients and the rate among machines; their latencies are pooled, and the checks cover all:
+
+  {program} load smallbank --nodes 3 --latency 2ms
+  {program} load orderentry --hosts db1,db2,db3 --generators g1,g2 -c 200
+
 A run with faults adds the table phantom_load_lists to the database, also to your own. Four more clients run
 transactions on lists in it, whose history checks the isolation level. The table stays if that check fails.
 
@@ -98,7 +104,7 @@ axis, and an alert as soon as a level is missed. --page saves that page, and --b
 Exit status: 0 if all checks and levels held (for a curve, the levels at one load or more); 1 if one did not, the
 server reported an internal error, or it was overloaded at a requested rate; 2 for bad input; 3 if the server cannot
 be reached, a requested load or the entire curve has no results, a level had too few transactions, a check had no
-answer, a leak is suspected, or the end of the run prevented or cut off a fault; 130 after an interrupt.
+answer, a leak is suspected, a generator is lost, or the end of the run prevented or cut off a fault; 130 after an interrupt.
 `
 
 // Command returns the load command. start starts the nodes that --nodes asks for.
@@ -113,18 +119,17 @@ func Command(start faults.Start) *cli.Command {
 	}
 }
 
-// runLoad runs the load command: it starts the nodes or the adapter if needed, inspects the server, and runs the load. It returns the exit
+// runLoad runs the load command: it starts the processes that it needs, inspects the server, and runs the load. It returns the exit
 // status.
 func runLoad(ctx context.Context, c *cli.Console, self *cli.Command, args []string, start faults.Start) int {
 	p, err := parseArguments(c, self, args)
 	if err != nil {
 		return cli.StatusOf(err)
 	}
-	stop, err := p.startProcesses(ctx, start)
-	if err != nil {
+	defer p.stopProcesses()
+	if err := p.startProcesses(ctx, c, start); err != nil {
 		return reportFailure(ctx, c, err)
 	}
-	defer stop()
 	if p.drop {
 		if err := p.DropTables(ctx, p.Nodes, p.Options); err != nil {
 			return reportFailure(ctx, c, err)
@@ -140,25 +145,6 @@ func runLoad(ctx context.Context, c *cli.Console, self *cli.Command, args []stri
 	}
 	p.Metrics = monitor.Nodes(p.metricsAddresses, p.Faults.Cluster)
 	return p.measure(ctx, c, run.New(p.Config, server))
-}
-
-// startProcesses starts the nodes of --nodes, or the adapter of the server.
-func (p *arguments) startProcesses(ctx context.Context, start faults.Start) (stop func(), err error) {
-	switch {
-	case p.adapted != "":
-		p.Nodes, stop, err = p.adapters.Start(ctx, p.adapted, 0)
-		return stop, err
-	case p.localNodes == 0:
-		return func() {}, nil
-	}
-	if p.Faults.Cluster, err = start(p.localNodes, p.Faults.IsActive(p.Phases)); err != nil {
-		return nil, err
-	}
-	if err := p.Nodes.Add(p.Faults.Cluster.Addresses()...); err != nil {
-		p.Faults.Cluster.Close()
-		return nil, err
-	}
-	return p.Faults.Cluster.Close, nil
 }
 
 // measure runs a load with its outputs, and returns the exit status.

@@ -3,6 +3,7 @@ package sqlload
 import (
 	"fmt"
 	"slices"
+	"strconv"
 
 	"github.com/phantomdb/phantomdb/harness/internal/finding"
 
@@ -13,8 +14,8 @@ import (
 
 // testCommand returns the command line of a finding's test.
 func (p *arguments) testCommand(t finding.Test) string {
-	args, where := p.workloadArgs(), []string{"--nodes", fmt.Sprint(p.localNodes)}
-	if p.localNodes == 0 {
+	args, where := p.workloadArgs(), p.layout.Args()
+	if p.layout.Size() == 0 {
 		where = nil
 		for _, node := range p.Nodes {
 			where = append(where, sqladdress.WithoutPassword(node))
@@ -31,10 +32,13 @@ func (p *arguments) testCommand(t finding.Test) string {
 		args = append(args, "-c", fmt.Sprint(p.Clients))
 	}
 	if t.Tune {
-		if where = where[:1]; p.localNodes > 0 {
+		if where = where[:1]; p.layout.Size() > 0 {
 			where[0] = "ADDRESS"
 		}
 		return program.Line() + " tune " + textfmt.ShellWords(slices.Concat(args, where, t.Flags)...)
+	}
+	if len(p.generators) > 0 && clientsOf(t, p.Clients) >= len(p.generators) {
+		where = append(where, "--generators", p.generators.String())
 	}
 	for _, address := range p.metricsAddresses {
 		where = append(where, "--metrics", address)
@@ -44,6 +48,14 @@ func (p *arguments) testCommand(t finding.Test) string {
 		return "PGOPTIONS=" + textfmt.ShellWords(t.Options) + " " + line
 	}
 	return line
+}
+
+// clientsOf returns the clients of a test.
+func clientsOf(t finding.Test, usual int) int {
+	if i := slices.Index(t.Flags, "-c"); i >= 0 {
+		usual, _ = strconv.Atoi(t.Flags[i+1]) // a rule has written it
+	}
+	return usual
 }
 
 // replayTest replaces a test that varies the clients, because a log has its own. The replay then tests the next step.

@@ -145,7 +145,7 @@ func (t *Trials) RunScripts(ctx context.Context, server *pgconn.Config, clients 
 	if err := r.Connect(ctx, quiet); err != nil {
 		return Trial{}, err
 	}
-	x, err := r.MeasureOnce(ctx, nil)
+	x, err := r.MeasureOnce(ctx, 0)
 	if stop, ok := errors.AsType[*result.EarlyStop](err); ok { // the caller decides what failures mean
 		return Trial{Failed: run.ProbedTransactions, Errors: stop.Text}, nil
 	}

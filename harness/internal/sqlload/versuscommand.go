@@ -29,6 +29,7 @@ same rates. First it measures the capacity of each server; the rates are fractio
 A server is an address, as in load, with an optional name in front: old=127.0.0.1:5432. Commas separate the nodes of one
 database. Or a server is started for the comparison and removed afterwards: postgres is the PostgreSQL that is installed,
 phantomdb a node of this binary, phantomdb:3 a database of three. These have their defaults, but the same --cache.
+--latency delays the traffic between those three.
 
 mariadb, etcd and redis are started too, or are addresses such as redis://db1:6379. The program phantom-adapter translates
 statements for them, and that of --adapter for other systems. etcd and Redis run only statements by primary key, as those of
@@ -96,6 +97,7 @@ func parseVersus(c *cli.Console, self *cli.Command, args []string) (*versus.Comp
 		}
 		return nil
 	})
+	p.layout.DefineLatency(fs)
 	v.JSON.DefineJSON(fs)
 	fs.IntVar(&v.Rounds, "rounds", 3, "`number` of rounds, each with one run per server")
 	fs.Int64Var(&v.CacheMiB, "cache", 1024, "`MiB` for the cache of data in each server that is started")
@@ -112,7 +114,7 @@ func parseVersus(c *cli.Console, self *cli.Command, args []string) (*versus.Comp
 	if v.JSON.Prints() && p.outputs.Path("out") == "-" {
 		err = errors.Join(err, errors.New("--json and --out -: expected one of them"))
 	}
-	v.Config, v.Adapters = p.Config, p.adapters
+	v.Config, v.Adapters, v.Latency = p.Config, p.adapters, p.layout.Latency
 	v.Config.Options.Times = nil // to time each statement costs the clients a lock
 	if err = errors.Join(err, p.validate(), v.Validate()); err == nil {
 		err = p.outputs.Prepare(p.inputFiles(), wholefile.Page)

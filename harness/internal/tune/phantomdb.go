@@ -9,17 +9,17 @@ import (
 	"path/filepath"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
-	"github.com/phantomdb/phantomdb/harness/internal/localcluster"
 	"github.com/phantomdb/phantomdb/harness/internal/node/admin"
+	"github.com/phantomdb/phantomdb/harness/internal/testbed"
 	"github.com/phantomdb/phantomdb/query/backup"
 )
 
 // A phantomCopy is a copy on a scratch PhantomDB node, or on the user's disposable cluster. Backups make and restore it.
 type phantomCopy struct {
 	tunedServer
-	address string                    // of admin
-	scratch *localcluster.ScratchNode // nil on a disposable cluster
-	dir     string                    // for the backups
+	address string               // of admin
+	scratch *testbed.ScratchNode // nil on a disposable cluster
+	dir     string               // for the backups
 }
 
 const memoryFlag = "memory"
@@ -31,7 +31,7 @@ func (p *phantomCopy) open(ctx context.Context, s *source, o *options, r *report
 	p.inheritSessionSettings(s)
 	p.all, p.address = knobsOf(phantomSettings, s.settings, o.trials.Clients(), func(setting) bool { return true }), s.address
 	if !o.isDisposable {
-		if err := p.startScratch(o.memoryBytes); err != nil {
+		if err := p.startScratch(ctx, o.memoryBytes); err != nil {
 			return err
 		}
 		r.note("The copy ran on one node. --disposable measures on a cluster, with its replication.")
@@ -52,13 +52,13 @@ func (p *phantomCopy) open(ctx context.Context, s *source, o *options, r *report
 }
 
 // startScratch starts the node. If the user has named the memory of the real ones, that is a knob.
-func (p *phantomCopy) startScratch(memoryBytes int) (err error) {
+func (p *phantomCopy) startScratch(ctx context.Context, memoryBytes int) (err error) {
 	var flags []string
 	if mib := memoryBytes >> 20; mib > 0 {
 		k := knob{Name: memoryFlag, Scope: serveFlag, IsExplicit: true, Values: []string{fmt.Sprint(mib, "MiB"), fmt.Sprint(2*mib, "MiB"), fmt.Sprint(4*mib, "MiB")}}
 		p.all, flags = append(p.all, k), []string{"--" + memoryFlag, k.Values[0]}
 	}
-	if p.scratch, err = localcluster.StartScratchNode(flags...); err == nil {
+	if p.scratch, err = testbed.StartScratchNode(ctx, flags...); err == nil {
 		p.address, err = p.scratch.Address()
 	}
 	return err

@@ -20,7 +20,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
-	"github.com/phantomdb/phantomdb/harness/internal/localcluster"
+	"github.com/phantomdb/phantomdb/harness/internal/testbed"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 )
 
@@ -82,7 +82,7 @@ func (p *postgresCopy) copyToScratch(ctx context.Context, s *source, r *report) 
 	}); err != nil {
 		return err
 	}
-	if p.scratch, err = localcluster.StartPostgres(ctx, "fsync="+s.settings["fsync"].value); errors.Is(err, postgres.ErrMissing) {
+	if p.scratch, err = testbed.StartPostgres(ctx, "fsync="+s.settings["fsync"].value); errors.Is(err, postgres.ErrMissing) {
 		return fmt.Errorf("%w: install PostgreSQL's server, or use --disposable", err)
 	} else if err != nil {
 		return err

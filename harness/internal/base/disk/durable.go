@@ -26,7 +26,7 @@ func CheckDurable(dir string) error {
 	if fs == "tmpfs" || fs == "ramfs" {
 		return fmt.Errorf("%w: %s is %s", ErrNotDurable, dir, fs)
 	}
-	took, err := flushTime(dir)
+	took, err := FlushTime(dir)
 	if err != nil {
 		return err
 	}
@@ -41,8 +41,8 @@ func checkFlushTime(dir string, took time.Duration) error {
 	return nil
 }
 
-// flushTime returns the median time to overwrite and flush one block in dir.
-func flushTime(dir string) (took time.Duration, err error) {
+// FlushTime returns the median time to overwrite and flush one block in dir.
+func FlushTime(dir string) (took time.Duration, err error) {
 	path := filepath.Join(dir, "probe")
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
 	if err != nil {

@@ -17,12 +17,12 @@ func TestFlushTooFastForADisk(t *testing.T) {
 
 func TestProbeLeavesNothing(t *testing.T) {
 	dir := t.TempDir()
-	took, err := flushTime(dir)
+	took, err := FlushTime(dir)
 	require.NoError(t, err)
 	require.Positive(t, took)
 	left, err := os.ReadDir(dir)
 	require.NoError(t, err)
 	require.Empty(t, left)
-	_, err = flushTime(filepath.Join(dir, "gone"))
+	_, err = FlushTime(filepath.Join(dir, "gone"))
 	require.ErrorIs(t, err, os.ErrNotExist)
 }

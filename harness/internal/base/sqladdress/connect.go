@@ -23,6 +23,12 @@ func Connect(ctx context.Context, config *pgconn.Config) (*pgconn.PgConn, error)
 	return conn, nil
 }
 
+// Tunnel makes the connections of a configuration go through another host, which also resolves their names.
+func Tunnel(config *pgconn.Config, dial pgconn.DialFunc) {
+	config.DialFunc = dial
+	config.LookupFunc = func(_ context.Context, host string) ([]string, error) { return []string{host}, nil }
+}
+
 // withSASLprep returns the configuration for a second attempt after the error err, or nil. Servers hash a password after
 // SASLprep, which replaces characters such as µ and ². pgconn leaves them, as the secrets of 0.2.0 and earlier need it.
 func withSASLprep(config *pgconn.Config, err error) *pgconn.Config {

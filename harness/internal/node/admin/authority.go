@@ -45,14 +45,39 @@ func nodeSubject(a *authority, node uint64, hosts []string) subject {
 	return subject{fmt.Sprintf("node %d", node), hosts, []*url.URL{transport.NodeURI(a.cluster, transport.NodeID(node))}}
 }
 
-// makeAuthority chooses a random cluster ID and writes a certificate authority for it.
-func makeAuthority(dir string) error {
+// newAuthority chooses a random cluster ID, and returns a certificate authority for it in PEM format.
+func newAuthority() (cert, key []byte, err error) {
 	var number [8]byte
 	_, _ = rand.Read(number[:]) // which never fails
 	cluster := binary.BigEndian.Uint64(number[:]) | 1
 	template := newCertificate(authorityPrefix+"0x"+strconv.FormatUint(cluster, 16), 3650*24*time.Hour)
 	template.IsCA, template.BasicConstraintsValid, template.KeyUsage = true, true, x509.KeyUsageCertSign|x509.KeyUsageCRLSign
-	cert, key, err := issueCertificate(template, nil, nil)
+	return issueCertificate(template, nil, nil)
+}
+
+// A NodeIssuer returns the files of serve --certs for a node, by their names.
+type NodeIssuer func(node uint64, hosts ...string) (map[string][]byte, error)
+
+// NewNodeIssuer returns the issuer of a temporary cluster. The key of its authority is never written.
+func NewNodeIssuer() (NodeIssuer, error) {
+	cert, key, err := newAuthority()
+	if err != nil {
+		return nil, err
+	}
+	pair, err := tls.X509KeyPair(cert, key)
+	if err != nil {
+		return nil, err
+	}
+	a, err := authorityOf("the authority", pair)
+	return func(node uint64, hosts ...string) (map[string][]byte, error) {
+		cert, key, err := a.sign(nodeSubject(a, node, hosts), 365*24*time.Hour)
+		return map[string][]byte{"ca.crt": a.pem, "node.crt": cert, "node.key": key}, err
+	}, err
+}
+
+// makeAuthority writes the certificate authority of a new cluster.
+func makeAuthority(dir string) error {
+	cert, key, err := newAuthority()
 	if err != nil {
 		return err
 	}
@@ -65,13 +90,18 @@ func makeAuthority(dir string) error {
 	return writeNew(dir, "ca.crt", cert, 0o644)
 }
 
-// readAuthority loads ca.crt and ca.key from dir, and takes the cluster ID from the certificate's common name.
+// readAuthority loads ca.crt and ca.key from dir.
 func readAuthority(dir string) (*authority, error) {
 	file := filepath.Join(dir, "ca.crt")
 	pair, err := tls.LoadX509KeyPair(file, filepath.Join(dir, "ca.key"))
 	if err != nil {
 		return nil, fmt.Errorf("the authority of --certs %s: %w; create one with phantom cert authority", dir, err)
 	}
+	return authorityOf(file, pair)
+}
+
+// authorityOf takes the cluster ID from the common name of a file's certificate.
+func authorityOf(file string, pair tls.Certificate) (*authority, error) {
 	digits, isOurs := strings.CutPrefix(pair.Leaf.Subject.CommonName, authorityPrefix)
 	cluster, err := strconv.ParseUint(digits, 0, 64)
 	if !isOurs || err != nil || !pair.Leaf.IsCA {

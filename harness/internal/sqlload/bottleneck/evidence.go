@@ -31,6 +31,16 @@ type Load struct {
 	// Late says how the generator fell behind its schedule, and is empty if it did not.
 	Late         string
 	IsPostgreSQL bool
+	// Generators are the other processes that had the clients. Without them, this one had.
+	Generators []Generator
+}
+
+// A Generator is a process with a part of the clients, and the CPU time that it used.
+type Generator struct {
+	Name          string
+	CPUs, Clients int
+	CPU           time.Duration
+	IsLocal       bool
 }
 
 // Waits counts the samples of the load's sessions that were in a transaction, by their state.

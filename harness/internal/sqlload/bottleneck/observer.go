@@ -3,6 +3,7 @@ package bottleneck
 import (
 	"context"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"runtime"
 	"slices"
@@ -150,6 +151,11 @@ func (o *Observer) Finish(ctx context.Context, load Load) *Evidence {
 	e := &Evidence{Load: load, CPUs: runtime.GOMAXPROCS(0), GeneratorCPUs: float64(processCPU()-o.cpu) / float64(max(elapsed, 1))}
 	if sqladdress.IsLocal(o.server.Config) {
 		e.OthersShare, _ = machineload.Read().OthersSince(o.machine)
+	}
+	for _, g := range load.Generators {
+		if busy := float64(g.CPU) / float64(max(elapsed, 1)); g.IsLocal && e.OthersShare > 0 {
+			e.GeneratorCPUs, e.OthersShare = e.GeneratorCPUs+busy, max(e.OthersShare-busy/float64(e.CPUs), math.SmallestNonzeroFloat64)
+		}
 	}
 	o.stop()
 	o.sampling.Wait()

@@ -18,13 +18,21 @@ const generatorShare = 0.7
 func generatorFinding(e *Evidence, evidence string) *finding.Finding {
 	return &finding.Finding{
 		Kind: "generator", Summary: "The load generator is the limit, not the server.", Evidence: []string{evidence},
-		Next: "Run it on a machine of its own, with more CPUs or cheaper scripts.",
+		Next: "Run it on a machine of its own, with more CPUs or cheaper scripts, or on several with --generators.",
 		Test: finding.Test{Flags: append(closedLoop(e.Clients), "-r"), Expect: "there, the throughput is higher"},
 	}
 }
 
 func busyGenerator(e *Evidence) *finding.Finding {
-	if !e.IsAtLimit && e.Late == "" || e.GeneratorCPUs < generatorShare*float64(min(e.CPUs, e.Clients)) {
+	if !e.IsAtLimit && e.Late == "" {
+		return nil
+	}
+	for _, g := range e.Generators {
+		if busy := float64(g.CPU) / float64(max(e.Elapsed, 1)); busy >= generatorShare*float64(min(g.CPUs, g.Clients)) {
+			return generatorFinding(e, fmt.Sprintf("generator %s kept %s of its %s busy", g.Name, textfmt.Digits(busy, 2), textfmt.Plural(g.CPUs, "CPU")))
+		}
+	}
+	if e.GeneratorCPUs < generatorShare*float64(min(e.CPUs, e.Clients)) {
 		return nil
 	}
 	return generatorFinding(e, fmt.Sprintf("it kept %s of its %s busy", textfmt.Digits(e.GeneratorCPUs, 2), textfmt.Plural(e.CPUs, "CPU")))

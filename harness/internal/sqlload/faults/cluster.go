@@ -4,9 +4,11 @@ import (
 	"context"
 
 	"github.com/phantomdb/phantomdb/harness/fault"
+	"github.com/phantomdb/phantomdb/harness/internal/agent"
+	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 )
 
-// A Cluster is a cluster on this machine. Its nodes are numbered from 1, and keep their addresses when they restart. It injects the
+// A Cluster is a cluster that a command has started. Its nodes are numbered from 1, and keep their addresses when they restart. It injects the
 // faults of clusterKinds by itself.
 type Cluster interface {
 	fault.Crasher
@@ -26,8 +28,19 @@ type Cluster interface {
 	Close()
 }
 
-// Start starts a new cluster. With faulty, its nodes support fault injection (--test-faults), which disk and clock faults need.
-type Start func(nodes int, faulty bool) (Cluster, error)
+// Options describe a new cluster.
+type Options struct {
+	agent.Layout
+	// IsFaulty prepares the nodes and their links for faults.
+	IsFaulty bool
+	// HasRemoteClients says that clients on other machines must reach the nodes, wherever these are.
+	HasRemoteClients bool
+	// Flags are further flags of phantom serve.
+	Flags []string
+}
+
+// Start starts a new cluster. ctx only limits the start.
+type Start func(ctx context.Context, c *cli.Console, o Options) (Cluster, error)
 
 // The kinds of fault that package fault does not have.
 const (
@@ -49,6 +62,3 @@ var (
 
 	statementKinds = []fault.Kind{indexBuild, analyze}
 )
-
-// MaxLocalNodes bounds the nodes that share this machine.
-const MaxLocalNodes = 9

@@ -23,7 +23,7 @@ type client struct {
 
 // newClient returns a client in the run's current phase, with a random source from the seed and id.
 func (r *run) newClient(id int, q *queue) *client {
-	c := &client{run: r, id: id, random: rand.New(rand.NewPCG(r.Seed, uint64(id))), queue: q}
+	c := &client{run: r, id: id, random: rand.New(rand.NewPCG(r.Seed, uint64(r.FirstClient+id))), queue: q}
 	c.switchPhase(r.current)
 	return c
 }

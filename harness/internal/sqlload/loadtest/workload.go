@@ -23,6 +23,8 @@ type Workload struct {
 	Do func(ctx context.Context, client, kind int) error
 	// Seed determines all random choices.
 	Seed uint64
+	// FirstClient is the number of client 0 among those of all processes, which have different random choices. Default: 0.
+	FirstClient int
 	// PerClient ends a run after so many operations for each client. Default: only time ends it.
 	PerClient int64
 	// SkipAfter makes clients skip an operation that is later than this. Default: none is skipped.

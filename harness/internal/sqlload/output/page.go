@@ -113,7 +113,9 @@ func (w *page) Observe(e result.Event) {
 	case result.MeasurementEnded:
 		w.endMeasurement(e.Result)
 	case result.TransactionFailed:
-		w.countError(e.Err)
+		w.countErrors(func() { w.errors.Add(e.Err) })
+	case result.TransactionsFailed:
+		w.countErrors(func() { w.errors.Merge(e.Errors) })
 	case result.CheckEvaluated:
 		w.showCheck(e.Check)
 	case result.FaultChanged:
@@ -192,12 +194,12 @@ func (w *page) endMeasurement(r *result.Result) {
 	w.live.EndPhase()
 }
 
-// countError counts an error for the page, except during a warm-up.
-func (w *page) countError(err error) {
+// countErrors calls add, which adds to w.errors, unless the load is warming up.
+func (w *page) countErrors(add func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !w.isWarmUp {
-		w.errors.Add(err)
+		add()
 	}
 }
 

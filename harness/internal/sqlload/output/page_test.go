@@ -69,7 +69,7 @@ func watchedRun(t *testing.T, levels ...string) *page {
 		}
 		time.Sleep(time.Millisecond)
 		if kind == 1 && now > 25*time.Second && !hasFailed.Swap(true) {
-			p.countError(failed)
+			p.Observe(result.TransactionFailed{Err: failed})
 			return failed
 		}
 		return nil

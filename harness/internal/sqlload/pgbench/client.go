@@ -37,9 +37,11 @@ type Options struct {
 	// Variables are those that -D sets.
 	Variables map[string]string
 	// Debug gets what debug() prints. Default: nothing.
-	Debug io.Writer
+	Debug io.Writer `json:"-"`
 	// Times gets the duration of each statement, \sleep and \endpipeline. Default: they are not timed.
 	Times *statementtimes.Table
+	// Process is the number of this process, from 0, among the Processes that share a load. Their values of next_id differ.
+	Process, Processes int
 }
 
 // A Client runs scripts over a connection.
@@ -56,15 +58,24 @@ type Client struct {
 	rounds    []int64 // iteration counts of the active \repeat loops
 	rows      []byte  // what Generate returns
 	keys      map[keyRange]load.Keys
-	ids       *atomic.Int64 // of next_id, for all clients
+	ids       *idSequence // of next_id, for all clients
 
 	checkpoint checkpoint // of the last script
 }
 
+// An idSequence has the values of next_id in one process.
+type idSequence struct {
+	given       atomic.Int64
+	first, step int64
+}
+
+// id returns the nth value, and 0 before the first.
+func (s *idSequence) id(n int64) int64 { return max(s.first+(n-1)*s.step, 0) }
+
 // NewClients returns clients with the variables and random numbers that pgbench gives its clients.
 func NewClients(n int, o Options) []*Client {
 	all := make([]*Client, n)
-	seeds, ids := NewRand(o.Seed), new(atomic.Int64)
+	seeds, ids := NewRand(o.Seed), &idSequence{first: int64(o.Process) + 1, step: int64(max(o.Processes, 1))}
 	for i := range all {
 		all[i] = &Client{protocol: o.Protocol, variables: map[string]*variable{}, rand: NewRand(seeds.Uint64()), out: o.Debug, times: o.Times, ids: ids}
 	}
@@ -96,16 +107,6 @@ func (c *Client) Define(s *Script) error {
 	defer func() { c.rand = random }()
 	_, err := c.Generate(nil, s, 0, 0)
 	return err
-}
-
-// Share copies the variables of another client that c does not have yet.
-func (c *Client) Share(from *Client) {
-	for name, v := range from.variables {
-		if c.variables[name] == nil {
-			c.variables[name] = &variable{}
-			*c.variables[name] = *v
-		}
-	}
 }
 
 // Connect gives the client a connection, its first or a replacement. The client does not close it.

@@ -72,8 +72,8 @@ func init() { // functions refer to themselves through the client
 		"random_zipfian":     randomFunction(1, 1.001, 1000, "1.001 to 1000", (*Rand).zipfian),
 		"hash":               hashFunction(hashMurmur2), "hash_murmur2": hashFunction(hashMurmur2), "hash_fnv1a": hashFunction(hashFNV1a),
 		"random_popular": popularFunction(false), "random_latest": popularFunction(true), "random_ycsb": randomYCSB,
-		"next_id": {0, 0, false, func(c *Client, _ []value) (value, error) { return newInteger(c.ids.Add(1)), nil }},
-		"last_id": {0, 0, false, func(c *Client, _ []value) (value, error) { return newInteger(c.ids.Load()), nil }},
+		"next_id": {0, 0, false, func(c *Client, _ []value) (value, error) { return newInteger(c.ids.id(c.ids.given.Add(1))), nil }},
+		"last_id": {0, 0, false, func(c *Client, _ []value) (value, error) { return newInteger(c.ids.id(c.ids.given.Load())), nil }},
 		"permute": {2, 3, true, permuteValue},
 	}
 }

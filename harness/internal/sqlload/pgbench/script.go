@@ -14,8 +14,9 @@ type Script struct {
 	// Name is what errors begin with: the file's name.
 	Name string
 	// Title tells scripts of one file apart. Parse leaves it empty.
-	Title string
-	steps []step
+	Title  string
+	steps  []step
+	source scriptText
 }
 
 // Statements yields the line and the text of each statement. A nil script has none.
@@ -99,7 +100,7 @@ func Parse(name, text string) (*Script, error) { return ParseAt(name, text, 1) }
 
 // ParseAt reads a script that begins at a line of a larger file.
 func ParseAt(name, text string, line int) (*Script, error) {
-	p := parser{script: &Script{Name: name}, sql: sqlLexer{src: text}, line: line}
+	p := parser{script: &Script{Name: name, source: scriptText{name, text, line}}, sql: sqlLexer{src: text}, line: line}
 	if err := p.statements(); err != nil {
 		return nil, err
 	}

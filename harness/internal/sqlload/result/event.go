@@ -3,6 +3,7 @@ package result
 import (
 	"time"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/datacheck"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/loadtest"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/schedule"
@@ -28,16 +29,19 @@ type (
 	MeasurementEnded struct{ Result *Result }
 	// TransactionFailed has the error of a transaction. It comes from the client's goroutine.
 	TransactionFailed struct{ Err error }
+	// TransactionsFailed has the errors of a generator in the last second.
+	TransactionsFailed struct{ Errors errorkinds.Counts }
 	// CheckEvaluated has the new state of a check.
 	CheckEvaluated struct{ Check datacheck.Check }
 	// FaultChanged names the fault that has begun, and is empty when that is healed.
 	FaultChanged struct{ Fault string }
 )
 
-func (WarmUpBegan) isEvent()       {}
-func (PhaseBegan) isEvent()        {}
-func (SliceEnded) isEvent()        {}
-func (MeasurementEnded) isEvent()  {}
-func (TransactionFailed) isEvent() {}
-func (CheckEvaluated) isEvent()    {}
-func (FaultChanged) isEvent()      {}
+func (WarmUpBegan) isEvent()        {}
+func (PhaseBegan) isEvent()         {}
+func (SliceEnded) isEvent()         {}
+func (MeasurementEnded) isEvent()   {}
+func (TransactionFailed) isEvent()  {}
+func (TransactionsFailed) isEvent() {}
+func (CheckEvaluated) isEvent()     {}
+func (FaultChanged) isEvent()       {}

@@ -100,6 +100,7 @@ const (
 	Interrupted StopCause = iota
 	noSuccess             // the first transactions all failed
 	MissedLevel           // with --stop-on-miss
+	LostGenerator
 )
 
 // stoppedBy reports whether a cause has ended the run.

@@ -15,11 +15,36 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
 	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/bottleneck"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/datacheck"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/dbserver"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/loadtest"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/result"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/schedule"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/statementtimes"
 )
+
+// clients run the transactions of a load: a clientPool in this process, or generators.
+type clients interface {
+	connect(ctx context.Context, shared pgbench.Variables) error
+	// arm returns a context that ends, with a result.EarlyStop as its cause, if the clients cannot go on.
+	arm(ctx context.Context) (context.Context, context.CancelCauseFunc)
+	// offer runs phases without a pause, or one closed loop, and returns a result for each phase that began.
+	offer(ctx context.Context, w *loadtest.Workload, phases ...schedule.Phase) []*loadtest.Result
+	countsOf(script string) datacheck.Counts
+	effort() effort
+	// takeStatements returns the times of the statements since the last call.
+	takeStatements() []statementtimes.Statement
+	report(r *result.Result)
+	close()
+}
+
+// An effort is what the clients have done so far.
+type effort struct {
+	begun, conflicts int64
+	generators       []bottleneck.Generator
+}
 
 // A clientPool runs the scripts of a load, each over its own connection.
 type clientPool struct {
@@ -45,15 +70,14 @@ type client struct {
 	node int // the next one to connect to
 }
 
-// connect opens the connections of all clients, a few in parallel. The clients copy the variables of shared unless it is nil.
-func (l *clientPool) connect(ctx context.Context, shared *pgbench.Client) error {
+// connect opens the connections of all clients, a few in parallel.
+func (l *clientPool) connect(ctx context.Context, shared pgbench.Variables) error {
 	options := l.config.Options
-	options.Seed += l.config.SeedOffset
-	for i, c := range pgbench.NewClients(l.config.Clients, options) {
-		if shared != nil {
-			c.Share(shared)
-		}
-		l.all = append(l.all, &client{Client: c, node: i % len(l.config.Nodes)})
+	options.Seed, options.Process, options.Processes = options.Seed+l.config.SeedOffset, l.config.part.Index, l.config.part.Of
+	first, end := l.config.part.clients(l.config.Clients)
+	for i, c := range pgbench.NewClients(l.config.Clients, options)[first:end] {
+		c.Share(shared)
+		l.all = append(l.all, &client{Client: c, node: (first + i) % len(l.config.Nodes)})
 	}
 	begin := time.Now()
 	g, ctx := errgroup.WithContext(ctx)
@@ -72,12 +96,34 @@ func (l *clientPool) connect(ctx context.Context, shared *pgbench.Client) error 
 	return nil
 }
 
-// begun returns the number of transactions so far.
-func (l *clientPool) begun() (n int64) {
-	for i := range l.counts {
-		n += l.counts[i].begun.Load()
+func (l *clientPool) arm(ctx context.Context) (context.Context, context.CancelCauseFunc) {
+	return l.probe.arm(ctx)
+}
+
+func (l *clientPool) offer(ctx context.Context, w *loadtest.Workload, phases ...schedule.Phase) []*loadtest.Result {
+	if l.end = time.Now().Add(schedule.SumDurations(phases)); phases[0].Schedule == nil {
+		return []*loadtest.Result{w.Run(ctx, nil, phases[0].Length)}
 	}
-	return n
+	var all []loadtest.Phase
+	for _, ph := range phases {
+		all = append(all, loadtest.Phase{Schedule: l.config.part.schedule(ph.Schedule, l.config.Clients), Length: ph.Length})
+	}
+	return w.RunPhases(ctx, all...)
+}
+
+func (l *clientPool) effort() effort {
+	e := effort{conflicts: l.conflicts.Load()}
+	for i := range l.counts {
+		e.begun += l.counts[i].begun.Load()
+	}
+	return e
+}
+
+func (l *clientPool) takeStatements() []statementtimes.Statement {
+	if l.config.Options.Times == nil {
+		return nil
+	}
+	return l.config.Options.Times.Take()
 }
 
 // reconnect connects a client to its node, or else to the next one that answers.

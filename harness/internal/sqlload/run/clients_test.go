@@ -43,7 +43,7 @@ func TestCommittedWorkIsNotRetried(t *testing.T) {
 		script, err := pgbench.Parse("s", x.script)
 		require.NoError(t, err)
 		server := &pgmock.FailOnceServer{Code: x.code}
-		p := Config{Source: source.Source{Scripts: []*pgbench.Script{script}}, Clients: 1, MaxTries: 3, Timeout: time.Minute}
+		p := Config{Source: source.Source{Scripts: []*pgbench.Script{script}}, Clients: 1, ClientRules: ClientRules{MaxTries: 3, Timeout: time.Minute}}
 		require.NoError(t, p.Nodes.Add(server.Listen(t)))
 		clients := New(p, dbserver.Info{}).pool
 		require.NoError(t, clients.connect(t.Context(), nil))

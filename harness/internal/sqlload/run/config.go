@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/slo"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/datacheck"
@@ -26,12 +27,12 @@ import (
 // A Config says what a load does. It needs nodes, a source or a log, clients, MaxTries and a timeout.
 type Config struct {
 	Nodes     dbserver.Nodes
+	Addresses []string       // of the nodes as they were given, for generators; an adapter has none
 	IsAdapter bool           // the only node translates for another system
 	Metrics   []monitor.Node // PhantomDB's nodes whose CPU time and growth are measured
 
 	source.Source
 	Options    pgbench.Options
-	SeedOffset uint64            // is added to options.Seed for the clients, but not for the data of a workload
 	FindsScale bool              // inspect sets options.Scale from the tables of the built-in scripts
 	Recording  *replay.Recording // replaces the source
 	Prelude    []string          // statements before the run, which may fail
@@ -42,11 +43,10 @@ type Config struct {
 	Length       time.Duration
 	OnlyCapacity bool          // a curve ends after its first measurement
 	WarmUp       time.Duration // before each measurement
-	MaxLagShare  float64       // of the mean latency that the generator may add
-
-	Timeout    time.Duration // of a transaction with all its tries, and of a check
-	TryTimeout time.Duration // after which a client gives up a try; 0: never
-	MaxTries   int
+	ClientRules
+	// Generators divide the clients and the rate. Without them the clients run in this process.
+	Generators agent.Hosts
+	part       part // of a generator
 
 	Levels      slo.Levels
 	StopsOnMiss bool
@@ -54,6 +54,15 @@ type Config struct {
 	CheckEvery  time.Duration // between two checks during the run; 0: only afterwards
 	Faults      faults.Config
 	Advises     bool
+}
+
+// ClientRules say how the clients behave, wherever they run.
+type ClientRules struct {
+	SeedOffset  uint64        // is added to Options.Seed for the clients, but not for the data of a workload
+	MaxLagShare float64       // of the mean latency that the generator may add
+	Timeout     time.Duration // of a transaction with all its tries, and of a check
+	TryTimeout  time.Duration // after which a client gives up a try; 0: never
+	MaxTries    int
 
 	// These make clients behave as those of pgbench. loadtest.Workload describes the first four.
 	PerClient        int64

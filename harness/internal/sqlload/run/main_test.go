@@ -1,9 +1,18 @@
-package run_test
+package run
 
 import (
+	"context"
+	"os"
 	"testing"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/internal/agent"
+	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 )
 
-func TestMain(m *testing.M) { harness.Main(m) }
+func TestMain(m *testing.M) {
+	if cmd := agent.Command(map[string]agent.Job{GeneratorJob: Generate}); len(os.Args) > 1 && os.Args[1] == cmd.Name {
+		os.Exit(cmd.Run(context.Background(), cli.NewConsole(os.Stdin, os.Stdout, os.Stderr, os.Getenv), cmd, os.Args[2:]))
+	}
+	harness.Main(m)
+}

@@ -3,6 +3,7 @@ package run
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/slo"
@@ -12,14 +13,14 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/replay"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/result"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/schedule"
-	"github.com/phantomdb/phantomdb/harness/load"
 )
 
 // newWorkload returns the mix as a workload of the load generator.
 func (r *Run) newWorkload() *loadtest.Workload {
 	cfg := &r.config
+	first, end := cfg.part.clients(cfg.Clients)
 	return &loadtest.Workload{
-		Clients: cfg.Clients, Mix: cfg.Mix, Seed: cfg.Options.Seed + cfg.SeedOffset, Do: r.pool.runAndCount, LagShare: cfg.MaxLagShare,
+		Clients: end - first, FirstClient: first, Mix: cfg.Mix, Seed: cfg.Options.Seed + cfg.SeedOffset, Do: r.pool.runAndCount, LagShare: cfg.MaxLagShare,
 		Retries:   func() (retries, retried int64) { return r.pool.retries.Load(), r.pool.retried.Load() },
 		PerClient: cfg.PerClient, SkipAfter: cfg.SkipAfter, MaxWait: cfg.MaxWait, EndsOnTime: cfg.EndsOnTime,
 	}
@@ -36,7 +37,7 @@ func (r *Run) RunLoad(ctx context.Context) (err error) {
 		r.measureCurve(ctx, w)
 		return nil
 	case cfg.Phases[0].Name != schedule.Warm:
-		r.warmUp(ctx, w, cfg.Phases[0].Prefix())
+		r.warmUp(ctx, w, cfg.Phases[0].Prefix(cfg.WarmUp))
 	}
 	switch {
 	case ctx.Err() != nil:
@@ -79,24 +80,23 @@ func (r *Run) replay(ctx context.Context, w *loadtest.Workload) error {
 // below MinCurveRate, and stops when ctx ends.
 func (r *Run) measureCurve(ctx context.Context, w *loadtest.Workload) {
 	cfg, res := &r.config, r.Result
-	if r.warmUp(ctx, w, nil); ctx.Err() != nil {
+	if r.warmUp(ctx, w, schedule.Phase{Length: cfg.WarmUp}); ctx.Err() != nil {
 		return
 	}
 	r.profile(ctx, func() {
 		r.follow(w, schedule.Phase{Title: "measuring capacity", Length: cfg.Length})
-		r.add(result.Measurement{Length: cfg.Length, Result: w.Run(ctx, nil, cfg.Length)})
+		r.add(result.Measurement{Length: cfg.Length, Result: r.clients.offer(ctx, w, schedule.Phase{Length: cfg.Length})[0]})
 	})
 	for _, share := range CurveShares {
 		rate := res.Measurements[0].Result.Rate() * share
 		if rate < MinCurveRate || cfg.OnlyCapacity {
 			continue
 		}
-		s := load.Poisson(rate)
-		if r.warmUp(ctx, w, s); ctx.Err() != nil {
+		if r.warmUp(ctx, w, schedule.Poisson(rate, cfg.WarmUp)); ctx.Err() != nil {
 			return
 		}
 		r.follow(w, schedule.Phase{Rate: loadtest.FormatRate(rate), Length: cfg.Length})
-		m := result.Measurement{Load: fmt.Sprintf("%g", share), Length: cfg.Length, Result: w.Run(ctx, s, cfg.Length)}
+		m := result.Measurement{Load: fmt.Sprintf("%g", share), Length: cfg.Length, Result: r.clients.offer(ctx, w, schedule.Poisson(rate, cfg.Length))[0]}
 		if r.add(m); cfg.StopsOnMiss && res.JudgeRow(m).State == slo.Missed {
 			return
 		}
@@ -112,16 +112,13 @@ const MinCurveRate = 0.5
 // measurePhases runs the phases without a pause, and adds a measurement for each that is not a warm-up, with the CPU time of some nodes.
 func (r *Run) measurePhases(ctx context.Context, w *loadtest.Workload, nodes []monitor.Node) {
 	phases := r.config.Phases
-	var all []loadtest.Phase
-	for _, ph := range phases {
-		if all = append(all, loadtest.Phase{Schedule: ph.Schedule, Length: ph.Length}); ph.IsSpike() {
-			w.MaxWait = schedule.SumDurations(phases) // overload is allowed: the queue is measured
-		}
+	if slices.ContainsFunc(phases, schedule.Phase.IsSpike) {
+		w.MaxWait = schedule.SumDurations(phases) // overload is allowed: the queue is measured
 	}
 	r.follow(w, phases...)
 	finishCPU := monitor.FollowCPU(ctx, nodes, phases)
 	begin := time.Now()
-	results := w.RunPhases(ctx, all...)
+	results := r.clients.offer(ctx, w, phases...)
 	cpu := finishCPU()
 	for i, ph := range phases {
 		if i >= len(results) {
@@ -133,13 +130,12 @@ func (r *Run) measurePhases(ctx context.Context, w *loadtest.Workload, nodes []m
 	}
 }
 
-// WarmUp runs the load without measuring it. A nil schedule means a closed loop.
-func (r *Run) warmUp(ctx context.Context, w *loadtest.Workload, s load.Schedule) {
-	if r.config.WarmUp > 0 && ctx.Err() == nil {
-		r.pool.end = time.Now().Add(r.config.WarmUp)
+// warmUp runs a phase without measuring it.
+func (r *Run) warmUp(ctx context.Context, w *loadtest.Workload, ph schedule.Phase) {
+	if ph.Length > 0 && ctx.Err() == nil {
 		r.emit(result.WarmUpBegan{})
 		w.Watch = func(s loadtest.Slice) { r.emit(result.SliceEnded{Phase: schedule.Warm, Slice: s}) }
-		w.Run(ctx, s, r.config.WarmUp)
+		r.clients.offer(ctx, w, ph)
 		w.Watch = nil
 	}
 }
@@ -147,7 +143,6 @@ func (r *Run) warmUp(ctx context.Context, w *loadtest.Workload, s load.Schedule)
 // follow makes the next measurement of w emit the events of its phases and slices.
 func (r *Run) follow(w *loadtest.Workload, phases ...schedule.Phase) {
 	now := 0
-	r.pool.end = time.Now().Add(schedule.SumDurations(phases))
 	r.emit(result.PhaseBegan{Phase: phases[0]})
 	w.Watch = func(s loadtest.Slice) {
 		if i := schedule.PhaseAt(phases, s.Begin+(s.End-s.Begin)/2); i > now {

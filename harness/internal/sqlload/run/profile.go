@@ -13,7 +13,7 @@ import (
 
 // profile calls measure, which adds measurements, and finds where their time went. Of a curve it covers the capacity.
 func (r *Run) profile(ctx context.Context, measure func()) {
-	cfg, res, clients := &r.config, r.Result, r.pool
+	cfg, res, clients := &r.config, r.Result, r.clients
 	var observer *bottleneck.Observer
 	observing, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
@@ -29,16 +29,20 @@ func (r *Run) profile(ctx context.Context, measure func()) {
 		}
 		observer = bottleneck.Observe(observing, server)
 	}
-	r.takeStatements() // those of the warm-up
-	begin, begun, conflicts := time.Now(), clients.begun(), clients.conflicts.Load()
+	clients.takeStatements() // those of the warm-up
+	begin, before := time.Now(), clients.effort()
 	measure()
-	res.Statements = r.takeStatements()
+	res.Statements = clients.takeStatements()
 	if observer == nil {
 		return
 	}
+	after := clients.effort()
+	for i := range after.generators {
+		after.generators[i].CPU -= before.generators[i].CPU
+	}
 	load := bottleneck.Load{
-		Clients: cfg.Clients, Elapsed: time.Since(begin), Transactions: clients.begun() - begun, Conflicts: clients.conflicts.Load() - conflicts,
-		Statements: res.Statements, IsPostgreSQL: res.Server.IsPostgreSQL(),
+		Clients: cfg.Clients, Elapsed: time.Since(begin), Transactions: after.begun - before.begun, Conflicts: after.conflicts - before.conflicts,
+		Statements: res.Statements, IsPostgreSQL: res.Server.IsPostgreSQL(), Generators: after.generators,
 	}
 	for _, run := range res.Measurements {
 		x := run.Result

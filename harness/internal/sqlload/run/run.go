@@ -15,8 +15,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/monitor"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/result"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/schedule"
-	"github.com/phantomdb/phantomdb/harness/internal/sqlload/statementtimes"
-	"github.com/phantomdb/phantomdb/harness/load"
 )
 
 // A Run runs one load: connect, then measure or any number of MeasureOnce, then close.
@@ -28,6 +26,7 @@ type Run struct {
 
 	config  Config
 	pool    *clientPool
+	clients clients // the pool, or the generators
 	checker *datacheck.Checker
 }
 
@@ -35,7 +34,10 @@ type Run struct {
 func New(cfg Config, server dbserver.Info) *Run {
 	r := &Run{config: cfg, Result: &result.Result{Load: cfg.describe(), Server: server, Checks: cfg.Checks.Clone()}}
 	r.pool = &clientPool{config: &r.config, counts: make([]scriptCounters, len(cfg.Scripts)), failed: func(err error) { r.emit(result.TransactionFailed{Err: err}) }}
-	r.checker = &datacheck.Checker{Checks: r.Result.Checks, Nodes: cfg.Nodes, Timeout: cfg.Timeout, Counts: r.pool.countsOf, Evaluated: func(c datacheck.Check) { r.emit(result.CheckEvaluated{Check: c}) }}
+	if r.clients = r.pool; len(cfg.Generators) > 0 {
+		r.clients = &generators{config: &r.config, load: r.Result.Load, emit: r.emit}
+	}
+	r.checker = &datacheck.Checker{Checks: r.Result.Checks, Nodes: cfg.Nodes, Timeout: cfg.Timeout, Counts: r.clients.countsOf, Evaluated: func(c datacheck.Check) { r.emit(result.CheckEvaluated{Check: c}) }}
 	return r
 }
 
@@ -59,7 +61,7 @@ func (r *Run) Connect(ctx context.Context, c *cli.Console) error {
 		}
 	}
 	if cfg.Recording == nil {
-		if err := r.pool.connect(ctx, shared); err != nil {
+		if err := r.clients.connect(ctx, shared); err != nil {
 			return err
 		}
 	}
@@ -68,7 +70,7 @@ func (r *Run) Connect(ctx context.Context, c *cli.Console) error {
 
 // Close closes all connections.
 func (r *Run) Close() {
-	r.pool.close()
+	r.clients.close()
 	r.checker.Close()
 }
 
@@ -77,7 +79,7 @@ func (r *Run) Close() {
 func (r *Run) Measure(ctx context.Context) error {
 	cfg := &r.config
 	growth := monitor.NewGrowth(ctx, cfg.Metrics, cfg.Nodes)
-	running, stopEarly := r.pool.probe.arm(ctx)
+	running, stopEarly := r.clients.arm(ctx)
 	defer stopEarly(nil)
 	if cfg.StopsOnMiss && !r.Result.Load.IsCurve() {
 		r.Observers = append(r.Observers, (&levelGuard{load: &r.Result.Load, stop: stopEarly}).observe)
@@ -97,30 +99,22 @@ func (r *Run) Measure(ctx context.Context) error {
 	return err
 }
 
-// MeasureOnce measures a load after a warm-up, and returns it instead of adding it to the result. A nil schedule means a closed loop.
+// MeasureOnce measures a load after a warm-up, and returns it instead of adding it to the result. A rate of 0 means a closed loop.
 // It fails if ctx ends, or if the first transactions of the run all fail.
-func (r *Run) MeasureOnce(ctx context.Context, s load.Schedule) (*loadtest.Result, error) {
-	ctx, release := r.pool.probe.arm(ctx)
+func (r *Run) MeasureOnce(ctx context.Context, rate float64) (*loadtest.Result, error) {
+	ctx, release := r.clients.arm(ctx)
 	defer release(nil)
 	w := r.newWorkload()
-	r.warmUp(ctx, w, s)
-	r.takeStatements()
-	x := w.Run(ctx, s, r.config.Length)
-	r.Result.Statements = r.takeStatements()
-	r.pool.report(r.Result)
+	r.warmUp(ctx, w, schedule.Poisson(rate, r.config.WarmUp))
+	r.clients.takeStatements()
+	x := r.clients.offer(ctx, w, schedule.Poisson(rate, r.config.Length))[0]
+	r.Result.Statements = r.clients.takeStatements()
+	r.clients.report(r.Result)
 	return x, context.Cause(ctx)
 }
 
 // Finish evaluates the checks a last time, and adds the counts of the clients to the result.
 func (r *Run) Finish(ctx context.Context) {
 	r.checker.EvaluateFinal(ctx)
-	r.pool.report(r.Result)
-}
-
-// takeStatements returns the times of the statements since the last call.
-func (r *Run) takeStatements() []statementtimes.Statement {
-	if r.config.Options.Times == nil {
-		return nil
-	}
-	return r.config.Options.Times.Take()
+	r.clients.report(r.Result)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -17,9 +18,9 @@ type Phase struct {
 	Name     string // "" for the only one
 	Title    string // replaces name and rate in tables
 	Length   time.Duration
-	Rate     string // as the user wrote it
-	Schedule load.Schedule
-	Faults   []fault.Kind // that happen in it, each once
+	Rate     string        // as the user wrote it
+	Schedule load.Schedule // nil: a closed loop
+	Faults   []fault.Kind  // that happen in it, each once
 }
 
 // Warm is the name of phases that are not measured.
@@ -139,8 +140,18 @@ func (ph Phase) String() string {
 // IsSpike reports whether the rate of the phase is a spike.
 func (ph Phase) IsSpike() bool { return strings.HasPrefix(ph.Rate, spikePrefix+":") }
 
-// Prefix returns a schedule with the phase's first starts, for a warm-up.
-func (ph Phase) Prefix() load.Schedule { return schedulePrefix{ph.Schedule, ph.Length} }
+// Poisson returns a phase with random arrivals, or a closed loop for a rate of 0.
+func Poisson(rate float64, length time.Duration) Phase {
+	if rate == 0 {
+		return Phase{Length: length}
+	}
+	return Phase{Length: length, Rate: strconv.FormatFloat(rate, 'f', -1, 64), Schedule: load.Poisson(rate)}
+}
+
+// Prefix returns a phase with the first starts of this one, for a warm-up.
+func (ph Phase) Prefix(length time.Duration) Phase {
+	return Phase{Length: length, Rate: ph.Rate, Schedule: schedulePrefix{ph.Schedule, ph.Length}}
+}
 
 // A schedulePrefix is the first part of a schedule that stretches over a longer time.
 type schedulePrefix struct {

@@ -100,7 +100,14 @@ func replayStarts(path string) (load.Schedule, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	return s, nil
+	return recordedStarts{s, text}, nil
+}
+
+// recordedStarts are the starts of a file, with its text.
+type recordedStarts struct {
+	load.Recorded
+
+	text string
 }
 
 // RateParameter formats a rate for the name of a benchmark.

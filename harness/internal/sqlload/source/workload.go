@@ -89,12 +89,12 @@ func (src *Source) OpenWorkload(name, mixName string) error {
 	return nil
 }
 
-// PrepareTables creates and fills the tables of a workload, runs its start script, and returns a client with the variables for all
-// clients. Without a workload it returns nil.
-func (src *Source) PrepareTables(ctx context.Context, c *cli.Console, nodes dbserver.Nodes, o pgbench.Options) (shared *pgbench.Client, err error) {
+// PrepareTables creates and fills the tables of a workload, runs its start script, and returns the variables for all clients.
+func (src *Source) PrepareTables(ctx context.Context, c *cli.Console, nodes dbserver.Nodes, o pgbench.Options) (variables pgbench.Variables, err error) {
 	err = src.withFiller(ctx, nodes, o, func(f *workload.Filler) error {
-		w := src.Workload
-		if shared = f.Client; w.Define != nil {
+		w, shared := src.Workload, f.Client
+		defer func() { variables = shared.Variables() }()
+		if w.Define != nil {
 			if err := shared.Define(w.Define); err != nil {
 				return err
 			}
@@ -109,7 +109,7 @@ func (src *Source) PrepareTables(ctx context.Context, c *cli.Console, nodes dbse
 		}
 		return shared.Run(ctx, w.Start)
 	})
-	return shared, err
+	return variables, err
 }
 
 // DropTables removes the tables of a workload.

@@ -25,7 +25,7 @@ func TestComparisonWithAnAdapter(t *testing.T) {
 	require.NoError(t, os.WriteFile(program, []byte("#!/bin/sh\necho \"$1\"\nread -r _\necho \"$2\" > \"$0.ended\"\n"), 0o700))
 	console := &cli.Console{Out: new(cli.Buffer), Err: new(cli.Buffer)}
 	v := &Comparison{
-		Config: run.Config{Clients: 1, MaxTries: 1, Length: time.Hour, Timeout: time.Minute}, Servers: []string{"store://me:secret@db1", "direct=" + address},
+		Config: run.Config{Clients: 1, Length: time.Hour, ClientRules: run.ClientRules{MaxTries: 1, Timeout: time.Minute}}, Servers: []string{"store://me:secret@db1", "direct=" + address},
 		Adapters: adapter.Set{"store": {program, address}}, Assumptions: []Assumption{{"direct", "copies", "2"}},
 	}
 	require.NoError(t, v.Config.ReadScripts([]source.Arg{{Name: "-"}}, strings.NewReader("select 1")))

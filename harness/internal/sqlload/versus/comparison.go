@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/paired"
@@ -16,7 +17,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/result"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/run"
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
-	"github.com/phantomdb/phantomdb/harness/load"
 )
 
 // A Comparison runs one load on several servers, and has the results.
@@ -27,6 +27,7 @@ type Comparison struct {
 	CacheMiB    int64 // of each server that is started
 	Isolation   string
 	Rounds      int
+	Latency     time.Duration // between the nodes of a PhantomDB that the command starts
 	Servers     []string
 	compared    []*side
 	Rates       []float64
@@ -55,7 +56,7 @@ type side struct {
 // prepare starts or finds all servers, fills their tables and connects their clients.
 func (v *Comparison) prepare(ctx context.Context, c *cli.Console, servers Servers) error {
 	for _, arg := range v.Servers {
-		x, err := v.open(ctx, servers, arg)
+		x, err := v.open(ctx, c, servers, arg)
 		if err != nil {
 			return err
 		}
@@ -120,7 +121,7 @@ func (v *Comparison) Measure(ctx context.Context, c *cli.Console, servers Server
 				return nil
 			}
 			showRound(round, x, loadtest.FormatRate(rate))
-			r, err := x.run.MeasureOnce(ctx, load.Poisson(rate))
+			r, err := x.run.MeasureOnce(ctx, rate)
 			x.runs[i] = append(x.runs[i], r)
 			return err
 		}); err != nil {
@@ -210,7 +211,7 @@ func (x *side) prepare(ctx context.Context, c *cli.Console, v *Comparison) error
 // measureCapacity runs one round in a closed loop, and adds its throughput to x.capacities. It fails if ctx ends, if no
 // transaction succeeds, or if the server's first transactions all fail.
 func (x *side) measureCapacity(ctx context.Context) error {
-	r, err := x.run.MeasureOnce(ctx, nil)
+	r, err := x.run.MeasureOnce(ctx, 0)
 	if err == nil && r.Done() == 0 {
 		err = result.NoSuccessError(r.Errors)
 	}

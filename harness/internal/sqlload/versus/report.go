@@ -57,13 +57,16 @@ func (v *Comparison) facts() []row {
 		rows = append(rows, v.row(name, func(x *side) string { return x.setting(name) }))
 	}
 	rows = append(rows, v.row("reached through", (*side).route))
-	hasProxy := func(x *side) bool { return x.startedCopies > 1 }
-	if slices.ContainsFunc(v.compared, hasProxy) {
+	hasNodes := func(x *side) bool { return x.startedCopies > 1 }
+	if slices.ContainsFunc(v.compared, hasNodes) {
 		rows = append(rows, v.row("between its nodes", func(x *side) string {
-			if hasProxy(x) {
-				return "a proxy in this process"
+			switch {
+			case !hasNodes(x):
+				return ""
+			case v.Latency > 0:
+				return fmt.Sprintf("%v per round trip", v.Latency)
 			}
-			return ""
+			return "loopback"
 		}))
 	}
 	return rows

@@ -9,15 +9,17 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/harness/internal/agent"
+	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/faults"
 )
 
-// Servers starts servers on this machine, for comparisons. cacheBytes is the size of the cache of data in each process.
+// Servers starts servers on this machine, for comparisons.
 type Servers struct {
-	PhantomDB func(nodes int, cacheBytes int64) (faults.Cluster, error)
-	// PostgreSQL starts a server that syncs each commit, with an empty database.
+	PhantomDB faults.Start
+	// PostgreSQL starts a server that syncs each commit, with an empty database and a cache of some size.
 	PostgreSQL func(ctx context.Context, cacheBytes int64) (address string, stop func(), err error)
 }
 
@@ -31,17 +33,18 @@ var addressWords = map[string]bool{"host": true, "hostaddr": true, "port": true,
 
 // open finds or starts the server that an argument names. The argument is postgres, phantomdb,
 // phantomdb:3, a system with an adapter, an address, or NAME=ADDRESS.
-func (v *Comparison) open(ctx context.Context, s Servers, arg string) (*side, error) {
+func (v *Comparison) open(ctx context.Context, c *cli.Console, s Servers, arg string) (*side, error) {
 	x := &side{config: v.Config, name: arg, stop: func() {}}
 	if m := startedForm.FindStringSubmatch(arg); m != nil {
 		nodes := 1
 		if m[1] != "" {
 			nodes, _ = strconv.Atoi(m[1])
 		}
-		if nodes < 1 || nodes > faults.MaxLocalNodes {
-			return nil, fmt.Errorf("%s: expected 1 to %d nodes", arg, faults.MaxLocalNodes)
+		if nodes < 1 || nodes > agent.MaxNodesPerHost {
+			return nil, fmt.Errorf("%s: expected 1 to %d nodes", arg, agent.MaxNodesPerHost)
 		}
-		cluster, err := s.PhantomDB(nodes, v.CacheMiB<<20)
+		memory := 4 * v.CacheMiB << 20 // a node gives a quarter to the cache of its store
+		cluster, err := s.PhantomDB(ctx, c, faults.Options{Layout: agent.Layout{Nodes: nodes, Latency: v.Latency}, Flags: []string{"--memory", fmt.Sprint(memory)}})
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", arg, err)
 		}
@@ -111,6 +114,9 @@ func (v *Comparison) Validate() error {
 	}
 	if n := v.CacheMiB; n < minCacheMiB || n > maxCacheMiB {
 		errs = append(errs, fmt.Errorf("--cache is %d, expected %d to %d MiB", n, minCacheMiB, maxCacheMiB))
+	}
+	if v.Latency != 0 && !slices.ContainsFunc(v.Servers, func(arg string) bool { return startedForm.MatchString(arg) && strings.Contains(arg, ":") }) {
+		errs = append(errs, errors.New("--latency applies between nodes that the command starts: expected a server such as phantomdb:3"))
 	}
 	if v.Rounds < 1 {
 		errs = append(errs, fmt.Errorf("--rounds is %d, expected 1 or more", v.Rounds))

@@ -217,7 +217,9 @@ func TestRoutesOfServers(t *testing.T) {
 	}
 	v.compared[1].startedCopies = 3
 	require.Contains(t, v.facts(), row{"reached through", []string{"Unix socket", "TCP"}})
-	require.Contains(t, v.facts(), row{"between its nodes", []string{"", "a proxy in this process"}})
+	require.Contains(t, v.facts(), row{"between its nodes", []string{"", "loopback"}})
+	v.Latency = 2 * time.Millisecond
+	require.Contains(t, v.facts(), row{"between its nodes", []string{"", "2ms per round trip"}})
 }
 
 // Each server is first in some round, and rates are round numbers below the highest capacity.
@@ -235,14 +237,16 @@ func TestOrderOfServersRotates(t *testing.T) {
 
 func TestServersOfArguments(t *testing.T) {
 	s := Servers{
-		PhantomDB:  func(int, int64) (faults.Cluster, error) { return nil, errors.New("no cluster here") },
+		PhantomDB: func(context.Context, *cli.Console, faults.Options) (faults.Cluster, error) {
+			return nil, errors.New("no cluster here")
+		},
 		PostgreSQL: func(context.Context, int64) (string, func(), error) { return "host=db0 user=postgres", func() {}, nil },
 	}
 	for arg, want := range map[string]string{
 		"postgres": "postgres", "127.0.0.1:5432": "127.0.0.1:5432", "old=127.0.0.1:5432": "old", "crdb=postgres://root:secret@db1:26257/x": "crdb",
 		"postgres://me:secret@db1:26257/x": "db1:26257", "host=db1 port=5433": "db1:5433",
 	} {
-		x, err := new(Comparison).open(t.Context(), s, arg)
+		x, err := new(Comparison).open(t.Context(), nil, s, arg)
 		require.NoError(t, err, arg)
 		require.Equal(t, want, x.name, arg)
 		require.Len(t, x.config.Nodes, 1, arg)
@@ -250,7 +254,7 @@ func TestServersOfArguments(t *testing.T) {
 	for arg, want := range map[string]string{
 		"phantomdb:0": "expected 1 to 9 nodes", "phantomdb": "no cluster here", "a=://": "a: ",
 	} {
-		_, err := new(Comparison).open(t.Context(), s, arg)
+		_, err := new(Comparison).open(t.Context(), nil, s, arg)
 		require.ErrorContains(t, err, want, arg)
 	}
 }

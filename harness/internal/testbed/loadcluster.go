@@ -1,13 +1,11 @@
-//go:build unix
-
-package localcluster
+package testbed
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +13,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/phantomdb/phantomdb/harness/fault"
+	"github.com/phantomdb/phantomdb/harness/internal/agent"
+	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/node/admin"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/faults"
 	"github.com/phantomdb/phantomdb/query/backup"
@@ -27,37 +27,53 @@ type loadCluster struct {
 	affected int   // since the last call of Affected
 }
 
-// startLoadClusterWith starts a cluster in a temporary directory, and passes flags to each phantom serve. faulty enables
-// fault injection in the nodes.
-func startLoadClusterWith(nodes int, faulty bool, flags ...string) (faults.Cluster, error) {
-	dir, err := os.MkdirTemp(os.Getenv("PHANTOM_DIR"), "phantom-load")
+// startHosts starts the agents of a cluster, by default one on this machine.
+func startHosts(ctx context.Context, specs agent.Specs) (agent.Hosts, error) {
+	if runtime.GOOS == "windows" {
+		return nil, errors.New("to start nodes needs the signals of Linux or macOS")
+	}
+	if len(specs) == 0 {
+		specs = agent.Specs{{Name: agent.Local}}
+	}
+	return agent.StartAll(ctx, specs)
+}
+
+// Start starts a cluster with temporary data. Before, it prints the facts of the hosts that the layout names, and checks them.
+func Start(ctx context.Context, c *cli.Console, o faults.Options) (faults.Cluster, error) {
+	hosts, err := startHosts(ctx, o.Hosts)
 	if err != nil {
 		return nil, err
 	}
-	c := &loadCluster{Cluster: &Cluster{Dir: dir, Flags: flags, Links: NewLinkProxy(), keepPorts: true, ownProcessGroup: true, TestFaults: faulty}}
-	for range nodes {
-		if err := c.Add(); err != nil {
-			c.Close()
-			return nil, err
-		}
+	f := &Cluster{Hosts: hosts, Flags: o.Flags, IsRelayed: o.IsFaulty || o.Latency > 0, Latency: o.Latency, TestFaults: o.IsFaulty, keepPorts: true}
+	if len(o.Hosts) > 0 {
+		hosts.Describe(c, c.Err, "host")
+		err = checkDisks(hosts)
 	}
-	return c, nil
+	if o.Hosts.HasRemote() || o.HasRemoteClients {
+		err = errors.Join(err, f.openNetwork(ctx, o.Size(), o.FirstPort()))
+	}
+	stop := context.AfterFunc(ctx, hosts.Close) // a node may wait for others for ever
+	for err == nil && len(f.Nodes) < o.Size() {
+		err = f.Add()
+	}
+	if !stop() {
+		err = context.Cause(ctx)
+	}
+	if err != nil {
+		f.Close()
+		return nil, err
+	}
+	return &loadCluster{Cluster: f}, nil
 }
 
 // Addresses returns the SQL address of each node, including the last address of a node that is down.
 func (c *loadCluster) Addresses() (all []string) {
 	for _, m := range c.Nodes {
 		m.mu.Lock()
-		all = append(all, clientAddress(m.lastSQL))
+		all = append(all, c.clientAddress(m.ownSQL))
 		m.mu.Unlock()
 	}
 	return all
-}
-
-// Close kills the nodes and deletes their data.
-func (c *loadCluster) Close() {
-	c.Cluster.Close()
-	_ = os.RemoveAll(c.Dir)
 }
 
 // Recover implements faults.Cluster. It restarts the nodes that have exited unexpectedly, returns their last log
@@ -78,8 +94,12 @@ func (c *loadCluster) Recover(ctx context.Context) error {
 
 // Affected implements faults.Cluster. It returns how often faults took effect since the last call.
 func (c *loadCluster) Affected() int {
-	n := c.affected + c.Links.takeBlockedCount()
+	n := c.affected
 	c.affected = 0
+	for _, h := range c.Hosts {
+		blocked, _ := h.TakeBlocked(context.Background()) // Recover reports the nodes of a lost agent
+		n += blocked
+	}
 	return n
 }
 
@@ -107,15 +127,9 @@ func (c *loadCluster) Pause(node uint64) error {
 func (c *loadCluster) Resume(node uint64) error { return c.SetPaused(int(node), false) }
 
 // Cut blocks the link from one node to another, until Heal.
-func (c *loadCluster) Cut(from, to uint64) error {
-	c.Links.setCut(from, to, true)
-	return nil
-}
+func (c *loadCluster) Cut(from, to uint64) error { return c.SetCut(int(from), int(to), true) }
 
-func (c *loadCluster) Heal(from, to uint64) error {
-	c.Links.setCut(from, to, false)
-	return nil
-}
+func (c *loadCluster) Heal(from, to uint64) error { return c.SetCut(int(from), int(to), false) }
 
 // SlowDisk delays each sync of a node. A delay of 0 ends the fault.
 func (c *loadCluster) SlowDisk(node uint64, delay time.Duration) error {
@@ -176,7 +190,7 @@ const diskFullTimeout = 20 * time.Second
 // fillDisk makes a node's disk full, and waits up to diskFullTimeout for the node to stop. Its files grow in steps, so
 // fillDisk inserts large rows in addition to the load. The disk stays full until End.
 func (c *loadCluster) fillDisk(ctx context.Context, node int) error {
-	if err := c.injectFault(node, "full "+filepath.Join(c.Dir, fmt.Sprint("node", node))); err != nil {
+	if err := c.injectFault(node, "full "+c.dataDir(node)); err != nil {
 		return err
 	}
 	began := time.Now()
@@ -268,11 +282,15 @@ func (c *loadCluster) backup(ctx context.Context) error {
 		return err
 	}
 	defer n.Close(ctx)
-	folder := filepath.Join(c.Dir, "backup")
-	m, err := backup.Create(ctx, n, folder, backup.CreateOptions{Full: true, Workers: 4})
+	here, err := startHosts(ctx, nil) // for a directory that does not outlive this process
+	if err != nil {
+		return err
+	}
+	defer here.Close()
+	m, err := backup.Create(ctx, n, filepath.Join(here[0].Dir, "backup"), backup.CreateOptions{Full: true, Workers: 4})
 	if err != nil {
 		return err
 	}
 	c.affected += int(min(m.Bytes, 1))
-	return os.RemoveAll(folder)
+	return nil
 }

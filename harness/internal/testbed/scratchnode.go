@@ -1,21 +1,17 @@
-//go:build unix
+package testbed
 
-package localcluster
-
-import (
-	"os"
-)
+import "context"
 
 // A ScratchNode is a cluster of one node in a temporary directory.
 type ScratchNode struct{ cluster *Cluster }
 
 // StartScratchNode starts a node with flags of phantom serve.
-func StartScratchNode(flags ...string) (*ScratchNode, error) {
-	dir, err := os.MkdirTemp(os.Getenv("PHANTOM_DIR"), "phantom-tune")
+func StartScratchNode(ctx context.Context, flags ...string) (*ScratchNode, error) {
+	hosts, err := startHosts(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
-	n := &ScratchNode{&Cluster{Dir: dir, Flags: flags, keepPorts: true, ownProcessGroup: true}}
+	n := &ScratchNode{&Cluster{Hosts: hosts, Flags: flags, keepPorts: true}}
 	if err := n.cluster.Add(); err != nil {
 		n.Close()
 		return nil, err
@@ -36,7 +32,4 @@ func (n *ScratchNode) Restart(flags ...string) error {
 }
 
 // Close kills the node and deletes its data.
-func (n *ScratchNode) Close() {
-	n.cluster.Close()
-	_ = os.RemoveAll(n.cluster.Dir)
-}
+func (n *ScratchNode) Close() { n.cluster.Close() }

@@ -1,4 +1,4 @@
-package localcluster
+package testbed
 
 import (
 	"context"
@@ -7,18 +7,12 @@ import (
 	"os"
 	"runtime"
 
-	"github.com/phantomdb/phantomdb/harness/internal/sqlload/faults"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/versus"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 )
 
 // Servers are the servers that phantom versus starts for a comparison.
-var Servers = versus.Servers{
-	PhantomDB: func(nodes int, cacheBytes int64) (faults.Cluster, error) {
-		return startLoadClusterWith(nodes, false, "--memory", fmt.Sprint(4*cacheBytes)) // a node gives a quarter to the cache of its store
-	},
-	PostgreSQL: startLocalPostgres,
-}
+var Servers = versus.Servers{PhantomDB: Start, PostgreSQL: startLocalPostgres}
 
 // flushingSyncMethods has a wal_sync_method for each system on which PostgreSQL's default does not flush the drive's cache.
 var flushingSyncMethods = map[string]string{"darwin": "fsync_writethrough", "windows": "fsync"}
@@ -44,9 +38,4 @@ func StartPostgres(ctx context.Context, settings ...string) (*postgres.Server, e
 		return postgres.Start(ctx, settings...)
 	}
 	return s, err
-}
-
-// StartForLoad starts the local nodes of phantom load --nodes. faulty prepares them for fault injection.
-func StartForLoad(nodes int, faulty bool) (faults.Cluster, error) {
-	return startLoadClusterWith(nodes, faulty)
 }

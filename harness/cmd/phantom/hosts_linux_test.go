@@ -1,0 +1,143 @@
+package main
+
+import (
+	"bufio"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/cli/clitest"
+)
+
+// fakeHosts replaces ssh and kubectl by scripts that run the remote command on this machine. It returns the directory of the agents.
+// The host down is unreachable, and the host arm has another architecture.
+func fakeHosts(t *testing.T) string {
+	t.Helper()
+	tools, dir := t.TempDir(), t.TempDir()
+	for name, text := range map[string]string{
+		"ssh": `while [ "$1" != -- ]; do shift; done
+case $2 in
+down) echo "ssh: connect to host down port 22: No route to host" >&2; exit 255 ;;
+arm) PATH=` + tools + `:$PATH ;;
+esac
+SSH_CONNECTION="127.0.0.1 1 127.0.0.1 22" sh -c "$3"`,
+		"kubectl": `while [ "$1" != -- ]; do shift; done; shift; "$@"`,
+		"uname":   `echo Linux riscv64`,
+	} {
+		require.NoError(t, os.WriteFile(filepath.Join(tools, name), []byte("#!/bin/sh\n"+text+"\n"), 0o700)) //nolint:gosec // a program
+	}
+	t.Setenv("PHANTOM_SSH", filepath.Join(tools, "ssh"))
+	t.Setenv("PHANTOM_KUBECTL", filepath.Join(tools, "kubectl"))
+	t.Setenv("PHANTOM_DIR", dir)
+	return dir
+}
+
+// freePorts returns the first of six free ports, below those that the system hands out.
+func freePorts(t *testing.T) int {
+	t.Helper()
+	for first := 20_000 + os.Getpid()%1000*10; ; first += 10 {
+		free := 0
+		for port := first; port < first+6; port++ {
+			if l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port)); err == nil {
+				free++
+				require.NoError(t, l.Close())
+			}
+		}
+		if free == 6 {
+			return first
+		}
+	}
+}
+
+// remains returns the files in the directory of the agents, and the processes whose command line or binary is in it.
+func remains(dir string) (all []string) {
+	all, _ = filepath.Glob(dir + "/*")
+	processes, _ := filepath.Glob("/proc/[0-9]*/cmdline")
+	for _, p := range processes {
+		if line, _ := os.ReadFile(p); strings.Contains(string(line), dir) {
+			all = append(all, string(line))
+		}
+	}
+	return all
+}
+
+// The nodes use certificates and a password, the controller reaches them through a generator, and the checks cover both generators.
+func TestLoadOnHostsWithGenerators(t *testing.T) {
+	dir := fakeHosts(t)
+	marker := filepath.Join(t.TempDir(), "x")
+	t.Chdir(filepath.Dir(marker))
+	out, errs, status := phantom(t, clitest.NoGo, "load", "smallbank", "--hosts", "db1,$(id>x),pod/db-2=127.0.0.1", "--generators", "g1,local",
+		"--port", fmt.Sprint(freePorts(t)), "--latency", "1ms", "-c", "5", "--rate", "max", "--for", "1s", "--warmup", "0s", "--advice=false")
+	require.Zero(t, status, out+errs)
+	require.Regexp(t, `holds: 130\*deposit-checking`, out, errs)
+	require.Regexp(t, `(?s)generator +address +CPUs +free disk +sync +round trip +clock offset\ng1 .*\nhost .*\npod/db-2 +127.0.0.1 `, errs)
+	require.NoFileExists(t, marker)
+	require.Empty(t, remains(dir))
+}
+
+// Only the last client, which is in the second generator, loses writes. Without that, the writes of the other generator are no surprise.
+func TestGeneratorsFindALostWrite(t *testing.T) {
+	f := launchIn(t, t.TempDir(), false, 1)
+	f.query(1, "create table t (id bigint primary key)")
+	at, err := f.SQLAddress(1)
+	require.NoError(t, err)
+	script := scriptFile(t, "add.sql", "\\set id :base + next_id()\ninsert into t select :id where :client_id <> :careless;\n")
+	for careless, want := range map[int]string{-1: "holds: add = ", 3: "it had grown by"} {
+		out, errs, status := phantom(t, clitest.NoGo, "load", script, at, "--generators", "local,local", "-c", "4", "--rate", "max", "--for", "1s", "--warmup", "0s",
+			"--check", "add = select count(*) from t", "--check-every", "50ms", "-D", fmt.Sprint("careless=", careless), "-D", fmt.Sprint("base=", careless*1e9), "--advice=false")
+		require.Contains(t, out, want, errs)
+		require.NotContains(t, out, "23505", "next_id is unique over the generators")
+		require.Equal(t, careless >= 0, status == cli.StatusMiss, out)
+	}
+}
+
+func TestHostsAreCheckedBeforeAnythingStarts(t *testing.T) {
+	dir, port := fakeHosts(t), freePorts(t)
+	taken, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port+3))
+	require.NoError(t, err)
+	defer taken.Close()
+	for hosts, want := range map[string]string{
+		"local,down":         "down: ssh: connect to host down port 22: No route to host",
+		"local,arm":          "arm: it is Linux riscv64, and this binary is for linux/",
+		"db1:/no/such/place": "db1: mktemp: ",
+		"db1,db2":            "db2: listen tcp " + taken.Addr().String() + ": bind: address already in use: choose other ports with --port",
+	} {
+		out, errs, status := phantom(t, clitest.NoGo, "load", "smallbank", "--hosts", hosts, "--port", fmt.Sprint(port))
+		require.Equal(t, cli.StatusMissing, status, errs)
+		require.Contains(t, errs, want)
+		require.Empty(t, out)
+		require.Empty(t, remains(dir))
+	}
+}
+
+func TestNothingOutlivesAKilledController(t *testing.T) {
+	dir := fakeHosts(t)
+	kept := filepath.Join(dir, "phantom-agent.other")
+	require.NoError(t, os.Mkdir(kept, 0o700))
+	program, err := os.Executable()
+	require.NoError(t, err)
+	script := scriptFile(t, "a.sql", "\\set a debug(1)\nselect 1;\n")
+	cmd := exec.Command(program, "load", script, "--hosts=db1,local=127.0.0.1", "--generators=g1", fmt.Sprint("--port=", freePorts(t)), "--rate=20", "--for=1h", "--warmup=0s", "-c=1")
+	cmd.Env = append(os.Environ(), commandVar+"="+commandPlain)
+	_, err = cmd.StdinPipe() // the process ends with it
+	require.NoError(t, err)
+	output, err := cmd.StderrPipe()
+	require.NoError(t, err)
+	require.NoError(t, cmd.Start())
+	for lines := bufio.NewScanner(output); !strings.Contains(lines.Text(), "debug:"); {
+		require.True(t, lines.Scan(), "the load has not begun")
+	}
+	require.Len(t, remains(dir), 1+3+5, "kept, three directories, two remote agents, two nodes and a generator")
+	require.NoError(t, cmd.Process.Kill())
+	require.Error(t, cmd.Wait())
+	require.Eventually(t, func() bool { return len(remains(dir)) <= 1 }, time.Minute, 20*time.Millisecond)
+	require.Equal(t, []string{kept}, remains(dir))
+}

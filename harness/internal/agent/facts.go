@@ -1,0 +1,96 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"math"
+	"net"
+	"os"
+	"runtime"
+	"strings"
+	"time"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/disk"
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
+)
+
+// Facts describe a host at the start of its agent.
+type Facts struct {
+	// Address is the IP address at which other hosts probably reach it.
+	Address string
+	// CPUs are those that a Go program uses, within a quota of its control group.
+	CPUs int
+	// Dir is the agent's directory.
+	Dir        string
+	FileSystem string
+	FreeBytes  int64
+	SyncTime   time.Duration
+	// RoundTrip is that of a call. ClockOffset is by how much the host's clock is ahead of the controller's, within half of that.
+	RoundTrip, ClockOffset time.Duration
+}
+
+var (
+	readFacts = operation[none, Facts]("facts")
+	readClock = operation[none, time.Time]("clock")
+)
+
+func (s *server) facts(context.Context, none) (f Facts, err error) {
+	f = Facts{Address: ownAddress(), CPUs: runtime.GOMAXPROCS(0), Dir: s.dir, FileSystem: disk.FileSystem(s.dir), FreeBytes: freeBytes(s.dir)}
+	f.SyncTime, err = disk.FlushTime(s.dir)
+	return f, err
+}
+
+// ownAddress returns the address at which ssh has reached this host, or else the first one that is not a loopback address.
+func ownAddress() string {
+	if words := strings.Fields(os.Getenv("SSH_CONNECTION")); len(words) == 4 {
+		return words[2]
+	}
+	addresses, _ := net.InterfaceAddrs()
+	best := net.IPv4(127, 0, 0, 1)
+	for _, a := range addresses {
+		if n, ok := a.(*net.IPNet); ok && n.IP.IsGlobalUnicast() && (best.IsLoopback() || best.To4() == nil && n.IP.To4() != nil) {
+			best = n.IP
+		}
+	}
+	return best.String()
+}
+
+// measure sets the facts. The fastest of some calls bounds the clock offset best, as in NTP.
+func (h *Host) measure(ctx context.Context) (err error) {
+	if h.Facts, err = readFacts.call(ctx, h, none{}); err != nil {
+		return err
+	}
+	h.Address, h.RoundTrip = cmp.Or(h.IP, h.Address), math.MaxInt64
+	for range 5 {
+		sent := time.Now()
+		remote, err := readClock.call(ctx, h, none{})
+		if err != nil {
+			return err
+		}
+		if took := time.Since(sent); took < h.RoundTrip {
+			h.RoundTrip, h.ClockOffset = took, remote.Sub(sent.Round(0).Add(took/2))
+		}
+	}
+	if h.IsLocal() {
+		h.ClockOffset = 0
+	}
+	return nil
+}
+
+// Describe prints a table of the hosts' facts. role heads the column of their names.
+func (all Hosts) Describe(c *cli.Console, w io.Writer, role string) {
+	t := cli.Table{Head: []string{role, "address", "CPUs", "free disk", "sync", "round trip", "clock offset"}, Right: []bool{false, false, true, true, true, true, true}}
+	for _, h := range all {
+		offset := "+" + cli.HumanTime(float64(h.ClockOffset))
+		if h.ClockOffset < 0 {
+			offset = "-" + cli.HumanTime(float64(-h.ClockOffset))
+		}
+		t.Add(cli.Cell{Text: h.Name}, cli.Cell{Text: h.Address}, cli.Cell{Text: fmt.Sprint(h.CPUs)},
+			cli.Cell{Text: textfmt.SI(float64(h.FreeBytes)) + "B " + h.FileSystem}, cli.Cell{Text: cli.HumanTime(float64(h.SyncTime))},
+			cli.Cell{Text: cli.HumanTime(float64(h.RoundTrip))}, cli.Cell{Text: offset})
+	}
+	t.Write(c, w)
+}

@@ -1,0 +1,84 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"net/http"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+)
+
+// A server is the state of an agent.
+type server struct {
+	dir   string
+	links *linkRelay
+
+	mu        sync.Mutex
+	processes map[int]*child // by process ID, until the controller has waited for them; guarded by mu
+	isEnding  bool           // guarded by mu
+}
+
+// Serve answers the calls of a controller until in ends, the controller falls silent, or ctx ends. Then it kills its processes, and removes
+// its directory.
+func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
+	ignoreBrokenPipes() // a write to a controller that is gone must not end the process before it has cleaned up
+	dir, err := os.MkdirTemp(os.Getenv("PHANTOM_DIR"), "phantom-agent")
+	if err == nil {
+		dir, err = filepath.Abs(dir)
+	}
+	if err != nil {
+		return err
+	}
+	s := &server{dir: dir, links: newLinkRelay(), processes: map[int]*child{}}
+	conn := newStdioConn(in, out)
+	calls := &http.Server{Handler: s.routes(), ErrorLog: log.New(io.Discard, "", 0), MaxHeaderBytes: 16 << 20} //nolint:gosec // its only client is the controller
+	calls.Protocols, calls.HTTP2 = protocol()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	_ = calls.Serve(&stdioListener{stdioConn: conn}) // it only says that the connection has ended
+	s.killAll()
+	s.links.close()
+	return os.RemoveAll(dir)
+}
+
+func (s *server) routes() *http.ServeMux {
+	mux := http.NewServeMux()
+	readFacts.serve(mux, s.facts)
+	readClock.serve(mux, func(context.Context, none) (time.Time, error) { return time.Now(), nil })
+	writeFiles.serve(mux, s.writeFiles)
+	startProcess.serve(mux, s.start)
+	signalProcess.serve(mux, s.signal)
+	awaitProcess.serve(mux, s.wait)
+	attachStdio.serve(mux, s.attachStdio)
+	attachStderr.serve(mux, s.attachStderr)
+	dialFrom.serve(mux, serveDial)
+	holdPorts.serve(mux, serveHoldPorts)
+	findPort.serve(mux, serveFindPort)
+	relayTo.serve(mux, s.links.relay)
+	cutLink.serve(mux, s.links.setCut)
+	takeBlocked.serve(mux, s.links.takeBlocked)
+	return mux
+}
+
+var writeFiles = operation[map[string][]byte, none]("write")
+
+// WriteFiles writes small files that only the user can read. Their names are relative to the agent's directory, with slashes.
+func (h *Host) WriteFiles(ctx context.Context, files map[string][]byte) error {
+	_, err := writeFiles.call(ctx, h, files)
+	return err
+}
+
+func (s *server) writeFiles(_ context.Context, files map[string][]byte) (_ none, err error) {
+	for name, data := range files {
+		if !filepath.IsLocal(name) {
+			return none{}, fmt.Errorf("%s is outside of the agent's directory", name)
+		}
+		path := filepath.Join(s.dir, name)
+		err = errors.Join(err, os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, data, 0o600))
+	}
+	return none{}, err
+}

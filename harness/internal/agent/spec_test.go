@@ -1,0 +1,35 @@
+package agent
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestSpecs(t *testing.T) {
+	const text = "local,me@db1:/data/a=b,ssh://db2:2222,db3=10.0.0.3,db4=fd00::4:/srv,pod/agent-0,$(reboot);x"
+	var all Specs
+	require.NoError(t, all.Set(text))
+	require.Equal(t, Specs{
+		{Name: Local}, {Name: "me@db1", Parent: "/data/a=b"}, {Name: "ssh://db2:2222"}, {Name: "db3", IP: "10.0.0.3"},
+		{Name: "db4", IP: "fd00::4", Parent: "/srv"}, {Name: "pod/agent-0"}, {Name: "$(reboot);x"},
+	}, all)
+	require.Equal(t, text, all.String())
+	for _, wrong := range []string{"", "a,,b", "pod/", "-oProxyCommand=x", "pod/--all", "a b", "a:/b\nc", "a=b", "a="} {
+		require.Error(t, new(Specs).Set(wrong), wrong)
+	}
+}
+
+func TestLayout(t *testing.T) {
+	one, four := Specs{{Name: Local}}, make(Specs, 4)
+	for want, l := range map[int]Layout{0: {}, 2: {Nodes: 2}, 3: {Hosts: one}, 4: {Hosts: four}, 36: {Hosts: four, Nodes: 36}} {
+		require.Equal(t, want, l.Size())
+		require.NoError(t, l.Validate())
+	}
+	for want, l := range map[string]Layout{
+		"up to 9": {Nodes: 10}, "each of the 4 hosts": {Nodes: 3, Hosts: four}, "--latency": {Latency: time.Second}, "--port": {Nodes: 3, Port: 65533},
+	} {
+		require.ErrorContains(t, l.Validate(), want)
+	}
+}

@@ -1,0 +1,68 @@
+package sqlload
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/phantomdb/phantomdb/harness/internal/agent"
+	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/faults"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/run"
+)
+
+// AgentJobs are the jobs that a load runs on other hosts.
+var AgentJobs = map[string]agent.Job{run.GeneratorJob: run.Generate}
+
+// checkGenerators returns an error if the load cannot be divided.
+func (p *arguments) checkGenerators() error {
+	switch n := len(p.generators); {
+	case n == 0:
+	case p.Recording != nil:
+		return errors.New("the sessions of a log follow each other in one process: expected no --generators")
+	case p.adapted != "" && p.generators.HasRemote():
+		return errors.New("an adapter serves only this machine: expected local --generators")
+	case n > p.Clients:
+		return fmt.Errorf("-c is %d, expected at least one client for each of the %d generators", p.Clients, n)
+	}
+	return nil
+}
+
+// startProcesses starts the agents of the generators, and the nodes or the adapter of the server. The caller must call stopProcesses,
+// also after an error.
+func (p *arguments) startProcesses(ctx context.Context, c *cli.Console, start faults.Start) (err error) {
+	if p.Generators, err = agent.StartAll(ctx, p.generators); err != nil {
+		return err
+	}
+	if p.stops = append(p.stops, p.Generators.Close); len(p.Generators) > 0 {
+		p.Generators.Describe(c, c.Err, "generator")
+	}
+	switch {
+	case p.adapted != "":
+		var stop func()
+		if p.Nodes, stop, err = p.adapters.Start(ctx, p.adapted, 0); err == nil {
+			p.stops = append(p.stops, stop)
+		}
+	case p.layout.Size() > 0:
+		o := faults.Options{Layout: p.layout, IsFaulty: p.Faults.IsActive(p.Phases), HasRemoteClients: p.generators.HasRemote()}
+		if p.Faults.Cluster, err = start(ctx, c, o); err == nil {
+			p.stops, p.Addresses = append(p.stops, p.Faults.Cluster.Close), p.Faults.Cluster.Addresses()
+			err = p.Nodes.Add(p.Addresses...)
+		}
+	}
+	// An address means what it means to the generators. This machine may have no route to it.
+	if i := slices.IndexFunc(p.Generators, func(h *agent.Host) bool { return !h.IsLocal() }); i >= 0 {
+		for _, node := range p.Nodes {
+			sqladdress.Tunnel(node, p.Generators[i].Dial)
+		}
+	}
+	return err
+}
+
+func (p *arguments) stopProcesses() {
+	for _, stop := range slices.Backward(p.stops) {
+		stop()
+	}
+}

@@ -1,0 +1,160 @@
+package testbed
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/phantomdb/phantomdb/harness/internal/agent"
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
+	"github.com/phantomdb/phantomdb/harness/internal/node/admin"
+	"github.com/phantomdb/phantomdb/query/pgwire"
+)
+
+// A network is what nodes need when other machines can reach them: ports that a firewall can allow, certificates and a password. The key of
+// the authority stays in this process.
+type network struct {
+	firstPort int
+	issue     admin.NodeIssuer
+	password  string
+}
+
+// The ports of a node, from its first one.
+const (
+	peerPort = iota
+	sqlPort
+)
+
+const (
+	// clockBound is the default of serve --clock-bound.
+	clockBound = 250 * time.Millisecond
+	// minFreeBytes lets a node start, and run for some seconds.
+	minFreeBytes = 512 << 20
+)
+
+// port returns an address of node i. Nodes with the same IP address have consecutive ports.
+func (f *Cluster) port(i, which int) string {
+	ip, port := f.host(i).Address, f.network.firstPort+which
+	for earlier := 1; earlier < i; earlier++ {
+		if f.host(earlier).Address == ip {
+			port += agent.PortsPerNode
+		}
+	}
+	return net.JoinHostPort(ip, strconv.Itoa(port))
+}
+
+// peers returns the nodes by their IP addresses. A node that is added later shares the links of the first one on its host.
+func (f *Cluster) peers() map[string]uint64 {
+	if f.network == nil {
+		return nil
+	}
+	all := map[string]uint64{}
+	for i, h := range slices.Backward(f.Hosts) {
+		all[h.Address] = uint64(i + 1)
+	}
+	return all
+}
+
+// openNetwork prepares the cluster for some nodes on several machines, and checks that they can run there.
+func (f *Cluster) openNetwork(ctx context.Context, nodes, firstPort int) (err error) {
+	f.network = &network{firstPort: firstPort, password: rand.Text()}
+	if f.network.issue, err = admin.NewNodeIssuer(); err != nil {
+		return err
+	}
+	if f.TestFaults && len(f.peers()) < nodes {
+		return fmt.Errorf("%d nodes have %s: expected one for each node, by which partitions tell them apart", nodes, textfmt.Plural(len(f.peers()), "IP address"))
+	}
+	return errors.Join(checkClocks(f.Hosts), f.checkPorts(ctx, nodes))
+}
+
+// checkDisks returns an error for each host without room for a node.
+func checkDisks(hosts agent.Hosts) error {
+	var errs []error
+	for _, h := range hosts {
+		if h.FreeBytes < minFreeBytes {
+			errs = append(errs, fmt.Errorf("%s: its disk has %sB free, expected %d MiB: name another directory, such as %[1]s:/data", h.Name, textfmt.SI(float64(h.FreeBytes)), minFreeBytes>>20))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// checkClocks returns an error if two clocks certainly differ by more than nodes allow.
+func checkClocks(hosts agent.Hosts) error {
+	for _, ahead := range hosts {
+		for _, behind := range hosts {
+			if offset := ahead.ClockOffset - behind.ClockOffset; offset-(ahead.RoundTrip+behind.RoundTrip)/2 > clockBound {
+				return fmt.Errorf("the clock of %s is %v ahead of that of %s, expected at most %v: synchronize them, with chrony for example",
+					ahead.Name, offset.Round(time.Millisecond), behind.Name, clockBound)
+			}
+		}
+	}
+	return nil
+}
+
+// checkPorts checks that the ports of all nodes are free, and that each host reaches all other nodes.
+func (f *Cluster) checkPorts(ctx context.Context, nodes int) error {
+	var errs []error
+	for i := 1; i <= nodes; i++ {
+		release, err := f.host(i).HoldPorts(ctx, []string{f.port(i, peerPort), f.port(i, sqlPort)})
+		if err != nil {
+			errs = append(errs, fmt.Errorf("%w: choose other ports with --port", err))
+			continue
+		}
+		defer release()
+	}
+	if len(errs) > 0 {
+		return errors.Join(errs...)
+	}
+	errs = make([]error, len(f.Hosts))
+	var dialing sync.WaitGroup
+	for j, from := range f.Hosts {
+		dialing.Go(func() {
+			for i := 1; i <= nodes; i++ {
+				conn, err := from.Dial(ctx, "tcp", f.port(i, peerPort))
+				if err != nil {
+					errs[j] = fmt.Errorf("%w: open that port of %s, or name an address that other hosts reach, such as %[2]s=10.0.0.1", err, f.host(i).Name)
+					return
+				}
+				_ = conn.Close()
+			}
+		})
+	}
+	dialing.Wait()
+	return errors.Join(errs...)
+}
+
+// writeCredentials gives node i its certificate and the file of users, and returns the flags that name them.
+func (f *Cluster) writeCredentials(i int) (flags []string, err error) {
+	h, dir := f.host(i), fmt.Sprint("certs", i)
+	certs, err := f.network.issue(uint64(i), h.Address)
+	if err != nil {
+		return nil, err
+	}
+	secret, err := pgwire.NewSecret(f.network.password)
+	if err != nil {
+		return nil, err
+	}
+	files := map[string][]byte{dir + "/users": fmt.Appendln(nil, user, secret)}
+	for name, data := range certs {
+		files[dir+"/"+name] = data
+	}
+	return []string{"--certs", filepath.Join(h.Dir, dir), "--users", filepath.Join(h.Dir, dir, "users")}, h.WriteFiles(context.Background(), files)
+}
+
+// user is the SQL user of all clients.
+const user = "test"
+
+// clientAddress returns the connection URL for a node's SQL address.
+func (f *Cluster) clientAddress(sql string) string {
+	if f.network == nil {
+		return "postgres://" + user + "@" + sql + "/?sslmode=disable"
+	}
+	return "postgres://" + user + ":" + f.network.password + "@" + sql + "/?sslmode=require"
+}
