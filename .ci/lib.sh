@@ -114,6 +114,11 @@ find_peers() {
 	done
 }
 
+# find_sshd installs the server of ssh and the ip command, if they are missing.
+find_sshd() {
+	if [ ! -x /usr/sbin/sshd ] || ! command -v ip >/dev/null; then install 'sshd and ip' openssh-server iproute2; fi
+}
+
 # find_browser sets PHANTOM_CHROMIUM to a browser, or installs one.
 find_browser() {
 	browser() { command -v chromium || command -v chromium-browser || command -v google-chrome; }

@@ -182,6 +182,44 @@ jobs:
           if-no-files-found: ignore
           retention-days: 90
 
+  # Validation over real sshd, in network namespaces.
+  hosts:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - run: .ci/hosts
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        if: always()
+        with:
+          name: hosts
+          path: |
+            _artifacts/hosts
+            !_artifacts/hosts/phantom
+          retention-days: 90
+
+  # Validation must name faults that are planted in the database.
+  planted:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - run: .ci/planted
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        if: always()
+        with:
+          name: planted
+          path: |
+            _artifacts/planted
+            !_artifacts/planted/phantom
+          retention-days: 90
+
   upgrades:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
@@ -223,7 +261,7 @@ jobs:
       - run: .ci/rehearse
 
   notify:
-    needs: [stress, soak, mutate, programs, versus, pgbench, timezones, answers, undo, upgrades, readme, rehearse]
+    needs: [stress, soak, mutate, programs, versus, pgbench, timezones, answers, undo, hosts, planted, upgrades, readme, rehearse]
     if: ${{ !cancelled() }}
     runs-on: ubuntu-24.04
     timeout-minutes: 10

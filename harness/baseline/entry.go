@@ -35,7 +35,7 @@ type Entry struct {
 	relative     bool // Allow was written as a share of Value
 	// Runs is how many samples a band was derived from.
 	Runs int
-	// Law is efficiency or loss. From and To are the numbers of nodes that it spans, and Points are further sizes
+	// Law is efficiency, loss or gain. From and To are the numbers of nodes that it spans, and Points are further sizes
 	// that must be measured.
 	Law      string
 	From, To int
@@ -94,6 +94,10 @@ const (
 	// 1 - x(n)/x(n-1), and where nodes in between were not measured, the same
 	// loss at each of them.
 	LawLoss = "loss"
+	// lawGain is the smallest marginal gain between neighbouring rows: the
+	// throughput that each added node brings, over x(from). A loss per node
+	// does not show that a large cluster has stopped growing.
+	lawGain = "gain"
 )
 
 // defaultMinOps is the default of Entry.Least.
@@ -167,8 +171,8 @@ func (e *Entry) checkScaling() error {
 		return fmt.Errorf("unit %s: expected a rate", e.Unit)
 	case e.Limit.Op == "":
 		return fmt.Errorf("no limit: expected one such as \">= 0.9\"")
-	case e.Law != LawEfficiency && e.Law != LawLoss:
-		return fmt.Errorf("law %q: expected efficiency or loss", e.Law)
+	case e.Law != LawEfficiency && e.Law != LawLoss && e.Law != lawGain:
+		return fmt.Errorf("law %q: expected efficiency, loss or gain", e.Law)
 	case e.From < 1 || e.To <= e.From:
 		return fmt.Errorf("from %d to %d: expected two growing numbers of at least 1", e.From, e.To)
 	case e.Limit.isUpperBound() != (e.Law == LawLoss):

@@ -233,6 +233,17 @@ func TestScalingWithinNoise(t *testing.T) {
 	require.InDelta(t, 100.0/100, f.Summary.High, 1e-9)
 }
 
+// A cluster that is flat from 10 to 50 nodes loses only 4 % per added node.
+func TestMarginalGain(t *testing.T) {
+	const gain = "scaling x\nbench: p.q Scale/nodes=*\nunit: ops/s\nlaw: gain\nfrom: 3\nto: 50\nlimit: >= 0.5\n"
+	for at50, want := range map[string]float64{"1000": 0, "600": -0.1, "4200": 0.8} {
+		f := judge(t, gain, text("quick", "Scale/nodes=3 300 ops/s", "Scale/nodes=10 1000 ops/s", "Scale/nodes=50 "+at50+" ops/s"))[0]
+		require.InDelta(t, want, f.Summary.Median, 1e-9)
+		require.Equal(t, want >= 0.5, f.Verdict == baseline.Pass)
+		require.Equal(t, "the smallest, from 10 to 50", f.Note)
+	}
+}
+
 // A run that ended early has too few points for a verdict on the scaling law.
 func TestLossOfAPartialRun(t *testing.T) {
 	const loss = "scaling x\nbench: p.q Scale/nodes=*\nunit: ops/s\nlaw: loss\nfrom: 3\nto: 50\npoints: 10, 20\nlimit: < 10%\n"

@@ -103,7 +103,7 @@ func TestSyntaxErrors(t *testing.T) {
 		{"unit: msgs/op", "unit: cpu-ns/op", "12: band messages: unit cpu-ns/op: expected a counter, since time differs from machine to machine"},
 		{"unit: msgs/op", "unit: ops/s", "12: band messages: unit ops/s: expected a counter"},
 		{"nodes=*", "nodes=3", "21: scaling linear: bench Scale/nodes=3/clients=1: expected a key with the value *, such as nodes=*"},
-		{"law: efficiency", "law: linear", `21: scaling linear: law "linear": expected efficiency or loss`},
+		{"law: efficiency", "law: linear", `21: scaling linear: law "linear": expected efficiency, loss or gain`},
 		{"law: efficiency", "law: loss", "21: scaling linear: limit >= 90%: expected >= of an efficiency and < of a loss"},
 		{"to: 50", "to: 3", "21: scaling linear: from 3 to 3: expected two growing numbers of at least 1"},
 		{"unit: ops/s", "unit: load-cv", "21: scaling linear: unit load-cv: expected a rate"},

@@ -45,7 +45,7 @@ func (e *Entry) judgeScaling(rows []*results.Row, set *results.Set) []Finding {
 		case e.Law == LawEfficiency:
 			f.judgeEfficiency(points)
 		default:
-			f.judgeLoss(points)
+			f.judgeSteps(points)
 		}
 		f.checkBusyCurve(members[c])
 		list = append(list, f)
@@ -109,10 +109,10 @@ func (f *Finding) judgeEfficiency(points []point) {
 	f.judgeLimit()
 }
 
-// judgeLoss judges the loss of throughput per node for each added node, between neighbouring sizes. The result
-// is that of the worst pair: one that misses the limit, else one within noise, and among equals the one with
-// the highest median loss.
-func (f *Finding) judgeLoss(points []point) {
+// judgeSteps judges the loss or the gain for each added node, between neighbouring sizes. The result is that of the worst pair: one
+// that misses the limit, else one within noise, and among equals the one with the least margin.
+func (f *Finding) judgeSteps(points []point) {
+	first := points[slices.IndexFunc(points, func(p point) bool { return p.n == f.Entry.From })]
 	rank := map[Verdict]int{Pass: 0, Noise: 1, Known: 2, Miss: 3}
 	worst := Finding{}
 	for i, p := range points[1:] {
@@ -121,12 +121,19 @@ func (f *Finding) judgeLoss(points []point) {
 			continue
 		}
 		r := p.perNode.Over(last.perNode)
-		lost := func(share float64) float64 { return 1 - math.Pow(share, 1/float64(p.n-last.n)) }
+		added, extreme := float64(p.n-last.n), "largest"
+		lost := func(share float64) float64 { return 1 - math.Pow(share, 1/added) }
 		pair := Finding{Entry: f.Entry, Summary: results.Summary{N: r.N, Median: lost(r.Median), Low: lost(r.High), High: lost(r.Low)}}
+		if f.Entry.Law == lawGain {
+			gained := func(share float64) float64 {
+				return (share*float64(p.n) - float64(last.n)) / added * last.perNode.Median / first.perNode.Median
+			}
+			pair.Summary, extreme = results.Summary{N: r.N, Median: gained(r.Median), Low: gained(r.Low), High: gained(r.High)}, "smallest"
+		}
 		pair.judgeLimit()
-		pair.Note = fmt.Sprintf("the largest, from %d to %d", last.n, p.n)
+		pair.Note = fmt.Sprintf("the %s, from %d to %d", extreme, last.n, p.n)
 		by := rank[pair.Verdict] - rank[worst.Verdict]
-		if worst.Entry == nil || by > 0 || by == 0 && pair.Summary.Median > worst.Summary.Median {
+		if worst.Entry == nil || by > 0 || by == 0 && pair.Margin < worst.Margin {
 			worst = pair
 		}
 	}

@@ -55,6 +55,8 @@ var units = []Unit{
 	// Utilization of the machines in a model.
 	{"cpu-busy", "lower"},
 	{"disk-busy", "lower"},
+	{"cpu-throttled", "lower"}, // share of the periods of a CPU quota in which it stopped a host
+	{"cpu-quota", "higher"},
 	{"frames/op", "lower"},
 	{"commit-ns", "lower"},
 	{"applied-ns", "lower"},

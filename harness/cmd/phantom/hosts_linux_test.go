@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli/clitest"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // fakeHosts replaces ssh and kubectl by scripts that run the remote command on this machine. It returns the directory of the agents.
@@ -140,4 +142,20 @@ func TestNothingOutlivesAKilledController(t *testing.T) {
 	require.Error(t, cmd.Wait())
 	require.Eventually(t, func() bool { return len(remains(dir)) <= 1 }, time.Minute, 20*time.Millisecond)
 	require.Equal(t, []string{kept}, remains(dir))
+}
+
+// All rows are measured on processes, and the report has the resources of their hosts.
+func TestValidateOnLocalAgents(t *testing.T) {
+	slowtest.Mark(t)
+	dir, out := fakeHosts(t), t.TempDir()
+	screen, errs, status := phantom(t, clitest.NoGo, "validate", "--hosts", "local", "--generators", "local,local", "--latency", "1ms", "--mode", "quick", "--out", out)
+	require.Equal(t, cli.StatusMissing, status, screen+errs) // a quick run is indicative
+	require.Len(t, regexp.MustCompile(`(?m)% +(pass|miss|within noise).* \(indicative\)$`).FindAllString(screen, -1), 11, screen)
+	require.Contains(t, screen, "(model)")
+	page, err := os.ReadFile(filepath.Join(out, "report.html"))
+	require.NoError(t, err)
+	for _, chart := range []string{"Busy CPUs", "Disk writes", "nodes that are down"} {
+		require.True(t, strings.Contains(string(page), chart), chart)
+	}
+	require.Empty(t, remains(dir))
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/probe"
 	"github.com/phantomdb/phantomdb/harness/internal/testbed"
+	"github.com/phantomdb/phantomdb/harness/internal/testbed/processes"
 	"github.com/phantomdb/phantomdb/harness/internal/tune"
 )
 
@@ -47,7 +48,7 @@ func commandLine() *cli.CommandLine {
 			cli.Group("Database", server.Command(), sqlshell.Command(), server.VersionCommand()),
 			cli.Group("Administration", admin.BackupCommand(), admin.RestoreCommand(), admin.UpgradeCommand(), admin.RemoveCommand(),
 				admin.RepairCommand(), admin.UserCommand(), admin.CertCommand(), probe.Command()),
-			cli.Group("Validation and load testing", validate.Command(), load,
+			cli.Group("Validation and load testing", validate.Command(processes.Measure), load,
 				cli.StopOnHangup(sqlload.VersusCommand(testbed.Servers)), cli.StopOnHangup(tune.Command()), agent.Command(sqlload.AgentJobs)),
 			cli.Group("Benchmarking", gobench.Commands(load)...),
 		),

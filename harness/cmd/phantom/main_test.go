@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 		_ = flag.Set("test.parallel", "4")
 		harness.Main(m)
 	}
-	if role != "agent" && !slices.Contains(os.Args, "--"+server.TestFaultsFlag) { // these read their input themselves
+	if role != "agent" && !slices.Contains(os.Args, "--"+server.TestFaultsFlag) && !slices.Contains(os.Args, "--"+server.TestLoadFlag) { // these read their input themselves
 		go func() {
 			_, _ = io.Copy(io.Discard, os.Stdin)
 			os.Exit(cli.StatusInterrupted)

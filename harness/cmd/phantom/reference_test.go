@@ -35,7 +35,7 @@ const variablesIntroduction = `
 ## Environment variables
 
 'serve' and 'probe' also read each flag from a variable: 'PHANTOMDB_' and its name in capitals, such as
-'PHANTOMDB_CLOCK_BOUND' for '--clock-bound'. '--test-faults' is the exception. Flags take precedence over variables, and variables
+'PHANTOMDB_CLOCK_BOUND' for '--clock-bound'. '--test-faults' and '--test-load' are the exceptions. Flags take precedence over variables, and variables
 over the '--config' file.
 
 | variable | effect |

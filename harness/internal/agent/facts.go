@@ -21,6 +21,8 @@ import (
 type Facts struct {
 	// Address is the IP address at which other hosts probably reach it.
 	Address string
+	// Machine is the same for hosts that share a kernel, and so CPUs.
+	Machine string
 	// CPUs are those that a Go program uses, within a quota of its control group.
 	CPUs int
 	// Dir is the agent's directory.
@@ -38,9 +40,17 @@ var (
 )
 
 func (s *server) facts(context.Context, none) (f Facts, err error) {
-	f = Facts{Address: ownAddress(), CPUs: runtime.GOMAXPROCS(0), Dir: s.dir, FileSystem: disk.FileSystem(s.dir), FreeBytes: freeBytes(s.dir)}
+	f = Facts{Address: ownAddress(), Machine: machineID(), CPUs: runtime.GOMAXPROCS(0), Dir: s.dir, FileSystem: disk.FileSystem(s.dir), FreeBytes: freeBytes(s.dir)}
 	f.SyncTime, err = disk.FlushTime(s.dir)
 	return f, err
+}
+
+func machineID() string {
+	if id, err := os.ReadFile("/proc/sys/kernel/random/boot_id"); err == nil {
+		return string(id)
+	}
+	name, _ := os.Hostname()
+	return name
 }
 
 // ownAddress returns the address at which ssh has reached this host, or else the first one that is not a loopback address.

@@ -20,6 +20,7 @@ type server struct {
 
 	mu        sync.Mutex
 	processes map[int]*child // by process ID, until the controller has waited for them; guarded by mu
+	written   map[int]int64  // bytes by process ID, also of those that have ended; guarded by mu
 	isEnding  bool           // guarded by mu
 }
 
@@ -34,7 +35,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	s := &server{dir: dir, links: newLinkRelay(), processes: map[int]*child{}}
+	s := &server{dir: dir, links: newLinkRelay(), processes: map[int]*child{}, written: map[int]int64{}}
 	conn := newStdioConn(in, out)
 	calls := &http.Server{Handler: s.routes(), ErrorLog: log.New(io.Discard, "", 0), MaxHeaderBytes: 16 << 20} //nolint:gosec // its only client is the controller
 	calls.Protocols, calls.HTTP2 = protocol()
@@ -49,6 +50,7 @@ func (s *server) routes() *http.ServeMux {
 	mux := http.NewServeMux()
 	readFacts.serve(mux, s.facts)
 	readClock.serve(mux, func(context.Context, none) (time.Time, error) { return time.Now(), nil })
+	readUsage.serve(mux, s.usage)
 	writeFiles.serve(mux, s.writeFiles)
 	startProcess.serve(mux, s.start)
 	signalProcess.serve(mux, s.signal)

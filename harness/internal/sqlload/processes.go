@@ -8,7 +8,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/faults"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/run"
 )
@@ -52,12 +51,7 @@ func (p *arguments) startProcesses(ctx context.Context, c *cli.Console, start fa
 			err = p.Nodes.Add(p.Addresses...)
 		}
 	}
-	// An address means what it means to the generators. This machine may have no route to it.
-	if i := slices.IndexFunc(p.Generators, func(h *agent.Host) bool { return !h.IsLocal() }); i >= 0 {
-		for _, node := range p.Nodes {
-			sqladdress.Tunnel(node, p.Generators[i].Dial)
-		}
-	}
+	p.TunnelThroughGenerators()
 	return err
 }
 

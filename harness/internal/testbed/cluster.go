@@ -54,11 +54,12 @@ type Node struct {
 	ownSQL    string // the address on which its last process listened for clients
 }
 
-func (f *Cluster) host(i int) *agent.Host { return f.Hosts[(i-1)%len(f.Hosts)] }
+// Host returns the host of node i.
+func (f *Cluster) Host(i int) *agent.Host { return f.Hosts[(i-1)%len(f.Hosts)] }
 
 // dataDir returns the data directory of node i on its host.
 func (f *Cluster) dataDir(i int) string {
-	return filepath.Join(cmp.Or(f.Dir, f.host(i).Dir), fmt.Sprint("node", i))
+	return filepath.Join(cmp.Or(f.Dir, f.Host(i).Dir), fmt.Sprint("node", i))
 }
 
 // Add starts another node, which joins the cluster, and waits until it serves clients.
@@ -104,13 +105,14 @@ func (f *Cluster) Launch(i int) (err error) {
 	if f.TestFaults {
 		args = append(args, "--"+server.TestFaultsFlag)
 	}
-	if m.Process, err = f.host(i).Run(agent.Invocation{Program: m.Program, Args: args, Env: f.Env}, &m.Log); err != nil {
+	if m.Process, err = f.Host(i).Run(agent.Invocation{Program: m.Program, Args: args, Env: f.Env}, &m.Log); err != nil {
 		return err
 	}
 	m.lines = make(chan string)
 	go func(from io.Reader, to chan<- string) {
 		defer close(to)
-		for lines := bufio.NewScanner(from); lines.Scan(); {
+		lines := bufio.NewScanner(from)
+		for lines.Buffer(nil, 16<<20); lines.Scan(); { // an answer can have a histogram
 			to <- lines.Text()
 		}
 	}(m.Process.Stdout, m.lines)
@@ -119,7 +121,7 @@ func (f *Cluster) Launch(i int) (err error) {
 
 // placeNode chooses the addresses of node i, and points its relay at it. It returns their flags.
 func (f *Cluster) placeNode(i int) (flags []string, err error) {
-	ctx, m, h := context.Background(), f.Nodes[i-1], f.host(i)
+	ctx, m, h := context.Background(), f.Nodes[i-1], f.Host(i)
 	listen, relay, sql := m.Advertised, "127.0.0.1:0", "127.0.0.1:0"
 	if f.network != nil {
 		listen, relay, sql = f.port(i, peerPort), f.port(i, peerPort), f.port(i, sqlPort)
@@ -153,7 +155,7 @@ func (f *Cluster) AwaitServing(i int) bool {
 			break
 		}
 	}
-	if addresses["ready"] == "yes" && m.route(f.host(i), addresses["sql"], addresses["http"]) == nil {
+	if addresses["ready"] == "yes" && m.route(f.Host(i), addresses["sql"], addresses["http"]) == nil {
 		return true
 	}
 	f.Kill(i)
@@ -207,16 +209,31 @@ func (f *Cluster) ShutDown(i int) error {
 	return errors.Join(m.Process.Signal(agent.Terminate), m.Reap())
 }
 
-// Inject injects a fault of package nodefault into a node with TestFaults. It returns how often the previous faults
-// were triggered.
-func (f *Cluster) Inject(i int, fault string) (affected int, err error) {
+// Ask writes a line to the standard input of node i, and returns the next line of its output.
+func (f *Cluster) Ask(i int, line string) (string, error) {
 	m := f.Nodes[i-1]
-	if _, err := fmt.Fprintln(m.Process.Stdin, fault); err != nil {
-		return 0, fmt.Errorf("node %d: %w", i, err)
+	if _, err := fmt.Fprintln(m.Process.Stdin, line); err != nil {
+		return "", fmt.Errorf("node %d: %w", i, err)
 	}
 	answer, ok := <-m.lines
 	if !ok {
-		return 0, fmt.Errorf("node %d has ended", i)
+		return "", fmt.Errorf("node %d has ended", i)
+	}
+	return answer, nil
+}
+
+// LastLogLines returns the end of the node's log.
+func (m *Node) LastLogLines() string {
+	lines := strings.Split(strings.TrimSpace(m.Log.String()), "\n")
+	return strings.Join(lines[max(0, len(lines)-10):], "\n")
+}
+
+// Inject injects a fault of package nodefault into a node with TestFaults. It returns how often the previous faults
+// were triggered.
+func (f *Cluster) Inject(i int, fault string) (affected int, err error) {
+	answer, err := f.Ask(i, fault)
+	if err != nil {
+		return 0, err
 	}
 	if _, err := fmt.Sscanf(answer, "affected %d", &affected); err != nil {
 		return 0, fmt.Errorf("node %d: %s: %s", i, fault, answer)
@@ -259,7 +276,7 @@ func (f *Cluster) SQLAddress(i int) (string, error) {
 // SetCut cuts or heals the link from one node to another. Both relays carry it: each has the connections that its own node has accepted.
 func (f *Cluster) SetCut(from, to int, cut bool) error {
 	ctx, l := context.Background(), agent.Link{From: uint64(from), To: uint64(to)}
-	return errors.Join(f.host(from).Cut(ctx, l, cut), f.host(to).Cut(ctx, l, cut))
+	return errors.Join(f.Host(from).Cut(ctx, l, cut), f.Host(to).Cut(ctx, l, cut))
 }
 
 // MetricsAddresses returns a function that returns the HTTP address of each current node, "" while it is down.

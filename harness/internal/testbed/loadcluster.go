@@ -5,15 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"runtime"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/phantomdb/phantomdb/harness/fault"
-	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/node/admin"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/faults"
@@ -27,53 +24,13 @@ type loadCluster struct {
 	affected int   // since the last call of Affected
 }
 
-// startHosts starts the agents of a cluster, by default one on this machine.
-func startHosts(ctx context.Context, specs agent.Specs) (agent.Hosts, error) {
-	if runtime.GOOS == "windows" {
-		return nil, errors.New("to start nodes needs the signals of Linux or macOS")
-	}
-	if len(specs) == 0 {
-		specs = agent.Specs{{Name: agent.Local}}
-	}
-	return agent.StartAll(ctx, specs)
-}
-
-// Start starts a cluster with temporary data. Before, it prints the facts of the hosts that the layout names, and checks them.
+// Start starts a cluster of this binary for a load.
 func Start(ctx context.Context, c *cli.Console, o faults.Options) (faults.Cluster, error) {
-	hosts, err := startHosts(ctx, o.Hosts)
+	f, err := StartCluster(ctx, c, o, "")
 	if err != nil {
-		return nil, err
-	}
-	f := &Cluster{Hosts: hosts, Flags: o.Flags, IsRelayed: o.IsFaulty || o.Latency > 0, Latency: o.Latency, TestFaults: o.IsFaulty, keepPorts: true}
-	if len(o.Hosts) > 0 {
-		hosts.Describe(c, c.Err, "host")
-		err = checkDisks(hosts)
-	}
-	if o.Hosts.HasRemote() || o.HasRemoteClients {
-		err = errors.Join(err, f.openNetwork(ctx, o.Size(), o.FirstPort()))
-	}
-	stop := context.AfterFunc(ctx, hosts.Close) // a node may wait for others for ever
-	for err == nil && len(f.Nodes) < o.Size() {
-		err = f.Add()
-	}
-	if !stop() {
-		err = context.Cause(ctx)
-	}
-	if err != nil {
-		f.Close()
 		return nil, err
 	}
 	return &loadCluster{Cluster: f}, nil
-}
-
-// Addresses returns the SQL address of each node, including the last address of a node that is down.
-func (c *loadCluster) Addresses() (all []string) {
-	for _, m := range c.Nodes {
-		m.mu.Lock()
-		all = append(all, c.clientAddress(m.ownSQL))
-		m.mu.Unlock()
-	}
-	return all
 }
 
 // Recover implements faults.Cluster. It restarts the nodes that have exited unexpectedly, returns their last log
@@ -84,8 +41,7 @@ func (c *loadCluster) Recover(ctx context.Context) error {
 		if m.Process == nil || !m.hasEnded() {
 			continue
 		}
-		lines := strings.Split(strings.TrimSpace(m.Log.String()), "\n")
-		errs = append(errs, fmt.Errorf("node %d has exited unexpectedly; its last log lines:\n%s", i+1, strings.Join(lines[max(0, len(lines)-10):], "\n")))
+		errs = append(errs, fmt.Errorf("node %d has exited unexpectedly; its last log lines:\n%s", i+1, m.LastLogLines()))
 		c.Kill(i + 1)
 		errs = append(errs, c.Start(i+1))
 	}

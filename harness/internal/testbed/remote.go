@@ -41,9 +41,9 @@ const (
 
 // port returns an address of node i. Nodes with the same IP address have consecutive ports.
 func (f *Cluster) port(i, which int) string {
-	ip, port := f.host(i).Address, f.network.firstPort+which
+	ip, port := f.Host(i).Address, f.network.firstPort+which
 	for earlier := 1; earlier < i; earlier++ {
-		if f.host(earlier).Address == ip {
+		if f.Host(earlier).Address == ip {
 			port += agent.PortsPerNode
 		}
 	}
@@ -102,7 +102,7 @@ func checkClocks(hosts agent.Hosts) error {
 func (f *Cluster) checkPorts(ctx context.Context, nodes int) error {
 	var errs []error
 	for i := 1; i <= nodes; i++ {
-		release, err := f.host(i).HoldPorts(ctx, []string{f.port(i, peerPort), f.port(i, sqlPort)})
+		release, err := f.Host(i).HoldPorts(ctx, []string{f.port(i, peerPort), f.port(i, sqlPort)})
 		if err != nil {
 			errs = append(errs, fmt.Errorf("%w: choose other ports with --port", err))
 			continue
@@ -119,7 +119,7 @@ func (f *Cluster) checkPorts(ctx context.Context, nodes int) error {
 			for i := 1; i <= nodes; i++ {
 				conn, err := from.Dial(ctx, "tcp", f.port(i, peerPort))
 				if err != nil {
-					errs[j] = fmt.Errorf("%w: open that port of %s, or name an address that other hosts reach, such as %[2]s=10.0.0.1", err, f.host(i).Name)
+					errs[j] = fmt.Errorf("%w: open that port of %s, or name an address that other hosts reach, such as %[2]s=10.0.0.1", err, f.Host(i).Name)
 					return
 				}
 				_ = conn.Close()
@@ -132,7 +132,7 @@ func (f *Cluster) checkPorts(ctx context.Context, nodes int) error {
 
 // writeCredentials gives node i its certificate and the file of users, and returns the flags that name them.
 func (f *Cluster) writeCredentials(i int) (flags []string, err error) {
-	h, dir := f.host(i), fmt.Sprint("certs", i)
+	h, dir := f.Host(i), fmt.Sprint("certs", i)
 	certs, err := f.network.issue(uint64(i), h.Address)
 	if err != nil {
 		return nil, err

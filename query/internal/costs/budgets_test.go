@@ -48,6 +48,7 @@ func TestBudgets(t *testing.T) {
 			}
 		})
 	}
+	t.Run("round-trips", func(t *testing.T) { checkRoundTrips(t, file) })
 	t.Run("mirrors", func(t *testing.T) {
 		counts := measureWriteBesideMirrors(t)
 		file.CheckSizes(t, "write-beside-mirrors", counts[0], counts[1])

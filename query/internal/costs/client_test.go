@@ -50,6 +50,7 @@ func execution(name string, args []any) []pgproto3.FrontendMessage {
 type client struct {
 	c          *testCluster
 	level      string
+	node       int
 	listener   *listener
 	conn, far  *conn
 	statements map[string]string // names of prepared statements by their SQL
@@ -58,14 +59,16 @@ type client struct {
 }
 
 // newClient returns a client whose sessions have an isolation level. It is not connected.
-func (c *testCluster) newClient(level string) *client {
-	return &client{c: c, level: level, responses: make([]byte, 0, 64<<10)}
+func (c *testCluster) newClient(level string) *client { return c.newClientAt(len(c.nodes)-1, level) }
+
+func (c *testCluster) newClientAt(node int, level string) *client {
+	return &client{c: c, node: node, level: level, responses: make([]byte, 0, 64<<10)}
 }
 
 // open creates a connection that the server has yet to accept, and returns the exchange that starts a session on it.
 func (cl *client) open() exchange {
 	var err error
-	cl.listener, cl.conn, cl.far, err = cl.c.net.newConnection(sqlAddress)
+	cl.listener, cl.conn, cl.far, err = cl.c.net.newConnection(sqlAddress(cl.node))
 	require.NoError(cl.c.t, err)
 	cl.conn.uncounted, cl.statements = true, map[string]string{}
 	return newExchange("authenticated", &pgproto3.StartupMessage{
@@ -113,23 +116,38 @@ func (cl *client) isReady() bool {
 
 // send sends each request after the nodes have finished the one before.
 func (cl *client) send(list []exchange) {
+	cl.sent = list
+	for _, e := range list {
+		cl.write(e)
+		cl.receive()
+	}
+}
+
+func (cl *client) write(e exchange) {
 	if cl.far != nil {
 		if err := cl.listener.offer(cl.c.t.Context(), cl.far); err != nil {
 			cl.c.t.Fatal(err)
 		}
 		cl.far = nil
 	}
-	cl.sent = list
-	for _, e := range list {
-		if _, err := cl.conn.Write(e.request); err != nil {
-			cl.c.t.Fatal(err)
-		}
-		cl.receive()
+	if _, err := cl.conn.Write(e.request); err != nil {
+		cl.c.t.Fatal(err)
 	}
+}
+
+// exchangeBytes delivers the held bytes of the client's own connection, takes the responses, and reports whether there were any.
+func (cl *client) exchangeBytes() bool {
+	hasMoved := cl.conn.deliver()
+	cl.poll()
+	return hasMoved
 }
 
 func (cl *client) receive() {
 	cl.c.settle()
+	cl.poll()
+}
+
+func (cl *client) poll() {
 	have := len(cl.responses)
 	cl.responses = cl.responses[:have+cl.conn.poll(cl.responses[have:cap(cl.responses)])]
 }

@@ -20,8 +20,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn/testdata/reads"
 )
 
-// sqlAddress is where the last node serves SQL. Like all addresses here, it exists only in the network in memory.
-const sqlAddress = "127.0.0.1:5432"
+// sqlAddress is where a node, from 0, serves SQL. Like all addresses here, it exists only in the network in memory.
+func sqlAddress(node int) string { return fmt.Sprint("127.0.0.1:", 5432+node) }
 
 // A testCluster is a cluster in a synctest bubble. Its first node leads all shards, and clients connect to the last one. So
 // on three nodes each request to a shard costs messages.
@@ -31,23 +31,34 @@ type testCluster struct {
 	disks []*disk
 	nodes []*phantomdb.Node
 	txns  *txn.Client // of the first node, for preparations that SQL cannot do
+	tries int         // of operations whose round trips are counted
 	// moreCounters are counted in addition to those of all paths.
 	moreCounters map[string]func() int64
 }
 
 // startCluster starts the nodes and the SQL server. They stop at the end of the test.
 func startCluster(t *testing.T, nodes int) *testCluster {
+	return startClusterWith(t, nodes, phantomdb.Options{})
+}
+
+func startClusterWith(t *testing.T, nodes int, o phantomdb.Options) *testCluster {
 	c := &testCluster{t: t, net: &network{listeners: map[string]*listener{}}}
 	t.Cleanup(sockets.Replace(c.net))
 	for range nodes {
-		c.startNode()
+		c.startNode(o)
 	}
 	var err error
 	c.txns, err = txn.NewClient(c.nodes[0].Cluster(), c.nodes[0].Participant(), txn.ClientOptions{})
 	require.NoError(t, err)
-	server, err := pgwire.New(c.nodes[nodes-1].Engine(), pgwire.Options{Logger: slog.New(slog.DiscardHandler)})
+	c.serveSQL(nodes - 1)
+	return c
+}
+
+func (c *testCluster) serveSQL(node int) {
+	t := c.t
+	server, err := pgwire.New(c.nodes[node].Engine(), pgwire.Options{Logger: slog.New(slog.DiscardHandler)})
 	require.NoError(t, err)
-	l, err := c.net.Listen(sqlAddress)
+	l, err := c.net.Listen(sqlAddress(node))
 	require.NoError(t, err)
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(l) }()
@@ -58,15 +69,12 @@ func startCluster(t *testing.T, nodes int) *testCluster {
 		require.NoError(t, server.Shutdown(ctx))
 		require.NoError(t, <-served)
 	})
-	return c
 }
 
-func (c *testCluster) startNode() {
+func (c *testCluster) startNode(o phantomdb.Options) {
 	d := newDisk()
-	o := phantomdb.Options{
-		Dir: c.t.TempDir(), FS: d.FS, Listen: fmt.Sprintf("127.0.0.1:%d", 7401+len(c.nodes)),
-		MemoryBytes: 4 << 30, // the default depends on the machine
-	}
+	o.Dir, o.FS, o.Listen = c.t.TempDir(), d.FS, fmt.Sprintf("127.0.0.1:%d", 7401+len(c.nodes))
+	o.MemoryBytes = 4 << 30 // the default depends on the machine
 	if len(c.nodes) > 0 {
 		o.Join = []string{c.nodes[0].Cluster().Address()}
 	}

@@ -89,6 +89,30 @@ func (n *network) deliverNext() bool {
 	return false
 }
 
+// deliverAll delivers the held bytes of all pipes, and reports whether there were any.
+func (n *network) deliverAll() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return deliverHeld(n.pipes...)
+}
+
+// deliver is deliverAll for one connection.
+func (c *conn) deliver() bool {
+	c.n.mu.Lock()
+	defer c.n.mu.Unlock()
+	return deliverHeld(c.in, c.out)
+}
+
+func deliverHeld(pipes ...*pipe) (hadAny bool) {
+	for _, p := range pipes {
+		if p.arrived < len(p.buf) {
+			p.deliver()
+			hadAny = true
+		}
+	}
+	return hadAny
+}
+
 // countWrites returns the number of calls of Write.
 func (n *network) countWrites() int64 {
 	n.mu.Lock()

@@ -21,13 +21,14 @@ const (
 type Reading struct {
 	processors int
 	total      time.Duration // idle or not
+	own        time.Duration
 	others     time.Duration // of other processes, and of other guests of the hypervisor
 }
 
 // parseStat sums up the lines of /proc/stat for the allowed processors. own is the CPU time of this process.
 func parseStat(text string, allowed func(cpu int) bool, own time.Duration) Reading {
 	const idle, iowait, steal = 4, 5, 8 // the fields after steal are parts of earlier ones
-	r := Reading{others: -own}
+	r := Reading{own: own, others: -own}
 	for line := range strings.Lines(text) {
 		f := strings.Fields(line)
 		if len(f) <= steal || !strings.HasPrefix(line, "cpu") {
@@ -46,6 +47,9 @@ func parseStat(text string, allowed func(cpu int) bool, own time.Duration) Readi
 	}
 	return r
 }
+
+// Times returns the time in which the processors were busy, and their whole time.
+func (r Reading) Times() (busy, all time.Duration) { return r.own + r.others, r.total }
 
 // OthersSince returns the share of this process's GOMAXPROCS processors that other programs took since an earlier reading.
 // They take nothing while they leave that many free, as on the large host of a small container. ok is false if a reading

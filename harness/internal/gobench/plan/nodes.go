@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -19,10 +20,26 @@ type nodeCurve struct {
 	work map[int]float64 // by the number of nodes
 }
 
-// findNodeCurve returns the curve with most sizes in some results: one of phantom scale, or one of runs of phantom load whose nodes
+// findNodeCurve returns the curve with most sizes in some results: one of phantom scale, or of phantom validate or load whose nodes
 // reported their CPU time. With a machine for each node, the busiest node limits the throughput of such a load.
 func findNodeCurve(set *results.Set) (*nodeCurve, error) {
 	var curves []*nodeCurve
+	for _, row := range set.Rows() {
+		script, _ := row.Samples[0].Key("script")
+		script = cmp.Or(script, row.Samples[0].Base)
+		size, _ := row.Samples[0].Key("nodes")
+		nodes, _ := strconv.Atoi(size)
+		if busiest := row.Median("busiest-cpu-ns/op"); busiest > 0 && nodes > 0 {
+			i := slices.IndexFunc(curves, func(c *nodeCurve) bool { return c.name == script })
+			if i < 0 {
+				i, curves = len(curves), append(curves, &nodeCurve{script, map[int]float64{}})
+			}
+			curves[i].work[nodes] = 1e9 / busiest
+			if cpus, _ := row.Samples[0].Key("cpus"); cpus == "own" { // phantom validate has measured it
+				curves[i].work[nodes] = row.Median("ops/s")
+			}
+		}
+	}
 	for _, c := range scale.Curves(set, nil) {
 		if c.Axis == scale.Nodes {
 			curve := &nodeCurve{c.Name, map[int]float64{}}
@@ -32,21 +49,9 @@ func findNodeCurve(set *results.Set) (*nodeCurve, error) {
 			curves = append(curves, curve)
 		}
 	}
-	for _, row := range set.Rows() {
-		script, _ := row.Samples[0].Key("script")
-		size, _ := row.Samples[0].Key("nodes")
-		nodes, _ := strconv.Atoi(size)
-		if busiest := row.Median("busiest-cpu-ns/op"); busiest > 0 && nodes > 0 {
-			i := slices.IndexFunc(curves, func(c *nodeCurve) bool { return c.name == script })
-			if i < 0 {
-				i, curves = len(curves), append(curves, &nodeCurve{script, map[int]float64{}})
-			}
-			curves[i].work[nodes] = 1e9 / busiest
-		}
-	}
 	curves = slices.DeleteFunc(curves, func(c *nodeCurve) bool { return len(c.work) < 2 })
 	if len(curves) == 0 {
-		return nil, errors.New("no scaling curve: expected the results of phantom scale, or of phantom load with --rate and --metrics on clusters of two sizes or more")
+		return nil, errors.New("no scaling curve: expected the results of phantom scale, of phantom validate --hosts, or of phantom load with --rate and --metrics on clusters of two sizes or more")
 	}
 	return slices.MaxFunc(curves, func(a, b *nodeCurve) int { return len(a.work) - len(b.work) }), nil
 }

@@ -9,6 +9,9 @@ import (
 
 // build builds the test binaries of the suites, and finds out what their cases are called with the options.
 func (v *validation) build(ctx context.Context) error {
+	if v.names = map[benchmark]string{}; v.options.isHosted() {
+		return nil
+	}
 	var all []benchmark
 	for _, s := range v.options.suites() {
 		all = append(all, s.cases...)
@@ -20,7 +23,6 @@ func (v *validation) build(ctx context.Context) error {
 		return fmt.Errorf("the suites in %s do not build: %w", v.source.Dir, err)
 	}
 	listed := map[string][]string{} // by the directory of the package
-	v.names = map[benchmark]string{}
 	for _, b := range all {
 		if listed[b.dir] == nil {
 			var err error

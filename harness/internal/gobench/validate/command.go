@@ -1,10 +1,13 @@
 package validate
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"time"
 
@@ -14,14 +17,20 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
+	"github.com/phantomdb/phantomdb/harness/report"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
 // Command returns the command validate.
-func Command() *cli.Command { return cli.StopOnHangup(command(ownStamp(), othersShare)) }
+func Command(processes MeasureProcesses) *cli.Command {
+	if runtime.GOOS == "windows" { // it lacks the signals for nodes
+		processes = nil
+	}
+	return cli.StopOnHangup(command(ownStamp(), othersShare, processes))
+}
 
-// command returns the command of a binary with a stamp. others measures the load of other programs.
-func command(own stamp, others func(context.Context) float64) *cli.Command {
+// command returns the command of a binary with a stamp. others measures the load of other programs. processes may be nil.
+func command(own stamp, others func(context.Context) float64, processes MeasureProcesses) *cli.Command {
 	return &cli.Command{
 		Name: "validate", Usage: "[ADDRESS...] [flags]",
 		Summary: "measure PhantomDB and judge it by its eleven baselines",
@@ -31,7 +40,7 @@ func command(own stamp, others func(context.Context) float64) *cli.Command {
 			if err != nil {
 				return cli.StatusOf(err)
 			}
-			return (&validation{console: c, options: o, own: own, others: others}).run(ctx)
+			return (&validation{console: c, options: o, own: own, others: others, processes: processes}).run(ctx)
 		},
 	}
 }
@@ -49,7 +58,14 @@ verdicts of the other modes are indicative; quick takes up to two minutes. A tim
 that misses its baseline while other programs keep the machine busy has the
 verdict "busy machine".
 
-Validate needs Go, and a C compiler for the fast SQL parser. In a clone of
+These eleven rows measure the layers, with all nodes in one process. Four more rows
+measure transactions and queries by SQL, on three processes of this machine.
+
+With --hosts all eleven are measured on processes of this binary: on other machines
+by ssh or in pods, or on this one with local. That needs no Go. Scaling beyond the
+hosts, or on shared CPUs, is marked as a model.
+
+Otherwise validate needs Go, and a C compiler for the fast SQL parser. In a clone of
 PhantomDB it measures the working tree, and elsewhere the source of its own version.
 
 With the SQL addresses of a running cluster, one for each node, as arguments or in
@@ -61,11 +77,13 @@ Examples:
   {program} validate
   {program} validate --mode quick
   {program} validate --nodes 10 --clients 50 --duration 30s --out ten
+  {program} validate --hosts db1,db2,db3,db4,db5,db6 --generators g1,g2
+  {program} validate --hosts local --nodes 3 --latency 2ms
   {program} validate --against old/results.txt
   {program} validate postgres://me@db1:5432/shop postgres://me@db2:5432/shop
 
 Exit status: 0 if all baselines that apply are met; 1 if one is missed or a
-benchmark fails; 2 for bad input or a source that does not build; 3 if none is
+benchmark fails; 2 for bad input or hosts, or a source that does not build; 3 if none is
 missed and one is a known miss, within noise, not measured or measured on a busy
 machine, and for indicative verdicts; 130 after an interrupt.
 `
@@ -77,16 +95,23 @@ type validation struct {
 	own     stamp
 	others  func(context.Context) float64
 	display *cli.Progress
+	// processes is nil if nothing is measured on processes.
+	processes MeasureProcesses
 
-	out, scratch string                     // absolute: the directory of --out, and a temporary one for the test binaries
-	source       *runner.Side               // the module from which the suites are built
-	deployment   *deployment                // nil without addresses
-	entries      map[string]*baseline.Entry // the baselines of the source, by name
-	earlier      *results.Set               // of --against; nil without
-	names        map[benchmark]string       // of the cases, with the options
-	othersBefore float64                    // share of the CPU time that other programs took before the first step
-	failures     []failure
-	drifts       []string // leaks and drift that the long-running mode has found
+	out, scratch   string                     // absolute: the directory of --out, and a temporary one for the test binaries
+	source         *runner.Side               // the module from which the suites are built
+	deployment     *deployment                // nil without addresses
+	entries        map[string]*baseline.Entry // the baselines of the source, by name
+	processEntries map[string]*baseline.Entry
+	earlier        *results.Set         // of --against; nil without
+	names          map[benchmark]string // of the cases, with the options
+	othersBefore   float64              // share of the CPU time that other programs took before the first step
+	began          time.Time
+	quota          machineload.Quota
+	throttled      float64        // share of its periods in which the quota stopped the benchmarks
+	timeline       []report.Panel // of the processes
+	failures       []failure
+	drifts         []string // leaks and drift that the long-running mode has found
 }
 
 // path returns the path of a file in --out.
@@ -124,12 +149,14 @@ func (v *validation) validate(ctx context.Context) (*record, error) {
 	if err := v.build(ctx); err != nil {
 		return nil, err
 	}
-	start := time.Now()
+	if v.began = time.Now(); v.processes != nil {
+		v.nameProcessCases()
+	}
 	if err := v.measure(ctx); err != nil {
 		return nil, err
 	}
 	v.display.SetText("judging, after")
-	return v.conclude(time.Since(start))
+	return v.conclude(time.Since(v.began))
 }
 
 // prepare checks all input, so that a mistake does not cost a build, and finds the source and its baselines.
@@ -139,7 +166,11 @@ func (v *validation) prepare(ctx context.Context) (err error) {
 			return err
 		}
 	}
+	if v.options.isHosted() && v.processes == nil {
+		return errors.New("--hosts needs Linux or macOS")
+	}
 	if v.options.isDeployed() {
+		v.processes = nil
 		if v.deployment, err = openDeployment(ctx, v.options.addresses); err != nil {
 			return err
 		}
@@ -152,6 +183,10 @@ func (v *validation) prepare(ctx context.Context) (err error) {
 		return fmt.Errorf("--out: %w", err)
 	}
 	if err := v.checkOut(); err != nil {
+		return err
+	}
+	if v.processEntries, err = loadProcessBaselines(); err != nil || v.options.isHosted() {
+		v.source = &runner.Side{Title: cmp.Or(v.own.version, v.own.revision, "(devel)")}
 		return err
 	}
 	if v.scratch, err = os.MkdirTemp("", "phantom-validate-"); err != nil {

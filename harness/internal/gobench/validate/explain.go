@@ -16,6 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
 	"github.com/phantomdb/phantomdb/harness/internal/base/program"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
@@ -52,6 +53,8 @@ func (r *record) findings() (all []finding.Finding) {
 type diagnosis struct {
 	cause           string
 	recommendations []recommendation
+	// isFault says that one part is out of order. That explains more than a lack of CPUs, which small machines always have.
+	isFault bool
 }
 
 const maxRecommendations = 3
@@ -68,14 +71,22 @@ func (v *validation) explain(r *record, set *results.Set) error {
 	}
 	rows := slices.DeleteFunc(slices.Clone(r.Rows), func(x *row) bool { return x.Value == nil })
 	slices.SortStableFunc(rows, func(a, b *row) int { return cmp.Compare(a.headroom(), b.headroom()) })
-	r.Recommendations = []recommendation{}
+	tightest, diagnoses := slices.Clone(rows), map[*row]diagnosis{}
 	for _, x := range rows {
-		d, err := v.diagnose(x, set, profiles)
-		if err != nil {
+		var err error
+		if diagnoses[x], err = v.diagnose(x, set, profiles); err != nil {
 			return err
 		}
+	}
+	slices.SortStableFunc(rows, func(a, b *row) int { return a.rank(diagnoses[a]) - b.rank(diagnoses[b]) })
+	r.Recommendations = []recommendation{}
+	for _, x := range rows {
+		d, state := diagnoses[x], "misses its baseline"
+		if x == tightest[0] {
+			state = "has the least headroom"
+		}
 		if r.Bottleneck == nil {
-			r.Bottleneck = &bottleneck{x.Baseline, fmt.Sprintf("%s, has the least headroom (%s, baseline %s).", x.title(), x.valueText(), x.limitText()), d.cause}
+			r.Bottleneck = &bottleneck{x.Baseline, fmt.Sprintf("%s, %s (%s, baseline %s).", x.title(), state, x.valueText(), x.limitText()), d.cause}
 		}
 		for _, one := range d.recommendations {
 			isKnown := slices.ContainsFunc(r.Recommendations, func(known recommendation) bool { return known.Action == one.Action })
@@ -87,6 +98,20 @@ func (v *validation) explain(r *record, set *results.Set) error {
 	return nil
 }
 
+// rank orders the misses before the other rows: those of a fault, other measured ones, and those of a model, whose value can be far from
+// its limit.
+func (r *row) rank(d diagnosis) int {
+	switch {
+	case r.Verdict != baseline.Miss:
+		return 3
+	case r.IsModel:
+		return 2
+	case !d.isFault:
+		return 1
+	}
+	return 0
+}
+
 // diagnose explains a row that has a value.
 func (v *validation) diagnose(x *row, set *results.Set, profiles *artifact.Tree) (diagnosis, error) {
 	rows := slices.DeleteFunc(set.Rows(), func(r *results.Row) bool {
@@ -94,11 +119,16 @@ func (v *validation) diagnose(x *row, set *results.Set, profiles *artifact.Tree)
 	})
 	switch {
 	case x.Verdict == baseline.Busy:
-		return diagnosis{"Other programs kept the CPUs busy.", []recommendation{{
+		return diagnosis{cause: "Other programs kept the CPUs busy.", recommendations: []recommendation{{
 			Action: "Stop other programs, or use another machine, and validate again.", Evidence: []string{strings.Split(x.Note, ": ")[0]},
 		}}}, nil
+	case x.benchmark.isOnProcesses():
+		return v.diagnoseProcesses(x, set), nil
 	case x.benchmark.role == study:
 		return diagnoseScaling(rows), nil
+	case x.Verdict != baseline.Pass && v.throttled >= machineload.Busy && !v.options.isDeployed():
+		cause := quotaCause(v.quota.CPUs, v.throttled)
+		return diagnosis{cause: cause, recommendations: []recommendation{{Action: quotaAdvice(v.quota.CPUs, max(1/x.headroom(), 1)), Evidence: []string{strings.TrimSuffix(cause, ".")}}}}, nil
 	}
 	c := &advice.Case{Row: rows[slices.IndexFunc(rows, func(r *results.Row) bool { return r.Name == x.Benchmark })]}
 	if err := addProfiles(c, profiles); err != nil {

@@ -24,9 +24,10 @@ type fakeMachine struct {
 	variables map[string]string
 	others    float64 // share of other programs before the run
 	// values can replace the values of a case's line. "fail" makes the case fail.
-	values func(name string) string
-	runs   []fakeRun
-	builds int
+	values    func(name string) string
+	runs      []fakeRun
+	builds    int
+	processes MeasureProcesses
 }
 
 // A fakeRun is a process that measured a case.
@@ -48,7 +49,7 @@ func (m *fakeMachine) validate(ctx context.Context, t *testing.T, args ...string
 	var out, errs strings.Builder
 	c := &cli.Console{Out: &out, Err: &errs, Getenv: func(name string) string { return m.variables[name] }, Program: m.program}
 	c.GoTest = func(context.Context, []string, []string, io.Writer) (int, error) { m.builds++; return 0, nil }
-	cmd := command(stamp{}, func(context.Context) float64 { return m.others })
+	cmd := command(stamp{}, func(context.Context) float64 { return m.others }, m.processes)
 	o.status = cmd.Run(ctx, c, cmd, append([]string{"--out", o.dir}, args...))
 	o.stdout, o.stderr = out.String(), errs.String()
 	return o

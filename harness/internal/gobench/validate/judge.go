@@ -20,7 +20,9 @@ type row struct {
 	Subject  string `json:"subject"`
 	Quantity string `json:"quantity"`
 	baseline.Statement
-	Change *change `json:"change,omitempty"`
+	// IsModel says that the value comes from a model, which the note describes.
+	IsModel bool    `json:"model,omitempty"`
+	Change  *change `json:"change,omitempty"`
 
 	benchmark benchmark // that measured it; zero if none can
 	finding   baseline.Finding
@@ -48,16 +50,21 @@ func loadBaselines(dir string) (map[string]*baseline.Entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	entries := map[string]*baseline.Entry{}
-	for _, e := range list {
-		entries[e.Name] = e
-	}
-	for _, c := range criteria {
+	entries := byName(list)
+	for _, c := range append(criteria, criterion{entry: gainEntry}) {
 		if entries[c.entry] == nil {
 			return nil, fmt.Errorf("%s has no baseline %s", dir, c.entry)
 		}
 	}
 	return entries, nil
+}
+
+func byName(list []*baseline.Entry) map[string]*baseline.Entry {
+	entries := map[string]*baseline.Entry{}
+	for _, e := range list {
+		entries[e.Name] = e
+	}
+	return entries
 }
 
 // Table returns the table of a standard validation with the default parameters, for its stored results and a directory of baselines.
@@ -70,6 +77,12 @@ func Table(set *results.Set, baselines string) (string, error) {
 	for _, c := range criteria {
 		v.names[c.local] = c.local.name
 	}
+	if slices.ContainsFunc(set.Samples, func(s *results.Sample) bool { return s.Base == ProcessTransactions }) {
+		if v.processEntries, err = loadProcessBaselines(); err != nil {
+			return "", err
+		}
+		v.nameProcessCases()
+	}
 	var text strings.Builder
 	(&record{Rows: v.judge(set)}).table().Write(&cli.Console{}, &text)
 	return text.String(), nil
@@ -77,34 +90,76 @@ func Table(set *results.Set, baselines string) (string, error) {
 
 // judge returns the rows of all criteria for a set of results.
 func (v *validation) judge(set *results.Set) (rows []*row) {
+	var endToEnd []*row
 	for _, c := range criteria {
-		r := &row{Subject: c.subject, Quantity: c.quantity, benchmark: c.local}
-		if v.options.isDeployed() {
-			r.benchmark = c.deployed
+		onProcesses := processCases[c.local]
+		switch {
+		case v.options.isDeployed():
+			rows = append(rows, v.judgeCriterion(c, c.deployed, set))
+		case v.options.isHosted():
+			rows = append(rows, v.judgeCriterion(c, onProcesses, set))
+		default:
+			rows = append(rows, v.judgeCriterion(c, c.local, set))
+			if c.deployed != (benchmark{}) && v.names[onProcesses] != "" {
+				c.subject += ", end to end"
+				endToEnd = append(endToEnd, v.judgeCriterion(c, onProcesses, set))
+			}
 		}
-		// The limit stays. It is applied to the case that ran, whatever its parameters and mode.
-		e := *v.entries[c.entry]
-		e.Modes, e.File = nil, strings.TrimPrefix(e.File, v.source.Dir)[1:]
-		if v.options.mode != harness.ModeStandard {
-			e.Least = 1
-		}
-		if r.benchmark == (benchmark{}) {
-			r.finding = baseline.Finding{Entry: &e, Row: e.Bench, Verdict: baseline.NotApplicable, Note: "a client cannot measure it"}
-		} else {
-			e.Package, e.Bench = r.benchmark.importPath(), v.names[r.benchmark]
-			r.finding = worst(baseline.Judge([]*baseline.Entry{&e}, set))
-			v.amend(&r.finding, r.benchmark)
-		}
-		r.Statement = r.finding.Statement()
-		rows = append(rows, r)
 	}
-	return rows
+	return append(rows, endToEnd...)
+}
+
+// judgeCriterion returns the row of a criterion that a benchmark has measured.
+func (v *validation) judgeCriterion(c criterion, b benchmark, set *results.Set) *row {
+	r := &row{Subject: c.subject, Quantity: c.quantity, benchmark: b}
+	r.finding, r.IsModel = v.judgeEntry(c.entry, b, set)
+	if c.entry == lossEntry && b != (benchmark{}) {
+		// A loss per node cannot show that a large cluster has stopped growing, so the row also stands for the marginal gain.
+		if gain, _ := v.judgeEntry(gainEntry, b, set); slices.Index(severity, gain.Verdict) < slices.Index(severity, r.finding.Verdict) {
+			r.finding.Verdict = gain.Verdict
+			r.finding.Note = fmt.Sprintf("an added node brings %s of what a node of three does, expected %s; %s",
+				percent(gain.Summary.Median), percent(gain.Entry.Limit.Value), gain.Note)
+		}
+	}
+	if r.Statement = r.finding.Statement(); b.isOnProcesses() && !v.options.isHosted() {
+		r.Baseline = "end-to-end-" + r.Baseline
+	}
+	return r
+}
+
+// judgeEntry applies the limit of an entry to the case that ran, whatever its parameters and mode.
+func (v *validation) judgeEntry(name string, b benchmark, set *results.Set) (f baseline.Finding, isModel bool) {
+	var e baseline.Entry
+	if b.isOnProcesses() {
+		if e = *v.processEntries[name]; v.options.isHosted() || v.options.layout.Latency > 0 {
+			e.Known = baseline.Limit{}
+		}
+	} else {
+		e = *v.entries[name]
+		e.Modes, e.File = nil, strings.TrimPrefix(e.File, v.source.Dir)[1:]
+	}
+	if v.options.mode != harness.ModeStandard {
+		e.Least = 1
+	}
+	switch {
+	case b == (benchmark{}):
+		return baseline.Finding{Entry: &e, Row: e.Bench, Verdict: baseline.NotApplicable, Note: "a client cannot measure it"}, false
+	case b.isOnProcesses() && b.role == study:
+		f, isModel = judgeScalingOnProcesses(&e, set)
+	default:
+		e.Package, e.Bench = b.importPath(), v.names[b]
+		f = worst(baseline.Judge([]*baseline.Entry{&e}, set))
+	}
+	v.amend(&f, b)
+	return f, isModel
 }
 
 // amend corrects a finding by what only the validation knows.
 func (v *validation) amend(f *baseline.Finding, b benchmark) {
 	switch {
-	case slices.ContainsFunc(v.failures, func(x failure) bool { return strings.HasPrefix(x.Benchmark, b.function()+"/") }):
+	case slices.ContainsFunc(v.failures, func(x failure) bool {
+		return strings.HasPrefix(x.Benchmark, b.function()+"/") || x.Benchmark == processFailure && b.isOnProcesses()
+	}):
 		// Samples before the failure, and the other sizes of the study, are a biased selection.
 		if f.Verdict != baseline.Miss {
 			f.Verdict, f.Note = baseline.Missing, "its benchmark failed"

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -38,11 +39,6 @@ type failure struct {
 // measure runs the steps, and writes their text to resultsFile. After an error or an interrupt the files of an earlier
 // run are unchanged, and the text is beside them.
 func (v *validation) measure(ctx context.Context) error {
-	data, err := v.makeDataDir()
-	if err != nil {
-		return err
-	}
-	defer v.remove(data)
 	if err := os.RemoveAll(v.path(artifactsDir + partialEnd)); err != nil {
 		return err
 	}
@@ -50,25 +46,58 @@ func (v *validation) measure(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("--out: %w", err)
 	}
-	v.probeMachine(ctx)
-	p := &progress{steps: v.schedule(), start: time.Now(), since: time.Now()}
-	v.display.Follow(p.line)
-	for i, s := range p.steps {
-		p.begin(i)
-		text, err := v.runStep(ctx, s, data)
-		if err == nil {
-			_, err = file.WriteString(text)
-		}
-		if err != nil {
-			_, marked := fmt.Fprintf(file, "%s%v after %d of %d steps\n", results.IncompleteMark, err, i, len(p.steps))
-			return errors.Join(err, marked, file.Close())
-		}
+	if err = os.MkdirAll(v.path(artifactsDir+partialEnd, samplesDir), 0o777); err == nil {
+		err = v.measureAll(ctx, file)
+	}
+	if err != nil {
+		return errors.Join(err, file.Close())
 	}
 	// The page and the record of an earlier run must never stand beside these results.
 	for _, name := range []string{artifactsDir, pageFile, recordFile} {
 		err = errors.Join(err, os.RemoveAll(v.path(name)))
 	}
 	return errors.Join(err, os.Rename(v.path(artifactsDir+partialEnd), v.path(artifactsDir)), file.Commit())
+}
+
+// measureAll runs the test binaries, and then the cases on processes. After an error it marks the text as incomplete.
+func (v *validation) measureAll(ctx context.Context, text io.Writer) (err error) {
+	if !v.options.isHosted() {
+		if err := v.runSteps(ctx, text); err != nil || v.processes == nil {
+			return err
+		}
+	}
+	lines, err := v.measureOnProcesses(ctx)
+	if err != nil {
+		lines = fmt.Sprintf("%s%s\n", results.IncompleteMark, strings.ReplaceAll(err.Error(), "\n", "; "))
+	}
+	_, failed := io.WriteString(text, lines)
+	return errors.Join(err, failed)
+}
+
+func (v *validation) runSteps(ctx context.Context, file io.Writer) error {
+	data, err := v.makeDataDir()
+	if err != nil {
+		return err
+	}
+	defer v.remove(data)
+	v.probeMachine(ctx)
+	p := &progress{steps: v.schedule(), start: time.Now(), since: time.Now()}
+	v.display.Follow(p.line)
+	before := machineload.ReadQuota() // the test binaries are in the same control group
+	for i, s := range p.steps {
+		p.begin(i)
+		text, err := v.runStep(ctx, s, data)
+		if err == nil {
+			_, err = io.WriteString(file, text)
+		}
+		if err != nil {
+			_, marked := fmt.Fprintf(file, "%s%v after %d of %d steps\n", results.IncompleteMark, err, i, len(p.steps))
+			return errors.Join(err, marked)
+		}
+	}
+	v.quota = machineload.ReadQuota()
+	v.throttled = v.quota.ThrottledSince(before)
+	return nil
 }
 
 // environment returns the variables of all test binaries.

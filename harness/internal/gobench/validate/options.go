@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/base/bytesize"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 )
@@ -48,6 +49,8 @@ type options struct {
 	duration                                         time.Duration
 	out, against                                     string
 	addresses                                        []string
+	layout                                           agent.Layout // without Nodes
+	generators                                       agent.Specs
 }
 
 // A parameter is a flag whose default is a variable of the harness.
@@ -60,7 +63,7 @@ type parameter struct {
 func (o *options) parameters() []parameter {
 	return []parameter{
 		{"mode", "PHANTOM_MODE", "`mode`: quick, standard, stress or long-running; default: standard", o.setMode},
-		{"nodes", "PHANTOM_NODES", "`number` of nodes, 3 to 49; default: 20", count(&o.nodes, 3, maxNodes)},
+		{"nodes", "PHANTOM_NODES", "`number` of nodes, 3 to 49; default: 20, and with --hosts one on each, or three on a single one", count(&o.nodes, 3, maxNodes)},
 		{"clients", "PHANTOM_CLIENTS", "`number` of concurrent clients; default: 20, and 256 under stress", count(&o.clients, 1, 100_000)},
 		{"transactions", "PHANTOM_TRANSACTIONS", "`number` of transactions in a sample; default: 5000, and 50000 under stress", count(&o.transactions, 1, 1e9)},
 		{"queries", "PHANTOM_QUERIES", "`number` of queries in a sample; default: 5000, and 50000 under stress", count(&o.queries, 1, 1e9)},
@@ -81,12 +84,14 @@ func parseOptions(c *cli.Console, self *cli.Command, args []string) (*options, e
 	}
 	fs.StringVar(&o.out, "out", defaultOut, "`directory` for results.txt, report.html and validation.json")
 	fs.StringVar(&o.against, "against", "", "results.txt of an earlier run, or its directory: adds the change since that `file`")
+	o.layout.DefineFlags(fs)
+	fs.Var(&o.generators, "generators", "`machines` that divide the SQL clients of the processes, named as for --hosts; default: this process")
 	o.json.DefineJSON(fs)
 	var err error
 	if o.addresses, err = self.Parse(c, fs, args); err != nil {
 		return nil, err
 	}
-	if len(o.addresses) == 0 {
+	if len(o.addresses) == 0 && !o.isHosted() {
 		o.addresses = strings.Fields(c.Getenv("PHANTOM_TARGET"))
 	}
 	given := map[string]bool{}
@@ -102,6 +107,7 @@ func parseOptions(c *cli.Console, self *cli.Command, args []string) (*options, e
 	if o.isDeployed() && (given["nodes"] || given["data-size"]) {
 		errs = append(errs, errors.New("--nodes and --data-size are for clusters that validate starts: expected neither with addresses"))
 	}
+	errs = append(errs, o.checkHosts(given["data-size"]))
 	for _, word := range o.addresses {
 		if slices.Contains(harness.Modes(), harness.Mode(word)) {
 			errs = append(errs, fmt.Errorf("%s: expected --mode %[1]s; an argument is the address of a node", word))
@@ -120,8 +126,32 @@ func parseOptions(c *cli.Console, self *cli.Command, args []string) (*options, e
 // isDeployed reports whether a running cluster is validated.
 func (o *options) isDeployed() bool { return len(o.addresses) > 0 }
 
-// suites returns the suites to run.
+// isHosted reports whether all rows are measured on processes.
+func (o *options) isHosted() bool { return len(o.layout.Hosts) > 0 }
+
+// checkHosts returns the errors of the flags for processes.
+func (o *options) checkHosts(hasDataSize bool) error {
+	l := o.layout
+	switch l.Nodes = o.nodes; {
+	case o.isDeployed() && (o.isHosted() || l.Latency != 0 || len(o.generators) > 0):
+		return errors.New("--hosts, --latency and --generators are for clusters that validate starts: expected none with addresses")
+	case !o.isHosted() && o.generators.HasRemote():
+		return errors.New("remote --generators need --hosts")
+	case !o.isHosted():
+		l.Nodes = endToEndNodes
+	case hasDataSize:
+		return errors.New("--data-size applies to the queries in one process: expected none with --hosts")
+	case l.Size() < 3:
+		return errors.New("two hosts: expected three or more, or --nodes")
+	}
+	return l.Validate()
+}
+
+// suites returns the suites of test binaries to run.
 func (o *options) suites() []suite {
+	if o.isHosted() {
+		return nil
+	}
 	if o.isDeployed() {
 		return deployedSuites
 	}

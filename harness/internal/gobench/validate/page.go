@@ -22,11 +22,14 @@ func (v *validation) page(r *record, set *results.Set, samples *artifact.Tree) (
 	if err != nil {
 		return nil, err
 	}
+	v.addTimeline(m)
 	judged := m.Baselines
 	m.Baselines = nil
 	for _, x := range r.Rows {
 		e := report.Expectation{Statement: x.Statement}
-		if i := slices.IndexFunc(judged, func(j report.Expectation) bool { return j.Baseline == x.Baseline && j.Benchmark == x.Benchmark }); i >= 0 {
+		if i := slices.IndexFunc(judged, func(j report.Expectation) bool {
+			return j.Baseline == x.finding.Entry.Name && j.Benchmark == x.Benchmark
+		}); i >= 0 {
 			e.Case = judged[i].Case
 		}
 		if x.finding.Entry.Kind == baseline.Scaling {
@@ -39,7 +42,7 @@ func (v *validation) page(r *record, set *results.Set, samples *artifact.Tree) (
 		m.Baselines = append(m.Baselines, e)
 	}
 	state := map[int]string{cli.StatusOK: report.StateKept, cli.StatusMiss: report.StateMissed, cli.StatusMissing: report.StateOpen}[r.Status]
-	m.Verdict = report.Verdict{State: state, Sentence: strings.ToUpper(r.Verdict[:1]) + r.Verdict[1:] + ".", Detail: r.heading() + ".", Counts: r.tallies()}
+	m.Verdict = report.Verdict{State: state, Sentence: strings.ToUpper(r.Verdict[:1]) + r.Verdict[1:] + ".", Detail: strings.TrimSpace(r.heading() + ". " + r.Coverage), Counts: r.tallies()}
 	m.Notices = append(r.notices(), m.Notices...)
 	return m, nil
 }

@@ -2,6 +2,7 @@ package validate
 
 import (
 	"cmp"
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 	"github.com/phantomdb/phantomdb/harness/report"
 	"github.com/phantomdb/phantomdb/harness/results"
@@ -35,6 +37,8 @@ type record struct {
 	Parameters parameters   `json:"parameters"`
 	Seconds    float64      `json:"seconds"` // without the build
 	Rows       []*row       `json:"baselines"`
+	// Coverage says what the rows have measured.
+	Coverage string `json:"coverage,omitempty"`
 	// Bottleneck is absent if nothing was measured.
 	Bottleneck      *bottleneck      `json:"bottleneck,omitempty"`
 	Recommendations []recommendation `json:"recommendations"`
@@ -82,7 +86,7 @@ func (v *validation) conclude(took time.Duration) (*record, error) {
 	r := &record{
 		Schema: schema, Mode: v.options.mode, Indicative: v.options.mode != harness.ModeStandard, Source: v.source.Title, Nodes: nodes,
 		Parameters: v.parametersOf(samples), Seconds: took.Round(time.Second).Seconds(), Rows: v.judge(set), Failures: v.failures,
-		Suites: v.suiteResults(set), Notes: v.notes(set),
+		Suites: v.suiteResults(set), Notes: v.notes(set), Coverage: v.coverage(),
 	}
 	if len(set.Samples) > 0 {
 		r.Machine = set.Samples[0].Machine.String()
@@ -104,9 +108,27 @@ func (v *validation) conclude(took time.Duration) (*record, error) {
 	return r, wholefile.Write(v.path(recordFile), r.writeJSON)
 }
 
+// coverage says what the rows have measured, and returns "" for a running cluster.
+func (v *validation) coverage() string {
+	const layers = "The eleven rows cover the layers: all nodes share one process, without sockets or SQL clients, and scaling is simulated."
+	switch o := v.options; {
+	case o.isDeployed():
+		return ""
+	case o.isHosted():
+		return fmt.Sprintf("The rows cover processes on %s, with TCP and a log for each node. Transactions and queries use SQL.", o.layout.Hosts.String())
+	case v.processes != nil:
+		return layers + " The end-to-end rows use SQL on three local processes."
+	}
+	return layers
+}
+
 // parametersOf returns the parameters that a counted case has recorded, as those include the defaults of the mode.
 func (v *validation) parametersOf(samples *artifact.Tree) (p parameters) {
 	o := v.options
+	if o.isHosted() {
+		plan := v.processPlan()
+		return parameters{Nodes: plan.Layout.Size(), Clients: plan.Clients, Transactions: o.transactions, Queries: o.queries, Seconds: o.plan().duration.Seconds()}
+	}
 	i := slices.IndexFunc(samples.Folders, func(f *artifact.Folder) bool {
 		return strings.HasPrefix(f.Sample.Name, "BenchmarkTransactions") || strings.HasPrefix(f.Sample.Name, "BenchmarkQueries")
 	})
@@ -146,6 +168,15 @@ func (v *validation) suiteResults(set *results.Set) (list []suiteResult) {
 		}
 		list = append(list, one)
 	}
+	if v.processes != nil {
+		one := suiteResult{Name: "processes", Cases: []string{}}
+		for _, x := range rows {
+			if x.Package == ProcessPackage && x.Samples[0].Base != processStage {
+				one.Cases = append(one.Cases, x.Name)
+			}
+		}
+		list = append(list, one)
+	}
 	return list
 }
 
@@ -168,6 +199,9 @@ func (v *validation) notes(set *results.Set) (list []string) {
 		if text := "skipped " + skip.Name + ": " + skip.Why; !judged && !slices.Contains(list, text) {
 			list = append(list, text)
 		}
+	}
+	if v.throttled >= machineload.Busy {
+		list = append(list, quotaCause(v.quota.CPUs, v.throttled))
 	}
 	return append(list, v.drifts...)
 }

@@ -31,6 +31,9 @@ const (
 	nodePairWork  = 10 * time.Millisecond // each node of the study first writes to the shards of all others
 )
 
+// unjudgedDuration is that of a timed case without a baseline in the standard mode. It leaves time for the cases on processes.
+const unjudgedDuration = 18 * time.Second
+
 // schedule returns the steps of a validation. The samples of a case are interleaved with all other steps, so that a
 // short disturbance of the machine cannot reach all of them.
 func (v *validation) schedule() (steps []step) {
@@ -43,6 +46,10 @@ func (v *validation) schedule() (steps []step) {
 			case brief:
 				once = append(once, base.lasting(plan.brief))
 			case timed:
+				if !hasBaseline(b) && v.options.mode == harness.ModeStandard && v.options.duration == 0 {
+					repeated = append(repeated, base.lasting(unjudgedDuration/time.Duration(plan.samples)))
+					break
+				}
 				repeated = append(repeated, base.lasting(plan.duration/time.Duration(plan.samples)))
 			case counted:
 				repeated = append(repeated, v.options.countedStep(base))

@@ -27,6 +27,9 @@ func (r *record) writeScreen(c *cli.Console) {
 	fmt.Fprintln(c.Out)
 	r.table().Write(c, c.Out)
 	fmt.Fprintln(c.Out)
+	if r.Coverage != "" {
+		wrap(c.Out, "", r.Coverage)
+	}
 	for _, note := range append(r.rowNotes(), r.Notes...) {
 		wrap(c.Out, "note: ", note)
 	}
@@ -83,6 +86,9 @@ func (r *record) table() *cli.Table {
 		if p, ok := map[baseline.Verdict]cli.Paint{baseline.Pass: cli.Green, baseline.Miss: cli.Red, baseline.NotApplicable: cli.Dim}[x.Verdict]; ok {
 			paint = p
 		}
+		if x.IsModel {
+			verdict += " (model)"
+		}
 		if r.Indicative && x.Value != nil {
 			verdict += " (indicative)"
 		}
@@ -100,7 +106,7 @@ func (r *record) rowNotes() (list []string) {
 	var notes []string
 	subjects := map[string]string{}
 	for _, x := range r.Rows {
-		if x.Note == "" || x.Verdict == baseline.Pass {
+		if x.Note == "" || x.Verdict == baseline.Pass && !x.IsModel {
 			continue
 		}
 		switch known := subjects[x.Note]; {

@@ -111,6 +111,8 @@ type criterion struct {
 	local, deployed benchmark
 }
 
+const lossEntry, gainEntry = "scaling-loss", "scaling-gain"
+
 var criteria = []criterion{
 	{"cluster operations", "mean latency", "cluster-latency", clusterOps, benchmark{}},
 	{"cluster operations", "throughput", "cluster-throughput", clusterOps, benchmark{}},
@@ -121,7 +123,7 @@ var criteria = []criterion{
 	{"queries", "mean latency", "queries-latency", queries, deployedQueries},
 	{"queries", "throughput", "queries-throughput", queries, deployedQueries},
 	{"scaling", "efficiency of 50 nodes", "scaling-linear", scaling, benchmark{}},
-	{"scaling", "loss per added node", "scaling-loss", scaling, benchmark{}},
+	{"scaling", "loss per added node", lossEntry, scaling, benchmark{}},
 	{"scaling", "variance of load", "scaling-variance", scaling, benchmark{}},
 }
 

@@ -82,7 +82,8 @@ type config struct {
 	httpOpen        bool          // serves HTTP to other machines
 	drain           time.Duration // time limit of a graceful stop
 	faults          bool          // --test-faults: accepts injected disk and clock faults
-	strict          *bool         // cluster setting: refuse databases that were never created; nil: unchanged
+	testLoad        bool
+	strict          *bool // cluster setting: refuse databases that were never created; nil: unchanged
 	level           slog.Level
 	json            bool
 
@@ -140,7 +141,7 @@ func readConfig(c *cli.Console, self *cli.Command, args []string) (*config, erro
 	} else if err != nil {
 		return nil, cli.ErrReported
 	}
-	errs := []error{cli.SetFromEnvironment(fs, c.Getenv, file, TestFaultsFlag)}
+	errs := []error{cli.SetFromEnvironment(fs, c.Getenv, file, TestFaultsFlag, TestLoadFlag)}
 	if len(rest) > 0 {
 		errs = append(errs, fmt.Errorf("%q: expected flags only", rest))
 	}
@@ -203,6 +204,7 @@ func (s *config) newFlagSet() (fs *flag.FlagSet, file, level *string) {
 	fs.TextVar(&s.level, "log-level", slog.LevelInfo, "minimum log `level`: debug, info, warn or error")
 	fs.BoolVar(&s.json, "log-json", false, "log as JSON")
 	fs.BoolVar(&s.faults, TestFaultsFlag, false, "for tests only: inject disk and clock faults by commands on standard input, lose unsynced data when killed, and exit at the end of the input; needs a new directory")
+	fs.BoolVar(&s.testLoad, TestLoadFlag, false, "for phantom validate only: run operations of the cluster and of consensus by requests on standard input; needs a new directory")
 	return fs, file, level
 }
 

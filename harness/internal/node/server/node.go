@@ -19,6 +19,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/localhttp"
 	"github.com/phantomdb/phantomdb/harness/internal/node/nodefault"
+	"github.com/phantomdb/phantomdb/harness/internal/node/nodeload"
 	"github.com/phantomdb/phantomdb/harness/measure"
 	"github.com/phantomdb/phantomdb/query/pgwire"
 )
@@ -75,6 +76,11 @@ func (s *config) serve(ctx context.Context, c *cli.Console) (err error) {
 			return err
 		}
 	}
+	if s.testLoad {
+		if err := nodefault.Mark(s.node.Dir); err != nil {
+			return fmt.Errorf("--%s: %w", TestLoadFlag, err)
+		}
+	}
 	if n.node, err = phantomdb.Start(ctx, s.node); err != nil {
 		if ctx.Err() != nil {
 			n.logger.Warn("shutdown requested before the node was ready", "err", err)
@@ -104,6 +110,9 @@ func (s *config) serve(ctx context.Context, c *cli.Console) (err error) {
 	n.ready.Store(true)
 	at := n.node.Cluster()
 	fmt.Fprintf(c.Out, "node %d of cluster %#x\nlisten %s\nsql %s\nhttp %s\nready\n", at.ID(), at.Cluster(), at.Address(), n.sqlAddress, pages)
+	if s.testLoad {
+		go nodeload.Serve(background, at, c.In, c.Out) // or the process ends first
+	}
 	select {
 	case <-ctx.Done():
 	case err = <-ended:

@@ -14,6 +14,9 @@ import (
 // configuration files outlive the test that they were written for.
 const TestFaultsFlag = "test-faults"
 
+// TestLoadFlag makes a node serve package nodeload, which leaves shards behind. It too can only be set on the command line.
+const TestLoadFlag = "test-load"
+
 // injectFaults marks the node's directory as one for tests, and configures a file system and a clock that can fail. A
 // goroutine controls them by commands on standard input. The returned context ends at the end of the input, which is
 // the end of the test.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/slo"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/datacheck"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/dbserver"
@@ -87,6 +89,16 @@ func (cfg *Config) Inspect(ctx context.Context) (info dbserver.Info, err error) 
 		return nil
 	})
 	return info, err
+}
+
+// TunnelThroughGenerators sends the connections of this process through the first remote generator, if there is one. An address means
+// what it means there, and this machine may have no route to it.
+func (cfg *Config) TunnelThroughGenerators() {
+	if i := slices.IndexFunc(cfg.Generators, func(h *agent.Host) bool { return !h.IsLocal() }); i >= 0 {
+		for _, node := range cfg.Nodes {
+			sqladdress.Tunnel(node, cfg.Generators[i].Dial)
+		}
+	}
 }
 
 // ReadLog reads the log, if there is one, and completes the configuration with its mix, clients and length. It prefers the statements

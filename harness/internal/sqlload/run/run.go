@@ -113,6 +113,14 @@ func (r *Run) MeasureOnce(ctx context.Context, rate float64) (*loadtest.Result, 
 	return x, context.Cause(ctx)
 }
 
+// MeasurePhase is like MeasureOnce, for any phase and without a warm-up.
+func (r *Run) MeasurePhase(ctx context.Context, ph schedule.Phase) (*loadtest.Result, error) {
+	ctx, release := r.clients.arm(ctx)
+	defer release(nil)
+	x := r.clients.offer(ctx, r.newWorkload(), ph)[0]
+	return x, context.Cause(ctx)
+}
+
 // Finish evaluates the checks a last time, and adds the counts of the clients to the result.
 func (r *Run) Finish(ctx context.Context) {
 	r.checker.EvaluateFinal(ctx)

@@ -71,6 +71,11 @@ func (src *Source) OpenWorkload(name, mixName string) error {
 	if err != nil {
 		return err
 	}
+	return src.UseWorkload(w, mixName)
+}
+
+// UseWorkload takes the scripts of a workload with the weights of a mix.
+func (src *Source) UseWorkload(w *workload.Workload, mixName string) error {
 	mix, err := w.Mix(mixName)
 	if err != nil {
 		return err
@@ -84,7 +89,7 @@ func (src *Source) OpenWorkload(name, mixName string) error {
 		}
 	}
 	if src.Mix, err = load.NewMix(kinds...); err != nil {
-		return fmt.Errorf("%s: %w", name, err)
+		return fmt.Errorf("%s: %w", w.Name, err)
 	}
 	return nil
 }

@@ -1,0 +1,180 @@
+package validate
+
+import (
+	"cmp"
+	"context"
+	_ "embed"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/agent"
+	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/report"
+)
+
+// MeasureProcesses starts clusters of phantom serve processes and measures them. It prints the facts of hosts to c.Err. An error means
+// that nothing could be started, or that ctx has ended.
+type MeasureProcesses func(ctx context.Context, c *cli.Console, plan *ProcessPlan) (*ProcessResults, error)
+
+// A ProcessPlan says what to measure on processes.
+type ProcessPlan struct {
+	Layout     agent.Layout
+	Generators agent.Specs
+	// Source is the module from which the nodes are built, into Scratch. Without it they run this binary.
+	Source, Scratch string
+	Mode            harness.Mode
+	// OnlySQL omits all cases but transactions and queries.
+	OnlySQL          bool
+	Clients, Samples int
+	// Length is that of a sample, unless Transactions or Queries count its operations.
+	Length                time.Duration
+	Transactions, Queries int
+	Progress              func(step string)
+}
+
+// ProcessResults are the measurements of a plan.
+type ProcessResults struct {
+	Text string // benchmark text
+	// Timeline has the resources of the hosts, the throughput and the faults, on one time axis.
+	Timeline []report.Panel
+	// Failure is the error or the wrong result that has ended the measurements.
+	Failure error
+}
+
+// ProcessPackage is the package of the results.
+const ProcessPackage = module + "/" + processDir
+
+const processDir = "harness/cmd/phantom"
+
+// The benchmarks on processes.
+const (
+	ProcessClusterOps   = "ProcessClusterOps"
+	ProcessCommands     = "ProcessCommands"
+	ProcessTransactions = "ProcessTransactions"
+	ProcessQueries      = "ProcessQueries"
+	processScaling      = "ProcessScaling"
+	processStage        = "ProcessStage"
+)
+
+// The units of a CPU quota: the share of its periods in which it stopped a host, and its size in CPUs.
+const ThrottledUnit, QuotaUnit = "cpu-throttled", "cpu-quota"
+
+// CaseName returns the name of a benchmark with the plan's parameters.
+func (p *ProcessPlan) CaseName(function string) string {
+	name := fmt.Sprintf("%s/nodes=%d/clients=%d", function, p.Layout.Size(), p.Clients)
+	if p.Layout.Latency > 0 {
+		name += "/rtt=" + strings.ReplaceAll(p.Layout.Latency.String(), "µ", "u")
+	}
+	return name
+}
+
+// ScalingName returns the name of a size of the scaling.
+func ScalingName(hasOwnCPUs bool, nodes string) string {
+	if hasOwnCPUs {
+		return processScaling + "/cpus=own/nodes=" + nodes
+	}
+	return processScaling + "/cpus=shared/nodes=" + nodes
+}
+
+// StageName returns the name of the time that a stage of a request takes.
+func StageName(stage string) string { return processStage + "/stage=" + stage }
+
+func onProcesses(function string, r role) benchmark { return benchmark{processDir, function, r} }
+
+func (b benchmark) isOnProcesses() bool { return b.dir == processDir }
+
+// processCases has the benchmark on processes for each one that runs in one process.
+var processCases = map[benchmark]benchmark{
+	clusterOps: onProcesses(ProcessClusterOps, timed), commands: onProcesses(ProcessCommands, timed),
+	transactions: onProcesses(ProcessTransactions, timed), queries: onProcesses(ProcessQueries, timed),
+	scaling: onProcesses(processScaling, study),
+}
+
+// endToEndNodes is the number of local processes that a validation without hosts adds.
+const endToEndNodes = 3
+
+// endToEndLength bounds a sample on those, unless the user gives a duration.
+const endToEndLength = 1500 * time.Millisecond
+
+// processBaselines has the limits of testdata/baselines for a binary without its source, and the known misses of the local processes.
+//
+//go:embed processes.baseline
+var processBaselines string
+
+func loadProcessBaselines() (map[string]*baseline.Entry, error) {
+	list, err := baseline.Parse("processes.baseline", strings.NewReader(processBaselines))
+	return byName(list), err
+}
+
+// processPlan returns the plan for the options.
+func (v *validation) processPlan() *ProcessPlan {
+	o, mode := v.options, v.options.plan()
+	p := &ProcessPlan{
+		Layout: o.layout, Generators: o.generators, Mode: o.mode, Clients: cmp.Or(o.clients, 20), Samples: mode.samples,
+		Length: mode.duration / time.Duration(mode.samples), Transactions: o.transactions, Queries: o.queries,
+	}
+	if o.mode == harness.ModeStress {
+		p.Clients = cmp.Or(o.clients, 256)
+	}
+	if p.Layout.Nodes = o.nodes; !o.isHosted() {
+		p.Layout.Nodes, p.OnlySQL, p.Source, p.Scratch = endToEndNodes, true, v.source.Dir, v.scratch
+		p.Length = min(p.Length, endToEndLength*time.Duration(modePlans[harness.ModeStandard].samples/mode.samples))
+	}
+	return p
+}
+
+// nameProcessCases notes the names of the cases on processes.
+func (v *validation) nameProcessCases() {
+	for _, b := range processCases {
+		v.names[b] = v.processPlan().CaseName(b.name)
+	}
+}
+
+// measureOnProcesses returns the text of the cases on processes. It records a failure.
+func (v *validation) measureOnProcesses(ctx context.Context) (string, error) {
+	plan, start := v.processPlan(), time.Now()
+	plan.Progress = func(step string) {
+		v.display.Follow(func() string { return fmt.Sprintf("%s  on processes: %s", cli.Clock(time.Since(start)), step) })
+	}
+	r, err := v.processes(ctx, &cli.Console{Out: io.Discard, Err: &remarks{display: v.display}}, plan)
+	if err != nil {
+		return "", err
+	}
+	if v.timeline = r.Timeline; r.Failure != nil {
+		v.failures = append(v.failures, failure{processFailure, r.Failure.Error()})
+		v.display.Remark("failed: " + processFailure)
+	}
+	return r.Text, nil
+}
+
+// processFailure is the name of a failure on processes, whatever the case.
+const processFailure = "the cluster of processes"
+
+// remarks prints whole lines above the progress.
+type remarks struct {
+	display *cli.Progress
+	line    string
+}
+
+func (r *remarks) Write(p []byte) (int, error) {
+	lines := strings.Split(r.line+string(p), "\n")
+	for _, line := range lines[:len(lines)-1] {
+		r.display.Remark(line)
+	}
+	r.line = lines[len(lines)-1]
+	return len(p), nil
+}
+
+// addTimeline shows the timeline with the transactions on processes.
+func (v *validation) addTimeline(m *report.Model) {
+	for _, f := range m.Floors {
+		if i := slices.IndexFunc(f.Benchmarks, func(b report.Benchmark) bool { return b.Name == ProcessTransactions }); i >= 0 && len(v.timeline) > 0 {
+			f.Benchmarks[i].Cases[0].Evidence = &report.Evidence{Sample: "all cases on this cluster", Start: v.began, Seed: 1, Series: v.timeline}
+		}
+	}
+}

@@ -1,0 +1,165 @@
+package validate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+)
+
+// A fakeCluster has the figures of processes. They meet all baselines until a test changes them.
+type fakeCluster struct {
+	rates      map[string]float64 // by benchmark
+	stages     map[string]float64 // in ms
+	resources  string
+	hasOwnCPUs bool
+	scaling    map[int]float64 // the capacity by size
+	failure    error
+	plan       *ProcessPlan
+}
+
+func newFakeCluster() *fakeCluster {
+	return &fakeCluster{
+		rates:      map[string]float64{ProcessClusterOps: 20_000, ProcessCommands: 9000, ProcessTransactions: 2000, ProcessQueries: 5000},
+		stages:     map[string]float64{WireStage: 0.1, TransportStage: 0.1, SyncStage: 0.2, PlannerStage: 0.3, ExecutionStage: 0.1, CommitStage: 0.1},
+		resources:  "0.3 cpu-busy 0.05 load-cv 1.05 load-max",
+		hasOwnCPUs: true, scaling: map[int]float64{3: 3000, 6: 5990, 12: 11_900},
+	}
+}
+
+func (f *fakeCluster) measure(_ context.Context, _ *cli.Console, p *ProcessPlan) (*ProcessResults, error) {
+	f.plan = p
+	var text strings.Builder
+	fmt.Fprintf(&text, "phantom-mode: %s\npkg: %s\n", p.Mode, ProcessPackage)
+	for range p.Samples {
+		for _, name := range slices.Sorted(maps.Keys(f.rates)) {
+			fmt.Fprintf(&text, "Benchmark%s 5000 %g ops/s %g avg-ns 2e6 cpu-ns/op %s\n", p.CaseName(name), f.rates[name], 20e9/f.rates[name], f.resources)
+		}
+		for _, nodes := range slices.Sorted(maps.Keys(f.scaling)) {
+			rate := f.scaling[nodes]
+			if !f.hasOwnCPUs {
+				rate = 700
+			}
+			fmt.Fprintf(&text, "Benchmark%s 5000 %g ops/s %g busiest-cpu-ns/op 2e6 cpu-ns/op %s\n", ScalingName(f.hasOwnCPUs, fmt.Sprint(nodes)), rate, 1e9/f.scaling[nodes], f.resources)
+		}
+	}
+	for stage, ms := range f.stages {
+		fmt.Fprintf(&text, "Benchmark%s 100 %g p50-ns\n", StageName(stage), ms*1e6)
+	}
+	return &ProcessResults{Text: text.String() + "PASS\n", Failure: f.failure}, nil
+}
+
+func (f *fakeCluster) validate(t *testing.T, args ...string) (outcome, map[string]*row) {
+	t.Helper()
+	o := (&fakeMachine{processes: f.measure}).validate(t.Context(), t, args...)
+	rows := map[string]*row{}
+	for _, x := range o.record(t).Rows {
+		rows[x.Baseline] = x
+	}
+	return o, rows
+}
+
+func TestProcessBaselinesHaveTheSameLimits(t *testing.T) {
+	embedded, err := loadProcessBaselines()
+	require.NoError(t, err)
+	source, err := loadBaselines("../../../../testdata/baselines")
+	require.NoError(t, err)
+	require.Len(t, embedded, len(criteria)+1)
+	for name, e := range embedded {
+		s := source[name]
+		require.Equal(t, fmt.Sprint(s.Limit, s.Unit, s.Law, s.From, s.To), fmt.Sprint(e.Limit, e.Unit, e.Law, e.From, e.To), name)
+	}
+}
+
+func TestHostsNeedNoGo(t *testing.T) {
+	t.Setenv("PATH", "")
+	t.Chdir(t.TempDir())
+	f := newFakeCluster()
+	o, rows := f.validate(t, "--hosts", "a,b,c,d", "--generators", "g", "--latency", "2ms")
+	require.Equal(t, cli.StatusOK, o.status, o.stdout)
+	require.Len(t, rows, 11)
+	require.Equal(t, "ProcessQueries/nodes=4/clients=20/rtt=2ms", rows["queries-latency"].Benchmark)
+	require.Empty(t, f.plan.Source)
+	require.Contains(t, o.stdout, "pass (model)")
+	require.Contains(t, o.stdout, "at 3, 6, 12 nodes")
+}
+
+func TestScalingOnProcesses(t *testing.T) {
+	for name, x := range map[string]struct {
+		hasOwnCPUs    bool
+		scaling       map[int]float64
+		linear, steps baseline.Verdict
+		linearIsModel bool
+		note          string
+	}{
+		"measured up to 50":  {true, map[int]float64{3: 3000, 12: 11_900, 50: 48_000}, baseline.Pass, baseline.Pass, false, ""},
+		"flat from 10 to 50": {true, map[int]float64{3: 3000, 10: 9900, 50: 9900}, baseline.Miss, baseline.Miss, false, "an added node brings 0 % of"},
+		"a serial part":      {true, map[int]float64{3: 3000, 6: 5800, 12: 10_900}, baseline.Miss, baseline.Pass, true, ""},
+		"shared CPUs":        {false, map[int]float64{3: 3000, 5: 5000, 7: 7000}, baseline.Pass, baseline.Pass, true, "as nodes shared CPUs"},
+		"one leader":         {false, map[int]float64{3: 3000, 5: 3000, 7: 3000}, baseline.Miss, baseline.Miss, true, "its error is up to 0 %"},
+	} {
+		f := newFakeCluster()
+		f.hasOwnCPUs, f.scaling = x.hasOwnCPUs, x.scaling
+		_, rows := f.validate(t, "--hosts", "local")
+		linear, loss := rows["scaling-linear"], rows[lossEntry]
+		require.Equal(t, []any{x.linear, x.linearIsModel, x.steps, !x.hasOwnCPUs}, []any{linear.Verdict, linear.IsModel, loss.Verdict, loss.IsModel}, name)
+		require.Contains(t, loss.Note, x.note, name)
+	}
+}
+
+// .ci/planted does the same with a real database.
+func TestBottleneckOfProcesses(t *testing.T) {
+	slow := func(stage string, ms float64, benchmark string) func(*fakeCluster) {
+		return func(f *fakeCluster) { f.stages[stage], f.rates[benchmark] = ms, f.rates[benchmark]/8 }
+	}
+	using := func(resources string) func(*fakeCluster) {
+		return func(f *fakeCluster) { f.resources, f.rates[ProcessTransactions] = resources, 500 }
+	}
+	for want, plant := range map[string]func(*fakeCluster){
+		"is the TCP transport":            slow(TransportStage, 5, ProcessClusterOps),
+		"is the wire protocol":            slow(WireStage, 20, ProcessQueries),
+		"is the sync":                     slow(SyncStage, 15, ProcessCommands),
+		"is the planner":                  slow(PlannerStage, 200, ProcessQueries),
+		"is the commit":                   slow(CommitStage, 60, ProcessTransactions),
+		"has 1.5 times the mean load":     using("0.95 cpu-busy 0.35 load-cv 1.5 load-max"),
+		"Give the nodes 3 CPUs":           using("0.95 cpu-busy 0.05 load-cv 1.05 load-max"),
+		"Raise the CPU quota to 1.5 CPUs": using("0.3 cpu-busy 0.05 load-cv 1.05 load-max 0.9 cpu-throttled 0.5 cpu-quota"),
+	} {
+		f := newFakeCluster()
+		plant(f)
+		o, _ := f.validate(t, "--hosts", "local")
+		r := o.record(t)
+		require.Equal(t, cli.StatusMiss, o.status, want)
+		require.Contains(t, r.Bottleneck.Cause+r.Recommendations[0].Action, want)
+	}
+}
+
+func TestFailureOnProcesses(t *testing.T) {
+	f := newFakeCluster()
+	f.failure, f.scaling = errors.New("it had grown by 7, expected 0"), nil
+	o, rows := f.validate(t, "--hosts", "local")
+	require.Equal(t, cli.StatusMiss, o.status)
+	require.Contains(t, o.stdout, "it had grown by 7")
+	require.Equal(t, baseline.Missing, rows["transactions-latency"].Verdict)
+}
+
+func TestEndToEndRows(t *testing.T) {
+	for rate, want := range map[float64]baseline.Verdict{1500: baseline.Pass, 800: baseline.Known, 300: baseline.Miss} {
+		f := newFakeCluster()
+		f.rates[ProcessTransactions] = rate
+		o, rows := f.validate(t)
+		require.Len(t, rows, 15)
+		require.Equal(t, want, rows["end-to-end-transactions-throughput"].Verdict)
+		require.Equal(t, baseline.Pass, rows["transactions-throughput"].Verdict)
+		require.True(t, f.plan.OnlySQL)
+		require.Contains(t, o.stdout, "The eleven rows cover the layers")
+	}
+}

@@ -1,0 +1,112 @@
+package nodeload
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/phantomdb/phantomdb/cluster"
+	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
+	"github.com/phantomdb/phantomdb/harness/internal/base/latencycodec"
+	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
+	"github.com/phantomdb/phantomdb/harness/measure"
+)
+
+// A Kind names what clients do.
+type Kind string
+
+// The kinds.
+const (
+	// Management is the mix of BenchmarkClusterOps.
+	Management Kind = "management"
+	// Commands are those of BenchmarkPropose: 128 bytes for a group that the node leads.
+	Commands Kind = "commands"
+	// Heartbeats are round trips to the other nodes.
+	Heartbeats Kind = "heartbeats"
+)
+
+// A Request asks for a closed loop. One without clients only reads the counter.
+type Request struct {
+	Kind Kind
+	// Clients are the numbers of this node's clients, which are unique in the cluster.
+	Clients []int
+	// Groups is the number of groups for Commands in the cluster.
+	Groups int
+	At     time.Time
+	Length time.Duration
+}
+
+// A Reply has the outcomes of a request.
+type Reply struct {
+	Latency []byte // an encoded histogram of the successes
+	Errors  errorkinds.Counts
+	Elapsed time.Duration
+	// Operations are those that the node's shards have served since its start.
+	Operations uint64
+}
+
+// Histogram decodes the latencies.
+func (r *Reply) Histogram() (*measure.Histogram, error) {
+	h := new(measure.Histogram)
+	return h, latencycodec.Unmarshal(r.Latency, h)
+}
+
+// patience is how long an operation may outlast its request.
+const patience = 10 * time.Second
+
+// Serve answers requests until in ends.
+func Serve(ctx context.Context, n *cluster.Node, in io.Reader, out io.Writer) {
+	clients := map[int]*client{} // they remember what they have changed
+	for requests := json.NewDecoder(in); ; {
+		var r Request
+		if requests.Decode(&r) != nil {
+			return
+		}
+		var running []*client
+		for _, id := range r.Clients {
+			if clients[id] == nil {
+				clients[id] = &client{node: n, id: id, random: rand.New(rand.NewPCG(1, uint64(id)))}
+			}
+			running = append(running, clients[id])
+		}
+		reply := run(ctx, &r, running)
+		if reply.Operations = n.Ops(); json.NewEncoder(out).Encode(reply) != nil {
+			return
+		}
+	}
+}
+
+func run(ctx context.Context, r *Request, clients []*client) *Reply {
+	pace.Sleep(ctx, time.Until(r.At))
+	ctx, cancel := context.WithTimeout(ctx, r.Length+patience)
+	defer cancel()
+	var (
+		mu      sync.Mutex // guards the reply
+		reply   Reply
+		pool    measure.Pool
+		running sync.WaitGroup
+	)
+	clock := measure.StartClock()
+	for _, c := range clients {
+		running.Go(func() {
+			latencies := pool.Recorder()
+			defer latencies.Flush()
+			for begin := clock.Now(); begin < r.Length && ctx.Err() == nil; begin = clock.Now() {
+				switch did, err := c.do(ctx, r); {
+				case err != nil:
+					mu.Lock()
+					reply.Errors.Add(err)
+					mu.Unlock()
+				case did:
+					latencies.Record(clock.Now() - begin)
+				}
+			}
+		})
+	}
+	running.Wait()
+	reply.Elapsed, reply.Latency = clock.Now(), latencycodec.Marshal(pool.Histogram())
+	return &reply
+}

@@ -1,0 +1,211 @@
+package processes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/phantomdb/phantomdb/harness/internal/agent"
+	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/validate"
+	"github.com/phantomdb/phantomdb/harness/internal/node/nodeload"
+	"github.com/phantomdb/phantomdb/harness/internal/node/server"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/faults"
+	"github.com/phantomdb/phantomdb/harness/internal/testbed"
+)
+
+// A session is one call of Measure.
+type session struct {
+	*validate.ProcessPlan
+
+	generators agent.Hosts
+	program    string // of the nodes; "" for this binary
+	text       strings.Builder
+	results    validate.ProcessResults
+}
+
+// A bed is a running cluster of a session.
+type bed struct {
+	*session
+	*testbed.Cluster
+
+	timeline *timeline
+}
+
+var quiet = &cli.Console{Out: io.Discard, Err: io.Discard}
+
+// Measure starts clusters and measures them. After an error of the database, the results have what was measured until then.
+func Measure(ctx context.Context, c *cli.Console, plan *validate.ProcessPlan) (_ *validate.ProcessResults, err error) {
+	s := &session{ProcessPlan: plan}
+	if s.generators, err = agent.StartAll(ctx, plan.Generators); err != nil {
+		return nil, err
+	}
+	defer s.generators.Close()
+	if len(s.generators) > 0 {
+		s.generators.Describe(c, c.Err, "generator")
+	}
+	if plan.Source != "" {
+		if err := s.build(ctx); err != nil {
+			return nil, err
+		}
+		defer os.Remove(s.program)
+	}
+	b, err := s.start(ctx, c, plan.Layout)
+	if err != nil {
+		return nil, err
+	}
+	machines := b.machines()
+	fmt.Fprintf(&s.text, "goos: %s\ngoarch: %s\nphantom-mode: %s\npkg: %s\n", runtime.GOOS, runtime.GOARCH, plan.Mode, validate.ProcessPackage)
+	b.timeline = followHosts(ctx, slices.Concat(b.Hosts, s.generators))
+	err = b.measureAll(ctx)
+	s.results.Timeline = b.timeline.finish()
+	if b.Close(); err == nil && !plan.OnlySQL {
+		err = s.measureScaling(ctx, machines)
+	}
+	if err == nil {
+		s.text.WriteString("PASS\n")
+	}
+	s.results.Text, s.results.Failure = s.text.String(), err
+	return &s.results, context.Cause(ctx)
+}
+
+// build builds the nodes' binary from the source.
+func (s *session) build(ctx context.Context) error {
+	s.Progress("building phantom")
+	s.program = filepath.Join(s.Scratch, "phantom")
+	if out, err := exec.CommandContext(ctx, "go", "build", "-C", s.Source, "-o", s.program, "./harness/cmd/phantom").CombinedOutput(); err != nil {
+		return fmt.Errorf("phantom does not build in %s: %w\n%s", s.Source, err, out)
+	}
+	return nil
+}
+
+const (
+	// bucketsPerNode is the number of shards of a table for each node.
+	bucketsPerNode = 2
+	// loadWindow is shorter than the default, with which the leaders of new shards would take half a minute to spread.
+	loadWindow = time.Second
+)
+
+func (s *session) start(ctx context.Context, c *cli.Console, l agent.Layout) (*bed, error) {
+	s.Progress(fmt.Sprintf("starting %d nodes", l.Size()))
+	flags := []string{"--" + server.TestLoadFlag, "--buckets", fmt.Sprint(bucketsPerNode * l.Size()), "--load-window", loadWindow.String()}
+	cluster, err := testbed.StartCluster(ctx, c, faults.Options{Layout: l, HasRemoteClients: s.Generators.HasRemote(), Flags: flags}, s.program)
+	return &bed{session: s, Cluster: cluster}, err
+}
+
+// machines returns the hosts that share no CPUs with an earlier one.
+func (b *bed) machines() (all agent.Specs) {
+	for i, h := range b.Hosts {
+		if !slices.ContainsFunc(b.Hosts[:i], func(earlier *agent.Host) bool { return earlier.Machine == h.Machine }) {
+			all = append(all, h.Spec)
+		}
+	}
+	return all
+}
+
+// measureAll measures all cases but the scaling. The layers come last, because their shards would change the placement of the tables' ones.
+func (b *bed) measureAll(ctx context.Context) error {
+	transactions, err := b.connect(ctx, "transactions", b.Clients, b.Transactions)
+	if err != nil {
+		return err
+	}
+	defer transactions.Close()
+	queries, err := b.connect(ctx, "queries", b.Clients, b.Queries)
+	if err != nil {
+		return err
+	}
+	defer queries.Close()
+	if err := b.spreadLeaders(ctx, transactions); err != nil {
+		return err
+	}
+	err = b.interleave(ctx, map[string]loop{validate.ProcessTransactions: transactions.loop(b.Length), validate.ProcessQueries: queries.loop(b.Length)})
+	if err == nil {
+		err = b.measureStages(ctx)
+	}
+	if err == nil && !b.OnlySQL {
+		err = b.crashUnderLoad(ctx, transactions)
+	}
+	if err = errors.Join(err, transactions.check(ctx), queries.check(ctx)); err != nil || b.OnlySQL {
+		return err
+	}
+	return b.interleave(ctx, map[string]loop{
+		validate.ProcessClusterOps: b.inNodes(nodeload.Management, b.Clients, b.Length), validate.ProcessCommands: b.inNodes(nodeload.Commands, b.Clients, b.Length),
+	})
+}
+
+// spreadLeaders runs transactions until the nodes serve even shares of them. All shards of a new table begin with the same leader. If
+// they do not spread within some load windows, the samples show it.
+func (b *bed) spreadLeaders(ctx context.Context, transactions *sqlCase) error {
+	const maxWindows, even = 10, 0.15
+	b.Progress("waiting for the leaders to spread")
+	for begin := time.Now(); time.Since(begin) < maxWindows*loadWindow; {
+		_, before, after, err := b.observe(ctx, transactions.loop(loadWindow))
+		if err != nil {
+			return err
+		}
+		if cv, _ := spread(increases(before.operations, after.operations)); cv < even {
+			break
+		}
+	}
+	return nil
+}
+
+// warmUp is the time in which leaders are elected, and caches filled.
+const warmUp = 500 * time.Millisecond
+
+// interleave warms some cases up, and measures their samples in turns, so that a short disturbance cannot reach all of one.
+func (b *bed) interleave(ctx context.Context, cases map[string]loop) error {
+	for round := range b.Samples + 1 {
+		for _, name := range slices.Sorted(maps.Keys(cases)) {
+			if round == 0 {
+				b.Progress(name + ", warming up")
+				if err := cases[name].warm(ctx); err != nil {
+					return err
+				}
+				continue
+			}
+			b.Progress(fmt.Sprintf("%s, sample %d of %d", name, round, b.Samples))
+			if err := b.sample(ctx, b.CaseName(name), cases[name]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// crashTime is how long the transactions run before, during and after the crash of a node.
+const crashTime = 2 * time.Second
+
+// crashUnderLoad kills a node and restarts it, for the report and for the check of the transactions.
+func (b *bed) crashUnderLoad(ctx context.Context, transactions *sqlCase) error {
+	const victim = 2
+	b.Progress("transactions while a node crashes")
+	restarted, length := make(chan error, 1), min(crashTime, 2*b.Length)
+	stop := context.AfterFunc(ctx, b.Hosts.Close) // a restart does not heed ctx
+	defer stop()
+	go func() {
+		pace.Sleep(ctx, length)
+		defer b.timeline.nodeDown()()
+		b.Kill(victim)
+		pace.Sleep(ctx, length)
+		restarted <- b.Start(victim)
+	}()
+	x, err := transactions.measureFor(ctx, 3*length)
+	if err = errors.Join(err, <-restarted); err != nil {
+		return err
+	}
+	b.timeline.add(x)
+	recovering, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	return b.AwaitReplicated(recovering)
+}

@@ -1,0 +1,129 @@
+package processes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/phantomdb/phantomdb/harness/internal/agent"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/validate"
+	"github.com/phantomdb/phantomdb/harness/internal/node/nodeload"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/loadtest"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/monitor"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/output"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/result"
+)
+
+// A loop is a closed loop of clients.
+type loop struct {
+	length time.Duration // of a sample
+	run    func(ctx context.Context, length time.Duration) (*loadtest.Result, error)
+}
+
+func (l loop) warm(ctx context.Context) error {
+	_, err := l.run(ctx, warmUp)
+	return err
+}
+
+// A reading has the counters of all nodes and hosts.
+type reading struct {
+	cpu, syncTime, syncs, operations, statements []float64 // by node; times in seconds
+	hosts                                        []agent.Usage
+}
+
+func (b *bed) read(ctx context.Context) (r reading, err error) {
+	for i, m := range monitor.ReadAll(ctx, monitor.Nodes(nil, b.Cluster), 10*time.Second) {
+		if m == nil {
+			return r, fmt.Errorf("node %d does not answer; its last log lines:\n%s", i+1, b.Nodes[i].LastLogLines())
+		}
+		r.cpu = append(r.cpu, m[monitor.UserMetric]+m[monitor.SystemMetric])
+		r.statements = append(r.statements, m["phantomdb_sql_statement_seconds_count"])
+		r.syncTime, r.syncs = append(r.syncTime, m["phantomdb_log_sync_seconds_total"]), append(r.syncs, m["phantomdb_log_syncs_total"])
+	}
+	replies, err := b.askNodes(ctx, nodeload.Request{}, 0)
+	for _, reply := range replies {
+		r.operations = append(r.operations, float64(reply.Operations))
+	}
+	for _, h := range b.Hosts {
+		u, lost := h.Usage(ctx)
+		r.hosts, err = append(r.hosts, u), errors.Join(err, lost)
+	}
+	return r, err
+}
+
+// observe measures a loop between two readings.
+func (b *bed) observe(ctx context.Context, l loop) (x *loadtest.Result, before, after reading, err error) {
+	if before, err = b.read(ctx); err != nil {
+		return nil, before, after, err
+	}
+	if x, err = l.run(ctx, l.length); err != nil {
+		return nil, before, after, err
+	}
+	if b.timeline.add(x); x.Done() == 0 {
+		return nil, before, after, result.NoSuccessError(x.Errors)
+	}
+	after, err = b.read(ctx)
+	return x, before, after, err
+}
+
+// sample measures a loop, and writes its line with the resources that it has used.
+func (b *bed) sample(ctx context.Context, name string, l loop) error {
+	x, before, after, err := b.observe(ctx, l)
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	values, cpu := output.Figures(x), increases(before.cpu, after.cpu)
+	values["cpu-ns/op"], values["busiest-cpu-ns/op"] = 1e9*sum(cpu)/float64(x.Done()), 1e9*slices.Max(cpu)/float64(x.Done())
+	// Operations show uneven leaders, statements uneven clients, and CPU time any other cause.
+	for _, load := range [][]float64{increases(before.operations, after.operations), increases(before.statements, after.statements), cpu} {
+		if cv, most := spread(load); cv >= values["load-cv"] {
+			values["load-cv"], values["load-max"] = cv, most
+		}
+	}
+	for i, u := range after.hosts {
+		values["cpu-busy"] = max(values["cpu-busy"], u.BusySince(before.hosts[i]))
+		if share := u.Quota.ThrottledSince(before.hosts[i].Quota); share > values[validate.ThrottledUnit] {
+			values[validate.ThrottledUnit], values[validate.QuotaUnit] = share, u.Quota.CPUs
+		}
+	}
+	b.writeLine(name, x.Done(), values)
+	return nil
+}
+
+func (s *session) writeLine(name string, operations int64, values map[string]float64) {
+	fmt.Fprintf(&s.text, "Benchmark%s\t%d", name, operations)
+	for _, unit := range slices.Sorted(maps.Keys(values)) {
+		fmt.Fprintf(&s.text, "\t%.5g %s", values[unit], unit)
+	}
+	s.text.WriteString("\n")
+}
+
+func increases(before, after []float64) (all []float64) {
+	for i := range after {
+		all = append(all, after[i]-before[i])
+	}
+	return all
+}
+
+func sum(values []float64) (total float64) {
+	for _, v := range values {
+		total += v
+	}
+	return total
+}
+
+// spread returns the standard deviation and the maximum of some values, both relative to their mean.
+func spread(values []float64) (cv, most float64) {
+	mean := sum(values) / float64(len(values))
+	if mean <= 0 {
+		return 0, 1
+	}
+	for _, v := range values {
+		cv += (v - mean) * (v - mean) / float64(len(values))
+	}
+	return math.Sqrt(cv) / mean, slices.Max(values) / mean
+}
