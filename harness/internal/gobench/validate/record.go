@@ -15,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 	"github.com/phantomdb/phantomdb/harness/report"
 	"github.com/phantomdb/phantomdb/harness/results"
@@ -115,7 +116,11 @@ func (v *validation) coverage() string {
 	case o.isDeployed():
 		return ""
 	case o.isHosted():
-		return fmt.Sprintf("The rows cover processes on %s, with TCP and a log for each node. Transactions and queries use SQL.", o.layout.Hosts.String())
+		var names []string
+		for _, h := range o.layout.Hosts {
+			names = append(names, h.Name)
+		}
+		return fmt.Sprintf("The rows cover processes on %s, with TCP and a log for each node. Transactions and queries use SQL.", textfmt.ListFirst(names, 6))
 	case v.processes != nil:
 		return layers + " The end-to-end rows use SQL on three local processes."
 	}

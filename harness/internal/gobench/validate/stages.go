@@ -15,12 +15,13 @@ import (
 
 // The stages of a request.
 const (
-	WireStage      = "wire"
-	TransportStage = "transport"
-	SyncStage      = "sync"
-	PlannerStage   = "planner"
-	ExecutionStage = "execution"
-	CommitStage    = "commit"
+	WireStage       = "wire"
+	TransportStage  = "transport"
+	SyncStage       = "sync"
+	PlannerStage    = "planner"
+	ExecutionStage  = "execution"
+	CommitStage     = "commit"
+	ReadCommitStage = "read-commit"
 )
 
 // A stage is a part of the path of some benchmarks' operations.
@@ -39,6 +40,7 @@ var stages = []stage{
 		map[string]float64{ProcessClusterOps: 0.1, ProcessCommands: 1, ProcessTransactions: 1}},
 	{PlannerStage, "the planner", "Look for a delay in the planner, and prepare statements.", map[string]float64{ProcessQueries: 0.1}},
 	{ExecutionStage, "the execution of a read by key", "Profile a node at /debug/pprof.", map[string]float64{ProcessTransactions: 2, ProcessQueries: 1}},
+	{ReadCommitStage, "the commit of a statement that only reads", "Look for a delay in the commit.", map[string]float64{ProcessQueries: 1}},
 	{CommitStage, "the commit, apart from its round trips and syncs", "Look for a delay in the commit.", map[string]float64{ProcessTransactions: 1}},
 }
 

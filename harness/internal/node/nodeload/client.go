@@ -41,7 +41,7 @@ func (c *client) do(ctx context.Context, r *Request) (did bool, err error) {
 	case len(c.led) == 0:
 		return false, c.findGroups(ctx, r.Groups)
 	}
-	return true, c.propose(ctx)
+	return c.propose(ctx)
 }
 
 // spanOf returns the span of a shard, beyond the keys of tables. With --buckets no other shard covers it.
@@ -157,11 +157,14 @@ func (c *client) findGroups(ctx context.Context, groups int) error {
 // command is replicated, synced, applied and answered like any other. It is no command of a store, which therefore changes nothing.
 var command = bytes.Repeat([]byte{0xff}, 128)
 
-func (c *client) propose(ctx context.Context) error {
+func (c *client) propose(ctx context.Context) (did bool, err error) {
 	r := c.led[c.random.IntN(len(c.led))]
-	_, err := r.Propose(ctx, r.Header().Generation, consensus.Command{Data: command})
-	if err != nil || c.random.IntN(1000) == 0 { // leaderships move
+	_, err = r.Propose(ctx, r.Header().Generation, consensus.Command{Data: command})
+	if err != nil || c.random.IntN(1000) == 0 { // the node may lead other groups by now
 		c.led = nil
 	}
-	return err
+	if err != nil && !r.Leads() { // the clients of the new leader take the group over
+		return false, nil
+	}
+	return true, err
 }

@@ -107,6 +107,7 @@ func run(ctx context.Context, r *Request, clients []*client) *Reply {
 		})
 	}
 	running.Wait()
-	reply.Elapsed, reply.Latency = clock.Now(), latencycodec.Marshal(pool.Histogram())
+	// The other clients have stopped while the last one finishes a slow merge.
+	reply.Elapsed, reply.Latency = min(clock.Now(), r.Length), latencycodec.Marshal(pool.Histogram())
 	return &reply
 }
