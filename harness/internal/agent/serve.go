@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log"
+	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -37,7 +37,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	}
 	s := &server{dir: dir, links: newLinkRelay(), processes: map[int]*child{}, written: map[int]int64{}}
 	conn := newStdioConn(in, out)
-	calls := &http.Server{Handler: s.routes(), ErrorLog: log.New(io.Discard, "", 0), MaxHeaderBytes: 16 << 20} //nolint:gosec // its only client is the controller
+	calls := &http.Server{Handler: s.routes(), ErrorLog: slog.NewLogLogger(slog.DiscardHandler, slog.LevelError), MaxHeaderBytes: 16 << 20} //nolint:gosec // its only client is the controller
 	calls.Protocols, calls.HTTP2 = protocol()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	_ = calls.Serve(&stdioListener{stdioConn: conn}) // it only says that the connection has ended

@@ -62,7 +62,10 @@ const (
 )
 
 // The units of a CPU quota: the share of its periods in which it stopped a host, and its size in CPUs.
-const ThrottledUnit, QuotaUnit = "cpu-throttled", "cpu-quota"
+const (
+	ThrottledUnit = "cpu-throttled"
+	QuotaUnit     = "cpu-quota"
+)
 
 // CaseName returns the name of a benchmark with the plan's parameters.
 func (p *ProcessPlan) CaseName(function string) string {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
@@ -58,7 +57,6 @@ func Measure(ctx context.Context, c *cli.Console, plan *validate.ProcessPlan) (_
 		if err := s.build(ctx); err != nil {
 			return nil, err
 		}
-		defer os.Remove(s.program)
 	}
 	b, err := s.start(ctx, c, plan.Layout)
 	if err != nil {
