@@ -27,6 +27,7 @@ var layers = []string{"consensus", "cluster", "txn", "query", "root", "bench"}
 var benchPackages = []string{
 	"harness/target", "harness/scale", "harness/cmd",
 	"harness/internal/gobench", "harness/internal/node", "harness/internal/simulation", "harness/internal/testbed", "harness/internal/tune",
+	"harness/internal/processes",
 }
 
 // harnessTiers orders the directories of harness/internal, the lowest first. Their packages may only import those of their own directory and
@@ -37,7 +38,7 @@ var harnessTiers = [][]string{
 	{"slo", "paired", "page"},
 	{"gobench", "sqlload", "node"},
 	{"testbed", "simulation"},
-	{"tune"},
+	{"tune", "processes"},
 }
 
 // harnessTier returns the directory of harness/internal that has a package, and its position in harnessTiers. That is -1 if it has none.

@@ -12,10 +12,10 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/node/admin"
 	"github.com/phantomdb/phantomdb/harness/internal/node/server"
 	"github.com/phantomdb/phantomdb/harness/internal/node/sqlshell"
+	"github.com/phantomdb/phantomdb/harness/internal/processes"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/probe"
 	"github.com/phantomdb/phantomdb/harness/internal/testbed"
-	"github.com/phantomdb/phantomdb/harness/internal/testbed/processes"
 	"github.com/phantomdb/phantomdb/harness/internal/tune"
 )
 
