@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
@@ -81,7 +82,7 @@ func Measure(ctx context.Context, c *cli.Console, plan *validate.ProcessPlan) (_
 func (s *session) build(ctx context.Context) error {
 	s.Progress("building phantom")
 	s.program = filepath.Join(s.Scratch, "phantom")
-	if out, err := exec.CommandContext(ctx, "go", "build", "-C", s.Source, "-o", s.program, "./harness/cmd/phantom").CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(ctx, "go", "build", "-C", s.Source, "-buildvcs=false", "-o", s.program, "./harness/cmd/phantom").CombinedOutput(); err != nil {
 		return fmt.Errorf("phantom does not build in %s: %w\n%s", s.Source, err, out)
 	}
 	return nil
@@ -144,9 +145,13 @@ func (b *bed) measureAll(ctx context.Context) error {
 // spreadLeaders runs transactions until the nodes serve even shares of them. All shards of a new table begin with the same leader. If
 // they do not spread within some load windows, the samples show it.
 func (b *bed) spreadLeaders(ctx context.Context, transactions *sqlCase) error {
-	const maxWindows, even = 10, 0.15
+	const even = 0.15
+	patience := 10 * loadWindow
+	if b.Mode == harness.ModeQuick {
+		patience /= 2
+	}
 	b.Progress("waiting for the leaders to spread")
-	for begin := time.Now(); time.Since(begin) < maxWindows*loadWindow; {
+	for begin := time.Now(); time.Since(begin) < patience; {
 		_, before, after, err := b.observe(ctx, transactions.loop(loadWindow))
 		if err != nil {
 			return err
