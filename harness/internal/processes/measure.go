@@ -166,7 +166,7 @@ func (b *bed) spreadLeaders(ctx context.Context, transactions *sqlCase) error {
 // warmUp is the time in which leaders are elected, and caches filled.
 const warmUp = 500 * time.Millisecond
 
-// interleave warms some cases up, and measures their samples in turns, so that a short disturbance cannot reach all of one.
+// interleave warms some cases up, and measures their samples interleaved, so that a short disturbance cannot reach all of one.
 func (b *bed) interleave(ctx context.Context, cases map[string]loop) error {
 	for round := range b.Samples + 1 {
 		for _, name := range slices.Sorted(maps.Keys(cases)) {

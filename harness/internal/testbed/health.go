@@ -29,7 +29,7 @@ func (f *Cluster) AwaitReplicated(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return fmt.Errorf("the nodes do not become healthy: %s %s: %w", s.Verdict.Sentence, s.Verdict.Detail, errors.Join(err, ctx.Err()))
 		}
-		time.Sleep(10 * time.Millisecond)
+		time.Sleep(10 * time.Millisecond) // the status can only be polled
 	}
 }
 
@@ -99,6 +99,6 @@ func (f *Cluster) awaitHealthy(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return fmt.Errorf("the nodes do not recover: %w", err)
 		}
-		time.Sleep(20 * time.Millisecond)
+		time.Sleep(20 * time.Millisecond) // the pages can only be polled
 	}
 }

@@ -121,7 +121,7 @@ func (c *testCluster) loadRoundTripTables(spreadsLeaders bool) {
 		c.drive([]*client{admin}, simple(sql, ""))
 	}
 	for settled := false; !settled; {
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // of virtual time, for replicas and leaders to move
 		state, _ := c.nodes[0].Cluster().View()
 		settled = len(state.Moves()) == 0
 		shards := slices.SortedFunc(slices.Values(state.Shards()), func(a, b *meta.Shard) int { return strings.Compare(a.Span.Start, b.Span.Start) })

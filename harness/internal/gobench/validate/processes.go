@@ -144,7 +144,7 @@ func (v *validation) measureOnProcesses(ctx context.Context) (string, error) {
 	plan.Progress = func(step string) {
 		v.display.Follow(func() string { return fmt.Sprintf("%s  on processes: %s", cli.Clock(time.Since(start)), step) })
 	}
-	r, err := v.processes(ctx, &cli.Console{Out: io.Discard, Err: &remarks{display: v.display}}, plan)
+	r, err := v.processes(ctx, &cli.Console{Out: io.Discard, Err: &cli.LineWriter{Line: v.display.Remark}}, plan)
 	if err != nil {
 		return "", err
 	}
@@ -157,21 +157,6 @@ func (v *validation) measureOnProcesses(ctx context.Context) (string, error) {
 
 // processFailure is the name of a failure on processes, whatever the case.
 const processFailure = "the cluster of processes"
-
-// remarks prints whole lines above the progress.
-type remarks struct {
-	display *cli.Progress
-	line    string
-}
-
-func (r *remarks) Write(p []byte) (int, error) {
-	lines := strings.Split(r.line+string(p), "\n")
-	for _, line := range lines[:len(lines)-1] {
-		r.display.Remark(line)
-	}
-	r.line = lines[len(lines)-1]
-	return len(p), nil
-}
 
 // addTimeline shows the timeline with the transactions on processes.
 func (v *validation) addTimeline(m *report.Model) {
