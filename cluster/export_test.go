@@ -13,6 +13,15 @@ import (
 // PlanInterval is how often the rebalancer plans while nothing changes.
 const PlanInterval = planInterval
 
+// SendHeartbeat sends a heartbeat and returns after the reply.
+func (n *Node) SendHeartbeat(ctx context.Context, to consensus.NodeID) error {
+	b, err := n.net.Call(ctx, to, serviceHeartbeat, heartbeat{epoch: n.host.Epoch()}.encode())
+	if err == nil {
+		_, err = decodeHeartbeatReply(b)
+	}
+	return err
+}
+
 // HasLogMarkOf reports whether n knows the current durable end of the other node's log.
 func (n *Node) HasLogMarkOf(other *Node) bool {
 	n.logMarks.mu.Lock()

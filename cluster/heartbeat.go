@@ -207,13 +207,3 @@ func (n *Node) serveHeartbeat(_ context.Context, from consensus.NodeID, req []by
 	}
 	return n.monitor.receive(from, beat).encode(), nil
 }
-
-// SendHeartbeat sends a heartbeat to a node and waits for the reply, without acting on it. Nodes exchange heartbeats by themselves: this
-// is for measuring a round trip.
-func (n *Node) SendHeartbeat(ctx context.Context, to consensus.NodeID) error {
-	b, err := n.net.Call(ctx, to, serviceHeartbeat, heartbeat{epoch: n.host.Epoch()}.encode())
-	if err == nil {
-		_, err = decodeHeartbeatReply(b)
-	}
-	return err
-}

@@ -27,6 +27,9 @@ func BenchmarkRollback(b *testing.B) {
 	bootCase := sharedBench(b, benchSetup{})
 	for _, cause := range []string{"client", "conflict"} {
 		for _, shards := range []int{1, 2} {
+			if cause == "client" && shards == 1 && !harness.Full() {
+				continue
+			}
 			b.Run(harness.Name("cause", cause, "shards", shards), func(b *testing.B) {
 				w := bootCase(b)
 				c, rival := w.client(1, txn.ClientOptions{}), w.client(2, txn.ClientOptions{})

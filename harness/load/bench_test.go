@@ -17,7 +17,8 @@ import (
 //
 //	go test -run='^$' -bench=Starts ./harness/load
 func BenchmarkStarts(b *testing.B) {
-	for _, s := range []load.Schedule{load.Poisson(1e5), load.Sine(1e5, 1e4, 10)} {
+	all := []load.Schedule{load.Poisson(1e5), load.Sine(1e5, 1e4, 10)}
+	for _, s := range harness.Points(all[:1], all) {
 		b.Run(harness.Name("arrival", s), func(b *testing.B) {
 			next := s.Starts(time.Minute, 1)
 			harness.Micro(b, func() error { next(); return nil })
@@ -36,7 +37,7 @@ func BenchmarkKeys(b *testing.B) {
 	require.NoError(b, err)
 	l, err := load.NewLatest(func() uint64 { return n }, load.Theta)
 	require.NoError(b, err)
-	for _, keys := range []load.Keys{s, l} {
+	for _, keys := range harness.Points([]load.Keys{s}, []load.Keys{s, l}) {
 		b.Run(harness.Name("keys", keys), func(b *testing.B) {
 			r := rand.New(rand.NewPCG(1, 1))
 			harness.Micro(b, func() error { keys.Key(r); return nil })

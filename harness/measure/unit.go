@@ -86,6 +86,10 @@ var units = []Unit{
 	{"verified-ops", "higher"},
 	{roundTrips, "lower"},
 	{"consensus-rounds/op", "lower"}, // counted
+	// Sequential round trips of an SQL operation, counted, by the place of its client.
+	{"leaseholder-trips/op", "lower"},
+	{"other-trips/op", "lower"},
+	{"spread-trips/op", "lower"},
 	{"spilled-B/op", "lower"},
 	{"proposals/op", "lower"},
 	{"entries/op", "lower"},

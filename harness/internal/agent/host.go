@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 )
 
 // A Host is the controller's end of an agent.
@@ -102,8 +103,8 @@ func (h *Host) lost(ctx context.Context) error {
 	case <-h.ended:
 	case <-time.After(time.Second): // the launcher may hang on a silent network
 	}
-	lines := strings.Split(strings.TrimSpace(h.stderr.String()), "\n")
-	return fmt.Errorf("%s: %s", h.Name, cmp.Or(strings.Join(lines[max(len(lines)-3, 0):], "; "), "its agent no longer answers"))
+	said := strings.ReplaceAll(textfmt.LastLines(h.stderr.String(), 3), "\n", "; ")
+	return fmt.Errorf("%s: %s", h.Name, cmp.Or(said, "its agent no longer answers"))
 }
 
 // disconnect ends the agent's input, and all reads of its output.

@@ -3,9 +3,11 @@ package agent
 import (
 	"context"
 	"fmt"
+	"math"
 	"os"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
@@ -26,6 +28,63 @@ var readUsage = operation[none, Usage]("usage")
 
 // Usage reads the host's meters.
 func (h *Host) Usage(ctx context.Context) (Usage, error) { return readUsage.call(ctx, h, none{}) }
+
+// A Reading has the usage of some hosts at a time: nil for one that has not answered, or has no meters.
+type Reading struct {
+	At    time.Time
+	Usage []*Usage
+}
+
+// Read reads the meters of all hosts at the same time.
+func (all Hosts) Read(ctx context.Context, timeout time.Duration) Reading {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	r := Reading{time.Now(), make([]*Usage, len(all))}
+	var asking sync.WaitGroup
+	for i, h := range all {
+		asking.Go(func() {
+			if u, err := h.Usage(ctx); err == nil && u.All > 0 {
+				r.Usage[i] = &u
+			}
+		})
+	}
+	asking.Wait()
+	return r
+}
+
+// A Resource is something that a host uses, as charts show it.
+type Resource struct {
+	Title, Unit string
+	meter       func(*Usage) float64
+	isLevel     bool // or else the meter only grows, and the chart has its rate
+}
+
+// Resources are those that a Usage has.
+var Resources = []Resource{
+	{"Busy CPUs", "cores", func(u *Usage) float64 { return u.Busy.Seconds() }, false},
+	{"Memory", "B", func(u *Usage) float64 { return float64(u.MemoryBytes) }, true},
+	{"Disk writes", "B/s", func(u *Usage) float64 { return float64(u.DiskBytes) }, false},
+	{"Network, sent", "B/s", func(u *Usage) float64 { return float64(u.NetworkBytes) }, false},
+}
+
+// Between returns what a host has used between two readings, or NaN if that is unknown.
+func (r Resource) Between(before, after Reading, host int) float64 {
+	switch {
+	case before.Usage == nil || before.Usage[host] == nil || after.Usage[host] == nil:
+		return math.NaN()
+	case r.isLevel:
+		return r.meter(after.Usage[host])
+	}
+	return (r.meter(after.Usage[host]) - r.meter(before.Usage[host])) / after.At.Sub(before.At).Seconds()
+}
+
+// Labels returns the names of the hosts with their numbers, since a name can be given twice.
+func (all Hosts) Labels() (labels []string) {
+	for i, h := range all {
+		labels = append(labels, fmt.Sprintf("%d: %s", i+1, h.Name))
+	}
+	return labels
+}
 
 // BusySince returns the share of the CPU time that was used since an earlier reading.
 func (u Usage) BusySince(earlier Usage) float64 {

@@ -22,6 +22,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/node/server"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/faults"
 	"github.com/phantomdb/phantomdb/harness/internal/testbed"
+	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
 // A session is one call of Measure.
@@ -132,7 +133,7 @@ func (b *bed) measureAll(ctx context.Context) error {
 		err = b.measureStages(ctx)
 	}
 	if err == nil && !b.OnlySQL {
-		err = b.crashUnderLoad(ctx, transactions)
+		err = b.crashUnderLoad(ctx)
 	}
 	if err = errors.Join(err, transactions.check(ctx), queries.check(ctx)); err != nil || b.OnlySQL {
 		return err
@@ -152,11 +153,11 @@ func (b *bed) spreadLeaders(ctx context.Context, transactions *sqlCase) error {
 	}
 	b.Progress("waiting for the leaders to spread")
 	for begin := time.Now(); time.Since(begin) < patience; {
-		_, before, after, err := b.observe(ctx, transactions.loop(loadWindow))
+		_, before, after, err := b.observe(ctx, loop{loadWindow, transactions.measureFor})
 		if err != nil {
 			return err
 		}
-		if cv, _ := spread(increases(before.operations, after.operations)); cv < even {
+		if cv, _, _ := measure.Variation(before.operations, after.operations); cv < even {
 			break
 		}
 	}
@@ -190,9 +191,14 @@ func (b *bed) interleave(ctx context.Context, cases map[string]loop) error {
 const crashTime = 2 * time.Second
 
 // crashUnderLoad kills a node and restarts it, for the report and for the check of the transactions.
-func (b *bed) crashUnderLoad(ctx context.Context, transactions *sqlCase) error {
+func (b *bed) crashUnderLoad(ctx context.Context) error {
 	const victim = 2
 	b.Progress("transactions while a node crashes")
+	transactions, err := b.connect(ctx, "transactions", b.Clients, 0) // a count could end them before the crash
+	if err != nil {
+		return err
+	}
+	defer transactions.Close()
 	restarted, length := make(chan error, 1), min(crashTime, 2*b.Length)
 	stop := context.AfterFunc(ctx, b.Hosts.Close) // a restart does not heed ctx
 	defer stop()
@@ -210,5 +216,5 @@ func (b *bed) crashUnderLoad(ctx context.Context, transactions *sqlCase) error {
 	b.timeline.add(x)
 	recovering, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	return b.AwaitReplicated(recovering)
+	return errors.Join(b.AwaitReplicated(recovering), transactions.check(ctx))
 }

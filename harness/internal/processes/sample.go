@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/monitor"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/output"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/result"
+	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
 // A loop is a closed loop of clients.
@@ -31,7 +31,7 @@ func (l loop) warm(ctx context.Context) error {
 
 // A reading has the counters of all nodes and hosts.
 type reading struct {
-	cpu, syncTime, syncs, operations, statements []float64 // by node; times in seconds
+	cpu, syncTime, syncs, operations, statements []int64 // by node; times in nanoseconds
 	hosts                                        []agent.Usage
 }
 
@@ -40,13 +40,13 @@ func (b *bed) read(ctx context.Context) (r reading, err error) {
 		if m == nil {
 			return r, fmt.Errorf("node %d does not answer; its last log lines:\n%s", i+1, b.Nodes[i].LastLogLines())
 		}
-		r.cpu = append(r.cpu, m[monitor.UserMetric]+m[monitor.SystemMetric])
-		r.statements = append(r.statements, m["phantomdb_sql_statement_seconds_count"])
-		r.syncTime, r.syncs = append(r.syncTime, m["phantomdb_log_sync_seconds_total"]), append(r.syncs, m["phantomdb_log_syncs_total"])
+		r.cpu = append(r.cpu, int64(1e9*(m[monitor.UserMetric]+m[monitor.SystemMetric])))
+		r.statements = append(r.statements, int64(m["phantomdb_sql_statement_seconds_count"]))
+		r.syncTime, r.syncs = append(r.syncTime, int64(1e9*m["phantomdb_log_sync_seconds_total"])), append(r.syncs, int64(m["phantomdb_log_syncs_total"]))
 	}
 	replies, err := b.askNodes(ctx, nodeload.Request{}, 0)
 	for _, reply := range replies {
-		r.operations = append(r.operations, float64(reply.Operations))
+		r.operations = append(r.operations, int64(reply.Operations))
 	}
 	for _, h := range b.Hosts {
 		u, lost := h.Usage(ctx)
@@ -76,11 +76,14 @@ func (b *bed) sample(ctx context.Context, name string, l loop) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
-	values, cpu := output.Figures(x), increases(before.cpu, after.cpu)
-	values["cpu-ns/op"], values["busiest-cpu-ns/op"] = 1e9*sum(cpu)/float64(x.Done()), 1e9*slices.Max(cpu)/float64(x.Done())
+	values := output.Figures(x)
+	for i := range after.cpu {
+		cpu := float64(after.cpu[i]-before.cpu[i]) / float64(x.Done())
+		values["cpu-ns/op"], values["busiest-cpu-ns/op"] = values["cpu-ns/op"]+cpu, max(values["busiest-cpu-ns/op"], cpu)
+	}
 	// Operations show uneven leaders, statements uneven clients, and CPU time any other cause.
-	for _, load := range [][]float64{increases(before.operations, after.operations), increases(before.statements, after.statements), cpu} {
-		if cv, most := spread(load); cv >= values["load-cv"] {
+	for _, load := range [][2][]int64{{before.operations, after.operations}, {before.statements, after.statements}, {before.cpu, after.cpu}} {
+		if cv, most, ok := measure.Variation(load[0], load[1]); ok && cv >= values["load-cv"] {
 			values["load-cv"], values["load-max"] = cv, most
 		}
 	}
@@ -100,30 +103,4 @@ func (s *session) writeLine(name string, operations int64, values map[string]flo
 		fmt.Fprintf(&s.text, "\t%.5g %s", values[unit], unit)
 	}
 	s.text.WriteString("\n")
-}
-
-func increases(before, after []float64) (all []float64) {
-	for i := range after {
-		all = append(all, after[i]-before[i])
-	}
-	return all
-}
-
-func sum(values []float64) (total float64) {
-	for _, v := range values {
-		total += v
-	}
-	return total
-}
-
-// spread returns the standard deviation and the maximum of some values, both relative to their mean.
-func spread(values []float64) (cv, most float64) {
-	mean := sum(values) / float64(len(values))
-	if mean <= 0 {
-		return 0, 1
-	}
-	for _, v := range values {
-		cv += (v - mean) * (v - mean) / float64(len(values))
-	}
-	return math.Sqrt(cv) / mean, slices.Max(values) / mean
 }

@@ -24,7 +24,7 @@ func (b *bed) measureStages(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	heartbeats, _, _, err := b.observe(ctx, b.inNodes(nodeload.Heartbeats, 1, 250*time.Millisecond))
+	pings, _, _, err := b.observe(ctx, b.inNodes(nodeload.Pings, 1, 250*time.Millisecond))
 	if err != nil {
 		return err
 	}
@@ -32,9 +32,9 @@ func (b *bed) measureStages(ctx context.Context) error {
 	for _, k := range x.Kinds {
 		took[k.Name] = float64(k.Latency.Quantile(0.5))
 	}
-	wire, transport, sync := took["nothing"]/2, float64(heartbeats.Latency.Quantile(0.5)), 0.0
+	wire, transport, sync := took["nothing"]/2, float64(pings.Latency.Quantile(0.5)), 0.0
 	for i := range after.syncs {
-		sync = max(sync, 1e9*(after.syncTime[i]-before.syncTime[i])/max(after.syncs[i]-before.syncs[i], 1))
+		sync = max(sync, float64(after.syncTime[i]-before.syncTime[i])/float64(max(after.syncs[i]-before.syncs[i], 1)))
 	}
 	for _, s := range []struct {
 		name string

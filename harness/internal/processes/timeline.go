@@ -2,8 +2,6 @@ package processes
 
 import (
 	"context"
-	"fmt"
-	"math"
 	"sync"
 	"time"
 
@@ -20,15 +18,10 @@ type timeline struct {
 	begin    time.Time
 	stop     context.CancelFunc
 	sampling sync.WaitGroup
-	ticks    []tick // owned by the sampling goroutine
+	ticks    []agent.Reading // owned by the sampling goroutine
 
 	mu         sync.Mutex
 	done, down []period // guarded by mu
-}
-
-type tick struct {
-	at    time.Duration
-	usage []*agent.Usage // by host; nil without an answer
 }
 
 // A period has an amount that is spread evenly over it.
@@ -45,7 +38,7 @@ func followHosts(ctx context.Context, hosts agent.Hosts) *timeline {
 	ctx, t.stop = context.WithCancel(ctx)
 	t.sampling.Go(func() {
 		for interval := time.Second; ; {
-			if t.ticks = append(t.ticks, t.read(ctx)); len(t.ticks) > maxTicks {
+			if t.ticks = append(t.ticks, hosts.Read(ctx, time.Second)); len(t.ticks) > maxTicks {
 				for i := range maxTicks/2 + 1 {
 					t.ticks[i] = t.ticks[2*i]
 				}
@@ -57,22 +50,6 @@ func followHosts(ctx context.Context, hosts agent.Hosts) *timeline {
 		}
 	})
 	return t
-}
-
-func (t *timeline) read(ctx context.Context) tick {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	now := tick{time.Since(t.begin), make([]*agent.Usage, len(t.hosts))}
-	var asking sync.WaitGroup
-	for i, h := range t.hosts {
-		asking.Go(func() {
-			if u, err := h.Usage(ctx); err == nil {
-				now.usage[i] = &u
-			}
-		})
-	}
-	asking.Wait()
-	return now
 }
 
 // add adds the operations of a measurement that has just ended.
@@ -112,16 +89,13 @@ func (t *timeline) finish() []report.Panel {
 	panels := []report.Panel{
 		{Title: "Throughput of the running case", Unit: "ops/s", Lines: []report.Line{t.lineOf("operations", t.done)}},
 		{Title: "Faults", Unit: "1", Lines: []report.Line{t.lineOf("nodes that are down", t.down)}},
-		t.byHost("Busy CPUs", "cores", func(a, b *agent.Usage, seconds float64) float64 { return (b.Busy - a.Busy).Seconds() / seconds }),
-		t.byHost("Memory", "B", func(_, b *agent.Usage, _ float64) float64 { return float64(b.MemoryBytes) }),
-		t.byHost("Disk writes", "B/s", func(a, b *agent.Usage, seconds float64) float64 { return float64(b.DiskBytes-a.DiskBytes) / seconds }),
-		t.byHost("Network, sent", "B/s", func(a, b *agent.Usage, seconds float64) float64 {
-			return float64(b.NetworkBytes-a.NetworkBytes) / seconds
-		}),
+	}
+	for _, r := range agent.Resources {
+		panels = append(panels, t.byHost(r))
 	}
 	for i := range panels {
 		for _, now := range t.ticks[1:] {
-			panels[i].Ends = append(panels[i].Ends, latencyseries.Round(now.at.Seconds()))
+			panels[i].Ends = append(panels[i].Ends, latencyseries.Round(now.At.Sub(t.begin).Seconds()))
 		}
 	}
 	return panels
@@ -131,27 +105,23 @@ func (t *timeline) finish() []report.Panel {
 func (t *timeline) lineOf(name string, periods []period) report.Line {
 	line := report.Line{Name: name}
 	for i, now := range t.ticks[1:] {
-		from, amount := t.ticks[i].at, 0.0
+		from, to, amount := t.ticks[i].At.Sub(t.begin), now.At.Sub(t.begin), 0.0
 		for _, p := range periods {
-			if overlap := min(p.to, now.at) - max(p.from, from); overlap > 0 {
+			if overlap := min(p.to, to) - max(p.from, from); overlap > 0 {
 				amount += p.amount * float64(overlap) / float64(p.to-p.from)
 			}
 		}
-		line.Values = append(line.Values, latencyseries.Round(amount/(now.at-from).Seconds()))
+		line.Values = append(line.Values, latencyseries.Round(amount/(to-from).Seconds()))
 	}
 	return line
 }
 
-func (t *timeline) byHost(title, unit string, value func(a, b *agent.Usage, seconds float64) float64) report.Panel {
-	p := report.Panel{Title: title, Unit: unit}
-	for h, host := range t.hosts {
-		line := report.Line{Name: fmt.Sprintf("%d: %s", h+1, host.Name)}
+func (t *timeline) byHost(r agent.Resource) report.Panel {
+	p := report.Panel{Title: r.Title, Unit: r.Unit}
+	for host, label := range t.hosts.Labels() {
+		line := report.Line{Name: label}
 		for i, now := range t.ticks[1:] {
-			v, before := math.NaN(), t.ticks[i]
-			if before.usage[h] != nil && now.usage[h] != nil && now.usage[h].All > 0 {
-				v = value(before.usage[h], now.usage[h], (now.at - before.at).Seconds())
-			}
-			line.Values = append(line.Values, latencyseries.Round(v))
+			line.Values = append(line.Values, latencyseries.Round(r.Between(t.ticks[i], now, host)))
 		}
 		p.Lines = append(p.Lines, line)
 	}

@@ -153,7 +153,7 @@ func (p *arguments) measure(ctx context.Context, c *cli.Console, r *run.Run) int
 	if p.asPgbench != nil {
 		report = func(prints bool) output.Output { return p.asPgbench.NewReport(&p.Config, prints) }
 	}
-	all := p.outputs.List(p.Metrics, report)
+	all := p.outputs.List(p.Metrics, p.hosts(), report)
 	for _, o := range all {
 		if err := o.Start(c, r.Result); err != nil {
 			cli.Complain(c, "load", err)

@@ -55,6 +55,14 @@ func (p *arguments) startProcesses(ctx context.Context, c *cli.Console, start fa
 	return err
 }
 
+// hosts returns the machines that --hosts and --generators name.
+func (p *arguments) hosts() agent.Hosts {
+	if len(p.layout.Hosts) == 0 {
+		return p.Generators
+	}
+	return slices.Concat(p.Faults.Cluster.Agents(), p.Generators)
+}
+
 func (p *arguments) stopProcesses() {
 	for _, stop := range slices.Backward(p.stops) {
 		stop()

@@ -117,7 +117,7 @@ func runMock(t *testing.T, interrupt time.Duration, dial pgconn.DialFunc, args .
 // printed returns the text and the benchmark text of a result.
 func printed(t *testing.T, r *result.Result) string {
 	var text strings.Builder
-	for _, o := range new(output.Options).List(nil, nil) {
+	for _, o := range new(output.Options).List(nil, nil, nil) {
 		require.NoError(t, o.Finish(&cli.Console{Out: &text}, r))
 	}
 	require.NoError(t, output.WriteBenchmarkText(r, &text))

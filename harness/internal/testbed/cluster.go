@@ -15,7 +15,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/node/server"
 )
 
@@ -224,7 +224,7 @@ func (f *Cluster) Ask(i int, line string) (string, error) {
 }
 
 // LastLogLines returns the end of the node's log.
-func (m *Node) LastLogLines() string { return runner.LastLines(m.Log.String(), 10) }
+func (m *Node) LastLogLines() string { return textfmt.LastLines(m.Log.String(), 10) }
 
 // Inject injects a fault of package nodefault into a node with TestFaults. It returns how often the previous faults
 // were triggered.

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/phantomdb/phantomdb/harness/fault"
+	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/node/admin"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/faults"
@@ -47,6 +48,9 @@ func (c *loadCluster) Recover(ctx context.Context) error {
 	}
 	return errors.Join(append(errs, c.awaitHealthy(ctx))...)
 }
+
+// Agents implements faults.Cluster.
+func (c *loadCluster) Agents() agent.Hosts { return c.Hosts }
 
 // Affected implements faults.Cluster. It returns how often faults took effect since the last call.
 func (c *loadCluster) Affected() int {

@@ -82,7 +82,7 @@ func caseName(op *operation, place, level string) string {
 	return fmt.Sprintf("op=%s/at=%s/level=%s", op.name, place, strings.ReplaceAll(level, " ", "-"))
 }
 
-// countRoundTrips counts all operations at all places and levels.
+// countRoundTrips counts all operations at all places and levels. A part of them would meet other row IDs, and so other shards.
 func countRoundTrips(t *testing.T) roundTrips {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	defer func(random func() int64) { runner.FirstRowID = random }(runner.FirstRowID)
@@ -248,7 +248,7 @@ func TestRoundTripsForBenchmark(t *testing.T) {
 // BenchmarkRoundTrips asks how many round trips between three nodes follow each other in an SQL operation, for a client at the
 // leaseholder, at another node, and with shards on all nodes. They are counted in virtual time.
 //
-//	go test -run='^$' -bench=RoundTrips ./query/internal/costs
+//	PHANTOM_MATRIX=full go test -run='^$' -bench=RoundTrips ./query/internal/costs
 func BenchmarkRoundTrips(b *testing.B) {
 	file := b.TempDir() + "/counts.json"
 	count := sync.OnceValues(func() (all roundTrips, err error) {
@@ -264,16 +264,19 @@ func BenchmarkRoundTrips(b *testing.B) {
 		return all, json.Unmarshal(text, &all)
 	})
 	for _, op := range readOperations(b) {
-		for _, place := range places {
-			for _, level := range harness.Points(levels[:1], levels) {
-				b.Run(caseName(op, place, level), func(b *testing.B) {
-					harness.Begin(b)
-					all, err := count()
-					require.NoError(b, err)
-					b.ReportMetric(0, "ns/op") // which omits it
-					b.ReportMetric(all[caseName(op, place, level)], "rounds/op")
-				})
-			}
+		if !harness.Full() && !slices.Contains([]string{"select-12-keys", "tpcb", "new-order"}, op.name) {
+			continue
+		}
+		for _, level := range harness.Points(levels[:1], levels) {
+			b.Run(harness.Name("op", op.name, "level", strings.ReplaceAll(level, " ", "-")), func(b *testing.B) {
+				harness.Begin(b)
+				all, err := count()
+				require.NoError(b, err)
+				b.ReportMetric(0, "ns/op") // which omits it
+				for _, place := range places {
+					b.ReportMetric(all[caseName(op, place, level)], place+"-trips/op")
+				}
+			})
 		}
 	}
 }

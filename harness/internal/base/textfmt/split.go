@@ -38,3 +38,9 @@ func SplitWords(text string) (words []string, err error) {
 	}
 	return words, nil
 }
+
+// LastLines returns the end of a program's output, which usually says why it has failed.
+func LastLines(text string, lines int) string {
+	list := strings.Split(strings.TrimSpace(text), "\n")
+	return strings.Join(list[max(0, len(list)-lines):], "\n")
+}

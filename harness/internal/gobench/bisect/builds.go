@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/bisect/search"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/experiment"
@@ -120,7 +121,7 @@ func buildFailure(ctx context.Context, commit string, err error) error {
 	}
 	why := compilerMessage.FindString(err.Error())
 	if why == "" {
-		why = runner.LastLines(err.Error(), 1)
+		why = textfmt.LastLines(err.Error(), 1)
 	}
 	return &search.UnusableError{Commit: commit, Why: "does not build: " + strings.TrimSpace(why)}
 }

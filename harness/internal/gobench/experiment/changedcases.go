@@ -11,7 +11,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
-	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
 )
 
 // dropUnchanged drops packages that are the same on both sides, and those for which a side that is a test binary has no
@@ -59,7 +58,7 @@ func (m *Experiment) leaveOutFailing(failed [2]map[string]error) (map[string]str
 				continue
 			}
 			why[pkg] = fmt.Sprintf("the benchmarks of %s fail in %s", pkg, m.Sides[i].Title)
-			m.Remark("%s is left out, since its benchmarks fail in %s: %s", pkg, m.Sides[i].Title, runner.LastLines(side[pkg].Error(), 1))
+			m.Remark("%s is left out, since its benchmarks fail in %s: %s", pkg, m.Sides[i].Title, textfmt.LastLines(side[pkg].Error(), 1))
 			if !slices.ContainsFunc(m.Cases, func(b Case) bool { return b.Pkg == pkg }) {
 				m.Cases = append(m.Cases, Case{pkg, gate.WholePackage})
 			}

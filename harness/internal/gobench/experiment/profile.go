@@ -17,6 +17,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/gate"
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
 )
@@ -118,7 +119,7 @@ func (m *Experiment) profileHarness(ctx context.Context, b Case, side, n int, di
 	}
 	tree.Folders = slices.DeleteFunc(tree.Folders, func(f *artifact.Folder) bool { return f.Sample.Name != "Benchmark"+b.Name })
 	if len(tree.Folders) == 0 {
-		return fmt.Errorf("%s left none: expected a benchmark of the harness", runner.LastLines(text, 1))
+		return fmt.Errorf("%s left none: expected a benchmark of the harness", textfmt.LastLines(text, 1))
 	}
 	for _, f := range tree.Folders {
 		if err := to.add(f.Dir, int(f.Sample.Iterations), 1); err != nil {

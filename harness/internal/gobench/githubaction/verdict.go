@@ -7,7 +7,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -83,7 +83,7 @@ func (v *verdict) warningNote() string {
 // setUnmeasured sets the verdict for a gate that ended early, from its log.
 func (v *verdict) setUnmeasured(log string) {
 	v.status = cli.StatusBadInput
-	v.errors = []string{runner.LastLines(log, 10)}
+	v.errors = []string{textfmt.LastLines(log, 10)}
 }
 
 // unmeasuredSummary returns the summary of a gate that ended early.
@@ -92,7 +92,7 @@ func unmeasuredSummary(log string) string {
 	for strings.Contains(log, fence) {
 		fence += "`"
 	}
-	return fmt.Sprintf("## Performance gate: nothing was measured\n\n%s\n%s\n%[1]s\n", fence, runner.LastLines(log, 40))
+	return fmt.Sprintf("## Performance gate: nothing was measured\n\n%s\n%s\n%[1]s\n", fence, textfmt.LastLines(log, 40))
 }
 
 // maxAnnotations is how many annotations of one kind GitHub shows for a step.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
@@ -40,7 +41,7 @@ func (b *Binary) ListBenchmarks(ctx context.Context, c *cli.Console, bench strin
 	args := []string{"-test.run=^$", "-test.bench=" + bench, "-test.benchtime=1x", "-test.v"} // only -v prints skips
 	cases, status, text, err := listCases(ctx, c.Program(b.dir, b.File), args, env)
 	if err == nil && status != 0 {
-		err = fmt.Errorf("status %d:\n%s", status, LastLines(text, 20))
+		err = fmt.Errorf("status %d:\n%s", status, textfmt.LastLines(text, 20))
 	}
 	var names []string
 	for _, x := range cases {

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 )
 
 // A goEnv has the settings of the go command in a folder that affect the build.
@@ -73,7 +74,7 @@ func (w *Workspace) runPrepareCommand(ctx context.Context, s *Side) error {
 	var said strings.Builder
 	status, err := w.Console.Program(s.Dir, shell)(ctx, []string{flag, w.Prepare}, s.Env, &said)
 	if err == nil && status != 0 {
-		err = fmt.Errorf("%s: status %d:\n%s", w.Prepare, status, LastLines(said.String(), 20))
+		err = fmt.Errorf("%s: status %d:\n%s", w.Prepare, status, textfmt.LastLines(said.String(), 20))
 	}
 	if t.prepared = err == nil; err != nil {
 		return fmt.Errorf("%s: --prepare: %w", s.Title, err)
@@ -176,13 +177,7 @@ func (s *Side) goCommand(ctx context.Context, c *cli.Console, args, packages []s
 	var said strings.Builder
 	status, err := c.GoTest(ctx, append(all, packages...), s.Env, &said)
 	if err == nil && status != 0 {
-		err = fmt.Errorf("go %s: status %d:\n%s", strings.Join(append(args, packages...), " "), status, LastLines(said.String(), 20))
+		err = fmt.Errorf("go %s: status %d:\n%s", strings.Join(append(args, packages...), " "), status, textfmt.LastLines(said.String(), 20))
 	}
 	return said.String(), err
-}
-
-// LastLines returns the last lines of a text.
-func LastLines(text string, lines int) string {
-	list := strings.Split(strings.TrimSpace(text), "\n")
-	return strings.Join(list[max(0, len(list)-lines):], "\n")
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/disk"
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
 	"github.com/phantomdb/phantomdb/harness/results"
@@ -159,7 +160,7 @@ func failureLines(text string) string {
 		return strings.Contains(line, "--- FAIL") || strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ")
 	})
 	if first < 0 {
-		return runner.LastLines(text, most)
+		return textfmt.LastLines(text, most)
 	}
 	return strings.Join(lines[first:min(first+most, len(lines))], "\n")
 }

@@ -12,11 +12,13 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
+	"github.com/phantomdb/phantomdb/txn"
 )
 
 // A client runs one operation at a time.
 type client struct {
 	node   *cluster.Node
+	caller *txn.Client
 	id     int
 	random *rand.Rand
 
@@ -30,8 +32,8 @@ type client struct {
 // do runs an operation. did is false if it has only prepared one.
 func (c *client) do(ctx context.Context, r *Request) (did bool, err error) {
 	switch {
-	case r.Kind == Heartbeats:
-		return true, c.heartbeat(ctx, 0)
+	case r.Kind == Pings:
+		return true, c.ping(ctx, 0)
 	case r.Kind == Management && c.hasShard:
 		return true, c.manage(ctx)
 	case r.Kind == Management:
@@ -63,12 +65,12 @@ func (c *client) ensureShard(ctx context.Context, span meta.Span) error {
 	return nil
 }
 
-// manage does one of a thousand operations: 500 heartbeats, 200 reads of the node's own view, 150 under the leader's lease, 100 of the
+// manage does one of a thousand operations: 500 pings in place of heartbeats, 200 reads of the node's own view, 150 under the leader's lease, 100 of the
 // latest state, 45 joins or removals, and 5 splits or merges.
 func (c *client) manage(ctx context.Context) error {
 	switch n := c.random.IntN(1000); {
 	case n < 500:
-		return c.heartbeat(ctx, c.node.Host().Leader(consensus.GroupID(meta.MetaShard)).Node)
+		return c.ping(ctx, c.node.Host().Leader(consensus.GroupID(meta.MetaShard)).Node)
 	case n < 700:
 		c.node.View()
 		return nil
@@ -84,8 +86,8 @@ func (c *client) manage(ctx context.Context) error {
 	return c.splitOrMerge(ctx)
 }
 
-// heartbeat sends a heartbeat to a node. Instead of 0 or this node, it takes a random other one.
-func (c *client) heartbeat(ctx context.Context, to consensus.NodeID) error {
+// ping makes an empty call to a node. Instead of 0 or this node, it takes a random other one.
+func (c *client) ping(ctx context.Context, to consensus.NodeID) error {
 	if to == 0 || to == c.node.ID() {
 		s, _ := c.node.View()
 		var others []consensus.NodeID
@@ -99,7 +101,8 @@ func (c *client) heartbeat(ctx context.Context, to consensus.NodeID) error {
 		}
 		to = others[c.random.IntN(len(others))]
 	}
-	return c.node.SendHeartbeat(ctx, to)
+	_, err := c.caller.CallNode(ctx, to, string(Pings), nil) // nothing listens to the topic
+	return err
 }
 
 func (c *client) joinOrRemove(ctx context.Context) error {

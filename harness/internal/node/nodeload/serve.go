@@ -3,6 +3,7 @@ package nodeload
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"sync"
@@ -13,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/latencycodec"
 	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
 	"github.com/phantomdb/phantomdb/harness/measure"
+	"github.com/phantomdb/phantomdb/txn"
 )
 
 // A Kind names what clients do.
@@ -24,8 +26,8 @@ const (
 	Management Kind = "management"
 	// Commands are those of BenchmarkPropose: 128 bytes for a group that the node leads.
 	Commands Kind = "commands"
-	// Heartbeats are round trips to the other nodes.
-	Heartbeats Kind = "heartbeats"
+	// Pings are round trips to the other nodes.
+	Pings Kind = "pings"
 )
 
 // A Request asks for a closed loop. One without clients only reads the counter.
@@ -58,7 +60,12 @@ func (r *Reply) Histogram() (*measure.Histogram, error) {
 const patience = 10 * time.Second
 
 // Serve answers requests until in ends.
-func Serve(ctx context.Context, n *cluster.Node, in io.Reader, out io.Writer) {
+func Serve(ctx context.Context, n *cluster.Node, p *txn.Participant, in io.Reader, out io.Writer) {
+	caller, err := txn.NewClient(n, p, txn.ClientOptions{})
+	if err != nil {
+		fmt.Fprintln(out, err) // the first request gets it instead of a reply
+		return
+	}
 	clients := map[int]*client{} // they remember what they have changed
 	for requests := json.NewDecoder(in); ; {
 		var r Request
@@ -68,7 +75,7 @@ func Serve(ctx context.Context, n *cluster.Node, in io.Reader, out io.Writer) {
 		var running []*client
 		for _, id := range r.Clients {
 			if clients[id] == nil {
-				clients[id] = &client{node: n, id: id, random: rand.New(rand.NewPCG(1, uint64(id)))}
+				clients[id] = &client{node: n, caller: caller, id: id, random: rand.New(rand.NewPCG(1, uint64(id)))}
 			}
 			running = append(running, clients[id])
 		}

@@ -56,7 +56,7 @@ type Limit struct {
 // A Chart shows metrics of the servers. Each Point has the values of its lines.
 type Chart struct {
 	Title string   `json:"title"`
-	Unit  string   `json:"unit"` // ns, B or 1
+	Unit  string   `json:"unit"` // ns, B, B/s, cores or 1
 	Lines []string `json:"lines"`
 }
 

@@ -19,6 +19,8 @@ type Cluster interface {
 	fault.Injector
 	// Addresses returns where clients find the first nodes.
 	Addresses() []string
+	// Agents returns those of the nodes' hosts.
+	Agents() agent.Hosts
 	// Affected returns how often nodes have met faults since the last call.
 	Affected() int
 	// Recover waits until all nodes are healthy. It restarts those that have exited unexpectedly, and returns an error that names

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/workload"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
@@ -144,7 +145,7 @@ func (o *Options) Validate() error {
 
 // List returns the outputs that were asked for. The terminal comes first, so that a failed write does not lose the results. nodes are shown
 // on the page. pgbenchReport, unless it is nil, replaces the progress line and the statements, and precedes the table.
-func (o *Options) List(nodes []monitor.Node, pgbenchReport func(prints bool) Output) (all []Output) {
+func (o *Options) List(nodes []monitor.Node, hosts agent.Hosts, pgbenchReport func(prints bool) Output) (all []Output) {
 	prints := len(o.piped()) == 0
 	if pgbenchReport != nil {
 		all = append(all, pgbenchReport(prints))
@@ -169,7 +170,7 @@ func (o *Options) List(nodes []monitor.Node, pgbenchReport func(prints bool) Out
 		all = append(all, &metricsServer{address: o.http, isOpen: o.httpOpen})
 	}
 	if o.watch != "" || o.Page != "" {
-		all = append(all, newPage(o, nodes))
+		all = append(all, newPage(o, nodes, hosts))
 	}
 	return all
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
@@ -31,10 +32,12 @@ type page struct {
 	stopScraping context.CancelFunc
 	healed       func()         // ends the mark of a fault; of the goroutine that injects them
 	nodes        []*watchedNode // their fields are guarded by mu
+	agents       agent.Hosts
 
 	mu sync.Mutex
 	// Guarded by mu.
 	used     []usage // of the last seconds
+	hosts    watchedHosts
 	errors   errorkinds.Counts
 	checks   []datacheck.Check // that have been evaluated
 	results  livepage.Table
@@ -54,8 +57,8 @@ type watchedLevel struct {
 	endAlert func()        // ends its alert
 }
 
-func newPage(o *Options, nodes []monitor.Node) *page {
-	w := &page{outputs: o, phase: -1, isWarmUp: true}
+func newPage(o *Options, nodes []monitor.Node, hosts agent.Hosts) *page {
+	w := &page{outputs: o, agents: hosts, hosts: watchedHosts{labels: hosts.Labels()}, phase: -1, isWarmUp: true}
 	for _, n := range nodes {
 		w.nodes = append(w.nodes, &watchedNode{Node: n})
 	}
@@ -84,7 +87,7 @@ func (w *page) Start(c *cli.Console, r *result.Result) error {
 	if r.Load.SimulatesSyncs {
 		about.Facts = append(about.Facts, simulatedSyncsNote)
 	}
-	about.Charts = w.nodeCharts()
+	about.Charts = append(w.nodeCharts(), w.hosts.charts()...)
 	w.live = livepage.New(about)
 	if w.outputs.watch != "" {
 		url, err := w.live.Serve(w.outputs.watch)
@@ -245,7 +248,7 @@ func (w *page) addSlice(s loadtest.Slice) {
 		w.from = s.Begin
 	}
 	w.recent.Add(s)
-	x.More = w.nodeValues(w.doneRate())
+	x.More = append(w.nodeValues(w.doneRate()), w.hosts.values()...)
 	if !w.isWarmUp {
 		w.evaluateLevels(s)
 		if w.outputs.baseline != nil {

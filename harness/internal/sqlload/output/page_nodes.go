@@ -56,9 +56,9 @@ func (w *page) nodeCharts() []livepage.Chart {
 	return all
 }
 
-// startScraping updates the page with the nodes' metrics each second, from its first call until the page ends.
+// startScraping updates the page with the nodes' metrics and the hosts' meters each second, from its first call until the page ends.
 func (w *page) startScraping() {
-	if len(w.nodes) == 0 || w.stopScraping != nil {
+	if len(w.nodes)+len(w.agents) == 0 || w.stopScraping != nil {
 		return
 	}
 	ctx, stop := context.WithCancel(context.Background())
@@ -66,6 +66,10 @@ func (w *page) startScraping() {
 	w.scraping.Go(func() {
 		for next := time.Now(); pace.Sleep(ctx, time.Until(next)); next = next.Add(time.Second) {
 			w.scrapeNodes(ctx)
+			usage := w.agents.Read(ctx, scrapeTimeout)
+			w.mu.Lock()
+			w.hosts.add(usage)
+			w.mu.Unlock()
 		}
 	})
 }

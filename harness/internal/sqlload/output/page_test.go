@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"math"
 	"net"
@@ -18,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
+	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 	"github.com/phantomdb/phantomdb/harness/internal/page/livepage"
@@ -43,7 +45,7 @@ func shown(t *testing.T, w *page) livepage.About {
 
 // started returns the page of a load.
 func started(t *testing.T, l result.Load, nodes []monitor.Node) *page {
-	w := newPage(&Options{}, nodes)
+	w := newPage(&Options{}, nodes, nil)
 	require.NoError(t, w.Start(&cli.Console{}, &result.Result{Load: l}))
 	return w
 }
@@ -169,6 +171,28 @@ func TestNodesOnThePage(t *testing.T) {
 	})
 }
 
+func TestPageShowsTheResourcesOfHosts(t *testing.T) {
+	// Host i keeps i+1 CPUs busy. The first one does not answer.
+	reading := func(hosts int, second int64) agent.Reading {
+		r := agent.Reading{At: time.Unix(second, 0), Usage: make([]*agent.Usage, hosts)}
+		for i := 1; i < hosts; i++ {
+			r.Usage[i] = &agent.Usage{Busy: time.Duration(int64(i+1)*second) * time.Second, MemoryBytes: 500, DiskBytes: 30 * second, NetworkBytes: 7 * second}
+		}
+		return r
+	}
+	for hosts, want := range map[int]string{0: "[]", 2: "[NaN 2 NaN 500 NaN 30 NaN 7]", 9: "[9 500 30 7]"} {
+		h := watchedHosts{labels: make([]string, hosts)}
+		lines := 0
+		for _, c := range h.charts() {
+			lines += len(c.Lines)
+		}
+		require.Len(t, h.values(), lines, "also before the first reading")
+		h.add(reading(hosts, 10))
+		h.add(reading(hosts, 12))
+		require.Equal(t, want, fmt.Sprint([]float64(h.values())))
+	}
+}
+
 // 0 B would be wrong for nodes that lack the metric, and for those that only simulate syncs.
 func TestUnknownWritesAreNotShown(t *testing.T) {
 	scraped := func(metrics map[string]float64, simulatesSyncs bool) *page {
@@ -223,11 +247,11 @@ func TestAddressOfThePage(t *testing.T) {
 	require.Error(t, p.parseWatchAddress("nowhere"))
 	require.NoError(t, p.parseWatchAddress("0"))
 	var out bytes.Buffer
-	w := newPage(p, nil)
+	w := newPage(p, nil, nil)
 	require.NoError(t, w.Start(&cli.Console{Err: &out}, &result.Result{}))
 	defer w.Close()
 	require.Regexp(t, `^the run is at http://127\.0\.0\.1:[0-9]+/\n$`, out.String())
 	q := &Options{}
 	require.NoError(t, q.parseWatchAddress(out.String()[len("the run is at http://"):out.Len()-2]))
-	require.ErrorContains(t, newPage(q, nil).Start(&cli.Console{Err: &out}, &result.Result{}), "--watch: ")
+	require.ErrorContains(t, newPage(q, nil, nil).Start(&cli.Console{Err: &out}, &result.Result{}), "--watch: ")
 }
