@@ -150,7 +150,7 @@ func TestValidateOnLocalAgents(t *testing.T) {
 	dir, out := fakeHosts(t), t.TempDir()
 	screen, errs, status := phantom(t, clitest.NoGo, "validate", "--hosts", "local", "--generators", "local,local", "--latency", "1ms", "--mode", "quick", "--out", out)
 	require.Equal(t, cli.StatusMissing, status, screen+errs) // a quick run is indicative
-	require.Len(t, regexp.MustCompile(`(?m)% +(pass|miss|within noise).* \(indicative\)$`).FindAllString(screen, -1), 11, screen)
+	require.Len(t, regexp.MustCompile(`(?m)% +(pass|miss|within noise|busy machine).* \(indicative\)$`).FindAllString(screen, -1), 11, screen)
 	require.Contains(t, screen, "(model)")
 	page, err := os.ReadFile(filepath.Join(out, "report.html"))
 	require.NoError(t, err)

@@ -45,6 +45,9 @@ func (s *server) facts(context.Context, none) (f Facts, err error) {
 	return f, err
 }
 
+// IsHere reports whether the host shares the CPUs of this process.
+func (f *Facts) IsHere() bool { return f.Machine == machineID() }
+
 func machineID() string {
 	if id, err := os.ReadFile("/proc/sys/kernel/random/boot_id"); err == nil {
 		return string(id)

@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"sync"
 	"time"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/disk"
 )
 
 // A server is the state of an agent.
@@ -20,7 +22,7 @@ type server struct {
 
 	mu        sync.Mutex
 	processes map[int]*child // by process ID, until the controller has waited for them; guarded by mu
-	written   map[int]int64  // bytes by process ID, also of those that have ended; guarded by mu
+	used      map[int]effort // by process ID, also of those that have ended; guarded by mu
 	isEnding  bool           // guarded by mu
 }
 
@@ -28,14 +30,11 @@ type server struct {
 // its directory.
 func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	ignoreBrokenPipes() // a write to a controller that is gone must not end the process before it has cleaned up
-	dir, err := os.MkdirTemp(os.Getenv("PHANTOM_DIR"), "phantom-agent")
-	if err == nil {
-		dir, err = filepath.Abs(dir)
-	}
+	dir, err := makeDir()
 	if err != nil {
 		return err
 	}
-	s := &server{dir: dir, links: newLinkRelay(), processes: map[int]*child{}, written: map[int]int64{}}
+	s := &server{dir: dir, links: newLinkRelay(), processes: map[int]*child{}, used: map[int]effort{}}
 	conn := newStdioConn(in, out)
 	calls := &http.Server{Handler: s.routes(), ErrorLog: slog.NewLogLogger(slog.DiscardHandler, slog.LevelError), MaxHeaderBytes: 16 << 20} //nolint:gosec // its only client is the controller
 	calls.Protocols, calls.HTTP2 = protocol()
@@ -44,6 +43,22 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	s.killAll()
 	s.links.close()
 	return os.RemoveAll(dir)
+}
+
+// makeDir creates the agent's directory. By default it avoids a temporary directory in memory, where a sync costs nothing.
+func makeDir() (string, error) {
+	const pattern = "phantom-agent"
+	parent := os.Getenv("PHANTOM_DIR")
+	if parent == "" && disk.FileSystem(os.TempDir()) == "tmpfs" {
+		if dir, err := os.MkdirTemp("/var/tmp", pattern); err == nil {
+			return dir, nil
+		}
+	}
+	dir, err := os.MkdirTemp(parent, pattern)
+	if err != nil {
+		return "", err
+	}
+	return filepath.Abs(dir)
 }
 
 func (s *server) routes() *http.ServeMux {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"sync"
 	"time"
 )
 
@@ -38,7 +39,7 @@ func (h *Host) Dial(ctx context.Context, network, address string) (net.Conn, err
 	near, far := net.Pipe() // for its deadlines
 	h.tunnels.Go(func() {
 		defer cancel()
-		join(far, s)
+		h.join(far, s)
 	})
 	return near, nil
 }
@@ -55,20 +56,22 @@ func serveDial(ctx context.Context, r dialRequest) (func(io.ReadWriter), error) 
 	}, err
 }
 
-// join copies both ways until one side ends, and closes both.
-func join(a, b io.ReadWriteCloser) {
-	done := make(chan struct{})
-	forward := func(to, from io.ReadWriteCloser) {
+// join copies both ways until one side or the agent ends, and closes both.
+func (h *Host) join(a, b io.ReadWriteCloser) {
+	done := make(chan struct{}, 2)
+	var copying sync.WaitGroup
+	forward := func(to io.Writer, from io.Reader) {
 		_, _ = io.Copy(to, from)
-		_ = to.Close()
-		_ = from.Close()
+		done <- struct{}{}
 	}
-	go func() {
-		defer close(done)
-		forward(a, b)
-	}()
-	forward(b, a)
-	<-done
+	copying.Go(func() { forward(a, b) })
+	copying.Go(func() { forward(b, a) })
+	select {
+	case <-done:
+	case <-h.ended: // a copy may wait for a user who reads no more
+	}
+	_, _ = a.Close(), b.Close()
+	copying.Wait()
 }
 
 // Forward returns an address of this machine that leads to a TCP address as the host sees it, until stop is called.
@@ -88,7 +91,7 @@ func (h *Host) Forward(address string) (local string, stop func(), err error) {
 			}
 			h.tunnels.Go(func() {
 				if s, err := dialFrom.open(context.Background(), h, dialRequest{"tcp", address}); err == nil {
-					join(conn, s)
+					h.join(conn, s)
 				}
 				_ = conn.Close()
 			})

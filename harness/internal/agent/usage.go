@@ -15,9 +15,10 @@ import (
 
 // A Usage has the meters of a host. They need Linux, and are 0 elsewhere. All but MemoryBytes only grow.
 type Usage struct {
-	// Busy and All are the times of the CPUs on which the agent may run, by any process.
-	Busy, All time.Duration
-	Quota     machineload.Quota
+	// Busy and All are the times of the Processors on which the agent may run, by any process. Own is that of the agent and its processes.
+	Busy, All, Own time.Duration
+	Processors     int
+	Quota          machineload.Quota
 	// MemoryBytes are resident in the agent's processes, and DiskBytes were written by them.
 	MemoryBytes, DiskBytes int64
 	// NetworkBytes were sent over all interfaces, including loopback.
@@ -91,16 +92,22 @@ func (u Usage) BusySince(earlier Usage) float64 {
 	return float64(u.Busy-earlier.Busy) / float64(max(u.All-earlier.All, 1))
 }
 
+// An effort is what a process had used at the last reading.
+type effort struct {
+	cpu     time.Duration
+	written int64
+}
+
 func (s *server) usage(context.Context, none) (u Usage, _ error) {
-	u.Busy, u.All = machineload.Read().Times()
-	u.Quota = machineload.ReadQuota()
+	u.Busy, u.All, u.Processors = machineload.Read().Times()
+	u.Quota, u.Own = machineload.ReadQuota(), machineload.ProcessTime(os.Getpid())
 	s.mu.Lock()
 	for pid := range s.processes {
 		u.MemoryBytes += sumAfter(fmt.Sprintf("/proc/%d/status", pid), "VmRSS:", 0) << 10
-		s.written[pid] = max(s.written[pid], sumAfter(fmt.Sprintf("/proc/%d/io", pid), "write_bytes:", 0))
+		s.used[pid] = effort{max(s.used[pid].cpu, machineload.ProcessTime(pid)), max(s.used[pid].written, sumAfter(fmt.Sprintf("/proc/%d/io", pid), "write_bytes:", 0))}
 	}
-	for _, n := range s.written {
-		u.DiskBytes += n
+	for _, e := range s.used {
+		u.Own, u.DiskBytes = u.Own+e.cpu, u.DiskBytes+e.written
 	}
 	s.mu.Unlock()
 	const sentColumn = 8

@@ -16,11 +16,13 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/disk"
 	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/validate"
 	"github.com/phantomdb/phantomdb/harness/internal/node/nodeload"
 	"github.com/phantomdb/phantomdb/harness/internal/node/server"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/faults"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/result"
 	"github.com/phantomdb/phantomdb/harness/internal/testbed"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
@@ -60,23 +62,49 @@ func Measure(ctx context.Context, c *cli.Console, plan *validate.ProcessPlan) (_
 			return nil, err
 		}
 	}
-	b, err := s.start(ctx, c, plan.Layout)
+	b, err := s.start(ctx, c, plan.Layout, s.mostNodes)
 	if err != nil {
 		return nil, err
 	}
-	machines := b.machines()
+	for _, h := range b.Hosts {
+		if err := disk.Judge("the directory of "+h.Name, h.FileSystem, h.SyncTime); err != nil {
+			s.results.NotDurable = err
+		}
+	}
 	fmt.Fprintf(&s.text, "goos: %s\ngoarch: %s\nphantom-mode: %s\npkg: %s\n", runtime.GOOS, runtime.GOARCH, plan.Mode, validate.ProcessPackage)
-	b.timeline = followHosts(ctx, slices.Concat(b.Hosts, s.generators))
-	err = b.measureAll(ctx)
+	b.timeline = followHosts(ctx, b.allHosts())
+	err = b.blame(ctx, b.measureAll(ctx))
 	s.results.Timeline = b.timeline.finish()
 	if b.Close(); err == nil && !plan.OnlySQL {
-		err = s.measureScaling(ctx, machines)
+		s.results.HasBegunScaling = true
+		err = s.measureScaling(ctx, b.Hosts)
 	}
 	if err == nil {
 		s.text.WriteString("PASS\n")
 	}
 	s.results.Text, s.results.Failure = s.text.String(), err
 	return &s.results, context.Cause(ctx)
+}
+
+// allHosts returns those of the nodes, and then those of the generators.
+func (b *bed) allHosts() agent.Hosts { return slices.Concat(b.Hosts, b.generators) }
+
+// blame marks an error that a lost generator or host explains. A wrong result stays one.
+func (b *bed) blame(ctx context.Context, err error) error {
+	if _, isWrong := errors.AsType[wrongResult](err); err == nil || isWrong {
+		return err
+	}
+	if stop, ok := errors.AsType[*result.EarlyStop](err); ok && stop.Cause == result.LostGenerator {
+		return fmt.Errorf("%w: %w", validate.ErrNotMeasured, stop)
+	}
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	for _, h := range b.allHosts() {
+		if _, lost := h.Usage(ctx); lost != nil {
+			return fmt.Errorf("%w: host %s is lost: %w", validate.ErrNotMeasured, h.Name, lost)
+		}
+	}
+	return err
 }
 
 // build builds the nodes' binary from the source.
@@ -96,21 +124,11 @@ const (
 	loadWindow = time.Second
 )
 
-func (s *session) start(ctx context.Context, c *cli.Console, l agent.Layout) (*bed, error) {
+func (s *session) start(ctx context.Context, c *cli.Console, l agent.Layout, mostNodes func(agent.Hosts) int) (*bed, error) {
 	s.Progress(fmt.Sprintf("starting %d nodes", l.Size()))
 	flags := []string{"--" + server.TestLoadFlag, "--buckets", fmt.Sprint(bucketsPerNode * l.Size()), "--load-window", loadWindow.String()}
-	cluster, err := testbed.StartCluster(ctx, c, faults.Options{Layout: l, HasRemoteClients: s.Generators.HasRemote(), Flags: flags}, s.program)
+	cluster, err := testbed.StartCluster(ctx, c, faults.Options{Layout: l, MostNodes: mostNodes, HasRemoteClients: s.Generators.HasRemote(), Flags: flags}, s.program)
 	return &bed{session: s, Cluster: cluster}, err
-}
-
-// machines returns the hosts that share no CPUs with an earlier one.
-func (b *bed) machines() (all agent.Specs) {
-	for i, h := range b.Hosts {
-		if !slices.ContainsFunc(b.Hosts[:i], func(earlier *agent.Host) bool { return earlier.Machine == h.Machine }) {
-			all = append(all, h.Spec)
-		}
-	}
-	return all
 }
 
 // measureAll measures all cases but the scaling. The layers come last, because their shards would change the placement of the tables' ones.

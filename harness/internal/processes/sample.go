@@ -5,11 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/agent"
-	"github.com/phantomdb/phantomdb/harness/internal/gobench/validate"
+	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
 	"github.com/phantomdb/phantomdb/harness/internal/node/nodeload"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/loadtest"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/monitor"
@@ -31,8 +32,9 @@ func (l loop) warm(ctx context.Context) error {
 
 // A reading has the counters of all nodes and hosts.
 type reading struct {
-	cpu, syncTime, syncs, operations, statements []int64 // by node; times in nanoseconds
-	hosts                                        []agent.Usage
+	cpu, syncTime, syncs, operations, statements []int64       // by node; times in nanoseconds
+	hosts                                        []agent.Usage // of the nodes, and then of the generators
+	controller                                   time.Duration // the CPU time of this process
 }
 
 func (b *bed) read(ctx context.Context) (r reading, err error) {
@@ -48,7 +50,8 @@ func (b *bed) read(ctx context.Context) (r reading, err error) {
 	for _, reply := range replies {
 		r.operations = append(r.operations, int64(reply.Operations))
 	}
-	for _, h := range b.Hosts {
+	r.controller = machineload.ProcessTime(os.Getpid())
+	for _, h := range b.allHosts() {
 		u, lost := h.Usage(ctx)
 		r.hosts, err = append(r.hosts, u), errors.Join(err, lost)
 	}
@@ -87,12 +90,7 @@ func (b *bed) sample(ctx context.Context, name string, l loop) error {
 			values["load-cv"], values["load-max"] = cv, most
 		}
 	}
-	for i, u := range after.hosts {
-		values["cpu-busy"] = max(values["cpu-busy"], u.BusySince(before.hosts[i]))
-		if share := u.Quota.ThrottledSince(before.hosts[i].Quota); share > values[validate.ThrottledUnit] {
-			values[validate.ThrottledUnit], values[validate.QuotaUnit] = share, u.Quota.CPUs
-		}
-	}
+	addHostFigures(values, b.allHosts(), len(b.Hosts), before, after, x.Elapsed)
 	b.writeLine(name, x.Done(), values)
 	return nil
 }

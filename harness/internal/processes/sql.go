@@ -71,8 +71,16 @@ func (c *sqlCase) loop(length time.Duration) loop {
 // check returns an error if the sum of the amounts has changed or cannot be read, or if the server has reported an internal error.
 func (c *sqlCase) check(ctx context.Context) error {
 	c.Finish(ctx)
-	if wrong := append(c.Result.CorrectnessErrors(), c.Result.Checks.Unevaluated()...); len(wrong) > 0 && ctx.Err() == nil {
-		return errors.New(strings.Join(wrong, "; "))
+	if wrong := c.Result.CorrectnessErrors(); len(wrong) > 0 && ctx.Err() == nil {
+		return wrongResult(strings.Join(wrong, "; "))
+	}
+	if open := c.Result.Checks.Unevaluated(); len(open) > 0 && ctx.Err() == nil {
+		return errors.New(strings.Join(open, "; "))
 	}
 	return nil
 }
+
+// A wrongResult is the database's fault, whatever else has happened.
+type wrongResult string
+
+func (w wrongResult) Error() string { return string(w) }

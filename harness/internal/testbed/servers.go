@@ -7,6 +7,7 @@ import (
 	"os"
 	"runtime"
 
+	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/versus"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 )
@@ -25,17 +26,45 @@ func startLocalPostgres(ctx context.Context, cacheBytes int64) (address string, 
 	return s.Address(), func() { _ = s.Close() }, nil
 }
 
+// A Postgres is a server in the directory of an agent, which removes the data even if this process is killed.
+type Postgres struct {
+	*postgres.Server
+
+	host *agent.Host
+}
+
+// Close stops the server and removes its data.
+func (p *Postgres) Close() error {
+	defer p.host.Close()
+	return p.Server.Close()
+}
+
 // StartPostgres starts a PostgreSQL that syncs each commit, unless settings say otherwise. Its data is under PHANTOM_DIR, on the disk of
 // the other servers. If the server's account cannot enter that directory, it prints a warning and uses the temporary directory.
-func StartPostgres(ctx context.Context, settings ...string) (*postgres.Server, error) {
+func StartPostgres(ctx context.Context, settings ...string) (*Postgres, error) {
 	settings = append([]string{"fsync=on"}, settings...)
 	if method, ok := flushingSyncMethods[runtime.GOOS]; ok {
 		settings = append(settings, "wal_sync_method="+method)
 	}
-	s, err := postgres.StartIn(ctx, os.Getenv("PHANTOM_DIR"), settings...)
+	s, err := startPostgresIn(ctx, "", settings)
 	if errors.Is(err, postgres.ErrUnreachable) {
 		fmt.Fprintf(os.Stderr, "%v: its data goes to %s, which may be on another disk; choose a PHANTOM_DIR that all users may enter\n", err, os.TempDir())
-		return postgres.Start(ctx, settings...)
+		return startPostgresIn(ctx, os.TempDir(), settings)
 	}
 	return s, err
+}
+
+func startPostgresIn(ctx context.Context, parent string, settings []string) (_ *Postgres, err error) {
+	p := new(Postgres)
+	if p.host, err = agent.Start(ctx, agent.Spec{Name: agent.Local, Parent: parent}); err != nil {
+		return nil, err
+	}
+	if err = os.Chmod(p.host.Dir, 0o711); err == nil { //nolint:gosec // root runs the server under another account
+		p.Server, err = postgres.StartIn(ctx, p.host.Dir, settings...)
+	}
+	if err != nil {
+		p.host.Close()
+		return nil, err
+	}
+	return p, nil
 }

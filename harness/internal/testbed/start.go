@@ -33,7 +33,11 @@ func StartCluster(ctx context.Context, c *cli.Console, o faults.Options, program
 		err = checkDisks(hosts)
 	}
 	if o.Hosts.HasRemote() || o.HasRemoteClients {
-		err = errors.Join(err, f.openNetwork(ctx, o.Size(), o.FirstPort()))
+		most := o.Size()
+		if o.MostNodes != nil {
+			most = max(most, o.MostNodes(hosts))
+		}
+		err = errors.Join(err, f.openNetwork(ctx, most, o.FirstPort()))
 	}
 	stop := context.AfterFunc(ctx, hosts.Close) // a node may wait for others for ever
 	for err == nil && len(f.Nodes) < o.Size() {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/node/admin"
 	"github.com/phantomdb/phantomdb/harness/internal/testbed"
@@ -19,13 +20,13 @@ type phantomCopy struct {
 	tunedServer
 	address string               // of admin
 	scratch *testbed.ScratchNode // nil on a disposable cluster
-	dir     string               // for the backups
+	backups *agent.Host          // its directory has them, and goes even if this process is killed
 }
 
 const memoryFlag = "memory"
 
 func (p *phantomCopy) open(ctx context.Context, s *source, o *options, r *report) (err error) {
-	if p.dir, err = os.MkdirTemp(os.Getenv("PHANTOM_DIR"), "phantom-tune"); err != nil {
+	if p.backups, err = agent.Start(ctx, agent.Spec{Name: agent.Local}); err != nil {
 		return err
 	}
 	p.inheritSessionSettings(s)
@@ -44,7 +45,7 @@ func (p *phantomCopy) open(ctx context.Context, s *source, o *options, r *report
 	if !s.hasRelations { // the database may exist only from its first table on
 		return execute(ctx, p.admin, dropDatabase(workDatabase), "create database "+workDatabase)
 	}
-	dir := filepath.Join(p.dir, "source")
+	dir := filepath.Join(p.backups.Dir, "source")
 	if err := backUp(ctx, s.address, s.database, dir); err != nil {
 		return err
 	}
@@ -100,11 +101,11 @@ func (p *phantomCopy) save(ctx context.Context) error {
 	if err := execute(ctx, p.config(), "analyze"); err != nil {
 		return err
 	}
-	return backUp(ctx, p.address, workDatabase, filepath.Join(p.dir, "base"))
+	return backUp(ctx, p.address, workDatabase, filepath.Join(p.backups.Dir, "base"))
 }
 
 func (p *phantomCopy) restore(ctx context.Context) error {
-	return p.restoreFrom(ctx, filepath.Join(p.dir, "base"), workDatabase)
+	return p.restoreFrom(ctx, filepath.Join(p.backups.Dir, "base"), workDatabase)
 }
 
 func (p *phantomCopy) set(_ context.Context, values map[string]string) error {
@@ -121,5 +122,6 @@ func (p *phantomCopy) close(ctx context.Context) (err error) {
 	} else if p.owner != nil {
 		err = errors.Join(execute(ctx, p.admin, dropDatabase(workDatabase)), p.owner.Close(ctx))
 	}
-	return errors.Join(err, os.RemoveAll(p.dir))
+	agent.Hosts{p.backups}.Close()
+	return err
 }

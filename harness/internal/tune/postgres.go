@@ -27,8 +27,8 @@ import (
 // A postgresCopy is a copy on a scratch PostgreSQL, or on the user's disposable one.
 type postgresCopy struct {
 	tunedServer
-	scratch   *postgres.Server // nil on a disposable server
-	originals originalSettings // nil on a scratch one
+	scratch   *testbed.Postgres // nil on a disposable server
+	originals originalSettings  // nil on a scratch one
 }
 
 func (p *postgresCopy) open(ctx context.Context, s *source, o *options, r *report) (err error) {

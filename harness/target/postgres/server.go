@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -130,13 +131,20 @@ func (s *Server) launch(ctx context.Context, args []string) error {
 	s.log.Reset()
 	s.process, s.exited = s.command(context.WithoutCancel(ctx), "postgres", args...), make(chan struct{})
 	s.process.Stderr = &s.log
-	if err := s.process.Start(); err != nil {
+	endWithThread(s.process)
+	started := make(chan error)
+	go func() {
+		runtime.LockOSThread() // so that no other goroutine ends the thread
+		defer runtime.UnlockOSThread()
+		err := s.process.Start()
+		if started <- err; err == nil {
+			s.exitErr = s.process.Wait()
+			close(s.exited)
+		}
+	}()
+	if err := <-started; err != nil {
 		return fmt.Errorf("postgres: %w", err)
 	}
-	go func() {
-		s.exitErr = s.process.Wait()
-		close(s.exited)
-	}()
 	return s.awaitReady(ctx)
 }
 
@@ -162,6 +170,9 @@ func (s *Server) stop(patience time.Duration) {
 	}
 }
 
+// maxSocketDir leaves room for the name of the socket.
+const maxSocketDir = 80
+
 // makeDataDir sets dataDir to a folder that the server's account can use.
 func (s *Server) makeDataDir(ctx context.Context, parent string) (err error) {
 	if parent == "" {
@@ -176,6 +187,12 @@ func (s *Server) makeDataDir(ctx context.Context, parent string) (err error) {
 	}
 	if err := s.as.giveOwnership(s.dataDir); err != nil {
 		return err
+	}
+	if len(s.dataDir) <= maxSocketDir && !strings.ContainsAny(s.dataDir, ` ,'"\`) { // then nothing is outside of parent
+		if err := os.Remove(s.dir); err != nil {
+			return err
+		}
+		s.dir = s.dataDir
 	}
 	probe := s.command(ctx, "postgres", "--version")
 	probe.Dir = s.dataDir // the child enters it under the server's account

@@ -143,7 +143,7 @@ const (
 	// tries lets the first ones fill caches and renew leases.
 	tries      = 3
 	hotClients = 16
-	// idlePause is longer than the leases of shards and of schemas.
+	// idlePause is longer than the leases of shards, schemas and sequences.
 	idlePause = 3 * time.Second
 )
 
@@ -159,15 +159,16 @@ func (c *testCluster) countOperation(op *operation, node int, level string) floa
 	}
 	least := math.MaxInt
 	for range tries {
+		if op.mode == "idle" || op.mode == "connect" {
+			time.Sleep(idlePause)
+		}
 		for _, sql := range op.before {
 			time.Sleep(time.Millisecond) // so that its snapshot has the last try at another node
 			c.drive(clients[:1], simple(sql, ""))
 		}
 		c.tries++
 		requests := op.requests(c.tries)
-		if time.Sleep(time.Millisecond); op.mode == "idle" || op.mode == "connect" { // or timestamps would run ahead of the clock
-			time.Sleep(idlePause)
-		}
+		time.Sleep(time.Millisecond) // or timestamps would run ahead of the clock
 		if op.mode == "connect" {
 			clients[0].close()
 			requests = append([]exchange{clients[0].open()}, requests...)

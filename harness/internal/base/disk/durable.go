@@ -22,13 +22,17 @@ const fastestDisk = 20 * time.Microsecond
 // CheckDurable returns an error that wraps ErrNotDurable if files in dir would not survive a loss of power, as
 // far as the process can tell.
 func CheckDurable(dir string) error {
-	fs := FileSystem(dir)
-	if fs == "tmpfs" || fs == "ramfs" {
-		return fmt.Errorf("%w: %s is %s", ErrNotDurable, dir, fs)
-	}
 	took, err := FlushTime(dir)
 	if err != nil {
 		return err
+	}
+	return Judge(dir, FileSystem(dir), took)
+}
+
+// Judge is CheckDurable for a directory whose file system and flush time are known.
+func Judge(dir, fs string, took time.Duration) error {
+	if fs == "tmpfs" || fs == "ramfs" {
+		return fmt.Errorf("%w: %s is %s", ErrNotDurable, dir, fs)
 	}
 	return checkFlushTime(dir, took)
 }

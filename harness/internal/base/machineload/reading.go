@@ -1,6 +1,9 @@
 package machineload
 
 import (
+	"bytes"
+	"fmt"
+	"os"
 	"runtime"
 	"strconv"
 	"strings"
@@ -48,8 +51,24 @@ func parseStat(text string, allowed func(cpu int) bool, own time.Duration) Readi
 	return r
 }
 
-// Times returns the time in which the processors were busy, and their whole time.
-func (r Reading) Times() (busy, all time.Duration) { return r.own + r.others, r.total }
+// Times returns the time in which the processors were busy, their whole time, and their number.
+func (r Reading) Times() (busy, all time.Duration, processors int) {
+	return r.own + r.others, r.total, r.processors
+}
+
+// ProcessTime returns the CPU time of a process, and 0 if it has ended or the system is not Linux.
+func ProcessTime(pid int) time.Duration {
+	const user, system = 11, 12 // after the name, which may have spaces
+	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	var sum int64
+	if f := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:])); len(f) > system {
+		for _, ticks := range f[user : system+1] {
+			n, _ := strconv.ParseInt(ticks, 10, 64) // the kernel prints numbers
+			sum += n
+		}
+	}
+	return time.Duration(sum) * tick
+}
 
 // OthersSince returns the share of this process's GOMAXPROCS processors that other programs took since an earlier reading.
 // They take nothing while they leave that many free, as on the large host of a small container. ok is false if a reading
@@ -59,10 +78,17 @@ func (r Reading) OthersSince(earlier Reading) (share float64, ok bool) {
 }
 
 func (r Reading) othersSince(earlier Reading, procs int) (share float64, ok bool) {
-	total := r.total - earlier.total
-	if r.processors == 0 || r.processors != earlier.processors || total < time.Duration(r.processors)*minWindow {
+	if r.processors != earlier.processors {
 		return 0, false
 	}
-	free := float64(r.processors) * (1 - float64(r.others-earlier.others)/float64(total))
-	return min(max(1-free/float64(min(procs, r.processors)), 0), 1), true
+	return OthersShare(r.others-earlier.others, r.total-earlier.total, r.processors, procs)
+}
+
+// OthersShare is OthersSince for the times of some processors, of which a program could use procs.
+func OthersShare(others, total time.Duration, processors, procs int) (share float64, ok bool) {
+	if processors == 0 || total < time.Duration(processors)*minWindow {
+		return 0, false
+	}
+	free := float64(processors) * (1 - float64(others)/float64(total))
+	return min(max(1-free/float64(min(procs, processors)), 0), 1), true
 }

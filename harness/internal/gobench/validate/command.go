@@ -17,7 +17,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
-	"github.com/phantomdb/phantomdb/harness/report"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
@@ -108,8 +107,8 @@ type validation struct {
 	othersBefore   float64              // share of the CPU time that other programs took before the first step
 	began          time.Time
 	quota          machineload.Quota
-	throttled      float64        // share of its periods in which the quota stopped the benchmarks
-	timeline       []report.Panel // of the processes
+	throttled      float64 // share of its periods in which the quota stopped the benchmarks
+	onProcesses    ProcessResults
 	failures       []failure
 	drifts         []string // leaks and drift that the long-running mode has found
 }

@@ -36,6 +36,10 @@ type recommendation struct {
 	Action   string   `json:"action"`
 	Evidence []string `json:"evidence"`
 	Command  string   `json:"command,omitempty"`
+
+	// resource names what the action asks for an amount of, if it does. Only the largest amount is recommended.
+	resource string
+	amount   float64
 }
 
 // findings returns the bottleneck and the recommendations.
@@ -89,8 +93,13 @@ func (v *validation) explain(r *record, set *results.Set) error {
 			r.Bottleneck = &bottleneck{x.Baseline, fmt.Sprintf("%s, %s (%s, baseline %s).", x.title(), state, x.valueText(), x.limitText()), d.cause}
 		}
 		for _, one := range d.recommendations {
-			isKnown := slices.ContainsFunc(r.Recommendations, func(known recommendation) bool { return known.Action == one.Action })
-			if one.Subject = x.Subject; !isKnown && len(r.Recommendations) < maxRecommendations {
+			one.Subject = x.Subject
+			switch i := slices.IndexFunc(r.Recommendations, func(known recommendation) bool {
+				return known.Action == one.Action || one.resource != "" && known.resource == one.resource
+			}); {
+			case i >= 0 && one.amount > r.Recommendations[i].amount:
+				r.Recommendations[i] = one
+			case i < 0 && len(r.Recommendations) < maxRecommendations:
 				r.Recommendations = append(r.Recommendations, one)
 			}
 		}
@@ -122,13 +131,16 @@ func (v *validation) diagnose(x *row, set *results.Set, profiles *artifact.Tree)
 		return diagnosis{cause: "Other programs kept the CPUs busy.", recommendations: []recommendation{{
 			Action: "Stop other programs, or use another machine, and validate again.", Evidence: []string{strings.Split(x.Note, ": ")[0]},
 		}}}, nil
+	case x.benchmark.isOnProcesses() && x.Verdict == baseline.Missing:
+		return diagnosis{cause: "It has no verdict: " + x.Note + "."}, nil
 	case x.benchmark.isOnProcesses():
 		return v.diagnoseProcesses(x, set), nil
 	case x.benchmark.role == study:
 		return diagnoseScaling(rows), nil
 	case x.Verdict != baseline.Pass && v.throttled >= machineload.Busy && !v.options.isDeployed():
-		cause := quotaCause(v.quota.CPUs, v.throttled)
-		return diagnosis{cause: cause, recommendations: []recommendation{{Action: quotaAdvice(v.quota.CPUs, max(1/x.headroom(), 1)), Evidence: []string{strings.TrimSuffix(cause, ".")}}}}, nil
+		cause, advice := quotaCause(v.quota.CPUs, v.throttled), quotaAdvice(v.quota.CPUs, max(1/x.headroom(), 1))
+		advice.Evidence = []string{strings.TrimSuffix(cause, ".")}
+		return diagnosis{cause: cause, recommendations: []recommendation{advice}}, nil
 	}
 	c := &advice.Case{Row: rows[slices.IndexFunc(rows, func(r *results.Row) bool { return r.Name == x.Benchmark })]}
 	if err := addProfiles(c, profiles); err != nil {

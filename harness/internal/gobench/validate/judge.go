@@ -115,8 +115,8 @@ func (v *validation) judgeCriterion(c criterion, b benchmark, set *results.Set) 
 	r.finding, r.IsModel = v.judgeEntry(c.entry, b, set)
 	if c.entry == lossEntry && b != (benchmark{}) {
 		// A loss per node cannot show that a large cluster has stopped growing, so the row also stands for the marginal gain.
-		if gain, _ := v.judgeEntry(gainEntry, b, set); slices.Index(severity, gain.Verdict) < slices.Index(severity, r.finding.Verdict) {
-			r.finding.Verdict = gain.Verdict
+		if gain, isModel := v.judgeEntry(gainEntry, b, set); slices.Index(severity, gain.Verdict) < slices.Index(severity, r.finding.Verdict) {
+			r.finding.Verdict, r.IsModel = gain.Verdict, isModel
 			r.finding.Note = fmt.Sprintf("an added node brings %s of what a node of three does, expected %s; %s",
 				percent(gain.Summary.Median), percent(gain.Entry.Limit.Value), gain.Note)
 		}
@@ -150,16 +150,16 @@ func (v *validation) judgeEntry(name string, b benchmark, set *results.Set) (f b
 		e.Package, e.Bench = b.importPath(), v.names[b]
 		f = worst(baseline.Judge([]*baseline.Entry{&e}, set))
 	}
-	v.amend(&f, b)
+	if v.amend(&f, b); b.isOnProcesses() {
+		v.amendOnProcesses(&f, b, set)
+	}
 	return f, isModel
 }
 
 // amend corrects a finding by what only the validation knows.
 func (v *validation) amend(f *baseline.Finding, b benchmark) {
 	switch {
-	case slices.ContainsFunc(v.failures, func(x failure) bool {
-		return strings.HasPrefix(x.Benchmark, b.function()+"/") || x.Benchmark == processFailure && b.isOnProcesses()
-	}):
+	case slices.ContainsFunc(v.failures, func(x failure) bool { return strings.HasPrefix(x.Benchmark, b.function()+"/") }):
 		// Samples before the failure, and the other sizes of the study, are a biased selection.
 		if f.Verdict != baseline.Miss {
 			f.Verdict, f.Note = baseline.Missing, "its benchmark failed"

@@ -10,6 +10,8 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
+	"github.com/phantomdb/phantomdb/harness/internal/stats"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
@@ -23,10 +25,11 @@ const LargestCluster = 50
 type scalingModel struct {
 	hasOwnCPUs bool
 	sizes      []int
-	capacity   []float64 // at the sizes
-	// base and slope are those of the line, and misfit is its largest relative error at the sizes.
-	base, slope, misfit float64
+	rows       []*results.Row // at the sizes
 }
+
+// maxMisfit is the relative error at the measured sizes from which a model supports no verdict.
+const maxMisfit = 0.25
 
 // scalingRows returns the results of the scaling on processes by growing size, with their sizes.
 func scalingRows(all []*results.Row) (rows []*results.Row, sizes []int) {
@@ -43,70 +46,112 @@ func scalingRows(all []*results.Row) (rows []*results.Row, sizes []int) {
 	return rows, sizes
 }
 
-// fitScaling returns nil if there are fewer than three sizes.
-func fitScaling(set *results.Set) *scalingModel {
-	rows, sizes := scalingRows(set.Rows())
-	if len(rows) < 3 {
-		return nil
+// capacity returns that of a sample.
+func (m *scalingModel) capacity(s *results.Sample) float64 {
+	if m.hasOwnCPUs {
+		rate, _ := s.Get("ops/s")
+		return rate
 	}
-	m := &scalingModel{hasOwnCPUs: strings.HasPrefix(rows[0].Name, ScalingName(true, "")), sizes: sizes}
-	var n, x, y, xx, xy float64
-	for i, r := range rows {
-		capacity, size := r.Median("ops/s"), float64(sizes[i])
-		if !m.hasOwnCPUs {
-			capacity = 1e9 / r.Median("busiest-cpu-ns/op")
-		}
-		m.capacity = append(m.capacity, capacity)
-		n, x, y, xx, xy = n+1, x+size, y+size/capacity, xx+size*size, xy+size*size/capacity
-	}
-	m.slope = max((n*xy-x*y)/(n*xx-x*x), 0) // noise must not promise more than linear scaling
-	m.base = (y - m.slope*x) / n
-	for i, size := range sizes {
-		m.misfit = max(m.misfit, math.Abs(m.at(size)/m.capacity[i]-1))
-	}
-	return m
+	ns, _ := s.Get("busiest-cpu-ns/op")
+	return 1e9 / ns
 }
 
-func (m *scalingModel) at(nodes int) float64 {
-	return float64(nodes) / (m.base + m.slope*float64(nodes))
+// capacities returns those of the valid samples, by size.
+func (m *scalingModel) capacities() [][]float64 {
+	all := make([][]float64, len(m.rows))
+	for i, r := range m.rows {
+		for _, s := range r.Samples {
+			if !s.Invalid {
+				all[i] = append(all[i], m.capacity(s))
+			}
+		}
+	}
+	return all
+}
+
+// fit returns the curve through one capacity of each size, and its largest relative error there.
+func (m *scalingModel) fit(capacities [][]float64, choose func([]float64) float64) (at func(nodes int) float64, misfit float64) {
+	var n, x, y, xx, xy float64
+	for i, nodes := range m.sizes {
+		size, capacity := float64(nodes), choose(capacities[i])
+		n, x, y, xx, xy = n+1, x+size, y+size/capacity, xx+size*size, xy+size*size/capacity
+	}
+	slope := max((n*xy-x*y)/(n*xx-x*x), 0) // noise must not promise more than linear scaling
+	base := (y - slope*x) / n
+	at = func(nodes int) float64 { return float64(nodes) / (base + slope*float64(nodes)) }
+	for i, nodes := range m.sizes {
+		misfit = max(misfit, math.Abs(at(nodes)/choose(capacities[i])-1))
+	}
+	return at, misfit
 }
 
 func (m *scalingModel) largest() int { return m.sizes[len(m.sizes)-1] }
 
-// results returns the capacities as results: those of the measured sizes, and that of the largest cluster.
-func (m *scalingModel) results() *results.Set {
-	text := "pkg: " + ProcessPackage + "\n"
-	line := func(nodes int, capacity float64) {
-		text += fmt.Sprintf("Benchmark%s 1 %g ops/s\n", ScalingName(m.hasOwnCPUs, strconv.Itoa(nodes)), capacity)
+// results returns the samples with their capacities as the throughput, and the error of the model. The largest cluster gets a sample from
+// each round of the measured ones, so that its interval shows how the model magnifies their noise.
+func (m *scalingModel) results() (set *results.Set, misfit float64) {
+	var text strings.Builder
+	fmt.Fprintf(&text, "pkg: %s\n", ProcessPackage)
+	for _, r := range m.rows {
+		for _, s := range r.Samples {
+			fmt.Fprintf(&text, "Benchmark%s %d", s.Name, s.Iterations)
+			if s.Invalid {
+				text.WriteString(" 1 invalid\n")
+				continue
+			}
+			for _, unit := range []string{"errors/op", machineload.Unit} {
+				if v, ok := s.Get(unit); ok {
+					fmt.Fprintf(&text, " %g %s", v, unit)
+				}
+			}
+			fmt.Fprintf(&text, " %g ops/s\n", m.capacity(s))
+		}
 	}
-	for i, size := range m.sizes {
-		line(size, m.capacity[i])
+	capacities := m.capacities()
+	rounds := len(slices.MinFunc(capacities, func(a, b []float64) int { return len(a) - len(b) }))
+	for i := 0; i < rounds && m.largest() < LargestCluster; i++ {
+		at, _ := m.fit(capacities, func(all []float64) float64 { return all[i] })
+		fmt.Fprintf(&text, "Benchmark%s 1 %g ops/s\n", ScalingName(m.hasOwnCPUs, strconv.Itoa(LargestCluster)), at(LargestCluster))
 	}
-	if m.largest() < LargestCluster {
-		line(LargestCluster, m.at(LargestCluster))
+	if rounds > 0 {
+		_, misfit = m.fit(capacities, stats.Median)
 	}
-	return results.Read("model", strings.NewReader(text+"PASS\n"))
+	return results.Read("model", strings.NewReader(text.String()+"PASS\n")), misfit
 }
 
-// judgeScalingOnProcesses judges an entry of the scaling by measurements if they cover it, and otherwise by the model.
+// judgeScalingOnProcesses judges an entry of the scaling by measurements as far as they go, and beyond them by the model.
 func judgeScalingOnProcesses(e *baseline.Entry, set *results.Set) (f baseline.Finding, isModel bool) {
-	m := fitScaling(set)
-	if m == nil {
+	rows, sizes := scalingRows(set.Rows())
+	if len(rows) < 3 { // the model has two parameters
 		return baseline.Finding{Entry: e, Row: e.Bench, Verdict: baseline.Missing, Note: "no results"}, false
 	}
-	if e.Bench = ScalingName(m.hasOwnCPUs, "*"); e.Kind == baseline.Scaling && e.Law != baseline.LawEfficiency {
-		e.To = m.largest() // steps are judged as far as they were measured
-	}
-	if e.Kind != baseline.Scaling || m.hasOwnCPUs && e.To <= m.largest() {
+	m := &scalingModel{hasOwnCPUs: strings.HasPrefix(rows[0].Name, ScalingName(true, "")), sizes: sizes, rows: rows}
+	if e.Bench = ScalingName(m.hasOwnCPUs, "*"); e.Kind != baseline.Scaling || m.hasOwnCPUs && e.To <= m.largest() {
 		return worst(baseline.Judge([]*baseline.Entry{e}, set)), false
 	}
-	f = worst(baseline.Judge([]*baseline.Entry{e}, m.results()))
+	modeled, misfit := m.results()
+	asFar := *e
+	asFar.To = m.largest()
+	near := worst(baseline.Judge([]*baseline.Entry{&asFar}, modeled))
+	if near.Verdict == baseline.Miss && e.Law != baseline.LawEfficiency && m.hasOwnCPUs { // a measured step
+		return near, false
+	}
+	f = worst(baseline.Judge([]*baseline.Entry{e}, modeled))
 	from := "the throughput"
 	if !m.hasOwnCPUs {
 		from = "the CPU time of the busiest node, as nodes shared CPUs"
 	}
-	f.Note = fmt.Sprintf("a model from %s; at %s nodes its error is up to %s",
-		from, strings.ReplaceAll(strings.Trim(fmt.Sprint(m.sizes), "[]"), " ", ", "), percent(m.misfit))
+	note := fmt.Sprintf("a model from %s; at %s nodes its error is up to %s",
+		from, strings.ReplaceAll(strings.Trim(fmt.Sprint(m.sizes), "[]"), " ", ", "), percent(misfit))
+	switch {
+	case f.Verdict == baseline.Missing || f.Verdict == baseline.Busy:
+		return f, true
+	case near.Verdict == baseline.Miss: // more nodes do not make up for it
+		f.Verdict = baseline.Miss
+	case misfit > maxMisfit:
+		f.Verdict, note = baseline.Noise, note+", too much for a verdict"
+	}
+	f.Note = note
 	return f, true
 }
 

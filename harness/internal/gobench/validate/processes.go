@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	_ "embed"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/report"
+	"github.com/phantomdb/phantomdb/harness/results"
 )
 
 // MeasureProcesses starts clusters of phantom serve processes and measures them. It prints the facts of hosts to c.Err. An error means
@@ -44,7 +46,14 @@ type ProcessResults struct {
 	Timeline []report.Panel
 	// Failure is the error or the wrong result that has ended the measurements.
 	Failure error
+	// HasBegunScaling says that all other cases were measured before the failure.
+	HasBegunScaling bool
+	// NotDurable says why the syncs of a host cost nothing.
+	NotDurable error
 }
+
+// ErrNotMeasured is wrapped by a failure that is not the database's fault, such as a lost generator.
+var ErrNotMeasured = errors.New("not measured")
 
 // ProcessPackage is the package of the results.
 const ProcessPackage = module + "/" + processDir
@@ -66,6 +75,9 @@ const (
 	ThrottledUnit = "cpu-throttled"
 	QuotaUnit     = "cpu-quota"
 )
+
+// ClientsUnit is the share of its CPUs that the busiest process with clients has used.
+const ClientsUnit = "clients-busy"
 
 // CaseName returns the name of a benchmark with the plan's parameters.
 func (p *ProcessPlan) CaseName(function string) string {
@@ -145,15 +157,40 @@ func (v *validation) measureOnProcesses(ctx context.Context) (string, error) {
 		v.display.Follow(func() string { return fmt.Sprintf("%s  on processes: %s", cli.Clock(time.Since(start)), step) })
 	}
 	r, err := v.processes(ctx, &cli.Console{Out: io.Discard, Err: &cli.LineWriter{Line: v.display.Remark}}, plan)
-	if err != nil {
+	if err != nil && (v.options.isHosted() || ctx.Err() != nil) {
 		return "", err
+	} else if err != nil { // the other rows have been measured
+		r = &ProcessResults{Failure: fmt.Errorf("%w: %w", ErrNotMeasured, err)}
 	}
-	if v.timeline = r.Timeline; r.Failure != nil {
+	if v.onProcesses = *r; r.Failure != nil && !errors.Is(r.Failure, ErrNotMeasured) {
 		v.failures = append(v.failures, failure{processFailure, r.Failure.Error()})
 		v.display.Remark("failed: " + processFailure)
 	}
 	return r.Text, nil
 }
+
+// amendOnProcesses withdraws a verdict that the circumstances of its measurement do not support.
+func (v *validation) amendOnProcesses(f *baseline.Finding, b benchmark, set *results.Set) {
+	r, clients := &v.onProcesses, 0.0
+	for _, x := range set.Rows() {
+		if x.Package == ProcessPackage && x.Samples[0].Base == b.name && x.Median(ClientsUnit) > clients {
+			clients = x.Median(ClientsUnit)
+		}
+	}
+	switch isCutShort := r.Failure != nil && (b.role == study || !r.HasBegunScaling); {
+	case isCutShort && errors.Is(r.Failure, ErrNotMeasured):
+		f.Verdict, f.Note = baseline.Missing, r.Failure.Error()
+	case isCutShort && f.Verdict != baseline.Miss: // the samples before the failure are a biased selection
+		f.Verdict, f.Note = baseline.Missing, "its benchmark failed"
+	case f.Verdict == baseline.Pass && r.NotDurable != nil:
+		f.Verdict, f.Note = baseline.Missing, strings.TrimPrefix(r.NotDurable.Error(), "harness: ")+": name a directory on a disk"
+	case f.Verdict != baseline.Pass && clients >= saturatedClients:
+		f.Verdict, f.Note = baseline.Missing, fmt.Sprintf("the clients kept %s of their CPUs busy: add --generators", percent(min(clients, 1)))
+	}
+}
+
+// saturatedClients is the share of their CPUs from which the clients limit the throughput.
+const saturatedClients = 0.8
 
 // processFailure is the name of a failure on processes, whatever the case.
 const processFailure = "the cluster of processes"
@@ -161,8 +198,8 @@ const processFailure = "the cluster of processes"
 // addTimeline shows the timeline with the transactions on processes.
 func (v *validation) addTimeline(m *report.Model) {
 	for _, f := range m.Floors {
-		if i := slices.IndexFunc(f.Benchmarks, func(b report.Benchmark) bool { return b.Name == ProcessTransactions }); i >= 0 && len(v.timeline) > 0 {
-			f.Benchmarks[i].Cases[0].Evidence = &report.Evidence{Sample: "all cases on this cluster", Start: v.began, Seed: 1, Series: v.timeline}
+		if i := slices.IndexFunc(f.Benchmarks, func(b report.Benchmark) bool { return b.Name == ProcessTransactions }); i >= 0 && len(v.onProcesses.Timeline) > 0 {
+			f.Benchmarks[i].Cases[0].Evidence = &report.Evidence{Sample: "all cases on this cluster", Start: v.began, Seed: 1, Series: v.onProcesses.Timeline}
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
 )
 
 // A fakeCluster has the figures of processes. They meet all baselines until a test changes them.
@@ -22,7 +23,8 @@ type fakeCluster struct {
 	resources  string
 	hasOwnCPUs bool
 	scaling    map[int]float64 // the capacity by size
-	failure    error
+	wobble     float64         // by how much every other sample of the largest size is slower
+	ending     ProcessResults
 	plan       *ProcessPlan
 }
 
@@ -39,12 +41,15 @@ func (f *fakeCluster) measure(_ context.Context, _ *cli.Console, p *ProcessPlan)
 	f.plan = p
 	var text strings.Builder
 	fmt.Fprintf(&text, "phantom-mode: %s\npkg: %s\n", p.Mode, ProcessPackage)
-	for range p.Samples {
+	for round := range p.Samples {
 		for _, name := range slices.Sorted(maps.Keys(f.rates)) {
 			fmt.Fprintf(&text, "Benchmark%s 5000 %g ops/s %g avg-ns 2e6 cpu-ns/op %s\n", p.CaseName(name), f.rates[name], 20e9/f.rates[name], f.resources)
 		}
 		for _, nodes := range slices.Sorted(maps.Keys(f.scaling)) {
 			rate := f.scaling[nodes]
+			if nodes == slices.Max(slices.Collect(maps.Keys(f.scaling))) {
+				rate *= 1 - f.wobble*float64(round%2)
+			}
 			if !f.hasOwnCPUs {
 				rate = 700
 			}
@@ -54,7 +59,9 @@ func (f *fakeCluster) measure(_ context.Context, _ *cli.Console, p *ProcessPlan)
 	for stage, ms := range f.stages {
 		fmt.Fprintf(&text, "Benchmark%s 100 %g p50-ns\n", StageName(stage), ms*1e6)
 	}
-	return &ProcessResults{Text: text.String() + "PASS\n", Failure: f.failure}, nil
+	r := f.ending
+	r.Text = text.String() + "PASS\n"
+	return &r, nil
 }
 
 func (f *fakeCluster) validate(t *testing.T, args ...string) (outcome, map[string]*row) {
@@ -93,24 +100,30 @@ func TestHostsNeedNoGo(t *testing.T) {
 }
 
 func TestScalingOnProcesses(t *testing.T) {
+	const pass, miss, noise = baseline.Pass, baseline.Miss, baseline.Noise
 	for name, x := range map[string]struct {
-		hasOwnCPUs    bool
-		scaling       map[int]float64
-		linear, steps baseline.Verdict
-		linearIsModel bool
-		note          string
+		hasOwnCPUs bool
+		scaling    map[int]float64
+		wobble     float64
+		// The verdicts of the efficiency and of the loss, each with whether it is a model's.
+		want []any
+		note string
 	}{
-		"measured up to 50":  {true, map[int]float64{3: 3000, 12: 11_900, 50: 48_000}, baseline.Pass, baseline.Pass, false, ""},
-		"flat from 10 to 50": {true, map[int]float64{3: 3000, 10: 9900, 50: 9900}, baseline.Miss, baseline.Miss, false, "an added node brings 0 % of"},
-		"a serial part":      {true, map[int]float64{3: 3000, 6: 5800, 12: 10_900}, baseline.Miss, baseline.Pass, true, ""},
-		"shared CPUs":        {false, map[int]float64{3: 3000, 5: 5000, 7: 7000}, baseline.Pass, baseline.Pass, true, "as nodes shared CPUs"},
-		"one leader":         {false, map[int]float64{3: 3000, 5: 3000, 7: 3000}, baseline.Miss, baseline.Miss, true, "its error is up to 0 %"},
+		"measured up to 50":  {true, map[int]float64{3: 3000, 12: 11_900, 50: 48_000}, 0, []any{pass, false, pass, false}, ""},
+		"flat from 10 to 50": {true, map[int]float64{3: 3000, 10: 9900, 50: 9900}, 0, []any{miss, false, miss, false}, "an added node brings 0 % of"},
+		"flat from 4 to 6":   {true, map[int]float64{3: 3000, 4: 4000, 6: 4000}, 0, []any{miss, true, miss, false}, "from 4 to 6"},
+		"a serial part":      {true, map[int]float64{3: 3000, 6: 5800, 12: 10_900}, 0, []any{miss, true, pass, true}, "a model from the throughput"},
+		"a large one":        {true, map[int]float64{3: 3000, 4: 3900, 6: 5550}, 0, []any{miss, true, miss, true}, "an added node brings"},
+		"2 % of noise":       {true, map[int]float64{3: 3000, 4: 4000, 6: 6000}, 0.02, []any{noise, true, pass, true}, ""},
+		"no line":            {true, map[int]float64{3: 3000, 4: 9000, 6: 13_500}, 0, []any{noise, true, noise, true}, "too much for a verdict"},
+		"shared CPUs":        {false, map[int]float64{3: 3000, 5: 5000, 7: 7000}, 0, []any{pass, true, pass, true}, "as nodes shared CPUs"},
+		"one leader":         {false, map[int]float64{3: 3000, 5: 3000, 7: 3000}, 0, []any{miss, true, miss, true}, "its error is up to 0 %"},
 	} {
 		f := newFakeCluster()
-		f.hasOwnCPUs, f.scaling = x.hasOwnCPUs, x.scaling
+		f.hasOwnCPUs, f.scaling, f.wobble = x.hasOwnCPUs, x.scaling, x.wobble
 		_, rows := f.validate(t, "--hosts", "local")
 		linear, loss := rows["scaling-linear"], rows[lossEntry]
-		require.Equal(t, []any{x.linear, x.linearIsModel, x.steps, !x.hasOwnCPUs}, []any{linear.Verdict, linear.IsModel, loss.Verdict, loss.IsModel}, name)
+		require.Equal(t, x.want, []any{linear.Verdict, linear.IsModel, loss.Verdict, loss.IsModel}, name)
 		require.Contains(t, loss.Note, x.note, name)
 	}
 }
@@ -144,11 +157,53 @@ func TestBottleneckOfProcesses(t *testing.T) {
 
 func TestFailureOnProcesses(t *testing.T) {
 	f := newFakeCluster()
-	f.failure, f.scaling = errors.New("it had grown by 7, expected 0"), nil
+	f.ending.Failure, f.scaling = errors.New("it had grown by 7, expected 0"), nil
 	o, rows := f.validate(t, "--hosts", "local")
 	require.Equal(t, cli.StatusMiss, o.status)
 	require.Contains(t, o.stdout, "it had grown by 7")
 	require.Equal(t, baseline.Missing, rows["transactions-latency"].Verdict)
+}
+
+func TestWhatIsNotTheDatabasesFaultGetsNoVerdict(t *testing.T) {
+	lost := fmt.Errorf("%w: generator 2 is lost", ErrNotMeasured)
+	slow := func(f *fakeCluster, unit string) {
+		f.rates[ProcessTransactions], f.resources = 300, f.resources+" 0.9 "+unit
+	}
+	for _, x := range []struct {
+		plant        func(*fakeCluster)
+		transactions baseline.Verdict
+		says         string
+	}{
+		{func(f *fakeCluster) { f.ending.Failure, f.rates[ProcessTransactions] = lost, 300 }, baseline.Missing, "generator 2 is lost"},
+		{func(f *fakeCluster) { f.ending.Failure, f.ending.HasBegunScaling = lost, true }, baseline.Pass, "scaling: not measured"},
+		{func(f *fakeCluster) { f.ending.NotDurable = errors.New("a is tmpfs") }, baseline.Missing, "tmpfs"},
+		{func(f *fakeCluster) { slow(f, ClientsUnit) }, baseline.Missing, "--generators"},
+		{func(f *fakeCluster) { slow(f, machineload.Unit) }, baseline.Busy, "other programs took 90 %"},
+	} {
+		f := newFakeCluster()
+		x.plant(f)
+		o, rows := f.validate(t, "--hosts", "local")
+		require.Equal(t, cli.StatusMissing, o.status, o.stdout)
+		require.Equal(t, x.transactions, rows["transactions-throughput"].Verdict, x.says)
+		require.Contains(t, o.stdout, x.says)
+	}
+}
+
+func TestProcessesThatDoNotStartLeaveTheOtherRows(t *testing.T) {
+	o := (&fakeMachine{processes: func(context.Context, *cli.Console, *ProcessPlan) (*ProcessResults, error) {
+		return nil, errors.New("no ports")
+	}}).validate(t.Context(), t)
+	require.Equal(t, cli.StatusMissing, o.status, o.stdout)
+	require.Contains(t, o.stdout, "10 pass, 4 missing")
+	require.Contains(t, o.stdout, "no ports")
+}
+
+func TestOneAmountIsRecommended(t *testing.T) {
+	f := newFakeCluster()
+	f.resources, f.rates[ProcessTransactions], f.rates[ProcessQueries] = "0.95 cpu-busy 0.05 load-cv 1.05 load-max", 200, 1500
+	o, _ := f.validate(t, "--hosts", "local")
+	require.Len(t, o.record(t).Recommendations, 1)
+	require.Contains(t, o.stdout, "Give the nodes 5 CPUs")
 }
 
 func TestEndToEndRows(t *testing.T) {

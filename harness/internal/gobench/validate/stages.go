@@ -64,9 +64,10 @@ func (v *validation) diagnoseProcesses(x *row, set *results.Set) diagnosis {
 	clients, rate := float64(v.processPlan().Clients), r.Median("ops/s")
 	wanted := wantedRate(x, clients)
 	factor := max(wanted/rate, 1)
-	advise := func(isFault bool, action, cause string) diagnosis {
+	advise := func(isFault bool, advice recommendation, cause string) diagnosis {
 		if d.cause, d.isFault = cause, isFault; x.Verdict != baseline.Pass {
-			d.recommendations = []recommendation{{Action: action, Evidence: []string{x.Quantity + " " + x.valueText() + ", baseline " + x.limitText()}}}
+			advice.Evidence = []string{x.Quantity + " " + x.valueText() + ", baseline " + x.limitText()}
+			d.recommendations = []recommendation{advice}
 		}
 		return d
 	}
@@ -76,19 +77,20 @@ func (v *validation) diagnoseProcesses(x *row, set *results.Set) diagnosis {
 	case r.Median(ThrottledUnit) >= machineload.Busy:
 		return advise(true, quotaAdvice(r.Median(QuotaUnit), factor), quotaCause(r.Median(QuotaUnit), r.Median(ThrottledUnit)))
 	case wanted > 0 && own*s.passes[x.benchmark.name] >= slowStageShare*1e9*clients/wanted:
-		return advise(true, s.remedy, stageCause)
+		return advise(true, recommendation{Action: s.remedy}, stageCause)
 	case x.Unit == "load-cv" || r.Median("load-max") >= skewedNode && x.benchmark.name != ProcessClusterOps: // one node leads those
-		return advise(x.benchmark.role != study, "Spread the clients over all nodes, and check the leaders of the shards on the status page.",
+		return advise(x.benchmark.role != study, recommendation{Action: "Spread the clients over all nodes, and check the leaders of the shards on the status page."},
 			fmt.Sprintf("The busiest node has %.2g times the mean load.", r.Median("load-max")))
 	case x.benchmark.role == study:
-		return advise(false, "Keep a transaction in one shard, and run it on the node that leads that shard.", scalingCause(rows))
+		return advise(false, recommendation{Action: "Keep a transaction in one shard, and run it on the node that leads that shard."}, scalingCause(rows))
 	case busy >= saturated:
 		needed := math.Ceil(cpus * factor / headroomCPU)
-		return advise(false, fmt.Sprintf("Give the nodes %s in all, apart from those of the clients.", textfmt.Plural(int(needed), "CPU")),
+		action := fmt.Sprintf("Give the nodes %s in all, apart from those of the clients.", textfmt.Plural(int(needed), "CPU"))
+		return advise(false, recommendation{Action: action, resource: "CPUs", amount: needed},
 			fmt.Sprintf("The CPUs of the busiest host were %s busy. An operation takes %s of CPU time on the nodes, which used %.2g CPUs.",
 				percent(min(busy, 1)), cli.HumanTime(r.Median("cpu-ns/op")), cpus))
 	}
-	return advise(false, s.remedy, "No CPU is saturated. "+stageCause)
+	return advise(false, recommendation{Action: s.remedy}, "No CPU is saturated. "+stageCause)
 }
 
 // busiestRow returns the results behind a row: for the scaling those of the judged size, or else of the largest.
@@ -132,6 +134,7 @@ func quotaCause(cpus, throttled float64) string {
 }
 
 // quotaAdvice names the quota for a throughput that is higher by a factor.
-func quotaAdvice(cpus, factor float64) string {
-	return fmt.Sprintf("Raise the CPU quota to %g CPUs, or remove it.", math.Ceil(2*cpus*factor/headroomCPU)/2)
+func quotaAdvice(cpus, factor float64) recommendation {
+	needed := math.Ceil(2*cpus*factor/headroomCPU) / 2
+	return recommendation{Action: fmt.Sprintf("Raise the CPU quota to %g CPUs, or remove it.", needed), resource: "quota", amount: needed}
 }

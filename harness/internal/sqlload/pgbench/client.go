@@ -1,6 +1,7 @@
 package pgbench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,8 +41,8 @@ type Options struct {
 	Debug io.Writer `json:"-"`
 	// Times gets the duration of each statement, \sleep and \endpipeline. Default: they are not timed.
 	Times *statementtimes.Table
-	// Process is the number of this process, from 0, among the Processes that share a load. Their values of next_id differ.
-	Process, Processes int
+	// FirstClient and OwnClients are the clients of this process, if several share a load. Each gets values of next_id in proportion.
+	FirstClient, OwnClients int
 }
 
 // A Client runs scripts over a connection.
@@ -63,19 +64,24 @@ type Client struct {
 	checkpoint checkpoint // of the last script
 }
 
-// An idSequence has the values of next_id in one process.
+// An idSequence has the values of next_id in one process: of each round of numbers, one for each of its clients.
 type idSequence struct {
-	given       atomic.Int64
-	first, step int64
+	given             atomic.Int64
+	first, own, round int64
 }
 
 // id returns the nth value, and 0 before the first.
-func (s *idSequence) id(n int64) int64 { return max(s.first+(n-1)*s.step, 0) }
+func (s *idSequence) id(n int64) int64 {
+	if n < 1 {
+		return 0
+	}
+	return (n-1)/s.own*s.round + s.first + (n-1)%s.own + 1
+}
 
 // NewClients returns clients with the variables and random numbers that pgbench gives its clients.
 func NewClients(n int, o Options) []*Client {
 	all := make([]*Client, n)
-	seeds, ids := NewRand(o.Seed), &idSequence{first: int64(o.Process) + 1, step: int64(max(o.Processes, 1))}
+	seeds, ids := NewRand(o.Seed), &idSequence{first: int64(o.FirstClient), own: int64(cmp.Or(o.OwnClients, n)), round: int64(n)}
 	for i := range all {
 		all[i] = &Client{protocol: o.Protocol, variables: map[string]*variable{}, rand: NewRand(seeds.Uint64()), out: o.Debug, times: o.Times, ids: ids}
 	}

@@ -73,8 +73,8 @@ type client struct {
 // connect opens the connections of all clients, a few in parallel.
 func (l *clientPool) connect(ctx context.Context, shared pgbench.Variables) error {
 	options := l.config.Options
-	options.Seed, options.Process, options.Processes = options.Seed+l.config.SeedOffset, l.config.part.Index, l.config.part.Of
 	first, end := l.config.part.clients(l.config.Clients)
+	options.Seed, options.FirstClient, options.OwnClients = options.Seed+l.config.SeedOffset, first, end-first
 	for i, c := range pgbench.NewClients(l.config.Clients, options)[first:end] {
 		c.Share(shared)
 		l.all = append(l.all, &client{Client: c, node: (first + i) % len(l.config.Nodes)})
