@@ -10,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/advice"
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
@@ -95,6 +96,9 @@ func (b *builder) addAdvice(rows []row, chosen map[string]bool) error {
 	var cases []*advice.Case
 	disturbed := 0
 	for _, r := range rows {
+		if benchtext.IsOfValidate(r.Package, r.Samples[0].Base) { // the rules are about one process
+			continue
+		}
 		c := &advice.Case{Row: r.Row, Rows: families[of(r)], Missed: b.missedUnits(r.id)}
 		if chosen[r.id] {
 			if err := b.addEvidence(c, r); err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/measure"
 	"github.com/phantomdb/phantomdb/harness/results"
@@ -271,7 +272,7 @@ func (b *builder) addRow(r row, charts bool) error {
 	if bad := len(r.Samples) - c.Samples; bad > 0 {
 		c.Invalid = fmt.Sprintf("%d of %s invalid and left out", bad, textfmt.Plural(len(r.Samples), "sample"))
 	}
-	if r.Package != loadPackage { // the text of a load does not record its command
+	if r.Package != loadPackage && !benchtext.IsOfValidate(r.Package, r.Samples[0].Base) { // their text does not record its command
 		c.Command = r.RerunCommand(seed).String()
 	}
 	if charts {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
 )
 
 // module is the module of packages without a full path.
@@ -31,7 +33,7 @@ func (b *builder) benchmarkOf(r row) *Benchmark {
 // subsystems are the subsystems from the lowest layer up, with their headings.
 var subsystems = []struct{ name, title string }{
 	{"consensus", "Consensus"}, {"cluster", "Cluster"}, {"txn", "Transactions"}, {"query", "Queries"},
-	{"phantomdb", "The whole"}, {"load", "Load test"}, {"clients", "Over SQL"}, {"harness", "The harness itself"},
+	{"phantomdb", "The whole"}, {"load", "Load test"}, {"clients", "Over SQL"}, {"processes", "On processes"}, {"harness", "The harness itself"},
 }
 
 // subsystemOf returns the subsystem of a package: the first element of its path within the module, or the whole
@@ -42,6 +44,9 @@ func subsystemOf(pkg string) string {
 	}
 	if pkg == module+"/harness/target/shop" {
 		return "clients"
+	}
+	if pkg == benchtext.ProcessPackage {
+		return "processes"
 	}
 	rest, ok := strings.CutPrefix(pkg, module+"/")
 	if !ok {

@@ -1,26 +1,29 @@
 package main
 
 import (
-	"bufio"
+	"context"
 	"fmt"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli/clitest"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // fakeHosts replaces ssh and kubectl by scripts that run the remote command on this machine. It returns the directory of the agents.
-// The host down is unreachable, and the host arm has another architecture.
+// The host down is unreachable, hang never answers, and the host arm has another architecture.
 func fakeHosts(t *testing.T) string {
 	t.Helper()
 	tools, dir := t.TempDir(), t.TempDir()
@@ -28,6 +31,7 @@ func fakeHosts(t *testing.T) string {
 		"ssh": `while [ "$1" != -- ]; do shift; done
 case $2 in
 down) echo "ssh: connect to host down port 22: No route to host" >&2; exit 255 ;;
+hang) touch "$PHANTOM_DIR/hanging"; exec sleep 3600 ;;
 arm) PATH=` + tools + `:$PATH ;;
 esac
 SSH_CONNECTION="127.0.0.1 1 127.0.0.1 22" sh -c "$3"`,
@@ -120,23 +124,56 @@ func TestHostsAreCheckedBeforeAnythingStarts(t *testing.T) {
 	}
 }
 
+func TestInterruptEndsTheWaitForAHost(t *testing.T) {
+	dir := fakeHosts(t)
+	ctx, interrupt := context.WithCancel(t.Context())
+	go func() {
+		defer interrupt()
+		for len(remains(dir)) == 0 {
+			time.Sleep(time.Millisecond)
+		}
+	}()
+	_, err := agent.Start(ctx, agent.Spec{Name: "hang"})
+	require.ErrorIs(t, err, context.Canceled)
+}
+
+// The clients of a node that has ended go to the others, so nothing fails.
+func TestLoadNoticesALostNodeOrHost(t *testing.T) {
+	script := scriptFile(t, "a.sql", "\\set a debug(1)\nselect 1;\n")
+	for victim, want := range map[string]string{"node3\x00": "node 3 has exited unexpectedly", "phantom\x00agent\x00": "host 3 (db3) is lost"} {
+		dir := fakeHosts(t)
+		cmd, out := startLoad(t, script, "--hosts=local=127.0.0.1,local=127.0.0.1,db3", "--for=2s", "--lag=1", "--advice=false")
+		processes, _ := filepath.Glob("/proc/[0-9]*/cmdline")
+		for _, p := range processes {
+			if line, _ := os.ReadFile(p); strings.Contains(string(line), dir) && strings.Contains(string(line), victim) {
+				pid, _ := strconv.Atoi(strings.Split(p, "/")[2])
+				require.NoError(t, syscall.Kill(pid, syscall.SIGKILL))
+			}
+		}
+		require.Error(t, cmd.Wait(), out)
+		require.Contains(t, out.String(), want)
+		require.Equal(t, strings.HasPrefix(want, "host"), cmd.ProcessState.ExitCode() == cli.StatusMissing)
+	}
+}
+
+// startLoad starts a slow load in a process of its own, and returns when its script has called debug.
+func startLoad(t *testing.T, args ...string) (*exec.Cmd, *cli.Buffer) {
+	program, err := os.Executable()
+	require.NoError(t, err)
+	cmd, out := exec.Command(program, append([]string{"load", fmt.Sprint("--port=", freePorts(t)), "--rate=20", "--warmup=0s", "-c=1"}, args...)...), new(cli.Buffer)
+	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), commandVar+"="+commandPlain), out, out
+	_, err = cmd.StdinPipe() // the process ends with it
+	require.NoError(t, err)
+	require.NoError(t, cmd.Start())
+	require.Eventually(t, func() bool { return strings.Contains(out.String(), "debug:") }, 2*time.Minute, 10*time.Millisecond, "%v", out)
+	return cmd, out
+}
+
 func TestNothingOutlivesAKilledController(t *testing.T) {
 	dir := fakeHosts(t)
 	kept := filepath.Join(dir, "phantom-agent.other")
 	require.NoError(t, os.Mkdir(kept, 0o700))
-	program, err := os.Executable()
-	require.NoError(t, err)
-	script := scriptFile(t, "a.sql", "\\set a debug(1)\nselect 1;\n")
-	cmd := exec.Command(program, "load", script, "--hosts=db1,local=127.0.0.1", "--generators=g1", fmt.Sprint("--port=", freePorts(t)), "--rate=20", "--for=1h", "--warmup=0s", "-c=1")
-	cmd.Env = append(os.Environ(), commandVar+"="+commandPlain)
-	_, err = cmd.StdinPipe() // the process ends with it
-	require.NoError(t, err)
-	output, err := cmd.StderrPipe()
-	require.NoError(t, err)
-	require.NoError(t, cmd.Start())
-	for lines := bufio.NewScanner(output); !strings.Contains(lines.Text(), "debug:"); {
-		require.True(t, lines.Scan(), "the load has not begun")
-	}
+	cmd, _ := startLoad(t, scriptFile(t, "a.sql", "\\set a debug(1)\nselect 1;\n"), "--hosts=db1,local=127.0.0.1", "--generators=g1", "--for=1h")
 	require.Len(t, remains(dir), 1+3+5, "kept, three directories, two remote agents, two nodes and a generator")
 	require.NoError(t, cmd.Process.Kill())
 	require.Error(t, cmd.Wait())
@@ -154,7 +191,7 @@ func TestValidateOnLocalAgents(t *testing.T) {
 	require.Contains(t, screen, "(model)")
 	page, err := os.ReadFile(filepath.Join(out, "report.html"))
 	require.NoError(t, err)
-	for _, chart := range []string{"Busy CPUs", "Disk writes", "nodes that are down"} {
+	for _, chart := range []string{"Busy CPUs", "Disk writes", "nodes that are down", "validate --hosts local --generators local,local --latency 1ms --mode quick", "Host 1: local"} {
 		require.True(t, strings.Contains(string(page), chart), chart)
 	}
 	require.Empty(t, remains(dir))

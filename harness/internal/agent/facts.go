@@ -93,6 +93,12 @@ func (h *Host) measure(ctx context.Context) (err error) {
 	return nil
 }
 
+// Summary returns the facts as a phrase.
+func (f *Facts) Summary() string {
+	return fmt.Sprintf("%s, %s, sync %s, round trip %s, clock offset %v", textfmt.Plural(f.CPUs, "CPU"), f.FileSystem,
+		cli.HumanTime(float64(f.SyncTime)), cli.HumanTime(float64(f.RoundTrip)), f.ClockOffset.Round(time.Microsecond))
+}
+
 // Describe prints a table of the hosts' facts. role heads the column of their names.
 func (all Hosts) Describe(c *cli.Console, w io.Writer, role string) {
 	t := cli.Table{Head: []string{role, "address", "CPUs", "free disk", "sync", "round trip", "clock offset"}, Right: []bool{false, false, true, true, true, true, true}}

@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
@@ -47,6 +48,9 @@ func Start(ctx context.Context, s Spec) (*Host, error) {
 		err = h.measure(ctx)
 	}
 	if err != nil {
+		if h.calls == nil && !h.IsLocal() { // a launcher that is still connecting does not read its input
+			_ = h.launcher.Process.Signal(syscall.SIGTERM)
+		}
 		h.Close()
 		return nil, cmp.Or(context.Cause(ctx), err)
 	}
@@ -78,10 +82,21 @@ func (h *Host) launch() (err error) {
 	return nil
 }
 
+// launchTimeout is how long ssh or kubectl may take to reach a shell.
+const launchTimeout = 30 * time.Second
+
 func (h *Host) connect(ctx context.Context) (err error) {
 	out := bufio.NewReader(h.out)
 	if !h.IsLocal() {
-		if err := copyBinary(h.in, out, h.Parent); errors.Is(err, errEnded) {
+		silence := time.AfterFunc(launchTimeout, h.disconnect)
+		system, err := awaitMark(out, systemMark)
+		if !silence.Stop() {
+			return fmt.Errorf("%s: no answer within %v", h.Name, launchTimeout)
+		}
+		if err == nil {
+			err = copyBinary(h.in, out, system, h.Parent)
+		}
+		if errors.Is(err, errEnded) {
 			return h.lost(ctx)
 		} else if err != nil {
 			return fmt.Errorf("%s: %w", h.Name, err)
@@ -152,6 +167,18 @@ func StartAll(ctx context.Context, specs Specs) (Hosts, error) {
 		return nil, err
 	}
 	return all, nil
+}
+
+// Lost returns an error for the first host that does not answer.
+func (all Hosts) Lost(ctx context.Context) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, 10*time.Second, errors.New("it does not answer"))
+	defer cancel()
+	for i, h := range all {
+		if _, err := h.Usage(ctx); err != nil {
+			return fmt.Errorf("host %d (%s) is lost: %s", i+1, h.Name, strings.TrimPrefix(err.Error(), h.Name+": "))
+		}
+	}
+	return nil
 }
 
 // Close closes all hosts at the same time.

@@ -51,12 +51,8 @@ func (s Spec) launchCommand() (*exec.Cmd, error) {
 // errEnded says that the launcher has ended. Its standard error has the cause.
 var errEnded = errors.New("the connection has ended")
 
-// copyBinary is the controller's side of the bootstrap.
-func copyBinary(in io.Writer, out *bufio.Reader, dir string) error {
-	system, err := awaitMark(out, systemMark)
-	if err != nil {
-		return err
-	}
+// copyBinary is the controller's side of the bootstrap, after that has named its system.
+func copyBinary(in io.Writer, out *bufio.Reader, system, dir string) error {
 	if own := runtime.GOOS + "/" + runtime.GOARCH; platformOf(system) != own {
 		return fmt.Errorf("it is %s, and this binary is for %s: run the command on a machine like the host", system, own)
 	}

@@ -5,7 +5,10 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"strings"
 	"time"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 )
 
 // A Layout says where a command starts the nodes of a cluster. Node i runs on host i, and further nodes begin with the first host again.
@@ -66,9 +69,24 @@ func (l *Layout) Validate() error {
 		errs = append(errs, fmt.Errorf("--latency %v: expected 0 to %v", l.Latency, maxLatency))
 	}
 	if last := 1<<16 - PortsPerNode*(l.Size()+1); l.Port < 0 || l.Port > last {
-		errs = append(errs, fmt.Errorf("--port is %d, expected 1 to %d", l.Port, last))
+		errs = append(errs, fmt.Errorf("--port is %d, expected up to %d", l.Port, last))
 	}
 	return errors.Join(errs...)
+}
+
+// Describe says where the nodes and some generators run, for results. It returns "" if there are neither.
+func (l *Layout) Describe(generators Specs) string {
+	var parts []string
+	if l.Size() > 0 {
+		parts = append(parts, textfmt.Plural(l.Size(), "node")+" on "+cmp.Or(l.Hosts.names(), Local))
+	}
+	if l.Latency > 0 {
+		parts = append(parts, fmt.Sprint(l.Latency, " added to each round trip between them"))
+	}
+	if len(generators) > 0 {
+		parts = append(parts, "generators on "+generators.names())
+	}
+	return strings.Join(parts, "; ")
 }
 
 // Args returns the flags that ask for the layout.

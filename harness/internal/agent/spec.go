@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 )
 
 // Local is the name of this machine.
@@ -47,6 +49,10 @@ func (all *Specs) Set(text string) error {
 			return errors.New("expected hosts such as db1,me@db2:/data, pod/agent-0 or local")
 		case name[0] == '-' || strings.ContainsFunc(name, unicode.IsSpace) || strings.ContainsFunc(one, unicode.IsControl):
 			return fmt.Errorf("%q: expected the name of a host, which has no spaces and does not begin with a hyphen", one)
+		case strings.Trim(name, "0123456789") == "":
+			return fmt.Errorf("%s: expected the names of hosts instead of their number, such as local,local", name)
+		case strings.Count(name, ":") == 1 && !strings.Contains(name, "://"): // an IPv6 address has more
+			return fmt.Errorf("%q: expected an absolute directory after the colon, or a port as in ssh://db1:2222", one)
 		case hasIP && net.ParseIP(s.IP) == nil:
 			return fmt.Errorf("%q: expected an IP address after =", one)
 		}
@@ -58,6 +64,14 @@ func (all *Specs) Set(text string) error {
 // HasRemote reports whether a host is another machine.
 func (all *Specs) HasRemote() bool {
 	return slices.ContainsFunc(*all, func(s Spec) bool { return !s.IsLocal() })
+}
+
+func (all *Specs) names() string {
+	var names []string
+	for _, s := range *all {
+		names = append(names, s.Name)
+	}
+	return textfmt.ListFirst(names, 6)
 }
 
 func (all *Specs) String() string {

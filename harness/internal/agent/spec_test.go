@@ -16,12 +16,14 @@ func TestSpecs(t *testing.T) {
 		{Name: "db4", IP: "fd00::4", Parent: "/srv"}, {Name: "pod/agent-0"}, {Name: "$(reboot);x"},
 	}, all)
 	require.Equal(t, text, all.String())
-	for _, wrong := range []string{"", "a,,b", "pod/", "-oProxyCommand=x", "pod/--all", "a b", "a:/b\nc", "a=b", "a="} {
+	for _, wrong := range []string{"", "a,,b", "pod/", "-oProxyCommand=x", "pod/--all", "a b", "a:/b\nc", "a=b", "a=", "2", "a:2222", "a:~/data"} {
 		require.Error(t, new(Specs).Set(wrong), wrong)
 	}
 }
 
 func TestLayout(t *testing.T) {
+	require.Empty(t, new(Layout).Describe(nil))
+	require.Equal(t, "3 nodes on local; 2ms added to each round trip between them; generators on g", (&Layout{Nodes: 3, Latency: 2 * time.Millisecond}).Describe(Specs{{Name: "g"}}))
 	one, four := Specs{{Name: Local}}, make(Specs, 4)
 	for want, l := range map[int]Layout{0: {}, 2: {Nodes: 2}, 3: {Hosts: one}, 4: {Hosts: four}, 36: {Hosts: four, Nodes: 36}} {
 		require.Equal(t, want, l.Size())

@@ -25,6 +25,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/result"
 	"github.com/phantomdb/phantomdb/harness/internal/testbed"
 	"github.com/phantomdb/phantomdb/harness/measure"
+	"github.com/phantomdb/phantomdb/harness/report"
 )
 
 // A session is one call of Measure.
@@ -71,6 +72,9 @@ func Measure(ctx context.Context, c *cli.Console, plan *validate.ProcessPlan) (_
 			s.results.NotDurable = err
 		}
 	}
+	for i, label := range b.allHosts().Labels() {
+		s.results.Hosts = append(s.results.Hosts, report.Fact{Name: "Host " + label, Value: b.allHosts()[i].Summary()})
+	}
 	fmt.Fprintf(&s.text, "goos: %s\ngoarch: %s\nphantom-mode: %s\npkg: %s\n", runtime.GOOS, runtime.GOARCH, plan.Mode, validate.ProcessPackage)
 	b.timeline = followHosts(ctx, b.allHosts())
 	err = b.blame(ctx, b.measureAll(ctx))
@@ -97,12 +101,8 @@ func (b *bed) blame(ctx context.Context, err error) error {
 	if stop, ok := errors.AsType[*result.EarlyStop](err); ok && stop.Cause == result.LostGenerator {
 		return fmt.Errorf("%w: %w", validate.ErrNotMeasured, stop)
 	}
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
-	defer cancel()
-	for _, h := range b.allHosts() {
-		if _, lost := h.Usage(ctx); lost != nil {
-			return fmt.Errorf("%w: host %s is lost: %w", validate.ErrNotMeasured, h.Name, lost)
-		}
+	if lost := b.allHosts().Lost(ctx); lost != nil {
+		return fmt.Errorf("%w: %w", validate.ErrNotMeasured, lost)
 	}
 	return err
 }

@@ -170,7 +170,7 @@ func appendTo(to *[]string) func(string) error {
 
 // parseAddresses sets the nodes, or p.adapted for a server behind an adapter.
 func (p *arguments) parseAddresses(addresses []string) error {
-	switch starts := p.layout.Size() > 0; {
+	switch starts := p.layout.Size() != 0; {
 	case starts && len(addresses) == 0:
 		return nil // until they are started
 	case starts && p.layout.Nodes == 0:

@@ -239,12 +239,12 @@ func (f *Cluster) Inject(i int, fault string) (affected int, err error) {
 	return affected, nil
 }
 
-// hasEnded reports whether the node's process has exited: its standard output is closed. It discards a pending line of that
+// hasEnded reports whether the node's process has exited by itself: its standard output is closed. It discards a pending line of that
 // output.
 func (m *Node) hasEnded() bool {
 	select {
 	case _, ok := <-m.lines:
-		return !ok
+		return !ok && m.Process != nil
 	default:
 		return false
 	}

@@ -34,17 +34,24 @@ func Start(ctx context.Context, c *cli.Console, o faults.Options) (faults.Cluste
 	return &loadCluster{Cluster: f}, nil
 }
 
-// Recover implements faults.Cluster. It restarts the nodes that have exited unexpectedly, returns their last log
-// lines as errors, and waits until the cluster is healthy.
-func (c *loadCluster) Recover(ctx context.Context) error {
-	var errs []error
+// Exited implements faults.Cluster. The errors have the last log lines.
+func (c *loadCluster) Exited() (err error) {
 	for i, m := range c.Nodes {
-		if m.Process == nil || !m.hasEnded() {
-			continue
+		if m.hasEnded() {
+			err = errors.Join(err, fmt.Errorf("node %d has exited unexpectedly; its last log lines:\n%s", i+1, m.LastLogLines()))
 		}
-		errs = append(errs, fmt.Errorf("node %d has exited unexpectedly; its last log lines:\n%s", i+1, m.LastLogLines()))
-		c.Kill(i + 1)
-		errs = append(errs, c.Start(i+1))
+	}
+	return err
+}
+
+// Recover implements faults.Cluster.
+func (c *loadCluster) Recover(ctx context.Context) error {
+	errs := []error{c.Exited()}
+	for i, m := range c.Nodes {
+		if m.hasEnded() {
+			c.Kill(i + 1)
+			errs = append(errs, c.Start(i+1))
+		}
 	}
 	return errors.Join(append(errs, c.awaitHealthy(ctx))...)
 }

@@ -50,6 +50,7 @@ type options struct {
 	out, against                                     string
 	addresses                                        []string
 	layout                                           agent.Layout // without Nodes
+	given                                            []string     // the command line
 	generators                                       agent.Specs
 }
 
@@ -77,7 +78,7 @@ const maxNodes = 49
 
 // parseOptions reads the variables and then the command line. It prints the error that it returns.
 func parseOptions(c *cli.Console, self *cli.Command, args []string) (*options, error) {
-	o := &options{mode: harness.ModeStandard}
+	o := &options{mode: harness.ModeStandard, given: args}
 	fs := flag.NewFlagSet("validate", flag.ContinueOnError)
 	for _, p := range o.parameters() {
 		fs.Func(p.flag, p.usage+" ("+p.variable+")", p.set)
@@ -137,6 +138,8 @@ func (o *options) checkHosts(hasDataSize bool) error {
 		return errors.New("--hosts, --latency and --generators are for clusters that validate starts: expected none with addresses")
 	case !o.isHosted() && o.generators.HasRemote():
 		return errors.New("remote --generators need --hosts")
+	case o.clients > 0 && o.clients < len(o.generators):
+		return fmt.Errorf("--clients is %d, expected at least one for each of the %d generators", o.clients, len(o.generators))
 	case !o.isHosted():
 		l.Nodes = endToEndNodes
 	case hasDataSize:

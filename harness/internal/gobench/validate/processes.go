@@ -14,7 +14,10 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/agent"
+	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/program"
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/report"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
@@ -44,6 +47,8 @@ type ProcessResults struct {
 	Text string // benchmark text
 	// Timeline has the resources of the hosts, the throughput and the faults, on one time axis.
 	Timeline []report.Panel
+	// Hosts has the facts of each.
+	Hosts []report.Fact
 	// Failure is the error or the wrong result that has ended the measurements.
 	Failure error
 	// HasBegunScaling says that all other cases were measured before the failure.
@@ -56,7 +61,7 @@ type ProcessResults struct {
 var ErrNotMeasured = errors.New("not measured")
 
 // ProcessPackage is the package of the results.
-const ProcessPackage = module + "/" + processDir
+const ProcessPackage = benchtext.ProcessPackage
 
 const processDir = "harness/cmd/phantom"
 
@@ -195,11 +200,34 @@ const saturatedClients = 0.8
 // processFailure is the name of a failure on processes, whatever the case.
 const processFailure = "the cluster of processes"
 
-// addTimeline shows the timeline with the transactions on processes.
-func (v *validation) addTimeline(m *report.Model) {
+// addProcesses adds to a report what the text of the results on processes lacks: their command, their hosts, and the timeline.
+func (v *validation) addProcesses(m *report.Model) {
+	r := &v.onProcesses
 	for _, f := range m.Floors {
-		if i := slices.IndexFunc(f.Benchmarks, func(b report.Benchmark) bool { return b.Name == ProcessTransactions }); i >= 0 && len(v.onProcesses.Timeline) > 0 {
-			f.Benchmarks[i].Cases[0].Evidence = &report.Evidence{Sample: "all cases on this cluster", Start: v.began, Seed: 1, Series: v.onProcesses.Timeline}
+		for _, b := range f.Benchmarks {
+			for i := range b.Cases {
+				c := &b.Cases[i]
+				if b.Package == ProcessPackage {
+					c.Command = program.Line() + " validate " + textfmt.ShellWords(v.options.given...)
+				}
+				if b.Name == ProcessTransactions && len(r.Timeline) > 0 {
+					c.Evidence = &report.Evidence{Sample: "all cases on this cluster", Start: v.began, Seed: 1, Series: r.Timeline}
+					m.Machines[c.Machine].Facts = append(m.Machines[c.Machine].Facts, r.Hosts...)
+					m.Guide = slices.Insert(m.Guide, 0, timelinePath(c))
+				}
+			}
 		}
 	}
+	if v.options.isHosted() {
+		m.Evidence = ""
+	}
+}
+
+// timelinePath leads from the top of the report to the charts of a case.
+func timelinePath(c *report.Case) report.Path {
+	p := report.Path{Question: "What did the hosts use, and when?", Case: c.ID, Name: c.Name}
+	for i, panel := range c.Evidence.Series {
+		p.Charts = append(p.Charts, report.Chart{Panel: i, Title: panel.Title})
+	}
+	return p
 }

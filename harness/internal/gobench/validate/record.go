@@ -2,7 +2,6 @@ package validate
 
 import (
 	"cmp"
-	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -15,7 +14,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
-	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 	"github.com/phantomdb/phantomdb/harness/report"
 	"github.com/phantomdb/phantomdb/harness/results"
@@ -116,11 +114,9 @@ func (v *validation) coverage() string {
 	case o.isDeployed():
 		return ""
 	case o.isHosted():
-		var names []string
-		for _, h := range o.layout.Hosts {
-			names = append(names, h.Name)
-		}
-		return fmt.Sprintf("The rows cover processes on %s, with TCP and a log for each node. Transactions and queries use SQL.", textfmt.ListFirst(names, 6))
+		return "The rows cover processes with TCP and a log each: " + v.processPlan().Layout.Describe(o.generators) + ". Transactions and queries use SQL."
+	case o.layout.Latency > 0 && v.processes != nil:
+		return layers + " The end-to-end rows use SQL on processes: " + v.processPlan().Layout.Describe(o.generators) + "."
 	case v.processes != nil:
 		return layers + " The end-to-end rows use SQL on three local processes."
 	}

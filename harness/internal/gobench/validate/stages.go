@@ -73,14 +73,17 @@ func (v *validation) diagnoseProcesses(x *row, set *results.Set) diagnosis {
 	}
 	s, own := slowestStage(rows, x.benchmark.name)
 	stageCause := fmt.Sprintf("The slowest stage is %s: it takes %s without any load.", s.title, cli.HumanTime(own))
+	if added := v.options.layout.Latency; s.name == TransportStage && added > 0 {
+		stageCause += fmt.Sprintf(" --latency adds %v of that.", added)
+	}
 	switch busy, cpus := r.Median("cpu-busy"), r.Median("cpu-ns/op")*rate/1e9; {
 	case r.Median(ThrottledUnit) >= machineload.Busy:
 		return advise(true, quotaAdvice(r.Median(QuotaUnit), factor), quotaCause(r.Median(QuotaUnit), r.Median(ThrottledUnit)))
 	case wanted > 0 && own*s.passes[x.benchmark.name] >= slowStageShare*1e9*clients/wanted:
 		return advise(true, recommendation{Action: s.remedy}, stageCause)
 	case x.Unit == "load-cv" || r.Median("load-max") >= skewedNode && x.benchmark.name != ProcessClusterOps: // one node leads those
-		return advise(x.benchmark.role != study, recommendation{Action: "Spread the clients over all nodes, and check the leaders of the shards on the status page."},
-			fmt.Sprintf("The busiest node has %.2g times the mean load.", r.Median("load-max")))
+		return advise(x.benchmark.role != study, recommendation{Action: "Look for a node that leads more shards or has more clients than the others: use more shards, and a longer --duration."},
+			fmt.Sprintf("The busiest node has %.2g times the mean load, in %s.", r.Median("load-max"), r.Name))
 	case x.benchmark.role == study:
 		return advise(false, recommendation{Action: "Keep a transaction in one shard, and run it on the node that leads that shard."}, scalingCause(rows))
 	case busy >= saturated:

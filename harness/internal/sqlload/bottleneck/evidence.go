@@ -26,6 +26,9 @@ type Load struct {
 	// Transactions are all that ended. Conflicts are the tries that a serialization failure or a deadlock ended.
 	Transactions, Conflicts int64
 	Statements              []statementtimes.Statement
+	// Checks are the queries that ran beside them, once in CheckEvery if that is not 0.
+	Checks     []string
+	CheckEvery time.Duration
 	// IsAtLimit says that the loop was closed, or that the server fell behind or missed a level.
 	IsAtLimit bool
 	// Late says how the generator fell behind its schedule, and is empty if it did not.

@@ -1,9 +1,11 @@
 package bottleneck
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -35,7 +37,7 @@ func (o *Observer) explainSlowest(ctx context.Context, e *Evidence) (plans []Pla
 			continue
 		}
 		if !p.analyze(ctx, o.conn, e.IsPostgreSQL) {
-			p.attributeScans(o.scans, scans)
+			p.attributeScans(o.scans, scans, &e.Load)
 		}
 		plans = append(plans, p)
 	}
@@ -139,14 +141,23 @@ func readTableScans(ctx context.Context, conn *pgconn.PgConn) map[string]tableSc
 
 // attributeScans finds the scan of a statement that cannot be executed again: a table that it names has been scanned about as often as
 // it ran. PostgreSQL publishes these counts up to a second late.
-func (p *Plan) attributeScans(before, after map[string]tableScans) {
-	words := strings.FieldsFunc(strings.ToLower(p.Text), func(r rune) bool { return strings.ContainsRune(" \t\r\n.,;()\"", r) })
-	if !slices.Contains(words, "where") {
+func (p *Plan) attributeScans(before, after map[string]tableScans, l *Load) {
+	if !hasWord(p.Text, "where") {
 		return
 	}
 	for table, now := range after {
-		if old, ok := before[table]; ok && slices.Contains(words, strings.ToLower(table)) && now.scans-old.scans >= float64(p.Count)/3 {
+		old, ok := before[table]
+		for _, check := range l.Checks { // which often scan whole tables, before, during and after the load
+			if hasWord(check, table) {
+				old.scans += 2 + float64(l.Elapsed/cmp.Or(l.CheckEvery, math.MaxInt64))
+			}
+		}
+		if ok && hasWord(p.Text, table) && now.scans-old.scans >= float64(p.Count)/3 {
 			p.noteScan(table, now.rows, -1)
 		}
 	}
+}
+
+func hasWord(sql, word string) bool {
+	return slices.Contains(strings.FieldsFunc(strings.ToLower(sql), func(r rune) bool { return strings.ContainsRune(" \t\r\n.,;()\"", r) }), strings.ToLower(word))
 }

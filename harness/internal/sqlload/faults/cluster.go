@@ -23,6 +23,8 @@ type Cluster interface {
 	Agents() agent.Hosts
 	// Affected returns how often nodes have met faults since the last call.
 	Affected() int
+	// Exited returns an error for the nodes that have exited unexpectedly.
+	Exited() error
 	// Recover waits until all nodes are healthy. It restarts those that have exited unexpectedly, and returns an error that names
 	// them.
 	Recover(ctx context.Context) error

@@ -42,6 +42,9 @@ func WriteBenchmarkText(r *result.Result, w io.Writer) error {
 	for _, name := range slices.Sorted(maps.Keys(r.Server.Settings)) {
 		fmt.Fprintf(w, "# server-%s: %s\n", strings.ReplaceAll(name, "_", "-"), r.Server.Settings[name])
 	}
+	if r.Load.Setup != "" {
+		fmt.Fprintf(w, "# setup: %s\n", r.Load.Setup)
+	}
 	_ = measure.WriteUnits(w)
 	for _, run := range r.Measurements {
 		name, x := benchmarkName(r, run), run.Result

@@ -23,6 +23,7 @@ type jsonRun struct {
 	Problems     []string          `json:"problems"`
 	Server       string            `json:"server"`
 	Settings     map[string]string `json:"settings"`
+	Setup        string            `json:"setup,omitempty"`
 	Clients      int               `json:"clients"`
 	Measurements []jsonMeasurement `json:"measurements"`
 	Statements   []jsonStatement   `json:"statements"`
@@ -119,7 +120,7 @@ func writeJSON(r *result.Result, w io.Writer) error {
 	v := r.Verdict()
 	out := jsonRun{
 		Schema: jsonSchema, Status: v.Status, Verdict: v.Headline, Problems: append([]string{}, v.Problems...), Server: r.Server.Version,
-		Settings: r.Server.Settings, Clients: r.Load.Clients, Checks: []slo.Judgement{},
+		Settings: r.Server.Settings, Setup: r.Load.Setup, Clients: r.Load.Clients, Checks: []slo.Judgement{},
 		Measurements: []jsonMeasurement{}, Statements: []jsonStatement{}, Advice: []jsonFinding{},
 	}
 	for _, run := range r.Measurements {

@@ -84,6 +84,9 @@ func (w *page) Start(c *cli.Console, r *result.Result) error {
 			about.Limits = append(about.Limits, livepage.Limit{Name: l.Text, Nanos: float64(l.Latency)})
 		}
 	}
+	if r.Load.Setup != "" {
+		about.Facts = append(about.Facts, r.Load.Setup)
+	}
 	if r.Load.SimulatesSyncs {
 		about.Facts = append(about.Facts, simulatedSyncsNote)
 	}

@@ -26,6 +26,9 @@ func writeText(r *result.Result, c *cli.Console, showsStatements bool) {
 		contents = textfmt.Plural(r.Load.Clients, "client") + ", " + contents
 	}
 	fmt.Fprintf(c.Out, "%s\n\n%v, %s\n", c.Paint(paints[v.State], v.Headline), r.Server, contents)
+	if r.Load.Setup != "" {
+		fmt.Fprintln(c.Out, r.Load.Setup)
+	}
 	if len(r.Measurements) > 0 {
 		fmt.Fprintln(c.Out)
 		loadTable(r).Write(c, c.Out)
@@ -54,7 +57,7 @@ func paragraphs(c *cli.Console, texts ...string) {
 
 // writeGaps prints what was not measured, or not exactly.
 func writeGaps(r *result.Result, c *cli.Console) {
-	if slices.ContainsFunc(r.Measurements, func(run result.Measurement) bool { return run.Result.Invalid != "" }) {
+	if r.Stopped == nil && slices.ContainsFunc(r.Measurements, func(run result.Measurement) bool { return run.Result.Invalid != "" }) {
 		paragraphs(c, LateGeneratorRemedy)
 	}
 	if paragraphs(c, lagNote(r), r.CurveGap()); r.Stopped != nil {

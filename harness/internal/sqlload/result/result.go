@@ -48,11 +48,13 @@ type Load struct {
 	Title         string // of the workload, the scripts or the log
 	BenchmarkName string
 	Contents      string // the scripts with their weights, or the size of the log
-	Scripts       []string
-	Clients       int
-	Seed          uint64
-	Levels        slo.Levels
-	CheckEvery    time.Duration
+	// Setup describes the nodes and the generators that the command has started, if it has.
+	Setup      string
+	Scripts    []string
+	Clients    int
+	Seed       uint64
+	Levels     slo.Levels
+	CheckEvery time.Duration
 	// AbortsOnErrors makes any error but a conflict a miss, as in pgbench.
 	AbortsOnErrors bool
 	// SimulatesSyncs says that the nodes were started for faults. They pass writes to the operating system at a sync, but do not sync the
@@ -101,6 +103,7 @@ const (
 	noSuccess             // the first transactions all failed
 	MissedLevel           // with --stop-on-miss
 	LostGenerator
+	LostHost // of nodes that the command has started
 )
 
 // stoppedBy reports whether a cause has ended the run.

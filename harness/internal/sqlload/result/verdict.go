@@ -35,6 +35,8 @@ func (r *Result) Verdict() Verdict {
 		return Verdict{cli.StatusMiss, slo.Missed, problems[0], problems}
 	case r.stoppedBy(LostGenerator):
 		return Verdict{cli.StatusMissing, slo.Undecided, "The run was stopped: a generator is lost.", []string{r.Stopped.Text}}
+	case r.stoppedBy(LostHost):
+		return Verdict{cli.StatusMissing, slo.Undecided, "The results are incomplete: a host is lost.", []string{r.Stopped.Text}}
 	case r.Stopped != nil:
 		return Verdict{cli.StatusMissing, slo.Missed, "The run was stopped: its first transactions all failed.", []string{r.Stopped.Text}}
 	case !r.HasFigures():

@@ -42,7 +42,10 @@ func (r *Run) profile(ctx context.Context, measure func()) {
 	}
 	load := bottleneck.Load{
 		Clients: cfg.Clients, Elapsed: time.Since(begin), Transactions: after.begun - before.begun, Conflicts: after.conflicts - before.conflicts,
-		Statements: res.Statements, IsPostgreSQL: res.Server.IsPostgreSQL(), Generators: after.generators,
+		Statements: res.Statements, IsPostgreSQL: res.Server.IsPostgreSQL(), Generators: after.generators, CheckEvery: cfg.CheckEvery,
+	}
+	for _, c := range cfg.Checks {
+		load.Checks = append(load.Checks, c.SQL)
 	}
 	for _, run := range res.Measurements {
 		x := run.Result

@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/datacheck"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/dbserver"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/faults"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/loadtest"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/monitor"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/result"
@@ -95,8 +96,19 @@ func (r *Run) Measure(ctx context.Context) error {
 	r.Result.Growth = growth.Reports(slices.ContainsFunc(r.Result.Measurements, func(m result.Measurement) bool { return m.Result.Overloaded != "" }))
 	if r.Result.Stopped, _ = errors.AsType[*result.EarlyStop](context.Cause(running)); ctx.Err() != nil {
 		r.Result.Stopped = &result.EarlyStop{Cause: result.Interrupted, Text: "interrupted"}
+	} else if cfg.Faults.Cluster != nil {
+		r.checkCluster(ctx, cfg.Faults.Cluster)
 	}
 	return err
+}
+
+// checkCluster notes what the nodes that the command has started have lost. The clients of a node go to another one, and would hide it.
+func (r *Run) checkCluster(ctx context.Context, c faults.Cluster) {
+	if err := c.Agents().Lost(ctx); err != nil {
+		r.Result.Stopped, r.Result.Faults.Errors = &result.EarlyStop{Cause: result.LostHost, Text: err.Error()}, nil // that explains them
+	} else if err := c.Exited(); err != nil {
+		r.Result.Faults.Errors = append(r.Result.Faults.Errors, err.Error())
+	}
 }
 
 // MeasureOnce measures a load after a warm-up, and returns it instead of adding it to the result. A rate of 0 means a closed loop.
