@@ -132,7 +132,7 @@ func (v *validation) judgeEntry(name string, b benchmark, set *results.Set) (f b
 	var e baseline.Entry
 	if b.isOnProcesses() {
 		if e = *v.processEntries[name]; v.options.isHosted() || v.options.layout.Latency > 0 {
-			e.Known = baseline.Limit{}
+			e.Known, e.Reason = baseline.Limit{}, ""
 		}
 	} else {
 		e = *v.entries[name]
