@@ -102,7 +102,14 @@ func (u *upsert) propose(ctx context.Context, rows [][]value.Value) error {
 		return err
 	}
 	var skipped []string // the unique keys for which DO NOTHING has skipped a row
+	prefetched := 0
 	for i, row := range rows {
+		if i == prefetched && i < len(full) && !u.session.engine.runner.IsSingleNode() {
+			more, err := rowwriter.PrefetchConflicts(ctx, d.Tx, t, c.Conflict.Keys, full[i:], u.update != nil)
+			if prefetched += more; err != nil {
+				return err
+			}
+		}
 		if err := rowwriter.CompleteRow(t, row[:n], true, u.session.engine.runner.RowIDs.Reserve(1)); err != nil {
 			return err
 		}

@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"slices"
 	"sort"
+	"sync"
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/advisory"
 	"github.com/phantomdb/phantomdb/query/internal/analyze"
+	"github.com/phantomdb/phantomdb/query/internal/catalogcache"
 	"github.com/phantomdb/phantomdb/query/internal/lockwait"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
@@ -74,6 +76,20 @@ func (e *Engine) RefreshStatistics(ctx context.Context) (err error) {
 		}
 	}
 	return err
+}
+
+// KeepLeases renews the node's leases of the catalog and of sequences while its sessions use them, until ctx ends. Without it statements do
+// that, at the cost of some round trips.
+func (e *Engine) KeepLeases(ctx context.Context) {
+	var sequences sync.WaitGroup
+	defer sequences.Wait()
+	sequences.Go(func() { e.sequences.Keep(ctx) })
+	e.cluster.KeepLeases(ctx, func() (all []*catalogcache.Database) {
+		for _, d := range e.openDatabases() {
+			all = append(all, d.Database)
+		}
+		return all
+	})
 }
 
 // middleKey returns the key at which a shard can be halved, and "" if there is none.

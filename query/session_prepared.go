@@ -174,29 +174,26 @@ func (s *Session) inBlockOrReadOnly(ctx context.Context, fn func(tx *txn.Tx) err
 	return s.engine.runner.Run(ctx, txn.TxOptions{ReadOnly: true}, fn)
 }
 
-// describe sets p.Params and p.Columns by the schema that tx sees. Outside a transaction block it first tries the leased schema, and
-// otherwise loads the schema and renews the lease. In a block it first takes the snapshot that the statement would get.
+// describe sets p.Params and p.Columns by the schema that tx sees. Like a statement, it first tries the leased schema, and otherwise
+// loads the schema and renews the lease. In a block it first takes the snapshot that the statement would get.
 func (st *statement) describe(ctx context.Context, tx *txn.Tx, p *Prepared) (err error) {
-	switch block := &st.session.block; {
-	case block.tx == nil:
-		if leased, _ := st.session.db.LeasedSchema(tx); leased != nil {
-			if schema, err := st.session.overlay.Over(leased); err == nil && st.describeIn(ctx, schema, p) == nil {
-				return nil
-			}
-		}
+	s := st.session
+	switch {
+	case s.block.tx == nil:
 	case tx.PerStatement():
 		err = tx.NextSnapshot(ctx)
-	case !block.has(ranStatement):
+	case !s.block.has(ranStatement):
 		err = tx.RefreshSnapshot(ctx)
 	}
 	if err != nil {
 		return err
 	}
-	read := st.session.schemaFor
-	if st.session.block.tx == nil {
-		read = st.session.schemaWithLease
+	if leased := s.leasedSchema(tx).schema; leased != nil {
+		if schema, err := s.overlay.Over(leased); err == nil && st.describeIn(ctx, schema, p) == nil {
+			return nil
+		}
 	}
-	schema, err := read(ctx, tx)
+	schema, err := s.readSchema(ctx, tx)
 	if err != nil {
 		return err
 	}

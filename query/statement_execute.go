@@ -87,13 +87,14 @@ func (st *statement) beginExecution(ctx context.Context, tx *txn.Tx, p *compiled
 			return err
 		}
 	}
-	// Outside a transaction block a conflict is rare, and a retry costs less than locks.
-	if c != nil && c.Old && c.Merges == nil && (st.session.block.tx != nil || st.tries > 1 || lockwait.HasTimeout(ctx)) {
-		st.changes = rowsource.Changes{Table: c.Table, Mode: rowwriter.RowMode(c)}
-		if p.rejectsRows && tx.PerStatement() && tx.Format() >= meta.FormatLockModes {
+	if c != nil && c.Old && c.Merges == nil {
+		// Outside a transaction block a conflict is rare, and a retry costs less than locks.
+		isOptimistic := st.session.block.tx == nil && st.tries <= 1 && !lockwait.HasTimeout(ctx)
+		st.changes = rowsource.Changes{Table: c.Table, Mode: rowwriter.RowMode(c), OnlyContended: isOptimistic}
+		if !isOptimistic && p.rejectsRows && tx.PerStatement() && tx.Format() >= meta.FormatLockModes {
 			st.changes.Tentative = new([]string)
 		}
-		if err := st.lockChanged(ctx, tx); err != nil {
+		if err := st.lockChanged(ctx, tx, p); err != nil {
 			return err
 		}
 	}

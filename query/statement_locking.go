@@ -154,13 +154,16 @@ func lockedKey(q *plannedQuery, lock int, r []value.Value) string {
 
 // lockChanged locks the rows that the previous try of an UPDATE or DELETE matched, in key order.
 // Otherwise a statement that changes many rows would fail for as long as others write any of them.
-func (st *statement) lockChanged(ctx context.Context, tx *txn.Tx) error {
+func (st *statement) lockChanged(ctx context.Context, tx *txn.Tx, p *compiled) error {
 	previous := st.session.running.matched
 	if previous == nil {
 		return nil
 	}
 	st.session.running.matched = nil
 	defer previous.Close()
+	if st.changes.OnlyContended || p.query.rowPlan != nil && st.changes.Tentative == nil {
+		return nil // a row that is locked as it is read can be taken over before the commit of its last writer is durable
+	}
 	return previous.Lock(ctx, tx, st.session.running.matchedBy, nil)
 }
 

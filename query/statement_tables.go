@@ -83,11 +83,7 @@ func (st *statement) compileAtSnapshot(ctx context.Context, tx *txn.Tx) (p *comp
 		p, err = st.compile(ctx, f.schema)
 		return p, schemaSource{schema: f.schema, at: f.plannedAt}, err
 	}
-	from = schemaSource{schema: s.db.ExactSchema(tx), at: tx.At(), leased: true}
-	if from.exact = from.schema != nil; !from.exact && (s.block.tx == nil || tx.PerStatement()) {
-		from.schema, from.read = s.db.LeasedSchema(tx)
-	}
-	if from.schema != nil {
+	if from = s.leasedSchema(tx); from.schema != nil {
 		if from.schema, err = s.overlay.Over(from.schema); err == nil {
 			p, err = st.compile(ctx, from.schema)
 		}
@@ -101,6 +97,15 @@ func (st *statement) compileAtSnapshot(ctx context.Context, tx *txn.Tx) (p *comp
 	}
 	p, err = st.compile(ctx, schema)
 	return p, schemaSource{schema: schema, at: tx.At()}, err
+}
+
+// leasedSchema returns the committed schema from a lease, or none if the transaction cannot use one.
+func (s *Session) leasedSchema(tx *txn.Tx) schemaSource {
+	from := schemaSource{schema: s.db.ExactSchema(tx), at: tx.At(), leased: true}
+	if from.exact = from.schema != nil; !from.exact && (s.block.tx == nil || tx.PerStatement()) {
+		from.schema, from.read = s.db.LeasedSchema(tx)
+	}
+	return from
 }
 
 // readSchema is schemaWithLease that reads the catalog only once for each snapshot of a transaction block above READ COMMITTED.

@@ -18,7 +18,7 @@ type lockSet struct {
 	objects objectLocks
 }
 
-// A history has what a transaction needs to return to an earlier state. Most have none.
+// A history has what a transaction needs to return to an earlier state, and the rows that it remembers. Most have none.
 type history struct {
 	savepoints int   // number of savepoints created
 	open       []int // numbers of the savepoints that still exist, in ascending order
@@ -26,6 +26,8 @@ type history struct {
 	marked   bool          // MarkLocks was called
 	undo     []guardChange // since then
 	released []string      // the keys that ReleaseLocks has taken from lockSet.requested
+
+	known *knownRows // may be nil
 }
 
 // keepHistory returns the transaction's history, and begins it if there is none.
@@ -96,6 +98,7 @@ func (t *Tx) ReleaseLocks(ctx context.Context, m LockMark) error {
 			return err
 		}
 	}
+	h.known = nil // a lock that is weakened keeps its grant
 	for _, c := range slices.Backward(h.undo[m.undo:]) {
 		if ls.guards[c.key] = c.old; !c.existed {
 			delete(ls.guards, c.key)

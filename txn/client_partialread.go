@@ -50,6 +50,9 @@ func (c *contendedKeys) has(key string) bool {
 	return slot.Load() == tag
 }
 
+// IsContended reports whether a key has recently aborted a transaction of the client. Its writers should then lock it as they read it.
+func (t *Tx) IsContended(key string) bool { return t.c.contended.has(key) }
+
 // GetPart is Get for a caller that uses only a part of the value, and does not modify it. At Serializable and Strict, writes
 // that leave that part as it is need not abort the transaction.
 func (t *Tx) GetPart(ctx context.Context, key string, used Projection) ([]byte, bool, error) {

@@ -182,7 +182,11 @@ func (t *Tx) get(ctx context.Context, key string, l readLock) ([]byte, bool, err
 		delete(t.reads.absent, key) // most absent keys are read once and then written
 		return nil, false, nil
 	}
-	t.limitReadSet()
+	if t.limitReadSet(); own == nil && t.history != nil {
+		if value, there, ok := t.getKnown(key, l); ok {
+			return value, there, nil
+		}
+	}
 	value, there, err := t.fetch(ctx, key, l)
 	if err != nil {
 		return nil, false, t.failLockRequest(ctx, err)

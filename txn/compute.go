@@ -19,7 +19,7 @@ import (
 // appends to it. The client receives an error as text.
 type Program func(ctx context.Context, rows *Rows, arg []byte) ([]byte, error)
 
-// Rows are the committed rows of a span at a transaction's read timestamp, without its own writes.
+// Rows are the committed rows of a span at a transaction's read timestamp, with those of its own writes that the call carries.
 // They are valid while the program runs, and not safe for concurrent use.
 type Rows struct {
 	replica    *cluster.Replica
@@ -56,7 +56,7 @@ func (r *Rows) Format() uint64 {
 }
 
 // Complete reports whether the store has all rows of the span as versions. Otherwise recently
-// committed ones are still intents, which only Scan and Get consider.
+// committed ones are still intents, or the call carries writes, which only Scan and Get consider.
 func (r *Rows) Complete() bool { return r.unresolved == nil }
 
 // At returns the read timestamp and the upper end of the uncertainty interval. A program that does
@@ -161,9 +161,14 @@ type Call struct {
 
 // Compute calls a program for each span on the shard's leaseholder. The calls run concurrently and see the same snapshot.
 // It returns the results in the order of the calls. With TxOptions.Followers, followers run calls too. The program does
-// not see the transaction's own writes; see Wrote. If a span crosses a shard boundary, Compute returns an error that wraps
+// not see the transaction's own writes; see Wrote and ComputeOverWrites. If a span crosses a shard boundary, Compute returns an error that wraps
 // cluster.ErrSplit, and the transaction remains usable. Without Followers, what the programs have read joins the read set.
 func (t *Tx) Compute(ctx context.Context, program string, calls []Call) ([][]byte, error) {
+	return t.computeWith(ctx, program, calls, nil)
+}
+
+// computeWith is Compute with the encoded writes that each call carries. own may be nil.
+func (t *Tx) computeWith(ctx context.Context, program string, calls []Call, own [][]byte) ([][]byte, error) {
 	if err := t.checkOpen("compute"); err != nil {
 		return nil, err
 	}
@@ -175,7 +180,7 @@ func (t *Tx) Compute(ctx context.Context, program string, calls []Call) ([][]byt
 	}
 	for {
 		logged := t.logsComputedReads()
-		answers, late, err := t.compute(ctx, program, calls, logged)
+		answers, late, err := t.compute(ctx, program, calls, own, logged)
 		if err == nil && late != 0 {
 			err = t.advanceReadTimestamp(ctx, late)
 		}
@@ -198,19 +203,21 @@ func (t *Tx) Compute(ctx context.Context, program string, calls []Call) ([][]byt
 
 // compute makes the calls once. With logged each answer ends with its readLog. If late is not zero, the
 // transaction must move its read timestamp there and repeat them.
-func (t *Tx) compute(ctx context.Context, program string, calls []Call, logged bool) (answers [][]byte, late hlc.Timestamp, err error) {
+func (t *Tx) compute(ctx context.Context, program string, calls []Call, own [][]byte, logged bool) (answers [][]byte, late hlc.Timestamp, err error) {
 	answers = make([][]byte, len(calls))
 	above, errs, name := make([]hlc.Timestamp, len(calls)), make([]error, len(calls)), []byte(program)
 	inParallel(len(calls), func(i int) {
 		c := &calls[i]
 		q := computeRequest{readView{txn: t.id.Key, at: t.at, horizon: t.horizon}, name, c.Arg}
-		service := serviceCompute
-		if logged {
+		service, body := serviceCompute, q.encode()
+		if own != nil && own[i] != nil {
+			service, body = serviceComputeOverWrites, slices.Concat(own[i], body)
+		} else if logged {
 			service = serviceComputeLogged
 		} else if t.readsFollowers {
 			service = serviceComputeClosing
 		}
-		b, err := t.c.callRead(ctx, service, meta.Span{Start: c.Start, End: c.End}, q.encode())
+		b, err := t.c.callRead(ctx, service, meta.Span{Start: c.Start, End: c.End}, body)
 		if err == nil {
 			answers[i], above[i], err = parseComputed(b)
 		}
@@ -229,16 +236,16 @@ func (t *Tx) compute(ctx context.Context, program string, calls []Call, logged b
 
 // serveCompute runs a Program on the rows of the request's span, and replies with its result.
 func (p *Participant) serveCompute(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
-	return p.runProgram(ctx, s, q, false)
+	return p.runProgram(ctx, s, q.Span, q.Body, false, nil)
 }
 
 // serveComputeLogged is serveCompute whose result ends with what the program has read.
 func (p *Participant) serveComputeLogged(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
-	return p.runProgram(ctx, s, q, true)
+	return p.runProgram(ctx, s, q.Span, q.Body, true, nil)
 }
 
-func (p *Participant) runProgram(ctx context.Context, s *leaseholder, q *cluster.Request, logged bool) ([]byte, error) {
-	c, err := parseCompute(q.Body)
+func (p *Participant) runProgram(ctx context.Context, s *leaseholder, span meta.Span, body []byte, logged bool, own []mvcc.Intent) ([]byte, error) {
+	c, err := parseCompute(body)
 	if err != nil {
 		return nil, err
 	}
@@ -249,12 +256,12 @@ func (p *Participant) runProgram(ctx context.Context, s *leaseholder, q *cluster
 	if err := s.prepareSnapshotRead(&c.readView); err != nil {
 		return encodeRefusal(nil, err)
 	}
-	rows, err := s.openRows(ctx, q.Span, &c)
+	rows, err := s.openRows(ctx, span, &c)
 	if err != nil {
 		return encodeComputed(nil, 0, err)
 	}
-	if logged {
-		rows.read = newReadLog(q.Span)
+	if rows.unresolved = rows.unresolved.with(own, c.at); logged {
+		rows.read = newReadLog(span)
 		defer rows.read.release()
 	}
 	b, err := rows.run(ctx, program, c.arg)

@@ -96,7 +96,7 @@ func (t *Tx) callNode(ctx context.Context, program string, v *nodeCalls) callRes
 		return c
 	}
 	var fromLeaseholders [][]byte
-	fromLeaseholders, _, c.err = t.compute(ctx, program, remaining, false) // the read timestamp is fixed, so nothing is late
+	fromLeaseholders, _, c.err = t.compute(ctx, program, remaining, nil, false) // the read timestamp is fixed, so nothing is late
 	for i, b := range fromLeaseholders {
 		c.answers[indexes[i]] = b
 	}

@@ -18,6 +18,9 @@ import (
 // serviceLockMany locks many keys of a shard.
 const serviceLockMany = "txn.claim"
 
+// serviceLockAndGetMany also returns their values.
+const serviceLockAndGetMany = "txn.claim.get"
+
 // LockOptions configures Tx.Lock. The zero value acquires exclusive locks, and waits for other lock
 // holders.
 type LockOptions struct {
@@ -38,6 +41,9 @@ type LockOptions struct {
 	// Existing says that the keys are rows: one without a value is not locked, and a shared lock does not wait for other waiters. It
 	// has no effect before format 4.
 	Existing bool
+	// Values makes Lock also fetch the rows, so that reading or locking them again needs no request. That applies to up to about
+	// a thousand keys, in a mode that keeps them from changing, and where it saves time. It has no effect before format 4.
+	Values bool
 	// Speculative is for GetAndLock: see SpeculativeGetForUpdate.
 	Speculative bool
 	// Yield is for LockObject. It makes the request the preferred victim of a deadlock: see MarkLocks.
@@ -82,13 +88,15 @@ func (c *LockOptions) mode() lock.Mode {
 	return lock.Exclusive
 }
 
-// withoutLocked returns keys without those that the transaction has already locked in at least this mode. Only a transaction at
-// ReadCommitted tracks that: for others it returns all keys.
+// withoutLocked returns keys without those that the transaction has already locked in at least this mode. A transaction above
+// ReadCommitted knows only of those that it has locked with Values.
 func (t *Tx) withoutLocked(keys []string, mode lock.Mode) []string {
 	if len(t.locks.guards) == 0 || t.ended != nil {
 		return keys
 	}
-	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return t.hasLockedSnapshot(key, mode) && !t.locks.guards[key].fresh })
+	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
+		return (t.hasLockedSnapshot(key, mode) || t.isKnownLocked(key, mode)) && !t.locks.guards[key].fresh
+	})
 }
 
 // lockMany locks keys, and returns the skipped ones. It advances the read timestamp to their latest version. If locked is
@@ -103,6 +111,10 @@ func (t *Tx) lockMany(ctx context.Context, keys []string, c LockOptions, locked 
 	q := lockManyRequest{mode: c.mode(), noWait: c.NoWait, existence: locked != nil, fenced: locked == nil && t.c.p.canFence(), existing: c.Existing}
 	keepsValue := q.mode.Conflicts(lock.Exclusive)
 	q.existence = q.existence || !keepsValue
+	if c.Values && keepsValue && q.mode != lock.Add && q.fenced && len(keys) <= maxKnownRows && t.readsBatches() {
+		q.values = len(keys) == 1 && !c.NoWait || slices.ContainsFunc(keys, t.isRemote)
+		t.makeRoom(len(keys))
+	}
 	skipped, late, stale := map[string]bool{}, hlc.Timestamp(0), false
 	err = t.requestLocks(ctx, keys, q, func(f lockResult) {
 		if !keepsValue && f.there && !c.AnyWrite {
@@ -121,6 +133,10 @@ func (t *Tx) lockMany(ctx context.Context, keys []string, c LockOptions, locked 
 				t.noteGrant(f.key, unguarded, q.mode, f.lockGrant)
 			} else if !q.existing || f.grant != 0 {
 				t.noteGrant(f.key, since, q.mode, f.lockGrant)
+			}
+			if f.row != nil {
+				f.row.at, f.row.grant = t.at, f.grant
+				t.remember(f.key, *f.row)
 			}
 			late = max(late, f.ts)
 			stale = stale || f.ts > t.at && t.PerStatement() && t.reads.has(f.key)
@@ -227,9 +243,10 @@ func (t *Tx) addLocksToReadSet(keys []string, skipped map[string]bool) {
 type lockResult struct {
 	lockGrant // only known if the request is fenced
 	key       string
-	busy      bool
 	ts        hlc.Timestamp
-	there     bool // it has a value; only known if the request asks for that
+	busy      bool
+	there     bool      // it has a value; only known if the request asks for that
+	row       *knownRow // likewise; nil if it was left out
 }
 
 // lockShard sends q for the keys of one shard.
@@ -242,7 +259,11 @@ func (t *Tx) lockShard(ctx context.Context, span meta.Span, keys []string, q loc
 
 // sendLocks sends a request to the shard of a span that has all its keys.
 func (c *Client) sendLocks(ctx context.Context, span meta.Span, q *lockManyRequest) ([]lockResult, error) {
-	b, err := c.callRead(ctx, serviceLockMany, span, q.encode())
+	service := serviceLockMany
+	if q.values {
+		service = serviceLockAndGetMany
+	}
+	b, err := c.callRead(ctx, service, span, q.encode())
 	if err != nil {
 		return nil, err
 	}
@@ -255,6 +276,9 @@ func (c *Client) sendLocks(ctx context.Context, span meta.Span, q *lockManyReque
 		f := lockResult{key: q.keys[i], busy: r.Bool(), ts: r.ts(), there: q.existence && r.Bool()}
 		if q.fenced {
 			f.lockGrant = r.lockGrant()
+		}
+		if q.values {
+			f.row = r.knownRow()
 		}
 		list[i] = f
 	}
@@ -275,6 +299,8 @@ type lockManyRequest struct {
 	// existing and yields are as in LockOptions. brief releases each lock at once. transfer takes it ahead of all waiters, and reads
 	// nothing. Nodes before meta.FormatLockModes know none of them.
 	existing, yields, brief, transfer bool
+	// values asks for the rows. It is not encoded: the service says it.
+	values bool
 }
 
 func (q *lockManyRequest) encode() []byte {
@@ -306,8 +332,17 @@ func parseLockMany(b []byte) (q lockManyRequest, err error) {
 
 // serveLockMany locks the requested keys, and replies with a lockResult for each.
 func (p *Participant) serveLockMany(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
+	return s.answerLockMany(ctx, q, false)
+}
+
+// serveLockAndGetMany is serveLockMany whose results have the rows.
+func (p *Participant) serveLockAndGetMany(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
+	return s.answerLockMany(ctx, q, true)
+}
+
+func (s *leaseholder) answerLockMany(ctx context.Context, q *cluster.Request, values bool) ([]byte, error) {
 	c, err := parseLockMany(q.Body)
-	if err != nil {
+	if c.values = values; err != nil {
 		return nil, err
 	}
 	if err := s.prepareRead(c.at); err != nil {
@@ -328,8 +363,11 @@ func (s *leaseholder) lockMany(ctx context.Context, span meta.Span, q *lockManyR
 			return nil, errors.New("txn: the key to lock is in another shard")
 		}
 		g := lockRequest{readView: q.readView, key: key, mode: q.mode, fenced: q.fenced, confined: q.confined, existing: q.existing}
-		f, unlocked, err := s.lockKey(ctx, &g, q)
-		if err == nil && !f.busy && !unlocked && !((q.brief || q.existing && !f.there) && s.releaseUnlessHeld(&g)) {
+		var f lockResult
+		var one keyRead
+		one, f.busy, err = s.lockKey(ctx, &g, q)
+		f.ts, f.there = one.ts, one.found
+		if err == nil && !f.busy && !one.unlocked && !((q.brief || q.existing && !f.there) && s.releaseUnlessHeld(&g)) {
 			f.lockGrant, err = s.markLock(&g, name)
 		}
 		if err != nil {
@@ -341,40 +379,41 @@ func (s *leaseholder) lockMany(ctx context.Context, span meta.Span, q *lockManyR
 		if q.fenced {
 			b = f.append(b)
 		}
+		if q.values {
+			b = appendKnownRow(b, &one, !f.busy && one.above <= q.at)
+		}
 	}
 	return b, nil
 }
 
-// lockKey locks one key of q, and returns the timestamp of its latest version and whether it has a value. With q.noWait
-// it reports busy instead of waiting for another transaction. unlocked is true if it has not waited for a key without a value.
-func (s *leaseholder) lockKey(ctx context.Context, g *lockRequest, q *lockManyRequest) (f lockResult, unlocked bool, err error) {
-	var one keyRead
+// lockKey locks one key of q, and returns its latest version. With q.noWait it reports busy instead of waiting for another transaction.
+// The result is unlocked if it has not waited for a key without a value.
+func (s *leaseholder) lockKey(ctx context.Context, g *lockRequest, q *lockManyRequest) (one keyRead, busy bool, err error) {
 	switch {
 	case q.transfer:
-		f.busy = !s.locks.Overtake(g.txn, g.key, g.mode) && s.locks.Try(g.txn, g.key, g.mode) != nil
-		return f, false, s.confirmLease(ctx)
+		busy = !s.locks.Overtake(g.txn, g.key, g.mode) && s.locks.Try(g.txn, g.key, g.mode) != nil
+		return one, busy, s.confirmLease(ctx)
 	case q.noWait:
 		if !s.overtakes(g) {
-			if f.busy, err = s.tryLock(ctx, g, q.probe); f.busy || err != nil {
-				return f, false, refusalOf(err)
+			if busy, err = s.tryLock(ctx, g, q.probe); busy || err != nil {
+				return one, busy, refusalOf(err)
 			}
 		}
-		if f.busy, err = s.hasOpenWriter(ctx, g); f.busy || err != nil {
-			return f, false, err
+		if busy, err = s.hasOpenWriter(ctx, g); busy || err != nil {
+			return one, busy, err
 		}
 		one, err = s.readLocked(ctx, g)
 	case q.yields:
 		stop := s.detectDeadlocks(ctx, g.txn, detectAfter)
 		err = s.locks.AcquireYielding(ctx, g.txn, g.key, g.mode)
 		if stop(); err != nil {
-			return f, false, refusalOf(err)
+			return one, false, refusalOf(err)
 		}
 		one, err = s.readLocked(ctx, g)
 	default:
 		one, err = s.lock(ctx, g)
 	}
-	f.ts, f.there = one.ts, one.found
-	return f, one.unlocked, err
+	return one, false, err
 }
 
 // hasOpenWriter reports whether another open transaction has a provisional version at the key. If so, it releases the

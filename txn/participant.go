@@ -91,7 +91,8 @@ func (p *Participant) Join(o *cluster.Options) {
 		serviceGetClosing: p.closeThen(p.serveGet), serviceScanClosing: p.closeThen(p.serveScan), serviceProtect: p.serveProtect,
 		serviceTimestamps: p.serveTimestamps, serviceLockMany: p.serveLockMany, serviceCompute: p.serveCompute, serviceComputeClosing: p.closeThen(p.serveCompute),
 		serviceFill: p.serveFill, serviceClear: p.serveClear, servicePrewrite: p.servePrewrite, serviceResolveProvisional: p.serveResolveProvisional,
-		serviceLease: p.serveLease, serviceComputeLogged: p.serveComputeLogged,
+		serviceLease: p.serveLease, serviceComputeLogged: p.serveComputeLogged, serviceComputeOverWrites: p.serveComputeOverWrites,
+		serviceGetMany: p.serveGetMany, serviceLockAndGetMany: p.serveLockAndGetMany,
 	} {
 		o.Services[name] = p.withLeaseholder(h)
 	}

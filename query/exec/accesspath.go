@@ -245,7 +245,10 @@ func (a *accessPath) spans(r *run, buffer []span) (list []span, err error) {
 	if len(r.values) < len(a.table.Columns) {
 		r.values = make([]value.Value, len(a.table.Columns))
 	}
-	if list, err = a.appendSpans(r, by, 0, buffer); err != nil {
+	if list, err = a.appendSpans(r, by, 0, buffer); err == nil && by.viaIndex {
+		list, err = a.followEntries(r, list)
+	}
+	if err != nil {
 		return nil, err
 	}
 	if len(list) < 2 {
@@ -276,11 +279,12 @@ func (a *accessPath) knownColumns(key []int) (n keyColumns) {
 }
 
 // appendSpans appends the spans for all combinations of values of the columns by.columns[n:]. r.values has
-// the values of the columns before.
+// the values of the columns before. With by.viaIndex the spans are those of the index entries.
 func (a *accessPath) appendSpans(r *run, by *keyColumns, n int, list []span) ([]span, error) {
 	if n == len(by.columns) {
 		if by.viaIndex {
-			return a.appendIndexedRow(r, list)
+			key := a.table.UniqueKey(a.index, r.values)
+			return append(list, span{start: key, end: key + "\x00"}), nil
 		}
 		return a.appendMatching(r, by.columns, r.values, list)
 	}
@@ -321,20 +325,30 @@ func (a *accessPath) appendSpansOfArray(r *run, by *keyColumns, n int, list []sp
 	return list, err
 }
 
-// appendIndexedRow looks up the index entry for r.values, and appends the span of the row that it points to, if there
-// is one.
-func (a *accessPath) appendIndexedRow(r *run, list []span) ([]span, error) {
-	key := a.table.UniqueKey(a.index, r.values)
-	var row string
-	var bad error
-	_, err := r.input.Source.Open(r.ctx, key, key+"\x00")(func(_ string, data []byte) bool {
-		row, bad = a.table.Owner(string(data))
-		return true
-	})
-	if row != "" {
-		list = append(list, span{row, row + "\x00", catalog.BucketOfKey(row)})
+// followEntries reads entries of the unique index, and replaces their spans by those of the rows that they point to.
+func (a *accessPath) followEntries(r *run, entries []span) (rows []span, err error) {
+	rows = entries[:0]
+	for i, prefetched := 0, 0; i < len(entries); i++ {
+		if i >= prefetched {
+			n, err := r.prefetchKeys(entries[i:], len(entries))
+			if prefetched = i + n; err != nil {
+				return nil, err
+			}
+		}
+		var row string
+		var bad error
+		_, err := r.input.Source.Open(r.ctx, entries[i].start, entries[i].end)(func(_ string, data []byte) bool {
+			row, bad = a.table.Owner(string(data))
+			return true
+		})
+		if err = errors.Join(err, bad, r.ctx.Err()); err != nil {
+			return nil, err
+		}
+		if row != "" {
+			rows = append(rows, span{row, row + "\x00", catalog.BucketOfKey(row)})
+		}
 	}
-	return list, errors.Join(err, bad)
+	return rows, nil
 }
 
 // appendMatching appends a span for each bucket that can have rows in which columns have the given values. The known

@@ -103,6 +103,7 @@ type scanIter struct {
 	access        *accessPath                        // determines spans; nil afterwards
 	search        *tokenSearch                       // may be nil
 	spans         []span
+	prefetched    int  // how many of spans are announced: see prefetchKeys
 	onlySpan      span // the key range, if there is only one
 	cutoff        keyCutoff
 	order         keyOrder
@@ -139,7 +140,7 @@ func (s *scanIter) next() (*batch.Batch, error) {
 		if s.spans, err = s.access.spans(s.r, nil); err != nil {
 			return nil, err
 		}
-		if s.access = nil; len(s.spans) == 1 {
+		if s.access, s.prefetched = nil, 0; len(s.spans) == 1 {
 			s.onlySpan = s.spans[0]
 		}
 	}
@@ -219,8 +220,14 @@ func (s *scanIter) readRows() error {
 
 // openNextSpan removes the first of s.spans, and sets one of s.rows, s.columnCursor and s.backward to read it.
 func (s *scanIter) openNextSpan() (err error) {
+	// No more than the batch has room for, because reading can lock a row.
+	if s.prefetched <= 0 && len(s.spans) > 1 && !s.stopsEarly() {
+		if s.prefetched, err = s.r.prefetchKeys(s.spans, s.size-len(s.ends)/2); err != nil {
+			return err
+		}
+	}
 	at := s.spans[0]
-	s.spans = s.spans[1:]
+	s.spans, s.prefetched = s.spans[1:], s.prefetched-1
 	if s.rows, err = s.search.open(s.r, at); s.rows != nil || err != nil {
 		s.onlySpan = span{} // or the scan would switch to cached columns
 		return err

@@ -216,6 +216,7 @@ func (d *Database) RenewLease(ctx context.Context, tx *txn.Tx, s *catalog.Schema
 	if root == nil || s == d.empty {
 		return nil
 	}
+	d.cluster.noteNeed(&d.leases.usage, tx)
 	return d.leases.renew(ctx, d.runner, tx, root, s, &d.Locks.Gates)
 }
 

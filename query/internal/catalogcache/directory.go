@@ -23,10 +23,11 @@ type Cluster struct {
 	directories leases[*catalog.Directory]
 	latest      atomic.Pointer[catalog.Directory]
 	roles       roleCache
+	leaseNeeded chan struct{} // wakes KeepLeases
 }
 
 // New returns an empty cache.
-func New(r *runner.Runner) *Cluster { return &Cluster{runner: r} }
+func New(r *runner.Runner) *Cluster { return &Cluster{runner: r, leaseNeeded: make(chan struct{}, 1)} }
 
 // LastDirectory returns the latest database list that the node has read, nil if there is none.
 func (c *Cluster) LastDirectory() *catalog.Directory { return c.latest.Load() }
@@ -54,16 +55,23 @@ func (c *Cluster) directoryIn(ctx context.Context, tx *txn.Tx) (dir *catalog.Dir
 	if l := c.directories.covering(tx); l != nil {
 		return l.value, nil
 	}
+	c.noteNeed(&c.directories.usage, tx)
 	err = tx.ReadUnvalidated(func() error {
-		last := c.LastDirectory()
-		if dir, err = catalog.LoadDirectory(ctx, tx, last); err != nil || dir.Version == 0 {
+		if dir, err = c.loadDirectory(ctx, tx); err != nil || dir.Version == 0 {
 			return err
-		}
-		if last == nil || dir.Version > last.Version {
-			c.latest.CompareAndSwap(last, dir)
 		}
 		return c.directories.renew(ctx, c.runner, tx, catalog.Cluster, dir, nil)
 	})
+	return dir, err
+}
+
+// loadDirectory reads the database list from the catalog, and caches it.
+func (c *Cluster) loadDirectory(ctx context.Context, tx *txn.Tx) (*catalog.Directory, error) {
+	last := c.LastDirectory()
+	dir, err := catalog.LoadDirectory(ctx, tx, last)
+	if err == nil && dir.Version > 0 && (last == nil || dir.Version > last.Version) {
+		c.latest.CompareAndSwap(last, dir)
+	}
 	return dir, err
 }
 

@@ -39,10 +39,15 @@ type lease[T any] struct {
 // leases holds the latest lease of a part of the catalog.
 type leases[T comparable] struct {
 	latest atomic.Pointer[lease[T]]
-	// horizon is the latest timestamp that a transaction can read under a lease.
-	horizon atomic.Uint64
-	mu      sync.Mutex
-	closed  hlc.Timestamp // guarded by mu; a transaction that read the catalog at this timestamp or before begins no lease
+	usage
+	mu     sync.Mutex
+	closed hlc.Timestamp // guarded by mu; a transaction that read the catalog at this timestamp or before begins no lease
+}
+
+// A usage says when a part of the catalog was used.
+type usage struct {
+	// horizon is the latest timestamp that a transaction can read under a lease, and needed the latest at which one has found none.
+	horizon, needed atomic.Uint64
 }
 
 const (
@@ -104,11 +109,19 @@ func (s *leases[T]) install(l *lease[T], tx *txn.Tx) {
 	}
 }
 
-// renew begins a lease on content, the catalog below a root as tx has read it, unless a change is under way. It removes the lease
-// barriers that failed sessions have left. gates receives the gates of table locks, unless it is nil.
+// renew is extend, unless the current lease is good enough for tx.
 func (s *leases[T]) renew(ctx context.Context, r *runner.Runner, tx *txn.Tx, root *catalog.Root, content T, gates *tablelock.Gates) error {
+	if l := s.latest.Load(); l != nil && l.value == content && l.until >= tx.Horizon().Add(leaseSlack/2) {
+		return nil
+	}
+	return s.extend(ctx, r, tx, root, content, gates)
+}
+
+// extend begins a lease on content, the catalog below a root as tx has read it, unless a change is under way. It removes the lease
+// barriers that failed sessions have left. gates receives the gates of table locks, unless it is nil.
+func (s *leases[T]) extend(ctx context.Context, r *runner.Runner, tx *txn.Tx, root *catalog.Root, content T, gates *tablelock.Gates) error {
 	from, until := tx.At(), tx.At().Add(r.Client.MaxUncertainty()+leaseSlack)
-	if l := s.latest.Load(); l != nil && (l.until >= until || l.value == content && l.until >= tx.Horizon().Add(leaseSlack/2)) {
+	if l := s.latest.Load(); l != nil && l.until >= until {
 		return nil
 	} else if l != nil && l.value == content {
 		from = l.from // nothing has changed since, so the lease also covers earlier reads

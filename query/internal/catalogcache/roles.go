@@ -35,6 +35,11 @@ type knownRoles struct {
 
 // CurrentRoles returns the roles of the cluster from the cache. It reloads them if they have changed or are too old.
 func (c *Cluster) CurrentRoles(ctx context.Context) (*catalog.Roles, error) {
+	return c.rolesWithin(ctx, rolesAge)
+}
+
+// rolesWithin is CurrentRoles that tries to reload them from some age on.
+func (c *Cluster) rolesWithin(ctx context.Context, due time.Duration) (*catalog.Roles, error) {
 	k, age := c.roles.latest.Load(), time.Duration(0)
 	if k != nil {
 		age = time.Since(k.since) // each statement comes here, and Since reads one clock where Now reads two
@@ -42,7 +47,7 @@ func (c *Cluster) CurrentRoles(ctx context.Context) (*catalog.Roles, error) {
 	if k == nil || k.changes != c.roles.changes.Load() || age > maxRolesAge {
 		return c.loadRoles(ctx, txn.TxOptions{Level: txn.Strict, Set: true, ReadOnly: true})
 	}
-	if age < rolesAge || !c.roles.refreshing.CompareAndSwap(false, true) {
+	if age < due || !c.roles.refreshing.CompareAndSwap(false, true) {
 		return k.roles, nil
 	}
 	defer c.roles.refreshing.Store(false)

@@ -21,8 +21,14 @@ func (d *Database) LastStatistics() *catalog.AllStatistics { return d.latestStat
 // Statistics returns the statistics for the planner, nil if there are none. Once in statisticsAge a caller loads newer
 // ones, which other nodes may have stored. If that fails, it uses the old ones.
 func (d *Database) Statistics(ctx context.Context) *catalog.AllStatistics {
+	d.refreshStatistics(ctx, 0)
+	return d.latestStatistics.Load()
+}
+
+// refreshStatistics loads newer statistics if they are due within some time.
+func (d *Database) refreshStatistics(ctx context.Context, within time.Duration) {
 	now, due, root := d.runner.Client.ClusterTime().UnixNano(), d.statisticsDue.Load(), d.root.Load()
-	if now >= due && root != nil && d.statisticsDue.CompareAndSwap(due, now+int64(statisticsAge)) {
+	if now+int64(within) >= due && root != nil && d.statisticsDue.CompareAndSwap(due, now+int64(statisticsAge)) {
 		ctx, cancel := context.WithTimeout(ctx, statisticsTimeout)
 		defer cancel()
 		var next *catalog.AllStatistics
@@ -34,7 +40,6 @@ func (d *Database) Statistics(ctx context.Context) *catalog.AllStatistics {
 			d.AdoptStatistics(next)
 		}
 	}
-	return d.latestStatistics.Load()
 }
 
 // AdoptStatistics caches statistics if they are newer than the cached ones. It also records whether the cluster

@@ -72,7 +72,7 @@ func LockSchema(ctx context.Context, root *catalog.Root, tx *txn.Tx) error {
 func RowOptions(l *plan.Lock) txn.LockOptions {
 	// A new version of a row may have another unique key, which FOR KEY SHARE must not miss.
 	hasKeys := l.Mode == lock.KeyShared && slices.ContainsFunc(l.Table.Indexes, func(x catalog.Index) bool { return x.Unique })
-	return txn.LockOptions{Mode: l.Mode, AnyWrite: hasKeys, Existing: true, NoWait: l.Wait != plan.Block, Same: l.Wait == plan.SkipLocked}
+	return txn.LockOptions{Mode: l.Mode, AnyWrite: hasKeys, Existing: true, Values: true, NoWait: l.Wait != plan.Block, Same: l.Wait == plan.SkipLocked}
 }
 
 // LockRows locks rows by their keys in the mode of l. It waits for other holders, or with NOWAIT fails if there is

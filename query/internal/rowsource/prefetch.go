@@ -7,6 +7,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/exec"
+	"github.com/phantomdb/phantomdb/query/internal/lockwait"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -38,6 +39,36 @@ func (s *Transaction) Prefetch(ctx context.Context, spans []meta.Span, keys []st
 	}
 	s.prefetched = append(s.prefetched, prefetchedSpans{spans, rows})
 	return true, nil
+}
+
+// PrefetchKeys reads or locks rows of one table in one round trip, as Row is about to do one by one. The keys are in order.
+func (s *Transaction) PrefetchKeys(ctx context.Context, keys []string) error {
+	defer s.Tx.ReadBefore(s.Tx.ReadBefore(s.Before))
+	if s.Tx.Format() < meta.FormatRowBatches {
+		return nil
+	}
+	for i := range s.Locks {
+		if s.Locks[i].Table.Has(keys[0]) {
+			if err := lockwait.LockRows(ctx, s.Tx, &s.Locks[i], keys); err != nil {
+				return err
+			}
+		}
+	}
+	switch c := s.Changes; {
+	case !c.locks() || !c.Table.Has(keys[0]):
+		return s.Tx.Prefetch(ctx, keys)
+	case c.Tentative != nil:
+		return nil
+	}
+	return lockwait.Await(ctx, func(ctx context.Context) error {
+		_, err := s.Tx.Lock(ctx, keys, txn.LockOptions{Mode: s.Changes.Mode, Existing: true, Values: true})
+		return err
+	})
+}
+
+// IsRemote reports whether reading the keys from first to last can need messages.
+func (s *Transaction) IsRemote(first, last string) bool {
+	return !s.Runner.IsSingleNode() && !s.Tx.LeadsKeys(first, last)
 }
 
 // prefetchedRows returns the rows in [start, end) if Prefetch has read them all.

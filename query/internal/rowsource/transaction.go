@@ -48,12 +48,19 @@ type Transaction struct {
 type Changes struct {
 	Table *catalog.Table
 	Mode  lock.Mode
+	// OnlyContended leaves the rows unlocked that have had no conflicts.
+	OnlyContended bool
 	// Tentative is not nil if the statement may not change a row after all. Such a row must not make it wait, so it locks only those that
 	// are free, and lists them here for their release.
 	Tentative *[]string
 }
 
-func (c *Changes) locks() bool { return c != nil && c.Table != nil }
+func (c *Changes) locks() bool { return c != nil && c.Table != nil && !c.OnlyContended }
+
+// locksRow reports whether the row at a key is locked as it is read.
+func (c *Changes) locksRow(tx *txn.Tx, key string) bool {
+	return c != nil && c.Table != nil && (!c.OnlyContended || tx.IsContended(key)) && c.Table.Has(key)
+}
 
 // get reads and locks a row.
 func (c *Changes) get(ctx context.Context, tx *txn.Tx, key string) ([]byte, bool, error) {
@@ -128,7 +135,7 @@ func (s Transaction) Row(ctx context.Context, key string, used exec.Projection) 
 			}
 		}
 	}
-	if s.Changes.locks() && s.Changes.Table.Has(key) {
+	if s.Changes.locksRow(s.Tx, key) {
 		return s.Changes.get(ctx, s.Tx, key)
 	}
 	if used != nil && len(s.Locks) == 0 {
@@ -144,16 +151,17 @@ func (s Transaction) GetUnlocked(ctx context.Context, key string) ([]byte, bool,
 }
 
 // Ask runs fragments on the shards of their spans, and returns the answers by call and shard. It implements
-// exec.Remote. A call without answers is left to this node, as where the transaction has written: other nodes do not
-// see its writes. Ask repeats all calls if a shard was split or moved meanwhile.
+// exec.Remote. A call without answers is left to this node, as where the transaction has more writes than a
+// call can carry. Ask repeats all calls if a shard was split or moved meanwhile.
 func (s Transaction) Ask(ctx context.Context, calls []exec.Call) ([][][]byte, error) {
+	defer s.Tx.ReadBefore(s.Tx.ReadBefore(s.Before))
 	for {
 		list, ends := make([]txn.Call, 0, len(calls)), make([]int, len(calls)) // by call: where its parts end in list
 		for i, c := range calls {
 			list = s.callsByShard(&c, list)
 			ends[i] = len(list)
 		}
-		answers, err := s.Tx.Compute(ctx, fragmentProgram, list)
+		answers, err := s.Tx.ComputeOverWrites(ctx, fragmentProgram, list)
 		if errors.Is(err, cluster.ErrSplit) {
 			continue // a shard was split or moved meanwhile
 		}
@@ -173,18 +181,21 @@ func (s Transaction) Ask(ctx context.Context, calls []exec.Call) ([][][]byte, er
 
 // callsByShard appends a call for each shard in the span of c, none if the fragment is to run on this node.
 func (s Transaction) callsByShard(c *exec.Call, list []txn.Call) []txn.Call {
-	if s.Alone || s.Tx.Wrote(c.Start, c.End) {
+	if s.Alone {
 		return list
 	}
+	had := len(list)
 	if shard, ok := s.Runner.Node.Locate(c.Start); ok && (shard.Span.End == "" || c.End != "" && c.End <= shard.Span.End) {
-		return append(list, txn.Call{Start: c.Start, End: c.End, Arg: c.Arg}) // the usual case: one shard
+		list = append(list, txn.Call{Start: c.Start, End: c.End, Arg: c.Arg}) // the usual case: one shard
+	} else if parts := s.Runner.Node.Parts(meta.Span{Start: c.Start, End: c.End}); !c.Whole || len(parts) == 1 {
+		for _, p := range parts {
+			list = append(list, txn.Call{Start: p.Span.Start, End: p.Span.End, Arg: c.Arg})
+		}
 	}
-	parts := s.Runner.Node.Parts(meta.Span{Start: c.Start, End: c.End})
-	if c.Whole && len(parts) > 1 {
-		return list
-	}
-	for _, p := range parts {
-		list = append(list, txn.Call{Start: p.Span.Start, End: p.Span.End, Arg: c.Arg})
+	for _, part := range list[had:] {
+		if s.Tx.Wrote(part.Start, part.End) && !s.Tx.CanSendWrites(part.Start, part.End) {
+			return list[:had]
+		}
 	}
 	return list
 }

@@ -118,3 +118,44 @@ func ConflictingKey(ctx context.Context, s rowStore, t *catalog.Table, keys []in
 	}
 	return "", "", nil
 }
+
+// PrefetchConflicts fetches what an upsert reads for the first of some rows: their unique keys, and the rows to which those of its
+// arbiters lead. That takes up to two round trips, instead of some for each row. It returns the number of rows that it has covered.
+func PrefetchConflicts(ctx context.Context, tx *txn.Tx, t *catalog.Table, arbiters []int, rows [][]value.Value, updates bool) (int, error) {
+	const maxKeys = 512
+	first, _ := t.Span(0)
+	_, last := t.Span(t.Group.Buckets - 1)
+	if len(rows) == 1 || tx.LeadsKeys(first, last) {
+		return len(rows), nil
+	}
+	rows = rows[:min(len(rows), max(maxKeys/(1+len(t.Indexes)), 1))]
+	var keys, entries []string
+	for _, r := range proposedRows(t, arbiters, rows) {
+		keys = append(keys, r.keys...)
+		for _, key := range r.keys[:r.arbiters] {
+			if updates && !t.Has(key) {
+				entries = append(entries, key)
+			}
+		}
+	}
+	if err := tx.Prefetch(ctx, keys); err != nil || len(entries) < 2 || tx.PerStatement() { // there the rows are locked as they are read
+		return len(rows), err
+	}
+	keys = keys[:0]
+	err := tx.ReadUnvalidated(func() error {
+		for _, entry := range entries {
+			b, found, err := tx.Get(ctx, entry)
+			if err != nil {
+				return err
+			}
+			if row, err := t.Owner(string(b)); found && err == nil { // the upsert reports a damaged entry
+				keys = append(keys, row)
+			}
+		}
+		return nil
+	})
+	if err == nil {
+		err = tx.Prefetch(ctx, keys)
+	}
+	return len(rows), err
+}

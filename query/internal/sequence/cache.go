@@ -41,6 +41,10 @@ type block struct {
 	read        time.Time // when the node began to read the sequence's state
 	taken       time.Time
 	incarnation uint64 // the incarnation of the sequence
+	// ahead has the numbers that follow: see Keep. changes counts what has made the result of a running renewal obsolete.
+	ahead      numberRange
+	changes    uint64
+	isRenewing bool
 	// removed is true if the Cache has evicted the block.
 	removed bool
 }
@@ -52,6 +56,12 @@ func (k *block) tryLock() bool {
 	default:
 		return false
 	}
+}
+
+// drop gives up all numbers.
+func (k *block) drop() {
+	k.left, k.ahead = 0, numberRange{}
+	k.changes++
 }
 
 func (k *block) unlock() { <-k.locked }
@@ -72,7 +82,8 @@ func (r *numberRange) take(list []int64, n int, increment int64) []int64 {
 
 // A Cache holds the blocks of numbers that a node has reserved, by the key of the sequence. It is safe for concurrent use.
 type Cache struct {
-	runner *runner.Runner
+	runner   *runner.Runner
+	renewals chan renewal // has a receiver only while Keep runs
 
 	mu     sync.Mutex
 	blocks map[string]*block
@@ -137,7 +148,7 @@ func (c *Cache) removeUnused() {
 func (c *Cache) DropBlock(key string) {
 	k, _ := c.lock(context.Background(), key) // this context never ends
 	defer k.unlock()
-	k.left = 0
+	k.drop()
 }
 
 // Next consumes the next n numbers of a sequence. It takes them from the node's block, which it refills in a
@@ -161,12 +172,16 @@ func (c *Cache) Next(ctx context.Context, tx *txn.Tx, root *catalog.Root, q *cat
 	}
 	defer b.unlock()
 	if b.incarnation != q.Incarnation {
-		b.left, b.incarnation = 0, q.Incarnation
+		b.drop()
+		b.incarnation = q.Incarnation
 	}
 	var list []int64
 	for len(list) < n {
+		if b.left == 0 && b.ahead.left > 0 {
+			b.numberRange, b.size, b.taken, b.ahead = b.ahead, b.ahead.left, time.Now(), numberRange{}
+		}
 		if b.left > 0 && !c.isBlockValid(ctx, root, q, b) {
-			b.left = 0
+			b.drop()
 		}
 		if b.left == 0 {
 			if err := c.refillBlock(ctx, root, q, b, int64(n-len(list))); err != nil {
@@ -175,6 +190,7 @@ func (c *Cache) Next(ctx context.Context, tx *txn.Tx, root *catalog.Root, q *cat
 		}
 		list = b.take(list, n-len(list), q.Increment)
 	}
+	c.renewIfDue(root, q, b)
 	return list, nil
 }
 
@@ -210,6 +226,7 @@ func (c *Cache) refillBlock(ctx context.Context, root *catalog.Root, q *catalog.
 	if q.Cache == 1 && !c.runner.IsSingleNode() {
 		size = 1
 	}
+	b.drop() // numbers that a running renewal has reserved can precede the new ones
 	began, resets := time.Now(), uint64(0)
 	err := c.runner.Run(ctx, txn.TxOptions{Level: txn.Serializable, Set: true}, func(tx *txn.Tx) (err error) {
 		if b.numberRange, err = reserveNumbers(ctx, tx, root, q, max(size, needed)); err != nil {
@@ -236,6 +253,11 @@ func reserveNumbers(ctx context.Context, tx *txn.Tx, root *catalog.Root, q *cata
 	if err != nil {
 		return r, err
 	}
+	return reserveAfter(tx, root, q, state, n)
+}
+
+// reserveAfter is reserveNumbers for a state that tx has locked.
+func reserveAfter(tx *txn.Tx, root *catalog.Root, q *catalog.Sequence, state catalog.SequenceState, n int64) (r numberRange, err error) {
 	r.next = state.Last
 	if state.Called {
 		if numbersAfter(q, state.Last) == 0 {
@@ -391,7 +413,7 @@ func (c *Cache) ReturnUnused(ctx context.Context, root *catalog.Root, q *catalog
 
 // NewCache returns an empty cache. known returns the keys of the sequences that exist, as far as the node knows.
 func NewCache(r *runner.Runner, known func() map[string]bool) *Cache {
-	return &Cache{runner: r, known: known, blocks: map[string]*block{}}
+	return &Cache{runner: r, known: known, renewals: make(chan renewal), blocks: map[string]*block{}}
 }
 
 // hasWritten reports whether a transaction has created or reset the sequence with a key. tx may be nil.

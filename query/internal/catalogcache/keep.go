@@ -1,0 +1,89 @@
+package catalogcache
+
+import (
+	"context"
+	"time"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/txn"
+	"github.com/phantomdb/phantomdb/txn/hlc"
+)
+
+// A statement that finds no lease reads the catalog first, which costs it several round trips. So a node renews what its statements and
+// logins need before it expires, for as long as they keep coming.
+
+// keepFor is how long after its last use the lease of a database is renewed. An idle cluster then falls silent.
+const keepFor = 30 * time.Second
+
+// KeepLeases renews the leases of the databases in use until ctx ends, and with them the list of databases and the roles. open returns the
+// open databases.
+func (c *Cluster) KeepLeases(ctx context.Context, open func() []*Database) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-c.leaseNeeded:
+		}
+		for isInUse := true; isInUse; {
+			interval := c.leaseLength() / 2
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(interval):
+			}
+			isInUse = c.renewUsed(ctx, open(), interval)
+		}
+	}
+}
+
+func (c *Cluster) leaseLength() time.Duration { return c.runner.Client.MaxUncertainty() + leaseSlack }
+
+// noteNeed starts the renewals, after a statement or a login has found no lease.
+func (c *Cluster) noteNeed(used *usage, tx *txn.Tx) {
+	used.needed.Store(uint64(tx.At()))
+	if !c.runner.IsSingleNode() { // there a statement reads the catalog without a message
+		select {
+		case c.leaseNeeded <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// isRecent reports whether a lease was used or needed within keepFor.
+func (u *usage) isRecent(now time.Time) bool {
+	return now.Sub(hlc.Timestamp(max(u.horizon.Load(), u.needed.Load())).Time()) < keepFor
+}
+
+// renewUsed renews once, and reports whether anything is in use. It ignores errors: a statement meets them again, and can report them.
+func (c *Cluster) renewUsed(ctx context.Context, open []*Database, interval time.Duration) (isInUse bool) {
+	ctx, cancel := context.WithTimeout(ctx, c.leaseLength()+time.Second)
+	defer cancel()
+	// A strict transaction would wait for commits in its uncertainty interval. A lease is as valid at an earlier timestamp.
+	o, now := txn.TxOptions{Level: txn.Serializable, Set: true, ReadOnly: true}, c.runner.Client.ClusterTime()
+	for _, d := range open {
+		if !d.leases.isRecent(now) {
+			continue
+		}
+		isInUse = true
+		_ = c.runner.Run(ctx, o, func(tx *txn.Tx) error {
+			s, err := d.SchemaFor(ctx, tx)
+			if err != nil || s == d.empty {
+				return err
+			}
+			return d.leases.extend(ctx, c.runner, tx, d.Root(), s, &d.Locks.Gates)
+		})
+		d.refreshStatistics(ctx, interval)
+	}
+	if !isInUse && !c.directories.isRecent(now) {
+		return false
+	}
+	_ = c.runner.Run(ctx, o, func(tx *txn.Tx) error {
+		dir, err := c.loadDirectory(ctx, tx)
+		if err != nil || dir.Version == 0 {
+			return err
+		}
+		return c.directories.extend(ctx, c.runner, tx, catalog.Cluster, dir, nil)
+	})
+	_, _ = c.rolesWithin(ctx, rolesAge-interval)
+	return true
+}
