@@ -305,12 +305,16 @@ func (c *foreignKeyCheck) cascadeBatches() (batches [][]foreignKeyValue, err err
 
 // statisticsForChecks returns made-up statistics for the statements of foreign keys. They describe tables as large and columns as
 // selective, so that the planner uses an index if there is one: a scan of the table would conflict with all its writers. If f.scans is
-// set, they are empty. Only the field Alone is taken from actual.
+// set, they are empty. What describes the cluster is taken from actual.
 func (f *foreignKeys) statisticsForChecks(actual *catalog.AllStatistics) *catalog.AllStatistics {
 	singleNode := actual != nil && actual.Alone
 	scans := f.scans
-	return f.schema.Derive(fmt.Sprint("foreign key statistics ", singleNode, scans), func() any {
-		c := &catalog.AllStatistics{Tables: map[uint32]*catalog.Statistics{}, Alone: singleNode}
+	name, divided := fmt.Sprint("foreign key statistics ", singleNode, scans), map[uint32][]uint32(nil)
+	if actual != nil && actual.Divided != nil {
+		name, divided = fmt.Sprint(name, actual.Divided), actual.Divided
+	}
+	return f.schema.Derive(name, func() any {
+		c := &catalog.AllStatistics{Tables: map[uint32]*catalog.Statistics{}, Alone: singleNode, Divided: divided}
 		if scans {
 			return c
 		}

@@ -22,7 +22,7 @@ import (
 // Maintain runs background maintenance. The node calls it every few seconds: see Options.Tended. On the
 // leaseholder of the catalog it removes the rows of dropped tables, temporary tables whose session has ended, old notifications, and
 // the unfinished index builds of dead nodes. It also splits the shards that this node leads and that are larger than bytes.
-// A bucket of a hash-sharded table is never split, so its shard can become larger. Each node removes the gates of table locks that
+// Before format 4 it does not divide a bucket of a hash-sharded table. Each node removes the gates of table locks that
 // have outlived their holders.
 func (e *Engine) Maintain(ctx context.Context, bytes int64) error {
 	for _, d := range e.openDatabases() {
@@ -42,7 +42,7 @@ func (e *Engine) Maintain(ctx context.Context, bytes int64) error {
 		if h.Bytes(h.Span.Start, h.Span.End) <= bytes {
 			continue
 		}
-		at, err := e.middleKey(ctx, h)
+		at, err := e.middleKey(ctx, h, e.runner.SupportsFormat(meta.FormatDividedBuckets))
 		if err != nil {
 			return err
 		}
@@ -92,13 +92,17 @@ func (e *Engine) KeepLeases(ctx context.Context) {
 	})
 }
 
-// middleKey returns the key at which a shard can be halved, and "" if there is none.
-func (e *Engine) middleKey(ctx context.Context, h txn.LedShard) (string, error) {
+// middleKey returns the key at which a shard can be halved, and "" if there is none. With dividesBuckets that may be inside a hash bucket,
+// if no boundary between buckets will do.
+func (e *Engine) middleKey(ctx context.Context, h txn.LedShard, dividesBuckets bool) (string, error) {
 	var err error
 	at, ok := splitKey(h.Span, h.Bytes, func(group uint32) (ranged bool) {
 		ranged, err = e.isRangeSharded(ctx, group)
 		return ranged
 	})
+	if err == nil && !ok && dividesBuckets {
+		at, ok = splitKey(h.Span, h.Bytes, func(uint32) bool { return true })
+	}
 	if err != nil || !ok {
 		return "", err
 	}
@@ -106,10 +110,10 @@ func (e *Engine) middleKey(ctx context.Context, h txn.LedShard) (string, error) 
 }
 
 // maxSplitKeyBytes bounds the length of split keys. Rows that only differ after so many bytes are not split.
-const maxSplitKeyBytes = 32
+const maxSplitKeyBytes = 256
 
 // splitKey returns a key that splits a span into halves of about the same size: the start of a bucket, or any key in a
-// group for which whole returns true. It returns false if no key leaves at least an eighth on each side. size returns
+// group for which isRanged returns true. It returns false if no key leaves at least an eighth on each side. size returns
 // the bytes between two keys.
 func splitKey(span meta.Span, size func(start, end string) int64, isRanged func(group uint32) bool) (string, bool) {
 	total := size(span.Start, span.End)

@@ -9,8 +9,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 )
 
-// splitRules implements cluster.SplitRules. The catalog stays in one shard, and so does each bucket of a table that is
-// not sharded by range.
+// splitRules implements cluster.SplitRules. Load divides neither the catalog nor a bucket of a table that is not
+// sharded by range.
 type splitRules struct{ e *Engine }
 
 // Floor implements cluster.SplitRules.
@@ -42,7 +42,7 @@ func (r splitRules) Floor(ctx context.Context, keys []*string) error {
 func (r splitRules) Middle(ctx context.Context, id meta.ShardID) (string, error) {
 	for _, h := range r.e.runner.Client.LedShards() {
 		if h.Shard == id {
-			return r.e.middleKey(ctx, h)
+			return r.e.middleKey(ctx, h, false)
 		}
 	}
 	return "", fmt.Errorf("query: this node does not hold the lease of shard %d", id)

@@ -254,6 +254,9 @@ func optimizeQuery(ctx context.Context, q *plan.Query, joins plan.JoinOptions, s
 func optimizerInput(joins plan.JoinOptions, statistics *catalog.AllStatistics, args []value.Value) (plan.JoinOptions, *plan.OptimizerInput) {
 	joins.Local = statistics != nil && statistics.Alone
 	known := &plan.OptimizerInput{Params: slices.Clone(args), Now: value.NewTimestamp(time.Now().UTC().UnixMicro()), Local: joins.Local}
+	if statistics != nil {
+		known.Divided = statistics.Divided
+	}
 	if statistics != nil && len(statistics.Tables) > 0 {
 		known.Tables = statistics.Tables
 	}

@@ -32,9 +32,10 @@ const (
 	FormatFingerprint     = 3 // the program that computes a table's fingerprint
 	FormatTail            = 3 // the program that finds the last rows of a span
 
-	FormatMutableChecks = 4 // a check calls a function that cannot be inlined: in a domain any, in a table one that is not IMMUTABLE
-	FormatPinnedCalls   = 4 // stored SQL calls a function by its number; older nodes would resolve the name again
-	FormatWholeTypes    = 4 // stored values of bpchar and of OID types, domains in functions, and all rules for collations in a table's definitions
-	FormatLockModes     = 4 // table locks that DML takes on its node, four row lock modes, concurrent DDL, temporary tables in their session
-	FormatRowBatches    = 4 // a request reads the values of many keys, also with their locks; a program reads the writes that its call carries
+	FormatMutableChecks  = 4 // a check calls a function that cannot be inlined: in a domain any, in a table one that is not IMMUTABLE
+	FormatPinnedCalls    = 4 // stored SQL calls a function by its number; older nodes would resolve the name again
+	FormatWholeTypes     = 4 // stored values of bpchar and of OID types, domains in functions, and all rules for collations in a table's definitions
+	FormatLockModes      = 4 // table locks that DML takes on its node, four row lock modes, concurrent DDL, temporary tables in their session
+	FormatDividedBuckets = 4 // a shard begins inside a hash bucket
+	FormatRowBatches     = 4 // a request reads the values of many keys, also with their locks; a program reads the writes that its call carries
 )

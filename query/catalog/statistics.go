@@ -17,6 +17,9 @@ type AllStatistics struct {
 	Tables map[uint32]*Statistics
 	// Alone says that the cluster has one node, which affects plans. It is not stored.
 	Alone bool
+	// Divided has the groups with a bucket that is in several shards, each with the sorted IDs of the tables in which a shard begins. It
+	// affects plans but not their results, and is not stored.
+	Divided map[uint32][]uint32
 }
 
 // LoadStatistics is Root.LoadStatistics for the first database.

@@ -10,7 +10,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
-	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
@@ -81,9 +80,6 @@ func (i *injection) split(ctx context.Context) bool {
 			return errSkipped
 		}
 		key := keys[i.Pick*31%len(keys)]
-		if i.w.keepsBuckets && key < sagaHome {
-			key = catalog.BucketStart(catalog.BucketOfPrefix(key))
-		}
 		if key == s.Span.Start {
 			return errSkipped
 		}

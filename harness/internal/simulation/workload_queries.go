@@ -14,7 +14,6 @@ import (
 type queries struct{ next func(*rand.Rand) string }
 
 func (q *queries) setup(ctx context.Context, c *client) error {
-	c.w.keepsBuckets = true
 	var script []string
 	script, q.next = random.Workload(c.w.Seed)
 	return c.exec(ctx, script...)

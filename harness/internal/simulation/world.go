@@ -42,8 +42,6 @@ type world struct {
 	// joinsUntil is when the latest node to join has compared its clock. Before that it has only its wall clock to go by, and rightly
 	// refuses clients if the others have another time.
 	joinsUntil time.Time
-	// keepsBuckets says that splits must not divide a hash bucket, because joins rely on its rows being together.
-	keepsBuckets bool
 	// committers passes the machine of a client that is about to commit to a fault that waits for one.
 	committers chan *machine
 	// transferred has the time of each shard's last transfer.

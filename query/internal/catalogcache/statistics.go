@@ -2,6 +2,8 @@ package catalogcache
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -43,13 +45,13 @@ func (d *Database) refreshStatistics(ctx context.Context, within time.Duration) 
 }
 
 // AdoptStatistics caches statistics if they are newer than the cached ones. It also records whether the cluster
-// has a single node.
+// has a single node, and which buckets are divided.
 func (d *Database) AdoptStatistics(c *catalog.AllStatistics) {
-	next := catalog.AllStatistics{Alone: d.runner.IsSingleNode()}
+	next := catalog.AllStatistics{Alone: d.runner.IsSingleNode(), Divided: d.runner.DividedGroups()}
 	for {
 		old := d.latestStatistics.Load()
 		if old != nil && old.Epoch >= c.Epoch {
-			if old.Alone == next.Alone {
+			if old.Alone == next.Alone && maps.EqualFunc(old.Divided, next.Divided, slices.Equal) {
 				return
 			}
 			c = old

@@ -100,12 +100,12 @@ func Distribute(q *Query, rows func(Rel) float64) *Query { return JoinOptions{}.
 
 // Distribute is like the function Distribute, with join options.
 func (j JoinOptions) Distribute(q *Query, rows func(Rel) float64) *Query {
-	return j.distribute(context.Background(), q, rows)
+	return j.distribute(context.Background(), q, rows, nil)
 }
 
-func (j JoinOptions) distribute(ctx context.Context, q *Query, rows func(Rel) float64) *Query {
+func (j JoinOptions) distribute(ctx context.Context, q *Query, rows func(Rel) float64, divided dividedGroups) *Query {
 	c := *q
-	d := &distributor{ctx: ctx, lastID: q.Last, params: len(q.Params), rows: rows, options: j, bindIndexes: q.bindIndexes, locks: q.Locks}
+	d := &distributor{ctx: ctx, lastID: q.Last, params: len(q.Params), rows: rows, options: j, divided: divided, bindIndexes: q.bindIndexes, locks: q.Locks}
 	if rows != nil {
 		d.costs, d.reduced = map[Rel]float64{}, map[*Join]bool{}
 	}
@@ -133,6 +133,7 @@ type distributor struct {
 	params  int
 	rows    func(Rel) float64
 	options JoinOptions
+	divided dividedGroups
 	// bindIndexes and locks are those of the query.
 	bindIndexes IndexBinder
 	locks       []Lock
@@ -174,7 +175,11 @@ func (d *distributor) distribute(r Rel) (Rel, *fragment) {
 	d.outer = outerRowsOf(r)
 	switch r := r.(type) {
 	case *Scan:
-		s := &fragment{Gather: Gather{Input: r, Group: r.Table.Group}, partitionedBy: make([]ColumnSet, len(r.Table.Shard))}
+		s := &fragment{Gather: Gather{Input: r, Group: r.Table.Group}}
+		if !hasWholeBuckets(d.divided, r.Table) {
+			return nil, s
+		}
+		s.partitionedBy = make([]ColumnSet, len(r.Table.Shard))
 		for i, c := range r.Table.Shard {
 			if r.Columns[c] != 0 {
 				s.partitionedBy[i].Add(r.Columns[c])

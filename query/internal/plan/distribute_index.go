@@ -153,7 +153,7 @@ func (d *distributor) indexCandidate(s *Scan, x *catalog.Index, conds []*Expr) (
 		}
 		x = s.Table.IndexByID(x.ID)
 	}
-	w = &indexPath{scan: s, entries: s.Table.EntriesOf(x), colocated: !x.Unique && s.Table.Group.Method != catalog.Range}
+	w = &indexPath{scan: s, entries: s.Table.EntriesOf(x), colocated: !x.Unique && hasEntriesWithRows(d.divided, s.Table)}
 	w.covering = len(x.Expressions) == 0 && s.coveredBy(w.entries)
 	w.conds, w.fixed = s.prefixConditions(x.Columns, conds)
 	return w, conds, from

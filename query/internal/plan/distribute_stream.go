@@ -80,7 +80,7 @@ func Stream(ctx context.Context, q *Query, j JoinOptions, k *OptimizerInput) (_ 
 	e := NewEstimator(k)
 	e.ctx = ctx
 	s := &streamer{estimate: e.Rows, distributor: distributor{
-		ctx: ctx, lastID: q.Last, params: len(q.Params), options: j, bindIndexes: q.bindIndexes, costs: map[Rel]float64{}, reduced: map[*Join]bool{},
+		divided: k.Divided, ctx: ctx, lastID: q.Last, params: len(q.Params), options: j, bindIndexes: q.bindIndexes, costs: map[Rel]float64{}, reduced: map[*Join]bool{},
 	}}
 	if len(k.Tables) > 0 {
 		s.rows = e.Rows

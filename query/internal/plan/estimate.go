@@ -33,6 +33,20 @@ type OptimizerInput struct {
 	Now    value.Value
 	// Local is JoinOptions.Local.
 	Local bool
+	// Divided is catalog.AllStatistics.Divided.
+	Divided map[uint32][]uint32
+}
+
+// A fragment that needs all rows of a bucket runs on the client's node if they are in several shards, one bucket after the other. So plans
+// for such tables do without co-location.
+type dividedGroups = map[uint32][]uint32
+
+// hasWholeBuckets reports whether each bucket of a table's group is in one shard.
+func hasWholeBuckets(divided dividedGroups, t *catalog.Table) bool { return divided[t.Group.ID] == nil }
+
+// hasEntriesWithRows reports whether the entries of a table's indexes, apart from unique ones, are in the shards of their rows.
+func hasEntriesWithRows(divided dividedGroups, t *catalog.Table) bool {
+	return t.Group.Method != catalog.Range && !slices.Contains(divided[t.Group.ID], t.ID)
 }
 
 // Defaults without statistics. defaultDistinct and defaultRange are PostgreSQL's, so that plans are similar.

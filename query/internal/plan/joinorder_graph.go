@@ -267,7 +267,7 @@ func (g *joinGraph) locateRows(l *joinLeaf, s *Scan) {
 		return out
 	}
 	var shardClasses []int
-	if s.Table.Group.Method == catalog.Hash && len(s.Table.Shard) > 0 {
+	if s.Table.Group.Method == catalog.Hash && len(s.Table.Shard) > 0 && hasWholeBuckets(g.input.Divided, s.Table) {
 		shardClasses = classes(s.Table.Shard)
 		for i := range shardClasses {
 			shardClasses[i] = g.hashClassOf[shardClasses[i]]

@@ -24,7 +24,7 @@ func (j JoinOptions) Plan(ctx context.Context, q *Query, k *OptimizerInput) (opt
 		e.ctx, rows = ctx, e.Rows
 	}
 	optimized = optimize(ctx, q, k)
-	return optimized, j.distribute(ctx, optimized, rows), nil
+	return optimized, j.distribute(ctx, optimized, rows, k.Divided), nil
 }
 
 func optimize(ctx context.Context, q *Query, k *OptimizerInput) *Query {

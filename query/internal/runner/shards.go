@@ -3,8 +3,11 @@ package runner
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
@@ -92,6 +95,27 @@ func (r *Runner) IsSplit(g catalog.Group) bool {
 		}
 	}
 	return true
+}
+
+// DividedGroups returns catalog.AllStatistics.Divided, as far as this node knows.
+func (r *Runner) DividedGroups() (divided map[uint32][]uint32) {
+	view, _ := r.Node.View()
+	for _, shard := range view.In(meta.Span{Start: catalog.Prefix, End: string(catalog.Prefix[0] + 1)}) {
+		start := shard.Span.Start
+		group, bucket := catalog.BucketOfPrefix(max(start, catalog.Prefix))
+		inBucket, ok := strings.CutPrefix(start, catalog.BucketStart(group, bucket))
+		if !ok || inBucket == "" {
+			continue
+		}
+		if divided == nil {
+			divided = map[uint32][]uint32{}
+		}
+		table := binary.BigEndian.Uint32([]byte(inBucket + "\x00\x00\x00"))
+		if i, known := slices.BinarySearch(divided[group], table); !known {
+			divided[group] = slices.Insert(divided[group], i, table)
+		}
+	}
+	return divided
 }
 
 // spanOf returns the span of all keys of a group.
