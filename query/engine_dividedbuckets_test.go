@@ -123,7 +123,7 @@ func TestLargeBucketIsSplit(t *testing.T) {
 				})
 				for range 8 {
 					require.NoError(t, w.engines[0].Maintain(t.Context(), 1<<18))
-					time.Sleep(time.Second)
+					time.Sleep(time.Second) // of virtual time, for the new shards to get their leases
 				}
 				require.Equal(t, isSplit, len(w.Node(1).Parts(meta.Span{Start: catalog.Prefix})) > 4)
 				play(t, s, []step{{"select count(*), sum(length(v)) from t", []string{"3200|4096000"}}})

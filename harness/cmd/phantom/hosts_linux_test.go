@@ -130,7 +130,7 @@ func TestInterruptEndsTheWaitForAHost(t *testing.T) {
 	go func() {
 		defer interrupt()
 		for len(remains(dir)) == 0 {
-			time.Sleep(time.Millisecond)
+			time.Sleep(time.Millisecond) // the directory can only be polled
 		}
 	}()
 	_, err := agent.Start(ctx, agent.Spec{Name: "hang"})

@@ -16,6 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/node/admin"
 	"github.com/phantomdb/phantomdb/query/pgwire"
+	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
 // A network is what nodes need when other machines can reach them: ports that a firewall can allow, certificates and a password. The key of
@@ -32,12 +33,8 @@ const (
 	sqlPort
 )
 
-const (
-	// clockBound is the default of serve --clock-bound.
-	clockBound = 250 * time.Millisecond
-	// minFreeBytes lets a node start, and run for some seconds.
-	minFreeBytes = 512 << 20
-)
+// minFreeBytes lets a node start, and run for some seconds.
+const minFreeBytes = 512 << 20
 
 // port returns an address of node i. Nodes with the same IP address have consecutive ports.
 func (f *Cluster) port(i, which int) string {
@@ -89,9 +86,9 @@ func checkDisks(hosts agent.Hosts) error {
 func checkClocks(hosts agent.Hosts) error {
 	for _, ahead := range hosts {
 		for _, behind := range hosts {
-			if offset := ahead.ClockOffset - behind.ClockOffset; offset-(ahead.RoundTrip+behind.RoundTrip)/2 > clockBound {
+			if offset := ahead.ClockOffset - behind.ClockOffset; offset-(ahead.RoundTrip+behind.RoundTrip)/2 > hlc.DefaultBound {
 				return fmt.Errorf("the clock of %s is %v ahead of that of %s, expected at most %v: synchronize them, with chrony for example",
-					ahead.Name, offset.Round(time.Millisecond), behind.Name, clockBound)
+					ahead.Name, offset.Round(time.Millisecond), behind.Name, hlc.DefaultBound)
 			}
 		}
 	}

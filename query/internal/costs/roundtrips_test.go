@@ -160,7 +160,7 @@ func (c *testCluster) countOperation(op *operation, node int, level string) floa
 	least := math.MaxInt
 	for range tries {
 		if op.mode == "idle" || op.mode == "connect" {
-			time.Sleep(idlePause)
+			time.Sleep(idlePause) // of virtual time, so that leases expire unless they are renewed
 		}
 		for _, sql := range op.before {
 			time.Sleep(time.Millisecond) // so that its snapshot has the last try at another node

@@ -48,8 +48,13 @@ func Await(ctx context.Context, request func(ctx context.Context) error) error {
 
 // LockAll locks keys in a mode until the transaction ends.
 func LockAll(ctx context.Context, tx *txn.Tx, keys []string, mode lock.Mode) error {
+	return LockWith(ctx, tx, keys, txn.LockOptions{Mode: mode})
+}
+
+// LockWith is LockAll with options that skip no key.
+func LockWith(ctx context.Context, tx *txn.Tx, keys []string, o txn.LockOptions) error {
 	return Await(ctx, func(ctx context.Context) error {
-		_, err := tx.Lock(ctx, keys, txn.LockOptions{Mode: mode})
+		_, err := tx.Lock(ctx, keys, o)
 		return err
 	})
 }

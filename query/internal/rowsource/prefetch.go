@@ -60,10 +60,7 @@ func (s *Transaction) PrefetchKeys(ctx context.Context, keys []string) error {
 	case c.Tentative != nil:
 		return nil
 	}
-	return lockwait.Await(ctx, func(ctx context.Context) error {
-		_, err := s.Tx.Lock(ctx, keys, txn.LockOptions{Mode: s.Changes.Mode, Existing: true, Values: true})
-		return err
-	})
+	return lockwait.LockWith(ctx, s.Tx, keys, txn.LockOptions{Mode: s.Changes.Mode, Existing: true, Values: true})
 }
 
 // IsRemote reports whether reading the keys from first to last can need messages.

@@ -178,10 +178,7 @@ func (d *WriteBuffer) lockChangedKeys(ctx context.Context, t *catalog.Table, old
 // lockToUpdate locks keys for an update. The same request reads their values: that of a single one into d.Locked.
 func (d *WriteBuffer) lockToUpdate(ctx context.Context, keys []string) error {
 	if len(keys) != 1 {
-		return lockwait.Await(ctx, func(ctx context.Context) error {
-			_, err := d.Tx.Lock(ctx, keys, txn.LockOptions{Values: true})
-			return err
-		})
+		return lockwait.LockWith(ctx, d.Tx, keys, txn.LockOptions{Values: true})
 	}
 	b, exists, err := lockwait.GetAndLock(ctx, d.Tx, keys[0], txn.LockOptions{Speculative: true})
 	d.Locked[keys[0]] = BufferedWrite{key: keys[0], value: b, deleted: !exists}

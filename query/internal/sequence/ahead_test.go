@@ -35,7 +35,7 @@ func TestBusySequenceNeverWaits(t *testing.T) {
 				last := int64(0)
 				for i := range 300 {
 					ctx := ended
-					if time.Sleep(pause); i < 20 {
+					if time.Sleep(pause); i < 20 { // virtual time, in which renewals run
 						ctx = t.Context()
 					}
 					if i >= 20 && i%50 == 0 {
@@ -61,7 +61,7 @@ func TestSetvalRevokesTheNumbersAhead(t *testing.T) {
 				for used := 8; used < 26; used++ {
 					q := create(t, nodes[0], ascending)
 					for range used {
-						time.Sleep(time.Duration(used%2) * time.Millisecond)
+						time.Sleep(time.Duration(used%2) * time.Millisecond) // with and without time for a renewal to end
 						next(t, caches[1], q, 1)
 					}
 					require.NoError(t, caches[0].Set(t.Context(), nil, catalog.First, q, 1000, true))
@@ -81,7 +81,7 @@ func TestRareSequenceHasNoGaps(t *testing.T) {
 		keep(t, caches)
 		q := create(t, nodes[0], ascending)
 		for i := range int64(12) {
-			time.Sleep(time.Second)
+			time.Sleep(time.Second) // the sequence is rarely used
 			require.Equal(t, []int64{i + 1}, next(t, caches[i%3], q, 1))
 		}
 	})

@@ -60,14 +60,11 @@ func (r Reading) Times() (busy, all time.Duration, processors int) {
 func ProcessTime(pid int) time.Duration {
 	const user, system = 11, 12 // after the name, which may have spaces
 	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	var sum int64
-	if f := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:])); len(f) > system {
-		for _, ticks := range f[user : system+1] {
-			n, _ := strconv.ParseInt(ticks, 10, 64) // the kernel prints numbers
-			sum += n
-		}
+	f := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:]))
+	if len(f) <= system {
+		return 0
 	}
-	return time.Duration(sum) * tick
+	return time.Duration(number(f[user])+number(f[system])) * tick
 }
 
 // OthersSince returns the share of this process's GOMAXPROCS processors that other programs took since an earlier reading.
