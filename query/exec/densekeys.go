@@ -28,24 +28,25 @@ func (a *accessPath) denseRange(r *run) (intRange, error) {
 	t := a.table
 	column := t.Key[0]
 	kind := t.Columns[column].Type.Kind
-	if t.Index != 0 || len(t.Key) > 1 || len(a.ranges[column]) < 2 || a.equal[column] != nil || a.index != nil || r.input.points != nil ||
+	limits := a.Ranges[0].Columns[0].Limits
+	if t.Index != 0 || len(t.Key) > 1 || len(a.Ranges) > 1 || len(limits) < 2 || a.Fixed > 0 || a.index != nil || r.input.points != nil ||
 		t.Group.Method != catalog.Hash || kind != value.Int2 && kind != value.Int4 && kind != value.Int8 {
 		return intRange{}, nil
 	}
 	low, high := int64(math.MinInt64), int64(math.MaxInt64)
-	for _, b := range a.ranges[column] {
-		v, err := b.value.eval(r, &oneRow, batch.All(1))
+	for _, b := range limits {
+		v, err := a.values[b.N].eval(r, &oneRow, batch.All(1))
 		if err != nil || v.Null(0) {
 			return intRange{}, err
 		}
 		switch n := v.Value(0).Int(); {
-		case b.test == plan.GreaterEqual:
+		case b.Test == plan.GreaterEqual:
 			low = max(low, n)
-		case b.test == plan.LessEqual:
+		case b.Test == plan.LessEqual:
 			high = min(high, n)
-		case b.test == plan.Greater && n < math.MaxInt64:
+		case b.Test == plan.Greater && n < math.MaxInt64:
 			low = max(low, n+1)
-		case b.test == plan.Less && n > math.MinInt64:
+		case b.Test == plan.Less && n > math.MinInt64:
 			high = min(high, n-1)
 		default:
 			return intRange{}, nil

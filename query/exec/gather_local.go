@@ -45,7 +45,7 @@ func (g *gatherIter) readsFewLocalRows(list []span, points int, dense intRange) 
 	if points == len(list) {
 		return true, nil
 	}
-	if !g.access.isNarrow() && g.input.points == nil || g.access.stopsEarly && (len(list) == 1 || g.access.table.Index != 0 && g.access.equal[g.access.table.Key[0]] == nil) {
+	if !g.access.isNarrow() && g.input.points == nil || g.access.stopsEarly && (len(list) == 1 || g.access.table.Index != 0 && g.access.Fixed == 0) {
 		return false, nil
 	}
 	if g.pause.Load() > 0 {
@@ -65,8 +65,7 @@ func (g *gatherIter) readsFewLocalRows(list []span, points int, dense intRange) 
 
 // isNarrow reports whether the condition restricts the first column of the key, so that the spans are not whole buckets.
 func (a *accessPath) isNarrow() bool {
-	first := a.table.Key[0]
-	return a.isKnown(first) || len(a.ranges[first]) > 0
+	return slices.ContainsFunc(a.Values, func(e *plan.Expr) bool { return !plan.IsNullConstant(e) }) || a.Fixed > 0
 }
 
 // onlyLooksUp reports whether a fragment reads all tables but one by their whole key, and so no more rows of them than of that one.

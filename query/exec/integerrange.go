@@ -8,6 +8,12 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
+// A bound compares a column with a value.
+type bound struct {
+	test  plan.Test
+	value expr
+}
+
 // An interval combines all comparisons of an integer column with values that are the same for all rows,
 // into one range check. Days, timestamps and the like are integers too.
 type interval struct {

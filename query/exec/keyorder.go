@@ -21,20 +21,14 @@ type keyOrder struct {
 // maxFirstRows is the largest N for which reading rows one by one costs less than scanning groups of columns.
 const maxFirstRows = 256
 
-// keyOrder returns the top-N sort above the scan s that wants its key order. It returns the zero keyOrder if there is none. conditions
-// is the number of all its conditions.
-func (c *compiler) keyOrder(s *plan.Scan, a *accessPath, columns []int, conditions int) keyOrder {
+// keyOrder returns the top-N sort above the scan s that wants its key order. It returns the zero keyOrder if there is none.
+func (c *compiler) keyOrder(s *plan.Scan, a *accessPath, columns []int) keyOrder {
 	for _, m := range c.filteredColumns {
 		if m.keys == nil {
 			continue
 		}
 		if o := a.orderOf(s, m.keys, columns); len(o.keys) > 0 {
-			first := slices.Index(s.Columns, o.keys[0].Expr.ID)
-			used := slices.Index(s.Table.Key, first) + len(a.ranges[first])
-			if a.equal[first] != nil {
-				used++
-			}
-			o.filter, o.exact = m.filter+1, used == conditions
+			o.filter, o.exact = m.filter+1, a.Exact
 			return o
 		}
 	}
@@ -48,7 +42,7 @@ func (a *accessPath) orderOf(s *plan.Scan, keys []plan.Key, columns []int) (o ke
 	}
 	key := s.Table.Key
 	// The spans of a lookup follow from its keys, and not from the conditions.
-	for s.Given == 0 && len(key) > 1 && a.isFixed(key[0]) && keys[0].Expr.ID != s.Columns[key[0]] {
+	for s.Given == 0 && len(key) > max(len(s.Table.Key)-a.Single, 1) && keys[0].Expr.ID != s.Columns[key[0]] {
 		key = key[1:]
 	}
 	n := plan.KeysInOrder(s, key, keys)

@@ -118,8 +118,9 @@ type reusedBuffers struct {
 	fixed         []memo
 	spares        []reusable
 	minMaxFilters []minMaxFilter
-	out           batch.Batch   // result rows
-	values        []value.Value // by column: the parts of a key that is being built
+	out           batch.Batch     // result rows
+	values        []value.Value   // by column: the parts of a key that is being built
+	bounds        []*batch.Vector // the values of its keyRanges
 }
 
 // A memo is a value that is computed once per run: one that is the same for all rows, or the results of

@@ -58,8 +58,9 @@ func (c *rowCompiler) givenKey(s *plan.Scan, first int) (list []rowAssignment) {
 func (c *rowCompiler) keyValues(s *plan.Scan, cond *plan.Expr, columns []int, first int) (list []rowAssignment) {
 	for n, column := range columns {
 		for _, x := range plan.Conjuncts(cond) {
-			at, test, with := comparisonWithConstant(s, x, func(plan.ID) bool { return false })
-			if len(list) > n || at != column || test != plan.Equal || !plan.SameKeyKind(kindOf(with.Type), s.Table.Columns[column].Type.Kind) {
+			at, by := plan.RestrictionOf(s, x, plan.IsStatementConstant)
+			with := by.EqualTo()
+			if len(list) > n || at != column || with == nil {
 				continue
 			}
 			if e := c.expr(with); e != nil {

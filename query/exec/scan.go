@@ -45,7 +45,7 @@ func (c *compiler) scan(s *plan.Scan, cond *plan.Expr, need needs) (operator, la
 	}
 	c.scans = append(c.scans, compiledScan{s, a})
 	at, spare := len(c.rels)-1, c.addReusable() // its index in Report
-	skips, first := a.zoneConditions(), keyCutoff{}
+	var first keyCutoff
 	back := slices.ContainsFunc(c.filteredColumns, func(m filteredColumn) bool { return m.desc })
 	if t.Index == 0 {
 		first = c.keyCutoff(t, columns, &l, c.filteredColumns)
@@ -53,6 +53,10 @@ func (c *compiler) scan(s *plan.Scan, cond *plan.Expr, need needs) (operator, la
 	var list []*plan.Expr
 	if cond != nil {
 		list = plan.Conjuncts(cond)
+	}
+	skips, err := c.zoneConditions(s, list)
+	if err != nil {
+		return nil, l, err
 	}
 	for _, x := range list {
 		if id, b, bad := c.integerBound(x, &l); b != nil {
@@ -66,7 +70,7 @@ func (c *compiler) scan(s *plan.Scan, cond *plan.Expr, need needs) (operator, la
 			skips = append(skips, zoneCondition{column: column, minMaxFilter: m.filter + 1, sortKeys: m.sortedBy(s)})
 		}
 	}
-	order := c.keyOrder(s, a, columns, len(list))
+	order := c.keyOrder(s, a, columns)
 	a.stopsEarly = order.filter != 0 && (order.exact || t.Index != 0)
 	return func(r *run) cursor {
 		s := reuse[scanIter](r, spare)
@@ -104,7 +108,7 @@ type scanIter struct {
 	search        *tokenSearch                       // may be nil
 	spans         []span
 	prefetched    int  // how many of spans are announced: see prefetchKeys
-	onlySpan      span // the key range, if there is only one
+	onlySpan      span // the key range, if there is only one and zone maps can tell it too
 	cutoff        keyCutoff
 	order         keyOrder
 	greatestFirst bool // a top-N sort above wants the greatest values of a column first; later rows often have them
@@ -140,9 +144,10 @@ func (s *scanIter) next() (*batch.Batch, error) {
 		if s.spans, err = s.access.spans(s.r, nil); err != nil {
 			return nil, err
 		}
-		if s.access, s.prefetched = nil, 0; len(s.spans) == 1 {
+		if len(s.spans) == 1 && s.r.input.points == nil && s.access.HasCommonBound() {
 			s.onlySpan = s.spans[0]
 		}
+		s.access, s.prefetched = nil, 0
 	}
 	if s.columnCursor != nil {
 		b, err := s.columnCursor()

@@ -89,7 +89,7 @@ func (s *tokenSearch) findKeys(m *reservation, bucket int) (keys []string, found
 	keys, found, err = s.query(r).Search(func(index uint16, prefix string) inverted.Entries {
 		start, _ := s.table.IndexSpan(bucket, index)
 		start += prefix
-		rows := r.input.Source.Open(r.ctx, start, string(prefixEnd([]byte(start))))
+		rows := r.input.Source.Open(r.ctx, start, string(toPrefixEnd([]byte(start))))
 		return func(visit func(string) bool) (bool, error) {
 			more, err := rows(func(key string, _ []byte) bool {
 				bytes += foundKeyBytes

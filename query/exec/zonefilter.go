@@ -19,30 +19,33 @@ type zoneCondition struct {
 	sortKeys     []sortedBy // the leading keys of the top-N sort that sets minMaxFilter; may be nil
 }
 
-// zoneConditions returns the path's conditions that zone maps can test: IS [NOT] NULL, IN lists, and comparisons of
+// zoneConditions returns those of a scan's conditions that zone maps can test: IS [NOT] NULL, IN lists, and comparisons of
 // columns that are not integral. scan adds the comparisons of integral columns.
-func (a *accessPath) zoneConditions() (list []zoneCondition) {
-	of := func(column int) bool { return !integral(a.table.Columns[column].Type.Kind) || len(a.equal[column]) > 1 }
-	for column := range a.table.Columns {
-		if len(a.equal[column]) > 0 && of(column) {
-			list = append(list, zoneCondition{column: column, test: plan.Equal, operands: a.equal[column]})
-		}
-	}
-	for column := range a.table.Columns {
-		for _, b := range a.ranges[column] {
-			if !of(column) {
-				break
+func (c *compiler) zoneConditions(s *plan.Scan, conds []*plan.Expr) (list []zoneCondition, err error) {
+	add := func(column int, bounds []*plan.KeyBound) {
+		first := bounds[0]
+		switch {
+		case len(bounds) == 1 && first.Nulls && plan.IsNullConstant(first.Value):
+			list = append(list, zoneCondition{column: column, null: first.Test == plan.Equal})
+		case slices.ContainsFunc(bounds, func(b *plan.KeyBound) bool { return b.Nulls || b.InArray }):
+		case len(bounds) > 1 || !integral(s.Table.Columns[column].Type.Kind):
+			z := zoneCondition{column: column, test: first.Test, operands: make([]expr, len(bounds))}
+			for i := 0; i < len(bounds) && err == nil; i++ {
+				z.operands[i], err = c.expr(bounds[i].Value, &layout{})
 			}
-			list = append(list, zoneCondition{column: column, test: b.test, operands: []expr{b.value}})
+			list = append(list, z)
 		}
 	}
-	for _, column := range a.isNull {
-		list = append(list, zoneCondition{column: column, null: true})
+	for _, x := range conds {
+		column, by := plan.RestrictionOf(s, x, c.isFixed)
+		if by.Points != nil {
+			add(column, by.Points)
+		}
+		for i := range by.Limits {
+			add(column, by.Limits[i:i+1])
+		}
 	}
-	for _, column := range a.isNotNull {
-		list = append(list, zoneCondition{column: column})
-	}
-	return list
+	return list, err
 }
 
 // A zoneFilter skips groups of rows by their zone maps.

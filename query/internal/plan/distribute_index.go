@@ -4,16 +4,13 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/function"
-	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // Access path selection. The entries of an index form a table of their own (catalog.Table.EntriesOf), so an index scan
 // needs no operator of its own: it is a Scan of that table, and a Lookup of the rows by primary key unless the index is
 // covering.
 //
-// As with any B-tree, the usable conditions are equalities on a prefix of the index's columns, and a range on the next
-// column. The original filter stays above the index scan and tests all conditions again.
+// RangesOf says which conditions bound it. The original filter stays above the index scan and tests all conditions again.
 
 // The costs of an index scan, in rows of a full scan of the column store: to seek in a bucket, to read an index
 // entry, and to look up its row.
@@ -34,7 +31,8 @@ const (
 type indexPath struct {
 	scan    *Scan // of the table, with the columns that the index computes
 	entries *catalog.Table
-	conds   []*Expr
+	ranges  *KeyRanges
+	conds   []*Expr // ranges.Conds
 	// colocated is true if index entries are in the same bucket as their rows.
 	colocated bool
 	// covering is true if the index has all needed columns.
@@ -53,7 +51,7 @@ func (d *distributor) searchTable(f *Filter) (Rel, *fragment) {
 	// Values that the session's node computes first are as good as parameters.
 	var given fragment
 	var conds, later []*Expr
-	for _, c := range d.withPrefixBounds(s, Conjuncts(f.Cond)) {
+	for _, c := range Conjuncts(f.Cond) {
 		if e, ok := d.precomputeCondition(&given, c); ok {
 			conds = append(conds, e)
 		} else {
@@ -109,11 +107,8 @@ func withValues(r Rel, first int, values []*Expr) Rel {
 	})}
 }
 
-// findsByKey reports whether conditions bound the first column of the primary key.
-func (r *Scan) findsByKey(conds []*Expr) bool {
-	used, _ := r.prefixConditions(r.Table.Key[:1], conds)
-	return used != nil
-}
+// findsByKey reports whether conditions bound the primary key.
+func (r *Scan) findsByKey(conds []*Expr) bool { return r.rangesOf(r.Table.Key, conds).Conds != nil }
 
 // readBy plans the read of a table through an index, or without one for nil.
 func (d *distributor) readBy(s *Scan, w *indexPath) (Rel, *fragment) {
@@ -155,7 +150,8 @@ func (d *distributor) indexCandidate(s *Scan, x *catalog.Index, conds []*Expr) (
 	}
 	w = &indexPath{scan: s, entries: s.Table.EntriesOf(x), colocated: !x.Unique && hasEntriesWithRows(d.divided, s.Table)}
 	w.covering = len(x.Expressions) == 0 && s.coveredBy(w.entries)
-	w.conds, w.fixed = s.prefixConditions(x.Columns, conds)
+	w.ranges = s.rangesOf(w.entries.Key, conds)
+	w.conds, w.fixed = w.ranges.Conds, w.ranges.Fixed
 	return w, conds, from
 }
 
@@ -166,7 +162,7 @@ func (d *distributor) indexCandidate(s *Scan, x *catalog.Index, conds []*Expr) (
 func (d *distributor) indexPays(w *indexPath, x *catalog.Index, from Rel) bool {
 	s := w.scan
 	equal := w.fixed
-	if len(w.conds) == 0 && x.Condition == "" || x.Unique && equal == len(x.Columns) && !x.Computes() {
+	if len(w.conds) == 0 && x.Condition == "" || x.Unique && w.ranges.AreKeys() && !x.Computes() {
 		return false // package exec looks up unique keys by itself
 	}
 	if d.rows == nil { // without statistics, assume that the index was created for such queries
@@ -177,7 +173,7 @@ func (d *distributor) indexPays(w *indexPath, x *catalog.Index, from Rel) bool {
 	if !w.covering {
 		costPerRow += costFetch
 	}
-	matches := d.rows(addFilter(from, w.conds))
+	matches := d.rows(addFilter(from, withPrefixRanges(w.conds)))
 	seeks := s.Table.Group.Buckets
 	if w.colocated && !slices.ContainsFunc(s.Table.Shard, func(i int) bool { return !slices.Contains(w.entries.Key[:equal], i) }) {
 		seeks = 1
@@ -193,19 +189,8 @@ func (d *distributor) indexPays(w *indexPath, x *catalog.Index, from Rel) bool {
 
 // prefixConditions returns the conditions that bound a scan of a key with these columns, and how many leading columns they fix.
 func (r *Scan) prefixConditions(columns []int, conds []*Expr) (used []*Expr, fixed int) {
-	for _, column := range columns {
-		isFixed := false
-		for _, c := range conds {
-			if bounds, point := r.boundsColumn(column, c); bounds {
-				used, isFixed = append(used, c), isFixed || point
-			}
-		}
-		if !isFixed {
-			break
-		}
-		fixed++
-	}
-	return used, fixed
+	k := r.rangesOf(columns, conds)
+	return k.Conds, k.Fixed
 }
 
 // beatsKeyRange reports whether an index scan is cheaper than the range of the primary key that the conditions select.
@@ -214,7 +199,7 @@ func (d *distributor) beatsKeyRange(w *indexPath, s *Scan, conds []*Expr) bool {
 	if d.rows == nil {
 		return w.fixed > fixed
 	}
-	return w.cost < costSeek+costEntry*d.rows(addFilter(s, used))
+	return w.cost < costSeek+costEntry*d.rows(addFilter(s, withPrefixRanges(used)))
 }
 
 // coveredBy reports whether an index has all needed columns.
@@ -231,75 +216,14 @@ func (r *Scan) coveredBy(entries *catalog.Table) bool {
 // those that are still being filled.
 func (r *Scan) hasIndexFor(conds []*Expr) bool {
 	return slices.ContainsFunc(r.Table.Indexes, func(x catalog.Index) bool {
-		return !x.Filling && !x.Computes() && !slices.ContainsFunc(x.Columns, func(column int) bool {
-			return !slices.ContainsFunc(conds, func(c *Expr) bool {
-				_, point := r.boundsColumn(column, c)
-				return point
-			})
-		})
+		return !x.Filling && !x.Computes() && r.rangesOf(x.Columns, conds).Fixed == len(x.Columns)
 	})
 }
 
-// boundsColumn reports whether a condition compares a column with a constant (bounds), and whether it restricts the
-// column to one value or a list of values (point).
+// boundsColumn reports whether a condition restricts a column (bounds), and whether to one value or a list of values (point).
 func (r *Scan) boundsColumn(column int, c *Expr) (bounds, point bool) {
-	if c.Op == Or {
-		for _, a := range c.Args {
-			if _, point := r.boundsColumn(column, a); !point {
-				return false, false
-			}
-		}
-		return true, true
-	}
-	if at, array := ComparedWithArray(r, c); at == column && isKeyValue(array) {
-		return true, true
-	}
-	if c.Op == Not && c.Args[0].Op == IsNull { // keys have nulls last
-		a := c.Args[0].Args[0]
-		return a.Op == Column && a.ID != 0 && a.ID == r.Columns[column] && !r.Table.Columns[column].NotNull, false
-	}
-	if c.Op != Compare || c.Test == NotEqual {
-		return false, false
-	}
-	for i, a := range c.Args {
-		a, other := WithoutWidening(a), c.Args[1-i]
-		if a.Op == Column && a.ID == r.Columns[column] && a.ID != 0 && isKeyValue(other) && SameKeyKind(other.Kind(), r.Table.Columns[column].Type.Kind) {
-			return true, c.Test == Equal
-		}
-	}
-	return false, false
-}
-
-// isKeyValue reports whether any node can compute an expression before it reads rows, as with now() - interval '1 day'.
-func isKeyValue(e *Expr) bool {
-	if e.Op == Column || e.Sub != nil || e.Op == Call && (e.Func.Volatile || e.Func.Local || e.Func.Session) {
-		return false
-	}
-	return !slices.ContainsFunc(e.Args, func(a *Expr) bool { return !isKeyValue(a) })
-}
-
-// SameKeyKind reports whether keys encode the values of two kinds alike, as they do integers of all sizes.
-func SameKeyKind(a, b value.Kind) bool { return a == b || a.Integer() && b.Integer() }
-
-// WithoutWidening returns the operand of a cast of an integer to a wider one, and otherwise e.
-func WithoutWidening(e *Expr) *Expr {
-	if e.Op == Cast && e.Kind().Integer() && e.Args[0].Kind().Integer() && e.Args[0].Kind().CastsImplicitly(e.Kind()) {
-		return e.Args[0]
-	}
-	return e
-}
-
-// ComparedWithArray recognizes column = ANY (array). It returns the position of the column in a scan's table, and the array. For other
-// conditions it returns -1.
-func ComparedWithArray(s *Scan, c *Expr) (column int, array *Expr) {
-	if c.Op != Call || c.Func.Name != function.AnyTest("=", false) || c.Args[1].Kind() != value.Array {
-		return -1, nil
-	}
-	a := WithoutWidening(WithoutRelabels(c.Args[0]))
-	if column = slices.Index(s.Columns, a.ID); a.Op != Column || a.ID == 0 || column < 0 || !SameKeyKind(c.Args[1].Type.Element, a.Kind()) {
-		return -1, nil
-	}
-	return column, c.Args[1]
+	at, by := RestrictionOf(r, c, isKeyValue)
+	return at == column, at == column && by.Points != nil
 }
 
 // scanIndex plans a scan of the index entries of w, with a lookup of their rows in s. It returns a fragment if

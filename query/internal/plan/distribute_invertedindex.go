@@ -91,10 +91,7 @@ func (d *distributor) withTokenSearch(in Rel, cond *Expr) Rel {
 
 // isReadByKey reports whether a condition fixes a unique key, or lists the values of the first column of the primary key.
 func (r *Scan) isReadByKey(cond *Expr) bool {
-	return isKeyLookup(&Filter{r, cond}, nil) || slices.ContainsFunc(Conjuncts(cond), func(c *Expr) bool {
-		_, point := r.boundsColumn(r.Table.Key[0], c)
-		return point
-	})
+	return isKeyLookup(&Filter{r, cond}, nil) || r.rangesOf(r.Table.Key, Conjuncts(cond)).Fixed > 0
 }
 
 // An invertedKey is a column of an inverted index, and its value in terms of a scan's columns.
@@ -171,23 +168,13 @@ func (m *tokenMatcher) searchOperator(c *Expr) *TokenSearch {
 	for i, operator := range searchOperators[c.Func.Name] {
 		indexed, operand := withoutWidening(c.Args[i]), c.Args[1-i]
 		for _, k := range m.keys {
-			if k.column.Supports(indexed.Kind(), operator) && k.expr.Same(indexed) && isSameForAllRows(operand) {
+			if k.column.Supports(indexed.Kind(), operator) && k.expr.Same(indexed) && isKeyValue(operand) {
 				m.computes = m.computes || indexed.Op != Column
 				return &TokenSearch{Op: Call, Column: k.column, Operator: operator, Operand: operand}
 			}
 		}
 	}
 	return nil
-}
-
-// isSameForAllRows reports whether any node can compute an expression once, without a row.
-func isSameForAllRows(e *Expr) bool {
-	same := true
-	e.Walk(func(e *Expr) bool {
-		same = same && e.Op != Column && e.Sub == nil && (e.Op != Call || !e.Func.Volatile && !e.Func.Local && !e.Func.Session)
-		return same
-	})
-	return same
 }
 
 // withoutWidening removes a cast of an array that keeps the tokens of its elements, such as that of varchar(10)[] to text[].

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"math"
+	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -53,32 +54,55 @@ func scanParameterPredicates(s *Scan, conds []*Expr, k *OptimizerInput) (list []
 	if stats == nil || len(stats.Columns) != len(s.Columns) {
 		return nil
 	}
-	for i, id := range s.Columns {
-		c := ParameterPredicate{distribution: &stats.Columns[i], rows: float64(stats.Rows)}
-		for _, x := range conds {
-			if column, array := ComparedWithArray(s, x); column == i && array.Op == Param {
-				c.tests = append(c.tests, parameterBound{param: array.N, kind: array.Type, form: asArray})
-			}
-			if operand, pattern, _ := prefixMatch(x); operand != nil && operand.Op == Column && operand.ID == id && pattern.Op == Param && s.mayOrderBy(operand) {
-				c.tests = append(c.tests, parameterBound{param: pattern.N, kind: pattern.Type, form: asPattern})
-			}
-			if x.Op != Compare || x.Test == NotEqual {
+	byColumn := make([][]parameterBound, len(s.Columns))
+	for _, c := range conds {
+		c, optional := withoutNullGuard(c)
+		column, by := RestrictionOf(s, c, isKeyValue)
+		bounds := slices.Concat(by.Limits, by.Points)
+		if len(bounds) == 0 || len(by.Points) > 1 {
+			continue
+		}
+		b := parameterBound{test: bounds[0].Test}
+		operand := bounds[0].Value
+		switch {
+		case bounds[0].InArray:
+			b.form = asArray
+		case c.Op == Call:
+			if b.form, operand = asPattern, c.Args[1]; !s.mayOrderBy(column) {
 				continue
 			}
-			a, b, test := x.Args[0], x.Args[1], x.Test
-			if a.Op == Param {
-				a, b, test = b, a, test.Mirror()
-			}
-			// An equality only matters if some values are more common than others.
-			if a.Op == Column && a.ID == id && id != 0 && b.Op == Param && (test != Equal || len(c.distribution.Common) > 0) {
-				c.tests = append(c.tests, parameterBound{test: test, param: b.N, kind: b.Type})
-			}
+		case b.test == Equal && !optional && len(stats.Columns[column].Common) == 0: // all values are as common
+			continue
 		}
-		if c.tests != nil {
-			list = append(list, c)
+		if operand.Op == Param {
+			b.param, b.kind = operand.N, operand.Type
+			byColumn[column] = append(byColumn[column], b)
+		}
+	}
+	for i, tests := range byColumn {
+		if tests != nil {
+			list = append(list, ParameterPredicate{distribution: &stats.Columns[i], rows: float64(stats.Rows), tests: tests})
 		}
 	}
 	return list
+}
+
+// withoutNullGuard returns the other branch of a condition such as $1 IS NULL OR a = $1, and true. Otherwise it returns the condition.
+func withoutNullGuard(c *Expr) (_ *Expr, optional bool) {
+	if c.Op == Or && len(c.Args) == 2 {
+		for i, a := range c.Args {
+			if a.Op == IsNull && IsCheapConstant(a.Args[0]) {
+				return c.Args[1-i], true
+			}
+		}
+	}
+	return c, false
+}
+
+// mayOrderBy reports whether the primary key or an index of the table has a column.
+func (r *Scan) mayOrderBy(column int) bool {
+	return slices.Contains(r.Table.Key, column) ||
+		slices.ContainsFunc(r.Table.Indexes, func(x catalog.Index) bool { return !x.Inverted() && slices.Contains(x.Columns, column) })
 }
 
 // Class returns the class of parameter values: the logarithm to base 8 of the selected rows. param returns a

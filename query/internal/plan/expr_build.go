@@ -105,11 +105,15 @@ func Widens(from, to value.Type) bool {
 // operator takes text.
 func WithoutRelabels(e *Expr) *Expr {
 	return e.Rewrite(func(e *Expr) *Expr {
-		if e.Op == Cast && e.Type.Base() == (value.Type{Kind: value.Text}) && e.Args[0].Kind() == value.Text && !e.Args[0].Type.Fixed {
+		if isRelabel(e) {
 			return WithoutRelabels(e.Args[0])
 		}
 		return e
 	})
+}
+
+func isRelabel(e *Expr) bool {
+	return e.Op == Cast && e.Type.Base() == (value.Type{Kind: value.Text}) && e.Args[0].Kind() == value.Text && !e.Args[0].Type.Fixed
 }
 
 // MapElements returns an expression that applies fn to each element of the array list. The result has elements of

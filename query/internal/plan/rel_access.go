@@ -1,8 +1,9 @@
 package plan
 
 import (
-	"github.com/phantomdb/phantomdb/query/catalog"
 	"slices"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
 )
 
 // EachAccess calls visit for each read of a table in a distributed plan, with the ID of its index, which is 0 for the primary key. The
@@ -55,14 +56,9 @@ func (r *Scan) visitAccess(conds []*Expr, visit func(t *catalog.Table, index uin
 		r.Search.eachIndex(func(id uint16) { visit(r.Table, id, false) })
 		return
 	}
-	for _, x := range r.Table.Indexes { // package exec looks up unique keys by itself
-		if !x.Unique || x.Filling || x.Computes() {
-			continue
-		}
-		if _, fixed := r.prefixConditions(x.Columns, conds); fixed == len(x.Columns) {
-			visit(r.Table, x.ID, false)
-			return
-		}
+	if x, _ := UniqueKeysOf(r, conds, isKeyValue); x != nil {
+		visit(r.Table, x.ID, false)
+		return
 	}
 	visit(r.Table, 0, true)
 }
@@ -79,8 +75,8 @@ func MayRejectRows(r Rel) bool {
 		}
 		conds := Conjuncts(r.Cond)
 		areAll := func(columns []int) bool {
-			_, fixed := s.prefixConditions(columns, conds)
-			return fixed == len(conds)
+			k := s.rangesOf(columns, conds)
+			return k.Exact && k.Fixed >= len(conds)
 		}
 		return !areAll(s.Table.Key) && !slices.ContainsFunc(s.Table.Indexes, func(x catalog.Index) bool { return !x.Computes() && areAll(x.Columns) })
 	}

@@ -45,7 +45,8 @@ func (r *Scan) search(conds []*Expr, args []value.Value) (s Search) {
 			continue
 		}
 		for _, c := range conds {
-			if v, known := valueWith(r.equalTo(i, c), args); known {
+			at, by := RestrictionOf(r, c, isKeyValue)
+			if v, known := valueWith(by.EqualTo(), args); at == i && known {
 				s.Columns, s.Values = append(s.Columns, i), append(s.Values, v)
 				break
 			}
