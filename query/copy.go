@@ -3,7 +3,6 @@ package query
 import (
 	"cmp"
 	"context"
-	"math/rand/v2"
 	"slices"
 	"strings"
 
@@ -49,7 +48,6 @@ type Copy struct {
 	bytes      int
 	lines      []int           // the input line of each of rows
 	encoded    [][]value.Value // the batch before rows, if its memory can be used again
-	id         int64           // hidden row id of the first of rows, in a table without a primary key
 	frozenRows *bulk.Writer    // for COPY WITH (FREEZE); nil before its first write
 	load       *bulk.Load      // for another COPY of many rows into an empty table
 	wrote      bool
@@ -82,7 +80,7 @@ func (st *statement) copy(ctx context.Context, s *pgquery.CopyStmt) (*Result, er
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "COPY to or from a file on the server is not supported").
 			With("", "Anyone can COPY to stdout or from stdin. psql's \\copy command also works for anyone.")
 	}
-	c := &Copy{In: s.IsFrom, s: st.session, st: statement{session: st.session}, id: rand.Int64()}
+	c := &Copy{In: s.IsFrom, s: st.session, st: statement{session: st.session}}
 	var err error
 	if c.CopyFormat, err = parseCopyFormat(s.Options, c.In); err != nil {
 		return nil, err

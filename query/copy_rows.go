@@ -185,8 +185,8 @@ func (c *Copy) writeRows(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	id := c.id
-	c.rows, c.bytes, c.id = nil, 0, id+int64(len(rows))
+	id := c.s.engine.runner.ReserveRowIDs(len(rows))
+	c.rows, c.bytes = nil, 0
 	if c.load != nil {
 		return c.sendToLoadWriter(c.load.Rows, rows, id)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/phantomdb/phantomdb/cluster"
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/internal/acl"
@@ -81,6 +82,8 @@ type Engine struct {
 	forgotten hlc.Timestamp // guarded by opening; the latest horizon of the leases of removed databases
 
 	cluster *catalogcache.Cluster
+	// largeShards has the sizes of the large shards that Maintain has last left whole.
+	largeShards atomic.Pointer[map[meta.ShardID]int64]
 
 	// retainedMemory and messageMemory limit the sessionMemory of all sessions.
 	retainedMemory, messageMemory *exec.Memory

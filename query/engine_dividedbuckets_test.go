@@ -69,8 +69,8 @@ func TestStatementsOnDividedBuckets(t *testing.T) {
 		s := w.engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
-			{"create table shop (id int primary key, name text unique)", nil},
-			{"create table item (shop int references shop on delete cascade, id int, kind int, tags int[], body text, primary key (shop, id))", nil},
+			{"create table shop (id int primary key, name text unique) shard by hash (id)", nil},
+			{"create table item (shop int references shop on delete cascade, id int, kind int, tags int[], body text, primary key (shop, id)) shard by hash (shop)", nil},
 			{"create index on item (kind)", nil}, {"create index on item using gin (tags)", nil},
 			{"insert into shop select g, 's' || g from generate_series(1, 2) g", nil},
 			{"insert into item select g % 2 + 1, g, g % 100, array[g % 50, 50 + g % 7], 'x' from generate_series(1, 600) g", nil},

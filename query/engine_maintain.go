@@ -3,13 +3,10 @@ package query
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
-	"sort"
 	"sync"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/advisory"
 	"github.com/phantomdb/phantomdb/query/internal/analyze"
@@ -21,7 +18,7 @@ import (
 
 // Maintain runs background maintenance. The node calls it every few seconds: see Options.Tended. On the
 // leaseholder of the catalog it removes the rows of dropped tables, temporary tables whose session has ended, old notifications, and
-// the unfinished index builds of dead nodes. It also splits the shards that this node leads and that are larger than bytes.
+// the unfinished index builds of dead nodes. It also splits the shards that this node leads before they exceed bytes by much.
 // Before format 4 it does not divide a bucket of a hash-sharded table. Each node removes the gates of table locks that
 // have outlived their holders.
 func (e *Engine) Maintain(ctx context.Context, bytes int64) error {
@@ -38,22 +35,7 @@ func (e *Engine) Maintain(ctx context.Context, bytes int64) error {
 		}
 		e.runner.SweepByRanges(ctx)
 	}
-	for _, h := range list {
-		if h.Bytes(h.Span.Start, h.Span.End) <= bytes {
-			continue
-		}
-		at, err := e.middleKey(ctx, h, e.runner.SupportsFormat(meta.FormatDividedBuckets))
-		if err != nil {
-			return err
-		}
-		if at == "" {
-			continue
-		}
-		if _, err := e.runner.Node.Split(ctx, at); err != nil {
-			return fmt.Errorf("query: shard %d has grown beyond %d bytes: %w", h.Shard, bytes, err)
-		}
-	}
-	return nil
+	return e.splitLargeShards(ctx, list, bytes)
 }
 
 // maintenancePatience is how long Maintain waits for a lock of a client's transaction.
@@ -90,75 +72,6 @@ func (e *Engine) KeepLeases(ctx context.Context) {
 		}
 		return all
 	})
-}
-
-// middleKey returns the key at which a shard can be halved, and "" if there is none. With dividesBuckets that may be inside a hash bucket,
-// if no boundary between buckets will do.
-func (e *Engine) middleKey(ctx context.Context, h txn.LedShard, dividesBuckets bool) (string, error) {
-	var err error
-	at, ok := splitKey(h.Span, h.Bytes, func(group uint32) (ranged bool) {
-		ranged, err = e.isRangeSharded(ctx, group)
-		return ranged
-	})
-	if err == nil && !ok && dividesBuckets {
-		at, ok = splitKey(h.Span, h.Bytes, func(uint32) bool { return true })
-	}
-	if err != nil || !ok {
-		return "", err
-	}
-	return at, nil
-}
-
-// maxSplitKeyBytes bounds the length of split keys. Rows that only differ after so many bytes are not split.
-const maxSplitKeyBytes = 256
-
-// splitKey returns a key that splits a span into halves of about the same size: the start of a bucket, or any key in a
-// group for which isRanged returns true. It returns false if no key leaves at least an eighth on each side. size returns
-// the bytes between two keys.
-func splitKey(span meta.Span, size func(start, end string) int64, isRanged func(group uint32) bool) (string, bool) {
-	total := size(span.Start, span.End)
-	below := func(key string) int64 {
-		if key <= span.Start {
-			return 0
-		}
-		return size(span.Start, key)
-	}
-	key := []byte(nil)
-	for len(key) < maxSplitKeyBytes && below(string(key)) < total*7/16 {
-		// Find the greatest next key byte that leaves at most half of the span's data below the key.
-		next := sort.Search(256, func(b int) bool { return below(string(append(key, byte(b)))) > total/2 })
-		key = append(key, byte(max(next-1, 0)))
-	}
-	at := max(string(key), catalog.BucketStart(0, 0))
-	if group, bucket := catalog.BucketOfPrefix(at); !isRanged(group) {
-		at = catalog.BucketStart(group, bucket)
-		if after := catalog.BucketStart(group, bucket+1); total/2-below(at) > below(after)-total/2 {
-			at = after
-		}
-	}
-	return at, below(at) > total/8 && below(at) < total*7/8 && (span.End == "" || at < span.End)
-}
-
-// isRangeSharded reports whether a group is sharded by range, so that it may be split at any key.
-func (e *Engine) isRangeSharded(ctx context.Context, group uint32) (ranged bool, err error) {
-	err = e.runner.Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
-		root, err := catalog.Owner(ctx, tx, group)
-		if err != nil || root == nil {
-			return err
-		}
-		s, err := root.Load(ctx, tx, e.databaseOf(root).SchemaOfVersion)
-		if errors.Is(err, catalog.ErrDropped) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		for t := range s.AllTables() {
-			ranged = ranged || t.Group.ID == group && t.Group.Method == catalog.Range
-		}
-		return nil
-	})
-	return ranged, err
 }
 
 // abandonDeadBuilds undoes the index and primary key builds whose nodes have died.

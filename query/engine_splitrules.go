@@ -10,7 +10,7 @@ import (
 )
 
 // splitRules implements cluster.SplitRules. Load divides neither the catalog nor a bucket of a table that is not
-// sharded by range.
+// ordered.
 type splitRules struct{ e *Engine }
 
 // Floor implements cluster.SplitRules.
@@ -25,6 +25,9 @@ func (r splitRules) Floor(ctx context.Context, keys []*string) error {
 			continue
 		}
 		group, bucket := catalog.BucketOfPrefix(*key)
+		if bucket >= catalog.OrderedBucket {
+			continue
+		}
 		if _, known := ranged[group]; !known {
 			var err error
 			if ranged[group], err = r.e.isRangeSharded(ctx, group); err != nil {

@@ -31,10 +31,10 @@ func TestTablesSplitByLoad(t *testing.T) {
 		statement func(*rand.Rand) string
 		decision  string
 	}{
-		"default":   {"", row, "split shard"},
-		"range":     {"shard by range", row, "split shard"},
+		"hash":      {"shard by hash (k)", row, "split shard"},
+		"range":     {"", row, "split shard"},
 		"reference": {"shard by reference", row, "one row or bucket"},
-		"read committed": {"", func(r *rand.Rand) string {
+		"read committed": {"shard by hash (k)", func(r *rand.Rand) string {
 			return "begin isolation level read committed;" + row(r) + row(r) + row(r) + row(r) + "select 1; commit"
 		}, "split shard"},
 	} {

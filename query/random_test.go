@@ -57,7 +57,7 @@ func compared(t *testing.T, standard int, round func(i, seed uint64, s *query.Se
 	t.Helper()
 	ask := postgres.Need(t, "jit=off", "statement_timeout=1s").Ask(t)
 	// On one node with a shared shard, statements take the paths for local rows.
-	engines := append(boot(t, 3, 3).engines, boot(t, 1, 0).engines[0])
+	engines := append(boot(t, 3, 3).engines[:2], boot(t, 3, 0).engines[2], boot(t, 1, 0).engines[0])
 	first := harness.Seed()
 	t.Logf("seeds from %d (PHANTOM_SEED)", first)
 	var all random.Counts

@@ -206,14 +206,14 @@ func (st *statement) explainBuckets(q *plannedQuery) string {
 				if f.Scan.Skipped > 0 {
 					fmt.Fprintf(&lines, ", %d groups left out", f.Scan.Skipped)
 				}
-				for _, r := range f.Replicas {
+				for _, r := range slices.Compact(slices.Clone(f.Replicas)) {
 					fmt.Fprintf(&lines, ", on node %d (%s)", r.Node, map[bool]string{true: "leader", false: "follower"}[r.Leads])
 				}
 				switch {
 				case f.Parts == 0:
 					lines.WriteString(", rows were read by the gateway node")
 				case f.Parts > 1:
-					fmt.Fprintf(&lines, ", in %d shards", f.Parts)
+					fmt.Fprintf(&lines, ", in %d parts", f.Parts)
 				}
 				lines.WriteString("\n")
 			}

@@ -10,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/internal/tablelock"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -54,8 +55,8 @@ func (st *statement) compileAndLock(ctx context.Context, tx *txn.Tx) (*compiled,
 		locks := []txn.ObjectLock(nil)
 		if err == nil {
 			locks = p.tableLocks
-		} else if from.schema != nil && st.foreign == nil && !st.session.db.Locks.Gates.IsEmpty() {
-			locks = st.lockOfTarget(from.schema) // the DDL for which the statement would wait may make it valid
+		} else if from.schema != nil && st.foreign == nil && (!st.session.db.Locks.Gates.IsEmpty() || sqlstate.Of(err) == sqlstate.ObjectInUse) {
+			locks = st.lockOfTarget(from.schema) // the DDL for which the statement would wait, or that has just ended, may make it valid
 		}
 		stale, failure := st.useTables(ctx, tx, from.at, locks, p == nil || p.change != nil)
 		// Above READ COMMITTED a snapshot stays once a statement has read from it. The commit then fails if a table has changed.
@@ -260,8 +261,10 @@ func holdVersions(tx *txn.Tx, tables []*catalog.Table) (err error) {
 func ignoreBackfills(tx *txn.Tx, tables []*catalog.Table) {
 	for _, t := range tables {
 		for i := range t.Indexes {
-			for bucket := 0; t.Indexes[i].Filling && !t.Indexes[i].Unique && bucket < t.Group.Buckets; bucket++ {
-				tx.WriteBlindly(t.IndexSpan(bucket, t.Indexes[i].ID))
+			if x := &t.Indexes[i]; x.Filling && !x.Unique {
+				for _, span := range t.IndexSpans(x.ID) {
+					tx.WriteBlindly(span.Start, span.End)
+				}
 			}
 		}
 	}

@@ -96,7 +96,7 @@ func (s *leaseholder) readSpans(l *readView, spans []meta.Span, keys []string, l
 		if errors.Join(err, r.Close()) != nil || found.full || above > l.at {
 			return nil, false
 		}
-		if keys == nil && len(spans) > 1 && len(found.rows) == 0 && s.store.LearnEmpty(spans) != nil {
+		if keys == nil && len(found.rows) == 0 && s.store.LearnEmpty(spans) != nil {
 			return nil, false
 		}
 	}

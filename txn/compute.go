@@ -35,6 +35,9 @@ type Rows struct {
 // Span returns the span of the rows.
 func (r *Rows) Span() (start, end string) { return r.span.Start, r.span.End }
 
+// ShardSpan returns the span of the shard that has the rows.
+func (r *Rows) ShardSpan() meta.Span { return r.replica.Header().Span }
+
 // Store returns the store that has the rows, for programs that cache results: an mvcc.Observer
 // learns of changes. The whole span then counts as read.
 func (r *Rows) Store() *mvcc.Store {

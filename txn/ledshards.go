@@ -1,8 +1,12 @@
 package txn
 
 import (
+	"errors"
+	"slices"
+
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
@@ -16,6 +20,36 @@ type LedShard struct {
 // Bytes returns the approximate size of the keys in [start, end) in the storage engine's files. An
 // empty end means no upper bound.
 func (h *LedShard) Bytes(start, end string) int64 { return h.store.SizeOf(start, end) }
+
+// insertionSample is how many keys InsertionPoint compares at each place.
+const insertionSample = 32
+
+// InsertionPoint returns the key after the last one in [start, end) if keys are inserted there in ascending order: each of the last ones is
+// newer than most of the first ones. Otherwise it returns "".
+func (h *LedShard) InsertionPoint(start, end string) (at string, err error) {
+	r, err := h.store.Reader()
+	if err != nil {
+		return "", err
+	}
+	defer func() { err = errors.Join(err, r.Close()) }()
+	sample := func(from string) (written []hlc.Timestamp, err error) {
+		err = r.Last(from, end, func(key string, v *mvcc.Version) bool {
+			if !v.Deleted {
+				written, at = append(written, v.TS), key+"\x00"
+			}
+			return len(written) < insertionSample
+		})
+		slices.Sort(written)
+		return written, err
+	}
+	tail, errTail := r.TailStart(start, end, insertionSample)
+	first, errFirst := sample(start)
+	last, errLast := sample(tail)
+	if err := errors.Join(errTail, errFirst, errLast); err != nil || len(first) == 0 || len(last) == 0 || last[0] <= first[len(first)/2] {
+		return "", err
+	}
+	return at, nil
+}
 
 // LedShards returns the shards whose lease the client's node holds.
 func (c *Client) LedShards() (list []LedShard) {

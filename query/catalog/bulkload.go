@@ -45,15 +45,10 @@ func (t *Table) WithID(id uint32) (*Table, error) {
 	return to, to.initDerivedFields()
 }
 
-// remnantOfLoad returns the Remnant that records the table ID of a bulk load.
-func remnantOfLoad(t *Table) *Remnant {
-	return &Remnant{Group: t.Group.ID, Table: t.ID, Buckets: t.Group.Buckets}
-}
-
 // ExtendLoad extends the time for which the rows of an unfinished load are kept. The zero time ends the load,
 // and its rows are removed.
 func ExtendLoad(tx *txn.Tx, to *Table, until time.Time) error {
-	r := remnantOfLoad(to)
+	r := remnantOf(to, 0)
 	r.Until = until
 	return r.put(tx)
 }
@@ -86,7 +81,7 @@ func (r *Remnant) ExpireLoad(ctx context.Context, tx *txn.Tx) error {
 // HoldLoad makes a transaction that writes rows of a load fail if the load ends before it commits. It returns an error if
 // the load has ended already.
 func HoldLoad(ctx context.Context, tx *txn.Tx, to *Table) error {
-	r := remnantOfLoad(to)
+	r := remnantOf(to, 0)
 	now, err := r.reload(ctx, tx)
 	if err != nil {
 		return err
@@ -103,7 +98,7 @@ func (s *Schema) AttachLoad(tx *txn.Tx, to *Table) error { return s.nextVersion(
 
 // CommitLoad makes the commit of tx end a load of AttachLoad, and keep its rows. It returns an error if the load has expired.
 func (s *Schema) CommitLoad(ctx context.Context, tx *txn.Tx, to *Table) error {
-	r := remnantOfLoad(to)
+	r := remnantOf(to, 0)
 	if _, err := tx.Lock(ctx, []string{r.key()}, txn.LockOptions{}); err != nil { // the load may have been extended after the snapshot
 		return err
 	}
@@ -144,7 +139,7 @@ func SameDefinition(a, b *Table) bool {
 func (s *Schema) EndLoad(tx *txn.Tx, old, to *Table) (next *Schema, err error) {
 	s.needLock(old, lock.TableExclusive)
 	if err = recordRemnant(tx, old, 0); err == nil {
-		err = remnantOfLoad(to).Forget(tx)
+		err = remnantOf(to, 0).Forget(tx)
 	}
 	if err == nil {
 		err = tx.Delete(s.rootOrFirst().statisticsKey(old))

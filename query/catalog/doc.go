@@ -12,7 +12,8 @@
 //	prefix | group (4) | bucket (2) | table (4) | index (2) | columns, as package row writes them
 //
 // A table that is sharded by range, or not at all, is a group of one bucket, which may be split
-// anywhere.
+// anywhere. That is the default, unless the key begins with a tenant: see [Table.SetAutoSharding]. The indexes of such a table that
+// begin otherwise are in the group's [OrderedBucket].
 //
 // # Databases
 //

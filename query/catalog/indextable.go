@@ -5,8 +5,8 @@ import "slices"
 // EntriesOf returns an index as a table whose rows are the index entries. Its key is the columns of the index, and it also has
 // the columns of the table's primary key.
 //
-// Entries of a unique index are in the bucket of their own columns. Those with a null, and the entries of other indexes, are in
-// the bucket of the row that they point to.
+// Its Group and Shard say where the entries are. If that is not the bucket of their row, those of a hashed unique index are in the bucket of
+// their own columns, unless one is null.
 func (t *Table) EntriesOf(x *Index) *Table {
 	if x.Computes() {
 		t = t.Computed()
@@ -15,10 +15,14 @@ func (t *Table) EntriesOf(x *Index) *Table {
 	c := *t
 	c.storedColumns = 0
 	c.Name, c.Index, c.Owned, c.Indexes, c.missingValues = x.Name, x.ID, t.Key, nil, nil
-	if c.Key = x.Columns; x.Unique {
-		c.Shard = x.Columns
-	} else {
+	if c.Key = x.Columns; !x.Unique {
 		c.Key = slices.Concat(x.Columns, t.Key)
+	}
+	switch t.placementOf(x) {
+	case byColumns:
+		c.Shard = x.Columns
+	case ordered:
+		c.Group, c.Shard = Group{ID: t.Group.ID, Method: Range, Buckets: 1, FirstBucket: OrderedBucket}, nil
 	}
 	return &c
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/row"
-	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -19,7 +18,7 @@ const Prefix = "\x02"
 // appendIndexPrefix appends the prefix of an index's keys in a bucket. Index 0 is the primary key.
 func (t *Table) appendIndexPrefix(b []byte, bucket int, index uint16) []byte {
 	b = binary.BigEndian.AppendUint32(append(b, Prefix...), t.Group.ID)
-	b = binary.BigEndian.AppendUint16(b, uint16(bucket))
+	b = binary.BigEndian.AppendUint16(b, uint16(t.Group.FirstBucket+bucket))
 	b = binary.BigEndian.AppendUint32(b, t.ID)
 	return binary.BigEndian.AppendUint16(b, index)
 }
@@ -73,7 +72,8 @@ func (t *Table) IndexSpan(bucket int, index uint16) (start, end string) {
 	return start, string(t.appendIndexPrefix(buffer[:0], bucket, index+1)) // no index has the highest ID
 }
 
-// Keys returns the key range of the table in a bucket: its rows and the entries of all indexes.
+// Keys returns the key range of the table in a bucket: its rows and the entries of its indexes. A hashed table that is AutoSharded also has
+// keys in OrderedBucket.
 func (t *Table) Keys(bucket int) meta.Span {
 	next := *t
 	next.ID++
@@ -162,30 +162,6 @@ func BucketOfPrefix(key string) (group uint32, bucket int) {
 	return binary.BigEndian.Uint32(whole), int(binary.BigEndian.Uint16(whole[4:]))
 }
 
-// DefaultShardKey returns the columns by which a table is hashed unless its definition names others: the primary key up to its
-// first column that is likely to be an identifier. Such a column usually names the owner of the rows, as in (customer, order). Its
-// rows are then one range in one bucket, beside those of the same owner in other tables. A flag, a small code or a time has too few
-// values, or one busy value, to spread the rows alone.
-func (t *Table) DefaultShardKey() []int {
-	for n, i := range t.Key {
-		if k := t.Columns[i].Type.Kind; k == value.Int4 || k == value.Int8 || k == value.UUID || k == value.Text {
-			return t.Key[: n+1 : n+1]
-		}
-	}
-	return t.Key
-}
-
-// CheckShardKey returns an error if rows cannot be sharded by some columns: they must be part of the primary
-// key.
-func (t *Table) CheckShardKey(columns []int) error {
-	for _, i := range columns {
-		if !slices.Contains(t.Key, i) {
-			return sqlstate.New(sqlstate.InvalidTableDefinition, "the primary key of table %q must have column %q, by which it is sharded", t.Name, t.Columns[i].Name)
-		}
-	}
-	return nil
-}
-
 // An Entry is a key-value pair of a row: the row itself, or an index entry.
 type Entry struct {
 	Key   string
@@ -198,9 +174,8 @@ type Entry struct {
 	Filling bool
 }
 
-// Entries returns the key-value pairs of a row: the row itself at its primary key, and one entry for each index. Entries of
-// unique indexes are in the bucket of the indexed columns, so that duplicates have the same key. All others are in the bucket of
-// the row. If indexes have expressions or conditions, the table must come from Computed.
+// Entries returns the key-value pairs of a row: the row itself at its primary key, and one entry for each index. If
+// indexes have expressions or conditions, the table must come from Computed.
 func (t *Table) Entries(values []value.Value) []Entry {
 	return t.EntriesWith(values, t.AppendRow(nil, values))
 }
@@ -226,7 +201,11 @@ func (t *Table) IndexEntry(x *Index, values []value.Value) Entry {
 	if e.Unique {
 		e.Key = t.UniqueKey(x, values)
 	} else {
-		b := t.appendIndexPrefix(buffer[:0], t.Bucket(values), x.ID)
+		bucket := OrderedBucket
+		if t.placementOf(x) != ordered {
+			bucket = t.Bucket(values)
+		}
+		b := t.appendIndexPrefix(buffer[:0], bucket, x.ID)
 		e.Key = string(appendKeyColumns(appendKeyColumns(b, x.Columns, values), t.Key, values))
 	}
 	var few [4]value.Value
@@ -268,8 +247,14 @@ func AppendInBucket(b []byte, key string, bucket int) []byte {
 // UniqueKey returns the key of a unique index's entry. None of its columns may be null.
 func (t *Table) UniqueKey(x *Index, values []value.Value) string {
 	var buffer [64]byte
-	columns := appendKeyColumns(buffer[:0], x.Columns, values)
-	return string(append(t.appendIndexPrefix(make([]byte, 0, 64), BucketOf(columns, t.Group.Buckets), x.ID), columns...))
+	columns, bucket := appendKeyColumns(buffer[:0], x.Columns, values), OrderedBucket
+	switch t.placementOf(x) {
+	case withRow:
+		bucket = t.Bucket(values)
+	case byColumns:
+		bucket = BucketOf(columns, t.Group.Buckets)
+	}
+	return string(append(t.appendIndexPrefix(make([]byte, 0, 64), bucket, x.ID), columns...))
 }
 
 // Owner returns the key of the row that an index entry points to, given the entry's value.

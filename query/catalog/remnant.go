@@ -20,6 +20,8 @@ const remnantKeys = Home + "remnant/"
 type Remnant struct {
 	Group, Table uint32
 	Buckets      int
+	// Ordered says that the last of the Buckets is OrderedBucket.
+	Ordered bool `json:",omitempty"`
 	// Index is the ID of the dropped index, 0 for a table.
 	Index uint16
 	// Keys is set for a dropped database: one of its key ranges. Table is then the database's ID, and Index the number of the
@@ -52,6 +54,9 @@ func (r *Remnant) put(tx *txn.Tx) error {
 // Span returns its key range in a bucket.
 func (r *Remnant) Span(bucket int) (start, end string) {
 	t := Table{ID: r.Table, Group: Group{ID: r.Group}}
+	if r.Ordered && bucket == r.Buckets-1 {
+		bucket = OrderedBucket
+	}
 	switch {
 	case r.Keys != nil:
 		return r.Keys.Start, r.Keys.End
@@ -75,10 +80,16 @@ func (r *Remnant) Hold(ctx context.Context, tx *txn.Tx) (bool, error) {
 // Forget deletes the remnant's record. The caller must have removed all its keys.
 func (r *Remnant) Forget(tx *txn.Tx) error { return tx.Delete(r.key()) }
 
-// recordRemnant records the remnant of an index, or with index 0 that of a whole table.
-func recordRemnant(tx *txn.Tx, t *Table, index uint16) error {
-	return (&Remnant{Group: t.Group.ID, Table: t.ID, Buckets: t.Group.Buckets, Index: index}).put(tx)
+// remnantOf returns the remnant of an index, or with index 0 that of a whole table.
+func remnantOf(t *Table, index uint16) *Remnant {
+	r := &Remnant{Group: t.Group.ID, Table: t.ID, Buckets: t.Group.Buckets, Index: index, Ordered: t.hasTenants()}
+	if r.Ordered {
+		r.Buckets++
+	}
+	return r
 }
+
+func recordRemnant(tx *txn.Tx, t *Table, index uint16) error { return remnantOf(t, index).put(tx) }
 
 // DropEntries has the entries of an index removed, which the table's definition no longer has.
 func DropEntries(tx *txn.Tx, t *Table, index uint16) error { return recordRemnant(tx, t, index) }

@@ -273,9 +273,11 @@ type Relocation struct {
 
 // appendRelocations appends the relocations for the keys of a table that has other IDs here.
 func appendRelocations(list []Relocation, old, t *Table) []Relocation {
-	for bucket := range old.Group.Buckets {
-		from := old.Keys(bucket)
-		list = append(list, Relocation{Start: from.Start, End: from.End, Strip: tableIDEnd, Prefix: t.Keys(bucket).Start[:tableIDEnd]})
+	from, to := remnantOf(old, 0), remnantOf(t, 0) // which have all keys of a table
+	for bucket := range from.Buckets {
+		start, end := from.Span(bucket)
+		prefix, _ := to.Span(bucket)
+		list = append(list, Relocation{Start: start, End: end, Strip: tableIDEnd, Prefix: prefix[:tableIDEnd]})
 	}
 	return list
 }

@@ -28,6 +28,9 @@ type Table struct {
 	// Group has the table's rows, sharded by the columns Shard.
 	Group Group
 	Shard []int
+	// AutoSharded says that SetAutoSharding has chosen both, and does so again for another primary key. If the table is hashed, its
+	// indexes that do not begin with the shard key are ordered. It needs meta.FormatOrderedTables.
+	AutoSharded bool `json:",omitempty"`
 	// Moving is the target to which the rows are being copied, or nil. The table is read-only while it is set.
 	Moving *Move `json:",omitempty"`
 	// Index is set for a table of index entries: see EntriesOf. It is the ID of the index, and Owned are the columns of the
@@ -204,6 +207,9 @@ type Group struct {
 	Buckets int
 	// Kinds are the kinds of the sharding columns. Only Hash has any.
 	Kinds []value.Kind
+	// FirstBucket is the number that keys have for bucket 0. It is OrderedBucket for the entries of an ordered index of a hashed table,
+	// and otherwise 0.
+	FirstBucket int `json:",omitempty"`
 }
 
 // Copy returns a table whose columns and indexes can be changed.

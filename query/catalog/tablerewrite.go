@@ -9,12 +9,14 @@ import (
 	"github.com/phantomdb/phantomdb/txn/lock"
 )
 
-// A Move says that the rows of a table are being copied to a new primary key. The table is read-only meanwhile.
+// A Move says that the rows of a table are being copied to new keys. The table is read-only meanwhile.
 type Move struct {
 	ID    uint32
 	Group Group
 	// Build is the ID of the Build, 0 in a cluster with older releases.
 	Build uint64 `json:",omitempty"`
+	// AutoSharded is that of the new table.
+	AutoSharded bool `json:",omitempty"`
 }
 
 // BeginMove records that the rows of old will be copied to the definition t, and returns t with new IDs. The caller
@@ -28,7 +30,7 @@ func (s *Schema) BeginMove(tx *txn.Tx, old, t *Table, build uint64) (to *Table, 
 		return nil, err
 	}
 	c := old.Copy()
-	c.Moving = &Move{to.ID, to.Group, build}
+	c.Moving = &Move{to.ID, to.Group, build, to.AutoSharded}
 	if err = abandonMove(tx, old); err == nil {
 		err = next.putTable(tx, c)
 	}
@@ -74,18 +76,21 @@ func (s *Schema) Rekey(ctx context.Context, tx *txn.Tx, old, t *Table) (to *Tabl
 }
 
 // assignNewID returns a copy of t, the new definition of old, with a new ID, because all rows will be rewritten. It keeps
-// its shard key unless the primary key changes. The copy has no move and no missing values.
+// its sharding unless the primary key changes, or SetSharding was called. The copy has no move and no missing values.
 func (s *Schema) assignNewID(old, t *Table) (to *Table, err error) {
 	to = t.successor()
 	to.Moving = nil
 	for i := range to.Columns {
 		to.Columns[i].Former = nil
 	}
-	shard := old.Shard
-	if old.Group.Method == Hash && !slices.Equal(to.Key, old.Key) {
-		shard = to.DefaultShardKey()
+	switch {
+	case to.Group.ID == 0 || slices.Equal(to.Key, old.Key):
+	case to.AutoSharded:
+		to.SetAutoSharding()
+	case to.Group.Method == Hash:
+		to.Shard = to.DefaultShardKey()
 	}
-	return to, s.assignID(to, old.Group.Method, old.Group.Buckets, shard)
+	return to, s.assignID(to, to.Group.Method, to.Group.Buckets, to.Shard)
 }
 
 // AbortMove cancels the move of t, and schedules the removal of the copied rows. The table is writable again.
@@ -103,7 +108,7 @@ func abandonMove(tx *txn.Tx, t *Table) error {
 	if t.Moving == nil {
 		return nil
 	}
-	return recordRemnant(tx, &Table{ID: t.Moving.ID, Group: t.Moving.Group}, 0)
+	return recordRemnant(tx, &Table{ID: t.Moving.ID, Group: t.Moving.Group, AutoSharded: t.Moving.AutoSharded}, 0)
 }
 
 // successor returns a copy of a table that is about to get another ID. It keeps the number, and so the OID by which clients know it.

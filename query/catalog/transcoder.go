@@ -25,8 +25,8 @@ type transcodedColumn struct {
 	write   bool // the new row stores it
 }
 
-// NewTranscoder returns a transcoder from a table without a primary key to the same table with one. It returns nil if the new table has
-// indexes whose entries are computed from whole rows.
+// NewTranscoder returns a transcoder from a table without a primary key to the same table with one. It returns nil for other tables, and if
+// the new one has indexes whose entries are computed from whole rows.
 func NewTranscoder(from, to *Table) *Transcoder {
 	if to.Computes() || len(from.Columns) != len(to.Columns) {
 		return nil

@@ -10,8 +10,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// A short range of an integer key has few possible rows. Looking each of them up in the row cache costs much less than a seek in
-// every bucket.
+// A short range of an integer key has few possible rows. Looking each of them up in the row cache costs less than a seek, and
+// much less than one in every bucket.
 
 // maxDenseKeys is up to how many keys that holds.
 const maxDenseKeys = 256
@@ -22,7 +22,7 @@ type intRange struct {
 	count int
 }
 
-// denseRange returns the values that the condition permits for the primary key of a hashed table, if that is one integer and they
+// denseRange returns the values that the condition permits for the primary key of a table, if that is one integer and they
 // are few. Otherwise the range is empty, also for the entries of an index.
 func (a *accessPath) denseRange(r *run) (intRange, error) {
 	t := a.table
@@ -30,7 +30,7 @@ func (a *accessPath) denseRange(r *run) (intRange, error) {
 	kind := t.Columns[column].Type.Kind
 	limits := a.Ranges[0].Columns[0].Limits
 	if t.Index != 0 || len(t.Key) > 1 || len(a.Ranges) > 1 || len(limits) < 2 || a.Fixed > 0 || a.index != nil || r.input.points != nil ||
-		t.Group.Method != catalog.Hash || kind != value.Int2 && kind != value.Int4 && kind != value.Int8 {
+		kind != value.Int2 && kind != value.Int4 && kind != value.Int8 {
 		return intRange{}, nil
 	}
 	low, high := int64(math.MinInt64), int64(math.MaxInt64)

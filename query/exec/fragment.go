@@ -59,7 +59,15 @@ type request struct {
 	inputs   [][]byte
 	keys     []span // the keys to read; nil: the condition of the fragment determines them
 	report   bool   // whether to report what the operators do
+	// divisible says that the answer may have parts. It needs meta.FormatOrderedTables.
+	divisible bool
 }
+
+// The flags of an encoded request.
+const (
+	flagReport = 1 << iota
+	flagDivisible
+)
 
 func appendLengthPrefixed(b, v []byte) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(v))), v...)
@@ -68,15 +76,18 @@ func appendLengthPrefixed(b, v []byte) []byte {
 // append appends the encoding of the request to b.
 func (q *request) append(b []byte) []byte { return q.appendBucketPart(q.appendCommon(b)) }
 
-// appendCommon encodes the fields that are the same for all buckets: the fragment, now, report and params.
+// appendCommon encodes the fields that are the same for all buckets: the fragment, now, flags and params.
 func (q *request) appendCommon(b []byte) []byte {
 	b = appendLengthPrefixed(binary.LittleEndian.AppendUint64(b, q.name), q.fragment)
 	b = binary.AppendVarint(b, q.now.Int())
+	flags := byte(0)
 	if q.report {
-		b = append(b, 1)
-	} else {
-		b = append(b, 0)
+		flags |= flagReport
 	}
+	if q.divisible {
+		flags |= flagDivisible
+	}
+	b = append(b, flags)
 	params := batch.Batch{Rows: 1}
 	for _, p := range q.params {
 		v := new(batch.Vector)
@@ -127,7 +138,7 @@ func (q *request) parse(b []byte) error {
 	if bad || n <= 0 || n >= len(b) {
 		return errMalformed
 	}
-	q.now, q.report = value.NewTimestamp(now), b[n] == 1
+	q.now, q.report, q.divisible = value.NewTimestamp(now), b[n]&flagReport != 0, b[n]&flagDivisible != 0
 	var err error
 	if b, err = batch.Read(b[n+1:], &q.values); err != nil || q.values.Rows != 1 {
 		return errMalformed
@@ -168,6 +179,7 @@ const (
 	answerError
 	answerTooLarge
 	unknownFragment // the server does not know the fragment's name
+	answerParts     // several answers follow, each after its length: see partRuns
 )
 
 // fragmentName returns the name of an encoded fragment: its hash.
@@ -240,14 +252,10 @@ func (s *Server) Answer(ctx context.Context, rows Source, arg []byte) ([]byte, e
 	return out, nil
 }
 
-// run runs the fragment of a request, and returns the encoded answer. A panic becomes an error. It answers unknownFragment
+// run runs the fragment of a request, and returns the encoded answer. It answers unknownFragment
 // if it lacks the program, and returns errTooLarge if the rows exceed the limit of an answer or the cluster's format.
 func (s *Server) run(ctx context.Context, rows Source, q *request) (out []byte, err error) {
-	defer func() {
-		if d := recover(); d != nil {
-			out, err = nil, s.defects.FromPanic(d, "fragment", q.name)
-		}
-	}()
+	defer s.recoverTo(&err, q)
 	local := localExchangeOf(ctx)
 	p, err := s.program(q.name, q.fragment)
 	if err != nil {
@@ -260,19 +268,42 @@ func (s *Server) run(ctx context.Context, rows Source, q *request) (out []byte, 
 		return []byte{unknownFragment}, nil
 	}
 	in := Input{Params: q.params, Now: q.now, Source: rows, Bucket: q.bucket, Memory: s.memory, received: q.inputs, local: local, points: q.keys}
+	if !q.divisible {
+		return s.runProgram(ctx, p, &in, q)
+	}
+	others := in
+	in.parts = &partRuns{ctx: ctx, run: func(ctx context.Context, part columnPart) ([]byte, error) {
+		in := others
+		in.part = part
+		return s.runProgram(ctx, p, &in, q)
+	}}
+	out, err = s.runProgram(ctx, p, &in, q)
+	return in.parts.finish(out, err, local != nil)
+}
+
+// recoverTo turns a panic into an error. It must be deferred.
+func (s *Server) recoverTo(err *error, q *request) {
+	if d := recover(); d != nil { //nolint:revive // it is the deferred function
+		*err = s.defects.FromPanic(d, "fragment", q.name)
+	}
+}
+
+// runProgram runs the fragment of a request once, and returns an answer with its rows.
+func (s *Server) runProgram(ctx context.Context, p *Program, in *Input, q *request) (out []byte, err error) {
+	defer s.recoverTo(&err, q)
 	out = append(make([]byte, 0, initialAnswerBytes), answerRows)
 	if q.report {
 		in.Report = new(Report)
 	}
 	most := MaxAnswerBytes
-	err = p.Run(ctx, &in, func(b *batch.Batch) error {
+	err = p.Run(ctx, in, func(b *batch.Batch) error {
 		if !in.canSend(b) {
 			return errTooLarge
 		}
 		if out = batch.Append(out, b); len(out) <= most {
 			return nil
 		}
-		if local == nil || !local.reserveAnswer(MaxAnswerBytes) {
+		if in.local == nil || !in.local.reserveAnswer(MaxAnswerBytes) {
 			return errTooLarge
 		}
 		most += MaxAnswerBytes
@@ -283,7 +314,7 @@ func (s *Server) run(ctx context.Context, rows Source, q *request) (out []byte, 
 	}
 	if q.report {
 		// The report follows the rows. Its length comes last.
-		b, err := in.Report.encode(p, rows)
+		b, err := in.Report.encode(p, in.Source)
 		out = append(out, b...)
 		return binary.BigEndian.AppendUint32(out, uint32(len(b))), err
 	}

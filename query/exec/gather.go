@@ -45,6 +45,7 @@ type gatherOp struct {
 	// compileWithInputs compiles the fragment together with its inputs, to run both on this node.
 	compileWithInputs func() (*Program, error)
 	looksUp           bool         // see onlyLooksUp
+	divisible         bool         // see isDivisible
 	pause             atomic.Int32 // see prefetchPause
 }
 
@@ -98,6 +99,7 @@ func (c *compiler) gatherOp(g *plan.Gather, need needs) (*gatherOp, error) {
 	}
 	o.tables = appendTables(g.Input, nil)
 	o.looksUp = len(o.tables) > 1 && onlyLooksUp(g.Input)
+	o.divisible = isDivisible(g, o.tables)
 	f := fragment{g.Input, result}
 	o.encodeFragment = sync.OnceValues(f.encode)
 	o.minFormat = sync.OnceValue(func() uint64 {

@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"slices"
@@ -37,7 +38,7 @@ func (g *gatherIter) planCalls() (calls []Call, buckets []int, err error) {
 		here, err = o.access.search.searchesHere(inner)
 	}
 	var dense intRange
-	if err == nil && len(list) > 1 {
+	if err == nil && len(list) > 0 && !list[0].isKey() {
 		dense, err = o.access.denseRange(inner)
 	}
 	if o.program.recycle(inner); err != nil || here {
@@ -108,6 +109,7 @@ func (o *gatherOp) runFragment(r *run, in *Input, calls []Call, buckets []int) (
 		return nil, err
 	}
 	q, ctx := request{name: fragmentName(code), params: in.Params, now: in.Now, report: in.Report != nil}, r.ctx
+	q.divisible = o.divisible && (in.Format == 0 || in.Format >= meta.FormatOrderedTables)
 	if in.local != nil {
 		q.name, ctx = localName(q.name), context.WithValue(ctx, localKey{}, in.local)
 	}
@@ -152,11 +154,11 @@ func (o *gatherOp) runFragment(r *run, in *Input, calls []Call, buckets []int) (
 		}
 	}
 	if len(again) == 0 {
-		return answers, nil
+		return answers, expandParts(answers)
 	}
 	more, err := r.input.Remote.Ask(r.ctx, again)
 	for i := range more {
 		answers[of[i]] = more[i]
 	}
-	return answers, err
+	return answers, cmp.Or(err, expandParts(answers))
 }

@@ -78,6 +78,9 @@ type Input struct {
 	divided     [][][]byte     // by input and bucket: rows sent to one bucket only; nil: the same for all
 	// points are the sorted keys to read in the only table, if they are known already.
 	points []span
+	// parts lets the scan of a fragment hand rows to further runs, and part has the rows of such a run. Both may be nil.
+	parts *partRuns
+	part  columnPart
 }
 
 // An operator starts to produce its rows.

@@ -139,6 +139,9 @@ func (s *scanIter) next() (*batch.Batch, error) {
 	if s.text != "" {
 		return s.decode()
 	}
+	if part := s.r.input.part; part != nil && s.access != nil {
+		s.access, s.spans, s.columnCursor = nil, nil, part(s.skip)
+	}
 	if s.access != nil {
 		var err error
 		if s.spans, err = s.access.spans(s.r, nil); err != nil {
@@ -298,6 +301,9 @@ func (s *scanIter) columnsOf(at span) cursor {
 	}
 	if back, ok := c.(BackwardColumnar); ok && s.prefersBackward(back, at) {
 		return back.ColumnsBackward(s.table, at.start, at.end, s.columns, s.skip)
+	}
+	if first, divides := s.firstPartOf(at, false); divides {
+		return first
 	}
 	return c.Columns(s.table, at.start, at.end, s.columns, s.skip)
 }

@@ -23,7 +23,10 @@ func (s *scanIter) switchToCachedColumns() cursor {
 	if !ok || s.table.Index != 0 || s.backward != nil || s.onlySpan.end == "" {
 		return nil
 	}
-	next := c.CachedColumns(s.table, s.onlySpan.bucket, s.onlySpan.start, s.onlySpan.end, s.columns, s.skip)
+	next, divides := s.firstPartOf(s.onlySpan, true)
+	if !divides {
+		next = c.CachedColumns(s.table, s.onlySpan.bucket, s.onlySpan.start, s.onlySpan.end, s.columns, s.skip)
+	}
 	if next != nil {
 		s.rows, s.bytes, s.ends = nil, s.bytes[:0], s.ends[:0]
 	}

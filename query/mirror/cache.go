@@ -55,42 +55,63 @@ const rebuildDelay = 10 * time.Second
 // the shard. It builds the mirror if necessary. It returns nil if the rows must be read from the store. skip
 // gets the zone maps of a group of rows, and reports whether to skip the group.
 func (c *Cache) Open(rows *txn.Rows, t *catalog.Table, start, end string, columns []int, skip func([]batch.Zone) bool) func() (*batch.Batch, error) {
-	return c.open(rows, t, start, end, columns, skip, false)
+	return c.snapshotOf(rows, t, start, end, columns, true).open(skip, false)
 }
 
 // OpenBackward is Open with the last group of rows first. Rows within a group keep their order.
 func (c *Cache) OpenBackward(rows *txn.Rows, t *catalog.Table, start, end string, columns []int, skip func([]batch.Zone) bool) func() (*batch.Batch, error) {
-	return c.open(rows, t, start, end, columns, skip, true)
+	return c.snapshotOf(rows, t, start, end, columns, true).open(skip, true)
 }
 
 // OpenKnown is Open for a transaction that may read only a part of the range. It returns nil unless the mirror exists
 // already.
 func (c *Cache) OpenKnown(rows *txn.Rows, t *catalog.Table, start, end string, columns []int, skip func([]batch.Zone) bool) func() (*batch.Batch, error) {
-	if !rows.Complete() {
-		return nil
-	}
-	c.mu.Lock()
-	m := c.use(mirrorKey{rows.Store(), start, end}, t)
-	c.mu.Unlock()
-	if m == nil {
-		return nil
-	}
-	return m.open(rows, columns, skip, false)
+	return c.snapshotOf(rows, t, start, end, columns, false).open(skip, false)
 }
 
-// open implements Open, and with back OpenBackward. It builds the mirror on first use, which may evict others. It returns
-// nil if the rows must be read from the store.
-func (c *Cache) open(rows *txn.Rows, t *catalog.Table, start, end string, columns []int, skip func([]batch.Zone) bool, back bool) func() (*batch.Batch, error) {
-	if !rows.Complete() {
+// A Part opens a cursor of some of a mirror's rows, like Open.
+type Part = func(skip func([]batch.Zone) bool) func() (*batch.Batch, error)
+
+// The number of parts depends only on the rows, so that sums of floats are the same on all machines.
+const maxParts, minPartGroups = 16, 16
+
+// Parts returns the rows of Open, or without build those of OpenKnown, in consecutive parts that goroutines can read concurrently. It
+// returns none if the rows must be read from the store.
+func (c *Cache) Parts(rows *txn.Rows, t *catalog.Table, start, end string, columns []int, build bool) []Part {
+	all := c.snapshotOf(rows, t, start, end, columns, build)
+	if all.m == nil {
 		return nil
 	}
+	parts := make([]Part, min(max(len(all.groups)/minPartGroups, 1), maxParts))
+	for i := range parts {
+		part := all
+		part.groups = all.groups[i*len(all.groups)/len(parts) : (i+1)*len(all.groups)/len(parts)]
+		parts[i] = func(skip func([]batch.Zone) bool) func() (*batch.Batch, error) { return part.open(skip, false) }
+	}
+	return parts
+}
+
+// snapshotOf returns what a transaction sees of a mirror. With build it builds the mirror on first use, which may evict others.
+func (c *Cache) snapshotOf(rows *txn.Rows, t *catalog.Table, start, end string, columns []int, build bool) snapshot {
+	if !rows.Complete() {
+		return snapshot{}
+	}
 	at := mirrorKey{rows.Store(), start, end}
-	m := c.mirrorOf(at, t)
-	m.once.Do(func() {
-		c.evictFor(m)
-		m.build(at.store)
-	})
-	return m.open(rows, columns, skip, back)
+	if build {
+		m := c.mirrorOf(at, t)
+		m.once.Do(func() {
+			c.evictFor(m)
+			m.build(at.store)
+		})
+		return m.snapshotFor(rows, columns)
+	}
+	c.mu.Lock()
+	m := c.use(at, t)
+	c.mu.Unlock()
+	if m == nil {
+		return snapshot{}
+	}
+	return m.snapshotFor(rows, columns)
 }
 
 // use returns the mirror of a range and marks it as read last. It returns nil if there is none, if it must be rebuilt, or if it has

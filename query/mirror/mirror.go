@@ -319,19 +319,27 @@ func (m *mirror) Reset(uint64) {
 	m.abandonForRebuild()
 }
 
-// open returns a cursor of the rows that a transaction sees, nil if the mirror cannot answer. It reports the latest
+// A snapshot is some columns of the rows that are visible at a timestamp. The zero value says that the rows must be read from the store.
+type snapshot struct {
+	m       *mirror
+	at      hlc.Timestamp
+	columns []int
+	groups  []*group
+}
+
+// snapshotFor returns the rows that a transaction sees, if the mirror can answer. It reports the latest
 // version in the uncertainty interval to the transaction. It abandons a mirror that has mostly dead versions.
-func (m *mirror) open(rows *txn.Rows, columns []int, skip func([]batch.Zone) bool, back bool) func() (*batch.Batch, error) {
+func (m *mirror) snapshotFor(rows *txn.Rows, columns []int) snapshot {
 	at, horizon := rows.At()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !m.ready || !m.abandonedAt.IsZero() || at < m.earliest || slices.ContainsFunc(columns, func(c int) bool { return m.large[c] }) {
-		return nil
+		return snapshot{}
 	}
 	m.changesSinceRead = 0
 	if dead := m.versions - m.liveRows; dead > m.liveRows+8*batch.Size {
 		m.abandonForRebuild() // the new mirror has no old versions
-		return nil
+		return snapshot{}
 	}
 	if m.newest > at && horizon > at {
 		latest := hlc.Timestamp(0)
@@ -340,13 +348,16 @@ func (m *mirror) open(rows *txn.Rows, columns []int, skip func([]batch.Zone) boo
 		}
 		rows.ObserveVersion(latest)
 	}
-	return m.read(at, columns, skip, back)
+	return snapshot{m, at, columns, m.groups}
 }
 
-// read returns a cursor of the rows that are visible at a timestamp. The cursor must not be used after it has returned nil.
-// It omits sealed groups for whose zone maps skip returns true. With back it returns the last group first. The caller holds
-// mu.
-func (m *mirror) read(at hlc.Timestamp, columns []int, skip func([]batch.Zone) bool, back bool) func() (*batch.Batch, error) {
+// open returns a cursor of the rows, nil for the zero value. The cursor must not be used after it has returned nil.
+// It omits sealed groups for whose zone maps skip returns true. With back it returns the last group first.
+func (s snapshot) open(skip func([]batch.Zone) bool, back bool) func() (*batch.Batch, error) {
+	if s.m == nil {
+		return nil
+	}
+	columns := s.columns
 	var r *scan
 	if columns != nil { // otherwise the caller only wants zone maps: it stops early, and would never give the buffers back
 		r, _ = scanPool.Get().(*scan)
@@ -356,7 +367,7 @@ func (m *mirror) read(at hlc.Timestamp, columns []int, skip func([]batch.Zone) b
 		r.nextFunc = r.next
 	}
 	stats.MirrorScans.Add(1)
-	r.m, r.at, r.columns, r.skip, r.groups, r.backward = m, at, columns, skip, m.groups, back
+	r.m, r.at, r.columns, r.skip, r.groups, r.backward = s.m, s.at, columns, skip, s.groups, back
 	if more := len(columns) - len(r.unpacked); more > 0 {
 		r.unpacked, r.shared = append(r.unpacked, make([]batch.Vector, more)...), make([]batch.Vector, len(columns))
 	}
@@ -453,5 +464,5 @@ func Sealed(t *catalog.Table, rows iter.Seq2[string, []byte], size int, columns 
 	if err := m.addSealedGroup(decoder); err != nil {
 		return nil, err
 	}
-	return m.read(0, columns, skip, false), nil
+	return snapshot{m, 0, columns, m.groups}.open(skip, false), nil
 }

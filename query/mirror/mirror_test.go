@@ -93,7 +93,7 @@ func TestMirrorAtPastTimestamps(t *testing.T) {
 		at := 1 + hlc.Timestamp(rng.Int64N(int64(now)))
 		low := rng.Int64N(int64(now))
 		high, skipped := low+rng.Int64N(500), 0
-		next := m.read(at, []int{0, 1, 2}, func(zones []batch.Zone) bool {
+		next := snapshot{m, at, []int{0, 1, 2}, m.groups}.open(func(zones []batch.Zone) bool {
 			none := zones[1].Low.Int() > high || zones[1].High.Int() < low
 			if none {
 				skipped++

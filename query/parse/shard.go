@@ -11,19 +11,20 @@ import (
 // MaxBuckets is the maximum number of hash buckets of a table.
 const MaxBuckets = 4_096
 
-// A ShardClause is the SHARD BY clause of a CREATE TABLE.
+// A ShardClause is the SHARD BY clause of a CREATE TABLE or an ALTER TABLE.
 type ShardClause struct {
-	// By is "hash", "range" or "reference", or empty if the statement has no such clause.
+	// By is "hash", "range", "reference" or "default", or empty if the statement has no such clause.
 	By      string
 	Columns []string
 	Buckets int // 0: not specified
 }
 
 // CutShardClause parses the SHARD BY clause at the end of a CREATE TABLE, and returns the statement without it, because
-// PostgreSQL's grammar does not have it. It returns a statement without the clause unchanged.
+// PostgreSQL's grammar does not have it. In an ALTER TABLE it leaves a subcommand without effect in its place. It returns a statement
+// without the clause unchanged.
 func CutShardClause(sql string) (string, ShardClause, error) {
 	var d ShardClause
-	if !strings.Contains(sql, ")") { // most short statements
+	if !mentionsShard(sql) {
 		return sql, d, nil
 	}
 	words := tokenize(sql)
@@ -34,7 +35,8 @@ func CutShardClause(sql string) (string, ShardClause, error) {
 			break
 		}
 	}
-	if len(words) < 2 || at < 0 || !strings.EqualFold(words[0].text, "create") || words[at-1].text != ")" {
+	alters := at > 2 && strings.EqualFold(words[0].text, "alter") && strings.EqualFold(words[1].text, "table")
+	if !alters && (at < 1 || !strings.EqualFold(words[0].text, "create") || words[at-1].text != ")") {
 		return sql, d, nil
 	}
 	p := shardParser{words[at+2:]}
@@ -45,7 +47,20 @@ func CutShardClause(sql string) (string, ShardClause, error) {
 		}
 		return "", d, sqlstate.New(sqlstate.SyntaxError, "syntax error at or near %s in SHARD BY: expected %s", found, expected).At(Position(sql, position))
 	}
+	if alters {
+		return sql[:words[at].start] + " SET WITHOUT OIDS", d, nil
+	}
 	return sql[:words[at].start], d, nil
+}
+
+// mentionsShard reports whether a statement has the letters of SHARD, in any case. That is far cheaper than to tokenize it.
+func mentionsShard(sql string) bool {
+	for i := 0; i+len("shard") <= len(sql); i++ {
+		if sql[i]|' ' == 's' && sql[i+1]|' ' == 'h' && strings.EqualFold(sql[i:i+len("shard")], "shard") {
+			return true
+		}
+	}
+	return false
 }
 
 // A shardParser parses the words after SHARD BY. After a syntax error its methods return what they expected; otherwise "".
@@ -68,8 +83,8 @@ func (p *shardParser) next() string {
 
 // parse parses the method and its arguments into d.
 func (p *shardParser) parse(d *ShardClause) (expected string) {
-	if !slices.Contains([]string{"hash", "range", "reference"}, strings.ToLower(p.peek())) {
-		return "HASH, RANGE or REFERENCE"
+	if !slices.Contains([]string{"hash", "range", "reference", "default"}, strings.ToLower(p.peek())) {
+		return "HASH, RANGE, REFERENCE or DEFAULT"
 	}
 	if d.By = strings.ToLower(p.next()); d.By == "hash" {
 		if expected := p.parseHash(d); expected != "" {

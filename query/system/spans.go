@@ -19,12 +19,7 @@ func SpansOf(s *catalog.Schema, oid int64, size string) (spans []meta.Span, ok b
 	if o == nil {
 		return nil, false
 	}
-	add := func(t *catalog.Table, index uint16) {
-		for bucket := range t.Group.Buckets {
-			start, end := t.IndexSpan(bucket, index)
-			spans = append(spans, meta.Span{Start: start, End: end})
-		}
-	}
+	add := func(t *catalog.Table, index uint16) { spans = append(spans, t.IndexSpans(index)...) }
 	for _, t := range w.tables {
 		if o.index != nil && o.index.of == t && !o.index.primary && size != function.IndexesSize {
 			add(t.Table, o.index.number)

@@ -159,7 +159,7 @@ func (r *Reader) newestOrSpan(owner rowcache.Owner, batches uint64, key string) 
 	return v, ok, err
 }
 
-// A probe of a hashed table's index reads a short span in each bucket. While the table is being filled, or at the end of an index, these
+// A probe of an index reads a short span, or one in each bucket. While the table is being filled, or at the end of an index, these
 // are in the same empty spans each time.
 
 // KnowsEmpty reports whether the store is known to have no version in some bounded spans. It costs no read.

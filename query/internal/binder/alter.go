@@ -354,12 +354,12 @@ func (b *binder) dropPrimary(a *Alteration, cascade bool) error {
 	return nil
 }
 
-// refuseWhileMoving returns an error if the table's rows are being moved to a new primary key.
+// refuseWhileMoving returns an error if the table's rows are being moved to new keys.
 func refuseWhileMoving(t *catalog.Table) error {
 	if t.Moving == nil {
 		return nil
 	}
-	return sqlstate.New(sqlstate.ObjectInUse, "table %q cannot be changed while its primary key is being built", t.Name).
+	return sqlstate.New(sqlstate.ObjectInUse, "table %q cannot be changed while its rows are being moved to a new primary key or sharding", t.Name).
 		With("", "If the session that began it has ended, run the same ALTER TABLE again.")
 }
 

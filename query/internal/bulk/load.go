@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -288,7 +287,7 @@ func Insert(ctx context.Context, r *runner.Runner, db *catalogcache.Database, sq
 
 // writeAll passes the rows of an INSERT to the load's writer, and returns their number.
 func (l *Load) writeAll(changed *rowwriter.ChangedRows) (n int, err error) {
-	t, id := l.target, rand.Int64()
+	t := l.target
 	l.Rows.statistics.expect(len(changed.Rows))
 	var chunk [][]value.Value
 	err = changed.EachChunk(func(rows [][]value.Value) error {
@@ -296,8 +295,8 @@ func (l *Load) writeAll(changed *rowwriter.ChangedRows) (n int, err error) {
 		for _, row := range rows {
 			chunk = append(chunk, row[:len(t.Columns)])
 		}
-		rowwriter.NumberRows(t, chunk, id)
-		id, n = id+int64(len(chunk)), n+len(chunk)
+		rowwriter.NumberRows(t, chunk, l.Rows.runner.ReserveRowIDs(len(chunk)))
+		n += len(chunk)
 		return l.Rows.Write(chunk)
 	})
 	return n, err

@@ -28,8 +28,8 @@ var levels = []string{"serializable", "read committed"}
 //	go test ./query/internal/costs -budget.update
 func TestBudgets(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // a node starts a worker for each processor
-	defer func(random func() int64) { runner.FirstRowID = random }(runner.FirstRowID)
-	runner.FirstRowID = func() int64 { return 1 << 61 } // only one node of a cluster has clients
+	defer func(usual func(uint64) int64) { runner.FirstRowID = usual }(runner.FirstRowID)
+	runner.FirstRowID = func(uint64) int64 { return 1 << 61 } // only one node of a cluster has clients
 	file := budget.Open(t, budgetFile)
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint("nodes=", nodes), func(t *testing.T) {

@@ -85,9 +85,9 @@ func caseName(op *operation, place, level string) string {
 // countRoundTrips counts all operations at all places and levels. A part of them would meet other row IDs, and so other shards.
 func countRoundTrips(t *testing.T) roundTrips {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	defer func(random func() int64) { runner.FirstRowID = random }(runner.FirstRowID)
+	defer func(usual func(uint64) int64) { runner.FirstRowID = usual }(runner.FirstRowID)
 	first := int64(1 << 61)
-	runner.FirstRowID = func() int64 { first += 1 << 40; return first }
+	runner.FirstRowID = func(uint64) int64 { first += 1 << 40; return first }
 	all, operations := roundTrips{}, readOperations(t)
 	for buckets, nodes := range []map[string][]int{{"leaseholder": {0}, "other": {2}}, {"spread": {0, 1, 2}}} {
 		synctest.Test(t, func(t *testing.T) {

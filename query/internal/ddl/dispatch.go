@@ -45,8 +45,8 @@ func (ch *Change) dispatch(ctx context.Context, command string) (filled int, err
 		err = ch.withNamedLocks(ctx, ch.dropIndexConcurrently)
 	case ownerToRole(n) != nil:
 		err = ch.changeTables(ctx, ch.catalogChange(ctx))
-	case ch.addsPrimaryKey():
-		err = ch.withNamedLocks(ctx, ch.addPrimaryKey)
+	case ch.onlyMovesRows():
+		err = ch.withNamedLocks(ctx, ch.moveRows)
 	case n.GetAlterTableStmt() != nil:
 		err = ch.alterTable(ctx)
 	case n.GetCreateFunctionStmt() != nil:

@@ -7,6 +7,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -51,15 +52,18 @@ func (ch *Change) endOldWriters(ctx context.Context, table *catalog.Table, also 
 // after a new writer. F1 prevents that with a further step, in which all writers delete entries but none adds them.
 func (ch *Change) deleteStaleEntries(ctx context.Context, namespace string, x catalog.Index) error {
 	b := &backfill{change: ch, x: x, namespace: namespace}
-	for bucket, from := 0, ""; b.table == nil || bucket < b.table.Group.Buckets; {
+	var spans []meta.Span
+	for bucket, from := 0, ""; b.table == nil || bucket < len(spans); {
 		var page, stale []txn.Row
 		var t *catalog.Table
 		err := ch.Runner.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) (err error) {
 			if t, err = b.tableBeingFilled(ctx, tx); t == nil || err != nil {
 				return err
 			}
-			start, end := t.IndexSpan(bucket, x.ID)
-			if page, err = tx.Scan(ctx, max(start, from), end, maxRecheckRows); err == nil {
+			if spans == nil {
+				spans = t.IndexSpans(x.ID)
+			}
+			if page, err = tx.Scan(ctx, max(spans[bucket].Start, from), spans[bucket].End, maxRecheckRows); err == nil {
 				stale, err = staleEntries(ctx, tx, t, x, page)
 			}
 			return err

@@ -3,7 +3,6 @@ package ddl
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -50,13 +49,15 @@ func (ch *Change) alterTableIn(ctx context.Context, tx *txn.Tx, schema *catalog.
 	if a, err = binder.BindAlter(schema.WithLocale(ch.locale()), ch.sql, s); err != nil {
 		return a, err
 	}
-	for _, text := range a.Skipped {
-		ch.noticeSkipped("%s", text)
-	}
-	if a.Table == nil {
+	if ch.noticeAllSkipped(a); a.Table == nil {
 		return a, nil
 	}
-	if a.Rewrites && ch.Host.Tx() == nil {
+	old := schema.Table(a.Table.QualifiedName())
+	moves, err := ch.reshard(old, a.Table)
+	if err != nil {
+		return nil, err
+	}
+	if a.Rewrites = a.Rewrites || moves; a.Rewrites && ch.Host.Tx() == nil {
 		return nil, errRewrite
 	}
 	if err := ch.requireColumnFormat(a.Table.Columns); err != nil {
@@ -68,7 +69,6 @@ func (ch *Change) alterTableIn(ctx context.Context, tx *txn.Tx, schema *catalog.
 	if err := ch.permitValidation(ctx, schema, a); err != nil {
 		return nil, err
 	}
-	old := schema.Table(a.Table.QualifiedName())
 	if err := ch.requireDefaultFormat(schema, old, a.Table); err != nil {
 		return nil, err
 	}
@@ -86,10 +86,17 @@ func (ch *Change) alterTableIn(ctx context.Context, tx *txn.Tx, schema *catalog.
 		return nil, err
 	}
 	old = schema.Table(old.QualifiedName())
-	if a.Rewrites || !slices.Equal(a.Table.Key, old.Key) { // outside a transaction block, addPrimaryKey adds a key
+	if a.Rewrites || !slices.Equal(a.Table.Key, old.Key) { // outside a transaction block, moveRows adds a key
 		return a, ch.rewriteTable(ctx, tx, schema, old, a)
 	}
 	return a, ch.alterInPlace(ctx, tx, schema, old, a)
+}
+
+// noticeAllSkipped adds the notices of an alteration's IF EXISTS and IF NOT EXISTS.
+func (ch *Change) noticeAllSkipped(a *binder.Alteration) {
+	for _, text := range a.Skipped {
+		ch.noticeSkipped("%s", text)
+	}
 }
 
 // alterInPlace applies an alteration that needs no rewrite of the table's rows. It checks new NOT NULL columns, sets the missing
@@ -253,10 +260,10 @@ func (ch *Change) rewriteTable(ctx context.Context, tx *txn.Tx, schema *catalog.
 	if err != nil {
 		return err
 	}
-	if err := ch.Runner.CreateGroupShards(ctx, target.Group, ch.Runner.IsSplit(old.Group)); err != nil {
+	if err := ch.createShards(ctx, target, old); err != nil {
 		return err
 	}
-	id, unconstrained := rand.Int64(), rowwriter.WithoutConstraints(target)
+	unconstrained := rowwriter.WithoutConstraints(target)
 	err = changed.EachChunk(func(rows [][]value.Value) error {
 		for _, values := range rows {
 			for i, c := range target.Columns {
@@ -265,8 +272,7 @@ func (ch *Change) rewriteTable(ctx context.Context, tx *txn.Tx, schema *catalog.
 				}
 			}
 		}
-		id += int64(len(rows))
-		return rowwriter.New(ch.Runner).PutRows(ctx, tx, unconstrained, rows, a.NewKey, id, nil)
+		return rowwriter.New(ch.Runner).PutRows(ctx, tx, unconstrained, rows, a.NewKey, ch.Runner.ReserveRowIDs(len(rows)), nil)
 	})
 	if err != nil {
 		return sqlerror.AsDuplicateRows(err)

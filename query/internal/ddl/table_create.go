@@ -8,7 +8,6 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
-	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -43,15 +42,7 @@ func (ch *Change) createTable(ctx context.Context) error {
 	if t == nil || err != nil && !runner.IsAmbiguous(err) {
 		return err
 	}
-	return errors.Join(err, ch.Runner.CreateGroupShards(ctx, t.Group, ch.shardBy.Buckets+ch.Runner.Buckets > 0))
-}
-
-// defaultBuckets is the default number of buckets of a table, and so the most shards that it can grow to.
-const defaultBuckets = 16
-
-// bucketsOfTable returns the number of buckets of the new table.
-func (ch *Change) bucketsOfTable() int {
-	return cmp.Or(ch.shardBy.Buckets, ch.Runner.Buckets, defaultBuckets)
+	return errors.Join(err, ch.createShards(ctx, t, nil))
 }
 
 // createTableIn adds the table of CREATE TABLE and its sequences to the catalog in tx, without creating shards. With
@@ -73,29 +64,8 @@ func (ch *Change) createTableIn(tx *txn.Tx, schema *catalog.Schema) (*catalog.Ta
 	if schema, err = ch.createColumnSequences(tx, schema, t, sequences); err != nil {
 		return nil, err
 	}
-	method, buckets, shard := catalog.Hash, ch.bucketsOfTable(), t.DefaultShardKey()
-	switch ch.shardBy.By {
-	case "range":
-		method, shard = catalog.Range, nil
-	case "reference":
-		method, shard = catalog.Reference, nil
-	case "hash":
-		shard = nil
-		for _, name := range ch.shardBy.Columns {
-			i := t.Column(name)
-			if i < 0 {
-				return nil, sqlstate.New(sqlstate.UndefinedColumn, "column %q named in SHARD BY does not exist", name)
-			}
-			shard = append(shard, i)
-		}
-		if err := t.CheckShardKey(shard); err != nil {
-			return nil, err
-		}
-	}
 	if err := cmp.Or(ch.requireConstraintFormat(t), ch.requireDefaultFormat(schema, nil, t)); err != nil {
 		return nil, err
 	}
-	t.Access = ch.newAccess(schema, catalog.TableObject, t.SchemaName())
-	created, _, err := schema.Create(tx, t, method, buckets, shard)
-	return created, err
+	return ch.createSharded(tx, schema, t)
 }

@@ -49,11 +49,10 @@ func (ch *Change) createTableAs(ctx context.Context, schema *catalog.Schema, s *
 		return 0, runner.ErrBeforeUpgrade("materialized views are", "")
 	}
 	t.View = nil
-	t.Access = ch.newAccess(schema, catalog.TableObject, t.SchemaName())
-	if t, _, err = schema.Create(ch.Host.Tx(), t, catalog.Hash, ch.bucketsOfTable(), t.Key); err != nil {
+	if t, err = ch.createSharded(ch.Host.Tx(), schema, t); err != nil {
 		return 0, err
 	}
-	if err := ch.Runner.CreateGroupShards(ctx, t.Group, ch.Runner.Buckets > 0); err != nil {
+	if err := ch.createShards(ctx, t, nil); err != nil {
 		return 0, err
 	}
 	if err := ch.lockForFill(ctx, t.QualifiedName(), view); err != nil {

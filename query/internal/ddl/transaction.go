@@ -25,7 +25,7 @@ func (ch *Change) changeSchemaInBlock(ctx context.Context) error {
 	case n.GetCreateStmt() != nil:
 		var t *catalog.Table
 		if t, err = ch.createTableIn(ch.Host.Tx(), schema); err == nil {
-			err = ch.Runner.CreateGroupShards(ctx, t.Group, ch.shardBy.Buckets+ch.Runner.Buckets > 0) // the transaction may write rows next
+			err = ch.createShards(ctx, t, nil) // the transaction may write rows next
 		}
 	case n.GetIndexStmt() != nil:
 		err = ch.createIndexInBlock(ctx, schema)

@@ -148,7 +148,7 @@ func (d *distributor) indexCandidate(s *Scan, x *catalog.Index, conds []*Expr) (
 		}
 		x = s.Table.IndexByID(x.ID)
 	}
-	w = &indexPath{scan: s, entries: s.Table.EntriesOf(x), colocated: !x.Unique && hasEntriesWithRows(d.divided, s.Table)}
+	w = &indexPath{scan: s, entries: s.Table.EntriesOf(x), colocated: hasEntriesWithRows(d.divided, s.Table, x)}
 	w.covering = len(x.Expressions) == 0 && s.coveredBy(w.entries)
 	w.ranges = s.rangesOf(w.entries.Key, conds)
 	w.conds, w.fixed = w.ranges.Conds, w.ranges.Fixed
@@ -174,7 +174,7 @@ func (d *distributor) indexPays(w *indexPath, x *catalog.Index, from Rel) bool {
 		costPerRow += costFetch
 	}
 	matches := d.rows(addFilter(from, withPrefixRanges(w.conds)))
-	seeks := s.Table.Group.Buckets
+	seeks := w.entries.Group.Buckets
 	if w.colocated && !slices.ContainsFunc(s.Table.Shard, func(i int) bool { return !slices.Contains(w.entries.Key[:equal], i) }) {
 		seeks = 1
 	}
@@ -238,7 +238,7 @@ func (d *distributor) scanIndex(s *Scan, w *indexPath) (Rel, *fragment) {
 	rows.Given = len(keys)
 	j := &Lookup{Join: Join{Left: left, Right: rows, On: sameKey}, Keys: keys, Columns: s.Outputs()}
 	if !w.colocated {
-		j.Left, j.Right = &Gather{Input: j.Left, Group: s.Table.Group}, &Gather{Input: rows, Group: s.Table.Group}
+		j.Left, j.Right = &Gather{Input: j.Left, Group: w.entries.Group}, &Gather{Input: rows, Group: s.Table.Group}
 		return j, nil
 	}
 	_, f := d.distribute(s)

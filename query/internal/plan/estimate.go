@@ -44,9 +44,9 @@ type dividedGroups = map[uint32][]uint32
 // hasWholeBuckets reports whether each bucket of a table's group is in one shard.
 func hasWholeBuckets(divided dividedGroups, t *catalog.Table) bool { return divided[t.Group.ID] == nil }
 
-// hasEntriesWithRows reports whether the entries of a table's indexes, apart from unique ones, are in the shards of their rows.
-func hasEntriesWithRows(divided dividedGroups, t *catalog.Table) bool {
-	return t.Group.Method != catalog.Range && !slices.Contains(divided[t.Group.ID], t.ID)
+// hasEntriesWithRows reports whether the entries of an index are in the shards of their rows.
+func hasEntriesWithRows(divided dividedGroups, t *catalog.Table, x *catalog.Index) bool {
+	return t.HasEntriesWithRows(x) && !slices.Contains(divided[t.Group.ID], t.ID)
 }
 
 // Defaults without statistics. defaultDistinct and defaultRange are PostgreSQL's, so that plans are similar.

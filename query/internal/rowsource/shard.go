@@ -1,8 +1,10 @@
 package rowsource
 
 import (
+	"cmp"
 	"context"
 
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
@@ -36,13 +38,36 @@ func (s shardSource) ColumnsBackward(t *catalog.Table, start, end string, column
 }
 
 // CachedColumns returns an iterator over the batches of a bucket from its columnar mirror. It returns nil if the
-// mirror does not exist yet, or if the replica lacks a part of [start, end). It implements exec.PartialColumnar.
+// mirror does not exist yet, or see mirroredSpan. It implements exec.PartialColumnar.
 func (s shardSource) CachedColumns(t *catalog.Table, bucket int, start, end string, columns []int, skip func([]batch.Zone) bool) func() (*batch.Batch, error) {
-	if from, to := s.rows.Span(); s.mirrors == nil || start < from || end > to {
-		return nil // the replica only has a part of the bucket
+	start, end, ok := s.mirroredSpan(t, bucket, start, end)
+	if !ok {
+		return nil
 	}
-	first, bucketEnd := t.Span(bucket)
-	return s.mirrors.OpenKnown(s.rows, t, first, bucketEnd, columns, skip)
+	return s.mirrors.OpenKnown(s.rows, t, start, end, columns, skip)
+}
+
+// mirroredSpan returns the keys of the mirror that has the shard's rows in [start, end): all that the shard has of the bucket. It returns
+// false if the call is only for some of those rows, as after a merge of shards. Another call then gets the others.
+func (s shardSource) mirroredSpan(t *catalog.Table, bucket int, start, end string) (first, last string, ok bool) {
+	first, last = t.Span(bucket)
+	shard := s.rows.ShardSpan()
+	first, last = max(first, shard.Start), min(last, cmp.Or(shard.End, last))
+	from, to := s.rows.Span()
+	return first, last, s.mirrors != nil && max(start, first) >= from && min(end, last) <= to
+}
+
+// ColumnParts returns the rows of Columns, or with cached those of CachedColumns, in parts for several goroutines. t has one bucket.
+func (s shardSource) ColumnParts(t *catalog.Table, at meta.Span, columns []int, cached bool) []mirror.Part {
+	from, to := s.rows.Span()
+	start, end, ok := max(at.Start, from), min(at.End, to), s.mirrors != nil
+	if cached {
+		start, end, ok = s.mirroredSpan(t, 0, at.Start, at.End)
+	}
+	if !ok {
+		return nil
+	}
+	return s.mirrors.Parts(s.rows, t, start, end, columns, !cached)
 }
 
 // Replica returns the node of the replica, and whether it leads its shard. It implements exec.ReplicaSource.

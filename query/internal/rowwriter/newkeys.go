@@ -43,7 +43,7 @@ func checkNewKeys(ctx context.Context, tx *txn.Tx, t *catalog.Table, keys []stri
 	var ids, named []string
 	for _, key := range keys {
 		if hasHiddenKey(t) && t.Has(key) {
-			ids = append(ids, key) // a random row id, which no other transaction inserts
+			ids = append(ids, key) // a new row id, which no other transaction inserts
 		} else {
 			named = append(named, key)
 		}

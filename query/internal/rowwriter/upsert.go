@@ -124,8 +124,7 @@ func ConflictingKey(ctx context.Context, s rowStore, t *catalog.Table, keys []in
 func PrefetchConflicts(ctx context.Context, tx *txn.Tx, t *catalog.Table, arbiters []int, rows [][]value.Value, updates bool) (int, error) {
 	const maxKeys = 512
 	first, _ := t.Span(0)
-	_, last := t.Span(t.Group.Buckets - 1)
-	if len(rows) == 1 || tx.LeadsKeys(first, last) {
+	if len(rows) == 1 || tx.LeadsKeys(first, t.Keys(t.Group.Buckets-1).End) {
 		return len(rows), nil
 	}
 	rows = rows[:min(len(rows), max(maxKeys/(1+len(t.Indexes)), 1))]

@@ -263,7 +263,7 @@ func (w Writer) newRowIDs(c *binder.Change, n int) int64 {
 	if c.Old || !slices.ContainsFunc(c.Table.Columns, func(c catalog.Column) bool { return c.Hidden }) {
 		return 0
 	}
-	return w.runner.RowIDs.Reserve(n)
+	return w.runner.ReserveRowIDs(n)
 }
 
 // NumberRows sets the hidden row ids of new rows in a table without a primary key, consecutively from id on.

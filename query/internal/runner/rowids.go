@@ -2,22 +2,32 @@ package runner
 
 import (
 	"math/rand/v2"
-	"sync/atomic"
+	"time"
 )
 
-// RowIDs is a node's source of hidden row ids, for tables without a primary key. They count up from a random start. So new
-// rows fall into spans that the store knows to be empty, and their keys need no search. The zero value is ready.
-// It is safe for concurrent use.
-type RowIDs struct{ next atomic.Int64 }
+// A hidden row id, the key of a table without a primary key, is the node's number followed by a counter. So the rows of one node are in the
+// order of their insertion, and new ones fall into a span that the store knows to be empty. The counter starts at the time, in units so
+// small that no process reserves ids as fast: the node's next process continues above them.
+const (
+	rowIDCounterBits     = 53 // 35 years from rowIDEpoch on. Then the ids of a node start low again, where they have left gaps
+	rowIDsPerMicrosecond = 8
+)
 
-// FirstRowID draws the start of a node's row ids. They decide the buckets of rows, so tests that count costs replace it.
-var FirstRowID = func() int64 { return 1 + rand.Int64N(1<<62) }
+var rowIDEpoch = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// Reserve returns the first of n consecutive ids. Other nodes and earlier runs are very unlikely to have used them, but the
-// caller must still check.
-func (r *RowIDs) Reserve(n int) int64 {
-	if r.next.Load() == 0 {
-		r.next.CompareAndSwap(0, FirstRowID())
+// FirstRowID returns the first row id of a node's process. It decides the buckets of rows, so tests that count costs replace it.
+var FirstRowID = func(node uint64) int64 {
+	if node >= 1<<(63-rowIDCounterBits)-1 {
+		return 1 + rand.Int64N(1<<62)
 	}
-	return r.next.Add(int64(n)) - int64(n)
+	return 1 + int64(node)<<rowIDCounterBits + time.Since(rowIDEpoch).Microseconds()*rowIDsPerMicrosecond&(1<<rowIDCounterBits-1)
+}
+
+// ReserveRowIDs returns the first of n consecutive row ids. Other nodes and earlier processes are very unlikely to have used them, but the
+// caller must still check.
+func (r *Runner) ReserveRowIDs(n int) int64 {
+	if r.nextRowID.Load() == 0 {
+		r.nextRowID.CompareAndSwap(0, FirstRowID(uint64(r.Node.ID())))
+	}
+	return r.nextRowID.Add(int64(n)) - int64(n)
 }

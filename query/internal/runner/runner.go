@@ -22,7 +22,6 @@ type Runner struct {
 	Buckets int
 	// Maintained is true if the node removes the rows of dropped tables in the background.
 	Maintained bool
-	RowIDs     RowIDs
 
 	// Memory limits the rows and values of all running statements. One statement may use StatementBytes of it.
 	Memory                      *exec.Memory
@@ -36,6 +35,7 @@ type Runner struct {
 	// Loads has the statistics of the node's latest bulk loads.
 	Loads RecentLoads
 
+	nextRowID       atomic.Int64 // see ReserveRowIDs
 	hasCatalogShard atomic.Bool
 	sweptDrops      atomic.Uint64 // the timestamp of the latest drop that SweepByRanges has seen
 	// covered is the last meta.State.Placed for which EnsureShards had nothing to do, 0 if there is none.

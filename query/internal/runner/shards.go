@@ -104,7 +104,7 @@ func (r *Runner) DividedGroups() (divided map[uint32][]uint32) {
 		start := shard.Span.Start
 		group, bucket := catalog.BucketOfPrefix(max(start, catalog.Prefix))
 		inBucket, ok := strings.CutPrefix(start, catalog.BucketStart(group, bucket))
-		if !ok || inBucket == "" {
+		if !ok || inBucket == "" || bucket >= catalog.OrderedBucket {
 			continue
 		}
 		if divided == nil {

@@ -162,7 +162,9 @@ func describeShard(sh *meta.Shard, name func(group uint32) string) string {
 			last--
 		}
 		return fmt.Sprintf("rows of %s to %s", name(group), name(last))
-	case start > catalog.BucketStart(group, bucket) || end > catalog.BucketStart(last, endBucket):
+	case bucket >= catalog.OrderedBucket:
+		return "indexes of " + name(group)
+	case endBucket >= catalog.OrderedBucket || start > catalog.BucketStart(group, bucket) || end > catalog.BucketStart(last, endBucket):
 		return "some rows of " + name(group)
 	case last > group && bucket == 0:
 		return "rows of " + name(group)

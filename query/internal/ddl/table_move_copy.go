@@ -66,8 +66,11 @@ func (ch *Change) copyRows(ctx context.Context, old, target *catalog.Table) erro
 	return sqlerror.AsDuplicatePrimaryKey(err, target)
 }
 
-// withNewKey converts the statistics of old to those of target, the same table with a primary key.
+// withNewKey converts the statistics of old to those of target, the same table with other keys.
 func withNewKey(s *catalog.Statistics, old, target *catalog.Table) *catalog.Statistics {
+	if slices.Equal(old.Key, target.Key) {
+		return s
+	}
 	s.Columns[old.Key[0]] = catalog.Distribution{Nulls: 1}
 	if len(target.Key) == 1 {
 		s.Columns[target.Key[0]].Distinct = s.Rows

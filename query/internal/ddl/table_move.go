@@ -14,34 +14,43 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// Rows are stored by their primary key, so adding one moves all rows. First the catalog notes the destination and makes the table
+// Rows are stored by their primary key, so adding one, like another sharding, moves all rows. First the catalog notes the destination and makes the table
 // read-only; each commit checks its schema, so no write is missed. Then the rows are copied in batches, and the copies become the
 // table. If the session's node dies, the table stays read-only until query.Engine.Maintain undoes the build, or until the same
 // statement runs again.
 
-// addsPrimaryKey reports whether the statement gives a table a primary key without USING INDEX, and does nothing else.
-func (ch *Change) addsPrimaryKey() bool {
+// onlyMovesRows reports whether the statement does nothing but change a table's sharding, or give it a primary key without USING INDEX.
+func (ch *Change) onlyMovesRows() bool {
 	return len(ch.node.GetAlterTableStmt().GetCmds()) == 1 && slices.ContainsFunc(ch.node.GetAlterTableStmt().GetCmds(), func(n *pgquery.Node) bool {
 		c := n.GetAlterTableCmd()
 		key := c.Def.GetConstraint()
-		return c.Subtype == pgquery.AlterTableType_AT_AddConstraint && key.Contype == pgquery.ConstrType_CONSTR_PRIMARY && key.Indexname == ""
+		return ch.shardBy.By != "" || c.Subtype == pgquery.AlterTableType_AT_AddConstraint && key.Contype == pgquery.ConstrType_CONSTR_PRIMARY && key.Indexname == ""
 	})
 }
 
-// addPrimaryKey runs an ALTER TABLE that adds a primary key to a table with rows. It makes the table read-only, copies
+// moveRows runs an ALTER TABLE that onlyMovesRows. It makes the table read-only, copies
 // the rows under their new keys, and switches to the copies. After an error it undoes the move, even if ctx has ended.
-func (ch *Change) addPrimaryKey(ctx context.Context) error {
+func (ch *Change) moveRows(ctx context.Context) error {
 	var old, target *catalog.Table
 	var build uint64
-	perBucket := false
 	s := ch.node.GetAlterTableStmt()
 	err := ch.changeSchema(ctx, func(tx *txn.Tx, schema *catalog.Schema) error {
 		a, err := binder.BindAlter(schema.WithLocale(ch.locale()), ch.sql, s)
-		if target = nil; err != nil || a.Table == nil {
+		if target, ch.notices = nil, nil; err != nil {
 			return err
 		}
+		if ch.noticeAllSkipped(a); a.Table == nil {
+			return nil
+		}
 		old = schema.Table(a.Table.QualifiedName())
-		perBucket = ch.Runner.IsSplit(old.Group)
+		moves, err := ch.reshard(old, a.Table)
+		if err != nil {
+			return err
+		}
+		if !moves && ch.shardBy.By != "" { // only whether it is AutoSharded can differ
+			_, err = schema.Alter(tx, old, a.Table)
+			return err
+		}
 		if build, err = ch.beginBuild(tx, schema); err == nil {
 			target, err = schema.BeginMove(tx, old, a.Table, build)
 		}
@@ -51,7 +60,7 @@ func (ch *Change) addPrimaryKey(ctx context.Context) error {
 		return err
 	}
 	// Also after the change was undone: the catalog still refers to the copies there.
-	err = errors.Join(err, ch.Runner.CreateGroupShards(ctx, target.Group, perBucket))
+	err = errors.Join(err, ch.createShards(ctx, target, old))
 	if err == nil {
 		err = ch.copyRows(ctx, old, target)
 	}
@@ -86,7 +95,7 @@ func (ch *Change) addPrimaryKey(ctx context.Context) error {
 func tableBeingMoved(schema *catalog.Schema, target *catalog.Table) (*catalog.Table, error) {
 	old := schema.Table(target.QualifiedName())
 	if old == nil || old.Moving == nil || old.Moving.ID != target.ID {
-		return nil, sqlstate.New(sqlstate.ObjectInUse, "table %q was changed while its primary key was being built", target.Name)
+		return nil, sqlstate.New(sqlstate.ObjectInUse, "table %q was changed while its rows were being moved", target.Name)
 	}
 	return old, nil
 }
