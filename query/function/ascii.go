@@ -5,6 +5,7 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+	"unsafe"
 
 	"github.com/phantomdb/phantomdb/query/internal/regex"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -47,6 +48,39 @@ func compileRegexp(ctx context.Context, pattern, letters string) (*regex.Regex, 
 		return regex.CachedASCII(pattern, letters)
 	}
 	return regex.Cached(pattern, letters)
+}
+
+func isASCII(s string) bool {
+	var all byte
+	for i := range len(s) {
+		all |= s[i]
+	}
+	return all < utf8.RuneSelf
+}
+
+// appendOtherCase appends an ASCII text in which the letters of one case have the other one. first is 'a' or 'A'. It has no branch for a
+// byte, unlike strings.ToUpper, which mispredicts many for letters among digits.
+func appendOtherCase(b []byte, s string, first byte) []byte {
+	b = append(b, s...)
+	changed := b[len(b)-len(s):]
+	for i, c := range changed {
+		changed[i] = c ^ byte((int(c-first)-26)>>8)&('a'^'A')
+	}
+	return b
+}
+
+// caseFunction returns a function that changes the case of ASCII texts by appendOtherCase, and that of others by general.
+func caseFunction(first byte, general func(string) string) func(string) string {
+	return func(s string) string {
+		if !isASCII(s) {
+			return general(s)
+		}
+		if !strings.ContainsFunc(s, func(r rune) bool { return byte(r)-first < 26 }) {
+			return s
+		}
+		b := appendOtherCase(make([]byte, 0, len(s)), s, first)
+		return unsafe.String(unsafe.SliceData(b), len(b))
+	}
 }
 
 // foldCase converts a text to lower case for the variant that runs.

@@ -3,7 +3,11 @@ package function
 import (
 	"context"
 	"strings"
+	"sync/atomic"
 	"unicode/utf8"
+	"unsafe"
+
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -163,27 +167,72 @@ func (p *part) matchesSuffix(s string) bool {
 // character.
 func like(fold bool) func(context.Context, args) (value.Value, error) {
 	return func(ctx context.Context, a args) (value.Value, error) {
-		poller := interrupt.NewPoller(ctx)
-		s, pattern := a[0].Text(), a[1].Text()
+		source := patternSource{text: a[1].Text(), escape: `\`, fold: fold, ascii: fold && isASCIIOnly(ctx)}
 		if len(a) > 2 {
-			var err error
-			if pattern, err = convertEscape(pattern, a[2].Text()); err != nil {
-				return value.Value{}, err
-			}
+			source.escape = a[2].Text()
 		}
-		if fold {
-			s, pattern = foldCase(ctx, s), foldCase(ctx, pattern)
-		}
-		p, err := NewPattern(pattern, '\\')
+		p, err := source.parse(ctx)
 		if err != nil {
-			// A pattern that ends in an escape is only an error if the text matches up to there and has more characters.
-			if p, _ = NewPattern(strings.TrimSuffix(pattern, `\`)+"_%", '\\'); !p.match(&poller, s) {
-				return value.NewBool(false), nil
-			}
 			return value.Value{}, err
 		}
-		return value.NewBool(p.match(&poller, s)), nil
+		s, poller := a[0].Text(), interrupt.NewPoller(ctx)
+		var buffer [128]byte
+		if fold && len(s) <= len(buffer) && isASCII(s) {
+			s = unsafe.String(&buffer[0], len(appendOtherCase(buffer[:0], s, 'A')))
+		} else if fold {
+			s = foldCase(ctx, s)
+		}
+		matches := p.match(&poller, s)
+		if matches && p.unfinished != nil {
+			return value.Value{}, p.unfinished
+		}
+		return value.NewBool(matches), nil
 	}
+}
+
+// A patternSource is a pattern of LIKE with all that decides its meaning.
+type patternSource struct {
+	text, escape string
+	fold, ascii  bool
+}
+
+// A parsedPattern is an entry of recentPatterns.
+type parsedPattern struct {
+	*Pattern
+	source patternSource
+	// unfinished is the error of a pattern that ends in an escape. It only counts if a text matches up to there and has more characters,
+	// which Pattern then tests.
+	unfinished error
+}
+
+// recentPatterns is a direct-mapped cache. A pattern is usually the same for all rows, and to parse it takes longer than to match it.
+var recentPatterns [64]atomic.Pointer[parsedPattern]
+
+// maxCachedPatternBytes bounds the memory of recentPatterns, which no statement accounts for.
+const maxCachedPatternBytes = 1 << 10
+
+// parse returns the pattern, from recentPatterns if it is there.
+func (s patternSource) parse(ctx context.Context) (*parsedPattern, error) {
+	slot := &recentPatterns[xxhash.Sum64String(s.text)%uint64(len(recentPatterns))]
+	if p := slot.Load(); p != nil && p.source == s {
+		return p, nil
+	}
+	text, err := convertEscape(s.text, s.escape)
+	if err != nil {
+		return nil, err
+	}
+	if s.fold {
+		text = foldCase(ctx, text)
+	}
+	p := new(parsedPattern)
+	if p.Pattern, err = NewPattern(text, '\\'); err != nil {
+		p.Pattern, _ = NewPattern(strings.TrimSuffix(text, `\`)+"_%", '\\')
+		p.unfinished = err // which callers may add to, so they do not share it
+	} else if len(s.text) <= maxCachedPatternBytes {
+		p.source = patternSource{strings.Clone(s.text), strings.Clone(s.escape), s.fold, s.ascii} // they may be parts of long strings
+		slot.Store(p)
+	}
+	return p, nil
 }
 
 // likeBytes implements LIKE for bytea, in which each byte is a character.
