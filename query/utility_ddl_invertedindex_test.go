@@ -186,7 +186,7 @@ func TestInvertedIndexReadsFewRows(t *testing.T) {
 				`tags @> array['t5']`:                                   1,
 				`tags @> (select tags from t where id = 5)`:             1,
 				`to_tsvector('english', body) @@ 'cat & w123:* & !dog'`: 11,
-				`doc @> '{"a": 7}' or doc @> '{"b": 8}'`:                map[bool]int{true: 110, false: 3000}[sharding == ""], // the session's node gives up sooner
+				`doc @> '{"a": 7}' or doc @> '{"b": 8}'`:                110,
 				`doc @> '{}'`:                                           3000,
 				`doc ? 'all' and id + 0 = 1`:                            3000,
 			} {

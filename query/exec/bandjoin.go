@@ -9,7 +9,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
-	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // A join without an equality would test all pairs of rows. If its condition orders integers or times of the two sides, as with BETWEEN
@@ -44,7 +43,7 @@ func (c *compiler) compileBand(cond *plan.Expr, left, right *layout) (*band, err
 	}
 	var b band
 	for _, e := range plan.Conjuncts(cond) {
-		if e.Op != plan.Compare || e.Test == plan.Equal || e.Test == plan.NotEqual || plan.ContainsSubquery(e) || !comparesAsIntegers(e) {
+		if e.Op != plan.Compare || e.Test == plan.Equal || e.Test == plan.NotEqual || plan.ContainsSubquery(e) || !plan.ComparesAsIntegers(e) {
 			continue
 		}
 		l, r, leftIsLess := e.Args[0], e.Args[1], e.Test == plan.Less || e.Test == plan.LessEqual
@@ -72,12 +71,6 @@ func (c *compiler) compileBand(cond *plan.Expr, left, right *layout) (*band, err
 		return nil, nil
 	}
 	return new(b), nil
-}
-
-// comparesAsIntegers reports whether the operands of a comparison are ordered as the integers that vectors store.
-func comparesAsIntegers(e *plan.Expr) bool {
-	k := e.Args[0].Kind()
-	return plan.SameKeyKind(k, e.Args[1].Kind()) && (k.Integer() || k == value.Date || k == value.Time || k == value.Timestamp || k == value.TimestampTZ)
 }
 
 // readsOnly reports whether an expression refers to columns, and a layout has all of them.

@@ -167,6 +167,8 @@ func (c *compiler) operator(r plan.Rel, need needs) (operator, layout, error) {
 		return c.join(r, need)
 	case *plan.Lookup:
 		return c.lookup(r, need)
+	case *plan.Probe:
+		return c.probe(r, need)
 	case *plan.Aggregate:
 		return c.aggregate(r, need)
 	case *plan.Partial:

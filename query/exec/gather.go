@@ -194,7 +194,7 @@ func drivingScan(r plan.Rel) (*plan.Scan, *plan.Expr) {
 // appendTables appends the tables that an operator reads in a fragment, with the entries of the inverted indexes that it searches.
 func appendTables(r plan.Rel, list []*catalog.Table) []*catalog.Table {
 	if s, ok := r.(*plan.Scan); ok {
-		if s.Search != nil && isColocated(s.Table) {
+		if s.Search != nil {
 			for _, id := range s.Search.Indexes() {
 				list = append(list, s.Table.EntriesOf(s.Table.IndexByID(id)))
 			}

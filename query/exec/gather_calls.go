@@ -14,7 +14,7 @@ import (
 const maxPointReads = 16
 
 // planCalls returns the calls to make, and their buckets. There are none if the fragment is to run on this node: a node
-// does not know its format, only this node can search its inverted index, or it reads only a few rows. In the last case it may set
+// does not know its format, or it reads only a few rows. In the last case it may set
 // g.input.points to these keys.
 func (g *gatherIter) planCalls() (calls []Call, buckets []int, err error) {
 	o, r, in := g.gatherOp, g.r, &g.input
@@ -33,15 +33,15 @@ func (g *gatherIter) planCalls() (calls []Call, buckets []int, err error) {
 	inner := o.program.begin(r.ctx, in, nil)
 	inner.parent = r
 	list, err := o.access.spans(inner, g.ownSpan[:0])
-	here := false
-	if err == nil {
-		here, err = o.access.search.searchesHere(inner)
+	if err == nil && o.searchesFirst(in) {
+		list, err = o.access.search.searchFirst(inner, list)
+		in.points, single = list, true
 	}
 	var dense intRange
 	if err == nil && len(list) > 0 && !list[0].isKey() {
 		dense, err = o.access.denseRange(inner)
 	}
-	if o.program.recycle(inner); err != nil || here {
+	if o.program.recycle(inner); err != nil {
 		return nil, nil, err
 	}
 	points := 0
@@ -68,7 +68,7 @@ func (g *gatherIter) planCalls() (calls []Call, buckets []int, err error) {
 		if n == 0 || buckets[n-1] != s.bucket {
 			c := o.bucketCall(s.bucket)
 			if single {
-				c.Start, c.End = s.start, s.end
+				c.Start, c.End, c.Whole = s.start, s.end, o.Whole
 			}
 			calls, buckets = append(calls, c), append(buckets, s.bucket)
 		} else if single {

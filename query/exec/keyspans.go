@@ -267,6 +267,7 @@ func (b *spanBuilder) finish() ([]span, error) {
 	if len(b.located) > 0 || list == nil {
 		list = mergeSpans(append(b.located, list...))
 	}
+	b.located, b.everywhere = list, nil // for another call
 	return list, b.canceled
 }
 

@@ -77,15 +77,15 @@ func (c *compiler) lateral(j *plan.Join, need needs) (operator, layout, error) {
 	p := joinOp{kind: j.Kind, inputIndex: -1}
 	l, err := c.compilePairs(&p, j.On, need, &ofLeft, &ofRight)
 	return func(r *run) cursor {
-		pairs := newJoinProbe(&p, r, rowByRow(left(r)))
+		pairs := newJoinProbe(&p, r, inSmallBatches(left(r), 1))
 		pairs.lateralMemory.r = r
 		pairs.lateral = func(b *batch.Batch) error { return pairs.runRight(q, b) }
 		return pairs.next
 	}, l, err
 }
 
-// rowByRow returns the rows of a cursor one at a time.
-func rowByRow(next cursor) cursor {
+// inSmallBatches returns the rows of a cursor at most n at a time.
+func inSmallBatches(next cursor, n int) cursor {
 	var of *batch.Batch
 	var rows []int32
 	out := batch.Batch{Some: true}
@@ -97,8 +97,8 @@ func rowByRow(next cursor) cursor {
 			}
 			rows = of.SelectedRows()
 		}
-		out.Rows, out.Columns, out.Pick = of.Rows, of.Columns, rows[:1]
-		rows = rows[1:]
+		out.Rows, out.Columns, out.Pick = of.Rows, of.Columns, rows[:min(n, len(rows))]
+		rows = rows[len(out.Pick):]
 		return &out, nil
 	}
 }

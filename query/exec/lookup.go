@@ -2,6 +2,7 @@ package exec
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
@@ -11,11 +12,16 @@ import (
 // lookupRows is how many rows of the left side are collected before the right side is read.
 const lookupRows = batch.Size
 
+// tokenLookupRows replaces plan.PairedLookupRows for the operators of inverted indexes, which take longer to test a pair.
+const tokenLookupRows = 16
+
 // A lookupOp is a join that reads the rows of its right side by their keys (an index nested-loop
 // join).
 type lookupOp struct {
-	left      operator
+	left operator
+	// keys are the ranges of plan.Lookup.Keys, unless it has probes.
 	keys      keyRanges
+	probes    []probeOp
 	batchRows int // of the left side, for one read of the right side
 	// pairs joins the collected rows, which it receives, with the rows read.
 	pairs       *Program
@@ -28,13 +34,23 @@ func (c *compiler) lookup(j *plan.Lookup, need needs) (operator, layout, error) 
 	if err != nil {
 		return nil, ofLeft, err
 	}
-	table := j.Scan().Table
 	o := &lookupOp{left: left, batchRows: lookupRows}
-	if c.singleRows != nil && plan.CallsBelow(j.Left) != 0 {
-		o.batchRows = 1
+	if j.Keys != nil {
+		table := j.Scan().Table
+		o.keys, err = c.keyRanges(table, plan.PrefixRange(len(table.Key), j.Keys), &ofLeft)
+	} else {
+		o.probes, err = c.probeOps(plan.ProbesOf(j), &ofLeft)
 	}
-	if o.keys, err = c.keyRanges(table, plan.PrefixRange(len(table.Key), j.Keys), &ofLeft); err != nil {
+	switch {
+	case err != nil:
 		return nil, ofLeft, err
+	case c.singleRows != nil && plan.CallsBelow(j.Left) != 0:
+		o.batchRows = 1
+	case j.Keys != nil || !plan.TestsAllPairs(&j.Join):
+	case slices.ContainsFunc(o.probes, func(p probeOp) bool { return p.queries != nil }):
+		o.batchRows = tokenLookupRows
+	default:
+		o.batchRows = plan.PairedLookupRows
 	}
 	in := &plan.Received{Columns: ofLeft.ids}
 	for _, k := range ofLeft.kinds {
@@ -55,6 +71,9 @@ func (c *compiler) lookup(j *plan.Lookup, need needs) (operator, layout, error) 
 	c.rels = append(c.rels, o.pairs.rels...)
 	return func(r *run) cursor {
 		l := &lookupIter{lookupOp: o, r: r, left: left(r)}
+		if o.batchRows > 1 && o.batchRows < lookupRows {
+			l.left = inSmallBatches(l.left, o.batchRows)
+		}
 		return l.next
 	}, layout{result, o.pairs.kinds}, nil
 }
@@ -91,9 +110,10 @@ func (l *lookupIter) next() (*batch.Batch, error) {
 
 // nextBatch reads about lookupRows rows of the left side, and starts their join with the rows at their keys. It sets
 // l.matches to the result, unless no rows are left.
-func (l *lookupIter) nextBatch() error {
+func (l *lookupIter) nextBatch() (err error) {
 	var rows []byte
 	keys := spanBuilder{keyRanges: &l.keys, r: l.r, located: []span{}}
+	probes := beginProbes(l.probes, l.r)
 	for n := 0; n < l.batchRows && len(rows) < batchBytes; {
 		b, err := l.left()
 		if err != nil {
@@ -108,6 +128,12 @@ func (l *lookupIter) nextBatch() error {
 		}
 		n += b.Len()
 		rows = batch.Append(rows, b)
+		for i := range probes {
+			probes[i].add(b)
+		}
+		if probes != nil {
+			continue
+		}
 		if err := keys.add(b, b.SelectedRows()); err != nil {
 			return err
 		}
@@ -115,13 +141,13 @@ func (l *lookupIter) nextBatch() error {
 	if rows == nil {
 		return nil
 	}
-	list, err := keys.finish()
-	if err != nil {
-		return err
-	}
 	in := *l.r.input
-	in.received, in.local, in.points = [][]byte{rows}, nil, list
-	l.inner = l.pairs.begin(l.r.ctx, &in, nil)
+	if in.received, in.local, in.points = [][]byte{rows}, nil, nil; probes == nil {
+		if in.points, err = keys.finish(); err != nil {
+			return err
+		}
+	}
+	l.inner = l.pairs.begin(withProbes(l.r.ctx, probes), &in, nil)
 	if l.inner.parent = l.r; l.r.counts != nil {
 		l.inner.counts = l.r.counts[l.reportIndex:]
 	}

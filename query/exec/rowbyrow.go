@@ -43,7 +43,7 @@ func (c *compiler) paced(r plan.Rel, op operator, l *layout, reportIndex int) op
 	return op
 }
 
-// singleRows returns the rows of an operator in batches of one. Unlike rowByRow it copies them, because expressions reset vectors as
+// singleRows returns the rows of an operator in batches of one. Unlike inSmallBatches it copies them, because expressions reset vectors as
 // long as the batch.
 func singleRows(in operator) operator {
 	return func(r *run) cursor {

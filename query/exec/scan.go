@@ -229,7 +229,7 @@ func (s *scanIter) readRows() error {
 // openNextSpan removes the first of s.spans, and sets one of s.rows, s.columnCursor and s.backward to read it.
 func (s *scanIter) openNextSpan() (err error) {
 	// No more than the batch has room for, because reading can lock a row.
-	if s.prefetched <= 0 && len(s.spans) > 1 && !s.stopsEarly() {
+	if s.prefetched <= 0 && len(s.spans) > 1 && !s.stopsEarly() && s.search == nil {
 		if s.prefetched, err = s.r.prefetchKeys(s.spans, s.size-len(s.ends)/2); err != nil {
 			return err
 		}

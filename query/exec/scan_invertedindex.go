@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/inverted"
@@ -11,12 +12,10 @@ import (
 )
 
 // A scan with a plan.TokenSearch searches the inverted indexes of each bucket, and fetches the rows that it finds in key order. The
-// filter above it is the recheck. The entries are in the bucket of their rows, so the search is part of the fragment. Only a table that
-// is sharded by range can have them in another shard: the session's node searches it.
+// filter above it is the recheck. The entries follow the rows of their bucket, so the search is part of the fragment while one shard has
+// both. Once an ordered table has been split, the session's node reads the posting lists, and sends the keys with the fragment.
 
 const (
-	// remoteFetchCost is how many times as long the session's node takes to fetch a row as a replica, relative to their scans.
-	remoteFetchCost = 8
 	// foundKeyBytes is about the memory of a key that a search has read.
 	foundKeyBytes = 48
 )
@@ -28,11 +27,19 @@ type LockingSource interface {
 	GetUnlocked(ctx context.Context, key string) (data []byte, there bool, err error)
 }
 
+// A spanSource is a Source that has only the keys of a span.
+type spanSource interface{ Span() (start, end string) }
+
+// A shardLocator is a Remote that knows where shards end.
+type shardLocator interface{ InOneShard(start, end string) bool }
+
 // A tokenSearch is a compiled plan.TokenSearch of a table.
 type tokenSearch struct {
-	table   *catalog.Table
-	query   func(r *run) *inverted.Query
+	table *catalog.Table
+	// queries returns the queries whose rows it unites.
+	queries func(r *run) ([]*inverted.Query, error)
 	maxRows int
+	indexes []uint16
 }
 
 // tokenSearch compiles the search of a scan. It returns nil if there is none.
@@ -40,53 +47,81 @@ func (c *compiler) tokenSearch(s *plan.Scan) (*tokenSearch, error) {
 	if s.Search == nil {
 		return nil, nil
 	}
-	query, err := c.tokenQuery(s.Search)
-	return &tokenSearch{s.Table, query, s.MaxFound}, err
+	search := &tokenSearch{table: s.Table, maxRows: s.MaxFound, indexes: s.Search.Indexes()}
+	if s.Search.Op == plan.Param {
+		search.queries = func(r *run) ([]*inverted.Query, error) {
+			return inverted.DecodeQueries(r.input.Params[s.Search.Operand.N-1].Text())
+		}
+		return search, nil
+	}
+	query, err := c.tokenQuery(s.Search, &layout{})
+	search.queries = func(r *run) ([]*inverted.Query, error) { return query(r, &oneRow, batch.All(1)), nil }
+	return search, err
 }
 
-// tokenQuery compiles a search into a function that evaluates its operands.
-func (c *compiler) tokenQuery(s *plan.TokenSearch) (_ func(r *run) *inverted.Query, err error) {
+// A tokenQuery returns the query for each of some rows.
+type tokenQuery func(r *run, b *batch.Batch, rows []int32) []*inverted.Query
+
+// tokenQuery compiles a search whose operands are computed for rows with a layout.
+func (c *compiler) tokenQuery(s *plan.TokenSearch, l *layout) (_ tokenQuery, err error) {
 	if s.Op == plan.Call {
-		operand, err := c.expr(s.Operand, &layout{})
-		return func(r *run) *inverted.Query {
-			v, err := operand.eval(r, &oneRow, batch.All(1))
-			if err != nil {
-				return nil // the filter reports it, if it needs the operand for a row
+		operand, err := c.expr(s.Operand, l)
+		return func(r *run, b *batch.Batch, rows []int32) []*inverted.Query {
+			list := make([]*inverted.Query, len(rows))
+			if v, err := operand.eval(r, b, rows); err == nil { // or the recheck reports it, if it needs the operand for a row
+				for n, i := range rows {
+					list[n] = s.Column.Query(s.Operator, v.Value(int(i)))
+				}
 			}
-			return s.Column.Query(s.Operator, v.Value(0))
+			return list
 		}, err
 	}
-	parts := make([]func(*run) *inverted.Query, len(s.Args))
+	parts := make([]tokenQuery, len(s.Args))
 	for i, a := range s.Args {
-		if parts[i], err = c.tokenQuery(a); err != nil {
+		if parts[i], err = c.tokenQuery(a, l); err != nil {
 			return nil, err
 		}
 	}
-	return func(r *run) *inverted.Query {
-		list := make([]*inverted.Query, len(parts))
+	combine := inverted.And
+	if s.Op == plan.Or {
+		combine = inverted.Or
+	}
+	return func(r *run, b *batch.Batch, rows []int32) []*inverted.Query {
+		operands := make([]*inverted.Query, len(rows)*len(parts))
 		for i, part := range parts {
-			list[i] = part(r)
+			for n, q := range part(r, b, rows) {
+				operands[n*len(parts)+i] = q
+			}
 		}
-		if s.Op == plan.Or {
-			return inverted.Or(list...)
+		list := make([]*inverted.Query, len(rows))
+		for n := range list {
+			list[n] = combine(operands[n*len(parts):][:len(parts)]...)
 		}
-		return inverted.And(list...)
+		return list
 	}, nil
 }
 
-// isColocated reports whether the index entries of a table are in the same shard as their rows.
-func isColocated(t *catalog.Table) bool { return t.Group.Method != catalog.Range }
+// isAvailable reports whether the source of a run has the entries of a bucket.
+func (s *tokenSearch) isAvailable(r *run, bucket int) bool {
+	source, ok := r.input.Source.(spanSource)
+	if !ok {
+		return true
+	}
+	from, to := source.Span()
+	start, _ := s.table.IndexSpan(bucket, s.indexes[0])
+	_, end := s.table.IndexSpan(bucket, s.indexes[len(s.indexes)-1])
+	return from <= start && end <= to
+}
 
 // findKeys returns the sorted primary keys of the rows of a bucket that may match, and reserves their memory in m. found is false
 // if the bucket must be scanned: too many rows match, memory is short, or the source lacks the index.
 func (s *tokenSearch) findKeys(m *reservation, bucket int) (keys []string, found bool, err error) {
-	r, maxRows, bytes := m.r, s.maxRows, int64(0)
-	if r.input.Remote != nil {
-		maxRows /= remoteFetchCost
-	} else if !isColocated(s.table) {
-		return nil, false, nil
+	r, bytes := m.r, int64(0)
+	queries, err := s.queries(r)
+	if err != nil || !s.isAvailable(r, bucket) {
+		return nil, false, err
 	}
-	keys, found, err = s.query(r).Search(func(index uint16, prefix string) inverted.Entries {
+	keys, found, err = inverted.SearchAll(queries, func(index uint16, prefix string) inverted.Entries {
 		start, _ := s.table.IndexSpan(bucket, index)
 		start += prefix
 		rows := r.input.Source.Open(r.ctx, start, string(toPrefixEnd([]byte(start))))
@@ -100,7 +135,7 @@ func (s *tokenSearch) findKeys(m *reservation, bucket int) (keys []string, found
 			}
 			return more, err
 		}
-	}, maxRows)
+	}, s.maxRows)
 	if m.setReserved(int64(len(keys)) * foundKeyBytes); errors.Is(err, errTooLarge) {
 		return nil, false, nil
 	}
@@ -109,7 +144,15 @@ func (s *tokenSearch) findKeys(m *reservation, bucket int) (keys []string, found
 
 // open returns the rows of a span that may match, in key order. It returns nil if the span must be scanned. s may be nil.
 func (s *tokenSearch) open(r *run, at span) (Rows, error) {
-	if s == nil || at.end == at.start+"\x00" {
+	switch {
+	case s == nil || at.isKey() && r.input.points == nil:
+		return nil, nil
+	case at.isKey(): // a result of searchFirst
+		return func(visit func(string, []byte) bool) (bool, error) {
+			_, err := fetchUnlocked(r, at.start, visit)
+			return false, err
+		}, nil
+	case r.input.points != nil:
 		return nil, nil
 	}
 	m := &reservation{r: r}
@@ -146,12 +189,35 @@ func fetchUnlocked(r *run, key string, visit func(string, []byte) bool) (more bo
 	return more, err
 }
 
-// searchesHere reports whether the fragment is to run on this node, because only this node can search its table and the search
-// finds few rows. It reads the index to find out. inner is a run of the fragment.
-func (s *tokenSearch) searchesHere(inner *run) (bool, error) {
-	if s == nil || isColocated(s.table) {
-		return false, nil
+// searchesFirst reports whether the session's node must search for a fragment, because no replica can: its ordered table is not in one
+// shard with the entries, or the replica may be of a release that only searches hashed tables.
+func (o *gatherOp) searchesFirst(in *Input) bool {
+	s := o.access.search
+	if s == nil || s.table.Group.Method != catalog.Range || len(o.tables) > 1+len(s.indexes) {
+		return false
 	}
-	_, found, err := s.findKeys(&reservation{r: inner}, 0)
-	return found, err
+	shards, ok := in.Remote.(shardLocator)
+	whole := o.bucketCall(0)
+	return !ok || in.Format != 0 && in.Format < meta.FormatOrderedTables || !shards.InOneShard(whole.Start, whole.End)
+}
+
+// searchFirst returns the keys of the rows in some spans of an ordered table that may match, or the spans if these must be scanned.
+func (s *tokenSearch) searchFirst(r *run, within []span) ([]span, error) {
+	keys, found, err := s.findKeys(&reservation{r: r}, 0)
+	if !found {
+		return append([]span{}, within...), err
+	}
+	prefix, _ := s.table.Span(0)
+	list := make([]span, 0, len(keys))
+	for _, key := range keys {
+		end := prefix + key + "\x00"
+		at := span{start: end[:len(end)-1], end: end}
+		for len(within) > 0 && within[0].end <= at.start {
+			within = within[1:]
+		}
+		if len(within) > 0 && within[0].start <= at.start {
+			list = append(list, at)
+		}
+	}
+	return list, nil
 }

@@ -83,6 +83,7 @@ func measureCluster(t *testing.T, nodes, scale int) (results []result) {
 		measureAll(paths)
 		if nodes == 1 && scale > 1 { // the planner would scan the tables of the smaller size
 			results = append(results, c.measureApplication(admin)...)
+			results = append(results, c.measureSearches(admin)...)
 		}
 		admin.close()
 	})

@@ -42,6 +42,21 @@ func (q *Query) Search(open func(index uint16, prefix string) Entries, maxRows i
 	return keys, s.err == nil, s.err
 }
 
+// SearchAll is Search for the union of some queries. Unlike their Or, each reads its common tokens only as far as its own result needs.
+func SearchAll(list []*Query, open func(index uint16, prefix string) Entries, maxRows int) (keys []string, found bool, err error) {
+	if len(list) == 1 {
+		return list[0].Search(open, maxRows)
+	}
+	for _, q := range list {
+		more, found, err := q.Search(open, maxRows)
+		if keys = append(keys, more...); !found || len(keys) > maxRows {
+			return nil, false, err
+		}
+	}
+	slices.Sort(keys)
+	return slices.Compact(keys), true, nil
+}
+
 // A search is the state of one call of Search.
 type search struct {
 	open   func(index uint16, prefix string) Entries

@@ -99,3 +99,30 @@ func TestSearchReportsErrors(t *testing.T) {
 		require.False(t, found)
 	}
 }
+
+// Decoded queries find the rows of the encoded ones, each once.
+func TestEncodedQueries(t *testing.T) {
+	var c inverted.Column
+	x := new(index)
+	for i := range 100 {
+		for _, token := range c.AppendTokens(nil, parse(t, fmt.Sprintf("{-1,%d}", i%50), integers)) {
+			x.entries = append(x.entries, fmt.Sprintf("%s%02d", token, i))
+		}
+	}
+	slices.Sort(x.entries)
+	encoded := c.Query("&&", parse(t, "{7,8}", integers)).Append(c.Query("@>", parse(t, "{-1,7}", integers)).Append(nil))
+	search := func(encoded []byte) ([]string, bool) {
+		queries, err := inverted.DecodeQueries(string(encoded))
+		require.NoError(t, err)
+		keys, found, err := inverted.SearchAll(queries, x.open, 50)
+		require.NoError(t, err)
+		return keys, found
+	}
+	keys, _ := search(encoded)
+	require.Equal(t, []string{"07", "08", "57", "58"}, keys)
+	_, found := search(c.Query("@>", parse(t, "{}", integers)).Append(slices.Clone(encoded)))
+	require.False(t, found, "all rows contain the empty array")
+
+	_, err := inverted.DecodeQueries(string(encoded[:len(encoded)-1]))
+	require.Error(t, err)
+}

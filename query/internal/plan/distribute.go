@@ -143,6 +143,8 @@ type distributor struct {
 	reduced map[*Join]bool
 	// outer has the rows for which the current subquery runs. It is nil if they are not known.
 	outer Rel
+	// probeDepth is the number of lookup joins whose right side is being planned.
+	probeDepth int
 }
 
 // A fragment is a Gather under construction: the part of a plan that runs in each bucket of a table group.
@@ -226,7 +228,7 @@ func (d *distributor) distribute(r Rel) (Rel, *fragment) {
 	case *Limit:
 		full := d.limitAll(r)
 		return cmp.Or(d.limitWithGoal(r, full), full), nil
-	case *Prefix, *Lookup: // of a goal, and distributed already
+	case *Prefix, *Lookup, *Probe: // of a goal or a lookup, and distributed already
 		return r, nil
 	case *Set:
 		c := *r

@@ -362,7 +362,7 @@ func (d *distributor) accessCost(s *Scan, conds []*Expr) float64 {
 	if used, _ := s.prefixConditions(s.Table.Key, conds); len(used) > 0 {
 		cost = min(cost, costSeek+costEntry*d.rows(addFilter(s, used)))
 	}
-	if w := d.cheapestIndex(s, conds); w != nil {
+	if w := d.cheapestSearch(s, conds); w != nil {
 		cost = min(cost, w.cost)
 	}
 	return cost

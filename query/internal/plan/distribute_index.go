@@ -27,18 +27,66 @@ const (
 	fewMatchesShare = 0.05
 )
 
-// An indexPath is an index scan for a filter, with the conditions that bound it.
+// An indexPath is an index scan, with the conditions that bound it. A tableSearch also has paths whose entries are the table's rows.
 type indexPath struct {
 	scan    *Scan // of the table, with the columns that the index computes
 	entries *catalog.Table
 	ranges  *KeyRanges
 	conds   []*Expr // ranges.Conds
+	all     []*Expr // the conditions that these are from
+	// tokens is the search of inverted indexes that replaces ranges, and union has the paths that do. Both may be nil.
+	tokens *TokenSearch
+	union  []*indexPath
 	// colocated is true if index entries are in the same bucket as their rows.
 	colocated bool
 	// covering is true if the index has all needed columns.
 	covering bool
-	fixed    int // leading columns of the index that the conditions fix
+	fixed    int     // leading columns of the index that the conditions fix
+	matches  float64 // estimated entries
 	cost     float64
+}
+
+// bound sets the ranges of a path.
+func (w *indexPath) bound(conds []*Expr, isValue func(*Expr) bool) {
+	w.ranges = RangesOf(w.scan, w.entries.Key, conds, isValue)
+	w.all, w.conds, w.fixed = conds, w.ranges.Conds, w.ranges.Fixed
+}
+
+// entryConditions returns the conditions that bound a path, and the others that an entry can fail before its row is read.
+func (w *indexPath) entryConditions() []*Expr {
+	var inKey ColumnSet
+	for _, i := range w.entries.Key {
+		inKey.Add(w.scan.Columns[i])
+	}
+	conds := slices.Clip(w.conds)
+	for _, c := range w.all {
+		if isLeakproof(c) && ExprColumns(c).isSubsetOf(inKey) && !slices.Contains(conds, c) {
+			conds = append(conds, c)
+		}
+	}
+	return conds
+}
+
+// bucketsPerSeek returns in how many buckets each range of a path is.
+func (w *indexPath) bucketsPerSeek() int {
+	t := w.entries
+	if t.Group.Buckets <= 1 || !slices.ContainsFunc(t.Shard, func(i int) bool { return !slices.Contains(t.Key[:w.fixed], i) }) {
+		return 1
+	}
+	return t.Group.Buckets
+}
+
+// guessedCost orders paths without statistics. It assumes that an index was created for the conditions that fix its columns.
+func (w *indexPath) guessedCost() float64 {
+	if w.entries.Index == 0 && w.fixed > 0 {
+		return 0
+	}
+	return 1 / float64(1+w.fixed)
+}
+
+// beatsScan reports whether a path with its cost and matches is better than a scan of a table with that many rows.
+func (w *indexPath) beatsScan(rows float64) bool {
+	return w.cost < rows || w.matches <= min(fewMatches, rows*fewMatchesShare)
 }
 
 // searchTable plans a filter of a table that an index or the primary key can serve. It returns an operator that runs in one place, or
@@ -86,7 +134,7 @@ func (d *distributor) chooseIndex(f *Filter, conds, given []*Expr) *indexPath {
 		d.rows = func(r Rel) float64 { return estimate(withValues(r, d.params, given)) }
 	}
 	s := f.Input.(*Scan) //nolint:forcetypeassert // the caller has checked it
-	best := d.cheapestIndex(s, conds)
+	best := d.cheapestSearch(s, conds)
 	if best != nil && (isKeyLookup(f, nil) || d.rows != nil && s.findsByKey(conds)) && !d.beatsKeyRange(best, s, conds) {
 		return nil
 	}
@@ -115,6 +163,8 @@ func (d *distributor) readBy(s *Scan, w *indexPath) (Rel, *fragment) {
 	switch {
 	case w == nil:
 		return d.distribute(s)
+	case w.union != nil:
+		return d.readUnion(s, w.union, nil, d.gatherEntries), nil
 	case !w.covering:
 		return d.scanIndex(s, w)
 	}
@@ -123,6 +173,15 @@ func (d *distributor) readBy(s *Scan, w *indexPath) (Rel, *fragment) {
 		in.partitionedBy = nil
 	}
 	return nil, in
+}
+
+// cheapestSearch is cheapestIndex, but may also return a union of paths.
+func (d *distributor) cheapestSearch(s *Scan, conds []*Expr) *indexPath {
+	best := d.cheapestIndex(s, conds)
+	if union := d.filterUnion(s, conds); union != nil && (best == nil || union.cost < best.cost) {
+		return union
+	}
+	return best
 }
 
 // cheapestIndex returns the best index scan for some conditions, nil if none is cheaper than a full scan.
@@ -139,6 +198,11 @@ func (d *distributor) cheapestIndex(s *Scan, conds []*Expr) (best *indexPath) {
 // indexCandidate returns the path for a scan of index x, without a cost. It is nil if the index cannot answer the query. It also returns
 // the conditions in terms of the path's scan, and the rows that are in the index.
 func (d *distributor) indexCandidate(s *Scan, x *catalog.Index, conds []*Expr) (w *indexPath, _ []*Expr, from Rel) {
+	return d.indexCandidateFor(s, x, conds, isKeyValue)
+}
+
+// indexCandidateFor is indexCandidate with the test for the values that can bound the path.
+func (d *distributor) indexCandidateFor(s *Scan, x *catalog.Index, conds []*Expr, isValue func(*Expr) bool) (w *indexPath, _ []*Expr, from Rel) {
 	if from = s; x.Filling {
 		return nil, nil, nil
 	}
@@ -150,8 +214,7 @@ func (d *distributor) indexCandidate(s *Scan, x *catalog.Index, conds []*Expr) (
 	}
 	w = &indexPath{scan: s, entries: s.Table.EntriesOf(x), colocated: hasEntriesWithRows(d.divided, s.Table, x)}
 	w.covering = len(x.Expressions) == 0 && s.coveredBy(w.entries)
-	w.ranges = s.rangesOf(w.entries.Key, conds)
-	w.conds, w.fixed = w.ranges.Conds, w.ranges.Fixed
+	w.bound(conds, isValue)
 	return w, conds, from
 }
 
@@ -160,31 +223,24 @@ func (d *distributor) indexCandidate(s *Scan, x *catalog.Index, conds []*Expr) (
 // in the index: with statistics, even a full scan of a partial index can pay. Without statistics, the conditions must fix
 // the first column of the index.
 func (d *distributor) indexPays(w *indexPath, x *catalog.Index, from Rel) bool {
-	s := w.scan
-	equal := w.fixed
 	if len(w.conds) == 0 && x.Condition == "" || x.Unique && w.ranges.AreKeys() && !x.Computes() {
 		return false // package exec looks up unique keys by itself
 	}
-	if d.rows == nil { // without statistics, assume that the index was created for such queries
-		w.cost = 1 / float64(1+equal)
-		return equal > 0
+	if d.rows == nil {
+		w.cost = w.guessedCost()
+		return w.fixed > 0
 	}
 	costPerRow := costEntry
 	if !w.covering {
 		costPerRow += costFetch
 	}
-	matches := d.rows(addFilter(from, withPrefixRanges(w.conds)))
-	seeks := w.entries.Group.Buckets
-	if w.colocated && !slices.ContainsFunc(s.Table.Shard, func(i int) bool { return !slices.Contains(w.entries.Key[:equal], i) }) {
-		seeks = 1
-	}
-	w.cost = float64(seeks*costSeek) + matches*float64(costPerRow)
+	w.matches = d.rows(addFilter(from, withPrefixRanges(w.conds)))
+	w.cost = float64(w.bucketsPerSeek()*costSeek) + w.matches*float64(costPerRow)
 	table := from
 	for len(table.Inputs()) > 0 {
 		table = table.Inputs()[0]
 	}
-	all := d.rows(table)
-	return w.cost < all || matches <= min(fewMatches, all*fewMatchesShare)
+	return w.beatsScan(d.rows(table))
 }
 
 // prefixConditions returns the conditions that bound a scan of a key with these columns, and how many leading columns they fix.
@@ -229,7 +285,7 @@ func (r *Scan) boundsColumn(column int, c *Expr) (bounds, point bool) {
 // scanIndex plans a scan of the index entries of w, with a lookup of their rows in s. It returns a fragment if
 // entries and rows are colocated, otherwise an operator that gathers both.
 func (d *distributor) scanIndex(s *Scan, w *indexPath) (Rel, *fragment) {
-	entries, cond := d.indexEntries(w.scan, w.entries, w.conds)
+	entries, cond := d.indexEntries(w.scan, w.entries, w.entryConditions())
 	rows, keys, sameKey := d.rowsOfEntries(s, entries)
 	left := Rel(entries)
 	if cond != nil {
@@ -244,68 +300,6 @@ func (d *distributor) scanIndex(s *Scan, w *indexPath) (Rel, *fragment) {
 	_, f := d.distribute(s)
 	f.Input, f.Whole = j, true
 	return nil, f
-}
-
-// indexLookupOption returns the cheapest way to join by lookups in an index, followed by lookups of the rows unless the
-// index is covering. It returns nil if there is no suitable index.
-func (d *distributor) indexLookupOption(r *Join, outer *joinInput, s *Scan, f *Filter, conds []*Expr) (best *joinOption) {
-	if len(s.Table.Indexes) == 0 {
-		return nil
-	}
-	outerColumns := OutputSet(outer.input)
-	for i := range s.Table.Indexes {
-		x := &s.Table.Indexes[i]
-		if x.Computes() {
-			continue
-		}
-		index := &Scan{Table: s.Table.EntriesOf(x), Columns: s.Columns}
-		keys := index.keyExprs(outerColumns, conds)
-		if x.Filling || keys == nil {
-			continue
-		}
-		pairs := &Join{Left: outer.input, Right: s, On: Conjunction(index.keyConditions(index.Table.Key[:len(keys)], outerColumns, conds))}
-		cost, ok := d.lookupCost(outer, pairs, s, index.lookupBuckets(len(keys)))
-		if !ok {
-			continue
-		}
-		construct := func(c *Join) (Rel, *fragment) { return d.newLookup(c, outer.gatherRows(d), index, f, keys), nil }
-		if !s.coveredBy(index.Table) {
-			if d.rows != nil {
-				cost, _ = d.lookupCost(&joinInput{input: pairs, joinCostSide: joinCostSide{rows: d.rows(pairs), cost: cost}}, pairs, s, 1)
-			}
-			construct = func(c *Join) (Rel, *fragment) {
-				return d.newIndexLookup(c, outer.gatherRows(d), s, f, index.Table, keys), nil
-			}
-		}
-		if best == nil || cost < best.Cost {
-			best = &joinOption{Alternative: Alternative{Cost: cost}, build: construct}
-		}
-	}
-	return best
-}
-
-// newIndexLookup plans the join r as a lookup whose right side finds entries of an index by keys, and then their rows in the table s.
-// entryTable holds the entries, and f is the filter on s, or nil.
-func (d *distributor) newIndexLookup(r *Join, left Rel, s *Scan, f *Filter, entryTable *catalog.Table, keys []*Expr) *Lookup {
-	entries, _ := d.indexEntries(s, entryTable, nil)
-	rows, primaryKey, sameKey := d.rowsOfEntries(s, entries)
-	l := d.newLookup(r, left, entries, nil, keys)
-	fetch := d.newLookup(&Join{Left: entries, Right: rows, On: sameKey}, l.Right, rows, f, primaryKey)
-	fetch.Columns, l.Right = s.Outputs(), fetch
-	return l
-}
-
-// keyConditions returns the conditions that equate a listed column with an expression that uses only columns of the set.
-func (r *Scan) keyConditions(list []int, available ColumnSet, conds []*Expr) (matching []*Expr) {
-	for _, c := range conds {
-		if slices.ContainsFunc(list, func(column int) bool {
-			e := r.equalTo(column, c)
-			return e != nil && ExprColumns(e).isSubsetOf(available)
-		}) {
-			matching = append(matching, c)
-		}
-	}
-	return matching
 }
 
 // indexEntries returns a scan of an index with new columns, and the conditions rewritten to them, nil if there are none.
@@ -344,6 +338,15 @@ func (d *distributor) rowsOfEntries(s, entries *Scan) (rows *Scan, keys []*Expr,
 		on = append(on, &Expr{Op: Compare, Type: Boolean, Args: []*Expr{ColumnRef(rows.Columns[i], t), key}})
 	}
 	return rows, keys, Conjunction(on)
+}
+
+// addPrimaryKey adds the columns of a table's primary key to a scan of its entries.
+func (d *distributor) addPrimaryKey(s, entries *Scan) {
+	for _, i := range s.Table.Key {
+		if entries.Columns[i] == 0 {
+			entries.Columns[i] = d.newID()
+		}
+	}
 }
 
 // newID allocates a column ID.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/inverted"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -20,12 +21,14 @@ const (
 
 // A TokenSearch is the part of a condition that inverted indexes answer. It is true for at least the rows for which the condition is.
 type TokenSearch struct {
-	// Op is And or Or of Args. Or it is Call: Operator applied to Column and to Operand, which is the same for all rows.
+	// Op is And or Or of Args. Or it is Call: Operator applied to Column and to Operand, which is the same for all rows. Or it is Param:
+	// Operand has the encoded queries of a Probe, which read the indexes Among.
 	Op       Op
 	Args     []*TokenSearch
 	Column   inverted.Column
 	Operator string
 	Operand  *Expr
+	Among    []uint16
 }
 
 // Indexes returns the IDs of the indexes that the search reads, in ascending order.
@@ -33,6 +36,7 @@ func (s *TokenSearch) Indexes() (list []uint16) {
 	if s.Op == Call {
 		return []uint16{s.Column.Index}
 	}
+	list = slices.Clone(s.Among)
 	for _, a := range s.Args {
 		list = append(list, a.Indexes()...)
 	}
@@ -43,7 +47,7 @@ func (s *TokenSearch) Indexes() (list []uint16) {
 // rebuild returns a copy of the search with fn applied to its operands.
 func (s *TokenSearch) rebuild(fn func(*Expr) *Expr) *TokenSearch {
 	c := *s
-	if c.Args = nil; s.Op == Call {
+	if c.Args = nil; s.Operand != nil {
 		c.Operand = fn(s.Operand)
 	}
 	for _, a := range s.Args {
@@ -68,25 +72,38 @@ func (d *distributor) withTokenSearch(in Rel, cond *Expr) Rel {
 	if !ok || s.Table.Index != 0 {
 		return in
 	}
-	m := &tokenMatcher{keys: d.invertedKeys(s, cond)}
-	if m.keys == nil || s.isReadByKey(cond) {
+	m := d.tokenMatcher(s, Conjuncts(cond), isKeyValue)
+	if m == nil || s.isReadByKey(cond) {
 		return in
 	}
 	c := *s
-	if c.Search = m.search(WithoutRelabels(cond)); c.Search == nil {
-		return in
+	if c.Search, c.MaxFound = m.found, d.maxFound(s, scannedPerFetch); m.computes {
+		c.MaxFound = d.maxFound(s, computedPerFetch)
 	}
+	return &c
+}
+
+// maxFound returns Scan.MaxFound for a table of which a scan tests perFetch rows in the time of one fetch.
+func (d *distributor) maxFound(s *Scan, perFetch float64) int {
 	rows := 0.0
 	if d.rows != nil {
 		rows = d.rows(s) / float64(max(s.Table.Group.Buckets, 1))
 	}
-	if m.computes {
-		rows /= computedPerFetch
-	} else {
-		rows /= scannedPerFetch
+	return int(min(max(rows/perFetch, minFoundRows), maxFoundRows))
+}
+
+// tokenMatcher returns the search of a table's inverted indexes for some conditions, nil if none answers any.
+func (d *distributor) tokenMatcher(s *Scan, conds []*Expr, isValue func(*Expr) bool) *tokenMatcher {
+	if len(conds) == 0 || !slices.ContainsFunc(s.Table.Indexes, func(x catalog.Index) bool { return x.HasTokens }) {
+		return nil
 	}
-	c.MaxFound = int(min(max(rows, minFoundRows), maxFoundRows))
-	return &c
+	cond := WithoutRelabels(Conjunction(conds))
+	m := &tokenMatcher{keys: d.invertedKeys(s, cond), isValue: isValue, used: map[*Expr]bool{}}
+	if m.found = m.search(cond); m.found == nil {
+		return nil
+	}
+	m.conds = Conjuncts(usedPart(cond, m.used))
+	return m
 }
 
 // isReadByKey reports whether a condition fixes a unique key, or lists the values of the first column of the primary key.
@@ -108,7 +125,7 @@ func (d *distributor) invertedKeys(r *Scan, cond *Expr) (list []invertedKey) {
 			continue
 		}
 		expressions, condition := d.indexExpressions(r, x)
-		if len(expressions) != len(x.Expressions) || condition != nil && !IsImplied(condition, Conjuncts(WithoutRelabels(cond))) {
+		if len(expressions) != len(x.Expressions) || condition != nil && !IsImplied(condition, Conjuncts(cond)) {
 			continue
 		}
 		for position, column := range x.Columns {
@@ -126,7 +143,12 @@ func (d *distributor) invertedKeys(r *Scan, cond *Expr) (list []invertedKey) {
 
 // A tokenMatcher finds the parts of a condition that some inverted indexes answer.
 type tokenMatcher struct {
-	keys []invertedKey
+	keys    []invertedKey
+	isValue func(*Expr) bool // of an operand
+	used    map[*Expr]bool   // the calls that an index answers
+	// found is the search, and conds describe it.
+	found *TokenSearch
+	conds []*Expr
 	// computes is true if it has matched an expression, which a full scan would compute for each row.
 	computes bool
 }
@@ -168,7 +190,8 @@ func (m *tokenMatcher) searchOperator(c *Expr) *TokenSearch {
 	for i, operator := range searchOperators[c.Func.Name] {
 		indexed, operand := withoutWidening(c.Args[i]), c.Args[1-i]
 		for _, k := range m.keys {
-			if k.column.Supports(indexed.Kind(), operator) && k.expr.Same(indexed) && isKeyValue(operand) {
+			if k.column.Supports(indexed.Kind(), operator) && k.expr.Same(indexed) && m.isValue(operand) {
+				m.used[c] = true
 				m.computes = m.computes || indexed.Op != Column
 				return &TokenSearch{Op: Call, Column: k.column, Operator: operator, Operand: operand}
 			}

@@ -74,7 +74,9 @@ type joinOption struct {
 	Alternative
 	// gatherCost is the part of the cost for sending the result to one place.
 	gatherCost float64
-	build      func(*Join) (Rel, *fragment)
+	// searches is true for a lookup by more than the columns of a table's key. Join ordering has only a rough cost for these.
+	searches bool
+	build    func(*Join) (Rel, *fragment)
 }
 
 // join distributes a join by the first possible method of joinOptions. With statistics and the strategy Cheapest, it
@@ -84,14 +86,16 @@ func (d *distributor) join(r *Join) (Rel, *fragment) {
 	if r.Lateral {
 		return d.lateralJoin(r), nil
 	}
-	if j := d.joinBySearch(r); j != nil {
-		return j, nil
+	for i, side := range r.Inputs() { // as remains of a function in FROM whose value conditions and projections have taken
+		if v, ok := side.(*Values); ok && r.Kind == Inner && r.On == nil && len(v.Rows) == 1 && len(v.Columns) == 0 {
+			return d.distribute(r.Inputs()[1-i])
+		}
 	}
 	x, y := d.distributeSide(r.Left), d.distributeSide(r.Right)
 	list := d.joinOptions(r, &x, &y)
 	c := *r
 	first, byKey := singleRowLookup(r)
-	if !byKey && r.looksUpBelow(list[0].Way) {
+	if !byKey && list[0].searches {
 		first = list[0].Way
 	}
 	if i := slices.IndexFunc(list, func(o joinOption) bool { return o.Way == first }); i > 0 && d.options.Strategy == Cheapest && (byKey || d.rows != nil) {
@@ -117,19 +121,6 @@ func (d *distributor) join(r *Join) (Rel, *fragment) {
 	panic("plan: a join that cannot be carried out")
 }
 
-// looksUpBelow reports whether a method looks up rows below other operators: see lookupBelow. Join ordering does not consider that.
-func (r *Join) looksUpBelow(w JoinMethod) bool {
-	side := r.Right
-	if w == LookupLeft {
-		side = r.Left
-	}
-	if f, ok := side.(*Filter); ok {
-		side = f.Input
-	}
-	_, isTable := side.(*Scan)
-	return (w == LookupLeft || w == LookupRight) && !isTable
-}
-
 // lateralJoin runs a lateral join in one place.
 func (d *distributor) lateralJoin(r *Join) Rel {
 	c := *r
@@ -145,7 +136,7 @@ func (d *distributor) lateralJoin(r *Join) Rel {
 func (d *distributor) joinOptions(r *Join, x, y *joinInput) (list []joinOption) {
 	j := joinCosts{left: x.joinCostSide, right: y.joinCostSide, local: d.options.Local}
 	if d.rows != nil {
-		j.result = d.rows(r)
+		j.result, j.allPairs = d.rows(r), r.On != nil && TestsAllPairs(r)
 	}
 	add := func(w JoinMethod, construct func(*Join) (Rel, *fragment)) {
 		o := joinOption{Alternative: Alternative{Way: w}, build: construct}

@@ -1,19 +1,25 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // A Lookup is a lookup join (batched index nested-loop join): for a batch of rows of the left side it looks up the
-// matching rows of the right side, a table, by their key.
+// matching rows of the right side by a key. If no prefix of one key finds them, the right side has a Probe for each path.
 type Lookup struct {
 	Join
 	// Keys are the values of the first columns of the table's primary key, computed for each row of the left
-	// side.
+	// side. They are nil if it has probes.
 	Keys []*Expr
 	// Columns are the output columns, in order.
 	Columns []ID
+
+	probes []*Probe
+	rows   float64 // estimated, if it has probes
 }
 
 // Outputs implements Rel.
@@ -21,7 +27,7 @@ func (r *Lookup) Outputs() []ID { return r.Columns }
 
 func (r *Lookup) explainLine() string { return "lookup " + r.Join.explainLine() }
 
-// Scan returns the scan of the table in which rows are looked up.
+// Scan returns the scan of the table in which rows are looked up by Keys.
 func (r *Lookup) Scan() *Scan {
 	in := r.Right
 	for {
@@ -102,65 +108,99 @@ func subqueries(e *Expr) (list []Rel) {
 	return list
 }
 
-// lookupOption returns the cheapest way to look up each row of outer in the side in, by its primary key or an index,
-// labelled with the method w. It returns nil if there is none.
+// lookupOption returns the cheapest way to look up each row of outer in the side in, labelled with the method w. It returns nil if there
+// is none. Without statistics its cost is 0, and a key must guarantee that outer has few rows: a lookup join with a large outer side is
+// far slower than a hash join.
 func (d *distributor) lookupOption(r *Join, outer, in *joinInput, w JoinMethod) *joinOption {
-	if o := d.lookupBelow(r, outer, in, w); o != nil {
+	if d.rows == nil && !isSelective(outer.input) || r.method != anyMethod && isReorderable(in.input) {
+		return nil
+	}
+	p := &probePlanner{distributor: d, outer: OutputSet(outer.input), outerRows: outer.rows}
+	s := p.searchSide(in.input, Conjuncts(r.On))
+	if s == nil {
+		return nil
+	}
+	if s.only != nil && s.only.ranges != nil {
+		p.keys = s.only.ranges.prefix(s.only.entries.Key)
+	}
+	o := &joinOption{Alternative: Alternative{Way: w}, searches: p.keys == nil || !isTable(in.input) || s.only.scan.Table != baseTable(in.input).Table}
+	o.build = func(c *Join) (Rel, *fragment) {
+		l := &Lookup{Join: Join{Kind: c.Kind, Left: outer.gatherRows(d), On: c.On, alternatives: c.alternatives}, Keys: p.keys, Columns: c.Outputs()}
+		d.probeDepth++
+		l.Right = d.gatherRows(s.build())
+		d.probeDepth--
+		if l.probes = p.probes; d.rows != nil {
+			l.rows = d.rows(r)
+		}
+		return l, nil
+	}
+	if d.rows == nil {
 		return o
 	}
-	conds := Conjuncts(r.On)
-	f, _ := in.input.(*Filter)
-	s, ok := in.input.(*Scan)
-	if f != nil && len(subqueries(f.Cond)) == 0 && !IsVolatile(f.Cond) {
-		s, ok = f.Input.(*Scan)
-		conds = append(conds[:len(conds):len(conds)], Conjuncts(f.Cond)...)
+	if o.Cost = s.cost(outer.rows); !o.searches && s.only.entries.Index == 0 && s.only.ranges.AreKeys() {
+		o.Cost = s.only.lookupCost(outer.rows, d.rows(r)) // rows that fail the filter are not sent
 	}
-	if !ok {
-		return nil
-	}
-	best := d.indexLookupOption(r, outer, s, f, conds)
-	if keys := s.keyExprs(OutputSet(outer.input), conds); keys != nil {
-		pairs := r
-		if len(keys) < len(s.Table.Key) && d.rows != nil { // all rows with the prefix are read, also those that other conditions drop
-			pairs = &Join{Left: outer.input, Right: s, On: Conjunction(s.keyConditions(s.Table.Key[:len(keys)], OutputSet(outer.input), conds))}
-		}
-		cost, ok := d.lookupCost(outer, pairs, s, s.lookupBuckets(len(keys)))
-		if ok && (best == nil || cost <= best.Cost) {
-			best = &joinOption{build: func(c *Join) (Rel, *fragment) { return d.newLookup(c, outer.gatherRows(d), s, f, keys), nil }}
-			best.Cost = cost
-		}
-	}
-	if best != nil {
-		best.Way = w
-	}
-	return best
-}
-
-// lookupBelow is lookupOption for a side that groups, filters or projects the rows of a table. Those operators then get only the rows with
-// the keys of a batch. That gives them whole groups if the keys are among their grouping columns.
-func (d *distributor) lookupBelow(r *Join, outer, in *joinInput, w JoinMethod) *joinOption {
-	table, passed := tableBelow(in.input)
-	if table == nil || table == in.input || Volatile(in.input) {
-		return nil
-	}
-	own := OutputSet(in.input)
-	conds := slices.DeleteFunc(slices.Clone(Conjuncts(r.On)), func(c *Expr) bool { return !ExprColumns(c).intersect(own).isSubsetOf(passed) })
-	if len(conds) == 0 {
-		return nil
-	}
-	direct := &Join{Left: outer.input, Right: table, On: Conjunction(conds)}
-	o := d.lookupOption(direct, outer, &joinInput{input: table}, w)
-	if o == nil {
-		return nil
-	}
-	build := o.build
-	o.build = func(c *Join) (Rel, *fragment) {
-		built, _ := build(direct)
-		l := built.(*Lookup) //nolint:forcetypeassert // as all options of lookupOption
-		right := Replace(in.input, table, l.Right)
-		return &Lookup{Join: Join{Kind: c.Kind, Left: l.Left, Right: right, On: c.On, alternatives: c.alternatives}, Keys: l.Keys, Columns: c.Outputs()}, nil
+	if o.Cost += outer.cost + costMove*outer.movedRows(); TestsAllPairs(r) {
+		o.Cost += costPairTest * min(outer.rows, PairedLookupRows) * outer.rows * s.share * d.rows(in.input)
 	}
 	return o
+}
+
+// searchSide is search for a whole side of a join.
+func (p *probePlanner) searchSide(r Rel, conds []*Expr) *sideSearch {
+	s := p.search(r, conds)
+	if s == nil || Volatile(r) || ReadsWorkingTable(r) {
+		return nil
+	}
+	return s
+}
+
+// isTable reports whether an operator is a scan, perhaps with a filter.
+func isTable(r Rel) bool {
+	if f, ok := r.(*Filter); ok {
+		r = f.Input
+	}
+	_, ok := r.(*Scan)
+	return ok
+}
+
+// isReorderable reports whether an operator is a join that the search for the join order has seen together with an inner join above it.
+func isReorderable(r Rel) bool {
+	j, ok := r.(*Join)
+	return ok && j.isReorderable()
+}
+
+// TestsAllPairs reports whether a join must test each row of one side with each of the other. That is unless a condition equates
+// the sides, for a hash join, or orders integers of them, for a band join.
+func TestsAllPairs(r *Join) bool {
+	return r.On == nil || !slices.ContainsFunc(Conjuncts(r.On), func(c *Expr) bool {
+		a, b := comparedOperands(c)
+		if a == nil || a.Op == Column && b.Op == Column && r.Kind == Inner { // pushdown has moved those of one side
+			return a != nil
+		}
+		left, right := OutputSet(r.Left), OutputSet(r.Right)
+		x, y := ExprColumns(a), ExprColumns(b)
+		return !x.Intersects(right) && !y.Intersects(left) || !x.Intersects(left) && !y.Intersects(right)
+	})
+}
+
+// comparedOperands returns the operands of a condition by which a join can find pairs without testing all. They are nil for others.
+func comparedOperands(c *Expr) (a, b *Expr) {
+	if c.Op == Not && c.Args[0].Op == Distinct {
+		c = c.Args[0]
+	} else if c.Op != Compare || c.Test == NotEqual || c.Test != Equal && !ComparesAsIntegers(c) {
+		return nil, nil
+	}
+	if !readsRow(c.Args[0]) || !readsRow(c.Args[1]) {
+		return nil, nil
+	}
+	return c.Args[0], c.Args[1]
+}
+
+// ComparesAsIntegers reports whether the operands of a comparison are ordered as the integers that vectors store.
+func ComparesAsIntegers(e *Expr) bool {
+	k := e.Args[0].Kind()
+	return SameKeyKind(k, e.Args[1].Kind()) && (k.Integer() || k == value.Date || k == value.Time || k == value.Timestamp || k == value.TimestampTZ)
 }
 
 // tableBelow returns the scan, with its filter, below a chain of groupings, windows, filters and projections without subqueries. It
@@ -205,73 +245,12 @@ func tableBelow(r Rel) (table Rel, passed ColumnSet) {
 func (d *distributor) newLookup(r *Join, left Rel, s *Scan, f *Filter, keys []*Expr) *Lookup {
 	given := *s
 	given.Given = len(keys)
-	g := &Gather{Input: &given, Group: s.Table.Group}
-	right := Rel(g)
-	if f != nil && callsSession(f.Cond) { // which no fragment can
-		right = &Filter{g, f.Cond}
-	} else if f != nil {
-		g.Input = &Filter{&given, f.Cond}
+	var conds []*Expr
+	if f != nil {
+		conds = []*Expr{f.Cond}
 	}
+	right := gatherFiltered(&given, conds)
 	return &Lookup{Join: Join{Kind: r.Kind, Left: left, Right: right, On: r.On, alternatives: r.alternatives}, Keys: keys, Columns: r.Outputs()}
-}
-
-// keyExprs returns the values that the conditions give the first columns of the table's primary key, as expressions of the
-// available columns. It returns nil if none of them depends on these columns.
-func (r *Scan) keyExprs(available ColumnSet, conds []*Expr) (list []*Expr) {
-	depends := false
-	for _, i := range r.Table.Key {
-		var keyExpr *Expr
-		for _, c := range conds {
-			if e := r.equalTo(i, c); e != nil && (keyExpr == nil || keyExpr.Op == Column) && ExprColumns(e).isSubsetOf(available) {
-				keyExpr = e
-			}
-		}
-		if keyExpr == nil {
-			break
-		}
-		list = append(list, keyExpr)
-		depends = depends || ExprColumns(keyExpr).Intersects(available)
-	}
-	if !depends {
-		return nil
-	}
-	return list
-}
-
-// lookupBuckets returns in how many buckets a lookup by the first columns of the key has to search.
-func (r *Scan) lookupBuckets(given int) int {
-	known := r.Table.Key[:given]
-	if slices.ContainsFunc(r.Table.Shard, func(i int) bool { return !slices.Contains(known, i) }) {
-		return max(r.Table.Group.Buckets, 1)
-	}
-	return 1
-}
-
-// equalTo returns the expression that a condition equates with a column of the table, nil if it does not.
-func (r *Scan) equalTo(column int, c *Expr) *Expr {
-	if c.Op != Compare || c.Test != Equal || r.Columns[column] == 0 || len(subqueries(c)) > 0 {
-		return nil
-	}
-	for i, a := range c.Args {
-		if a.Op == Cast && a.Type.Kind.Integer() && a.Args[0].Type.Kind.Integer() {
-			a = a.Args[0] // keys encode integers of all sizes alike
-		}
-		other, kind := c.Args[1-i], r.Table.Columns[column].Type.Kind
-		if a.Op == Column && a.ID == r.Columns[column] && (other.Type.Kind == kind || other.Type.Kind.Integer() && kind.Integer()) {
-			return other
-		}
-	}
-	return nil
-}
-
-// lookupCost returns the cost of looking up each row of outer in bucketsPerLookup buckets. pairs are the matches. Without
-// statistics the cost is 0, and ok reports whether a key guarantees that outer has few rows: a lookup join with a large
-// outer side is far slower than a hash join.
-func (d *distributor) lookupCost(outer *joinInput, pairs Rel, s *Scan, bucketsPerLookup int) (cost float64, ok bool) {
-	if d.rows == nil {
-		return 0, isSelective(outer.input)
-	}
-	return lookupCost(outer.joinCostSide, d.rows(pairs), float64(bucketsPerLookup), float64(s.Table.Group.Buckets)), true
 }
 
 // isSelective reports whether an operator has few rows regardless of the table sizes, because it reads them by a
@@ -283,8 +262,10 @@ func isSelective(r Rel) bool {
 		return isKeyLookup(r, nil) || isSelective(r.Input) || ok && s.hasIndexFor(Conjuncts(r.Cond))
 	case *Values:
 		return len(r.Rows) <= fewMatches
-	case *WorkingTable:
+	case *WorkingTable, *Probe:
 		return true
+	case *Lookup:
+		return r.Keys != nil && readsEntriesOf(r.Left, r.Scan().Table) && isSelective(r.Left)
 	case *Project, *Aggregate, *Window, *Sort, *Limit:
 		return isSelective(r.Inputs()[0])
 	case *Join:
@@ -387,6 +368,9 @@ func (d *distributor) isShortKeyRange(f *Filter) bool {
 // lookup estimates the rows of a Lookup.
 func (e *Estimator) lookup(r *Lookup) float64 {
 	left, rowsPerLookup := e.Rows(r.Left), e.Rows(r.Right)
+	if r.Keys == nil {
+		return cmp.Or(r.rows, left)
+	}
 	switch r.Kind {
 	case Left:
 		return left * max(rowsPerLookup, 1)

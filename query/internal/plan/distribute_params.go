@@ -78,7 +78,10 @@ func (d *distributor) searchesByParams(r Rel) bool {
 	if isKeyLookup(f, nil) || d.rows(s) < minIndexedRows {
 		return false
 	}
-	return d.accessCost(s, conds) < d.accessCost(s, others) || d.cheapestIndex(s, conds) != nil && d.cheapestIndex(s, others) == nil
+	if m := d.tokenMatcher(s, conds, isKeyValue); m != nil && slices.ContainsFunc(m.conds, d.hasOuterParam) {
+		return true
+	}
+	return d.accessCost(s, conds) < d.accessCost(s, others) || d.cheapestSearch(s, conds) != nil && d.cheapestSearch(s, others) == nil
 }
 
 // seeksByParams reports whether an operator needs only the first rows of a large table in the order of a key or an index, from where a

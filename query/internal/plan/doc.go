@@ -15,6 +15,7 @@
 //	query.go           Query: a plan with its result columns, parameters, locks and required privileges
 //	rel*.go            operators, their traversal (rel_walk), sets of columns and EXPLAIN lines
 //	expr*.go           expressions, their construction, comparison and evaluation
+//	keyrange*.go       the ranges of a key that conditions select, for the planner and for package exec
 //
 // # Stages
 //

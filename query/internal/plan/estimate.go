@@ -55,6 +55,9 @@ const (
 	defaultDistinct = 200
 	defaultRange    = 1.0 / 3
 	defaultMatch    = 0.05 // LIKE and other functions
+	// defaultSearch is for a condition that isSearch, if no sampled value passes it. Then it hardly finds more than one row in a hundred,
+	// and lookups for these cost no more than a few scans. So this estimate errs towards them.
+	defaultSearch = 0.0005
 )
 
 // An Estimator estimates the cardinality of operators. It is not safe for concurrent use.
@@ -144,6 +147,8 @@ func (e *Estimator) estimate(r Rel) float64 {
 		return e.Rows(r.Input)
 	case *BloomBuild:
 		return e.Rows(r.Input)
+	case *Probe:
+		return min(e.Rows(r.Input), max(r.rows, 1))
 	case *BloomProbe:
 		return e.Rows(r.Input) * r.Share
 	case *Window:
@@ -304,6 +309,9 @@ func (e *Estimator) join(r *Join) float64 {
 	if !r.Lateral {
 		n *= max(e.joinSelectivity(on, left, right), e.keySelectivity(r.Left, r.Right, on), e.keySelectivity(r.Right, r.Left, on))
 	}
+	if r.Kind == Inner && !r.Lateral && slices.ContainsFunc(on, func(c *Expr) bool { return c.Op == Or }) {
+		n = min(n/e.impliedSelectivity(on, r.Left, r.Right), left*right)
+	}
 	switch r.Kind {
 	case Left:
 		n = max(n, left)
@@ -311,6 +319,24 @@ func (e *Estimator) join(r *Join) float64 {
 		n = max(n, left, right)
 	}
 	return n
+}
+
+// impliedSelectivity returns the selectivity of the conditions that pushdown has derived from the ORs of a join for its sides. Their
+// estimates include these, which would otherwise count twice.
+func (e *Estimator) impliedSelectivity(on []*Expr, left, right Rel) float64 {
+	selectivity := 1.0
+	for _, implied := range impliedByDisjunction(on, OutputSet(left), OutputSet(right)) {
+		if conds := Conjuncts(implied); hasFilter(left, conds[0]) || hasFilter(right, conds[0]) {
+			selectivity *= e.conjunctionSelectivity(conds)
+		}
+	}
+	return max(selectivity, minRange*minRange)
+}
+
+// hasFilter reports whether an operator or one below it tests a condition.
+func hasFilter(r Rel, c *Expr) bool {
+	f, ok := r.(*Filter)
+	return ok && containsSame(Conjuncts(f.Cond), c) || slices.ContainsFunc(r.Inputs(), func(in Rel) bool { return hasFilter(in, c) })
 }
 
 // keySelectivity returns the selectivity of a join that fixes a whole composite key of a table, 0 for other
@@ -341,7 +367,7 @@ func (e *Estimator) joinSelectivity(on []*Expr, left, right float64) float64 {
 			rest = append(rest, c)
 		}
 	}
-	return selectivity * e.conjunctionSelectivity(rest)
+	return selectivity * e.dampedSelectivity(rest, true)
 }
 
 // conjunctionSelectivity returns the fraction of rows for which all conditions are true.
@@ -350,6 +376,12 @@ func (e *Estimator) joinSelectivity(on []*Expr, left, right float64) float64 {
 // error. So it uses exponential backoff: the most selective condition counts fully, and each further one with a smaller
 // exponent.
 func (e *Estimator) conjunctionSelectivity(conds []*Expr) float64 {
+	return e.dampedSelectivity(conds, false)
+}
+
+// dampedSelectivity implements conjunctionSelectivity. Only in a join do two columns make a narrow range for a third. Those of one row
+// are often in order, as the dates of a shipment are.
+func (e *Estimator) dampedSelectivity(conds []*Expr, ofJoin bool) float64 {
 	selectivities := make([]float64, 0, len(conds))
 	for i, c := range conds {
 		c = e.withParams(c)
@@ -362,8 +394,15 @@ func (e *Estimator) conjunctionSelectivity(conds []*Expr) float64 {
 				return id == column && upper != otherUpper
 			})
 			if other >= 0 {
-				selectivities[other] = max(selectivities[other]+s-1+e.columnStats(column).nulls, 0.0001)
+				selectivities[other] = max(selectivities[other]+s-1+e.columnStats(column).nulls, minRange)
 				s = 1
+			}
+		} else if c.Op == Compare && c.Test != Equal {
+			for other := range i {
+				if r := rangeBetween(e.withParams(conds[other]), c); r != nil && (ofJoin || !readsRow(r.low) && !readsRow(r.high)) && selectivities[other] < 1 {
+					selectivities[other], s = e.rangeSelectivity(r), 1
+					break
+				}
 			}
 		}
 		selectivities = append(selectivities, s)
@@ -436,12 +475,17 @@ func (e *Estimator) selectivity(c *Expr) float64 {
 		return 1 - defaultRange*2
 	case Compare:
 		return e.comparisonSelectivity(c)
+	case Distinct:
+		return 1 - e.comparisonSelectivity(c) // its Test is Equal
 	case Call:
 		if s, ok := e.arraySelectivity(c); ok {
 			return s
 		}
 		if s, ok := e.sampledSelectivity(c); ok {
 			return s
+		}
+		if isSearch(c) && !isPrefixMatch(c) {
+			return defaultSearch
 		}
 		return defaultMatch
 	}
@@ -507,6 +551,20 @@ func (e *Estimator) comparisonSelectivity(c *Expr) float64 {
 	return defaultRange
 }
 
+// isSearch reports whether a condition is of a kind that applications use to find a few rows: an equality, a match with a prefix, or an
+// operator of inverted indexes.
+func isSearch(c *Expr) bool {
+	if c.Op != Call {
+		return c.Op == Compare && c.Test == Equal
+	}
+	if isPrefixMatch(c) {
+		start, _ := prefixRange(c)
+		return start != nil
+	}
+	_, ok := searchOperators[c.Func.Name]
+	return ok
+}
+
 // sampledSelectivity estimates the selectivity of a condition on one column by evaluating it for the column's common
 // values and histogram bounds. It reports false for other conditions, and without statistics.
 func (e *Estimator) sampledSelectivity(c *Expr) (float64, bool) {
@@ -543,7 +601,9 @@ func (e *Estimator) sampledSelectivity(c *Expr) (float64, bool) {
 			n++
 		}
 	}
-	if len(f.distribution.Bounds) > 0 {
+	if n == 0 && len(f.distribution.Bounds) > 0 && isSearch(c) {
+		fraction += max(rest, 0) * defaultSearch
+	} else if len(f.distribution.Bounds) > 0 {
 		// The bounds sample the values that are not common. Half a match is added, so that a sample without one does not
 		// estimate 0.
 		fraction += max(rest, 0) * (float64(n) + 0.5) / float64(len(f.distribution.Bounds)+1)

@@ -13,6 +13,7 @@ const (
 	costKeyRange  = 2     // read a row in a range of keys, which is not stored by column
 	costWait      = 1_000 // a round trip to other nodes
 	costSort      = 0.2   // compare two rows
+	costPairTest  = 0.5   // test a pair of rows in a nested loop
 )
 
 // A JoinMethod is how a distributed join brings the matching rows of its two sides together.
@@ -68,6 +69,7 @@ type joinCosts struct {
 	left, right joinCostSide
 	result      float64 // rows
 	local       bool    // see JoinOptions.Local
+	allPairs    bool    // see TestsAllPairs
 }
 
 // cost returns the cost of a join by a method other than a lookup. It does not include sending the result.
@@ -76,10 +78,13 @@ type joinCosts struct {
 // sent counts in full.
 func (j *joinCosts) cost(w JoinMethod) float64 {
 	l, r := &j.left, &j.right
-	probe, build := l.rows, costBuild*r.rows
+	probe, build, below := l.rows, costBuild*r.rows, l.cost+r.cost
+	if j.allPairs {
+		below += costPairTest * l.rows * r.rows
+	}
 	var moved, partitioned, work float64
 	if j.local && (w == BroadcastRight || w == BroadcastLeft) {
-		return l.cost + r.cost + j.localBroadcastCost(w)
+		return below + j.localBroadcastCost(w)
 	}
 	switch w {
 	case Colocated:
@@ -98,7 +103,7 @@ func (j *joinCosts) cost(w JoinMethod) float64 {
 	default:
 		moved, work = l.movedRows()+r.movedRows(), probe+build+j.result
 	}
-	return l.cost + r.cost + costMove*moved + costPartition*partitioned + work
+	return below + costMove*moved + costPartition*partitioned + work
 }
 
 // localBroadcastCost returns the cost of a broadcast on a single node. If the build side is broadcast, all
@@ -139,6 +144,9 @@ func lookupCost(outer joinCostSide, pairs, bucketsPerLookup, buckets float64) fl
 
 // lookupRows is about how many rows package exec looks up in one batch.
 const lookupRows = 1_000
+
+// PairedLookupRows is the size of a batch if the join TestsAllPairs, which takes time in proportion to it for each row that is found.
+const PairedLookupRows = 64
 
 // sortCost returns the cost of sorting rows. If limit is not 0, only the first limit rows are kept.
 func sortCost(rows, limit float64) float64 {

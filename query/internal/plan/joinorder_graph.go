@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"math/bits"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -27,6 +28,9 @@ type joinGraph struct {
 	hashClassOf   []int // hash class of each class
 	partitionings []partitioning
 	consumer      joinConsumer
+	owner         *optimizer
+	// searches has the results of considerSearch.
+	searches map[leafSearch]*sideSearch
 	// candidates are the plans for the current set of leaves, and kept those of smaller sets. classBuffer is scratch space.
 	candidates, kept []joinPlan
 	pairs            int // number of pairs of plans that were compared
@@ -45,6 +49,8 @@ type joinLeaf struct {
 	cost         float64
 	// lookupKeys are the keys by which its rows can be looked up.
 	lookupKeys []lookupKey
+	// hasOnlyKeys is true for a table that nothing but equal columns connects with other leaves.
+	hasOnlyKeys bool
 	// key has the classes of a composite primary key. keyCorrection corrects the cardinality of joins by that
 	// key: it is how many times more rows they return than independent conditions would.
 	key           []int
@@ -167,6 +173,7 @@ func (g *joinGraph) estimate() {
 	for i := range g.leaves {
 		l := &g.leaves[i]
 		l.rows = max(g.Rows(l.rel), 1)
+		l.hasOnlyKeys = isTable(l.rel)
 		if s := baseTable(l.rel); s != nil {
 			g.locateRows(l, s)
 		}
@@ -183,8 +190,16 @@ func (g *joinGraph) estimate() {
 	for i := range g.conds {
 		c := &g.conds[i]
 		c.selectivity = g.joinSelectivity([]*Expr{c.expr}, defaultRows*defaultRows, defaultRows*defaultRows)
+		if c.expr.Op == Or && bits.OnesCount64(uint64(c.leaves)) == 2 {
+			a, b := bits.TrailingZeros64(uint64(c.leaves)), bits.Len64(uint64(c.leaves))-1
+			c.selectivity = min(c.selectivity/g.impliedSelectivity([]*Expr{c.expr}, g.leaves[a].rel, g.leaves[b].rel), 1)
+		}
+		if j := slices.IndexFunc(g.conds[:i], func(o joinCondition) bool { return rangeBetween(o.expr, c.expr) != nil }); j >= 0 {
+			c.selectivity = g.dampedSelectivity([]*Expr{g.conds[j].expr, c.expr}, true) / max(g.conds[j].selectivity, minRange)
+		}
 		for j := range g.leaves {
 			if c.leaves&(1<<j) != 0 {
+				g.leaves[j].hasOnlyKeys = false
 				g.leaves[j].neighbors |= c.leaves &^ (1 << j)
 			}
 		}

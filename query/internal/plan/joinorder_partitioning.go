@@ -16,6 +16,8 @@ const (
 	// maxPairs is the number of pairs of plans that are compared in full. Beyond it only the cheapest plan of
 	// each set of leaves is considered.
 	maxPairs = 10_000
+	// maxSearches bounds the results of considerSearch that are computed.
+	maxSearches = 256
 )
 
 // A partitioning is where the rows of a join are: in one place, or in the buckets of a table group.
@@ -66,7 +68,10 @@ func (g *joinGraph) lookupKeys(r Rel, s *Scan) (list []lookupKey) {
 		f, rows := lookupKey{needsRowLookup: notCovering}, g.Rows(s)
 		for _, i := range t.Key {
 			class, ok := g.classOf[s.Columns[i]]
-			if slices.ContainsFunc(conds, func(c *Expr) bool { e := s.equalTo(i, c); return e != nil && isFreeToCopy(e) }) {
+			if slices.ContainsFunc(conds, func(c *Expr) bool {
+				column, by := RestrictionOf(s, c, isFreeToCopy)
+				return column == i && by.EqualTo() != nil
+			}) {
 				f.key = append(f.key, constantKeyColumn)
 			} else if ok {
 				f.key = append(f.key, g.hashClassOf[class])
@@ -125,12 +130,13 @@ func (g *joinGraph) joinSets(a, b *leafPlans, rows float64) {
 // joinPlans considers all methods to join two plans, with r as the build side or the side that is looked up.
 func (g *joinGraph) joinPlans(l, r *joinPlan, rows float64) {
 	left, right := &g.partitionings[l.partitioning], &g.partitionings[r.partitioning]
-	j := joinCosts{joinCostSide{l.rows, left.buckets, l.cost}, joinCostSide{r.rows, right.buckets, r.cost}, rows, g.input.Local}
+	j := joinCosts{joinCostSide{l.rows, left.buckets, l.cost}, joinCostSide{r.rows, right.buckets, r.cost}, rows, g.input.Local, g.testsAllPairs(l.leaves, r.leaves)}
 	try := func(w JoinMethod, partitioningIndex, home int) {
 		g.addPlan(l, r, w, partitioningIndex, home, j.cost(w), rows)
 	}
 	if r.left == nil && g.mayLookUp(l) {
 		g.considerLookups(l, r, &j)
+		g.considerSearch(l, r, &j)
 	}
 	routed := left.classes != nil
 	for _, hashClass := range left.classes {
@@ -197,6 +203,68 @@ func (g *joinGraph) considerLookups(l, r *joinPlan, j *joinCosts) {
 		}
 		g.addPlan(l, r, LookupRight, 0, l.homeLeaf, cost, j.result)
 	}
+}
+
+// A leafSearch identifies the search of a leaf for the rows of some of its neighbors.
+type leafSearch struct {
+	leaf  int
+	outer leafSet
+}
+
+// considerSearch considers the lookup of a leaf that considerLookups does not know: by other conditions than equal columns, or below other
+// operators.
+func (g *joinGraph) considerSearch(l, r *joinPlan, j *joinCosts) {
+	leaf := &g.leaves[r.homeLeaf]
+	if leaf.hasOnlyKeys || leaf.neighbors&l.leaves == 0 || len(g.input.Tables) == 0 {
+		return
+	}
+	key := leafSearch{r.homeLeaf, leaf.neighbors & l.leaves}
+	s, known := g.searches[key]
+	if !known && len(g.searches) < maxSearches {
+		p := &probePlanner{distributor: g.owner.pathFinder(), outerRows: l.rows}
+		var conds []*Expr
+		p.outer, conds = g.conditionsWith(key)
+		if s = p.searchSide(leaf.rel, conds); g.searches == nil {
+			g.searches = map[leafSearch]*sideSearch{}
+		}
+		g.searches[key] = s
+	}
+	if s != nil {
+		g.addPlan(l, r, LookupRight, 0, l.homeLeaf, l.cost+costMove*j.left.movedRows()+s.cost(l.rows), j.result)
+	}
+}
+
+// conditionsWith returns the columns of the outer leaves of a search, and their conditions with its leaf.
+func (g *joinGraph) conditionsWith(s leafSearch) (outer ColumnSet, conds []*Expr) {
+	for i := range g.leaves {
+		if s.outer&(1<<i) != 0 {
+			outer.addAll(g.leaves[i].columns)
+		}
+	}
+	for _, class := range g.classes {
+		if a, b := memberOf(class, &joinPlan{leaves: 1 << s.leaf}), memberOf(class, &joinPlan{leaves: s.outer}); a != nil && b != nil {
+			conds = append(conds, &Expr{Op: Compare, Type: Boolean, Args: []*Expr{a, b}})
+		}
+	}
+	for _, c := range g.conds {
+		if c.leaves&^s.outer == 1<<s.leaf && !ContainsSubquery(c.expr) {
+			conds = append(conds, c.expr)
+		}
+	}
+	return outer, conds
+}
+
+// testsAllPairs is TestsAllPairs for two sets of leaves that a condition connects. It is false for a cross join, which returns all pairs.
+func (g *joinGraph) testsAllPairs(a, b leafSet) (tests bool) {
+	for i := range g.conds {
+		if c := &g.conds[i]; c.leaves&^(a|b) == 0 && c.leaves&a != 0 && c.leaves&b != 0 {
+			if x, _ := comparedOperands(c.expr); x != nil {
+				return false
+			}
+			tests = true
+		}
+	}
+	return tests && !slices.ContainsFunc(g.hashClasses, func(class leafSet) bool { return class&a != 0 && class&b != 0 })
 }
 
 // addPlan adds the join of l and r by method w to the candidates for the current set of leaves, unless one with the

@@ -35,7 +35,7 @@ func (o *optimizer) orderJoins(r Rel) Rel {
 	above := o.consumer
 	o.consumer = joinConsumer{}
 	if j, ok := r.(*Join); ok && j.isReorderable() {
-		g := &joinGraph{Estimator: o.estimator, consumer: above}
+		g := &joinGraph{Estimator: o.estimator, consumer: above, owner: o}
 		if g.flatten(r); len(g.leaves) <= maxLeaves {
 			for i := range g.leaves {
 				g.leaves[i].rel = o.orderJoins(g.leaves[i].rel)
@@ -59,6 +59,14 @@ func (o *optimizer) orderJoins(r Rel) Rel {
 		o.consumer = joinConsumer{groups: true, group: r.Group}
 	}
 	return rebuild(r, o.orderJoins, o.orderSubqueries)
+}
+
+// pathFinder returns the distributor by which join ordering costs the searches of tables. The columns that it adds never enter the plan.
+func (o *optimizer) pathFinder() *distributor {
+	if o.searcher == nil {
+		o.searcher = &distributor{ctx: o.ctx, lastID: o.lastID, rows: o.estimator.Rows, divided: o.estimator.input.Divided, bindIndexes: o.bindIndexes}
+	}
+	return o.searcher
 }
 
 // orderSubqueries reorders joins in the subqueries of an expression.

@@ -27,6 +27,9 @@ type KeyRanges struct {
 	Exact bool
 
 	commonBound bool
+	// The first elements of the lists need no allocation of their own.
+	first       [1]KeyRange
+	firstValues [2]*Expr
 }
 
 // HasCommonBound reports whether a condition outside of all ORs restricts the first column, or the only range is the whole key.
@@ -61,13 +64,17 @@ const (
 // RangesOf returns the ranges of a key of a scan's table for some conditions. isValue reports whether an expression is known before the
 // table is read.
 func RangesOf(s *Scan, key []int, conds []*Expr, isValue func(*Expr) bool) *KeyRanges {
+	if len(key) < len(wholeKeys) && !slices.ContainsFunc(conds, func(c *Expr) bool { return s.isIn(c, key) }) {
+		return &wholeKeys[len(key)][min(len(conds), 1)]
+	}
 	d := rangeDeriver{boundFinder: boundFinder{scan: s, key: key, isValue: isValue}, branches: maxBranches}
 	common := KeyRange{Columns: make([]KeyColumn, len(key))}
 	for i, column := range key {
 		common.Columns[i].Repeated = slices.Contains(key[:i], column)
 	}
 	ors := d.restrict(&common, conds, false)
-	k := &KeyRanges{Ranges: d.expand(common, ors), Fixed: len(key), Exact: true}
+	k := &KeyRanges{Fixed: len(key), Exact: true}
+	k.Ranges, k.Values = d.expand(append(k.first[:0], common), ors), k.firstValues[:0]
 	k.commonBound = common.Fixed > 0 || common.Columns[0].Limits != nil
 	for k.Single < len(key) && (common.Columns[k.Single].isSingle() || common.Columns[k.Single].Repeated) {
 		k.Single++
@@ -96,7 +103,26 @@ func RangesOf(s *Scan, key []int, conds []*Expr, isValue func(*Expr) bool) *KeyR
 			k.Conds = append(k.Conds, part)
 		}
 	}
+	k.Values = slices.Clip(k.Values)
 	return k
+}
+
+// wholeKeys are the results of RangesOf for conditions on other columns, by the length of the key and by whether there are any. Most
+// keys of a table are of no use to a statement.
+var wholeKeys = func() (list [8][2]KeyRanges) {
+	for n := range list {
+		ranges := []KeyRange{{Columns: make([]KeyColumn, n)}}
+		list[n] = [2]KeyRanges{{Ranges: ranges, Exact: true}, {Ranges: ranges}}
+	}
+	return list
+}()
+
+// isIn reports whether an expression has one of some columns of the table.
+func (r *Scan) isIn(e *Expr, columns []int) bool {
+	if e.Op == Column {
+		return slices.ContainsFunc(columns, func(i int) bool { return r.Columns[i] == e.ID })
+	}
+	return slices.ContainsFunc(e.Args, func(a *Expr) bool { return r.isIn(a, columns) })
 }
 
 // UniqueKeysOf returns a unique index of which conditions list whole keys, and these. The index is nil if there is none. Package exec
@@ -119,11 +145,12 @@ func (r *Scan) rangesOf(key []int, conds []*Expr) *KeyRanges {
 
 // PrefixRange returns the range of a key of n columns in which the first ones have the given values.
 func PrefixRange(n int, values []*Expr) *KeyRanges {
-	r := KeyRange{Columns: make([]KeyColumn, n), Fixed: len(values)}
+	k := &KeyRanges{Values: values, Fixed: len(values)}
+	k.Ranges = append(k.first[:0], KeyRange{Columns: make([]KeyColumn, n), Fixed: k.Fixed})
 	for i, e := range values {
-		r.Columns[i].Points = []*KeyBound{{Value: e, N: i}}
+		k.first[0].Columns[i].Points = listOf(KeyBound{Value: e, N: i})
 	}
-	return &KeyRanges{Ranges: []KeyRange{r}, Values: values, Fixed: r.Fixed}
+	return k
 }
 
 // number adds the value of a bound to k.Values, unless it is there.
@@ -183,6 +210,23 @@ func (k *KeyRanges) dependOn(outer ColumnSet) bool {
 	})
 }
 
+// hasUnknownWidth reports whether the only range lies between values of different columns of other rows.
+func (k *KeyRanges) hasUnknownWidth() bool {
+	r := &k.Ranges[0]
+	if len(k.Ranges) > 1 || r.Fixed == len(r.Columns) {
+		return false
+	}
+	var low, high ColumnSet
+	for _, b := range r.Columns[r.Fixed].Limits {
+		if b.Test == Less || b.Test == LessEqual {
+			high.addReferences(b.Value)
+		} else {
+			low.addReferences(b.Value)
+		}
+	}
+	return low != nil && high != nil && !(low.isSubsetOf(high) && high.isSubsetOf(low))
+}
+
 // usedPart returns what a condition implies by those of its parts that are in used, nil if nothing.
 func usedPart(c *Expr, used map[*Expr]bool) *Expr {
 	if used[c] {
@@ -226,13 +270,17 @@ func (r *KeyRange) eachBound(visit func(*KeyBound)) {
 // intersect narrows a column of the range. Of two lists of values it keeps the shorter, and a single value then limits the other.
 func (r *KeyRange) intersect(at int, by Restriction) {
 	c := &r.Columns[at]
-	c.Limits = append(slices.Clip(c.Limits), by.Limits...)
+	if c.Limits == nil {
+		c.Limits = by.Limits
+	} else {
+		c.Limits = append(slices.Clip(c.Limits), by.Limits...)
+	}
 	other := by
 	if by.Points != nil && (c.Points == nil || by.values() < c.values() || by.EqualTo() != nil && c.EqualTo() != nil && c.EqualTo().Op == Column) {
 		other.Points, c.Points = c.Points, by.Points
 	}
 	if other.isSingle() {
-		c.Limits = append(c.Limits, other.Points[0])
+		c.Limits = append(slices.Clip(c.Limits), other.Points[0])
 	} else if other.Points != nil {
 		r.lossy = true
 	}
@@ -255,7 +303,7 @@ func (d *rangeDeriver) restrict(r *KeyRange, conds []*Expr, inBranch bool) (ors 
 			r.intersect(slices.Index(d.key, column), by)
 			r.lossy = r.lossy || c.Op == Call && isPrefixMatch(c)
 		case inBranch && d.isValue(c):
-			r.Guards = append(slices.Clip(r.Guards), d.newBound(c, KeyBound{Value: c}))
+			r.Guards = append(slices.Clip(r.Guards), d.newBound(c, KeyBound{Value: c})...)
 		case c.Op == Or:
 			ors = append(ors, c)
 		default:
@@ -265,9 +313,8 @@ func (d *rangeDeriver) restrict(r *KeyRange, conds []*Expr, inBranch bool) (ors 
 	return ors
 }
 
-// expand returns the parts of a range in which some ORs can be true. It ignores those that do not narrow it, and changes the list.
-func (d *rangeDeriver) expand(r KeyRange, ors []*Expr) []KeyRange {
-	list := []KeyRange{r}
+// expand returns the parts of ranges in which some ORs can be true. It ignores those that do not narrow them, and changes both lists.
+func (d *rangeDeriver) expand(list []KeyRange, ors []*Expr) []KeyRange {
 	for i := 0; i < len(ors); i++ {
 		if narrower := d.split(list, ors[i]); narrower != nil {
 			// An OR that was of no use can be about the next column now.
@@ -295,7 +342,7 @@ func (d *rangeDeriver) split(list []KeyRange, or *Expr) (parts []KeyRange) {
 				r.intersect(at, Restriction{Points: []*KeyBound{tie}})
 			}
 			ors := d.restrict(&r, Conjuncts(branch), true)
-			for _, part := range d.expand(r, ors) {
+			for _, part := range d.expand([]KeyRange{r}, ors) {
 				narrower := false
 				part.eachBound(func(b *KeyBound) {
 					narrower = narrower || b.serial > before

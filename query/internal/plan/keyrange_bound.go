@@ -104,19 +104,29 @@ func (f *boundFinder) column(e *Expr) int {
 
 func (f *boundFinder) typeOf(column int) value.Type { return f.scan.Table.Columns[column].Type }
 
-// newBound returns a copy of b that the condition c implies.
-func (f *boundFinder) newBound(c *Expr, b KeyBound) *KeyBound {
+// newBound returns a list with a copy of b that the condition c implies.
+func (f *boundFinder) newBound(c *Expr, b KeyBound) []*KeyBound {
 	f.found++
 	b.cond, b.serial = c, f.found
-	return &b
+	return listOf(b)
+}
+
+// listOf returns a list with one bound, in one allocation.
+func listOf(b KeyBound) []*KeyBound {
+	both := &struct {
+		bound KeyBound
+		list  [1]*KeyBound
+	}{bound: b}
+	both.list[0] = &both.bound
+	return both.list[:]
 }
 
 // only returns the restriction by one bound.
 func (f *boundFinder) only(c *Expr, b KeyBound) Restriction {
 	if b.Test == Equal {
-		return Restriction{Points: []*KeyBound{f.newBound(c, b)}}
+		return Restriction{Points: f.newBound(c, b)}
 	}
-	return Restriction{Limits: []*KeyBound{f.newBound(c, b)}}
+	return Restriction{Limits: f.newBound(c, b)}
 }
 
 // comparison recognizes a column and a value as the two operands of x, which is c or its operand.
@@ -186,7 +196,7 @@ func (f *boundFinder) call(c *Expr) (column int, r Restriction) {
 	if start == nil || f.typeOf(column).Fixed {
 		return -1, r
 	}
-	r.Limits = []*KeyBound{f.newBound(c, KeyBound{Test: GreaterEqual, Value: start}), f.newBound(c, KeyBound{Test: Less, Value: end})}
+	r.Limits = append(f.newBound(c, KeyBound{Test: GreaterEqual, Value: start}), f.newBound(c, KeyBound{Test: Less, Value: end})...)
 	return column, r
 }
 

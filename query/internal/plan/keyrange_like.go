@@ -2,6 +2,7 @@ package plan
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/function"
@@ -68,6 +69,9 @@ func prefixRange(c *Expr) (start, end *Expr) {
 
 // withPrefixRanges returns KeyRanges.Conds with ranges in the place of prefix matches, to estimate the rows that are read.
 func withPrefixRanges(conds []*Expr) []*Expr {
+	if !slices.ContainsFunc(conds, func(c *Expr) bool { return hasCall(c, isPrefixMatch) }) {
+		return conds
+	}
 	return MapExprs(conds, func(c *Expr) *Expr {
 		return c.Rewrite(func(e *Expr) *Expr {
 			if e.Op != Call || !isPrefixMatch(e) {

@@ -28,7 +28,7 @@ func (j JoinOptions) Plan(ctx context.Context, q *Query, k *OptimizerInput) (opt
 }
 
 func optimize(ctx context.Context, q *Query, k *OptimizerInput) *Query {
-	o := &optimizer{ctx: ctx, lastID: q.Last, estimator: NewEstimator(k), locksRows: len(q.Locks) > 0}
+	o := &optimizer{ctx: ctx, lastID: q.Last, estimator: NewEstimator(k), locksRows: len(q.Locks) > 0, bindIndexes: q.bindIndexes}
 	o.estimator.ctx = ctx
 	c := *q
 	c.Columns = slices.Clone(q.Columns)
@@ -65,9 +65,11 @@ type optimizer struct {
 	ctx    context.Context //nolint:containedctx // it lives for one call; may be nil
 	lastID ID
 	// aliases maps columns that were copies of another column to that column. 0 means that a column is not a copy.
-	aliases   []ID
-	estimator *Estimator
-	consumer  joinConsumer // for the next call of orderJoins
+	aliases     []ID
+	estimator   *Estimator
+	consumer    joinConsumer // for the next call of orderJoins
+	bindIndexes IndexBinder
+	searcher    *distributor // see pathFinder
 	// copied counts the operators that occur a second time in the plan.
 	copied int
 	// subqueryJoins counts the correlated subqueries that it has tried to turn into joins.

@@ -19,8 +19,13 @@ func EachAccess(r Rel, visit func(t *catalog.Table, index uint16, sequential boo
 	case *Attempts:
 		inputs = r.Plans[:1]
 	case *Lookup:
-		if s := r.Scan(); s.Table.Index == 0 && readsEntriesOf(r.Left, s.Table) {
+		if r.Keys != nil && r.Scan().Table.Index == 0 && readsEntriesOf(r.Left, r.Scan().Table) {
 			inputs = []Rel{r.Left}
+		}
+	case *Probe:
+		if r.Search == nil {
+			visit(r.Scan.Table, r.Scan.Table.Index, false)
+			return
 		}
 	case *Scan:
 		r.visitAccess(nil, visit)
@@ -42,6 +47,8 @@ func readsEntriesOf(r Rel, t *catalog.Table) bool {
 		return r.Table.ID == t.ID && r.Table.Index != 0
 	case *Lookup:
 		return readsEntriesOf(r.Right, t)
+	case *Set:
+		return readsEntriesOf(r.Left, t) || readsEntriesOf(r.Right, t)
 	}
 	return len(r.Inputs()) == 1 && readsEntriesOf(r.Inputs()[0], t)
 }
@@ -53,7 +60,9 @@ func (r *Scan) visitAccess(conds []*Expr, visit func(t *catalog.Table, index uin
 		return
 	}
 	if r.Search != nil {
-		r.Search.eachIndex(func(id uint16) { visit(r.Table, id, false) })
+		for _, id := range r.Search.Indexes() {
+			visit(r.Table, id, false)
+		}
 		return
 	}
 	if x, _ := UniqueKeysOf(r, conds, isKeyValue); x != nil {
@@ -81,14 +90,4 @@ func MayRejectRows(r Rel) bool {
 		return !areAll(s.Table.Key) && !slices.ContainsFunc(s.Table.Indexes, func(x catalog.Index) bool { return !x.Computes() && areAll(x.Columns) })
 	}
 	return true
-}
-
-// eachIndex calls visit for the ID of the index of each part of a search.
-func (s *TokenSearch) eachIndex(visit func(id uint16)) {
-	if s.Op == Call {
-		visit(s.Column.Index)
-	}
-	for _, part := range s.Args {
-		part.eachIndex(visit)
-	}
 }

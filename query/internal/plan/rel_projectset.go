@@ -120,7 +120,7 @@ func (r *ProjectSet) push(ctx context.Context, conds []*Expr, nullRejected Colum
 	return addFilter(&c, above)
 }
 
-// seriesLength returns the number of values of a series of integers, or defaultSeries unless its bounds and step are known.
+// seriesLength returns the number of values of a series of integers or timestamps, or defaultSeries unless its bounds and step are known.
 func (e *Estimator) seriesLength(run *SetFunction) float64 {
 	bounds := [3]float64{2: 1} // from, to and step
 	for i, arg := range []*Expr{run.From, run.To, run.By} {
@@ -130,7 +130,10 @@ func (e *Estimator) seriesLength(run *SetFunction) float64 {
 		if arg = e.withParams(arg); arg.Op != Constant || arg.Value.IsNull() {
 			return defaultSeries
 		}
-		bounds[i] = float64(arg.Value.Int())
+		if bounds[i] = float64(arg.Value.Int()); arg.Kind() == value.Interval {
+			days, micros := arg.Value.Period().Span()
+			bounds[i] = float64(days)*float64(24*time.Hour/time.Microsecond) + float64(micros)
+		}
 	}
 	if bounds[2] == 0 { // an error when it runs
 		return defaultSeries
@@ -144,7 +147,7 @@ func (e *Estimator) projectSetFanout(r *ProjectSet) float64 {
 	longest := 1.0
 	for i := range r.Runs {
 		n, run := float64(defaultSeries), &r.Runs[i]
-		if run.From != nil && run.Type.Kind.Integer() {
+		if k := run.Type.Kind; run.From != nil && (k.Integer() || k == value.Timestamp || k == value.TimestampTZ) {
 			n = e.seriesLength(run)
 		}
 		e.setStats(run.ID, columnStats{distinct: n})

@@ -94,7 +94,9 @@ func rebuild(r Rel, rel func(Rel) Rel, fn func(*Expr) *Expr) Rel {
 		return &c
 	case *Lookup:
 		c := *r
-		c.Left, c.Right, c.On, c.Keys = rel(r.Left), rel(r.Right), optional(r.On), MapExprs(r.Keys, fn)
+		if c.Left, c.Right, c.On = rel(r.Left), rel(r.Right), optional(r.On); r.Keys != nil {
+			c.Keys = MapExprs(r.Keys, fn)
+		}
 		return &c
 	case *Aggregate:
 		return &Aggregate{rel(r.Input), r.Group, mapAggs(r.Aggs, fn), r.One}
@@ -128,6 +130,10 @@ func rebuild(r Rel, rel func(Rel) Rel, fn func(*Expr) *Expr) Rel {
 		return &c
 	case *Recursive:
 		return r.rebuild(rel)
+	case *Probe:
+		c := *r
+		c.Input = rel(r.Input)
+		return &c
 	case *WithParams:
 		return &WithParams{rel(r.Input), MapExprs(r.Values, fn)}
 	case *Prefix:

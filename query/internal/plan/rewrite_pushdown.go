@@ -346,15 +346,7 @@ func (r *Set) push(ctx context.Context, conds []*Expr) Rel {
 		return addFilter(&c, conds)
 	}
 	for _, side := range []*Rel{&c.Left, &c.Right} {
-		substitution := map[ID]*Expr{}
-		for i, id := range (*side).Outputs() {
-			substitution[r.Columns[i]] = ColumnRef(id, ColumnType(*side, id))
-		}
-		renamed := make([]*Expr, len(conds))
-		for i, e := range conds {
-			renamed[i] = Substitute(e, substitution)
-		}
-		*side = push(ctx, *side, renamed, nil)
+		*side = push(ctx, *side, MapExprs(conds, r.renaming(*side)), nil)
 	}
 	return &c
 }

@@ -76,6 +76,9 @@ func (s shardSource) Replica() exec.Replica {
 	return exec.Replica{Node: node, Leads: leads}
 }
 
+// Span returns the keys that the call may read.
+func (s shardSource) Span() (start, end string) { return s.rows.Span() }
+
 // Format returns the cluster's format, for the encoding of the answer.
 func (s shardSource) Format() uint64 { return s.rows.Format() }
 

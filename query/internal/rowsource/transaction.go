@@ -179,13 +179,19 @@ func (s Transaction) Ask(ctx context.Context, calls []exec.Call) ([][][]byte, er
 	}
 }
 
+// InOneShard reports whether a shard has all keys in [start, end).
+func (s Transaction) InOneShard(start, end string) bool {
+	shard, ok := s.Runner.Node.Locate(start)
+	return ok && (shard.Span.End == "" || end != "" && end <= shard.Span.End)
+}
+
 // callsByShard appends a call for each shard in the span of c, none if the fragment is to run on this node.
 func (s Transaction) callsByShard(c *exec.Call, list []txn.Call) []txn.Call {
 	if s.Alone {
 		return list
 	}
 	had := len(list)
-	if shard, ok := s.Runner.Node.Locate(c.Start); ok && (shard.Span.End == "" || c.End != "" && c.End <= shard.Span.End) {
+	if s.InOneShard(c.Start, c.End) {
 		list = append(list, txn.Call{Start: c.Start, End: c.End, Arg: c.Arg}) // the usual case: one shard
 	} else if parts := s.Runner.Node.Parts(meta.Span{Start: c.Start, End: c.End}); !c.Whole || len(parts) == 1 {
 		for _, p := range parts {
