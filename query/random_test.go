@@ -14,10 +14,12 @@ import (
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/stats"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/random"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
+	"github.com/phantomdb/phantomdb/txn/testdata/reads"
 )
 
 // A cluster returns the same results as PostgreSQL for random statements, and the results are consistent with each other.
@@ -49,6 +51,25 @@ func TestRandomStatements(t *testing.T) {
 		}
 		return random.Compare(t, seed, 60, ask, run)
 	})
+}
+
+// PhantomDB reads few rows wherever PostgreSQL does. It is not parallel, because it counts the reads of the process.
+func TestRandomRowsRead(t *testing.T) {
+	slowtest.Mark(t)
+	ask := postgres.Need(t, "jit=off", "max_parallel_workers_per_gather=0", "statement_timeout=1s").Ask(t)
+	// The planner scans columns where a search would find too many rows, and may: they take a small part of the time.
+	const mirrorRowsPerKey = 10
+	read := func() int64 { return reads.Total().Keys + stats.MirrorRows.Load()/mirrorRowsPerKey }
+	s := boot(t, 1, 0).engines[0].Session()
+	defer s.Close(t.Context())
+	s.Warn = func(*sqlstate.Error) {} // about the tables that it drops
+	first := harness.Seed()
+	t.Logf("seeds from %d (PHANTOM_SEED)", first)
+	var all random.Counts
+	for i := range uint64(rounds(1, 10)) {
+		all.Add(random.RowsRead(t, first+i, rounds(200, 1000), ask, func(sql string) ([][]value.Value, error) { return rowsOf(t, s, sql) }, read))
+	}
+	t.Log(all)
 }
 
 // compared compares rounds of random statements with PostgreSQL, the given number in the standard mode. Each has a session

@@ -1,0 +1,106 @@
+package random
+
+import (
+	"math/rand/v2"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/phantomdb/phantomdb/query/corpus"
+	"github.com/phantomdb/phantomdb/query/parse"
+)
+
+// A statement is a cliff if PhantomDB reads more than cliffFactor times the rows that PostgreSQL reads, and cliffSlack more. The slack
+// allows for first batches and for a seek in each bucket.
+const cliffFactor, cliffSlack = 20, 400
+
+// RowsRead generates the tables of an application, with indexes and statistics, and statements that need few of their rows. It reports
+// each statement whose answer differs from PostgreSQL's, or for which PhantomDB reads many times the rows that EXPLAIN ANALYZE shows
+// there. read returns the rows and index entries that PhantomDB has read so far.
+func RowsRead(t testing.TB, seed uint64, statements int, ask Ask, run Run, read func() int64) (counts Counts) {
+	t.Helper()
+	a := &application{Rand: rand.New(rand.NewPCG(seed, 4))}
+	script := []string{dropAll, createAll}
+	for _, sql := range a.script() {
+		if _, err := run(sql); err != nil {
+			t.Fatalf("%s: %v", sql, err)
+		}
+		bare, _, err := parse.CutShardClause(sql)
+		if err != nil {
+			t.Fatal(err)
+		}
+		script = append(script, bare)
+	}
+	loaded := len(script)
+	for range statements {
+		sql := a.statement()
+		script = append(script, sql, "explain (analyze, costs off, timing off) "+sql)
+	}
+	answers := ask(script)
+	for i, answer := range answers {
+		if answer.Error != "" && (i < loaded || answer.Error != canceled) {
+			t.Fatalf("%s\nis refused by PostgreSQL: %s", script[i], answer.Error)
+		}
+	}
+	for i := loaded; i < len(script); i += 2 {
+		if answers[i].Error != "" || answers[i+1].Error != "" {
+			counts.Open++
+			continue
+		}
+		compareRowsRead(t, seed, script[i], answers[i].Rows, scannedRows(answers[i+1].Rows), run, read)
+		if len(answers[i].Rows) == 0 {
+			counts.None++
+		} else {
+			counts.Rows++
+		}
+	}
+	return counts
+}
+
+// compareRowsRead reports a statement that does not return the expected rows, or that is a cliff.
+func compareRowsRead(t testing.TB, seed uint64, sql string, expected []string, theirs int64, run Run, read func() int64) {
+	t.Helper()
+	var ours int64
+	for range 2 { // the first run may load statistics or build a columnar mirror
+		before := read()
+		rows, err := run(sql)
+		ours = read() - before
+		if is := corpus.FormatCopy(rows); err != nil || !slices.Equal(is, expected) {
+			t.Errorf("PHANTOM_SEED=%d generates\n%s;\nis       %q (%v)\nexpected %q", seed, sql, is, err, expected)
+			return
+		}
+		if ours <= cliffFactor*theirs+cliffSlack {
+			return
+		}
+	}
+	t.Errorf("PHANTOM_SEED=%d generates\n%s;\nwhich reads %d rows, and %d on PostgreSQL", seed, sql, ours, theirs)
+}
+
+var (
+	explainedRows = regexp.MustCompile(`\(actual rows=([\d.]+) loops=(\d+)\)`)
+	explainedScan = regexp.MustCompile(`\b(Seq|Index|Index Only|Bitmap Heap) Scan\b`)
+	removedRows   = regexp.MustCompile(`Rows Removed by (?:Filter|Index Recheck): (\d+)`)
+)
+
+// scannedRows adds up the rows that the scans of tables and indexes have read, by the lines of PostgreSQL's EXPLAIN ANALYZE. A search
+// that finds nothing counts as one.
+func scannedRows(lines []string) int64 {
+	number := func(text string) float64 {
+		n, _ := strconv.ParseFloat(text, 64) // the patterns only match numbers
+		return n
+	}
+	sum, loops := 0.0, 0.0 // loops is 0 below other operators
+	for _, line := range lines {
+		if m := removedRows.FindStringSubmatch(line); m != nil {
+			sum += number(m[1]) * loops
+		} else if m := explainedRows.FindStringSubmatch(line); m != nil && explainedScan.MatchString(line) {
+			loops = number(m[2])
+			sum += max(number(m[1]), 1) * loops
+		} else if m != nil || strings.Contains(line, "never executed") {
+			loops = 0
+		}
+	}
+	return int64(sum)
+}
