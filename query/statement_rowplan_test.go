@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -315,7 +316,7 @@ func TestPreparedExplainAnalyze(t *testing.T) {
 
 // A prepared statement keeps its entry of the plan cache. When that is dropped, it plans once and keeps the new one.
 func TestPreparedOutlivesItsPlans(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // not in parallel: the counter is that of the process
 		s := boot(t, 1, 0).engines[0].Session()
 		defer s.Close(t.Context())
 		run(t, s, "create table d as select 0 as n")

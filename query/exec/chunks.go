@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/phantomdb/phantomdb/query/batch"
@@ -25,17 +26,32 @@ func (c *compiler) chunks(p *plan.Chunks, need needs) (operator, layout, error) 
 	for i, id := range columns {
 		l.add(id, below.kinds[from[i]])
 	}
+	if all := in; !slices.Equal(below.ids, columns) {
+		in = func(r *run) cursor { return selectColumns(all(r), from) }
+	}
 	result := neededOutputs(p, need)
-	small, err := Compile(p.Small, result)
+	small, err := compile(c.ctx, p.Small, result, layout{})
 	if err != nil {
 		return nil, layout{}, err
 	}
 	large := sync.OnceValues(func() (*Program, error) { return Compile(p.Large, result) })
+	first, err := c.demand(p.First)
+	spare := c.addReusable()
 	return func(r *run) cursor {
-		it := &chunkIter{Chunks: p, r: r, layout: l, small: small, large: large, input: selectColumns(in(r), from), size: plan.FirstChunkRows}
-		it.reportIndex, it.result, it.last = reportIndex, emptyCursor, newColumnStore(l)
-		return it.next
-	}, layout{result, small.kinds}, nil
+		it := reuse[chunkIter](r, spare)
+		if it.nextFunc == nil {
+			it.Chunks, it.layout, it.reportIndex, it.first, it.small, it.large = p, l, reportIndex, first, small, large
+			it.nextFunc, it.last = it.next, newColumnStore(l)
+		}
+		it.r, it.input, it.remaining, it.size, it.result = r, in(r), nil, 0, emptyCursor
+		return it.nextFunc
+	}, layout{result, small.kinds}, err
+}
+
+// A lockingSource is a Source that locks the rows which it reads by their keys.
+type lockingSource interface {
+	// WithoutLocks returns the same rows without that.
+	WithoutLocks() Source
 }
 
 // A chunkIter is a run of a plan.Chunks.
@@ -44,6 +60,7 @@ type chunkIter struct {
 	r           *run
 	layout      *layout
 	reportIndex int
+	first       demand
 	small       *Program
 	large       func() (*Program, error)
 
@@ -52,10 +69,13 @@ type chunkIter struct {
 	remaining []int32 // the rows of batch that no chunk has yet
 	part      batch.Batch
 
-	size   int64
-	chunk  *workingRows
-	last   *columnStore // the row that has filled the chunk, for Ties
-	result cursor       // of the plan for the chunk
+	size       int64 // of the last chunk; 0 before the first
+	expected   int64 // see demand
+	chunk      workingRows
+	last       *columnStore // the row that has filled the chunk, for Ties
+	chunkInput Input
+	result     cursor // of the plan for the chunk
+	nextFunc   cursor // the method value next, kept to allocate it once
 }
 
 func (c *chunkIter) next() (*batch.Batch, error) {
@@ -63,27 +83,43 @@ func (c *chunkIter) next() (*batch.Batch, error) {
 		if b, err := c.result(); b != nil || err != nil {
 			return b, err
 		}
-		if c.result = emptyCursor; c.chunk != nil {
-			c.chunk.setReserved(0)
-		}
-		var err error
-		c.chunk = nil
-		if c.chunk, err = keepRows(c.r, c.cut(c.size), c.layout, c.reportIndex); err != nil || c.chunk.rows == 0 {
+		c.result = emptyCursor
+		if err := c.readChunk(); err != nil || c.chunk.rows == 0 {
 			return nil, err
 		}
-		p := c.small
+		p, in := c.small, &c.chunkInput
 		if c.size >= plan.LargeChunkRows {
+			var err error
 			if p, err = c.large(); err != nil {
 				return nil, err
 			}
 		}
-		if 4*c.size < plan.LargeChunkRows || c.Large != nil {
-			c.size *= 4
+		*in = *c.r.input
+		in.chunk = &c.chunk
+		if s, ok := in.Source.(lockingSource); ok { // a chunk has rows that are never returned; the statement locks the others itself
+			in.Source = s.WithoutLocks()
 		}
-		in := *c.r.input
-		in.chunk = c.chunk
-		c.result = new(nestedRun).begin(p, c.r, &in)
+		c.result = c.r.beginNested(p, in)
 	}
+}
+
+// readChunk replaces the chunk by the next one, which is larger.
+func (c *chunkIter) readChunk() error {
+	if c.size == 0 {
+		first, expected, err := c.first(c.r)
+		if c.size, c.expected = int64(min(first, maxPageRows)), int64(min(expected, maxPageRows)); err != nil {
+			return err
+		}
+	} else if c.chunk.setReserved(0); 4*c.size < plan.LargeChunkRows || c.Large != nil {
+		c.size = max(4*c.size, c.expected)
+	}
+	store := c.chunk.store
+	if store == nil || store.bytes > maxSpareBytes {
+		store = newColumnStore(c.layout)
+	}
+	store.clear()
+	c.chunk = workingRows{spiller: spiller{reservation: reservation{r: c.r}, reportIndex: c.reportIndex}, layout: c.layout, store: store}
+	return c.chunk.addAll(c.cut(c.size))
 }
 
 // cut returns a cursor of the next n rows of the input, and of those that tie with the last of them.

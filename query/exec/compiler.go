@@ -199,10 +199,12 @@ func (c *compiler) operator(r plan.Rel, need needs) (operator, layout, error) {
 		return c.workingTable(r)
 	case *plan.WithParams:
 		return c.withParams(r, need)
-	case *plan.Attempts:
-		return c.attempts(r, need)
-	case *plan.Prefix:
-		return c.prefix(r, need)
+	case *plan.Fallback:
+		return c.fallback(r, need)
+	case *plan.Merge:
+		return c.merge(r, need)
+	case *plan.While:
+		return c.while(r, need)
 	case *plan.Pages:
 		return c.pages(r, need)
 	case *plan.Chunks:

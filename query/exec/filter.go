@@ -53,3 +53,26 @@ func (f *filterIter) next() (*batch.Batch, error) {
 	f.out.Pick, err = f.cond(f.r, b, b.SelectedRows())
 	return &f.out, err
 }
+
+// while compiles a filter that ends at the first row which fails its condition.
+func (c *compiler) while(w *plan.While, need needs) (operator, layout, error) {
+	in, l, err := c.rel(w.Input, need.with(w.Cond))
+	if err != nil {
+		return nil, l, err
+	}
+	cond, err := c.predicate(w.Cond, &l)
+	return func(r *run) cursor {
+		next, out := in(r), batch.Batch{Some: true}
+		return func() (*batch.Batch, error) {
+			b, err := next()
+			if b == nil || err != nil {
+				return nil, err
+			}
+			out.Rows, out.Columns = b.Rows, b.Columns
+			if out.Pick, err = cond(r, b, b.SelectedRows()); len(out.Pick) < b.Len() {
+				next = emptyCursor
+			}
+			return &out, err
+		}
+	}, l, err
+}

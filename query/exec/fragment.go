@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/cespare/xxhash/v2"
@@ -88,17 +89,22 @@ func (q *request) appendCommon(b []byte) []byte {
 		flags |= flagDivisible
 	}
 	b = append(b, flags)
-	params := batch.Batch{Rows: 1}
-	for _, p := range q.params {
-		v := new(batch.Vector)
-		v.Reset(p.Kind(), 1)
-		if !p.IsNull() {
-			v.Set(0, p)
+	params := idleParams.Get().(*batch.Batch) //nolint:forcetypeassert // the pool has no others
+	defer idleParams.Put(params)
+	params.Columns = slices.Grow(params.Columns[:0], len(q.params))[:len(q.params)]
+	for i, p := range q.params {
+		if params.Columns[i] == nil {
+			params.Columns[i] = new(batch.Vector)
 		}
-		params.Columns = append(params.Columns, v)
+		if params.Columns[i].Reset(p.Kind(), 1); !p.IsNull() {
+			params.Columns[i].Set(0, p)
+		}
 	}
-	return batch.Append(b, &params)
+	return batch.Append(b, params)
 }
+
+// idleParams spares a request the vectors in which it encodes its parameters.
+var idleParams = sync.Pool{New: func() any { return &batch.Batch{Rows: 1} }}
 
 // appendBucketPart encodes the fields that differ by bucket: its number, inputs and keys.
 func (q *request) appendBucketPart(b []byte) []byte {

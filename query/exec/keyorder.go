@@ -45,6 +45,8 @@ func (a *accessPath) orderOf(s *plan.Scan, keys []plan.Key, columns []int) (o ke
 	for s.Given == 0 && len(key) > max(len(s.Table.Key)-a.Single, 1) && keys[0].Expr.ID != s.Columns[key[0]] {
 		key = key[1:]
 	}
+	// The entries of a unique index that have a null end in the primary key, and no others tie.
+	key = slices.Concat(key, s.Table.Owned)
 	n := plan.KeysInOrder(s, key, keys)
 	for _, column := range key[:n] {
 		o.columns = append(o.columns, slices.Index(columns, column))
@@ -63,7 +65,8 @@ func (s *scanIter) stopsEarly() bool {
 
 // readsFirstRows reports whether the scan should read rows even if it could read columns, because it will stop after a few.
 func (s *scanIter) readsFirstRows() bool {
-	return s.stopsEarly() && (s.table.Index != 0 || s.order.exact && s.r.minMaxFilters[s.order.filter-1].limit <= maxFirstRows)
+	isPage := s.r.input.points != nil
+	return s.stopsEarly() && (s.table.Index != 0 || isPage || s.order.exact && s.r.minMaxFilters[s.order.filter-1].limit <= maxFirstRows)
 }
 
 // isPastBoundary reports whether no row that the span has after a row of the last batch, in the order of the sort, can be among its first
@@ -81,15 +84,27 @@ func (s *scanIter) isPastBoundary(row int) bool {
 	return s.order.complete // a row that ties comes later, and loses
 }
 
-// paceOrderedScan leaves the current span if the last batch has passed the boundary, and sets the size of the next batch. All that the
+// leaveBucket drops the spans that remain of the current bucket. Their rows come after those that have been read.
+func (s *scanIter) leaveBucket() {
+	n := len(spansInBucket(s.spans, s.bucket))
+	if s.order.desc {
+		s.spans = s.spans[:len(s.spans)-n]
+	} else {
+		s.spans = s.spans[n:]
+	}
+}
+
+// paceOrderedScan leaves the current bucket if the last batch has passed the boundary, and sets the size of the next batch. All that the
 // scan reads can conflict with a writer, so each span begins with as few rows as may suffice.
 func (s *scanIter) paceOrderedScan() {
 	switch n := s.out.Rows; {
 	case n == 0:
 	case s.backward != nil && s.isPastBoundary(0): // the rest of its range comes before that row
 		s.backward = nil
+		s.leaveBucket()
 	case s.rows != nil && !s.order.desc && s.isPastBoundary(n-1):
 		s.rows = nil
+		s.leaveBucket()
 	}
 	if !s.readsFirstRows() {
 		return
@@ -97,7 +112,7 @@ func (s *scanIter) paceOrderedScan() {
 	m := &s.r.minMaxFilters[s.order.filter-1]
 	switch {
 	case s.rows != nil || s.backward != nil:
-		s.size = min(4*s.out.Rows+1, batch.Size)
+		s.size = min(2*s.out.Rows+1, batch.Size)
 	case m.boundary.rows > 0: // a span has its share of the first rows
 		s.size = int(min(m.limit/4+1, batch.Size))
 	default:

@@ -15,6 +15,7 @@ type mergeIter struct {
 	keyColumns []int // the columns of the keys
 	size       int   // rows in the next batch; 0 before begin
 	out        batch.Batch
+	onDemand   bool // see mergeOnDemand
 }
 
 // firstMergeRows is how many rows the first batch has.
@@ -32,6 +33,13 @@ type mergeInput struct {
 // order of the cursors.
 func mergeSorted(parts []cursor, keys []plan.Key, by []int, l *layout) cursor {
 	return newMergeIter(parts, keys, by, l).next
+}
+
+// mergeOnDemand is mergeSorted for cursors whose next batch may cost a request. It ends its own batch instead of asking for one early.
+func mergeOnDemand(parts []cursor, keys []plan.Key, by []int, l *layout) cursor {
+	m := newMergeIter(parts, keys, by, l)
+	m.onDemand = true
+	return m.next
 }
 
 func newMergeIter(parts []cursor, keys []plan.Key, by []int, l *layout) *mergeIter {
@@ -128,6 +136,11 @@ func (m *mergeIter) next() (*batch.Batch, error) {
 			return nil, err
 		}
 	}
+	if len(m.heads) > 0 && len(m.heads[0].rows) == 0 {
+		if err := m.advance(); err != nil {
+			return nil, err
+		}
+	}
 	if len(m.heads) == 0 {
 		return nil, nil
 	}
@@ -148,20 +161,29 @@ func (m *mergeIter) next() (*batch.Batch, error) {
 			}
 		}
 		m.out.Rows++
-		if h.rows = h.rows[1:]; len(h.rows) == 0 {
-			ok, err := h.load()
-			if err != nil {
-				return nil, err
-			}
-			if !ok {
-				heap.Pop(m)
-				continue
-			}
+		if h.rows = h.rows[1:]; len(h.rows) > 0 {
+			heap.Fix(m, 0)
+		} else if m.onDemand {
+			break
+		} else if err := m.advance(); err != nil {
+			return nil, err
 		}
-		heap.Fix(m, 0)
 	}
 	m.size = min(4*m.size, batch.Size)
 	return &m.out, nil
+}
+
+// advance reads the next batch of the first input, which has no rows left, and restores the heap.
+func (m *mergeIter) advance() error {
+	switch ok, err := m.heads[0].load(); {
+	case err != nil:
+		return err
+	case ok:
+		heap.Fix(m, 0)
+	default:
+		heap.Pop(m)
+	}
+	return nil
 }
 
 func (m *mergeIter) Len() int { return len(m.heads) }

@@ -67,15 +67,13 @@ type Input struct {
 	// Report receives what the operators do, unless it is nil.
 	Report *Report
 
-	// prefixEnded is set when the Prefix of the running attempt has returned all rows of its table. It may be nil.
-	prefixEnded *bool
-	stream      *Stream        // nil unless the run is one
-	chunk       *workingRows   // the rows of a plan.Chunk
-	given       int            // how many of the last Params an outer Gather has computed
-	budget      *budget        // nil: no limit
-	received    [][]byte       // encoded rows that were sent with the fragment
-	local       *localExchange // has these rows instead, if the fragment runs in the Gather's process; may be nil
-	divided     [][][]byte     // by input and bucket: rows sent to one bucket only; nil: the same for all
+	stream   *Stream        // nil unless the run is one
+	chunk    *workingRows   // the rows of a plan.Chunk
+	given    int            // how many of the last Params an outer Gather has computed
+	budget   *budget        // nil: no limit
+	received [][]byte       // encoded rows that were sent with the fragment
+	local    *localExchange // has these rows instead, if the fragment runs in the Gather's process; may be nil
+	divided  [][][]byte     // by input and bucket: rows sent to one bucket only; nil: the same for all
 	// points are the sorted keys to read in the only table, if they are known already.
 	points []span
 	// parts lets the scan of a fragment hand rows to further runs, and part has the rows of such a run. Both may be nil.
@@ -104,6 +102,7 @@ type run struct {
 	meter        *buildMeter   // counts the texts of the expression that is being evaluated; may be nil
 	spill        spill.File    // the temporary file
 	parent       *run          // the run that this one is part of, which also releases its memory; may be nil
+	nested       *nestedRun    // the last of beginNested, which links to those before
 	counts       []Counts      // by operator; nil without a report
 	bloomFilters map[int]bloom // complete Bloom filters
 	// outermost is the run of the outermost query, nil in that run itself. Its spools keep rows for the
@@ -199,6 +198,9 @@ func (r *run) release() {
 
 // recycle ends a run, and keeps its buffers for the next one, unless they may refer to long texts.
 func (p *Program) recycle(r *run) {
+	for n := r.nested; n != nil; n = n.previous {
+		n.end()
+	}
 	if r.release(); r.wide {
 		return
 	}
@@ -216,7 +218,8 @@ type nestedRun struct {
 	program  *Program
 	run      *run // nil after the last row
 	rows     cursor
-	nextFunc cursor // the method value next, kept to allocate it once
+	previous *nestedRun // see run.nested
+	nextFunc cursor     // the method value next, kept to allocate it once
 }
 
 // begin starts p as part of the run r, and returns a cursor of its result.
@@ -240,10 +243,27 @@ func (n *nestedRun) next() (*batch.Batch, error) {
 		return n.run.resultColumns(b, n.program.results), nil
 	}
 	if err == nil {
+		n.end()
+	}
+	return nil, err
+}
+
+// end recycles the run, unless that is done.
+func (n *nestedRun) end() {
+	if n.run != nil {
 		n.program.recycle(n.run)
 		n.run, n.rows = nil, nil
 	}
-	return nil, err
+}
+
+// beginNested starts p as part of r, for a consumer that may stop before its last row. r then recycles it.
+func (r *run) beginNested(p *Program, in *Input) cursor {
+	for r.nested != nil && r.nested.run == nil {
+		r.nested = r.nested.previous
+	}
+	n := &nestedRun{previous: r.nested}
+	r.nested = n
+	return n.begin(p, r, in)
 }
 
 // resultColumns selects the result columns of a batch.

@@ -105,7 +105,7 @@ func (s *recursion) next() (*batch.Batch, error) {
 
 // beginStep starts an iteration: the non-recursive term first, later the recursive term on the rows of the last one.
 func (s *recursion) beginStep() error {
-	s.added = &workingRows{spiller: spiller{reservation: reservation{r: s.r}, reportIndex: s.reportIndex}, layout: &s.layout, store: newColumnStore(&s.layout)}
+	s.added = newWorkingRows(s.r, &s.layout, s.reportIndex)
 	if s.last == nil {
 		s.step = selectColumns(s.nonRecursive(s.r), s.nonRecursiveColumns)
 		return nil

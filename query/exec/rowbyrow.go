@@ -78,17 +78,26 @@ func readAhead(in operator, l layout, reportIndex int) operator {
 
 // keepRows returns all rows of a cursor, in memory or in the temporary file.
 func keepRows(r *run, next cursor, l *layout, reportIndex int) (*workingRows, error) {
-	rows := &workingRows{spiller: spiller{reservation: reservation{r: r}, reportIndex: reportIndex}, layout: l, store: newColumnStore(l)}
+	rows := newWorkingRows(r, l, reportIndex)
+	return rows, rows.addAll(next)
+}
+
+func newWorkingRows(r *run, l *layout, reportIndex int) *workingRows {
+	return &workingRows{spiller: spiller{reservation: reservation{r: r}, reportIndex: reportIndex}, layout: l, store: newColumnStore(l)}
+}
+
+// addAll adds all rows of a cursor, and finishes them.
+func (w *workingRows) addAll(next cursor) error {
 	for {
 		b, err := next()
 		if b == nil && err == nil {
-			return rows, rows.finish()
+			return w.finish()
 		}
 		if err == nil {
-			err = rows.add(b)
+			err = w.add(b)
 		}
 		if err != nil {
-			return nil, err
+			return err
 		}
 	}
 }

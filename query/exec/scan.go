@@ -107,6 +107,7 @@ type scanIter struct {
 	access        *accessPath                        // determines spans; nil afterwards
 	search        *tokenSearch                       // may be nil
 	spans         []span
+	bucket        int  // of the span that is being read
 	prefetched    int  // how many of spans are announced: see prefetchKeys
 	onlySpan      span // the key range, if there is only one and zone maps can tell it too
 	cutoff        keyCutoff
@@ -235,7 +236,12 @@ func (s *scanIter) openNextSpan() (err error) {
 		}
 	}
 	at := s.spans[0]
-	s.spans, s.prefetched = s.spans[1:], s.prefetched-1
+	if last := len(s.spans) - 1; s.order.desc && s.stopsEarly() {
+		at, s.spans = s.spans[last], s.spans[:last]
+	} else {
+		s.spans = s.spans[1:]
+	}
+	s.bucket, s.prefetched = at.bucket, s.prefetched-1
 	if s.rows, err = s.search.open(s.r, at); s.rows != nil || err != nil {
 		s.onlySpan = span{} // or the scan would switch to cached columns
 		return err

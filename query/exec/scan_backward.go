@@ -2,7 +2,6 @@ package exec
 
 import (
 	"context"
-	"math"
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -48,7 +47,7 @@ func (l *keyCutoff) endsAt(r *run, v int64) bool {
 }
 
 // A backwardScan reads a span from its end although the rows of a Source can only be read forwards. It splits the span into ranges, the
-// last one first, each with four times the rows of the one before. The sort above puts their rows in order.
+// last one first, each with twice the rows of the one before, up to a batch. The sort above puts their rows in order.
 type backwardScan struct {
 	source TailSource
 	rest   span // what remains of the span
@@ -61,7 +60,7 @@ func (s *scanIter) scanBackward(at span) *backwardScan {
 	if !ok || !s.order.desc || !s.stopsEarly() || at.end == at.start+"\x00" {
 		return nil
 	}
-	return &backwardScan{source, at, int(min(s.r.minMaxFilters[s.order.filter-1].limit+1, math.MaxInt32))}
+	return &backwardScan{source, at, int(min(s.r.minMaxFilters[s.order.filter-1].limit+1, batch.Size))}
 }
 
 // nextRange returns the next lower range. It is empty after the last.
@@ -73,6 +72,6 @@ func (d *backwardScan) nextRange(ctx context.Context) (at span, err error) {
 	if key > at.start && key < at.end {
 		at.start = key
 	}
-	d.rest.end, d.rows = at.start, min(4*d.rows, math.MaxInt32)
+	d.rest.end, d.rows = at.start, min(2*d.rows, batch.Size)
 	return at, err
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -100,12 +99,12 @@ func Distribute(q *Query, rows func(Rel) float64) *Query { return JoinOptions{}.
 
 // Distribute is like the function Distribute, with join options.
 func (j JoinOptions) Distribute(q *Query, rows func(Rel) float64) *Query {
-	return j.distribute(context.Background(), q, rows, nil)
+	return j.distribute(context.Background(), q, rows, new(OptimizerInput))
 }
 
-func (j JoinOptions) distribute(ctx context.Context, q *Query, rows func(Rel) float64, divided dividedGroups) *Query {
+func (j JoinOptions) distribute(ctx context.Context, q *Query, rows func(Rel) float64, k *OptimizerInput) *Query {
 	c := *q
-	d := &distributor{ctx: ctx, lastID: q.Last, params: len(q.Params), rows: rows, options: j, divided: divided, bindIndexes: q.bindIndexes, locks: q.Locks}
+	d := &distributor{ctx: ctx, lastID: q.Last, params: len(q.Params), rows: rows, options: j, input: k, divided: k.Divided, bindIndexes: q.bindIndexes, locks: q.Locks}
 	if rows != nil {
 		d.costs, d.reduced = map[Rel]float64{}, map[*Join]bool{}
 	}
@@ -134,6 +133,9 @@ type distributor struct {
 	rows    func(Rel) float64
 	options JoinOptions
 	divided dividedGroups
+	// input and guesser are for guessRows.
+	input   *OptimizerInput
+	guesser *Estimator
 	// bindIndexes and locks are those of the query.
 	bindIndexes IndexBinder
 	locks       []Lock
@@ -189,6 +191,9 @@ func (d *distributor) distribute(r Rel) (Rel, *fragment) {
 		}
 		return nil, s
 	case *Filter:
+		if in := d.windowUpToRank(r); in != nil {
+			return &Filter{in, d.distributeSubqueries(r.Cond)}, nil
+		}
 		if sessionConds, others := r.splitSessionConditions(); sessionConds != nil {
 			if in := d.searchByCalls(r); in != nil {
 				return in, nil
@@ -226,9 +231,15 @@ func (d *distributor) distribute(r Rel) (Rel, *fragment) {
 	case *ProjectSet:
 		return RebuildProjectSet(r, d.gatherRows(r.Input), d.distributeSubqueries), nil
 	case *Limit:
-		full := d.limitAll(r)
-		return cmp.Or(d.limitWithGoal(r, full), full), nil
-	case *Prefix, *Lookup, *Probe: // of a goal or a lookup, and distributed already
+		return d.limit(r), nil
+	case *Chunk:
+		return cmp.Or(r.only, Rel(r)), nil
+	case *Lookup: // distributed already, except for a chunk of index entries
+		if chunk, ok := r.Left.(*Chunk); ok && chunk.only != nil {
+			return withInput(r, chunk.only), nil
+		}
+		return r, nil
+	case *Probe:
 		return r, nil
 	case *Set:
 		c := *r
@@ -434,7 +445,7 @@ func (d *distributor) limitAll(r *Limit) Rel {
 		c.Offset = d.distributeSubqueries(r.Offset)
 	}
 	g, ok := in.(*Gather)
-	if !ok || r.Count == nil || !isKnownCount(c.Count) || c.Offset != nil && !IsCheapConstant(c.Offset) {
+	if !ok || r.Count == nil || !isKeyValue(c.Count) || c.Offset != nil && !isKeyValue(c.Offset) {
 		return c
 	}
 	limited := *g
@@ -449,14 +460,6 @@ func rowsToRead(count, offset *Expr) *Expr {
 		return count
 	}
 	return &Expr{Op: Calculate, Type: count.Type, N: int(value.Add), Args: []*Expr{ClampCount(count), ClampCount(offset)}}
-}
-
-// isKnownCount reports whether a limit can be computed before the plan runs.
-func isKnownCount(e *Expr) bool {
-	if e.Op == Calculate && (e.N == int(value.Add) || e.N == int(value.Mul)) || e.Op == Least {
-		return !slices.ContainsFunc(e.Args, func(a *Expr) bool { return !isKnownCount(a) })
-	}
-	return IsCheapConstant(e)
 }
 
 // ClampCount bounds a row count, so that the sum of two does not overflow.

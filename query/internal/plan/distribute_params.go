@@ -92,20 +92,13 @@ func (d *distributor) seeksByParams(r Rel) bool {
 		return extreme != a && d.searchesByParams(extreme.Input)
 	}
 	limit, ok := r.(*Limit)
-	if !ok {
-		return false
-	}
-	g := d.goalOf(limit)
-	if g == nil || g.joins || isKeyLookup(g.table, nil) || !seeksPay(d.outer, g.scan, d.rows) {
-		return false
-	}
-	bounds, _ := g.scan.prefixConditions(g.scan.Table.Key, g.conds)
-	if path, _ := d.goalPath(g); path != nil {
-		bounds = path.index.conds
-	} else if !g.inKeyOrder() || len(bounds) < len(g.conds) {
-		return false
-	}
-	return slices.ContainsFunc(bounds, d.hasOuterParam)
+	return ok && d.seeks(limit, func(p *orderedPlan) bool {
+		if p.path == nil || p.joins {
+			return false
+		}
+		t := p.path.search
+		return slices.ContainsFunc(p.path.conds, d.hasOuterParam) && !isKeyLookup(t.table, nil) && seeksPay(d.outer, t.scan, d.rows)
+	})
 }
 
 // hasOuterParam reports whether a condition has a parameter beyond d.params.
@@ -115,4 +108,16 @@ func (d *distributor) hasOuterParam(c *Expr) (outer bool) {
 		return !outer
 	})
 	return outer
+}
+
+// accessCost returns the cost of finding all rows of a table that satisfy some conditions, in the unit of costSeek.
+func (d *distributor) accessCost(s *Scan, conds []*Expr) float64 {
+	cost := d.rows(s)
+	if used, _ := s.prefixConditions(s.Table.Key, conds); len(used) > 0 {
+		cost = min(cost, costSeek+costEntry*d.rows(addFilter(s, used)))
+	}
+	if w := d.cheapestSearch(s, conds); w != nil {
+		cost = min(cost, w.cost)
+	}
+	return cost
 }

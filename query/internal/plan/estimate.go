@@ -152,15 +152,17 @@ func (e *Estimator) estimate(r Rel) float64 {
 	case *BloomProbe:
 		return e.Rows(r.Input) * r.Share
 	case *Window:
-		in := e.Rows(r.Input)
-		for i := range r.Funcs {
-			e.setStats(r.Funcs[i].ID, columnStats{distinct: in})
-		}
-		return in
+		return e.window(r)
 	case *ProjectSet:
 		return e.Rows(r.Input) * e.projectSetFanout(r)
-	case *Sort, *Prefix, *WithParams, *Attempts:
+	case *Sort, *WithParams, *Pages, *While, *Fallback:
 		return e.Rows(r.Inputs()[0])
+	case *Chunks:
+		return e.Rows(r.Input) * e.Rows(r.Small) / r.rows
+	case *Chunk:
+		return r.rows
+	case *Merge:
+		return e.setOperation(&r.Set)
 	case *Limit:
 		return e.limit(r)
 	case *Set:
@@ -176,6 +178,22 @@ func (e *Estimator) estimate(r Rel) float64 {
 		return float64(len(r.Rows))
 	}
 	return defaultRows
+}
+
+// window returns the rows of a window, and records the statistics of its functions. Ranks begin again in each partition.
+func (e *Estimator) window(r *Window) float64 {
+	in, partitions := e.Rows(r.Input), 1.0
+	for _, by := range r.By {
+		partitions = min(partitions*e.statsOf(by, in).distinct, max(in, 1))
+	}
+	for i := range r.Funcs {
+		distinct := in
+		if r.Funcs[i].isRanking() {
+			distinct /= partitions
+		}
+		e.setStats(r.Funcs[i].ID, columnStats{distinct: distinct})
+	}
+	return in
 }
 
 // limit estimates the rows after OFFSET and LIMIT, as far as their values are known.

@@ -8,7 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// A ParameterPredicate compares a column with parameters. The best plan for a common value may be a bad one for
+// A ParameterPredicate compares a column with parameters, or limits the rows by one. The best plan for a common value may be a bad one for
 // a rare value, so the plan cache keeps a plan for each selectivity class of the values.
 type ParameterPredicate struct {
 	distribution *catalog.Distribution
@@ -29,10 +29,14 @@ type parameterBound struct {
 type boundForm byte
 
 const (
-	asOperand boundForm = iota
-	asArray             // of = ANY
-	asPattern           // of LIKE
+	asOperand  boundForm = iota
+	asArray              // of = ANY
+	asPattern            // of LIKE
+	asRowCount           // of LIMIT or OFFSET; there is no column
 )
+
+// smallRowCount is up to how many rows all limits share a plan.
+const smallRowCount = 511
 
 // ParameterPredicates returns the comparisons with parameters for which a query may need different plans, given
 // the statistics.
@@ -41,6 +45,13 @@ func ParameterPredicates(r Rel, k *OptimizerInput) (list []ParameterPredicate) {
 		if s, ok := f.Input.(*Scan); ok {
 			return scanParameterPredicates(s, Conjuncts(f.Cond), k)
 		}
+	}
+	if _, ok := r.(*Limit); ok && ReadsTables(r) {
+		EachExpr(r, func(e *Expr) {
+			if e = WithoutWidening(e); e.Op == Param {
+				list = append(list, ParameterPredicate{tests: []parameterBound{{param: e.N, kind: e.Type, form: asRowCount}}})
+			}
+		})
 	}
 	for _, in := range r.Inputs() {
 		list = append(list, ParameterPredicates(in, k)...)
@@ -111,7 +122,10 @@ func (r *Scan) mayOrderBy(column int) bool {
 // Values whose estimates are within the same power of 8 share a plan. That bounds the number of cached plans, unlike
 // planning each execution, and still separates rare values from common ones, unlike one generic plan.
 func (c *ParameterPredicate) Class(param func(n int) (value.Value, error)) int8 {
-	selectivity := 1 - c.distribution.Nulls
+	var selectivity float64
+	if c.distribution != nil {
+		selectivity = 1 - c.distribution.Nulls
+	}
 	for _, t := range c.tests {
 		v, err := param(t.param)
 		if err == nil {
@@ -121,6 +135,8 @@ func (c *ParameterPredicate) Class(param func(n int) (value.Value, error)) int8 
 			return -1
 		}
 		switch {
+		case t.form == asRowCount:
+			return rowsClass(float64(max(v.Int(), smallRowCount)))
 		case t.form == asArray:
 			selectivity = min(selectivity, float64(v.ElementCount())/max(float64(c.distribution.Distinct), 1))
 		case t.form == asPattern:
@@ -132,5 +148,7 @@ func (c *ParameterPredicate) Class(param func(n int) (value.Value, error)) int8 
 			selectivity -= 1 - c.distribution.Nulls - c.distribution.Below(v, t.test == LessEqual || t.test == Greater, t.test == Greater || t.test == GreaterEqual)
 		}
 	}
-	return int8(math.Log2(max(selectivity*c.rows, 1)) / 3)
+	return rowsClass(selectivity * c.rows)
 }
+
+func rowsClass(rows float64) int8 { return int8(math.Log2(max(rows, 1)) / 3) }

@@ -24,7 +24,7 @@ func (j JoinOptions) Plan(ctx context.Context, q *Query, k *OptimizerInput) (opt
 		e.ctx, rows = ctx, e.Rows
 	}
 	optimized = optimize(ctx, q, k)
-	return optimized, j.distribute(ctx, optimized, rows, k.Divided), nil
+	return optimized, j.distribute(ctx, optimized, rows, k), nil
 }
 
 func optimize(ctx context.Context, q *Query, k *OptimizerInput) *Query {
@@ -43,7 +43,9 @@ func optimize(ctx context.Context, q *Query, k *OptimizerInput) *Query {
 		}
 	}
 	simplify()
-	c.Rel = o.unnestAndPush(c.Rel)
+	if c.Rel = o.unnestAndPush(c.Rel); o.sorts {
+		c.Rel = o.keepRequiredSorts(c.Rel, true)
+	}
 	// Unnesting exposes new joins and projections, so simplification and pushdown run again. Join ordering follows,
 	// because its estimates need each filter at its table.
 	o.secondPass = true // subqueries are not unnested again
@@ -76,6 +78,7 @@ type optimizer struct {
 	subqueryJoins int
 	// secondPass is true if subqueries have been optimized.
 	secondPass  bool
+	sorts       bool // the plan has a Sort
 	locksRows   bool // the query has FOR UPDATE or the like
 	callsStable bool // see Query.callsStable
 }

@@ -16,8 +16,8 @@ func EachAccess(r Rel, visit func(t *catalog.Table, index uint16, sequential boo
 	})
 	inputs := r.Inputs()
 	switch r := r.(type) {
-	case *Attempts:
-		inputs = r.Plans[:1]
+	case *Fallback:
+		inputs = []Rel{r.Try}
 	case *Lookup:
 		if r.Keys != nil && r.Scan().Table.Index == 0 && readsEntriesOf(r.Left, r.Scan().Table) {
 			inputs = []Rel{r.Left}
@@ -49,6 +49,8 @@ func readsEntriesOf(r Rel, t *catalog.Table) bool {
 		return readsEntriesOf(r.Right, t)
 	case *Set:
 		return readsEntriesOf(r.Left, t) || readsEntriesOf(r.Right, t)
+	case *Chunk:
+		return r.entries != nil && r.entries.ID == t.ID
 	}
 	return len(r.Inputs()) == 1 && readsEntriesOf(r.Inputs()[0], t)
 }

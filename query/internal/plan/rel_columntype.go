@@ -47,6 +47,12 @@ func ColumnType(r Rel, id ID) value.Type {
 		if i := slices.Index(r.Columns, id); i >= 0 {
 			return ColumnType(r.Left, r.Left.Outputs()[i])
 		}
+	case *Merge:
+		return ColumnType(&r.Set, id)
+	case *Chunk:
+		if i := slices.Index(r.Columns, id); i >= 0 {
+			return r.Types[i]
+		}
 	case *Recursive:
 		if i := slices.Index(r.Columns, id); i >= 0 {
 			return ColumnType(r.First, r.First.Outputs()[i])

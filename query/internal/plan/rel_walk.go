@@ -10,6 +10,8 @@ func EachExpr(r Rel, visit func(*Expr)) {
 	switch r := r.(type) {
 	case *Filter:
 		visit(r.Cond)
+	case *While:
+		visit(r.Cond)
 	case *Project:
 		for i := range r.Columns {
 			visit(r.Columns[i].Expr)
@@ -33,8 +35,8 @@ func EachExpr(r Rel, visit func(*Expr)) {
 		r.eachExpr(visit)
 	case *ProjectSet:
 		for i := range r.Runs {
-			for _, e := range r.Runs[i].Exprs() {
-				visit(e)
+			for _, e := range [...]*Expr{r.Runs[i].From, r.Runs[i].To, r.Runs[i].By, r.Runs[i].List} {
+				visitOptional(e)
 			}
 		}
 	case *Sort:
@@ -65,7 +67,7 @@ func Map(r Rel, fn func(*Expr) *Expr) Rel {
 // rebuild returns an operator with rel applied to its inputs and fn to its expressions.
 //
 // Most passes handle the operators that they care about and leave the rest to rebuild. A new operator needs a case here
-// and in EachExpr. A Gather is returned unchanged: passes over a distributed plan handle it themselves.
+// and in EachExpr. A Gather, Pages and Chunks are returned unchanged: passes over a distributed plan handle them themselves.
 func rebuild(r Rel, rel func(Rel) Rel, fn func(*Expr) *Expr) Rel {
 	optional := func(e *Expr) *Expr {
 		if e == nil {
@@ -136,14 +138,14 @@ func rebuild(r Rel, rel func(Rel) Rel, fn func(*Expr) *Expr) Rel {
 		return &c
 	case *WithParams:
 		return &WithParams{rel(r.Input), MapExprs(r.Values, fn)}
-	case *Prefix:
-		return &Prefix{rel(r.Input), r.Count, r.Tried}
-	case *Attempts:
-		c := &Attempts{Count: r.Count}
-		for _, p := range r.Plans {
-			c.Plans = append(c.Plans, rel(p))
-		}
-		return c
+	case *Merge:
+		c := *r
+		c.Left, c.Right = rel(r.Left), rel(r.Right)
+		return &c
+	case *While:
+		return &While{rel(r.Input), fn(r.Cond)}
+	case *Fallback:
+		return &Fallback{rel(r.Try), rel(r.Full)}
 	case *Values:
 		c := &Values{Columns: r.Columns, Rows: make([][]*Expr, len(r.Rows)), Types: r.Types}
 		for i := range r.Rows {

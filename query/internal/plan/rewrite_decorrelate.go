@@ -50,7 +50,7 @@ func (p *decorrelator) decorrelate(r Rel) (Rel, bool) {
 		return r, true
 	}
 	if a, ok := r.(*Aggregate); ok {
-		r = a.withExplicitOrder()
+		r = p.withExplicitOrder(a)
 	}
 	saved := p.save()
 	if n, ok := p.extract(r); ok {

@@ -81,8 +81,5 @@ func (o *optimizer) limitFirst(r *Limit) Rel {
 			below.Columns = append(below.Columns, Computed{id, ColumnRef(id, ColumnType(p.Input, id))})
 		}
 	}
-	if !o.secondPass && slices.ContainsFunc(above.Columns, func(c Computed) bool { return ContainsSubquery(c.Expr) }) {
-		return &Sort{above, sort.Keys} // the subquery may still become a join, which need not keep the order
-	}
 	return above
 }

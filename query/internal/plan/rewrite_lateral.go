@@ -36,6 +36,7 @@ func (e *lateralInliner) inline(in, r Rel) (Rel, bool) {
 	case *Sort:
 		return e.inline(in, r.Input)
 	case *Aggregate:
+		r = e.withExplicitOrder(r)
 		inlined, ok := e.inline(in, r.Input)
 		// A scalar aggregate returns a row for an outer row without matches, which grouping would lose.
 		return &Aggregate{Input: inlined, Group: append(in.Outputs(), r.Group...), Aggs: r.Aggs}, ok && !r.One

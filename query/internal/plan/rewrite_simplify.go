@@ -37,6 +37,7 @@ func (o *optimizer) simplifyOperator(r Rel) Rel {
 		if len(keys) == 0 || isEmpty(in) {
 			return in
 		}
+		o.sorts = true
 		return &Sort{in, keys}
 	case *Window:
 		return emptyIfInputIs(RebuildWindow(r, o.simplify(r.Input), o.expr))
@@ -255,14 +256,11 @@ func (r *Join) projectLate() Rel {
 	return above
 }
 
-// aggregate simplifies an aggregate: it removes sorts that do not matter, and constant or duplicate grouping columns. It
+// aggregate simplifies an aggregate: it removes constant or duplicate grouping columns. It
 // computes volatile arguments in a projection below, and drops an aggregate that only removes duplicates if there are
 // none.
 func (o *optimizer) aggregate(r *Aggregate) Rel {
 	c := o.hoistVolatileArguments(&Aggregate{Input: o.simplify(r.Input), Aggs: mapAggs(r.Aggs, o.expr), One: r.One})
-	if !slices.ContainsFunc(c.Aggs, func(a Aggregation) bool { return a.dependsOnOrder() }) {
-		c.Input = withoutOrder(c.Input)
-	}
 	inputColumns := OutputSet(c.Input)
 	for _, id := range r.Group {
 		if id = o.resolveAlias(id); !inputColumns.Has(id) { // an outer column is constant and need not be grouped by

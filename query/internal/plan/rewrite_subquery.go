@@ -10,6 +10,9 @@ func (o *optimizer) subquery(e *Expr) *Expr {
 		if v, ok := e.Sub.(*Values); ok {
 			return constantFor(e, value.NewBool(len(v.Rows) > 0))
 		}
+		if o.secondPass && !isUniqueOn(e.Sub, nil, false) { // a goal, now that it cannot become a join
+			e.Sub = &Limit{Input: e.Sub, Count: bigintConstant(1)}
+		}
 		return e
 	}
 	e.Sub = o.unnestAndPush(o.simplifyPositional(e.Sub))

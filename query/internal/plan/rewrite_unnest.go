@@ -29,29 +29,27 @@ var countAll = function.Aggregates("count")[0]
 func (o *optimizer) unnest(r Rel) Rel {
 	switch r := r.(type) {
 	case *Filter:
-		return o.filterUnnested(o.unnest(r.Input), Conjuncts(r.Cond))
-	case *Project:
-		c := &Project{Input: o.unnest(r.Input), Columns: slices.Clone(r.Columns)}
-		for i := range c.Columns {
-			c.Columns[i].Expr = o.joinSubqueries(&c.Input, c.Columns[i].Expr)
+		in, keys := o.unnest(r.Input), []Key(nil)
+		if ownsSubquery(r) {
+			keys, in = o.exposeOrder(in)
 		}
-		return c
+		return restoreOrder(o.filterUnnested(in, Conjuncts(r.Cond)), keys)
+	case *Project, *Aggregate, *ProjectSet:
+		if !ownsSubquery(r) {
+			return rebuild(r, o.unnest, func(e *Expr) *Expr { return e })
+		}
+		keys, in := o.exposeOrder(o.unnest(r.Inputs()[0]))
+		c := rebuild(r, func(old Rel) Rel { return old }, func(e *Expr) *Expr { return o.joinSubqueries(&in, e) })
+		return withInput(c, restoreOrder(in, keys))
 	case *Join:
 		c := *r
 		c.Left, c.Right = o.unnest(r.Left), o.unnest(r.Right)
-		if c.Lateral {
-			return o.unnestLateral(&c)
-		}
-		if c.Kind != Inner || c.On == nil || !ContainsSubquery(c.On) {
+		keys, exposed := o.exposeJoinOrder(&c)
+		joined := o.unnestJoin(exposed)
+		if joined == Rel(exposed) && c.Lateral {
 			return &c
 		}
-		on := Conjuncts(c.On)
-		c.On = nil
-		return o.filterUnnested(&c, on)
-	case *Aggregate:
-		in := o.unnest(r.Input)
-		aggs := mapAggs(r.Aggs, func(e *Expr) *Expr { return o.joinSubqueries(&in, e) })
-		return &Aggregate{in, r.Group, aggs, r.One}
+		return restoreOrder(joined, keys)
 	case *Sort:
 		in := o.unnest(r.Input)
 		keys := mapKeys(r.Keys, func(e *Expr) *Expr { return o.joinSubqueries(&in, e) })
@@ -60,11 +58,6 @@ func (o *optimizer) unnest(r Rel) Rel {
 		c := *r
 		c.Input = o.unnest(r.Input)
 		return &c
-	case *ProjectSet:
-		in := o.unnest(r.Input)
-		c := RebuildProjectSet(r, nil, func(e *Expr) *Expr { return o.joinSubqueries(&in, e) })
-		c.Input = in
-		return c
 	case *Limit:
 		return &Limit{o.unnest(r.Input), r.Count, r.Offset}
 	case *Set:
@@ -75,6 +68,19 @@ func (o *optimizer) unnest(r Rel) Rel {
 		return r.rebuild(o.unnest)
 	}
 	return r
+}
+
+// unnestJoin removes the LATERAL of a join, or else the subqueries in its condition, where that is possible.
+func (o *optimizer) unnestJoin(r *Join) Rel {
+	if r.Lateral {
+		return o.unnestLateral(r)
+	}
+	if r.Kind != Inner || r.On == nil || !ContainsSubquery(r.On) {
+		return r
+	}
+	c := *r
+	c.On = nil
+	return o.filterUnnested(&c, Conjuncts(r.On))
 }
 
 // mayAddJoin counts a subquery that is about to become a join, and reports whether the plan has room for it. A flat list of
@@ -277,7 +283,7 @@ func (o *optimizer) aggregateAfterJoin(in *Rel, sub Rel, t value.Type) *Expr {
 	if !ok || !a.One || ContainsSubquery(v) || !isUniqueOn(*in, newColumnSet(group), true) {
 		return nil
 	}
-	a = a.withExplicitOrder()
+	a = o.withExplicitOrder(a)
 	p := &decorrelator{optimizer: o, outer: newColumnSet(group)}
 	right, ok := p.decorrelate(a.Input)
 	if !ok || p.overNoRows != nil {

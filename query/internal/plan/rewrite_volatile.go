@@ -36,13 +36,7 @@ func (r *Filter) splitSessionConditions() (sessionConds []*Expr, others Rel) {
 
 // Volatile reports whether an operator or one below it calls a volatile function. Each run can then return other
 // rows.
-func Volatile(r Rel) (found bool) {
-	EachExpr(r, func(e *Expr) { found = found || IsVolatile(e) })
-	for _, in := range r.Inputs() {
-		found = found || Volatile(in)
-	}
-	return found
-}
+func Volatile(r Rel) bool { return callsVolatile(r) || slices.ContainsFunc(r.Inputs(), Volatile) }
 
 // hoistVolatileArguments computes the volatile arguments of aggregates in a projection below, once for each row. DISTINCT reads the
 // arguments of some rows again if they exceed the memory.

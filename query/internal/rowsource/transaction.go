@@ -277,3 +277,30 @@ func (s Transaction) Scan(ctx context.Context, t *catalog.Table, visit func([]va
 
 // Pages of rows from other nodes grow from firstPageRows to maxPageRows rows.
 const firstPageRows, maxPageRows = 64, 16 << 10
+
+// WithoutLocks returns a source of the same rows that locks none of them.
+func (s *Transaction) WithoutLocks() exec.Source {
+	if len(s.Locks) == 0 && (s.Changes == nil || s.Changes.Table == nil) {
+		return s
+	}
+	c := *s
+	c.Locks, c.Changes, c.prefetched = nil, nil, nil
+	return &c
+}
+
+// FirstShards returns the part of [start, end) that is in its first n shards, or with backward in its last.
+func (s *Transaction) FirstShards(start, end string, n int, backward bool) (from, to string) {
+	if shard, ok := s.Runner.Node.Locate(start); ok && (shard.Span.End == "" || end <= shard.Span.End) {
+		return start, end
+	} else if ok && n == 1 && !backward {
+		return start, shard.Span.End
+	}
+	switch parts := s.Runner.Node.Parts(meta.Span{Start: start, End: end}); {
+	case len(parts) <= n:
+		return start, end
+	case backward:
+		return parts[len(parts)-n].Span.Start, end
+	default:
+		return start, parts[n-1].Span.End
+	}
+}
