@@ -113,7 +113,7 @@ func (it *pagesIter) begin() (cursor, error) {
 		return nil, err
 	}
 	s.params = append(append(s.params[:0], s.input.Params...), value.Value{})
-	s.input.Params, s.input.given = s.params, s.input.given+1
+	s.input.Params, s.input.given, s.input.points = s.params, s.input.given+1, nil
 	inner := s.program.begin(s.r.ctx, &s.input, nil)
 	inner.parent = s.r
 	spans, err := s.access.spans(inner, s.ownSpan[:0])

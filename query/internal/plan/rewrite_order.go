@@ -45,7 +45,7 @@ func isSorted(r Rel) bool {
 // exposeOrder returns the keys by which the rows of an operator are sorted, and the operator with their columns among its outputs. There
 // are no keys if it has no order, or at most one row.
 func (o *optimizer) exposeOrder(r Rel) ([]Key, Rel) {
-	if !isSorted(r) || isUniqueOn(r, nil, false) {
+	if !o.sorts || !isSorted(r) || isUniqueOn(r, nil, false) {
 		return nil, r
 	}
 	return o.exposeKeys(r)
@@ -97,7 +97,7 @@ func (r *Project) passingKeys(in Rel, keys []Key) *Project {
 // exposeJoinOrder is exposeOrder for the order that nested loops would give a join: that of its sorted side. A lateral join has the
 // sorted matches of one left row after those of another.
 func (o *optimizer) exposeJoinOrder(r *Join) (keys []Key, _ *Join) {
-	if r.Kind == Full || !isSorted(r.Left) && !isSorted(r.Right) {
+	if !o.sorts || r.Kind == Full || !isSorted(r.Left) && !isSorted(r.Right) {
 		return nil, r
 	}
 	c := *r
