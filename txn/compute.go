@@ -209,22 +209,38 @@ func (t *Tx) computeWith(ctx context.Context, program string, calls []Call, own 
 func (t *Tx) compute(ctx context.Context, program string, calls []Call, own [][]byte, logged bool) (answers [][]byte, late hlc.Timestamp, err error) {
 	answers = make([][]byte, len(calls))
 	above, errs, name := make([]hlc.Timestamp, len(calls)), make([]error, len(calls)), []byte(program)
-	inParallel(len(calls), func(i int) {
-		c := &calls[i]
-		q := computeRequest{readView{txn: t.id.Key, at: t.at, horizon: t.horizon}, name, c.Arg}
-		service, body := serviceCompute, q.encode()
-		if own != nil && own[i] != nil {
-			service, body = serviceComputeOverWrites, slices.Concat(own[i], body)
-		} else if logged {
-			service = serviceComputeLogged
-		} else if t.readsFollowers {
-			service = serviceComputeClosing
+	request := func(i int) (service string, body []byte) {
+		q := computeRequest{readView{txn: t.id.Key, at: t.at, horizon: t.horizon}, name, calls[i].Arg}
+		switch {
+		case own != nil && own[i] != nil:
+			return serviceComputeOverWrites, slices.Concat(own[i], q.encode())
+		case logged:
+			return serviceComputeLogged, q.encode()
+		case t.readsFollowers:
+			return serviceComputeClosing, q.encode()
 		}
-		b, err := t.c.callRead(ctx, service, meta.Span{Start: c.Start, End: c.End}, body)
-		if err == nil {
-			answers[i], above[i], err = parseComputed(b)
+		return serviceCompute, q.encode()
+	}
+	ends := t.batchEnds(calls)
+	inParallel(len(calls), func(first int) {
+		end := first + 1
+		if ends != nil {
+			end = ends[first]
 		}
-		errs[i] = err
+		if end > first+1 {
+			var replies [][]byte
+			replies, errs[first] = t.c.callBatch(ctx, calls[first:end], func(i int) (string, []byte) { return request(first + i) })
+			copy(answers[first:], replies)
+		}
+		for i := first; i < end && errs[first] == nil; i++ {
+			if len(answers[i]) == 0 {
+				service, body := request(i)
+				answers[i], errs[i] = t.c.callRead(ctx, service, meta.Span{Start: calls[i].Start, End: calls[i].End}, body)
+			}
+			if errs[i] == nil {
+				answers[i], above[i], errs[i] = parseComputed(answers[i])
+			}
+		}
 	})
 	for i, err := range errs {
 		if err != nil {

@@ -92,7 +92,7 @@ func (p *Participant) Join(o *cluster.Options) {
 		serviceTimestamps: p.serveTimestamps, serviceLockMany: p.serveLockMany, serviceCompute: p.serveCompute, serviceComputeClosing: p.closeThen(p.serveCompute),
 		serviceFill: p.serveFill, serviceClear: p.serveClear, servicePrewrite: p.servePrewrite, serviceResolveProvisional: p.serveResolveProvisional,
 		serviceLease: p.serveLease, serviceComputeLogged: p.serveComputeLogged, serviceComputeOverWrites: p.serveComputeOverWrites,
-		serviceGetMany: p.serveGetMany, serviceLockAndGetMany: p.serveLockAndGetMany,
+		serviceComputeBatch: p.serveComputeBatch, serviceGetMany: p.serveGetMany, serviceLockAndGetMany: p.serveLockAndGetMany,
 	} {
 		o.Services[name] = p.withLeaseholder(h)
 	}

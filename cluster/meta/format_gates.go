@@ -38,5 +38,5 @@ const (
 	FormatLockModes      = 4 // table locks that DML takes on its node, four row lock modes, concurrent DDL, temporary tables in their session
 	FormatDividedBuckets = 4 // a shard begins inside a hash bucket
 	FormatOrderedTables  = 4 // new tables and indexes are ordered by default, also the indexes of hashed tables; a fragment answers in several parts
-	FormatRowBatches     = 4 // a request reads the values of many keys, also with their locks; a program reads the writes that its call carries
+	FormatRowBatches     = 4 // a request reads the values of many keys, also with their locks; a program reads the writes that its call carries; calls share a request
 )

@@ -21,7 +21,7 @@ func Run(ctx context.Context, r *runner.Runner, db *catalogcache.Database, table
 	}
 	found := map[*catalog.Table]*catalog.Statistics{}
 	for _, t := range tables {
-		if found[t], err = collectStatistics(ctx, r, t, t.Group.Buckets); err != nil {
+		if found[t], err = collectStatistics(ctx, r, t, 1); err != nil {
 			return err
 		}
 	}

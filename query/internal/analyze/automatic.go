@@ -24,7 +24,7 @@ const (
 	minChanges, changedShare = 50, 0.1
 	// steadyInterval is the least time between analyses of a table, unless half as many rows as it had were added or removed.
 	steadyInterval = time.Minute
-	// sampleRows is about how many rows of a large table are read, as in PostgreSQL.
+	// sampleRows is about how many rows of a large table are counted, as in PostgreSQL.
 	sampleRows = 30_000
 	// roundTime is the time after which Refresh begins no further table.
 	roundTime = time.Second
@@ -58,7 +58,7 @@ func Refresh(ctx context.Context, r *runner.Runner, db *catalogcache.Database, c
 		if old != nil {
 			rows = old.Rows
 		}
-		s, failure := collectStatistics(ctx, r, t, sampledBuckets(t, rows+use.Inserted-use.Deleted))
+		s, failure := collectStatistics(ctx, r, t, int(max((rows+use.Inserted-use.Deleted)/sampleRows, 1)))
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -142,15 +142,6 @@ func tablesByOID(schema *catalog.Schema) map[uint32]*catalog.Table {
 		}
 		return tables
 	}).(map[uint32]*catalog.Table) //nolint:forcetypeassert // see the function
-}
-
-// sampledBuckets returns how many buckets of a table with about that many rows to read. A bucket is a random sample if the table is
-// sharded by its whole key.
-func sampledBuckets(t *catalog.Table, rows int64) int {
-	if len(t.Shard) < len(t.Key) || rows <= sampleRows {
-		return t.Group.Buckets
-	}
-	return int(math.Ceil(float64(t.Group.Buckets) * sampleRows / float64(rows)))
 }
 
 // extrapolate turns the statistics of a share of a table's rows into those of all.

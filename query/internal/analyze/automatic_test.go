@@ -9,7 +9,9 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/analyze"
 	"github.com/phantomdb/phantomdb/query/internal/monitor"
+	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
 	"github.com/phantomdb/phantomdb/query/system"
+	"github.com/phantomdb/phantomdb/txn"
 )
 
 // countInserts counts rows as a committed INSERT does.
@@ -77,4 +79,28 @@ func TestChangesSinceAnalysisAreNeverNegative(t *testing.T) {
 	countInserts(counters, table, 1)
 	counters.NoteAnalyzed(table, early, true)
 	require.EqualValues(t, 1, use().Rows())
+}
+
+// No part of an ordered table is a random sample, so all of it is read, and one row in four is counted.
+func TestRowsOfOrderedTableAreSampled(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		nodes, hashed := start(t)
+		n, counters := nodes[0], new(monitor.DatabaseCounters)
+		var table *catalog.Table
+		require.NoError(t, n.Database.Change(t.Context(), func(tx *txn.Tx, schema *catalog.Schema) (err error) {
+			ordered := hashed.Copy()
+			ordered.Name, ordered.Indexes = "ordered", nil
+			table, _, err = schema.Create(tx, ordered, catalog.Range, 1, nil)
+			return err
+		}))
+		n.Commit(t, func(tx *txn.Tx) error { return rowwriter.New(n.Runner).CopyTable(t.Context(), tx, tx, hashed, table) })
+		countInserts(counters, table, 120_000)
+		require.NoError(t, analyze.Refresh(t.Context(), n.Runner, n.Database, counters))
+		got := stored(t, n).Tables[table.ID]
+		require.EqualValues(t, rowCount, got.Rows)
+		require.NotEqual(t, 0.25, got.Columns[1].Nulls, "all rows were counted")
+		require.InDelta(t, 0.25, got.Columns[1].Nulls, 0.1)
+		require.InEpsilon(t, rowCount, got.Columns[0].Distinct, 0.05)
+		require.EqualValues(t, 3, got.Columns[1].Distinct)
+	})
 }

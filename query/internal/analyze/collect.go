@@ -9,7 +9,9 @@ import (
 	"fmt"
 	"runtime"
 	"sync"
+	"sync/atomic"
 
+	"github.com/cespare/xxhash/v2"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/phantomdb/phantomdb/cluster"
@@ -31,11 +33,16 @@ const ProgramName = "query.analyze"
 // snapshot would keep old versions of all rows.
 const partBytes = 32 << 20
 
+// maxStride bounds partRequest.Stride. Skipping a row costs about that much less than counting it, so a smaller sample would save nothing.
+const maxStride = 16
+
 // A partRequest is the argument of ProgramName.
 type partRequest struct {
 	Table *catalog.Table
 	// Threshold is the threshold of the sample so far.
 	Threshold uint64
+	// Stride, if above 1, asks for only one in so many rows, chosen by a hash of their keys. Nodes before meta.FormatOrderedTables ignore it.
+	Stride uint64
 }
 
 // A partAnswer is what ProgramName returns.
@@ -43,6 +50,8 @@ type partAnswer struct {
 	Count []byte // as catalog.StatisticsCollector.Encode returns it
 	// Next is the first key that was not read, empty if there is none.
 	Next string
+	// Skipped is the number of rows that the stride has left out.
+	Skipped int64
 	// Failure is a sqlstate.Error as JSON.
 	Failure []byte
 }
@@ -61,9 +70,8 @@ func (p partAnalyzer) runProgram(ctx context.Context, rows *txn.Rows, arg []byte
 		return nil, fmt.Errorf("query: decode a request to analyze rows: %w", err)
 	}
 	var a partAnswer
-	c, next, err := p.collect(ctx, rows, &q)
+	c, err := p.collect(ctx, rows, &q, &a)
 	if err == nil {
-		a.Next = next
 		a.Count, err = c.Encode()
 	}
 	var known *sqlstate.Error
@@ -78,9 +86,9 @@ func (p partAnalyzer) runProgram(ctx context.Context, rows *txn.Rows, arg []byte
 	return b.Bytes(), err
 }
 
-// collect collects the statistics of the first partBytes of a span, or of all of it from a mirror. next is the first
-// key that it has not read, empty if there is none.
-func (p partAnalyzer) collect(ctx context.Context, rows *txn.Rows, q *partRequest) (c *catalog.StatisticsCollector, next string, err error) {
+// collect collects the statistics of the first partBytes of a span, or of all of it from a mirror. It sets a.Next and
+// a.Skipped.
+func (p partAnalyzer) collect(ctx context.Context, rows *txn.Rows, q *partRequest, a *partAnswer) (c *catalog.StatisticsCollector, err error) {
 	defer func() {
 		if d := recover(); d != nil {
 			err = p.defects.FromPanic(d, "table", q.Table.Name)
@@ -89,31 +97,33 @@ func (p partAnalyzer) collect(ctx context.Context, rows *txn.Rows, q *partReques
 	c = catalog.NewStatisticsCollector(q.Table)
 	c.Limit(q.Threshold)
 	start, end := rows.Span()
-	if p.mirrors != nil {
+	if p.mirrors != nil && q.Stride <= 1 {
 		allColumns := make([]int, len(q.Table.Columns))
 		for i := range allColumns {
 			allColumns[i] = i
 		}
 		if next := p.mirrors.OpenKnown(rows, q.Table, start, end, allColumns, func([]batch.Zone) bool { return false }); next != nil {
-			return c, "", collectBatches(ctx, c, next)
+			return c, collectBatches(ctx, c, next)
 		}
 	}
 	size, n := 0, 0
 	scanned := rows.Scan(start, end, func(key string, data []byte) bool {
 		if size >= partBytes {
-			next = key
+			a.Next = key
 			return false
 		}
 		size += len(key) + len(data)
 		if n++; n%batch.Size == 0 {
 			err = ctx.Err()
 		}
-		if err == nil {
+		if q.Stride > 1 && xxhash.Sum64String(key)%q.Stride != 0 {
+			a.Skipped++
+		} else if err == nil {
 			err = c.Add(key, data)
 		}
 		return err == nil
 	})
-	return c, next, errors.Join(err, scanned)
+	return c, errors.Join(err, scanned)
 }
 
 // collectBatches adds to c all batches that next returns.
@@ -132,19 +142,28 @@ func collectBatches(ctx context.Context, c *catalog.StatisticsCollector, next fu
 type tableAnalysis struct {
 	runner *runner.Runner
 	table  *catalog.Table
+	stride uint64 // see partRequest
+
+	skipped atomic.Int64 // rows
 
 	mu    sync.Mutex
 	total *catalog.StatisticsCollector // guarded by mu
 	page  rowwriter.BatchSize          // guarded by mu; the page size of analyzeLocally
 }
 
-// collectStatistics collects the statistics of a table from its first buckets, several parts at a time, on the nodes that have them.
+// collectStatistics collects the statistics of a table from about one in every so many rows, several parts at a time, on the nodes that have them.
 // Each part has a transaction of its own, so no snapshot stays open for long.
-func collectStatistics(ctx context.Context, r *runner.Runner, t *catalog.Table, buckets int) (*catalog.Statistics, error) {
+func collectStatistics(ctx context.Context, r *runner.Runner, t *catalog.Table, every int) (*catalog.Statistics, error) {
 	if loaded, err := TakeLoaded(ctx, r, t); loaded != nil || err != nil {
 		return loaded, err
 	}
 	c := tableAnalysis{runner: r, table: t, total: catalog.NewStatisticsCollector(t)}
+	buckets := t.Group.Buckets
+	if len(t.Shard) == len(t.Key) { // a bucket is a random sample, and the others need not be read
+		buckets = (buckets + every - 1) / every
+	} else if r.SupportsFormat(meta.FormatOrderedTables) {
+		c.stride = uint64(min(every, maxStride))
+	}
 	part := c.analyzeLocally
 	if r.Format() >= meta.FormatDataPrograms {
 		part = c.analyzeOnLeaseholder
@@ -170,8 +189,14 @@ func collectStatistics(ctx context.Context, r *runner.Runner, t *catalog.Table, 
 		return nil, err
 	}
 	statistics, err := c.total.Statistics()
-	if err == nil && buckets < t.Group.Buckets {
+	switch skipped := c.skipped.Load(); {
+	case err != nil:
+	case buckets < t.Group.Buckets:
 		extrapolate(statistics, float64(buckets)/float64(t.Group.Buckets))
+	case skipped > 0 && statistics.Rows > 0:
+		all := statistics.Rows + skipped
+		extrapolate(statistics, float64(statistics.Rows)/float64(all))
+		statistics.Rows = all
 	}
 	return statistics, err
 }
@@ -191,7 +216,7 @@ func shardsOf(r *runner.Runner, span meta.Span) (list []meta.Span) {
 // the total. It returns the first key that remains, empty at the end.
 func (c *tableAnalysis) analyzeOnLeaseholder(ctx context.Context, span meta.Span) (next string, err error) {
 	c.mu.Lock()
-	q := partRequest{c.table, c.total.Threshold()}
+	q := partRequest{c.table, c.total.Threshold(), c.stride}
 	c.mu.Unlock()
 	var arg bytes.Buffer
 	if err := gob.NewEncoder(&arg).Encode(&q); err != nil {
@@ -223,6 +248,7 @@ func (c *tableAnalysis) analyzeOnLeaseholder(ctx context.Context, span meta.Span
 	if err != nil {
 		return "", err
 	}
+	c.skipped.Add(a.Skipped)
 	if a.Next == "" && first.End != span.End {
 		a.Next = first.End
 	}
