@@ -91,12 +91,13 @@ func decodeHeartbeatReply(data []byte) (heartbeatReply, error) {
 // waiting for the previous reply. In each interval it also updates the circuit breakers, measures
 // the loads when due, and stops the node if its storage has failed.
 func (n *Node) sendHeartbeats() {
-	t := time.NewTicker(n.o.Interval)
+	t := time.NewTimer(consensus.UntilPulse(n.o.Interval))
 	defer t.Stop()
 	inFlight := make(chan struct{}, maxHeartbeatsInFlight)
 	for i, lastSent := 0, time.Now(); ; i++ {
 		select {
 		case <-t.C:
+			t.Reset(consensus.UntilPulse(n.o.Interval))
 		case <-n.ctx.Done():
 			return
 		}

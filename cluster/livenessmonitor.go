@@ -31,11 +31,12 @@ func (m *livenessMonitor) now() time.Duration { return time.Since(m.started) }
 
 // run ticks once per interval until the node stops.
 func (m *livenessMonitor) run() {
-	t := time.NewTicker(m.n.o.Interval)
+	t := time.NewTimer(consensus.UntilPulse(m.n.o.Interval))
 	defer t.Stop()
 	for {
 		select {
 		case <-t.C:
+			t.Reset(consensus.UntilPulse(m.n.o.Interval))
 			m.tick()
 		case <-m.n.ctx.Done():
 			return
@@ -50,7 +51,11 @@ func (m *livenessMonitor) run() {
 // matter: received heartbeats stay valid, and declarations take effect only when the group commits
 // them. On an overloaded machine leases expire all the time.
 func (m *livenessMonitor) tick() {
-	st, err := m.n.host.Status(metaGroup)
+	var st consensus.Status
+	var err error
+	if m.n.leadsMetaGroup() { // Status wakes a worker
+		st, err = m.n.host.Status(metaGroup)
+	}
 	machine, ok := m.n.metaMachine()
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -61,7 +61,7 @@ func (n *Node) rebalance() {
 		// A deposed leader does no harm: any node may take the steps of a move, once it has confirmed that the move is current.
 		if !n.leadsMetaGroup() {
 			r.stopMoves()
-			standby.Reset(standbyInterval)
+			standby.Reset(consensus.UntilPulse(standbyInterval))
 			select {
 			case <-changed:
 			case <-standby.C:

@@ -28,6 +28,8 @@ type Host struct {
 	readAhead   readAheadBudget
 	configCache configCache
 	logExpiry   logExpiry
+	// bucketFilled holds a token after requestTicks.
+	bucketFilled chan struct{}
 
 	replicas     hiddenMap    // GroupID -> *replica
 	destroying   hiddenMap    // GroupID -> struct{}: replica destroyed, machine not yet
@@ -59,7 +61,7 @@ func New(o Options) (*Host, error) {
 		opts: o, pool: o.Pool, log: o.Log, net: o.Net,
 		logger: o.Logger.With("node", uint64(o.Node)),
 	}
-	h.stopped = make(chan struct{})
+	h.stopped, h.bucketFilled = make(chan struct{}), make(chan struct{}, 1)
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	h.peers = newPeerTable(h)
 	h.snapshots = newSnapshotter(h)
@@ -83,7 +85,8 @@ func New(o Options) (*Host, error) {
 	h.net.Receive(h)
 	h.net.HandleStream(snapshotService, h.snapshots.receive)
 	if !o.Manual {
-		h.wg.Go(h.tickLoop)
+		h.wg.Go(h.nodeTickLoop)
+		h.wg.Go(h.groupTickLoop)
 	}
 	return h, nil
 }

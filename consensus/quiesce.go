@@ -161,7 +161,9 @@ func (hw *hostWorker) wakeNext() {
 	if hw.wakeQueue = hw.wakeQueue[n:]; len(hw.wakeQueue) == 0 {
 		hw.wakeQueue = nil
 	}
-	hw.wakeQueueLen.Store(int32(len(hw.wakeQueue)))
+	if hw.wakeQueueLen.Store(int32(len(hw.wakeQueue))); hw.wakeQueue != nil {
+		hw.host.requestTicks()
+	}
 }
 
 // supportBetween reports whether the support for a node, and the support from it, are valid at now.

@@ -1,6 +1,8 @@
 package consensus
 
 import (
+	"math"
+	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -10,59 +12,98 @@ import (
 // load over the tick.
 const tickBuckets = 8
 
-// tickLoop drives the ticks and the node heartbeats. It posts no tick for a bucket without awake
-// replicas.
-func (h *Host) tickLoop() {
-	t := time.NewTicker(max(h.opts.TickInterval/tickBuckets, time.Microsecond))
-	defer t.Stop()
+// nodeTickLoop calls tickNode once per tick.
+func (h *Host) nodeTickLoop() {
+	timer := time.NewTimer(0)
+	defer timer.Stop()
 	for n := 0; ; n++ {
 		select {
-		case <-t.C:
-			h.tickBucket(n)
+		case <-timer.C:
+			h.tickNode(n)
+			timer.Reset(UntilPulse(h.opts.TickInterval))
 		case <-h.ctx.Done():
 			return
 		}
 	}
 }
 
-// tickBucket runs step n of the tick loop: it posts a tick to each worker with awake replicas in the
-// step's bucket. The first step of each tick also checks the watchdog, sends the node heartbeats,
-// cancels the snapshots of silent nodes, and at intervals truncates long and old logs. For a dead host it
-// does nothing.
-func (h *Host) tickBucket(n int) {
-	if h.dead.Load() {
-		return // a failed node must not ask for support
+// groupTickLoop calls tickBucket at the end of each slice of a tick, and sleeps through those without awake replicas. Slices count from the
+// host's start, so that the replicas of a group tick at different times, and rarely split their votes.
+func (h *Host) groupTickLoop() {
+	slice, start := max(h.opts.TickInterval/tickBuckets, time.Microsecond), time.Now()
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for next := 0; ; { // the first slice that has not ended
+		due := next
+		for due < next+tickBuckets && !slices.ContainsFunc(h.workers, func(hw *hostWorker) bool { return hw.needsTick(due % tickBuckets) }) {
+			due++
+		}
+		if due < next+tickBuckets {
+			timer.Reset(time.Duration(due+1)*slice - time.Since(start))
+		} else {
+			due = math.MaxInt
+			timer.Stop()
+		}
+		select {
+		case <-timer.C:
+		case <-h.bucketFilled:
+		case <-h.ctx.Done():
+			return
+		}
+		next = int(time.Since(start) / slice)
+		for n := max(due, next-tickBuckets); n < next; n++ { // after a pause each bucket gets one tick
+			h.tickBucket(n % tickBuckets)
+		}
 	}
-	bucket := n % tickBuckets
-	if bucket == 0 {
-		h.watchdog.check()
+}
+
+// needsTick reports whether the worker has something to do in a bucket's tick. Any goroutine may call it.
+func (hw *hostWorker) needsTick(bucket int) bool {
+	return hw.bucketLen[bucket].Load() > 0 || bucket == 0 && hw.wakeQueueLen.Load() > 0
+}
+
+// requestTicks tells groupTickLoop that needsTick has become true for a bucket.
+func (h *Host) requestTicks() {
+	select {
+	case h.bucketFilled <- struct{}{}:
+	default:
 	}
+}
+
+// tickBucket posts a tick to each worker that needs one for a bucket.
+func (h *Host) tickBucket(bucket int) {
 	for i, hw := range h.workers {
 		// A slow worker gets one tick, not all those it missed: several in a row, with no messages
 		// handled between them, would start elections.
-		due := hw.bucketLen[bucket].Load() > 0 || bucket == 0 && hw.wakeQueueLen.Load() > 0
-		if due && hw.tickPending[bucket].CompareAndSwap(false, true) {
+		if !h.dead.Load() && hw.needsTick(bucket) && hw.tickPending[bucket].CompareAndSwap(false, true) {
 			h.pool.workers[i].post(input{kind: inputTick, h: h, n: bucket})
 		}
 	}
-	if bucket != 0 {
-		return
+}
+
+// tickNode runs tick n of the whole host. It checks the watchdog, sends the node heartbeats, cancels the snapshots of silent nodes, and
+// at intervals truncates long and old logs.
+func (h *Host) tickNode(n int) {
+	if h.dead.Load() {
+		return // a failed node must not ask for support
 	}
-	tick := n / tickBuckets
-	h.peers.tick(tick)
+	h.watchdog.check()
+	h.peers.tick(n)
 	h.snapshots.cancelSilent()
-	if tick%storeLogCheckTicks == 0 {
+	if n%storeLogCheckTicks == 0 {
 		h.truncateLongestLogs()
 	}
-	if h.opts.LogTailTime > 0 && tick%h.opts.logExpiryTicks() == 0 {
+	if h.opts.LogTailTime > 0 && n%h.opts.logExpiryTicks() == 0 {
 		h.expireLogs()
 	}
 }
 
 // Tick advances a host with Options.Manual by one tick.
 func (h *Host) Tick() {
-	for range tickBuckets {
-		h.tickBucket(int(h.stats.ticks.Add(1) - 1))
+	h.tickBucket(0)
+	h.tickNode(int(h.stats.ticks.Add(1) - 1))
+	for bucket := 1; bucket < tickBuckets; bucket++ {
+		h.tickBucket(bucket)
 	}
 }
 
@@ -102,7 +143,9 @@ func (hw *hostWorker) addToBucket(r *replica) {
 	r.bucketed = true
 	b := bucketOf(r.group)
 	hw.buckets[b] = append(hw.buckets[b], r)
-	hw.bucketLen[b].Store(int32(len(hw.buckets[b])))
+	if hw.bucketLen[b].Swap(int32(len(hw.buckets[b]))) == 0 {
+		hw.host.requestTicks()
+	}
 }
 
 // tick advances an awake replica by one tick. A leader renews its fortification and may quiesce.

@@ -44,7 +44,7 @@ func (p *Participant) maintain() {
 		p.abortAbandonedBlockers()
 		orphans.run(p)
 		p.sendOverdueForgets()
-		sleep(p.ctx, maintenanceInterval)
+		sleep(p.ctx, consensus.UntilPulse(maintenanceInterval))
 	}
 }
 
@@ -261,7 +261,7 @@ func (s *leaseholder) raiseThreshold(threshold hlc.Timestamp) {
 func (p *Participant) shutDownStaleLeaseholdersLoop() {
 	for p.ctx.Err() == nil {
 		p.shutDownStaleLeaseholders()
-		sleep(p.ctx, maintenanceInterval)
+		sleep(p.ctx, consensus.UntilPulse(maintenanceInterval))
 	}
 }
 

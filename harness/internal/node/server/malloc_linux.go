@@ -25,27 +25,32 @@ import (
 	"fmt"
 	"os"
 	"time"
+
+	"github.com/phantomdb/phantomdb/consensus"
 )
 
 // tuneMalloc makes glibc return large blocks to the kernel when they are freed. By default it raises its threshold for that up to
 // 32 MiB, and the blocks of large values that pass through Pebble's cache then leave holes that double its resident size.
 func tuneMalloc() { C.set_malloc_thresholds(512<<10, 4<<20) }
 
-// trimInterval is short enough that a scan cannot touch much memory between two checks.
-const trimInterval = 50 * time.Millisecond
+const (
+	// trimInterval is short enough that a scan cannot touch much memory between two checks.
+	trimInterval = 50 * time.Millisecond
+	// maxGrowthBytes is about how much the process can grow in that time. Far below its limit it skips checks, which an idle one would notice.
+	maxGrowthBytes = 48 << 20
+)
 
 // trimMalloc returns the free pages of glibc's heaps to the kernel whenever the process has more than limit bytes resident, until ctx
 // ends. Each thread has its own heap, and in each the blocks that Pebble's cache evicts leave holes that other threads cannot use.
 func trimMalloc(ctx context.Context, limit int64) {
-	tick := time.NewTicker(trimInterval)
-	defer tick.Stop()
-	for {
+	for intervals := int64(1); ; {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-time.After(consensus.UntilPulse(time.Duration(intervals) * trimInterval)):
 		}
-		if residentBytes() > limit {
+		room := limit - residentBytes()
+		if intervals = max(1, room/maxGrowthBytes); room < 0 {
 			began := time.Now()
 			C.trim_malloc()
 			time.Sleep(min(4*time.Since(began), time.Second)) // it locks the heaps, and large ones take longer
