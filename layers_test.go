@@ -79,7 +79,7 @@ var queryTiers = [][]string{
 	{"_plexec"},
 	{"_advisory", "_catalogcache", "_rowwriter"},
 	{"_bulk", "_monitor"},
-	{"_analyze"},
+	{"_analyze", "_forward"},
 	{"_ddl", "_rowsource"},
 	{"_cursor"},
 	// Engine and Session, and the protocol.

@@ -62,10 +62,15 @@ func (r *Replica) Header() *shard.Header { return r.m.Header() }
 // has this generation and accepts the keys from first to last, both included. It then counts the request as load. The
 // caller checks the lease.
 func (r *Replica) Admit(generation uint64, first, last string) bool {
+	return r.AdmitFor(r.n.id.Node, generation, first, last)
+}
+
+// AdmitFor is Admit for a client at any node: see OnBehalfOf.
+func (r *Replica) AdmitFor(client consensus.NodeID, generation uint64, first, last string) bool {
 	if h := r.Header(); h.Generation != generation || !h.CoversKeys(first, last) {
 		return false
 	}
-	r.countOperation(r.n.id.Node)
+	r.countOperation(client)
 	return true
 }
 

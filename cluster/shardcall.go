@@ -90,6 +90,16 @@ func (n *Node) CallSpan(ctx context.Context, service string, span meta.Span, bod
 // ErrSplit is the error of a request for a span that is in more than one shard.
 var ErrSplit = errors.New("the span is in more than one shard")
 
+// LeaderOf returns the node to which Call would first send a request for a key, and the span of that shard. The node is 0 if no shard
+// contains the key.
+func (n *Node) LeaderOf(key string) (consensus.NodeID, meta.Span) {
+	route, ok := n.Locate(key)
+	if !ok {
+		return 0, meta.Span{Start: key, End: key + "\x00"}
+	}
+	return n.chooseTarget(route, 0), route.Span
+}
+
 // chooseTarget returns the node to ask for a shard: its last known leader unless that is silent,
 // else its members in turn. i counts the attempts from 0; every fourth goes to the members in turn
 // even if a leader is known.

@@ -61,7 +61,7 @@ func (n *Node) serveRequest(ctx context.Context, h Handler, from consensus.NodeI
 		return requestReply{outcome: outcomeNotLeader}
 	}
 	r.counted = true
-	r.countOperation(from)
+	r.countOperation(n.clientOf(ctx, from))
 	q.Request = Request{From: from, Replica: r, Generation: header.Generation, Span: span, Body: body}
 	answer, err := h(ctx, &q.Request)
 	if err == nil {
@@ -82,6 +82,25 @@ func (n *Node) serveRequest(ctx context.Context, h Handler, from consensus.NodeI
 		return requestReply{outcome: outcomeUnknown, body: []byte(err.Error()), err: err}
 	}
 	return requestReply{outcome: outcomeFailed, body: []byte(err.Error()), err: err}
+}
+
+// clientKey is the key of the argument of OnBehalfOf in a context.
+type clientKey struct{}
+
+// OnBehalfOf returns a context for work that runs here for a client at another node. Its requests to shards that this node leads count
+// as that node's. Otherwise a leader would seem to be its own main client wherever it is, and never move to the real one.
+func OnBehalfOf(ctx context.Context, client consensus.NodeID) context.Context {
+	return context.WithValue(ctx, clientKey{}, client)
+}
+
+// clientOf returns the node to which a request is attributed.
+func (n *Node) clientOf(ctx context.Context, from consensus.NodeID) consensus.NodeID {
+	if from == n.id.Node {
+		if client, ok := ctx.Value(clientKey{}).(consensus.NodeID); ok {
+			return client
+		}
+	}
+	return from
 }
 
 // A requestReply is the outcome of a request at a node.

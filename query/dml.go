@@ -95,13 +95,17 @@ func (st *statement) loadRows(ctx context.Context, tx *txn.Tx, c *binder.Change,
 	if load, err := s.canBulkLoad(ctx, c.Table); !load || err != nil {
 		return 0, err
 	}
+	if err := s.needsOrigin(); err != nil { // a load commits by transactions of its own
+		return 0, err
+	}
 	return bulk.Insert(s.holding(ctx, tx), s.engine.runner, s.db.Database, st.sql, tx, c.Table, changed)
 }
 
 // writeChange writes rows in the transaction, and enforces foreign keys. foreign may be nil.
 func (st *statement) writeChange(ctx context.Context, tx *txn.Tx, p *compiled, changed *rowwriter.ChangedRows, r *Result, foreign *foreignKeys) error {
 	c := p.change
-	if err := st.session.engine.rows.ApplyChange(ctx, tx, c, changed, r.addWritten); err != nil {
+	err := foreign.whileLockingParents(ctx, c, changed, func() error { return st.session.engine.rows.ApplyChange(ctx, tx, c, changed, r.addWritten) })
+	if err != nil {
 		return err
 	}
 	if st.session.observed.changes.Add(c.Table, p.command, r.Changed); foreign == nil {

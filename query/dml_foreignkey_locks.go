@@ -7,6 +7,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/lockwait"
+	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
 	"github.com/phantomdb/phantomdb/query/internal/tablelock"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/lock"
@@ -83,6 +84,38 @@ func (f *foreignKeys) lookUp(ctx context.Context, checks []*foreignKeyCheck, key
 		f.session.holder.KeyShares += f.tx.Locks() - before
 	}
 	return exists, err
+}
+
+// maxRowsLockedAhead bounds the rows of whileLockingParents. A saved round trip does not matter to more.
+const maxRowsLockedAhead = 256
+
+// whileLockingParents calls write, which writes the rows of a change. For an INSERT it locks the rows that they refer to in the round trip
+// that checks their keys. f may be nil.
+func (f *foreignKeys) whileLockingParents(ctx context.Context, c *binder.Change, changed *rowwriter.ChangedRows, write func() error) error {
+	if f == nil || c.Old || len(c.Table.ForeignKeys) == 0 || changed.More != nil || len(changed.Rows) > maxRowsLockedAhead {
+		return write()
+	}
+	s := f.session
+	if s.engine.runner.IsSingleNode() || s.engine.leadsAllRows() || s.holder.KeyShares > maxKeyShares/2 || !s.engine.parents.ChecksLock(f.tx) {
+		return write()
+	}
+	var keys []string
+	for i := range c.Table.ForeignKeys {
+		k := &c.Table.ForeignKeys[i]
+		check := foreignKeyCheck{Referrer: catalog.Referrer{ForeignKey: k, From: c.Table}, referenced: f.schema.Table(k.References)}
+		isGenerated := func(i int) bool { return c.Table.Columns[i].Generated != "" }
+		if f.isDeferred(k) || k.References == c.Table.QualifiedName() || slices.ContainsFunc(k.Columns, isGenerated) { // write may make the key
+			continue
+		}
+		for _, row := range changed.Rows {
+			if refers, _ := refersToRow(c.Table, k, row); refers { // the check reports the error
+				keys = append(keys, check.referencedKey(pickColumns(row, k.Columns)))
+			}
+		}
+	}
+	before := f.tx.Locks()
+	defer func() { s.holder.KeyShares += f.tx.Locks() - before }()
+	return f.tx.WhileLockingExisting(ctx, slices.DeleteFunc(keys, func(key string) bool { return key == "" }), write)
 }
 
 // holdExistence makes the commit fail if a key of some checks is removed.

@@ -116,3 +116,17 @@ func TestUpdatesKeepEntries(t *testing.T) {
 		t.Log(failed, changed)
 	})
 }
+
+// RETURNING may call functions with effects, also in a statement without triggers or procedures.
+func TestReturningCallsSessionFunctions(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		play(t, boot(t, 1, 0).engines[0].Session(), []step{
+			{"create table t (id int primary key, n int)", nil},
+			{"create sequence s", nil},
+			{"insert into t values (10, 20), (30, 40) returning n, nextval('s')", []string{"20|1", "40|2"}},
+			{"update t set n = 5 where id = 10 returning set_config('app.n', n::text, false)", []string{"5"}},
+			{"insert into t values (10, 0) on conflict (id) do update set n = 6 returning n, nextval('s')", []string{"6|3"}},
+			{"delete from t where id = 30 returning setval('s', n)", []string{"40"}},
+		})
+	})
+}

@@ -110,7 +110,7 @@ func (u *upsert) propose(ctx context.Context, rows [][]value.Value) error {
 				return err
 			}
 		}
-		if err := rowwriter.CompleteRow(t, row[:n], true, u.session.engine.runner.ReserveRowIDs(1)); err != nil {
+		if err := rowwriter.CompleteRow(t, row[:n], true, u.session.engine.rows.NewRowIDs(ctx, c, 1)); err != nil {
 			return err
 		}
 		if i == len(full) {

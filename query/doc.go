@@ -14,7 +14,8 @@
 //
 // Session.run in statement_pipeline.go drives these steps, and docs/internals/query.md has a map of
 // the files and packages. Fragments need [Programs] on all nodes. All parts of a query read at the
-// timestamp of its transaction.
+// timestamp of its transaction. A transaction that arrives at once runs wholly at the leaseholder of
+// its rows, unless SET statement_forwarding = off: see docs/internals/forwarding.md.
 //
 // EXPLAIN shows the plan, with ANALYZE also what each operator did, and with DIST what each bucket
 // did. VERIFY compares the result with that of package naive at the same timestamp; SET verify = on

@@ -20,6 +20,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/advisory"
 	"github.com/phantomdb/phantomdb/query/internal/bulk"
 	"github.com/phantomdb/phantomdb/query/internal/catalogcache"
+	"github.com/phantomdb/phantomdb/query/internal/forward"
 	"github.com/phantomdb/phantomdb/query/internal/monitor"
 	"github.com/phantomdb/phantomdb/query/internal/notify"
 	"github.com/phantomdb/phantomdb/query/internal/rowsource"
@@ -99,6 +100,7 @@ type Engine struct {
 	// sessions lists the client sessions for pg_stat_activity, and statements holds the counters of pg_stat_statements.
 	sessions   *monitor.Sessions
 	statements monitor.Statements
+	hints      forward.Hints
 }
 
 // New returns an engine on a node. c runs its transactions. If the level of c is txn.Strict, a commit
@@ -149,6 +151,9 @@ func New(n *cluster.Node, c *txn.Client, o Options) (*Engine, error) {
 	e.sessions = monitor.NewSessions(e.runner, e.advisory)
 	tablelock.Serve(e.runner, e.gatesOf)
 	c.OnAnnounce(e.handleAnnouncement)
+	e.runner.ServeRowIDs()
+	e.sequences.ServeLoans()
+	c.OnForward(e.serveForwarded)
 	if o.Tended {
 		n.SplitByLoad(splitRules{e})
 	}

@@ -40,26 +40,28 @@ func (s *Session) doStatement(ctx context.Context, st *statement, n *pgquery.Nod
 	if err != nil {
 		return nil, err
 	}
+	if f := s.forwarding; f != nil && f.probe.IsWatching() {
+		f.probe.Enter([]byte(code), false, true)
+		f.commits = true
+	}
+	r := &Result{Command: "DO"}
+	s.guest.noteResult(r)
 	run := func() error { return st.retryInBlock(ctx, func() error { return st.runDo(ctx, body) }) }
 	if s.block.tx != nil {
-		return &Result{Command: "DO"}, run()
+		return r, run()
 	}
 	s.calls.mayCommit = true
 	defer func() { s.calls.mayCommit = false }()
-	return &Result{Command: "DO"}, st.inOwnBlock(ctx, run)
+	return r, st.inOwnBlock(ctx, run)
 }
 
 // runDo runs the body of a DO block in the open transaction, like a volatile function.
 func (st *statement) runDo(ctx context.Context, body *plpgsql.Function) error {
 	s, tx := st.session, st.session.block.tx
-	schema, err := s.schemaFor(ctx, tx)
-	if err == nil {
-		err = s.calls.push()
-	}
-	if err != nil {
+	if err := s.calls.push(); err != nil {
 		return err
 	}
 	defer s.calls.pop()
-	err = plexec.RunInline(ctx, volatileHost{callHost{&command{session: s, tx: tx, schema: schema, began: s.block.began}}}, s.procedureCache(), body)
+	err := plexec.RunInline(ctx, volatileHost{callHost{&command{session: s, tx: tx, began: s.block.began}}}, s.procedureCache(), body)
 	return cmp.Or(tx.AwaitDependencies(ctx), err)
 }

@@ -32,8 +32,12 @@ func (h callHost) Environment() plexec.Environment {
 
 func (h callHost) VisibleSchema(ctx context.Context) (schema *catalog.Schema, err error) {
 	s := h.c.session
-	if schema = h.c.schema; s.overlay.IsEditing() {
+	switch schema = h.c.schema; {
+	case s.overlay.IsEditing():
 		schema, err = s.schemaFor(ctx, h.c.tx)
+	case schema == nil: // DO reads the catalog only if it needs to, as that can take a round trip
+		schema, err = s.schemaFor(ctx, h.c.tx)
+		h.c.schema = schema
 	}
 	return s.underSearchPath(schema), err
 }
@@ -119,6 +123,9 @@ func (h callHost) Guard(ctx context.Context, fn func() error) (caught, err error
 	}
 	s.addSavepoint(blockSavepoint)
 	if caught = fn(); caught != nil {
+		if err := s.stopError(); err != nil { // no handler may catch it
+			return nil, err
+		}
 		err = s.rollbackToSavepoint(ctx, blockSavepoint)
 	}
 	return caught, cmp.Or(err, s.block.releaseSavepoint(blockSavepoint))

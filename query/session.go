@@ -57,6 +57,9 @@ type Session struct {
 	calls    callStack
 	memory   *sessionMemory // nil until the session first accounts for memory
 	observed observedSession
+
+	forwarding *forwarding // nil until the session first runs a statement that could go to another node
+	guest      *guestWork  // nil unless the session stands in for one of another node
 }
 
 // Close rolls back the open transaction block and closes all cursors. It ends the session's LISTENs, drops its temporary tables,

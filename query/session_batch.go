@@ -3,8 +3,11 @@ package query
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/parse"
@@ -14,6 +17,8 @@ import (
 // RunAll runs the statements of a query string, and calls each with every result. Several statements share a transaction, unless the
 // string contains BEGIN and COMMIT itself. A syntax error in any of them prevents all from running. The last result is reported after
 // the commit. An error from each ends the run. With COPY the caller has to exchange the rows: see Result.Copy.
+//
+// If the session has a Client.Backend, the statements may run together at another node. All results are then reported after the commit.
 func (s *Session) RunAll(ctx context.Context, sql string, each func(*Result) error) error {
 	s.running.acceptsCopy = true
 	defer func() { s.running.acceptsCopy = false }()
@@ -25,14 +30,22 @@ func (s *Session) RunAll(ctx context.Context, sql string, each func(*Result) err
 		}
 		return s.deliver(ctx, r, true, each)
 	}
+	var steps []workStep
+	forwards := s.Client.Backend != 0 && s.MayForward()
 	for _, p := range parts {
-		err := s.checkSyntax(sql[p.Start:p.End])
+		n, err := s.checkSyntax(sql[p.Start:p.End])
+		if forwards {
+			steps = append(steps, textStep(sql[p.Start:p.End], n))
+		}
 		if err == nil {
 			err = ctx.Err()
 		}
 		if err != nil {
 			return s.fail(atOffset(err, sql, p.Start))
 		}
+	}
+	if forwards && isOneTransaction(steps) {
+		s.forwardSteps(ctx, slices.Values(steps))
 	}
 	s.BeginStatements()
 	for i, p := range parts {
@@ -63,18 +76,22 @@ func (s *Session) deliver(ctx context.Context, r *Result, last bool, each func(*
 	return nil
 }
 
-// checkSyntax parses a statement for its errors.
-func (s *Session) checkSyntax(sql string) error {
+// checkSyntax parses a statement for its errors. The tree is nil for an empty one.
+func (s *Session) checkSyntax(sql string) (*pgquery.Node, error) {
 	var tree exec.Hold
 	defer tree.Release()
 	if err := s.holdForParser(&tree, sql); err != nil {
-		return err
+		return nil, err
 	}
 	bare, _, err := parse.CutShardClause(sql)
-	if err == nil {
-		_, err = parse.Parse(bare)
+	if err != nil {
+		return nil, err
 	}
-	return err
+	list, err := parse.Parse(bare)
+	if err != nil || len(list) == 0 {
+		return nil, err
+	}
+	return list[0].Stmt, nil
 }
 
 // atOffset converts the position of an error from the statement to the whole query string.
@@ -101,6 +118,9 @@ func (s *Session) BeginStatements() { s.batch = batchSeveral }
 // block stays open.
 func (s *Session) EndImplicitBlock(ctx context.Context) error {
 	s.batch = batchNone
+	if err := s.endReplay(ctx); err != nil {
+		return err
+	}
 	if !s.block.isImplicit() {
 		s.settings.EndPending(true)
 		return nil

@@ -135,11 +135,11 @@ func (b *transactionBlock) has(w blockWork) bool { return b.done&w != 0 }
 
 // start makes tx the transaction that underlies the block. A block that is already open keeps its state; the caller rolls back its old
 // transaction.
-func (b *transactionBlock) start(tx *txn.Tx, mode transactionMode) {
+func (b *transactionBlock) start(tx *txn.Tx, mode transactionMode, now time.Time) {
 	if b.state == blockIdle {
 		b.handle(eventBegin)
 	}
-	b.tx, b.began, b.mode = tx, time.Now(), mode
+	b.tx, b.began, b.mode = tx, now, mode
 }
 
 // end rolls back the transaction unless it has committed, and makes the transaction block idle.

@@ -139,7 +139,7 @@ func (s *Session) applyDefaultSettings(ctx context.Context, db *catalog.Database
 
 // notice sends a notice to the client, if it accepts them.
 func (s *Session) notice(n *sqlstate.Error) {
-	if s.Warn != nil {
+	if s.Warn != nil && !s.holdNotice(n) {
 		s.Warn(n)
 	}
 }

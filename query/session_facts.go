@@ -50,6 +50,9 @@ func (s *Session) factValue(f system.Fact) value.Value {
 		}
 		return value.NewInt(value.Int4, int64(n))
 	}
+	if isOfOrigin(f) {
+		_ = s.needsOrigin() // the work then cannot commit or reply
+	}
 	switch f {
 	case system.User:
 		_, current := s.userNames()
@@ -94,7 +97,7 @@ func (s *Session) factValue(f system.Fact) value.Value {
 	case system.Cursors:
 		return function.Table(s.cursors.CatalogRows())
 	case system.StatementTime:
-		moment, _ := function.MomentOf(cmp.Or(s.running.received, time.Now())) // never fails
+		moment, _ := function.MomentOf(cmp.Or(s.running.received, s.now())) // never fails
 		return moment
 	case system.CopyProgress, system.IndexProgress:
 		return function.Table(system.ProgressRows(f, s.engine.progress.Snapshot()))
@@ -107,6 +110,16 @@ func (s *Session) factValue(f system.Fact) value.Value {
 		return value.NewInt(value.Int8, 0)
 	}
 	return function.Table(s.roleView().Rows(f))
+}
+
+// isOfOrigin reports whether only the node of the client's connection can compute a fact.
+func isOfOrigin(f system.Fact) bool {
+	switch f {
+	case system.Statements, system.Cursors, system.CopyProgress, system.IndexProgress, system.NodeStart, system.Activity, system.DatabaseStatistics,
+		system.TableStatistics, system.IndexStatistics, system.StatementStatistics, system.StatementInfo, system.Locks, system.Encryption, system.GSSAPI:
+		return true
+	}
+	return false
 }
 
 // addressOrNull returns an IP address as an inet, null for the empty string.

@@ -65,6 +65,9 @@ func (s *Session) callSession(ctx context.Context, f *function.Scalar, args [][]
 
 // callForRow evaluates a session function for one row, other than nextval and those of sizes and advisory locks.
 func (s *Session) callForRow(ctx context.Context, name string, args []value.Value) (value.Value, error) {
+	if err := s.keepCallInPlace(name); err != nil {
+		return value.Value{}, err
+	}
 	switch name {
 	case function.Notify:
 		return s.notifyFunction(args)
@@ -112,11 +115,7 @@ func (s *Session) nextval(ctx context.Context, oid int64, n int, identity bool) 
 	if err != nil {
 		return nil, err
 	}
-	list, err := s.engine.sequences.Next(ctx, s.block.tx, s.db.Root(), q, n)
-	if err == nil {
-		s.sequences.NoteNext(oid, list[n-1])
-	}
-	return list, err
+	return s.drawNumbers(ctx, oid, q, n)
 }
 
 // lastval returns the last result of nextval in the session. It fails if the sequence has been dropped, or if the session may not call currval for it.
@@ -237,6 +236,11 @@ func (s *Session) sequenceFunction(ctx context.Context, name string, args []valu
 // advisoryFunction runs a function of the pg_advisory_lock family: depending on c, it acquires or releases the lock that args
 // identify, or it releases all session-level locks.
 func (s *Session) advisoryFunction(ctx context.Context, name string, c function.AdvisoryCall, args []value.Value) (value.Value, error) {
+	if !c.Block || name == function.AdvisoryUnlockAll { // the locks of a session are on its node
+		if err := s.needsOrigin(); err != nil {
+			return value.Value{}, err
+		}
+	}
 	if name == function.AdvisoryUnlockAll {
 		s.locks.UnlockAll(ctx)
 		return value.NewText(""), nil
@@ -259,6 +263,9 @@ func (s *Session) advisoryFunction(ctx context.Context, name string, c function.
 			s.notice(sqlstate.New(sqlstate.Warning, "you don't own a lock of type %s", mode.LockType()))
 		}
 		return value.NewBool(held), nil
+	}
+	if err := s.reachAdvisoryLock(lock.Key()); err != nil {
+		return value.Value{}, err
 	}
 	s.observed.activity.SetLockWait("advisory")
 	defer s.observed.activity.SetLockWait("")

@@ -155,7 +155,7 @@ func TestAdvisoryLockFencesCommits(t *testing.T) {
 		for i, l := range late {
 			if i == len(late)-1 {
 				thaw()
-				awaitSuccess("select pg_advisory_xact_lock(9)") // so the node has a lease again
+				awaitSuccess("select pg_advisory_lock(9)") // so the node has a lease again
 			}
 			play(t, l.holder, []step{{l.sql, []string{l.want}}})
 		}

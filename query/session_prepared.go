@@ -36,6 +36,7 @@ type Prepared struct {
 	// Empty is true if the query string contains no statement.
 	Empty bool
 
+	kind       stepKind
 	executes   bool // it is EXECUTE
 	hasDomains bool // a parameter is declared as a domain
 	sql        string
@@ -116,6 +117,7 @@ func (s *Session) prepare(ctx context.Context, p *Prepared, declared []value.Typ
 	p.hasDomains = slices.ContainsFunc(declared, func(t value.Type) bool { return t.Domain != 0 })
 	st := &statement{session: s, sql: p.sql, scan: &p.scan, preparedStmt: p}
 	s.running.planKey = s.planCacheKey(st)
+	p.kind = stepRuns // as all cached plans
 	if st.key = s.running.planKey; s.block.isFailed() || s.plans().find(st.key) == nil {
 		bare, _, err := parse.CutShardClause(p.sql)
 		if err != nil {
@@ -124,7 +126,7 @@ func (s *Session) prepare(ctx context.Context, p *Prepared, declared []value.Typ
 		if st.node, err = syntax.ParseUntilCanceled(ctx, s.engine.runner, bare); err != nil {
 			return err
 		}
-		switch {
+		switch p.kind = stepKindOf(st.node); {
 		case st.node == nil:
 			p.Empty = true
 			return nil

@@ -51,24 +51,36 @@ func (s *Session) markIdle(now time.Time) {
 // countStatement adds a statement that has ended to the counters of its database, and to pg_stat_statements if it
 // succeeded. It marks the session as idle unless a COPY follows.
 func (s *Session) countStatement(st *statement, began time.Time, r *Result, err error) {
-	now, rows := time.Now(), 0
-	if r != nil {
-		rows = max(len(r.Rows), r.Changed)
-	}
+	now := time.Now()
 	if r == nil || r.Copy == nil {
 		s.markIdle(now)
 	}
 	if s.block.tx == nil {
 		s.countTransactionEnd(r, err)
 	}
+	s.countCall(st, now.Sub(began), r, err)
+}
+
+// countCall counts the rows and the time of a statement. The origin counts those of forwarded work, like its transaction.
+func (s *Session) countCall(st *statement, took time.Duration, r *Result, err error) {
+	if s.guest != nil {
+		return
+	}
+	rows := 0
+	if r != nil {
+		rows = max(len(r.Rows), r.Changed)
+	}
 	if s.db.counters.AddReturned(rows); err == nil {
-		call := monitor.Call{Login: s.identity.Login, Database: s.Client.Database, SQL: st.sql, Scan: st.scan, Took: now.Sub(began), Rows: rows}
+		call := monitor.Call{Login: s.identity.Login, Database: s.Client.Database, SQL: st.sql, Scan: st.scan, Took: took, Rows: rows}
 		s.observed.key = s.engine.statements.Count(call, s.observed.key)
 	}
 }
 
 // countTransactionEnd counts a commit or a rollback, by the outcome of the statement that has ended a transaction.
 func (s *Session) countTransactionEnd(r *Result, err error) {
+	if s.guest != nil {
+		return
+	}
 	committed := err == nil && (r == nil || r.Command != "ROLLBACK")
 	s.db.counters.AddTransaction(committed, err)
 	s.db.counters.EndChanges(&s.observed.changes, committed)

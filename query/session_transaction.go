@@ -52,6 +52,9 @@ func errNoTransaction() *sqlstate.Error {
 
 // beginStatement runs BEGIN.
 func (s *Session) beginStatement(ctx context.Context, options []*pgquery.Node) (_ *Result, err error) {
+	if s.forwarding != nil {
+		_ = s.forwarding.probe.Pin() // only fails in a dry run, which skips BEGIN
+	}
 	switch {
 	case s.block.isImplicit():
 		err = s.promoteToBlock(options)
@@ -94,7 +97,7 @@ func (s *Session) endAndChain(ctx context.Context, chain bool) {
 		return
 	}
 	if err := s.begin(ctx, mode.options); err != nil {
-		s.block.start(ended, mode)
+		s.block.start(ended, mode, s.now())
 		s.block.handle(eventError)
 		s.settings.Begin()
 		s.warnAfterCommit("the next transaction could not begin", err)
@@ -117,11 +120,11 @@ func (s *Session) begin(ctx context.Context, options []*pgquery.Node) error {
 	if err := s.engine.runner.EnsureShards(ctx); err != nil {
 		return s.asSQL(err)
 	}
-	tx, err := s.engine.runner.Client.Begin(ctx, o)
+	tx, err := s.engine.runner.Client.Begin(ctx, s.withForwarding(o))
 	if err != nil {
 		return s.asSQL(err)
 	}
-	s.block.start(tx, transactionMode{options: options, isolation: isolation, readOnly: o.ReadOnly})
+	s.block.start(tx, transactionMode{options: options, isolation: isolation, readOnly: o.ReadOnly}, s.now())
 	s.endEdits() // of a transaction that this one replaces
 	s.settings.Begin()
 	return nil
@@ -240,7 +243,7 @@ func (s *Session) applyBeginOptions(o *txn.TxOptions, isolation string, list []*
 // commit does the work that the transaction block has deferred, commits its transaction, and announces its changes to other sessions.
 // The caller must call endTransaction, also after an error.
 func (s *Session) commit(ctx context.Context) error {
-	if err := s.prepareCommit(ctx); err != nil {
+	if err := cmp.Or(s.prepareCommit(ctx), s.stopError()); err != nil {
 		return err
 	}
 	b := &s.block

@@ -74,9 +74,9 @@ func (c *callStack) push() error {
 
 func (c *callStack) pop() { c.depth-- }
 
-// runsOthers reports whether the statement needs a command.
+// runsOthers reports whether the statement needs a command. So does one whose RETURNING is a stage, which only a command runs.
 func (c *compiled) runsOthers() bool {
-	return c.query.bound.Procedures || c.query.bound.Changes || c.actionsFire
+	return c.query.bound.Procedures || c.query.bound.Changes || c.actionsFire || c.stages.returning != nil || c.updateStages.returning != nil
 }
 
 // beginCommand gives the statement a command, which the caller must end.

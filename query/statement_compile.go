@@ -158,6 +158,7 @@ func (st *statement) optimize(ctx context.Context, c *compiled, q *plan.Query, c
 		c.needs = c.query.needs
 	}
 	c.rejectsRows = c.locks() && plan.MayRejectRows(c.query.optimized.Rel)
+	c.changesRange = c.rejectsRows && c.change != nil && c.change.Old && !st.session.engine.runner.IsSingleNode() && plan.ReturnsKeyRange(c.query.optimized.Rel)
 	if cached {
 		c.query.compileRowPlan()
 		for i := range c.query.choices {

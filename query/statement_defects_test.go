@@ -39,6 +39,7 @@ func TestDefects(t *testing.T) {
 		defer s.Close(ctx)
 		defer other.Close(ctx)
 		play(t, s, []step{{"create table t (a int primary key, b float8) shard by hash (a) buckets 4", nil}, {"insert into t select i, i from generate_series(1, 100) i", nil}})
+		run(t, s, "set statement_forwarding = off") // or the leaseholder would log the panic of the UPDATE
 		defective(t, "cbrt")
 		fails := func(sql string) {
 			t.Helper()

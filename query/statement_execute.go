@@ -92,7 +92,7 @@ func (st *statement) beginExecution(ctx context.Context, tx *txn.Tx, p *compiled
 		isOptimistic := st.session.block.tx == nil && st.tries <= 1 && !lockwait.HasTimeout(ctx)
 		st.changes = rowsource.Changes{Table: c.Table, Mode: rowwriter.RowMode(c), OnlyContended: isOptimistic}
 		if !isOptimistic && p.rejectsRows && tx.PerStatement() && tx.Format() >= meta.FormatLockModes {
-			st.changes.Tentative = new([]string)
+			st.changes.Tentative, st.changes.IsRange = new([]string), p.changesRange
 		}
 		if err := st.lockChanged(ctx, tx, p); err != nil {
 			return err

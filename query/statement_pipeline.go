@@ -24,6 +24,9 @@ import (
 // runWithTimeout runs a statement under the session's timeouts, and updates activity and statistics. It rolls back a failed
 // transaction block that has no savepoint. If the transaction has ended, it releases locks and sends notifications.
 func (s *Session) runWithTimeout(ctx context.Context, st *statement) (*Result, error) {
+	if f := s.forwarding; f != nil && f.batch != nil {
+		return s.replayStep(ctx, st)
+	}
 	ctx, cancel := s.withTimeouts(ctx)
 	defer cancel()
 	if err := s.locks.Check(); err != nil {
@@ -32,7 +35,7 @@ func (s *Session) runWithTimeout(ctx context.Context, st *statement) (*Result, e
 	began := time.Now()
 	s.observed.activity.MarkActive(st.sql, s.settings.Now(), began)
 	s.calls.cache = nil // a COPY leaves one
-	r, err := s.run(s.locks.WithLease(ctx), st)
+	r, err := s.runOrForward(s.locks.WithLease(ctx), st, began)
 	s.endStatement(ctx)
 	if s.block.tx == nil && s.mailbox.HasPending() {
 		err = s.asSQL(s.mailbox.Finish(ctx, err))
@@ -119,6 +122,11 @@ func (s *Session) run(ctx context.Context, st *statement) (r *Result, err error)
 	if s.block.isFailed() {
 		return nil, errBlockFailed()
 	}
+	if stepKindOf(n) == stepAtOrigin {
+		if err := s.needsOrigin(); err != nil {
+			return nil, s.fail(err)
+		}
+	}
 	if r, err := st.runUtility(ctx, n); r != nil || err != nil {
 		return r, err
 	}
@@ -159,6 +167,7 @@ func (s *Session) runInTransaction(ctx context.Context, st *statement) (*Result,
 		s.running.matched = nil
 	}()
 	if p := st.planWithoutTables(); p != nil {
+		_ = st.showToProbe(p) // only fails in a dry run, which has a transaction
 		r, err := st.runPlan(ctx, nil, p, time.Now())
 		return r, s.asSQL(err)
 	}
@@ -181,7 +190,7 @@ func (s *Session) runInTransaction(ctx context.Context, st *statement) (*Result,
 		return st.runInOwnBlock(ctx)
 	}
 	var r *Result
-	o := s.statementOptions()
+	o := s.withForwarding(s.statementOptions())
 	if st.reads {
 		s.settings.Now().ApplyStaleness(&o)
 	}
@@ -190,8 +199,9 @@ func (s *Session) runInTransaction(ctx context.Context, st *statement) (*Result,
 		if st.tries++; st.tries > maxSnapshotTries && !st.reads && s.isReadCommitted(tx) {
 			return errNeedsBlock
 		}
-		if r, err = st.planAndRun(ctx, tx, time.Now()); err == nil {
-			return s.mailbox.Write(tx)
+		if r, err = st.planAndRun(ctx, tx, s.now()); err == nil {
+			s.guest.noteResult(r)
+			return cmp.Or(s.stopError(), s.mailbox.Write(tx))
 		}
 		if err = cmp.Or(tx.AwaitDependencies(ctx), err); s.isReadCommitted(tx) {
 			return rowwriter.AwaitDuplicate(ctx, tx, err)
@@ -241,6 +251,9 @@ func (st *statement) runInBlock(ctx context.Context) (*Result, error) {
 // data-modifying WITH queries and locking subqueries. Outside a transaction block it can return errNeedsBlock.
 func (st *statement) planAndRun(ctx context.Context, tx *txn.Tx, began time.Time) (*Result, error) {
 	p, err := st.plan(ctx, tx)
+	if err == nil {
+		err = st.showToProbe(p)
+	}
 	if err == nil && st.session.block.tx == nil && st.isExecuted() {
 		calls := p.query.bound.Procedures || p.actionsFire
 		if st.onlyLocks = !calls && st.reads && (len(p.query.Locks) > 0 || p.query.bound.Within); calls || st.onlyLocks {
@@ -304,7 +317,7 @@ func (st *statement) runPlan(ctx context.Context, tx *txn.Tx, p *compiled, began
 	}
 	if slices.Contains(p.facts, system.StatementTime) {
 		if st.session.running.received = began; st.session.block.tx != nil { // began is when the transaction began
-			st.session.running.received = time.Now()
+			st.session.running.received = st.session.now()
 		}
 		defer func() { st.session.running.received = time.Time{} }()
 	}
@@ -364,6 +377,7 @@ func (st *statement) inOwnBlock(ctx context.Context, run func() error) error {
 func (st *statement) runInOwnBlock(ctx context.Context) (r *Result, err error) {
 	err = st.inOwnBlock(ctx, func() error {
 		r, err = st.runInBlock(ctx)
+		st.session.guest.noteResult(r)
 		return err
 	})
 	return r, st.session.asSQL(err)

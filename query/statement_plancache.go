@@ -45,6 +45,7 @@ type compiled struct {
 	tableless       bool                       // it names no table and no user-defined type, and does not show the schema
 	readsLater      bool                       // it may read after a statement inside it has written: see command.pin
 	rejectsRows     bool                       // see plan.MayRejectRows; false unless it changes or locks rows
+	changesRange    bool                       // it changes the rows of plan.ReturnsKeyRange; false on a single node
 	references      bool                       // the changed table has foreign keys, or others refer to it
 	actionsFire     bool                       // the actions of these foreign keys may fire triggers
 	// The parameters of the plan are those of the statement, then lifted (constants that became
@@ -439,7 +440,7 @@ func (s *Session) planCacheKey(st *statement) []byte {
 // planWithoutTables returns the plan of a statement that reads no table, and so needs no transaction.
 // It returns nil for other statements, without a cached plan, and in a shared transaction.
 func (st *statement) planWithoutTables() *compiled {
-	if st.session.block.tx != nil || st.session.batch != batchNone || st.key == nil {
+	if st.session.block.tx != nil || st.session.batch != batchNone || st.key == nil || st.session.guest != nil { // its notifications need a receipt
 		return nil
 	}
 	for _, c := range st.plansIn(st.session.plans(), st.key) {

@@ -1,10 +1,12 @@
 package query
 
 import (
+	"cmp"
 	"context"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -53,7 +55,7 @@ func (s *Session) listenStatement(ctx context.Context, _ *statement, n *pgquery.
 		command = "UNLISTEN"
 		s.mailbox.Unlisten(unlisten.Conditionname)
 	case send != nil:
-		command, err = "NOTIFY", s.mailbox.Notify(send.Conditionname, send.Payload)
+		command, err = "NOTIFY", cmp.Or(s.keepCallInPlace(function.Notify), s.mailbox.Notify(send.Conditionname, send.Payload))
 	default:
 		return nil, nil
 	}

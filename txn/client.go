@@ -177,6 +177,8 @@ type TxOptions struct {
 	Lease Lease
 	// Session identifies the caller in Client.OpenTransactions.
 	Session uint64
+	// Forwarding, if not nil, is the transaction's part in Client.Forward.
+	Forwarding *Forwarding
 }
 
 // Level returns the default isolation level.
@@ -234,7 +236,10 @@ func (c *Client) begin(ctx context.Context, o TxOptions, age hlc.Timestamp) (*Tx
 		t.id.Start = age
 	}
 	t.horizon = t.uncertaintyLimit(t.id.Start)
-	t.footprint = c.n.SampleTransaction()
+	t.forwarding, t.isObserved = o.Forwarding, o.Forwarding != nil && o.Forwarding.Observer != nil && !o.Followers
+	if t.footprint = c.n.SampleTransaction(); t.footprint != nil && t.forwarding != nil {
+		t.footprint.MarkMovable()
+	}
 	c.p.snapshots.add(t)
 	return t, nil
 }

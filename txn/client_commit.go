@@ -97,11 +97,16 @@ func (t *Tx) Commit(ctx context.Context) error {
 		return nil
 	}
 	t.id.Anchor = t.ID().Anchor // other transactions may ask for its outcome from now on
+	if err := t.forwardedWork().beginCommit(t); err != nil {
+		t.close(ctx)
+		return fmt.Errorf("txn: commit of %v: %w", t.id, err)
+	}
 	t.register()
 	ts, err := t.commit(ctx, writes)
 	t.close(ctx)
 	switch refusal, refused := errors.AsType[*Refusal](err); {
 	case refused:
+		t.forwardedWork().noteAborted(refusal.Reason)
 		return t.abortedError(refusal)
 	case errors.Is(err, consensus.ErrUnknown):
 		t.unknown = true
@@ -140,6 +145,7 @@ func (t *Tx) findOutcome(ctx context.Context) error {
 	}
 	if !o.Committed {
 		t.unknown = false
+		t.forwardedWork().noteAborted(Recovered)
 		return &AbortedError{t.id.Key, Refusal{Reason: Recovered}}
 	}
 	return t.commitWait(ctx, o.TS)
@@ -187,13 +193,19 @@ func (t *Tx) commitOnce(ctx context.Context, writes []mvcc.Write, at hlc.Timesta
 		return 0, err
 	}
 	if t.buffer.fill != nil {
+		if err := t.attachReceipt(ctx, nil); err != nil {
+			return 0, err
+		}
 		return t.commitFill(ctx, at)
 	}
 	parts, err := t.planParts(writes)
 	if err != nil {
 		return 0, fmt.Errorf("%w: %w", consensus.ErrRejected, err)
 	}
-	w := &writeRequest{txn: t.id, at: at, read: t.at, writes: writes}
+	if err := t.attachReceipt(ctx, parts); err != nil {
+		return 0, err
+	}
+	w := &writeRequest{txn: t.id, at: at, read: t.at, writes: writes, receipt: t.receiptIn(parts[0])}
 	if onePhase = onePhase && len(parts) == 1; !onePhase || !t.addDependencies(w) {
 		if err := t.confirmEarlyReads(ctx); err != nil {
 			return 0, err
@@ -215,7 +227,7 @@ func (t *Tx) commitOnce(ctx context.Context, writes []mvcc.Write, at hlc.Timesta
 		return ts, err
 	}
 	w.confined = t.isConfinedAt(writes[0].Key)
-	return t.commitInShard(ctx, serviceWrite, writeSpan(writes), append(slices.Clip(w.spans), guardSpans(w.guards)...), w.encode())
+	return t.commitInShard(ctx, serviceWrite, w.receipt.cover(writeSpan(writes)), append(slices.Clip(w.spans), guardSpans(w.guards)...), w.encode())
 }
 
 // planParts returns the commit's work in each shard. Large transactions write most of their keys as
@@ -355,6 +367,7 @@ type shardPart struct {
 	failed         int // requests without a response
 	// maybePrepared is set if an unanswered request may have prepared the part.
 	maybePrepared bool
+	hasReceipt    bool        // see attachReceipt
 	prepareSent   atomic.Bool // a prepare request was sent
 
 	slots slots // shared by the parts of one shard

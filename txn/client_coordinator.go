@@ -313,12 +313,12 @@ func (c *committer) prepare(ctx context.Context, p *shardPart, m *commit.Prepare
 	}
 	w := &writeRequest{
 		txn: m.Txn, mode: modePrepare, at: m.TS, read: c.t.at, fixedTimestamp: !c.plan.Floating, firstCommitterWins: c.firstCommitterWins, spans: p.spans, writes: p.writes,
-		since: c.t.sinceOf(p.writes), guards: p.guards, grants: c.t.locks.grantsOf(p.writes),
+		since: c.t.sinceOf(p.writes), guards: p.guards, grants: c.t.locks.grantsOf(p.writes), receipt: c.t.receiptIn(p),
 	}
 	if len(m.Promises) > 0 {
 		w.mode, w.promised = modeStage, m.Promises
 	}
-	span := writeSpan(w.writes)
+	span := w.receipt.cover(writeSpan(w.writes))
 	for _, sp := range append(slices.Clip(w.spans), guardSpans(w.guards)...) {
 		span = union(span, sp)
 	}
@@ -412,6 +412,10 @@ func (c *committer) splitPart(ctx context.Context, i int) {
 	}
 	if err == nil && !c.acked {
 		err = c.t.refreshGuards(ctx, guards, c.plan.TS)
+		c.keepRefusal(err)
+	}
+	if err == nil && !c.acked && old.hasReceipt { // no new part need be in the shard of the ticket
+		err = c.t.c.storeReceipt(ctx, c.t.receiptIn(old))
 		c.keepRefusal(err)
 	}
 	if err != nil {

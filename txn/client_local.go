@@ -28,7 +28,7 @@ func (t *Tx) localLeaseholder(first, last string) *leaseholder {
 	if lease, holds := s.r.Holds(); !holds || lease.Term != s.term || t.c.p.clockMonitor.failure.Load() != nil || rarely("route a local request") {
 		return nil
 	}
-	if !s.r.Admit(s.generation, first, last) {
+	if !s.r.AdmitFor(t.clientNode(), s.generation, first, last) {
 		return nil
 	}
 	return s
@@ -147,6 +147,9 @@ func (t *Tx) refreshLocally(ctx context.Context, c *refreshRequest) (done bool, 
 // commitLocally commits by one command if a leaseholder on this node has all keys of the request.
 func (t *Tx) commitLocally(ctx context.Context, w *writeRequest) (ts hlc.Timestamp, done bool, err error) {
 	b := keyBounds{first: w.writes[0].Key, last: w.writes[len(w.writes)-1].Key}
+	if w.receipt != nil {
+		b.first, b.last = min(b.first, w.receipt.ticket.Anchor), max(b.last, w.receipt.ticket.Anchor)
+	}
 	b.addReads(w.spans, w.guards)
 	s := t.leaseholderWithin(&b)
 	if s == nil || t.c.p.observe(w.at) != nil {

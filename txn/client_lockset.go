@@ -18,7 +18,7 @@ type lockSet struct {
 	objects objectLocks
 }
 
-// A history has what a transaction needs to return to an earlier state, and the rows that it remembers. Most have none.
+// A history has what a transaction needs to return to an earlier state, and other state that most transactions lack.
 type history struct {
 	savepoints int   // number of savepoints created
 	open       []int // numbers of the savepoints that still exist, in ascending order
@@ -27,7 +27,9 @@ type history struct {
 	undo     []guardChange // since then
 	released []string      // the keys that ReleaseLocks has taken from lockSet.requested
 
-	known *knownRows // may be nil
+	known   *knownRows  // may be nil
+	ahead   *locksAhead // nil except during WhileLockingExisting
+	receipt *receipt    // nil until forwarded work commits. Requests of an aborted commit may read it while the next try runs
 }
 
 // keepHistory returns the transaction's history, and begins it if there is none.

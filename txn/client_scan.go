@@ -121,6 +121,9 @@ func (t *Tx) scanShard(ctx context.Context, span meta.Span, limit int) ([]Row, s
 		}
 		service = ask
 	}
+	if err := t.observeKeys(ctx, span.Start); err != nil {
+		return nil, scanPosition{}, err
+	}
 	g := scanRequest{readView: readView{txn: t.id.Key, at: t.at, horizon: t.horizon}, span: span, limit: max(0, limit)}
 	b, err := t.c.callRead(ctx, service, span, g.encode())
 	if err != nil {

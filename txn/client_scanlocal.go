@@ -38,6 +38,9 @@ func (t *Tx) ScanLocal(ctx context.Context, spans []meta.Span, keys []string, li
 	if s == nil || s.prepareSnapshotRead(&readView{txn: t.id.Key, at: t.at}) != nil {
 		return nil, false, nil
 	}
+	if err := t.observeKeys(ctx, spans[0].Start); err != nil {
+		return nil, false, err
+	}
 	if rows, ok = s.scanSpans(ctx, &readView{txn: t.id.Key, at: t.at, horizon: t.horizon}, spans, keys, limit); !ok {
 		return nil, false, nil
 	}

@@ -24,13 +24,14 @@ type Tx struct {
 	level          Level
 	protocol       Protocol
 	readOnly       bool
-	fixedTimestamp bool // the read timestamp cannot change
-	readsFollowers bool // reads prefer this node's own replicas
-	guarding       bool // the transaction began at ReadCommitted, so Commit validates guards
-	finishing      bool // the coordinator is completing the commit and answers status requests
-	sentCommit     bool // a request to commit may have reached a shard
-	unknown        bool // the outcome of Commit is unknown
-	followerReads  int  // number of reads that this node's own replicas answered
+	fixedTimestamp bool  // the read timestamp cannot change
+	readsFollowers bool  // reads prefer this node's own replicas
+	guarding       bool  // the transaction began at ReadCommitted, so Commit validates guards
+	finishing      bool  // the coordinator is completing the commit and answers status requests
+	sentCommit     bool  // a request to commit may have reached a shard
+	unknown        bool  // the outcome of Commit is unknown
+	isObserved     bool  // the Observer of forwarding wants the next request
+	followerReads  int32 // number of reads that this node's own replicas answered
 
 	at      hlc.Timestamp // read timestamp
 	horizon hlc.Timestamp // upper end of the uncertainty interval; 0 if it is empty
@@ -48,6 +49,7 @@ type Tx struct {
 
 	leaseholder *leaseholder       // the local one of the latest request; may be nil
 	footprint   *cluster.Footprint // nil unless the transaction is sampled
+	forwarding  *Forwarding        // may be nil
 
 	link snapshotLink // guarded by the mutex of openSnapshots
 }
@@ -210,6 +212,9 @@ func (t *Tx) fetch(ctx context.Context, key string, l readLock) (value []byte, t
 			if value, there, service, err = t.getLocal(key); err != nil || service == "" {
 				return value, there, err
 			}
+		}
+		if err := t.observeKeys(ctx, key); err != nil {
+			return nil, false, err
 		}
 		var read keyRead
 		if mode == 0 {

@@ -18,6 +18,7 @@ func (t *Tx) commitWait(ctx context.Context, ts hlc.Timestamp) error {
 		t.unknown = true
 		return &UnknownError{t.id, fmt.Errorf("it is committed, and may not be visible on all nodes yet: %w", err)}
 	}
+	t.forwardedWork().noteCommitted()
 	return nil
 }
 

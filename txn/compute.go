@@ -181,6 +181,9 @@ func (t *Tx) computeWith(ctx context.Context, program string, calls []Call, own 
 	if t.readsFollowers {
 		return t.computeOnFollowers(ctx, program, calls)
 	}
+	if err := t.observeRound(ctx, len(calls), func(i int) string { return calls[i].Start }); err != nil {
+		return nil, err
+	}
 	for {
 		logged := t.logsComputedReads()
 		answers, late, err := t.compute(ctx, program, calls, own, logged)
@@ -209,20 +212,20 @@ func (t *Tx) computeWith(ctx context.Context, program string, calls []Call, own 
 func (t *Tx) compute(ctx context.Context, program string, calls []Call, own [][]byte, logged bool) (answers [][]byte, late hlc.Timestamp, err error) {
 	answers = make([][]byte, len(calls))
 	above, errs, name := make([]hlc.Timestamp, len(calls)), make([]error, len(calls)), []byte(program)
-	request := func(i int) (service string, body []byte) {
-		q := computeRequest{readView{txn: t.id.Key, at: t.at, horizon: t.horizon}, name, calls[i].Arg}
-		switch {
-		case own != nil && own[i] != nil:
-			return serviceComputeOverWrites, slices.Concat(own[i], q.encode())
-		case logged:
-			return serviceComputeLogged, q.encode()
-		case t.readsFollowers:
-			return serviceComputeClosing, q.encode()
-		}
-		return serviceCompute, q.encode()
-	}
 	ends := t.batchEnds(calls)
 	inParallel(len(calls), func(first int) {
+		request := func(i int) (service string, body []byte) { // in here it needs no allocation
+			q := computeRequest{readView{txn: t.id.Key, at: t.at, horizon: t.horizon}, name, calls[i].Arg}
+			switch {
+			case own != nil && own[i] != nil:
+				return serviceComputeOverWrites, slices.Concat(own[i], q.encode())
+			case logged:
+				return serviceComputeLogged, q.encode()
+			case t.readsFollowers:
+				return serviceComputeClosing, q.encode()
+			}
+			return serviceCompute, q.encode()
+		}
 		end := first + 1
 		if ends != nil {
 			end = ends[first]

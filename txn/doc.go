@@ -116,6 +116,12 @@
 // definitive: it aborts a transaction that has not committed. Below the GC threshold the outcome is
 // unknown.
 //
+// # Forwarding
+//
+// [Client.Forward] has the leaseholder of a key run some work in its own transactions. Their commit
+// stores a receipt with the reply, so that the caller can look a lost reply up, or fence work that has
+// not committed: see docs/internals/forwarding.md.
+//
 // # Follower reads
 //
 // Each command carries the shard's closed timestamp: no later entry of the log writes at or below

@@ -105,6 +105,9 @@ func (t *Tx) Exist(ctx context.Context, keys []string) ([]bool, error) {
 func (t *Tx) readExistence(ctx context.Context, todo []meta.Span, visit func(key string, there bool)) error {
 	for len(todo) > 0 {
 		parts := t.groupByShard(todo)
+		if err := t.observeParts(ctx, parts); err != nil {
+			return err
+		}
 		found, errs := make([]existReply, len(parts)), make([]error, len(parts))
 		inParallel(len(parts), func(i int) { found[i], errs[i] = t.readExistenceInShard(ctx, parts[i]) })
 		late := hlc.Timestamp(0)

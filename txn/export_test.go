@@ -351,7 +351,7 @@ func (p *Participant) Waiting() (count int) {
 }
 
 // FollowerReads returns the number of reads of a transaction that replicas on its node have answered.
-func (t *Tx) FollowerReads() int { return t.followerReads }
+func (t *Tx) FollowerReads() int { return int(t.followerReads) }
 
 // ReadLocal starts an empty read of the node's own replica, and calls meanwhile during the read. It
 // reports whether the read was valid.

@@ -42,7 +42,7 @@ func (t *Tx) computeOnFollowers(ctx context.Context, program string, calls []Cal
 	if c.err != nil {
 		return nil, t.abortIfRefused(ctx, c.err)
 	}
-	t.followerReads += c.fromFollowers
+	t.followerReads += int32(c.fromFollowers)
 	return c.answers, nil
 }
 

@@ -99,6 +99,9 @@ func (t *Tx) Prefetch(ctx context.Context, keys []string) error {
 		return nil
 	}
 	parts := t.groupByShard(todo)
+	if err := t.observeParts(ctx, parts); err != nil {
+		return err
+	}
 	rows, errs := make([][]*knownRow, len(parts)), make([]error, len(parts))
 	inParallel(len(parts), func(i int) { rows[i], errs[i] = t.getMany(ctx, parts[i]) })
 	t.makeRoom(len(todo))

@@ -114,7 +114,7 @@ func (s *leaseholder) acquireGaps(ctx context.Context, w *writeRequest) (*reques
 		return is
 	}
 	rest := slices.DeleteFunc(slices.Clone(w.spans), func(sp meta.Span) bool { return isPoint(sp) && written(sp.Start) })
-	want := wantReads(wantReads(nil, rest), guardSpans(w.guards))
+	want := w.receipt.wantLatch(wantReads(wantReads(nil, rest), guardSpans(w.guards)))
 	if anchor := w.txn.Anchor; s.span.Contains(anchor) && !written(anchor) {
 		want = append(want, latch.Point(anchor, latch.Write))
 	}

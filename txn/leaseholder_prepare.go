@@ -74,6 +74,9 @@ func (s *leaseholder) writeIntents(ctx context.Context, w *writeRequest) (commit
 		case e.Empty():
 			return reply, s.confirmLease(ctx)
 		}
+		if err := s.checkReceipt(w.receipt); err != nil {
+			return reply, err
+		}
 		if err := s.validate(w, e.LayTS); err != nil {
 			return reply, err
 		}
@@ -115,7 +118,7 @@ func (s *leaseholder) proposeIntents(w *writeRequest, e *commit.Effect) (mvcc.An
 			return mvcc.Answer{}, refusalOf(err)
 		}
 	}
-	return s.propose(appendEffect(c, w.txn, e))
+	return s.propose(w.receipt.appendRecord(appendEffect(c, w.txn, e)))
 }
 
 // hasIntentsOf reports whether the transaction has an intent at any key of a request.

@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,6 +32,10 @@ type writeRequest struct {
 	// firstCommitterWins rejects the request if another transaction has written the keys since
 	// read.
 	firstCommitterWins bool
+	// first says that no earlier request can have committed the transaction. It is not sent.
+	first bool
+	// confined is as in lockRequest.
+	confined bool
 	// since, unless it is empty, rejects the request if another transaction has written a key after
 	// the timestamp with the same index as the write. guards are further keys and spans.
 	since  []hlc.Timestamp
@@ -42,11 +47,7 @@ type writeRequest struct {
 	writes       []mvcc.Write // sorted by key, without duplicates
 	dependencies []dependency // with modeCommit
 	promised     []string     // with modeStage
-
-	// first says that no earlier request can have committed the transaction. It is not sent.
-	first bool
-	// confined is as in lockRequest.
-	confined bool
+	receipt      *receipt     // to store with the writes; may be nil
 }
 
 // A writeMode selects how the writes are stored.
@@ -161,7 +162,7 @@ func (s *leaseholder) wantLatches(want []latch.Want, w *writeRequest, keys []str
 	for _, a := range w.dependencies {
 		want[a.write].Mode = latch.Chain
 	}
-	want = wantGuards(wantReads(want, w.spans), w.guards)
+	want = w.receipt.wantLatch(wantGuards(wantReads(want, w.spans), w.guards))
 	if s.span.Contains(w.txn.Anchor) && !slices.Contains(keys, w.txn.Anchor) {
 		mode := latch.Write // the anchor was in another shard when the parts were made
 		if w.mode == modePrepare {
@@ -297,7 +298,7 @@ func (s *leaseholder) commit(ctx context.Context, w *writeRequest) (ts hlc.Times
 		if ts, err := w.previousResult(&l); ts != 0 || err != nil {
 			return ts, err
 		}
-		if err := w.checkDependencies(&l); err != nil {
+		if err := cmp.Or(w.checkDependencies(&l), s.checkReceipt(w.receipt)); err != nil {
 			return 0, err
 		}
 		at := s.lowestTimestamp(w, &l)
@@ -374,7 +375,7 @@ func (s *leaseholder) commitCommand(w *writeRequest, at hlc.Timestamp, pending [
 	if w.hasReadsToValidate() {
 		hd.Reads = s.readToRecord(at)
 	}
-	c := mvcc.AppendHeader(make([]byte, 0, 64+sizeOfAll(w.writes)), &hd)
+	c := mvcc.AppendHeader(make([]byte, 0, 64+sizeOfAll(w.writes)+w.receipt.size()), &hd)
 	for i := range w.writes {
 		c = mvcc.AppendWrite(c, &w.writes[i])
 	}
@@ -383,7 +384,7 @@ func (s *leaseholder) commitCommand(w *writeRequest, at hlc.Timestamp, pending [
 			c = mvcc.AppendDependency(c, w.writes[i].Key, v.TS, v.Writer)
 		}
 	}
-	return c
+	return w.receipt.appendRecord(c)
 }
 
 // retryTimestamp returns the timestamp at which a write is evaluated again after it was too low. It

@@ -3,6 +3,8 @@ package txn
 import (
 	"context"
 	"fmt"
+	"slices"
+	"sync"
 
 	"github.com/phantomdb/phantomdb/txn/lock"
 )
@@ -44,15 +46,16 @@ func (t *Tx) requestExisting(ctx context.Context, keys []string) error {
 	if len(keys) == 0 {
 		return nil
 	}
+	if err := t.observeKeys(ctx, keys...); err != nil {
+		return err
+	}
 	t.noteLocks(keys...)
 	var deleted *Refusal
-	q := lockManyRequest{mode: lock.KeyShared, existence: true, existing: true, fenced: true}
 	// The order does not matter: these locks conflict only with deletions, and PostgreSQL takes them in the order of the referring rows.
-	found, err := t.lockShards(ctx, keys, q)
+	found, err := t.lockShards(ctx, keys, existingRequest())
 	for _, f := range found {
 		if f.there {
-			t.addGuard(f.key, guard{since: unguarded, mode: q.mode, grant: f.grant, exists: true})
-			t.c.observe(max(f.floor, f.ts))
+			t.noteExisting(&f)
 		} else if f.ts > t.at && !t.PerStatement() {
 			deleted = &Refusal{Reason: Conflict, Key: f.key, TS: f.ts}
 		}
@@ -61,6 +64,72 @@ func (t *Tx) requestExisting(ctx context.Context, keys []string) error {
 		err = deleted
 	}
 	return t.failLockRequest(ctx, err)
+}
+
+func existingRequest() lockManyRequest {
+	return lockManyRequest{mode: lock.KeyShared, existence: true, existing: true, fenced: true}
+}
+
+// noteExisting records a lock of existingRequest on a key with a value.
+func (t *Tx) noteExisting(f *lockResult) {
+	t.addGuard(f.key, guard{since: unguarded, mode: lock.KeyShared, grant: f.grant, exists: true})
+	t.c.observe(max(f.floor, f.ts))
+}
+
+// locksAhead are the requests of WhileLockingExisting.
+type locksAhead struct {
+	keys    []string // nil once they are sent
+	sent    []string
+	results [][]lockResult
+	running sync.WaitGroup
+}
+
+// WhileLockingExisting calls fn. Together with the first round of fn's requests, it takes those locks of LockExisting for some keys that
+// are free and on other nodes. A later LockExisting then needs no round trip for them. It changes no result.
+func (t *Tx) WhileLockingExisting(ctx context.Context, keys []string, fn func() error) error {
+	keys = slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
+		_, wrote := t.buffer.latest[key]
+		return wrote || t.locks.guards[key].exists || !t.isRemote(key)
+	})
+	if len(keys) == 0 || t.checkLockable(keys) != nil || !t.c.p.hasAllModes() {
+		return fn()
+	}
+	slices.Sort(keys)
+	a := &locksAhead{keys: slices.Compact(keys)}
+	t.keepHistory().ahead = a
+	defer func() {
+		t.history.ahead = nil
+		if a.running.Wait(); t.ended != nil { // its unlock request may have come first
+			t.locks.requested = a.sent
+			t.unlock(ctx)
+			return
+		}
+		for _, f := range slices.Concat(a.results...) {
+			if f.there && !f.busy {
+				t.noteExisting(&f)
+			}
+		}
+	}()
+	return fn()
+}
+
+// sendLocksAhead starts the requests, unless it has. It ignores their errors, which LockExisting meets again.
+func (t *Tx) sendLocksAhead(ctx context.Context, a *locksAhead) {
+	if a.keys == nil {
+		return
+	}
+	a.sent, a.keys = a.keys, nil
+	t.noteLocks(a.sent...)
+	parts := t.groupByShard(appendPoints(nil, a.sent))
+	a.results = make([][]lockResult, len(parts))
+	for i, p := range parts {
+		q := existingRequest()
+		q.readView, q.noWait = readView{txn: t.id.Key, at: t.at, horizon: t.horizon}, true
+		for _, span := range p.spans {
+			q.keys = append(q.keys, span.Start)
+		}
+		a.running.Go(func() { a.results[i], _ = t.c.sendLocks(ctx, p.span, &q) })
+	}
 }
 
 // AwaitWriters waits for the transactions that have locked keys in order to write them, and keeps no lock. It returns the keys that

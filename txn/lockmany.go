@@ -106,6 +106,9 @@ func (t *Tx) lockMany(ctx context.Context, keys []string, c LockOptions, locked 
 	if err := t.checkLockable(keys); err != nil || len(keys) == 0 {
 		return nil, err
 	}
+	if err := t.observeKeys(ctx, keys...); err != nil {
+		return nil, err
+	}
 	t.noteLocks(keys...)
 	// Two transactions that insert the same key conflict anyway, so LockNew needs no fence.
 	q := lockManyRequest{mode: c.mode(), noWait: c.NoWait, existence: locked != nil, fenced: locked == nil && t.c.p.canFence(), existing: c.Existing}

@@ -37,12 +37,14 @@ const (
 // repeats that every maintenanceInterval until the participant closes.
 func (p *Participant) maintain() {
 	var orphans orphanSearch
+	var receipts receiptSweep
 	pauses := sweepPauses{}
 	for p.ctx.Err() == nil {
 		p.forEachReplica(func(r *cluster.Replica, store *mvcc.Store) { p.maintainReplica(r, store, pauses) })
 		pauses.countDown()
 		p.abortAbandonedBlockers()
 		orphans.run(p)
+		receipts.run(p)
 		p.sendOverdueForgets()
 		sleep(p.ctx, consensus.UntilPulse(maintenanceInterval))
 	}
@@ -104,6 +106,7 @@ type overdueWork struct {
 	dead       map[nodeEpoch]bool       // dead nodes with open transactions
 	expired    []uint64                 // protections to remove
 	ended      bool                     // there are versions of ended transactions to remove
+	receipts   bool                     // there are old receipts, which only a leaseholder removes
 	threshold  hlc.Timestamp            // the highest possible GC threshold
 	raise      bool                     // the threshold is worth raising
 }
@@ -129,8 +132,11 @@ func (p *Participant) overdueWorkIn(store *mvcc.Store, span meta.Span, now hlc.T
 		}
 		return true
 	})
+	receipts := false
 	store.Records(func(rec *mvcc.Record) bool {
-		if rec.Status != mvcc.Aborted && rec.TS.Add(minAbandonedAge) < now {
+		if rec.Status == mvcc.Forwarded {
+			receipts = receipts || rec.Txn.Start.Add(2*receiptSweepInterval) < now
+		} else if rec.TS.Add(minAbandonedAge) < now {
 			unfinished[rec.Txn] = rec.TS
 		}
 		return true
@@ -156,7 +162,7 @@ func (p *Participant) overdueWorkIn(store *mvcc.Store, span meta.Span, now hlc.T
 	if !raise && len(expired) < maxExpiredProtections {
 		expired = nil
 	}
-	return overdueWork{unfinished, dead, expired, ended, threshold, raise}
+	return overdueWork{unfinished, dead, expired, ended, receipts, threshold, raise}
 }
 
 // maintainShard does the overdueWork of a shard that this node leads: it resolves unfinished transactions, deletes
@@ -165,7 +171,7 @@ func (p *Participant) overdueWorkIn(store *mvcc.Store, span meta.Span, now hlc.T
 func (p *Participant) maintainShard(r *cluster.Replica, store *mvcc.Store, term uint64) {
 	now, h := p.wall(), r.Header()
 	o := p.overdueWorkIn(store, h.Span, now)
-	if len(o.unfinished) == 0 && len(o.dead) == 0 && len(o.expired) == 0 && !o.raise && !o.ended {
+	if len(o.unfinished) == 0 && len(o.dead) == 0 && len(o.expired) == 0 && !o.raise && !o.ended && !o.receipts {
 		return
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, maintenanceInterval)

@@ -30,6 +30,9 @@ type snapshotLink struct {
 func (s *openSnapshots) add(t *Tx) {
 	// Shards refuse the writes of a transaction that began at or below their GC threshold.
 	t.link.oldest = min(t.at, t.id.Start.Prev())
+	if w := t.forwardedWork(); w != nil { // likewise its receipt
+		t.link.oldest = min(t.link.oldest, w.ticket.Start.Prev())
+	}
 	l := &s[t.id.Seq%uint64(len(s))]
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -34,6 +34,7 @@ type Participant struct {
 	clockMonitor clockMonitor
 	announcer    announcer
 	calls        callHandlers
+	forwarding   forwardingState
 	tables       recordedTables
 
 	engine       atomic.Pointer[mvcc.Engine] // nil until the node opens it
@@ -63,6 +64,7 @@ func NewParticipant(o Options) (*Participant, error) {
 	p.clockMonitor.init(p.clock)
 	p.announcer.init()
 	p.recoveries.init()
+	p.forwarding.init()
 	p.commits = make(chan struct{}, maxUnresolvedCommits)
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	return p, nil
@@ -93,6 +95,7 @@ func (p *Participant) Join(o *cluster.Options) {
 		serviceFill: p.serveFill, serviceClear: p.serveClear, servicePrewrite: p.servePrewrite, serviceResolveProvisional: p.serveResolveProvisional,
 		serviceLease: p.serveLease, serviceComputeLogged: p.serveComputeLogged, serviceComputeOverWrites: p.serveComputeOverWrites,
 		serviceComputeBatch: p.serveComputeBatch, serviceGetMany: p.serveGetMany, serviceLockAndGetMany: p.serveLockAndGetMany,
+		serviceForward: p.serveForward, serviceCancelForward: p.serveCancelForward, serviceReceipt: p.serveReceipt, serviceFenceTicket: p.serveFenceTicket,
 	} {
 		o.Services[name] = p.withLeaseholder(h)
 	}
@@ -103,6 +106,7 @@ func (p *Participant) Join(o *cluster.Options) {
 	o.NodeServices[serviceWaitsElsewhere] = p.serveWaitsElsewhere
 	o.NodeServices[serviceClock] = p.serveClock
 	o.NodeServices[serviceCall] = p.serveCall
+	o.NodeServices[serviceOpenTickets] = p.serveOpenTickets
 	o.NodeServices[serviceAnnounce] = p.serveAnnounce
 	o.NodeServices[serviceComputeOnNode] = p.serveComputeOnNode
 }
@@ -136,11 +140,15 @@ type Stats struct {
 	Rounds uint64
 	// Flushes and Compactions count the background work of the node's storage.
 	Flushes, Compactions uint64
+	// Forwards counts the calls of Client.Forward on this node. ForwardsWasted counts those without a reply, and ForwardLookups those that
+	// had to look their outcome up.
+	Forwards, ForwardsWasted, ForwardLookups uint64
 }
 
 // Stats returns the counts since the participant was created.
 func (p *Participant) Stats() Stats {
 	s := Stats{Commits: p.commitCount.Load(), Rounds: p.commitRounds.Load()}
+	s.Forwards, s.ForwardsWasted, s.ForwardLookups = p.forwarding.sent.Load(), p.forwarding.wasted.Load(), p.forwarding.lookups.Load()
 	if e := p.engine.Load(); e != nil {
 		s.Flushes, s.Compactions = e.Background()
 	}

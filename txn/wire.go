@@ -404,6 +404,9 @@ const (
 // writeConfined is set in the byte of the timestamp rule if a writeRequest is confined.
 const writeConfined = 0x80
 
+// writeHasReceipt is set in the same byte if the request has a receipt.
+const writeHasReceipt = 0x40
+
 func (w *writeRequest) timestampRule() byte {
 	switch {
 	case w.fixedTimestamp:
@@ -422,7 +425,12 @@ func (w *writeRequest) encode() []byte {
 	if w.confined {
 		rule |= writeConfined
 	}
-	b = codec.AppendBool(append(b, rule), w.firstCommitterWins)
+	if w.receipt != nil {
+		b = w.receipt.append(append(b, rule|writeHasReceipt))
+	} else {
+		b = append(b, rule)
+	}
+	b = codec.AppendBool(b, w.firstCommitterWins)
 	b = appendSpans(b, w.spans)
 	b = binary.AppendUvarint(b, uint64(len(w.writes)))
 	for i := range w.writes {
@@ -491,7 +499,10 @@ func parseWrite(b []byte) (w writeRequest, err error) {
 	r := newReader(b)
 	w = writeRequest{txn: r.txn(), mode: writeMode(r.Byte()), at: r.ts(), read: r.ts()}
 	rule := r.Byte()
-	w.confined, rule = rule&writeConfined != 0, rule&^writeConfined
+	if rule&writeHasReceipt != 0 {
+		w.receipt = r.receipt()
+	}
+	w.confined, rule = rule&writeConfined != 0, rule&^(writeConfined|writeHasReceipt)
 	if w.fixedTimestamp, w.bounded = rule == timestampFixed, rule == timestampBounded; rule > timestampBounded || w.bounded && w.mode != modeCommit {
 		r.Fail()
 	}

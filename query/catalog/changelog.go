@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/query/internal/catalogedit"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -85,7 +86,18 @@ func (s *Schema) loadChanges(ctx context.Context, tx *txn.Tx, earlier *Schema) (
 		return false, nil
 	}
 	keys, ok, err := s.root.changedKeys(ctx, tx, earlier.Version, s.Version)
-	if !ok || slices.ContainsFunc(keys, func(key string) bool { return strings.HasPrefix(key, s.root.prefix+defaultObjects) }) {
+	if !ok {
+		return false, err
+	}
+	return s.loadChanged(ctx, tx, earlier, keys)
+}
+
+// loadChanged is loadChanges with the result of changedKeys.
+func (s *Schema) loadChanged(ctx context.Context, tx *txn.Tx, earlier *Schema, keys []string) (bool, error) {
+	if slices.ContainsFunc(keys, func(key string) bool { return strings.HasPrefix(key, s.root.prefix+defaultObjects) }) {
+		return false, nil
+	}
+	if err := tx.Prefetch(ctx, keys); err != nil {
 		return false, err
 	}
 	s.shareObjects(earlier)
@@ -100,6 +112,39 @@ func (s *Schema) loadChanges(ctx context.Context, tx *txn.Tx, earlier *Schema) (
 	}
 	s.dropEmptyGroups()
 	return true, nil
+}
+
+// AfterCommit returns what LoadSince will return when tx has committed, without a request. s is the result of LoadSince under the lock of
+// the schema, and tx has changed it by a direct log. The result is nil unless that has exactly the changes that tx has written.
+func (s *Schema) AfterCommit(ctx context.Context, tx *txn.Tx, log *catalogedit.Log) (*Schema, error) {
+	if s.tables.root == nil || s.log == "" || !tx.Wrote(s.log, s.log+"\x00") {
+		return nil, nil
+	}
+	next, err := s.root.readCounters(ctx, tx)
+	if err != nil || next.Version <= s.Version {
+		return nil, err
+	}
+	next.beginLoad(tx, true)
+	keys := make([]string, len(log.Edits))
+	for i, e := range log.Edits {
+		keys[i] = s.root.prefix + e.Key
+	}
+	slices.Sort(keys)
+	keys, gap := slices.Compact(keys), s.log+"\x00"
+	for _, key := range keys {
+		row := s.log + key[len(s.root.prefix):]
+		if tx.Wrote(gap, row) || !tx.Wrote(row, row+"\x00") {
+			return nil, nil
+		}
+		gap = row + "\x00"
+	}
+	if end, _, err := tx.Get(ctx, s.log); err != nil || len(end) != 8 || binary.BigEndian.Uint64(end) != next.Version || tx.Wrote(gap, next.log) {
+		return nil, err
+	}
+	if done, err := next.loadChanged(ctx, tx, s, keys); !done {
+		return nil, err
+	}
+	return next, nil
 }
 
 // forget removes an object from s in place. rest is the key of its definition without the prefix of the root.

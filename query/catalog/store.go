@@ -59,7 +59,7 @@ func (r *Root) HoldSchema(tx *txn.Tx) error { return tx.Hold(r.versionKey) }
 // Lock makes other transactions that change tables wait until tx has ended. It moves the read timestamp of tx
 // above the latest change, and aborts tx if rows that it has read have changed since.
 func (r *Root) Lock(ctx context.Context, tx *txn.Tx) error {
-	_, err := tx.Lock(ctx, []string{r.versionKey}, txn.LockOptions{})
+	_, err := tx.Lock(ctx, []string{r.versionKey}, txn.LockOptions{Values: !tx.LeadsKeys(r.versionKey, r.versionKey)})
 	return err
 }
 
@@ -74,12 +74,7 @@ func (r *Root) load(ctx context.Context, tx *txn.Tx, known func(version uint64) 
 			return k, nil
 		}
 	}
-	if earlier != nil {
-		s.Tables, s.tables, s.sequences = nil, newPersistentMap[Table](), newPersistentMap[Sequence]()
-	}
-	if tx.Format() >= meta.FormatTableVersions {
-		s.log = r.changesOf(s.Version)
-	}
+	s.beginLoad(tx, earlier != nil)
 	if done, err := s.loadChanges(ctx, tx, earlier); done || err != nil {
 		return s, err
 	}
@@ -93,6 +88,16 @@ func (r *Root) load(ctx context.Context, tx *txn.Tx, known func(version uint64) 
 		}
 	}
 	return s, nil
+}
+
+// beginLoad prepares a result of readCounters for its objects.
+func (s *Schema) beginLoad(tx *txn.Tx, persistent bool) {
+	if persistent {
+		s.Tables, s.tables, s.sequences = nil, newPersistentMap[Table](), newPersistentMap[Sequence]()
+	}
+	if tx.Format() >= meta.FormatTableVersions {
+		s.log = s.root.changesOf(s.Version)
+	}
 }
 
 // decodeVersion decodes the version row, and returns a schema without tables. The row has the version and the

@@ -20,6 +20,9 @@ type LocalSource interface {
 	Prefetch(ctx context.Context, spans []meta.Span, keys []string, limit int) (bool, error)
 }
 
+// A rangeLocker is a LocalSource whose Prefetch may also read given keys on other nodes, because it has to lock them.
+type rangeLocker interface{ LocksRange(first, last string) bool }
+
 const (
 	// maxLocalRows is up to how many rows one run on this node is faster than fragments.
 	maxLocalRows = 512
@@ -48,7 +51,7 @@ func (g *gatherIter) readsFewLocalRows(list []span, points int, dense intRange) 
 	if !g.access.isNarrow() && g.input.points == nil || g.access.stopsEarly && (len(list) == 1 || g.access.table.Index != 0 && g.access.Fixed == 0) {
 		return false, nil
 	}
-	if g.pause.Load() > 0 {
+	if locker, ok := source.(rangeLocker); g.pause.Load() > 0 && !(ok && dense.count > 0 && locker.LocksRange(list[0].start, list[len(list)-1].end)) {
 		g.pause.Add(-1)
 		return false, nil
 	}

@@ -2,6 +2,7 @@ package pgwire
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"errors"
 	"time"
@@ -18,6 +19,8 @@ type extended struct {
 	portals     map[string]*portal
 	bindMessage bindMessage // the last Bind message, for its buffers
 	sparePortal *portal     // a closed unnamed portal to reuse, or nil
+	// parsedAhead are the statements of the next Parse messages, if their pipeline has been forwarded.
+	parsedAhead []*query.Prepared
 	// skipping is set after an error: messages are ignored until the next Sync. pendingSync is set if there was a
 	// message since the last Sync.
 	skipping, pendingSync bool
@@ -79,7 +82,7 @@ func (c *conn) handleExtended(kind byte, body []byte) error {
 // sync handles a Sync message: it commits the implicit transaction of the statements since the last one, stops skipping
 // messages, and sends ReadyForQuery. An error of the commit goes to the client.
 func (c *conn) sync() error {
-	c.skipping, c.pendingSync = false, false
+	c.skipping, c.pendingSync, c.parsedAhead = false, false, nil
 	if err := c.session.EndImplicitBlock(c.beginStatement()); err != nil {
 		c.s.stats.errors.Add(1)
 		c.sendError(err)
@@ -124,22 +127,14 @@ func (c *conn) parse(body []byte) error {
 		return err
 	}
 	c.session.DropPrepared(m.Name) // even if the new one fails
-	declared := make([]value.Type, len(m.ParameterOIDs))
-	for i, oid := range m.ParameterOIDs {
+	var p *query.Prepared
+	if len(c.parsedAhead) > 0 {
+		p, c.parsedAhead = c.parsedAhead[0], c.parsedAhead[1:]
+	} else {
 		var err error
-		if declared[i], err = declaredType(oid); err != nil {
+		p, err = c.prepare(c.beginStatement(), &m)
+		if c.endCancellation(); err != nil {
 			return err
-		}
-	}
-	p, err := c.session.PrepareTypes(c.beginStatement(), m.Query, declared)
-	c.endCancellation()
-	if err != nil {
-		return err
-	}
-	types := parameterOIDs(p)
-	for i := range types {
-		if i < len(declared) && declared[i] != (value.Type{}) {
-			types[i] = m.ParameterOIDs[i]
 		}
 	}
 	if err := c.session.StorePrepared(m.Name, p); err != nil {
@@ -147,6 +142,28 @@ func (c *conn) parse(body []byte) error {
 	}
 	c.out.finishMessage(append(c.out.startMessage(), '1', 0, 0, 0, 4))
 	return nil
+}
+
+// prepare prepares the statement of a Parse message.
+func (c *conn) prepare(ctx context.Context, m *pgproto3.Parse) (*query.Prepared, error) {
+	declared := make([]value.Type, len(m.ParameterOIDs))
+	for i, oid := range m.ParameterOIDs {
+		var err error
+		if declared[i], err = declaredType(oid); err != nil {
+			return nil, err
+		}
+	}
+	p, err := c.session.PrepareTypes(ctx, m.Query, declared)
+	if err != nil {
+		return nil, err
+	}
+	types := parameterOIDs(p)
+	for i := range types {
+		if i < len(declared) && declared[i] != (value.Type{}) {
+			types[i] = m.ParameterOIDs[i]
+		}
+	}
+	return p, nil
 }
 
 // parameterOIDs returns the type OIDs of a statement's parameters. It caches them in p.Types and returns that slice.
@@ -172,14 +189,7 @@ func (c *conn) bind(body []byte) error {
 		_, err := c.session.PreparedNamed(string(m.statement))
 		return err
 	}
-	types := parameterOIDs(s)
-	if len(m.params) != len(types) {
-		return sqlstate.New(sqlstate.ProtocolViolation, "bind message supplies %d parameters, but prepared statement %q requires %d", len(m.params), m.statement, len(types))
-	}
-	if err := checkFormats(m.formats, len(m.params), "parameter"); err != nil {
-		return err
-	}
-	if err := checkFormats(m.results, len(s.Columns), "result"); err != nil {
+	if err := m.checkCounts(s); err != nil {
 		return err
 	}
 	p := c.portals[string(m.portal)]
@@ -198,16 +208,10 @@ func (c *conn) bind(body []byte) error {
 	delete(c.portals, string(m.portal)) // even if the new one fails
 	p.close()
 	p.Prepared, p.result, p.next, p.mark = s, nil, 0, c.session.PortalMark()
-	p.formats, p.args = append(p.formats[:0], m.results...), p.args[:0]
-	for i, data := range m.params {
-		var v value.Value
-		if data != nil {
-			var err error
-			if v, err = c.decodeParameter(data, types[i], &s.Params[i], formatCode(m.formats, i)); err != nil {
-				return err
-			}
-		}
-		p.args = append(p.args, v)
+	p.formats = append(p.formats[:0], m.results...)
+	var err error
+	if p.args, err = c.appendArguments(p.args[:0], m, s); err != nil {
+		return err
 	}
 	if c.portals == nil {
 		c.portals = map[string]*portal{}
@@ -218,6 +222,32 @@ func (c *conn) bind(body []byte) error {
 	c.portals[string(m.portal)] = p
 	c.out.finishMessage(append(c.out.startMessage(), '2', 0, 0, 0, 4))
 	return nil
+}
+
+// checkCounts returns an error unless the message has as many parameters and formats as a statement needs.
+func (m *bindMessage) checkCounts(s *query.Prepared) error {
+	if len(m.params) != len(s.Params) {
+		return sqlstate.New(sqlstate.ProtocolViolation, "bind message supplies %d parameters, but prepared statement %q requires %d", len(m.params), m.statement, len(s.Params))
+	}
+	if err := checkFormats(m.formats, len(m.params), "parameter"); err != nil {
+		return err
+	}
+	return checkFormats(m.results, len(s.Columns), "result")
+}
+
+// appendArguments appends the decoded parameters of a Bind message for a statement.
+func (c *conn) appendArguments(args []value.Value, m *bindMessage, s *query.Prepared) (_ []value.Value, err error) {
+	types := parameterOIDs(s)
+	for i, data := range m.params {
+		var v value.Value
+		if data != nil {
+			if v, err = c.decodeParameter(data, types[i], &s.Params[i], formatCode(m.formats, i)); err != nil {
+				return args, err
+			}
+		}
+		args = append(args, v)
+	}
+	return args, nil
 }
 
 func (c *conn) findPortal(name string) (*portal, error) {
@@ -282,6 +312,11 @@ func (c *conn) execute(body []byte) error {
 		return sqlstate.New(sqlstate.NotInPrerequisiteState, "portal %q cannot be run", name)
 	}
 	if p.result == nil {
+		began := time.Now()
+		ctx := c.beginStatement()
+		if limit == 0 && c.in.peekKind() != 'S' && c.session.MayForward() {
+			c.forwardPipeline(ctx, p) // which may overwrite body
+		}
 		switch c.in.peekKind() {
 		case 'S':
 		case 0: // the client may send the Sync by itself
@@ -289,8 +324,6 @@ func (c *conn) execute(body []byte) error {
 		default:
 			c.session.BeginStatements() // shared with the statements up to the next Sync
 		}
-		began := time.Now()
-		ctx := c.beginStatement()
 		p.result, err = c.session.RunPortalFor(ctx, p.Prepared, p.args, limit)
 		if err == nil && p.result.Copy != nil { // to which the row limit does not apply
 			err = c.runCopy(ctx, p.result)

@@ -28,7 +28,8 @@ func TestMain(m *testing.M) {
 // A testCluster is a cluster with an engine on each node.
 type testCluster struct {
 	*cluster.Local
-	engines []*query.Engine // of node i at i-1
+	engines      []*query.Engine // of node i at i-1
+	participants []*txn.Participant
 }
 
 // boot returns an engine on a node of its own.
@@ -44,7 +45,7 @@ func bootNodes(t testing.TB, nodes, buckets int, with func(*cluster.Options, *tx
 		po.Programs = query.Programs()
 		with(o, po)
 	})
-	w := &testCluster{Local: l.Local}
+	w := &testCluster{Local: l.Local, participants: l.Participants}
 	for i, p := range l.Participants {
 		c, err := txn.NewClient(l.Node(i+1), p, txn.ClientOptions{})
 		require.NoError(t, err)

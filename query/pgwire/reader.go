@@ -120,14 +120,7 @@ func (r *messageReader) peekKind() byte {
 		if kind := have[0]; kind != 'C' && kind != 'D' && kind != 'H' {
 			return kind
 		}
-		if len(have) < 5 {
-			return 0
-		}
-		size := int64(binary.BigEndian.Uint32(have[1:])) + 1
-		if size < 5 || size > int64(len(have)) {
-			return 0
-		}
-		have = have[size:]
+		_, _, have, _ = cutMessage(have)
 	}
 	return 0
 }
@@ -147,6 +140,18 @@ func (r *messageReader) fill(n int) error {
 		}
 	}
 	return nil
+}
+
+// readOnce reads once, and reports whether that has added bytes to the buffer.
+func (r *messageReader) readOnce() bool {
+	if have := r.end - r.begin; have < len(r.buf) {
+		r.reserve(have + 1)
+	} else {
+		r.reserve(2 * have)
+	}
+	got, _ := r.conn.Read(r.buf[r.end:])
+	r.end += got
+	return got > 0
 }
 
 // reserve makes space to read more, for a total of n unread bytes. The buffer grows with the data received and not with

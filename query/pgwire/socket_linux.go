@@ -26,6 +26,7 @@ type socket struct {
 	// drained says that the last read left neither data nor the end of the stream. answered says that data was written since:
 	// a connection that was reset together with its last data gives no further event, but fails that write.
 	drained, answered bool
+	nonblocking       bool // see SetNonblock
 
 	suspend func(wait bool) bool // returns to serve
 	waitErr error                // of the last suspension
@@ -91,6 +92,9 @@ func (s *socket) serve(run func()) {
 // Read waits first if a read would fail. Otherwise it lets serve begin a new RawConn.Read, which checks the deadline.
 func (s *socket) Read(b []byte) (int, error) {
 	for wait := s.drained && s.answered; len(b) > 0; wait = true {
+		if s.nonblocking && (wait || s.drained) {
+			return 0, os.ErrDeadlineExceeded
+		}
 		if s.suspend(wait); s.waitErr != nil {
 			err := s.waitErr
 			s.waitErr = nil
@@ -108,6 +112,9 @@ func (s *socket) Read(b []byte) (int, error) {
 	}
 	return 0, nil
 }
+
+// SetNonblock implements nonblocker.
+func (s *socket) SetNonblock(on bool) { s.nonblocking = on }
 
 // receive reads once. The socket does not block, so the scheduler need not know of the call.
 func (s *socket) receive(b []byte) (int, syscall.Errno) {

@@ -412,7 +412,7 @@ func (s *Store) Record(txn id.Txn) (*Record, error) {
 	return parseRecord(b)
 }
 
-// Records calls visit for each Staging or Committed record, until visit returns false.
+// Records calls visit for each record that is not Aborted, until visit returns false.
 func (s *Store) Records(visit func(*Record) bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()

@@ -3,6 +3,7 @@ package mvcc
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -17,13 +18,14 @@ const (
 	Staging   Status = 1 // committed if all promised keys have intents
 	Committed Status = 2 // at TS; the record is removed when no intents are left
 	Aborted   Status = 3
+	Forwarded Status = 4 // the record is that of a ticket, and has its Receipt; needs format 4
 )
 
 func (s Status) String() string {
-	if s < Staging || s > Aborted {
+	if s < Staging || s > Forwarded {
 		return fmt.Sprintf("status %d", byte(s))
 	}
-	return [...]string{"staging", "committed", "aborted"}[s-Staging]
+	return [...]string{"staging", "committed", "aborted", "forwarded"}[s-Staging]
 }
 
 // A Record is the state of a transaction in the shard of its anchor.
@@ -36,6 +38,8 @@ type Record struct {
 	Float bool
 	// Promised lists the keys that the transaction writes, including the anchor. An Aborted record has none.
 	Promised []string
+	// Receipt is the content of a Forwarded record. The store does not interpret it.
+	Receipt []byte
 }
 
 // maxPromised is the largest number of keys in a record.
@@ -53,6 +57,9 @@ func (r *Record) append(b []byte) []byte {
 	for _, key := range r.Promised {
 		b = codec.AppendText(b, key)
 	}
+	if r.Status == Forwarded {
+		b = codec.AppendBytes(b, r.Receipt)
+	}
 	return b
 }
 
@@ -68,7 +75,7 @@ func (r *reader) record() *Record {
 	}
 	rec.TS = r.timestamp()
 	n := r.Uvarint()
-	if n > maxPromised || n > uint64(len(r.Rest)) || rec.Status < Staging || rec.Status > Aborted {
+	if n > maxPromised || n > uint64(len(r.Rest)) || rec.Status < Staging || rec.Status > Forwarded {
 		r.Fail()
 	}
 	if r.Bad {
@@ -76,6 +83,9 @@ func (r *reader) record() *Record {
 	}
 	for range n {
 		rec.Promised = append(rec.Promised, string(r.Bytes(MaxKeyBytes)))
+	}
+	if rec.Status == Forwarded {
+		rec.Receipt = slices.Clone(r.Bytes(MaxValueBytes))
 	}
 	return rec
 }

@@ -91,7 +91,7 @@ func TestVerdicts(t *testing.T) {
 		{"no such kind", command(good, x, write(Write{Key: "text", Kind: 9})), Answer{Verdict: Malformed}},
 		{"a key too long", command(good, write(putOf(strings.Repeat("k", MaxKeyBytes+1), "v"))), Answer{Verdict: Malformed}},
 		{"as long a key as can be", command(good, write(putOf(strings.Repeat("k", MaxKeyBytes), "v"))), Answer{}},
-		{"a record of no status", command(Header{}, record(Record{Status: Aborted + 1})), Answer{Verdict: Malformed}},
+		{"a record of no status", command(Header{}, record(Record{Status: Forwarded + 1})), Answer{Verdict: Malformed}},
 		{"adds twice", command(good, write(add("n", 30, 0, 100)), write(add("n", 30, 0, 100))), Answer{Verdict: Malformed}},
 		{"adds to what it puts", command(good, write(putOf("new", "text")), write(Unbounded("new", 1))), Answer{Verdict: Malformed}},
 	} {

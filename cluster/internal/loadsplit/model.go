@@ -23,10 +23,14 @@ const (
 )
 
 // A demand is what the transactions ask of one shard, per second.
-type demand struct{ requests, commands, rows float64 }
+type demand struct {
+	requests, commands, rows float64
+	// hosted is the work of the transactions that are forwarded to the shard's leader, with their requests to this shard.
+	hosted float64
+}
 
 func (d demand) leaderWork() float64 {
-	return d.requests*(serveCost+remoteCost) + d.commands*leadCost + d.rows*rowCost
+	return d.requests*(serveCost+remoteCost) + d.commands*leadCost + d.rows*rowCost + d.hosted
 }
 
 func (d demand) followerWork() float64 { return d.commands*followCost + d.rows*rowCost }
@@ -38,7 +42,12 @@ type replay struct {
 	reads, requests []float64
 	// Transactions per second: all, and those that commit in several shards.
 	transactions, distributed float64
+	// forwarded counts those that run at the leader of one of their shards.
+	forwarded float64
 }
+
+// A coordinator is where a transaction runs: at the leader of the shard home, or at node if home is negative.
+type coordinator struct{ node, home int }
 
 // shardOf returns the index of the shard that contains key, given the start of each shard.
 func shardOf(starts []string, key string) int {
@@ -53,6 +62,7 @@ func replayWindow(w window, starts []string) *replay {
 		for i := range w[n].Transactions {
 			t := &w[n].Transactions[i]
 			read, written = read[:0], written[:0]
+			c := r.place(n, t, starts)
 			for _, a := range t.Accesses {
 				first := shardOf(starts, a.Start)
 				if a.Write {
@@ -60,26 +70,55 @@ func replayWindow(w window, starts []string) *replay {
 					written = append(written, first)
 					continue
 				}
-				r.reads[n] += t.AccessWeight
+				r.statement(c, t.AccessWeight)
 				for s := first; s == first || s < len(starts) && starts[s] < a.End; s++ {
-					r.request(n, s, t.AccessWeight)
+					r.request(c, s, t.AccessWeight)
 					read = append(read, s)
 				}
 			}
 			slices.Sort(read)
-			r.commit(n, t.Weight, slices.Compact(read), slices.Compact(written))
+			r.commit(c, t.Weight, slices.Compact(read), slices.Compact(written))
 		}
 	}
 	return r
 }
 
-func (r *replay) request(node, shard int, count float64) {
-	r.requests[node] += count
+// place returns the coordinator of a transaction that a node has sampled, and counts the request that forwards it.
+func (r *replay) place(node int, t *Transaction, starts []string) coordinator {
+	i := slices.IndexFunc(t.Accesses, func(a Access) bool { return a.Home })
+	if i < 0 {
+		return coordinator{node, -1}
+	}
+	home := shardOf(starts, t.Accesses[i].Start)
+	r.forwarded += t.Weight
+	r.shards[home].hosted += t.Weight * remoteCost
+	return coordinator{node, home}
+}
+
+// statement counts statements that read a key.
+func (r *replay) statement(c coordinator, count float64) {
+	if c.home < 0 {
+		r.reads[c.node] += count
+	} else {
+		r.shards[c.home].hosted += count * clientCost
+	}
+}
+
+func (r *replay) request(c coordinator, shard int, count float64) {
+	switch {
+	case c.home == shard:
+		r.shards[shard].hosted += count * serveCost
+		return
+	case c.home >= 0:
+		r.shards[c.home].hosted += count * remoteCost
+	default:
+		r.requests[c.node] += count
+	}
 	r.shards[shard].requests += count
 }
 
 // commit counts the commit of a transaction that has read and written in some shards.
-func (r *replay) commit(node int, weight float64, read, written []int) {
+func (r *replay) commit(c coordinator, weight float64, read, written []int) {
 	r.transactions += weight
 	if len(written) == 0 {
 		return
@@ -90,12 +129,12 @@ func (r *replay) commit(node int, weight float64, read, written []int) {
 		rounds *= partRounds
 	}
 	for _, s := range written {
-		r.request(node, s, rounds)
+		r.request(c, s, rounds)
 		r.shards[s].commands += rounds
 	}
 	for _, s := range read {
 		if !slices.Contains(written, s) { // its reads are validated by a request of their own
-			r.request(node, s, weight)
+			r.request(c, s, weight)
 		}
 	}
 }
@@ -113,14 +152,18 @@ func estimateWork(w window, starts []string) estimate {
 	r := replayWindow(w, starts)
 	work, all := make([]float64, len(w)), 0.0
 	for n := range w {
-		work[n] = r.reads[n]*clientCost + r.requests[n]*remoteCost
+		// A sample does not say where a forwarded transaction came from, so all nodes share that side of it.
+		work[n] = r.reads[n]*clientCost + r.requests[n]*remoteCost + r.forwarded*(clientCost+remoteCost)/float64(len(w))
 		all += r.requests[n]
 	}
-	busy := slices.DeleteFunc(r.shards, func(d demand) bool { return d.requests == 0 })
+	busy := slices.DeleteFunc(r.shards, func(d demand) bool { return d.requests+d.hosted == 0 })
 	slices.SortStableFunc(busy, func(a, b demand) int { return cmp.Compare(b.leaderWork(), a.leaderWork()) })
 	leaders := make([]int, len(busy))
 	for i, d := range busy {
 		leaders[i] = addToIdlest(w, work, nil, func(n int) float64 {
+			if all == 0 {
+				return d.leaderWork()
+			}
 			local := d.requests * r.requests[n] / all
 			return d.leaderWork() - 2*remoteCost*local
 		})

@@ -21,6 +21,25 @@ type Sample struct {
 type Access struct {
 	Start, End string // End is empty for a single key
 	Write      bool
+	// Home says that the transaction runs at the leader of this write's shard, and not at its client's node.
+	Home bool
+}
+
+// The kinds of an encoded Access.
+const (
+	kindRead = iota
+	kindWrite
+	kindHome
+)
+
+func (a Access) kind() byte {
+	switch {
+	case a.Home:
+		return kindHome
+	case a.Write:
+		return kindWrite
+	}
+	return kindRead
 }
 
 func compareAccesses(a, b Access) int { return strings.Compare(a.Start, b.Start) }
@@ -37,12 +56,12 @@ type Transaction struct {
 //
 //	microseconds | seen | accesses
 //
-// An access is: write | start | end. A start shares a prefix with the previous start, and an end with its start.
+// An access is: kind | start | end. A start shares a prefix with the previous start, and an end with its start.
 func appendTransaction(b []byte, d time.Duration, seen int, accesses []Access) []byte {
 	b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(max(0, d.Microseconds()))), uint64(seen))
 	previous := ""
 	for _, a := range accesses {
-		b = appendKey(appendKey(codec.AppendBool(b, a.Write), previous, a.Start), a.Start, a.End)
+		b = appendKey(appendKey(append(b, a.kind()), previous, a.Start), a.Start, a.End)
 		previous = a.Start
 	}
 	return b
@@ -100,7 +119,11 @@ func readTransaction(b []byte, weight float64) (Transaction, error) {
 	previous := ""
 	for i := range t.Accesses {
 		a := &t.Accesses[i]
-		a.Write, a.Start = r.Bool(), readKey(&r, previous)
+		kind := r.Byte()
+		if kind > kindHome {
+			r.Fail()
+		}
+		a.Write, a.Home, a.Start = kind != kindRead, kind == kindHome, readKey(&r, previous)
 		a.End, previous = readKey(&r, a.Start), a.Start
 	}
 	t.AccessWeight = weight * float64(seen) / float64(len(t.Accesses))

@@ -48,7 +48,7 @@ func (s *Sampler) Begin() *Footprint {
 		return nil
 	}
 	f := footprints.Get().(*Footprint)
-	f.sampler, f.hash, f.rank, f.began, f.seen = s, hash, rank, time.Now(), 0
+	f.sampler, f.hash, f.rank, f.began, f.seen, f.movable = s, hash, rank, time.Now(), 0, false
 	return f
 }
 
@@ -114,6 +114,7 @@ type Footprint struct {
 	hash     uint64
 	rank     uint32
 	began    time.Time
+	movable  bool
 	seen     int // accesses, of which a reservoir is kept
 	accesses [maxAccesses]Access
 	encoded  []byte
@@ -128,6 +129,9 @@ func (f *Footprint) Read(start, end string) {
 
 // Write records a write of a key.
 func (f *Footprint) Write(key string) { f.add(Access{Start: truncate(key), Write: true}) }
+
+// MarkMovable records that the transaction runs at the leader of its first written key, wherever that is. It needs format 4.
+func (f *Footprint) MarkMovable() { f.movable = true }
 
 func truncate(key string) string { return key[:min(len(key), maxKeyBytes)] }
 
@@ -144,6 +148,9 @@ func (f *Footprint) add(a Access) {
 // Finish adds the transaction to its node's sample. f must not be used afterwards.
 func (f *Footprint) Finish() {
 	if kept := f.accesses[:min(f.seen, maxAccesses)]; len(kept) > 0 {
+		if first := slices.IndexFunc(kept, func(a Access) bool { return a.Write }); f.movable && first >= 0 {
+			kept[first].Home = true
+		}
 		slices.SortFunc(kept, compareAccesses)
 		f.encoded = appendTransaction(f.encoded[:0], time.Since(f.began), f.seen, kept)
 		f.sampler.add(f.rank, f.encoded)

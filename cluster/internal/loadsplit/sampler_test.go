@@ -127,3 +127,29 @@ func BenchmarkSample(b *testing.B) {
 		}
 	}
 }
+
+// The statements of forwarded transactions run at the leader, and so spread with its keys. Those of other transactions stay with their clients.
+func TestSplitRelievesTheNodeThatRunsForwardedWork(t *testing.T) {
+	reliefOfSplit := func(movable bool) float64 {
+		var s Sampler
+		s.Collect(MaxSampleBytes)
+		for i := range 90 {
+			f := s.Begin()
+			if movable {
+				f.MarkMovable()
+			}
+			for range 10 {
+				f.Read(row("t", i), "")
+			}
+			f.Write(row("t", i))
+			f.Finish()
+		}
+		sample := s.Collect(MaxSampleBytes)
+		transactions, err := sample.Transactions()
+		require.NoError(t, err)
+		w := window{{Capacity: 1, Transactions: transactions}, {Capacity: 1}, {Capacity: 1}}
+		return relief([]window{w}, []string{""}, []string{"", row("t", 30), row("t", 60)})
+	}
+	require.Greater(t, reliefOfSplit(true), 0.4)
+	require.Less(t, reliefOfSplit(false), minRelief)
+}

@@ -54,6 +54,7 @@ var workloads = map[scenario.Workload]func(w *world) workload{
 	scenario.Migrations: func(*world) workload { return new(migrations) },
 	scenario.Sagas:      func(*world) workload { return new(sagas) },
 	scenario.Backup:     func(*world) workload { return &backups{transfers: transfers{table: "saved_accounts"}} },
+	scenario.Forwarded:  func(*world) workload { return new(forwarded) },
 	scenario.Queries:    func(*world) workload { return new(queries) },
 }
 

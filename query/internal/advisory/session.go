@@ -29,6 +29,12 @@ func (a *Manager) NewLocks(onLost func()) Locks {
 	return Locks{manager: a, id: rand.Uint64(), onLost: onLost}
 }
 
+// LocksFor is NewLocks for the work that a session of another node has forwarded.
+func (a *Manager) LocksFor(session uint64) Locks { return Locks{manager: a, id: session} }
+
+// HoldsAny reports whether the session has a lock.
+func (l *Locks) HoldsAny() bool { return len(l.held) > 0 }
+
 // SessionID returns the Owner.Session of the session's claims.
 func (l *Locks) SessionID() uint64 { return l.id }
 
@@ -42,6 +48,9 @@ type Name struct {
 func NameOf(database string, mode Mode, numbers ...int64) Name {
 	return Name{database, catalog.AdvisoryKey(database, numbers...), mode}
 }
+
+// Key returns the key of the lock's row.
+func (n Name) Key() string { return n.key }
 
 // A Scope determines how long a session holds a lock.
 type Scope byte

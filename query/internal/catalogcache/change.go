@@ -77,6 +77,7 @@ type directChange struct {
 // commit runs fn under the lock of the schema, and commits. It fails with tablelock.ErrBusy if it would have to wait for other locks.
 func (c *directChange) commit(ctx context.Context, fn ChangeFunc) error {
 	d := c.db
+	var next *catalog.Schema // which this node would otherwise read from another one
 	err := d.runner.Run(ctx, txn.TxOptions{Level: txn.Strict, Set: true}, func(tx *txn.Tx) error {
 		log := &catalogedit.Log{Direct: true}
 		committed, schema, err := d.lockSchema(ctx, tx, log)
@@ -90,11 +91,17 @@ func (c *directChange) commit(ctx context.Context, fn ChangeFunc) error {
 		if err == nil {
 			err = c.tryLocks(ctx, committed, log)
 		}
+		if err == nil && !d.runner.IsSingleNode() {
+			next, err = committed.AfterCommit(ctx, tx, log)
+		}
 		if err != nil || reopened || !d.Root().ChangesDefinitions(tx) && !(c.endsLeases && tx.Wrote("", "")) {
 			return err
 		}
 		return c.closeCatalog(ctx, tx, committed)
 	})
+	if err == nil && next != nil {
+		d.remember(next)
+	}
 	switch {
 	case err == nil && c.barrier == nil:
 		d.endOwnLease(ctx)

@@ -42,6 +42,7 @@ type Database struct {
 	// latestStatistics holds the latest statistics. statisticsDue is when to look for newer ones, in nanoseconds of the wall clock.
 	latestStatistics atomic.Pointer[catalog.AllStatistics]
 	statisticsDue    atomic.Int64
+	askedStatistics  atomic.Uint64 // see CatchUpStatistics
 }
 
 // NewDatabase returns an empty cache for a database. It stores nothing. root is nil if the database does not exist yet.
@@ -145,13 +146,18 @@ func (d *Database) SchemaFor(ctx context.Context, tx *txn.Tx) (*catalog.Schema, 
 	if err != nil {
 		return nil, err
 	}
+	return d.remember(s), nil
+}
+
+// remember caches a committed schema, and returns the cached one of its version.
+func (d *Database) remember(s *catalog.Schema) *catalog.Schema {
 	if k := d.SchemaOfVersion(s.Version); k != nil {
-		return k, nil
+		return k
 	}
 	d.schemaMu.Lock()
 	defer d.schemaMu.Unlock()
 	if k := d.SchemaOfVersion(s.Version); k != nil { // after a change, many sessions load the schema at once
-		return k, nil
+		return k
 	}
 	if latest := d.schema.Load(); latest != nil && s.Version < latest.Version {
 		d.past.Store(s)
@@ -160,7 +166,7 @@ func (d *Database) SchemaFor(ctx context.Context, tx *txn.Tx) (*catalog.Schema, 
 		d.schema.Store(s)
 		d.runner.NoteCatalogShard()
 	}
-	return s, nil
+	return s
 }
 
 // exists reports whether the database exists now, whatever an older transaction sees.

@@ -31,16 +31,30 @@ func (d *Database) Statistics(ctx context.Context) *catalog.AllStatistics {
 func (d *Database) refreshStatistics(ctx context.Context, within time.Duration) {
 	now, due, root := d.runner.Client.ClusterTime().UnixNano(), d.statisticsDue.Load(), d.root.Load()
 	if now+int64(within) >= due && root != nil && d.statisticsDue.CompareAndSwap(due, now+int64(statisticsAge)) {
-		ctx, cancel := context.WithTimeout(ctx, statisticsTimeout)
-		defer cancel()
-		var next *catalog.AllStatistics
-		err := d.runner.Client.Run(ctx, txn.TxOptions{Followers: true}, func(tx *txn.Tx) (err error) {
-			next, err = root.LoadStatistics(ctx, tx, d.latestStatistics.Load())
-			return err
-		})
-		if err == nil {
-			d.AdoptStatistics(next)
-		}
+		d.loadStatistics(ctx, root, txn.TxOptions{Followers: true})
+	}
+}
+
+// CatchUpStatistics loads the statistics if another node has a later epoch, so that its work gets the same plans here. Only the first
+// caller with an epoch does.
+func (d *Database) CatchUpStatistics(ctx context.Context, epoch uint64) {
+	known, asked, root := d.latestStatistics.Load(), d.askedStatistics.Load(), d.root.Load()
+	if (known == nil || known.Epoch < epoch) && asked < epoch && root != nil && d.askedStatistics.CompareAndSwap(asked, epoch) {
+		d.loadStatistics(ctx, root, txn.TxOptions{ReadOnly: true})
+	}
+}
+
+// loadStatistics caches the stored statistics, unless it cannot read them soon.
+func (d *Database) loadStatistics(ctx context.Context, root *catalog.Root, o txn.TxOptions) {
+	ctx, cancel := context.WithTimeout(ctx, statisticsTimeout)
+	defer cancel()
+	var next *catalog.AllStatistics
+	err := d.runner.Client.Run(ctx, o, func(tx *txn.Tx) (err error) {
+		next, err = root.LoadStatistics(ctx, tx, d.latestStatistics.Load())
+		return err
+	})
+	if err == nil {
+		d.AdoptStatistics(next)
 	}
 }
 

@@ -169,7 +169,12 @@ type conn struct {
 	in, out *pipe
 	// uncounted omits the writes of this end from countWrites.
 	uncounted bool
+	// nonblocking makes Read fail instead of waiting.
+	nonblocking bool
 }
+
+// SetNonblock lets the SQL server read the rest of a pipeline, as it does from a socket.
+func (c *conn) SetNonblock(on bool) { c.nonblocking = on }
 
 func (c *conn) Read(b []byte) (int, error) {
 	c.n.mu.Lock()
@@ -179,7 +184,7 @@ func (c *conn) Read(b []byte) (int, error) {
 		switch {
 		case p.closed:
 			return 0, io.EOF
-		case p.expired:
+		case p.expired || c.nonblocking:
 			return 0, os.ErrDeadlineExceeded
 		}
 		p.changed.Wait()

@@ -30,6 +30,7 @@ import (
 type operation struct {
 	name, mode         string
 	before, statements []string
+	limits             []float64 // by place; nil for none
 }
 
 func readOperations(t testing.TB) (all []*operation) {
@@ -45,6 +46,10 @@ func readOperations(t testing.TB) (all []*operation) {
 			all = append(all, op)
 		case key == "mode":
 			op.mode = rest
+		case key == "limit":
+			op.limits = make([]float64, len(places))
+			_, err := fmt.Sscan(rest, &op.limits[0], &op.limits[1], &op.limits[2])
+			require.NoError(t, err, line)
 		case key == "before":
 			op.before = append(op.before, rest)
 		case strings.HasPrefix(key, "for "):
@@ -206,11 +211,13 @@ func (c *testCluster) drive(clients []*client, requests ...exchange) (hops int) 
 			}
 			next[i], cl.responses, hasMoved = next[i]+1, cl.responses[:0], true
 		}
-		switch {
-		case hasMoved:
-		case c.net.deliverAll():
+		if hasMoved {
+			continue
+		}
+		time.Sleep(time.Microsecond) // of virtual time, or a timestamp would arrive ahead of the clock, and cost a proposal
+		if synctest.Wait(); c.net.deliverAll() {
 			hops++
-		default: // a node waits for a timer
+		} else { // a node waits for a timer
 			require.True(c.t, time.Now().Before(deadline), "no response to %.300q", requests[0].request)
 			time.Sleep(100 * time.Microsecond)
 		}
@@ -218,14 +225,18 @@ func (c *testCluster) drive(clients []*client, requests ...exchange) (hops int) 
 	return hops
 }
 
-// checkRoundTrips checks the round trips against their budgets. Those of many clients at once depend on their order, and have none.
+// checkRoundTrips checks the round trips against their limits and budgets. Those of many clients at once depend on their order, and have
+// only limits.
 func checkRoundTrips(t *testing.T, file *budget.File) {
 	all := countRoundTrips(t)
 	for _, op := range readOperations(t) {
 		for _, level := range levels {
 			counts := budget.Counts{}
-			for _, place := range places {
-				counts["at-"+place] = int64(math.Ceil(all[caseName(op, place, level)]))
+			for i, place := range places {
+				name := caseName(op, place, level)
+				if counts["at-"+place] = int64(math.Ceil(all[name])); op.limits != nil && all[name] > op.limits[i] {
+					t.Errorf("%s takes %v round trips, and its limit is %v", name, all[name], op.limits[i])
+				}
 			}
 			if op.mode != "hot" {
 				file.Check(t, fmt.Sprintf("round-trips/%s/%s", op.name, strings.ReplaceAll(level, " ", "-")), counts)

@@ -17,6 +17,9 @@ import (
 // maxCursors bounds the cursors of a session.
 const maxCursors = 10_000
 
+// IsEmpty reports whether no cursor is open.
+func (s *Set) IsEmpty() bool { return len(s.byName) == 0 }
+
 // Find returns the cursor with a name.
 func (s *Set) Find(name string) (*Cursor, error) {
 	if c := s.byName[name]; c != nil {

@@ -48,12 +48,13 @@ type Sessions struct {
 
 	mu      sync.Mutex
 	members map[*Activity]bool
-	watches map[uint64]watch // by Client.LockOwner, also of sessions without a client
+	guests  map[*Activity]bool // the work that sessions of other nodes have forwarded
+	watches map[uint64]watch   // by Client.LockOwner, also of sessions without a client
 }
 
 // NewSessions returns the empty list of a node, and makes the node answer the others.
 func NewSessions(r *runner.Runner, locks *advisory.Manager) *Sessions {
-	sessions := &Sessions{runner: r, advisory: locks, watches: map[uint64]watch{}}
+	sessions := &Sessions{runner: r, advisory: locks, guests: map[*Activity]bool{}, watches: map[uint64]watch{}}
 	reportTopic.Handle(r, func(ctx context.Context, _ struct{}) (nodeReport, error) { return sessions.report(ctx), nil })
 	signalTopic.Handle(r, func(_ context.Context, q signal) (bool, error) { return sessions.signal(q), nil })
 	return sessions
@@ -199,11 +200,22 @@ func (sessions *Sessions) Add(client Client) *Activity {
 	return a
 }
 
-// Remove unregisters a session that has ended.
+// AddGuest registers work that a session of another node has forwarded. It has no row of its own: its statement and its wait appear in
+// that of the session.
+func (sessions *Sessions) AddGuest(session uint64) *Activity {
+	a := &Activity{client: Client{LockOwner: session}}
+	sessions.mu.Lock()
+	defer sessions.mu.Unlock()
+	sessions.guests[a] = true
+	return a
+}
+
+// Remove unregisters a session or a guest that has ended.
 func (sessions *Sessions) Remove(a *Activity) {
 	sessions.mu.Lock()
 	defer sessions.mu.Unlock()
 	delete(sessions.members, a)
+	delete(sessions.guests, a)
 }
 
 // SetLockWait records the kind of lock for which the statement waits. An empty kind ends the wait.

@@ -20,6 +20,13 @@ type nodeReport struct {
 	Sessions     []sessionState
 	Transactions []transactionState
 	Watches      []watch
+	Guests       []guestState `json:",omitempty"`
+}
+
+// A guestState is what the forwarded work of a session is doing.
+type guestState struct {
+	Session     uint64
+	SQL, Awaits string
 }
 
 // A sessionState is a copy of an Activity.
@@ -72,6 +79,11 @@ func (sessions *Sessions) report(ctx context.Context) (r nodeReport) {
 	sessions.mu.Lock()
 	defer sessions.mu.Unlock()
 	r.Watches = slices.Collect(maps.Values(sessions.watches))
+	for a := range sessions.guests {
+		a.mu.Lock()
+		r.Guests = append(r.Guests, guestState{a.client.LockOwner, a.sql, a.awaits})
+		a.mu.Unlock()
+	}
 	return r
 }
 
@@ -99,7 +111,11 @@ func (sessions *Sessions) Survey(ctx context.Context) (_ *Survey, err error) {
 		reports = []nodeReport{sessions.report(ctx)}
 	}
 	survey, seen := &Survey{locks: sessions.advisory, watches: map[uint64]watch{}}, map[id.Key]bool{}
+	guests := map[uint64]guestState{}
 	for _, r := range reports {
+		for _, g := range r.Guests {
+			guests[g.Session] = g
+		}
 		survey.sessions = append(survey.sessions, r.Sessions...)
 		for _, t := range r.Transactions {
 			if !seen[t.ID] { // the engines of one node report the same
@@ -108,6 +124,11 @@ func (sessions *Sessions) Survey(ctx context.Context) (_ *Survey, err error) {
 		}
 		for _, w := range r.Watches {
 			survey.watches[w.Session] = w
+		}
+	}
+	for i := range survey.sessions {
+		if a := &survey.sessions[i]; a.State == stateActive && guests[a.Session].SQL != "" {
+			a.SQL, a.Awaits = guests[a.Session].SQL, guests[a.Session].Awaits
 		}
 	}
 	slices.SortStableFunc(survey.sessions, func(a, b sessionState) int { return cmp.Compare(a.Backend, b.Backend) })

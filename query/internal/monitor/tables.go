@@ -2,11 +2,14 @@ package monitor
 
 import (
 	"cmp"
+	"encoding/binary"
 	"maps"
+	"math"
 	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -45,6 +48,25 @@ func (p *PendingChanges) Add(t *catalog.Table, command string, rows int) {
 	case "DELETE":
 		c.Deleted += int64(rows)
 	}
+}
+
+// Append encodes the changes, for the node of the session.
+func (p *PendingChanges) Append(b []byte) []byte {
+	b = binary.AppendUvarint(b, uint64(len(p.list)))
+	for _, c := range p.list {
+		for _, n := range [...]int64{int64(c.oid), c.Inserted, c.Updated, c.Deleted} {
+			b = binary.AppendUvarint(b, uint64(n))
+		}
+	}
+	return b
+}
+
+// ReadPendingChanges decodes the result of Append.
+func ReadPendingChanges(r *codec.Reader) (p PendingChanges) {
+	for range r.Count(math.MaxInt) {
+		p.list = append(p.list, tableChanges{uint32(r.Uvarint()), Changes{int64(r.Uvarint()), int64(r.Uvarint()), int64(r.Uvarint())}})
+	}
+	return p
 }
 
 // SequentialScan stands for the ID of an index where a statement reads a table without one. That of the primary key is 0.

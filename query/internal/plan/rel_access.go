@@ -93,3 +93,15 @@ func MayRejectRows(r Rel) bool {
 	}
 	return true
 }
+
+// ReturnsKeyRange reports whether a query returns all rows in some ranges of a primary key, and reads no others.
+func ReturnsKeyRange(r Rel) bool {
+	switch r := r.(type) {
+	case *Project:
+		return !OwnReads(r) && ReturnsKeyRange(r.Input)
+	case *Filter:
+		s, ok := r.Input.(*Scan)
+		return ok && !OwnReads(r) && s.rangesOf(s.Table.Key, Conjuncts(r.Cond)).Exact
+	}
+	return false
+}

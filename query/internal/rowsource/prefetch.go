@@ -6,6 +6,7 @@ import (
 	"sort"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/internal/lockwait"
 	"github.com/phantomdb/phantomdb/txn"
@@ -30,7 +31,11 @@ func (s *Transaction) ReadsDirectly(first, last string) bool {
 // Prefetch implements exec.LocalSource.
 func (s *Transaction) Prefetch(ctx context.Context, spans []meta.Span, keys []string, limit int) (bool, error) {
 	defer s.Tx.ReadBefore(s.Tx.ReadBefore(s.Before))
-	rows, ok, err := s.Tx.ScanLocal(ctx, spans, keys, limit)
+	read := s.Tx.ScanLocal
+	if keys != nil && s.LocksRange(keys[0], keys[len(keys)-1]) {
+		read = s.lockRange
+	}
+	rows, ok, err := read(ctx, spans, keys, limit)
 	if !ok || err != nil {
 		return false, err
 	}
@@ -39,6 +44,37 @@ func (s *Transaction) Prefetch(ctx context.Context, spans []meta.Span, keys []st
 	}
 	s.prefetched = append(s.prefetched, prefetchedSpans{spans, rows})
 	return true, nil
+}
+
+// LocksRange reports whether Prefetch reads the possible keys of a short range by the request for their locks, which saves a round trip.
+func (s *Transaction) LocksRange(first, last string) bool {
+	return s.Changes.locks() && s.Changes.IsRange && s.Changes.Table.Has(first) && s.IsRemote(first, last)
+}
+
+// rowsPerFetch is how many wide rows lockRange reads at once, if they have not fitted in the reply with their locks.
+const rowsPerFetch = 32
+
+// lockRange locks and returns the rows at some keys.
+func (s *Transaction) lockRange(ctx context.Context, _ []meta.Span, keys []string, _ int) (rows []txn.Row, ok bool, err error) {
+	inOrder := slices.SortedFunc(slices.Values(keys), catalog.CompareValues) // as rowwriter.ChangedRows.Lock
+	if err := lockwait.LockWith(ctx, s.Tx, inOrder, txn.LockOptions{Mode: s.Changes.Mode, Existing: true, Values: true}); err != nil {
+		return nil, false, err
+	}
+	for part := range slices.Chunk(keys, rowsPerFetch) {
+		if err := s.Tx.Prefetch(ctx, part); err != nil {
+			return nil, false, err
+		}
+		for _, key := range part {
+			data, found, err := s.Tx.Get(ctx, key)
+			if err != nil {
+				return nil, false, err
+			}
+			if found {
+				rows = append(rows, txn.Row{Key: key, Value: data})
+			}
+		}
+	}
+	return rows, true, nil
 }
 
 // PrefetchKeys reads or locks rows of one table in one round trip, as Row is about to do one by one. The keys are in order.

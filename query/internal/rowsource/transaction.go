@@ -50,6 +50,8 @@ type Changes struct {
 	Mode  lock.Mode
 	// OnlyContended leaves the rows unlocked that have had no conflicts.
 	OnlyContended bool
+	// IsRange says that the statement changes all rows in the ranges that it reads, and would lock them afterwards.
+	IsRange bool
 	// Tentative is not nil if the statement may not change a row after all. Such a row must not make it wait, so it locks only those that
 	// are free, and lists them here for their release.
 	Tentative *[]string

@@ -85,7 +85,7 @@ func (w Writer) changeRow(ctx context.Context, tx *txn.Tx, c *binder.Change, cha
 	if len(t.Checks) > 0 {
 		_, violation = enforceChecks(ctx, tx, t, [][]value.Value{next})
 	}
-	if err := cmp.Or(CompleteRow(t, next, !c.Old, w.newRowIDs(c, 1)), violation); err != nil {
+	if err := cmp.Or(CompleteRow(t, next, !c.Old, w.NewRowIDs(ctx, c, 1)), violation); err != nil {
 		return err
 	}
 	var few [fewEntries]catalog.Entry
@@ -173,7 +173,7 @@ func (w Writer) putNewRows(ctx context.Context, tx *txn.Tx, c *binder.Change, ro
 	if c.New {
 		before, next := SplitVersions(c, rows)
 		oldRow := func(i int) replacedRow { return replacedRow{before[i], kept[i]} }
-		if err := w.PutRows(ctx, tx, c.Table, next, !c.Old, w.newRowIDs(c, len(next)), oldRow); err != nil {
+		if err := w.PutRows(ctx, tx, c.Table, next, !c.Old, w.NewRowIDs(ctx, c, len(next)), oldRow); err != nil {
 			return err
 		}
 	}
@@ -258,12 +258,12 @@ func CompleteRow(t *catalog.Table, values []value.Value, fresh bool, id int64) e
 	return nil
 }
 
-// newRowIDs returns the first of n hidden row ids for the rows of a change, or 0 if they need none.
-func (w Writer) newRowIDs(c *binder.Change, n int) int64 {
-	if c.Old || !slices.ContainsFunc(c.Table.Columns, func(c catalog.Column) bool { return c.Hidden }) {
+// NewRowIDs returns the first of n hidden row ids for the rows of a change, or 0 if they need none.
+func (w Writer) NewRowIDs(ctx context.Context, c *binder.Change, n int) int64 {
+	if c.Old || !slices.ContainsFunc(c.Table.Columns, func(c catalog.Column) bool { return c.Hidden && !c.Dropped() }) {
 		return 0
 	}
-	return w.runner.ReserveRowIDs(n)
+	return w.runner.ClientRowIDs(ctx, n)
 }
 
 // NumberRows sets the hidden row ids of new rows in a table without a primary key, consecutively from id on.

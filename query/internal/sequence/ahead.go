@@ -90,7 +90,7 @@ func (c *Cache) renew(ctx context.Context, r renewal) {
 	switch b.isRenewing = false; {
 	case err != nil || b.changes != r.changes:
 	case isReset:
-		b.drop()
+		c.revoke(b)
 	case r.numbers > 0:
 		b.read, b.ahead = began, ahead
 	default:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -45,6 +46,7 @@ type block struct {
 	ahead      numberRange
 	changes    uint64
 	isRenewing bool
+	isInUse    bool // it has had numbers since it was last revoked
 	// removed is true if the Cache has evicted the block.
 	removed bool
 }
@@ -62,6 +64,13 @@ func (k *block) tryLock() bool {
 func (k *block) drop() {
 	k.left, k.ahead = 0, numberRange{}
 	k.changes++
+}
+
+// useAhead continues with the numbers that were reserved ahead, if the others are used up.
+func (k *block) useAhead() {
+	if k.left == 0 && k.ahead.left > 0 {
+		k.numberRange, k.size, k.taken, k.ahead = k.ahead, k.ahead.left, time.Now(), numberRange{}
+	}
 }
 
 func (k *block) unlock() { <-k.locked }
@@ -84,6 +93,8 @@ func (r *numberRange) take(list []int64, n int, increment int64) []int64 {
 type Cache struct {
 	runner   *runner.Runner
 	renewals chan renewal // has a receiver only while Keep runs
+	// revocations counts the blocks that were given up because their sequence may have been reset.
+	revocations atomic.Uint64
 
 	mu     sync.Mutex
 	blocks map[string]*block
@@ -148,7 +159,7 @@ func (c *Cache) removeUnused() {
 func (c *Cache) DropBlock(key string) {
 	k, _ := c.lock(context.Background(), key) // this context never ends
 	defer k.unlock()
-	k.drop()
+	c.revoke(k)
 }
 
 // Next consumes the next n numbers of a sequence. It takes them from the node's block, which it refills in a
@@ -177,13 +188,7 @@ func (c *Cache) Next(ctx context.Context, tx *txn.Tx, root *catalog.Root, q *cat
 	}
 	var list []int64
 	for len(list) < n {
-		if b.left == 0 && b.ahead.left > 0 {
-			b.numberRange, b.size, b.taken, b.ahead = b.ahead, b.ahead.left, time.Now(), numberRange{}
-		}
-		if b.left > 0 && !c.isBlockValid(ctx, root, q, b) {
-			b.drop()
-		}
-		if b.left == 0 {
+		if b.useAhead(); b.left == 0 || !c.keepsBlock(ctx, root, q, b) {
 			if err := c.refillBlock(ctx, root, q, b, int64(n-len(list))); err != nil {
 				return nil, err
 			}
@@ -192,6 +197,22 @@ func (c *Cache) Next(ctx context.Context, tx *txn.Tx, root *catalog.Root, q *cat
 	}
 	c.renewIfDue(root, q, b)
 	return list, nil
+}
+
+// keepsBlock gives up the numbers of a block unless isBlockValid, and reports whether it has kept them.
+func (c *Cache) keepsBlock(ctx context.Context, root *catalog.Root, q *catalog.Sequence, b *block) bool {
+	isValid := c.isBlockValid(ctx, root, q, b)
+	if !isValid {
+		c.revoke(b)
+	}
+	return isValid
+}
+
+// revoke gives up the numbers of a block, including those that GiveBack would return.
+func (c *Cache) revoke(b *block) {
+	c.revocations.Add(1)
+	b.isInUse = false
+	b.drop()
 }
 
 // isBlockValid reports whether the node may still give out the numbers of a block. After blockLease it reads the sequence,
@@ -221,7 +242,7 @@ func (c *Cache) isBlockValid(ctx context.Context, root *catalog.Root, q *catalog
 func (c *Cache) refillBlock(ctx context.Context, root *catalog.Root, q *catalog.Sequence, b *block, needed int64) error {
 	size := int64(1)
 	if time.Since(b.taken) < busyBlock {
-		size = min(2*b.size, maxBlock)
+		size = min(2*max(b.size, needed), maxBlock)
 	}
 	if q.Cache == 1 && !c.runner.IsSingleNode() {
 		size = 1
@@ -243,6 +264,10 @@ func (c *Cache) refillBlock(ctx context.Context, root *catalog.Root, q *catalog.
 		b.left = 0
 		return runner.ErrOfPreparation(ctx, err)
 	}
+	if resets != b.resets && b.isInUse { // the node has missed the announcement
+		c.revocations.Add(1)
+	}
+	b.isInUse = true
 	b.size, b.resets, b.read, b.taken = size, resets, began, time.Now()
 	return nil
 }
@@ -407,7 +432,7 @@ func (c *Cache) ReturnUnused(ctx context.Context, root *catalog.Root, q *catalog
 		state.Last = b.last
 		return root.SetSequence(tx, q, state)
 	})
-	b.left = 0
+	c.revoke(b)
 	return runner.ErrOfPreparation(ctx, err)
 }
 
@@ -418,35 +443,3 @@ func NewCache(r *runner.Runner, known func() map[string]bool) *Cache {
 
 // hasWritten reports whether a transaction has created or reset the sequence with a key. tx may be nil.
 func hasWritten(tx *txn.Tx, key string) bool { return tx != nil && tx.Wrote(key, key+"\x00") }
-
-// A History holds the last number that one session obtained from each sequence, for currval and lastval. The zero value is empty.
-type History struct {
-	numbers map[int64]int64 // by the OID of the sequence
-	latest  int64           // the OID of the last call of nextval, 0 if there was none
-}
-
-// NoteNext records a result of nextval.
-func (h *History) NoteNext(oid, n int64) {
-	h.NoteSet(oid, n)
-	h.latest = oid
-}
-
-// NoteSet records the number of setval, which changes currval, but not the sequence that lastval refers to.
-func (h *History) NoteSet(oid, n int64) {
-	if h.numbers == nil {
-		h.numbers = map[int64]int64{}
-	}
-	h.numbers[oid] = n
-}
-
-// Current returns currval of a sequence, and false if there is none yet.
-func (h *History) Current(oid int64) (n int64, ok bool) {
-	n, ok = h.numbers[oid]
-	return n, ok
-}
-
-// LastSequence returns the OID of the sequence that lastval refers to, 0 if there is none yet.
-func (h *History) LastSequence() int64 { return h.latest }
-
-// Discard runs DISCARD SEQUENCES.
-func (h *History) Discard() { *h = History{} }

@@ -85,6 +85,7 @@ var inOrder = func() []definition {
 		{"server_version", function.Version, "The PostgreSQL version that the server is compatible with.", preset, rule{kind: "string"}},
 		{"server_version_num", "150000", "The value of server_version as an integer.", preset, rule{kind: "integer", low: "150000", high: "150000"}},
 		{"standard_conforming_strings", "on", "Whether string literals treat backslashes literally.", legacyCompatibility, synonyms("on", "true", "yes", "1").withKind("bool")},
+		{Forwarding, "on", "Whether a whole transaction may run at the leaseholder of its rows.", behaviour, boolRule},
 		{"statement_timeout", "0", "The maximum duration of a statement. 0 means no limit.", behaviour, timeout},
 		{"synchronize_seqscans", "on", "Has no effect: scans of a large table do not share their reads.", planning, boolRule},
 		{"synchronous_commit", "on", "Has no effect: COMMIT always waits until changes are on disk.", writeAheadLog, oneOf("on", "off", "local", "remote_write", "remote_apply")},
@@ -104,6 +105,9 @@ var inOrder = func() []definition {
 
 // UnknownDatabases is a setting of the whole cluster: see catalog.UnknownPolicy.
 const UnknownDatabases = "unknown_databases"
+
+// Forwarding is the setting that lets a session's work run at other nodes.
+const Forwarding = "statement_forwarding"
 
 // MaxConnections is the setting that shows query.Client.MaxConnections.
 const MaxConnections = "max_connections"

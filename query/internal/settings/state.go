@@ -7,7 +7,7 @@ import (
 )
 
 // State holds the settings of one session, and undoes their changes as PostgreSQL does: ROLLBACK undoes all changes of the
-// transaction, and COMMIT those of SET LOCAL. The zero value holds the defaults.
+// transaction, and COMMIT those of SET LOCAL. The zero value holds the defaults. A copy is a snapshot.
 //
 // A failure also undoes the changes of its statement, and of the statements that share an implicit transaction with it. But SET begins no
 // transaction: it must work without a quorum, and a later BEGIN must still be able to choose the isolation level. So changes outside a
@@ -21,7 +21,7 @@ type State struct {
 
 	inTransaction bool
 	// custom has the names of the custom settings that the session has ever changed.
-	custom map[string]bool
+	custom Values
 }
 
 // Now returns the current settings.
@@ -37,11 +37,8 @@ func (s *State) Change(name, text string, set, local bool) {
 		s.current, s.afterCommit = s.initial.withRoleOf(s.current), s.initial.withRoleOf(s.afterCommit)
 		return
 	}
-	if strings.Contains(name, ".") && !s.custom[name] {
-		if s.custom == nil {
-			s.custom = map[string]bool{}
-		}
-		s.custom[name] = true
+	if _, known := s.custom[name]; !known && strings.Contains(name, ".") {
+		s.custom = s.custom.with(name, "", true)
 	}
 	if name == SessionAuthorization {
 		s.Change(Role, "", false, local)
@@ -60,8 +57,10 @@ func (s *State) Change(name, text string, set, local bool) {
 
 // Lookup is Values.Lookup for the current settings. A custom setting stays known, and empty, after its change was undone.
 func (s *State) Lookup(name string) (shown, text string, err error) {
-	if shown, text, err = s.current.Lookup(name); err != nil && s.custom[name] {
-		return name, "", nil
+	if shown, text, err = s.current.Lookup(name); err != nil {
+		if _, known := s.custom[name]; known {
+			return name, "", nil
+		}
 	}
 	return shown, text, err
 }

@@ -23,11 +23,16 @@ func (s Values) JoinOptions() (j plan.JoinOptions) {
 // ApplyStaleness applies read_staleness to a read-only transaction: it reads that far in the past, from the
 // nearest replicas.
 func (s Values) ApplyStaleness(o *txn.TxOptions) {
-	text := s["read_staleness"]
-	if text != "" && text != "0" {
+	if s.ReadsFollowers() {
 		o.Followers = true
-		o.Staleness, _ = ParseDuration(text)
+		o.Staleness, _ = ParseDuration(s["read_staleness"])
 	}
+}
+
+// ReadsFollowers reports whether read_staleness is set.
+func (s Values) ReadsFollowers() bool {
+	text := s["read_staleness"]
+	return text != "" && text != "0"
 }
 
 // with returns a copy in which a setting has a new value, or none if set is false.

@@ -5,7 +5,7 @@ func returnIfUndone(function, results string) edit {
 	return edit{function, atStart, "", "if UNDONE { return " + results + " }"}
 }
 
-// pastFixes are faults that the database once had. The comment of each has the commit of its fix.
+// pastFixes are faults that the database once had, or that a protocol was designed against. A comment has the commit of the fix.
 var pastFixes = []pastFix{
 	{"leaderless-after-transfer", map[string][]edit{ // 5b0a12bd
 		"consensus/transfer.go": {returnIfUndone("replica.campaignAfterFailedTransfer", "")},
@@ -46,6 +46,12 @@ var pastFixes = []pastFix{
 	}},
 	{"slow-clock-misses-commit", map[string][]edit{
 		"txn/clockoffsets.go": {returnIfUndone("Participant.updatePeerLag", "")},
+	}},
+	{"lost-reply-runs-again", map[string][]edit{
+		"txn/receipt.go": {returnIfUndone("leaseholder.storedReceipt", "nil, nil")},
+	}},
+	{"fenced-work-commits", map[string][]edit{
+		"txn/receipt.go": {returnIfUndone("leaseholder.checkReceipt", "nil")},
 	}},
 	{"commit-under-new-lease-is-invisible", map[string][]edit{ // 59f9a976
 		"txn/announce.go": {returnIfUndone("Participant.announceToLive", "")},

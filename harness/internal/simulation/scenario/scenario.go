@@ -67,12 +67,13 @@ const (
 	Sagas                Workload = "sagas"
 	Backup               Workload = "backup and restore"
 	Queries              Workload = "random queries"
+	Forwarded            Workload = "forwarded work"
 )
 
 // Workloads lists all workloads.
 var Workloads = []Workload{
 	Appends, AppendsSnapshot, AppendsReadCommitted, Transfers, RowMutex, AdvisoryMutex, Totals, Unique, Sequence, Inserts, Copy, DDL, Sagas, Backup, Queries,
-	Migrations,
+	Migrations, Forwarded,
 }
 
 // RunsAt reports whether a cluster of a format supports the workload.
@@ -80,7 +81,7 @@ func (w Workload) RunsAt(format uint64) bool {
 	switch w {
 	case RowMutex, AdvisoryMutex: // earlier formats do not fence locks
 		return format == 0 || format >= 3
-	case Migrations:
+	case Migrations, Forwarded:
 		return format == 0 || format >= 4
 	case Totals, Sequence, Backup, Queries:
 		return format != 1

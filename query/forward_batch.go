@@ -1,0 +1,235 @@
+package query
+
+import (
+	"context"
+	"iter"
+	"slices"
+	"time"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/ddl"
+	"github.com/phantomdb/phantomdb/query/internal/forward"
+	"github.com/phantomdb/phantomdb/query/internal/lockwait"
+	"github.com/phantomdb/phantomdb/query/internal/syntax"
+	"github.com/phantomdb/phantomdb/query/value"
+)
+
+// The statements of a query string or a pipeline are forwarded together if they are one whole transaction. None depends on the results of
+// another, so a dry run of the first one that writes finds the leaseholder. The caller then runs the statements as always, and gets the
+// results that have come back.
+
+// A stepKind says what a statement can be in forwarded work.
+type stepKind byte
+
+const (
+	stepAtOrigin stepKind = iota // it keeps the work at its origin
+	stepRuns                     // it has a plan, or is DO
+	stepSets                     // it uses no table
+	stepBegins
+	stepCommits
+)
+
+// stepKindOf returns the kind of a statement, which may be nil.
+func stepKindOf(n *pgquery.Node) stepKind {
+	switch t := n.GetTransactionStmt(); {
+	case n == nil:
+	case syntax.HasPlan(n) && ddl.CreateTableAsOf(n) == nil && !isBackup(n), n.GetDoStmt() != nil:
+		return stepRuns
+	case n.GetVariableSetStmt() != nil, n.GetVariableShowStmt() != nil, n.GetConstraintsSetStmt() != nil, n.GetNotifyStmt() != nil:
+		return stepSets
+	case t.GetKind() == pgquery.TransactionStmtKind_TRANS_STMT_BEGIN, t.GetKind() == pgquery.TransactionStmtKind_TRANS_STMT_START:
+		return stepBegins
+	case t.GetKind() == pgquery.TransactionStmtKind_TRANS_STMT_COMMIT && !t.Chain:
+		return stepCommits
+	}
+	return stepAtOrigin
+}
+
+// A workStep is a statement of a batch.
+type workStep struct {
+	forward.Step
+	kind     stepKind
+	prepared *Prepared // nil in a query string
+}
+
+func textStep(sql string, n *pgquery.Node) workStep {
+	return workStep{Step: forward.Step{SQL: sql, Control: n.GetTransactionStmt()}, kind: stepKindOf(n)}
+}
+
+// asStep returns a run of a statement for another node. p is nil unless the statement is prepared.
+func (p *Prepared) asStep(sql string, args []value.Value) forward.Step {
+	if p == nil {
+		return forward.Step{SQL: sql, Args: args}
+	}
+	return forward.Step{SQL: sql, Args: args, Control: p.control, IsPrepared: true, Declared: p.declared, Columns: p.Columns}
+}
+
+// isOneTransaction reports whether steps can be forwarded: BEGIN and COMMIT enclose all of them, or there are neither.
+func isOneTransaction(steps []workStep) bool {
+	if n := len(steps); n > 2 && steps[0].kind == stepBegins && steps[n-1].kind == stepCommits {
+		steps = steps[1 : n-1]
+	}
+	return !slices.ContainsFunc(steps, func(s workStep) bool { return s.kind != stepRuns && s.kind != stepSets })
+}
+
+// MayForward reports whether ForwardPipeline could forward the next statements. It is cheap.
+func (s *Session) MayForward() bool {
+	return s.startsWork() && !s.engine.leadsAllRows() && s.mayLeave(true)
+}
+
+// leadsAllRows reports whether this node leads all shards of tables.
+func (e *Engine) leadsAllRows() bool {
+	for key := catalog.Prefix; key != ""; {
+		node, shard := e.runner.Node.LeaderOf(key)
+		if node != e.runner.Node.ID() {
+			return false
+		}
+		key = shard.End
+	}
+	return true
+}
+
+// ForwardPipeline runs n prepared statements at the leaseholder of their rows, if MayForward is true and they are one whole transaction. It
+// reports whether it has. Either way the caller must then run them as always, between BeginStatements and EndImplicitBlock, and stop at
+// the first error. If they were forwarded, that only returns their results.
+//
+// statements yields each one with its arguments, or nil to keep them all here. It is only read as far as necessary.
+func (s *Session) ForwardPipeline(ctx context.Context, n int, statements iter.Seq2[*Prepared, []value.Value]) bool {
+	if !s.MayForward() || len(s.prepared.byName)+n >= maxPrepared { // storing them must not fail after the commit
+		return false
+	}
+	return s.forwardSteps(ctx, func(yield func(workStep) bool) {
+		for p, args := range statements {
+			var step workStep
+			if p != nil && !p.hasDomains && len(args) == len(p.declared) && p.retainedBytes() == 0 && (p.kind != stepBegins || n > 2) {
+				step = workStep{p.asStep(p.sql, args), p.kind, p}
+			}
+			if !yield(step) {
+				return
+			}
+		}
+	})
+}
+
+// forwardSteps forwards a batch if it can and should, and reports whether it has.
+func (s *Session) forwardSteps(ctx context.Context, all iter.Seq[workStep]) bool {
+	steps, target := s.locateSteps(ctx, all)
+	if target.Verdict != forward.Leave {
+		return false
+	}
+	sent := make([]forward.Step, len(steps))
+	for i := range steps {
+		sent[i] = steps[i].Step
+	}
+	s.observed.activity.MarkActive(sent[0].SQL, s.settings.Now(), time.Now())
+	reply := s.sendWork(ctx, target, sent)
+	if reply == nil {
+		return false
+	}
+	done := len(reply.Results)
+	b := &forwardedBatch{reply: reply, steps: len(steps), failsInBlock: steps[0].kind == stepBegins && done > 0 && done < len(steps)-1}
+	switch s.forwarding.batch = b; {
+	case reply.Err == nil:
+		s.countTransactionEnd(nil, nil)
+	case !b.failsInBlock: // otherwise the client's ROLLBACK counts
+		s.countTransactionEnd(nil, reply.Err)
+	}
+	return true
+}
+
+const (
+	// maxDryRuns bounds the statements of a batch that begin to run without showing where their rows are.
+	maxDryRuns = 4
+	// dryRunTimeout bounds all dry runs of a batch, and dryLockTimeout their waits for DDL, which the real run would repeat.
+	dryRunTimeout, dryLockTimeout = time.Second, time.Millisecond
+)
+
+// locateSteps finds the leaseholder of the first step that writes, or of the first of several reads. With the verdict forward.Leave it
+// has read all steps.
+func (s *Session) locateSteps(ctx context.Context, all iter.Seq[workStep]) (steps []workStep, target forward.Target) {
+	ctx, cancel := context.WithTimeout(lockwait.WithTimeout(ctx, dryLockTimeout), dryRunTimeout)
+	defer cancel()
+	var reads []int
+	undecided := 0
+	for step := range all {
+		if steps = append(steps, step); step.kind == stepRuns && target.Verdict == forward.Undecided {
+			if target = s.dryRun(ctx, &step, false); s.forwarding.skippedRead {
+				reads = append(reads, len(steps)-1)
+			} else if target.Writes && target.Verdict == forward.Undecided {
+				undecided++
+			}
+		}
+		if step.kind == stepAtOrigin || target.Verdict == forward.Stay || undecided == maxDryRuns {
+			return nil, forward.Target{}
+		}
+	}
+	switch {
+	case len(steps) < 2 || !isOneTransaction(steps):
+		return nil, forward.Target{}
+	case target.Verdict == forward.Undecided && undecided == 0 && len(reads) > 1:
+		target = s.dryRun(ctx, &steps[reads[0]], true)
+	}
+	return steps, target
+}
+
+// dryRun begins to run a step, only to learn where its rows are. Its error does not matter: it may depend on earlier steps.
+func (s *Session) dryRun(ctx context.Context, step *workStep, runsReads bool) forward.Target {
+	s.startProbe(time.Now(), true).runsReads = runsReads
+	st := &statement{session: s, sql: step.SQL, args: step.Args, scan: &s.running.scan, preparedStmt: step.prepared}
+	if step.prepared != nil {
+		st.scan = &step.prepared.scan
+	}
+	if s.begin(ctx, nil) == nil {
+		_, _ = s.run(ctx, st)
+	}
+	return s.finishProbe(ctx, nil)
+}
+
+// A forwardedBatch has the results of statements that the session's caller is yet to run.
+type forwardedBatch struct {
+	reply       *forward.Reply
+	steps, next int
+	// failsInBlock is true if a statement between BEGIN and COMMIT has failed, so that the client expects a failed transaction block.
+	failsInBlock bool
+}
+
+// replayStep returns the outcome of the next statement of a forwarded batch.
+func (s *Session) replayStep(ctx context.Context, st *statement) (*Result, error) {
+	b := s.forwarding.batch
+	var err error
+	if b.next == 0 && b.failsInBlock {
+		_, err = s.run(context.WithoutCancel(ctx), st)
+	}
+	if err == nil && b.next < len(b.reply.Results) {
+		done := &b.reply.Results[b.next]
+		b.next++
+		r := s.forwardedResult(done, st.preparedStmt)
+		s.countCall(st, done.Took, r, nil)
+		return r, nil
+	}
+	if s.forwarding.batch = nil; err == nil {
+		err = s.fail(s.forwardedEnd(ctx, b.reply))
+	}
+	s.endStatement(ctx)
+	s.markIdle(time.Now())
+	return nil, err
+}
+
+// endReplay ends a batch. If that was forwarded, it returns the error of its commit.
+func (s *Session) endReplay(ctx context.Context) error {
+	f := s.forwarding
+	if f == nil {
+		return nil
+	}
+	b := f.batch
+	s.giveBackNumbers()
+	if f.batch = nil; b == nil {
+		return nil
+	}
+	if s.markIdle(time.Now()); b.next < b.steps { // the caller has given up
+		return nil
+	}
+	return s.forwardedEnd(ctx, b.reply)
+}

@@ -1,0 +1,301 @@
+package query
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/forward"
+	"github.com/phantomdb/phantomdb/query/internal/monitor"
+	"github.com/phantomdb/phantomdb/query/internal/runner"
+	"github.com/phantomdb/phantomdb/query/internal/sequence"
+	"github.com/phantomdb/phantomdb/query/internal/settings"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/txn"
+)
+
+// A statement outside a transaction block begins to run here, under a forward.Probe. If that stops it, the session undoes what it has
+// done, and sends it to the leaseholder, where forward_guest.go runs it. If it has had no effect there, it runs here after all.
+
+// forwarding is a session's state as the origin of forwarded work.
+type forwarding struct {
+	probe       forward.Probe
+	options     txn.Forwarding // has the probe
+	spare       forward.Spare
+	revocations uint64          // of the node's sequence.Cache, before the first spare number was drawn
+	batch       *forwardedBatch // nil unless the next statements have run already
+
+	// The rest belongs to the statement that the probe watches.
+	settings settings.State    // at its start
+	history  *sequence.History // likewise; nil until it draws a number
+	drawn    forward.Spare
+	notices  []*sqlstate.Error // which the client must not get twice
+	commits  bool              // it may commit writes, and not only lock
+	// A dry run skips a statement that only reads, unless runsReads is set. skippedRead says that it has.
+	runsReads, skippedRead bool
+}
+
+// startsWork reports whether the next statement begins a transaction that another node could run.
+func (s *Session) startsWork() bool {
+	r := s.engine.runner
+	return s.block.tx == nil && s.batch == batchNone && !r.IsSingleNode() && s.guest == nil && !s.running.nested && r.SupportsFormat(meta.FormatForwarding)
+}
+
+// mayLeave reports whether the session has no state that work would miss at another node. changes says that the work changes rows.
+func (s *Session) mayLeave(changes bool) bool {
+	now := s.settings.Now()
+	return now[settings.Forwarding] != "off" && now["verify"] != "on" && (changes || !now.ReadsFollowers()) && s.db.Root() != nil &&
+		s.temporary.token == 0 && s.cursors.IsEmpty() && !s.locks.HoldsAny() && len(s.mailbox.Channels()) == 0
+}
+
+// runOrForward is run for a client's statement, which may run at another node.
+func (s *Session) runOrForward(ctx context.Context, st *statement, began time.Time) (*Result, error) {
+	if !s.startsWork() || st.consumer != takesAll {
+		return s.run(ctx, st)
+	}
+	sql, f := st.sql, s.startProbe(began, false)
+	r, err := s.run(ctx, st)
+	target := s.finishProbe(ctx, r)
+	if target.Verdict != forward.Leave {
+		return r, err
+	}
+	defer s.giveBackNumbers()
+	target.OnlyLocks = !f.commits
+	*st = statement{session: s, sql: sql, args: st.args, scan: st.scan, preparedStmt: st.preparedStmt}
+	reply := s.sendWork(ctx, target, []forward.Step{st.preparedStmt.asStep(sql, st.args)})
+	switch {
+	case reply == nil && ctx.Err() != nil:
+		return nil, s.asSQL(context.Cause(ctx))
+	case reply == nil:
+		return s.run(ctx, st)
+	case reply.Err == nil:
+		r = s.forwardedResult(&reply.Results[0], st.preparedStmt)
+	}
+	return r, s.forwardedEnd(ctx, reply)
+}
+
+// startProbe makes the probe watch the next statement.
+func (s *Session) startProbe(now time.Time, dry bool) *forwarding {
+	f := s.ownForwarding()
+	f.probe.Start(now, dry)
+	if f.settings, f.skippedRead, f.commits = s.settings, false, false; len(f.spare) == 0 {
+		f.revocations = s.engine.sequences.Revocations()
+	}
+	return f
+}
+
+// ownForwarding returns s.forwarding, which a session on a single node never needs.
+func (s *Session) ownForwarding() *forwarding {
+	if s.forwarding == nil {
+		s.forwarding = &forwarding{probe: forward.Probe{Self: s.engine.runner.Node.ID(), MayLeave: s.mayLeave, Hints: &s.engine.hints}}
+		s.forwarding.options.Observer = &s.forwarding.probe
+	}
+	return s.forwarding
+}
+
+// finishProbe ends the watch of a statement with the result r, which may be nil. If the probe has stopped it, or it was a dry run, the
+// session is afterwards as it was before.
+func (s *Session) finishProbe(ctx context.Context, r *Result) forward.Target {
+	f := s.forwarding
+	if f.probe.Err() != nil || f.probe.IsDry() {
+		s.endTransaction(ctx)
+		s.running.discardResult()
+		s.settings, s.observed.changes, s.calls.cache, s.running.lockedKeys = f.settings, monitor.PendingChanges{}, nil, nil
+		if f.spare = append(f.drawn, f.spare...); f.history != nil {
+			s.sequences = *f.history
+		}
+		s.engine.runner.Node.CountAbort()
+	} else {
+		s.releaseNotices()
+	}
+	f.history, f.drawn, f.notices = nil, nil, nil
+	return f.probe.Finish(f.probe.IsCounting() && r != nil && r.More == nil && forward.RowBytes(r.Rows) <= forward.MaxReplyBytes/4)
+}
+
+// showToProbe tells the probe of a plan that is about to run. It returns an error if that must not happen.
+func (st *statement) showToProbe(p *compiled) error {
+	f := st.session.forwarding
+	if f == nil || !f.probe.IsWatching() {
+		return nil
+	}
+	bound := p.query.bound
+	f.probe.Enter(st.scan.Text(), p.locks() || bound.Changes || bound.Within, bound.Procedures)
+	f.commits = f.commits || p.change != nil || bound.Changes || bound.Procedures
+	if f.probe.IsDry() && !f.probe.Writes() && !f.runsReads {
+		f.skippedRead = len(p.tables) > 0
+		return f.probe.Skip()
+	}
+	return nil
+}
+
+// withForwarding adds the session's part in forwarding to the options of the transaction of its statements.
+func (s *Session) withForwarding(o txn.TxOptions) txn.TxOptions {
+	if s.guest != nil {
+		o.Forwarding = &s.guest.options
+	} else if f := s.forwarding; f != nil && f.probe.IsWatching() {
+		o.Forwarding = &f.options
+	}
+	return o
+}
+
+// needsOrigin is called before a step that only the node of the client's connection can take. There it keeps the statement from being
+// forwarded. In forwarded work and in a dry run it returns an error, and so does stopError from then on.
+func (s *Session) needsOrigin() error {
+	if s.guest != nil {
+		s.guest.declined = true
+	} else if f := s.forwarding; f != nil && f.probe.Pin() == nil {
+		s.giveBackNumbers() // the step may reset a sequence
+	}
+	return s.stopError()
+}
+
+// stopError returns an error if the statement must neither go on nor commit, because it will run again at another node.
+func (s *Session) stopError() error {
+	switch {
+	case s.guest != nil && s.guest.declined:
+		return forward.ErrStopped
+	case s.forwarding != nil:
+		return s.forwarding.probe.Err()
+	}
+	return nil
+}
+
+// keepCallInPlace is called before a session function with a name.
+func (s *Session) keepCallInPlace(name string) error {
+	switch name {
+	case function.Setval, function.CancelBackend, function.TerminateBackend, function.ResetStatements, function.ResetStatistics:
+		return s.needsOrigin() // no rollback undoes them
+	case function.Sleep:
+		if s.forwarding != nil { // it would sleep twice
+			return s.forwarding.probe.Pin()
+		}
+	case function.Notify:
+		if s.guest != nil && (s.isReadOnly() || s.settings.Now().ReadsFollowers()) { // a second transaction would write it, without a receipt
+			return s.needsOrigin()
+		}
+	}
+	return nil
+}
+
+// reachAdvisoryLock is called before the transaction takes an advisory lock. Its row changes twice, for two round trips less each where
+// it is.
+func (s *Session) reachAdvisoryLock(key string) error {
+	f := s.forwarding
+	if f == nil || !f.probe.IsWatching() {
+		return s.stopError()
+	}
+	f.probe.Enter(nil, false, true)
+	node, _ := s.engine.runner.Node.LeaderOf(key)
+	return f.probe.Reach(key, node)
+}
+
+// maxHeldNotices bounds the notices that wait for the verdict of a probe.
+const maxHeldNotices = 64
+
+// holdNotice keeps a notice from the client as long as its statement may run again, and reports whether it has.
+func (s *Session) holdNotice(n *sqlstate.Error) bool {
+	f := s.forwarding
+	switch {
+	case f == nil:
+		return false
+	case f.probe.IsWatching() && len(f.notices) < maxHeldNotices:
+		f.notices = append(f.notices, n)
+		return true
+	case f.probe.Pin() != nil:
+		return true
+	}
+	s.releaseNotices()
+	return false
+}
+
+func (s *Session) releaseNotices() {
+	for _, n := range s.forwarding.notices {
+		s.Warn(n)
+	}
+	s.forwarding.notices = nil
+}
+
+// sendWork forwards some steps, and gives the session the state in which they have left it. It returns nil if they have had no effect.
+func (s *Session) sendWork(ctx context.Context, target forward.Target, steps []forward.Step) *forward.Reply {
+	e := s.engine
+	s.drawAhead(ctx, e.hints.Draws(target.Statement))
+	q := forward.Request{
+		Caller: s.asCaller(), Clock: time.Now(), Settings: s.settings, Sequences: s.sequences, Spare: s.forwarding.spare, OnlyReads: !target.Writes, Steps: steps,
+	}
+	if target.Writes {
+		q.FirstRowID = e.runner.LendRowIDs()
+	}
+	b, err := q.Encode()
+	if err == nil {
+		b, err = e.runner.Client.Forward(ctx, target.Key, b, target.Writes && !target.OnlyLocks)
+	}
+	if err != nil && !runner.IsAmbiguous(err) {
+		if ctx.Err() == nil {
+			e.hints.NoteWasted(target.Statement)
+		}
+		return nil
+	}
+	var reply *forward.Reply
+	if err == nil {
+		if reply, err = forward.ParseReply(b); err != nil {
+			err = &txn.UnknownError{Err: fmt.Errorf("query: %w", err)}
+		}
+	}
+	if err != nil {
+		s.forwarding.spare = nil
+		return &forward.Reply{Err: sqlErrorOf(s.asSQL(err))}
+	}
+	e.hints.NoteReply(target, reply)
+	if s.observed.changes, s.forwarding.spare = reply.Changes, reply.Unused; reply.Settings != nil {
+		s.settings = *reply.Settings
+	}
+	for _, d := range reply.Draws {
+		s.sequences.NoteNext(d.Sequence, d.Last)
+	}
+	return reply
+}
+
+// asCaller returns the identity of the session for another node.
+func (s *Session) asCaller() forward.Caller {
+	e, c := s.engine, &s.Client
+	caller := forward.Caller{
+		Origin: e.runner.Node.ID(), Session: s.locks.SessionID(), Login: s.identity.Login, DatabaseID: s.db.Root().ID(),
+		User: c.User, Database: c.Database, Address: c.Address, ServerAddress: c.ServerAddress, Backend: c.Backend, ClientPort: c.ClientPort,
+		ServerPort: c.ServerPort, MaxConnections: c.MaxConnections, TakesNotices: s.Warn != nil, Level: e.runner.Client.Level(), ReadCommitted: e.readCommitted,
+	}
+	if dir := e.cluster.LastDirectory(); dir != nil {
+		caller.DirectoryVersion = dir.Version
+	}
+	if statistics := s.db.LastStatistics(); statistics != nil {
+		caller.StatisticsEpoch = statistics.Epoch
+	}
+	return caller
+}
+
+// forwardedResult sends the notices of a forwarded step to the client, and returns its result. p is nil unless it is prepared.
+func (s *Session) forwardedResult(r *forward.Result, p *Prepared) *Result {
+	for _, n := range r.Notices {
+		s.notice(n)
+	}
+	result := &Result{Columns: r.Columns, Rows: r.Rows, Changed: r.Changed, Command: r.Command, Set: r.Set}
+	if p != nil {
+		result.Columns = p.Columns
+	}
+	return result
+}
+
+// forwardedEnd sends the last notices of forwarded work to the client, and returns its error.
+func (s *Session) forwardedEnd(ctx context.Context, reply *forward.Reply) error {
+	for _, n := range reply.Notices {
+		s.notice(n)
+	}
+	switch {
+	case reply.Err == nil:
+		return nil
+	case reply.Err.Code == sqlstate.QueryCanceled && ctx.Err() != nil: // only this node knows why
+		return sqlErrorOf(s.asSQL(context.Cause(ctx))).In(reply.Err.Context)
+	}
+	return reply.Err
+}

@@ -1,0 +1,302 @@
+package txn
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/phantomdb/phantomdb/cluster"
+	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/consensus/codec"
+	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/id"
+)
+
+// The origin of forwarded work sends it once, under a ticket: an id.Txn of its own whose anchor is the key that chose the leaseholder.
+// The leaseholder's node runs the work in its own transactions, of which at most one commits writes, and only together with a receipt for
+// the ticket: see receipt.go. So without a reply the origin can still learn the outcome.
+
+// The services of forwarding. Nodes know them from meta.FormatForwarding on.
+const (
+	serviceForward       = "txn.forward"
+	serviceCancelForward = "txn.forward.cancel"
+)
+
+// The first byte of the answer to serviceForward.
+const (
+	forwardReplied  = iota // a timestamp and the reply follow
+	forwardDeclined        // the work has committed nothing, and never will
+	forwardInDoubt         // the receipt tells
+)
+
+// cancelTimeout bounds the request that cancels forwarded work.
+const cancelTimeout = 500 * time.Millisecond
+
+// A ForwardFunc runs the work of Client.Forward, in transactions that have it as Forwarding.Work. It returns the reply, or nil to
+// leave the work to its origin. request is valid during the call.
+type ForwardFunc func(ctx context.Context, work *ForwardedWork, request []byte) (reply []byte)
+
+// A Forwarding is the part of some transactions in forwarding. Either field may be nil.
+type Forwarding struct {
+	// Observer is told where they are about to read and lock, unless they read from followers.
+	Observer RequestObserver
+	// Work is that of another node for which they run.
+	Work *ForwardedWork
+}
+
+// forwardedWork returns the work for which the transaction runs, nil if it is this node's own.
+func (t *Tx) forwardedWork() *ForwardedWork {
+	if t.forwarding == nil {
+		return nil
+	}
+	return t.forwarding.Work
+}
+
+// A ForwardedWork is a call of Client.Forward at the node that runs it. It is not safe for concurrent use.
+type ForwardedWork struct {
+	// Reply is called before a transaction commits writes. It returns what the origin gets if that commit succeeds and the result of the
+	// ForwardFunc is lost. Each replica of a shard stores it for a second or two. An error prevents the commit.
+	Reply func() ([]byte, error)
+
+	ticket id.Txn
+	writes bool // the origin looks the outcome up
+	state  workState
+}
+
+// A workState says what the transactions of forwarded work have done.
+type workState byte
+
+const (
+	workOpen      workState = iota // none has committed writes, or can still do so
+	workInDoubt                    // one has begun to commit
+	workCommitted                  // and has succeeded
+	workRevoked                    // the ticket is fenced or too old
+)
+
+// beginCommit gives a transaction that is about to commit writes its receipt. Like the other methods it does nothing on nil.
+func (w *ForwardedWork) beginCommit(t *Tx) error {
+	if w == nil {
+		return nil
+	}
+	if !w.writes || w.state != workOpen {
+		if w.state == workOpen {
+			w.state = workRevoked
+		}
+		return fmt.Errorf("%w: the work of ticket %v may not commit writes", consensus.ErrRejected, w.ticket.Key)
+	}
+	reply, err := w.Reply()
+	if err == nil {
+		w.state, t.keepHistory().receipt = workInDoubt, &receipt{w.ticket, t.id, reply}
+	}
+	return err
+}
+
+// noteAborted records that the commit has certainly failed.
+func (w *ForwardedWork) noteAborted(why Reason) {
+	switch {
+	case w == nil:
+	case why == RolledBack: // see checkReceipt
+		w.state = workRevoked
+	default:
+		w.state = workOpen
+	}
+}
+
+func (w *ForwardedWork) noteCommitted() {
+	if w != nil {
+		w.state = workCommitted
+	}
+}
+
+// clientNode returns the node of the client for which the transaction runs.
+func (t *Tx) clientNode() NodeID {
+	if w := t.forwardedWork(); w != nil {
+		return NodeID(w.ticket.Node)
+	}
+	return NodeID(t.id.Node)
+}
+
+// A forwardingState is a node's state of forwarding, in both directions.
+type forwardingState struct {
+	handler               atomic.Pointer[forwardHandler]
+	sent, wasted, lookups atomic.Uint64 // see Stats
+
+	mu      sync.Mutex
+	open    map[id.Key]struct{}           // guarded by mu; this node's tickets whose receipts it may still ask for
+	running map[id.Key]context.CancelFunc // guarded by mu; the work of other nodes, by ticket
+}
+
+type forwardHandler struct {
+	client *Client
+	run    ForwardFunc
+}
+
+func (f *forwardingState) init() {
+	f.open, f.running = map[id.Key]struct{}{}, map[id.Key]context.CancelFunc{}
+}
+
+func (f *forwardingState) setOpen(ticket id.Key, isOpen bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if isOpen {
+		f.open[ticket] = struct{}{}
+	} else {
+		delete(f.open, ticket)
+	}
+}
+
+// setRunning records how to cancel the work of a ticket, or with nil that it has ended.
+func (f *forwardingState) setRunning(ticket id.Key, cancel context.CancelFunc) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if cancel != nil {
+		f.running[ticket] = cancel
+	} else {
+		delete(f.running, ticket)
+	}
+}
+
+// OnForward makes fn run the work that other nodes forward to this one. It replaces an earlier function: work must run only once.
+func (c *Client) OnForward(fn ForwardFunc) { c.p.forwarding.handler.Store(&forwardHandler{c, fn}) }
+
+// Forward has the leaseholder of a key run a request, and returns the reply. Without writes, the work cannot commit any. Later
+// transactions of c see what it has seen and committed. If ctx ends, the work is canceled, and Forward waits a few more seconds for its
+// outcome. It needs format 4.
+//
+// An *UnknownError says that the work may have committed. After any other error it has not and never will, so the caller may run it.
+func (c *Client) Forward(ctx context.Context, key string, request []byte, writes bool) ([]byte, error) {
+	c.p.forwarding.sent.Add(1)
+	reply, err := c.forward(ctx, key, request, writes)
+	if err != nil && ctx.Err() == nil {
+		c.p.forwarding.wasted.Add(1)
+	}
+	return reply, err
+}
+
+func (c *Client) forward(ctx context.Context, key string, request []byte, writes bool) ([]byte, error) {
+	now, err := c.now(ctx)
+	if err != nil {
+		return nil, err
+	}
+	ticket := id.Txn{Key: id.Key{Node: uint64(c.n.ID()), Epoch: c.n.Epoch(), Seq: c.p.registry.nextSeq(), Start: now}, Anchor: key}
+	if writes {
+		c.p.forwarding.setOpen(ticket.Key, true)
+		defer c.p.forwarding.setOpen(ticket.Key, false)
+	}
+	b, err := c.sendWork(ctx, ticket, append(codec.AppendBool(ticket.Append(make([]byte, 0, 48+len(key)+len(request))), writes), request...))
+	if err != nil && !errors.Is(err, consensus.ErrUnknown) {
+		return nil, err
+	}
+	r := newReader(b)
+	switch answer := r.Byte(); {
+	case r.Bad:
+	case answer == forwardDeclined:
+		return nil, fmt.Errorf("txn: the leaseholder of %q has declined the work: %w", key, consensus.ErrRejected)
+	case answer == forwardReplied:
+		if seen := r.ts(); !r.Bad && c.p.observeAnnounced(c.p.ctx, seen) == nil {
+			c.observe(seen)
+			return r.Rest, nil
+		}
+	}
+	if !writes {
+		return nil, fmt.Errorf("txn: no reply from the leaseholder of %q: %w", key, consensus.ErrRejected)
+	}
+	return c.lookUpTicket(ctx, ticket)
+}
+
+// sendWork is the request of Forward. The end of ctx does not end it: canceled work still replies, with its notices and the place of
+// its error, and needs no fence.
+func (c *Client) sendWork(ctx context.Context, ticket id.Txn, body []byte) ([]byte, error) {
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	if rarely("lose the connection to forwarded work") { // and its node does not notice
+		c.p.background.Go(func() { _, _ = c.n.Call(c.p.ctx, serviceForward, ticket.Anchor, body) })
+		sleep(ctx, rand.N(20*time.Millisecond))
+		return nil, consensus.ErrUnknown
+	}
+	call, abandon := context.WithCancel(context.Background())
+	defer abandon()
+	defer context.AfterFunc(ctx, func() {
+		short, cancel := context.WithTimeout(call, cancelTimeout)
+		defer cancel()
+		if found, err := c.n.Call(short, serviceCancelForward, ticket.Anchor, ticket.Key.Append(nil)); err == nil && len(found) > 0 {
+			sleep(call, outcomeTimeout)
+		}
+		abandon()
+	})()
+	return c.n.Call(call, serviceForward, ticket.Anchor, body)
+}
+
+// lookUpTicket fences a ticket, and returns the reply in its receipt if the work has committed.
+func (c *Client) lookUpTicket(ctx context.Context, ticket id.Txn) ([]byte, error) {
+	c.p.forwarding.lookups.Add(1)
+	patient, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() {
+		sleep(patient, outcomeTimeout)
+		cancel()
+	})()
+	var o Outcome
+	found, err := c.fenceTicket(patient, ticket)
+	if found != nil {
+		o, err = c.Outcome(patient, found.txn)
+	}
+	if err == nil && o.Committed {
+		sometimes("forwarded work has committed without a reply")
+		c.observe(o.TS)
+		if err = c.source.commitWait(patient, c.o.Level, o.TS); err == nil {
+			return found.reply, nil
+		}
+	}
+	if err != nil {
+		return nil, &UnknownError{ticket, err}
+	}
+	sometimes("forwarded work is fenced")
+	return nil, fmt.Errorf("txn: ticket %v was fenced before its work committed: %w", ticket.Key, consensus.ErrRejected)
+}
+
+// serveForward runs forwarded work. It must return no error once that has begun: the origin's node would send the request again.
+func (p *Participant) serveForward(ctx context.Context, _ *leaseholder, q *cluster.Request) ([]byte, error) {
+	r := newReader(q.Body)
+	work := &ForwardedWork{ticket: r.txn(), writes: r.Bool()}
+	h := p.forwarding.handler.Load()
+	if r.Bad || h == nil || q.From == q.Replica.Node().ID() || p.observeAnnounced(ctx, work.ticket.Start) != nil {
+		return []byte{forwardDeclined}, nil
+	}
+	h.client.observe(work.ticket.Start)
+	running, cancel := context.WithCancel(cluster.OnBehalfOf(ctx, q.From))
+	defer cancel()
+	p.forwarding.setRunning(work.ticket.Key, cancel)
+	defer p.forwarding.setRunning(work.ticket.Key, nil)
+	reply := h.run(running, work, r.Rest)
+	switch {
+	case work.state == workInDoubt, work.state == workCommitted && reply == nil:
+		return []byte{forwardInDoubt}, nil
+	case work.state != workCommitted && (reply == nil || work.state == workRevoked || ctx.Err() != nil): // or this node's end would pass for a cancellation
+		return []byte{forwardDeclined}, nil
+	}
+	seen := max(p.clock.Last(), hlc.Timestamp(h.client.observed.Load()))
+	return append(appendTS(append(make([]byte, 0, 2+hlc.Size+len(reply)), forwardReplied), seen), reply...), nil
+}
+
+// serveCancelForward cancels the work of a ticket. The answer is empty if that does not run here.
+func (p *Participant) serveCancelForward(_ context.Context, _ *leaseholder, q *cluster.Request) ([]byte, error) {
+	r := newReader(q.Body)
+	ticket := r.txnKey()
+	if err := r.finish(serviceCancelForward); err != nil {
+		return nil, err
+	}
+	p.forwarding.mu.Lock()
+	cancel := p.forwarding.running[ticket]
+	p.forwarding.mu.Unlock()
+	if cancel == nil {
+		return nil, nil
+	}
+	cancel()
+	return []byte{answerOK}, nil
+}
