@@ -2,6 +2,7 @@ package function
 
 import (
 	"context"
+	"encoding/binary"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -50,21 +51,31 @@ func compileRegexp(ctx context.Context, pattern, letters string) (*regex.Regex, 
 	return regex.Cached(pattern, letters)
 }
 
+// ones has the lowest bit of each of the bytes that the functions below process at once.
+const ones = 0x0101010101010101
+
 func isASCII(s string) bool {
-	var all byte
-	for i := range len(s) {
-		all |= s[i]
+	var all uint64
+	for ; len(s) >= 8; s = s[8:] {
+		all |= binary.LittleEndian.Uint64([]byte(s[:8]))
 	}
-	return all < utf8.RuneSelf
+	for i := range len(s) {
+		all |= uint64(s[i])
+	}
+	return all&(utf8.RuneSelf*ones) == 0
 }
 
 // appendOtherCase appends an ASCII text in which the letters of one case have the other one. first is 'a' or 'A'. It has no branch for a
 // byte, unlike strings.ToUpper, which mispredicts many for letters among digits.
 func appendOtherCase(b []byte, s string, first byte) []byte {
-	b = append(b, s...)
-	changed := b[len(b)-len(s):]
-	for i, c := range changed {
-		changed[i] = c ^ byte((int(c-first)-26)>>8)&('a'^'A')
+	// The sums have the highest bit in the bytes from the first letter on, and in those after the last one.
+	fromFirst, afterLast := (0x80-uint64(first))*ones, (0x80-uint64(first)-26)*ones
+	change := func(word uint64) uint64 { return word ^ (word+fromFirst)&^(word+afterLast)&(0x80*ones)>>2 }
+	for ; len(s) >= 8; s = s[8:] {
+		b = binary.LittleEndian.AppendUint64(b, change(binary.LittleEndian.Uint64([]byte(s[:8]))))
+	}
+	for i := range len(s) {
+		b = append(b, byte(change(uint64(s[i]))))
 	}
 	return b
 }

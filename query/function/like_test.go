@@ -33,7 +33,7 @@ func TestCaseOfASCII(t *testing.T) {
 		all[i] = byte(i)
 	}
 	for name, want := range map[string]func(string) string{"upper": strings.ToUpper, "lower": strings.ToLower} {
-		for _, s := range []string{string(all), string(all) + "éÉ", "", "12"} {
+		for _, s := range []string{string(all), string(all) + "éÉ", "", "12", "@AZ[`az", "{"} {
 			v, err := function.Scalars(name)[0].CallContext(t.Context(), []value.Value{value.NewText(s)})
 			require.NoError(t, err)
 			require.Equal(t, want(s), v.Text())
