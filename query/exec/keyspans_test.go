@@ -44,7 +44,8 @@ func (g conditionSource) condition(depth int) string {
 		column+test+g.number(), column+test+g.number(), g.number()+test+column, column+" in "+pair(), column+" between "+g.number()+" and "+g.number(),
 		column+" = any (array["+g.number()+", "+g.number()+"])", column+g.oneOf(" is null", " is not null"), column+" is not distinct from "+g.number(),
 		columns+test+pair(), columns+" in ("+pair()+", "+pair()+")", "(t.c, t.d, t.a)"+test+"(1, "+pair()[1:],
-		"t.s like "+pattern, "starts_with(t.s, "+pattern+")", g.oneOf("t.f", "not t.f"), "("+g.number()+" is null or "+column+" = 2)",
+		"t.s like "+pattern, "starts_with(t.s, "+pattern+")", "t.s ~ "+g.oneOf("'^ab'", "'^ab?'", "'^ab*c'", "'^a|b'", `'^a\.?b'`, "'^ab{0}$'", "'^a(b)?'", "'^ab(?#)?$'"),
+		g.oneOf("t.f", "not t.f"), "("+g.number()+" is null or "+column+" = 2)",
 	)
 }
 

@@ -58,6 +58,7 @@ var applicationConditions = map[string][]string{
 	"accounts": {
 		"@.id = {id}", "@.id in ({id}, {id}, {id})", "@.id = any (array[{id}, {id}])", "@.email = 'u{id}@example.com'",
 		"@.email in ('u{id}@example.com', 'u{id}@example.com')", "lower(@.name) = 'name {id}'", "@.name like 'Name {id}0%'",
+		"@.name ~ '^Name 1{org}1[0-4]*$'",
 		"@.org = {org}", "@.org = {org} and @.joined {<|>=} {time}", "(@.org, @.joined) in (({org}, {time}), ({org}, {time}))",
 		"@.referrer is null", "@.referrer = {id}", "@.banned", "@.tags @> array['t{org}']", "@.tags @> array['common', 't{org}']",
 		"@.tags && array['t{org}', 't{org}']", "(@.org, @.joined) > (1998, {time})", "(@.org = {org} and @.bio = 'b1' or @.org = {org})",
@@ -94,6 +95,7 @@ var applicationStatements = []string{
 	"select a.id, e.id, e.amount from accounts a {join|left join} events e on {a:e} where {a:where} order by 1, 2",
 	"select a.id from accounts a where {a:where} and {exists|not exists} (select from accounts b where {a:b}) order by 1",
 	"select a.id from accounts a where {a:where} and {exists|not exists} (select from events e where {a:e}) order by 1",
+	"select a.id from accounts a where {a:where} and {exists|not exists} (select from events e where e.at > a.joined) order by 1",
 	"select a.id, v.id, v.amount from accounts a {join|left join} {activity|totals|purchases} v on {a:v} where {a:where} order by 1, 2, 3",
 	"select a.id, e.id, i.id, i.n from accounts a join events e on {a:e} {join|left join} items i on {e:i} where {a:where} order by 1, 2, 3, 4",
 	"select a.id, e.id, i.id, i.n from events e left join items i on {e:i} join accounts a on e.account = a.id where {a:where} order by 1, 2, 3, 4",

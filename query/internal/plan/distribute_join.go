@@ -91,6 +91,9 @@ func (d *distributor) join(r *Join) (Rel, *fragment) {
 			return d.distribute(r.Inputs()[1-i])
 		}
 	}
+	if d.rows != nil {
+		r = r.withExtremeRight()
+	}
 	x, y := d.distributeSide(r.Left), d.distributeSide(r.Right)
 	list := d.joinOptions(r, &x, &y)
 	c := *r
@@ -119,6 +122,29 @@ func (d *distributor) join(r *Join) (Rel, *fragment) {
 		}
 	}
 	panic("plan: a join that cannot be carried out")
+}
+
+// withExtremeRight reduces the right side of a semi or anti join by one inequality to its row with the least or greatest value, which
+// matches if any row does. An index finds that row at once. It returns other joins unchanged.
+func (r *Join) withExtremeRight() *Join {
+	c := r.On
+	if r.Kind != Semi && r.Kind != Anti || c == nil || c.Op != Compare || c.Test == Equal || c.Test == NotEqual || IsVolatile(c) || Volatile(r.Right) {
+		return r
+	}
+	right := OutputSet(r.Right)
+	for i, a := range c.Args {
+		if a = WithoutWidening(a); a.Op != Column || !right.Has(a.ID) || ExprColumns(c.Args[1-i]).Intersects(right) {
+			continue
+		}
+		var notNull []*Expr
+		if !notNullColumns(r.Right).Has(a.ID) {
+			notNull = []*Expr{Negation(&Expr{Op: IsNull, Type: Boolean, Args: []*Expr{a}})}
+		}
+		greatest, reduced := (c.Test == Greater || c.Test == GreaterEqual) == (i == 0), *r
+		reduced.Right = LimitRows(&Sort{addFilter(r.Right, notNull), []Key{{Expr: a, Desc: greatest, First: greatest}}}, 1)
+		return &reduced
+	}
+	return r
 }
 
 // lateralJoin runs a lateral join in one place.

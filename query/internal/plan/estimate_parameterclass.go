@@ -22,7 +22,8 @@ type parameterBound struct {
 	param int // from 1
 	kind  value.Type
 	// form is how the parameter bounds the column.
-	form boundForm
+	form    boundForm
+	pattern *prefixTest // for asPattern
 }
 
 // A boundForm is the role of a parameter in a condition.
@@ -31,7 +32,7 @@ type boundForm byte
 const (
 	asOperand  boundForm = iota
 	asArray              // of = ANY
-	asPattern            // of LIKE
+	asPattern            // of a prefixTest
 	asRowCount           // of LIMIT or OFFSET; there is no column
 )
 
@@ -79,7 +80,7 @@ func scanParameterPredicates(s *Scan, conds []*Expr, k *OptimizerInput) (list []
 		case bounds[0].InArray:
 			b.form = asArray
 		case c.Op == Call:
-			if b.form, operand = asPattern, c.Args[1]; !s.mayOrderBy(column) {
+			if b.form, b.pattern, operand = asPattern, prefixTests[c.Func.Name], c.Args[1]; !s.mayOrderBy(column) {
 				continue
 			}
 		case b.test == Equal && !optional && len(stats.Columns[column].Common) == 0: // all values are as common
@@ -140,7 +141,7 @@ func (c *ParameterPredicate) Class(param func(n int) (value.Value, error)) int8 
 		case t.form == asArray:
 			selectivity = min(selectivity, float64(v.ElementCount())/max(float64(c.distribution.Distinct), 1))
 		case t.form == asPattern:
-			prefix := literalPrefix(v.Text(), `\`)
+			prefix := t.pattern.prefix(v.Text(), `\`)
 			selectivity = min(selectivity, c.distribution.Below(value.NewText(prefix+"\xff"), false, false)-c.distribution.Below(value.NewText(prefix), false, false))
 		case t.test == Equal:
 			selectivity = min(selectivity, c.distribution.Equal(v))
