@@ -31,7 +31,7 @@ func TestJoinsSearchInBatches(t *testing.T) {
 					{"create table t (id int primary key, at int, name text, tags int[])" + sharding, nil},
 					{"insert into t select g, g * 7 % 8000, 'N' || g || '.', array[g / 2, -1] from generate_series(0, 7999) g", nil},
 					{"create index t_at on t (at)", nil}, {"create index t_name on t (lower(name))", nil}, {"create index t_tags on t using gin (tags)", nil},
-					{"analyze t", nil},
+					{"create index t_last on t (name) where id % 5000 = 4000", nil}, {"analyze t", nil},
 				})
 				w.engines[0].Statistics(t.Context(), "t")
 				check := func(maxFragments int64) {
@@ -43,6 +43,7 @@ func TestJoinsSearchInBatches(t *testing.T) {
 						"t.tags @> array[-1, g]":                                  "32|32",
 						"t.tags && array[g + 3990]":                               "25|18",
 						"t.tags @> array[g + 100] or t.id = g":                    "48|48",
+						"t.at = g or t.id % 5000 = 4000 and t.name <> ''":         "32|32",
 						"t.at = g and t.name <> ''":                               "16|16",
 						"(t.at, t.id) > (g * 9, -1) and t.at < g * 9 + 1":         "16|16",
 						"t.at = 0 and g = 1 or g > 1 and t.id = 10 / (g - 1) + 1": "16|16",

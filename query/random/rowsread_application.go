@@ -115,6 +115,14 @@ var applicationStatements = []string{
 	"select a.id from accounts a where (a.org, a.joined) < ({org}, {time}) order by a.org desc, a.joined desc limit 10",
 	"select e.id, a.name from events e {join|left join} accounts a on a.id = e.account order by {e.id|e.at desc} limit 10",
 	"select a.id, l.id from accounts a, lateral (select e.id from events e where {a:e} order by e.at desc limit 1) l where {a:where} order by 1",
+	"select e.account, {count(*)|max(e.amount)} from events e group by 1 order by 1 {asc|desc} limit 10",
+	"select distinct on (e.account) e.account, e.at from events e order by e.account, e.at limit 10",
+	"select e.id from events e where {e:where} order by {e.id|e.at desc|e.amount, e.id} limit 5",
+	"select a.id from accounts a where {a:where} or {a:where} order by {a.id|a.email desc} limit 5",
+	"select a.id, e.id from accounts a {join|left join} events e on {a:e} order by a.id, e.id limit 10",
+	"select a.id from accounts a where {exists|not exists} (select from events e where e.account = a.id and e.amount > 50) order by 1 limit 10",
+	"select v.account, v.id, v.amount from {activity|totals} v where v.account > {id} order by 1, 2, 3 limit 10",
+	"select a.id from accounts a where a.name like {'Name 1%' order by a.name|'Name 25%' order by a.id} limit 10",
 }
 
 // statement returns a query.

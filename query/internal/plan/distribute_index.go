@@ -234,7 +234,7 @@ func (d *distributor) indexPays(w *indexPath, x *catalog.Index, from Rel) bool {
 	if !w.covering {
 		costPerRow += costFetch
 	}
-	w.matches = d.rows(addFilter(from, withPrefixRanges(w.conds)))
+	w.matches = d.rowsIn(w.ranges, from)
 	w.cost = float64(w.bucketsPerSeek()*costSeek) + w.matches*float64(costPerRow)
 	table := from
 	for len(table.Inputs()) > 0 {
@@ -243,19 +243,18 @@ func (d *distributor) indexPays(w *indexPath, x *catalog.Index, from Rel) bool {
 	return w.beatsScan(d.rows(table))
 }
 
-// prefixConditions returns the conditions that bound a scan of a key with these columns, and how many leading columns they fix.
-func (r *Scan) prefixConditions(columns []int, conds []*Expr) (used []*Expr, fixed int) {
-	k := r.rangesOf(columns, conds)
-	return k.Conds, k.Fixed
+// rowsIn estimates how many rows of an operator are in the ranges for a filter.
+func (d *distributor) rowsIn(ranges *KeyRanges, from Rel) float64 {
+	return ranges.rows(func(conds []*Expr) float64 { return d.rows(addFilter(from, conds)) })
 }
 
 // beatsKeyRange reports whether an index scan is cheaper than the range of the primary key that the conditions select.
 func (d *distributor) beatsKeyRange(w *indexPath, s *Scan, conds []*Expr) bool {
-	used, fixed := s.prefixConditions(s.Table.Key, conds)
+	ranges := s.rangesOf(s.Table.Key, conds)
 	if d.rows == nil {
-		return w.fixed > fixed
+		return w.fixed > ranges.Fixed
 	}
-	return w.cost < costSeek+costEntry*d.rows(addFilter(s, withPrefixRanges(used)))
+	return w.cost < costSeek+costEntry*d.rowsIn(ranges, s)
 }
 
 // coveredBy reports whether an index has all needed columns.
@@ -274,12 +273,6 @@ func (r *Scan) hasIndexFor(conds []*Expr) bool {
 	return slices.ContainsFunc(r.Table.Indexes, func(x catalog.Index) bool {
 		return !x.Filling && !x.Computes() && r.rangesOf(x.Columns, conds).Fixed == len(x.Columns)
 	})
-}
-
-// boundsColumn reports whether a condition restricts a column (bounds), and whether to one value or a list of values (point).
-func (r *Scan) boundsColumn(column int, c *Expr) (bounds, point bool) {
-	at, by := RestrictionOf(r, c, isKeyValue)
-	return at == column, at == column && by.Points != nil
 }
 
 // scanIndex plans a scan of the index entries of w, with a lookup of their rows in s. It returns a fragment if

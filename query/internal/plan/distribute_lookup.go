@@ -203,43 +203,6 @@ func ComparesAsIntegers(e *Expr) bool {
 	return SameKeyKind(k, e.Args[1].Kind()) && (k.Integer() || k == value.Date || k == value.Time || k == value.Timestamp || k == value.TimestampTZ)
 }
 
-// tableBelow returns the scan, with its filter, below a chain of groupings, windows, filters and projections without subqueries. It
-// also returns the columns by which its rows can be restricted instead of those of the chain. It returns nil for other operators.
-func tableBelow(r Rel) (table Rel, passed ColumnSet) {
-	hasSubquery := false
-	EachExpr(r, func(e *Expr) { hasSubquery = hasSubquery || ContainsSubquery(e) })
-	if hasSubquery {
-		return nil, nil
-	}
-	switch r := r.(type) {
-	case *Scan:
-		return r, OutputSet(r)
-	case *Filter:
-		if _, ok := r.Input.(*Scan); ok {
-			return r, OutputSet(r)
-		}
-		return tableBelow(r.Input)
-	case *Project:
-		table, passed = tableBelow(r.Input)
-		return table, passed.intersect(OutputSet(r))
-	case *Aggregate:
-		table, passed = tableBelow(r.Input)
-		return table, passed.intersect(newColumnSet(r.Group))
-	case *Sort:
-		return tableBelow(r.Input)
-	case *Window:
-		var partitioning ColumnSet
-		for _, e := range r.By {
-			if e.Op == Column {
-				partitioning.Add(e.ID)
-			}
-		}
-		table, passed = tableBelow(r.Input)
-		return table, passed.intersect(partitioning)
-	}
-	return nil, nil
-}
-
 // newLookup joins rows with the rows of a table that have the given keys and pass the filter f, which may be
 // nil.
 func (d *distributor) newLookup(r *Join, left Rel, s *Scan, f *Filter, keys []*Expr) *Lookup {

@@ -113,8 +113,8 @@ func (d *distributor) hasOuterParam(c *Expr) (outer bool) {
 // accessCost returns the cost of finding all rows of a table that satisfy some conditions, in the unit of costSeek.
 func (d *distributor) accessCost(s *Scan, conds []*Expr) float64 {
 	cost := d.rows(s)
-	if used, _ := s.prefixConditions(s.Table.Key, conds); len(used) > 0 {
-		cost = min(cost, costSeek+costEntry*d.rows(addFilter(s, used)))
+	if ranges := s.rangesOf(s.Table.Key, conds); ranges.Conds != nil {
+		cost = min(cost, costSeek+costEntry*d.rowsIn(ranges, s))
 	}
 	if w := d.cheapestSearch(s, conds); w != nil {
 		cost = min(cost, w.cost)

@@ -298,6 +298,9 @@ func (p *probePlanner) probe(w *indexPath, s *Scan, bounds, filter []*Expr) Rel 
 		s.Given = len(p.keys)
 		return gatherFiltered(s, filter)
 	}
+	if w.conds == nil { // a partial index in a union
+		return gatherFiltered(s, filter)
+	}
 	if w.tokens != nil {
 		queries := &Expr{Op: Param, Type: value.Type{Kind: value.Bytea}, N: p.params + 1}
 		s.Search, s.MaxFound = &TokenSearch{Op: Param, Operand: queries, Among: w.tokens.Indexes()}, maxFoundRows

@@ -18,13 +18,13 @@ type tableSearch struct {
 	cost  func(*indexPath) float64
 }
 
-// cheapest returns the cheapest of the paths that some conditions bound and that pass a test, nil if there is none. The primary key wins
+// cheapest returns the cheapest of the paths that some conditions narrow and that pass a test, nil if there is none. The primary key wins
 // a tie.
 func (t *tableSearch) cheapest(conds []*Expr, test func(*indexPath) bool) (best *indexPath) {
 	s, isValue := t.scan, valuesOf(t.outer)
 	consider := func(w *indexPath, from Rel) {
-		// Without statistics, a range of an index may well have most of its rows.
-		if w == nil || w.conds == nil || t.rows == nil && w.fixed == 0 && w.entries.Index != 0 || !test(w) {
+		// A partial index needs no bounds. Without statistics, a range of an index may well have most of its rows.
+		if _, partial := from.(*Filter); w == nil || w.conds == nil && !partial || t.rows == nil && w.fixed == 0 && w.entries.Index != 0 || !test(w) {
 			return
 		}
 		w.matches = t.matches(w, from)
@@ -49,16 +49,23 @@ func (t *tableSearch) cheapest(conds []*Expr, test func(*indexPath) bool) (best 
 
 // matches estimates the entries that a path finds, for a join with one outer row. from has all its entries.
 func (t *tableSearch) matches(w *indexPath, from Rel) float64 {
-	conds := withPrefixRanges(w.conds)
-	switch {
-	case t.rows == nil:
+	if t.rows == nil {
 		return 0
-	case t.outer == nil:
-		return t.rows(addFilter(from, conds))
 	}
-	n := t.rows(&Join{Left: &Values{Rows: [][]*Expr{nil}}, Right: from, On: Conjunction(conds)})
+	estimate := func(conds []*Expr) float64 {
+		if t.outer == nil {
+			return t.rows(addFilter(from, conds))
+		}
+		return t.rows(&Join{Left: &Values{Rows: [][]*Expr{nil}}, Right: from, On: Conjunction(conds)})
+	}
+	var n float64
+	if w.tokens != nil {
+		n = estimate(w.conds)
+	} else {
+		n = w.ranges.rows(estimate)
+	}
 	// Statistics say nothing about such searches. If they find too much, a batch reads the table once, as another join would.
-	if w.tokens != nil || w.ranges.hasUnknownWidth() {
+	if t.outer != nil && (w.tokens != nil || w.ranges.hasUnknownWidth()) {
 		return min(n, fewMatches)
 	}
 	return n

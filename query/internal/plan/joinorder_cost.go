@@ -163,7 +163,7 @@ func sortCost(rows, limit float64) float64 {
 func readCost(r Rel, s *Scan, rows func(Rel) float64) float64 {
 	if f, ok := r.(*Filter); ok && isKeyLookup(f, nil) {
 		conds := Conjuncts(f.Cond)
-		if used, _ := s.prefixConditions(s.Table.Key, conds); len(used) > 0 && !isUniqueLookup(f) && !s.hasIndexFor(conds) {
+		if used := s.rangesOf(s.Table.Key, conds).Conds; len(used) > 0 && !isUniqueLookup(f) && !s.hasIndexFor(conds) {
 			return costKeyRange * rows(addFilter(s, used))
 		}
 		return costRead * rows(r)

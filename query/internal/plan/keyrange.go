@@ -189,6 +189,29 @@ func (k *KeyRanges) prefix(key []int) (values []*Expr) {
 	return values
 }
 
+// maxEstimatedRanges bounds the ranges that are estimated one by one.
+const maxEstimatedRanges = 16
+
+// rows estimates the rows in the ranges, given the estimate for a list of conditions. The two limits of a range can be in different ORs,
+// where they would count as independent, so it also adds up the ranges.
+func (k *KeyRanges) rows(estimate func(conds []*Expr) float64) float64 {
+	all := estimate(withPrefixRanges(k.Conds))
+	if len(k.Ranges) == 1 || len(k.Ranges) > maxEstimatedRanges {
+		return all
+	}
+	sum := 0.0
+	for i := range k.Ranges {
+		var conds []*Expr
+		k.Ranges[i].eachBound(func(b *KeyBound) {
+			if !slices.Contains(conds, b.cond) {
+				conds = append(conds, b.cond)
+			}
+		})
+		sum += estimate(withPrefixRanges(conds))
+	}
+	return min(all, sum)
+}
+
 // seeks estimates the number of spans in a bucket.
 func (k *KeyRanges) seeks() (n float64) {
 	for i := range k.Ranges {

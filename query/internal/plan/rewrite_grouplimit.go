@@ -22,11 +22,7 @@ func (p *decorrelator) firstRowsOfGroups(r *Limit) (Rel, bool) {
 	if sort == nil || len(p.conds) > 0 || slices.ContainsFunc(sort.Keys, func(k Key) bool { return k.Expr.Op != Column || p.outer.Has(k.Expr.ID) }) {
 		return nil, false
 	}
-	table, _ := tableBelow(sort.Input)
-	if f, ok := table.(*Filter); ok {
-		table = f.Input
-	}
-	if s, ok := table.(*Scan); !ok || Volatile(sort) || mayReject(sort, false) || p.estimator.input.Tables[s.Table.ID] == nil {
+	if s := scanBelow(sort.Input); s == nil || Volatile(sort) || mayReject(sort, false) || p.estimator.input.Tables[s.Table.ID] == nil {
 		return nil, false
 	}
 	defer func(ignores bool) { p.ignoreDuplicates = ignores }(p.ignoreDuplicates)
@@ -51,6 +47,21 @@ func (p *decorrelator) firstRowsOfGroups(r *Limit) (Rel, bool) {
 	}
 	w.Input = &Sort{groups.Input, append(keys, sort.Keys...)}
 	return &Filter{w, &Expr{Op: Compare, Type: Boolean, Test: LessEqual, Args: []*Expr{number, r.Count}}}, true
+}
+
+// scanBelow returns the scan below a chain of groupings, windows, filters and projections without subqueries, nil if there is none.
+func scanBelow(r Rel) *Scan {
+	hasSubquery := false
+	EachExpr(r, func(e *Expr) { hasSubquery = hasSubquery || ContainsSubquery(e) })
+	switch r := r.(type) {
+	case *Scan:
+		return r
+	case *Filter, *Project, *Aggregate, *Sort, *Window:
+		if !hasSubquery {
+			return scanBelow(r.Inputs()[0])
+		}
+	}
+	return nil
 }
 
 const rowNumber = "row_number"
