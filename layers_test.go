@@ -59,7 +59,7 @@ var consensusPackages = []string{"consensus/internal/sockets", "consensus/folder
 // relative to directory query, and to query/internal if they begin with "_". docs/internals/query.md describes the tiers.
 var queryTiers = [][]string{
 	// Data types and formats.
-	{"sqlstate", "_ballast", "_dictionary", "_interrupt", "_libm", "_released", "_scram", "_stats", "_syntaxtree", "_timezone", "_timezone/generate"},
+	{"sqlstate", "_ballast", "_dictionary", "_interrupt", "_libm", "_released", "_scram", "_stats", "_syntaxtree", "_timezone", "_timezone/generate", "_wire"},
 	{"_archive", "_nesting", "_numeric", "_regex", "_spill"},
 	{"backup", "_extsort", "_jsonb", "_textsearch"},
 	{"value"},

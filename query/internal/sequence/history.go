@@ -3,9 +3,8 @@ package sequence
 import (
 	"encoding/binary"
 	"maps"
-	"math"
 
-	"github.com/phantomdb/phantomdb/consensus/codec"
+	"github.com/phantomdb/phantomdb/query/internal/wire"
 )
 
 // A History holds the last number that one session obtained from each sequence, for currval and lastval. The zero value is empty.
@@ -53,9 +52,9 @@ func (h *History) Append(b []byte) []byte {
 }
 
 // ReadHistory decodes the result of Append.
-func ReadHistory(r *codec.Reader) History {
+func ReadHistory(r *wire.Reader) History {
 	h := History{latest: r.Varint()}
-	for range r.Count(math.MaxInt) {
+	for range r.Count() {
 		h.NoteSet(r.Varint(), r.Varint())
 	}
 	return h

@@ -1,0 +1,3 @@
+// Package wire encodes the fields of messages between the engines of two nodes. A message has no field names or types, so both sides must
+// use the same order. Package forward tests it with its messages.
+package wire
