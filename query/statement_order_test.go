@@ -71,6 +71,8 @@ var pagedQueries = []string{
 	"select author from posts union select id from authors union select id + 5 from teams order by 1",
 	"select * from (select id, 'post' from posts union all select id, 'author' from authors) u order by 1, 2",
 	"select id, generate_series(1, 3) n from posts order by id, n",
+	"select id from (select * from posts order by at desc, id limit 3500 offset 7) s where rank = 1",
+	"select id from (select * from posts order by author, id limit 3505) s order by author, id desc",
 	"select id * 2 from (select * from posts order by at desc, id) s where rank = 1",
 }
 
@@ -153,6 +155,8 @@ func TestPageReadsInProportion(t *testing.T) {
 		} {
 			require.Equal(t, []string{want}, requireKeys(600, sql), sql)
 		}
+		// Few rows agree in the first key, so one page is sorted instead of a seek for each value.
+		require.NotContains(t, strings.Join(rows(run(t, s, "explain select id from posts order by at desc, id limit 20")), "\n"), "reversed")
 		// A large limit leaves no plan in the cache that a small one would use.
 		run(t, s, "select state from posts order by price limit 15000")
 		requireKeys(100, "select state from posts order by price limit 3")
@@ -161,7 +165,7 @@ func TestPageReadsInProportion(t *testing.T) {
 		// The estimate cannot know that all matches come last. The plan gives up, and reads the table once.
 		const last = "select id from posts where rank + id > 19990 and at is not null order by price limit 2"
 		require.Contains(t, strings.Join(rows(run(t, s, "explain "+last)), "\n"), "unless it reads too many rows")
-		require.Len(t, requireKeys(25_000, last), 2)
+		require.Len(t, requireKeys(30_000, last), 2)
 	})
 }
 
@@ -228,5 +232,21 @@ func TestLimitStopsVolatileCondition(t *testing.T) {
 			{"select at from posts where nextval('calls') > 0 order by at desc limit 1", []string{"49"}},
 			{"select currval('calls')", []string{"7"}},
 		})
+	})
+}
+
+// FOR UPDATE leaves the rows unlocked that a page looks up and does not return.
+func TestPageLocksOnlyItsRows(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		e := bootWaiting(t, 1, 4).engines[0]
+		s, other := e.Session(), e.Session()
+		defer s.Close(t.Context())
+		defer other.Close(t.Context())
+		createForum(t, s, 4000, " shard by range")
+		const page = "select a.id from posts p join authors a on a.id = p.author where a.team <> 1 order by p.author, p.at limit 1 for update of a"
+		run(t, s, "analyze")
+		require.Contains(t, strings.Join(rows(run(t, s, "explain "+page)), "\n"), "for each chunk")
+		play(t, s, []step{{"begin", nil}, {page, []string{"2"}}})
+		play(t, other, []step{{"begin", nil}, {"select id from authors where id < 5 order by id for update skip locked", []string{"1", "3", "4"}}})
 	})
 }

@@ -70,6 +70,7 @@ type chunkIter struct {
 	part      batch.Batch
 
 	size       int64 // of the last chunk; 0 before the first
+	read       int64 // rows of the chunks before it
 	expected   int64 // see demand
 	chunk      workingRows
 	last       *columnStore // the row that has filled the chunk, for Ties
@@ -107,11 +108,16 @@ func (c *chunkIter) next() (*batch.Batch, error) {
 func (c *chunkIter) readChunk() error {
 	if c.size == 0 {
 		first, expected, err := c.first(c.r)
-		if c.size, c.expected = int64(min(first, maxPageRows)), int64(min(expected, maxPageRows)); err != nil {
+		if c.size, c.expected, c.read = int64(first), int64(expected), 0; err != nil {
 			return err
 		}
-	} else if c.chunk.setReserved(0); 4*c.size < plan.LargeChunkRows || c.Large != nil {
-		c.size = max(4*c.size, c.expected)
+	} else {
+		c.chunk.setReserved(0)
+		c.read += c.chunk.rows
+		c.size = nextSize(c.read, c.expected)
+	}
+	if c.Large == nil {
+		c.size = min(c.size, plan.LargeChunkRows/2)
 	}
 	store := c.chunk.store
 	if store == nil || store.bytes > maxSpareBytes {

@@ -36,6 +36,9 @@
 // skips groups of rows by their zone maps, and ends early if it reads in that order. Groups are read
 // from the end that has the first rows.
 //
+// A plan for the first rows of a query reads its table in pages, and joins, groups and sorts them a chunk at a time: see pagedScan and
+// chunkIter.
+//
 // # Memory
 //
 // Operators account for their memory, for each statement and for the node. An operator leaves some

@@ -14,7 +14,7 @@ import (
 // A table is read in pages by keyset pagination. Each request names the key ranges that remain of a bucket, as that of a lookup does. So
 // the shards keep no state between pages, and a split or a new leaseholder goes unnoticed.
 
-// A bucket's pages grow fourfold, up to maxPageRows rows or about maxPageBytes.
+// A bucket's pages grow as nextSize says, up to maxPageRows rows or about maxPageBytes.
 const maxPageRows, maxPageBytes = 4096, 256 << 10
 
 // A shardWalker is a Remote that knows where shards end.
@@ -40,6 +40,14 @@ func (c *compiler) demand(d plan.Demand) (demand, error) {
 		}
 		return rows(n * d.Factor / max(d.Rarity, 1)), rows(n * d.Factor), err
 	}, err
+}
+
+// nextSize returns how many rows to ask for after some have been read: the rest of those expected, and then enough to quadruple them.
+func nextSize(read, expected int64) int64 {
+	if read < expected {
+		return expected - read
+	}
+	return 3 * read
 }
 
 // A pagesOp reads a table in pages.
@@ -202,6 +210,7 @@ type pagedBucket struct {
 	page       cursor // nil at the end
 	size, left int    // rows of a full page, and how many of them are yet to come
 	bytes      int    // of the page so far
+	read       int64  // rows of all pages
 	out        batch.Batch
 }
 
@@ -301,7 +310,7 @@ func (b *pagedBucket) next() (*batch.Batch, error) {
 			rows := in.SelectedRows()
 			rows = rows[:min(len(rows), b.left)]
 			b.bytes += textBytes(in.Columns, rows) + 8*len(rows)*len(in.Columns)
-			b.left -= len(rows)
+			b.left, b.read = b.left-len(rows), b.read+int64(len(rows))
 			b.out = batch.Batch{Rows: in.Rows, Some: true, Pick: rows, Columns: in.Columns}
 			return &b.out, nil
 		}
@@ -335,7 +344,8 @@ func (b *pagedBucket) nextPage() error {
 	}
 	size := b.size
 	if b.passed++; b.left == 0 {
-		b.passed, size = 0, max(min(max(4*b.size, b.scan.expected/len(b.scan.buckets)), maxPageRows, b.size*maxPageBytes/b.bytes), 1)
+		more := nextSize(b.read, int64(b.scan.expected/len(b.scan.buckets)))
+		b.passed, size = 0, max(min(int(min(more, maxPageRows)), b.size*maxPageBytes/b.bytes), 1)
 	}
 	return b.scan.request(b.scan.buckets[b.index:b.index+1], size)
 }

@@ -154,6 +154,11 @@ func (s *sortIter) sortInput(next cursor) (cursor, error) {
 		if len(rows) == 0 {
 			continue
 		}
+		if s.r.input.points != nil && s.filter >= 0 && s.keys[0].Desc { // a page has no ties, and its batches ascend
+			s.list = append(s.list[:0], rows...)
+			rows = s.list
+			slices.Reverse(rows)
+		}
 		s.rows.append(s.row, rows)
 		full := !s.tryGrowTo(s.rows.bytes + int64((4+radixBytes)*s.rows.rows))
 		if pruned, err := s.pruneToLimit(); err != nil {

@@ -11,7 +11,10 @@ const costScanned = 12
 // costChunks is the cost of running a plan for a chunk, and of the second chunk that is sometimes needed.
 const costChunks = 3 * costSeek
 
-// The cost of a further request: on a single node, and to one in another zone, which takes 1 to 2 ms.
+// costPage is that of asking a shard on this node for a further page, without its rows.
+const costPage = 10 * costSeek
+
+// The cost of a further lookup: on a single node, and to one in another zone, which takes 1 to 2 ms.
 const costLocalRequest, costRoundTrip = 25_000, 125_000
 
 const (

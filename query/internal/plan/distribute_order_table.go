@@ -58,17 +58,21 @@ func (d *distributor) orderedTable(table Rel, s *Scan, conds []*Expr, g goal) (b
 	searches := d.tokenMatcher(s, t.conds, isKeyValue) != nil
 	all, bestIsSafe := d.work(table), false
 	for _, path := range d.orderPaths(t) {
+		if searches && !path.exact {
+			continue
+		}
+		var p *orderedPlan
 		for _, m := range path.matches(g.keys) {
-			if searches && !path.exact {
-				continue
-			}
-			// Other paths may pass any number of rows that fail the conditions, such as the finished jobs of a queue.
-			p := d.pagedPlan(path, m, g)
-			if safe := path.exact && !p.keepsTies(g) && d.totalCost(p, g) < all; safe && !bestIsSafe {
-				best, bestIsSafe = p, true
-			} else if safe == bestIsSafe {
-				best = d.cheaperPlan(best, p, g)
-			}
+			p = d.cheaperPlan(p, d.pagedPlan(path, m, g), g)
+		}
+		if p == nil {
+			continue
+		}
+		// Other paths may pass any number of rows that fail the conditions, such as the finished jobs of a queue.
+		if safe := path.exact && (!p.keepsTies(g) || p.tieRows <= fewMatches) && d.totalCost(p, g) < all; safe && !bestIsSafe {
+			best, bestIsSafe = p, true
+		} else if safe == bestIsSafe {
+			best = d.cheaperPlan(best, p, g)
 		}
 	}
 	return best
@@ -263,8 +267,8 @@ func (d *distributor) pagedPlan(path *orderPath, m keyMatch, g goal) *orderedPla
 	if m.positions != nil {
 		p.tieRows = d.rowsPerPrefix(path, m.positions[len(m.positions)-1]+1)
 	}
-	if m.turn > 0 { // each group takes a seek for its value, and one for its rows
-		p.startup *= 2 * (1 + p.rows/d.rowsPerPrefix(path, m.turn))
+	if m.turn > 0 { // each group takes a request for its value, and one for its rows
+		p.startup = (p.startup + costPage) * (1 + 2*p.rows/d.rowsPerPrefix(path, m.turn))
 	}
 	if !path.covering {
 		if g.limit != nil && !p.keepsTies(g) {

@@ -20,9 +20,9 @@ func (d *distributor) orderedWindow(r *Window, g goal) *orderedPlan {
 	}
 	if r.isRanking() && (n > 0 || len(g.keys) == 0) { // it keeps only the previous row
 		below := g.scaled(1, 1)
-		below.keys, below.open = nil, false
-		if p := d.finish(d.ordered(r.Input, below), r.Input, below); p != nil {
-			return d.resume(p, RebuildWindow(r, p.source, d.distributeSubqueries), r, g, n)
+		below.keys = nil
+		if p := d.orderedAbove(r, g, below, n); p != nil {
+			return p
 		}
 	}
 	in := r.Input
