@@ -14,7 +14,7 @@ import (
 const tallies = 6
 
 // forwarded sends whole transactions at once, so that they run at the leaseholder of their rows. Each adds to a tally, and logs its
-// number and the new total in a table without a key, where a second run would show. A transaction is logged once if it was acknowledged,
+// number and the new total in a new row, so that a second run would show. A transaction is logged once if it was acknowledged,
 // with the total that its client got, and not at all if its error said so.
 type forwarded struct {
 	conflicting
@@ -29,9 +29,10 @@ type forwardedCall struct {
 
 func (*forwarded) setup(ctx context.Context, c *client) error {
 	sharding := []string{"range", "hash (id) buckets 3"}[c.w.Seed%2]
+	logKey := []string{") shard by range", ", entry serial primary key) shard by hash (entry) buckets 3"}[c.w.Seed/2%2]
 	return c.exec(ctx,
 		"create table tallies (id int primary key, total int not null) shard by "+sharding,
-		"create table tally_log (call int not null, id int not null, total int not null) shard by "+[]string{"range", "hash (id) buckets 3"}[c.w.Seed/2%2],
+		"create table tally_log (call int not null, id int not null, total int not null"+logKey,
 		fmt.Sprintf("insert into tallies select i, 0 from generate_series(0, %d) i", tallies-1),
 		`create function add_to_tally(number int, tally int) returns int language plpgsql as $$ declare n int; begin
 			perform from tallies where id = (tally + number) % 3;
