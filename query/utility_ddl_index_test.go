@@ -84,6 +84,7 @@ func TestIndexes(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 4)
 		s := w.engines[0].Session()
+		run(t, s, "set statement_forwarding = off") // or node 2 could have a lease of the schema, which the drop at the end does not revoke
 		var values []string
 		for i := range 700 {
 			values = append(values, fmt.Sprintf("(%d, %d, 'x%d')", i, i%350, i))
