@@ -246,3 +246,28 @@ func TestRestoreSequences(t *testing.T) {
 		require.Equal(t, "6", ask(t, other[0], "select nextval('q')"))
 	})
 }
+
+// A tenant's rows are hashed, and its other indexes are ordered. A restore finds both, also of a converted table.
+func TestRestoreOrderedIndexesOfHashedTable(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		e := boot(t, 3, 0)
+		ask(t, e[0], "create table t (tenant int, id int, email text unique, kind int, primary key (tenant, id))", "create index on t (kind)",
+			"insert into t select g % 20, g, 'm' || g, g % 100 from generate_series(1, 600) g",
+			"create table converted (id int primary key, email text unique) shard by hash (id)", "insert into converted select id, email from t",
+			"alter table converted shard by default")
+		dir := t.TempDir()
+		_, err := backup.Create(t.Context(), e[0], dir, backup.CreateOptions{})
+		require.NoError(t, err)
+		other := boot(t, 1, 0)[0]
+		_, err = backup.Restore(t.Context(), other, open(t, dir), backup.RestoreOptions{Verify: true})
+		require.NoError(t, err)
+		require.Equal(t, "77", ask(t, other, "select id from converted where email = 'm77'"))
+		_, err = backup.Restore(t.Context(), other, open(t, dir), backup.RestoreOptions{Table: "t", As: "copy", Verify: true})
+		require.NoError(t, err)
+		for _, table := range []string{"t", "copy"} {
+			require.Equal(t, "77", ask(t, other, "select id from "+table+" where email = 'm77'"))
+			require.Equal(t, "6|1542", ask(t, other, "select count(*), sum(id) from "+table+" where kind = 7"))
+			require.Equal(t, "1", ask(t, other, "insert into "+table+" values (3, 1000, 'm1') on conflict (email) do update set kind = 0 returning id"))
+		}
+	})
+}
