@@ -54,7 +54,7 @@ func (st *statement) argumentTypes(c *binder.Change) []value.Type {
 func (s *stageRunner) run(ctx context.Context, q *plannedQuery, params []value.Value) (_ []value.Value, err error) {
 	rows, err := [][]value.Value(nil), exec.ErrNeedsProgram
 	if q.rowPlan != nil {
-		rows, err = s.st.evalRowPlan(ctx, rowsource.Transaction{Tx: s.tx, Before: s.st.readsBefore()}, q, params, s.now)
+		rows, err = s.st.evalRowPlan(ctx, rowsource.Transaction{Tx: s.tx, Before: s.st.readsBefore()}, q.rowPlan, params, s.now)
 	}
 	if errors.Is(err, exec.ErrNeedsProgram) {
 		rows, err = s.st.rowSource(s.tx, params).RunQuery(ctx, q.program, params, s.now, nil)

@@ -219,6 +219,7 @@ type plannedQuery struct {
 	choices   []plan.ParameterPredicate
 	program   *exec.Program
 	rowPlan   *exec.RowPlan                   // nil unless the query reads few rows by key
+	pagePlan  *exec.RowPlan                   // nil unless it begins with a short page instead
 	scans     atomic.Pointer[[]*atomic.Int64] // see Session.countScans
 	calls     plan.Calls                      // of user-defined functions; 0 unless bound.Procedures
 	rows      func(plan.Rel) float64          // estimated rows of an operator; may be nil
@@ -266,7 +267,11 @@ func optimizerInput(joins plan.JoinOptions, statistics *catalog.AllStatistics, a
 
 // compileRowPlan lets a query that reads few rows by key run one row at a time. That pays if it runs more than once.
 func (q *plannedQuery) compileRowPlan() {
-	q.rowPlan = exec.CompileRows(q.Rel, q.Outputs())
+	if p := exec.CompileRows(q.Rel, q.Outputs()); p != nil && p.BeginsWithPage() {
+		q.pagePlan = p
+	} else {
+		q.rowPlan = p
+	}
 }
 
 // refuseUnfilled returns an error if one of the tables of a statement is a materialized view WITH NO DATA.

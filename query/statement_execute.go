@@ -159,8 +159,12 @@ func (st *statement) runQuery(ctx context.Context, tx *txn.Tx, q *plannedQuery, 
 	st.session.countScans(q)
 	toCursor := st.cursorRows != nil && !st.verify && q.Hidden == 0
 	rows, err := [][]value.Value(nil), exec.ErrNeedsProgram
-	if q.rowPlan != nil && st.report == nil && !toCursor {
-		rows, err = st.runRowPlan(ctx, tx, q, params, now)
+	p := q.rowPlan
+	if p == nil && st.changes.Table == nil && len(st.locks) == 0 {
+		p = q.pagePlan
+	}
+	if p != nil && st.report == nil && !toCursor {
+		rows, err = st.runRowPlan(ctx, tx, p, params, now)
 	}
 	if errors.Is(err, exec.ErrNeedsProgram) {
 		rows, err = st.runProgram(ctx, tx, q, params, now)
@@ -200,12 +204,12 @@ func (st *statement) castArguments(types []value.Type, now value.Value) ([]value
 }
 
 // runRowPlan runs a query one row at a time. Its few rows stay in memory.
-func (st *statement) runRowPlan(ctx context.Context, tx *txn.Tx, q *plannedQuery, params []value.Value, now value.Value) ([][]value.Value, error) {
+func (st *statement) runRowPlan(ctx context.Context, tx *txn.Tx, p *exec.RowPlan, params []value.Value, now value.Value) ([][]value.Value, error) {
 	s := st.session
 	if st.streams {
 		s.running.closeUnread() // from an earlier try
 	}
-	rows, err := st.evalRowPlan(ctx, rowsource.Transaction{Tx: tx, Before: st.readsBefore(), Changes: &st.changes, Locks: st.locks}, q, params, now)
+	rows, err := st.evalRowPlan(ctx, rowsource.Transaction{Runner: s.engine.runner, Tx: tx, Before: st.readsBefore(), Changes: &st.changes, Locks: st.locks}, p, params, now)
 	if err != nil || !s.Streams {
 		return rows, err
 	}
@@ -214,17 +218,17 @@ func (st *statement) runRowPlan(ctx context.Context, tx *txn.Tx, q *plannedQuery
 }
 
 // evalRowPlan returns the rows of a row-at-a-time plan.
-func (st *statement) evalRowPlan(ctx context.Context, from rowsource.Transaction, q *plannedQuery, params []value.Value, now value.Value) ([][]value.Value, error) {
+func (st *statement) evalRowPlan(ctx context.Context, from rowsource.Transaction, p *exec.RowPlan, params []value.Value, now value.Value) ([][]value.Value, error) {
 	in := exec.Input{Params: params, Now: now, Memory: st.session.engine.runner.Memory}
 	if len(params) == len(st.args) { // the further ones of a stage are no variables
 		in.Variables = st.variables
 	}
-	if q.rowPlan.CallsSession() && st.command != nil {
+	if p.CallsSession() && st.command != nil {
 		in.Calls = st.command.call
-	} else if q.rowPlan.CallsSession() {
+	} else if p.CallsSession() {
 		in.Calls = st.session.callSession
 	}
-	return from.RunRowPlan(ctx, q.rowPlan, &in)
+	return from.RunRowPlan(ctx, p, &in)
 }
 
 // readsBefore returns the command whose writes, and later ones, the statement's queries do not see. It is 0 if they see all.

@@ -100,7 +100,7 @@ func (t *Table) isDecodableFromKey(column int) bool {
 }
 
 // Decode decodes a row into values, one for each column. It returns a *LargeError if large values have yet to
-// be read.
+// be read. If t.Index is set, it decodes an entry into the columns that this has.
 func (t *Table) Decode(key, data string, values []value.Value) error {
 	if len(key) < prefixBytes {
 		return row.ErrMalformed
@@ -111,6 +111,9 @@ func (t *Table) Decode(key, data string, values []value.Value) error {
 		if values[i], rest, err = row.DecodeKey(rest, t.Columns[i].Type.Kind); err != nil {
 			return err
 		}
+	}
+	if t.Index != 0 {
+		return decodeColumns(t, t.Owned, data, values)
 	}
 	if rest != "" {
 		return row.ErrMalformed
@@ -259,15 +262,23 @@ func (t *Table) UniqueKey(x *Index, values []value.Value) string {
 
 // Owner returns the key of the row that an index entry points to, given the entry's value.
 func (t *Table) Owner(entry string) (string, error) {
-	r, err := row.Read(entry, len(t.Key))
-	if err != nil {
+	values := make([]value.Value, len(t.Columns))
+	if err := decodeColumns(t, t.Key, entry, values); err != nil {
 		return "", err
 	}
-	values := make([]value.Value, len(t.Columns))
-	for _, i := range t.Key {
+	return t.RowKey(values), nil
+}
+
+// decodeColumns decodes the value of an index entry, which has the columns of the primary key.
+func decodeColumns(t *Table, key []int, entry string, values []value.Value) error {
+	r, err := row.Read(entry, len(key))
+	if err != nil {
+		return err
+	}
+	for _, i := range key {
 		values[i] = r.Next(t.Columns[i].Type.Kind)
 	}
-	return t.RowKey(values), r.End()
+	return r.End()
 }
 
 // Text formats some columns of a row for an error, as in (id)=(5).

@@ -32,10 +32,15 @@ type keyRanges struct {
 
 // keyRanges compiles ranges whose values are computed for rows with a layout.
 func (c *compiler) keyRanges(t *catalog.Table, ranges *plan.KeyRanges, l *layout) (k keyRanges, err error) {
-	k = keyRanges{KeyRanges: ranges, table: t}
-	k.hashed = t.Group.Method == catalog.Hash && !slices.ContainsFunc(t.Shard, func(i int) bool { return !slices.Contains(t.Key, i) })
+	k = newKeyRanges(t, ranges)
 	k.values, err = c.keyExprs(ranges.Values, l)
 	return k, err
+}
+
+// newKeyRanges returns ranges without their values.
+func newKeyRanges(t *catalog.Table, ranges *plan.KeyRanges) keyRanges {
+	hashed := t.Group.Method == catalog.Hash && !slices.ContainsFunc(t.Shard, func(i int) bool { return !slices.Contains(t.Key, i) })
+	return keyRanges{KeyRanges: ranges, table: t, hashed: hashed}
 }
 
 // A spanBuilder collects the spans of keyRanges.
@@ -44,9 +49,10 @@ type spanBuilder struct {
 	r *run
 	// located are the spans whose bucket is known. everywhere are those of the first bucket that all others have too.
 	located, everywhere []span
-	row                 int   // of r.bounds
-	whole               span  // the table in the bucket of the last span
-	canceled            error // of the context, if spans are missing because of it
+	row                 int           // of r.bounds
+	whole               span          // the table in the bucket of the last span
+	canceled            error         // of the context, if spans are missing because of it
+	known               []value.Value // the values of the ranges, unless they are in r.bounds
 }
 
 // add adds the spans for some rows of a batch. It adds none if it returns an error.
@@ -56,20 +62,26 @@ func (b *spanBuilder) add(in *batch.Batch, rows []int32) (err error) {
 	if err != nil {
 		return err
 	}
-	if r.bounds = bounds; len(r.values) < len(b.table.Columns) {
-		r.values = make([]value.Value, len(b.table.Columns))
-	}
+	r.bounds = bounds
 	for _, i := range rows {
 		b.row = int(i)
-		for n := range b.Ranges {
-			k := &b.Ranges[n]
-			if !slices.ContainsFunc(k.Guards, func(g *plan.KeyBound) bool { return !isTrueValue(b.valueOf(g)) }) {
-				b.enumerate(k, keyPrefix{combinations: 1, located: b.hashed})
-			}
-		}
+		b.addRow()
 	}
 	clear(r.bounds)
 	return nil
+}
+
+// addRow adds the spans for the current values.
+func (b *spanBuilder) addRow() {
+	if len(b.r.values) < len(b.table.Columns) {
+		b.r.values = make([]value.Value, len(b.table.Columns))
+	}
+	for n := range b.Ranges {
+		k := &b.Ranges[n]
+		if !slices.ContainsFunc(k.Guards, func(g *plan.KeyBound) bool { return !isTrueValue(b.valueOf(g)) }) {
+			b.enumerate(k, keyPrefix{combinations: 1, located: b.hashed})
+		}
+	}
 }
 
 // addAll adds the whole table.
@@ -78,6 +90,9 @@ func (b *spanBuilder) addAll() {
 }
 
 func (b *spanBuilder) valueOf(bound *plan.KeyBound) value.Value {
+	if len(b.known) > 0 {
+		return b.known[bound.N]
+	}
 	return b.r.bounds[bound.N].Value(b.row)
 }
 

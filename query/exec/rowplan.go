@@ -10,10 +10,11 @@ import (
 )
 
 // A RowPlan runs a query one row at a time, without batches, fragments or iterators, whose setup costs more than a few rows do. It
-// exists for plans that begin with a short VALUES list or with the row at a primary or unique key, and continue with filters,
-// projections, and joins with further such rows. It is safe for concurrent use.
+// exists for plans that begin with a short VALUES list, a short page, or the row at a primary or unique key, and continue with
+// filters, projections, and joins with further such rows. It is safe for concurrent use.
 type RowPlan struct {
 	values  [][]rowAssignment // the rows of VALUES, or one empty row
+	page    *rowPage          // replaces them unless it is nil
 	steps   []rowStep         // for each of them
 	results []int             // slots
 	slots   int
@@ -27,8 +28,8 @@ type RowSource interface {
 	Row(ctx context.Context, key string, used Projection) (data []byte, found bool, err error)
 }
 
-// ErrNeedsProgram says that a RowPlan has met a row with large values, which only a Program reads. It has called no volatile
-// function yet.
+// ErrNeedsProgram says that a RowPlan has met a row with large values, which only a Program reads, or that its page is not short and
+// local. It has called no function of the session yet.
 var ErrNeedsProgram = errors.New("exec: the row has large values")
 
 // A rowStep works on the slots of the current row, and reports whether the row goes on.
@@ -44,6 +45,8 @@ type rowAssignment struct {
 type rowRun struct {
 	run
 	source  RowSource
+	pages   pageSource  // the same, once it has read a page
+	stored  []storedRow // of the page
 	built   buildMeter
 	slots   []value.Value // the columns of the current row
 	stack   []value.Value // the arguments of the calls in progress
@@ -60,12 +63,18 @@ func (p *RowPlan) Run(ctx context.Context, in *Input, source RowSource) ([][]val
 	r, ok := p.idle.Get().(*rowRun)
 	if !ok {
 		r = &rowRun{slots: make([]value.Value, p.slots)}
-		r.input, r.meter = &r.ownInput, &r.built
+		r.input, r.meter, r.ownInput.Bucket = &r.ownInput, &r.built, -1
 	}
 	r.ctx, r.poller, r.source = ctx, interrupt.NewPoller(ctx), source
 	r.ownInput.Params, r.ownInput.Now, r.ownInput.Memory, r.ownInput.Calls = in.Params, in.Now, in.Memory, in.Calls
 	r.ownInput.Variables = in.Variables
 	defer p.recycle(r)
+	if p.page != nil {
+		if err := p.runPage(r); err != nil {
+			return nil, err
+		}
+		return r.results, ctx.Err()
+	}
 	for _, row := range p.values {
 		if err := p.runRow(r, row); err != nil {
 			return nil, err
@@ -108,6 +117,9 @@ func (r *rowRun) assign(list []rowAssignment) (err error) {
 func (p *RowPlan) recycle(r *rowRun) {
 	r.release()
 	clear(r.slots)
+	clear(r.values)
+	clear(r.stored)
+	r.pages, r.stored = nil, r.stored[:0]
 	clear(r.stack[:cap(r.stack)])
 	r.ownInput.Params, r.ownInput.Calls, r.ownInput.Variables = nil, nil, nil
 	r.ctx, r.poller, r.source, r.built, r.stack, r.results = nil, interrupt.Poller{}, nil, buildMeter{}, r.stack[:0], nil

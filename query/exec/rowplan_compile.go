@@ -11,22 +11,23 @@ const maxValuesRows = 16
 
 // A rowCompiler compiles a RowPlan. Its methods return false for what a RowPlan cannot do.
 type rowCompiler struct {
-	plan   *RowPlan
-	slotOf map[plan.ID]int
-	sent   []plan.Rel   // the inputs of the Gather above
-	lookup *plan.Lookup // whose right side is being compiled; may be nil
-	lazy   bool         // parameters come from Input.Variables
-	joined bool         // an input of a join is being compiled, which must not add rows
+	plan     *RowPlan
+	slotOf   map[plan.ID]int
+	sent     []plan.Rel   // the inputs of the Gather above
+	lookup   *plan.Lookup // whose right side is being compiled; may be nil
+	lazy     bool         // parameters come from Input.Variables
+	hasPages bool         // the plan has a plan.Pages
+	joined   bool         // an input of a join is being compiled, which must not add rows
 }
 
 // CompileRows compiles a plan to run one row at a time, or returns nil if it has another shape. result are the columns to return.
 func CompileRows(r plan.Rel, result []plan.ID) *RowPlan {
-	c := rowCompiler{plan: &RowPlan{values: [][]rowAssignment{nil}}, slotOf: map[plan.ID]int{}}
+	c := rowCompiler{plan: &RowPlan{values: [][]rowAssignment{nil}}, slotOf: map[plan.ID]int{}, hasPages: hasPages(r)}
 	need := needs{}
 	for _, id := range result {
 		need[id] = true
 	}
-	if !c.rel(r, need) {
+	if !c.rel(r, need) || c.plan.page != nil && c.plan.calls {
 		return nil
 	}
 	for _, id := range result {
@@ -37,6 +38,11 @@ func CompileRows(r plan.Rel, result []plan.ID) *RowPlan {
 		c.plan.results = append(c.plan.results, slot)
 	}
 	return c.plan
+}
+
+func hasPages(r plan.Rel) bool {
+	_, ok := r.(*plan.Pages)
+	return ok || slices.ContainsFunc(r.Inputs(), hasPages)
 }
 
 // addSlots adds n consecutive slots, and returns the first.
@@ -72,10 +78,21 @@ func (c *rowCompiler) rel(r plan.Rel, need needs) bool {
 		return c.project(r, need)
 	case *plan.Sort:
 		isColumn := func(k plan.Key) bool { return k.Expr.Op == plan.Column }
-		return !slices.ContainsFunc(r.Keys, func(k plan.Key) bool { return !isColumn(k) }) && c.singleRow(r.Input, need)
+		ok, paged := c.input(r.Input, need, r.Keys)
+		if paged {
+			return ok && c.checkOrder(r.Keys)
+		}
+		return ok && len(c.plan.values) <= 1 && !slices.ContainsFunc(r.Keys, func(k plan.Key) bool { return !isColumn(k) })
 	case *plan.Limit:
+		if pages, ok := r.Input.(*plan.Pages); ok {
+			return c.page(r, pages, need)
+		}
+		ok, paged := c.input(r.Input, need, nil)
+		if paged {
+			return ok && c.limit(r)
+		}
 		n := r.Count
-		return r.Offset == nil && n != nil && n.Op == plan.Constant && !n.Value.IsNull() && n.Value.Int() > 0 && c.singleRow(r.Input, need)
+		return ok && len(c.plan.values) <= 1 && r.Offset == nil && n != nil && n.Op == plan.Constant && !n.Value.IsNull() && n.Value.Int() > 0
 	}
 	return false
 }
@@ -87,7 +104,8 @@ func (c *rowCompiler) gather(g *plan.Gather, need needs) bool {
 	}
 	defer func(outer []plan.Rel) { c.sent = outer }(c.sent)
 	c.sent = g.Sent
-	return c.rel(g.Input, need)
+	ok, paged := c.input(g.Input, need, g.Order)
+	return ok && (!paged || g.Order == nil || c.checkOrder(g.Order))
 }
 
 // received compiles the input that a Gather would send.
@@ -133,9 +151,16 @@ func orNulls(steps []rowStep, from, to int) rowStep {
 	}
 }
 
-// singleRow is rel for the input of an operator that passes one row on as it is.
-func (c *rowCompiler) singleRow(r plan.Rel, need needs) bool {
-	return c.rel(r, need) && len(c.plan.values) <= 1
+// input is rel for the input of an operator that depends on the number of rows. paged says that it has the page, whose sort needs keys.
+func (c *rowCompiler) input(r plan.Rel, need needs, keys []plan.Key) (ok, paged bool) {
+	if len(keys) > 0 && c.hasPages {
+		for _, k := range keys {
+			need = need.with(k.Expr)
+		}
+	}
+	before := c.plan.page
+	ok = c.rel(r, need)
+	return ok, c.plan.page != before
 }
 
 func (c *rowCompiler) values(v *plan.Values, need needs) bool {

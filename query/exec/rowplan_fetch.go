@@ -28,13 +28,18 @@ func (c *rowCompiler) rowAtKey(s *plan.Scan, cond *plan.Expr, need needs) bool {
 			}
 		}
 	}
+	c.place(f, s, need)
+	c.addStep(f.fetch)
+	return f.key != nil
+}
+
+// place records the slots of the needed columns of a scan.
+func (c *rowCompiler) place(f *rowFetch, s *plan.Scan, need needs) {
 	for i, id := range s.Columns {
 		if id != 0 && need[id] {
 			c.slotOf[id], f.needed = f.first+i, append(f.needed, i)
 		}
 	}
-	c.addStep(f.fetch)
-	return f.key != nil
 }
 
 // givenKey returns the assignments of the primary key's columns from the Lookup above, or nil unless that has them all.
@@ -89,17 +94,30 @@ func (f *rowFetch) fetch(r *rowRun) (bool, error) {
 	if key == "" || err != nil {
 		return false, err
 	}
-	data, found, err := r.source.Row(r.ctx, key, f)
-	if !found || err != nil {
-		return false, err
+	data, found, err := r.row(key, f)
+	if found && err == nil {
+		err = f.decode(r, key, data)
 	}
-	err = f.table.Decode(key, unsafe.String(unsafe.SliceData(data), len(data)), row)
+	return found && err == nil, err
+}
+
+// row reads a row. After a page it does so only on this node: a Program would fetch all rows in one round trip.
+func (r *rowRun) row(key string, used Projection) (data []byte, found bool, err error) {
+	if r.pages != nil && r.pages.IsRemote(key, key) {
+		return nil, false, ErrNeedsProgram
+	}
+	return r.source.Row(r.ctx, key, used)
+}
+
+// decode decodes a row into its slots.
+func (f *rowFetch) decode(r *rowRun, key string, data []byte) error {
+	err := f.table.Decode(key, unsafe.String(unsafe.SliceData(data), len(data)), r.slots[f.first:][:len(f.table.Columns)])
 	if large, ok := errors.AsType[*catalog.LargeError](err); ok {
 		if err = nil; slices.ContainsFunc(large.Places, func(i int) bool { return slices.Contains(f.needed, i) }) {
 			err = ErrNeedsProgram
 		}
 	}
-	return err == nil, err
+	return err
 }
 
 // rowKey returns the key of the row, empty if there is none. It uses row for the key's values.
@@ -111,7 +129,7 @@ func (f *rowFetch) rowKey(r *rowRun, row []value.Value) (string, error) {
 		r.key = f.table.AppendRowKey(r.key[:0], row)
 		return string(r.key), nil
 	}
-	entry, found, err := r.source.Row(r.ctx, f.table.UniqueKey(f.index, row), nil)
+	entry, found, err := r.row(f.table.UniqueKey(f.index, row), nil)
 	if !found || err != nil {
 		return "", err
 	}

@@ -77,6 +77,23 @@ func (s *Transaction) lockRange(ctx context.Context, _ []meta.Span, keys []strin
 	return rows, true, nil
 }
 
+// FirstRows calls visit for the first n rows in [start, end). With all it does so only if there are no more. It reports whether it has.
+func (s *Transaction) FirstRows(ctx context.Context, start, end string, n int, all bool, visit func(key string, data []byte)) (ok bool, err error) {
+	defer s.Tx.ReadBefore(s.Tx.ReadBefore(s.Before))
+	var rows []txn.Row
+	if all {
+		rows, ok, err = s.Tx.ScanLocal(ctx, []meta.Span{{Start: start, End: end}}, nil, n)
+	} else {
+		var next string
+		rows, next, err = s.Tx.ScanPage(ctx, start, end, n)
+		ok = len(rows) == n || next == ""
+	}
+	for i := 0; ok && i < len(rows); i++ {
+		visit(rows[i].Key, rows[i].Value)
+	}
+	return ok, err
+}
+
 // PrefetchKeys reads or locks rows of one table in one round trip, as Row is about to do one by one. The keys are in order.
 func (s *Transaction) PrefetchKeys(ctx context.Context, keys []string) error {
 	defer s.Tx.ReadBefore(s.Tx.ReadBefore(s.Before))

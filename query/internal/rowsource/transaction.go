@@ -242,7 +242,7 @@ func (s *Transaction) input(params []value.Value, now value.Value, report *exec.
 // idleSources spares RunRowPlan the allocation of its source.
 var idleSources = sync.Pool{New: func() any { return new(Transaction) }}
 
-// RunRowPlan runs a query one row at a time. It uses only Tx, Before, Changes and Locks.
+// RunRowPlan runs a query one row at a time. It uses only Runner, Tx, Before, Changes and Locks.
 func (s Transaction) RunRowPlan(ctx context.Context, p *exec.RowPlan, in *exec.Input) ([][]value.Value, error) {
 	source := idleSources.Get().(*Transaction) //nolint:forcetypeassert // the pool has no others
 	*source = s

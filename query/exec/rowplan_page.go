@@ -1,0 +1,212 @@
+package exec
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"sync/atomic"
+
+	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/value"
+)
+
+// A RowPlan can also begin with a page: the first or last few rows in one range of a primary key or an index. Its steps keep the order
+// of the rows, so a sort only checks it. Whatever turns out otherwise ends with ErrNeedsProgram.
+
+const (
+	// maxSinglePageRows is up to how many rows single rows are faster than a batch.
+	maxSinglePageRows = 64
+	// maxBackwardRows bounds a range whose last rows are wanted, since all of it is read.
+	maxBackwardRows = 32
+)
+
+// A pageSource is a RowSource that reads pages.
+type pageSource interface {
+	// IsRemote reports whether reading the keys from first to last can need messages.
+	IsRemote(first, last string) bool
+	// FirstRows calls visit for the first n rows in [start, end). With all it does so only if there are no more. It reports whether it has.
+	FirstRows(ctx context.Context, start, end string, n int, all bool, visit func(key string, data []byte)) (bool, error)
+}
+
+// A rowPage reads the rows with which a RowPlan begins.
+type rowPage struct {
+	rowFetch // decodes them
+	ranges   keyRanges
+	values   []rowExpr // of ranges
+	bounds   rowBounds
+	backward bool
+	// pause is how many runs give up at once, after one has wasted its time.
+	pause atomic.Int32
+}
+
+// A storedRow is a row or an index entry that is not decoded yet.
+type storedRow struct {
+	key  string
+	data []byte
+}
+
+// BeginsWithPage reports whether the plan reads a range. It then locks no rows, and any run may end with ErrNeedsProgram.
+func (p *RowPlan) BeginsWithPage() bool { return p.page != nil }
+
+// page compiles a limit over the pages of one range, all of whose rows pass its conditions.
+func (c *rowCompiler) page(l *plan.Limit, pages *plan.Pages, need needs) bool {
+	s, conds := pages.Scan, []*plan.Expr(nil)
+	if c.plan.page != nil || len(c.plan.steps) > 0 || l.Count == nil || pages.Turned != nil || len(pages.Page.Given) > 0 || s.Search != nil {
+		return false
+	}
+	if f, ok := pages.Page.Input.Inputs()[0].Inputs()[0].(*plan.Filter); ok { // below the page's own limit and sort
+		conds = plan.Conjuncts(f.Cond)
+	}
+	ranges := plan.RangesOf(s, s.Table.Key, conds, plan.IsStatementConstant)
+	p := &rowPage{ranges: newKeyRanges(s.Table, ranges), backward: pages.Page.Order[0].Desc}
+	if len(ranges.Ranges) > 1 || !ranges.Exact || ranges.Fixed > ranges.Single || ranges.Fixed == 0 && (p.backward || s.Table.Group.Buckets > 1) {
+		return false
+	}
+	for _, x := range ranges.Values {
+		if p.values = append(p.values, c.expr(x)); p.values[len(p.values)-1] == nil {
+			return false
+		}
+	}
+	p.rowFetch = rowFetch{table: s.Table, first: c.addSlots(len(s.Table.Columns))}
+	c.place(&p.rowFetch, s, need)
+	c.plan.page, p.bounds = p, c.bounds(l)
+	return p.bounds != nil
+}
+
+// rowBounds computes OFFSET and LIMIT.
+type rowBounds func(r *rowRun) (skip, count int64, err error)
+
+// bounds returns nil unless both have one value for the statement.
+func (c *rowCompiler) bounds(l *plan.Limit) rowBounds {
+	var exprs [2]rowExpr
+	for i, x := range []*plan.Expr{l.Offset, l.Count} {
+		if x == nil {
+			continue
+		}
+		if exprs[i] = c.expr(x); exprs[i] == nil || !plan.IsStatementConstant(x) {
+			return nil
+		}
+	}
+	return func(r *rowRun) (skip, count int64, err error) {
+		n := [2]int64{0, math.MaxInt32}
+		for i, e := range exprs {
+			if e == nil {
+				continue
+			}
+			v, err := e(r)
+			if err != nil || v.IsNull() || v.Int() < 0 || v.Int() > math.MaxInt32 {
+				return 0, 0, ErrNeedsProgram
+			}
+			n[i] = v.Int()
+		}
+		return n[0], n[1], nil
+	}
+}
+
+// limit compiles a limit above the page.
+func (c *rowCompiler) limit(l *plan.Limit) bool {
+	bounds, seen := c.bounds(l), c.addSlots(1)
+	c.addStep(func(r *rowRun) (bool, error) {
+		skip, count, err := bounds(r)
+		n := r.slots[seen].Int()
+		r.slots[seen] = value.NewInt(value.Int8, n+1)
+		return err == nil && n >= skip && n < skip+count, err
+	})
+	return bounds != nil
+}
+
+// checkOrder compiles a sort above the page.
+func (c *rowCompiler) checkOrder(keys []plan.Key) bool {
+	exprs := make([]rowExpr, len(keys))
+	for i, k := range keys {
+		if exprs[i] = c.expr(k.Expr); exprs[i] == nil {
+			return false
+		}
+	}
+	started, previous := c.addSlots(1), c.addSlots(len(keys))
+	c.addStep(func(r *rowRun) (bool, error) {
+		ties := !r.slots[started].IsNull()
+		for i, e := range exprs {
+			v, err := e(r)
+			if err != nil {
+				return false, err
+			}
+			if ties {
+				order := compareValuesByKey(&keys[i], r.slots[previous+i], v)
+				if ties = order == 0; order > 0 {
+					return false, ErrNeedsProgram
+				}
+			}
+			r.slots[previous+i] = v
+		}
+		r.slots[started] = value.NewBool(true)
+		return true, nil
+	})
+	return true
+}
+
+// runPage runs the steps for the rows of the page.
+func (p *RowPlan) runPage(r *rowRun) (err error) {
+	if p.page.pause.Load() > 0 {
+		p.page.pause.Add(-1)
+		return ErrNeedsProgram
+	}
+	rows, err := p.page.read(r)
+	r.results = make([][]value.Value, 0, len(rows))
+	for i := 0; err == nil && i < len(rows); i++ {
+		if err = p.page.decode(r, rows[i].key, rows[i].data); err == nil {
+			err = p.runRow(r, nil)
+		}
+	}
+	if errors.Is(err, ErrNeedsProgram) {
+		p.page.pause.Store(prefetchPause)
+	}
+	return err
+}
+
+// read returns the rows of the page in its order.
+func (p *rowPage) read(r *rowRun) ([]storedRow, error) {
+	source, ok := r.source.(pageSource)
+	skip, count, err := p.bounds(r)
+	if !ok || err != nil || count == 0 || skip+count > maxSinglePageRows {
+		return nil, ErrNeedsProgram
+	}
+	var buffer [1]span
+	spans, err := p.spans(r, buffer[:0])
+	if err != nil || len(spans) == 0 {
+		return nil, err
+	}
+	if len(spans) > 1 || source.IsRemote(spans[0].start, spans[0].end) {
+		return nil, ErrNeedsProgram
+	}
+	n := int(skip + count)
+	if r.pages = source; p.backward {
+		n = maxBackwardRows
+	}
+	ok, err = source.FirstRows(r.ctx, spans[0].start, spans[0].end, n, p.backward, func(key string, data []byte) {
+		r.stored = append(r.stored, storedRow{key, data})
+	})
+	if err == nil && !ok {
+		err = ErrNeedsProgram
+	}
+	if p.backward {
+		slices.Reverse(r.stored)
+	}
+	return r.stored[min(int(skip), len(r.stored)):min(int(skip+count), len(r.stored))], err
+}
+
+// spans appends those of the range.
+func (p *rowPage) spans(r *rowRun, list []span) ([]span, error) {
+	for _, e := range p.values {
+		v, err := e(r)
+		if err != nil {
+			return nil, ErrNeedsProgram // which reports it only if there is a row
+		}
+		r.stack = append(r.stack, v)
+	}
+	defer func() { r.stack = r.stack[:0] }()
+	b := spanBuilder{keyRanges: &p.ranges, r: &r.run, located: list, known: r.stack}
+	b.addRow()
+	return b.finish()
+}
