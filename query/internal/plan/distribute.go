@@ -61,7 +61,10 @@ func (r *Gather) Outputs() []ID { return r.Input.Outputs() }
 func (r *Gather) Inputs() []Rel { return append([]Rel{r.Input}, r.Sent...) }
 
 func (r *Gather) explainLine() string {
-	text := fmt.Sprintf("gather from %d buckets", r.Group.Buckets)
+	text := "gather"
+	if r.Group.Buckets > 1 {
+		text += fmt.Sprintf(" from %d buckets", r.Group.Buckets)
+	}
 	if r.Order != nil {
 		text += " in order of " + formatKeys(r.Order)
 	}
