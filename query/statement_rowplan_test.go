@@ -131,6 +131,32 @@ func TestCommitValidatesWhatWasRead(t *testing.T) {
 	})
 }
 
+// A page conflicts with writes up to its last row, and with no later ones. It goes on where a shard ends.
+func TestPageValidatesItsRows(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 1, 0)
+		s, other := w.engines[0].Session(), w.engines[0].Session()
+		defer s.Close(t.Context())
+		defer other.Close(t.Context())
+		runEach(t, s, "create table t (id int primary key, n int)", "insert into t select 2 * g, 0 from generate_series(1, 2000) g", "analyze")
+		for _, write := range []step{
+			{sql: "insert into t values (15, 0)"},
+			{sql: "update t set n = 1 where id = 8"},
+			{"update t set n = 1 where id = 14", []string{"!40001"}},
+			{"insert into t values (13, 0)", []string{"!40001"}},
+		} {
+			play(t, s, []step{{sql: "begin isolation level serializable"}, {"select id from t where id > 9 order by id limit 3", []string{"10", "12", "14"}}})
+			runEach(t, other, write.sql)
+			play(t, s, []step{{sql: "update t set n = n + 1 where id = 1000"}, {"commit", write.want}})
+		}
+		w.splitAnywhere(t, rand.New(rand.NewPCG(1, 1)), 10)
+		runEach(t, s, "set verify = on")
+		for from := 0; from < 4000; from += 100 {
+			runEach(t, s, fmt.Sprintf("select id from t where id > %d order by id limit 60", from))
+		}
+	})
+}
+
 // Writers under a schema lease do not validate the catalog. Yet without table locks they fail if a definition or the version of their
 // table changes on another node before they commit, and later ones work with the change.
 func TestLeasedWritersNoticeChanges(t *testing.T) {

@@ -28,6 +28,20 @@ func (t *Tx) LeadsKeys(first, last string) bool {
 //
 // keys may be nil. Otherwise it lists, in order, all keys in the spans that can have a value, which lets the row cache answer.
 func (t *Tx) ScanLocal(ctx context.Context, spans []meta.Span, keys []string, limit int) (rows []Row, ok bool, err error) {
+	return t.scanLocally(ctx, spans, keys, localRows{limit: limit})
+}
+
+// ScanLocalHead is ScanLocal for the first n rows of one span, which may have more. It reads no further, and so gives up if the
+// transaction has written in the span.
+func (t *Tx) ScanLocalHead(ctx context.Context, span meta.Span, n int) (rows []Row, ok bool, err error) {
+	if n <= 0 || t.Wrote(span.Start, span.End) {
+		return nil, false, nil
+	}
+	return t.scanLocally(ctx, []meta.Span{span}, nil, localRows{limit: n, isHead: true})
+}
+
+// scanLocally implements both. want is empty but for its options. For a head it shortens the span to what it has read.
+func (t *Tx) scanLocally(ctx context.Context, spans []meta.Span, keys []string, want localRows) (rows []Row, ok bool, err error) {
 	if err := t.checkOpen("scan"); err != nil || len(spans) == 0 || t.readsFollowers {
 		return nil, false, err
 	}
@@ -41,7 +55,7 @@ func (t *Tx) ScanLocal(ctx context.Context, spans []meta.Span, keys []string, li
 	if err := t.observeKeys(ctx, spans[0].Start); err != nil {
 		return nil, false, err
 	}
-	if rows, ok = s.scanSpans(ctx, &readView{txn: t.id.Key, at: t.at, horizon: t.horizon}, spans, keys, limit); !ok {
+	if rows, ok = s.scanSpans(ctx, &readView{txn: t.id.Key, at: t.at, horizon: t.horizon}, spans, keys, want); !ok {
 		return nil, false, nil
 	}
 	t.addSpans(spans)
@@ -60,14 +74,14 @@ func inSpans(spans []meta.Span, key string) bool {
 }
 
 // scanSpans implements ScanLocal. It leaves errors to the routed request that follows when ok is false.
-func (s *leaseholder) scanSpans(ctx context.Context, l *readView, spans []meta.Span, keys []string, limit int) (rows []Row, ok bool) {
+func (s *leaseholder) scanSpans(ctx context.Context, l *readView, spans []meta.Span, keys []string, want localRows) (rows []Row, ok bool) {
 	var few [fewLatches]latch.Want
 	guard, err := s.latches.Acquire(ctx, wantReads(few[:0], spans))
 	if err != nil {
 		return nil, false
 	}
 	if !slices.ContainsFunc(spans, s.hasOpenWrites) {
-		rows, ok = s.readSpans(l, spans, keys, limit)
+		rows, ok = s.readSpans(l, spans, keys, want)
 	}
 	guard.Release()
 	return rows, ok && s.confirmLease(ctx) == nil
@@ -87,10 +101,10 @@ func (s *leaseholder) hasOpenWrites(sp meta.Span) (some bool) {
 }
 
 // readSpans returns the rows of spans, and records the reads in the timestamp cache. The caller has latches on them.
-func (s *leaseholder) readSpans(l *readView, spans []meta.Span, keys []string, limit int) (rows []Row, ok bool) {
-	found := localRows{limit: limit}
+func (s *leaseholder) readSpans(l *readView, spans []meta.Span, keys []string, want localRows) (rows []Row, ok bool) {
+	found := want
 	if !s.readCached(l, spans, keys, &found) {
-		found = localRows{limit: limit}
+		found = want
 		r, err := s.readerAs(l.txn, l.at)
 		if err != nil {
 			return nil, false
@@ -102,6 +116,9 @@ func (s *leaseholder) readSpans(l *readView, spans []meta.Span, keys []string, l
 		if keys == nil && len(found.rows) == 0 && s.store.LearnEmpty(spans) != nil {
 			return nil, false
 		}
+	}
+	if found.hasHead() {
+		spans[0].End = found.rows[len(found.rows)-1].Key + "\x00"
 	}
 	for _, sp := range spans {
 		s.noteRead(sp, l.at, l.txn)
@@ -146,9 +163,12 @@ type localRows struct {
 	values      []byte // shared by several rows
 	limit, size int
 	full        bool // a row was left out
+	isHead      bool // the rows after the first limit are not wanted
 }
 
-// add adds a copy of a row, and returns false if there is no room for it.
+func (f *localRows) hasHead() bool { return f.isHead && len(f.rows) == f.limit }
+
+// add adds a copy of a row, and returns false if there is no room for it, or the head is complete.
 func (f *localRows) add(key string, v *mvcc.Version) bool {
 	n := len(v.Value)
 	f.size += n
@@ -160,6 +180,9 @@ func (f *localRows) add(key string, v *mvcc.Version) bool {
 	}
 	f.values = append(f.values, v.Value...)
 	end := len(f.values)
+	if f.isHead && f.rows == nil {
+		f.rows = make([]Row, 0, f.limit)
+	}
 	f.rows = appendFew(f.rows, Row{Key: key, Value: f.values[end-n : end : end], TS: v.TS})
-	return true
+	return !f.hasHead()
 }

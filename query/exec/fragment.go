@@ -289,7 +289,7 @@ func (s *Server) run(ctx context.Context, rows Source, q *request) (out []byte, 
 
 // recoverTo turns a panic into an error. It must be deferred.
 func (s *Server) recoverTo(err *error, q *request) {
-	if d := recover(); d != nil { //nolint:revive // it is the deferred function
+	if d := recover(); d != nil {
 		*err = s.defects.FromPanic(d, "fragment", q.name)
 	}
 }

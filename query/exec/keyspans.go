@@ -49,10 +49,9 @@ type spanBuilder struct {
 	r *run
 	// located are the spans whose bucket is known. everywhere are those of the first bucket that all others have too.
 	located, everywhere []span
-	row                 int           // of r.bounds
-	whole               span          // the table in the bucket of the last span
-	canceled            error         // of the context, if spans are missing because of it
-	known               []value.Value // the values of the ranges, unless they are in r.bounds
+	row                 int   // of r.bounds
+	whole               span  // the table in the bucket of the last span
+	canceled            error // of the context, if spans are missing because of it
 }
 
 // add adds the spans for some rows of a batch. It adds none if it returns an error.
@@ -90,9 +89,6 @@ func (b *spanBuilder) addAll() {
 }
 
 func (b *spanBuilder) valueOf(bound *plan.KeyBound) value.Value {
-	if len(b.known) > 0 {
-		return b.known[bound.N]
-	}
 	return b.r.bounds[bound.N].Value(b.row)
 }
 

@@ -45,8 +45,7 @@ type rowAssignment struct {
 type rowRun struct {
 	run
 	source  RowSource
-	pages   pageSource  // the same, once it has read a page
-	stored  []storedRow // of the page
+	page    *pageRun // nil unless the plan has a page
 	built   buildMeter
 	slots   []value.Value // the columns of the current row
 	stack   []value.Value // the arguments of the calls in progress
@@ -70,10 +69,7 @@ func (p *RowPlan) Run(ctx context.Context, in *Input, source RowSource) ([][]val
 	r.ownInput.Variables = in.Variables
 	defer p.recycle(r)
 	if p.page != nil {
-		if err := p.runPage(r); err != nil {
-			return nil, err
-		}
-		return r.results, ctx.Err()
+		return p.runPage(r)
 	}
 	for _, row := range p.values {
 		if err := p.runRow(r, row); err != nil {
@@ -93,7 +89,7 @@ func (p *RowPlan) runRow(r *rowRun, row []rowAssignment) error {
 			return err
 		}
 	}
-	out := make([]value.Value, len(p.results))
+	out := r.page.newRow(len(p.results))
 	for i, slot := range p.results {
 		out[i] = r.slots[slot]
 	}
@@ -117,9 +113,6 @@ func (r *rowRun) assign(list []rowAssignment) (err error) {
 func (p *RowPlan) recycle(r *rowRun) {
 	r.release()
 	clear(r.slots)
-	clear(r.values)
-	clear(r.stored)
-	r.pages, r.stored = nil, r.stored[:0]
 	clear(r.stack[:cap(r.stack)])
 	r.ownInput.Params, r.ownInput.Calls, r.ownInput.Variables = nil, nil, nil
 	r.ctx, r.poller, r.source, r.built, r.stack, r.results = nil, interrupt.Poller{}, nil, buildMeter{}, r.stack[:0], nil

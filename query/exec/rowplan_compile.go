@@ -11,18 +11,17 @@ const maxValuesRows = 16
 
 // A rowCompiler compiles a RowPlan. Its methods return false for what a RowPlan cannot do.
 type rowCompiler struct {
-	plan     *RowPlan
-	slotOf   map[plan.ID]int
-	sent     []plan.Rel   // the inputs of the Gather above
-	lookup   *plan.Lookup // whose right side is being compiled; may be nil
-	lazy     bool         // parameters come from Input.Variables
-	hasPages bool         // the plan has a plan.Pages
-	joined   bool         // an input of a join is being compiled, which must not add rows
+	plan   *RowPlan
+	slotOf map[plan.ID]int
+	sent   []plan.Rel   // the inputs of the Gather above
+	lookup *plan.Lookup // whose right side is being compiled; may be nil
+	lazy   bool         // parameters come from Input.Variables
+	joined bool         // an input of a join is being compiled, which must not add rows
 }
 
 // CompileRows compiles a plan to run one row at a time, or returns nil if it has another shape. result are the columns to return.
 func CompileRows(r plan.Rel, result []plan.ID) *RowPlan {
-	c := rowCompiler{plan: &RowPlan{values: [][]rowAssignment{nil}}, slotOf: map[plan.ID]int{}, hasPages: hasPages(r)}
+	c := rowCompiler{plan: &RowPlan{values: [][]rowAssignment{nil}}, slotOf: map[plan.ID]int{}}
 	need := needs{}
 	for _, id := range result {
 		need[id] = true
@@ -38,11 +37,6 @@ func CompileRows(r plan.Rel, result []plan.ID) *RowPlan {
 		c.plan.results = append(c.plan.results, slot)
 	}
 	return c.plan
-}
-
-func hasPages(r plan.Rel) bool {
-	_, ok := r.(*plan.Pages)
-	return ok || slices.ContainsFunc(r.Inputs(), hasPages)
 }
 
 // addSlots adds n consecutive slots, and returns the first.
@@ -153,10 +147,8 @@ func orNulls(steps []rowStep, from, to int) rowStep {
 
 // input is rel for the input of an operator that depends on the number of rows. paged says that it has the page, whose sort needs keys.
 func (c *rowCompiler) input(r plan.Rel, need needs, keys []plan.Key) (ok, paged bool) {
-	if len(keys) > 0 && c.hasPages {
-		for _, k := range keys {
-			need = need.with(k.Expr)
-		}
+	for _, k := range keys {
+		need = need.with(k.Expr)
 	}
 	before := c.plan.page
 	ok = c.rel(r, need)

@@ -103,7 +103,7 @@ func (f *rowFetch) fetch(r *rowRun) (bool, error) {
 
 // row reads a row. After a page it does so only on this node: a Program would fetch all rows in one round trip.
 func (r *rowRun) row(key string, used Projection) (data []byte, found bool, err error) {
-	if r.pages != nil && r.pages.IsRemote(key, key) {
+	if r.page != nil && r.page.source.IsRemote(key, key) {
 		return nil, false, ErrNeedsProgram
 	}
 	return r.source.Row(r.ctx, key, used)

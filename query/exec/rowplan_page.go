@@ -1,12 +1,14 @@
 package exec
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
 	"slices"
 	"sync/atomic"
 
+	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -38,6 +40,27 @@ type rowPage struct {
 	backward bool
 	// pause is how many runs give up at once, after one has wasted its time.
 	pause atomic.Int32
+}
+
+// A pageRun is the part of a rowRun for the page.
+type pageRun struct {
+	source pageSource
+	stored []storedRow
+	left   int           // rows that are yet to be handled
+	room   []value.Value // for their results
+}
+
+// newRow returns a result of n columns. p may be nil.
+func (p *pageRun) newRow(n int) []value.Value {
+	if p == nil || n == 0 {
+		return make([]value.Value, n)
+	}
+	if len(p.room) == 0 {
+		p.room = make([]value.Value, p.left*n)
+	}
+	row := p.room[:n:n]
+	p.room = p.room[n:]
+	return row
 }
 
 // A storedRow is a row or an index entry that is not decoded yet.
@@ -146,15 +169,25 @@ func (c *rowCompiler) checkOrder(keys []plan.Key) bool {
 	return true
 }
 
-// runPage runs the steps for the rows of the page.
-func (p *RowPlan) runPage(r *rowRun) (err error) {
-	if p.page.pause.Load() > 0 {
+// runPage is Run for a plan with a page.
+func (p *RowPlan) runPage(r *rowRun) ([][]value.Value, error) {
+	source, ok := r.source.(pageSource)
+	if p.page.pause.Load() > 0 || !ok {
 		p.page.pause.Add(-1)
-		return ErrNeedsProgram
+		return nil, ErrNeedsProgram
 	}
+	if r.page == nil {
+		r.page = new(pageRun)
+	}
+	r.page.source = source
+	defer func() {
+		clear(r.page.stored)
+		*r.page = pageRun{stored: r.page.stored[:0]}
+	}()
 	rows, err := p.page.read(r)
 	r.results = make([][]value.Value, 0, len(rows))
 	for i := 0; err == nil && i < len(rows); i++ {
+		r.page.left = len(rows) - i
 		if err = p.page.decode(r, rows[i].key, rows[i].data); err == nil {
 			err = p.runRow(r, nil)
 		}
@@ -162,14 +195,16 @@ func (p *RowPlan) runPage(r *rowRun) (err error) {
 	if errors.Is(err, ErrNeedsProgram) {
 		p.page.pause.Store(prefetchPause)
 	}
-	return err
+	if err != nil {
+		return nil, err
+	}
+	return r.results, r.ctx.Err()
 }
 
 // read returns the rows of the page in its order.
 func (p *rowPage) read(r *rowRun) ([]storedRow, error) {
-	source, ok := r.source.(pageSource)
 	skip, count, err := p.bounds(r)
-	if !ok || err != nil || count == 0 || skip+count > maxSinglePageRows {
+	if err != nil || count == 0 || skip+count > maxSinglePageRows {
 		return nil, ErrNeedsProgram
 	}
 	var buffer [1]span
@@ -177,36 +212,39 @@ func (p *rowPage) read(r *rowRun) ([]storedRow, error) {
 	if err != nil || len(spans) == 0 {
 		return nil, err
 	}
-	if len(spans) > 1 || source.IsRemote(spans[0].start, spans[0].end) {
+	if len(spans) > 1 {
 		return nil, ErrNeedsProgram
 	}
-	n := int(skip + count)
-	if r.pages = source; p.backward {
+	run, n := r.page, int(skip+count)
+	if p.backward {
 		n = maxBackwardRows
 	}
-	ok, err = source.FirstRows(r.ctx, spans[0].start, spans[0].end, n, p.backward, func(key string, data []byte) {
-		r.stored = append(r.stored, storedRow{key, data})
+	ok, err := run.source.FirstRows(r.ctx, spans[0].start, spans[0].end, n, p.backward, func(key string, data []byte) {
+		run.stored = append(run.stored, storedRow{key, data})
 	})
-	if err == nil && !ok {
-		err = ErrNeedsProgram
+	if err != nil || !ok {
+		return nil, cmp.Or(err, ErrNeedsProgram)
 	}
 	if p.backward {
-		slices.Reverse(r.stored)
+		slices.Reverse(run.stored)
 	}
-	return r.stored[min(int(skip), len(r.stored)):min(int(skip+count), len(r.stored))], err
+	return run.stored[min(int(skip), len(run.stored)):min(int(skip+count), len(run.stored))], nil
 }
 
 // spans appends those of the range.
 func (p *rowPage) spans(r *rowRun, list []span) ([]span, error) {
-	for _, e := range p.values {
+	for i, e := range p.values {
 		v, err := e(r)
 		if err != nil {
 			return nil, ErrNeedsProgram // which reports it only if there is a row
 		}
-		r.stack = append(r.stack, v)
+		if i == len(r.bounds) {
+			r.bounds = append(r.bounds, new(batch.Vector))
+		}
+		r.bounds[i].Reset(kindOf(p.ranges.Values[i].Type), 1)
+		r.bounds[i].Set(0, v)
 	}
-	defer func() { r.stack = r.stack[:0] }()
-	b := spanBuilder{keyRanges: &p.ranges, r: &r.run, located: list, known: r.stack}
+	b := spanBuilder{keyRanges: &p.ranges, r: &r.run, located: list}
 	b.addRow()
 	return b.finish()
 }

@@ -84,9 +84,9 @@ func (s *Transaction) FirstRows(ctx context.Context, start, end string, n int, a
 	if all {
 		rows, ok, err = s.Tx.ScanLocal(ctx, []meta.Span{{Start: start, End: end}}, nil, n)
 	} else {
-		var next string
-		rows, next, err = s.Tx.ScanPage(ctx, start, end, n)
-		ok = len(rows) == n || next == ""
+		_, shardEnd := s.FirstShards(start, end, 1, false)
+		rows, ok, err = s.Tx.ScanLocalHead(ctx, meta.Span{Start: start, End: shardEnd}, n)
+		ok = ok && (len(rows) == n || shardEnd == end)
 	}
 	for i := 0; ok && i < len(rows); i++ {
 		visit(rows[i].Key, rows[i].Value)
