@@ -102,6 +102,7 @@ func TestCopyInExtendedProtocol(t *testing.T) {
 		{[]messages{extended("copy (select $1) to stdout")}, "42P02, I"},
 		{[]messages{extended("copy (delete from t returning a) to stdout (format csv, force_quote (b))")}, "42P10, I"},
 		{[]messages{extended("copy (select a from t order by a) to stdout")}, "1\n, 2\n, COPY 2, I"},
+		{[]messages{extended("copy t to stdout")}, "1\n, 2\n, COPY 2, I"},
 		{[]messages{extended("copy (select 1) to stdout"), {&pgproto3.Execute{}}}, "1\n, COPY 1, 55000, I"},
 		{[]messages{extended("copy (select 'x') to stdout binary")}, binaryHeader + binaryRow + ", " + binaryTrailer + ", COPY 1, I"},
 		{[]messages{extended("copy (select 'x' where false) to stdout binary")}, binaryHeader + binaryTrailer + ", COPY 0, I"},
