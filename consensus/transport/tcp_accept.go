@@ -8,6 +8,8 @@ import (
 	"log/slog"
 	"net"
 	"time"
+
+	"github.com/phantomdb/phantomdb/consensus/internal/sockets"
 )
 
 // acceptLoop accepts connections until the listener is closed.
@@ -91,7 +93,7 @@ func (t *TCP) serveConn(raw net.Conn, p admission) {
 	if err := raw.SetDeadline(time.Now().Add(t.opts.DialTimeout)); err != nil {
 		return
 	}
-	c, h, err := t.serverHandshake(raw, p)
+	c, h, err := t.serverHandshake(sockets.Direct(raw), p)
 	if err == nil {
 		err = raw.SetDeadline(time.Time{})
 	}

@@ -55,7 +55,7 @@ func (t *TCP) connect(ctx context.Context, to NodeID, use purpose) (net.Conn, er
 		return nil, err
 	}
 	t.setDeadPeerTimeouts(t.log.With("to", uint64(to)), raw, use)
-	c, err := t.clientHandshake(ctx, raw, addr, hello{protocolVersion, use, t.opts.Cluster, t.id, to})
+	c, err := t.clientHandshake(ctx, sockets.Direct(raw), addr, hello{protocolVersion, use, t.opts.Cluster, t.id, to})
 	if err != nil {
 		raw.Close()
 		return nil, fmt.Errorf("%s: %w", addr, err)

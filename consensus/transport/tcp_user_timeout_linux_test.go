@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net"
 	"slices"
+	"syscall"
 	"testing"
 	"time"
 
@@ -33,7 +34,7 @@ func TestTCPDeadPeerTimeouts(t *testing.T) {
 		conns := slices.Collect(maps.Keys(n.conns))
 		n.connMu.Unlock()
 		for _, c := range conns {
-			raw, err := c.(*net.TCPConn).SyscallConn()
+			raw, err := c.(syscall.Conn).SyscallConn()
 			require.NoError(t, err)
 			require.NoError(t, raw.Control(func(fd uintptr) {
 				get := func(level, option int) int {

@@ -1,0 +1,100 @@
+//go:build !race
+
+package sockets
+
+import (
+	"io"
+	"net"
+	"os"
+	"sync"
+	"syscall"
+	"unsafe"
+)
+
+// Package net tells the scheduler about each read and write, although its sockets never block. In a process that was idle, that wakes the
+// runtime's monitor thread, which then polls until the process is idle again. For a single message this costs more than the system call.
+// The race detector needs package net's calls to know that a read follows its write.
+
+// A directConn reads and writes without telling the scheduler, unless it must wait.
+type directConn struct {
+	*net.TCPConn
+	raw         syscall.RawConn
+	read, write transfer
+}
+
+// A transfer is a Read or a Write in progress.
+type transfer struct {
+	mu    sync.Mutex                   // guards the other fields
+	step  func(fd uintptr) (done bool) // a method value, kept to allocate it once
+	data  []byte
+	n     int
+	errno syscall.Errno
+}
+
+// Direct returns a connection like c that costs less per message.
+func Direct(c net.Conn) net.Conn {
+	tcp, ok := c.(*net.TCPConn)
+	if !ok {
+		return c
+	}
+	raw, err := tcp.SyscallConn()
+	if err != nil {
+		return c
+	}
+	d := &directConn{TCPConn: tcp, raw: raw}
+	d.read.step, d.write.step = d.read.receive, d.write.send
+	return d
+}
+
+func (t *transfer) receive(fd uintptr) (done bool) {
+	n, _, errno := syscall.RawSyscall(syscall.SYS_READ, fd, uintptr(unsafe.Pointer(&t.data[0])), uintptr(len(t.data)))
+	t.n, t.errno = int(n), errno
+	return errno != syscall.EAGAIN
+}
+
+func (t *transfer) send(fd uintptr) (done bool) {
+	for t.errno = 0; t.n < len(t.data) && t.errno == 0; {
+		var n uintptr
+		if n, _, t.errno = syscall.RawSyscall(syscall.SYS_WRITE, fd, uintptr(unsafe.Pointer(&t.data[t.n])), uintptr(len(t.data)-t.n)); t.errno == 0 {
+			t.n += int(n)
+		}
+	}
+	return t.errno != syscall.EAGAIN
+}
+
+func (c *directConn) Read(b []byte) (int, error) {
+	if len(b) == 0 {
+		return 0, nil
+	}
+	t := &c.read
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.data = b
+	err := c.raw.Read(t.step)
+	switch t.data = nil; {
+	case err != nil:
+		return 0, err
+	case t.errno != 0:
+		return 0, c.failure("read", t.errno)
+	case t.n == 0:
+		return 0, io.EOF
+	}
+	return t.n, nil
+}
+
+func (c *directConn) Write(b []byte) (int, error) {
+	t := &c.write
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.data, t.n = b, 0
+	err := c.raw.Write(t.step)
+	if t.data = nil; err == nil && t.errno != 0 {
+		err = c.failure("write", t.errno)
+	}
+	return t.n, err
+}
+
+// failure returns the error that package net would.
+func (c *directConn) failure(op string, errno syscall.Errno) error {
+	return &net.OpError{Op: op, Net: "tcp", Source: c.LocalAddr(), Addr: c.RemoteAddr(), Err: os.NewSyscallError(op, errno)}
+}
