@@ -288,7 +288,7 @@ func (s *tcpStream) Abort() error {
 			c = secure.NetConn()
 		}
 		if tcp, ok := c.(interface{ SetLinger(seconds int) error }); ok {
-			tcp.SetLinger(0)
+			_ = tcp.SetLinger(0) // otherwise it closes in order
 		}
 		c.Close()
 		s.closeConn()
