@@ -72,7 +72,7 @@ func (c *Cache) TakeReserved(ctx context.Context, root *catalog.Root, q *catalog
 // Revocations returns a count for GiveBack.
 func (c *Cache) Revocations() uint64 { return c.revocations.Load() }
 
-// GiveBack returns consumed numbers that nobody has used, in their order, if the node has given out no later ones. revocations is the result
+// GiveBack returns consumed numbers that no statement has used, in their order, if the node has given out no later ones. revocations is the result
 // of Revocations before they were consumed.
 func (c *Cache) GiveBack(root *catalog.Root, q *catalog.Sequence, list []int64, revocations uint64) {
 	b := c.blockFor(root.SequenceKey(q))
