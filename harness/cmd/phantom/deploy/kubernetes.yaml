@@ -97,7 +97,7 @@ spec:
                     app: phantomdb
       containers:
         - name: phantomdb
-          image: ghcr.io/phantomdb/phantomdb:0.4.0
+          image: ghcr.io/phantomdb/phantomdb:0.5.0
           # An image of that name that was built from a clone is used too.
           imagePullPolicy: IfNotPresent
           args:
