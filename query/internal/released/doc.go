@@ -6,5 +6,5 @@
 // parts need no entry here. The files never change: each has the parts of the first release of its format. That
 // release adds the file, and from then on a new part needs a higher meta.Format:
 //
-//	go test ./query/exec -run TestWireFormat -describe ../internal/released/4.txt
+//	go test ./query/exec -run TestWireFormat -describe ../internal/released/5.txt
 package released
