@@ -94,6 +94,45 @@ func TestFewRowsAgreeWithNaiveExecutor(t *testing.T) {
 	}
 }
 
+// A range with few stored rows can have any number of rows that the transaction has written.
+func TestShortRangeHasAllOwnRows(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		s := boot(t, 1, 0).engines[0].Session()
+		defer s.Close(t.Context())
+		play(t, s, []step{
+			{sql: "create table item (list int, n int, tag int, primary key (list, n))"},
+			{sql: "create index on item (tag)"},
+			{sql: "create table copied (n int primary key)"},
+			{sql: "insert into item select 7, g, g from generate_series(61, 70) g"},
+			{sql: "insert into item select 8, g, g from generate_series(101, 900) g"},
+			{sql: "analyze"},
+		})
+		for sql, want := range map[string]int{
+			"select n from item where list = 7":                                70,
+			"select n from item where list = 7 and n + 0 = 66":                 1,
+			"select n from item where list = 7 for update nowait":              70,
+			"select n from item where list = 7 for update skip locked":         70,
+			"select n from item where list = 7 order by n % 9 offset 40":       30,
+			"select n from item where tag = 0":                                 45,
+			"insert into copied select n from item where list = 7 returning n": 70,
+		} {
+			play(t, s, []step{
+				{sql: "begin isolation level read committed"},
+				{sql: "insert into item select 7, g, g from generate_series(1, 60) g"},
+				{sql: "update item set tag = 0 where list = 8 and n <= 145"},
+			})
+			if got := len(run(t, s, sql).Rows); got != want {
+				t.Errorf("%s returns %d rows, expected %d", sql, got, want)
+			}
+			play(t, s, []step{
+				{sql: "merge into copied c using (select n from item where list = 7) i on c.n = -i.n when not matched then insert values (-i.n)"},
+				{"select count(*) from copied where n < 0", []string{"70"}},
+				{sql: "rollback"},
+			})
+		}
+	})
+}
+
 func TestRowPlanChecksLimitsOfEmptyRange(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		s := boot(t, 1, 0).engines[0].Session()

@@ -81,3 +81,23 @@ func TestLastRowsAreValidated(t *testing.T) {
 		})
 	}
 }
+
+// The limit of ScanLocal counts the transaction's own rows too. A scan that gives up is not validated.
+func TestScanLocalCountsOwnWrites(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		ctx := contextWithin(t, time.Minute)
+		tx, put := beginLocally(t, "a", "c", "m", "o")
+		defer tx.Rollback(ctx)
+		require.NoError(t, tx.Put("b", nil))
+		require.NoError(t, tx.Put("n", nil))
+		rows, ok, err := tx.ScanLocal(ctx, []meta.Span{{Start: "a", End: "g"}}, nil, 3)
+		require.NoError(t, err)
+		require.True(t, ok)
+		require.Len(t, rows, 3)
+		_, ok, err = tx.ScanLocal(ctx, []meta.Span{{Start: "m", End: "s"}}, nil, 2)
+		require.NoError(t, err)
+		require.False(t, ok)
+		put("p")
+		require.NoError(t, tx.Commit(ctx))
+	})
+}

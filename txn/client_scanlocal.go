@@ -24,7 +24,7 @@ func (t *Tx) LeadsKeys(first, last string) bool {
 
 // ScanLocal is Scan of several spans in one step. They must be bounded, sorted and disjoint. ok is false, and nothing has joined the
 // read set, unless one leaseholder on this node has all spans, no other transaction is committing there, and they have at most
-// limit small rows.
+// limit small rows, both with and without the transaction's own writes.
 //
 // keys may be nil. Otherwise it lists, in order, all keys in the spans that can have a value, which lets the row cache answer.
 func (t *Tx) ScanLocal(ctx context.Context, spans []meta.Span, keys []string, limit int) (rows []Row, ok bool, err error) {
@@ -69,12 +69,15 @@ func (t *Tx) scanLocally(ctx context.Context, spans []meta.Span, keys []string, 
 	if rows, ok = s.scanSpans(ctx, &readView{txn: t.id.Key, at: t.at, horizon: t.horizon}, spans, keys, want); !ok {
 		return nil, false, nil
 	}
-	t.addSpans(spans)
 	var own []*mvcc.Write
 	for i := 0; len(t.buffer.list) > 0 && i < len(spans); i++ {
 		own = t.buffer.appendWritesIn(own, &spans[i], 0)
 	}
 	rows = mergeWrites(rows, own)
+	if len(rows) > want.limit {
+		return nil, false, nil
+	}
+	t.addSpans(spans)
 	return rows, true, t.applyAdditions(rows)
 }
 

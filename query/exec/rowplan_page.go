@@ -80,7 +80,7 @@ func (p *RowPlan) BeginsWithPage() bool { return p.page != nil }
 // page compiles a limit over the pages of one range, all of whose rows pass its conditions.
 func (c *rowCompiler) page(l *plan.Limit, pages *plan.Pages, need needs) bool {
 	s, conds := pages.Scan, []*plan.Expr(nil)
-	if l.Count == nil || pages.Turned != nil || len(pages.Page.Given) > 0 {
+	if l.Count == nil || pages.Turned != nil || pages.Skips || len(pages.Page.Given) > 0 {
 		return false
 	}
 	if f, ok := pages.Page.Input.Inputs()[0].Inputs()[0].(*plan.Filter); ok { // below the page's own limit and sort
@@ -204,7 +204,7 @@ func (p *rowPage) read(r *rowRun) ([]storedRow, error) {
 			return nil, err
 		}
 	}
-	skip, count := int64(0), int64(maxRangeRows)
+	var skip, count int64
 	if !p.isWhole() {
 		var err error
 		if skip, count, err = p.bounds(r); err != nil || count == 0 || skip+count > maxSinglePageRows {
@@ -228,6 +228,9 @@ func (p *rowPage) read(r *rowRun) ([]storedRow, error) {
 	})
 	if err != nil || !ok {
 		return nil, cmp.Or(err, ErrNeedsProgram)
+	}
+	if p.isWhole() {
+		return run.stored, nil
 	}
 	if p.backward {
 		slices.Reverse(run.stored)
