@@ -93,7 +93,8 @@ func (st *statement) loadRows(ctx context.Context, tx *txn.Tx, c *binder.Change,
 	if st.load != nil {
 		return st.load(ctx, c.Table, changed)
 	}
-	if s.block.tx != nil || c.Old || c.Returned > 0 || c.Returns {
+	onlyInserts := !c.Old && c.Returned == 0 && !c.Returns && !s.mailbox.HasPending() // so nothing is left to commit after the load
+	if s.block.tx != nil || !onlyInserts {
 		return 0, nil
 	}
 	if load, err := s.canBulkLoad(ctx, c.Table); !load || err != nil {
@@ -102,7 +103,11 @@ func (st *statement) loadRows(ctx context.Context, tx *txn.Tx, c *binder.Change,
 	if err := s.needsOrigin(); err != nil { // a load commits by transactions of its own
 		return 0, err
 	}
-	return bulk.Insert(s.holding(ctx, tx), s.engine.runner, s.db.Database, st.sql, tx, c.Table, changed)
+	n, err := bulk.Insert(s.holding(ctx, tx), s.engine.runner, s.db.Database, st.sql, tx, c.Table, changed)
+	if err == nil {
+		s.undo.endRetries()
+	}
+	return n, err
 }
 
 // writeChange writes rows in the transaction, and enforces foreign keys. foreign may be nil.

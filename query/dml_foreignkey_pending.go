@@ -41,8 +41,11 @@ func (s *Session) constraintsStatement(ctx context.Context, st *statement, n *pg
 		return nil, nil
 	}
 	const command = "SET CONSTRAINTS"
-	if !s.block.isExplicit() {
+	if !s.isInBlock() {
 		return s.warn(sqlstate.New(sqlstate.NoActiveTransaction, "SET CONSTRAINTS can only be used in transaction blocks"), command)
+	}
+	if err := s.beginShared(ctx); err != nil {
+		return nil, err
 	}
 	modes := constraintModes{"": set.Deferred}
 	if len(set.Constraints) > 0 {

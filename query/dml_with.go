@@ -63,7 +63,8 @@ func (st *statement) runWithCTEChanges(ctx context.Context, p *compiled) (*Resul
 		return nil, err
 	}
 	*clause = w.only(read)
-	r, err := w.outer.planAndRun(ctx, c.tx, c.began)
+	main := w.outer // the later parts need its arguments as they are
+	r, err := main.planAndRun(ctx, c.tx, c.began)
 	for i := len(w.with.Ctes) - 1; err == nil && i >= 0; i-- {
 		if c.queueStatementTriggers(); w.isWaiting(i) {
 			err = w.runParts(ctx, append(w.readBy(w.query(i), i), i))
@@ -157,6 +158,7 @@ func (w *withRun) runParts(ctx context.Context, positions []int) error {
 		}
 		r, err := part.planAndRun(ctx, st.command.tx, st.command.began)
 		if err == nil {
+			st.session.running.held.Release() // w.held counts the rows from here on
 			err = w.held.Resize(st.session.engine.runner.Memory, w.held.Bytes()+planFactor*rowsource.BoxedRowBytes(r.Rows))
 		}
 		if err != nil {

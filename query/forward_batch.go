@@ -197,9 +197,15 @@ func (s *Session) dryRun(ctx context.Context, step *workStep, runsReads bool) fo
 		st.scan = &step.prepared.scan
 	}
 	if s.begin(ctx, nil) == nil {
+		start := s.beginAttempt()
 		_, _ = s.run(ctx, st)
+		s.undoAttempt(ctx, &start)
+		s.endAttempt(ctx, &start)
+		s.endTransaction(ctx)
+		s.locks.ReleaseSpares(ctx)
+		s.calls.cache = nil
 	}
-	return s.finishProbe(ctx, nil)
+	return s.finishProbe(nil)
 }
 
 // A forwardedBatch has the results of statements that the session's caller is yet to run.

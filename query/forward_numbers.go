@@ -47,9 +47,6 @@ func countDraws(list []sequence.Draw) (n int) {
 // only after earlier ones have waited for locks.
 func (s *Session) drawUnderProbe(ctx context.Context, oid int64, q *catalog.Sequence, n int) (list []int64, err error) {
 	f := s.forwarding
-	if f.history == nil {
-		f.history = new(s.sequences.Clone())
-	}
 	if f.probe.IsDry() {
 		list = s.engine.sequences.Guess(s.db.Root(), q, sequence.DrawOf(f.drawn, oid).Count, n)
 	} else {

@@ -12,7 +12,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/forward"
-	"github.com/phantomdb/phantomdb/query/internal/monitor"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/query/internal/sequence"
 	"github.com/phantomdb/phantomdb/query/internal/settings"
@@ -21,7 +20,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
-// A statement outside a transaction block begins to run here, under a forward.Probe. If that stops it, the session undoes what it has
+// A statement outside a transaction block begins to run here, under a forward.Probe. If that stops it, runAttempts undoes what it has
 // done, and sends it to the leaseholder, where forward_guest.go runs it. If it has had no effect there, it runs here after all.
 
 // forwarding is a session's state as the origin of forwarded work.
@@ -32,11 +31,9 @@ type forwarding struct {
 	batch   *forwardedBatch // nil unless the next statements have run already
 
 	// The rest belongs to the statement that the probe watches.
-	settings settings.State    // at its start
-	history  *sequence.History // likewise; nil until it draws a number
-	drawn    []sequence.Draw
-	notices  []*sqlstate.Error // which the client must not get twice
-	commits  bool              // it may commit writes, and not only lock
+	drawn   []sequence.Draw
+	notices []*sqlstate.Error // which the client must not get twice
+	commits bool              // it may commit writes, and not only lock
 	// A dry run skips a statement that only reads, unless runsReads is set. skippedRead says that it has.
 	runsReads, skippedRead bool
 }
@@ -54,26 +51,27 @@ func (s *Session) mayLeave(changes bool) bool {
 		s.temporary.token == 0 && s.cursors.IsEmpty() && !s.locks.HoldsAny() && len(s.mailbox.Channels()) == 0
 }
 
-// runOrForward is run for a client's statement, which may run at another node.
-func (s *Session) runOrForward(ctx context.Context, st *statement, began time.Time) (*Result, error) {
+// runUnderProbe is run for a client's statement, which may run at another node.
+func (s *Session) runUnderProbe(ctx context.Context, st *statement, began time.Time) (*Result, error) {
 	if !s.startsWork() || st.consumer != takesAll {
 		return s.run(ctx, st)
 	}
-	sql, f := st.sql, s.startProbe(began, false)
+	s.startProbe(began, false)
 	r, err := s.run(ctx, st)
-	target := s.finishProbe(ctx, r)
-	if target.Verdict != forward.Leave {
-		return r, err
-	}
+	s.finishProbe(r)
+	return r, err
+}
+
+// runAtLeaseholder forwards a statement that the probe has stopped. It returns no result and no error if that has had no effect.
+func (st *statement) runAtLeaseholder(ctx context.Context) (r *Result, err error) {
+	s, f := st.session, st.session.forwarding
+	target := s.finishProbe(nil)
 	target.OnlyLocks = !f.commits
-	*st = statement{session: s, sql: sql, args: st.args, scan: st.scan, preparedStmt: st.preparedStmt}
-	reply := s.sendWork(ctx, target, []forward.Step{st.preparedStmt.asStep(sql, st.args)}, f.drawn, nil)
-	switch {
-	case reply == nil && ctx.Err() != nil:
-		return nil, s.asSQL(context.Cause(ctx))
-	case reply == nil:
-		return s.run(ctx, st)
-	case reply.Err == nil:
+	reply := s.sendWork(ctx, target, []forward.Step{st.preparedStmt.asStep(st.sql, st.args)}, f.drawn, nil)
+	if reply == nil {
+		return nil, context.Cause(ctx)
+	}
+	if reply.Err == nil {
 		r = s.forwardedResult(&reply.Results[0], st.preparedStmt)
 		meter := cluster.MeterOf(ctx)
 		meter.Add(meter.Cost(), reply.Results[0].Cost)
@@ -85,7 +83,7 @@ func (s *Session) runOrForward(ctx context.Context, st *statement, began time.Ti
 func (s *Session) startProbe(now time.Time, dry bool) *forwarding {
 	f := s.ownForwarding()
 	f.probe.Start(now, dry)
-	f.settings, f.drawn, f.skippedRead, f.commits = s.settings, f.drawn[:0], false, false
+	f.drawn, f.skippedRead, f.commits = f.drawn[:0], false, false
 	return f
 }
 
@@ -107,23 +105,16 @@ func (s *Session) hintScope() uint64 {
 	return scope + xxhash.Sum64String(now[settings.SearchPath]) + 3*xxhash.Sum64String(now[settings.Role])
 }
 
-// finishProbe ends the watch of a statement with the result r, which may be nil. If the probe has stopped it, or it was a dry run, the
-// session is afterwards as it was before.
-func (s *Session) finishProbe(ctx context.Context, r *Result) forward.Target {
+// finishProbe ends the watch of a statement with the result r, which may be nil. It may be called again.
+func (s *Session) finishProbe(r *Result) forward.Target {
 	f := s.forwarding
 	if f.probe.Err() != nil || f.probe.IsDry() {
-		s.endTransaction(ctx)
-		s.running.discardResult()
-		s.settings, s.observed.changes, s.calls.cache, s.running.lockedKeys = f.settings, monitor.PendingChanges{}, nil, nil
-		if f.history != nil {
-			s.sequences = *f.history
-		}
 		s.engine.runner.Node.CountAbort()
 	} else {
 		s.engine.sequences.WriteOff(&f.loan)
 		s.releaseNotices()
 	}
-	f.history, f.notices = nil, nil
+	f.notices = nil
 	return f.probe.Finish(f.probe.IsCounting() && r != nil && r.More == nil && forward.RowBytes(r.Rows) <= forward.MaxReplyBytes/4)
 }
 

@@ -59,7 +59,10 @@ func (c *command) runFunction(ctx context.Context, definition *catalog.Function,
 		return err
 	}
 	defer c.session.calls.pop()
-	return c.session.runInFunctionScope(ctx, definition, func(ctx context.Context) error { return p.Call(ctx, call, args, emit) })
+	if err := c.session.runInFunctionScope(ctx, definition, func(ctx context.Context) error { return p.Call(ctx, call, args, emit) }); err != nil {
+		return err
+	}
+	return c.session.injectedConflict()
 }
 
 // procedure returns a function, ready to run its SQL in the command's transaction.

@@ -10,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/txn"
 )
 
 // doStatement runs DO: in the open transaction block, or in one of its own, which it retries after a serialization failure. It returns
@@ -44,15 +45,13 @@ func (s *Session) doStatement(ctx context.Context, st *statement, n *pgquery.Nod
 		f.probe.Enter([]byte(code), false, true)
 		f.commits = true
 	}
-	r := &Result{Command: "DO"}
-	s.guest.noteResult(r)
-	run := func() error { return st.retryInBlock(ctx, func() error { return st.runDo(ctx, body) }) }
-	if s.block.tx != nil {
-		return r, run()
+	if s.block.tx == nil {
+		s.calls.mayCommit = true
+		defer func() { s.calls.mayCommit = false }()
 	}
-	s.calls.mayCommit = true
-	defer func() { s.calls.mayCommit = false }()
-	return r, st.inOwnBlock(ctx, run)
+	return st.runAttempts(ctx, retryLoop{scope: s.blockScope()}, func(*txn.Tx) (*Result, error) {
+		return &Result{Command: "DO"}, st.runDo(ctx, body)
+	})
 }
 
 // runDo runs the body of a DO block in the open transaction, like a volatile function.

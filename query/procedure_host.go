@@ -122,7 +122,8 @@ func (h callHost) Guard(ctx context.Context, fn func() error) (caught, err error
 		return nil, err
 	}
 	s.addSavepoint(blockSavepoint)
-	if caught = fn(); caught != nil {
+	caught = s.db.AsSQL(fn()) // without its code, WHEN OTHERS would catch a conflict
+	if caught != nil {
 		if err := s.stopError(); err != nil { // no handler may catch it
 			return nil, err
 		}
@@ -164,9 +165,14 @@ func (h volatileHost) Run(ctx context.Context, p *plexec.Plan, args []value.Valu
 	st.variables = variables
 	defer tx.WriteAs(tx.WriteAs(tx.NextCommand()))
 	return h.runNested(p.Text, func() (r *Result, err error) {
-		run := func() (*Result, error) { return st.runAtSnapshots(ctx, tx, h.c.began) }
-		if p.IsUtility {
-			run = func() (*Result, error) { return h.runUtility(ctx, p, args) }
+		run := func() (*Result, error) {
+			if p.IsUtility {
+				return h.runUtility(ctx, p, args)
+			}
+			if err := st.writeLoadsIfUsed(ctx); err != nil {
+				return nil, err
+			}
+			return st.runAttempts(ctx, retryLoop{scope: usedBlock, tx: tx}, func(*txn.Tx) (*Result, error) { return st.runAtSnapshot(ctx, tx, h.c.began) })
 		}
 		if !tx.PerStatement() {
 			return run()

@@ -38,7 +38,7 @@ type Session struct {
 	db     *database
 	end    func() // ends the client's connection; may be nil
 
-	// The parts keep their own state. Each one that depends on the transaction resets itself in endTransaction.
+	// The parts keep their own state. Each one that depends on the transaction resets itself in endTransaction. See also checkpoint.
 	block     transactionBlock
 	batch     batchState
 	settings  settings.State
@@ -55,6 +55,7 @@ type Session struct {
 	temporary temporarySchema
 
 	running  runningStatement
+	undo     undoLog
 	calls    callStack
 	memory   *sessionMemory // nil until the session first accounts for memory
 	grant    admission.Grant
@@ -65,6 +66,8 @@ type Session struct {
 	guest      *guestWork  // nil unless the session stands in for one of another node
 
 	nestedPlans *nestedPlans // nil unless an EXPLAIN collects them
+
+	injectConflict func() error // nil except in tests: see injectedConflict
 }
 
 // Close rolls back the open transaction block and closes all cursors. It ends the session's LISTENs, drops its temporary tables,

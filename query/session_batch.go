@@ -132,6 +132,10 @@ func (s *Session) EndImplicitBlock(ctx context.Context) error {
 	return err
 }
 
+// isInBlock reports whether a statement is in a transaction block, or one of several that share a transaction. Only then are LOCK TABLE
+// and SET CONSTRAINTS of use. The transaction may not have begun yet.
+func (s *Session) isInBlock() bool { return s.block.isExplicit() || s.batch == batchSeveral }
+
 // beginShared begins an implicit transaction block. It does nothing outside of BeginImplicitBlock, or if a
 // transaction is open.
 func (s *Session) beginShared(ctx context.Context) error {

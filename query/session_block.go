@@ -9,11 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/bulk"
-	"github.com/phantomdb/phantomdb/query/internal/catalogcache"
-	"github.com/phantomdb/phantomdb/query/internal/cursor"
-	"github.com/phantomdb/phantomdb/query/internal/notify"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
-	"github.com/phantomdb/phantomdb/query/internal/settings"
 	"github.com/phantomdb/phantomdb/query/internal/sqlerror"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
@@ -35,7 +31,7 @@ type blockState byte
 
 const (
 	blockIdle           blockState = iota
-	blockExplicit                  // after BEGIN, or opened for a single statement: see inOwnBlock
+	blockExplicit                  // after BEGIN, or opened for a single statement: see ownBlock
 	blockFailed                    // only a rollback can follow
 	blockImplicit                  // the statements of a batch share the transaction
 	blockImplicitFailed            // the end of the batch rolls it back
@@ -120,7 +116,7 @@ func (b *transactionBlock) isFailed() bool {
 	return b.state == blockFailed || b.state == blockImplicitFailed
 }
 
-// isExplicit reports whether statements that PostgreSQL allows only in a transaction block can run.
+// isExplicit reports whether the block is open and not implicit, as savepoints and AND CHAIN require.
 func (b *transactionBlock) isExplicit() bool { return b.tx != nil && !b.isImplicit() }
 
 // isLost reports whether the transaction block has failed without a savepoint to return to.
@@ -133,8 +129,7 @@ func (b *transactionBlock) note(w blockWork) { b.done |= w }
 
 func (b *transactionBlock) has(w blockWork) bool { return b.done&w != 0 }
 
-// start makes tx the transaction that underlies the block. A block that is already open keeps its state; the caller rolls back its old
-// transaction.
+// start makes tx the transaction that underlies the block. A block that is already open keeps its state.
 func (b *transactionBlock) start(tx *txn.Tx, mode transactionMode, now time.Time) {
 	if b.state == blockIdle {
 		b.handle(eventBegin)
@@ -179,29 +174,18 @@ func (b *transactionBlock) takeBack(loan blockLoan) {
 	}
 }
 
-// A savepoint holds the state of each part of a session that ROLLBACK TO restores.
+// A savepoint is a state to which ROLLBACK TO returns.
 type savepoint struct {
-	name     string
-	at       txn.Savepoint
-	mode     transactionMode // RELEASE restores it too
-	locks    txn.LockMark
-	advisory int
-	edits    catalogcache.Mark
-	roles    *catalog.Roles
-	deferred []*foreignKeyCheck
-	modes    constraintModes
-	settings settings.Mark
-	cursors  cursor.Mark
-	mailbox  notify.Mark
+	checkpoint
+	name  string
+	at    txn.Savepoint
+	locks txn.LockMark
 }
 
 // addSavepoint runs SAVEPOINT.
 func (s *Session) addSavepoint(name string) {
 	b := &s.block
-	b.savepoints = append(b.savepoints, savepoint{
-		name: name, at: b.tx.Savepoint(), locks: b.tx.MarkLocks(), advisory: s.locks.Mark(), edits: s.overlay.Mark(), mode: b.mode, roles: b.ownRoles,
-		deferred: slices.Clip(b.deferred), modes: b.constraintModes, settings: s.settings.Mark(), cursors: s.cursors.Mark(), mailbox: s.mailbox.Mark(),
-	})
+	b.savepoints = append(b.savepoints, savepoint{s.checkpoint(), name, b.tx.Savepoint(), b.tx.MarkLocks()})
 }
 
 // findSavepoint returns the position of the latest savepoint with a name, and restores the transaction's mode at that time.
@@ -236,18 +220,12 @@ func (s *Session) rollbackToSavepoint(ctx context.Context, name string) error {
 	if err := s.undoWrites(ctx, p); err != nil { // the transaction was aborted meanwhile
 		return sqlerror.SavepointLost(err)
 	}
-	if s.overlay.IsEditing() {
-		s.overlay.Restore(p.edits)
-		s.calls.definitions++
-	}
-	b.ownRoles, b.deferred, b.constraintModes, b.savepoints = p.roles, p.deferred, p.modes, b.savepoints[:i+1]
+	s.rollbackTo(&p.checkpoint)
+	b.savepoints = b.savepoints[:i+1]
 	b.handle(eventRecover)
-	s.settings.RollbackTo(p.settings)
-	s.cursors.RollbackTo(p.cursors)
-	if s.stopQueries(p.cursors); s.RolledBack != nil && name != blockSavepoint {
+	if s.RolledBack != nil && name != blockSavepoint {
 		s.RolledBack(int(p.cursors))
 	}
-	s.mailbox.RollbackTo(p.mailbox)
 	return nil
 }
 
@@ -280,8 +258,9 @@ func (s *Session) endTransaction(ctx context.Context) {
 
 // writeLoadsInBlock copies the rows of the transaction's unpublished bulk loads into the transaction. An error fails it.
 func (s *Session) writeLoadsInBlock(ctx context.Context) error {
-	if s.block.isFailed() {
+	if s.block.isFailed() || s.block.loads.IsEmpty() {
 		return nil
 	}
+	s.undo.endRetries() // a retry would drop these writes, which are those of earlier statements
 	return s.fail(s.block.loads.WriteIn(ctx, s.block.tx))
 }

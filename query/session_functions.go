@@ -8,7 +8,6 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/acl"
-	"github.com/phantomdb/phantomdb/query/internal/advisory"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -60,7 +59,7 @@ func (s *Session) callSession(ctx context.Context, f *function.Scalar, args [][]
 		}
 		list = append(list, v)
 	}
-	return list, nil
+	return list, s.injectedConflict()
 }
 
 // callForRow evaluates a session function for one row, other than nextval and those of sizes and advisory locks.
@@ -76,10 +75,12 @@ func (s *Session) callForRow(ctx context.Context, name string, args []value.Valu
 	case plan.TriggerDepth.Name:
 		return value.NewInt(value.Int4, int64(s.calls.triggerDepth)), nil
 	case function.Sleep:
+		s.completeUnlocks(ctx)
 		return sleep(ctx, args[0].Float())
 	case function.SetConfig:
 		return s.setConfig(ctx, args)
 	case function.CancelBackend, function.TerminateBackend:
+		s.undo.endRetries()
 		return s.engine.sessions.Signal(ctx, s.viewer(), name, uint32(int32(args[0].Int())), s.notice)
 	case function.ResetStatements, function.ResetStatistics:
 		return s.resetStatistics(ctx, name)
@@ -249,47 +250,4 @@ func (s *Session) sequenceFunction(ctx context.Context, name string, args []valu
 		return value.Value{}, nil
 	}
 	return long(last), nil
-}
-
-// advisoryFunction runs a function of the pg_advisory_lock family: depending on c, it acquires or releases the lock that args
-// identify, or it releases all session-level locks.
-func (s *Session) advisoryFunction(ctx context.Context, name string, c function.AdvisoryCall, args []value.Value) (value.Value, error) {
-	if !c.Block || name == function.AdvisoryUnlockAll { // the locks of a session are on its node
-		if err := s.needsOrigin(); err != nil {
-			return value.Value{}, err
-		}
-	}
-	if name == function.AdvisoryUnlockAll {
-		s.locks.UnlockAll(ctx)
-		return value.NewText(""), nil
-	}
-	numbers := make([]int64, len(args))
-	for i, v := range args {
-		numbers[i] = v.Int()
-	}
-	mode, scope := advisory.Exclusive, advisory.ForSession
-	if c.Shared {
-		mode = advisory.Shared
-	}
-	if c.Block {
-		scope = advisory.ForTransaction
-	}
-	lock := advisory.NameOf(s.sharedStateDatabase(), mode, numbers...)
-	if c.Unlock {
-		held := s.locks.Unlock(ctx, lock)
-		if !held {
-			s.notice(sqlstate.New(sqlstate.Warning, "you don't own a lock of type %s", mode.LockType()))
-		}
-		return value.NewBool(held), nil
-	}
-	if err := s.reachAdvisoryLock(lock.Key()); err != nil {
-		return value.Value{}, err
-	}
-	s.observed.activity.SetLockWait("advisory")
-	defer s.observed.activity.SetLockWait("")
-	granted, err := s.locks.Acquire(s.watched(ctx), lock, scope, !c.Try)
-	if err != nil || c.Try {
-		return value.NewBool(granted), err
-	}
-	return value.NewText(""), nil
 }

@@ -122,6 +122,9 @@ func (s *Session) settingStatement(ctx context.Context, _ *statement, n *pgquery
 			text, err = settings.Check(name, text, true)
 		}
 	}
+	if err == nil {
+		err = s.identity.RefuseRoleChange(name)
+	}
 	if err == nil && explicit && settings.IsRoleSetting(name) {
 		err = s.checkRoleSetting(ctx, name, text)
 	}

@@ -124,8 +124,12 @@ func (s *Session) begin(ctx context.Context, options []*pgquery.Node) error {
 	if err != nil {
 		return s.asSQL(err)
 	}
+	if replaced := s.block.tx; replaced != nil {
+		replaced.Rollback(ctx)
+		s.holder.End(ctx)
+		s.endEdits()
+	}
 	s.block.start(tx, transactionMode{options: options, isolation: isolation, readOnly: o.ReadOnly}, s.now())
-	s.endEdits() // of a transaction that this one replaces
 	s.settings.Begin()
 	return nil
 }
@@ -153,11 +157,12 @@ func (s *Session) promoteToBlock(options []*pgquery.Node) error {
 // restrictTransaction runs SET TRANSACTION after a query or a savepoint. Then it can only make the rest of the transaction block read-only.
 func (s *Session) restrictTransaction(options []*pgquery.Node) error {
 	o := txn.TxOptions{ReadOnly: s.isReadOnly()}
-	_, err := s.applyBeginOptions(&o, s.block.mode.isolation, options)
+	isolation, err := s.applyBeginOptions(&o, s.block.mode.isolation, options)
+	setsDeferrable := slices.ContainsFunc(options, func(n *pgquery.Node) bool { return n.GetDefElem().Defname == "transaction_deferrable" })
 	switch {
 	case err != nil:
 		return err
-	case slices.ContainsFunc(options, func(n *pgquery.Node) bool { return n.GetDefElem().Defname != "transaction_read_only" }):
+	case setsDeferrable || isolation != s.block.mode.isolation:
 		return sqlstate.New(sqlstate.ActiveTransaction, "SET TRANSACTION must be called before any query")
 	case s.isReadOnly() && !o.ReadOnly:
 		return sqlstate.New(sqlstate.ActiveTransaction, "transaction read-write mode must be set before any query")
@@ -174,6 +179,15 @@ func (s *Session) deferrable() string {
 		}
 	}
 	return s.Setting("default_transaction_deferrable")
+}
+
+// isReadCommitted reports whether the running statement has that isolation level for the client.
+func (s *Session) isReadCommitted(tx *txn.Tx) bool {
+	if s.block.state != blockIdle {
+		return tx.PerStatement()
+	}
+	o, _ := s.defaultTxOptions()
+	return o.Level == txn.ReadCommitted
 }
 
 // isReadOnly reports whether the next statement must not write.
@@ -212,6 +226,10 @@ func (s *Session) savepointStatement(ctx context.Context, kind pgquery.Transacti
 // the isolation level as a string.
 func (s *Session) txOptionsFor(list []*pgquery.Node) (o txn.TxOptions, isolation string, err error) {
 	o, isolation = s.defaultTxOptions()
+	if s.block.tx != nil { // the open block keeps the defaults of its start
+		o.ReadOnly, isolation = s.block.mode.readOnly, s.block.mode.isolation
+		s.setIsolation(&o, isolation)
+	}
 	if isolation, err = s.applyBeginOptions(&o, isolation, list); err != nil {
 		return o, "", err
 	}
@@ -358,12 +376,7 @@ func (s *Session) setTransaction(ctx context.Context, set *pgquery.VariableSetSt
 		case !s.block.isUnused():
 			return s.restrictTransaction(set.Args)
 		}
-		old := s.block.tx
-		if err := s.begin(ctx, slices.Concat(s.block.mode.options, set.Args)); err != nil {
-			return err
-		}
-		old.Rollback(ctx)
-		return nil
+		return s.begin(ctx, slices.Concat(s.block.mode.options, set.Args))
 	}
 	if _, _, err := s.txOptionsFor(set.Args); err != nil {
 		return err

@@ -43,7 +43,7 @@ type statement struct {
 	explained *explainOptions // options of EXPLAIN; nil for other statements
 	report    *exec.Report    // what operators did; may be nil
 
-	tries       int                // tries so far, outside a transaction block
+	tries       int                // its transactions that were aborted so far
 	plannedAt   hlc.Timestamp      // at which the schema of its plan is valid
 	changes     rowsource.Changes  // the rows that it locks while it reads them
 	locks       []plan.Lock        // likewise for SELECT ... FOR UPDATE

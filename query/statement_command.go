@@ -74,6 +74,9 @@ func (c *callStack) push() error {
 
 func (c *callStack) pop() { c.depth-- }
 
+// locks reports whether the statement changes or locks rows.
+func (c *compiled) locks() bool { return c.change != nil || len(c.query.Locks) > 0 }
+
 // runsOthers reports whether the statement needs a command. So does one whose RETURNING is a stage, which only a command runs.
 func (c *compiled) runsOthers() bool {
 	return c.query.bound.Procedures || c.query.bound.Changes || c.actionsFire || c.stages.returning != nil || c.updateStages.returning != nil

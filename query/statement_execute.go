@@ -73,7 +73,6 @@ func (st *statement) spoolReturned(r *Result) {
 	if !s.Streams || s.running.nested || st.explained != nil || st.isPart || !s.engine.runner.SupportsFormat(meta.FormatWideValues) {
 		return
 	}
-	s.running.closeUnread() // from an earlier try
 	r.returning = &rowsource.Collector{Runner: s.engine.runner, Held: &s.running.held, Overflow: &s.running.unread, MaxBytes: s.engine.resultBytes()}
 }
 
@@ -81,7 +80,6 @@ func (st *statement) spoolReturned(r *Result) {
 // fires the BEFORE STATEMENT triggers.
 func (st *statement) beginExecution(ctx context.Context, tx *txn.Tx, p *compiled) error {
 	c := p.change
-	st.session.running.held.Release() // the rows of an earlier try
 	if tx != nil && (c != nil && c.Old || c == nil && p.query.Hidden > 0) {
 		if err := st.session.checkLockMemory(tx); err != nil {
 			return err
@@ -89,7 +87,7 @@ func (st *statement) beginExecution(ctx context.Context, tx *txn.Tx, p *compiled
 	}
 	if c != nil && c.Old && c.Merges == nil {
 		// Outside a transaction block a conflict is rare, and a retry costs less than locks.
-		isOptimistic := st.session.block.tx == nil && st.tries <= 1 && !lockwait.HasTimeout(ctx)
+		isOptimistic := st.session.block.tx == nil && st.tries == 0 && !lockwait.HasTimeout(ctx)
 		st.changes = rowsource.Changes{Table: c.Table, Mode: rowwriter.RowMode(c), OnlyContended: isOptimistic}
 		if !isOptimistic && p.rejectsRows && tx.PerStatement() && tx.Format() >= meta.FormatLockModes {
 			st.changes.Tentative, st.changes.IsRange = new([]string), p.changesRange
@@ -212,9 +210,6 @@ func (st *statement) castArguments(types []value.Type, now value.Value) ([]value
 // runRowPlan runs a query one row at a time. Its few rows stay in memory.
 func (st *statement) runRowPlan(ctx context.Context, tx *txn.Tx, p *exec.RowPlan, params []value.Value, now value.Value) ([][]value.Value, error) {
 	s := st.session
-	if st.streams {
-		s.running.closeUnread() // from an earlier try
-	}
 	rows, err := st.evalRowPlan(ctx, rowsource.Transaction{Runner: s.engine.runner, Tx: tx, Before: st.readsBefore(), Changes: &st.changes, Locks: st.locks}, p, params, now)
 	if err != nil || !s.Streams {
 		return rows, err
@@ -265,7 +260,6 @@ func (st *statement) runProgram(ctx context.Context, tx *txn.Tx, q *plannedQuery
 	}
 	collector := rowsource.Collector{Runner: st.session.engine.runner, Each: st.eachRow}
 	if st.streams && !st.verify && q.Hidden == 0 {
-		st.session.running.closeUnread() // from an earlier try
 		collector.Overflow, collector.MaxBytes = &st.session.running.unread, st.session.engine.resultBytes()
 	}
 	admitter := exec.Admitter((*queryAdmitter)(st.session))
@@ -289,7 +283,6 @@ func (st *statement) runProgram(ctx context.Context, tx *txn.Tx, q *plannedQuery
 func (st *statement) changeOverflow() **exec.RowSpool {
 	switch {
 	case st.spool != nil:
-		st.spool.Close() // from an earlier try
 		return &st.spool.More
 	case st.spoolsUpsert:
 		return &st.session.running.upsertRows

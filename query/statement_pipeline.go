@@ -15,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/stats"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/parse"
+	"github.com/phantomdb/phantomdb/query/row"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -64,7 +65,7 @@ func (s *Session) runWithTimeout(ctx context.Context, st *statement) (*Result, e
 	return r, reported
 }
 
-// runObserved is runOrForward with the log of lock waits. The statement returns its grant of memory at its end.
+// runObserved is runUnderProbe with the log of lock waits. The statement returns its grant of memory at its end.
 func (s *Session) runObserved(ctx context.Context, st *statement, began time.Time) (*Result, error) {
 	if s.observed.depth == 0 {
 		if s.grant.IsUrgent = s.holdsLocks(); s.block.tx == nil {
@@ -73,7 +74,7 @@ func (s *Session) runObserved(ctx context.Context, st *statement, began time.Tim
 	}
 	waits := s.logLockWaits()
 	s.observed.depth++
-	r, err := s.runOrForward(ctx, st, began)
+	r, err := s.runUnderProbe(ctx, st, began)
 	if s.observed.depth--; s.observed.depth == 0 {
 		waits.Stop()
 		s.engine.admission.Shrink(&s.grant, 0)
@@ -101,8 +102,8 @@ func (s *Session) endStatement(ctx context.Context) {
 //  1. scanText finds the constants. The string without them is the key of the plan cache.
 //  2. parse builds the syntax tree, unless the cache has a plan. A utility statement (BEGIN, SET, CREATE, COPY) has no plan, and
 //     runs from its tree.
-//  3. runInTransaction provides the transaction, and repeats the next two steps after a conflict. Binding needs the transaction,
-//     because that determines the schema.
+//  3. runInTransaction chooses the transaction, and runAttempts repeats the next two steps after a conflict. Binding needs the
+//     transaction, because that determines the schema.
 //  4. buildPlan binds and optimizes, unless the cache has a plan for this schema.
 //  5. runPlan executes the plan with the statement's arguments.
 //
@@ -183,16 +184,16 @@ func (st *statement) parse(ctx context.Context) (*pgquery.Node, error) {
 	return syntax.ParseUntilCanceled(ctx, st.session.engine.runner, bare)
 }
 
-// runInTransaction runs a statement in the open transaction block, or in a transaction of its own, which it commits and retries after
-// a conflict. A statement that reads no table may run without a transaction.
+// runInTransaction runs a statement with a plan: in the open transaction block, or in a transaction of its own. A statement that reads
+// no table may run without a transaction.
 func (s *Session) runInTransaction(ctx context.Context, st *statement) (*Result, error) {
 	defer func() {
 		s.running.matched.Close()
-		s.running.matched = nil
+		s.running.matched, s.running.lockedKeys = nil, nil
 	}()
 	if p := st.planWithoutTables(); p != nil {
 		_ = st.showToProbe(p) // only fails in a dry run, which has a transaction
-		r, err := st.runPlan(ctx, nil, p, time.Now())
+		r, err := st.runAttempts(ctx, retryLoop{scope: noTransaction}, func(*txn.Tx) (*Result, error) { return st.runPlan(ctx, nil, p, time.Now()) })
 		return r, s.asSQL(err)
 	}
 	if err := st.enterGate(ctx); err != nil {
@@ -201,76 +202,79 @@ func (s *Session) runInTransaction(ctx context.Context, st *statement) (*Result,
 	if err := s.beginShared(ctx); err != nil {
 		return nil, err
 	}
+	scope := ownTransaction
 	if s.block.tx != nil {
-		if err := st.finishWriters(ctx); err != nil {
+		if err := cmp.Or(st.writeLoadsIfUsed(ctx), st.finishWriters(ctx)); err != nil {
 			return nil, err
 		}
-		s.running.lockedKeys = nil
-		var r *Result
-		err := st.retryInBlock(ctx, func() (err error) {
-			r, err = st.runInBlock(ctx)
-			return err
-		})
-		return r, s.fail(err)
+		scope = s.blockScope()
+	} else if s.temporary.token != 0 && !st.reads && hasOnCommitTables(s.latestSchema()) {
+		scope = ownBlock
 	}
-	if s.temporary.token != 0 && !st.reads && hasOnCommitTables(s.latestSchema()) {
-		return st.runInOwnBlock(ctx)
-	}
-	var r *Result
-	o := s.withForwarding(s.statementOptions())
-	if st.reads {
-		s.settings.Now().ApplyStaleness(&o)
-	}
-	err := s.engine.runner.Run(ctx, o, func(tx *txn.Tx) (err error) {
-		s.mailbox.Discard() // of an earlier try
-		if st.tries++; st.tries > maxSnapshotTries && !st.reads && s.isReadCommitted(tx) {
-			return errNeedsBlock
+	r, err := st.runAttempts(ctx, retryLoop{scope: scope}, func(tx *txn.Tx) (*Result, error) {
+		if s.block.tx != nil {
+			return st.runInBlock(ctx, tx)
 		}
-		if r, err = st.planAndRun(ctx, tx, s.now()); err == nil {
-			s.guest.noteResult(r)
-			return cmp.Or(s.stopError(), s.mailbox.Write(tx))
-		}
-		if err = cmp.Or(tx.AwaitDependencies(ctx), err); s.isReadCommitted(tx) {
-			return rowwriter.AwaitDuplicate(ctx, tx, err)
-		}
-		return err
+		return st.runWithoutBlock(ctx, tx)
 	})
-	if errors.Is(err, errNeedsBlock) || errors.Is(err, txn.ErrStatementStale) {
-		return st.runInOwnBlock(ctx)
-	}
-	if err != nil {
-		return nil, s.asSQL(err)
-	}
-	return r, nil
+	return r, s.fail(err)
 }
 
-// retryInBlock calls run in the open transaction. For the first statement of the transaction block it takes a new snapshot first, and
-// after a conflict it restarts the block and calls run again.
-func (st *statement) retryInBlock(ctx context.Context, run func() error) error {
-	first := st.session.block.isUnused()
-	if !st.session.block.has(ranStatement) {
-		if err := st.session.block.tx.RefreshSnapshot(ctx); err != nil { // the snapshot is not that of BEGIN, which may be long ago
-			return err
-		}
+// writeLoadsIfUsed writes the block's bulk loads if the statement may use a table. Inside an attempt that would end its retries.
+func (st *statement) writeLoadsIfUsed(ctx context.Context) error {
+	s := st.session
+	if s.block.loads.IsEmpty() {
+		return nil
 	}
-	st.session.block.note(ranStatement)
-	sent := st.session.mailbox.Mark()
-	err := run()
-	for first && err != nil && st.tries < maxBlockTries && st.session.restartBlock(ctx, err) {
-		st.tries++
-		countRetry(ctx)
-		st.session.mailbox.RollbackTo(sent)
-		err = run()
+	if p, _, err := st.compileAtSnapshot(ctx, s.block.tx); err == nil && len(p.tables) == 0 && !p.runsOthers() {
+		return nil
 	}
-	return err
+	return s.writeLoadsInBlock(ctx)
 }
 
-// runInBlock runs a statement in a transaction block. Before the client sees rows, the lack of rows, or an error, it waits until the
+// runWithoutBlock is an attempt in ownTransaction. Before the client sees an error, it waits until the commits that have caused it are
+// durable.
+func (st *statement) runWithoutBlock(ctx context.Context, tx *txn.Tx) (*Result, error) {
+	r, err := st.planAndRun(ctx, tx, st.session.now())
+	if err == nil {
+		return r, nil
+	}
+	err = cmp.Or(tx.AwaitDependencies(ctx), err)
+	if st.session.isReadCommitted(tx) {
+		err = rowwriter.AwaitDuplicate(ctx, tx, err)
+	}
+	return r, err
+}
+
+// runInBlock is an attempt in a transaction block. Before the client sees rows, the lack of rows, or an error, it waits until the
 // commits that these depend on are durable. So do cursors, whose rows are seen later.
-func (st *statement) runInBlock(ctx context.Context) (*Result, error) {
-	r, err := st.runAtSnapshots(ctx, st.session.block.tx, st.session.block.began)
+func (st *statement) runInBlock(ctx context.Context, tx *txn.Tx) (*Result, error) {
+	r, err := st.runAtSnapshot(ctx, tx, st.session.block.began)
+	if errors.Is(err, txn.ErrStatementStale) {
+		return r, err
+	}
 	if err != nil || len(r.Rows) > 0 || r.Changed == 0 {
-		err = cmp.Or(st.session.block.tx.AwaitDependencies(ctx), err)
+		err = cmp.Or(tx.AwaitDependencies(ctx), err)
+	}
+	return r, err
+}
+
+// runAtSnapshot is planAndRun, at READ COMMITTED from a new snapshot. It then returns txn.ErrStatementStale if a row or a table that the
+// statement has locked has changed since.
+func (st *statement) runAtSnapshot(ctx context.Context, tx *txn.Tx, began time.Time) (*Result, error) {
+	if !tx.PerStatement() {
+		return st.planAndRun(ctx, tx, began)
+	}
+	if err := tx.NextSnapshot(ctx); err != nil {
+		return nil, err
+	}
+	st.repeats = true
+	at := tx.At()
+	r, err := st.planAndRun(ctx, tx, began)
+	mayHaveMisread := (err == nil && st.reads) || errors.Is(err, row.ErrMalformed)
+	if mayHaveMisread && tx.At() != at && !st.session.db.IsUnchangedSince(tx, at) {
+		// It has waited for a lock, and the definition of the table may have changed meanwhile. A row may then have more columns.
+		err = txn.ErrStatementStale
 	}
 	return r, err
 }
@@ -341,7 +345,8 @@ func (st *statement) buildPlan(ctx context.Context, schema *catalog.Schema, lift
 	return c, nil
 }
 
-// runPlan executes plan p with the statement's arguments, or explains it for EXPLAIN. tx is nil if p reads no table.
+// runPlan executes plan p with the statement's arguments, or explains it for EXPLAIN. tx is nil if p reads no table. It leaves the
+// state of this execution in st.
 func (st *statement) runPlan(ctx context.Context, tx *txn.Tx, p *compiled, began time.Time) (r *Result, err error) {
 	if slices.Contains(p.facts, system.Databases) && st.session.engine.runner.SupportsDatabases(ctx) {
 		if _, err := st.session.engine.cluster.Directory(ctx); err != nil { // the statement can show the database list
@@ -358,8 +363,6 @@ func (st *statement) runPlan(ctx context.Context, tx *txn.Tx, p *compiled, began
 	if err != nil {
 		return nil, err
 	}
-	before := *st
-	defer func() { *st = before }() // the next try begins afresh
 	st.args, st.lifted, st.given = args, p.lifted, len(st.args)
 	now := value.NewTimestamp(began.UTC().UnixMicro())
 	if st.explained != nil {
@@ -378,57 +381,4 @@ func asTimeoutError(ctx context.Context, err error) error {
 		return sqlstate.New(sqlstate.QueryCanceled, "canceling statement due to statement timeout")
 	}
 	return err
-}
-
-// errNeedsBlock reports that a statement calls functions or triggers, which need a transaction block (see procedure_call.go), or is a
-// query that locks rows.
-var errNeedsBlock = errors.New("query: the statement needs a transaction block")
-
-// inOwnBlock calls run in a transaction block that it opens and commits. It retries after a retryable abort, up to
-// maxBlockTries times.
-func (st *statement) inOwnBlock(ctx context.Context, run func() error) error {
-	for {
-		if err := st.session.begin(ctx, nil); err != nil {
-			return err
-		}
-		err := run()
-		if err == nil {
-			err = st.session.commit(ctx)
-		}
-		var aborted *txn.AbortedError
-		retry := errors.As(err, &aborted) && aborted.Retry() && st.tries < maxBlockTries && ctx.Err() == nil
-		st.session.endTransaction(ctx)
-		if !retry {
-			return err
-		}
-		st.tries++
-		countRetry(ctx)
-	}
-}
-
-// runInOwnBlock runs a statement in a transaction block of its own, and commits it if the statement succeeds. Functions,
-// triggers, row locks of a query and ON COMMIT of temporary tables need a block.
-func (st *statement) runInOwnBlock(ctx context.Context) (r *Result, err error) {
-	err = st.inOwnBlock(ctx, func() error {
-		r, err = st.runInBlock(ctx)
-		st.session.guest.noteResult(r)
-		return err
-	})
-	return r, st.session.asSQL(err)
-}
-
-// maxBlockTries is the maximum number of attempts of the first statement in a transaction block.
-const maxBlockTries = 16
-
-// restartBlock replaces the open transaction by a new one if err is a retryable abort, and reports whether it has. The caller makes
-// sure that the client has seen no results.
-func (s *Session) restartBlock(ctx context.Context, err error) bool {
-	var aborted *txn.AbortedError
-	if !errors.As(err, &aborted) || !aborted.Retry() || ctx.Err() != nil {
-		return false
-	}
-	old := s.block.tx
-	err = s.begin(ctx, s.block.mode.options)
-	old.Rollback(ctx)
-	return err == nil
 }

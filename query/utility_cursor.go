@@ -18,9 +18,11 @@ func (s *Session) cursorStatement(ctx context.Context, st *statement, n *pgquery
 	case n.GetDeclareCursorStmt() != nil:
 		return &Result{Command: "DECLARE CURSOR"}, s.declare(ctx, st, n.GetDeclareCursorStmt())
 	case n.GetFetchStmt() != nil:
+		s.noteCursorUse(n.GetFetchStmt().Portalname)
 		return s.fetch(ctx, st.preparedStmt, n.GetFetchStmt())
 	case n.GetClosePortalStmt() != nil:
 		name := n.GetClosePortalStmt().Portalname
+		s.noteCursorUse(name)
 		if name == "" {
 			s.cursors.CloseAll()
 			return &Result{Command: "CLOSE CURSOR ALL"}, nil
@@ -28,6 +30,13 @@ func (s *Session) cursorStatement(ctx context.Context, st *statement, n *pgquery
 		return &Result{Command: "CLOSE CURSOR"}, s.cursors.Close(name)
 	}
 	return nil, nil
+}
+
+// noteCursorUse tells the running attempts that a function moves or closes a cursor, or all cursors if name is empty.
+func (s *Session) noteCursorUse(name string) {
+	if declared := s.cursors.DeclaredAt(name); declared != 0 {
+		s.undo.add(undoObject{cursor: declared}, undoEntry{})
+	}
 }
 
 // Cursor returns the columns of a cursor, and false if there is none with this name.

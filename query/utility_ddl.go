@@ -109,10 +109,8 @@ func (s *Session) roleStatement(ctx context.Context, st *statement, n *pgquery.N
 		return err
 	}
 	if s.block.tx != nil {
-		err = st.retryInBlock(ctx, func() error {
-			return s.repeatUntilLocked(ctx, func() error {
-				return cmp.Or(s.block.tx.NextSnapshot(ctx), s.block.tx.HoldReads(func() error { return run(s.block.tx) }))
-			})
+		err = ddlHost{st}.InTransaction(ctx, func() error {
+			return cmp.Or(s.block.tx.NextSnapshot(ctx), s.block.tx.HoldReads(func() error { return run(s.block.tx) }))
 		})
 		if err == nil {
 			s.block.ownRoles = next
@@ -156,11 +154,14 @@ type ddlHost struct{ st *statement }
 func (h ddlHost) Tx() *txn.Tx { return h.st.session.block.tx }
 
 func (h ddlHost) InTransaction(ctx context.Context, run func() error) error {
-	repeat := func() error { return h.st.session.repeatUntilLocked(ctx, run) }
-	if h.st.session.block.tx != nil {
-		return h.st.retryInBlock(ctx, repeat)
-	}
-	return h.st.inOwnBlock(ctx, repeat)
+	s := h.st.session
+	_, err := h.st.runAttempts(ctx, retryLoop{scope: s.blockScope(), isDDL: true}, func(tx *txn.Tx) (*Result, error) {
+		if err := run(); err != nil {
+			return nil, err
+		}
+		return nil, s.overlay.Lock(ctx, s.db.Database, s.tableLocks(tx))
+	})
+	return err
 }
 
 func (h ddlHost) SchemaFor(ctx context.Context, tx *txn.Tx) (*catalog.Schema, error) {
@@ -247,7 +248,11 @@ func (h ddlHost) FillView(ctx context.Context, view *catalog.Table, query string
 	return err
 }
 
-func (h ddlHost) KeepLoad(l *bulk.NewTableLoad) { h.st.session.block.loads.KeepNew(l) }
+func (h ddlHost) KeepLoad(l *bulk.NewTableLoad) {
+	s := h.st.session
+	s.block.loads.KeepNew(l)
+	s.undo.add(undoObject{newTable: true}, undoEntry{undo: s.block.loads.AbandonNew})
+}
 
 func (h ddlHost) DeleteAllRows(ctx context.Context, t *catalog.Table) error {
 	inner := &statement{session: h.st.session, sql: "delete from " + syntax.QuotedTable(t), scan: h.st.scan, trusted: true, truncates: true}

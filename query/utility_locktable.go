@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -48,20 +49,21 @@ func (s *Session) holding(ctx context.Context, tx *txn.Tx) context.Context {
 
 // lockTable runs LOCK TABLE, after it has written the transaction block's bulk loads.
 func (st *statement) lockTable(ctx context.Context, s *pgquery.LockStmt) (*Result, error) {
-	if !st.session.block.isExplicit() {
+	if !st.session.isInBlock() {
 		return nil, sqlstate.New(sqlstate.NoActiveTransaction, "LOCK TABLE can only be used in transaction blocks")
 	}
-	if err := st.session.writeLoadsInBlock(ctx); err != nil {
+	if err := cmp.Or(st.session.beginShared(ctx), st.session.writeLoadsInBlock(ctx)); err != nil {
 		return nil, err
 	}
-	return &Result{Command: "LOCK TABLE"}, st.retryInBlock(ctx, func() (err error) {
-		if st.session.block.tx.Format() < meta.FormatLockModes {
-			return st.lockTableParts(ctx, s)
+	return st.runAttempts(ctx, retryLoop{scope: st.session.blockScope()}, func(tx *txn.Tx) (r *Result, err error) {
+		r = &Result{Command: "LOCK TABLE"}
+		if tx.Format() < meta.FormatLockModes {
+			return r, st.lockTableParts(ctx, s)
 		}
 		for i := 0; err == nil && i < len(s.Relations); i++ {
 			err = st.lockRelation(ctx, s.Relations[i].GetRangeVar(), s)
 		}
-		return err
+		return r, err
 	})
 }
 

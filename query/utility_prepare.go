@@ -33,6 +33,7 @@ func (s *Session) StorePrepared(name string, p *Prepared) error {
 			return err
 		}
 	}
+	p.since = time.Now()
 	s.prepared.add(name, p)
 	return nil
 }
@@ -78,7 +79,6 @@ func (s *preparedStatements) add(name string, p *Prepared) {
 	if name != "" {
 		s.bytes += p.retainedBytes()
 	}
-	p.since = time.Now()
 	s.byName[name] = p
 }
 
@@ -90,6 +90,17 @@ func (s *preparedStatements) drop(name string) {
 }
 
 func (s *preparedStatements) dropAll() { *s = preparedStatements{} }
+
+// savePrepared lets the running attempt undo a PREPARE or DEALLOCATE of one of its functions.
+func (s *Session) savePrepared(name string) {
+	old := s.prepared.byName[name]
+	s.undo.add(undoObject{prepared: name}, undoEntry{undo: func(context.Context) {
+		s.prepared.drop(name)
+		if old != nil {
+			s.prepared.add(name, old)
+		}
+	}})
+}
 
 // runPreparedCommand runs PREPARE, EXECUTE and DEALLOCATE. It returns nil for other statements.
 func (s *Session) runPreparedCommand(ctx context.Context, st *statement, n *pgquery.Node) (*Result, error) {
@@ -120,10 +131,14 @@ func (s *Session) runPreparedCommand(ctx context.Context, st *statement, n *pgqu
 	case n.GetDeallocateStmt() != nil:
 		name := n.GetDeallocateStmt().Name
 		if name == "" {
+			for name := range s.prepared.byName {
+				s.savePrepared(name)
+			}
 			s.prepared.dropAll()
 			return &Result{Command: "DEALLOCATE ALL"}, nil
 		}
 		_, err := s.PreparedNamed(name)
+		s.savePrepared(name)
 		s.DropPrepared(name)
 		return &Result{Command: "DEALLOCATE"}, err
 	}
@@ -161,6 +176,7 @@ func (s *Session) runPrepare(ctx context.Context, sql string, x *pgquery.Prepare
 		return atOffset(err, sql, start)
 	}
 	p.shown = sql
+	s.savePrepared(x.Name)
 	return s.StorePrepared(x.Name, p)
 }
 
@@ -204,13 +220,11 @@ func (st *statement) inBlockForCalls(ctx context.Context, run func() error) erro
 	if err := s.beginShared(ctx); err != nil {
 		return err
 	}
-	switch {
-	case s.block.isFailed():
+	if s.block.isFailed() {
 		return errBlockFailed()
-	case s.block.tx != nil:
-		return s.asSQL(st.retryInBlock(ctx, run))
 	}
-	return s.asSQL(st.inOwnBlock(ctx, run))
+	_, err := st.runAttempts(ctx, retryLoop{scope: s.blockScope()}, func(*txn.Tx) (*Result, error) { return nil, run() })
+	return s.asSQL(err)
 }
 
 // checkDomains returns an error if the argument for a parameter that is declared as a domain violates its constraints.

@@ -291,35 +291,41 @@ func raise(at *atomic.Uint64, ts hlc.Timestamp) {
 // a new transaction of the same age, up to MaxTries times in all; fn must not keep results of an earlier call. Any other
 // error of fn rolls the transaction back and is returned.
 func (c *Client) Run(ctx context.Context, o TxOptions, fn func(*Tx) error) error {
-	var age hlc.Timestamp
-	for try := 1; ; try++ {
-		t, err := c.begin(ctx, o, age)
-		if err != nil {
-			return err
-		}
-		if err = t.runAndCommit(ctx, fn); err == nil {
+	t, err := c.Begin(ctx, o)
+	for try := 1; err == nil; try++ {
+		failure := t.runAndCommit(ctx, fn)
+		if failure == nil {
 			return nil
 		}
-		var aborted *AbortedError
-		if !errors.As(err, &aborted) || !aborted.Retry() || try >= c.o.MaxTries || ctx.Err() != nil || aborted.Reason == Expired && o.Since != 0 {
-			return err
-		}
-		age = t.id.Start
-		if aborted.Reason == Expired {
-			age = 0
-		}
-		if t.resolved != nil && len(t.buffer.list)+len(t.buffer.streamed) > maxPartWrites { // otherwise it would meet its own intents
-			select {
-			case <-t.resolved:
-			case <-ctx.Done():
-			}
-		}
-		if t.level == Strict && try >= strictWaitAfter && aborted.Reason == Conflict {
-			_ = c.p.awaitClock(ctx, min(t.horizon, t.at.Add(c.MaxUncertainty())))
-		}
-		cluster.MeterOf(ctx).Add(cluster.Cost{}, cluster.Cost{Retries: 1})
-		backoff(ctx, try)
+		t, err = t.Restart(ctx, o, failure, try)
 	}
+	return err
+}
+
+// Restart is the step of Run between two tries, for a caller with a loop of its own. It rolls back the transaction, which has failed
+// with cause, backs off, and begins one of the same age. try counts the failures from 1. It returns cause if Run would give up.
+func (t *Tx) Restart(ctx context.Context, o TxOptions, cause error, try int) (*Tx, error) {
+	t.Rollback(ctx)
+	c, age := t.c, t.id.Start
+	aborted, isAborted := errors.AsType[*AbortedError](cause)
+	switch {
+	case !isAborted || !aborted.Retry(), try >= c.o.MaxTries, ctx.Err() != nil, aborted.Reason == Expired && o.Since != 0:
+		return nil, cause
+	case aborted.Reason == Expired:
+		age = 0
+	}
+	if t.resolved != nil && len(t.buffer.list)+len(t.buffer.streamed) > maxPartWrites { // otherwise it would meet its own intents
+		select {
+		case <-t.resolved:
+		case <-ctx.Done():
+		}
+	}
+	if t.level == Strict && try >= strictWaitAfter && aborted.Reason == Conflict {
+		_ = c.p.awaitClock(ctx, min(t.horizon, t.at.Add(c.MaxUncertainty())))
+	}
+	cluster.MeterOf(ctx).Add(cluster.Cost{}, cluster.Cost{Retries: 1})
+	backoff(ctx, try)
+	return c.begin(ctx, o, age)
 }
 
 // strictWaitAfter is the number of tries after which a strict transaction waits until the node's

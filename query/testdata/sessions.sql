@@ -133,7 +133,7 @@ update told set a = 0 where false;
 rollback;
 begin;
 savepoint s;
-set transaction isolation level serializable;
+set transaction isolation level repeatable read;
 rollback;
 set default_transaction_read_only = on;
 delete from told;

@@ -65,6 +65,8 @@ const (
 type lockCount struct {
 	session, transaction int
 	temporary            bool // the lock guards the session's temporary tables, which it keeps until its end
+	spare                bool // a failed attempt has acquired it: see UndoForRetry
+	pins                 int  // see Save
 }
 
 // Acquire acquires a lock, or counts it again if the session holds it. It reports whether the lock was granted. With wait it blocks
@@ -83,6 +85,7 @@ func (l *Locks) Acquire(ctx context.Context, name Name, scope Scope, wait bool) 
 		n = new(lockCount)
 		l.held[name] = n
 	}
+	n.spare = false
 	if scope == ForTransaction {
 		n.transaction++
 		l.inTransaction = append(l.inTransaction, name)

@@ -19,6 +19,12 @@ type Pending struct {
 // KeepNew keeps the load of a table that the transaction has created. A transaction has at most one.
 func (p *Pending) KeepNew(l *NewTableLoad) { p.newTable = l }
 
+// AbandonNew undoes KeepNew, and removes the rows of the load unless they have become visible.
+func (p *Pending) AbandonNew(ctx context.Context) {
+	p.newTable.Abandon(ctx)
+	p.newTable = nil
+}
+
 // IsEmpty reports whether there are no loads that the transaction does not see.
 func (p *Pending) IsEmpty() bool { return len(p.list) == 0 }
 
@@ -78,8 +84,8 @@ func (p *Pending) WriteIn(ctx context.Context, tx *txn.Tx) error {
 
 // Abandon removes the rows of all loads that have not become visible. The transaction must have ended.
 func (p *Pending) Abandon(ctx context.Context) {
-	p.newTable.Abandon(ctx)
-	if p.newTable = nil; p.IsEmpty() {
+	p.AbandonNew(ctx)
+	if p.IsEmpty() {
 		return
 	}
 	var work sync.WaitGroup

@@ -19,15 +19,40 @@ import (
 type LockedRows struct {
 	locks []plan.Lock
 	keys  [][]value.Value // by row of the cursor: the hidden columns of its query
-	// rekeyed are the OIDs of the tables in which any row may have lost its key.
-	rekeyed map[uint32]bool
-	// lost are the single rows that may have lost their key, by rowKey. A join can return them again.
-	lost map[string]bool
+	// lost has the rows that may have lost their key. A join can return them again.
+	lost   map[lostRows]bool
+	losses []keyLoss // the same in their order, for rollbackTo
+}
+
+// lostRows are one row by its rowKey, or all rows of a table by its OID.
+type lostRows struct {
+	row   string
+	table uint32
+}
+
+type keyLoss struct {
+	rows lostRows
+	mark Mark
+}
+
+func (l *LockedRows) lose(rows lostRows, mark Mark) {
+	if !l.lost[rows] {
+		l.lost[rows] = true
+		l.losses = append(l.losses, keyLoss{rows, mark})
+	}
+}
+
+// rollbackTo forgets the key changes after a mark.
+func (l *LockedRows) rollbackTo(m Mark) {
+	for i := len(l.losses) - 1; i >= 0 && l.losses[i].mark > m; i-- {
+		delete(l.lost, l.losses[i].rows)
+		l.losses = l.losses[:i]
+	}
 }
 
 // Keep copies the hidden columns of the rows of a locking query.
 func (l *LockedRows) Keep(q *plan.Query, rows [][]value.Value) {
-	*l = LockedRows{locks: q.Locks, keys: make([][]value.Value, len(rows)), rekeyed: map[uint32]bool{}, lost: map[string]bool{}}
+	*l = LockedRows{locks: q.Locks, keys: make([][]value.Value, len(rows)), lost: map[lostRows]bool{}}
 	for i, r := range rows {
 		l.keys[i] = slices.Clone(r[len(r)-q.Hidden:])
 	}
@@ -72,7 +97,7 @@ func (s *Set) CurrentKey(name string, t *catalog.Table) ([]value.Value, error) {
 	case locks[0].Table.ID != t.ID, !slices.Equal(locks[0].Table.Key, t.Key): // ALTER TABLE has rewritten the rows
 		return nil, sqlstate.New(sqlstate.ObjectInUse, "table %q was altered or truncated after cursor %q was declared", t.Name, name).
 			With("", "Declare the cursor again.")
-	case c.Locked.rekeyed[oid], c.Locked.lost[c.Locked.rowKey(t, c.taken)]:
+	case c.Locked.lost[lostRows{table: oid}], c.Locked.lost[lostRows{row: c.Locked.rowKey(t, c.taken)}]:
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "WHERE CURRENT OF is not supported after rows of table %q were deleted or had their primary key changed", t.Name).
 			With("", "Identify the row by its primary key.")
 	}
@@ -97,9 +122,9 @@ func (s *Set) NoteKeyChanges(change *binder.Change) {
 		switch {
 		case c.Locked.locks == nil:
 		case name == change.Cursor:
-			c.Locked.lost[c.Locked.rowKey(t, c.taken)] = true
+			c.Locked.lose(lostRows{row: c.Locked.rowKey(t, c.taken)}, s.NextMark())
 		default:
-			c.Locked.rekeyed[tableOID(t)] = true
+			c.Locked.lose(lostRows{table: tableOID(t)}, s.NextMark())
 		}
 	}
 }

@@ -108,3 +108,11 @@ func (r *Rows) Close() {
 	r.Spool.Close()
 	r.taken = 0
 }
+
+// Reset is Close for rows whose query will run again. It does nothing on nil.
+func (r *Rows) Reset() {
+	if r != nil {
+		r.Close()
+		r.err, r.failed = nil, false
+	}
+}

@@ -136,9 +136,25 @@ func (s *Set) NextMark() Mark {
 	return s.last
 }
 
+// DeclaredAt returns the mark of the cursor with a name, or of the oldest cursor if name is empty. It is 0 if there is none.
+func (s *Set) DeclaredAt(name string) (m Mark) {
+	if c := s.byName[name]; c != nil {
+		return c.mark
+	}
+	for _, c := range s.byName {
+		if name == "" && (m == 0 || c.mark < m) {
+			m = c.mark
+		}
+	}
+	return m
+}
+
 // RollbackTo closes the cursors that were declared after a mark. Earlier ones keep their position, as in PostgreSQL.
 func (s *Set) RollbackTo(m Mark) {
 	s.closeIf(func(c *Cursor) bool { return c.mark > m })
+	for _, c := range s.byName {
+		c.Locked.rollbackTo(m)
+	}
 }
 
 // MemoryBytes returns the memory of all cursors' rows.

@@ -23,6 +23,8 @@ var (
 		"delete from @ where id = #",
 		"delete from parent where id = #",
 		"select n from @ where id = #[| and n = 0] for [key share|share|no key update|update][||| nowait| skip locked]",
+		"update @ set n = n + 1 where id + 0 = # returning n",
+		"select add_once(#)",
 	}
 	// These run only in transaction blocks: by design, outside one a query does not wait for DDL, nor the update of a unique column for KEY SHARE.
 	lockStatements = []string{
@@ -51,7 +53,20 @@ create table child (id int primary key, parent int references parent[| on delete
 create table loose (id int primary key, parent int, n int);
 insert into parent values (1, 1, 0), (2, 2, 0), (3, 3, 0);
 insert into child values (1, 1, 0), (2, 1, 0);
-insert into loose values (1, 2, 0), (2, 3, 0)`
+insert into loose values (1, 2, 0), (2, 3, 0);
+create table audit (what text);
+create or replace function add_once(target int) returns int language plpgsql as $$ begin
+	if current_setting('app.added', true) = 'yes' then return null; end if;
+	perform set_config('app.added', 'yes', true);
+	update loose set n = n + 1 where id + 0 = target returning n into target;
+	return target;
+end $$;
+create or replace function count_change() returns trigger language plpgsql as $$ begin
+	insert into audit values (set_config('app.changes', concat(current_setting('app.changes', true), tg_op), true));
+	return null;
+end $$;
+create trigger early before update or delete on [parent|loose] execute function count_change();
+create trigger late after [insert|update|delete] on loose for each row execute function count_change()`
 
 var placeholder = regexp.MustCompile(`#|@|\[[^\]]*\]`)
 
@@ -60,7 +75,7 @@ var exclusiveStatement = regexp.MustCompile(`^(alter table|truncate|lock table) 
 // excludesChecks reports whether a step conflicts with the table lock of a foreign key check.
 func excludesChecks(s *Step) bool { return exclusiveStatement.MatchString(s.SQL) }
 
-// Random returns two or three sessions at READ COMMITTED that change rows, lock and run DDL, and one order of their steps.
+// Random returns two or three sessions at READ COMMITTED that change rows, call functions, lock and run DDL, and one order of their steps.
 func Random(seed uint64) (*Spec, []*Step) {
 	r := rand.New(rand.NewPCG(seed, 65))
 	oneOf := func(list ...string) string { return list[r.IntN(len(list))] }

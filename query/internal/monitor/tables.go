@@ -25,7 +25,43 @@ func (c *Changes) add(o Changes, sign int64) {
 }
 
 // PendingChanges are the changes of a session's transaction. The zero value has none.
-type PendingChanges struct{ list []tableChanges }
+type PendingChanges struct {
+	list  []tableChanges
+	floor int // the entries before it belong to earlier marks, and do not change
+}
+
+// A ChangesMark is a state to which PendingChanges can be rolled back. Marks nest.
+type ChangesMark struct{ outerFloor int }
+
+// Mark begins counts that Rollback can discard. Release must follow.
+func (p *PendingChanges) Mark() ChangesMark {
+	m := ChangesMark{p.floor}
+	p.floor = len(p.list)
+	return m
+}
+
+// Rollback discards the counts since the innermost mark.
+func (p *PendingChanges) Rollback() { p.list = p.list[:p.floor] }
+
+// Release adds the counts since the innermost mark to those before it.
+func (p *PendingChanges) Release(m ChangesMark) {
+	inner := p.list[p.floor:]
+	p.list, p.floor = p.list[:p.floor], min(m.outerFloor, p.floor)
+	for _, c := range inner { // entry only overwrites those that were read
+		p.entry(c.oid).add(c.Changes, 1)
+	}
+}
+
+// entry returns the counts of a table since the innermost mark.
+func (p *PendingChanges) entry(oid uint32) *Changes {
+	for i := p.floor; i < len(p.list); i++ {
+		if p.list[i].oid == oid {
+			return &p.list[i].Changes
+		}
+	}
+	p.list = append(p.list, tableChanges{oid: oid})
+	return &p.list[len(p.list)-1].Changes
+}
 
 type tableChanges struct {
 	oid uint32
@@ -34,12 +70,7 @@ type tableChanges struct {
 
 // Add counts the rows that a statement has changed.
 func (p *PendingChanges) Add(t *catalog.Table, command string, rows int) {
-	oid := system.TableOID(t)
-	i := slices.IndexFunc(p.list, func(c tableChanges) bool { return c.oid == oid })
-	if i < 0 {
-		i, p.list = len(p.list), append(p.list, tableChanges{oid: oid})
-	}
-	switch c := &p.list[i]; command {
+	switch c := p.entry(system.TableOID(t)); command {
 	case "INSERT":
 		c.Inserted += int64(rows)
 	case "UPDATE":
@@ -133,7 +164,7 @@ func (c *DatabaseCounters) EndChanges(p *PendingChanges, committed bool) {
 		c.updated.Add(of.Updated)
 		c.deleted.Add(of.Deleted)
 	}
-	p.list = p.list[:0]
+	p.list, p.floor = p.list[:0], 0
 }
 
 // ScanCounter returns the counter of the scans of a table by the ID of an index, or SequentialScan.

@@ -36,10 +36,14 @@ func (m *Mailbox) RollbackTo(mark Mark) {
 	if o == nil {
 		return
 	}
+	if mark.changes == 0 && len(o.changes) > 0 && len(m.Channels()) == 0 { // a failed commit may have called PrepareToListen
+		m.queue.removeListener(&m.inbox)
+	}
 	for _, n := range o.list[mark.notifications:] {
 		delete(o.seen, n)
 		o.bytes -= n.memoryBytes()
 	}
+	o.key = "" // of a failed commit
 	o.list, o.changes = o.list[:mark.notifications], o.changes[:mark.changes]
 }
 
@@ -167,10 +171,8 @@ func (m *Mailbox) Finish(ctx context.Context, err error) error {
 // Discard discards the pending LISTEN, UNLISTEN and NOTIFY of a transaction. If that leaves the session without
 // channels, it also undoes the registration of PrepareToListen.
 func (m *Mailbox) Discard() {
-	entered := m.outbox != nil && len(m.outbox.changes) > 0
-	if m.outbox = nil; entered && len(m.Channels()) == 0 {
-		m.queue.removeListener(&m.inbox)
-	}
+	m.RollbackTo(Mark{})
+	m.outbox = nil
 }
 
 // changeChannels applies LISTEN and UNLISTEN, and unregisters a session that has no channels left.

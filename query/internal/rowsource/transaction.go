@@ -220,7 +220,6 @@ func (s Transaction) CollectRows(
 ) (rows [][]value.Value, err error) {
 	in := s.input(params, now, report)
 	if s.Spool != nil {
-		s.Spool.Close() // from an earlier try
 		return nil, program.RunAdmitted(ctx, &in, a, s.Spool.Add)
 	}
 	if a != nil {

@@ -27,6 +27,16 @@ func (r *Runner) Run(ctx context.Context, o txn.TxOptions, fn func(tx *txn.Tx) e
 	return r.Client.Run(ctx, o, fn)
 }
 
+// Begin begins a transaction. If there are no shards for the catalog yet, it first creates them.
+func (r *Runner) Begin(ctx context.Context, o txn.TxOptions) (*txn.Tx, error) {
+	if !r.hasCatalogShard.Load() {
+		if err := r.EnsureShards(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return r.Client.Begin(ctx, o)
+}
+
 // sessionKey is the key of a session's ID in the context of a statement.
 type sessionKey struct{}
 

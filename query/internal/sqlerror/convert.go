@@ -27,13 +27,13 @@ func FromIn(err error, schema *catalog.Schema) error {
 	if err == nil {
 		return nil
 	}
-	var known *sqlstate.Error
+	if known, ok := errors.AsType[*sqlstate.Error](err); ok {
+		return known
+	}
 	var aborted *txn.AbortedError
 	var unknown *txn.UnknownError
 	var missing *cluster.UnavailableError
 	switch {
-	case errors.As(err, &known):
-		return known
 	case errors.As(err, &unknown):
 		return sqlstate.Wrap(sqlstate.StatementUnknown, err, "the outcome of the transaction is unknown").
 			With("The node that commits it does not answer, and the other nodes cannot determine the outcome yet.", "Check whether its changes were applied before you retry it.")
