@@ -81,14 +81,14 @@ var (
 		"perform pg_advisory_unlock_all()",
 		"perform pg_notify('events', 'n#' || (select count(*) from notes))",
 		"execute '[listen|unlisten] channel#'",
-		"execute '[prepare p# as select 1|prepare p# as select 2|deallocate p#|deallocate all]'",
+		"execute 'prepare p# as select #'",
+		"execute 'deallocate [p1|p2|all]'",
 		"execute 'declare c# cursor [|with hold] for select 1'",
 		"set constraints all [immediate|deferred]",
 		"insert into child values (10 + (select count(*) from parent)); insert into parent values (10 + (select count(*) from parent))",
 		"perform note((currval('numbers') = (select n from drawn))::text); update drawn set n = nextval('numbers')",
 		"create temporary table scratch# (n int)",
 		"update parent set n = n + 1 where id = #",
-		"perform note(current_setting('[app.v1|app.v2|timezone]', true))",
 	}
 	// effectCallers are statements that cause such effects.
 	effectCallers = []string{
@@ -126,10 +126,11 @@ func randomEffects(random *rand.Rand, round uint64) (definitions, session []stri
 	effects := slices.Repeat(sessionEffects, 2)[round%uint64(len(sessionEffects)):][:2+random.IntN(3)]
 	for _, head := range []string{"effect1() returns int", "effect2() returns int", "on_change() returns trigger"} {
 		var body strings.Builder
+		body.WriteString(oneOf("[|perform note_state(); |perform note_state(); ]"))
 		for range 2 + random.IntN(4) {
 			effect := oneOf(effects...)
 			if mayFail := strings.HasPrefix(effect, "execute") || strings.HasPrefix(effect, "create"); mayFail || random.IntN(4) == 0 {
-				effect = "begin " + effect + "; exception when others then perform note(sqlstate); end"
+				effect = "begin " + effect + "; exception when syntax_error or feature_not_supported then raise; when others then perform note(sqlstate); end"
 			}
 			body.WriteString(effect + "; ")
 		}
@@ -164,7 +165,12 @@ func TestRandomRetries(t *testing.T) {
 			runEach(t, owner, "create table parent (id int primary key, n int default 0)", "create table watched (id int primary key, n int)",
 				"create table child (id int references parent deferrable initially deferred)", "create table notes (id int primary key, note text)",
 				"create table drawn (n bigint)", "create sequence numbers",
-				"create function note(text) returns void language sql as 'insert into notes select count(*), $1 from notes'")
+				"create function note(text) returns void language sql as 'insert into notes select count(*), $1 from notes'",
+				`create function note_state() returns void language plpgsql as $$ begin
+					insert into child values (0);
+					delete from child where id = 0;
+					perform note(concat_ws('/', current_setting('app.v1', true), current_setting('app.v2', true), current_setting('timezone')));
+				exception when foreign_key_violation then perform note('immediate'); end $$`)
 			for round := range rounds {
 				seed := harness.Seed() + round
 				random := rand.New(rand.NewPCG(seed, uint64(k)))
