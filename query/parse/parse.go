@@ -1,7 +1,6 @@
 package parse
 
 import (
-	"fmt"
 	"strings"
 	"unicode/utf8"
 
@@ -47,30 +46,4 @@ func Position(sql string, location int) int {
 		return 0
 	}
 	return utf8.RuneCountInString(sql[:location]) + 1
-}
-
-// Expression returns an expression as SQL.
-func Expression(n *pgquery.Node) (string, error) {
-	tree, err := grammar("select 1") // a valid tree, to insert the expression
-	if err == nil {
-		tree.Stmts[0].Stmt.GetSelectStmt().TargetList[0].GetResTarget().Val = n
-		var text string
-		if text, err = deparse(tree); err == nil {
-			return strings.TrimPrefix(text, "SELECT "), nil
-		}
-	}
-	return "", fmt.Errorf("parse: write an expression: %w", err)
-}
-
-// Statement returns a statement as SQL.
-func Statement(n *pgquery.Node) (string, error) {
-	tree, err := grammar("select 1") // which has the version that deparse wants
-	if err == nil {
-		tree.Stmts[0].Stmt = n
-		var text string
-		if text, err = deparse(tree); err == nil {
-			return text, nil
-		}
-	}
-	return "", fmt.Errorf("parse: write a statement: %w", err)
 }
