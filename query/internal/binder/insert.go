@@ -91,6 +91,9 @@ func (b *binder) bindInsert(s *pgquery.InsertStmt) (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
+	if values, ok := rel.(*plan.Values); ok && len(values.Rows) == 1 {
+		computeInColumnOrder(values, next)
+	}
 	if b.upserts {
 		return b.buildUpsert(t, rel, next, stmtScope, s)
 	}

@@ -127,6 +127,30 @@ func (b *binder) insertedRow(stmtScope *scope, t *catalog.Table, targets *insert
 	return next, err
 }
 
+// computeInColumnOrder moves the volatile expressions of a single row of VALUES into next, the new row. PostgreSQL computes them
+// together with the defaults, in the order of the table's columns, so that currval can read the row's own serial.
+func computeInColumnOrder(values *plan.Values, next []*plan.Expr) {
+	row := values.Rows[0]
+	first := slices.IndexFunc(row, plan.IsVolatile)
+	if first < 0 || (!slices.ContainsFunc(row[first+1:], plan.IsVolatile) && !slices.ContainsFunc(next, plan.IsVolatile)) {
+		return
+	}
+	uses := map[plan.ID]int{}
+	for _, e := range next {
+		e.ReferencedColumns(func(id plan.ID) { uses[id]++ })
+	}
+	moved := map[plan.ID]*plan.Expr{}
+	for i, e := range row {
+		if id := values.Columns[i]; uses[id] == 1 && plan.IsVolatile(e) {
+			moved[id] = e
+			row[i] = &plan.Expr{Op: plan.Constant, Type: e.Type}
+		}
+	}
+	for i, e := range next {
+		next[i] = plan.Substitute(e, moved)
+	}
+}
+
 // orNull returns e, or if that is nil the null of a column. An INSERT assigns parts to a null, not to the default.
 func orNull(e *plan.Expr, c *catalog.Column) *plan.Expr {
 	if e == nil {
