@@ -112,7 +112,8 @@ func (p *parser) exit(keyword string) *Exit {
 // returnStatement parses RETURN, RETURN NEXT or RETURN QUERY after RETURN.
 func (p *parser) returnStatement() Statement {
 	name := "RETURN"
-	if t := p.peek(); t.is("next", "query") && p.scope.Variable(t.text) == nil {
+	// A function that returns a set cannot return a variable, so there these words are always keywords.
+	if t := p.peek(); t.is("next", "query") && (p.Set || p.scope.Variable(t.text) == nil) {
 		if name += " " + strings.ToUpper(p.next().text); !p.Set {
 			p.fail(sqlstate.DatatypeMismatch, "cannot use %s in a non-SETOF function", name)
 		}
