@@ -100,6 +100,7 @@ func (b *binder) rowScope(t *catalog.Table) *scope {
 // checkCondition binds the condition of a CHECK constraint. It refuses subqueries, parameters and functions of the
 // session.
 func (b *binder) checkCondition(s *scope, n *pgquery.Node) (*plan.Expr, error) {
+	defer b.withoutParameters()()
 	e, err := b.condition(s, n, "CHECK")
 	switch {
 	case err != nil:

@@ -156,12 +156,11 @@ func (b *binder) addDomainConstraint(t *catalog.Type, con *pgquery.Constraint) e
 	default:
 		return sqlstate.New(sqlstate.SyntaxError, "only NOT NULL and CHECK constraints are possible for domains")
 	}
-	inner := &binder{ctx: b.ctx, schema: b.schema, sql: b.sql} // the default may call functions of the session
-	s, _ := inner.domainScope(d)
-	if _, err := inner.checkCondition(s, con.RawExpr); err != nil {
+	s, _ := b.domainScope(d)
+	if _, err := b.checkCondition(s, con.RawExpr); err != nil {
 		return err
 	}
-	text, err := inner.storedSQL(con.RawExpr)
+	text, err := b.storedSQL(con.RawExpr)
 	if err != nil {
 		return err
 	}

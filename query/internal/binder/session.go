@@ -31,6 +31,14 @@ func (b *binder) sessionValue(f system.Fact, at int) *plan.Expr {
 	return &plan.Expr{Op: plan.Param, Type: f.Type(), N: len(b.params), At: at}
 }
 
+// withoutParameters hides the parameters and facts that other parts of the statement have used, until restore is called. So an
+// expression that may have none is judged alone.
+func (b *binder) withoutParameters() (restore func()) {
+	params, facts, own := b.params, b.facts, b.ownParams
+	b.params, b.facts, b.ownParams = nil, nil, 0
+	return func() { b.params, b.facts, b.ownParams = params, facts, own }
+}
+
 // fromSession binds a system relation whose rows the session supplies.
 func (b *binder) fromSession(relation *system.Relation, r *pgquery.RangeVar) (plan.Rel, []*source, error) {
 	at := b.positionOf(r.Location)
