@@ -70,6 +70,7 @@ var queryTiers = [][]string{
 	{"_catalogedit", "_inverted", "_storedsql"},
 	// The catalog, the planner and the executor, which need no node.
 	{"catalog"},
+	{"_boundsql"},
 	{"mirror", "system"},
 	{"_plan"},
 	{"exec", "naive", "_binder"},

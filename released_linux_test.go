@@ -106,12 +106,16 @@ func (r release) runScript(t *testing.T, n *phantomdb.Node, name string) string 
 	return text
 }
 
+// asPostgreSQL corrects the keys of indexes that releases up to 0.4.0 showed with other parentheses than PostgreSQL.
+var asPostgreSQL = strings.NewReplacer("((twice(id, 0)))", "(twice(id, 0))", "((folded(a)))", "(folded(a))", "((((at).city)))", "(((at).city))",
+	"((label(id::numeric)))", "(label((id)::numeric))")
+
 // requireAnswers requires that the queries, and then the writes, have the results that the release has recorded.
 func (r release) requireAnswers(t *testing.T, n *phantomdb.Node) {
 	t.Helper()
 	recorded, err := os.ReadFile(r.file("answers.txt"))
 	require.NoError(t, err)
-	require.Equal(t, string(recorded), r.runScript(t, n, "queries.sql")+r.runScript(t, n, "writes.sql"))
+	require.Equal(t, asPostgreSQL.Replace(string(recorded)), r.runScript(t, n, "queries.sql")+r.runScript(t, n, "writes.sql"))
 }
 
 // Data directories and backups that a release wrote give the answers of that release, also to writes. A saga that the

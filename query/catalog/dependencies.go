@@ -215,7 +215,7 @@ func (c *collector) addWords(body string, path []string) {
 func (s *Schema) refreshDependencies(tx *txn.Tx, f *Function) (next *Schema, err error) {
 	next = s
 	mayCall := func(o *Function) bool { return storedsql.Mentions(o.Body, f.Name) }
-	isOverload := func(o *Function) bool { return o.Name == f.Name }
+	isOverload := func(o *Function) bool { return o.Name == f.Name || storedsql.IsOfExtension(f.Name) }
 	for t := range s.AllTables() {
 		d := t.Dependencies
 		if err != nil || d == nil || d.HasFunction(f) || !slices.ContainsFunc(d.Functions, mayCall) {

@@ -6,19 +6,18 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
-	"github.com/phantomdb/phantomdb/query/parse"
 )
 
 // Key returns the SQL of the expression as an element of CREATE INDEX: in parentheses, unless it is a function call.
 // pretty applies Pretty.
 func (e *Expression) Key(pretty bool) string {
 	text := storedsql.WithoutPins(e.Text)
-	open := strings.IndexByte(text, '(')
 	if pretty {
 		text = Pretty(text)
 	}
+	open := strings.IndexByte(text, '(')
 	isName := func(r rune) bool {
-		return r == '_' || r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9'
+		return r == '_' || r == '.' || r == '"' || r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9'
 	}
 	if open > 0 && strings.TrimFunc(text[:open], isName) == "" && isParenthesized(text[open:]) {
 		return text
@@ -27,17 +26,7 @@ func (e *Expression) Key(pretty bool) string {
 }
 
 // Pretty returns an expression without unnecessary parentheses, as psql displays it.
-func Pretty(text string) string {
-	list, err := parse.Parse("select " + text)
-	if err != nil {
-		return text
-	}
-	short, err := parse.Expression(list[0].Stmt.GetSelectStmt().TargetList[0].GetResTarget().Val)
-	if err != nil {
-		return text
-	}
-	return strings.ReplaceAll(short, "ANY(", "ANY (")
-}
+func Pretty(text string) string { return storedsql.Style{Pretty: true}.Reformat(text) }
 
 // isParenthesized reports whether the parenthesis at the start of a text is closed at its end.
 func isParenthesized(text string) bool {

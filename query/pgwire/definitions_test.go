@@ -29,11 +29,11 @@ func TestDefinitionsKeepTheirMeaning(t *testing.T) {
 		conditions[i] = fmt.Sprintf("add constraint c%d check (%s)", i, condition)
 	}
 	require.Equal(t, "ALTER TABLE, I", c.exchange(simple("alter table t "+strings.Join(conditions, ", "))))
-	tests := c.exchange(simple(`select string_agg(test, e'\n') from (
+	tests := c.exchange(simple(`select string_agg(test, ';') from (
 		select substr(pg_get_constraintdef(oid), 7) from pg_constraint where conrelid = 't'::regclass union all
 		select attname || ' = ' || pg_get_expr(adbin, adrelid) || '::' || format_type(atttypid, atttypmod)
 		from pg_attrdef join pg_attribute on (attrelid, attnum) = (adrelid, adnum)) x (test)`))
-	list := strings.Split(strings.TrimSuffix(tests, ", SELECT 1, I"), "\n")
+	list := strings.Split(strings.TrimSuffix(tests, ", SELECT 1, I"), ";")
 	require.Len(t, list, len(conditions)+14)
 	for _, test := range list {
 		require.Equal(t, "t, SELECT 1, I", c.exchange(simple("select "+test+" from t")), test)

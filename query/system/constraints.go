@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 )
 
 // A constraint is one of a table. A primary key or a unique constraint has an index of its own; a foreign key has that of
@@ -31,8 +32,7 @@ func (w *pgCatalog) constraintsOf(t *table) (list []*constraint) {
 	}
 	for i := range t.Checks {
 		c := &t.Checks[i]
-		_, columns := expressionDefinition(t.Table, c.Condition, true)
-		list = append(list, &constraint{oid: t.constraintOID(c.ID), name: c.Name, kind: "c", of: t, columns: columns, check: c})
+		list = append(list, &constraint{oid: t.constraintOID(c.ID), name: c.Name, kind: "c", of: t, columns: t.columnsIn(c.Condition), check: c})
 	}
 	for i := range t.ForeignKeys {
 		k := &t.ForeignKeys[i]
@@ -114,7 +114,7 @@ func fillConstraint(w *pgCatalog, add func(row)) {
 		}
 		if c.check != nil {
 			r["convalidated"] = !c.check.Unvalidated
-			r["conbin"], _ = expressionDefinition(c.of.Table, c.check.Condition, false)
+			r["conbin"] = string(w.conditionTree(c.of, catalog.CheckPart, c.check.Condition))
 		}
 		if k := c.foreign; k != nil {
 			r["confrelid"], r["confkey"], r["convalidated"] = c.to.oid, c.to.attnumArray(k.Referenced), !k.Unvalidated
@@ -140,13 +140,12 @@ func (w *pgCatalog) constraintDefinition(c *constraint, pretty bool) string {
 	case c.check == nil:
 		return c.index.constraintDefinition()
 	}
-	text, _ := expressionDefinition(c.of.Table, c.check.Condition, pretty)
-	return w.checkDefinition(text, c.check)
+	return w.checkDefinition(w.conditionTree(c.of, catalog.CheckPart, c.check.Condition), c.check, storedsql.Style{Pretty: pretty})
 }
 
 // checkDefinition returns the CHECK clause for a condition, as pg_get_constraintdef does.
-func (w *pgCatalog) checkDefinition(condition string, c *catalog.Check) string {
-	text := "CHECK (" + w.unqualifySQL(condition) + ")"
+func (w *pgCatalog) checkDefinition(condition nodeTree, c *catalog.Check, style storedsql.Style) string {
+	text := "CHECK (" + w.show(condition, style) + ")"
 	if c.Unvalidated {
 		text += " NOT VALID"
 	}
@@ -226,7 +225,7 @@ func fillInfoChecks(w *pgCatalog, add func(row)) {
 	}
 	w.eachConstraint(func(c *constraint) {
 		if c.check != nil {
-			text, _ := expressionDefinition(c.of.Table, c.check.Condition, false)
+			text := w.show(w.conditionTree(c.of, catalog.CheckPart, c.check.Condition), storedsql.Style{})
 			check(c.of, c.name, "("+text+")")
 		}
 	})

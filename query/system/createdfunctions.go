@@ -144,7 +144,7 @@ func fillTriggers(w *pgCatalog, add func(row)) {
 			}
 			add(row{
 				"oid": t.triggerOID(i), "tgrelid": t.oid, "tgname": g.Name, "tgfoid": oid, "tgtype": triggerType(g), "tgenabled": enabled,
-				"tgattr": joinInts(len(g.Columns), func(i int) int { return t.ColumnNumber(g.Columns[i]) }), "tgqual": orNull(storedsql.WithoutPins(g.Condition)),
+				"tgattr": joinInts(len(g.Columns), func(i int) int { return t.ColumnNumber(g.Columns[i]) }), "tgqual": orNull(string(w.conditionTree(t, catalog.TriggerPart, g.Condition))),
 				"tgoldtable": orNull(g.OldTable), "tgnewtable": orNull(g.NewTable), "tgnargs": len(g.Arguments), "tgargs": value.NewBytes(strings.Join(append(slices.Clip(g.Arguments), ""), "\x00")),
 			})
 		}
@@ -192,11 +192,7 @@ func triggerTiming(g *catalog.Trigger) (when, each string) {
 
 // triggerCondition returns the condition of a trigger's WHEN clause, empty if there is none.
 func (w *pgCatalog) triggerCondition(t *table, g *catalog.Trigger, pretty bool) string {
-	if g.Condition == "" {
-		return ""
-	}
-	text, _ := (&expressionWriter{of: t.Table, pretty: pretty, ofTrigger: true}).writeSQL(g.Condition)
-	return w.unqualifySQL(text)
+	return w.show(w.conditionTree(t, catalog.TriggerPart, g.Condition), storedsql.Style{Pretty: pretty})
 }
 
 // triggerAction returns the EXECUTE clause of a trigger.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -79,7 +80,7 @@ func (w *pgCatalog) parameterDefault(a catalog.Argument) string {
 	if strings.EqualFold(a.Default, "null") {
 		return "NULL::" + w.formatType(parameterOID(a), -1)
 	}
-	return w.defaultExpression(&catalog.Column{Type: a.Type, Default: a.Default})
+	return w.show(w.defaultTree(a.Default, a.Type), storedsql.Style{})
 }
 
 // describeParameters adds the columns about the parameters of f to its row of pg_proc.
@@ -92,7 +93,7 @@ func (w *pgCatalog) describeParameters(r row, f *catalog.Function) {
 		names, modes = append(names, value.NewText(p.Name)), append(modes, value.NewText(string(p.Mode)))
 		oids = append(oids, value.NewInt(value.Int8, int64(parameterOID(p.Argument))))
 		if p.Default != "" {
-			defaults = append(defaults, w.parameterDefault(p.Argument))
+			defaults = append(defaults, string(w.defaultTree(p.Default, p.Type)))
 		}
 		if p.Mode == catalog.Variadic && p.IsPolymorphic() {
 			r["provariadic"] = typesByName[cmp.Or(map[string]string{"anyarray": "anyelement"}[p.SQL], "anycompatible")].oid

@@ -44,7 +44,7 @@ func derivedType(like *typeInfo, oid uint32, name, sqlName string) *typeInfo {
 
 // arrayInfo returns the array type of a created type.
 func (d *typeInfo) arrayInfo() *typeInfo {
-	list := derivedType(types[types[integerOID].list], d.list, "_"+d.name, d.sqlName+"[]")
+	list := derivedType(types[types[kindOIDs[value.Int4]].list], d.list, "_"+d.name, d.sqlName+"[]")
 	list.element, list.list = d.oid, 0
 	return list
 }
@@ -112,20 +112,20 @@ func QualifiedNameOf(t value.Type) string {
 
 const namePattern = `(?:[\pL_][\pL\d_$]*|"(?:[^"]|"")+")`
 
-// qualifiedNames matches literals, which are skipped, names with a schema, and calls.
-var qualifiedNames = regexp.MustCompile(`'(?:[^']|'')*'|(?:::)?` + namePattern + `\.` + namePattern + `\(?|(?:::)?` + namePattern + `\(`)
+// qualifiedNames matches names with a schema, and calls. It also matches literals and other quoted names, to skip them.
+var qualifiedNames = regexp.MustCompile(`'(?:[^']|'')*'|(?:::)?` + namePattern + `\.` + namePattern + `\(?|(?:::)?` + namePattern + `\(|"[^"]*"`)
 
-// unqualifySQL returns stored SQL without pins, and without the schemas of the types and functions that the search path finds.
+// unqualifySQL returns SQL without the schemas of the types and functions that the search path finds.
 func (w *pgCatalog) unqualifySQL(sql string) string {
 	if len(w.schema.Types)+len(w.schema.Functions) == 0 {
 		return sql
 	}
-	return qualifiedNames.ReplaceAllStringFunc(storedsql.WithoutPins(sql), func(text string) string {
+	return qualifiedNames.ReplaceAllStringFunc(sql, func(text string) string {
 		if name, cast := strings.CutPrefix(text, "::"); cast {
 			if t := w.schema.FindType(catalog.SplitRelationLiteral(name)); t != nil && !strings.HasSuffix(name, "(") {
 				return "::" + w.createdInfo(t).sqlName
 			}
-		} else if name, call := strings.CutSuffix(text, "("); call {
+		} else if name, call := strings.CutSuffix(text, "("); call && (text[0] < 'A' || text[0] > 'Z') { // capitals are syntax, as in SUBSTRING(a FROM 2)
 			schema, bare := catalog.SplitRelationLiteral(name)
 			if shown := w.schemaOfCall(schema, bare); shown == "" && schema != "" {
 				return function.QuoteName(bare) + "("
@@ -141,16 +141,21 @@ func (w *pgCatalog) unqualifySQL(sql string) string {
 // if the name suffices. The stored schema is empty for a built-in function.
 func (w *pgCatalog) schemaOfCall(stored, name string) string {
 	list, path := w.schema.FunctionsNamed("", name), w.schema.SearchPath()
+	if stored != Catalog && !storedsql.IsOutsideCatalog(stored, name) && len(w.schema.FunctionsNamed(stored, name)) == 0 {
+		stored = "" // releases up to 0.4.0 accepted a built-in function with any schema
+	}
 	if len(list) == 0 {
 		return stored
 	}
 	builtIn := w.procedures.byName[name] != nil || function.Scalars(name) != nil
 	switch {
+	case stored == "" && storedsql.IsOfExtension(name):
+		return Catalog
 	case stored == "" && builtIn && slices.ContainsFunc(list, func(f *catalog.Function) bool {
 		return slices.Index(path, f.SchemaName()) < slices.Index(path, Catalog)
 	}):
 		return Catalog
-	case builtIn || slices.ContainsFunc(list, func(f *catalog.Function) bool { return f.SchemaName() != stored || catalog.IsTemporary(stored) }):
+	case builtIn && !storedsql.IsOfExtension(name), slices.ContainsFunc(list, func(f *catalog.Function) bool { return f.SchemaName() != stored || catalog.IsTemporary(stored) }):
 		return stored
 	}
 	return ""
@@ -172,8 +177,8 @@ func fillCreatedTypes(w *pgCatalog, add func(row)) {
 				r["typcollation"] = collationC
 			}
 			if of.Default != "" {
-				text := w.defaultExpression(&catalog.Column{Type: of.Base, Default: of.Default})
-				r["typdefault"], r["typdefaultbin"] = text, text
+				tree := w.defaultTree(of.Default, of.Base)
+				r["typdefault"], r["typdefaultbin"] = w.show(tree, storedsql.Style{}), string(tree)
 			}
 		} else if t.Composite != nil {
 			prefix = "record"
@@ -210,18 +215,12 @@ func (w *pgCatalog) eachDomainCheck(visit func(t *catalog.Type, c *catalog.Check
 	}
 }
 
-// domainCondition returns the condition of a domain's constraint as PostgreSQL shows it.
-func domainCondition(t *catalog.Type, c *catalog.Check, pretty bool) string {
-	text, _ := expressionDefinition(&catalog.Table{Columns: []catalog.Column{{Name: "value", Type: t.Domain.Base}}}, c.Condition, pretty)
-	return text
-}
-
 // fillDomainConstraints adds the rows of pg_constraint for the CHECK constraints of domains.
 func fillDomainConstraints(w *pgCatalog, add func(row)) {
 	w.eachDomainCheck(func(t *catalog.Type, c *catalog.Check, oid uint32) {
 		add(row{
 			"oid": oid, "conname": c.Name, "connamespace": w.namespaces[t.SchemaName()], "contype": "c", "convalidated": !c.Unvalidated, "contypid": t.OID(),
-			"confupdtype": " ", "confdeltype": " ", "confmatchtype": " ", "conislocal": true, "conbin": domainCondition(t, c, false),
+			"confupdtype": " ", "confdeltype": " ", "confmatchtype": " ", "conislocal": true, "conbin": string(w.domainTree(t, c)),
 		})
 	})
 }
@@ -231,7 +230,7 @@ func fillDomainConstraints(w *pgCatalog, add func(row)) {
 func (w *pgCatalog) domainConstraintText(of uint32, pretty bool) (text value.Value) {
 	w.eachDomainCheck(func(t *catalog.Type, c *catalog.Check, oid uint32) {
 		if oid == of {
-			text = value.NewText(w.checkDefinition(domainCondition(t, c, pretty), c))
+			text = value.NewText(w.checkDefinition(w.domainTree(t, c), c, storedsql.Style{Pretty: pretty, Domain: true}))
 		}
 	})
 	return text
@@ -245,7 +244,7 @@ func fillInfoDomains(w *pgCatalog, add func(row)) {
 		}
 		r := row{"domain_catalog": Database, "domain_schema": t.SchemaName(), "domain_name": t.Name, "dtd_identifier": "1", seenBy: everyone}
 		if t.Domain.Default != "" {
-			r["domain_default"] = w.defaultExpression(&catalog.Column{Type: t.Domain.Base, Default: t.Domain.Default})
+			r["domain_default"] = w.show(w.defaultTree(t.Domain.Default, t.Domain.Base), storedsql.Style{})
 		}
 		describeType(r, t.Domain.Base)
 		add(r)
@@ -282,13 +281,4 @@ func (w *pgCatalog) columnTypeOID(c *catalog.Column) uint32 {
 		return t.OID()
 	}
 	return TypeOID(c.Type)
-}
-
-// enumTypeName returns the qualified name of the enum or array of an enum with an OID, if a column of t has that type.
-// Otherwise it is empty.
-func enumTypeName(t *catalog.Table, oid uint32) string {
-	if i := slices.IndexFunc(t.Columns, func(c catalog.Column) bool { return c.Type.Definition != "" && TypeOID(c.Type) == oid }); i >= 0 {
-		return QualifiedNameOf(t.Columns[i].Type)
-	}
-	return ""
 }

@@ -127,12 +127,10 @@ func (x *index) referencedColumns() []int {
 		list = append(list, -1)
 	}
 	for _, e := range x.stored.Expressions {
-		_, columns := expressionDefinition(x.of.Table, e.Text, true)
-		list = append(list, columns...)
+		list = append(list, x.of.columnsIn(e.Text)...)
 	}
 	if x.stored.Condition != "" {
-		_, columns := expressionDefinition(x.of.Table, x.stored.Condition, true)
-		list = append(list, columns...)
+		list = append(list, x.of.columnsIn(x.stored.Condition)...)
 	}
 	slices.Sort(list)
 	return slices.Compact(list)

@@ -191,7 +191,7 @@ var functions = map[string][]catalogFunction{
 				return w.indexDefinition(x, a[2].Bool())
 			}
 			if all := x.allColumns(); n > 0 && n <= int64(len(all)) {
-				return x.columnSQL(all[n-1], a[2].Bool())
+				return w.columnSQL(x, all[n-1], a[2].Bool())
 			}
 			return ""
 		})},
@@ -316,17 +316,6 @@ func sizePretty(_ *pgCatalog, a values) (value.Value, error) {
 	return value.NewText(n.Quo(n, big.NewInt(2)).String() + " " + units[0]), nil
 }
 
-// getExpr implements pg_get_expr. The catalog stores expressions as SQL, with all parentheses. The pretty form has
-// only the necessary ones.
-func getExpr(w *pgCatalog, a values) (value.Value, error) {
-	sql := a[0].Text()
-	enclosed := strings.HasPrefix(sql, "(") || strings.Contains(sql, ")::") // other texts, such as most defaults, have one form
-	if o := w.byOID[uint32(a[1].Int())]; len(a) > 2 && a[2].Bool() && enclosed && o != nil && o.table != nil {
-		sql, _ = expressionDefinition(o.table.Table, sql, true)
-	}
-	return value.NewText(w.unqualifySQL(sql)), nil
-}
-
 // oidByName returns a function that converts a name to an OID with f. It does not call f for a number, which is the OID, or
 // for "-", which is 0.
 func oidByName(f func(w *pgCatalog, name string) (uint32, error)) func(*pgCatalog, values) (value.Value, error) {
@@ -387,7 +376,7 @@ func constraintText(w *pgCatalog, a values) (value.Value, error) {
 func describeIndex(f func(w *pgCatalog, x *index, a values) string) func(*pgCatalog, values) (value.Value, error) {
 	return func(w *pgCatalog, a values) (value.Value, error) {
 		if o := w.byOID[uint32(a[0].Int())]; o != nil && o.index != nil {
-			return value.NewText(w.unqualifySQL(f(w, o.index, a))), nil
+			return value.NewText(f(w, o.index, a)), nil
 		}
 		return value.Value{}, nil
 	}

@@ -31,9 +31,10 @@ func (x *index) allColumns() []int { return slices.Concat(x.columns, x.form().In
 
 // columnSQL returns a column of an index as SQL: its name, or its expression if column is negative. The pretty form has
 // fewer parentheses.
-func (x *index) columnSQL(column int, pretty bool) string {
+func (w *pgCatalog) columnSQL(x *index, column int, pretty bool) string {
 	if column < 0 {
-		return x.stored.Expressions[-column-1].Key(pretty)
+		shown := catalog.Expression{Text: w.show(w.keyTree(x, x.stored.Expressions[-column-1]), storedsql.Style{Pretty: pretty})}
+		return shown.Key(false)
 	}
 	return function.QuoteName(x.of.Columns[column].Name)
 }
@@ -73,19 +74,19 @@ func (x *index) option(part int) int {
 }
 
 // expressionsAndPredicate returns the values of pg_index.indexprs and indpred. Each is nil if the index has none.
-func (x *index) expressionsAndPredicate() (expressions, condition any) {
+func (w *pgCatalog) expressionsAndPredicate(x *index) (expressions, condition any) {
 	if x.stored == nil {
 		return nil, nil
 	}
 	var list []string
 	for _, e := range x.stored.Expressions {
-		list = append(list, storedsql.WithoutPins(e.Text))
+		list = append(list, string(w.keyTree(x, e)))
 	}
 	if list != nil {
 		expressions = strings.Join(list, ", ")
 	}
 	if x.stored.Condition != "" {
-		condition = storedsql.WithoutPins(x.stored.Condition)
+		condition = string(w.conditionTree(x.of, catalog.IndexPart, x.stored.Condition))
 	}
 	return expressions, condition
 }
@@ -113,7 +114,7 @@ func (w *pgCatalog) indexDefinition(x *index, pretty bool) string {
 		if i > 0 {
 			write(", ")
 		}
-		if write(x.columnSQL(c, pretty)); i < len(f.Suffixes) {
+		if write(w.columnSQL(x, c, pretty)); i < len(f.Suffixes) {
 			write(f.Suffixes[i])
 		}
 	}
@@ -126,11 +127,7 @@ func (w *pgCatalog) indexDefinition(x *index, pretty bool) string {
 		write(" WITH (", f.With, ")")
 	}
 	if x.stored != nil && x.stored.Condition != "" {
-		condition := x.stored.Condition
-		if pretty {
-			condition = catalog.Pretty(condition)
-		}
-		write(" WHERE ", condition)
+		write(" WHERE ", w.show(w.conditionTree(x.of, catalog.IndexPart, x.stored.Condition), storedsql.Style{Pretty: pretty}))
 	}
 	return b.String()
 }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -70,12 +71,12 @@ func fillInfoColumns(w *pgCatalog, add func(row)) {
 			}
 			var standard any
 			if c.Default != "" && c.Identity == "" {
-				standard = w.defaultExpression(c)
+				standard = w.show(w.columnTree(t, c), storedsql.Style{})
 			}
 			more := row{}
 			maps.Copy(more, w.identityOf(t, i))
 			if c.Generated != "" {
-				more["is_generated"], more["generation_expression"] = "ALWAYS", w.defaultExpression(c)
+				more["is_generated"], more["generation_expression"] = "ALWAYS", w.show(w.columnTree(t, c), storedsql.Style{})
 			}
 			notNull := c.NotNull
 			if d := w.schema.Types[c.Domain]; d != nil {

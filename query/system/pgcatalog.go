@@ -11,7 +11,6 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
-	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // The first database and the first role, and the OIDs of objects that are the same in every cluster.
@@ -213,10 +212,10 @@ func (x *index) nullsClause() string {
 	return ""
 }
 
-// stringLiteral matches a string, with the function of which it is the first argument, and with its cast.
-var stringLiteral = regexp.MustCompile(`(?:(\w+)\()?'((?:[^']|'')*)'(::\w+)?`)
+// stringLiteral matches a string, with the function of which it is the first argument, and with its cast. It skips quoted names.
+var stringLiteral = regexp.MustCompile(`(?:(\w+)\()?'((?:[^']|'')*)'(::\w+)?|"[^"]*"`)
 
-// showRelations returns a default in which the strings that name relations have a schema only if the search path does not find them.
+// showRelations returns SQL in which the strings that name relations have a schema only if the search path does not find them.
 func (w *pgCatalog) showRelations(sql string) string {
 	return stringLiteral.ReplaceAllStringFunc(sql, func(text string) string {
 		m := stringLiteral.FindStringSubmatch(text)
@@ -230,30 +229,4 @@ func (w *pgCatalog) showRelations(sql string) string {
 		}
 		return text[:strings.IndexByte(text, '\'')] + "'" + strings.ReplaceAll(w.quotedName(o), "'", "''") + "'::regclass"
 	})
-}
-
-// leadingKeyword matches a keyword of SQL for a value at the start of an expression. PostgreSQL shows those in capitals.
-var leadingKeyword = regexp.MustCompile(`^(current_(date|time|timestamp|user|role|catalog|schema)|localtime|localtimestamp)\b`)
-
-// defaultExpression returns a column's default as PostgreSQL shows it, or the expression of a generated column. Most quoted
-// literals are followed by their type. Names have a schema only if the search path does not find them.
-func (w *pgCatalog) defaultExpression(c *catalog.Column) string {
-	if c.Generated != "" {
-		return w.unqualifySQL(c.Generated)
-	}
-	d := w.showRelations(w.unqualifySQL(c.Default))
-	if keyword := leadingKeyword.FindString(d); keyword != "" && !strings.HasPrefix(d, "current_schema(") {
-		return strings.ToUpper(keyword) + d[len(keyword):]
-	}
-	if i := strings.LastIndex(d, "::"); i >= 0 && typesByName[d[i+2:]] != nil { // varchar is "character varying"
-		return d[:i+2] + typesByName[d[i+2:]].castName()
-	}
-	if len(d) < 2 || d[0] != '\'' || strings.Contains(strings.ReplaceAll(d[1:len(d)-1], "''", ""), "'") {
-		return d
-	}
-	if v, err := value.Parse(d[1:len(d)-1], value.Type{Kind: c.Type.Kind}); err == nil && (v.Kind() == value.Bool || v.Kind() == value.Int4 && v.Int() >= 0) {
-		v, _ = value.Cast(v, value.Type{Kind: value.Text}) // true, not t; always possible
-		return v.Text()
-	}
-	return d + "::" + w.typeByOID(TypeOID(c.Type)).castName()
 }

@@ -160,7 +160,7 @@ func fillDefault(w *pgCatalog, add func(row)) {
 	for _, t := range w.tables {
 		for i := range t.Columns {
 			if c := &t.Columns[i]; hasDefault(c) && !c.Dropped() {
-				add(row{"oid": t.defaultOID(i), "adrelid": t.oid, "adnum": t.ColumnNumber(i), "adbin": w.defaultExpression(c)})
+				add(row{"oid": t.defaultOID(i), "adrelid": t.oid, "adnum": t.ColumnNumber(i), "adbin": string(w.columnTree(t, c))})
 			}
 		}
 	}
@@ -190,7 +190,7 @@ func (x *index) columnNumbers() string {
 func fillIndex(w *pgCatalog, add func(row)) {
 	for _, t := range w.tables {
 		for _, x := range t.indexes {
-			expressions, condition := x.expressionsAndPredicate()
+			expressions, condition := w.expressionsAndPredicate(x)
 			add(row{
 				"indexrelid": x.oid, "indrelid": t.oid, "indnatts": len(x.allColumns()), "indnkeyatts": len(x.columns), "indisunique": x.unique,
 				"indnullsnotdistinct": x.nullsClause() != "",
@@ -331,7 +331,7 @@ func fillTables(w *pgCatalog, add func(row)) {
 func fillIndexes(w *pgCatalog, add func(row)) {
 	for _, t := range w.tables {
 		for _, x := range t.indexes {
-			add(row{"schemaname": t.schema, "tablename": t.Name, "indexname": x.name, "indexdef": w.unqualifySQL(w.indexDefinition(x, false))})
+			add(row{"schemaname": t.schema, "tablename": t.Name, "indexname": x.name, "indexdef": w.indexDefinition(x, false)})
 		}
 	}
 }

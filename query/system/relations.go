@@ -111,8 +111,11 @@ func PlaceOf(t *catalog.Table, column int) Place {
 
 // DependsOnPath reports whether the rows depend on the search path: those that show expressions do.
 func (r *Relation) DependsOnPath() bool {
-	return r.Schema == Catalog && (r.Name == "pg_attrdef" || r.Name == "pg_type" || r.Name == "pg_indexes") ||
-		r.Schema == Information && (r.Name == "columns" || r.Name == "domains" || r.Name == "triggers")
+	switch r.Name {
+	case "pg_type", "pg_indexes", "pg_views", "pg_matviews", "check_constraints", "columns", "domains", "parameters", "triggers", "views":
+		return true
+	}
+	return false
 }
 
 // Rows computes the rows of the relation for a schema. It returns nil for a relation that is always empty, or whose rows

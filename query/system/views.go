@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
+	"github.com/phantomdb/phantomdb/query/internal/syntaxtree"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -39,21 +40,25 @@ func (w *pgCatalog) viewDefinition(t *catalog.Table) string {
 		return true
 	})
 	s := list[0].Stmt.GetSelectStmt()
-	if s.Op != pgquery.SetOperation_SETOP_NONE || len(s.ValuesLists) > 0 || s.WithClause != nil || len(s.WindowClause) > 0 {
-		return " " + queryText(s) + ";"
+	text := clauseLines(s)
+	if again, err := parse.Parse(text); err != nil || len(again) != 1 || !syntaxtree.Equivalent(list[0].Stmt, again[0].Stmt) {
+		text = queryText(s)
 	}
+	return " " + text + ";"
+}
+
+// clauseLines returns the common clauses of a query, each on a line.
+func clauseLines(s *pgquery.SelectStmt) string {
 	clause := func(part *pgquery.SelectStmt) string { return strings.TrimPrefix(queryText(part), "SELECT ") }
-	each := func(list []*pgquery.Node, text func(n *pgquery.Node) string) string {
-		texts := make([]string, len(list))
-		for i, n := range list {
-			texts[i] = text(n)
-		}
-		return strings.Join(texts, ",\n    ")
+	first := min(1, len(s.TargetList))
+	text := queryText(&pgquery.SelectStmt{DistinctClause: s.DistinctClause, TargetList: s.TargetList[:first]})
+	for _, n := range s.TargetList[first:] {
+		text += ",\n    " + clause(&pgquery.SelectStmt{TargetList: []*pgquery.Node{n}})
 	}
-	text := " " + strings.TrimSpace(queryText(&pgquery.SelectStmt{DistinctClause: s.DistinctClause})+" "+
-		each(s.TargetList, func(n *pgquery.Node) string { return clause(&pgquery.SelectStmt{TargetList: []*pgquery.Node{n}}) }))
-	if len(s.FromClause) > 0 {
-		text += "\n   FROM " + each(s.FromClause, fromItemText)
+	separator := "\n   FROM "
+	for _, n := range s.FromClause {
+		text += separator + fromItemText(n)
+		separator = ",\n    "
 	}
 	for _, part := range []struct {
 		there  bool
@@ -69,7 +74,7 @@ func (w *pgCatalog) viewDefinition(t *catalog.Table) string {
 			text += "\n  " + clause(part.clause)
 		}
 	}
-	return text + ";"
+	return text
 }
 
 // fromItemText returns an item of FROM, with a line for each JOIN.

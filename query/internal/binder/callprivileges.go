@@ -15,7 +15,7 @@ import (
 // A statement needs EXECUTE on each user-defined function that it calls: by name, or through a view, a default, a constraint, an index
 // or a generated column. The function of a trigger is checked when the trigger is created.
 
-// These locations mark the calls in a tree that has been parsed from the catalog. The parser produces no location below -1.
+// These locations mark the calls and other names in a tree that has been parsed from the catalog. The parser produces no location below -1.
 const (
 	storedCall   = -2
 	identityCall = -3 // nextval of an identity column, which needs no privilege on the sequence
@@ -27,8 +27,15 @@ func MarkStored(n *pgquery.Node) { markCalls(n, storedCall) }
 
 func markCalls(n *pgquery.Node, location int32) {
 	parse.Walk(n.ProtoReflect(), func(n any) bool {
-		if f, ok := n.(*pgquery.FuncCall); ok {
-			f.Location = location
+		switch n := n.(type) {
+		case *pgquery.FuncCall:
+			n.Location = location
+		case *pgquery.A_Expr:
+			n.Location = storedCall
+		case *pgquery.TypeName:
+			n.Location = storedCall
+		case *pgquery.CollateClause:
+			n.Location = storedCall
 		}
 		return true
 	})

@@ -28,7 +28,7 @@ func (b *binder) bindCollation(c *pgquery.CollateClause, t value.Type) (value.Co
 	case !known:
 		return 0, b.unsupported(c, fmt.Sprintf("collation %q", name))
 	}
-	return collation, nil
+	return collation, b.checkBuiltInSchema("collation", c.Collname, c.Location, sqlstate.UndefinedObject)
 }
 
 // asciiCase binds the COLLATE clause of a column, and returns its catalog.Column.ASCIICase.

@@ -28,13 +28,13 @@
 //	expressions     expr, operator, case, in, pattern, row, clockliteral
 //	types           types, cast, character, collation, domain, enum, oid, typeof, typehint, textsearch
 //	containers      array*, json*, record*, rowvalue, rowtojson, wholerow
-//	calls           call, overload, namedargument, rewrittencall, series
+//	calls           call, overload, namedargument, rewrittencall, series, builtinschema
 //	user functions  userfunction, useroverload, polymorphic, inline, procedure
 //	DML             insert*, update, merge, conflict, arbiter, currentof, copy, fieldassignment, subscriptassignment,
 //	                generated, trigger, viewchange
 //	DDL             create*, alter*, rename, constraint, check, foreignkey, index*, ginindex, sequence, view, objectname,
 //	                tablerewrite, retypedependents, triggercolumns
-//	stored SQL      storedsql, storedliteral, exprtext, resolvednames*, viewcolumns, pinnedcall
+//	stored SQL      storedsql, storedliteral, exprtext, resolvednames*, viewcolumns, pinnedcall, print*
 //	catalog         system, systemcolumn, session
 //	privileges      privileges, callprivileges
 //
@@ -43,6 +43,7 @@
 // The catalog stores views, defaults, constraints and index expressions as SQL text, which is bound again at each use. The text must
 // keep its meaning under any search path, DateStyle or time zone, and after later DDL. So the binder pins its calls,
 // qualifies its names and resolves its literals before it is stored, and rewrites it when a table or a column is renamed.
+// The system catalog shows such an expression as the binder prints it: see print.go.
 //
 // # Limits
 //

@@ -79,6 +79,9 @@ func (b *binder) wholeExpr(s *scope, n *pgquery.Node) (*plan.Expr, error) {
 		return nil, err
 	}
 	b.collation = plan.MergeCollations(outer, e.Type.Collation)
+	if b.bound != nil {
+		b.bound[n] = e
+	}
 	return e, nil
 }
 

@@ -9,12 +9,15 @@ import (
 // deparse converts an expression back to SQL.
 func deparse(n *pgquery.Node) (string, error) { return parse.Expression(n) }
 
+// exprPrefix makes a statement of an expression. The locations in a result of parseExpr count it.
+const exprPrefix = "select "
+
 // parseExpr parses an expression. The empty string is NULL.
 func parseExpr(text string) (*pgquery.Node, error) {
 	if text == "" {
 		text = "null"
 	}
-	list, err := parse.Parse("select " + text)
+	list, err := parse.Parse(exprPrefix + text)
 	if err != nil {
 		return nil, err
 	}

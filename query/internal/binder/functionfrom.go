@@ -22,7 +22,7 @@ import (
 func (b *binder) fromFunction(s *scope, r *pgquery.RangeFunction) (plan.Rel, []*source, error) {
 	first := r.Functions[0].GetList().GetItems()[0]
 	if f := first.GetFuncCall(); f != nil && len(r.Functions) == 1 && !r.Ordinality && len(r.Coldeflist) == 0 {
-		if relation := system.ReturnedBy(functionName(f), len(f.Args)); relation != nil {
+		if relation := system.ReturnedBy(functionName(f), len(f.Args)); relation != nil && b.checkCallSchema(f) == nil {
 			return b.fromSystem(relation, &pgquery.RangeVar{Relname: functionName(f), Alias: r.Alias, Location: f.Location})
 		}
 	}
@@ -92,7 +92,10 @@ func (c *functionColumns) addFunction(n *pgquery.Node, definitions []*pgquery.No
 	if len(list) > 0 && !mayBeBuiltIn(f) || c.hidingCall(c.scope, f, list) != nil {
 		return c.addUserFunction(f, list, definitions)
 	}
-	var err error
+	err := c.checkCallSchema(f)
+	if err != nil {
+		return err
+	}
 	if len(definitions) > 0 {
 		err = c.addDefinedColumns(n, definitions)
 	} else {

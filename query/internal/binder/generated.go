@@ -61,6 +61,7 @@ func (b *binder) setGenerated(t *catalog.Table, c *catalog.Column, n *pgquery.No
 
 // generationExpr binds the generation expression of column c and converts it to c's type. It must be immutable.
 func (b *binder) generationExpr(s *scope, n *pgquery.Node, c *catalog.Column) (*plan.Expr, error) {
+	defer b.withoutParameters()()
 	s.place = generatedPlace
 	e, err := b.expr(s, n)
 	switch {
@@ -87,7 +88,7 @@ func (b *binder) generatedValue(t *catalog.Table, column int, row []*plan.Expr) 
 	if err != nil {
 		return nil, nil, err
 	}
-	inner := &binder{schema: t.Scope(), lastID: b.lastID}
+	inner := &binder{schema: t.Scope(), stored: true, lastID: b.lastID}
 	s := inner.rowScope(t)
 	e, err := inner.generationExpr(s, n, &t.Columns[column])
 	if err != nil {
@@ -161,7 +162,7 @@ type RowCompletion struct {
 
 // BindRowCompletion binds the generated columns of a table, and the checks of its domains.
 func BindRowCompletion(t *catalog.Table) (*RowCompletion, error) {
-	b, out := &binder{schema: t.Scope()}, new(RowCompletion)
+	b, out := &binder{schema: t.Scope(), stored: true}, new(RowCompletion)
 	var row []*plan.Expr
 	for _, c := range t.Columns {
 		row = append(row, plan.ColumnRef(b.newID(), c.Type))
@@ -216,7 +217,7 @@ func renameInGenerated(t *catalog.Table, from, to string) error {
 		}
 		n, err := renamedExpr(c.Generated, renaming(from, to))
 		if err == nil {
-			err = (&binder{schema: t.Scope()}).setGenerated(t, &t.Columns[i], n)
+			err = (&binder{schema: t.Scope(), stored: true}).setGenerated(t, &t.Columns[i], n)
 		}
 		if err != nil {
 			return err

@@ -18,7 +18,7 @@ import (
 
 // BindIndexExpressions binds the expressions and predicates of a table's indexes.
 func BindIndexExpressions(t *catalog.Table) (*plan.IndexExpressions, error) {
-	b := &binder{schema: t.Scope()}
+	b := &binder{schema: t.Scope(), stored: true}
 	s := b.rowScope(t)
 	out := new(plan.IndexExpressions)
 	for _, column := range s.sources[0].columns {
@@ -75,6 +75,7 @@ const indexExpressionPlace, indexConditionPlace = "index expressions", "index pr
 
 // indexExpression binds an expression of an index.
 func (b *binder) indexExpression(s *scope, n *pgquery.Node) (*plan.Expr, error) {
+	defer b.withoutParameters()()
 	s.place = indexExpressionPlace
 	e, err := b.expr(s, n)
 	if err == nil && isUntyped(e) {
@@ -88,6 +89,7 @@ func (b *binder) indexExpression(s *scope, n *pgquery.Node) (*plan.Expr, error) 
 
 // indexCondition binds the condition of a partial index.
 func (b *binder) indexCondition(s *scope, n *pgquery.Node) (*plan.Expr, error) {
+	defer b.withoutParameters()()
 	s.place = indexConditionPlace
 	e, err := b.condition(s, n, "WHERE")
 	if err != nil {
@@ -143,7 +145,7 @@ func (b *binder) refuseZoneArithmetic(t *catalog.Table, s *pgquery.IndexStmt) er
 
 // countInIndex returns how many nodes in the expressions and the condition of an index pass a test. It is 0 if they do not bind.
 func countInIndex(t *catalog.Table, x catalog.Index, test func(*plan.Expr) bool) (n int) {
-	b := &binder{schema: t.Scope()}
+	b := &binder{schema: t.Scope(), stored: true}
 	list, condition, _ := b.indexParts(b.rowScope(t), &x)
 	if condition != nil {
 		list = append(list, condition)
@@ -227,7 +229,7 @@ func sameComputed(a, b *catalog.Index) bool {
 // rebindIndexes binds the expressions and conditions of a table's indexes again after its columns have changed. rename
 // returns the new name of a column.
 func rebindIndexes(t *catalog.Table, rename func(name string) string) error {
-	b := &binder{schema: t.Scope()}
+	b := &binder{schema: t.Scope(), stored: true}
 	for i := range t.Indexes {
 		if x := &t.Indexes[i]; x.Computes() {
 			if err := b.rebindIndex(t, x, rename); err != nil {

@@ -23,6 +23,9 @@ var tests = map[string]plan.Test{"=": plan.Equal, "<>": plan.NotEqual, "!=": pla
 // IS DISTINCT FROM, SIMILAR TO, NULLIF, ANY and ALL. It binds a comparison of rows as comparisons of their columns.
 func (b *binder) operator(s *scope, x *pgquery.A_Expr) (*plan.Expr, error) {
 	name, at := x.Name[len(x.Name)-1].GetString_().GetSval(), b.positionOf(x.Location)
+	if err := b.checkBuiltInSchema("operator", x.Name, x.Location, sqlstate.UndefinedFunction); err != nil {
+		return nil, err
+	}
 	if rows, err := b.compareRows(x, name); err != nil || rows != nil {
 		if err != nil {
 			return nil, err

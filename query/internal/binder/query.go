@@ -172,6 +172,8 @@ type binder struct {
 	generations []generation
 	// calls are the statement's calls of user-defined functions: see pinCalls.
 	calls map[*pgquery.FuncCall]resolvedCall
+	// bound records the result for each expression. It is nil unless the tree is to be printed: see boundTree.
+	bound map[*pgquery.Node]*plan.Expr
 	// stored is true while the binder is in stored SQL, whose calls do not depend on the search path.
 	stored bool
 	// objectLiterals are the literals of a definition that name an object, each with the type that it is stored with.

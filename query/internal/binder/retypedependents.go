@@ -7,6 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/boundsql"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -44,7 +45,7 @@ func (b *binder) retypeDependents(t *catalog.Table) error {
 
 // retypeIndex binds an index of t again, whose columns had the types in old.
 func retypeIndex(old, t *catalog.Table, x *catalog.Index) error {
-	b, same := &binder{schema: t.Scope()}, func(name string) string { return name }
+	b, same := &binder{schema: t.Scope(), stored: true}, func(name string) string { return name }
 	addsDays := func(e *plan.Expr) bool { return e.Op == plan.Calculate && e.Kind() == value.TimestampTZ }
 	added := countInIndex(old, *x, addsDays)
 	if b.rebindIndex(t, x, same) != nil {
@@ -70,7 +71,7 @@ func withImplicitCasts(old, t *catalog.Table, sql string) string {
 	if sql == "" || err != nil {
 		return sql
 	}
-	b := &binder{schema: old.Scope()}
+	b := &binder{schema: old.Scope(), stored: true}
 	s := b.rowScope(old)
 	meaning, err := b.expr(s, n)
 	if err != nil {
@@ -123,7 +124,6 @@ func columnOperands(n *pgquery.Node) (list []*pgquery.Node) {
 // typeLiteralsOfChecks writes the types that literals have had in old into the CHECK constraints on retyped columns of t. The
 // new types would read them anew: '2024-01-01 12:00' as a date has no time.
 func typeLiteralsOfChecks(old, t *catalog.Table) error {
-	b := &binder{schema: old.Scope()}
 	for i := range t.Checks {
 		c := &t.Checks[i]
 		if !slices.Contains(old.Checks, *c) || !strings.Contains(c.Condition, "'") {
@@ -136,13 +136,7 @@ func typeLiteralsOfChecks(old, t *catalog.Table) error {
 		if !slices.ContainsFunc(columns, func(i int) bool { return changesLiterals(old.Columns[i].Type, t.Columns[i].Type) }) {
 			continue
 		}
-		n, err := parseExpr(c.Condition)
-		if err == nil {
-			c.Condition, err = b.indexText(old, b.rowScope(old), n, b.checkCondition)
-		}
-		if err != nil {
-			return err
-		}
+		c.Condition = printStored(old.Scope(), boundsql.Expression{Kind: catalog.CheckPart, SQL: c.Condition, Table: old}, asWritten)
 	}
 	return nil
 }

@@ -89,7 +89,7 @@ func NeedsStoredSQL(schema *catalog.Schema, t *catalog.Table) string {
 		return "keys of the types jsonb and interval are"
 	}
 	// Errors of the definition have been reported before.
-	b := &binder{schema: schema}
+	b := &binder{schema: schema, stored: true}
 	s := b.rowScope(t)
 	for _, check := range t.Checks {
 		s.place = constraintPlace

@@ -520,6 +520,14 @@ func (b *binder) typeName(n *pgquery.TypeName) (t value.Type, fields value.Inter
 		return created.ValueType(), fields, nil
 	}
 	kind, ok := typeNames[name]
+	if system.IsTypeName(name) {
+		if err := b.checkBuiltInSchema("type", n.Names, n.Location, sqlstate.UndefinedObject); err != nil {
+			if t, found := b.recordTypeNamed(n); found {
+				return t, fields, nil
+			}
+			return t, fields, err
+		}
+	}
 	if t, known := system.Type(name); known && !ok && !n.Setof && len(n.Typmods) == 0 {
 		return t, fields, nil
 	}

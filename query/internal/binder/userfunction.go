@@ -19,7 +19,7 @@ import (
 
 // A call of a user-defined function becomes a call that only the session's node can evaluate, because the body may run SQL
 // in the transaction. A simple immutable SQL function is inlined instead: see inline.go. Built-in functions take
-// precedence, unless the search path names pg_catalog after the function's schema.
+// precedence, unless the search path names pg_catalog after the function's schema, or PostgreSQL has them only in an extension.
 
 // functionCall binds a function call. A user-defined function is called if its schema is named, or if no built-in one
 // takes the arguments.
@@ -40,6 +40,9 @@ func (b *binder) functionCall(s *scope, f *pgquery.FuncCall) (*plan.Expr, error)
 		return b.userCallValue(s, c)
 	}
 	if len(list) == 0 && storedsql.PinOf(f) == 0 || mayBeBuiltIn(f) {
+		if err := b.checkCallSchema(f); err != nil {
+			return nil, err
+		}
 		if e, err := b.builtInCall(s, f); err == nil {
 			return b.markSequenceName(f, e), nil
 		} else if len(list) == 0 || sqlstate.Of(err) != sqlstate.UndefinedFunction {
@@ -53,9 +56,12 @@ func (b *binder) functionCall(s *scope, f *pgquery.FuncCall) (*plan.Expr, error)
 	return b.userCallValue(s, c)
 }
 
-// hidingCall returns the call of one of some user-defined functions, if the search path puts it before the built-in ones of its name.
+// hidingCall returns the call of one of some user-defined functions, if it comes before the built-in ones of its name.
 func (b *binder) hidingCall(s *scope, f *pgquery.FuncCall, list []*catalog.Function) *userCall {
-	if len(list) == 0 || !mayBeBuiltIn(f) || b.isStored(f) || !b.precedesBuiltIns(list[0]) {
+	if len(list) == 0 || !mayBeBuiltIn(f) || !b.precedesBuiltIns(list[0]) {
+		return nil
+	}
+	if b.isStored(f.Location) && len(f.Funcname) == 1 {
 		return nil
 	}
 	if c, err := b.resolveUserCall(s, f, list, false); err == nil && b.precedesBuiltIns(c.function) {
@@ -65,16 +71,16 @@ func (b *binder) hidingCall(s *scope, f *pgquery.FuncCall, list []*catalog.Funct
 	return nil
 }
 
-// isStored reports whether a call is in stored SQL. There a name without a schema is that of a built-in function, whatever the path is.
-func (b *binder) isStored(f *pgquery.FuncCall) bool {
-	return b.stored || len(b.views) > 0 || f.Location == storedCall
+// isStored reports whether a node is in stored SQL. There a name without a schema is that of a built-in function, whatever the path is.
+func (b *binder) isStored(location int32) bool {
+	return b.stored || len(b.views) > 0 || location == storedCall
 }
 
-// precedesBuiltIns reports whether the search path has the schema of a function before pg_catalog.
+// precedesBuiltIns reports whether a function has the name of an extension's, or the search path has its schema before pg_catalog.
 func (b *binder) precedesBuiltIns(f *catalog.Function) bool {
 	path := b.schema.SearchPath()
 	i := slices.Index(path, f.SchemaName())
-	return i >= 0 && i < slices.Index(path, system.Catalog)
+	return storedsql.IsOfExtension(f.Name) || (i >= 0 && i < slices.Index(path, system.Catalog))
 }
 
 // nextIdentity binds the call of nextval in the default of an identity column.
@@ -89,7 +95,8 @@ func (b *binder) nextIdentity(s *scope, f *pgquery.FuncCall) (*plan.Expr, error)
 // mayBeBuiltIn reports whether a call that names a user-defined function can also mean a built-in one.
 func mayBeBuiltIn(f *pgquery.FuncCall) bool {
 	isNamed := func(n *pgquery.Node) bool { return n.GetNamedArgExpr() != nil }
-	return len(f.Funcname) == 1 && (!slices.ContainsFunc(f.Args, isNamed) || function.ParameterNames(functionName(f)) != nil)
+	inAnySchema := len(f.Funcname) == 2 && storedsql.IsOfExtension(functionName(f))
+	return (len(f.Funcname) == 1 || inAnySchema) && (!slices.ContainsFunc(f.Args, isNamed) || function.ParameterNames(functionName(f)) != nil)
 }
 
 // A userCall is a call of a user-defined function or procedure whose overload and types are known.

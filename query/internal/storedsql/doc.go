@@ -1,4 +1,4 @@
-// Package storedsql finds the references to objects in the SQL text that the catalog stores.
+// Package storedsql finds the references to objects in the SQL text that the catalog stores, and lays out its expressions.
 //
 // A relation or a type is identified by its qualified name, which the catalog replaces when the object is renamed. The name of a
 // function does not identify it, because overloads share it. So a stored call is pinned: the function's number precedes its qualified
