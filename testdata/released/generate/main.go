@@ -9,6 +9,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb"
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/testdata/released/script"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/saga"
@@ -45,7 +47,10 @@ func run(ctx context.Context, command, scripts, dir, network, count string) erro
 	for i := range nodes {
 		o := phantomdb.Options{
 			Dir: filepath.Join(dir, fmt.Sprint("node", i+1)), Listen: address(i),
-			Buckets: 2, MemoryBytes: 256 << 20, ClockBound: 30 * time.Millisecond,
+			MemoryBytes: 256 << 20, ClockBound: 30 * time.Millisecond,
+		}
+		if meta.Format < 4 { // later formats have ordered tables, unless this is set
+			o.Buckets = 2
 		}
 		if i > 0 {
 			o.Join = []string{address(0)}
@@ -74,7 +79,14 @@ func create(ctx context.Context, n *phantomdb.Node, scripts, backupDir string) e
 	if _, err := script.Run(ctx, n.Engine(), filepath.Join(scripts, "tables.sql")); err != nil {
 		return err
 	}
-	if err := beginSaga(ctx, n); err != nil || takeBackup == nil {
+	client, err := txn.NewClient(n.Cluster(), n.Participant(), txn.ClientOptions{})
+	if err != nil {
+		return err
+	}
+	if err := splitAtMarks(ctx, n, client); err != nil {
+		return err
+	}
+	if err := beginSaga(ctx, client); err != nil || takeBackup == nil {
 		return err
 	}
 	return takeBackup(ctx, n, backupDir)
@@ -91,12 +103,24 @@ func answer(ctx context.Context, n *phantomdb.Node, scripts string) error {
 	return nil
 }
 
-// beginSaga leaves a saga behind whose first step was done, and whose second one was not.
-func beginSaga(ctx context.Context, n *phantomdb.Node) error {
-	client, err := txn.NewClient(n.Cluster(), n.Participant(), txn.ClientOptions{})
-	if err != nil {
+// splitAtMarks begins a shard at each row that contains "split here". The tables are too small to split by their size.
+func splitAtMarks(ctx context.Context, n *phantomdb.Node, client *txn.Client) error {
+	var rows []txn.Row
+	err := client.Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) (err error) {
+		rows, err = tx.Scan(ctx, "\x02", "", 0) // after the catalog
 		return err
+	})
+	for _, r := range rows {
+		if err == nil && bytes.Contains(r.Value, []byte("split here")) {
+			fmt.Printf("splitting at %q\n", r.Key)
+			_, err = n.Cluster().Split(ctx, r.Key)
+		}
 	}
+	return err
+}
+
+// beginSaga leaves a saga behind whose first step was done, and whose second one was not.
+func beginSaga(ctx context.Context, client *txn.Client) error {
 	tried := make(chan struct{}, 1000)
 	step := func(fails bool) saga.Action {
 		return saga.Data(func(_ context.Context, c *saga.Context) ([]byte, error) {
