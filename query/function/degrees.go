@@ -23,7 +23,7 @@ var (
 
 // sineTo30, cosineTo60, sineTo90 and cosineTo90 return the sine or cosine of an angle from 0 up to that many degrees.
 func sineTo30(x float64) float64   { return libm.Sin(x*perDegree) / sin30 / 2 }
-func cosineTo60(x float64) float64 { return 1 - (1-libm.Cos(x*perDegree))/oneMinusCos60/2 }
+func cosineTo60(x float64) float64 { return 1 - float64((1-libm.Cos(x*perDegree))/oneMinusCos60/2) }
 
 func sineTo90(x float64) float64 {
 	if x <= 30 {
@@ -77,7 +77,7 @@ func tand(inverse bool) func(x float64) float64 {
 	}
 	return func(x float64) float64 {
 		angle, sine, cosine := firstQuadrant(x)
-		return sine*cosine*(ratio(angle)/ratio(45)) + 0 // never -0
+		return float64(sine*cosine*(ratio(angle)/ratio(45))) + 0 // never -0
 	}
 }
 
@@ -87,9 +87,9 @@ func asind(x float64) float64 {
 	case x < 0:
 		return -asind(-x)
 	case x <= 0.5:
-		return libm.Asin(x) / asinHalf * 30
+		return float64(libm.Asin(x) / asinHalf * 30)
 	}
-	return 90 - libm.Acos(x)/acosHalf*60
+	return 90 - float64(libm.Acos(x)/acosHalf*60)
 }
 
 // acosd returns the arccosine of x in degrees.
@@ -98,7 +98,7 @@ func acosd(x float64) float64 {
 	case x < 0:
 		return 90 + asind(-x)
 	case x <= 0.5:
-		return 90 - libm.Asin(x)/asinHalf*30
+		return 90 - float64(libm.Asin(x)/asinHalf*30)
 	}
 	return libm.Acos(x) / acosHalf * 60
 }
@@ -118,20 +118,13 @@ func rejectInfiniteArg(f func(float64) float64) func(args) (value.Value, error) 
 	}
 }
 
-func sinh(x float64) float64 {
-	if math.Abs(x) < 1e-8 { // math.Sinh is less accurate here
-		return x
-	}
-	return math.Sinh(x)
-}
-
 // atanh returns the inverse hyperbolic tangent, or an error outside of -1 to 1. It is infinite at both ends, which withDomain
 // would report as an overflow.
 func atanh(a args) (value.Value, error) {
 	if math.Abs(a[0].Float()) > 1 {
 		return value.Value{}, errInputOutOfRange()
 	}
-	return value.NewFloat(math.Atanh(a[0].Float())), nil
+	return value.NewFloat(libm.Atanh(a[0].Float())), nil
 }
 
 func cotangent(x float64) float64 { return 1 / libm.Tan(x) }
@@ -150,11 +143,11 @@ var degreeFunctions = []Scalar{
 	{Name: "atan2d", Args: kind{float8, float8}, Result: float8, call: func(a args) (value.Value, error) {
 		return value.NewFloat(libm.Atan2(a[0].Float(), a[1].Float()) / atanOne * 45), nil
 	}},
-	{Name: "sinh", Args: kind{float8}, Result: float8, call: mayBeInfinite(sinh)},
-	{Name: "cosh", Args: kind{float8}, Result: float8, call: mayBeInfinite(math.Cosh)},
-	{Name: "tanh", Args: kind{float8}, Result: float8, call: floatFunction(math.Tanh)},
-	{Name: "asinh", Args: kind{float8}, Result: float8, call: floatFunction(math.Asinh)},
-	{Name: "acosh", Args: kind{float8}, Result: float8, call: withDomain(1, math.Inf(1), math.Acosh)},
+	{Name: "sinh", Args: kind{float8}, Result: float8, call: mayBeInfinite(libm.Sinh)},
+	{Name: "cosh", Args: kind{float8}, Result: float8, call: mayBeInfinite(libm.Cosh)},
+	{Name: "tanh", Args: kind{float8}, Result: float8, call: floatFunction(libm.Tanh)},
+	{Name: "asinh", Args: kind{float8}, Result: float8, call: floatFunction(libm.Asinh)},
+	{Name: "acosh", Args: kind{float8}, Result: float8, call: withDomain(1, math.Inf(1), libm.Acosh)},
 	{Name: "atanh", Args: kind{float8}, Result: float8, call: atanh},
 	{Name: "width_bucket", Args: kind{value.Numeric, value.Numeric, value.Numeric, int4}, Result: int4, call: widthBucket},
 	{Name: "width_bucket", Args: kind{float8, float8, float8, int4}, Result: int4, call: widthBucket},

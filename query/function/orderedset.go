@@ -71,7 +71,7 @@ func discretePercentile(sorted []value.Value, fraction float64) (value.Value, er
 
 // continuousPercentile interpolates between the two floats or intervals around a fraction.
 func continuousPercentile(sorted []value.Value, fraction float64) (value.Value, error) {
-	place, part := math.Modf(fraction * float64(len(sorted)-1))
+	place, part := math.Modf(float64(fraction * float64(len(sorted)-1)))
 	low := sorted[int(place)]
 	if part == 0 {
 		return low, nil

@@ -72,7 +72,7 @@ func (s *floatVariance) Add(a []value.Value) error {
 	s.n++
 	s.sum += x
 	if s.n > 1 {
-		d := x*s.n - s.sum
+		d := float64(x*s.n) - s.sum
 		s.squares += d * d / (s.n * (s.n - 1))
 	}
 	return checkDeviations(&s.squares, finite)
@@ -122,10 +122,10 @@ func (r *regression) Add(a []value.Value) error {
 	r.x += x
 	r.y += y
 	if r.n > 1 {
-		dx, dy, scale := x*r.n-r.x, y*r.n-r.y, 1/(r.n*(r.n-1))
-		r.xx += dx * dx * scale
-		r.yy += dy * dy * scale
-		r.xy += dx * dy * scale
+		dx, dy, scale := float64(x*r.n)-r.x, float64(y*r.n)-r.y, 1/(r.n*(r.n-1))
+		r.xx += float64(dx * dx * scale)
+		r.yy += float64(dy * dy * scale)
+		r.xy += float64(dx * dy * scale)
 	}
 	return cmp.Or(checkDeviations(&r.xx, finiteX), checkDeviations(&r.yy, finiteY), checkDeviations(&r.xy, finiteX && finiteY))
 }

@@ -51,7 +51,8 @@ func bucketAt(x, low, high value.Value, n int64) (int64, error) {
 	if x.Kind() == value.Float8 {
 		part, whole := x.Float()-low.Float(), high.Float()-low.Float()
 		if math.IsInf(whole, 0) { // the halves do not overflow
-			part, whole = x.Float()/2-low.Float()/2, high.Float()/2-low.Float()/2
+			half := func(v value.Value) float64 { return float64(v.Float() / 2) }
+			part, whole = half(x)-half(low), half(high)-half(low)
 		}
 		return min(int64(part/whole*float64(n)), n-1), nil // the quotient can be rounded up to 1
 	}

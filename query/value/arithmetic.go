@@ -215,7 +215,7 @@ func calculateFloats(o Op, a, b float64) (Value, error) {
 func floatPower(a, b float64) (Value, error) {
 	switch {
 	case math.IsNaN(a) || math.IsNaN(b): // 1^NaN and NaN^0 are 1
-		return NewFloat(math.Pow(a, b)), nil
+		return NewFloat(libm.Pow(a, b)), nil
 	case a == 0 && b < 0:
 		return Value{}, sqlstate.New(sqlstate.InvalidPower, "zero raised to a negative power is undefined")
 	case a < 0 && b != math.Floor(b):

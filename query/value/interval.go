@@ -88,7 +88,7 @@ func (a *accumulator) add(to *int64, n, scale int64) {
 
 // addFraction adds a fraction of a unit with that many microseconds, rounded to microseconds.
 func (a *accumulator) addFraction(part float64, micros int64) {
-	part *= float64(micros)
+	part = float64(part * float64(micros))
 	whole := math.Trunc(part)
 	if part -= whole; part > 0.5 {
 		whole++
@@ -100,7 +100,7 @@ func (a *accumulator) addFraction(part float64, micros int64) {
 
 // addFractionOfDays adds a fraction of a unit with that many days.
 func (a *accumulator) addFractionOfDays(part float64, days int64) {
-	part *= float64(days)
+	part = float64(part * float64(days))
 	whole := math.Trunc(part)
 	a.add(&a.days, int64(whole), 1)
 	a.addFraction(part-whole, microsPerDay)

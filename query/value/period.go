@@ -66,7 +66,7 @@ func checkedPeriod(months, days, micros int64, ok bool) (Period, error) {
 // Mul returns the interval multiplied by f. A fraction of a month becomes days, and a fraction of a day
 // becomes time.
 func (p Period) Mul(f float64) (Period, error) {
-	return p.scale(func(part float64) float64 { return part * f })
+	return p.scale(func(part float64) float64 { return float64(part * f) })
 }
 
 // scale applies a multiplication or division to each field, and carries fractions of months to days and of days to time.
@@ -81,9 +81,9 @@ func (p Period) scale(by func(part float64) float64) (Period, error) {
 	whole := math.Trunc(days) + math.Trunc(more)
 	if math.Abs(seconds) >= 86_400 {
 		whole += math.Trunc(seconds / 86_400)
-		seconds -= math.Trunc(seconds/86_400) * 86_400
+		seconds -= float64(math.Trunc(seconds/86_400) * 86_400)
 	}
-	us := math.RoundToEven(by(float64(p.Micros)) + seconds*microsPerSecond)
+	us := math.RoundToEven(by(float64(p.Micros)) + float64(seconds*microsPerSecond))
 	if math.IsNaN(us) || us < math.MinInt64 || us >= math.MaxInt64 || !fitsInt32(whole) {
 		return checkedPeriod(0, 0, 0, false)
 	}

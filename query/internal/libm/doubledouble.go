@@ -21,7 +21,7 @@ func fastTwoSum(a, b float64) doubleDouble {
 
 // twoProduct returns the exact product a*b: the rounded product and its rounding error.
 func twoProduct(a, b float64) doubleDouble {
-	p := a * b
+	p := float64(a * b)
 	return doubleDouble{p, math.FMA(a, b, -p)}
 }
 
@@ -35,11 +35,13 @@ func (a doubleDouble) neg() doubleDouble { return doubleDouble{-a.hi, -a.lo} }
 
 func (a doubleDouble) mul(b doubleDouble) doubleDouble {
 	p := twoProduct(a.hi, b.hi)
-	return fastTwoSum(p.hi, p.lo+(a.hi*b.lo+a.lo*b.hi))
+	return fastTwoSum(p.hi, p.lo+(float64(a.hi*b.lo)+float64(a.lo*b.hi)))
 }
 
 // scale returns a*f. f must be a power of two.
-func (a doubleDouble) scale(f float64) doubleDouble { return doubleDouble{a.hi * f, a.lo * f} }
+func (a doubleDouble) scale(f float64) doubleDouble {
+	return doubleDouble{float64(a.hi * f), float64(a.lo * f)}
+}
 
 func (a doubleDouble) div(b doubleDouble) doubleDouble {
 	q := a.hi / b.hi

@@ -16,8 +16,8 @@ func exp(x doubleDouble) (y doubleDouble, k int) {
 	n := math.RoundToEven(x.hi / math.Ln2)
 	// Three parts of ln 2. The first has 31 bits, so that its product with n is exact.
 	const ln2High, ln2Middle, ln2Low = 0x1.62e42fecp-1, 0x1.d1cf79abc9e3bp-32, 0x1.cc01f97b57a08p-87
-	r := twoSum(x.hi, -n*ln2High).add(doubleDouble{hi: x.lo})
-	r = r.add(twoProduct(n, ln2Middle).neg()).add(doubleDouble{hi: -n * ln2Low})
+	r := twoSum(x.hi, float64(-n*ln2High)).add(doubleDouble{hi: x.lo})
+	r = r.add(twoProduct(n, ln2Middle).neg()).add(doubleDouble{hi: float64(-n * ln2Low)})
 	r = r.scale(1.0 / (1 << squarings))
 	s := inverseFactorials[10]
 	for i := 9; i > 0; i-- {
@@ -39,12 +39,18 @@ func Exp(x float64) float64 {
 	return math.Ldexp(y.float(), k)
 }
 
+// nearOne returns x as m * 2^k, with m from sqrt(1/2) to sqrt(2).
+func nearOne(x float64) (m, k float64) {
+	m, exponent := math.Frexp(x)
+	if m < sqrtHalf {
+		return m + m, float64(exponent - 1)
+	}
+	return m, float64(exponent)
+}
+
 // log returns the natural logarithm of x, which must be positive and finite.
 func log(x float64) doubleDouble {
-	m, k := math.Frexp(x)
-	if m < sqrtHalf {
-		m, k = 2*m, k-1
-	}
+	m, k := nearOne(x)
 	var y doubleDouble
 	if d := m - 1; math.Abs(d) < 1.0/1024 {
 		// ln m = 2 artanh((m-1)/(m+1)). Newton's method would lose digits, because the result is close to 0.
@@ -56,12 +62,12 @@ func log(x float64) doubleDouble {
 		}
 		y = y.mul(z).scale(2)
 	} else {
-		guess := math.Log(m)
+		guess := RoughLog(m)
 		e, _ := exp(doubleDouble{hi: -guess}) // the exponent is 0, because |guess| <= ln(2)/2
 		rest := e.mul(doubleDouble{hi: m}).add(doubleDouble{hi: -1})
-		y = doubleDouble{hi: guess}.add(rest).add(doubleDouble{hi: -rest.hi * rest.hi / 2})
+		y = doubleDouble{hi: guess}.add(rest).add(doubleDouble{hi: float64(-rest.hi * rest.hi / 2)})
 	}
-	return ln2.mul(doubleDouble{hi: float64(k)}).add(y)
+	return ln2.mul(doubleDouble{hi: k}).add(y)
 }
 
 func isPositiveFinite(x float64) bool { return x > 0 && x <= math.MaxFloat64 }
@@ -99,11 +105,13 @@ func Pow(x, y float64) float64 {
 
 // Cbrt returns the cube root of x.
 func Cbrt(x float64) float64 {
-	c := math.Cbrt(x)
-	if size := math.Abs(x); !(size > 1e-290 && size < 1e290) { // the error term of the cube would overflow or underflow
-		return c
+	if !isPositiveFinite(math.Abs(x)) {
+		return x
 	}
+	_, k := math.Frexp(x)
+	x = math.Ldexp(x, -k/3*3) // or the error term of the cube could overflow or underflow
+	c := math.Cbrt(x)
 	cube := twoProduct(c, c).mul(doubleDouble{hi: c})
 	rest := cube.add(doubleDouble{hi: -x})
-	return c - rest.hi/(3*c*c)
+	return math.Ldexp(c-rest.hi/(3*c*c), k/3)
 }

@@ -133,6 +133,7 @@ func TestEdgeCases(t *testing.T) {
 		for i, f := range [][2]func(float64) float64{
 			{libm.Exp, math.Exp}, {libm.Log, math.Log}, {libm.Log10, math.Log10}, {libm.Cbrt, math.Cbrt}, {libm.Sin, math.Sin},
 			{libm.Cos, math.Cos}, {libm.Asin, math.Asin}, {libm.Acos, math.Acos}, {libm.Atan, math.Atan},
+			{libm.Sinh, math.Sinh}, {libm.Cosh, math.Cosh}, {libm.Tanh, math.Tanh}, {libm.Asinh, math.Asinh}, {libm.Acosh, math.Acosh}, {libm.Atanh, math.Atanh},
 		} {
 			if i > 3 && i < 6 && math.Abs(x) > 1e300 && !math.IsInf(x, 0) || i > 0 && i < 3 && x > 0 && x < 1e-300 {
 				continue // which math does not know so well
@@ -144,6 +145,7 @@ func TestEdgeCases(t *testing.T) {
 			require.True(t, same(libm.Atan2(x, y), math.Atan2(x, y)), "%v, %v: %v, not %v", x, y, libm.Atan2(x, y), math.Atan2(x, y))
 		}
 	}
+	require.InEpsilon(t, 1.1169973830808557e308, libm.Cosh(710), 1e-15) // although e^710 overflows
 	require.Zero(t, libm.Exp(-746))
 	require.Equal(t, math.Inf(1), libm.Exp(710))
 	require.Equal(t, -0.8178819121159085, libm.Sin(1e300)) // as in PostgreSQL

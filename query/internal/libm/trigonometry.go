@@ -30,7 +30,8 @@ func reduceAngle(x float64) (r doubleDouble, quarters int) {
 	if math.Abs(n) >= 1<<21 {
 		return reduceLargeAngle(x)
 	}
-	r = twoSum(x, -n*halfPi1).add(doubleDouble{hi: -n * halfPi2}).add(doubleDouble{hi: -n * halfPi3}).add(twoProduct(-n, halfPi4))
+	r = twoSum(x, float64(-n*halfPi1)).add(doubleDouble{hi: float64(-n * halfPi2)})
+	r = r.add(doubleDouble{hi: float64(-n * halfPi3)}).add(twoProduct(-n, halfPi4))
 	return r, int(n) & 3
 }
 

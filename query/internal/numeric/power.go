@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/big"
 
+	"github.com/phantomdb/phantomdb/query/internal/libm"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -116,7 +117,7 @@ func (n Number) checkLogarithm() error {
 // lnMagnitude estimates the decimal exponent of the natural logarithm of a positive number, as PostgreSQL does.
 func (n Number) lnMagnitude() int {
 	if f := n.float(); f < 0.9 || f > 1.1 {
-		return int(math.Log10(math.Abs(estimateLn(n.bigFloat(64)))))
+		return int(libm.RoughLog(math.Abs(estimateLn(n.bigFloat(64)))) * math.Log10E)
 	}
 	weight, first := n.Sub(one).leadingGroup() // ln(n) is about n-1
 	return weight*groupDigits + max(digitsOf(big.NewInt(first))-1, 0)
@@ -239,12 +240,12 @@ func exp(x *big.Float) *big.Float {
 // estimateLn returns the natural logarithm of a positive x, which may be beyond the range of a float64.
 func estimateLn(x *big.Float) float64 {
 	if f, _ := x.Float64(); f > 0.5 && f < 2 {
-		return math.Log(f)
+		return libm.RoughLog(f)
 	}
 	mantissa := new(big.Float)
 	exponent := x.MantExp(mantissa)
 	m, _ := mantissa.Float64()
-	return math.Log(m) + float64(exponent)*math.Ln2
+	return libm.RoughLog(m) + float64(float64(exponent)*math.Ln2)
 }
 
 // ln returns the natural logarithm of a positive x by Halley's method, with as many bits after the point as x has

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/internal/interrupt"
+	"github.com/phantomdb/phantomdb/query/internal/libm"
 )
 
 // byCoverDistance is the bit of the normalization that divides a rank by the mean harmonic distance between covers.
@@ -37,7 +38,7 @@ func (q *Query) CoverDensity(poller *interrupt.Poller, v Vector, w Weights, norm
 			noise = (to - from) / 2
 		}
 		rank += float64(to-from+1) / inverse / float64(1+noise)
-		middle := float64(first+end) / 2
+		middle := float64(float64(first+end) / 2)
 		if covers++; covers > 1 && middle > last {
 			distances += 1 / (middle - last)
 		}
@@ -52,11 +53,11 @@ func (q *Query) CoverDensity(poller *interrupt.Poller, v Vector, w Weights, norm
 			rank /= by
 		}
 	}
-	divide(byLogLength, math.Log(float64(length+1)))
+	divide(byLogLength, libm.RoughLog(float64(length+1)))
 	divide(byLength, float64(length))
 	divide(byCoverDistance, float64(covers)/distances)
 	divide(byUnique, float64(unique))
-	divide(byLogUnique, math.Log2(float64(unique+1)))
+	divide(byLogUnique, log2(unique+1))
 	divide(byRank, rank+1)
 	return float32(rank)
 }

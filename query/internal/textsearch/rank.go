@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/internal/interrupt"
+	"github.com/phantomdb/phantomdb/query/internal/libm"
 )
 
 // Weights are the factors in a rank for occurrences with the weights D, C, B and A.
@@ -43,13 +44,23 @@ func (q *Query) Rank(poller *interrupt.Poller, v Vector, w Weights, normalizatio
 			rank = float32(float64(rank) / by)
 		}
 	}
-	divide(byLogLength, math.Log2(float64(length+1)))
+	divide(byLogLength, log2(length+1))
 	divide(byLength, float64(length))
 	divide(byUnique, float64(unique))
-	divide(byLogUnique, math.Log2(float64(unique+1)))
+	divide(byLogUnique, log2(unique+1))
 	divide(byRank, float64(rank+1))
 	return rank
 }
+
+func log2(n int) float64 { return libm.RoughLog(float64(n)) / math.Ln2 }
+
+// closenesses has the weight of two words by their distance.
+var closenesses = func() (list [101]float32) {
+	for distance := range list {
+		list[distance] = float32(1 / (1.005 + float64(0.05*libm.Exp(float64(distance)/1.5-2))))
+	}
+	return list
+}()
 
 // counts returns the number of a vector's words, and that of its lexemes.
 func (v Vector) counts() (length, unique int) {
@@ -126,8 +137,8 @@ func (w Weights) addPairs(rank float32, these, others []Position, stripped bool)
 				continue
 			}
 			closeness := float32(1e-30)
-			if distance > 0 && distance <= 100 {
-				closeness = float32(1 / (1.005 + float64(0.05*math.Exp(float64(distance)/1.5-2))))
+			if distance > 0 && distance < len(closenesses) {
+				closeness = closenesses[distance]
 			}
 			pair := float32(math.Sqrt(float64(w[a.weight()] * w[b.weight()] * closeness)))
 			if rank < 0 {
