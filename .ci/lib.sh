@@ -52,7 +52,7 @@ find_go() {
 }
 
 # find_postgres puts the reference version of PostgreSQL first on the path, and installs it if necessary. Tests compare SQL results
-# with it. They fail without it from then on, and do not skip.
+# with it. It also installs PgBouncer. Tests fail without these from then on, and do not skip.
 find_postgres() {
 	local version debian
 	version=$(sed -n 's/^const referenceVersion = "\(.*\)"/\1/p' harness/target/postgres/need.go)
@@ -67,6 +67,7 @@ find_postgres() {
 		fi
 		export PATH=$debian:$PATH
 	fi
+	command -v pgbouncer >/dev/null || [ -x /usr/sbin/pgbouncer ] || install PgBouncer pgbouncer || return 1
 	export PHANTOM_POSTGRES=1
 }
 
@@ -96,6 +97,10 @@ find_shellcheck() {
 	is_pinned || { mkdir -p "$dir" && from_conda "$dir" shellcheck "$shellcheck_version"; } || install shellcheck shellcheck
 	hash -r
 	is_pinned || { printf 'shellcheck %s is missing: put it into %s\n' "$shellcheck_version" "$dir" && return 1; }
+}
+
+find_qemu() {
+	command -v qemu-aarch64-static >/dev/null || install 'an emulator of Arm' qemu-user-static
 }
 
 find_arm_compiler() {

@@ -83,6 +83,24 @@ jobs:
         env:
           PACKAGES: ${{ vars.TEST_PACKAGES || './...' }}
 
+  arm64:
+    runs-on: ubuntu-24.04-arm
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
+        with:
+          persist-credentials: false
+          fetch-depth: 0 # for the upgrade from the latest release
+      - uses: ./.github/actions/setup
+      - run: .ci/arm64 --all
+      # -run includes the tests of .ci/slow.
+      - run: |
+          PHANTOM_RELEASED=$(.ci/released)
+          export PHANTOM_RELEASED
+          .ci/postgres go test -timeout=40m -run . "$PACKAGES"
+        env:
+          PACKAGES: ${{ vars.TEST_PACKAGES || './...' }}
+
   elsewhere:
     strategy:
       fail-fast: false

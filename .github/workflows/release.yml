@@ -75,9 +75,31 @@ jobs:
           if-no-files-found: error
           retention-days: 90
 
+  # Each binary runs on its own platform.
+  answers:
+    needs: binaries
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-24.04-arm, ubuntu-24.04, macos-15, macos-15-intel, windows-2025]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 60
+    permissions:
+      actions: read
+      contents: read
+    steps:
+      - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - run: .ci/answers --binary
+        shell: bash
+        env:
+          GH_TOKEN: ${{ github.token }}
+
   # This job has write access to the repository, so it runs as little as possible.
   publish:
-    needs: [baselines, soak, binaries]
+    needs: [baselines, soak, binaries, answers]
     # The reports are attached also if a baseline was missed.
     if: ${{ !cancelled() }}
     runs-on: ubuntu-24.04
@@ -96,7 +118,7 @@ jobs:
           TAG: ${{ github.ref_name }}
       # The image first: the release's manifest names it.
       - run: .ci/image && gh release edit "$TAG" --draft=false
-        if: ${{ needs.baselines.result == 'success' && needs.soak.result == 'success' && needs.binaries.result == 'success' }}
+        if: ${{ needs.baselines.result == 'success' && needs.soak.result == 'success' && needs.answers.result == 'success' }}
         env:
           GH_TOKEN: ${{ github.token }}
           TAG: ${{ github.ref_name }}

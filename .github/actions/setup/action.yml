@@ -22,7 +22,7 @@ runs:
     - id: cache
       shell: bash
       run: |
-        prefix=go-$RUNNER_OS-$(go env GOVERSION)-
+        prefix=go-$RUNNER_OS-$(go env GOHOSTARCH)-$(go env GOVERSION)-
         printf 'prefix=%s\nkey=%s\n' "$prefix" "$prefix$(date -u +%F)" >>"$GITHUB_OUTPUT"
     - if: ${{ inputs.save == 'true' }}
       uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5

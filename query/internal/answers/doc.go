@@ -12,5 +12,5 @@
 //	! 22012
 //
 // Rows are sorted unless the statement has ORDER BY, so they do not depend on PostgreSQL's plan. The package's TestPostgreSQL
-// checks the files against a server, and rewrites them with -update.
+// checks the files against a server, and rewrites them with -update. TestProgram checks a binary against the files.
 package answers
