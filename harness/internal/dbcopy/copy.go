@@ -176,7 +176,8 @@ func With(ctx context.Context, config *pgconn.Config, f func(*pgconn.PgConn) err
 // withoutLimits lifts the limits that a role or a database sets for the application's statements.
 const withoutLimits = "set statement_timeout = 0; set lock_timeout = 0; set default_transaction_read_only = off"
 
-// Execute runs administrative statements on a new connection, each by itself.
+// Execute runs administrative statements on a new connection, each by itself. It changes the settings of the session, so it is only
+// for copies and claimed servers.
 func Execute(ctx context.Context, config *pgconn.Config, statements ...string) error {
 	return With(ctx, config, func(conn *pgconn.PgConn) error {
 		for _, sql := range append([]string{withoutLimits}, statements...) {

@@ -27,6 +27,10 @@ func claim(ctx context.Context, config *pgconn.Config) (*pgconn.PgConn, error) {
 	if err != nil {
 		return nil, err
 	}
+	if sqladdress.IsPooled(ctx, conn) {
+		_ = conn.Close(ctx)
+		return nil, errors.New("--disposable needs sessions of its own, and the address is a pooler's: name the server itself, or leave the flag out")
+	}
 	_ = conn.Exec(ctx, "set idle_session_timeout = 0").Close() // PostgreSQL has it from 14 on
 	if err := errors.Join(awaitSoleOwner(ctx, conn), conn.Exec(ctx, withoutLimits).Close()); err != nil {
 		_ = conn.Close(ctx)

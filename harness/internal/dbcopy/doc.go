@@ -7,6 +7,7 @@
 //
 //   - The user's database is only read. So is the user's server, unless it is disposable: it then gets databases whose names begin with
 //     phantom_tune, and other settings, until the copy is closed.
+//   - The address may be a pooler's: no setting or prepared statement outlives its transaction on the source.
 //   - A privilege or a program that is missing is named before any data is read.
 //   - A scratch server listens only on a socket that other users cannot reach. Its data is removed even if this process is killed.
 package dbcopy

@@ -5,15 +5,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"net/url"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
+	"github.com/jackc/pgx/v5/pgconn"
+
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 )
 
@@ -46,32 +46,49 @@ func (p *postgresCopy) restoreDump(ctx context.Context, bin string, plan dumpPla
 	if err := Execute(ctx, p.Admin(), before...); err != nil {
 		return err
 	}
-	if err := p.pipeDump(ctx, bin, args); err != nil {
+	if err := p.dumpThroughRelay(ctx, bin, args); err != nil {
 		return err
 	}
 	return Execute(ctx, p.Admin(), after...)
 }
 
-// pipeDump pipes pg_dump into psql. The password is not an argument, which all users of the machine could read.
-func (p *postgresCopy) pipeDump(ctx context.Context, bin string, args []string) error {
-	s := p.source
-	from, err := url.Parse(sqladdress.URL(s.address, s.Config))
+// dumpThroughRelay runs pipeDump, and its relay on a socket that only this user can reach.
+func (p *postgresCopy) dumpThroughRelay(ctx context.Context, bin string, args []string) error {
+	dir, err := os.MkdirTemp("", "dump")
 	if err != nil {
-		return errors.New("pg_dump cannot read the address")
+		return err
 	}
-	query := from.Query()
-	for _, name := range append(slices.Collect(maps.Keys(s.Config.RuntimeParams)), "password", "sslpassword") { // libpq refuses settings
-		query.Del(name)
+	defer func() { _ = os.RemoveAll(dir) }()
+	listener, err := new(net.ListenConfig).Listen(ctx, "unix", filepath.Join(dir, ".s.PGSQL.5432"))
+	if err != nil {
+		return err
 	}
-	from.User, from.RawQuery = url.User(s.Config.User), strings.ReplaceAll(query.Encode(), "+", "%20")
-	without := func(prefix string) []string {
-		return slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, prefix) })
+	relaying, stop := context.WithCancel(ctx)
+	defer stop()
+	relayed := make(chan error, 1)
+	go func() { relayed <- relayDump(relaying, listener, p.source.dumpConfig()) }()
+	err = p.pipeDump(ctx, bin, append(args, "-h", dir, "-p", "5432", "-U", p.source.user))
+	_ = listener.Close()
+	if err == nil {
+		return <-relayed
 	}
-	dump := exec.CommandContext(ctx, filepath.Join(bin, "pg_dump"), append(args, "--dbname", from.String())...)
+	stop()
+	cause := <-relayed
+	if errors.As(cause, new(*pgconn.PgError)) || errors.As(cause, new(*pgconn.ConnectError)) { // pg_dump has only seen its connection close
+		return fmt.Errorf("pg_dump: %w", cause)
+	}
+	return errors.Join(err, cause)
+}
+
+// pipeDump pipes pg_dump into psql.
+func (p *postgresCopy) pipeDump(ctx context.Context, bin string, args []string) error {
+	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "PG") })
+	env = append(env, "PGDATABASE="+p.name, "PGOPTIONS=-c synchronous_commit=off") // the relay ignores both
+	dump := exec.CommandContext(ctx, filepath.Join(bin, "pg_dump"), args...)
 	restore := exec.CommandContext(ctx, filepath.Join(bin, "psql"), "-X", "-q", "-v", "ON_ERROR_STOP=1", "-h", p.server.Host, "-p", "5432", "-U", administrator)
 	var dumpErrors, restoreErrors bytes.Buffer
-	dump.Env, dump.Stderr = append(without("PGOPTIONS="), "PGPASSWORD="+s.Config.Password), &dumpErrors
-	restore.Env, restore.Stderr = append(without("PG"), "PGDATABASE="+p.name, "PGOPTIONS=-c synchronous_commit=off"), &restoreErrors
+	dump.Env, dump.Stderr = env, &dumpErrors
+	restore.Env, restore.Stderr = env, &restoreErrors
 	pipe, err := dump.StdoutPipe()
 	if err != nil {
 		return err

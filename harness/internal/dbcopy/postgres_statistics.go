@@ -12,7 +12,7 @@ import (
 // pg_dump has the planner's statistics only from version 18 on. Without them a copy would have fresh ones, and hide that those of the source
 // are stale. So the copy is analyzed, and its rows of pg_statistic and pg_class then get the values that pg_stats shows to any reader.
 const (
-	portableText = "set datestyle = iso; set intervalstyle = postgres; set extra_float_digits = 3"
+	portableText = "set local datestyle = iso; set local intervalstyle = postgres; set local extra_float_digits = 3"
 
 	columnsQuery = `select row_to_json(s) from (select quote_ident(schemaname) || '.' || quote_ident(tablename) as name, attname, inherited, null_frac, avg_width, n_distinct,
 		most_common_vals::text, most_common_freqs, histogram_bounds::text, correlation from pg_stats where schemaname !~ '^pg_|^information_schema$') s`
@@ -54,16 +54,17 @@ func (p *postgresCopy) copyStatistics(ctx context.Context) error {
 	}
 	var columns, tables []string
 	if err := With(ctx, p.source.dumpConfig(), func(conn *pgconn.PgConn) error {
-		var errs [3]error
-		errs[0] = conn.Exec(ctx, portableText+"; set statement_timeout = 0").Close()
+		var errs [4]error
+		errs[0] = conn.Exec(ctx, "begin read only; set local statement_timeout = 0; "+portableText).Close()
 		columns, errs[1] = column(ctx, conn, columnsQuery)
 		tables, errs[2] = column(ctx, conn, tablesQuery)
+		errs[3] = conn.Exec(ctx, "rollback").Close()
 		return errors.Join(errs[:]...)
 	}); err != nil {
 		return err
 	}
 	return With(ctx, p.Admin(), func(conn *pgconn.PgConn) error {
-		if err := conn.Exec(ctx, withoutLimits+"; "+portableText+"; "+importedTable).Close(); err != nil {
+		if err := conn.Exec(ctx, "begin read write; "+withoutLimits+"; "+portableText+"; "+importedTable).Close(); err != nil {
 			return err
 		}
 		for sql, rows := range map[string][]string{"insert into imported select * from json_populate_recordset(null::imported, $1)": columns, updateTables: tables} {
@@ -73,6 +74,6 @@ func (p *postgresCopy) copyStatistics(ctx context.Context) error {
 				}
 			}
 		}
-		return conn.Exec(ctx, updateColumns+"; "+deleteColumns).Close()
+		return conn.Exec(ctx, updateColumns+"; "+deleteColumns+"; commit").Close()
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -21,6 +22,13 @@ func Connect(ctx context.Context, config *pgconn.Config) (*pgconn.PgConn, error)
 		return nil, connectError{err}
 	}
 	return conn, nil
+}
+
+// IsPooled reports whether other clients may get the session of a connection between its transactions. A pooler invents the process ID
+// that it announces, because it must route requests to cancel. A server that does not answer counts as pooled.
+func IsPooled(ctx context.Context, conn *pgconn.PgConn) bool {
+	r := conn.ExecParams(ctx, "select pg_catalog.pg_backend_pid()", nil, nil, nil, nil).Read()
+	return r.Err != nil || len(r.Rows) != 1 || len(r.Rows[0]) != 1 || string(r.Rows[0][0]) != strconv.FormatUint(uint64(conn.PID()), 10)
 }
 
 // Tunnel makes the connections of a configuration go through another host, which also resolves their names.

@@ -16,6 +16,13 @@ func (c *Client) Fork(seed uint64) *Client {
 	return f
 }
 
+// StopPreparing makes the client parse each statement again, so that none stays in the session.
+func (c *Client) StopPreparing() {
+	if c.protocol == Prepared {
+		c.protocol = Extended
+	}
+}
+
 // A Sender decides how a statement of Walk runs. send runs it as Run would.
 type Sender func(key statementtimes.Key, example statementtimes.Example, send func() error) error
 

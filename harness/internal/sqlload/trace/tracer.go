@@ -22,6 +22,7 @@ type Tracer struct {
 	conn        *pgconn.PgConn
 	timeout     time.Duration
 	isPhantomDB bool
+	isPooled    bool     // others get the session between two transactions
 	hasNotices  bool     // auto_explain sends the plans
 	notices     *notices // nil between statements
 
@@ -49,6 +50,7 @@ func Open(ctx context.Context, config *pgconn.Config, timeout time.Duration) (*T
 		t.Close(ctx)
 		return nil, err
 	}
+	t.isPooled = sqladdress.IsPooled(ctx, t.conn)
 	if t.isPhantomDB = strings.Contains(version, "(PhantomDB)"); !t.isPhantomDB {
 		t.hasNotices = t.probeAutoExplain(ctx)
 	}
@@ -63,7 +65,9 @@ func (t *Tracer) exec(ctx context.Context, sql string) error { return t.conn.Exe
 // probeAutoExplain reports whether plans arrive as notices.
 func (t *Tracer) probeAutoExplain(ctx context.Context) bool {
 	defer pgbench.Rollback(ctx, t.conn)
-	_ = t.exec(ctx, "load 'auto_explain'") // an administrator may have loaded it
+	if !t.isPooled { // nothing unloads a library
+		_ = t.exec(ctx, "load 'auto_explain'") // an administrator may have loaded it
+	}
 	if t.hasNotices = true; t.begin(ctx) != nil {
 		return false
 	}
@@ -114,6 +118,9 @@ const maxExecutions = 60
 func (t *Tracer) Script(ctx context.Context, client *pgbench.Client, script *pgbench.Script, runs int, while time.Duration) (Script, error) {
 	result := Script{Source: script}
 	client.Connect(t.conn)
+	if t.isPooled {
+		client.StopPreparing()
+	}
 	for n, began := 0, time.Now(); n < runs && (n == 0 || time.Since(began) < while); n++ {
 		var run Run
 		err := t.inTransaction(ctx, func() (err error) {
@@ -139,8 +146,13 @@ func (t *Tracer) Script(ctx context.Context, client *pgbench.Client, script *pgb
 	return result, t.deallocate(ctx)
 }
 
-// deallocate frees the names of prepared statements for the next client.
-func (t *Tracer) deallocate(ctx context.Context) error { return t.exec(ctx, "deallocate all") }
+// deallocate frees the names of prepared statements for the next client. Those in a pool belong to the user's application.
+func (t *Tracer) deallocate(ctx context.Context) error {
+	if t.isPooled {
+		return nil
+	}
+	return t.exec(ctx, "deallocate all")
+}
 
 func (s *Script) statement(key statementtimes.Key) *Statement {
 	i := slices.IndexFunc(s.Statements, func(known Statement) bool { return known.Key == key })
