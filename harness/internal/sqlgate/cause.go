@@ -12,7 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/diagnosis"
-	"github.com/phantomdb/phantomdb/harness/internal/sqlload/statementtimes"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/trace"
 )
 
@@ -39,7 +39,7 @@ func (g *gate) explain(r *row, old, now *trace.Statement) {
 			r.add("%s", clause)
 		}
 		if explained[p.Table] = true; len(p.Fixes) > 0 && r.Fix == "" {
-			r.Fix = errorkinds.Printable(p.Fixes[0].String())
+			r.Fix = shownFix(p.Fixes[0])
 		}
 	}
 	if was == nil {
@@ -55,6 +55,15 @@ func (g *gate) explain(r *row, old, now *trace.Statement) {
 			r.explainTable(old, w)
 		}
 	}
+}
+
+// shownFix returns a fix for a report. The condition of a partial index may have a sampled value.
+func shownFix(f diagnosis.Fix) string {
+	f.Indexes = slices.Clone(f.Indexes)
+	for i := range f.Indexes {
+		f.Indexes[i].Where = pgbench.WithoutValues(f.Indexes[i].Where)
+	}
+	return errorkinds.Printable(f.String())
 }
 
 // A tableWork is the work of an execution on a table with all its partitions.
@@ -174,7 +183,7 @@ func (g *gate) judgeLocks(run *loadedRun) *migrationReport {
 			meanwhile = ", while " + g.migration[b.worker].key().Place() + " ran"
 		}
 		j.add("%s waited up to %s for its %s%s, such as: %s", textfmt.Plural(len(b.sessions), "session"), formatDuration(b.longest), b.heldLock, meanwhile,
-			statementtimes.Key{Text: statementtimes.Normalize(b.request)}.Short(shownCharacters))
+			shownSQL(b.request))
 	}
 	if failure, ok := errors.AsType[*stepError](run.failure); ok {
 		j := of(slices.Index(g.migration, failure.step))

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"path/filepath"
+	"reflect"
 	"strconv"
 	"strings"
 	"time"
@@ -20,6 +21,7 @@ import (
 type options struct {
 	sqlload.GateInput
 	changes, afterArgs, accepted []string
+	showsErrors                  bool
 	isOneTransaction             bool
 	threshold                    float64
 	maxBlock, budget             time.Duration
@@ -29,6 +31,7 @@ type options struct {
 	// These follow from the others.
 	migration []step
 	after     *sqlload.Trials // the same as Trials without --after
+	redactor  *redactor
 }
 
 // New returns the gate for one command line.
@@ -57,6 +60,7 @@ func (o *options) DefineFlags(fs *flag.FlagSet) {
 	fs.StringVar(&o.failOn, "fail-on", "all", "`kind` of regression that gives status 1: all, or counters, with which times only warn")
 	fs.Func("accept", "`place` whose regression is intended, as the report names it, such as order.sql:3; several may be given", add(&o.accepted))
 	fs.StringVar(&o.savedAs, "save-workload", "", "`file` for the workload from pg_stat_statements, whose name ends in .load")
+	fs.BoolVar(&o.showsErrors, "full-errors", false, "show the server's errors with their values, which may be rows or passwords")
 	o.markdown.Define(fs, "markdown", "the gate's report as Markdown", wholefile.Markdown)
 }
 
@@ -102,16 +106,23 @@ func (o *options) Run(ctx context.Context, c *cli.Console, in sqlload.GateInput)
 		cli.Complain(c, "versus", err)
 		return cli.StatusBadInput
 	}
+	o.redactor = newRedactor(o.showsErrors)
 	r, err := judge(ctx, c, o)
+	o.redactor.allowStatements(append(o.Trials.Statements(), o.after.Statements()...)...) // only now a generated workload has any
+	for _, s := range o.migration {
+		o.redactor.allowStatements(s.Text)
+	}
 	if ctx.Err() != nil {
 		return cli.StatusInterrupted
 	}
 	if err != nil {
-		if cli.Complain(c, "versus", err); errors.As(err, new(*stepError)) { // as for a version that does not build
+		cli.Complain(c, "versus", o.redactor.failure(err))
+		if errors.As(err, new(*stepError)) { // as for a version that does not build
 			return cli.StatusBadInput
 		}
-		return cli.StatusMissing
+		return sqlload.FailureStatus(err)
 	}
+	o.redactor.fields(reflect.ValueOf(r))
 	out := cli.Format{Output: wholefile.Output{Path: o.Out}}
 	markdown := o.markdown.Of(r.writeMarkdown)
 	if err := cli.Show(c, func() { r.print(c) }, cli.JSON(o.JSON, r), markdown, out.Of(r.writeBenchmarks)); err != nil {

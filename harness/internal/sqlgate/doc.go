@@ -8,5 +8,6 @@
 // # Promises
 //
 //   - With one address the user's database is only read: see package dbcopy.
+//   - No output has a password or a value of a row: all pass redact.go.
 //   - A count decides by itself. A time decides only if its whole interval is beyond the threshold.
 package sqlgate

@@ -80,12 +80,21 @@ func closeCopies(ctx context.Context, copies ...*dbcopy.Copy) (err error) {
 	return err
 }
 
+// inspect reads the facts of a user's database, and the names that errors may show.
+func (g *gate) inspect(ctx context.Context, address string) (*dbcopy.Source, error) {
+	source, err := dbcopy.Inspect(ctx, address, "phantom versus")
+	if err != nil {
+		return nil, err
+	}
+	return source, g.redactor.allowCatalog(ctx, source.Config)
+}
+
 // openServers uses two servers of the user as they are.
 func (g *gate) openServers(ctx context.Context, c *cli.Console) error {
 	var versions []string
 	for i, s := range []*side{g.before, g.after} {
 		name, address := versus.CutName(g.Servers[i])
-		facts, err := dbcopy.Inspect(ctx, address, "phantom versus")
+		facts, err := g.inspect(ctx, address)
 		if err != nil {
 			return err
 		}
@@ -102,7 +111,7 @@ func (g *gate) openServers(ctx context.Context, c *cli.Console) error {
 
 // openCopies copies the user's database for each side, and makes the workload unless the user has named one.
 func (g *gate) openCopies(ctx context.Context, c *cli.Console) (err error) {
-	if g.source, err = dbcopy.Inspect(ctx, g.Servers[0], "phantom versus"); err != nil {
+	if g.source, err = g.inspect(ctx, g.Servers[0]); err != nil {
 		return err
 	}
 	var recorded []statmix.Statement
@@ -130,7 +139,7 @@ func (g *gate) openCopies(ctx context.Context, c *cli.Console) (err error) {
 		return err
 	}
 	progress.SetText("sampling values for the statements")
-	mix, err := statmix.Build(ctx, recorded, g.before.copied, g.after.config)
+	mix, err := statmix.Build(ctx, recorded, g.source.Config, g.before.copied, g.after.config)
 	if err != nil {
 		return err
 	}

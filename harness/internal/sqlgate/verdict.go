@@ -39,7 +39,7 @@ type judgement struct {
 }
 
 func judgementOf(k statementtimes.Key) judgement {
-	return judgement{Place: errorkinds.Printable(k.Place()), Text: k.Short(shownCharacters), File: k.Script, Line: k.Line, Verdict: benchmarks.Equivalent}
+	return judgement{Place: errorkinds.Printable(k.Place()), Text: shownSQL(k.Text), File: k.Script, Line: k.Line, Verdict: benchmarks.Equivalent}
 }
 
 func (j *judgement) add(format string, args ...any) {

@@ -156,6 +156,7 @@ func (p *arguments) defineSharedFlags(fs *flag.FlagSet) {
 		p.Checks = append(p.Checks, check)
 		return err
 	})
+	fs.BoolVar(&p.WritesOrigin, "write-origin", false, "let a workload from pg_stat_statements write to the database that it came from")
 	fs.Func("adapter", "`system=command` of a program that translates statements for servers at system://ADDRESS", p.adapters.Add)
 	p.outputs.DefineShared(fs)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/monitor"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/output"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/run"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/workload"
 )
 
 const loadHelp = `Load runs pgbench scripts against any server that speaks PostgreSQL's protocol, in an
@@ -187,5 +188,13 @@ func reportFailure(ctx context.Context, c *cli.Console, err error) int {
 		return cli.StatusInterrupted
 	}
 	cli.Complain(c, "load", err)
+	return FailureStatus(err)
+}
+
+// FailureStatus returns the exit status for an error that has prevented a measurement.
+func FailureStatus(err error) int {
+	if errors.As(err, new(*workload.OriginError)) {
+		return cli.StatusBadInput
+	}
 	return cli.StatusMissing
 }

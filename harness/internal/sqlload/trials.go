@@ -54,6 +54,7 @@ type Trial struct {
 func NewTrials(c *cli.Console, fs *flag.FlagSet) *Trials {
 	t := &Trials{plan: newArguments(c), log: replay.Recording{Speed: 1, IsConfined: true}}
 	t.plan.MaxLagShare = pace.LagShare
+	t.plan.WritesOrigin = true // the trials run on a copy, which may resemble the origin
 	t.plan.defineClientFlags(fs)
 	fs.DurationVar(&t.plan.Length, "for", 2*time.Second, "`duration` of each run, 1s or more")
 	fs.DurationVar(&t.plan.WarmUp, "warmup", 500*time.Millisecond, "`duration` of the unmeasured warm-up before each run")

@@ -85,7 +85,7 @@ func runVersus(ctx context.Context, c *cli.Console, self *cli.Command, args []st
 		if len(wrong) > 0 {
 			return cli.StatusMiss
 		}
-		return cli.StatusMissing
+		return FailureStatus(err)
 	}
 	if err := v.WriteResults(c, o.Path("out"), o.Page); err != nil {
 		cli.Complain(c, "versus", err)

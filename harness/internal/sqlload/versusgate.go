@@ -47,6 +47,7 @@ func (p *arguments) gateInput(fs *flag.FlagSet, args []string, v *versus.Compari
 	} else if v.HasRates {
 		in.Rate = v.Rates[0]
 	}
+	p.WritesOrigin = p.WritesOrigin || len(in.Servers) == 1 // only its copies get the load
 	errs[2], errs[3] = p.validate(), p.outputs.Prepare(p.inputFiles(), wholefile.Page)
 	hasWarmUp := false
 	fs.Visit(func(f *flag.Flag) {

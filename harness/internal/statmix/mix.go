@@ -61,9 +61,13 @@ const (
 	trialRuns, trialTime, trialTimeout = 5, time.Second, 30 * time.Second
 )
 
-// Build makes a workload of statements, on a copy of their database. It must also run in the databases of others, whose unique keys its new
-// rows then respect.
-func Build(ctx context.Context, statements []Statement, copied dbcopy.Copy, others ...*pgconn.Config) (_ *Mix, err error) {
+// Build makes a workload of statements, on a copy of their database source. It must also run in the databases of others, whose unique keys
+// its new rows then respect.
+func Build(ctx context.Context, statements []Statement, source *pgconn.Config, copied dbcopy.Copy, others ...*pgconn.Config) (*Mix, error) {
+	origin, err := workload.Identify(ctx, source)
+	if err != nil {
+		return nil, err
+	}
 	admin, user := copied.Admin(), copied.Config()
 	if admin.RuntimeParams["search_path"], err = dbcopy.SearchPath(ctx, user); err != nil {
 		return nil, err
@@ -98,7 +102,7 @@ func Build(ctx context.Context, statements []Statement, copied dbcopy.Copy, othe
 		if err := b.add(ctx, s); conn.IsClosed() || ctx.Err() != nil {
 			return nil, errors.Join(err, ctx.Err())
 		} else if err != nil && s.Milliseconds >= notedShare*b.total {
-			what := strings.Replace(statementtimes.Key{Text: s.Query}.Short(60), hiddenText, "the statements of other roles", 1)
+			what := strings.Replace(statementtimes.Key{Text: pgbench.WithoutValues(s.Query)}.Short(60), hiddenText, "the statements of other roles", 1)
 			b.Omitted = append(b.Omitted, errorkinds.Printable(fmt.Sprintf("%.0f %% of the time, %s: %v", 100*s.Milliseconds/b.total, what, err)))
 		}
 	}
@@ -106,7 +110,7 @@ func Build(ctx context.Context, statements []Statement, copied dbcopy.Copy, othe
 		return nil, fmt.Errorf("pg_stat_statements has no statement for a workload: let the application run, or name a script\n%s", strings.Join(b.Omitted, "\n"))
 	}
 	b.Statements = len(b.scripts)
-	b.Text = b.Notes("")[0] + "\n\n" + text(b.scripts, b.total)
+	b.Text = b.Notes("")[0] + "\n" + origin.String() + "\n\n" + text(b.scripts, b.total)
 	return &b.Mix, nil
 }
 

@@ -54,7 +54,7 @@ func TestValuesComeFromColumns(t *testing.T) {
 		require.NoError(t, dbcopy.Execute(t.Context(), config, "select pg_stat_statements_reset()", sql, "copy users to stdout"))
 		statements, err := Read(t.Context(), config, "postgres")
 		require.NoError(t, err)
-		mix, err := Build(t.Context(), statements, asCopy{config: config})
+		mix, err := Build(t.Context(), statements, config, asCopy{config: config})
 		if assert.NoError(t, err, sql) {
 			assert.Regexp(t, want, mix.Text)
 			assert.Equal(t, 1, mix.Statements, sql)
@@ -63,7 +63,7 @@ func TestValuesComeFromColumns(t *testing.T) {
 
 	mix, err := Build(t.Context(), []Statement{
 		{"select * from users where id = $1", 90, 90, 6}, {"delete from users where id = $1", 5, 5, 2}, {hiddenText, 1, 1, 1}, {"vacuum users", 1, 0, 0.9}, {"update users set bio = $1 where id = $2", 10, 10, 0.1},
-	}, asCopy{config: config})
+	}, config, asCopy{config: config})
 	require.NoError(t, err)
 	require.Regexp(t, `\[mix\]\nselect-users-\w{6} 9000\nupdate-users-\w{6} 1000\n`, mix.Text)
 	notes := mix.Notes("")

@@ -49,9 +49,10 @@ func openJournal(dir, fingerprint string) (*journal, error) {
 
 func (j *journal) spent() time.Duration { return time.Since(j.begin) }
 
+// save writes the journal for the user alone: it has sampled rows.
 func (j *journal) save() error {
 	j.Spent = j.spent()
-	return wholefile.Write(j.path, func(w io.Writer) error { return json.NewEncoder(w).Encode(j) })
+	return wholefile.WritePrivate(j.path, func(w io.Writer) error { return json.NewEncoder(w).Encode(j) })
 }
 
 // requireSource forgets the measurements if the user's database has changed since, and reports whether there are any left.

@@ -3,6 +3,7 @@ package tune
 import (
 	"os"
 	"path/filepath"
+	"runtime"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -30,6 +31,21 @@ func TestJournalResumes(t *testing.T) {
 
 	_, err := openJournal(dir, "other flags")
 	require.ErrorContains(t, err, "remove it, or choose another --dir")
+}
+
+func TestJournalIsPrivate(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("files have no modes")
+	}
+	dir := t.TempDir()
+	for range 2 {
+		j, err := openJournal(dir, "flags")
+		require.NoError(t, err)
+		info, err := os.Stat(j.path)
+		require.NoError(t, err)
+		require.EqualValues(t, 0o600, info.Mode().Perm())
+		require.NoError(t, os.Chmod(j.path, 0o644)) // as 0.4.0 has left it
+	}
 }
 
 func TestUndoScriptSurvivesTheNextRun(t *testing.T) {

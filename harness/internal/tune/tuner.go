@@ -83,7 +83,7 @@ func tune(ctx context.Context, c *cli.Console, o *options, j *journal) (_ *repor
 // makeWorkload makes the workload from the statements that the server has recorded, and saves it. A resumed run keeps that of the first.
 func (t *tuner) makeWorkload(ctx context.Context, c *cli.Console, recorded []statmix.Statement, dir string) error {
 	progress := cli.StartProgress(c, "sampling values for the statements")
-	mix, err := remember(t.journal, "workload", func() (*statmix.Mix, error) { return statmix.Build(ctx, recorded, t.copy) })
+	mix, err := remember(t.journal, "workload", func() (*statmix.Mix, error) { return statmix.Build(ctx, recorded, t.source.Config, t.copy) })
 	if progress.Close(); err != nil {
 		return err
 	}

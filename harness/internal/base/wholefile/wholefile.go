@@ -25,14 +25,17 @@ type File struct {
 
 // Create starts to write the new content of path to a temporary file beside it. The temporary name is path with ending; with
 // an empty ending it is unique. A device or pipe is opened for appending instead: see InPlace.
-func Create(path, ending string) (*File, error) {
+func Create(path, ending string) (*File, error) { return create(path, ending, fs.ModePerm) }
+
+// create is Create for a file that has at most the allowed permissions.
+func create(path, ending string, allowed fs.FileMode) (*File, error) {
 	target, err := renameTarget(path)
 	if err != nil {
 		return nil, err
 	}
 	if target == "" {
 		// Appending, since /dev/stdout may be a file that has content already.
-		f, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o666)
+		f, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o666&allowed)
 		return &File{File: f}, err
 	}
 	var f *os.File
@@ -48,7 +51,7 @@ func Create(path, ending string) (*File, error) {
 	if old, err := os.Stat(target); err == nil {
 		mode = old.Mode().Perm()
 	}
-	if err := f.Chmod(mode); err != nil {
+	if err := f.Chmod(mode & allowed); err != nil {
 		return nil, errors.Join(err, f.Close(), os.Remove(f.Name()))
 	}
 	return &File{File: f, path: target}, nil
@@ -125,8 +128,13 @@ func (f *File) Discard() error {
 
 // Write replaces the content of path by the output of write. After an error the content is unchanged, unless path is written
 // in place or only the sync of its directory failed.
-func Write(path string, write func(io.Writer) error) error {
-	f, err := Create(path, "")
+func Write(path string, write func(io.Writer) error) error { return replace(path, fs.ModePerm, write) }
+
+// WritePrivate is Write for a file that only its owner may read, whoever could read the old one.
+func WritePrivate(path string, write func(io.Writer) error) error { return replace(path, 0o600, write) }
+
+func replace(path string, allowed fs.FileMode, write func(io.Writer) error) error {
+	f, err := create(path, "", allowed)
 	if err != nil {
 		return err
 	}

@@ -208,34 +208,3 @@ func dollarLength(s string) int {
 	}
 	return len(s)
 }
-
-// WithoutLiterals returns SQL with a space for each comment, and ? for each string and quoted name. What remains is safe to search for
-// keywords, semicolons and parameters.
-func WithoutLiterals(sql string) string {
-	var out strings.Builder
-	for sql != "" {
-		n, replacement := 1, "?"
-		switch c := sql[0]; {
-		case strings.HasPrefix(sql, "--"):
-			if n, replacement = strings.IndexAny(sql, "\r\n"), " "; n < 0 {
-				n = len(sql)
-			}
-		case strings.HasPrefix(sql, "/*"):
-			n, replacement = commentLength(sql), " "
-		case c == '\'' || c == '"':
-			n = quotedLength(sql, c, false)
-		case c|0x20 == 'e' && strings.HasPrefix(sql[1:], "'"):
-			n = 1 + quotedLength(sql[1:], '\'', true)
-		case c == '$' && dollarLength(sql) > 1:
-			n = dollarLength(sql)
-		default:
-			for isLetter(c) && n < len(sql) && (isLetter(sql[n]) || isDigit(sql[n]) || sql[n] == '$') {
-				n++
-			}
-			replacement = sql[:n]
-		}
-		out.WriteString(replacement)
-		sql = sql[n:]
-	}
-	return out.String()
-}

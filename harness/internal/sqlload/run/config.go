@@ -38,6 +38,8 @@ type Config struct {
 	FindsScale bool              // inspect sets options.Scale from the tables of the built-in scripts
 	Recording  *replay.Recording // replaces the source
 	Prelude    []string          // statements before the run, which may fail
+	// WritesOrigin lets a generated workload write to the database that it came from.
+	WritesOrigin bool
 
 	Clients int
 	// Phases are the rates of an open loop. Without them the load is a curve of measurements that each take length.
@@ -77,7 +79,13 @@ type ClientRules struct {
 }
 
 // Inspect queries the first node for its version and settings. It completes the configuration with the scale of the built-in scripts.
+// It fails with a *workload.OriginError if the load must not run there.
 func (cfg *Config) Inspect(ctx context.Context) (info dbserver.Info, err error) {
+	if cfg.Workload != nil && !cfg.WritesOrigin && !cfg.IsAdapter {
+		if err := cfg.Workload.CheckOrigin(ctx, cfg.Scripts, cfg.Nodes); err != nil {
+			return info, err
+		}
+	}
 	err = cfg.Nodes.With(ctx, func(conn *pgconn.PgConn) error {
 		query := func(sql string) string { return dbserver.QueryValue(ctx, conn, sql) }
 		if cfg.FindsScale {

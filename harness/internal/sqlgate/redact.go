@@ -1,0 +1,142 @@
+package sqlgate
+
+import (
+	"context"
+	_ "embed" // for messageWords
+	"errors"
+	"reflect"
+	"regexp"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
+	"github.com/phantomdb/phantomdb/harness/internal/dbcopy"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/statementtimes"
+)
+
+// messageWords are those of the servers' common errors. A missing one only makes a message harder to read.
+//
+//go:embed messagewords.txt
+var messageWords string
+
+// A redactor removes passwords and row values from the outputs, which end up in pull requests and logs. No rule finds the values in
+// an error: RAISE puts them anywhere, without quotes and under any SQLSTATE. So it keeps only the words that it knows.
+type redactor struct {
+	known map[string]bool // in lower case
+	isOff bool
+}
+
+var (
+	// errorWord takes an address, a path or a date as one, so that no part of it stays.
+	errorWord  = regexp.MustCompile(`[^\s"'(),:;=\[\]{}]+`)
+	identifier = regexp.MustCompile(`[\pL_][\pL\pN_$]*`)
+	// serverError matches the severity with which an error begins, also in another language. The error lasts to the end of its text.
+	serverError = regexp.MustCompile(`\b(ERROR|FATAL|PANIC|WARNING): |(^|\s)[\p{Lu}\p{Lo}\p{Lm}]{2,}: `)
+	// errorPart matches what an error keeps, or else a word. The server invents the names of constraints.
+	errorPart = regexp.MustCompile(`(SQLSTATE [0-9A-Z]{5}\b|(?:constraint|index) "\w+_(?:pkey|key|fkey|check|excl|idx|not_null)\d*")|` + errorWord.String())
+	// echoedInput matches the end of a message such as that for invalid input, which is a value even if it is a known word.
+	echoedInput = regexp.MustCompile(`: ".*?("( \(SQLSTATE|$)|$)`)
+	// quotedValue matches a string of SQL but no apostrophe, and a string of Go.
+	quotedValue = regexp.MustCompile(`(\B|\b[Ee])'([^']|'')*('|$)|"([^"\\]|\\.)*"`)
+	credentials = regexp.MustCompile(`(://[^:/\s]*:)\S*(@)|((?i)password=)\S+`)
+	hiddenRun   = regexp.MustCompile(`\?([ ,:']+\?)+`)
+)
+
+func newRedactor(isOff bool) *redactor {
+	r := &redactor{known: map[string]bool{}, isOff: isOff}
+	r.allowWords(messageWords)
+	return r
+}
+
+func (r *redactor) allowWords(text string) {
+	for _, w := range identifier.FindAllString(strings.ToLower(text), -1) {
+		r.known[w] = true
+	}
+}
+
+// allowStatements allows the keywords and names of some SQL.
+func (r *redactor) allowStatements(statements ...string) {
+	for _, sql := range statements {
+		r.allowWords(pgbench.WithoutValues(sql))
+	}
+}
+
+// allowCatalog allows the names of a database's objects.
+func (r *redactor) allowCatalog(ctx context.Context, config *pgconn.Config) error {
+	return dbcopy.With(ctx, config, func(conn *pgconn.PgConn) error {
+		names, err := sqlrows.Text(ctx, conn, `select relname from pg_class union select attname from pg_attribute where attrelid >= 16384
+			union select conname from pg_constraint union select proname from pg_proc where oid >= 16384 union select typname from pg_type
+			union select nspname from pg_namespace`)
+		r.allowWords(names)
+		return err
+	})
+}
+
+// isKnown reports whether a word is known, or consists of known ones as o.total and not-null do.
+func (r *redactor) isKnown(word string) bool {
+	for part := range strings.FieldsFuncSeq(strings.ToLower(word), func(c rune) bool { return strings.ContainsRune(".-/<>+*|~ ", c) }) {
+		if !r.known[part] {
+			return false
+		}
+	}
+	return true
+}
+
+// text returns a sentence with ? for each quoted value and password, and for each unknown word of a server's error.
+func (r *redactor) text(text string) string {
+	if r.isOff {
+		return text
+	}
+	own, answer := text, ""
+	if at := serverError.FindStringIndex(text); at != nil {
+		own, answer = text[:at[1]], text[at[1]:]
+	}
+	own = quotedValue.ReplaceAllStringFunc(own, func(quoted string) string {
+		if quoted[0] == '"' && r.isKnown(strings.Trim(quoted, `"`)) {
+			return quoted
+		}
+		return "?"
+	})
+	answer = errorPart.ReplaceAllStringFunc(echoedInput.ReplaceAllString(answer, `: "?"$2`), func(part string) string {
+		if errorPart.FindStringSubmatch(part)[1] != "" || r.isKnown(part) {
+			return part
+		}
+		return "?"
+	})
+	return credentials.ReplaceAllString(own, "$1$3?$2") + hiddenRun.ReplaceAllString(answer, "?")
+}
+
+// failure redacts the error that has ended the gate. That of a login has no values, and no names are known by then.
+func (r *redactor) failure(err error) error {
+	if errors.As(err, new(*pgconn.ConnectError)) {
+		return err
+	}
+	return errors.New(r.text(err.Error()))
+}
+
+// fields redacts all exported strings that a value leads to, so that no field of a report can be forgotten.
+func (r *redactor) fields(v reflect.Value) {
+	switch v.Kind() {
+	case reflect.String:
+		v.SetString(r.text(v.String()))
+	case reflect.Pointer:
+		r.fields(v.Elem())
+	case reflect.Slice:
+		for i := range v.Len() {
+			r.fields(v.Index(i))
+		}
+	case reflect.Struct:
+		for field, value := range v.Fields() {
+			if field.IsExported() || field.Anonymous {
+				r.fields(value)
+			}
+		}
+	}
+}
+
+// shownSQL returns a statement for a report. Its values must go before it is cut to one line, where the end of a comment is lost.
+func shownSQL(sql string) string {
+	return statementtimes.Key{Text: pgbench.WithoutValues(sql)}.Short(shownCharacters)
+}
