@@ -36,12 +36,14 @@ func startPooler(t *testing.T, server *postgres.Server) string {
 	if os.Getuid() == 0 {
 		settings += "user = postgres\n"
 	}
-	pooler := exec.CommandContext(t.Context(), program, scriptFile(t, "pool.ini", settings))
+	file := filepath.Join(dir, "pool.ini")
+	require.NoError(t, os.WriteFile(file, []byte(settings), 0o600))
+	pooler := exec.CommandContext(t.Context(), program, file)
 	require.NoError(t, pooler.Start())
 	t.Cleanup(func() { _ = pooler.Wait() })
 	address := "host=" + dir + " port=6432 user=postgres dbname=shop"
 	require.Eventually(t, func() bool {
-		_, _, status := phantom(t, clitest.NoGo, "sql", address, "-c", "select 1")
+		_, _, status := sqlWith(t, "select 1", address)
 		return status == 0
 	}, time.Minute, 20*time.Millisecond)
 	return address
@@ -53,7 +55,7 @@ func TestProductionIsLeftAlone(t *testing.T) {
 	slowtest.Mark(t)
 	t.Parallel()
 	server := postgres.Need(t, "shared_preload_libraries=pg_stat_statements")
-	direct, pooled, dir := server.Address(), startPooler(t, server), t.TempDir()
+	direct, dir := server.Address(), t.TempDir()
 	mustRunSQL(t, `create extension pg_stat_statements; create role app;
 		create table users (id int primary key, mail text, hash text);
 		insert into users select i, 'secret' || i || '@example.test', 'secret' || i from generate_series(1, 3000) i; analyze users;
@@ -62,6 +64,7 @@ func TestProductionIsLeftAlone(t *testing.T) {
 		select pg_stat_statements_reset();
 		select id from users where mail = 'secret1@example.test'; update users set hash = 'secret1' where id = 1;
 		alter role app password $x$secret$x$; alter role app password E'\'secret';`, direct)
+	pooled := startPooler(t, server)
 	mustRunSQL(t, "prepare of_application as select 1", pooled)
 	const stateQuery = `select concat_ws(' ', pg_backend_pid(), (select string_agg(name, ' ') from pg_prepared_statements), current_setting('auto_explain.log_format', true),
 		(select string_agg(name || '=' || setting, ' ') from pg_settings where setting <> reset_val), (select count(*) from users where hash <> 'secret' || id))`
@@ -90,6 +93,9 @@ func TestProductionIsLeftAlone(t *testing.T) {
 	}
 	assert.Contains(t, run(cli.StatusMissing, "tune", generated, pooled, "--disposable", "--dir", t.TempDir()), "the address is a pooler's")
 
+	// The advice finds the clients of a load by their name, which PgBouncer passes on to clients that have none.
+	pooled += " application_name=shop"
+	state = answerOf(t, pooled, stateQuery)
 	load := func(want int, args ...string) string {
 		t.Helper()
 		return run(want, append([]string{"load", "--rate=max", "--for=1s", "--warmup=0s", "-c=1"}, args...)...)

@@ -54,6 +54,7 @@ type Source struct {
 	Settings map[string]Setting
 
 	address, user string
+	isPooled      bool
 	tables        []string // their names as SQL
 }
 
@@ -62,12 +63,18 @@ type Setting struct{ Value, Context, Source, File, Type string }
 
 // Inspect reads the facts of a database.
 func Inspect(ctx context.Context, address, program string) (*Source, error) {
-	config, err := sqladdress.ParseNode(address, program)
+	config, err := sqladdress.ParseNode(address, "")
 	if err != nil {
 		return nil, err
 	}
 	s := &Source{address: address, Config: config}
-	return s, With(ctx, config, func(conn *pgconn.PgConn) error { return s.inspect(ctx, conn) })
+	return s, With(ctx, config, func(conn *pgconn.PgConn) error {
+		s.isPooled = sqladdress.IsPooled(ctx, conn)
+		if !s.isPooled && config.RuntimeParams["application_name"] == "" { // PgBouncer passes a name on to clients that have none
+			config.RuntimeParams["application_name"] = program
+		}
+		return s.inspect(ctx, conn)
+	})
 }
 
 func (s *Source) inspect(ctx context.Context, conn *pgconn.PgConn) error {

@@ -20,16 +20,15 @@ const ownerName = "phantom tune: owner"
 
 // claim returns a connection that marks a disposable server as in use until it is closed. It fails if another run has one: each would
 // drop the other's copy.
-func claim(ctx context.Context, config *pgconn.Config) (*pgconn.PgConn, error) {
-	config = config.Copy()
+func (s *Source) claim(ctx context.Context) (*pgconn.PgConn, error) {
+	if s.isPooled {
+		return nil, errors.New("--disposable needs sessions of its own, and the address is a pooler's: name the server itself, or leave the flag out")
+	}
+	config := s.Config.Copy()
 	config.RuntimeParams["application_name"] = ownerName
 	conn, err := sqladdress.Connect(ctx, config)
 	if err != nil {
 		return nil, err
-	}
-	if sqladdress.IsPooled(ctx, conn) {
-		_ = conn.Close(ctx)
-		return nil, errors.New("--disposable needs sessions of its own, and the address is a pooler's: name the server itself, or leave the flag out")
 	}
 	_ = conn.Exec(ctx, "set idle_session_timeout = 0").Close() // PostgreSQL has it from 14 on
 	if err := errors.Join(awaitSoleOwner(ctx, conn), conn.Exec(ctx, withoutLimits).Close()); err != nil {

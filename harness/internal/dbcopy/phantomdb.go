@@ -38,7 +38,7 @@ func (p *phantomCopy) open(ctx context.Context, s *Source, o Options) (err error
 		return err
 	}
 	if p.address, p.flags = s.address, o.Flags; o.IsDisposable {
-		if p.claim, err = claim(ctx, s.Config); err != nil {
+		if p.claim, err = s.claim(ctx); err != nil {
 			return err
 		}
 	} else {

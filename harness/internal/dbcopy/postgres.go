@@ -104,7 +104,7 @@ func (p *postgresCopy) copyOnServer(ctx context.Context) (err error) {
 	if err := With(ctx, s.Config, func(conn *pgconn.PgConn) error { return s.checkTemplate(ctx, conn) }); err != nil {
 		return err
 	}
-	if p.claim, err = claim(ctx, s.Config); err != nil {
+	if p.claim, err = s.claim(ctx); err != nil {
 		return err
 	}
 	p.server, p.originals, p.name, p.nameSQL = s.Config, originalSettings{}, workDatabase, workDatabase

@@ -32,14 +32,17 @@ var (
 	// errorWord takes an address, a path or a date as one, so that no part of it stays.
 	errorWord  = regexp.MustCompile(`[^\s"'(),:;=\[\]{}]+`)
 	identifier = regexp.MustCompile(`[\pL_][\pL\pN_$]*`)
-	// serverError matches the severity with which an error begins, also in another language. The error lasts to the end of its text.
-	serverError = regexp.MustCompile(`\b(ERROR|FATAL|PANIC|WARNING): |(^|\s)[\p{Lu}\p{Lo}\p{Lm}]{2,}: `)
+	// serverError matches the severity with which an error begins. One in another language counts in a text with a SQLSTATE. The error
+	// lasts to the end of its text.
+	serverError     = regexp.MustCompile(`\b(ERROR|FATAL|PANIC|WARNING): `)
+	translatedError = regexp.MustCompile(`(^|\s)[\p{Lu}\p{Lo}\p{Lm}]{2,}: `)
 	// errorPart matches what an error keeps, or else a word. The server invents the names of constraints.
-	errorPart = regexp.MustCompile(`(SQLSTATE [0-9A-Z]{5}\b|(?:constraint|index) "\w+_(?:pkey|key|fkey|check|excl|idx|not_null)\d*")|` + errorWord.String())
+	errorPart = regexp.MustCompile(`(SQLSTATE [0-9A-Z]{5}\b|[\w.-]+\.(?:sql|load):\d+: |(?:constraint|index) "\w+_(?:pkey|key|fkey|check|excl|idx|not_null)\d*")|` + errorWord.String())
 	// echoedInput matches the end of a message such as that for invalid input, which is a value even if it is a known word.
 	echoedInput = regexp.MustCompile(`: ".*?("( \(SQLSTATE|$)|$)`)
-	// quotedValue matches a string of SQL but no apostrophe, and a string of Go.
-	quotedValue = regexp.MustCompile(`(\B|\b[Ee])'([^']|'')*('|$)|"([^"\\]|\\.)*"`)
+	// goString is how a script's error quotes a variable. quotedValue also matches a string of SQL, but no apostrophe.
+	goString    = regexp.MustCompile(`"([^"\\]|\\.)*"`)
+	quotedValue = regexp.MustCompile(`(\B|\b[Ee])'([^']|'')*('|$)|` + goString.String())
 	credentials = regexp.MustCompile(`(://[^:/\s]*:)\S*(@)|((?i)password=)\S+`)
 	hiddenRun   = regexp.MustCompile(`\?([ ,:']+\?)+`)
 )
@@ -84,16 +87,20 @@ func (r *redactor) isKnown(word string) bool {
 	return true
 }
 
-// text returns a sentence with ? for each quoted value and password, and for each unknown word of a server's error.
-func (r *redactor) text(text string) string {
+// text returns a sentence with ? for each match of quotes and each password, and for each unknown word of a server's error.
+func (r *redactor) text(text string, quotes *regexp.Regexp) string {
 	if r.isOff {
 		return text
 	}
 	own, answer := text, ""
-	if at := serverError.FindStringIndex(text); at != nil {
+	at := serverError.FindStringIndex(text)
+	if at == nil && strings.Contains(text, "SQLSTATE") {
+		at = translatedError.FindStringIndex(text)
+	}
+	if at != nil {
 		own, answer = text[:at[1]], text[at[1]:]
 	}
-	own = quotedValue.ReplaceAllStringFunc(own, func(quoted string) string {
+	own = quotes.ReplaceAllStringFunc(own, func(quoted string) string {
 		if quoted[0] == '"' && r.isKnown(strings.Trim(quoted, `"`)) {
 			return quoted
 		}
@@ -113,14 +120,14 @@ func (r *redactor) failure(err error) error {
 	if errors.As(err, new(*pgconn.ConnectError)) {
 		return err
 	}
-	return errors.New(r.text(err.Error()))
+	return errors.New(r.text(err.Error(), goString)) // single quotes are those of our advice
 }
 
 // fields redacts all exported strings that a value leads to, so that no field of a report can be forgotten.
 func (r *redactor) fields(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.String:
-		v.SetString(r.text(v.String()))
+		v.SetString(r.text(v.String(), quotedValue))
 	case reflect.Pointer:
 		r.fields(v.Elem())
 	case reflect.Slice:

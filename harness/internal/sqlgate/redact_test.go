@@ -1,6 +1,7 @@
 package sqlgate
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -36,14 +37,16 @@ func TestErrorsKeepOnlyKnownWords(t *testing.T) {
 		`the server's plan compares ("mail" || 'O''Neil'::text)`:                    `the server's plan compares ("mail" || ?::text)`,
 		`postgres://me:x@y@db1/shop and host=db1 password=xy`:                       `postgres://me:?@db1/shop and host=db1 password=?`,
 	} {
-		assert.Equal(t, want, r.text(text))
+		assert.Equal(t, want, r.text(text, quotedValue))
 	}
 	for _, text := range []string{
-		`ERROR: column u.mail does not exist (SQLSTATE 42703)`,
+		`ERROR: column u.mail does not exist (SQLSTATE 42703); for example pay.sql:3: ERROR: deadlock detected`,
 		`ERROR: null value in column "mail" of relation "users" violates not-null constraint (SQLSTATE 23502)`,
 		`ERROR: duplicate key value violates unique constraint "users_mail_key" (SQLSTATE 23505)`,
 		`ERROR: operator does not exist: uuid >= character varying (SQLSTATE 42883)`,
 	} {
-		assert.Equal(t, text, r.text(text))
+		assert.Equal(t, text, r.text(text, quotedValue))
 	}
+	const advice = "nothing in the PATH: connect with options='-c role=app'"
+	assert.EqualError(t, r.failure(errors.New(advice)), advice)
 }

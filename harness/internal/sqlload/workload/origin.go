@@ -32,7 +32,7 @@ var generated = regexp.MustCompile(`The workload has \d+ statements? from pg_sta
 
 func (o Origin) String() string { return fmt.Sprintf(originFormat, o.address, o.system, o.database) }
 
-// Identify returns the origin that a workload from a database has. After an error only its address is known.
+// Identify returns the origin that a workload from a database has.
 func Identify(ctx context.Context, config *pgconn.Config) (Origin, error) {
 	o := Origin{address: fmt.Sprintf("%s:%d/%s", config.Host, config.Port, cmp.Or(config.Database, config.User))}
 	conn, err := sqladdress.Connect(ctx, config)
