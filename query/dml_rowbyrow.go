@@ -59,6 +59,9 @@ func (s *stageRunner) run(ctx context.Context, q *plannedQuery, params []value.V
 	if errors.Is(err, exec.ErrNeedsProgram) {
 		rows, err = s.st.rowSource(s.tx, params).RunQuery(ctx, q.program, params, s.now, nil)
 	}
+	if err == nil && s.st.verify {
+		err = s.st.verifyResult(ctx, s.tx, q, params, s.now, rows)
+	}
 	if err == nil {
 		rows, err = s.st.session.engine.runner.ToStoredForm(rows)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
 	"github.com/phantomdb/phantomdb/query/internal/sqlerror"
 	"github.com/phantomdb/phantomdb/query/mirror"
+	"github.com/phantomdb/phantomdb/query/naive"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
@@ -155,8 +156,30 @@ func MirrorPrograms(bytes int64) map[string]txn.Program {
 // Memory returns the memory limit of the engine's statements.
 func (e *Engine) Memory() *exec.Memory { return e.runner.Memory }
 
-// Same is the comparison by which results are verified.
-var Same = compareRows
+// Verify checks rows as SET verify checks the result of a query without tables.
+func (s *Session) Verify(ctx context.Context, sql string, rows [][]value.Value) error {
+	c, err := (&statement{session: s, sql: sql, scan: &noConstants}).buildPlan(ctx, s.db.LastSchema(), false)
+	if err != nil {
+		return err
+	}
+	return naive.Verify(ctx, c.query.bound, naive.Input{}, rows)
+}
+
+// RemoveIndexEntries damages a table: it removes the entries of its last index.
+func (e *Engine) RemoveIndexEntries(ctx context.Context, table string) error {
+	t := e.first.LastSchema().Table(table)
+	return e.runner.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) (err error) {
+		for bucket := 0; err == nil && bucket < t.Group.Buckets; bucket++ {
+			var rows []txn.Row
+			start, end := t.IndexSpan(bucket, t.LastIndex)
+			rows, err = tx.Scan(ctx, start, end, 0)
+			for _, r := range rows {
+				err = errors.Join(err, tx.Delete(r.Key))
+			}
+		}
+		return err
+	})
+}
 
 // planned keeps the allocation of a statement, which belongs to its execution, out of BenchmarkPlan.
 var planned = sync.Pool{New: func() any { return new(statement) }}

@@ -156,6 +156,11 @@ func (st *statement) runQuery(ctx context.Context, tx *txn.Tx, q *plannedQuery, 
 			return st.runReported(ctx, tx, q, now, report)
 		}
 	}
+	if st.verify && st.report != nil && isVerifiable(q) {
+		if err := st.verifyUnreported(ctx, tx, q, now); err != nil {
+			return nil, err
+		}
+	}
 	params, err := st.castArguments(q.Params, now)
 	if err != nil {
 		return nil, err

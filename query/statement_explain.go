@@ -4,9 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -370,50 +368,13 @@ func (st *statement) verifyResult(ctx context.Context, tx *txn.Tx, q *plannedQue
 		}
 		defer from.Tx.Rollback(ctx)
 	}
-	want, err := naive.Answer(ctx, q.bound, naive.Input{Params: params, Now: now, Scan: from.Scan})
-	if err != nil {
-		return err
-	}
-	return compareRows(rows, want, hasLimit(q.bound.Rel))
+	return naive.Verify(ctx, q.bound, naive.Input{Params: params, Now: now, Scan: from.Scan}, rows)
 }
 
-// compareRows returns an error if the rows differ, in any order. For a query with a limit it only
-// compares the number of rows.
-func compareRows(rows, want [][]value.Value, limited bool) error {
-	if len(rows) == len(want) && (limited || maps.Equal(rowCounts(rows), rowCounts(want))) {
-		return nil
-	}
-	return sqlstate.New(sqlstate.InternalError, "the result of %d rows differs from that of the reference evaluator, which has %d", len(rows), len(want)).
-		With("Both read at the same timestamp.", "This is a defect: please report the statement and its EXPLAIN.")
-}
-
-// hasLimit reports whether a query has a limit. Which rows it returns is then often undefined.
-func hasLimit(r plan.Rel) bool {
-	if _, ok := r.(*plan.Limit); ok {
-		return true
-	}
-	for _, input := range r.Inputs() {
-		if hasLimit(input) {
-			return true
-		}
-	}
-	return false
-}
-
-// rowCounts counts equal rows. Floats are rounded, because their sums depend on the order.
-func rowCounts(rows [][]value.Value) map[string]int {
-	times := map[string]int{}
-	for _, r := range rows {
-		var b []byte
-		for _, v := range r {
-			if v.Kind().Layout() == value.LayoutFloats {
-				b = strconv.AppendFloat(b, v.Float(), 'g', 10, 64)
-			} else {
-				b = strconv.AppendQuote(append(b, byte('0'+v.Kind())), v.String())
-			}
-			b = append(b, '|')
-		}
-		times[string(b)]++
-	}
-	return times
+// verifyUnreported runs and verifies a query without the statement's report, which keeps it from most shortcuts.
+func (st *statement) verifyUnreported(ctx context.Context, tx *txn.Tx, q *plannedQuery, now value.Value) error {
+	defer func(report *exec.Report, nested *nestedPlans) { st.report, st.session.nestedPlans = report, nested }(st.report, st.session.nestedPlans)
+	st.report, st.session.nestedPlans = nil, nil
+	_, err := st.runQuery(ctx, tx, q, now)
+	return err
 }

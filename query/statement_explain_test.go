@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -103,21 +104,73 @@ func TestVerify(t *testing.T) {
 	})
 }
 
-// Same reports changed, missing and duplicate rows. It ignores the order, and rounding errors of
-// floats.
+// Verification finds changed, missing and duplicate rows, and under a limit misplaced ones. It accepts each choice among ties, and rounding
+// errors of floats.
 func TestVerifyComparesRows(t *testing.T) {
-	rows := func(floats ...float64) (list [][]value.Value) {
-		for _, f := range floats {
-			list = append(list, []value.Value{value.NewFloat(f), value.NewText("x")})
+	virtualtime.Test(t, func(t *testing.T) {
+		s := boot(t, 1, 0).engines[0].Session()
+		defer s.Close(t.Context())
+		play(t, s, []step{{sql: "create table t (a int)"}, {sql: "select from t"}})
+		const all = "select x from (values (1, 1::float8), (2, 2), (2, 3), (3, 4), (4, 4)) v (k, x) "
+		for sql, c := range map[string]struct{ right, wrong [][]float64 }{
+			all:                                 {[][]float64{{4, 3, 4, 2, 1 + 1e-14}}, [][]float64{{1, 2, 3, 4}, {1, 2, 3, 3, 4}, {1.01, 2, 3, 4, 4}}},
+			all + "limit 2":                     {[][]float64{{3, 1}, {4, 4}}, [][]float64{{1}, {1, 1}, {1, 5}}},
+			all + "order by k limit 2":          {[][]float64{{1, 2}, {1, 3}}, [][]float64{{2, 1}, {2, 3}, {1, 4}}},
+			all + "order by k limit 2 offset 2": {[][]float64{{2, 4}, {3, 4}}, [][]float64{{1, 4}, {4, 4}, {2, 3}}},
+			all + "order by k offset 9":         {[][]float64{{}}, [][]float64{{4}}},
+			"select sum(x) from (" + all + "order by k limit 3) l": {[][]float64{{6}}, [][]float64{{7}}},
+			"select sum(x) from (" + all + "order by k limit 2) l": {right: [][]float64{{3}, {4}}},
+			"select 6 / (4 - x) from (" + all + "limit 1) l":       {right: [][]float64{{2}}},
+		} {
+			for i, floats := range slices.Concat(c.right, c.wrong) {
+				var rows [][]value.Value
+				for _, f := range floats {
+					rows = append(rows, []value.Value{value.NewFloat(f)})
+				}
+				if err := s.Verify(t.Context(), sql, rows); i < len(c.right) {
+					require.NoError(t, err, "%s: %v", sql, floats)
+				} else {
+					require.ErrorContains(t, err, "differs from that of the reference evaluator", "%s: %v", sql, floats)
+				}
+			}
 		}
-		return list
-	}
-	require.NoError(t, query.Same(rows(0.1+0.2, 1, 1), rows(1, 0.3, 1), false))
-	for _, other := range [][][]value.Value{rows(1, 1), rows(1, 0.3, 0.3), rows(1, 0.31, 1), rows(1, 1, 0.3, 0.3)} {
-		require.ErrorContains(t, query.Same(rows(0.3, 1, 1), other, false), "differs from that of the reference evaluator")
-	}
-	require.NoError(t, query.Same(rows(1), rows(2), true), "which rows a limit leaves is open")
-	require.Error(t, query.Same(rows(1), nil, true))
+	})
+}
+
+// Verification finds a damaged index wherever a statement reads it.
+func TestVerifyCoversNestedStatements(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		e := boot(t, 1, 0).engines[0]
+		s := e.Session()
+		defer s.Close(t.Context())
+		play(t, s, []step{
+			{sql: "create table t (a int primary key, b int unique)"},
+			{sql: "create table copied (a int)"},
+			{sql: "create table watched (a int)"},
+			{sql: "insert into t values (1, 7)"},
+			{sql: "create function find() returns int language plpgsql as 'declare x int; begin select a into x from t where b = 7; return x; end'"},
+			{sql: "create function watch() returns trigger language plpgsql as 'begin perform from t where b = 7; return new; end'"},
+			{sql: "create trigger watch before insert on watched for each row execute function watch()"},
+			{sql: "set verify = on"},
+		})
+		statements := []string{
+			"select find()",
+			"insert into watched values (1)",
+			"do 'declare r record; begin for r in select a from t where b = 7 loop end loop; end'",
+			"insert into copied select a from t where b = 7",
+			"merge into copied using (select a from t where b = 7) s on false when not matched then insert values (s.a)",
+			"select (select a from t where b = 7) limit 1",
+			"explain (verify) select a from t where b = 7",
+		}
+		for _, sql := range statements {
+			run(t, s, sql)
+		}
+		require.NoError(t, e.RemoveIndexEntries(t.Context(), "t"))
+		for _, sql := range statements {
+			_, err := s.Run(t.Context(), sql)
+			require.ErrorContains(t, err, "differs from that of the reference evaluator", sql)
+		}
+	})
 }
 
 // A unique index finds a row without a scan of all shards, also one written in the same transaction,

@@ -368,7 +368,7 @@ func (st *statement) runPlan(ctx context.Context, tx *txn.Tx, p *compiled, began
 	if st.explained != nil {
 		return st.explain(ctx, tx, p, now)
 	}
-	st.verify = st.session.settings.Now()["verify"] == "on" && !st.session.running.nested
+	st.verify = st.session.settings.Now()["verify"] == "on"
 	r, err = st.executePlan(ctx, tx, p, now)
 	return r, st.session.discloseRow(err, p.needs)
 }

@@ -27,7 +27,12 @@ type Input struct {
 
 // Answer returns the rows of a query.
 func Answer(ctx context.Context, q *plan.Query, in Input) ([][]value.Value, error) {
-	e := &evaluator{ctx: ctx, in: in, frame: make([]value.Value, q.Last+1), once: map[*plan.Expr][][]value.Value{}, working: map[plan.ID][][]value.Value{}, enough: map[*plan.Recursive]int64{}}
+	return answer(ctx, q, in, nil)
+}
+
+// answer is Answer that reports to a verification, which may be nil.
+func answer(ctx context.Context, q *plan.Query, in Input, v *verification) ([][]value.Value, error) {
+	e := &evaluator{ctx: ctx, in: in, verification: v, frame: make([]value.Value, q.Last+1), once: map[*plan.Expr][][]value.Value{}, working: map[plan.ID][][]value.Value{}, enough: map[*plan.Recursive]int64{}}
 	list, err := e.rows(q.Rel)
 	if err != nil {
 		return nil, err
@@ -57,6 +62,8 @@ type evaluator struct {
 	// of rows after which one can stop.
 	working map[plan.ID][][]value.Value
 	enough  map[*plan.Recursive]int64
+
+	verification *verification // nil except in Verify
 }
 
 // setFrame makes values the current values of the columns ids.
@@ -323,7 +330,11 @@ func (e *evaluator) sort(r *plan.Sort) ([][]value.Value, error) {
 	if err != nil {
 		return nil, err
 	}
-	return sortRows(e, in, r.Input.Outputs(), r.Keys)
+	sorted, err := sortRows(e, in, r.Input.Outputs(), r.Keys)
+	if err == nil && e.verification != nil {
+		err = e.rank(r, sorted)
+	}
+	return sorted, err
 }
 
 // sortRows sorts rows. Equal rows keep their order.
@@ -409,8 +420,12 @@ func (e *evaluator) limit(r *plan.Limit) ([][]value.Value, error) {
 	if err != nil {
 		return nil, err
 	}
-	in = in[min(from, int64(len(in))):]
-	return in[:min(n, int64(len(in)))], nil
+	from = min(from, int64(len(in)))
+	to := from + min(n, int64(len(in))-from)
+	if e.verification != nil {
+		return e.verification.limit(r, in, int(from), int(to)), nil
+	}
+	return in[from:to], nil
 }
 
 // setOperation returns the UNION ALL, INTERSECT ALL or EXCEPT ALL of both sides. It removes no duplicates.
