@@ -61,7 +61,7 @@ var consensusPackages = []string{"consensus/internal/sockets", "consensus/intern
 // relative to directory query, and to query/internal if they begin with "_". docs/internals/query.md describes the tiers.
 var queryTiers = [][]string{
 	// Data types and formats.
-	{"sqlstate", "_ballast", "_dictionary", "_interrupt", "_libm", "_released", "_scram", "_stats", "_syntaxtree", "_timezone", "_timezone/generate", "_wire"},
+	{"sqlstate", "_ballast", "_dictionary", "_interrupt", "_invariant", "_libm", "_released", "_scram", "_shortcut", "_stats", "_syntaxtree", "_timezone", "_timezone/generate", "_wire"},
 	{"_archive", "_nesting", "_numeric", "_regex", "_spill"},
 	{"_extsort", "_jsonb", "_textsearch"},
 	{"value"},
@@ -89,7 +89,7 @@ var queryTiers = [][]string{
 	{"."},
 	{"pgwire"},
 	// Support for tests, which the database must not link.
-	{"corpus", "memory", "slt", "tpch", "_costs", "_interleave", "_mutate", "_testnodes"},
+	{"corpus", "memory", "slt", "tpch", "_costs", "_differential", "_interleave", "_mutate", "_testnodes"},
 	{"random", "_answers", "_regress"},
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/lockwait"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
+	"github.com/phantomdb/phantomdb/query/internal/shortcut"
 	"github.com/phantomdb/phantomdb/query/internal/tablelock"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/lock"
@@ -92,7 +93,7 @@ const maxRowsLockedAhead = 256
 // whileLockingParents calls write, which writes the rows of a change. For an INSERT it locks the rows that they refer to in the round trip
 // that checks their keys. f may be nil.
 func (f *foreignKeys) whileLockingParents(ctx context.Context, c *binder.Change, changed *rowwriter.ChangedRows, write func() error) error {
-	if f == nil || c.Old || len(c.Table.ForeignKeys) == 0 || changed.More != nil || len(changed.Rows) > maxRowsLockedAhead {
+	if f == nil || c.Old || len(c.Table.ForeignKeys) == 0 || changed.More != nil || len(changed.Rows) > shortcut.LocksAhead.Limit(maxRowsLockedAhead) {
 		return write()
 	}
 	s := f.session

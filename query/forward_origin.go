@@ -15,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/query/internal/sequence"
 	"github.com/phantomdb/phantomdb/query/internal/settings"
+	"github.com/phantomdb/phantomdb/query/internal/shortcut"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -48,7 +49,7 @@ func (s *Session) startsWork() bool {
 func (s *Session) mayLeave(changes bool) bool {
 	now := s.settings.Now()
 	return now[settings.Forwarding] != "off" && now["verify"] != "on" && (changes || !now.ReadsFollowers()) && s.db.Root() != nil &&
-		s.temporary.token == 0 && s.cursors.IsEmpty() && !s.locks.HoldsAny() && len(s.mailbox.Channels()) == 0
+		s.temporary.token == 0 && s.cursors.IsEmpty() && !s.locks.HoldsAny() && len(s.mailbox.Channels()) == 0 && shortcut.Forwarding.On()
 }
 
 // runUnderProbe is run for a client's statement, which may run at another node.
@@ -58,6 +59,9 @@ func (s *Session) runUnderProbe(ctx context.Context, st *statement, began time.T
 	}
 	s.startProbe(began, false)
 	r, err := s.run(ctx, st)
+	if s.forwarding.probe.IsWatching() { // it has run here
+		shortcut.Forwarding.Count(false)
+	}
 	s.finishProbe(r)
 	return r, err
 }
@@ -68,7 +72,7 @@ func (st *statement) runAtLeaseholder(ctx context.Context) (r *Result, err error
 	target := s.finishProbe(nil)
 	target.OnlyLocks = !f.commits
 	reply := s.sendWork(ctx, target, []forward.Step{st.preparedStmt.asStep(st.sql, st.args)}, f.drawn, nil)
-	if reply == nil {
+	if !shortcut.Forwarding.Count(reply != nil) {
 		return nil, context.Cause(ctx)
 	}
 	if reply.Err == nil {

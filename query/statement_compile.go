@@ -18,6 +18,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/settings"
+	"github.com/phantomdb/phantomdb/query/internal/shortcut"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -269,7 +270,7 @@ func optimizerInput(joins plan.JoinOptions, statistics *catalog.AllStatistics, a
 func (q *plannedQuery) compileRowPlan() {
 	if p := exec.CompileRows(q.Rel, q.Outputs()); p != nil && p.BeginsWithPage() {
 		q.pagePlan = p
-	} else {
+	} else if shortcut.RowPlan.Take(p != nil) {
 		q.rowPlan = p
 	}
 }

@@ -13,8 +13,10 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
+	"github.com/phantomdb/phantomdb/query/internal/invariant"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/settings"
+	"github.com/phantomdb/phantomdb/query/internal/shortcut"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -240,7 +242,7 @@ func (c *planCache) add(key []byte, p *compiled) {
 	list := []*compiled{p}
 	for _, old := range e.plans() {
 		same := old.schema == p.schema && slices.Equal(old.fixed, p.fixed) && slices.Equal(old.classes, p.classes)
-		if !same && old.schema.Version+1 >= p.schema.Version && old.statistics == p.statistics && len(list) < maxPlans {
+		if !same && old.schema.Version+1 >= p.schema.Version && old.statistics == p.statistics && len(list) < shortcut.PlanCache.Limit(maxPlans) {
 			list = append(list, old)
 		}
 	}
@@ -254,7 +256,7 @@ func (c *planCache) makeRoom() {
 	if c.private {
 		share = privateShare
 	}
-	if c.texts == nil || len(c.texts) >= maxTexts/share || c.textBytes >= maxTextBytes/share {
+	if c.texts == nil || len(c.texts) >= shortcut.PlanCache.Limit(maxTexts/share) || c.textBytes >= maxTextBytes/share {
 		for _, e := range c.texts {
 			e.list.Store(nil)
 		}
@@ -309,7 +311,7 @@ func (st *statement) compile(ctx context.Context, schema *catalog.Schema) (*comp
 func (st *statement) findPlan(ctx context.Context, schema *catalog.Schema) (*compiled, error) {
 	schema = st.session.underSearchPath(schema)
 	if st.keptPlan != nil {
-		if c := st.keptPlan.Load(); c != nil && c.schema == schema && c.statistics == st.statistics && c.suitsArguments(st) {
+		if c := st.keptPlan.Load(); c != nil && c.schema == schema && c.statistics == st.statistics && shortcut.PlanCache.Take(c.suitsArguments(st)) {
 			return c, nil
 		}
 		c, err := st.buildPlan(ctx, schema, false)
@@ -317,7 +319,7 @@ func (st *statement) findPlan(ctx context.Context, schema *catalog.Schema) (*com
 		st.session.plans().chargePart(st)
 		return c, err
 	}
-	if st.key != nil {
+	if st.key != nil && shortcut.PlanCache.On() {
 		var other *compiled
 		plans := 0
 		for _, c := range st.plansIn(st.session.plans(), st.key) {
@@ -327,14 +329,19 @@ func (st *statement) findPlan(ctx context.Context, schema *catalog.Schema) (*com
 			plans++
 			if c.fitsText(st.sql, st.scan.Constants) {
 				if c.suitsArguments(st) {
+					shortcut.PlanCache.Count(true)
+					if invariant.Enabled {
+						st.auditPlan(ctx, c)
+					}
 					return c, nil
 				}
 				other = c
 			}
 		}
-		if other != nil && plans == maxPlans {
+		if other != nil && plans >= shortcut.PlanCache.Limit(maxPlans) {
 			return other, nil // the cache is full of plans for other arguments: planning each time costs more than a worse plan
 		}
+		shortcut.PlanCache.Count(false)
 		if c, err := st.buildPlan(ctx, schema, true); err == nil {
 			if c.cacheable() {
 				st.session.plans().add(st.key, c)
@@ -346,7 +353,23 @@ func (st *statement) findPlan(ctx context.Context, schema *catalog.Schema) (*com
 		// A lifted constant may be in a place where the grammar only allows a constant. Without
 		// lifting, the statement works, or fails with the right error.
 	}
+	if st.explained != nil && st.explained.verify { // it checks the plan that the statement would get from the cache
+		if c, err := st.buildPlan(ctx, schema, true); err == nil {
+			return c, nil
+		}
+	}
 	return st.buildPlan(ctx, schema, false)
+}
+
+// auditPlan asserts that the statement binds to the same query as the statement whose cached plan it uses.
+func (st *statement) auditPlan(ctx context.Context, cached *compiled) {
+	if !invariant.Audits() {
+		return
+	}
+	if fresh, err := st.buildPlan(ctx, cached.schema, true); err == nil {
+		have, want := plan.Tree(cached.query.bound.Rel), plan.Tree(fresh.query.bound.Rel)
+		invariant.Always(have == want && slices.Equal(cached.fixed, fresh.fixed), "%s has the cached plan of\n%s\nand binds to\n%s", st.sql, have, want)
+	}
 }
 
 // liftConstants replaces the constants of the tree n by parameters where possible, and records in c which are lifted and which

@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/commit"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/latch"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -49,7 +50,7 @@ func (t *Tx) Fill(rows []Row) (int, error) {
 		return 0, fmt.Errorf("txn: fill in %v: %w", t.id.Key, ErrReadOnly)
 	case len(t.buffer.list) > 0 || t.buffer.fill != nil:
 		return 0, fmt.Errorf("txn: fill in %v: %w", t.id.Key, errFills)
-	case len(rows) < gapKeys || v.Format < meta.FormatFill:
+	case len(rows) < shortcut.GapLatches.Limit(gapKeys) || v.Format < meta.FormatFill || !shortcut.GapLatches.On():
 		return 0, nil
 	}
 	route, known := t.c.n.Locate(rows[0].Key)
@@ -75,7 +76,7 @@ func (t *Tx) Fill(rows []Row) (int, error) {
 		}
 		p.Add(r.Key, r.Value)
 	}
-	if n < gapKeys {
+	if n < shortcut.GapLatches.Limit(gapKeys) {
 		return 0, nil
 	}
 	t.buffer.fill = &packedRows{span: meta.Span{Start: rows[0].Key, End: rows[n-1].Key + "\x00"}, block: p.Pack()}

@@ -14,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
@@ -163,7 +164,7 @@ func (t *Tx) commit(ctx context.Context, writes []mvcc.Write) (hlc.Timestamp, er
 		if err != nil {
 			return 0, err
 		}
-		ts, err := t.commitOnce(ctx, writes, max(at, floor), pushes < maxOnePhasePushes && !rarely("write intents in one shard"))
+		ts, err := t.commitOnce(ctx, writes, max(at, floor), pushes < maxOnePhasePushes && shortcut.OnePhaseCommit.On())
 		t.sentCommit = true
 		refusal, refused := errors.AsType[*Refusal](err)
 		switch {
@@ -211,7 +212,7 @@ func (t *Tx) commitOnce(ctx context.Context, writes []mvcc.Write, at hlc.Timesta
 			return 0, err
 		}
 	}
-	if !onePhase {
+	if !shortcut.OnePhaseCommit.Count(onePhase) {
 		return t.commitParts(ctx, parts, at)
 	}
 	w.firstCommitterWins = t.level == Snapshot && t.reads.points.len()+len(t.reads.spans)+len(t.reads.uncommitted) > 0

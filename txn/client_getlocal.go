@@ -3,6 +3,7 @@ package txn
 import (
 	"context"
 
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/latch"
 )
 
@@ -12,7 +13,7 @@ import (
 // It returns how many leading keys it has read. It stops before a key that this transaction or an open one has written, or that has a
 // version above the read timestamp. If it returns 0, the caller must discard what visit has got.
 func (t *Tx) GetLocal(ctx context.Context, keys []string, visit func(key string, value []byte) bool) (int, error) {
-	if err := t.checkOpen("get"); err != nil || t.readsFollowers || len(t.buffer.streamed) > 0 {
+	if err := t.checkOpen("get"); err != nil || t.readsFollowers || len(t.buffer.streamed) > 0 || !shortcut.LocalGet.On() {
 		return 0, err
 	}
 	for i, key := range keys {

@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 )
 
 // All replicas that have closed a timestamp return the same results. So if a node takes much longer
@@ -80,10 +82,11 @@ func (t *Tx) callNodeHedged(ctx context.Context, program string, v *nodeCalls, s
 	go func() { first <- t.callNode(ctx, program, v) }()
 	select {
 	case c := <-first:
+		shortcut.Hedge.Count(false)
 		return c
 	case <-stragglers.late:
 	}
-	if t.c.hedges.allow() {
+	if shortcut.Hedge.Take(t.c.hedges.allow()) {
 		go func() { first <- t.computeOnReplicas(ctx, program, v.calls, v.node) }()
 	}
 	return <-first

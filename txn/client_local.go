@@ -9,6 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 )
 
 // A request to a leaseholder on the client's own node is a plain call: it is neither encoded nor routed. This path only handles
@@ -21,15 +22,16 @@ func (t *Tx) localLeaseholder(first, last string) *leaseholder {
 	s := t.leaseholder
 	if s == nil || !s.span.Contains(first) || s.checkActive() != nil {
 		if s = t.c.p.leaseholderOf(first); s == nil {
+			shortcut.LocalCall.Count(false)
 			return nil
 		}
 		t.leaseholder = s
 	}
 	// The transaction has checked the clock's drift for each of its timestamps.
-	if lease, holds := s.r.Holds(); !holds || lease.Term != s.term || t.c.p.clockMonitor.failure.Load() != nil || rarely("route a local request") {
+	if lease, holds := s.r.Holds(); !holds || lease.Term != s.term || t.c.p.clockMonitor.failure.Load() != nil || !shortcut.LocalCall.On() {
 		return nil
 	}
-	if !s.r.AdmitFor(t.clientNode(), s.generation, first, last) {
+	if !shortcut.LocalCall.Count(s.r.AdmitFor(t.clientNode(), s.generation, first, last)) {
 		return nil
 	}
 	return s
@@ -183,7 +185,7 @@ const fewLocks = 64
 
 // unlockLocally releases the locks of keys if one leaseholder on this node has them all, and reports whether it has.
 func (t *Tx) unlockLocally(keys []string) bool {
-	if len(keys) > fewLocks {
+	if len(keys) > shortcut.LocalCall.Limit(fewLocks) {
 		return false
 	}
 	s := t.localLeaseholder(slices.Min(keys), slices.Max(keys))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 )
 
 // Many transactions read a row's name or price while others update a counter in it. They do not conflict: a transaction is
@@ -58,9 +59,10 @@ func (t *Tx) IsContended(key string) bool { return t.c.contended.has(key) }
 func (t *Tx) GetPart(ctx context.Context, key string, used Projection) ([]byte, bool, error) {
 	_, wrote := t.buffer.latest[key]
 	partial := !t.readOnly && (t.level == Serializable || t.level == Strict) && !wrote &&
-		(t.c.contended.has(key) || rarely("validate a read by its value")) && len(t.reads.points.partial) < maxPartialReads && !t.reads.points.has(key)
+		(t.c.contended.has(key) || shortcut.PartialRead.IsEager()) &&
+		len(t.reads.points.partial) < shortcut.PartialRead.Limit(maxPartialReads) && !t.reads.points.has(key)
 	value, found, err := t.Get(ctx, key)
-	if partial && found && t.reads.points.has(key) {
+	if shortcut.PartialRead.Take(partial && found && t.reads.points.has(key)) {
 		t.reads.points.partial = append(t.reads.points.partial, partialRead{key, value, used})
 	}
 	return value, found, err

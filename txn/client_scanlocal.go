@@ -8,6 +8,7 @@ import (
 	"sort"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/latch"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -53,7 +54,7 @@ func (t *Tx) ScanLocalEdge(ctx context.Context, span meta.Span, n int, last bool
 
 // scanLocally implements all three. want is empty but for its options. For a head or a tail it shortens the span to what it has read.
 func (t *Tx) scanLocally(ctx context.Context, spans []meta.Span, keys []string, want localRows) (rows []Row, ok bool, err error) {
-	if err := t.checkOpen("scan"); err != nil || len(spans) == 0 || t.readsFollowers {
+	if err := t.checkOpen("scan"); err != nil || len(spans) == 0 || t.readsFollowers || !shortcut.LocalScan.On() {
 		return nil, false, err
 	}
 	if i := slices.IndexFunc(keys, func(key string) bool { return !inSpans(spans, key) }); i >= 0 {
@@ -67,6 +68,7 @@ func (t *Tx) scanLocally(ctx context.Context, spans []meta.Span, keys []string, 
 		return nil, false, err
 	}
 	if rows, ok = s.scanSpans(ctx, &readView{txn: t.id.Key, at: t.at, horizon: t.horizon}, spans, keys, want); !ok {
+		shortcut.LocalScan.Count(false)
 		return nil, false, nil
 	}
 	var own []*mvcc.Write
@@ -74,7 +76,7 @@ func (t *Tx) scanLocally(ctx context.Context, spans []meta.Span, keys []string, 
 		own = t.buffer.appendWritesIn(own, &spans[i], 0)
 	}
 	rows = mergeWrites(rows, own)
-	if len(rows) > want.limit {
+	if !shortcut.LocalScan.Count(len(rows) <= want.limit) {
 		return nil, false, nil
 	}
 	t.addSpans(spans)
@@ -204,7 +206,7 @@ func (f *localRows) hasHead() bool { return f.isHead && f.count == f.limit }
 func (f *localRows) add(key string, v *mvcc.Version) bool {
 	n := len(v.Value)
 	f.size += n
-	if f.full = f.count >= f.limit || f.size > maxLocalScanBytes; f.full {
+	if f.full = f.count >= f.limit || f.size > shortcut.LocalScan.LimitBytes(maxLocalScanBytes); f.full {
 		return false
 	}
 	if f.count, f.last = f.count+1, key; f.visit != nil {
@@ -214,7 +216,7 @@ func (f *localRows) add(key string, v *mvcc.Version) bool {
 	if f.values == nil || cap(f.values)-len(f.values) < n {
 		room := 2 * f.size
 		if f.expected >= f.count { // for the others, if they are of the mean size so far
-			room = min(n+f.size/f.count*(f.expected-f.count), maxLocalScanBytes)
+			room = min(n+f.size/f.count*(f.expected-f.count), shortcut.LocalScan.LimitBytes(maxLocalScanBytes))
 		}
 		f.values = make([]byte, 0, room)
 	}

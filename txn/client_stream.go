@@ -14,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/commit"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
@@ -64,8 +65,9 @@ func (t *Tx) Stream(ctx context.Context) error {
 	}
 	others, limit := t.countBuffer(), t.c.o.TotalBytes
 	crowded := others > 0 && others+t.buffer.countedBytes > limit/2
+	isLarge := t.buffer.bytes >= min(streamBytes, t.c.o.MaxBytes/4) || len(t.buffer.list) >= shortcut.Streaming.Limit(streamWrites)
 	switch {
-	case !crowded && t.buffer.bytes < min(streamBytes, t.c.o.MaxBytes/4) && len(t.buffer.list) < streamWrites && !rarely("stream a small transaction"):
+	case !crowded && !shortcut.Streaming.Take(isLarge):
 		return nil
 	case t.mayStream() && t.releaseViews(ctx):
 		defer t.countBuffer()

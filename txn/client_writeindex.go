@@ -7,6 +7,7 @@ import (
 	"github.com/tidwall/btree"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
@@ -18,6 +19,11 @@ const maxUnindexedWrites = 64
 type writeIndex struct {
 	keys    any // see keySetOf
 	covered int // how many of writeBuffer.list it has
+}
+
+// usesIndex reports whether a search of the buffered writes should use their index.
+func (wb *writeBuffer) usesIndex() bool {
+	return shortcut.WriteIndex.Take(len(wb.list) > shortcut.WriteIndex.Limit(maxUnindexedWrites))
 }
 
 // keySetOf returns the keys in an index. The field hides their type from importers: see docs/contributing.md#build-time.
@@ -52,7 +58,7 @@ func (t *Tx) Wrote(start, end string) (found bool) {
 	switch {
 	case start == "" && end == "":
 		found = len(t.buffer.list) > 0
-	case len(t.buffer.list) <= maxUnindexedWrites:
+	case !t.buffer.usesIndex():
 		for i := 0; !found && i < len(t.buffer.list); i++ {
 			found = span.Contains(t.buffer.list[i].Key)
 		}
@@ -68,7 +74,7 @@ func (t *Tx) Wrote(start, end string) (found bool) {
 // appendWritesIn appends the visible buffered writes in a span, sorted by key. Unless limit is 0, it may stop after that many values,
 // and then shortens the span.
 func (wb *writeBuffer) appendWritesIn(list []*mvcc.Write, span *meta.Span, limit int) []*mvcc.Write {
-	if len(wb.list) <= maxUnindexedWrites {
+	if !wb.usesIndex() {
 		had := len(list)
 		for i := range wb.list {
 			if w := &wb.list[i]; span.Contains(w.Key) && wb.visibleWrite(w.Key) == w {
@@ -98,7 +104,7 @@ func (wb *writeBuffer) appendWritesIn(list []*mvcc.Write, span *meta.Span, limit
 // scan that wants the last rows of the span where to begin.
 func (t *Tx) TailOfWrites(start, end string, n int) string {
 	tail := start
-	if len(t.buffer.list) <= maxUnindexedWrites || end == "" {
+	if !t.buffer.usesIndex() || end == "" {
 		return tail
 	}
 	orderedWrites(&t.buffer).Descend(end, func(key string) bool {

@@ -7,6 +7,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus/codec"
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 )
 
 // A query of a hashed table makes a call for each bucket, and a shard often has many of these. For a few rows the message costs more than
@@ -32,14 +33,14 @@ func (t *Tx) batchEnds(calls []Call) (ends []int) {
 	for first, end := 0, 0; first < len(calls); first = end {
 		route, _ := t.c.n.Locate(calls[first].Start)
 		end = first + 1
-		for size := len(calls[first].Arg); end < min(len(calls), first+maxBatchedCalls); end++ {
+		for size := len(calls[first].Arg); end < min(len(calls), first+shortcut.BatchedCalls.Limit(maxBatchedCalls)); end++ {
 			c := &calls[end]
 			if size += len(c.Arg); size > maxBatchedArgBytes || c.Start < calls[end-1].End || c.End == "" || calls[end-1].End == "" ||
 				route.Span.End != "" && c.End > route.Span.End {
 				break
 			}
 		}
-		if end == first+1 || !t.isRemote(calls[first].Start) {
+		if !shortcut.BatchedCalls.Take(end > first+1 && t.isRemote(calls[first].Start)) {
 			continue
 		}
 		if ends == nil {
@@ -110,7 +111,7 @@ func (p *Participant) serveComputeBatch(ctx context.Context, s *leaseholder, q *
 		if c.err != nil {
 			return nil, c.err
 		}
-		if size+len(c.reply) > maxBatchReplyBytes {
+		if size+len(c.reply) > shortcut.BatchedCalls.LimitBytes(maxBatchReplyBytes) {
 			c.reply = nil
 		}
 		size += len(c.reply) + binary.MaxVarintLen32

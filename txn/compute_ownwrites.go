@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
@@ -30,8 +31,8 @@ func (t *Tx) CanSendWrites(start, end string) bool {
 	if !t.isRemote(start) {
 		return false
 	}
-	_, ok := t.writesToSend(start, end)
-	return ok
+	writes, ok := t.writesToSend(start, end)
+	return shortcut.SentWrites.Take(ok && len(writes) <= shortcut.SentWrites.Limit(maxSentWrites))
 }
 
 // ComputeOverWrites is Compute whose programs see the transaction's writes, as Get does. It fails unless each span has none, or

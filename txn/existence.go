@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/latch"
 )
 
@@ -24,10 +25,10 @@ func (t *Tx) PrefetchAbsent(ctx context.Context, keys []string) error {
 	if err := t.checkOpen("prefetch"); err != nil {
 		return err
 	}
-	if len(keys) < 2 || t.readsFollowers {
+	if !shortcut.AbsentKeys.Take(len(keys) >= 2 && !t.readsFollowers) {
 		return nil
 	}
-	for some := range slices.Chunk(keys, maxCommandWrites) { // each key takes a latch
+	for some := range slices.Chunk(keys, shortcut.AbsentKeys.Limit(maxCommandWrites)) { // each key takes a latch
 		if err := t.prefetchAbsentKeys(ctx, some); err != nil {
 			return err
 		}

@@ -9,6 +9,8 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/invariant"
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
@@ -52,7 +54,7 @@ const (
 func (p *Participant) readLocal(v *readView, barrier *readBarrier, span meta.Span, fn func(*cluster.Replica, *mvcc.Store) error) (localRead, error) {
 	n, ts := p.node.Load(), v.at
 	at, ok := n.Locate(span.Start)
-	if !ok {
+	if !ok || (barrier == nil && !shortcut.FollowerRead.On()) {
 		return notLocal, nil
 	}
 	r, err := n.Replica(at.Shard)
@@ -67,7 +69,11 @@ func (p *Participant) readLocal(v *readView, barrier *readBarrier, span meta.Spa
 	if closed := store.State().Closed; closed > v.txn.Start && p.noteStoredTime(closed) || p.checkBegunInTime(v) != nil {
 		return notLocal, nil // the timestamp is older than the transaction has asked for
 	}
-	if f, err := checkClosed(r, store, ts, barrier); f != readLocally || err != nil {
+	f, err := checkClosed(r, store, ts, barrier)
+	if barrier == nil {
+		shortcut.FollowerRead.Count(f == readLocally)
+	}
+	if f != readLocally || err != nil {
 		return f, err
 	}
 	// Check for intents before the read: one that is resolved in between would be missed. This also
@@ -90,7 +96,7 @@ func (p *Participant) readLocal(v *readView, barrier *readBarrier, span meta.Spa
 	}
 	// During the read, garbage collection may have removed versions, and the replica may have been
 	// destroyed, restored from a snapshot, split or merged.
-	f, err := checkClosed(r, store, ts, barrier)
+	f, err = checkClosed(r, store, ts, barrier)
 	if f == readLocally && r.Header() != h {
 		f = notLocal
 	}
@@ -139,6 +145,9 @@ func (t *Tx) getLocal(key string) (value []byte, there bool, ask string, err err
 		return nil, false, serviceGetClosing, err
 	case notLocal:
 		return nil, false, serviceGet, err
+	}
+	if invariant.Enabled && err == nil {
+		t.auditRead("this node's replica", key, value, there)
 	}
 	return value, there, "", err
 }

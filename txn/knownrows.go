@@ -9,6 +9,8 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/invariant"
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/lock"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -45,7 +47,7 @@ func (t *Tx) remember(key string, row knownRow) {
 	if h.known == nil {
 		h.known = &knownRows{byKey: map[string]knownRow{}}
 	}
-	if k := h.known; k.bytes <= maxKnownBytes {
+	if k := h.known; k.bytes <= shortcut.KnownRows.LimitBytes(maxKnownBytes) {
 		k.byKey[key] = row
 		k.bytes += len(key) + len(row.value)
 	}
@@ -56,7 +58,7 @@ func (t *Tx) knownRow(key string, l readLock) (row knownRow, ok bool) {
 	if t.history == nil || t.history.known == nil || len(t.buffer.streamed) > 0 { // the shard may have a write of this transaction
 		return row, false
 	}
-	if row, ok = t.history.known.byKey[key]; !ok || row.ts > t.at {
+	if row, ok = t.history.known.byKey[key]; !ok || row.ts > t.at || !shortcut.KnownRows.On() {
 		return row, false
 	}
 	if row.grant == 0 {
@@ -90,12 +92,12 @@ func (t *Tx) Prefetch(ctx context.Context, keys []string) error {
 		return err
 	}
 	var todo []meta.Span
-	for _, key := range keys[:min(len(keys), maxKnownRows)] {
+	for _, key := range keys[:min(len(keys), shortcut.KnownRows.Limit(maxKnownRows))] {
 		if _, known := t.knownRow(key, readLock{}); !known && t.isRemote(key) && t.buffer.visibleWrite(key) == nil && checkKey(key) == nil {
 			todo = append(todo, point(key))
 		}
 	}
-	if len(todo) < 2 {
+	if len(todo) < 2 || !shortcut.KnownRows.On() {
 		return nil
 	}
 	parts := t.groupByShard(todo)
@@ -120,7 +122,8 @@ func (t *Tx) Prefetch(ctx context.Context, keys []string) error {
 
 // makeRoom forgets all rows if n more would be too many. They have most likely been used.
 func (t *Tx) makeRoom(n int) {
-	if h := t.history; h != nil && h.known != nil && (len(h.known.byKey)+n > maxKnownRows || h.known.bytes > maxKnownBytes/2) {
+	rows, bytes := shortcut.KnownRows.Limit(maxKnownRows), shortcut.KnownRows.LimitBytes(maxKnownBytes)
+	if h := t.history; h != nil && h.known != nil && (len(h.known.byKey)+n > rows || h.known.bytes > bytes/2) {
 		h.known = nil
 	}
 }
@@ -173,7 +176,7 @@ func (p *Participant) serveGetMany(ctx context.Context, s *leaseholder, q *clust
 
 // appendKnownRow appends a row to a reply, or a mark that it is left out: on request, or if the reply is full.
 func appendKnownRow(b []byte, read *keyRead, isWanted bool) []byte {
-	isWanted = isWanted && len(b)+len(read.value) <= maxKnownBytes
+	isWanted = isWanted && len(b)+len(read.value) <= shortcut.KnownRows.LimitBytes(maxKnownBytes)
 	if b = codec.AppendBool(b, isWanted); isWanted {
 		b = appendVersion(b, &mvcc.Version{TS: read.ts, Deleted: !read.found, Value: read.value})
 	}
@@ -195,8 +198,11 @@ func (r *reader) knownRow() *knownRow {
 // getKnown is get for a key whose row the transaction may remember.
 func (t *Tx) getKnown(key string, l readLock) (value []byte, found, ok bool) {
 	row, ok := t.knownRow(key, l)
-	if !ok || rarely("read a known row again") {
+	if !shortcut.KnownRows.Count(ok) {
 		return nil, false, false
+	}
+	if invariant.Enabled && row.grant == 0 { // a lock may be lost, which only the commit notices
+		t.auditRead("a known row", key, row.value, row.found)
 	}
 	t.notePoint(key)
 	return slices.Clone(row.value), row.found, true

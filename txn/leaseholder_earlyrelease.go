@@ -6,6 +6,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
@@ -52,7 +53,7 @@ func (s *leaseholder) keysWithWaiters(w *writeRequest) (list []string) {
 // split, a merge or a transfer may reject the command: the transaction needs them to commit at the next leaseholder.
 func (h *requestLocks) releaseEarly(w *writeRequest, at hlc.Timestamp, keys []string) {
 	s := h.s
-	if len(keys) == 0 || !s.r.Node().Host().Steady(consensus.GroupID(s.r.Shard())) || s.r.Header().Generation != s.generation {
+	if !shortcut.EarlyRelease.Take(len(keys) > 0 && s.r.Node().Host().Steady(consensus.GroupID(s.r.Shard())) && s.r.Header().Generation == s.generation) {
 		return
 	}
 	s.mu.Lock()

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/latch"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -26,7 +27,7 @@ const (
 // the last. If there are too many gaps, absent is false too, unless allowMerged is set: the list is then one span
 // over all keys, whose latch delays other writes between them.
 func (s *leaseholder) findGaps(keys []string, allowMerged bool) (list []meta.Span, absent bool, err error) {
-	if len(keys) < gapKeys || !slices.IsSorted(keys) || s.hasIntents(keys) {
+	if len(keys) < shortcut.GapLatches.Limit(gapKeys) || !slices.IsSorted(keys) || s.hasIntents(keys) {
 		return nil, false, nil
 	}
 	r, err := s.store.Reader()
@@ -34,7 +35,7 @@ func (s *leaseholder) findGaps(keys []string, allowMerged bool) (list []meta.Spa
 		return nil, false, err
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
-	limit := min(maxGaps, len(keys)/gapKeys)
+	limit := min(shortcut.GapLatches.Limit(maxGaps), len(keys)/shortcut.GapLatches.Limit(gapKeys))
 	for left := keys; len(left) > 0; {
 		n, err := r.LeadingAbsent(left)
 		if n == 0 || err != nil || len(list) == limit && !allowMerged {
@@ -86,8 +87,11 @@ func (s *leaseholder) latchGaps(ctx context.Context, keys []string, allowMerged 
 // absentInGaps reports whether all requested keys lie in empty gaps, and then records the read of the gaps at the
 // transaction's timestamp. False does not mean that a key exists: see findGaps.
 func (s *leaseholder) absentInGaps(ctx context.Context, q *existRequest) (bool, error) {
+	if !shortcut.GapLatches.On() {
+		return false, nil
+	}
 	guard, list, err := s.latchGaps(ctx, q.keys, false, latch.Read, nil)
-	if list == nil || err != nil {
+	if !shortcut.GapLatches.Count(list != nil && err == nil) {
 		return false, err
 	}
 	defer guard.Release()
@@ -105,7 +109,8 @@ func (s *leaseholder) absentInGaps(ctx context.Context, q *existRequest) (bool, 
 // returns nil, and the caller uses acquire. It removes the reads of written keys from w.spans: an empty gap proves
 // that they have not changed.
 func (s *leaseholder) acquireGaps(ctx context.Context, w *writeRequest) (*requestLocks, error) {
-	if len(w.writes) < gapKeys || len(w.dependencies) > 0 || slices.ContainsFunc(w.writes, func(wr mvcc.Write) bool { return wr.Kind != mvcc.Put }) {
+	if len(w.writes) < shortcut.GapLatches.Limit(gapKeys) || !shortcut.GapLatches.On() || len(w.dependencies) > 0 ||
+		slices.ContainsFunc(w.writes, func(wr mvcc.Write) bool { return wr.Kind != mvcc.Put }) {
 		return nil, nil
 	}
 	keys := w.keys()
@@ -119,7 +124,7 @@ func (s *leaseholder) acquireGaps(ctx context.Context, w *writeRequest) (*reques
 		want = append(want, latch.Point(anchor, latch.Write))
 	}
 	guard, list, err := s.latchGaps(ctx, keys, false, latch.Write, want)
-	if list == nil || err != nil {
+	if !shortcut.GapLatches.Count(list != nil && err == nil) {
 		return nil, err
 	}
 	// acquire waits for lock holders, and fails a transaction that has lost its locks.

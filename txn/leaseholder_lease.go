@@ -8,6 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/lock"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 	"github.com/phantomdb/phantomdb/txn/tscache"
@@ -50,6 +51,9 @@ func (s *leaseholder) beginLease(old *leaseholder) error {
 	if a, err := mvcc.ParseAnswer(data); err != nil || a.Verdict != mvcc.Done {
 		s.neverBegan = err == nil
 		return errors.Join(errLeaseEnded, err)
+	}
+	if invariant.Enabled {
+		s.assertSoleLease(old, st)
 	}
 	if err := s.p.awaitStoredTime(s.ctx, s.store.State()); err != nil { // all earlier commands are applied by now
 		return err

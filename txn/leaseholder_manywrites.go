@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/latch"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -20,7 +21,7 @@ const manyWrites = 256
 // acquireUnlocked latches a request with many puts and deletions, and takes no locks. If the request is of another kind, or another
 // transaction may have to be waited for, it returns nil, and the caller uses acquire.
 func (s *leaseholder) acquireUnlocked(ctx context.Context, w *writeRequest, keys []string) (*requestLocks, error) {
-	if len(keys) < manyWrites && !rarely("commit few writes without locks") || len(w.dependencies) > 0 || !s.locks.Unlocked(keys) ||
+	if len(keys) < shortcut.UnlockedCommit.Limit(manyWrites) || !shortcut.UnlockedCommit.On() || len(w.dependencies) > 0 || !s.locks.Unlocked(keys) ||
 		!slices.IsSorted(keys) || slices.ContainsFunc(w.writes, func(wr mvcc.Write) bool { return wr.Kind == mvcc.Add }) {
 		return nil, nil
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 )
 
 // recentWrites has the keys of the latest versions that a shard has applied. To validate a range that a short transaction has
@@ -49,8 +50,8 @@ func (w *recentWrites) add(key string, ts hlc.Timestamp) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if len(w.entries) == maxRecentWrites {
-		const half = maxRecentWrites / 2
+	if len(w.entries) >= shortcut.RecentWrites.Limit(maxRecentWrites) {
+		half := len(w.entries) / 2
 		w.low = max(w.low, w.entries[half-1].highest)
 		w.entries = slices.Delete(w.entries, 0, half)
 	}
@@ -69,8 +70,8 @@ func (w *recentWrites) addSpan(span meta.Span, ts hlc.Timestamp) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if len(w.spans) == maxRecentSpans {
-		const half = maxRecentSpans / 2
+	if len(w.spans) >= shortcut.RecentWrites.Limit(maxRecentSpans) {
+		half := len(w.spans) / 2
 		w.low = max(w.low, w.spans[half-1].highest)
 		w.spans = slices.Delete(w.spans, 0, half)
 	}
@@ -101,7 +102,7 @@ func (w *recentWrites) mayHaveChanged(spans []meta.Span, after, at hlc.Timestamp
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	later := w.entries[sort.Search(len(w.entries), func(i int) bool { return w.entries[i].highest > after }):]
-	if after < w.low || len(later) > recentWritesPerSeek*len(spans) {
+	if !shortcut.RecentWrites.Take(after >= w.low && len(later) <= recentWritesPerSeek*len(spans)) {
 		return spans
 	}
 	for i := len(w.spans) - 1; i >= 0 && w.spans[i].highest > after; i-- {

@@ -10,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/latch"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -135,6 +136,9 @@ func (s *leaseholder) checkUnchanged(txn id.Key, spans []meta.Span, after, at hl
 		unknown = s.recent.mayHaveChanged(unknown, after, at)
 	}
 	if len(unknown) == 0 {
+		if invariant.Enabled {
+			s.auditUnchanged(txn, spans, after, at)
+		}
 		return nil
 	}
 	r, err := s.reader(after) // the GC threshold has removed tombstones below it

@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/commit"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/latch"
 	"github.com/phantomdb/phantomdb/txn/lock"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
@@ -276,6 +277,7 @@ func (s *leaseholder) commit(ctx context.Context, w *writeRequest) (ts hlc.Times
 	if err == nil && h == nil {
 		keys = w.keys()
 		h, err = s.acquireUnlocked(ctx, w, keys)
+		shortcut.UnlockedCommit.Count(h != nil)
 	}
 	if err == nil && h == nil {
 		h, err = s.acquire(ctx, w, keys)

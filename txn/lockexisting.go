@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/lock"
 )
 
@@ -91,7 +92,7 @@ func (t *Tx) WhileLockingExisting(ctx context.Context, keys []string, fn func() 
 		_, wrote := t.buffer.latest[key]
 		return wrote || t.locks.guards[key].exists || !t.isRemote(key)
 	})
-	if len(keys) == 0 || t.checkLockable(keys) != nil || !t.c.p.hasAllModes() {
+	if !shortcut.LocksAhead.Take(len(keys) > 0 && t.checkLockable(keys) == nil && t.c.p.hasAllModes()) {
 		return fn()
 	}
 	slices.Sort(keys)

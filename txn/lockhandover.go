@@ -16,6 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/codec"
+	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/lock"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -231,6 +232,9 @@ func (s *leaseholder) inheritLocks(st *mvcc.State) (inherited bool) {
 			}
 			if len(page) > 0 {
 				sometimes("leaseholder takes over locks")
+			}
+			if invariant.Enabled {
+				s.assertInheritable(page)
 			}
 			s.locks.Inherit(page)
 			skip, inherited = skip+len(page), inherited || len(page) > 0

@@ -10,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/latch"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -121,7 +122,7 @@ func (t *Tx) noteRemoteRead(key string) {
 		return
 	}
 	s.reads++
-	if s.reads > readsBeforeBarrier || rarely("ask for a read barrier early") {
+	if (s.reads > readsBeforeBarrier || shortcut.ReadBarrier.IsEager()) && shortcut.ReadBarrier.On() {
 		s.request = t.c.p.requestBarrier(readView{txn: t.id.Key, at: t.at}, key)
 	}
 }
@@ -140,7 +141,7 @@ func (t *Tx) addSnapshot(key string) *replicaSnapshot {
 	}
 	h.snapshots = slices.DeleteFunc(h.snapshots, func(s replicaSnapshot) bool { return s.at != t.at })
 	route, ok := t.c.n.Locate(key)
-	if !ok || len(h.snapshots) == maxReplicaSnapshots {
+	if !ok || len(h.snapshots) >= shortcut.ReadBarrier.Limit(maxReplicaSnapshots) {
 		return nil
 	}
 	s.span = route.Span
@@ -207,7 +208,8 @@ func (t *Tx) getAtBarrier(key string) (value []byte, there, ok bool) {
 		return nil, false, false
 	}
 	value, there, ask, err := t.getLocal(key)
-	if ok = err == nil && ask == ""; ok {
+	ok = shortcut.ReadBarrier.Count(err == nil && ask == "")
+	if ok {
 		sometimes("replica answers at a read barrier")
 		t.c.n.CountRequest()
 	}
@@ -225,7 +227,7 @@ func (t *Tx) computeAtBarrier(ctx context.Context, name string, c *Call, own [][
 	if program == nil || barrier == nil {
 		return nil
 	}
-	rows := &Rows{span: span, view: readView{txn: t.id.Key, at: t.at}, read: newReadLog(span), maxRows: maxRowsAtBarrier}
+	rows := &Rows{span: span, view: readView{txn: t.id.Key, at: t.at}, read: newReadLog(span), maxRows: shortcut.ReadBarrier.Limit(maxRowsAtBarrier)}
 	defer rows.read.release()
 	if own != nil {
 		writes, _, err := cutOwnWrites(own[0], span)
@@ -239,7 +241,7 @@ func (t *Tx) computeAtBarrier(ctx context.Context, name string, c *Call, own [][
 		answer, err = rows.run(ctx, program, c.Arg)
 		return err
 	})
-	if f != readLocally || err != nil || rows.hasExceeded() {
+	if !shortcut.ReadBarrier.Count(f == readLocally && err == nil && !rows.hasExceeded()) {
 		return nil
 	}
 	t.c.n.CountRequest()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 )
 
 // A Voucher knows without a request that some keys do not change, for example because their writers first revoke a lease. Keys
@@ -55,7 +56,7 @@ func (t *Tx) HoldVouched(key string, by Voucher) error {
 
 // unvouched returns guards for the keys, unless the voucher vouches for them up to a timestamp.
 func (v *vouchedKeys) unvouched(to hlc.Timestamp) (list []guardedSpans) {
-	if len(v.list) == 0 || to != hlc.Max && v.by.Vouches(v.list[0].since, to) && !rarely("validate vouched keys") {
+	if len(v.list) == 0 || shortcut.VouchedKeys.Take(to != hlc.Max && v.by.Vouches(v.list[0].since, to)) {
 		return nil
 	}
 	for _, k := range v.list {

@@ -49,6 +49,11 @@ jobs:
         env:
           # Different faults every night; the log has the seeds.
           PHANTOM_SEED: ${{ github.run_number }}
+      - run: .ci/shortcuts
+        if: always()
+        env:
+          PHANTOM_MODE: standard
+          PHANTOM_SEED: ${{ github.run_number }}
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: always()
         with:

@@ -7,6 +7,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/shortcut"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -52,7 +53,7 @@ func (a *accessPath) denseRange(r *run) (intRange, error) {
 			return intRange{}, nil
 		}
 	}
-	if low > high || uint64(high)-uint64(low) >= maxDenseKeys {
+	if !shortcut.DenseKeys.Take(low <= high && uint64(high)-uint64(low) < uint64(shortcut.DenseKeys.Limit(maxDenseKeys))) {
 		return intRange{}, nil
 	}
 	return intRange{low, int(high-low) + 1}, nil

@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/shortcut"
 )
 
 // maxPointReads is the most rows that are read by key instead of with a fragment.
@@ -56,7 +57,7 @@ func (g *gatherIter) planCalls() (calls []Call, buckets []int, err error) {
 		}
 		return nil, nil, nil
 	}
-	if few, err := g.readsFewLocalRows(list, points, dense); few || err != nil {
+	if few, err := g.readsFewLocalRows(list, points, dense); shortcut.LocalGather.Count(few) || err != nil {
 		if single {
 			in.points = list[:len(list):len(list)]
 		}

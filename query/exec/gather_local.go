@@ -6,6 +6,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/shortcut"
 )
 
 // A fragment for each bucket pays for itself when it saves sending rows, or has enough of them to run in parallel. For a few rows on
@@ -34,10 +35,10 @@ const (
 // few rows, all of them here. It may read these.
 func (g *gatherIter) readsFewLocalRows(list []span, points int, dense intRange) (bool, error) {
 	source, ok := g.input.Source.(LocalSource)
-	if !ok || g.input.Report != nil || len(list) == 0 || len(list) > maxLocalRows || len(g.Sent) > 0 || g.access.search != nil {
+	if !ok || g.input.Report != nil || len(list) == 0 || len(list) > shortcut.LocalGather.Limit(maxLocalRows) || len(g.Sent) > 0 || g.access.search != nil {
 		return false, nil
 	}
-	if len(g.tables) > 1 && !g.looksUp {
+	if (len(g.tables) > 1 && !g.looksUp) || !shortcut.LocalGather.On() {
 		return false, nil
 	}
 	if points > 0 || len(g.tables) > 1 {
@@ -59,9 +60,9 @@ func (g *gatherIter) readsFewLocalRows(list []span, points int, dense intRange) 
 	for i, s := range list {
 		spans[i] = meta.Span{Start: s.start, End: s.end}
 	}
-	done, err := source.Prefetch(g.r.ctx, spans, dense.rowKeys(g.access.table), maxLocalRows)
+	done, err := source.Prefetch(g.r.ctx, spans, dense.rowKeys(g.access.table), shortcut.LocalGather.Limit(maxLocalRows))
 	if !done {
-		g.pause.Store(prefetchPause)
+		g.pause.Store(int32(shortcut.LocalGather.Limit(prefetchPause)))
 	}
 	return done, err
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/shortcut"
 )
 
 // A broadcast join sends the same rows to each bucket, and a reference table the same rows with each statement. So a join keeps the
@@ -23,7 +24,7 @@ func hasColumnKeys(keys []joinKey) bool {
 func (b *hashJoin) keepableInput() []byte {
 	in := b.r.input
 	if b.inputIndex < 0 || !b.columnKeys || b.grace.leftStream != nil || in.local != nil || in.Report != nil ||
-		b.inputIndex >= len(in.received) || len(in.received[b.inputIndex]) > maxKeptInputBytes {
+		b.inputIndex >= len(in.received) || len(in.received[b.inputIndex]) > shortcut.KeptBuild.LimitBytes(maxKeptInputBytes) {
 		return nil
 	}
 	return in.received[b.inputIndex]
@@ -32,7 +33,7 @@ func (b *hashJoin) keepableInput() []byte {
 // useKeptBuild uses the build side of the last run, and sets its min/max filters. It returns false if that is of other rows, or does
 // not fit in memory.
 func (b *hashJoin) useKeptBuild() bool {
-	if b.spareTable == nil || len(b.builtFrom) == 0 || !bytes.Equal(b.builtFrom, b.keepableInput()) {
+	if b.spareTable == nil || len(b.builtFrom) == 0 || !shortcut.KeptBuild.Take(bytes.Equal(b.builtFrom, b.keepableInput())) {
 		return false
 	}
 	if b.table = b.spareTable; !b.tryGrowTo(b.bytes()) {

@@ -8,6 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/shortcut"
 	"github.com/phantomdb/phantomdb/query/row"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -269,7 +270,7 @@ func (s *pagedScan) request(buckets []pagedBucket, size int) error {
 	for ; len(buckets) > 0; buckets = buckets[1:] {
 		if done, err := s.readLocally(&buckets[0], size); err != nil {
 			return err
-		} else if !done {
+		} else if !shortcut.LocalPage.Count(done) {
 			return s.requestFragment(buckets, size)
 		}
 	}

@@ -8,10 +8,14 @@ import (
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/shortcut"
 )
 
 // If all rows of a range pass its conditions, a page is just their first ones. A leaseholder on this node returns these by a call. That
 // saves the request, and the filter, sort, encoding and decoding of the fragment.
+
+// maxLocalPageRows bounds such a page, which is decoded into one batch.
+const maxLocalPageRows = batch.Size
 
 // An edgeSource is a Source that reads the ends of a range on this node.
 type edgeSource interface {
@@ -88,7 +92,7 @@ func (p *localPage) decode(d *catalog.Decoder, stored *pageBuffer, reversed bool
 // readLocally gives a bucket its next page of up to size rows without a request, and reports whether it has.
 func (s *pagedScan) readLocally(b *pagedBucket, size int) (ok bool, err error) {
 	source, ok := s.input.Source.(edgeSource)
-	if !ok || s.op.decoder == nil || s.input.Report != nil || s.needsFragment || len(b.spans) > 1 {
+	if !ok || s.op.decoder == nil || s.input.Report != nil || s.needsFragment || len(b.spans) > 1 || !shortcut.LocalPage.On() {
 		return false, nil
 	}
 	for len(s.localPages) <= b.index {
@@ -98,7 +102,7 @@ func (s *pagedScan) readLocally(b *pagedBucket, size int) (ok bool, err error) {
 	}
 	p, stored := s.localPages[b.index], idlePageBuffers.Get().(*pageBuffer) //nolint:forcetypeassert // the pool has no others
 	defer idlePageBuffers.Put(stored)
-	stored.bytes, stored.ends, size = stored.bytes[:0], stored.ends[:0], min(size, batch.Size)
+	stored.bytes, stored.ends, size = stored.bytes[:0], stored.ends[:0], min(size, shortcut.LocalPage.Limit(maxLocalPageRows))
 	ok, err = source.EdgeRows(s.r.ctx, b.asked.start, b.asked.end, size, s.isBackward(), stored.addFunc)
 	if s.needsFragment = !ok || !p.decode(s.op.decoder, stored, s.isBackward()); s.needsFragment {
 		return false, err

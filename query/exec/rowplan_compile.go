@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/shortcut"
 )
 
 // maxValuesRows is the length of a VALUES list up to which single rows are faster than a batch.
@@ -156,7 +157,7 @@ func (c *rowCompiler) input(r plan.Rel, need needs, keys []plan.Key) (ok, paged 
 }
 
 func (c *rowCompiler) values(v *plan.Values, need needs) bool {
-	if len(v.Rows) > maxValuesRows || c.joined {
+	if len(v.Rows) > shortcut.RowPlan.Limit(maxValuesRows) || c.joined {
 		return false
 	}
 	c.plan.values = make([][]rowAssignment, len(v.Rows))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/shortcut"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -170,7 +171,7 @@ func (c *rowCompiler) limit(l *plan.Limit) bool {
 // runPage is Run for a plan with a page.
 func (p *RowPlan) runPage(r *rowRun) ([][]value.Value, error) {
 	source, ok := r.source.(pageSource)
-	if p.page.pause.Load() > 0 || !ok {
+	if p.page.pause.Load() > 0 || !ok || !shortcut.PagePlan.On() {
 		p.page.pause.Add(-1)
 		return nil, ErrNeedsProgram
 	}
@@ -188,8 +189,8 @@ func (p *RowPlan) runPage(r *rowRun) ([][]value.Value, error) {
 		r.results = make([][]value.Value, 0, len(rows))
 		err = p.runStages(r, len(rows), func(i int) error { return p.page.decode(r, rows[i].key, rows[i].data) })
 	}
-	if errors.Is(err, ErrNeedsProgram) {
-		p.page.pause.Store(prefetchPause)
+	if !shortcut.PagePlan.Count(!errors.Is(err, ErrNeedsProgram)) {
+		p.page.pause.Store(int32(shortcut.PagePlan.Limit(prefetchPause)))
 	}
 	if err != nil {
 		return nil, err
@@ -207,7 +208,7 @@ func (p *rowPage) read(r *rowRun) ([]storedRow, error) {
 	var skip, count int64
 	if !p.isWhole() {
 		var err error
-		if skip, count, err = p.bounds(r); err != nil || count == 0 || skip+count > maxSinglePageRows {
+		if skip, count, err = p.bounds(r); err != nil || count == 0 || skip+count > int64(shortcut.PagePlan.Limit(maxSinglePageRows)) {
 			return nil, ErrNeedsProgram
 		}
 	}
@@ -221,7 +222,7 @@ func (p *rowPage) read(r *rowRun) ([]storedRow, error) {
 	}
 	run, n, all := r.page, int(skip+count), p.backward || p.isWhole()
 	if all {
-		n = maxRangeRows
+		n = shortcut.PagePlan.Limit(maxRangeRows)
 	}
 	ok, err := run.source.FirstRows(r.ctx, spans[0].start, spans[0].end, n, all, func(key string, data []byte) {
 		run.stored = append(run.stored, storedRow{key, data})

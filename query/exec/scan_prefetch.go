@@ -1,6 +1,10 @@
 package exec
 
-import "context"
+import (
+	"context"
+
+	"github.com/phantomdb/phantomdb/query/internal/shortcut"
+)
 
 // A keyPrefetcher is a Source whose rows can be on other nodes, where each read by key takes a round trip.
 type keyPrefetcher interface {
@@ -21,7 +25,7 @@ const minLocalKeys = 4
 // readLocalKeys reads the single keys at the beginning of s.spans in one step, as far as it can. It returns their number.
 func (s *scanIter) readLocalKeys() (int, error) {
 	source, ok := s.r.input.Source.(localKeySource)
-	if !ok || s.prefetched > 0 || len(s.spans) < minLocalKeys || s.stopsEarly() || s.search != nil {
+	if !ok || s.prefetched > 0 || len(s.spans) < shortcut.LocalGet.Limit(minLocalKeys) || s.stopsEarly() || s.search != nil {
 		return 0, nil
 	}
 	s.keys = s.keys[:0]
@@ -31,11 +35,12 @@ func (s *scanIter) readLocalKeys() (int, error) {
 		}
 		s.keys = append(s.keys, at.start)
 	}
-	if len(s.keys) < minLocalKeys {
+	if len(s.keys) < shortcut.LocalGet.Limit(minLocalKeys) {
 		return 0, nil
 	}
 	bytes, ends := len(s.bytes), len(s.ends)
 	n, err := source.LocalRows(s.r.ctx, s.keys, s.visit)
+	shortcut.LocalGet.Count(n > 0)
 	if s.spans = s.spans[n:]; n == 0 {
 		s.bytes, s.ends = s.bytes[:bytes], s.ends[:ends]
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -93,7 +94,13 @@ func (c *Cache) Parts(rows *txn.Rows, t *catalog.Table, start, end string, colum
 
 // snapshotOf returns what a transaction sees of a mirror. With build it builds the mirror on first use, which may evict others.
 func (c *Cache) snapshotOf(rows *txn.Rows, t *catalog.Table, start, end string, columns []int, build bool) snapshot {
-	if !rows.Complete() {
+	s := c.findSnapshot(rows, t, start, end, columns, build)
+	shortcut.Mirror.Count(s.m != nil)
+	return s
+}
+
+func (c *Cache) findSnapshot(rows *txn.Rows, t *catalog.Table, start, end string, columns []int, build bool) snapshot {
+	if !rows.Complete() || !shortcut.Mirror.On() {
 		return snapshot{}
 	}
 	at := mirrorKey{rows.Store(), start, end}

@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/dictionary"
+	"github.com/phantomdb/phantomdb/query/internal/shortcut"
 	"github.com/phantomdb/phantomdb/query/internal/stats"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -150,7 +151,7 @@ func (m *mirror) readRows(r *mvcc.Reader) (err error) {
 	bad := r.Last(m.start, m.end, func(key string, v *mvcc.Version) bool {
 		// A deletion still counts for newest: the mirror cannot answer reads before it.
 		m.newest = max(m.newest, v.TS)
-		if size += len(v.Value); v.Deleted || rows.Add(key, v.Value) < batch.Size && size < groupBytes {
+		if size += len(v.Value); v.Deleted || rows.Add(key, v.Value) < batch.Size && size < shortcut.Mirror.LimitBytes(groupBytes) {
 			return true
 		}
 		size = 0
@@ -271,7 +272,7 @@ func (m *mirror) apply(c *mvcc.Change) {
 	g := m.groups[n-1]
 	m.latest[strings.Clone(c.Key)] = int32((n-1)*batch.Size + g.rows - 1)
 	m.grow(versionBytes(c))
-	if g.rows == batch.Size || m.openBytes >= groupBytes {
+	if g.rows == batch.Size || m.openBytes >= shortcut.Mirror.LimitBytes(groupBytes) {
 		m.openBytes = 0
 		m.grow(g.seal(m.dictionaries))
 	}

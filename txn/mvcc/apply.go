@@ -10,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/internal/rowcache"
 )
 
@@ -181,6 +182,9 @@ func (a *applier) commit(index, term uint64) error {
 		return err
 	}
 	a.updateCache()
+	if invariant.Enabled {
+		s.assertAdvances(&a.state)
+	}
 	if a.changed {
 		next := a.state
 		s.state.Store(&next)

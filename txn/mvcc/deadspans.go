@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/internal/rowcache"
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 )
 
 // A queue is read from its beginning, where all rows are deleted. Their tombstones stay until garbage collection, and each scan would pass
@@ -79,7 +81,7 @@ func (d *deadSpans) skipBackward(owner rowcache.Owner, key string) string {
 func (d *deadSpans) reserve(owner rowcache.Owner, start, end string) (_ string, ticket uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if owner > d.owner || len(d.list) >= maxDeadSpans {
+	if owner > d.owner || len(d.list) >= shortcut.DeadSpans.Limit(maxDeadSpans) {
 		d.owner, d.list = max(owner, d.owner), nil
 	}
 	i := d.find(start)
@@ -149,7 +151,7 @@ func (d *deadSpans) cut(key string) {
 	below, above := d.list[i], d.list[i]
 	below.end, above.start = strings.Clone(key), key+"\x00"
 	parts := slices.DeleteFunc([]deadSpan{below, above}, func(s deadSpan) bool { return s.start >= s.end })
-	if d.list = slices.Replace(d.list, i, i+1, parts...); len(d.list) > maxDeadSpans {
+	if d.list = slices.Replace(d.list, i, i+1, parts...); len(d.list) > shortcut.DeadSpans.Limit(maxDeadSpans) {
 		d.list = nil
 	}
 }
@@ -201,10 +203,13 @@ func (run *deadRun) add(s *Store, key string, at hlc.Timestamp) string {
 	if run.keys++; run.start == "" {
 		run.start = key
 	}
-	if run.last = key; run.keys%deadLookupKeys != 0 || s.e.rows == nil {
+	if run.last = key; run.keys%shortcut.DeadSpans.Limit(deadLookupKeys) != 0 || s.e.rows == nil {
 		return ""
 	}
-	if next := s.dead.skip(rowcache.Owner(s.cacheOwner.Load()), key, at); next != key {
+	if next := s.dead.skip(rowcache.Owner(s.cacheOwner.Load()), key, at); shortcut.DeadSpans.Take(next != key) {
+		if invariant.Enabled {
+			s.assertDead(key, at)
+		}
 		return next
 	}
 	return ""
@@ -212,7 +217,7 @@ func (run *deadRun) add(s *Store, key string, at hlc.Timestamp) string {
 
 // end ends the run, and begins the next at a key, which may be empty.
 func (run *deadRun) end(s *Store, next string) (err error) {
-	if run.keys >= minDeadKeys && s.e.rows != nil { // without the row cache nothing reports the writes
+	if run.keys >= shortcut.DeadSpans.Limit(minDeadKeys) && s.e.rows != nil && shortcut.DeadSpans.On() { // without the row cache nothing reports the writes
 		err = s.markDead(run.start, run.last+"\x00")
 	}
 	*run = deadRun{start: next}

@@ -7,7 +7,9 @@ import (
 	"sync"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/internal/rowcache"
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 )
 
 // An insert first reads its key, which the row cache cannot know if it is new. But most tables grow at their end, so the key is
@@ -46,13 +48,13 @@ func (e *emptySpans) find(key string) (at int, contains bool) {
 	return at, at < len(e.list) && string(e.list[at].after) < key
 }
 
-// contain reports whether a key is in one of the spans. If not, it returns what add needs for a read that begins afterwards.
+// contain reports whether a key is in one of the spans. It also returns what add needs for a read that begins afterwards.
 func (e *emptySpans) contain(owner rowcache.Owner, key string) (contains bool, batches uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if _, contains = e.find(key); contains && e.owner == owner {
 		e.debt = max(0, e.debt-searchPrice)
-		return true, 0
+		return true, e.batches
 	}
 	return false, e.batches
 }
@@ -61,7 +63,7 @@ func (e *emptySpans) contain(owner rowcache.Owner, key string) (contains bool, b
 func (e *emptySpans) paySearch() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if !e.inserting || e.debt+searchPrice > maxDebt {
+	if !e.inserting || e.debt+searchPrice > maxDebt || !shortcut.EmptySpans.On() {
 		return false
 	}
 	e.debt += searchPrice
@@ -84,7 +86,7 @@ func (e *emptySpans) add(owner rowcache.Owner, batches uint64, after, before str
 	if e.batches != batches || owner < e.owner || max(len(after), len(before)) > maxEmptySpanKeyBytes {
 		return
 	}
-	if e.owner != owner || len(e.list) == maxEmptySpans {
+	if e.owner != owner || len(e.list) >= shortcut.EmptySpans.Limit(maxEmptySpans) {
 		e.owner, e.list = owner, nil
 	}
 	from, _ := e.find(after)
@@ -165,6 +167,9 @@ func (r *Reader) newestOrSpan(owner rowcache.Owner, batches uint64, key string) 
 // KnowsEmpty reports whether the store is known to have no version in some bounded spans. It costs no read.
 func (s *Store) KnowsEmpty(spans []meta.Span) bool {
 	e := &s.emptyProbes
+	for i := 0; invariant.Enabled && i < len(spans); i++ {
+		s.assertEmpty(e, spans[i].Start)
+	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.owner != rowcache.Owner(s.cacheOwner.Load()) {
@@ -177,7 +182,7 @@ func (s *Store) KnowsEmpty(spans []meta.Span) bool {
 		}
 	}
 	e.debt = max(0, e.debt-searchPrice)
-	return true
+	return shortcut.EmptySpans.Take(true)
 }
 
 // LearnEmpty searches for the empty spans around spans in which a scan has found no row, as often as that has paid.

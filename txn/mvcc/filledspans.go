@@ -9,6 +9,8 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/invariant"
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 )
 
 const (
@@ -51,7 +53,7 @@ func (f *filledSpans) update(a *applier) {
 		f.remove(span)
 	}
 	for _, s := range f.ingested {
-		if len(f.list) < maxFilledSpans && !a.deletesRange { // the deletion follows the ingestion
+		if len(f.list) < shortcut.FilledSpans.Limit(maxFilledSpans) && !a.deletesRange { // the deletion follows the ingestion
 			f.list = slices.Insert(f.list, f.search(s.Start), s)
 		}
 	}
@@ -106,6 +108,9 @@ func (s *Store) filledWithin(span meta.Span) []filledSpan {
 func (s *Store) CountByWriter(start, end string, maxReads int) (rows map[id.Key]int, err error) {
 	s.mu.RLock()
 	filled := s.filledWithin(meta.Span{Start: start, End: end})
+	if !shortcut.FilledSpans.Take(len(filled) > 0) {
+		filled = nil
+	}
 	r, err := s.Reader()
 	s.mu.RUnlock()
 	if err != nil {
@@ -123,6 +128,9 @@ func (s *Store) CountByWriter(start, end string, maxReads int) (rows map[id.Key]
 	for _, f := range filled {
 		if err := r.Last(start, f.Start, count); err != nil || maxReads < 0 {
 			return nil, err
+		}
+		if invariant.Enabled {
+			r.assertFilled(f)
 		}
 		rows[f.writer] += f.rows
 		start = f.End

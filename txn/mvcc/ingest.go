@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/internal/stats"
 )
 
@@ -26,7 +27,9 @@ const (
 )
 
 // isLarge reports whether a block is worth a file of its own.
-func (b *Block) isLarge() bool { return len(b.keys) >= ingestRows || len(b.raw) >= ingestBytes }
+func (b *Block) isLarge() bool {
+	return len(b.keys) >= shortcut.FilledSpans.Limit(ingestRows) || len(b.raw) >= ingestBytes
+}
 
 // ingest writes the rows of a block as versions by ingestion. It returns false if the caller must stage them in the batch.
 func (a *applier) ingest(h *Header, b *Block) bool {

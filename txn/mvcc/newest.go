@@ -5,7 +5,9 @@ import (
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/internal/rowcache"
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 )
 
 // Most reads want the newest version of one key. The row cache answers them without a search of Pebble's memtables and
@@ -21,13 +23,16 @@ const readAheadKeys = 64
 // While a batch is being applied, the result may be that from before it, although a Reader sees the batch already. It is up to
 // date once Intents, State or Applied show the batch.
 func (s *Store) Newest(key string, buf []byte) (v Version, ok bool, err error) {
-	owner := rowcache.Owner(s.cacheOwner.Load())
-	if v, ok = s.cachedVersion(owner, key, buf); ok {
+	if v, ok := s.Cached(key, buf); ok {
 		return v, true, nil
 	}
+	owner := rowcache.Owner(s.cacheOwner.Load())
 	ticket := s.e.rows.Ticket()
 	absent, batches := s.empty.contain(owner, key)
-	if absent {
+	if shortcut.EmptySpans.Take(absent) {
+		if invariant.Enabled {
+			s.assertEmpty(&s.empty, key)
+		}
 		s.e.rows.Fill(ticket, owner, key, 0, nil) // a later insert may cut it out of the span before this one commits
 		return Version{}, true, nil
 	}
@@ -48,7 +53,11 @@ func (s *Store) Newest(key string, buf []byte) (v Version, ok bool, err error) {
 
 // Cached is Newest without a search: ok is false if the cache does not have the key.
 func (s *Store) Cached(key string, buf []byte) (v Version, ok bool) {
-	return s.cachedVersion(rowcache.Owner(s.cacheOwner.Load()), key, buf)
+	v, ok = s.cachedVersion(rowcache.Owner(s.cacheOwner.Load()), key, buf)
+	if invariant.Enabled && ok {
+		s.assertCached(key)
+	}
+	return v, shortcut.RowCache.Take(ok)
 }
 
 // cachedVersion returns the newest version of a key if the cache has it. The value may use the memory of buf.
@@ -106,7 +115,7 @@ func (r *Reader) readAhead(t rowcache.Ticket, owner rowcache.Owner, after string
 	var end []byte
 	r.key, end = bounds(r.s.shard, tableVersions, after+"\x00", "")
 	asIterator(r.it).SetBounds(r.key, end)
-	for n, more := 0, asIterator(r.it).First(); more && n < readAheadKeys; n, more = n+1, asIterator(r.it).NextPrefix() {
+	for n, more := 0, asIterator(r.it).First(); more && n < shortcut.RowCache.Limit(readAheadKeys); n, more = n+1, asIterator(r.it).NextPrefix() {
 		r.reads.Keys++
 		key := keyOf(asIterator(r.it).Key())
 		v, err := r.version()

@@ -7,6 +7,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/phantomdb/phantomdb/txn/internal/rowcache"
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 )
 
 // maxBackwardSteps is after how many versions of one key TailStart seeks past the others.
@@ -40,10 +41,10 @@ func (r *Reader) TailStart(start, end string, n int) (_ string, err error) {
 		if dead.keys++; dead.last == "" {
 			dead.last = key
 		}
-		if dead.start = key; dead.keys%deadLookupKeys != 0 {
+		if dead.start = key; dead.keys%shortcut.DeadSpans.Limit(deadLookupKeys) != 0 {
 			continue
 		}
-		if below := r.s.dead.skipBackward(rowcache.Owner(r.s.cacheOwner.Load()), key); below != key {
+		if below := r.s.dead.skipBackward(rowcache.Owner(r.s.cacheOwner.Load()), key); shortcut.DeadSpans.Take(below != key) {
 			lower, _ := bounds(r.s.shard, tableVersions, below, "")
 			ok, err = it.SeekLT(lower), dead.end(r.s, "")
 		}

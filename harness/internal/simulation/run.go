@@ -78,7 +78,8 @@ func (w *world) outwaitClocks() { time.Sleep(2 * clockBound) }
 
 // work runs the clients and the faults. If a fault stays, it checks that the other nodes work before it ends that one too.
 func (w *world) work(ctx context.Context, byName map[scenario.Workload]workload, list []workload) {
-	w.began, w.booted, w.active = time.Now(), true, true
+	w.began, w.booted = time.Now(), true
+	w.setActive(true)
 	w.note("clients begin")
 	var faults, rest sync.WaitGroup
 	for i, c := range w.Clients {
@@ -89,7 +90,8 @@ func (w *world) work(ctx context.Context, byName map[scenario.Workload]workload,
 		faults.Go(func() { w.inject(ctx, f) })
 	}
 	time.Sleep(w.remaining())
-	if w.active = false; w.victim != nil {
+	w.setActive(false)
+	if w.victim != nil {
 		w.awaitStops()
 		w.note("only %v is still broken", w.victim)
 		w.checkLiveness(ctx, "liveness of a quorum", w.victim, list)

@@ -16,5 +16,6 @@ var (
 	setOwner         func(owner int32) (previous int32)
 	setHooks         func(rarely func(string) bool, sometimes func(string), polled func(), beforeLock func(owner int32, goroutine uint64))
 	setAdvisoryLease func(*query.Engine, time.Duration)
+	setShortcuts     func(*world)
 	countLocks       func(*txn.Participant) int
 )

@@ -128,6 +128,12 @@ const rareEvery = 16
 // hasPoint reports whether a point may take its rare path now.
 func (w *world) hasPoint(name string) bool { return w.active && slices.Contains(w.Points, name) }
 
+// setActive begins or ends the effect of the scenario's points.
+func (w *world) setActive(active bool) {
+	w.active = active
+	setShortcuts(w)
+}
+
 func (w *world) rarely(name string) bool {
 	if !w.hasPoint(name) || rand.N(rareEvery) > 0 {
 		return false

@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/catalogcache"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
+	"github.com/phantomdb/phantomdb/query/internal/shortcut"
 	"github.com/phantomdb/phantomdb/query/internal/tablelock"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -47,7 +48,7 @@ type Load struct {
 
 // IsLoadable reports whether the definition of a table permits a load. Foreign keys, triggers, a move or an index backfill rule it out.
 func IsLoadable(r *runner.Runner, t *catalog.Table) bool {
-	return r.Format() >= meta.FormatFill && t.Moving == nil && len(t.ForeignKeys)+len(t.Triggers) == 0 && !hasIndexBackfill(t)
+	return r.Format() >= meta.FormatFill && t.Moving == nil && len(t.ForeignKeys)+len(t.Triggers) == 0 && !hasIndexBackfill(t) && shortcut.BulkLoad.On()
 }
 
 // CanLoad reports whether a statement that writes many rows into a table can be a load: the table must be loadable and empty.
@@ -60,7 +61,7 @@ func CanLoad(ctx context.Context, r *runner.Runner, t *catalog.Table) (bool, err
 		found, err = rowwriter.HasRows(ctx, tx, t)
 		return err
 	})
-	return !found, err
+	return shortcut.BulkLoad.Count(!found), err
 }
 
 // hasIndexBackfill reports whether an index of a table is being built.

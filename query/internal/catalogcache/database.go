@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/invariant"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/query/internal/sqlerror"
 	"github.com/phantomdb/phantomdb/query/internal/tablelock"
@@ -146,7 +147,23 @@ func (d *Database) SchemaFor(ctx context.Context, tx *txn.Tx) (*catalog.Schema, 
 	if err != nil {
 		return nil, err
 	}
+	if invariant.Enabled {
+		d.auditLease(tx, s)
+	}
 	return d.remember(s), nil
+}
+
+// auditLease asserts that a lease which covers a transaction has the definitions that the transaction has read from the catalog.
+func (d *Database) auditLease(tx *txn.Tx, stored *catalog.Schema) {
+	l := d.leases.latest.Load()
+	if !invariant.Audits() || !l.covers(tx.At(), tx.At()) || !l.exact || tx.At() < l.read || l.value.Version == stored.Version || tx.Wrote("", "") {
+		return
+	}
+	for name, leased := range l.value.Tables {
+		t := stored.Tables[name]
+		invariant.Always(catalog.IsTemporary(leased.Namespace) || (t != nil && t.Layout() == leased.Layout() && len(t.Indexes) == len(leased.Indexes)),
+			"table %s has changed by %v, under a lease until %v", name, tx.At(), l.until)
+	}
 }
 
 // remember caches a committed schema, and returns the cached one of its version.

@@ -9,6 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
+	"github.com/phantomdb/phantomdb/query/internal/shortcut"
 	"github.com/phantomdb/phantomdb/query/internal/tablelock"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -65,7 +66,7 @@ func (s *leases[T]) covering(tx *txn.Tx) *lease[T] {
 
 // coveringRange is covering for the timestamps in [from, to].
 func (s *leases[T]) coveringRange(from, to hlc.Timestamp) *lease[T] {
-	if !s.latest.Load().covers(from, to) || rarely("read the catalog despite a lease") {
+	if !shortcut.CatalogLease.Take(s.latest.Load().covers(from, to)) {
 		return nil
 	}
 	for {

@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/lockwait"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
+	"github.com/phantomdb/phantomdb/query/internal/shortcut"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/lock"
@@ -24,6 +25,9 @@ const DefaultChangeBytes = 16 << 20
 
 // maxChunkBytes ends a chunk of rows from the file early, if they are large.
 const maxChunkBytes = 4 << 20
+
+// chunkRows returns the size of a chunk. An INSERT of more rows can be a bulk load.
+func chunkRows() int { return shortcut.BulkLoad.Limit(RowsPerWrite) }
 
 // ChangedRows are the rows of a binder.Change. They can be read several times. Beyond a limit they are in
 // a temporary file.
@@ -71,7 +75,7 @@ func (c *ChangedRows) EachChunk(fn func(rows [][]value.Value) error) error {
 		}
 		return fn(rows)
 	}
-	for chunk := range slices.Chunk(c.Rows, RowsPerWrite) {
+	for chunk := range slices.Chunk(c.Rows, chunkRows()) {
 		if err := visit(chunk); err != nil {
 			return err
 		}
@@ -94,7 +98,7 @@ func (c *ChangedRows) EachChunk(fn func(rows [][]value.Value) error) error {
 // nextChunk returns the next rows from the file: one chunk, or fewer large rows. It converts them to
 // their stored form.
 func (c *ChangedRows) nextChunk() (rows [][]value.Value, err error) {
-	for bytes := 0; len(rows) < RowsPerWrite && bytes < maxChunkBytes; {
+	for bytes := 0; len(rows) < chunkRows() && bytes < maxChunkBytes; {
 		chunk, err := c.More.Take(min(64, c.More.RowsWithin(maxChunkBytes/4)))
 		if err != nil {
 			return nil, err
@@ -111,7 +115,9 @@ func (c *ChangedRows) nextChunk() (rows [][]value.Value, err error) {
 }
 
 // ExceedsChunk reports whether there is more than one chunk.
-func (c *ChangedRows) ExceedsChunk() bool { return len(c.Rows) > RowsPerWrite || c.More != nil }
+func (c *ChangedRows) ExceedsChunk() bool {
+	return len(c.Rows) > chunkRows() || c.More != nil
+}
 
 // Close removes the file. It can be called again, and on nil.
 func (c *ChangedRows) Close() {
@@ -191,7 +197,7 @@ func (c *ChangedRows) LockKeys(ctx context.Context, tx *txn.Tx, mode lock.Mode, 
 	}
 	for rows := len(c.Rows); ; {
 		slices.SortFunc(keys, catalog.CompareValues)
-		for chunk := range slices.Chunk(slices.Compact(keys), RowsPerWrite) {
+		for chunk := range slices.Chunk(slices.Compact(keys), chunkRows()) {
 			if err := lockwait.LockAll(ctx, tx, chunk, mode); errors.Is(err, txn.ErrStatementStale) {
 				stale = err
 			} else if err != nil {

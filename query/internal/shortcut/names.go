@@ -1,0 +1,18 @@
+package shortcut
+
+// The shortcuts that this layer takes or limits.
+const (
+	PlanCache    id = "PlanCache"
+	RowPlan      id = "RowPlan"
+	PagePlan     id = "PagePlan"
+	LocalGather  id = "LocalGather"
+	LocalPage    id = "LocalPage"
+	DenseKeys    id = "DenseKeys"
+	KeptBuild    id = "KeptBuild"
+	Mirror       id = "Mirror"
+	Forwarding   id = "Forwarding"
+	CatalogLease id = "CatalogLease"
+	BulkLoad     id = "BulkLoad"
+	LocalGet     id = "LocalGet"
+	LocksAhead   id = "LocksAhead"
+)

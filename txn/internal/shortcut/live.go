@@ -1,0 +1,7 @@
+//go:build race || seeded || shortcuts
+
+package shortcut
+
+import "github.com/phantomdb/phantomdb/txn/shortcuts"
+
+type id = shortcuts.ID

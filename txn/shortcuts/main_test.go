@@ -1,0 +1,11 @@
+//go:build race || seeded || shortcuts
+
+package shortcuts_test
+
+import (
+	"testing"
+
+	"github.com/phantomdb/phantomdb/harness"
+)
+
+func TestMain(m *testing.M) { harness.Main(m) }

@@ -1,0 +1,6 @@
+//go:build (seeded || shortcuts) && !race
+
+package shortcuts
+
+func hideFromDetector() {}
+func showToDetector()   {}

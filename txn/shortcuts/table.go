@@ -1,0 +1,53 @@
+//go:build race || seeded || shortcuts
+
+package shortcuts
+
+// A Shortcut describes a fast path.
+type Shortcut struct {
+	ID       ID
+	Bypasses string
+	// Limits names the constants that a Setting can shrink. Each stands beside its code, with the reason for its value.
+	Limits string
+	// Witness gets worse without the shortcut: an operation in testdata/budgets.txt or a benchmark, and then its counter. If neither
+	// has the situation, it is a test that fails without the shortcut.
+	Witness string
+}
+
+// Table has all shortcuts, from the SQL layer down to the store.
+var Table = []Shortcut{
+	{"PlanCache", "parsing and planning", "maxPlans maxTexts", "select-by-index/nodes=1/serializable plan-misses"},
+	{"RowPlan", "the vectorized executor, for rows by key", "maxValuesRows", "select-by-key/prepared/nodes=1/serializable allocs"},
+	{"PagePlan", "the vectorized executor, for a page or a short range", "maxRangeRows maxSinglePageRows prefetchPause", "select-by-index/nodes=1/serializable allocs"},
+	{"LocalGather", "a fragment for each bucket", "maxLocalRows prefetchPause", "short-range/nodes=1/serializable keys"},
+	{"LocalPage", "the fragment of a page", "maxLocalPageRows", "join-order-limit/nodes=1/serializable/large allocs"},
+	{"DenseKeys", "the scan of a short range of integers", "maxDenseKeys", "short-range/nodes=1/serializable keys"},
+	{"KeptBuild", "the build of a hash join", "maxKeptInputBytes", "BenchmarkJoin/kind=broadcast cpu-ns/op"},
+	{"Mirror", "the decoding of rows", "groupBytes", "join-order-limit/nodes=3/serializable allocs"},
+	{"Forwarding", "a request for each read and write", "", "update/nodes=3/serializable messages"},
+	{"CatalogLease", "the read of the catalog", "", "select-by-index/nodes=1/serializable allocs"},
+	{"BulkLoad", "transactional writes", "RowsPerWrite", "BenchmarkBulkLoad/write=ordered allocs/op"},
+	{"LocalCall", "routing and encoding", "fewLocks", "application/upsert-many allocs"},
+	{"LocalGet", "a get for each key", "minLocalKeys", "join-order-limit/nodes=1/serializable/large allocs"},
+	{"LocalScan", "a routed scan", "maxLocalScanBytes", "application/plpgsql-write-read iterators"},
+	{"WriteIndex", "the search of all buffered writes", "maxUnindexedWrites", "application/plpgsql-last-row keys"},
+	{"KnownRows", "a remote get", "maxKnownBytes maxKnownRows", "round-trips/new-order/serializable at-other"},
+	{"AbsentKeys", "a get before each insert", "maxCommandWrites", "round-trips/insert-20-rows/serializable at-spread"},
+	{"LocksAhead", "a round trip for the locks of a foreign key", "maxRowsLockedAhead", "round-trips/insert-20-rows/serializable at-spread"},
+	{"ReadBarrier", "the leaseholder, for a current read", "maxReplicaSnapshots maxRowsAtBarrier", "round-trips/new-order/serializable at-spread"},
+	{"FollowerRead", "the leaseholder, for a stale read", "", "TestFollowerReads"},
+	{"Hedge", "the wait for a slow replica", "", "TestComputeHedges"},
+	{"SentWrites", "fetching the rows of a span with own writes", "maxSentWrites", "round-trips/write-then-list/serializable at-spread"},
+	{"BatchedCalls", "a request for each bucket", "maxBatchReplyBytes maxBatchedCalls", "TestCallsForOneShardShareARequest"},
+	{"EarlyRelease", "the wait for the last lock holder's durability", "", "BenchmarkRoundTrips/op=hot-row leaseholder-trips/op"},
+	{"PartialRead", "validation by timestamp", "maxPartialReads", "TestUnusedColumnsDoNotConflict"},
+	{"VouchedKeys", "the validation of catalog keys", "", "update/nodes=1/serializable allocs"},
+	{"RecentWrites", "the scan that validates a span", "maxRecentSpans maxRecentWrites", "index-then-write/nodes=3/serializable iterators"},
+	{"OnePhaseCommit", "intents", "", "update/nodes=1/serializable proposals"},
+	{"UnlockedCommit", "a lock for each write", "manyWrites", ".ci/pgbench bulk-update"},
+	{"GapLatches", "a latch and a seek for each new key", "gapKeys maxGaps", "copy/nodes=3/serializable keys"},
+	{"Streaming", "buffering until the commit", "streamWrites", "TestStreamedTransaction"},
+	{"RowCache", "a search of Pebble", "readAheadKeys", "application/upsert-many iterators"},
+	{"EmptySpans", "the seek for an absent key", "maxEmptySpans", "application/plpgsql-write-read iterators"},
+	{"FilledSpans", "reading the rows of a load to count them", "ingestRows maxFilledSpans", "TestCountByWriterReadsOnlyChangedBlocks"},
+	{"DeadSpans", "stepping over tombstones", "deadLookupKeys maxDeadSpans minDeadKeys", "application/queue-drained keys"},
+}
