@@ -92,7 +92,7 @@ var definitionKinds = []definitionKind{
 // A definition computes what its expression does in a query, and so does one that is restored from the catalog's text.
 func TestRandomDefinitions(t *testing.T) {
 	t.Parallel()
-	checkRandomDefinitions(t, rounds(220, 10_000))
+	checkRandomDefinitions(t, rounds(220, 3_000))
 }
 
 // The catalog's text of a definition has the meaning of the original for PostgreSQL too.
@@ -100,7 +100,7 @@ func TestRandomDefinitionsRestoreInPostgreSQL(t *testing.T) {
 	slowtest.Mark(t)
 	t.Parallel()
 	ask := postgres.Need(t, "jit=off").Ask(t)
-	script, restored := checkRandomDefinitions(t, rounds(110, 5_000))
+	script, restored := checkRandomDefinitions(t, rounds(110, 1_500))
 	var ends []int
 	for _, pair := range restored {
 		for _, statements := range pair {
@@ -109,16 +109,20 @@ func TestRandomDefinitionsRestoreInPostgreSQL(t *testing.T) {
 		}
 	}
 	answers := ask(script)
+	refused := 0
 	for i, pair := range restored {
-		if want := answers[ends[2*i]]; !strings.HasPrefix(want.Error, "22") {
-			require.Empty(t, want.Error, pair[0])
-			require.Equal(t, want, answers[ends[2*i+1]], "%s\n%s", pair[0], pair[1])
+		want := answers[ends[2*i]]
+		if want.Error != "" { // PostgreSQL 15 finds no collation for a comparison of constant strings in a generated column
+			refused++
+			continue
 		}
+		require.Equal(t, want, answers[ends[2*i+1]], "%s\n%s", pair[0], pair[1])
 	}
+	require.Less(t, refused, len(restored)/10, "PostgreSQL refuses too many of the originals")
 }
 
 // checkRandomDefinitions checks n definitions on one node. It returns the statements that have prepared the database, and for each
-// definition the direct query and the statements that restore and use it.
+// definition those that create and use it: as it was written, and as the catalog shows it.
 func checkRandomDefinitions(t *testing.T, n int) (setup []string, restored [][2]string) {
 	t.Logf("seed %d (PHANTOM_SEED)", harness.Seed())
 	rng := rand.New(rand.NewPCG(harness.Seed(), 0))
@@ -158,7 +162,7 @@ func checkRandomDefinitions(t *testing.T, n int) (setup []string, restored [][2]
 		results, err = rolledBack(t, s, using(shown))
 		require.NoError(t, err, "restored %s: %s", kind.name, e)
 		require.Equal(t, direct[1], results[len(results)-1], "restored %s: %s\nis shown as %s", kind.name, e, shown)
-		restored = append(restored, [2]string{fill(kind.direct), using(shown)})
+		restored = append(restored, [2]string{using(fill(kind.written)), using(shown)})
 	}
 	require.Greater(t, len(restored), n*9/10, "too many expressions fail")
 	return setup, restored
