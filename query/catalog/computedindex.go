@@ -117,10 +117,12 @@ func (x *Index) HasEntry(values []value.Value) bool {
 	return x.entryColumn == 0 || !values[x.entryColumn].IsNull() && values[x.entryColumn].Bool()
 }
 
-// resetDerived clears the cache of Derive. Only tables with constraints, computed indexes, generated columns or domains
+// resetDerived clears the cache of Derive. Only tables with constraints, defaults, triggers, computed indexes, generated columns or domains
 // get one.
 func (t *Table) resetDerived() {
-	if t.derived = nil; len(t.Checks)+len(t.ForeignKeys) > 0 || t.Computes() || t.CompletesRows() {
+	t.derived = nil
+	hasDefault := slices.ContainsFunc(t.Columns, func(c Column) bool { return c.Default != "" })
+	if len(t.Checks)+len(t.ForeignKeys)+len(t.Triggers) > 0 || hasDefault || t.Computes() || t.CompletesRows() {
 		t.derived = new(sync.Map)
 	}
 }
