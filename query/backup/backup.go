@@ -218,8 +218,12 @@ func spansToCopy(s *archive.Snapshot) (list []archive.Span) {
 // withGaps returns the known ranges that lie wholly within an area, and ranges without a digest for the gaps, in order.
 func withGaps(area archive.Span, known []Range) (list []Range) {
 	at := area.Start
-	for _, r := range known {
-		if bytes.Compare(r.Start, at) < 0 || !within(r.Span, area) {
+	first, _ := slices.BinarySearchFunc(known, Range{Span: area}, compareStarts) // each dropped table adds areas
+	for _, r := range known[first:] {
+		if !within(r.Span, area) {
+			break
+		}
+		if bytes.Compare(r.Start, at) < 0 {
 			continue
 		}
 		if !bytes.Equal(at, r.Start) {

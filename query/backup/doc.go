@@ -19,7 +19,7 @@
 //
 // # Contents
 //
-// A backup has all keys of the cluster: tables with their indexes and statistics, and sagas. It does not have
+// A backup has the tables of the cluster with their indexes and statistics, and its sagas. It does not have the rows of dropped tables,
 // users and certificates, which are files of the nodes, nor the placement of shards, which each cluster decides.
 //
 // # Failures

@@ -100,6 +100,32 @@ func Remnants(ctx context.Context, tx *txn.Tx) ([]Remnant, error) {
 	if err != nil {
 		return nil, err
 	}
+	return parseRemnants(rows)
+}
+
+// DroppedSpans returns the keys of all remnants, which no table has and no backup needs. They may overlap.
+func DroppedSpans(ctx context.Context, tx *txn.Tx) ([]meta.Span, error) {
+	list, err := Remnants(ctx, tx)
+	return spansOfRemnants(list), err
+}
+
+// DroppedSpans is the function of that name for the catalog of a backup.
+func (b Backup) DroppedSpans() ([]meta.Span, error) {
+	list, err := parseRemnants(b.rowsWithPrefix(remnantKeys))
+	return spansOfRemnants(list), err
+}
+
+func spansOfRemnants(list []Remnant) (spans []meta.Span) {
+	for _, r := range list {
+		for bucket := range r.Buckets {
+			start, end := r.Span(bucket)
+			spans = append(spans, meta.Span{Start: start, End: end})
+		}
+	}
+	return spans
+}
+
+func parseRemnants(rows []txn.Row) ([]Remnant, error) {
 	list := make([]Remnant, len(rows))
 	for i, row := range rows {
 		if err := json.Unmarshal(row.Value, &list[i]); err != nil {

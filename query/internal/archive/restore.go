@@ -24,6 +24,8 @@ type Catalog interface {
 	Span() meta.Span
 	// Rows returns the spans with the rows of a database, in order. They are after the catalog.
 	Rows(ctx context.Context, tx *txn.Tx, database string) ([]meta.Span, error)
+	// Dropped returns the spans of dropped tables, indexes and databases, and of unfinished bulk loads, whose rows may still be stored.
+	Dropped(ctx context.Context, tx *txn.Tx) ([]meta.Span, error)
 	// Change runs fn in a transaction that changes tables.
 	Change(ctx context.Context, fn func(tx *txn.Tx) error) error
 	// Sweep removes the rows of dropped tables that a restore of all databases may have to replace.

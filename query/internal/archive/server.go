@@ -144,18 +144,22 @@ func (s *Server) begin(ctx context.Context, q *Begin) (*Snapshot, error) {
 		return nil, err
 	}
 	catalog := s.Catalog.Span()
-	areas := []meta.Span{{End: catalog.Start}, catalog, {Start: catalog.End}}
-	if q.Database != "" {
-		areas = []meta.Span{catalog}
-		err = s.Client.Run(ctx, txn.TxOptions{At: at}, func(tx *txn.Tx) error {
+	err = s.Client.Run(ctx, txn.TxOptions{At: at}, func(tx *txn.Tx) error {
+		spans := []meta.Span{{End: catalog.Start}, catalog, {Start: catalog.End}}
+		if q.Database != "" {
 			rows, err := s.Catalog.Rows(ctx, tx, q.Database)
-			areas = append(areas[:1], rows...)
-			return err
-		})
-	}
-	for _, span := range areas {
-		a.Areas = append(a.Areas, SpanOf(span))
-	}
+			if err != nil {
+				return err
+			}
+			spans = append([]meta.Span{catalog}, rows...)
+		} else if len(s.Node.Parts(catalog)) == 0 { // no statement has run yet
+			a.Areas = Areas(spans, nil)
+			return nil
+		}
+		dropped, err := s.Catalog.Dropped(ctx, tx)
+		a.Areas = Areas(spans, dropped)
+		return err
+	})
 	return a, err
 }
 

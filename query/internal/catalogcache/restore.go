@@ -41,6 +41,11 @@ func (c archiveCatalog) Rows(ctx context.Context, tx *txn.Tx, database string) (
 	return db.Root().Rows(ctx, tx)
 }
 
+// Dropped returns the key spans whose rows wait for their removal.
+func (c archiveCatalog) Dropped(ctx context.Context, tx *txn.Tx) ([]meta.Span, error) {
+	return catalog.DroppedSpans(ctx, tx)
+}
+
 // Change runs fn as a schema change, and then makes all nodes reload the roles and the list of databases.
 func (c archiveCatalog) Change(ctx context.Context, fn func(tx *txn.Tx) error) error {
 	if err := c.db.Change(ctx, func(tx *txn.Tx, _ *catalog.Schema) error { return fn(tx) }); err != nil {
