@@ -21,9 +21,9 @@ func AppendCommand(b []byte, generation uint64) []byte {
 	return binary.AppendUvarint(append(b, kindStore), generation)
 }
 
-// parseStoreCommand splits a command into its generation and the store's part. ok is false if the command is of another
+// ParseCommand splits a command into its generation and the store's part. ok is false if the command is of another
 // kind or malformed.
-func parseStoreCommand(b []byte) (generation uint64, command []byte, ok bool) {
+func ParseCommand(b []byte) (generation uint64, command []byte, ok bool) {
 	if len(b) < 2 || b[0] != kindStore {
 		return 0, nil, false
 	}

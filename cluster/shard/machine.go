@@ -111,7 +111,7 @@ func (m *Machine) Open() (consensus.State, error) {
 // another generation, or while the shard accepts no commands.
 func (m *Machine) Refuses(command []byte) (answer []byte, ok bool) {
 	h := m.header.Load()
-	if generation, _, known := parseStoreCommand(command); known && (generation != h.Generation || !h.acceptsCommands()) {
+	if generation, _, known := ParseCommand(command); known && (generation != h.Generation || !h.acceptsCommands()) {
 		return encodeHeaderAnswer(answerStale, h), true
 	}
 	return nil, false
@@ -126,7 +126,7 @@ func (m *Machine) Apply(b *consensus.Batch, results []consensus.Result) error {
 	h := m.header.Load()
 	accepted := m.commands[:0]
 	for i, c := range b.Commands {
-		switch generation, command, ok := parseStoreCommand(c); {
+		switch generation, command, ok := ParseCommand(c); {
 		case !ok:
 			results[i].Data = []byte{fenceAnswer, answerMalformed}
 		case generation != h.Generation || !h.acceptsCommands():

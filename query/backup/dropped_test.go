@@ -1,6 +1,7 @@
 package backup_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -109,5 +110,73 @@ func TestRestoreBesidePrivateTables(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, sqlstate.SerializationFailure, sqlstate.Of(run("commit")))
 		require.Equal(t, "1\n1", ask(t, to, "select n from a union all select n from b"))
+	})
+}
+
+// However rows have lost their table, no later backup has them, and one of an earlier time does.
+func TestBackupOmitsDroppedRows(t *testing.T) {
+	const (
+		rows = 300
+		fill = "create table t (id int primary key, n int); create index t_n on t (n); insert into t select g, g from generate_series(1, 300) g"
+	)
+	virtualtime.Test(t, func(t *testing.T) {
+		c := bootDoomed(t, 1)
+		e, dir := c.engines[0], t.TempDir()
+		create := func(n backup.Node, o backup.CreateOptions) (count int) {
+			m, err := backup.Create(t.Context(), n, dir, o)
+			require.NoError(t, err)
+			for _, r := range m.Ranges {
+				if string(r.Start) >= catalog.Prefix {
+					count += int(r.Rows)
+				}
+			}
+			return count
+		}
+		require.Zero(t, create(e, backup.CreateOptions{}))
+		ask(t, e, "create table kept as select generate_series(1, 300) id")
+		for _, change := range []struct {
+			sql    string
+			copies int // of 300 rows or index entries that are left of t
+		}{
+			{"drop table t", 0}, {"truncate t", 0}, {"drop index t_n", 1}, {"drop index concurrently t_n", 1}, {"alter table t drop n", 1},
+			{"alter table t alter n type text", 2}, {"begin; alter table t alter id type text; truncate t; commit", 0},
+			{"begin; truncate t; rollback", 2}, {"create temporary table own as select * from t", 2},
+			{"create materialized view v as select id from t; refresh materialized view v; refresh materialized view v", 3},
+		} {
+			ask(t, e, strings.Split("drop table if exists t cascade; "+fill, "; ")...)
+			require.Equal(t, 3*rows, create(e, backup.CreateOptions{}), change.sql)
+			before := time.Now()
+			time.Sleep(100 * time.Millisecond)
+			ask(t, e, strings.Split(change.sql, "; ")...)
+			require.Equal(t, (1+change.copies)*rows, create(e, backup.CreateOptions{}), change.sql)
+			require.Equal(t, 3*rows, create(e, backup.CreateOptions{AsOf: before.Add(time.Millisecond)}), change.sql)
+		}
+
+		// A dropped database, and a bulk load that has not ended.
+		ask(t, e, "create database other")
+		s, err := e.Connect(t.Context(), query.Client{Database: "other"}, nil, nil)
+		require.NoError(t, err)
+		for sql := range strings.SplitSeq(fill+"; drop index t_n", "; ") {
+			_, err = s.Run(t.Context(), sql)
+			require.NoError(t, err)
+		}
+		s.Close(t.Context())
+		require.Equal(t, rows, create(e, backup.CreateOptions{Database: "other"}))
+		ask(t, e, "drop database other")
+		require.NoError(t, c.clients[0].Run(t.Context(), txn.TxOptions{}, func(tx *txn.Tx) error {
+			schema, err := catalog.First.Load(t.Context(), tx, nil)
+			require.NoError(t, err)
+			load, err := schema.BeginLoad(tx, schema.Table("t"), time.Now().Add(time.Hour))
+			require.NoError(t, err)
+			return tx.Put(load.Keys(0).Start+"row", []byte{1})
+		}))
+		require.Equal(t, 4*rows, create(e, backup.CreateOptions{}))
+
+		to := boot(t, 1, 0)[0]
+		_, err = backup.Restore(t.Context(), to, open(t, dir), backup.RestoreOptions{Verify: true})
+		require.NoError(t, err)
+		require.Equal(t, "300", ask(t, to, "select count(*) from kept join t using (id) join v using (id)"))
+		require.Equal(t, "7", ask(t, to, "drop table kept", "create database other", "select id from t where n = 7"))
+		require.Equal(t, 4*rows, create(openSurvivors(t, c.crashImages()...), backup.CreateOptions{}))
 	})
 }

@@ -44,7 +44,7 @@ func (s *Survivors) Gaps(m *Manifest) (list []Gap, err error) {
 	return list, err
 }
 
-// Newest returns about the time of the latest entry in the directories.
+// Newest returns the time of the last commit in the directories, or that of the default backup if it has all commits.
 func (s *Survivors) Newest() time.Time { return s.s.Newest() }
 
 // Close releases the directories.

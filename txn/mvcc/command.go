@@ -342,3 +342,20 @@ func (r *reader) write() (w Write) {
 	}
 	return w
 }
+
+// CommandTransactions calls visit for the transaction of each intent, provisional block and record that a command would write, with the
+// keys that a record lists. Such a transaction may write in other shards too.
+func CommandTransactions(command []byte, visit func(txn id.Txn, promised []string)) {
+	r := read(command)
+	h := r.header()
+	var none preparedTables
+	for len(r.Rest) > 0 && !r.Bad {
+		switch o := r.operation(&none, h.Writer); {
+		case r.Bad:
+		case o.kind == opIntent, o.kind == opProvisional:
+			visit(id.Txn{Key: h.Writer, Anchor: string(o.anchor)}, nil)
+		case o.kind == opRecord && o.record.Status != Forwarded:
+			visit(o.record.Txn, o.record.Promised)
+		}
+	}
+}

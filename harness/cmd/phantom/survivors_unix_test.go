@@ -85,6 +85,7 @@ func (f *doomedCluster) transferUntilKilled(seed uint64, meanwhile func()) map[i
 }
 
 // Any one directory of three gives a consistent snapshot with all commits up to the time that it names, also if its node had fallen behind.
+// Two have all commits.
 func TestBackupOfSurvivors(t *testing.T) {
 	slowtest.Mark(t)
 	seed := harness.Seed()
@@ -110,7 +111,7 @@ func TestBackupOfSurvivors(t *testing.T) {
 		at := completeUpTo(t, out)
 		due := []string{"-1"}
 		for id, when := range acknowledged {
-			if when.Before(at) {
+			if when.Before(at) || len(nodes) > 1 {
 				due = append(due, fmt.Sprint(id))
 			}
 		}

@@ -12,22 +12,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/cluster/shard"
-	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
 // lockName is the file that a running node keeps locked.
 const lockName = "phantomdb.lock"
-
-// replay copies a data directory to scratch, and starts a node on the copy. The lock of the original stays with the caller.
-func replay(ctx context.Context, dir, scratch string) (*cluster.Node, error) {
-	if err := copyDirectory(ctx, dir, scratch); err != nil {
-		return nil, err
-	}
-	return cluster.Replay(ctx, cluster.Options{FS: vfs.Default, Dir: scratch, Stores: func(fs vfs.FS, dir string) (shard.Stores, error) {
-		return mvcc.Open(mvcc.Options{FS: fs, Dir: dir})
-	}})
-}
 
 // lock returns an error unless dir is the directory of a node that does not run. It keeps that from starting until release is called.
 func lock(dir string) (release func() error, err error) {

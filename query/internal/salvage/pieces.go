@@ -2,56 +2,134 @@ package salvage
 
 import (
 	"cmp"
-	"errors"
+	"maps"
 	"slices"
+	"sort"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
-	"github.com/phantomdb/phantomdb/txn/id"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
+
+// final is the closed timestamp of a replica that has every committed entry of its group.
+const final = hlc.Max
 
 // A piece is a span, and the replica from which it is read.
 type piece struct {
 	meta.Span
-	store      *mvcc.Store // nil if no directory has the span
-	generation uint64
-	complete   hlc.Timestamp // up to which it has every commit
+	store    *mvcc.Store   // nil if no directory has the span
+	closed   hlc.Timestamp // up to which it has every write, as a version or an intent
+	complete hlc.Timestamp // up to which it has every commit
 }
 
-// piecesOf returns the keys of the cluster's shards in order, each from its latest replica. Splits and merges raise the generation, so of
-// two replicas with a common key, that with the higher one is later.
-func piecesOf(nodes []*cluster.Node) (list []piece) {
-	var replicas []piece
-	var latest *meta.State
-	for _, n := range nodes {
-		if view, _ := n.View(); latest == nil || view.Index > latest.Index {
-			latest = view
-		}
-		for _, g := range n.Host().Groups() {
-			r, err := n.Replica(meta.ShardID(g))
-			if err != nil || r.Header().Generation == 0 {
-				continue // the meta group, or a replica that waits for its first snapshot
-			}
-			if store, ok := r.Store().(*mvcc.Store); ok {
-				replicas = append(replicas, piece{Span: r.Header().Span, store: store, generation: r.Header().Generation})
-			}
+// isLost reports whether the piece is missing, or too far behind to be read together with those that have a GC threshold.
+func (p *piece) isLost(threshold hlc.Timestamp) bool {
+	return p.complete == 0 || p.complete < threshold
+}
+
+// pieces are sorted and disjoint.
+type pieces []piece
+
+// stored iterates over the pieces that some directory has.
+func (list pieces) stored(yield func(*piece) bool) {
+	for i := range list {
+		if list[i].store != nil && !yield(&list[i]) {
+			return
 		}
 	}
-	slices.SortFunc(replicas, func(a, b piece) int {
-		return cmp.Or(cmp.Compare(b.generation, a.generation), cmp.Compare(b.store.State().Lease, a.store.State().Lease), cmp.Compare(b.store.Applied(), a.store.Applied()))
-	})
-	for _, sh := range latest.Shards() {
+}
+
+// at returns the piece with a key, or one without a store.
+func (list pieces) at(key string) *piece {
+	i := sort.Search(len(list), func(i int) bool { return list[i].Start > key })
+	if i == 0 || !list[i-1].Contains(key) {
+		return new(piece)
+	}
+	return &list[i-1]
+}
+
+// piecesOf returns the keys of the cluster's shards, each from its latest replica.
+func piecesOf(survivors []*survivor) (list pieces) {
+	view := slices.MaxFunc(survivors, func(a, b *survivor) int { return cmp.Compare(a.view.Index, b.view.Index) }).view
+	for _, r := range latestReplicas(survivors) {
+		var members []meta.Member
+		if sh, ok := view.Shard(r.Shard); ok {
+			members = sh.Members
+		}
+		closed := r.store.State().Closed
+		if isFinal(r, members, survivors) {
+			closed = final
+		}
+		list = claim(list, piece{Span: r.Span, store: r.store, closed: closed, complete: closed})
+	}
+	for _, sh := range view.Shards() {
 		if sh.ID != meta.MetaShard {
-			replicas = append(replicas, piece{Span: sh.Span})
+			list = claim(list, piece{Span: sh.Span})
 		}
-	}
-	for _, r := range replicas {
-		list = claim(list, r)
 	}
 	return list
+}
+
+// latestReplicas returns the latest replica of each shard. Of two with a common key the later comes first: splits and merges raise the
+// generation.
+func latestReplicas(survivors []*survivor) []*replica {
+	latest := map[meta.ShardID]*replica{}
+	for _, s := range survivors {
+		for id, r := range s.replicas {
+			if r.Generation > 0 && (latest[id] == nil || compareLogs(r, latest[id]) > 0) {
+				latest[id] = r
+			}
+		}
+	}
+	// A deposed leader can have a split that was never committed. The shard that its replay has made never existed.
+	var uncommitted []meta.ShardID
+	for _, s := range survivors {
+		for id, r := range s.replicas {
+			if parent := s.replicas[r.Parent]; parent != nil && r.Born > 0 && parent.Generation >= r.Born && latest[r.Parent].Generation < r.Born {
+				uncommitted = append(uncommitted, id)
+			}
+		}
+	}
+	for _, id := range uncommitted {
+		delete(latest, id)
+	}
+	return slices.SortedFunc(maps.Values(latest), func(a, b *replica) int {
+		return cmp.Or(cmp.Compare(b.Generation, a.Generation), cmp.Compare(a.Shard, b.Shard))
+	})
+}
+
+// compareLogs orders two replicas of a shard as Raft's elections do. The lease stands for the term: a leader writes no row before it.
+func compareLogs(a, b *replica) int {
+	return cmp.Or(cmp.Compare(a.lease, b.lease), cmp.Compare(a.Generation, b.Generation), cmp.Compare(a.status.Applied, b.status.Applied))
+}
+
+// isFinal reports whether the latest replica of a shard has all commits of its span: each quorum has a survivor. members are those that the
+// meta group knows. They count too, because the replica's last configuration may be uncommitted.
+func isFinal(latest *replica, members []meta.Member, survivors []*survivor) bool {
+	hasSurvived := func(voter consensus.Member) bool {
+		i := slices.IndexFunc(survivors, func(s *survivor) bool { return s.node == voter.Node })
+		if i < 0 {
+			return false
+		}
+		if r := survivors[i].replicas[latest.Shard]; r != nil {
+			return r.hasAppliedLog()
+		}
+		// A member without a replica has acknowledged nothing, unless it was removed since.
+		return slices.ContainsFunc(members, func(m meta.Member) bool { return m.Member == voter })
+	}
+	absentAreQuorum := func(voters []consensus.Member) bool {
+		return 2*len(slices.DeleteFunc(slices.Clone(voters), hasSurvived)) > len(voters)
+	}
+	var voters []consensus.Member
+	for _, m := range members {
+		if !m.Learner {
+			voters = append(voters, m.Member)
+		}
+	}
+	isMerged := latest.Frozen != 0 && len(members) == 0 // its keys live on in another group
+	return !isMerged && latest.hasAppliedLog() && !absentAreQuorum(latest.status.Voters) && !absentAreQuorum(voters)
 }
 
 // claim adds the parts of p that a sorted list does not cover yet.
@@ -59,7 +137,7 @@ func claim(list []piece, p piece) []piece {
 	var parts []piece
 	rest, isCovered := p, false
 	for _, taken := range list {
-		if !overlaps(taken.Span, rest.Span) {
+		if !taken.Overlaps(rest.Span) {
 			continue
 		}
 		if rest.Start < taken.Start {
@@ -77,73 +155,4 @@ func claim(list []piece, p piece) []piece {
 	list = append(list, parts...)
 	slices.SortFunc(list, func(a, b piece) int { return strings.Compare(a.Start, b.Start) })
 	return list
-}
-
-func overlaps(a, b meta.Span) bool {
-	return (b.End == "" || a.Start < b.End) && (a.End == "" || b.Start < a.End)
-}
-
-// findCompleteness sets the time up to which each piece is complete, and returns the earliest time at which all of them can be read.
-func findCompleteness(list []piece) (threshold hlc.Timestamp, err error) {
-	for i := range list {
-		if p := &list[i]; p.store != nil {
-			p.complete, threshold = p.store.State().Closed, max(threshold, p.store.State().Threshold)
-			p.store.IntentsIn(p.Start, p.End, func(intent *mvcc.Intent) bool {
-				p.complete = min(p.complete, intent.TS-1)
-				return true
-			})
-		}
-	}
-	byIntents := slices.Clone(list)
-	for i := range list {
-		p := &list[i]
-		if p.store == nil {
-			continue
-		}
-		var open []*mvcc.Provisional
-		p.store.ProvisionalsIn(p.Start, p.End, func(q *mvcc.Provisional) bool {
-			open = append(open, q)
-			return true
-		})
-		for _, q := range open {
-			if q.Open() {
-				before, failed := uncommittedUpTo(byIntents, q.Txn)
-				p.complete, err = min(p.complete, max(before, q.First-1)), errors.Join(err, failed)
-			}
-		}
-	}
-	return threshold, err
-}
-
-// uncommittedUpTo returns a time up to which a large transaction has not committed, by the replica of its anchor. It may have written for
-// hours, and the snapshot should not be that old. Its commit leaves a version at the anchor, after an intent that holds completeness back.
-func uncommittedUpTo(list []piece, txn id.Txn) (hlc.Timestamp, error) {
-	i := slices.IndexFunc(list, func(p piece) bool { return p.Contains(txn.Anchor) })
-	if i < 0 || list[i].store == nil {
-		return 0, nil
-	}
-	r, err := list[i].store.Reader()
-	if err != nil {
-		return 0, err
-	}
-	_, committed, err := r.Latest(txn.Anchor, txn.Key)
-	if err = errors.Join(err, r.Close()); committed != 0 {
-		return committed - 1, err
-	}
-	return list[i].complete, err
-}
-
-// snapshotTime returns the latest time up to which all pieces are complete, apart from those that are too far behind to be read together
-// with the others.
-func snapshotTime(list []piece, threshold hlc.Timestamp) hlc.Timestamp {
-	at := hlc.Max
-	for _, p := range list {
-		if p.store != nil && p.complete >= threshold && p.complete != 0 {
-			at = min(at, p.complete)
-		}
-	}
-	if at == hlc.Max {
-		return threshold
-	}
-	return at
 }

@@ -10,12 +10,12 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/archive"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/id"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
@@ -23,11 +23,12 @@ var catalogSpan = meta.Span{Start: catalog.Home, End: catalog.Prefix}
 
 // Survivors are the open data directories of some nodes of a cluster. They must be closed.
 type Survivors struct {
-	nodes   []*cluster.Node
+	nodes   []*survivor
 	closers []func() error // in the order of opening
-	pieces  []piece
-	// threshold is the earliest time that can be read, and complete that of a snapshot by default.
-	threshold, complete hlc.Timestamp
+	pieces  pieces
+	// threshold is the earliest time that can be read, complete that of a snapshot by default, and newest at or above the last commit.
+	threshold, complete, newest hlc.Timestamp
+	omitted                     map[id.Key]bool // see findOmitted
 }
 
 // Open reads the data directories of stopped nodes, and changes nothing in them. It copies their logs to the temporary directory.
@@ -43,35 +44,66 @@ func Open(ctx context.Context, dirs []string) (_ *Survivors, err error) {
 		return nil, err
 	}
 	s.closers = append(s.closers, func() error { return os.RemoveAll(scratch) })
+	written := writeSets{}
 	for i, dir := range dirs {
 		if slices.ContainsFunc(dirs[:i], func(earlier string) bool { return filepath.Clean(earlier) == filepath.Clean(dir) }) {
 			continue
 		}
-		if err := s.add(ctx, dir, filepath.Join(scratch, strconv.Itoa(i))); err != nil {
+		if err := s.add(ctx, dir, filepath.Join(scratch, strconv.Itoa(i)), written); err != nil {
 			return nil, fmt.Errorf("%s: %w", dir, err)
 		}
 	}
 	s.pieces = piecesOf(s.nodes)
-	if slices.ContainsFunc(s.pieces, func(p piece) bool { return p.store == nil && overlaps(p.Span, catalogSpan) }) {
+	if slices.ContainsFunc(s.pieces, func(p piece) bool { return p.store == nil && p.Overlaps(catalogSpan) }) {
 		return nil, errors.New("no directory has a replica of the catalog, which defines the tables: add the directories of other nodes, or restore a backup")
 	}
-	s.threshold, err = findCompleteness(s.pieces)
-	s.complete = snapshotTime(s.pieces, s.threshold)
-	return s, err
+	return s, s.recoverCommits(ctx, written)
 }
 
-func (s *Survivors) add(ctx context.Context, dir, scratch string) error {
+// recoverCommits runs transaction recovery, and finds out what snapshots of which times can have.
+func (s *Survivors) recoverCommits(ctx context.Context, written writeSets) error {
+	recovered, err := recoverTransactions(s.pieces)
+	if err != nil {
+		return err
+	}
+	var closed hlc.Timestamp
+	for p := range s.pieces.stored {
+		s.threshold = max(s.threshold, p.store.State().Threshold)
+		closed = max(closed, p.store.State().Closed)
+	}
+	s.complete = final
+	for p := range s.pieces.stored {
+		if !p.isLost(s.threshold) {
+			s.complete = min(s.complete, p.complete)
+		}
+	}
+	recent, err := findRecentCommits(ctx, s.pieces, min(s.complete, closed))
+	if err != nil {
+		return err
+	}
+	s.newest = recent.newest
+	s.complete = min(s.complete, s.newest)
+	s.omitted, err = s.findOmitted(recent, written, recovered)
+	return err
+}
+
+func (s *Survivors) add(ctx context.Context, dir, scratch string, written writeSets) error {
 	release, err := lock(dir)
 	if err != nil {
 		return err
 	}
 	s.closers = append(s.closers, release)
-	n, err := replay(ctx, dir, scratch)
+	if err := copyDirectory(ctx, dir, scratch); err != nil {
+		return err
+	}
+	n, err := replay(ctx, scratch, written)
 	if err != nil {
 		return err
 	}
-	if s.closers, s.nodes = append(s.closers, n.Close), append(s.nodes, n); n.Cluster() != s.nodes[0].Cluster() {
-		return fmt.Errorf("it belongs to cluster %#x, and the first directory to cluster %#x", n.Cluster(), s.nodes[0].Cluster())
+	s.closers = append(s.closers, n.engine.Close)
+	s.nodes = append(s.nodes, n)
+	if n.cluster != s.nodes[0].cluster {
+		return fmt.Errorf("it belongs to cluster %#x, and the first directory to cluster %#x", n.cluster, s.nodes[0].cluster)
 	}
 	return nil
 }
@@ -122,23 +154,35 @@ func (s *Survivors) begin(q *archive.Begin) (*archive.Snapshot, error) {
 	default:
 		at, wall = max(s.threshold, s.complete.Add(q.AsOf.Sub(wall))), q.AsOf
 	}
-	a := &archive.Snapshot{Cluster: s.nodes[0].Cluster(), At: uint64(at), Time: wall, Catalog: archive.SpanOf(catalogSpan)}
+	a := &archive.Snapshot{Cluster: s.nodes[0].cluster, At: uint64(at), Time: wall, Catalog: archive.SpanOf(catalogSpan)}
 	for _, n := range s.nodes {
-		view, _ := n.View()
-		a.Format = max(a.Format, view.Format)
+		a.Format = max(a.Format, n.view.Format)
 	}
 	for _, p := range s.pieces {
 		a.Shards = append(a.Shards, archive.SpanOf(p.Span))
 	}
-	a.Areas = []archive.Span{{End: a.Catalog.Start}, a.Catalog, {Start: a.Catalog.End}}
-	return a, nil
+	rows, err := s.catalogAt(at)
+	if err != nil {
+		return nil, err
+	}
+	dropped, err := rows.DroppedSpans()
+	a.Areas = archive.Areas([]meta.Span{{End: catalogSpan.Start}, catalogSpan, {Start: catalogSpan.End}}, dropped)
+	return a, err
+}
+
+func (s *Survivors) catalogAt(at hlc.Timestamp) (rows catalog.Backup, err error) {
+	err = s.scan(catalogSpan, at, func(key string, value []byte) bool {
+		rows = append(rows, txn.Row{Key: key, Value: slices.Clone(value)})
+		return true
+	})
+	return rows, err
 }
 
 // scan calls visit for the rows of a span at a timestamp, until it returns false.
 func (s *Survivors) scan(span meta.Span, at hlc.Timestamp, visit func(key string, value []byte) bool) error {
 	more := true
 	for _, p := range s.pieces {
-		if !more || p.store == nil || !overlaps(p.Span, span) {
+		if !more || p.store == nil || !p.Overlaps(span) {
 			continue
 		}
 		end := p.End
@@ -149,8 +193,12 @@ func (s *Survivors) scan(span meta.Span, at hlc.Timestamp, visit func(key string
 		if err != nil {
 			return err
 		}
-		_, err = r.Scan(max(p.Start, span.Start), end, at, at, func(key string, v *mvcc.Version) bool {
-			more = visit(key, v.Value)
+		var lastKey string
+		err = r.Versions(max(p.Start, span.Start), end, 0, at, func(key string, v *mvcc.Version) bool {
+			if key != lastKey && !s.omitted[v.Writer] {
+				lastKey = key
+				more = v.Deleted || visit(key, v.Value)
+			}
 			return more
 		})
 		if err := errors.Join(err, r.Close()); err != nil {
@@ -172,11 +220,7 @@ const catalogName = "the catalog"
 
 // Gaps returns the tables that are not complete at a timestamp, by name.
 func (s *Survivors) Gaps(at hlc.Timestamp) (gaps []Gap, err error) {
-	var rows catalog.Backup
-	err = s.scan(catalogSpan, at, func(key string, value []byte) bool {
-		rows = append(rows, txn.Row{Key: key, Value: slices.Clone(value)})
-		return true
-	})
+	rows, err := s.catalogAt(at)
 	if err != nil {
 		return nil, err
 	}
@@ -184,7 +228,7 @@ func (s *Survivors) Gaps(at hlc.Timestamp) (gaps []Gap, err error) {
 	check := func(name string, spans []meta.Span) {
 		complete := at
 		for _, p := range behind {
-			if slices.ContainsFunc(spans, func(span meta.Span) bool { return overlaps(span, p.Span) }) {
+			if slices.ContainsFunc(spans, func(span meta.Span) bool { return p.Overlaps(span) }) {
 				complete = min(complete, p.complete)
 			}
 		}
@@ -208,13 +252,5 @@ func (s *Survivors) Gaps(at hlc.Timestamp) (gaps []Gap, err error) {
 	return gaps, err
 }
 
-// Newest returns the time up to which the most recent shard has been closed. Its writes are up to a second later.
-func (s *Survivors) Newest() time.Time {
-	newest := s.complete
-	for _, p := range s.pieces {
-		if p.store != nil {
-			newest = max(newest, p.store.State().Closed)
-		}
-	}
-	return newest.Time()
-}
+// Newest returns the time of the last commit, or that of the default snapshot if it has all commits.
+func (s *Survivors) Newest() time.Time { return s.newest.Time() }

@@ -34,8 +34,8 @@ func (s *backupSpec) createFromDirectories(ctx context.Context, c *cli.Console, 
 	return s.printCompleteness(out, m.Time, survivors.Newest(), gaps)
 }
 
-// lastWriteMargin covers the writes above the newest closed timestamp, which trails them by a second.
-const lastWriteMargin = 2 * time.Second
+// lastWriteMargin covers the rounding of the time of the last commit.
+const lastWriteMargin = 2 * time.Millisecond
 
 func (s *backupSpec) printCompleteness(out io.Writer, at, newest time.Time, gaps []backup.Gap) error {
 	text := func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05.000Z") }
@@ -51,8 +51,12 @@ func (s *backupSpec) printCompleteness(out io.Writer, at, newest time.Time, gaps
 			fmt.Fprintf(out, "  %s: complete only up to %s\n", g.Table, text(g.CompleteUpTo))
 		}
 	}
-	if s.options.AsOf.IsZero() {
-		fmt.Fprintf(out, "the directories may have later commits, and parts of others: --as-of '%s' saves all of these, and exits with 3\n", text(newest.Add(lastWriteMargin)))
+	switch {
+	case !s.options.AsOf.IsZero():
+	case !newest.After(at):
+		fmt.Fprintln(out, "the directories have no later commit")
+	default:
+		fmt.Fprintf(out, "the directories have later commits, but may lack others: --as-of '%s' saves those that are whole, and exits with 3\n", text(newest.Add(lastWriteMargin)))
 	}
 	if len(gaps) > 0 {
 		return errGaps
