@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/forward"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
+	"github.com/phantomdb/phantomdb/query/internal/sequence"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
@@ -35,6 +36,9 @@ type guestWork struct {
 	bytes    int           // of its rows and notices
 	pending  *Result       // of the running step if the transaction commits inside it; may be nil
 	declined bool
+	// uncached has the numbers that the guest has drawn from sequences with CACHE 1. They can return unless it has tried to commit.
+	uncached       sequence.Loan
+	hasTriedCommit bool
 }
 
 // guestBuffers are those that a session would keep between its statements.
@@ -67,11 +71,17 @@ func (e *Engine) serveForwarded(ctx context.Context, work *txn.ForwardedWork, re
 	}
 	s := e.newGuest(work, q)
 	defer s.closeGuest(ctx)
+	if s.observed.activity == nil { // another guest of the session still runs here, and the two would release each other's advisory locks
+		return nil
+	}
 	if s.catchUpWithOrigin(ctx) != nil {
 		return nil
 	}
 	err = s.runSteps(runner.WithLentRowIDs(s.guest.meter.Attach(ctx), q.Caller.Origin, q.FirstRowID))
-	if s.guest.declined || isOfThisNode(err) {
+	if s.guest.declined || work.IsRevoked() || isOfThisNode(err) {
+		if !s.guest.hasTriedCommit {
+			e.sequences.Cancel(context.WithoutCancel(ctx), &s.guest.uncached)
+		}
 		return nil
 	}
 	if s.endTransaction(ctx); err != nil {
@@ -180,6 +190,13 @@ func (g *guestWork) noteResult(r *Result) {
 	}
 }
 
+// noteWait is txn.ForwardedWork.NoteWait. It does nothing on nil.
+func (g *guestWork) noteWait(begins bool) {
+	if g != nil {
+		g.options.Work.NoteWait(begins)
+	}
+}
+
 // addResult adds the result of the next step to a reply, and reports whether it is small enough.
 func (g *guestWork) addResult(reply *forward.Reply, r *Result, took time.Duration, cost cluster.Cost) bool {
 	if r.More != nil || g.bytes+forward.RowBytes(r.Rows) > forward.MaxReplyBytes {
@@ -208,10 +225,12 @@ func (s *Session) replyIfCommitted() ([]byte, error) {
 	if reply.Results = slices.Clip(reply.Results); g.pending != nil && !g.addResult(&reply, g.pending, 0, cluster.Cost{}) || len(reply.Results) != len(g.request.Steps) {
 		return nil, s.needsOrigin()
 	}
+	reply.HoldsLocks = s.locks.HoldsAny()
 	b := s.encodeReply(reply)
 	if len(b) > forward.MaxReceiptBytes {
 		return nil, s.needsOrigin()
 	}
+	g.hasTriedCommit = g.hasTriedCommit || !g.declined
 	return b, s.stopError()
 }
 

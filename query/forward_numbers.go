@@ -88,7 +88,7 @@ func (s *Session) drawAsGuest(ctx context.Context, oid int64, q *catalog.Sequenc
 		return list, nil
 	}
 	if q.Cache == 1 { // it has no blocks
-		more, err := cache.Next(ctx, s.block.tx, root, q, n-len(list))
+		more, err := cache.Lend(ctx, &g.uncached, root, oid, q, n-len(list), 0)
 		g.reply.Draws = sequence.AddDraw(g.reply.Draws, oid, more)
 		return append(list, more...), err
 	}

@@ -49,14 +49,14 @@ func TestForwardedWorkDrawsAfterItsWait(t *testing.T) {
 			{touchCounter + "; " + insert, "lock table @", draw},
 			{"select pg_advisory_xact_lock(1); " + insert, "select pg_advisory_xact_lock(1)", draw},
 			{insert + "; " + touchCounter + "; " + insert, touchCounter, draw},
-			{"update counters set n = 0 where id in (1, 2) and random() < 0; select pg_sleep(1); " + insert, "select", draw},
+			{"update counters set n = 0 where id in (1, 2) and random() < 0; select pg_sleep(0.5); " + insert, "select", draw},
 		} {
 			for _, cache := range []string{"", "(cache 1)"} {
 				tables++
 				name := strings.NewReplacer("@", fmt.Sprint("t", tables)).Replace
 				run(t, holder, name("create table @ (id int generated always as identity "+cache+" primary key)"))
 				for range 4 {
-					w.send(name(strings.Replace(c.work, "pg_sleep(1)", "pg_sleep(0)", 1)))
+					w.send(name(strings.Replace(c.work, "pg_sleep(0.5)", "pg_sleep(0)", 1)))
 				}
 				runEach(t, holder, "begin isolation level read committed", name(c.lock))
 				before, done := w.forwards(), make(chan []string, 1)

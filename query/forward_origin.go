@@ -247,7 +247,8 @@ func (s *Session) sendWork(ctx context.Context, target forward.Target, steps []f
 		b, err = e.runner.Client.Forward(ctx, target.Key, b, target.Writes && !target.OnlyLocks)
 	}
 	if err != nil && !runner.IsAmbiguous(err) {
-		e.sequences.Close(loan, nil)
+		e.sequences.Cancel(ctx, loan)
+		s.locks.ReleaseGuests(ctx, s.sharedStateDatabase())
 		if ctx.Err() == nil {
 			e.hints.NoteWasted(target.Statement)
 		}
@@ -261,7 +262,12 @@ func (s *Session) sendWork(ctx context.Context, target forward.Target, steps []f
 	}
 	if err != nil {
 		e.sequences.WriteOff(loan)
+		s.locks.DisownGuests()
+		s.observed.activity.SetLockOwner(s.locks.SessionID())
 		return &forward.Reply{Err: sqlErrorOf(s.asSQL(err))}
+	}
+	if target.Writes && reply.HoldsLocks {
+		s.locks.ReleaseGuests(ctx, s.sharedStateDatabase())
 	}
 	if len(reply.Results) > 0 {
 		reply.Results[0].Cost.RoundTrips++ // this request

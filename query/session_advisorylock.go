@@ -2,6 +2,7 @@ package query
 
 import (
 	"context"
+	"errors"
 
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/advisory"
@@ -49,8 +50,13 @@ func (s *Session) advisoryFunction(ctx context.Context, name string, c function.
 	}
 	s.observed.activity.SetLockWait("advisory")
 	defer s.observed.activity.SetLockWait("")
+	s.guest.noteWait(true)
+	defer s.guest.noteWait(false)
 	ctx = s.watched(ctx)
 	granted, err := s.locks.Acquire(ctx, lock, scope, !c.Try && !s.locks.HasDeferredUnlocks())
+	if errors.Is(err, advisory.ErrClaimedElsewhere) {
+		err = s.needsOrigin()
+	}
 	if err != nil || c.Try {
 		return value.NewBool(granted), err
 	}

@@ -287,13 +287,17 @@ func (t *Tx) noteLocks(keys ...string) {
 // noteWaiting records that the transaction may wait at the shard of a key, for deadlock detection. The caller ends the result
 // after the wait.
 func (t *Tx) noteWaiting(key string) notedWait {
-	if w := t.forwardedWork(); w != nil && t.isRemote(key) { // the answer does not say whether it has waited
+	w := t.forwardedWork()
+	if w != nil && t.isRemote(key) { // the answer does not say whether it has waited
 		w.newestLocked.Store(uint64(hlc.Max))
 	}
-	if t.c.p.o.Policy != lock.Detect {
-		return notedWait{}
+	var wait notedWait
+	if t.c.p.o.Policy == lock.Detect {
+		wait = t.c.p.registry.noteWait(t.id.Key, key)
 	}
-	return t.c.p.registry.noteWait(t.id.Key, key)
+	wait.work = w
+	w.NoteWait(true)
+	return wait
 }
 
 // advanceReadTimestamp moves the read timestamp forward, and makes the client's later transactions begin above it. It

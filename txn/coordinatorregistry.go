@@ -81,6 +81,7 @@ type notedWait struct {
 	registry *coordinatorRegistry
 	txn      id.Key
 	key      string
+	work     *ForwardedWork // of the transaction, or nil
 }
 
 // noteWait records that a transaction may wait at the shard of a key, until the result's end is called.
@@ -94,10 +95,11 @@ func (c *coordinatorRegistry) noteWait(txn id.Key, key string) notedWait {
 		w.more = append(w.more, key)
 	}
 	c.waitingAt[txn] = w
-	return notedWait{c, txn, key}
+	return notedWait{registry: c, txn: txn, key: key}
 }
 
 func (n notedWait) end() {
+	n.work.NoteWait(false)
 	c := n.registry
 	if c == nil {
 		return

@@ -63,9 +63,13 @@ type ForwardedWork struct {
 	Reply func() ([]byte, error)
 
 	ticket id.Txn
-	writes bool // the origin looks the outcome up
-	state  workState
-	ctx    workContext
+	writes bool          // the origin looks the outcome up
+	state  atomic.Uint32 // such as workOpen
+	cancel context.CancelFunc
+	// isInterrupted says that this node has canceled the work in any state, so that its error is not for the client.
+	isInterrupted atomic.Bool
+	clock         workClock
+	ctx           workContext
 	// newestLocked is the next result of TakeNewestLocked. Concurrent requests of a transaction write it.
 	newestLocked atomic.Uint64
 }
@@ -104,14 +108,12 @@ func noteLocked(ctx context.Context, version hlc.Timestamp) {
 	}
 }
 
-// A workState says what the transactions of forwarded work have done.
-type workState byte
-
+// The states of forwarded work say what its transactions have done.
 const (
-	workOpen      workState = iota // none has committed writes, or can still do so
-	workInDoubt                    // one has begun to commit
-	workCommitted                  // and has succeeded
-	workRevoked                    // the ticket is fenced or too old
+	workOpen      uint32 = iota // none has committed writes, or can still do so
+	workInDoubt                 // one has begun to commit
+	workCommitted               // and has succeeded
+	workRevoked                 // none has, and none may: the ticket is fenced or too old, or see forward_revoke.go
 )
 
 // beginCommit gives a transaction that is about to commit writes its receipt. Like the other methods it does nothing on nil.
@@ -119,17 +121,18 @@ func (w *ForwardedWork) beginCommit(t *Tx) error {
 	if w == nil {
 		return nil
 	}
-	if !w.writes || w.state != workOpen {
-		if w.state == workOpen {
-			w.state = workRevoked
+	if w.writes && w.state.Load() == workOpen && !w.IsRevoked() {
+		reply, err := w.Reply()
+		if err != nil {
+			return err
 		}
-		return fmt.Errorf("%w: the work of ticket %v may not commit writes", consensus.ErrRejected, w.ticket.Key)
+		if w.state.CompareAndSwap(workOpen, workInDoubt) {
+			t.keepHistory().receipt = &receipt{w.ticket, t.id, reply}
+			return nil
+		}
 	}
-	reply, err := w.Reply()
-	if err == nil {
-		w.state, t.keepHistory().receipt = workInDoubt, &receipt{w.ticket, t.id, reply}
-	}
-	return err
+	w.state.CompareAndSwap(workOpen, workRevoked)
+	return fmt.Errorf("%w: the work of ticket %v may not commit writes", consensus.ErrRejected, w.ticket.Key)
 }
 
 // noteAborted records that the commit has certainly failed.
@@ -137,15 +140,15 @@ func (w *ForwardedWork) noteAborted(why Reason) {
 	switch {
 	case w == nil:
 	case why == RolledBack: // see checkReceipt
-		w.state = workRevoked
+		w.state.Store(workRevoked)
 	default:
-		w.state = workOpen
+		w.state.Store(workOpen)
 	}
 }
 
 func (w *ForwardedWork) noteCommitted() {
 	if w != nil {
-		w.state = workCommitted
+		w.state.Store(workCommitted)
 	}
 }
 
@@ -162,9 +165,10 @@ type forwardingState struct {
 	handler               atomic.Pointer[forwardHandler]
 	sent, wasted, lookups atomic.Uint64 // see Stats
 
-	mu      sync.Mutex
-	open    map[id.Key]struct{}           // guarded by mu; this node's tickets whose receipts it may still ask for
-	running map[id.Key]context.CancelFunc // guarded by mu; the work of other nodes, by ticket
+	mu         sync.Mutex
+	open       map[id.Key]struct{}       // guarded by mu; this node's tickets whose work or receipt it still wants
+	running    map[id.Key]*ForwardedWork // guarded by mu; the work of other nodes, by ticket
+	isDraining bool                      // guarded by mu
 }
 
 type forwardHandler struct {
@@ -173,7 +177,7 @@ type forwardHandler struct {
 }
 
 func (f *forwardingState) init() {
-	f.open, f.running = map[id.Key]struct{}{}, map[id.Key]context.CancelFunc{}
+	f.open, f.running = map[id.Key]struct{}{}, map[id.Key]*ForwardedWork{}
 }
 
 func (f *forwardingState) setOpen(ticket id.Key, isOpen bool) {
@@ -186,15 +190,29 @@ func (f *forwardingState) setOpen(ticket id.Key, isOpen bool) {
 	}
 }
 
-// setRunning records how to cancel the work of a ticket, or with nil that it has ended.
-func (f *forwardingState) setRunning(ticket id.Key, cancel context.CancelFunc) {
+// admit records that work begins to run, unless the node is draining.
+func (f *forwardingState) admit(w *ForwardedWork) bool {
+	w.clock.began = time.Now()
+	w.clock.sampled = w.clock.began
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if cancel != nil {
-		f.running[ticket] = cancel
-	} else {
-		delete(f.running, ticket)
+	if !f.isDraining {
+		f.running[w.ticket.Key] = w
 	}
+	return !f.isDraining
+}
+
+func (f *forwardingState) remove(w *ForwardedWork) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	delete(f.running, w.ticket.Key)
+}
+
+// workOf returns the running work of a ticket, or nil.
+func (f *forwardingState) workOf(ticket id.Key) *ForwardedWork {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.running[ticket]
 }
 
 // OnForward makes fn run the work that other nodes forward to this one. It replaces an earlier function: work must run only once.
@@ -202,7 +220,7 @@ func (c *Client) OnForward(fn ForwardFunc) { c.p.forwarding.handler.Store(&forwa
 
 // Forward has the leaseholder of a key run a request, and returns the reply. Without writes, the work cannot commit any. Later
 // transactions of c see what it has seen and committed. If ctx ends, the work is canceled, and Forward waits a few more seconds for its
-// outcome. It needs format 4.
+// outcome. The leaseholder revokes work that has not begun to commit after about a second, apart from waits for locks. It needs format 4.
 //
 // An *UnknownError says that the work may have committed. After any other error it has not and never will, so the caller may run it.
 func (c *Client) Forward(ctx context.Context, key string, request []byte, writes bool) ([]byte, error) {
@@ -220,10 +238,9 @@ func (c *Client) forward(ctx context.Context, key string, request []byte, writes
 		return nil, err
 	}
 	ticket := id.Txn{Key: id.Key{Node: uint64(c.n.ID()), Epoch: c.n.Epoch(), Seq: c.p.registry.nextSeq(), Start: now}, Anchor: key}
-	if writes {
-		c.p.forwarding.setOpen(ticket.Key, true)
-		defer c.p.forwarding.setOpen(ticket.Key, false)
-	}
+	c.p.forwarding.setOpen(ticket.Key, true)
+	defer c.p.forwarding.setOpen(ticket.Key, false)
+	leaseholder, _ := c.n.LeaderOf(key)
 	b, err := c.sendWork(ctx, ticket, append(codec.AppendBool(ticket.Append(make([]byte, 0, 48+len(key)+len(request))), writes), request...))
 	if err != nil && !errors.Is(err, consensus.ErrUnknown) {
 		return nil, err
@@ -239,6 +256,7 @@ func (c *Client) forward(ctx context.Context, key string, request []byte, writes
 			return r.Rest, nil
 		}
 	}
+	defer c.revokeAt(leaseholder, ticket.Key) // after the fence, by when a failed node is known to be silent
 	if !writes {
 		return nil, fmt.Errorf("txn: no reply from the leaseholder of %q: %w", key, consensus.ErrRejected)
 	}
@@ -308,14 +326,16 @@ func (p *Participant) serveForward(ctx context.Context, _ *leaseholder, q *clust
 	h.client.observe(work.ticket.Start)
 	running, cancel := context.WithCancel(cluster.OnBehalfOf(ctx, q.From))
 	defer cancel()
-	p.forwarding.setRunning(work.ticket.Key, cancel)
-	defer p.forwarding.setRunning(work.ticket.Key, nil)
-	work.ctx = workContext{running, work}
+	work.ctx, work.cancel = workContext{running, work}, cancel
+	if !p.forwarding.admit(work) {
+		return []byte{forwardDeclined}, nil
+	}
+	defer p.forwarding.remove(work)
 	reply := h.run(&work.ctx, work, r.Rest)
-	switch {
-	case work.state == workInDoubt, work.state == workCommitted && reply == nil:
+	switch state := work.state.Load(); {
+	case state == workInDoubt, state == workCommitted && (reply == nil || work.isInterrupted.Load()):
 		return []byte{forwardInDoubt}, nil
-	case work.state != workCommitted && (reply == nil || work.state == workRevoked || ctx.Err() != nil): // or this node's end would pass for a cancellation
+	case state != workCommitted && (reply == nil || work.IsRevoked() || ctx.Err() != nil): // or this node's end would pass for a cancellation
 		return []byte{forwardDeclined}, nil
 	}
 	seen := max(p.clock.Last(), hlc.Timestamp(h.client.observed.Load()))
@@ -329,12 +349,10 @@ func (p *Participant) serveCancelForward(_ context.Context, _ *leaseholder, q *c
 	if err := r.finish(serviceCancelForward); err != nil {
 		return nil, err
 	}
-	p.forwarding.mu.Lock()
-	cancel := p.forwarding.running[ticket]
-	p.forwarding.mu.Unlock()
-	if cancel == nil {
+	work := p.forwarding.workOf(ticket)
+	if work == nil {
 		return nil, nil
 	}
-	cancel()
+	work.cancel()
 	return []byte{answerOK}, nil
 }

@@ -157,6 +157,41 @@ func TestFencedWorkCannotCommit(t *testing.T) {
 	}
 }
 
+// The leaseholder does not notice that the origin has lost its connection, and the work waits for a lock. It ends before Forward returns.
+// If it only begins after that, it ends by itself.
+func TestWorkEndsWithItsTicket(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := bootForwarding(t, 0, nil)
+		var ended atomic.Int32
+		for node := 1; node <= 3; node++ {
+			w.world.client(node, txn.ClientOptions{}).OnForward(func(ctx context.Context, work *txn.ForwardedWork, _ []byte) []byte {
+				work.NoteWait(true)
+				select {
+				case <-ctx.Done():
+					ended.Add(1)
+				case <-time.After(10 * time.Second):
+				}
+				return nil
+			})
+		}
+		for _, writes := range []bool{true, false} {
+			ended.Store(0)
+			var late func() ([]byte, error)
+			w.onService("txn.forward", func(serve func() ([]byte, error)) ([]byte, error) {
+				late = serve
+				go serve()
+				time.Sleep(10 * time.Millisecond)
+				return nil, consensus.ErrUnknown
+			})
+			_, err := w.client.Forward(t.Context(), "10", nil, writes)
+			require.ErrorIs(t, err, txn.ErrRejected)
+			require.EqualValues(t, 1, ended.Load())
+			_, _ = late()
+			require.EqualValues(t, 2, ended.Load())
+		}
+	})
+}
+
 // The receipt of an aborted try proves no commit, and does not replace that of a later one.
 func TestOnlyTheLastTryCounts(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {

@@ -290,11 +290,13 @@ func (s *leaseholder) raiseThreshold(threshold hlc.Timestamp) {
 	}
 }
 
-// shutDownStaleLeaseholdersLoop calls shutDownStaleLeaseholders periodically. It runs beside maintain, which may wait
+// supervise periodically shuts down stale leaseholders and revokes forwarded work. It runs beside maintain, which may wait
 // for a proposal: without a quorum, a proposal returns only when its leaseholder is shut down.
-func (p *Participant) shutDownStaleLeaseholdersLoop() {
+func (p *Participant) supervise() {
+	var forwarded workSupervisor
 	for p.ctx.Err() == nil {
 		p.shutDownStaleLeaseholders()
+		forwarded.run(p)
 		sleep(p.ctx, consensus.UntilPulse(maintenanceInterval))
 	}
 }

@@ -112,6 +112,7 @@ func (p *Participant) Join(o *cluster.Options) {
 	o.NodeServices[serviceClock] = p.serveClock
 	o.NodeServices[serviceCall] = p.serveCall
 	o.NodeServices[serviceOpenTickets] = p.serveOpenTickets
+	o.NodeServices[serviceRevoke] = p.serveRevoke
 	o.NodeServices[serviceAnnounce] = p.serveAnnounce
 	o.NodeServices[serviceComputeOnNode] = p.serveComputeOnNode
 }
@@ -121,7 +122,7 @@ func (p *Participant) Join(o *cluster.Options) {
 func (p *Participant) Serve(n *cluster.Node) {
 	p.node.Store(n)
 	p.background.Go(p.maintain)
-	p.background.Go(p.shutDownStaleLeaseholdersLoop)
+	p.background.Go(p.supervise)
 	p.background.Go(p.protectSnapshots)
 	p.background.Go(p.watchClock)
 	p.background.Go(func() {

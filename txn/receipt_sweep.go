@@ -15,7 +15,7 @@ import (
 // A receipt may go when its origin will not ask for it, or when an origin that asks is told that the outcome has expired. Each node asks
 // the origins of its receipts for their open tickets, so a commit needs no message to clean up after it.
 
-// serviceOpenTickets returns the tickets whose receipts a node may still ask for.
+// serviceOpenTickets returns the tickets whose work or receipt a node still wants. 0.4.0 omits those of work that cannot write.
 const serviceOpenTickets = "txn.tickets"
 
 // receiptSweepInterval is the pause between sweeps, and the time that an origin has to answer.

@@ -13,6 +13,9 @@ import (
 
 const tallies = 6
 
+// lockIsTaken is the error of a call that finds its own advisory lock taken. Only an earlier run of that call can have it.
+const lockIsTaken sqlstate.Code = "FW001"
+
 // forwarded sends whole transactions at once, so that they run at the leaseholder of their rows. Each adds to a tally, and logs its
 // number and the new total in a new row, so that a second run would show. A transaction is logged once if it was acknowledged,
 // with the total that its client got, and not at all if its error said so.
@@ -55,9 +58,15 @@ func (f *forwarded) step(ctx context.Context, c *client) error {
 		[]string{fmt.Sprintf("with added as (%s returning *) insert into tally_log select %d, id, total from added returning total", add, number)},
 		[]string{fmt.Sprintf("select add_to_tally(%d, %d)", number, tally)},
 		[]string{fmt.Sprintf("do $$ begin perform add_to_tally(%d, %d); end $$", number, tally)},
+		[]string{fmt.Sprintf(`do $$ begin perform add_to_tally(%d, %d);
+			if not pg_try_advisory_xact_lock(%d, %[1]d) then raise sqlstate '%[4]s'; end if;
+			perform pg_sleep(%v); end $$`, number, tally, tallies, lockIsTaken, oneOf(c, 0, 0, 0, 0, 0.02, 0.02, 0.02, 0.1))},
 		[]string{add, log},
 		[]string{anyBegin(c), add, log, "commit"},
 	)
+	if c.IntN(200) == 0 { // it commits at about the moment at which the leaseholder revokes it
+		statements = []string{add, log, fmt.Sprintf("do $$ begin perform pg_sleep(%v); end $$", 1+0.2*c.Float64())}
+	}
 	if running := c.w.running(); len(running) > 0 { // a fault that waits for a commit may then hit the node that runs it
 		select {
 		case c.w.committers <- oneOf(c, running...).m:
@@ -73,6 +82,9 @@ func (f *forwarded) step(ctx context.Context, c *client) error {
 			return nil
 		})
 	})
+	if sqlstate.Of(call.err) == lockIsTaken {
+		c.w.fail("lock left", "%v: call %d has met the advisory lock of its earlier run", c.process.m, number)
+	}
 	if call.ended = true; call.err != nil {
 		return call.err
 	}

@@ -1,6 +1,7 @@
 package advisory
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -249,7 +250,9 @@ func (l *Locks) request(ctx context.Context, name Name, wait bool) (granted bool
 			}
 			term = a.currentTerm()
 		}
-		err := a.changeLock(ctx, key, false, func(lock *Lock) { granted = lock.Acquire(c, wait) })
+		var refusal error
+		err := a.changeLock(ctx, key, false, func(lock *Lock) { granted, refusal = l.claimLock(lock, c, wait) })
+		err = cmp.Or(err, refusal)
 		granted = granted && err == nil
 		if granted && a.freshTerm() != term { // others may have removed the session since
 			granted = false

@@ -202,3 +202,24 @@ func TestChangesOfLocksBelongToNoSession(t *testing.T) {
 		require.False(t, slices.ContainsFunc(open, func(o txn.OpenTransaction) bool { return o.Session != 0 }))
 	})
 }
+
+func TestClaimOfAnEarlierGuest(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		_, managers := startManagers(t, 3)
+		origin := newLocks(managers[0])
+		earlier, later := new(managers[1].LocksFor(origin.SessionID())), new(managers[2].LocksFor(origin.SessionID()))
+		defer origin.Close(t.Context())
+		require.True(t, try(t, earlier, exclusive(1), advisory.ForTransaction))
+		require.True(t, try(t, earlier, exclusive(2), advisory.ForTransaction))
+		_, err := later.Acquire(t.Context(), exclusive(1), advisory.ForTransaction, false)
+		require.ErrorIs(t, err, advisory.ErrClaimedElsewhere)
+		require.True(t, try(t, origin, exclusive(1), advisory.ForTransaction))
+		origin.EndTransaction(t.Context())
+
+		origin.DisownGuests()
+		origin.ReleaseGuests(t.Context(), "")
+		require.False(t, try(t, origin, exclusive(2), advisory.ForTransaction), "the guest may still commit")
+		earlier.Close(t.Context())
+		require.Empty(t, stored(t, managers[0]))
+	})
+}

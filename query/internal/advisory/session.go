@@ -16,6 +16,7 @@ type Locks struct {
 	manager *Manager
 	id      uint64 // identifies the session on its node
 	onLost  func() // may be nil
+	isGuest bool   // see guest.go
 
 	held          map[Name]*lockCount // nil before the first request
 	inTransaction []Name              // the acquisitions ForTransaction, in their order
@@ -30,7 +31,9 @@ func (a *Manager) NewLocks(onLost func()) Locks {
 }
 
 // LocksFor is NewLocks for the work that a session of another node has forwarded.
-func (a *Manager) LocksFor(session uint64) Locks { return Locks{manager: a, id: session} }
+func (a *Manager) LocksFor(session uint64) Locks {
+	return Locks{manager: a, id: session, isGuest: true}
+}
 
 // HoldsAny reports whether the session has a lock.
 func (l *Locks) HoldsAny() bool { return len(l.held) > 0 }

@@ -68,6 +68,9 @@ func (h *Hints) IsPaused(statement uint64) bool {
 // NoteWasted records that a statement was forwarded without gain.
 func (h *Hints) NoteWasted(statement uint64) {
 	h.update(statement, func(k *hint) {
+		if k.left > 0 { // concurrent runs that have failed together count once
+			return
+		}
 		k.pause = min(max(4*k.pause, minPause), maxPause)
 		k.reads, k.left = 0, k.pause
 	})

@@ -34,8 +34,9 @@ type Reply struct {
 	Settings *settings.State // nil if they are unchanged
 	Draws    []sequence.Draw
 	Changes  monitor.PendingChanges
-	// SavedRounds is Rounds.HaveSaved.
-	SavedRounds bool
+	// With Request.OnlyReads, SavedRounds is Rounds.HaveSaved. Otherwise HoldsLocks says that the reply is from a receipt, and that the guest
+	// had advisory locks at its commit. The two share a byte, because 0.4.0 accepts no longer reply.
+	SavedRounds, HoldsLocks bool
 }
 
 // A Result is a query.Result with the notices before it. That of a prepared statement has no Columns.
@@ -78,7 +79,7 @@ func (r *Reply) Encode() []byte {
 	b = appendList(b, r.Draws, func(b []byte, d sequence.Draw) []byte {
 		return appendNumbers(binary.AppendVarint(binary.AppendVarint(b, d.Sequence), d.Last), uint64(d.Count))
 	})
-	return wire.AppendBool(r.Changes.Append(b), r.SavedRounds)
+	return wire.AppendBool(r.Changes.Append(b), r.SavedRounds || r.HoldsLocks)
 }
 
 func appendResult(b []byte, r Result) []byte {
@@ -103,6 +104,7 @@ func ParseReply(b []byte) (*Reply, error) {
 	})
 	reply.Changes = monitor.ReadPendingChanges(&r.Reader)
 	reply.SavedRounds = r.Bool()
+	reply.HoldsLocks = reply.SavedRounds
 	if err := r.End(); err != nil {
 		return nil, fmt.Errorf("forward: reply is %w", err)
 	}

@@ -49,13 +49,13 @@ type Sessions struct {
 
 	mu      sync.Mutex
 	members map[*Activity]bool
-	guests  map[*Activity]bool // the work that sessions of other nodes have forwarded
-	watches map[uint64]watch   // by Client.LockOwner, also of sessions without a client
+	guests  map[uint64]*Activity // the work that sessions of other nodes have forwarded, by Client.LockOwner
+	watches map[uint64]watch     // by Client.LockOwner, also of sessions without a client
 }
 
 // NewSessions returns the empty list of a node, and makes the node answer the others.
 func NewSessions(r *runner.Runner, locks *advisory.Manager) *Sessions {
-	sessions := &Sessions{runner: r, advisory: locks, guests: map[*Activity]bool{}, watches: map[uint64]watch{}}
+	sessions := &Sessions{runner: r, advisory: locks, guests: map[uint64]*Activity{}, watches: map[uint64]watch{}}
 	reportTopic.Handle(r, func(ctx context.Context, _ struct{}) (nodeReport, error) { return sessions.report(ctx), nil })
 	signalTopic.Handle(r, func(_ context.Context, q signal) (bool, error) { return sessions.signal(q), nil })
 	return sessions
@@ -171,12 +171,12 @@ func (sessions *Sessions) Signal(ctx context.Context, v Viewer, name string, pid
 // signal sends a signal to a session, and reports whether it is one of this engine that can get it.
 func (sessions *Sessions) signal(q signal) bool {
 	for _, a := range sessions.list() {
-		if a.client.Backend != q.Backend || a.client.LockOwner != q.Session {
+		a.mu.Lock()
+		owner, send := a.client.LockOwner, a.cancel
+		a.mu.Unlock()
+		if a.client.Backend != q.Backend || owner != q.Session {
 			continue
 		}
-		a.mu.Lock()
-		send := a.cancel
-		a.mu.Unlock()
 		if q.Terminate {
 			send = a.client.End
 		}
@@ -202,12 +202,15 @@ func (sessions *Sessions) Add(client Client) *Activity {
 }
 
 // AddGuest registers work that a session of another node has forwarded. It has no row of its own: its statement and its wait appear in
-// that of the session.
+// that of the session. It returns nil if the session has a guest here already.
 func (sessions *Sessions) AddGuest(session uint64) *Activity {
 	a := &Activity{client: Client{LockOwner: session}}
 	sessions.mu.Lock()
 	defer sessions.mu.Unlock()
-	sessions.guests[a] = true
+	if sessions.guests[session] != nil {
+		return nil
+	}
+	sessions.guests[session] = a
 	return a
 }
 
@@ -216,7 +219,19 @@ func (sessions *Sessions) Remove(a *Activity) {
 	sessions.mu.Lock()
 	defer sessions.mu.Unlock()
 	delete(sessions.members, a)
-	delete(sessions.guests, a)
+	if a != nil && sessions.guests[a.client.LockOwner] == a {
+		delete(sessions.guests, a.client.LockOwner)
+	}
+}
+
+// SetLockOwner changes Client.LockOwner, which other goroutines read under mu.
+func (a *Activity) SetLockOwner(session uint64) {
+	if a == nil {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.client.LockOwner = session
 }
 
 // SetLockWait records the kind of lock for which the statement waits. An empty kind ends the wait.

@@ -79,7 +79,7 @@ func (sessions *Sessions) report(ctx context.Context) (r nodeReport) {
 	sessions.mu.Lock()
 	defer sessions.mu.Unlock()
 	r.Watches = slices.Collect(maps.Values(sessions.watches))
-	for a := range sessions.guests {
+	for _, a := range sessions.guests {
 		a.mu.Lock()
 		r.Guests = append(r.Guests, guestState{a.client.LockOwner, a.sql, a.awaits})
 		a.mu.Unlock()

@@ -446,17 +446,27 @@ func (c *Cache) ReturnUnused(ctx context.Context, root *catalog.Root, q *catalog
 	if unused.extend(b.ahead.next, b.ahead.left, q.Increment); unused.left == 0 {
 		return nil
 	}
-	end := unused.next + (unused.left-1)*q.Increment
-	err = c.runner.Run(ctx, txn.TxOptions{Level: txn.Serializable, Set: true}, func(tx *txn.Tx) error {
-		state, err := root.SequenceState(ctx, tx, q, true)
-		if err != nil || state.Resets != b.resets || state.Last != end {
-			return err
-		}
-		state.Last = unused.next - q.Increment
-		return root.SetSequence(tx, q, state)
-	})
+	err = c.unreserve(ctx, root, q, unused, b.resets)
 	b.revoke()
 	return runner.ErrOfPreparation(ctx, err)
+}
+
+// unreserve gives numbers back to their sequence, if they are the last ones that it has given out, and its count of resets is the same.
+func (c *Cache) unreserve(ctx context.Context, root *catalog.Root, q *catalog.Sequence, unused numberRange, resets uint64) error {
+	end := unused.next + (unused.left-1)*q.Increment
+	previous := unused.next - q.Increment
+	overflows := (previous < unused.next) != (q.Increment > 0)
+	return c.runner.Run(ctx, txn.TxOptions{Level: txn.Serializable, Set: true}, func(tx *txn.Tx) error {
+		state, err := root.SequenceState(ctx, tx, q, true)
+		if err != nil || state.Resets != resets || state.Last != end {
+			return err
+		}
+		state.Last = previous
+		if overflows || previous < q.Min || previous > q.Max {
+			state.Last, state.Called = unused.next, false
+		}
+		return root.SetSequence(tx, q, state)
+	})
 }
 
 // NewCache returns an empty cache. known returns the keys of the sequences that exist, as far as the node knows.

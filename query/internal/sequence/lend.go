@@ -28,6 +28,8 @@ const (
 	lendingTopic runner.Topic[loanRequest, Spare] = "numbers"
 	// lendingPatience is how long Borrow waits.
 	lendingPatience = 5 * time.Second
+	// cancelPatience is how long Cancel waits. DDL may have locked the sequence.
+	cancelPatience = time.Second
 )
 
 // A Spare has lent numbers of a sequence, in their order. See Cache.IsValid.
@@ -94,6 +96,10 @@ type account struct {
 	lent numberRange
 	// minUsed is how many numbers the work has used by its next request at least. A request with fewer is a duplicate.
 	minUsed int
+	// uncached is the sequence if it has CACHE 1, and then root is its database and resets its SequenceState.Resets.
+	uncached *catalog.Sequence
+	root     *catalog.Root
+	resets   uint64
 }
 
 // accountOf returns the account of a sequence, which it adds if necessary. The caller holds mu.
@@ -106,7 +112,7 @@ func (l *Loan) accountOf(oid int64) *account {
 }
 
 // record adds numbers that were just taken from a locked block.
-func (a *account) record(b *block, q *catalog.Sequence, list []int64, taken time.Time) {
+func (a *account) record(b *block, root *catalog.Root, q *catalog.Sequence, list []int64, taken time.Time) {
 	if a.block != b || a.epoch != b.epoch { // the earlier ones are revoked
 		a.block, a.epoch, a.increment, a.lent, a.spare.Numbers = b, b.epoch, q.Increment, numberRange{}, nil
 	}
@@ -114,8 +120,8 @@ func (a *account) record(b *block, q *catalog.Sequence, list []int64, taken time
 		a.spare.Taken = hlc.At(taken)
 	}
 	a.spare.Numbers, a.spare.Expires, a.spare.Read = append(a.spare.Numbers, list...), hlc.At(b.lease.began.Add(blockLease)), b.lease.at
-	if q.Cache == 1 { // its block keeps no numbers
-		return
+	if q.Cache == 1 {
+		a.uncached, a.root, a.resets = q, root, b.resets
 	}
 	for _, n := range list {
 		a.lent.extend(n, 1, a.increment)
@@ -125,7 +131,7 @@ func (a *account) record(b *block, q *catalog.Sequence, list []int64, taken time
 // returnUnused gives the numbers after the last used one back to their block, unless that has given out later ones.
 func (a *account) returnUnused(used Draw) {
 	unused := a.lent
-	if unused.left == 0 {
+	if unused.left == 0 || a.uncached != nil { // with CACHE 1 a block keeps no numbers
 		return
 	}
 	a.lent.left = 0
@@ -162,7 +168,7 @@ func (c *Cache) Lend(ctx context.Context, l *Loan, root *catalog.Root, oid int64
 	if len(list) > 0 {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		l.accountOf(oid).record(b, q, list, taken)
+		l.accountOf(oid).record(b, root, q, list, taken)
 	}
 	return list, err
 }
@@ -182,7 +188,22 @@ func (c *Cache) Open(l *Loan, expected []Draw) (id uint64, list []Spare) {
 	return l.id, list
 }
 
-// Close ends a loan, and takes back the numbers that are not used. Work that has had no effect has used none.
+// Cancel ends the loan of work that has had no effect, and takes back all its numbers. Those of CACHE 1 return to the sequence itself.
+func (c *Cache) Cancel(ctx context.Context, l *Loan) {
+	l.mu.Lock()
+	accounts := slices.Clone(l.accounts)
+	l.mu.Unlock()
+	c.Close(l, nil)
+	ctx, cancel := context.WithTimeout(ctx, cancelPatience)
+	defer cancel()
+	for _, a := range accounts {
+		if a.uncached != nil && a.lent.left > 0 {
+			_ = c.unreserve(ctx, a.root, a.uncached, a.lent, a.resets) // otherwise they are a gap
+		}
+	}
+}
+
+// Close ends a loan, and takes back the numbers that are not used.
 func (c *Cache) Close(l *Loan, used []Draw) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -262,7 +283,7 @@ func (c *Cache) serveLoan(ctx context.Context, r *loanRequest) Spare {
 		return Spare{}
 	}
 	a := l.accountOf(r.Used.Sequence)
-	a.record(b, r.Sequence, list, taken)
+	a.record(b, root, r.Sequence, list, taken)
 	return a.spare
 }
 

@@ -51,7 +51,8 @@ var pastFixes = []pastFix{
 		"txn/receipt.go": {returnIfUndone("leaseholder.storedReceipt", "nil, nil")},
 	}},
 	{"fenced-work-commits", map[string][]edit{
-		"txn/receipt.go": {returnIfUndone("leaseholder.checkReceipt", "nil")},
+		"txn/receipt.go":        {returnIfUndone("leaseholder.checkReceipt", "nil")},
+		"txn/forward_revoke.go": {returnIfUndone("Client.revokeAt", "")},
 	}},
 	{"commit-under-new-lease-is-invisible", map[string][]edit{ // 59f9a976
 		"txn/announce.go": {returnIfUndone("Participant.announceToLive", "")},
