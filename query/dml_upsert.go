@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
+	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/rowsource"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
@@ -24,6 +25,7 @@ type upsert struct {
 	number         txn.Command // of its command, 0 without one
 	insert, update *stageRunner
 	runners        [2]stageRunner // these two, as each allocation counts in a statement of one row
+	arbiters       []int          // the keys that it checks
 	result         *Result
 	events         *rowEvents
 	buffer         rowwriter.WriteBuffer
@@ -83,6 +85,9 @@ func (st *statement) newUpsert(tx *txn.Tx, p *compiled, now value.Value, r *Resu
 	if *u.insert, err = st.newStageRunner(tx, p.change, p.stages, now); err == nil && p.update != nil {
 		u.update = &u.runners[1]
 		*u.update, err = st.newStageRunner(tx, p.change.Conflict.Update, p.updateStages, now)
+	}
+	if err == nil {
+		u.arbiters, err = binder.ArbiterKeys(p.change.Conflict, u.insert.params)
 	}
 	return u, err
 }
@@ -172,7 +177,7 @@ func (u *upsert) propose(ctx context.Context, rows [][]value.Value) error {
 	c, d := u.p.change, &u.buffer
 	t, n, computed := c.Table, len(c.Table.Columns), c.Table.Computed()
 	full, violation := rowwriter.PrepareRows(ctx, d.Tx, t, rows)
-	locks, err := d.BeginUpsertLocks(ctx, t, c.Conflict.Keys, full, u.update != nil)
+	locks, err := d.BeginUpsertLocks(ctx, t, u.arbiters, full, u.update != nil)
 	if err != nil {
 		return err
 	}
@@ -180,7 +185,7 @@ func (u *upsert) propose(ctx context.Context, rows [][]value.Value) error {
 	prefetched := 0
 	for i, row := range rows {
 		if i == prefetched && i < len(full) && !u.session.engine.runner.IsSingleNode() {
-			more, err := rowwriter.PrefetchConflicts(ctx, d.Tx, t, c.Conflict.Keys, full[i:], u.update != nil)
+			more, err := rowwriter.PrefetchConflicts(ctx, d.Tx, t, u.arbiters, full[i:], u.update != nil)
 			if prefetched += more; err != nil {
 				return err
 			}
@@ -196,7 +201,7 @@ func (u *upsert) propose(ctx context.Context, rows [][]value.Value) error {
 		if err := locks.LockFrom(ctx, i); err != nil {
 			return err
 		}
-		key, taken, err := rowwriter.ConflictingKey(ctx, d, computed, c.Conflict.Keys, next)
+		key, taken, err := rowwriter.ConflictingKey(ctx, d, computed, u.arbiters, next)
 		if err == nil && key == "" {
 			err = u.insertRow(ctx, row, next)
 		} else if err == nil && u.update != nil {

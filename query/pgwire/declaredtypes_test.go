@@ -55,3 +55,22 @@ func TestCopyResolvesNamesAndNow(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "seen\t{integer,text}\t4294967295\n", out.String())
 }
+
+// A driver can send a number for a parameter that is cast to an OID type, also if it declares the type that the server described.
+func TestOIDParameters(t *testing.T) {
+	t.Parallel()
+	c := serve(t, boot(t), pgwire.Options{}).connect(t, "")
+	for name, want := range map[string]string{"oid": "23", "xid": "23", "cid": "23", "regtype": "integer"} {
+		sql := "select $1::" + name + "::text"
+		var got string
+		require.NoError(t, c.QueryRow(t.Context(), sql, uint32(23)).Scan(&got), name)
+		require.Equal(t, want, got, name)
+		described, err := c.Prepare(t.Context(), "", sql)
+		require.NoError(t, err, name)
+		for format, data := range [][]byte{[]byte("23"), {0, 0, 0, 23}} {
+			r := c.PgConn().ExecParams(t.Context(), sql, [][]byte{data}, described.ParamOIDs, []int16{int16(format)}, nil).Read()
+			require.NoError(t, r.Err, name)
+			require.Equal(t, want, string(r.Rows[0][0]), name)
+		}
+	}
+}

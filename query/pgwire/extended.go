@@ -229,10 +229,10 @@ func (m *bindMessage) checkCounts(s *query.Prepared) error {
 	if len(m.params) != len(s.Params) {
 		return sqlstate.New(sqlstate.ProtocolViolation, "bind message supplies %d parameters, but prepared statement %q requires %d", len(m.params), m.statement, len(s.Params))
 	}
-	if err := checkFormats(m.formats, len(m.params), "parameter"); err != nil {
+	if err := checkFormats(m.formats, len(m.params), "bind message has %d parameter formats but %d parameters"); err != nil {
 		return err
 	}
-	return checkFormats(m.results, len(s.Columns), "result")
+	return checkFormats(m.results, len(s.Columns), "bind message has %d result formats but query has %d columns")
 }
 
 // appendArguments appends the decoded parameters of a Bind message for a statement.

@@ -32,6 +32,8 @@ const (
 	oidTime        = 1083
 	oidTimestamp   = 1114
 	oidTimestampTZ = 1184
+	oidXID         = 28
+	oidCID         = 29
 	oidInterval    = 1186
 	oidNumeric     = 1700
 	oidUUID        = 2950
@@ -67,11 +69,18 @@ func declaredType(oid uint32) (value.Type, error) {
 		return value.Varchar, nil
 	case oid == oidName, oid == oidOID, system.IsCreatedOID(oid):
 		return value.Type{Kind: k, OID: oid}, nil
+	case oid == oidXID, oid == oidCID:
+		return value.Type{Kind: value.Int8, OID: oid}, nil
+	case isRegType(oid):
+		return value.Type{Kind: value.Text, OID: oid}, nil
 	case known:
 		return value.Type{Kind: k}, nil
 	}
 	return value.Type{}, sqlstate.New(sqlstate.UndefinedObject, "type with OID %d is not supported", oid)
 }
+
+// isRegType reports whether a type is regclass or the like. The value of such a parameter is a string with a name or a number.
+func isRegType(oid uint32) bool { return system.Casts[oid][0] != "" }
 
 // wireType returns the OID, the size and the modifier of a type as RowDescription has them.
 func wireType(t value.Type) (oid uint32, size int16, modifier int32) {
@@ -96,10 +105,10 @@ func formatCode(formats []int16, i int) int16 {
 	return formatText
 }
 
-// checkFormats returns an error if the format codes are invalid for n values.
-func checkFormats(formats []int16, n int, what string) error {
+// checkFormats returns an error if the format codes are invalid for n values. mismatch formats both numbers.
+func checkFormats(formats []int16, n int, mismatch string) error {
 	if len(formats) > 1 && len(formats) != n {
-		return sqlstate.New(sqlstate.ProtocolViolation, "bind message has %d %s formats but %d %ss", len(formats), what, n, what)
+		return sqlstate.New(sqlstate.ProtocolViolation, mismatch, len(formats), n)
 	}
 	for _, f := range formats {
 		if f != formatText && f != formatBinary {
@@ -257,6 +266,9 @@ func (c *conn) decodeParameter(data []byte, oid uint32, t *value.Type, format in
 		return v, err
 	case t.OfRecords() && format == formatBinary:
 		return decodeRecords(data, *t)
+	case t.Kind == value.Text && t.OID != 0 && format == formatBinary && isRegType(t.OID):
+		number, err := decodeFixedSize(data, oid, value.Int8)
+		return value.NewText(number.String()), err
 	}
 	return decodeParameter(data, oid, t.Kind, format)
 }

@@ -9,11 +9,12 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // Unique index inference follows PostgreSQL's infer_arbiter_indexes. The arbiters of ON CONFLICT (...) are all valid
 // unique indexes that have exactly the listed columns and expressions, in any order. Both sides are constant-folded before
-// they are compared.
+// they are compared. A conflict target with parameters is compared for each execution, as in PostgreSQL's custom plans.
 
 // An arbiter is the conflict target of an ON CONFLICT clause.
 type arbiter struct {
@@ -21,6 +22,17 @@ type arbiter struct {
 	expressions []*plan.Expr
 	predicate   []*plan.Expr // the conjuncts of its WHERE clause
 	classed     []classedPart
+	at          int
+	// candidates are the keys that have its columns.
+	candidates []candidateKey
+}
+
+// A candidateKey is a unique key with its bound expressions and predicate.
+type candidateKey struct {
+	position    int // in Table.Entries
+	index       *catalog.Index
+	expressions []*plan.Expr
+	predicate   *plan.Expr // may be nil
 }
 
 // A classedPart is a column or an expression of a conflict target with a collation or an operator class, which the index must have too.
@@ -47,46 +59,94 @@ func (a *arbiter) hasClasses(x *catalog.Index, list []*plan.Expr) bool {
 	})
 }
 
-// inferredKeys returns the keys that have the columns and expressions of an ON CONFLICT clause, by their position in
-// Table.Entries. Partial indexes are among them if the clause has a condition that implies theirs.
-func (b *binder) inferredKeys(t *catalog.Table, infer *pgquery.InferClause) (keys []int, err error) {
-	inner := &binder{ctx: b.ctx, schema: b.schema, sql: b.sql} // a separate binder: b has the statement's parameters
+// inferredKeys returns the keys that a conflict target selects, by their position in Table.Entries. If that depends on parameters, it
+// returns all that it may select, and the target.
+func (b *binder) inferredKeys(t *catalog.Table, infer *pgquery.InferClause) (keys []int, _ *arbiter, err error) {
+	// A separate binder, as the columns are not those of the statement's plan.
+	inner := &binder{ctx: b.ctx, schema: b.schema, sql: b.sql, params: b.params, facts: b.facts, ownParams: b.ownParams}
 	s := inner.rowScope(t)
 	a, err := inner.bindConflictTarget(t, s, infer)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	if len(a.expressions)+len(a.classed) == 0 && sameColumns(a.columns, t.Key) {
-		keys = append(keys, 0)
+	b.params, b.facts, b.ownParams = inner.params, inner.facts, inner.ownParams
+	inner.params, inner.facts = nil, nil // an index has none
+	if sameColumns(a.columns, t.Key) {
+		a.candidates = append(a.candidates, candidateKey{index: new(catalog.Index)})
 	}
 	for i := range t.Indexes {
 		x := &t.Indexes[i]
-		if !x.Unique || x.Filling {
+		if !x.Unique || x.Filling || !sameColumns(a.columns, slices.DeleteFunc(slices.Clone(x.Columns), func(c int) bool { return c < 0 })) {
 			continue
 		}
-		list, condition, err := inner.indexParts(s, x)
+		list, predicate, err := inner.indexParts(s, x)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		for i := range list {
-			list[i] = plan.WithoutRelabels(plan.SimplifyExpr(list[i]))
+		if predicate != nil {
+			predicate = comparableForm(predicate)
 		}
-		plain := slices.DeleteFunc(slices.Clone(x.Columns), func(c int) bool { return c < 0 })
-		if sameColumns(a.columns, plain) && sameExpressions(a.expressions, list) && a.hasClasses(x, list) &&
-			(condition == nil || plan.IsImplied(plan.WithoutRelabels(plan.SimplifyExpr(condition)), a.predicate)) {
-			keys = append(keys, i+1)
+		a.candidates = append(a.candidates, candidateKey{i + 1, x, plan.MapExprs(list, comparableForm), predicate})
+	}
+	if !slices.ContainsFunc(a.expressions, containsParam) && !slices.ContainsFunc(a.predicate, containsParam) {
+		keys, err = a.matchingKeys()
+		return keys, nil, err
+	}
+	for _, c := range a.candidates {
+		keys = append(keys, c.position)
+	}
+	return keys, new(a), nil
+}
+
+func comparableForm(e *plan.Expr) *plan.Expr { return plan.WithoutRelabels(plan.SimplifyExpr(e)) }
+
+func containsParam(e *plan.Expr) (found bool) {
+	e.Walk(func(e *plan.Expr) bool {
+		found = found || e.Op == plan.Param
+		return !found
+	})
+	return found
+}
+
+// matchingKeys returns the candidates that have the target's expressions. Partial indexes are among them if its predicate implies theirs.
+func (a *arbiter) matchingKeys() (keys []int, err error) {
+	for _, c := range a.candidates {
+		implied := c.predicate == nil || plan.IsImplied(c.predicate, a.predicate)
+		if implied && sameExpressions(a.expressions, c.expressions) && a.hasClasses(c.index, c.expressions) {
+			keys = append(keys, c.position)
 		}
 	}
 	if len(keys) == 0 {
-		return nil, sqlstate.New(sqlstate.InvalidColumnReference, "there is no unique or exclusion constraint matching the ON CONFLICT specification").At(b.positionOf(infer.Location))
+		return nil, sqlstate.New(sqlstate.InvalidColumnReference, "there is no unique or exclusion constraint matching the ON CONFLICT specification").At(a.at)
 	}
 	return keys, nil
 }
 
+// ArbiterKeys returns those of c.Keys that an execution with some parameters checks.
+func ArbiterKeys(c *Conflict, params []value.Value) ([]int, error) {
+	if c.target == nil {
+		return c.Keys, nil
+	}
+	withParams := func(e *plan.Expr) *plan.Expr { return plan.WithoutRelabels(plan.SimplifyWithParams(e, params)) }
+	a := *c.target
+	a.expressions = plan.MapExprs(a.expressions, withParams)
+	if len(a.predicate) > 0 {
+		a.predicate = plan.Conjuncts(withParams(plan.Conjunction(a.predicate)))
+	}
+	a.classed = slices.Clone(a.classed)
+	for i, p := range a.classed {
+		if p.expr != nil {
+			a.classed[i].expr = withParams(p.expr)
+		}
+	}
+	return a.matchingKeys()
+}
+
 // bindConflictTarget binds the columns, expressions and WHERE clause of a conflict target.
 func (b *binder) bindConflictTarget(t *catalog.Table, s *scope, infer *pgquery.InferClause) (a arbiter, err error) {
+	a.at = b.positionOf(infer.Location)
 	for _, n := range infer.IndexElems {
-		p, err := b.conflictTargetPart(t, s, n.GetIndexElem(), b.positionOf(infer.Location))
+		p, err := b.conflictTargetPart(t, s, n.GetIndexElem(), a.at)
 		switch {
 		case err != nil:
 			return a, err
@@ -102,11 +162,16 @@ func (b *binder) bindConflictTarget(t *catalog.Table, s *scope, infer *pgquery.I
 	if infer.WhereClause == nil {
 		return a, nil
 	}
-	c, err := b.indexCondition(s, infer.WhereClause)
-	if err == nil {
-		a.predicate = plan.Conjuncts(plan.WithoutRelabels(plan.SimplifyExpr(withoutPositions(c))))
+	s.place = indexConditionPlace
+	c, err := b.condition(s, infer.WhereClause, "WHERE")
+	if err != nil {
+		return a, err
 	}
-	return a, err
+	if plan.ContainsSubquery(c) {
+		return a, b.refuseInIndex(c, "predicate")
+	}
+	a.predicate = plan.Conjuncts(comparableForm(withoutPositions(c)))
+	return a, nil
 }
 
 // conflictTargetPart binds a column or an expression of a conflict target.
@@ -123,14 +188,18 @@ func (b *binder) conflictTargetPart(t *catalog.Table, s *scope, e *pgquery.Index
 		}
 		return p, nil
 	}
-	x, err := b.indexExpression(s, e.Expr)
+	s.place = indexExpressionPlace
+	x, err := b.expr(s, e.Expr)
 	if err != nil {
 		return p, err
+	}
+	if plan.ContainsSubquery(x) {
+		return p, b.refuseInIndex(x, "expression")
 	}
 	if x.Op == plan.Column {
 		p.column = columnsOf(s.sources[0], x)[0]
 	} else {
-		p.expr = plan.WithoutRelabels(plan.SimplifyExpr(withoutPositions(x)))
+		p.expr = comparableForm(withoutPositions(b.unknownAsText(x)))
 	}
 	return p, nil
 }

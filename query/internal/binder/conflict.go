@@ -15,6 +15,8 @@ import (
 type Conflict struct {
 	// Keys are the keys that are checked, by their position in Table.Entries.
 	Keys []int
+	// target is the conflict target if its parameters select among Keys: see ArbiterKeys.
+	target *arbiter
 	// Update is the DO UPDATE clause, nil for DO NOTHING. Its Rows compute the new row for one conflict. Their
 	// parameters are those of the statement, the columns of the existing row and the columns of the excluded
 	// row.
@@ -33,9 +35,9 @@ func (b *binder) bindOnConflict(t *catalog.Table, s *scope, stmt *pgquery.Insert
 	if clause.Action == pgquery.OnConflictAction_ONCONFLICT_UPDATE {
 		b.requireOnTarget(t, catalog.MayUpdate)
 	}
-	keys, err := b.conflictKeys(t, clause)
+	keys, target, err := b.conflictKeys(t, clause)
 	if err != nil || clause.Action != pgquery.OnConflictAction_ONCONFLICT_UPDATE {
-		return &Conflict{Keys: keys}, err
+		return &Conflict{Keys: keys, target: target}, err
 	}
 	row := &plan.Values{}
 	columns := func() (list []namedColumn) { // reading the excluded row needs SELECT too
@@ -70,7 +72,7 @@ func (b *binder) bindOnConflict(t *catalog.Table, s *scope, stmt *pgquery.Insert
 		}
 		rel = &plan.Filter{Input: rel, Cond: cond}
 	}
-	c := &Conflict{Keys: keys}
+	c := &Conflict{Keys: keys, target: target}
 	c.Update, err = b.buildChange(t, rel, existing.columns, next, s, stmt.Relation, stmt.ReturningList)
 	if err != nil {
 		return nil, err
@@ -91,17 +93,17 @@ func (b *binder) rowsAsParameters(q *plan.Query, row *plan.Values, t *catalog.Ta
 }
 
 // conflictKeys returns the arbiters of an ON CONFLICT clause, and records that the statement reads their columns.
-func (b *binder) conflictKeys(t *catalog.Table, clause *pgquery.OnConflictClause) (keys []int, err error) {
+func (b *binder) conflictKeys(t *catalog.Table, clause *pgquery.OnConflictClause) (keys []int, target *arbiter, err error) {
 	if b.through != nil {
 		if clause, err = b.conflictOnTable(t, clause); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
-	keys, err = b.arbiters(t, clause)
+	keys, target, err = b.arbiters(t, clause)
 	if clause.Infer != nil && b.through == nil {
 		b.requirePrivilege(t, catalog.MaySelect, columnsOfKeys(t, keys)...)
 	}
-	return keys, err
+	return keys, target, err
 }
 
 // columnsOfKeys returns the columns of keys that are given by their position in Table.Entries.
@@ -118,11 +120,11 @@ func columnsOfKeys(t *catalog.Table, keys []int) (list []int) {
 
 // arbiters returns the unique keys that an ON CONFLICT clause checks, by their position in Table.Entries. Without a
 // conflict target it checks all.
-func (b *binder) arbiters(t *catalog.Table, clause *pgquery.OnConflictClause) (keys []int, err error) {
+func (b *binder) arbiters(t *catalog.Table, clause *pgquery.OnConflictClause) (keys []int, target *arbiter, err error) {
 	infer := clause.Infer
 	switch {
 	case infer == nil && clause.Action == pgquery.OnConflictAction_ONCONFLICT_UPDATE:
-		return nil, sqlstate.New(sqlstate.SyntaxError, "ON CONFLICT DO UPDATE requires inference specification or constraint name").
+		return nil, nil, sqlstate.New(sqlstate.SyntaxError, "ON CONFLICT DO UPDATE requires inference specification or constraint name").
 			With("", "For example, ON CONFLICT (column_name).").At(b.positionOf(clause.Location))
 	case infer == nil:
 		keys = append(keys, 0)
@@ -131,13 +133,13 @@ func (b *binder) arbiters(t *catalog.Table, clause *pgquery.OnConflictClause) (k
 				keys = append(keys, i+1)
 			}
 		}
-		return keys, nil
+		return keys, nil, nil
 	case infer.Conname != "":
 		i := slices.IndexFunc(t.Indexes, func(x catalog.Index) bool { return x.Constraint && x.Name == infer.Conname })
 		if i < 0 && infer.Conname != t.KeyName() {
-			return nil, sqlstate.New(sqlstate.UndefinedObject, "constraint %q for table %q does not exist", infer.Conname, t.Name).At(b.positionOf(infer.Location))
+			return nil, nil, sqlstate.New(sqlstate.UndefinedObject, "constraint %q for table %q does not exist", infer.Conname, t.Name).At(b.positionOf(infer.Location))
 		}
-		return []int{i + 1}, nil
+		return []int{i + 1}, nil, nil
 	}
 	return b.inferredKeys(t, infer)
 }

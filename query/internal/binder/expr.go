@@ -234,6 +234,9 @@ func (b *binder) param(p *pgquery.ParamRef) (*plan.Expr, error) {
 		t = value.Type{}
 	}
 	e := &plan.Expr{Op: plan.Param, Type: t, N: n, At: b.positionOf(p.Location)}
+	if isRegParameter(t) {
+		return b.castRegType(e, value.Type{Kind: value.Int8, OID: t.OID}, e.At)
+	}
 	if plan.ScalarType(t) == charParameter {
 		return plan.Convert(e, plan.WithScalarKind(t.Bare(), value.Char)), nil
 	}

@@ -35,6 +35,10 @@ func mustType(name string) value.Type {
 // isOIDType reports whether a type is oid, or another unsigned integer of the system catalog such as regclass.
 func isOIDType(t value.Type) bool { return t.Kind == value.Int8 && t.OID != 0 }
 
+// isRegParameter reports whether t is the type of a parameter that clients see as a regclass or the like. Its value is a string with a name or
+// a number, since only the statement can resolve a name.
+func isRegParameter(t value.Type) bool { return t.Kind == value.Text && system.Casts[t.OID][0] != "" }
+
 // letterOfName binds a subscript of a name, which is an array of letters that begins at 0.
 func (b *binder) letterOfName(s *scope, name *plan.Expr, index *pgquery.Node) (*plan.Expr, error) {
 	n, err := b.expr(s, index)
@@ -55,6 +59,12 @@ func (b *binder) letterOfName(s *scope, name *plan.Expr, index *pgquery.Node) (*
 // castOID casts an expression to oid, which is an unsigned integer of 32 bits.
 func (b *binder) castOID(e *plan.Expr, t value.Type, at int) (*plan.Expr, error) {
 	switch {
+	case isUntyped(e) && e.Op == plan.Param:
+		param, err := b.setType(e, t)
+		if err != nil {
+			return nil, err
+		}
+		e = plan.Convert(param, value.Type{Kind: value.Text}) // like a literal, it may be negative
 	case isUntyped(e), e.Kind() == value.Text:
 		var err error
 		if e, err = b.coerce(b.unknownAsText(e), value.Type{Kind: value.Text}, "argument"); err != nil {

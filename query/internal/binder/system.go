@@ -136,6 +136,12 @@ func (b *binder) castRegType(e *plan.Expr, t value.Type, at int) (*plan.Expr, er
 	switch {
 	case !isRegType(t):
 		return plan.Convert(b.objectName(e), t), nil
+	case isUntyped(e) && e.Op == plan.Param:
+		param, err := b.setType(e, value.Type{Kind: value.Text, OID: t.OID}) // see isRegParameter
+		if err != nil {
+			return nil, err
+		}
+		return b.castRegType(param, t, at)
 	case isUntyped(e), plan.IsString(e.Type):
 		if isUntyped(e) {
 			b.resolveObjectLiteral(e, t)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/internal/interrupt"
+	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // Simplification is one bottom-up pass. Besides folding expressions, it propagates empty inputs upwards, and removes the
@@ -340,6 +341,16 @@ func renameLike(r Rel, set *Set) Rel {
 
 // SimplifyExpr folds the constants of an expression without subqueries, as Optimize does.
 func SimplifyExpr(e *Expr) *Expr { return new(optimizer).expr(e) }
+
+// SimplifyWithParams is SimplifyExpr with values in the place of the parameters.
+func SimplifyWithParams(e *Expr, params []value.Value) *Expr {
+	return SimplifyExpr(e.Rewrite(func(e *Expr) *Expr {
+		if e.Op == Param {
+			return constantFor(e, params[e.N-1])
+		}
+		return e
+	}))
+}
 
 // expr simplifies an expression and its subqueries.
 func (o *optimizer) expr(e *Expr) *Expr {
