@@ -428,14 +428,15 @@ func (c *conn) cancellationError() error {
 }
 
 // sendError sends an error. It does not flush the output. A statement that was canceled because the server or the
-// connection ends is reported as a shutdown, so that the client connects again.
+// connection ends is reported as a fatal shutdown, so that the client connects again.
 func (c *conn) sendError(err error) {
 	var known *sqlstate.Error
 	if !errors.As(err, &known) {
 		known = sqlstate.New(sqlstate.InternalError, "%w", err)
 	}
 	if known.Code == sqlstate.QueryCanceled && (c.terminated.Load() || c.s.ctx.Err() != nil) { // the client did not ask for it
-		known = sqlstate.New(sqlstate.AdminShutdown, "terminating connection due to administrator command")
+		c.out.send(errorResponse("FATAL", sqlstate.New(sqlstate.AdminShutdown, "terminating connection due to administrator command")))
+		return
 	}
 	c.out.send(errorResponse("ERROR", known))
 }

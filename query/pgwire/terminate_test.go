@@ -36,6 +36,7 @@ func TestInterruptedStatementReportsShutdown(t *testing.T) {
 	var e *pgconn.PgError
 	require.ErrorAs(t, <-ended, &e)
 	require.Equal(t, "57P01", e.Code)
+	require.Equal(t, "FATAL", e.Severity, "drivers would keep the connection")
 
 	ended = startSleeper()
 	over, cancel := context.WithCancel(t.Context())
