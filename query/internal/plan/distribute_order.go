@@ -97,6 +97,9 @@ func (d *distributor) ordered(r Rel, g goal) *orderedPlan {
 	if !d.mayPlanGoals() {
 		return nil
 	}
+	if p := d.orderedList(r, g); p != nil {
+		return p
+	}
 	switch r := r.(type) {
 	case *Scan:
 		return d.orderedTable(r, r, nil, g)
@@ -125,6 +128,34 @@ func (d *distributor) ordered(r Rel, g goal) *orderedPlan {
 		}
 	}
 	return nil
+}
+
+// orderedList is ordered for a long list and a goal that wants its rows by their position. It returns nil for others. The plan is required,
+// since a recursive query may have no end but the goal.
+func (d *distributor) orderedList(r Rel, g goal) *orderedPlan {
+	position := positionColumn(r)
+	byPosition := position != 0 && len(g.keys) > 0 && !g.keys[0].Desc && keyColumn(g.keys[0].Expr) == position
+	if !byPosition || !generatesRows(r, d.rows) || isCorrelated(r) {
+		return nil
+	}
+	p := &orderedPlan{order: []Key{{Expr: ColumnRef(position, ColumnType(r, position))}}, sorted: 1, unique: true, required: true}
+	p.begin(d.gatherRows(r), r, g, d.rows(r))
+	return p
+}
+
+// positionColumn returns the column in which an operator numbers all its rows, 0 if there is none.
+func positionColumn(r Rel) ID {
+	switch r := r.(type) {
+	case *ProjectSet:
+		if isUniqueOn(r.Input, nil, false) {
+			return r.Number
+		}
+	case *Window:
+		if len(r.By)+len(r.Keys) == 0 && r.Funcs[0].Agg == nil && r.Funcs[0].Name == rowNumber {
+			return r.Funcs[0].ID
+		}
+	}
+	return 0
 }
 
 // leadingKeys returns the first sort keys that depend only on some columns.
@@ -341,6 +372,7 @@ func (d *distributor) orderedSides(sides [2]Rel, goals [2]goal, columns []ID, in
 			both.cost, both.startup = both.cost+p.cost, both.startup+p.startup
 		}
 		both.pages, both.paths = append(both.pages, p.pages...), append(both.paths, p.paths...)
+		both.required = both.required || (p.required && len(p.pages) == 0) // see orderedList
 		both.guesses, both.joins = both.guesses || p.guesses, both.joins || p.joins
 	}
 	both.source = &Set{Union, plans[0].source, plans[1].source, columns}

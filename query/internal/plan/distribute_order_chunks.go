@@ -133,7 +133,7 @@ func (d *distributor) overChunks(p *orderedPlan, g goal) Rel {
 	}
 	g.limit = nil
 	c.Small = d.sortedRows(p.body, g.keys, g.enough())
-	if p.joins && g.count == nil {
+	if p.joins && (g.count == nil || len(p.pages) == 0) { // no Fallback takes over
 		large := &Chunk{Columns: p.chunk.Columns, Types: p.chunk.Types, rows: 4 * LargeChunkRows, entries: p.chunk.entries}
 		c.Large = d.sortedRows(overInput(p.body, p.chunk, large), g.keys, nil)
 	}

@@ -58,7 +58,7 @@ func (d *distributor) guessRows() (restore func()) {
 func (d *distributor) bestPlan(r Rel, g goal, while *Expr, full func() Rel) Rel {
 	restore := d.guessRows()
 	p := d.firstRows(r, g)
-	mayRestart := p != nil && p.guesses && CallsBelow(r)&effects == 0
+	mayRestart := p != nil && p.guesses && len(p.pages) > 0 && CallsBelow(r)&effects == 0
 	if mayRestart { // when it has cost about as much as the full plan would
 		ratio := max(d.work(r)/max(p.cost, 1), minFallbackRatio)
 		for _, pages := range p.pages {

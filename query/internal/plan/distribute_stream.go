@@ -35,20 +35,20 @@ func Stream(ctx context.Context, q *Query, j JoinOptions, k *OptimizerInput) (_ 
 	c.Last = s.lastID
 	top, _ := q.Rel.(*Project)
 	mayFail := top != nil && slices.ContainsFunc(top.Columns, func(c Computed) bool { return c.Expr.Op != Column }) && e.Rows(top) > 1
-	return &c, lazy || mayFail || CallsBelow(c.Rel) != 0 || generatesRows(q.Rel, e), nil
+	return &c, lazy || mayFail || CallsBelow(c.Rel) != 0 || generatesRows(q.Rel, e.Rows), nil
 }
 
 // generatesRows reports whether a plan can return many rows without reading as many.
-func generatesRows(r Rel, e *Estimator) bool {
+func generatesRows(r Rel, rows func(Rel) float64) bool {
 	switch r := r.(type) {
 	case *Recursive:
 		return true
 	case *ProjectSet:
-		if slices.ContainsFunc(r.Runs, func(run SetFunction) bool { return run.From != nil }) && e.Rows(r) > minPagedRows {
+		if slices.ContainsFunc(r.Runs, func(run SetFunction) bool { return run.From != nil }) && rows(r) > minPagedRows {
 			return true
 		}
 	}
-	return slices.ContainsFunc(r.Inputs(), func(in Rel) bool { return generatesRows(in, e) })
+	return slices.ContainsFunc(r.Inputs(), func(in Rel) bool { return generatesRows(in, rows) })
 }
 
 // A streamer distributes a plan for its first rows.

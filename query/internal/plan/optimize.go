@@ -44,7 +44,8 @@ func optimize(ctx context.Context, q *Query, k *OptimizerInput) *Query {
 		}
 	}
 	simplify()
-	if c.Rel = o.unnestAndPush(c.Rel); o.sorts {
+	c.Rel = o.unnestAndPush(c.Rel, true)
+	if o.sorts {
 		c.Rel = o.keepRequiredSorts(c.Rel, true)
 	}
 	// Unnesting exposes new joins and projections, so simplification and pushdown run again. Join ordering follows,
@@ -101,11 +102,11 @@ func (o *optimizer) resolveAlias(id ID) ID {
 }
 
 // unnestAndPush pushes conditions down and turns subqueries into joins. In the second pass it returns r unchanged.
-func (o *optimizer) unnestAndPush(r Rel) Rel {
+func (o *optimizer) unnestAndPush(r Rel, ordered bool) Rel {
 	if o.secondPass {
 		return r
 	}
-	return o.pushDown(o.unnest(o.pushDown(r)))
+	return o.pushDown(o.unnest(o.pushDown(r), ordered))
 }
 
 func (o *optimizer) pushDown(r Rel) Rel { return push(o.ctx, r, nil, nil) }

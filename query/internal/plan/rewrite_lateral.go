@@ -19,6 +19,9 @@ func (e *lateralInliner) isCorrelated(r Rel) bool {
 // uncorrelated operator, and cross-joins it there. On the way it drops sorts, and groups aggregates by the columns of in
 // too. It reports false if that is not possible.
 func (e *lateralInliner) inline(in, r Rel) (Rel, bool) {
+	if v, ok := r.(*Values); ok && len(v.Rows) == 1 && len(v.Columns) == 0 {
+		return in, true
+	}
 	if !e.isCorrelated(r) {
 		return &Join{Left: in, Right: r}, true
 	}
@@ -52,20 +55,19 @@ func (e *lateralInliner) inline(in, r Rel) (Rel, bool) {
 }
 
 // inlineLateral inlines the right side of a lateral join into the left side. This is how set-returning functions run for
-// each row. It keeps the join if it is not an inner join, or if the right side aggregates, sorts or cannot be inlined.
+// each row. It keeps the join if it is not an inner join, or if the right side aggregates the rows of a left row or cannot be inlined.
 func (o *optimizer) inlineLateral(r *Join) Rel {
-	var aggregatesOrSorts func(Rel) bool
-	aggregatesOrSorts = func(in Rel) bool {
-		switch in.(type) {
-		case *Aggregate, *Sort:
-			return true
+	e := lateralInliner{o, OutputSet(r.Left)}
+	var aggregates func(Rel) bool
+	aggregates = func(in Rel) bool {
+		if _, ok := in.(*Aggregate); ok {
+			return e.isCorrelated(in)
 		}
-		return slices.ContainsFunc(in.Inputs(), aggregatesOrSorts)
+		return slices.ContainsFunc(in.Inputs(), aggregates)
 	}
-	if r.Kind != Inner || aggregatesOrSorts(r.Right) {
+	if r.Kind != Inner || aggregates(r.Right) {
 		return r
 	}
-	e := lateralInliner{o, OutputSet(r.Left)}
 	inlined, ok := e.inline(r.Left, r.Right)
 	if !ok {
 		return r

@@ -13,6 +13,10 @@ import (
 //   - Filters, projections, limits, UNION ALL and lateral joins pass the order of their input on.
 //   - Other joins do not, since their order and their method depend on costs. Unnesting puts a Sort above a join of sorted rows.
 //   - keepRequiredSorts then removes each Sort whose order no operator above can show.
+//
+// A list has an order without ORDER BY: VALUES, a set-returning function, a recursive query or a window. Its sort key is the row's position.
+// Lists are common, and numbering them hinders other rewrites. So they keep their order only through the joins that replace subqueries,
+// and only if an operator above can show it.
 
 // dependsOnOrder reports whether the result depends on the order of the input rows. That includes all aggregates
 // with a float result, because float addition is not associative, and none with an ORDER BY of its own.
@@ -42,33 +46,66 @@ func isSorted(r Rel) bool {
 	return false
 }
 
+// isList reports whether an operator returns the rows of a list in their order.
+func isList(r Rel) bool {
+	switch r := r.(type) {
+	case *Values:
+		return len(r.Rows) > 1
+	case *ProjectSet, *Recursive, *WorkingTable:
+		return true
+	case *Filter, *Project, *Limit:
+		return isList(r.Inputs()[0])
+	case *Window:
+		return len(r.By) == 0 && (len(r.Keys) > 0 || isList(r.Input))
+	case *Join:
+		keepsOrderOf := func(side, other Rel) bool {
+			return isList(side) && (r.Lateral || (r.Kind == Inner && isUniqueOn(other, nil, false)))
+		}
+		return keepsOrderOf(r.Left, r.Right) || keepsOrderOf(r.Right, r.Left)
+	case *Set:
+		return r.Kind == Union && slices.ContainsFunc(r.Inputs(), func(in Rel) bool { return hasExactlyOneRow(in) || isList(in) })
+	}
+	return false
+}
+
+// hasOrder reports whether an operator is sorted or, if lists count, a list.
+func (o *optimizer) hasOrder(r Rel, lists bool) bool {
+	return (o.sorts && isSorted(r)) || (lists && isList(r))
+}
+
 // exposeOrder returns the keys by which the rows of an operator are sorted, and the operator with their columns among its outputs. There
 // are no keys if it has no order, or at most one row.
-func (o *optimizer) exposeOrder(r Rel) ([]Key, Rel) {
-	if !o.sorts || !isSorted(r) || isUniqueOn(r, nil, false) {
+func (o *optimizer) exposeOrder(r Rel, lists bool) ([]Key, Rel) {
+	if !o.hasOrder(r, lists) || isUniqueOn(r, nil, false) {
 		return nil, r
 	}
 	return o.exposeKeys(r)
 }
 
-// exposeKeys implements exposeOrder for a sorted operator.
+// exposeKeys implements exposeOrder for an operator that has an order.
 func (o *optimizer) exposeKeys(r Rel) ([]Key, Rel) {
 	switch r := r.(type) {
 	case *Sort:
 		if !slices.ContainsFunc(r.Keys, func(k Key) bool { return !isRepeatable(k.Expr) }) {
 			return slices.Clip(r.Keys), r
 		}
-	case *Filter, *Limit, *Window:
+	case *Window: // its functions show the order of ties
+		keys, in := o.exposeKeys(r.Input)
+		if len(r.Keys) > 0 {
+			return o.withoutTies(keys, withInput(r, in))
+		}
+		return keys, withInput(r, in)
+	case *Filter, *Limit:
 		keys, in := o.exposeKeys(r.Inputs()[0])
 		return keys, withInput(r, in)
 	case *Project:
 		keys, in := o.exposeKeys(r.Input)
 		return keys, r.passingKeys(in, keys)
 	case *ProjectSet:
-		keys, in := o.withoutTies(o.exposeKeys(r.Input))
+		keys, in := o.withoutTies(o.exposeOrder(r.Input, true))
 		return append(keys, Key{Expr: ColumnRef(r.Number, value.Type{Kind: value.Int8})}), withInput(r, in)
 	case *Join:
-		return o.exposeJoinOrder(r)
+		return o.exposeJoinOrder(r, true)
 	}
 	return o.withRowNumber(nil, r)
 }
@@ -96,14 +133,15 @@ func (r *Project) passingKeys(in Rel, keys []Key) *Project {
 
 // exposeJoinOrder is exposeOrder for the order that nested loops would give a join: that of its sorted side. A lateral join has the
 // sorted matches of one left row after those of another.
-func (o *optimizer) exposeJoinOrder(r *Join) (keys []Key, _ *Join) {
-	if !o.sorts || r.Kind == Full || !isSorted(r.Left) && !isSorted(r.Right) {
+func (o *optimizer) exposeJoinOrder(r *Join, lists bool) (keys []Key, _ *Join) {
+	if r.Kind == Full || (!o.hasOrder(r.Left, lists) && !o.hasOrder(r.Right, lists)) {
 		return nil, r
 	}
 	c := *r
 	var right []Key
-	if keys, c.Left = o.exposeOrder(r.Left); r.Lateral || r.Kind == Inner && keys == nil {
-		right, c.Right = o.exposeOrder(r.Right)
+	keys, c.Left = o.exposeOrder(r.Left, lists)
+	if r.Lateral || (r.Kind == Inner && keys == nil) {
+		right, c.Right = o.exposeOrder(r.Right, lists)
 	}
 	if r.Lateral && right != nil {
 		keys, c.Left = o.withoutTies(keys, c.Left)
@@ -144,11 +182,21 @@ func ownsSubquery(r Rel) (found bool) {
 	return found
 }
 
+// rowSource returns the first operator of a plan that does not handle each row by itself. Plans with the same one have the same order.
+func rowSource(r Rel) Rel {
+	switch r.(type) {
+	case *Filter, *Project, *ProjectSet:
+		return rowSource(r.Inputs()[0])
+	}
+	return r
+}
+
 // restoreOrder sorts the result of a rewrite by the keys that its input had, unless it has kept them.
-func restoreOrder(r Rel, keys []Key) Rel {
-	if len(keys) == 0 || isSorted(r) {
+func (o *optimizer) restoreOrder(r, input Rel, keys []Key) Rel {
+	if len(keys) == 0 || rowSource(r) == rowSource(input) {
 		return r
 	}
+	o.sorts = true
 	return &Sort{r, keys}
 }
 
@@ -156,7 +204,7 @@ func restoreOrder(r Rel, keys []Key) Rel {
 // that rewrites of the input need not keep its order.
 func (o *optimizer) withExplicitOrder(r *Aggregate) *Aggregate {
 	isImplicit := func(a Aggregation) bool { return len(a.Order) == 0 && CollectsRows(&a) }
-	if !slices.ContainsFunc(r.Aggs, isImplicit) || !isSorted(r.Input) {
+	if !slices.ContainsFunc(r.Aggs, isImplicit) || !o.hasOrder(r.Input, true) {
 		return r
 	}
 	keys, in := o.exposeKeys(r.Input)
@@ -172,28 +220,33 @@ func (o *optimizer) withExplicitOrder(r *Aggregate) *Aggregate {
 // keepRequiredSorts removes the sorts whose order has no effect. required is true if the order of r itself has one.
 func (o *optimizer) keepRequiredSorts(r Rel, required bool) Rel {
 	interrupt.Check(o.ctx)
-	switch op := r.(type) {
-	case *Sort:
+	if sort, ok := r.(*Sort); ok {
 		if !required {
-			return o.keepRequiredSorts(op.Input, false)
+			return o.keepRequiredSorts(sort.Input, false)
 		}
-		r = op.mergeBelow()
-	case *Limit:
-		required = required || !op.isBarrier()
-	case *Window, *Recursive:
-		required = true
-	case *Aggregate:
-		required = slices.ContainsFunc(op.Aggs, func(a Aggregation) bool { return a.dependsOnOrder() })
-	case *Join:
-		required = op.Lateral && (required || Volatile(op.Right))
-	case *Set:
-		required = required && op.Kind == Union
-	default:
-		required = required || callsVolatile(r)
+		r = sort.mergeBelow()
 	}
+	required = showsInputOrder(r, required)
 	return rebuild(r, func(in Rel) Rel { return o.keepRequiredSorts(in, required) }, func(e *Expr) *Expr {
 		return mapSubqueries(e, func(sub Rel) Rel { return o.keepRequiredSorts(sub, false) })
 	})
+}
+
+// showsInputOrder reports whether the order of an operator's inputs has an effect. required is true if its own order has one.
+func showsInputOrder(r Rel, required bool) bool {
+	switch r := r.(type) {
+	case *Limit:
+		return required || !r.isBarrier()
+	case *Window, *Recursive:
+		return true
+	case *Aggregate:
+		return slices.ContainsFunc(r.Aggs, func(a Aggregation) bool { return a.dependsOnOrder() })
+	case *Join:
+		return r.Lateral && (required || Volatile(r.Right))
+	case *Set:
+		return required && r.Kind == Union
+	}
+	return required || callsVolatile(r)
 }
 
 // callsVolatile reports whether an expression of an operator is volatile.

@@ -6,7 +6,7 @@ import "github.com/phantomdb/phantomdb/query/value"
 // exactly one row becomes a comparison, and a scalar subquery without FROM becomes its expression. It modifies e.
 func (o *optimizer) subquery(e *Expr) *Expr {
 	if e.Op == Exists {
-		e.Sub = o.unnestAndPush(o.existsInput(o.simplify(e.Sub)))
+		e.Sub = o.unnestAndPush(o.existsInput(o.simplify(e.Sub)), false)
 		if v, ok := e.Sub.(*Values); ok {
 			return constantFor(e, value.NewBool(len(v.Rows) > 0))
 		}
@@ -15,7 +15,7 @@ func (o *optimizer) subquery(e *Expr) *Expr {
 		}
 		return e
 	}
-	e.Sub = o.unnestAndPush(o.simplifyPositional(e.Sub))
+	e.Sub = o.unnestAndPush(o.simplifyPositional(e.Sub), false)
 	// Over no rows a scalar subquery is null, ANY is false and ALL is true, even if the compared value is null.
 	if isEmpty(e.Sub) {
 		if e.Op == Scalar {

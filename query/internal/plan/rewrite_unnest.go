@@ -25,56 +25,75 @@ var countAll = function.Aggregates("count")[0]
 // unnest turns correlated subqueries into joins (Neumann and Kemper, Unnesting Arbitrary Queries, 2015). Their correlated
 // conditions become join conditions. Subqueries for which that is not possible stay as they are. So do uncorrelated ones,
 // which run only once, except that a condition with = ANY (IN) or <> ALL becomes a semi or anti join. unnest also removes
-// lateral joins where it can.
-func (o *optimizer) unnest(r Rel) Rel {
+// lateral joins where it can. ordered is true if the order of r has an effect.
+func (o *optimizer) unnest(r Rel, ordered bool) Rel {
+	_, isJoin := r.(*Join)
+	ordered = showsInputOrder(r, ordered) || (ordered && isJoin && isList(r))
+	unnestInput := func(in Rel) Rel { return o.unnest(in, ordered) }
 	switch r := r.(type) {
 	case *Filter:
-		in, keys := o.unnest(r.Input), []Key(nil)
+		in, keys := unnestInput(r.Input), []Key(nil)
 		if ownsSubquery(r) {
-			keys, in = o.exposeOrder(in)
+			keys, in = o.exposeOrder(in, ordered)
 		}
-		return restoreOrder(o.filterUnnested(in, Conjuncts(r.Cond)), keys)
+		return o.restoreOrder(o.filterUnnested(in, Conjuncts(r.Cond)), in, keys)
 	case *Project, *Aggregate, *ProjectSet:
 		if !ownsSubquery(r) {
-			return rebuild(r, o.unnest, func(e *Expr) *Expr { return e })
+			return rebuild(r, unnestInput, func(e *Expr) *Expr { return e })
 		}
-		keys, in := o.exposeOrder(o.unnest(r.Inputs()[0]))
-		c := rebuild(r, func(old Rel) Rel { return old }, func(e *Expr) *Expr { return o.joinSubqueries(&in, e) })
-		return withInput(c, restoreOrder(in, keys))
+		keys, in := o.exposeOrder(unnestInput(r.Inputs()[0]), ordered)
+		joined := in
+		c := rebuild(r, func(old Rel) Rel { return old }, func(e *Expr) *Expr { return o.joinSubqueries(&joined, e) })
+		return withInput(c, o.restoreOrder(joined, in, keys))
 	case *Join:
 		c := *r
-		c.Left, c.Right = o.unnest(r.Left), o.unnest(r.Right)
-		keys, exposed := o.exposeJoinOrder(&c)
-		joined := o.unnestJoin(exposed)
-		if joined == Rel(exposed) && c.Lateral {
-			return &c
+		c.Left, c.Right = unnestInput(r.Left), unnestInput(r.Right)
+		if c.Lateral {
+			return o.unnestLateralInOrder(&c, ordered)
 		}
-		return restoreOrder(joined, keys)
+		keys, exposed := o.exposeJoinOrder(&c, ordered && ownsSubquery(&c))
+		return o.restoreOrder(o.unnestJoin(exposed), exposed.Left, keys)
 	case *Sort:
-		in := o.unnest(r.Input)
+		in := o.unnest(r.Input, false)
 		keys := mapKeys(r.Keys, func(e *Expr) *Expr { return o.joinSubqueries(&in, e) })
 		return &Sort{in, keys}
 	case *Window:
 		c := *r
-		c.Input = o.unnest(r.Input)
+		c.Input = unnestInput(r.Input)
 		return &c
 	case *Limit:
-		return &Limit{o.unnest(r.Input), r.Count, r.Offset}
+		// A correlated limit has no goal (see orderedList), so a sort below it would wait for the end of a long list.
+		if !r.isBarrier() && isList(r) && generatesRows(r, o.estimator.Rows) && isCorrelated(r) {
+			return r
+		}
+		return &Limit{unnestInput(r.Input), r.Count, r.Offset}
 	case *Set:
 		c := *r
-		c.Left, c.Right = o.unnest(r.Left), o.unnest(r.Right)
+		c.Left, c.Right = unnestInput(r.Left), unnestInput(r.Right)
 		return &c
 	case *Recursive:
-		return r.rebuild(o.unnest)
+		return r.rebuild(unnestInput)
 	}
 	return r
 }
 
-// unnestJoin removes the LATERAL of a join, or else the subqueries in its condition, where that is possible.
-func (o *optimizer) unnestJoin(r *Join) Rel {
-	if r.Lateral {
-		return o.unnestLateral(r)
+// unnestLateralInOrder is unnestLateral that keeps the order of the join.
+func (o *optimizer) unnestLateralInOrder(r *Join, lists bool) Rel {
+	if o.hasOrder(r, lists) && !isSorted(r.Right) { // a function of each row keeps the order without any keys
+		if joined := o.unnestLateral(r); joined == Rel(r) || rowSource(joined) == rowSource(r.Left) {
+			return joined
+		}
 	}
+	keys, exposed := o.exposeJoinOrder(r, lists)
+	joined := o.unnestLateral(exposed)
+	if joined == Rel(exposed) {
+		return r
+	}
+	return o.restoreOrder(joined, exposed, keys)
+}
+
+// unnestJoin removes the subqueries in the condition of an inner join, where that is possible.
+func (o *optimizer) unnestJoin(r *Join) Rel {
 	if r.Kind != Inner || r.On == nil || !ContainsSubquery(r.On) {
 		return r
 	}
