@@ -34,6 +34,11 @@ find_programs() {
 	for name in "$@"; do command -v "$name" >/dev/null || install "$name" "$name" || return 1; done
 }
 
+# find_packages PACKAGE... installs the packages that are missing.
+find_packages() {
+	dpkg -s "$@" >/dev/null 2>&1 || install "$*" "$@" >&2
+}
+
 # find_go finds or installs the Go of the cost budgets and the simulator, and sets the build environment.
 find_go() {
 	local root

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# What .ci/regress and .ci/isolation share: PostgreSQL 15's source and server, and nodes, which end with the script.
+# What .ci/regress, .ci/isolation and .ci/suites share: Debian's sources, and PostgreSQL 15 and nodes, which end with the script.
 # The script sets artifacts first.
 
 mkdir -p "${artifacts:?}"
@@ -23,14 +23,20 @@ until_ready() {
 	return 1
 }
 
-# fetch_source FOLDER unpacks a folder of src/test in Debian's source package in $artifacts/source. It leaves apt's own lists alone.
-fetch_source() {
+# download_source RELEASE PACKAGE downloads a source package of a Debian release to $work. It leaves apt's own lists alone.
+download_source() {
 	local apt=(-q -o "Dir::Etc::SourceList=$work/sources.list" -o "Dir::Etc::SourceParts=$work/parts" -o "Dir::State::Lists=$work/lists" -o "Dir::Cache=$work/cache")
-	mkdir -p "$work/parts" "$work/lists/partial" "$work/cache" "$artifacts/source"
-	# shellcheck disable=SC2016 # apt expands these
-	apt-get indextargets --format 'deb-src $(REPO_URI) $(RELEASE) main' 'Label: Debian' | sort -u >"$work/sources.list"
+	mkdir -p "$work/parts" "$work/lists/partial" "$work/cache"
+	apt-get indextargets --format "deb-src \$(REPO_URI) $1 main" 'Label: Debian' | sort -u >"$work/sources.list"
+	[ -s "$work/sources.list" ] || { echo "${0##*/}: apt knows no mirror of Debian: run this on Debian, after apt-get update" >&2; return 1; }
 	apt-get "${apt[@]}" update
-	(cd "$work" && apt-get "${apt[@]}" source --download-only postgresql-15)
+	(cd "$work" && apt-get "${apt[@]}" source --download-only "$2")
+}
+
+# fetch_source FOLDER unpacks a folder of src/test in PostgreSQL's source in $artifacts/source.
+fetch_source() {
+	download_source bookworm postgresql-15
+	mkdir -p "$artifacts/source"
 	tar -xf "$work"/postgresql-15_*.orig.tar.bz2 -C "$artifacts/source" --strip-components 4 --wildcards "*/src/test/$1"
 }
 

@@ -91,6 +91,31 @@ jobs:
           if-no-files-found: error
           retention-days: 90
 
+  # The test suites of Django, SQLAlchemy and pgx. The first two come from Debian's source packages.
+  suites:
+    runs-on: ubuntu-24.04
+    container:
+      image: golang:1.26-bookworm
+      options: --init
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
+        with:
+          persist-credentials: false
+          fetch-depth: 0 # the lists of expected failures are compared with their history
+      - run: GIT_CONFIG_VALUE_0=$PWD .ci/suites
+        env:
+          # The checkout belongs to another user than the container's.
+          GIT_CONFIG_COUNT: '1'
+          GIT_CONFIG_KEY_0: safe.directory
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        if: always()
+        with:
+          name: suites
+          path: _artifacts/suites
+          if-no-files-found: error
+          retention-days: 90
+
   # The adapter is a module of its own, which .ci/run does not test.
   versus:
     runs-on: ubuntu-24.04
@@ -261,7 +286,7 @@ jobs:
       - run: .ci/rehearse
 
   notify:
-    needs: [stress, soak, mutate, programs, versus, pgbench, timezones, answers, undo, hosts, planted, upgrades, readme, rehearse]
+    needs: [stress, soak, mutate, programs, suites, versus, pgbench, timezones, answers, undo, hosts, planted, upgrades, readme, rehearse]
     if: ${{ !cancelled() }}
     runs-on: ubuntu-24.04
     timeout-minutes: 10
