@@ -12,13 +12,13 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// REINDEX computes the entries of an index again after the rules of its time zone have changed.
-func TestReindexAppliesZoneRules(t *testing.T) {
+// REINDEX computes the entries of an index again after the results of its expression or condition have changed.
+func TestReindexComputesEntriesAgain(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 1)
 		s, ctx := w.engines[0].Session(), t.Context()
 		defer s.Close(ctx)
-		// Another zone in the definition stands for other rules of the same one.
+		// Another definition stands for other time zone rules, or a corrected function.
 		changeRules := func(from, to string) {
 			require.NoError(t, w.clients[0].Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
 				schema, err := catalog.Load(ctx, tx, nil)
@@ -28,10 +28,18 @@ func TestReindexAppliesZoneRules(t *testing.T) {
 				c := schema.Table("t").Copy()
 				x := &c.Indexes[0]
 				x.Expressions = slices.Clone(x.Expressions)
-				x.Expressions[0].Text = strings.Replace(x.Expressions[0].Text, from, to, 1)
+				for i := range x.Expressions {
+					x.Expressions[i].Text = strings.Replace(x.Expressions[i].Text, from, to, 1)
+				}
+				x.Condition = strings.Replace(x.Condition, from, to, 1)
 				_, err = schema.Alter(tx, schema.Table("t"), c)
 				return err
 			}))
+		}
+		for _, index := range []string{"(floor(f))", "(f) where floor(f) = 2"} {
+			play(t, s, []step{{"create table t (f float8)", nil}, {"create unique index x on t " + index, nil}, {"insert into t values (1.5)", nil}})
+			changeRules("floor", "ceil")
+			play(t, s, []step{{"reindex index x", nil}, {"insert into t values (1.5)", []string{"!23505"}}, {"drop table t", nil}})
 		}
 		for _, object := range []string{"index x", "table t", "schema public", "database"} {
 			play(t, s, []step{

@@ -161,14 +161,6 @@ func countInIndex(t *catalog.Table, x catalog.Index, test func(*plan.Expr) bool)
 	return n
 }
 
-// UsesZoneRules reports whether the entries of an index may depend on the rules of a time zone: it converts between instants and
-// local times, or has the literal of an instant, which can name a zone.
-func UsesZoneRules(t *catalog.Table, x catalog.Index) bool {
-	return countInIndex(t, x, func(e *plan.Expr) bool {
-		return e.Op == plan.Call && e.Func.Name == "timezone" || e.Op != plan.Column && plan.IsTimestampTZ(e.Type)
-	}) > 0
-}
-
 func errNotImmutableInIndex(part string) error {
 	return sqlstate.New(sqlstate.InvalidObjectDefinition, "functions in index %s must be marked IMMUTABLE", part)
 }

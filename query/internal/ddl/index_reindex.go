@@ -9,7 +9,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/acl"
-	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/internal/tablelock"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -111,7 +110,7 @@ func reindexed(schema *catalog.Schema, s *pgquery.ReindexStmt) (tables []*catalo
 			tables = append(tables, t)
 		}
 		for _, x := range t.Indexes {
-			if name := catalog.QualifiedName(t.Namespace, x.Name); x.Computes() && covers(t, name) && mayBeOutdated(t, x) {
+			if name := catalog.QualifiedName(t.Namespace, x.Name); covers(t, name) && mayBeOutdated(x) {
 				list = append(list, name)
 			}
 		}
@@ -120,9 +119,10 @@ func reindexed(schema *catalog.Schema, s *pgquery.ReindexStmt) (tables []*catalo
 }
 
 // mayBeOutdated reports whether an earlier version may have left a finished index with entries that differ from those this version
-// would write. It wrote none for inverted indexes, and had other time zone rules.
-func mayBeOutdated(t *catalog.Table, x catalog.Index) bool {
-	return !x.Filling && (x.Inverted() && !x.HasTokens || binder.UsesZoneRules(t, x))
+// would write. It wrote none for inverted indexes, and any expression may have had another result: by other time zone rules, on another
+// processor, or through a bug.
+func mayBeOutdated(x catalog.Index) bool {
+	return !x.Filling && ((x.Inverted() && !x.HasTokens) || len(x.Expressions) > 0 || x.Condition != "")
 }
 
 // RebuildIndexes rebuilds indexes in the open transaction block, or in one of its own. It checks no privileges.
@@ -146,7 +146,7 @@ func (ch *Change) rebuildIndex(ctx context.Context, name string) error {
 	}
 	t, x := schema.Index(name)
 	switch {
-	case t == nil || !mayBeOutdated(t, x):
+	case t == nil || !mayBeOutdated(x):
 		return nil
 	case t.Moving != nil:
 		return sqlstate.New(sqlstate.ObjectInUse, "cannot reindex %q while its table is being rewritten", x.Name)
