@@ -105,8 +105,12 @@ func (v variant) run(t *testing.T, s session) (answers []answer) {
 		}
 		c.moveLeases(v.place.leaseholder)
 		c.mustRun(client, fmt.Sprint("set verify = ", v.verifies))
+		var last answer
 		for _, st := range s.steps {
-			answers = append(answers, c.runStep(client, st))
+			if last.code() != string(sqlstate.InternalError) { // a failed assertion may leave latches, for which each step would wait
+				last = c.runStep(client, st)
+			}
+			answers = append(answers, last)
 		}
 	})
 	return answers

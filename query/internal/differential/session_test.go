@@ -73,7 +73,7 @@ func newSession(seed uint64) session {
 		g.add(plainly, "create trigger audit after update on {t} for each row when (new.n % 16 = 0) execute function audit_{t}()")
 	}
 	setup := len(g.steps)
-	interludes := []func(){g.autocommit, g.race, g.staleReads, g.load, g.autocommit, g.race, g.oldSnapshot, g.replan}
+	interludes := []func(){g.autocommit, g.race, g.staleReads, g.load, g.autocommit, g.race, g.oldSnapshot, g.replan, g.refill}
 	g.Shuffle(len(interludes), func(i, j int) { interludes[i], interludes[j] = interludes[j], interludes[i] })
 	for _, interlude := range interludes {
 		g.moveOn()
@@ -154,6 +154,20 @@ func (g *generator) oldSnapshot() {
 		g.add(plainly, query, g.readOnlyQuery())
 	}
 	g.add(plainly, "commit")
+}
+
+// refill writes among the tombstones that scans have passed.
+func (g *generator) refill() {
+	const scan = "select n from {t} where p = {p} order by n {asc|desc} {|limit 2}"
+	first := g.newKeys(usualRows)
+	insert := func(from, to int) string {
+		return fmt.Sprintf("insert into {t} select {p}, {row} from generate_series(%d, %d) g on conflict do nothing", from, to)
+	}
+	g.add(plainly, insert(first, first+usualRows-1), "delete from {t} where p = {p}", scan, scan)
+	for range 2 {
+		n := first + g.IntN(usualRows)
+		g.add(plainly, insert(n, n), scan)
+	}
 }
 
 func (g *generator) load() {

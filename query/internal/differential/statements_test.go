@@ -59,8 +59,10 @@ var changes = []string{
 	"update {t} a set v = b.v + 1 from {u} b where a.p = {p} and b.p = a.p and b.n = a.n + 1",
 	"update parent set name = name || 'x' where id = {k}",
 	"delete from {t} where {where} {|returning n}",
-	"delete from {t} where p = {p} and n in (select n from {t} where p = {p} order by n {limit} for update skip locked)",
-	"with gone as (delete from {t} where {where} returning n, v) insert into copied select * from gone",
+	// PostgreSQL may run a plain subquery again for each row, and then deletes more.
+	`with taken as materialized (select n from {t} where p = {p} order by n {limit} for update skip locked)
+		delete from {t} where p = {p} and n in (select n from taken) returning n`,
+	"with gone as (delete from {t} where {where} returning n, v) insert into copied select * from gone returning n",
 	`merge into {m} a using (select * from {t} where {where}) b on a.p = b.p and a.n = b.n
 		when matched and a.v % 4 = 0 then delete when matched then update set v = b.v + 1
 		when not matched then insert values (b.p, b.n, b.k, b.v, b.s)`,
