@@ -105,12 +105,8 @@ func (v variant) run(t *testing.T, s session) (answers []answer) {
 		}
 		c.moveLeases(v.place.leaseholder)
 		c.mustRun(client, fmt.Sprint("set verify = ", v.verifies))
-		var last answer
 		for _, st := range s.steps {
-			if last.code() != string(sqlstate.InternalError) { // a failed assertion may leave latches, for which each step would wait
-				last = c.runStep(client, st)
-			}
-			answers = append(answers, last)
+			answers = append(answers, c.runStep(client, st))
 		}
 	})
 	return answers
