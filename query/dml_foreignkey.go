@@ -158,9 +158,7 @@ func (f *foreignKeys) addReferences(ctx context.Context, t *catalog.Table, old, 
 			return err
 		}
 		v := foreignKeyValue{values: pickColumns(next, k.Columns)}
-		if !c.needsTrimming(v.values) || f.tx.Format() >= meta.FormatWholeTypes { // older nodes would not find this row from its key
-			v.row = c.referencedKey(v.values)
-		}
+		v.row = f.referencedRow(c, v.values)
 		if c.add(v); len(c.keys) < c.lookupAt || f.isDeferred(k) {
 			continue
 		}
@@ -291,12 +289,23 @@ func (c *foreignKeyCheck) referencedKey(values []value.Value) string {
 	return storageKey(c.referenced, c.Index, spreadColumns(c.referenced, c.Referenced, key))
 }
 
-// parentKey is a consistency.ParentKey.
+// referencedRow is referencedKey for a new reference.
+func (f *foreignKeys) referencedRow(c *foreignKeyCheck, values []value.Value) string {
+	if c.needsTrimming(values) && f.tx.Format() < meta.FormatWholeTypes { // older nodes would not find this row from its key
+		return ""
+	}
+	return c.referencedKey(values)
+}
+
+// parentKey is a consistency.ParentKey. It accepts any row whose parent depends on the time zone of the session that wrote it.
 func parentKey(s *catalog.Schema, k catalog.Referrer, row []value.Value) (key string, refers bool) {
 	if refers, err := refersToRow(k.From, k.ForeignKey, row); !refers {
 		return "", err != nil
 	}
 	c := foreignKeyCheck{Referrer: k, referenced: s.Table(k.References)}
+	if c.dependsOnZone() {
+		return "", false
+	}
 	return c.referencedKey(pickColumns(row, k.Columns)), true
 }
 
@@ -331,7 +340,22 @@ func convertExactly(v value.Value, k value.Kind) (value.Value, bool) {
 
 // keepMissingKeys looks up the keys of some checks, and keeps in them only those that the referenced tables do not have. It keeps others
 // from removing a referenced key. If the checks are several, all are for keyReferenced.
-func (f *foreignKeys) keepMissingKeys(ctx context.Context, checks ...*foreignKeyCheck) error {
+func (f *foreignKeys) keepMissingKeys(ctx context.Context, checks ...*foreignKeyCheck) (err error) {
+	if !slices.ContainsFunc(checks, (*foreignKeyCheck).looksUpInZone) {
+		return f.keepMissingRows(ctx, checks...)
+	}
+	for i := 0; err == nil && i < len(checks); i++ {
+		if c := checks[i]; c.looksUpInZone() {
+			err = f.keepMissingInZone(ctx, c)
+		} else {
+			err = f.keepMissingRows(ctx, c)
+		}
+	}
+	return err
+}
+
+// keepMissingRows is keepMissingKeys by one lookup of each foreignKeyValue.row.
+func (f *foreignKeys) keepMissingRows(ctx context.Context, checks ...*foreignKeyCheck) error {
 	var rows []string
 	for _, c := range checks {
 		for _, v := range c.keys {

@@ -39,6 +39,7 @@ type keyStatement struct {
 // eachKeyStatement splits the keys into chunks, and calls run for each with a statement that has them as parameters. With next, the
 // new keys are parameters too. During the call f.scans is true if the planner should scan the table: see statisticsForChecks.
 func (f *foreignKeys) eachKeyStatement(ctx context.Context, c *foreignKeyCheck, keys []foreignKeyValue, next bool, run func(s *keyStatement, chunk []foreignKeyValue) error) error {
+	keys = f.referringKeys(c, keys)
 	if len(keys) == 0 {
 		return nil
 	}
@@ -99,7 +100,8 @@ func (s *keyStatement) addKey(v *foreignKeyValue, next bool) {
 func (c *foreignKeyCheck) dropUnrepresentableKeys() {
 	c.keys = slices.DeleteFunc(c.keys, func(v foreignKeyValue) bool {
 		for i, column := range c.Columns {
-			if _, ok := convertExactly(v.values[i], c.From.Columns[column].Type.Kind); !ok {
+			kind := c.From.Columns[column].Type.Kind
+			if _, ok := convertExactly(v.values[i], kind); !ok && !comparesInZone(v.values[i].Kind(), kind) { // see referringKeys
 				return true
 			}
 		}
@@ -165,7 +167,7 @@ func (s *keyStatement) run(ctx context.Context, sql string) (*Result, error) {
 // refuseReferenced returns an error if a row refers to one of the keys.
 func (f *foreignKeys) refuseReferenced(ctx context.Context, c *foreignKeyCheck) error {
 	c.dropUnrepresentableKeys()
-	if f.prefersScan(ctx, c) {
+	if f.prefersScan(ctx, c) && !c.dependsOnZone() {
 		return f.refuseReferencedByScan(ctx, c)
 	}
 	return f.eachKeyStatement(ctx, c, c.keys, false, func(s *keyStatement, chunk []foreignKeyValue) error {
@@ -203,7 +205,8 @@ func (c *foreignKeyCheck) errViolation(v *foreignKeyValue) error {
 	if c.event == keyReferenced {
 		return c.errMissing(v)
 	}
-	return c.errReferenced(v)
+	removed := slices.IndexFunc(c.keys, func(key foreignKeyValue) bool { return key.row == v.row }) // v may be from referringKeys
+	return c.errReferenced(&c.keys[removed])
 }
 
 // isKey reports whether values of the referencing columns are equal to a key.

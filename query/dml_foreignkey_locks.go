@@ -108,6 +108,9 @@ func (f *foreignKeys) whileLockingParents(ctx context.Context, c *binder.Change,
 		if f.isDeferred(k) || k.References == c.Table.QualifiedName() || slices.ContainsFunc(k.Columns, isGenerated) { // write may make the key
 			continue
 		}
+		if check.dependsOnZone() {
+			continue
+		}
 		for _, row := range changed.Rows {
 			if refers, _ := refersToRow(c.Table, k, row); refers { // the check reports the error
 				keys = append(keys, check.referencedKey(pickColumns(row, k.Columns)))

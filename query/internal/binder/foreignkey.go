@@ -138,10 +138,11 @@ func checkForeignKeyTypes(k *catalog.ForeignKey, from, to *catalog.Table) error 
 	return nil
 }
 
-// canReference reports whether a column of one kind can refer to one of another kind: if there is an implicit cast.
+// canReference reports whether a column of one kind can refer to one of another kind: if an index compares the two, or there is an implicit
+// cast.
 func canReference(from, to value.Kind) bool {
 	switch {
-	case from == to, from.Integer() && to.Integer():
+	case from == to, from.Integer() && to.Integer(), from.Day() && to.Day():
 		return true
 	case to == value.Text, to == value.Char:
 		return from.CastsImplicitly(to)
@@ -149,8 +150,6 @@ func canReference(from, to value.Kind) bool {
 		return from.Integer()
 	case to == value.Float8 || to == value.Float4:
 		return from.Number()
-	case to == value.Timestamp, to == value.TimestampTZ:
-		return from == value.Date || from == value.Timestamp
 	}
 	return false
 }

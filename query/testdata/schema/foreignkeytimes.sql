@@ -1,0 +1,94 @@
+-- A foreign key compares dates, timestamps and timestamptz in the session's time zone.
+-- New York skips 02:00 to 03:00 on 2024-03-10, and repeats 01:00 to 02:00 on 2024-11-03.
+set time zone 'America/New_York';
+create table instants (at timestamptz primary key, n int, unique (n, at));
+insert into instants values ('2024-01-01 05:00Z', 1), ('2024-03-10 07:30Z', 2), ('2024-11-03 05:30Z', 3), ('2024-11-03 06:40Z', 4), ('infinity', 5), ('1960-06-01 04:00:00.5Z', 6);
+create table locals (t timestamp references instants, d date references instants);
+create index on locals (t);
+insert into locals (t) values ('2024-01-01 05:00');
+insert into locals values ('2024-01-01 00:00', '2024-01-01'), ('infinity', 'infinity'), ('1960-06-01 00:00:00.5', null);
+insert into locals (d) values ('2024-03-10');
+insert into locals (t) values ('2024-03-10 02:30');
+insert into locals (t) values ('2024-11-03 01:30');
+insert into locals (t) values ('2024-11-03 01:40');
+delete from instants where n = 2;
+delete from instants where n = 4;
+delete from instants where n = 5;
+delete from instants where n = 6;
+update locals set t = null where d = '2024-01-01';
+update instants set at = at + interval '1 day' where n = 1;
+insert into instants values ('2024-11-03 05:40Z', 7), ('2024-01-01 00:00Z', 8);
+delete from instants where n > 6;
+drop table locals;
+-- Actions find both local times of an instant.
+create table acted (id int, n int, t timestamp, d date references instants on delete set null on update cascade, foreign key (n, t) references instants (n, at) on update cascade on delete cascade);
+insert into acted values (1, 2, '2024-03-10 02:30', null), (2, 2, '2024-03-10 03:30', null), (3, 4, '2024-11-03 01:40', '2024-01-01');
+begin;
+delete from instants where n < 3;
+select * from acted order by id;
+rollback;
+update instants set at = '2024-07-01 04:00Z' where n = 1;
+update instants set at = '2024-07-02 12:00Z' where n = 1;
+update instants set at = '2024-11-03 05:10Z' where n = 4;
+begin;
+update instants set at = '2024-08-01 12:00Z' where n = 2;
+select * from acted order by id;
+rollback;
+drop table acted;
+-- Validation and deferred checks use the zone in which they run.
+create table later (t timestamp);
+insert into later values ('2024-07-01 13:00');
+alter table later add foreign key (t) references instants;
+alter table later add constraint k foreign key (t) references instants deferrable initially deferred not valid;
+alter table later validate constraint k;
+set time zone 'Asia/Tokyo';
+alter table later validate constraint k;
+begin;
+insert into later values ('2024-07-01 00:00');
+set time zone 'America/New_York';
+commit;
+begin;
+insert into later values ('2024-03-10 02:15'), ('2024-03-10 03:15');
+delete from later where t = '2024-03-10 02:15';
+commit;
+begin;
+delete from instants where n = 1;
+commit;
+select * from later order by t;
+-- An instant refers to either of its local times.
+create table clocks (t timestamp primary key, d date unique);
+insert into clocks values ('2024-03-10 02:30', '2024-03-10'), ('2024-03-10 03:45', null), ('2024-11-03 01:30', '2024-11-03'), ('2024-05-05', '2018-11-04');
+create table events (id int, at timestamptz references clocks on update cascade, midnight timestamptz references clocks (d) on delete cascade);
+insert into events values (1, '2024-03-10 07:30Z', null), (2, '2024-03-10 07:45Z', '2024-11-03 04:00Z');
+insert into events values (3, '2024-11-03 05:30Z', null);
+insert into events values (4, '2024-11-03 06:30Z', null);
+insert into events values (5, null, '2024-03-10 00:00Z');
+delete from clocks where t = '2024-03-10 02:30';
+update clocks set t = '2024-12-01 10:00' where t = '2024-11-03 01:30';
+select id, at at time zone 'UTC' from events order by id;
+delete from events where id = 4;
+delete from clocks where d = '2024-11-03';
+select id from events order by id;
+-- Sao Paulo skips the midnight of 2018-11-04.
+set time zone 'America/Sao_Paulo';
+insert into events values (6, null, '2018-11-04 03:00Z');
+insert into events values (7, null, '2018-11-04 02:00Z');
+update clocks set d = null where d = '2018-11-04';
+-- Dates and timestamps need no zone.
+create table plain (t timestamp references clocks (d), d date references clocks);
+insert into plain values ('2024-03-10', '2024-05-05');
+insert into plain values ('2024-03-10 00:00:01', null);
+update clocks set d = null where d = '2024-03-10';
+alter table plain alter t type timestamptz;
+update clocks set d = null where d = '2024-03-10';
+create table wrong (t time references clocks);
+-- More keys than one lookup or statement takes, and no index.
+create table hours (at timestamptz primary key);
+insert into hours select timestamptz '2020-01-01 00:00Z' + i * interval '2 hours' from generate_series(1, 4200) i;
+create table readings (t timestamp references hours);
+insert into readings select at from hours;
+delete from readings where t < '2020-12-15';
+delete from hours;
+delete from hours where at < '2020-12-15';
+select count(*) from hours;
+reset time zone;
