@@ -113,6 +113,8 @@ func (t *Tx) stream(ctx context.Context) error {
 		return wrote
 	})
 	t.dropStreamedGuards(rest)
+	t.locks.guards = shrunk(t.locks.guards, len(t.buffer.latest))
+	t.reads.absent = shrunk(t.reads.absent, len(t.buffer.latest))
 	t.buffer.keepLinks(rest)
 	t.buffer.list, t.buffer.bytes, t.buffer.index = rest, 0, nil
 	t.buffer.latest = make(map[string]int, len(rest))
@@ -121,6 +123,14 @@ func (t *Tx) stream(ctx context.Context) error {
 		t.buffer.bytes += len(rest[i].Key) + len(rest[i].Value)
 	}
 	return nil
+}
+
+// shrunk returns a map that has lost up to some keys, or a copy if no more than that remain. A map never frees the room of deleted keys.
+func shrunk[V any](m map[string]V, lost int) map[string]V {
+	if m == nil || len(m) > lost {
+		return m
+	}
+	return maps.Collect(maps.All(m))
 }
 
 // aboveStreamed returns at, or a timestamp above all versions that the transaction has streamed if

@@ -64,7 +64,7 @@ const (
 	// LockLost: the transaction has not held its lock at Key without interruption, or its Lease has expired.
 	LockLost
 
-	// TooManyLocks: the lock table of a shard is full. Waiting could last for ever, as the transaction may have filled it.
+	// TooManyLocks: the lock table of a shard or a node is full. Waiting could last for ever, as the transaction may have filled it.
 	TooManyLocks
 )
 

@@ -31,6 +31,9 @@ func (p *Participant) serveLock(ctx context.Context, s *leaseholder, q *cluster.
 
 // lockAndMark is lock, and names the hold: see markLock.
 func (s *leaseholder) lockAndMark(ctx context.Context, g *lockRequest) (keyRead, error) {
+	if err := s.p.admitLocks(g.txn, 1); err != nil {
+		return keyRead{}, err
+	}
 	name, err := s.newGrant(g.fenced)
 	if err != nil {
 		return keyRead{}, err

@@ -356,6 +356,11 @@ func (s *leaseholder) answerLockMany(ctx context.Context, q *cluster.Request, va
 
 // lockMany acquires locks in the order of the request, and returns the encoded lockResult of each key.
 func (s *leaseholder) lockMany(ctx context.Context, span meta.Span, q *lockManyRequest) ([]byte, error) {
+	if !q.transfer && !q.brief { // the owner has a transferred lock already
+		if err := s.p.admitLocks(q.txn, len(q.keys)); err != nil {
+			return nil, err
+		}
+	}
 	name, err := s.newGrant(q.fenced)
 	if err != nil {
 		return nil, err

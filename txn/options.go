@@ -33,6 +33,9 @@ type Options struct {
 	// snapshots from garbage collection. An older transaction may fail with ErrSnapshotTooOld. Default:
 	// 12 h.
 	MaxSnapshotAge time.Duration
+	// MaxLocks bounds the locks in all shards that the node leads. Beyond it, a transaction with more than 256 locks there is aborted
+	// with TooManyLocks when it asks for more, unless the others have less than a quarter of the limit. Default: no limit.
+	MaxLocks int
 	// Store configures the storage engine of the node's shards. FS and Dir must be unset.
 	Store mvcc.Options
 	// Programs are the functions, by name, that transactions can run beside the data with
@@ -71,6 +74,8 @@ func (o Options) withDefaults() (Options, error) {
 		return o, fmt.Errorf("txn: options: ClosedLag is %v, expected 1ms or more", o.ClosedLag)
 	case o.Retention < o.ClosedLag:
 		return o, fmt.Errorf("txn: options: Retention is %v, expected no less than ClosedLag, %v", o.Retention, o.ClosedLag)
+	case o.MaxLocks < 0:
+		return o, fmt.Errorf("txn: options: MaxLocks is %d, expected 0 or more", o.MaxLocks)
 	case o.MaxSnapshotAge < 0:
 		return o, fmt.Errorf("txn: options: MaxSnapshotAge is %v, expected above 0", o.MaxSnapshotAge)
 	case o.Store.FS != nil || o.Store.Dir != "":

@@ -49,6 +49,8 @@ type Participant struct {
 	cancel     context.CancelFunc
 	background tasks
 
+	census lockCensus
+
 	mu           sync.Mutex
 	leaseholders map[meta.ShardID]*leaseholder // guarded by mu; the latest of each shard
 }

@@ -24,6 +24,16 @@ func (t *Table) Stats() Stats {
 	return t.stats
 }
 
+// LocksOf returns the number of keys that an owner has locked.
+func (t *Table) LocksOf(who id.Key) int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if o := t.owners[who]; o != nil {
+		return len(o.holds)
+	}
+	return 0
+}
+
 // Held returns the mode of an owner's lock on a key, 0 if it has none. An owner that the table may have
 // forgotten, or whose table is gone, must call Held before it relies on a lock.
 func (t *Table) Held(who id.Key, key string) Mode {
