@@ -342,7 +342,8 @@ func (c *Copy) Add(ctx context.Context, row []value.Value) error {
 	c.rows, c.lines = append(c.rows, values), append(c.lines, cmp.Or(c.SourceLine, c.added))
 	c.bytes += rowwriter.RowMemoryBytes(row)
 	if len(c.rows) < rowwriter.RowsPerWrite && c.bytes < copyBytes {
-		if !c.isAdmitted && c.bytes > freeBytesInCrowd && c.s.engine.admission.IsCrowded() {
+		if !c.isAdmitted && max(c.bytes, len(c.rows)*rowwriter.LockBytes) > c.s.engine.freeBytes() {
+			defer c.awaitClient()
 			return c.admit(ctx)
 		}
 		return nil
@@ -353,6 +354,7 @@ func (c *Copy) Add(ctx context.Context, row []value.Value) error {
 	if err := c.admit(ctx); err != nil {
 		return err
 	}
+	defer c.awaitClient()
 	return c.write(ctx)
 }
 
@@ -369,7 +371,12 @@ func (c *Copy) nextRow() []value.Value {
 // bulk load, and commits an implicit transaction block that ends with the COPY. It returns the number of rows.
 func (c *Copy) Done(ctx context.Context) (int, error) {
 	var err error
-	if len(c.rows) > 0 {
+	if c.isAdmitted {
+		err = c.admit(ctx)
+	} else if tx := c.s.block.tx; tx != nil {
+		err = c.s.admitGrowth(ctx, tx)
+	}
+	if err == nil && len(c.rows) > 0 {
 		err = c.write(ctx)
 	}
 	if err == nil && c.frozenRows != nil {
@@ -413,7 +420,7 @@ func (c *Copy) publish(ctx context.Context) error {
 // finished. The caller must call it even if Done has failed.
 func (c *Copy) Close() error {
 	c.s.engine.progress.Remove(c.progress)
-	defer c.s.engine.admission.Shrink(&c.s.grant, 0)
+	defer c.s.endGrant()
 	c.endCommand()
 	return c.abortLoad(context.Background())
 }

@@ -76,6 +76,7 @@ func (st *statement) executeChange(ctx context.Context, tx *txn.Tx, p *compiled,
 // prepareLocks releases the rows that a change has locked in vain. If its rows are many, it locks the tables of its foreign keys, because it
 // could not run again after it has streamed writes. foreign may be nil.
 func (st *statement) prepareLocks(ctx context.Context, tx *txn.Tx, c *binder.Change, changed *rowwriter.ChangedRows, foreign *foreignKeys) error {
+	st.session.admitChunks(ctx, tx, changed)
 	if err := st.releaseUnmatched(ctx, tx, changed); err != nil || foreign == nil || !changed.ExceedsChunk() {
 		return err
 	}

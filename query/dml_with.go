@@ -43,6 +43,7 @@ func (st *statement) runWithCTEChanges(ctx context.Context, p *compiled) (*Resul
 	w, c := &withRun{outer: *st}, st.command
 	ctx = st.session.writing(ctx, c.began) // the rows of the parts may be written after these have ended
 	defer w.held.Release()
+	defer st.session.leaveFrame(st.session.enterFrame())
 	n, err := st.syntaxTree(false)
 	if err != nil {
 		return nil, err
@@ -157,6 +158,7 @@ func (w *withRun) runParts(ctx context.Context, positions []int) error {
 			scan: st.scan, tries: st.tries, returned: st.returned, command: st.command, isPart: true,
 		}
 		r, err := part.planAndRun(ctx, st.command.tx, st.command.began)
+		st.session.enterFrame() // its rows are pending until the statement ends
 		if err == nil {
 			st.session.running.held.Release() // w.held counts the rows from here on
 			err = w.held.Resize(st.session.engine.runner.Memory, w.held.Bytes()+planFactor*rowsource.BoxedRowBytes(r.Rows))

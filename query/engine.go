@@ -151,7 +151,7 @@ func New(n *cluster.Node, c *txn.Client, o Options) (*Engine, error) {
 		Disk: &exec.Disk{FS: o.FS, Dir: o.TempDir},
 	}}
 	e.retainedMemory, e.messageMemory = exec.NewMemory(o.MemoryBytes/2), exec.NewMemory(o.MemoryBytes)
-	e.admission, e.logger = e.newAdmissionQueue(), cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	e.logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	e.cluster = catalogcache.New(e.runner)
 	e.first = newDatabase(e, "", catalog.First)
 	e.rows = rowwriter.New(e.runner)
@@ -160,6 +160,7 @@ func New(n *cluster.Node, c *txn.Client, o Options) (*Engine, error) {
 	e.sequences = sequence.NewCache(e.runner, e.sequenceKeys)
 	e.parents = tablelock.NewParentLocks(e.runner)
 	e.sessions = monitor.NewSessions(e.runner, e.advisory)
+	e.admission = e.newAdmissionQueue()
 	tablelock.Serve(e.runner, e.gatesOf)
 	c.OnAnnounce(e.handleAnnouncement)
 	e.runner.ServeRowIDs()

@@ -250,6 +250,9 @@ func (e *Engine) KeepChanged(bytes int64) {
 	e.admission = e.newAdmissionQueue()
 }
 
+// GrantedBytes returns the memory that statements reserve, and that sessions keep.
+func (e *Engine) GrantedBytes() (reserved, kept int64) { return e.admission.Bytes() }
+
 // SetLogger sets Options.Logger.
 func (e *Engine) SetLogger(l *slog.Logger) { e.logger = l }
 

@@ -175,7 +175,7 @@ func (r *Result) Close() {
 	if r.unread != nil {
 		r.unread.Close()
 		if s := r.session; s != nil && s.observed.depth == 0 {
-			s.updateAdmission(false)
+			s.updateKept()
 		}
 	}
 	if rows := r.portalRows(); rows != nil {

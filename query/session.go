@@ -58,7 +58,8 @@ type Session struct {
 	undo     undoLog
 	calls    callStack
 	memory   *sessionMemory // nil until the session first accounts for memory
-	grant    admission.Grant
+	grant    *sessionGrant  // nil unless it runs a large statement, or keeps much
+	hadLocks bool           // holdsLocks before the running statement
 	ticket   admission.Ticket
 	observed observedSession
 
@@ -87,7 +88,6 @@ func (s *Session) Close(ctx context.Context) {
 func (s *Session) reset(ctx context.Context) {
 	s.endTransaction(ctx)
 	s.running.discardResult()
-	s.engine.admission.Shrink(&s.grant, 0)
 	s.updateAdmission(true)
 	s.cursors.CloseAll()
 }

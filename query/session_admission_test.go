@@ -1,7 +1,6 @@
 package query_test
 
 import (
-	"fmt"
 	"strings"
 	"sync"
 	"testing"
@@ -14,80 +13,6 @@ import (
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/txn"
 )
-
-// While large changes have the node's memory, further ones wait or are refused. Small statements run, and so does the transaction for
-// whose lock the large ones wait.
-func TestLargeChangesWaitForMemory(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		w := bootWaiting(t, 1, 1)
-		e, err := query.New(w.Node(1), w.clients[0], query.Options{MemoryBytes: 8 << 20, ReadCommitted: true})
-		require.NoError(t, err)
-		e.KeepChanged(1 << 20) // so the budget has room for a few
-		session := func() *query.Session {
-			s := e.Session()
-			t.Cleanup(func() { s.Close(t.Context()) })
-			return s
-		}
-		holder, other := session(), session()
-		runEach(t, holder, "create table t (id int primary key, s text)", "create table u (id int, s text)", "insert into t values (0, '')",
-			"begin", "update t set s = 'held' where id = 0")
-		const rows = "select g, repeat('x', 2000) from generate_series(%d, %d) g"
-		var all []<-chan []string
-		for i := range 8 {
-			all = append(all, later(t, session(), fmt.Sprintf("with big as (insert into u "+rows+") update t set s = '' where id = 0", 600*i, 600*i+599)))
-		}
-		for i := range 8 {
-			all = append(all, later(t, session(), fmt.Sprintf("do $$ begin insert into u "+rows+"; update t set s = '' where id = 0; end $$", 600*i, 600*i+599)))
-		}
-		time.Sleep(time.Second) // virtual time, for all to reach the lock or the queue
-		waiting, _, _ := e.Admission()
-		require.GreaterOrEqual(t, waiting, 4)
-		runEach(t, other, "insert into u values (-1, 'a'), (-2, 'b')", "set admission_timeout = '2s'")
-		require.Equal(t, []string{"!53200"}, <-later(t, other, fmt.Sprintf("insert into u "+rows, 1, 600)))
-		require.Equal(t, "2", said(t, other, "select count(*) from u where s <> ''"), "a small query does not wait")
-		require.Equal(t, []string{"!53200"}, <-later(t, other, fmt.Sprintf(rows+" order by 2, 1", 1, 6000)))
-		runEach(t, holder, fmt.Sprintf("insert into u "+rows, 1, 600), "commit")
-		for _, done := range all {
-			require.Empty(t, <-done)
-		}
-		require.Equal(t, "10202", said(t, other, "select count(*) from u"))
-		waiting, _, refused := e.Admission()
-		require.Zero(t, waiting)
-		require.EqualValues(t, 2, refused)
-	})
-}
-
-// Statements of a few rows pass a crowd that waits for memory, whatever their plans.
-func TestSmallChangesPassCrowd(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		w := bootWaiting(t, 1, 1)
-		e, err := query.New(w.Node(1), w.clients[0], query.Options{MemoryBytes: 8 << 20, ReadCommitted: true})
-		require.NoError(t, err)
-		e.KeepChanged(1 << 20)
-		session := func() *query.Session {
-			s := e.Session()
-			t.Cleanup(func() { s.Close(t.Context()) })
-			return s
-		}
-		holder, small := session(), session()
-		runEach(t, holder, "create table t (id int primary key, n int)", "create index on t (n)", "create table u (id int, s text)",
-			"insert into t select g, g from generate_series(0, 9) g", "begin", "update t set n = 0 where id = 0")
-		var all []<-chan []string
-		for range 30 {
-			all = append(all, later(t, session(),
-				"with big as (insert into u select g, repeat('x', 2000) from generate_series(1, 300) g) update t set n = 0 where id = 0"))
-		}
-		time.Sleep(time.Second) // virtual time, for all to reach the lock or the queue
-		waiting, _, _ := e.Admission()
-		require.GreaterOrEqual(t, waiting, 16)
-		runEach(t, small, "set admission_timeout = '1s'", "update t set n = 20 where id in (2, 3)", "update t set n = 21 where n = 1",
-			"delete from t where id between 4 and 5", "insert into u select n, '' from t where id > 7", "insert into t select generate_series(10, 14) on conflict do nothing")
-		runEach(t, holder, "commit")
-		for _, done := range all {
-			require.Empty(t, <-done)
-		}
-	})
-}
 
 // An upsert whose rows do not fit into memory behaves like a small one, also across its chunks, and beyond the rows that it locks.
 func TestUpsertInChunks(t *testing.T) {

@@ -76,6 +76,7 @@ func (s *Session) callForRow(ctx context.Context, name string, args []value.Valu
 		return value.NewInt(value.Int4, int64(s.calls.triggerDepth)), nil
 	case function.Sleep:
 		s.completeUnlocks(ctx)
+		s.pauseGrant()
 		return sleep(ctx, args[0].Float())
 	case function.SetConfig:
 		return s.setConfig(ctx, args)

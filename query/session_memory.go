@@ -99,17 +99,14 @@ func (s *Session) ReleaseMessage() {
 	}
 }
 
-// checkLockMemory fails if the row locks of a transaction, or of all together, leave no room for another statement that locks rows. Those
-// of one statement have their own limits.
+// checkLockMemory fails if the row locks of a transaction leave no room for another statement that locks rows. Those of one statement have
+// their own limits.
 func (s *Session) checkLockMemory(tx *txn.Tx) error {
-	detail := "The transaction has locked %d rows."
 	if int64(tx.Locks())*rowwriter.LockBytes <= s.engine.runner.MemoryBytes*3/2 {
-		if s.engine.admission.MayKeepMore(&s.grant) {
-			return nil
-		}
-		detail += " Open transactions and unread results use all memory that the node has for them."
+		return nil
 	}
-	return sqlstate.New(sqlstate.OutOfMemory, "out of memory").With(fmt.Sprintf(detail, tx.Locks()), "Lock or change fewer rows in one transaction.")
+	return sqlstate.New(sqlstate.OutOfMemory, "out of memory").
+		With(fmt.Sprintf("The transaction has locked %d rows.", tx.Locks()), "Lock or change fewer rows in one transaction.")
 }
 
 // holdForParser is syntax.HoldTree for a client's query string, unless the client has asked for all rows in memory.

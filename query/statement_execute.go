@@ -38,6 +38,9 @@ func (st *statement) executePlan(ctx context.Context, tx *txn.Tx, p *compiled, n
 	if err := st.preparedStmt.checkResultColumns(r.Columns); err != nil {
 		return nil, err
 	}
+	if st.session.running.nested && !st.isPart {
+		defer st.session.leaveFrame(st.session.enterFrame())
+	}
 	err := st.beginExecution(ctx, tx, p)
 	switch {
 	case err != nil:
@@ -73,7 +76,7 @@ func (st *statement) spoolReturned(r *Result) {
 	if !s.Streams || s.running.nested || st.explained != nil || st.isPart || !s.engine.runner.SupportsFormat(meta.FormatWideValues) {
 		return
 	}
-	r.returning = &rowsource.Collector{Runner: s.engine.runner, Held: &s.running.held, Overflow: &s.running.unread, MaxBytes: s.engine.resultBytes()}
+	r.returning = &rowsource.Collector{Runner: s.engine.runner, Held: &s.running.held, Overflow: &s.running.unread, IsResult: true}
 }
 
 // beginExecution prepares to run the query of a plan. It decides whether rows are locked while they are read and where they go, and
@@ -82,6 +85,11 @@ func (st *statement) beginExecution(ctx context.Context, tx *txn.Tx, p *compiled
 	c := p.change
 	if tx != nil && (c != nil && c.Old || c == nil && p.query.Hidden > 0) {
 		if err := st.session.checkLockMemory(tx); err != nil {
+			return err
+		}
+	}
+	if tx != nil {
+		if err := st.session.admitGrowth(ctx, tx); err != nil {
 			return err
 		}
 	}
@@ -265,15 +273,12 @@ func (st *statement) runProgram(ctx context.Context, tx *txn.Tx, q *plannedQuery
 	}
 	collector := rowsource.Collector{Runner: st.session.engine.runner, Each: st.eachRow}
 	if st.streams && !st.verify && q.Hidden == 0 {
-		collector.Overflow, collector.MaxBytes = &st.session.running.unread, st.session.engine.resultBytes()
+		collector.Overflow, collector.IsResult = &st.session.running.unread, true
 	}
-	admitter := exec.Admitter((*queryAdmitter)(st.session))
+	collector.Changes = q.Hidden > 0 // its rows and their locks stay in memory
 	if overflow := st.changeOverflow(); overflow != nil && !st.verify && q.Hidden == 0 {
 		collector.Overflow, collector.MaxBytes = overflow, st.session.engine.runner.ChangeBytes
-		admitter = (*changeAdmitter)(st.session)
-		defer st.trimGrant(&collector)
-	} else if q.Hidden > 0 { // its rows and their locks stay in memory
-		admitter = (*changeAdmitter)(st.session)
+		collector.Changes = true
 	}
 	if st.session.Streams { // other callers have asked for all rows in memory
 		collector.Held = &st.session.running.held
@@ -281,7 +286,15 @@ func (st *statement) runProgram(ctx context.Context, tx *txn.Tx, q *plannedQuery
 	if collector.Overflow == nil && from.Spool == nil && (q.Hidden > 0 || !st.reads) { // FOR UPDATE locks each row
 		collector.ExtraRowBytes = rowwriter.LockBytes
 	}
-	return from.CollectRows(ctx, q.program, params, now, st.report, &collector, admitter)
+	admitter := rowsource.Admitter(queryAdmitter{st.session})
+	if collector.Changes {
+		admitter = changeAdmitter{queryAdmitter{st.session}}
+	}
+	rows, err := from.CollectRows(ctx, q.program, params, now, st.report, &collector, admitter)
+	if err != nil {
+		return nil, err
+	}
+	return rows, st.session.endReading(ctx, &collector)
 }
 
 // changeOverflow returns the place for the file of a change's rows, nil if they must be in memory.

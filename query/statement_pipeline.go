@@ -65,10 +65,11 @@ func (s *Session) runWithTimeout(ctx context.Context, st *statement) (*Result, e
 	return r, reported
 }
 
-// runObserved is runUnderProbe with the log of lock waits. The statement returns its grant of memory at its end.
+// runObserved is runUnderProbe with the log of lock waits.
 func (s *Session) runObserved(ctx context.Context, st *statement, began time.Time) (*Result, error) {
 	if s.observed.depth == 0 {
-		if s.grant.IsUrgent = s.holdsLocks(); s.block.tx == nil {
+		s.hadLocks = s.holdsLocks()
+		if s.block.tx == nil {
 			s.observed.transaction++
 		}
 	}
@@ -77,7 +78,6 @@ func (s *Session) runObserved(ctx context.Context, st *statement, began time.Tim
 	r, err := s.runUnderProbe(ctx, st, began)
 	if s.observed.depth--; s.observed.depth == 0 {
 		waits.Stop()
-		s.engine.admission.Shrink(&s.grant, 0)
 	}
 	return r, err
 }

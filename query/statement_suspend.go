@@ -190,13 +190,15 @@ func (q *suspendedQuery) resume(ctx context.Context, fn func() error) (err error
 
 // Fetch implements cursor.Query. It computes all rows if the node lacks the memory to suspend the query again.
 func (q *suspendedQuery) Fetch(ctx context.Context, n int64, to *exec.RowSpool) (ended bool, err error) {
+	s := q.st.session
+	defer s.leaveFrame(s.enterFrame())
 	err = q.resume(ctx, func() (err error) {
-		if ended, err = q.stream.Fetch(n, to); err == nil && !ended && !q.countMemory(q.stream.MemoryBytes()+streamBufferBytes) {
-			ended, err = q.stream.Fetch(cursor.AllRows, to)
+		if ended, err = q.stream.FetchAdmitted(n, queryAdmitter{s}, to); err == nil && !ended && !q.countMemory(q.stream.MemoryBytes()+streamBufferBytes) {
+			ended, err = q.stream.FetchAdmitted(cursor.AllRows, queryAdmitter{s}, to)
 		}
 		return err
 	})
-	return ended, q.st.session.discloseRow(cmp.Or(q.tx.AwaitDependencies(ctx), err), q.plan.needs)
+	return ended, s.discloseRow(cmp.Or(q.tx.AwaitDependencies(ctx), err), q.plan.needs)
 }
 
 // streamBufferBytes estimates the batches of a suspended query, which its operators do not count.

@@ -119,7 +119,7 @@ func (s *Session) fetchRows(r *Result, more cursor.Batches) error {
 		c.Held = &s.running.held
 	}
 	// In an implicit transaction block the cursor may be closed before the rows are sent.
-	for s.block.isImplicit() || len(r.Rows) < cursor.RowsPerFetch && (!s.Streams || c.Bytes < s.engine.resultBytes()) {
+	for s.block.isImplicit() || len(r.Rows) < cursor.RowsPerFetch && (!s.Streams || c.Bytes < rowsource.ResultBytesNow(s.engine.runner)) {
 		chunk, err := more()
 		if err != nil || len(chunk) == 0 {
 			return err

@@ -64,6 +64,8 @@ type request struct {
 	divisible bool
 	// isSmall asks for answerTooLarge as soon as the run needs more than a statement may without a grant. Releases up to 0.3.0 ignore it.
 	isSmall bool
+	// halvings says how often MaxAnswerBytes is halved for this request: see reserveAnswers. Releases up to 0.4.0 ignore it.
+	halvings byte
 }
 
 // The flags of an encoded request.
@@ -71,6 +73,8 @@ const (
 	flagReport = 1 << iota
 	flagDivisible
 	flagSmall
+
+	halvingsShift = 5 // the upper bits have request.halvings
 )
 
 func appendLengthPrefixed(b, v []byte) []byte {
@@ -84,7 +88,7 @@ func (q *request) append(b []byte) []byte { return q.appendBucketPart(q.appendCo
 func (q *request) appendCommon(b []byte) []byte {
 	b = appendLengthPrefixed(binary.LittleEndian.AppendUint64(b, q.name), q.fragment)
 	b = binary.AppendVarint(b, q.now.Int())
-	flags := byte(0)
+	flags := q.halvings << halvingsShift
 	if q.report {
 		flags |= flagReport
 	}
@@ -152,6 +156,7 @@ func (q *request) parse(b []byte) error {
 	}
 	q.now, q.report, q.divisible = value.NewTimestamp(now), b[n]&flagReport != 0, b[n]&flagDivisible != 0
 	q.isSmall = b[n]&flagSmall != 0
+	q.halvings = b[n] >> halvingsShift
 	var err error
 	if b, err = batch.Read(b[n+1:], &q.values); err != nil || q.values.Rows != 1 {
 		return errMalformed
@@ -308,7 +313,7 @@ func (s *Server) runProgram(ctx context.Context, p *Program, in *Input, q *reque
 	if q.report {
 		in.Report = new(Report)
 	}
-	most, admitter := MaxAnswerBytes, Admitter(nil)
+	most, admitter := MaxAnswerBytes>>q.halvings, Admitter(nil)
 	if q.isSmall {
 		most, admitter = smallFragmentBytes, refuser{}
 	}
@@ -316,10 +321,16 @@ func (s *Server) runProgram(ctx context.Context, p *Program, in *Input, q *reque
 		if !in.canSend(b) {
 			return errTooLarge
 		}
+		if most < MaxAnswerBytes && len(out)+textBytes(b.Columns, b.SelectedRows()) > most { // one batch of a mirror can be far larger
+			return errTooLarge
+		}
+		if len(out) >= batchBytes/2 && cap(out)-len(out) < batchBytes { // growing step by step would copy a long answer five times
+			out = slices.Grow(out, min(most+batchBytes, 2*len(out)+batchBytes)-len(out))
+		}
 		if out = batch.Append(out, b); len(out) <= most {
 			return nil
 		}
-		if q.isSmall || in.local == nil || !in.local.reserveAnswer(MaxAnswerBytes) {
+		if most < MaxAnswerBytes || in.local == nil || !in.local.reserveAnswer(MaxAnswerBytes) {
 			return errTooLarge
 		}
 		most += MaxAnswerBytes

@@ -1,10 +1,13 @@
 package exec
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -40,4 +43,27 @@ func TestMalformedRequests(t *testing.T) {
 		require.Error(t, new(request).parse(b[:n]), n)
 	}
 	require.Error(t, new(request).parse(append(b, 0)))
+}
+
+// While one query has reserved the memory for answers, the buckets of another may only answer what its grant covers.
+func TestAnswersOfConcurrentQueriesAreShorter(t *testing.T) {
+	const buckets = 8
+	text := plan.TextConstant(strings.Repeat("x", grantedAnswerBytes/buckets+1))
+	f := fragment{&plan.Values{Columns: []plan.ID{1}, Rows: [][]*plan.Expr{{text}}, Types: []value.Type{text.Type}}, []plan.ID{1}}
+	code, err := f.encode()
+	require.NoError(t, err)
+	m, server := NewMemory(1<<20), NewServer(nil, new(sqlstate.Defects))
+	own, other := &budget{memory: m}, &budget{memory: m}
+	ask := func() byte {
+		q := request{name: fragmentName(code), fragment: code, now: value.NewTimestamp(0), halvings: own.reserveAnswers(buckets, false)}
+		defer own.releaseAnswers()
+		answer, err := server.Answer(t.Context(), nil, q.append(nil))
+		require.NoError(t, err)
+		return answer[0]
+	}
+	require.EqualValues(t, answerRows, ask())
+	require.Zero(t, other.reserveAnswers(1, true))
+	require.EqualValues(t, answerTooLarge, ask())
+	other.releaseAnswers()
+	require.EqualValues(t, answerRows, ask())
 }

@@ -238,6 +238,7 @@ func (g *gatherIter) begin() (cursor, error) {
 	if calls == nil {
 		return g.runAllBuckets(), nil
 	}
+	defer in.budget.releaseAnswers()
 	answers, err := o.runAdmitted(r, in, calls, buckets)
 	if err == nil && o.Order != nil && mostlyUnanswered(answers) { // a sort for each bucket would keep its rows until the merge ends
 		return g.runAllBuckets(), nil

@@ -110,7 +110,10 @@ func (o *gatherOp) runFragment(r *run, in *Input, calls []Call, buckets []int, i
 		return nil, err
 	}
 	q, ctx := request{name: fragmentName(code), params: in.Params, now: in.Now, report: in.Report != nil, isSmall: isSmall}, r.ctx
-	q.divisible = o.divisible && !isSmall && (in.Format == 0 || in.Format >= meta.FormatOrderedTables)
+	if !isSmall && !q.report { // for release 0.3.0 a report must be the only flag
+		q.halvings = in.budget.reserveAnswers(len(calls), o.divisible)
+	}
+	q.divisible = o.divisible && !isSmall && q.halvings == 0 && (in.Format == 0 || in.Format >= meta.FormatOrderedTables)
 	if in.local != nil {
 		q.name, ctx = localName(q.name), context.WithValue(ctx, localKey{}, in.local)
 	}

@@ -11,9 +11,10 @@ import (
 // A Memory is the memory limit of all statements together. It applies once to what operators store, and once more to values in
 // flight. It is safe for concurrent use.
 type Memory struct {
-	limit  int64
-	used   atomic.Int64
-	values atomic.Int64 // see holdValues
+	limit   int64
+	used    atomic.Int64
+	values  atomic.Int64 // see holdValues
+	answers atomic.Int64 // see reserveAnswers
 }
 
 // NewMemory returns a Memory of limit bytes, of which none are reserved.
@@ -25,11 +26,14 @@ func (m *Memory) Used() int64 { return m.used.Load() + m.values.Load() }
 // A budget is the memory limit of one statement with its subqueries. It is for one goroutine. A nil
 // budget has no limit.
 type budget struct {
-	memory   *Memory // nil: only the limit of the statement
-	limit    int64
-	noSpill  bool // there is no disk to spill to
-	used     int64
-	admitter Admitter // nil in fragments, and once it has admitted the statement
+	memory     *Memory // nil: only the limit of the statement
+	limit      int64
+	noSpill    bool // there is no disk to spill to
+	isAdmitted bool // the run is large, and asks admitter before each batch
+	used       int64
+	admitter   Admitter // may be nil
+	scanned    int64    // see countScanned
+	answers    int64    // its part of Memory.answers
 }
 
 // newBudget returns the budget of a run.

@@ -293,6 +293,7 @@ func (s *pagedScan) requestFragment(buckets []pagedBucket, size int) (err error)
 	}
 	in := &s.input
 	in.Params[len(in.Params)-1], in.points = value.NewInt(value.Int8, int64(size)), s.points
+	defer in.budget.releaseAnswers()
 	var answers [][][]byte
 	if s.staysHere(in) {
 		answers = make([][][]byte, len(buckets))

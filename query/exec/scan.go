@@ -189,6 +189,7 @@ func (s *scanIter) next() (*batch.Batch, error) {
 			return s.next()
 		}
 	}
+	s.r.countScanned(len(s.ends)/2, len(s.bytes))
 	s.size = batch.Size
 	s.text, s.done = string(s.bytes), 0 // one allocation, which the texts of all rows share
 	return s.decode()

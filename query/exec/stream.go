@@ -163,6 +163,14 @@ func (s *Stream) Fetch(n int64, to *RowSpool) (ended bool, err error) {
 	return ended, err
 }
 
+// FetchAdmitted is Fetch that waits for a before the run needs much memory.
+func (s *Stream) FetchAdmitted(n int64, a Admitter, to *RowSpool) (ended bool, err error) {
+	b := &s.r.budget
+	b.admitter, b.isAdmitted = a, false
+	defer func() { b.admitter = nil }()
+	return s.Fetch(n, to)
+}
+
 // resume counts the memory of the run against that of the running statements, until the returned function is called. An idle client
 // must not make these spill or fail.
 func (s *Stream) resume() (suspend func()) {

@@ -3,7 +3,6 @@ package admission
 import (
 	"context"
 	"fmt"
-	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -15,22 +14,23 @@ import (
 // maxGrowing is the number of waiters from which statements wait before they begin. Each one that has begun holds a batch of rows.
 const maxGrowing = 16
 
-// overdraftAfter is how long no grant must have come back before a session that holds rows gets one beyond the budget.
-const overdraftAfter = time.Second
-
-// A Queue divides a budget of memory among statements, in the order of their requests. It is safe for concurrent use.
+// A Queue divides a budget of memory among statements. It is safe for concurrent use.
 type Queue struct {
 	limit  int64
 	others func() int64
+	graph  WaitGraph
 
-	crowd atomic.Int64 // the waiters that are not shut out
-	kept  atomic.Int64 // see Keep; it changes under mu
+	isCrowded atomic.Bool
 
-	mu       sync.Mutex
-	granted  int64     // guarded by mu
-	returned uint64    // guarded by mu; counts the grants that have come back, and overdrafts
-	waiters  []*waiter // guarded by mu; the urgent ones first
-	stats    Stats     // guarded by mu
+	mu         sync.Mutex
+	reserved   int64              // guarded by mu
+	kept       int64              // guarded by mu
+	running    []*Grant           // guarded by mu; those with a reservation
+	waiters    []*Grant           // guarded by mu; by descending rank, then by arrival
+	overdraft  *Grant             // guarded by mu; see breakMemoryCycle; may be nil
+	stopWatch  context.CancelFunc // guarded by mu; nil without waiters
+	wasDormant bool               // guarded by mu; when the watch began
+	stats      Stats              // guarded by mu
 }
 
 // Stats counts what a Queue or a Gate has done.
@@ -39,18 +39,13 @@ type Stats struct {
 	Queued, Refused uint64
 }
 
-type waiter struct {
-	bytes    int64
-	isUrgent bool
-	maxKept  int64 // above which it is shut out, and others pass it
-	granted  chan struct{}
+// NewQueue returns a queue for a budget of limit bytes. others returns how much of it is in use under limits of its own.
+func NewQueue(limit int64, others func() int64, graph WaitGraph) *Queue {
+	return &Queue{limit: limit, others: others, graph: graph}
 }
 
-// NewQueue returns a queue for a budget of limit bytes. others returns how much of it is in use without a grant.
-func NewQueue(limit int64, others func() int64) *Queue { return &Queue{limit: limit, others: others} }
-
 // IsCrowded reports whether a statement that could grow should ask before it begins.
-func (q *Queue) IsCrowded() bool { return q.crowd.Load() >= maxGrowing }
+func (q *Queue) IsCrowded() bool { return q.isCrowded.Load() }
 
 // Stats returns the counts so far.
 func (q *Queue) Stats() Stats {
@@ -61,91 +56,146 @@ func (q *Queue) Stats() Stats {
 	return s
 }
 
-// A Grant is the memory of one session. The zero Grant is empty. It is for one goroutine, and must be released.
+// Bytes returns the memory that is reserved and kept now.
+func (q *Queue) Bytes() (reserved, kept int64) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.reserved, q.kept
+}
+
+// A Kind tells how long the memory of a statement lasts.
+type Kind byte
+
+// The kinds of statements.
+const (
+	Query         Kind = iota // leaves unread rows at most
+	Change                    // locks or writes rows, and commits
+	ChangeInBlock             // leaves locks or reads to an open transaction
+)
+
+// A Request describes the next step of a statement.
+type Request struct {
+	// Bytes is the most that the statement uses until its next request. With 0 it only asks whether its session may keep more.
+	Bytes int64
+	// UsedBytes is what it uses now, and so would keep during a wait.
+	UsedBytes int64
+	Kind      Kind
+	// HoldsLocks says that other sessions may be waiting for this one.
+	HoldsLocks bool
+}
+
+// A Grant is the memory of one session. The zero Grant is empty. It is for one goroutine, and must be closed.
 type Grant struct {
-	// IsUrgent says that the session may hold locks, and HoldsRows that it has locked or written rows.
-	IsUrgent, HoldsRows bool
-	// AddsLocks says that the statement leaves locks to an open transaction.
-	AddsLocks bool
-	keptUnits int32
-	bytes     int64 // of the running statement
+	// Session and Database identify the session in the WaitGraph. They must not change before Close.
+	Session  uint64
+	Database string
+
+	// The rest is guarded by the mutex of the queue.
+	request      Request // the latest
+	reserved     int64
+	sessionBytes int64         // see Keep
+	kept         int64         // its part of Queue.kept
+	hasRun       bool          // the statement has had a reservation
+	overdraws    bool          // until Close
+	awaitsClient bool          // until the next request
+	silentProbes int           // since the last request
+	isSurveyed   bool          // during this wait
+	answer       chan struct{} // nil unless it waits
+	failure      error         // of the last wait
 }
 
-// Acquire waits until g has some bytes. If it has fewer, it returns those first: to wait for more while holding some could deadlock. It fails
-// with the cause of ctx, or after timeout with SQLSTATE 53200. A timeout of 0 means no limit.
-func (q *Queue) Acquire(ctx context.Context, g *Grant, bytes int64, timeout time.Duration) error {
-	if g.bytes >= bytes {
-		return nil
+// rank orders the waiters. A statement that has begun, and a session with locks, free memory by finishing.
+func (g *Grant) rank() int {
+	switch {
+	case g.hasRun || g.overdraws:
+		return 2
+	case g.request.HoldsLocks:
+		return 1
 	}
-	q.Shrink(g, 0)
-	w, ok := q.enqueue(q.request(g, bytes))
-	if !ok {
-		return q.errOverloaded(0)
-	}
-	if w != nil {
-		if g.HoldsRows {
-			defer q.watchForDeadlock(w)()
-		}
-		err := await(ctx, w.granted, timeout, func() error { return q.errOverloaded(timeout) })
-		if err != nil && q.cancel(w, sqlstate.Of(err) == sqlstate.OutOfMemory) {
-			return err
-		}
-	}
-	g.bytes = bytes
-	return nil
+	return 0
 }
 
-// request describes a request of g. What other sessions keep shuts out statements that add locks from half of the budget on, the urgent
-// ones from three quarters, and others, which can only leave unread rows, when it is all.
-func (q *Queue) request(g *Grant, bytes int64) waiter {
-	w := waiter{bytes: bytes, isUrgent: g.IsUrgent, maxKept: q.limit}
-	if g.AddsLocks && g.IsUrgent {
-		w.maxKept = q.limit / 4 * 3
-	} else if g.AddsLocks {
-		w.maxKept = q.limit / 2
+// These are the sixteenths of the budget that other sessions may keep before a statement is shut out. New work stops first, so that work
+// that has begun can finish.
+const (
+	keptForNewBlock  = 9
+	keptForChange    = 12
+	keptForQuery     = 14
+	keptForOverdraft = 16
+)
+
+// modestShare divides the budget. A transaction that keeps less is the last one whose small statements are shut out.
+const modestShare = 512
+
+func (q *Queue) sixteenths(n int64) int64 { return q.limit * n / 16 }
+
+// maxKept returns how much other sessions may keep before g is shut out. Its own memory does not count: of several that grow together, the
+// largest goes on.
+func (q *Queue) maxKept(g *Grant) int64 {
+	switch r := &g.request; {
+	case g.overdraws || (r.Bytes == 0 && g.sessionBytes < q.limit/modestShare):
+		return q.sixteenths(keptForOverdraft)
+	case r.Kind == Query:
+		return q.sixteenths(keptForQuery)
+	case r.Kind == Change || g.rank() > 0:
+		return q.sixteenths(keptForChange)
 	}
-	w.maxKept += int64(g.keptUnits) * keptUnit
-	return w
+	return q.sixteenths(keptForNewBlock)
 }
 
-func (q *Queue) isShutOut(w *waiter) bool { return q.kept.Load() > w.maxKept }
+func (q *Queue) isShutOut(g *Grant) bool { return q.kept-g.kept > q.maxKept(g) }
 
-// watchForDeadlock grants a request beyond the budget, up to one and a half times that, if no grant comes back for a while. The
-// statements that have them may be waiting for the session's rows, which no deadlock detector sees.
-func (q *Queue) watchForDeadlock(w *waiter) (stop func()) {
+// fits reports whether the budget has room for the request of g. One statement always runs, because the other users of the budget may be
+// idle for ever.
+func (q *Queue) fits(g *Grant) bool {
+	running := q.reserved - g.reserved
+	return running == 0 || running+g.request.Bytes <= q.limit-(q.kept-g.kept+g.sessionBytes)-q.others()
+}
+
+// TryAcquire is Acquire if that need not wait. Otherwise it returns false, and g keeps its reservation.
+func (q *Queue) TryAcquire(g *Grant, r Request) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	returned := q.returned
-	var t *time.Timer
-	t = time.AfterFunc(overdraftAfter, func() {
-		q.mu.Lock()
-		defer q.mu.Unlock()
-		switch i := slices.Index(q.waiters, w); {
-		case i < 0:
-		case q.returned == returned && !q.isShutOut(w) && q.granted+w.bytes <= max(q.limit/2*3, 3*w.bytes):
-			q.returned++ // one at a time
-			q.grant(i)
-			q.wake()
-		default:
-			returned = q.returned
-			t.Reset(overdraftAfter)
-		}
-	})
-	return func() { t.Stop() }
+	return q.tryAcquire(g, r)
 }
 
-// TryAcquire is Acquire if that need not wait, and otherwise returns false.
-func (q *Queue) TryAcquire(g *Grant, bytes int64) bool {
-	if g.bytes >= bytes {
+func (q *Queue) tryAcquire(g *Grant, r Request) bool {
+	g.request, g.silentProbes, g.awaitsClient = r, 0, false
+	precedes := func(w *Grant) bool { return w.rank() >= g.rank() && !q.isShutOut(w) }
+	switch {
+	case r.Bytes == 0:
+		return !q.isShutOut(g)
+	case r.Bytes <= g.reserved:
 		return true
-	}
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if w := q.request(g, bytes); q.crowd.Load() > 0 || q.isShutOut(&w) || !q.fits(bytes-g.bytes, false) {
+	case q.isShutOut(g) || !q.fits(g):
+		return false
+	case g.reserved == 0 && slices.ContainsFunc(q.waiters, precedes): // a running statement does not yield, or all would stop half done
 		return false
 	}
-	q.granted, g.bytes = q.granted+bytes-g.bytes, bytes
+	q.reserve(g, r.Bytes)
 	return true
+}
+
+// Acquire waits until g has at least the bytes of a request, and pauses g meanwhile. It fails with the cause of ctx, or with SQLSTATE 53200
+// after timeout or to end a deadlock. A timeout of 0 means no limit.
+func (q *Queue) Acquire(ctx context.Context, g *Grant, r Request, timeout time.Duration) error {
+	answer := q.enqueue(g, r)
+	if answer == nil {
+		return nil
+	}
+	err := await(ctx, answer, timeout, func() error { return nil })
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	switch {
+	case g.answer == nil:
+		return g.failure
+	case err != nil:
+		q.endWait(g, err)
+	default:
+		q.refuse(g, fmt.Sprintf("The statement has waited %v for", timeout), "admission_timeout or the node's --memory")
+	}
+	q.wake()
+	return g.failure
 }
 
 // await waits for a channel. It returns the cause of ctx, or after a timeout other than 0 the error of refuse.
@@ -166,117 +216,130 @@ func await(ctx context.Context, done <-chan struct{}, timeout time.Duration, ref
 	}
 }
 
-func (q *Queue) errOverloaded(timeout time.Duration) error {
-	users, advice := "other large statements use", "Try again later, run fewer large statements at a time"
-	if q.kept.Load() > q.limit/2 {
-		users, advice = "the locks of open transactions and unread results use", "End idle transactions and slow readers"
-	}
-	return sqlstate.New(sqlstate.OutOfMemory, "out of memory").With(
-		fmt.Sprintf("The statement has waited %v for memory that %s.", timeout, users), advice+", or raise admission_timeout or the node's --memory.")
-}
-
-// keptUnit is the unit in which Keep counts. Ordinary transactions keep less, and so take no lock.
-const keptUnit = 32 << 10
-
-// Keep sets the memory that the session of g keeps between its statements. It cannot be refused, as it exists already. But large
-// statements wait while there is too much: see request.
-func (q *Queue) Keep(g *Grant, bytes int64) {
-	units := int32(min(bytes/keptUnit, math.MaxInt32))
-	if units == g.keptUnits {
-		return
-	}
+// enqueue grants a request at once and returns nil, or returns a channel that its answer closes.
+func (q *Queue) enqueue(g *Grant, r Request) <-chan struct{} {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.kept.Add(int64(units-g.keptUnits) * keptUnit)
-	g.keptUnits = units
-	q.wake()
-}
-
-// MayKeepMore reports whether the session of g may add to what it keeps, by however small a statement.
-func (q *Queue) MayKeepMore(g *Grant) bool { return g.keptUnits == 0 || q.kept.Load() <= q.limit/4*3 }
-
-// enqueue grants a request at once and returns nil, or returns its place in the queue. It returns false if the request is shut out, and
-// many others are too: they keep their first rows meanwhile, and no crowd rule keeps them few.
-func (q *Queue) enqueue(request waiter) (_ *waiter, ok bool) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
+	if q.tryAcquire(g, r) {
+		return nil
+	}
+	q.reserve(g, 0)
 	place := len(q.waiters)
-	if i := slices.IndexFunc(q.waiters, func(w *waiter) bool { return !w.isUrgent }); request.isUrgent && i >= 0 {
-		place = i
+	for place > 0 && q.waiters[place-1].rank() < g.rank() {
+		place--
 	}
-	isFirst := !slices.ContainsFunc(q.waiters[:place], func(w *waiter) bool { return !q.isShutOut(w) })
-	switch isShutOut := q.isShutOut(&request); {
-	case isShutOut && len(q.waiters)-int(q.crowd.Load()) >= maxGrowing:
-		q.stats.Refused++
-		return nil, false
-	case !isShutOut && isFirst && q.fits(request.bytes, request.isUrgent):
-		q.granted += request.bytes
-		return nil, true
-	}
-	w := new(request)
-	w.granted = make(chan struct{})
-	q.waiters = slices.Insert(q.waiters, place, w)
+	answer := make(chan struct{})
+	g.answer, g.isSurveyed = answer, false
+	q.waiters = slices.Insert(q.waiters, place, g)
 	q.stats.Queued++
 	q.wake()
-	return w, true
+	return answer
 }
 
-// fits reports whether a request can be granted. One always can, because the other users of the budget may be idle for ever. The caller
-// holds mu.
-func (q *Queue) fits(bytes int64, isUrgent bool) bool {
-	free := q.limit - q.kept.Load() - q.others()
-	if isUrgent {
-		return q.granted <= max(bytes, free)
+// refuse fails a waiter. The caller holds mu.
+func (q *Queue) refuse(g *Grant, reason, limits string) {
+	users, advice := "other large statements use", "Try again later, run fewer large statements at a time"
+	if q.isShutOut(g) {
+		users, advice = "open transactions, waiting statements and unread results use", "End idle transactions and slow readers"
 	}
-	return q.granted == 0 || q.granted+bytes <= free
+	q.stats.Refused++
+	q.endWait(g, sqlstate.New(sqlstate.OutOfMemory, "out of memory").With(reason+" memory that "+users+".", advice+", or raise "+limits+"."))
 }
 
-// cancel removes a waiter, and returns false if it has got its grant meanwhile.
-func (q *Queue) cancel(w *waiter, isRefused bool) bool {
+// endWait answers a waiter. The caller holds mu.
+func (q *Queue) endWait(g *Grant, err error) {
+	q.waiters = without(q.waiters, g)
+	close(g.answer)
+	g.answer, g.failure = nil, err
+}
+
+func without(list []*Grant, g *Grant) []*Grant {
+	i := slices.Index(list, g)
+	return slices.Delete(list, i, i+1)
+}
+
+// reserve sets the reservation of g. Without one, what its statement uses counts as kept. The caller holds mu.
+func (q *Queue) reserve(g *Grant, bytes int64) {
+	switch {
+	case bytes > 0 && g.reserved == 0:
+		q.running = append(q.running, g)
+		g.hasRun = true
+	case bytes == 0 && g.reserved > 0:
+		q.running = without(q.running, g)
+	}
+	kept := g.sessionBytes
+	if bytes == 0 && g.hasRun { // the first batches of a crowd must not shut it out; maxGrowing bounds them
+		kept += g.request.UsedBytes
+	}
+	kept = min(kept, q.sixteenths(keptForChange)) // one huge transaction, which has limits of its own, must not stop the node
+	q.reserved += bytes - g.reserved
+	q.kept += kept - g.kept
+	g.reserved, g.kept = bytes, kept
+}
+
+// Shrink returns the part of a reservation above bytes, and sets Request.UsedBytes. With no bytes it pauses the statement.
+func (q *Queue) Shrink(g *Grant, bytes, usedBytes int64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	i := slices.Index(q.waiters, w)
-	if i < 0 {
-		return false
-	}
-	if q.waiters = slices.Delete(q.waiters, i, i+1); isRefused {
-		q.stats.Refused++
-	}
+	g.request.UsedBytes = usedBytes
+	q.reserve(g, min(bytes, g.reserved))
 	q.wake()
-	return true
 }
 
-// Shrink returns the part of g above some bytes to the queue. With 0 it releases g.
-func (q *Queue) Shrink(g *Grant, bytes int64) {
-	if g.bytes <= bytes {
-		return
-	}
+// AwaitClient says that the statement needs input before its next request. It is paused unless that comes soon. To pause it at once would
+// interleave all fast clients, each with full buffers.
+func (q *Queue) AwaitClient(g *Grant) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.granted, g.bytes = q.granted-g.bytes+bytes, bytes
-	q.returned++
+	g.awaitsClient, g.silentProbes = true, 0
+}
+
+// Keep sets the memory that the session of g keeps beyond its statement. It cannot be refused, as it exists already.
+func (q *Queue) Keep(g *Grant, bytes int64) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	g.sessionBytes = bytes
+	q.reserve(g, g.reserved)
 	q.wake()
 }
 
-// wake grants the first requests that fit, passing those that are shut out, and counts the crowd. The caller holds mu.
+// EndStatement returns all memory of a statement.
+func (q *Queue) EndStatement(g *Grant) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	g.request, g.hasRun = Request{}, false
+	q.reserve(g, 0)
+	q.wake()
+}
+
+// Close returns all memory of g, and makes it the zero Grant.
+func (q *Queue) Close(g *Grant) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	g.request, g.sessionBytes = Request{}, 0
+	q.reserve(g, 0)
+	*g = Grant{}
+	if q.overdraft == g {
+		q.overdraft = nil
+	}
+	q.wake()
+}
+
+// wake grants the first requests that fit, passing those that are shut out. It watches for deadlocks while any remain. The caller holds mu.
 func (q *Queue) wake() {
-	var crowd int64
+	isFull := false
 	for i := 0; i < len(q.waiters); {
-		switch w := q.waiters[i]; {
-		case q.isShutOut(w):
+		switch g := q.waiters[i]; {
+		case q.isShutOut(g):
 			i++
-		case crowd == 0 && q.fits(w.bytes, w.isUrgent):
-			q.grant(i)
+		case g.request.Bytes == 0 || (!isFull && q.fits(g)):
+			q.reserve(g, g.request.Bytes)
+			q.endWait(g, nil)
 		default:
-			crowd, i = crowd+1, i+1
+			isFull = true
+			i++
 		}
 	}
-	q.crowd.Store(crowd)
-}
-
-// grant ends the wait of the waiter at an index. The caller holds mu.
-func (q *Queue) grant(i int) {
-	q.granted += q.waiters[i].bytes
-	close(q.waiters[i].granted)
-	q.waiters = slices.Delete(q.waiters, i, i+1)
+	q.isCrowded.Store(len(q.waiters) >= maxGrowing || q.kept > q.sixteenths(keptForChange))
+	q.updateWatch()
 }

@@ -2,9 +2,9 @@ package admission_test
 
 import (
 	"context"
+	"maps"
 	"math/rand/v2"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -18,22 +18,65 @@ import (
 
 func nothing() int64 { return 0 }
 
+// A graph is a WaitGraph that a test edits.
+type graph struct {
+	mu    sync.Mutex
+	waits map[uint64]uint64 // for whom each session waits; 0 for none
+}
+
+func newGraph() *graph { return &graph{waits: map[uint64]uint64{}} }
+
+func (g *graph) set(waiter, holder uint64) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.waits[waiter] = holder
+}
+
+func (g *graph) Blocked(_ context.Context, sessions []uint64) map[uint64]bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	blocked := map[uint64]bool{}
+	for _, s := range sessions {
+		blocked[s] = g.waits[s] != 0
+	}
+	return blocked
+}
+
+func (g *graph) Awaited(context.Context, []string) map[uint64]bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	awaited := map[uint64]bool{}
+	for holder := range maps.Values(g.waits) {
+		awaited[holder] = holder != 0
+	}
+	return awaited
+}
+
+func change(bytes, used int64) admission.Request {
+	return admission.Request{Bytes: bytes, UsedBytes: used, Kind: admission.Change}
+}
+
+func requireBytes(t *testing.T, q *admission.Queue, reserved, kept int64) {
+	t.Helper()
+	r, k := q.Bytes()
+	require.Equal(t, []int64{reserved, kept}, []int64{r, k})
+}
+
 func TestLockHoldersGoFirst(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		q := admission.NewQueue(10, nothing)
+		q := admission.NewQueue(10, nothing, newGraph())
 		order := make(chan string, 5)
 		var all sync.WaitGroup
 		for _, name := range []string{"a", "b", "c", "URGENT 1", "URGENT 2"} {
 			all.Go(func() {
-				g := admission.Grant{IsUrgent: len(name) > 1}
-				assert.NoError(t, q.Acquire(t.Context(), &g, 10, 0))
+				var g admission.Grant
+				assert.NoError(t, q.Acquire(t.Context(), &g, admission.Request{Bytes: 10, HoldsLocks: len(name) > 1}, 0))
 				order <- name
-				time.Sleep(time.Second) // holds the grant until all have queued
-				q.Shrink(&g, 0)
+				time.Sleep(100 * time.Millisecond) // holds the grant until all have queued
+				q.Close(&g)
 			})
 			time.Sleep(time.Millisecond) // virtual time, which fixes the order of arrival
 		}
-		require.Len(t, order, 2, "a may be waiting for a lock of the first urgent one")
 		all.Wait()
 		for _, want := range []string{"a", "URGENT 1", "URGENT 2", "b", "c"} {
 			require.Equal(t, want, <-order)
@@ -43,98 +86,126 @@ func TestLockHoldersGoFirst(t *testing.T) {
 
 func TestWaitEndsWithHint(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		q := admission.NewQueue(10, func() int64 { return 100 })
+		q := admission.NewQueue(10, func() int64 { return 100 }, newGraph())
 		var first, second admission.Grant
-		require.NoError(t, q.Acquire(t.Context(), &first, 5, time.Second), "idle sessions cannot keep all work out")
+		require.NoError(t, q.Acquire(t.Context(), &first, change(5, 0), time.Second), "idle sessions cannot keep all work out")
 		var refusal *sqlstate.Error
-		require.ErrorAs(t, q.Acquire(t.Context(), &second, 5, time.Second), &refusal)
+		require.ErrorAs(t, q.Acquire(t.Context(), &second, change(5, 0), time.Minute), &refusal)
 		require.Equal(t, sqlstate.OutOfMemory, refusal.Code)
 		require.Contains(t, refusal.Hint, "admission_timeout")
 		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 		defer cancel()
-		require.ErrorIs(t, q.Acquire(ctx, &second, 5, time.Second), context.DeadlineExceeded)
+		require.ErrorIs(t, q.Acquire(ctx, &second, change(5, 0), time.Second), context.DeadlineExceeded)
 		require.Equal(t, admission.Stats{Queued: 2, Refused: 1}, q.Stats())
 	})
 }
 
-// Whatever the sizes, timeouts and early returns, the grants stay within the budget and all of it comes back.
-func TestGrantsStayWithinBudget(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		const limit, largest = 100, 40
-		q := admission.NewQueue(limit, nothing)
-		var used atomic.Int64
-		var all sync.WaitGroup
-		for seed := range uint64(50) {
-			all.Go(func() {
-				r := rand.New(rand.NewPCG(seed, 0))
-				for range 50 {
-					g, bytes := admission.Grant{IsUrgent: r.IntN(10) == 0}, 1+r.Int64N(largest)
-					if q.Acquire(t.Context(), &g, bytes, time.Duration(r.IntN(100))*time.Millisecond) != nil {
-						continue
-					}
-					assert.LessOrEqual(t, used.Add(bytes), int64(limit+largest), "seed %d", seed)
-					for ; bytes > 0; bytes /= 4 {
-						time.Sleep(time.Millisecond) // lets the others run between the steps
-						used.Add(bytes/4 - bytes)
-						q.Shrink(&g, bytes/4)
-					}
-				}
-			})
-		}
-		all.Wait()
-		require.Positive(t, q.Stats().Refused)
-		queued := q.Stats().Queued
-		for range 2 {
-			require.NoError(t, q.Acquire(t.Context(), new(admission.Grant), limit/2, time.Second))
-		}
-		require.Equal(t, queued, q.Stats().Queued)
-	})
-}
-
 func TestUncontendedGrantAllocatesNothing(t *testing.T) {
-	q := admission.NewQueue(10, nothing)
+	q, g := admission.NewQueue(10, nothing, newGraph()), new(admission.Grant)
 	require.Zero(t, testing.AllocsPerRun(10, func() {
-		var g admission.Grant
-		_ = q.Acquire(t.Context(), &g, 5, time.Second)
-		q.Shrink(&g, 0)
+		_ = q.Acquire(t.Context(), g, change(5, 0), time.Second)
+		q.Close(g)
 	}))
 }
 
 // What sessions keep cannot be refused, but it shuts out the statements that would add to it. Others pass them.
 func TestKeptMemoryShutsOutOnlyWhatAddsToIt(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		const mib = 1 << 20
-		q := admission.NewQueue(100*mib, nothing)
-		var idle, reader admission.Grant
-		holder := admission.Grant{IsUrgent: true, AddsLocks: true}
-		q.Keep(&idle, 60*mib)
+		q := admission.NewQueue(100, nothing, newGraph())
+		var idle, holder admission.Grant
+		q.Keep(&idle, 60)
 		var fresh sync.WaitGroup
-		for range 16 {
-			fresh.Go(func() { assert.NoError(t, q.Acquire(t.Context(), &admission.Grant{AddsLocks: true}, mib, time.Minute)) })
-		}
-		time.Sleep(time.Second) // virtual time, for all to queue
-		require.Equal(t, 16, q.Stats().Waiting)
-		require.False(t, q.IsCrowded())
-		require.ErrorContains(t, q.Acquire(t.Context(), &admission.Grant{AddsLocks: true}, mib, 0), "out of memory")
-		require.NoError(t, q.Acquire(t.Context(), &reader, mib, time.Second))
-		q.Keep(&holder, 20*mib)
-		require.NoError(t, q.Acquire(t.Context(), &holder, mib, time.Second), "it does not wait for its own locks")
-		require.False(t, q.MayKeepMore(&holder))
-		require.True(t, q.MayKeepMore(&reader), "a transaction of a few rows always runs")
-		q.Keep(&idle, 0)
+		fresh.Go(func() {
+			assert.NoError(t, q.Acquire(t.Context(), new(admission.Grant), admission.Request{Bytes: 1, Kind: admission.ChangeInBlock}, time.Minute))
+		})
+		time.Sleep(time.Second) // virtual time, for it to queue
+		require.Equal(t, 1, q.Stats().Waiting)
+		require.True(t, q.TryAcquire(new(admission.Grant), change(1, 0)))
+		q.Keep(&holder, 20)
+		growth := admission.Request{Kind: admission.ChangeInBlock, HoldsLocks: true}
+		require.True(t, q.TryAcquire(&holder, growth), "it does not wait for its own locks")
+		require.False(t, q.TryAcquire(new(admission.Grant), growth))
+		require.True(t, q.TryAcquire(new(admission.Grant), admission.Request{Bytes: 1}))
+		q.Close(&idle)
 		fresh.Wait()
 	})
 }
 
-// All grants are with statements that wait for the rows of a session, which then needs one itself.
-func TestHolderOfRowsOverdrawsStalledBudget(t *testing.T) {
+func TestWaitingStatementKeepsOnlyWhatItUses(t *testing.T) {
+	for _, wait := range []string{"lock", "client", "unknown"} {
+		virtualtime.Run(t, wait, func(t *testing.T) {
+			waits := newGraph()
+			q, g, next := admission.NewQueue(100, nothing, waits), &admission.Grant{Session: 1}, change(90, 0)
+			require.True(t, q.TryAcquire(g, change(80, 3)))
+			switch wait {
+			case "lock":
+				waits.set(1, 2)
+			case "client":
+				q.AwaitClient(g)
+			default:
+				next.HoldsLocks = true
+			}
+			require.NoError(t, q.Acquire(t.Context(), new(admission.Grant), next, time.Minute))
+			requireBytes(t, q, 90, 3)
+			require.False(t, q.TryAcquire(g, change(80, 3)), "it must ask again")
+		})
+	}
+}
+
+func TestAwaitedSessionOverdrawsOrIsRefused(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		q := admission.NewQueue(40, nothing)
-		for range 5 {
-			require.NoError(t, q.Acquire(t.Context(), &admission.Grant{IsUrgent: true}, 10, time.Second))
+		waits := newGraph()
+		q, blocked, holder := admission.NewQueue(100, nothing, waits), &admission.Grant{Session: 1}, &admission.Grant{Session: 2}
+		q.Keep(blocked, 1000)
+		require.True(t, q.TryAcquire(holder, change(0, 0)), "one transaction alone does not stop the node")
+		q.Keep(new(admission.Grant), 15)
+		require.Error(t, q.Acquire(t.Context(), holder, change(10, 0), time.Minute))
+		waits.set(1, 2)
+		require.NoError(t, q.Acquire(t.Context(), holder, change(10, 0), time.Minute))
+		q.Keep(new(admission.Grant), 15)
+		var refusal *sqlstate.Error
+		require.ErrorAs(t, q.Acquire(t.Context(), holder, change(20, 0), time.Minute), &refusal)
+		require.Contains(t, refusal.Detail, "Other sessions wait")
+	})
+}
+
+// Transactions grow, wait for older ones and give up at random. None waits until its timeout, the budget holds, and all of it comes back.
+func TestRandomTransactionsNeverStall(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		const limit, sessions = 400, 60
+		for seed := range uint64(8) {
+			waits := newGraph()
+			q, ended := admission.NewQueue(limit, nothing, waits), make([]chan struct{}, sessions+1)
+			var all sync.WaitGroup
+			for id := uint64(1); id <= sessions; id++ {
+				ended[id] = make(chan struct{})
+				all.Go(func() {
+					r, g := rand.New(rand.NewPCG(seed, id)), &admission.Grant{Session: id}
+					defer close(ended[id])
+					defer q.Close(g)
+					for kept := int64(0); kept < 40; {
+						request := admission.Request{Bytes: r.Int64N(3) * 80, UsedBytes: r.Int64N(3), Kind: admission.ChangeInBlock, HoldsLocks: kept > 0}
+						var refusal *sqlstate.Error
+						if err := q.Acquire(t.Context(), g, request, 5*time.Minute); err != nil && assert.ErrorAs(t, err, &refusal) {
+							assert.Contains(t, refusal.Detail, "Other sessions wait", "seed %d", seed)
+							return
+						}
+						kept += r.Int64N(6)
+						q.Keep(g, kept)
+						reserved, total := q.Bytes()
+						assert.LessOrEqual(t, reserved+total, int64(2*limit), "seed %d", seed)
+						if holder := r.Uint64N(id); holder > 0 && r.Uint64N(40) < seed%4 {
+							waits.set(id, holder)
+							<-ended[holder]
+							waits.set(id, 0)
+						}
+						time.Sleep(time.Millisecond) // lets the others run between the steps
+						q.EndStatement(g)
+					}
+				})
+			}
+			all.Wait()
+			requireBytes(t, q, 0, 0)
 		}
-		require.Error(t, q.Acquire(t.Context(), &admission.Grant{IsUrgent: true}, 10, time.Minute))
-		require.NoError(t, q.Acquire(t.Context(), &admission.Grant{IsUrgent: true, HoldsRows: true}, 10, 5*time.Second))
-		require.Error(t, q.Acquire(t.Context(), &admission.Grant{IsUrgent: true, HoldsRows: true}, 10, time.Minute), "the overdraft has a limit")
 	})
 }

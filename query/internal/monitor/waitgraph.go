@@ -152,3 +152,37 @@ func (d *detector) IsVictim(ctx context.Context) bool {
 	}
 	return true
 }
+
+// Blocked implements admission.WaitGraph. It asks only the shards at which these sessions have requests.
+func (sessions *Sessions) Blocked(ctx context.Context, list []uint64) map[uint64]bool {
+	blocked := map[uint64]bool{}
+	sessions.mu.Lock()
+	for _, session := range list {
+		_, blocked[session] = sessions.watches[session]
+	}
+	sessions.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, blockersPatience)
+	defer cancel()
+	for _, t := range sessions.runner.Client.OpenTransactions() {
+		if isBlocked, isListed := blocked[t.Session]; isListed && !isBlocked && t.Requests {
+			blockers, _ := sessions.runner.Client.Blockers(ctx, t.ID) // the caller asks again
+			blocked[t.Session] = len(blockers) > 0
+		}
+	}
+	return blocked
+}
+
+// Awaited implements admission.WaitGraph. It omits what it cannot read, since the caller asks again.
+func (sessions *Sessions) Awaited(ctx context.Context, databases []string) map[uint64]bool {
+	survey, _ := sessions.Survey(ctx)
+	awaited := map[uint64]bool{}
+	for _, database := range databases {
+		_ = survey.AddAdvisoryLocks(ctx, database)
+		for _, blockers := range survey.blockers() {
+			for _, session := range blockers {
+				awaited[session] = true
+			}
+		}
+	}
+	return awaited
+}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/exec"
+	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -45,13 +46,47 @@ type Collector struct {
 	heldBefore int64
 	batches    int32 // the number of batches in Rows
 	isAdmitted bool
+	// IsResult says that the rows are for a client. That replaces MaxBytes by ResultBytesNow, which can fall while the query runs.
+	IsResult bool
+	// Changes says that the statement locks or writes the rows.
+	Changes bool
 }
 
-// addAdmitted is add that first asks an admitter when the rows become many.
-func (c *Collector) addAdmitted(ctx context.Context, a exec.Admitter, b *batch.Batch) error {
-	if !c.isAdmitted && c.Each == nil && c.Bytes+boxedBytes(b)+int64(b.Len())*c.ExtraRowBytes > int64(a.FreeBytes()) {
+// ResultBytesNow returns how much of a result may stay in memory now. Slow readers keep theirs, and so must not get all that there is.
+func ResultBytesNow(r *runner.Runner) int64 {
+	if r.Memory.Used() > r.MemoryBytes/4 {
+		return FetchBytes
+	}
+	return ResultBytes
+}
+
+func (c *Collector) maxBytes() int64 {
+	if c.IsResult {
+		return ResultBytesNow(c.Runner)
+	}
+	return c.MaxBytes
+}
+
+// An Admitter is an exec.Admitter that also covers the rows of a Collector.
+type Admitter interface {
+	exec.Admitter
+	// AdmitRows waits until the statement may have rows of that many bytes in memory.
+	AdmitRows(ctx context.Context, bytes int64) error
+}
+
+// IsAdmitted reports whether the rows were so many that they needed an Admitter.
+func (c *Collector) IsAdmitted() bool { return c.isAdmitted }
+
+// addAdmitted is add that first asks an admitter, once the rows are many.
+func (c *Collector) addAdmitted(ctx context.Context, a Admitter, b *batch.Batch) error {
+	if c.Each != nil || (c.isAdmitted && c.Overflow != nil && *c.Overflow != nil) {
+		return c.add(b)
+	}
+	bytes, free := c.Bytes+boxedBytes(b)+int64(b.Len())*c.ExtraRowBytes, int64(a.FreeBytes())
+	locksMany := c.Changes && int64(len(c.Rows)+b.Len())*rowwriter.LockBytes > free // a short row is much smaller than its lock
+	if c.isAdmitted || bytes > free || locksMany {
 		c.isAdmitted = true
-		if err := a.Admit(ctx); err != nil {
+		if err := a.AdmitRows(ctx, bytes); err != nil {
 			return err
 		}
 	}
@@ -70,7 +105,7 @@ func (c *Collector) add(b *batch.Batch) error {
 	if c.Overflow == nil || len(c.Rows) == 0 && b.Len() == 1 {
 		return c.keep(b, size)
 	}
-	if c.Bytes+size <= c.MaxBytes && c.keep(b, size) == nil {
+	if c.Bytes+size <= c.maxBytes() && c.keep(b, size) == nil {
 		return nil
 	}
 	rest := *b
@@ -81,6 +116,7 @@ func (c *Collector) add(b *batch.Batch) error {
 		}
 		rest.Pick = rows[1:]
 	}
+	copyShortTexts(c.Rows) // a few rows must not keep a whole batch while their client is slow
 	*c.Overflow = exec.NewRowSpool(c.Runner.Disk)
 	return (*c.Overflow).Add(&rest)
 }
@@ -125,7 +161,7 @@ func (c *Collector) Reserve(more int64) error {
 func (c *Collector) AddRows(rows [][]value.Value, kinds func() []value.Kind) error {
 	if *c.Overflow == nil {
 		kept := len(rows)
-		if c.Bytes+BoxedRowBytes(rows) > c.MaxBytes {
+		if c.Bytes+BoxedRowBytes(rows) > c.maxBytes() {
 			kept = max(1-len(c.Rows), 0) // see add
 		}
 		if err := c.Reserve(BoxedRowBytes(rows[:kept])); err != nil {

@@ -112,7 +112,7 @@ func (s Transaction) pages(ctx context.Context, page []txn.Row, start, end strin
 				return false, err
 			}
 			start = cmp.Or(next, end)
-			limit = min(4*limit, maxPageRows)
+			limit = nextPageRows(limit, page)
 		}
 	}
 }
@@ -216,7 +216,7 @@ func (s Transaction) RunQuery(ctx context.Context, program *exec.Program, params
 
 // CollectRows runs a query and returns the rows that c keeps in memory, none if they go to s.Spool. a may be nil.
 func (s Transaction) CollectRows(
-	ctx context.Context, program *exec.Program, params []value.Value, now value.Value, report *exec.Report, c *Collector, a exec.Admitter,
+	ctx context.Context, program *exec.Program, params []value.Value, now value.Value, report *exec.Report, c *Collector, a Admitter,
 ) (rows [][]value.Value, err error) {
 	in := s.input(params, now, report)
 	if s.Spool != nil {
@@ -283,6 +283,15 @@ func (s Transaction) Scan(ctx context.Context, t *catalog.Table, visit func([]va
 
 // Pages of rows from other nodes grow from firstPageRows to maxPageRows rows.
 const firstPageRows, maxPageRows = 64, 16 << 10
+
+// pageBytes is the size at which pages stop growing. Each exists three times while it is read.
+const pageBytes = 1 << 20
+
+// nextPageRows returns the limit of the page that follows one with a limit.
+func nextPageRows(limit int, page []txn.Row) int {
+	rowBytes := 1 + rowwriter.StoredBytes(page)/max(len(page), 1)
+	return min(4*limit, maxPageRows, max(pageBytes/rowBytes, firstPageRows))
+}
 
 // WithoutLocks returns a source of the same rows that locks none of them.
 func (s *Transaction) WithoutLocks() exec.Source {

@@ -67,11 +67,27 @@ func (c *ChangedRows) EachDistinctChunk(change *binder.Change, fn func(rows [][]
 	})
 }
 
+// A pacedContext is the context of rows whose statement has a grant of memory. A field of ChangedRows would enlarge each small change.
+type pacedContext struct {
+	context.Context
+	admit func() error
+}
+
+// BeforeChunk makes c call admit before it locks or visits a chunk of rows.
+func (c *ChangedRows) BeforeChunk(admit func() error) { c.ctx = &pacedContext{c.ctx, admit} }
+
+func (c *ChangedRows) beginChunk() error {
+	if paced, ok := c.ctx.(*pacedContext); ok && c.ctx.Err() == nil {
+		return paced.admit()
+	}
+	return c.ctx.Err() // buffered writes do not wait, and so do not notice
+}
+
 // EachChunk calls fn for all rows, in chunks that are written together.
 func (c *ChangedRows) EachChunk(fn func(rows [][]value.Value) error) error {
 	visit := func(rows [][]value.Value) error {
-		if c.ctx.Err() != nil { // buffered writes do not wait, and so do not notice
-			return c.ctx.Err()
+		if err := c.beginChunk(); err != nil {
+			return err
 		}
 		return fn(rows)
 	}
@@ -198,6 +214,9 @@ func (c *ChangedRows) LockKeys(ctx context.Context, tx *txn.Tx, mode lock.Mode, 
 	for rows := len(c.Rows); ; {
 		slices.SortFunc(keys, catalog.CompareValues)
 		for chunk := range slices.Chunk(slices.Compact(keys), chunkRows()) {
+			if err := c.beginChunk(); err != nil {
+				return err
+			}
 			if err := lockwait.LockAll(ctx, tx, chunk, mode); errors.Is(err, txn.ErrStatementStale) {
 				stale = err
 			} else if err != nil {
