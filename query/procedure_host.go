@@ -162,6 +162,9 @@ func (h volatileHost) Run(ctx context.Context, p *plexec.Plan, args []value.Valu
 	if err := h.flushFor(ctx, st); err != nil {
 		return r, err
 	}
+	if s := h.c.session; s.locks.HoldsAny() && locksStoredRows(p.Node) {
+		s.completeUnlocks(ctx)
+	}
 	st.variables = variables
 	defer tx.WriteAs(tx.WriteAs(tx.NextCommand()))
 	return h.runNested(p.Text, func() (r *Result, err error) {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/advisory"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -57,11 +59,13 @@ func (s *Session) advisoryFunction(ctx context.Context, name string, c function.
 	if errors.Is(err, advisory.ErrClaimedElsewhere) {
 		err = s.needsOrigin()
 	}
+	if err == nil && !granted {
+		s.completeUnlocks(ctx) // the caller of a try may poll
+	}
 	if err != nil || c.Try {
 		return value.NewBool(granted), err
 	}
 	if !granted {
-		s.completeUnlocks(ctx)
 		_, err = s.locks.Acquire(ctx, lock, scope, true)
 	}
 	return value.NewText(""), err
@@ -76,11 +80,17 @@ func (s *Session) saveAdvisoryLock(lock advisory.Name) {
 	}
 }
 
-// completeUnlocks is called before the statement sleeps or waits for an advisory lock. It may then depend on a session that waits for a
-// lock which it has unlocked, so it releases those locks, and gives up its retries.
+// completeUnlocks is called before the statement sleeps, waits for an advisory lock, or runs another that locks rows. It may then depend on
+// a session that waits for a lock which it has unlocked, so it releases those locks, and gives up its retries.
 func (s *Session) completeUnlocks(ctx context.Context) {
 	if s.locks.HasDeferredUnlocks() {
 		s.undo.endRetries()
 		s.locks.CompleteUnlocks(ctx)
 	}
+}
+
+// locksStoredRows reports whether a statement locks the rows that it finds.
+func locksStoredRows(n *pgquery.Node) bool {
+	changes := n.GetUpdateStmt() != nil || n.GetDeleteStmt() != nil || n.GetMergeStmt() != nil
+	return changes || n.GetInsertStmt().GetOnConflictClause() != nil || len(n.GetSelectStmt().GetLockingClause()) > 0
 }

@@ -74,6 +74,11 @@ func (s *Session) canUndoAttempt(c *attemptStart) bool {
 		if object.cursor != 0 && object.cursor <= c.cursors { // a later cursor ends with the attempt
 			return false
 		}
+		if r := object.rewound; r.sequence != 0 {
+			if before, ok := c.sequences.Current(r.sequence); !ok || before != r.from { // a retry would draw a number again that is in use
+				return false
+			}
+		}
 	}
 	return s.undo.depth > s.undo.irreversible
 }
@@ -114,7 +119,11 @@ type undoObject struct {
 	prepared string
 	cursor   cursor.Mark // it was moved or closed, which cannot be undone: its query may have run
 	newTable bool        // the bulk load of CREATE TABLE AS
+	rewound  rewind
 }
+
+// A rewind is a setval to a number before currval.
+type rewind struct{ sequence, from int64 }
 
 // An undoEntry restores an object. release is called once when no attempt needs the entry any more. Both may be nil.
 type undoEntry struct{ undo, release func(ctx context.Context) }

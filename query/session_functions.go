@@ -229,6 +229,9 @@ func (s *Session) sequenceFunction(ctx context.Context, name string, args []valu
 		if err := s.engine.sequences.Set(ctx, s.block.tx, s.db.Root(), q, n, called); err != nil {
 			return value.Value{}, err
 		}
+		if current, ok := s.sequences.Current(oid); ok && n != current && (n < current) == (q.Increment > 0) {
+			s.undo.add(undoObject{rewound: rewind{oid, current}}, undoEntry{})
+		}
 		if called {
 			s.sequences.NoteSet(oid, n)
 		}

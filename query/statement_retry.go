@@ -109,15 +109,14 @@ func (s *Session) blockScope() txScope {
 //
 // Only st.tries, st.onlyLocks and the rows to lock first (runningStatement.matched and lockedKeys) survive a failed attempt.
 func (st *statement) runAttempts(ctx context.Context, loop retryLoop, run attemptFunc) (*Result, error) {
-	s, request, isRetry := st.session, *st, false
-	firstScope := loop.scope
+	s, request, firstScope := st.session, *st, loop.scope
 	defer func() { // also after a panic, which ends only the statement
 		s.endOwnTransaction(ctx, &loop)
-		if isRetry {
+		if s.undo.depth == 0 { // an outer statement may yet take them again
 			s.locks.ReleaseSpares(ctx)
 		}
 	}()
-	for ; ; isRetry = true {
+	for {
 		if err := st.provideTransaction(ctx, &loop); err != nil {
 			return nil, err
 		}
@@ -241,6 +240,10 @@ func (st *statement) replaceTransaction(ctx context.Context, loop *retryLoop, ca
 			return cause
 		}
 		loop.tx = s.block.tx
+		// A spare lock puts the new snapshot after the commit of its last holder. But the row locks before it are gone.
+		if aborted, ok := errors.AsType[*txn.AbortedError](cause); ok && aborted.Reason == txn.Deadlock {
+			s.locks.ReleaseSpares(ctx)
+		}
 	}
 	countRetry(ctx)
 	return nil

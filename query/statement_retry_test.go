@@ -81,6 +81,21 @@ func TestUnlockIsCompletedBeforeWaits(t *testing.T) {
 		got := w.run("do $$ begin perform sum(n) from t; perform pg_advisory_unlock(2), pg_sleep(0.01); update t set n = 0 where id = 2; end $$",
 			step{"select pg_try_advisory_lock(2)", []string{"t"}})
 		require.Equal(t, []string{"!40001"}, got)
+
+		runEach(t, w.s, "select pg_advisory_lock(3)", beginReadCommitted)
+		require.Empty(t, w.run("do $$ begin perform pg_advisory_unlock(3); update t set n = 0 where id + 0 = 2; end $$", step{"select pg_advisory_lock(3)", nil}))
+	})
+}
+
+// A statement that has drawn a number and then set its sequence back is not retried: it would draw an old number.
+func TestRewoundSequenceEndsRetries(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := bootWaitingStatement(t)
+		runEach(t, w.s, "create sequence s start 50", "select nextval('s')")
+		const conflict = "perform sum(n) from t; update t set n = v where id = 2; end $$"
+		require.Empty(t, w.run("do $$ declare v int; begin perform setval('s', 10); v := nextval('s'); "+conflict))
+		play(t, w.s, []step{{"select n from t where id = 2", []string{"11"}}})
+		require.Equal(t, []string{"!40001"}, w.run("do $$ declare v int; begin v := nextval('s'); perform setval('s', 1); "+conflict))
 	})
 }
 

@@ -126,10 +126,11 @@ func (q *Queue) pauseStalled() {
 // should not queue behind a session that cannot run. Without again it surveys only if there is a new waiter.
 func (q *Queue) breakLockCycles(ctx context.Context, again bool) {
 	var databases []string
+	surveyed := map[chan struct{}]bool{} // by Grant.answer, which identifies a wait
 	q.mu.Lock()
 	for _, g := range q.waiters {
 		if q.isShutOut(g) && (again || !g.isSurveyed) {
-			g.isSurveyed = true
+			surveyed[g.answer] = true
 			databases = append(databases, g.Database)
 		}
 	}
@@ -142,6 +143,7 @@ func (q *Queue) breakLockCycles(ctx context.Context, again bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, g := range slices.Clone(q.waiters) {
+		g.isSurveyed = g.isSurveyed || surveyed[g.answer] // not earlier: a dormant queue would cancel this survey
 		if awaited[g.Session] && q.isShutOut(g) {
 			q.overdraw(g)
 		}

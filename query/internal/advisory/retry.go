@@ -35,6 +35,7 @@ func (s Saved) Restore() {
 	if n := s.locks.held[s.name]; n != nil {
 		n.spare = n.spare || (s.count == 0 && n.session > 0)
 		n.session = s.count
+		s.locks.hasSpares = s.locks.hasSpares || n.spare
 	}
 }
 
@@ -78,13 +79,17 @@ func (l *Locks) UndoForRetry(mark int) {
 	for _, name := range l.inTransaction[mark:] {
 		n := l.held[name]
 		n.transaction--
-		n.spare = true
+		n.spare, l.hasSpares = true, true
 	}
 	l.inTransaction = l.inTransaction[:mark]
 }
 
 // ReleaseSpares releases the locks of failed attempts that the session has not acquired again.
 func (l *Locks) ReleaseSpares(ctx context.Context) {
+	if !l.hasSpares {
+		return
+	}
+	l.hasSpares = false
 	for _, n := range l.held {
 		n.spare = false
 	}

@@ -22,6 +22,7 @@ type Locks struct {
 	inTransaction []Name              // the acquisitions ForTransaction, in their order
 	term          *leaseTerm          // the lease term in which the session acquired its locks
 	lost          atomic.Bool         // other sessions may have the locks
+	hasSpares     bool                // see ReleaseSpares
 }
 
 // NewLocks returns the empty set of locks of a new session. Another goroutine calls onLost if the node could not keep them; it may
