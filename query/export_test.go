@@ -162,7 +162,8 @@ func (s *Session) Verify(ctx context.Context, sql string, rows [][]value.Value) 
 	if err != nil {
 		return err
 	}
-	return naive.Verify(ctx, c.query.bound, naive.Input{}, rows)
+	_, err = naive.Verify(ctx, c.query.bound, naive.Input{}, rows)
+	return err
 }
 
 // RemoveIndexEntries damages a table: it removes the entries of its last index.

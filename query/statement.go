@@ -53,6 +53,7 @@ type statement struct {
 	spool      *rowwriter.ChangedRows  // receives the rows to change; nil: they must be in memory
 	reads      bool                    // the statement is read-only
 	verify     bool                    // check results: see verifyResult
+	undecided  bool                    // verifyResult could not judge a result
 	repeats    bool                    // it runs again after txn.ErrStatementStale
 	streams    bool                    // the client reads the result in parts
 	isPart     bool                    // a WITH query that changes rows

@@ -196,6 +196,8 @@ func (st *statement) explainText(q *plannedQuery, x explainOptions, run explaine
 	}
 	if x.verify && !isVerifiable(q) {
 		text += "not verified: it calls volatile functions, so the reference evaluator has another answer\n"
+	} else if st.undecided {
+		text += undecidedVerification + "\n"
 	} else if x.verify {
 		text += "verified: the reference evaluator has the same answer at the same timestamp\n"
 	}
@@ -344,7 +346,7 @@ func (st *statement) explainDocument(p *compiled, x explainOptions, run explaine
 		LockWaits      int64              `json:"lockWaits,omitempty"`
 		LockWaitMillis float64            `json:"lockWaitMillis,omitempty"`
 	}{
-		describePlan(q, st.report, x), target, nested.documents(x), relationsIn(q.bound), float64(run.took) / 1e6, x.verify && isVerifiable(q),
+		describePlan(q, st.report, x), target, nested.documents(x), relationsIn(q.bound), float64(run.took) / 1e6, x.verify && isVerifiable(q) && !st.undecided,
 		run.RoundTrips, run.LockWaits, float64(run.LockWait) / 1e6,
 	}
 }
@@ -368,8 +370,15 @@ func (st *statement) verifyResult(ctx context.Context, tx *txn.Tx, q *plannedQue
 		}
 		defer from.Tx.Rollback(ctx)
 	}
-	return naive.Verify(ctx, q.bound, naive.Input{Params: params, Now: now, Scan: from.Scan}, rows)
+	verified, err := naive.Verify(ctx, q.bound, naive.Input{Params: params, Now: now, Scan: from.Scan}, rows)
+	if !verified && err == nil && !st.undecided {
+		st.undecided = true
+		st.session.notice(sqlstate.New(sqlstate.Warning, undecidedVerification).With("", "Give that LIMIT an ORDER BY without ties."))
+	}
+	return err
 }
+
+const undecidedVerification = "not verified: the reference evaluator has another answer, but an inner LIMIT may have chosen other rows"
 
 // verifyUnreported runs and verifies a query without the statement's report, which keeps it from most shortcuts.
 func (st *statement) verifyUnreported(ctx context.Context, tx *txn.Tx, q *plannedQuery, now value.Value) error {

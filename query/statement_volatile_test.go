@@ -95,3 +95,15 @@ func TestOuterJoinKeepsOrder(t *testing.T) {
 		})
 	})
 }
+
+// A result that differs from the reference evaluator's is not called verified, even if an inner LIMIT could explain the difference.
+func TestInnerLimitIsNotCalledVerified(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		s := boot(t, 1, 0).sessions(t)[0]
+		runEach(t, s, "create table t (id int primary key, n int)", "create index on t (n)", "insert into t select i, -i from generate_series(1, 3000) i", "analyze t")
+		for column, want := range map[string]string{"count(*)": "^verified", "sum(id)": "^not verified"} {
+			rows := run(t, s, "explain (verify) select "+column+" from (select id from t where n between -20 and -10 limit 3) s").Rows
+			require.Regexp(t, want, rows[len(rows)-1][0].Text())
+		}
+	})
+}

@@ -10,11 +10,12 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// Verify returns an error unless rows are a correct result of a query.
+// Verify reports whether rows are a correct result of a query, and returns an error if they are wrong.
 //
 // Without a LIMIT or an OFFSET they may have any order. With one, each row must be among the rows that have the sort key of its
-// position. If a limit inside the query chooses among different rows with one sort key, Verify accepts any result.
-func Verify(ctx context.Context, q *plan.Query, in Input, rows [][]value.Value) error {
+// position. If a limit inside the query chooses among different rows with one sort key, other rows than the evaluator's can be
+// right too. Verify then returns false without an error.
+func Verify(ctx context.Context, q *plan.Query, in Input, rows [][]value.Value) (bool, error) {
 	v := &verification{ranks: map[*plan.Sort][]int{}}
 	v.last, _ = belowProjections(q.Rel).(*plan.Limit)
 	candidates, err := answer(ctx, q, in, v)
@@ -22,9 +23,18 @@ func Verify(ctx context.Context, q *plan.Query, in Input, rows [][]value.Value) 
 		v.last = nil
 		candidates, err = answer(ctx, q, in, v)
 	}
-	if err != nil || v.isAmbiguous {
-		return err
+	if err != nil {
+		return false, err
 	}
+	err = v.compare(rows, candidates)
+	if v.isAmbiguous {
+		return err == nil, nil
+	}
+	return err == nil, err
+}
+
+// compare returns an error unless rows are a valid choice among the evaluator's rows.
+func (v *verification) compare(rows, candidates [][]value.Value) error {
 	if v.last == nil {
 		v.candidateRanks = make([]int, len(candidates))
 		v.resultRanks = v.candidateRanks
