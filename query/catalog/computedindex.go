@@ -117,12 +117,13 @@ func (x *Index) HasEntry(values []value.Value) bool {
 	return x.entryColumn == 0 || !values[x.entryColumn].IsNull() && values[x.entryColumn].Bool()
 }
 
-// resetDerived clears the cache of Derive. Only tables with constraints, defaults, triggers, computed indexes, generated columns or domains
-// get one.
+// resetDerived clears the cache of Derive. Only tables with constraints, defaults, trigger conditions, computed indexes, generated columns
+// or domains get one.
 func (t *Table) resetDerived() {
 	t.derived = nil
 	hasDefault := slices.ContainsFunc(t.Columns, func(c Column) bool { return c.Default != "" })
-	if len(t.Checks)+len(t.ForeignKeys)+len(t.Triggers) > 0 || hasDefault || t.Computes() || t.CompletesRows() {
+	hasCondition := len(t.Checks) > 0 || slices.ContainsFunc(t.Triggers, func(g Trigger) bool { return g.Condition != "" })
+	if len(t.ForeignKeys) > 0 || hasCondition || hasDefault || t.Computes() || t.CompletesRows() {
 		t.derived = new(sync.Map)
 	}
 }
