@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
-	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -102,34 +101,34 @@ func latestReplicas(survivors []*survivor) []*replica {
 
 // compareLogs orders two replicas of a shard as Raft's elections do. The lease stands for the term: a leader writes no row before it.
 func compareLogs(a, b *replica) int {
-	return cmp.Or(cmp.Compare(a.lease, b.lease), cmp.Compare(a.Generation, b.Generation), cmp.Compare(a.status.Applied, b.status.Applied))
+	return cmp.Or(cmp.Compare(a.lease, b.lease), cmp.Compare(a.Generation, b.Generation), cmp.Compare(a.applied, b.applied))
 }
 
 // isFinal reports whether the latest replica of a shard has all commits of its span: each quorum has a survivor. members are those that the
 // meta group knows. They count too, because the replica's last configuration may be uncommitted.
 func isFinal(latest *replica, members []meta.Member, survivors []*survivor) bool {
-	hasSurvived := func(voter consensus.Member) bool {
+	hasSurvived := func(voter meta.Member) bool {
 		i := slices.IndexFunc(survivors, func(s *survivor) bool { return s.node == voter.Node })
 		if i < 0 {
 			return false
 		}
 		if r := survivors[i].replicas[latest.Shard]; r != nil {
-			return r.hasAppliedLog()
+			return !r.isBehind
 		}
 		// A member without a replica has acknowledged nothing, unless it was removed since.
-		return slices.ContainsFunc(members, func(m meta.Member) bool { return m.Member == voter })
+		return slices.ContainsFunc(members, func(m meta.Member) bool { return m.Member == voter.Member })
 	}
-	absentAreQuorum := func(voters []consensus.Member) bool {
+	absentAreQuorum := func(voters []meta.Member) bool {
 		return 2*len(slices.DeleteFunc(slices.Clone(voters), hasSurvived)) > len(voters)
 	}
-	var voters []consensus.Member
+	var voters []meta.Member
 	for _, m := range members {
 		if !m.Learner {
-			voters = append(voters, m.Member)
+			voters = append(voters, m)
 		}
 	}
 	isMerged := latest.Frozen != 0 && len(members) == 0 // its keys live on in another group
-	return !isMerged && latest.hasAppliedLog() && !absentAreQuorum(latest.status.Voters) && !absentAreQuorum(voters)
+	return !isMerged && !latest.isBehind && !absentAreQuorum(latest.voters) && !absentAreQuorum(voters)
 }
 
 // claim adds the parts of p that a sorted list does not cover yet.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/cluster/shard"
-	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
@@ -49,17 +49,16 @@ func TestUncommittedSplitDoesNotHideLaterWrites(t *testing.T) {
 }
 
 func TestFinalNeedsASurvivorInEachQuorum(t *testing.T) {
-	membersOn := func(nodes ...consensus.NodeID) (list []meta.Member) {
+	membersOn := func(nodes ...txn.NodeID) (list []meta.Member) {
 		for _, n := range nodes {
-			list = append(list, meta.Member{Member: consensus.Member{Replica: consensus.ReplicaID(n), Node: n}})
+			var m meta.Member
+			m.Node = n
+			list = append(list, m)
 		}
 		return list
 	}
-	latest := &replica{Header: shard.Header{Shard: 2}}
-	for _, m := range membersOn(1, 2, 3) {
-		latest.status.Voters = append(latest.status.Voters, m.Member)
-	}
-	with := func(node consensus.NodeID, r *replica) []*survivor {
+	latest := &replica{Header: shard.Header{Shard: 2}, voters: membersOn(1, 2, 3)}
+	with := func(node txn.NodeID, r *replica) []*survivor {
 		return []*survivor{{node: 1, replicas: map[meta.ShardID]*replica{2: latest}}, {node: node, replicas: map[meta.ShardID]*replica{2: r}}}
 	}
 	require.True(t, isFinal(latest, membersOn(1, 2, 3), with(2, new(replica))))
@@ -67,5 +66,5 @@ func TestFinalNeedsASurvivorInEachQuorum(t *testing.T) {
 	require.False(t, isFinal(latest, nil, with(2, nil)), "node 2 may have removed its replica")
 	require.False(t, isFinal(latest, membersOn(1, 2, 3), with(4, new(replica))), "node 4 does not vote")
 	require.False(t, isFinal(latest, membersOn(1, 3, 4), with(2, new(replica))), "the shard has moved")
-	require.False(t, isFinal(latest, membersOn(1, 2, 3), with(2, &replica{status: consensus.Status{Last: 1}})), "node 2 has not applied its log")
+	require.False(t, isFinal(latest, membersOn(1, 2, 3), with(2, &replica{isBehind: true})), "node 2 has not applied its log")
 }

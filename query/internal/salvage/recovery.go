@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/commit"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
@@ -104,14 +103,7 @@ func (t *openTxn) resolve(store *mvcc.Store) error {
 	if t.outcome.Status == commit.Committed {
 		ts = t.outcome.TS
 	}
-	command := mvcc.AppendHeader(nil, &mvcc.Header{}) // without a lease or a writer, nothing can refuse it
-	for _, intent := range store.IntentsOf(t.Key) {
-		command = mvcc.AppendResolve(command, t.Key, intent.Write.Key, ts)
-	}
-	if store.Provisional(t.Key) != nil {
-		command = mvcc.AppendOutcome(command, t.Key, ts)
-	}
-	return store.Apply(&consensus.Batch{Index: store.Applied() + 1, Commands: [][]byte{command}}, make([]consensus.Result, 1))
+	return store.ResolveOffline(t.Key, ts)
 }
 
 // evaluate returns the state of a transaction at some keys, with its record if one of them is its anchor.

@@ -4,20 +4,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/cluster/shard"
-	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
 // A survivor is the copy of a node's directory that has applied its logs. Its engine must be closed.
 type survivor struct {
 	cluster  uint64
-	node     consensus.NodeID
+	node     txn.NodeID
 	view     *meta.State
 	engine   *mvcc.Engine
 	replicas map[meta.ShardID]*replica
@@ -26,14 +27,11 @@ type survivor struct {
 // A replica is a survivor's member of a shard's group.
 type replica struct {
 	shard.Header
-	status consensus.Status
-	lease  uint64
-	store  *mvcc.Store
-}
-
-// hasAppliedLog reports whether the store has all that the replica has acknowledged.
-func (r *replica) hasAppliedLog() bool {
-	return r.status.Err == nil && r.status.Applied >= r.status.Last
+	voters   []meta.Member
+	applied  uint64
+	isBehind bool // the store lacks entries that the replica has acknowledged
+	lease    uint64
+	store    *mvcc.Store
 }
 
 // replay applies the logs in the copy of a data directory, and adds the transactions in them to written. It then opens the stores without
@@ -74,7 +72,10 @@ func flushReplicas(ctx context.Context, n *cluster.Node, written writeSets) (map
 		if err != nil || meta.ShardID(g) == meta.MetaShard {
 			continue // a merge has removed it, or it has no rows
 		}
-		found := &replica{status: status}
+		found := &replica{applied: status.Applied, isBehind: status.Err != nil || status.Applied < status.Last}
+		for _, voter := range status.Voters {
+			found.voters = append(found.voters, meta.Member{Member: voter})
+		}
 		replicas[meta.ShardID(g)] = found
 		r, err := n.Replica(meta.ShardID(g))
 		if err != nil || r.Header().Generation == 0 {
@@ -86,7 +87,7 @@ func flushReplicas(ctx context.Context, n *cluster.Node, written writeSets) (map
 				mvcc.CommandTransactions(command, written.add)
 			}
 		})
-		if errors.Is(err, consensus.ErrNoReplica) {
+		if err != nil && !slices.Contains(n.Host().Groups(), g) { // a merge has removed it meanwhile
 			delete(replicas, r.Shard())
 			continue
 		}
