@@ -109,6 +109,10 @@ linters:
       # fails. Code review must check the calls on which durability depends.
       - text: Error return value of `.*Close` is not checked
         linters: [errcheck]
+      # The counter of a shortcut has its effect under build tags.
+      - text: "SA4017: Count doesn't have side effects"
+        source: shortcut\.\w+\.Count\(
+        linters: [staticcheck]
       # A test that wants an error checks it; the rest it may drop in a defer.
       - path: _test\.go
         linters: [errcheck]

@@ -59,7 +59,7 @@ func floatOperations() map[string]floatOperation {
 	add := func(name string, op floatOperation, args ...value.Kind) {
 		hasFloat := slices.Contains(args, value.Float8) || slices.Contains(args, value.Float4)
 		if hasFloat && !slices.ContainsFunc(args, func(k value.Kind) bool { return drawTexts[k] == nil }) {
-			all[fmt.Sprint(name, args)] = op
+			all[fmt.Sprintf("%s%v", name, args)] = op
 		}
 	}
 	for _, id := range function.WireIDs() {
