@@ -24,8 +24,7 @@ import (
 // Each shard has a row of 100 at "1", and calls covers all of them. The result of the program
 // begins with the number of the node that ran it. first has functions that run before the program,
 // by node. at is a timestamp after all writes.
-// all is there.
-func bootForFollowerCompute(t *testing.T, shards int) (w *world, calls []txn.Call, at hlc.Timestamp, first *sync.Map) {
+func bootForFollowerCompute(t testing.TB, shards int) (w *world, calls []txn.Call, at hlc.Timestamp, first *sync.Map) {
 	first = new(sync.Map)
 	o := worldOptions{nodes: 6, shards: shards, participant: func(_ int, o *txn.Options) {
 		o.ClosedLag = 20 * time.Millisecond

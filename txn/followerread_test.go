@@ -22,7 +22,7 @@ import (
 )
 
 // closing is a world whose shards close timestamps soon.
-func closing(t *testing.T, nodes, shards int, lag, retention time.Duration) *world {
+func closing(t testing.TB, nodes, shards int, lag, retention time.Duration) *world {
 	t.Helper()
 	return boot(t, worldOptions{nodes: nodes, shards: shards, participant: func(_ int, o *txn.Options) {
 		o.ClosedLag, o.Retention, o.MaxSnapshotAge = lag, retention, 1 // no protection of open transactions

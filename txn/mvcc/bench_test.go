@@ -16,6 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/stats"
 )
 
 const (
@@ -258,4 +259,32 @@ func (s *benchStore) count() (n int) {
 	}
 	require.NoError(s.b, it.Close())
 	return n
+}
+
+// BenchmarkCountLoaded asks how many keys a store reads to count the rows of a bulk load of 8 blocks, after an update of one row.
+//
+//	PHANTOM_MATRIX=full go test -run='^$' -bench=CountLoaded -count=10 ./txn/mvcc
+func BenchmarkCountLoaded(b *testing.B) {
+	if !harness.Full() {
+		b.SkipNow()
+	}
+	fmt.Println("Unit keys/op better=lower")
+	const rows = 8 * ingestRows
+	b.Run(harness.Name("rows", rows), func(b *testing.B) {
+		harness.Begin(b)
+		r := newRig(b)
+		for first := 0; first < rows; first += ingestRows {
+			var p Packer
+			for i := range ingestRows {
+				p.Add(fmt.Sprintf("row/%08d", first+i), []byte("loaded"))
+			}
+			r.must(r.header(1, 10), fillWith(p.Pack()))
+		}
+		r.apply(r.put(2, 11, "row/00000007", "updated"))
+		before := stats.TotalReads().Keys
+		for b.Loop() {
+			require.Equal(b, map[id.Key]int{txn(1): rows - 1, txn(2): 1}, r.countByWriter("row/", "", rows))
+		}
+		b.ReportMetric(float64(stats.TotalReads().Keys-before)/float64(b.N), "keys/op")
+	})
 }

@@ -18,7 +18,7 @@ import (
 // The table names the limits that the code adjusts, and witnesses that exist.
 func TestTableAgreesWithSources(t *testing.T) {
 	module := os.DirFS("../..")
-	limitCall, benchmark := regexp.MustCompile(`shortcut\.(\w+)\.Limit(?:Bytes)?\((\w+)`), regexp.MustCompile(`func ((?:Benchmark|Test)\w+)`)
+	limitCall, benchmark := regexp.MustCompile(`shortcut\.(\w+)\.Limit(?:Bytes)?\((\w+)`), regexp.MustCompile(`func (Benchmark\w+)`)
 	limits, witnesses := map[string][]string{}, map[string]bool{}
 	for _, dir := range []string{"txn", "query"} {
 		require.NoError(t, fs.WalkDir(module, dir, func(path string, _ fs.DirEntry, err error) error {
@@ -41,11 +41,6 @@ func TestTableAgreesWithSources(t *testing.T) {
 		if fields := strings.Fields(line); len(fields) > 2 {
 			witnesses[fields[0]+" "+fields[1]] = true
 		}
-	}
-	comparisons, err := fs.ReadFile(module, ".ci/pgbench")
-	require.NoError(t, err)
-	for _, m := range regexp.MustCompile(`(?m)^([a-z-]+) +\|`).FindAllStringSubmatch(string(comparisons), -1) {
-		witnesses[".ci/pgbench "+m[1]] = true
 	}
 	for _, s := range shortcuts.Table {
 		slices.Sort(limits[string(s.ID)])
