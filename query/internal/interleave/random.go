@@ -138,6 +138,8 @@ func CompareRandom(ctx context.Context, s *Spec, order []*Step, postgres, cluste
 			before = min(before, g.Until, w.Until) // checks run in another order, so one side can fail before the other has waited
 		case g.Code == "42P07" && w.Code == "23505": // PostgreSQL finds a concurrent CREATE TABLE by an index of its catalog
 			before = min(before, w.Until)
+		case w.Code == "55P03" && g.Code == "" && upgradesBeforeWaiter(order, want, i):
+			before = min(before, i) // a holder goes before those that wait for it; PostgreSQL 15 does that only without NOWAIT
 		case w.Code == deadlock: // either session may be its victim
 			before = min(before, w.Until)
 		case strings.HasPrefix(step.SQL, "insert") && g.Until > w.Until && (w.Code == "23505" || slices.Equal(w.Results, []string{"INSERT 0 0"})):
@@ -150,6 +152,11 @@ func CompareRandom(ctx context.Context, s *Spec, order []*Step, postgres, cluste
 		}
 	}
 	return append(lines, differences(order, want, got, before, nil)...), min(before, len(order)), nil
+}
+
+// upgradesBeforeWaiter reports whether step i is a LOCK TABLE whose failure has let a waiting step go on.
+func upgradesBeforeWaiter(order []*Step, t *Trace, i int) bool {
+	return strings.HasPrefix(order[i].SQL, "lock table") && slices.ContainsFunc(t.Steps[:i], func(o Outcome) bool { return o.Until == i })
 }
 
 // Shrink returns as few of the steps of an order as still differ.
