@@ -123,22 +123,30 @@ func (d *Disk) addWaiter(l *Log, done Completion) {
 	}
 }
 
-// addRecordWaiter makes done wait only for the record at a position, which is written before or
-// with the current buffer. It does not block. It returns true, and never calls done, if that record
-// is already durable. The caller holds d.mu.
-func (d *Disk) addRecordWaiter(l *Log, at position, done Completion) (stable bool) {
-	switch {
-	case at.before(d.durable) && d.Err() == nil:
-		d.addWaiter(l, nil)
+// addGroupWaiter is addWaiter for a write of g.
+func (d *Disk) addGroupWaiter(g *Group, done Completion) {
+	if done != nil {
+		g.reportingFlush = d.flushesBegun + 1
+	}
+	d.addWaiter(g.log, done)
+}
+
+// addRecordWaiter makes done wait only for g.lastMustSync and the earlier Completions of g. It does not block. It returns true, and never
+// calls done, if there is nothing to wait for. The caller holds d.mu.
+func (d *Disk) addRecordWaiter(g *Group, done Completion) (stable bool) {
+	switch at := g.lastMustSync; {
+	case at.before(d.durable) && g.reportingFlush <= d.flushesReported && d.Err() == nil:
+		d.addWaiter(g.log, nil)
 		return true
 	case at.before(d.syncing):
-		// The running flush syncs it, so the next one need not.
-		d.buf.waiters = append(d.buf.waiters, waiter{l, done})
+		// An earlier flush syncs it, so the next one need not.
+		g.reportingFlush = d.flushesBegun + 1
+		d.buf.waiters = append(d.buf.waiters, waiter{g.log, done})
 		if !d.opts.Inline {
 			signal(d.flushWake)
 		}
 	default:
-		d.addWaiter(l, done)
+		d.addGroupWaiter(g, done)
 	}
 	return false
 }

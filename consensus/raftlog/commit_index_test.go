@@ -158,3 +158,34 @@ func TestCommitIndexAfterFailure(t *testing.T) {
 	require.ErrorIs(t, d.Flush(), broken)
 	require.ErrorIs(t, <-done, broken)
 }
+
+// A completionFunc is a function as a Completion.
+type completionFunc func()
+
+func (f completionFunc) Written(error) { f() }
+
+// A write that needs no sync arrives when the earlier write of its group is durable, but not yet reported. If it completed first, Raft
+// would take the entries after a snapshot for stable before the snapshot, and lose sight of entries that it has acknowledged.
+func TestCompletionsOfGroupKeepOrder(t *testing.T) {
+	for name, write := range map[string]func(*raftlog.Group, raftlog.Completion){
+		"snapshot": func(g *raftlog.Group, done raftlog.Completion) { g.Reset(hard(1, 1, 9), 9, 1, done) },
+		"entries":  func(g *raftlog.Group, done raftlog.Completion) { g.Append(nil, []*pb.Entry{entry(1, 1, "e")}, done) },
+		"vote":     func(g *raftlog.Group, done raftlog.Completion) { g.Append(hard(2, 2, 0), nil, done) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := open(t, vfs.NewMem(), "log", raftlog.Options{Inline: true})
+			l := logOf(t, d, 1)
+			g, other := create(t, l, 1, 1), create(t, l, 2, 1)
+			var order []int
+			note := func(n int) completionFunc { return func() { order = append(order, n) } }
+			other.Append(hard(1, 1, 0), nil, completionFunc(func() { g.Append(nil, nil, note(2)) }))
+			write(g, note(1))
+			require.NoError(t, d.Flush())
+			syncs := d.Stats().Syncs
+			g.Append(nil, nil, note(3))
+			require.NoError(t, d.Flush())
+			require.Equal(t, []int{1, 2, 3}, order)
+			require.Equal(t, syncs, d.Stats().Syncs)
+		})
+	}
+}

@@ -62,6 +62,8 @@ type Disk struct {
 	written          position          // guarded by mu; written up to here
 	durable          position          // guarded by mu. Invariant: durable <= written <= tail.
 	syncing          position          // guarded by mu; the latest syncing flush makes everything before it durable
+	flushesBegun     uint64            // guarded by mu
+	flushesReported  uint64            // guarded by mu; those that have called their Completions
 	owners           map[uint64]*owner // guarded by mu
 	detaches         uint64            // guarded by mu; number of calls of Close and Crash of Logs
 	cache            cache             // guarded by mu

@@ -55,6 +55,7 @@ func (d *Disk) flush(force bool) {
 	d.mu.Lock()
 	d.closeFrame()
 	b := d.buf
+	d.flushesBegun++
 	if b.sync || force {
 		d.syncing = d.tail
 	}
@@ -108,7 +109,7 @@ func (b *buffer) recordBytes() (bytes int64) {
 	return bytes
 }
 
-// recycleBuffer keeps the memory of the flushed buffer b for a later buffer.
+// recycleBuffer ends the flush of b, and keeps its memory for a later buffer.
 func (d *Disk) recycleBuffer(b buffer) {
 	var largest []byte
 	for i := range b.writes {
@@ -120,6 +121,7 @@ func (d *Disk) recycleBuffer(b buffer) {
 	clear(b.writes)
 	d.flushedBuf = b
 	d.mu.Lock()
+	d.flushesReported++
 	if cap(largest) > cap(d.spareBuf) {
 		d.spareBuf = largest
 	}

@@ -11,7 +11,7 @@ import (
 // write and everything before it in its group is durable (Append describes the exception), else
 // with the error that stopped the Disk. The caller is the flusher or Flush, or the write itself if
 // the Log or Disk is closed or there is nothing to wait for. Written must not block, call Flush or
-// write to the log.
+// write to the log. The writes to a Group succeed in their order, as Raft requires of its storage.
 type Completion interface{ Written(err error) }
 
 // A Group is the log of one replica. It implements raft.Storage except InitialState and Snapshot.
@@ -38,6 +38,8 @@ type Group struct {
 	// leaves, as in raft.MustSync: any record except a truncation or a commit index alone. It is
 	// zero when the owner opens, because everything is durable then.
 	lastMustSync position
+	// reportingFlush is the number of the flush that calls the latest Completion.
+	reportingFlush uint64
 }
 
 // An extent is the position and length of a record.
@@ -94,9 +96,9 @@ func (g *Group) Append(hs *pb.HardState, entries []*pb.Entry, done Completion) {
 		mustSyncBefore := g.lastMustSync
 		g.appendEntries(d, hs, entries)
 		if g.lastMustSync != mustSyncBefore || done == nil {
-			d.addWaiter(g.log, done)
+			d.addGroupWaiter(g, done)
 		} else {
-			stable = d.addRecordWaiter(g.log, mustSyncBefore, done)
+			stable = d.addRecordWaiter(g, done)
 		}
 	}
 	d.mu.Unlock()
@@ -284,7 +286,7 @@ func (g *Group) resetState(done Completion, change func() (flags uint64)) {
 		g.index.first, g.truncatedBytes = g.truncatedIndex+1, 0
 		d.appendState(g, flags)
 		g.lastMustSync = g.stateExtent.at
-		d.addWaiter(g.log, done)
+		d.addGroupWaiter(g, done)
 	}
 	d.mu.Unlock()
 	g.mu.Unlock()
