@@ -33,7 +33,7 @@ download_source() {
 	(cd "$work" && apt-get "${apt[@]}" source --download-only "$2")
 }
 
-# fetch_source FOLDER unpacks a folder of src/test in PostgreSQL's source in $artifacts/source.
+# fetch_source DIRECTORY unpacks a directory of src/test in PostgreSQL's source in $artifacts/source.
 fetch_source() {
 	download_source bookworm postgresql-15
 	mkdir -p "$artifacts/source"

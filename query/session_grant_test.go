@@ -135,7 +135,7 @@ func TestCycleThroughMemoryAndLocksEnds(t *testing.T) {
 				for i, e := range engines[:2] {
 					keepers = append(keepers, keepMemory(t, e, kib)[1])
 					starved = append(starved, later(t, holders[i], "insert into u "+wideRows))
-					require.Equal(t, 1, waitingAt(e), "nobody waits for it yet")
+					require.Equal(t, 1, waitingAt(e), "no session waits for it yet")
 				}
 				for i, s := range keepers {
 					blocked = append(blocked, later(t, s, fmt.Sprintf(lock, 1-i)))

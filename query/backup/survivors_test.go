@@ -58,7 +58,7 @@ func bootDoomed(t *testing.T, nodes int) *doomedCluster {
 	return c
 }
 
-// spreadLeaders waits until all shards have three voters, and makes the first two nodes lead them in turns.
+// spreadLeaders waits until all shards have three voters, and makes the first two nodes lead them alternately.
 func (c *doomedCluster) spreadLeaders() {
 	view, err := c.Node(1).Await(c.t.Context(), func(s *meta.State) bool {
 		return len(s.Moves()) == 0 && !slices.ContainsFunc(s.Shards(), func(sh *meta.Shard) bool {

@@ -143,7 +143,16 @@ func (q *Queue) maxKept(g *Grant) int64 {
 	return q.sixteenths(keptForNewBlock)
 }
 
-func (q *Queue) isShutOut(g *Grant) bool { return q.kept-g.kept > q.maxKept(g) }
+func (q *Queue) isShutOut(g *Grant) bool { return q.wouldShutOut(g, q.kept-g.kept) }
+
+// wouldShutOut reports whether g is shut out while other sessions keep some bytes.
+func (q *Queue) wouldShutOut(g *Grant, others int64) bool {
+	maxKept, own := q.maxKept(g), min(g.sessionBytes, g.kept)
+	if maxKept < q.limit && own <= others { // two or three large transactions fill the budget, and none sees maxKept in the others
+		maxKept = min(maxKept, q.limit-own)
+	}
+	return others > maxKept
+}
 
 // fits reports whether the budget has room for the request of g. One statement always runs, because the other users of the budget may be
 // idle for ever.

@@ -56,7 +56,7 @@ func (q *Queue) watch(isDormant bool) context.CancelFunc {
 	return cancel
 }
 
-// isDormant reports whether all waiters are shut out at the start of their transactions, and nobody waited for them at the last survey. Only
+// isDormant reports whether all waiters are shut out at the start of their transactions, and no session waited for them at the last survey. Only
 // DDL can come to wait for them, so an idle node need not search often. The caller holds mu.
 func (q *Queue) isDormant() bool {
 	return !slices.ContainsFunc(q.waiters, func(g *Grant) bool { return g.rank() > 0 || g.kept > 0 || !g.isSurveyed || !q.isShutOut(g) })
@@ -165,7 +165,7 @@ func (q *Queue) breakMemoryCycle() {
 			largest = g
 		}
 	}
-	if !slices.ContainsFunc(q.waiters, func(g *Grant) bool { return stuck-g.kept <= q.maxKept(g) }) {
+	if !slices.ContainsFunc(q.waiters, func(g *Grant) bool { return !q.wouldShutOut(g, stuck-g.kept) }) {
 		if q.overdraw(largest) {
 			q.overdraft = largest
 		}

@@ -209,3 +209,26 @@ func TestRandomTransactionsNeverStall(t *testing.T) {
 		}
 	})
 }
+
+// Each of a few large transactions leaves room for the others, but together they exceed the budget. Only the largest may grow, and then all
+// finish.
+func TestFewLargeTransactionsStayWithinBudget(t *testing.T) {
+	growth := admission.Request{Kind: admission.ChangeInBlock, HoldsLocks: true}
+	virtualtime.Test(t, func(t *testing.T) {
+		for _, sizes := range [][]int64{{600, 500}, {5000, 300}, {550, 550}, {360, 350, 350}} {
+			q, grants := admission.NewQueue(1024, nothing, newGraph()), make([]admission.Grant, len(sizes))
+			for i, bytes := range sizes {
+				q.Keep(&grants[i], bytes)
+			}
+			require.False(t, q.TryAcquire(&grants[1], growth), sizes)
+			var all sync.WaitGroup
+			for i := range grants {
+				all.Go(func() {
+					assert.NoError(t, q.Acquire(t.Context(), &grants[i], growth, time.Minute), sizes)
+					q.Close(&grants[i])
+				})
+			}
+			all.Wait()
+		}
+	})
+}
