@@ -1,0 +1,162 @@
+package instructions
+
+import (
+	"debug/gosym"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+)
+
+// A Line is a line of a source file, by the path that the binary records. Inlined code has its own lines.
+type Line struct {
+	File   string
+	Number int
+}
+
+// A Profile has the instructions of a benchmark per operation.
+type Profile struct {
+	Total     float64
+	functions []*function
+}
+
+// A function is an executed function, with what is inlined into it. All code that is not Go counts as one.
+type function struct {
+	name    string
+	start   Line
+	sites   []*site // by address
+	callers []caller
+}
+
+// A site is an executed instruction.
+type site struct {
+	Line
+	in    *function
+	count float64
+}
+
+// A caller is a site that calls a function.
+type caller struct {
+	*site
+	callCost
+}
+
+// Read reads the file that Command has written for a run of a binary with some operations.
+func Read(out, binary string, operations int) (*Profile, error) {
+	table, err := readSymbols(binary)
+	if err != nil {
+		return nil, err
+	}
+	file, err := os.Open(out)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	c, err := parse(file)
+	if err != nil {
+		return nil, err
+	}
+	lineAt := func(address uint64) (l Line) {
+		l.File, l.Number, _ = table.PCToLine(address)
+		return l
+	}
+	p, sites := new(Profile), map[uint64]*site{}
+	functions, omitted := map[*gosym.Func]*function{}, map[*function]bool{}
+	for _, address := range slices.Sorted(maps.Keys(c.executed)) {
+		symbol := table.PCToFunc(address)
+		f := functions[symbol]
+		if f == nil {
+			f = new(function)
+			if symbol != nil {
+				f.name, f.start = symbol.Name, lineAt(symbol.Entry)
+			}
+			functions[symbol] = f
+			omitted[f] = strings.HasPrefix(f.name, "runtime.") && timingDependent.MatchString(f.start.File)
+			p.functions = append(p.functions, f)
+		}
+		if !omitted[f] {
+			s := &site{lineAt(address), f, c.executed[address] / float64(operations)}
+			sites[address] = s
+			f.sites = append(f.sites, s)
+			p.Total += s.count
+		}
+	}
+	for edge, cost := range c.calls {
+		if from, to := sites[edge.from], functions[table.PCToFunc(edge.to)]; from != nil && to != nil && from.in != to && cost.calls > 0 {
+			to.callers = append(to.callers, caller{from, cost})
+		}
+	}
+	return p, nil
+}
+
+// maxDepth bounds the calls through which a cost rises. Only recursion reaches it.
+const maxDepth = 200
+
+// Charge returns the instructions of the lines that owns selects, each with those of the other code that it calls.
+//
+// Callgrind's own inclusive costs are wrong after a switch of goroutines. So the cost of each other function is divided among its
+// callers, as in gprof, until it reaches a selected line.
+func (p *Profile) Charge(owns func(Line) bool) map[Line]float64 {
+	// 1. Find the line that pays for each instruction. For other code that is inlined, it is the last selected one before it.
+	payers, mixed := map[*site]Line{}, map[*function]bool{}
+	for _, f := range p.functions {
+		last, isOwned := f.start, owns(f.start)
+		for _, s := range f.sites {
+			if owns(s.Line) {
+				last = s.Line
+			} else if !isOwned {
+				continue
+			}
+			payers[s] = last
+			f.markWithCallers(mixed)
+		}
+		if f.name == "runtime.gopark" || f.name == "runtime.asmcgocall" {
+			f.markWithCallers(mixed)
+		}
+	}
+	// 2. Charge each instruction to its payer, or else to its function.
+	charged, owed := map[Line]float64{}, map[*function]float64{}
+	charge := func(s *site, cost float64) {
+		if line, ok := payers[s]; ok {
+			charged[line] += cost
+		} else {
+			owed[s.in] += cost
+		}
+	}
+	for _, f := range p.functions {
+		for _, s := range f.sites {
+			charge(s, s.count)
+		}
+	}
+	// 3. Pass on what functions owe. Inclusive costs know that one caller copies more than another, unless they include other work.
+	for range maxDepth {
+		due := owed
+		owed = map[*function]float64{}
+		for f, cost := range due {
+			weight := func(c caller) float64 {
+				if mixed[f] {
+					return c.calls
+				}
+				return max(c.inclusive, c.calls)
+			}
+			sum := 0.0
+			for _, c := range f.callers {
+				sum += weight(c)
+			}
+			for _, c := range f.callers {
+				charge(c.site, cost*weight(c)/sum)
+			}
+		}
+	}
+	return charged
+}
+
+// markWithCallers adds f and all functions that lead to it to a set.
+func (f *function) markWithCallers(set map[*function]bool) {
+	if !set[f] {
+		set[f] = true
+		for _, c := range f.callers {
+			c.in.markWithCallers(set)
+		}
+	}
+}
