@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/google/pprof/profile"
+
+	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
 // A Cause lists what else differs between the sides of a benchmark that regressed.
@@ -18,11 +20,42 @@ type Cause struct {
 	// Moved are the other quantities that differ, including the stages of an operation that the
 	// benchmark times.
 	Moved []Move `json:"moved,omitempty"`
+	// Instructions are those of an operation in base and head, if they were counted.
+	Instructions [2]float64 `json:"instructions,omitzero"`
+	// Culprits are the functions to look at, the likeliest first.
+	Culprits []Culprit `json:"culprits,omitempty"`
 	// CPU and Allocations are the functions whose cost per operation differs most, in nanoseconds
 	// and bytes. Note says why there are none.
 	CPU         []Cost `json:"cpu,omitempty"`
 	Allocations []Cost `json:"allocations,omitempty"`
 	Note        string `json:"note,omitempty"`
+}
+
+// A Culprit is a function of the measured module that executes more instructions, or that has changed and runs.
+type Culprit struct {
+	Function string `json:"function"`
+	// File is relative to the module. Line is the one whose cost has risen most, among the changed lines if there are any.
+	File    string `json:"file"`
+	Line    int    `json:"line"`
+	Changed bool   `json:"changed"`
+	// Base and Head are instructions per operation, 0 if they were not counted. Those of a changed function include the unchanged code
+	// that it calls, and those of another function the other modules.
+	Base float64 `json:"base"`
+	Head float64 `json:"head"`
+}
+
+// String describes the culprit in one line.
+func (c Culprit) String() string {
+	text := fmt.Sprintf("%s at %s:%d", c.Function, c.File, c.Line)
+	switch {
+	case c.Head == 0:
+		return text + " has changed, and is in the CPU profile"
+	case math.Abs(c.Head-c.Base) < 0.5:
+		return text + " has changed, and runs as many instructions as before"
+	case c.Changed:
+		text += " has changed"
+	}
+	return fmt.Sprintf("%s: %s to %s instructions per operation", text, measure.Human(c.Base, Instructions), measure.Human(c.Head, Instructions))
 }
 
 // A Move is a quantity that differs between the sides.
@@ -91,6 +124,7 @@ type Profile struct {
 const (
 	maxCosts     = 6
 	minCostShare = 0.01 // smallest listed difference, as a share of the costlier side's total
+	minCost      = 1    // and in nanoseconds or bytes
 	minSigmas    = 3    // smallest listed difference, in standard deviations of the sampling error
 )
 
@@ -113,7 +147,7 @@ func Costs(base, head Profile, value, module string) ([]Cost, error) {
 		b, h := before[name], after[name]
 		d := h.sum - b.sum
 		// The number of samples is random: the standard deviation of a count n is sqrt(n).
-		if math.Abs(d) >= minCostShare*all && d*d > minSigmas*minSigmas*(b.variance+h.variance) {
+		if math.Abs(d) >= max(minCostShare*all, minCost) && d*d > minSigmas*minSigmas*(b.variance+h.variance) {
 			list = append(list, Cost{name, max(b.sum, 0), max(h.sum, 0)})
 		}
 	}

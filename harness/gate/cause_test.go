@@ -53,6 +53,15 @@ func TestProfilerIsNoCause(t *testing.T) {
 	require.Equal(t, []Cost{{"m.Put", 1e6, 2e6}}, costs)
 }
 
+func TestFractionOfAUnitIsNoCause(t *testing.T) {
+	of := func(samples int64) Profile {
+		return Profile{[]*profile.Profile{stacks(map[string][]string{"x": {"runtime.mcall"}}, map[string]int64{"x": samples})}, 1e10}
+	}
+	costs, err := Costs(of(10), of(400), "cpu", "example.com/m")
+	require.NoError(t, err)
+	require.Empty(t, costs, "it would read: 0 to 0")
+}
+
 func TestMoves(t *testing.T) {
 	var s Series
 	for i := range 12 {

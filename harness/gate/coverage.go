@@ -51,6 +51,7 @@ func CoverageOf(rows []*Row) Coverage {
 		}
 		switch {
 		case r.Accepted != "" || r.Unconfirmed || r.Verdict != Inconclusive && r.Verdict != Unstable:
+		case r.Class == CPU: // the status says if it matters
 		case r.Benchmark == WholePackage:
 			count(&c.PackagesLeftOut, r)
 		case r.LeftOut && r.Unit == "":

@@ -24,6 +24,9 @@
 // Benchmarks without the harness can be compared too: by time or throughput, allocations, and their own metrics whose
 // better direction is known.
 //
+// A twin (Series.IsTwin) is judged by one to three pairs of its counts. Rows of the class CPU come from the command, which lets both
+// binaries take turns on one core.
+//
 // Each row has the confidence interval of the effect and the smallest effect that would have been detected. Calibrate
 // estimates the rate of false alarms by a permutation test.
 //

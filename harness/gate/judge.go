@@ -100,8 +100,10 @@ type Row struct {
 	Accepted string `json:"accepted,omitempty"`
 	// LeftOut says that the row is inconclusive because it was not measured, or not often enough for a test.
 	LeftOut bool `json:"left_out,omitempty"`
-	// Warning says that the row is a time or rate that would fail the gate, but only counters may.
+	// Warning says that the row is a time or rate that would fail the gate, but only other rows may.
 	Warning bool `json:"warning,omitempty"`
+	// Undecided says that the row fails the gate because no CPU cost of its benchmark has a verdict.
+	Undecided bool `json:"undecided,omitempty"`
 
 	unit           unit
 	flagged        bool    // by the first pairs
@@ -150,8 +152,11 @@ func Judge(list []Series) []*Row {
 }
 
 // Settled reports whether further pairs are pointless: the benchmark counts exact steps, and two
-// pairs have shown no variation.
+// pairs have shown no variation. A twin is settled when its counts have verdicts.
 func (s *Series) Settled() bool {
+	if s.IsTwin() {
+		return s.isTwinSettled()
+	}
 	if len(s.Screen) < 2 {
 		return false
 	}
@@ -222,6 +227,10 @@ func (s *Series) judgeUnit(u unit) *Row {
 	}
 	d := s.logRatios(u, Screening)
 	r.countPairs(s, Screening)
+	if s.IsTwin() && len(d) > 0 {
+		r.judgeTwinCount(d)
+		return r
+	}
 	if u.class == Exact {
 		r.judgeExactCounter(d, s.Screen)
 		return r
@@ -273,7 +282,7 @@ func (s *Series) floor(u unit) Share {
 	if share, ok := s.Floors[u.name]; ok {
 		return Share(share)
 	}
-	if u.class != Counter {
+	if u.class != Counter || s.IsTwin() {
 		return Share(floors[u.class])
 	}
 	var off []float64

@@ -16,9 +16,11 @@ const (
 	// Exact are counters that did not vary in a hundred repetitions. One pair is enough.
 	Exact   Class = "exact"
 	Counter Class = "counter"
-	Time    Class = "time"
-	Rate    Class = "rate"
-	Tail    Class = "tail"
+	// CPU is the CPU time of two binaries that take turns.
+	CPU  Class = "cpu"
+	Time Class = "time"
+	Rate Class = "rate"
+	Tail Class = "tail"
 )
 
 // floors are the smallest effects that matter, as fractions.
@@ -67,6 +69,9 @@ func (s *Series) isTooCoarse(u unit) bool { return u.name == "MB/s" && u.median(
 // units returns the units to judge for a benchmark. If it has Exact counters, only those are judged. Otherwise its first
 // unit of speed is judged, with its units of the lists judged and memory and its custom units.
 func (s *Series) units() []unit {
+	if s.IsTwin() {
+		return s.twinUnits()
+	}
 	var list []unit
 	has := func(name string) bool { return s.hasUnit(name, base) || s.hasUnit(name, head) }
 	// A unit replaces others only if both sides have it. Otherwise nothing would be compared.

@@ -127,7 +127,7 @@ func writeMarkdownTable(s *strings.Builder, rows []*Row) {
 		if name == WholePackage {
 			name = r.Package
 		}
-		if r.Unconfirmed {
+		if r.Unconfirmed || r.Undecided {
 			sign = verdictIcons[Invalid] // it fails the gate as well
 		}
 		if r.Warning {
@@ -152,7 +152,7 @@ func writeMarkdownTable(s *strings.Builder, rows []*Row) {
 // Range formats the effect with its interval. It omits the interval for an exact counter, if both bounds are equal, if too few
 // pairs give none, or if a side is 0.
 func (r *Row) Range() string {
-	if r.Class == Exact || r.Low == r.High || r.Pairs < MinPairs && math.IsInf(float64(r.Low), 0) || r.Base == 0 || r.Head == 0 {
+	if r.Class == Exact || r.Low == r.High || (r.Pairs < MinPairs || r.Class == CPU) && math.IsInf(float64(r.Low), 0) || r.Base == 0 || r.Head == 0 {
 		return r.Change()
 	}
 	return fmt.Sprintf("%v [%v, %v]", r.Effect, r.Low, r.High)
@@ -202,6 +202,12 @@ func (c *Cause) Sentences() []string {
 			title += " " + formatChange(m.Base, m.Head, m.Effect)
 		}
 		list = append(list, fmt.Sprintf("%s: %s to %s", title, measure.Human(m.Base, m.Unit), measure.Human(m.Head, m.Unit)))
+	}
+	if base, head := c.Instructions[0], c.Instructions[1]; base > 0 {
+		list = append(list, fmt.Sprintf("%s %v: %s to %s", Instructions, Share(head/base-1), measure.Human(base, Instructions), measure.Human(head, Instructions)))
+	}
+	for _, x := range c.Culprits {
+		list = append(list, x.String())
 	}
 	for _, x := range c.CPU {
 		list = append(list, fmt.Sprintf("CPU of %s: %v to %v per operation", x.Function, roundedDuration(x.Base), roundedDuration(x.Head)))

@@ -35,7 +35,7 @@ func (r *Row) sortGroup() int {
 		return 2
 	case r.Verdict == Regress:
 		return 0
-	case r.Unconfirmed || r.Verdict == Invalid || r.Verdict == Gone:
+	case r.Unconfirmed || r.Undecided || r.Verdict == Invalid || r.Verdict == Gone:
 		return 1
 	case r.Verdict == Improve:
 		return 3

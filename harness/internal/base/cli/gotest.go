@@ -8,12 +8,19 @@ import (
 	"io"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"time"
 )
 
 // A GoTest runs the go command with arguments and additional environment variables ("A=b"). out receives
 // standard output and standard error. It returns the exit status; an error means that there was none.
 type GoTest func(ctx context.Context, args, env []string, out io.Writer) (status int, err error)
+
+// A TimedOutput is an output of a GoTest that also receives the CPU time of the process.
+type TimedOutput struct {
+	strings.Builder
+	CPU time.Duration
+}
 
 // interruptGrace is how long the go command may take to end after an interrupt.
 const interruptGrace = 10 * time.Second
@@ -45,6 +52,9 @@ func execCommand(ctx context.Context, cmd *exec.Cmd, grace time.Duration, env []
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.WaitDelay = grace
 	err := runProcessGroup(cmd)
+	if timed, ok := out.(*TimedOutput); ok && cmd.ProcessState != nil {
+		timed.CPU = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
+	}
 	var exit *exec.ExitError
 	switch {
 	case ctx.Err() != nil:

@@ -2,6 +2,8 @@ package benchtest
 
 import (
 	"context"
+	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"testing"
@@ -48,4 +50,17 @@ func Run(ctx context.Context, cmd *cli.Command, goTest cli.GoTest, program func(
 	c := &cli.Console{Out: &out, Err: &errs, Getenv: func(string) string { return "" }, Width: 100, GoTest: goTest, Program: program}
 	status = (&cli.CommandLine{Commands: []*cli.Command{cmd}}).Dispatch(ctx, c, append([]string{cmd.Name}, args...))
 	return out.String(), errs.String(), status
+}
+
+// WithTurns makes a fake go command describe a toolchain whose binaries can take turns.
+func WithTurns(t *testing.T, goTest cli.GoTest) cli.GoTest {
+	root := t.TempDir()
+	Write(t, filepath.Join(root, "src", "testing", "benchmark.go"), "func (b *B) StartTimer() { func (b *B) ResetTimer() { func (b *B) StopTimer() { func (b *B) runN(n int) {")
+	return func(ctx context.Context, args, env []string, out io.Writer) (int, error) {
+		if args[2] != "env" {
+			return goTest(ctx, args, env, out)
+		}
+		_, err := fmt.Fprintf(out, `{"GOVERSION": "go1.26.0", "GOOS": "linux", "GOARCH": "amd64", "GOROOT": %q}`, root)
+		return 0, err
+	}
 }

@@ -73,8 +73,9 @@ func (r *bisectRepository) expand(text string) string {
 	return text
 }
 
+// bisect runs a bisection by pairs.
 func (x *bench) bisect(ctx context.Context, args ...string) (stdout, stderr string, status int) {
-	return benchtest.Run(ctx, Command(), x.goTest, x.program, args)
+	return benchtest.Run(ctx, Command(), x.goTest, x.program, append([]string{"--no-turns"}, args...))
 }
 
 // allocating is a benchmark whose allocations come from a constant and a file, so it needs the tree of its commit.
@@ -173,7 +174,7 @@ func (*costs) goCommand(_ context.Context, args, _ []string, out io.Writer) (int
 		if err != nil {
 			return 1, err
 		}
-		return 0, os.WriteFile(args[slices.Index(args, "-s")-1], append(text, "# shuffled\n"...), 0o666)
+		return 0, os.WriteFile(args[slices.Index(args, "-w")-1], append(text, "# shuffled\n"...), 0o666)
 	}
 	return 0, err
 }

@@ -77,7 +77,7 @@ func (b *bisection) countEnds(ctx context.Context) error {
 	return nil
 }
 
-// timeEnds measures the pairs that times need, for as many waiting benchmarks as fit into a slice, and at least for one.
+// timeEnds measures the pairs and turns that times need, for as many waiting benchmarks as fit into a slice, and at least for one.
 func (b *bisection) timeEnds(ctx context.Context) error {
 	m, slice := b.ends, nextSlice(ctx)
 	var batch []int
@@ -93,5 +93,6 @@ func (b *bisection) timeEnds(ctx context.Context) error {
 			return err
 		}
 	}
-	return nil
+	defer b.ends.RemarkFallbacks()
+	return b.sampleEnds(ctx, batch)
 }

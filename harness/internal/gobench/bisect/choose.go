@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/bisect/search"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/threshold"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/turns"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
@@ -39,7 +40,7 @@ func (b *bisection) chooseQuantities() error {
 		for _, unit := range units {
 			all = append(all, threshold.Quantity{Package: s.Package, Benchmark: s.Benchmark, Unit: unit, Reported: units})
 		}
-		if worst, waits := b.chooseUnits(s); waits {
+		if worst, waits := b.chooseUnits(s, b.turnsRow(i)); waits {
 			b.waiting, slowdown[i] = append(b.waiting, i), worst
 			r.Uncompared = append(r.Uncompared, fmt.Sprintf("%s %s: too few pairs so far", benchio.ShortPackage(s.Package), s.Benchmark))
 		}
@@ -68,8 +69,12 @@ func (b *bisection) endsOf(i int) gate.Series {
 
 // chooseUnits adds the units of a benchmark that may have regressed to the record. It reports whether others need more pairs, and
 // how much worse the worst of these is.
-func (b *bisection) chooseUnits(s gate.Series) (worst float64, waits bool) {
-	for _, r := range b.rowsOf(s) {
+func (b *bisection) chooseUnits(s gate.Series, ofTurns *gate.Row) (worst float64, waits bool) {
+	rows := b.rowsOf(s)
+	if ofTurns != nil {
+		rows = append(rows, ofTurns)
+	}
+	for _, r := range rows {
 		if r.Verdict == gate.Gone || r.Verdict == gate.Invalid && b.spec.unit == "" {
 			b.record.Uncompared = append(b.record.Uncompared, fmt.Sprintf("%s %s: %s", benchio.ShortPackage(s.Package), s.Benchmark, cmp.Or(r.Note, "BAD lacks "+r.Unit)))
 		}
@@ -198,9 +203,19 @@ func (b *bisection) mayHaveRegressed(r *gate.Row, o search.Options) bool {
 func (q *bisectedQuantity) searchGroup() int {
 	switch {
 	case q.Unit == "B/op":
-		return 2
+		return 3
 	case q.options.Counter:
 		return 0
+	case q.Unit == turns.Unit:
+		return 1
 	}
-	return 1
+	return 2
+}
+
+// restates reports whether q is a time or rate whose change another one of its benchmark has explained. CPU time does not explain a wait.
+func (q *bisectedQuantity) restates(other *bisectedQuantity) bool {
+	if q.options.Counter || other.options.Counter || other.Verdict != gate.Regress {
+		return false
+	}
+	return other.Unit != turns.Unit || other.Whole == nil || q.certainty <= float64(other.Whole.High)
 }

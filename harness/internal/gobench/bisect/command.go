@@ -27,8 +27,8 @@ caused what regressed. BAD is HEAD by default. The working tree is not touched.
 
 It halves every range whose ends differ, the largest change first, so it finds
 several commits, and improvements that hide a part of a regression. Counters such as
-allocations come first, since they need few runs. Times are compared in interleaved
-pairs with varied code layouts, and pairs are added while a range is undecided.
+allocations come first, since they need few runs. CPU time is compared by turns, and
+waiting in interleaved pairs. Samples are added while a range is undecided.
 
 Each commit that it names is confirmed against its parent with fresh pairs, and comes
 with its cause. It prints how much of the change these commits do not explain, and
@@ -83,6 +83,7 @@ func parseBisect(c *cli.Console, self *cli.Command, args []string) (*bisectSpec,
 	fs.DurationVar(&s.budget, "budget", time.Hour, "`time` after which to stop and report, builds included; 0: no limit")
 	fs.IntVar(&s.culprits, "culprits", 10, "`number` of commits to name for each benchmark and unit, the largest first; 0: all")
 	fs.IntVar(&s.layouts, "layouts", 0, "`1` compares times with the ordinary builds only; default: a code layout for each pair")
+	fs.BoolVar(&s.NoTurns, "no-turns", false, experiment.NoTurnsUsage)
 	fs.StringVar(&s.out, "out", "", "`directory` for all files; default: a separate one in _artifacts/gate")
 	s.json.DefineJSON(fs)
 	revisions, err := self.Parse(c, fs, args)

@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/bisect/search"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/experiment"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/turns"
 )
 
 // A bisectLab measures one quantity for a search. It stores every answer, and builds a commit only for a new one.
@@ -67,7 +68,7 @@ func (l *bisectLab) Run(commit string, n int) (float64, error) {
 
 func (l *bisectLab) valueOf(commit string, values gate.Values) (float64, error) {
 	value, ok := values[l.quantity.Unit]
-	if !ok {
+	if !ok && l.quantity.Unit != turns.Unit { // a single run only shows that the benchmark works
 		return 0, &search.UnusableError{Commit: commit, Why: "does not report " + l.quantity.Unit}
 	}
 	return value, nil
@@ -154,29 +155,46 @@ func (l *bisectLab) Pair(base, head string, stage gate.Stage, n int) (ofBase, of
 	if err != nil {
 		return 0, 0, err
 	}
-	b := m.Cases[0]
-	line, failed := m.Journal.Pair(stage, b, n)
-	if line == nil && len(failed) < experiment.MaxAttempts {
-		if base == l.record.Good && head == l.record.Bad && stage == gate.Screening && l.slice.isOver() {
-			return 0, 0, errPostponed
-		}
-		if err := l.buildSides(m, base, head); err != nil {
-			return 0, 0, err
-		}
-		m.Progress.SetText(fmt.Sprintf("%s, %s %s against %s, pair %d, after", b.Name, stage, benchio.ShortCommit(head), benchio.ShortCommit(base), n+1))
-		if _, err := m.MeasurePair(l.ctx, stage, l.plan(), n, 0); err != nil {
-			return 0, 0, err
-		}
-		line, failed = m.Journal.Pair(stage, b, n)
+	if l.quantity.Unit == turns.Unit {
+		return l.sample(m, base, head, stage, n)
 	}
-	if line == nil {
-		return 0, 0, &search.UnusableError{Commit: head, Why: "cannot be measured in pairs: " + failed[len(failed)-1]}
+	line, err := l.pair(m, base, head, stage, n)
+	if err != nil {
+		return 0, 0, err
 	}
 	if ofBase, err = l.valueOf(base, line.Values.Base); err != nil {
 		return 0, 0, err
 	}
 	ofHead, err = l.valueOf(head, line.Values.Head)
 	return ofBase, ofHead, err
+}
+
+// pair returns a pair of a comparison, which it measures unless the journal has it.
+func (l *bisectLab) pair(m *experiment.Experiment, base, head string, stage gate.Stage, n int) (*experiment.JournalLine, error) {
+	line, failed := m.Journal.Pair(stage, m.Cases[0], n)
+	if line == nil && len(failed) < experiment.MaxAttempts {
+		if err := l.prepareRun(m, base, head, stage, n); err != nil {
+			return nil, err
+		}
+		if _, err := m.MeasurePair(l.ctx, stage, l.plan(), n, 0); err != nil {
+			return nil, err
+		}
+		line, failed = m.Journal.Pair(stage, m.Cases[0], n)
+	}
+	if line == nil {
+		return nil, &search.UnusableError{Commit: head, Why: "cannot be measured in pairs: " + failed[len(failed)-1]}
+	}
+	return line, nil
+}
+
+// prepareRun precedes a new measurement of two commits. It postpones one of the ends whose slice is over.
+func (l *bisectLab) prepareRun(m *experiment.Experiment, base, head string, stage gate.Stage, n int) error {
+	if base == l.record.Good && head == l.record.Bad && stage == gate.Screening && l.slice.isOver() {
+		return errPostponed
+	}
+	err := l.buildSides(m, base, head)
+	m.Progress.SetText(fmt.Sprintf("%s, %s %s against %s, pair %d, after", m.Cases[0].Name, stage, benchio.ShortCommit(head), benchio.ShortCommit(base), n+1))
+	return err
 }
 
 // Branches returns the paths of the branches of a merge.

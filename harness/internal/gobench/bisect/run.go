@@ -41,7 +41,7 @@ func newBisection(s *bisectSpec, c *cli.Console, p *cli.Progress) *bisection {
 	command := results.Command{Args: program.Args(append([]string{"bisect"}, s.args...)...)}
 	w := runner.NewWorkspace(c, p, "bisect", s.prepare)
 	return &bisection{
-		Workspace: w, spec: s, ends: &experiment.Experiment{Workspace: w, Options: experiment.Options{Bench: s.Bench, Packages: s.Packages, Benchtime: s.Benchtime, Plan: s.Plan}}, cuts: map[string]bool{}, chosen: map[[3]string]bool{},
+		Workspace: w, spec: s, ends: &experiment.Experiment{Workspace: w, Options: experiment.Options{Bench: s.Bench, Packages: s.Packages, Benchtime: s.Benchtime, Plan: s.Plan, NoTurns: s.NoTurns}}, cuts: map[string]bool{}, chosen: map[[3]string]bool{},
 		record: &bisectRecord{Schema: bisectSchema, Good: s.good, Bad: s.bad, Command: command.String(), Quantities: []*bisectedQuantity{}},
 	}
 }
@@ -78,8 +78,7 @@ func (b *bisection) searchAfter(ctx context.Context, measure func(context.Contex
 		if q.searched || !due(q) {
 			continue
 		}
-		// The times and rates of a benchmark restate each other, so one is enough.
-		if !q.options.Counter && b.hasQuantity(q.gateCase(), func(o *bisectedQuantity) bool { return !o.options.Counter && o.Verdict == gate.Regress }) {
+		if b.hasQuantity(q.gateCase(), q.restates) {
 			b.record.Quantities = slices.DeleteFunc(slices.Clone(b.record.Quantities), func(o *bisectedQuantity) bool { return o == q })
 		} else if err := b.search(ctx, q); err != nil {
 			return err

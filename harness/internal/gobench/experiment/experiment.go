@@ -10,8 +10,10 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/instructions"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/threshold"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/turns"
 )
 
 // Options say what an experiment measures.
@@ -23,6 +25,8 @@ type Options struct {
 	Thresholds      threshold.Rules
 	// Equal measures the sides although they are the same binary.
 	Equal bool
+	// NoTurns measures only pairs.
+	NoTurns bool
 }
 
 // An Experiment measures the benchmarks of two sides in interleaved pairs.
@@ -40,17 +44,22 @@ type Experiment struct {
 	Out           string // the folder of the journal and the profiles
 	Journal       *Journal
 	Machine       string
-	MeasuredPairs int           // number of pairs that this process has measured
-	MeasuringTime time.Duration // the time for these pairs
-	LinkTime      time.Duration // the time for their layouts
-	suspectCount  int           // number of benchmarks whose causes are searched
+	MeasuredPairs int                               // number of pairs that this process has measured
+	MeasuringTime time.Duration                     // the time for these pairs
+	LinkTime      time.Duration                     // the time for their layouts
+	MeasuredTurns int                               // number of samples of turns that this process has measured
+	counted       map[Case][2]*instructions.Profile // the latest counts of twins
+	suspectCount  int                               // number of benchmarks whose causes are searched
 }
 
 // A Case is a compared benchmark.
 type Case struct{ Pkg, Name string }
 
+func (b Case) isTwin() bool { return (&gate.Series{Benchmark: b.Name}).IsTwin() }
+
 // BuildSides builds the sides and selects the benchmarks.
 func (m *Experiment) BuildSides(ctx context.Context) error {
+	m.WantsTurns = !m.NoTurns
 	for _, s := range m.Sides {
 		if err := m.Configure(ctx, s); err != nil {
 			return err
@@ -132,12 +141,25 @@ func (m *Experiment) SeriesAt(i int) gate.Series {
 	return s
 }
 
-// ReportedUnits returns the units that the runs of a benchmark have printed.
+// screenOf returns the series of case i with only its first pairs, which is quicker than SeriesAt.
+func (m *Experiment) screenOf(i int) gate.Series {
+	s := m.Series[i]
+	s.Screen = m.Journal.Pairs(gate.Screening, m.Cases[i])
+	if s.IsTwin() {
+		s.Floors = m.floorsOf(m.Cases[i]) // they decide whether it is settled
+	}
+	return s
+}
+
+// ReportedUnits returns the units that the runs of a benchmark have printed, and that of its turns.
 func (m *Experiment) ReportedUnits(b Case) []string {
 	units := gate.Values{}
 	for _, p := range m.Journal.Pairs(gate.Screening, b) {
 		maps.Copy(units, p.Base)
 		maps.Copy(units, p.Head)
+	}
+	if len(units) > 0 && !m.NoTurns {
+		units[turns.Unit] = 0
 	}
 	return slices.Sorted(maps.Keys(units))
 }

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,12 +27,14 @@ type Journal struct {
 	Lines []*JournalLine
 }
 
-// A JournalLine is a record of the journal: the gate's key in the first line, then plans, pairs, causes, and
-// benchmarks for which there is no time.
+// A JournalLine is a record of the journal: the gate's key in the first line, then plans, pairs, turns,
+// benchmarks for which there is no time, the end of the measurements, and causes.
 type JournalLine struct {
-	Key   string      `json:"key,omitempty"`
-	Plan  *gate.Plan  `json:"plan,omitempty"`
-	Cause *gate.Cause `json:"cause,omitempty"`
+	Key      string       `json:"key,omitempty"`
+	Plan     *gate.Plan   `json:"plan,omitempty"`
+	Cause    *gate.Cause  `json:"cause,omitempty"`
+	Turns    *turnsRecord `json:"turns,omitempty"`
+	Finished bool         `json:"finished,omitempty"`
 
 	Stage     gate.Stage `json:"stage,omitempty"`
 	Package   string     `json:"package,omitempty"`
@@ -147,8 +150,8 @@ func (j *Journal) Pair(stage gate.Stage, b Case, pair int) (found *JournalLine, 
 	return nil, failed
 }
 
-// valid yields the lines of the valid pairs of a benchmark.
-func (j *Journal) valid(b Case) iter.Seq[*JournalLine] {
+// Valid yields the lines of the valid pairs of a benchmark.
+func (j *Journal) Valid(b Case) iter.Seq[*JournalLine] {
 	return func(yield func(*JournalLine) bool) {
 		for _, line := range j.Lines {
 			if line.Stage != "" && line.Failed == "" && line.Package == b.Pkg && line.Benchmark == b.Name && !yield(line) {
@@ -161,7 +164,7 @@ func (j *Journal) valid(b Case) iter.Seq[*JournalLine] {
 // Pairs returns the valid pairs of a benchmark in a stage.
 func (j *Journal) Pairs(stage gate.Stage, b Case) []gate.Pair {
 	var list []gate.Pair
-	for line := range j.valid(b) {
+	for line := range j.Valid(b) {
 		if line.Stage == stage {
 			list = append(list, line.Values)
 		}
@@ -172,7 +175,7 @@ func (j *Journal) Pairs(stage gate.Stage, b Case) []gate.Pair {
 // layouts returns the code layout of each valid pair of a benchmark.
 func (j *Journal) layouts(b Case) map[gate.Stage][]int {
 	layouts := map[gate.Stage][]int{}
-	for line := range j.valid(b) {
+	for line := range j.Valid(b) {
 		layouts[line.Stage] = append(layouts[line.Stage], line.Layout)
 	}
 	return layouts
@@ -189,7 +192,7 @@ func (j *Journal) BetterDirections(b Case) map[string]int {
 // benchmark without the harness owns all of its units, even if the harness has one of the same name.
 func (j *Journal) OwnUnits(b Case) map[string]int {
 	better := map[string]int{}
-	for line := range j.valid(b) {
+	for line := range j.Valid(b) {
 		for _, text := range line.Texts {
 			set := results.Read("", strings.NewReader(text))
 			for _, s := range set.Samples {
@@ -211,17 +214,27 @@ func (j *Journal) OwnUnits(b Case) map[string]int {
 // plainRun returns the operations, allocated bytes and duration of the head's first valid run of a benchmark. It
 // returns the zero value if the benchmark uses this harness.
 func (j *Journal) plainRun(b Case) (r plainRun) {
-	for line := range j.valid(b) {
-		if set := results.Read("", strings.NewReader(line.Texts[1])); len(set.Samples) > 0 && set.Samples[0].Mode == "" {
-			r.operations = set.Samples[0].Iterations
-			bytes, _ := set.Samples[0].Get("B/op")
-			r.bytes = bytes * float64(r.operations)
-			ns, _ := set.Samples[0].Get("ns/op")
-			r.took = time.Duration(ns * float64(r.operations))
-		}
-		break
+	if s := j.firstRun(b, 1); s.Mode == "" {
+		r.operations = s.Iterations
+		bytes, _ := s.Get("B/op")
+		r.bytes = bytes * float64(r.operations)
+		ns, _ := s.Get("ns/op")
+		r.took = time.Duration(ns * float64(r.operations))
 	}
 	return r
+}
+
+// firstRun returns the result of a side's first valid run of a benchmark, an empty one if there is none.
+func (j *Journal) firstRun(b Case, side int) *results.Sample {
+	for line := range j.Valid(b) {
+		return resultIn(line.Texts[side], b.Name)
+	}
+	return new(results.Sample)
+}
+
+// IsFinished reports whether the measurements have ended.
+func (j *Journal) IsFinished() bool {
+	return slices.ContainsFunc(j.Lines, func(line *JournalLine) bool { return line.Finished })
 }
 
 // Plan returns the latest plan, nil if there is none.
@@ -263,36 +276,6 @@ func (j *Journal) cause(b Case) *gate.Cause {
 		}
 	}
 	return nil
-}
-
-// SideText returns a function that writes the benchmark text of a side: 0 is base.
-func (j *Journal) SideText(side int) func(io.Writer) error {
-	return func(w io.Writer) error {
-		if err := measure.WriteUnits(w); err != nil {
-			return err
-		}
-		for _, line := range j.Lines {
-			if line.Stage == "" || line.Failed != "" {
-				continue
-			}
-			if _, err := io.WriteString(w, line.Texts[side]); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-}
-
-// withoutUnits removes the declarations of the harness's units, which every process repeats and which are most
-// of the text.
-func withoutUnits(text string) string {
-	var s strings.Builder
-	for line := range strings.Lines(text) {
-		if f := strings.Fields(line); len(f) < 2 || f[0] != "Unit" || !measure.Known(f[1]) {
-			s.WriteString(line)
-		}
-	}
-	return s.String()
 }
 
 // Close closes the file of a journal, which may be nil.

@@ -13,7 +13,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
 	"github.com/phantomdb/phantomdb/harness/internal/paired"
-	"github.com/phantomdb/phantomdb/harness/results"
 )
 
 const (
@@ -29,6 +28,10 @@ const (
 	maxExplained = 5
 	// ProfileRuns is the number of profiled runs of each side.
 	ProfileRuns = 2
+	// Reserve is the stage of the pairs that undecided rows get at the end. They cycle through the layouts of the screen, and through at
+	// least reserveLayouts.
+	Reserve        gate.Stage = "reserve"
+	reserveLayouts            = 14
 )
 
 // MeasureRound measures one pair of each benchmark in of, in random order, and skips pairs that the journal has.
@@ -61,8 +64,8 @@ func (m *Experiment) MeasureCase(ctx context.Context, stage gate.Stage, plan gat
 // NeedsPairs reports whether case i needs further pairs: it has no verdict, is not left out or marked Same, and its screening
 // pairs have not settled it.
 func (m *Experiment) NeedsPairs(i int) bool {
-	s := gate.Series{Screen: m.Journal.Pairs(gate.Screening, m.Cases[i])}
-	return m.Series[i].Verdict == "" && m.Series[i].LeftOut == "" && !m.Series[i].Same && !s.Settled()
+	s := m.screenOf(i)
+	return s.Verdict == "" && s.LeftOut == "" && !s.Same && !s.Settled()
 }
 
 // describeStage describes the progress of a stage.
@@ -96,6 +99,11 @@ func (m *Experiment) MeasurePair(ctx context.Context, stage gate.Stage, plan gat
 			if err != nil {
 				return 0, err
 			}
+			if m.Machine == "" {
+				if run := resultIn(text, b.Name); run.Name != "" {
+					m.Machine = run.Machine.String()
+				}
+			}
 			line.Texts[k] = withoutUnits(text)
 			line.Failed = line.parse(k)
 			if line.Failed != "" {
@@ -104,6 +112,11 @@ func (m *Experiment) MeasurePair(ctx context.Context, stage gate.Stage, plan gat
 			}
 		}
 		line.Seconds = time.Since(start).Seconds()
+		if line.Failed == "" && m.Series[i].IsTwin() {
+			if err := m.addInstructions(ctx, b, line); err != nil {
+				return 0, err
+			}
+		}
 		if err := m.Journal.Append(line); err != nil {
 			return 0, err
 		}
@@ -118,16 +131,14 @@ func (m *Experiment) MeasurePair(ctx context.Context, stage gate.Stage, plan gat
 
 // runBenchmark runs a benchmark of a side in a new process and returns its output, also that of a failed process.
 func (m *Experiment) runBenchmark(ctx context.Context, s *runner.Side, b Case, seed uint64, in runner.Invocation) (string, error) {
-	in.Benchmark, in.Timeout = b.Name, runTimeout
+	in.Benchmark, in.Timeout = b.Name, cmp.Or(in.Timeout, runTimeout)
+	if b.isTwin() {
+		in.Flags = append([]string{"-test.benchtime=1x"}, in.Flags...)
+	}
 	// The last one of repeated flags counts.
 	in.Flags = append([]string{"-test.count=1", "-test.benchmem", "-test.benchtime=" + m.Benchtime}, in.Flags...)
 	in.Env = slices.Concat(m.Selected.Environment, in.Env, []string{fmt.Sprintf("PHANTOM_SEED=%d", seed)})
 	text, _, err := s.Binaries[b.Pkg].Run(ctx, m.Console, in)
-	if m.Machine == "" {
-		if set := results.Read("", strings.NewReader(text)); len(set.Samples) > 0 {
-			m.Machine = set.Samples[0].Machine.String()
-		}
-	}
 	return text, err
 }
 
@@ -135,7 +146,14 @@ func (m *Experiment) runBenchmark(ctx context.Context, s *runner.Side, b Case, s
 func (m *Experiment) MeasureSide(ctx context.Context, s *runner.Side, b Case, n int) (values gate.Values, why string, err error) {
 	for range MaxAttempts {
 		text, err := m.runBenchmark(ctx, s, b, m.Plan.RunSeed(gate.Screening, n), runner.Invocation{})
-		if values, why = runner.ParseOutput(text, b.Name); err != nil || why == "" {
+		values, why = runner.ParseOutput(text, b.Name)
+		if err == nil && why == "" && b.isTwin() {
+			if p, failure := m.count(ctx, s, b, 1, twinTimeout); failure == nil {
+				values[gate.Instructions] = p.Total
+			}
+			err = ctx.Err()
+		}
+		if err != nil || why == "" {
 			return values, why, err
 		}
 	}
@@ -157,12 +175,16 @@ func (m *Experiment) WhyFixedLayout(plan gate.Plan, pkg string) string {
 // layoutOf returns the layout for a pair of case i, 0 for the ordinary builds.
 func (m *Experiment) layoutOf(stage gate.Stage, plan gate.Plan, pair, i int) int {
 	b := m.Cases[i]
-	if m.WhyFixedLayout(plan, b.Pkg) != "" {
+	if m.WhyFixedLayout(plan, b.Pkg) != "" || b.isTwin() {
 		return 0
 	}
 	s := gate.Series{Screen: m.Journal.Pairs(gate.Screening, b), Better: m.Journal.BetterDirections(b)}
 	if len(s.Screen) > 0 && !s.NeedsLayouts() {
 		return 0
+	}
+	if stage == Reserve {
+		last := plan.Layout(gate.Screening, plan.Screen-1)
+		return 1 + (last+pair)%max(last, reserveLayouts)
 	}
 	return plan.Layout(stage, pair)
 }
@@ -174,12 +196,13 @@ func (m *Experiment) linkLayout(ctx context.Context, plan gate.Plan, pkg string,
 		return files, nil
 	}
 	defer func(start time.Time) { m.LinkTime += time.Since(start) }(time.Now())
-	for k, s := range m.Sides {
-		if files[k], err = s.Relink(ctx, m.Console, pkg, k, plan.LayoutSeeds(layout)[k]); err != nil {
-			return files, fmt.Errorf("%s: %s: %w\n--layouts 1 measures without linking again", s.Title, pkg, err)
+	err = runner.OnBothSides(ctx, func(ctx context.Context, k int) (err error) {
+		if files[k], err = m.Relink(ctx, m.Sides[k], pkg, k, plan.LayoutSeeds(layout)[k]); err != nil {
+			return fmt.Errorf("%s: %s: %w\n--layouts 1 measures without linking again", m.Sides[k].Title, pkg, err)
 		}
-	}
-	return files, nil
+		return nil
+	})
+	return files, err
 }
 
 // EvenOrder returns the cases that need pairs in random order, except that no benchmark function has its second case

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"os"
 	"path/filepath"
@@ -19,8 +18,12 @@ import (
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/blame"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
 )
+
+// profileTime is the CPU time of a profiled run. ProfileRuns of them see a function with 2 % of the time in 19 of 20 cases.
+const profileTime = 750 * time.Millisecond
 
 // A sideProfiles has the profiles of one side.
 type sideProfiles struct{ cpu, heap gate.Profile }
@@ -29,7 +32,12 @@ type sideProfiles struct{ cpu, heap gate.Profile }
 // short runs have too few samples and there is time, it repeats them with longer ones. It stores in c the costs that
 // differ, or a note on why the profiles show none.
 func (m *Experiment) compareProfiles(ctx context.Context, i int, series *gate.Series, c *gate.Cause) error {
-	module, length := m.Sides[1].Binaries[m.Cases[i].Pkg].Module, m.Journal.plainRun(m.Cases[i])
+	b, isCounted := m.Cases[i], len(c.Culprits) > 0
+	module, length := m.Sides[1].Binaries[b.Pkg].Module, m.Journal.plainRun(b)
+	if samples := m.Journal.Turns(b).Samples; len(samples) > 0 && length.operations > 0 && !isCounted {
+		// A benchmark that waits has little CPU time however long it runs.
+		length = length.scaled(max(1, min(float64(profileTime)/samples[0].CPU[1]/float64(length.operations), float64(5*profileTime)/float64(length.took))))
+	}
 	for factor := 1.0; ; {
 		both, err := m.profileSides(ctx, i, length.scaled(factor))
 		if err != nil {
@@ -38,8 +46,20 @@ func (m *Experiment) compareProfiles(ctx context.Context, i int, series *gate.Se
 		if c.CPU, err = gate.Costs(both[0].cpu, both[1].cpu, "cpu", module); err != nil {
 			return err
 		}
-		if c.Allocations, err = gate.Costs(both[0].heap, both[1].heap, "alloc_space", module); err != nil || len(c.CPU) > 0 {
-			return err
+		if versions, ok := m.versionsOf(b); ok && !isCounted {
+			c.Culprits = blame.ByProfiles(versions, [2]gate.Profile{both[0].cpu, both[1].cpu})
+		}
+		if m.allocatesOtherwise(b) {
+			if c.Allocations, err = gate.Costs(both[0].heap, both[1].heap, "alloc_space", module); err != nil {
+				return err
+			}
+		}
+		if len(c.Culprits) > 0 && len(m.Journal.Turns(b).Samples) > 0 && !m.mayWait(b, c) {
+			c.CPU = nil // the speed of the machine differs between two profiles by more than turns see
+			return nil
+		}
+		if len(c.CPU) > 0 {
+			return nil
 		}
 		why, longer, err := series.Unexplained(both[0].cpu, both[1].cpu, module)
 		switch {
@@ -206,69 +226,4 @@ func readProfile(path string) (*profile.Profile, error) {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return p, nil
-}
-
-// FindCauses returns a Cause for up to maxExplained benchmarks that have, or may have, regressed: the other figures that have
-// moved, and how the profiles differ. It measures profiles in separate runs, because they affect the times. It appends each
-// Cause to the journal, and reuses those that the journal has.
-func (m *Experiment) FindCauses(ctx context.Context, rows []*gate.Row, list []gate.Series) ([]gate.Cause, error) {
-	var causes []gate.Cause
-	suspects := m.suspects(rows)
-	if len(suspects) > maxExplained {
-		m.Remark("causes are searched for the worst %d of %d benchmarks: --bench chooses others", maxExplained, len(suspects))
-		suspects = suspects[:maxExplained]
-	}
-	m.suspectCount = len(suspects)
-	for _, i := range suspects {
-		b := m.Cases[i]
-		c := m.Journal.cause(b)
-		if c == nil {
-			m.Progress.SetText("looking for the cause of " + b.Name + ", after")
-			c = &gate.Cause{Package: b.Pkg, Benchmark: b.Name, Moved: gate.Moves(&list[i])}
-			if !list[i].Settled() {
-				err := m.compareProfiles(ctx, i, &list[i], c)
-				if ctx.Err() != nil {
-					return nil, ctx.Err()
-				}
-				if err != nil {
-					c.Note = "no profiles: " + err.Error()
-				}
-			}
-			if err := m.Journal.Append(&JournalLine{Cause: c}); err != nil {
-				return nil, err
-			}
-		}
-		causes = append(causes, *c)
-	}
-	return causes, nil
-}
-
-// suspects returns the indexes of the cases to explain: regressions first, then possible ones, worst first.
-func (m *Experiment) suspects(rows []*gate.Row) (list []int) {
-	for _, r := range gate.WorstFirst(rows) {
-		i := slices.Index(m.Cases, Case{r.Package, r.Benchmark})
-		if (r.Verdict == gate.Regress || r.Unconfirmed) && i >= 0 && !slices.Contains(list, i) {
-			list = append(list, i)
-		}
-	}
-	return list
-}
-
-// ChangedSources lists the sources that differ between the sides, for benchmarks that have, or may have, regressed.
-func (m *Experiment) ChangedSources(rows []*gate.Row) []string {
-	names := map[string]bool{}
-	for _, r := range rows {
-		b, h := m.Sides[0].Binaries[r.Package], m.Sides[1].Binaries[r.Package]
-		if r.Verdict != gate.Regress && !r.Unconfirmed || b.Sources == nil || h.Sources == nil {
-			continue
-		}
-		for _, of := range []map[string]string{b.Sources, h.Sources} {
-			for name := range of {
-				if b.Sources[name] != h.Sources[name] {
-					names[name] = true
-				}
-			}
-		}
-	}
-	return slices.Sorted(maps.Keys(names))
 }

@@ -247,6 +247,9 @@ func (m *Experiment) readBands() error {
 func (m *Experiment) MeasurementKey(budget time.Duration) string {
 	sum := sha256.New()
 	fmt.Fprintln(sum, gate.Schema, "benchmem", m.Plan, m.Benchtime, m.Equal, budget, m.Thresholds.String())
+	if !m.NoTurns {
+		fmt.Fprintln(sum, "turns")
+	}
 	for _, b := range m.Cases {
 		fmt.Fprintln(sum, b.Pkg, b.Name)
 		for _, s := range m.Sides {

@@ -22,7 +22,7 @@ func TestGateOfAnAcceptedRegression(t *testing.T) {
 	benchtest.Write(t, "work_test.go", "package tiny\n\nconst allocations, hits = 3, 0.9\n")
 	benchtest.Git(t, "commit", "-q", "-a", "-m", "a\n\nWhy it is so.\n\nBenchmark-Accept: Fill a checksum is worth\n an allocation\nBenchmark-Accept: Fil it is gone\nBenchmark-Accept: Fill\nReviewed-by: b")
 	x := &bench{cli.ExecGo, cli.ExecProgram}
-	out, errs, status := x.quickGate(t.Context(), "HEAD~1", "--bench", "Fill", "--benchtime", "100x", "--pairs", "6", "--confirm", "9", "--out", "kept")
+	out, errs, status := x.quickGate(t.Context(), "HEAD~1", "--bench", "Fill", "--benchtime", "100x", "--pairs", "6", "--confirm", "9", "--no-turns", "--out", "kept")
 	require.Zero(t, status, errs)
 	require.Regexp(t, `(?m)^accepted +allocs/op +2 +3 `, out)
 	require.Contains(t, out, "Fill allocs/op, Fill B/op: regress, accepted: a checksum is worth an allocation\n")

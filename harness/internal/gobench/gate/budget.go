@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/experiment"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/threshold"
 )
 
 const (
@@ -75,6 +76,9 @@ func (m *gateRun) planBudget(ctx context.Context, plan gate.Plan) (gate.Plan, er
 		return plan, err
 	}
 	timed, others := selectTimed(plan, first, m.timeLeft())
+	if m.hasTurns() && (len(others) > 0 || m.spec.failOn == threshold.FailOnCPU) {
+		timed, others = selectTimed(plan, first, m.timeLeft()/3) // turns decide more in the same time
+	}
 	// Two thirds of a budget are for the screen, and later rounds can be slower.
 	round := totalTime(first) / time.Duration(len(first)) * time.Duration(len(first)+len(unreached))
 	enough := (2 * gate.MinPairs * round).Truncate(time.Minute) + time.Minute
@@ -94,8 +98,27 @@ func (m *gateRun) planBudget(ctx context.Context, plan gate.Plan) (gate.Plan, er
 		plan.Screen, plan.Confirm = 1, 0
 	} else if plan, err = plan.Within(m.timeLeft()+round, round); err != nil {
 		plan.Screen = gate.MinPairs // counting has taken longer than expected
+	} else if m.hasTurns() {
+		plan.Screen = max(plan.Screen/2, gate.MinPairs)
 	}
 	return plan, m.Journal.Append(&experiment.JournalLine{Plan: &plan})
+}
+
+// hasTurns reports whether a benchmark takes turns.
+func (m *gateRun) hasTurns() bool { return len(m.suspectsFirst()) > 0 }
+
+// confirmationTime returns the part of the budget that turns leave for the confirmation of some cases.
+func (m *gateRun) confirmationTime(flagged []int) time.Duration {
+	const pairs = 13 // enough for all rows of a benchmark
+	one := pairs * m.PairTime(flagged)
+	if !m.hasTime(one * 3 / 4) {
+		return 0 // not even one row could be confirmed
+	}
+	all := min(time.Duration(len(flagged))*one, m.timeLeft()/2)
+	if m.spec.failOn == threshold.FailOnCPU {
+		return all
+	}
+	return max(one, all)
 }
 
 // measureFirstPairs measures one pair of each case until the budget ends, and returns the cases that it has not reached.

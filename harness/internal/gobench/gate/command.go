@@ -26,10 +26,11 @@ func Command() *cli.Command {
 	return &cli.Command{
 		Name: "gate", Usage: "[BASE [HEAD]] [flags]", Run: runGate,
 		Summary: "decide whether a change made benchmarks slower",
-		Help: `Gate measures two versions in interleaved runs, each in a fresh process, and decides
-by the ratios of pairs. Benchmarks that the first pairs flag are measured again
-for confirmation. A regression comes with its cause: functions that cost more, and
-counters and stages that moved.
+		Help: `Gate measures two versions in two ways. For CPU time both binaries run at once and take
+turns on one core, which sees 2 % on a busy machine. For counters, waiting, contention
+and garbage collection they run in interleaved pairs, and what the first pairs flag is
+measured again. A regression comes with its cause: the function and line that cost more,
+by valgrind's instruction counts or else by profiles, and the counters that moved.
 
 A side is a revision, a directory with a module, or a test binary (go test -c).
 Head is the working tree by default. The base is the merge base with head, by default
@@ -68,8 +69,8 @@ The worst rows come first, and a long table omits equivalent rows: --all
 shows every row, as gate.json does.
 
 The verdicts are regress, improve, equivalent (any effect is below the threshold of
-5 % for times and rates, 15 % for p99, 1 % for counters, or --threshold), inconclusive
-(more pairs would decide), unstable (they would not), invalid, new and gone.
+2 % for turns, 5 % for times and rates, 15 % for p99, 1 % for counters, or --threshold),
+inconclusive (more pairs would decide), unstable (they would not), invalid, new and gone.
 
 With --budget every benchmark first runs once on both sides, which is enough for
 allocations. The times, or whole benchmarks, for which no time remains are left out.
@@ -85,9 +86,9 @@ Put. --accept takes the same text.
 
 Exit status: 0 if nothing regressed; 1 if something did; 2 for bad input or a side
 that does not build; 3 if a benchmark is gone or left out, or could not be measured
-or confirmed, if no measured row has a verdict, and with --strict if one is inconclusive
-or unstable; 130 after an interrupt. With --fail-on counters, times and rates do not
-affect the status.
+or confirmed, if its CPU cost has no verdict, and with --strict if any row is inconclusive
+or unstable; 130 after an interrupt. With --fail-on cpu the times and rates of pairs only
+warn, and with --fail-on counters turns do too.
 `,
 	}
 }
@@ -107,6 +108,20 @@ type gateSpec struct {
 	args            []string        // all arguments, to print the command
 }
 
+// A failOnFlag also takes the value that only a command with turns has.
+type failOnFlag threshold.FailOn
+
+func (f *failOnFlag) String() string { return string(*f) }
+
+// Set implements flag.Value.
+func (f *failOnFlag) Set(text string) error {
+	*f = failOnFlag(text)
+	if !slices.Contains([]threshold.FailOn{threshold.FailOnAll, threshold.FailOnCPU, threshold.FailOnCounters}, threshold.FailOn(text)) {
+		return errors.New("expected all, cpu or counters")
+	}
+	return nil
+}
+
 // parseGate parses and validates the flags and arguments of the gate command. It also prints the error that it returns.
 func parseGate(c *cli.Console, self *cli.Command, args []string) (*gateSpec, error) {
 	s := &gateSpec{Options: experiment.Options{Plan: gate.DefaultPlan(), Benchtime: maxRunLength.String()}, failOn: threshold.FailOnAll, args: args}
@@ -124,7 +139,8 @@ func parseGate(c *cli.Console, self *cli.Command, args []string) (*gateSpec, err
 	fs.BoolVar(&s.Equal, "equal", false, "measure base against itself (A/A test): reports the gate's false alarm rate and power")
 	fs.Var(&s.Thresholds, "threshold", threshold.Usage)
 	fs.Var(&s.accept, "accept", "let a regression pass, as a line Benchmark-Accept in a commit message does: `'NAME [UNIT] reason'`; repeatable")
-	fs.Var(&s.failOn, "fail-on", "`rows` that decide the status: all, or counters, with which times and rates only warn")
+	fs.Var((*failOnFlag)(&s.failOn), "fail-on", "`rows` that decide the status, while the others only warn: all; cpu for counters and the CPU time of turns; or counters")
+	fs.BoolVar(&s.NoTurns, "no-turns", false, experiment.NoTurnsUsage)
 	fs.BoolVar(&s.confirmFailures, "confirm-failures", false, "measure again only what could fail the gate, and no improvement or warning")
 	fs.BoolVar(&s.strict, "strict", false, "status 3 if a verdict is inconclusive or unstable")
 	s.json.DefineJSON(fs)
@@ -202,8 +218,11 @@ func (m *gateRun) failedRowsCommand(rows []*gate.Row) string {
 	if m.spec.prepare != "" {
 		args = append(args, "--prepare="+m.spec.prepare)
 	}
-	if m.spec.failOn == threshold.FailOnCounters {
-		args = append(args, "--fail-on="+string(threshold.FailOnCounters))
+	if m.spec.failOn != threshold.FailOnAll {
+		args = append(args, "--fail-on="+string(m.spec.failOn))
+	}
+	if m.NoTurns {
+		args = append(args, "--no-turns")
 	}
 	args = append(args, m.thresholdFlags(rows, cases)...)
 	return results.Command{Env: m.Selected.Environment, Args: append(args, "--bench="+runner.Pattern(names...))}.String()
@@ -221,7 +240,7 @@ func (m *gateRun) writeResults(r *gate.Record) error {
 	if err := benchio.WriteFiles(m.Console, forms); err != nil {
 		return err
 	}
-	if m.MeasuredPairs == 0 && len(m.Journal.Lines) > 1 {
+	if m.MeasuredPairs+m.MeasuredTurns == 0 && len(m.Journal.Lines) > 1 {
 		m.Console.Remark("gate", "already measured: remove %s to start over", benchio.RelativePath(m.Out))
 	}
 	fmt.Fprintf(m.Console.Err, "wrote base.txt, head.txt, gate.json and summary.md to %s\n", benchio.RelativePath(m.Out))

@@ -88,7 +88,7 @@ func newScript(t *testing.T) *script {
 
 func (s *script) gate(ctx context.Context, args ...string) (stdout, stderr string, status int) {
 	x := &bench{s.goTest, s.program}
-	return x.gate(ctx, append([]string{"base", "head"}, args...)...)
+	return x.gate(ctx, append([]string{"base", "head", "--no-turns"}, args...)...)
 }
 
 func (s *script) goTest(_ context.Context, args, _ []string, out io.Writer) (int, error) {
@@ -219,7 +219,7 @@ func TestGateResumes(t *testing.T) {
 	require.NoError(t, json.Unmarshal([]byte(out), &r))
 	require.Equal(t, cli.StatusMiss, r.Status)
 	require.Len(t, r.Causes, 1)
-	require.Equal(t, "go tool phantom gate base head --pairs 8 --confirm 12 --json", r.Command)
+	require.Equal(t, "go tool phantom gate base head --no-turns --pairs 8 --confirm 12 --json", r.Command)
 }
 
 func TestGateFailsClosed(t *testing.T) {
@@ -274,7 +274,7 @@ func TestGateOfEqualSides(t *testing.T) {
 	s := newScript(t)
 	s.line = func(_, _ string, run int) string { return fmt.Sprintf("%d ns/op", 1000+run*7%50) }
 	x := &bench{s.goTest, s.program}
-	out, errs, status := x.gate(t.Context(), "base", "--equal")
+	out, errs, status := x.gate(t.Context(), "base", "--equal", "--no-turns")
 	require.Zero(t, status, errs)
 	require.Equal(t, 24, s.runs, "equal sides are measured all the same")
 	require.Contains(t, out, "False alarms: 0.0 % of 2000 gates without a change, simulated with the noise of these pairs.\n")

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -26,9 +27,9 @@ type linkScript struct {
 	*script
 	goVersion map[string]string // by side
 	link      time.Duration
-	seeds     []string // of all links
-	seed      int64    // of the binary that runs; 0 for an ordinary build
-	mostFiles int      // of one side at a time
+	seeds     []string   // of all links
+	seed      int64      // of the binary that runs; 0 for an ordinary build
+	mu        sync.Mutex // both sides link at once
 }
 
 // newLinkScript returns sides whose loop is 80 % slower in half of all layouts, and in the head's ordinary build. The
@@ -49,7 +50,7 @@ func newLinkScript(t *testing.T, work float64) *linkScript {
 }
 
 func (s *linkScript) gate(ctx context.Context, args ...string) (stdout, stderr string, status int) {
-	return (&bench{s.goTest, s.program}).gate(ctx, append([]string{"base", "head"}, args...)...)
+	return (&bench{s.goTest, s.program}).gate(ctx, append([]string{"base", "head", "--no-turns"}, args...)...)
 }
 
 func (s *linkScript) goTest(ctx context.Context, args, env []string, out io.Writer) (int, error) {
@@ -62,9 +63,10 @@ func (s *linkScript) goTest(ctx context.Context, args, env []string, out io.Writ
 		time.Sleep(s.link)
 		file, seed := args[len(args)-5], strings.TrimPrefix(args[len(args)-2], "-randlayout=")
 		benchtest.Write(s.t, file, seed)
-		files, err := os.ReadDir(filepath.Dir(file))
-		s.seeds, s.mostFiles = append(s.seeds, seed), max(s.mostFiles, len(files))
-		return 0, err
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.seeds = append(s.seeds, seed)
+		return 0, nil
 	}
 	return s.script.goTest(ctx, args, env, out)
 }
@@ -79,10 +81,10 @@ func (s *linkScript) program(dir, file string) cli.GoTest {
 func TestMovedCodeIsNoRegression(t *testing.T) {
 	s := newLinkScript(t, 1)
 	out, errs, status := s.gate(t.Context())
-	require.Zero(t, status, out+errs)
+	require.Equal(t, cli.StatusMissing, status, out+errs)
+	require.Contains(t, out, "\nno verdict on the CPU cost of 1 benchmark; ", "equal allocations are no pass")
 	require.NotContains(t, out+errs, "not varied")
 	require.Len(t, slices.Compact(slices.Sorted(slices.Values(s.seeds))), 2*11, "each side of each pair but the first has its own layout")
-	require.Equal(t, 2, s.mostFiles, "the ordinary build and one layout")
 
 	s.seeds = nil
 	out, errs, status = s.gate(t.Context(), "--layouts", "1")
@@ -120,10 +122,10 @@ func TestLinksAreBoundedAndOutsideTheBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s.link, s.before = time.Minute, func(int) { time.Sleep(time.Second) }
 		out, errs, status := s.gate(t.Context(), "--budget", "3m", "--json")
-		require.Zero(t, status, errs)
+		require.Equal(t, cli.StatusMissing, status, errs)
 		var r gate.Record
 		require.NoError(t, json.Unmarshal([]byte(out), &r))
-		require.Equal(t, []int{60, 24}, []int{r.Rows[0].Pairs, r.Rows[0].Layouts})
+		require.Equal(t, []int{60, 89, 24}, []int{r.Plan.Screen, r.Rows[0].Pairs, r.Rows[0].Layouts}, "the undecided row gets the reserve")
 		require.Len(t, s.seeds, 2*23)
 
 		s.seeds, s.line = nil, func(string, string, int) string { return "1000 ns/op 8 exact-msgs/op" }

@@ -160,7 +160,7 @@ func TestProfileCoversOneBenchmark(t *testing.T) {
 	benchtest.Commit(t, "work_test.go", "package tiny\n\nconst size = 256\n")
 	benchtest.Write(t, "work_test.go", "package tiny\n\nconst size = 512\n")
 	x := &bench{cli.ExecGo, cli.ExecProgram}
-	_, errs, status := x.quickGate(t.Context(), "HEAD", "--bench=.", "--benchtime=5000x", "--pairs=6", "--confirm=9", "--threshold=ns/op=10000%", "--out=kept")
+	_, errs, status := x.quickGate(t.Context(), "HEAD", "--bench=.", "--benchtime=5000x", "--pairs=6", "--confirm=9", "--threshold=ns/op=10000%", "--no-turns", "--out=kept")
 	require.Equal(t, cli.StatusMiss, status, errs)
 	causes := readGateRecord(t, "kept/gate.json").Causes
 	require.Len(t, causes, 5)

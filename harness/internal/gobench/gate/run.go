@@ -24,21 +24,19 @@ type gateRun struct {
 	measuringSince time.Time // start of the measurements, from which the budget counts
 }
 
-// run runs the whole gate and returns its record. It builds both sides, screens all benchmarks, measures flagged ones again,
-// judges them, searches for the causes of regressions, and applies the commit messages that accept them.
+// run runs the whole gate and returns its record. It builds both sides, measures and judges the benchmarks,
+// searches for the causes of regressions, and applies the commit messages that accept them.
 func (m *gateRun) run(ctx context.Context) (*gate.Record, error) {
 	if err := m.prepareWithTimeout(ctx); err != nil {
 		return nil, err
 	}
-	plan, err := m.screenCases(ctx)
+	plan, err := m.measure(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if plan, err = m.confirmFlagged(ctx, plan); err != nil {
-		return nil, err
-	}
-	list := m.SeriesWithPairs()
-	rows := gate.Judge(list)
+	list, rows := m.SeriesWithPairs(), m.judge(plan)
+	m.RemarkFallbacks()
+	markUndecided(rows, m.spec)
 	causes, err := m.FindCauses(ctx, rows, list)
 	if err != nil {
 		return nil, err
@@ -65,12 +63,67 @@ func (m *gateRun) run(ctx context.Context) (*gate.Record, error) {
 	return r, ctx.Err()
 }
 
+// measure takes all measurements that the journal lacks, and returns the plan that the pairs followed.
+func (m *gateRun) measure(ctx context.Context) (gate.Plan, error) {
+	// 1. Twins. Their counts are a fixed amount of work, like a build, so the budget begins after them.
+	for i := range m.Cases {
+		for pair := 0; m.Series[i].IsTwin() && m.NeedsPairs(i); pair++ {
+			if err := m.MeasureRound(ctx, gate.Screening, m.Plan, pair, pair+1, []int{i}); err != nil {
+				return m.Plan, err
+			}
+		}
+	}
+	m.measuringSince = time.Now()
+	// 2. The first pairs of all benchmarks.
+	plan, err := m.screenCases(ctx)
+	if err != nil {
+		return plan, err
+	}
+	if m.Journal.IsFinished() {
+		return m.confirmFlagged(ctx, plan) // it finds the benchmarks whose pairs have failed
+	}
+	// 3. Turns, which leave time to confirm what the pairs have flagged.
+	flagged, _ := m.flaggedCases()
+	if err := m.takeTurns(ctx, plan, m.confirmationTime(flagged)); err != nil {
+		return plan, err
+	}
+	if plan, err = m.confirmFlagged(ctx, plan); err != nil {
+		return plan, err
+	}
+	// 4. The rest of the budget goes to undecided rows.
+	if err := m.takeTurns(ctx, plan, 0); err != nil {
+		return plan, err
+	}
+	if err := m.spendReserve(ctx, plan); err != nil {
+		return plan, err
+	}
+	return plan, m.Journal.Append(&experiment.JournalLine{Finished: true})
+}
+
+// judge returns the rows of all measurements so far. That of a benchmark's turns is its first.
+func (m *gateRun) judge(plan gate.Plan) (rows []*gate.Row) {
+	ofPairs := gate.Judge(m.SeriesWithPairs())
+	for i, b := range m.Cases {
+		if r := m.TurnsRow(plan, i); r != nil {
+			rows = append(rows, r)
+		}
+		for ; len(ofPairs) > 0 && caseOf(ofPairs[0]) == b; ofPairs = ofPairs[1:] {
+			rows = append(rows, m.withReserve(i, ofPairs[0]))
+		}
+	}
+	return rows
+}
+
+func caseOf(r *gate.Row) experiment.Case { return experiment.Case{Pkg: r.Package, Name: r.Benchmark} }
+
+// layoutRoomBytes is the disk space for the layouts that pairs and turns share.
+const layoutRoomBytes = 512 << 20
+
 // buildTimeout is the least time that a gate with a budget has to build both sides. A longer budget extends it.
 const buildTimeout = 10 * time.Minute
 
-// prepareWithTimeout runs prepare, with its own time limit if there is a budget. The budget begins when it returns.
+// prepareWithTimeout runs prepare, with its own time limit if there is a budget.
 func (m *gateRun) prepareWithTimeout(ctx context.Context) error {
-	defer func() { m.measuringSince = time.Now() }()
 	if m.spec.budget == 0 {
 		return m.prepare(ctx)
 	}
@@ -96,11 +149,16 @@ func (m *gateRun) prepare(ctx context.Context) error {
 		return err
 	}
 	s := m.spec
+	m.LayoutRoomBytes.Store(layoutRoomBytes)
 	if m.SelectsChanged && !s.given["pairs"] && !s.given["confirm"] && !s.given["budget"] {
 		s.budget = defaultBudget
 	}
 	if s.budget > 0 && !m.CasesAreFixed() && !s.given["benchtime"] {
-		m.FitRunLength(s.budget*2/3, maxRunLength, 0) // a third is for the confirmation
+		screen := s.budget / 3 // another third is for the confirmation, and one for turns
+		if m.NoTurns {
+			screen *= 2
+		}
+		m.FitRunLength(screen, maxRunLength, 0)
 	}
 	m.PrintSelection(s.budget)
 	key := m.MeasurementKey(s.budget)
@@ -114,7 +172,7 @@ func (m *gateRun) screenCases(ctx context.Context) (plan gate.Plan, err error) {
 	for i, b := range m.Cases {
 		all[i], m.Series[i].LeftOut = i, cmp.Or(m.Series[i].LeftOut, m.Journal.DropReason(b))
 	}
-	var reserve time.Duration // of the budget, to confirm in
+	var reserve time.Duration // of the budget, to confirm in and for turns
 	if plan = m.Plan; m.Journal.Plan() != nil {
 		plan = *m.Journal.Plan()
 	} else if m.spec.budget > 0 {
@@ -122,6 +180,9 @@ func (m *gateRun) screenCases(ctx context.Context) (plan gate.Plan, err error) {
 			return plan, err
 		}
 		reserve = m.timeLeft() / 3
+		if m.hasTurns() {
+			reserve *= 2
+		}
 	}
 	timed := slices.DeleteFunc(slices.Clone(all), func(i int) bool { return !m.NeedsPairs(i) })
 	for pair := 0; pair < plan.Screen; pair++ {
@@ -147,11 +208,14 @@ func (m *gateRun) timeLeft() time.Duration {
 	return m.spec.budget + m.LinkTime - time.Since(m.measuringSince)
 }
 
+// hasTime reports whether more than some time is left, as it always is without a budget.
+func (m *gateRun) hasTime(d time.Duration) bool { return m.spec.budget == 0 || m.timeLeft() > d }
+
 // confirmFlagged measures flagged benchmarks again with new pairs, as far as the budget allows. It returns the plan that it
 // followed, and appends one that it has fitted to the budget to the journal.
 func (m *gateRun) confirmFlagged(ctx context.Context, plan gate.Plan) (gate.Plan, error) {
 	again, rows := m.flaggedCases()
-	if m.spec.budget > 0 && len(again) > 0 && m.MeasuredPairs > 0 {
+	if m.spec.budget > 0 && len(again) > 0 && m.MeasuredPairs+m.MeasuredTurns > 0 {
 		p, err := plan.ConfirmWithin(m.timeLeft(), m.PairTime(again), rows)
 		if err != nil {
 			m.Report("%v", err)
@@ -187,7 +251,7 @@ func (m *gateRun) flaggedCases() (again, rows []int) {
 					worst[i] = r.Worse()
 				}
 				worst[i] = max(worst[i], r.Worse())
-				if m.spec.failOn == threshold.FailOnCounters && r.Class.IsCount() && r.Worse() > 0 {
+				if m.spec.failOn != threshold.FailOnAll && r.Class.IsCount() && r.Worse() > 0 {
 					worst[i] = math.Inf(1) // warnings must not take its time
 				}
 			}

@@ -8,9 +8,11 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/experiment"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/threshold"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/turns"
 )
 
 // failsGate reports whether a row prevents the gate from passing.
@@ -22,9 +24,44 @@ func failsGate(r *gate.Row, strict bool) bool {
 	case gate.Regress, gate.Invalid, gate.Gone:
 		return true
 	case gate.Inconclusive, gate.Unstable:
-		return strict || r.Unconfirmed || r.LeftOut
+		return strict || r.Unconfirmed || r.LeftOut || r.Undecided
 	}
 	return false
+}
+
+// costUnits are the units that rise or fall with the CPU cost of an operation.
+var costUnits = []string{turns.Unit, gate.Instructions, "ns/op", "cpu-ns/op", "ops/s", "MB/s", "entries/s"}
+
+// decidesCost reports whether a row says if its benchmark costs more CPU time.
+func decidesCost(r *gate.Row) bool {
+	isNoWorse := r.High <= r.Floor
+	if r.Class == gate.Rate {
+		isNoWorse = r.Low >= -r.Floor
+	}
+	isJudged := r.Verdict == gate.Equivalent || r.Verdict == gate.Improve || r.Verdict == gate.Regress
+	isOpen := r.Verdict == gate.Inconclusive || r.Verdict == gate.Unstable
+	return slices.Contains(costUnits, r.Unit) && (isJudged || (isOpen && isNoWorse))
+}
+
+// markUndecided marks a row of each benchmark that must not pass by its counters alone. Pairs of a noisy benchmark may never decide. So
+// one that takes no turns is only marked if no benchmark has a verdict.
+func markUndecided(rows []*gate.Row, s *gateSpec) {
+	if s.failOn == threshold.FailOnCounters {
+		return
+	}
+	done := map[experiment.Case]bool{}
+	for _, r := range rows {
+		if decidesCost(r) || (slices.Contains(costUnits, r.Unit) && s.asksFor(r) && failsGate(r, false)) {
+			done[caseOf(r)] = true
+		}
+	}
+	hasVerdict := slices.ContainsFunc(rows, decidesCost)
+	for _, r := range rows {
+		isOpen := r.Verdict == gate.Inconclusive || r.Verdict == gate.Unstable
+		if isOpen && slices.Contains(costUnits, r.Unit) && !done[caseOf(r)] && (r.Class == gate.CPU || !hasVerdict) {
+			r.Undecided, done[caseOf(r)] = true, true
+		}
+	}
 }
 
 // decide sets the coverage, the status and the sentence of a record.
@@ -39,8 +76,8 @@ func (m *gateRun) decide(r *gate.Record) {
 	conclude(r, m.spec, m.Unchanged > 0)
 }
 
-// conclude derives the status and the sentence of a record from its rows. With --fail-on counters it first turns failing times and
-// rates into warnings. unchanged says that packages were dropped because they do not differ.
+// conclude derives the status and the sentence of a record from its rows. It first turns the failing rows that
+// --fail-on excludes into warnings. unchanged says that packages were dropped because they do not differ.
 func conclude(r *gate.Record, s *gateSpec, unchanged bool) {
 	for _, row := range r.Rows {
 		row.Warning = !s.asksFor(row) && failsGate(row, s.strict)
@@ -53,6 +90,9 @@ func conclude(r *gate.Record, s *gateSpec, unchanged bool) {
 		status, sentence = cli.StatusOK, "nothing regressed: no package with benchmarks differs"
 	}
 	clauses := []string{sentence}
+	if t.costDecided > 0 && c.TimesUndecided+c.TimesLeftOut > 0 && status != cli.StatusMiss {
+		clauses = append(clauses, fmt.Sprintf("CPU cost of %d of %s decided", t.costDecided, textfmt.Plural(c.Benchmarks, "benchmark")))
+	}
 	if t.warnings > 0 {
 		clauses = append(clauses, fmt.Sprintf("warnings for %d of the times and rates", t.warnings))
 	}
@@ -61,12 +101,20 @@ func conclude(r *gate.Record, s *gateSpec, unchanged bool) {
 
 // asksFor reports whether a row counts for the status.
 func (s *gateSpec) asksFor(r *gate.Row) bool {
-	return s.failOn != threshold.FailOnCounters || r.Unit == "" || r.Class.IsCount()
+	switch {
+	case r.Unit == "" || r.Class.IsCount():
+		return true
+	case s.failOn == threshold.FailOnCPU:
+		return r.Class == gate.CPU || r.Undecided
+	}
+	return s.failOn != threshold.FailOnCounters
 }
 
 // A tally counts rows by their effect on the status.
 type tally struct {
 	regressed, doubtful, unjudged, leftOut int // these fail the gate
+	costUnknown                            int // and so do these
+	costDecided                            int // by turns or instructions
 	accepted, warnings                     int
 	passed, undecided                      int  // of the measured rows that count for the status
 	same                                   int  // benchmarks whose sides are the same binary
@@ -77,6 +125,9 @@ type tally struct {
 func tallyRows(rows []*gate.Row, s *gateSpec) (t tally) {
 	for _, r := range rows {
 		t.measured = t.measured || r.Pairs > 0
+		if (r.Class == gate.CPU || r.Unit == gate.Instructions) && decidesCost(r) {
+			t.costDecided++
+		}
 		switch fails := failsGate(r, s.strict); {
 		case r.Accepted != "":
 			t.accepted++
@@ -86,6 +137,8 @@ func tallyRows(rows []*gate.Row, s *gateSpec) (t tally) {
 			t.regressed++
 		case fails && r.Unconfirmed:
 			t.doubtful++
+		case fails && r.Undecided:
+			t.costUnknown++
 		case fails && r.LeftOut:
 			t.leftOut++
 		case fails:
@@ -94,7 +147,7 @@ func tallyRows(rows []*gate.Row, s *gateSpec) (t tally) {
 		case r.Unit == "errors/op" && r.Verdict == gate.Equivalent: // that nothing fails says nothing about the cost
 		case r.Unit == "" && r.Verdict == gate.Equivalent:
 			t.same++
-		case r.Verdict == gate.Equivalent || r.Verdict == gate.Improve || r.NeedsConfirmation() && r.Worse() < 0:
+		case r.Verdict == gate.Equivalent || r.Verdict == gate.Improve || (r.Class == gate.CPU && decidesCost(r)) || r.NeedsConfirmation() && r.Worse() < 0:
 			t.passed++ // probably better is no failure
 		default:
 			t.undecided++
@@ -112,6 +165,9 @@ func (t tally) status(s *gateSpec) (status int, sentence string) {
 	if t.doubtful > 0 {
 		found = append(found, fmt.Sprintf("%d may have regressed", t.doubtful))
 	}
+	if t.costUnknown > 0 {
+		found = append(found, "no verdict on the CPU cost of "+textfmt.Plural(t.costUnknown, "benchmark"))
+	}
 	if len(found) == 0 && t.unjudged+t.leftOut > 0 {
 		found = []string{"no regression seen"}
 	}
@@ -119,8 +175,11 @@ func (t tally) status(s *gateSpec) (status int, sentence string) {
 		found = append(found, fmt.Sprintf("and %d could not be judged", t.unjudged))
 	}
 	subject := "nothing"
-	if s.failOn == threshold.FailOnCounters {
+	switch s.failOn {
+	case threshold.FailOnCounters:
 		subject = "no counter"
+	case threshold.FailOnCPU:
+		subject = "no counter or CPU cost"
 	}
 	if sentence = subject + " regressed"; t.undecided > 0 {
 		sentence = "no regression seen"

@@ -122,13 +122,13 @@ func TestUnlistedBenchmarksAreCounted(t *testing.T) {
 			return status, err
 		}
 	}}
-	out, errs, status := x.gate(t.Context(), "base", "head", "--pairs", "6")
+	out, errs, status := x.gate(t.Context(), "base", "head", "--no-turns", "--pairs", "6")
 	require.Zero(t, status, errs)
 	require.Contains(t, errs, "since they skip themselves: example.com/tiny Server\n")
 	require.Contains(t, out, "\nnothing regressed; 1 benchmark skipped\n")
 
 	listStatus = 1
-	out, errs, status = x.gate(t.Context(), "base", "head", "--pairs", "6", "--fail-on", "counters")
+	out, errs, status = x.gate(t.Context(), "base", "head", "--no-turns", "--pairs", "6", "--fail-on", "counters")
 	require.Equal(t, cli.StatusMissing, status, errs)
 	require.Contains(t, out, "\nno regression seen; 1 package left out")
 }
@@ -157,7 +157,7 @@ func TestGateFlagsThatDecide(t *testing.T) {
 		{"--threshold=25%,Work/k=1 allocs/op=0%", cli.StatusMiss, `\n2 regressed\n.* --threshold='example.com/tiny Work/k=1 allocs/op=0%' `},
 		{"--threshold=allocs=0%", cli.StatusBadInput, `expected a unit \(ns/op, allocs/op, B/op, tps\), a benchmark \(Work/k=0, `},
 		{"--threshold=Put=20%", cli.StatusBadInput, `"Put=20%": matches nothing`},
-		{"--fail-on=times", cli.StatusBadInput, `expected all or counters`},
+		{"--fail-on=times", cli.StatusBadInput, `expected all, cpu or counters`},
 		{"--fail-on=counters", cli.StatusMiss, `(?s)\nwarning +ns/op .*\n2 regressed; warnings for 2 of the times and rates\n`},
 		{"--fail-on=counters|--accept=Work/k=1 allocs/op a checksum", cli.StatusMiss, `(?s)^1 regressed; [^\n]*; worst: Work/k=1 B/op \+20.0 %\n\nverdict[^\n]*\nregress +B/op .*\n1 regressed; `},
 		{"--fail-on=counters|--accept=Work/k=1 alloc/op a checksum", cli.StatusMiss, `(?s)\n2 regressed; .*no benchmark that was compared has this name, or this unit`},

@@ -41,7 +41,7 @@ func writeGate(c *cli.Console, r *gate.Record, s *gateSpec) {
 		fmt.Fprintln(c.Out)
 	}
 	// Rows that are left out fail the gate, so their notes cover those that the table omits.
-	writeNotes(c, slices.DeleteFunc(gate.WorstFirst(r.Rows), func(row *gate.Row) bool { return !row.LeftOut && !slices.Contains(rows, row) }))
+	writeNotes(c, s, slices.DeleteFunc(gate.WorstFirst(r.Rows), func(row *gate.Row) bool { return !row.LeftOut && !slices.Contains(rows, row) }))
 	for i := range r.Causes {
 		fmt.Fprintf(c.Out, "why %s:\n", r.Causes[i].Benchmark)
 		for _, line := range r.Causes[i].Sentences() {
@@ -76,7 +76,7 @@ func headline(r *gate.Record, s *gateSpec) string {
 }
 
 // writeNotes prints the notes of rows. Equal notes are printed once.
-func writeNotes(c *cli.Console, rows []*gate.Row) {
+func writeNotes(c *cli.Console, s *gateSpec, rows []*gate.Row) {
 	var notes []string
 	names := map[string][]string{}
 	add := func(row *gate.Row, note string) {
@@ -90,7 +90,7 @@ func writeNotes(c *cli.Console, rows []*gate.Row) {
 			add(row, fmt.Sprintf("%s, accepted: %s", row.Verdict, row.Accepted))
 		}
 		if row.Warning && !row.LeftOut {
-			add(row, fmt.Sprintf("%s, which only warns with --fail-on counters", row.Verdict))
+			add(row, fmt.Sprintf("%s, which only warns with --fail-on %s", row.Verdict, s.failOn))
 		}
 		if row.Note != "" {
 			add(row, row.Note)

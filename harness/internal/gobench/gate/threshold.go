@@ -13,7 +13,7 @@ import (
 // checkThresholds checks the rules against the judged units, once the first pairs have shown them.
 func (m *gateRun) checkThresholds() error {
 	var all []threshold.Quantity
-	for _, r := range gate.Judge(m.SeriesWithPairs()) {
+	for _, r := range m.judge(m.Plan) {
 		if r.Unit != "" {
 			all = append(all, m.QuantityOf(r))
 		}
@@ -25,7 +25,7 @@ func (m *gateRun) checkThresholds() error {
 // which is an error in a command that measures only these.
 func (m *gateRun) thresholdFlags(rows []*gate.Row, cases []experiment.Case) (flags []string) {
 	for _, r := range rows {
-		if r.Unit == "" || !slices.Contains(cases, experiment.Case{Pkg: r.Package, Name: r.Benchmark}) {
+		if r.Unit == "" || !slices.Contains(cases, caseOf(r)) {
 			continue
 		}
 		if share, ok := m.Thresholds.Lookup(m.QuantityOf(r)); ok {

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
@@ -27,9 +28,15 @@ type Binary struct {
 	// the user has built.
 	Sources map[string]string
 
-	Skipped  []string          // benchmarks that skipped themselves when they were listed
-	linkArgs []string          // the linker's arguments; nil if they are unknown
-	shuffled [2]shuffledBinary // the latest layout as base and as head
+	Skipped []string // benchmarks that skipped themselves when they were listed
+	// WhyNoHooks says why it cannot take turns, if its workspace wants that.
+	WhyNoHooks string
+	linkArgs   []string // the linker's arguments; nil if they are unknown
+
+	mu        sync.Mutex       // one binary can be both sides
+	layouts   map[int64]string // guarded by mu; the files that are kept, by seed
+	latest    [2]int64         // guarded by mu; as base and as head, the seed of a file for which there is no room
+	countable string           // guarded by mu
 }
 
 // skipLine finds the benchmarks that have skipped themselves.
@@ -67,6 +74,10 @@ type Invocation struct {
 	File string
 	// Timeout fails the run. Package testing has none for benchmarks. Default: none.
 	Timeout time.Duration
+	// Wrapper is a program that runs the binary, with its arguments. Default: none.
+	Wrapper []string
+	// CPU, if set, receives the CPU time of the process.
+	CPU *time.Duration
 }
 
 // Run returns the output of a benchmark, also that of a failed process. An error means that ctx has ended, or that the process
@@ -81,8 +92,12 @@ func (b *Binary) Run(ctx context.Context, c *cli.Console, in Invocation) (text s
 	} else if b.CanSkip() {
 		args = append(args, "-test.skip="+pattern+"/.*") // b.Run("a/b") is below b.Run("a") by its name
 	}
-	var out strings.Builder
-	status, err := c.Program(b.dir, cmp.Or(in.File, b.File))(within, args, in.Env, &out)
+	var out cli.TimedOutput
+	args = slices.Concat(in.Wrapper, []string{cmp.Or(in.File, b.File)}, args)
+	status, err := c.Program(b.dir, args[0])(within, args[1:], in.Env, &out)
+	if in.CPU != nil {
+		*in.CPU = out.CPU
+	}
 	// A test binary lacks the last line of go test, by which readers know whether its results are complete.
 	why := fmt.Sprint("status ", status)
 	switch {

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -17,11 +18,11 @@ import (
 )
 
 // A goEnv has the settings of the go command in a folder that affect the build.
-type goEnv struct{ GOFLAGS, GOVERSION, GOWORK string }
+type goEnv struct{ GOFLAGS, GOVERSION, GOWORK, GOROOT, GOMODCACHE, GOOS, GOARCH string }
 
 // readGoEnv asks the go command for its settings. It uses the Go version that the module selects.
 func (s *Side) readGoEnv(ctx context.Context, c *cli.Console) (g goEnv, err error) {
-	text, err := s.goCommand(ctx, c, []string{"env", "-json", "GOFLAGS", "GOVERSION", "GOWORK"}, nil)
+	text, err := s.goCommand(ctx, c, []string{"env", "-json", "GOFLAGS", "GOVERSION", "GOWORK", "GOROOT", "GOMODCACHE", "GOOS", "GOARCH"}, nil)
 	if err != nil {
 		return g, err
 	}
@@ -57,6 +58,11 @@ func (w *Workspace) Configure(ctx context.Context, s *Side) (err error) {
 		return fmt.Errorf("%s: %w", s.Title, err)
 	}
 	s.GoVersion, s.goFlags = g.GOVERSION, g.GOFLAGS
+	if w.WantsTurns {
+		if s.hooked, err = s.withTurnHooks(g); err != nil {
+			s.hooked, s.whyNoHooks = nil, err.Error()
+		}
+	}
 	return nil
 }
 
@@ -90,11 +96,16 @@ func (w *Workspace) Compile(ctx context.Context, s, other *Side) error {
 			continue
 		}
 		if o := other.Binaries[pkg]; o != nil && o.Fingerprint == b.Fingerprint && o.File != "" {
-			b.File, b.linkArgs = o.File, o.linkArgs
+			b.File, b.linkArgs, b.WhyNoHooks = o.File, o.linkArgs, o.WhyNoHooks
 			continue
 		}
 		file := filepath.Join(s.BuildDir, fmt.Sprintf("%d.test", i))
-		linkArgs, err := s.buildTest(ctx, w.Console, pkg, file, w.pathFlags(s))
+		b.WhyNoHooks = s.whyNoHooks
+		linkArgs, err := cmp.Or(s.hooked, s).buildTest(ctx, w.Console, pkg, file, w.pathFlags(s))
+		if err != nil && s.hooked != nil && ctx.Err() == nil {
+			b.WhyNoHooks = fmt.Sprintf("their hooks do not build with %s (%s)", s.GoVersion, textfmt.LastLines(err.Error(), 1))
+			linkArgs, err = s.buildTest(ctx, w.Console, pkg, file, w.pathFlags(s))
+		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.Title, err)
 		}
@@ -128,8 +139,8 @@ func (s *Side) CompileAtOnce(ctx context.Context, c *cli.Console, to string) err
 // directory of file.
 func (s *Side) buildTest(ctx context.Context, c *cli.Console, pkg, file string, flags []string) (linkArgs []string, err error) {
 	args := append([]string{"test", "-c", "-o", file}, flags...)
-	keeping := *s
-	keeping.Env = append(slices.Clip(s.Env), "GOTMPDIR="+filepath.Dir(file))
+	keeping := s.clone()
+	keeping.Env = append(keeping.Env, "GOTMPDIR="+filepath.Dir(file))
 	output, err := keeping.goCommand(ctx, c, append(slices.Clip(args), "-x", "-work"), []string{pkg})
 	if err != nil && ctx.Err() == nil {
 		// The commands that -x prints would bury the compiler's message.
@@ -175,7 +186,11 @@ func (s *Side) goCommand(ctx context.Context, c *cli.Console, args, packages []s
 		all = append(all, s.flags...)
 	}
 	var said strings.Builder
-	status, err := c.GoTest(ctx, append(all, packages...), s.Env, &said)
+	run := c.GoTest
+	if s.goProgram != "" {
+		run = c.Program("", s.goProgram)
+	}
+	status, err := run(ctx, append(all, packages...), s.Env, &said)
 	if err == nil && status != 0 {
 		err = fmt.Errorf("go %s: status %d:\n%s", strings.Join(append(args, packages...), " "), status, textfmt.LastLines(said.String(), 20))
 	}

@@ -55,11 +55,12 @@ func TestRelink(t *testing.T) {
 	benchtest.Write(t, source, "package tiny\n\nimport (\n\"fmt\"\n\"testing\"\n)\n\nvar version string\n\nfunc TestMain(*testing.M) { fmt.Printf(\"%s: %p\", version, fmt.Sprint) }\n")
 	c, b := &cli.Console{GoTest: cli.ExecGo}, &Binary{}
 	s := &Side{Dir: dir, BuildDir: t.TempDir(), Binaries: map[string]*Binary{".": b}, Env: []string{"GOFLAGS='-ldflags=-X \"example.com/tiny.version=v 1\"'"}}
-	require.NoError(t, (&Workspace{Console: c, Root: dir}).Compile(t.Context(), s, &Side{}))
+	w := &Workspace{Console: c, Root: dir}
+	require.NoError(t, w.Compile(t.Context(), s, &Side{}))
 	benchtest.Write(t, source, "half an edit")
 	seen := map[string]bool{}
 	for seed := range int64(2) {
-		file, err := s.Relink(t.Context(), c, ".", 0, seed+1)
+		file, err := w.Relink(t.Context(), s, ".", 0, seed+1)
 		require.NoError(t, err)
 		var out strings.Builder
 		_, err = cli.ExecProgram(dir, file)(t.Context(), nil, nil, &out)
@@ -68,4 +69,6 @@ func TestRelink(t *testing.T) {
 		seen[out.String()] = true
 	}
 	require.Len(t, seen, 2)
+	files, _ := filepath.Glob(filepath.Join(s.BuildDir, "*.test"))
+	require.Len(t, files, 2, "without room only the latest layout is kept beside the ordinary build")
 }

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -10,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/instructions"
 )
 
 // The speed of a loop depends on its address. On amd64 the linker aligns functions to 32 bytes and the compiler does not
@@ -30,12 +32,6 @@ func isOlder(version string, minor int) bool {
 	}
 	n, err := strconv.Atoi(v[1])
 	return err == nil && n < minor
-}
-
-// A shuffledBinary is a test binary whose functions are in random order.
-type shuffledBinary struct {
-	seed int64
-	file string
 }
 
 var (
@@ -78,26 +74,55 @@ func (s *Side) WhyFixedLayout(pkg string) string {
 	return ""
 }
 
-// Relink returns the binary of a package with the layout of a seed. It replaces the previous one in the same role: 0 is base.
-func (s *Side) Relink(ctx context.Context, c *cli.Console, pkg string, role int, seed int64) (string, error) {
+// Relink returns a side's binary of a package with the layout of a seed. Without room to keep it, it lasts until the next such one in the
+// same role: 0 is base. Both roles may link concurrently.
+func (w *Workspace) Relink(ctx context.Context, s *Side, pkg string, role int, seed int64) (string, error) {
 	b := s.Binaries[pkg]
-	to := &b.shuffled[role]
-	if to.seed == seed {
-		return to.file, nil
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if file := b.layouts[seed]; file != "" {
+		return file, nil
 	}
-	if to.file != "" {
-		if err := os.Remove(to.file); err != nil {
+	if file := b.layouts[b.latest[role]]; file != "" {
+		delete(b.layouts, b.latest[role])
+		if err := os.Remove(file); err != nil {
 			return "", err
 		}
-		*to = shuffledBinary{}
 	}
-	file := fmt.Sprintf("%s-%d.test", strings.TrimSuffix(b.File, ".test"), seed)
-	// The last one of repeated flags counts. Like go test, omit debug information, which takes much of a link's time.
-	own := []string{"-o", file, "-s", "-w", fmt.Sprintf("-randlayout=%d", seed)}
-	last := len(b.linkArgs) - 1 // the main package
-	if _, err := s.goCommand(ctx, c, slices.Concat([]string{"tool", "link"}, b.linkArgs[:last], own, b.linkArgs[last:]), nil); err != nil {
+	file, err := s.link(ctx, w.Console, b, fmt.Sprint(seed), "-s", fmt.Sprintf("-randlayout=%d", seed))
+	if err != nil {
 		return "", err
 	}
-	*to = shuffledBinary{seed, file}
-	return to.file, nil
+	if info, err := os.Stat(file); err != nil || w.LayoutRoomBytes.Add(-info.Size()) < 0 {
+		b.latest[role] = seed
+	}
+	if b.layouts == nil {
+		b.layouts = map[int64]string{}
+	}
+	b.layouts[seed] = file
+	return file, nil
+}
+
+// Countable returns the binary of a package in a form that valgrind can read, as far as it can be linked again.
+func (s *Side) Countable(ctx context.Context, c *cli.Console, pkg string) (file string, err error) {
+	b := s.Binaries[pkg]
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.countable == "" && b.linkArgs != nil && !instructions.CanRead(b.File) {
+		b.countable, err = s.link(ctx, c, b, "countable", "-s=false")
+	}
+	return cmp.Or(b.countable, b.File), err
+}
+
+// link links a binary again with further flags, and returns the new file. Like go test it omits debug information, which takes much of a
+// link's time.
+func (s *Side) link(ctx context.Context, c *cli.Console, b *Binary, suffix string, flags ...string) (string, error) {
+	file := fmt.Sprintf("%s-%s.test", strings.TrimSuffix(b.File, ".test"), suffix)
+	last := len(b.linkArgs) - 1 // the main package
+	// The last one of repeated flags counts.
+	args := slices.Concat([]string{"tool", "link"}, b.linkArgs[:last], []string{"-o", file, "-w"}, flags, b.linkArgs[last:])
+	if _, err := s.goCommand(ctx, c, args, nil); err != nil {
+		return "", err
+	}
+	return file, nil
 }

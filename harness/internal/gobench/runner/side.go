@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 )
@@ -26,6 +28,17 @@ type Side struct {
 	BuildDir   string   // the temporary folder of its binaries
 	// GoVersion and goFlags are GOVERSION and GOFLAGS in the tree.
 	GoVersion, goFlags string
+	goProgram          string // "" for the go command in PATH
+
+	hooked     *Side // builds with the hooks for turns; may be nil
+	whyNoHooks string
+}
+
+// clone returns a copy of the side, to which one can add flags and variables.
+func (s *Side) clone() *Side {
+	c := *s
+	c.Env, c.flags = slices.Clip(s.Env), slices.Clip(s.flags)
+	return &c
 }
 
 // SideOf returns the side for an argument: "" for the working tree, a folder, a test binary, or a revision, which it
@@ -69,7 +82,7 @@ func binarySide(title, path string) (*Side, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w: expected a test binary, as go test -c makes it", title, err)
 	}
-	b := &Binary{Pkg: strings.TrimSuffix(info.Path, ".test"), goVersion: info.GoVersion, File: path, Module: info.Main.Path}
+	b := &Binary{Pkg: strings.TrimSuffix(info.Path, ".test"), goVersion: info.GoVersion, File: path, Module: info.Main.Path, WhyNoHooks: title + " is a test binary"}
 	if b.dir, err = os.Getwd(); err != nil {
 		return nil, fmt.Errorf("%s: %w", title, err)
 	}
@@ -77,4 +90,20 @@ func binarySide(title, path string) (*Side, error) {
 		return nil, fmt.Errorf("%s: %w", title, err)
 	}
 	return &Side{Title: title, Binaries: map[string]*Binary{b.Pkg: b}}, nil
+}
+
+// OnBothSides calls f for both sides concurrently. The first error cancels the other side, and is returned.
+func OnBothSides(ctx context.Context, f func(ctx context.Context, side int) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	var both sync.WaitGroup
+	for side := range 2 {
+		both.Go(func() {
+			if err := f(ctx, side); err != nil {
+				cancel(err)
+			}
+		})
+	}
+	both.Wait()
+	return context.Cause(ctx)
 }

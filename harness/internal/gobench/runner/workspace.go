@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
@@ -20,6 +21,10 @@ type Workspace struct {
 	Start    time.Time
 	// Remarks are those of Remark, for the result.
 	Remarks []string
+	// WantsTurns builds binaries that can take turns.
+	WantsTurns bool
+	// LayoutRoomBytes is the disk space that is left for layouts, which are kept to be used again.
+	LayoutRoomBytes atomic.Int64
 
 	// Root is the folder of the module, and buildDir a temporary one for test binaries.
 	Root, buildDir string

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"golang.org/x/perf/benchunit"
+
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/turns"
 )
 
 // A Quantity is one unit of one benchmark.
@@ -22,8 +24,10 @@ type Quantity struct {
 
 // restated lists the units that express the same measurement as a unit.
 var restated = map[string][]string{
-	"ns/op":     {"MB/s", "ops/s", "avg-ns"},
-	"MB/s":      {"ns/op"},
+	"ns/op":     {"MB/s", "ops/s", "avg-ns", turns.Unit},
+	"MB/s":      {"ns/op", turns.Unit},
+	"ops/s":     {turns.Unit},
+	"cpu-ns/op": {turns.Unit},
 	"allocs/op": {"mallocs/op"},
 }
 

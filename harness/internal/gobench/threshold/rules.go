@@ -90,9 +90,10 @@ func (r *Rules) Lookup(q Quantity) (share float64, ok bool) {
 // A FailOn is the value of --fail-on: the rows that decide the exit status.
 type FailOn string
 
-// The values of --fail-on. With FailOnCounters, times and rates only warn.
+// The values of --fail-on. With FailOnCounters, times and rates only warn. With FailOnCPU the CPU time of turns fails too.
 const (
 	FailOnAll      FailOn = "all"
+	FailOnCPU      FailOn = "cpu"
 	FailOnCounters FailOn = "counters"
 )
 

@@ -1,0 +1,72 @@
+package bisect
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/phantomdb/phantomdb/harness/gate"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/bisect/search"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/experiment"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/turns"
+)
+
+// turnsPlan returns the plan of the turns of the ends.
+func (b *bisection) turnsPlan() gate.Plan {
+	return gate.Plan{Seed: b.ends.Plan.Seed, Layouts: b.spec.layouts}
+}
+
+// turnsRow returns the row of the turns of the ends of case i, nil if none is wanted. It is left out while it lacks samples.
+func (b *bisection) turnsRow(i int) *gate.Row {
+	if !b.ends.TakesTurns(i) || (b.spec.unit != "" && b.spec.unit != turns.Unit) {
+		return nil
+	}
+	r := b.ends.TurnsRow(b.turnsPlan(), i)
+	r.LeftOut = r.Verdict == gate.Inconclusive && r.Pairs < turns.UsualSamples
+	return r
+}
+
+// sampleEnds takes the samples that the turns of some cases lack.
+func (b *bisection) sampleEnds(ctx context.Context, cases []int) error {
+	for n := range turns.UsualSamples {
+		for _, i := range cases {
+			if r := b.turnsRow(i); r == nil || !r.LeftOut || r.Pairs != n {
+				continue
+			}
+			b.Progress.SetText(fmt.Sprintf("%s, turns of the ends, sample %d, after", b.ends.Cases[i].Name, n+1))
+			if err := b.ends.MeasureTurns(ctx, b.turnsPlan(), i, n, 1+n); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// firstConfirming is the number of the first confirming sample, beyond all others.
+const firstConfirming = 10_000
+
+// sample returns a sample of the turns of a comparison. Each has a layout of its own.
+func (l *bisectLab) sample(m *experiment.Experiment, base, head string, stage gate.Stage, n int) (ofBase, ofHead float64, err error) {
+	b, number := m.Cases[0], n
+	if stage == gate.Confirming {
+		number += firstConfirming
+	}
+	// Turns take their length from a pair.
+	if _, err := l.pair(m, base, head, gate.Screening, 0); err != nil {
+		return 0, 0, err
+	}
+	if t := m.Journal.Turns(b); !slices.Contains(t.Numbers, number) && t.Unfit == "" {
+		if err := l.prepareRun(m, base, head, stage, n); err != nil {
+			return 0, 0, err
+		}
+		if err := m.MeasureTurns(l.ctx, l.plan(), 0, number, 1+number); err != nil {
+			return 0, 0, err
+		}
+	}
+	t := m.Journal.Turns(b)
+	if i := slices.Index(t.Numbers, number); i >= 0 {
+		return t.Samples[i].CPU[0], t.Samples[i].CPU[1], nil
+	}
+	return 0, 0, &search.UnusableError{Commit: head, Why: "takes no turns with " + benchio.ShortCommit(base) + ": " + t.Unfit}
+}

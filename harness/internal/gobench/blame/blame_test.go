@@ -1,0 +1,36 @@
+package blame
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/google/pprof/profile"
+	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness/gate"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchtest"
+)
+
+func TestOnlyChangedCodeThatRunsIsNamed(t *testing.T) {
+	sources := [2]string{
+		"package p\nfunc helper() { work() }\nfunc (t *T[K]) Put() {\nhelper()\nlog()\n}\nfunc unused() {}\n",
+		"\ufeffpackage p\r\nfunc (t *T[K]) Put() {\r\nhelper()\r\ncheck(helper)\r\nlog()\r\n}\r\nfunc helper() {\r\nwork() // moved\r\n}\r\nfunc unused() { more() }\r\n",
+	}
+	stacks := [2][][]int64{{{2, 4}, {5}}, {{8, 3}, {8, 3}, {8, 4}, {5}}}
+	var versions [2]*Version
+	var profiles [2]gate.Profile
+	for side, source := range sources {
+		versions[side] = &Version{Dir: t.TempDir(), Module: "example.com/m", Checksums: map[string]string{"store/a.go": source}}
+		benchtest.Write(t, filepath.Join(versions[side].Dir, "store", "a.go"), source)
+		p := new(profile.Profile)
+		for _, stack := range stacks[side] {
+			at := &profile.Location{Line: []profile.Line{{Function: &profile.Function{Filename: "runtime/a.go"}, Line: 3}}}
+			for _, line := range stack {
+				at.Line = append(at.Line, profile.Line{Function: &profile.Function{Filename: "example.com/m/store/a.go"}, Line: line})
+			}
+			p.Sample = append(p.Sample, &profile.Sample{Location: []*profile.Location{at}, Value: []int64{1}})
+		}
+		profiles[side].Runs = []*profile.Profile{p}
+	}
+	require.Equal(t, []gate.Culprit{{Function: "store.(*T).Put", File: "store/a.go", Line: 4, Changed: true}}, ByProfiles(versions, profiles))
+}

@@ -1,0 +1,206 @@
+package experiment
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/phantomdb/phantomdb/harness/gate"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/turns"
+	"github.com/phantomdb/phantomdb/harness/results"
+)
+
+// NoTurnsUsage is the help text of the flag for Options.NoTurns.
+const NoTurnsUsage = "measure only pairs, for benchmarks of which two processes must not run at once"
+
+// A turnsRecord is a line of the journal: the method of a benchmark's turns, a sample, or why turns cannot serve it.
+type turnsRecord struct {
+	Method *turns.Method `json:"method,omitempty"`
+	Sample *turns.Sample `json:"sample,omitempty"`
+	Unfit  string        `json:"unfit,omitempty"`
+}
+
+// Turns are those of a benchmark so far.
+type Turns struct {
+	Samples []turns.Sample
+	Numbers []int         // of the samples
+	Took    time.Duration // by all samples
+	Unfit   string        // why turns cannot serve the benchmark
+	method  *turns.Method
+}
+
+// Turns returns those of a benchmark.
+func (j *Journal) Turns(b Case) (t Turns) {
+	for _, line := range j.Lines {
+		if r := line.Turns; r != nil && line.Package == b.Pkg && line.Benchmark == b.Name {
+			t.method, t.Unfit = cmp.Or(r.Method, t.method), r.Unfit
+			if r.Sample != nil {
+				t.Samples, t.Numbers = append(t.Samples, *r.Sample), append(t.Numbers, line.Pair)
+				t.Took += time.Duration(line.Seconds * float64(time.Second))
+			}
+		}
+	}
+	return t
+}
+
+// hasClients reports whether a run is one of harness.Run or harness.Events. Its timers and batches depend on real time.
+func hasClients(s *results.Sample) bool {
+	_, ok := s.Get("errors/op")
+	return ok && s.Mode != ""
+}
+
+// needsTurns reports whether case i has a first pair, and a CPU cost that no count decides.
+func (m *Experiment) needsTurns(i int) bool {
+	s := m.screenOf(i)
+	if len(s.Screen) == 0 || s.Verdict != "" {
+		return false
+	}
+	if s.IsTwin() {
+		return s.Screen[0].Head[gate.Instructions] == 0
+	}
+	return s.NeedsLayouts()
+}
+
+// whyNoTurns returns why turns cannot serve a case that needs them, as far as is known.
+func (m *Experiment) whyNoTurns(i int) string {
+	if !m.Series[i].IsTwin() && hasClients(m.Journal.firstRun(m.Cases[i], 1)) {
+		return "its clients run in real time"
+	}
+	return m.Journal.Turns(m.Cases[i]).Unfit
+}
+
+// TakesTurns reports whether turns judge the CPU cost of case i.
+func (m *Experiment) TakesTurns(i int) bool {
+	return !m.NoTurns && m.needsTurns(i) && m.whyNoTurns(i) == ""
+}
+
+// whyNoHooks returns why the binaries of a package must use the fallback, "" if they need not.
+func (m *Experiment) whyNoHooks(pkg string) string {
+	return cmp.Or(m.Sides[0].Binaries[pkg].WhyNoHooks, m.Sides[1].Binaries[pkg].WhyNoHooks)
+}
+
+// MeasureTurns appends the sample with a number of case i to the journal, or else why turns cannot serve the case. It needs a first pair.
+func (m *Experiment) MeasureTurns(ctx context.Context, plan gate.Plan, i, number, layout int) error {
+	b := m.Cases[i]
+	if m.WhyFixedLayout(plan, b.Pkg) != "" {
+		layout = 0
+	}
+	files, err := m.linkLayout(ctx, plan, b.Pkg, layout)
+	if err != nil {
+		return err
+	}
+	// A benchmark that waits for a lock of the other process would never end.
+	timeout := 10*time.Second + 10*m.PairTime([]int{i})
+	run := func(ctx context.Context, side int, in runner.Invocation) (string, error) {
+		in.File, in.Timeout = files[side], timeout
+		return m.runBenchmark(ctx, m.Sides[side], b, plan.RunSeed(gate.Screening, number), in)
+	}
+	record, method := &turnsRecord{}, m.Journal.Turns(b).method
+	if method == nil {
+		method = m.uncalibratedMethod(i)
+		record.Method, err = method, method.Calibrate(ctx, run)
+	}
+	start := time.Now()
+	if err == nil {
+		record.Sample = &turns.Sample{Layout: layout}
+		for range MaxAttempts {
+			record.Sample.CPU, err = method.Measure(ctx, run, len(m.Journal.Turns(b).Samples))
+			if err == nil || time.Since(start) > timeout {
+				break
+			}
+		}
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if err != nil {
+		record = &turnsRecord{Unfit: err.Error()}
+	}
+	m.MeasuredTurns++
+	return m.Journal.Append(&JournalLine{Package: b.Pkg, Benchmark: b.Name, Pair: number, Seconds: time.Since(start).Seconds(), Turns: record})
+}
+
+// uncalibratedMethod allows the iterations of the first pair, or those of the shortest run. A busy machine or a short budget thus gets short
+// samples, and enough of them.
+func (m *Experiment) uncalibratedMethod(i int) *turns.Method {
+	b := m.Cases[i]
+	base, head := m.Journal.firstRun(b, 0), m.Journal.firstRun(b, 1)
+	larger := func(unit string) float64 {
+		ofBase, _ := base.Get(unit)
+		ofHead, _ := head.Get(unit)
+		return max(ofBase, ofHead)
+	}
+	method := &turns.Method{Benchmark: b.Name, MaxIterations: 1, BytesEach: int(larger("B/op")), WholeProcess: m.whyNoHooks(b.Pkg) != ""}
+	if b.isTwin() {
+		method.BytesEach *= head.Iterations // its one iteration runs all operations
+		return method
+	}
+	method.MaxIterations = max(min(base.Iterations, head.Iterations), 1)
+	if nanos := larger("ns/op"); nanos > 0 {
+		method.MaxIterations = max(method.MaxIterations, int(float64(minRunLength)/max(nanos, 1)))
+	}
+	return method
+}
+
+// TurnsRow judges the turns of case i. It returns nil if the case takes none, unless nothing else would judge its CPU cost.
+func (m *Experiment) TurnsRow(plan gate.Plan, i int) *gate.Row {
+	b, takes := m.Cases[i], m.TakesTurns(i)
+	if !takes && !(m.Series[i].IsTwin() && m.needsTurns(i)) {
+		return nil
+	}
+	threshold, isSet := m.floorsOf(b)[turns.Unit]
+	switch {
+	case isSet:
+	case m.WhyFixedLayout(plan, b.Pkg) != "":
+		threshold = results.SpeedFloor
+	default:
+		threshold = turns.Threshold
+	}
+	r := turns.Judge(m.Journal.Turns(b).Samples, threshold, len(m.Cases))
+	r.Package, r.Benchmark = b.Pkg, b.Name
+	if !takes {
+		r.Note = "it has neither instruction counts nor turns"
+	}
+	return r
+}
+
+// RemarkFallbacks says which benchmarks have taken no turns, why, and what has measured them instead.
+func (m *Experiment) RemarkFallbacks() {
+	var reasons []string
+	names := map[string][]string{}
+	for i, b := range m.Cases {
+		if m.NoTurns || !m.needsTurns(i) {
+			continue
+		}
+		if why := m.whyNoTurns(i); why != "" {
+			if !slices.Contains(reasons, why) {
+				reasons = append(reasons, why)
+			}
+			names[why] = append(names[why], b.Name)
+		} else if why := m.whyNoHooks(b.Pkg); why != "" {
+			m.Remark("no turns, because %s: %s is the CPU time of two whole processes that run at once, which is less precise", why, turns.Unit)
+		}
+	}
+	for _, why := range reasons {
+		m.Remark("only pairs measure %s: a benchmark takes no turns if %s", benchio.ListSome(names[why]), why)
+	}
+}
+
+// withTurns adds a side's samples of a benchmark to the text of one of its runs.
+func (j *Journal) withTurns(text string, b Case, side int) string {
+	t := j.Turns(b)
+	if len(t.Samples) == 0 || t.Unfit != "" {
+		return text
+	}
+	return editResult(text, b.Name, func(line string) string {
+		name := "Benchmark" + j.firstRun(b, side).Printed()
+		for _, s := range turns.Leveled(t.Samples) {
+			line += fmt.Sprintf("\n%s\t%d\t%.4f %s", name, t.method.Iterations, s.CPU[side], turns.Unit)
+		}
+		return line
+	})
+}

@@ -1,0 +1,85 @@
+package gate
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/phantomdb/phantomdb/harness/gate"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/turns"
+)
+
+// takeTurns samples the benchmarks whose CPU cost is undecided, until only reserve is left of the budget.
+//
+// A round takes one sample of each, so that they share the links of a layout. If the time does not suffice to decide all, it takes
+// them in batches: some verdicts are better than a few samples of each.
+func (m *gateRun) takeTurns(ctx context.Context, plan gate.Plan, reserve time.Duration) error {
+	open := m.suspectsFirst()
+	for waiting := open; len(waiting) > 0; {
+		var batch []int
+		for needed := time.Duration(0); len(waiting) > 0 && (len(batch) == 0 || m.hasTime(reserve+needed)); waiting = waiting[1:] {
+			if err := m.sampleTurns(ctx, plan, waiting[:1], 1, reserve); err != nil {
+				return err
+			}
+			t := m.Journal.Turns(m.Cases[waiting[0]])
+			needed += t.Took / time.Duration(max(len(t.Samples), 1)) * turns.UsualSamples
+			batch = append(batch, waiting[0])
+		}
+		if err := m.sampleTurns(ctx, plan, batch, 2*turns.UsualSamples, reserve); err != nil {
+			return err
+		}
+	}
+	if m.spec.budget == 0 {
+		return m.sampleTurns(ctx, plan, open, freeLayouts, reserve)
+	}
+	return m.sampleTurns(ctx, plan, open, gate.MaxPairs, reserve)
+}
+
+// suspectsFirst returns the cases that take turns, by how much slower their pairs were.
+func (m *gateRun) suspectsFirst() (cases []int) {
+	slower := map[int]float64{}
+	for i := range m.Cases {
+		if !m.TakesTurns(i) {
+			continue
+		}
+		cases = append(cases, i)
+		for _, r := range gate.Judge([]gate.Series{m.SeriesAt(i)}) {
+			slower[i] = max(slower[i], r.Worse())
+		}
+	}
+	slices.SortStableFunc(cases, func(i, j int) int { return cmp.Compare(slower[j], slower[i]) })
+	return cases
+}
+
+// freeLayouts are as many as the two stages of pairs have by default. The links of further ones count toward the budget.
+const freeLayouts = 48
+
+// sampleTurns gives each of some cases up to a number of samples, while it is undecided and there is time.
+func (m *gateRun) sampleTurns(ctx context.Context, plan gate.Plan, cases []int, samples int, reserve time.Duration) error {
+	for n := range samples {
+		for _, i := range cases {
+			b := m.Cases[i]
+			if len(m.Journal.Turns(b).Samples) != n || !m.hasTime(reserve) || !m.TakesTurns(i) || !needsSample(m.TurnsRow(plan, i)) {
+				continue
+			}
+			m.Progress.SetText(fmt.Sprintf("turns, sample %d: %s %s, after", n+1, benchio.ShortPackage(b.Pkg), b.Name))
+			linkTime := m.LinkTime
+			if err := m.MeasureTurns(ctx, plan, i, n, 1+n%cmp.Or(2*plan.Layouts, gate.MaxPairs)); err != nil {
+				return err
+			}
+			if n >= freeLayouts {
+				m.LinkTime = linkTime
+			}
+		}
+	}
+	return nil
+}
+
+// needsSample reports whether a row of turns is undecided. A gain of about the threshold would stay so for ever.
+func needsSample(r *gate.Row) bool {
+	isNoWorse := (r.High <= 0 && r.Pairs >= 2*turns.UsualSamples) || (r.High <= r.Floor && r.Pairs >= freeLayouts)
+	return r.Verdict == gate.Inconclusive && !isNoWorse
+}

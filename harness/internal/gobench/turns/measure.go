@@ -1,0 +1,144 @@
+package turns
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
+)
+
+// Unit is the unit of the samples.
+const Unit = "turn-cpu-ns/op"
+
+const (
+	// sampleTime is the CPU time of a side in a sample. Turns then deviate by less than 1 %, and so by less than layouts. After a long
+	// set-up samples are few, and take up to maxSampleTime.
+	sampleTime, maxSampleTime = 40 * time.Millisecond, 200 * time.Millisecond
+	// maxHeapBytes bounds what a sample allocates, since the collector is off.
+	maxHeapBytes = 32 << 20
+	// minBurst is the least CPU time between two waits of a benchmark. With less, its CPU time is mostly that of waking up.
+	minBurst = 250 * time.Microsecond
+)
+
+// A Run runs the benchmark of a side in a new process, and returns its output. Side 0 is the base. Both sides run concurrently.
+type Run func(ctx context.Context, side int, in runner.Invocation) (string, error)
+
+// A Method says how the samples of a benchmark are taken.
+type Method struct {
+	Benchmark string `json:"benchmark"`
+	// Iterations are those of the first samples, and MaxIterations bound those of later ones.
+	Iterations    int `json:"iterations"`
+	MaxIterations int `json:"max_iterations"`
+	// BytesEach is what an iteration allocates.
+	BytesEach int `json:"bytes_each"`
+	// Begin is the number of the start or reset of the timer that ends the set-up of each side.
+	Begin [2]int `json:"begin"`
+	// StopsTimer says that the operations stop and start the timer.
+	StopsTimer bool `json:"stops_timer,omitempty"`
+	// WholeProcess selects the fallback for binaries without hooks.
+	WholeProcess bool `json:"whole_process,omitempty"`
+}
+
+// A report is what the hooks print after a run.
+type report struct {
+	begin, events, operations, turns int
+	// These are CPU times: while the timer ran, from begin to the end, before begin, and of child processes.
+	timed, span, setUp, children time.Duration
+	waits                        int
+	setsTime                     bool
+}
+
+// Calibrate runs both sides shortly, to find the ends of their set-ups and to set Iterations. Its error says why
+// turns cannot serve the benchmark.
+func (m *Method) Calibrate(ctx context.Context, run Run) error {
+	m.Iterations = m.MaxIterations
+	if m.WholeProcess {
+		return m.calibrateWhole(ctx, run)
+	}
+	// Package testing runs one iteration in another way than several.
+	least := min(2, m.MaxIterations)
+	trial := max(least, m.MaxIterations/10)
+	reports, err := m.runHooked(ctx, run, trial, 0)
+	base, head := reports[0], reports[1]
+	switch {
+	case err != nil:
+		return err
+	case base.setsTime || head.setsTime:
+		return errors.New("it reports its own ns/op")
+	case base.children+head.children > (base.span+head.span)/100:
+		return errors.New("it starts other processes")
+	case base.waits > 1 && base.span < time.Duration(base.waits)*minBurst:
+		return errors.New("it mostly waits")
+	}
+	length := min(max(sampleTime, base.setUp/4), maxSampleTime)
+	if m.BytesEach > 0 {
+		m.MaxIterations = max(least, min(m.MaxIterations, maxHeapBytes/m.BytesEach))
+	}
+	m.Iterations = max(least, min(m.MaxIterations, int(float64(trial)*float64(length)/float64(max(base.span, head.span, 1)))))
+	m.Begin = [2]int{base.begin, head.begin}
+	m.StopsTimer = base.events > base.begin || head.events > head.begin
+	return nil
+}
+
+// Measure returns the CPU nanoseconds per operation of both sides. A benchmark that many earlier samples have not decided is noisy, and
+// gets longer ones.
+func (m *Method) Measure(ctx context.Context, run Run, earlier int) (cpu [2]float64, err error) {
+	if m.WholeProcess {
+		cpu, _, err = m.measureWhole(ctx, run)
+		return cpu, err
+	}
+	reports, err := m.runHooked(ctx, run, min(m.Iterations*min(1+earlier/minSamples, 3), m.MaxIterations), earlier%2)
+	for side, r := range reports {
+		cpu[side] = float64(max(r.timed, 1)) / float64(max(r.operations, 1))
+	}
+	return cpu, err
+}
+
+// runHooked runs both sides, which take turns if Begin is set. The side first has the first turn.
+func (m *Method) runHooked(ctx context.Context, run Run, iterations, first int) (reports [2]report, err error) {
+	dir, err := os.MkdirTemp("", "phantom-turns-") // for the pipes of the token
+	if err != nil {
+		return reports, err
+	}
+	err = runner.OnBothSides(ctx, func(ctx context.Context, side int) error {
+		in, heapBytes := invocation(iterations), min(iterations*m.BytesEach, maxHeapBytes)
+		in.Env = append(in.Env, fmt.Sprintf("PHANTOM_TURNS=%q %q %d %d %d", "Benchmark"+m.Benchmark, dir, side^first, m.Begin[side], heapBytes))
+		text, err := run(ctx, side, in)
+		if err = cmp.Or(err, failureIn(text)); err != nil {
+			return err
+		}
+		const prefix = "\nturns: "
+		r, last := &reports[side], strings.TrimPrefix(text[max(strings.LastIndex(text, prefix), 0):], prefix)
+		if _, err := fmt.Sscan(last, &r.begin, &r.events, &r.operations, &r.turns, &r.timed, &r.span, &r.setUp, &r.children, &r.waits, &r.setsTime); err != nil {
+			return errors.New("it does not run with GOMAXPROCS=1")
+		}
+		if m.Begin[side] > 0 && r.turns == 0 {
+			return errors.New("its calls of the timer differ from run to run")
+		}
+		return nil
+	})
+	return reports, errors.Join(err, os.RemoveAll(dir))
+}
+
+func invocation(iterations int) runner.Invocation {
+	return runner.Invocation{Flags: []string{fmt.Sprintf("-test.benchtime=%dx", iterations)}, Env: []string{"GOMAXPROCS=1"}}
+}
+
+// failureIn returns an error for the output of a failed process, with the line that most likely has the cause.
+func failureIn(text string) error {
+	if !strings.Contains(text, "\nFAIL\t") && !strings.Contains(text, "--- FAIL") {
+		return nil
+	}
+	lines := strings.FieldsFunc(text, func(r rune) bool { return r == '\n' })
+	cause := strings.Join(lines[max(len(lines)-2, 0):], " ")
+	if i := slices.IndexFunc(lines, func(line string) bool { return strings.Contains(line, "panic: ") || strings.Contains(line, ".go:") }); i >= 0 {
+		cause = lines[i]
+	}
+	return fmt.Errorf("it fails beside a second process, or with GOMAXPROCS=1: %s", strings.Join(strings.Fields(cause), " "))
+}
