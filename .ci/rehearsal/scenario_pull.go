@@ -13,7 +13,7 @@ func playPullRequest(ctx context.Context, r *repository) error {
 		comment     []string
 	}{
 		{regression, []string{"gate"}, []string{`Performance gate: \d regressed`, `allocations of \S*planted\.encodeRow`, `(?s)### benchstat.*Encode\S* .*\+200\.00%`}},
-		{fix, nil, []string{`Performance gate: no counter regressed`, `(?s)### benchstat.*Encode\S* .*~`}},
+		{fix, nil, []string{`Performance gate: no counter or CPU cost regressed`, `(?s)### benchstat.*Encode\S* .*~`}},
 	} {
 		e, err := r.pushToPullRequest(ctx, push.allocations)
 		if err != nil {

@@ -20,14 +20,18 @@ inputs:
   threshold:
     description: >-
       Smallest change that counts, one rule a line or with commas between them: 10%, allocs/op=0%, Put/*=20%, Get B/op=5%.
-      By default 5 % for times and rates, 15 % for p99 and 1 % for counters.
+      By default 2 % for CPU time, 5 % for other times and rates, 15 % for p99 and 1 % for counters.
   accept:
     description: Intended regressions, one a line, as after Benchmark-Accept in a commit message. A benchmark, optionally a unit, and a reason.
   fail-on:
     description: >-
-      What fails the job: "counters" for allocations, bytes and other counts, and for benchmarks that were left out, while
-      times only warn; "all" for times too, and for benchmarks that were removed or have no verdict; "never".
-    default: counters
+      What fails the job: "counters" for allocations, bytes and other counts, and for benchmarks that were left out; "cpu" also for
+      CPU time that has regressed or has no verdict, while elapsed times only warn; "all" for these too, and for benchmarks that
+      were removed; "never". With database, "cpu" is the same as "counters".
+    default: cpu
+  turns:
+    description: '"false" measures only pairs, for benchmarks of which two processes must not run at once.'
+    default: 'true'
   database:
     description: >-
       Address of a PostgreSQL or PhantomDB with the schema of the base, and data. With it the action judges SQL instead of Go benchmarks
@@ -52,7 +56,7 @@ outputs:
   status:
     description: >-
       0 if nothing regressed, 1 if something did, 2 if nothing could be measured, 3 if something may have regressed, was removed
-      or was left out. Times count unless fail-on is "counters".
+      or left out, or has no verdict on its CPU cost. Rows that only warn do not count.
     value: ${{ steps.gate.outputs.status }}
   summary:
     description: File with the summary, in Markdown.
@@ -75,6 +79,7 @@ runs:
         BENCHGATE_THRESHOLD: ${{ inputs.threshold }}
         BENCHGATE_ACCEPT: ${{ inputs.accept }}
         BENCHGATE_FAIL_ON: ${{ inputs.fail-on }}
+        BENCHGATE_TURNS: ${{ inputs.turns }}
         BENCHGATE_DATABASE: ${{ inputs.database }}
         BENCHGATE_MIGRATIONS: ${{ inputs.migrations }}
         BENCHGATE_WORKLOAD: ${{ inputs.workload }}

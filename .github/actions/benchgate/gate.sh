@@ -11,8 +11,8 @@ refuse() {
 }
 
 case $BENCHGATE_FAIL_ON in
-counters | all | never) ;;
-*) refuse "fail-on: $BENCHGATE_FAIL_ON: expected counters, all or never" ;;
+cpu | counters | all | never) ;;
+*) refuse "fail-on: $BENCHGATE_FAIL_ON: expected cpu, counters, all or never" ;;
 esac
 if [ "${GITHUB_EVENT_NAME:-}" = pull_request_target ]; then
 	refuse 'on: pull_request_target would run untrusted code with a token that may write: expected on: pull_request'
@@ -45,13 +45,21 @@ if [ -n "$BENCHGATE_DATABASE" ]; then
 fi
 CGO_ENABLED=0 build ./harness/cmd/benchgate ./harness/internal/gobench/githubaction golang.org/x/perf/cmd/benchstat
 
+# Valgrind names the line. The gate works without it, and says so. Only GitHub's own runners are thrown away after a job.
+if ! command -v valgrind >/dev/null && [ "${RUNNER_ENVIRONMENT:-}" = github-hosted ] && command -v apt-get >/dev/null; then
+	apt=(apt-get -qq)
+	[ "$(id -u)" = 0 ] || apt=(sudo -n "${apt[@]}")
+	{ "${apt[@]}" update && "${apt[@]}" install -y --no-install-recommends valgrind; } >/dev/null || echo '::warning title=benchgate::valgrind could not be installed'
+fi
+
 args=("$base" --budget="$BENCHGATE_BUDGET" --out="$out")
 if [ -n "$BENCHGATE_BENCH" ]; then args+=(--bench="$BENCHGATE_BENCH"); fi
 if [ -n "$BENCHGATE_PACKAGES" ]; then args+=(--packages="$BENCHGATE_PACKAGES"); fi
 if [ -n "$BENCHGATE_BENCHTIME" ]; then args+=(--benchtime="$BENCHGATE_BENCHTIME"); fi
 if [ -n "$BENCHGATE_LAYOUTS" ]; then args+=(--layouts="$BENCHGATE_LAYOUTS"); fi
 if [ -n "$BENCHGATE_PREPARE" ]; then args+=(--prepare="$BENCHGATE_PREPARE"); fi
-if [ "$BENCHGATE_FAIL_ON" = counters ]; then args+=(--fail-on=counters); fi
+if [[ $BENCHGATE_FAIL_ON == counters || $BENCHGATE_FAIL_ON == cpu ]]; then args+=(--fail-on="$BENCHGATE_FAIL_ON"); fi
+if [ "$BENCHGATE_TURNS" = false ]; then args+=(--no-turns); fi
 # add_lines FLAG TEXT repeats the flag for each line that is not blank.
 add_lines() {
 	while IFS=$' \t\r' read -r line; do
@@ -63,7 +71,7 @@ add_lines --accept "$BENCHGATE_ACCEPT"
 "$work/benchgate" gate "${args[@]}" 2>&1 | tee "$out/log.txt" || true
 if [ -f "$out/gate.json" ]; then
 	# A line of package harness has twenty units, most of which repeat each other.
-	units='.unit:(sec/op OR B/op OR allocs/op OR B/s OR ops/s OR p99-sec OR msgs/op OR fsyncs/op)'
+	units='.unit:(turn-cpu-sec/op OR instructions/op OR exact-msgs/op OR exact-fsyncs/op OR sec/op OR B/op OR allocs/op OR B/s OR ops/s OR p99-sec OR msgs/op OR fsyncs/op)'
 	"$work/benchstat" -filter "$units" "base=$out/base.txt" "head=$out/head.txt" >"$out/benchstat.txt" 2>>"$out/log.txt" || true
 fi
 report

@@ -38,7 +38,7 @@ else
 fi
 
 if [ -n "$BENCHGATE_THRESHOLD" ]; then args+=(--threshold="$BENCHGATE_THRESHOLD"); fi
-if [ "$BENCHGATE_FAIL_ON" = counters ]; then args+=(--fail-on=counters); fi
+if [[ $BENCHGATE_FAIL_ON == counters || $BENCHGATE_FAIL_ON == cpu ]]; then args+=(--fail-on=counters); fi
 if [ "$BENCHGATE_SINGLE_TRANSACTION" = true ]; then args+=(--single-transaction); fi
 while read -r place _; do
 	if [ -n "$place" ]; then args+=(--accept="${place%$'\r'}"); fi

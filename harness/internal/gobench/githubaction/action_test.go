@@ -236,7 +236,7 @@ func TestActionRefuses(t *testing.T) {
 		event  []string
 		want   string
 	}{
-		{map[string]string{"fail-on": "times"}, pull, "fail-on: times: expected counters, all or never"},
+		{map[string]string{"fail-on": "times"}, pull, "fail-on: times: expected cpu, counters, all or never"},
 		{nil, []string{"GITHUB_EVENT_NAME=pull_request_target", "GITHUB_BASE_REF=main"}, "expected on: pull_request"},
 		{nil, pull, "the history lacks origin/main, the base: expected fetch-depth: 0"},
 		{map[string]string{"base": "$(touch run)"}, pull, "the history lacks $(touch run), the base"},

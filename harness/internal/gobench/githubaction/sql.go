@@ -26,7 +26,7 @@ type sqlJudgement struct {
 // judgeSQL records each regression, and what has no verdict. The latter fails the job only with failOn "all".
 func (v *verdict) judgeSQL(r *sqlRecord) {
 	for _, j := range slices.Concat(r.Statements, r.Migration.Locks) {
-		text := j.Place + ": " + strings.Join(j.Reasons, "; ")
+		text := annotation{text: j.Place + ": " + strings.Join(j.Reasons, "; ")}
 		switch isOpen := j.Suspect || j.Verdict == gate.Invalid; {
 		case j.Verdict != gate.Regress && !isOpen:
 		case j.Warning || v.failOn == "never" || isOpen && v.failOn != "all" || r.Status == cli.StatusOK:

@@ -16,38 +16,57 @@ type verdict struct {
 	failOn, prefix string
 
 	status           int
-	file             string // the changed file, if there is only one
-	errors, warnings []string
+	errors, warnings []annotation
 	timesWarned      bool
 }
 
+// An annotation is a text with its place in the repository, as far as that is known.
+type annotation struct {
+	text, file string
+	line       int
+}
+
 // judge records each regressed, unconfirmed, invalid or missing row that is not accepted, and what was left out. The gate has
-// marked the times that only warn. With failOn "counters" the other rows fail the job if they have regressed or were left out,
-// and with "all" in any case.
+// marked the times that only warn. The other rows fail the job if they have regressed, were left out or leave a CPU cost open,
+// and with failOn "all" in any case.
 func (v *verdict) judge(r *gate.Record) {
-	if len(r.Changed) == 1 {
-		v.file = v.prefix + r.Changed[0]
-	}
-	add := func(text string, fails bool) {
+	add := func(a annotation, fails bool) {
+		if a.file == "" && len(r.Changed) == 1 {
+			a.file = r.Changed[0]
+		}
 		if !fails || v.failOn == "never" {
-			v.warnings = append(v.warnings, text)
+			v.warnings = append(v.warnings, a)
 			return
 		}
-		v.errors, v.status = append(v.errors, text), r.Status
+		v.errors, v.status = append(v.errors, a), r.Status
 	}
 	// One annotation counts the rows that were left out. It comes first, since GitHub shows few.
 	if slices.ContainsFunc(r.Rows, func(row *gate.Row) bool { return row.LeftOut && row.Accepted == "" }) {
-		add(strings.Join(r.Coverage.Gaps(), "; "), slices.ContainsFunc(r.Rows, func(row *gate.Row) bool { return row.LeftOut && row.Accepted == "" && !row.Warning }))
+		fails := slices.ContainsFunc(r.Rows, func(row *gate.Row) bool { return row.LeftOut && row.Accepted == "" && !row.Warning })
+		add(annotation{text: strings.Join(r.Coverage.Gaps(), "; ")}, fails)
 	}
-	for _, row := range r.Rows {
-		if row.Accepted == "" && (row.Verdict == gate.Regress || row.Verdict == gate.Gone || row.Verdict == gate.Invalid || row.Unconfirmed) {
-			add(describeRow(row), !row.Warning && (v.failOn == "all" || row.Verdict == gate.Regress))
-			v.timesWarned = v.timesWarned || row.Warning && row.Verdict == gate.Regress
+	for _, row := range gate.WorstFirst(r.Rows) {
+		isMissing := row.Verdict == gate.Gone || row.Verdict == gate.Invalid
+		if row.Accepted == "" && (row.Verdict == gate.Regress || isMissing || row.Unconfirmed || row.Undecided) {
+			isCPUCost := row.Undecided || row.Class == gate.CPU || row.Unit == gate.Instructions
+			add(annotate(row, r.Causes), !row.Warning && (v.failOn == "all" || row.Verdict == gate.Regress || isCPUCost))
+			v.timesWarned = v.timesWarned || (row.Warning && row.Verdict == gate.Regress)
 		}
 	}
 	if r.Status != cli.StatusOK && len(v.errors)+len(v.warnings) == 0 {
-		add(r.Sentence, v.failOn == "all") // no row is to blame: nothing could be compared
+		add(annotation{text: r.Sentence}, v.failOn == "all") // no row is to blame: nothing could be compared
 	}
+}
+
+// annotate describes a row at the line of its likeliest culprit.
+func annotate(row *gate.Row, causes []gate.Cause) annotation {
+	for _, c := range causes {
+		if c.Package == row.Package && c.Benchmark == row.Benchmark && len(c.Culprits) > 0 {
+			first := c.Culprits[0]
+			return annotation{describeRow(row) + "\n" + first.String(), first.File, first.Line}
+		}
+	}
+	return annotation{text: describeRow(row)}
 }
 
 // describeRow describes a row that is worse or inconclusive.
@@ -57,6 +76,8 @@ func describeRow(row *gate.Row) string {
 		name += " (" + row.Package + ")"
 	}
 	switch {
+	case row.Undecided:
+		return "the CPU cost of " + name + " has no verdict: raise the budget or the threshold"
 	case row.Pairs == 0 && row.Note != "":
 		return fmt.Sprintf("%s is %s: %s", name, row.Verdict, row.Note)
 	case row.Pairs == 0:
@@ -83,7 +104,7 @@ func (v *verdict) warningNote() string {
 // setUnmeasured sets the verdict for a gate that ended early, from its log.
 func (v *verdict) setUnmeasured(log string) {
 	v.status = cli.StatusBadInput
-	v.errors = []string{textfmt.LastLines(log, 10)}
+	v.errors = []annotation{{text: textfmt.LastLines(log, 10)}}
 }
 
 // unmeasuredSummary returns the summary of a gate that ended early.
@@ -102,18 +123,21 @@ const maxAnnotations = 10
 func (v *verdict) annotations() (list []string) {
 	for _, kind := range []struct {
 		name  string
-		texts []string
+		texts []annotation
 	}{{"error", v.errors}, {"warning", v.warnings}} {
 		texts := kind.texts
 		if more := len(texts) - maxAnnotations; more > 0 {
-			texts = append(texts[:maxAnnotations-1:maxAnnotations-1], fmt.Sprintf("%d more: the summary of the job has all", more+1))
+			texts = append(texts[:maxAnnotations-1:maxAnnotations-1], annotation{text: fmt.Sprintf("%d more: the summary of the job has all", more+1)})
 		}
-		properties := " title=benchgate"
-		if v.file != "" {
-			properties += ",file=" + property.Replace(v.file)
-		}
-		for _, text := range texts {
-			list = append(list, "::"+kind.name+properties+"::"+message.Replace(text))
+		for _, a := range texts {
+			properties := " title=benchgate"
+			if a.file != "" {
+				properties += ",file=" + property.Replace(v.prefix+a.file)
+			}
+			if a.line > 0 {
+				properties += fmt.Sprint(",line=", a.line)
+			}
+			list = append(list, "::"+kind.name+properties+"::"+message.Replace(a.text))
 		}
 	}
 	return list

@@ -24,6 +24,8 @@ func TestVerdictsThatFailAJob(t *testing.T) {
 	gone := &gate.Row{Benchmark: "B", Verdict: gate.Gone}
 	accepted := &gate.Row{Benchmark: "A", Unit: "allocs/op", Class: gate.Counter, Verdict: gate.Regress, Accepted: "a checksum is worth it", Pairs: 6}
 	fine := &gate.Row{Benchmark: "C", Unit: "ns/op", Class: gate.Time, Verdict: gate.Equivalent, Pairs: 6}
+	costlier := &gate.Row{Benchmark: "A", Unit: "turn-cpu-ns/op", Class: gate.CPU, Verdict: gate.Regress, Pairs: 10, Base: 100, Head: 103, Effect: 0.03}
+	undecided := &gate.Row{Benchmark: "A", Unit: "turn-cpu-ns/op", Class: gate.CPU, Verdict: gate.Inconclusive, Undecided: true}
 	for _, c := range []struct {
 		failOn           string
 		gate             int
@@ -31,6 +33,8 @@ func TestVerdictsThatFailAJob(t *testing.T) {
 		status           int
 		errors, warnings int
 	}{
+		{"cpu", cli.StatusMiss, []*gate.Row{costlier, warned}, cli.StatusMiss, 1, 1},
+		{"cpu", cli.StatusMissing, []*gate.Row{undecided, gone}, cli.StatusMissing, 1, 1},
 		{"counters", cli.StatusMiss, []*gate.Row{counter, warned, perhaps, gone, fine}, cli.StatusMiss, 1, 3},
 		{"counters", cli.StatusOK, []*gate.Row{warned, fine}, cli.StatusOK, 0, 1},
 		{"counters", cli.StatusMissing, []*gate.Row{perhaps, gone}, cli.StatusOK, 0, 2},
@@ -67,7 +71,21 @@ func TestAnnotations(t *testing.T) {
 	lines := v.annotations()
 	require.Len(t, lines, maxAnnotations)
 	require.Equal(t, "::error title=benchgate,file=sub/a%2Cb.go::X0%0A::notice::50%25 is gone", lines[0])
-	require.Equal(t, "::error title=benchgate,file=sub/a%2Cb.go::3 more: the summary of the job has all", lines[9])
+	require.Equal(t, "::error title=benchgate::3 more: the summary of the job has all", lines[9])
+}
+
+func TestRegressionIsAnnotatedAtItsLine(t *testing.T) {
+	v := verdict{failOn: "cpu", prefix: "sub/"}
+	v.judge(&gate.Record{
+		Status: cli.StatusMiss, Changed: []string{"a.go", "b.go"},
+		Rows: []*gate.Row{{Benchmark: "B", Unit: gate.Instructions, Class: gate.Counter, Verdict: gate.Regress, Pairs: 2, Base: 100, Head: 102, Effect: 0.02}},
+		Causes: []gate.Cause{
+			{Benchmark: "A", Culprits: []gate.Culprit{{Function: "p.a", File: "a.go", Line: 3}}},
+			{Benchmark: "B", Culprits: []gate.Culprit{{Function: "p.b", File: "b.go", Line: 7, Base: 10, Head: 12}}},
+		},
+	})
+	want := "::error title=benchgate,file=sub/b.go,line=7::instructions/op of B: 100 to 102, +2.0 %25%0Ap.b at b.go:7: 10 to 12 instructions per operation"
+	require.Equal(t, []string{want}, v.annotations())
 }
 
 // GitHub drops a summary of more than a mebibyte.
