@@ -35,7 +35,7 @@ func (b *bisection) sampleEnds(ctx context.Context, cases []int) error {
 				continue
 			}
 			b.Progress.SetText(fmt.Sprintf("%s, turns of the ends, sample %d, after", b.ends.Cases[i].Name, n+1))
-			if err := b.ends.MeasureTurns(ctx, b.turnsPlan(), i, n, 1+n); err != nil {
+			if err := b.ends.MeasureTurns(ctx, b.turnsPlan(), i, n, 1+n, 0); err != nil {
 				return err
 			}
 		}
@@ -60,7 +60,7 @@ func (l *bisectLab) sample(m *experiment.Experiment, base, head string, stage ga
 		if err := l.prepareRun(m, base, head, stage, n); err != nil {
 			return 0, 0, err
 		}
-		if err := m.MeasureTurns(l.ctx, l.plan(), 0, number, 1+number); err != nil {
+		if err := m.MeasureTurns(l.ctx, l.plan(), 0, number, 1+number, 0); err != nil {
 			return 0, 0, err
 		}
 	}

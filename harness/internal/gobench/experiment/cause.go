@@ -46,7 +46,7 @@ func (m *Experiment) FindCauses(ctx context.Context, rows []*gate.Row, list []ga
 func (m *Experiment) explain(ctx context.Context, i int, series *gate.Series, c *gate.Cause) {
 	b := m.Cases[i]
 	versions, hasSources := m.versionsOf(b)
-	if hasSources && (b.isTwin() || (len(m.Journal.Turns(b).Samples) > 0 && m.whyNoTurns(i) == "")) {
+	if hasSources && (b.isTwin() || len(m.Journal.Turns(b).Samples) > 0) {
 		if both, err := m.explainingCounts(ctx, i); err == nil {
 			c.Culprits = blame.ByInstructions(versions, both)
 			c.Instructions = [2]float64{both[0].Total, both[1].Total}

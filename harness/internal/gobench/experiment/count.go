@@ -104,7 +104,7 @@ func (m *Experiment) explainingCounts(ctx context.Context, i int) ([2]*instructi
 		nanos = t.Samples[0].CPU[1] // a busy machine stretches ns/op
 	}
 	iterations := min(run.Iterations, int(float64(countedTime)/max(nanos, 0.1)))
-	if t.method == nil || t.method.WholeProcess || t.method.StopsTimer {
+	if t.method == nil || t.method.StopsTimer {
 		iterations = min(iterations, maxTimerCalls)
 	}
 	return m.countSides(ctx, b, max(iterations, 2), explainTimeout)

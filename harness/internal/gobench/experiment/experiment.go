@@ -59,7 +59,6 @@ func (b Case) isTwin() bool { return (&gate.Series{Benchmark: b.Name}).IsTwin() 
 
 // BuildSides builds the sides and selects the benchmarks.
 func (m *Experiment) BuildSides(ctx context.Context) error {
-	m.WantsTurns = !m.NoTurns
 	for _, s := range m.Sides {
 		if err := m.Configure(ctx, s); err != nil {
 			return err

@@ -23,8 +23,9 @@ import (
 
 // A Journal is an append-only file with all measurements of a gate, so that an interrupted gate can be resumed.
 type Journal struct {
-	f     *os.File
-	Lines []*JournalLine
+	f      *os.File
+	Lines  []*JournalLine
+	byCase map[Case][]*JournalLine
 }
 
 // A JournalLine is a record of the journal: the gate's key in the first line, then plans, pairs, turns,
@@ -80,7 +81,7 @@ func openJournal(dir, key string) (*Journal, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--out: %w", err)
 	}
-	j := &Journal{f: f}
+	j := &Journal{f: f, byCase: map[Case][]*JournalLine{}}
 	good, err := j.readLines()
 	if err == nil && good > 0 && j.Lines[0].Key != key {
 		err = errors.New("the pairs of another gate: expected those of the same sides and flags, or a new directory")
@@ -118,9 +119,15 @@ func (j *Journal) readLines() (good int64, err error) {
 			line.parse(0)
 			line.parse(1)
 		}
-		j.Lines = append(j.Lines, line)
+		j.add(line)
 		good += int64(len(text))
 	}
+}
+
+func (j *Journal) add(line *JournalLine) {
+	b := Case{line.Package, line.Benchmark}
+	j.Lines = append(j.Lines, line)
+	j.byCase[b] = append(j.byCase[b], line)
 }
 
 // Append appends a line to the file, without a sync, and to j.Lines.
@@ -132,14 +139,14 @@ func (j *Journal) Append(line *JournalLine) error {
 	if err != nil {
 		return fmt.Errorf("--out: %w", err)
 	}
-	j.Lines = append(j.Lines, line)
+	j.add(line)
 	return nil
 }
 
 // Pair returns the line of a valid pair, nil if there is none yet, and the reasons of its failed attempts.
 func (j *Journal) Pair(stage gate.Stage, b Case, pair int) (found *JournalLine, failed []string) {
-	for _, line := range j.Lines {
-		if line.Stage != stage || line.Pair != pair || line.Package != b.Pkg || line.Benchmark != b.Name {
+	for _, line := range j.byCase[b] {
+		if line.Stage != stage || line.Pair != pair {
 			continue
 		}
 		if line.Failed == "" {
@@ -153,8 +160,8 @@ func (j *Journal) Pair(stage gate.Stage, b Case, pair int) (found *JournalLine, 
 // Valid yields the lines of the valid pairs of a benchmark.
 func (j *Journal) Valid(b Case) iter.Seq[*JournalLine] {
 	return func(yield func(*JournalLine) bool) {
-		for _, line := range j.Lines {
-			if line.Stage != "" && line.Failed == "" && line.Package == b.Pkg && line.Benchmark == b.Name && !yield(line) {
+		for _, line := range j.byCase[b] {
+			if line.Stage != "" && line.Failed == "" && !yield(line) {
 				return
 			}
 		}
@@ -250,8 +257,8 @@ func (j *Journal) Plan() *gate.Plan {
 // PairSeconds returns the mean time for a pair of a benchmark.
 func (j *Journal) PairSeconds(b Case) float64 {
 	sum, pairs := 0.0, 0
-	for _, line := range j.Lines {
-		if line.Stage != "" && line.Package == b.Pkg && line.Benchmark == b.Name {
+	for _, line := range j.byCase[b] {
+		if line.Stage != "" {
 			sum, pairs = sum+line.Seconds, pairs+1
 		}
 	}
@@ -260,8 +267,8 @@ func (j *Journal) PairSeconds(b Case) float64 {
 
 // DropReason returns why a benchmark was dropped, "" if it was not.
 func (j *Journal) DropReason(b Case) string {
-	for _, line := range j.Lines {
-		if line.LeftOut != "" && line.Package == b.Pkg && line.Benchmark == b.Name {
+	for _, line := range j.byCase[b] {
+		if line.LeftOut != "" {
 			return line.LeftOut
 		}
 	}

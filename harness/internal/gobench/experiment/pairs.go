@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math/bits"
 	"slices"
 	"strings"
 	"time"
@@ -28,10 +29,10 @@ const (
 	maxExplained = 5
 	// ProfileRuns is the number of profiled runs of each side.
 	ProfileRuns = 2
-	// Reserve is the stage of the pairs that undecided rows get at the end. They cycle through the layouts of the screen, and through at
-	// least reserveLayouts.
+	// Reserve is the stage of the pairs that undecided rows get at the end. They cycle through the layouts of the screen, and through
+	// at least reserveLayouts, plus one for each doubling of the cases: fewer could not be significant.
 	Reserve        gate.Stage = "reserve"
-	reserveLayouts            = 14
+	reserveLayouts            = 13
 )
 
 // MeasureRound measures one pair of each benchmark in of, in random order, and skips pairs that the journal has.
@@ -184,7 +185,7 @@ func (m *Experiment) layoutOf(stage gate.Stage, plan gate.Plan, pair, i int) int
 	}
 	if stage == Reserve {
 		last := plan.Layout(gate.Screening, plan.Screen-1)
-		return 1 + (last+pair)%max(last, reserveLayouts)
+		return 1 + (last+pair)%max(last, min(reserveLayouts+bits.Len(uint(len(m.Cases))), cmp.Or(2*plan.Layouts, gate.MaxPairs)))
 	}
 	return plan.Layout(stage, pair)
 }

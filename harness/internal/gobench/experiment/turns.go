@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -26,21 +27,22 @@ type turnsRecord struct {
 
 // Turns are those of a benchmark so far.
 type Turns struct {
-	Samples []turns.Sample
-	Numbers []int         // of the samples
-	Took    time.Duration // by all samples
-	Unfit   string        // why turns cannot serve the benchmark
-	method  *turns.Method
+	Samples  []turns.Sample
+	Numbers  []int         // of the samples
+	Quickest time.Duration // of the samples
+	Unfit    string        // why turns cannot serve the benchmark
+	method   *turns.Method
 }
 
 // Turns returns those of a benchmark.
 func (j *Journal) Turns(b Case) (t Turns) {
-	for _, line := range j.Lines {
-		if r := line.Turns; r != nil && line.Package == b.Pkg && line.Benchmark == b.Name {
+	for _, line := range j.byCase[b] {
+		if r := line.Turns; r != nil {
 			t.method, t.Unfit = cmp.Or(r.Method, t.method), r.Unfit
 			if r.Sample != nil {
 				t.Samples, t.Numbers = append(t.Samples, *r.Sample), append(t.Numbers, line.Pair)
-				t.Took += time.Duration(line.Seconds * float64(time.Second))
+				took := time.Duration(line.Seconds * float64(time.Second))
+				t.Quickest = min(cmp.Or(t.Quickest, took), took)
 			}
 		}
 	}
@@ -55,14 +57,8 @@ func hasClients(s *results.Sample) bool {
 
 // needsTurns reports whether case i has a first pair, and a CPU cost that no count decides.
 func (m *Experiment) needsTurns(i int) bool {
-	s := m.screenOf(i)
-	if len(s.Screen) == 0 || s.Verdict != "" {
-		return false
-	}
-	if s.IsTwin() {
-		return s.Screen[0].Head[gate.Instructions] == 0
-	}
-	return s.NeedsLayouts()
+	pairs := m.Journal.Pairs(gate.Screening, m.Cases[i])
+	return len(pairs) > 0 && m.Series[i].Verdict == "" && (!m.Series[i].IsTwin() || pairs[0].Head[gate.Instructions] == 0)
 }
 
 // whyNoTurns returns why turns cannot serve a case that needs them, as far as is known.
@@ -84,7 +80,8 @@ func (m *Experiment) whyNoHooks(pkg string) string {
 }
 
 // MeasureTurns appends the sample with a number of case i to the journal, or else why turns cannot serve the case. It needs a first pair.
-func (m *Experiment) MeasureTurns(ctx context.Context, plan gate.Plan, i, number, layout int) error {
+// The sample is shortened toward wanted, unless that is 0.
+func (m *Experiment) MeasureTurns(ctx context.Context, plan gate.Plan, i, number, layout int, wanted time.Duration) error {
 	b := m.Cases[i]
 	if m.WhyFixedLayout(plan, b.Pkg) != "" {
 		layout = 0
@@ -99,7 +96,11 @@ func (m *Experiment) MeasureTurns(ctx context.Context, plan gate.Plan, i, number
 		in.File, in.Timeout = files[side], timeout
 		return m.runBenchmark(ctx, m.Sides[side], b, plan.RunSeed(gate.Screening, number), in)
 	}
-	record, method := &turnsRecord{}, m.Journal.Turns(b).method
+	earlier, maxLength := m.Journal.Turns(b), math.MaxInt
+	if wanted > 0 {
+		maxLength = int(wanted / cmp.Or(earlier.Quickest, wanted))
+	}
+	record, method := &turnsRecord{}, earlier.method
 	if method == nil {
 		method = m.uncalibratedMethod(i)
 		record.Method, err = method, method.Calibrate(ctx, run)
@@ -108,7 +109,7 @@ func (m *Experiment) MeasureTurns(ctx context.Context, plan gate.Plan, i, number
 	if err == nil {
 		record.Sample = &turns.Sample{Layout: layout}
 		for range MaxAttempts {
-			record.Sample.CPU, err = method.Measure(ctx, run, len(m.Journal.Turns(b).Samples))
+			record.Sample.CPU, err = method.Measure(ctx, run, len(earlier.Samples), maxLength)
 			if err == nil || time.Since(start) > timeout {
 				break
 			}
@@ -124,8 +125,7 @@ func (m *Experiment) MeasureTurns(ctx context.Context, plan gate.Plan, i, number
 	return m.Journal.Append(&JournalLine{Package: b.Pkg, Benchmark: b.Name, Pair: number, Seconds: time.Since(start).Seconds(), Turns: record})
 }
 
-// uncalibratedMethod allows the iterations of the first pair, or those of the shortest run. A busy machine or a short budget thus gets short
-// samples, and enough of them.
+// uncalibratedMethod allows the iterations of the first pair, or those of the shortest run.
 func (m *Experiment) uncalibratedMethod(i int) *turns.Method {
 	b := m.Cases[i]
 	base, head := m.Journal.firstRun(b, 0), m.Journal.firstRun(b, 1)

@@ -1,7 +1,7 @@
 // Package falsealarms measures the false alarm rate and the power of regression detectors against a known truth: runs
 // of one binary stand for two versions, one of which is slowed by a known factor.
 //
-// It has tests only. Two print the tables of docs/benchmarking/gate-method.md#false-alarms and check that page:
+// It has tests only. Three print the tables of docs/benchmarking/gate-method.md#false-alarms and check that page:
 //
 //	go test -run=FalseAlarms -v ./harness/internal/gobench/falsealarms
 //
@@ -13,4 +13,8 @@
 // A second study compares two real versions whose measured code has only moved. This measures it again:
 //
 //	go test -run=MeasureMoved -timeout=1h ./harness/internal/gobench/falsealarms -moved=288
+//
+// A third one compares the gate's turns with benchstat:
+//
+//	go test -run=MeasureTurns -timeout=1h ./harness/internal/gobench/falsealarms -turns=120
 package falsealarms

@@ -27,7 +27,7 @@ type rule struct {
 }
 
 var rules = []rule{
-	{"`phantom gate`: regressed, or may have (status 1 or 3)", func(c *comparison) bool { r := c.gate(); return r.Verdict == gate.Regress || r.Unconfirmed }},
+	{"the pairs of `phantom gate`: regressed, or may have (status 1 or 3)", func(c *comparison) bool { r := c.gate(); return r.Verdict == gate.Regress || r.Unconfirmed }},
 	{"github-action-benchmark, 200 % (its default)", func(c *comparison) bool { return c.lastRun() > 2 }},
 	{"github-action-benchmark, 110 %", func(c *comparison) bool { return c.lastRun() > 1.1 }},
 	{"benchstat, any change with p < 0.05", func(c *comparison) bool { return c.benchstat(c.oneAfterTheOther()) > 1 }},

@@ -36,7 +36,7 @@ func (m *gateRun) printNeededTime(rows []*gate.Row) {
 	if open == 0 {
 		return
 	}
-	// Two thirds of a budget are for the first pairs.
+	// Turns and the confirmation take their part.
 	budget := max(time.Duration(sum*1.5*float64(time.Second)).Round(time.Minute), time.Minute)
 	if budget > maxBudget {
 		m.Remark("too few pairs to judge the times of %s, and %s on this machine would not suffice: measure on an idle machine", textfmt.Plural(open, "benchmark"), benchio.FormatDuration(maxBudget))
@@ -104,21 +104,23 @@ func (m *gateRun) planBudget(ctx context.Context, plan gate.Plan) (gate.Plan, er
 	return plan, m.Journal.Append(&experiment.JournalLine{Plan: &plan})
 }
 
-// hasTurns reports whether a benchmark takes turns.
-func (m *gateRun) hasTurns() bool { return len(m.suspectsFirst()) > 0 }
+// asksForTurns reports whether turns get a part of the budget. If they only warn, they get what the pairs leave.
+func (m *gateRun) asksForTurns() bool { return !m.NoTurns && m.spec.failOn != threshold.FailOnCounters }
+
+// hasTurns reports whether a benchmark needs that part.
+func (m *gateRun) hasTurns() bool { return m.asksForTurns() && len(m.suspectsFirst()) > 0 }
 
 // confirmationTime returns the part of the budget that turns leave for the confirmation of some cases.
 func (m *gateRun) confirmationTime(flagged []int) time.Duration {
+	if !m.asksForTurns() {
+		return m.spec.budget
+	}
 	const pairs = 13 // enough for all rows of a benchmark
 	one := pairs * m.PairTime(flagged)
 	if !m.hasTime(one * 3 / 4) {
 		return 0 // not even one row could be confirmed
 	}
-	all := min(time.Duration(len(flagged))*one, m.timeLeft()/2)
-	if m.spec.failOn == threshold.FailOnCPU {
-		return all
-	}
-	return max(one, all)
+	return max(one, min(time.Duration(len(flagged))*one, m.timeLeft()/2))
 }
 
 // measureFirstPairs measures one pair of each case until the budget ends, and returns the cases that it has not reached.

@@ -87,8 +87,8 @@ Put. --accept takes the same text.
 Exit status: 0 if nothing regressed; 1 if something did; 2 for bad input or a side
 that does not build; 3 if a benchmark is gone or left out, or could not be measured
 or confirmed, if its CPU cost has no verdict, and with --strict if any row is inconclusive
-or unstable; 130 after an interrupt. With --fail-on cpu the times and rates of pairs only
-warn, and with --fail-on counters turns do too.
+or unstable; 130 after an interrupt. With --fail-on cpu the times of pairs only warn where
+turns judge the CPU cost. With --fail-on counters all times only warn.
 `,
 	}
 }
@@ -104,8 +104,9 @@ type gateSpec struct {
 	strict, all     bool
 	json            cli.Format
 	confirmFailures bool
-	given           map[string]bool // flags that the user set
-	args            []string        // all arguments, to print the command
+	takesTurns      func(experiment.Case) bool // the pairs of other benchmarks stand in for turns
+	given           map[string]bool            // flags that the user set
+	args            []string                   // all arguments, to print the command
 }
 
 // A failOnFlag also takes the value that only a command with turns has.
@@ -139,7 +140,7 @@ func parseGate(c *cli.Console, self *cli.Command, args []string) (*gateSpec, err
 	fs.BoolVar(&s.Equal, "equal", false, "measure base against itself (A/A test): reports the gate's false alarm rate and power")
 	fs.Var(&s.Thresholds, "threshold", threshold.Usage)
 	fs.Var(&s.accept, "accept", "let a regression pass, as a line Benchmark-Accept in a commit message does: `'NAME [UNIT] reason'`; repeatable")
-	fs.Var((*failOnFlag)(&s.failOn), "fail-on", "`rows` that decide the status, while the others only warn: all; cpu for counters and the CPU time of turns; or counters")
+	fs.Var((*failOnFlag)(&s.failOn), "fail-on", "`rows` that decide the status, while the others only warn: all; cpu for counters and CPU time; or counters")
 	fs.BoolVar(&s.NoTurns, "no-turns", false, experiment.NoTurnsUsage)
 	fs.BoolVar(&s.confirmFailures, "confirm-failures", false, "measure again only what could fail the gate, and no improvement or warning")
 	fs.BoolVar(&s.strict, "strict", false, "status 3 if a verdict is inconclusive or unstable")
@@ -176,6 +177,7 @@ func runGate(ctx context.Context, c *cli.Console, self *cli.Command, args []stri
 	}
 	p := cli.StartProgress(c, "building both sides")
 	m := &gateRun{spec: s, Experiment: experiment.Experiment{Workspace: runner.NewWorkspace(c, p, "gate", s.prepare), Options: s.Options}}
+	s.takesTurns = func(b experiment.Case) bool { return m.TakesTurns(slices.Index(m.Cases, b)) }
 	r, err := m.run(ctx)
 	p.Close()
 	err = errors.Join(err, m.Journal.Close(), m.Close())

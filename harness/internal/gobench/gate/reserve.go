@@ -12,17 +12,15 @@ import (
 // reserveAlpha is the p-value of a change that only the reserve's pairs show, for all benchmarks together. No pairs remain to confirm it.
 const reserveAlpha = 0.0005
 
-// isOpen reports whether the pairs have neither decided a row nor made it a suspect.
-func isOpen(r *gate.Row) bool {
-	return (r.Verdict == gate.Inconclusive || r.Verdict == gate.Unstable) && r.Class != gate.CPU && !r.Unconfirmed && !r.LeftOut
-}
+// isOpen reports whether more pairs could decide a row.
+func isOpen(r *gate.Row) bool { return lacksVerdict(r) && r.Class != gate.CPU && !r.LeftOut }
 
 // spendReserve gives the rest of the budget to the benchmarks that have an open row and no regression.
 func (m *gateRun) spendReserve(ctx context.Context, plan gate.Plan) error {
 	for pair := 0; m.spec.budget > 0 && pair < gate.MaxPairs; pair++ {
 		open, regressed := map[experiment.Case]bool{}, map[experiment.Case]bool{}
 		for _, r := range m.judge(plan) {
-			open[caseOf(r)] = open[caseOf(r)] || (isOpen(r) && m.spec.asksFor(r))
+			open[caseOf(r)] = open[caseOf(r)] || (isOpen(r) && m.spec.asksFor(r) && (pair > 0 || !r.Unconfirmed))
 			regressed[caseOf(r)] = regressed[caseOf(r)] || r.Verdict == gate.Regress
 		}
 		var cases []int
@@ -51,7 +49,8 @@ func (m *gateRun) spendReserve(ctx context.Context, plan gate.Plan) error {
 
 // withReserve judges an open row of case i again, by the pairs of the screen and of the reserve together.
 func (m *gateRun) withReserve(i int, r *gate.Row) *gate.Row {
-	if !isOpen(r) || len(m.Journal.Pairs(experiment.Reserve, m.Cases[i])) == 0 {
+	// The pairs that have made a row a suspect must not also confirm it.
+	if !isOpen(r) || r.Unconfirmed || len(m.Journal.Pairs(experiment.Reserve, m.Cases[i])) == 0 {
 		return r
 	}
 	lines := slices.DeleteFunc(slices.Collect(m.Journal.Valid(m.Cases[i])), func(l *experiment.JournalLine) bool { return l.Stage == gate.Confirming })
@@ -66,10 +65,15 @@ func (m *gateRun) withReserve(i int, r *gate.Row) *gate.Row {
 		if pooled.Unit != r.Unit {
 			continue
 		}
-		// Among so many looks a flag alone is chance.
-		pooled.Unconfirmed, pooled.Note = false, r.Note
+		// Among so many looks a flag alone is chance. A suspect is worse than the threshold in all of its interval.
+		if pooled.Low <= pooled.Floor && pooled.High >= -pooled.Floor {
+			pooled.Unconfirmed = false
+		}
+		if !pooled.Unconfirmed {
+			pooled.Note = r.Note
+		}
 		if pooled.NeedsConfirmation() && pooled.P < reserveAlpha/float64(len(m.Cases)) {
-			pooled.Verdict, pooled.Confirmed, pooled.Note = gate.Improve, true, ""
+			pooled.Verdict, pooled.Confirmed, pooled.Unconfirmed, pooled.Note = gate.Improve, true, false, ""
 			if pooled.Worse() > 0 {
 				pooled.Verdict = gate.Regress
 			}

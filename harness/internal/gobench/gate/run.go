@@ -82,8 +82,8 @@ func (m *gateRun) measure(ctx context.Context) (gate.Plan, error) {
 	if m.Journal.IsFinished() {
 		return m.confirmFlagged(ctx, plan) // it finds the benchmarks whose pairs have failed
 	}
-	// 3. Turns, which leave time to confirm what the pairs have flagged.
-	flagged, _ := m.flaggedCases()
+	// 3. Turns, which leave time to confirm the failures that the pairs have flagged.
+	flagged, _ := m.flaggedCases(true)
 	if err := m.takeTurns(ctx, plan, m.confirmationTime(flagged)); err != nil {
 		return plan, err
 	}
@@ -154,9 +154,9 @@ func (m *gateRun) prepare(ctx context.Context) error {
 		s.budget = defaultBudget
 	}
 	if s.budget > 0 && !m.CasesAreFixed() && !s.given["benchtime"] {
-		screen := s.budget / 3 // another third is for the confirmation, and one for turns
-		if m.NoTurns {
-			screen *= 2
+		screen := s.budget * 2 / 3 // a third is for the confirmation
+		if m.asksForTurns() {
+			screen = s.budget / 4
 		}
 		m.FitRunLength(screen, maxRunLength, 0)
 	}
@@ -214,7 +214,7 @@ func (m *gateRun) hasTime(d time.Duration) bool { return m.spec.budget == 0 || m
 // confirmFlagged measures flagged benchmarks again with new pairs, as far as the budget allows. It returns the plan that it
 // followed, and appends one that it has fitted to the budget to the journal.
 func (m *gateRun) confirmFlagged(ctx context.Context, plan gate.Plan) (gate.Plan, error) {
-	again, rows := m.flaggedCases()
+	again, rows := m.flaggedCases(m.spec.confirmFailures)
 	if m.spec.budget > 0 && len(again) > 0 && m.MeasuredPairs+m.MeasuredTurns > 0 {
 		p, err := plan.ConfirmWithin(m.timeLeft(), m.PairTime(again), rows)
 		if err != nil {
@@ -239,13 +239,13 @@ func (m *gateRun) confirmFlagged(ctx context.Context, plan gate.Plan) (gate.Plan
 
 // flaggedCases returns the cases that the first pairs flag, worst first, and the number of flagged rows of each. It
 // ignores later pairs, so that a resumed gate flags the same ones.
-func (m *gateRun) flaggedCases() (again, rows []int) {
+func (m *gateRun) flaggedCases(onlyFailures bool) (again, rows []int) {
 	list := m.SeriesWithPairs()
 	count, worst := make([]int, len(list)), make([]float64, len(list))
 	for i := range list {
 		list[i].Confirm = nil
 		for _, r := range gate.Judge(list[i : i+1]) {
-			if r.NeedsConfirmation() && (!m.spec.confirmFailures || m.couldFail(r)) {
+			if r.NeedsConfirmation() && (!onlyFailures || m.couldFail(r)) {
 				if count[i]++; count[i] == 1 {
 					again = append(again, i)
 					worst[i] = r.Worse()

@@ -32,6 +32,10 @@ func failsGate(r *gate.Row, strict bool) bool {
 // costUnits are the units that rise or fall with the CPU cost of an operation.
 var costUnits = []string{turns.Unit, gate.Instructions, "ns/op", "cpu-ns/op", "ops/s", "MB/s", "entries/s"}
 
+func lacksVerdict(r *gate.Row) bool {
+	return r.Verdict == gate.Inconclusive || r.Verdict == gate.Unstable
+}
+
 // decidesCost reports whether a row says if its benchmark costs more CPU time.
 func decidesCost(r *gate.Row) bool {
 	isNoWorse := r.High <= r.Floor
@@ -39,8 +43,7 @@ func decidesCost(r *gate.Row) bool {
 		isNoWorse = r.Low >= -r.Floor
 	}
 	isJudged := r.Verdict == gate.Equivalent || r.Verdict == gate.Improve || r.Verdict == gate.Regress
-	isOpen := r.Verdict == gate.Inconclusive || r.Verdict == gate.Unstable
-	return slices.Contains(costUnits, r.Unit) && (isJudged || (isOpen && isNoWorse))
+	return slices.Contains(costUnits, r.Unit) && (isJudged || (lacksVerdict(r) && isNoWorse))
 }
 
 // markUndecided marks a row of each benchmark that must not pass by its counters alone. Pairs of a noisy benchmark may never decide. So
@@ -57,8 +60,8 @@ func markUndecided(rows []*gate.Row, s *gateSpec) {
 	}
 	hasVerdict := slices.ContainsFunc(rows, decidesCost)
 	for _, r := range rows {
-		isOpen := r.Verdict == gate.Inconclusive || r.Verdict == gate.Unstable
-		if isOpen && slices.Contains(costUnits, r.Unit) && !done[caseOf(r)] && (r.Class == gate.CPU || !hasVerdict) {
+		leansWorse := r.Class == gate.CPU && r.Effect > r.Floor // the wider threshold of pairs does not settle that
+		if lacksVerdict(r) && slices.Contains(costUnits, r.Unit) && (!done[caseOf(r)] || leansWorse) && (r.Class == gate.CPU || !hasVerdict) {
 			r.Undecided, done[caseOf(r)] = true, true
 		}
 	}
@@ -105,7 +108,8 @@ func (s *gateSpec) asksFor(r *gate.Row) bool {
 	case r.Unit == "" || r.Class.IsCount():
 		return true
 	case s.failOn == threshold.FailOnCPU:
-		return r.Class == gate.CPU || r.Undecided
+		standsIn := slices.Contains(costUnits, r.Unit) && !s.takesTurns(caseOf(r)) && !r.LeftOut
+		return r.Class == gate.CPU || r.Undecided || standsIn
 	}
 	return s.failOn != threshold.FailOnCounters
 }

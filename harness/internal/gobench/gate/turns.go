@@ -24,8 +24,7 @@ func (m *gateRun) takeTurns(ctx context.Context, plan gate.Plan, reserve time.Du
 			if err := m.sampleTurns(ctx, plan, waiting[:1], 1, reserve); err != nil {
 				return err
 			}
-			t := m.Journal.Turns(m.Cases[waiting[0]])
-			needed += t.Took / time.Duration(max(len(t.Samples), 1)) * turns.UsualSamples
+			needed += m.Journal.Turns(m.Cases[waiting[0]]).Quickest * turns.UsualSamples
 			batch = append(batch, waiting[0])
 		}
 		if err := m.sampleTurns(ctx, plan, batch, 2*turns.UsualSamples, reserve); err != nil {
@@ -54,12 +53,12 @@ func (m *gateRun) suspectsFirst() (cases []int) {
 	return cases
 }
 
-// freeLayouts are as many as the two stages of pairs have by default. The links of further ones count toward the budget.
-const freeLayouts = 48
+// freeLayouts decide a benchmark whose speed has two levels, by the address of a loop. The links of further ones count toward the budget.
+const freeLayouts = 80
 
 // sampleTurns gives each of some cases up to a number of samples, while it is undecided and there is time.
 func (m *gateRun) sampleTurns(ctx context.Context, plan gate.Plan, cases []int, samples int, reserve time.Duration) error {
-	for n := range samples {
+	for n := 0; n < samples && m.hasTime(reserve); n++ {
 		for _, i := range cases {
 			b := m.Cases[i]
 			if len(m.Journal.Turns(b).Samples) != n || !m.hasTime(reserve) || !m.TakesTurns(i) || !needsSample(m.TurnsRow(plan, i)) {
@@ -67,7 +66,7 @@ func (m *gateRun) sampleTurns(ctx context.Context, plan gate.Plan, cases []int, 
 			}
 			m.Progress.SetText(fmt.Sprintf("turns, sample %d: %s %s, after", n+1, benchio.ShortPackage(b.Pkg), b.Name))
 			linkTime := m.LinkTime
-			if err := m.MeasureTurns(ctx, plan, i, n, 1+n%cmp.Or(2*plan.Layouts, gate.MaxPairs)); err != nil {
+			if err := m.MeasureTurns(ctx, plan, i, n, 1+n%cmp.Or(2*plan.Layouts, gate.MaxPairs), m.sampleTime(len(cases), reserve)); err != nil {
 				return err
 			}
 			if n >= freeLayouts {
@@ -78,8 +77,16 @@ func (m *gateRun) sampleTurns(ctx context.Context, plan gate.Plan, cases []int, 
 	return nil
 }
 
+// sampleTime returns the time of a sample that leaves enough of them for some noisy benchmarks, 0 without a budget.
+func (m *gateRun) sampleTime(cases int, reserve time.Duration) time.Duration {
+	if m.spec.budget == 0 {
+		return 0
+	}
+	return max((m.timeLeft()-reserve)/time.Duration(cases*freeLayouts), 1)
+}
+
 // needsSample reports whether a row of turns is undecided. A gain of about the threshold would stay so for ever.
 func needsSample(r *gate.Row) bool {
-	isNoWorse := (r.High <= 0 && r.Pairs >= 2*turns.UsualSamples) || (r.High <= r.Floor && r.Pairs >= freeLayouts)
+	isNoWorse := (r.High <= 0 && r.Pairs >= 2*turns.UsualSamples) || (r.High <= r.Floor && r.Pairs >= 4*turns.UsualSamples)
 	return r.Verdict == gate.Inconclusive && !isNoWorse
 }

@@ -72,7 +72,12 @@ func BenchmarkTwin(b *testing.B) {
 	b.Run("clock=virtual", func(b *testing.B) {
 		repeat(100, changed)
 		for b.Loop() {
-			repeat(750, same)
+			for range 15 {
+				b.StopTimer()
+				changed()
+				b.StartTimer()
+				repeat(50, same)
+			}
 			changed()
 		}
 	})

@@ -153,6 +153,26 @@ func TestFallbackIsNamed(t *testing.T) {
 	}
 }
 
+// Nothing else in a benchmark's line lets a rise of its CPU cost pass.
+func TestCostlierBenchmarkNeverPasses(t *testing.T) {
+	for name, c := range map[string]struct {
+		base, head, ending string
+		noise              float64
+	}{
+		"without turns":    {"1000 ns/op", "3000 ns/op", "0 0 true", 0},
+		"exact counters":   {"1000 ns/op 8 exact-msgs/op", "1000 ns/op 8 exact-msgs/op", "0 0 false", 0},
+		"equivalent pairs": {"1000 ns/op", "1040 ns/op", "0 0 false", 0.3},
+	} {
+		s := newTurnScript(t, 1, 1.08, c.noise)
+		s.ending = c.ending
+		s.line = func(side, _ string, _ int) string { return map[string]string{"base": c.base, "head": c.head}[side] }
+		synctest.Test(t, func(t *testing.T) {
+			out, errs, status := s.gate(t.Context(), "--fail-on=cpu")
+			require.Contains(t, []int{cli.StatusMiss, cli.StatusMissing}, status, name+out+errs)
+		})
+	}
+}
+
 // The screen's pairs are too noisy for a verdict, and the later ones have one.
 func TestReserveDecidesOpenRows(t *testing.T) {
 	for slower, want := range map[int]gate.Verdict{0: gate.Equivalent, 400: gate.Regress} {

@@ -17,9 +17,9 @@ var Env = []string{"GOMAXPROCS=1", "GOGC=off", "GOMEMLIMIT=4GiB", "GODEBUG=async
 
 // Callgrind begins a new part of its output before each of these functions.
 const (
-	startTimer  = "testing.(*B).StartTimer"
-	stopTimer   = "testing.(*B).StopTimer"
-	resetTimer  = "testing.(*B).ResetTimer"
+	startTimer  = "testing.timerHasStarted"
+	stopTimer   = "testing.timerWillStop"
+	resetTimer  = "testing.timerWasReset"
 	printResult = "testing.BenchmarkResult.String"
 )
 

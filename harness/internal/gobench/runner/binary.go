@@ -29,7 +29,7 @@ type Binary struct {
 	Sources map[string]string
 
 	Skipped []string // benchmarks that skipped themselves when they were listed
-	// WhyNoHooks says why it cannot take turns, if its workspace wants that.
+	// WhyNoHooks says why it can neither take turns nor be counted, "" if it can.
 	WhyNoHooks string
 	linkArgs   []string // the linker's arguments; nil if they are unknown
 

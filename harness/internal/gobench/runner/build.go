@@ -58,10 +58,8 @@ func (w *Workspace) Configure(ctx context.Context, s *Side) (err error) {
 		return fmt.Errorf("%s: %w", s.Title, err)
 	}
 	s.GoVersion, s.goFlags = g.GOVERSION, g.GOFLAGS
-	if w.WantsTurns {
-		if s.hooked, err = s.withTurnHooks(g); err != nil {
-			s.hooked, s.whyNoHooks = nil, err.Error()
-		}
+	if s.hooked, err = s.withTurnHooks(g); err != nil {
+		s.hooked, s.whyNoHooks = nil, err.Error()
 	}
 	return nil
 }
@@ -103,7 +101,7 @@ func (w *Workspace) Compile(ctx context.Context, s, other *Side) error {
 		b.WhyNoHooks = s.whyNoHooks
 		linkArgs, err := cmp.Or(s.hooked, s).buildTest(ctx, w.Console, pkg, file, w.pathFlags(s))
 		if err != nil && s.hooked != nil && ctx.Err() == nil {
-			b.WhyNoHooks = fmt.Sprintf("their hooks do not build with %s (%s)", s.GoVersion, textfmt.LastLines(err.Error(), 1))
+			b.WhyNoHooks = fmt.Sprintf("the hooks in package testing do not build with %s (%s)", s.GoVersion, textfmt.LastLines(err.Error(), 1))
 			linkArgs, err = s.buildTest(ctx, w.Console, pkg, file, w.pathFlags(s))
 		}
 		if err != nil {

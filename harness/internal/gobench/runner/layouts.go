@@ -3,6 +3,7 @@ package runner
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"regexp"
@@ -106,6 +107,9 @@ func (w *Workspace) Relink(ctx context.Context, s *Side, pkg string, role int, s
 // Countable returns the binary of a package in a form that valgrind can read, as far as it can be linked again.
 func (s *Side) Countable(ctx context.Context, c *cli.Console, pkg string) (file string, err error) {
 	b := s.Binaries[pkg]
+	if b.WhyNoHooks != "" {
+		return "", errors.New(b.WhyNoHooks)
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.countable == "" && b.linkArgs != nil && !instructions.CanRead(b.File) {

@@ -35,9 +35,9 @@ var conflictingFlag = regexp.MustCompile(`\B-(overlay|race|msan|asan)\b`)
 func (s *Side) withTurnHooks(g goEnv) (*Side, error) {
 	switch {
 	case g.GOOS != "linux" || (g.GOARCH != "amd64" && g.GOARCH != "arm64"):
-		return nil, errors.New("turns need Linux on amd64 or arm64")
+		return nil, errors.New("this is not Linux on amd64 or arm64")
 	case isOlder(g.GOVERSION, hooksSince):
-		return nil, fmt.Errorf("turns need go1.%d, and %s is built with %s", hooksSince, s.Title, g.GOVERSION)
+		return nil, fmt.Errorf("%s is built with %s, which is older than go1.%d", s.Title, g.GOVERSION, hooksSince)
 	case conflictingFlag.MatchString(g.GOFLAGS):
 		return nil, fmt.Errorf("GOFLAGS has %s", conflictingFlag.FindString(g.GOFLAGS))
 	}

@@ -21,8 +21,6 @@ type Workspace struct {
 	Start    time.Time
 	// Remarks are those of Remark, for the result.
 	Remarks []string
-	// WantsTurns builds binaries that can take turns.
-	WantsTurns bool
 	// LayoutRoomBytes is the disk space that is left for layouts, which are kept to be used again.
 	LayoutRoomBytes atomic.Int64
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -17,13 +18,17 @@ import (
 const Unit = "turn-cpu-ns/op"
 
 const (
-	// sampleTime is the CPU time of a side in a sample. Turns then deviate by less than 1 %, and so by less than layouts. After a long
-	// set-up samples are few, and take up to maxSampleTime.
-	sampleTime, maxSampleTime = 40 * time.Millisecond, 200 * time.Millisecond
+	// minSampleTime is the least CPU time of a side in a sample. Where time is short, many samples are better than long ones, because layouts
+	// differ by more than turns do. After a long set-up samples are few, and the least time rises up to longSampleTime.
+	minSampleTime, longSampleTime = 10 * time.Millisecond, 100 * time.Millisecond
+	// usualLength is the multiple of the least time at which turns deviate by less than 1 %.
+	usualLength = 4
 	// maxHeapBytes bounds what a sample allocates, since the collector is off.
 	maxHeapBytes = 32 << 20
 	// minBurst is the least CPU time between two waits of a benchmark. With less, its CPU time is mostly that of waking up.
 	minBurst = 250 * time.Microsecond
+	// minTimed is the least time between a start and a stop of the timer. Reading the CPU clock varies by a tenth of that.
+	minTimed = 2 * time.Microsecond
 )
 
 // A Run runs the benchmark of a side in a new process, and returns its output. Side 0 is the base. Both sides run concurrently.
@@ -32,7 +37,7 @@ type Run func(ctx context.Context, side int, in runner.Invocation) (string, erro
 // A Method says how the samples of a benchmark are taken.
 type Method struct {
 	Benchmark string `json:"benchmark"`
-	// Iterations are those of the first samples, and MaxIterations bound those of later ones.
+	// Iterations are those of the shortest sample, and MaxIterations bound those of longer ones.
 	Iterations    int `json:"iterations"`
 	MaxIterations int `json:"max_iterations"`
 	// BytesEach is what an iteration allocates.
@@ -75,8 +80,10 @@ func (m *Method) Calibrate(ctx context.Context, run Run) error {
 		return errors.New("it starts other processes")
 	case base.waits > 1 && base.span < time.Duration(base.waits)*minBurst:
 		return errors.New("it mostly waits")
+	case base.timed < time.Duration(base.events-base.begin)*minTimed:
+		return errors.New("it stops its timer after each short operation")
 	}
-	length := min(max(sampleTime, base.setUp/4), maxSampleTime)
+	length := min(max(minSampleTime, base.setUp/4), longSampleTime)
 	if m.BytesEach > 0 {
 		m.MaxIterations = max(least, min(m.MaxIterations, maxHeapBytes/m.BytesEach))
 	}
@@ -86,19 +93,26 @@ func (m *Method) Calibrate(ctx context.Context, run Run) error {
 	return nil
 }
 
-// Measure returns the CPU nanoseconds per operation of both sides. A benchmark that many earlier samples have not decided is noisy, and
-// gets longer ones.
-func (m *Method) Measure(ctx context.Context, run Run, earlier int) (cpu [2]float64, err error) {
+// Measure returns the CPU nanoseconds per operation of both sides. The sample is at most maxLength times as long as the shortest. A
+// benchmark that many earlier samples have not decided is noisy, and gets longer ones.
+func (m *Method) Measure(ctx context.Context, run Run, earlier, maxLength int) (cpu [2]float64, err error) {
 	if m.WholeProcess {
 		cpu, _, err = m.measureWhole(ctx, run)
-		return cpu, err
+	} else {
+		var reports [2]report
+		length := max(1, min(usualLength*min(1+earlier/minSamples, 3), maxLength))
+		reports, err = m.runHooked(ctx, run, min(m.Iterations*length, m.MaxIterations), earlier%2)
+		for side, r := range reports {
+			cpu[side] = float64(r.timed) / float64(max(r.operations, 1))
+		}
 	}
-	reports, err := m.runHooked(ctx, run, min(m.Iterations*min(1+earlier/minSamples, 3), m.MaxIterations), earlier%2)
-	for side, r := range reports {
-		cpu[side] = float64(max(r.timed, 1)) / float64(max(r.operations, 1))
+	if err == nil && min(cpu[0], cpu[1]) <= 0 {
+		err = errTooShort
 	}
 	return cpu, err
 }
+
+var errTooShort = errors.New("its operations take too little of the CPU time of its process")
 
 // runHooked runs both sides, which take turns if Begin is set. The side first has the first turn.
 func (m *Method) runHooked(ctx context.Context, run Run, iterations, first int) (reports [2]report, err error) {
@@ -107,6 +121,8 @@ func (m *Method) runHooked(ctx context.Context, run Run, iterations, first int) 
 		return reports, err
 	}
 	err = runner.OnBothSides(ctx, func(ctx context.Context, side int) error {
+		runtime.LockOSThread() // the process dies with the thread that has started it
+		defer runtime.UnlockOSThread()
 		in, heapBytes := invocation(iterations), min(iterations*m.BytesEach, maxHeapBytes)
 		in.Env = append(in.Env, fmt.Sprintf("PHANTOM_TURNS=%q %q %d %d %d", "Benchmark"+m.Benchmark, dir, side^first, m.Begin[side], heapBytes))
 		text, err := run(ctx, side, in)

@@ -21,8 +21,8 @@ func (m *Method) calibrateWhole(ctx context.Context, run Run) error {
 		return errors.New("a run has too few operations")
 	}
 	cpu, setUp, err := m.measureWhole(ctx, run)
-	if err == nil && cpu[0]*float64(m.Iterations) < float64(max(setUp, sampleTime/4)) {
-		return errors.New("its operations take too little of the CPU time of its process")
+	if err == nil && cpu[0]*float64(m.Iterations) < float64(max(setUp, minSampleTime)) {
+		return errTooShort
 	}
 	return err
 }
@@ -44,7 +44,7 @@ func (m *Method) measureWhole(ctx context.Context, run Run) (cpu [2]float64, set
 		}
 	}
 	for side, t := range took {
-		cpu[side] = float64(max(t[1]-t[0], 1)) / float64(m.Iterations-fewIterations)
+		cpu[side] = float64(t[1]-t[0]) / float64(m.Iterations-fewIterations)
 	}
 	return cpu, took[0][0], nil
 }
