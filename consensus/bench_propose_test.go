@@ -27,16 +27,12 @@ func (p proposeCase) name() string {
 	return harness.Name(pairs...)
 }
 
-// proposeQuick holds the standard case, its variations along one parameter, and the durable cases
+// proposeQuick holds the standard case, two variations of it, and the durable cases
 // over TCP that are compared with other systems.
 var proposeQuick = []proposeCase{
 	{0, "none", "sim", 1, 64, 128},
 	{0, "none", "sim", 1, 1, 128},
-	{0, "none", "sim", 1, 256, 128},
-	{0, "none", "sim", 48, 256, 128},
-	{0, "none", "sim", 1, 64, 65536},
 	{0, "none", "tcp", 1, 64, 128},
-	{0, "sync", "sim", 1, 64, 128},
 	{0, "sync", "tcp", 1, 1, 128},
 	{0, "sync", "tcp", 1, 64, 128},
 	{0, "sync", "tcp", 1, 256, 128},

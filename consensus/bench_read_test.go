@@ -26,7 +26,7 @@ func BenchmarkRead(b *testing.B) {
 	}
 	for _, net := range harness.Axis("net", nets...) {
 		for _, mode := range []string{"index", "lease", "local"} {
-			clients := []int{1, 64, 256}
+			clients := harness.Points([]int{1, 64}, []int{1, 64, 256})
 			if mode != "index" { // the other modes share no rounds
 				clients = harness.Points([]int{1}, clients)
 			}

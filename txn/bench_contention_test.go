@@ -30,7 +30,7 @@ func BenchmarkContention(b *testing.B) {
 		policy lock.Policy
 	}
 	few := []point{
-		{0, lock.WoundWait}, {0.9, lock.WoundWait}, {0.99, lock.WoundWait}, {1.2, lock.WoundWait},
+		{0, lock.WoundWait}, {0.99, lock.WoundWait}, {1.2, lock.WoundWait},
 		{0.99, lock.WaitDie}, {0.99, lock.NoWait}, {0.99, lock.Detect},
 	}
 	var all []point
