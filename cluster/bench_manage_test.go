@@ -27,11 +27,11 @@ const (
 )
 
 // operationWeights is how often each operation is done, per thousand.
-type operationWeights [6]int
+type operationWeights []int
 
 var opNames = [...]string{"heartbeat", "local", "lease", "index", "registry", "reshape"}
 
-func (m operationWeights) mix(b *testing.B) load.Mix {
+func (m operationWeights) mix(b testing.TB) load.Mix {
 	var kinds []load.Kind
 	for i, weight := range m {
 		kinds = append(kinds, load.Kind{Name: opNames[i], Weight: weight})
@@ -162,8 +162,10 @@ func benchManagement(b *testing.B, nodes int, m operationWeights) {
 //
 //	go test -run='^$' -bench=ClusterOps -count=10 ./cluster
 func BenchmarkClusterOps(b *testing.B) {
-	benchManagement(b, harness.Nodes(), operationWeights{500, 200, 150, 100, 45, 5})
+	benchManagement(b, harness.Nodes(), baselineWeights)
 }
+
+var baselineWeights = operationWeights{500, 200, 150, 100, 45, 5}
 
 // BenchmarkConcurrentManagement asks the same for a mix of mostly concurrent changes. Of a thousand
 // operations, 400 join or remove a node, 100 split or merge a shard, 200 read the latest state, 100

@@ -22,7 +22,7 @@
 // show each of these. Package load has schedules, keys and sizes.
 //
 // Run is for operations of at least 5 us, and Micro for shorter ones. Events is for large events that measure their
-// own time, such as elections.
+// own time, such as elections. Twin runs a fixed list of operations in virtual time, for counts that repeat.
 //
 // # Promises
 //

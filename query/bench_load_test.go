@@ -34,7 +34,7 @@ func (w *testCluster) load(b *testing.B, tables []string, rows iter.Seq2[string,
 }
 
 // fill copies n rows into a table. Commas separate the fields of a row.
-func (w *testCluster) fill(b *testing.B, table string, n int, row func(i int) string) {
+func (w *testCluster) fill(b testing.TB, table string, n int, row func(i int) string) {
 	b.Helper()
 	w.copyRows(b, table, func(yield func([]string) bool) {
 		for i := 0; i < n && yield(strings.Split(row(i), ",")); i++ {
@@ -42,7 +42,7 @@ func (w *testCluster) fill(b *testing.B, table string, n int, row func(i int) st
 	})
 }
 
-func (w *testCluster) copyRows(b *testing.B, table string, rows iter.Seq[[]string]) {
+func (w *testCluster) copyRows(b testing.TB, table string, rows iter.Seq[[]string]) {
 	b.Helper()
 	s := w.engines[0].Session()
 	defer s.Close(b.Context())

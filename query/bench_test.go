@@ -19,14 +19,17 @@ import (
 
 // The tables of benchmarks: a shop with 10,000 orders of 1,000 customers for each MB of PHANTOM_DATA. Orders are co-located
 // with their customers.
-func orders() int { return max(harness.DataBytes()/100, 1_000) }
+func orders() int { return max(shopBytes()/100, 1_000) }
+
+// shopBytes is replaced by BenchmarkTwin, whose size is fixed.
+var shopBytes = harness.DataBytes
 
 func customers() int { return orders() / 10 }
 
 func items() int { return max(orders()/100, 200) }
 
 // tables makes the tables of a shop.
-func (w *testCluster) tables(b *testing.B) {
+func (w *testCluster) tables(b testing.TB) {
 	b.Helper()
 	for _, sql := range []string{
 		"create table customer (c_id int primary key, region text not null, name text not null)",
@@ -49,7 +52,7 @@ func bootBench(b *testing.B, nodes, shards int) *testCluster {
 }
 
 // shop makes the tables of a shop, and fills them.
-func (w *testCluster) shop(b *testing.B) {
+func (w *testCluster) shop(b testing.TB) {
 	b.Helper()
 	w.tables(b)
 	w.fill(b, "customer", customers(), func(i int) string { return fmt.Sprintf("%d,R%d,customer-%d", i, i%8, i) })
@@ -60,7 +63,7 @@ func (w *testCluster) shop(b *testing.B) {
 }
 
 // analyze runs ANALYZE, and loads the statistics on all nodes.
-func (w *testCluster) analyze(b *testing.B) {
+func (w *testCluster) analyze(b testing.TB) {
 	b.Helper()
 	_, err := w.engines[0].Session().Run(b.Context(), "analyze")
 	require.NoError(b, err)
@@ -209,20 +212,26 @@ func BenchmarkJoin(parent *testing.B) {
 func BenchmarkQueries(b *testing.B) {
 	nodes, clients := harness.Nodes(), harness.Clients()
 	b.Run(harness.Name("nodes", nodes, "clients", clients), func(b *testing.B) {
-		var kinds []load.Kind
-		var list []*benchQuery
-		for _, k := range []load.Kind{
-			{Name: "point", Weight: 40}, {Name: "range", Weight: 20}, {Name: "scatter", Weight: 10}, {Name: "topn", Weight: 10},
-			{Name: "colocated", Weight: 10}, {Name: "broadcast", Weight: 10},
-		} {
-			kinds, list = append(kinds, k), append(list, ask(k.Name))
-		}
-		mix, err := load.NewMix(kinds...)
-		require.NoError(b, err)
+		mix, list := baselineMix(b)
 		w := bootBench(b, nodes, nodes)
 		w.analyze(b)
 		w.measure(b, harness.Spec{Clients: clients, Mix: mix}, list...)
 	})
+}
+
+// baselineMix returns the mix of BenchmarkQueries, and the query of each kind.
+func baselineMix(b testing.TB) (load.Mix, []*benchQuery) {
+	var kinds []load.Kind
+	var list []*benchQuery
+	for _, k := range []load.Kind{
+		{Name: "point", Weight: 40}, {Name: "range", Weight: 20}, {Name: "scatter", Weight: 10}, {Name: "topn", Weight: 10},
+		{Name: "colocated", Weight: 10}, {Name: "broadcast", Weight: 10},
+	} {
+		kinds, list = append(kinds, k), append(list, ask(k.Name))
+	}
+	mix, err := load.NewMix(kinds...)
+	require.NoError(b, err)
+	return mix, list
 }
 
 // plans are statements of which BenchmarkPlan makes plans: of one table, of two and of five.

@@ -39,18 +39,7 @@ func BenchmarkTransactions(b *testing.B) {
 		bank, err := newSmallBank(w, bankCustomers)
 		require.NoError(b, err)
 		orders := &orderEntry{w, nodes}
-		mix, err := load.NewMix(slices.Concat(bankKinds, orderKinds)...)
-		require.NoError(b, err)
-		l := workload{
-			spec: harness.Spec{Clients: clients, Mix: mix}, level: isolation.Serializable,
-			op: func(k *worker) error {
-				kind := mix.Kind(k.kind).Name
-				if k.kind < len(bankKinds) {
-					return bank.runOne(k, kind)
-				}
-				return orders.runOne(k, kind)
-			},
-		}
+		l := baselineWorkload(b, clients, bank, orders)
 		workers := w.newWorkers(&l)
 		fill(b, workers, nodes, bank.fill)
 		fill(b, workers, nodes, orders.fill)
@@ -72,9 +61,25 @@ func BenchmarkTransactions(b *testing.B) {
 	})
 }
 
+// baselineWorkload returns the mix of BenchmarkTransactions.
+func baselineWorkload(b testing.TB, clients int, bank *smallBank, orders *orderEntry) workload {
+	mix, err := load.NewMix(slices.Concat(bankKinds, orderKinds)...)
+	require.NoError(b, err)
+	return workload{
+		spec: harness.Spec{Clients: clients, Mix: mix}, level: isolation.Serializable,
+		op: func(k *worker) error {
+			kind := mix.Kind(k.kind).Name
+			if k.kind < len(bankKinds) {
+				return bank.runOne(k, kind)
+			}
+			return orders.runOne(k, kind)
+		},
+	}
+}
+
 // fill makes workers write the initial rows, in parts. It returns when all clocks have passed the
 // commits: a node whose clock is behind would read an older snapshot.
-func fill(b *testing.B, workers []*worker, parts int, one func(s *session, part int) error) {
+func fill(b testing.TB, workers []*worker, parts int, one func(s *session, part int) error) {
 	b.Helper()
 	errs := make([]error, parts)
 	var work sync.WaitGroup

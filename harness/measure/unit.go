@@ -42,6 +42,7 @@ var units = []Unit{
 	{"confirms", "lower"},
 	{"cpu-ns/op", "lower"},
 	{"busiest-cpu-ns/op", "lower"}, // of one node
+	{"virtual-ns/op", "lower"},     // mean latency in virtual time
 	{"fsyncs/op", "lower"},
 	{"disk-B/op", "lower"},
 	{"wire-B/op", "lower"},

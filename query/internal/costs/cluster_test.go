@@ -23,10 +23,13 @@ import (
 // sqlAddress is where a node, from 0, serves SQL. Like all addresses here, it exists only in the network in memory.
 func sqlAddress(node int) string { return fmt.Sprint("127.0.0.1:", 5432+node) }
 
+// firstNodePort is where the first node listens for the others.
+const firstNodePort = 7401
+
 // A testCluster is a cluster in a synctest bubble. Its first node leads all shards, and clients connect to the last one. So
 // on three nodes each request to a shard costs messages.
 type testCluster struct {
-	t     *testing.T
+	t     testing.TB
 	net   *network
 	disks []*disk
 	nodes []*phantomdb.Node
@@ -37,11 +40,11 @@ type testCluster struct {
 }
 
 // startCluster starts the nodes and the SQL server. They stop at the end of the test.
-func startCluster(t *testing.T, nodes int) *testCluster {
+func startCluster(t testing.TB, nodes int) *testCluster {
 	return startClusterWith(t, nodes, phantomdb.Options{})
 }
 
-func startClusterWith(t *testing.T, nodes int, o phantomdb.Options) *testCluster {
+func startClusterWith(t testing.TB, nodes int, o phantomdb.Options) *testCluster {
 	c := &testCluster{t: t, net: &network{listeners: map[string]*listener{}}}
 	t.Cleanup(sockets.Replace(c.net))
 	for range nodes {
@@ -73,7 +76,7 @@ func (c *testCluster) serveSQL(node int) {
 
 func (c *testCluster) startNode(o phantomdb.Options) {
 	d := newDisk()
-	o.Dir, o.FS, o.Listen = c.t.TempDir(), d.FS, fmt.Sprintf("127.0.0.1:%d", 7401+len(c.nodes))
+	o.Dir, o.FS, o.Listen = c.t.TempDir(), d.FS, fmt.Sprintf("127.0.0.1:%d", firstNodePort+len(c.nodes))
 	o.MemoryBytes = 4 << 30 // the default depends on the machine
 	if len(c.nodes) > 0 {
 		o.Join = []string{c.nodes[0].Cluster().Address()}

@@ -3,6 +3,7 @@ package costs_test
 import (
 	"path"
 	"sync"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
@@ -17,6 +18,7 @@ type disk struct {
 	changed sync.Cond
 	syncs   int64
 	holding bool
+	delay   time.Duration // of a sync of the log
 	// The syncs of the log complete in the order in which they began.
 	begun, completed int64
 }
@@ -36,13 +38,26 @@ func (d *disk) observe(op errorfs.Op) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.syncs++
-	if dir, _ := path.Split(op.Path); d.holding && path.Base(dir) == "log" {
+	if dir, _ := path.Split(op.Path); path.Base(dir) != "log" {
+		return nil
+	}
+	sleepUnlocked(&d.mu, d.delay)
+	if d.holding {
 		d.begun++
 		for turn := d.begun; d.completed < turn; {
 			d.changed.Wait()
 		}
 	}
 	return nil
+}
+
+// sleepUnlocked releases a mutex while it sleeps, because a goroutine that waits for one stops the clock.
+func sleepUnlocked(mu *sync.Mutex, d time.Duration) {
+	if d > 0 {
+		mu.Unlock()
+		defer mu.Lock()
+		time.Sleep(d)
+	}
 }
 
 // hold sets whether syncs of the log wait for completeNext.

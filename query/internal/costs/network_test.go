@@ -19,6 +19,7 @@ type network struct {
 	pipes     []*pipe // the open ones, in the order of their creation
 	holding   bool    // written bytes wait for deliverNext
 	writes    int64
+	delays    map[int]time.Duration // of a blocking read, by the port of the listener
 }
 
 // A pipe is one direction of a connection.
@@ -188,6 +189,9 @@ func (c *conn) Read(b []byte) (int, error) {
 			return 0, os.ErrDeadlineExceeded
 		}
 		p.changed.Wait()
+	}
+	if !c.nonblocking {
+		sleepUnlocked(&c.n.mu, c.n.delays[c.addr.(*net.TCPAddr).Port])
 	}
 	return p.take(b), nil
 }

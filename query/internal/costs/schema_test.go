@@ -14,6 +14,14 @@ const (
 // A table is created by its definition, and filled with a row for each g from 1 to the number of rows.
 type table struct{ name, columns, row string }
 
+func (t table) create() exchange {
+	return simple(fmt.Sprintf("create table %s (%s) with (autovacuum_enabled = off)", t.name, t.columns), "CREATE TABLE")
+}
+
+func (t table) fill(rows int) exchange {
+	return simple(fmt.Sprintf("insert into %s select %s from generate_series(1, %d) g", t.name, t.row, rows), fmt.Sprint("INSERT 0 ", rows))
+}
+
 // Paths that write have tables that no other kind of path reads. A row is the same at both sizes.
 var tables = []table{
 	{"users", "id int primary key, name text not null, score int not null", "g, 'user' || g, g % 7"},
@@ -55,7 +63,7 @@ var definitions = []struct{ sql, tag string }{
 // load creates the database at scale times the smaller size.
 func load(cl *client, scale int) {
 	for _, t := range tables {
-		cl.do(simple(fmt.Sprintf("create table %s (%s) with (autovacuum_enabled = off)", t.name, t.columns), "CREATE TABLE"))
+		cl.do(t.create())
 	}
 	for _, d := range definitions {
 		cl.do(simple(d.sql, d.tag))
@@ -70,7 +78,7 @@ func load(cl *client, scale int) {
 		if t.name == "users" {
 			rows *= 2 // a scan with a limit reads 64 rows of each of the 16 buckets, which must have them at both sizes
 		}
-		cl.do(simple(fmt.Sprintf("insert into %s select %s from generate_series(1, %d) g", t.name, t.row, rows), fmt.Sprint("INSERT 0 ", rows)))
+		cl.do(t.fill(rows))
 	}
 }
 
