@@ -197,7 +197,8 @@ func (s *Session) dryRun(ctx context.Context, step *workStep, runsReads bool) fo
 		st.scan = &step.prepared.scan
 	}
 	if s.begin(ctx, nil) == nil {
-		start := s.beginAttempt()
+		var start attemptStart
+		s.beginAttempt(&start)
 		_, _ = s.run(ctx, st)
 		s.undoAttempt(ctx, &start)
 		s.endAttempt(ctx, &start)

@@ -185,7 +185,9 @@ type savepoint struct {
 // addSavepoint runs SAVEPOINT.
 func (s *Session) addSavepoint(name string) {
 	b := &s.block
-	b.savepoints = append(b.savepoints, savepoint{s.checkpoint(), name, b.tx.Savepoint(), b.tx.MarkLocks()})
+	var now checkpoint
+	s.mark(&now)
+	b.savepoints = append(b.savepoints, savepoint{now, name, b.tx.Savepoint(), b.tx.MarkLocks()})
 }
 
 // findSavepoint returns the position of the latest savepoint with a name, and restores the transaction's mode at that time.

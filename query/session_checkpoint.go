@@ -39,13 +39,15 @@ type attemptStart struct {
 	changes     monitor.ChangesMark
 }
 
-// checkpoint returns the present state. It does not allocate.
-func (s *Session) checkpoint() checkpoint {
+// mark sets c to the present state. It does not allocate, and sets each field in place: copies of c cost a short statement 0.3 %.
+func (s *Session) mark(c *checkpoint) {
 	b := &s.block
-	return checkpoint{
-		mode: b.mode, edits: s.overlay.Mark(), roles: b.ownRoles, deferred: slices.Clip(b.deferred), constraintModes: b.constraintModes,
-		settings: s.settings.Mark(), cursors: s.cursors.Mark(), mailbox: s.mailbox.Mark(), advisory: s.locks.Mark(),
-	}
+	c.mode, c.roles, c.deferred, c.constraintModes = b.mode, b.ownRoles, slices.Clip(b.deferred), b.constraintModes
+	c.edits = s.overlay.Mark()
+	c.settings = s.settings.Mark()
+	c.cursors = s.cursors.Mark()
+	c.mailbox = s.mailbox.Mark()
+	c.advisory = s.locks.Mark()
 }
 
 // rollbackTo restores the transactional state of a checkpoint, except for writes and locks.
@@ -62,10 +64,14 @@ func (s *Session) rollbackTo(c *checkpoint) {
 	s.mailbox.RollbackTo(c.mailbox)
 }
 
-// beginAttempt returns the checkpoint for undoAttempt. endAttempt must follow. Attempts nest as their statements do.
-func (s *Session) beginAttempt() attemptStart {
+// beginAttempt sets the checkpoint for undoAttempt. endAttempt must follow. Attempts nest as their statements do.
+func (s *Session) beginAttempt(c *attemptStart) {
 	s.undo.depth++
-	return attemptStart{s.checkpoint(), s.block.state, s.block.done, s.settings, s.sequences, s.observed.changes.Mark()}
+	s.mark(&c.checkpoint)
+	c.state, c.done = s.block.state, s.block.done
+	c.allSettings = s.settings
+	c.sequences = s.sequences
+	c.changes = s.observed.changes.Mark()
 }
 
 // canUndoAttempt reports whether undoAttempt would leave no trace of the innermost attempt.

@@ -25,9 +25,8 @@ func (s *Session) setting(name string) (shown, text string, err error) {
 	switch {
 	case name == "transaction_isolation" && s.block.tx != nil:
 		return name, s.block.mode.isolation, nil
-	case name == "transaction_isolation":
-		_, text, err = s.setting("default_transaction_isolation")
-		return name, text, err
+	case name == "transaction_isolation" || name == "default_transaction_isolation":
+		return name, s.defaultIsolation(), nil
 	case name == "transaction_read_only":
 		return name, settings.OnOff(s.isReadOnly()), nil
 	case name == settings.MaxConnections:
@@ -43,15 +42,24 @@ func (s *Session) setting(name string) (shown, text string, err error) {
 			answer = dir.Unknown
 		}
 		return name, answer.String(), nil
-	case name == "default_transaction_isolation" && !set && s.engine.readCommitted:
-		return name, "read committed", nil
-	case name == "default_transaction_isolation" && !set && s.engine.runner.Client.Level() == txn.Snapshot:
-		return name, "repeatable read", nil
 	case name == settings.SessionAuthorization && !set:
 		text, _ = s.userNames()
 		return name, text, nil
 	}
 	return s.settings.Lookup(name)
+}
+
+// defaultIsolation returns default_transaction_isolation. Each transaction needs it, so it avoids the cost of setting.
+func (s *Session) defaultIsolation() string {
+	switch text, set := s.settings.Now()["default_transaction_isolation"]; {
+	case set:
+		return text
+	case s.engine.readCommitted:
+		return "read committed"
+	case s.engine.runner.Client.Level() == txn.Snapshot:
+		return "repeatable read"
+	}
+	return "serializable"
 }
 
 // show runs SHOW.

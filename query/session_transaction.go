@@ -394,7 +394,7 @@ func (s *Session) setTransaction(ctx context.Context, set *pgquery.VariableSetSt
 
 // defaultTxOptions returns the options of a transaction without BEGIN options, and its isolation level as a string.
 func (s *Session) defaultTxOptions() (o txn.TxOptions, isolation string) {
-	_, isolation, _ = s.setting("default_transaction_isolation")
+	isolation = s.defaultIsolation()
 	o.ReadOnly = s.settings.Now()["default_transaction_read_only"] == "on"
 	o.Lease, o.Session = (*commitLimit)(s), s.locks.SessionID()
 	s.setIsolation(&o, isolation)

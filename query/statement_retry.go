@@ -154,7 +154,8 @@ func (st *statement) runAttempts(ctx context.Context, loop retryLoop, run attemp
 // attempt runs a statement once, and commits a transaction of its own. If another attempt follows, it undoes this one.
 func (st *statement) attempt(ctx context.Context, loop *retryLoop, run attemptFunc) (*Result, retryStep, error) {
 	s, tx := st.session, loop.tx
-	start := s.beginAttempt()
+	var start attemptStart
+	s.beginAttempt(&start)
 	defer s.endAttempt(ctx, &start)
 	var writes txn.StatementMark
 	movesSnapshot := tx != nil && (loop.isDDL || tx.PerStatement())
