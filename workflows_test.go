@@ -254,8 +254,8 @@ insert/nodes=1/serializable                  allocs      9   8  no mix has it
 	out, err := exec.CommandContext(t.Context(), bash, "-euc", `. .ci/lib.sh; budget_reasons "$0"`, file).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	require.Equal(t, `--accept=Wire/mix=tpcb-like/* mallocs/op a checksum is worth it
---accept=Counters/nodes=3/mix=select-only/* msgs/op a lease check
---accept=Counters/nodes=3/mix=select-only/* wire-B/op a lease check
+--accept=Twin/of=select-only/* msgs/op a lease check
+--accept=Twin/of=select-only/* virtual-ns/op a lease check
 `, string(out))
 }
 
@@ -294,11 +294,11 @@ func TestScriptsNameExistingTests(t *testing.T) {
 	}
 }
 
-// The gate compares the counters of each baseline's benchmark with a release, or says why not.
-func TestEachBaselineIsPaired(t *testing.T) {
-	names := regexp.MustCompile(`(?m)^bench: \S+ ([^\s*]+)`).FindAllStringSubmatch(read(t, "testdata/baselines/levels.baseline"), -1)
-	require.NotEmpty(t, names)
-	for _, name := range names {
-		require.Contains(t, read(t, ".ci/paired.txt"), " "+name[1])
+// Each twin is compared with the releases, and in pull requests.
+func TestEachTwinIsPaired(t *testing.T) {
+	for _, file := range []string{".ci/paired.txt", "testdata/gate"} {
+		for _, of := range []string{"ClusterOps", "Propose", "Transactions", "Queries", "select-only", "tpcb-like"} {
+			require.Regexp(t, `(?m)^[a-z/]+ +Twin/of=`+of+`/clock=virtual\b`, read(t, file), file)
+		}
 	}
 }

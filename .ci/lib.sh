@@ -271,6 +271,14 @@ released_commit() {
 	fi
 }
 
+# twins_command prints the --prepare of a gate that gives a revision from 0.4.0 on the twins, if it lacks them. They come from their
+# first commit, whose test helpers fit.
+twins_command() {
+	echo "test -f harness/twin.go || git checkout -q $(git log -1 --format=%h --diff-filter=A -- harness/twin.go) --" \
+		"harness/twin.go 'harness/callgrind_*' cluster/testdata/twin '*/bench_twin_test.go' cluster/bench_manage_test.go" \
+		txn/bench_transactions_test.go query/{bench,bench_load}_test.go query/internal/costs/{cluster,disk,network,schema}_test.go
+}
+
 # released_source VERSION prints a directory with the files of a release, which must not be changed.
 released_source() {
 	local commit kept work
@@ -291,8 +299,8 @@ released_source() {
 budget_reasons() {
 	awk 'BEGIN {
 		mix["select-by-key"] = "select-only"; mix["tpcb-like"] = "tpcb-like"
-		benchmark["nodes=1"] = "Wire"; benchmark["nodes=3"] = "Counters/nodes=3"
-		units["allocs"] = "mallocs/op"; units["syncs"] = "fsyncs/op"; units["messages"] = "msgs/op wire-B/op"
+		benchmark["nodes=1"] = "Wire/mix"; benchmark["nodes=3"] = "Twin/of"
+		units["allocs"] = "mallocs/op"; units["syncs"] = "fsyncs/op"; units["messages"] = "msgs/op virtual-ns/op"
 	}
 	!/^#/ && NF > 4 && $3 > $4 {
 		parts = split($1, path, "/")
@@ -300,7 +308,7 @@ budget_reasons() {
 		for (i = 6; i <= NF; i++) reason = reason " " $i
 		if (!(path[1] in mix) || !($2 in units)) next
 		n = split(units[$2], unit, " ")
-		for (i = 1; i <= n; i++) printf "--accept=%s/mix=%s/* %s %s\n", benchmark[path[parts - 1]], mix[path[1]], unit[i], reason
+		for (i = 1; i <= n; i++) printf "--accept=%s=%s/* %s %s\n", benchmark[path[parts - 1]], mix[path[1]], unit[i], reason
 	}' "$1"
 }
 

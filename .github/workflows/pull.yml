@@ -12,7 +12,7 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  # Fails if a counter of testdata/gate has a confirmed regression. Times only warn, because other jobs share the machine.
+  # Fails if a benchmark of testdata/gate has a confirmed regression, such as 1 % more instructions in a twin.
   gate:
     runs-on: ubuntu-24.04
     timeout-minutes: 75

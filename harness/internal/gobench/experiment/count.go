@@ -28,6 +28,15 @@ var errNoValgrind = errors.New(instructions.Program + " is not installed")
 
 // count counts the instructions of some iterations of a benchmark.
 func (m *Experiment) count(ctx context.Context, s *runner.Side, b Case, iterations int, timeout time.Duration) (*instructions.Profile, error) {
+	if b.isTwin() {
+		if p, err := m.countWith(ctx, s, b, iterations, timeout, instructions.StartLate); !errors.Is(err, instructions.ErrNothingTimed) {
+			return p, err
+		}
+	}
+	return m.countWith(ctx, s, b, iterations, timeout)
+}
+
+func (m *Experiment) countWith(ctx context.Context, s *runner.Side, b Case, iterations int, timeout time.Duration, flags ...string) (*instructions.Profile, error) {
 	if _, err := exec.LookPath(instructions.Program); err != nil {
 		return nil, errNoValgrind
 	}
@@ -41,7 +50,7 @@ func (m *Experiment) count(ctx context.Context, s *runner.Side, b Case, iteratio
 	}
 	defer func() { _ = errors.Join(out.Close(), os.Remove(out.Name())) }()
 	text, err := m.runBenchmark(ctx, s, b, m.Plan.RunSeed(gate.Explaining, 0), runner.Invocation{
-		File: file, Wrapper: instructions.Command(out.Name()), Env: instructions.Env, Timeout: timeout,
+		File: file, Wrapper: append(instructions.Command(out.Name()), flags...), Env: instructions.Env, Timeout: timeout,
 		Flags: []string{fmt.Sprintf("-test.benchtime=%dx", iterations)},
 	})
 	if err != nil {

@@ -12,6 +12,12 @@ import (
 // Program is the program that counts.
 const Program = "valgrind"
 
+// StartLate is a further word of Command, with which the process must start the counting itself, as harness.Twin does after its set-up.
+const StartLate = "--instr-atstart=no"
+
+// ErrNothingTimed reports counts that lack the benchmark.
+var ErrNothingTimed = errors.New("callgrind has seen no timed part of a benchmark")
+
 // Env is the environment of a counted process. Valgrind runs one thread at a time, and fails on the signals that preempt goroutines.
 var Env = []string{"GOMAXPROCS=1", "GOGC=off", "GOMEMLIMIT=4GiB", "GODEBUG=asyncpreemptoff=1"}
 
@@ -86,7 +92,7 @@ func parse(r io.Reader) (counts, error) {
 			c.executed[n[0]] += float64(n[1])
 		}
 	}
-	return c, errors.Join(lines.Err(), errors.New("callgrind has seen no timed part of a benchmark"))
+	return c, errors.Join(lines.Err(), ErrNothingTimed)
 }
 
 // twoNumbers parses the numbers of a line. Callgrind omits a final 0.

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"os"
 	"slices"
-	"strings"
 )
 
 // A Line is a line of a source file, by the path that the binary records. Inlined code has its own lines.
@@ -71,7 +70,7 @@ func Read(out, binary string, operations int) (*Profile, error) {
 				f.name, f.start = symbol.Name, lineAt(symbol.Entry)
 			}
 			functions[symbol] = f
-			omitted[f] = strings.HasPrefix(f.name, "runtime.") && timingDependent.MatchString(f.start.File)
+			omitted[f] = !f.repeats()
 			p.functions = append(p.functions, f)
 		}
 		if !omitted[f] {

@@ -44,7 +44,16 @@ func readSymbols(binary string) (*gosym.Table, error) {
 	return gosym.NewTable(nil, gosym.NewLineTable(data, symbols[text].Value))
 }
 
-// timingDependent matches the runtime's files whose work depends on real time or on earlier work: the scheduler with its locks and
-// signals, the growth of stacks, the collector, the page heap and the heap's statistics.
-var timingDependent = regexp.MustCompile(`(^|/)runtime/(proc|preempt\w*|lock_\w+|netpoll\w*|signal_\w+|(os|sys|time|cgroup)_linux\w*|` +
-	`stack|stkframe|traceback|symtab\w*|mgc\w*|mwbbuf|mheap|mcentral|mspanset|mpage\w+|mpallocbits|mfixalloc|mem|mem_\w+|mstats|mprof|histogram)\.(go|s)$`)
+var (
+	// timingDependent matches the runtime's files whose work depends on real time or on earlier work: the scheduler with its locks,
+	// signals and virtual clock, the growth of stacks, the collector, the page heap and the heap's statistics.
+	timingDependent = regexp.MustCompile(`(^|/)runtime/(proc|preempt\w*|lock_\w+|netpoll\w*|signal_\w+|(os|sys|time|cgroup)_linux\w*|synctest|` +
+		`stack|stkframe|traceback|symtab\w*|mgc\w*|mwbbuf|mheap|mcentral|mspanset|mpage\w+|mpallocbits|mfixalloc|mem|mem_\w+|mstats|mprof|histogram)\.(go|s)$`)
+	// randomized matches the scheduler's heap of timers, and the misses of the caches for type assertions, which fill at random.
+	randomized = regexp.MustCompile(`^runtime\.(\(\*timers\)\.\w+|typeAssert|interfaceSwitch|getitab|\(\*itabTableType\)\.\w+)$`)
+)
+
+// repeats reports whether the count of a function is about the same in each run.
+func (f *function) repeats() bool {
+	return !strings.HasPrefix(f.name, "runtime.") || !(timingDependent.MatchString(f.start.File) || randomized.MatchString(f.name))
+}
