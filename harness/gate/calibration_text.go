@@ -39,7 +39,7 @@ func (c *Calibration) Sentences() []string {
 		}
 	}
 	if !c.Equal && len(mostly) > 0 {
-		list = append(list, "Caught in four of five gates: "+strings.Join(mostly, ", ")+".")
+		list = append(list, "Caught by pairs in four of five gates: "+strings.Join(mostly, ", ")+".")
 	}
 	return list
 }

@@ -12,7 +12,7 @@ func TestReliabilityInSentences(t *testing.T) {
 	}}
 	require.Equal(t, []string{
 		"False alarms: 0.2 % of 500 gates without a change, simulated with the noise of these pairs.",
-		"Caught in four of five gates: a counter that is 5 % worse, a time that is 10 % worse, a tail only if it is more than 10 % worse.",
+		"Caught by pairs in four of five gates: a counter that is 5 % worse, a time that is 10 % worse, a tail only if it is more than 10 % worse.",
 	}, c.Sentences())
 	c.Equal = true
 	require.Equal(t, []string{

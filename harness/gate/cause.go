@@ -47,15 +47,20 @@ type Culprit struct {
 // String describes the culprit in one line.
 func (c Culprit) String() string {
 	text := fmt.Sprintf("%s at %s:%d", c.Function, c.File, c.Line)
+	change := " uses a name whose declaration has changed"
+	if c.Changed {
+		change = " has changed"
+	}
+	base, head := measure.Human(c.Base, Instructions), measure.Human(c.Head, Instructions)
 	switch {
 	case c.Head == 0:
-		return text + " has changed, and is in the CPU profile"
-	case math.Abs(c.Head-c.Base) < 0.5:
-		return text + " has changed, and runs as many instructions as before"
+		return text + change + ", and is in the CPU profile"
+	case math.Abs(c.Head-c.Base) < max(0.5, c.Base/1000):
+		return text + change + ", and runs about as many instructions: they are slower, it waits, or a loop has moved within it"
 	case c.Changed:
-		text += " has changed"
+		text += change
 	}
-	return fmt.Sprintf("%s: %s to %s instructions per operation", text, measure.Human(c.Base, Instructions), measure.Human(c.Head, Instructions))
+	return fmt.Sprintf("%s: %s to %s instructions per operation", text, base, head)
 }
 
 // A Move is a quantity that differs between the sides.

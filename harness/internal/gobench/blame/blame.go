@@ -22,7 +22,8 @@ const (
 type lineCosts func(owns func(instructions.Line) bool) map[instructions.Line]float64
 
 // ByInstructions returns the changed functions that execute more instructions, with the unchanged code that they call, and then other such
-// functions. If there are none, the instructions are slower ones, and it returns the changed functions that run.
+// functions. If there are none, the instructions are slower ones, and it returns the changed functions that run, or else those that
+// use a changed variable or constant.
 func ByInstructions(versions [2]*Version, profiles [2]*instructions.Profile) []gate.Culprit {
 	diff, costs := differenceOf(versions), [2]lineCosts{profiles[0].Charge, profiles[1].Charge}
 	least := max(minShareOfRise*(profiles[1].Total-profiles[0].Total), minShareOfAll*profiles[0].Total, 0.5)
@@ -34,19 +35,26 @@ func ByInstructions(versions [2]*Version, profiles [2]*instructions.Profile) []g
 	if len(list) == 0 || list[0].Base == 0 {
 		others = append(others, firstOf(changed, func(c gate.Culprit) bool { return c.Head >= 0.5 && c.Head-c.Base < least })...)
 	}
+	if len(list)+len(others) == 0 {
+		return firstOf(diff.compare(versions, costs, diff.isUsedBy), runs)
+	}
 	return append(list, others...)
 }
 
 // ByProfiles returns the changed functions that CPU profiles of the head have, first those whose share has risen most.
 func ByProfiles(versions [2]*Version, profiles [2]gate.Profile) []gate.Culprit {
-	diff := differenceOf(versions)
-	list := diff.compare(versions, [2]lineCosts{sharesOf(profiles[0]), sharesOf(profiles[1])}, diff.has)
-	list = firstOf(list, func(c gate.Culprit) bool { return c.Head > 0 })
+	diff, costs := differenceOf(versions), [2]lineCosts{sharesOf(profiles[0]), sharesOf(profiles[1])}
+	list := firstOf(diff.compare(versions, costs, diff.has), runs)
+	if len(list) == 0 {
+		list = firstOf(diff.compare(versions, costs, diff.isUsedBy), runs)
+	}
 	for i := range list {
 		list[i].Base, list[i].Head = 0, 0 // the samples are too few for a figure
 	}
 	return list
 }
+
+func runs(c gate.Culprit) bool { return c.Head > 0 }
 
 func firstOf(all []gate.Culprit, keep func(gate.Culprit) bool) (list []gate.Culprit) {
 	for _, c := range all {

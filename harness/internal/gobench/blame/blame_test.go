@@ -17,6 +17,11 @@ func TestOnlyChangedCodeThatRunsIsNamed(t *testing.T) {
 		"\ufeffpackage p\r\nfunc (t *T[K]) Put() {\r\nhelper()\r\ncheck(helper)\r\nlog()\r\n}\r\nfunc helper() {\r\nwork() // moved\r\n}\r\nfunc unused() { more() }\r\n",
 	}
 	stacks := [2][][]int64{{{2, 4}, {5}}, {{8, 3}, {8, 3}, {8, 4}, {5}}}
+	require.Equal(t, []gate.Culprit{{Function: "store.(*T).Put", File: "store/a.go", Line: 4, Changed: true}}, culpritsOf(t, sources, stacks))
+}
+
+// culpritsOf compares two versions of a file. A stack has the lines of a sample, the innermost first.
+func culpritsOf(t *testing.T, sources [2]string, stacks [2][][]int64) []gate.Culprit {
 	var versions [2]*Version
 	var profiles [2]gate.Profile
 	for side, source := range sources {
@@ -32,5 +37,11 @@ func TestOnlyChangedCodeThatRunsIsNamed(t *testing.T) {
 		}
 		profiles[side].Runs = []*profile.Profile{p}
 	}
-	require.Equal(t, []gate.Culprit{{Function: "store.(*T).Put", File: "store/a.go", Line: 4, Changed: true}}, ByProfiles(versions, profiles))
+	return ByProfiles(versions, profiles)
+}
+
+func TestUserOfChangedConstantIsNamed(t *testing.T) {
+	const functions = "\nfunc fill() { work(size) }\nfunc other() { work(sizes) }\n"
+	got := culpritsOf(t, [2]string{"package p\nconst size = 1" + functions, "package p\nconst size = 2" + functions}, [2][][]int64{{{3}, {4}}, {{3}, {4}}})
+	require.Equal(t, []gate.Culprit{{Function: "store.fill", File: "store/a.go", Line: 3}}, got)
 }

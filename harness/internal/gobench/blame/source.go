@@ -1,6 +1,7 @@
 package blame
 
 import (
+	"cmp"
 	"go/ast"
 	"go/parser"
 	"go/scanner"
@@ -9,6 +10,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/instructions"
@@ -27,9 +29,10 @@ type Version struct {
 
 // A declaration is a function, a variable or a constant of a package, or a whole file that is not Go.
 type declaration struct {
-	name, file string
-	firstLine  int
-	lines      []string // without comments and white space
+	pkg, name, file string
+	firstLine       int
+	lines           []string // their tokens, each followed by a blank
+	usesChange      *bool    // nil until isUsedBy knows
 }
 
 func (d *declaration) text(line int) string { return d.lines[line-d.firstLine] }
@@ -61,7 +64,7 @@ func (v *Version) declarations(name string) []*declaration {
 	case path.Ext(name) == ".go":
 		list = parseDeclarations(name, source)
 	default:
-		list = []*declaration{{name, name, 1, strings.Split(string(source), "\n")}}
+		list = []*declaration{{name: name, file: name, firstLine: 1, lines: strings.Split(string(source), "\n")}}
 	}
 	if v.files == nil {
 		v.files = map[string][]*declaration{}
@@ -91,7 +94,7 @@ func parseDeclarations(name string, source []byte) (list []*declaration) {
 	s.Init(positions, source, nil, 0)
 	for at, kind, text := s.Scan(); kind != token.EOF; at, kind, text = s.Scan() {
 		if kind != token.SEMICOLON {
-			lines[lineOf(at)] += kind.String() + text
+			lines[lineOf(at)] += cmp.Or(text, kind.String()) + " "
 		}
 	}
 	pkg := path.Dir(name)
@@ -99,7 +102,7 @@ func parseDeclarations(name string, source []byte) (list []*declaration) {
 		pkg = file.Name.Name
 	}
 	add := func(own string, n ast.Node) {
-		list = append(list, &declaration{pkg + "." + own, name, lineOf(n.Pos()), lines[lineOf(n.Pos()) : lineOf(n.End())+1]})
+		list = append(list, &declaration{pkg: pkg, name: pkg + "." + own, file: name, firstLine: lineOf(n.Pos()), lines: lines[lineOf(n.Pos()) : lineOf(n.End())+1]})
 	}
 	ast.Inspect(file, func(n ast.Node) bool {
 		switch n := n.(type) {
@@ -161,4 +164,12 @@ func (diff difference) has(d *declaration) bool { return d != nil && diff[d.name
 // isNew reports whether the head has added or changed a line.
 func (diff difference) isNew(d *declaration, line int) bool {
 	return d.text(line) != "" && diff[d.name][d.text(line)] > 0
+}
+
+// isUsedBy reports whether a declaration has the name of another one of its package that differs, such as a constant.
+func (diff difference) isUsedBy(d *declaration) bool {
+	if d != nil && d.usesChange == nil {
+		d.usesChange = new(slices.ContainsFunc(strings.Fields(strings.Join(d.lines, "")), func(word string) bool { return diff[d.pkg+"."+word] != nil }))
+	}
+	return d != nil && *d.usesChange
 }

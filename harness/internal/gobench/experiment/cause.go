@@ -1,9 +1,9 @@
 package experiment
 
 import (
+	"cmp"
 	"context"
 	"maps"
-	"math"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
@@ -62,12 +62,17 @@ func (m *Experiment) explain(ctx context.Context, i int, series *gate.Series, c 
 	}
 }
 
-// allocatesOtherwise reports whether the sides of a benchmark may differ in their allocations.
+// allocatesOtherwise reports whether the sides of a benchmark may differ in their allocations, in all pairs in the same direction or nearly so.
+// Otherwise heap profiles show only noise and the set-up.
 func (m *Experiment) allocatesOtherwise(b Case) bool {
-	return slices.ContainsFunc([]string{"B/op", "allocs/op"}, func(unit string) bool {
-		base, ok := m.Journal.firstRun(b, 0).Get(unit)
-		head, _ := m.Journal.firstRun(b, 1).Get(unit)
-		return !ok || math.Abs(head-base) > base*results.CounterFloor/2
+	_, isReported := m.Journal.firstRun(b, 1).Get("B/op")
+	return !isReported || slices.ContainsFunc([]string{"B/op", "allocs/op", "mallocs/op"}, func(unit string) bool {
+		pairs, lead := 0, 0
+		for line := range m.Journal.Valid(b) {
+			pairs++
+			lead += cmp.Compare(line.Values.Head[unit], line.Values.Base[unit])
+		}
+		return 4*max(lead, -lead) >= 3*pairs
 	})
 }
 

@@ -68,6 +68,7 @@ func (m *Experiment) compareProfiles(ctx context.Context, i int, series *gate.Se
 		case longer > 0 && factor == 1 && m.hasTimeFor(length.scaled(longer)):
 			factor = longer
 			continue
+		case longer > 0 && len(c.Culprits) > 0:
 		case longer > 0:
 			c.Note = why + m.longerRunsHint(factor*longer)
 		case len(c.Allocations) == 0:

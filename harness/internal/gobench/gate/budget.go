@@ -79,6 +79,14 @@ func (m *gateRun) planBudget(ctx context.Context, plan gate.Plan) (gate.Plan, er
 	if m.hasTurns() && (len(others) > 0 || m.spec.failOn == threshold.FailOnCPU) {
 		timed, others = selectTimed(plan, first, m.timeLeft()/3) // turns decide more in the same time
 	}
+	if needed := (gate.MinPairs - 1) * totalTime(timed); m.hasTurns() && needed > m.timeLeft()/3 {
+		if err := m.chaseSuspects(ctx, plan, needed); err != nil {
+			return plan, err
+		}
+		if !m.hasTime(needed * 3 / 4) {
+			timed, others = nil, first
+		}
+	}
 	// Two thirds of a budget are for the screen, and later rounds can be slower.
 	round := totalTime(first) / time.Duration(len(first)) * time.Duration(len(first)+len(unreached))
 	enough := (2 * gate.MinPairs * round).Truncate(time.Minute) + time.Minute
@@ -97,7 +105,7 @@ func (m *gateRun) planBudget(ctx context.Context, plan gate.Plan) (gate.Plan, er
 	if round = totalTime(timed); round == 0 {
 		plan.Screen, plan.Confirm = 1, 0
 	} else if plan, err = plan.Within(m.timeLeft()+round, round); err != nil {
-		plan.Screen = gate.MinPairs // counting has taken longer than expected
+		plan.Screen = gate.MinPairs // counting or turns have taken a part of the time
 	} else if m.hasTurns() {
 		plan.Screen = max(plan.Screen/2, gate.MinPairs)
 	}

@@ -37,6 +37,22 @@ func (m *gateRun) takeTurns(ctx context.Context, plan gate.Plan, reserve time.Du
 	return m.sampleTurns(ctx, plan, open, gate.MaxPairs, reserve)
 }
 
+// chaseSuspects precedes pairs that would leave turns little time, as after a long set-up. It takes a few samples, and goes on with the
+// benchmarks that look worse, even into the time of the pairs: a regression makes these unnecessary.
+func (m *gateRun) chaseSuspects(ctx context.Context, plan gate.Plan, pairTime time.Duration) error {
+	const fewSamples = 3
+	cases := m.suspectsFirst()
+	err := m.sampleTurns(ctx, plan, cases, fewSamples, max(pairTime, m.timeLeft()*3/4))
+	for n := 1; err == nil && n <= freeLayouts; n++ {
+		cases = slices.DeleteFunc(cases, func(i int) bool {
+			r := m.TurnsRow(plan, i)
+			return r == nil || r.Effect <= r.Floor
+		})
+		err = m.sampleTurns(ctx, plan, cases, n, 0)
+	}
+	return err
+}
+
 // suspectsFirst returns the cases that take turns, by how much slower their pairs were.
 func (m *gateRun) suspectsFirst() (cases []int) {
 	slower := map[int]float64{}

@@ -114,6 +114,17 @@ func TestShortBudgetDecidesSomeByTurns(t *testing.T) {
 	})
 }
 
+// Six pairs would leave the turns too few samples.
+func TestSuspectGetsTheTimeOfItsPairs(t *testing.T) {
+	for cost, want := range map[float64]int{1.05: cli.StatusMiss, 1: cli.StatusOK} {
+		s := newTurnScript(t, 1, cost, 0.003)
+		synctest.Test(t, func(t *testing.T) {
+			out, errs, status := s.gate(t.Context(), "--budget=2.1s")
+			require.Equal(t, want, status, out+errs)
+		})
+	}
+}
+
 func TestBenchstatSeesTheTurns(t *testing.T) {
 	s := newTurnScript(t, 1, 1.04, 0.01)
 	synctest.Test(t, func(t *testing.T) {

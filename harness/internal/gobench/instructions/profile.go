@@ -17,14 +17,16 @@ type Line struct {
 type Profile struct {
 	Total     float64
 	functions []*function
+	parks     float64 // of goroutines
 }
 
 // A function is an executed function, with what is inlined into it. All code that is not Go counts as one.
 type function struct {
-	name    string
-	start   Line
-	sites   []*site // by address
-	callers []caller
+	name     string
+	start    Line
+	sites    []*site // by address
+	callers  []caller
+	hasCalls bool
 }
 
 // A site is an executed instruction.
@@ -81,8 +83,16 @@ func Read(out, binary string, operations int) (*Profile, error) {
 		}
 	}
 	for edge, cost := range c.calls {
-		if from, to := sites[edge.from], functions[table.PCToFunc(edge.to)]; from != nil && to != nil && from.in != to && cost.calls > 0 {
-			to.callers = append(to.callers, caller{from, cost})
+		symbol := table.PCToFunc(edge.to)
+		from, to := sites[edge.from], functions[symbol]
+		// After a switch of stacks callgrind takes returns for calls.
+		if from == nil || to == nil || from.in == to || cost.calls == 0 || (symbol != nil && edge.to != symbol.Entry) {
+			continue
+		}
+		to.callers = append(to.callers, caller{from, cost})
+		from.in.hasCalls = true
+		if to.name == "runtime.gopark" {
+			p.parks += cost.calls / float64(operations)
 		}
 	}
 	return p, nil
@@ -109,7 +119,8 @@ func (p *Profile) Charge(owns func(Line) bool) map[Line]float64 {
 			payers[s] = last
 			f.markWithCallers(mixed)
 		}
-		if f.name == "runtime.gopark" || f.name == "runtime.asmcgocall" {
+		// Where goroutines often switch, any function that can be preempted may include their work.
+		if f.name == "runtime.gopark" || f.name == "runtime.asmcgocall" || (p.parks >= 1 && f.hasCalls) {
 			f.markWithCallers(mixed)
 		}
 	}
