@@ -27,7 +27,7 @@ type Version struct {
 	files map[string][]*declaration // by name in the module
 }
 
-// A declaration is a function, a variable or a constant of a package, or a whole file that is not Go.
+// A declaration is a function, a type, a variable or a constant of a package, or a whole file that is not Go.
 type declaration struct {
 	pkg, name, file string
 	firstLine       int
@@ -110,6 +110,8 @@ func parseDeclarations(name string, source []byte) (list []*declaration) {
 			add(receiverOf(n)+n.Name.Name, n)
 		case *ast.ValueSpec:
 			add(n.Names[0].Name, n)
+		case *ast.TypeSpec:
+			add(n.Name.Name, n)
 		default:
 			return true
 		}

@@ -31,8 +31,8 @@ const (
 	ProfileRuns = 2
 	// Reserve is the stage of the pairs that undecided rows get at the end. They cycle through the layouts of the screen, and through
 	// at least reserveLayouts, plus one for each doubling of the cases: fewer could not be significant.
-	Reserve        gate.Stage = "reserve"
-	reserveLayouts            = 13
+	Reserve        = gate.Stage("reserve")
+	reserveLayouts = 13
 )
 
 // MeasureRound measures one pair of each benchmark in of, in random order, and skips pairs that the journal has.

@@ -18,11 +18,13 @@ import (
 // NoTurnsUsage is the help text of the flag for Options.NoTurns.
 const NoTurnsUsage = "measure only pairs, for benchmarks of which two processes must not run at once"
 
-// A turnsRecord is a line of the journal: the method of a benchmark's turns, a sample, or why turns cannot serve it.
+// A turnsRecord is a line of the journal: the method of a benchmark's turns, a sample, why turns cannot serve it, or the result of
+// CompareCode.
 type turnsRecord struct {
-	Method *turns.Method `json:"method,omitempty"`
-	Sample *turns.Sample `json:"sample,omitempty"`
-	Unfit  string        `json:"unfit,omitempty"`
+	Method   *turns.Method `json:"method,omitempty"`
+	Sample   *turns.Sample `json:"sample,omitempty"`
+	Unfit    string        `json:"unfit,omitempty"`
+	SameCode *bool         `json:"same_code,omitempty"`
 }
 
 // Turns are those of a benchmark so far.
@@ -32,6 +34,7 @@ type Turns struct {
 	Quickest time.Duration // of the samples
 	Unfit    string        // why turns cannot serve the benchmark
 	method   *turns.Method
+	sameCode *bool // nil before CompareCode
 }
 
 // Turns returns those of a benchmark.
@@ -39,6 +42,7 @@ func (j *Journal) Turns(b Case) (t Turns) {
 	for _, line := range j.byCase[b] {
 		if r := line.Turns; r != nil {
 			t.method, t.Unfit = cmp.Or(r.Method, t.method), r.Unfit
+			t.sameCode = cmp.Or(r.SameCode, t.sameCode)
 			if r.Sample != nil {
 				t.Samples, t.Numbers = append(t.Samples, *r.Sample), append(t.Numbers, line.Pair)
 				took := time.Duration(line.Seconds * float64(time.Second))
@@ -160,8 +164,12 @@ func (m *Experiment) TurnsRow(plan gate.Plan, i int) *gate.Row {
 	default:
 		threshold = turns.Threshold
 	}
-	r := turns.Judge(m.Journal.Turns(b).Samples, threshold, len(m.Cases))
+	t := m.Journal.Turns(b)
+	r := turns.Judge(t.Samples, threshold, len(m.Cases))
 	r.Package, r.Benchmark = b.Pkg, b.Name
+	if t.sameCode != nil && *t.sameCode {
+		r.Verdict, r.Note = gate.Equivalent, "noisy, but it executes equally many instructions of unchanged code"
+	}
 	if !takes {
 		r.Note = "it has neither instruction counts nor turns"
 	}

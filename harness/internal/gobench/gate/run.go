@@ -31,6 +31,9 @@ func (m *gateRun) run(ctx context.Context) (*gate.Record, error) {
 		return nil, err
 	}
 	plan, err := m.measure(ctx)
+	if err == nil && m.asksForTurns() {
+		err = m.CompareCode(ctx, plan)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -69,8 +69,9 @@ func (m *gateRun) suspectsFirst() (cases []int) {
 	return cases
 }
 
-// freeLayouts decide a benchmark whose speed has two levels, by the address of a loop. The links of further ones count toward the budget.
-const freeLayouts = 80
+// freeLayouts decide a benchmark whose speed has two levels, by the address of a loop. The links of further ones count toward the budget,
+// once all links have taken freeLinkTime.
+const freeLayouts, freeLinkTime = 80, 3 * time.Minute
 
 // sampleTurns gives each of some cases up to a number of samples, while it is undecided and there is time.
 func (m *gateRun) sampleTurns(ctx context.Context, plan gate.Plan, cases []int, samples int, reserve time.Duration) error {
@@ -85,7 +86,7 @@ func (m *gateRun) sampleTurns(ctx context.Context, plan gate.Plan, cases []int, 
 			if err := m.MeasureTurns(ctx, plan, i, n, 1+n%cmp.Or(2*plan.Layouts, gate.MaxPairs), m.sampleTime(len(cases), reserve)); err != nil {
 				return err
 			}
-			if n >= freeLayouts {
+			if n >= freeLayouts && linkTime > freeLinkTime {
 				m.LinkTime = linkTime
 			}
 		}

@@ -1,6 +1,9 @@
 package gate
 
 import (
+	"context"
+	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -67,6 +70,8 @@ func BenchmarkUntimed(b *testing.B) {
 		}
 	})
 }
+
+func BenchmarkSame(b *testing.B) { repeat(b.N, same) }
 
 func BenchmarkTwin(b *testing.B) {
 	b.Run("clock=virtual", func(b *testing.B) {
@@ -147,4 +152,30 @@ func TestInstructionsFailTwinAtItsLine(t *testing.T) {
 	text, err := os.ReadFile("out/head.txt")
 	require.NoError(t, err)
 	require.Regexp(t, `\nBenchmarkTwin/clock=virtual.*\t\d+ instructions/op\n`, string(text))
+}
+
+// Turns are too noisy for both benchmarks, whose timed instructions are equal. The set-up of one has changed, and so perhaps its data.
+func TestOnlyUnchangedCodeDecidesNoisyTurns(t *testing.T) {
+	slowtest.Mark(t)
+	if _, err := exec.LookPath(instructions.Program); err != nil {
+		t.Skip("this test counts with valgrind")
+	}
+	x := newWorkSides(t)
+	samples := map[string]int{} // of the head
+	x.program = func(dir, file string) cli.GoTest {
+		return func(ctx context.Context, args, env []string, out io.Writer) (int, error) {
+			if !strings.Contains(strings.Join(env, " "), "PHANTOM_TURNS=") {
+				return cli.ExecProgram(dir, file)(ctx, args, env, out)
+			}
+			nanos := 1_000_000
+			if filepath.Base(dir) == "head" {
+				samples[args[1]]++
+				nanos += []int{-40_000, 60_000, 10_000, -90_000, 120_000}[samples[args[1]]%5]
+			}
+			_, err := fmt.Fprintf(out, "\nturns: 4 4 10 9 %d 1 0 0 0 false\n", nanos)
+			return 0, err
+		}
+	}
+	out, errs, _ := x.quickGate(t.Context(), "base", "head", "--bench=Same|Untimed/reset", "--benchtime=100x", "--pairs=6", "--threshold=ns/op=10000%,turn-cpu-ns/op=2%", "--out=out")
+	require.Equal(t, map[string]gate.Verdict{"Same": gate.Equivalent, "Untimed/reset": gate.Inconclusive}, verdictsOf(readGateRecord(t, "out/gate.json"), turns.Unit), out+errs)
 }

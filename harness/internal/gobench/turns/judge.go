@@ -16,8 +16,10 @@ const (
 	// alpha is the p-value of a change, for all benchmarks together. alphaSamples are the fewest that can reach it. Each later test is
 	// another chance of a false alarm, and needs less.
 	alpha, alphaSamples = 0.002, 10
-	// minSamples are the fewest samples of an equivalent benchmark, and UsualSamples those that decide most benchmarks.
-	minSamples, UsualSamples = 8, 12
+	// minSamples are the fewest samples of an equivalent benchmark.
+	minSamples = 8
+	// UsualSamples decide most benchmarks.
+	UsualSamples = 12
 )
 
 // A Sample is one run of both sides.
@@ -86,6 +88,11 @@ func Judge(samples []Sample, threshold float64, benchmarks int) *gate.Row {
 		r.Unconfirmed, r.Note = true, "worse, but not significantly: more samples would decide"
 	}
 	return r
+}
+
+// IsNearlyEquivalent reports whether an undecided row shows no sign of a slowdown, and rules out three times its threshold.
+func IsNearlyEquivalent(r *gate.Row) bool {
+	return r.Verdict == gate.Inconclusive && r.Low <= 0 && r.Effect <= r.Floor && r.High <= 3*r.Floor
 }
 
 // Leveled returns the samples without most of the changes of the machine's speed, for tools that do not pair them. Each keeps its ratio.
