@@ -130,6 +130,17 @@ func (m *Experiment) MeasurePair(ctx context.Context, stage gate.Stage, plan gat
 	return time.Since(begin), nil
 }
 
+// RestoreInvalid marks the cases of a finished journal for which all attempts of a later pair have failed.
+func (m *Experiment) RestoreInvalid() {
+	for i, b := range m.Cases {
+		for _, stage := range []gate.Stage{gate.Confirming, Reserve} {
+			if _, failed := m.Journal.Pair(stage, b, len(m.Journal.Pairs(stage, b))); len(failed) >= MaxAttempts {
+				m.Series[i].Verdict, m.Series[i].Note = gate.Invalid, failed[len(failed)-1]
+			}
+		}
+	}
+}
+
 // runBenchmark runs a benchmark of a side in a new process and returns its output, also that of a failed process.
 func (m *Experiment) runBenchmark(ctx context.Context, s *runner.Side, b Case, seed uint64, in runner.Invocation) (string, error) {
 	in.Benchmark, in.Timeout = b.Name, cmp.Or(in.Timeout, runTimeout)

@@ -41,7 +41,8 @@ type Turns struct {
 func (j *Journal) Turns(b Case) (t Turns) {
 	for _, line := range j.byCase[b] {
 		if r := line.Turns; r != nil {
-			t.method, t.Unfit = cmp.Or(r.Method, t.method), r.Unfit
+			t.method = cmp.Or(r.Method, t.method)
+			t.Unfit = cmp.Or(r.Unfit, t.Unfit)
 			t.sameCode = cmp.Or(r.SameCode, t.sameCode)
 			if r.Sample != nil {
 				t.Samples, t.Numbers = append(t.Samples, *r.Sample), append(t.Numbers, line.Pair)

@@ -83,7 +83,8 @@ func (m *gateRun) measure(ctx context.Context) (gate.Plan, error) {
 		return plan, err
 	}
 	if m.Journal.IsFinished() {
-		return m.confirmFlagged(ctx, plan) // it finds the benchmarks whose pairs have failed
+		m.RestoreInvalid()
+		return plan, nil
 	}
 	// 3. Turns, which leave time to confirm the failures that the pairs have flagged.
 	flagged, _ := m.flaggedCases(true)

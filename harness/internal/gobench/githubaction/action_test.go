@@ -164,7 +164,7 @@ func (j *job) run(inputs map[string]string, event ...string) (log, summary strin
 // pull are the variables of a pull request's job.
 var pull = []string{"GITHUB_EVENT_NAME=pull_request", "GITHUB_BASE_REF=main"}
 
-// A pull request that allocates more and takes longer fails for the first, and is warned of the second.
+// With fail-on: counters, a pull request that allocates more and takes longer fails for the first, and is warned of the second.
 func TestActionJudgesAPullRequest(t *testing.T) {
 	slowtest.Mark(t)
 	if testing.Short() {
@@ -175,7 +175,7 @@ func TestActionJudgesAPullRequest(t *testing.T) {
 	j.git("update-ref", "refs/remotes/origin/main", "HEAD")
 	j.commit(3, 1300)
 	log, summary, outputs, status := j.run(map[string]string{
-		"benchtime": "100x", "budget": "10s", "layouts": "1", "threshold": "Fill ns/op=20%\n\n allocs/op=0%\r\n", "accept": "Fill B/op it's a checksum",
+		"fail-on": "counters", "benchtime": "100x", "budget": "10s", "layouts": "1", "threshold": "Fill ns/op=20%\n\n allocs/op=0%\r\n", "accept": "Fill B/op it's a checksum",
 	}, pull...)
 	require.Equal(t, 1, status, log)
 	require.Contains(t, log, "\n::error title=benchgate,file=work_test.go::allocs/op of Fill (example.com/tiny): 2 to 3, +50.0 %25\n")

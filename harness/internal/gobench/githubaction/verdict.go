@@ -62,8 +62,9 @@ func (v *verdict) judge(r *gate.Record) {
 func annotate(row *gate.Row, causes []gate.Cause) annotation {
 	for _, c := range causes {
 		if c.Package == row.Package && c.Benchmark == row.Benchmark && len(c.Culprits) > 0 {
-			first := c.Culprits[0]
-			return annotation{describeRow(row) + "\n" + first.String(), first.File, first.Line}
+			if first := c.Culprits[0]; first.Changed || first.Head > first.Base { // otherwise the changed file says more
+				return annotation{describeRow(row) + "\n" + first.String(), first.File, first.Line}
+			}
 		}
 	}
 	return annotation{text: describeRow(row)}

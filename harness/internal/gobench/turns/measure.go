@@ -27,6 +27,8 @@ const (
 	maxHeapBytes = 32 << 20
 	// minBurst is the least CPU time between two waits of a benchmark. With less, its CPU time is mostly that of waking up.
 	minBurst = 250 * time.Microsecond
+	// minWaits are more than a process has by chance.
+	minWaits = 10
 	// minTimed is the least time between a start and a stop of the timer. Reading the CPU clock varies by a tenth of that.
 	minTimed = 2 * time.Microsecond
 )
@@ -78,7 +80,7 @@ func (m *Method) Calibrate(ctx context.Context, run Run) error {
 		return errors.New("it reports its own ns/op")
 	case base.children+head.children > (base.span+head.span)/100:
 		return errors.New("it starts other processes")
-	case base.waits > 1 && base.span < time.Duration(base.waits)*minBurst:
+	case base.waits >= min(max(trial, 2), minWaits) && base.span < time.Duration(base.waits)*minBurst:
 		return errors.New("it mostly waits")
 	case base.timed < time.Duration(base.events-base.begin)*minTimed:
 		return errors.New("it stops its timer after each short operation")
