@@ -46,7 +46,8 @@ func (m *Experiment) FindCauses(ctx context.Context, rows []*gate.Row, list []ga
 func (m *Experiment) explain(ctx context.Context, i int, series *gate.Series, c *gate.Cause) {
 	b := m.Cases[i]
 	versions, hasSources := m.versionsOf(b)
-	if hasSources && (b.isTwin() || len(m.Journal.Turns(b).Samples) > 0) {
+	hasTurns := len(m.Journal.Turns(b).Samples) > 0
+	if hasSources && (b.isTwin() || hasTurns) {
 		if both, err := m.explainingCounts(ctx, i); err == nil {
 			c.Culprits = blame.ByInstructions(versions, both)
 			c.Instructions = [2]float64{both[0].Total, both[1].Total}
@@ -54,7 +55,8 @@ func (m *Experiment) explain(ctx context.Context, i int, series *gate.Series, c 
 			m.Remark("causes have no instruction counts: %v", err)
 		}
 	}
-	if series.Settled() || (len(c.Culprits) > 0 && !m.allocatesOtherwise(b) && !m.mayWait(b, c)) {
+	isExplained := len(c.Culprits) > 0 && !m.allocatesOtherwise(b) && !m.mayWait(b, c)
+	if isExplained || (series.Settled() && !hasTurns) {
 		return
 	}
 	if err := m.compareProfiles(ctx, i, series, c); err != nil {

@@ -219,9 +219,9 @@ func (j *Journal) OwnUnits(b Case) map[string]int {
 }
 
 // plainRun returns the operations, allocated bytes and duration of the head's first valid run of a benchmark. It
-// returns the zero value if the benchmark uses this harness.
+// returns the zero value if the benchmark uses this harness and takes no turns.
 func (j *Journal) plainRun(b Case) (r plainRun) {
-	if s := j.firstRun(b, 1); s.Mode == "" {
+	if s := j.firstRun(b, 1); s.Mode == "" || len(j.Turns(b).Samples) > 0 {
 		r.operations = s.Iterations
 		bytes, _ := s.Get("B/op")
 		r.bytes = bytes * float64(r.operations)

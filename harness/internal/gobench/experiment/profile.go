@@ -34,7 +34,7 @@ type sideProfiles struct{ cpu, heap gate.Profile }
 func (m *Experiment) compareProfiles(ctx context.Context, i int, series *gate.Series, c *gate.Cause) error {
 	b, isCounted := m.Cases[i], len(c.Culprits) > 0
 	module, length := m.Sides[1].Binaries[b.Pkg].Module, m.Journal.plainRun(b)
-	if samples := m.Journal.Turns(b).Samples; len(samples) > 0 && length.operations > 0 && !isCounted {
+	if samples := m.Journal.Turns(b).Samples; len(samples) > 0 && !isCounted && !b.isTwin() {
 		// A benchmark that waits has little CPU time however long it runs.
 		length = length.scaled(max(1, min(float64(profileTime)/samples[0].CPU[1]/float64(length.operations), float64(5*profileTime)/float64(length.took))))
 	}

@@ -92,7 +92,7 @@ func TestTurnsDecideTheStatus(t *testing.T) {
 			out, errs, status := s.gate(t.Context(), "--budget=8s", c.flag)
 			require.Equal(t, c.status, status, "%v\n%s%s", c, out, errs)
 			require.Regexp(t, c.want, out, c)
-			require.Less(t, time.Since(start), 9*time.Second)
+			require.LessOrEqual(t, time.Since(start), 9*time.Second, "the budget, two listings and eight profiles")
 			if status == cli.StatusMissing {
 				require.Greater(t, time.Since(start), 7*time.Second, "an undecided row gets the whole budget")
 				before := s.processes.Load() + int64(s.runs)
