@@ -45,7 +45,8 @@ func (r *Row) judgeTwinCount(d []float64) {
 	low, center, high := slices.Min(d), stats.Median(d), slices.Max(d)
 	r.setEstimate(Estimate{Center: center, Low: low, High: high, P: 1})
 	r.Detectable, r.steady, r.screenedEffect = r.Floor, true, center
-	isClearlyBelow := high <= max(r.logFloor()-twinNoise, 0)
+	below := max(r.logFloor()-twinNoise, 0)
+	isClearlyBelow := high <= below || (len(d) >= maxTwinPairs && center <= below)
 	isClearlyAbove := len(d) > 1 && low > r.logFloor()
 	switch isClear := isClearlyBelow || isClearlyAbove; {
 	case !isClear && len(d) < maxTwinPairs:

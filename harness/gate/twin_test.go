@@ -19,6 +19,7 @@ func TestTwinIsJudgedByFewPairs(t *testing.T) {
 		{[]float64{1020}, gate.Inconclusive},
 		{[]float64{1020, 1019}, gate.Regress},
 		{[]float64{1011, 1008, 1009}, gate.Equivalent},
+		{[]float64{1011, 1001, 1003}, gate.Equivalent},
 		{[]float64{1009, 1012, 1011}, gate.Regress},
 		{[]float64{1030, 1000, 1020}, gate.Unstable},
 	} {
