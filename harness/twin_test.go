@@ -16,7 +16,7 @@ import (
 func BenchmarkTwinChild(b *testing.B) {
 	fault, ok := strings.CutPrefix(os.Getenv(childVar), "twin:")
 	if !ok {
-		b.SkipNow()
+		b.SkipNow() // only the tests below run it
 	}
 	starts := 0
 	b.Run(Name("clock", "virtual"), func(b *testing.B) {

@@ -39,7 +39,7 @@ type attemptStart struct {
 	changes     monitor.ChangesMark
 }
 
-// mark sets c to the present state. It does not allocate, and sets each field in place: copies of c cost a short statement 0.3 %.
+// mark sets c to the present state. It does not allocate, and sets each field in place: each statement would pay for a copy of c.
 func (s *Session) mark(c *checkpoint) {
 	b := &s.block
 	c.mode, c.roles, c.deferred, c.constraintModes = b.mode, b.ownRoles, slices.Clip(b.deferred), b.constraintModes

@@ -26,8 +26,8 @@ inputs:
   fail-on:
     description: >-
       What fails the job: "counters" for allocations, bytes and other counts, and for benchmarks that were left out; "cpu" also for
-      CPU time that has regressed or has no verdict, while elapsed times only warn; "all" for these too, and for benchmarks that
-      were removed; "never". With database, "cpu" is the same as "counters".
+      CPU time that has regressed or has no verdict, while the elapsed times of benchmarks that take turns only warn; "all" for
+      these too, and for benchmarks that were removed; "never". With database, "cpu" is the same as "counters".
     default: cpu
   turns:
     description: '"false" measures only pairs, for benchmarks of which two processes must not run at once.'

@@ -52,8 +52,8 @@ func (d *Disks) Configure(node int, o *cluster.Options) {
 	}
 	o.Node = consensus.NodeID(node)
 	o.Log.Delay = d.Delay
-	o.LoadWindow = time.Hour // leaders stay where they are
-	time.Sleep(time.Duration(node) * 1_000_003)
+	o.LoadWindow = time.Hour                    // leaders stay where they are
+	time.Sleep(time.Duration(node) * 1_000_003) // orders the joins, and gives each node its own phase of ticks
 }
 
 // Counters returns a harness.Spec.Counters.

@@ -100,7 +100,7 @@ func (m *Experiment) addInstructions(ctx context.Context, b Case, line *JournalL
 	return nil
 }
 
-// explainingCounts returns counts of both sides that show where case i costs more.
+// explainingCounts returns counts of both sides that show where case i costs more. The case is a twin, or has taken turns.
 func (m *Experiment) explainingCounts(ctx context.Context, i int) ([2]*instructions.Profile, error) {
 	b := m.Cases[i]
 	if both, ok := m.counted[b]; ok {
@@ -110,12 +110,9 @@ func (m *Experiment) explainingCounts(ctx context.Context, i int) ([2]*instructi
 		return m.countSides(ctx, b, 1, twinTimeout)
 	}
 	run, t := m.Journal.firstRun(b, 1), m.Journal.Turns(b)
-	nanos, _ := run.Get("ns/op")
-	if len(t.Samples) > 0 {
-		nanos = t.Samples[0].CPU[1] // a busy machine stretches ns/op
-	}
+	nanos := t.Samples[0].CPU[1] // a busy machine stretches ns/op
 	iterations := min(run.Iterations, int(float64(countedTime)/max(nanos, 0.1)))
-	if t.method == nil || t.method.StopsTimer {
+	if t.method.StopsTimer {
 		iterations = min(iterations, maxTimerCalls)
 	}
 	return m.countSides(ctx, b, max(iterations, 2), explainTimeout)

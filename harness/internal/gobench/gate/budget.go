@@ -116,7 +116,9 @@ func (m *gateRun) planBudget(ctx context.Context, plan gate.Plan) (gate.Plan, er
 func (m *gateRun) asksForTurns() bool { return !m.NoTurns && m.spec.failOn != threshold.FailOnCounters }
 
 // hasTurns reports whether a benchmark needs that part.
-func (m *gateRun) hasTurns() bool { return m.asksForTurns() && len(m.suspectsFirst()) > 0 }
+func (m *gateRun) hasTurns() bool {
+	return m.asksForTurns() && slices.ContainsFunc(m.Cases, m.spec.takesTurns)
+}
 
 // confirmationTime returns the part of the budget that turns leave for the confirmation of some cases.
 func (m *gateRun) confirmationTime(flagged []int) time.Duration {

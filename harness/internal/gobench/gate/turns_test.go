@@ -51,7 +51,7 @@ func (s *turnScript) gate(ctx context.Context, args ...string) (stdout, stderr s
 
 func (s *turnScript) program(dir, file string) cli.GoTest {
 	return func(ctx context.Context, args, env []string, out io.Writer) (int, error) {
-		time.Sleep(100 * time.Millisecond) // virtual
+		time.Sleep(100 * time.Millisecond) // in virtual time, so that each process uses a part of the budget
 		if !slices.Contains(env, "GOMAXPROCS=1") {
 			return s.script.program(dir, file)(ctx, args, env, out)
 		}
@@ -198,6 +198,7 @@ func TestReserveDecidesOpenRows(t *testing.T) {
 			return fmt.Sprint(1000+slower, " ns/op")
 		}
 		synctest.Test(t, func(t *testing.T) {
+			// Runs get quicker after the screen, so that the reserve has more pairs.
 			s.before = func(run int) { time.Sleep(time.Second / time.Duration(1+3*min(run/121, 1))) }
 			out, errs, _ := s.gate(t.Context(), "--budget=3m", "--out=out")
 			r := readGateRecord(t, "out/gate.json")

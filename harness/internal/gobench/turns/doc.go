@@ -1,6 +1,6 @@
 // Package turns compares the CPU time of a benchmark in two test binaries that run at the same time.
 //
-// The speed of a shared machine changes by half within milliseconds, so two runs in sequence say little. Here both processes run the same
+// The speed of a shared machine can halve within milliseconds, so two runs in sequence say little. Here both processes run the same
 // number of operations on one core, and a timer makes them pass a token every quarter of a millisecond. Both then meet the same speeds.
 // Each reads its CPU clock where package testing reads the wall clock. Package runner builds the hooks for that into package testing.
 //
