@@ -25,6 +25,7 @@ const (
 
 // detectAfter is the time before a waiting request sends its first probe. The interval then doubles
 // up to maxDetectInterval. A cycle that closes after a probe is found by the request that has closed it.
+// Long queues probe less often: see deadlock_pacing.go.
 const (
 	detectAfter       = time.Millisecond
 	maxDetectInterval = 100 * time.Millisecond
@@ -59,9 +60,11 @@ func (s *leaseholder) detectDeadlocks(ctx context.Context, txn id.Key, delay tim
 	}
 	ctx, cancel := context.WithCancel(s.ctx) // probes are no round trips of the request
 	first := time.AfterFunc(delay, func() {
+		var progress queueProgress
 		longest := max(delay, maxDetectInterval)
 		for wait := min(2*delay, longest); ctx.Err() == nil && s.ctx.Err() == nil; wait = min(2*wait, longest) {
-			if s.mayWaitElsewhere(ctx, txn) {
+			ahead := s.locks.WaitsForTransitively(txn)
+			if progress.isProbeDue(len(ahead), &s.p.probeDebt) && s.mayWaitElsewhere(ctx, ahead) {
 				s.p.probeDeadlock(ctx, txn)
 			}
 			sleep(ctx, wait)
@@ -83,12 +86,12 @@ func countLockWait(meter *cluster.Meter, began time.Time) {
 	}
 }
 
-// mayWaitElsewhere reports whether any transaction that txn waits for here, directly or indirectly,
+// mayWaitElsewhere reports whether any of the transactions that one waits for here, directly or indirectly,
 // may wait at another shard. If there is none, only the lock table can contain a cycle, and it
 // detects that itself. So a long queue for one row needs few probes.
-func (s *leaseholder) mayWaitElsewhere(ctx context.Context, txn id.Key) bool {
+func (s *leaseholder) mayWaitElsewhere(ctx context.Context, ahead []id.Key) bool {
 	byNode := map[uint64][]id.Key{}
-	for _, who := range s.locks.WaitsForTransitively(txn) {
+	for _, who := range ahead {
 		byNode[who.Node] = append(byNode[who.Node], who)
 	}
 	for node, list := range byNode {
@@ -106,6 +109,7 @@ func (p *Participant) askWaitsElsewhere(ctx context.Context, node consensus.Node
 	if node == n.ID() {
 		return p.registry.waitsOutside(span, list)
 	}
+	p.probeDebt.addQuestion()
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	b, err := n.CallNode(ctx, node, serviceWaitsElsewhere, appendTxnKeys(appendSpans(nil, []meta.Span{span}), list))
@@ -166,12 +170,14 @@ func (p *Participant) findCycle(ctx context.Context, from lock.Probe) []id.Key {
 			continue
 		}
 		been[at.At()] = true
+		p.probeDebt.addQuestion()
 		whom, err := p.askWaitsFor(ctx, at.At(), nil)
 		if err != nil {
 			continue // without an answer, assume that it does not wait
 		}
 		next, cycle := at.Step(whom)
 		if cycle != nil {
+			p.probeDebt.forgive()
 			return cycle
 		}
 		todo = append(todo, next...)

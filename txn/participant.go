@@ -42,6 +42,7 @@ type Participant struct {
 	recoveries   recoveryTable
 	forgets      forgetQueue
 	deferrals    deferralCredit
+	probeDebt    probeDebt
 	barriers     barrierRounds
 	commitCount  atomic.Uint64 // see Stats
 	commitRounds atomic.Uint64
