@@ -90,6 +90,8 @@ func (n *meter) pass(w consensus.Work) time.Duration {
 		applied := node.Host().Stats().Applied
 		n.owe(commands, int(applied-n.applied))
 		n.applied = applied
+		// A commit in one shard that the client's own node leads is a plain call, which no handler sees.
+		n.owe(requests, max(0, int(int64(node.Ops())-n.did[requests].Load())))
 	}
 	if owed := time.Duration(n.owed.Swap(0)); n.machine != nil {
 		n.machine.work(owed)

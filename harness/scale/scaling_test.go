@@ -200,6 +200,7 @@ func TestTrial(t *testing.T) {
 	require.Positive(t, o.Ops)
 	require.LessOrEqual(t, float64(o.Busy), 1.05*float64(s.Nodes)*float64(o.Elapsed))
 	require.Greater(t, o.Busy, time.Duration(o.Ops)*(costs[transactions]+costs[requests]+3*costs[commands]))
+	require.InDelta(t, 2.5, float64(o.Did[requests])/float64(o.Ops), 0.12, "a commit has one request in one shard and four in two, wherever they are")
 	require.Greater(t, o.Latency, time.Duration(o.Ops)*(2*linkDelay+syncTime), "a quorum is as far away as it is")
 	// Little's law: clients are always in an operation, or something was not counted.
 	require.InEpsilon(t, float64(s.Clients)*float64(o.Elapsed), float64(o.Latency), 0.2)
