@@ -44,7 +44,7 @@ over the '--config' file.
 | 'PGDATABASE', 'PGBENCH_RANDOM_SEED' | defaults for 'load --pgbench', as for pgbench |
 | 'GOMEMLIMIT' | replaces the limit that 'serve' derives from '--memory' for the Go runtime |
 | 'GOMAXPROCS' | replaces the number of threads on which 'serve' runs Go code: one more than the CPUs, or its CPU quota |
-| 'GOGC' | replaces the lower value with which large results files are compared |
+| 'GOGC' | replaces the higher value of 'serve' for a small heap, and the lower one with which large results files are compared |
 | 'PHANTOM_SSH', 'PHANTOM_KUBECTL' | the programs, with their flags, that reach [other machines](../benchmarking/hosts.md) |
 | 'PHANTOM_BINARIES' | a directory or URL with the [binaries for other machines](../benchmarking/hosts.md#the-binary) |
 | 'SSH_CONNECTION' | tells an agent the address of its host |

@@ -37,12 +37,15 @@ func WithOwnProcess(ctx context.Context) context.Context {
 	return context.WithValue(ctx, ownsProcess{}, true)
 }
 
-// limitProcessMemory configures the C allocator, and sets the memory limit of the Go runtime unless GOMEMLIMIT does.
+// limitProcessMemory configures the C allocator, and Go's collector unless GOGC and GOMEMLIMIT do.
 func limitProcessMemory(ctx context.Context, memoryBytes int64, getenv func(string) string) {
 	if ctx.Value(ownsProcess{}) == nil {
 		return
 	}
 	go trimMalloc(ctx, memoryBytes+memoryBytes/slackDivisor)
+	if getenv("GOGC") == "" {
+		paceCollector(ctx, garbageBytes(memoryBytes))
+	}
 	if tuneMalloc(); getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(goMemoryLimit(memoryBytes, !builtWith("CGO_ENABLED", "0")))
 	}
