@@ -43,9 +43,12 @@ func (b *bed) measureVertical(ctx context.Context) error {
 	return b.measureWith(ctx, clients, sizes...)
 }
 
+// maxVerticalRounds is enough for figures that no baseline judges.
+const maxVerticalRounds = 6
+
 // measureWith measures each mix with some resources, interleaved.
 func (b *bed) measureWith(ctx context.Context, clients int, sizes ...validate.Resources) error {
-	rounds := b.Samples
+	rounds := min(b.Samples, maxVerticalRounds)
 	if b.Mode == harness.ModeQuick {
 		rounds /= 2
 	}

@@ -84,7 +84,7 @@ func TestVerdictsAndStatuses(t *testing.T) {
 		{"the worst miss", only("Transactions", "4e7 avg-ns 500 ops/s"), nil, 1, baseline.Miss, "bottleneck: transactions, throughput"},
 		{"a miss without a cause", only("Transactions", "4e7 avg-ns 500 ops/s"), nil, 1, baseline.Miss, "Measure with twice the clients"},
 		{"busy", only("Transactions", slow+" 0.9 other-cpu"), nil, 3, baseline.Busy, "transactions: other programs took 90 % of the CPU time"},
-		{"invalid", only("Transactions", "1 invalid"), nil, 3, baseline.Missing, "6 of 6 samples are missing"},
+		{"invalid", only("Transactions", "1 invalid"), nil, 3, baseline.Missing, "12 of 12 samples are missing"},
 		{"a failed baseline", only("Transactions", "fail"), nil, 1, baseline.Missing, "3 coins are <lost>"},
 		{"another failure", only("Saga", "fail"), nil, 1, "", "1 benchmark failed; 13 pass"},
 		{"an indicative miss", only("Transactions", slow), []string{"--mode", "quick"}, 3, baseline.Miss, "miss (indicative)"},

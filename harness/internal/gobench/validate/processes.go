@@ -199,7 +199,7 @@ func (v *validation) processPlan() *ProcessPlan {
 		p.Clients, p.DataBytes = cmp.Or(o.clients, 256), cmp.Or(o.dataBytes, 64e6)
 	}
 	if o.mode == harness.ModeStandard && o.duration == 0 && !o.isHosted() {
-		p.Length = shortDuration / time.Duration(mode.samples)
+		p.Samples, p.Length = tightFactor*mode.samples, shortDuration/time.Duration(mode.samples)
 	}
 	if o.isHosted() {
 		p.Layout.Nodes = o.nodes

@@ -2,6 +2,7 @@ package validate
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -34,11 +35,15 @@ const (
 // shortDuration keeps a standard run short. It is the default there for a timed case without a baseline, and for SQL without --hosts.
 const shortDuration = 18 * time.Second
 
+// tightFactor multiplies the samples of transactions and queries in a standard run. They are short, and close to their limits on a small
+// machine. The confidence interval of six samples reaches to the worst one, so one slow second would take the verdict away.
+const tightFactor = 2
+
 // schedule returns the steps of a validation. The samples of a case are interleaved with all other steps, so that a
 // short disturbance of the machine cannot reach all of them.
 func (v *validation) schedule() (steps []step) {
 	plan := v.options.plan()
-	var repeated, once []step
+	var repeated, again, once []step
 	for _, s := range v.options.suites() {
 		for _, b := range s.cases {
 			base := step{suite: s.title, benchmark: b, name: v.names[b], work: startWork}
@@ -53,6 +58,9 @@ func (v *validation) schedule() (steps []step) {
 				repeated = append(repeated, base.lasting(plan.duration/time.Duration(plan.samples)))
 			case counted:
 				repeated = append(repeated, v.options.countedStep(base))
+				if v.options.mode == harness.ModeStandard {
+					again = append(again, v.options.countedStep(base))
+				}
 			case study:
 				once = append(once, v.options.studySteps(base)...)
 			}
@@ -66,6 +74,7 @@ func (v *validation) schedule() (steps []step) {
 	for round := range plan.samples {
 		steps = append(steps, repeated...)
 		steps = append(steps, once[round*len(once)/plan.samples:(round+1)*len(once)/plan.samples]...)
+		steps = append(steps, slices.Repeat(again, tightFactor-1)...)
 	}
 	return steps
 }
