@@ -44,12 +44,17 @@ func (s *session) measureDeployment(ctx context.Context, c *cli.Console) error {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), dropTimeout)
 		defer cancel()
 		if err := cfg.DropTables(ctx, cfg.Nodes, cfg.Options); err != nil {
-			fmt.Fprintf(c.Err, "the tables %s_order and %[1]s_customer may remain: %v\n", d.shop.name, err)
+			fmt.Fprintf(c.Err, "if the tables %s_order and %[1]s_customer were created, they remain: %v\n", d.shop.name, err)
 		}
 	}()
 	s.Progress("filling the tables")
 	if _, err := cfg.PrepareTables(ctx, quiet, cfg.Nodes, cfg.Options); err != nil {
 		return fmt.Errorf("validate needs to create and fill tables: %w", err)
+	}
+	for i := range cfg.Nodes {
+		if err := cfg.Nodes[i:i+1].Exec(ctx, "select 1 from "+d.shop.name+"_order limit 0"); err != nil {
+			return fmt.Errorf("address %d cannot read the new tables: %w: expected nodes of one cluster, with the same database", i+1, err)
+		}
 	}
 	s.results.Failure = s.measureSQL(ctx, d)
 	return nil

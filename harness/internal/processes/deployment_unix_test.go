@@ -39,6 +39,24 @@ func TestDeploymentGetsItsRowsAndKeepsNoTable(t *testing.T) {
 	require.Len(t, set.Samples, len(sqlMixes))
 	require.Equal(t, "0", ask(tables))
 
+	// The checks of the data survive the loss of their connections, and the errors of the clients are kept.
+	plan.Progress = func(step string) {
+		if strings.HasPrefix(step, validate.ProcessQueries+"/") && strings.Contains(step, "sample") {
+			require.Equal(t, "3", ask("select count(pg_terminate_backend(pid)) from pg_stat_activity where query like 'select sum(amount)%'"))
+			ask("alter table " + ask("select tablename from pg_tables where tablename like 'phantom%customer'") + " rename region to area")
+		}
+	}
+	plan.Queries = 60
+	r, err = Measure(t.Context(), quiet, plan)
+	require.NoError(t, err)
+	require.NoError(t, r.Failure)
+	require.Contains(t, r.Errors[plan.CaseName(validate.ProcessCrossShard)], "c.region does not exist")
+
+	apart := *plan
+	apart.Deployed = []string{address, postgres.Need(t).Address()}
+	_, err = Measure(t.Context(), quiet, &apart)
+	require.ErrorContains(t, err, "address 2 cannot read the new tables")
+
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	plan.Progress = func(step string) {

@@ -52,7 +52,7 @@ var quiet = &cli.Console{Out: io.Discard, Err: io.Discard}
 // Measure measures the deployment of a plan, or starts clusters and measures them. After an error of the database, the results have what
 // was measured until then.
 func Measure(ctx context.Context, c *cli.Console, plan *validate.ProcessPlan) (*validate.ProcessResults, error) {
-	s := &session{ProcessPlan: plan}
+	s := &session{ProcessPlan: plan, results: validate.ProcessResults{Errors: map[string]string{}}}
 	fmt.Fprintf(&s.text, "# phantom: mode!=%s data!=%d\n", plan.Mode, plan.DataBytes)
 	fmt.Fprintf(&s.text, "goos: %s\ngoarch: %s\nphantom-mode: %s\npkg: %s\n", runtime.GOOS, runtime.GOARCH, plan.Mode, validate.ProcessPackage)
 	measureTarget := s.measureClusters

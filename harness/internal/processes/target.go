@@ -10,6 +10,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/validate"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/loadtest"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/result"
 )
 
 // A target is a database that gets the SQL load: a bed or a deployment.
@@ -46,7 +47,12 @@ func (s *session) measureSQL(ctx context.Context, t target) (err error) {
 		}
 		defer c.Close()
 		loops[s.CaseName(function)] = c.loop(s.sqlLength())
-		defer func() { err = errors.Join(err, c.check(ctx)) }()
+		defer func() {
+			wrong := c.check(ctx)
+			if _, isKnown := errors.AsType[wrongResult](err); !isKnown { // all mixes check the same sum
+				err = errors.Join(err, wrong)
+			}
+		}()
 		if function == validate.ProcessTransactions {
 			if err := t.spreadLeaders(ctx, c); err != nil {
 				return err
@@ -97,6 +103,9 @@ func (s *session) measureRound(ctx context.Context, t target, cases map[string]l
 		x, values, err := t.meter(ctx, cases[name])
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
+		}
+		if 100*x.Errors.Total() > x.Done() && s.results.Errors[name] == "" {
+			s.results.Errors[name] = result.DescribeErrors(x.Errors)
 		}
 		s.writeLine(name, x.Done(), values)
 		all[name] = values

@@ -75,12 +75,12 @@ func runCheck(_ context.Context, c *cli.Console, self *cli.Command, args []strin
 	if benchio.RejectRepeated(c, "check", files) || benchio.RejectOutputs(c, "check", files, wholefile.Output{Flag: "--notes", Path: *notes, Kind: wholefile.Markdown}) {
 		return cli.StatusBadInput
 	}
-	entries, err := selectEntries(*where, *match)
+	set := results.ReadFiles(files...)
+	entries, err := selectEntries(*where, *match, set)
 	if err != nil {
 		cli.Complain(c, "check", err)
 		return cli.StatusBadInput
 	}
-	set := results.ReadFiles(files...)
 	if reportResultProblems(c, set, entries) {
 		return cli.StatusBadInput
 	}
@@ -177,19 +177,20 @@ func addMissing(set *results.Set, dir string) error {
 	return nil
 }
 
-// selectEntries loads the baselines in where, or those of the module if where is "", and returns those whose name matches. It
+// selectEntries loads the baselines in where, or the default ones for a set if where is "", and returns those whose name matches. It
 // returns an error if none does.
-func selectEntries(where, match string) ([]*baseline.Entry, error) {
+func selectEntries(where, match string, set *results.Set) ([]*baseline.Entry, error) {
 	re, err := regexp.Compile(match)
 	if err != nil {
 		return nil, fmt.Errorf("--match %q: %w: expected a regular expression", match, err)
 	}
+	var all []*baseline.Entry
 	if where == "" {
-		if where, err = benchio.FindBaselines(); err != nil {
-			return nil, err
-		}
+		where = "testdata/baselines"
+		all, err = benchio.DefaultBaselines(set)
+	} else {
+		all, err = baseline.Load(where)
 	}
-	all, err := baseline.Load(where)
 	if err != nil {
 		return nil, err
 	}

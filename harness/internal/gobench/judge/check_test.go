@@ -13,6 +13,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli/clitest"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
@@ -272,4 +273,25 @@ func TestReportAgreesWithCheck(t *testing.T) {
 		seen[status] = true
 	}
 	require.Len(t, seen, 3)
+}
+
+func TestCheckJudgesTheProcessesOfValidate(t *testing.T) {
+	rows := func(mode, rate string) string {
+		return "phantom-mode: " + mode + "\npkg: " + benchtext.ProcessPackage + "\n" +
+			strings.Repeat("BenchmarkProcessTransactions/clients=7 5000 "+rate+" ops/s 1e7 avg-ns\n", 6)
+	}
+	check := func(text string, status int, sentence string) {
+		t.Helper()
+		file := filepath.Join(t.TempDir(), "results.txt")
+		require.NoError(t, os.WriteFile(file, []byte("# phantom: mode\n"+text+"PASS\n"), 0o600))
+		var out strings.Builder
+		require.Equal(t, status, runCheck(t.Context(), &cli.Console{Out: &out, Err: &out}, CheckCommand(), []string{file}), out.String())
+		require.Contains(t, out.String(), sentence)
+	}
+	check(rows("standard", "900")+"pkg: a.b/c\nBenchmarkPut 100 5 ns/op\n", cli.StatusMiss, "missed: end-to-end-transactions-throughput")
+	t.Chdir(t.TempDir()) // results of hosts or of an address need no module
+	check(rows("standard", "900"), cli.StatusMiss, "missed: transactions-throughput")
+	check(rows("standard", "1100"), cli.StatusOK, "2 pass")
+	check(rows("quick", "900"), cli.StatusMissing, "no baseline applies")
+	check(rows("long-running", "900")+"BenchmarkProcessSoak/clients=7 60 0.5 heap-growth\n", cli.StatusMiss, "missed: leak-heap")
 }

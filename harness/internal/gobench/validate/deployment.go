@@ -2,9 +2,12 @@ package validate
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
@@ -25,6 +28,9 @@ func reachNodes(ctx context.Context, addresses []string) (nodes []string, _ erro
 			err = conn.Close(within)
 		}
 		cancel()
+		if _, hasAnswered := errors.AsType[*pgconn.PgError](err); hasAnswered {
+			return nil, err
+		}
 		if err != nil {
 			return nil, fmt.Errorf("%w\nan argument is the SQL address of a running node; without any, validate starts its own clusters", err)
 		}

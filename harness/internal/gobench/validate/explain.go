@@ -130,7 +130,9 @@ func (v *validation) diagnose(x *row, set *results.Set, profiles *artifact.Tree)
 	rows := slices.DeleteFunc(set.Rows(), func(r *results.Row) bool {
 		return r.Package != x.Package || r.Samples[0].Base != x.benchmark.function() || r.Invalid() == len(r.Samples)
 	})
-	switch {
+	switch failed := v.onProcesses.Errors[x.Benchmark]; {
+	case failed != "" && x.Verdict == baseline.Miss:
+		return diagnosis{cause: "Operations failed: " + failed + ".", isFault: true}, nil
 	case x.Verdict == baseline.Busy:
 		return diagnosis{cause: "Other programs kept the CPUs busy.", recommendations: []recommendation{{
 			Action: "Stop other programs, or use another machine, and validate again.", Evidence: []string{strings.Split(x.Note, ": ")[0]},

@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
@@ -133,7 +134,7 @@ func (v *validation) judgeCriterion(c criterion, b benchmark, set *results.Set) 
 		}
 	}
 	if r.Statement = r.finding.Statement(); b.isOnProcesses() && v.options.runsSuites() && !b.isOfOneMode() {
-		r.Baseline = "end-to-end-" + r.Baseline
+		r.Baseline = benchio.EndToEnd + r.Baseline
 	}
 	return r
 }
@@ -145,8 +146,9 @@ func (v *validation) judgeEntry(name string, b benchmark, set *results.Set) (f b
 		e = *v.processEntries[name]
 	} else {
 		e = *v.entries[name]
-		e.Modes, e.File = nil, strings.TrimPrefix(e.File, v.source.Dir)[1:]
+		e.File = strings.TrimPrefix(e.File, v.source.Dir)[1:]
 	}
+	e.Modes = nil
 	if v.options.mode != harness.ModeStandard {
 		e.Least = 1
 	}

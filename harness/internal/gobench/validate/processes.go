@@ -3,7 +3,6 @@ package validate
 import (
 	"cmp"
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"io"
@@ -17,6 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/program"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/report"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
@@ -55,6 +55,8 @@ type ProcessResults struct {
 	Hosts []report.Fact
 	// Growth says for each unit of a soak where its value comes from.
 	Growth map[string]string
+	// Errors describes, by case, those of the first sample in which more than a few operations failed.
+	Errors map[string]string
 	// Failure is the error or the wrong result that has ended the measurements.
 	Failure error
 	// HasBegunScaling says that all other cases were measured before the failure.
@@ -174,13 +176,8 @@ func (b benchmark) isOfOneMode() bool { return b == overload || b == soak }
 // endToEndNodes is the number of local processes that a validation without hosts adds.
 const endToEndNodes = 3
 
-// processBaselines has the limits of testdata/baselines for a binary without its source.
-//
-//go:embed processes.baseline
-var processBaselines string
-
 func loadProcessBaselines() (map[string]*baseline.Entry, error) {
-	list, err := baseline.Parse("processes.baseline", strings.NewReader(processBaselines))
+	list, err := benchio.ProcessBaselines()
 	return byName(list), err
 }
 
@@ -256,7 +253,7 @@ func (v *validation) amendOnProcesses(f *baseline.Finding, b benchmark, set *res
 		f.Verdict, f.Note = baseline.Missing, "its benchmark failed"
 	case b == soak && f.Verdict == baseline.Missing && r.Growth != nil:
 		f.Verdict, f.Note = baseline.NotApplicable, "the nodes do not report it"
-	case f.Verdict == baseline.Miss && (f.Entry.Unit == CostGrowthUnit || f.Entry.Unit == WaitGrowthUnit) && wasBusy(set):
+	case f.Verdict == baseline.Miss && slices.Contains([]string{CostGrowthUnit, WaitGrowthUnit, "load-cv"}, f.Entry.Unit) && wasBusy(set):
 		f.Verdict, f.Note = baseline.Busy, "other programs took CPU time in most samples: measure on an idle machine"
 	case b == soak && f.Verdict == baseline.Miss && v.mayStillFill(f):
 		f.Verdict, f.Note = baseline.Noise, r.Growth[f.Entry.Unit]+"; old row versions and caches may still be filling: use a --duration of 15m or more"

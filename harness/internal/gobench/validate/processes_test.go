@@ -319,3 +319,12 @@ func TestBusyRunBeforeDeploymentIsNoBase(t *testing.T) {
 	after, _ := newFakeCluster().validate(t, address, "--against", before.dir)
 	require.Equal(t, cli.StatusMissing, after.status, after.stdout)
 }
+
+func TestWorstRowAndErrorsAreNamed(t *testing.T) {
+	f := newFakeCluster()
+	f.rates[ProcessQueries], f.rates[ProcessCrossShard] = 1500, 500
+	f.ending.Errors = map[string]string{ProcessQueries + "/nodes=4/clients=20": "9 of SQLSTATE 53200"}
+	o, _ := f.validate(t, "--hosts", "a,b,c,d")
+	require.Contains(t, o.stdout, "worst: cross-shard queries, throughput")
+	require.Contains(t, o.stdout, "Operations failed: 9 of SQLSTATE 53200")
+}

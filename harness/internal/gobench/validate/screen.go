@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -46,7 +47,9 @@ func (r *record) writeScreen(c *cli.Console) {
 
 // headline returns the verdict with the worst row that has not passed.
 func (r *record) headline() string {
-	x := slices.MinFunc(r.Rows, func(a, b *row) int { return slices.Index(severity, a.Verdict) - slices.Index(severity, b.Verdict) })
+	x := slices.MinFunc(r.Rows, func(a, b *row) int {
+		return cmp.Or(slices.Index(severity, a.Verdict)-slices.Index(severity, b.Verdict), cmp.Compare(a.headroom(), b.headroom()))
+	})
 	if missed := r.missOfMode(); missed != nil {
 		x = missed
 	}

@@ -156,6 +156,9 @@ func (c *Checker) evaluate(ctx context.Context, check *Check, last bool) {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	found, err := c.queryNumber(ctx, check)
+	if err != nil && last && c.conn != nil && c.conn.IsClosed() { // its node may have failed since the last query
+		found, err = c.queryNumber(ctx, check)
+	}
 	switch {
 	case err != nil && last && ctx.Err() != nil:
 		check.Unanswered = fmt.Sprintf("no answer within --timeout %v", c.Timeout)

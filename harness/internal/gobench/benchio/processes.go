@@ -1,0 +1,62 @@
+package benchio
+
+import (
+	_ "embed"
+	"slices"
+	"strings"
+
+	"github.com/phantomdb/phantomdb/harness/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
+	"github.com/phantomdb/phantomdb/harness/results"
+)
+
+// processBaselines has the limits of testdata/baselines for a binary without its source.
+//
+//go:embed processes.baseline
+var processBaselines string
+
+// EndToEnd begins the name of a baseline on processes where that of its layer is judged too.
+const EndToEnd = "end-to-end-"
+
+// ProcessBaselines returns the baselines of phantom validate on processes. Their benchmarks have no parameters.
+func ProcessBaselines() ([]*baseline.Entry, error) {
+	return baseline.Parse("processes.baseline", strings.NewReader(processBaselines))
+}
+
+// DefaultBaselines returns the baselines for the cases of a set that phantom validate has measured on processes. It adds those of the
+// module, unless the set has only such cases.
+func DefaultBaselines(set *results.Set) (all []*baseline.Entry, _ error) {
+	known, err := ProcessBaselines()
+	if err != nil {
+		return nil, err
+	}
+	rows := slices.DeleteFunc(set.Rows(), func(r *results.Row) bool { return !benchtext.IsOfValidate(r.Package, r.Samples[0].Base) })
+	prefix := ""
+	if len(rows) == 0 || len(rows) < len(set.Rows()) {
+		where, err := FindBaselines()
+		if err != nil {
+			return nil, err
+		}
+		if all, err = baseline.Load(where); err != nil {
+			return nil, err
+		}
+		prefix = EndToEnd
+	}
+	for _, e := range known {
+		e.Name = prefix + e.Name
+		function, _, isOfSizes := strings.Cut(e.Bench, "/")
+		for _, r := range rows {
+			if r.Samples[0].Base != function {
+				continue
+			}
+			if isOfSizes { // only validate has the model for these, so they stay missing
+				all = append(all, e)
+				break
+			}
+			one := *e
+			one.Bench = r.Name
+			all = append(all, &one)
+		}
+	}
+	return all, nil
+}
