@@ -44,6 +44,8 @@ func (b *bed) askNodes(ctx context.Context, r nodeload.Request, clients int) ([]
 	for i := range b.Nodes {
 		own := r
 		own.At = at.Add(b.Host(i + 1).ClockOffset)
+		hosts := len(b.Hosts) // they take turns
+		own.Place, own.Places = i/hosts, (len(b.Nodes)-i%hosts+hosts-1)/hosts
 		for id := i; id < clients; id += len(b.Nodes) {
 			own.Clients = append(own.Clients, id)
 		}

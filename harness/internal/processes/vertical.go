@@ -77,16 +77,25 @@ func (b *bed) measureWith(ctx context.Context, clients int, sizes ...validate.Re
 
 // onHalfCPUs returns a loop during which the nodes have half of their CPUs.
 func (b *bed) onHalfCPUs(l loop) loop {
-	return loop{l.length, func(ctx context.Context, length time.Duration) (*loadtest.Result, error) {
-		if _, err := b.askNodes(ctx, nodeload.Request{Kind: nodeload.HalfCPUs}, 0); err != nil {
-			return nil, err
-		}
-		x, err := l.run(ctx, length)
-		if err == nil {
-			_, err = b.askNodes(ctx, nodeload.Request{Kind: nodeload.AllCPUs}, 0)
-		}
+	return loop{l.length, func(ctx context.Context, length time.Duration) (x *loadtest.Result, err error) {
+		err = b.withCPUs(ctx, nodeload.HalfCPUs, func() (err error) {
+			x, err = l.run(ctx, length)
+			return err
+		})
 		return x, err
 	}}
+}
+
+// withCPUs calls f while the nodes are confined to some of their CPUs.
+func (b *bed) withCPUs(ctx context.Context, part nodeload.Kind, f func() error) error {
+	_, err := b.askNodes(ctx, nodeload.Request{Kind: part}, 0)
+	if err == nil {
+		err = f()
+	}
+	if err == nil {
+		_, err = b.askNodes(ctx, nodeload.Request{Kind: nodeload.AllCPUs}, 0)
+	}
+	return err
 }
 
 // divideMemory restarts one node after the other with a part of its first --memory. A node sizes its caches and its heap at the start.

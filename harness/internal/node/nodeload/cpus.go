@@ -10,18 +10,30 @@ type cpuSet struct {
 
 func ownCPUs() cpuSet { return cpuSet{runtime.GOMAXPROCS(0), ownAffinity()} }
 
-// use gives the process half or all of the set. The nodes of one machine choose the same half.
-func (s cpuSet) use(kind Kind) error {
-	if kind == AllCPUs {
-		runtime.GOMAXPROCS(s.threads)
-		return s.affinity.keepFirst(runtime.NumCPU())
-	}
+// use gives the process the part of the set that a request asks for, if it does. The nodes of one machine choose the same half.
+func (s cpuSet) use(r *Request) error {
 	all := min(s.threads, runtime.NumCPU())
-	half := max(all/2, 1)
-	if hasAffinity {
-		runtime.GOMAXPROCS(half + s.threads - all) // with the server's spare thread
-	} else {
-		runtime.GOMAXPROCS(half)
+	var from, to int
+	switch {
+	case r.Kind == AllCPUs:
+		runtime.GOMAXPROCS(s.threads)
+		return s.affinity.keep(0, runtime.NumCPU())
+	case r.Kind == HalfCPUs:
+		to = max(all/2, 1)
+	case r.Kind == OwnCPUs && hasAffinity && all == runtime.NumCPU(): // under a quota no CPU is the node's own
+		from, to = shareOf(all, r.Place, r.Places)
+	default:
+		return nil
 	}
-	return s.affinity.keepFirst(half)
+	if hasAffinity {
+		runtime.GOMAXPROCS(to - from + s.threads - all) // with the server's spare thread
+	} else {
+		runtime.GOMAXPROCS(to - from)
+	}
+	return s.affinity.keep(from, to)
+}
+
+// shareOf returns the range of CPUs of one among several nodes. Neighbours both get a CPU that an even division would cut.
+func shareOf(cpus, place, places int) (from, to int) {
+	return cpus * place / places, (cpus*(place+1) + places - 1) / places
 }

@@ -14,17 +14,21 @@ const hasAffinity = true
 type affinity struct{ allowed unix.CPUSet }
 
 func ownAffinity() (a affinity) {
-	_ = unix.SchedGetaffinity(0, &a.allowed) // keepFirst fails with an empty set
+	_ = unix.SchedGetaffinity(0, &a.allowed) // keep fails with an empty set
 	return a
 }
 
-// keepFirst confines all threads to the first n CPUs.
-func (a affinity) keepFirst(n int) error {
+// keep confines all threads to a range of the allowed CPUs.
+func (a affinity) keep(from, to int) error {
 	var kept unix.CPUSet
-	for cpu := 0; kept.Count() < min(n, a.allowed.Count()); cpu++ {
-		if a.allowed.IsSet(cpu) {
+	for cpu, place := 0, 0; place < min(to, a.allowed.Count()); cpu++ {
+		if !a.allowed.IsSet(cpu) {
+			continue
+		}
+		if place >= from {
 			kept.Set(cpu)
 		}
+		place++
 	}
 	// A new thread inherits the CPUs of its parent, which may not have had its turn yet.
 	for done, known := map[int]bool{}, -1; len(done) > known; {

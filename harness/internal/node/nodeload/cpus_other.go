@@ -9,4 +9,4 @@ type affinity struct{}
 
 func ownAffinity() affinity { return affinity{} }
 
-func (affinity) keepFirst(int) error { return nil }
+func (affinity) keep(int, int) error { return nil }

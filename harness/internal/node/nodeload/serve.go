@@ -29,8 +29,9 @@ const (
 	Commands Kind = "commands"
 	// Pings are round trips to the other nodes.
 	Pings Kind = "pings"
-	// HalfCPUs confines the node to half of its CPUs, until a request for AllCPUs. Neither has clients.
+	// HalfCPUs confines the node to half of its CPUs, and OwnCPUs to its share of them, until a request for AllCPUs. None has clients.
 	HalfCPUs Kind = "half-cpus"
+	OwnCPUs  Kind = "own-cpus"
 	AllCPUs  Kind = "all-cpus"
 )
 
@@ -43,6 +44,8 @@ type Request struct {
 	Groups int
 	At     time.Time
 	Length time.Duration
+	// Place is that of the node, from 0, among the Places nodes of its host.
+	Place, Places int
 }
 
 // A Reply has the outcomes of a request.
@@ -81,11 +84,9 @@ func Serve(ctx context.Context, n *cluster.Node, p *txn.Participant, memoryBytes
 		if requests.Decode(&r) != nil {
 			return
 		}
-		if r.Kind == HalfCPUs || r.Kind == AllCPUs {
-			if err := cpus.use(r.Kind); err != nil {
-				fmt.Fprintln(out, "cannot change its CPUs:", err)
-				continue
-			}
+		if err := cpus.use(&r); err != nil {
+			fmt.Fprintln(out, "cannot change its CPUs:", err)
+			continue
 		}
 		var running []*client
 		for _, id := range r.Clients {
