@@ -7,7 +7,7 @@ import (
 
 // A probe asks about every transaction ahead of its request, so the probes of a queue cost the square of its length. Without a bound they
 // take the CPUs from the lock holders, and the queue grows further. So a node whose probes keep finding nothing becomes patient: a
-// request then probes only if it has not advanced for a while. One in a deadlock stops advancing, so each is still found.
+// request then probes only if it has not advanced for a while.
 
 const (
 	// questionDebt lets the probes of a node ask 200 questions in each second.
@@ -16,6 +16,8 @@ const (
 	freeProbeDebt = time.Second
 	// maxProbePatience is the default of PostgreSQL's deadlock_timeout.
 	maxProbePatience = time.Second
+	// maxUnprobedWait bounds the wait of a request that advances. It may be in a deadlock while other holders of a shared lock leave.
+	maxUnprobedWait = 10 * time.Second
 )
 
 // A probeDebt grows with the questions since a node has last found a deadlock, and shrinks with time.
@@ -41,17 +43,20 @@ func (d *probeDebt) forgive() { d.paidAt.Store(nil) }
 type queueProgress struct {
 	fewestAhead int       // only a new minimum is progress, since requests can come and go ahead of a deadlocked one
 	since       time.Time // of the last progress or probe
+	dueAt       time.Time // the next probe is due then, whatever the progress
 }
 
 // isProbeDue reports whether the request, which waits for that many transactions, should probe now.
 func (q *queueProgress) isProbeDue(ahead int, debt *probeDebt) bool {
 	now := time.Now()
-	if q.since.IsZero() || ahead < q.fewestAhead {
+	if q.since.IsZero() {
+		*q = queueProgress{ahead, now, now.Add(maxUnprobedWait)}
+	} else if ahead < q.fewestAhead {
 		q.fewestAhead, q.since = ahead, now
 	}
-	if now.Sub(q.since) < debt.left()-freeProbeDebt {
+	if now.Sub(q.since) < debt.left()-freeProbeDebt && now.Before(q.dueAt) {
 		return false
 	}
-	q.since = now
+	q.since, q.dueAt = now, now.Add(maxUnprobedWait)
 	return true
 }
