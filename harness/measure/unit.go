@@ -58,6 +58,7 @@ var units = []Unit{
 	{"disk-busy", "lower"},
 	{"cpu-throttled", "lower"}, // share of the periods of a CPU quota in which it stopped a host
 	{"cpu-quota", "higher"},
+	{"not-durable", "lower"},     // 1 if the syncs of a host cost nothing
 	{"clients-busy", "lower"},    // share of their CPUs that the clients used
 	{"rss-B", "lower"},           // of the largest node
 	{"memory-limit-B", "higher"}, // --memory of a node

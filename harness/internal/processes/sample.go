@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/agent"
+	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/validate"
 	"github.com/phantomdb/phantomdb/harness/internal/node/nodeload"
@@ -95,6 +96,9 @@ func (b *bed) meter(ctx context.Context, l loop) (*loadtest.Result, figures, err
 }
 
 func (s *session) writeLine(name string, operations int64, values figures) {
+	if s.results.NotDurable != nil {
+		values[benchtext.NotDurableUnit] = 1
+	}
 	fmt.Fprintf(&s.text, "Benchmark%s\t%d", name, operations)
 	for _, unit := range slices.Sorted(maps.Keys(values)) {
 		fmt.Fprintf(&s.text, "\t%.5g %s", values[unit], unit)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
@@ -94,6 +95,7 @@ func runCheck(_ context.Context, c *cli.Console, self *cli.Command, args []strin
 			findings[i].Verdict, findings[i].Margin = baseline.Miss, -1
 		}
 	}
+	withdrawUndurablePasses(findings, set)
 	if *allowKnown {
 		demoteNoisyKnown(findings)
 	}
@@ -111,6 +113,20 @@ func runCheck(_ context.Context, c *cli.Console, self *cli.Command, args []strin
 		err = writeReleaseNotes(*notes, findings)
 	}
 	return benchio.Finish(c, "check", err, status)
+}
+
+// withdrawUndurablePasses leaves no pass to processes that did not sync to a disk.
+func withdrawUndurablePasses(findings []baseline.Finding, set *results.Set) {
+	for _, r := range set.Rows() {
+		if len(r.Values(benchtext.NotDurableUnit)) == 0 {
+			continue
+		}
+		for i := range findings {
+			if f := &findings[i]; f.Verdict == baseline.Pass && strings.HasPrefix(f.Entry.Bench, r.Samples[0].Base+"/") {
+				f.Verdict, f.Note = baseline.Missing, "the nodes did not sync to a disk"
+			}
+		}
+	}
 }
 
 // reportResultProblems prints the problems of the results that matter for these baselines, and removes the others. It

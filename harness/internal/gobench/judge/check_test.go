@@ -292,6 +292,7 @@ func TestCheckJudgesTheProcessesOfValidate(t *testing.T) {
 	t.Chdir(t.TempDir()) // results of hosts or of an address need no module
 	check(rows("standard", "900"), cli.StatusMiss, "missed: transactions-throughput")
 	check(rows("standard", "1100"), cli.StatusOK, "2 pass")
+	check(rows("standard", "1 not-durable 1100"), cli.StatusMissing, "did not sync to a disk")
 	check(rows("quick", "900"), cli.StatusMissing, "no baseline applies")
 	check(rows("long-running", "900")+"BenchmarkProcessSoak/clients=7 60 0.5 heap-growth\n", cli.StatusMiss, "missed: leak-heap")
 }
