@@ -1,7 +1,6 @@
 package migration
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -24,7 +23,7 @@ type file struct {
 	isDown   bool // or skipped on the way up for another reason
 	// The tool orders the files of one root by their sortKey, which is empty if the name has no version.
 	root, sortKey string
-	// group is the directory in which it was found, all of whose files need the same tool. It is empty if the user has named the file.
+	// group is the directory in which it was found. It is empty if the user has named the file.
 	group string
 }
 
@@ -210,7 +209,8 @@ func (f *file) setTool(t *tool) {
 	}
 }
 
-// resolveTools gives files without a marker the tool of their neighbours, and refuses a directory with several tools.
+// resolveTools gives files without a marker the tool of their neighbours. Among files of several tools, only a number says
+// whether and when one runs.
 func resolveTools(files []*file) error {
 	for _, f := range files {
 		i := slices.IndexFunc(files, func(other *file) bool { return other.tool.isMarkerOptional && other.root == f.root })
@@ -218,13 +218,13 @@ func resolveTools(files []*file) error {
 			f.setTool(files[i].tool)
 		}
 	}
-	firsts := map[string]*file{}
 	for _, f := range files {
-		first := cmp.Or(firsts[f.group], f)
-		if f.group != "" && f.tool != first.tool {
-			return refuseFile(f.path, "it is for %s, but %s is for %s", f.tool.name, first.path, first.tool.name)
+		if f.group == "" || f.sortKey != "" || pattern(`\AV?\d`).matches(migrationName(f.absolute)) {
+			continue
 		}
-		firsts[f.group] = first
+		if i := slices.IndexFunc(files, func(other *file) bool { return other.group == f.group && other.tool != f.tool }); i >= 0 {
+			return refuseFile(f.path, "it has no number, and %s beside it is for %s, which may not run it", files[i].path, files[i].tool.name)
+		}
 	}
 	return nil
 }

@@ -42,6 +42,10 @@ func TestFilesRunAsTheirToolRunsThem(t *testing.T) {
 		want  string
 	}{
 		"psql": {tree{"1_slim_down.SQL": "a;\n-- Rollback:\n-- x;\nb;", "2_up.sql": "do $$\n-- undo\n$$; c", "2_down.sql": "x;", "README.md": "x"}, "a b do $$\n-- undo\n$$ c"},
+		"several tools": {tree{
+			"V1__own.SQL": "a;", "V2__b.sql": "-- +goose Up\nb;", "U2__b.sql": "x;", "3.down.sql": "x;", "V3_slim_down.sql": "c;",
+			"V4__d.sql": "-- migrate:up transaction:false\nd;\n-- migrate:down\nx;", "V5_up.sql": "e;", "V5_down.sql": "x;",
+		}, "[ a ] [ b ] c d e"},
 		"variables": {
 			tree{"m.sql": "\\set N 'it''s' 1\n\\set t :N\n\\set u drop\n:u :'t' :\"t\" ':t' a::t b[1:c];\n\\unset t\nd :t;"},
 			`drop 'it''s1' "it's1" ':t' a::t b[1:c] d :t`,
@@ -88,7 +92,7 @@ func TestAmbiguousFilesAreRefused(t *testing.T) {
 		"m.sql:2: the comment may begin":     {"m.sql": "a;\n-- //@UNDO\nx;"},
 		"V1__a.sql:2: the comment may begin": {"V1__a.sql": "a;\n-- Down Migration\n-- as before\nx;"},
 		"1.rollback.sql: its name":           {"1.sql": "a;", "1.rollback.sql": "x;"},
-		"is for Flyway, but 1.up.sql":        {"1.up.sql": "a;", "V2__b.sql": "b;"},
+		"seed.sql: it has no number":         {"1.up.sql": "a;", "seed.sql": "b;"},
 		"has the same version":               {"V1__a.sql": "a;", "V1.0__b.sql": "b;"},
 		"V1__a.sql:2: Flyway":                {"V1__a.sql": "a;\nb '${user}';"},
 		"cannot run in a transaction":        {"V1__a.sql": "a; create /**/ index\nconcurrently i;"},
