@@ -157,8 +157,10 @@ func (c gateCase) judge(t *testing.T, address string, original dbcopy.Copy) *rep
 	require.NoError(t, err)
 	recorded, err := statmix.Read(ctx, g.source.Config, g.source.Database)
 	require.NoError(t, err)
-	g.usage, err = readUsage(ctx, g.source)
-	require.NoError(t, err)
+	if c.parts["counters"] != "off\n" {
+		g.usage, err = readUsage(ctx, g.source)
+		require.NoError(t, err)
+	}
 	require.NoError(t, g.changeTwin(ctx))
 	if c.parts["workload"] == "recorded\n" {
 		require.NoError(t, g.useRecorded(ctx, recorded))

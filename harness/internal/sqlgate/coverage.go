@@ -78,10 +78,6 @@ func (g *gate) judgeDemand(j *judgement, c schemadiff.Change, d demand) {
 	// Scripts are a sample of the application, and a backfill changes no definition. A record has all that must hold.
 	needsAll := g.mix != nil && c.Kind != schemadiff.Rows
 	j.judgeCoverage(met, needsAll, func(st *statement) string { return g.doubtOf(st, d) }, otherUse)
-	// The updates of the workload explain the counter, which knows no columns.
-	if c.Kind == schemadiff.Trigger && len(met) == 0 && d.verbs == schemadiff.Updates && g.touches(d.table, d.verbs) {
-		j.isMild = true
-	}
 	if d.needsEachVerb && j.Verdict == exercised && d.table.Name != "" {
 		g.requireWrites(j, demand{verbs: d.verbs, table: d.table})
 	}
@@ -101,7 +97,7 @@ func (g *gate) requireWrites(j *judgement, d demand) {
 		}
 		if len(met) > 0 {
 			j.leaveOpen(met[0].Place + " is not covered: " + g.doubtOf(met[0], one))
-		} else if use := g.otherUse(d.table, w.Verb); use != "" && (use != unknownUse || g.isSchemaOnly) { // without counters, scripts are all there is
+		} else if use := g.otherUse(d.table, w.Verb); use != "" {
 			j.leaveOpen("no " + w.Name + " of the workload exercises it, and " + use)
 		}
 	}
