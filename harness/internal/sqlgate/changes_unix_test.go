@@ -169,7 +169,8 @@ func (c gateCase) judge(t *testing.T, address string, original dbcopy.Copy) *rep
 	}
 	require.NoError(t, g.traceSides(ctx))
 	r := g.report
-	r.Rows, r.Changes, r.Migration = g.judgeRows(), g.judgeChanges(), g.judgeLocks(&loadedRun{}, g.findQueues())
+	r.Rows = g.judgeRows()
+	r.Changes, r.Migration = g.judgeChanges(), g.judgeLocks(&loadedRun{}, g.findQueues())
 	g.describeWorkload()
 	r.conclude(o)
 	return r

@@ -38,6 +38,9 @@ func (g *gate) judgeChanges() (all []*judgement) {
 		if c.Kind == schemadiff.ForeignKey && !g.isRenamed(c) {
 			g.judgeParent(j, c)
 		}
+		if effect := g.unseenEffect(c); effect != "" {
+			j.leaveOpen(effect)
+		}
 		g.judgeDefinition(j, c)
 		if !g.isIncidental(c) || j.IsSuspect || j.Verdict == benchmarks.Regress {
 			all = append(all, j)
@@ -83,7 +86,7 @@ func (g *gate) judgeDemand(j *judgement, c schemadiff.Change, d demand) {
 	}
 	g.judgeValues(j, c, met)
 	if c.Kind == schemadiff.Rows {
-		g.judgeOverwrites(j, c.Table, met)
+		g.judgeLoss(j, c.Table, met)
 	}
 }
 
@@ -103,22 +106,10 @@ func (g *gate) requireWrites(j *judgement, d demand) {
 	}
 }
 
-// judgeParent judges what a foreign key of existing columns does to the deletes from its parent.
+// judgeParent requires that the deletes from its parent exercise a new foreign key of existing columns.
 func (g *gate) judgeParent(j *judgement, c schemadiff.Change) {
-	parent, old := g.parentOf(c), schemadiff.Change{ID: c.ID, After: c.Before}
-	if c.Action != schemadiff.Dropped {
-		if len(g.before.columnsIn(c)) > 0 && g.before.catalog.HasRelation(parent) {
-			g.requireWrites(j, demand{verbs: schemadiff.Deletes, table: parent})
-		}
-		return
-	}
-	hadAction := strings.Contains(c.Before, "ON DELETE CASCADE") || strings.Contains(c.Before, "ON DELETE SET")
-	isReplaced := slices.ContainsFunc(g.changes, func(other schemadiff.Change) bool {
-		return other.Kind == c.Kind && other.Table == c.Table && other.After != "" && slices.Equal(g.after.columnsIn(other), g.after.columnsIn(old))
-	})
-	hasDeletes := g.isUsed(parent, schemadiff.Deletes)
-	if hadAction && hasDeletes && !isReplaced && len(g.after.columnsIn(old)) > 0 {
-		j.leaveOpen("a delete from " + parent.Name + " now leaves its rows of " + c.Table.Name + " behind, and no run shows whether your application minds")
+	if parent := g.parentOf(c); len(g.before.columnsIn(c)) > 0 && g.before.catalog.HasRelation(parent) {
+		g.requireWrites(j, demand{verbs: schemadiff.Deletes, table: parent})
 	}
 }
 

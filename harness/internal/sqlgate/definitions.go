@@ -20,6 +20,8 @@ func (g *gate) judgeDefinition(j *judgement, c schemadiff.Change) {
 		} else { // a table that has rows gets some more one day
 			j.leaveOpen(reason + ", but none was recorded")
 		}
+	case g.freezesTime(c):
+		j.regress("its default is the time of the migration, and not that of each insert: use now()")
 	case c.Kind == schemadiff.Column && g.hasSameScripts():
 		if i := slices.IndexFunc(g.future, func(st *statement) bool { return g.losesColumn(st, c) }); i >= 0 {
 			j.regress("the result of %s loses it, and the running application may expect it: %s", g.future[i].Place, g.future[i].Text)
@@ -45,7 +47,7 @@ func (g *gate) judgeDefinition(j *judgement, c schemadiff.Change) {
 		g.judgeHOT(j, c)
 	case c.Kind == schemadiff.Table && c.Action == schemadiff.Altered && strings.HasSuffix(c.After, schemadiff.Unlogged):
 		j.regress("it is unlogged now: a crash empties it, and standbys cannot read it")
-	case c.Kind == schemadiff.Option && c.Name == "autovacuum_enabled" && isFalse.MatchString(c.After) && g.isUsed(c.Table, schemadiff.Writes):
+	case c.Kind == schemadiff.Option && stopsAutovacuum.MatchString(c.Name+"="+c.After) && g.isUsed(c.Table, schemadiff.Writes):
 		j.regress("without autovacuum %s keeps its dead rows and its old statistics, and gets slower with each write", c.Table.Name)
 	case c.Kind == schemadiff.ForeignKey && !g.isRenamed(c):
 		if parent := g.unindexedParent(c); parent != nil && g.before.catalog.HasRelation(parent.Relation) {
@@ -71,7 +73,17 @@ func (g *gate) hasSuccessor(c schemadiff.Change) bool {
 	})
 }
 
-var isFalse = regexp.MustCompile(`(?i)^(f|n|of|0)`)
+// stopsAutovacuum matches an option that turns it off, or makes it wait until the table has doubled.
+var stopsAutovacuum = regexp.MustCompile(`(?i)autovacuum_(enabled=(f|n|of|0)|vacuum_scale_factor=[1-9][\d.]*$)`)
+
+// timeLiteral matches a default that is a timestamp with a fraction of a second, as 'now' and the clock of a migration tool give.
+var timeLiteral = regexp.MustCompile(`^  '[\d-]+ [\d:]+\.\d*[1-8][^']*'::timestamp`)
+
+// freezesTime reports whether a change adds a column with such a default.
+func (g *gate) freezesTime(c schemadiff.Change) bool {
+	isNewColumn := c.Kind == schemadiff.Column && c.Action == schemadiff.Added
+	return isNewColumn && timeLiteral.MatchString(g.after.catalog[schemadiff.ID{Kind: schemadiff.Default, Table: c.Table, Name: c.Name}])
+}
 
 // isRequired reports whether an insert must name a column.
 func (g *gate) isRequired(c schemadiff.Change) bool {

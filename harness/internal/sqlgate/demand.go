@@ -143,7 +143,8 @@ func (g *gate) meets(st *statement, d demand) bool {
 	case !st.own.Does(d.verbs, d.table.Name):
 		return hasName(st.reach)
 	}
-	return hasName(st.own) || hasName(st.inFunctions) || st.reach.Does(d.verbs&schemadiff.Inserts, d.table.Name)
+	returns := st.isPrepared() && d.verbs&schemadiff.Reads != 0 && slices.ContainsFunc(d.names, func(name string) bool { return hasColumn(st.before, name) })
+	return returns || hasName(st.own) || hasName(st.inFunctions) || st.reach.Does(d.verbs&schemadiff.Inserts, d.table.Name)
 }
 
 // doubtOf returns why the runs of a statement do not show the effects of a change, or "".

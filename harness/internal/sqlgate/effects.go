@@ -45,6 +45,7 @@ func (g *gate) judgeRowCounts(r *row, script *trace.Script, old, now *trace.Stat
 	isFarOff := high >= countFactor*low && high-low >= compared/2
 	// Two servers have had other writes, and a second version of a script may have prepared other rows.
 	isComparable := g.source != nil && g.hasSameScripts() && (!isSeeded || after < before)
+	r.hasFewerRows = isComparable && after < before
 	if low < high && isComparable && (isFarOff || (isExact && !isRewritten)) {
 		r.regress("it returns or changes other rows than before: %s → %s in %s", formatCount(before), formatCount(after), textfmt.Plural(int(compared), "execution"))
 	} else if low < high && (isFarOff || (isExact && after < before)) {

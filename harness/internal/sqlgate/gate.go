@@ -19,6 +19,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/dbcopy"
 	"github.com/phantomdb/phantomdb/harness/internal/paired"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlgate/schemadiff"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/diagnosis"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/trace"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/versus"
 	"github.com/phantomdb/phantomdb/harness/internal/statmix"
@@ -44,7 +45,7 @@ type gate struct {
 	isSchemaOnly bool // or it has only a few rows
 	applied      *quietRun
 	changes      []schemadiff.Change
-	overwritten  map[trace.Relation][]string // columns
+	losses       map[trace.Relation]loss
 }
 
 func (g *gate) hasSameScripts() bool { return g.before.trials == g.after.trials }
@@ -281,7 +282,11 @@ func (g *gate) applyMigration(ctx context.Context) error {
 	}
 	g.changes = schemadiff.Diff(old, g.after.catalog)
 	for _, t := range g.before.schema.Tables {
-		if action := g.applied.written[t.Relation]; action != "" {
+		action := g.applied.written[t.Relation]
+		if slices.ContainsFunc(t.Columns, func(c diagnosis.Column) bool { return schemadiff.IsReplaced(old, g.after.catalog, t.Relation, c.Name) }) {
+			action = schemadiff.Altered
+		}
+		if action != "" {
 			g.changes = append(g.changes, schemadiff.Change{ID: schemadiff.ID{Kind: schemadiff.Rows, Table: t.Relation}, Action: action})
 		}
 	}

@@ -127,8 +127,11 @@ func (q *quietRun) findHazards(session *quietSession, s migration.Step, span spa
 		if isNew && removed >= q.rows[w.Relation]/2 && (removed >= manyRows || (isWhole && isTarget)) {
 			q.addHazard(hazard{heldLock{w.Relation, rowLocks, s}, s, w.Relation, removed, false})
 		}
-		if inserted := w.Written - w.Removed; isOld && (inserted >= manyRows || (span == wholeTable && inserted >= fewRows)) {
-			q.addHazard(hazard{heldLock{w.Relation, keyLocks, s}, s, w.Relation, inserted, false})
+		earlier, inserted := session.inserted[w.Relation], max(w.Written-w.Removed, 0)
+		session.inserted[w.Relation] += inserted
+		isBulk := earlier+inserted >= manyRows || (span == wholeTable && inserted >= fewRows)
+		if isOld && isBulk && earlier < manyRows {
+			q.addHazard(hazard{heldLock{w.Relation, keyLocks, s}, s, w.Relation, earlier + inserted, false})
 		}
 		for _, l := range session.strongest() {
 			rows := max(w.Read, w.Written)

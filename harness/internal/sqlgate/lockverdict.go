@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -182,11 +183,16 @@ func (g *gate) judgeLocks(run *loadedRun, queues []queue) *migrationReport {
 	return m
 }
 
+// uniqueDefault matches an identity, and a default that gives no value twice.
+var uniqueDefault = regexp.MustCompile(`^[ad]|nextval\(|uuid\w*\(`)
+
 // insertsKeys reports whether the application inserts into a table with a unique key that no default generates.
 func (g *gate) insertsKeys(table trace.Relation) bool {
-	isGenerated := func(key string) bool { return g.before.catalog.Has(schemadiff.Default, table, strings.Trim(key, `"`)) }
+	isGenerated := func(key string) bool {
+		return uniqueDefault.MatchString(g.before.catalog[schemadiff.ID{Kind: schemadiff.Default, Table: table, Name: strings.Trim(key, `"`)}])
+	}
 	return g.touches(table, schemadiff.Inserts) && slices.ContainsFunc(g.before.schema.Find(table).Indexes, func(x diagnosis.Existing) bool {
-		return x.Enforces && (len(x.Keys) > 1 || !slices.ContainsFunc(x.Keys, isGenerated))
+		return x.Enforces && !slices.ContainsFunc(x.Keys, isGenerated)
 	})
 }
 

@@ -35,7 +35,7 @@ func (g *gate) prepareStatements(ctx context.Context) error {
 				}
 			}
 			g.compareValues(ctx, before, after)
-			g.findOverwrites(ctx, before, after)
+			g.findLosses(ctx, before, after)
 			return ctx.Err()
 		})
 	})

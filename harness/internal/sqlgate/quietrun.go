@@ -48,9 +48,9 @@ type quietSession struct {
 	lockSet
 	counters   trace.Counters // after the last step that was counted
 	hasSkipped bool           // since then
-	// underLock are the rows of work since each lock was taken, and removed those that are locked in each table.
-	underLock map[heldLock]float64
-	removed   map[trace.Relation]float64
+	// underLock are the rows of work since each lock was taken, and removed and inserted those that are locked in each table.
+	underLock         map[heldLock]float64
+	removed, inserted map[trace.Relation]float64
 }
 
 // migrateQuietly applies the migration to the second copy.
@@ -90,7 +90,9 @@ func (q *quietRun) enter(conn *pgconn.PgConn, s migration.Step) *quietSession {
 	q.order[s] = cmp.Or(q.order[s], len(q.order)+1)
 	q.hasMaintained = q.hasMaintained || slices.Contains([]string{"analyze", "vacuum", "reindex", "cluster", "refresh"}, s.FirstWord)
 	if conn.TxStatus() == 'I' || q.sessions[conn] == nil {
-		q.sessions[conn] = &quietSession{lockSet: lockSet{relations: q.relations}, underLock: map[heldLock]float64{}, removed: map[trace.Relation]float64{}}
+		q.sessions[conn] = &quietSession{
+			lockSet: lockSet{relations: q.relations}, underLock: map[heldLock]float64{}, removed: map[trace.Relation]float64{}, inserted: map[trace.Relation]float64{},
+		}
 	}
 	return q.sessions[conn]
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"hash/maphash"
+	"maps"
 	"slices"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -82,24 +83,15 @@ func (g *gate) compareValues(ctx context.Context, before, after *pgconn.PgConn) 
 	}
 }
 
-// differingOutputs returns a clause for each. A statement runs twice on each side, which shows the outputs that vary anyway, as clocks and
+// differingOutputs returns a clause for each, and nil if a run fails. A statement runs twice on each side, which shows the outputs that vary anyway, as clocks and
 // sequences do. The runs of the new side enclose the others, so a clock that ticks between these also does between those.
 func (g *gate) differingOutputs(ctx context.Context, before, after *pgconn.PgConn, st *statement) map[outputColumn]string {
 	found := map[outputColumn]string{}
 	executions := st.traced.Executions[:min(len(st.traced.Executions), comparedExecutions)]
-	for table := range g.applied.written {
-		if g.reaches(st, table, schemadiff.Any) {
-			return found
-		}
-	}
-	hasPlans := st.before.Plan != nil && st.after.Plan != nil
-	if hasPlans && st.reach.Does(schemadiff.Any, "limit") && !slices.Equal(trace.Plan{Root: st.before.Plan}.Outline(), trace.Plan{Root: st.after.Plan}.Outline()) {
-		return found // another plan may break ties in another way
-	}
 	now1, old1 := g.after.digestOf(ctx, after, executions), g.before.digestOf(ctx, before, executions)
 	old2, now2 := g.before.digestOf(ctx, before, executions), g.after.digestOf(ctx, after, executions)
-	if now1 == nil || old2 == nil || now2 == nil {
-		return found
+	if slices.ContainsFunc([]digest{now1, old1, old2, now2}, func(d digest) bool { return d == nil }) {
+		return nil
 	}
 	for o := range old1 {
 		verb, name := "returns", o.column
@@ -117,18 +109,45 @@ func (g *gate) differingOutputs(ctx context.Context, before, after *pgconn.PgCon
 	return found
 }
 
-// judgeValues makes a change a regression if it has changed the values of a statement.
+// hasOtherCause reports whether the values of a statement can differ although its functions, views and triggers compute the same.
+func (g *gate) hasOtherCause(st *statement) bool {
+	for table := range g.applied.written {
+		if g.reaches(st, table, schemadiff.Any) {
+			return true
+		}
+	}
+	// Another plan may break ties in another way.
+	hasPlans := st.before.Plan != nil && st.after.Plan != nil
+	return hasPlans && st.reach.Does(schemadiff.Any, "limit") && !slices.Equal(trace.Plan{Root: st.before.Plan}.Outline(), trace.Plan{Root: st.after.Plan}.Outline())
+}
+
+// explains reports whether a change can be the cause of other values in an output. A changed default explains its column, and no other.
+func (g *gate) explains(c schemadiff.Change, o outputColumn) bool {
+	isItsDefault := func(c schemadiff.Change) bool { return c.Kind == schemadiff.Default && c.Name == o.column }
+	return isItsDefault(c) || (c.Kind != schemadiff.Default && !slices.ContainsFunc(g.changes, isItsDefault))
+}
+
+// judgeValues makes a change a regression if it has changed the values of a statement, and leaves it open if it may have.
 func (g *gate) judgeValues(j *judgement, c schemadiff.Change, met []*statement) {
-	var reasons []string
+	if !recomputes(c) || !g.hasSameScripts() {
+		return
+	}
+	isDoubtful := map[string]bool{}
 	for _, st := range met {
 		for o, clause := range st.otherValues {
-			if recomputes(c) && (c.Kind != schemadiff.Default || o.column == c.Name) {
-				reasons = append(reasons, st.Place+" "+clause)
+			if g.explains(c, o) {
+				isDoubtful[st.Place+" "+clause] = g.hasOtherCause(st)
 			}
 		}
 	}
-	slices.Sort(reasons)
-	for _, reason := range reasons[:min(len(reasons), shownStatements)] {
-		j.regress("%s", reason)
+	for _, reason := range slices.Sorted(maps.Keys(isDoubtful))[:min(len(isDoubtful), shownStatements)] {
+		if isDoubtful[reason] {
+			j.leaveOpen(reason + ", unless other rows or another plan explain that")
+		} else {
+			j.regress("%s", reason)
+		}
+	}
+	if j.Verdict == exercised && !slices.ContainsFunc(met, func(st *statement) bool { return st.otherValues != nil || st.refusal() != nil }) {
+		j.leaveOpen("the values of its statements could not be compared: each fails by itself, or takes over 5 s")
 	}
 }

@@ -32,6 +32,7 @@ type row struct {
 	Doubt string `json:"doubt,omitempty"`
 	// HasOtherColumns says that its result has more columns, or other types.
 	HasOtherColumns bool `json:"other_columns,omitempty"`
+	hasFewerRows    bool // for the same values
 }
 
 const (

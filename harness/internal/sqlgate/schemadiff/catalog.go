@@ -43,7 +43,7 @@ const (
 	Operator    Kind = "operator"   // or a cast or a collation
 	Remote      Kind = "remote"     // a subscription or a foreign server
 	Annotation  Kind = "annotation" // affects no query: a comment, the validation of a constraint, a default privilege, an event trigger
-	Rows        Kind = "rows"       // of a table; no catalog has them
+	Rows        Kind = "rows"       // of a table; a catalog has only the place of each column
 )
 
 // An ID names an object. Table has only a schema, or nothing, for one that belongs to no table. Detail tells those with one name apart.
@@ -66,7 +66,7 @@ func (id ID) String() string {
 // A Catalog has the definition of each object. Definitions may have secrets. That of a grant is its role, or empty for all roles.
 type Catalog map[ID]string
 
-// position is the Detail of the last value of a sequence.
+// position is the Detail of the last value of a sequence, and of the number that it has left.
 const position = "position"
 
 // Marks in definitions.
@@ -107,6 +107,7 @@ var queries = []struct {
 	{Trigger, ofTable + `t.tgname, '', concat(pg_get_triggerdef(t.oid), ' ', t.tgenabled)` + tables + ` join pg_trigger t on t.tgrelid = c.oid where not t.tgisinternal or t.tgenabled <> 'O'`},
 	{Function, `select n.nspname, '', p.proname, pg_get_function_identity_arguments(p.oid), case when p.prokind <> 'a' then pg_get_functiondef(p.oid) end` + functions},
 
+	{Rows, ofTable + `a.attname, '', concat(c.oid, ' ', a.attnum)` + columns + ` where c.relkind in ('r', 'p')`},
 	{Table, ofTable + `'', 'query', concat(md5(pg_get_viewdef(c.oid)), c.relispopulated)` + tables + ` where c.relkind = 'm'`},
 	{Table, ofTable + `'', 'children', string_agg(i.inhrelid::regclass::text, ' ' order by i.inhrelid)` + tables + ` left join pg_inherits i on i.inhparent = c.oid where c.relkind = 'r' group by 1, 2`},
 	{Trigger, ofTable + `r.rulename, 'rule', concat(pg_get_ruledef(r.oid), ' ', r.ev_enabled)` + tables + ` join pg_rewrite r on r.ev_class = c.oid where r.ev_type <> '1'`},
@@ -118,13 +119,17 @@ var queries = []struct {
 	{Grant, `select n.nspname, '', '', ` + privilege + ` from pg_namespace n, aclexplode(coalesce(n.nspacl, acldefault('n', n.nspowner))) x where` + ofUser},
 	{Grant, ofTable + `q.relname, ` + privilege + sequences + `, aclexplode(coalesce(q.relacl, acldefault('s', q.relowner))) x`},
 	{Option, ofTable + `split_part(o, '=', 1), '', split_part(o, '=', 2)` + tables + `, unnest(c.reloptions) o where c.relkind <> 'v'`},
+	{Option, ofTable + `'toast.' || split_part(o, '=', 1), '', split_part(o, '=', 2)` + tables + ` join pg_class t on t.oid = c.reltoastrelid, unnest(t.reloptions) o`},
 	{Option, ofTable + `a.attname, 'storage', concat(a.attstorage, to_jsonb(a) ->> 'attcompression')` + columns},
 	{Replication, ofTable + `'', '', concat(c.relreplident, (select min(indkey::text) from pg_index where indrelid = c.oid and indisreplident))` + tables + ` where c.relreplident in ('f', 'n', 'i') and c.relkind = 'r'`},
-	{Replication, `select t.schemaname, t.tablename, pubname, '', concat(p.pubinsert, p.pubupdate, p.pubdelete, to_jsonb(t) ->> 'rowfilter') from pg_publication_tables t join pg_publication p using (pubname)`},
+	{Replication, `select t.schemaname, t.tablename, pubname, '', concat(p.pubinsert, p.pubupdate, p.pubdelete, p.pubtruncate, to_jsonb(t) ->> 'rowfilter',
+		(select to_jsonb(r) ->> 'prattrs' from pg_publication_rel r where prpubid = p.oid and prrelid = format('%I.%I', t.schemaname, t.tablename)::regclass))
+		from pg_publication_tables t join pg_publication p using (pubname)`},
 	{Statistics, ofTable + `s.stxname, '', pg_get_statisticsobjdef(s.oid)` + tables + ` join pg_statistic_ext s on s.stxrelid = c.oid`},
 	{Statistics, ofTable + `a.attname, 'column', concat(a.attstattarget, a.attoptions)` + columns + ` where a.attstattarget >= 0 or a.attoptions is not null`},
 	{Sequence, ofTable + `q.relname, '', concat_ws(' ', s.seqtypid, s.seqincrement, s.seqmin, s.seqmax, s.seqcache, s.seqcycle, q.relfilenode)` + sequences},
-	{Sequence, ofTable + `q.relname, '` + position + `', sign(s.seqincrement) * coalesce(pg_sequence_last_value(q.oid), 0)` + sequences +
+	{Sequence, ofTable + `q.relname, '` + position + `', concat(sign(s.seqincrement) * coalesce(pg_sequence_last_value(q.oid), 0), ' ',
+		(case when s.seqincrement > 0 then s.seqmax else s.seqmin end - coalesce(pg_sequence_last_value(q.oid), s.seqstart)::numeric) / s.seqincrement)` + sequences +
 		` where case when q.relkind = 'S' then has_sequence_privilege(q.oid, 'select, usage') end`},
 	{Type, `select n.nspname, '', t.typname, '', concat_ws(' ', t.typtype, format_type(t.typbasetype, t.typtypmod), t.typnotnull, t.typdefault,
 		array(select pg_get_constraintdef(oid) from pg_constraint where contypid = t.oid order by 1),
@@ -173,3 +178,15 @@ func (c Catalog) Has(kind Kind, table trace.Relation, name string) bool {
 
 // HasRelation reports whether a table or a view exists.
 func (c Catalog) HasRelation(r trace.Relation) bool { return c.Has(Table, r, "") || c.Has(View, r, "") }
+
+// ValuesLeft returns how many values a sequence can still give out, 0 if that is hidden.
+func (c Catalog) ValuesLeft(sequence ID) float64 {
+	sequence.Detail = position
+	_, left := parsePosition(c[sequence])
+	return left
+}
+
+func parsePosition(definition string) (last, left float64) {
+	_, _ = fmt.Sscan(definition, &last, &left) // both stay 0 for an empty one
+	return last, left
+}

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/trace"
 )
 
 // An Action is what has happened to an object.
@@ -30,7 +30,7 @@ func Diff(before, after Catalog) (all []Change) {
 	for id, old := range before {
 		if now, ok := after[id]; !ok && !isPart(id, before, after) {
 			all = append(all, Change{id, Dropped, old, ""})
-		} else if ok && now != old && !hasAdvanced(id, old, now) {
+		} else if ok && now != old && id.Kind != Rows && !hasAdvanced(id, old, now) {
 			all = append(all, Change{id, Altered, old, now})
 		}
 	}
@@ -47,10 +47,20 @@ func Diff(before, after Catalog) (all []Change) {
 	})
 }
 
-// hasAdvanced reports whether a difference is only that a sequence has given out values.
+// hasAdvanced reports whether a difference is only that a sequence has given out values, and less than half of those that it had left.
 func hasAdvanced(id ID, old, now string) bool {
-	values := sqlrows.Row{old, now}
-	return id.Kind == Sequence && id.Detail == position && values.Number(1) > values.Number(0)
+	if id.Kind != Sequence || id.Detail != position {
+		return false
+	}
+	oldLast, oldLeft := parsePosition(old)
+	last, left := parsePosition(now)
+	return last >= oldLast && left >= oldLeft/2
+}
+
+// IsReplaced reports whether another column, or that of another table, has taken the name of a column. Its definition may be the same.
+func IsReplaced(before, after Catalog, table trace.Relation, column string) bool {
+	id := ID{Kind: Rows, Table: table, Name: column}
+	return before[id] != "" && after[id] != "" && before[id] != after[id]
 }
 
 // isPart reports whether an object of one catalog belongs to a table or a column that the other lacks.
@@ -58,6 +68,8 @@ func isPart(id ID, own, other Catalog) bool {
 	switch id.Kind {
 	case Table, View, ForeignKey:
 		return false
+	case Rows:
+		return true
 	case Sequence:
 		if id.Detail == position { // it is hidden from a role without a grant
 			return true
