@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"sync/atomic"
@@ -147,11 +148,10 @@ func (c gateCase) judge(t *testing.T, address string, original dbcopy.Copy) *rep
 	o.Trials = sqlload.NewTrials(&cli.Console{Getenv: os.Getenv}, flags)
 	_, err := o.Trials.Read(flags, []string{address})
 	require.NoError(t, err)
-	var steps migration.Steps
-	for _, p := range pgbench.Split(c.parts["change"]) {
-		steps = append(steps, migration.Step{Part: p, File: "m.sql"})
-	}
-	o.migration = steps
+	file := filepath.Join(t.TempDir(), "m.sql")
+	require.NoError(t, os.WriteFile(file, []byte(c.parts["change"]), 0o600))
+	o.migration, err = migration.Read([]string{file}, false)
+	require.NoError(t, err)
 	g := &gate{options: o, before: &side{trials: o.Trials, copied: original, config: original.Config()}, after: &side{trials: o.Trials}, report: &report{}}
 	g.source, err = dbcopy.Inspect(ctx, address+" dbname="+original.Config().Database, "test")
 	require.NoError(t, err)

@@ -46,6 +46,7 @@ type gate struct {
 	applied      *quietRun
 	changes      []schemadiff.Change
 	losses       map[trace.Relation]loss
+	longKeys     map[schemadiff.ID]string // the column of each index
 }
 
 func (g *gate) hasSameScripts() bool { return g.before.trials == g.after.trials }

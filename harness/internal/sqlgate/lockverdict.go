@@ -140,6 +140,7 @@ func (g *gate) judgeLocks(run *loadedRun, queues []queue) *migrationReport {
 		}
 		g.judgeHazard(of(h.step), h, slices.ContainsFunc(run.blocks, func(b *block) bool { return b.heldLock == h.heldLock }))
 	}
+	g.judgeIndexGaps(of)
 	for _, s := range g.applied.unseen {
 		of(s).leaveOpen("it commits by itself, which hides what it reads under its locks: run its ALTER statements outside of it")
 	}

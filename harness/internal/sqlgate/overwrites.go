@@ -21,10 +21,10 @@ const comparedCells = 1_000_000
 
 // A loss is what a migration has removed from a table. A backfill removes nothing: it only fills nulls and new columns.
 type loss struct {
-	// overwritten has the columns with other values, and stamped those whose new values are all the time of the migration.
-	overwritten, stamped map[string]bool
-	hasDeleted           bool
-	isUnknown            bool
+	// overwritten has the columns with other values, stamped those that have got the time of the migration, and emptied those with only nulls.
+	overwritten, stamped, emptied map[string]bool
+	hasDeleted                    bool
+	isUnknown                     bool
 }
 
 // findLosses compares the tables whose rows or columns the migration has replaced.
@@ -51,7 +51,7 @@ func (g *gate) lossOf(ctx context.Context, before, after *pgconn.PgConn, t *diag
 	if errors.Join(err1, err2) != nil {
 		return loss{isUnknown: true}
 	}
-	l := loss{overwritten: map[string]bool{}, stamped: map[string]bool{}, hasDeleted: len(newRows) < len(oldRows)}
+	l := loss{overwritten: map[string]bool{}, stamped: map[string]bool{}, emptied: map[string]bool{}, hasDeleted: len(newRows) < len(oldRows)}
 	byKey := map[string]sqlrows.Row{}
 	for _, r := range newRows {
 		byKey[r[0]] = r
@@ -62,6 +62,7 @@ func (g *gate) lossOf(ctx context.Context, before, after *pgconn.PgConn, t *diag
 		for _, r := range newRows {
 			kept[[2]string{r[0], r[1+i]}]++
 		}
+		l.emptied[c.Name] = !slices.ContainsFunc(newRows, func(r sqlrows.Row) bool { return r[1+i] != "" })
 		for _, r := range oldRows {
 			switch cell, now := [2]string{r[0], r[1+i]}, byKey[r[0]]; {
 			case now == nil:
@@ -132,7 +133,9 @@ func (g *gate) judgeLoss(j *judgement, table trace.Relation, met []*statement) {
 		if !l.overwritten[c.Name] && !l.stamped[c.Name] {
 			continue
 		}
-		if i := slices.IndexFunc(met, uses); i >= 0 {
+		if i := slices.IndexFunc(met, uses); i >= 0 && l.emptied[c.Name] {
+			j.regress("it loses all values of %s, which %s uses", c.Name, met[i].Place)
+		} else if i >= 0 {
 			j.leaveOpen(fmt.Sprintf("it overwrites values of %s, which %s uses, and no run shows whether the new ones are right", c.Name, met[i].Place))
 		}
 	}

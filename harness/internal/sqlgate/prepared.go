@@ -36,6 +36,7 @@ func (g *gate) prepareStatements(ctx context.Context) error {
 			}
 			g.compareValues(ctx, before, after)
 			g.findLosses(ctx, before, after)
+			g.findLongKeys(ctx, before)
 			return ctx.Err()
 		})
 	})

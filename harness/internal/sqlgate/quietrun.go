@@ -33,6 +33,7 @@ type quietRun struct {
 	calls    map[migration.Step]int
 	spans    map[migration.Step]span
 	hazards  []hazard
+	indexes  indexHistory
 	// unseen are the steps that alter tables in transactions of their own.
 	unseen []migration.Step
 	// timeouts has each lock that blocks others, with the time after which the migration would stop waiting for it, 0 for never.
@@ -48,6 +49,7 @@ type quietSession struct {
 	lockSet
 	counters   trace.Counters // after the last step that was counted
 	hasSkipped bool           // since then
+	hasDDL     bool
 	// underLock are the rows of work since each lock was taken, and removed and inserted those that are locked in each table.
 	underLock         map[heldLock]float64
 	removed, inserted map[trace.Relation]float64
@@ -57,7 +59,7 @@ type quietSession struct {
 func (g *gate) migrateQuietly(ctx context.Context) (err error) {
 	q := &quietRun{
 		rows: g.rows, root: g.before.root, dependencies: g.before.dependencies,
-		sessions: map[*pgconn.PgConn]*quietSession{}, order: map[migration.Step]int{},
+		sessions: map[*pgconn.PgConn]*quietSession{}, order: map[migration.Step]int{}, indexes: indexHistory{byOID: map[string]*indexLife{}},
 		spans: map[migration.Step]span{}, calls: map[migration.Step]int{}, timeouts: map[heldLock]time.Duration{}, written: map[trace.Relation]schemadiff.Action{},
 	}
 	g.applied = q
@@ -67,7 +69,7 @@ func (g *gate) migrateQuietly(ctx context.Context) (err error) {
 	}
 	if err := sqladdress.With(ctx, owner, func(conn *pgconn.PgConn) (err error) {
 		q.relations, err = readRelations(ctx, conn)
-		return err
+		return errors.Join(err, q.noteIndexes(ctx, conn, migration.Step{}))
 	}); err != nil {
 		return err
 	}
@@ -76,7 +78,7 @@ func (g *gate) migrateQuietly(ctx context.Context) (err error) {
 		observe = q.observe
 		owner.RuntimeParams["max_parallel_workers"] = "0" // their work would not count
 	}
-	err = g.migration.Apply(ctx, owner, observe)
+	err = g.migration.Apply(ctx, owner, q.notingIndexes(observe))
 	for s := range q.order {
 		g.redactor.AllowStatements(s.Text)
 	}

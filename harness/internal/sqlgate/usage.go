@@ -30,12 +30,14 @@ type usage struct {
 type tableUsage struct {
 	verbs schemadiff.Verbs
 	// isActive says that it has had more than the inserts and full scans of a restore or a dump.
-	isActive bool
-	hotShare float64 // of its updates
+	isActive   bool
+	hotShare   float64 // of its updates
+	hasToasted bool    // it has stored a value of over 2 kB
 }
 
 const (
-	tableUsageQuery = `select n.nspname, c.relname, sum(seq_scan), sum(idx_scan), sum(n_tup_ins), sum(n_tup_upd), sum(n_tup_del), sum(n_tup_hot_upd)
+	tableUsageQuery = `select n.nspname, c.relname, sum(seq_scan), sum(idx_scan), sum(n_tup_ins), sum(n_tup_upd), sum(n_tup_del), sum(n_tup_hot_upd),
+		sum((select pg_stat_get_tuples_inserted(reltoastrelid) from pg_class where oid = s.relid))
 		from pg_stat_user_tables s, lateral (select s.relid union select pg_partition_root(s.relid)::oid where pg_partition_root(s.relid) is not null) r (oid)
 		join pg_class c on c.oid = r.oid join pg_namespace n on n.oid = c.relnamespace group by 1, 2`
 	indexUsageQuery = `select schemaname, indexrelname, idx_scan from pg_stat_user_indexes`
@@ -60,7 +62,7 @@ func readUsage(ctx context.Context, source *dbcopy.Source) (u *usage, err error)
 		}
 		tables, err1 := sqlrows.Query(ctx, conn, tableUsageQuery)
 		for _, r := range tables {
-			t := tableUsage{isActive: r.Number(3)+r.Number(5)+r.Number(6) > 0, hotShare: r.Number(7) / max(r.Number(5), 1)}
+			t := tableUsage{isActive: r.Number(3)+r.Number(5)+r.Number(6) > 0, hotShare: r.Number(7) / max(r.Number(5), 1), hasToasted: r.Number(8) > 0}
 			for i, verb := range []schemadiff.Verbs{schemadiff.Reads, schemadiff.Reads, schemadiff.Inserts, schemadiff.Updates, schemadiff.Deletes} {
 				if r.Number(2+i) > 0 {
 					t.verbs |= verb

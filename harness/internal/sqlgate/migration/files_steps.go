@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/statementtimes"
 )
@@ -112,6 +113,8 @@ func (s section) statements(name string) (steps Steps, err error) {
 				expanded.Line = s.linesBefore + p.Line
 				steps = append(steps, Step{Part: expanded, File: name})
 			}
+		case p.Text == `\gexec` && len(steps) > 0:
+			steps[len(steps)-1].generates = true
 		case !quietCommand.matches(p.Text):
 			if err := variables.Run(p.Text); err != nil {
 				return nil, refuseFile(s.place(p.Line), "%v", err)
@@ -161,12 +164,42 @@ func (steps Steps) inTransaction(reopens bool) (all Steps) {
 // Steps are the statements of files.
 type Steps []Step
 
+// apply runs a step, and then those that it generates.
+func (s Step) apply(ctx context.Context, conn *pgconn.PgConn, observe Observer) error {
+	var generated []sqlrows.Row
+	if err := observe(ctx, conn, s, func() (err error) {
+		if !s.generates {
+			return conn.Exec(ctx, s.Text).Close()
+		}
+		generated, err = sqlrows.Query(ctx, conn, s.Text)
+		return err
+	}); err != nil {
+		return &StepError{s, err}
+	}
+	for _, sql := range slices.Concat(generated...) {
+		var steps Steps
+		for _, p := range pgbench.Split(sql) {
+			p.Line = s.Line
+			steps = append(steps, Step{Part: p, File: s.File})
+		}
+		if len(steps) > 1 && conn.TxStatus() == 'I' { // psql sends them as one query
+			steps = steps.inTransaction(true)
+		}
+		for _, next := range steps {
+			if err := next.apply(ctx, conn, observe); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // Apply runs the steps in one session, up to the first error.
 func (steps Steps) Apply(ctx context.Context, copied *pgconn.Config, observe Observer) error {
 	return sqladdress.With(ctx, copied, func(conn *pgconn.PgConn) error {
 		for _, s := range steps {
-			if err := observe(ctx, conn, s, func() error { return conn.Exec(ctx, s.Text).Close() }); err != nil {
-				return &StepError{s, err}
+			if err := s.apply(ctx, conn, observe); err != nil {
+				return err
 			}
 		}
 		if conn.TxStatus() != 'I' {

@@ -29,6 +29,8 @@ type Observer func(ctx context.Context, session *pgconn.PgConn, s Step, run func
 type Step struct {
 	pgbench.Part
 	File string
+
+	generates bool // the values of its result are statements, as after \gexec
 }
 
 // Key returns its place and text.
