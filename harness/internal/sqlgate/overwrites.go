@@ -21,10 +21,10 @@ const comparedCells = 1_000_000
 
 // A loss is what a migration has removed from a table. A backfill removes nothing: it only fills nulls and new columns.
 type loss struct {
-	// overwritten has the columns with other values, stamped those that have got the time of the migration, and emptied those with only nulls.
-	overwritten, stamped, emptied map[string]bool
-	hasDeleted                    bool
-	isUnknown                     bool
+	// overwritten has the columns with other values, and emptied those with only nulls.
+	overwritten, emptied map[string]bool
+	hasDeleted           bool
+	isUnknown            bool
 }
 
 // findLosses compares the tables whose rows or columns the migration has replaced.
@@ -51,10 +51,10 @@ func (g *gate) lossOf(ctx context.Context, before, after *pgconn.PgConn, t *diag
 	if errors.Join(err1, err2) != nil {
 		return loss{isUnknown: true}
 	}
-	l := loss{overwritten: map[string]bool{}, stamped: map[string]bool{}, emptied: map[string]bool{}, hasDeleted: len(newRows) < len(oldRows)}
-	byKey := map[string]sqlrows.Row{}
+	l := loss{overwritten: map[string]bool{}, emptied: map[string]bool{}, hasDeleted: len(newRows) < len(oldRows)}
+	remains := map[string]bool{}
 	for _, r := range newRows {
-		byKey[r[0]] = r
+		remains[r[0]] = true
 	}
 	for i, c := range columns {
 		// Without a key all rows have the same, and the values of a column are compared as a multiset.
@@ -64,13 +64,11 @@ func (g *gate) lossOf(ctx context.Context, before, after *pgconn.PgConn, t *diag
 		}
 		l.emptied[c.Name] = !slices.ContainsFunc(newRows, func(r sqlrows.Row) bool { return r[1+i] != "" })
 		for _, r := range oldRows {
-			switch cell, now := [2]string{r[0], r[1+i]}, byKey[r[0]]; {
-			case now == nil:
+			switch cell := [2]string{r[0], r[1+i]}; {
+			case !remains[r[0]]:
 				l.hasDeleted = true
 			case kept[cell] > 0 || r[1+i] == "":
 				kept[cell]--
-			case strings.HasPrefix(now[1+i], recentMark):
-				l.stamped[c.Name] = true
 			default:
 				l.overwritten[c.Name] = true
 			}
@@ -98,18 +96,11 @@ func keyAmong(t *diagnosis.Table, columns []diagnosis.Column) []string {
 	return nil
 }
 
-// recentMark begins the hash of a date or a time within a day of now.
-const recentMark = "~"
-
 // cellsQuery returns a query for one in stride rows. It has a hash of the key, and one of each value that is not null.
 func cellsQuery(t *diagnosis.Table, key []string, columns []diagnosis.Column, stride int) string {
 	list := []string{"md5(concat_ws(' ', " + strings.Join(append([]string{"''"}, key...), ", ") + "))"}
 	for _, c := range columns {
-		hash := "left(md5(" + c.SQL + "::text), 12)"
-		if c.Category == "D" {
-			hash = fmt.Sprintf("case when left(%s::text, 10) between (current_date - 1)::text and (current_date + 1)::text then '%s' else '' end || %s", c.SQL, recentMark, hash)
-		}
-		list = append(list, hash)
+		list = append(list, "left(md5("+c.SQL+"::text), 12)")
 	}
 	return fmt.Sprintf(`select %s from %s where left(%s, 7) collate "C" <= '%07x'`, strings.Join(list, ", "), t.SQL, list[0], 0xfffffff/stride)
 }
@@ -117,8 +108,7 @@ func cellsQuery(t *diagnosis.Table, key []string, columns []diagnosis.Column, st
 // conditions matches the part of a statement that selects and orders its rows.
 var conditions = regexp.MustCompile(`(?is)\b(from|where)\b.*`)
 
-// judgeLoss leaves a change of rows open if the application uses a value or a row that it has removed. Triggers and ORMs stamp each changed
-// row with the time, so such a time counts only where it selects or orders rows.
+// judgeLoss leaves a change of rows open if the application uses a value or a row that it has removed.
 func (g *gate) judgeLoss(j *judgement, table trace.Relation, met []*statement) {
 	l := g.losses[table]
 	if l.isUnknown && len(met) > 0 {
@@ -128,9 +118,9 @@ func (g *gate) judgeLoss(j *judgement, table trace.Relation, met []*statement) {
 		uses := func(st *statement) bool {
 			selecting, _ := g.before.dependencies.Reach(conditions.FindString(st.example.SQL))
 			returns := st.isPrepared() && len(st.before.Columns) > 0 && (hasColumn(st.before, c.Name) || st.own.Does(schemadiff.Any, c.Name))
-			return selecting.Does(schemadiff.Any, c.Name) || (returns && l.overwritten[c.Name])
+			return selecting.Does(schemadiff.Any, c.Name) || returns
 		}
-		if !l.overwritten[c.Name] && !l.stamped[c.Name] {
+		if !l.overwritten[c.Name] {
 			continue
 		}
 		if i := slices.IndexFunc(met, uses); i >= 0 && l.emptied[c.Name] {
