@@ -54,7 +54,8 @@
 //
 // # Tests
 //
-// The SQL scripts in query/testdata compare results and SQLSTATEs with PostgreSQL's. The scripts of package plan show bound plans.
+// The scripts in testdata show what statements bind to, by topic, and need no cluster. TestScripts lists their commands, and
+// go test -rewrite records new output. The SQL scripts in query/testdata compare results and SQLSTATEs with PostgreSQL's.
 //
 // # References
 //
