@@ -257,7 +257,7 @@ func (b *binder) subquery(s *scope, l *pgquery.SubLink) (*plan.Expr, error) {
 		}
 		return b.expr(s, exists)
 	}
-	rel, out, err := b.query(s, l.Subselect.GetSelectStmt())
+	rel, out, err := b.query(s, l.Subselect.GetSelectStmt(), queryOptions{})
 	if err != nil {
 		return nil, err
 	}

@@ -14,18 +14,18 @@ import (
 )
 
 // from binds an item of a FROM clause. It returns the sources that expressions can then refer to.
-func (b *binder) from(s *scope, n *pgquery.Node) (plan.Rel, []*source, error) {
+func (b *binder) from(s *scope, n *pgquery.Node, views viewAccess) (plan.Rel, []*source, error) {
 	switch n := n.Node.(type) {
 	case *pgquery.Node_RangeVar:
-		return b.fromTable(s, n.RangeVar)
+		return b.fromTable(s, n.RangeVar, views)
 	case *pgquery.Node_RangeSubselect:
 		return b.fromQuery(s, n.RangeSubselect)
 	case *pgquery.Node_JoinExpr:
-		return b.join(s, n.JoinExpr)
+		return b.join(s, n.JoinExpr, views)
 	case *pgquery.Node_RangeFunction:
 		return b.fromFunction(s, n.RangeFunction)
 	case *pgquery.Node_RangeTableSample:
-		return b.fromSample(s, n.RangeTableSample)
+		return b.fromSample(s, n.RangeTableSample, views)
 	}
 	return nil, nil, b.unsupported(n, "this kind of FROM item")
 }
@@ -34,7 +34,7 @@ func (b *binder) from(s *scope, n *pgquery.Node) (plan.Rel, []*source, error) {
 // privilege that reading it needs.
 //
 // A CTE hides relations of the same name, unless the name has a schema.
-func (b *binder) fromTable(s *scope, r *pgquery.RangeVar) (plan.Rel, []*source, error) {
+func (b *binder) fromTable(s *scope, r *pgquery.RangeVar, views viewAccess) (plan.Rel, []*source, error) {
 	if r.Schemaname == "" {
 		for level := s; level != nil; level = level.outer {
 			if c := level.ctes[r.Relname]; c != nil {
@@ -70,7 +70,7 @@ func (b *binder) fromTable(s *scope, r *pgquery.RangeVar) (plan.Rel, []*source, 
 	}
 	b.requirePrivilege(t, catalog.MaySelect)
 	bind := b.scan
-	if t.IsView() && b.locksViews {
+	if t.IsView() && views == lockViews {
 		bind = b.fromLockedView
 	} else if t.IsView() {
 		bind = b.fromView
@@ -110,7 +110,7 @@ func (b *binder) fromQuery(s *scope, r *pgquery.RangeSubselect) (plan.Rel, []*so
 	if !r.Lateral {
 		visible = &scope{outer: s.outer, ctes: s.ctes}
 	}
-	rel, out, err := b.query(visible, q)
+	rel, out, err := b.query(visible, q, queryOptions{})
 	if err == nil {
 		err = checkRowSubquery(r.Alias, out)
 	}
@@ -149,13 +149,13 @@ func (b *binder) aliasedSource(out []namedColumn, name string, a *pgquery.Alias,
 }
 
 // join binds a JOIN. Its condition can only refer to the two sides.
-func (b *binder) join(s *scope, j *pgquery.JoinExpr) (plan.Rel, []*source, error) {
-	left, ls, err := b.from(s, j.Larg)
+func (b *binder) join(s *scope, j *pgquery.JoinExpr, views viewAccess) (plan.Rel, []*source, error) {
+	left, ls, err := b.from(s, j.Larg, views)
 	if err != nil {
 		return nil, nil, err
 	}
 	inner := &scope{outer: s.outer, ctes: s.ctes, sources: slices.Concat(s.sources, ls)}
-	right, rs, err := b.from(inner, j.Rarg)
+	right, rs, err := b.from(inner, j.Rarg, views)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -37,7 +37,7 @@ func (b *binder) inlineQuery(c *userCall, suits func(plan.Rel) bool) *plan.Proje
 	}
 	inner, s, substitute := b.enterFunction(c)
 	inner.sql = f.Body
-	rel, out, err := inner.query(s, list[0].Stmt.GetSelectStmt())
+	rel, out, err := inner.query(s, list[0].Stmt.GetSelectStmt(), queryOptions{})
 	b.nodes += inner.nodes
 	if err != nil || len(out) != len(c.columns) || !inner.isSelfContained(f) || plan.Volatile(rel) || !suits(rel) {
 		return nil

@@ -65,7 +65,7 @@ func (b *binder) bindInsert(s *pgquery.InsertStmt) (*Change, error) {
 	b.requireOnTarget(t, catalog.MayInsert)
 	stmtScope := &scope{}
 	if s.WithClause != nil {
-		if err := b.bindWith(stmtScope, s.WithClause); err != nil {
+		if err := b.bindWith(stmtScope, s.WithClause, topLevelWith); err != nil {
 			return nil, err
 		}
 	}
@@ -133,12 +133,11 @@ func (b *binder) insertSource(stmtScope *scope, t *catalog.Table, into []int, s 
 		if len(q.ValuesLists) == 1 && b.callsSeries(q.ValuesLists[0]) {
 			q = selectOfValues(q)
 		}
-		b.keepUnknown = true
 		if len(q.ValuesLists) > 0 && len(q.SortClause) == 0 && q.LimitCount == nil && q.LimitOffset == nil && q.WithClause == nil {
 			rel, out, err = b.insertValues(stmtScope, t, into, len(s.Cols) > 0, q.ValuesLists)
 		} else {
 			b.inserted = insertedQuery{q, t, into}
-			rel, out, err = b.query(stmtScope, q)
+			rel, out, err = b.query(stmtScope, q, queryOptions{keepUnknown: true})
 		}
 		if err != nil {
 			return nil, nil, err

@@ -72,6 +72,21 @@ type lockedView struct {
 	through     viewChain
 }
 
+// A viewAccess says how the views in a FROM clause are bound.
+type viewAccess uint8
+
+const (
+	readViews viewAccess = iota
+	lockViews            // the query has a locking clause, which needs the keys of their tables
+)
+
+func viewAccessOf(s *pgquery.SelectStmt) viewAccess {
+	if len(s.LockingClause) > 0 {
+		return lockViews
+	}
+	return readViews
+}
+
 // fromLockedView is fromView for a query with a locking clause. The source of a simple view begins with the columns of its table.
 func (b *binder) fromLockedView(v *catalog.Table, r *pgquery.RangeVar) (rel plan.Rel, sources []*source, err error) {
 	defer func(changed viewChain) { b.through = changed }(b.through)

@@ -88,14 +88,14 @@ func (b *binder) bindMergedRows(s *pgquery.MergeStmt) (*changedRows, error) {
 	}
 	in := &scope{}
 	if s.WithClause != nil {
-		if err := b.bindWith(in, s.WithClause); err != nil {
+		if err := b.bindWith(in, s.WithClause, topLevelWith); err != nil {
 			return nil, err
 		}
 	}
 	if b.hasModifyingCTE {
 		return nil, b.unsupported(s.Relation, "MERGE with a WITH query that changes rows")
 	}
-	from, sources, err := b.from(in, s.SourceRelation)
+	from, sources, err := b.from(in, s.SourceRelation, readViews)
 	if err != nil {
 		return nil, err
 	}

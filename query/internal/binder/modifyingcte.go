@@ -17,10 +17,10 @@ import (
 // bindModifyingCTE binds the i-th query of a WITH clause, which modifies data. It returns a copy of the clause with a
 // placeholder in place of that query, and the placeholder. The placeholder has the RETURNING columns but no rows: the
 // session runs the change first, and then binds the statement again with its rows.
-func (b *binder) bindModifyingCTE(w *pgquery.WithClause, i int) (*pgquery.WithClause, *pgquery.SelectStmt, error) {
+func (b *binder) bindModifyingCTE(w *pgquery.WithClause, i int, level withLevel) (*pgquery.WithClause, *pgquery.SelectStmt, error) {
 	e := w.Ctes[i].GetCommonTableExpr()
 	at := b.positionOf(e.Location)
-	if b.nestedWith {
+	if level == nestedWith {
 		return nil, nil, sqlstate.New(sqlstate.FeatureNotSupported, "WITH clause containing a data-modifying statement must be at the top level").At(at)
 	}
 	knownParams := b.params

@@ -61,8 +61,7 @@ func bind(ctx context.Context, schema *catalog.Schema, sql string, s *pgquery.Se
 // bindQuery is bind for a new binder.
 func (b *binder) bindQuery(s *pgquery.SelectStmt, isSubquery bool) (_ *plan.Query, err error) {
 	defer interrupt.Catch(&err)
-	b.outermost, b.keepUnknown = true, isSubquery
-	rel, out, err := b.query(nil, s)
+	rel, out, err := b.query(nil, s, queryOptions{outermost: true, keepUnknown: isSubquery})
 	if err != nil {
 		return nil, err
 	}
@@ -142,21 +141,16 @@ type binder struct {
 	namesType bool
 	// readsSystemTables is true if the plan contains rows of a system relation.
 	readsSystemTables bool
-	// keepUnknown is true if literals in the next query's result keep the type unknown, because the outer query
-	// determines it.
-	keepUnknown bool
 	// setOperand is the latest side of a set operation that was begun.
 	setOperand *pgquery.SelectStmt
 	// deferredParams has the untyped parameters that such sides select, by the columns that lack their values.
 	deferredParams map[plan.ID]*plan.Expr
-	// outermost is true if the next query is the statement itself. locks are its row locks.
-	outermost       bool
+	// locks are the row locks of the outermost query.
 	locks           []plan.Lock
 	inserts         bool // the statement is an INSERT
 	upserts         bool // it has ON CONFLICT
 	subqueriesLock  bool // subqueries lock rows
 	hasModifyingCTE bool // queries of WITH change rows
-	nestedWith      bool // the next WITH clause is not that of the statement
 	// collation is that of the operands, as far as they are bound, of the expression that is being bound.
 	collation value.Collation
 	// formerTypes is true within a definition of a table that lacks catalog.Table.WholeTypes. formerBody makes it true in all
@@ -201,8 +195,6 @@ type binder struct {
 	views []*catalog.Table
 	// through are the views through which the statement changes its table.
 	through viewChain
-	// locksViews is true if the query whose FROM is being bound has a locking clause.
-	locksViews bool
 	// keyless is a table that is bound as if it had no primary key; may be nil.
 	keyless *catalog.Table
 	// cursorKey is for WHERE CURRENT OF; may be nil.
@@ -283,26 +275,33 @@ func (b *binder) countCopies(e *plan.Expr, copies int) error {
 // leave ends the level of nesting that enter began.
 func (b *binder) leave() { b.depth-- }
 
+// queryOptions say how a query is used. They do not apply to its subqueries. The zero value is for an ordinary subquery.
+type queryOptions struct {
+	// outermost is true if the query is the statement itself. Only then does it return the keys to lock, and can its WITH clause change rows.
+	outermost bool
+	// keepUnknown is true if literals in the result keep the type unknown, because the enclosing statement determines it.
+	keepUnknown bool
+}
+
 // query binds a query of any form with its WITH clause, ORDER BY and LIMIT: a SELECT, a set operation, VALUES, or the
 // placeholder of a subquery that ran before. It expands grouping sets first. It returns the plan and the columns of its
 // result.
-func (b *binder) query(outer *scope, s *pgquery.SelectStmt) (plan.Rel, []namedColumn, error) {
+func (b *binder) query(outer *scope, s *pgquery.SelectStmt, opts queryOptions) (plan.Rel, []namedColumn, error) {
 	if err := b.enter(); err != nil {
 		return nil, nil, err
 	}
 	defer b.leave()
 	defer b.restoreOperands(b.withoutOperands())
-	defer func(outer bool) { b.locksViews = outer }(b.locksViews)
-	b.locksViews = len(s.LockingClause) > 0
-	keepUnknownTypes, outermost := b.keepUnknown, b.outermost
-	b.keepUnknown, b.outermost = false, false
 	if err := b.refuseUnsupported(s); err != nil {
 		return nil, nil, err
 	}
 	withScope := &scope{outer: outer}
-	b.nestedWith = b.depth > 1 || !outermost
 	if s.WithClause != nil {
-		if err := b.bindWith(withScope, s.WithClause); err != nil {
+		level := nestedWith
+		if opts.outermost {
+			level = topLevelWith
+		}
+		if err := b.bindWith(withScope, s.WithClause, level); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -316,13 +315,13 @@ func (b *binder) query(outer *scope, s *pgquery.SelectStmt) (plan.Rel, []namedCo
 	}
 	switch result := b.resultFor(s); {
 	case result != nil:
-		rel, out = b.returnedRows(result, keepUnknownTypes)
+		rel, out = b.returnedRows(result, opts.keepUnknown)
 	case s.Op != pgquery.SetOperation_SETOP_NONE:
-		rel, out, err = b.setOperation(withScope, s, outermost)
+		rel, out, err = b.setOperation(withScope, s)
 	case len(s.ValuesLists) > 0:
 		rel, out, err = b.values(withScope, s.ValuesLists)
 	default:
-		rel, out, err = b.bindSelect(withScope, s, keepUnknownTypes, outermost)
+		rel, out, err = b.bindSelect(withScope, s, opts)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -333,7 +332,7 @@ func (b *binder) query(outer *scope, s *pgquery.SelectStmt) (plan.Rel, []namedCo
 		}
 	}
 	rel, err = b.limit(withScope, rel, out, s)
-	if l, limited := rel.(*plan.Limit); limited && outermost && plan.HasSkipLocked(b.locks) {
+	if l, limited := rel.(*plan.Limit); limited && opts.outermost && plan.HasSkipLocked(b.locks) {
 		rel, out = b.deferLimit(l, out)
 	}
 	return rel, out, err

@@ -22,7 +22,7 @@ func (b *binder) cteRows(c *cte) (plan.Rel, []namedColumn, error) {
 	if result := b.resultFor(c.query); result != nil && len(result.Columns) == 0 {
 		return nil, nil, sqlstate.New(sqlstate.FeatureNotSupported, "a WITH query that is referred to does not have a RETURNING clause")
 	}
-	return b.query(c.scope, c.query)
+	return b.query(c.scope, c.query, queryOptions{})
 }
 
 // workingTable returns a scan of the working table of a recursive CTE, the rows of the last iteration, with new column
@@ -54,12 +54,12 @@ func (b *binder) recursiveQuery(c *cte) (plan.Rel, []namedColumn, error) {
 	defer b.leave()
 	withScope := &scope{outer: c.scope}
 	if c.query.WithClause != nil {
-		if err := b.bindWith(withScope, c.query.WithClause); err != nil {
+		if err := b.bindWith(withScope, c.query.WithClause, nestedWith); err != nil {
 			return nil, nil, err
 		}
 	}
 	r := &plan.Recursive{Table: b.newID(), Distinct: !c.query.All}
-	first, out, err := b.query(withScope, c.query.Larg)
+	first, out, err := b.query(withScope, c.query.Larg, queryOptions{})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -79,8 +79,7 @@ func (b *binder) recursiveQuery(c *cte) (plan.Rel, []namedColumn, error) {
 // bindRecursiveTerm binds q, the second term of c, which returns columns like those of the working table.
 func (b *binder) bindRecursiveTerm(c *cte, withScope *scope, q *pgquery.SelectStmt, working *recursion) (*plan.Project, error) {
 	inner := &scope{outer: withScope, ctes: map[string]*cte{c.recursive: {working: working, columns: c.columns}}}
-	b.keepUnknown = true
-	next, columns, err := b.query(inner, q)
+	next, columns, err := b.query(inner, q, queryOptions{keepUnknown: true})
 	if err != nil {
 		return nil, err
 	}

@@ -83,7 +83,7 @@ func (b *binder) compareExpandedRows(s *scope, x *pgquery.A_Expr, name string) (
 // subqueryRecord binds a subquery that must have n columns and at most one row, as a record. It is null without a row.
 func (b *binder) subqueryRecord(s *scope, l *pgquery.SubLink, n int) (*plan.Expr, error) {
 	at := b.positionOf(l.Location)
-	rel, out, err := b.query(s, l.Subselect.GetSelectStmt())
+	rel, out, err := b.query(s, l.Subselect.GetSelectStmt(), queryOptions{})
 	switch {
 	case err != nil:
 		return nil, err

@@ -34,7 +34,7 @@ type selectClauses struct {
 // The operators are stacked in SQL's logical order: FROM, WHERE, GROUP BY, HAVING, window functions, set-returning
 // functions, the select list, DISTINCT, ORDER BY. The clauses are bound in another order, because GROUP BY and ORDER BY
 // can refer to the select list, and ORDER BY can add aggregates.
-func (b *binder) bindSelect(withScope *scope, s *pgquery.SelectStmt, keepUnknown, outermost bool) (plan.Rel, []namedColumn, error) {
+func (b *binder) bindSelect(withScope *scope, s *pgquery.SelectStmt, opts queryOptions) (plan.Rel, []namedColumn, error) {
 	c := selectClauses{scope: &scope{outer: withScope.outer, ctes: withScope.ctes}, groups: &groups{binder: b}, series: &seriesCollector{}}
 	isSetOperand := s == b.setOperand
 	if err := b.bindFromAndTargets(&c, s); err != nil {
@@ -65,7 +65,7 @@ func (b *binder) bindSelect(withScope *scope, s *pgquery.SelectStmt, keepUnknown
 		c.rel = c.groups.windows.addWindows(b, c.rel)
 	}
 	c.rel = b.addProjectSets(c.rel, c.series.series)
-	if err := b.bindLockingClause(&c, s, outermost); err != nil {
+	if err := b.bindLockingClause(&c, s, opts.outermost); err != nil {
 		return nil, nil, err
 	}
 	if isSetOperand {
@@ -76,7 +76,7 @@ func (b *binder) bindSelect(withScope *scope, s *pgquery.SelectStmt, keepUnknown
 		return nil, nil, err
 	}
 	for i, t := range c.targets {
-		if keepUnknown && isUntyped(t.expr) && t.expr.Op == plan.Constant {
+		if opts.keepUnknown && isUntyped(t.expr) && t.expr.Op == plan.Constant {
 			out[i].typ = value.Type{Collation: t.expr.Type.Collation}
 		}
 	}
@@ -97,7 +97,7 @@ func (b *binder) deferParams(c *selectClauses) {
 
 // bindFromAndTargets binds FROM, WINDOW and the SELECT list, which collects aggregates, window functions and set-returning functions.
 func (b *binder) bindFromAndTargets(c *selectClauses, s *pgquery.SelectStmt) (err error) {
-	if c.rel, err = b.fromAll(c.scope, s.FromClause); err != nil {
+	if c.rel, err = b.fromAll(c.scope, s.FromClause, viewAccessOf(s)); err != nil {
 		return err
 	}
 	c.scope.groups = c.groups
@@ -210,13 +210,13 @@ func (b *binder) bindLockingClause(c *selectClauses, s *pgquery.SelectStmt, oute
 
 // fromAll binds a FROM clause as the cross join of its items, and adds their sources to s. Without one the result has one
 // row without columns.
-func (b *binder) fromAll(s *scope, list []*pgquery.Node) (plan.Rel, error) {
+func (b *binder) fromAll(s *scope, list []*pgquery.Node, views viewAccess) (plan.Rel, error) {
 	if len(list) == 0 {
 		return &plan.Values{Rows: [][]*plan.Expr{{}}}, nil
 	}
 	var rel plan.Rel
 	for _, n := range list {
-		next, sources, err := b.from(s, n)
+		next, sources, err := b.from(s, n, views)
 		if err != nil {
 			return nil, err
 		}

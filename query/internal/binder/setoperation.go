@@ -12,7 +12,7 @@ import (
 //
 // The result has the column names of the left side. Types are resolved for each pair of sides, as in PostgreSQL. So in
 // SELECT NULL UNION SELECT NULL UNION SELECT 1 the inner union is text already, and the outer one fails.
-func (b *binder) setOperation(s *scope, q *pgquery.SelectStmt, outermost bool) (plan.Rel, []namedColumn, error) {
+func (b *binder) setOperation(s *scope, q *pgquery.SelectStmt) (plan.Rel, []namedColumn, error) {
 	kind := map[pgquery.SetOperation]plan.SetKind{
 		pgquery.SetOperation_SETOP_UNION: plan.Union, pgquery.SetOperation_SETOP_INTERSECT: plan.Intersect, pgquery.SetOperation_SETOP_EXCEPT: plan.Except,
 	}[q.Op]
@@ -20,8 +20,8 @@ func (b *binder) setOperation(s *scope, q *pgquery.SelectStmt, outermost bool) (
 	var outs [2][]namedColumn
 	for i, side := range []*pgquery.SelectStmt{q.Larg, q.Rarg} {
 		var err error
-		b.setOperand, b.keepUnknown, b.outermost = side, true, outermost && side.Op != pgquery.SetOperation_SETOP_NONE
-		if sides[i], outs[i], err = b.query(s, side); err != nil {
+		b.setOperand = side
+		if sides[i], outs[i], err = b.query(s, side, queryOptions{keepUnknown: true}); err != nil {
 			return nil, nil, err
 		}
 	}

@@ -34,7 +34,7 @@ func (a *Alteration) BindRows(schema *catalog.Schema, sql string) (*plan.Query, 
 
 // newTableRewrite returns a rewrite that scans t and changes no column yet.
 func (b *binder) newTableRewrite(t *catalog.Table) (*tableRewrite, error) {
-	rel, sources, err := b.fromTable(&scope{}, &pgquery.RangeVar{Schemaname: t.SchemaName(), Relname: t.Name})
+	rel, sources, err := b.fromTable(&scope{}, &pgquery.RangeVar{Schemaname: t.SchemaName(), Relname: t.Name}, readViews)
 	if err != nil {
 		return nil, err
 	}

@@ -125,7 +125,7 @@ func (b *binder) subqueryColumn(s *scope, m *pgquery.MultiAssignRef) (*plan.Expr
 	}
 	b.repeated++
 	defer func() { b.repeated-- }()
-	rel, out, err := b.query(s, l.Subselect.GetSelectStmt())
+	rel, out, err := b.query(s, l.Subselect.GetSelectStmt(), queryOptions{})
 	switch {
 	case err != nil:
 		return nil, err
@@ -185,14 +185,14 @@ func (b *binder) bindChangedRows(e catalog.Event, r *pgquery.RangeVar, with *pgq
 	}
 	s.sources = sources
 	if with != nil {
-		if err := b.bindWith(s, with); err != nil {
+		if err := b.bindWith(s, with, topLevelWith); err != nil {
 			return nil, err
 		}
 	}
 	if len(from) > 0 {
 		in, target := &scope{ctes: s.ctes, sources: slices.Clone(sources)}, rel
 		for _, n := range from {
-			next, more, err := b.from(in, n)
+			next, more, err := b.from(in, n, readViews)
 			if err != nil {
 				return nil, err
 			}

@@ -53,7 +53,7 @@ func (b *binder) viewQuery(t *catalog.Table) (plan.Rel, []namedColumn, error) {
 		return nil, nil, err
 	}
 	defer b.enterView(t)()
-	rel, out, err := b.query(nil, q)
+	rel, out, err := b.query(nil, q, queryOptions{})
 	if err == nil && len(out) < len(t.Columns) {
 		err = sqlstate.New(sqlstate.InternalError, "the query of view %q has %d columns, expected %d", t.Name, len(out), len(t.Columns))
 	}
@@ -65,7 +65,7 @@ func (b *binder) viewQuery(t *catalog.Table) (plan.Rel, []namedColumn, error) {
 func (b *binder) enterView(t *catalog.Table) (leave func()) {
 	saved := *b
 	b.sql, b.bytes, b.runes, b.systemColumns = t.View.Query, 0, 0, nil
-	b.needs, b.names, b.repeated, b.keepUnknown, b.outermost = nil, nil, 0, false, false
+	b.needs, b.names, b.repeated = nil, nil, 0
 	b.views = append(slices.Clip(b.views), t)
 	return func() {
 		for _, n := range b.needs {
@@ -75,7 +75,7 @@ func (b *binder) enterView(t *catalog.Table) (leave func()) {
 			saved.needs = append(saved.needs, n)
 		}
 		b.sql, b.bytes, b.runes, b.systemColumns = saved.sql, saved.bytes, saved.runes, saved.systemColumns
-		b.needs, b.names, b.repeated, b.keepUnknown, b.outermost = saved.needs, saved.names, saved.repeated, saved.keepUnknown, saved.outermost
+		b.needs, b.names, b.repeated = saved.needs, saved.names, saved.repeated
 		b.views = saved.views
 	}
 }
@@ -181,8 +181,8 @@ func optionWord(o *pgquery.DefElem) string {
 func bindViewQuery(ctx context.Context, schema *catalog.Schema, sql string, n *pgquery.Node, aliases []*pgquery.Node) (text string, columns []catalog.Column, temporary bool, err error) {
 	defer interrupt.Catch(&err)
 	s := n.GetSelectStmt()
-	b := &binder{ctx: ctx, schema: schema, sql: sql, outermost: true, underPath: true, names: newResolvedNames()}
-	_, out, err := b.query(nil, s)
+	b := &binder{ctx: ctx, schema: schema, sql: sql, underPath: true, names: newResolvedNames()}
+	_, out, err := b.query(nil, s, queryOptions{outermost: true})
 	switch {
 	case err != nil:
 	case b.hasModifyingCTE:
@@ -289,10 +289,10 @@ func ViewReads(schema *catalog.Schema, v *catalog.Table) []plan.RequiredPrivileg
 // bindStoredQuery binds the stored query of a view. It returns the binder, which has the resolved names and the
 // required privileges, and the syntax tree.
 func bindStoredQuery(schema *catalog.Schema, v *catalog.Table) (*binder, *pgquery.SelectStmt, error) {
-	b := &binder{schema: schema, sql: v.View.Query, outermost: true, stored: true, names: newResolvedNames()}
+	b := &binder{schema: schema, sql: v.View.Query, stored: true, names: newResolvedNames()}
 	q, err := parseQuery(v.View.Query)
 	if err == nil {
-		_, _, err = b.query(nil, q)
+		_, _, err = b.query(nil, q, queryOptions{outermost: true})
 	}
 	b.resolveOriginals()
 	return b, q, err
@@ -300,10 +300,10 @@ func bindStoredQuery(schema *catalog.Schema, v *catalog.Table) (*binder, *pgquer
 
 // ViewNeedsKey reports whether a view relies on the primary key of t: it groups by the key, and returns other columns.
 func ViewNeedsKey(schema *catalog.Schema, v, t *catalog.Table) bool {
-	b := &binder{schema: schema, sql: v.View.Query, outermost: true, stored: true, keyless: t}
+	b := &binder{schema: schema, sql: v.View.Query, stored: true, keyless: t}
 	q, err := parseQuery(v.View.Query)
 	if err == nil {
-		_, _, err = b.query(nil, q)
+		_, _, err = b.query(nil, q, queryOptions{outermost: true})
 	}
 	return sqlstate.Of(err) == sqlstate.GroupingError
 }

@@ -74,8 +74,8 @@ func returnsColumns(schema *catalog.Schema, text string, columns []catalog.Colum
 	if err != nil {
 		return false
 	}
-	b := &binder{schema: schema, sql: text, outermost: true, stored: true}
-	_, out, err := b.query(nil, q)
+	b := &binder{schema: schema, sql: text, stored: true}
+	_, out, err := b.query(nil, q, queryOptions{outermost: true})
 	visible := slices.DeleteFunc(slices.Clone(columns), func(c catalog.Column) bool { return c.Hidden })
 	return err == nil && slices.EqualFunc(out, visible, func(o namedColumn, c catalog.Column) bool {
 		return storedChar(b.unknownAsText(plan.ColumnRef(o.id, o.typ)).Type).Kind == storedChar(c.Type).Kind

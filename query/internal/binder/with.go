@@ -16,16 +16,22 @@ import (
 // volatile functions, and its LIMIT, DISTINCT ON and window functions get a total order (makeDeterministic).
 // Data-modifying CTEs are in modifyingcte.go, recursive ones in recursive.go.
 
+// A withLevel says whether a WITH clause belongs to the statement itself. Only then can its queries change rows.
+type withLevel uint8
+
+const (
+	nestedWith withLevel = iota
+	topLevelWith
+)
+
 // bindWith binds the CTEs of a WITH clause.
-func (b *binder) bindWith(s *scope, w *pgquery.WithClause) error {
-	inner := b.nestedWith
+func (b *binder) bindWith(s *scope, w *pgquery.WithClause, level withLevel) error {
 	order, err := b.dependencyOrder(w)
 	if err != nil {
 		return err
 	}
 	for _, i := range order {
-		b.nestedWith = inner
-		if w, err = b.bindCTE(s, w, i); err != nil {
+		if w, err = b.bindCTE(s, w, i, level); err != nil {
 			return err
 		}
 	}
@@ -91,11 +97,11 @@ func referencedCTEs(w *pgquery.WithClause, e *pgquery.CommonTableExpr) map[strin
 
 // bindCTE binds the i-th query of a WITH clause, and adds it to the scope. It returns the clause, with a placeholder
 // for the query if that modifies data.
-func (b *binder) bindCTE(s *scope, w *pgquery.WithClause, i int) (*pgquery.WithClause, error) {
+func (b *binder) bindCTE(s *scope, w *pgquery.WithClause, i int, level withLevel) (*pgquery.WithClause, error) {
 	e := w.Ctes[i].GetCommonTableExpr()
 	q, recursive, err := e.Ctequery.GetSelectStmt(), false, error(nil)
 	if q == nil {
-		w, q, err = b.bindModifyingCTE(w, i)
+		w, q, err = b.bindModifyingCTE(w, i, level)
 	} else if w.Recursive {
 		recursive, err = b.checkRecursion(e)
 	}
