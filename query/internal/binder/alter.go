@@ -43,7 +43,7 @@ type Alteration struct {
 	// Rewrites is true if all rows must be rewritten: see BindRows. NewKey is true if Table has a hidden row id that it did
 	// not have before.
 	Rewrites, NewKey bool
-	values           map[int]func(*binder, *tableRewrite) (*plan.Expr, error)
+	values           map[int]func(*tableRewrite) (*plan.Expr, error)
 	// Sequences are those of new serial and identity columns, Disowned the IDs of those to drop, and Identities the
 	// changes of others.
 	Sequences  []ColumnSequence
@@ -56,7 +56,7 @@ type Alteration struct {
 // BindAlter binds an ALTER TABLE, and decides whether the table's rows must be rewritten. It also checks an ALTER INDEX,
 // which changes nothing.
 func BindAlter(schema *catalog.Schema, sql string, s *pgquery.AlterTableStmt) (*Alteration, error) {
-	b := &binder{schema: schema, sql: sql}
+	b := newDDLBinder(schema, sql)
 	if s.Objtype == pgquery.ObjectType_OBJECT_INDEX {
 		return &Alteration{}, b.alterIndex(s)
 	}
@@ -103,7 +103,7 @@ func BindAlter(schema *catalog.Schema, sql string, s *pgquery.AlterTableStmt) (*
 }
 
 // alter applies one command of an ALTER TABLE.
-func (b *binder) alter(a *Alteration, c *pgquery.AlterTableCmd, r *pgquery.RangeVar) error {
+func (b *ddlBinder) alter(a *Alteration, c *pgquery.AlterTableCmd, r *pgquery.RangeVar) error {
 	t := a.Table
 	switch c.Subtype {
 	case pgquery.AlterTableType_AT_AddColumn:
@@ -178,7 +178,7 @@ func checkStorageOptions(c *pgquery.AlterTableCmd) error {
 }
 
 // alterIndex checks an ALTER INDEX. It accepts only storage options and statistics targets, which have no effect.
-func (b *binder) alterIndex(s *pgquery.AlterTableStmt) error {
+func (b *ddlBinder) alterIndex(s *pgquery.AlterTableStmt) error {
 	if b.schema.IndexedTable(b.schema.Lookup(s.Relation.Schemaname, s.Relation.Relname)) == nil && !s.MissingOk {
 		return sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", s.Relation.Relname).At(b.positionOf(s.Relation.Location))
 	}
@@ -221,7 +221,7 @@ func alterKeywords(t pgquery.AlterTableType) string {
 
 // addColumn binds ALTER TABLE ADD COLUMN with the column's constraints. It marks the table for a rewrite if the column is
 // generated, has a domain, a sequence or a volatile default, is the primary key, or is unique and has a default.
-func (b *binder) addColumn(a *Alteration, c *pgquery.AlterTableCmd) error {
+func (b *ddlBinder) addColumn(a *Alteration, c *pgquery.AlterTableCmd) error {
 	t, d := a.Table, c.Def.GetColumnDef()
 	at := b.positionOf(d.Location)
 	yieldKeyName(t, d.Colname)
@@ -246,7 +246,7 @@ func (b *binder) addColumn(a *Alteration, c *pgquery.AlterTableCmd) error {
 		b.rewrite.needed = true // the rewrite computes generated columns and checks domains
 	} else if slices.ContainsFunc(b.sequences, func(q ColumnSequence) bool { return q.Column == len(t.Columns)-1 }) {
 		b.rewrite.needed = true // the default cannot be bound yet
-	} else if e, err := b.defaultOrNull(&t.Columns[len(t.Columns)-1]); err != nil {
+	} else if e, err := b.exprBinder().defaultOrNull(&t.Columns[len(t.Columns)-1]); err != nil {
 		return err
 	} else if plan.IsVolatile(e) {
 		b.rewrite.needed = true
@@ -273,7 +273,7 @@ func (b *binder) addColumn(a *Alteration, c *pgquery.AlterTableCmd) error {
 
 // addKey adds a PRIMARY KEY or UNIQUE constraint, also with USING INDEX. A new unique index becomes a.Build, which
 // needs a backfill.
-func (b *binder) addKey(a *Alteration, con *pgquery.Constraint) error {
+func (b *ddlBinder) addKey(a *Alteration, con *pgquery.Constraint) error {
 	if con.Indexname != "" {
 		return b.addKeyByIndex(a, con)
 	}
@@ -293,7 +293,7 @@ func (b *binder) addKey(a *Alteration, con *pgquery.Constraint) error {
 //
 // As in PostgreSQL, the index must be unique and valid, and have no expressions and no predicate. It takes the name of the
 // constraint.
-func (b *binder) addKeyByIndex(a *Alteration, con *pgquery.Constraint) error {
+func (b *ddlBinder) addKeyByIndex(a *Alteration, con *pgquery.Constraint) error {
 	t := a.Table
 	i := slices.IndexFunc(t.Indexes, func(x catalog.Index) bool { return x.Name == con.Indexname })
 	if i < 0 {
@@ -334,7 +334,7 @@ func (b *binder) addKeyByIndex(a *Alteration, con *pgquery.Constraint) error {
 // addPrimary adds a primary key to a table that was created without one. It replaces the hidden rowid.
 //
 // Rows are stored by their primary key, so a new key moves all of them.
-func (b *binder) addPrimary(t *catalog.Table, con *pgquery.Constraint) error {
+func (b *ddlBinder) addPrimary(t *catalog.Table, con *pgquery.Constraint) error {
 	if old := t.Key[0]; t.Columns[old].Hidden {
 		t.Columns[old], t.Key = catalog.Column{Type: t.Columns[old].Type, Hidden: true, WasKey: true}, nil
 	}
@@ -343,7 +343,7 @@ func (b *binder) addPrimary(t *catalog.Table, con *pgquery.Constraint) error {
 }
 
 // dropPrimary drops the primary key. Rows then have a hidden row id as their key.
-func (b *binder) dropPrimary(a *Alteration, cascade bool) error {
+func (b *ddlBinder) dropPrimary(a *Alteration, cascade bool) error {
 	t := a.Table
 	if err := b.dropKeyReferrers(a, catalog.Index{Name: t.KeyName()}, cascade); err != nil {
 		return err
@@ -366,7 +366,7 @@ func refuseWhileMoving(t *catalog.Table) error {
 // dropColumn drops column i with the indexes, constraints and primary key that use it. With cascade it also drops the generated
 // columns, foreign keys and triggers that depend on it. The column's position remains, hidden, so that the stored rows stay
 // valid.
-func (b *binder) dropColumn(a *Alteration, i int, r *pgquery.RangeVar, cascade bool) error {
+func (b *ddlBinder) dropColumn(a *Alteration, i int, r *pgquery.RangeVar, cascade bool) error {
 	t := a.Table
 	if err := b.dropGeneratedReaders(a, i, r, cascade); err != nil {
 		return err
@@ -397,7 +397,7 @@ func (b *binder) dropColumn(a *Alteration, i int, r *pgquery.RangeVar, cascade b
 
 // BindDefault returns a query that computes the default of a column.
 func BindDefault(schema *catalog.Schema, c *catalog.Column) (*plan.Query, error) {
-	b := &binder{schema: schema}
+	b := &binder{resolver: resolver{schema: schema}}
 	e, err := b.defaultOrNull(c)
 	if err != nil {
 		return nil, err

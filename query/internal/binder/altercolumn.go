@@ -16,7 +16,7 @@ type IdentityChange struct {
 }
 
 // alterColumn applies a command of ALTER TABLE to a column.
-func (b *binder) alterColumn(a *Alteration, c *pgquery.AlterTableCmd) error {
+func (b *ddlBinder) alterColumn(a *Alteration, c *pgquery.AlterTableCmd) error {
 	t := a.Table
 	i, err := tableColumn(t, c.Name, 0)
 	if err != nil {
@@ -68,7 +68,7 @@ func (b *binder) alterColumn(a *Alteration, c *pgquery.AlterTableCmd) error {
 }
 
 // setDefault sets the default of a column, or drops it if def is nil.
-func (b *binder) setDefault(t *catalog.Table, col *catalog.Column, def *pgquery.Node) (err error) {
+func (b *ddlBinder) setDefault(t *catalog.Table, col *catalog.Column, def *pgquery.Node) (err error) {
 	if col.Identity != "" {
 		return sqlstate.New(sqlstate.SyntaxError, "column %q of relation %q is an identity column", col.Name, t.Name).
 			With("", "Use ALTER TABLE ... ALTER COLUMN ... DROP IDENTITY instead.")
@@ -105,7 +105,7 @@ func errNoIdentity(t *catalog.Table, c *catalog.Column) error {
 // setIdentity binds SET GENERATED, and options of the column's sequence.
 //
 // The sequence is not changed here. The options go to a.Identities, unless the same statement creates it.
-func (b *binder) setIdentity(a *Alteration, c *catalog.Column, options []*pgquery.Node) error {
+func (b *ddlBinder) setIdentity(a *Alteration, c *catalog.Column, options []*pgquery.Node) error {
 	if c.Identity == "" {
 		return errNoIdentity(a.Table, c)
 	}
@@ -130,7 +130,7 @@ func (b *binder) setIdentity(a *Alteration, c *catalog.Column, options []*pgquer
 }
 
 // retypeIdentity gives the sequence of an identity column the column's new type. It does nothing for other columns.
-func (b *binder) retypeIdentity(a *Alteration, c *catalog.Column, to *pgquery.TypeName) error {
+func (b *ddlBinder) retypeIdentity(a *Alteration, c *catalog.Column, to *pgquery.TypeName) error {
 	if c.Identity == "" {
 		return nil
 	}

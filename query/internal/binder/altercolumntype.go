@@ -39,7 +39,7 @@ func dropsFirst(commands []*pgquery.Node) []*pgquery.Node {
 
 // alterType binds ALTER COLUMN ... TYPE. It changes the type of column i in t, and records in b.rewrite how to convert its
 // values and whether the rows need a rewrite.
-func (b *binder) alterType(t *catalog.Table, i int, d *pgquery.ColumnDef) error {
+func (b *ddlBinder) alterType(t *catalog.Table, i int, d *pgquery.ColumnDef) error {
 	c := &t.Columns[i]
 	at := b.positionOf(d.Location)
 	next, oldType := catalog.Column{Name: c.Name}, c.Type
@@ -71,15 +71,15 @@ func (b *binder) alterType(t *catalog.Table, i int, d *pgquery.ColumnDef) error 
 			return err
 		}
 	}
-	b.rewrite.values[i] = func(b *binder, w *tableRewrite) (*plan.Expr, error) {
+	b.rewrite.values[i] = func(w *tableRewrite) (*plan.Expr, error) {
 		to := next
 		if text := plan.WithScalarKind(to.Type, value.Text); plan.ScalarType(to.Type).Kind == value.Char && t.Columns[i].Type == text {
 			to.Type = text // as DDL stores a bpchar before meta.FormatWholeTypes
 		}
-		return b.convertColumn(w, i, oldType, &to, d.RawDefault)
+		return w.convertColumn(i, oldType, &to, d.RawDefault)
 	}
 	// Bind the conversion once now, so that its errors do not depend on whether a rewrite follows.
-	if _, err := b.rewrite.values[i](b, b.rewrite); err != nil {
+	if _, err := b.rewrite.values[i](b.rewrite); err != nil {
 		return err
 	}
 	recomputes := next.ASCIICase != c.ASCIICase && (t.Computes() || len(t.Checks) > 0) // they may call upper or lower
@@ -126,7 +126,7 @@ func changesLiterals(from, to value.Type) bool {
 
 // retypeDefault checks that the default of a column can be assigned to its new type. A quoted literal keeps the old type, so
 // that its value is converted like those of the rows.
-func (b *binder) retypeDefault(c *catalog.Column, to value.Type) error {
+func (b *ddlBinder) retypeDefault(c *catalog.Column, to value.Type) error {
 	if c.Default == "" || c.Identity != "" {
 		return nil
 	}
@@ -142,7 +142,7 @@ func (b *binder) retypeDefault(c *catalog.Column, to value.Type) error {
 			return err
 		}
 	}
-	if _, err := b.defaultOrNull(&catalog.Column{Name: c.Name, Type: to, Default: c.Default}); err != nil || c.Type.Definition != to.Definition && to.Definition != "" {
+	if _, err := b.exprBinder().defaultOrNull(&catalog.Column{Name: c.Name, Type: to, Default: c.Default}); err != nil || c.Type.Definition != to.Definition && to.Definition != "" {
 		return sqlstate.New(sqlstate.DatatypeMismatch, "default for column %q cannot be cast automatically to type %v", c.Name, to)
 	}
 	return nil
@@ -152,11 +152,11 @@ func (b *binder) retypeDefault(c *catalog.Column, to value.Type) error {
 // expression, or nil.
 //
 // Without USING, PostgreSQL requires an assignment cast from the old type to the new one.
-func (b *binder) convertColumn(w *tableRewrite, i int, oldType value.Type, c *catalog.Column, using *pgquery.Node) (*plan.Expr, error) {
+func (w *tableRewrite) convertColumn(i int, oldType value.Type, c *catalog.Column, using *pgquery.Node) (*plan.Expr, error) {
 	e := w.oldValue(i, oldType)
 	if using != nil {
 		var err error
-		if e, err = b.expr(w.scope, using); err != nil {
+		if e, err = w.binder.expr(w.scope, using); err != nil {
 			return nil, err
 		}
 		if !isUntyped(e) && !IsAssignable(e.Type, c.Type) {
@@ -167,5 +167,5 @@ func (b *binder) convertColumn(w *tableRewrite, i int, oldType value.Type, c *ca
 		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "column %q cannot be cast automatically to type %v", c.Name, c.Type).
 			With("", "You might need to specify \"USING "+function.QuoteName(c.Name)+"::"+c.Type.String()+"\".")
 	}
-	return b.assign(e, c)
+	return w.binder.assign(e, c)
 }

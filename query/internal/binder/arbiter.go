@@ -63,7 +63,7 @@ func (a *arbiter) hasClasses(x *catalog.Index, list []*plan.Expr) bool {
 // returns all that it may select, and the target.
 func (b *binder) inferredKeys(t *catalog.Table, infer *pgquery.InferClause) (keys []int, _ *arbiter, err error) {
 	// A separate binder, as the columns are not those of the statement's plan.
-	inner := &binder{ctx: b.ctx, schema: b.schema, sql: b.sql, params: b.params, facts: b.facts, ownParams: b.ownParams}
+	inner := &binder{resolver: resolver{schema: b.schema, sql: b.sql}, ctx: b.ctx, params: b.params, facts: b.facts, ownParams: b.ownParams}
 	s := inner.rowScope(t)
 	a, err := inner.bindConflictTarget(t, s, infer)
 	if err != nil {

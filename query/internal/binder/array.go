@@ -48,7 +48,7 @@ func (b *binder) asArray(e *plan.Expr) *plan.Expr {
 }
 
 // arrayType returns the array type of an element type.
-func (b *binder) arrayType(elementType value.Type, at int) (value.Type, error) {
+func (b *resolver) arrayType(elementType value.Type, at int) (value.Type, error) {
 	if elementType.Kind == value.Null {
 		elementType.Kind = value.Text
 	}

@@ -14,7 +14,7 @@ import (
 //
 // Releases up to 0.4.0 ignored the schema, so stored SQL can have any. So can the functions that a table's definition calls. Those are
 // bound in its catalog.Table.Scope, which has neither a version nor namespaces.
-func (b *binder) checkBuiltInSchema(kind string, names []*pgquery.Node, location int32, undefined sqlstate.Code) error {
+func (b *resolver) checkBuiltInSchema(kind string, names []*pgquery.Node, location int32, undefined sqlstate.Code) error {
 	namespace, name := parse.QualifiedName(names)
 	switch {
 	case namespace == "", namespace == system.Catalog, b.isStored(location):

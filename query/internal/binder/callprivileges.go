@@ -104,7 +104,7 @@ func (b *binder) requireOfTable(t *catalog.Table, sets []int) {
 
 // CallsOfChecks returns the privileges that CHECK constraints of t need. Those that cannot be bound fail when they are evaluated.
 func CallsOfChecks(schema *catalog.Schema, t *catalog.Table, list []catalog.Check) []plan.RequiredPrivilege {
-	b := &binder{schema: schema}
+	b := &binder{resolver: resolver{schema: schema}}
 	for _, check := range list {
 		_, _ = b.storedCondition(b.rowScope(t), check.Condition)
 	}
@@ -113,7 +113,7 @@ func CallsOfChecks(schema *catalog.Schema, t *catalog.Table, list []catalog.Chec
 
 // CallsOfIndexes is CallsOfChecks for the expressions and predicates of indexes.
 func CallsOfIndexes(schema *catalog.Schema, t *catalog.Table, list ...catalog.Index) []plan.RequiredPrivilege {
-	b := &binder{schema: schema}
+	b := &binder{resolver: resolver{schema: schema}}
 	for i := range list {
 		_, _, _ = b.indexParts(b.rowScope(t), &list[i])
 	}
@@ -126,7 +126,7 @@ func CallsOfCopy(schema *catalog.Schema, t *catalog.Table, into []int) ([]plan.R
 	if len(schema.Functions) == 0 || t.Dependencies == nil && !slices.ContainsFunc(t.Columns, hasDefault) {
 		return nil, nil
 	}
-	b := &binder{schema: schema}
+	b := &binder{resolver: resolver{schema: schema}}
 	row := make([]*plan.Expr, len(t.Columns))
 	for i := range t.Columns {
 		if row[i] = plan.ColumnRef(b.newID(), t.Columns[i].Type); !slices.Contains(into, i) {

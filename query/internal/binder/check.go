@@ -26,7 +26,7 @@ type Checks struct {
 
 // BindChecks binds CHECK constraints of a table.
 func BindChecks(t *catalog.Table, list []catalog.Check) (*Checks, error) {
-	b := &binder{schema: t.Scope()}
+	b := &binder{resolver: resolver{schema: t.Scope()}}
 	s := b.rowScope(t)
 	c := &Checks{List: slices.SortedFunc(slices.Values(list), func(a, b catalog.Check) int { return strings.Compare(a.Name, b.Name) })}
 	for _, column := range s.sources[0].columns {
@@ -69,7 +69,7 @@ func (b *binder) storedCondition(s *scope, sql string) (*plan.Expr, error) {
 }
 
 // enterStored sets b.stored until leave is called.
-func (b *binder) enterStored() (leave func()) {
+func (b *resolver) enterStored() (leave func()) {
 	outer := b.stored
 	b.stored = true
 	return func() { b.stored = outer }
@@ -117,17 +117,18 @@ func (b *binder) checkCondition(s *scope, n *pgquery.Node) (*plan.Expr, error) {
 
 // addCheck binds and names a CHECK constraint, adds it to a table as not yet validated, and returns its ID. It also
 // updates the table's Dependencies.
-func (b *binder) addCheck(t *catalog.Table, c *pgquery.Constraint) (uint16, error) {
+func (b *ddlBinder) addCheck(t *catalog.Table, c *pgquery.Constraint) (uint16, error) {
 	at := b.positionOf(c.Location)
 	if c.IsNoInherit {
 		return 0, b.unsupported(c, "NO INHERIT")
 	}
-	s := b.rowScope(t)
-	e, err := b.checkCondition(s, c.RawExpr)
+	inner := b.exprBinder()
+	s := inner.rowScope(t)
+	e, err := inner.checkCondition(s, c.RawExpr)
 	if err != nil {
 		return 0, err
 	}
-	text, err := b.storedSQL(c.RawExpr)
+	text, err := inner.storedSQL(c.RawExpr)
 	if err == nil {
 		text, err = rewriteReferences(text, func(name string) string { return name })
 	}
@@ -161,7 +162,7 @@ func columnsOf(s *source, e *plan.Expr) (columns []int) {
 
 // CheckColumns returns the columns that a CHECK constraint refers to.
 func CheckColumns(t *catalog.Table, c catalog.Check) ([]int, error) {
-	b := &binder{schema: t.Scope()}
+	b := &binder{resolver: resolver{schema: t.Scope()}}
 	s := b.rowScope(t)
 	e, err := b.storedCondition(s, c.Condition)
 	if err != nil {

@@ -19,7 +19,7 @@ import (
 // the function for it, so plans need no collation.
 
 // bindCollation returns the collation that a COLLATE clause gives to type t.
-func (b *binder) bindCollation(c *pgquery.CollateClause, t value.Type) (value.Collation, error) {
+func (b *resolver) bindCollation(c *pgquery.CollateClause, t value.Type) (value.Collation, error) {
 	_, name := parse.QualifiedName(c.Collname)
 	collation, known := plan.ExplicitCollations[name]
 	switch {
@@ -32,7 +32,7 @@ func (b *binder) bindCollation(c *pgquery.CollateClause, t value.Type) (value.Co
 }
 
 // asciiCase binds the COLLATE clause of a column, and returns its catalog.Column.ASCIICase.
-func (b *binder) asciiCase(c *pgquery.CollateClause, t value.Type) (bool, error) {
+func (b *resolver) asciiCase(c *pgquery.CollateClause, t value.Type) (bool, error) {
 	collation, err := b.bindCollation(c, t)
 	return plan.Implicit(collation) == plan.ImplicitC, err
 }

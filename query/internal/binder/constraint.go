@@ -13,7 +13,7 @@ import (
 
 // constraintName returns the name for a new constraint. A given name must be unused in the table. Without one, it
 // generates a name from words and label that is unused in the table's schema.
-func (b *binder) constraintName(t *catalog.Table, name string, words []string, label string, at int) (string, error) {
+func (b *ddlBinder) constraintName(t *catalog.Table, name string, words []string, label string, at int) (string, error) {
 	if name != "" {
 		if t.HasConstraint(name) {
 			return "", sqlstate.New(sqlstate.DuplicateObject, "constraint %q for relation %q already exists", name, t.Name).At(at)
@@ -36,7 +36,7 @@ func (b *binder) constraintName(t *catalog.Table, name string, words []string, l
 
 // splitConstraints separates the constraints that have an index from CHECK and FOREIGN KEY constraints. Attributes such
 // as DEFERRABLE, which the grammar returns as constraints of their own, become part of the one before them.
-func (b *binder) splitConstraints(list []*pgquery.Constraint) (keys, others []*pgquery.Constraint, err error) {
+func (b *ddlBinder) splitConstraints(list []*pgquery.Constraint) (keys, others []*pgquery.Constraint, err error) {
 	for i, c := range list {
 		switch c.Contype {
 		case pgquery.ConstrType_CONSTR_CHECK, pgquery.ConstrType_CONSTR_FOREIGN:
@@ -73,7 +73,7 @@ func withoutRepeatedKeys(keys []*pgquery.Constraint) (kept []*pgquery.Constraint
 }
 
 // applyAttribute applies c, an attribute such as DEFERRABLE or INITIALLY DEFERRED, to the last constraint in before.
-func (b *binder) applyAttribute(before []*pgquery.Constraint, c *pgquery.Constraint) error {
+func (b *ddlBinder) applyAttribute(before []*pgquery.Constraint, c *pgquery.Constraint) error {
 	misplaced := func(clause string) error {
 		return sqlstate.New(sqlstate.SyntaxError, "misplaced %s clause", clause).At(b.positionOf(c.Location))
 	}
@@ -111,7 +111,7 @@ func isConstraintAttribute(c *pgquery.Constraint) bool {
 }
 
 // addConstraint adds a CHECK or FOREIGN KEY constraint to a table, and returns its ID.
-func (b *binder) addConstraint(t *catalog.Table, c *pgquery.Constraint) (uint16, error) {
+func (b *ddlBinder) addConstraint(t *catalog.Table, c *pgquery.Constraint) (uint16, error) {
 	if t.LastIndex >= maxIndexes {
 		return 0, sqlstate.New(sqlstate.ProgramLimit, "table %q has reached the limit of %d indexes and constraints, including dropped ones", t.Name, maxIndexes).At(b.positionOf(c.Location))
 	}
@@ -122,7 +122,7 @@ func (b *binder) addConstraint(t *catalog.Table, c *pgquery.Constraint) (uint16,
 }
 
 // alterAddConstraint binds ALTER TABLE ... ADD CONSTRAINT, also as part of ADD COLUMN.
-func (b *binder) alterAddConstraint(a *Alteration, c *pgquery.Constraint) error {
+func (b *ddlBinder) alterAddConstraint(a *Alteration, c *pgquery.Constraint) error {
 	if c.Contype != pgquery.ConstrType_CONSTR_CHECK && c.Contype != pgquery.ConstrType_CONSTR_FOREIGN {
 		return b.addKey(a, c)
 	}
@@ -178,7 +178,7 @@ func dropConstraint(t *catalog.Table, name string) bool {
 }
 
 // validateConstraint binds VALIDATE CONSTRAINT.
-func (b *binder) validateConstraint(a *Alteration, name string) error {
+func (b *ddlBinder) validateConstraint(a *Alteration, name string) error {
 	t := a.Table
 	kind, i := findConstraint(t, name)
 	switch {
@@ -209,7 +209,7 @@ func alterConstraint(t *catalog.Table, c *pgquery.Constraint) error {
 
 // revalidate checks that the constraints on columns with a new type can still be bound. If the table is rewritten, it adds
 // them to a.Validate. Foreign keys of other tables that refer to these columns go to a.Revalidate instead.
-func (b *binder) revalidate(a *Alteration) error {
+func (b *ddlBinder) revalidate(a *Alteration) error {
 	t := a.Table
 	retyped := func(columns []int) bool {
 		return slices.ContainsFunc(columns, func(i int) bool { return b.rewrite.values[i] != nil })

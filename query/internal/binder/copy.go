@@ -16,7 +16,7 @@ import (
 //
 // As in PostgreSQL, generated columns are left out of the default column list, and naming one is an error.
 func BindCopy(schema *catalog.Schema, sql string, s *pgquery.CopyStmt) (*catalog.Table, []int, error) {
-	b := &binder{schema: schema, sql: sql}
+	b := &binder{resolver: resolver{schema: schema, sql: sql}}
 	t, err := b.table(s.Relation)
 	if err == nil && s.IsFrom {
 		err = refuseWhileMoving(t)
@@ -43,7 +43,7 @@ func BindCopyCondition(schema *catalog.Schema, sql string, t *catalog.Table, whe
 	if err := refuseInCopyCondition(where); err != nil {
 		return nil, err
 	}
-	b := &binder{schema: schema, sql: sql}
+	b := &binder{resolver: resolver{schema: schema, sql: sql}}
 	s, row := b.rowScope(t), map[plan.ID]*plan.Expr{}
 	for _, c := range s.sources[0].columns {
 		b.params = append(b.params, c.typ)
@@ -67,7 +67,7 @@ func BindCopyCondition(schema *catalog.Schema, sql string, t *catalog.Table, whe
 // BindOIDOfText returns a query that converts its parameter, a text or an array of texts, to t, a type of OIDs or an array of one.
 func BindOIDOfText(schema *catalog.Schema, t value.Type) (*plan.Query, error) {
 	text := plan.WithScalarKind(t.Bare(), value.Text)
-	b := &binder{schema: schema, params: []value.Type{text}}
+	b := &binder{resolver: resolver{schema: schema}, params: []value.Type{text}}
 	e, err := b.castTo(&plan.Expr{Op: plan.Param, Type: text, N: 1}, t, 0)
 	if err != nil {
 		return nil, err

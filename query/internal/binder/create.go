@@ -21,7 +21,7 @@ const maxTableColumns = 1_600
 // BindCreateTable binds a CREATE TABLE. It returns the table and the sequences of its columns, which have no IDs
 // and no distribution yet.
 func BindCreateTable(schema *catalog.Schema, sql string, s *pgquery.CreateStmt) (*catalog.Table, []ColumnSequence, error) {
-	b := &binder{schema: schema, sql: sql}
+	b := newDDLBinder(schema, sql)
 	t, err := b.createTable(s)
 	return t, b.sequences, err
 }
@@ -49,7 +49,7 @@ func creationNamespace(schema *catalog.Schema, r *pgquery.RangeVar) string {
 
 // checkNewRelationName returns the namespace, empty for public, and the name of a new table or sequence. It returns an error if
 // the name is taken, or if the schema is missing or does not allow the relation.
-func (b *binder) checkNewRelationName(r *pgquery.RangeVar) (namespace, name string, err error) {
+func (b *ddlBinder) checkNewRelationName(r *pgquery.RangeVar) (namespace, name string, err error) {
 	at := b.positionOf(r.Location)
 	schemaName := creationNamespace(b.schema, r)
 	switch {
@@ -78,7 +78,7 @@ func (b *binder) checkNewRelationName(r *pgquery.RangeVar) (namespace, name stri
 // It binds columns first, then generation expressions, keys, and finally CHECK and FOREIGN KEY constraints. Each step can
 // refer to all results of those before, wherever they stand in the statement; a foreign key can refer to the table's own
 // key.
-func (b *binder) createTable(s *pgquery.CreateStmt) (*catalog.Table, error) {
+func (b *ddlBinder) createTable(s *pgquery.CreateStmt) (*catalog.Table, error) {
 	if err := b.refuseTableClauses(s); err != nil {
 		return nil, err
 	}
@@ -131,7 +131,7 @@ func (b *binder) createTable(s *pgquery.CreateStmt) (*catalog.Table, error) {
 }
 
 // refuseTableClauses returns an error if CREATE TABLE has an unsupported clause.
-func (b *binder) refuseTableClauses(s *pgquery.CreateStmt) error {
+func (b *ddlBinder) refuseTableClauses(s *pgquery.CreateStmt) error {
 	for _, part := range []struct {
 		name    string
 		present bool
@@ -152,7 +152,7 @@ func (b *binder) refuseTableClauses(s *pgquery.CreateStmt) error {
 
 // createColumns adds the columns of CREATE TABLE. It returns what must be bound after all columns: the constraints, and for each
 // LIKE a function that copies its keys, indexes and constraints.
-func (b *binder) createColumns(t *catalog.Table, elements []*pgquery.Node) (keys []*pgquery.Constraint, like []func() error, err error) {
+func (b *ddlBinder) createColumns(t *catalog.Table, elements []*pgquery.Node) (keys []*pgquery.Constraint, like []func() error, err error) {
 	for _, n := range elements {
 		if c := n.GetConstraint(); c != nil {
 			keys = append(keys, c)
@@ -228,7 +228,7 @@ func isDefaultTablespace(name string) bool { return name == "" || name == "pg_de
 
 // createColumn adds a column to a table. It returns the column's PRIMARY KEY, UNIQUE, FOREIGN KEY and CHECK
 // constraints, which the caller binds for the table.
-func (b *binder) createColumn(t *catalog.Table, d *pgquery.ColumnDef) (keys []*pgquery.Constraint, err error) {
+func (b *ddlBinder) createColumn(t *catalog.Table, d *pgquery.ColumnDef) (keys []*pgquery.Constraint, err error) {
 	at := b.positionOf(d.Location)
 	if t.Column(d.Colname) >= 0 {
 		return nil, sqlstate.New(sqlstate.DuplicateColumn, "column %q specified more than once", d.Colname).At(at)
@@ -277,7 +277,7 @@ func (b *binder) createColumn(t *catalog.Table, d *pgquery.ColumnDef) (keys []*p
 
 // columnConstraint applies a constraint to c, the next column of t. It reports whether the constraint belongs to the table instead,
 // and is left to the caller.
-func (b *binder) columnConstraint(t *catalog.Table, c *catalog.Column, con *pgquery.Constraint, isSerial bool) (isTableConstraint bool, err error) {
+func (b *ddlBinder) columnConstraint(t *catalog.Table, c *catalog.Column, con *pgquery.Constraint, isSerial bool) (isTableConstraint bool, err error) {
 	switch con.Contype {
 	case pgquery.ConstrType_CONSTR_NULL:
 	case pgquery.ConstrType_CONSTR_NOTNULL:
@@ -314,7 +314,7 @@ func (b *binder) columnConstraint(t *catalog.Table, c *catalog.Column, con *pgqu
 }
 
 // setColumnType sets the type of a column from a type name, which may be that of a domain.
-func (b *binder) setColumnType(c *catalog.Column, n *pgquery.TypeName) error {
+func (b *ddlBinder) setColumnType(c *catalog.Column, n *pgquery.TypeName) error {
 	if err := b.setFieldType(c, n); err != nil {
 		return err
 	}
@@ -322,7 +322,7 @@ func (b *binder) setColumnType(c *catalog.Column, n *pgquery.TypeName) error {
 }
 
 // setFieldType is setColumnType for a field of a record, which can be of any record type.
-func (b *binder) setFieldType(c *catalog.Column, n *pgquery.TypeName) error {
+func (b *resolver) setFieldType(c *catalog.Column, n *pgquery.TypeName) error {
 	if d := b.domainOf(n); d != nil {
 		c.Type, c.Domain, c.ASCIICase = d.Domain.Base.Base(), d.QualifiedName(), d.Domain.Base.Collation != plan.DefaultCollation
 		return nil
@@ -349,18 +349,19 @@ func isColumnType(t value.Type) bool {
 //
 // The catalog stores a default as SQL text, which each statement binds again. So now() or nextval() are evaluated for each
 // new row, and not here.
-func (b *binder) checkDefault(c *catalog.Column, n *pgquery.Node) (string, error) {
-	e, err := b.expr(&scope{place: "DEFAULT expressions"}, n)
+func (b *ddlBinder) checkDefault(c *catalog.Column, n *pgquery.Node) (string, error) {
+	inner := b.exprBinder()
+	e, err := inner.expr(&scope{place: "DEFAULT expressions"}, n)
 	if err == nil && plan.ContainsSubquery(e) {
 		return "", sqlstate.New(sqlstate.FeatureNotSupported, "cannot use subquery in DEFAULT expression").At(e.At)
 	}
 	if err == nil {
-		_, err = b.assign(e, c)
+		_, err = inner.assign(e, c)
 	}
 	if err != nil {
 		return "", err
 	}
-	text, err := b.storedSQL(n)
+	text, err := inner.storedSQL(n)
 	if err != nil {
 		return "", err
 	}
@@ -369,7 +370,7 @@ func (b *binder) checkDefault(c *catalog.Column, n *pgquery.Node) (string, error
 
 // createKey adds a primary key or a unique constraint to a table. For a unique constraint it returns the index,
 // which may exist with an unfinished backfill.
-func (b *binder) createKey(t *catalog.Table, c *pgquery.Constraint) (*catalog.Index, error) {
+func (b *ddlBinder) createKey(t *catalog.Table, c *pgquery.Constraint) (*catalog.Index, error) {
 	primary := c.Contype == pgquery.ConstrType_CONSTR_PRIMARY
 	if !primary && c.Contype != pgquery.ConstrType_CONSTR_UNIQUE {
 		return nil, b.unsupportedConstraint(c)
@@ -422,7 +423,7 @@ func (b *binder) createKey(t *catalog.Table, c *pgquery.Constraint) (*catalog.In
 }
 
 // unsupportedConstraint returns the error for a kind of constraint that is not supported.
-func (b *binder) unsupportedConstraint(c *pgquery.Constraint) error {
+func (b *ddlBinder) unsupportedConstraint(c *pgquery.Constraint) error {
 	name := map[pgquery.ConstrType]string{
 		pgquery.ConstrType_CONSTR_CHECK: "CHECK", pgquery.ConstrType_CONSTR_FOREIGN: "FOREIGN KEY", pgquery.ConstrType_CONSTR_IDENTITY: "GENERATED AS IDENTITY",
 		pgquery.ConstrType_CONSTR_EXCLUSION:       "EXCLUDE",

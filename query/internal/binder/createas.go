@@ -20,7 +20,7 @@ func BindCreateAs(schema *catalog.Schema, sql string, s *pgquery.CreateTableAsSt
 
 // BindCreateAsContext is like BindCreateAs. It stops when ctx ends, and returns its error.
 func BindCreateAsContext(ctx context.Context, schema *catalog.Schema, sql string, s *pgquery.CreateTableAsStmt, params []value.Type) (*catalog.Table, *pgquery.InsertStmt, error) {
-	b := &binder{schema: schema, sql: sql}
+	b := newDDLBinder(schema, sql)
 	into := s.Into
 	query := s.Query.GetSelectStmt()
 	if query == nil {

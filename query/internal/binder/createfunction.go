@@ -18,7 +18,7 @@ import (
 //
 // It stores the body as a string and does not bind it.
 func BindCreateFunction(schema *catalog.Schema, sql string, s *pgquery.CreateFunctionStmt) (_ *catalog.Function, err error) {
-	b := &binder{schema: schema, sql: sql}
+	b := newDDLBinder(schema, sql)
 	if s.SqlBody != nil {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a function body that is not a string literal is not supported")
 	}
@@ -73,7 +73,7 @@ func errInvalidFunction(format string, args ...any) error {
 //
 // An input and an output parameter may share a name, as in PostgreSQL. The OUT parameters of a procedure appear in its
 // CALL, so the rules for the order of inputs apply to them too.
-func (b *binder) addParameter(f *catalog.Function, p *pgquery.FunctionParameter) error {
+func (b *ddlBinder) addParameter(f *catalog.Function, p *pgquery.FunctionParameter) error {
 	a, err := b.parameterType(p.ArgType)
 	if err != nil {
 		return err
@@ -110,7 +110,7 @@ func (b *binder) addParameter(f *catalog.Function, p *pgquery.FunctionParameter)
 }
 
 // parameterDefault checks the default of a parameter, and returns it as SQL.
-func (b *binder) parameterDefault(a catalog.Argument, n *pgquery.Node) (string, error) {
+func (b *ddlBinder) parameterDefault(a catalog.Argument, n *pgquery.Node) (string, error) {
 	if a.IsPolymorphic() {
 		return "", b.unsupported(n, "DEFAULT of a polymorphic parameter")
 	}
@@ -119,7 +119,7 @@ func (b *binder) parameterDefault(a catalog.Argument, n *pgquery.Node) (string, 
 
 // HasArgumentTypes reports whether the input parameters of a function have the types of a list, as DROP FUNCTION has it.
 func HasArgumentTypes(schema *catalog.Schema, sql string, f *catalog.Function, types []*pgquery.Node) (bool, error) {
-	b, same := &binder{schema: schema, sql: sql}, len(types) == len(f.Args)
+	b, same := newDDLBinder(schema, sql), len(types) == len(f.Args)
 	for i, n := range types {
 		a, err := b.parameterType(n.GetTypeName())
 		if err != nil {
@@ -133,7 +133,7 @@ func HasArgumentTypes(schema *catalog.Schema, sql string, f *catalog.Function, t
 // parameterType resolves the type of a parameter or a result, which has no modifiers. It returns a parameter without a name.
 //
 // PostgreSQL discards them as well: f(varchar(10)) and f(varchar) are the same function.
-func (b *binder) parameterType(n *pgquery.TypeName) (a catalog.Argument, err error) {
+func (b *ddlBinder) parameterType(n *pgquery.TypeName) (a catalog.Argument, err error) {
 	_, name := parse.QualifiedName(n.Names)
 	switch _, polymorphic := polymorphicTypes[name]; {
 	case n.PctType:
@@ -172,7 +172,7 @@ func declaredType(t value.Type) value.Type {
 }
 
 // typeOfColumn resolves table.column%TYPE.
-func (b *binder) typeOfColumn(names []*pgquery.Node) (value.Type, error) {
+func (b *resolver) typeOfColumn(names []*pgquery.Node) (value.Type, error) {
 	_, column := parse.QualifiedName(names)
 	if len(names) == 1 {
 		return value.Type{}, sqlstate.New(sqlstate.SyntaxError, "improper %%TYPE reference (too few dotted names): %s", column)
@@ -193,7 +193,7 @@ func (b *binder) typeOfColumn(names []*pgquery.Node) (value.Type, error) {
 //
 // As in PostgreSQL, one OUT parameter makes its type the result, and several make it record. RETURNS is then optional, but
 // must agree.
-func (b *binder) setResult(f *catalog.Function, n *pgquery.TypeName) error {
+func (b *ddlBinder) setResult(f *catalog.Function, n *pgquery.TypeName) error {
 	implied := catalog.Argument{SQL: catalog.ReturnsRecord}
 	switch {
 	case len(f.Outputs) == 0 && f.Procedure:
@@ -220,7 +220,7 @@ func (b *binder) setResult(f *catalog.Function, n *pgquery.TypeName) error {
 }
 
 // resultType resolves the type of RETURNS. A pseudo-type only has its SQL.
-func (b *binder) resultType(n *pgquery.TypeName) (catalog.Argument, error) {
+func (b *ddlBinder) resultType(n *pgquery.TypeName) (catalog.Argument, error) {
 	if _, name := parse.QualifiedName(n.Names); len(n.ArrayBounds) == 0 && !n.PctType &&
 		(name == catalog.ReturnsTrigger || name == catalog.ReturnsVoid || name == catalog.ReturnsRecord) {
 		return catalog.Argument{SQL: name}, nil
@@ -231,12 +231,12 @@ func (b *binder) resultType(n *pgquery.TypeName) (catalog.Argument, error) {
 // BindAlterFunction returns a copy of f with the options of ALTER FUNCTION, except SET and RESET.
 func BindAlterFunction(sql string, f *catalog.Function, actions []*pgquery.Node) (*catalog.Function, error) {
 	next := *f
-	_, err := (&binder{sql: sql}).applyEachOption(&next, actions)
+	_, err := (&ddlBinder{resolver: resolver{sql: sql}}).applyEachOption(&next, actions)
 	return &next, err
 }
 
 // applyEachOption applies options to f, and returns their names. It leaves SET and RESET to the session, which knows the settings.
-func (b *binder) applyEachOption(f *catalog.Function, list []*pgquery.Node) (seen map[string]bool, err error) {
+func (b *ddlBinder) applyEachOption(f *catalog.Function, list []*pgquery.Node) (seen map[string]bool, err error) {
 	seen = map[string]bool{}
 	for _, n := range list {
 		d := n.GetDefElem()
@@ -259,7 +259,7 @@ func (b *binder) applyEachOption(f *catalog.Function, list []*pgquery.Node) (see
 }
 
 // applyFunctionOptions applies the options of CREATE FUNCTION to f, and checks them.
-func (b *binder) applyFunctionOptions(f *catalog.Function, list []*pgquery.Node) error {
+func (b *ddlBinder) applyFunctionOptions(f *catalog.Function, list []*pgquery.Node) error {
 	seen, err := b.applyEachOption(f, list)
 	if err != nil {
 		return err

@@ -24,7 +24,7 @@ const (
 //
 // As in PostgreSQL, foreign keys are never copied, and an identity column gets a new sequence. A copied serial default
 // keeps using the original's sequence.
-func (b *binder) createLike(t *catalog.Table, l *pgquery.TableLikeClause) (copyConstraints func() error, err error) {
+func (b *ddlBinder) createLike(t *catalog.Table, l *pgquery.TableLikeClause) (copyConstraints func() error, err error) {
 	from, err := b.table(l.Relation)
 	if err != nil {
 		return nil, err
@@ -72,7 +72,7 @@ func (b *binder) createLike(t *catalog.Table, l *pgquery.TableLikeClause) (copyC
 }
 
 // copyIndexes gives t the primary key and the finished indexes of from. positions maps the columns of from to those of t.
-func (b *binder) copyIndexes(t, from *catalog.Table, positions map[int]int) error {
+func (b *ddlBinder) copyIndexes(t, from *catalog.Table, positions map[int]int) error {
 	move := func(columns []int) []int {
 		list := make([]int, len(columns))
 		for i, c := range columns {

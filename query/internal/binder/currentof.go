@@ -25,7 +25,7 @@ func CurrentOf(n *pgquery.Node) string {
 // BindCurrentOf binds an UPDATE or DELETE with WHERE CURRENT OF. The plan has the key of the cursor's row as constants, so it is valid for
 // one execution. If key is nil, the plan changes no row and only provides the types. The other parameters are those of Bind.
 func BindCurrentOf(schema *catalog.Schema, sql string, n *pgquery.Node, key CursorKey, params []value.Type, returned ...SubqueryResult) (c *Change, err error) {
-	b := &binder{schema: schema, sql: sql, params: slices.Clone(params), returned: returned, cursorKey: key}
+	b := &binder{resolver: resolver{schema: schema, sql: sql}, params: slices.Clone(params), returned: returned, cursorKey: key}
 	if key == nil {
 		b.cursorKey = func(_ string, t *catalog.Table) ([]value.Value, error) { return make([]value.Value, len(t.Key)), nil }
 	}

@@ -17,6 +17,11 @@
 // expanded. Many constructs become simpler ones, so the optimizer and the executor need not know them. For example,
 // BETWEEN becomes two comparisons, DISTINCT ON a window function, and grouping sets a union.
 //
+// # How DDL is bound
+//
+// A ddlBinder holds the state of one DDL statement. It asks a new binder for each default, constraint or index expression.
+// Both types embed a resolver, which looks up relations and types, and gives errors their positions.
+//
 // # Files
 //
 // Start with query.go, select.go, scope.go, expr.go and types.go.

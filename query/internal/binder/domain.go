@@ -24,7 +24,7 @@ func domainType(d *catalog.Type) value.Type {
 }
 
 // columnType returns the whole type of a column.
-func (b *binder) columnType(c *catalog.Column) value.Type {
+func (b *resolver) columnType(c *catalog.Column) value.Type {
 	t := c.Type
 	if c.ASCIICase {
 		t.Collation = plan.ImplicitC
@@ -54,7 +54,7 @@ func (b *binder) assignToDomain(e *plan.Expr, c *catalog.Column) (*plan.Expr, er
 }
 
 // domainOf returns the domain that a name refers to, nil for other types and for arrays.
-func (b *binder) domainOf(n *pgquery.TypeName) *catalog.Type {
+func (b *resolver) domainOf(n *pgquery.TypeName) *catalog.Type {
 	if t := b.userDefinedType(n); t != nil && t.Domain != nil && len(n.ArrayBounds)+len(n.Typmods) == 0 {
 		return t
 	}
@@ -88,7 +88,7 @@ func (b *binder) checkDomain(e *plan.Expr, t *catalog.Type) (*plan.Expr, error) 
 		if t.Domain.NotNull {
 			require(plan.Negation(&plan.Expr{Op: plan.IsNull, Type: plan.Boolean, Args: []*plan.Expr{e}}), value.Value{})
 		}
-		inner := &binder{ctx: b.ctx, schema: b.schema, lastID: b.lastID}
+		inner := &binder{resolver: resolver{schema: b.schema}, ctx: b.ctx, lastID: b.lastID}
 		s, id := inner.domainScope(t.Domain)
 		for _, c := range slices.SortedFunc(slices.Values(t.Domain.Checks), func(a, b catalog.Check) int { return strings.Compare(a.Name, b.Name) }) {
 			condition, err := inner.storedCondition(s, c.Condition)
@@ -107,7 +107,7 @@ func (b *binder) checkDomain(e *plan.Expr, t *catalog.Type) (*plan.Expr, error) 
 
 // BindCreateDomain binds the definition in a CREATE DOMAIN, and stores it in t.Domain.
 func BindCreateDomain(schema *catalog.Schema, sql string, t *catalog.Type, s *pgquery.CreateDomainStmt) error {
-	b := &binder{schema: schema, sql: sql}
+	b := newDDLBinder(schema, sql)
 	if b.domainOf(s.TypeName) != nil {
 		return b.unsupported(s.TypeName, "a domain over a domain")
 	}
@@ -138,7 +138,7 @@ func BindCreateDomain(schema *catalog.Schema, sql string, t *catalog.Type, s *pg
 }
 
 // setDomainDefault checks and sets the default of a domain, or drops it if n is nil.
-func (b *binder) setDomainDefault(t *catalog.Type, n *pgquery.Node) (err error) {
+func (b *ddlBinder) setDomainDefault(t *catalog.Type, n *pgquery.Node) (err error) {
 	if t.Domain.Default = ""; n != nil {
 		t.Domain.Default, err = b.checkDefault(&catalog.Column{Name: t.Name, Type: t.Domain.Base}, n)
 	}
@@ -146,7 +146,7 @@ func (b *binder) setDomainDefault(t *catalog.Type, n *pgquery.Node) (err error) 
 }
 
 // addDomainConstraint adds a NOT NULL or CHECK constraint to the domain t. It binds a CHECK, and names it if it has no name.
-func (b *binder) addDomainConstraint(t *catalog.Type, con *pgquery.Constraint) error {
+func (b *ddlBinder) addDomainConstraint(t *catalog.Type, con *pgquery.Constraint) error {
 	d := t.Domain
 	switch con.Contype {
 	case pgquery.ConstrType_CONSTR_NOTNULL:
@@ -156,11 +156,12 @@ func (b *binder) addDomainConstraint(t *catalog.Type, con *pgquery.Constraint) e
 	default:
 		return sqlstate.New(sqlstate.SyntaxError, "only NOT NULL and CHECK constraints are possible for domains")
 	}
-	s, _ := b.domainScope(d)
-	if _, err := b.checkCondition(s, con.RawExpr); err != nil {
+	inner := b.exprBinder()
+	s, _ := inner.domainScope(d)
+	if _, err := inner.checkCondition(s, con.RawExpr); err != nil {
 		return err
 	}
-	text, err := b.storedSQL(con.RawExpr)
+	text, err := inner.storedSQL(con.RawExpr)
 	if err != nil {
 		return err
 	}
@@ -180,7 +181,7 @@ func (b *binder) addDomainConstraint(t *catalog.Type, con *pgquery.Constraint) e
 
 // BindAlterDomain applies an ALTER DOMAIN to t, which must be a copy of the domain.
 func BindAlterDomain(schema *catalog.Schema, sql string, t *catalog.Type, s *pgquery.AlterDomainStmt) error {
-	b, d := &binder{schema: schema, sql: sql}, t.Domain
+	b, d := newDDLBinder(schema, sql), t.Domain
 	switch i := d.Check(s.Name); {
 	case s.Subtype == "T":
 		return b.setDomainDefault(t, s.Def)
@@ -201,7 +202,7 @@ func BindAlterDomain(schema *catalog.Schema, sql string, t *catalog.Type, s *pgq
 
 // VerifyDomain returns an error if the stored default or a CHECK constraint of a domain does not bind in schema.
 func VerifyDomain(schema *catalog.Schema, t *catalog.Type) error {
-	b := &binder{schema: schema}
+	b := &binder{resolver: resolver{schema: schema}}
 	e, err := b.defaultOrNull(&catalog.Column{Type: t.Domain.Base, Domain: t.QualifiedName()})
 	if err == nil {
 		_, err = b.checkDomain(e, t)
@@ -211,7 +212,7 @@ func VerifyDomain(schema *catalog.Schema, t *catalog.Type) error {
 
 // DomainCallsFunction reports whether a CHECK constraint of a domain calls a user-defined function that is not inlined.
 func DomainCallsFunction(schema *catalog.Schema, t *catalog.Type) bool {
-	b := &binder{schema: schema}
+	b := &binder{resolver: resolver{schema: schema}}
 	_, err := b.checkDomain(plan.ColumnRef(b.newID(), t.Domain.Base), t)
 	return err == nil && b.procedures
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // unsupported returns the error for a feature that is not supported, with the position of n.
-func (b *binder) unsupported(n any, what string) error {
+func (b *resolver) unsupported(n any, what string) error {
 	at := 0
 	if node, ok := n.(*pgquery.Node); ok { // a wrapper, which has no location
 		m := node.ProtoReflect()

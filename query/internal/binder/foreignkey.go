@@ -13,7 +13,7 @@ import (
 )
 
 // addForeignKey adds a FOREIGN KEY constraint to a table, and returns its ID.
-func (b *binder) addForeignKey(t *catalog.Table, c *pgquery.Constraint) (uint16, error) {
+func (b *ddlBinder) addForeignKey(t *catalog.Table, c *pgquery.Constraint) (uint16, error) {
 	at := b.positionOf(c.Location)
 	referenced := t // a table can refer to itself before it exists
 	r := c.Pktable
@@ -96,7 +96,7 @@ func foreignKeyColumns(t *catalog.Table, names []*pgquery.Node) (columns []int, 
 //
 // As in PostgreSQL, the names may be in any order, and the index of the key must be complete and have no predicate or
 // expression.
-func (b *binder) resolveReferencedKey(k *catalog.ForeignKey, referenced *catalog.Table, names []*pgquery.Node) (err error) {
+func (b *ddlBinder) resolveReferencedKey(k *catalog.ForeignKey, referenced *catalog.Table, names []*pgquery.Node) (err error) {
 	if len(names) == 0 {
 		if !referenced.HasPrimaryKey() {
 			return sqlstate.New(sqlstate.UndefinedObject, "there is no primary key for referenced table %q", referenced.Name)
@@ -188,12 +188,12 @@ func ErrDependents(list []catalog.Referrer, what, needs string) error {
 }
 
 // referrersTo returns the foreign keys that refer to a key of the altered table, by its index: 0 for the primary key.
-func (b *binder) referrersTo(t *catalog.Table, index uint16) []catalog.Referrer {
+func (b *ddlBinder) referrersTo(t *catalog.Table, index uint16) []catalog.Referrer {
 	return slices.DeleteFunc(b.schema.ReferencesTo(t.QualifiedName()), func(r catalog.Referrer) bool { return r.Index != index })
 }
 
 // dropForeignKeysOf drops the foreign keys of a dropped column, and with CASCADE those that refer to it.
-func (b *binder) dropForeignKeysOf(a *Alteration, column int, cascade bool) error {
+func (b *ddlBinder) dropForeignKeysOf(a *Alteration, column int, cascade bool) error {
 	t := a.Table
 	t.ForeignKeys = slices.DeleteFunc(t.ForeignKeys, func(k catalog.ForeignKey) bool { return slices.Contains(k.Columns, column) })
 	list := slices.DeleteFunc(b.schema.ReferencesTo(t.QualifiedName()), func(r catalog.Referrer) bool {
@@ -204,11 +204,11 @@ func (b *binder) dropForeignKeysOf(a *Alteration, column int, cascade bool) erro
 }
 
 // dropKeyReferrers drops the foreign keys that refer to a unique constraint, which is being dropped.
-func (b *binder) dropKeyReferrers(a *Alteration, x catalog.Index, cascade bool) error {
+func (b *ddlBinder) dropKeyReferrers(a *Alteration, x catalog.Index, cascade bool) error {
 	return a.dropReferrers(b.referrersTo(a.Table, x.ID), "constraint "+x.Name+" on table "+a.Table.Name, "index "+x.Name, cascade)
 }
 
 // IndexReferrers returns the foreign keys that refer to a unique index.
 func IndexReferrers(schema *catalog.Schema, t *catalog.Table, x catalog.Index) []catalog.Referrer {
-	return (&binder{schema: schema}).referrersTo(t, x.ID)
+	return (&ddlBinder{resolver: resolver{schema: schema}}).referrersTo(t, x.ID)
 }

@@ -25,12 +25,12 @@ type generation struct {
 
 // bindGenerations binds the generation expressions in b.generations, stores their SQL in the new columns of t, and updates its
 // Dependencies. It refuses an expression that reads another generated column.
-func (b *binder) bindGenerations(t *catalog.Table) error {
+func (b *ddlBinder) bindGenerations(t *catalog.Table) error {
 	for _, g := range b.generations {
 		t.Columns[g.column].Generated = "null" // so that the others cannot refer to it
 	}
 	for _, g := range b.generations {
-		c, inner := &t.Columns[g.column], &binder{ctx: b.ctx, schema: b.schema, sql: b.sql}
+		c, inner := &t.Columns[g.column], b.exprBinder()
 		s := inner.rowScope(t)
 		e, err := inner.generationExpr(s, g.expr, c)
 		if err != nil {
@@ -45,7 +45,7 @@ func (b *binder) bindGenerations(t *catalog.Table) error {
 					With("A generated column cannot reference another generated column.", "")
 			}
 		}
-		if err := inner.setGenerated(t, c, g.expr); err != nil {
+		if err := b.setGenerated(t, c, g.expr); err != nil {
 			return err
 		}
 	}
@@ -54,8 +54,9 @@ func (b *binder) bindGenerations(t *catalog.Table) error {
 }
 
 // setGenerated stores the generation expression of a column as PostgreSQL shows it.
-func (b *binder) setGenerated(t *catalog.Table, c *catalog.Column, n *pgquery.Node) (err error) {
-	c.Generated, err = b.indexText(t, b.rowScope(t), n, func(s *scope, n *pgquery.Node) (*plan.Expr, error) { return b.generationExpr(s, n, c) })
+func (b *ddlBinder) setGenerated(t *catalog.Table, c *catalog.Column, n *pgquery.Node) (err error) {
+	inner := b.exprBinder()
+	c.Generated, err = inner.indexText(t, inner.rowScope(t), n, func(s *scope, n *pgquery.Node) (*plan.Expr, error) { return inner.generationExpr(s, n, c) })
 	return err
 }
 
@@ -88,7 +89,7 @@ func (b *binder) generatedValue(t *catalog.Table, column int, row []*plan.Expr) 
 	if err != nil {
 		return nil, nil, err
 	}
-	inner := &binder{schema: t.Scope(), stored: true, lastID: b.lastID}
+	inner := &binder{resolver: resolver{schema: t.Scope(), stored: true}, lastID: b.lastID}
 	s := inner.rowScope(t)
 	e, err := inner.generationExpr(s, n, &t.Columns[column])
 	if err != nil {
@@ -162,7 +163,7 @@ type RowCompletion struct {
 
 // BindRowCompletion binds the generated columns of a table, and the checks of its domains.
 func BindRowCompletion(t *catalog.Table) (*RowCompletion, error) {
-	b, out := &binder{schema: t.Scope(), stored: true}, new(RowCompletion)
+	b, out := &binder{resolver: resolver{schema: t.Scope(), stored: true}}, new(RowCompletion)
 	var row []*plan.Expr
 	for _, c := range t.Columns {
 		row = append(row, plan.ColumnRef(b.newID(), c.Type))
@@ -195,7 +196,7 @@ func generatedReaders(t *catalog.Table, column int) (list []int, err error) {
 }
 
 // dropGeneratedReaders drops the generated columns that read a column which is about to be dropped. It refuses without CASCADE.
-func (b *binder) dropGeneratedReaders(a *Alteration, column int, r *pgquery.RangeVar, cascade bool) error {
+func (b *ddlBinder) dropGeneratedReaders(a *Alteration, column int, r *pgquery.RangeVar, cascade bool) error {
 	t := a.Table
 	list, err := generatedReaders(t, column)
 	if len(list) > 0 && !cascade {
@@ -217,7 +218,7 @@ func renameInGenerated(t *catalog.Table, from, to string) error {
 		}
 		n, err := renamedExpr(c.Generated, renaming(from, to))
 		if err == nil {
-			err = (&binder{schema: t.Scope(), stored: true}).setGenerated(t, &t.Columns[i], n)
+			err = (&ddlBinder{resolver: resolver{schema: t.Scope(), stored: true}}).setGenerated(t, &t.Columns[i], n)
 		}
 		if err != nil {
 			return err

@@ -18,7 +18,7 @@ const maxIndexes = 1<<16 - 2
 // BindIndex binds a CREATE INDEX. It returns the table and the new index, which has no ID yet. If the statement
 // repeats one whose backfill did not finish, BindIndex returns the existing index.
 func BindIndex(schema *catalog.Schema, sql string, s *pgquery.IndexStmt) (*catalog.Table, catalog.Index, error) {
-	b := &binder{schema: schema, sql: sql}
+	b := newDDLBinder(schema, sql)
 	x := catalog.Index{Name: s.Idxname, Unique: s.Unique, NullsNotDistinct: s.Unique && s.NullsNotDistinct}
 	t, err := b.relation(s.Relation)
 	if err == nil && t.IsView() {
@@ -81,7 +81,7 @@ func unfinishedIndex(t *catalog.Table, x catalog.Index) *catalog.Index {
 }
 
 // keyColumns resolves the columns of a key or an index. missing is the error text for an unknown column.
-func (b *binder) keyColumns(t *catalog.Table, names []string, missing string, at int) ([]int, error) {
+func (b *ddlBinder) keyColumns(t *catalog.Table, names []string, missing string, at int) ([]int, error) {
 	columns := make([]int, len(names))
 	for i, name := range names {
 		if columns[i] = t.Column(name); columns[i] < 0 || t.Columns[columns[i]].Hidden {
@@ -96,7 +96,7 @@ func (b *binder) keyColumns(t *catalog.Table, names []string, missing string, at
 
 // indexName returns the name of a new index: its own, or one generated from the table, the columns and the label. It returns
 // an error if the given name is taken, or the table has had maxIndexes indexes.
-func (b *binder) indexName(t *catalog.Table, x catalog.Index, label string, at int) (string, error) {
+func (b *ddlBinder) indexName(t *catalog.Table, x catalog.Index, label string, at int) (string, error) {
 	taken := b.nameTakenFor(t)
 	switch {
 	case t.LastIndex >= maxIndexes:

@@ -18,7 +18,7 @@ import (
 
 // BindIndexExpressions binds the expressions and predicates of a table's indexes.
 func BindIndexExpressions(t *catalog.Table) (*plan.IndexExpressions, error) {
-	b := &binder{schema: t.Scope(), stored: true}
+	b := &binder{resolver: resolver{schema: t.Scope(), stored: true}}
 	s := b.rowScope(t)
 	out := new(plan.IndexExpressions)
 	for _, column := range s.sources[0].columns {
@@ -124,28 +124,29 @@ func addsDaysInZone(e *plan.Expr) (found bool) {
 }
 
 // refuseZoneArithmetic returns an error if addsDaysInZone holds for an expression or the condition of a new index.
-func (b *binder) refuseZoneArithmetic(t *catalog.Table, s *pgquery.IndexStmt) error {
+func (b *ddlBinder) refuseZoneArithmetic(t *catalog.Table, s *pgquery.IndexStmt) error {
+	inner := b.exprBinder()
 	check := func(n *pgquery.Node, part string, bind func(*scope, *pgquery.Node) (*plan.Expr, error)) error {
 		if n == nil {
 			return nil
 		}
-		e, err := bind(b.rowScope(t), n)
+		e, err := bind(inner.rowScope(t), n)
 		if err == nil && addsDaysInZone(e) {
 			err = errNotImmutableInIndex(part)
 		}
 		return err
 	}
 	for _, n := range s.IndexParams {
-		if err := check(n.GetIndexElem().Expr, "expression", b.indexExpression); err != nil {
+		if err := check(n.GetIndexElem().Expr, "expression", inner.indexExpression); err != nil {
 			return err
 		}
 	}
-	return check(s.WhereClause, "predicate", b.indexCondition)
+	return check(s.WhereClause, "predicate", inner.indexCondition)
 }
 
 // countInIndex returns how many nodes in the expressions and the condition of an index pass a test. It is 0 if they do not bind.
 func countInIndex(t *catalog.Table, x catalog.Index, test func(*plan.Expr) bool) (n int) {
-	b := &binder{schema: t.Scope(), stored: true}
+	b := &binder{resolver: resolver{schema: t.Scope(), stored: true}}
 	list, condition, _ := b.indexParts(b.rowScope(t), &x)
 	if condition != nil {
 		list = append(list, condition)
@@ -166,9 +167,10 @@ func errNotImmutableInIndex(part string) error {
 }
 
 // addIndexPart adds an expression to the key of an index. class is its operator class, and may be empty.
-func (b *binder) addIndexPart(t *catalog.Table, x *catalog.Index, n *pgquery.Node, class string) error {
-	s := b.rowScope(t)
-	e, err := b.indexExpression(s, n)
+func (b *ddlBinder) addIndexPart(t *catalog.Table, x *catalog.Index, n *pgquery.Node, class string) error {
+	inner := b.exprBinder()
+	s := inner.rowScope(t)
+	e, err := inner.indexExpression(s, n)
 	if err == nil {
 		err = checkIndexedType(x, e.Type, class, e.At)
 	}
@@ -179,7 +181,7 @@ func (b *binder) addIndexPart(t *catalog.Table, x *catalog.Index, n *pgquery.Nod
 		x.Columns = append(x.Columns, columnsOf(s.sources[0], e)[0])
 		return nil
 	}
-	text, err := b.indexText(t, s, n, b.indexExpression)
+	text, err := inner.indexText(t, s, n, inner.indexExpression)
 	if err != nil {
 		return err
 	}
@@ -191,13 +193,14 @@ func (b *binder) addIndexPart(t *catalog.Table, x *catalog.Index, n *pgquery.Nod
 }
 
 // addIndexCondition makes an index a partial one.
-func (b *binder) addIndexCondition(t *catalog.Table, x *catalog.Index, n *pgquery.Node) error {
-	s := b.rowScope(t)
-	e, err := b.indexCondition(s, n)
+func (b *ddlBinder) addIndexCondition(t *catalog.Table, x *catalog.Index, n *pgquery.Node) error {
+	inner := b.exprBinder()
+	s := inner.rowScope(t)
+	e, err := inner.indexCondition(s, n)
 	if err != nil {
 		return err
 	}
-	x.Condition, err = b.indexText(t, s, n, b.indexCondition)
+	x.Condition, err = inner.indexText(t, s, n, inner.indexCondition)
 	x.Reads = addMissing(x.Reads, columnsOf(s.sources[0], e))
 	return err
 }
@@ -221,7 +224,7 @@ func sameComputed(a, b *catalog.Index) bool {
 // rebindIndexes binds the expressions and conditions of a table's indexes again after its columns have changed. rename
 // returns the new name of a column.
 func rebindIndexes(t *catalog.Table, rename func(name string) string) error {
-	b := &binder{schema: t.Scope(), stored: true}
+	b := &ddlBinder{resolver: resolver{schema: t.Scope(), stored: true}}
 	for i := range t.Indexes {
 		if x := &t.Indexes[i]; x.Computes() {
 			if err := b.rebindIndex(t, x, rename); err != nil {
@@ -233,7 +236,7 @@ func rebindIndexes(t *catalog.Table, rename func(name string) string) error {
 }
 
 // rebindIndex is rebindIndexes for one index. A cast to the type that its column now has becomes that column.
-func (b *binder) rebindIndex(t *catalog.Table, x *catalog.Index, rename func(name string) string) error {
+func (b *ddlBinder) rebindIndex(t *catalog.Table, x *catalog.Index, rename func(name string) string) error {
 	next := catalog.Index{Columns: make([]int, 0, len(x.Columns)), Form: x.Form}
 	for _, c := range x.Columns {
 		if c >= 0 {

@@ -23,7 +23,7 @@ var operatorClasses = []string{
 // bindIndexForm checks the clauses of CREATE INDEX that do not affect lookups: access method, sort order, operator
 // classes, INCLUDE and WITH. It stores them in x.Form, so that the definition can be shown. It leaves USING gin, which
 // does affect lookups, to bindGinForm.
-func (b *binder) bindIndexForm(t *catalog.Table, x *catalog.Index, s *pgquery.IndexStmt) error {
+func (b *ddlBinder) bindIndexForm(t *catalog.Table, x *catalog.Index, s *pgquery.IndexStmt) error {
 	f := new(catalog.IndexForm)
 	switch method := cmp.Or(s.AccessMethod, "btree"); {
 	case method == "hash" && (s.Unique || len(s.IndexParams) > 1 || len(s.IndexIncludingParams) > 0):
@@ -108,7 +108,7 @@ func deparseOption(d *pgquery.DefElem) (string, error) {
 
 // indexSuffix checks the collation and operator class of an index element. It returns them with the sort order as
 // PostgreSQL shows them after the element, without defaults.
-func (b *binder) indexSuffix(e *pgquery.IndexElem) (suffix string, err error) {
+func (b *resolver) indexSuffix(e *pgquery.IndexElem) (suffix string, err error) {
 	last := func(list []*pgquery.Node) string { return list[len(list)-1].GetString_().GetSval() }
 	if len(e.Collation) > 0 {
 		name := last(e.Collation)

@@ -57,7 +57,7 @@ func (b *binder) inline(c *userCall, in *scope) *plan.Expr {
 // parameters, and removes positions, which refer to the body.
 func (b *binder) enterFunction(c *userCall) (inner *binder, s *scope, substitute func(*plan.Expr) *plan.Expr) {
 	f, args := c.function, c.args
-	inner = &binder{ctx: b.ctx, schema: b.schema, lastID: b.lastID, formerBody: b.formerBody, inlined: append(slices.Clip(b.inlined), f.Key())}
+	inner = &binder{resolver: resolver{schema: b.schema}, ctx: b.ctx, lastID: b.lastID, formerBody: b.formerBody, inlined: append(slices.Clip(b.inlined), f.Key())}
 	s = &scope{sources: []*source{{name: f.Name}}, place: "functions"}
 	byName := map[plan.ID]*plan.Expr{}
 	for i, a := range f.Args {

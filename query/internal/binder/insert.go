@@ -51,7 +51,7 @@ type Change struct {
 
 // BindInsert binds an INSERT. The parameters are those of Bind.
 func BindInsert(schema *catalog.Schema, sql string, s *pgquery.InsertStmt, params []value.Type, returned ...SubqueryResult) (*Change, error) {
-	b := &binder{schema: schema, sql: sql, params: slices.Clone(params), returned: returned}
+	b := &binder{resolver: resolver{schema: schema, sql: sql}, params: slices.Clone(params), returned: returned}
 	return b.bindInsert(s)
 }
 
@@ -398,7 +398,7 @@ func (b *binder) defaultOrNull(c *catalog.Column) (*plan.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	inner := &binder{ctx: b.ctx, schema: b.schema.WithoutSearchPath(), storedDefault: true, params: b.params, facts: b.facts, ownParams: b.ownParams, lastID: b.lastID, inlined: b.inlined}
+	inner := &binder{resolver: resolver{schema: b.schema.WithoutSearchPath()}, ctx: b.ctx, storedDefault: true, params: b.params, facts: b.facts, ownParams: b.ownParams, lastID: b.lastID, inlined: b.inlined}
 	e, err := inner.expr(&scope{}, n)
 	b.params, b.facts, b.ownParams, b.lastID = inner.params, inner.facts, inner.ownParams, inner.lastID
 	b.procedures, b.needs = b.procedures || inner.procedures, append(b.needs, inner.needs...)

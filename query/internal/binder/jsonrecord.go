@@ -99,7 +99,7 @@ func (b *binder) definedRecord(list []*pgquery.Node) (value.Type, error) {
 }
 
 // bindFields binds the names and types of a column definition list, or of CREATE TYPE ... AS.
-func (b *binder) bindFields(list []*pgquery.Node) (fields []value.Field, err error) {
+func (b *resolver) bindFields(list []*pgquery.Node) (fields []value.Field, err error) {
 	if len(list) > maxColumns {
 		return nil, sqlstate.New(sqlstate.TooManyColumns, "column definition lists can have at most %d entries", maxColumns)
 	}

@@ -23,7 +23,7 @@ type mergeClause struct {
 
 // BindMerge binds a MERGE. The parameters are those of Bind.
 func BindMerge(schema *catalog.Schema, sql string, s *pgquery.MergeStmt, params []value.Type, returned ...SubqueryResult) (*Change, error) {
-	b := &binder{schema: schema, sql: sql, params: slices.Clone(params), returned: returned}
+	b := &binder{resolver: resolver{schema: schema, sql: sql}, params: slices.Clone(params), returned: returned}
 	return b.bindMerge(s)
 }
 

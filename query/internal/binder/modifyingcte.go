@@ -28,7 +28,7 @@ func (b *binder) bindModifyingCTE(w *pgquery.WithClause, i int, level withLevel)
 		knownParams = b.params[:b.ownParams]
 	}
 	n := ChangingWithQuery(w, i)
-	inner := &binder{ctx: b.ctx, schema: b.schema, sql: b.sql, params: slices.Clone(knownParams), returned: b.returned, partial: true}
+	inner := &binder{resolver: resolver{schema: b.schema, sql: b.sql}, ctx: b.ctx, params: slices.Clone(knownParams), returned: b.returned, partial: true}
 	var c *Change
 	var err error
 	switch {

@@ -44,7 +44,7 @@ func freeName(table, part, label string, taken func(name string) bool) string {
 // nameTakenFor returns a function that reports whether a relation name is taken in the schema of t, which is being
 // created or altered. The names of t, of its indexes and of the statement's new sequences are taken. Those of the
 // indexes that the same ALTER TABLE drops are free.
-func (b *binder) nameTakenFor(t *catalog.Table) func(name string) bool {
+func (b *ddlBinder) nameTakenFor(t *catalog.Table) func(name string) bool {
 	oldTable := b.schema.Table(t.QualifiedName())
 	return func(name string) bool {
 		if name == t.Name || isIndexName(t, name) || b.schema.IsNameTaken(catalog.QualifiedName(t.Namespace, name)) && (oldTable == nil || !isIndexName(oldTable, name)) {

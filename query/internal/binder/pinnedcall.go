@@ -117,7 +117,7 @@ func PinCalls(schema *catalog.Schema, p catalog.StoredSQL) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	b, s := &binder{schema: schema.WithoutSearchPath(), stored: true}, &scope{}
+	b, s := &binder{resolver: resolver{schema: schema.WithoutSearchPath(), stored: true}}, &scope{}
 	switch {
 	case p.Kind == catalog.DefaultPart:
 		b.storedDefault = true
@@ -153,7 +153,7 @@ func Calls(schema *catalog.Schema, p catalog.StoredSQL, f *catalog.Function) boo
 
 // resolveRetypedCalls resolves the calls in the checks and indexes of t again that can have a retyped column as an argument, as
 // PostgreSQL does. A call that fails to resolve keeps its function.
-func (b *binder) resolveRetypedCalls(t *catalog.Table) {
+func (b *ddlBinder) resolveRetypedCalls(t *catalog.Table) {
 	if t.Dependencies == nil || len(t.Dependencies.Functions) == 0 {
 		return
 	}
@@ -189,7 +189,7 @@ func (b *binder) resolveRetypedCalls(t *catalog.Table) {
 // StoredCallees returns the keys of the functions whose results the indexes and generated columns of a table store in a schema. They
 // include those that inlined bodies call.
 func StoredCallees(schema *catalog.Schema, t *catalog.Table) (keys []string) {
-	b := &binder{schema: schema.WithoutSearchPath(), stored: true}
+	b := &binder{resolver: resolver{schema: schema.WithoutSearchPath(), stored: true}}
 	b.needs = CallsOfIndexes(b.schema, t, t.Indexes...)
 	for i, c := range t.Columns {
 		if n, err := parseExpr(c.Generated); c.Generated != "" && err == nil {

@@ -57,7 +57,7 @@ func bindForPrinting(schema *catalog.Schema, e boundsql.Expression) (*boundTree,
 	if err != nil {
 		return nil, err
 	}
-	b := &binder{schema: schema.WithoutSearchPath(), sql: exprPrefix + e.SQL, stored: true, bound: map[*pgquery.Node]*plan.Expr{}}
+	b := &binder{resolver: resolver{schema: schema.WithoutSearchPath(), sql: exprPrefix + e.SQL, stored: true}, bound: map[*pgquery.Node]*plan.Expr{}}
 	s := &scope{}
 	switch {
 	case e.Kind == catalog.DefaultPart:

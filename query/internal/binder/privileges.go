@@ -13,7 +13,7 @@ import (
 
 // requirePrivilege records that the statement needs privileges on a table, or on the given columns of it. Tables stay
 // in the order in which the statement names them.
-func (b *binder) requirePrivilege(t *catalog.Table, privileges catalog.Privileges, columns ...int) {
+func (b *resolver) requirePrivilege(t *catalog.Table, privileges catalog.Privileges, columns ...int) {
 	i := slices.IndexFunc(b.needs, func(n plan.RequiredPrivilege) bool { return n.Table == t && n.View == nil })
 	if i < 0 {
 		i = len(b.needs)

@@ -20,7 +20,7 @@ import (
 // BindCall binds a CALL. The query returns the output parameters as one row, or no row and no column if there are none. BindCall
 // sets s.Outargs to the arguments of these parameters, with nil for an omitted one.
 func BindCall(schema *catalog.Schema, sql string, s *pgquery.CallStmt, params []value.Type) (*plan.Query, error) {
-	b := &binder{schema: schema, sql: sql, params: slices.Clone(params)}
+	b := &binder{resolver: resolver{schema: schema, sql: sql}, params: slices.Clone(params)}
 	f := s.Funccall
 	list := schema.VisibleFunctions(parse.QualifiedName(f.Funcname))
 	if name := functionName(f); len(list) == 0 && (function.Scalars(name) != nil || function.Aggregates(name) != nil) {
@@ -64,7 +64,7 @@ func SubscriptAssignment(target *pgquery.A_Indirection, val *pgquery.Node) *pgqu
 
 // BindVariableType resolves the type of a variable of PL/pgSQL, with its modifiers. text can end in %type or %rowtype.
 func BindVariableType(schema *catalog.Schema, text string) (t value.Type, err error) {
-	b := &binder{schema: schema}
+	b := &binder{resolver: resolver{schema: schema}}
 	text, isRow := strings.CutSuffix(text, "%rowtype")
 	if column, ok := strings.CutSuffix(text, "%type"); ok {
 		n, err := parseExpr(column)
@@ -89,7 +89,7 @@ func BindVariableType(schema *catalog.Schema, text string) (t value.Type, err er
 // BindArguments binds the arguments of a prepared statement as a query that converts them to the types of its parameters, by assignment
 // casts. params are the types of the parameters that the arguments refer to.
 func BindArguments(schema *catalog.Schema, sql string, args []*pgquery.Node, types, params []value.Type) (*plan.Query, error) {
-	b := &binder{schema: schema, sql: sql, params: slices.Clone(params)}
+	b := &binder{resolver: resolver{schema: schema, sql: sql}, params: slices.Clone(params)}
 	p, q := &plan.Project{Input: &plan.Values{Rows: [][]*plan.Expr{{}}}}, newQuery(plan.Query{})
 	for i, n := range args {
 		e, err := b.expr(&scope{place: "EXECUTE parameters"}, n)
@@ -119,7 +119,7 @@ func BindArguments(schema *catalog.Schema, sql string, args []*pgquery.Node, typ
 
 // CallOf returns the types of a function without polymorphic parameters, as each of its calls has them.
 func CallOf(schema *catalog.Schema, f *catalog.Function) (*function.UserCall, error) {
-	b, c := &binder{schema: schema}, &userCall{candidate: &candidate{function: f}}
+	b, c := &binder{resolver: resolver{schema: schema}}, &userCall{candidate: &candidate{function: f}}
 	if err := b.resolveCallTypes(c); err != nil {
 		return nil, err
 	}

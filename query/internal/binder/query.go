@@ -37,7 +37,7 @@ func BindContext(ctx context.Context, schema *catalog.Schema, sql string, s *pgq
 // BindChange is BindInsert, BindUpdate, BindDelete or BindMerge, by the type of n. It stops when ctx ends, and returns its error.
 func BindChange(ctx context.Context, schema *catalog.Schema, sql string, n *pgquery.Node, params []value.Type, returned ...SubqueryResult) (_ *Change, err error) {
 	defer interrupt.Catch(&err)
-	b := &binder{ctx: ctx, schema: schema, sql: sql, params: slices.Clone(params), returned: returned}
+	b := &binder{resolver: resolver{schema: schema, sql: sql}, ctx: ctx, params: slices.Clone(params), returned: returned}
 	switch {
 	case n.GetInsertStmt() != nil:
 		return b.bindInsert(n.GetInsertStmt())
@@ -54,7 +54,7 @@ func BindChange(ctx context.Context, schema *catalog.Schema, sql string, n *pgqu
 // bind binds a SELECT. isSubquery is true if it is a part of another statement, which determines the types of
 // unknown literals.
 func bind(ctx context.Context, schema *catalog.Schema, sql string, s *pgquery.SelectStmt, params []value.Type, returned []SubqueryResult, isSubquery bool) (*plan.Query, error) {
-	b := &binder{ctx: ctx, schema: schema, sql: sql, params: slices.Clone(params), returned: returned}
+	b := &binder{resolver: resolver{schema: schema, sql: sql}, ctx: ctx, params: slices.Clone(params), returned: returned}
 	return b.bindQuery(s, isSubquery)
 }
 
@@ -102,21 +102,17 @@ func (b *binder) parameterTypes() ([]value.Type, error) {
 	return b.params, nil
 }
 
-// A binder binds one statement: it resolves names and types in the syntax tree, and builds the plan.
+// A binder binds one query, DML statement or expression of a definition: it resolves names and types in the syntax tree, and
+// builds the plan.
 type binder struct {
+	resolver
 	ctx    context.Context //nolint:containedctx // it lives for one call; nil: binding cannot be canceled
-	schema *catalog.Schema
-	sql    string
 	params []value.Type
 	// facts are the session facts that the last of params carry, and ownParams is the number of params
 	// before them.
-	facts     []system.Fact
-	ownParams int
-	// tables are the tables that the statement refers to.
-	tables       []*catalog.Table
+	facts        []system.Fact
+	ownParams    int
 	systemTables []*system.Relation
-	// needs are the privileges that the statement needs.
-	needs []plan.RequiredPrivilege
 	// untypedParams are the references to parameters that had no type when they were first bound. A CTE is bound
 	// at each reference, and must get the same types each time.
 	untypedParams map[*pgquery.ParamRef]bool
@@ -125,8 +121,6 @@ type binder struct {
 	lastID       plan.ID
 	depth        int
 	nodes        int
-	// bytes is the location of the last call of positionOf, and runes the number of characters before it.
-	bytes, runes int
 	// repeated is how many of the CTEs that are being bound have several references.
 	repeated int
 	// systemColumns are the system columns whose names occur in the statement.
@@ -135,10 +129,6 @@ type binder struct {
 	functions *system.Functions
 	// rowParams are the untyped parameters in ROW expressions that no cast has converted.
 	rowParams []*plan.Expr
-	// namesRowType is true if the statement uses the name of a table as a type.
-	namesRowType bool
-	// namesType is true if the statement names a user-defined type. Without tables, its plan then counts as one that shows the schema.
-	namesType bool
 	// readsSystemTables is true if the plan contains rows of a system relation.
 	readsSystemTables bool
 	// setOperand is the latest side of a set operation that was begun.
@@ -156,20 +146,14 @@ type binder struct {
 	// formerTypes is true within a definition of a table that lacks catalog.Table.WholeTypes. formerBody makes it true in all
 	// scopes: see BindFormer.
 	formerTypes, formerBody bool
-	// sequences are those of new serial and identity columns.
-	sequences []ColumnSequence
 	// partial is true if the statement is a query of WITH. The rest of the text can determine the types of parameters.
 	partial  bool
 	inserted insertedQuery
 	assigned []int // the columns that SET names
-	// generations are those of new generated columns.
-	generations []generation
 	// calls are the statement's calls of user-defined functions: see pinCalls.
 	calls map[*pgquery.FuncCall]resolvedCall
 	// bound records the result for each expression. It is nil unless the tree is to be printed: see boundTree.
 	bound map[*pgquery.Node]*plan.Expr
-	// stored is true while the binder is in stored SQL, whose calls do not depend on the search path.
-	stored bool
 	// objectLiterals are the literals of a definition that name an object, each with the type that it is stored with.
 	objectLiterals map[writtenLiteral]string
 	// objectArrays are the literals of arrays that have such names.
@@ -182,8 +166,6 @@ type binder struct {
 	storedDefault bool
 	// inlined are the keys of the functions whose bodies, and of the parameters whose defaults, are being bound.
 	inlined []string
-	// rewrite computes the new rows of ALTER TABLE.
-	rewrite *tableRewrite
 	// returned are the results of subqueries that ran before the statement.
 	returned   []SubqueryResult
 	procedures bool // see Query.Procedures
@@ -191,16 +173,12 @@ type binder struct {
 	comparesParams bool
 	// callsStored is true if a definition calls a function in a way that needs meta.FormatStoredSQL.
 	callsStored bool
-	// views are the views whose queries are being bound, the innermost last.
-	views []*catalog.Table
 	// through are the views through which the statement changes its table.
 	through viewChain
 	// keyless is a table that is bound as if it had no primary key; may be nil.
 	keyless *catalog.Table
 	// cursorKey is for WHERE CURRENT OF; may be nil.
 	cursorKey CursorKey
-	// names records how the names in the statement were resolved. It is nil if that is not needed.
-	names *resolvedNames
 }
 
 // newID allocates the next column ID of the plan.
@@ -212,7 +190,7 @@ func (b *binder) newID() plan.ID {
 
 // positionOf converts a byte location of the syntax tree to a character position from 1, like parse.Position. It
 // counts from the last location, which is usually close.
-func (b *binder) positionOf(location int32) int {
+func (b *resolver) positionOf(location int32) int {
 	n := int(location)
 	switch {
 	case n < 0 || n > len(b.sql) || len(b.views) > 0: // a view's query is not a part of the statement

@@ -21,7 +21,7 @@ import (
 
 // recordTypeNamed returns the type record, or the row type of a table or a view, which it adds to the statement's tables. It reports
 // false if the name is neither.
-func (b *binder) recordTypeNamed(n *pgquery.TypeName) (value.Type, bool) {
+func (b *resolver) recordTypeNamed(n *pgquery.TypeName) (value.Type, bool) {
 	if len(n.Typmods) > 0 || n.Setof || n.PctType {
 		return value.Type{}, false
 	}
@@ -48,7 +48,7 @@ func BindCreateComposite(schema *catalog.Schema, sql string, t *catalog.Type, s 
 	if schema.IsNameTaken(t.QualifiedName()) {
 		return sqlstate.New(sqlstate.DuplicateTable, "relation %q already exists", t.Name)
 	}
-	fields, err := (&binder{schema: schema, sql: sql}).bindFields(s.Coldeflist)
+	fields, err := newDDLBinder(schema, sql).bindFields(s.Coldeflist)
 	for _, f := range fields {
 		if f.Type.Anonymous() || system.IsRowType(f.Type) {
 			return checkStorable(f.Name, f.Type)

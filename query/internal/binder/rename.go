@@ -12,7 +12,7 @@ import (
 // BindRename binds the RENAME of a table, a view, a column, a constraint or an index. It returns the old and the new table
 // definition. Both are nil if nothing changes.
 func BindRename(schema *catalog.Schema, sql string, s *pgquery.RenameStmt) (old, t *catalog.Table, err error) {
-	b := &binder{schema: schema, sql: sql}
+	b := newDDLBinder(schema, sql)
 	if t, x := schema.Index(relationName(schema, s.Relation)); t != nil || s.RenameType == pgquery.ObjectType_OBJECT_INDEX {
 		return b.renameIndex(s, t, x)
 	}
@@ -58,7 +58,7 @@ func BindRename(schema *catalog.Schema, sql string, s *pgquery.RenameStmt) (old,
 }
 
 // renameTableColumn renames a column of a table or a view, also in the stored SQL that refers to it.
-func (b *binder) renameTableColumn(t *catalog.Table, oldName, newName string) error {
+func (b *ddlBinder) renameTableColumn(t *catalog.Table, oldName, newName string) error {
 	i, err := tableColumn(t, oldName, 0)
 	if err != nil {
 		return err
@@ -98,7 +98,7 @@ func refuseOtherKind(t *catalog.Table, named pgquery.ObjectType) error {
 
 // renameIndex binds a RENAME of the index x of t, and returns the old and the new table definition. t is nil if there
 // is no secondary index of that name; it then renames the primary key with that name.
-func (b *binder) renameIndex(s *pgquery.RenameStmt, t *catalog.Table, x catalog.Index) (old, next *catalog.Table, err error) {
+func (b *ddlBinder) renameIndex(s *pgquery.RenameStmt, t *catalog.Table, x catalog.Index) (old, next *catalog.Table, err error) {
 	name := s.Relation.Relname
 	if t == nil {
 		t = b.schema.IndexedTable(relationName(b.schema, s.Relation))
@@ -120,7 +120,7 @@ func (b *binder) renameIndex(s *pgquery.RenameStmt, t *catalog.Table, x catalog.
 }
 
 // renameIndexIn renames an index of t. It fails if the new name is taken.
-func (b *binder) renameIndexIn(t *catalog.Table, name, newName string) error {
+func (b *ddlBinder) renameIndexIn(t *catalog.Table, name, newName string) error {
 	if b.schema.IsNameTaken(catalog.QualifiedName(t.Namespace, newName)) {
 		return sqlstate.New(sqlstate.DuplicateTable, "relation %q already exists", newName)
 	}
@@ -133,7 +133,7 @@ func (b *binder) renameIndexIn(t *catalog.Table, name, newName string) error {
 }
 
 // renameConstraint renames a constraint of any kind, with its index if it has one.
-func (b *binder) renameConstraint(t *catalog.Table, name, newName string) error {
+func (b *ddlBinder) renameConstraint(t *catalog.Table, name, newName string) error {
 	switch kind, i := findConstraint(t, name); {
 	case !t.HasConstraint(name):
 		return sqlstate.New(sqlstate.UndefinedObject, "constraint %q for table %q does not exist", name, t.Name)

@@ -15,7 +15,7 @@ import (
 
 // retypeDependents adapts the table's indexes and CHECK constraints to new types of columns. It runs after all commands of the
 // statement, since an expression may only fit the types that several of them set.
-func (b *binder) retypeDependents(t *catalog.Table) error {
+func (b *ddlBinder) retypeDependents(t *catalog.Table) error {
 	if len(b.rewrite.values) == 0 {
 		return nil
 	}
@@ -45,7 +45,7 @@ func (b *binder) retypeDependents(t *catalog.Table) error {
 
 // retypeIndex binds an index of t again, whose columns had the types in old.
 func retypeIndex(old, t *catalog.Table, x *catalog.Index) error {
-	b, same := &binder{schema: t.Scope(), stored: true}, func(name string) string { return name }
+	b, same := &ddlBinder{resolver: resolver{schema: t.Scope(), stored: true}}, func(name string) string { return name }
 	addsDays := func(e *plan.Expr) bool { return e.Op == plan.Calculate && e.Kind() == value.TimestampTZ }
 	added := countInIndex(old, *x, addsDays)
 	if b.rebindIndex(t, x, same) != nil {
@@ -71,7 +71,7 @@ func withImplicitCasts(old, t *catalog.Table, sql string) string {
 	if sql == "" || err != nil {
 		return sql
 	}
-	b := &binder{schema: old.Scope(), stored: true}
+	b := &binder{resolver: resolver{schema: old.Scope(), stored: true}}
 	s := b.rowScope(old)
 	meaning, err := b.expr(s, n)
 	if err != nil {

@@ -244,11 +244,11 @@ func tableColumn(t *catalog.Table, name string, at int) (int, error) {
 
 // Table finds a table by its name.
 func Table(schema *catalog.Schema, sql string, r *pgquery.RangeVar) (*catalog.Table, error) {
-	return (&binder{schema: schema, sql: sql}).table(r)
+	return (&resolver{schema: schema, sql: sql}).table(r)
 }
 
 // table finds a table by its name, like relation. It returns an error for a view.
-func (b *binder) table(r *pgquery.RangeVar) (*catalog.Table, error) {
+func (b *resolver) table(r *pgquery.RangeVar) (*catalog.Table, error) {
 	t, err := b.relation(r)
 	if err == nil && t.View != nil {
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "%q is not a table", t.Name).With("It is a "+t.Kind()+".", "").At(b.positionOf(r.Location))
@@ -258,7 +258,7 @@ func (b *binder) table(r *pgquery.RangeVar) (*catalog.Table, error) {
 
 // relation finds a table or a view by its name, and adds it to the statement's tables. It returns an error for a system
 // relation.
-func (b *binder) relation(r *pgquery.RangeVar) (*catalog.Table, error) {
+func (b *resolver) relation(r *pgquery.RangeVar) (*catalog.Table, error) {
 	at := b.positionOf(r.Location)
 	if systemRelation := b.systemTable(r); systemRelation != nil {
 		return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied: %q is a system catalog", systemRelation.Name).At(at)

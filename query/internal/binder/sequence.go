@@ -30,7 +30,7 @@ type SequenceChange struct {
 
 // BindCreateSequence binds a CREATE SEQUENCE. The sequence has no IDs yet.
 func BindCreateSequence(schema *catalog.Schema, sql string, s *pgquery.CreateSeqStmt) (*SequenceChange, error) {
-	b := &binder{schema: schema, sql: sql}
+	b := newDDLBinder(schema, sql)
 	namespace, name, err := b.checkNewRelationName(s.Sequence)
 	if err != nil {
 		return nil, err
@@ -41,7 +41,7 @@ func BindCreateSequence(schema *catalog.Schema, sql string, s *pgquery.CreateSeq
 
 // BindAlterSequence binds an ALTER SEQUENCE. It returns the old sequence, nil if IF EXISTS has found none.
 func BindAlterSequence(schema *catalog.Schema, sql string, s *pgquery.AlterSeqStmt) (old *catalog.Sequence, c *SequenceChange, err error) {
-	b := &binder{schema: schema, sql: sql}
+	b := newDDLBinder(schema, sql)
 	if old, err = b.sequence(s.Sequence); err != nil {
 		if s.MissingOk && sqlstate.Of(err) == sqlstate.UndefinedTable {
 			return nil, nil, nil
@@ -55,11 +55,11 @@ func BindAlterSequence(schema *catalog.Schema, sql string, s *pgquery.AlterSeqSt
 // BindSequenceOptions binds options for an existing sequence.
 func BindSequenceOptions(schema *catalog.Schema, sql string, q *catalog.Sequence, options []*pgquery.Node) (*SequenceChange, error) {
 	c := &SequenceChange{Sequence: *q}
-	return c, (&binder{schema: schema, sql: sql}).applySequenceOptions(c, options, false)
+	return c, newDDLBinder(schema, sql).applySequenceOptions(c, options, false)
 }
 
 // sequence finds a sequence by its name.
-func (b *binder) sequence(r *pgquery.RangeVar) (*catalog.Sequence, error) {
+func (b *ddlBinder) sequence(r *pgquery.RangeVar) (*catalog.Sequence, error) {
 	at := b.positionOf(r.Location)
 	name := relationName(b.schema, r)
 	if q := b.schema.Sequence(name); q != nil {
@@ -85,7 +85,7 @@ func (options sequenceOptionSet) readNumber(name string, dest *int64) (err error
 
 // applySequenceOptions applies the options of CREATE or ALTER SEQUENCE to c, and validates the result. isNew is true if the
 // sequence is new, so that missing options get their defaults.
-func (b *binder) applySequenceOptions(c *SequenceChange, options []*pgquery.Node, isNew bool) error {
+func (b *ddlBinder) applySequenceOptions(c *SequenceChange, options []*pgquery.Node, isNew bool) error {
 	byName := sequenceOptionSet{}
 	for _, n := range options {
 		d := n.GetDefElem()
@@ -240,7 +240,7 @@ func checkSequence(c *SequenceChange, low, high int64) error {
 }
 
 // bindOwnedBy binds OWNED BY.
-func (b *binder) bindOwnedBy(c *SequenceChange, d *pgquery.DefElem) error {
+func (b *ddlBinder) bindOwnedBy(c *SequenceChange, d *pgquery.DefElem) error {
 	c.Owned = true
 	var names []string
 	for _, n := range d.Arg.GetList().GetItems() {
@@ -284,7 +284,7 @@ type ColumnSequence struct {
 
 // addColumnSequence adds a sequence for the serial or identity column c, at the given position of t, to the statement's new
 // sequences. It makes c NOT NULL with nextval as its default.
-func (b *binder) addColumnSequence(t *catalog.Table, position int, c *catalog.Column, options []*pgquery.Node) error {
+func (b *ddlBinder) addColumnSequence(t *catalog.Table, position int, c *catalog.Column, options []*pgquery.Node) error {
 	q := SequenceChange{Sequence: catalog.Sequence{Namespace: t.Namespace, Type: c.Type.Kind, Increment: 1}}
 	var rest []*pgquery.Node
 	for _, n := range options {
@@ -315,7 +315,7 @@ var nextvalCall = regexp.MustCompile(`nextval\('((?:[^']|'')+)'(?:::(?:text|regc
 // sequence must exist, unless its name is cast to text: then each call looks it up.
 //
 // These are PostgreSQL's early and late binding of a sequence name.
-func (b *binder) canonicalNextval(expr string) (text string, err error) {
+func (b *ddlBinder) canonicalNextval(expr string) (text string, err error) {
 	text = nextvalCall.ReplaceAllStringFunc(expr, func(call string) string {
 		name := strings.ReplaceAll(nextvalCall.FindStringSubmatch(call)[1], "''", "'")
 		q, late := system.FindSequence(b.schema, name), strings.HasSuffix(call, "::text)") || strings.HasSuffix(call, "::varchar)")
@@ -331,7 +331,7 @@ func (b *binder) canonicalNextval(expr string) (text string, err error) {
 }
 
 // addIdentity makes a column GENERATED AS IDENTITY.
-func (b *binder) addIdentity(t *catalog.Table, position int, c *catalog.Column, con *pgquery.Constraint) error {
+func (b *ddlBinder) addIdentity(t *catalog.Table, position int, c *catalog.Column, con *pgquery.Constraint) error {
 	at := b.positionOf(con.Location)
 	switch {
 	case !c.Type.Kind.Integer() || c.Type.OID != 0:

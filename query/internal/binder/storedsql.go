@@ -56,7 +56,7 @@ func VerifyTable(schema *catalog.Schema, t *catalog.Table) (err error) {
 		var n *pgquery.Node
 		if g := &t.Triggers[i]; g.Condition != "" {
 			if n, err = parseExpr(g.Condition); err == nil {
-				_, err = (&binder{schema: schema, stored: true}).triggerCondition(t, g, n)
+				_, err = (&ddlBinder{resolver: resolver{schema: schema, stored: true}}).triggerCondition(t, g, n)
 			}
 		}
 	}
@@ -89,7 +89,7 @@ func NeedsStoredSQL(schema *catalog.Schema, t *catalog.Table) string {
 		return "keys of the types jsonb and interval are"
 	}
 	// Errors of the definition have been reported before.
-	b := &binder{schema: schema, stored: true}
+	b := &binder{resolver: resolver{schema: schema, stored: true}}
 	s := b.rowScope(t)
 	for _, check := range t.Checks {
 		s.place = constraintPlace

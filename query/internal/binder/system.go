@@ -16,7 +16,7 @@ import (
 // top, so that the rows can be cached with the schema.
 
 // systemTable returns the system relation of a name, nil if there is none.
-func (b *binder) systemTable(r *pgquery.RangeVar) *system.Relation {
+func (b *resolver) systemTable(r *pgquery.RangeVar) *system.Relation {
 	return system.Lookup(b.schema, r.Schemaname, r.Relname)
 }
 

@@ -13,32 +13,34 @@ import (
 // A tableRewrite computes the rows of a table that ALTER TABLE changes from its old rows.
 type tableRewrite struct {
 	old    *catalog.Table
+	binder *binder // for rel and all new values, whose column IDs belong to one plan
 	rel    plan.Rel
 	scope  *scope // in which expressions find the old columns
 	needed bool   // the stored rows must be rewritten
 	// values bind the new values of columns, by position. Others stay, and new columns have their default.
-	values map[int]func(b *binder, w *tableRewrite) (*plan.Expr, error)
+	values map[int]func(w *tableRewrite) (*plan.Expr, error)
 }
 
 // BindRows binds the query for the new rows of the table, with a value for each column. The schema has the old table, and
 // the sequences of new columns.
 func (a *Alteration) BindRows(schema *catalog.Schema, sql string) (*plan.Query, error) {
-	b := &binder{schema: schema, sql: sql}
+	b := newDDLBinder(schema, sql)
 	w, err := b.newTableRewrite(schema.Table(a.Table.QualifiedName()))
 	if err != nil {
 		return nil, err
 	}
 	w.values = a.values
-	return w.newRowsQuery(b, a.Table)
+	return w.newRowsQuery(a.Table)
 }
 
 // newTableRewrite returns a rewrite that scans t and changes no column yet.
-func (b *binder) newTableRewrite(t *catalog.Table) (*tableRewrite, error) {
-	rel, sources, err := b.fromTable(&scope{}, &pgquery.RangeVar{Schemaname: t.SchemaName(), Relname: t.Name}, readViews)
+func (b *ddlBinder) newTableRewrite(t *catalog.Table) (*tableRewrite, error) {
+	inner := b.exprBinder()
+	rel, sources, err := inner.fromTable(&scope{}, &pgquery.RangeVar{Schemaname: t.SchemaName(), Relname: t.Name}, readViews)
 	if err != nil {
 		return nil, err
 	}
-	return &tableRewrite{old: t, rel: rel, scope: &scope{sources: sources, place: "transform expressions"}, values: map[int]func(*binder, *tableRewrite) (*plan.Expr, error){}}, nil
+	return &tableRewrite{old: t, binder: inner, rel: rel, scope: &scope{sources: sources, place: "transform expressions"}, values: map[int]func(*tableRewrite) (*plan.Expr, error){}}, nil
 }
 
 // oldValue returns the old value of a column, which is null if the column is new.
@@ -54,7 +56,8 @@ func (w *tableRewrite) oldValue(i int, t value.Type) *plan.Expr {
 //
 // The first projection converts or fills each column from the old row. The second computes generated columns and checks
 // domains, which must see the new values.
-func (w *tableRewrite) newRowsQuery(b *binder, t *catalog.Table) (*plan.Query, error) {
+func (w *tableRewrite) newRowsQuery(t *catalog.Table) (*plan.Query, error) {
+	b := w.binder
 	p, row := &plan.Project{Input: w.rel}, make([]*plan.Expr, len(t.Columns))
 	for i := range t.Columns {
 		c := &t.Columns[i]
@@ -64,7 +67,7 @@ func (w *tableRewrite) newRowsQuery(b *binder, t *catalog.Table) (*plan.Query, e
 		case c.Dropped():
 			e = &plan.Expr{Op: plan.Constant, Type: c.Type}
 		case w.values[i] != nil:
-			e, err = w.values[i](b, w)
+			e, err = w.values[i](w)
 		case i >= len(w.old.Columns) && !c.Hidden:
 			e, err = b.defaultOrNull(c)
 		}

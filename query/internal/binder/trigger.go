@@ -59,7 +59,7 @@ func keepColumns(rel plan.Rel, old []namedColumn, others []*source) *plan.Projec
 
 // BindTrigger binds a CREATE TRIGGER. It returns the table, and the trigger.
 func BindTrigger(schema *catalog.Schema, sql string, s *pgquery.CreateTrigStmt) (*catalog.Table, catalog.Trigger, error) {
-	b := &binder{schema: schema, sql: sql, underPath: true}
+	b := newDDLBinder(schema, sql)
 	g := catalog.Trigger{Name: s.Trigname, Before: s.Timing&triggerBefore != 0, EachRow: s.Row}
 	t, err := b.table(s.Relation)
 	if err != nil {
@@ -154,7 +154,7 @@ const (
 )
 
 // triggerFunction resolves the function of a trigger, and returns its catalog key.
-func (b *binder) triggerFunction(names []*pgquery.Node) (string, error) {
+func (b *ddlBinder) triggerFunction(names []*pgquery.Node) (string, error) {
 	namespace, name := "", names[len(names)-1].GetString_().GetSval()
 	if len(names) > 1 {
 		namespace = names[len(names)-2].GetString_().GetSval()
@@ -175,18 +175,20 @@ func (b *binder) triggerFunction(names []*pgquery.Node) (string, error) {
 }
 
 // triggerCondition checks a WHEN clause, and returns it as SQL.
-func (b *binder) triggerCondition(t *catalog.Table, g *catalog.Trigger, n *pgquery.Node) (string, error) {
+func (b *ddlBinder) triggerCondition(t *catalog.Table, g *catalog.Trigger, n *pgquery.Node) (string, error) {
 	if !g.EachRow {
 		return "", b.unsupported(n, "WHEN of a trigger for each statement")
 	}
-	e, err := b.condition(b.triggerScope(t), n, "WHEN")
+	inner := b.exprBinder()
+	inner.underPath = true
+	e, err := inner.condition(inner.triggerScope(t), n, "WHEN")
 	if err != nil {
 		return "", err
 	}
 	if plan.ContainsSubquery(e) {
 		return "", sqlstate.New(sqlstate.FeatureNotSupported, "cannot use subquery in trigger WHEN condition").At(e.At)
 	}
-	return b.storedSQL(n)
+	return inner.storedSQL(n)
 }
 
 // triggerScope returns the scope of a WHEN clause.
@@ -201,7 +203,7 @@ func (b *binder) triggerScope(t *catalog.Table) *scope {
 }
 
 // enableTriggers applies ENABLE or DISABLE TRIGGER to t, in place: to the named trigger, or to all.
-func (b *binder) enableTriggers(t *catalog.Table, c *pgquery.AlterTableCmd, r *pgquery.RangeVar) error {
+func (b *ddlBinder) enableTriggers(t *catalog.Table, c *pgquery.AlterTableCmd, r *pgquery.RangeVar) error {
 	disabled := c.Subtype == pgquery.AlterTableType_AT_DisableTrigAll || c.Subtype == pgquery.AlterTableType_AT_DisableTrigUser ||
 		c.Subtype == pgquery.AlterTableType_AT_DisableTrig
 	if c.Subtype == pgquery.AlterTableType_AT_DisableTrigAll && len(b.schema.Related(t)) > 0 { // the foreign keys are triggers for PostgreSQL

@@ -18,7 +18,7 @@ var foreignTypes = map[string]string{
 }
 
 // suggestType adds a hint with the types that an unknown name may have meant. A type of PostgreSQL is not misspelt.
-func (b *binder) suggestType(err *sqlstate.Error, name string) *sqlstate.Error {
+func (b *resolver) suggestType(err *sqlstate.Error, name string) *sqlstate.Error {
 	if system.IsTypeName(name) {
 		return err
 	}

@@ -427,7 +427,7 @@ func BindParameterTypes(sql string, names []*pgquery.Node) ([]value.Type, error)
 
 // BindTypesIn binds the types of parameters or variables. Their lengths are ignored, as in PostgreSQL.
 func BindTypesIn(schema *catalog.Schema, sql string, names []*pgquery.Node) ([]value.Type, error) {
-	b := &binder{schema: schema, sql: sql}
+	b := &resolver{schema: schema, sql: sql}
 	list := make([]value.Type, len(names))
 	for i, n := range names {
 		t, err := b.wholeTypeName(n.GetTypeName())
@@ -478,7 +478,7 @@ func withoutModifiers(t value.Type) value.Type {
 
 // userDefinedType returns the enum, domain or composite type that a name refers to, nil if there is none. Built-in types come first.
 // It sets b.namesType if there is one.
-func (b *binder) userDefinedType(n *pgquery.TypeName) (found *catalog.Type) {
+func (b *resolver) userDefinedType(n *pgquery.TypeName) (found *catalog.Type) {
 	if len(b.schema.Types) == 0 {
 		return nil
 	}
@@ -491,7 +491,7 @@ func (b *binder) userDefinedType(n *pgquery.TypeName) (found *catalog.Type) {
 }
 
 // wholeTypeName is typeName for a place in which the name of a domain is allowed.
-func (b *binder) wholeTypeName(n *pgquery.TypeName) (value.Type, error) {
+func (b *resolver) wholeTypeName(n *pgquery.TypeName) (value.Type, error) {
 	if d := b.domainOf(n); d != nil {
 		return domainType(d), nil
 	}
@@ -500,7 +500,7 @@ func (b *binder) wholeTypeName(n *pgquery.TypeName) (value.Type, error) {
 }
 
 // typeName resolves a type name with its modifiers. For an interval it also returns the fields.
-func (b *binder) typeName(n *pgquery.TypeName) (t value.Type, fields value.IntervalFields, err error) {
+func (b *resolver) typeName(n *pgquery.TypeName) (t value.Type, fields value.IntervalFields, err error) {
 	name := n.Names[len(n.Names)-1].GetString_().GetSval()
 	at := b.positionOf(n.Location)
 	if len(n.ArrayBounds) > 0 { // the number and sizes of dimensions are ignored
@@ -543,7 +543,7 @@ func (b *binder) typeName(n *pgquery.TypeName) (t value.Type, fields value.Inter
 }
 
 // otherTypeNamed resolves the name of a record type, or the name of an array type in the catalog, such as _int4.
-func (b *binder) otherTypeNamed(n *pgquery.TypeName) (value.Type, bool) {
+func (b *resolver) otherTypeNamed(n *pgquery.TypeName) (value.Type, bool) {
 	if t, found := b.recordTypeNamed(n); found || n.Setof {
 		return t, found
 	}
@@ -557,7 +557,7 @@ func (b *binder) otherTypeNamed(n *pgquery.TypeName) (value.Type, bool) {
 }
 
 // errUnknownType returns the error for a type that does not exist or is not supported.
-func (b *binder) errUnknownType(n *pgquery.TypeName, name string, at int) error {
+func (b *resolver) errUnknownType(n *pgquery.TypeName, name string, at int) error {
 	hint := "The supported types are boolean, smallint, integer, bigint, numeric, real, double precision, text, varchar, char, name, bytea, date, time, timestamp, timestamptz, interval, uuid, json, jsonb, inet, cidr, bit, bit varying, tsvector, tsquery, enums and composite types, arrays of them, and domains."
 	code, text := sqlstate.UndefinedObject, "type %q does not exist"
 	if namespace, _ := parse.QualifiedName(n.Names); namespace == system.Catalog {

@@ -17,7 +17,7 @@ import (
 
 // BindUpdate binds an UPDATE. The parameters are those of Bind.
 func BindUpdate(schema *catalog.Schema, sql string, s *pgquery.UpdateStmt, params []value.Type, returned ...SubqueryResult) (*Change, error) {
-	b := &binder{schema: schema, sql: sql, params: slices.Clone(params), returned: returned}
+	b := &binder{resolver: resolver{schema: schema, sql: sql}, params: slices.Clone(params), returned: returned}
 	return b.bindUpdate(s)
 }
 
@@ -140,7 +140,7 @@ func (b *binder) subqueryColumn(s *scope, m *pgquery.MultiAssignRef) (*plan.Expr
 
 // BindDelete binds a DELETE. The parameters are those of Bind.
 func BindDelete(schema *catalog.Schema, sql string, s *pgquery.DeleteStmt, params []value.Type, returned ...SubqueryResult) (*Change, error) {
-	b := &binder{schema: schema, sql: sql, params: slices.Clone(params), returned: returned}
+	b := &binder{resolver: resolver{schema: schema, sql: sql}, params: slices.Clone(params), returned: returned}
 	return b.bindDelete(s)
 }
 

@@ -72,7 +72,7 @@ func (b *binder) hidingCall(s *scope, f *pgquery.FuncCall, list []*catalog.Funct
 }
 
 // isStored reports whether a node is in stored SQL. There a name without a schema is that of a built-in function, whatever the path is.
-func (b *binder) isStored(location int32) bool {
+func (b *resolver) isStored(location int32) bool {
 	return b.stored || len(b.views) > 0 || location == storedCall
 }
 

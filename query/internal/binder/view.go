@@ -96,7 +96,7 @@ func BindCreateView(schema *catalog.Schema, sql string, s *pgquery.ViewStmt) (t 
 
 // BindCreateViewContext is like BindCreateView. It stops when ctx ends, and returns its error.
 func BindCreateViewContext(ctx context.Context, schema *catalog.Schema, sql string, s *pgquery.ViewStmt) (t *catalog.Table, err error) {
-	b := &binder{schema: schema, sql: sql}
+	b := newDDLBinder(schema, sql)
 	view, err := viewOptions(s)
 	if err != nil {
 		return nil, err
@@ -181,7 +181,7 @@ func optionWord(o *pgquery.DefElem) string {
 func bindViewQuery(ctx context.Context, schema *catalog.Schema, sql string, n *pgquery.Node, aliases []*pgquery.Node) (text string, columns []catalog.Column, temporary bool, err error) {
 	defer interrupt.Catch(&err)
 	s := n.GetSelectStmt()
-	b := &binder{ctx: ctx, schema: schema, sql: sql, underPath: true, names: newResolvedNames()}
+	b := &binder{resolver: resolver{schema: schema, sql: sql, names: newResolvedNames()}, ctx: ctx, underPath: true}
 	_, out, err := b.query(nil, s, queryOptions{outermost: true})
 	switch {
 	case err != nil:
@@ -192,7 +192,7 @@ func bindViewQuery(ctx context.Context, schema *catalog.Schema, sql string, n *p
 	case len(b.locks) > 0 || b.subqueriesLock:
 		err = b.unsupported(n, "a view that locks rows")
 	default:
-		columns, err = b.columnsOfQuery(out, aliases)
+		columns, err = newDDLBinder(schema, sql).columnsOfQuery(out, aliases)
 	}
 	if err != nil {
 		return "", nil, false, err
@@ -215,7 +215,7 @@ func isOnTemporary(n plan.RequiredPrivilege) bool {
 
 // columnsOfQuery returns the columns of a view for the output of its query. aliases rename the first ones. Duplicate
 // names are an error.
-func (b *binder) columnsOfQuery(out []namedColumn, aliases []*pgquery.Node) (columns []catalog.Column, err error) {
+func (b *ddlBinder) columnsOfQuery(out []namedColumn, aliases []*pgquery.Node) (columns []catalog.Column, err error) {
 	if len(aliases) > len(out) {
 		return nil, sqlstate.New(sqlstate.SyntaxError, "CREATE VIEW specifies more column names than columns")
 	}
@@ -239,7 +239,7 @@ func (b *binder) columnsOfQuery(out []namedColumn, aliases []*pgquery.Node) (col
 }
 
 // columnOfType returns a column for a result of a query.
-func (b *binder) columnOfType(name string, t value.Type) catalog.Column {
+func (b *ddlBinder) columnOfType(name string, t value.Type) catalog.Column {
 	c := catalog.Column{Name: name, Type: storedType(t.Base()), ASCIICase: plan.Implicit(t.Collation) == plan.ImplicitC}
 	if d := b.schema.DomainOf(t); d != nil {
 		c.Domain = d.QualifiedName()
@@ -289,7 +289,7 @@ func ViewReads(schema *catalog.Schema, v *catalog.Table) []plan.RequiredPrivileg
 // bindStoredQuery binds the stored query of a view. It returns the binder, which has the resolved names and the
 // required privileges, and the syntax tree.
 func bindStoredQuery(schema *catalog.Schema, v *catalog.Table) (*binder, *pgquery.SelectStmt, error) {
-	b := &binder{schema: schema, sql: v.View.Query, stored: true, names: newResolvedNames()}
+	b := &binder{resolver: resolver{schema: schema, sql: v.View.Query, stored: true, names: newResolvedNames()}}
 	q, err := parseQuery(v.View.Query)
 	if err == nil {
 		_, _, err = b.query(nil, q, queryOptions{outermost: true})
@@ -300,7 +300,7 @@ func bindStoredQuery(schema *catalog.Schema, v *catalog.Table) (*binder, *pgquer
 
 // ViewNeedsKey reports whether a view relies on the primary key of t: it groups by the key, and returns other columns.
 func ViewNeedsKey(schema *catalog.Schema, v, t *catalog.Table) bool {
-	b := &binder{schema: schema, sql: v.View.Query, stored: true, keyless: t}
+	b := &binder{resolver: resolver{schema: schema, sql: v.View.Query, stored: true}, keyless: t}
 	q, err := parseQuery(v.View.Query)
 	if err == nil {
 		_, _, err = b.query(nil, q, queryOptions{outermost: true})
@@ -322,7 +322,7 @@ func RenameInView(schema *catalog.Schema, v *catalog.Table, renamed func(*catalo
 
 // renameViewResults rewrites the query of a view so that its result columns have the names of the view's columns. v
 // must be a copy of the definition.
-func (b *binder) renameViewResults(v *catalog.Table) error {
+func (b *ddlBinder) renameViewResults(v *catalog.Table) error {
 	viewBinder, q, err := bindStoredQuery(b.schema, v)
 	if err != nil {
 		return err
@@ -349,5 +349,5 @@ func queryText(q *pgquery.SelectStmt) (string, error) {
 
 // Relation finds a table or a view by its name.
 func Relation(schema *catalog.Schema, sql string, r *pgquery.RangeVar) (*catalog.Table, error) {
-	return (&binder{schema: schema, sql: sql}).relation(r)
+	return (&resolver{schema: schema, sql: sql}).relation(r)
 }

@@ -83,7 +83,7 @@ func isSimpleQuery(schema *catalog.Schema, text string) bool {
 		len(q.DistinctClause)+len(q.GroupClause) > 0 || q.HavingClause != nil || q.LimitCount != nil || q.LimitOffset != nil {
 		return false
 	}
-	b := &binder{schema: schema, sql: text}
+	b := &binder{resolver: resolver{schema: schema, sql: text}}
 	c := selectClauses{scope: &scope{}, groups: &groups{binder: b}, series: &seriesCollector{}}
 	return b.bindFromAndTargets(&c, q) == nil && b.bindResultAndOrder(&c, q) == nil && !c.groups.grouped && len(c.groups.windows.all) == 0 && c.series.series == nil
 }

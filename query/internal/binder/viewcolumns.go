@@ -74,7 +74,7 @@ func returnsColumns(schema *catalog.Schema, text string, columns []catalog.Colum
 	if err != nil {
 		return false
 	}
-	b := &binder{schema: schema, sql: text, stored: true}
+	b := &binder{resolver: resolver{schema: schema, sql: text, stored: true}}
 	_, out, err := b.query(nil, q, queryOptions{outermost: true})
 	visible := slices.DeleteFunc(slices.Clone(columns), func(c catalog.Column) bool { return c.Hidden })
 	return err == nil && slices.EqualFunc(out, visible, func(o namedColumn, c catalog.Column) bool {
