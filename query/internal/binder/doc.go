@@ -24,10 +24,10 @@
 //
 // # Files
 //
-// Start with query.go, select.go, scope.go, expr.go and types.go.
+// Start with query.go, resolver.go, select.go, scope.go, expr.go and types.go; for DDL, with ddl.go.
 //
 //	queries         query, select, values, setoperation, distinct, limit, locking, selectseries, subqueryresult, output
-//	FROM            from, scope, functionfrom, userfunctionfrom, tablesample
+//	FROM            from, scope, view, functionfrom, userfunctionfrom, tablesample
 //	WITH            with, recursive, selfreference, searchcycle, modifyingcte
 //	grouping        group, aggregate, groupingsets, groupingcall, hypothetical, window
 //	expressions     expr, operator, case, in, pattern, row, clockliteral
@@ -37,9 +37,8 @@
 //	user functions  userfunction, useroverload, polymorphic, inline, procedure
 //	DML             insert*, update, merge, conflict, arbiter, currentof, copy, fieldassignment, subscriptassignment,
 //	                generated, trigger, viewchange
-//	DDL             create*, alter*, rename, constraint, check, foreignkey, index*, ginindex, sequence, view, objectname,
-//	                tablerewrite, retypedependents, triggercolumns
-//	stored SQL      storedsql, storedliteral, exprtext, resolvednames*, viewcolumns, pinnedcall, print*
+//	DDL             ddl*, createas
+//	stored SQL      storedsql, storedliteral, exprtext, resolvednames*, pinnedcall, print*, check, indexexpression
 //	catalog         system, systemcolumn, session
 //	privileges      privileges, callprivileges
 //

@@ -3,7 +3,6 @@ package binder
 import (
 	"slices"
 
-	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -52,25 +51,4 @@ func (b *binder) enumFunction(name string, args []*plan.Expr, at int) (*plan.Exp
 		values = values[len(values)-1:]
 	}
 	return &plan.Expr{Op: plan.Constant, Type: t, Value: values[0], At: at}, nil
-}
-
-// Relabeling returns the alteration that gives the stored values of an enum the labels that it has now. It is nil if the table has no
-// column of the enum.
-func Relabeling(t *catalog.Table, enum *catalog.Type) *Alteration {
-	a := &Alteration{Table: t.Copy(), Rewrites: true, values: map[int]func(*tableRewrite) (*plan.Expr, error){}}
-	labels := enum.ValueType().Definition
-	relabel := function.Local(function.Scalar{Name: "relabel", Args: []value.Kind{value.Null}}, func(a []value.Value) (value.Value, error) {
-		return labels.Relabel(a[0]), nil
-	})
-	for i, c := range t.Columns {
-		if enum.IsTypeOf(c.Type) && !c.Dropped() {
-			a.values[i] = func(w *tableRewrite) (*plan.Expr, error) {
-				return &plan.Expr{Op: plan.Call, Type: c.Type, Func: relabel, Args: []*plan.Expr{w.oldValue(i, c.Type)}}, nil
-			}
-		}
-	}
-	if len(a.values) == 0 {
-		return nil
-	}
-	return a
 }

@@ -12,21 +12,6 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// unsupported returns the error for a feature that is not supported, with the position of n.
-func (b *resolver) unsupported(n any, what string) error {
-	at := 0
-	if node, ok := n.(*pgquery.Node); ok { // a wrapper, which has no location
-		m := node.ProtoReflect()
-		if f := m.WhichOneof(m.Descriptor().Oneofs().Get(0)); f != nil {
-			n = m.Get(f).Message().Interface()
-		}
-	}
-	if l, ok := n.(interface{ GetLocation() int32 }); ok {
-		at = b.positionOf(l.GetLocation())
-	}
-	return sqlstate.New(sqlstate.FeatureNotSupported, "%s is not supported", what).At(at)
-}
-
 // condition binds a boolean expression of the given clause.
 func (b *binder) condition(s *scope, n *pgquery.Node, clause string) (*plan.Expr, error) {
 	e, err := b.expr(s, n)

@@ -7,10 +7,12 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/nesting"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
+	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // from binds an item of a FROM clause. It returns the sources that expressions can then refer to.
@@ -365,4 +367,32 @@ func hasColumn(list []*source, name string) bool {
 		}
 	}
 	return false
+}
+
+// fromSequence binds a sequence in FROM: one row with its state.
+func (b *binder) fromSequence(q *catalog.Sequence, r *pgquery.RangeVar) (plan.Rel, []*source, error) {
+	at := b.positionOf(r.Location)
+	b.readsSystemTables = true // its OID is part of the plan
+	state := func(called bool) (*plan.Expr, error) {
+		oid := &plan.Expr{Op: plan.Constant, Type: value.Type{Kind: value.Int8}, Value: value.NewInt(value.Int8, int64(system.SequenceOID(q)))}
+		return b.callFunction(function.SequenceState, []*plan.Expr{oid, {Op: plan.Constant, Type: plan.Boolean, Value: value.NewBool(called)}}, at)
+	}
+	last, err := state(false)
+	if err != nil {
+		return nil, nil, err
+	}
+	called, err := state(true)
+	if err != nil {
+		return nil, nil, err
+	}
+	long := value.Type{Kind: value.Int8}
+	zero := &plan.Expr{Op: plan.Constant, Type: long, Value: value.NewInt(value.Int8, 0)}
+	out := []namedColumn{
+		{name: "last_value", id: b.newID(), typ: long}, {name: "log_cnt", id: b.newID(), typ: long}, {name: "is_called", id: b.newID(), typ: plan.Boolean},
+	}
+	p := &plan.Project{Input: &plan.Values{Rows: [][]*plan.Expr{{}}}, Columns: []plan.Computed{
+		{ID: out[0].id, Expr: last}, {ID: out[1].id, Expr: zero}, {ID: out[2].id, Expr: &plan.Expr{Op: plan.Compare, Type: plan.Boolean, Test: plan.Greater, Args: []*plan.Expr{called, zero}}},
+	}}
+	src, err := b.aliasedSource(out, r.Relname, r.Alias, nil, at)
+	return p, []*source{src}, err
 }

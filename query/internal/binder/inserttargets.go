@@ -158,3 +158,25 @@ func orNull(e *plan.Expr, c *catalog.Column) *plan.Expr {
 	}
 	return e
 }
+
+// refuseGenerated returns an error if an INSERT gives a value other than DEFAULT to a generated column, or to a column
+// GENERATED ALWAYS AS IDENTITY without OVERRIDING. into are the columns for which its source has values.
+func (b *binder) refuseGenerated(t *catalog.Table, into []int, s *pgquery.InsertStmt) error {
+	overrides := s.Override != pgquery.OverridingKind_OVERRIDING_NOT_SET
+	q := s.SelectStmt.GetSelectStmt()
+	for i, position := range into {
+		c := &t.Columns[position]
+		if (c.Identity != catalog.Always || overrides) && c.Generated == "" || q == nil {
+			continue
+		}
+		hasValue := len(q.ValuesLists) == 0
+		for _, n := range q.ValuesLists {
+			items := n.GetList().GetItems()
+			hasValue = hasValue || i < len(items) && items[i].GetSetToDefault() == nil
+		}
+		if hasValue {
+			return errInsertGenerated(c)
+		}
+	}
+	return nil
+}

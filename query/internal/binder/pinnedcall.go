@@ -151,41 +151,6 @@ func Calls(schema *catalog.Schema, p catalog.StoredSQL, f *catalog.Function) boo
 	return slices.Contains(pins, f.Number)
 }
 
-// resolveRetypedCalls resolves the calls in the checks and indexes of t again that can have a retyped column as an argument, as
-// PostgreSQL does. A call that fails to resolve keeps its function.
-func (b *ddlBinder) resolveRetypedCalls(t *catalog.Table) {
-	if t.Dependencies == nil || len(t.Dependencies.Functions) == 0 {
-		return
-	}
-	resolve := func(kind catalog.PartKind, sql *string) {
-		byName, retyped := storedsql.WithoutPins(*sql), false
-		for i := range b.rewrite.values {
-			retyped = retyped || storedsql.Mentions(byName, t.Columns[i].Name)
-		}
-		if !retyped || byName == *sql {
-			return
-		}
-		with := t.Copy()
-		with.Checks = append(with.Checks, catalog.Check{Condition: byName})
-		with.Dependencies = b.schema.DependenciesOf(with)
-		if text, err := PinCalls(b.schema, catalog.StoredSQL{Part: catalog.Part{Kind: kind}, Text: byName, Table: with}); err == nil {
-			*sql = text
-		}
-	}
-	for i := range t.Checks {
-		resolve(catalog.CheckPart, &t.Checks[i].Condition)
-	}
-	for i := range t.Indexes {
-		x := &t.Indexes[i]
-		x.Expressions = slices.Clone(x.Expressions)
-		for j := range x.Expressions {
-			resolve(catalog.IndexPart, &x.Expressions[j].Text)
-		}
-		resolve(catalog.IndexPart, &x.Condition)
-	}
-	t.Dependencies = b.schema.DependenciesOf(t)
-}
-
 // StoredCallees returns the keys of the functions whose results the indexes and generated columns of a table store in a schema. They
 // include those that inlined bodies call.
 func StoredCallees(schema *catalog.Schema, t *catalog.Table) (keys []string) {

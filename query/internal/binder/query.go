@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"unicode/utf8"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -186,22 +185,6 @@ func (b *binder) newID() plan.ID {
 	interrupt.Check(b.ctx)
 	b.lastID++
 	return b.lastID
-}
-
-// positionOf converts a byte location of the syntax tree to a character position from 1, like parse.Position. It
-// counts from the last location, which is usually close.
-func (b *resolver) positionOf(location int32) int {
-	n := int(location)
-	switch {
-	case n < 0 || n > len(b.sql) || len(b.views) > 0: // a view's query is not a part of the statement
-		return 0
-	case n < b.bytes:
-		b.runes -= utf8.RuneCountInString(b.sql[n:b.bytes])
-	default:
-		b.runes += utf8.RuneCountInString(b.sql[b.bytes:n])
-	}
-	b.bytes = n
-	return b.runes + 1
 }
 
 // enter counts one more level of nesting and one more bound expression or query, and fails if a limit is exceeded. CTEs

@@ -43,21 +43,6 @@ func (b *resolver) recordTypeNamed(n *pgquery.TypeName) (value.Type, bool) {
 	return system.RowType(t), true
 }
 
-// BindCreateComposite binds the fields in a CREATE TYPE ... AS, and stores them in t.Composite.
-func BindCreateComposite(schema *catalog.Schema, sql string, t *catalog.Type, s *pgquery.CompositeTypeStmt) error {
-	if schema.IsNameTaken(t.QualifiedName()) {
-		return sqlstate.New(sqlstate.DuplicateTable, "relation %q already exists", t.Name)
-	}
-	fields, err := newDDLBinder(schema, sql).bindFields(s.Coldeflist)
-	for _, f := range fields {
-		if f.Type.Anonymous() || system.IsRowType(f.Type) {
-			return checkStorable(f.Name, f.Type)
-		}
-	}
-	t.Composite = &catalog.Composite{Fields: fields}
-	return err
-}
-
 // convertRecord converts a record to the record type t. Only a ROW expression or the whole row of a subquery converts to a composite
 // type: field by field, with convertField.
 func (b *binder) convertRecord(e *plan.Expr, t value.Type, convertField func(*plan.Expr, value.Type) (*plan.Expr, error)) (*plan.Expr, error) {

@@ -1,7 +1,6 @@
 package binder
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 
@@ -240,46 +239,6 @@ func tableColumn(t *catalog.Table, name string, at int) (int, error) {
 		}
 	}
 	return -1, sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", name, t.Name).SuggestName(name, all).At(at)
-}
-
-// Table finds a table by its name.
-func Table(schema *catalog.Schema, sql string, r *pgquery.RangeVar) (*catalog.Table, error) {
-	return (&resolver{schema: schema, sql: sql}).table(r)
-}
-
-// table finds a table by its name, like relation. It returns an error for a view.
-func (b *resolver) table(r *pgquery.RangeVar) (*catalog.Table, error) {
-	t, err := b.relation(r)
-	if err == nil && t.View != nil {
-		return nil, sqlstate.New(sqlstate.WrongObjectType, "%q is not a table", t.Name).With("It is a "+t.Kind()+".", "").At(b.positionOf(r.Location))
-	}
-	return t, err
-}
-
-// relation finds a table or a view by its name, and adds it to the statement's tables. It returns an error for a system
-// relation.
-func (b *resolver) relation(r *pgquery.RangeVar) (*catalog.Table, error) {
-	at := b.positionOf(r.Location)
-	if systemRelation := b.systemTable(r); systemRelation != nil {
-		return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied: %q is a system catalog", systemRelation.Name).At(at)
-	}
-	name := relationName(b.schema, r)
-	if t := b.schema.Table(name); t != nil {
-		if catalog.IsTemporary(t.Namespace) && t.Namespace != b.schema.TemporaryNamespace() {
-			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cannot access temporary tables of other sessions").At(at)
-		}
-		if !slices.Contains(b.tables, t) {
-			b.tables = append(b.tables, t)
-		}
-		return t, nil
-	}
-	if b.schema.IsNameTaken(name) {
-		return nil, sqlstate.New(sqlstate.WrongObjectType, "%q is not a table", r.Relname).At(at)
-	}
-	if r.Schemaname != "" {
-		return nil, sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", r.Schemaname+"."+r.Relname).At(at)
-	}
-	return nil, sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", r.Relname).SuggestName(r.Relname, b.schema.Names(false)).At(at)
 }
 
 // relationName returns the qualified name of the relation that a name refers to.

@@ -1,14 +1,8 @@
 package binder
 
 import (
-	"slices"
-
-	pgquery "github.com/pganalyze/pg_query_go/v6"
-
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
-	"github.com/phantomdb/phantomdb/query/sqlstate"
-	"github.com/phantomdb/phantomdb/query/system"
 )
 
 // Event returns the event for which the change runs triggers.
@@ -57,140 +51,6 @@ func keepColumns(rel plan.Rel, old []namedColumn, others []*source) *plan.Projec
 	return kept
 }
 
-// BindTrigger binds a CREATE TRIGGER. It returns the table, and the trigger.
-func BindTrigger(schema *catalog.Schema, sql string, s *pgquery.CreateTrigStmt) (*catalog.Table, catalog.Trigger, error) {
-	b := newDDLBinder(schema, sql)
-	g := catalog.Trigger{Name: s.Trigname, Before: s.Timing&triggerBefore != 0, EachRow: s.Row}
-	t, err := b.table(s.Relation)
-	if err != nil {
-		return nil, g, err
-	}
-	for _, part := range []struct {
-		name    string
-		present bool
-	}{
-		{"CREATE CONSTRAINT TRIGGER", s.Isconstraint}, {"INSTEAD OF", s.Timing&triggerInstead != 0},
-	} {
-		if part.present {
-			return nil, g, b.unsupported(s.Relation, part.name)
-		}
-	}
-	for bit, e := range map[int32]catalog.Event{triggerInsert: catalog.Insert, triggerUpdate: catalog.Update, triggerDelete: catalog.Delete, triggerTruncate: catalog.Truncate} {
-		if s.Events&bit != 0 {
-			g.Events = append(g.Events, e)
-		}
-	}
-	slices.Sort(g.Events)
-	if g.EachRow && s.Events&triggerTruncate != 0 {
-		return nil, g, sqlstate.New(sqlstate.FeatureNotSupported, "TRUNCATE FOR EACH ROW triggers are not supported")
-	}
-	if err := bindTransitionTables(&g, s); err != nil {
-		return nil, g, err
-	}
-	for _, n := range s.Columns {
-		i, err := tableColumn(t, n.GetString_().GetSval(), 0)
-		if err != nil {
-			return nil, g, err
-		}
-		g.Columns = append(g.Columns, i)
-	}
-	for _, n := range s.Args {
-		g.Arguments = append(g.Arguments, n.GetString_().GetSval())
-	}
-	if g.Function, err = b.triggerFunction(s.Funcname); err != nil {
-		return nil, g, err
-	}
-	if g.IsBuiltIn() && (len(g.Arguments) < 3 || !g.Before || !g.EachRow || slices.Contains(g.Events, catalog.Delete)) {
-		return nil, g, sqlstate.New(sqlstate.InvalidObjectDefinition, "tsvector_update_trigger must be fired BEFORE INSERT or UPDATE, for each row").
-			With("Its arguments are a tsvector column, a text search configuration, and text columns.", "")
-	}
-	if s.WhenClause != nil {
-		g.Condition, err = b.triggerCondition(t, &g, s.WhenClause)
-	}
-	return t, g, err
-}
-
-// bindTransitionTables sets the names of a trigger's REFERENCING clause.
-func bindTransitionTables(g *catalog.Trigger, s *pgquery.CreateTrigStmt) error {
-	for _, n := range s.TransitionRels {
-		r := n.GetTriggerTransition()
-		name, word, without := &g.OldTable, "OLD", catalog.Insert
-		if r.IsNew {
-			name, word, without = &g.NewTable, "NEW", catalog.Delete
-		}
-		switch {
-		case !r.IsTable:
-			return sqlstate.New(sqlstate.FeatureNotSupported, "ROW variable naming in the REFERENCING clause is not supported").
-				With("", "Use OLD TABLE or NEW TABLE for naming transition tables.")
-		case g.Before:
-			return sqlstate.New(sqlstate.InvalidObjectDefinition, "transition table name can only be specified for an AFTER trigger")
-		case slices.Contains(g.Events, catalog.Truncate):
-			return sqlstate.New(sqlstate.FeatureNotSupported, "TRUNCATE triggers with transition tables are not supported")
-		case len(g.Events) > 1:
-			return sqlstate.New(sqlstate.FeatureNotSupported, "transition tables cannot be specified for triggers with more than one event")
-		case len(s.Columns) > 0:
-			return sqlstate.New(sqlstate.FeatureNotSupported, "transition tables cannot be specified for triggers with column lists")
-		case g.Events[0] == without:
-			return sqlstate.New(sqlstate.InvalidObjectDefinition, "%s TABLE cannot be specified for a trigger on %s", word, without)
-		case *name != "":
-			return sqlstate.New(sqlstate.InvalidObjectDefinition, "%s TABLE cannot be specified multiple times", word)
-		}
-		*name = r.Name
-	}
-	if g.OldTable != "" && g.OldTable == g.NewTable {
-		return sqlstate.New(sqlstate.InvalidObjectDefinition, "OLD TABLE name and NEW TABLE name cannot be the same")
-	}
-	return nil
-}
-
-// The bits of a trigger's timing and events, as pg_trigger.tgtype has them.
-const (
-	triggerBefore   = 1 << 1
-	triggerInsert   = 1 << 2
-	triggerDelete   = 1 << 3
-	triggerUpdate   = 1 << 4
-	triggerTruncate = 1 << 5
-	triggerInstead  = 1 << 6
-)
-
-// triggerFunction resolves the function of a trigger, and returns its catalog key.
-func (b *ddlBinder) triggerFunction(names []*pgquery.Node) (string, error) {
-	namespace, name := "", names[len(names)-1].GetString_().GetSval()
-	if len(names) > 1 {
-		namespace = names[len(names)-2].GetString_().GetSval()
-	}
-	for _, f := range b.schema.VisibleFunctions(namespace, name) {
-		if len(f.Args) > 0 {
-			continue
-		}
-		if f.Returns != catalog.ReturnsTrigger {
-			return "", sqlstate.New(sqlstate.InvalidObjectDefinition, "function %s must return type trigger", name)
-		}
-		return f.Key(), nil
-	}
-	if key := catalog.BuiltInTriggerKey(name); key != "" && (namespace == "" || namespace == system.Catalog) {
-		return key, nil
-	}
-	return "", sqlstate.New(sqlstate.UndefinedFunction, "function %s() does not exist", name)
-}
-
-// triggerCondition checks a WHEN clause, and returns it as SQL.
-func (b *ddlBinder) triggerCondition(t *catalog.Table, g *catalog.Trigger, n *pgquery.Node) (string, error) {
-	if !g.EachRow {
-		return "", b.unsupported(n, "WHEN of a trigger for each statement")
-	}
-	inner := b.exprBinder()
-	inner.underPath = true
-	e, err := inner.condition(inner.triggerScope(t), n, "WHEN")
-	if err != nil {
-		return "", err
-	}
-	if plan.ContainsSubquery(e) {
-		return "", sqlstate.New(sqlstate.FeatureNotSupported, "cannot use subquery in trigger WHEN condition").At(e.At)
-	}
-	return inner.storedSQL(n)
-}
-
 // triggerScope returns the scope of a WHEN clause.
 func (b *binder) triggerScope(t *catalog.Table) *scope {
 	s := &scope{place: "WHEN"}
@@ -200,22 +60,4 @@ func (b *binder) triggerScope(t *catalog.Table) *scope {
 		s.sources = append(s.sources, row)
 	}
 	return s
-}
-
-// enableTriggers applies ENABLE or DISABLE TRIGGER to t, in place: to the named trigger, or to all.
-func (b *ddlBinder) enableTriggers(t *catalog.Table, c *pgquery.AlterTableCmd, r *pgquery.RangeVar) error {
-	disabled := c.Subtype == pgquery.AlterTableType_AT_DisableTrigAll || c.Subtype == pgquery.AlterTableType_AT_DisableTrigUser ||
-		c.Subtype == pgquery.AlterTableType_AT_DisableTrig
-	if c.Subtype == pgquery.AlterTableType_AT_DisableTrigAll && len(b.schema.Related(t)) > 0 { // the foreign keys are triggers for PostgreSQL
-		return b.unsupported(r, "DISABLE TRIGGER ALL of a table with foreign keys")
-	}
-	if c.Name != "" && t.Trigger(c.Name) < 0 {
-		return sqlstate.New(sqlstate.UndefinedObject, "trigger %q for table %q does not exist", c.Name, t.Name)
-	}
-	for i := range t.Triggers {
-		if c.Name == "" || t.Triggers[i].Name == c.Name {
-			t.Triggers[i].Disabled = disabled
-		}
-	}
-	return nil
 }

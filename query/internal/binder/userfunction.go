@@ -71,11 +71,6 @@ func (b *binder) hidingCall(s *scope, f *pgquery.FuncCall, list []*catalog.Funct
 	return nil
 }
 
-// isStored reports whether a node is in stored SQL. There a name without a schema is that of a built-in function, whatever the path is.
-func (b *resolver) isStored(location int32) bool {
-	return b.stored || len(b.views) > 0 || location == storedCall
-}
-
 // precedesBuiltIns reports whether a function has the name of an extension's, or the search path has its schema before pg_catalog.
 func (b *binder) precedesBuiltIns(f *catalog.Function) bool {
 	path := b.schema.SearchPath()

@@ -9,6 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/boundsql"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -139,4 +140,39 @@ func typeLiteralsOfChecks(old, t *catalog.Table) error {
 		c.Condition = printStored(old.Scope(), boundsql.Expression{Kind: catalog.CheckPart, SQL: c.Condition, Table: old}, asWritten)
 	}
 	return nil
+}
+
+// resolveRetypedCalls resolves the calls in the checks and indexes of t again that can have a retyped column as an argument, as
+// PostgreSQL does. A call that fails to resolve keeps its function.
+func (b *ddlBinder) resolveRetypedCalls(t *catalog.Table) {
+	if t.Dependencies == nil || len(t.Dependencies.Functions) == 0 {
+		return
+	}
+	resolve := func(kind catalog.PartKind, sql *string) {
+		byName, retyped := storedsql.WithoutPins(*sql), false
+		for i := range b.rewrite.values {
+			retyped = retyped || storedsql.Mentions(byName, t.Columns[i].Name)
+		}
+		if !retyped || byName == *sql {
+			return
+		}
+		with := t.Copy()
+		with.Checks = append(with.Checks, catalog.Check{Condition: byName})
+		with.Dependencies = b.schema.DependenciesOf(with)
+		if text, err := PinCalls(b.schema, catalog.StoredSQL{Part: catalog.Part{Kind: kind}, Text: byName, Table: with}); err == nil {
+			*sql = text
+		}
+	}
+	for i := range t.Checks {
+		resolve(catalog.CheckPart, &t.Checks[i].Condition)
+	}
+	for i := range t.Indexes {
+		x := &t.Indexes[i]
+		x.Expressions = slices.Clone(x.Expressions)
+		for j := range x.Expressions {
+			resolve(catalog.IndexPart, &x.Expressions[j].Text)
+		}
+		resolve(catalog.IndexPart, &x.Condition)
+	}
+	t.Dependencies = b.schema.DependenciesOf(t)
 }
