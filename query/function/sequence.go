@@ -25,7 +25,8 @@ var sequenceFunctions = []Scalar{
 // TakesClass reports whether the first argument of a function is a regclass, so that it can be the name of a relation.
 func TakesClass(name string) bool {
 	switch name {
-	case Nextval, Currval, Setval, SequenceLast, "pg_relation_size", "pg_table_size", "pg_total_relation_size", "pg_indexes_size":
+	case Nextval, Currval, Setval, SequenceLast, "pg_relation_size", "pg_table_size", "pg_total_relation_size", "pg_indexes_size",
+		"pg_relation_is_publishable", "phantom_sharding":
 		return true
 	}
 	return false
