@@ -1,0 +1,36 @@
+-- The new table has the columns of the select list, and no others.
+create table cau_job (id int primary key, state text);
+insert into cau_job values (1, 'ready'), (2, 'done');
+create table cau_batch as select id, state from cau_job where state = 'ready' for update;
+select * from cau_batch;
+select attname from pg_attribute where attrelid = 'cau_batch'::regclass and attnum > 0 order by attnum;
+
+-- The query of CREATE TABLE AS sees the variables of its function.
+create table cav_order (id int primary key, customer int);
+insert into cav_order values (1, 7), (2, 7), (3, 8);
+create function cav_count(wanted int) returns bigint language plpgsql as $$
+begin
+  create temporary table cav_work on commit drop as select id from cav_order where customer = wanted; return (select count(*) from cav_work); end $$;
+select cav_count(7);
+
+-- MERGE fires row triggers, as INSERT and UPDATE do.
+create table mwt_stock (id int primary key, amount int, version int default 0);
+create function mwt_touch() returns trigger language plpgsql as $$ begin new.version = old.version + 1; return new; end $$;
+create trigger touch before update on mwt_stock for each row execute function mwt_touch();
+insert into mwt_stock values (1, 5);
+merge into mwt_stock s using (values (1, 2), (2, 3)) d (id, amount) on s.id = d.id
+  when matched then update set amount = s.amount + d.amount when not matched then insert values (d.id, d.amount);
+select * from mwt_stock order by id;
+
+-- A statement that works alone also works inside EXPLAIN and CREATE TABLE AS.
+create table sis_item (id int primary key);
+insert into sis_item values (1), (2), (3), (4);
+prepare sis_remove(int) as delete from sis_item where id = $1;
+-- DO discards the plans. A line begins with RETURNING so that the recorder does not take the statement for a query.
+do $$ begin execute 'explain analyze execute sis_remove(1)'; end $$;
+do $$ begin execute 'explain analyze with gone as (delete from sis_item where id = 2
+returning id) select * from gone'; end $$;
+create table sis_archive as with gone as (delete from sis_item where id = 3
+returning id) select * from gone;
+select * from sis_item order by id;
+select * from sis_archive;
