@@ -43,6 +43,7 @@ type Copy struct {
 	last           bool            // no other statement follows in its transaction
 	followed       bool            // another one does; neither is set if that is unknown, as in the extended protocol
 	added          int             // rows added so far
+	loaded         int             // those that a bulk.Writer has taken
 	// rows have not been written yet; bytes is their size.
 	rows       [][]value.Value
 	bytes      int
@@ -52,13 +53,11 @@ type Copy struct {
 	load       *bulk.Load      // for another COPY of many rows into an empty table
 	wrote      bool
 	isAdmitted bool
-	// st has a command if triggers or functions can see the rows. These are then pending until they are written.
-	st          statement
-	events      *rowEvents
-	plainEvents rowEvents    // events without a command
-	before      *triggerList // nil without BEFORE row triggers
-	progress    *monitor.Progress
-	shown       bool
+	// writer has a command if triggers or functions can see the rows. These are then pending until they are written.
+	writer   writer
+	st       *statement
+	progress *monitor.Progress
+	shown    bool
 }
 
 // A defaultColumn is a column that the rows of a COPY do not have. It gets its default.
@@ -73,7 +72,8 @@ const copyBytes = 1 << 20
 
 // copy runs COPY until the client has to send or receive rows. Rows are written in the statement's transaction until Done. COPY ...
 // WITH (FREEZE) into an empty table commits them in parts instead, which other transactions see at once.
-func (st *statement) copy(ctx context.Context, s *pgquery.CopyStmt) (*Result, error) {
+func (st *statement) copy(ctx context.Context) (*Result, error) {
+	s := st.node.GetCopyStmt()
 	switch {
 	case !st.session.running.acceptsCopy || st.session.running.nested:
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "COPY is only supported for clients of PostgreSQL's protocol")
@@ -81,7 +81,7 @@ func (st *statement) copy(ctx context.Context, s *pgquery.CopyStmt) (*Result, er
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "COPY to or from a file on the server is not supported").
 			With("", "Anyone can COPY to stdout or from stdin. psql's \\copy command also works for anyone.")
 	}
-	c := &Copy{In: s.IsFrom, s: st.session, st: statement{session: st.session}}
+	c := &Copy{In: s.IsFrom, s: st.session, st: st}
 	var err error
 	if c.CopyFormat, err = parseCopyFormat(s.Options, c.In); err != nil {
 		return nil, err
@@ -114,7 +114,8 @@ func (st *statement) copy(ctx context.Context, s *pgquery.CopyStmt) (*Result, er
 // copyOut executes COPY TO: it runs the query, or a SELECT of the table, and returns the rows for the client to read in COPY's
 // format. The query can be an INSERT, UPDATE or DELETE with RETURNING.
 func (st *statement) copyOut(ctx context.Context, s *pgquery.CopyStmt, c *Copy) (*Result, error) {
-	if st.node = s.Query; s.Relation != nil {
+	query := st.part(s.Query)
+	if s.Relation != nil {
 		columns, err := st.copiedColumns(ctx, s)
 		if err != nil {
 			return nil, err
@@ -123,20 +124,22 @@ func (st *statement) copyOut(ctx context.Context, s *pgquery.CopyStmt, c *Copy) 
 		if s.Relation.Schemaname != "" {
 			name = syntax.QuoteName(s.Relation.Schemaname) + "." + name
 		}
-		st.sql = "select " + strings.Join(columns, ", ") + " from " + name
-		if st.node, err = syntax.ParseOne(st.sql); err != nil {
+		query = request{sql: "select " + strings.Join(columns, ", ") + " from " + name, scan: &noConstants}
+		if query.node, err = syntax.ParseOne(query.sql); err != nil {
 			return nil, err
 		}
 	}
-	n := st.node
-	if st.reads = n.GetSelectStmt() != nil; !st.reads && len(n.GetInsertStmt().GetReturningList())+len(n.GetUpdateStmt().GetReturningList())+len(n.GetDeleteStmt().GetReturningList()) == 0 {
+	n := query.node
+	returned := len(n.GetInsertStmt().GetReturningList()) + len(n.GetUpdateStmt().GetReturningList()) + len(n.GetDeleteStmt().GetReturningList())
+	switch {
+	case !syntax.IsQueryOrDML(n):
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "COPY (SELECT INTO) is not supported")
+	case n.GetSelectStmt() == nil && returned == 0:
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "COPY query must have a RETURNING clause")
-	}
-	if !st.reads && len(c.lists) > 0 { // bindOptions can fail, which must undo the change
+	case !syntax.OnlySelects(n) && len(c.lists) > 0: // bindOptions can fail, which must undo the change
 		st.session.BeginImplicitBlock()
 	}
-	st.preparedStmt = nil // it describes the COPY, which has no result columns
-	r, err := st.session.runInTransaction(ctx, st)
+	r, err := st.session.execute(ctx, query, parent{kind: byUtility}, toCaller{})
 	if err != nil {
 		return nil, err
 	}
@@ -246,7 +249,7 @@ func (c *Copy) bindTable(ctx context.Context, st *statement, s *pgquery.CopyStmt
 	if err := cmp.Or(c.bindOptions(), c.bindLookups(ctx, schema)); err != nil {
 		return err
 	}
-	return c.beginEvents(ctx, schema)
+	return c.beginWriter(ctx, schema)
 }
 
 // bindDefaults prepares the defaults of the columns that the rows do not have.
@@ -382,10 +385,8 @@ func (c *Copy) Done(ctx context.Context) (int, error) {
 	if err == nil && c.frozenRows != nil {
 		err = c.frozenRows.Finish()
 	}
-	if err == nil && c.st.command != nil {
-		err = c.st.command.finish(ctx, &c.st)
-	} else if err == nil {
-		err = c.st.enforceForeignKeys(ctx, c.events.foreign)
+	if err == nil {
+		err = c.writer.finish(ctx)
 	}
 	c.endCommand()
 	if err == nil && c.load != nil {
@@ -400,7 +401,7 @@ func (c *Copy) Done(ctx context.Context) (int, error) {
 	if err != nil {
 		return c.added - c.skipped, c.s.discloseRow(err, []plan.RequiredPrivilege{c.insertPrivilege()})
 	}
-	c.s.observed.changes.Add(c.table, "INSERT", c.added-c.skipped)
+	c.writer.count(catalog.Insert, c.loaded)
 	return c.added - c.skipped, nil
 }
 

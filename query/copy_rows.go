@@ -168,8 +168,7 @@ func (c *Copy) write(ctx context.Context) error {
 }
 
 // writeRows completes the collected rows, and passes them to the bulk load or to the writer of COPY WITH (FREEZE).
-// Without either it inserts them in the session's transaction, and queues their AFTER triggers and foreign key
-// checks.
+// Without either the writer inserts them in the session's transaction.
 func (c *Copy) writeRows(ctx context.Context) error {
 	ctx = c.writing(ctx)
 	if !c.wrote && c.load == nil && !c.s.block.loads.IsEmpty() { // a few rows, in a transaction block with loads
@@ -185,10 +184,9 @@ func (c *Copy) writeRows(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	id := c.s.engine.runner.ReserveRowIDs(len(rows))
 	c.rows, c.bytes = nil, 0
 	if c.load != nil {
-		return c.sendToLoadWriter(c.load.Rows, rows, id)
+		return c.sendToLoadWriter(c.load.Rows, rows)
 	}
 	if !c.frozen {
 		if err := catalog.HoldTableVersion(c.s.block.tx, c.table); err != nil { // before the transaction has a later timestamp
@@ -197,21 +195,18 @@ func (c *Copy) writeRows(ctx context.Context) error {
 		if err := c.s.writeLoadsInBlock(ctx); err != nil {
 			return err
 		}
-		err := c.s.engine.rows.PutRows(ctx, c.s.block.tx, c.table, rows, true, id, nil)
-		for i := 0; err == nil && i < len(rows); i++ {
-			err = c.events.add(ctx, changedRow{after: rows[i]})
-		}
-		return err
+		return c.writer.write(ctx, c.writer.change, rowwriter.NewChangedRows(ctx, c.s.engine.runner, rows), false)
 	}
 	if c.frozenRows == nil {
 		c.frozenRows = bulk.NewWriter(ctx, c.s.engine.runner, "COPY "+c.table.Name, c.table, bulk.Target{Current: c.frozenTable, Visible: true})
 	}
-	return c.sendToLoadWriter(c.frozenRows, rows, id)
+	return c.sendToLoadWriter(c.frozenRows, rows)
 }
 
-// sendToLoadWriter gives rows their hidden row IDs, starting at id, passes them to a bulk.Writer, and keeps their memory for reuse.
-func (c *Copy) sendToLoadWriter(writer *bulk.Writer, rows [][]value.Value, id int64) error {
-	rowwriter.NumberRows(c.table, rows, id)
+// sendToLoadWriter gives rows their hidden row IDs, passes them to a bulk.Writer, and keeps their memory for reuse.
+func (c *Copy) sendToLoadWriter(writer *bulk.Writer, rows [][]value.Value) error {
+	rowwriter.NumberRows(c.table, rows, c.s.engine.runner.ReserveRowIDs(len(rows)))
+	c.loaded += len(rows)
 	c.encoded, c.rows = rows, rows[:0]
 	return writer.Write(rows)
 }

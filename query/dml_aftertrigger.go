@@ -82,8 +82,11 @@ func (q *triggerQueue) group(t *catalog.Table, e catalog.Event) *triggerGroup {
 	return nil
 }
 
-// eventsOf returns a change and, for an upsert with DO UPDATE, that change.
+// eventsOf returns a change for each kind of event that a statement can have, in the order of their BEFORE STATEMENT triggers.
 func eventsOf(c *binder.Change) []*binder.Change {
+	if c.Merges != nil {
+		return mergeActions(c)
+	}
 	if c.Conflict != nil && c.Conflict.Update != nil {
 		return []*binder.Change{c, c.Conflict.Update}
 	}
@@ -132,7 +135,7 @@ func (c *command) queueStatementTriggers() {
 type rowEvents struct {
 	table    *catalog.Table
 	foreign  *foreignKeys // nil if the table has nothing to do with foreign keys
-	position int          // in the queue of triggers, at which its checks are due
+	position int          // in the queue of triggers, at which its checks are due; -1 without a command
 	kinds    []rowEventKind
 	// rows has the old and the new version of each row, and the index of its kind. It is nil without AFTER row triggers. Otherwise the
 	// foreign keys wait until these fire.
@@ -140,35 +143,31 @@ type rowEvents struct {
 	columns []plan.Output // of rows
 }
 
-// A rowEventKind is what a change does to some of its rows. Only an upsert has two.
+// A rowEventKind is what a change does to some of its rows. An upsert and a MERGE can have several.
 type rowEventKind struct {
 	group    *triggerGroup
 	triggers []*catalog.Trigger
 }
 
-// queueRowTriggers returns the receiver for the rows of a change, and queues it if they fire triggers.
-func (c *command) queueRowTriggers(ctx context.Context, change *binder.Change, references bool) *rowEvents {
+// queueRowTriggers gives the events of a change their place in the queue.
+func (c *command) queueRowTriggers(ctx context.Context, change *binder.Change, e *rowEvents) {
 	t, q := change.Table, c.triggerQueue()
-	e := &rowEvents{table: t, position: len(q.events)}
-	if references {
-		e.foreign = c.foreignKeys()
-	}
+	e.position = len(q.events)
 	if len(t.Triggers) == 0 {
-		return e
+		return
 	}
-	for _, part := range slices.Backward(eventsOf(change)) { // the statement triggers of DO UPDATE come first
+	for _, part := range slices.Backward(eventsOf(change)) { // AFTER STATEMENT triggers fire in the reverse order
 		k := rowEventKind{q.group(t, part.Event()), t.TriggersFor(part.Event(), false, true, part.Sets)}
 		k.group.sets = part.Sets
 		if e.kinds, c.changing = append(e.kinds, k), append(c.changing, k.group); len(k.triggers) > 0 && e.rows == nil {
 			e.rows, q.events = rowwriter.NewChangedRows(ctx, c.session.engine.runner, nil), append(q.events, triggerEvent{rows: e})
 		}
 	}
-	return e
 }
 
 // addAll adds the rows of a change. With last, no other rows of the statement are pending.
 func (e *rowEvents) addAll(ctx context.Context, c *binder.Change, rows *rowwriter.ChangedRows, last bool) error {
-	if len(e.kinds) > 0 && (e.rows != nil || e.kinds[0].group.transition != nil) {
+	if e.rows != nil || slices.ContainsFunc(e.kinds, func(k rowEventKind) bool { return k.group.transition != nil }) {
 		err := rows.EachChunk(func(chunk [][]value.Value) (err error) {
 			for i := 0; err == nil && i < len(chunk); i++ {
 				err = e.keep(versionsOf(c, chunk[i]))
@@ -183,7 +182,7 @@ func (e *rowEvents) addAll(ctx context.Context, c *binder.Change, rows *rowwrite
 		return nil
 	}
 	defer e.foreign.queueAt(e.foreign.queueAt(e.position))
-	return e.foreign.addWritten(ctx, c, rows, last && e.position == 0)
+	return e.foreign.addWritten(ctx, c, rows, last && e.position <= 0)
 }
 
 // add adds one row.

@@ -109,16 +109,9 @@ const maxPendingKeys = 4_000
 
 // addChanges queues the checks for the rows of a change.
 func (f *foreignKeys) addChanges(ctx context.Context, c *binder.Change, rows [][]value.Value) error {
-	n := len(c.Table.Columns)
 	for _, row := range rows {
-		var old, next []value.Value
-		if c.Old {
-			old, row = row[:n], row[n:]
-		}
-		if c.New {
-			next = row[:n]
-		}
-		if err := f.AddRow(ctx, c.Table, old, next); err != nil {
+		v := versionsOf(c, row)
+		if err := f.AddRow(ctx, c.Table, v.before, v.after); err != nil {
 			return err
 		}
 	}

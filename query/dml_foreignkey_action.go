@@ -150,15 +150,17 @@ func (s *keyStatement) run(ctx context.Context, sql string) (*Result, error) {
 	session.calls.triggerDepth++ // in PostgreSQL a trigger runs it
 	defer func() { session.calls.triggerDepth-- }()
 	session.Streams = false
-	inner := &statement{session: session, sql: sql, args: s.args, types: s.types, scan: &session.running.scan, foreign: f}
-	inner.trusted = strings.HasPrefix(sql, "select") // like the checks that read without SQL
+	inner := request{sql: sql, args: s.args, types: s.types, scan: &session.running.scan}
+	around := within(byForeignKey, f.tx, f.began)
+	around.foreign = f
+	around.trusted = strings.HasPrefix(sql, "select") // like the checks that read without SQL
 	if err := inner.scanText(); err != nil {
 		return nil, err
 	}
-	inner.key = session.planCacheKey(inner)
+	inner.key = inner.planCacheKey(session)
 	var r *Result
 	err := f.search(s.excluded, func() (err error) {
-		r, err = inner.planAndRun(ctx, f.tx, f.began)
+		r, err = session.execute(ctx, inner, around, toMemory{})
 		return err
 	})
 	return r, err

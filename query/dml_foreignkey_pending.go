@@ -5,8 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	pgquery "github.com/pganalyze/pg_query_go/v6"
-
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
@@ -34,12 +32,10 @@ func (s *Session) isDeferred(k *catalog.ForeignKey) bool {
 	return k.Deferred
 }
 
-// constraintsStatement runs SET CONSTRAINTS. It returns no result for other statements.
-func (s *Session) constraintsStatement(ctx context.Context, st *statement, n *pgquery.Node) (*Result, error) {
+// setConstraints runs SET CONSTRAINTS.
+func (st *statement) setConstraints(ctx context.Context) (*Result, error) {
+	s, n := st.session, st.node
 	set := n.GetConstraintsSetStmt()
-	if set == nil {
-		return nil, nil
-	}
 	const command = "SET CONSTRAINTS"
 	if !s.isInBlock() {
 		return s.warn(sqlstate.New(sqlstate.NoActiveTransaction, "SET CONSTRAINTS can only be used in transaction blocks"), command)

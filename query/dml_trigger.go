@@ -2,6 +2,7 @@ package query
 
 import (
 	"context"
+	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
@@ -27,14 +28,17 @@ func (r changedRow) event() catalog.Event {
 // versionsOf returns the versions in a row of a change. They share its memory.
 func versionsOf(c *binder.Change, row []value.Value) (r changedRow) {
 	n := len(c.Table.Columns)
-	inserts := c.Merges != nil && c.Merges[row[2*n].Int()] == catalog.Insert
-	if c.Old && !inserts {
+	var action catalog.Event
+	if c.Merges != nil {
+		action = c.Merges[row[2*n].Int()]
+	}
+	if c.Old && action != catalog.Insert {
 		r.before = row[:n:n]
 	}
 	if c.Old {
 		row = row[n:]
 	}
-	if c.New {
+	if c.New && action != catalog.Delete {
 		r.after = row[:n:n]
 	}
 	return r
@@ -61,6 +65,11 @@ func (c *command) loadTriggers(t *catalog.Table, triggers []*catalog.Trigger) (*
 		l.list = append(l.list, p.NewTrigger(t, g))
 	}
 	return l, nil
+}
+
+// only returns the list with some of its triggers.
+func (l *triggerList) only(triggers []*catalog.Trigger) *triggerList {
+	return &triggerList{l.session, slices.DeleteFunc(slices.Clone(l.list), func(g *plexec.Trigger) bool { return !slices.Contains(triggers, g.Trigger) })}
 }
 
 // fire runs a trigger's function if its WHEN condition holds. A BEFORE row trigger changes row.after in place, or returns false to skip the

@@ -6,7 +6,6 @@ import (
 	"hash/maphash"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
@@ -17,49 +16,18 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// An upsert runs INSERT ... ON CONFLICT: it inserts rows one by one, and runs ON CONFLICT for those whose keys exist. Its writes are pending
-// in a buffer, where its key checks see them.
+// An upsert is step 3 of the writer of INSERT ... ON CONFLICT: it inserts rows one by one, and runs ON CONFLICT for those whose keys exist.
+// Its writes are pending in a buffer, where its key checks see them.
 type upsert struct {
-	p              *compiled
-	session        *Session
-	number         txn.Command // of its command, 0 without one
-	insert, update *stageRunner
-	runners        [2]stageRunner // these two, as each allocation counts in a statement of one row
-	arbiters       []int          // the keys that it checks
-	result         *Result
-	events         *rowEvents
-	buffer         rowwriter.WriteBuffer
-	written        map[keyDigest]bool // the keys of the rows that it has flushed; nil before that
+	w        *writer
+	p        *compiled
+	number   txn.Command // of its command, 0 without one
+	update   stageRunner // of DO UPDATE
+	arbiters []int       // the keys that it checks
+	buffer   rowwriter.WriteBuffer
+	written  map[keyDigest]bool // the keys of the rows that it has flushed; nil before that
 	// The memory of the rows that proposeMany has taken since the last flush, and of those that it has locked.
 	pendingBytes, lockedBytes int64
-}
-
-// executeUpsert runs an upsert that has no command, for the rows that its source has returned. more has the rest of them. It and foreign may be
-// nil.
-func (st *statement) executeUpsert(
-	ctx context.Context, tx *txn.Tx, p *compiled, rows [][]value.Value, more *exec.RowSpool, now value.Value, r *Result, foreign *foreignKeys,
-) error {
-	u, err := st.newUpsert(tx, p, now, r, &rowEvents{table: p.change.Table, foreign: foreign})
-	switch {
-	case err != nil:
-	case more != nil || len(rows) > rowwriter.RowsPerWrite:
-		all := rowwriter.NewChangedRows(ctx, st.session.engine.runner, rows)
-		if all.More = more; p.change.Returns {
-			st.spoolReturned(r)
-		}
-		if err = st.prepareLocks(ctx, tx, p.change, all, foreign); err == nil {
-			err = u.addAll(ctx, all)
-		}
-	default:
-		err = u.propose(ctx, rows)
-	}
-	if err == nil {
-		err = u.buffer.Flush(ctx)
-	}
-	if err != nil {
-		return err
-	}
-	return st.enforceForeignKeys(ctx, foreign)
 }
 
 // A keyDigest stands for a key in less memory. With 128 bits no two keys of a statement have the same.
@@ -74,53 +42,55 @@ func digestOf(key string) keyDigest {
 	return keyDigest{maphash.String(keyDigestSeeds[0], key), maphash.String(keyDigestSeeds[1], key)}
 }
 
-// newUpsert returns an upsert that adds its row count and its RETURNING rows to r.
-func (st *statement) newUpsert(tx *txn.Tx, p *compiled, now value.Value, r *Result, events *rowEvents) (u *upsert, err error) {
-	u = &upsert{p: p, session: st.session, result: r, events: events}
-	u.buffer = rowwriter.WriteBuffer{Tx: tx, Latest: map[string]int{}, Locked: map[string]rowwriter.BufferedWrite{}}
-	if st.command != nil {
-		u.number = st.command.number
+// beginUpsert sets w.upsert.
+func (w *writer) beginUpsert() (err error) {
+	u := &upsert{w: w, p: w.st.planned, buffer: rowwriter.WriteBuffer{Tx: w.tx, Latest: map[string]int{}, Locked: map[string]rowwriter.BufferedWrite{}}}
+	w.upsert = u
+	if w.command != nil {
+		u.number = w.command.number
 	}
-	u.insert = &u.runners[0]
-	if *u.insert, err = st.newStageRunner(tx, p.change, p.stages, now); err == nil && p.update != nil {
-		u.update = &u.runners[1]
-		*u.update, err = st.newStageRunner(tx, p.change.Conflict.Update, p.updateStages, now)
+	if u.updates() {
+		u.update = stageRunner{changeStages: u.p.updateStages, st: w.st, tx: w.tx, change: w.change.Conflict.Update, now: w.now}
+		if err := u.update.castArguments(); err != nil {
+			return err
+		}
 	}
-	if err == nil {
-		u.arbiters, err = binder.ArbiterKeys(p.change.Conflict, u.insert.params)
-	}
-	return u, err
+	u.arbiters, err = binder.ArbiterKeys(w.change.Conflict, w.params)
+	return err
 }
 
-func (u *upsert) changedTable() *catalog.Table { return u.p.change.Table }
+// updates reports whether the action is DO UPDATE.
+func (u *upsert) updates() bool { return u.p.update != nil }
 
 func (u *upsert) flush(ctx context.Context, last bool) error {
-	if u.pendingBytes = 0; last || u.update == nil { // only DO UPDATE asks for the written keys
+	u.pendingBytes = 0
+	if last || !u.updates() { // only DO UPDATE asks for the written keys
 		return u.buffer.Flush(ctx)
 	}
 	if u.written == nil {
 		u.written = make(map[keyDigest]bool, len(u.buffer.Latest))
 	}
 	for key := range u.buffer.Latest {
-		if u.changedTable().Has(key) {
+		if u.w.changedTable().Has(key) {
 			u.written[digestOf(key)] = true
 		}
 	}
 	return u.buffer.Flush(ctx)
 }
 
-func (u *upsert) close() {}
-
 // addAll takes the rows of a chunk together, unless each must pass triggers first.
 func (u *upsert) addAll(ctx context.Context, all *rowwriter.ChangedRows) error {
+	if u.w.command == nil && !all.ExceedsChunk() {
+		return u.propose(ctx, all.Rows)
+	}
 	var held exec.Hold
 	defer held.Release()
 	return all.EachChunk(func(rows [][]value.Value) (err error) {
-		if len(u.insert.triggers) == 0 {
+		if len(u.w.triggers) == 0 {
 			err = u.proposeMany(ctx, rows)
 		}
-		for i := 0; err == nil && len(u.insert.triggers) > 0 && i < len(rows); i++ {
-			err = u.add(ctx, rows[i])
+		for i := 0; err == nil && len(u.w.triggers) > 0 && i < len(rows); i++ {
+			err = u.w.add(ctx, rows[i])
 		}
 		if err != nil {
 			return err
@@ -129,7 +99,7 @@ func (u *upsert) addAll(ctx context.Context, all *rowwriter.ChangedRows) error {
 		if u.pendingBytes > maxPendingBytes && u.wouldSeeOwnWrites() { // otherwise they are bounded, and within the statement's grant
 			bytes += 2 * u.pendingBytes
 		}
-		return held.Resize(u.session.engine.runner.Memory, bytes)
+		return held.Resize(u.w.st.session.engine.runner.Memory, bytes)
 	})
 }
 
@@ -141,7 +111,7 @@ const maxPendingBytes = 512 << 10
 // others are found when they are written.
 func (u *upsert) proposeMany(ctx context.Context, rows [][]value.Value) error {
 	d := &u.buffer
-	if u.lockedBytes > u.session.engine.runner.MemoryBytes/2 {
+	if u.lockedBytes > u.w.st.session.engine.runner.MemoryBytes/2 {
 		d.OmitsLocks = true
 	}
 	locks := locksRows(ctx, d.Tx) && !d.OmitsLocks
@@ -160,16 +130,8 @@ func (u *upsert) proposeMany(ctx context.Context, rows [][]value.Value) error {
 // wouldSeeOwnWrites reports whether a subquery of DO UPDATE, RETURNING or a check reads the table, and only the buffer hides the
 // statement's writes from it. A command hides them in the transaction too.
 func (u *upsert) wouldSeeOwnWrites() bool {
-	scans := func(q *plannedQuery) bool { return q != nil && plan.Scans(q.Rel, u.changedTable().ID) }
+	scans := func(q *plannedQuery) bool { return q != nil && plan.Scans(q.Rel, u.w.changedTable().ID) }
 	return u.number == 0 && (scans(u.p.update) || scans(u.p.check))
-}
-
-func (u *upsert) add(ctx context.Context, row []value.Value) error {
-	row, err := u.insert.complete(ctx, row)
-	if row == nil || err != nil {
-		return err
-	}
-	return u.proposeMany(ctx, [][]value.Value{row})
 }
 
 // propose inserts complete rows, or resolves their conflicts.
@@ -177,20 +139,20 @@ func (u *upsert) propose(ctx context.Context, rows [][]value.Value) error {
 	c, d := u.p.change, &u.buffer
 	t, n, computed := c.Table, len(c.Table.Columns), c.Table.Computed()
 	full, violation := rowwriter.PrepareRows(ctx, d.Tx, t, rows)
-	locks, err := d.BeginUpsertLocks(ctx, t, u.arbiters, full, u.update != nil)
+	locks, err := d.BeginUpsertLocks(ctx, t, u.arbiters, full, u.updates())
 	if err != nil {
 		return err
 	}
 	var skipped []string // the unique keys for which DO NOTHING has skipped a row
 	prefetched := 0
 	for i, row := range rows {
-		if i == prefetched && i < len(full) && !u.session.engine.runner.IsSingleNode() {
-			more, err := rowwriter.PrefetchConflicts(ctx, d.Tx, t, u.arbiters, full[i:], u.update != nil)
+		if i == prefetched && i < len(full) && !u.w.st.session.engine.runner.IsSingleNode() {
+			more, err := rowwriter.PrefetchConflicts(ctx, d.Tx, t, u.arbiters, full[i:], u.updates())
 			if prefetched += more; err != nil {
 				return err
 			}
 		}
-		if err := rowwriter.CompleteRow(t, row[:n], true, u.session.engine.rows.NewRowIDs(ctx, c, 1)); err != nil {
+		if err := rowwriter.CompleteRow(t, row[:n], true, u.w.st.session.engine.rows.NewRowIDs(ctx, c, 1)); err != nil {
 			return err
 		}
 		if i == len(full) {
@@ -204,7 +166,7 @@ func (u *upsert) propose(ctx context.Context, rows [][]value.Value) error {
 		key, taken, err := rowwriter.ConflictingKey(ctx, d, computed, u.arbiters, next)
 		if err == nil && key == "" {
 			err = u.insertRow(ctx, row, next)
-		} else if err == nil && u.update != nil {
+		} else if err == nil && u.updates() {
 			err = u.updateRow(ctx, key, row[:n])
 		} else if _, own := d.Latest[taken]; !own {
 			skipped = append(skipped, taken)
@@ -213,7 +175,7 @@ func (u *upsert) propose(ctx context.Context, rows [][]value.Value) error {
 			return err
 		}
 	}
-	if len(skipped) == 0 || d.Tx.PerStatement() || !u.session.isReadCommitted(d.Tx) { // BeginUpsertLocks has waited, or need not
+	if len(skipped) == 0 || d.Tx.PerStatement() || !u.w.st.session.isReadCommitted(d.Tx) { // BeginUpsertLocks has waited, or need not
 		return nil
 	}
 	return rowwriter.AwaitTaken(ctx, d.Tx, skipped) // an open transaction may be freeing one
@@ -222,20 +184,20 @@ func (u *upsert) propose(ctx context.Context, rows [][]value.Value) error {
 // insertRow writes a row without a conflict, unless it violates the check option of a view. next has the values that indexes compute.
 func (u *upsert) insertRow(ctx context.Context, row, next []value.Value) error {
 	n := len(u.p.change.Table.Columns)
-	if s := u.insert; u.p.check != nil {
-		if _, err := s.run(ctx, u.p.check, slices.Concat(s.params[:len(s.st.args)], row[:n])); err != nil {
+	if s := u.w; u.p.check != nil {
+		if _, err := s.run(ctx, u.p.check, slices.Concat(s.params[:len(s.st.values)], row[:n])); err != nil {
 			return err
 		}
 	}
 	if err := u.put(ctx, nil, next); err != nil {
 		return err
 	}
-	return u.insert.report(ctx, row, u.result)
+	return u.w.report(ctx, row, u.w.result)
 }
 
 // updateRow runs DO UPDATE for the existing row at a key. excluded is the proposed row.
 func (u *upsert) updateRow(ctx context.Context, key string, excluded []value.Value) error {
-	t, d, s := u.p.change.Table, &u.buffer, u.update
+	t, d, s := u.p.change.Table, &u.buffer, &u.update
 	_, pending := d.Latest[key]
 	if last, exact := d.Tx.LastWrite(key); pending || u.written != nil && u.written[digestOf(key)] || exact && last >= u.number && u.number != 0 { // also by its functions
 		return errAffectedTwice()
@@ -269,16 +231,16 @@ func (u *upsert) updateRow(ctx context.Context, key string, excluded []value.Val
 	if err != nil {
 		return err
 	}
-	return s.report(ctx, row, u.result)
+	return s.report(ctx, row, u.w.result)
 }
 
 // updatedRow evaluates DO UPDATE and its BEFORE triggers. It returns nil if its WHERE clause is false, or a trigger skips the row.
 func (u *upsert) updatedRow(ctx context.Context, key string, old, excluded []value.Value) ([]value.Value, error) {
-	s, tx, began := u.update, u.buffer.Tx, txn.Command(0)
+	s, tx, began := &u.update, u.buffer.Tx, txn.Command(0)
 	if u.number != 0 {
 		began = tx.NextCommand()
 	}
-	s.params = append(append(slices.Grow(s.params[:len(s.st.args)], len(old)+len(excluded)), old...), excluded...)
+	s.params = append(append(slices.Grow(s.params[:len(s.st.values)], len(old)+len(excluded)), old...), excluded...)
 	row, err := s.run(ctx, u.p.update, s.params)
 	if row != nil {
 		row, err = s.complete(ctx, row)
@@ -300,12 +262,12 @@ func (u *upsert) updatedRow(ctx context.Context, key string, old, excluded []val
 // for an inserted row.
 func (u *upsert) put(ctx context.Context, old, next []value.Value) error {
 	t := u.p.change.Table
-	if err := u.session.engine.rows.PutRow(ctx, &u.buffer, t.Computed(), next, old); err != nil {
+	if err := u.w.st.session.engine.rows.PutRow(ctx, &u.buffer, t.Computed(), next, old); err != nil {
 		return err
 	}
 	row := changedRow{old[:min(len(t.Columns), len(old))], next[:len(t.Columns)]}
-	u.session.observed.changes.Add(t, string(row.event()), 1)
-	return u.events.add(ctx, row)
+	u.w.count(row.event(), 1)
+	return u.w.events.add(ctx, row)
 }
 
 // errAffectedTwice returns the error for a conflict with a row that the same statement has written.

@@ -14,21 +14,15 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/rowsource"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/parse"
-	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
 // Data-modifying WITH queries, as in WITH gone AS (DELETE ... RETURNING *) INSERT ..., share the command of their statement. So all parts
 // read the rows as they were before it, a row that one part has changed is left alone by the others, and the AFTER triggers fire at the
 // end. As in PostgreSQL, the queries whose rows the statement reads run before it, and the others after it, the last one first.
 
-// isExecuted reports whether the statement is executed: EXPLAIN alone only plans it.
-func (st *statement) isExecuted() bool {
-	return st.explained == nil || st.explained.analyze || st.explained.verify
-}
-
 // A withRun runs the parts of a statement whose WITH clause changes rows.
 type withRun struct {
-	outer statement // with the results of the queries that have run
+	outer *statement // its request gets the results of the queries that have run
 	with  *pgquery.WithClause
 	// shared marks the queries that only read, but must run once for all parts because each run could return other rows.
 	shared []bool
@@ -37,10 +31,8 @@ type withRun struct {
 
 // runWithCTEChanges runs a statement whose WITH clause changes rows. p is the plan of the entire statement.
 func (st *statement) runWithCTEChanges(ctx context.Context, p *compiled) (*Result, error) {
-	if st.explained != nil {
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "EXPLAIN ANALYZE of a WITH query that changes rows is not supported")
-	}
-	w, c := &withRun{outer: *st}, st.command
+	defer func(whole request) { st.request = whole }(st.request)
+	w, c := &withRun{outer: st}, st.command
 	ctx = st.session.writing(ctx, c.began) // the rows of the parts may be written after these have ended
 	defer w.held.Release()
 	defer st.session.leaveFrame(st.session.enterFrame())
@@ -49,7 +41,7 @@ func (st *statement) runWithCTEChanges(ctx context.Context, p *compiled) (*Resul
 		return nil, err
 	}
 	n = proto.CloneOf(n)
-	w.outer.key, w.outer.node, w.outer.types = nil, n, p.query.Params[:len(st.args):len(st.args)]
+	st.key, st.node, st.types = nil, n, p.query.Params[:len(st.args):len(st.args)]
 	clause := syntax.WithClause(n)
 	w.with, *clause, c.hasParts = *clause, nil, true
 	if c.pin(true); p.change != nil {
@@ -64,8 +56,7 @@ func (st *statement) runWithCTEChanges(ctx context.Context, p *compiled) (*Resul
 		return nil, err
 	}
 	*clause = w.only(read)
-	main := w.outer // the later parts need its arguments as they are
-	r, err := main.planAndRun(ctx, c.tx, c.began)
+	r, err := st.planAndRun(ctx, c.tx, c.began)
 	for i := len(w.with.Ctes) - 1; err == nil && i >= 0; i-- {
 		if c.queueStatementTriggers(); w.isWaiting(i) {
 			err = w.runParts(ctx, append(w.readBy(w.query(i), i), i))
@@ -147,17 +138,16 @@ const planFactor = 2
 
 // runParts runs those of some queries that are waiting, and replaces them by their results.
 func (w *withRun) runParts(ctx context.Context, positions []int) error {
-	st := &w.outer
+	st := w.outer
 	for _, i := range positions {
 		if !w.isWaiting(i) {
 			continue
 		}
 		with := w.only(append(w.readBy(w.query(i), i), i))
-		part := &statement{
-			session: st.session, sql: st.sql, node: binder.ChangingWithQuery(with, len(with.Ctes)-1), args: st.args, types: st.types,
-			scan: st.scan, tries: st.tries, returned: st.returned, command: st.command, isPart: true,
-		}
-		r, err := part.planAndRun(ctx, st.command.tx, st.command.began)
+		part, around := st.part(binder.ChangingWithQuery(with, len(with.Ctes)-1)), st.asParent(byWithClause, st.command.tx, st.command.began)
+		part.sharesNode = false
+		around.explained = st.explained.addPart(w.with.Ctes[i].GetCommonTableExpr().Ctename)
+		r, err := st.session.execute(ctx, part, around, toMemory{})
 		st.session.enterFrame() // its rows are pending until the statement ends
 		if err == nil {
 			st.session.running.held.Release() // w.held counts the rows from here on

@@ -120,11 +120,11 @@ func (e *Engine) BeginIndex(ctx context.Context, table string, epoch uint64) err
 
 // IsTableless reports whether a statement would run without a transaction.
 func (s *Session) IsTableless(sql string) bool {
-	st := &statement{session: s, sql: sql, scan: &s.running.scan}
+	st := s.newStatement(request{sql: sql, scan: &s.running.scan})
 	if s.running.scan.Scan(sql) != nil {
 		return false
 	}
-	st.key = s.planCacheKey(st)
+	st.key = st.planCacheKey(s)
 	return st.planWithoutTables() != nil
 }
 
@@ -133,7 +133,7 @@ func (s *Session) Plans(sql string) (trees []string, err error) {
 	if err = s.running.scan.Scan(sql); err != nil {
 		return nil, err
 	}
-	for _, c := range s.db.plans.find(s.planCacheKey(&statement{scan: &s.running.scan})) {
+	for _, c := range s.db.plans.find((&request{scan: &s.running.scan}).planCacheKey(s)) {
 		trees = append(trees, plan.Tree(c.query.Rel))
 	}
 	return trees, nil
@@ -158,7 +158,7 @@ func (e *Engine) Memory() *exec.Memory { return e.runner.Memory }
 
 // Verify checks rows as SET verify checks the result of a query without tables.
 func (s *Session) Verify(ctx context.Context, sql string, rows [][]value.Value) error {
-	c, err := (&statement{session: s, sql: sql, scan: &noConstants}).buildPlan(ctx, s.db.LastSchema(), false)
+	c, err := s.newStatement(request{sql: sql, scan: &noConstants}).buildPlan(ctx, s.db.LastSchema(), false)
 	if err != nil {
 		return err
 	}
@@ -192,9 +192,10 @@ func (s *Session) Plan(sql string, args []value.Value, kept bool) error {
 	}
 	st := planned.Get().(*statement)
 	defer planned.Put(st)
-	*st = statement{session: s, sql: sql, args: args, scan: &s.running.scan, statistics: s.db.Statistics(context.Background())}
+	*st = *s.newStatement(request{sql: sql, args: args, scan: &s.running.scan})
+	st.statistics = s.db.Statistics(context.Background())
 	if kept {
-		st.key = s.planCacheKey(st)
+		st.key = st.planCacheKey(s)
 	}
 	_, err := st.compile(context.Background(), s.db.LastSchema())
 	return err
@@ -306,7 +307,7 @@ func (e *Engine) KeepSorted(bytes int) { e.runner.SortBytes = bytes }
 func (s *Session) BeginValidation(table string) (finish func(context.Context) error) {
 	t := s.db.LastSchema().Table(table)
 	return func(ctx context.Context) error {
-		st := &statement{session: s, scan: &s.running.scan}
+		st := s.newStatement(request{scan: &s.running.scan})
 		return st.newSchemaChange().ChangeConstraints(ctx, &binder.Alteration{Table: t}, func(c *catalog.Table) { c.MarkValid([]uint16{t.Checks[0].ID}) })
 	}
 }

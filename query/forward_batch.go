@@ -192,14 +192,14 @@ func (s *Session) locateSteps(ctx context.Context, all iter.Seq[workStep]) (step
 // dryRun begins to run a step, only to learn where its rows are. Its error does not matter: it may depend on earlier steps.
 func (s *Session) dryRun(ctx context.Context, step *workStep, runsReads bool) forward.Target {
 	s.startProbe(time.Now(), true).runsReads = runsReads
-	st := &statement{session: s, sql: step.SQL, args: step.Args, scan: &s.running.scan, preparedStmt: step.prepared}
+	r := request{sql: step.SQL, args: step.Args, scan: &s.running.scan, preparedStmt: step.prepared}
 	if step.prepared != nil {
-		st.scan = &step.prepared.scan
+		r.scan = &step.prepared.scan
 	}
 	if s.begin(ctx, nil) == nil {
 		var start attemptStart
 		s.beginAttempt(&start)
-		_, _ = s.run(ctx, st)
+		_, _ = s.execute(ctx, r, parent{kind: byUtility}, toCaller{})
 		s.undoAttempt(ctx, &start)
 		s.endAttempt(ctx, &start)
 		s.endTransaction(ctx)
@@ -218,11 +218,12 @@ type forwardedBatch struct {
 }
 
 // replayStep returns the outcome of the next statement of a forwarded batch.
-func (s *Session) replayStep(ctx context.Context, st *statement) (*Result, error) {
+func (st *statement) replayStep(ctx context.Context) (*Result, error) {
+	s := st.session
 	b := s.forwarding.batch
 	var err error
 	if b.next == 0 && b.failsInBlock {
-		_, err = s.run(context.WithoutCancel(ctx), st)
+		_, err = st.run(context.WithoutCancel(ctx))
 	}
 	if err == nil && b.next < len(b.reply.Results) {
 		done := &b.reply.Results[b.next]

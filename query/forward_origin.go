@@ -53,12 +53,13 @@ func (s *Session) mayLeave(changes bool) bool {
 }
 
 // runUnderProbe is run for a client's statement, which may run at another node.
-func (s *Session) runUnderProbe(ctx context.Context, st *statement, began time.Time) (*Result, error) {
-	if !s.startsWork() || st.consumer != takesAll {
-		return s.run(ctx, st)
+func (st *statement) runUnderProbe(ctx context.Context, began time.Time) (*Result, error) {
+	s := st.session
+	if _, takesAll := st.to.(toCaller); !takesAll || !s.startsWork() {
+		return st.run(ctx)
 	}
 	s.startProbe(began, false)
-	r, err := s.run(ctx, st)
+	r, err := st.run(ctx)
 	if s.forwarding.probe.IsWatching() { // it has run here
 		shortcut.Forwarding.Count(false)
 	}

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 
-	pgquery "github.com/pganalyze/pg_query_go/v6"
-
 	"github.com/phantomdb/phantomdb/query/internal/plexec"
 	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
@@ -13,12 +11,9 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// doStatement runs DO: in the open transaction block, or in one of its own, which it retries after a serialization failure. It returns
-// nil for other statements.
-func (s *Session) doStatement(ctx context.Context, st *statement, n *pgquery.Node) (*Result, error) {
-	if n.GetDoStmt() == nil {
-		return nil, nil
-	}
+// do runs DO: in the open transaction block, or in one of its own, which it retries after a serialization failure.
+func (st *statement) do(ctx context.Context) (*Result, error) {
+	s, n := st.session, st.node
 	code, language := "", "plpgsql"
 	for _, a := range n.GetDoStmt().Args {
 		switch d := a.GetDefElem(); d.Defname {

@@ -6,6 +6,8 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/function"
@@ -47,7 +49,7 @@ func (h callHost) Prepare(ctx context.Context, p *plexec.Plan) error {
 	if p.Key = h.c.session.embeddedPlanKey(p); !p.IsExpression {
 		return nil
 	}
-	c, err := h.statement(p, make([]value.Value, len(p.Types))).plan(ctx, h.c.tx)
+	c, err := h.plan(ctx, p, make([]value.Value, len(p.Types)))
 	if err != nil {
 		return plexec.WithContext(err, p.Text)
 	}
@@ -83,16 +85,24 @@ func (s *Session) embeddedPlanKey(p *plexec.Plan) []byte {
 // noConstants stands for the scanner of a statement whose constants are all part of its plan. It is never changed.
 var noConstants parse.Scanner
 
-// statement returns a query or a DML statement of a procedure.
-func (h callHost) statement(p *plexec.Plan, args []value.Value) *statement {
-	st := &statement{
-		session: h.c.session, sql: p.Text, node: p.Node, args: args, types: slices.Clip(p.Types), scan: &noConstants, key: p.Key, reads: !p.Writes,
-		embedded: p.Statement, formerTypes: p.FormerTypes,
+// embeddedRequest returns the request for a query or a change of a procedure.
+func embeddedRequest(p *plexec.Plan, args []value.Value, variables exec.Variables) request {
+	return request{
+		sql: p.Text, node: p.Node, sharesNode: true, args: args, types: slices.Clip(p.Types), scan: &noConstants, key: p.Key, reads: !p.Writes,
+		embedded: p, variables: variables,
 	}
+}
+
+func embeddedDestination(p *plexec.Plan) destination {
 	if p.OnDemand {
-		st.consumer = fetchesByProcedure
+		return toLoop{}
 	}
-	return st
+	return toCaller{}
+}
+
+// plan returns the plan of a query or a change of a procedure.
+func (h callHost) plan(ctx context.Context, p *plexec.Plan, args []value.Value) (*compiled, error) {
+	return h.c.session.newStatement(embeddedRequest(p, args, nil)).plan(ctx, h.c.tx)
 }
 
 // runNested calls run, which runs a statement inside the session's present one. The rows of a long result are in a temporary file.
@@ -144,9 +154,11 @@ func (h callHost) callFor(ctx context.Context, p *plexec.Plan, before txn.Comman
 type stableHost struct{ callHost }
 
 func (h stableHost) Run(ctx context.Context, p *plexec.Plan, args []value.Value, variables exec.Variables) (plexec.Result, error) {
-	st := h.statement(p, args)
-	st.before, st.variables = h.c.before, variables
-	return h.runNested(p.Text, func() (*Result, error) { return st.planAndRun(ctx, h.c.tx, h.c.began) })
+	caller := within(byStableFunction, h.c.tx, h.c.began)
+	caller.before = h.c.before
+	return h.runNested(p.Text, func() (*Result, error) {
+		return h.c.session.execute(ctx, embeddedRequest(p, args, variables), caller, embeddedDestination(p))
+	})
 }
 
 func (h stableHost) Call(ctx context.Context, p *plexec.Plan, f *function.Scalar, args [][]value.Value) ([]value.Value, error) {
@@ -158,24 +170,20 @@ func (h stableHost) Call(ctx context.Context, p *plexec.Plan, f *function.Scalar
 type volatileHost struct{ callHost }
 
 func (h volatileHost) Run(ctx context.Context, p *plexec.Plan, args []value.Value, variables exec.Variables) (r plexec.Result, err error) {
-	st, tx := h.statement(p, args), h.c.tx
-	if err := h.flushFor(ctx, st); err != nil {
+	s, tx := h.c.session, h.c.tx
+	if err := h.flushFor(ctx, p, args); err != nil {
 		return r, err
 	}
-	if s := h.c.session; s.locks.HoldsAny() && locksStoredRows(p.Node) {
+	if s.locks.HoldsAny() && locksStoredRows(p.Node) {
 		s.completeUnlocks(ctx)
 	}
-	st.variables = variables
 	defer tx.WriteAs(tx.WriteAs(tx.NextCommand()))
 	return h.runNested(p.Text, func() (r *Result, err error) {
 		run := func() (*Result, error) {
 			if p.IsUtility {
 				return h.runUtility(ctx, p, args)
 			}
-			if err := st.writeLoadsIfUsed(ctx); err != nil {
-				return nil, err
-			}
-			return st.runAttempts(ctx, retryLoop{scope: usedBlock, tx: tx}, func(*txn.Tx) (*Result, error) { return st.runAtSnapshot(ctx, tx, h.c.began) })
+			return s.execute(ctx, embeddedRequest(p, args, variables), within(byVolatileFunction, tx, h.c.began), embeddedDestination(p))
 		}
 		if !tx.PerStatement() {
 			return run()
@@ -189,13 +197,13 @@ func (h volatileHost) Run(ctx context.Context, p *plexec.Plan, args []value.Valu
 }
 
 // flushFor writes the pending rows of the running commands, unless a statement cannot notice them.
-func (h volatileHost) flushFor(ctx context.Context, st *statement) error {
+func (h volatileHost) flushFor(ctx context.Context, p *plexec.Plan, args []value.Value) error {
 	calls := &h.c.session.calls
 	if !calls.isChanging(func(*catalog.Table) bool { return true }) {
 		return nil
 	}
-	if st.key != nil && !st.embedded.IsUtility {
-		if p, err := st.plan(ctx, h.c.tx); err == nil && !p.runsOthers() && !calls.isChanging(p.uses) {
+	if p.Key != nil {
+		if c, err := h.plan(ctx, p, args); err == nil && !c.runsOthers() && !calls.isChanging(c.uses) {
 			return nil
 		}
 	}
@@ -211,7 +219,11 @@ func (h volatileHost) runUtility(ctx context.Context, p *plexec.Plan, args []val
 	defer func(state blockState) { s.block.state = state }(s.block.state) // a handler may catch the error
 	s.block.handle(eventBegin)
 	s.calls.definitions++
-	r, err := s.run(ctx, &statement{session: s, sql: p.Text, args: args, types: p.Types, scan: &s.running.scan})
+	utility := request{sql: p.Text, node: proto.CloneOf(p.Node), args: args, types: slices.Clip(p.Types), scan: &s.running.scan}
+	if err := cmp.Or(utility.scanText(), utility.cutShardClause()); err != nil {
+		return nil, err
+	}
+	r, err := s.execute(ctx, utility, parent{kind: byUtility}, toCaller{})
 	if err != nil {
 		return nil, err
 	}

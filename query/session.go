@@ -95,7 +95,7 @@ func (s *Session) reset(ctx context.Context) {
 // Run runs a statement. args are the values of its parameters, which are converted to the parameters' types. Outside a transaction
 // block, a statement is retried after a conflict. Its outcome is unknown only if the error reports that.
 func (s *Session) Run(ctx context.Context, sql string, args ...value.Value) (*Result, error) {
-	return s.runWithTimeout(ctx, &statement{session: s, sql: sql, args: args, scan: &s.running.scan})
+	return s.execute(ctx, request{sql: sql, args: args, scan: &s.running.scan}, parent{}, toCaller{})
 }
 
 func errBlockFailed() error {

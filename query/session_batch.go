@@ -165,7 +165,7 @@ func (s *Session) endShared(ctx context.Context) error {
 	if !s.block.isImplicit() || s.block.tx.Wrote("", "") {
 		return nil
 	}
-	if err := s.completeQueries(ctx, func(q *suspendedQuery) bool { return q.st.consumer == fetchesByPortal }); err != nil {
+	if err := s.completeQueries(ctx, func(q *suspendedQuery) bool { return q.isPortal }); err != nil {
 		return err // the client knows nothing of this commit, and may fetch more
 	}
 	batch := s.batch

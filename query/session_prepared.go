@@ -116,18 +116,18 @@ func (s *Session) prepare(ctx context.Context, p *Prepared, declared []value.Typ
 	}
 	p.declared = append(make([]value.Type, 0, n), declared...)[:n]
 	p.hasDomains = slices.ContainsFunc(declared, func(t value.Type) bool { return t.Domain != 0 })
-	st := &statement{session: s, sql: p.sql, scan: &p.scan, preparedStmt: p}
-	s.running.planKey = s.planCacheKey(st)
+	st := s.newStatement(request{sql: p.sql, scan: &p.scan, preparedStmt: p})
+	s.running.planKey = st.planCacheKey(s)
 	p.kind = stepRuns // as all cached plans
 	if st.key = s.running.planKey; s.block.isFailed() || s.plans().find(st.key) == nil {
-		bare, _, err := parse.CutShardClause(p.sql)
-		if err != nil {
+		if err := st.parse(ctx); err != nil {
 			return err
 		}
-		if st.node, err = syntax.ParseUntilCanceled(ctx, s.engine.runner, bare); err != nil {
-			return err
+		p.kind = stepKindOf(st.node)
+		for i := 0; i < n && !syntax.IsQueryOrDML(st.node); i++ { // only binding infers them
+			p.Params = append(p.Params, cmp.Or(p.declared[i], value.Type{Kind: value.Text}))
 		}
-		switch p.kind = stepKindOf(st.node); {
+		switch inner := syntax.Innermost(st.node); {
 		case st.node == nil:
 			p.Empty = true
 			return nil
@@ -148,11 +148,11 @@ func (s *Session) prepare(ctx context.Context, p *Prepared, declared []value.Typ
 				p.Columns = c.Columns
 			}
 			return err
-		case st.node.GetExecuteStmt() != nil:
+		case inner.GetExecuteStmt() != nil:
 			p.executes = true
-			x, err := s.PreparedNamed(st.node.GetExecuteStmt().Name)
+			x, err := s.PreparedNamed(inner.GetExecuteStmt().Name)
 			if err == nil {
-				p.Columns = x.Columns
+				p.Columns = columnsAround(st.node, x.Columns)
 			}
 			return err
 		case isBackup(st.node):
@@ -160,9 +160,8 @@ func (s *Session) prepare(ctx context.Context, p *Prepared, declared []value.Typ
 			return nil
 		case st.node.GetCopyStmt() != nil && p.scan.Params > 0:
 			return sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", p.scan.Params)
-		case ddl.CreateTableAsOf(st.node) != nil:
-			return nil
-		case !syntax.HasPlan(st.node) && st.node.GetExplainStmt() == nil && st.node.GetDeclareCursorStmt() == nil:
+		case !syntax.HasPlan(inner), ddl.CreateTableAsOf(st.node) != nil && n == 0:
+			p.Columns = columnsAround(st.node, nil)
 			return nil
 		}
 	}
@@ -219,26 +218,34 @@ func (st *statement) describeIn(ctx context.Context, schema *catalog.Schema, p *
 			return err
 		}
 	}
-	p.isQuery = node.GetSelectStmt() != nil
-	x, d := node.GetExplainStmt(), node.GetDeclareCursorStmt()
-	if node = cmp.Or(x.GetQuery().GetDeclareCursorStmt().GetQuery(), x.GetQuery(), d.GetQuery(), node); node.GetSelectStmt() == nil && d != nil {
-		return nil
-	}
+	p.isQuery = node.GetSelectStmt() != nil && syntax.IsQueryOrDML(node)
+	inner := syntax.Innermost(node)
 	c := compiled{schema: schema}
-	q, err := c.bindStatement(ctx, st.session.Locale(), p.sql, node, nil, st.knownTypes())
+	q, err := c.bindStatement(ctx, st.session.Locale(), p.sql, cmp.Or(ddl.CreateTableAsOf(inner).GetQuery(), inner), nil, st.knownTypes())
 	if err != nil {
 		return err
 	}
-	if p.Params, p.Columns = q.Params[:len(q.Params)-len(q.Facts)], c.columns(q); x != nil {
-		p.Columns = explainColumns
-	} else if d != nil {
-		p.Columns = nil
-	}
+	p.Params, p.Columns = q.Params[:len(q.Params)-len(q.Facts)], columnsAround(node, c.columns(q))
 	return nil
+}
+
+// columnsAround returns the columns of a statement's result, given those of its syntax.Innermost.
+func columnsAround(n *pgquery.Node, inner []plan.Output) []plan.Output {
+	switch {
+	case n.GetExplainStmt() != nil:
+		return explainColumns
+	case n.GetDeclareCursorStmt() != nil || ddl.CreateTableAsOf(n) != nil:
+		return nil
+	}
+	return inner
 }
 
 // RunPrepared runs a prepared statement, with a value for each parameter.
 func (s *Session) RunPrepared(ctx context.Context, p *Prepared, args []value.Value) (*Result, error) {
+	return p.run(ctx, s, args, parent{})
+}
+
+func (p *Prepared) run(ctx context.Context, s *Session, args []value.Value, around parent) (*Result, error) {
 	if p.Empty {
 		return &Result{}, nil
 	}
@@ -246,16 +253,17 @@ func (s *Session) RunPrepared(ctx context.Context, p *Prepared, args []value.Val
 		return nil, s.fail(sqlstate.New(sqlstate.ProtocolViolation, "bind message supplies %d parameters, but prepared statement requires %d", len(args), len(p.declared)))
 	}
 	p.runs++
-	st := &statement{session: s, sql: p.sql, args: args, scan: &p.scan, preparedStmt: p}
+	r := request{sql: p.sql, args: args, scan: &p.scan, preparedStmt: p}
 	if p.hasDomains {
-		if err := st.checkDomains(ctx); err != nil {
+		if err := s.newStatement(r).checkDomains(ctx); err != nil {
 			return nil, s.fail(err)
 		}
 	}
+	to := destination(toCaller{})
 	if s.running.firstRows > 0 && p.isQuery { // other statements run to their end, also COPY and EXPLAIN of a query
-		st.consumer = fetchesByPortal
+		to = toPortal{}
 	}
-	return s.runWithTimeout(ctx, st)
+	return s.execute(ctx, r, around, to)
 }
 
 // RunPortal is RunPrepared for a caller that can exchange the rows of a COPY: see Result.Copy. Outside a transaction block, the rows

@@ -150,7 +150,7 @@ func (s *Session) dropTemporary(ctx context.Context) error {
 func (e *Engine) dropTemporarySchema(ctx context.Context, db *database, token int64) error {
 	s := e.Session()
 	s.db = db
-	return (&statement{session: s}).newSchemaChange().DropTemporarySchema(ctx, token)
+	return s.newStatement(request{scan: &noConstants}).newSchemaChange().DropTemporarySchema(ctx, token)
 }
 
 // hasOnCommitTables reports whether the session has a temporary table with ON COMMIT DROP or DELETE ROWS.
@@ -184,5 +184,5 @@ func (s *Session) applyOnCommit(ctx context.Context) error {
 	if !hasOnCommitTables(schema) {
 		return nil
 	}
-	return (&statement{session: s, scan: &s.running.scan}).newSchemaChange().ApplyOnCommit(s.watched(ctx), schema)
+	return s.newStatement(request{scan: &noConstants}).newSchemaChange().ApplyOnCommit(s.watched(ctx), schema)
 }

@@ -79,9 +79,9 @@ func (s *Session) show(name string) (*Result, error) {
 	return r, nil
 }
 
-// settingStatement runs SET, RESET, SHOW and DISCARD. It returns nil for other
-// statements.
-func (s *Session) settingStatement(ctx context.Context, _ *statement, n *pgquery.Node) (*Result, error) {
+// runSetting runs SET, RESET, SHOW and DISCARD.
+func (st *statement) runSetting(ctx context.Context) (*Result, error) {
+	s, n := st.session, st.node
 	if show := n.GetVariableShowStmt(); show != nil {
 		if show.Name == settings.UnknownDatabases && s.engine.runner.SupportsDatabases(ctx) {
 			if _, err := s.engine.cluster.Directory(ctx); err != nil {
@@ -116,9 +116,6 @@ func (s *Session) settingStatement(ctx context.Context, _ *statement, n *pgquery
 		return &Result{Command: "DISCARD " + strings.TrimPrefix(d.Target.String(), "DISCARD_")}, nil
 	}
 	set := n.GetVariableSetStmt()
-	if set == nil {
-		return nil, nil
-	}
 	if set.Kind == pgquery.VariableSetKind_VAR_SET_MULTI {
 		return &Result{Command: "SET"}, s.setTransaction(ctx, set)
 	}

@@ -9,8 +9,6 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
-	"github.com/phantomdb/phantomdb/query/internal/bulk"
-	"github.com/phantomdb/phantomdb/query/internal/cursor"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/plexec"
 	"github.com/phantomdb/phantomdb/query/internal/rowsource"
@@ -21,62 +19,114 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
-// A statement is a statement that a session runs, with retries if necessary.
+// A statement is one run of a request. Its state is divided by who sets it, and by how long it lives.
 type statement struct {
-	session      *Session
-	sql          string
-	node         *pgquery.Node // nil if the plan was found by the query string
-	args         []value.Value
-	types        []value.Type       // types of args; nil: inferred
-	scan         *parse.Scanner     // the constants of the query string
-	preparedStmt *Prepared          // the prepared statement; may be nil
-	bare         string             // sql without SHARD BY
+	session *Session
+	request
+	parent
+	to destination
+	retries
+	attempt
+}
+
+// A request is what a statement runs. Parsing completes it, and it is the same for all attempts.
+type request struct {
+	sql          string             // without SHARD BY once it is parsed
+	node         *pgquery.Node      // the tree of sql, or a part of that; nil if a cached plan has made parsing unnecessary
 	shardBy      *parse.ShardClause // nil without one, which keeps every statement small
-	key          []byte             // key in the plan cache; nil: not cached
-	statistics   *catalog.AllStatistics
-	keptPlan     *atomic.Pointer[compiled] // replaces the plan cache for one of lockingParts; may be nil
+	scan         *parse.Scanner     // the constants of sql
+	args         []value.Value
+	types        []value.Type            // of args; nil: inferred
+	returned     []binder.SubqueryResult // of the parts that have run already, for their placeholders in node
+	preparedStmt *Prepared               // may be nil
+	embedded     *plexec.Plan            // it as a query or a change of a procedure; may be nil
+	variables    exec.Variables          // of that procedure; may be nil
 
-	// In a running plan, args has the client's parameters (given counts them), and then the constants in lifted.
-	lifted []liftedConstant
-	given  int
+	key      []byte                    // in the plan cache; nil: not cached
+	keptPlan *atomic.Pointer[compiled] // replaces the plan cache for one of lockingParts; may be nil
 
-	explained *explainOptions // options of EXPLAIN; nil for other statements
-	report    *exec.Report    // what operators did; may be nil
+	reads      bool // it changes no rows
+	sharesNode bool // node belongs to another statement, so the binder needs a copy
+}
 
-	tries       int                // its transactions that were aborted so far
-	plannedAt   hlc.Timestamp      // at which the schema of its plan is valid
-	changes     rowsource.Changes  // the rows that it locks while it reads them
-	locks       []plan.Lock        // likewise for SELECT ... FOR UPDATE
-	cursorRows  *cursor.Rows       // receives the rows for a cursor; may be nil
-	cursorLocks *cursor.LockedRows // receives their keys if it locks them; may be nil
+// part returns the request for a statement inside r's, which has the same text and arguments.
+func (r *request) part(n *pgquery.Node) request {
+	return request{sql: r.sql, node: n, sharesNode: true, scan: r.scan, args: r.args, types: r.knownTypes(), returned: r.returned}
+}
 
-	spool      *rowwriter.ChangedRows  // receives the rows to change; nil: they must be in memory
-	reads      bool                    // the statement is read-only
-	verify     bool                    // check results: see verifyResult
-	undecided  bool                    // verifyResult could not judge a result
-	repeats    bool                    // it runs again after txn.ErrStatementStale
-	streams    bool                    // the client reads the result in parts
-	isPart     bool                    // a WITH query that changes rows
-	isSubquery bool                    // a locking subquery, which runs before the statement around it
-	onlyLocks  bool                    // a query that runs in a transaction block of its own only because it locks rows
-	sharesNode bool                    // other sessions use node too
-	returned   []binder.SubqueryResult // results of such subqueries
+// A parentKind says what has started a statement.
+type parentKind byte
 
-	command *command                      // nil unless it runs other statements, or is a part of one that does
-	before  txn.Command                   // it reads the writes before this command; 0: those before its own
-	eachRow func(row []value.Value) error // receives each row before the next is computed; may be nil
+const (
+	byClient parentKind = iota
+	// byUtility is for the statement inside EXPLAIN, DECLARE or COPY, for a utility statement of a function, and for a dry run. Like a
+	// client's statement it chooses its transaction, but its parent has the timeouts and the statistics.
+	byUtility
+	// The others have a plan, and run in the transaction of their parent.
+	byVolatileFunction
+	byStableFunction
+	byWithClause
+	byLockingClause // a locking subquery, which runs before the statement around it
+	byForeignKey    // a check or an action
+	byDDL           // it fills a table
+	byTruncate      // it deletes the rows of a temporary table, without triggers and foreign keys
+)
 
-	foreign *foreignKeys // the statement is an action of a foreign key; nil for others
+// A parent is what a statement inherits from the statement around it. A client's statement has the zero value.
+type parent struct {
+	tx        *txn.Tx        // nil for byClient and byUtility
+	began     int64          // what now() returns in tx, in microseconds
+	shared    *command       // of the statement that it is a part of; may be nil
+	foreign   *foreignKeys   // for byForeignKey
+	refreshed *catalog.Table // the materialized view that it fills from the stored query; may be nil
+	explained *explanation   // of the EXPLAIN around it; may be nil
+	before    txn.Command    // it reads the writes before this command; 0: those before its own
+	kind      parentKind
+	trusted   bool // the parent has checked its privileges
+	isRetry   bool // a transaction of the parent was aborted
+}
 
-	consumer     consumer          // of its rows
-	trusted      bool              // it is a part of another statement, whose privileges were checked
-	truncates    bool              // it deletes rows for TRUNCATE, and so fires no triggers
-	spoolsUpsert bool              // it is an upsert whose rows may go to runningStatement.upsertRows
-	formerTypes  bool              // see plexec.Plan.FormerTypes
-	embedded     *plexec.Statement // it as a statement of a procedure, which reads its rows; may be nil
-	variables    exec.Variables    // of that procedure; may be nil
-	refreshed    *catalog.Table    // the materialized view that it fills from the stored query; nil for other statements
-	load         bulk.Inserter     // may take its rows if it fills a new table; nil for other statements
+// within returns the parent for a statement that runs in an open transaction.
+func within(kind parentKind, tx *txn.Tx, began time.Time) parent {
+	return parent{kind: kind, tx: tx, began: began.UnixMicro()}
+}
+
+// asParent returns the parent for a part of the statement, which shares its command and its snapshot.
+func (st *statement) asParent(kind parentKind, tx *txn.Tx, began time.Time) parent {
+	p := within(kind, tx, began)
+	p.shared, p.before, p.refreshed, p.isRetry = st.command, st.before, st.refreshed, st.hasFailed()
+	return p
+}
+
+// retries is all that a failed attempt leaves to the next, apart from the rows to lock first: see runningStatement.
+type retries struct {
+	tries     int32 // the statement's transactions that were aborted
+	onlyLocks bool  // it is a query that runs in a transaction block of its own only because it locks rows
+}
+
+// hasFailed reports whether a transaction of the statement or of its parent was aborted.
+func (st *statement) hasFailed() bool { return st.tries > 0 || st.isRetry }
+
+// An attempt is the state of one try of a statement. runAttempts clears it after each.
+type attempt struct {
+	statistics *catalog.AllStatistics
+	plannedAt  hlc.Timestamp // at which the schema of its plan is valid
+	planned    *compiled     // nil until the plan runs
+	values     []value.Value // of all parameters of that plan: see compiled
+
+	command *command          // nil unless it runs other statements, or is a part of one that does
+	changes rowsource.Changes // the rows that it locks while it reads them
+	locks   []plan.Lock       // likewise for SELECT ... FOR UPDATE
+	report  *exec.Report      // what operators did; may be nil
+
+	verify    bool // check results: see verifyResult
+	undecided bool // verifyResult could not judge a result
+	repeats   bool // it runs again after txn.ErrStatementStale
+}
+
+// newStatement returns a statement that is only planned or described, or that runs a bound query. All others go through execute.
+func (s *Session) newStatement(r request) *statement {
+	return &statement{session: s, request: r, to: toMemory{}}
 }
 
 // A runningStatement holds the state of the session's current statement that outlives one try of it. A statement that a function or a
@@ -90,8 +140,6 @@ type runningStatement struct {
 	lockedKeys [][]string             // the keys that a transaction's first statement has locked, for its next try
 	matched    *rowwriter.ChangedRows // the rows that the last try has matched
 	matchedBy  *binder.Change         // its change
-
-	upsertRows *exec.RowSpool // the rows of an upsert that are not in memory; may be nil
 
 	unread *exec.RowSpool // the rows of the result that are not in memory; may be nil
 	held   exec.Hold      // counts the rows in memory, until the next statement

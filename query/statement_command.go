@@ -3,7 +3,9 @@ package query
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -226,4 +228,15 @@ func hasStableTrigger(schema *catalog.Schema, tables []*catalog.Table) bool {
 			return f != nil && f.Volatility != "volatile"
 		})
 	})
+}
+
+// withEarlierError returns the error of a pending row, which PostgreSQL would have met first, or else err.
+func (c *command) withEarlierError(ctx context.Context, err error) error {
+	if known, ok := errors.AsType[*sqlstate.Error](err); !ok || ctx.Err() != nil || known.Code == sqlstate.SerializationFailure || c.failedFlush {
+		return err
+	}
+	if earlier, ok := errors.AsType[*sqlstate.Error](c.flush(ctx, false)); ok && strings.HasPrefix(string(earlier.Code), "23") {
+		return earlier
+	}
+	return err
 }

@@ -19,27 +19,21 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/settings"
 	"github.com/phantomdb/phantomdb/query/internal/shortcut"
+	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// syntaxTree returns the tree to bind, without an EXPLAIN around it. With private, the caller may change the tree.
-func (st *statement) syntaxTree(private bool) (*pgquery.Node, error) {
-	n := st.node
-	if n != nil && (st.embedded != nil || st.sharesNode) && !private { // sessions share the tree, and the binder can change it
-		n = proto.CloneOf(n)
-	} else if n == nil || private {
-		list, err := parse.Parse(st.sql)
-		if err != nil {
-			return nil, err
-		}
-		n = list[0].Stmt
+// syntaxTree returns the tree to bind. With private, the caller may change the tree.
+func (r *request) syntaxTree(private bool) (*pgquery.Node, error) {
+	switch {
+	case r.sharesNode && r.node != nil:
+		return proto.CloneOf(r.node), nil
+	case r.node == nil || private:
+		return syntax.ParseOne(r.sql)
 	}
-	if x := n.GetExplainStmt(); x != nil {
-		n = cmp.Or(x.Query.GetDeclareCursorStmt().GetQuery(), x.Query)
-	}
-	return n, nil
+	return r.node, nil
 }
 
 // bind resolves the names and types of the tree n, and records in c what the statement reads, changes and needs. With lift,
@@ -58,10 +52,10 @@ func (st *statement) bind(ctx context.Context, c *compiled, n *pgquery.Node, lif
 		binder.MarkStored(n)
 	}
 	switch {
-	case st.isSubquery:
+	case st.kind == byLockingClause:
 		c.command = "SELECT"
 		q, err = binder.BindSubquery(c.schema, st.sql, n.GetSelectStmt(), params, st.returned...)
-	case st.formerTypes && n.GetSelectStmt() != nil:
+	case st.embedded != nil && st.embedded.FormerTypes && n.GetSelectStmt() != nil:
 		c.command = "SELECT"
 		q, err = binder.BindFormer(ctx, c.schema, st.sql, n.GetSelectStmt(), params, st.returned...)
 	default:

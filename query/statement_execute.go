@@ -3,7 +3,6 @@ package query
 import (
 	"context"
 	"errors"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -22,7 +21,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// executePlan runs the query of a plan with its parameters. It returns the rows, or writes them if the statement is DML.
+// executePlan runs the query of a plan with its parameters. Its rows go to the destination, or to a writer if the statement is DML.
 func (st *statement) executePlan(ctx context.Context, tx *txn.Tx, p *compiled, now value.Value) (*Result, error) {
 	c := p.change
 	if c != nil && (st.session.isReadOnly() || tx.ReadOnly()) {
@@ -38,25 +37,22 @@ func (st *statement) executePlan(ctx context.Context, tx *txn.Tx, p *compiled, n
 	if err := st.preparedStmt.checkResultColumns(r.Columns); err != nil {
 		return nil, err
 	}
-	if st.session.running.nested && !st.isPart {
+	if st.session.running.nested && st.kind != byWithClause {
 		defer st.session.leaveFrame(st.session.enterFrame())
 	}
 	err := st.beginExecution(ctx, tx, p)
 	switch {
 	case err != nil:
-	case c == nil && st.maySuspend(tx, p):
-		err = st.queryOnDemand(ctx, tx, p, now, r)
 	case c == nil:
-		r.Rows, err = st.queryRows(ctx, tx, p, now)
-	case st.command != nil && !st.truncates && (st.load == nil || st.command.hasParts):
-		err = st.changeRowByRow(ctx, p, now, r)
+		err = st.to.receive(ctx, st, tx, now, r)
 	default:
-		err = st.executeChange(ctx, tx, p, now, r)
+		err = st.runChange(ctx, tx, now, r)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if r.Set = st.session.running.setsConfig; (c == nil || r.returning != nil) && !st.isPart && st.session.running.unread != nil {
+	r.Set = st.session.running.setsConfig
+	if mayOverflow := c == nil || r.returning != nil; mayOverflow && st.kind != byWithClause && st.session.running.unread != nil {
 		st.session.attachUnread(r)
 	}
 	return r, nil
@@ -67,19 +63,7 @@ func (s *Session) writing(ctx context.Context, began time.Time) context.Context 
 	return plexec.WithWritingSession(ctx, plexec.WritingSession{Began: began, Settings: s.settings.Now()})
 }
 
-// spoolReturned sends the RETURNING rows of a change to a temporary file once they are many, if the client reads them in parts.
-func (st *statement) spoolReturned(r *Result) {
-	s := st.session
-	if st.isPart && s.Streams { // they stay in memory, but within its limit
-		r.returning = &rowsource.Collector{Runner: s.engine.runner, Held: &s.running.held, Overflow: new(*exec.RowSpool), MaxBytes: math.MaxInt64}
-	}
-	if !s.Streams || s.running.nested || st.explained != nil || st.isPart || !s.engine.runner.SupportsFormat(meta.FormatWideValues) {
-		return
-	}
-	r.returning = &rowsource.Collector{Runner: s.engine.runner, Held: &s.running.held, Overflow: &s.running.unread, IsResult: true}
-}
-
-// beginExecution prepares to run the query of a plan. It decides whether rows are locked while they are read and where they go, and
+// beginExecution prepares to run the query of a plan. It decides whether rows are locked while they are read, and
 // fires the BEFORE STATEMENT triggers.
 func (st *statement) beginExecution(ctx context.Context, tx *txn.Tx, p *compiled) error {
 	c := p.change
@@ -95,7 +79,7 @@ func (st *statement) beginExecution(ctx context.Context, tx *txn.Tx, p *compiled
 	}
 	if c != nil && c.Old && c.Merges == nil {
 		// Outside a transaction block a conflict is rare, and a retry costs less than locks.
-		isOptimistic := st.session.block.tx == nil && st.tries == 0 && !lockwait.HasTimeout(ctx)
+		isOptimistic := st.session.block.tx == nil && !st.hasFailed() && !lockwait.HasTimeout(ctx)
 		st.changes = rowsource.Changes{Table: c.Table, Mode: rowwriter.RowMode(c), OnlyContended: isOptimistic}
 		if !isOptimistic && p.rejectsRows && tx.PerStatement() && tx.Format() >= meta.FormatLockModes {
 			st.changes.Tentative, st.changes.IsRange = new([]string), p.changesRange
@@ -104,19 +88,10 @@ func (st *statement) beginExecution(ctx context.Context, tx *txn.Tx, p *compiled
 			return err
 		}
 	}
-	st.streams = st.session.Streams && c == nil && !st.isSubquery && !st.isPart && st.explained == nil && st.cursorRows == nil &&
-		st.session.engine.runner.SupportsFormat(meta.FormatWideValues)
-	st.spoolsUpsert = c != nil && c.Conflict != nil && st.command == nil
-	if st.spool = nil; c != nil && !st.spoolsUpsert {
-		st.spool = rowwriter.NewChangedRows(ctx, st.session.engine.runner, nil)
-	}
-	if p.query.bound.Changes && st.isExecuted() {
-		return sqlstate.New(sqlstate.FeatureNotSupported, "a WITH query that changes rows is not supported here")
-	}
 	if st.command == nil {
 		return nil
 	}
-	if c != nil && !st.truncates {
+	if c != nil && st.kind != byTruncate {
 		st.command.pin(st.command.hasParts || p.readsLater || plan.Reads(p.query.Rel))
 		if err := st.command.beginChange(ctx, c); err != nil {
 			return err
@@ -127,8 +102,9 @@ func (st *statement) beginExecution(ctx context.Context, tx *txn.Tx, p *compiled
 }
 
 // runUncached optimizes and runs a bound query, without the plan cache. It rewrites q for the session's text style.
-func (st *statement) runUncached(ctx context.Context, tx *txn.Tx, q *plan.Query, now value.Value) ([][]value.Value, error) {
-	r, err := st.optimizeForSession(ctx, q, st.args)
+func (st *statement) runUncached(ctx context.Context, tx *txn.Tx, q *plan.Query, now value.Value, into *outlet) ([][]value.Value, error) {
+	st.values = append(slices.Clip(st.args), st.session.factValues(q.Facts)...)
+	r, err := st.optimizeForSession(ctx, q, st.values)
 	if err != nil {
 		return nil, err
 	}
@@ -140,7 +116,7 @@ func (st *statement) runUncached(ctx context.Context, tx *txn.Tx, q *plan.Query,
 		defer st.beginCommand(tx, schema, q.Tables, time.UnixMicro(now.Int())).end()
 		st.command.pin(plan.Reads(r.Rel))
 	}
-	return st.runQuery(ctx, tx, r, now)
+	return st.runQuery(ctx, tx, r, now, into)
 }
 
 // castParameter converts a parameter to its type in a plan. now is the start of the transaction.
@@ -156,12 +132,11 @@ func (s *Session) castParameter(v value.Value, t value.Type, now value.Value) (v
 	return value.Cast(v, t)
 }
 
-// runQuery casts the arguments to the parameter types of an optimized query, runs it, and returns its rows. Rows may
-// instead go to the statement's cursor, or to a temporary file for a streamed result or a large change.
-func (st *statement) runQuery(ctx context.Context, tx *txn.Tx, q *plannedQuery, now value.Value) ([][]value.Value, error) {
+// runQuery casts the arguments to the parameter types of an optimized query, runs it, and returns the rows that the outlet has not taken.
+func (st *statement) runQuery(ctx context.Context, tx *txn.Tx, q *plannedQuery, now value.Value, into *outlet) ([][]value.Value, error) {
 	if nested := st.session.nestedPlans; nested != nil && st.report == nil && len(q.bound.Tables) > 0 {
 		if report := nested.reportFor(st, q); report != nil {
-			return st.runReported(ctx, tx, q, now, report)
+			return st.runReported(ctx, tx, q, now, into, report)
 		}
 	}
 	if st.verify && st.report != nil && isVerifiable(q) {
@@ -174,7 +149,7 @@ func (st *statement) runQuery(ctx context.Context, tx *txn.Tx, q *plannedQuery, 
 		return nil, err
 	}
 	st.session.countScans(q)
-	toCursor := st.cursorRows != nil && !st.verify && q.Hidden == 0
+	toCursor := into.cursor != nil && !st.verify && q.Hidden == 0
 	rows, err := [][]value.Value(nil), exec.ErrNeedsProgram
 	p := q.rowPlan
 	if p == nil && st.changes.Table == nil && len(st.locks) == 0 {
@@ -184,7 +159,7 @@ func (st *statement) runQuery(ctx context.Context, tx *txn.Tx, q *plannedQuery, 
 		rows, err = st.runRowPlan(ctx, tx, p, params, now)
 	}
 	if errors.Is(err, exec.ErrNeedsProgram) {
-		rows, err = st.runProgram(ctx, tx, q, params, now)
+		rows, err = st.runProgram(ctx, tx, q, params, now, into)
 	}
 	if err == nil && st.verify {
 		err = st.verifyResult(ctx, tx, q, params, now, rows)
@@ -197,10 +172,10 @@ func (st *statement) runQuery(ctx context.Context, tx *txn.Tx, q *plannedQuery, 
 
 // castArguments returns the arguments as values of the types of a query's parameters.
 func (st *statement) castArguments(types []value.Type, now value.Value) ([]value.Value, error) {
-	if len(types) != len(st.args) {
-		return nil, sqlstate.New(sqlstate.UndefinedParameter, "bind message supplies %d parameters, but the statement requires %d", len(st.args), len(types))
+	if len(types) != len(st.values) {
+		return nil, sqlstate.New(sqlstate.UndefinedParameter, "bind message supplies %d parameters, but the statement requires %d", len(st.values), len(types))
 	}
-	params, copied := st.args, false
+	params, copied := st.values, false
 	for i, t := range types {
 		if st.embedded != nil && i < len(st.types) && st.types[i] == t { // a cast would copy an array or a record
 			continue
@@ -234,7 +209,7 @@ func (st *statement) runRowPlan(ctx context.Context, tx *txn.Tx, p *exec.RowPlan
 // evalRowPlan returns the rows of a row-at-a-time plan.
 func (st *statement) evalRowPlan(ctx context.Context, from rowsource.Transaction, p *exec.RowPlan, params []value.Value, now value.Value) ([][]value.Value, error) {
 	in := exec.Input{Params: params, Now: now, Memory: st.session.engine.runner.Memory}
-	if len(params) == len(st.args) { // the further ones of a stage are no variables
+	if len(params) == len(st.values) { // the further ones of a stage are no variables
 		in.Variables = st.variables
 	}
 	if p.CallsSession() && st.command != nil {
@@ -265,20 +240,18 @@ func (st *statement) rowSource(tx *txn.Tx, params []value.Value) rowsource.Trans
 }
 
 // runProgram runs a query in the vectorized executor.
-func (st *statement) runProgram(ctx context.Context, tx *txn.Tx, q *plannedQuery, params []value.Value, now value.Value) ([][]value.Value, error) {
+func (st *statement) runProgram(ctx context.Context, tx *txn.Tx, q *plannedQuery, params []value.Value, now value.Value, into *outlet) ([][]value.Value, error) {
 	from := st.rowSource(tx, params)
 	from.Changes, from.Locks = &st.changes, st.locks
-	if !st.verify && q.Hidden == 0 && st.cursorRows != nil {
-		from.Spool = st.cursorRows.Spool
-	}
-	collector := rowsource.Collector{Runner: st.session.engine.runner, Each: st.eachRow}
-	if st.streams && !st.verify && q.Hidden == 0 {
+	collector := rowsource.Collector{Runner: st.session.engine.runner, Each: into.each, Changes: q.Hidden > 0}
+	switch {
+	case st.verify || q.Hidden > 0: // the rows stay in memory, to be compared or locked
+	case into.cursor != nil:
+		from.Spool = into.cursor.Rows.Spool
+	case into.changed != nil:
+		collector.Overflow, collector.MaxBytes, collector.Changes = &into.changed.More, st.session.engine.runner.ChangeBytes, true
+	case into.streams && st.session.canStream():
 		collector.Overflow, collector.IsResult = &st.session.running.unread, true
-	}
-	collector.Changes = q.Hidden > 0 // its rows and their locks stay in memory
-	if overflow := st.changeOverflow(); overflow != nil && !st.verify && q.Hidden == 0 {
-		collector.Overflow, collector.MaxBytes = overflow, st.session.engine.runner.ChangeBytes
-		collector.Changes = true
 	}
 	if st.session.Streams { // other callers have asked for all rows in memory
 		collector.Held = &st.session.running.held
@@ -297,23 +270,13 @@ func (st *statement) runProgram(ctx context.Context, tx *txn.Tx, q *plannedQuery
 	return rows, st.session.endReading(ctx, &collector)
 }
 
-// changeOverflow returns the place for the file of a change's rows, nil if they must be in memory.
-func (st *statement) changeOverflow() **exec.RowSpool {
-	switch {
-	case st.spool != nil:
-		return &st.spool.More
-	case st.spoolsUpsert:
-		return &st.session.running.upsertRows
-	}
-	return nil
-}
-
 // withArgumentPosition adds the position of the constant to an error of an argument, if the argument is a lifted
 // constant.
 func (st *statement) withArgumentPosition(err error, arg int) error {
-	var known *sqlstate.Error
-	if i := arg - st.given; i >= 0 && i < len(st.lifted) && errors.As(err, &known) {
-		l := st.lifted[i]
+	i := arg - len(st.args)
+	isLifted := st.planned != nil && i >= 0 && i < len(st.planned.lifted)
+	if known, ok := errors.AsType[*sqlstate.Error](err); ok && isLifted {
+		l := st.planned.lifted[i]
 		at := st.scan.Constants[l.index].Start
 		if l.negative {
 			at = strings.LastIndexByte(st.sql[:at], '-')

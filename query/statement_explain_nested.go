@@ -50,10 +50,10 @@ func (all *nestedPlans) reportFor(st *statement, q *plannedQuery) *exec.Report {
 }
 
 // runReported is runQuery with a report for this run alone.
-func (st *statement) runReported(ctx context.Context, tx *txn.Tx, q *plannedQuery, now value.Value, report *exec.Report) ([][]value.Value, error) {
+func (st *statement) runReported(ctx context.Context, tx *txn.Tx, q *plannedQuery, now value.Value, into *outlet, report *exec.Report) ([][]value.Value, error) {
 	st.report = report
 	defer func() { st.report = nil }()
-	return st.runQuery(ctx, tx, q, now)
+	return st.runQuery(ctx, tx, q, now, into)
 }
 
 // A nestedDocument is a nestedPlan in JSON.

@@ -19,11 +19,11 @@ import (
 
 // queryRows returns the rows of a query. It locks the rows of SELECT ... FOR UPDATE or FOR SHARE until the transaction
 // ends. In a read-only transaction that fails.
-func (st *statement) queryRows(ctx context.Context, tx *txn.Tx, p *compiled, now value.Value) (rows [][]value.Value, err error) {
-	q := p.query
+func (st *statement) queryRows(ctx context.Context, tx *txn.Tx, now value.Value, into *outlet) (rows [][]value.Value, err error) {
+	p, q := st.planned, st.planned.query
 	switch {
 	case q.Hidden == 0:
-		return st.runQuery(ctx, tx, q, now)
+		return st.runQuery(ctx, tx, q, now, into)
 	case st.session.isReadOnly():
 		return nil, sqlstate.New(sqlstate.ReadOnlyTransaction, "cannot execute SELECT FOR UPDATE in a read-only transaction")
 	case plan.HasSkipLocked(q.Locks):
@@ -37,8 +37,8 @@ func (st *statement) queryRows(ctx context.Context, tx *txn.Tx, p *compiled, now
 	if err != nil {
 		return nil, err
 	}
-	if st.cursorLocks != nil && !st.isSubquery {
-		st.cursorLocks.Keep(q.Query, rows)
+	if into.cursor != nil {
+		into.cursor.Locked.Keep(q.Query, rows)
 	}
 	for i, r := range rows {
 		rows[i] = r[:len(r)-q.Hidden]
@@ -58,7 +58,7 @@ func (st *statement) queryAndLock(ctx context.Context, tx *txn.Tx, p *compiled, 
 		}
 	}
 	st.locks = slices.DeleteFunc(slices.Clone(q.Locks), func(l plan.Lock) bool { return l.Wait == plan.NoWait || p.rejectsRows && tx.PerStatement() })
-	rows, err := st.runQuery(ctx, tx, q, now)
+	rows, err := st.runQuery(ctx, tx, q, now, &outlet{})
 	if err != nil {
 		return nil, err
 	}
@@ -164,12 +164,12 @@ func (st *statement) lockChanged(ctx context.Context, tx *txn.Tx, p *compiled) e
 // and OFFSET itself, and runs the query again for more rows while too few are free.
 func (st *statement) skipLocked(ctx context.Context, tx *txn.Tx, q *plannedQuery, now value.Value) (rows [][]value.Value, err error) {
 	read := func() (err error) {
-		rows, err = st.runQuery(ctx, tx, q, now)
+		rows, err = st.runQuery(ctx, tx, q, now, &outlet{})
 		return err
 	}
 	for spare := 0; ; spare = max(4*spare, 16) {
 		if i := slices.Index(q.Facts, system.Spare); i >= 0 {
-			st.args[len(st.args)-len(q.Facts)+i] = value.NewInt(value.Int8, int64(spare))
+			st.values[len(st.values)-len(q.Facts)+i] = value.NewInt(value.Int8, int64(spare))
 		}
 		if err = tx.ReadUnvalidated(read); err != nil || len(rows) == 0 {
 			return nil, err

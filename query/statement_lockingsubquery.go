@@ -88,54 +88,62 @@ func (l *lockingParts) planOf(results []binder.SubqueryResult) *atomic.Pointer[c
 	return l.plans[string(key)]
 }
 
-// runLockingSubqueries runs the subqueries that lock rows, each once, and returns the statement with
-// their results in their place. p is the plan of the entire statement.
-func (st *statement) runLockingSubqueries(ctx context.Context, tx *txn.Tx, p *compiled, began time.Time) (*statement, error) {
-	outer, err := st.withLiftedArguments(p, began)
-	if err != nil {
+// runWithLockingSubqueries runs a statement after its locking subqueries. p is the plan of the whole.
+func (st *statement) runWithLockingSubqueries(ctx context.Context, tx *txn.Tx, p *compiled, began time.Time) (_ *Result, err error) {
+	defer func(whole request) { st.request = whole }(st.request)
+	if err := st.runLockingSubqueries(ctx, tx, p, began); err != nil {
 		return nil, err
+	}
+	if p, err = st.plan(ctx, tx); err != nil {
+		return nil, err
+	}
+	return st.runPlan(ctx, tx, p, began)
+}
+
+// runLockingSubqueries runs the subqueries that lock rows, each once, and puts their results in their place in the request.
+func (st *statement) runLockingSubqueries(ctx context.Context, tx *txn.Tx, p *compiled, began time.Time) error {
+	if err := st.adoptLifted(p, began); err != nil {
+		return err
 	}
 	met := st.session.running.lockedKeys // locked keys of the statement itself
 	defer func() { st.session.running.lockedKeys = met }()
 	var correlated []int
-	parts := p.locking
+	parts, known := p.locking, len(st.returned)
 	for i := range parts.subqueries {
 		st.session.running.lockedKeys = nil
-		inner := &statement{
-			session: st.session, sql: st.sql, node: parts.subqueries[i], sharesNode: true, keptPlan: parts.planOf(outer.returned), args: outer.args, types: outer.types,
-			scan: st.scan, reads: st.reads, tries: st.tries, isSubquery: true, returned: outer.returned, command: st.command, before: st.before,
-		}
-		r, err := inner.planAndRun(ctx, tx, began)
+		inner := st.part(parts.subqueries[i])
+		inner.keptPlan, inner.reads = parts.planOf(st.returned), st.reads
+		r, err := st.session.execute(ctx, inner, st.asParent(byLockingClause, tx, began), toMemory{})
 		switch code := sqlstate.Of(err); {
 		case err == nil:
-			outer.addResult(r, parts.cached)
+			st.addResult(r, parts.cached)
 			continue
 		case code != sqlstate.UndefinedColumn && code != sqlstate.UndefinedTable: // else it refers to the outer query, where the name is known
-			return nil, err
+			return err
 		case !st.onlyLocks:
-			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a correlated subquery that locks rows is not supported")
+			return sqlstate.New(sqlstate.FeatureNotSupported, "a correlated subquery that locks rows is not supported")
 		}
 		// Its locks would end with the statement, so it may run without them.
 		parts, correlated = &lockingParts{whole: parts.whole}, append(correlated, i)
-		if err := parts.split(len(st.returned), correlated); err != nil {
-			return nil, err
+		if err := parts.split(known, correlated); err != nil {
+			return err
 		}
 	}
-	outer.node, outer.keptPlan = parts.outer, parts.planOf(outer.returned)
-	return outer, nil
+	st.node, st.keptPlan = parts.outer, parts.planOf(st.returned)
+	return nil
 }
 
-// withLiftedArguments returns a copy of the statement for its parts, to which the lifted constants of the plan p are arguments.
-func (st *statement) withLiftedArguments(p *compiled, began time.Time) (*statement, error) {
-	c, n := *st, len(st.args)+len(p.lifted)
-	args, err := st.params(p)
+// adoptLifted makes the lifted constants of the plan p arguments of the request, and so of its parts.
+func (st *statement) adoptLifted(p *compiled, began time.Time) error {
+	n := len(st.args) + len(p.lifted)
+	all, err := st.params(p)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	c.args, c.types, c.lifted, c.given = args[:n:n], p.query.Params[:n:n], p.lifted, len(st.args)
-	c.key, c.variables, c.sharesNode = nil, nil, true
-	c.args, err = c.castArguments(c.types, value.NewTimestamp(began.UTC().UnixMicro())) // here an error gets the position of its constant
-	return &c, err
+	st.planned, st.values, st.types = p, all[:n:n], p.query.Params[:n:n]
+	st.key, st.variables, st.sharesNode = nil, nil, true
+	st.args, err = st.castArguments(st.types, value.NewTimestamp(began.UTC().UnixMicro())) // here an error gets the position of its constant
+	return err
 }
 
 // addResult adds the result of a locking subquery. With asArguments, the values of a short list become arguments.

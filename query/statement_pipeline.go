@@ -7,8 +7,6 @@ import (
 	"slices"
 	"time"
 
-	pgquery "github.com/pganalyze/pg_query_go/v6"
-
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
@@ -22,11 +20,38 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// runWithTimeout runs a statement under the session's timeouts, and updates activity and statistics. It rolls back a failed
+// execute runs a statement, and passes its rows to a destination. It is the only entry, also for a statement inside another: the parent
+// decides which of the outer steps it takes.
+func (s *Session) execute(ctx context.Context, r request, p parent, to destination) (*Result, error) {
+	st := &statement{session: s, request: r, parent: p, to: to}
+	switch p.kind {
+	case byClient:
+		return st.runForClient(ctx)
+	case byUtility:
+		return st.run(ctx)
+	case byVolatileFunction:
+		return st.runAsCommand(ctx)
+	}
+	st.command = p.shared
+	return st.planAndRun(ctx, p.tx, time.UnixMicro(p.began))
+}
+
+// runAsCommand runs a statement of a volatile function. At READ COMMITTED it has snapshots of its own, and so its own retries.
+func (st *statement) runAsCommand(ctx context.Context) (*Result, error) {
+	if err := st.writeLoadsIfUsed(ctx); err != nil {
+		return nil, err
+	}
+	return st.runAttempts(ctx, retryLoop{scope: usedBlock, tx: st.tx}, func(tx *txn.Tx) (*Result, error) {
+		return st.runAtSnapshot(ctx, tx, time.UnixMicro(st.began))
+	})
+}
+
+// runForClient runs a statement under the session's timeouts, and updates activity and statistics. It rolls back a failed
 // transaction block that has no savepoint. If the transaction has ended, it releases locks and sends notifications.
-func (s *Session) runWithTimeout(ctx context.Context, st *statement) (*Result, error) {
+func (st *statement) runForClient(ctx context.Context) (*Result, error) {
+	s := st.session
 	if f := s.forwarding; f != nil && f.batch != nil {
-		return s.replayStep(ctx, st)
+		return st.replayStep(ctx)
 	}
 	ctx, meter := s.metered(ctx)
 	ctx, cancel := s.withTimeouts(ctx)
@@ -37,7 +62,7 @@ func (s *Session) runWithTimeout(ctx context.Context, st *statement) (*Result, e
 	began, before := time.Now(), meter.Cost()
 	s.observed.activity.MarkActive(st.sql, s.settings.Now(), began)
 	s.calls.cache = nil // a COPY leaves one
-	r, err := s.runObserved(s.locks.WithLease(ctx), st, began)
+	r, err := st.runObserved(s.locks.WithLease(ctx), began)
 	s.endStatement(ctx)
 	if s.block.tx == nil && s.mailbox.HasPending() {
 		err = s.asSQL(s.mailbox.Finish(ctx, err))
@@ -66,7 +91,8 @@ func (s *Session) runWithTimeout(ctx context.Context, st *statement) (*Result, e
 }
 
 // runObserved is runUnderProbe with the log of lock waits.
-func (s *Session) runObserved(ctx context.Context, st *statement, began time.Time) (*Result, error) {
+func (st *statement) runObserved(ctx context.Context, began time.Time) (*Result, error) {
+	s := st.session
 	if s.observed.depth == 0 {
 		s.hadLocks = s.holdsLocks()
 		if s.block.tx == nil {
@@ -75,7 +101,7 @@ func (s *Session) runObserved(ctx context.Context, st *statement, began time.Tim
 	}
 	waits := s.logLockWaits()
 	s.observed.depth++
-	r, err := s.runUnderProbe(ctx, st, began)
+	r, err := st.runUnderProbe(ctx, began)
 	if s.observed.depth--; s.observed.depth == 0 {
 		waits.Stop()
 	}
@@ -108,7 +134,8 @@ func (s *Session) endStatement(ctx context.Context) {
 //  5. runPlan executes the plan with the statement's arguments.
 //
 // A panic ends the statement like an error: deferred calls release its resources, and the session continues.
-func (s *Session) run(ctx context.Context, st *statement) (r *Result, err error) {
+func (st *statement) run(ctx context.Context) (r *Result, err error) {
+	s := st.session
 	defer func() {
 		if d := recover(); d != nil {
 			r, err = nil, s.fail(s.engine.runner.Defects.FromPanic(d, "statement", string(st.scan.Text())))
@@ -121,21 +148,21 @@ func (s *Session) run(ctx context.Context, st *statement) (r *Result, err error)
 	}
 	var tree exec.Hold
 	defer tree.Release()
-	if err := s.holdForParser(&tree, st.sql); err != nil {
-		return nil, s.fail(err)
+	if st.node == nil {
+		if err := s.holdForParser(&tree, st.sql); err != nil {
+			return nil, s.fail(err)
+		}
+		if err := st.scanText(); err != nil {
+			return nil, s.fail(err)
+		}
+		if st.findInCache() {
+			return st.runInTransaction(ctx)
+		}
+		if err := st.parse(ctx); err != nil {
+			return nil, s.fail(err)
+		}
 	}
-	if err := st.scanText(); err != nil {
-		return nil, s.fail(err)
-	}
-	s.running.planKey = s.planCacheKey(st)
-	if list := st.plansIn(s.plans(), s.running.planKey); !s.block.isFailed() && len(list) > 0 {
-		st.key, st.reads = s.running.planKey, list[0].change == nil
-		return s.runInTransaction(ctx, st)
-	}
-	n, err := st.parse(ctx)
-	if err != nil {
-		return nil, s.fail(err)
-	}
+	n := st.node
 	if n == nil {
 		return &Result{}, nil
 	}
@@ -150,21 +177,46 @@ func (s *Session) run(ctx context.Context, st *statement) (r *Result, err error)
 			return nil, s.fail(err)
 		}
 	}
-	if r, err := st.runUtility(ctx, n); r != nil || err != nil {
-		return r, err
+	utility, err := st.beginUtility(ctx)
+	if err != nil {
+		return nil, s.fail(err)
 	}
-	return s.runInTransaction(ctx, st)
+	if utility != nil {
+		r, err := utility(st, ctx)
+		return r, s.fail(err)
+	}
+	st.reads = syntax.OnlySelects(n)
+	return st.runInTransaction(ctx)
+}
+
+// findInCache gives the statement its key in the plan cache, and reports whether that has a plan. EXPLAIN shows a plan for the constants as
+// they are, and long statements rarely repeat, so these get no key.
+func (st *statement) findInCache() bool {
+	s := st.session
+	if st.explained != nil {
+		return false
+	}
+	s.running.planKey = st.planCacheKey(s)
+	if len(s.running.planKey) <= maxKey && len(st.scan.Constants) <= maxConstants {
+		st.key = s.running.planKey
+	}
+	list := st.plansIn(s.plans(), s.running.planKey)
+	if s.block.isFailed() || len(list) == 0 {
+		return false
+	}
+	st.reads = list[0].change == nil
+	return true
 }
 
 // scanText tokenizes the query string to find its constants, unless the statement is prepared. It returns an error if the value of an
 // argument is invalid.
-func (st *statement) scanText() error {
-	if st.preparedStmt == nil {
-		if err := st.scan.Scan(st.sql); err != nil {
+func (r *request) scanText() error {
+	if r.preparedStmt == nil {
+		if err := r.scan.Scan(r.sql); err != nil {
 			return err
 		}
 	}
-	for _, v := range st.args {
+	for _, v := range r.args {
 		if err := value.Check(v); err != nil {
 			return err
 		}
@@ -172,21 +224,28 @@ func (st *statement) scanText() error {
 	return nil
 }
 
-// parse returns the syntax tree, nil for an empty statement. It first removes SHARD BY, which PostgreSQL's grammar lacks.
-func (st *statement) parse(ctx context.Context) (*pgquery.Node, error) {
-	bare, shardBy, err := parse.CutShardClause(st.sql)
-	if err != nil {
-		return nil, err
+// parse sets the syntax tree, which stays nil for an empty statement.
+func (st *statement) parse(ctx context.Context) (err error) {
+	if err := st.cutShardClause(); err != nil {
+		return err
 	}
-	if st.bare, st.shardBy = bare, nil; shardBy.By != "" {
-		st.shardBy = new(shardBy)
+	st.node, err = syntax.ParseUntilCanceled(ctx, st.session.engine.runner, st.sql)
+	return err
+}
+
+// cutShardClause removes SHARD BY from the text, since PostgreSQL's grammar lacks it.
+func (r *request) cutShardClause() error {
+	bare, shardBy, err := parse.CutShardClause(r.sql)
+	if err == nil && shardBy.By != "" {
+		r.sql, r.shardBy = bare, new(shardBy)
 	}
-	return syntax.ParseUntilCanceled(ctx, st.session.engine.runner, bare)
+	return err
 }
 
 // runInTransaction runs a statement with a plan: in the open transaction block, or in a transaction of its own. A statement that reads
 // no table may run without a transaction.
-func (s *Session) runInTransaction(ctx context.Context, st *statement) (*Result, error) {
+func (st *statement) runInTransaction(ctx context.Context) (*Result, error) {
+	s := st.session
 	defer func() {
 		s.running.matched.Close()
 		s.running.matched, s.running.lockedKeys = nil, nil
@@ -286,29 +345,31 @@ func (st *statement) planAndRun(ctx context.Context, tx *txn.Tx, began time.Time
 	if err == nil {
 		err = st.showToProbe(p)
 	}
-	if err == nil && st.session.block.tx == nil && st.isExecuted() {
-		calls := p.query.bound.Procedures || p.actionsFire
-		if st.onlyLocks = !calls && st.reads && (len(p.query.Locks) > 0 || p.query.bound.Within); calls || st.onlyLocks {
+	if err != nil {
+		return nil, err
+	}
+	if x := st.explained; x != nil && !x.executes() {
+		x.plan = p
+		return &Result{}, nil
+	} else if x != nil && !x.isRunning {
+		defer x.begin(ctx, st.session)()
+	}
+	bound := p.query.bound
+	if st.session.block.tx == nil {
+		calls, locks := bound.Procedures || p.actionsFire, len(p.query.Locks) > 0 || bound.Within
+		st.onlyLocks = !calls && st.reads && locks
+		if calls || st.onlyLocks {
 			return nil, errNeedsBlock
 		}
 	}
-	if err == nil && st.command == nil && p.runsOthers() && st.isExecuted() {
-		defer func(st *statement) {
-			st.command.end()
-			st.command = nil
-		}(st)
-		st.beginCommand(tx, p.schema, p.tables, began)
+	if st.command == nil && p.runsOthers() {
+		defer st.beginCommand(tx, p.schema, p.tables, began).end()
 	}
-	if err == nil && p.query.bound.Changes && st.isExecuted() {
+	switch {
+	case bound.Changes:
 		return st.runWithCTEChanges(ctx, p)
-	}
-	if err == nil && p.query.bound.Within && st.isExecuted() {
-		if st, err = st.runLockingSubqueries(ctx, tx, p, began); err == nil {
-			p, err = st.plan(ctx, tx)
-		}
-	}
-	if err != nil {
-		return nil, err
+	case bound.Within:
+		return st.runWithLockingSubqueries(ctx, tx, p, began)
 	}
 	return st.runPlan(ctx, tx, p, began)
 }
@@ -345,8 +406,7 @@ func (st *statement) buildPlan(ctx context.Context, schema *catalog.Schema, lift
 	return c, nil
 }
 
-// runPlan executes plan p with the statement's arguments, or explains it for EXPLAIN. tx is nil if p reads no table. It leaves the
-// state of this execution in st.
+// runPlan executes plan p with the statement's arguments. tx is nil if p reads no table.
 func (st *statement) runPlan(ctx context.Context, tx *txn.Tx, p *compiled, began time.Time) (r *Result, err error) {
 	if slices.Contains(p.facts, system.Databases) && st.session.engine.runner.SupportsDatabases(ctx) {
 		if _, err := st.session.engine.cluster.Directory(ctx); err != nil { // the statement can show the database list
@@ -359,16 +419,16 @@ func (st *statement) runPlan(ctx context.Context, tx *txn.Tx, p *compiled, began
 		}
 		defer func() { st.session.running.received = time.Time{} }()
 	}
-	args, err := st.params(p)
-	if err != nil {
+	st.planned = p
+	if st.values, err = st.params(p); err != nil {
 		return nil, err
 	}
-	st.args, st.lifted, st.given = args, p.lifted, len(st.args)
 	now := value.NewTimestamp(began.UTC().UnixMicro())
-	if st.explained != nil {
-		return st.explain(ctx, tx, p, now)
-	}
 	st.verify = st.session.settings.Now()["verify"] == "on"
+	if x := st.explained; x != nil {
+		st.verify, st.report = x.verify, new(exec.Report)
+		defer func() { x.plan, x.report, x.undecided = p, st.report, st.undecided }()
+	}
 	r, err = st.executePlan(ctx, tx, p, now)
 	return r, st.session.discloseRow(err, p.needs)
 }

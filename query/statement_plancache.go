@@ -366,7 +366,7 @@ func (st *statement) findPlan(ctx context.Context, schema *catalog.Schema) (*com
 		// A lifted constant may be in a place where the grammar only allows a constant. Without
 		// lifting, the statement works, or fails with the right error.
 	}
-	if st.explained != nil && st.explained.verify { // it checks the plan that the statement would get from the cache
+	if x := st.explained; x != nil && x.verify && !x.isRunning { // it checks the plan that the statement would get from the cache
 		if c, err := st.buildPlan(ctx, schema, true); err == nil {
 			return c, nil
 		}
@@ -432,15 +432,15 @@ func (c *compiled) columns(q *plan.Query) []plan.Output {
 }
 
 // knownTypes returns the types of the parameters, as far as they are known before binding.
-func (st *statement) knownTypes() []value.Type {
-	if st.types != nil || st.embedded != nil {
-		return st.types
+func (r *request) knownTypes() []value.Type {
+	if r.types != nil || r.embedded != nil {
+		return r.types
 	}
-	if st.preparedStmt != nil {
-		return slices.Clone(st.preparedStmt.declared)
+	if r.preparedStmt != nil {
+		return slices.Clone(r.preparedStmt.declared)
 	}
-	params := make([]value.Type, len(st.args))
-	for i, v := range st.args {
+	params := make([]value.Type, len(r.args))
+	for i, v := range r.args {
 		if v.Kind() != value.Text { // a string can become any type, like a literal
 			params[i].Kind = v.Kind()
 		}
@@ -473,9 +473,9 @@ type keptPlan struct {
 
 // planCacheKey returns the key of a statement in the plan cache: the parameter types, the settings that affect planning, and the query
 // string without constants. It may overwrite the buffer s.running.planKey.
-func (s *Session) planCacheKey(st *statement) []byte {
+func (r *request) planCacheKey(s *Session) []byte {
 	key := s.running.planKey[:0]
-	p, now := st.preparedStmt, s.settings.Now()
+	p, now := r.preparedStmt, s.settings.Now()
 	if p != nil && p.kept != nil && p.kept.settings.Is(now) {
 		return append(key, p.kept.key...)
 	}
@@ -487,11 +487,11 @@ func (s *Session) planCacheKey(st *statement) []byte {
 			}
 		}
 	} else {
-		for _, v := range st.args {
+		for _, v := range r.args {
 			key = append(key, byte(v.Kind()))
 		}
 	}
-	key = append(append(now.AppendPlanKey(key), 0xff), st.scan.Text()...)
+	key = append(append(now.AppendPlanKey(key), 0xff), r.scan.Text()...)
 	if p != nil && p.runs > 1 && len(key) <= maxKey { // most unnamed statements run once
 		p.kept = &keptPlan{key: string(key), settings: now}
 	}

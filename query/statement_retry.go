@@ -106,10 +106,8 @@ func (s *Session) blockScope() txScope {
 
 // runAttempts runs a statement until an attempt succeeds or nextStep gives up. It is the only loop that repeats a statement. It begins
 // and commits the transactions of ownTransaction and ownBlock.
-//
-// Only st.tries, st.onlyLocks and the rows to lock first (runningStatement.matched and lockedKeys) survive a failed attempt.
 func (st *statement) runAttempts(ctx context.Context, loop retryLoop, run attemptFunc) (*Result, error) {
-	s, request, firstScope := st.session, *st, loop.scope
+	s, firstScope := st.session, loop.scope
 	defer func() { // also after a panic, which ends only the statement
 		s.endOwnTransaction(ctx, &loop)
 		if s.undo.depth == 0 { // an outer statement may yet take them again
@@ -120,9 +118,8 @@ func (st *statement) runAttempts(ctx context.Context, loop retryLoop, run attemp
 		if err := st.provideTransaction(ctx, &loop); err != nil {
 			return nil, err
 		}
-		r, step, err := st.attempt(ctx, &loop, run)
-		request.tries, request.onlyLocks = st.tries, st.onlyLocks
-		*st = request
+		r, step, err := st.runAttempt(ctx, &loop, run)
+		st.attempt = attempt{}
 		switch step {
 		case retryNone:
 			return r, err
@@ -151,8 +148,8 @@ func (st *statement) runAttempts(ctx context.Context, loop retryLoop, run attemp
 	}
 }
 
-// attempt runs a statement once, and commits a transaction of its own. If another attempt follows, it undoes this one.
-func (st *statement) attempt(ctx context.Context, loop *retryLoop, run attemptFunc) (*Result, retryStep, error) {
+// runAttempt runs a statement once, and commits a transaction of its own. If another attempt follows, it undoes this one.
+func (st *statement) runAttempt(ctx context.Context, loop *retryLoop, run attemptFunc) (*Result, retryStep, error) {
 	s, tx := st.session, loop.tx
 	var start attemptStart
 	s.beginAttempt(&start)
@@ -188,7 +185,7 @@ func (st *statement) attempt(ctx context.Context, loop *retryLoop, run attemptFu
 	}
 	if step != retryNone {
 		s.undoAttempt(ctx, &start)
-		st.cursorRows.Reset()
+		st.to.discard()
 	}
 	return nil, step, err
 }
@@ -197,7 +194,7 @@ func (st *statement) attempt(ctx context.Context, loop *retryLoop, run attemptFu
 func (st *statement) stepAfter(ctx context.Context, loop *retryLoop, a failedAttempt) retryStep {
 	s := st.session
 	isStopped := s.stopError() != nil
-	a.scope, a.tries = loop.scope, st.tries
+	a.scope, a.tries = loop.scope, int(st.tries)
 	a.isFinal = a.isFinal || isStopped || ctx.Err() != nil
 	a.leaves = isStopped && s.guest == nil && loop.scope <= ownBlock // a dry run has a block already
 	a.mustNotFail = loop.scope == ownTransaction && !st.reads && s.isReadCommitted(loop.tx)
@@ -231,7 +228,7 @@ func (st *statement) replaceTransaction(ctx context.Context, loop *retryLoop, ca
 	st.tries++
 	switch loop.scope {
 	case ownTransaction:
-		loop.tx, err = loop.tx.Restart(ctx, st.ownTxOptions(), cause, st.tries)
+		loop.tx, err = loop.tx.Restart(ctx, st.ownTxOptions(), cause, int(st.tries))
 		return err
 	case noTransaction, ownBlock: // without a transaction, one of its functions has failed in its own
 		s.endOwnTransaction(ctx, loop)

@@ -24,16 +24,6 @@ import (
 // its snapshot, and its command number hides their writes. That no longer works once the transaction sends its writes to the shards, or
 // changes a definition. So the query first reads ahead: it does its remaining reads, but still computes each row when it is fetched.
 
-// A consumer is what fetches the rows of a statement.
-type consumer byte
-
-const (
-	takesAll consumer = iota
-	fetchesByCursor
-	fetchesByPortal
-	fetchesByProcedure
-)
-
 // A streamPlan is the plan of a query for its first rows.
 type streamPlan struct {
 	plannedQuery
@@ -46,7 +36,7 @@ func (st *statement) streamPlan(ctx context.Context, p *compiled) (*streamPlan, 
 	if known := p.stream.Load(); known != nil {
 		return known, nil
 	}
-	joins, known := optimizerInput(st.session.settings.Now().JoinOptions(), p.statistics, st.args)
+	joins, known := optimizerInput(st.session.settings.Now().JoinOptions(), p.statistics, st.values)
 	q, lazy, err := plan.Stream(ctx, p.query.optimized, joins, known)
 	if err != nil {
 		return nil, err
@@ -60,60 +50,50 @@ func (st *statement) streamPlan(ctx context.Context, p *compiled) (*streamPlan, 
 }
 
 // maySuspend reports whether a query may compute its rows on demand. One that locks or changes rows does not: it may have to start again.
-func (st *statement) maySuspend(tx *txn.Tx, p *compiled) bool {
-	q := p.query
-	if st.consumer == takesAll || tx == nil || p.command != "SELECT" || st.verify || q.Hidden > 0 || len(st.returned) > 0 {
-		return false
-	}
-	if st.command != nil && st.command.hasParts || st.consumer == fetchesByProcedure && st.session.nestedPlans != nil { // a stream has no report
-		return false
-	}
-	return st.consumer == fetchesByCursor || q.rowPlan == nil || q.rowPlan.CallsSession() && plan.SoleExpression(q.Query) == nil
+func (st *statement) maySuspend(tx *txn.Tx) bool {
+	p := st.planned
+	hasParts := len(st.returned) > 0 || (st.command != nil && st.command.hasParts)
+	onlyReads := p.command == "SELECT" && p.query.Hidden == 0 && !hasParts
+	return tx != nil && onlyReads && !st.verify
 }
 
-// queryOnDemand suspends a query before its first row, for st.cursorRows or else for r. If that does not pay, it runs the query.
-func (st *statement) queryOnDemand(ctx context.Context, tx *txn.Tx, p *compiled, now value.Value, r *Result) error {
-	s := st.session
-	sp, err := st.streamPlan(ctx, p)
-	if err != nil {
+// lazyPlan returns the plan by which a query computes its rows on demand, nil if it may not or that does not pay.
+func (st *statement) lazyPlan(ctx context.Context, tx *txn.Tx) (*streamPlan, error) {
+	q := st.planned.query
+	isCheap := q.rowPlan != nil && (!q.rowPlan.CallsSession() || plan.SoleExpression(q.Query) != nil)
+	if isCheap || !st.maySuspend(tx) {
+		return nil, nil
+	}
+	sp, err := st.streamPlan(ctx, st.planned)
+	if err != nil || !sp.lazy {
+		return nil, err
+	}
+	return sp, nil
+}
+
+// suspendFor suspends a query before its first row, and leaves it to a result.
+func (st *statement) suspendFor(ctx context.Context, tx *txn.Tx, now value.Value, r *Result) error {
+	rows := &cursor.Rows{Spool: exec.NewRowSpool(st.session.engine.runner.Disk)}
+	if err := st.suspend(ctx, tx, now, rows); err != nil {
 		return err
 	}
-	inProcedure := st.consumer == fetchesByProcedure
-	if !sp.lazy && st.consumer != fetchesByCursor || inProcedure && sp.stream.Writes() { // see finishWriters
-		r.Rows, err = st.runQuery(ctx, tx, p.query, now)
-		return err
-	}
-	rows := cmp.Or(st.cursorRows, &cursor.Rows{Spool: exec.NewRowSpool(s.engine.runner.Disk)})
-	if err := st.suspend(ctx, tx, p, now, rows); err != nil || st.cursorRows != nil {
-		return err
-	}
-	if r.session, r.detached = s, (&detachedRows{portal: rows, sql: st.sql}); inProcedure {
-		return nil
-	}
-	r.More = r.takeComputed
-	if err = rows.Ensure(ctx, int64(s.running.firstRows)); err == nil { // within the statement, which is retried after a conflict
-		r.Rows, err = r.More()
-	}
-	if err != nil {
-		r.Close()
-	} else if s.block.tx == nil {
-		rows.Stop(errPortalEnded)
-	}
-	return err
+	r.session, r.detached = st.session, &detachedRows{portal: rows, sql: st.sql}
+	return nil
 }
 
 var errPortalEnded = sqlstate.New(sqlstate.InvalidCursorName, "portal does not exist: its transaction has ended")
 
 // A suspendedQuery is a query between two fetches. It implements cursor.Query.
 type suspendedQuery struct {
-	st     statement // runs the functions of the plan
-	plan   *compiled
-	tx     *txn.Tx
-	began  time.Time
-	rows   *cursor.Rows
-	stream *exec.Stream
-	view   *txn.View   // nil once it reads no more
-	mark   cursor.Mark // tells which savepoints precede it
+	st       statement // runs the functions of the plan
+	plan     *compiled
+	tx       *txn.Tx
+	began    time.Time
+	rows     *cursor.Rows
+	stream   *exec.Stream
+	view     *txn.View   // nil once it reads no more
+	mark     cursor.Mark // tells which savepoints precede it
+	isPortal bool
 
 	// cancel ends the context of the stream, which outlives those of the fetches. It is nil in a procedure, where they are the same.
 	cancel context.CancelFunc
@@ -125,18 +105,21 @@ type suspendedQuery struct {
 }
 
 // suspend gives rows a query that has computed no row yet.
-func (st *statement) suspend(ctx context.Context, tx *txn.Tx, p *compiled, now value.Value, rows *cursor.Rows) error {
-	s, sp := st.session, p.stream.Load()
+func (st *statement) suspend(ctx context.Context, tx *txn.Tx, now value.Value, rows *cursor.Rows) error {
+	s, p := st.session, st.planned
+	sp := p.stream.Load()
 	params, err := st.castArguments(sp.Params, now)
 	if err != nil {
 		return err
 	}
 	s.countScans(&sp.plannedQuery)
 	q := &suspendedQuery{
-		st: statement{session: s, consumer: st.consumer, before: cmp.Or(st.before, tx.NextCommand())}, plan: p, tx: tx, began: time.UnixMicro(now.Int()),
+		st: *s.newStatement(request{}), plan: p, tx: tx, began: time.UnixMicro(now.Int()),
 		rows: rows, mark: s.cursors.NextMark(), security: s.identity.Context(), settings: s.settings.Mark(),
 	}
-	if st.consumer != fetchesByProcedure { // each statement of a procedure gets a number anyway
+	_, q.isPortal = st.to.(toPortal)
+	q.st.before = cmp.Or(st.before, tx.NextCommand())
+	if st.embedded == nil { // each statement of a procedure gets a number anyway
 		ctx, q.cancel = context.WithCancel(context.WithoutCancel(ctx))
 		if tx.WriteAs(q.st.before); st.command != nil {
 			st.command.outer = q.st.before
@@ -283,7 +266,7 @@ func (s *Session) shieldQueries(ctx context.Context, n *pgquery.Node) error {
 // buffer, and their functions cannot run in the middle of it.
 func (st *statement) finishWriters(ctx context.Context) error {
 	s := st.session
-	if st.consumer == fetchesByCursor || !slices.ContainsFunc(s.suspended, (*suspendedQuery).writesWhileReading) {
+	if to, _ := st.to.(toCursor); to.suspends || !slices.ContainsFunc(s.suspended, (*suspendedQuery).writesWhileReading) {
 		return nil
 	}
 	if st.reads {

@@ -30,12 +30,13 @@ func isBackup(n *pgquery.Node) bool {
 		len(c.Args) == 2 && c.Args[0].GetParamRef().GetNumber() == 1 && c.Args[1].GetParamRef().GetNumber() == 2
 }
 
-// backup runs a call of backupProcedure. It returns nil for other statements. The call needs a superuser, and fails in a transaction
+// backup runs a call of backupProcedure. The call needs a superuser, and fails in a transaction
 // block.
-func (s *Session) backup(ctx context.Context, st *statement, n *pgquery.Node) (*Result, error) {
+func (st *statement) backup(ctx context.Context) (*Result, error) {
+	s := st.session
 	switch {
-	case !isBackup(n) || len(st.args) != 2:
-		return nil, nil
+	case len(st.args) < 2:
+		return nil, errNoParameter(2)
 	case s.block.tx != nil:
 		return nil, sqlstate.New(sqlstate.ActiveTransaction, "%s cannot run inside a transaction block", backupProcedure)
 	}

@@ -3,33 +3,23 @@ package query
 import (
 	"context"
 
-	pgquery "github.com/pganalyze/pg_query_go/v6"
-
 	"github.com/phantomdb/phantomdb/query/internal/cursor"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/rowsource"
 	"github.com/phantomdb/phantomdb/query/parse"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// cursorStatement runs DECLARE, FETCH, MOVE and CLOSE. It returns nil for other statements.
-func (s *Session) cursorStatement(ctx context.Context, st *statement, n *pgquery.Node) (*Result, error) {
-	switch {
-	case n.GetDeclareCursorStmt() != nil:
-		return &Result{Command: "DECLARE CURSOR"}, s.declare(ctx, st, n.GetDeclareCursorStmt())
-	case n.GetFetchStmt() != nil:
-		s.noteCursorUse(n.GetFetchStmt().Portalname)
-		return s.fetch(ctx, st.preparedStmt, n.GetFetchStmt())
-	case n.GetClosePortalStmt() != nil:
-		name := n.GetClosePortalStmt().Portalname
-		s.noteCursorUse(name)
-		if name == "" {
-			s.cursors.CloseAll()
-			return &Result{Command: "CLOSE CURSOR ALL"}, nil
-		}
-		return &Result{Command: "CLOSE CURSOR"}, s.cursors.Close(name)
+// closeCursor runs CLOSE.
+func (st *statement) closeCursor(context.Context) (*Result, error) {
+	s, name := st.session, st.node.GetClosePortalStmt().Portalname
+	s.noteCursorUse(name)
+	if name == "" {
+		s.cursors.CloseAll()
+		return &Result{Command: "CLOSE CURSOR ALL"}, nil
 	}
-	return nil, nil
+	return &Result{Command: "CLOSE CURSOR"}, s.cursors.Close(name)
 }
 
 // noteCursorUse tells the running attempts that a function moves or closes a cursor, or all cursors if name is empty.
@@ -48,45 +38,42 @@ func (s *Session) Cursor(name string) ([]plan.Output, bool) {
 	return c.Columns, true
 }
 
-// declare runs DECLARE: it opens a cursor on a suspended query. A query that cannot be suspended runs to its end, as does that of a
-// cursor that a function declares, or that commits at once.
-func (s *Session) declare(ctx context.Context, st *statement, d *pgquery.DeclareCursorStmt) error {
-	c, err := s.cursors.NewCursor(st.sql, d, s.block.tx != nil || s.batch != batchNone, s.engine.runner.Disk)
+// declare runs DECLARE.
+func (st *statement) declare(ctx context.Context) (*Result, error) {
+	s, d := st.session, st.node.GetDeclareCursorStmt()
+	if d.Query.GetSelectStmt().GetIntoClause() != nil {
+		return nil, sqlstate.New(sqlstate.SyntaxError, "SELECT ... INTO is not allowed here")
+	}
+	inTransaction := s.block.tx != nil || s.batch != batchNone
+	c, err := s.cursors.NewCursor(st.sql, d, inTransaction, s.engine.runner.Disk)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	start := parse.AfterKeyword(st.sql, "for")
-	inner := &statement{session: s, sql: st.sql[start:], args: st.args, scan: new(parse.Scanner)}
-	inner.cursorRows, inner.cursorLocks = c.Rows, &c.Locked
-	if (s.block.tx != nil || s.batch != batchNone) && !s.running.nested {
-		inner.consumer = fetchesByCursor
+	query, start := st.part(d.Query), 0
+	if !s.running.nested { // without the variables of a function, the text alone finds a cached plan, whatever the cursor's name
+		start = parse.AfterKeyword(st.sql, "for")
+		query = request{sql: st.sql[start:], args: st.args, scan: new(parse.Scanner)}
 	}
-	r, err := s.run(ctx, inner)
-	if err == nil {
-		c.Columns = r.Columns
-		kinds := make([]value.Kind, len(c.Columns))
-		for i, col := range c.Columns {
-			kinds[i] = col.Type.Kind
-		}
-		err = c.Rows.Spool.AddRows(r.Rows, kinds) // a query that locks rows, or is verified, has them in memory
-	}
+	r, err := s.execute(ctx, query, parent{kind: byUtility}, toCursor{cursor: c, suspends: inTransaction && !s.running.nested})
 	if size := c.Rows.Spool.MemoryBytes(); err == nil && size >= minRetainedBytes {
 		err = s.countRetained(size)
 	}
 	if err != nil {
 		c.Rows.Close()
-		return atOffset(err, st.sql, start)
+		return nil, atOffset(err, st.sql, start)
 	}
+	c.Columns = r.Columns
 	s.cursors.Add(d.Portalname, c, s.block.tx != nil)
-	return nil
+	return &Result{Command: "DECLARE CURSOR"}, nil
 }
 
-// fetch runs FETCH and MOVE. prepared is the prepared statement, or nil: since it was prepared, the name may have been given to
-// another cursor.
-func (s *Session) fetch(ctx context.Context, prepared *Prepared, f *pgquery.FetchStmt) (*Result, error) {
+// fetch runs FETCH and MOVE.
+func (st *statement) fetch(ctx context.Context) (*Result, error) {
+	s, f := st.session, st.node.GetFetchStmt()
+	s.noteCursorUse(f.Portalname)
 	c, err := s.cursors.Find(f.Portalname)
 	if err == nil && !f.Ismove {
-		err = prepared.checkResultColumns(c.Columns)
+		err = st.preparedStmt.checkResultColumns(c.Columns) // since it was prepared, the name may have been given to another cursor
 	}
 	if err != nil {
 		return nil, err

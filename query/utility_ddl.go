@@ -5,6 +5,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -53,24 +54,38 @@ func (s *Session) prepareForDDL(ctx context.Context, canShare bool) error {
 	return s.shareSchemaChange(ctx, canShare)
 }
 
-// runSchemaChange runs a DDL statement: in the open transaction, or in one or more of its own. In the second case, transactions that
+// changeSchema runs a DDL statement: in the open transaction, or in one or more of its own. In the second case, transactions that
 // begin after it has returned see the change.
-func (st *statement) runSchemaChange(ctx context.Context, command string) (*Result, error) {
-	if err := st.session.refuseReadOnly(command); err != nil {
+func (st *statement) changeSchema(ctx context.Context) (*Result, error) {
+	s, n := st.session, st.node
+	isConcurrent := n.GetIndexStmt().GetConcurrent() || n.GetDropStmt().GetConcurrent()
+	standalone := ddl.DatabaseCommand(n) != "" || (isConcurrent && !s.block.isImplicit())
+	if err := s.prepareForDDL(ctx, !standalone); err != nil {
+		return nil, err
+	}
+	if n.GetAlterTableStmt() != nil || n.GetAlterDomainStmt() != nil { // these test stored rows
+		var began time.Time
+		if s.block.tx != nil {
+			began = s.block.began
+		}
+		ctx = s.writing(ctx, began)
+	}
+	ctx = s.watched(ctx)
+	if err := s.refuseReadOnly(ddl.Command(n)); err != nil {
 		return nil, err
 	}
 	tag, filled, err := st.newSchemaChange().Run(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if tx := st.session.block.tx; tx != nil && st.node.GetTruncateStmt() != nil && tx.Format() < meta.FormatLockModes {
-		st.session.block.note(truncatedTables)
+	if tx := s.block.tx; tx != nil && st.node.GetTruncateStmt() != nil && tx.Format() < meta.FormatLockModes {
+		s.block.note(truncatedTables)
 	}
-	if st.session.block.tx == nil {
-		st.session.afterSchemaChange(ctx)
-		if st.session.temporary.token != 0 && !st.session.overlay.HasTemporary() {
-			if err := st.session.db.Refresh(ctx); err != nil {
-				st.session.warnAfterCommit("the change is committed, but the catalog could not be read again", err)
+	if s.block.tx == nil {
+		s.afterSchemaChange(ctx)
+		if s.temporary.token != 0 && !s.overlay.HasTemporary() {
+			if err := s.db.Refresh(ctx); err != nil {
+				s.warnAfterCommit("the change is committed, but the catalog could not be read again", err)
 			}
 		}
 	}
@@ -85,13 +100,10 @@ func (s *Session) afterSchemaChange(ctx context.Context) {
 	_ = s.db.TrimChanges(ctx) // the next call deletes what this one leaves
 }
 
-// roleStatement runs a statement about roles, in the open transaction or in one of its own. It returns nil for other statements.
-func (s *Session) roleStatement(ctx context.Context, st *statement, n *pgquery.Node) (*Result, error) {
+// changeRoles runs a statement about roles, in the open transaction or in one of its own.
+func (st *statement) changeRoles(ctx context.Context) (*Result, error) {
+	s, n := st.session, st.node
 	command := ddl.RoleCommand(n)
-	if command == "" {
-		return nil, nil
-	}
-	st.node = n
 	change := st.newSchemaChange()
 	err := s.refuseReadOnly(command)
 	if err == nil {
@@ -127,6 +139,7 @@ func (s *Session) roleStatement(ctx context.Context, st *statement, n *pgquery.N
 
 // reindex runs REINDEX. It needs a transaction that writes only if there is an index to rebuild.
 func (st *statement) reindex(ctx context.Context) (*Result, error) {
+	ctx = st.session.watched(ctx)
 	change := st.newSchemaChange()
 	var tables []*catalog.Table
 	var names []string
@@ -227,15 +240,21 @@ func (h ddlHost) TemporaryToken(ctx context.Context) (int64, error) {
 func (h ddlHost) Notice(n *sqlstate.Error) { h.st.session.notice(n) }
 
 func (h ddlHost) Query(ctx context.Context, tx *txn.Tx, q *plan.Query, overflow *rowwriter.ChangedRows) ([][]value.Value, error) {
-	inner := &statement{session: h.st.session, sql: h.st.sql, scan: h.st.scan, args: h.st.session.factValues(q.Facts), spool: overflow}
-	return inner.runUncached(ctx, tx, q, plexec.WritingSessionOf(ctx).Now(tx))
+	inner := h.st.session.newStatement(request{sql: h.st.sql, scan: h.st.scan})
+	return inner.runUncached(ctx, tx, q, plexec.WritingSessionOf(ctx).Now(tx), &outlet{changed: overflow})
 }
 
 func (h ddlHost) ParameterTypes() []value.Type { return h.st.knownTypes() }
 
+// asParent returns the parent for a statement that fills or empties a table.
+func (h ddlHost) asParent(kind parentKind) parent {
+	return within(kind, h.Tx(), h.st.session.block.began)
+}
+
 func (h ddlHost) Insert(ctx context.Context, insert *pgquery.InsertStmt, load bulk.Inserter) (int, error) {
-	inner := &statement{session: h.st.session, sql: h.st.sql, args: h.st.args, scan: h.st.scan, load: load, node: &pgquery.Node{Node: &pgquery.Node_InsertStmt{InsertStmt: insert}}}
-	r, err := inner.planAndRun(ctx, h.st.session.block.tx, h.st.session.block.began)
+	around := h.asParent(byDDL)
+	around.explained = h.st.explained
+	r, err := h.st.session.execute(ctx, h.st.part(&pgquery.Node{Node: &pgquery.Node_InsertStmt{InsertStmt: insert}}), around, toNewTable{load: load})
 	if err != nil {
 		return 0, err
 	}
@@ -243,8 +262,9 @@ func (h ddlHost) Insert(ctx context.Context, insert *pgquery.InsertStmt, load bu
 }
 
 func (h ddlHost) FillView(ctx context.Context, view *catalog.Table, query string, load bulk.Inserter) error {
-	inner := &statement{session: h.st.session, sql: "insert into " + syntax.QuotedTable(view) + " " + query, scan: h.st.scan, refreshed: view, load: load}
-	_, err := inner.planAndRun(ctx, h.st.session.block.tx, h.st.session.block.began)
+	around := h.asParent(byDDL)
+	around.refreshed = view
+	_, err := h.st.session.execute(ctx, request{sql: "insert into " + syntax.QuotedTable(view) + " " + query, scan: &noConstants}, around, toNewTable{load: load})
 	return err
 }
 
@@ -255,8 +275,9 @@ func (h ddlHost) KeepLoad(l *bulk.NewTableLoad) {
 }
 
 func (h ddlHost) DeleteAllRows(ctx context.Context, t *catalog.Table) error {
-	inner := &statement{session: h.st.session, sql: "delete from " + syntax.QuotedTable(t), scan: h.st.scan, trusted: true, truncates: true}
-	_, err := inner.planAndRun(ctx, h.Tx(), h.st.session.block.began)
+	around := h.asParent(byTruncate)
+	around.trusted = true
+	_, err := h.st.session.execute(ctx, request{sql: "delete from " + syntax.QuotedTable(t), scan: &noConstants}, around, toMemory{})
 	return err
 }
 
@@ -301,7 +322,7 @@ func (h ddlHost) WithTruncateTriggers(ctx context.Context, schema *catalog.Schem
 	if !slices.ContainsFunc(tables, func(t *catalog.Table) bool { return len(t.Triggers) > 0 }) {
 		return truncate()
 	}
-	c := (&statement{session: s}).beginCommand(s.block.tx, schema, tables, s.block.began)
+	c := s.newStatement(request{}).beginCommand(s.block.tx, schema, tables, s.block.began)
 	defer c.end()
 	fire := func(before bool) (err error) {
 		for i := 0; err == nil && i < len(tables); i++ {

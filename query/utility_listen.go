@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 
-	pgquery "github.com/pganalyze/pg_query_go/v6"
-
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -43,9 +41,9 @@ func (c *notifyClient) WarnAfterCommit(message string, err error) {
 	(*Session)(c).warnAfterCommit(message, err)
 }
 
-// listenStatement runs LISTEN, UNLISTEN and NOTIFY: it queues their effect in the outbox until the commit. It returns nil for
-// other statements.
-func (s *Session) listenStatement(ctx context.Context, _ *statement, n *pgquery.Node) (*Result, error) {
+// listenOrNotify runs LISTEN, UNLISTEN and NOTIFY: it queues their effect in the outbox until the commit.
+func (st *statement) listenOrNotify(ctx context.Context) (*Result, error) {
+	s, n := st.session, st.node
 	var command string
 	var err error
 	switch listen, unlisten, send := n.GetListenStmt(), n.GetUnlistenStmt(), n.GetNotifyStmt(); {
@@ -56,8 +54,6 @@ func (s *Session) listenStatement(ctx context.Context, _ *statement, n *pgquery.
 		s.mailbox.Unlisten(unlisten.Conditionname)
 	case send != nil:
 		command, err = "NOTIFY", cmp.Or(s.keepCallInPlace(function.Notify), s.mailbox.Notify(send.Conditionname, send.Payload))
-	default:
-		return nil, nil
 	}
 	if err == nil {
 		err = s.beginShared(ctx)

@@ -48,7 +48,9 @@ func (s *Session) holding(ctx context.Context, tx *txn.Tx) context.Context {
 }
 
 // lockTable runs LOCK TABLE, after it has written the transaction block's bulk loads.
-func (st *statement) lockTable(ctx context.Context, s *pgquery.LockStmt) (*Result, error) {
+func (st *statement) lockTable(ctx context.Context) (*Result, error) {
+	s := st.node.GetLockStmt()
+	ctx = st.session.watched(ctx)
 	if !st.session.isInBlock() {
 		return nil, sqlstate.New(sqlstate.NoActiveTransaction, "LOCK TABLE can only be used in transaction blocks")
 	}

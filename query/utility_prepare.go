@@ -9,8 +9,10 @@ import (
 	"time"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/phantomdb/phantomdb/query/internal/binder"
+	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -102,47 +104,91 @@ func (s *Session) savePrepared(name string) {
 	}})
 }
 
-// runPreparedCommand runs PREPARE, EXECUTE and DEALLOCATE. It returns nil for other statements.
-func (s *Session) runPreparedCommand(ctx context.Context, st *statement, n *pgquery.Node) (*Result, error) {
-	switch {
-	case n.GetPrepareStmt() != nil:
-		return &Result{Command: "PREPARE"}, s.runPrepare(ctx, st.sql, n.GetPrepareStmt())
-	case n.GetExecuteStmt() != nil:
-		x := n.GetExecuteStmt()
-		p, err := s.PreparedNamed(x.Name)
-		if err == nil && p.executes { // it could execute itself forever
-			err = sqlstate.New(sqlstate.FeatureNotSupported, "EXECUTE of a statement that is an EXECUTE is not supported")
-		}
-		if err == nil {
-			err = st.preparedStmt.checkResultColumns(p.Columns)
-		}
-		if err != nil {
-			return nil, err
-		}
-		if len(x.Params) != len(p.declared) {
-			return nil, sqlstate.New(sqlstate.SyntaxError, "wrong number of parameters for prepared statement %q", x.Name).
-				With(fmt.Sprintf("Expected %d parameters but got %d.", len(p.declared), len(x.Params)), "")
-		}
-		args, err := st.evalArguments(ctx, x.Params, p.Params, st.knownTypes())
-		if err != nil {
-			return nil, err
-		}
-		return s.RunPrepared(ctx, p, args)
-	case n.GetDeallocateStmt() != nil:
-		name := n.GetDeallocateStmt().Name
-		if name == "" {
-			for name := range s.prepared.byName {
-				s.savePrepared(name)
-			}
-			s.prepared.dropAll()
-			return &Result{Command: "DEALLOCATE ALL"}, nil
-		}
-		_, err := s.PreparedNamed(name)
-		s.savePrepared(name)
-		s.DropPrepared(name)
-		return &Result{Command: "DEALLOCATE"}, err
+// executePrepared runs EXECUTE. The prepared statement takes its place, under the same parent.
+func (st *statement) executePrepared(ctx context.Context) (*Result, error) {
+	p, args, err := st.resolveExecute(ctx, st.node.GetExecuteStmt())
+	if err == nil {
+		err = st.preparedStmt.checkResultColumns(p.Columns)
 	}
-	return nil, nil
+	if err != nil {
+		return nil, err
+	}
+	if st.explained != nil && !p.Empty { // the protocol can prepare any statement, also one that EXPLAIN must not run
+		body, err := p.parsed(args)
+		if err != nil {
+			return nil, err
+		}
+		return &Result{}, st.explained.explain(ctx, st.session, body)
+	}
+	return p.run(ctx, st.session, args, st.parent)
+}
+
+// createTableAsExecute runs CREATE TABLE AS with the query of a prepared statement in the place of EXECUTE.
+func (st *statement) createTableAsExecute(ctx context.Context) (*Result, error) {
+	create := proto.CloneOf(st.node)
+	p, args, err := st.resolveExecute(ctx, create.GetCreateTableAsStmt().Query.GetExecuteStmt())
+	if err != nil {
+		return nil, err
+	}
+	if !p.isQuery {
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "prepared statement is not a SELECT")
+	}
+	whole, err := p.parsed(args)
+	if err != nil {
+		return nil, err
+	}
+	as, query := create.GetCreateTableAsStmt(), whole.node.GetSelectStmt()
+	as.Query = whole.node
+	as.Into.Rel.Location = -1 // positions are now in the text of the prepared statement
+	if as.Into.SkipData {     // PostgreSQL then runs the query for no rows, and so its WITH queries that change rows
+		as.Into.SkipData = false
+		query.LimitCount, query.LimitOption = pgquery.MakeAConstIntNode(0, -1), pgquery.LimitOption_LIMIT_OPTION_COUNT
+	}
+	whole.node, whole.shardBy = create, st.shardBy
+	return st.session.execute(ctx, whole, parent{kind: byUtility, explained: st.explained}, st.to)
+}
+
+// parsed returns the request for a prepared statement that becomes a part of another.
+func (p *Prepared) parsed(args []value.Value) (r request, err error) {
+	r = request{sql: p.sql, args: args, types: slices.Clone(p.declared), scan: &p.scan}
+	if err = r.cutShardClause(); err == nil {
+		r.node, err = syntax.ParseOne(r.sql)
+	}
+	return r, err
+}
+
+// resolveExecute returns the statement that an EXECUTE names, and the values of its arguments.
+func (st *statement) resolveExecute(ctx context.Context, x *pgquery.ExecuteStmt) (*Prepared, []value.Value, error) {
+	p, err := st.session.PreparedNamed(x.Name)
+	switch {
+	case err != nil:
+		return nil, nil, err
+	case p.executes: // it could execute itself forever
+		return nil, nil, sqlstate.New(sqlstate.FeatureNotSupported, "EXECUTE of a statement that is an EXECUTE is not supported")
+	case st.scan.Params > 0:
+		return nil, nil, errNoParameter(st.scan.Params)
+	case len(x.Params) != len(p.declared):
+		return nil, nil, sqlstate.New(sqlstate.SyntaxError, "wrong number of parameters for prepared statement %q", x.Name).
+			With(fmt.Sprintf("Expected %d parameters but got %d.", len(p.declared), len(x.Params)), "")
+	}
+	args, err := st.evalArguments(ctx, x.Params, p.Params, st.knownTypes())
+	return p, args, err
+}
+
+// deallocate runs DEALLOCATE.
+func (st *statement) deallocate(context.Context) (*Result, error) {
+	s, name := st.session, st.node.GetDeallocateStmt().Name
+	if name == "" {
+		for name := range s.prepared.byName {
+			s.savePrepared(name)
+		}
+		s.prepared.dropAll()
+		return &Result{Command: "DEALLOCATE ALL"}, nil
+	}
+	_, err := s.PreparedNamed(name)
+	s.savePrepared(name)
+	s.DropPrepared(name)
+	return &Result{Command: "DEALLOCATE"}, err
 }
 
 // bindTypes binds the types of parameters or variables. It reads the schema only for those that are not built in.
@@ -161,23 +207,24 @@ func (s *Session) bindTypes(ctx context.Context, sql string, names []*pgquery.No
 	return types, err
 }
 
-// runPrepare runs PREPARE.
-func (s *Session) runPrepare(ctx context.Context, sql string, x *pgquery.PrepareStmt) error {
+// prepare runs PREPARE.
+func (st *statement) prepare(ctx context.Context) (*Result, error) {
+	s, sql, x := st.session, st.sql, st.node.GetPrepareStmt()
 	if err := s.CheckPreparedName(x.Name); err != nil {
-		return err
+		return nil, err
 	}
 	types, err := s.bindTypes(ctx, sql, x.Argtypes)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	start := parse.AfterKeyword(sql, "as")
 	p, err := s.PrepareTypes(ctx, sql[start:], types)
 	if err != nil {
-		return atOffset(err, sql, start)
+		return nil, atOffset(err, sql, start)
 	}
 	p.shown = sql
 	s.savePrepared(x.Name)
-	return s.StorePrepared(x.Name, p)
+	return &Result{Command: "PREPARE"}, s.StorePrepared(x.Name, p)
 }
 
 // evalArguments evaluates expressions for parameters of the given types. params are the types of the parameters of st itself.
@@ -186,25 +233,21 @@ func (st *statement) evalArguments(ctx context.Context, args []*pgquery.Node, ty
 		return nil, nil
 	}
 	s := st.session
-	if len(types) != len(args) { // a statement without a plan does not infer them
-		types = slices.Repeat([]value.Type{{Kind: value.Text}}, len(args))
-	}
 	q, err := binder.BindArguments(s.latestSchema(), st.sql, args, types, params)
 	if err != nil {
 		return nil, err
 	}
-	inner, now := *st, time.Now()
-	if inner.args = append(slices.Clone(st.args), s.factValues(q.Facts)...); s.block.tx != nil {
+	now := time.Now()
+	if s.block.tx != nil {
 		now = s.block.began
 	}
 	var rows [][]value.Value
 	began := value.NewTimestamp(now.UnixMicro())
 	if !q.Procedures {
-		rows, err = inner.runUncached(ctx, nil, q, began)
+		rows, err = st.runUncached(ctx, nil, q, began, &outlet{})
 	} else if err = s.requirePrivileges(ctx, s.latestSchema(), q.Needs); err == nil {
 		err = st.inBlockForCalls(ctx, func() (err error) {
-			attempt := inner
-			rows, err = attempt.runUncached(ctx, s.block.tx, q, began)
+			rows, err = st.runUncached(ctx, s.block.tx, q, began, &outlet{})
 			return err
 		})
 	}

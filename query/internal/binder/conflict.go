@@ -73,7 +73,7 @@ func (b *binder) bindOnConflict(t *catalog.Table, s *scope, stmt *pgquery.Insert
 		rel = &plan.Filter{Input: rel, Cond: cond}
 	}
 	c := &Conflict{Keys: keys, target: target}
-	c.Update, err = b.buildChange(t, rel, existing.columns, next, s, stmt.Relation, stmt.ReturningList)
+	c.Update, err = b.buildChange(&Change{Table: t}, rel, existing.columns, next, s, stmt.Relation, stmt.ReturningList)
 	if err != nil {
 		return nil, err
 	}

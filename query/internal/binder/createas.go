@@ -2,10 +2,13 @@ package binder
 
 import (
 	"context"
+	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -32,13 +35,8 @@ func BindCreateAsContext(ctx context.Context, schema *catalog.Schema, sql string
 		return nil, nil, err
 	}
 	if s.Objtype == pgquery.ObjectType_OBJECT_MATVIEW {
-		t.View = &catalog.View{Materialized: true, Unfilled: into.SkipData}
-		temporary := false
-		if t.View.Query, _, temporary, err = bindViewQuery(ctx, schema, sql, s.Query, into.ColNames); err != nil {
+		if t.View, err = bindMaterialized(ctx, schema, sql, s, len(params) > 0); err != nil {
 			return nil, nil, err
-		}
-		if temporary { // no dump of it could be restored
-			return nil, nil, sqlstate.New(sqlstate.FeatureNotSupported, "materialized views must not use temporary tables or views")
 		}
 		query = s.Query.GetSelectStmt()
 	}
@@ -47,11 +45,12 @@ func BindCreateAsContext(ctx context.Context, schema *catalog.Schema, sql string
 		return nil, nil, err
 	}
 	q.KeepStoredForm()
-	if len(into.ColNames) > len(q.Columns) {
+	visible := q.Columns[:len(q.Columns)-q.Hidden]
+	if len(into.ColNames) > len(visible) {
 		return nil, nil, sqlstate.New(sqlstate.SyntaxError, "too many column names were specified")
 	}
 	t.Columns, t.Key = nil, nil
-	for i, c := range q.Columns {
+	for i, c := range visible {
 		name := c.Name
 		if i < len(into.ColNames) {
 			name = into.ColNames[i].GetString_().GetSval()
@@ -72,5 +71,53 @@ func BindCreateAsContext(ctx context.Context, schema *catalog.Schema, sql string
 	if into.SkipData {
 		return t, nil, nil
 	}
-	return t, &pgquery.InsertStmt{Relation: &pgquery.RangeVar{Schemaname: t.SchemaName(), Relname: t.Name, Location: -1}, SelectStmt: s.Query}, nil
+	fill := &pgquery.InsertStmt{Relation: &pgquery.RangeVar{Schemaname: t.SchemaName(), Relname: t.Name, Location: -1}, SelectStmt: proto.CloneOf(s.Query)}
+	if namesake := schema.Table(schema.Lookup("", t.Name)); namesake != nil { // the new table may hide it from the INSERT
+		qualifyTable(fill.SelectStmt, namesake)
+	}
+	if query = fill.SelectStmt.GetSelectStmt(); changesRows(query.WithClause) { // such a clause must be at the top level
+		fill.WithClause, query.WithClause = query.WithClause, nil
+	}
+	return t, fill, nil
+}
+
+// qualifyTable adds its schema to the references to a table that have none.
+func qualifyTable(n *pgquery.Node, t *catalog.Table) {
+	parse.Walk(n.ProtoReflect(), func(n any) bool {
+		switch n := n.(type) {
+		case *pgquery.RangeVar:
+			if n.Schemaname == "" && n.Relname == t.Name {
+				n.Schemaname = t.SchemaName()
+			}
+		case *pgquery.LockingClause: // it names items of FROM
+			return false
+		case interface{ GetWithClause() *pgquery.WithClause }:
+			with := n.GetWithClause()
+			hiding := slices.IndexFunc(with.GetCtes(), func(e *pgquery.Node) bool { return e.GetCommonTableExpr().Ctename == t.Name })
+			for i := 0; i <= hiding && !with.Recursive; i++ { // afterwards the name means the WITH query
+				qualifyTable(with.Ctes[i], t)
+			}
+			return hiding < 0
+		}
+		return true
+	})
+}
+
+// bindMaterialized binds the query of a materialized view. It is stored, so it cannot use the arguments or the variables of its statement.
+func bindMaterialized(ctx context.Context, schema *catalog.Schema, sql string, s *pgquery.CreateTableAsStmt, hasArguments bool) (*catalog.View, error) {
+	hasVariables := false
+	parse.Walk(s.Query.ProtoReflect(), func(n any) bool {
+		if r, ok := n.(*pgquery.ColumnRef); ok && r.Fields[len(r.Fields)-1].GetParamRef() != nil { // see parse.MarkVariables
+			r.Fields, hasVariables = r.Fields[:len(r.Fields)-1], true
+		}
+		return true
+	})
+	text, _, temporary, err := bindViewQuery(ctx, schema, sql, s.Query, s.Into.ColNames, true)
+	switch code := sqlstate.Of(err); {
+	case hasArguments && code == sqlstate.UndefinedParameter, hasVariables && (code == sqlstate.UndefinedColumn || code == sqlstate.UndefinedTable):
+		err = sqlstate.New(sqlstate.FeatureNotSupported, "materialized views may not be defined using bound parameters")
+	case err == nil && temporary: // no dump of it could be restored
+		err = sqlstate.New(sqlstate.FeatureNotSupported, "materialized views must not use temporary tables or views")
+	}
+	return &catalog.View{Query: text, Materialized: true, Unfilled: s.Into.SkipData}, err
 }

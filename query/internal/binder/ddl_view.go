@@ -29,7 +29,7 @@ func BindCreateViewContext(ctx context.Context, schema *catalog.Schema, sql stri
 	if err != nil {
 		return nil, err
 	}
-	query, columns, temporary, err := bindViewQuery(ctx, schema, sql, s.Query, s.Aliases)
+	query, columns, temporary, err := bindViewQuery(ctx, schema, sql, s.Query, s.Aliases, false)
 	if err != nil {
 		return nil, err
 	}
@@ -105,19 +105,24 @@ func optionWord(o *pgquery.DefElem) string {
 	return strings.ToLower(o.Arg.GetString_().GetSval())
 }
 
+// optionsOfView returns the options for the query of a view. One that locks rows would get hidden columns as the outermost query.
+func optionsOfView(s *pgquery.SelectStmt) queryOptions {
+	return queryOptions{outermost: len(s.GetLockingClause()) == 0}
+}
+
 // bindViewQuery binds the query of a new view. It returns the text to store, the columns, and whether the query reads temporary tables.
-func bindViewQuery(ctx context.Context, schema *catalog.Schema, sql string, n *pgquery.Node, aliases []*pgquery.Node) (text string, columns []catalog.Column, temporary bool, err error) {
+func bindViewQuery(ctx context.Context, schema *catalog.Schema, sql string, n *pgquery.Node, aliases []*pgquery.Node, mayLock bool) (text string, columns []catalog.Column, temporary bool, err error) {
 	defer interrupt.Catch(&err)
 	s := n.GetSelectStmt()
 	b := &binder{resolver: resolver{schema: schema, sql: sql, names: newResolvedNames()}, ctx: ctx, underPath: true}
-	_, out, err := b.query(nil, s, queryOptions{outermost: true})
+	_, out, err := b.query(nil, s, optionsOfView(s))
 	switch {
 	case err != nil:
 	case b.hasModifyingCTE:
 		err = sqlstate.New(sqlstate.FeatureNotSupported, "views must not contain data-modifying statements in WITH")
 	case len(b.params) > 0 && b.facts == nil || b.ownParams > 0:
 		err = sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $1")
-	case len(b.locks) > 0 || b.subqueriesLock:
+	case !mayLock && (len(b.locks) > 0 || b.subqueriesLock):
 		err = b.unsupported(n, "a view that locks rows")
 	default:
 		columns, err = newDDLBinder(schema, sql).columnsOfQuery(out, aliases)

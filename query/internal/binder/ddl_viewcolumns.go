@@ -75,7 +75,7 @@ func returnsColumns(schema *catalog.Schema, text string, columns []catalog.Colum
 		return false
 	}
 	b := &binder{resolver: resolver{schema: schema, sql: text, stored: true}}
-	_, out, err := b.query(nil, q, queryOptions{outermost: true})
+	_, out, err := b.query(nil, q, optionsOfView(q))
 	visible := slices.DeleteFunc(slices.Clone(columns), func(c catalog.Column) bool { return c.Hidden })
 	return err == nil && slices.EqualFunc(out, visible, func(o namedColumn, c catalog.Column) bool {
 		return storedChar(b.unknownAsText(plan.ColumnRef(o.id, o.typ)).Type).Kind == storedChar(c.Type).Kind

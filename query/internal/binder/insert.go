@@ -97,7 +97,7 @@ func (b *binder) bindInsert(s *pgquery.InsertStmt) (*Change, error) {
 	if b.upserts {
 		return b.buildUpsert(t, rel, next, stmtScope, s)
 	}
-	return b.buildChange(t, rel, nil, next, stmtScope, s.Relation, s.ReturningList)
+	return b.buildChange(&Change{Table: t}, rel, nil, next, stmtScope, s.Relation, s.ReturningList)
 }
 
 // buildUpsert is buildChange for an INSERT with ON CONFLICT, which it binds.
@@ -113,7 +113,7 @@ func (b *binder) buildUpsert(t *catalog.Table, rel plan.Rel, next []*plan.Expr, 
 	if err != nil {
 		return nil, err
 	}
-	if c, err = b.buildChange(t, rel, nil, next, stmtScope, s.Relation, s.ReturningList); err != nil {
+	if c, err = b.buildChange(&Change{Table: t}, rel, nil, next, stmtScope, s.Relation, s.ReturningList); err != nil {
 		return nil, err
 	}
 	if c.Conflict, conflict.Check = conflict, check; check != nil {
@@ -215,11 +215,12 @@ func isSingleTable(rel plan.Rel) bool {
 // buildChange builds a Change from rel, the columns old of the existing row and the expressions next of the new
 // row. Either is nil if there is no such row. It adds the triggers and the generated columns of t, and binds
 // RETURNING: r names the table there, and s has the statement's other tables.
-func (b *binder) buildChange(t *catalog.Table, rel plan.Rel, old []namedColumn, next []*plan.Expr, s *scope, r *pgquery.RangeVar, returning []*pgquery.Node) (*Change, error) {
+func (b *binder) buildChange(c *Change, rel plan.Rel, old []namedColumn, next []*plan.Expr, s *scope, r *pgquery.RangeVar, returning []*pgquery.Node) (*Change, error) {
+	t := c.Table
 	if err := refuseWhileMoving(t); err != nil {
 		return nil, err
 	}
-	c := &Change{Table: t, Old: old != nil, New: next != nil, Once: isSingleTable(rel)}
+	c.Old, c.New, c.Once = old != nil, next != nil, isSingleTable(rel)
 	for i, e := range next {
 		if old != nil && (e.Op != plan.Column || e.ID != old[i].id || slices.Contains(b.assigned, i)) {
 			c.Sets = append(c.Sets, i)

@@ -66,11 +66,28 @@ func (b *binder) bindMerge(s *pgquery.MergeStmt) (*Change, error) {
 	const name = "*clause*"
 	clause := &scope{sources: []*source{{columns: []namedColumn{{name: name, id: chosen.ID, typ: chosen.Type}}}}}
 	last := pgquery.MakeResTargetNodeWithVal(pgquery.MakeColumnRefNode([]*pgquery.Node{pgquery.MakeStrNode(name)}, -1), -1)
-	c, err := b.buildChange(t, &plan.Filter{Input: p, Cond: plan.Negation(&plan.Expr{Op: plan.IsNull, Type: plan.Boolean, Args: []*plan.Expr{chosen}})}, old, next, clause, s.Relation, []*pgquery.Node{last})
+	c, err := b.buildChange(&Change{Table: t, Merges: events}, &plan.Filter{Input: p, Cond: plan.Negation(&plan.Expr{Op: plan.IsNull, Type: plan.Boolean, Args: []*plan.Expr{chosen}})}, old, next, clause, s.Relation, []*pgquery.Node{last})
 	if err == nil {
-		c.Returns, c.Merges = false, events
+		c.Returns = false
+		c.Once = true // a repeated row is an error
+		c.Sets, err = b.updatedColumns(t, next)
 	}
 	return c, err
+}
+
+// updatedColumns returns the columns that the UPDATE actions of a MERGE assign, and those that are generated from them.
+func (b *binder) updatedColumns(t *catalog.Table, row []*plan.Expr) (sets []int, err error) {
+	isAssigned := func(i int) bool { return slices.Contains(b.assigned, i) }
+	for i := 0; err == nil && i < len(t.Columns); i++ {
+		var reads []int
+		if t.Columns[i].Generated != "" {
+			_, reads, err = b.generatedValue(t, i, row)
+		}
+		if isAssigned(i) || slices.ContainsFunc(reads, isAssigned) {
+			sets = append(sets, i)
+		}
+	}
+	return sets, err
 }
 
 // bindMergedRows binds the join of a MERGE. The target is the first source of its scope.
@@ -83,17 +100,12 @@ func (b *binder) bindMergedRows(s *pgquery.MergeStmt) (*changedRows, error) {
 		return nil, err
 	case len(s.ReturningList) > 0:
 		return nil, b.unsupported(s.Relation, "MERGE with RETURNING")
-	case len(t.Triggers) > 0:
-		return nil, b.unsupported(s.Relation, "MERGE into a table with triggers")
 	}
 	in := &scope{}
 	if s.WithClause != nil {
 		if err := b.bindWith(in, s.WithClause, topLevelWith); err != nil {
 			return nil, err
 		}
-	}
-	if b.hasModifyingCTE {
-		return nil, b.unsupported(s.Relation, "MERGE with a WITH query that changes rows")
 	}
 	from, sources, err := b.from(in, s.SourceRelation, readViews)
 	if err != nil {

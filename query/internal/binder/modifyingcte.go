@@ -1,6 +1,7 @@
 package binder
 
 import (
+	"cmp"
 	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -20,7 +21,8 @@ import (
 func (b *binder) bindModifyingCTE(w *pgquery.WithClause, i int, level withLevel) (*pgquery.WithClause, *pgquery.SelectStmt, error) {
 	e := w.Ctes[i].GetCommonTableExpr()
 	at := b.positionOf(e.Location)
-	if level == nestedWith {
+	own := cmp.Or(e.Ctequery.GetInsertStmt().GetWithClause(), e.Ctequery.GetUpdateStmt().GetWithClause(), e.Ctequery.GetDeleteStmt().GetWithClause())
+	if level == nestedWith || changesRows(own) {
 		return nil, nil, sqlstate.New(sqlstate.FeatureNotSupported, "WITH clause containing a data-modifying statement must be at the top level").At(at)
 	}
 	knownParams := b.params
@@ -55,6 +57,11 @@ func (b *binder) bindModifyingCTE(w *pgquery.WithClause, i int, level withLevel)
 	b.returned = append(slices.Clip(b.returned), SubqueryResult{Columns: c.Rows.Columns[len(c.Rows.Columns)-c.Returned:]})
 	w = ReplaceWithQuery(w, i, len(b.returned))
 	return w, w.Ctes[i].GetCommonTableExpr().Ctequery.GetSelectStmt(), nil
+}
+
+// changesRows reports whether a WITH clause, which may be nil, has a query that modifies data.
+func changesRows(w *pgquery.WithClause) bool {
+	return slices.ContainsFunc(w.GetCtes(), func(n *pgquery.Node) bool { return n.GetCommonTableExpr().Ctequery.GetSelectStmt() == nil })
 }
 
 // ReplaceWithQuery returns a copy of a WITH clause in which the i-th query is replaced by ResultPlaceholder(n), which

@@ -253,7 +253,7 @@ func (b *binder) query(outer *scope, s *pgquery.SelectStmt, opts queryOptions) (
 	}
 	defer b.leave()
 	defer b.restoreOperands(b.withoutOperands())
-	if err := b.refuseUnsupported(s); err != nil {
+	if err := b.refuseInto(s); err != nil {
 		return nil, nil, err
 	}
 	withScope := &scope{outer: outer}
@@ -342,10 +342,10 @@ func (b *binder) makeDeterministic(rel plan.Rel, out []namedColumn, sorted bool)
 	return &plan.Sort{Input: rel, Keys: keys}
 }
 
-// refuseUnsupported returns an error for clauses that are not supported.
-func (b *binder) refuseUnsupported(s *pgquery.SelectStmt) error {
+// refuseInto returns an error for an INTO, which only a statement by itself may have.
+func (b *binder) refuseInto(s *pgquery.SelectStmt) error {
 	if s.IntoClause != nil {
-		return b.unsupported(s.IntoClause.Rel, "SELECT INTO")
+		return sqlstate.New(sqlstate.SyntaxError, "SELECT ... INTO is not allowed here").At(b.positionOf(s.IntoClause.Rel.Location))
 	}
 	return nil
 }

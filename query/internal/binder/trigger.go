@@ -1,6 +1,9 @@
 package binder
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 )
@@ -19,17 +22,32 @@ func (c *Change) Event() catalog.Event {
 // withTriggerInput adds the projection whose rows the BEFORE row triggers of a change get, if it has any: the old row, the proposed one
 // next, and the columns of others, the other joined tables. It returns that, and the row as the triggers return it.
 func (b *binder) withTriggerInput(c *Change, rel plan.Rel, old []namedColumn, next []*plan.Expr, others []*source) (plan.Rel, []*plan.Expr) {
-	if c.before = c.Table.TriggersFor(c.Event(), true, true, c.Sets); len(c.before) == 0 {
+	if c.before = beforeRowTriggers(c); len(c.before) == 0 {
 		return rel, next
 	}
 	p := keepColumns(rel, old, nil)
 	var after []*plan.Expr
 	for i, e := range next {
+		if c.Table.Columns[i].Generated != "" { // it is computed after the triggers
+			e = orNull(nil, &c.Table.Columns[i])
+		}
 		after = append(after, plan.ColumnRef(b.newID(), c.Table.Columns[i].Type))
 		p.Columns = append(p.Columns, plan.Computed{ID: after[i].ID, Expr: e})
 	}
 	p.Columns, c.triggerInput = append(p.Columns, keepColumns(nil, old, others).Columns[len(old):]...), p
 	return p, after
+}
+
+// beforeRowTriggers returns those that a row of a change may fire, in their order.
+func beforeRowTriggers(c *Change) (list []*catalog.Trigger) {
+	if c.Merges == nil {
+		return c.Table.TriggersFor(c.Event(), true, true, c.Sets)
+	}
+	for _, e := range c.Merges {
+		list = append(list, c.Table.TriggersFor(e, true, true, c.Sets)...)
+	}
+	slices.SortFunc(list, func(a, b *catalog.Trigger) int { return strings.Compare(a.Name, b.Name) })
+	return slices.Compact(list)
 }
 
 // keepColumns returns a projection of the old row of a change and of the other tables of its statement.

@@ -31,7 +31,7 @@ func (b *binder) bindUpdate(s *pgquery.UpdateStmt) (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	return b.buildChange(t, w.rel, w.target.columns[:len(t.Columns)], next, w.others(), s.Relation, s.ReturningList)
+	return b.buildChange(&Change{Table: t}, w.rel, w.target.columns[:len(t.Columns)], next, w.others(), s.Relation, s.ReturningList)
 }
 
 // assignments binds a SET clause. It returns the new value of each column of the table, which is the first
@@ -149,7 +149,7 @@ func (b *binder) bindDelete(s *pgquery.DeleteStmt) (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	return b.buildChange(w.table, w.rel, w.target.columns[:len(w.table.Columns)], nil, w.others(), s.Relation, s.ReturningList)
+	return b.buildChange(&Change{Table: w.table}, w.rel, w.target.columns[:len(w.table.Columns)], nil, w.others(), s.Relation, s.ReturningList)
 }
 
 // changedRows are the rows that an UPDATE or DELETE changes, joined with its other tables.

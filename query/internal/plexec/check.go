@@ -67,8 +67,11 @@ func DeclaresDomain(ctx context.Context, r *runner.Runner, schema *catalog.Schem
 // missing. Its function can then be created.
 func (f *frame) bindStatement(e *plpgsql.Expr, bind bindFunc) (columns []plan.Output, known bool, err error) {
 	q, err := f.parse(e, asWritten)
-	if err != nil || q.IsUtility {
+	if err != nil {
 		return nil, false, err
+	}
+	if q.IsUtility { // it gives the function no result, but later statements may depend on it
+		return nil, !q.hasVariables() && e == f.function.statements[len(f.function.statements)-1], nil
 	}
 	_, types, err := f.argumentsOf(q)
 	if err != nil {

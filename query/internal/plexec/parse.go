@@ -35,10 +35,15 @@ type Statement struct {
 	references []plpgsql.Target
 	// isRowVariable is set if the statement selects nothing but a record variable, and isRowConstructor if nothing but ROW(...).
 	isRowVariable, isRowConstructor bool
+	// locks is set if it has a locking clause, in a function that is not volatile.
+	locks bool
 	// The tree is right for frames with these assumptions and transitions.
 	assumptions []assumption
 	transitions [2]string
 }
+
+// hasVariables reports whether names in the statement can be variables. As in PostgreSQL, it must have a plan, or contain a statement that has.
+func (q *Statement) hasVariables() bool { return syntax.HasPlan(syntax.Innermost(q.Node)) }
 
 // An assumption is a property of a variable by which a name was resolved. It can differ between calls of a polymorphic function, between
 // the tables of a trigger, and between the values of a record.
@@ -101,18 +106,23 @@ func (f *frame) parseText(sql string) (*Statement, error) {
 	if err != nil {
 		return nil, WithContext(err, sql)
 	}
-	return &Statement{Text: sql, Node: n, IsUtility: !syntax.IsQueryOrDML(n), Writes: !syntax.OnlySelects(n), transitions: f.transitions}, nil
+	return &Statement{
+		Text: sql, Node: n, IsUtility: !syntax.IsQueryOrDML(n), Writes: !syntax.OnlySelects(n), transitions: f.transitions,
+		locks: f.readOnly && n != nil && contains[*pgquery.LockingClause](n),
+	}, nil
 }
 
 // parse parses a statement of the procedure, and marks its variables.
 func (f *frame) parse(e *plpgsql.Expr, form sqlForm) (*Statement, error) {
 	q, err := f.parseText(e.SQL)
-	if err != nil || q.IsUtility {
+	if err != nil || !q.hasVariables() {
 		return q, err
 	}
 	f.parsing = q
 	defer func() { f.parsing = nil }()
-	q.applyForm(form)
+	if !q.IsUtility {
+		q.applyForm(form)
+	}
 	if err := f.expandStars(e.Scope, q.Node); err != nil {
 		return nil, err
 	}
@@ -131,16 +141,17 @@ func (f *frame) parse(e *plpgsql.Expr, form sqlForm) (*Statement, error) {
 	}
 	sole := binder.SoleExpression(q.Node)
 	q.isRowVariable = form == asRow && !q.isRowConstructor && len(q.references) == 1 && sole.GetColumnRef() != nil && f.isWholeRow(q.references[0])
-	q.IsExpression = sole != nil && !hasSubquery(sole)
+	q.IsExpression = !q.IsUtility && sole != nil && !contains[*pgquery.SubLink](sole)
 	q.references = append(q.references, f.addTransitionTables(q.Node, first+len(q.references))...)
 	q.Variant = string(variant) + strings.Join(f.transitions[:], "\x00")
 	return q, nil
 }
 
-func hasSubquery(n *pgquery.Node) (found bool) {
+// contains reports whether a tree has a node of a type.
+func contains[T any](n *pgquery.Node) (found bool) {
 	parse.Walk(n.ProtoReflect(), func(n any) bool {
-		_, isSubquery := n.(*pgquery.SubLink)
-		found = found || isSubquery
+		_, ok := n.(T)
+		found = found || ok
 		return !found
 	})
 	return found

@@ -97,10 +97,12 @@ func (f *frame) site(ctx context.Context, e *plpgsql.Expr, form sqlForm) (*site,
 		return nil, err
 	}
 	s := &site{Plan: Plan{Statement: q, OnDemand: form == asCursor, FormerTypes: f.formerTypes}, environment: environment}
-	if !q.IsUtility && !q.isRowVariable {
+	if q.hasVariables() && !q.isRowVariable {
 		if s.arguments, s.Types, err = f.argumentsOf(q); err != nil {
 			return nil, err
 		}
+	}
+	if !q.IsUtility && !q.isRowVariable {
 		if err := f.host.Prepare(ctx, &s.Plan); err != nil {
 			return nil, err
 		}

@@ -48,6 +48,8 @@ func (f *frame) runPlan(ctx context.Context, p *Plan, args []value.Value, variab
 		return Result{}, nil
 	case f.readOnly && p.IsUtility:
 		return Result{}, WithContext(sqlstate.New(sqlstate.FeatureNotSupported, "this command is not allowed in a non-volatile function"), p.Text)
+	case p.locks:
+		return Result{}, WithContext(sqlstate.New(sqlstate.FeatureNotSupported, "locking rows is not allowed in a non-volatile function"), p.Text)
 	case f.readOnly && p.Writes:
 		return Result{}, WithContext(sqlstate.New(sqlstate.FeatureNotSupported, "changing rows is not allowed in a non-volatile function"), p.Text)
 	}

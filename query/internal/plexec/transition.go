@@ -59,6 +59,7 @@ func (r *Trigger) SetTransitionRows(rows *TransitionRows) {
 // addTransitionTables defines the transition tables that a statement names. It returns the variables for the new parameters, which
 // follow the given number of others.
 func (f *frame) addTransitionTables(n *pgquery.Node, params int) (added []plpgsql.Target) {
+	n = syntax.Innermost(n)
 	with := syntax.WithClause(n)
 	for i, name := range f.transitions {
 		defines := func(n *pgquery.Node) bool { return n.GetCommonTableExpr().Ctename == name }

@@ -220,10 +220,11 @@ func (p *parser) diagnostics() *Diagnostics {
 // sql parses an SQL statement, and cuts its INTO clause out.
 func (p *parser) sql() *SQL {
 	s, from, before := new(SQL), p.at, ""
+	isCall := p.peek().is("call") // its output arguments take its result
 	for p.peek().kind != endToken && !p.peek().is(";") {
 		if t := p.next(); t.is("insert", "merge", ".", "as") {
 			p.accept("into") // of the statement, or a name
-		} else if t.is("into") {
+		} else if t.is("into") && !isCall {
 			if s.Into != nil {
 				p.fail(sqlstate.SyntaxError, "INTO specified more than once")
 			}

@@ -28,7 +28,10 @@ func (w Writer) ApplyChange(ctx context.Context, tx *txn.Tx, c *binder.Change, r
 			return err
 		}
 	}
-	if !c.Old || !c.New || c.KeepsKeys {
+	if !c.Old {
+		return rows.EachChunk(func(chunk [][]value.Value) error { return w.insertRows(ctx, tx, c, chunk, written) })
+	}
+	if !c.New || c.KeepsKeys {
 		return rows.EachDistinctChunk(c, func(chunk [][]value.Value) error {
 			kept, err := w.deleteOldRows(ctx, tx, c, chunk)
 			if err != nil {
@@ -118,9 +121,6 @@ func appendUniqueKeys(keys []string, list []catalog.Entry) []string {
 // have too. For each row it returns the large values that the new version keeps.
 func (w Writer) deleteOldRows(ctx context.Context, tx *txn.Tx, c *binder.Change, rows [][]value.Value) ([]map[int]row.Large, error) {
 	t, kept := c.Table, make([]map[int]row.Large, len(rows))
-	if !c.Old {
-		return kept, nil
-	}
 	old, next := SplitVersions(c, rows)
 	before, err := WithComputedOrNone(ctx, tx, t, old)
 	if err != nil {
@@ -168,12 +168,24 @@ func SplitVersions(c *binder.Change, rows [][]value.Value) (before, after [][]va
 	return before, after
 }
 
+// insertRows writes new rows, and passes them to written.
+func (w Writer) insertRows(ctx context.Context, tx *txn.Tx, c *binder.Change, rows [][]value.Value, written writtenFunc) error {
+	next := rows
+	if c.Returned > 0 {
+		_, next = SplitVersions(c, rows)
+	}
+	if err := w.PutRows(ctx, tx, c.Table, next, true, w.NewRowIDs(ctx, c, len(next)), nil); err != nil {
+		return err
+	}
+	return written(c, rows)
+}
+
 // putNewRows writes the new versions of changed rows, if they have any, and passes the rows to written.
 func (w Writer) putNewRows(ctx context.Context, tx *txn.Tx, c *binder.Change, rows [][]value.Value, kept []map[int]row.Large, written writtenFunc) error {
 	if c.New {
 		before, next := SplitVersions(c, rows)
 		oldRow := func(i int) replacedRow { return replacedRow{before[i], kept[i]} }
-		if err := w.PutRows(ctx, tx, c.Table, next, !c.Old, w.NewRowIDs(ctx, c, len(next)), oldRow); err != nil {
+		if err := w.PutRows(ctx, tx, c.Table, next, false, 0, oldRow); err != nil {
 			return err
 		}
 	}

@@ -32,7 +32,7 @@ func ParseEmbedded(r *runner.Runner, sql string) (*pgquery.Node, error) {
 	if err := HoldTree(r, &tree, sql); err != nil {
 		return nil, err
 	}
-	bare, _, err := parse.CutShardClause(sql) // the host parses DDL again
+	bare, _, err := parse.CutShardClause(sql)
 	if err != nil {
 		return nil, err
 	}

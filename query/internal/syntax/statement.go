@@ -1,6 +1,7 @@
 package syntax
 
 import (
+	"cmp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -95,4 +96,12 @@ func WithClause(n *pgquery.Node) **pgquery.WithClause {
 		return &q.MergeStmt.WithClause
 	}
 	return nil
+}
+
+// Innermost returns the statement inside EXPLAIN, DECLARE and CREATE TABLE AS, and any other statement itself.
+func Innermost(n *pgquery.Node) *pgquery.Node {
+	if inner := cmp.Or(n.GetExplainStmt().GetQuery(), n.GetDeclareCursorStmt().GetQuery(), n.GetCreateTableAsStmt().GetQuery()); inner != nil {
+		return Innermost(inner)
+	}
+	return n
 }

@@ -34,3 +34,37 @@ create table sis_archive as with gone as (delete from sis_item where id = 3
 returning id) select * from gone;
 select * from sis_item order by id;
 select * from sis_archive;
+
+-- The query of CREATE TABLE AS does not see the table that it fills.
+create table shadowed (id int);
+insert into shadowed values (1), (2);
+create view shadowed_view as select id + 10 as id from shadowed;
+create function shadowed_count() returns bigint language sql stable as 'select count(*) from public.shadowed';
+create temporary table shadowed_view as select * from shadowed_view;
+select * from shadowed_view order by id;
+create temporary table shadowed as with gone as (delete from shadowed where id = 1
+returning id) select id, (select count(*) from shadowed) from gone;
+select * from shadowed;
+select shadowed_count();
+drop table pg_temp.shadowed, pg_temp.shadowed_view;
+
+-- CREATE TABLE AS sees the transition tables of its trigger, and the fields of a record.
+create function keep_new() returns trigger language plpgsql as $$
+declare r record; begin select 5 as step into r; create table kept as select id + r.step as id, r.step from added; return null; end $$;
+create trigger keep_new after insert on shadowed referencing new table as added for each statement execute function keep_new();
+insert into shadowed values (7), (8);
+select * from kept order by id;
+
+-- A handler catches the error of a prepared statement, and its transaction goes on.
+prepare divide(int) as insert into kept values (1 / $1);
+do $$ begin insert into kept values (20); begin
+execute 'execute divide(0)'; exception when division_by_zero then execute 'execute divide(1)'; end; end $$;
+select id from kept order by id;
+deallocate divide;
+
+-- A materialized view locks its rows again when it is refreshed.
+create materialized view first_kept as select id from kept order by id limit 1 for update skip locked;
+alter table kept rename id to number;
+delete from kept where number = 1;
+refresh materialized view first_kept;
+select * from first_kept;

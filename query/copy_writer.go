@@ -1,0 +1,72 @@
+package query
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/binder"
+	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/value"
+)
+
+// beginWriter prepares the writer of COPY FROM, and fires the triggers before the statement. If it has triggers or calls functions, it gets
+// a command like an INSERT.
+func (c *Copy) beginWriter(ctx context.Context, schema *catalog.Schema) (err error) {
+	s, t, w := c.s, c.table, &c.writer
+	w.stageRunner = stageRunner{st: c.st, tx: s.block.tx, change: &binder.Change{Table: t, New: true}, now: value.NewTimestamp(s.block.began.UnixMicro())}
+	w.triggers = t.TriggersFor(catalog.Insert, true, true, nil)
+	if len(t.Triggers) == 0 && !c.callsFunctions {
+		w.initEvents(schema, len(t.ForeignKeys) > 0)
+		return nil
+	}
+	if err := cmp.Or(catalog.HoldTableVersion(s.block.tx, t), s.writeLoadsInBlock(ctx)); err != nil { // functions must see the rows of earlier loads
+		return err
+	}
+	w.command = c.st.beginCommand(s.block.tx, schema, []*catalog.Table{t}, s.block.began)
+	w.command.pin(hasStableTrigger(schema, w.command.tables) || slices.ContainsFunc(c.defaults, func(d defaultColumn) bool { return d.query != nil && plan.Reads(d.query.Rel) }))
+	w.initEvents(schema, len(t.ForeignKeys) > 0)
+	if err = w.command.beginChange(ctx, w.change); err == nil {
+		err = w.join(context.WithoutCancel(ctx), copiedRows{c}) // the rows outlive this context: each message of the client has its own
+	}
+	if err != nil {
+		c.endCommand()
+	}
+	return err
+}
+
+// endCommand ends the command of a COPY, if it has one.
+func (c *Copy) endCommand() {
+	if c.st.command != nil {
+		c.st.command.end()
+	}
+}
+
+// keeps reports whether a row passes the WHERE clause and the BEFORE triggers, which change it in place.
+func (c *Copy) keeps(ctx context.Context, row []value.Value) (bool, error) {
+	if c.filter != nil {
+		if keep, err := c.evalScalar(ctx, c.filter, row...); err != nil || keep.IsNull() || !keep.Bool() {
+			return false, err
+		}
+	}
+	kept, err := c.writer.complete(ctx, row)
+	if err != nil {
+		return false, c.st.command.withEarlierError(ctx, err)
+	}
+	return kept != nil, nil
+}
+
+// copiedRows are the rows that a COPY has collected, as pendingRows. It keeps them itself, for their line numbers.
+type copiedRows struct{ c *Copy }
+
+func (r copiedRows) changedTable() *catalog.Table { return r.c.table }
+
+func (r copiedRows) flush(ctx context.Context, _ bool) error {
+	if len(r.c.rows) == 0 {
+		return nil
+	}
+	return r.c.write(ctx)
+}
+
+func (copiedRows) close() {}
