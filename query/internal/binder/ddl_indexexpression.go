@@ -25,23 +25,23 @@ func addsDaysInZone(e *plan.Expr) (found bool) {
 
 // refuseZoneArithmetic returns an error if addsDaysInZone holds for an expression or the condition of a new index.
 func (b *ddlBinder) refuseZoneArithmetic(t *catalog.Table, s *pgquery.IndexStmt) error {
-	inner := b.exprBinder()
-	check := func(n *pgquery.Node, part string, bind func(*scope, *pgquery.Node) (*plan.Expr, error)) error {
+	check := func(n *pgquery.Node, part string, bind func(*binder, *scope, *pgquery.Node) (*plan.Expr, error)) error {
 		if n == nil {
 			return nil
 		}
-		e, err := bind(inner.rowScope(t), n)
+		inner := b.exprBinder()
+		e, err := bind(inner, inner.rowScope(t), n)
 		if err == nil && addsDaysInZone(e) {
 			err = errNotImmutableInIndex(part)
 		}
 		return err
 	}
 	for _, n := range s.IndexParams {
-		if err := check(n.GetIndexElem().Expr, "expression", inner.indexExpression); err != nil {
+		if err := check(n.GetIndexElem().Expr, "expression", (*binder).indexExpression); err != nil {
 			return err
 		}
 	}
-	return check(s.WhereClause, "predicate", inner.indexCondition)
+	return check(s.WhereClause, "predicate", (*binder).indexCondition)
 }
 
 // countInIndex returns how many nodes in the expressions and the condition of an index pass a test. It is 0 if they do not bind.
