@@ -15,18 +15,26 @@ import (
 const maxFileBytes = 1 << 20
 
 func TestFilesAreSmall(t *testing.T) {
-	names, err := exec.Command("git", "ls-files", "-z").Output()
+	for _, name := range repositoryFiles(t, ".") {
+		info, err := os.Lstat(name)
+		require.NoError(t, err)
+		require.LessOrEqual(t, info.Size(), int64(maxFileBytes), "%s: expected no built program and no results", name)
+	}
+}
+
+// repositoryFiles returns the tracked files below a directory.
+func repositoryFiles(t *testing.T, dir string) (files []string) {
+	names, err := exec.Command("git", "ls-files", "-z", dir).Output()
 	if err != nil {
 		t.Skip("this test reads the index of the repository")
 	}
 	for name := range strings.SplitSeq(strings.TrimRight(string(names), "\x00"), "\x00") {
 		// go test keeps a result until a folder changes that the test has read.
 		_, _ = os.ReadDir(filepath.Dir(filepath.FromSlash(name)))
-		info, err := os.Lstat(filepath.FromSlash(name))
-		if os.IsNotExist(err) {
+		if _, err := os.Lstat(name); os.IsNotExist(err) {
 			continue // it is being removed
 		}
-		require.NoError(t, err)
-		require.LessOrEqual(t, info.Size(), int64(maxFileBytes), "%s: expected no built program and no results", name)
+		files = append(files, name)
 	}
+	return files
 }

@@ -154,7 +154,7 @@ func expected(t *testing.T, cases map[string]string) (sum time.Duration) {
 }
 
 // TestModesKeepTheirBudgets counts the cases of the modes and adds up their
-// time. What booting adds is measured by .ci/quick.
+// time. What booting adds is measured by .ci/bench/quick.
 func TestModesKeepTheirBudgets(t *testing.T) {
 	slowtest.Mark(t)
 	if _, err := exec.LookPath("go"); err != nil || testing.Short() {

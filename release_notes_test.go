@@ -39,13 +39,13 @@ func TestAttachPutsMissesIntoTheReleaseNotes(t *testing.T) {
 		return string(text)
 	}
 	attach := func(names ...string) (string, error) {
-		cmd := exec.CommandContext(t.Context(), bash, append([]string{filepath.Join(dir, ".ci", "attach"), "v9"}, names...)...)
+		cmd := exec.CommandContext(t.Context(), bash, append([]string{filepath.Join(dir, ".ci", "publish", "attach"), "v9"}, names...)...)
 		cmd.Env = append(os.Environ(), "PATH="+dir+string(filepath.ListSeparator)+os.Getenv("PATH"), "GITHUB_RUN_ID=1")
 		out, err := cmd.CombinedOutput()
 		return string(out), err
 	}
 	write("gh", fakeReleaseTool)
-	write(".ci/attach", read(".ci", "attach"))
+	write(".ci/publish/attach", read(".ci", "publish", "attach"))
 	write(".ci/lib.sh", read(".ci", "lib.sh"))
 	write("_artifacts/release/results.txt", "results")
 	for _, miss := range []string{"miss of 0.80\n", "miss of 0.81\n"} {

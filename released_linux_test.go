@@ -50,16 +50,16 @@ func unpack(t *testing.T, name, dir string) {
 	}
 }
 
-// A release is a line of .ci/releases.txt.
+// A release is a line of .ci/compat/releases.txt.
 type release struct {
 	version string
 	format  uint64
-	network string // of the addresses that its nodes have stored, as .ci/olddata chooses it
+	network string // of the addresses that its nodes have stored, as .ci/compat/olddata chooses it
 }
 
 func readReleases(t *testing.T) (all []release) {
 	t.Helper()
-	text, err := os.ReadFile(".ci/releases.txt")
+	text, err := os.ReadFile(".ci/compat/releases.txt")
 	require.NoError(t, err)
 	for line := range strings.Lines(string(text)) {
 		if line[0] == '#' || line[0] == '\n' {

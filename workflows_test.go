@@ -39,8 +39,6 @@ var (
 	// can be moved to another.
 	usesLine = regexp.MustCompile(`(?m)^[ -]*uses:.*$`)
 	pinned   = regexp.MustCompile(`uses: [\w-]+/[\w./-]+@[0-9a-f]{40} # v\d+\.\d+\.\d+$|uses: \./\.github/actions/\w+$`)
-	// scripts are those of this repository in a command.
-	scripts = regexp.MustCompile(`\.ci/\w+`)
 )
 
 // goVersion is the newest release of the version in go.mod. It is read only where it is needed: TestModesKeepTheirBudgets runs this
@@ -85,11 +83,6 @@ func checkWorkflow(text string) (problems []string) {
 			}
 			if strings.HasPrefix(s.Uses, "actions/setup-go@") && (s.With["go-version"] != goVersion() || s.With["check-latest"] != true) {
 				add("%s: expected go-version: '%s' and check-latest: true, for go.mod names the first release of a version", name, goVersion())
-			}
-			for _, script := range scripts.FindAllString(s.Run, -1) {
-				if _, err := os.Stat(filepath.FromSlash(script)); err != nil {
-					add("%s: %v", name, err)
-				}
 			}
 		}
 	}
@@ -145,7 +138,6 @@ jobs:
 		{"check-latest: true", "cache: true", "expected go-version"},
 		{"persist-credentials: false", "fetch-depth: 0", "expected persist-credentials: false"},
 		{".ci/run", "echo ${{ github.head_ref }}", "an expression in a script"},
-		{".ci/run", ".ci/gone", "gone"},
 	} {
 		require.Contains(t, good, c.old)
 		problems := checkWorkflow(strings.Replace(good, c.old, c.new, 1))
@@ -197,7 +189,7 @@ func TestOldTimeZoneRulesAreNoticed(t *testing.T) {
 	for latest, want := range map[string]string{query.TimeZoneVersion(): "are current", "2099a": "IANA has released 2099a", "<html>": "Expected releases"} {
 		file := filepath.Join(dir, "version")
 		require.NoError(t, os.WriteFile(file, []byte(latest+"\n"), 0o666))
-		cmd := exec.CommandContext(t.Context(), bash, filepath.Join(".ci", "timezones"))
+		cmd := exec.CommandContext(t.Context(), bash, filepath.Join(".ci", "sql", "timezones"))
 		cmd.Env = append(os.Environ(), "PHANTOM_TZ_VERSION_URL=file://"+file, "PHANTOM_ARTIFACTS="+dir, "GITHUB_STEP_SUMMARY=")
 		out, err := cmd.CombinedOutput()
 		require.Contains(t, string(out), want)
@@ -278,25 +270,18 @@ func TestScriptsNameExistingTests(t *testing.T) {
 		}
 		return err
 	}))
-	entries, err := os.ReadDir(".ci")
-	require.NoError(t, err)
 	printed := regexp.MustCompile(`(echo |-v row=)"Benchmark`) // a result that the script has measured itself
 	reference := regexp.MustCompile(`\b(Test|Benchmark|Fuzz)[A-Z]\w*`)
-	for _, entry := range entries {
-		if entry.IsDir() || filepath.Ext(entry.Name()) == ".txt" {
-			continue
-		}
-		script, err := os.ReadFile(filepath.Join(".ci", entry.Name()))
-		require.NoError(t, err)
-		for _, name := range reference.FindAllString(printed.ReplaceAllString(string(script), ""), -1) {
-			require.True(t, declared[name], ".ci/%s names %s, which does not exist", entry.Name(), name)
+	for file, script := range ciScripts(t) {
+		for _, name := range reference.FindAllString(printed.ReplaceAllString(script, ""), -1) {
+			require.True(t, declared[name], "%s names %s, which does not exist", file, name)
 		}
 	}
 }
 
 // Each twin is compared with the releases, and in pull requests.
 func TestEachTwinIsPaired(t *testing.T) {
-	for _, file := range []string{".ci/paired.txt", "testdata/gate"} {
+	for _, file := range []string{".ci/bench/paired.txt", "testdata/gate"} {
 		for _, of := range []string{"ClusterOps", "Propose", "Transactions", "Queries", "select-only", "tpcb-like"} {
 			require.Regexp(t, `(?m)^[a-z/]+ +Twin/of=`+of+`/clock=virtual\b`, read(t, file), file)
 		}

@@ -265,23 +265,23 @@ takes_nothing() {
 	exit 2
 }
 
-# The help of a script is the comment at its top.
+# The help of a script is the comment at its top. The script has left the directory to which $0 is relative.
 case ${1:-} in
 -h | --help)
-	sed -n '2,/^[^#]/s/^# \{0,1\}//p' ".ci/${0##*/}"
+	cd "$OLDPWD" && sed -n '2,/^[^#]/s/^# \{0,1\}//p' "$0"
 	exit
 	;;
 esac
 
 # releases prints the version of each release, oldest first.
 releases() {
-	awk '/^[0-9]/ { print $1 }' .ci/releases.txt
+	awk '/^[0-9]/ { print $1 }' .ci/compat/releases.txt
 }
 
 # released_commit [VERSION] prints the commit of a release, by default the latest, or says that the history lacks it.
 released_commit() {
 	local version=${1:-$(releases | tail -n 1)} commit
-	commit=$(awk -v version="$version" '/^[0-9]/ && $1 == version { print $2 }' .ci/releases.txt)
+	commit=$(awk -v version="$version" '/^[0-9]/ && $1 == version { print $2 }' .ci/compat/releases.txt)
 	if [ -z "$commit" ]; then
 		printf 'there is no release "%s": expected one of %s\n' "$version" "$(releases | paste -s -d ' ' -)" >&2
 		return 2

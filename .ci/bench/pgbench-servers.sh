@@ -1,4 +1,4 @@
-# The servers of .ci/pgbench, which sources this file. Index 0 of each array is PostgreSQL, and 1 is PhantomDB.
+# The servers of .ci/bench/pgbench, which sources this file. Index 0 of each array is PostgreSQL, and 1 is PhantomDB.
 # shellcheck shell=bash disable=SC2034,SC2154 # it shares variables with that script
 url=() pids=('' '') groups=('' '') replicated=false
 data=$dir/data

@@ -12,7 +12,7 @@ import (
 // The two nights have different CPU models: see downloadArtifact.
 func playBadNight(ctx context.Context, r *repository) error {
 	// The latest real release lacks the planted package.
-	if _, err := r.shell(ctx, `awk -v commit="$1" 'END { print $1 "-rehearsal", commit, $3 }' .ci/releases.txt >>.ci/releases.txt`, r.main); err != nil {
+	if _, err := r.shell(ctx, `awk -v commit="$1" 'END { print $1 "-rehearsal", commit, $3 }' .ci/compat/releases.txt >>.ci/compat/releases.txt`, r.main); err != nil {
 		return err
 	}
 	if r.target.job != "" {
@@ -51,7 +51,7 @@ func playBadNight(ctx context.Context, r *repository) error {
 	return r.expectSeries(x, "exact-msgs/op", "ns_op-vs-base")
 }
 
-// validatedLoad gets the delay, which the server spends in each transfer. One in the database's code would compile for minutes: .ci/planted
+// validatedLoad gets the delay, which the server spends in each transfer. One in the database's code would compile for minutes: .ci/bench/planted
 // has those.
 const validatedLoad = "harness/internal/processes/shop.load"
 

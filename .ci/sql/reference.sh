@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# What .ci/regress, .ci/isolation and .ci/suites share: Debian's sources, and PostgreSQL 15 and nodes, which end with the script.
+# What .ci/sql/regress, .ci/sql/isolation and .ci/sql/suites share: Debian's sources, and PostgreSQL 15 and nodes, which end with the script.
 # The script sets artifacts first.
 
 mkdir -p "${artifacts:?}"

@@ -45,7 +45,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: .ci/races
+      - run: .ci/check/races
 
   install:
     runs-on: ubuntu-24.04
@@ -55,7 +55,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: .ci/install --suites
+      - run: .ci/check/install --suites
 
   fuzz:
     runs-on: ubuntu-24.04
@@ -65,7 +65,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: .ci/fuzz
+      - run: .ci/check/fuzz
 
   page:
     runs-on: ubuntu-24.04
@@ -75,7 +75,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: .ci/page
+      - run: .ci/check/page
 
   # Users have the current Go, not that of go.mod.
   stable:
@@ -88,7 +88,7 @@ jobs:
       - uses: ./.github/actions/setup
         with:
           go-version: stable
-      - run: .ci/postgres go test -timeout=30m "$PACKAGES"
+      - run: .ci/check/postgres go test -timeout=30m "$PACKAGES"
         env:
           PACKAGES: ${{ vars.TEST_PACKAGES || './...' }}
 
@@ -101,12 +101,12 @@ jobs:
           persist-credentials: false
           fetch-depth: 0 # for the upgrade from the latest release
       - uses: ./.github/actions/setup
-      - run: .ci/arm64 --all
+      - run: .ci/check/arm64 --all
       # -run includes the tests of .ci/slow.
       - run: |
-          PHANTOM_RELEASED=$(.ci/released)
+          PHANTOM_RELEASED=$(.ci/compat/released)
           export PHANTOM_RELEASED
-          .ci/postgres go test -timeout=40m -run . "$PACKAGES"
+          .ci/check/postgres go test -timeout=40m -run . "$PACKAGES"
         env:
           PACKAGES: ${{ vars.TEST_PACKAGES || './...' }}
 

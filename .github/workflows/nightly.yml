@@ -22,10 +22,10 @@ jobs:
       - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
         with:
           persist-credentials: false
-          fetch-depth: 0 # .ci/nightly compares with the latest release, and bisects
+          fetch-depth: 0 # .ci/bench/nightly compares with the latest release, and bisects
       - uses: ./.github/actions/setup
       - id: nightly
-        run: .ci/nightly
+        run: .ci/bench/nightly
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         # The artifacts matter most when a baseline was missed.
         if: always()
@@ -48,7 +48,7 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/setup
       - id: validate
-        run: .ci/validate
+        run: .ci/bench/validate
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: always()
         with:
@@ -65,11 +65,11 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: .ci/faults
+      - run: .ci/check/faults
         env:
           # Different faults every night; the log has the seeds.
           PHANTOM_SEED: ${{ github.run_number }}
-      - run: .ci/shortcuts
+      - run: .ci/check/shortcuts
         if: always()
         env:
           PHANTOM_MODE: standard
@@ -90,7 +90,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: .ci/quick
+      - run: .ci/bench/quick
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: always()
         with:
@@ -143,7 +143,7 @@ jobs:
           gh run download "$GITHUB_RUN_ID" --name nightly --dir _artifacts/nightly
           git config user.name 'github-actions[bot]'
           git config user.email '41898282+github-actions[bot]@users.noreply.github.com'
-          .ci/record
+          .ci/bench/record
         env:
           GH_TOKEN: ${{ github.token }}
           PHANTOM_PUSH: origin

@@ -23,7 +23,7 @@ jobs:
           persist-credentials: false
           fetch-depth: 0 # for the date of the previous release
       - uses: ./.github/actions/setup
-      - run: .ci/release
+      - run: .ci/publish/release
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: always()
         with:
@@ -42,7 +42,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: .ci/validate --strict
+      - run: .ci/bench/validate --strict
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: always()
         with:
@@ -59,7 +59,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: .ci/soak
+      - run: .ci/bench/soak
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: always()
         with:
@@ -79,7 +79,7 @@ jobs:
           persist-credentials: false
           fetch-depth: 0 # Go takes the version from the tags
       - uses: ./.github/actions/setup
-      - run: .ci/binaries "$TAG"
+      - run: .ci/publish/binaries "$TAG"
         env:
           TAG: ${{ github.ref_name }}
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
@@ -109,7 +109,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: .ci/answers --binary
+      - run: .ci/sql/answers --binary
         shell: bash
         env:
           GH_TOKEN: ${{ github.token }}
@@ -129,12 +129,12 @@ jobs:
       - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
         with:
           persist-credentials: false
-      - run: .ci/attach "$TAG" release validate soak binaries
+      - run: .ci/publish/attach "$TAG" release validate soak binaries
         env:
           GH_TOKEN: ${{ github.token }}
           TAG: ${{ github.ref_name }}
       # The image first: the release's manifest names it.
-      - run: .ci/image && gh release edit "$TAG" --draft=false
+      - run: .ci/publish/image && gh release edit "$TAG" --draft=false
         if: ${{ needs.baselines.result == 'success' && needs.validate.result == 'success' && needs.soak.result == 'success' && needs.answers.result == 'success' }}
         env:
           GH_TOKEN: ${{ github.token }}

@@ -21,7 +21,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: .ci/stress
+      - run: .ci/bench/stress
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: always()
         with:
@@ -40,7 +40,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: .ci/soak
+      - run: .ci/bench/soak
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: always()
         with:
@@ -59,7 +59,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: .ci/validate --strict --mode long-running
+      - run: .ci/bench/validate --strict --mode long-running
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: always()
         with:
@@ -76,7 +76,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: .ci/mutate
+      - run: .ci/check/mutate
         env:
           # Different mutants every week; the summary has the seed.
           PHANTOM_SEED: ${{ github.run_number }}
@@ -99,7 +99,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: .ci/programs
+      - run: .ci/sql/programs
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: always()
         with:
@@ -120,7 +120,7 @@ jobs:
         with:
           persist-credentials: false
           fetch-depth: 0 # the lists of expected failures are compared with their history
-      - run: GIT_CONFIG_VALUE_0=$PWD .ci/suites
+      - run: GIT_CONFIG_VALUE_0=$PWD .ci/sql/suites
         env:
           # The checkout belongs to another user than the container's.
           GIT_CONFIG_COUNT: '1'
@@ -142,7 +142,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: .ci/versus
+      - run: .ci/bench/versus
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: always()
         with:
@@ -164,7 +164,7 @@ jobs:
       - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
         with:
           persist-credentials: false
-      - run: .ci/pgbench
+      - run: .ci/bench/pgbench
         env:
           CGROUP: /sys/fs/cgroup
           GOFLAGS: -buildvcs=false # the checkout belongs to another user than the container's
@@ -183,7 +183,7 @@ jobs:
       - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
         with:
           persist-credentials: false
-      - run: .ci/timezones
+      - run: .ci/sql/timezones
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: always()
         with:
@@ -200,7 +200,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: .ci/answers
+      - run: .ci/sql/answers
 
   # The simulator must find the faults behind past fixes again.
   undo:
@@ -233,7 +233,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: .ci/hosts
+      - run: .ci/bench/hosts
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: always()
         with:
@@ -252,7 +252,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: .ci/planted
+      - run: .ci/bench/planted
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: always()
         with:
@@ -271,7 +271,7 @@ jobs:
           persist-credentials: false
           fetch-depth: 0 # the releases are built from the history
       - uses: ./.github/actions/setup
-      - run: .ci/upgrades
+      - run: .ci/compat/upgrades
 
   # Runs the README's commands as they stand, with an empty cache.
   readme:
@@ -286,7 +286,7 @@ jobs:
           go-version: '1.26.x'
           check-latest: true
           cache: false
-      - run: .ci/postgres go test -timeout=80m -v -run "$TESTS" . -readme.whole
+      - run: .ci/check/postgres go test -timeout=80m -v -run "$TESTS" . -readme.whole
         env:
           TESTS: ${{ vars.README_TESTS || 'TestReadme' }}
 

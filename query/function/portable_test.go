@@ -110,7 +110,7 @@ func (op floatOperation) callOnce(rng *rand.Rand) (_ value.Value, err error) {
 }
 
 // Indexes and generated columns store these results, so each bit must be the same on all processors and in all versions. The seed is
-// part of the recorded digests. .ci/arm64 compiles this file by itself, so it avoids testify and the harness, which import much.
+// part of the recorded digests. .ci/check/arm64 compiles this file by itself, so it avoids testify and the harness, which import much.
 func TestFloatResultsArePortable(t *testing.T) {
 	const path = "testdata/digests.txt"
 	var digests strings.Builder

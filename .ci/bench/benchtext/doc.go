@@ -1,6 +1,6 @@
 // Command benchtext checks that the tools read benchmark runs completely:
 //
-//	go run ./.ci/benchtext bench.txt [another.txt]
+//	go run ./.ci/bench/benchtext bench.txt [another.txt]
 //
 // The files may be runs of different seeds or commits. It fails if
 //

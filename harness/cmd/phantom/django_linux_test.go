@@ -17,7 +17,7 @@ import (
 )
 
 // The gate judges the migrate command of an application behind PgBouncer by its traffic, and leaves its database as it was. The nightly
-// .ci/faults installs python3-django and python3-psycopg2 for it.
+// .ci/check/faults installs python3-django and python3-psycopg2 for it.
 //
 //	PHANTOM_MODE=standard go test -v -run TestDjangoApplication ./harness/cmd/phantom
 func TestDjangoApplication(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli/clitest"
 )
 
-// Each standard workload runs on a node in this process, and its checks hold. .ci/nightly runs them on other servers. It takes minutes:
+// Each standard workload runs on a node in this process, and its checks hold. .ci/bench/nightly runs them on other servers. It takes minutes:
 //
 //	PHANTOM_MODE=standard go test -run=StandardWorkloads -v ./harness/cmd/phantom
 func TestStandardWorkloadsInProcess(t *testing.T) {

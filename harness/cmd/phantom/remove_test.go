@@ -18,7 +18,7 @@ import (
 )
 
 // A node that is removed ends by itself, and is no part of the database anymore. Nodes whose copies move first are removed by night, in
-// .ci/nightly.
+// .ci/bench/nightly.
 func TestRemove(t *testing.T) {
 	first, _ := serving(t)
 	dir := filepath.Join(t.TempDir(), "second")

@@ -26,7 +26,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
-// releasedVar names the programs of the releases that are upgraded from, one on each line, as .ci/released prints them.
+// releasedVar names the programs of the releases that are upgraded from, one on each line, as .ci/compat/released prints them.
 const releasedVar = "PHANTOM_RELEASED"
 
 // mixedTables has rows of every type that format 1 has, indexes and deleted rows.
@@ -99,7 +99,7 @@ func releasedPrograms(t *testing.T) []string {
 	t.Helper()
 	programs := strings.TrimSpace(os.Getenv(releasedVar))
 	if programs == "" {
-		t.Skipf("%s names no program of a release; .ci/released builds them", releasedVar)
+		t.Skipf("%s names no program of a release; .ci/compat/released builds them", releasedVar)
 	}
 	return strings.Split(programs, "\n")
 }

@@ -15,7 +15,7 @@ import (
 
 // No setting of the shortcuts changes an answer, and the sessions take and decline each shortcut.
 //
-//	.ci/shortcuts
+//	.ci/check/shortcuts
 func TestAnswersDoNotDependOnShortcuts(t *testing.T) {
 	const spareSessions = 15 // a seed may need some of them to reach a rare shortcut
 	c, least := coverage{}, sessions(3, 400)

@@ -1,4 +1,4 @@
-// Generate is built by .ci/olddata with the code of a release. It writes data that later versions must be able to read,
+// Generate is built by .ci/compat/olddata with the code of a release. It writes data that later versions must be able to read,
 // and prints what the release answers about such data:
 //
 //	generate create|answer SCRIPTS DATA NETWORK NODES

@@ -12,7 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 )
 
-// build builds a static binary from this program's source, with the tags of .ci/binaries. Go's cache makes the next build a link.
+// build builds a static binary from this program's source, with the tags of .ci/publish/binaries. Go's cache makes the next build a link.
 func (f *Finder) build(ctx context.Context, p Platform) (*Binary, error) {
 	scratch, err := os.MkdirTemp("", "phantom-build")
 	if err != nil {

@@ -30,7 +30,7 @@ const (
 	downloadTimeout = 10 * time.Minute
 )
 
-// download returns the binary of this release, and keeps it in the user's cache. .ci/binaries names the files.
+// download returns the binary of this release, and keeps it in the user's cache. .ci/publish/binaries names the files.
 func (f *Finder) download(ctx context.Context, p Platform) (*Binary, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {

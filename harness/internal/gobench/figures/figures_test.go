@@ -62,7 +62,7 @@ func TestPictureIsOfTheStoredRun(t *testing.T) {
 	require.LessOrEqual(t, len(picture), 300_000, "the README must load on slow connections too")
 	s, err := readSource(stored + "validate.txt")
 	require.NoError(t, err)
-	require.Equal(t, fmt.Sprintf("%x", sha256.Sum256(picture)), s.cases[0].Config["picture"], "the README's table and picture are of different runs: run .ci/figures validate")
+	require.Equal(t, fmt.Sprintf("%x", sha256.Sum256(picture)), s.cases[0].Config["picture"], "the README's table and picture are of different runs: run .ci/bench/figures validate")
 }
 
 // The gate measures no rates, so the stored results say which limits are met. A bound that outlives its miss would hide a regression.
@@ -76,9 +76,9 @@ func TestNoKnownBoundIsStale(t *testing.T) {
 	}
 }
 
-// A goal of .ci/pgbench has a known: bound if the stored results miss it, and none if they clearly meet it.
+// A goal of .ci/bench/pgbench has a known: bound if the stored results miss it, and none if they clearly meet it.
 func TestGoalsFitTheStoredResults(t *testing.T) {
-	script, err := os.ReadFile(root + "/.ci/pgbench")
+	script, err := os.ReadFile(root + "/.ci/bench/pgbench")
 	require.NoError(t, err)
 	s, err := readSource(stored + "pgbench.txt")
 	require.NoError(t, err)
@@ -110,7 +110,7 @@ func TestLargeClusterCountsDeferredWork(t *testing.T) {
 	require.Greater(t, requests[len(requests)-1], 0.95*requests[0])
 }
 
-// pgbenchRow returns the row of the table that .ci/pgbench prints for a goal, if PostgreSQL does 1,000 transactions per second.
+// pgbenchRow returns the row of the table that .ci/bench/pgbench prints for a goal, if PostgreSQL does 1,000 transactions per second.
 func pgbenchRow(t *testing.T, goal string, rates ...float64) (string, error) {
 	text := "commit: 0123456789\ndate: 2026-01-02\ncores: 2\ncpu: A CPU\ntitle: reads\ngoal: " + goal + "\n"
 	for _, rate := range rates {

@@ -163,7 +163,7 @@ func TestScalingOnProcesses(t *testing.T) {
 	}
 }
 
-// .ci/planted does the same with a real database.
+// .ci/bench/planted does the same with a real database.
 func TestBottleneckOfProcesses(t *testing.T) {
 	slow := func(stage string, ms float64, benchmark string) func(*fakeCluster) {
 		return func(f *fakeCluster) { f.stages[stage], f.rates[benchmark] = ms, f.rates[benchmark]/8 }

@@ -128,7 +128,7 @@ func TestKubernetes(t *testing.T) {
 		require.Equal(t, 3, o.Spec.Replicas)
 		require.Equal(t, "OnDelete", o.Spec.UpdateStrategy.Type, "the controller would delete pods without asking the disruption budget")
 		c := o.Spec.Template.Spec.Containers[0]
-		require.Regexp(t, `^ghcr\.io/phantomdb/phantomdb:\d+\.\d+\.\d+$`, c.Image, "the image that .ci/image publishes")
+		require.Regexp(t, `^ghcr\.io/phantomdb/phantomdb:\d+\.\d+\.\d+$`, c.Image, "the image that .ci/publish/image publishes")
 		require.Equal(t, "RuntimeDefault", o.Spec.Template.Spec.SecurityContext.Seccomp.Type, "the restricted policy requires a profile")
 		for i, a := range c.Args {
 			c.Args[i] = strings.ReplaceAll(a, "$(NAME)", "phantomdb-0")

@@ -15,7 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// URL is the address of the database, which .ci/programs sets.
+// URL is the address of the database, which .ci/sql/programs sets.
 var URL = os.Getenv("DATABASE_URL")
 
 //go:embed migrations
