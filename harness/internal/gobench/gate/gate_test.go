@@ -318,7 +318,7 @@ func TestGateKeepsItsBudget(t *testing.T) {
 		}
 		_, errs, status = s.gate(t.Context(), "--budget", "40s", "--out", "short")
 		require.Equal(t, cli.StatusMissing, status, errs)
-		require.Contains(t, summary(), "| ⚠️ inconclusive: may differ, and there was no time to measure it again | `Work/k=1` | ns/op |", "as .ci/pull looks for")
+		require.Contains(t, summary(), "| ⚠️ inconclusive: may differ, and there was no time to measure it again | `Work/k=1` | ns/op |")
 
 		// What seems to be faster needs no time.
 		s.line = func(side, _ string, run int) string {
