@@ -13,7 +13,7 @@
 //
 // Go may fuse a product with a later sum into one instruction, which rounds only once, and does so
 // on arm64. A conversion forbids that, so float64(a*b) is never redundant here, or anywhere else
-// that computes a result of SQL. .ci/arm64 finds a missing one.
+// that computes a result of SQL. .ci/check/arm64 finds a missing one.
 //
 // Results for arguments outside of a function's domain, and near overflow and underflow, are those
 // of package math. All functions are safe for concurrent use.

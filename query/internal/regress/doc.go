@@ -1,5 +1,5 @@
 // Command regress runs PostgreSQL's regression files on a node, statement by statement, and compares each answer with that
-// of a real PostgreSQL. The script .ci/regress starts the servers and calls it:
+// of a real PostgreSQL. The script .ci/sql/regress starts the servers and calls it:
 //
 //	regress record SOURCE ANSWERS URL...    saves the answers of PostgreSQL, from one new database for each URL
 //	regress compare ANSWERS URL             prints a summary, and the differences to standard error
@@ -9,7 +9,7 @@
 //
 // Rows, the counts of changed rows and SQLSTATEs are compared. Messages, notices and the names and types of columns are not.
 //
-// The script .ci/isolation runs PostgreSQL's isolation specs on both servers at once, with package interleave:
+// The script .ci/sql/isolation runs PostgreSQL's isolation specs on both servers at once, with package interleave:
 //
 //	regress isolation SPECS POSTGRES URL,...  prints a summary, and fails unless isolation.txt lists exactly the specs that differ
 package main
