@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -110,15 +111,18 @@ func TestRunIsCutIntoIntervals(t *testing.T) {
 
 // A stall in the middle shows in its interval and not in the others.
 func TestStallShowsInItsInterval(t *testing.T) {
-	_, s := watched(t, &artifactWriter{}, "1s", func(b *testing.B) {
-		var stalled sync.Once
-		start := time.Now()
-		Run(b, Spec{Warmup: -1}, func(*Client) error {
-			time.Sleep(time.Millisecond)
-			if time.Since(start) > 250*time.Millisecond {
-				stalled.Do(func() { time.Sleep(300 * time.Millisecond) })
-			}
-			return nil
+	var s artifact.Series
+	synctest.Test(t, func(t *testing.T) { // in real time a busy machine adds stalls
+		_, s = watched(t, &artifactWriter{}, "1s", func(b *testing.B) {
+			var stalled sync.Once
+			start := time.Now()
+			Run(b, Spec{Warmup: -1}, func(*Client) error {
+				time.Sleep(time.Millisecond)
+				if time.Since(start) > 250*time.Millisecond {
+					stalled.Do(func() { time.Sleep(300 * time.Millisecond) })
+				}
+				return nil
+			})
 		})
 	})
 	ops := values(t, s, "ops")

@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -58,6 +59,30 @@ func completeUpTo(t *testing.T, out string) time.Time {
 	return at
 }
 
+// awaitClosed waits until the directories of some running nodes have every commit up to a time. No node reports its closed timestamps,
+// so it backs up copies of the directories.
+func (f *doomedCluster) awaitClosed(t *testing.T, at time.Time, nodes ...int) {
+	t.Helper()
+	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(time.Second) {
+		dir := t.TempDir()
+		args := []string{"backup", filepath.Join(dir, "backup")}
+		var err error // a node may remove a file before the signal stops it
+		for _, i := range nodes {
+			name := fmt.Sprint("node", i)
+			f.pause(i, true)
+			err = errors.Join(err, os.CopyFS(filepath.Join(dir, name), os.DirFS(filepath.Join(f.Dir, name))))
+			f.pause(i, false)
+			args = append(args, "--data", filepath.Join(dir, name))
+		}
+		out, errs, status := phantom(t, clitest.NoGo, args...)
+		require.NoError(t, os.RemoveAll(dir))
+		if err == nil && status == cli.StatusOK && completeUpTo(t, out).After(at) {
+			return
+		}
+		require.True(t, time.Now().Before(deadline), "nodes %d have not closed %v: %v\n%s%s", nodes, at, err, out, errs)
+	}
+}
+
 // transferUntilKilled moves money in transactions of several shards, each of which also logs itself, and returns when each was acknowledged.
 func (f *doomedCluster) transferUntilKilled(seed uint64, meanwhile func()) map[int]time.Time {
 	var mu sync.Mutex
@@ -97,9 +122,10 @@ func TestBackupOfSurvivors(t *testing.T) {
 	_, refusal, _ := f.salvaged(t, nil, 1)
 	require.Contains(t, refusal, "must be stopped first")
 	acknowledged := f.transferUntilKilled(seed, func() {
-		time.Sleep(4 * time.Second) // for transfers below the closed timestamps of all shards
+		require.Eventually(t, func() bool { return len(f.query(1, "select id from transfers limit 20")) == 20 }, time.Minute, 50*time.Millisecond)
+		f.awaitClosed(t, time.Now(), 3)
 		f.Kill(3)
-		time.Sleep(4 * time.Second) // so that node 3 is behind
+		f.awaitClosed(t, time.Now(), 2) // so that node 3 is behind
 		f.Kill(2)
 		f.Kill(1)
 	})
@@ -115,6 +141,7 @@ func TestBackupOfSurvivors(t *testing.T) {
 				due = append(due, fmt.Sprint(id))
 			}
 		}
+		require.Greater(t, len(due), 1, "no transfer is due")
 		t.Logf("nodes %d: %d of %d transfers are due", nodes, len(due)-1, len(acknowledged))
 		require.Equal(t, fmt.Sprint(len(due)-1), answerOf(t, address, "select count(*) from transfers where id in ("+strings.Join(due, ", ")+")"))
 		require.Equal(t, "0", answerOf(t, address, "select abs(sum(balance)) + abs(sum(balance) filter (where id >= 25) - (select count(*) from transfers)) from accounts"))
@@ -142,7 +169,7 @@ func TestBackupOfSurvivorsNamesMissingTables(t *testing.T) {
 	}
 	written := time.Now()
 	require.NoError(t, f.AwaitReplicated(t.Context()))
-	time.Sleep(4 * time.Second) // idle shards close their last writes
+	f.awaitClosed(t, written, 1, 3, 5)
 	for i := range 5 {
 		f.Kill(i + 1)
 	}

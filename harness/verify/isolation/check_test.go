@@ -288,9 +288,9 @@ func TestMalformedHistories(t *testing.T) {
 	}
 }
 
-// Transactions of many operations take no longer than as many of few.
+// The check of long transactions ends. Comparing their operations in pairs would take 10^12 steps.
 func TestLongTransactions(t *testing.T) {
-	const ops = 200_000
+	const ops = 1_000_000
 	writer, reader := isolation.Txn{Outcome: isolation.Committed, End: 1}, isolation.Txn{Outcome: isolation.Committed, End: 1}
 	for i := range uint64(ops) {
 		key := fmt.Sprint(i % 50)
@@ -300,11 +300,10 @@ func TestLongTransactions(t *testing.T) {
 	h := &isolation.History{}
 	h.Add(writer)
 	h.Add(reader)
-	began := time.Now()
 	r, err := isolation.Check(h, isolation.StrictSerializable)
 	require.NoError(t, err)
 	require.NoError(t, r.Err())
-	require.Less(t, time.Since(began), 30*time.Second)
+	require.Equal(t, 2*ops, r.Ops)
 }
 
 // A report shows the start and the end of long lists and cycles, and the number of omitted elements.
