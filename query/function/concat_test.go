@@ -1,17 +1,21 @@
-package function
+package function_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
 func TestConcatenatedBytesAreBounded(t *testing.T) {
-	half := value.NewBytes(strings.Repeat("x", MaxTextBytes/2+1))
-	_, err := concatBytes(args{half, half})
+	half := value.NewBytes(strings.Repeat("x", function.MaxTextBytes/2+1))
+	overloads := function.Scalars("||")
+	concat := overloads[slices.IndexFunc(overloads, func(f *function.Scalar) bool { return f.Kind(0) == value.Bytea })]
+	_, err := concat.Call([]value.Value{half, half})
 	require.Equal(t, sqlstate.ProgramLimit, sqlstate.Of(err))
 }

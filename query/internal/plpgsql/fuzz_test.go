@@ -1,4 +1,4 @@
-package plpgsql
+package plpgsql_test
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/internal/mutate"
+	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -25,7 +26,7 @@ func FuzzParse(f *testing.F) {
 		f.Add(code)
 	}
 	f.Fuzz(func(t *testing.T, code string) {
-		of, err := Parse(t.Context(), Header{Parameters: []string{""}, Set: true}, code)
+		of, err := plpgsql.Parse(t.Context(), plpgsql.Header{Parameters: []string{""}, Set: true}, code)
 		if err == nil {
 			require.NotNil(t, of.Body, code)
 		} else {
@@ -35,6 +36,6 @@ func FuzzParse(f *testing.F) {
 }
 
 func TestParseIsCanceled(t *testing.T) {
-	_, err := Parse(interrupt.Expired, Header{}, "begin perform 1; end")
+	_, err := plpgsql.Parse(interrupt.Expired, plpgsql.Header{}, "begin perform 1; end")
 	require.ErrorIs(t, err, context.Canceled)
 }

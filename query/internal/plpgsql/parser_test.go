@@ -1,10 +1,11 @@
-package plpgsql
+package plpgsql_test
 
 import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -20,11 +21,11 @@ func TestTruncatedCodeIsAnError(t *testing.T) {
 		if true then select 1 into strict b; elsif false then execute 'x' into b using 1; end if;
 	exception when sqlstate '22012' or others then get stacked diagnostics b = message_text; raise notice '%', 1 using hint = 'x';
 	end`
-	h := Header{Parameters: []string{""}, Set: true}
-	_, err := Parse(t.Context(), h, code)
+	h := plpgsql.Header{Parameters: []string{""}, Set: true}
+	_, err := plpgsql.Parse(t.Context(), h, code)
 	require.NoError(t, err)
 	for n := range len(code) {
-		_, err := Parse(t.Context(), h, code[:n])
+		_, err := plpgsql.Parse(t.Context(), h, code[:n])
 		require.Error(t, err, code[:n])
 		require.NotEqual(t, sqlstate.InternalError, sqlstate.Of(err), code[:n])
 	}
