@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/cluster"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -61,6 +62,7 @@ func TestAnalyzeAfterLoadReadsNoRows(t *testing.T) {
 }
 
 func TestAnalyzeSeesChangesSinceLoad(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		e, analyze := bootAnalyzed(t, 3)
 		s := e.Session()

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/internal/answers"
@@ -17,10 +18,25 @@ import (
 
 // A cluster returns the recorded results of PostgreSQL, on any node.
 func TestAgainstPostgreSQL(t *testing.T) {
+	compareScripts(t, func(name string) bool { return !isLongScript(name) })
+}
+
+func TestLongScriptsAgainstPostgreSQL(t *testing.T) {
+	slowtest.Mark(t)
+	compareScripts(t, isLongScript)
+}
+
+// isLongScript reports whether a script takes about a second of CPU time or more.
+func isLongScript(name string) bool {
+	return slices.Contains([]string{"alter", "checksession", "firstrows", "foreignkeys", "manyforeignkeys", "neighbors", "searches", "stablecalls"}, name)
+}
+
+// compareScripts runs each chosen script on a cluster of its own.
+func compareScripts(t *testing.T, isChosen func(name string) bool) {
 	t.Parallel()
 	for i, f := range slices.Concat(answers.Scripts(t, "testdata"), answers.Scripts(t, "testdata/schema")) {
-		if f.Name == "expressions" {
-			continue // which needs no tables
+		if !isChosen(f.Name) || f.Name == "expressions" { // which needs no tables
+			continue
 		}
 		virtualtime.Run(t, f.Name, func(t *testing.T) {
 			// Virtual time begins in 2000, and scripts compare the clock with later dates. Any such day and hour must do.

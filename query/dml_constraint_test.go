@@ -13,6 +13,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -87,6 +88,7 @@ func TestConstraintErrors(t *testing.T) {
 
 // COPY checks constraints however it writes its rows: in the transaction, as a load that appears at once, and in parts.
 func TestCopyChecksConstraints(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		const rows, wrong = 9_000, 8_500 // more than one batch
 		w := boot(t, 2, 2, defaultMemTable)
@@ -158,7 +160,7 @@ func TestAddConstraintWithConcurrentWriters(t *testing.T) {
 				})
 			}
 			added := 0
-			for range 8 {
+			for range slowtest.Rounds(2, 8) {
 				play(t, s, []step{{"truncate t", nil}, {"insert into t (a) select i from generate_series(1, 99) i", nil}})
 				_, err := s.Run(t.Context(), "alter table t "+c.add)
 				if err == nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -129,6 +130,7 @@ func TestLargeValues(t *testing.T) {
 // A value that is larger than a Raft command can be written by one statement, or is an error with a
 // clear message.
 func TestValueOf17MiB(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 1, defaultMemTable)
 		s := w.engines[0].Session()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/random"
@@ -39,7 +40,7 @@ func (w *testCluster) splitAnywhere(t *testing.T, r *rand.Rand, splits int) {
 
 // Plans from before and after the splits agree with the reference evaluator.
 func TestRandomQueriesOfDividedBuckets(t *testing.T) {
-	for seed := range uint64(3) {
+	for seed := range uint64(slowtest.Rounds(1, 3)) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			virtualtime.Test(t, func(t *testing.T) {
 				w, r := boot(t, 3, 0), rand.New(rand.NewPCG(seed, 1))
@@ -64,6 +65,7 @@ func TestRandomQueriesOfDividedBuckets(t *testing.T) {
 }
 
 func TestStatementsOnDividedBuckets(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 0)
 		s := w.engines[0].Session()
@@ -111,6 +113,7 @@ func TestStatementsOnDividedBuckets(t *testing.T) {
 
 // All rows have one tenant with a long name, and so are in one bucket.
 func TestLargeBucketIsSplit(t *testing.T) {
+	slowtest.Mark(t)
 	for format, isSplit := range map[uint64]bool{meta.FormatDividedBuckets - 1: false, meta.FormatDividedBuckets: true} {
 		t.Run(fmt.Sprint("format=", format), func(t *testing.T) {
 			virtualtime.Test(t, func(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -24,6 +25,7 @@ import (
 // The transactions of SQL sessions split a hashed table between its buckets, and a table that is sharded by range between its rows. They
 // do so at READ COMMITTED too, which forgets the reads of earlier statements.
 func TestTablesSplitByLoad(t *testing.T) {
+	slowtest.Mark(t)
 	const rows = 1000
 	row := func(r *rand.Rand) string { return fmt.Sprintf("select v from t where k = %d;", r.IntN(rows)) }
 	for name, c := range map[string]struct {

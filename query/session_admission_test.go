@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/txn"
@@ -16,6 +17,7 @@ import (
 
 // An upsert whose rows do not fit into memory behaves like a small one, also across its chunks, and beyond the rows that it locks.
 func TestUpsertInChunks(t *testing.T) {
+	slowtest.Mark(t)
 	const trigger = "create function f() returns trigger language plpgsql as $$ begin return new; end $$;create trigger f before insert on t for each row execute function f()"
 	for name, setup := range map[string]string{
 		"plain": "reset all", "locks": "set lock_timeout = '1min'", "read committed": "set default_transaction_isolation = 'read committed'", "trigger": trigger,

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/internal/answers"
@@ -33,6 +34,7 @@ func bootForRetries(t *testing.T, kind query.Retry) *testCluster {
 // The recorded scripts keep PostgreSQL's answers if their statements are retried. The seed chooses a twelfth of the pairs of a script
 // and a kind of retry; PHANTOM_MODE=standard runs all.
 func TestScriptsUnderForcedRetries(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	for i, f := range slices.Concat(answers.Scripts(t, "testdata"), answers.Scripts(t, "testdata/schema")) {
 		for k, kind := range retryKinds {
@@ -154,7 +156,7 @@ func randomEffects(random *rand.Rand, round uint64) (definitions, session []stri
 // PHANTOM_MODE=standard runs more rounds.
 func TestRandomRetries(t *testing.T) {
 	t.Parallel()
-	rounds := uint64(2 * len(sessionEffects))
+	rounds := uint64(slowtest.Rounds(1, 2) * len(sessionEffects))
 	if harness.CurrentMode() == harness.ModeStandard {
 		rounds = 500
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -27,6 +28,7 @@ import (
 // Columnar mirrors return the same as rows at any timestamp, while rows change, shards are split and
 // leaders change.
 func TestMirrorsWhileRowsChange(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		const rows = 3_000
 		w := boot(t, 3, 2)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/internal/stats"
@@ -78,7 +79,7 @@ var pagedQueries = []string{
 
 // The rows of a LIMIT are those of the whole result at its OFFSET, in any layout, with wrong statistics, and over the transaction's own writes.
 func TestPageAgreesWithWholeResult(t *testing.T) {
-	for _, sharding := range []string{" shard by range", " shard by hash (id)"} {
+	for _, sharding := range []string{" shard by range", " shard by hash (id)"}[:slowtest.Rounds(1, 2)] {
 		t.Run(sharding, func(t *testing.T) {
 			virtualtime.Test(t, func(t *testing.T) {
 				w := boot(t, 1, 4)

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/internal/stats"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -75,7 +76,7 @@ func TestFewRowsAgreeWithNaiveExecutor(t *testing.T) {
 			play(t, s, fewRowsSchema)
 			play(t, s, []step{{sql: "set verify = on"}})
 			rng := rand.New(rand.NewPCG(harness.Seed(), uint64(nodes)))
-			for range 12 {
+			for range slowtest.Rounds(1, 12) {
 				play(t, s, []step{{sql: "begin"}})
 				for _, i := range rng.Perm(len(fewRowsStatements)) {
 					sql, near := fewRowsStatements[i], rng.IntN(1+rng.IntN(640))

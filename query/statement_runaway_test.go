@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
@@ -97,18 +98,29 @@ func TestLongStatements(t *testing.T) {
 			{"with recursive r (j) as (select '" + many("[", 4990) + many("]", 4990) + "'::jsonb union all select jsonb_build_object('k', j) from r) select count(*) from r", tooDeep},
 			{"select jsonb_pretty((repeat('[', 4900) || repeat(']', 4900))::jsonb)", tooLarge},
 			{"select to_char(now(), repeat('HH', 200000))", tooLarge},
-			{"create function f0(a int = 0) returns int language sql immutable as 'select a + 1'", nil},
-			{"set check_function_bodies = off", nil},
-			{`do $$ begin for i in 1..7 loop
-			execute format('create function f%s(a int) returns int language sql immutable as %L', i, 'select 0' || repeat(format(' + f%s(a)', i - 1), 40));
-		end loop; end $$`, nil},
-			{"select f7(a), a from t", tooDeep},
 
 			{"select count(*) from t where a in (" + enumerate("#", 5000, ", ") + ")", []string{"2"}},
 			{"select count(*) from t where " + enumerate("a = #", 3000, " or "), []string{"2"}},
 			{"select '7'::jsonb @? '$ ? (" + enumerate("@ == #", 2000, " || ") + ")'", []string{"t"}},
 			{"select jsonb_typeof(jsonb_path_query((repeat('[', 5000) || repeat(']', 5000))::jsonb, 'strict $'))", []string{"array"}},
 			{"select btrim('abécé', repeat('é', 200) || 'a')", []string{"béc"}},
+		})
+	})
+}
+
+// Inlining stops at a limit if each function calls the next one many times.
+func TestInliningIsLimited(t *testing.T) {
+	slowtest.Mark(t)
+	virtualtime.Test(t, func(t *testing.T) {
+		play(t, boot(t, 1, 1).engines[0].Session(), []step{
+			{"create table t (a int primary key)", nil},
+			{"insert into t values (1), (2)", nil},
+			{"create function f0(a int = 0) returns int language sql immutable as 'select a + 1'", nil},
+			{"set check_function_bodies = off", nil},
+			{`do $$ begin for i in 1..7 loop
+			execute format('create function f%s(a int) returns int language sql immutable as %L', i, 'select 0' || repeat(format(' + f%s(a)', i - 1), 40));
+		end loop; end $$`, nil},
+			{"select f7(a), a from t", []string{"!54001"}},
 		})
 	})
 }

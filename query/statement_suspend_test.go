@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/internal/stats"
@@ -66,7 +67,7 @@ func TestCursorAgreesWithQuery(t *testing.T) {
 		"insert into items select max(k) + 1, 5 from items", "update kinds set name = 'new' where id < 20", "delete from pairs where c % 9 = 0",
 		"savepoint a",
 	}
-	for _, nodes := range []int{1, 3} {
+	for _, nodes := range []int{1, 3}[:slowtest.Rounds(1, 2)] {
 		t.Run(fmt.Sprintf("nodes=%d", nodes), func(t *testing.T) {
 			virtualtime.Test(t, func(t *testing.T) {
 				e := boot(t, nodes, 4).engines[0]

@@ -131,6 +131,7 @@ func (w *testCluster) insertAll(t testing.TB, tables []string, rows iter.Seq2[st
 
 // A cluster returns the right results for the queries of TPC-H, which cover most kinds of joins and subqueries.
 func TestTPCH(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 3, defaultMemTable)
 		w.insertAll(t, tpch.Tables, tpch.Rows(smallTPCH, seedTPCH))

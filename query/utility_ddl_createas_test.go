@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/txn"
@@ -62,6 +63,7 @@ func TestNewTablesAreLoaded(t *testing.T) {
 
 // The rest of the transaction can do anything to a loaded table, and can last beyond a renewal of the load.
 func TestLoadedTableInItsTransaction(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 2)
 		s := w.engines[0].Session()

@@ -92,7 +92,7 @@ var definitionKinds = []definitionKind{
 // A definition computes what its expression does in a query, and so does one that is restored from the catalog's text.
 func TestRandomDefinitions(t *testing.T) {
 	t.Parallel()
-	checkRandomDefinitions(t, rounds(220, 3_000))
+	checkRandomDefinitions(t, rounds(slowtest.Rounds(110, 220), 3_000))
 }
 
 // The catalog's text of a definition has the meaning of the original for PostgreSQL too.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -201,6 +202,7 @@ func TestTableWithoutKeyKeepsInsertionOrder(t *testing.T) {
 
 // With serial keys each new shard begins after the last row, so that a split copies none. Random keys are split in the middle.
 func TestAscendingKeysSplitAtTheEnd(t *testing.T) {
+	slowtest.Mark(t)
 	for key, atEnd := range map[string]bool{"g": true, "g * 7919 % 10007": false} {
 		virtualtime.Run(t, key, func(t *testing.T) {
 			w := boot(t, 1, 0, func(o *txn.Options) { o.Store.MemTableBytes = 256 << 10 })

@@ -1,5 +1,6 @@
-// Package slowtest keeps slow tests that start processes or the go command out of a plain go test.
+// Package slowtest keeps slow tests and long random rounds out of a plain go test.
 //
-// Such a test runs whenever -run selects it, so go test -run . ./... runs every test. The script .ci/slow, a step of
-// .ci/run, finds these tests in the sources and runs only them.
+// A test runs in full whenever -run selects it, so go test -run . ./... runs everything. The script .ci/slow, a step of
+// .ci/run, finds the tests that call [Mark] in the sources and runs only them. The race detector's job and the nightly
+// job pass -run, and so run all [Rounds].
 package slowtest

@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -20,13 +21,21 @@ func TestMarked(t *testing.T) {
 	slowtest.Mark(t)
 }
 
+// TestRounds is such a subject too.
+func TestRounds(t *testing.T) {
+	rounds := slowtest.Rounds(1, 9)
+	require.Contains(t, []int{1, 9}, rounds)
+	t.Log(rounds, "rounds")
+}
+
 func TestRunSelectsMarkedTests(t *testing.T) {
 	self, err := os.Executable()
 	require.NoError(t, err)
-	for run, want := range map[string]string{"": "--- SKIP: TestMarked", ".": "--- PASS: TestMarked", "Marked$": "--- PASS: TestMarked"} {
+	for run, want := range map[string]string{"": "--- SKIP: TestMarked", ".": "--- PASS: TestMarked", "Marked$|Rounds": "--- PASS: TestMarked"} {
 		out, err := exec.CommandContext(t.Context(), self, "-test.v", "-test.skip=^Test(Run|Script)", "-test.run="+run).CombinedOutput()
 		require.NoError(t, err, "%s", out)
 		require.Contains(t, string(out), want)
+		require.Equal(t, run != "", strings.Contains(string(out), "9 rounds"), "%s", out)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/backup"
@@ -92,6 +93,7 @@ func TestSnapshotIsConsistent(t *testing.T) {
 // An incremental backup has no rows that were deleted since the last one, even after their tombstones
 // were garbage collected. Unchanged ranges are not stored again.
 func TestIncrementalBackupAfterGarbageCollection(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		e := boot(t, 3, 0)
 		ask(t, e[0], "create table t (id int primary key, k int, text text) shard by range", "create index t_k on t (k)")

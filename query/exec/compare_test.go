@@ -8,23 +8,29 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/query/corpus"
 	"github.com/phantomdb/phantomdb/query/internal/answers"
 	"github.com/phantomdb/phantomdb/query/memory"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// TestAgainstPostgreSQL compares the results of the corpus with those of PostgreSQL.
+// TestAgainstPostgreSQL compares the results of the corpus with those of PostgreSQL. Without -run, the seed chooses a fifth of
+// the distributed modes for each script.
 func TestAgainstPostgreSQL(t *testing.T) {
-	for _, f := range answers.Scripts(t, "../testdata") {
+	fifths := uint64(slowtest.Rounds(1, 5))
+	for i, f := range answers.Scripts(t, "../testdata") {
 		if slices.Contains([]string{"changes", "definitions", "sessions"}, f.Name) {
 			continue // which need more than tables in memory
 		}
 		onTables := withTables(f)
-		for _, way := range memory.ExecutionModes() {
+		for j, way := range memory.ExecutionModes() {
 			script := onTables // the other modes only differ from these two in how they distribute tables
 			if way.Name == "single node" || way.Name == "low memory" {
 				script = f
+			} else if (harness.Seed()+uint64(i+j))%5 >= fifths {
+				continue
 			}
 			t.Run(f.Name+"/"+way.Name, func(t *testing.T) {
 				t.Parallel()

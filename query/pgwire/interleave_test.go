@@ -11,6 +11,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 	"github.com/phantomdb/phantomdb/query/internal/interleave"
 	"github.com/phantomdb/phantomdb/query/pgwire"
@@ -39,6 +40,7 @@ func bothSides(t *testing.T, nodes int) func(t *testing.T) (reference, ours *int
 
 // In each spec of testdata/waits, sessions wait where they do on PostgreSQL, and get the same results.
 func TestWaitsAsPostgreSQL(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	create := bothSides(t, 3)
 	paths, err := filepath.Glob("testdata/waits/*.spec")

@@ -28,7 +28,7 @@ func seedOf(i uint64) uint64 { return harness.Seed() + i*1_000_003 }
 // A client at the leaseholder and one away from it take different shortcuts. They get the same answers, which are those of the
 // reference evaluator. This needs no switches.
 func TestAnswersDoNotDependOnPlace(t *testing.T) {
-	for i := range sessions(6, 200) {
+	for i := range sessions(uint64(slowtest.Rounds(3, 6)), 200) {
 		seed := seedOf(i)
 		r := newReference(t, seed, variant{place: []place{away, spread}[seed%2], name: "shortcuts on"})
 		if r.compare(t, variant{place: []place{alone, alone, atLeaseholder}[seed%3], name: "shortcuts on", verifies: seed%4 == 0}) != nil {
