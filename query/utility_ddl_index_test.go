@@ -338,7 +338,7 @@ func TestIndexOfBusyTable(t *testing.T) {
 		for i := range 3 {
 			rng, s := rand.New(rand.NewPCG(harness.Seed(), uint64(i))), w.engines[0].Session()
 			work.Go(func() {
-				for ctx.Err() == nil {
+				for n := 0; ctx.Err() == nil && assert.Less(t, n, 3_000, "writers starve CREATE INDEX"); n++ {
 					_, err := s.Run(ctx, fmt.Sprintf("update t set c = c + 1 where a = %d", 1+rng.IntN(rows)))
 					assert.True(t, err == nil || ctx.Err() != nil, "%v", err)
 				}

@@ -87,7 +87,7 @@ func (h *Holder) Lock(ctx context.Context, list []Request, noWait bool) (acquire
 		aborted, _ := errors.AsType[*txn.AbortedError](err)
 		yields := aborted != nil && aborted.Reason == txn.Deadlock && failed > 0
 		if err == nil && o.conflicts {
-			err = o.announce(ctx)
+			err = o.confirm(ctx)
 		}
 		if err != nil && !yields {
 			return false, err
@@ -190,6 +190,22 @@ func (o *opening) announce(ctx context.Context) error {
 	o.nodes = slices.DeleteFunc(o.nodes, func(n txn.NodeID) bool { return slices.Contains(silent, n) })
 	return err
 }
+
+// confirm asks the nodes again after the shard has granted the locks. A shard may release a writer's lock before the writer's node learns of
+// the commit. The holder keeps its locks for that long: otherwise the next writers would pass it each time.
+func (o *opening) confirm(ctx context.Context) error {
+	for pause := time.Millisecond; ; pause *= 2 {
+		if err := o.announce(ctx); err != nil || !o.conflicts || pause > maxConfirmPause {
+			return err
+		}
+		if err := runner.Sleep(ctx, pause); err != nil {
+			return err
+		}
+	}
+}
+
+// maxConfirmPause exceeds the time of a commit. A weak lock that lasts longer counts as lost by the shard.
+const maxConfirmPause = 256 * time.Millisecond
 
 // LockNames takes the locks of catalog.Schema.NameLocks, and reports whether one is new. With noWait it fails with ErrBusy instead of
 // waiting.
