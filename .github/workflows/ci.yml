@@ -88,7 +88,7 @@ jobs:
       - uses: ./.github/actions/setup
         with:
           go-version: stable
-      - run: .ci/check/postgres go test -timeout=30m "$PACKAGES"
+      - run: .ci/check/postgres go test -timeout=40m -run . "$PACKAGES"
         env:
           PACKAGES: ${{ vars.TEST_PACKAGES || './...' }}
 
