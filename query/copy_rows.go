@@ -195,7 +195,9 @@ func (c *Copy) writeRows(ctx context.Context) error {
 		if err := c.s.writeLoadsInBlock(ctx); err != nil {
 			return err
 		}
-		return c.writer.write(ctx, c.writer.change, rowwriter.NewChangedRows(ctx, c.s.engine.runner, rows), false)
+		c.batch = *rowwriter.NewChangedRows(ctx, c.s.engine.runner, rows)
+		defer c.batch.Reset()
+		return c.writer.write(ctx, c.writer.change, &c.batch, false)
 	}
 	if c.frozenRows == nil {
 		c.frozenRows = bulk.NewWriter(ctx, c.s.engine.runner, "COPY "+c.table.Name, c.table, bulk.Target{Current: c.frozenTable, Visible: true})

@@ -23,26 +23,28 @@ func (st *statement) runChange(ctx context.Context, tx *txn.Tx, now value.Value,
 		}
 	}
 	w.initEvents(p.schema, p.references && st.kind != byTruncate)
-	if w.command == nil && p.change.Conflict == nil { // the writer stays on the stack
-		return w.feed(ctx, nil)
-	}
-	return runStaged(ctx, w)
-}
-
-// runStaged is runChange for a writer that takes single rows: under a command, or for ON CONFLICT.
-func runStaged(ctx context.Context, w writer) error {
-	if err := w.castArguments(); err != nil {
-		return err
-	}
-	if w.change.Conflict != nil {
-		if err := w.beginUpsert(); err != nil {
+	switch {
+	case p.change.Conflict != nil:
+		u, err := newUpsert(w)
+		if err != nil {
 			return err
 		}
+		return u.w.feedStages(ctx)
+	case w.command != nil:
+		if err := w.castArguments(); err != nil {
+			return err
+		}
+		return new(w).feedStages(ctx) // the command keeps it
 	}
+	return w.feed(ctx, nil) // the writer of a plain change stays on the stack
+}
+
+// feedStages is feed for a writer that takes single rows: under a command, or for ON CONFLICT.
+func (w *writer) feedStages(ctx context.Context) error {
 	if w.command == nil {
 		return w.feed(ctx, nil)
 	}
-	if err := w.join(ctx, &w); err != nil {
+	if err := w.join(ctx, w); err != nil {
 		return err
 	}
 	w.boundReturned()

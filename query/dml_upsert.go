@@ -19,7 +19,7 @@ import (
 // An upsert is step 3 of the writer of INSERT ... ON CONFLICT: it inserts rows one by one, and runs ON CONFLICT for those whose keys exist.
 // Its writes are pending in a buffer, where its key checks see them.
 type upsert struct {
-	w        *writer
+	w        writer
 	p        *compiled
 	number   txn.Command // of its command, 0 without one
 	update   stageRunner // of DO UPDATE
@@ -42,21 +42,24 @@ func digestOf(key string) keyDigest {
 	return keyDigest{maphash.String(keyDigestSeeds[0], key), maphash.String(keyDigestSeeds[1], key)}
 }
 
-// beginUpsert sets w.upsert.
-func (w *writer) beginUpsert() (err error) {
-	u := &upsert{w: w, p: w.st.planned, buffer: rowwriter.WriteBuffer{Tx: w.tx, Latest: map[string]int{}, Locked: map[string]rowwriter.BufferedWrite{}}}
-	w.upsert = u
+// newUpsert returns an upsert with a copy of its writer.
+func newUpsert(w writer) (u *upsert, err error) {
+	if err := w.castArguments(); err != nil {
+		return nil, err
+	}
+	u = &upsert{w: w, p: w.st.planned, buffer: rowwriter.WriteBuffer{Tx: w.tx, Latest: map[string]int{}, Locked: map[string]rowwriter.BufferedWrite{}}}
+	u.w.upsert = u
 	if w.command != nil {
 		u.number = w.command.number
 	}
 	if u.updates() {
 		u.update = stageRunner{changeStages: u.p.updateStages, st: w.st, tx: w.tx, change: w.change.Conflict.Update, now: w.now}
 		if err := u.update.castArguments(); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	u.arbiters, err = binder.ArbiterKeys(w.change.Conflict, w.params)
-	return err
+	return u, err
 }
 
 // updates reports whether the action is DO UPDATE.
@@ -184,7 +187,7 @@ func (u *upsert) propose(ctx context.Context, rows [][]value.Value) error {
 // insertRow writes a row without a conflict, unless it violates the check option of a view. next has the values that indexes compute.
 func (u *upsert) insertRow(ctx context.Context, row, next []value.Value) error {
 	n := len(u.p.change.Table.Columns)
-	if s := u.w; u.p.check != nil {
+	if s := &u.w; u.p.check != nil {
 		if _, err := s.run(ctx, u.p.check, slices.Concat(s.params[:len(s.st.values)], row[:n])); err != nil {
 			return err
 		}

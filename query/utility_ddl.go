@@ -254,7 +254,9 @@ func (h ddlHost) asParent(kind parentKind) parent {
 func (h ddlHost) Insert(ctx context.Context, insert *pgquery.InsertStmt, load bulk.Inserter) (int, error) {
 	around := h.asParent(byDDL)
 	around.explained = h.st.explained
-	r, err := h.st.session.execute(ctx, h.st.part(&pgquery.Node{Node: &pgquery.Node_InsertStmt{InsertStmt: insert}}), around, toNewTable{load: load})
+	fill := h.st.part(&pgquery.Node{Node: &pgquery.Node_InsertStmt{InsertStmt: insert}})
+	fill.sharesNode = around.explained != nil // EXPLAIN (VERIFY) lifts its constants
+	r, err := h.st.session.execute(ctx, fill, around, toNewTable{load: load})
 	if err != nil {
 		return 0, err
 	}

@@ -71,8 +71,12 @@ func BindCreateAsContext(ctx context.Context, schema *catalog.Schema, sql string
 	if into.SkipData {
 		return t, nil, nil
 	}
-	fill := &pgquery.InsertStmt{Relation: &pgquery.RangeVar{Schemaname: t.SchemaName(), Relname: t.Name, Location: -1}, SelectStmt: proto.CloneOf(s.Query)}
-	if namesake := schema.Table(schema.Lookup("", t.Name)); namesake != nil { // the new table may hide it from the INSERT
+	fill := &pgquery.InsertStmt{Relation: &pgquery.RangeVar{Schemaname: t.SchemaName(), Relname: t.Name, Location: -1}, SelectStmt: s.Query}
+	namesake := schema.Table(schema.Lookup("", t.Name))
+	if namesake != nil || changesRows(query.WithClause) { // a retry binds s again
+		fill.SelectStmt = proto.CloneOf(s.Query)
+	}
+	if namesake != nil { // the new table may hide it from the INSERT
 		qualifyTable(fill.SelectStmt, namesake)
 	}
 	if query = fill.SelectStmt.GetSelectStmt(); changesRows(query.WithClause) { // such a clause must be at the top level

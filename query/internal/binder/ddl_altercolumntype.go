@@ -142,7 +142,7 @@ func (b *ddlBinder) retypeDefault(c *catalog.Column, to value.Type) error {
 			return err
 		}
 	}
-	if _, err := b.exprBinder().defaultOrNull(&catalog.Column{Name: c.Name, Type: to, Default: c.Default}); err != nil || c.Type.Definition != to.Definition && to.Definition != "" {
+	if _, err := b.exprBinder().defaultOrNull(&catalog.Column{Name: c.Name, Type: to, Default: c.Default}); err != nil || (c.Type.Definition != to.Definition && to.Definition != "") {
 		return sqlstate.New(sqlstate.DatatypeMismatch, "default for column %q cannot be cast automatically to type %v", c.Name, to)
 	}
 	return nil
