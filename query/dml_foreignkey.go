@@ -450,7 +450,7 @@ func (f *foreignKeys) checkDeferred(ctx context.Context, list []*foreignKeyCheck
 
 // isDeferred reports whether a foreign key is checked at the commit.
 func (f *foreignKeys) isDeferred(k *catalog.ForeignKey) bool {
-	return !f.immediate && f.session.isDeferred(k)
+	return !f.immediate && f.session.block.isDeferred(k)
 }
 
 // enforce handles the deleted or updated keys of a check by its referential action, or defers the check. Finish handles the immediate

@@ -20,12 +20,12 @@ import (
 type constraintModes map[string]bool
 
 // isDeferred reports whether a foreign key is checked at the commit.
-func (s *Session) isDeferred(k *catalog.ForeignKey) bool {
+func (b *transactionBlock) isDeferred(k *catalog.ForeignKey) bool {
 	if !k.Deferrable {
 		return false
 	}
 	for _, name := range []string{k.Name, ""} {
-		if deferred, isSet := s.block.constraintModes[name]; isSet {
+		if deferred, isSet := b.constraintModes[name]; isSet {
 			return deferred
 		}
 	}
@@ -92,7 +92,7 @@ func checkSetConstraint(schema *catalog.Schema, name string, deferred bool) erro
 func (s *Session) checkDeferred(ctx context.Context) error {
 	var immediate, later []*foreignKeyCheck
 	for _, c := range s.block.deferred {
-		if s.isDeferred(c.ForeignKey) {
+		if s.block.isDeferred(c.ForeignKey) {
 			later = append(later, c)
 		} else {
 			immediate = append(immediate, c)

@@ -72,7 +72,7 @@ func (w *writer) boundReturned() {
 // addAll takes all rows of the source.
 func (w *writer) addAll(ctx context.Context, rows *rowwriter.ChangedRows) (err error) {
 	st, c, isLarge := w.st, w.change, rows.ExceedsChunk()
-	st.session.admitChunks(ctx, w.tx, rows)
+	st.session.grant.admitChunks(ctx, w.tx, rows)
 	if err := st.releaseUnmatched(ctx, w.tx, rows); err != nil {
 		return err
 	}

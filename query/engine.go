@@ -186,6 +186,7 @@ func (e *Engine) Session() *Session { return e.newSession(nil) }
 // newSession returns a session in the first database. end ends the client's connection; it may be nil.
 func (e *Engine) newSession(end func()) *Session {
 	s := &Session{engine: e, db: e.first, end: end, locks: e.advisory.NewLocks(end)}
+	s.attachParts()
 	s.mailbox = e.notifications.NewMailbox((*notifyClient)(s), end)
 	return s
 }

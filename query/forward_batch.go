@@ -14,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/lockwait"
 	"github.com/phantomdb/phantomdb/query/internal/monitor"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
+	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -101,7 +102,7 @@ func (s *Session) ForwardPipeline(ctx context.Context, n int, statements iter.Se
 	if !s.MayForward() || len(s.prepared.byName)+n >= maxPrepared { // storing them must not fail after the commit
 		return false
 	}
-	return s.forwardSteps(ctx, func(yield func(workStep) bool) {
+	return s.ownForwarding().forwardSteps(ctx, func(yield func(workStep) bool) {
 		for p, args := range statements {
 			var step workStep
 			if p != nil && !p.hasDomains && len(args) == len(p.declared) && p.retainedBytes() < minRetainedBytes && (p.kind != stepBegins || n > 2) {
@@ -115,43 +116,45 @@ func (s *Session) ForwardPipeline(ctx context.Context, n int, statements iter.Se
 }
 
 // forwardSteps forwards a batch if it can and should, and reports whether it has.
-func (s *Session) forwardSteps(ctx context.Context, all iter.Seq[workStep]) bool {
-	steps, target := s.locateSteps(ctx, all)
+func (f *forwarding) forwardSteps(ctx context.Context, all iter.Seq[workStep]) bool {
+	s := f.session
+	steps, target := f.locateSteps(ctx, all)
 	if target.Verdict != forward.Leave {
 		return false
 	}
 	sent := make([]forward.Step, len(steps))
 	for i := range steps {
 		sent[i] = steps[i].Step
-		target.Statement = forward.ExtendStatement(target.Statement, s.textOf(&steps[i]))
+		target.Statement = forward.ExtendStatement(target.Statement, steps[i].text(&s.running.scan))
 	}
 	if s.engine.hints.IsPaused(target.Statement) {
 		return false
 	}
 	s.observed.activity.MarkActive(sent[0].SQL, s.settings.Now(), time.Now())
-	reply := s.sendWork(ctx, target, sent, nil, s.forwarding.drawn)
+	reply := f.sendWork(ctx, target, sent, nil, f.drawn)
 	if reply == nil {
 		return false
 	}
 	s.observed.transaction++
 	done := len(reply.Results)
 	b := &forwardedBatch{reply: reply, steps: len(steps), failsInBlock: steps[0].kind == stepBegins && done > 0 && done < len(steps)-1}
-	switch s.forwarding.batch = b; {
+	f.batch = b
+	switch {
 	case reply.Err == nil:
-		s.countTransactionEnd(nil, nil)
+		s.observed.countTransactionEnd(nil, nil)
 	case !b.failsInBlock: // otherwise the client's ROLLBACK counts
-		s.countTransactionEnd(nil, reply.Err)
+		s.observed.countTransactionEnd(nil, reply.Err)
 	}
 	return true
 }
 
-// textOf returns the text of a step without its constants. It is valid until the next call.
-func (s *Session) textOf(step *workStep) []byte {
+// text returns the text of a step without its constants. It is valid until scan is used again.
+func (step *workStep) text(scan *parse.Scanner) []byte {
 	if step.prepared != nil {
 		return step.prepared.scan.Text()
 	}
-	_ = s.running.scan.Scan(step.SQL) // the step reports the error when it runs
-	return s.running.scan.Text()
+	_ = scan.Scan(step.SQL) // the step reports the error when it runs
+	return scan.Text()
 }
 
 const (
@@ -163,14 +166,14 @@ const (
 
 // locateSteps finds the leaseholder of the first step that writes, or of the first of several reads. With the verdict forward.Leave it
 // has read all steps.
-func (s *Session) locateSteps(ctx context.Context, all iter.Seq[workStep]) (steps []workStep, target forward.Target) {
+func (f *forwarding) locateSteps(ctx context.Context, all iter.Seq[workStep]) (steps []workStep, target forward.Target) {
 	ctx, cancel := context.WithTimeout(lockwait.WithTimeout(ctx, dryLockTimeout), dryRunTimeout)
 	defer cancel()
 	var reads []int
 	undecided := 0
 	for step := range all {
 		if steps = append(steps, step); step.kind == stepRuns && target.Verdict == forward.Undecided {
-			if target = s.dryRun(ctx, &step, false); s.forwarding.skippedRead {
+			if target = f.dryRun(ctx, &step, false); f.skippedRead {
 				reads = append(reads, len(steps)-1)
 			} else if target.Writes && target.Verdict == forward.Undecided {
 				undecided++
@@ -184,14 +187,16 @@ func (s *Session) locateSteps(ctx context.Context, all iter.Seq[workStep]) (step
 	case len(steps) < 2 || !isOneTransaction(steps):
 		return nil, forward.Target{}
 	case target.Verdict == forward.Undecided && undecided == 0 && len(reads) > 1:
-		target = s.dryRun(ctx, &steps[reads[0]], true)
+		target = f.dryRun(ctx, &steps[reads[0]], true)
 	}
 	return steps, target
 }
 
 // dryRun begins to run a step, only to learn where its rows are. Its error does not matter: it may depend on earlier steps.
-func (s *Session) dryRun(ctx context.Context, step *workStep, runsReads bool) forward.Target {
-	s.startProbe(time.Now(), true).runsReads = runsReads
+func (f *forwarding) dryRun(ctx context.Context, step *workStep, runsReads bool) forward.Target {
+	s := f.session
+	f.startProbe(time.Now(), true)
+	f.runsReads = runsReads
 	r := request{sql: step.SQL, args: step.Args, scan: &s.running.scan, preparedStmt: step.prepared}
 	if step.prepared != nil {
 		r.scan = &step.prepared.scan
@@ -206,7 +211,7 @@ func (s *Session) dryRun(ctx context.Context, step *workStep, runsReads bool) fo
 		s.locks.ReleaseSpares(ctx)
 		s.calls.cache = nil
 	}
-	return s.finishProbe(nil)
+	return f.finishProbe(nil)
 }
 
 // A forwardedBatch has the results of statements that the session's caller is yet to run.
@@ -228,31 +233,32 @@ func (st *statement) replayStep(ctx context.Context) (*Result, error) {
 	if err == nil && b.next < len(b.reply.Results) {
 		done := &b.reply.Results[b.next]
 		b.next++
-		r := s.forwardedResult(done, st.preparedStmt)
-		s.countCall(st, done.Took, done.Cost, r, nil)
+		r := s.forwarding.deliverResult(done, st.preparedStmt)
+		s.observed.countCall(st, done.Took, done.Cost, r, nil)
 		return r, nil
 	}
 	if s.forwarding.batch = nil; err == nil {
-		err = s.fail(s.forwardedEnd(ctx, b.reply))
+		err = s.fail(s.forwarding.deliverEnd(ctx, b.reply))
 	}
-	s.logIfSlow(st, &monitor.Call{SQL: st.sql}, err) // a replay must not commit the steps before it
+	s.observed.logIfSlow(st, &monitor.Call{SQL: st.sql}, err) // a replay must not commit the steps before it
 	s.endStatement(ctx)
-	s.markIdle(time.Now())
+	s.observed.markIdle(time.Now())
 	return nil, err
 }
 
-// endReplay ends a batch. If that was forwarded, it returns the error of its commit.
-func (s *Session) endReplay(ctx context.Context) error {
-	f := s.forwarding
+// endReplay ends a batch. If that was forwarded, it returns the error of its commit. f may be nil.
+func (f *forwarding) endReplay(ctx context.Context) error {
 	if f == nil {
 		return nil
 	}
 	b := f.batch
-	if f.batch = nil; b == nil {
+	f.batch = nil
+	if b == nil {
 		return nil
 	}
-	if s.markIdle(time.Now()); b.next < b.steps { // the caller has given up
+	f.session.observed.markIdle(time.Now())
+	if b.next < b.steps { // the caller has given up
 		return nil
 	}
-	return s.forwardedEnd(ctx, b.reply)
+	return f.deliverEnd(ctx, b.reply)
 }

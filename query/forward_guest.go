@@ -25,6 +25,7 @@ import (
 
 // A guestWork is the state of a guest.
 type guestWork struct {
+	session *Session
 	options txn.Forwarding
 	request *forward.Request
 	ahead   time.Duration // of the origin's clock
@@ -70,14 +71,14 @@ func (e *Engine) serveForwarded(ctx context.Context, work *txn.ForwardedWork, re
 		return nil
 	}
 	s := e.newGuest(work, q)
-	defer s.closeGuest(ctx)
+	defer s.guest.close(ctx)
 	if s.observed.activity == nil { // another guest of the session still runs here, and the two would release each other's advisory locks
 		return nil
 	}
-	if s.catchUpWithOrigin(ctx) != nil {
+	if s.guest.catchUpWithOrigin(ctx) != nil {
 		return nil
 	}
-	err = s.runSteps(runner.WithLentRowIDs(s.guest.meter.Attach(ctx), q.Caller.Origin, q.FirstRowID))
+	err = s.guest.runSteps(runner.WithLentRowIDs(s.guest.meter.Attach(ctx), q.Caller.Origin, q.FirstRowID))
 	if s.guest.declined || work.IsRevoked() || isOfThisNode(err) {
 		if !s.guest.hasTriedCommit {
 			e.sequences.Cancel(context.WithoutCancel(ctx), &s.guest.uncached)
@@ -87,7 +88,7 @@ func (e *Engine) serveForwarded(ctx context.Context, work *txn.ForwardedWork, re
 	if s.endTransaction(ctx); err != nil {
 		s.guest.reply.Err = sqlErrorOf(err)
 	}
-	return s.encodeReply(s.guest.reply)
+	return s.guest.encodeReply(s.guest.reply)
 }
 
 // newGuest returns the session for a request.
@@ -97,7 +98,10 @@ func (e *Engine) newGuest(work *txn.ForwardedWork, q *forward.Request) *Session 
 	if q.OnlyReads {
 		g.options.Observer = &g.rounds
 	}
-	s := &Session{engine: e, db: e.first, guest: g, Streams: true, locks: e.advisory.LocksFor(c.Session), settings: q.Settings, sequences: q.Sequences}
+	s := &Session{engine: e, db: e.first, guest: g, Streams: true, locks: e.advisory.LocksFor(c.Session), settings: q.Settings}
+	s.attachParts()
+	s.sequences.history = q.Sequences
+	g.session = s
 	s.Client = Client{
 		User: c.User, Database: c.Database, Backend: c.Backend, Address: c.Address, ServerAddress: c.ServerAddress, ClientPort: c.ClientPort,
 		ServerPort: c.ServerPort, MaxConnections: c.MaxConnections,
@@ -105,7 +109,8 @@ func (e *Engine) newGuest(work *txn.ForwardedWork, q *forward.Request) *Session 
 	s.mailbox, s.observed.activity = e.notifications.NewMailbox((*notifyClient)(s), nil), e.sessions.AddGuest(c.Session)
 	g.buffers = guestBufferPool.Get().(*guestBuffers) //nolint:forcetypeassert // the pool has no others
 	s.identity.Login, s.running.scan, s.running.planKey = c.Login, g.buffers.scan, g.buffers.planKey
-	if work.Reply = s.replyIfCommitted; c.TakesNotices {
+	work.Reply = g.replyIfCommitted
+	if c.TakesNotices {
 		s.Warn = g.addNotice
 	}
 	if c.DatabaseID != 0 {
@@ -118,11 +123,12 @@ func (e *Engine) newGuest(work *txn.ForwardedWork, q *forward.Request) *Session 
 	return s
 }
 
-// closeGuest is Close for a guest.
-func (s *Session) closeGuest(ctx context.Context) {
+// close is Session.Close for a guest.
+func (g *guestWork) close(ctx context.Context) {
+	s := g.session
 	s.identity.Login = 0 // the origin counts the login
 	s.Close(ctx)
-	b := s.guest.buffers
+	b := g.buffers
 	b.scan, b.planKey = s.running.scan, s.running.planKey
 	b.scan.Trim()
 	b.prepared.scan.Trim()
@@ -131,21 +137,22 @@ func (s *Session) closeGuest(ctx context.Context) {
 }
 
 // catchUpWithOrigin loads what a session has had since its login: the roles, the database list with its owners, and the statistics.
-func (s *Session) catchUpWithOrigin(ctx context.Context) error {
-	want := s.guest.request.Caller.DirectoryVersion
+func (g *guestWork) catchUpWithOrigin(ctx context.Context) error {
+	s := g.session
+	want := g.request.Caller.DirectoryVersion
 	if dir := s.engine.cluster.LastDirectory(); want > 0 && (dir == nil || dir.Version < want) {
 		if _, err := s.engine.cluster.Directory(ctx); err != nil {
 			return err
 		}
 	}
-	s.db.CatchUpStatistics(ctx, s.guest.request.Caller.StatisticsEpoch)
+	s.db.CatchUpStatistics(ctx, g.request.Caller.StatisticsEpoch)
 	_, err := s.authority(ctx)
 	return err
 }
 
 // runSteps runs the work up to its first error, and adds the results to the reply.
-func (s *Session) runSteps(ctx context.Context) error {
-	g := s.guest
+func (g *guestWork) runSteps(ctx context.Context) error {
+	s := g.session
 	steps, style := g.request.Steps, []byte(nil)
 	if len(steps) > 1 {
 		s.BeginStatements()
@@ -153,7 +160,7 @@ func (s *Session) runSteps(ctx context.Context) error {
 	}
 	for i := range steps {
 		began, before := time.Now(), g.meter.Cost()
-		r, err := s.runStep(ctx, &steps[i])
+		r, err := g.runStep(ctx, &steps[i])
 		if err != nil {
 			return s.fail(err)
 		}
@@ -169,18 +176,18 @@ func (s *Session) runSteps(ctx context.Context) error {
 	return s.EndImplicitBlock(ctx)
 }
 
-func (s *Session) runStep(ctx context.Context, step *forward.Step) (*Result, error) {
+func (g *guestWork) runStep(ctx context.Context, step *forward.Step) (*Result, error) {
 	if !step.IsPrepared && step.Control == nil {
-		return s.Run(ctx, step.SQL, step.Args...)
+		return g.session.Run(ctx, step.SQL, step.Args...)
 	}
-	p := &s.guest.buffers.prepared
+	p := &g.buffers.prepared
 	*p = Prepared{sql: step.SQL, control: step.Control, declared: step.Declared, Columns: step.Columns, scan: p.scan}
 	if step.Control != nil {
-		s.guest.noteResult(&Result{Command: "COMMIT"}) // BEGIN commits nothing
+		g.noteResult(&Result{Command: "COMMIT"}) // BEGIN commits nothing
 	} else if err := p.scan.Scan(p.sql); err != nil {
 		return nil, err
 	}
-	return s.RunPrepared(ctx, p, step.Args)
+	return g.session.RunPrepared(ctx, p, step.Args)
 }
 
 // noteResult records what the running step will return if the transaction commits inside it. It does nothing on nil.
@@ -219,14 +226,14 @@ func (g *guestWork) addNotice(n *sqlstate.Error) {
 }
 
 // replyIfCommitted implements txn.ForwardedWork.Reply. Only the last step can commit, or the end of the batch.
-func (s *Session) replyIfCommitted() ([]byte, error) {
-	g := s.guest
+func (g *guestWork) replyIfCommitted() ([]byte, error) {
+	s := g.session
 	reply := g.reply
 	if reply.Results = slices.Clip(reply.Results); g.pending != nil && !g.addResult(&reply, g.pending, 0, cluster.Cost{}) || len(reply.Results) != len(g.request.Steps) {
 		return nil, s.needsOrigin()
 	}
 	reply.HoldsLocks = s.locks.HoldsAny()
-	b := s.encodeReply(reply)
+	b := g.encodeReply(reply)
 	if len(b) > forward.MaxReceiptBytes {
 		return nil, s.needsOrigin()
 	}
@@ -235,9 +242,10 @@ func (s *Session) replyIfCommitted() ([]byte, error) {
 }
 
 // encodeReply encodes a reply with the present state of the session.
-func (s *Session) encodeReply(reply forward.Reply) []byte {
-	reply.Changes, reply.SavedRounds = s.observed.changes, s.guest.rounds.HaveSaved()
-	if s.settings.DiffersFrom(&s.guest.request.Settings) {
+func (g *guestWork) encodeReply(reply forward.Reply) []byte {
+	s := g.session
+	reply.Changes, reply.SavedRounds = s.observed.changes, g.rounds.HaveSaved()
+	if s.settings.DiffersFrom(&g.request.Settings) {
 		reply.Settings = &s.settings
 	}
 	return reply.Encode()

@@ -14,7 +14,8 @@ import (
 // another transaction, which may have drawn later numbers.
 
 // drawNumbers returns the next n numbers of a sequence, and remembers the last for currval.
-func (s *Session) drawNumbers(ctx context.Context, oid int64, q *catalog.Sequence, n int) (list []int64, err error) {
+func (ss *sessionSequences) drawNumbers(ctx context.Context, oid int64, q *catalog.Sequence, n int) (list []int64, err error) {
+	s := ss.session
 	f := s.forwarding
 	if f != nil && f.probe.IsWatching() && countDraws(f.drawn)+n > sequence.MaxSpare {
 		_ = f.probe.Pin() // stopError returns its error
@@ -23,16 +24,16 @@ func (s *Session) drawNumbers(ctx context.Context, oid int64, q *catalog.Sequenc
 	case s.stopError() != nil:
 		err = s.stopError()
 	case s.guest != nil:
-		list, err = s.drawAsGuest(ctx, oid, q, n)
+		list, err = s.guest.drawNumbers(ctx, oid, q, n)
 	case f != nil && f.probe.IsWatching():
-		list, err = s.drawUnderProbe(ctx, oid, q, n)
+		list, err = s.forwarding.drawUnderProbe(ctx, oid, q, n)
 	default:
 		list, err = s.engine.sequences.Next(ctx, s.block.tx, s.db.Root(), q, n)
 	}
 	if err != nil {
 		return nil, err
 	}
-	s.sequences.NoteNext(oid, list[n-1])
+	ss.history.NoteNext(oid, list[n-1])
 	return list, nil
 }
 
@@ -45,8 +46,8 @@ func countDraws(list []sequence.Draw) (n int) {
 
 // drawUnderProbe draws numbers for a statement that may yet be forwarded. A dry run only guesses them: its statement may never run, or
 // only after earlier ones have waited for locks.
-func (s *Session) drawUnderProbe(ctx context.Context, oid int64, q *catalog.Sequence, n int) (list []int64, err error) {
-	f := s.forwarding
+func (f *forwarding) drawUnderProbe(ctx context.Context, oid int64, q *catalog.Sequence, n int) (list []int64, err error) {
+	s := f.session
 	if f.probe.IsDry() {
 		list = s.engine.sequences.Guess(s.db.Root(), q, sequence.DrawOf(f.drawn, oid).Count, n)
 	} else {
@@ -58,15 +59,16 @@ func (s *Session) drawUnderProbe(ctx context.Context, oid int64, q *catalog.Sequ
 
 // openLoan adds the numbers that work will probably use to those that it has drawn, as far as the node has reserved them. It returns the
 // ID of the loan and all its numbers.
-func (s *Session) openLoan(ctx context.Context, expected, drawn []sequence.Draw) (uint64, []sequence.Spare) {
-	loan, room := &s.forwarding.loan, sequence.MaxSpare-countDraws(drawn)
+func (f *forwarding) openLoan(ctx context.Context, expected, drawn []sequence.Draw) (uint64, []sequence.Spare) {
+	s := f.session
+	loan, room := &f.loan, sequence.MaxSpare-countDraws(drawn)
 	for _, d := range expected {
 		n := min(d.Count-sequence.DrawOf(drawn, d.Sequence).Count, room)
 		if n <= 0 {
 			continue
 		}
 		// After an error the guest borrows the numbers, if it needs them.
-		if q, err := s.sequenceByOID(ctx, d.Sequence); err == nil && q.Cache != 1 {
+		if q, err := s.sequences.byOID(ctx, d.Sequence); err == nil && q.Cache != 1 {
 			list, _ := s.engine.sequences.Lend(ctx, loan, s.db.Root(), d.Sequence, q, 0, n)
 			room -= len(list)
 		}
@@ -74,10 +76,11 @@ func (s *Session) openLoan(ctx context.Context, expected, drawn []sequence.Draw)
 	return s.engine.sequences.Open(loan, expected)
 }
 
-// drawAsGuest returns the spare numbers of a sequence, and then borrowed ones. If the origin lends none, it declines the work, so that the
+// drawNumbers returns the spare numbers of a sequence, and then borrowed ones. If the origin lends none, it declines the work, so that the
 // origin meets the error.
-func (s *Session) drawAsGuest(ctx context.Context, oid int64, q *catalog.Sequence, n int) ([]int64, error) {
-	g, cache, root := s.guest, s.engine.sequences, s.db.Root()
+func (g *guestWork) drawNumbers(ctx context.Context, oid int64, q *catalog.Sequence, n int) ([]int64, error) {
+	s := g.session
+	cache, root := s.engine.sequences, s.db.Root()
 	g.dropSpares(g.options.Work.TakeNewestLocked())
 	spare := g.spareOf(oid)
 	if len(spare.Numbers) > 0 && !cache.IsValid(root, q, spare, s.now()) {

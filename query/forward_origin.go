@@ -26,6 +26,7 @@ import (
 
 // forwarding is a session's state as the origin of forwarded work.
 type forwarding struct {
+	session *Session
 	probe   forward.Probe
 	options txn.Forwarding // has the probe
 	loan    sequence.Loan
@@ -58,51 +59,53 @@ func (st *statement) runUnderProbe(ctx context.Context, began time.Time) (*Resul
 	if _, takesAll := st.to.(toCaller); !takesAll || !s.startsWork() {
 		return st.run(ctx)
 	}
-	s.startProbe(began, false)
+	f := s.ownForwarding()
+	f.startProbe(began, false)
 	r, err := st.run(ctx)
-	if s.forwarding.probe.IsWatching() { // it has run here
+	if f.probe.IsWatching() { // it has run here
 		shortcut.Forwarding.Count(false)
 	}
-	s.finishProbe(r)
+	f.finishProbe(r)
 	return r, err
 }
 
 // runAtLeaseholder forwards a statement that the probe has stopped. It returns no result and no error if that has had no effect.
 func (st *statement) runAtLeaseholder(ctx context.Context) (r *Result, err error) {
-	s, f := st.session, st.session.forwarding
-	target := s.finishProbe(nil)
+	f := st.session.forwarding
+	target := f.finishProbe(nil)
 	target.OnlyLocks = !f.commits
-	reply := s.sendWork(ctx, target, []forward.Step{st.preparedStmt.asStep(st.sql, st.args)}, f.drawn, nil)
+	reply := f.sendWork(ctx, target, []forward.Step{st.preparedStmt.asStep(st.sql, st.args)}, f.drawn, nil)
 	if !shortcut.Forwarding.Count(reply != nil) {
 		return nil, context.Cause(ctx)
 	}
 	if reply.Err == nil {
-		r = s.forwardedResult(&reply.Results[0], st.preparedStmt)
+		r = f.deliverResult(&reply.Results[0], st.preparedStmt)
 		meter := cluster.MeterOf(ctx)
 		meter.Add(meter.Cost(), reply.Results[0].Cost)
 	}
-	return r, s.forwardedEnd(ctx, reply)
+	return r, f.deliverEnd(ctx, reply)
 }
 
 // startProbe makes the probe watch the next statement.
-func (s *Session) startProbe(now time.Time, dry bool) *forwarding {
-	f := s.ownForwarding()
+func (f *forwarding) startProbe(now time.Time, dry bool) {
 	f.probe.Start(now, dry)
 	f.drawn, f.skippedRead, f.commits = f.drawn[:0], false, false
-	return f
 }
 
 // ownForwarding returns s.forwarding, which a session on a single node never needs.
 func (s *Session) ownForwarding() *forwarding {
 	if s.forwarding == nil {
-		s.forwarding = &forwarding{probe: forward.Probe{Self: s.engine.runner.Node.ID(), MayLeave: s.mayLeave, Scope: s.hintScope, Hints: &s.engine.hints}}
-		s.forwarding.options.Observer = &s.forwarding.probe
+		f := &forwarding{session: s}
+		f.probe = forward.Probe{Self: s.engine.runner.Node.ID(), MayLeave: s.mayLeave, Scope: f.hintScope, Hints: &s.engine.hints}
+		f.options.Observer = &f.probe
+		s.forwarding = f
 	}
 	return s.forwarding
 }
 
 // hintScope implements forward.Probe.Scope. The role counts because a search path can have $user.
-func (s *Session) hintScope() uint64 {
+func (f *forwarding) hintScope() uint64 {
+	s := f.session
 	now, scope := s.settings.Now(), uint64(s.identity.LoginRole())
 	if root := s.db.Root(); root != nil {
 		scope |= uint64(root.ID()) << 32
@@ -111,13 +114,12 @@ func (s *Session) hintScope() uint64 {
 }
 
 // finishProbe ends the watch of a statement with the result r, which may be nil. It may be called again.
-func (s *Session) finishProbe(r *Result) forward.Target {
-	f := s.forwarding
+func (f *forwarding) finishProbe(r *Result) forward.Target {
 	if f.probe.Err() != nil || f.probe.IsDry() {
-		s.engine.runner.Node.CountAbort()
+		f.session.engine.runner.Node.CountAbort()
 	} else {
-		s.engine.sequences.WriteOff(&f.loan)
-		s.releaseNotices()
+		f.session.engine.sequences.WriteOff(&f.loan)
+		f.releaseNotices()
 	}
 	f.notices = nil
 	return f.probe.Finish(f.probe.IsCounting() && r != nil && r.More == nil && forward.RowBytes(r.Rows) <= forward.MaxReplyBytes/4)
@@ -205,9 +207,8 @@ func (s *Session) reachAdvisoryLock(key string) error {
 // maxHeldNotices bounds the notices that wait for the verdict of a probe.
 const maxHeldNotices = 64
 
-// holdNotice keeps a notice from the client as long as its statement may run again, and reports whether it has.
-func (s *Session) holdNotice(n *sqlstate.Error) bool {
-	f := s.forwarding
+// holdNotice keeps a notice from the client as long as its statement may run again, and reports whether it has. f may be nil.
+func (f *forwarding) holdNotice(n *sqlstate.Error) bool {
 	switch {
 	case f == nil:
 		return false
@@ -217,28 +218,29 @@ func (s *Session) holdNotice(n *sqlstate.Error) bool {
 	case f.probe.Pin() != nil:
 		return true
 	}
-	s.releaseNotices()
+	f.releaseNotices()
 	return false
 }
 
-func (s *Session) releaseNotices() {
-	for _, n := range s.forwarding.notices {
-		s.Warn(n)
+func (f *forwarding) releaseNotices() {
+	for _, n := range f.notices {
+		f.session.Warn(n)
 	}
-	s.forwarding.notices = nil
+	f.notices = nil
 }
 
 // sendWork forwards some steps, and gives the session the state in which they have left it. It returns nil if they have had no effect.
 // drawn are the numbers that the loan has already, and guessed those that a dry run would have drawn.
-func (s *Session) sendWork(ctx context.Context, target forward.Target, steps []forward.Step, drawn, guessed []sequence.Draw) *forward.Reply {
-	e, loan := s.engine, &s.forwarding.loan
+func (f *forwarding) sendWork(ctx context.Context, target forward.Target, steps []forward.Step, drawn, guessed []sequence.Draw) *forward.Reply {
+	s := f.session
+	e, loan := s.engine, &f.loan
 	expected := e.hints.Draws(target.Statement)
 	if len(expected) == 0 {
 		expected = slices.Clone(guessed)
 	}
-	id, spare := s.openLoan(ctx, expected, drawn)
+	id, spare := f.openLoan(ctx, expected, drawn)
 	q := forward.Request{
-		Caller: s.asCaller(), Clock: time.Now(), Settings: s.settings, Sequences: s.sequences, Loan: id, Spare: spare, OnlyReads: !target.Writes, Steps: steps,
+		Caller: f.caller(), Clock: time.Now(), Settings: s.settings, Sequences: s.sequences.history, Loan: id, Spare: spare, OnlyReads: !target.Writes, Steps: steps,
 	}
 	if target.Writes {
 		q.FirstRowID = e.runner.LendRowIDs()
@@ -279,13 +281,14 @@ func (s *Session) sendWork(ctx context.Context, target forward.Target, steps []f
 		s.settings = *reply.Settings
 	}
 	for _, d := range reply.Draws {
-		s.sequences.NoteNext(d.Sequence, d.Last)
+		s.sequences.history.NoteNext(d.Sequence, d.Last)
 	}
 	return reply
 }
 
-// asCaller returns the identity of the session for another node.
-func (s *Session) asCaller() forward.Caller {
+// caller returns the identity of the session for another node.
+func (f *forwarding) caller() forward.Caller {
+	s := f.session
 	e, c := s.engine, &s.Client
 	caller := forward.Caller{
 		Origin: e.runner.Node.ID(), Session: s.locks.SessionID(), Login: s.identity.Login, DatabaseID: s.db.Root().ID(),
@@ -301,10 +304,10 @@ func (s *Session) asCaller() forward.Caller {
 	return caller
 }
 
-// forwardedResult sends the notices of a forwarded step to the client, and returns its result. p is nil unless it is prepared.
-func (s *Session) forwardedResult(r *forward.Result, p *Prepared) *Result {
+// deliverResult sends the notices of a forwarded step to the client, and returns its result. p is nil unless it is prepared.
+func (f *forwarding) deliverResult(r *forward.Result, p *Prepared) *Result {
 	for _, n := range r.Notices {
-		s.notice(n)
+		f.session.notice(n)
 	}
 	result := &Result{Columns: r.Columns, Rows: r.Rows, Changed: r.Changed, Command: r.Command, Set: r.Set}
 	if p != nil {
@@ -313,16 +316,16 @@ func (s *Session) forwardedResult(r *forward.Result, p *Prepared) *Result {
 	return result
 }
 
-// forwardedEnd sends the last notices of forwarded work to the client, and returns its error.
-func (s *Session) forwardedEnd(ctx context.Context, reply *forward.Reply) error {
+// deliverEnd sends the last notices of forwarded work to the client, and returns its error.
+func (f *forwarding) deliverEnd(ctx context.Context, reply *forward.Reply) error {
 	for _, n := range reply.Notices {
-		s.notice(n)
+		f.session.notice(n)
 	}
 	switch {
 	case reply.Err == nil:
 		return nil
 	case reply.Err.Code == sqlstate.QueryCanceled && ctx.Err() != nil: // only this node knows why
-		return sqlErrorOf(s.asSQL(context.Cause(ctx))).In(reply.Err.Context)
+		return sqlErrorOf(f.session.asSQL(context.Cause(ctx))).In(reply.Err.Context)
 	}
 	return reply.Err
 }

@@ -8,14 +8,14 @@ import (
 )
 
 // fetchForProcedure returns the plexec.Result.Fetch of a result, nil unless its query is suspended.
-func (s *Session) fetchForProcedure(r *Result, sql string) func(ctx context.Context, n int) ([][]value.Value, error) {
+func (c *callStack) fetchForProcedure(r *Result, sql string) func(ctx context.Context, n int) ([][]value.Value, error) {
 	rest := r.portalRows()
 	if rest == nil {
 		return nil
 	}
 	// PostgreSQL fetches single rows for a procedure that could commit. Only calls make that worth its cost.
 	q, _ := rest.Query.(*suspendedQuery)
-	single := s.calls.depth == 1 && s.calls.mayCommit && q.plan.stream.Load().calls != 0
+	single := c.depth == 1 && c.mayCommit && q.plan.stream.Load().calls != 0
 	return func(ctx context.Context, n int) ([][]value.Value, error) {
 		if rows, err := r.takeComputed(); len(rows) > 0 || err != nil {
 			return rows, err

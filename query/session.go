@@ -10,7 +10,6 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/cursor"
 	"github.com/phantomdb/phantomdb/query/internal/notify"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
-	"github.com/phantomdb/phantomdb/query/internal/sequence"
 	"github.com/phantomdb/phantomdb/query/internal/settings"
 	"github.com/phantomdb/phantomdb/query/internal/sqlerror"
 	"github.com/phantomdb/phantomdb/query/internal/tablelock"
@@ -31,6 +30,10 @@ type Session struct {
 	// all rows are in Result.Rows, and so in memory.
 	Streams bool
 
+	// These two share a word with Streams.
+	batch    batchState
+	hadLocks bool // holdsLocks before the running statement
+
 	// RolledBack is called by ROLLBACK TO, unless it is nil. It should close the portals whose PortalMark is above mark.
 	RolledBack func(mark int)
 
@@ -40,18 +43,17 @@ type Session struct {
 
 	// The parts keep their own state. Each one that depends on the transaction resets itself in endTransaction. See also checkpoint.
 	block     transactionBlock
-	batch     batchState
 	settings  settings.State
 	identity  acl.Identity
 	prepared  preparedStatements
 	cursors   cursor.Set
-	suspended []*suspendedQuery // in the order of their start
+	suspended suspendedQueries
 	locks     advisory.Locks
 	holder    tablelock.Holder // see tableLocks
 	overlay   catalogcache.Overlay
 	ownPlans  *planCache // for the schemas of overlay; nil until it is needed
 	mailbox   notify.Mailbox
-	sequences sequence.History
+	sequences sessionSequences
 	temporary temporarySchema
 
 	running  runningStatement
@@ -59,7 +61,6 @@ type Session struct {
 	calls    callStack
 	memory   *sessionMemory // nil until the session first accounts for memory
 	grant    *sessionGrant  // nil unless it runs a large statement, or keeps much
-	hadLocks bool           // holdsLocks before the running statement
 	ticket   admission.Ticket
 	observed observedSession
 
@@ -69,6 +70,12 @@ type Session struct {
 	nestedPlans *nestedPlans // nil unless an EXPLAIN collects them
 
 	injectConflict func() error // nil except in tests: see injectedConflict
+}
+
+// attachParts completes a new session.
+func (s *Session) attachParts() {
+	s.sequences.session = s
+	s.observed.session = s
 }
 
 // Close rolls back the open transaction block and closes all cursors. It ends the session's LISTENs, drops its temporary tables,

@@ -45,7 +45,7 @@ func (s *Session) RunAll(ctx context.Context, sql string, each func(*Result) err
 		}
 	}
 	if forwards && isOneTransaction(steps) {
-		s.forwardSteps(ctx, slices.Values(steps))
+		s.ownForwarding().forwardSteps(ctx, slices.Values(steps))
 	}
 	s.BeginStatements()
 	for i, p := range parts {
@@ -118,7 +118,7 @@ func (s *Session) BeginStatements() { s.batch = batchSeveral }
 // block stays open.
 func (s *Session) EndImplicitBlock(ctx context.Context) error {
 	s.batch = batchNone
-	if err := s.endReplay(ctx); err != nil {
+	if err := s.forwarding.endReplay(ctx); err != nil {
 		return err
 	}
 	if !s.block.isImplicit() {
@@ -126,8 +126,8 @@ func (s *Session) EndImplicitBlock(ctx context.Context) error {
 		return nil
 	}
 	r, err := s.commitStatement(ctx, false)
-	s.countTransactionEnd(r, err)
-	s.markIdle(time.Now())
+	s.observed.countTransactionEnd(r, err)
+	s.observed.markIdle(time.Now())
 	s.updateAdmission(err != nil && ctx.Err() != nil)
 	return err
 }

@@ -96,7 +96,7 @@ const (
 	readTables
 	lockedTables         // by LOCK TABLE before format 4
 	truncatedTables      // before format 4, so that the commit fails if an empty one gets rows from another transaction
-	changedTableVersions // see Session.changeTableVersion
+	changedTableVersions // see changeTableVersion
 )
 
 // A seenSchema is the schema that a transaction has read. It must be the same at the commit.
@@ -248,7 +248,7 @@ func (s *Session) undoWrites(ctx context.Context, p *savepoint) error {
 
 // endTransaction rolls back the transaction unless it has committed, and tells each part of the session that it has ended.
 func (s *Session) endTransaction(ctx context.Context) {
-	s.stopQueries(0)
+	s.suspended.stop(0)
 	s.block.end(ctx)
 	s.holder.End(ctx)
 	s.endEdits()

@@ -60,7 +60,7 @@ func (s *Session) rollbackTo(c *checkpoint) {
 	b.mode, b.ownRoles, b.deferred, b.constraintModes = c.mode, c.roles, c.deferred, c.constraintModes
 	s.settings.RollbackTo(c.settings)
 	s.cursors.RollbackTo(c.cursors)
-	s.stopQueries(c.cursors)
+	s.suspended.stop(c.cursors)
 	s.mailbox.RollbackTo(c.mailbox)
 }
 
@@ -70,13 +70,13 @@ func (s *Session) beginAttempt(c *attemptStart) {
 	s.mark(&c.checkpoint)
 	c.state, c.done = s.block.state, s.block.done
 	c.allSettings = s.settings
-	c.sequences = s.sequences
+	c.sequences = s.sequences.history
 	c.changes = s.observed.changes.Mark()
 }
 
 // canUndoAttempt reports whether undoAttempt would leave no trace of the innermost attempt.
-func (s *Session) canUndoAttempt(c *attemptStart) bool {
-	for object := range s.undo.top() {
+func (l *undoLog) canUndoAttempt(c *attemptStart) bool {
+	for object := range l.top() {
 		if object.cursor != 0 && object.cursor <= c.cursors { // a later cursor ends with the attempt
 			return false
 		}
@@ -86,7 +86,7 @@ func (s *Session) canUndoAttempt(c *attemptStart) bool {
 			}
 		}
 	}
-	return s.undo.depth > s.undo.irreversible
+	return l.depth > l.irreversible
 }
 
 // undoAttempt restores all state of a checkpoint, except for writes and row locks.
@@ -94,7 +94,7 @@ func (s *Session) undoAttempt(ctx context.Context, c *attemptStart) {
 	s.rollbackTo(&c.checkpoint)
 	s.block.state, s.block.done = c.state, c.done
 	s.settings = c.allSettings
-	s.sequences = c.sequences
+	s.sequences.history = c.sequences
 	s.observed.changes.Rollback()
 	s.locks.UndoForRetry(c.advisory)
 	for _, e := range s.undo.top() {

@@ -16,12 +16,13 @@ func TestCheckpointCoversSession(t *testing.T) {
 	// The field of attemptStart or undoObject that restores each one.
 	restoredBy := map[string]string{
 		"settings": "allSettings", "prepared": "prepared", "cursors": "cursors", "suspended": "cursors", "locks": "advisory", "overlay": "edits",
-		"mailbox": "mailbox", "sequences": "sequences", "observed.changes": "changes", "block.state": "state", "block.done": "done",
+		"mailbox": "mailbox", "sequences.history": "sequences", "observed.changes": "changes", "block.state": "state", "block.done": "done",
 		"block.mode": "mode", "block.ownRoles": "roles", "block.deferred": "deferred", "block.constraintModes": "constraintModes", "block.loads": "newTable",
 	}
 	exempt := map[string][]string{
 		"no attempt changes it": {
 			"Warn", "Client", "RolledBack", "engine", "db", "end", "batch", "hadLocks", "injectConflict", "observed.depth", "observed.transaction",
+			"observed.session", "sequences.session",
 		},
 		"each call restores it when it returns, also with an error":      {"Streams", "identity", "calls", "block.savepoints", "nestedPlans"},
 		"it belongs to the transaction, which a retry keeps or replaces": {"holder", "block.tx", "block.began", "block.commitBy"},
@@ -42,7 +43,7 @@ func TestCheckpointCoversSession(t *testing.T) {
 		listed = append(listed, list...)
 	}
 	for field := range reflect.TypeFor[Session]().Fields() {
-		if field.Name != "block" && field.Name != "observed" {
+		if field.Name != "block" && field.Name != "observed" && field.Name != "sequences" {
 			fields = append(fields, field.Name)
 			continue
 		}
@@ -98,7 +99,7 @@ const (
 // ForceRetries makes the next statement call fails after each of its function calls, nested statements and attempts, if it could be
 // retried there. If that returns true, the attempt ends as after a conflict. hasDrawn says that a retry may leave a gap in a sequence.
 func (s *Session) ForceRetries(kind Retry, fails func(hasDrawn bool) bool) {
-	isFirst, sequences := s.block.tx == nil || s.block.isUnused(), s.sequences
+	isFirst, sequences := s.block.tx == nil || s.block.isUnused(), s.sequences.history
 	s.injectConflict = func() error {
 		var possible bool
 		switch tx := s.block.tx; kind {
@@ -109,7 +110,7 @@ func (s *Session) ForceRetries(kind Retry, fails func(hasDrawn bool) bool) {
 		case RetryForward:
 			possible = s.forwarding != nil && s.forwarding.probe.IsWatching() && s.mayLeave(true)
 		}
-		if !possible || s.undo.depth == 0 || s.undo.irreversible > 0 || !fails(s.sequences != sequences) {
+		if !possible || s.undo.depth == 0 || s.undo.irreversible > 0 || !fails(s.sequences.history != sequences) {
 			return nil
 		}
 		switch kind {

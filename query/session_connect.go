@@ -30,7 +30,7 @@ func (e *Engine) Connect(ctx context.Context, c Client, warn func(*sqlstate.Erro
 		e.logins.Remove(s.identity.Login)
 		return nil, err
 	}
-	s.startActivity()
+	s.observed.startActivity()
 	return s, nil
 }
 
@@ -139,7 +139,7 @@ func (s *Session) applyDefaultSettings(ctx context.Context, db *catalog.Database
 
 // notice sends a notice to the client, if it accepts them.
 func (s *Session) notice(n *sqlstate.Error) {
-	if s.Warn != nil && !s.holdNotice(n) {
+	if s.Warn != nil && !s.forwarding.holdNotice(n) {
 		s.Warn(n)
 	}
 }

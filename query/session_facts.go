@@ -95,7 +95,7 @@ func (s *Session) factValue(f system.Fact) value.Value {
 	case system.Settings:
 		return function.Table(s.settings.CatalogRows(s.Setting))
 	case system.Statements:
-		return function.Table(s.preparedStatementRows())
+		return function.Table(s.prepared.catalogRows())
 	case system.Cursors:
 		return function.Table(s.cursors.CatalogRows())
 	case system.StatementTime:

@@ -42,7 +42,8 @@ func (e *Engine) freeBytes() int {
 // A sessionGrant is the memory of a session that runs a large statement, or keeps much.
 type sessionGrant struct {
 	admission.Grant
-	frame grantFrame
+	session *Session // nil in idleGrants
+	frame   grantFrame
 	// keptBytes is what the queue knows that the session keeps, and approvedBytes the part of it for which the session has asked.
 	keptBytes, approvedBytes int64
 	isRunning                bool // until endGrant
@@ -71,15 +72,16 @@ var idleGrants = sync.Pool{New: func() any { return new(sessionGrant) }}
 func (s *Session) ownGrant() *sessionGrant {
 	if s.grant == nil {
 		s.grant = idleGrants.Get().(*sessionGrant) //nolint:forcetypeassert // the pool has no others
+		s.grant.session = s
 		s.grant.Session, s.grant.Database = s.locks.SessionID(), s.sharedStateDatabase()
 	}
 	return s.grant
 }
 
-// frame returns the memory of the running statement.
-func (s *Session) frame() *grantFrame {
+// runningGrant is ownGrant for the running statement. The session keeps the grant at least until endGrant.
+func (s *Session) runningGrant() *sessionGrant {
 	s.ownGrant().isRunning = true
-	return &s.grant.frame
+	return s.grant
 }
 
 // enterFrame begins a statement inside the running one, whose frame it returns for leaveFrame.
@@ -106,10 +108,10 @@ func (s *Session) leaveFrame(outer grantFrame) {
 	g.frame = outer
 }
 
-// pauseGrant returns the reservation of a statement that is about to wait.
-func (s *Session) pauseGrant() {
-	if g := s.grant; g != nil {
-		s.engine.admission.Shrink(&g.Grant, 0, g.frame.used())
+// pause returns the reservation of a statement that is about to wait. g may be nil.
+func (g *sessionGrant) pause() {
+	if g != nil {
+		g.session.engine.admission.Shrink(&g.Grant, 0, g.frame.used())
 	}
 }
 
@@ -147,6 +149,7 @@ func (s *Session) updateKept() {
 	if g := s.grant; g != nil && g.keptBytes == 0 && !g.isRunning {
 		s.engine.admission.Close(&g.Grant)
 		g.frame = grantFrame{}
+		g.session = nil
 		idleGrants.Put(g)
 		s.grant = nil
 	}
@@ -159,7 +162,8 @@ func (s *Session) admitGrowth(ctx context.Context, tx *txn.Tx) error {
 	if g == nil || g.keptBytes == g.approvedBytes {
 		return nil
 	}
-	err := s.acquire(ctx, admission.Request{UsedBytes: s.frame().used(), Kind: admission.ChangeInBlock, HoldsLocks: true})
+	g.isRunning = true
+	err := g.acquire(ctx, admission.Request{UsedBytes: g.frame.used(), Kind: admission.ChangeInBlock, HoldsLocks: true})
 	if err == nil {
 		g.approvedBytes = g.keptBytes
 	}
@@ -167,8 +171,9 @@ func (s *Session) admitGrowth(ctx context.Context, tx *txn.Tx) error {
 }
 
 // request returns the request for a step of the running statement that needs some bytes.
-func (s *Session) request(kind admission.Kind, bytes int64) admission.Request {
-	f, tx := s.frame(), s.block.tx
+func (g *sessionGrant) request(kind admission.Kind, bytes int64) admission.Request {
+	s := g.session
+	f, tx := &g.frame, s.block.tx
 	f.needed = bytes
 	r := admission.Request{Bytes: f.reserved(), UsedBytes: f.used(), Kind: kind, HoldsLocks: s.hadLocks || s.locks.HoldsAny()}
 	if tx != nil {
@@ -182,12 +187,12 @@ func (s *Session) request(kind admission.Kind, bytes int64) admission.Request {
 }
 
 // acquire waits until a request is granted.
-func (s *Session) acquire(ctx context.Context, r admission.Request) error {
-	q, g := s.engine.admission, &s.grant.Grant
-	if q.TryAcquire(g, r) { // spares each batch the parsing of the timeout
+func (g *sessionGrant) acquire(ctx context.Context, r admission.Request) error {
+	q := g.session.engine.admission
+	if q.TryAcquire(&g.Grant, r) { // spares each batch the parsing of the timeout
 		return nil
 	}
-	return q.Acquire(ctx, g, r, s.settings.Now().AdmissionTimeout())
+	return q.Acquire(ctx, &g.Grant, r, g.session.settings.Now().AdmissionTimeout())
 }
 
 // A queryAdmitter is the rowsource.Admitter of a query, and a changeAdmitter that of a statement that locks or writes its rows. Both are
@@ -199,19 +204,21 @@ type (
 
 func (a queryAdmitter) FreeBytes() int { return a.s.engine.freeBytes() }
 
-func (a queryAdmitter) CountBuffers(bytes int64) { a.s.frame().buffers = bytes }
+func (a queryAdmitter) CountBuffers(bytes int64) { a.s.runningGrant().frame.buffers = bytes }
 
 func (a queryAdmitter) TryAdmit() bool {
-	r := a.s.request(admission.Query, max(a.s.frame().needed, a.s.engine.largeQueryBytes()))
+	g := a.s.runningGrant()
+	r := g.request(admission.Query, max(g.frame.needed, a.s.engine.largeQueryBytes()))
 	return a.s.engine.admission.TryAcquire(&a.s.grant.Grant, r)
 }
 
 func (a queryAdmitter) Admit(ctx context.Context) error {
-	return a.s.acquire(ctx, a.s.request(admission.Query, a.s.engine.largeQueryBytes()))
+	g := a.s.runningGrant()
+	return g.acquire(ctx, g.request(admission.Query, a.s.engine.largeQueryBytes()))
 }
 
 func (a queryAdmitter) AdmitRows(ctx context.Context, bytes int64) error {
-	a.s.frame().rows = bytes
+	a.s.runningGrant().frame.rows = bytes
 	return a.Admit(ctx)
 }
 
@@ -220,26 +227,29 @@ func (a changeAdmitter) TryAdmit() bool {
 	return a.s.engine.admission.TryAcquire(&a.s.grant.Grant, r)
 }
 
-func (a changeAdmitter) Admit(ctx context.Context) error { return a.s.acquire(ctx, a.request()) }
+func (a changeAdmitter) Admit(ctx context.Context) error {
+	return a.s.runningGrant().acquire(ctx, a.request())
+}
 
 func (a changeAdmitter) AdmitRows(ctx context.Context, bytes int64) error {
-	a.s.frame().rows = bytes
+	a.s.runningGrant().frame.rows = bytes
 	return a.Admit(ctx)
 }
 
 // request includes the writes of the rows so far. Otherwise many changes would collect rows that only one at a time can write.
 func (a changeAdmitter) request() admission.Request {
 	e := a.s.engine
-	return a.s.request(admission.Change, min(e.largeQueryBytes()+changeExpansion*a.s.frame().rows, e.largestChangeBytes()))
+	g := a.s.runningGrant()
+	return g.request(admission.Change, min(e.largeQueryBytes()+changeExpansion*g.frame.rows, e.largestChangeBytes()))
 }
 
 // endReading follows the query of a statement. It changes the reservation to what the rows of c still need: nothing, unless they are many and
-// the statement locks or writes them.
-func (s *Session) endReading(ctx context.Context, c *rowsource.Collector) error {
-	g := s.grant
+// the statement locks or writes them. g may be nil.
+func (g *sessionGrant) endReading(ctx context.Context, c *rowsource.Collector) error {
 	if g == nil || g.frame.needed == 0 {
 		return nil
 	}
+	s := g.session
 	f := &g.frame
 	f.needed, f.rows, f.buffers = 0, c.Bytes, 0
 	switch largest := s.engine.largestChangeBytes(); {
@@ -253,24 +263,26 @@ func (s *Session) endReading(ctx context.Context, c *rowsource.Collector) error 
 	if f.needed == 0 {
 		return nil
 	}
-	return s.acquire(ctx, s.request(admission.Change, f.needed))
+	return g.acquire(ctx, g.request(admission.Change, f.needed))
 }
 
-// admitChunks makes a large change renew its reservation before each chunk of its rows: it loses that while it waits for a lock.
-func (s *Session) admitChunks(ctx context.Context, tx *txn.Tx, changed *rowwriter.ChangedRows) {
-	if s.grant == nil || s.grant.frame.needed == 0 {
+// admitChunks makes a large change renew its reservation before each chunk of its rows: it loses that while it waits for a lock. g may be nil.
+func (g *sessionGrant) admitChunks(ctx context.Context, tx *txn.Tx, changed *rowwriter.ChangedRows) {
+	if g == nil || g.frame.needed == 0 {
 		return
 	}
-	needed := s.grant.frame.needed
+	s := g.session
+	needed := g.frame.needed
 	changed.BeforeChunk(func() error {
 		s.keep(tx)
-		return s.acquire(ctx, s.request(admission.Change, needed))
+		current := s.runningGrant()
+		return current.acquire(ctx, current.request(admission.Change, needed))
 	})
 }
 
 // admit waits until the node has the memory of a COPY whose rows have become many.
 func (c *Copy) admit(ctx context.Context) error {
-	s, f := c.s, c.s.frame()
+	s, f := c.s, &c.s.runningGrant().frame
 	needed := s.engine.largeQueryBytes()
 	f.rows = int64(c.bytes) + int64(len(c.rows)*len(c.table.Columns))*rowsource.ValueBytes
 	if c.load != nil || c.frozen {
@@ -279,16 +291,16 @@ func (c *Copy) admit(ctx context.Context) error {
 		f.buffers = min(f.buffers+f.rows, sortBytes)
 	}
 	c.isAdmitted = true
-	r := s.request(admission.Change, needed)
+	r := s.grant.request(admission.Change, needed)
 	if s.block.isImplicit() {
 		r.Kind = admission.Change
 	}
-	return s.acquire(ctx, r)
+	return s.grant.acquire(ctx, r)
 }
 
 // awaitClient follows admit when the COPY goes on to collect rows. Its client may stop anywhere in that batch.
 func (c *Copy) awaitClient() {
-	q, f := c.s.engine.admission, c.s.frame()
+	q, f := c.s.engine.admission, &c.s.runningGrant().frame
 	f.rows = max(f.rows, copyBytes)
 	c.s.keep(c.s.block.tx)
 	q.Shrink(&c.s.grant.Grant, f.reserved(), f.used())

@@ -101,8 +101,8 @@ func (s *Session) requireSuperuser(ctx context.Context, action string) error {
 }
 
 // permitCheckpoint checks whether the session may run CHECKPOINT.
-func (s *Session) permitCheckpoint(ctx context.Context) error {
-	a, err := s.authority(ctx)
+func (st *statement) permitCheckpoint(ctx context.Context) error {
+	a, err := st.session.authority(ctx)
 	if err == nil && !a.Super && !a.Has[catalog.MayCheckpoint] {
 		err = acl.Denied("must be superuser or have privileges of pg_checkpoint to do CHECKPOINT")
 	}

@@ -101,8 +101,8 @@ func (s *Session) ReleaseMessage() {
 
 // checkLockMemory fails if the row locks of a transaction leave no room for another statement that locks rows. Those of one statement have
 // their own limits.
-func (s *Session) checkLockMemory(tx *txn.Tx) error {
-	if int64(tx.Locks())*rowwriter.LockBytes <= s.engine.runner.MemoryBytes*3/2 {
+func (e *Engine) checkLockMemory(tx *txn.Tx) error {
+	if int64(tx.Locks())*rowwriter.LockBytes <= e.runner.MemoryBytes*3/2 {
 		return nil
 	}
 	return sqlstate.New(sqlstate.OutOfMemory, "out of memory").

@@ -50,7 +50,7 @@ func (r *Result) Compute(ctx context.Context, n int) (err error) {
 		err = asTimeoutError(ctx, s.fail(err))
 		s.endStatement(ctx)
 		s.endGrant()
-		s.markIdle(time.Now())
+		s.observed.markIdle(time.Now())
 	}()
 	if err := s.locks.Check(); err != nil {
 		return err

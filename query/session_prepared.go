@@ -190,12 +190,12 @@ func (st *statement) describe(ctx context.Context, tx *txn.Tx, p *Prepared) (err
 	if err != nil {
 		return err
 	}
-	if leased := s.leasedSchema(tx).schema; leased != nil {
+	if leased := st.leasedSchema(tx).schema; leased != nil {
 		if schema, err := s.overlay.Over(leased); err == nil && st.describeIn(ctx, schema, p) == nil {
 			return nil
 		}
 	}
-	schema, err := s.readSchema(ctx, tx)
+	schema, err := st.readSchema(ctx, tx)
 	if err != nil {
 		return err
 	}

@@ -103,7 +103,7 @@ func (st *statement) runSetting(ctx context.Context) (*Result, error) {
 			s.mailbox.UnlistenAllNow()
 		}
 		if d.Target == pgquery.DiscardMode_DISCARD_ALL || d.Target == pgquery.DiscardMode_DISCARD_SEQUENCES {
-			s.sequences.Discard()
+			s.sequences.history.Discard()
 		}
 		if d.Target == pgquery.DiscardMode_DISCARD_ALL || d.Target == pgquery.DiscardMode_DISCARD_TEMP {
 			if s.block.tx != nil && s.temporary.token != 0 {
@@ -117,7 +117,7 @@ func (st *statement) runSetting(ctx context.Context) (*Result, error) {
 	}
 	set := n.GetVariableSetStmt()
 	if set.Kind == pgquery.VariableSetKind_VAR_SET_MULTI {
-		return &Result{Command: "SET"}, s.setTransaction(ctx, set)
+		return &Result{Command: "SET"}, st.setTransaction(ctx, set)
 	}
 	current := set.Kind == pgquery.VariableSetKind_VAR_SET_CURRENT
 	explicit := current || set.Kind == pgquery.VariableSetKind_VAR_SET_VALUE

@@ -15,14 +15,14 @@ type sessionMeter struct {
 }
 
 // metered returns the context in which the cost of the next statement is measured, and its meter.
-func (s *Session) metered(ctx context.Context) (context.Context, *cluster.Meter) {
-	if s.observed.depth > 0 || s.guest != nil { // that of the outer statement, or of the request
+func (o *observedSession) metered(ctx context.Context) (context.Context, *cluster.Meter) {
+	if o.depth > 0 || o.session.guest != nil { // that of the outer statement, or of the request
 		return ctx, cluster.MeterOf(ctx)
 	}
-	m := s.observed.meter
+	m := o.meter
 	if m == nil || !reflect.TypeOf(ctx).Comparable() || m.parent != ctx {
 		m = &sessionMeter{parent: ctx}
-		m.ctx, s.observed.meter = m.Attach(ctx), m
+		m.ctx, o.meter = m.Attach(ctx), m
 	}
 	return m.ctx, &m.Meter
 }
@@ -33,19 +33,20 @@ func countRetry(ctx context.Context) {
 }
 
 // logIfSlow implements log_min_duration_statement. EXECUTE is logged once, as the client has sent it.
-func (s *Session) logIfSlow(st *statement, call *monitor.Call, err error) {
-	if limit, isOn := s.settings.Now().MinLoggedDuration(); isOn && call.Took >= limit && s.observed.depth == 0 {
-		s.observed.activity.LogSlow(s.engine.logger, &monitor.SlowCall{
-			Call: *call, Prepared: st.preparedStmt != nil, Args: st.args, Transaction: s.observed.transaction, Err: err,
+func (o *observedSession) logIfSlow(st *statement, call *monitor.Call, err error) {
+	if limit, isOn := o.session.settings.Now().MinLoggedDuration(); isOn && call.Took >= limit && o.depth == 0 {
+		o.activity.LogSlow(o.session.engine.logger, &monitor.SlowCall{
+			Call: *call, Prepared: st.preparedStmt != nil, Args: st.args, Transaction: o.transaction, Err: err,
 		})
 	}
 }
 
 // logLockWaits implements log_lock_waits for the next statement. The result may be nil.
-func (s *Session) logLockWaits() *monitor.LockWaitLog {
+func (o *observedSession) logLockWaits() *monitor.LockWaitLog {
+	s := o.session
 	interval, isOn := s.settings.Now().LockWaitLogInterval()
-	if !isOn || s.observed.activity == nil || s.guest != nil || s.observed.depth > 0 {
+	if !isOn || o.activity == nil || s.guest != nil || o.depth > 0 {
 		return nil
 	}
-	return s.engine.sessions.LogLockWaits(s.engine.logger, s.observed.activity, s.sharedStateDatabase(), interval)
+	return s.engine.sessions.LogLockWaits(s.engine.logger, o.activity, s.sharedStateDatabase(), interval)
 }

@@ -28,9 +28,10 @@ func (s *Session) viewer() monitor.Viewer {
 }
 
 // startActivity makes a session that has logged in appear in pg_stat_activity.
-func (s *Session) startActivity() {
+func (o *observedSession) startActivity() {
+	s := o.session
 	c := &s.Client
-	s.observed.activity = s.engine.sessions.Add(monitor.Client{
+	o.activity = s.engine.sessions.Add(monitor.Client{
 		Backend: c.Backend, User: c.User, Database: c.Database, Address: c.Address, ClientPort: c.ClientPort, TLS: c.TLS,
 		Login: s.identity.Login, LockOwner: s.locks.SessionID(), End: s.end,
 	})
@@ -38,7 +39,8 @@ func (s *Session) startActivity() {
 }
 
 // markIdle records in pg_stat_activity that the session waits for its client.
-func (s *Session) markIdle(now time.Time) {
+func (o *observedSession) markIdle(now time.Time) {
+	s := o.session
 	state, began := monitor.StateIdle, time.Time{}
 	switch s.State() {
 	case InBlock:
@@ -46,24 +48,25 @@ func (s *Session) markIdle(now time.Time) {
 	case Failed:
 		state, began = monitor.StateFailed, s.block.began
 	}
-	s.observed.activity.MarkIdle(state, began, s.settings.Now(), now)
+	o.activity.MarkIdle(state, began, s.settings.Now(), now)
 }
 
 // countStatement adds a statement that has ended to the counters of its database, and to pg_stat_statements if it
 // succeeded. It marks the session as idle unless a COPY follows.
-func (s *Session) countStatement(st *statement, began time.Time, cost cluster.Cost, r *Result, err error) {
+func (o *observedSession) countStatement(st *statement, began time.Time, cost cluster.Cost, r *Result, err error) {
 	now := time.Now()
 	if r == nil || r.Copy == nil {
-		s.markIdle(now)
+		o.markIdle(now)
 	}
-	if s.block.tx == nil {
-		s.countTransactionEnd(r, err)
+	if o.session.block.tx == nil {
+		o.countTransactionEnd(r, err)
 	}
-	s.countCall(st, now.Sub(began), cost, r, err)
+	o.countCall(st, now.Sub(began), cost, r, err)
 }
 
 // countCall counts a statement, and logs it if it is slow. The origin counts those of forwarded work, like its transaction.
-func (s *Session) countCall(st *statement, took time.Duration, cost cluster.Cost, r *Result, err error) {
+func (o *observedSession) countCall(st *statement, took time.Duration, cost cluster.Cost, r *Result, err error) {
+	s := o.session
 	if s.guest != nil {
 		return
 	}
@@ -72,24 +75,25 @@ func (s *Session) countCall(st *statement, took time.Duration, cost cluster.Cost
 		rows = max(len(r.Rows), r.Changed)
 	}
 	call := monitor.Call{Login: s.identity.Login, Database: s.Client.Database, SQL: st.sql, Scan: st.scan, Took: took, Rows: rows, Cost: cost}
-	s.logIfSlow(st, &call, err)
+	o.logIfSlow(st, &call, err)
 	if s.db.counters.AddReturned(rows); err == nil {
-		s.observed.key = s.engine.statements.Count(call, s.observed.key)
+		o.key = s.engine.statements.Count(call, o.key)
 	}
 }
 
 // countTransactionEnd counts a commit or a rollback, by the outcome of the statement that has ended a transaction.
-func (s *Session) countTransactionEnd(r *Result, err error) {
+func (o *observedSession) countTransactionEnd(r *Result, err error) {
+	s := o.session
 	if s.guest != nil {
 		return
 	}
 	committed := err == nil && (r == nil || r.Command != "ROLLBACK")
 	s.db.counters.AddTransaction(committed, err)
-	s.db.counters.EndChanges(&s.observed.changes, committed)
+	s.db.counters.EndChanges(&o.changes, committed)
 }
 
 // countScans counts a run of a plan for the tables and indexes that it reads.
-func (s *Session) countScans(q *plannedQuery) {
+func (q *plannedQuery) countScans(db *monitor.DatabaseCounters) {
 	counters := q.scans.Load()
 	if counters == nil {
 		counters = new([]*atomic.Int64)
@@ -98,7 +102,7 @@ func (s *Session) countScans(q *plannedQuery) {
 			if sequential {
 				id = monitor.SequentialScan
 			}
-			*counters = append(*counters, s.db.counters.ScanCounter(t, id))
+			*counters = append(*counters, db.ScanCounter(t, id))
 		})
 		q.scans.Store(counters)
 	}
@@ -169,6 +173,7 @@ func (s *Session) watched(ctx context.Context) context.Context {
 
 // An observedSession is a session's part of the statistics views.
 type observedSession struct {
+	session     *Session
 	activity    *monitor.Activity // nil if Connect has not made the session
 	changes     monitor.PendingChanges
 	key         []byte        // the buffer for a statement's key in pg_stat_statements

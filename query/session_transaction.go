@@ -16,14 +16,15 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
-// transactionStatement runs BEGIN, COMMIT, ROLLBACK and the statements about savepoints.
-func (s *Session) transactionStatement(ctx context.Context, t *pgquery.TransactionStmt) (*Result, error) {
+// runTransactionControl runs BEGIN, COMMIT, ROLLBACK and the statements about savepoints.
+func (st *statement) runTransactionControl(ctx context.Context, t *pgquery.TransactionStmt) (*Result, error) {
+	s := st.session
 	if t.Chain && !s.block.isExplicit() {
 		return nil, s.fail(sqlstate.New(sqlstate.NoActiveTransaction, "AND CHAIN can only be used in transaction blocks"))
 	}
 	switch t.Kind {
 	case pgquery.TransactionStmtKind_TRANS_STMT_BEGIN, pgquery.TransactionStmtKind_TRANS_STMT_START:
-		return s.beginStatement(ctx, t.Options)
+		return st.runBegin(ctx, t.Options)
 	case pgquery.TransactionStmtKind_TRANS_STMT_COMMIT:
 		return s.commitStatement(ctx, t.Chain)
 	case pgquery.TransactionStmtKind_TRANS_STMT_ROLLBACK:
@@ -36,7 +37,7 @@ func (s *Session) transactionStatement(ctx context.Context, t *pgquery.Transacti
 	case pgquery.TransactionStmtKind_TRANS_STMT_SAVEPOINT, pgquery.TransactionStmtKind_TRANS_STMT_RELEASE, pgquery.TransactionStmtKind_TRANS_STMT_ROLLBACK_TO:
 		err := s.writeLoadsInBlock(ctx)
 		if err == nil {
-			err = s.savepointStatement(ctx, t.Kind, t.SavepointName)
+			err = st.runSavepoint(ctx, t.Kind, t.SavepointName)
 		}
 		if err != nil {
 			return nil, err
@@ -50,14 +51,15 @@ func errNoTransaction() *sqlstate.Error {
 	return sqlstate.New(sqlstate.NoActiveTransaction, "there is no transaction in progress")
 }
 
-// beginStatement runs BEGIN.
-func (s *Session) beginStatement(ctx context.Context, options []*pgquery.Node) (_ *Result, err error) {
+// runBegin runs BEGIN.
+func (st *statement) runBegin(ctx context.Context, options []*pgquery.Node) (_ *Result, err error) {
+	s := st.session
 	if s.forwarding != nil {
 		_ = s.forwarding.probe.Pin() // only fails in a dry run, which skips BEGIN
 	}
 	switch {
 	case s.block.isImplicit():
-		err = s.promoteToBlock(options)
+		err = st.promoteToBlock(options)
 	case s.block.tx != nil: // the transaction continues
 		return s.warn(sqlstate.New(sqlstate.ActiveTransaction, "there is already a transaction in progress"), "BEGIN")
 	default:
@@ -136,11 +138,12 @@ func (s *Session) begin(ctx context.Context, options []*pgquery.Node) error {
 
 // promoteToBlock turns the implicit transaction into a transaction block, for BEGIN. Its earlier statements are part of the block, so
 // BEGIN can only make the rest read-only.
-func (s *Session) promoteToBlock(options []*pgquery.Node) error {
+func (st *statement) promoteToBlock(options []*pgquery.Node) error {
+	s := st.session
 	current := txn.TxOptions{ReadOnly: s.block.mode.readOnly}
-	s.setIsolation(&current, s.block.mode.isolation)
+	s.engine.setIsolation(&current, s.block.mode.isolation)
 	o := current
-	isolation, err := s.applyBeginOptions(&o, s.block.mode.isolation, options)
+	isolation, err := s.engine.applyBeginOptions(&o, s.block.mode.isolation, options)
 	switch {
 	case err != nil:
 		return s.fail(err)
@@ -155,9 +158,10 @@ func (s *Session) promoteToBlock(options []*pgquery.Node) error {
 }
 
 // restrictTransaction runs SET TRANSACTION after a query or a savepoint. Then it can only make the rest of the transaction block read-only.
-func (s *Session) restrictTransaction(options []*pgquery.Node) error {
+func (st *statement) restrictTransaction(options []*pgquery.Node) error {
+	s := st.session
 	o := txn.TxOptions{ReadOnly: s.isReadOnly()}
-	isolation, err := s.applyBeginOptions(&o, s.block.mode.isolation, options)
+	isolation, err := s.engine.applyBeginOptions(&o, s.block.mode.isolation, options)
 	setsDeferrable := slices.ContainsFunc(options, func(n *pgquery.Node) bool { return n.GetDefElem().Defname == "transaction_deferrable" })
 	switch {
 	case err != nil:
@@ -205,8 +209,9 @@ var savepointCommands = map[pgquery.TransactionStmtKind]struct{ name, tag string
 	pgquery.TransactionStmtKind_TRANS_STMT_ROLLBACK_TO: {"ROLLBACK TO SAVEPOINT", "ROLLBACK"},
 }
 
-// savepointStatement runs SAVEPOINT, RELEASE and ROLLBACK TO.
-func (s *Session) savepointStatement(ctx context.Context, kind pgquery.TransactionStmtKind, name string) (err error) {
+// runSavepoint runs SAVEPOINT, RELEASE and ROLLBACK TO.
+func (st *statement) runSavepoint(ctx context.Context, kind pgquery.TransactionStmtKind, name string) (err error) {
+	s := st.session
 	switch {
 	case !s.block.isExplicit():
 		err = sqlstate.New(sqlstate.NoActiveTransaction, "%s can only be used in transaction blocks", savepointCommands[kind].name)
@@ -228,9 +233,9 @@ func (s *Session) txOptionsFor(list []*pgquery.Node) (o txn.TxOptions, isolation
 	o, isolation = s.defaultTxOptions()
 	if s.block.tx != nil { // the open block keeps the defaults of its start
 		o.ReadOnly, isolation = s.block.mode.readOnly, s.block.mode.isolation
-		s.setIsolation(&o, isolation)
+		s.engine.setIsolation(&o, isolation)
 	}
-	if isolation, err = s.applyBeginOptions(&o, isolation, list); err != nil {
+	if isolation, err = s.engine.applyBeginOptions(&o, isolation, list); err != nil {
 		return o, "", err
 	}
 	if o.ReadOnly {
@@ -240,14 +245,14 @@ func (s *Session) txOptionsFor(list []*pgquery.Node) (o txn.TxOptions, isolation
 }
 
 // applyBeginOptions applies the options of BEGIN to o, and returns the isolation level as a string. isolation is the default.
-func (s *Session) applyBeginOptions(o *txn.TxOptions, isolation string, list []*pgquery.Node) (string, error) {
+func (e *Engine) applyBeginOptions(o *txn.TxOptions, isolation string, list []*pgquery.Node) (string, error) {
 	for _, n := range list {
 		d := n.GetDefElem()
 		c := d.Arg.GetAConst()
 		switch d.Defname {
 		case "transaction_isolation":
 			isolation = strings.ToLower(c.GetSval().GetSval())
-			s.setIsolation(o, isolation)
+			e.setIsolation(o, isolation)
 		case "transaction_read_only":
 			o.ReadOnly = c.GetIval().GetIval() != 0
 		case "transaction_deferrable": // a read-only transaction has a safe snapshot without waiting
@@ -311,9 +316,9 @@ func (s *Session) commitRows(ctx context.Context) error {
 }
 
 // changeTableVersion makes concurrent transactions that use a table fail if the transaction block commits first.
-func (s *Session) changeTableVersion(t *catalog.Table) error {
-	s.block.note(changedTableVersions)
-	return catalog.ChangeTableVersion(s.block.tx, t)
+func (b *transactionBlock) changeTableVersion(t *catalog.Table) error {
+	b.note(changedTableVersions)
+	return catalog.ChangeTableVersion(b.tx, t)
 }
 
 // A commitLimit is a session as the txn.Lease of its transactions.
@@ -327,7 +332,8 @@ func (s *commitLimit) Expiry() hlc.Timestamp {
 // prepareCommit completes the cursors WITH HOLD, runs the deferred checks, publishes the bulk loads, applies ON COMMIT, and writes the notifications.
 func (s *Session) prepareCommit(ctx context.Context) error {
 	err := s.cursors.CompleteHeld(ctx)
-	if s.stopQueries(0); err == nil && s.cursors.MemoryBytes() >= minRetainedBytes {
+	s.suspended.stop(0)
+	if err == nil && s.cursors.MemoryBytes() >= minRetainedBytes {
 		err = s.countRetained(0)
 	}
 	if err == nil {
@@ -365,7 +371,8 @@ func (s *Session) publishLoads(ctx context.Context) error {
 // setTransaction runs SET TRANSACTION, which replaces a transaction that is still unused by one with the new options, and SET
 // SESSION CHARACTERISTICS, which changes the default_transaction_* settings. After a query or a savepoint SET TRANSACTION can only
 // make the block read-only. Outside a block it does nothing.
-func (s *Session) setTransaction(ctx context.Context, set *pgquery.VariableSetStmt) error {
+func (st *statement) setTransaction(ctx context.Context, set *pgquery.VariableSetStmt) error {
+	s := st.session
 	if set.Name == "TRANSACTION" {
 		if err := s.beginShared(ctx); err != nil {
 			return err
@@ -374,7 +381,7 @@ func (s *Session) setTransaction(ctx context.Context, set *pgquery.VariableSetSt
 		case s.block.tx == nil:
 			return nil // outside a transaction block it has no effect
 		case !s.block.isUnused():
-			return s.restrictTransaction(set.Args)
+			return st.restrictTransaction(set.Args)
 		}
 		return s.begin(ctx, slices.Concat(s.block.mode.options, set.Args))
 	}
@@ -397,18 +404,18 @@ func (s *Session) defaultTxOptions() (o txn.TxOptions, isolation string) {
 	isolation = s.defaultIsolation()
 	o.ReadOnly = s.settings.Now()["default_transaction_read_only"] == "on"
 	o.Lease, o.Session = (*commitLimit)(s), s.locks.SessionID()
-	s.setIsolation(&o, isolation)
+	s.engine.setIsolation(&o, isolation)
 	return o, isolation
 }
 
 // setIsolation sets the level in o for an SQL isolation level: the one with this name, or a stricter one.
-func (s *Session) setIsolation(o *txn.TxOptions, isolation string) {
+func (e *Engine) setIsolation(o *txn.TxOptions, isolation string) {
 	switch {
 	case isolation == "repeatable read":
 		o.Level, o.Set = txn.Snapshot, true
 	case isolation == "read committed", isolation == "read uncommitted":
 		o.Level, o.Set = txn.ReadCommitted, true
-	case s.engine.runner.Client.Level() == txn.Snapshot:
+	case e.runner.Client.Level() == txn.Snapshot:
 		o.Level, o.Set = txn.Serializable, true
 	default:
 		o.Level, o.Set = 0, false // the level of the txn.Client

@@ -215,7 +215,7 @@ type plannedQuery struct {
 	program   *exec.Program
 	rowPlan   *exec.RowPlan                   // nil unless the query reads few rows by key
 	pagePlan  *exec.RowPlan                   // nil unless it begins with a short page instead
-	scans     atomic.Pointer[[]*atomic.Int64] // see Session.countScans
+	scans     atomic.Pointer[[]*atomic.Int64] // see countScans
 	calls     plan.Calls                      // of user-defined functions; 0 unless bound.Procedures
 	rows      func(plan.Rel) float64          // estimated rows of an operator; may be nil
 }

@@ -68,7 +68,7 @@ func (s *Session) writing(ctx context.Context, began time.Time) context.Context 
 func (st *statement) beginExecution(ctx context.Context, tx *txn.Tx, p *compiled) error {
 	c := p.change
 	if tx != nil && (c != nil && c.Old || c == nil && p.query.Hidden > 0) {
-		if err := st.session.checkLockMemory(tx); err != nil {
+		if err := st.session.engine.checkLockMemory(tx); err != nil {
 			return err
 		}
 	}
@@ -148,7 +148,7 @@ func (st *statement) runQuery(ctx context.Context, tx *txn.Tx, q *plannedQuery, 
 	if err != nil {
 		return nil, err
 	}
-	st.session.countScans(q)
+	q.countScans(&st.session.db.counters)
 	toCursor := into.cursor != nil && !st.verify && q.Hidden == 0
 	rows, err := [][]value.Value(nil), exec.ErrNeedsProgram
 	p := q.rowPlan
@@ -267,7 +267,7 @@ func (st *statement) runProgram(ctx context.Context, tx *txn.Tx, q *plannedQuery
 	if err != nil {
 		return nil, err
 	}
-	return rows, st.session.endReading(ctx, &collector)
+	return rows, st.session.grant.endReading(ctx, &collector)
 }
 
 // withArgumentPosition adds the position of the constant to an error of an argument, if the argument is a lifted

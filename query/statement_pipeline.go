@@ -53,7 +53,7 @@ func (st *statement) runForClient(ctx context.Context) (*Result, error) {
 	if f := s.forwarding; f != nil && f.batch != nil {
 		return st.replayStep(ctx)
 	}
-	ctx, meter := s.metered(ctx)
+	ctx, meter := s.observed.metered(ctx)
 	ctx, cancel := s.withTimeouts(ctx)
 	defer cancel()
 	if err := s.locks.Check(); err != nil {
@@ -71,7 +71,7 @@ func (st *statement) runForClient(ctx context.Context) (*Result, error) {
 		s.settings.EndPending(err == nil)
 	}
 	cost, reported := meter.Cost().Minus(before), asTimeoutError(ctx, err)
-	if s.countStatement(st, began, cost, r, reported); s.observed.depth == 0 {
+	if s.observed.countStatement(st, began, cost, r, reported); s.observed.depth == 0 {
 		s.recordConflicts(began.Add(s.ticket.WaitedSince(began)), cost, err)
 		s.updateAdmission(err != nil && ctx.Err() != nil)
 	}
@@ -99,7 +99,7 @@ func (st *statement) runObserved(ctx context.Context, began time.Time) (*Result,
 			s.observed.transaction++
 		}
 	}
-	waits := s.logLockWaits()
+	waits := s.observed.logLockWaits()
 	s.observed.depth++
 	r, err := st.runUnderProbe(ctx, began)
 	if s.observed.depth--; s.observed.depth == 0 {
@@ -112,7 +112,7 @@ func (st *statement) runObserved(ctx context.Context, began time.Time) (*Result,
 func (s *Session) endStatement(ctx context.Context) {
 	s.calls.cache = nil
 	if s.block.isLost() {
-		s.stopQueries(0)
+		s.suspended.stop(0)
 		s.block.tx.Rollback(ctx)
 	} else if s.block.isFailed() {
 		_ = s.undoWrites(ctx, &s.block.savepoints[len(s.block.savepoints)-1]) // ROLLBACK TO reports the error
@@ -144,7 +144,7 @@ func (st *statement) run(ctx context.Context) (r *Result, err error) {
 	s.running.discardResult()
 	s.running.setsConfig = false
 	if p := st.preparedStmt; p != nil && p.control != nil {
-		return s.transactionStatement(ctx, p.control)
+		return st.runTransactionControl(ctx, p.control)
 	}
 	var tree exec.Hold
 	defer tree.Release()
@@ -167,7 +167,7 @@ func (st *statement) run(ctx context.Context) (r *Result, err error) {
 		return &Result{}, nil
 	}
 	if t := n.GetTransactionStmt(); t != nil {
-		return s.transactionStatement(ctx, t)
+		return st.runTransactionControl(ctx, t)
 	}
 	if s.block.isFailed() {
 		return nil, errBlockFailed()

@@ -109,7 +109,7 @@ func (s *Session) blockScope() txScope {
 func (st *statement) runAttempts(ctx context.Context, loop retryLoop, run attemptFunc) (*Result, error) {
 	s, firstScope := st.session, loop.scope
 	defer func() { // also after a panic, which ends only the statement
-		s.endOwnTransaction(ctx, &loop)
+		st.endOwnTransaction(ctx, &loop)
 		if s.undo.depth == 0 { // an outer statement may yet take them again
 			s.locks.ReleaseSpares(ctx)
 		}
@@ -135,10 +135,10 @@ func (st *statement) runAttempts(ctx context.Context, loop retryLoop, run attemp
 			if !errors.Is(err, errNeedsBlock) {
 				countRetry(ctx)
 			}
-			s.endOwnTransaction(ctx, &loop)
+			st.endOwnTransaction(ctx, &loop)
 			loop.scope = ownBlock
 		case retryAtLeaseholder:
-			s.endOwnTransaction(ctx, &loop)
+			st.endOwnTransaction(ctx, &loop)
 			s.locks.ReleaseSpares(ctx)
 			if r, err := st.runAtLeaseholder(ctx); r != nil || err != nil {
 				return r, err
@@ -165,7 +165,7 @@ func (st *statement) runAttempt(ctx context.Context, loop *retryLoop, run attemp
 	}
 	if err == nil {
 		movesSnapshot = false // a failed commit ends the transaction
-		err = s.commitOwnTransaction(ctx, loop, r)
+		err = st.commitOwnTransaction(ctx, loop, r)
 	}
 	if err == nil {
 		return r, retryNone, nil
@@ -173,7 +173,7 @@ func (st *statement) runAttempt(ctx context.Context, loop *retryLoop, run attemp
 	if errors.Is(err, txn.ErrStatementStale) && ctx.Err() != nil { // otherwise it would have run again
 		err = ctx.Err()
 	}
-	step := st.stepAfter(ctx, loop, failedAttempt{err: err, movesSnapshot: movesSnapshot, isFinal: !s.canUndoAttempt(&start)})
+	step := st.stepAfter(ctx, loop, failedAttempt{err: err, movesSnapshot: movesSnapshot, isFinal: !s.undo.canUndoAttempt(&start)})
 	if step == retryAtNewSnapshot {
 		// That aborts the transaction if some writes are at the shards already, or if the reads of earlier statements have changed.
 		if failure := cmp.Or(tx.RestartStatement(ctx, writes), catalogcache.TakeSnapshot(ctx, tx)); failure != nil {
@@ -231,7 +231,7 @@ func (st *statement) replaceTransaction(ctx context.Context, loop *retryLoop, ca
 		loop.tx, err = loop.tx.Restart(ctx, st.ownTxOptions(), cause, int(st.tries))
 		return err
 	case noTransaction, ownBlock: // without a transaction, one of its functions has failed in its own
-		s.endOwnTransaction(ctx, loop)
+		st.endOwnTransaction(ctx, loop)
 		s.locks.ReleaseSpares(ctx) // they may be part of a deadlock
 	default:
 		if s.begin(ctx, s.block.mode.options) != nil {
@@ -248,7 +248,8 @@ func (st *statement) replaceTransaction(ctx context.Context, loop *retryLoop, ca
 }
 
 // commitOwnTransaction commits the transaction of a statement with the result r, unless it is the client's.
-func (s *Session) commitOwnTransaction(ctx context.Context, loop *retryLoop, r *Result) error {
+func (st *statement) commitOwnTransaction(ctx context.Context, loop *retryLoop, r *Result) error {
+	s := st.session
 	switch loop.scope {
 	case ownTransaction:
 		s.guest.noteResult(r)
@@ -264,13 +265,13 @@ func (s *Session) commitOwnTransaction(ctx context.Context, loop *retryLoop, r *
 }
 
 // endOwnTransaction rolls back the loop's transaction, unless it has committed or is the client's.
-func (s *Session) endOwnTransaction(ctx context.Context, loop *retryLoop) {
+func (st *statement) endOwnTransaction(ctx context.Context, loop *retryLoop) {
 	switch {
 	case loop.tx == nil:
 	case loop.scope == ownTransaction:
 		loop.tx.Rollback(ctx)
 	case loop.scope == ownBlock:
-		s.endTransaction(ctx)
+		st.session.endTransaction(ctx)
 	}
 	loop.tx = nil
 }

@@ -112,7 +112,7 @@ func (st *statement) suspend(ctx context.Context, tx *txn.Tx, now value.Value, r
 	if err != nil {
 		return err
 	}
-	s.countScans(&sp.plannedQuery)
+	sp.countScans(&s.db.counters)
 	q := &suspendedQuery{
 		st: *s.newStatement(request{}), plan: p, tx: tx, began: time.UnixMicro(now.Int()),
 		rows: rows, mark: s.cursors.NextMark(), security: s.identity.Context(), settings: s.settings.Mark(),
@@ -244,7 +244,8 @@ func (q *suspendedQuery) writesWhileReading() bool {
 
 // shieldQueries prepares the suspended queries for a statement without a plan. They read ahead if it may change a definition, load a
 // table, or raise the isolation level.
-func (s *Session) shieldQueries(ctx context.Context, n *pgquery.Node) error {
+func (st *statement) shieldQueries(ctx context.Context, n *pgquery.Node) error {
+	s := st.session
 	if len(s.suspended) == 0 {
 		return nil
 	}
@@ -292,9 +293,12 @@ func (s *Session) completeQueries(ctx context.Context, test func(*suspendedQuery
 	return nil
 }
 
-// stopQueries ends the queries that began after a mark, with their transaction or savepoint.
-func (s *Session) stopQueries(after cursor.Mark) {
-	for i := len(s.suspended) - 1; i >= 0 && s.suspended[i].mark > after; i-- {
-		s.suspended[i].rows.Stop(errPortalEnded)
+// suspendedQueries are a session's suspended queries, in the order of their start. A query removes itself when it ends.
+type suspendedQueries []*suspendedQuery
+
+// stop ends the queries that began after a mark, with their transaction or savepoint.
+func (qs *suspendedQueries) stop(after cursor.Mark) {
+	for i := len(*qs) - 1; i >= 0 && (*qs)[i].mark > after; i-- {
+		(*qs)[i].rows.Stop(errPortalEnded)
 	}
 }

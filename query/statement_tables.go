@@ -11,7 +11,6 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/internal/tablelock"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
-	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/lock"
@@ -84,7 +83,7 @@ func (st *statement) compileAtSnapshot(ctx context.Context, tx *txn.Tx) (p *comp
 		p, err = st.compile(ctx, f.schema)
 		return p, schemaSource{schema: f.schema, at: f.plannedAt}, err
 	}
-	if from = s.leasedSchema(tx); from.schema != nil {
+	if from = st.leasedSchema(tx); from.schema != nil {
 		if from.schema, err = s.overlay.Over(from.schema); err == nil {
 			p, err = st.compile(ctx, from.schema)
 		}
@@ -92,7 +91,7 @@ func (st *statement) compileAtSnapshot(ctx context.Context, tx *txn.Tx) (p *comp
 			return p, from, nil
 		}
 	}
-	schema, err := s.readSchema(ctx, tx)
+	schema, err := st.readSchema(ctx, tx)
 	if err != nil {
 		return nil, schemaSource{}, err
 	}
@@ -101,7 +100,8 @@ func (st *statement) compileAtSnapshot(ctx context.Context, tx *txn.Tx) (p *comp
 }
 
 // leasedSchema returns the committed schema from a lease, or none if the transaction cannot use one.
-func (s *Session) leasedSchema(tx *txn.Tx) schemaSource {
+func (st *statement) leasedSchema(tx *txn.Tx) schemaSource {
+	s := st.session
 	from := schemaSource{schema: s.db.ExactSchema(tx), at: tx.At(), leased: true}
 	if from.exact = from.schema != nil; !from.exact && (s.block.tx == nil || tx.PerStatement()) {
 		from.schema, from.read = s.db.LeasedSchema(tx)
@@ -110,7 +110,8 @@ func (s *Session) leasedSchema(tx *txn.Tx) schemaSource {
 }
 
 // readSchema is schemaWithLease that reads the catalog only once for each snapshot of a transaction block above READ COMMITTED.
-func (s *Session) readSchema(ctx context.Context, tx *txn.Tx) (*catalog.Schema, error) {
+func (st *statement) readSchema(ctx context.Context, tx *txn.Tx) (*catalog.Schema, error) {
+	s := st.session
 	if s.block.tx == nil || tx.PerStatement() || s.overlay.IsEditing() {
 		return s.schemaWithLease(ctx, tx)
 	}
@@ -186,23 +187,6 @@ func (s *Session) useTable(ctx context.Context, tx *txn.Tx, at hlc.Timestamp, l 
 		err = tablelock.Await(s.watched(ctx), tx, l)
 	}
 	return stale, err
-}
-
-// useSequence waits for an ALTER SEQUENCE, and makes later ones wait for the transaction block. It returns the definition from then on.
-func (s *Session) useSequence(ctx context.Context, q *catalog.Sequence) (_ *catalog.Sequence, err error) {
-	l, stale := txn.ObjectLock{Key: q.LockKey(), Mode: lock.Add}, false
-	if tx := s.block.tx; tx != nil {
-		stale, err = s.useTable(ctx, tx, tx.At(), l)
-	} else if stale = s.db.Locks.Gates.Blocks(l); stale {
-		err = s.db.Locks.Holding(s.watched(ctx), func(ctx context.Context, h *tablelock.Holder) error { return tablelock.Await(ctx, h.Tx, l) })
-	}
-	if !stale || err != nil {
-		return q, err
-	}
-	if err := s.db.Refresh(ctx); err != nil {
-		return nil, err
-	}
-	return s.cachedSequence(int64(system.SequenceOID(q)))
 }
 
 // holdDefinitions makes the commit, or a move of the snapshot, fail if a definition changes on which the statement depends.

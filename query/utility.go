@@ -73,7 +73,7 @@ func (st *statement) beginUtility(ctx context.Context) (utility, error) {
 	if r := parse.CrossDatabaseReference(st.scan.Text(), st.node, s.databaseName()); r != nil {
 		return nil, ddl.ErrOtherDatabase(r.Catalogname, r.Schemaname, r.Relname).At(parse.Position(st.sql, int(r.Location)))
 	}
-	if err := s.shieldQueries(ctx, st.node); err != nil {
+	if err := st.shieldQueries(ctx, st.node); err != nil {
 		return nil, err
 	}
 	run, readsTables := utilityOf(st.node)
@@ -85,7 +85,7 @@ func (st *statement) beginUtility(ctx context.Context) (utility, error) {
 
 // checkpoint runs CHECKPOINT. Committed data is already on disk.
 func (st *statement) checkpoint(ctx context.Context) (*Result, error) {
-	return &Result{Command: "CHECKPOINT"}, st.session.permitCheckpoint(ctx)
+	return &Result{Command: "CHECKPOINT"}, st.permitCheckpoint(ctx)
 }
 
 // commandWords are the commands of statements that are not supported, where they differ from the name of their node in the syntax tree.

@@ -36,7 +36,7 @@ func (st *statement) analyze(ctx context.Context) (*Result, error) {
 	err := st.session.engine.runner.Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
 		schema, err := st.session.db.SchemaFor(ctx, tx)
 		if err == nil {
-			tables, err = st.session.tablesToAnalyze(ctx, schema, s)
+			tables, err = st.tablesToAnalyze(ctx, schema, s)
 		}
 		if err == nil {
 			tables, err = st.filterOwnedTables(ctx, tables)
@@ -44,14 +44,15 @@ func (st *statement) analyze(ctx context.Context) (*Result, error) {
 		return err
 	})
 	if err == nil && analyzes {
-		err = st.session.analyzeTables(ctx, tables)
+		err = st.analyzeTables(ctx, tables)
 	}
 	return &Result{Command: command}, err
 }
 
 // tablesToAnalyze returns the tables that an ANALYZE names. It reads committed rows, so it leaves out those that the open transaction has
 // created or rewritten: they get their statistics automatically after the commit.
-func (s *Session) tablesToAnalyze(ctx context.Context, committed *catalog.Schema, v *pgquery.VacuumStmt) ([]*catalog.Table, error) {
+func (st *statement) tablesToAnalyze(ctx context.Context, committed *catalog.Schema, v *pgquery.VacuumStmt) ([]*catalog.Table, error) {
+	s := st.session
 	if s.overlay.IsEmpty() {
 		return analyze.Tables(s.underSearchPath(committed), v)
 	}
@@ -69,7 +70,8 @@ func (s *Session) tablesToAnalyze(ctx context.Context, committed *catalog.Schema
 }
 
 // analyzeTables collects the statistics of tables for ANALYZE.
-func (s *Session) analyzeTables(ctx context.Context, tables []*catalog.Table) error {
+func (st *statement) analyzeTables(ctx context.Context, tables []*catalog.Table) error {
+	s := st.session
 	uses := s.db.counters.Uses()
 	if err := analyze.Run(ctx, s.engine.runner, s.db.Database, tables); err != nil {
 		return err

@@ -14,7 +14,7 @@ import (
 // closeCursor runs CLOSE.
 func (st *statement) closeCursor(context.Context) (*Result, error) {
 	s, name := st.session, st.node.GetClosePortalStmt().Portalname
-	s.noteCursorUse(name)
+	st.noteCursorUse(name)
 	if name == "" {
 		s.cursors.CloseAll()
 		return &Result{Command: "CLOSE CURSOR ALL"}, nil
@@ -23,9 +23,9 @@ func (st *statement) closeCursor(context.Context) (*Result, error) {
 }
 
 // noteCursorUse tells the running attempts that a function moves or closes a cursor, or all cursors if name is empty.
-func (s *Session) noteCursorUse(name string) {
-	if declared := s.cursors.DeclaredAt(name); declared != 0 {
-		s.undo.add(undoObject{cursor: declared}, undoEntry{})
+func (st *statement) noteCursorUse(name string) {
+	if declared := st.session.cursors.DeclaredAt(name); declared != 0 {
+		st.session.undo.add(undoObject{cursor: declared}, undoEntry{})
 	}
 }
 
@@ -70,7 +70,7 @@ func (st *statement) declare(ctx context.Context) (*Result, error) {
 // fetch runs FETCH and MOVE.
 func (st *statement) fetch(ctx context.Context) (*Result, error) {
 	s, f := st.session, st.node.GetFetchStmt()
-	s.noteCursorUse(f.Portalname)
+	st.noteCursorUse(f.Portalname)
 	c, err := s.cursors.Find(f.Portalname)
 	if err == nil && !f.Ismove {
 		err = st.preparedStmt.checkResultColumns(c.Columns) // since it was prepared, the name may have been given to another cursor
@@ -96,11 +96,12 @@ func (st *statement) fetch(ctx context.Context) (*Result, error) {
 		}
 	}
 	r := &Result{Command: "FETCH", Columns: c.Columns, Set: s.running.setsConfig}
-	return r, s.fetchRows(r, more)
+	return r, st.fetchRows(r, more)
 }
 
 // fetchRows gives r the rows of a FETCH. It leaves those beyond ResultBytes or RowsPerFetch to Result.More, if it can.
-func (s *Session) fetchRows(r *Result, more cursor.Batches) error {
+func (st *statement) fetchRows(r *Result, more cursor.Batches) error {
+	s := st.session
 	c := rowsource.Collector{Runner: s.engine.runner}
 	if s.Streams {
 		c.Held = &s.running.held

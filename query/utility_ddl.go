@@ -38,8 +38,8 @@ func (st *statement) newSchemaChange() *ddl.Change {
 }
 
 // refuseReadOnly returns an error if a command that changes something runs in a read-only transaction.
-func (s *Session) refuseReadOnly(command string) error {
-	if s.isReadOnly() {
+func (st *statement) refuseReadOnly(command string) error {
+	if st.session.isReadOnly() {
 		return sqlstate.New(sqlstate.ReadOnlyTransaction, "cannot execute %s in a read-only transaction", command)
 	}
 	return nil
@@ -47,11 +47,11 @@ func (s *Session) refuseReadOnly(command string) error {
 
 // prepareForDDL chooses the transaction of a DDL statement: see shareSchemaChange. It first writes the transaction block's bulk loads,
 // which would otherwise be published even if the block then fails.
-func (s *Session) prepareForDDL(ctx context.Context, canShare bool) error {
-	if err := s.writeLoadsInBlock(ctx); err != nil {
+func (st *statement) prepareForDDL(ctx context.Context, canShare bool) error {
+	if err := st.session.writeLoadsInBlock(ctx); err != nil {
 		return err
 	}
-	return s.shareSchemaChange(ctx, canShare)
+	return st.session.shareSchemaChange(ctx, canShare)
 }
 
 // changeSchema runs a DDL statement: in the open transaction, or in one or more of its own. In the second case, transactions that
@@ -60,7 +60,7 @@ func (st *statement) changeSchema(ctx context.Context) (*Result, error) {
 	s, n := st.session, st.node
 	isConcurrent := n.GetIndexStmt().GetConcurrent() || n.GetDropStmt().GetConcurrent()
 	standalone := ddl.DatabaseCommand(n) != "" || (isConcurrent && !s.block.isImplicit())
-	if err := s.prepareForDDL(ctx, !standalone); err != nil {
+	if err := st.prepareForDDL(ctx, !standalone); err != nil {
 		return nil, err
 	}
 	if n.GetAlterTableStmt() != nil || n.GetAlterDomainStmt() != nil { // these test stored rows
@@ -71,7 +71,7 @@ func (st *statement) changeSchema(ctx context.Context) (*Result, error) {
 		ctx = s.writing(ctx, began)
 	}
 	ctx = s.watched(ctx)
-	if err := s.refuseReadOnly(ddl.Command(n)); err != nil {
+	if err := st.refuseReadOnly(ddl.Command(n)); err != nil {
 		return nil, err
 	}
 	tag, filled, err := st.newSchemaChange().Run(ctx)
@@ -105,12 +105,12 @@ func (st *statement) changeRoles(ctx context.Context) (*Result, error) {
 	s, n := st.session, st.node
 	command := ddl.RoleCommand(n)
 	change := st.newSchemaChange()
-	err := s.refuseReadOnly(command)
+	err := st.refuseReadOnly(command)
 	if err == nil {
 		err = change.RequireRoles(ctx, command)
 	}
 	if err == nil {
-		err = s.prepareForDDL(ctx, true)
+		err = st.prepareForDDL(ctx, true)
 	}
 	if err != nil {
 		return nil, err
@@ -151,8 +151,8 @@ func (st *statement) reindex(ctx context.Context) (*Result, error) {
 		err = change.LockReindexed(ctx, tables)
 	}
 	if err == nil && len(names) > 0 {
-		if err = st.session.refuseReadOnly("REINDEX"); err == nil {
-			err = st.session.prepareForDDL(ctx, true)
+		if err = st.refuseReadOnly("REINDEX"); err == nil {
+			err = st.prepareForDDL(ctx, true)
 		}
 		if err == nil {
 			err = change.RebuildIndexes(ctx, names)

@@ -186,7 +186,7 @@ func (st *statement) lockOne(ctx context.Context, t *catalog.Table, s *pgquery.L
 	if st.session.block.tx.ReadOnly() || s.Mode <= shareLock {
 		return nil
 	}
-	return st.session.changeTableVersion(t)
+	return st.session.block.changeTableVersion(t)
 }
 
 // permitLock checks the privileges for LOCK TABLE.

@@ -93,13 +93,13 @@ func (s *preparedStatements) drop(name string) {
 
 func (s *preparedStatements) dropAll() { *s = preparedStatements{} }
 
-// savePrepared lets the running attempt undo a PREPARE or DEALLOCATE of one of its functions.
-func (s *Session) savePrepared(name string) {
-	old := s.prepared.byName[name]
-	s.undo.add(undoObject{prepared: name}, undoEntry{undo: func(context.Context) {
-		s.prepared.drop(name)
+// save lets the running attempt undo a PREPARE or DEALLOCATE of one of its functions.
+func (s *preparedStatements) save(log *undoLog, name string) {
+	old := s.byName[name]
+	log.add(undoObject{prepared: name}, undoEntry{undo: func(context.Context) {
+		s.drop(name)
 		if old != nil {
-			s.prepared.add(name, old)
+			s.add(name, old)
 		}
 	}})
 }
@@ -180,19 +180,20 @@ func (st *statement) deallocate(context.Context) (*Result, error) {
 	s, name := st.session, st.node.GetDeallocateStmt().Name
 	if name == "" {
 		for name := range s.prepared.byName {
-			s.savePrepared(name)
+			s.prepared.save(&s.undo, name)
 		}
 		s.prepared.dropAll()
 		return &Result{Command: "DEALLOCATE ALL"}, nil
 	}
 	_, err := s.PreparedNamed(name)
-	s.savePrepared(name)
+	s.prepared.save(&s.undo, name)
 	s.DropPrepared(name)
 	return &Result{Command: "DEALLOCATE"}, err
 }
 
 // bindTypes binds the types of parameters or variables. It reads the schema only for those that are not built in.
-func (s *Session) bindTypes(ctx context.Context, sql string, names []*pgquery.Node) ([]value.Type, error) {
+func (st *statement) bindTypes(ctx context.Context, sql string, names []*pgquery.Node) ([]value.Type, error) {
+	s := st.session
 	types, err := binder.BindParameterTypes(sql, names)
 	if sqlstate.Of(err) != sqlstate.UndefinedObject {
 		return types, err
@@ -213,7 +214,7 @@ func (st *statement) prepare(ctx context.Context) (*Result, error) {
 	if err := s.CheckPreparedName(x.Name); err != nil {
 		return nil, err
 	}
-	types, err := s.bindTypes(ctx, sql, x.Argtypes)
+	types, err := st.bindTypes(ctx, sql, x.Argtypes)
 	if err != nil {
 		return nil, err
 	}
@@ -223,7 +224,7 @@ func (st *statement) prepare(ctx context.Context) (*Result, error) {
 		return nil, atOffset(err, sql, start)
 	}
 	p.shown = sql
-	s.savePrepared(x.Name)
+	s.prepared.save(&s.undo, x.Name)
 	return &Result{Command: "PREPARE"}, s.StorePrepared(x.Name, p)
 }
 
@@ -285,13 +286,13 @@ func (st *statement) checkDomains(ctx context.Context) error {
 	return err
 }
 
-// preparedStatementRows returns the rows of pg_prepared_statements.
-func (s *Session) preparedStatementRows() (rows [][]value.Value) {
-	for _, name := range slices.Sorted(maps.Keys(s.prepared.byName)) {
+// catalogRows returns the rows of pg_prepared_statements.
+func (s *preparedStatements) catalogRows() (rows [][]value.Value) {
+	for _, name := range slices.Sorted(maps.Keys(s.byName)) {
 		if name == "" {
 			continue
 		}
-		p := s.prepared.byName[name]
+		p := s.byName[name]
 		text := p.shown
 		if text == "" {
 			text = p.sql
