@@ -16,26 +16,27 @@ import (
 // mergeOrder lets each action of a MERGE take the keys that the one before has freed.
 var mergeOrder = []catalog.Event{catalog.Delete, catalog.Update, catalog.Insert}
 
-// applyMerge writes rows of a MERGE as a DELETE, an UPDATE and an INSERT.
-func (w *writer) applyMerge(ctx context.Context, changed *rowwriter.ChangedRows) error {
+// A mergePart has rows of a MERGE with the same action. An insert has only the new values, the others the old and the new ones.
+type mergePart struct {
+	change *binder.Change
+	rows   *rowwriter.ChangedRows
+}
+
+// writeMerge is write for a MERGE. The actions of foreign keys must run in the order of the writes: otherwise the cascade of a delete could
+// remove the children that an update has just moved to the freed key.
+func (w *writer) writeMerge(ctx context.Context, changed *rowwriter.ChangedRows) error {
 	var held exec.Hold
 	defer held.Release()
-	byEvent, err := splitMerge(w.change, changed, &held)
-	if err != nil {
-		return err
+	parts, err := w.splitMerge(ctx, changed, &held)
+	for i := 0; err == nil && i < len(parts); i++ { // all locks first: a statement that has streamed writes cannot run again
+		err = w.lock(ctx, parts[i].change, parts[i].rows)
 	}
-	each := func(step func(context.Context, *binder.Change, *rowwriter.ChangedRows) error) error {
-		for _, e := range mergeOrder {
-			if err := step(ctx, mergeAction(w.change, e), rowwriter.NewChangedRows(ctx, changed.Runner, byEvent[e])); err != nil {
-				return err
-			}
+	for i := 0; err == nil && i < len(parts); i++ {
+		if err = w.apply(ctx, parts[i].change, parts[i].rows); err == nil {
+			err = w.events.addAll(ctx, parts[i].change, parts[i].rows, false)
 		}
-		return nil
 	}
-	if err := each(w.lock); err != nil { // all locks first: a statement that has streamed writes cannot run again
-		return err
-	}
-	return each(w.apply)
+	return err
 }
 
 // mergeAction returns the part of a MERGE for one kind of action.
@@ -48,29 +49,45 @@ func errMergedTwice() error {
 		With("", "Ensure that not more than one source row matches any one target row.")
 }
 
-// splitMerge groups the rows of a MERGE by their action, in memory, which held counts. An insert keeps only the new values, the others
-// the old and the new ones. It returns an error if the statement affects a target row twice.
-func splitMerge(c *binder.Change, changed *rowwriter.ChangedRows, held *exec.Hold) (map[catalog.Event][][]value.Value, error) {
-	n, byEvent, seen := len(c.Table.Columns), map[catalog.Event][][]value.Value{}, map[string]bool{}
-	kept := rowsource.Collector{Runner: changed.Runner, Held: held}
-	return byEvent, changed.EachChunk(func(rows [][]value.Value) error {
-		if err := kept.Reserve(rowsource.BoxedRowBytes(rows)); err != nil {
-			return err
+// splitMerge groups the rows of a MERGE in memory, which held counts. AFTER row triggers see their order, so with those it keeps that, and
+// otherwise it has one part for each action of mergeOrder. It returns an error if the statement affects a target row twice.
+func (w *writer) splitMerge(ctx context.Context, changed *rowwriter.ChangedRows, held *exec.Hold) (parts []mergePart, err error) {
+	c, n, keepsOrder := w.change, len(w.change.Table.Columns), w.events.rows != nil
+	partFor := func(e catalog.Event) *rowwriter.ChangedRows {
+		for _, p := range slices.Backward(parts) {
+			if p.change.Event() == e {
+				return p.rows
+			} else if keepsOrder {
+				break
+			}
 		}
+		parts = append(parts, mergePart{mergeAction(c, e), rowwriter.NewChangedRows(ctx, changed.Runner, nil)})
+		return parts[len(parts)-1].rows
+	}
+	seen, kept := map[string]bool{}, rowsource.Collector{Runner: changed.Runner, Held: held}
+	err = changed.EachChunk(func(rows [][]value.Value) error {
 		for _, row := range rows {
-			e := c.Merges[row[2*n].Int()]
-			if e == catalog.Insert {
-				byEvent[e] = append(byEvent[e], row[n:2*n])
+			v := versionsOf(c, row)
+			part := partFor(v.event())
+			if v.before == nil {
+				part.Rows = append(part.Rows, v.after)
 				continue
 			}
-			key := c.Table.RowKey(row[:n])
+			key := c.Table.RowKey(v.before)
 			if seen[key] {
 				return errMergedTwice()
 			}
-			seen[key], byEvent[e] = true, append(byEvent[e], row[:2*n])
+			seen[key] = true
+			part.Rows = append(part.Rows, row[:2*n])
 		}
-		return nil
+		return kept.Reserve(rowsource.BoxedRowBytes(rows))
 	})
+	if !keepsOrder {
+		slices.SortFunc(parts, func(a, b mergePart) int {
+			return slices.Index(mergeOrder, a.change.Event()) - slices.Index(mergeOrder, b.change.Event())
+		})
+	}
+	return parts, err
 }
 
 // mergeActions returns the mergeAction of each kind that a MERGE has, in the order INSERT, UPDATE, DELETE.

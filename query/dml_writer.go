@@ -241,8 +241,9 @@ func (w *writer) flush(ctx context.Context, last bool) error {
 // write takes complete rows through steps 3 and 4. last is true if the statement writes no others.
 func (w *writer) write(ctx context.Context, c *binder.Change, rows *rowwriter.ChangedRows, last bool) (err error) {
 	if c.Merges != nil {
-		err = w.applyMerge(ctx, rows)
-	} else if err = w.lock(ctx, c, rows); err == nil {
+		return w.writeMerge(ctx, rows)
+	}
+	if err = w.lock(ctx, c, rows); err == nil {
 		err = w.apply(ctx, c, rows)
 	}
 	if err != nil {

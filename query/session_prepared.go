@@ -124,10 +124,14 @@ func (s *Session) prepare(ctx context.Context, p *Prepared, declared []value.Typ
 			return err
 		}
 		p.kind = stepKindOf(st.node)
-		for i := 0; i < n && !syntax.IsQueryOrDML(st.node); i++ { // only binding infers them
+		inner := syntax.Innermost(st.node)
+		if !syntax.HasPlan(inner) { // a $1 in its text belongs to the function or the statement that it defines
+			p.declared = p.declared[:len(declared)]
+		}
+		for i := 0; i < len(p.declared) && !syntax.IsQueryOrDML(st.node); i++ { // only binding infers them
 			p.Params = append(p.Params, cmp.Or(p.declared[i], value.Type{Kind: value.Text}))
 		}
-		switch inner := syntax.Innermost(st.node); {
+		switch {
 		case st.node == nil:
 			p.Empty = true
 			return nil

@@ -29,7 +29,8 @@ type statement struct {
 	attempt
 }
 
-// A request is what a statement runs. Parsing completes it, and it is the same for all attempts.
+// A request is what a statement runs. Parsing completes it, and each attempt begins with the same: one that runs parts first
+// puts their results into it, and then restores it.
 type request struct {
 	sql          string             // without SHARD BY once it is parsed
 	node         *pgquery.Node      // the tree of sql, or a part of that; nil if a cached plan has made parsing unnecessary

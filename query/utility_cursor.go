@@ -6,6 +6,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/cursor"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/rowsource"
+	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -41,7 +42,7 @@ func (s *Session) Cursor(name string) ([]plan.Output, bool) {
 // declare runs DECLARE.
 func (st *statement) declare(ctx context.Context) (*Result, error) {
 	s, d := st.session, st.node.GetDeclareCursorStmt()
-	if d.Query.GetSelectStmt().GetIntoClause() != nil {
+	if !syntax.IsQueryOrDML(d.Query) {
 		return nil, sqlstate.New(sqlstate.SyntaxError, "SELECT ... INTO is not allowed here")
 	}
 	inTransaction := s.block.tx != nil || s.batch != batchNone

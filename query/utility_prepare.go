@@ -150,7 +150,7 @@ func (st *statement) createTableAsExecute(ctx context.Context) (*Result, error) 
 
 // parsed returns the request for a prepared statement that becomes a part of another.
 func (p *Prepared) parsed(args []value.Value) (r request, err error) {
-	r = request{sql: p.sql, args: args, types: slices.Clone(p.declared), scan: &p.scan}
+	r = request{sql: p.sql, args: args, types: slices.Clone(p.Params), scan: &p.scan}
 	if err = r.cutShardClause(); err == nil {
 		r.node, err = syntax.ParseOne(r.sql)
 	}

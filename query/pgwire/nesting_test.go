@@ -89,6 +89,7 @@ var nestedStatements = []struct{ name, sql string }{
 	{"explain analyze", "explain (analyze, format json) delete from item where id = {v}"}, // one row, whatever the plan
 	{"declare", "declare inner_cursor cursor with hold for select id, n from item where id = {v}"},
 	{"call", "call add_item({v})"},
+	{"prepare", "prepare inner_plan(int) as select $1 + $2"}, // its parameters are its own
 	{"show", "show standard_conforming_strings"},
 	{"truncate", "truncate child"},
 }
@@ -150,6 +151,7 @@ var nestingObjects = []struct{ name, read, reset string }{
 	{"outer_view", "table outer_view", "drop materialized view outer_view"},
 	{"inner_cursor", "fetch all inner_cursor", "close inner_cursor"},
 	{"outer_cursor", "fetch all outer_cursor", "close outer_cursor"},
+	{"inner_plan", "execute inner_plan(1, 2)", "deallocate inner_plan"},
 	{"summary", "table summary", "delete from item; refresh materialized view summary; " + fillItem},
 }
 
@@ -173,7 +175,7 @@ func TestNesting(t *testing.T) {
 				if !strings.Contains(steps, o.name) {
 					continue
 				}
-				if r := s.run(o.read); r.code != "42P01" && r.code != "34000" {
+				if r := s.run(o.read); !slices.Contains([]string{"42P01", "34000", "26000"}, r.code) {
 					answer += fmt.Sprintf(" %s=%s", o.name, r)
 					s.mustRun(o.reset)
 				}

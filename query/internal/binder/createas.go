@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -72,12 +73,12 @@ func BindCreateAsContext(ctx context.Context, schema *catalog.Schema, sql string
 		return t, nil, nil
 	}
 	fill := &pgquery.InsertStmt{Relation: &pgquery.RangeVar{Schemaname: t.SchemaName(), Relname: t.Name, Location: -1}, SelectStmt: s.Query}
-	namesake := schema.Table(schema.Lookup("", t.Name))
-	if namesake != nil || changesRows(query.WithClause) { // a retry binds s again
+	hidden := schemaOfNamesake(schema, q, t.Name)
+	if hidden != "" || changesRows(query.WithClause) { // a retry binds s again
 		fill.SelectStmt = proto.CloneOf(s.Query)
 	}
-	if namesake != nil { // the new table may hide it from the INSERT
-		qualifyTable(fill.SelectStmt, namesake)
+	if hidden != "" { // the new table may hide its namesake from the INSERT
+		qualifyTable(fill.SelectStmt, hidden, t.Name)
 	}
 	if query = fill.SelectStmt.GetSelectStmt(); changesRows(query.WithClause) { // such a clause must be at the top level
 		fill.WithClause, query.WithClause = query.WithClause, nil
@@ -85,21 +86,34 @@ func BindCreateAsContext(ctx context.Context, schema *catalog.Schema, sql string
 	return t, fill, nil
 }
 
+// schemaOfNamesake returns the schema of the relation that a name means in a query, "" if there is none.
+func schemaOfNamesake(schema *catalog.Schema, q *plan.Query, name string) string {
+	if t := schema.Table(schema.Lookup("", name)); t != nil {
+		return t.SchemaName()
+	}
+	for _, r := range q.SystemTables {
+		if r.Name == name {
+			return r.Schema
+		}
+	}
+	return ""
+}
+
 // qualifyTable adds its schema to the references to a table that have none.
-func qualifyTable(n *pgquery.Node, t *catalog.Table) {
+func qualifyTable(n *pgquery.Node, namespace, name string) {
 	parse.Walk(n.ProtoReflect(), func(n any) bool {
 		switch n := n.(type) {
 		case *pgquery.RangeVar:
-			if n.Schemaname == "" && n.Relname == t.Name {
-				n.Schemaname = t.SchemaName()
+			if n.Schemaname == "" && n.Relname == name {
+				n.Schemaname = namespace
 			}
 		case *pgquery.LockingClause: // it names items of FROM
 			return false
 		case interface{ GetWithClause() *pgquery.WithClause }:
 			with := n.GetWithClause()
-			hiding := slices.IndexFunc(with.GetCtes(), func(e *pgquery.Node) bool { return e.GetCommonTableExpr().Ctename == t.Name })
+			hiding := slices.IndexFunc(with.GetCtes(), func(e *pgquery.Node) bool { return e.GetCommonTableExpr().Ctename == name })
 			for i := 0; i <= hiding && !with.Recursive; i++ { // afterwards the name means the WITH query
-				qualifyTable(with.Ctes[i], t)
+				qualifyTable(with.Ctes[i], namespace, name)
 			}
 			return hiding < 0
 		}

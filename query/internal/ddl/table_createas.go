@@ -11,23 +11,30 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/bulk"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
+	"github.com/phantomdb/phantomdb/query/internal/syntax"
 )
 
 // CreateTableAsOf returns the CREATE TABLE AS statement in n, or the equivalent of a SELECT INTO. It returns nil for
 // other statements.
 func CreateTableAsOf(n *pgquery.Node) *pgquery.CreateTableAsStmt {
-	if s := n.GetSelectStmt(); s != nil && s.IntoClause != nil {
-		query := &pgquery.SelectStmt{
-			DistinctClause: s.DistinctClause, TargetList: s.TargetList, FromClause: s.FromClause, WhereClause: s.WhereClause, GroupClause: s.GroupClause,
-			GroupDistinct: s.GroupDistinct, HavingClause: s.HavingClause, WindowClause: s.WindowClause, ValuesLists: s.ValuesLists, SortClause: s.SortClause,
-			LimitOffset: s.LimitOffset, LimitCount: s.LimitCount, LimitOption: s.LimitOption, LockingClause: s.LockingClause, WithClause: s.WithClause,
-			Op: s.Op, All: s.All, Larg: s.Larg, Rarg: s.Rarg,
-		}
-		return &pgquery.CreateTableAsStmt{
-			Query: &pgquery.Node{Node: &pgquery.Node_SelectStmt{SelectStmt: query}}, Into: s.IntoClause, Objtype: pgquery.ObjectType_OBJECT_TABLE, IsSelectInto: true,
-		}
+	if into := syntax.FirstSelect(n).GetIntoClause(); into != nil {
+		query := &pgquery.Node{Node: &pgquery.Node_SelectStmt{SelectStmt: withoutInto(n.GetSelectStmt())}}
+		return &pgquery.CreateTableAsStmt{Query: query, Into: into, Objtype: pgquery.ObjectType_OBJECT_TABLE, IsSelectInto: true}
 	}
 	return n.GetCreateTableAsStmt()
+}
+
+// withoutInto returns a shallow copy of a query, which may be nil, without its INTO.
+func withoutInto(s *pgquery.SelectStmt) *pgquery.SelectStmt {
+	if s == nil {
+		return nil
+	}
+	return &pgquery.SelectStmt{
+		DistinctClause: s.DistinctClause, TargetList: s.TargetList, FromClause: s.FromClause, WhereClause: s.WhereClause, GroupClause: s.GroupClause,
+		GroupDistinct: s.GroupDistinct, HavingClause: s.HavingClause, WindowClause: s.WindowClause, ValuesLists: s.ValuesLists, SortClause: s.SortClause,
+		LimitOffset: s.LimitOffset, LimitCount: s.LimitCount, LimitOption: s.LimitOption, LockingClause: s.LockingClause, WithClause: s.WithClause,
+		Op: s.Op, All: s.All, Larg: withoutInto(s.Larg), Rarg: s.Rarg,
+	}
 }
 
 // createTableAs creates a table or a materialized view, and fills it with the rows of a query, in the open transaction. It returns the

@@ -80,6 +80,7 @@ const (
 	asFirstRow                 // a query ends after one row
 	asFirstTwoRows
 	asCursor // as written, and its rows are computed on demand
+	asResult // as written, and its rows are those of the function
 	asStored // the names were resolved when a definition was stored
 )
 

@@ -96,7 +96,7 @@ func (f *frame) emitRecord(ctx context.Context, r *record) error {
 
 // runReturnQuery returns the rows of a query, and sets ROW_COUNT and FOUND.
 func (f *frame) runReturnQuery(ctx context.Context, s *plpgsql.ReturnQuery) error {
-	r, _, err := f.query(ctx, s.Query, asWritten)
+	r, _, err := f.query(ctx, s.Query, asResult)
 	if err != nil {
 		return err
 	}

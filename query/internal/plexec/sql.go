@@ -14,14 +14,32 @@ import (
 // query runs a statement of the procedure. For EXECUTE it first evaluates the query string and the arguments.
 func (f *frame) query(ctx context.Context, source plpgsql.Query, form sqlForm) (Result, *Statement, error) {
 	if source.Dynamic {
-		return f.execute(ctx, source, form == asCursor)
+		return f.execute(ctx, source, form)
 	}
 	s, err := f.site(ctx, source.Expr, form)
 	if err != nil {
 		return Result{}, nil, err
 	}
+	if command := s.misplacedCommand(form); command != "" {
+		return Result{Command: command}, s.Statement, nil
+	}
 	r, err := f.run(ctx, s)
 	return r, s.Statement, err
+}
+
+// misplacedCommand returns the command of a statement that must not run where rows are needed, and otherwise "". The caller fails for the
+// lack of rows, which undoes any other statement.
+func (q *Statement) misplacedCommand(form sqlForm) string {
+	switch {
+	case form != asCursor && form != asResult:
+	case q.Node.GetPrepareStmt() != nil:
+		return "PREPARE"
+	case q.Node.GetDeallocateStmt() != nil:
+		return "DEALLOCATE"
+	case q.Node.GetClosePortalStmt() != nil:
+		return "CLOSE CURSOR"
+	}
+	return ""
 }
 
 // run runs a statement with the current values of the variables.
@@ -57,7 +75,7 @@ func (f *frame) runPlan(ctx context.Context, p *Plan, args []value.Value, variab
 }
 
 // execute runs the statements of EXECUTE, and returns the result of the last one. A syntax error in any keeps all from running.
-func (f *frame) execute(ctx context.Context, source plpgsql.Query, onDemand bool) (r Result, last *Statement, err error) {
+func (f *frame) execute(ctx context.Context, source plpgsql.Query, form sqlForm) (r Result, last *Statement, err error) {
 	text, err := f.evalAs(ctx, source.Expr, value.Text)
 	if err != nil {
 		return r, nil, err
@@ -75,7 +93,10 @@ func (f *frame) execute(ctx context.Context, source plpgsql.Query, onDemand bool
 	for i := 0; err == nil && i < len(list); i++ {
 		r.close()
 		last = list[i]
-		r, err = f.executeOne(ctx, last, using, onDemand && i == len(list)-1)
+		if command := last.misplacedCommand(form); command != "" {
+			return Result{Command: command}, last, nil
+		}
+		r, err = f.executeOne(ctx, last, using, form == asCursor && i == len(list)-1)
 	}
 	return r, last, err
 }

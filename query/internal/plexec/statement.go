@@ -207,7 +207,7 @@ func (f *frame) runSQL(ctx context.Context, s *plpgsql.SQL) error {
 	if err != nil {
 		return err
 	}
-	if q.Node.GetSelectStmt().GetIntoClause() != nil && s.Query.Dynamic {
+	if s.Query.Dynamic && q.IsUtility && q.Node.GetSelectStmt() != nil {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "EXECUTE of SELECT ... INTO is not implemented").With("", "Use EXECUTE ... INTO, or CREATE TABLE ... AS.")
 	}
 	if q.Node.GetCallStmt() != nil && !s.Query.Dynamic {

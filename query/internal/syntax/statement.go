@@ -68,7 +68,7 @@ func OnlySelects(n *pgquery.Node) bool {
 
 // IsQueryOrDML reports whether a statement is one that can have variables: SELECT, INSERT, UPDATE, DELETE, MERGE or CALL.
 func IsQueryOrDML(n *pgquery.Node) bool {
-	return HasPlan(n) && n.GetSelectStmt().GetIntoClause() == nil
+	return HasPlan(n) && FirstSelect(n).GetIntoClause() == nil
 }
 
 // RefersTo reports whether a statement has an unqualified reference to the relation or WITH query name.
@@ -104,4 +104,13 @@ func Innermost(n *pgquery.Node) *pgquery.Node {
 		return Innermost(inner)
 	}
 	return n
+}
+
+// FirstSelect returns a SELECT, or the first operand of its set operations, which has its INTO. It returns nil for other statements.
+func FirstSelect(n *pgquery.Node) *pgquery.SelectStmt {
+	s := n.GetSelectStmt()
+	for s.GetLarg() != nil {
+		s = s.Larg
+	}
+	return s
 }

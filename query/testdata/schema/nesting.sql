@@ -68,3 +68,35 @@ alter table kept rename id to number;
 delete from kept where number = 1;
 refresh materialized view first_kept;
 select * from first_kept;
+
+-- Nor does the query see its table in the place of a system table.
+create temporary table pg_namespace as select nspname::text from pg_namespace where nspname = 'pg_catalog';
+select * from pg_namespace;
+drop table pg_temp.pg_namespace;
+
+-- The type of a prepared parameter does not depend on the statement around it. INTO belongs to a whole set operation.
+prepare some_kept as select number from kept limit $1;
+create table none_kept as execute some_kept(1) with no data;
+select count(*) from none_kept;
+deallocate some_kept;
+create function unite() returns void language sql as 'select 1 as a into united union select 2';
+select 1 from unite();
+select * from united order by a;
+
+-- The actions of a MERGE's foreign keys run in the order of its writes.
+create table moved (id int primary key);
+create table follower (id int primary key, leader int references moved on update cascade on delete cascade);
+insert into moved values (1), (2), (3);
+insert into follower values (1, 1), (2, 2), (3, 3);
+merge into moved using (values (1, 10), (2, null), (3, 2)) s (old_id, new_id) on id = old_id
+  when matched and new_id is null then delete when matched then update set id = new_id;
+select * from follower order by id;
+create function watch() returns trigger language plpgsql as 'begin return null; end';
+create trigger watch after update or delete on moved for each row execute function watch();
+insert into moved values (20), (30);
+insert into follower values (4, 20), (5, 30);
+merge into moved using (values (20, 30), (30, null)) s (old_id, new_id) on id = old_id
+  when matched and new_id is null then delete when matched then update set id = new_id;
+merge into moved using (values (20, null), (30, 20)) s (old_id, new_id) on id = old_id
+  when matched and new_id is null then delete when matched then update set id = new_id;
+select * from follower order by id;
