@@ -599,3 +599,16 @@ func (p *Participant) WakeAfter(d time.Duration) {
 
 // IsSampled reports whether the transaction is in the sample of its node's load.
 func (t *Tx) IsSampled() bool { return t.footprint != nil }
+
+// NameLockTable gives the lock table of a key's shard a second ID, from which its grants count on. Both are otherwise random.
+func (p *Participant) NameLockTable(key string, name uint64) error {
+	s := p.leaseholderOf(key)
+	if err := s.recordTable(); err != nil {
+		return err
+	}
+	s.lastGrant.Store(name)
+	p.tables.mu.Lock()
+	defer p.tables.mu.Unlock()
+	p.tables.byID[name] = p.tables.byID[s.tableID]
+	return nil
+}
