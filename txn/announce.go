@@ -10,7 +10,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
-	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
@@ -85,11 +84,7 @@ func (c *Client) AnnounceSubject(ctx context.Context, subject string, at hlc.Tim
 	if err := c.p.checkNodeList(); err != nil {
 		return 0, err
 	}
-	req := codec.AppendBool(appendTS(nil, at), true)
-	if subject != "" {
-		req = codec.AppendText(req, subject)
-	}
-	return c.p.announce(ctx, c.p.announceTargets(true), at, req)
+	return c.p.announce(ctx, c.p.announceTargets(true), announceRequest{at: at, notify: true, subject: subject})
 }
 
 // checkNodeList returns an error if the list of nodes is too old for an announcement.
@@ -167,7 +162,7 @@ func (p *Participant) announceCommit(ctx context.Context, ts hlc.Timestamp, all 
 	// Above most of the commits that wait for the token, but not so far that a node has to wait for them.
 	at := max(ts, min(p.clock.Now(), p.slowestClock().Add(p.clock.Bound())))
 	due := time.Now().Add(p.catchUpTime(at) + announceLiveTimeout/2)
-	_, err := p.announce(ctx, list, at, clockRequest(at))
+	_, err := p.announce(ctx, list, announceRequest{at: at})
 	if cutShort := ctx.Err() != nil && time.Now().Before(due); err == nil || !all && !cutShort {
 		*upTo = at
 	}
@@ -177,26 +172,24 @@ func (p *Participant) announceCommit(ctx context.Context, ts hlc.Timestamp, all 
 // maxNodesWithoutPause is the number of nodes up to which announcements need no pause.
 const maxNodesWithoutPause = 8
 
-// clockRequest returns a request that only advances the receiver's clock.
-func clockRequest(at hlc.Timestamp) []byte { return codec.AppendBool(appendTS(nil, at), false) }
-
-// announce sends req, which announces at, to the nodes in parallel, and advances this node's clock to at and to
+// announce sends q to the nodes in parallel, and advances this node's clock to its timestamp and to
 // their clocks. It returns the highest result of their callbacks.
-func (p *Participant) announce(ctx context.Context, list []consensus.NodeID, at hlc.Timestamp, req []byte) (until hlc.Timestamp, err error) {
-	if err := p.observeAnnounced(ctx, at); err != nil {
+func (p *Participant) announce(ctx context.Context, list []consensus.NodeID, q announceRequest) (until hlc.Timestamp, err error) {
+	if err := p.observeAnnounced(ctx, q.at); err != nil {
 		return 0, err
 	}
+	req := q.encode()
 	untils, errs := make([]hlc.Timestamp, len(list)), make([]error, len(list))
 	p.inParallel(len(list), func(i int) {
 		b, err := p.node.Load().CallNode(ctx, list[i], serviceAnnounce, req)
+		var reply announceReply
 		if err == nil {
-			r := newReader(b)
-			now := r.ts()
-			untils[i] = r.ts()
-			// Not this node's own clock, which is unchecked at its start: observe would accept any time from that.
-			if err = r.finish(serviceAnnounce); err == nil && list[i] != p.node.Load().ID() {
-				err = p.observe(now)
-			}
+			reply, err = parseAnnounceReply(b)
+		}
+		untils[i] = reply.until
+		// Not this node's own clock, which is unchecked at its start: observe would accept any time from that.
+		if err == nil && list[i] != p.node.Load().ID() {
+			err = p.observe(reply.now)
 		}
 		if err != nil {
 			errs[i] = fmt.Errorf("txn: node %d: %w", list[i], err)
@@ -212,12 +205,8 @@ func (p *Participant) announce(ctx context.Context, list []consensus.NodeID, at 
 // It replies with its own clock and the highest result of the callbacks. It records the sender in startingNodes, so that
 // later announcements reach it.
 func (p *Participant) serveAnnounce(ctx context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
-	r := newReader(req)
-	at, notify, subject := r.ts(), r.Bool(), ""
-	if len(r.Rest) > 0 {
-		subject = r.Text(maxSubject)
-	}
-	if err := r.finish(serviceAnnounce); err != nil {
+	q, err := parseAnnounce(req)
+	if err != nil {
 		return nil, err
 	}
 	t := &p.announcer
@@ -225,16 +214,16 @@ func (p *Participant) serveAnnounce(ctx context.Context, from consensus.NodeID, 
 	t.mu.Lock()
 	callbacks := t.callbacks
 	t.mu.Unlock()
-	if err := p.observeAnnounced(ctx, at); err != nil {
+	if err := p.observeAnnounced(ctx, q.at); err != nil {
 		return nil, err
 	}
 	var until hlc.Timestamp
-	if notify {
+	if q.notify {
 		for _, fn := range callbacks {
-			until = max(until, fn(subject, at))
+			until = max(until, fn(q.subject, q.at))
 		}
 	}
-	return appendTS(appendTS(nil, p.peekClock()), until), nil
+	return announceReply{now: p.peekClock(), until: until}.encode(), nil
 }
 
 // observeAnnounced is observe for an announced timestamp. A new leaseholder writes ahead of its own clock by the bound, so
@@ -278,8 +267,7 @@ func (p *Participant) announceTargets(all bool) (list []consensus.NodeID) {
 func (p *Participant) advancePastAnnouncements(began time.Time, known bool) {
 	ctx, cancel := context.WithTimeout(p.ctx, compareTimeout)
 	defer cancel()
-	last := p.clock.Last()
-	_, err := p.announce(ctx, p.announceTargets(true), last, clockRequest(last))
+	_, err := p.announce(ctx, p.announceTargets(true), announceRequest{at: p.clock.Last()})
 	if err != nil {
 		p.o.Logger.Debug("txn: some nodes did not answer with their clocks", "err", err)
 	}

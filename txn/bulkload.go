@@ -178,7 +178,7 @@ func (p *Participant) serveFill(ctx context.Context, s *leaseholder, q *cluster.
 		return encodeRefusal(nil, err)
 	}
 	ts, err := s.fill(ctx, &f, block)
-	return encodeRefusal(appendTS([]byte{answerOK}, ts), err)
+	return encodeRefusal(committedReply{ts: ts}.encode(), err)
 }
 
 // checkFreeSpace refuses a part of a bulk write while the node's disk is nearly full. A node stops when it

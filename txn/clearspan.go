@@ -26,7 +26,7 @@ const clearWithin = 500 * time.Millisecond
 // old (see AwaitClears) or if transactions may still read below dropped (see Options.Retention). It
 // needs cluster format 2 or later.
 func (c *Client) Clear(ctx context.Context, start, end string, dropped, knownAt hlc.Timestamp) (bool, error) {
-	body := appendTS(appendTS(nil, dropped), knownAt.Add(clearWithin))
+	body := clearRequest{dropped: dropped, until: knownAt.Add(clearWithin)}.encode()
 	for at, done := start, true; ; {
 		parts := c.n.Parts(meta.Span{Start: at, End: end})
 		if len(parts) == 0 {
@@ -37,10 +37,11 @@ func (c *Client) Clear(ctx context.Context, start, end string, dropped, knownAt 
 		if errors.Is(err, cluster.ErrSplit) {
 			continue
 		}
-		if err != nil || len(b) != 1 {
+		isCleared, ok := parseFlagReply(b)
+		if err != nil || !ok {
 			return false, err
 		}
-		done = done && b[0] != 0 // the other shards learn of the drop anyway
+		done = done && isCleared // the other shards learn of the drop anyway
 		if at = span.End; at == "" || end != "" && at >= end {
 			return done, nil
 		}
@@ -59,16 +60,12 @@ func (c *Client) AwaitClears(ctx context.Context) error {
 
 // serveClear replies whether it has removed the span: see clear.
 func (p *Participant) serveClear(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
-	r := newReader(q.Body)
-	dropped, until := r.ts(), r.ts()
-	if err := r.finish(serviceClear); err != nil {
+	c, err := parseClear(q.Body)
+	if err != nil {
 		return nil, err
 	}
-	done, err := s.clear(ctx, q.Span, dropped, until)
-	if done {
-		return []byte{1}, err
-	}
-	return []byte{0}, err
+	done, err := s.clear(ctx, q.Span, c.dropped, c.until)
+	return flagReply(done).encode(), err
 }
 
 // clear removes the versions in a dropped span, and reports whether it did. While the GC threshold is below dropped,

@@ -1,7 +1,6 @@
 package txn
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -277,34 +276,18 @@ func (t *Tx) commitInShard(ctx context.Context, service string, writes meta.Span
 	wait := t.noteWaiting(writes.Start)
 	b, err := t.c.n.CallSpan(ctx, service, span, body)
 	wait.end()
-	var ts hlc.Timestamp
-	var unlocked bool
+	var reply committedReply
 	if err == nil {
-		ts, unlocked, err = parseCommitted(b)
+		reply, err = parseCommitted(b)
 	}
-	if unlocked {
+	if reply.unlocked {
 		t.forgetWriteLocks()
 	}
 	if errors.Is(err, consensus.ErrUnknown) {
 		sometimes("outcome of a commit in one shard is looked up")
 		return t.c.resolveUnknown(ctx, t.id, err)
 	}
-	return ts, err
-}
-
-// parseCommitted decodes the response to a writeRequest that commits. unlocked says that the leaseholder has released the locks of the
-// written keys. After a malformed response the outcome is unknown.
-func parseCommitted(b []byte) (ts hlc.Timestamp, unlocked bool, err error) {
-	r := newReader(b)
-	err = r.checkAnswer(serviceWrite)
-	if errors.As(err, new(*Refusal)) || errors.As(err, new(*TooOldError)) {
-		return 0, false, err
-	}
-	ts, unlocked = r.ts(), len(r.Rest) > 0 && r.Bool()
-	if err = cmp.Or(err, r.finish(serviceWrite)); err != nil {
-		return 0, false, fmt.Errorf("%w: %w", consensus.ErrUnknown, err)
-	}
-	return ts, unlocked, nil
+	return reply.ts, err
 }
 
 // writeSpan returns the span of sorted writes.

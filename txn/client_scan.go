@@ -129,30 +129,14 @@ func (t *Tx) scanShard(ctx context.Context, span meta.Span, limit int) ([]Row, s
 	if err != nil {
 		return nil, scanPosition{}, err
 	}
-	r := newReader(b)
-	if err := r.checkAnswer(serviceScan); err != nil {
+	reply, rows, err := parseScanReply(b)
+	if err != nil {
 		return nil, scanPosition{}, err
 	}
-	above, next := r.ts(), r.key()
-	var rows []Row
-	for size := len(r.Rest); len(r.Rest) > 0 && !r.Bad; {
-		if len(rows) == sampledScanRows {
-			rows = slices.Grow(rows, 1+len(r.Rest)*sampledScanRows/(size-len(r.Rest)))
-		}
-		row := Row{Key: r.key()}
-		var value []byte
-		if value, row.TS, _ = r.version(); value != nil {
-			row.Value = slices.Clone(value) // a copy, because the response has the memory of all rows
-		}
-		rows = append(rows, row)
+	if reply.above > t.at {
+		return nil, scanPosition{restart: true}, t.advanceReadTimestamp(ctx, reply.above)
 	}
-	if err := r.finish(serviceScan); err != nil {
-		return nil, scanPosition{}, err
-	}
-	if above > t.at {
-		return nil, scanPosition{restart: true}, t.advanceReadTimestamp(ctx, above)
-	}
-	return rows, positionAfter(span, next), nil
+	return rows, positionAfter(span, reply.next), nil
 }
 
 // positionAfter returns the position at next, or after the span if next is empty.

@@ -236,15 +236,11 @@ func (t *Tx) prewrite(ctx context.Context, b *block, at hlc.Timestamp) error {
 	if err != nil {
 		return err
 	}
-	r := newReader(answer)
-	if err := r.checkAnswer(servicePrewrite); err != nil {
+	reply, err := parsePrewriteReply(answer)
+	if err != nil {
 		return err
 	}
-	lowest, stored := r.ts(), r.ts()
-	if err := r.finish(servicePrewrite); err != nil {
-		return err
-	}
-	b.stored, b.lowestCommit, b.writes = stored, lowest, nil
+	b.stored, b.lowestCommit, b.writes = reply.stored, reply.lowestCommit, nil
 	return nil
 }
 

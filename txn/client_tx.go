@@ -335,7 +335,7 @@ func (t *Tx) refreshReads(ctx context.Context, spans []meta.Span, to hlc.Timesta
 			body := (&refreshRequest{txn: t.id.Key, after: t.at, at: to, spans: parts[i].spans}).encode()
 			b, err := t.c.callRead(ctx, serviceRefresh, parts[i].span, body)
 			if err == nil {
-				err = newReader(b).checkAnswer(serviceRefresh)
+				err = parseAck(b, serviceRefresh)
 			}
 			errs[i] = err
 		})

@@ -2,25 +2,23 @@ package txn
 
 import (
 	"context"
-	"encoding/binary"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
-	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
-// serviceClock returns a node's cluster time. The first byte of a request, if it has one, asks for more. A second one asks for
-// a clockReport, which 0.3.0 ignores.
+// serviceClock returns a node's cluster time: see clockRequest.
 const serviceClock = "txn.clock"
 
+// What a clockRequest asks for.
 const (
 	askForTime    = 0
 	askToMeasure  = 1 // the node measures the caller's clock anew
-	askForSlowest = 2 // the reply also names the peer with the slowest clock: see clocksample.go
+	askForSlowest = 2 // the reply also names the peer with the slowest clock
 )
 
 // A clockReport is what a node tells about its cluster time, beyond the time itself.
@@ -34,24 +32,18 @@ type clockReport struct {
 // serveClock returns cluster time.
 func (p *Participant) serveClock(ctx context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
 	k := &p.clockMonitor
-	if len(req) > 0 && req[0] == askToMeasure && p.node.Load() != nil {
+	q := parseClock(req)
+	if q.ask == askToMeasure && p.node.Load() != nil {
 		p.measureAnew(ctx, uint64(from))
 	}
 	serving := k.isServing() // first, because a node corrects its time before it serves
 	now, shift := k.clock.read()
-	b := binary.BigEndian.AppendUint64(nil, uint64(now.UnixNano()))
-	if len(req) > 0 && req[0] == askForSlowest {
-		b = binary.AppendUvarint(b, k.slowest.Load())
+	reply := clockReply{time: now, slowest: k.slowest.Load(), hasReport: q.wantsReport, shift: shift, serving: serving}
+	if q.wantsReport && !serving {
+		reply.floor = p.clockFloor()
 	}
-	if len(req) < 2 {
-		return b, nil
-	}
-	floor := hlc.Timestamp(0)
-	if !serving {
-		floor = p.clockFloor()
-	}
-	b = codec.AppendBool(binary.AppendVarint(b, int64(shift)), serving)
-	return binary.AppendUvarint(binary.AppendUvarint(b, uint64(floor)), k.void.Load()), nil
+	reply.void = hlc.Timestamp(k.void.Load())
+	return reply.encode(q), nil
 }
 
 // forget drops the readings of a peer's clock. The caller holds readingsMu.
@@ -92,7 +84,7 @@ func (p *Participant) requestMeasurements(peers []uint64) {
 		if !answers {
 			return
 		}
-		_, _ = p.node.Load().CallNode(ctx, consensus.NodeID(peers[i]), serviceClock, []byte{askToMeasure}) // or at their next comparison
+		_, _ = p.node.Load().CallNode(ctx, consensus.NodeID(peers[i]), serviceClock, clockRequest{ask: askToMeasure}.encode()) // or at their next comparison
 		if isFar(offset, p.clock.Bound()) {
 			far[i] = peers[i]
 		}
@@ -146,27 +138,24 @@ func (p *Participant) peers() (list []uint64) {
 func (p *Participant) readClock(ctx context.Context, peer consensus.NodeID, slowest *uint64) (time.Time, clockReport, error) {
 	n := p.node.Load()
 	view, _ := n.View()
-	var req []byte
-	if other, known := view.Node(peer); slowest != nil {
-		req = []byte{askForSlowest, 1}
-	} else if view.Format >= meta.FormatClockSample || known && other.Formats.Max >= meta.FormatClockSample {
-		req = []byte{askForTime, 1} // 0.2.0 takes any byte for askToMeasure
+	other, known := view.Node(peer)
+	q := clockRequest{wantsReport: view.Format >= meta.FormatClockSample || (known && other.Formats.Max >= meta.FormatClockSample)}
+	if slowest != nil {
+		q = clockRequest{ask: askForSlowest, wantsReport: true}
 	}
-	b, err := n.CallNode(ctx, peer, serviceClock, req)
+	b, err := n.CallNode(ctx, peer, serviceClock, q.encode())
 	if err != nil {
 		return time.Time{}, clockReport{}, err
 	}
-	r := newReader(b)
-	shown := time.Unix(0, int64(r.Uint64()))
+	reply, err := parseClockReply(b, q)
 	if slowest != nil {
-		*slowest = r.Uvarint()
+		*slowest = reply.slowest
 	}
-	report := clockReport{serving: true, legacy: true}
-	if len(r.Rest) > 0 {
-		report = clockReport{shift: clockShift{time.Duration(r.Varint()), p.clockMonitor.clock.mono()}, serving: r.Bool()}
-		report.floor, report.void = hlc.Timestamp(r.Uvarint()), hlc.Timestamp(r.Uvarint())
+	if !reply.hasReport {
+		return reply.time, clockReport{serving: true, legacy: true}, err
 	}
-	return shown, report, r.finish(serviceClock)
+	shift := clockShift{reply.shift, p.clockMonitor.clock.mono()}
+	return reply.time, clockReport{shift: shift, serving: reply.serving, floor: reply.floor, void: reply.void}, err
 }
 
 // addReading records a round trip to a peer, unless this node's clock has changed since it had seen that many changes. If the

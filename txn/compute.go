@@ -248,15 +248,16 @@ func (t *Tx) compute(ctx context.Context, program string, calls []Call, own [][]
 		new(r).run(ctx) // only this copy escapes
 	}
 	for i, err := range r.errs { // the error of a batch is that of its first call
-		var above hlc.Timestamp
+		var reply computeReply
 		if err == nil {
-			answers[i], above, err = parseComputed(answers[i])
+			reply, err = parseComputed(answers[i])
 		}
 		if err != nil {
 			return nil, 0, err
 		}
-		if above > t.at {
-			late = max(late, above)
+		answers[i] = reply.result
+		if reply.above > t.at {
+			late = max(late, reply.above)
 		}
 	}
 	return answers, late, nil
@@ -343,7 +344,7 @@ func (p *Participant) runProgram(ctx context.Context, s *leaseholder, span meta.
 		idleRows.Put(rows)
 	}()
 	if err := s.openRows(ctx, span, &c, rows); err != nil {
-		return encodeComputed(nil, 0, err)
+		return computeReply{}.encode(err)
 	}
 	if rows.unresolved = rows.unresolved.with(own, c.at); logged {
 		rows.read = newReadLog(span)
@@ -354,7 +355,7 @@ func (p *Participant) runProgram(ctx context.Context, s *leaseholder, span meta.
 		b = rows.read.appendTo(b)
 		err = s.confirmLease(ctx) // the lease held, so the rows were complete
 	}
-	return encodeComputed(b, rows.above, err)
+	return computeReply{result: b, above: rows.above}.encode(err)
 }
 
 var idleRows = sync.Pool{New: func() any { return new(Rows) }}

@@ -2,12 +2,10 @@ package txn
 
 import (
 	"context"
-	"encoding/binary"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
-	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 )
 
@@ -100,14 +98,14 @@ func (r *callRound) sendBatch(ctx context.Context, batch []int) error {
 	route, _ := c.n.Locate(routed.Start)
 	whole, part := borrowBody(), borrowBody()
 	defer whole.release()
-	b := binary.AppendUvarint(whole.bytes[:0], uint64(len(batch)))
+	b := newComputeBatch(whole.bytes, len(batch))
 	for _, i := range batch {
 		span := r.calls[i].span()
 		if c.n.Format() < meta.FormatNodeRequests || isInside(span, route.Span) {
 			routed = union(routed, span)
 		}
 		service := r.request(i, part)
-		b = codec.AppendBytes(codec.AppendText(codec.AppendText(codec.AppendText(b, service), span.Start), span.End), part.bytes)
+		b = b.append(service, span, part.bytes)
 	}
 	part.release()
 	whole.bytes = b
@@ -115,11 +113,7 @@ func (r *callRound) sendBatch(ctx context.Context, batch []int) error {
 	if err != nil {
 		return err
 	}
-	in := newReader(reply)
-	for _, i := range batch {
-		r.replies[i] = in.Bytes(len(reply))
-	}
-	return in.finish(serviceComputeBatch)
+	return parseBatchReply(reply, batch, r.replies)
 }
 
 // A batchedCall is a part of a request to serviceComputeBatch.
@@ -187,20 +181,5 @@ func (p *Participant) serveComputeBatch(ctx context.Context, s *leaseholder, q *
 			c.body = c.runInOtherShard(ctx, p, q.From)
 		}
 	})
-	size := 0
-	for i := range parts {
-		c := &parts[i]
-		if c.err != nil {
-			return nil, c.err
-		}
-		if size+len(c.body) > shortcut.BatchedCalls.LimitBytes(maxBatchReplyBytes) {
-			c.body = nil
-		}
-		size += len(c.body) + binary.MaxVarintLen32
-	}
-	b := make([]byte, 0, size+1)
-	for i := range parts {
-		b = codec.AppendBytes(b, parts[i].body)
-	}
-	return b, nil
+	return batchReply(parts).encode()
 }

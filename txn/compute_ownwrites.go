@@ -53,10 +53,7 @@ func (t *Tx) ComputeOverWrites(ctx context.Context, program string, calls []Call
 		if own == nil {
 			own = make([][]byte, len(calls))
 		}
-		own[i] = binary.AppendUvarint(nil, uint64(len(writes)))
-		for _, w := range writes {
-			own[i] = appendVersion(codec.AppendText(own[i], w.Key), &mvcc.Version{TS: t.at, Deleted: w.Kind == mvcc.Delete, Value: w.Value})
-		}
+		own[i] = encodeOwnWrites(writes, t.at)
 	}
 	return t.computeWith(ctx, program, calls, own)
 }
@@ -81,6 +78,15 @@ func (p *Participant) serveComputeOverWrites(ctx context.Context, s *leaseholder
 		return nil, err
 	}
 	return p.runProgram(ctx, s, q.Span, body, true, own)
+}
+
+// encodeOwnWrites encodes sorted puts and deletions, with which a request to serviceComputeOverWrites begins.
+func encodeOwnWrites(writes []*mvcc.Write, at hlc.Timestamp) []byte {
+	b := binary.AppendUvarint(nil, uint64(len(writes)))
+	for _, w := range writes {
+		b = appendVersion(codec.AppendText(b, w.Key), &mvcc.Version{TS: at, Deleted: w.Kind == mvcc.Delete, Value: w.Value})
+	}
+	return b
 }
 
 // cutOwnWrites decodes the writes in a span with which a request begins.

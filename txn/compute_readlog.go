@@ -99,6 +99,24 @@ func cutReadLog(b []byte) (result, log []byte, err error) {
 	return b[:start:start], b[start:end], nil
 }
 
+// visitReadLog calls visit for each span in a log of cutReadLog. An empty end stands for one key. It returns false if the log is nil or
+// malformed, so that the whole span of the call counts as read.
+func visitReadLog(log []byte, visit func(start, end string)) (isComplete bool) {
+	r, text := newReader(log), string(log)
+	next := func() string { // the keys share one allocation
+		n := len(r.Bytes(mvcc.MaxKeyBytes + 1))
+		return text[len(text)-len(r.Rest)-n : len(text)-len(r.Rest)]
+	}
+	for len(r.Rest) > 0 {
+		start, end := next(), next()
+		if r.Bad {
+			return false
+		}
+		visit(start, end)
+	}
+	return log != nil
+}
+
 // logsComputedReads reports whether the transaction asks what its programs have read: it may have to validate that.
 func (t *Tx) logsComputedReads() bool {
 	return t.c.n.Format() >= meta.FormatReadLog && !t.fixedTimestamp
@@ -107,22 +125,15 @@ func (t *Tx) logsComputedReads() bool {
 // noteComputed adds what the program of a call has read to the read set. A nil or malformed log stands for the whole span.
 func (t *Tx) noteComputed(c *Call, log []byte) {
 	t.limitReadSet()
-	r, text := newReader(log), string(log)
-	next := func() string { // the keys share one allocation
-		n := len(r.Bytes(mvcc.MaxKeyBytes + 1))
-		return text[len(text)-len(r.Rest)-n : len(text)-len(r.Rest)]
-	}
-	for len(r.Rest) > 0 && !r.Bad {
-		switch start, end := next(), next(); {
-		case r.Bad:
-		case end == "":
+	isComplete := visitReadLog(log, func(start, end string) {
+		if end == "" {
 			t.reads.points.add(start)
-		default:
+		} else {
 			t.reads.spans = append(t.reads.spans, meta.Span{Start: start, End: end})
 		}
 		t.limitReadSet()
-	}
-	if log == nil || r.Bad {
+	})
+	if !isComplete {
 		t.reads.spans = append(t.reads.spans, meta.Span{Start: c.Start, End: c.End})
 	}
 }

@@ -2,7 +2,6 @@ package txn
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"slices"
 	"sync"
@@ -19,9 +18,22 @@ import (
 // requests that meet their intents.
 type coordinatorRegistry struct {
 	mu        sync.Mutex
-	seq       uint64                // guarded by mu
-	status    map[id.Key]*txnStatus // guarded by mu
-	waitingAt map[id.Key]waitKeys   // guarded by mu
+	seq       uint64                   // guarded by mu
+	status    map[id.Key]*registration // guarded by mu
+	waitingAt map[id.Key]waitKeys      // guarded by mu
+}
+
+// A registration is the registry's entry for a transaction. Embedding txnStatus would pad it to the next size of allocations.
+type registration struct {
+	// As in txnStatus.
+	ts         hlc.Timestamp
+	state      byte
+	keepsLocks bool
+	// ensured says that only ensure has recorded the transaction, so its coordinator may not drop it.
+	ensured bool
+	// asked says that another transaction has asked for the status. The first question hurries deferred, which may be nil.
+	asked    bool
+	deferred *committer
 }
 
 // A txnStatus is a transaction's status as its coordinator knows it.
@@ -32,11 +44,6 @@ type txnStatus struct {
 	ts hlc.Timestamp
 	// keepsLocks says that an older waiter is no reason to abort the transaction: see Tx.register.
 	keepsLocks bool
-	// ensured says that only ensure has recorded the transaction, so its coordinator may not drop it.
-	ensured bool
-	// asked says that another transaction has asked for the status. The first question hurries deferred, which may be nil.
-	asked    bool
-	deferred *committer
 }
 
 // open reports whether the coordinator knows the transaction, and it is neither committed nor aborted.
@@ -60,7 +67,7 @@ const (
 )
 
 func (c *coordinatorRegistry) init() {
-	c.status, c.waitingAt = map[id.Key]*txnStatus{}, map[id.Key]waitKeys{}
+	c.status, c.waitingAt = map[id.Key]*registration{}, map[id.Key]waitKeys{}
 }
 
 // waitKeys are the keys at whose shards a transaction may wait. Most have one, which needs no allocation.
@@ -150,11 +157,10 @@ func (c *coordinatorRegistry) setOutcome(txn id.Key, outcome txnStatus) (asked b
 	defer c.mu.Unlock()
 	s := c.status[txn]
 	if s == nil {
-		s = new(txnStatus)
+		s = new(registration)
 		c.status[txn] = s
 	}
-	outcome.asked = s.asked
-	*s = outcome
+	*s = registration{state: outcome.state, ts: outcome.ts, asked: s.asked}
 	return s.asked
 }
 
@@ -176,7 +182,7 @@ func (c *coordinatorRegistry) begin(txn id.Key, keepsLocks bool) {
 	defer c.mu.Unlock()
 	s := c.status[txn]
 	if s == nil {
-		s = &txnStatus{state: txnOpen}
+		s = &registration{state: txnOpen}
 		c.status[txn] = s
 	}
 	s.keepsLocks, s.ensured = keepsLocks, false
@@ -187,7 +193,7 @@ func (c *coordinatorRegistry) ensure(txn id.Key) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.status[txn] == nil {
-		c.status[txn] = &txnStatus{state: txnOpen, ensured: true}
+		c.status[txn] = &registration{state: txnOpen, ensured: true}
 	}
 }
 
@@ -230,7 +236,7 @@ func (c *coordinatorRegistry) push(txn id.Key, above hlc.Timestamp) txnStatus {
 		s.deferred.hurry()
 	}
 	s.asked = true
-	return *s
+	return txnStatus{state: s.state, ts: s.ts, keepsLocks: s.keepsLocks}
 }
 
 // allowPush lets reads raise the commit timestamp of a transaction until fixCommitTimestamp is called.
@@ -257,32 +263,22 @@ func (c *coordinatorRegistry) fixCommitTimestamp(txn id.Key, low hlc.Timestamp) 
 
 // serveStatus returns the status of a transaction of this node, and pushes it above the request's timestamp.
 func (p *Participant) serveStatus(_ context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
-	r := newReader(req)
-	txn, above, oldFormat := r.txnKey(), hlc.Timestamp(0), len(r.Rest) == 0
-	if !oldFormat {
-		above = r.ts()
-	}
-	if err := r.finish(serviceStatus); err != nil {
+	q, err := parseStatus(req)
+	if err != nil {
 		return nil, err
 	}
-	s := p.registry.push(txn, above)
-	if oldFormat && s.open() {
+	s := p.registry.push(q.txn, q.above)
+	if !q.canPush && s.open() {
 		s = txnStatus{state: txnOpen} // nodes of 0.1.0 know no other state
 	}
-	b := binary.BigEndian.AppendUint64([]byte{s.state}, uint64(s.ts))
-	if s.keepsLocks && p.canFence() {
-		b = append(b, 1)
-	}
-	return b, nil
+	s.keepsLocks = s.keepsLocks && p.canFence()
+	return s.encode(), nil
 }
 
 // askStatus asks a transaction's coordinator for its status. above is the timestamp of a read that
 // pushes the transaction, or 0: see coordinatorRegistry.push.
 func (p *Participant) askStatus(ctx context.Context, txn id.Key, above hlc.Timestamp) (txnStatus, error) {
-	request := txn.Append(nil)
-	if p.node.Load().Format() >= meta.FormatPush {
-		request = appendTS(request, above)
-	}
+	request := statusRequest{txn: txn, above: above, canPush: p.node.Load().Format() >= meta.FormatPush}.encode()
 	began := time.Now()
 	short, cancel := context.WithTimeout(ctx, p.roundTrips.timeout(txn.Node))
 	defer cancel()
@@ -294,10 +290,7 @@ func (p *Participant) askStatus(ctx context.Context, txn id.Key, above hlc.Times
 		return txnStatus{}, err
 	}
 	p.roundTrips.record(txn.Node, time.Since(began))
-	r := newReader(b)
-	s := txnStatus{state: r.Byte(), ts: r.ts()}
-	s.keepsLocks = len(r.Rest) > 0 && r.Bool()
-	return s, r.finish(serviceStatus)
+	return parseTxnStatus(b)
 }
 
 // holderPatience is how long a lock holder's coordinator may not answer while its node sends heartbeats.

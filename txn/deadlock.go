@@ -112,24 +112,18 @@ func (p *Participant) askWaitsElsewhere(ctx context.Context, node consensus.Node
 	p.probeDebt.addQuestion()
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	b, err := n.CallNode(ctx, node, serviceWaitsElsewhere, appendTxnKeys(appendSpans(nil, []meta.Span{span}), list))
-	return err != nil || len(b) != 1 || b[0] != 0
+	b, err := n.CallNode(ctx, node, serviceWaitsElsewhere, waitsElsewhereRequest{span: span, txns: list}.encode())
+	mayWait, ok := parseFlagReply(b)
+	return err != nil || !ok || mayWait
 }
 
 // serveWaitsElsewhere replies whether any of the requested transactions may wait for a lock outside of a span.
 func (p *Participant) serveWaitsElsewhere(_ context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
-	r := newReader(req)
-	spans, list := r.spans(), r.txnKeys()
-	if len(spans) != 1 {
-		r.Fail()
-	}
-	if err := r.finish(serviceWaitsElsewhere); err != nil {
+	q, err := parseWaitsElsewhere(req)
+	if err != nil {
 		return nil, err
 	}
-	if p.registry.waitsOutside(spans[0], list) {
-		return []byte{1}, nil
-	}
-	return []byte{0}, nil
+	return flagReply(p.registry.waitsOutside(q.span, q.txns)).encode(), nil
 }
 
 // probeDeadlock searches the waits-for graph for a cycle through txn, and aborts the victim.
@@ -152,7 +146,7 @@ func (p *Participant) relieve(ctx context.Context, cycle []id.Key) bool {
 	first := slices.Index(cycle, slices.MinFunc(cycle, id.Key.Compare)) // so that concurrent probes relieve the same transaction
 	for n := range cycle {
 		i := (first + n) % len(cycle)
-		blockers, err := p.sendEdges(ctx, cycle[i], appendFlags(encodeEdges(cycle[i], cycle), true))
+		blockers, err := p.sendEdges(ctx, edgesRequest{txn: cycle[i], cycle: cycle, relieve: true})
 		if err != nil || !slices.Contains(blockers, cycle[(i+1)%len(cycle)]) {
 			return true
 		}
@@ -228,23 +222,17 @@ func (s *leaseholder) probeRead(ctx context.Context, reader id.Key, writer id.Tx
 // askWaitsFor asks a transaction's coordinator for which transactions it waits. If cycle is not
 // empty, it also aborts txn as the victim of that deadlock.
 func (p *Participant) askWaitsFor(ctx context.Context, txn id.Key, cycle []id.Key) ([]id.Key, error) {
-	return p.sendEdges(ctx, txn, encodeEdges(txn, cycle))
+	return p.sendEdges(ctx, edgesRequest{txn: txn, cycle: cycle})
 }
 
-// sendEdges sends a request of encodeEdges to the coordinator of its transaction.
-func (p *Participant) sendEdges(ctx context.Context, txn id.Key, request []byte) ([]id.Key, error) {
-	b, err := p.node.Load().CallNode(ctx, consensus.NodeID(txn.Node), serviceWaits, request)
+// sendEdges sends a request to the coordinator of its transaction.
+func (p *Participant) sendEdges(ctx context.Context, q edgesRequest) ([]id.Key, error) {
+	b, err := p.node.Load().CallNode(ctx, consensus.NodeID(q.txn.Node), serviceWaits, q.encode())
 	if err != nil {
 		return nil, err
 	}
-	r := newReader(b)
-	list := r.txnKeys()
-	return list, r.finish(serviceWaits)
+	return parseWaitsReply(b)
 }
-
-// encodeEdges encodes a request for the waits-for edges of txn. A non-empty cycle makes txn its victim. A flag may
-// follow that asks only to relieve it.
-func encodeEdges(txn id.Key, cycle []id.Key) []byte { return appendTxnKeys(txn.Append(nil), cycle) }
 
 func appendTxnKeys(b []byte, list []id.Key) []byte {
 	b = binary.AppendUvarint(b, uint64(len(list)))
@@ -265,45 +253,34 @@ func (r *reader) txnKeys() (list []id.Key) {
 // serveWaits replies with the transactions for which a transaction of this node waits. It forwards the request to
 // serveEdges in every shard at which it may wait. It ignores shards that do not answer.
 func (p *Participant) serveWaits(ctx context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
-	r := newReader(req)
-	txn, _ := r.txnKey(), r.txnKeys()
-	r.flags(new(bool))
-	if err := r.finish(serviceWaits); err != nil {
+	q, err := parseEdges(req, serviceWaits)
+	if err != nil {
 		return nil, err
 	}
-	keys := p.registry.waitKeys(txn)
-	lists, errs := make([][]id.Key, len(keys)), make([]error, len(keys))
+	keys := p.registry.waitKeys(q.txn)
+	lists := make([]edgesReply, len(keys))
 	p.inParallel(len(keys), func(i int) {
-		var b []byte
-		if b, errs[i] = p.node.Load().Call(ctx, serviceEdges, keys[i], req); errs[i] == nil {
-			r := newReader(b)
-			if errs[i] = r.checkAnswer(serviceEdges); errs[i] == nil {
-				lists[i] = r.txnKeys()
-			}
+		// A missing edge can only hide a cycle until the next probe. It never makes a victim.
+		if b, err := p.node.Load().Call(ctx, serviceEdges, keys[i], req); err == nil {
+			lists[i], _ = parseEdgesReply(b)
 		}
 	})
-	var all []id.Key
-	for _, list := range lists {
-		all = append(all, list...)
-	}
-	return appendTxnKeys(nil, all), nil
+	return waitsReply(slices.Concat(lists...)).encode(), nil
 }
 
 // serveEdges replies with the transactions for which the requested one waits in this shard's lock table. If it waits
 // and the request has a cycle, serveEdges relieves it or makes it the victim.
 func (p *Participant) serveEdges(_ context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
-	r := newReader(q.Body)
-	txn, cycle, relieve := r.txnKey(), r.txnKeys(), false
-	r.flags(&relieve)
-	if err := r.finish(serviceEdges); err != nil {
+	e, err := parseEdges(q.Body, serviceEdges)
+	if err != nil {
 		return nil, err
 	}
-	if relieve {
-		s.locks.Relieve(txn, cycle)
+	if e.relieve {
+		s.locks.Relieve(e.txn, e.cycle)
 	}
-	list := s.locks.WaitsFor(txn)
-	if len(cycle) > 0 && len(list) > 0 && !relieve {
-		s.locks.FailVictim(txn, cycle)
+	list := s.locks.WaitsFor(e.txn)
+	if len(e.cycle) > 0 && len(list) > 0 && !e.relieve { // a transaction that no longer waits here has left the cycle, or is failed elsewhere
+		s.locks.FailVictim(e.txn, e.cycle)
 	}
-	return appendTxnKeys([]byte{answerOK}, list), nil
+	return edgesReply(list).encode(), nil
 }

@@ -164,37 +164,23 @@ func appendTxns(b []byte, list []id.Txn) []byte {
 	return b
 }
 
-// parseOutcomes decodes a reply of serviceOutcomes with want transaction records, or returns the error that the reply has.
-func parseOutcomes(b []byte, want int) (list []commit.Record, err error) {
-	r := newReader(b)
-	if err := r.checkAnswer(serviceOutcomes); err != nil {
-		return nil, err
-	}
-	for range want {
-		list = append(list, r.record())
-	}
-	return list, r.finish(serviceOutcomes)
-}
-
 // serveOutcomes fences the nodes of the requested transactions and returns their outcomes. A
 // transaction without a record is aborted for good, because the fence prevents one. Latches are not
 // needed: the version that proves a commit exists before the record is removed.
 func (p *Participant) serveOutcomes(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
-	r := newReader(q.Body)
-	var txns []id.Txn
-	nodes := map[nodeEpoch]bool{}
-	for n := r.Count(resolveBatch); n > 0 && !r.Bad; n-- {
-		txns = append(txns, r.txn())
-		nodes[nodeEpoch{txns[len(txns)-1].Node, txns[len(txns)-1].Epoch}] = true
-	}
-	if err := r.finish(serviceOutcomes); err != nil {
+	txns, err := parseTxns(q.Body, serviceOutcomes, resolveBatch)
+	if err != nil {
 		return nil, err
+	}
+	nodes := map[nodeEpoch]bool{}
+	for _, txn := range txns {
+		nodes[nodeEpoch{txn.Node, txn.Epoch}] = true
 	}
 	if err := s.fenceNodes(nodes); err != nil {
 		return nil, err
 	}
-	b := []byte{answerOK}
-	for _, txn := range txns {
+	reply := make(outcomesReply, len(txns))
+	for i, txn := range txns {
 		if !s.span.Contains(txn.Anchor) {
 			return nil, errLeaseEnded
 		}
@@ -203,8 +189,7 @@ func (p *Participant) serveOutcomes(ctx context.Context, s *leaseholder, q *clus
 			return nil, err
 		}
 		_, m := l.Query(commit.Query{Txn: txn})
-		m.Record.Keys = nil
-		b = appendRecord(b, m.Record)
+		reply[i] = m.Record
 	}
-	return b, s.confirmLease(ctx)
+	return reply.encode(), s.confirmLease(ctx)
 }

@@ -116,7 +116,9 @@ func (t *Tx) readExistence(ctx context.Context, todo []meta.Span, visit func(key
 			if err != nil && !errors.Is(err, cluster.ErrSplit) {
 				return t.abortIfRefused(ctx, err)
 			}
-			late = max(late, found[i].above)
+			if err == nil {
+				late = max(late, found[i].latest())
+			}
 		}
 		if late > t.at { // all keys must be read at one timestamp
 			if err := t.advanceReadTimestamp(ctx, late); err != nil {
@@ -131,18 +133,11 @@ func (t *Tx) readExistence(ctx context.Context, todo []meta.Span, visit func(key
 				continue
 			}
 			for j, span := range p.spans {
-				visit(span.Start, found[i].exist[j])
+				visit(span.Start, found[i].isFound(j))
 			}
 		}
 	}
 	return nil
-}
-
-// An existReply is a shard's response: for each key whether it has a value, and the latest
-// timestamp that the transaction must see.
-type existReply struct {
-	exist []bool
-	above hlc.Timestamp
 }
 
 // readExistenceInShard asks the leaseholder of a shard which keys exist.
@@ -156,15 +151,7 @@ func (t *Tx) readExistenceInShard(ctx context.Context, p *shardSpans) (f existRe
 	if err != nil {
 		return f, err
 	}
-	r := newReader(b)
-	if err := r.checkAnswer(serviceExist); err != nil {
-		return f, err
-	}
-	f.above = r.ts()
-	for range q.keys {
-		f.exist = append(f.exist, r.Byte() != 0)
-	}
-	return f, r.finish(serviceExist)
+	return parseExistReply(b, &q)
 }
 
 // An existRequest asks for the existence of many keys.
@@ -207,14 +194,14 @@ func (p *Participant) serveExist(ctx context.Context, s *leaseholder, q *cluster
 // that none has a value. Otherwise it reads the keys, waits for intents that block them, and records the reads in the
 // timestamp cache. It confirms the lease in both cases.
 func (s *leaseholder) exist(ctx context.Context, span meta.Span, q *existRequest) ([]byte, error) {
-	b := appendTS(append(make([]byte, 0, 9+len(q.keys)), answerOK), 0)
+	reply := newExistReply(q)
 	for _, key := range q.keys {
 		if !span.Contains(key) {
 			return nil, errors.New("txn: the key is in another shard")
 		}
 	}
 	if absent, err := s.absentInGaps(ctx, q); absent || err != nil {
-		return append(b, make([]byte, len(q.keys))...), cmp.Or(err, s.confirmLease(ctx))
+		return reply, cmp.Or(err, s.confirmLease(ctx))
 	}
 	want := make([]latch.Want, len(q.keys))
 	for i, key := range q.keys {
@@ -224,23 +211,22 @@ func (s *leaseholder) exist(ctx context.Context, span meta.Span, q *existRequest
 	if err != nil {
 		return nil, err
 	}
-	above, uncontended, err := s.existUncontended(&b, q)
+	above, uncontended, err := s.existUncontended(reply, q)
 	guard.Release()
 	if err == nil && !uncontended {
-		b = b[:9]
-		above, err = s.existByGet(ctx, &b, q)
+		above, err = s.existByGet(ctx, reply, q)
 	}
 	if err != nil {
 		return nil, err
 	}
-	binary.BigEndian.PutUint64(b[1:], uint64(above))
-	return b, s.confirmLease(ctx)
+	reply.setLatest(above)
+	return reply, s.confirmLease(ctx)
 }
 
-// existUncontended appends for each key whether it has a value, and returns the latest timestamp
-// found. It returns false if another transaction has an intent at any key. The caller holds latches
+// existUncontended marks the keys that have a value, and returns the latest timestamp
+// found. It marks none and returns false if another transaction has an intent at any key. The caller holds latches
 // on the keys.
-func (s *leaseholder) existUncontended(b *[]byte, q *existRequest) (above hlc.Timestamp, uncontended bool, err error) {
+func (s *leaseholder) existUncontended(reply existReply, q *existRequest) (above hlc.Timestamp, uncontended bool, err error) {
 	for _, key := range q.keys {
 		if committed, in, err := s.checkIntents(&q.readView, s.store.Intents(key)); committed != nil || in != nil || err != nil {
 			return 0, false, err
@@ -257,27 +243,31 @@ func (s *leaseholder) existUncontended(b *[]byte, q *existRequest) (above hlc.Ti
 		return 0, false, err
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
-	for _, key := range q.keys {
+	for i, key := range q.keys {
 		v, late, err := r.Get(key, q.at, q.horizon)
 		if err != nil {
 			return 0, false, err
 		}
 		above = max(above, late, v.TS)
-		*b = codec.AppendBool(*b, v.Exists())
+		if v.Exists() {
+			reply.markFound(i)
+		}
 	}
 	return above, true, nil
 }
 
-// existByGet appends for each key whether it has a value, and returns the latest timestamp found.
+// existByGet marks the keys that have a value, and returns the latest timestamp found.
 // It reads one key after the other, and waits for the intents of other transactions.
-func (s *leaseholder) existByGet(ctx context.Context, b *[]byte, q *existRequest) (above hlc.Timestamp, err error) {
-	for _, key := range q.keys {
+func (s *leaseholder) existByGet(ctx context.Context, reply existReply, q *existRequest) (above hlc.Timestamp, err error) {
+	for i, key := range q.keys {
 		one, err := s.get(ctx, &getRequest{q.readView, key})
 		if err != nil {
 			return 0, err
 		}
 		above = max(above, one.above, one.ts)
-		*b = codec.AppendBool(*b, one.found)
+		if one.found {
+			reply.markFound(i)
+		}
 	}
 	return above, nil
 }

@@ -46,12 +46,6 @@ func InParallel(n int, fn func(int)) {
 	p.inParallel(n, fn)
 }
 
-// Computed and ParseComputed encode and decode the response to a program call.
-var (
-	Computed      = encodeComputed
-	ParseComputed = parseComputed
-)
-
 // MergeSpans covers spans with a limited number of spans.
 var MergeSpans = mergeSpans
 
@@ -142,7 +136,7 @@ func LockVia(ctx context.Context, n *cluster.Node, txn id.Txn, key string) error
 	if err != nil {
 		return err
 	}
-	return newReader(b).checkAnswer(serviceLock)
+	return parseAck(b, serviceLock)
 }
 
 // CommitOnce sends a request to commit a transaction in one shard.
@@ -152,11 +146,8 @@ func CommitOnce(ctx context.Context, n *cluster.Node, txn id.Txn, writes ...mvcc
 	if err != nil {
 		return 0, err
 	}
-	r := newReader(b)
-	if err := r.checkAnswer(serviceWrite); err != nil {
-		return 0, err
-	}
-	return r.ts(), nil
+	reply, err := parseCommitted(b)
+	return reply.ts, err
 }
 
 // DecideFenced commits a transaction in two phases, and fences its node between the evaluation and
@@ -412,7 +403,7 @@ func EncodeNodeCompute(program string, calls []Call) (b []byte, again func([]byt
 
 // EncodeNodeResults returns encoded results, and the function that decodes them.
 func EncodeNodeResults(answers [][]byte) (b []byte, read func(b []byte, n int) ([][]byte, error)) {
-	return appendNodeResults(nil, answers), parseNodeResults
+	return nodeResults(answers).encode(), parseNodeResults
 }
 
 // AllowedHedges returns how many of a number of requests may be hedged if all are slow.
@@ -432,7 +423,7 @@ func (p *Participant) AnnounceTargets() []consensus.NodeID { return p.announceTa
 
 // ReceiveAnnouncement makes the participant receive an announcement from a node.
 func (p *Participant) ReceiveAnnouncement(from consensus.NodeID) error {
-	_, err := p.serveAnnounce(p.ctx, from, append(appendTS(nil, p.clock.Last()), 0))
+	_, err := p.serveAnnounce(p.ctx, from, announceRequest{at: p.clock.Last()}.encode())
 	return err
 }
 
@@ -471,7 +462,7 @@ func StreamVia(ctx context.Context, n *cluster.Node, txn id.Txn, key, value stri
 	if err != nil {
 		return err
 	}
-	return newReader(b).checkAnswer(servicePrewrite)
+	return parseAck(b, servicePrewrite)
 }
 
 // StreamToStore writes provisional versions of a transaction to the store of a shard, also outside of
@@ -493,11 +484,11 @@ func (p *Participant) StreamToStore(ctx context.Context, r *cluster.Replica, txn
 
 // ResolveProvisionalVia sends the commit timestamp of a streamed transaction to a shard.
 func ResolveProvisionalVia(ctx context.Context, n *cluster.Node, txn id.Txn, key string, ts hlc.Timestamp) error {
-	b, err := n.CallSpan(ctx, serviceResolveProvisional, point(key), appendTS(txn.Key.Append(nil), ts))
+	b, err := n.CallSpan(ctx, serviceResolveProvisional, point(key), resolveProvisionalRequest{txn: txn.Key, ts: ts}.encode())
 	if err != nil {
 		return err
 	}
-	return newReader(b).checkAnswer(serviceResolveProvisional)
+	return parseAck(b, serviceResolveProvisional)
 }
 
 // LoseLocks takes the pending locks of a transaction in the shard of a key away, as if it were dead. The reason is

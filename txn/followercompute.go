@@ -188,7 +188,7 @@ func (p *Participant) serveComputeOnNode(ctx context.Context, _ consensus.NodeID
 	if p.node.Load() == nil {
 		return nil, errClosed
 	}
-	return appendNodeResults(nil, p.computeLocally(ctx, &q)), nil
+	return nodeResults(p.computeLocally(ctx, &q)).encode(), nil
 }
 
 // computeLocally runs calls on this node's replicas. The result is nil where a replica cannot serve
@@ -247,11 +247,13 @@ func parseNodeCompute(b []byte) (q nodeComputeRequest, err error) {
 	return q, r.finish(serviceComputeOnNode)
 }
 
-// appendNodeResults encodes results. It omits missing ones, and those that exceed maxNodeComputeBytes in
-// total.
-func appendNodeResults(b []byte, answers [][]byte) []byte {
+// nodeResults is the reply to a nodeComputeRequest: the result of each call, or nil if it has none.
+type nodeResults [][]byte
+
+// encode omits the results that exceed maxNodeComputeBytes in total.
+func (n nodeResults) encode() (b []byte) {
 	remaining := maxNodeComputeBytes
-	for _, a := range answers {
+	for _, a := range n {
 		there := a != nil && len(a) <= remaining
 		if b = codec.AppendBool(b, there); there {
 			b, remaining = codec.AppendBytes(b, a), remaining-len(a)

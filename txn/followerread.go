@@ -189,8 +189,7 @@ type closeLimiter struct {
 // h.
 func (p *Participant) closeThen(h func(context.Context, *leaseholder, *cluster.Request) ([]byte, error)) func(context.Context, *leaseholder, *cluster.Request) ([]byte, error) {
 	return func(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
-		r := newReader(q.Body)
-		if l := r.readView(); !r.Bad {
+		if l, ok := peekReadView(q.Body); ok {
 			s.closeTimestamp(l.at)
 		}
 		return h(ctx, s, q)

@@ -11,7 +11,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/consensus"
-	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
 )
@@ -24,13 +23,6 @@ import (
 const (
 	serviceForward       = "txn.forward"
 	serviceCancelForward = "txn.forward.cancel"
-)
-
-// The first byte of the answer to serviceForward.
-const (
-	forwardReplied  = iota // a timestamp and the reply follow
-	forwardDeclined        // the work has committed nothing, and never will
-	forwardInDoubt         // the receipt tells
 )
 
 // cancelTimeout bounds the request that cancels forwarded work.
@@ -166,7 +158,7 @@ type forwardingState struct {
 	sent, wasted, lookups atomic.Uint64 // see Stats
 
 	mu         sync.Mutex
-	open       map[id.Key]struct{}       // guarded by mu; this node's tickets whose work or receipt it still wants
+	open       openTickets               // guarded by mu; this node's tickets whose work or receipt it still wants
 	running    map[id.Key]*ForwardedWork // guarded by mu; the work of other nodes, by ticket
 	isDraining bool                      // guarded by mu
 }
@@ -177,14 +169,14 @@ type forwardHandler struct {
 }
 
 func (f *forwardingState) init() {
-	f.open, f.running = map[id.Key]struct{}{}, map[id.Key]*ForwardedWork{}
+	f.open, f.running = openTickets{}, map[id.Key]*ForwardedWork{}
 }
 
 func (f *forwardingState) setOpen(ticket id.Key, isOpen bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if isOpen {
-		f.open[ticket] = struct{}{}
+		f.open[ticket] = true
 	} else {
 		delete(f.open, ticket)
 	}
@@ -241,19 +233,17 @@ func (c *Client) forward(ctx context.Context, key string, request []byte, writes
 	c.p.forwarding.setOpen(ticket.Key, true)
 	defer c.p.forwarding.setOpen(ticket.Key, false)
 	leaseholder, _ := c.n.LeaderOf(key)
-	b, err := c.sendWork(ctx, ticket, append(codec.AppendBool(ticket.Append(make([]byte, 0, 48+len(key)+len(request))), writes), request...))
+	b, err := c.sendWork(ctx, ticket, (&forwardRequest{ticket: ticket, writes: writes, work: request}).encode())
 	if err != nil && !errors.Is(err, consensus.ErrUnknown) {
 		return nil, err
 	}
-	r := newReader(b)
-	switch answer := r.Byte(); {
-	case r.Bad:
-	case answer == forwardDeclined:
+	switch reply := parseForwardReply(b); reply.outcome {
+	case forwardDeclined:
 		return nil, fmt.Errorf("txn: the leaseholder of %q has declined the work: %w", key, consensus.ErrRejected)
-	case answer == forwardReplied:
-		if seen := r.ts(); !r.Bad && c.p.observeAnnounced(c.p.ctx, seen) == nil {
-			c.observe(seen)
-			return r.Rest, nil
+	case forwardReplied:
+		if c.p.observeAnnounced(c.p.ctx, reply.seen) == nil {
+			c.observe(reply.seen)
+			return reply.result, nil
 		}
 	}
 	defer c.revokeAt(leaseholder, ticket.Key) // after the fence, by when a failed node is known to be silent
@@ -279,7 +269,7 @@ func (c *Client) sendWork(ctx context.Context, ticket id.Txn, body []byte) ([]by
 	defer context.AfterFunc(ctx, func() {
 		short, cancel := context.WithTimeout(call, cancelTimeout)
 		defer cancel()
-		if found, err := c.n.Call(short, serviceCancelForward, ticket.Anchor, ticket.Key.Append(nil)); err == nil && len(found) > 0 {
+		if found, err := c.n.Call(short, serviceCancelForward, ticket.Anchor, ticketRequest(ticket.Key).encode()); err == nil && parseCancelReply(found) {
 			sleep(call, outcomeTimeout)
 		}
 		abandon()
@@ -317,42 +307,40 @@ func (c *Client) lookUpTicket(ctx context.Context, ticket id.Txn) ([]byte, error
 
 // serveForward runs forwarded work. It must return no error once that has begun: the origin's node would send the request again.
 func (p *Participant) serveForward(ctx context.Context, _ *leaseholder, q *cluster.Request) ([]byte, error) {
-	r := newReader(q.Body)
-	work := &ForwardedWork{ticket: r.txn(), writes: r.Bool()}
+	f, ok := parseForward(q.Body)
+	work := &ForwardedWork{ticket: f.ticket, writes: f.writes}
 	h := p.forwarding.handler.Load()
-	if r.Bad || h == nil || q.From == q.Replica.Node().ID() || p.observeAnnounced(ctx, work.ticket.Start) != nil {
-		return []byte{forwardDeclined}, nil
+	if !ok || h == nil || q.From == q.Replica.Node().ID() || p.observeAnnounced(ctx, work.ticket.Start) != nil {
+		return forwardReply{outcome: forwardDeclined}.encode(), nil
 	}
 	h.client.observe(work.ticket.Start)
 	running, cancel := context.WithCancel(cluster.OnBehalfOf(ctx, q.From))
 	defer cancel()
 	work.ctx, work.cancel = workContext{running, work}, cancel
 	if !p.forwarding.admit(work) {
-		return []byte{forwardDeclined}, nil
+		return forwardReply{outcome: forwardDeclined}.encode(), nil
 	}
 	defer p.forwarding.remove(work)
-	reply := h.run(&work.ctx, work, r.Rest)
+	reply := h.run(&work.ctx, work, f.work)
 	switch state := work.state.Load(); {
 	case state == workInDoubt, state == workCommitted && (reply == nil || work.isInterrupted.Load()):
-		return []byte{forwardInDoubt}, nil
+		return forwardReply{outcome: forwardInDoubt}.encode(), nil
 	case state != workCommitted && (reply == nil || work.IsRevoked() || ctx.Err() != nil): // or this node's end would pass for a cancellation
-		return []byte{forwardDeclined}, nil
+		return forwardReply{outcome: forwardDeclined}.encode(), nil
 	}
 	seen := max(p.clock.Last(), hlc.Timestamp(h.client.observed.Load()))
-	return append(appendTS(append(make([]byte, 0, 2+hlc.Size+len(reply)), forwardReplied), seen), reply...), nil
+	return forwardReply{outcome: forwardReplied, seen: seen, result: reply}.encode(), nil
 }
 
-// serveCancelForward cancels the work of a ticket. The answer is empty if that does not run here.
+// serveCancelForward cancels the work of a ticket, if that runs here.
 func (p *Participant) serveCancelForward(_ context.Context, _ *leaseholder, q *cluster.Request) ([]byte, error) {
-	r := newReader(q.Body)
-	ticket := r.txnKey()
-	if err := r.finish(serviceCancelForward); err != nil {
+	ticket, err := parseTicket(q.Body, serviceCancelForward)
+	if err != nil {
 		return nil, err
 	}
 	work := p.forwarding.workOf(ticket)
-	if work == nil {
-		return nil, nil
+	if work != nil {
+		work.cancel()
 	}
-	work.cancel()
-	return []byte{answerOK}, nil
+	return cancelReply(work != nil).encode(), nil
 }

@@ -137,13 +137,12 @@ func (c *Client) revokeAt(node NodeID, ticket id.Key) {
 	}
 	ctx, cancel := context.WithTimeout(c.p.ctx, cancelTimeout)
 	defer cancel()
-	_, _ = c.n.CallNode(ctx, node, serviceRevoke, ticket.Append(nil))
+	_, _ = c.n.CallNode(ctx, node, serviceRevoke, ticketRequest(ticket).encode())
 }
 
 func (p *Participant) serveRevoke(ctx context.Context, _ consensus.NodeID, request []byte) ([]byte, error) {
-	r := newReader(request)
-	ticket := r.txnKey()
-	if err := r.finish(serviceRevoke); err != nil {
+	ticket, err := parseTicket(request, serviceRevoke)
+	if err != nil {
 		return nil, err
 	}
 	for w := p.forwarding.workOf(ticket); w != nil && ctx.Err() == nil; w = p.forwarding.workOf(ticket) {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
-	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/txn/id"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -93,27 +92,20 @@ func askUnresolved(ctx context.Context, n *cluster.Node, span meta.Span, list []
 	if err != nil {
 		return nil, err
 	}
-	r := newReader(b)
-	if err := r.checkAnswer(serviceUnresolved); err != nil {
-		return nil, err
-	}
-	for range list {
-		here = append(here, r.Bool())
-	}
-	return here, r.finish(serviceUnresolved)
+	return parseUnresolvedReply(b, len(list))
 }
 
 // serveUnresolved replies for each requested transaction whether it has intents or open provisional versions here.
 func (p *Participant) serveUnresolved(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
-	r := newReader(q.Body)
-	b := []byte{answerOK}
-	for n := r.Count(maxKeylessRecords); n > 0 && !r.Bad; n-- {
-		b = codec.AppendBool(b, s.hasWrites(r.txn().Key))
-	}
-	if err := r.finish(serviceUnresolved); err != nil {
+	txns, err := parseTxns(q.Body, serviceUnresolved, maxKeylessRecords)
+	if err != nil {
 		return nil, err
 	}
-	return b, s.confirmLease(ctx)
+	reply := make(unresolvedReply, len(txns))
+	for i, txn := range txns {
+		reply[i] = s.hasWrites(txn.Key)
+	}
+	return reply.encode(), s.confirmLease(ctx)
 }
 
 // isKeylessCommit reports whether a record is that of a commit without its keys.

@@ -138,17 +138,7 @@ func (t *Tx) getMany(ctx context.Context, p *shardSpans) ([]*knownRow, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := newReader(b)
-	if err := r.checkAnswer(serviceGetMany); err != nil {
-		return nil, err
-	}
-	rows := make([]*knownRow, len(q.keys))
-	for i := range rows {
-		if rows[i] = r.knownRow(); rows[i] != nil {
-			rows[i].at = q.at
-		}
-	}
-	return rows, r.finish(serviceGetMany)
+	return parseGetManyReply(b, &q)
 }
 
 // serveGetMany replies with the row of each key. It leaves out those that would move the read timestamp.
@@ -160,7 +150,7 @@ func (p *Participant) serveGetMany(ctx context.Context, s *leaseholder, q *clust
 	if err := s.prepareSnapshotRead(&a.readView); err != nil {
 		return encodeRefusal(nil, err)
 	}
-	b := []byte{answerOK}
+	reply := newGetManyReply()
 	for _, key := range a.keys {
 		if !q.Span.Contains(key) {
 			return nil, errors.New("txn: the key is in another shard")
@@ -169,9 +159,9 @@ func (p *Participant) serveGetMany(ctx context.Context, s *leaseholder, q *clust
 		if err != nil {
 			return encodeRefusal(nil, err)
 		}
-		b = appendKnownRow(b, &read, read.above <= a.at)
+		reply = reply.append(&a, &read)
 	}
-	return b, nil
+	return reply, nil
 }
 
 // appendKnownRow appends a row to a reply, or a mark that it is left out: on request, or if the reply is full.

@@ -21,20 +21,7 @@ func (s *leaseholder) servePrepare(ctx context.Context, w *writeRequest) ([]byte
 	if err != nil {
 		return nil, err
 	}
-	return appendTS(append(make([]byte, 0, 32), answerOK, byte(reply.Answer)), reply.TS), nil
-}
-
-// parsePrepared decodes the response of servePrepare.
-func parsePrepared(b []byte) (commit.PrepareReply, error) {
-	r := newReader(b)
-	if err := r.checkAnswer(serviceWrite); err != nil {
-		return commit.PrepareReply{}, err
-	}
-	reply := commit.PrepareReply{Answer: commit.Answer(r.Byte()), TS: r.ts()}
-	if reply.Answer != commit.Prepared && reply.Answer != commit.Done {
-		r.Fail()
-	}
-	return reply, r.finish(serviceWrite)
+	return encodePrepared(reply), nil
 }
 
 // prepare acquires the latches and locks of a participant's writes, and writes its intents. It then releases the latches, and

@@ -113,7 +113,7 @@ func (p *Participant) servePrewrite(ctx context.Context, s *leaseholder, q *clus
 		}
 	}
 	lowest, stored, err := s.prewrite(ctx, &w, block)
-	return encodeRefusal(appendTS(appendTS([]byte{answerOK}, lowest), stored), err)
+	return encodeRefusal(prewriteReply{lowestCommit: lowest, stored: stored}.encode(), err)
 }
 
 // maxPrewritingBytes bounds the blocks that a shard replicates at a time. Raft limits only their compressed size, and each replica expands
@@ -311,12 +311,11 @@ func (s *leaseholder) conflictingProvisional(
 // serveResolveProvisional serves a request to commit a transaction's provisional versions at a timestamp, or to abort them
 // if that is 0.
 func (p *Participant) serveResolveProvisional(_ context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
-	r := newReader(q.Body)
-	txn, ts := r.txnKey(), r.ts()
-	if err := r.finish(serviceResolveProvisional); err != nil {
+	outcome, err := parseResolveProvisional(q.Body)
+	if err != nil {
 		return nil, err
 	}
-	return encodeRefusal([]byte{answerOK}, s.resolveProvisional(txn, ts))
+	return encodeRefusal(ack{}.encode(), s.resolveProvisional(outcome.txn, outcome.ts))
 }
 
 // resolveProvisional makes the provisional versions of a transaction valid from its commit timestamp on, or never if ts is
@@ -342,7 +341,7 @@ func (s *leaseholder) resolveProvisional(txn id.Key, ts hlc.Timestamp) error {
 
 // resolveProvisionalIn sends the outcome of a transaction to all shards of a span.
 func (p *Participant) resolveProvisionalIn(ctx context.Context, span meta.Span, txn id.Key, ts hlc.Timestamp) error {
-	body := appendTS(txn.Append(nil), ts)
+	body := resolveProvisionalRequest{txn: txn, ts: ts}.encode()
 	for todo := []meta.Span{span}; len(todo) > 0; {
 		var next []meta.Span
 		for _, sp := range todo {
@@ -354,7 +353,7 @@ func (p *Participant) resolveProvisionalIn(ctx context.Context, span meta.Span, 
 				case err != nil:
 					return err
 				default:
-					if err := newReader(b).checkAnswer(serviceResolveProvisional); err != nil {
+					if err := parseAck(b, serviceResolveProvisional); err != nil {
 						return err
 					}
 				}

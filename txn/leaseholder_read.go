@@ -11,7 +11,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
-	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
 	"github.com/phantomdb/phantomdb/txn/latch"
@@ -324,28 +323,17 @@ func (s *leaseholder) readSpan(g *scanRequest, left unresolved) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
-	rows, n, next := []byte(nil), 0, ""
-	above, err := left.scan(r, &g.readView, g.span.Start, g.span.End, func(key string, v *mvcc.Version) bool {
-		if n == g.limit && n > 0 || len(rows) >= maxScanBytes {
-			next = key
-			return false
-		}
-		if n++; n == sampledScanRows && g.limit > n { // growing step by step would copy the rows several times
-			rows = slices.Grow(rows, min(maxScanBytes, len(rows)/(n-1)*min(g.limit, maxScanBytes)*9/8))
-		}
-		rows = appendVersion(codec.AppendText(rows, key), v)
-		return true
-	})
+	var reply scanReply
+	reply.above, err = left.scan(r, &g.readView, g.span.Start, g.span.End, func(key string, v *mvcc.Version) bool { return reply.add(g, key, v) })
 	if err = errors.Join(err, r.Close()); err != nil {
 		return nil, err
 	}
 	read := g.span
-	if next != "" {
-		read.End = next
+	if reply.next != "" {
+		read.End = reply.next
 	}
 	s.noteRead(read, g.at, g.txn)
-	b := codec.AppendText(appendTS([]byte{answerOK}, above), next)
-	return append(b, rows...), nil
+	return reply.encode(), nil
 }
 
 // sampledScanRows is the number of rows by which a scan with a limit estimates the size of its response.

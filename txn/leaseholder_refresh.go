@@ -21,7 +21,7 @@ func (p *Participant) serveRefresh(ctx context.Context, s *leaseholder, q *clust
 	if err != nil {
 		return nil, err
 	}
-	return encodeRefusal([]byte{answerOK}, s.refresh(ctx, &c))
+	return encodeRefusal(ack{}.encode(), s.refresh(ctx, &c))
 }
 
 // refresh validates the reads and guards of a transaction at a later timestamp, under latches, and records them in the

@@ -512,10 +512,7 @@ func (p *Participant) serveWrite(ctx context.Context, s *leaseholder, q *cluster
 		return s.servePrepare(ctx, &w)
 	}
 	ts, err := s.commit(ctx, &w)
-	reply := appendTS(append(make([]byte, 0, 16), answerOK), ts)
 	// After the end of the lease, the next leaseholder may have taken the locks over.
-	if p.node.Load().Format() >= meta.FormatPiggyback && s.checkActive() == nil {
-		reply = append(reply, 1)
-	}
-	return encodeRefusal(reply, err)
+	unlocked := p.node.Load().Format() >= meta.FormatPiggyback && s.checkActive() == nil
+	return encodeRefusal(committedReply{ts: ts, unlocked: unlocked}.encode(), err)
 }

@@ -2,7 +2,6 @@ package txn
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
@@ -15,7 +14,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
-	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/lock"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
@@ -163,7 +161,7 @@ func locksIn(locks []lock.Lock, span meta.Span) []lock.Lock {
 
 // serveLease replies when the shard has a leaseholder.
 func (p *Participant) serveLease(context.Context, *leaseholder, *cluster.Request) ([]byte, error) {
-	return []byte{answerOK}, nil
+	return ack{}.encode(), nil
 }
 
 // HandOverLocks waits until the new leaseholders of the shards that the node no longer leads have taken over their locks. A
@@ -189,17 +187,15 @@ func (p *Participant) HandOverLocks(ctx context.Context) error {
 // serveHandOver ends the lease of a lock table, and replies with a page of its locks in a span, and whether more follow. An
 // unknown table has none.
 func (p *Participant) serveHandOver(ctx context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
-	r := newReader(req)
-	table, span, skip := r.Uvarint(), meta.Span{Start: r.key(), End: r.key()}, r.Uvarint()
-	if err := r.finish(serviceHandOver); err != nil {
+	q, err := parseHandOver(req)
+	if err != nil {
 		return nil, err
 	}
 	p.tables.mu.Lock()
-	t := p.tables.byID[table]
+	t := p.tables.byID[q.table]
 	p.tables.mu.Unlock()
-	page := []byte{0}
-	if t == nil {
-		return page, nil
+	if t == nil { // its locks are lost, so the fence refuses the commits of their holders
+		return handOverReply{}.encode(), nil
 	}
 	t.s.shutDown(errLeaseEnded)
 	select {
@@ -207,16 +203,8 @@ func (p *Participant) serveHandOver(ctx context.Context, _ consensus.NodeID, req
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
-	locks := locksIn(t.locks, span)
-	for _, l := range locks[min(skip, uint64(len(locks))):] {
-		if len(page) > handOverPageBytes {
-			page[0] = 1
-			break
-		}
-		page = append(codec.AppendText(l.Owner.Append(page), l.Key), byte(l.Mode))
-		page = binary.BigEndian.AppendUint64(page, uint64(l.Grant))
-	}
-	return page, nil
+	locks := locksIn(t.locks, q.span)
+	return handOverReply(locks[min(q.skip, uint64(len(locks))):]).encode(), nil
 }
 
 // inheritLocks takes over the locks of the tables that a state names, and reports whether there were any. Those of a node
@@ -251,17 +239,9 @@ func (s *leaseholder) fetchLocks(t mvcc.LockTable, skip int) (page []lock.Lock, 
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, handOverTimeout)
 	defer cancel()
-	req := codec.AppendText(codec.AppendText(binary.AppendUvarint(nil, t.ID), t.Span.Start), t.Span.End)
-	b, err := n.CallNode(ctx, from, serviceHandOver, binary.AppendUvarint(req, uint64(skip)))
+	b, err := n.CallNode(ctx, from, serviceHandOver, handOverRequest{table: t.ID, span: t.Span, skip: uint64(skip)}.encode())
 	if err != nil {
 		return nil, false, err
 	}
-	r := newReader(b)
-	for more = r.Bool(); len(r.Rest) > 0 && !r.Bad; {
-		l := lock.Lock{Owner: r.txnKey(), Key: r.key(), Mode: lock.Mode(r.Byte()), Grant: lock.Grant(r.Uint64())}
-		if page = append(page, l); !isMode(l.Mode) {
-			r.Fail()
-		}
-	}
-	return page, more, r.finish(serviceHandOver)
+	return parseHandOverReply(b)
 }

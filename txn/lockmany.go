@@ -270,22 +270,7 @@ func (c *Client) sendLocks(ctx context.Context, span meta.Span, q *lockManyReque
 	if err != nil {
 		return nil, err
 	}
-	r := newReader(b)
-	if err := r.checkAnswer(serviceLockMany); err != nil {
-		return nil, err
-	}
-	list := make([]lockResult, len(q.keys))
-	for i := range list {
-		f := lockResult{key: q.keys[i], busy: r.Bool(), ts: r.ts(), there: q.existence && r.Bool()}
-		if q.fenced {
-			f.lockGrant = r.lockGrant()
-		}
-		if q.values {
-			f.row = r.knownRow()
-		}
-		list[i] = f
-	}
-	return list, r.finish(serviceLockMany)
+	return parseLockManyReply(b, q)
 }
 
 // A lockManyRequest locks many keys.
@@ -365,33 +350,24 @@ func (s *leaseholder) lockMany(ctx context.Context, span meta.Span, q *lockManyR
 	if err != nil {
 		return nil, err
 	}
-	b := append(make([]byte, 0, 8+32*len(q.keys)), answerOK)
+	reply := newLockManyReply(q)
 	for _, key := range q.keys {
 		if !span.Contains(key) {
 			return nil, errors.New("txn: the key to lock is in another shard")
 		}
 		g := lockRequest{readView: q.readView, key: key, mode: q.mode, fenced: q.fenced, confined: q.confined, existing: q.existing}
-		var f lockResult
-		var one keyRead
-		one, f.busy, err = s.lockKey(ctx, &g, q)
-		f.ts, f.there = one.ts, one.found
-		if err == nil && !f.busy && !one.unlocked && !((q.brief || q.existing && !f.there) && s.releaseUnlessHeld(&g)) {
-			f.lockGrant, err = s.markLock(&g, name)
+		one, busy, err := s.lockKey(ctx, &g, q)
+		isLocked := err == nil && !busy && !one.unlocked
+		isUnwanted := q.brief || (q.existing && !one.found)
+		if isLocked && !(isUnwanted && s.releaseUnlessHeld(&g)) { // a lock from an earlier request stays, since the commit may depend on it
+			one.grant, err = s.markLock(&g, name)
 		}
 		if err != nil {
 			return nil, err
 		}
-		if b = appendTS(codec.AppendBool(b, f.busy), f.ts); q.existence {
-			b = codec.AppendBool(b, f.there)
-		}
-		if q.fenced {
-			b = f.append(b)
-		}
-		if q.values {
-			b = appendKnownRow(b, &one, !f.busy && one.above <= q.at)
-		}
+		reply = reply.append(q, &one, busy)
 	}
-	return b, nil
+	return reply, nil
 }
 
 // lockKey locks one key of q, and returns its latest version. With q.noWait it reports busy instead of waiting for another transaction.

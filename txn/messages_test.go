@@ -2,7 +2,6 @@ package txn
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
@@ -17,7 +16,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
-	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/txn/commit"
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -212,7 +210,7 @@ func (m *messageRig) pinWrites() {
 
 	txn, keys := m.newTxn("c"), []string{"c", "d"}
 	m.pinShard(serviceWrite, (&writeRequest{txn: txn, mode: modeStage, at: m.at, fixedTimestamp: true, writes: puts(keys...), promised: keys}).encode())
-	m.pin(errOf(askUnresolved(m.ctx, m.c.n, rigSpan, []id.Txn{txn, m.newTxn("e")})), serviceUnresolved)
+	m.pinShard(serviceUnresolved, appendTxns(nil, []id.Txn{txn, m.newTxn("e")}))
 	resolve := commit.Resolve{Txn: txn, Commit: true, TS: txn.Start, Keys: keys[1:]}
 	for _, q := range []commit.Request{
 		commit.Query{Txn: txn}, commit.Prevent{Txn: txn, Keys: keys}, commit.Decide{Txn: txn, Commit: true, TS: txn.Start, Keys: keys[:1], Promises: keys},
@@ -285,18 +283,17 @@ func (m *messageRig) pinLocks() {
 	go func() { granted <- errOf(waiter.Lock(m.ctx, keys[:1], LockOptions{})) }()
 	m.nextStep()
 	m.pin(errOf(m.c.Blockers(m.ctx, waiter.id.Key)), serviceWaits, serviceEdges)
-	m.c.p.relieve(m.ctx, []id.Key{v.txn, waiter.id.Key})
-	m.pin(nil, serviceWaits)
-	m.pinNode(serviceWaitsElsewhere, appendTxnKeys(appendSpans(nil, []meta.Span{point("b")}), []id.Key{waiter.id.Key}))
+	m.pinNode(serviceWaits, edgesRequest{txn: v.txn, cycle: []id.Key{v.txn, waiter.id.Key}, relieve: true}.encode())
+	m.pinNode(serviceWaitsElsewhere, waitsElsewhereRequest{span: point("b"), txns: []id.Key{waiter.id.Key}}.encode())
 	m.pin(m.c.weakenLocks(m.ctx, v.txn, keys, lock.Shared), serviceUnlock)
 	m.pin(m.c.unlockKeys(m.ctx, v.txn, keys), serviceUnlock)
 	require.NoError(m.t, <-granted)
 	waiter.Rollback(m.ctx)
 	m.c.p.registry.begin(v.txn, true)
 	m.c.p.registry.allowPush(v.txn)
-	m.pin(errOf(m.c.p.askStatus(m.ctx, v.txn, m.at)), serviceStatus)
-	m.pinNode(serviceStatus, v.txn.Append(nil))
-	m.pinNode(serviceHandOver, binary.AppendUvarint(codec.AppendText(codec.AppendText(binary.AppendUvarint(nil, 7), "a"), "z"), 0))
+	m.pinNode(serviceStatus, statusRequest{txn: v.txn, above: m.at, canPush: true}.encode())
+	m.pinNode(serviceStatus, statusRequest{txn: v.txn}.encode())
+	m.pinNode(serviceHandOver, handOverRequest{table: 7, span: rigSpan}.encode())
 	m.pinShard(serviceLease, nil)
 }
 
@@ -342,13 +339,13 @@ func (m *messageRig) pinNodeRequests() {
 	m.c.OnAnnounce(func(string, hlc.Timestamp) hlc.Timestamp { return 5 })
 	m.pin(errOf(m.c.AnnounceSubject(m.ctx, "subject", m.at)), serviceAnnounce)
 	m.pin(m.p.AnnounceToLive(m.ctx, m.at), serviceAnnounce)
-	for _, request := range [][]byte{nil, {askForTime, 1}, {askForSlowest, 1}, {askToMeasure}} {
-		m.pinNode(serviceClock, request)
+	for _, request := range []clockRequest{{}, {wantsReport: true}, {ask: askForSlowest, wantsReport: true}, {ask: askToMeasure}} {
+		m.pinNode(serviceClock, request.encode())
 	}
 	m.pin(errOf(NewOracle(m.c.n, "a").Timestamp(m.ctx)), serviceTimestamps)
 	route, _ := m.c.n.Locate("a")
 	r, err := m.c.n.Replica(route.Shard)
 	require.NoError(m.t, err)
 	lease, generation := r.Store().(*mvcc.Store).State().Lease, r.Header().Generation
-	m.pinNode(serviceLastRead, binary.AppendUvarint(binary.AppendUvarint(binary.AppendUvarint(nil, uint64(route.Shard)), lease), generation))
+	m.pinNode(serviceLastRead, lastReadRequest{shard: route.Shard, lease: lease, generation: generation}.encode())
 }

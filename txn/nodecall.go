@@ -2,12 +2,10 @@ package txn
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
 	"sync"
 
 	"github.com/phantomdb/phantomdb/consensus"
-	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
@@ -52,44 +50,37 @@ func (c *Client) CallNode(ctx context.Context, node NodeID, topic string, reques
 	if err != nil {
 		return nil, err
 	}
-	b, err := c.n.CallNode(ctx, node, serviceCall, append(codec.AppendText(appendTS(nil, now), topic), request...))
+	b, err := c.n.CallNode(ctx, node, serviceCall, callRequest{at: now, topic: topic, body: request}.encode())
 	if err != nil {
 		return nil, fmt.Errorf("txn: node %d: %w", node, err)
 	}
-	r := newReader(b)
-	for n := r.Count(maxKeys); n > 0 && !r.Bad; n-- {
-		answers = append(answers, []byte(r.Text(maxCallBytes)))
-	}
-	now = r.ts()
-	if err := r.finish(serviceCall); err != nil {
+	reply, err := parseCallReply(b)
+	if err != nil {
 		return nil, err
 	}
-	if err := c.p.observeFrom(ctx, node, now); err != nil {
+	if err := c.p.observeFrom(ctx, node, reply.at); err != nil {
 		return nil, err
 	}
-	c.observe(now)
-	return answers, nil
+	c.observe(reply.at)
+	return reply.answers, nil
 }
 
 // serveCall runs the functions for a topic, and replies with their answers and a timestamp above the commits of their clients.
 func (p *Participant) serveCall(ctx context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
-	r := newReader(req)
-	at, topic := r.ts(), r.Text(maxSubject)
-	request := r.Rest
-	r.Rest = nil
-	if err := r.finish(serviceCall); err != nil {
+	q, err := parseCall(req)
+	if err != nil {
 		return nil, err
 	}
 	p.calls.mu.Lock()
-	handlers := p.calls.byTopic[topic]
+	handlers := p.calls.byTopic[q.topic]
 	p.calls.mu.Unlock()
-	if err := p.observeFrom(ctx, from, at); err != nil { // for the clients that are created later
+	if err := p.observeFrom(ctx, from, q.at); err != nil { // for the clients that are created later
 		return nil, err
 	}
-	b := binary.AppendUvarint(nil, uint64(len(handlers)))
+	reply := callReply{answers: make([][]byte, 0, 4), at: q.at}
 	for _, h := range handlers {
-		h.client.observe(at)
-		answer, err := h.answer(ctx, request)
+		h.client.observe(reply.at)
+		answer, err := h.answer(ctx, q.body)
 		if err != nil {
 			return nil, err
 		}
@@ -97,9 +88,10 @@ func (p *Participant) serveCall(ctx context.Context, from consensus.NodeID, req 
 		if err != nil {
 			return nil, err
 		}
-		b, at = codec.AppendText(b, string(answer)), max(at, now)
+		reply.answers = append(reply.answers, answer)
+		reply.at = max(reply.at, now)
 	}
-	return appendTS(b, at), nil
+	return reply.encode(), nil
 }
 
 // observeFrom moves the clock past a timestamp of another node, unless that is too far ahead.

@@ -2,7 +2,6 @@ package txn
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -24,7 +23,7 @@ const serviceTimestamps = "txn.timestamps"
 // so that they share requests.
 func NewOracle(n *cluster.Node, key string) *hlc.OracleClient {
 	return hlc.NewOracleClient(func(ctx context.Context, count int) (hlc.Timestamp, error) {
-		q := binary.AppendUvarint(nil, uint64(count))
+		q := timestampsRequest(count).encode()
 		for {
 			b, err := n.Call(ctx, serviceTimestamps, key, q)
 			if errors.Is(err, consensus.ErrUnknown) && ctx.Err() == nil {
@@ -34,9 +33,7 @@ func NewOracle(n *cluster.Node, key string) *hlc.OracleClient {
 			if err != nil {
 				return 0, fmt.Errorf("txn: oracle at %q: %w", key, err)
 			}
-			r := newReader(b)
-			first := r.ts()
-			return first, r.finish(serviceTimestamps)
+			return parseTimestampReply(b, serviceTimestamps)
 		}
 	})
 }
@@ -44,19 +41,19 @@ func NewOracle(n *cluster.Node, key string) *hlc.OracleClient {
 // serveTimestamps allocates the requested number of timestamps from the leaseholder's oracle, and
 // replies with the first.
 func (p *Participant) serveTimestamps(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
-	count, n := binary.Uvarint(q.Body)
-	if n != len(q.Body) || count == 0 || count > hlc.MaxBatch {
-		return nil, fmt.Errorf("txn: %s: %x, expected a number of 1 to %d", serviceTimestamps, q.Body, hlc.MaxBatch)
+	count, err := parseTimestamps(q.Body)
+	if err != nil {
+		return nil, err
 	}
 	o, err := s.oracle()
 	if err != nil {
 		return nil, err
 	}
-	first, err := o.Allocate(ctx, int(count))
+	first, err := o.Allocate(ctx, count)
 	if err != nil {
 		return nil, err
 	}
-	return appendTS(nil, first), nil
+	return timestampReply(first).encode(), nil
 }
 
 // newOracle creates the oracle of this leaseholder. It reserves a window by recording a read at its

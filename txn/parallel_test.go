@@ -1,7 +1,6 @@
 package txn_test
 
 import (
-	"errors"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -9,9 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/txn"
-	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
 // All calls run concurrently, on however few goroutines: none must return before all have begun.
@@ -40,28 +37,4 @@ func TestNestedParallelCallsAreConcurrent(t *testing.T) {
 		p.InParallel(20, func(i int) { p.InParallel(i, func(int) { time.Sleep(time.Second) }) })
 		require.Equal(t, time.Second, time.Since(start))
 	})
-}
-
-// The result of a program or its error survives encoding. Malformed responses are rejected.
-func TestComputeResultEncoding(t *testing.T) {
-	for _, answer := range []string{"", "rows"} {
-		b, err := txn.Computed([]byte(answer), 7, nil)
-		require.NoError(t, err)
-		got, above, err := txn.ParseComputed(b)
-		require.NoError(t, err)
-		require.Equal(t, answer, string(got))
-		require.Equal(t, hlc.Timestamp(7), above)
-	}
-	old := &txn.TooOldError{Shard: 1, At: 2, Threshold: 3}
-	b, err := txn.Computed(nil, 0, old)
-	require.NoError(t, err)
-	_, _, err = txn.ParseComputed(b)
-	require.Equal(t, old, err)
-	for _, bad := range [][]byte{nil, {0}, {0, 0, 0}, {1}, {0, 1}, {9, 1}, {2, 0, 1}} {
-		_, _, err = txn.ParseComputed(bad)
-		require.ErrorIs(t, err, codec.ErrMalformed, "%x", bad)
-	}
-	other := errors.New("another")
-	_, err = txn.Computed(nil, 0, other)
-	require.ErrorIs(t, err, other)
 }

@@ -37,13 +37,6 @@ func parseProtect(b []byte) (g protectRequest, err error) {
 	return g, r.finish(serviceProtect)
 }
 
-// Responses to a protectRequest.
-const (
-	protectAccepted byte = iota
-	protectTooOld
-	protectFull
-)
-
 // serveProtect adds, renews or removes a protection. It refuses a new one beyond maxProtections, and one below the GC
 // threshold.
 func (p *Participant) serveProtect(_ context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
@@ -57,7 +50,7 @@ func (p *Participant) serveProtect(_ context.Context, s *leaseholder, q *cluster
 		again = again || name == g.name
 	})
 	if g.until != 0 && held >= maxProtections && !again {
-		return []byte{protectFull}, nil
+		return protectFull.encode(), nil
 	}
 	h := s.header()
 	b := mvcc.AppendHeader(nil, &h)
@@ -71,11 +64,11 @@ func (p *Participant) serveProtect(_ context.Context, s *leaseholder, q *cluster
 	case err != nil:
 		return nil, err
 	case a.Verdict == mvcc.Expired:
-		return []byte{protectTooOld}, nil
+		return protectTooOld.encode(), nil
 	case a.Verdict != mvcc.Done:
 		return nil, fmt.Errorf("txn: protection of shard %d at %v was %v", s.r.Shard(), g.at, a.Verdict)
 	}
-	return []byte{protectAccepted}, nil
+	return protectAccepted.encode(), nil
 }
 
 // Protect keeps the versions that a read at a timestamp needs in [start, end), whatever
@@ -160,12 +153,8 @@ func (c *Client) sendProtectionToShard(ctx context.Context, span meta.Span, at h
 	if err != nil {
 		return err
 	}
-	r := newReader(b)
-	answer := r.Byte()
-	if answer > protectFull {
-		r.Fail()
-	}
-	if err := r.finish(serviceProtect); err != nil {
+	answer, err := parseProtectReply(b)
+	if err != nil {
 		return err
 	}
 	switch answer {

@@ -271,7 +271,7 @@ func (t *Tx) refreshGuards(ctx context.Context, guards []guardedSpans, to hlc.Ti
 			}
 			b, err := t.c.callRead(ctx, serviceRefresh, span, c.encode())
 			if err == nil {
-				err = newReader(b).checkAnswer(serviceRefresh)
+				err = parseAck(b, serviceRefresh)
 			}
 			errs[i] = err
 		})

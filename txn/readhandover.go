@@ -2,10 +2,8 @@ package txn
 
 import (
 	"context"
-	"encoding/binary"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
@@ -41,7 +39,7 @@ func (s *leaseholder) askLastRead(st *mvcc.State, old *leaseholder) (answer func
 		return func() hlc.Timestamp { return last }
 	}
 	ctx, cancel := context.WithCancel(s.ctx)
-	req := binary.AppendUvarint(binary.AppendUvarint(binary.AppendUvarint(nil, uint64(sh.ID)), st.Lease), s.generation)
+	req := lastReadRequest{shard: sh.ID, lease: st.Lease, generation: s.generation}.encode()
 	answers, asked := make(chan hlc.Timestamp, len(sh.Members)), 0
 	for _, m := range sh.Members {
 		if _, late, _ := n.Silence(m.Node); m.Node != n.ID() && !late { // a failover must not wait for the failed node
@@ -65,8 +63,7 @@ func (p *Participant) callLastRead(ctx context.Context, node consensus.NodeID, r
 	if err != nil {
 		return 0
 	}
-	r := newReader(b)
-	if last := r.ts(); r.finish(serviceLastRead) == nil {
+	if last, err := parseTimestampReply(b, serviceLastRead); err == nil {
 		return last
 	}
 	return 0
@@ -74,15 +71,14 @@ func (p *Participant) callLastRead(ctx context.Context, node consensus.NodeID, r
 
 // serveLastRead implements serviceLastRead.
 func (p *Participant) serveLastRead(ctx context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
-	r := newReader(req)
-	shard, lease, generation := meta.ShardID(r.Uvarint()), r.Uvarint(), r.Uvarint()
-	if err := r.finish(serviceLastRead); err != nil {
+	q, err := parseLastRead(req)
+	if err != nil {
 		return nil, err
 	}
 	p.mu.Lock()
-	s := p.leaseholders[shard]
+	s := p.leaseholders[q.shard]
 	p.mu.Unlock()
-	return appendTS(nil, s.lastRead(ctx, lease, generation)), nil
+	return timestampReply(s.lastRead(ctx, q.lease, q.generation)).encode(), nil
 }
 
 // lastRead ends the lease if it is the given one, and returns an upper bound of all reads of the shard so far. Otherwise it returns

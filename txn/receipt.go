@@ -105,13 +105,12 @@ func (c *Client) storeReceipt(ctx context.Context, r *receipt) error {
 	if err != nil {
 		return err
 	}
-	return newReader(b).checkAnswer(serviceReceipt)
+	return parseAck(b, serviceReceipt)
 }
 
 func (p *Participant) serveReceipt(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
-	in := newReader(q.Body)
-	r := in.receipt()
-	if err := in.finish(serviceReceipt); err != nil {
+	r, err := parseReceipt(q.Body)
+	if err != nil {
 		return nil, err
 	}
 	guard, err := s.latches.Acquire(ctx, r.wantLatch(nil))
@@ -122,7 +121,7 @@ func (p *Participant) serveReceipt(ctx context.Context, s *leaseholder, q *clust
 	if err := s.checkReceipt(r); err != nil {
 		return encodeRefusal(nil, err)
 	}
-	return []byte{answerOK}, s.proposeOperations(r.appendRecord(nil))
+	return ack{}.encode(), s.proposeOperations(r.appendRecord(nil))
 }
 
 // proposeOperations proposes a command without a writer, and waits for its result.
@@ -179,30 +178,24 @@ const (
 
 // fenceTicket prevents further receipts for a ticket, and returns the last one, nil if there never was one.
 func (c *Client) fenceTicket(ctx context.Context, ticket id.Txn) (*receipt, error) {
-	b, err := c.callRead(ctx, serviceFenceTicket, point(ticket.Anchor), ticket.Append(nil)) // repeating it does no harm
+	b, err := c.callRead(ctx, serviceFenceTicket, point(ticket.Anchor), fenceRequest(ticket).encode()) // repeating it does no harm
 	if err != nil {
 		return nil, err
 	}
-	var found *receipt
-	r := newReader(b)
-	switch r.Byte() {
-	case ticketUnused:
-	case ticketHasReceipt:
-		found = r.receipt()
-	default:
-		return nil, ErrOutcomeExpired
-	}
-	if err := r.finish(serviceFenceTicket); err != nil {
+	reply, err := parseFenceReply(b)
+	if err != nil {
 		return nil, err
 	}
-	return found, nil
+	if reply.isExpired {
+		return nil, ErrOutcomeExpired
+	}
+	return reply.receipt, nil
 }
 
 // serveFenceTicket fences a ticket by a tombstone, and replies with its receipt. The proposal also proves the lease.
 func (p *Participant) serveFenceTicket(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
-	in := newReader(q.Body)
-	ticket := in.txn()
-	if err := in.finish(serviceFenceTicket); err != nil {
+	ticket, err := parseFence(q.Body)
+	if err != nil {
 		return nil, err
 	}
 	guard, err := s.latches.Acquire(ctx, []latch.Want{ticketLatch(ticket)})
@@ -221,9 +214,9 @@ func (p *Participant) serveFenceTicket(ctx context.Context, s *leaseholder, q *c
 	case err != nil:
 		return nil, err
 	case r != nil:
-		return r.append([]byte{ticketHasReceipt}), nil
+		return fenceReply{receipt: r}.encode(), nil
 	case ticket.Start <= st.Threshold || st.Fenced(ticket.Node, ticket.Epoch):
-		return []byte{ticketExpired}, nil
+		return fenceReply{isExpired: true}.encode(), nil
 	}
-	return []byte{ticketUnused}, nil
+	return fenceReply{}.encode(), nil
 }

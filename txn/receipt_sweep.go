@@ -81,24 +81,17 @@ func (p *Participant) askOpenTickets(nodes []uint64) map[uint64]map[id.Key]bool 
 	})
 	byNode := map[uint64]map[id.Key]bool{}
 	for i, node := range nodes {
-		r, open := newReader(answers[i]), map[id.Key]bool{}
-		for len(r.Rest) > 0 {
-			open[r.txnKey()] = true
-		}
-		if errs[i] == nil && !r.Bad {
+		if open, err := parseOpenTickets(answers[i]); errs[i] == nil && err == nil {
 			byNode[node] = open
 		}
 	}
 	return byNode
 }
 
-func (p *Participant) serveOpenTickets(context.Context, consensus.NodeID, []byte) (b []byte, _ error) {
+func (p *Participant) serveOpenTickets(context.Context, consensus.NodeID, []byte) ([]byte, error) {
 	p.forwarding.mu.Lock()
 	defer p.forwarding.mu.Unlock()
-	for ticket := range p.forwarding.open {
-		b = ticket.Append(b)
-	}
-	return b, nil
+	return p.forwarding.open.encode(), nil
 }
 
 // removeReceipts removes those of closed tickets. If an origin has not answered, it removes its receipts only below the GC threshold, or

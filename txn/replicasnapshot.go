@@ -171,15 +171,14 @@ func (p *Participant) requestBarrier(v readView, key string) *barrierRequest {
 		ctx, cancel := context.WithTimeout(p.ctx, requestTimeout)
 		defer cancel()
 		reply, err := n.Call(ctx, serviceReadBarrier, key, v.append(nil))
-		in := newReader(reply)
-		if err != nil || in.checkAnswer(serviceReadBarrier) != nil {
+		if err != nil {
 			return
 		}
-		b := new(in.barrier())
-		if in.finish(serviceReadBarrier) != nil {
+		b, err := parseReadBarrier(reply)
+		if err != nil {
 			return
 		}
-		q.barrier = b
+		q.barrier = &b
 		if store, ok := r.Store().(*mvcc.Store); ok && r.Shard() == b.shard && store.Applied() < b.index {
 			n.Host().Expedite(consensus.GroupID(b.shard), b.index)
 		}
@@ -189,9 +188,8 @@ func (p *Participant) requestBarrier(v readView, key string) *barrierRequest {
 
 // serveReadBarrier replies with the barrier of a read timestamp.
 func (p *Participant) serveReadBarrier(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
-	r := newReader(q.Body)
-	v := r.readView()
-	if err := r.finish(serviceReadBarrier); err != nil {
+	v, err := parseBarrierRequest(q.Body)
+	if err != nil {
 		return nil, err
 	}
 	if err := s.prepareSnapshotRead(&v); err != nil {
@@ -202,7 +200,7 @@ func (p *Participant) serveReadBarrier(ctx context.Context, s *leaseholder, q *c
 		return nil, err
 	}
 	s.r.Node().Host().Expedite(consensus.GroupID(b.shard), b.index)
-	return b.append([]byte{answerOK}), s.confirmLease(ctx)
+	return b.encode(), s.confirmLease(ctx)
 }
 
 // readBarrier returns the barrier of a prepared read, after waiting for the writes in progress. The caller then confirms the lease.

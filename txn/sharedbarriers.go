@@ -2,7 +2,6 @@ package txn
 
 import (
 	"context"
-	"encoding/binary"
 	"slices"
 	"sync"
 	"time"
@@ -118,23 +117,20 @@ func (p *Participant) sharedBarriers(ctx context.Context, shards []shardAt, v re
 
 // requestBarriers sets the barriers of a round's shards at one node, unless that fails.
 func (p *Participant) requestBarriers(ctx context.Context, r *barrierRound, node NodeID, barriers []readBarrier) {
-	request := appendTS(appendTS(make([]byte, 0, 32), r.at), r.earliest)
+	q := barriersRequest{at: r.at, earliest: r.earliest, shards: make([]meta.ShardID, 0, maxBatchedCalls)}
 	for _, s := range r.shards {
 		if s.node == node {
-			request = binary.AppendUvarint(request, uint64(s.id))
+			q.shards = append(q.shards, s.id)
 		}
 	}
-	reply, err := p.node.Load().CallNode(ctx, node, serviceBarriers, request)
+	reply, err := p.node.Load().CallNode(ctx, node, serviceBarriers, q.encode())
 	if err != nil {
 		return
 	}
-	in := newReader(reply)
+	rest := barriersReply(reply)
 	for i, s := range r.shards {
-		if s.node != node {
-			continue
-		}
-		if b := in.barrier(); !in.Bad {
-			barriers[i] = b
+		if s.node == node {
+			barriers[i], rest = rest.cut()
 		}
 	}
 }
@@ -142,10 +138,14 @@ func (p *Participant) requestBarriers(ctx context.Context, r *barrierRound, node
 // serveBarriers replies with the barrier of each shard. The reply is empty if the node does not lead one of them, or that has a write
 // in progress.
 func (p *Participant) serveBarriers(ctx context.Context, from NodeID, request []byte) ([]byte, error) {
-	in, reply := newReader(request), make([]byte, 0, 32)
-	v, earliest := readView{at: in.ts()}, readView{at: in.ts()}
-	for len(in.Rest) > 0 && !in.Bad {
-		s := p.activeLeaseholder(meta.ShardID(in.Uvarint()))
+	q, err := parseBarriers(request, make([]meta.ShardID, 0, maxBatchedCalls))
+	if err != nil {
+		return nil, err
+	}
+	reply := make(barriersReply, 0, 32)
+	v, earliest := readView{at: q.at}, readView{at: q.earliest}
+	for _, shardID := range q.shards {
+		s := p.activeLeaseholder(shardID)
 		if s == nil || !s.admits(ctx, from, s.span) || p.checkBegunInTime(&earliest) != nil || s.prepareRead(v.at) != nil {
 			return nil, nil
 		}
@@ -153,7 +153,7 @@ func (p *Participant) serveBarriers(ctx context.Context, from NodeID, request []
 		if err != nil || s.confirmLease(ctx) != nil {
 			return nil, nil //nolint:nilerr // the leaseholders run the calls, and report any error
 		}
-		reply = b.append(reply)
+		reply = reply.append(b)
 	}
-	return reply, in.finish(serviceBarriers)
+	return reply, nil
 }

@@ -27,6 +27,18 @@ func (u *unlockRequest) encode() []byte {
 	return b
 }
 
+func parseUnlock(b []byte) (u unlockRequest, err error) {
+	r := newReader(b)
+	u = unlockRequest{txn: r.txnKey(), keys: r.keys()}
+	if len(r.Rest) > 0 {
+		u.keep = lock.Mode(r.Byte())
+		if !isMode(u.keep) {
+			r.Fail()
+		}
+	}
+	return u, r.finish(serviceUnlock)
+}
+
 // unlock releases all locks by background requests to their shards, and ignores the responses. Unless
 // the transaction is finishing, it also drops it from the node's registry.
 func (t *Tx) unlock(context.Context) {
@@ -82,23 +94,17 @@ func (c *Client) weakenLocks(ctx context.Context, txn id.Key, keys []string, kee
 // serveUnlock releases the locks of a transaction, except those of its intents. The lock table also forgets why the
 // transaction lost its locks, if it did.
 func (p *Participant) serveUnlock(_ context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
-	r := newReader(q.Body)
-	u := unlockRequest{txn: r.txnKey(), keys: r.keys()}
-	if len(r.Rest) > 0 {
-		if u.keep = lock.Mode(r.Byte()); !isMode(u.keep) {
-			r.Fail()
-		}
-	}
-	if err := r.finish(serviceUnlock); err != nil {
+	u, err := parseUnlock(q.Body)
+	if err != nil {
 		return nil, err
 	}
 	if u.keep == 0 {
-		return []byte{answerOK}, s.unlock(u.txn, u.keys)
+		return ack{}.encode(), s.unlock(u.txn, u.keys)
 	}
 	for _, key := range u.keys {
 		s.locks.Downgrade(u.txn, key, u.keep)
 	}
-	return []byte{answerOK}, s.checkActive()
+	return ack{}.encode(), s.checkActive()
 }
 
 // unlock implements serveUnlock. It fails after the lease, when the next leaseholder has the locks.

@@ -197,35 +197,40 @@ func parseCompute(b []byte) (c computeRequest, err error) {
 	return c, r.finish(serviceCompute)
 }
 
-// encodeComputed encodes the response to a computeRequest. The program's result comes first, so that it
-// need not be copied:
+// A computeReply answers a computeRequest. The program's result comes first, so that it need not be copied:
 //
 //	result | latest timestamp above the read timestamp | answerOK
 //	refusal | answerRefused
-func encodeComputed(b []byte, above hlc.Timestamp, err error) ([]byte, error) {
-	if err == nil {
-		return append(appendTS(b, above), answerOK), nil
-	}
-	if b, err = encodeRefusal(nil, err); err == nil {
-		b = append(b, answerRefused)
-	}
-	return b, err
+type computeReply struct {
+	result []byte
+	above  hlc.Timestamp // of the latest version in the uncertainty interval, 0 if there is none
 }
 
-// parseComputed decodes a response of encodeComputed: the program's result, which aliases b, and the latest timestamp
-// above the read timestamp. It returns a refusal as the error.
-func parseComputed(b []byte) (answer []byte, above hlc.Timestamp, err error) {
+// encode appends to the result. If err is not nil, it encodes that instead, as encodeRefusal does.
+func (c computeReply) encode(err error) ([]byte, error) {
+	if err == nil {
+		return append(appendTS(c.result, c.above), answerOK), nil
+	}
+	b, err := encodeRefusal(nil, err)
+	if err != nil {
+		return nil, err
+	}
+	return append(b, answerRefused), nil
+}
+
+// parseComputed decodes a computeReply, whose result aliases b. It returns a refusal as the error.
+func parseComputed(b []byte) (computeReply, error) {
 	last := len(b) - 1
 	if last >= hlc.Size && b[last] == answerOK {
 		at := last - hlc.Size
-		return b[:at:at], hlc.Timestamp(binary.BigEndian.Uint64(b[at:])), nil
+		return computeReply{result: b[:at:at], above: hlc.Timestamp(binary.BigEndian.Uint64(b[at:]))}, nil
 	}
 	r := newReader(b[:max(last, 0)])
 	if err := r.checkAnswer(serviceCompute); err != nil {
-		return nil, 0, err
+		return computeReply{}, err
 	}
 	r.Fail()
-	return nil, 0, r.finish(serviceCompute)
+	return computeReply{}, r.finish(serviceCompute)
 }
 
 type lockRequest struct {
@@ -552,4 +557,48 @@ func (r *reader) write() mvcc.Write {
 	r.Rest = rest
 	w.Value = append([]byte(nil), w.Value...) // the message is valid during the call only
 	return w
+}
+
+// An ack is the reply that only says that a request has succeeded.
+type ack struct{}
+
+func (ack) encode() []byte { return []byte{answerOK} }
+
+// parseAck returns nil for an ack, and otherwise the error that a service has replied with.
+func parseAck(b []byte, service string) error { return newReader(b).checkAnswer(service) }
+
+// A flagReply answers a question with yes or no.
+type flagReply bool
+
+func (f flagReply) encode() []byte { return codec.AppendBool(nil, bool(f)) }
+
+// parseFlagReply decodes a flagReply. ok is false if it is malformed.
+func parseFlagReply(b []byte) (isSet, ok bool) { return len(b) == 1 && b[0] != 0, len(b) == 1 }
+
+// A timestampReply is a reply that has only a timestamp.
+type timestampReply hlc.Timestamp
+
+func (t timestampReply) encode() []byte { return appendTS(nil, hlc.Timestamp(t)) }
+
+// parseTimestampReply decodes the timestampReply of a service.
+func parseTimestampReply(b []byte, service string) (hlc.Timestamp, error) {
+	r := newReader(b)
+	ts := r.ts()
+	return ts, r.finish(service)
+}
+
+// parseTxns decodes a request to a service that is a list of at most limit transactions.
+func parseTxns(b []byte, service string, limit int) (list []id.Txn, err error) {
+	r := newReader(b)
+	for n := r.Count(limit); n > 0 && !r.Bad; n-- {
+		list = append(list, r.txn())
+	}
+	return list, r.finish(service)
+}
+
+// peekReadView decodes the readView with which a request begins, and reports whether it is well-formed.
+func peekReadView(b []byte) (v readView, ok bool) {
+	r := newReader(b)
+	v = r.readView()
+	return v, !r.Bad
 }
