@@ -180,7 +180,7 @@ func (p *Participant) announce(ctx context.Context, list []consensus.NodeID, q a
 	}
 	req := q.encode()
 	untils, errs := make([]hlc.Timestamp, len(list)), make([]error, len(list))
-	p.inParallel(len(list), func(i int) {
+	p.parallel.forEach(len(list), func(i int) {
 		b, err := p.node.Load().CallNode(ctx, list[i], serviceAnnounce, req)
 		var reply announceReply
 		if err == nil {

@@ -111,9 +111,10 @@ func (o ClientOptions) withDefaults() (ClientOptions, error) {
 
 // A Client runs transactions and coordinates them on its node. It is safe for concurrent use.
 type Client struct {
-	p *Participant
-	n *cluster.Node
-	o ClientOptions
+	p      *Participant
+	shared *sharedState
+	n      *cluster.Node
+	o      ClientOptions
 
 	source timestampSource // wraps o.Source
 
@@ -144,7 +145,7 @@ func NewClient(n *cluster.Node, p *Participant, o ClientOptions) (*Client, error
 	if o.Source == nil {
 		o.Source = p.clock
 	}
-	return &Client{p: p, n: n, o: o, source: newTimestampSource(p, o.Source)}, nil
+	return &Client{p: p, shared: &p.clients, n: n, o: o, source: newTimestampSource(p, o.Source)}, nil
 }
 
 // TxOptions configures one transaction. The zero value selects the client's defaults.
@@ -246,7 +247,7 @@ func (c *Client) begin(ctx context.Context, o TxOptions, age hlc.Timestamp) (*Tx
 	if t.footprint != nil && t.forwarding != nil {
 		t.footprint.MarkMovable()
 	}
-	c.p.snapshots.add(t)
+	c.shared.snapshots.add(t)
 	return t, nil
 }
 

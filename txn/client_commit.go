@@ -67,7 +67,7 @@ func (t *Tx) close(ctx context.Context) {
 		t.finishing = true // abortStreamed removes it from the registry
 		t.abortStreamed()
 	}
-	t.c.p.snapshots.remove(t)
+	t.c.shared.snapshots.remove(t)
 	t.unlock(ctx)
 }
 
@@ -97,9 +97,13 @@ func (t *Tx) Commit(ctx context.Context) error {
 		return nil
 	}
 	t.id.Anchor = t.ID().Anchor // other transactions may ask for its outcome from now on
-	if err := t.forwardedWork().beginCommit(t); err != nil {
-		t.close(ctx)
-		return fmt.Errorf("txn: commit of %v: %w", t.id, err)
+	if work := t.forwardedWork(); work != nil {
+		r, err := work.beginCommit(t.id)
+		if err != nil {
+			t.close(ctx)
+			return fmt.Errorf("txn: commit of %v: %w", t.id, err)
+		}
+		t.keepHistory().receipt = r
 	}
 	t.register()
 	ts, err := t.commit(ctx, writes)

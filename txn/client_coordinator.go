@@ -142,7 +142,7 @@ type partReply struct {
 // as resolving the intents, continue in the background. run first waits for a slot among the node's maxUnresolvedCommits.
 func (c *committer) run(ctx context.Context) (hlc.Timestamp, error) {
 	select {
-	case c.p.commits <- struct{}{}:
+	case c.t.c.shared.commits <- struct{}{}:
 	case <-ctx.Done():
 		return 0, fmt.Errorf("%w: %w", consensus.ErrRejected, context.Cause(ctx))
 	case <-c.p.ctx.Done():
@@ -181,7 +181,7 @@ func (c *committer) run(ctx context.Context) (hlc.Timestamp, error) {
 // finish drives the coordinator until the intents are resolved, or no shard has answered for coordinatorIdleTimeout.
 // It then unregisters the transaction and frees its slot among the node's commits.
 func (c *committer) finish() {
-	defer func() { <-c.p.commits }()
+	defer func() { <-c.t.c.shared.commits }()
 	ctx, cancel := context.WithCancel(c.p.ctx)
 	c.idleTimer = time.AfterFunc(coordinatorIdleTimeout, cancel)
 	_ = c.runUntil(ctx, func() bool { return c.finished })
@@ -243,8 +243,8 @@ func (c *committer) handleOutputs(ctx context.Context, outs []commit.Output) {
 			c.refreshTo = o.TS
 		case commit.Ack:
 			c.acked, c.outcome = true, o.Outcome
-			c.p.commitCount.Add(1)
-			c.p.commitRounds.Add(uint64(c.rounds))
+			c.t.c.shared.commitCount.Add(1)
+			c.t.c.shared.commitRounds.Add(uint64(c.rounds))
 			c.aborted.Store(o.Outcome.Status == commit.Aborted)
 			st := txnStatus{state: txnAborted}
 			if o.Outcome.Status == commit.Committed {
@@ -302,7 +302,7 @@ func (c *committer) send(ctx context.Context, part int, m commit.Request) {
 
 // start makes a request in a goroutine, and completes a with its result.
 func (c *committer) start(ctx context.Context, p *shardPart, m commit.Request, within time.Duration, a partReply) {
-	c.p.parallel.stacks.Go(func() {
+	c.p.parallel.start(func() {
 		a := a
 		if a.err = p.slots.acquire(ctx); a.err == nil {
 			a.reply, a.err = c.request(ctx, p, m, within)
@@ -378,9 +378,10 @@ func (c *committer) handleReply(ctx context.Context, a partReply) {
 	switch refusal, refused := errors.AsType[*Refusal](a.err); {
 	case a.prepare && refused:
 		c.keepRefusal(refusal)
+		state := prepareStateOf(refusal)
 		// The only prepare request was answered, so no later one can succeed.
-		final := refusal.final || !refusal.hasIntents && p.prepares == 1
-		a.reply = commit.PrepareReply{Answer: commit.Refused, Reason: commit.Conflict, Final: final, Clean: !refusal.hasIntents}
+		final := state.final || (!state.hasIntents && p.prepares == 1)
+		a.reply = commit.PrepareReply{Answer: commit.Refused, Reason: commit.Conflict, Final: final, Clean: !state.hasIntents}
 	case a.err == nil:
 	case a.attempt < p.sent:
 		return // a later request was sent since

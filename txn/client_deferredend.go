@@ -56,13 +56,13 @@ func (c *committer) mayDeferEnd() bool {
 	if _, bytes := countKeys(c.parts); bytes > maxDeferredKeyBytes {
 		return false
 	}
-	return shortcut.DeferredEnd.IsEager() || (len(c.p.commits) >= minCommitsToDefer && c.p.deferrals.permits())
+	return shortcut.DeferredEnd.IsEager() || (len(c.t.c.shared.commits) >= minCommitsToDefer && c.t.c.shared.deferrals.permits())
 }
 
 // deferredEnd is the state of a committer whose end is deferred.
 type deferredEnd struct {
 	mu sync.Mutex
-	// isActive says that replies drive the coordinator, under mu. The method that clears it, stepDeferred or hurry, completes the commit.
+	// isActive says that replies drive the coordinator, under mu. The method that clears it, stepDeferred or Hurry, completes the commit.
 	isActive bool
 }
 
@@ -71,7 +71,7 @@ func (c *committer) deferEnd() {
 	if c.p.registry.hurryOnQuestion(c.plan.Txn.Key, c) {
 		c.stepDeferred(commit.Input{Kind: commit.Retry})
 	} else {
-		c.hurry()
+		c.Hurry()
 	}
 }
 
@@ -88,9 +88,9 @@ func (c *committer) stepDeferred(in commit.Input) {
 	c.deferred.mu.Unlock()
 	if isLast {
 		sometimes("deferred end of a commit completes")
-		c.p.deferrals.charge(completedDebt)
+		c.t.c.shared.deferrals.charge(completedDebt)
 		c.unregister()
-		<-c.p.commits
+		<-c.t.c.shared.commits
 		return
 	}
 	for i := range outs { // without mu: a reply can come at once
@@ -110,15 +110,15 @@ func (c *committer) sendDeferred(part int, m commit.Request) {
 			reply, err = parseCommitReply(m, b)
 		}
 		if err != nil {
-			c.hurry()
+			c.Hurry()
 			return
 		}
 		c.stepDeferred(commit.Input{Kind: commit.Got, Part: part, Reply: reply})
 	})
 }
 
-// hurry leaves a deferred end to the general path, unless it is over. Replies to the deferred requests are ignored from then on.
-func (c *committer) hurry() {
+// Hurry leaves a deferred end to the general path, unless it is over. Replies to the deferred requests are ignored from then on.
+func (c *committer) Hurry() {
 	c.deferred.mu.Lock()
 	defer c.deferred.mu.Unlock()
 	if !c.deferred.isActive {
@@ -126,7 +126,7 @@ func (c *committer) hurry() {
 	}
 	sometimes("deferred end of a commit is hurried")
 	c.deferred.isActive = false
-	c.p.deferrals.charge(hurriedDebt)
+	c.t.c.shared.deferrals.charge(hurriedDebt)
 	c.p.background.Go(func() {
 		c.handleOutputs(c.p.ctx, c.machine.Step(commit.Input{Kind: commit.Retry}))
 		c.finish()

@@ -20,18 +20,14 @@ import (
 // It counts the request as load of the shard.
 func (t *Tx) localLeaseholder(first, last string) *leaseholder {
 	s := t.leaseholder
-	if s == nil || !s.span.Contains(first) || s.checkActive() != nil {
+	if !s.serves(first) {
 		if s = t.c.p.leaseholderOf(first); s == nil {
 			shortcut.LocalCall.Count(false)
 			return nil
 		}
 		t.leaseholder = s
 	}
-	// The transaction has checked the clock's drift for each of its timestamps.
-	if lease, holds := s.r.Holds(); !holds || lease.Term != s.term || t.c.p.clockMonitor.failure.Load() != nil || !shortcut.LocalCall.On() {
-		return nil
-	}
-	if !shortcut.LocalCall.Count(s.r.AdmitFor(t.clientNode(), s.generation, first, last)) {
+	if !s.admitsLocal(t.clientNode(), first, last) {
 		return nil
 	}
 	return s
@@ -163,7 +159,7 @@ func (t *Tx) commitLocally(ctx context.Context, w *writeRequest) (ts hlc.Timesta
 	}
 	b.addReads(w.spans, w.guards)
 	s := t.leaseholderWithin(&b)
-	if s == nil || t.c.p.engine.Load().Throttled() || t.c.p.observe(w.at) != nil { // a routed request waits
+	if s == nil || t.c.p.isThrottled() || t.c.p.observe(w.at) != nil { // a routed request waits
 		return 0, false, nil
 	}
 	own := *w // the leaseholder changes it, and may keep it after ctx has ended
@@ -196,3 +192,22 @@ func (t *Tx) unlockLocally(keys []string) bool {
 	s := t.localLeaseholder(slices.Min(keys), slices.Max(keys))
 	return s != nil && s.unlock(t.id.Key, keys) == nil
 }
+
+// serves reports whether the shard has a key, and the lease has not ended. s may be nil.
+func (s *leaseholder) serves(key string) bool {
+	return s != nil && s.span.Contains(key) && s.ctx.Err() == nil
+}
+
+// admitsLocal makes the checks of a routed request for a plain call with the keys from first to last, and counts it as load from a node.
+// False is always safe: the caller then routes the request, which waits for the lease or finds the next leaseholder.
+func (s *leaseholder) admitsLocal(from NodeID, first, last string) bool {
+	// Without the Raft lease of its own term, this leaseholder may have a successor. A clock in doubt needs no wait here: the transaction
+	// has checked the clock's drift for each of its timestamps.
+	if lease, holds := s.r.Holds(); !holds || lease.Term != s.term || s.p.clockMonitor.failure.Load() != nil || !shortcut.LocalCall.On() {
+		return false
+	}
+	return shortcut.LocalCall.Count(s.r.AdmitFor(from, s.generation, first, last)) // refuses after a split or a merge
+}
+
+// isThrottled reports whether writes must wait for the node's compactions.
+func (p *Participant) isThrottled() bool { return p.engine.Load().Throttled() }

@@ -188,7 +188,7 @@ func (t *Tx) prewriteAll(ctx context.Context, list []*block, at hlc.Timestamp) e
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	errs := make([]error, len(list))
-	t.c.p.inParallel(len(list), func(i int) {
+	t.c.p.parallel.forEach(len(list), func(i int) {
 		if errs[i] = of[i].acquire(ctx); errs[i] != nil {
 			return
 		}
@@ -252,7 +252,7 @@ func (t *Tx) prewriteParts(ctx context.Context, b *block, at hlc.Timestamp) erro
 		err := t.prewrite(ctx, p, at)
 		var refusal *Refusal
 		if errors.As(err, &refusal) {
-			refusal.hasIntents = true // in other shards
+			prepareStateOf(refusal).hasIntents = true // in other shards
 		}
 		if err != nil {
 			return err

@@ -289,15 +289,9 @@ func (t *Tx) noteLocks(keys ...string) {
 func (t *Tx) noteWaiting(key string) notedWait {
 	w := t.forwardedWork()
 	if w != nil && t.isRemote(key) { // the answer does not say whether it has waited
-		w.newestLocked.Store(uint64(hlc.Max))
+		w.noteRemoteLock()
 	}
-	var wait notedWait
-	if t.c.p.o.Policy == lock.Detect {
-		wait = t.c.p.registry.noteWait(t.id.Key, key)
-	}
-	wait.work = w
-	w.NoteWait(true)
-	return wait
+	return t.c.p.noteWaiting(t.id.Key, key, w)
 }
 
 // advanceReadTimestamp moves the read timestamp forward, and makes the client's later transactions begin above it. It
@@ -331,7 +325,7 @@ func (t *Tx) refreshReads(ctx context.Context, spans []meta.Span, to hlc.Timesta
 		parts := t.groupByShard(spans)
 		spans = nil
 		errs := make([]error, len(parts))
-		t.c.p.inParallel(len(parts), func(i int) {
+		t.c.p.parallel.forEach(len(parts), func(i int) {
 			body := (&refreshRequest{txn: t.id.Key, after: t.at, at: to, spans: parts[i].spans}).encode()
 			b, err := t.c.callRead(ctx, serviceRefresh, parts[i].span, body)
 			if err == nil {

@@ -79,7 +79,7 @@ func (p *Participant) requestMeasurements(peers []uint64) {
 	ctx, cancel := context.WithTimeout(p.ctx, compareTimeout)
 	defer cancel()
 	far := make([]uint64, len(peers))
-	p.inParallel(len(peers), func(i int) {
+	p.parallel.forEach(len(peers), func(i int) {
 		offset, answers := p.clockMonitor.offsets.Of(peers[i], p.clock.Wall())
 		if !answers {
 			return

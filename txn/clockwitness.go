@@ -26,7 +26,7 @@ func (p *Participant) hasClockWitness(ctx context.Context, r *cluster.Replica) b
 	ctx, cancel := context.WithTimeout(ctx, maxStatusTimeout)
 	defer cancel()
 	var agreed atomic.Bool
-	p.inParallel(len(others), func(i int) {
+	p.parallel.forEach(len(others), func(i int) {
 		if p.clockAgreesWith(ctx, others[i].Node) {
 			agreed.Store(true)
 			cancel()

@@ -179,7 +179,8 @@ type Call struct {
 	Arg        []byte
 }
 
-func (c *Call) span() meta.Span { return meta.Span{Start: c.Start, End: c.End} }
+// callSpan returns the span of a call. Applications would see a method.
+func callSpan(c *Call) meta.Span { return meta.Span{Start: c.Start, End: c.End} }
 
 // Compute calls a program for each span on the shard's leaseholder. The calls run concurrently and see the same snapshot.
 // It returns the results in the order of the calls. With TxOptions.Followers, followers run calls too. The program does
@@ -279,7 +280,7 @@ type callRound struct {
 // run makes all calls concurrently.
 func (r *callRound) run(ctx context.Context) {
 	batches := r.t.batchCalls(r.calls)
-	r.t.c.p.inParallel(len(r.calls), func(i int) {
+	r.t.c.p.parallel.forEach(len(r.calls), func(i int) {
 		switch {
 		case batches == nil || len(batches[i]) == 1:
 			r.callAlone(ctx, i)
@@ -310,7 +311,7 @@ func (r *callRound) request(i int, buffer *bodyBuffer) (service string) {
 func (r *callRound) callAlone(ctx context.Context, i int) {
 	body := borrowBody()
 	service := r.request(i, body)
-	r.replies[i], r.errs[i] = r.t.c.callRead(ctx, service, r.calls[i].span(), body.bytes)
+	r.replies[i], r.errs[i] = r.t.c.callRead(ctx, service, callSpan(&r.calls[i]), body.bytes)
 	if !body.contains(r.replies[i]) { // a program on this node may return its argument
 		body.release()
 	}

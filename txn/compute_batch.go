@@ -50,7 +50,7 @@ func (t *Tx) batchCalls(calls []Call) (batches [][]int) {
 				to.id = route.Shard
 			}
 		}
-		if to.node == t.c.n.ID() || c.End == "" || !isInside(c.span(), shard) {
+		if to.node == t.c.n.ID() || c.End == "" || !isInside(callSpan(c), shard) {
 			continue
 		}
 		j := slices.IndexFunc(open, func(b openBatch) bool { return b.to == to })
@@ -89,18 +89,18 @@ func (r *callRound) callTogether(ctx context.Context, batch []int) {
 		return
 	}
 	if missing := slices.DeleteFunc(batch, func(i int) bool { return len(r.replies[i]) > 0 }); len(missing) > 0 {
-		r.t.c.p.inParallel(len(missing), func(i int) { r.callAlone(ctx, missing[i]) })
+		r.t.c.p.parallel.forEach(len(missing), func(i int) { r.callAlone(ctx, missing[i]) })
 	}
 }
 
 func (r *callRound) sendBatch(ctx context.Context, batch []int) error {
-	c, routed := r.t.c, r.calls[batch[0]].span()
+	c, routed := r.t.c, callSpan(&r.calls[batch[0]])
 	route, _ := c.n.Locate(routed.Start)
 	whole, part := borrowBody(), borrowBody()
 	defer whole.release()
 	b := newComputeBatch(whole.bytes, len(batch))
 	for _, i := range batch {
-		span := r.calls[i].span()
+		span := callSpan(&r.calls[i])
 		if c.n.Format() < meta.FormatNodeRequests || isInside(span, route.Span) {
 			routed = union(routed, span)
 		}
@@ -146,7 +146,7 @@ func parseComputeBatch(b []byte) ([]batchedCall, error) {
 	return parts, r.finish(serviceComputeBatch)
 }
 
-func (c *batchedCall) run(ctx context.Context, s *leaseholder) ([]byte, error) {
+func (s *leaseholder) runBatched(ctx context.Context, c *batchedCall) ([]byte, error) {
 	if c.hasWrites {
 		return s.p.serveComputeOverWrites(ctx, s, &cluster.Request{Span: c.span, Body: c.body})
 	}
@@ -155,12 +155,12 @@ func (c *batchedCall) run(ctx context.Context, s *leaseholder) ([]byte, error) {
 
 // runInOtherShard returns the reply to a call that is not for the request's own shard. It returns nil after an error: only a request of
 // its own can tell the client what has become of that shard.
-func (c *batchedCall) runInOtherShard(ctx context.Context, p *Participant, from NodeID) []byte {
+func (p *Participant) runInOtherShard(ctx context.Context, c *batchedCall, from NodeID) []byte {
 	s := p.leaseholderOf(c.span.Start)
 	if s == nil || !s.admits(ctx, from, c.span) {
 		return nil
 	}
-	reply, err := c.run(ctx, s)
+	reply, err := s.runBatched(ctx, c)
 	if err != nil {
 		return nil
 	}
@@ -174,11 +174,11 @@ func (p *Participant) serveComputeBatch(ctx context.Context, s *leaseholder, q *
 	if err != nil {
 		return nil, err
 	}
-	p.inParallel(len(parts), func(i int) {
+	p.parallel.forEach(len(parts), func(i int) {
 		if c := &parts[i]; c.span.Start >= q.Span.Start && c.span.End <= q.Span.End {
-			c.body, c.err = c.run(ctx, s)
+			c.body, c.err = s.runBatched(ctx, c)
 		} else {
-			c.body = c.runInOtherShard(ctx, p, q.From)
+			c.body = p.runInOtherShard(ctx, c, q.From)
 		}
 	})
 	return batchReply(parts).encode()

@@ -33,7 +33,7 @@ func (t *Tx) ComputeHere(ctx context.Context, program string, calls []Call) ([][
 	if err := t.observeRound(ctx, len(calls), func(i int) string { return calls[i].Start }); err != nil {
 		return nil, err
 	}
-	answers := t.computeAtBarriers(ctx, run, calls, t.c.p.sharedBarriers(ctx, shards, readView{txn: t.id.Key, at: t.at}))
+	answers := t.computeAtBarriers(ctx, run, calls, t.c.sharedBarriers(ctx, shards, readView{txn: t.id.Key, at: t.at}))
 	if !shortcut.QuietReplicas.Count(answers != nil) {
 		return nil, nil
 	}
@@ -53,7 +53,7 @@ func (t *Tx) quietShards(calls []Call) (shards []shardAt) {
 		c := &calls[i]
 		route, _ := n.Locate(c.Start)
 		isMember := slices.ContainsFunc(route.Members, func(m meta.Member) bool { return m.Node == n.ID() })
-		if !isMember || !isInside(c.span(), route.Span) || t.Wrote(c.Start, c.End) {
+		if !isMember || !isInside(callSpan(c), route.Span) || t.Wrote(c.Start, c.End) {
 			return nil
 		}
 		if i > 0 && shards[len(shards)-1].id == route.Shard {
@@ -87,8 +87,8 @@ func (t *Tx) computeAtBarriers(ctx context.Context, program Program, calls []Cal
 		if route, _ := t.c.n.Locate(calls[i].Start); route.Shard != barriers[0].shard && len(barriers) > 1 {
 			barriers = barriers[1:]
 		}
-		*rows = Rows{span: calls[i].span(), view: readView{txn: t.id.Key, at: t.at}}
-		answers[i] = t.runAtBarrier(ctx, program, calls[i].Arg, rows, &barriers[0])
+		resetRows(rows, callSpan(&calls[i]), readView{txn: t.id.Key, at: t.at}, nil, 0)
+		answers[i] = t.c.p.runAtBarrier(ctx, program, calls[i].Arg, rows, &barriers[0])
 		if answers[i] == nil {
 			return nil
 		}
@@ -96,12 +96,18 @@ func (t *Tx) computeAtBarriers(ctx context.Context, program Program, calls []Cal
 	return answers
 }
 
+// resetRows prepares rows for runAtBarrier. own are writes of the reader. A program that reads more than maxRows fails, unless that is 0.
+func resetRows(rows *Rows, span meta.Span, view readView, own []mvcc.Intent, maxRows int) {
+	*rows = Rows{span: span, view: view, maxRows: maxRows}
+	rows.unresolved = rows.unresolved.with(own, view.at)
+}
+
 // runAtBarrier points rows to this node's replica, and runs a program. It returns the answer with its readLog. It returns nil, and leaves
 // errors to the leaseholder, if the replica cannot answer.
-func (t *Tx) runAtBarrier(ctx context.Context, program Program, arg []byte, rows *Rows, barrier *readBarrier) (answer []byte) {
+func (p *Participant) runAtBarrier(ctx context.Context, program Program, arg []byte, rows *Rows, barrier *readBarrier) (answer []byte) {
 	rows.read = newReadLog(rows.span)
 	defer rows.read.release()
-	f, err := t.c.p.readLocal(&rows.view, barrier, rows.span, func(r *cluster.Replica, store *mvcc.Store) (err error) {
+	f, err := p.readLocal(&rows.view, barrier, rows.span, func(r *cluster.Replica, store *mvcc.Store) (err error) {
 		rows.replica, rows.store = r, store
 		answer, err = rows.run(ctx, program, slices.Clip(arg))
 		return err
@@ -109,6 +115,6 @@ func (t *Tx) runAtBarrier(ctx context.Context, program Program, arg []byte, rows
 	if f != readLocally || err != nil || rows.hasExceeded() {
 		return nil
 	}
-	t.c.n.CountRequest()
+	p.node.Load().CountRequest()
 	return rows.read.appendTo(answer)
 }

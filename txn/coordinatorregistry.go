@@ -33,7 +33,13 @@ type registration struct {
 	ensured bool
 	// asked says that another transaction has asked for the status. The first question hurries deferred, which may be nil.
 	asked    bool
-	deferred *committer
+	deferred hurrier
+}
+
+// A hurrier is the coordinator of a committed transaction that has deferred the resolution of its intents.
+type hurrier interface {
+	// Hurry starts to resolve them. It must not block or use the registry, which is locked.
+	Hurry()
 }
 
 // A txnStatus is a transaction's status as its coordinator knows it.
@@ -105,6 +111,17 @@ func (c *coordinatorRegistry) noteWait(txn id.Key, key string) notedWait {
 	return notedWait{registry: c, txn: txn, key: key}
 }
 
+// noteWaiting records that a transaction may wait at the shard of a key, for deadlock detection and for its work, which may be nil.
+func (p *Participant) noteWaiting(txn id.Key, key string, work *workControl) (wait notedWait) {
+	if p.o.Policy == lock.Detect {
+		wait = p.registry.noteWait(txn, key)
+	}
+	wait.work = (*ForwardedWork)(work)
+	wait.work.NoteWait(true)
+	return wait
+}
+
+// end records that the wait is over.
 func (n notedWait) end() {
 	n.work.NoteWait(false)
 	c := n.registry
@@ -165,7 +182,7 @@ func (c *coordinatorRegistry) setOutcome(txn id.Key, outcome txnStatus) (asked b
 }
 
 // hurryOnQuestion makes the first question about a transaction hurry its deferred end. It returns false if that has come already.
-func (c *coordinatorRegistry) hurryOnQuestion(txn id.Key, deferred *committer) bool {
+func (c *coordinatorRegistry) hurryOnQuestion(txn id.Key, deferred hurrier) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.status[txn]
@@ -233,7 +250,7 @@ func (c *coordinatorRegistry) push(txn id.Key, above hlc.Timestamp) txnStatus {
 		s.ts = max(s.ts, above)
 	}
 	if !s.asked && s.deferred != nil {
-		s.deferred.hurry()
+		s.deferred.Hurry()
 	}
 	s.asked = true
 	return txnStatus{state: s.state, ts: s.ts, keepsLocks: s.keepsLocks}

@@ -259,7 +259,7 @@ func (p *Participant) serveWaits(ctx context.Context, _ consensus.NodeID, req []
 	}
 	keys := p.registry.waitKeys(q.txn)
 	lists := make([]edgesReply, len(keys))
-	p.inParallel(len(keys), func(i int) {
+	p.parallel.forEach(len(keys), func(i int) {
 		// A missing edge can only hide a cycle until the next probe. It never makes a victim.
 		if b, err := p.node.Load().Call(ctx, serviceEdges, keys[i], req); err == nil {
 			lists[i], _ = parseEdgesReply(b)

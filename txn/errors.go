@@ -86,13 +86,11 @@ type Refusal struct {
 	TS     hlc.Timestamp // timestamp of the conflicting version or read, if known
 	Text   string        // details for people
 
-	// For a prepare request: final means that it can never succeed, hasIntents that some of the
-	// transaction's intents exist.
-	final, hasIntents bool
+	prepare prepareState // see prepareStateOf
 }
 
 func (e *Refusal) Error() string {
-	return fmt.Sprintf("txn: %v", e.Reason) + e.details()
+	return fmt.Sprintf("txn: %v", e.Reason) + refusalDetails(e)
 }
 
 // Unwrap returns ErrTooLarge if that is the reason.
@@ -103,6 +101,15 @@ func (e *Refusal) Unwrap() error {
 	return nil
 }
 
+// A prepareState is what the Refusal of a prepare request tells its coordinator.
+type prepareState struct {
+	final      bool // the request can never succeed
+	hasIntents bool // some of the transaction's intents exist
+}
+
+// prepareStateOf returns that part of a Refusal. Applications would see a method or a field.
+func prepareStateOf(e *Refusal) *prepareState { return &e.prepare }
+
 // An AbortedError reports that a transaction was aborted: it has no effect.
 type AbortedError struct {
 	Txn id.Key
@@ -110,11 +117,11 @@ type AbortedError struct {
 }
 
 func (e *AbortedError) Error() string {
-	return fmt.Sprintf("txn: %v was aborted: %v", e.Txn, e.Reason) + e.details()
+	return fmt.Sprintf("txn: %v was aborted: %v", e.Txn, e.Reason) + refusalDetails(&e.Refusal)
 }
 
-// details formats the key, the conflicting transaction and the text, as far as they are set, for an error message.
-func (e *Refusal) details() string {
+// refusalDetails formats the key, the conflicting transaction and the text, as far as they are set, for an error message.
+func refusalDetails(e *Refusal) string {
 	text := ""
 	if e.Key != "" {
 		text = fmt.Sprintf(" at %q", e.Key)

@@ -110,7 +110,7 @@ func (t *Tx) readExistence(ctx context.Context, todo []meta.Span, visit func(key
 			return err
 		}
 		found, errs := make([]existReply, len(parts)), make([]error, len(parts))
-		t.c.p.inParallel(len(parts), func(i int) { found[i], errs[i] = t.readExistenceInShard(ctx, parts[i]) })
+		t.c.p.parallel.forEach(len(parts), func(i int) { found[i], errs[i] = t.readExistenceInShard(ctx, parts[i]) })
 		late := hlc.Timestamp(0)
 		for i, err := range errs {
 			if err != nil && !errors.Is(err, cluster.ErrSplit) {

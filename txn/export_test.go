@@ -33,17 +33,11 @@ const (
 // RequestForget is the first byte of a request to remove a record.
 const RequestForget = requestForget
 
-// InParallel calls a function concurrently, on the goroutines of p.
-func (p *Participant) InParallel(n int, fn func(int)) { p.inParallel(n, fn) }
-
-// CloseStacks ends the idle goroutines of InParallel.
-func (p *Participant) CloseStacks() { p.parallel.stacks.Close() }
-
 // InParallel calls a function concurrently.
 func InParallel(n int, fn func(int)) {
-	var p Participant
-	defer p.CloseStacks()
-	p.inParallel(n, fn)
+	var q callQueue
+	defer q.close()
+	q.forEach(n, fn)
 }
 
 // MergeSpans covers spans with a limited number of spans.
@@ -279,17 +273,17 @@ func (p *Participant) Latched(r *cluster.Replica, key string) bool {
 // FillCommitSlots takes all slots for commits.
 func (p *Participant) FillCommitSlots() (release func()) {
 	for range maxUnresolvedCommits {
-		p.commits <- struct{}{}
+		p.clients.commits <- struct{}{}
 	}
 	return func() {
 		for range maxUnresolvedCommits {
-			<-p.commits
+			<-p.clients.commits
 		}
 	}
 }
 
 // Committing returns the number of transactions that are being committed or resolved.
-func (p *Participant) Committing() int { return len(p.commits) }
+func (p *Participant) Committing() int { return len(p.clients.commits) }
 
 // Records returns the number of records in the shards that the participant leads.
 func (p *Participant) Records() (count int) {

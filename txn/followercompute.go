@@ -52,7 +52,7 @@ func (t *Tx) computeOnReplicas(ctx context.Context, program string, calls []Call
 	byNode := t.c.assignCalls(calls, slow)
 	list, stragglers := make([]callResults, len(byNode)), newStragglerTimer(len(byNode))
 	defer stragglers.stop()
-	t.c.p.inParallel(len(byNode), func(i int) {
+	t.c.p.parallel.forEach(len(byNode), func(i int) {
 		if v := &byNode[i]; v.node == 0 || v.node == t.c.n.ID() || slow != 0 {
 			list[i] = t.callNode(ctx, program, v)
 		} else {
@@ -199,7 +199,7 @@ func (p *Participant) computeLocally(ctx context.Context, q *nodeComputeRequest)
 	if program == nil {
 		return answers
 	}
-	p.inParallel(len(answers), func(i int) {
+	p.parallel.forEach(len(answers), func(i int) {
 		span := meta.Span{Start: q.calls[i].Start, End: q.calls[i].End}
 		var b []byte
 		f, err := p.readLocal(&q.readView, nil, span, func(r *cluster.Replica, store *mvcc.Store) (err error) {

@@ -120,25 +120,31 @@ func checkClosed(r *cluster.Replica, store *mvcc.Store, at hlc.Timestamp, barrie
 	switch {
 	case at < st.Threshold:
 		return notLocal, &TooOldError{Shard: uint64(r.Shard()), At: at, Threshold: st.Threshold}
-	case st.Closed < at && !barrier.isReached(r, store):
+	case st.Closed < at && !isBarrierReached(barrier, r, store):
 		return notClosed, nil
 	}
 	return readLocally, nil
 }
 
+// getFromReplica returns a copy of the value of a key at a timestamp. Only the function of readLocal may call it.
+func getFromReplica(r *cluster.Replica, store *mvcc.Store, key string, at hlc.Timestamp) (value []byte, found bool, err error) {
+	rows := Rows{replica: r, store: store, view: readView{at: at}}
+	v, _, err := rows.versionAt(key)
+	if v.Exists() {
+		value = v.Value
+		if rows.r != nil || value == nil { // a reader's value ends with it
+			value = append([]byte{}, value...)
+		}
+	}
+	return value, v.Exists(), errors.Join(err, rows.close())
+}
+
 // getLocal reads a key from this node's own replica. If it cannot, ask is the leaseholder's service
 // to use instead.
 func (t *Tx) getLocal(key string) (value []byte, there bool, ask string, err error) {
-	f, err := t.readLocal(point(key), func(r *cluster.Replica, store *mvcc.Store) error {
-		rows := Rows{replica: r, store: store, view: readView{at: t.at}}
-		v, _, err := rows.versionAt(key)
-		if there = v.Exists(); there {
-			value = v.Value
-			if rows.r != nil || value == nil { // a reader's value ends with it
-				value = append([]byte{}, value...)
-			}
-		}
-		return errors.Join(err, rows.close())
+	f, err := t.readLocal(point(key), func(r *cluster.Replica, store *mvcc.Store) (err error) {
+		value, there, err = getFromReplica(r, store, key, t.at)
+		return err
 	})
 	switch f {
 	case notClosed:

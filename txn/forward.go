@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 )
 
 // The origin of forwarded work sends it once, under a ticket: an id.Txn of its own whose anchor is the key that chose the leaseholder.
@@ -41,11 +42,11 @@ type Forwarding struct {
 }
 
 // forwardedWork returns the work for which the transaction runs, nil if it is this node's own.
-func (t *Tx) forwardedWork() *ForwardedWork {
+func (t *Tx) forwardedWork() *workControl {
 	if t.forwarding == nil {
 		return nil
 	}
-	return t.forwarding.Work
+	return (*workControl)(t.forwarding.Work)
 }
 
 // A ForwardedWork is a call of Client.Forward at the node that runs it. It is not safe for concurrent use.
@@ -108,54 +109,68 @@ const (
 	workRevoked                 // none has, and none may: the ticket is fenced or too old, or see forward_revoke.go
 )
 
-// beginCommit gives a transaction that is about to commit writes its receipt. Like the other methods it does nothing on nil.
-func (w *ForwardedWork) beginCommit(t *Tx) error {
-	if w == nil {
-		return nil
-	}
-	if w.writes && w.state.Load() == workOpen && !w.IsRevoked() {
+// A workControl is a ForwardedWork with the methods for its transactions, which applications must not see.
+type workControl ForwardedWork
+
+// ticketKey returns the identity of the work at its origin.
+func (w *workControl) ticketKey() id.Key { return w.ticket.Key }
+
+// noteRemoteLock records a request to another node that may wait for a lock: see ForwardedWork.TakeNewestLocked.
+func (w *workControl) noteRemoteLock() { w.newestLocked.Store(uint64(hlc.Max)) }
+
+// beginCommit returns the receipt for a transaction that is about to commit writes.
+func (w *workControl) beginCommit(txn id.Txn) (*receipt, error) {
+	if w.writes && w.state.Load() == workOpen && !(*ForwardedWork)(w).IsRevoked() {
 		reply, err := w.Reply()
-		if err != nil {
-			return err
+		if err != nil { // nothing is sent yet, so the work stays open
+			return nil, err
 		}
+		// Either this swap or that of revokeIfOpen succeeds. So work is never declined while its commit is under way.
 		if w.state.CompareAndSwap(workOpen, workInDoubt) {
-			t.keepHistory().receipt = &receipt{w.ticket, t.id, reply}
-			return nil
+			return &receipt{w.ticket, txn, reply}, nil
 		}
 	}
+	// Work that has committed, or may have, keeps that state: its origin must not run it again.
 	w.state.CompareAndSwap(workOpen, workRevoked)
-	return fmt.Errorf("%w: the work of ticket %v may not commit writes", consensus.ErrRejected, w.ticket.Key)
+	return nil, fmt.Errorf("%w: the work of ticket %v may not commit writes", consensus.ErrRejected, w.ticket.Key)
 }
 
-// noteAborted records that the commit has certainly failed.
-func (w *ForwardedWork) noteAborted(why Reason) {
+// noteAborted records that the commit has certainly failed. It does nothing on nil.
+func (w *workControl) noteAborted(why Reason) {
 	switch {
 	case w == nil:
-	case why == RolledBack: // see checkReceipt
-		w.state.Store(workRevoked)
-	default:
-		w.state.Store(workOpen)
+	case why == RolledBack: // the ticket is fenced for good: see checkReceipt
+		w.endCommit(workRevoked)
+	default: // the receipt of another try will replace this one
+		w.endCommit(workOpen)
 	}
 }
 
-func (w *ForwardedWork) noteCommitted() {
+// noteCommitted records that the commit has succeeded. It does nothing on nil.
+func (w *workControl) noteCommitted() {
 	if w != nil {
-		w.state.Store(workCommitted)
+		w.endCommit(workCommitted)
+	}
+}
+
+func (w *workControl) endCommit(state uint32) {
+	before := w.state.Swap(state)
+	if invariant.Enabled {
+		invariant.Always(before == workInDoubt, "the work of ticket %v ends a commit in state %d", w.ticket.Key, before)
 	}
 }
 
 // clientNode returns the node of the client for which the transaction runs.
 func (t *Tx) clientNode() NodeID {
 	if w := t.forwardedWork(); w != nil {
-		return NodeID(w.ticket.Node)
+		return NodeID(w.ticketKey().Node)
 	}
 	return NodeID(t.id.Node)
 }
 
 // A forwardingState is a node's state of forwarding, in both directions.
 type forwardingState struct {
-	handler               atomic.Pointer[forwardHandler]
-	sent, wasted, lookups atomic.Uint64 // see Stats
+	handler atomic.Pointer[forwardHandler]
 
 	mu         sync.Mutex
 	open       openTickets               // guarded by mu; this node's tickets whose work or receipt it still wants
@@ -163,16 +178,22 @@ type forwardingState struct {
 	isDraining bool                      // guarded by mu
 }
 
+// A forwardHandler is the client that runs forwarded work.
 type forwardHandler struct {
-	client *Client
-	run    ForwardFunc
+	observed *atomic.Uint64 // its transactions begin above this timestamp, and raise it
+	run      func(ctx context.Context, work *ForwardedWork, request []byte) (reply []byte)
 }
+
+// onForward replaces the node's forwardHandler.
+func (p *Participant) onForward(h *forwardHandler) { p.forwarding.handler.Store(h) }
 
 func (f *forwardingState) init() {
 	f.open, f.running = openTickets{}, map[id.Key]*ForwardedWork{}
 }
 
-func (f *forwardingState) setOpen(ticket id.Key, isOpen bool) {
+// setTicketOpen records whether a client of this node still wants the work or the receipt of its ticket.
+func (p *Participant) setTicketOpen(ticket id.Key, isOpen bool) {
+	f := &p.forwarding
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if isOpen {
@@ -208,7 +229,9 @@ func (f *forwardingState) workOf(ticket id.Key) *ForwardedWork {
 }
 
 // OnForward makes fn run the work that other nodes forward to this one. It replaces an earlier function: work must run only once.
-func (c *Client) OnForward(fn ForwardFunc) { c.p.forwarding.handler.Store(&forwardHandler{c, fn}) }
+func (c *Client) OnForward(fn ForwardFunc) {
+	c.p.onForward(&forwardHandler{observed: &c.observed, run: fn})
+}
 
 // Forward has the leaseholder of a key run a request, and returns the reply. Without writes, the work cannot commit any. Later
 // transactions of c see what it has seen and committed. If ctx ends, the work is canceled, and Forward waits a few more seconds for its
@@ -216,10 +239,10 @@ func (c *Client) OnForward(fn ForwardFunc) { c.p.forwarding.handler.Store(&forwa
 //
 // An *UnknownError says that the work may have committed. After any other error it has not and never will, so the caller may run it.
 func (c *Client) Forward(ctx context.Context, key string, request []byte, writes bool) ([]byte, error) {
-	c.p.forwarding.sent.Add(1)
+	c.shared.forwards.Add(1)
 	reply, err := c.forward(ctx, key, request, writes)
 	if err != nil && ctx.Err() == nil {
-		c.p.forwarding.wasted.Add(1)
+		c.shared.forwardsWasted.Add(1)
 	}
 	return reply, err
 }
@@ -230,8 +253,8 @@ func (c *Client) forward(ctx context.Context, key string, request []byte, writes
 		return nil, err
 	}
 	ticket := id.Txn{Key: id.Key{Node: uint64(c.n.ID()), Epoch: c.n.Epoch(), Seq: c.p.registry.nextSeq(), Start: now}, Anchor: key}
-	c.p.forwarding.setOpen(ticket.Key, true)
-	defer c.p.forwarding.setOpen(ticket.Key, false)
+	c.p.setTicketOpen(ticket.Key, true)
+	defer c.p.setTicketOpen(ticket.Key, false)
 	leaseholder, _ := c.n.LeaderOf(key)
 	b, err := c.sendWork(ctx, ticket, (&forwardRequest{ticket: ticket, writes: writes, work: request}).encode())
 	if err != nil && !errors.Is(err, consensus.ErrUnknown) {
@@ -279,7 +302,7 @@ func (c *Client) sendWork(ctx context.Context, ticket id.Txn, body []byte) ([]by
 
 // lookUpTicket fences a ticket, and returns the reply in its receipt if the work has committed.
 func (c *Client) lookUpTicket(ctx context.Context, ticket id.Txn) ([]byte, error) {
-	c.p.forwarding.lookups.Add(1)
+	c.shared.forwardLookups.Add(1)
 	patient, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	defer context.AfterFunc(ctx, func() {
@@ -313,7 +336,7 @@ func (p *Participant) serveForward(ctx context.Context, _ *leaseholder, q *clust
 	if !ok || h == nil || q.From == q.Replica.Node().ID() || p.observeAnnounced(ctx, work.ticket.Start) != nil {
 		return forwardReply{outcome: forwardDeclined}.encode(), nil
 	}
-	h.client.observe(work.ticket.Start)
+	raise(h.observed, work.ticket.Start)
 	running, cancel := context.WithCancel(cluster.OnBehalfOf(ctx, q.From))
 	defer cancel()
 	work.ctx, work.cancel = workContext{running, work}, cancel
@@ -328,7 +351,7 @@ func (p *Participant) serveForward(ctx context.Context, _ *leaseholder, q *clust
 	case state != workCommitted && (reply == nil || work.IsRevoked() || ctx.Err() != nil): // or this node's end would pass for a cancellation
 		return forwardReply{outcome: forwardDeclined}.encode(), nil
 	}
-	seen := max(p.clock.Last(), hlc.Timestamp(h.client.observed.Load()))
+	seen := max(p.clock.Last(), hlc.Timestamp(h.observed.Load()))
 	return forwardReply{outcome: forwardReplied, seen: seen, result: reply}.encode(), nil
 }
 

@@ -71,7 +71,7 @@ func (p *Participant) unresolvedInAnyShard(ctx context.Context, list []id.Txn) (
 	// An answer is for a span of keys and not for a shard, so it stays true when shards are split or merged meanwhile.
 	var mu sync.Mutex
 	parts, unresolved, failed := n.Parts(meta.Span{}), make([]bool, len(list)), error(nil)
-	p.inParallel(len(parts), func(i int) {
+	p.parallel.forEach(len(parts), func(i int) {
 		here, err := askUnresolved(ctx, n, parts[i].Span, list)
 		mu.Lock()
 		defer mu.Unlock()

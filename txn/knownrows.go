@@ -79,10 +79,7 @@ func (t *Tx) readsBatches() bool { return t.Format() >= meta.FormatRowBatches &&
 
 // isRemote reports whether a read of a key needs a message.
 func (t *Tx) isRemote(key string) bool {
-	if s := t.leaseholder; s != nil && s.span.Contains(key) && s.checkActive() == nil {
-		return false
-	}
-	return t.c.p.leaseholderOf(key) == nil
+	return !t.leaseholder.serves(key) && t.c.p.leaseholderOf(key) == nil
 }
 
 // Prefetch reads those of up to about a thousand keys that are on other nodes, in one round trip, so that Get then needs none. It changes
@@ -105,7 +102,7 @@ func (t *Tx) Prefetch(ctx context.Context, keys []string) error {
 		return err
 	}
 	rows, errs := make([][]*knownRow, len(parts)), make([]error, len(parts))
-	t.c.p.inParallel(len(parts), func(i int) { rows[i], errs[i] = t.getMany(ctx, parts[i]) })
+	t.c.p.parallel.forEach(len(parts), func(i int) { rows[i], errs[i] = t.getMany(ctx, parts[i]) })
 	t.makeRoom(len(todo))
 	for i, p := range parts {
 		if errs[i] != nil && !errors.Is(errs[i], cluster.ErrSplit) { // after a split, Get finds the keys

@@ -116,7 +116,7 @@ func (s *leaseholder) pendingDependencies(w *writeRequest) (list []*mvcc.Version
 
 // checkDependencies returns a Refusal if a write depends on a version that is not the latest of its
 // key.
-func (w *writeRequest) checkDependencies(l *evaluation) error {
+func (l *evaluation) checkDependencies(w *writeRequest) error {
 	for _, a := range w.dependencies {
 		if v := &l.latest[a.write]; v.TS != a.ts || v.Writer != a.writer {
 			return &Refusal{Reason: Conflict, Key: w.writes[a.write].Key, By: v.Writer, TS: v.TS}

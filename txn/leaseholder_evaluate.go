@@ -216,7 +216,7 @@ func (w *writeRequest) earliestRead() hlc.Timestamp {
 // snapshotConflict returns a Refusal if another transaction has written one of the keys too recently: after that key's
 // timestamp in w.since, or else, with firstCommitterWins, after the read timestamp. It skips additions, and keys at which
 // the transaction has an intent.
-func (w *writeRequest) snapshotConflict(l *evaluation) *Refusal {
+func (l *evaluation) snapshotConflict(w *writeRequest) *Refusal {
 	if !w.firstCommitterWins && w.since == nil {
 		return nil
 	}

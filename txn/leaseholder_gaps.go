@@ -119,7 +119,7 @@ func (s *leaseholder) acquireGaps(ctx context.Context, w *writeRequest) (*reques
 		return is
 	}
 	rest := slices.DeleteFunc(slices.Clone(w.spans), func(sp meta.Span) bool { return isPoint(sp) && written(sp.Start) })
-	want := w.receipt.wantLatch(wantReads(wantReads(nil, rest), guardSpans(w.guards)))
+	want := wantTicketLatch(w.receipt, wantReads(wantReads(nil, rest), guardSpans(w.guards)))
 	if anchor := w.txn.Anchor; s.span.Contains(anchor) && !written(anchor) {
 		want = append(want, latch.Point(anchor, latch.Write))
 	}

@@ -29,7 +29,7 @@ func (s *leaseholder) acquireUnlocked(ctx context.Context, w *writeRequest, keys
 	if _, written := slices.BinarySearch(keys, w.txn.Anchor); !written && s.span.Contains(w.txn.Anchor) {
 		want = append(want, latch.Point(w.txn.Anchor, latch.Write))
 	}
-	guard, err := s.latches.Acquire(ctx, w.receipt.wantLatch(want))
+	guard, err := s.latches.Acquire(ctx, wantTicketLatch(w.receipt, want))
 	if err != nil {
 		return nil, err
 	}

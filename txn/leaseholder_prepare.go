@@ -15,7 +15,8 @@ import (
 func (s *leaseholder) servePrepare(ctx context.Context, w *writeRequest) ([]byte, error) {
 	reply, err := s.prepare(ctx, w)
 	if refusal, ok := errors.AsType[*Refusal](err); ok {
-		refusal.hasIntents = refusal.hasIntents || s.hasIntentsOf(w)
+		state := prepareStateOf(refusal)
+		state.hasIntents = state.hasIntents || s.hasIntentsOf(w)
 		return appendRefusal(nil, refusal), nil
 	}
 	if err != nil {
@@ -45,7 +46,7 @@ func (s *leaseholder) writeIntents(ctx context.Context, w *writeRequest, h *requ
 		if err != nil {
 			return commit.PrepareReply{}, err
 		}
-		refusal := w.snapshotConflict(&l)
+		refusal := l.snapshotConflict(w)
 		if refusal != nil {
 			for i := range l.Keys {
 				l.Keys[i].Conflict = l.Keys[i].Conflict || m.Keys[i] == refusal.Key
@@ -53,11 +54,12 @@ func (s *leaseholder) writeIntents(ctx context.Context, w *writeRequest, h *requ
 		}
 		e, reply := l.Prepare(m, s.lowestTimestamp(w, &l))
 		switch {
-		case reply.Answer == commit.Refused && reply.Reason == commit.Conflict:
-			refusal.final, refusal.hasIntents = reply.Final, !reply.Clean
-			return reply, refusal
 		case reply.Answer == commit.Refused:
-			return reply, &Refusal{Reason: reasons[reply.Reason], final: reply.Final, hasIntents: !reply.Clean}
+			if reply.Reason != commit.Conflict { // only snapshotConflict causes a Conflict, and has its details
+				refusal = &Refusal{Reason: reasons[reply.Reason]}
+			}
+			*prepareStateOf(refusal) = prepareState{final: reply.Final, hasIntents: !reply.Clean}
+			return reply, refusal
 		case e.Empty():
 			return reply, s.confirmLease(ctx)
 		}
@@ -105,7 +107,7 @@ func (s *leaseholder) proposeIntents(w *writeRequest, e *commit.Effect, h *reque
 			return mvcc.Answer{}, refusalOf(err)
 		}
 	}
-	return s.proposeWithRiders(s.leadership, consensus.Command{Data: w.receipt.appendRecord(appendEffect(c, w.txn, e))}, h)
+	return s.proposeWithRiders(s.leadership, consensus.Command{Data: appendReceiptRecord(w.receipt, appendEffect(c, w.txn, e))}, h)
 }
 
 // hasIntentsOf reports whether the transaction has an intent at any key of a request.

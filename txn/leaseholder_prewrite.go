@@ -150,7 +150,7 @@ func (s *leaseholder) prewrite(ctx context.Context, q *prewriteRequest, block *m
 	if l.Record.Status == commit.Aborted {
 		return 0, 0, &Refusal{Reason: Recovered}
 	}
-	if refusal := w.snapshotConflict(&l); refusal != nil {
+	if refusal := l.snapshotConflict(w); refusal != nil {
 		return 0, 0, refusal
 	}
 	if err := s.validateWriteLocks(w); err != nil {

@@ -165,7 +165,7 @@ func (s *leaseholder) wantLatches(want []latch.Want, w *writeRequest, keys []str
 	for _, a := range w.dependencies {
 		want[a.write].Mode = latch.Chain
 	}
-	want = w.receipt.wantLatch(wantGuards(wantReads(want, w.spans), w.guards))
+	want = wantTicketLatch(w.receipt, wantGuards(wantReads(want, w.spans), w.guards))
 	if s.span.Contains(w.txn.Anchor) && !slices.Contains(keys, w.txn.Anchor) {
 		mode := latch.Write // the anchor was in another shard when the parts were made
 		if w.mode == modePrepare {
@@ -299,10 +299,10 @@ func (s *leaseholder) commit(ctx context.Context, w *writeRequest) (ts hlc.Times
 			l.latest = make([]mvcc.Version, len(w.writes))
 			l.Keys = make([]commit.Key, len(w.writes))
 		}
-		if ts, err := w.previousResult(&l); ts != 0 || err != nil {
+		if ts, err := l.previousResult(w); ts != 0 || err != nil {
 			return ts, err
 		}
-		if err := cmp.Or(w.checkDependencies(&l), s.checkReceipt(w.receipt)); err != nil {
+		if err := cmp.Or(l.checkDependencies(w), s.checkReceipt(w.receipt)); err != nil {
 			return 0, err
 		}
 		at := s.lowestTimestamp(w, &l)
@@ -388,7 +388,7 @@ func (s *leaseholder) commitCommand(w *writeRequest, at hlc.Timestamp, pending [
 			c = mvcc.AppendDependency(c, w.writes[i].Key, v.TS, v.Writer)
 		}
 	}
-	return w.receipt.appendRecord(c)
+	return appendReceiptRecord(w.receipt, c)
 }
 
 // retryTimestamp returns the timestamp at which a write is evaluated again after it was too low. It
@@ -477,7 +477,7 @@ func verdictError(a mvcc.Answer, writes []mvcc.Write) error {
 
 // previousResult returns the commit timestamp if the writes were applied by an earlier request,
 // otherwise 0. It returns a Refusal if they must not be applied.
-func (w *writeRequest) previousResult(l *evaluation) (hlc.Timestamp, error) {
+func (l *evaluation) previousResult(w *writeRequest) (hlc.Timestamp, error) {
 	if l.Record.Status == commit.Aborted {
 		return 0, &Refusal{Reason: Recovered}
 	}
@@ -486,7 +486,7 @@ func (w *writeRequest) previousResult(l *evaluation) (hlc.Timestamp, error) {
 			return ts, nil
 		}
 	}
-	if refusal := w.snapshotConflict(l); refusal != nil {
+	if refusal := l.snapshotConflict(w); refusal != nil {
 		return 0, refusal
 	}
 	return 0, nil

@@ -207,7 +207,7 @@ func (t *Tx) lockShards(ctx context.Context, keys []string, q lockManyRequest) (
 		parts := t.groupByShard(todo)
 		todo = nil
 		found, errs := make([][]lockResult, len(parts)), make([]error, len(parts))
-		t.c.p.inParallel(len(parts), func(i int) {
+		t.c.p.parallel.forEach(len(parts), func(i int) {
 			keys := make([]string, len(parts[i].spans))
 			for j, span := range parts[i].spans {
 				keys[j] = span.Start

@@ -187,14 +187,14 @@ func (t *Tx) LockObject(ctx context.Context, l ObjectLock, c LockOptions) (busy 
 func (c *Client) TransferLocks(ctx context.Context, wanted ObjectLock, by id.Key) (conflicts bool, err error) {
 	var owners []*Tx
 	var held []lock.Mode
-	for _, t := range c.p.snapshots.all() {
+	for _, t := range c.shared.snapshots.all() {
 		if mode := t.beginTransfer(wanted); mode != 0 {
 			owners, held = append(owners, t), append(held, mode)
 			conflicts = conflicts || t.id.Key != by
 		}
 	}
 	errs := make([]error, len(owners))
-	c.p.inParallel(len(owners), func(i int) { errs[i] = owners[i].transfer(ctx, ObjectLock{wanted.Key, held[i]}) })
+	c.p.parallel.forEach(len(owners), func(i int) { errs[i] = owners[i].transfer(ctx, ObjectLock{wanted.Key, held[i]}) })
 	return conflicts, errors.Join(errs...)
 }
 
@@ -249,7 +249,7 @@ type OpenTransaction struct {
 
 // OpenTransactions returns the open transactions of all clients on this node.
 func (c *Client) OpenTransactions() (list []OpenTransaction) {
-	for _, t := range c.p.snapshots.all() {
+	for _, t := range c.shared.snapshots.all() {
 		o := &t.locks.objects
 		o.mu.Lock()
 		open := OpenTransaction{

@@ -38,7 +38,7 @@ func (p *Participant) abortAbandonedBlockers() {
 		}
 	}
 	list := slices.Collect(maps.Keys(holders))
-	p.inParallel(len(list), func(i int) {
+	p.parallel.forEach(len(list), func(i int) {
 		if st, err := p.askHolder(p.ctx, list[i]); err == nil && st.open() || p.ctx.Err() != nil {
 			return
 		}
@@ -75,7 +75,7 @@ func (o *orphanSearch) run(p *Participant) {
 	}
 	view, _ := p.node.Load().View()
 	list := slices.Collect(maps.Keys(suspects))
-	p.inParallel(len(list), func(i int) {
+	p.parallel.forEach(len(list), func(i int) {
 		owner := list[i]
 		if !(nodeEpoch{owner.Node, owner.Epoch}).isDead(view) {
 			if st, err := p.askStatus(p.ctx, owner, 0); err != nil || st.open() {

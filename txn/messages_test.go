@@ -248,7 +248,7 @@ func (m *messageRig) pinReads() {
 	m.pinShard(serviceGetMany, (&existRequest{v, []string{"a", "aa"}}).encode())
 	m.pinShard(serviceReadBarrier, v.append(nil))
 	route, _ := m.c.n.Locate("a")
-	require.Len(m.t, m.c.p.sharedBarriers(m.ctx, []shardAt{{route.Shard, 1}}, readView{txn: m.view().txn, at: v.at}), 1)
+	require.Len(m.t, m.c.sharedBarriers(m.ctx, []shardAt{{route.Shard, 1}}, readView{txn: m.view().txn, at: v.at}), 1)
 	m.pin(nil, serviceBarriers)
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -27,20 +28,27 @@ type callHandlers struct {
 	byTopic map[string][]callHandler
 }
 
+// A callHandler is a client's function for a topic.
 type callHandler struct {
-	client *Client
-	answer CallFunc
+	answer   func(ctx context.Context, request []byte) ([]byte, error)
+	observed *atomic.Uint64                               // the client's transactions begin above this timestamp
+	now      func(context.Context) (hlc.Timestamp, error) // returns a timestamp above its commits
 }
 
 // OnCall registers fn for the calls with a topic.
 func (c *Client) OnCall(topic string, fn CallFunc) {
-	h := &c.p.calls
+	c.p.onCall(topic, callHandler{answer: fn, observed: &c.observed, now: c.now})
+}
+
+// onCall adds a handler for the calls with a topic.
+func (p *Participant) onCall(topic string, handler callHandler) {
+	h := &p.calls
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.byTopic == nil {
 		h.byTopic = map[string][]callHandler{}
 	}
-	h.byTopic[topic] = append(h.byTopic[topic], callHandler{c, fn})
+	h.byTopic[topic] = append(h.byTopic[topic], handler)
 }
 
 // CallNode runs the functions that a node has registered for a topic, and returns their answers. Afterwards the clients of both sides
@@ -79,12 +87,12 @@ func (p *Participant) serveCall(ctx context.Context, from consensus.NodeID, req 
 	}
 	reply := callReply{answers: make([][]byte, 0, 4), at: q.at}
 	for _, h := range handlers {
-		h.client.observe(reply.at)
+		raise(h.observed, reply.at)
 		answer, err := h.answer(ctx, q.body)
 		if err != nil {
 			return nil, err
 		}
-		now, err := h.client.now(ctx)
+		now, err := h.now(ctx)
 		if err != nil {
 			return nil, err
 		}

@@ -31,7 +31,7 @@ func (s *openSnapshots) add(t *Tx) {
 	// Shards refuse the writes of a transaction that began at or below their GC threshold.
 	t.link.oldest = min(t.at, t.id.Start.Prev())
 	if w := t.forwardedWork(); w != nil { // likewise its receipt
-		t.link.oldest = min(t.link.oldest, w.ticket.Start.Prev())
+		t.link.oldest = min(t.link.oldest, w.ticketKey().Start.Prev())
 	}
 	l := &s[t.id.Seq%uint64(len(s))]
 	l.mu.Lock()
@@ -90,16 +90,16 @@ func (s *openSnapshots) oldest(from, to hlc.Timestamp) (oldest hlc.Timestamp) {
 // openLogInterval is the interval of log messages about transactions that delay garbage collection.
 const openLogInterval = 5 * time.Minute
 
-// protectSnapshots is a loop that runs until the participant stops. It makes all shards keep the snapshot of this
+// protect is a loop that runs until the participant stops. It makes all shards keep the snapshot of this
 // node's oldest open transaction, and renews that protection for as long as there is one. It ignores transactions
 // older than MaxSnapshotAge, and those younger than a quarter of Retention, which most never reach.
-func (p *Participant) protectSnapshots() {
+func (s *openSnapshots) protect(p *Participant) {
 	every, lasts := max(p.o.Retention/8, time.Millisecond), 4*p.o.Retention // renewed after half of its duration
 	g := protectRequest{name: rand.Uint64()}
 	failed, logged := false, time.Time{}
 	for ; p.ctx.Err() == nil; sleep(p.ctx, every) {
 		now := p.wall()
-		at := p.snapshots.oldest(now.Add(-p.o.MaxSnapshotAge), now.Add(-p.o.Retention/4))
+		at := s.oldest(now.Add(-p.o.MaxSnapshotAge), now.Add(-p.o.Retention/4))
 		if at != 0 && now.Sub(at) > p.o.Retention && (logged.IsZero() || time.Since(logged) > openLogInterval) {
 			p.o.Logger.Info("txn: garbage collection waits for an open transaction", "since", at.Time(), "at-most", p.o.MaxSnapshotAge)
 			logged = time.Now()
@@ -112,17 +112,16 @@ func (p *Participant) protectSnapshots() {
 		default:
 			g.at, g.until = at, now.Add(lasts)
 		}
-		failed = !p.keepSnapshot(&g, max(every, time.Second))
+		failed = !keepSnapshot(p, &g, max(every, time.Second))
 	}
 }
 
 // keepSnapshot sends a protection to all shards, and reports whether each has accepted it or has a GC threshold above it
 // already. within is its timeout, so that a shard that hangs does not delay the renewal at the others.
-func (p *Participant) keepSnapshot(g *protectRequest, within time.Duration) bool {
+func keepSnapshot(p *Participant, g *protectRequest, within time.Duration) bool {
 	ctx, cancel := context.WithTimeout(p.ctx, within)
 	defer cancel()
-	c := Client{p: p, n: p.node.Load()}
-	_, errs := c.sendProtection(ctx, meta.Span{}, g)
+	_, errs := sendProtection(ctx, p, meta.Span{}, g)
 	// A shard that is newer than the transaction rejects it, and has nothing to keep for it.
 	errs = slices.DeleteFunc(errs, func(err error) bool { return errors.Is(err, ErrSnapshotTooOld) })
 	if len(errs) > 0 && p.ctx.Err() == nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/commit"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 )
 
 // An Outcome is the final state of a transaction.
@@ -26,24 +27,26 @@ func (c *Client) Outcome(ctx context.Context, txn id.Txn) (Outcome, error) {
 	if txn.Anchor == "" {
 		return Outcome{}, fmt.Errorf("txn: outcome of %v: it has written nothing, so it has no anchor", txn.Key)
 	}
-	return c.p.outcome(ctx, txn)
+	switch o, err := c.p.outcome(ctx, txn); {
+	case err != nil:
+		return Outcome{}, err
+	case o.Status == commit.Expired: // the version that would prove a commit may be gone, so its absence proves nothing
+		return Outcome{}, fmt.Errorf("txn: outcome of %v: %w", txn, ErrOutcomeExpired)
+	case o.Status == commit.Committed:
+		return Outcome{Committed: true, TS: o.TS}, nil
+	case invariant.Enabled:
+		invariant.Always(o.Status == commit.Aborted, "the recovery of %v ends as %v", txn, o.Status)
+	}
+	return Outcome{}, nil // recovery has prevented a later commit
 }
 
 // outcome runs transaction recovery, which aborts txn unless it has committed, and waits for the result.
-func (p *Participant) outcome(ctx context.Context, txn id.Txn) (Outcome, error) {
+func (p *Participant) outcome(ctx context.Context, txn id.Txn) (commit.Outcome, error) {
 	r := p.recover(txn, commit.Hint{Abort: commit.Abandoned})
 	if err := p.awaitOutcome(ctx, r.known, txn.Anchor); err != nil {
-		return Outcome{}, fmt.Errorf("txn: outcome of %v: %w: %w", txn, consensus.ErrUnknown, err)
+		return commit.Outcome{}, fmt.Errorf("txn: outcome of %v: %w: %w", txn, consensus.ErrUnknown, err)
 	}
-	switch {
-	case r.err != nil:
-		return Outcome{}, r.err
-	case r.outcome.Status == commit.Expired:
-		return Outcome{}, fmt.Errorf("txn: outcome of %v: %w", txn, ErrOutcomeExpired)
-	case r.outcome.Status == commit.Committed:
-		return Outcome{Committed: true, TS: r.outcome.TS}, nil
-	}
-	return Outcome{}, nil
+	return r.outcome, r.err
 }
 
 // resolveUnknown recovers a transaction whose commit request got no response, and returns its commit timestamp. It

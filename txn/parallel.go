@@ -8,17 +8,17 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 )
 
-// inParallel calls fn for 0 to n-1 concurrently, and returns when all calls have. No call waits for
+// forEach calls fn for 0 to n-1 concurrently, and returns when all calls have. No call waits for
 // another one to return. Calls that do not block run one after the other on few goroutines, because
 // starting a goroutine costs more than a short call.
-func (p *Participant) inParallel(n int, fn func(i int)) {
+func (q *callQueue) forEach(n int, fn func(i int)) {
 	if n < 2 {
 		if n > 0 {
 			fn(0)
 		}
 		return
 	}
-	q, c := &p.parallel, &parallelCalls{n: n, fn: fn}
+	c := &parallelCalls{n: n, fn: fn}
 	c.returned.Add(n)
 	q.mu.Lock()
 	q.open, q.waiting = append(q.open, c), q.waiting+n
@@ -29,7 +29,7 @@ func (p *Participant) inParallel(n int, fn func(i int)) {
 	c.returned.Wait()
 }
 
-// A parallelCalls is the state of inParallel.
+// A parallelCalls is the state of forEach.
 type parallelCalls struct {
 	n        int
 	next     int // guarded by the mu of the callQueue
@@ -82,3 +82,9 @@ func (q *callQueue) work() {
 	}
 	q.mu.Unlock()
 }
+
+// start calls fn in another goroutine, which has a grown stack if one is idle.
+func (q *callQueue) start(fn func()) { q.stacks.Go(fn) }
+
+// close ends the idle goroutines.
+func (q *callQueue) close() { q.stacks.Close() }

@@ -1,4 +1,4 @@
-package txn_test
+package txn
 
 import (
 	"sync"
@@ -7,17 +7,17 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/phantomdb/phantomdb/txn"
 )
 
 // All calls run concurrently, on however few goroutines: none must return before all have begun.
 func TestInParallelIsConcurrent(t *testing.T) {
+	var q callQueue
+	defer q.close()
 	for _, n := range []int{0, 1, 2, 3, 50} {
 		var begun sync.WaitGroup
 		begun.Add(n)
 		made := make([]int, n)
-		txn.InParallel(n, func(i int) {
+		q.forEach(n, func(i int) {
 			begun.Done()
 			begun.Wait()
 			made[i]++
@@ -31,10 +31,10 @@ func TestInParallelIsConcurrent(t *testing.T) {
 // Callers share the goroutines that take over, but no call waits for one of another caller.
 func TestNestedParallelCallsAreConcurrent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var p txn.Participant
-		defer p.CloseStacks()
+		var q callQueue
+		defer q.close()
 		start := time.Now()
-		p.InParallel(20, func(i int) { p.InParallel(i, func(int) { time.Sleep(time.Second) }) })
+		q.forEach(20, func(i int) { q.forEach(i, func(int) { time.Sleep(time.Second) }) })
 		require.Equal(t, time.Second, time.Since(start))
 	})
 }

@@ -30,7 +30,6 @@ type Participant struct {
 	clock        *hlc.Clock
 	node         atomic.Pointer[cluster.Node]
 	registry     coordinatorRegistry
-	snapshots    openSnapshots
 	roundTrips   roundTrips
 	clockMonitor clockMonitor
 	announcer    announcer
@@ -38,15 +37,11 @@ type Participant struct {
 	forwarding   forwardingState
 	tables       recordedTables
 
-	engine       atomic.Pointer[mvcc.Engine] // nil until the node opens it
-	recoveries   recoveryTable
-	forgets      forgetQueue
-	deferrals    deferralCredit
-	probeDebt    probeDebt
-	barriers     barrierRounds
-	commitCount  atomic.Uint64 // see Stats
-	commitRounds atomic.Uint64
-	commits      chan struct{} // a slot for each transaction of several shards that is being committed or resolved
+	engine     atomic.Pointer[mvcc.Engine] // nil until the node opens it
+	recoveries recoveryTable
+	forgets    forgetQueue
+	probeDebt  probeDebt
+	clients    sharedState
 
 	ctx        context.Context // ends with Close
 	cancel     context.CancelFunc
@@ -72,7 +67,7 @@ func NewParticipant(o Options) (*Participant, error) {
 	p.announcer.init()
 	p.recoveries.init()
 	p.forwarding.init()
-	p.commits = make(chan struct{}, maxUnresolvedCommits)
+	p.clients.commits = make(chan struct{}, maxUnresolvedCommits)
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	return p, nil
 }
@@ -134,7 +129,7 @@ func (p *Participant) Serve(n *cluster.Node) {
 	p.node.Store(n)
 	p.background.Go(p.maintain)
 	p.background.Go(p.supervise)
-	p.background.Go(p.protectSnapshots)
+	p.background.Go(func() { p.clients.snapshots.protect(p) })
 	p.background.Go(p.watchClock)
 	p.background.Go(func() {
 		select {
@@ -142,7 +137,7 @@ func (p *Participant) Serve(n *cluster.Node) {
 			p.cancel()
 		case <-p.ctx.Done():
 		}
-		p.parallel.stacks.Close()
+		p.parallel.close()
 	})
 }
 
@@ -168,8 +163,8 @@ type Stats struct {
 
 // Stats returns the counts since the participant was created.
 func (p *Participant) Stats() Stats {
-	s := Stats{Commits: p.commitCount.Load(), Rounds: p.commitRounds.Load()}
-	s.Forwards, s.ForwardsWasted, s.ForwardLookups = p.forwarding.sent.Load(), p.forwarding.wasted.Load(), p.forwarding.lookups.Load()
+	s := Stats{Commits: p.clients.commitCount.Load(), Rounds: p.clients.commitRounds.Load()}
+	s.Forwards, s.ForwardsWasted, s.ForwardLookups = p.clients.forwards.Load(), p.clients.forwardsWasted.Load(), p.clients.forwardLookups.Load()
 	if e := p.engine.Load(); e != nil {
 		s.Flushes, s.Compactions = e.Background()
 		s.Sublevels, s.Throttled = e.Backlog()
@@ -235,4 +230,16 @@ func (p *Participant) rejectIfTransient(ctx context.Context, r *cluster.Request,
 		return fmt.Errorf("%w: %w", consensus.ErrRejected, err)
 	}
 	return err
+}
+
+// sharedState is what the clients of a node share.
+type sharedState struct {
+	snapshots openSnapshots
+	barriers  barrierRounds
+	deferrals deferralCredit
+	commits   chan struct{} // a slot for each transaction of several shards that is being committed or resolved
+
+	// See Stats.
+	commitCount, commitRounds                atomic.Uint64
+	forwards, forwardsWasted, forwardLookups atomic.Uint64
 }

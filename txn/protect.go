@@ -99,11 +99,11 @@ func (c *Client) Protect(ctx context.Context, start, end string, at hlc.Timestam
 		return nil, fmt.Errorf("txn: protect at %v: %w", at, err)
 	}
 	g := protectRequest{name: rand.Uint64(), at: at, until: max(now, c.p.peekClock()).Add(d)}
-	held, errs := c.sendProtection(ctx, meta.Span{Start: start, End: end}, &g)
+	held, errs := sendProtection(ctx, c.p, meta.Span{Start: start, End: end}, &g)
 	release = func(ctx context.Context) error {
 		var failed []error
 		for _, span := range held {
-			_, errs := c.sendProtection(ctx, span, &protectRequest{name: g.name})
+			_, errs := sendProtection(ctx, c.p, span, &protectRequest{name: g.name})
 			failed = append(failed, errs...)
 		}
 		return errors.Join(failed...)
@@ -118,18 +118,18 @@ func (c *Client) Protect(ctx context.Context, start, end string, at hlc.Timestam
 // sendProtection sends a request to all shards of a span. It returns the spans of the shards that may have
 // received it; after a split, both shards have the protection. An error of one shard does not keep
 // the request from others. It repeats the request after a split or an unknown outcome.
-func (c *Client) sendProtection(ctx context.Context, span meta.Span, g *protectRequest) (held []meta.Span, failed []error) {
+func sendProtection(ctx context.Context, p *Participant, span meta.Span, g *protectRequest) (held []meta.Span, failed []error) {
 	body := g.encode()
 	for todo := []meta.Span{span}; len(todo) > 0; {
 		var parts []cluster.Route
 		for _, sp := range todo {
-			parts = append(parts, c.n.Parts(sp)...)
+			parts = append(parts, p.node.Load().Parts(sp)...)
 		}
 		todo = nil
 		errs := make([]error, len(parts))
-		c.p.inParallel(len(parts), func(i int) { errs[i] = c.sendProtectionToShard(ctx, parts[i].Span, g.at, body) })
+		p.parallel.forEach(len(parts), func(i int) { errs[i] = sendProtectionToShard(ctx, p, parts[i].Span, g.at, body) })
 		for i, e := range errs {
-			if whole, ok := c.n.Locate(parts[i].Span.Start); ok {
+			if whole, ok := p.node.Load().Locate(parts[i].Span.Start); ok {
 				held = append(held, whole.Span)
 			}
 			switch {
@@ -148,8 +148,8 @@ func (c *Client) sendProtection(ctx context.Context, span meta.Span, g *protectR
 
 // sendProtectionToShard sends an encoded protectRequest to one shard, and converts the response to an error. at is only for
 // the error's text.
-func (c *Client) sendProtectionToShard(ctx context.Context, span meta.Span, at hlc.Timestamp, body []byte) error {
-	b, err := c.n.CallSpan(ctx, serviceProtect, span, body)
+func sendProtectionToShard(ctx context.Context, p *Participant, span meta.Span, at hlc.Timestamp, body []byte) error {
+	b, err := p.node.Load().CallSpan(ctx, serviceProtect, span, body)
 	if err != nil {
 		return err
 	}

@@ -263,7 +263,7 @@ func (t *Tx) refreshGuards(ctx context.Context, guards []guardedSpans, to hlc.Ti
 			}
 		}
 		errs := make([]error, len(parts))
-		t.c.p.inParallel(len(parts), func(i int) {
+		t.c.p.parallel.forEach(len(parts), func(i int) {
 			c := requests[parts[i].shard]
 			span := parts[i].span
 			for _, sp := range guardSpans(c.guards) {

@@ -45,8 +45,8 @@ func (r *reader) receipt() *receipt {
 	return &receipt{r.txn(), r.txn(), slices.Clone(r.Bytes(mvcc.MaxValueBytes))}
 }
 
-// appendRecord appends the operation that stores the receipt to a command.
-func (r *receipt) appendRecord(command []byte) []byte {
+// appendReceiptRecord appends the operation that stores the receipt to a command.
+func appendReceiptRecord(r *receipt, command []byte) []byte {
 	if r == nil {
 		return command
 	}
@@ -62,8 +62,8 @@ func (r *receipt) cover(span meta.Span) meta.Span {
 	return union(span, point(r.ticket.Anchor))
 }
 
-// wantLatch appends the latch of the receipt's ticket.
-func (r *receipt) wantLatch(want []latch.Want) []latch.Want {
+// wantTicketLatch appends the latch of the receipt's ticket.
+func wantTicketLatch(r *receipt, want []latch.Want) []latch.Want {
 	if r == nil {
 		return want
 	}
@@ -113,7 +113,7 @@ func (p *Participant) serveReceipt(ctx context.Context, s *leaseholder, q *clust
 	if err != nil {
 		return nil, err
 	}
-	guard, err := s.latches.Acquire(ctx, r.wantLatch(nil))
+	guard, err := s.latches.Acquire(ctx, wantTicketLatch(r, nil))
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +121,7 @@ func (p *Participant) serveReceipt(ctx context.Context, s *leaseholder, q *clust
 	if err := s.checkReceipt(r); err != nil {
 		return encodeRefusal(nil, err)
 	}
-	return ack{}.encode(), s.proposeOperations(r.appendRecord(nil))
+	return ack{}.encode(), s.proposeOperations(appendReceiptRecord(r, nil))
 }
 
 // proposeOperations proposes a command without a writer, and waits for its result.

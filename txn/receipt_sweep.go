@@ -63,7 +63,7 @@ func (w *receiptSweep) run(p *Participant) {
 	p.background.Go(func() {
 		defer w.running.Store(false)
 		open := p.askOpenTickets(slices.Sorted(maps.Keys(origins))) // after the listing, so a ticket that is not open is closed for good
-		p.inParallel(len(shards), func(i int) {
+		p.parallel.forEach(len(shards), func(i int) {
 			if err := shards[i].s.removeReceipts(shards[i].tickets, open); err != nil {
 				p.o.Logger.Debug("txn: cannot remove the receipts of forwarded work", "shard", uint64(shards[i].s.r.Shard()), "err", err)
 			}
@@ -76,7 +76,7 @@ func (p *Participant) askOpenTickets(nodes []uint64) map[uint64]map[id.Key]bool 
 	ctx, cancel := context.WithTimeout(p.ctx, receiptSweepInterval)
 	defer cancel()
 	answers, errs := make([][]byte, len(nodes)), make([]error, len(nodes))
-	p.inParallel(len(nodes), func(i int) {
+	p.parallel.forEach(len(nodes), func(i int) {
 		answers[i], errs[i] = p.node.Load().CallNode(ctx, consensus.NodeID(nodes[i]), serviceOpenTickets, nil)
 	})
 	byNode := map[uint64]map[id.Key]bool{}

@@ -152,7 +152,7 @@ func (p *Participant) sendToShards(ctx context.Context, m commit.Request, within
 	}
 	parts := p.splitKeys(keys)
 	replies, errs := make([]commit.Reply, len(parts)), make([]error, len(parts))
-	p.inParallel(len(parts), func(i int) { replies[i], errs[i] = ask(withKeys(m, parts[i])) })
+	p.parallel.forEach(len(parts), func(i int) { replies[i], errs[i] = ask(withKeys(m, parts[i])) })
 	return mergeReplies(replies), errors.Join(errs...)
 }
 

@@ -45,8 +45,8 @@ func (r *reader) barrier() readBarrier {
 	return readBarrier{meta.ShardID(r.Uvarint()), r.Uvarint(), r.Uvarint()}
 }
 
-// isReached reports whether a replica has all writes up to the barrier's timestamp. b may be nil.
-func (b *readBarrier) isReached(r *cluster.Replica, store *mvcc.Store) bool {
+// isBarrierReached reports whether a replica has all writes up to the barrier's timestamp. b may be nil.
+func isBarrierReached(b *readBarrier, r *cluster.Replica, store *mvcc.Store) bool {
 	return b != nil && r.Shard() == b.shard && r.Header().Generation == b.generation && store.Applied() >= b.index
 }
 
@@ -131,7 +131,7 @@ func (t *Tx) noteRemoteRead(key string) {
 	}
 	s.reads++
 	if (s.reads > readsBeforeBarrier || shortcut.ReadBarrier.IsEager()) && shortcut.ReadBarrier.On() {
-		s.request = t.c.p.requestBarrier(readView{txn: t.id.Key, at: t.at}, key)
+		s.request = t.c.requestBarrier(readView{txn: t.id.Key, at: t.at}, key)
 	}
 }
 
@@ -158,17 +158,17 @@ func (t *Tx) addSnapshot(key string) *replicaSnapshot {
 }
 
 // requestBarrier asks the leaseholder of a key for a barrier. It returns noBarrier if this node has no replica.
-func (p *Participant) requestBarrier(v readView, key string) *barrierRequest {
-	n := p.node.Load()
+func (c *Client) requestBarrier(v readView, key string) *barrierRequest {
+	n := c.n
 	route, _ := n.Locate(key)
 	r, err := n.Replica(route.Shard)
 	if err != nil || n.Format() < meta.FormatReadBarriers {
 		return noBarrier
 	}
 	q := &barrierRequest{sent: time.Now(), ended: make(chan struct{})}
-	p.background.Go(func() {
+	c.p.background.Go(func() {
 		defer close(q.ended)
-		ctx, cancel := context.WithTimeout(p.ctx, requestTimeout)
+		ctx, cancel := context.WithTimeout(c.p.ctx, requestTimeout)
 		defer cancel()
 		reply, err := n.Call(ctx, serviceReadBarrier, key, v.append(nil))
 		if err != nil {
@@ -238,15 +238,16 @@ func (t *Tx) computeAtBarrier(ctx context.Context, name string, c *Call, own [][
 	if program == nil || barrier == nil {
 		return nil
 	}
-	rows := &Rows{span: span, view: readView{txn: t.id.Key, at: t.at}, maxRows: shortcut.ReadBarrier.Limit(maxRowsAtBarrier)}
+	var writes []mvcc.Intent
 	if own != nil {
-		writes, _, err := cutOwnWrites(own[0], span)
-		if err != nil {
+		var err error
+		if writes, _, err = cutOwnWrites(own[0], span); err != nil {
 			return nil
 		}
-		rows.unresolved = rows.unresolved.with(writes, t.at)
 	}
-	answer = t.runAtBarrier(ctx, program, c.Arg, rows, barrier)
+	rows := new(Rows)
+	resetRows(rows, span, readView{txn: t.id.Key, at: t.at}, writes, shortcut.ReadBarrier.Limit(maxRowsAtBarrier))
+	answer = t.c.p.runAtBarrier(ctx, program, c.Arg, rows, barrier)
 	shortcut.ReadBarrier.Count(answer != nil)
 	return answer
 }

@@ -78,8 +78,8 @@ func (b *barrierRounds) end(r *barrierRound) {
 }
 
 // sharedBarriers returns a barrier of each shard for a read, or nil if one cannot be had at once.
-func (p *Participant) sharedBarriers(ctx context.Context, shards []shardAt, v readView) []readBarrier {
-	r, ahead, isNew := p.barriers.join(shards, v)
+func (c *Client) sharedBarriers(ctx context.Context, shards []shardAt, v readView) []readBarrier {
+	r, ahead, isNew := c.shared.barriers.join(shards, v)
 	if !isNew {
 		sometimes("reads share a round of barriers")
 		meter := cluster.MeterOf(ctx)
@@ -91,7 +91,7 @@ func (p *Participant) sharedBarriers(ctx context.Context, shards []shardAt, v re
 			return nil
 		}
 	}
-	defer p.barriers.end(r)
+	defer c.shared.barriers.end(r)
 	if ahead != nil {
 		timer := time.NewTimer(maxRoundDelay)
 		select {
@@ -100,7 +100,7 @@ func (p *Participant) sharedBarriers(ctx context.Context, shards []shardAt, v re
 		}
 		timer.Stop()
 	}
-	p.barriers.seal(r)
+	c.shared.barriers.seal(r)
 	var nodes []NodeID
 	for _, s := range shards {
 		if !slices.Contains(nodes, s.node) {
@@ -108,7 +108,7 @@ func (p *Participant) sharedBarriers(ctx context.Context, shards []shardAt, v re
 		}
 	}
 	barriers := make([]readBarrier, len(shards))
-	p.inParallel(len(nodes), func(i int) { p.requestBarriers(ctx, r, nodes[i], barriers) })
+	c.p.parallel.forEach(len(nodes), func(i int) { c.requestBarriers(ctx, r, nodes[i], barriers) })
 	if !slices.Contains(barriers, readBarrier{}) {
 		r.barriers = barriers
 	}
@@ -116,14 +116,14 @@ func (p *Participant) sharedBarriers(ctx context.Context, shards []shardAt, v re
 }
 
 // requestBarriers sets the barriers of a round's shards at one node, unless that fails.
-func (p *Participant) requestBarriers(ctx context.Context, r *barrierRound, node NodeID, barriers []readBarrier) {
+func (c *Client) requestBarriers(ctx context.Context, r *barrierRound, node NodeID, barriers []readBarrier) {
 	q := barriersRequest{at: r.at, earliest: r.earliest, shards: make([]meta.ShardID, 0, maxBatchedCalls)}
 	for _, s := range r.shards {
 		if s.node == node {
 			q.shards = append(q.shards, s.id)
 		}
 	}
-	reply, err := p.node.Load().CallNode(ctx, node, serviceBarriers, q.encode())
+	reply, err := c.n.CallNode(ctx, node, serviceBarriers, q.encode())
 	if err != nil {
 		return
 	}

@@ -12,19 +12,19 @@ import (
 func TestBackgroundWorkStartsDuringWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const waiters = 100
-		var p Participant
+		var background tasks
 		var returned atomic.Int64
 		first, second, last := make(chan struct{}), make(chan struct{}), make(chan struct{})
-		p.background.Go(func() { <-first })
+		background.Go(func() { <-first })
 		for range waiters {
 			go func() {
-				p.background.Wait()
-				p.background.Go(func() { <-last }) // other waiters have not returned yet
+				background.Wait()
+				background.Go(func() { <-last }) // other waiters have not returned yet
 				returned.Add(1)
 			}()
 		}
 		synctest.Wait()
-		p.background.Go(func() { <-second })
+		background.Go(func() { <-second })
 		close(first)
 		synctest.Wait()
 		require.Zero(t, returned.Load(), "Wait ignores work that started after it")
@@ -32,6 +32,6 @@ func TestBackgroundWorkStartsDuringWait(t *testing.T) {
 		synctest.Wait()
 		require.EqualValues(t, waiters, returned.Load())
 		close(last)
-		p.background.Wait()
+		background.Wait()
 	})
 }

@@ -87,7 +87,7 @@ func (c *Client) weakenLocks(ctx context.Context, txn id.Key, keys []string, kee
 		parts, keys = append(parts, keys[:max(n, 1)]), keys[max(n, 1):]
 	}
 	errs := make([]error, len(parts))
-	c.p.inParallel(len(parts), func(i int) { errs[i] = c.weakenLocks(ctx, txn, parts[i], keep) })
+	c.p.parallel.forEach(len(parts), func(i int) { errs[i] = c.weakenLocks(ctx, txn, parts[i], keep) })
 	return errors.Join(errs...)
 }
 

@@ -359,7 +359,7 @@ func appendRefusal(b []byte, r *Refusal) []byte {
 	b = append(b, answerRefused, byte(r.Reason))
 	b = appendTS(codec.AppendText(r.By.Append(b), r.Key), r.TS)
 	b = codec.AppendText(b, r.Text)
-	return codec.AppendBool(codec.AppendBool(b, r.final), r.hasIntents)
+	return codec.AppendBool(codec.AppendBool(b, r.prepare.final), r.prepare.hasIntents)
 }
 
 // checkAnswer decodes the first byte of a response. It returns nil for answerOK, and otherwise the Refusal or TooOldError that
@@ -369,7 +369,8 @@ func (r *reader) checkAnswer(service string) error {
 	case answerOK:
 		return nil
 	case answerRefused:
-		why := &Refusal{Reason: Reason(r.Byte()), By: r.txnKey(), Key: r.key(), TS: r.ts(), Text: r.Text(maxText), final: r.Bool(), hasIntents: r.Bool()}
+		why := &Refusal{Reason: Reason(r.Byte()), By: r.txnKey(), Key: r.key(), TS: r.ts(), Text: r.Text(maxText)}
+		why.prepare = prepareState{final: r.Bool(), hasIntents: r.Bool()}
 		if err := r.finish(service); err != nil {
 			return err
 		}
