@@ -43,8 +43,10 @@ type announcer struct {
 
 	mu            sync.Mutex
 	startingNodes map[uint64]time.Time // guarded by mu; time of the last announcement from nodes that may not be in the list yet
-	callbacks     []AnnounceFunc       // guarded by mu
+	callbacks     []announceCallback   // guarded by mu
 }
+
+type announceCallback = func(subject string, at hlc.Timestamp) (until hlc.Timestamp)
 
 // An AnnounceFunc is called with the subject and the timestamp of an announcement. The subject is
 // empty for Announce. The function returns the highest timestamp at which transactions on this node
@@ -66,9 +68,7 @@ func (t *announcer) noteStarting(node uint64) {
 // OnAnnounce registers fn to run on this node for each announcement. Announce and AnnounceSubject, called on any node,
 // return only after fn has returned.
 func (c *Client) OnAnnounce(fn AnnounceFunc) {
-	c.p.announcer.mu.Lock()
-	defer c.p.announcer.mu.Unlock()
-	c.p.announcer.callbacks = append(c.p.announcer.callbacks, fn)
+	c.p.clockMonitor.onAnnounce(fn)
 }
 
 // Announce makes all transactions that begin after it, on any node, read above at, and calls the functions of OnAnnounce
@@ -81,16 +81,28 @@ func (c *Client) Announce(ctx context.Context, at hlc.Timestamp) (until hlc.Time
 // AnnounceSubject is Announce with a subject, which tells the functions what has changed. In a
 // cluster of format 1 the subject must be empty.
 func (c *Client) AnnounceSubject(ctx context.Context, subject string, at hlc.Timestamp) (until hlc.Timestamp, err error) {
-	if err := c.p.checkNodeList(); err != nil {
+	return c.p.clockMonitor.announceSubject(ctx, subject, at)
+}
+
+// onAnnounce registers fn to run on this node for each call of announceSubject on any node.
+func (k *clockMonitor) onAnnounce(fn announceCallback) {
+	k.announcer.mu.Lock()
+	defer k.announcer.mu.Unlock()
+	k.announcer.callbacks = append(k.announcer.callbacks, fn)
+}
+
+// announceSubject advances the clocks of all nodes to at, runs their callbacks, and returns the highest result.
+func (k *clockMonitor) announceSubject(ctx context.Context, subject string, at hlc.Timestamp) (until hlc.Timestamp, err error) {
+	if err := k.checkNodeList(); err != nil { // a starting node waits only for the announcements with a recent list
 		return 0, err
 	}
-	return c.p.announce(ctx, c.p.announceTargets(true), announceRequest{at: at, notify: true, subject: subject})
+	return k.announce(ctx, k.announceTargets(true), announceRequest{at: at, notify: true, subject: subject})
 }
 
 // checkNodeList returns an error if the list of nodes is too old for an announcement.
-func (p *Participant) checkNodeList() error {
-	if _, age := p.node.Load().View(); age < 0 || age > maxNodeListAge {
-		return fmt.Errorf("txn: node %d has a list of nodes that is %v old, expected at most %v", p.node.Load().ID(), age, maxNodeListAge)
+func (k *clockMonitor) checkNodeList() error {
+	if _, age := k.host.node.Load().View(); age < 0 || age > maxNodeListAge {
+		return fmt.Errorf("txn: node %d has a list of nodes that is %v old, expected at most %v", k.host.node.Load().ID(), age, maxNodeListAge)
 	}
 	return nil
 }
@@ -103,25 +115,25 @@ const announceLiveTimeout = 50 * time.Millisecond
 // reads its writes through any of them. It waits until they answer or ts has passed, at most announceLiveTimeout longer than they need, and
 // ignores errors. If the clocks differ by less than a commit takes, most commit timestamps have passed everywhere when the commit is
 // applied. After a failover or a split they are ahead by the clock bound for a while.
-func (p *Participant) announceToLive(ctx context.Context, ts hlc.Timestamp) {
-	ahead := ts.Sub(p.slowestClock())
+func (k *clockMonitor) announceToLive(ctx context.Context, ts hlc.Timestamp) {
+	ahead := ts.Sub(k.slowestClock())
 	if ahead <= 0 {
 		return
 	}
-	raise(&p.announcer.highest, ts) // a later commit may be announced first
-	short, cancel := context.WithTimeout(ctx, min(ahead, p.catchUpTime(hlc.Timestamp(p.announcer.highest.Load()))+announceLiveTimeout))
+	raise(&k.announcer.highest, ts) // a later commit may be announced first
+	short, cancel := context.WithTimeout(ctx, min(ahead, k.catchUpTime(hlc.Timestamp(k.announcer.highest.Load()))+announceLiveTimeout))
 	defer cancel()
-	_ = p.announceCommit(short, ts, false)
+	_ = k.announceCommit(short, ts, false)
 }
 
 // slowestClock returns the time of the slowest wall clock in the cluster.
-func (p *Participant) slowestClock() hlc.Timestamp {
-	return p.wall().Add(-time.Duration(p.clockMonitor.peerLag.Load()))
+func (k *clockMonitor) slowestClock() hlc.Timestamp {
+	return k.wall().Add(-time.Duration(k.peerLag.Load()))
 }
 
 // catchUpTime returns how long the slowest node waits in observeAnnounced for a timestamp.
-func (p *Participant) catchUpTime(at hlc.Timestamp) time.Duration {
-	return max(0, at.Sub(p.slowestClock())-p.clock.Bound())
+func (k *clockMonitor) catchUpTime(at hlc.Timestamp) time.Duration {
+	return max(0, at.Sub(k.slowestClock())-k.hybrid.Bound())
 }
 
 // announcePausePerNode is the pause between announcements per receiver. It bounds the number of messages
@@ -131,8 +143,8 @@ const announcePausePerNode = 100 * time.Microsecond
 // announceCommit announces a commit timestamp to all nodes, or only to the live ones, unless an earlier announcement
 // covers it. With all it fails if the list of nodes is too old. Without all, a failed announcement also covers later
 // calls, if the nodes have had time to answer.
-func (p *Participant) announceCommit(ctx context.Context, ts hlc.Timestamp, all bool) error {
-	t := &p.announcer
+func (k *clockMonitor) announceCommit(ctx context.Context, ts hlc.Timestamp, all bool) error {
+	t := &k.announcer
 	select {
 	case t.token <- struct{}{}:
 	case <-ctx.Done():
@@ -147,22 +159,22 @@ func (p *Participant) announceCommit(ctx context.Context, ts hlc.Timestamp, all 
 		return nil
 	}
 	if all { // otherwise a missing node does no harm
-		if err := p.checkNodeList(); err != nil {
+		if err := k.checkNodeList(); err != nil {
 			return err
 		}
 	}
-	list := p.announceTargets(all)
+	list := k.announceTargets(all)
 	if len(list) > maxNodesWithoutPause {
 		sleep(ctx, time.Until(t.lastSent.Add(announcePausePerNode*time.Duration(len(list)))))
 		t.lastSent = time.Now()
 	}
-	if why := p.clockMonitor.failure.Load(); why != nil {
+	if why := k.failure.Load(); why != nil {
 		return why // before the wrong clock advances
 	}
 	// Above most of the commits that wait for the token, but not so far that a node has to wait for them.
-	at := max(ts, min(p.clock.Now(), p.slowestClock().Add(p.clock.Bound())))
-	due := time.Now().Add(p.catchUpTime(at) + announceLiveTimeout/2)
-	_, err := p.announce(ctx, list, announceRequest{at: at})
+	at := max(ts, min(k.hybrid.Now(), k.slowestClock().Add(k.hybrid.Bound())))
+	due := time.Now().Add(k.catchUpTime(at) + announceLiveTimeout/2)
+	_, err := k.announce(ctx, list, announceRequest{at: at})
 	if cutShort := ctx.Err() != nil && time.Now().Before(due); err == nil || !all && !cutShort {
 		*upTo = at
 	}
@@ -174,22 +186,22 @@ const maxNodesWithoutPause = 8
 
 // announce sends q to the nodes in parallel, and advances this node's clock to its timestamp and to
 // their clocks. It returns the highest result of their callbacks.
-func (p *Participant) announce(ctx context.Context, list []consensus.NodeID, q announceRequest) (until hlc.Timestamp, err error) {
-	if err := p.observeAnnounced(ctx, q.at); err != nil {
+func (k *clockMonitor) announce(ctx context.Context, list []consensus.NodeID, q announceRequest) (until hlc.Timestamp, err error) {
+	if err := k.observeAnnounced(ctx, q.at); err != nil {
 		return 0, err
 	}
 	req := q.encode()
 	untils, errs := make([]hlc.Timestamp, len(list)), make([]error, len(list))
-	p.parallel.forEach(len(list), func(i int) {
-		b, err := p.node.Load().CallNode(ctx, list[i], serviceAnnounce, req)
+	k.host.parallel.forEach(len(list), func(i int) {
+		b, err := k.host.node.Load().CallNode(ctx, list[i], serviceAnnounce, req)
 		var reply announceReply
 		if err == nil {
 			reply, err = parseAnnounceReply(b)
 		}
 		untils[i] = reply.until
 		// Not this node's own clock, which is unchecked at its start: observe would accept any time from that.
-		if err == nil && list[i] != p.node.Load().ID() {
-			err = p.observe(reply.now)
+		if err == nil && list[i] != k.host.node.Load().ID() {
+			err = k.observe(reply.now)
 		}
 		if err != nil {
 			errs[i] = fmt.Errorf("txn: node %d: %w", list[i], err)
@@ -204,17 +216,17 @@ func (p *Participant) announce(ctx context.Context, list []consensus.NodeID, q a
 // serveAnnounce advances this node's clock to an announced timestamp, and runs the callbacks if the request asks for it.
 // It replies with its own clock and the highest result of the callbacks. It records the sender in startingNodes, so that
 // later announcements reach it.
-func (p *Participant) serveAnnounce(ctx context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
+func (k *clockMonitor) serveAnnounce(ctx context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
 	q, err := parseAnnounce(req)
 	if err != nil {
 		return nil, err
 	}
-	t := &p.announcer
+	t := &k.announcer
 	t.noteStarting(uint64(from))
 	t.mu.Lock()
 	callbacks := t.callbacks
 	t.mu.Unlock()
-	if err := p.observeAnnounced(ctx, q.at); err != nil {
+	if err := k.observeAnnounced(ctx, q.at); err != nil {
 		return nil, err
 	}
 	var until hlc.Timestamp
@@ -223,37 +235,37 @@ func (p *Participant) serveAnnounce(ctx context.Context, from consensus.NodeID, 
 			until = max(until, fn(q.subject, q.at))
 		}
 	}
-	return announceReply{now: p.peekClock(), until: until}.encode(), nil
+	return announceReply{now: k.peekClock(), until: until}.encode(), nil
 }
 
 // observeAnnounced is observe for an announced timestamp. A new leaseholder writes ahead of its own clock by the bound, so
 // a node whose clock is behind that one must wait for the difference before it may advance its clock that far.
-func (p *Participant) observeAnnounced(ctx context.Context, at hlc.Timestamp) error {
-	err := p.observe(at)
+func (k *clockMonitor) observeAnnounced(ctx context.Context, at hlc.Timestamp) error {
+	err := k.observe(at)
 	// awaitClock ignores the logical counter, which takes another microsecond.
-	if errors.Is(err, consensus.ErrRejected) && p.awaitClock(ctx, at.Add(time.Microsecond-p.clock.Bound())) == nil {
-		return p.observe(at)
+	if errors.Is(err, consensus.ErrRejected) && k.awaitClock(ctx, at.Add(time.Microsecond-k.hybrid.Bound())) == nil {
+		return k.observe(at)
 	}
 	return err
 }
 
 // announceTargets returns the nodes on which transactions may begin, including this one: all of them, or the live ones.
 // Both include the startingNodes, from which it removes those that have joined or left since.
-func (p *Participant) announceTargets(all bool) (list []consensus.NodeID) {
+func (k *clockMonitor) announceTargets(all bool) (list []consensus.NodeID) {
 	now := time.Now()
-	s, age := p.node.Load().View()
+	s, age := k.host.node.Load().View()
 	asOf := now.Add(-age)
 	for _, n := range s.Nodes() {
 		if n.Condition == meta.Live || all && n.Condition != meta.Joining {
 			list = append(list, n.ID)
 		}
 	}
-	p.announcer.mu.Lock()
-	defer p.announcer.mu.Unlock()
-	for node, at := range p.announcer.startingNodes {
+	k.announcer.mu.Lock()
+	defer k.announcer.mu.Unlock()
+	for node, at := range k.announcer.startingNodes {
 		n, there := s.Node(consensus.NodeID(node))
 		if there && n.Condition != meta.Joining || !there && age >= 0 && at.Before(asOf) { // or the node was removed
-			delete(p.announcer.startingNodes, node)
+			delete(k.announcer.startingNodes, node)
 			continue
 		}
 		list = append(list, consensus.NodeID(node))
@@ -264,14 +276,23 @@ func (p *Participant) announceTargets(all bool) (list []consensus.NodeID) {
 // advancePastAnnouncements advances the clock above all timestamps announced before this node began, by asking all
 // nodes for their clocks. known is set if the list of nodes is complete as of began. If it is not, or a node does not
 // answer, the call sleeps until the clock bound and maxNodeListAge have passed since began.
-func (p *Participant) advancePastAnnouncements(began time.Time, known bool) {
-	ctx, cancel := context.WithTimeout(p.ctx, compareTimeout)
+func (k *clockMonitor) advancePastAnnouncements(began time.Time, known bool) {
+	ctx, cancel := context.WithTimeout(k.host.context, compareTimeout)
 	defer cancel()
-	_, err := p.announce(ctx, p.announceTargets(true), announceRequest{at: p.clock.Last()})
+	_, err := k.announce(ctx, k.announceTargets(true), announceRequest{at: k.hybrid.Last()})
 	if err != nil {
-		p.o.Logger.Debug("txn: some nodes did not answer with their clocks", "err", err)
+		k.host.logger.Debug("txn: some nodes did not answer with their clocks", "err", err)
 	}
 	if err != nil || !known {
-		sleep(p.ctx, p.clock.Bound()+maxNodeListAge-time.Since(began))
+		sleep(k.host.context, k.hybrid.Bound()+maxNodeListAge-time.Since(began))
 	}
+}
+
+// observeFrom moves the clock past a timestamp of another node, unless that is too far ahead.
+func (k *clockMonitor) observeFrom(ctx context.Context, node consensus.NodeID, at hlc.Timestamp) error {
+	// Other nodes can call between the start of this one and Serve.
+	if n := k.host.node.Load(); n != nil && n.ID() == node {
+		return nil
+	}
+	return k.observeAnnounced(ctx, at)
 }

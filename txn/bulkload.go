@@ -171,7 +171,7 @@ func (p *Participant) serveFill(ctx context.Context, s *leaseholder, q *cluster.
 	if !q.Span.Contains(keys[0]) || !q.Span.Contains(keys[len(keys)-1]) || f.txn.Anchor != keys[0] {
 		return nil, errors.New("txn: rows to fill are in another shard")
 	}
-	if err := p.observe(f.at); err != nil {
+	if err := p.clockMonitor.observe(f.at); err != nil {
 		return nil, err
 	}
 	if err := s.checkFreeSpace(); err != nil {

@@ -55,7 +55,7 @@ func (c *Client) AwaitClears(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return c.p.awaitClock(ctx, now.Add(clearWithin+2*c.p.clock.Bound()))
+	return c.p.clockMonitor.awaitClock(ctx, now.Add(clearWithin+2*c.p.clock.Bound()))
 }
 
 // serveClear replies whether it has removed the span: see clear.
@@ -82,7 +82,7 @@ func (s *leaseholder) clear(ctx context.Context, span meta.Span, dropped, until 
 		return false, err
 	}
 	defer guard.Release()
-	if s.p.wall() >= until {
+	if s.p.clockMonitor.wall() >= until {
 		return false, nil
 	}
 	h := s.header()

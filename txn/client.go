@@ -223,7 +223,7 @@ func (c *Client) begin(ctx context.Context, o TxOptions, age hlc.Timestamp) (*Tx
 	t.at = now
 	if o.Followers && o.At == 0 {
 		if o.At = c.p.followerReadTimestamp(); o.Staleness > 0 {
-			o.At = max(1, c.p.wall().Add(-o.Staleness))
+			o.At = max(1, c.p.clockMonitor.wall().Add(-o.Staleness))
 		}
 	}
 	if o.At != 0 {
@@ -254,7 +254,7 @@ func (c *Client) begin(ctx context.Context, o TxOptions, age hlc.Timestamp) (*Tx
 // now returns a timestamp above the commits of this client, and above earlier results. It fails if
 // the node's clock is wrong.
 func (c *Client) now(ctx context.Context) (hlc.Timestamp, error) {
-	if err := c.p.awaitClockCheck(ctx); err != nil {
+	if err := c.p.clockMonitor.awaitClockCheck(ctx); err != nil {
 		return 0, err // before the wrong clock advances
 	}
 	ts, err := c.source.Timestamp(ctx)
@@ -277,16 +277,6 @@ func (c *Client) now(ctx context.Context) (hlc.Timestamp, error) {
 
 // observe makes later transactions of this client begin above ts.
 func (c *Client) observe(ts hlc.Timestamp) { raise(&c.observed, ts) }
-
-// raise increases a timestamp to at least ts.
-func raise(at *atomic.Uint64, ts hlc.Timestamp) {
-	for {
-		old := at.Load()
-		if old >= uint64(ts) || at.CompareAndSwap(old, uint64(ts)) {
-			return
-		}
-	}
-}
 
 // Run runs fn in a transaction and commits it. If the transaction is aborted for a transient reason, Run calls fn again in
 // a new transaction of the same age, up to MaxTries times in all; fn must not keep results of an earlier call. Any other
@@ -322,7 +312,7 @@ func (t *Tx) Restart(ctx context.Context, o TxOptions, cause error, try int) (*T
 		}
 	}
 	if t.level == Strict && try >= strictWaitAfter && aborted.Reason == Conflict {
-		_ = c.p.awaitClock(ctx, min(t.horizon, t.at.Add(c.MaxUncertainty())))
+		_ = c.p.clockMonitor.awaitClock(ctx, min(t.horizon, t.at.Add(c.MaxUncertainty())))
 	}
 	cluster.MeterOf(ctx).Add(cluster.Cost{}, cluster.Cost{Retries: 1})
 	backoff(ctx, try)

@@ -159,7 +159,7 @@ func (t *Tx) commitLocally(ctx context.Context, w *writeRequest) (ts hlc.Timesta
 	}
 	b.addReads(w.spans, w.guards)
 	s := t.leaseholderWithin(&b)
-	if s == nil || t.c.p.isThrottled() || t.c.p.observe(w.at) != nil { // a routed request waits
+	if s == nil || t.c.p.isThrottled() || t.c.p.clockMonitor.observe(w.at) != nil { // a routed request waits
 		return 0, false, nil
 	}
 	own := *w // the leaseholder changes it, and may keep it after ctx has ended
@@ -203,7 +203,7 @@ func (s *leaseholder) serves(key string) bool {
 func (s *leaseholder) admitsLocal(from NodeID, first, last string) bool {
 	// Without the Raft lease of its own term, this leaseholder may have a successor. A clock in doubt needs no wait here: the transaction
 	// has checked the clock's drift for each of its timestamps.
-	if lease, holds := s.r.Holds(); !holds || lease.Term != s.term || s.p.clockMonitor.failure.Load() != nil || !shortcut.LocalCall.On() {
+	if lease, holds := s.r.Holds(); !holds || lease.Term != s.term || s.p.clockMonitor.isFenced() || !shortcut.LocalCall.On() {
 		return false
 	}
 	return shortcut.LocalCall.Count(s.r.AdmitFor(from, s.generation, first, last)) // refuses after a split or a merge

@@ -40,7 +40,7 @@ type clockSource struct {
 // Timestamp does not advance a clock that is not confirmed. If that is an hour ahead, the whole cluster would have to skip that hour
 // once the clock is corrected.
 func (s *clockSource) Timestamp(context.Context) (hlc.Timestamp, error) {
-	if !s.p.clockMonitor.confirmed.Load() {
+	if !s.p.clockMonitor.isConfirmed() {
 		return max(s.Last(), hlc.At(s.Wall())).Next(), nil
 	}
 	return s.Now(), nil

@@ -4,9 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/txn/hlc"
-	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
 // The shift of cluster time is not stored, and no node decides on it. Two rules make the nodes agree:
@@ -104,8 +102,7 @@ func (a alignment) decide() (move time.Duration, void hlc.Timestamp) {
 func isFar(o hlc.Offset, bound time.Duration) bool { return o.AtLeast() > bound*4/5 }
 
 // knownClocks returns the clocks of those peers that have a recent reading. The caller holds readingsMu.
-func (p *Participant) knownClocks(peers []uint64) (list []peerClock) {
-	k := &p.clockMonitor
+func (k *clockMonitor) knownClocks(peers []uint64) (list []peerClock) {
 	now, shift := k.clock.read()
 	for _, peer := range peers {
 		if offset, ok := k.offsets.Of(peer, now); ok {
@@ -118,15 +115,15 @@ func (p *Participant) knownClocks(peers []uint64) (list []peerClock) {
 
 // alignClock moves cluster time as the latest readings of the peers' clocks demand. It does nothing if there were more changes
 // than the caller has seen, because these invalidate the readings.
-func (p *Participant) alignClock(peers []uint64, seen uint64) {
-	k, bound := &p.clockMonitor, p.clock.Bound()
+func (k *clockMonitor) alignClock(peers []uint64, seen uint64) {
+	bound := k.hybrid.Bound()
 	k.readingsMu.Lock()
 	defer k.readingsMu.Unlock()
 	a := alignment{
-		now: p.wall(), floor: p.clockFloor(), void: hlc.Timestamp(k.void.Load()), serving: k.isServing(), peers: p.knownClocks(peers), nodes: len(peers) + 1, bound: bound,
+		now: k.wall(), floor: k.clockFloor(), void: hlc.Timestamp(k.void.Load()), serving: k.isServing(), peers: k.knownClocks(peers), nodes: len(peers) + 1, bound: bound,
 		// Versions are up to two bounds ahead of their command. The cluster may have gone on without a command, for as
 		// long as the GC threshold takes to be raised again.
-		overshoot: 3*bound + p.o.Retention/thresholdSteps,
+		overshoot: 3*bound + k.host.maxIdleTime,
 	}
 	move, void := a.decide()
 	if k.gate.count() != seen {
@@ -134,14 +131,14 @@ func (p *Participant) alignClock(peers []uint64, seen uint64) {
 	}
 	k.void.Store(uint64(void))
 	switch {
-	case move.Abs() <= maxStep(p.clock)/4:
+	case move.Abs() <= maxStep(k.hybrid)/4:
 		return
 	case move.Abs() <= bound:
 		k.gate.noteChange(nil)
 	default:
 		sometimes("cluster time skips")
 		k.gate.noteChange(&SkewedError{Offset: move.Abs(), Limit: bound, Bound: bound}) // the peers must know before a transaction begins
-		p.o.Logger.Warn("txn: timestamps continue from those of the cluster, not from the wall clock", "ahead", k.clock.shift()+move)
+		k.host.logger.Warn("txn: timestamps continue from those of the cluster, not from the wall clock", "ahead", k.clock.shift()+move)
 	}
 	k.peerLag.Store(int64(k.sample.hold(min(bound, time.Duration(k.peerLag.Load())+max(0, move))))) // until the clocks are read again
 	k.clock.move(move)
@@ -149,24 +146,16 @@ func (p *Participant) alignClock(peers []uint64, seen uint64) {
 }
 
 // clockFloor returns a time that the cluster has reached. The hybrid clock may be ahead of that by the bound.
-func (p *Participant) clockFloor() hlc.Timestamp {
-	return max(hlc.Timestamp(p.clockMonitor.stored.Load()), p.clock.Last().Add(-p.clock.Bound()))
-}
-
-// lastWritten returns when a shard's last command was proposed, 0 if it had none.
-func (p *Participant) lastWritten(st *mvcc.State) hlc.Timestamp {
-	if st.Closed == 0 {
-		return 0
-	}
-	return st.Closed.Add(p.o.ClosedLag)
+func (k *clockMonitor) clockFloor() hlc.Timestamp {
+	return max(hlc.Timestamp(k.stored.Load()), k.hybrid.Last().Add(-k.hybrid.Bound()))
 }
 
 // noteStoredTime raises the floor to a time that a shard has reached, and reports whether the node's clock is behind that. It
 // then closes the gate.
-func (p *Participant) noteStoredTime(written hlc.Timestamp) (behind bool) {
-	k, bound := &p.clockMonitor, p.clock.Bound()
+func (k *clockMonitor) noteStoredTime(written hlc.Timestamp) (behind bool) {
+	bound := k.hybrid.Bound()
 	raise(&k.stored, written)
-	ahead := written.Sub(p.wall())
+	ahead := written.Sub(k.wall())
 	if ahead > bound && k.isTimeChecked() {
 		k.gate.noteChange(&SkewedError{Offset: ahead, Limit: bound, Bound: bound})
 	}
@@ -174,32 +163,32 @@ func (p *Participant) noteStoredTime(written hlc.Timestamp) (behind bool) {
 }
 
 // awaitStoredTime returns when the node's clock is not behind the last command of a shard, or with the error of awaitClockCheck.
-func (p *Participant) awaitStoredTime(ctx context.Context, st *mvcc.State) error {
-	for p.noteStoredTime(p.lastWritten(st)) {
-		if err := p.awaitClockCheck(ctx); err != nil {
+func (k *clockMonitor) awaitStoredTime(ctx context.Context, written hlc.Timestamp) error {
+	for k.noteStoredTime(written) {
+		if err := k.awaitClockCheck(ctx); err != nil {
 			return err
 		}
 	}
-	return p.awaitClockCheck(ctx)
+	return k.awaitClockCheck(ctx)
 }
 
 // recoverClockFloor learns the floor from the logs of the node's replicas, before its first transaction. Only a node without a
 // serving peer needs that. Without a quorum, it has only what the replicas have applied.
-func (p *Participant) recoverClockFloor(hasQuorum bool) {
+func (k *clockMonitor) recoverClockFloor(hasQuorum bool) {
 	if hasQuorum {
-		ctx, cancel := context.WithTimeout(p.ctx, coldStartTimeout)
+		ctx, cancel := context.WithTimeout(k.host.context, coldStartTimeout)
 		defer cancel()
-		if err := p.node.Load().CatchUp(ctx); err != nil {
-			p.o.Logger.Debug("txn: some shards do not show yet when they were last written", "err", err)
+		if err := k.host.node.Load().CatchUp(ctx); err != nil {
+			k.host.logger.Debug("txn: some shards do not show yet when they were last written", "err", err)
 		}
 	}
-	p.forEachReplica(func(_ *cluster.Replica, store *mvcc.Store) { p.noteStoredTime(p.lastWritten(store.State())) })
+	k.host.visitStoredTimes(func(written hlc.Timestamp) { k.noteStoredTime(written) })
 }
 
 // checkBegunInTime refuses the read of a transaction that began while cluster time was behind the floor. A later one that reads at
 // an old timestamp is in order, and so is one that has advanced its timestamp.
-func (p *Participant) checkBegunInTime(v *readView) error {
-	if uint64(max(v.txn.Start, v.at)) >= p.clockMonitor.void.Load() {
+func (k *clockMonitor) checkBegunInTime(v *readView) error {
+	if uint64(max(v.txn.Start, v.at)) >= k.void.Load() {
 		return nil
 	}
 	return &Refusal{Reason: Expired, Text: "the nodes' clocks were behind the stored data when it began"}
@@ -210,7 +199,7 @@ func (t *Tx) uncertaintyLimit(start hlc.Timestamp) hlc.Timestamp {
 	switch {
 	case t.fixedTimestamp || !t.c.source.isNodeClock():
 		return 0
-	case !t.c.p.clockMonitor.anchored.Load():
+	case !t.c.p.clockMonitor.isAnchored():
 		// The node has started without an answer from a peer, so cluster time may be any distance ahead.
 		return hlc.Max
 	case t.level == Strict:

@@ -75,10 +75,8 @@ func (g *clockGate) why() *SkewedError {
 	return nil
 }
 
-// CheckClock returns a *SkewedError if the node's clock is wrong, so that it must serve nothing. It also does so from a step of
-// the wall clock until a majority of the nodes agrees with that. Requests still succeed for a moment then.
-func (p *Participant) CheckClock() error {
-	k := &p.clockMonitor
+// check returns a *SkewedError while the node is fenced, or its clock is in doubt or suspected.
+func (k *clockMonitor) check() error {
 	k.clock.read() // detects a step
 	if why := cmp.Or(k.gate.why(), k.failure.Load(), k.suspicion.Load()); why != nil {
 		return cmp.Or(k.failure.Load(), why)
@@ -92,8 +90,8 @@ func (k *clockMonitor) isTimeChecked() bool {
 }
 
 // awaitClockCheck waits until cluster time is not in doubt. It returns a *SkewedError if the node is fenced.
-func (p *Participant) awaitClockCheck(ctx context.Context) error {
-	for k := &p.clockMonitor; ; {
+func (k *clockMonitor) awaitClockCheck(ctx context.Context) error {
+	for {
 		k.clock.read()               // detects a step
 		doubt := k.gate.doubt.Load() // first, because a comparison fences the node before it opens the gate
 		if why := k.failure.Load(); why != nil {
@@ -104,7 +102,7 @@ func (p *Participant) awaitClockCheck(ctx context.Context) error {
 		}
 		select {
 		case <-doubt.opened:
-		case <-p.ctx.Done():
+		case <-k.host.context.Done():
 			return errClosed
 		case <-ctx.Done():
 			return fmt.Errorf("txn: the node's clock is not yet compared with others: %w: %w", consensus.ErrRejected, context.Cause(ctx))
@@ -113,13 +111,13 @@ func (p *Participant) awaitClockCheck(ctx context.Context) error {
 }
 
 // checkedTime returns a reading of cluster time that was not in doubt, or the error of awaitClockCheck.
-func (p *Participant) checkedTime(ctx context.Context) (hlc.Timestamp, error) {
+func (k *clockMonitor) checkedTime(ctx context.Context) (hlc.Timestamp, error) {
 	for {
-		if err := p.awaitClockCheck(ctx); err != nil {
+		if err := k.awaitClockCheck(ctx); err != nil {
 			return 0, err
 		}
-		now := p.wall()
-		if p.clockMonitor.isTimeChecked() {
+		now := k.wall()
+		if k.isTimeChecked() {
 			return now, nil
 		}
 	}

@@ -30,17 +30,16 @@ type clockReport struct {
 }
 
 // serveClock returns cluster time.
-func (p *Participant) serveClock(ctx context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
-	k := &p.clockMonitor
+func (k *clockMonitor) serveClock(ctx context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
 	q := parseClock(req)
-	if q.ask == askToMeasure && p.node.Load() != nil {
-		p.measureAnew(ctx, uint64(from))
+	if q.ask == askToMeasure && k.host.node.Load() != nil {
+		k.measureAnew(ctx, uint64(from))
 	}
 	serving := k.isServing() // first, because a node corrects its time before it serves
 	now, shift := k.clock.read()
 	reply := clockReply{time: now, slowest: k.slowest.Load(), hasReport: q.wantsReport, shift: shift, serving: serving}
 	if q.wantsReport && !serving {
-		reply.floor = p.clockFloor()
+		reply.floor = k.clockFloor()
 	}
 	reply.void = hlc.Timestamp(k.void.Load())
 	return reply.encode(q), nil
@@ -61,11 +60,11 @@ func (k *clockMonitor) forgetAll() {
 
 // updatePeerLag sets peerLag from the latest measurements. It leaves out their errors: those are below the time in which any message
 // reaches the peer, also one of a client. It also leaves out a clock beyond the bound, whose node serves nothing. The caller holds readingsMu.
-func (p *Participant) updatePeerLag() {
-	k, now := &p.clockMonitor, p.clock.Wall()
+func (k *clockMonitor) updatePeerLag() {
+	now := k.hybrid.Wall()
 	lag, slowest := time.Duration(0), consensus.NodeID(0)
-	for _, peer := range p.announceTargets(true) { // a node that starts may not be live yet
-		if offset, ok := k.offsets.Of(uint64(peer), now); ok && -offset.Ahead <= p.clock.Bound() && -offset.Ahead > lag {
+	for _, peer := range k.announceTargets(true) { // a node that starts may not be live yet
+		if offset, ok := k.offsets.Of(uint64(peer), now); ok && -offset.Ahead <= k.hybrid.Bound() && -offset.Ahead > lag {
 			lag, slowest = -offset.Ahead, peer
 		}
 	}
@@ -75,40 +74,39 @@ func (p *Participant) updatePeerLag() {
 
 // requestMeasurements makes the peers that answer measure this node's clock, before it serves after a start or a step. Until then they
 // might not announce their commits to it. Those that are far may follow this node, so it reads their clocks again.
-func (p *Participant) requestMeasurements(peers []uint64) {
-	ctx, cancel := context.WithTimeout(p.ctx, compareTimeout)
+func (k *clockMonitor) requestMeasurements(peers []uint64) {
+	ctx, cancel := context.WithTimeout(k.host.context, compareTimeout)
 	defer cancel()
 	far := make([]uint64, len(peers))
-	p.parallel.forEach(len(peers), func(i int) {
-		offset, answers := p.clockMonitor.offsets.Of(peers[i], p.clock.Wall())
+	k.host.parallel.forEach(len(peers), func(i int) {
+		offset, answers := k.offsets.Of(peers[i], k.hybrid.Wall())
 		if !answers {
 			return
 		}
-		_, _ = p.node.Load().CallNode(ctx, consensus.NodeID(peers[i]), serviceClock, clockRequest{ask: askToMeasure}.encode()) // or at their next comparison
-		if isFar(offset, p.clock.Bound()) {
+		_, _ = k.host.node.Load().CallNode(ctx, consensus.NodeID(peers[i]), serviceClock, clockRequest{ask: askToMeasure}.encode()) // or at their next comparison
+		if isFar(offset, k.hybrid.Bound()) {
 			far[i] = peers[i]
 		}
 	})
-	p.measureOffsets(slices.DeleteFunc(far, func(peer uint64) bool { return peer == 0 }), nil)
+	k.measureOffsets(slices.DeleteFunc(far, func(peer uint64) bool { return peer == 0 }), nil)
 }
 
 // measureAnew replaces the readings of a peer's clock, and follows it if need be. It retries, because calls to a node that was down
 // are refused for a moment.
-func (p *Participant) measureAnew(ctx context.Context, peer uint64) {
+func (k *clockMonitor) measureAnew(ctx context.Context, peer uint64) {
 	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	defer cancel()
-	p.announcer.noteStarting(peer)
-	k := &p.clockMonitor
+	k.announcer.noteStarting(peer)
 	k.readingsMu.Lock()
 	k.forget(peer)
 	k.readingsMu.Unlock()
 	for ; ctx.Err() == nil; sleep(ctx, 5*time.Millisecond) {
 		seen := k.gate.count()
-		p.measureOffsets([]uint64{peer}, nil)
+		k.measureOffsets([]uint64{peer}, nil)
 		k.readingsMu.Lock() // so that endComparison does not drop the reading before it counts
-		_, known := k.offsets.Of(peer, p.clock.Wall())
+		_, known := k.offsets.Of(peer, k.hybrid.Wall())
 		if known {
-			p.updatePeerLag()
+			k.updatePeerLag()
 		}
 		k.readingsMu.Unlock()
 		if !known {
@@ -116,15 +114,15 @@ func (p *Participant) measureAnew(ctx context.Context, peer uint64) {
 		}
 		// Otherwise the node begins no transaction before its next comparison, and its other readings may be from before a step.
 		if k.isTimeChecked() {
-			p.alignClock(p.peers(), seen)
+			k.alignClock(k.peers(), seen)
 		}
 		return
 	}
 }
 
 // peers returns the other live nodes that this node knows.
-func (p *Participant) peers() (list []uint64) {
-	n := p.node.Load()
+func (k *clockMonitor) peers() (list []uint64) {
+	n := k.host.node.Load()
 	s, _ := n.View()
 	for _, other := range s.Nodes() {
 		if other.Condition == meta.Live && other.ID != n.ID() {
@@ -135,8 +133,8 @@ func (p *Participant) peers() (list []uint64) {
 }
 
 // readClock asks a peer for its cluster time. Unless slowest is nil, it stores there the peer's slowest peer.
-func (p *Participant) readClock(ctx context.Context, peer consensus.NodeID, slowest *uint64) (time.Time, clockReport, error) {
-	n := p.node.Load()
+func (k *clockMonitor) readClock(ctx context.Context, peer consensus.NodeID, slowest *uint64) (time.Time, clockReport, error) {
+	n := k.host.node.Load()
 	view, _ := n.View()
 	other, known := view.Node(peer)
 	q := clockRequest{wantsReport: view.Format >= meta.FormatClockSample || (known && other.Formats.Max >= meta.FormatClockSample)}
@@ -154,32 +152,31 @@ func (p *Participant) readClock(ctx context.Context, peer consensus.NodeID, slow
 	if !reply.hasReport {
 		return reply.time, clockReport{serving: true, legacy: true}, err
 	}
-	shift := clockShift{reply.shift, p.clockMonitor.clock.mono()}
+	shift := clockShift{reply.shift, k.clock.mono()}
 	return reply.time, clockReport{shift: shift, serving: reply.serving, floor: reply.floor, void: reply.void}, err
 }
 
 // addReading records a round trip to a peer, unless this node's clock has changed since it had seen that many changes. If the
 // peer's shift has changed, its earlier readings are of another clock.
-func (p *Participant) addReading(peer uint64, t hlc.RoundTrip, report clockReport, seen uint64) {
-	k := &p.clockMonitor
+func (k *clockMonitor) addReading(peer uint64, t hlc.RoundTrip, report clockReport, seen uint64) {
 	k.readingsMu.Lock()
 	defer k.readingsMu.Unlock()
 	if k.gate.count() != seen {
 		return
 	}
-	if (report.shift.size - k.reports[peer].shift.at(report.shift.asOf)).Abs() > maxStep(p.clock)/4 {
+	if (report.shift.size - k.reports[peer].shift.at(report.shift.asOf)).Abs() > maxStep(k.hybrid)/4 {
 		k.forget(peer)
 	}
 	k.reports[peer] = report
 	if err := k.offsets.Add(peer, t); err != nil {
-		p.o.Logger.Debug("txn: invalid clock reading", "peer", peer, "err", err)
+		k.host.logger.Debug("txn: invalid clock reading", "peer", peer, "err", err)
 	}
 }
 
 // measureOffsets reads the clock of each peer, and records its offset and the round-trip time. slowest is nil, or has an element
 // for each peer, which gets the peer's slowest peer.
-func (p *Participant) measureOffsets(peers, slowest []uint64) {
-	ctx, cancel := context.WithTimeout(p.ctx, compareTimeout)
+func (k *clockMonitor) measureOffsets(peers, slowest []uint64) {
+	ctx, cancel := context.WithTimeout(k.host.context, compareTimeout)
 	defer cancel()
 	var work sync.WaitGroup
 	slots := make(chan struct{}, maxConcurrentMeasurements)
@@ -191,19 +188,19 @@ func (p *Participant) measureOffsets(peers, slowest []uint64) {
 		slots <- struct{}{}
 		work.Go(func() {
 			defer func() { <-slots }()
-			p.clockMonitor.readingsMu.Lock() // alignClock counts a change before it makes it
-			seen, began, t := p.clockMonitor.gate.count(), time.Now(), hlc.RoundTrip{Sent: p.clock.Wall()}
-			p.clockMonitor.readingsMu.Unlock()
-			shown, report, err := p.readClock(ctx, consensus.NodeID(peer), hint)
-			t.Shown, t.Received = shown, p.clock.Wall()
+			k.readingsMu.Lock() // alignClock counts a change before it makes it
+			seen, began, t := k.gate.count(), time.Now(), hlc.RoundTrip{Sent: k.hybrid.Wall()}
+			k.readingsMu.Unlock()
+			shown, report, err := k.readClock(ctx, consensus.NodeID(peer), hint)
+			t.Shown, t.Received = shown, k.hybrid.Wall()
 			if err != nil {
 				if ctx.Err() != nil {
-					p.measureRoundTrip(peer)
+					k.measureRoundTrip(peer)
 				}
 				return
 			}
-			p.roundTrips.record(peer, time.Since(began))
-			p.addReading(peer, t, report, seen)
+			k.roundTrips.record(peer, time.Since(began))
+			k.addReading(peer, t, report, seen)
 		})
 	}
 	work.Wait()

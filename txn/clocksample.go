@@ -58,17 +58,16 @@ func neighboursOf(self uint64, peers []uint64) (list []uint64) {
 }
 
 // maySample reports whether a sample can replace the comparison with all peers.
-func (p *Participant) maySample(peers []uint64) bool {
-	k := &p.clockMonitor
-	view, _ := p.node.Load().View()
+func (k *clockMonitor) maySample(peers []uint64) bool {
+	view, _ := k.host.node.Load().View()
 	return len(peers) > clockNeighbours+rotatingClocks && view.Format >= meta.FormatClockSample && k.confirmed.Load() && k.failure.Load() == nil &&
 		k.suspicion.Load() == nil
 }
 
 // measureSample reads the clocks of a sample of the peers, and those that they name as the slowest. It returns false if
 // the sample has a clock that is far from this node's.
-func (p *Participant) measureSample(peers []uint64) bool {
-	k, self := &p.clockMonitor, uint64(p.node.Load().ID())
+func (k *clockMonitor) measureSample(peers []uint64) bool {
+	self := uint64(k.host.node.Load().ID())
 	lag, slowest := time.Duration(k.peerLag.Load()), k.slowest.Load()
 	sample := neighboursOf(self, peers)
 	for range rotatingClocks {
@@ -78,40 +77,39 @@ func (p *Participant) measureSample(peers []uint64) bool {
 	slices.Sort(sample)
 	sample = slices.Compact(sample)
 	named := make([]uint64, len(sample), len(sample)+1)
-	p.measureOffsets(sample, named)
-	if times, walls := p.judgeClocks(sample); times.Far+walls.Far > 0 {
+	k.measureOffsets(sample, named)
+	if times, walls := k.judgeClocks(sample); times.Far+walls.Far > 0 {
 		return false
 	}
 	named = append(named, slowest)
 	slices.Sort(named)
-	named = slices.DeleteFunc(slices.Compact(named), func(peer uint64) bool { return !k.peers[peer] || slices.Contains(sample, peer) })
-	p.measureOffsets(named, nil)
+	named = slices.DeleteFunc(slices.Compact(named), func(peer uint64) bool { return !k.compared[peer] || slices.Contains(sample, peer) })
+	k.measureOffsets(named, nil)
 	suspects := slices.Concat(sample, named)
 	for range maxRereads {
 		suspects = slices.DeleteFunc(suspects, func(peer uint64) bool {
-			offset, ok := k.offsets.Of(peer, p.clock.Wall())
+			offset, ok := k.offsets.Of(peer, k.hybrid.Wall())
 			return !ok || -offset.Ahead <= lag
 		})
-		p.measureOffsets(suspects, nil)
+		k.measureOffsets(suspects, nil)
 	}
 	return true
 }
 
 // endComparison updates peerLag. After a sample it drops the readings that the next one would not repeat: a single reading
 // with a large error would count for as long as it is recent.
-func (p *Participant) endComparison(peers []uint64, sampled bool) {
-	k := &p.clockMonitor
+func (k *clockMonitor) endComparison(peers []uint64, sampled bool) {
 	k.readingsMu.Lock()
 	defer k.readingsMu.Unlock()
 	if !sampled {
 		k.sample = clockSample{} // all clocks are known
-		p.updatePeerLag()
+		k.updatePeerLag()
 		return
 	}
 	k.sample.count++
 	k.sample.lags[k.sample.count%heldComparisons] = 0
-	p.updatePeerLag()
-	kept := append(neighboursOf(uint64(p.node.Load().ID()), peers), k.slowest.Load())
+	k.updatePeerLag()
+	kept := append(neighboursOf(uint64(k.host.node.Load().ID()), peers), k.slowest.Load())
 	for _, peer := range peers {
 		if !slices.Contains(kept, peer) {
 			k.forget(peer)

@@ -3,11 +3,13 @@ package txn
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -27,8 +29,28 @@ const (
 	wallGrace = 1500 * time.Millisecond
 )
 
-// A clockMonitor keeps the node's cluster time right, by comparing its clock with those of others.
+// A clockHost is what a clockMonitor needs of its node. All fields must be set.
+type clockHost struct {
+	context    context.Context               // ends when the node closes
+	node       *atomic.Pointer[cluster.Node] // holds nil until the node has started; requests can arrive sooner
+	logger     *slog.Logger
+	background *tasks
+	parallel   *callQueue
+	// maxIdleTime is for how long a running shard can go without a command.
+	maxIdleTime time.Duration
+	// visitStoredTimes calls visit for each replica with the time of its last command.
+	visitStoredTimes func(visit func(hlc.Timestamp))
+	// endLeases ends the node's leases, because its clock is wrong.
+	endLeases func(why error)
+}
+
+// A clockMonitor keeps the node's cluster time right, by comparing its clock with those of others. It is safe for concurrent use.
 type clockMonitor struct {
+	host       clockHost
+	hybrid     *hlc.Clock // follows clock
+	announcer  announcer
+	roundTrips roundTrips
+
 	clock clusterClock
 	gate  clockGate
 
@@ -49,7 +71,7 @@ type clockMonitor struct {
 	sample     clockSample            // guarded by readingsMu
 
 	// Only used by watchClock.
-	peers       map[uint64]bool // peers in the last comparison
+	compared    map[uint64]bool // peers in the last comparison
 	tripsDrift  time.Duration   // drift when the oldest round trip in offsets was made
 	changes     uint64          // count of the gate at the last comparison
 	suspectedAt time.Time       // since when suspicion is set
@@ -59,7 +81,10 @@ type clockMonitor struct {
 }
 
 // init prepares the monitor for the clock c, with no offsets and an empty verdict.
-func (k *clockMonitor) init(c *hlc.Clock) {
+func (k *clockMonitor) init(c *hlc.Clock, host clockHost) {
+	k.host, k.hybrid = host, c
+	k.announcer.init()
+	k.roundTrips.init()
 	k.offsets, k.reports = hlc.NewOffsets(c.Bound()), map[uint64]clockReport{}
 	k.verdict.Store(&hlc.Verdict{})
 	k.gate.init()
@@ -74,13 +99,24 @@ func (k *clockMonitor) isServing() bool {
 	return k.started.Load() && k.confirmed.Load() && k.failure.Load() == nil
 }
 
-// ClockOffsets returns the result of the latest comparison of wall clocks.
-func (p *Participant) ClockOffsets() hlc.Verdict { return *p.clockMonitor.verdict.Load() }
+// isFenced reports whether the node must serve nothing, because its clock is wrong.
+func (k *clockMonitor) isFenced() bool { return k.failure.Load() != nil }
+
+// isConfirmed reports whether enough peers have answered since the start to judge the clock.
+func (k *clockMonitor) isConfirmed() bool { return k.confirmed.Load() }
+
+// isAnchored reports whether cluster time is known to agree with that of another node, if there is any.
+func (k *clockMonitor) isAnchored() bool { return k.anchored.Load() }
+
+// shift returns how far cluster time is ahead of the wall clock.
+func (k *clockMonitor) shift() time.Duration { return k.clock.shift() }
+
+// lastVerdict returns the result of the latest comparison of wall clocks.
+func (k *clockMonitor) lastVerdict() hlc.Verdict { return *k.verdict.Load() }
 
 // watchClock calls compareClocks periodically, and after each change of the clock, until the participant is closed.
-func (p *Participant) watchClock() {
-	k := &p.clockMonitor
-	for decided := p.startClock(); p.ctx.Err() == nil; decided = p.compareClocks() {
+func (k *clockMonitor) watchClock() {
+	for decided := k.startClock(); k.host.context.Err() == nil; decided = k.compareClocks() {
 		if decided {
 			k.gate.open(k.changes)
 		}
@@ -93,74 +129,74 @@ func (p *Participant) watchClock() {
 		case <-t.C:
 		case <-k.gate.changed:
 			t.Stop()
-			sleep(p.ctx, stepPause)
-		case <-p.ctx.Done():
+			sleep(k.host.context, stepPause)
+		case <-k.host.context.Done():
 			t.Stop()
 		}
 	}
 }
 
 // startClock brings the node's clock above all timestamps from before its start. Its result is that of compareClocks.
-func (p *Participant) startClock() (decided bool) {
-	k, began := &p.clockMonitor, time.Now()
-	known := p.awaitMembership()
-	decided = p.compareClocks()
-	if !p.hasServingPeer() {
-		p.recoverClockFloor(known)
+func (k *clockMonitor) startClock() (decided bool) {
+	began := time.Now()
+	known := k.awaitMembership()
+	decided = k.compareClocks()
+	if !k.hasServingPeer() {
+		k.recoverClockFloor(known)
 		if k.stored.Load() != 0 {
-			decided = p.compareClocks()
+			decided = k.compareClocks()
 			// The floor moves the clock only if it is more than the bound ahead, and a new leaseholder writes ahead by another one.
-			latest := hlc.Timestamp(k.stored.Load()).Add(p.clock.Bound())
-			sleep(p.ctx, min(latest.Sub(p.wall()), 2*p.clock.Bound()))
+			latest := hlc.Timestamp(k.stored.Load()).Add(k.hybrid.Bound())
+			sleep(k.host.context, min(latest.Sub(k.wall()), 2*k.hybrid.Bound()))
 		}
 	}
-	p.advancePastAnnouncements(began, known)
+	k.advancePastAnnouncements(began, known)
 	k.started.Store(true)
 	return decided
 }
 
 // hasServingPeer reports whether a peer has answered that serves.
-func (p *Participant) hasServingPeer() bool {
-	p.clockMonitor.readingsMu.Lock()
-	defer p.clockMonitor.readingsMu.Unlock()
-	return slices.ContainsFunc(p.knownClocks(p.peers()), func(c peerClock) bool { return c.serving })
+func (k *clockMonitor) hasServingPeer() bool {
+	k.readingsMu.Lock()
+	defer k.readingsMu.Unlock()
+	return slices.ContainsFunc(k.knownClocks(k.peers()), func(c peerClock) bool { return c.serving })
 }
 
 // awaitMembership waits until the cluster's state shows this node as live in its present epoch, and reports
 // whether it does. It gives up after membershipTimeout, because the nodes that have the state may be down.
-func (p *Participant) awaitMembership() bool {
-	n := p.node.Load()
-	ctx, cancel := context.WithTimeout(p.ctx, membershipTimeout)
+func (k *clockMonitor) awaitMembership() bool {
+	n := k.host.node.Load()
+	ctx, cancel := context.WithTimeout(k.host.context, membershipTimeout)
 	defer cancel()
 	_, err := n.Await(ctx, func(s *meta.State) bool {
 		self, ok := s.Node(n.ID())
 		return ok && self.Epoch == n.Epoch() && self.Condition == meta.Live
 	})
 	if err != nil {
-		p.o.Logger.Debug("txn: no current list of nodes to compare clocks with", "err", err)
+		k.host.logger.Debug("txn: no current list of nodes to compare clocks with", "err", err)
 	}
 	return err == nil
 }
 
 // compareClocks measures the offsets to the peers, aligns cluster time with them, and fences the node or lets it serve again. It
 // begins anew if the clock changes meanwhile. It reports whether requests that wait at the gate may go on, if only to fail.
-func (p *Participant) compareClocks() (decided bool) {
-	for k := &p.clockMonitor; p.ctx.Err() == nil; sleep(p.ctx, stepPause) {
-		peers := p.peers()
-		set := p.dropStaleReadings(peers)
-		sampled := !set && p.maySample(peers) && p.measureSample(peers)
+func (k *clockMonitor) compareClocks() (decided bool) {
+	for ; k.host.context.Err() == nil; sleep(k.host.context, stepPause) {
+		peers := k.peers()
+		set := k.dropStaleReadings(peers)
+		sampled := !set && k.maySample(peers) && k.measureSample(peers)
 		if !sampled {
-			p.measureOffsets(peers, nil)
+			k.measureOffsets(peers, nil)
 		}
-		p.alignClock(peers, k.changes)
+		k.alignClock(peers, k.changes)
 		if set && k.gate.count() == k.changes {
-			p.requestMeasurements(peers)
+			k.requestMeasurements(peers)
 		}
-		times, walls := p.judgeClocks(peers)
-		if p.ctx.Err() == nil && k.gate.count() == k.changes {
+		times, walls := k.judgeClocks(peers)
+		if k.host.context.Err() == nil && k.gate.count() == k.changes {
 			k.verdict.Store(&walls)
-			p.endComparison(peers, sampled)
-			return p.fenceOrServe(times, walls)
+			k.endComparison(peers, sampled)
+			return k.fenceOrServe(times, walls)
 		}
 	}
 	return false
@@ -168,12 +204,11 @@ func (p *Participant) compareClocks() (decided bool) {
 
 // dropStaleReadings begins a comparison. It drops the readings of nodes that are no peers any more. It drops all, and reports so,
 // if the clock has changed since the last comparison, or if this is the first.
-func (p *Participant) dropStaleReadings(peers []uint64) (set bool) {
-	k := &p.clockMonitor
+func (k *clockMonitor) dropStaleReadings(peers []uint64) (set bool) {
 	k.readingsMu.Lock()
 	defer k.readingsMu.Unlock()
 	drift := k.clock.rebase().drift // detects a step that no request has noticed
-	stepped := (drift - k.tripsDrift).Abs() > maxStep(p.clock)/4
+	stepped := (drift - k.tripsDrift).Abs() > maxStep(k.hybrid)/4
 	if stepped && !k.anchored.Load() { // the time before the step is no better than the time after it
 		k.gate.noteChange(nil)
 		k.clock.move(-k.clock.shift())
@@ -183,17 +218,17 @@ func (p *Participant) dropStaleReadings(peers []uint64) (set bool) {
 	default:
 	}
 	changes := k.gate.count()
-	if set = stepped || changes != k.changes || k.peers == nil; set {
+	if set = stepped || changes != k.changes || k.compared == nil; set {
 		k.tripsDrift = drift
 		k.forgetAll()
 	}
-	earlier := k.peers
-	k.peers, k.changes = map[uint64]bool{}, changes
+	earlier := k.compared
+	k.compared, k.changes = map[uint64]bool{}, changes
 	for _, peer := range peers {
-		k.peers[peer] = true
+		k.compared[peer] = true
 	}
 	for peer := range earlier {
-		if !k.peers[peer] {
+		if !k.compared[peer] {
 			k.forget(peer)
 		}
 	}
@@ -201,22 +236,21 @@ func (p *Participant) dropStaleReadings(peers []uint64) (set bool) {
 }
 
 // judgeClocks compares this node's cluster time, and its wall clock, with those of the peers.
-func (p *Participant) judgeClocks(peers []uint64) (times, walls hlc.Verdict) {
-	k := &p.clockMonitor
+func (k *clockMonitor) judgeClocks(peers []uint64) (times, walls hlc.Verdict) {
 	k.readingsMu.Lock()
 	defer k.readingsMu.Unlock()
 	walls.Peers = len(peers)
-	for _, c := range p.knownClocks(peers) {
+	for _, c := range k.knownClocks(peers) {
 		offset := c.wallOffset()
 		walls.Known++
-		if isFar(offset, p.clock.Bound()) {
+		if isFar(offset, k.hybrid.Bound()) {
 			walls.Far++
 		}
 		if offset.AtLeast() > walls.Worst {
 			walls.Worst, walls.Node = offset.AtLeast(), c.node
 		}
 	}
-	return k.offsets.Judge(peers, p.clock.Wall()), walls
+	return k.offsets.Judge(peers, k.hybrid.Wall()), walls
 }
 
 // majorityAgrees reports whether a majority of all nodes, this one included, is known to have close clocks.
@@ -224,39 +258,39 @@ func majorityAgrees(v hlc.Verdict) bool { return 2*(v.Known-v.Far+1) > v.Peers+1
 
 // fenceOrServe fences the node or lets it serve, by the verdicts on its cluster time and its wall clock. A fenced node gives up its
 // leases and leaderships. The result is that of compareClocks.
-func (p *Participant) fenceOrServe(times, walls hlc.Verdict) (decided bool) {
-	k, n := &p.clockMonitor, p.node.Load()
+func (k *clockMonitor) fenceOrServe(times, walls hlc.Verdict) (decided bool) {
+	n := k.host.node.Load()
 	view, _ := n.View()
 	_, listed := view.Node(n.ID()) // else the node does not know its peers
 	// A majority agrees, or all have answered.
-	if listed && (majorityAgrees(times) || times.Known == times.Peers && len(p.announceTargets(true)) == times.Peers+1) {
+	if listed && (majorityAgrees(times) || times.Known == times.Peers && len(k.announceTargets(true)) == times.Peers+1) {
 		k.confirmed.Store(true)
 	}
-	p.judgeWallClock(walls)
-	why := p.reasonToFence(times, walls)
+	k.judgeWallClock(walls)
+	why := k.reasonToFence(times, walls)
 	k.failure.Store(why)
 	if why != nil {
 		if k.started.Load() {
 			k.gate.open(k.changes) // requests need not wait for the transfers
 		}
-		p.giveUpLeases(why)
+		k.giveUpLeases(why)
 	} else if k.confirmed.Load() || times.Known > times.Far {
 		k.anchored.Store(true)
 	}
 	if serves := why == nil; serves == k.fenced {
 		k.fenced = !serves
 		if serves {
-			p.o.Logger.Warn("txn: clock offset is within its bound again; the node resumes serving", "furthest", walls.Worst, "peer", walls.Node)
+			k.host.logger.Warn("txn: clock offset is within its bound again; the node resumes serving", "furthest", walls.Worst, "peer", walls.Node)
 		} else {
-			p.o.Logger.Warn("txn: clock offset exceeds its bound; the node refuses requests: check its time synchronization", "err", why, "far", walls.Far, "known", walls.Known, "peers", walls.Peers)
+			k.host.logger.Warn("txn: clock offset exceeds its bound; the node refuses requests: check its time synchronization", "err", why, "far", walls.Far, "known", walls.Known, "peers", walls.Peers)
 		}
 	}
 	return why != nil || k.gate.why() == nil || majorityAgrees(times)
 }
 
 // judgeWallClock suspects the wall clock after a step, or if a majority disagrees with it, until a majority agrees.
-func (p *Participant) judgeWallClock(walls hlc.Verdict) {
-	k, bound := &p.clockMonitor, p.clock.Bound()
+func (k *clockMonitor) judgeWallClock(walls hlc.Verdict) {
+	bound := k.hybrid.Bound()
 	why := cmp.Or(k.gate.why(), k.suspicion.Load())
 	switch {
 	case majorityAgrees(walls):
@@ -271,9 +305,9 @@ func (p *Participant) judgeWallClock(walls hlc.Verdict) {
 
 // reasonToFence returns why the node must not serve, or nil. Until its clock is confirmed, one distant peer is enough. A fenced
 // node serves again when a majority, itself included, is known to be close.
-func (p *Participant) reasonToFence(times, walls hlc.Verdict) *SkewedError {
-	k, bound := &p.clockMonitor, p.clock.Bound()
-	behind := max(hlc.Timestamp(k.stored.Load()), p.clock.Last()).Sub(p.wall())
+func (k *clockMonitor) reasonToFence(times, walls hlc.Verdict) *SkewedError {
+	bound := k.hybrid.Bound()
+	behind := max(hlc.Timestamp(k.stored.Load()), k.hybrid.Last()).Sub(k.wall())
 	switch before := k.failure.Load(); {
 	case times.Fence(), times.Far > 0 && !k.confirmed.Load():
 		return &SkewedError{Offset: times.Worst, Node: times.Node, Limit: bound * 4 / 5, Bound: bound}
@@ -289,17 +323,13 @@ func (p *Participant) reasonToFence(times, walls hlc.Verdict) *SkewedError {
 
 // giveUpLeases shuts down all leaseholders and transfers leadership to other replicas. It rotates the targets: one
 // of them may have a wrong clock too, or be down. Clients retry until a transfer has succeeded.
-func (p *Participant) giveUpLeases(why *SkewedError) {
-	p.mu.Lock()
-	for _, s := range p.leaseholders {
-		s.shutDown(why)
-	}
-	p.mu.Unlock()
-	n := p.node.Load()
+func (k *clockMonitor) giveUpLeases(why *SkewedError) {
+	k.host.endLeases(why)
+	n := k.host.node.Load()
 	s, _ := n.View()
-	ctx, cancel := context.WithTimeout(p.ctx, compareTimeout)
+	ctx, cancel := context.WithTimeout(k.host.context, compareTimeout)
 	defer cancel()
-	p.clockMonitor.nextTarget++
+	k.nextTarget++
 	var work sync.WaitGroup
 	slots := make(chan struct{}, maxConcurrentMeasurements)
 	for _, sh := range s.Shards() {
@@ -319,8 +349,8 @@ func (p *Participant) giveUpLeases(why *SkewedError) {
 		slots <- struct{}{}
 		work.Go(func() {
 			defer func() { <-slots }()
-			if err := n.Host().Transfer(ctx, consensus.GroupID(sh.ID), others[p.clockMonitor.nextTarget%len(others)]); err != nil {
-				p.o.Logger.Debug("txn: cannot transfer leadership from a node with a wrong clock", "shard", uint64(sh.ID), "err", err) // the next comparison tries again
+			if err := n.Host().Transfer(ctx, consensus.GroupID(sh.ID), others[k.nextTarget%len(others)]); err != nil {
+				k.host.logger.Debug("txn: cannot transfer leadership from a node with a wrong clock", "shard", uint64(sh.ID), "err", err) // the next comparison tries again
 			}
 		})
 	}

@@ -1,10 +1,13 @@
 package txn
 
 import (
+	"context"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
@@ -125,15 +128,15 @@ func (k *clusterClock) measureDrift() (drift time.Duration) {
 }
 
 // wall returns cluster time, the physical part of the node's clock.
-func (p *Participant) wall() hlc.Timestamp { return hlc.At(p.clock.Wall()) }
+func (k *clockMonitor) wall() hlc.Timestamp { return hlc.At(k.hybrid.Wall()) }
 
 // peekClock returns the time of the node's clock without advancing it, for callers that have not checked it. It leaves out a cluster
 // time that may be wrong. If a node that has started an hour ahead advanced any clock, the whole cluster would have to skip that hour.
-func (p *Participant) peekClock() hlc.Timestamp {
-	if k := &p.clockMonitor; !k.anchored.Load() || k.failure.Load() != nil {
-		return p.clock.Last()
+func (k *clockMonitor) peekClock() hlc.Timestamp {
+	if !k.anchored.Load() || k.failure.Load() != nil {
+		return k.hybrid.Last()
 	}
-	return max(p.clock.Last(), p.wall())
+	return max(k.hybrid.Last(), k.wall())
 }
 
 // ClusterTime returns the physical time that timestamps follow. The nodes agree on it within the clock bound, and steps of their wall
@@ -141,4 +144,42 @@ func (p *Participant) peekClock() hlc.Timestamp {
 func (c *Client) ClusterTime() time.Time { return c.p.clock.Wall() }
 
 // Time returns the read timestamp as a time of the node's wall clock, for display. See Client.ClusterTime.
-func (t *Tx) Time() time.Time { return t.at.Time().Add(-t.c.p.clockMonitor.clock.shift()) }
+func (t *Tx) Time() time.Time { return t.at.Time().Add(-t.c.p.clockMonitor.shift()) }
+
+// observe advances the node's clock to the timestamp of a read or write. It rejects a timestamp that no correct
+// clock can show. Up to twice the clock bound the error permits a retry: a new leaseholder whose clock is ahead by
+// the bound writes ahead of that by another bound.
+func (k *clockMonitor) observe(ts hlc.Timestamp) error {
+	err := k.hybrid.Observe(ts)
+	switch {
+	case err == nil:
+		return nil
+	case ts.Sub(k.wall()) <= 2*k.hybrid.Bound()+time.Millisecond:
+		return fmt.Errorf("txn: %w: %w", consensus.ErrRejected, err)
+	}
+	return fmt.Errorf("txn: %w: %w", ErrFuture, err)
+}
+
+// awaitClock returns when the node's wall clock has passed a timestamp.
+func (k *clockMonitor) awaitClock(ctx context.Context, ts hlc.Timestamp) error {
+	for {
+		left := ts.Sub(k.wall())
+		if left <= 0 {
+			return nil
+		}
+		sleep(ctx, left)
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// raise increases a timestamp to at least ts.
+func raise(at *atomic.Uint64, ts hlc.Timestamp) {
+	for {
+		old := at.Load()
+		if old >= uint64(ts) || at.CompareAndSwap(old, uint64(ts)) {
+			return
+		}
+	}
+}

@@ -27,40 +27,26 @@ func (t *Tx) commitWait(ctx context.Context, ts hlc.Timestamp) error {
 func (s *clockSource) commitWait(ctx context.Context, level Level, ts hlc.Timestamp) error {
 	p := s.p
 	if level != Strict {
-		p.announceToLive(ctx, ts)
+		p.clockMonitor.announceToLive(ctx, ts)
 		return nil
 	}
-	if err := p.awaitClock(ctx, ts); err != nil {
+	if err := p.clockMonitor.awaitClock(ctx, ts); err != nil {
 		return err
 	}
 	every := ts.Add(p.clock.Bound())
-	short, cancel := context.WithTimeout(ctx, every.Sub(p.wall()))
+	short, cancel := context.WithTimeout(ctx, every.Sub(p.clockMonitor.wall()))
 	defer cancel()
-	if p.announceCommit(short, ts, true) == nil {
+	if p.clockMonitor.announceCommit(short, ts, true) == nil {
 		return nil
 	}
-	return p.awaitClock(ctx, every)
+	return p.clockMonitor.awaitClock(ctx, every)
 }
 
 // commitWait announces a commit to the live nodes, unless it is strict. For a strict commit it does nothing: no wait
 // orders the timestamps of an unknown source.
 func (s *externalSource) commitWait(ctx context.Context, level Level, ts hlc.Timestamp) error {
 	if level != Strict {
-		s.p.announceToLive(ctx, ts)
+		s.p.clockMonitor.announceToLive(ctx, ts)
 	}
 	return nil
-}
-
-// awaitClock returns when the node's wall clock has passed a timestamp.
-func (p *Participant) awaitClock(ctx context.Context, ts hlc.Timestamp) error {
-	for {
-		left := ts.Sub(p.wall())
-		if left <= 0 {
-			return nil
-		}
-		sleep(ctx, left)
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-	}
 }

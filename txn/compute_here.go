@@ -48,7 +48,7 @@ func (t *Tx) quietShards(calls []Call) (shards []shardAt) {
 		return nil
 	}
 	n := t.c.n
-	quietSince, isRemote := t.c.p.wall().Add(-quietTime), false
+	quietSince, isRemote := t.c.p.clockMonitor.wall().Add(-quietTime), false
 	for i := range calls {
 		c := &calls[i]
 		route, _ := n.Locate(c.Start)

@@ -296,17 +296,10 @@ func (p *Participant) serveStatus(_ context.Context, _ consensus.NodeID, req []b
 // pushes the transaction, or 0: see coordinatorRegistry.push.
 func (p *Participant) askStatus(ctx context.Context, txn id.Key, above hlc.Timestamp) (txnStatus, error) {
 	request := statusRequest{txn: txn, above: above, canPush: p.node.Load().Format() >= meta.FormatPush}.encode()
-	began := time.Now()
-	short, cancel := context.WithTimeout(ctx, p.roundTrips.timeout(txn.Node))
-	defer cancel()
-	b, err := p.node.Load().CallNode(short, consensus.NodeID(txn.Node), serviceStatus, request)
+	b, err := p.clockMonitor.callTimed(ctx, txn.Node, serviceStatus, request)
 	if err != nil {
-		if short.Err() != nil && ctx.Err() == nil {
-			p.measureRoundTrip(txn.Node)
-		}
 		return txnStatus{}, err
 	}
-	p.roundTrips.record(txn.Node, time.Since(began))
 	return parseTxnStatus(b)
 }
 

@@ -413,11 +413,13 @@ func AllowedHedges(requests int) (hedged int) {
 }
 
 // AnnounceTargets returns the nodes that receive announcements.
-func (p *Participant) AnnounceTargets() []consensus.NodeID { return p.announceTargets(true) }
+func (p *Participant) AnnounceTargets() []consensus.NodeID {
+	return p.clockMonitor.announceTargets(true)
+}
 
 // ReceiveAnnouncement makes the participant receive an announcement from a node.
 func (p *Participant) ReceiveAnnouncement(from consensus.NodeID) error {
-	_, err := p.serveAnnounce(p.ctx, from, announceRequest{at: p.clock.Last()}.encode())
+	_, err := p.clockMonitor.serveAnnounce(p.ctx, from, announceRequest{at: p.clock.Last()}.encode())
 	return err
 }
 
@@ -528,7 +530,7 @@ func (c *Client) Stopped() bool {
 
 // AnnounceToLive announces a commit timestamp to the live nodes, within ctx.
 func (p *Participant) AnnounceToLive(ctx context.Context, ts hlc.Timestamp) error {
-	return p.announceCommit(ctx, ts, false)
+	return p.clockMonitor.announceCommit(ctx, ts, false)
 }
 
 // ProposeAfter proposes an empty command for a request that has passed the check of the clock before meanwhile runs.
@@ -555,7 +557,7 @@ func (p *Participant) FailNextLeases(n uint64) {
 
 // AnnounceCommit does what follows a commit below the strict level.
 func (p *Participant) AnnounceCommit(ctx context.Context, ts hlc.Timestamp) {
-	p.announceToLive(ctx, ts)
+	p.clockMonitor.announceToLive(ctx, ts)
 }
 
 // LookForStaleLeaseholders is a step of the maintenance loop. It reports whether a recovery is running.

@@ -30,7 +30,7 @@ const (
 // may be far ahead.
 func (p *Participant) followerReadTimestamp() hlc.Timestamp {
 	lag := p.o.ClosedLag
-	return p.wall().Add(-lag - min(lag, p.o.Retention-lag)/2)
+	return p.clockMonitor.wall().Add(-lag - min(lag, p.o.Retention-lag)/2)
 }
 
 // A localRead is the result of a read from this node's own replica.
@@ -66,7 +66,7 @@ func (p *Participant) readLocal(v *readView, barrier *readBarrier, span meta.Spa
 	if !ok || !h.Covers(span) {
 		return notLocal, nil
 	}
-	if closed := store.State().Closed; closed > v.txn.Start && p.noteStoredTime(closed) || p.checkBegunInTime(v) != nil {
+	if closed := store.State().Closed; closed > v.txn.Start && p.clockMonitor.noteStoredTime(closed) || p.clockMonitor.checkBegunInTime(v) != nil {
 		return notLocal, nil // the timestamp is older than the transaction has asked for
 	}
 	f, err := checkClosed(r, store, ts, barrier)
@@ -207,7 +207,7 @@ func (p *Participant) closeThen(h func(context.Context, *leaseholder, *cluster.R
 // present request itself. It does nothing if an earlier call is in progress, or began less than half a ClosedLag ago.
 func (s *leaseholder) closeTimestamp(at hlc.Timestamp) {
 	lag := s.p.o.ClosedLag
-	if s.store.State().Closed >= at || s.p.wall().Add(-lag) < at || !s.closer.inProgress.TryLock() {
+	if s.store.State().Closed >= at || s.p.clockMonitor.wall().Add(-lag) < at || !s.closer.inProgress.TryLock() {
 		return
 	}
 	now := time.Now()

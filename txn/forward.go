@@ -264,7 +264,7 @@ func (c *Client) forward(ctx context.Context, key string, request []byte, writes
 	case forwardDeclined:
 		return nil, fmt.Errorf("txn: the leaseholder of %q has declined the work: %w", key, consensus.ErrRejected)
 	case forwardReplied:
-		if c.p.observeAnnounced(c.p.ctx, reply.seen) == nil {
+		if c.p.clockMonitor.observeAnnounced(c.p.ctx, reply.seen) == nil {
 			c.observe(reply.seen)
 			return reply.result, nil
 		}
@@ -333,7 +333,7 @@ func (p *Participant) serveForward(ctx context.Context, _ *leaseholder, q *clust
 	f, ok := parseForward(q.Body)
 	work := &ForwardedWork{ticket: f.ticket, writes: f.writes}
 	h := p.forwarding.handler.Load()
-	if !ok || h == nil || q.From == q.Replica.Node().ID() || p.observeAnnounced(ctx, work.ticket.Start) != nil {
+	if !ok || h == nil || q.From == q.Replica.Node().ID() || p.clockMonitor.observeAnnounced(ctx, work.ticket.Start) != nil {
 		return forwardReply{outcome: forwardDeclined}.encode(), nil
 	}
 	raise(h.observed, work.ticket.Start)

@@ -105,7 +105,7 @@ func isStalled(r *cluster.Replica) bool { return r.Node().Host().Stalled() }
 // there is none it creates one, and acquires the lease in the background. An outdated term or generation is
 // errLeaseEnded.
 func (p *Participant) leaseholderInTerm(ctx context.Context, r *cluster.Replica, term, generation uint64) (*leaseholder, error) {
-	if err := p.awaitClockCheck(ctx); err != nil {
+	if err := p.clockMonitor.awaitClockCheck(ctx); err != nil {
 		return nil, err
 	}
 	p.mu.Lock()
@@ -192,7 +192,7 @@ func (s *leaseholder) checkActive() error {
 // readToRecord returns at if a command must record a read at that timestamp, because it is ahead of the wall clock
 // and of the recorded reads; otherwise 0. See recordRead.
 func (s *leaseholder) readToRecord(at hlc.Timestamp) hlc.Timestamp {
-	if at <= s.store.State().Reads || at <= s.p.wall() {
+	if at <= s.store.State().Reads || at <= s.p.clockMonitor.wall() {
 		return 0
 	}
 	return at
@@ -215,7 +215,7 @@ func (s *leaseholder) recordRead(at hlc.Timestamp) error {
 		return nil
 	}
 	h := s.header()
-	h.Reads = max(at, s.p.wall().Add(s.p.clock.Bound())) // covers later reads too
+	h.Reads = max(at, s.p.clockMonitor.wall().Add(s.p.clock.Bound())) // covers later reads too
 	a, err := s.propose(mvcc.AppendHeader(nil, &h))
 	if errors.Is(err, consensus.ErrUnknown) {
 		return errLeaseEnded // recording reads twice does no harm
@@ -229,7 +229,7 @@ func (s *leaseholder) recordRead(at hlc.Timestamp) error {
 // prepareRead advances the node's clock to a read timestamp, and makes sure that the next
 // leaseholder will respect the read.
 func (s *leaseholder) prepareRead(at hlc.Timestamp) error {
-	if err := s.p.observe(at); err != nil {
+	if err := s.p.clockMonitor.observe(at); err != nil {
 		return err
 	}
 	return s.recordRead(at)
@@ -237,7 +237,7 @@ func (s *leaseholder) prepareRead(at hlc.Timestamp) error {
 
 // prepareSnapshotRead is prepareRead for a read without a lock, which may miss later versions. It may return a *Refusal.
 func (s *leaseholder) prepareSnapshotRead(v *readView) error {
-	if err := s.p.checkBegunInTime(v); err != nil {
+	if err := s.p.clockMonitor.checkBegunInTime(v); err != nil {
 		return err
 	}
 	return s.prepareRead(v.at)
@@ -305,7 +305,7 @@ func (s *leaseholder) confirmLease(ctx context.Context) error {
 // header returns the header of a new command, with the lease number. It advances the closed timestamp to ClosedLag
 // ago.
 func (s *leaseholder) header() mvcc.Header {
-	closed := s.p.wall().Add(-s.p.o.ClosedLag)
+	closed := s.p.clockMonitor.wall().Add(-s.p.o.ClosedLag)
 	for {
 		old := s.closed.Load()
 		if uint64(closed) <= old {

@@ -30,7 +30,7 @@ func (s *leaseholder) beginLease(old *leaseholder) error {
 	if old != nil {
 		<-old.ready // the old lease has ended; its reads do not change after this
 	}
-	if !s.p.hasClockWitness(s.ctx, s.r) {
+	if !s.p.clockMonitor.hasClockWitness(s.ctx, s.r) {
 		return errLeaseEnded
 	}
 	if _, applied := s.r.Node().Host().Lease(consensus.GroupID(s.r.Shard())); !applied && s.p.canFence() {
@@ -55,7 +55,7 @@ func (s *leaseholder) beginLease(old *leaseholder) error {
 	if invariant.Enabled {
 		s.assertSoleLease(old, st)
 	}
-	if err := s.p.awaitStoredTime(s.ctx, s.store.State()); err != nil { // all earlier commands are applied by now
+	if err := s.p.clockMonitor.awaitStoredTime(s.ctx, s.p.lastWritten(s.store.State())); err != nil { // all earlier commands are applied by now
 		return err
 	}
 	if err := s.inheritReads(old, lastRead()); err != nil {
@@ -89,7 +89,7 @@ func (s *leaseholder) leaseCommand(st *mvcc.State) consensus.Command {
 // the clock bound, which may itself be ahead of this clock by the bound; if that clock was set, the
 // version may be ahead of the closed timestamp of its command.
 func (s *leaseholder) trackWrites() error {
-	now, err := s.p.checkedTime(s.ctx)
+	now, err := s.p.clockMonitor.checkedTime(s.ctx)
 	if err != nil {
 		return err
 	}
@@ -120,7 +120,7 @@ func (s *leaseholder) trackWrites() error {
 // inheritReads takes over the timestamp cache of the previous lease. If that is not available, it assumes that all keys were
 // read at lastRead, or at the latest possible timestamp if that is 0.
 func (s *leaseholder) inheritReads(old *leaseholder, lastRead hlc.Timestamp) error {
-	now, err := s.p.checkedTime(s.ctx)
+	now, err := s.p.clockMonitor.checkedTime(s.ctx)
 	if err != nil {
 		return err
 	}

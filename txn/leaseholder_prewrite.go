@@ -104,7 +104,7 @@ func (p *Participant) servePrewrite(ctx context.Context, s *leaseholder, q *clus
 	if !q.Span.Contains(keys[0]) || !q.Span.Contains(keys[len(keys)-1]) {
 		return nil, errors.New("txn: the keys are in another shard")
 	}
-	if err := p.observe(w.at); err != nil {
+	if err := p.clockMonitor.observe(w.at); err != nil {
 		return nil, err
 	}
 	if block.HasValues() {

@@ -10,15 +10,13 @@ import (
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
-// How long a coordinator has to answer, and how long a request that meets an intent waits for the
+// How long a request that meets an intent waits for the
 // transaction to finish, before it recovers the transaction.
 //
 // On an overloaded machine a commit may take longer. If waiting transactions aborted each other
 // then, none would complete, and recoveries would increase the load. So the time grows with the
 // transaction's age, which retries keep, up to maxGrace.
 const (
-	statusTimeout          = 100 * time.Millisecond // or twice the recent round trip, up to maxStatusTimeout
-	maxStatusTimeout       = 3 * time.Second
 	graceOlderWaiter       = 5 * time.Millisecond // if an older transaction waits
 	maxGraceLargeTxn       = 5 * time.Second      // maximum for a large transaction, which gets an eighth of its age
 	grace                  = time.Second
@@ -228,7 +226,7 @@ func (s *leaseholder) runPush(p *push) {
 		close(p.resolved)
 	}()
 	known, older, silent, began := false, false, time.Time{}, time.Now()
-	age := s.p.wall().Sub(p.txn.Start)
+	age := s.p.clockMonitor.wall().Sub(p.txn.Start)
 	next := began // when to ask the coordinator again; the interval grows with the waiting time, up to grace
 	for wait := 200 * time.Microsecond; s.ctx.Err() == nil && s.hasWrites(p.txn.Key); {
 		newlyOlder, q, above := !older && s.olderWaits(p), s.takeQuery(p), hlc.Timestamp(0)
@@ -273,7 +271,7 @@ func (s *leaseholder) silentGrace(txn id.Txn) time.Duration {
 	if s.store.Provisional(txn.Key) == nil || s.store.State().Fenced(txn.Node, txn.Epoch) {
 		return graceSilentCoordinator
 	}
-	age := s.p.wall().Sub(txn.Start)
+	age := s.p.clockMonitor.wall().Sub(txn.Start)
 	return max(graceSilentCoordinator, min(age/8, maxGraceLargeTxn))
 }
 

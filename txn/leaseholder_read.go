@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
@@ -23,20 +22,6 @@ const (
 	maxKeys      = 1 << 20
 	maxScanBytes = 4 << 20 // size of a scan's response
 )
-
-// observe advances the node's clock to the timestamp of a read or write. It rejects a timestamp that no correct
-// clock can show. Up to twice the clock bound the error permits a retry: a new leaseholder whose clock is ahead by
-// the bound writes ahead of that by another bound.
-func (p *Participant) observe(ts hlc.Timestamp) error {
-	err := p.clock.Observe(ts)
-	switch {
-	case err == nil:
-		return nil
-	case ts.Sub(p.wall()) <= 2*p.clock.Bound()+time.Millisecond:
-		return fmt.Errorf("txn: %w: %w", consensus.ErrRejected, err)
-	}
-	return fmt.Errorf("txn: %w: %w", ErrFuture, err)
-}
 
 // point returns the span of one key.
 func point(key string) meta.Span { return meta.Span{Start: key, End: key + "\x00"} }

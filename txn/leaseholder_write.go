@@ -394,7 +394,7 @@ func (s *leaseholder) commitCommand(w *writeRequest, at hlc.Timestamp, pending [
 // retryTimestamp returns the timestamp at which a write is evaluated again after it was too low. It
 // must be well above the closed timestamp, which other commands in progress raise.
 func (s *leaseholder) retryTimestamp(a mvcc.Answer) hlc.Timestamp {
-	return max(a.TS.Next(), s.p.wall())
+	return max(a.TS.Next(), s.p.clockMonitor.wall())
 }
 
 // writeRefusal converts the verdict on a write to an error for the client.
@@ -505,7 +505,7 @@ func (p *Participant) serveWrite(ctx context.Context, s *leaseholder, q *cluster
 	if err != nil {
 		return nil, err
 	}
-	if err := p.observe(w.at); err != nil {
+	if err := p.clockMonitor.observe(w.at); err != nil {
 		return nil, err
 	}
 	if w.mode != modeCommit {

@@ -86,7 +86,7 @@ func (s sweepPauses) countDown() {
 // maintainReplica garbage collects some of a replica's old versions. If the node leads the shard, it first runs
 // maintainShard.
 func (p *Participant) maintainReplica(r *cluster.Replica, store *mvcc.Store, pauses sweepPauses) {
-	p.noteStoredTime(store.State().Closed)
+	p.clockMonitor.noteStoredTime(store.State().Closed)
 	if l, ok := r.Holds(); ok || l.Term != 0 && !isStalled(r) {
 		p.maintainShard(r, store, l.Term)
 	}
@@ -188,7 +188,7 @@ func (p *Participant) isCloseDue(closed, written, now hlc.Timestamp) bool {
 // records and expired protections, and raises the GC threshold. It needs no Raft lease, because all of it goes
 // through the log.
 func (p *Participant) maintainShard(r *cluster.Replica, store *mvcc.Store, term uint64) {
-	now, h := p.wall(), r.Header()
+	now, h := p.clockMonitor.wall(), r.Header()
 	o := p.overdueWorkIn(store, h.Span, now)
 	if len(o.unfinished) == 0 && len(o.dead) == 0 && len(o.expired) == 0 && !o.raise && !o.ended && !o.receipts && !o.closes {
 		return

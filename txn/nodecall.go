@@ -66,7 +66,7 @@ func (c *Client) CallNode(ctx context.Context, node NodeID, topic string, reques
 	if err != nil {
 		return nil, err
 	}
-	if err := c.p.observeFrom(ctx, node, reply.at); err != nil {
+	if err := c.p.clockMonitor.observeFrom(ctx, node, reply.at); err != nil {
 		return nil, err
 	}
 	c.observe(reply.at)
@@ -82,7 +82,7 @@ func (p *Participant) serveCall(ctx context.Context, from consensus.NodeID, req 
 	p.calls.mu.Lock()
 	handlers := p.calls.byTopic[q.topic]
 	p.calls.mu.Unlock()
-	if err := p.observeFrom(ctx, from, q.at); err != nil { // for the clients that are created later
+	if err := p.clockMonitor.observeFrom(ctx, from, q.at); err != nil { // for the clients that are created later
 		return nil, err
 	}
 	reply := callReply{answers: make([][]byte, 0, 4), at: q.at}
@@ -100,13 +100,4 @@ func (p *Participant) serveCall(ctx context.Context, from consensus.NodeID, req 
 		reply.at = max(reply.at, now)
 	}
 	return reply.encode(), nil
-}
-
-// observeFrom moves the clock past a timestamp of another node, unless that is too far ahead.
-func (p *Participant) observeFrom(ctx context.Context, node consensus.NodeID, at hlc.Timestamp) error {
-	// Other nodes can call between the start of this one and Serve.
-	if n := p.node.Load(); n != nil && n.ID() == node {
-		return nil
-	}
-	return p.observeAnnounced(ctx, at)
 }

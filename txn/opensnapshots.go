@@ -98,7 +98,7 @@ func (s *openSnapshots) protect(p *Participant) {
 	g := protectRequest{name: rand.Uint64()}
 	failed, logged := false, time.Time{}
 	for ; p.ctx.Err() == nil; sleep(p.ctx, every) {
-		now := p.wall()
+		now := p.clockMonitor.wall()
 		at := s.oldest(now.Add(-p.o.MaxSnapshotAge), now.Add(-p.o.Retention/4))
 		if at != 0 && now.Sub(at) > p.o.Retention && (logged.IsZero() || time.Since(logged) > openLogInterval) {
 			p.o.Logger.Info("txn: garbage collection waits for an open transaction", "since", at.Time(), "at-most", p.o.MaxSnapshotAge)

@@ -30,9 +30,7 @@ type Participant struct {
 	clock        *hlc.Clock
 	node         atomic.Pointer[cluster.Node]
 	registry     coordinatorRegistry
-	roundTrips   roundTrips
 	clockMonitor clockMonitor
-	announcer    announcer
 	calls        callHandlers
 	forwarding   forwardingState
 	tables       recordedTables
@@ -62,13 +60,14 @@ func NewParticipant(o Options) (*Participant, error) {
 	}
 	p := &Participant{o: o, clock: o.Clock, leaseholders: map[meta.ShardID]*leaseholder{}}
 	p.registry.init()
-	p.roundTrips.init()
-	p.clockMonitor.init(p.clock)
-	p.announcer.init()
 	p.recoveries.init()
 	p.forwarding.init()
 	p.clients.commits = make(chan struct{}, maxUnresolvedCommits)
 	p.ctx, p.cancel = context.WithCancel(context.Background())
+	p.clockMonitor.init(p.clock, clockHost{
+		context: p.ctx, node: &p.node, logger: o.Logger, background: &p.background, parallel: &p.parallel,
+		maxIdleTime: o.Retention / thresholdSteps, visitStoredTimes: p.visitStoredTimes, endLeases: p.endLeases,
+	})
 	return p, nil
 }
 
@@ -115,11 +114,11 @@ func (p *Participant) Join(o *cluster.Options) {
 	o.NodeServices[serviceLastRead] = p.serveLastRead
 	o.NodeServices[serviceWaits] = p.serveWaits
 	o.NodeServices[serviceWaitsElsewhere] = p.serveWaitsElsewhere
-	o.NodeServices[serviceClock] = p.serveClock
+	o.NodeServices[serviceClock] = p.clockMonitor.serveClock
 	o.NodeServices[serviceCall] = p.serveCall
 	o.NodeServices[serviceOpenTickets] = p.serveOpenTickets
 	o.NodeServices[serviceRevoke] = p.serveRevoke
-	o.NodeServices[serviceAnnounce] = p.serveAnnounce
+	o.NodeServices[serviceAnnounce] = p.clockMonitor.serveAnnounce
 	o.NodeServices[serviceComputeOnNode] = p.serveComputeOnNode
 }
 
@@ -130,7 +129,7 @@ func (p *Participant) Serve(n *cluster.Node) {
 	p.background.Go(p.maintain)
 	p.background.Go(p.supervise)
 	p.background.Go(func() { p.clients.snapshots.protect(p) })
-	p.background.Go(p.watchClock)
+	p.background.Go(p.clockMonitor.watchClock)
 	p.background.Go(func() {
 		select {
 		case <-n.Done():
@@ -186,11 +185,7 @@ func (p *Participant) LockWaiters() (n int) {
 // Close stops the participant, and returns when its background work has ended.
 func (p *Participant) Close() {
 	p.cancel()
-	p.mu.Lock()
-	for _, s := range p.leaseholders {
-		s.shutDown(errClosed)
-	}
-	p.mu.Unlock()
+	p.endLeases(errClosed)
 	p.background.Wait()
 }
 
@@ -243,3 +238,32 @@ type sharedState struct {
 	commitCount, commitRounds                atomic.Uint64
 	forwards, forwardsWasted, forwardLookups atomic.Uint64
 }
+
+// endLeases shuts down all leaseholders. Waiting requests fail with why.
+func (p *Participant) endLeases(why error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, s := range p.leaseholders {
+		s.shutDown(why)
+	}
+}
+
+// lastWritten returns when a shard's last command was proposed, 0 if it had none.
+func (p *Participant) lastWritten(st *mvcc.State) hlc.Timestamp {
+	if st.Closed == 0 {
+		return 0
+	}
+	return st.Closed.Add(p.o.ClosedLag)
+}
+
+// visitStoredTimes calls visit with the lastWritten of each replica.
+func (p *Participant) visitStoredTimes(visit func(hlc.Timestamp)) {
+	p.forEachReplica(func(_ *cluster.Replica, store *mvcc.Store) { visit(p.lastWritten(store.State())) })
+}
+
+// CheckClock returns a *SkewedError if the node's clock is wrong, so that it must serve nothing. It also does so from a step of
+// the wall clock until a majority of the nodes agrees with that. Requests still succeed for a moment then.
+func (p *Participant) CheckClock() error { return p.clockMonitor.check() }
+
+// ClockOffsets returns the result of the latest comparison of wall clocks.
+func (p *Participant) ClockOffsets() hlc.Verdict { return p.clockMonitor.lastVerdict() }

@@ -95,10 +95,10 @@ func (c *Client) Protect(ctx context.Context, start, end string, at hlc.Timestam
 	case d <= 0:
 		return nil, fmt.Errorf("txn: protect for %v: the duration must be positive", d)
 	}
-	if err := c.p.awaitClock(ctx, at.Add(-c.p.clock.Bound())); err != nil { // until transactions may begin at it
+	if err := c.p.clockMonitor.awaitClock(ctx, at.Add(-c.p.clock.Bound())); err != nil { // until transactions may begin at it
 		return nil, fmt.Errorf("txn: protect at %v: %w", at, err)
 	}
-	g := protectRequest{name: rand.Uint64(), at: at, until: max(now, c.p.peekClock()).Add(d)}
+	g := protectRequest{name: rand.Uint64(), at: at, until: max(now, c.p.clockMonitor.peekClock()).Add(d)}
 	held, errs := sendProtection(ctx, c.p, meta.Span{Start: start, End: end}, &g)
 	release = func(ctx context.Context) error {
 		var failed []error

@@ -93,7 +93,7 @@ func (s *leaseholder) lastRead(ctx context.Context, lease, generation uint64) hl
 	case <-ctx.Done():
 		return 0
 	}
-	now := max(s.p.clock.Last(), s.p.wall())
+	now := max(s.p.clock.Last(), s.p.clockMonitor.wall())
 	if s.reads == nil || !s.p.clockMonitor.isTimeChecked() {
 		return 0
 	}

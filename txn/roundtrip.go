@@ -8,6 +8,12 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 )
 
+// The bounds of the time that a node has for a request that it answers at once.
+const (
+	statusTimeout    = 100 * time.Millisecond
+	maxStatusTimeout = 3 * time.Second
+)
+
 // roundTrips estimates how long other nodes take to answer. On overloaded machines that is long. A
 // fixed timeout would then treat live coordinators as dead and recover their transactions, which
 // increases the load.
@@ -38,19 +44,19 @@ func (t *roundTrips) record(node uint64, took time.Duration) {
 
 // measureRoundTrip measures in the background how long a node takes that has not answered in time. If it
 // does not answer within maxStatusTimeout, its timeout returns to the default.
-func (p *Participant) measureRoundTrip(node uint64) {
-	t := &p.roundTrips
+func (k *clockMonitor) measureRoundTrip(node uint64) {
+	t := &k.roundTrips
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.measuring[node] {
 		return
 	}
 	t.measuring[node] = true
-	p.background.Go(func() {
-		ctx, cancel := context.WithTimeout(p.ctx, maxStatusTimeout)
+	k.host.background.Go(func() {
+		ctx, cancel := context.WithTimeout(k.host.context, maxStatusTimeout)
 		defer cancel()
 		began := time.Now()
-		_, _, err := p.readClock(ctx, consensus.NodeID(node), nil)
+		_, _, err := k.readClock(ctx, consensus.NodeID(node), nil)
 		if err == nil {
 			t.record(node, time.Since(began))
 		}
@@ -61,4 +67,18 @@ func (p *Participant) measureRoundTrip(node uint64) {
 			delete(t.byNode, node)
 		}
 	})
+}
+
+// callTimed sends a request that a node answers at once, with a timeout that follows its recent round trips.
+func (k *clockMonitor) callTimed(ctx context.Context, node uint64, service string, request []byte) ([]byte, error) {
+	began := time.Now()
+	short, cancel := context.WithTimeout(ctx, k.roundTrips.timeout(node))
+	defer cancel()
+	b, err := k.host.node.Load().CallNode(short, consensus.NodeID(node), service, request)
+	if err == nil {
+		k.roundTrips.record(node, time.Since(began))
+	} else if short.Err() != nil && ctx.Err() == nil {
+		k.measureRoundTrip(node)
+	}
+	return b, err
 }

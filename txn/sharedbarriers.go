@@ -146,7 +146,7 @@ func (p *Participant) serveBarriers(ctx context.Context, from NodeID, request []
 	v, earliest := readView{at: q.at}, readView{at: q.earliest}
 	for _, shardID := range q.shards {
 		s := p.activeLeaseholder(shardID)
-		if s == nil || !s.admits(ctx, from, s.span) || p.checkBegunInTime(&earliest) != nil || s.prepareRead(v.at) != nil {
+		if s == nil || !s.admits(ctx, from, s.span) || p.clockMonitor.checkBegunInTime(&earliest) != nil || s.prepareRead(v.at) != nil {
 			return nil, nil
 		}
 		b, err := s.readBarrier(noWait, &v)
