@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -284,10 +285,13 @@ func (t *Tx) commitInShard(ctx context.Context, service string, writes meta.Span
 	if err == nil {
 		reply, err = parseCommitted(b)
 	}
-	if reply.unlocked {
+	if invariant.Enabled {
+		invariant.Always(err != nil || reply.ts >= t.at, "%v commits at %v, below its reads at %v", t.id.Key, reply.ts, t.at)
+	}
+	if reply.unlocked { // otherwise the next leaseholder may have the locks, and the end of the transaction releases them
 		t.forgetWriteLocks()
 	}
-	if errors.Is(err, consensus.ErrUnknown) {
+	if errors.Is(err, consensus.ErrUnknown) { // the command may still be applied; recovery finds it, or prevents it
 		sometimes("outcome of a commit in one shard is looked up")
 		return t.c.resolveUnknown(ctx, t.id, err)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 )
 
@@ -170,15 +171,18 @@ func (t *Tx) commitLocally(ctx context.Context, w *writeRequest) (ts hlc.Timesta
 	if meter := cluster.MeterOf(ctx); err == nil {
 		s.countReplication(meter, meter.Cost())
 	}
+	if invariant.Enabled {
+		invariant.Always(err != nil || ts >= t.at, "%v commits at %v, below its reads at %v", t.id.Key, ts, t.at)
+	}
 	switch {
-	case errors.Is(err, consensus.ErrUnknown):
+	case errors.Is(err, consensus.ErrUnknown): // the command may still be applied; recovery finds it, or prevents it
 		sometimes("outcome of a commit in one shard is looked up")
 		ts, err = t.c.resolveUnknown(ctx, t.id, err)
 		return ts, true, err
 	case err == nil && s.checkActive() == nil: // so it has released the locks of the written keys, and not handed them over
 		t.forgetWriteLocks()
 	}
-	return ts, isFinal(err), err
+	return ts, isFinal(err), err // after any other error than a Refusal nothing was applied, so the request can be routed
 }
 
 // fewLocks is how many locks a client releases itself, and looks through for each request.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
@@ -133,7 +134,10 @@ func (t *Tx) scanShard(ctx context.Context, span meta.Span, limit int) ([]Row, s
 	if err != nil {
 		return nil, scanPosition{}, err
 	}
-	if reply.above > t.at {
+	if invariant.Enabled {
+		invariant.Always(reply.next == "" || (reply.next > span.Start && span.Contains(reply.next)), "a scan of %v continues at %q", span, reply.next)
+	}
+	if reply.above > t.at { // that version may have been committed before the transaction began, so these rows may be stale
 		return nil, scanPosition{restart: true}, t.advanceReadTimestamp(ctx, reply.above)
 	}
 	return rows, positionAfter(span, reply.next), nil

@@ -14,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/commit"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -230,7 +231,7 @@ func (t *Tx) prewrite(ctx context.Context, b *block, at hlc.Timestamp) error {
 	wait := t.noteWaiting(b.span.Start)
 	answer, err := t.c.n.CallSpan(ctx, servicePrewrite, b.span, q.encode())
 	wait.end()
-	if errors.Is(err, cluster.ErrSplit) && ctx.Err() == nil {
+	if errors.Is(err, cluster.ErrSplit) && ctx.Err() == nil { // no shard has taken the request
 		return t.prewriteParts(ctx, b, at)
 	}
 	if err != nil {
@@ -239,6 +240,10 @@ func (t *Tx) prewrite(ctx context.Context, b *block, at hlc.Timestamp) error {
 	reply, err := parsePrewriteReply(answer)
 	if err != nil {
 		return err
+	}
+	if invariant.Enabled {
+		invariant.Always(at <= reply.stored && reply.stored <= reply.lowestCommit,
+			"%v asks for versions at %v, gets them at %v, and may commit at %v", t.id.Key, at, reply.stored, reply.lowestCommit)
 	}
 	b.stored, b.lowestCommit, b.writes = reply.stored, reply.lowestCommit, nil
 	return nil

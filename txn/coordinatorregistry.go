@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/lock"
 )
 
@@ -177,6 +178,9 @@ func (c *coordinatorRegistry) setOutcome(txn id.Key, outcome txnStatus) (asked b
 		s = new(registration)
 		c.status[txn] = s
 	}
+	if invariant.Enabled {
+		invariant.Always(s.state != txnCommitted, "%v gets a second outcome after its commit at %v", txn, s.ts)
+	}
 	*s = registration{state: outcome.state, ts: outcome.ts, asked: s.asked}
 	return s.asked
 }
@@ -243,10 +247,10 @@ func (c *coordinatorRegistry) push(txn id.Key, above hlc.Timestamp) txnStatus {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.status[txn]
-	if s == nil {
+	if s == nil { // the caller then recovers the transaction, which is safe in any state
 		return txnStatus{}
 	}
-	if s.state == txnPushable {
+	if s.state == txnPushable { // fixCommitTimestamp takes the same mutex, and so goes above this read
 		s.ts = max(s.ts, above)
 	}
 	if !s.asked && s.deferred != nil {
@@ -285,8 +289,11 @@ func (p *Participant) serveStatus(_ context.Context, _ consensus.NodeID, req []b
 		return nil, err
 	}
 	s := p.registry.push(q.txn, q.above)
+	if invariant.Enabled {
+		invariant.Always(s.state != txnPushable || s.ts >= q.above, "%v promises to commit above %v, but has recorded %v", q.txn, q.above, s.ts)
+	}
 	if !q.canPush && s.open() {
-		s = txnStatus{state: txnOpen} // nodes of 0.1.0 know no other state
+		s = txnStatus{state: txnOpen} // nodes of 0.1.0 know no other state; this one promises nothing, so they wait
 	}
 	s.keepsLocks = s.keepsLocks && p.canFence()
 	return s.encode(), nil

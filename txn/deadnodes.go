@@ -181,7 +181,7 @@ func (p *Participant) serveOutcomes(ctx context.Context, s *leaseholder, q *clus
 	}
 	reply := make(outcomesReply, len(txns))
 	for i, txn := range txns {
-		if !s.span.Contains(txn.Anchor) {
+		if !s.span.Contains(txn.Anchor) { // another shard may have its record, and lacks the fence
 			return nil, errLeaseEnded
 		}
 		l, err := s.evaluate(txn, nil, nil, nil)

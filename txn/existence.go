@@ -200,7 +200,7 @@ func (s *leaseholder) exist(ctx context.Context, span meta.Span, q *existRequest
 			return nil, errors.New("txn: the key is in another shard")
 		}
 	}
-	if absent, err := s.absentInGaps(ctx, q); absent || err != nil {
+	if absent, err := s.absentInGaps(ctx, q); absent || err != nil { // it has recorded the read of the gaps
 		return reply, cmp.Or(err, s.confirmLease(ctx))
 	}
 	want := make([]latch.Want, len(q.keys))
@@ -213,7 +213,7 @@ func (s *leaseholder) exist(ctx context.Context, span meta.Span, q *existRequest
 	}
 	above, uncontended, err := s.existUncontended(reply, q)
 	guard.Release()
-	if err == nil && !uncontended {
+	if err == nil && !uncontended { // each key is read at the same timestamp, so they need no common latch
 		above, err = s.existByGet(ctx, reply, q)
 	}
 	if err != nil {

@@ -257,20 +257,20 @@ func (c *Client) forward(ctx context.Context, key string, request []byte, writes
 	defer c.p.setTicketOpen(ticket.Key, false)
 	leaseholder, _ := c.n.LeaderOf(key)
 	b, err := c.sendWork(ctx, ticket, (&forwardRequest{ticket: ticket, writes: writes, work: request}).encode())
-	if err != nil && !errors.Is(err, consensus.ErrUnknown) {
+	if err != nil && !errors.Is(err, consensus.ErrUnknown) { // serveForward returns no error once the work has begun
 		return nil, err
 	}
 	switch reply := parseForwardReply(b); reply.outcome {
-	case forwardDeclined:
+	case forwardDeclined: // the work has ended without a commit, so the caller may run it
 		return nil, fmt.Errorf("txn: the leaseholder of %q has declined the work: %w", key, consensus.ErrRejected)
-	case forwardReplied:
+	case forwardReplied: // the reply counts only if the client's next transaction can see what the work has seen
 		if c.p.clockMonitor.observeAnnounced(c.p.ctx, reply.seen) == nil {
 			c.observe(reply.seen)
 			return reply.result, nil
 		}
 	}
 	defer c.revokeAt(leaseholder, ticket.Key) // after the fence, by when a failed node is known to be silent
-	if !writes {
+	if !writes {                              // beginCommit refuses such work, so it needs no fence
 		return nil, fmt.Errorf("txn: no reply from the leaseholder of %q: %w", key, consensus.ErrRejected)
 	}
 	return c.lookUpTicket(ctx, ticket)
@@ -334,7 +334,7 @@ func (p *Participant) serveForward(ctx context.Context, _ *leaseholder, q *clust
 	work := &ForwardedWork{ticket: f.ticket, writes: f.writes}
 	h := p.forwarding.handler.Load()
 	if !ok || h == nil || q.From == q.Replica.Node().ID() || p.clockMonitor.observeAnnounced(ctx, work.ticket.Start) != nil {
-		return forwardReply{outcome: forwardDeclined}.encode(), nil
+		return forwardReply{outcome: forwardDeclined}.encode(), nil // the work has not begun
 	}
 	raise(h.observed, work.ticket.Start)
 	running, cancel := context.WithCancel(cluster.OnBehalfOf(ctx, q.From))
@@ -347,9 +347,12 @@ func (p *Participant) serveForward(ctx context.Context, _ *leaseholder, q *clust
 	reply := h.run(&work.ctx, work, f.work)
 	switch state := work.state.Load(); {
 	case state == workInDoubt, state == workCommitted && (reply == nil || work.isInterrupted.Load()):
-		return forwardReply{outcome: forwardInDoubt}.encode(), nil
+		return forwardReply{outcome: forwardInDoubt}.encode(), nil // always safe: a commit has stored its reply in the receipt
 	case state != workCommitted && (reply == nil || work.IsRevoked() || ctx.Err() != nil): // or this node's end would pass for a cancellation
-		return forwardReply{outcome: forwardDeclined}.encode(), nil
+		if invariant.Enabled {
+			invariant.Always(state == workOpen || state == workRevoked, "the work of ticket %v is declined in state %d", work.ticket.Key, state)
+		}
+		return forwardReply{outcome: forwardDeclined}.encode(), nil // the work has returned, and each of its commits has certainly failed
 	}
 	seen := max(p.clock.Last(), hlc.Timestamp(h.observed.Load()))
 	return forwardReply{outcome: forwardReplied, seen: seen, result: reply}.encode(), nil

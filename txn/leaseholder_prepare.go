@@ -6,6 +6,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/commit"
+	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/lock"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -60,7 +61,7 @@ func (s *leaseholder) writeIntents(ctx context.Context, w *writeRequest, h *requ
 			}
 			*prepareStateOf(refusal) = prepareState{final: reply.Final, hasIntents: !reply.Clean}
 			return reply, refusal
-		case e.Empty():
+		case e.Empty(): // an earlier request has done the work; no command proves the lease this time
 			return reply, s.confirmLease(ctx)
 		}
 		if err := s.checkReceipt(w.receipt); err != nil {
@@ -69,6 +70,9 @@ func (s *leaseholder) writeIntents(ctx context.Context, w *writeRequest, h *requ
 		if err := s.validate(w, e.LayTS); err != nil {
 			return reply, err
 		}
+		if invariant.Enabled {
+			invariant.Always(e.LayTS >= m.TS || len(e.Lay) == 0, "%v gets intents at %v, below the requested %v", w.txn.Key, e.LayTS, m.TS)
+		}
 		a, err := s.proposeIntents(w, &e, h)
 		if err != nil {
 			return reply, err
@@ -76,7 +80,7 @@ func (s *leaseholder) writeIntents(ctx context.Context, w *writeRequest, h *requ
 		if a.Verdict != mvcc.TooLow {
 			return reply, s.writeRefusal(a, w)
 		}
-		w.at = max(w.at, s.retryTimestamp(a))
+		w.at = max(w.at, s.retryTimestamp(a)) // the command had no effect, and the latches are still held
 	}
 	return commit.PrepareReply{}, &Refusal{Reason: Conflict, Key: w.writes[0].Key, TS: w.at}
 }

@@ -203,6 +203,9 @@ func (p *Participant) serveHandOver(ctx context.Context, _ consensus.NodeID, req
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
+	if invariant.Enabled {
+		invariant.Always(t.s.checkActive() != nil, "shard %d hands over the locks of a lease that can still grant them", t.s.r.Shard())
+	}
 	locks := locksIn(t.locks, q.span)
 	return handOverReply(locks[min(q.skip, uint64(len(locks))):]).encode(), nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/lock"
 )
 
@@ -361,6 +362,9 @@ func (s *leaseholder) lockMany(ctx context.Context, span meta.Span, q *lockManyR
 		isUnwanted := q.brief || (q.existing && !one.found)
 		if isLocked && !(isUnwanted && s.releaseUnlessHeld(&g)) { // a lock from an earlier request stays, since the commit may depend on it
 			one.grant, err = s.markLock(&g, name)
+			if invariant.Enabled {
+				invariant.Always(err != nil || !q.fenced || one.grant.grant != 0, "%v gets a fenced lock on %q without a grant", q.txn, key)
+			}
 		}
 		if err != nil {
 			return nil, err

@@ -9,6 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/latch"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -186,8 +187,11 @@ func (c *Client) fenceTicket(ctx context.Context, ticket id.Txn) (*receipt, erro
 	if err != nil {
 		return nil, err
 	}
-	if reply.isExpired {
+	if reply.isExpired { // a missing receipt then does not prove that nothing was committed
 		return nil, ErrOutcomeExpired
+	}
+	if invariant.Enabled {
+		invariant.Always(reply.receipt == nil || reply.receipt.ticket == ticket, "the fence of ticket %v finds the receipt of another one", ticket)
 	}
 	return reply.receipt, nil
 }
@@ -213,10 +217,10 @@ func (p *Participant) serveFenceTicket(ctx context.Context, s *leaseholder, q *c
 	switch st := s.store.State(); { // after the receipt: these are the reasons for which a sweep removes that of an open ticket
 	case err != nil:
 		return nil, err
-	case r != nil:
+	case r != nil: // the latch and the tombstone keep later receipts out, so this is the last one
 		return fenceReply{receipt: r}.encode(), nil
 	case ticket.Start <= st.Threshold || st.Fenced(ticket.Node, ticket.Epoch):
 		return fenceReply{isExpired: true}.encode(), nil
 	}
-	return fenceReply{}.encode(), nil
+	return fenceReply{}.encode(), nil // no sweep can have removed a receipt, and none can follow
 }
