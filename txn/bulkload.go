@@ -158,7 +158,7 @@ func parseFill(b []byte) (f fillRequest, err error) {
 
 // serveFill commits a transaction with Fill, and replies with its commit timestamp or a Refusal. It refuses with DiskFull
 // if the disk is nearly full.
-func (p *Participant) serveFill(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *participant) serveFill(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	f, err := parseFill(q.Body)
 	if err != nil {
 		return nil, err

@@ -59,7 +59,7 @@ func (c *Client) AwaitClears(ctx context.Context) error {
 }
 
 // serveClear replies whether it has removed the span: see clear.
-func (p *Participant) serveClear(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *participant) serveClear(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	c, err := parseClear(q.Body)
 	if err != nil {
 		return nil, err

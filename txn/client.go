@@ -111,7 +111,7 @@ func (o ClientOptions) withDefaults() (ClientOptions, error) {
 
 // A Client runs transactions and coordinates them on its node. It is safe for concurrent use.
 type Client struct {
-	p      *Participant
+	p      *participant
 	shared *sharedState
 	n      *cluster.Node
 	o      ClientOptions
@@ -133,19 +133,19 @@ func NewClient(n *cluster.Node, p *Participant, o ClientOptions) (*Client, error
 	switch {
 	case n == nil || p == nil:
 		return nil, fmt.Errorf("txn: client: %w: expected a node and the participant that serves it", ErrParticipant)
-	case p.node.Load() == nil:
+	case p.server.node.Load() == nil:
 		return nil, fmt.Errorf("txn: client on node %d: %w: it serves none yet", n.ID(), ErrParticipant)
-	case p.node.Load() != n:
-		return nil, fmt.Errorf("txn: client on node %d: %w: it serves node %d", n.ID(), ErrParticipant, p.node.Load().ID())
+	case p.server.node.Load() != n:
+		return nil, fmt.Errorf("txn: client on node %d: %w: it serves node %d", n.ID(), ErrParticipant, p.server.node.Load().ID())
 	}
 	o, err := o.withDefaults()
 	if err != nil {
 		return nil, err
 	}
 	if o.Source == nil {
-		o.Source = p.clock
+		o.Source = p.server.clock
 	}
-	return &Client{p: p, shared: &p.clients, n: n, o: o, source: newTimestampSource(p, o.Source)}, nil
+	return &Client{p: p.server, shared: &p.clients, n: n, o: o, source: newTimestampSource(p.server, o.Source)}, nil
 }
 
 // TxOptions configures one transaction. The zero value selects the client's defaults.

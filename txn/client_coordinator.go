@@ -100,7 +100,7 @@ func (t *Tx) hasUnprotectedReads() bool {
 // A committer drives the commit.Coordinator of one transaction.
 type committer struct {
 	t                  *Tx
-	p                  *Participant
+	p                  *participant
 	machine            *commit.Coordinator
 	plan               commit.Plan
 	firstCommitterWins bool

@@ -35,13 +35,13 @@ func (t *Tx) localLeaseholder(first, last string) *leaseholder {
 }
 
 // leaseholderOf returns this node's leaseholder of the shard with a key, if its lease has begun and not ended.
-func (p *Participant) leaseholderOf(key string) *leaseholder {
+func (p *participant) leaseholderOf(key string) *leaseholder {
 	route, _ := p.node.Load().Locate(key)
 	return p.activeLeaseholder(route.Shard)
 }
 
 // activeLeaseholder is leaseholderOf for a shard.
-func (p *Participant) activeLeaseholder(shard meta.ShardID) *leaseholder {
+func (p *participant) activeLeaseholder(shard meta.ShardID) *leaseholder {
 	p.mu.Lock()
 	s := p.leaseholders[shard]
 	p.mu.Unlock()
@@ -160,7 +160,7 @@ func (t *Tx) commitLocally(ctx context.Context, w *writeRequest) (ts hlc.Timesta
 	}
 	b.addReads(w.spans, w.guards)
 	s := t.leaseholderWithin(&b)
-	if s == nil || t.c.p.isThrottled() || t.c.p.clockMonitor.observe(w.at) != nil { // a routed request waits
+	if s == nil || t.c.p.Engine().Throttled() || t.c.p.clockMonitor.observe(w.at) != nil { // a routed request waits
 		return 0, false, nil
 	}
 	own := *w // the leaseholder changes it, and may keep it after ctx has ended
@@ -212,6 +212,3 @@ func (s *leaseholder) admitsLocal(from NodeID, first, last string) bool {
 	}
 	return shortcut.LocalCall.Count(s.r.AdmitFor(from, s.generation, first, last)) // refuses after a split or a merge
 }
-
-// isThrottled reports whether writes must wait for the node's compactions.
-func (p *Participant) isThrottled() bool { return p.engine.Load().Throttled() }

@@ -289,7 +289,7 @@ func blockPart(b *block) *shardPart {
 }
 
 // resolve sends the outcome of the transaction to the shards that have the block. within is its timeout.
-func (b *block) resolve(ctx context.Context, p *Participant, m commit.Resolve, within time.Duration) (commit.Reply, error) {
+func (b *block) resolve(ctx context.Context, p *participant, m commit.Resolve, within time.Duration) (commit.Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	ts := m.TS

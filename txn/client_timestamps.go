@@ -21,7 +21,7 @@ type timestampSource interface {
 }
 
 // newTimestampSource wraps source in the rules for its kind: the node's clock, a timestamp oracle, or any other.
-func newTimestampSource(p *Participant, source hlc.Source) timestampSource {
+func newTimestampSource(p *participant, source hlc.Source) timestampSource {
 	switch source := source.(type) {
 	case *hlc.Clock:
 		return &clockSource{source, p}
@@ -34,7 +34,7 @@ func newTimestampSource(p *Participant, source hlc.Source) timestampSource {
 // A clockSource is the node's hybrid logical clock, the default source.
 type clockSource struct {
 	*hlc.Clock
-	p *Participant
+	p *participant
 }
 
 // Timestamp does not advance a clock that is not confirmed. If that is an hour ahead, the whole cluster would have to skip that hour
@@ -54,7 +54,7 @@ func (*clockSource) isNodeClock() bool { return true }
 // An externalSource is a source other than the node's clock.
 type externalSource struct {
 	hlc.Source
-	p *Participant
+	p *participant
 }
 
 // validate rejects a timestamp that is too far ahead of the node's clock.

@@ -318,16 +318,16 @@ func (r *callRound) callAlone(ctx context.Context, i int) {
 }
 
 // serveCompute runs a Program on the rows of the request's span, and replies with its result.
-func (p *Participant) serveCompute(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *participant) serveCompute(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	return p.runProgram(ctx, s, q.Span, q.Body, false, nil)
 }
 
 // serveComputeLogged is serveCompute whose result ends with what the program has read.
-func (p *Participant) serveComputeLogged(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *participant) serveComputeLogged(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	return p.runProgram(ctx, s, q.Span, q.Body, true, nil)
 }
 
-func (p *Participant) runProgram(ctx context.Context, s *leaseholder, span meta.Span, body []byte, logged bool, own []mvcc.Intent) ([]byte, error) {
+func (p *participant) runProgram(ctx context.Context, s *leaseholder, span meta.Span, body []byte, logged bool, own []mvcc.Intent) ([]byte, error) {
 	c, err := parseCompute(body)
 	if err != nil {
 		return nil, err

@@ -155,7 +155,7 @@ func (s *leaseholder) runBatched(ctx context.Context, c *batchedCall) ([]byte, e
 
 // runInOtherShard returns the reply to a call that is not for the request's own shard. It returns nil after an error: only a request of
 // its own can tell the client what has become of that shard.
-func (p *Participant) runInOtherShard(ctx context.Context, c *batchedCall, from NodeID) []byte {
+func (p *participant) runInOtherShard(ctx context.Context, c *batchedCall, from NodeID) []byte {
 	s := p.leaseholderOf(c.span.Start)
 	if s == nil || !s.admits(ctx, from, c.span) {
 		return nil
@@ -169,7 +169,7 @@ func (p *Participant) runInOtherShard(ctx context.Context, c *batchedCall, from 
 }
 
 // serveComputeBatch serves the requests of a batch concurrently.
-func (p *Participant) serveComputeBatch(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *participant) serveComputeBatch(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	parts, err := parseComputeBatch(q.Body)
 	if err != nil {
 		return nil, err

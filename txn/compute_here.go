@@ -104,7 +104,7 @@ func resetRows(rows *Rows, span meta.Span, view readView, own []mvcc.Intent, max
 
 // runAtBarrier points rows to this node's replica, and runs a program. It returns the answer with its readLog. It returns nil, and leaves
 // errors to the leaseholder, if the replica cannot answer.
-func (p *Participant) runAtBarrier(ctx context.Context, program Program, arg []byte, rows *Rows, barrier *readBarrier) (answer []byte) {
+func (p *participant) runAtBarrier(ctx context.Context, program Program, arg []byte, rows *Rows, barrier *readBarrier) (answer []byte) {
 	rows.read = newReadLog(rows.span)
 	defer rows.read.release()
 	f, err := p.readLocal(&rows.view, barrier, rows.span, func(r *cluster.Replica, store *mvcc.Store) (err error) {

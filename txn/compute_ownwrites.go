@@ -72,7 +72,7 @@ func (t *Tx) writesToSend(start, end string) (writes []*mvcc.Write, ok bool) {
 }
 
 // serveComputeOverWrites runs a program on the rows of a span as the transaction sees them.
-func (p *Participant) serveComputeOverWrites(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *participant) serveComputeOverWrites(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	own, body, err := cutOwnWrites(q.Body, q.Span)
 	if err != nil {
 		return nil, err

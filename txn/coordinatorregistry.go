@@ -113,7 +113,7 @@ func (c *coordinatorRegistry) noteWait(txn id.Key, key string) notedWait {
 }
 
 // noteWaiting records that a transaction may wait at the shard of a key, for deadlock detection and for its work, which may be nil.
-func (p *Participant) noteWaiting(txn id.Key, key string, work *workControl) (wait notedWait) {
+func (p *participant) noteWaiting(txn id.Key, key string, work *workControl) (wait notedWait) {
 	if p.o.Policy == lock.Detect {
 		wait = p.registry.noteWait(txn, key)
 	}
@@ -283,7 +283,7 @@ func (c *coordinatorRegistry) fixCommitTimestamp(txn id.Key, low hlc.Timestamp) 
 }
 
 // serveStatus returns the status of a transaction of this node, and pushes it above the request's timestamp.
-func (p *Participant) serveStatus(_ context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
+func (p *participant) serveStatus(_ context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
 	q, err := parseStatus(req)
 	if err != nil {
 		return nil, err
@@ -301,7 +301,7 @@ func (p *Participant) serveStatus(_ context.Context, _ consensus.NodeID, req []b
 
 // askStatus asks a transaction's coordinator for its status. above is the timestamp of a read that
 // pushes the transaction, or 0: see coordinatorRegistry.push.
-func (p *Participant) askStatus(ctx context.Context, txn id.Key, above hlc.Timestamp) (txnStatus, error) {
+func (p *participant) askStatus(ctx context.Context, txn id.Key, above hlc.Timestamp) (txnStatus, error) {
 	request := statusRequest{txn: txn, above: above, canPush: p.node.Load().Format() >= meta.FormatPush}.encode()
 	b, err := p.clockMonitor.callTimed(ctx, txn.Node, serviceStatus, request)
 	if err != nil {
@@ -315,7 +315,7 @@ const holderPatience = 2 * time.Second
 
 // askHolder is askStatus for a transaction that loses its locks, and so aborts, without an answer. One late answer is no
 // reason for that: it asks again unless the node's heartbeats are late too.
-func (p *Participant) askHolder(ctx context.Context, txn id.Key) (txnStatus, error) {
+func (p *participant) askHolder(ctx context.Context, txn id.Key) (txnStatus, error) {
 	for began := time.Now(); ; {
 		st, err := p.askStatus(ctx, txn, 0)
 		_, late, _ := p.node.Load().Silence(consensus.NodeID(txn.Node))

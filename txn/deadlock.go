@@ -104,7 +104,7 @@ func (s *leaseholder) mayWaitElsewhere(ctx context.Context, ahead []id.Key) bool
 
 // askWaitsElsewhere asks a coordinator whether any of its transactions may wait for keys outside of
 // span. Without an answer it assumes so.
-func (p *Participant) askWaitsElsewhere(ctx context.Context, node consensus.NodeID, span meta.Span, list []id.Key) bool {
+func (p *participant) askWaitsElsewhere(ctx context.Context, node consensus.NodeID, span meta.Span, list []id.Key) bool {
 	n := p.node.Load()
 	if node == n.ID() {
 		return p.registry.waitsOutside(span, list)
@@ -118,7 +118,7 @@ func (p *Participant) askWaitsElsewhere(ctx context.Context, node consensus.Node
 }
 
 // serveWaitsElsewhere replies whether any of the requested transactions may wait for a lock outside of a span.
-func (p *Participant) serveWaitsElsewhere(_ context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
+func (p *participant) serveWaitsElsewhere(_ context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
 	q, err := parseWaitsElsewhere(req)
 	if err != nil {
 		return nil, err
@@ -127,7 +127,7 @@ func (p *Participant) serveWaitsElsewhere(_ context.Context, _ consensus.NodeID,
 }
 
 // probeDeadlock searches the waits-for graph for a cycle through txn, and aborts the victim.
-func (p *Participant) probeDeadlock(ctx context.Context, txn id.Key) {
+func (p *participant) probeDeadlock(ctx context.Context, txn id.Key) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	if cycle := p.findCycle(ctx, lock.NewProbe(txn)); cycle != nil {
@@ -139,7 +139,7 @@ func (p *Participant) probeDeadlock(ctx context.Context, txn id.Key) {
 }
 
 // relieve tries to end a deadlock without a victim: see lock.Table.Relieve. It reports whether the cycle is gone, or may be.
-func (p *Participant) relieve(ctx context.Context, cycle []id.Key) bool {
+func (p *participant) relieve(ctx context.Context, cycle []id.Key) bool {
 	if !p.hasAllModes() {
 		return false
 	}
@@ -155,7 +155,7 @@ func (p *Participant) relieve(ctx context.Context, cycle []id.Key) bool {
 }
 
 // findCycle follows the waits for locks from a probe, and returns a cycle through its initiator, or nil.
-func (p *Participant) findCycle(ctx context.Context, from lock.Probe) []id.Key {
+func (p *participant) findCycle(ctx context.Context, from lock.Probe) []id.Key {
 	been := map[id.Key]bool{}
 	for todo := []lock.Probe{from}; len(todo) > 0 && ctx.Err() == nil; {
 		at := todo[0]
@@ -221,12 +221,12 @@ func (s *leaseholder) probeRead(ctx context.Context, reader id.Key, writer id.Tx
 
 // askWaitsFor asks a transaction's coordinator for which transactions it waits. If cycle is not
 // empty, it also aborts txn as the victim of that deadlock.
-func (p *Participant) askWaitsFor(ctx context.Context, txn id.Key, cycle []id.Key) ([]id.Key, error) {
+func (p *participant) askWaitsFor(ctx context.Context, txn id.Key, cycle []id.Key) ([]id.Key, error) {
 	return p.sendEdges(ctx, edgesRequest{txn: txn, cycle: cycle})
 }
 
 // sendEdges sends a request to the coordinator of its transaction.
-func (p *Participant) sendEdges(ctx context.Context, q edgesRequest) ([]id.Key, error) {
+func (p *participant) sendEdges(ctx context.Context, q edgesRequest) ([]id.Key, error) {
 	b, err := p.node.Load().CallNode(ctx, consensus.NodeID(q.txn.Node), serviceWaits, q.encode())
 	if err != nil {
 		return nil, err
@@ -252,7 +252,7 @@ func (r *reader) txnKeys() (list []id.Key) {
 
 // serveWaits replies with the transactions for which a transaction of this node waits. It forwards the request to
 // serveEdges in every shard at which it may wait. It ignores shards that do not answer.
-func (p *Participant) serveWaits(ctx context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
+func (p *participant) serveWaits(ctx context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
 	q, err := parseEdges(req, serviceWaits)
 	if err != nil {
 		return nil, err
@@ -270,7 +270,7 @@ func (p *Participant) serveWaits(ctx context.Context, _ consensus.NodeID, req []
 
 // serveEdges replies with the transactions for which the requested one waits in this shard's lock table. If it waits
 // and the request has a cycle, serveEdges relieves it or makes it the victim.
-func (p *Participant) serveEdges(_ context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *participant) serveEdges(_ context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	e, err := parseEdges(q.Body, serviceEdges)
 	if err != nil {
 		return nil, err

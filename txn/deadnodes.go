@@ -36,7 +36,7 @@ func (e nodeEpoch) isDead(s *meta.State) bool {
 }
 
 // deadNodesIn returns the dead nodes that have intents or open provisional versions in a span.
-func (p *Participant) deadNodesIn(store *mvcc.Store, span meta.Span) map[nodeEpoch]bool {
+func (p *participant) deadNodesIn(store *mvcc.Store, span meta.Span) map[nodeEpoch]bool {
 	s, _ := p.node.Load().View()
 	isDead := map[nodeEpoch]bool{}
 	store.OpenTransactions(span.Start, span.End, func(txn id.Txn, _ hlc.Timestamp) bool {
@@ -167,7 +167,7 @@ func appendTxns(b []byte, list []id.Txn) []byte {
 // serveOutcomes fences the nodes of the requested transactions and returns their outcomes. A
 // transaction without a record is aborted for good, because the fence prevents one. Latches are not
 // needed: the version that proves a commit exists before the record is removed.
-func (p *Participant) serveOutcomes(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *participant) serveOutcomes(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	txns, err := parseTxns(q.Body, serviceOutcomes, resolveBatch)
 	if err != nil {
 		return nil, err

@@ -179,7 +179,7 @@ func parseExist(b []byte) (q existRequest, err error) {
 }
 
 // serveExist replies for each requested key whether it has a value: see exist.
-func (p *Participant) serveExist(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *participant) serveExist(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	a, err := parseExist(q.Body)
 	if err != nil {
 		return nil, err

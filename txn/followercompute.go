@@ -180,7 +180,7 @@ func (c *Client) computeOnNode(ctx context.Context, to consensus.NodeID, q *node
 }
 
 // serveComputeOnNode runs the requested calls on this node's replicas: see computeLocally.
-func (p *Participant) serveComputeOnNode(ctx context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
+func (p *participant) serveComputeOnNode(ctx context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
 	q, err := parseNodeCompute(req)
 	if err != nil {
 		return nil, err
@@ -193,7 +193,7 @@ func (p *Participant) serveComputeOnNode(ctx context.Context, _ consensus.NodeID
 
 // computeLocally runs calls on this node's replicas. The result is nil where a replica cannot serve
 // the call or the program fails; the leaseholder then reports the error.
-func (p *Participant) computeLocally(ctx context.Context, q *nodeComputeRequest) [][]byte {
+func (p *participant) computeLocally(ctx context.Context, q *nodeComputeRequest) [][]byte {
 	answers := make([][]byte, len(q.calls))
 	program := p.o.Programs[q.program]
 	if program == nil {

@@ -28,7 +28,7 @@ const (
 // the additional half lets one request serve all reads until the next. The result must stay above
 // the GC threshold. It is based on the wall clock, like closed timestamps, because the hybrid clock
 // may be far ahead.
-func (p *Participant) followerReadTimestamp() hlc.Timestamp {
+func (p *participant) followerReadTimestamp() hlc.Timestamp {
 	lag := p.o.ClosedLag
 	return p.clockMonitor.wall().Add(-lag - min(lag, p.o.Retention-lag)/2)
 }
@@ -51,7 +51,7 @@ const (
 // timestamp. So a follower needs no timestamp cache, and a replica that lags can answer too. Only
 // intents that exist already can still become versions below the closed timestamp. They are left to
 // the leaseholder, which can push them. A barrier, if there is one, stands in for the closed timestamp.
-func (p *Participant) readLocal(v *readView, barrier *readBarrier, span meta.Span, fn func(*cluster.Replica, *mvcc.Store) error) (localRead, error) {
+func (p *participant) readLocal(v *readView, barrier *readBarrier, span meta.Span, fn func(*cluster.Replica, *mvcc.Store) error) (localRead, error) {
 	n, ts := p.node.Load(), v.at
 	at, ok := n.Locate(span.Start)
 	if !ok || (barrier == nil && !shortcut.FollowerRead.On()) {
@@ -193,7 +193,7 @@ type closeLimiter struct {
 
 // closeThen returns a handler that starts to close the request's read timestamp in the background, and then calls
 // h.
-func (p *Participant) closeThen(h func(context.Context, *leaseholder, *cluster.Request) ([]byte, error)) func(context.Context, *leaseholder, *cluster.Request) ([]byte, error) {
+func (p *participant) closeThen(h func(context.Context, *leaseholder, *cluster.Request) ([]byte, error)) func(context.Context, *leaseholder, *cluster.Request) ([]byte, error) {
 	return func(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 		if l, ok := peekReadView(q.Body); ok {
 			s.closeTimestamp(l.at)

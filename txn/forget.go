@@ -13,7 +13,7 @@ import (
 // is not repeated: if it is lost, the maintenance of the anchor's shard finds the record, as after a crash of the coordinator.
 
 // maxForgetBatch bounds the Forgets that one request carries.
-const maxForgetBatch = recordDeletionBatch
+const maxForgetBatch = 128
 
 // A forgetQueue has the transactions whose Forget waits for a request, by the shard of their anchors.
 type forgetQueue struct {
@@ -69,7 +69,7 @@ func (q *forgetQueue) takeOverdue() (list []id.Txn) {
 }
 
 // deferForget queues m if it is a Forget, and reports whether it did. Otherwise the caller must send m.
-func (p *Participant) deferForget(m commit.Request) bool {
+func (p *participant) deferForget(m commit.Request) bool {
 	forget, ok := m.(commit.Forget)
 	if !ok {
 		return false
@@ -83,7 +83,7 @@ func (p *Participant) deferForget(m commit.Request) bool {
 }
 
 // appendForgets appends the queued Forgets for the shard of a key to an encoded request of the commit protocol.
-func (p *Participant) appendForgets(request []byte, key string) []byte {
+func (p *participant) appendForgets(request []byte, key string) []byte {
 	route, _ := p.node.Load().Locate(key)
 	if list := p.forgets.take(route.Shard); len(list) > 0 {
 		return appendTxns(request, list)
@@ -93,7 +93,7 @@ func (p *Participant) appendForgets(request []byte, key string) []byte {
 
 // sendOverdueForgets sends the Forgets that no request has carried for a round of maintenance. They arrive well before
 // minAbandonedAge, when their shards would begin to recover the transactions.
-func (p *Participant) sendOverdueForgets() {
+func (p *participant) sendOverdueForgets() {
 	for _, txn := range p.forgets.takeOverdue() {
 		p.background.Go(func() {
 			if _, err := p.sendToShards(p.ctx, commit.Forget{Txn: txn}, requestTimeout); err != nil {

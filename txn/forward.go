@@ -185,14 +185,14 @@ type forwardHandler struct {
 }
 
 // onForward replaces the node's forwardHandler.
-func (p *Participant) onForward(h *forwardHandler) { p.forwarding.handler.Store(h) }
+func (p *participant) onForward(h *forwardHandler) { p.forwarding.handler.Store(h) }
 
 func (f *forwardingState) init() {
 	f.open, f.running = openTickets{}, map[id.Key]*ForwardedWork{}
 }
 
 // setTicketOpen records whether a client of this node still wants the work or the receipt of its ticket.
-func (p *Participant) setTicketOpen(ticket id.Key, isOpen bool) {
+func (p *participant) setTicketOpen(ticket id.Key, isOpen bool) {
 	f := &p.forwarding
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -329,7 +329,7 @@ func (c *Client) lookUpTicket(ctx context.Context, ticket id.Txn) ([]byte, error
 }
 
 // serveForward runs forwarded work. It must return no error once that has begun: the origin's node would send the request again.
-func (p *Participant) serveForward(ctx context.Context, _ *leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *participant) serveForward(ctx context.Context, _ *leaseholder, q *cluster.Request) ([]byte, error) {
 	f, ok := parseForward(q.Body)
 	work := &ForwardedWork{ticket: f.ticket, writes: f.writes}
 	h := p.forwarding.handler.Load()
@@ -359,7 +359,7 @@ func (p *Participant) serveForward(ctx context.Context, _ *leaseholder, q *clust
 }
 
 // serveCancelForward cancels the work of a ticket, if that runs here.
-func (p *Participant) serveCancelForward(_ context.Context, _ *leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *participant) serveCancelForward(_ context.Context, _ *leaseholder, q *cluster.Request) ([]byte, error) {
 	ticket, err := parseTicket(q.Body, serviceCancelForward)
 	if err != nil {
 		return nil, err

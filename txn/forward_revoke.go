@@ -89,7 +89,7 @@ type workSupervisor struct {
 }
 
 // run is called every maintenanceInterval. It does not block.
-func (v *workSupervisor) run(p *Participant) {
+func (v *workSupervisor) run(p *participant) {
 	var old []*ForwardedWork
 	f := &p.forwarding
 	f.mu.Lock()
@@ -113,7 +113,7 @@ func (v *workSupervisor) run(p *Participant) {
 }
 
 // checkTickets revokes, in the background, the work whose ticket is closed or whose origin does not answer.
-func (v *workSupervisor) checkTickets(p *Participant, list []*ForwardedWork) {
+func (v *workSupervisor) checkTickets(p *participant, list []*ForwardedWork) {
 	p.background.Go(func() {
 		defer v.checking.Unlock()
 		origins := map[uint64]bool{}
@@ -140,7 +140,7 @@ func (c *Client) revokeAt(node NodeID, ticket id.Key) {
 	_, _ = c.n.CallNode(ctx, node, serviceRevoke, ticketRequest(ticket).encode())
 }
 
-func (p *Participant) serveRevoke(ctx context.Context, _ consensus.NodeID, request []byte) ([]byte, error) {
+func (p *participant) serveRevoke(ctx context.Context, _ consensus.NodeID, request []byte) ([]byte, error) {
 	ticket, err := parseTicket(request, serviceRevoke)
 	if err != nil {
 		return nil, err
@@ -152,9 +152,8 @@ func (p *Participant) serveRevoke(ctx context.Context, _ consensus.NodeID, reque
 	return nil, nil
 }
 
-// DrainForwardedWork declines further work of other nodes, and waits until the running work has committed or has gone back to its origin,
-// and holds no lock. A node calls it before it stops.
-func (p *Participant) DrainForwardedWork(ctx context.Context) error {
+// DrainForwardedWork declines further work of other nodes, and waits until none runs.
+func (p *participant) DrainForwardedWork(ctx context.Context) error {
 	for f := &p.forwarding; ; sleep(ctx, workPollInterval) {
 		f.mu.Lock()
 		f.isDraining = true

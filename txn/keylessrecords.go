@@ -57,7 +57,7 @@ func (s *leaseholder) deleteResolvedKeylessRecords() {
 }
 
 // unresolvedInAnyShard reports for each transaction whether any shard has unresolved writes of it.
-func (p *Participant) unresolvedInAnyShard(ctx context.Context, list []id.Txn) ([]bool, error) {
+func (p *participant) unresolvedInAnyShard(ctx context.Context, list []id.Txn) ([]bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, maxRequestTimeout)
 	defer cancel()
 	n := p.node.Load()
@@ -96,7 +96,7 @@ func askUnresolved(ctx context.Context, n *cluster.Node, span meta.Span, list []
 }
 
 // serveUnresolved replies for each requested transaction whether it has intents or open provisional versions here.
-func (p *Participant) serveUnresolved(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *participant) serveUnresolved(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	txns, err := parseTxns(q.Body, serviceUnresolved, maxKeylessRecords)
 	if err != nil {
 		return nil, err

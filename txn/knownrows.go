@@ -139,7 +139,7 @@ func (t *Tx) getMany(ctx context.Context, p *shardSpans) ([]*knownRow, error) {
 }
 
 // serveGetMany replies with the row of each key. It leaves out those that would move the read timestamp.
-func (p *Participant) serveGetMany(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *participant) serveGetMany(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	a, err := parseExist(q.Body)
 	if err != nil {
 		return nil, err

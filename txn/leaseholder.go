@@ -27,7 +27,7 @@ import (
 // leadership or the shard's span changes. Commands of the leaseholder are applied under its lease
 // and generation, or not at all.
 type leaseholder struct {
-	p          *Participant
+	p          *participant
 	r          *cluster.Replica
 	store      *mvcc.Store
 	term       uint64 // Raft term of the shard's group
@@ -85,7 +85,7 @@ const leaseBits = 20
 // leaseholder returns the state of a shard that this node leads, and begins a lease if necessary. If the node's Raft lease
 // has expired, the group confirms the leadership: see confirmLease. It fails with ErrRejected if the node does not lead,
 // or has no Raft lease and is stalled.
-func (p *Participant) leaseholder(ctx context.Context, r *cluster.Replica, generation uint64) (*leaseholder, error) {
+func (p *participant) leaseholder(ctx context.Context, r *cluster.Replica, generation uint64) (*leaseholder, error) {
 	l, ok := r.Holds()
 	if l.Term == 0 || !ok && isStalled(r) {
 		return nil, fmt.Errorf("txn: shard %d: no lease: %w", r.Shard(), consensus.ErrRejected)
@@ -104,7 +104,7 @@ func isStalled(r *cluster.Replica) bool { return r.Node().Host().Stalled() }
 // leaseholderInTerm returns the shard's leaseholder for a Raft term and a generation, once its lease has begun. If
 // there is none it creates one, and acquires the lease in the background. An outdated term or generation is
 // errLeaseEnded.
-func (p *Participant) leaseholderInTerm(ctx context.Context, r *cluster.Replica, term, generation uint64) (*leaseholder, error) {
+func (p *participant) leaseholderInTerm(ctx context.Context, r *cluster.Replica, term, generation uint64) (*leaseholder, error) {
 	if err := p.clockMonitor.awaitClockCheck(ctx); err != nil {
 		return nil, err
 	}
@@ -143,7 +143,7 @@ func (p *Participant) leaseholderInTerm(ctx context.Context, r *cluster.Replica,
 
 // newLeaseholder creates a leaseholder whose lease has not begun, and shuts down old, its predecessor, if there is
 // one. The caller holds mu.
-func (p *Participant) newLeaseholder(r *cluster.Replica, term uint64, h *shard.Header, old *leaseholder) *leaseholder {
+func (p *participant) newLeaseholder(r *cluster.Replica, term uint64, h *shard.Header, old *leaseholder) *leaseholder {
 	own := *r // a copy, because r belongs to a request
 	s := &leaseholder{
 		p: p, r: &own, store: r.Store().(*mvcc.Store), term: term, generation: h.Generation, lease: term<<leaseBits | 1, span: h.Span,
@@ -188,6 +188,9 @@ func (s *leaseholder) checkActive() error {
 	}
 	return errLeaseEnded
 }
+
+// Span returns the keys of the shard. The lease ends if they change.
+func (s *leaseholder) Span() meta.Span { return s.span }
 
 // readToRecord returns at if a command must record a read at that timestamp, because it is ahead of the wall clock
 // and of the recorded reads; otherwise 0. See recordRead.

@@ -14,7 +14,7 @@ import (
 )
 
 // serveLock locks a key and replies with its latest version: see lock.
-func (p *Participant) serveLock(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *participant) serveLock(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	g, err := parseLock(q.Body)
 	if err != nil {
 		return nil, err

@@ -88,7 +88,7 @@ func parsePrewrite(b []byte) (q prewriteRequest, err error) {
 
 // servePrewrite writes a block of provisional versions. It replies with the lowest timestamp at which the
 // transaction may commit, and that of the versions.
-func (p *Participant) servePrewrite(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *participant) servePrewrite(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	w, err := parsePrewrite(q.Body)
 	if err != nil {
 		return nil, err
@@ -310,7 +310,7 @@ func (s *leaseholder) conflictingProvisional(
 
 // serveResolveProvisional serves a request to commit a transaction's provisional versions at a timestamp, or to abort them
 // if that is 0.
-func (p *Participant) serveResolveProvisional(_ context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *participant) serveResolveProvisional(_ context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	outcome, err := parseResolveProvisional(q.Body)
 	if err != nil {
 		return nil, err
@@ -340,7 +340,7 @@ func (s *leaseholder) resolveProvisional(txn id.Key, ts hlc.Timestamp) error {
 }
 
 // resolveProvisionalIn sends the outcome of a transaction to all shards of a span.
-func (p *Participant) resolveProvisionalIn(ctx context.Context, span meta.Span, txn id.Key, ts hlc.Timestamp) error {
+func (p *participant) resolveProvisionalIn(ctx context.Context, span meta.Span, txn id.Key, ts hlc.Timestamp) error {
 	body := resolveProvisionalRequest{txn: txn, ts: ts}.encode()
 	for todo := []meta.Span{span}; len(todo) > 0; {
 		var next []meta.Span

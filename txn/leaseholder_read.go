@@ -67,7 +67,7 @@ func (c *Client) callRead(ctx context.Context, service string, span meta.Span, b
 }
 
 // serveGet replies with the version of a key at the read timestamp: see get.
-func (p *Participant) serveGet(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *participant) serveGet(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	g, err := parseGet(q)
 	if err != nil {
 		return nil, err
@@ -232,7 +232,7 @@ func (s *leaseholder) readIntent(l *readView, i *mvcc.Intent) (ts hlc.Timestamp,
 }
 
 // serveScan replies with the rows of a span at the read timestamp: see scan.
-func (p *Participant) serveScan(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *participant) serveScan(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	g, err := parseScan(q.Body)
 	if err != nil {
 		return nil, err

@@ -16,7 +16,7 @@ import (
 )
 
 // serveRefresh replies with a refusal if another transaction has written where a transaction has read: see refresh.
-func (p *Participant) serveRefresh(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *participant) serveRefresh(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	c, err := parseRefresh(q.Body)
 	if err != nil {
 		return nil, err

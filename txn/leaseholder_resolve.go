@@ -12,7 +12,7 @@ import (
 )
 
 // serveCommit decodes a request of the atomic commit protocol, executes it, and encodes the reply or the refusal.
-func (p *Participant) serveCommit(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *participant) serveCommit(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	m, forgets, err := parseCommitRequest(q.Body)
 	if err != nil {
 		return nil, err

@@ -62,7 +62,7 @@ var noWait = func() context.Context {
 }()
 
 // serveRide queues a rider.
-func (p *Participant) serveRide(q *cluster.Request, done func([]byte, error)) {
+func (p *participant) serveRide(q *cluster.Request, done func([]byte, error)) {
 	m, forgets, err := parseCommitRequest(q.Body)
 	if err != nil {
 		done(nil, err)

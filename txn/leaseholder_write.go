@@ -500,7 +500,7 @@ func (w *writeRequest) readsVersion(i int) bool {
 func (w *writeRequest) keys() []string { return keysOf(w.writes) }
 
 // serveWrite commits a transaction of this shard alone, or prepares the shard's part of a larger one.
-func (p *Participant) serveWrite(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *participant) serveWrite(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	w, err := parseWrite(q.Body)
 	if err != nil {
 		return nil, err

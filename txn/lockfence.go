@@ -48,12 +48,12 @@ func (t *Tx) checkLease(at hlc.Timestamp) error {
 }
 
 // canFence reports whether all nodes know the fence.
-func (p *Participant) canFence() bool {
+func (p *participant) canFence() bool {
 	return p.node.Load().Format() >= formatLockFence
 }
 
 // hasAllModes reports whether all nodes know the lock modes after lock.Add, and the options of requests that came with them.
-func (p *Participant) hasAllModes() bool {
+func (p *participant) hasAllModes() bool {
 	return p.node.Load().Format() >= meta.FormatLockModes
 }
 

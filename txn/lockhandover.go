@@ -160,13 +160,12 @@ func locksIn(locks []lock.Lock, span meta.Span) []lock.Lock {
 }
 
 // serveLease replies when the shard has a leaseholder.
-func (p *Participant) serveLease(context.Context, *leaseholder, *cluster.Request) ([]byte, error) {
+func (p *participant) serveLease(context.Context, *leaseholder, *cluster.Request) ([]byte, error) {
 	return ack{}.encode(), nil
 }
 
-// HandOverLocks waits until the new leaseholders of the shards that the node no longer leads have taken over their locks. A
-// node that stops calls it after it has transferred its leaderships. Otherwise transactions with locks there are aborted.
-func (p *Participant) HandOverLocks(ctx context.Context) error {
+// HandOverLocks waits until other leaseholders have taken over the locks of all leases that have ended.
+func (p *participant) HandOverLocks(ctx context.Context) error {
 	p.shutDownStaleLeaseholders()
 	p.tables.mu.Lock()
 	tables := slices.Collect(maps.Values(p.tables.byID))
@@ -186,7 +185,7 @@ func (p *Participant) HandOverLocks(ctx context.Context) error {
 
 // serveHandOver ends the lease of a lock table, and replies with a page of its locks in a span, and whether more follow. An
 // unknown table has none.
-func (p *Participant) serveHandOver(ctx context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
+func (p *participant) serveHandOver(ctx context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
 	q, err := parseHandOver(req)
 	if err != nil {
 		return nil, err

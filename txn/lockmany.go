@@ -320,12 +320,12 @@ func parseLockMany(b []byte) (q lockManyRequest, err error) {
 }
 
 // serveLockMany locks the requested keys, and replies with a lockResult for each.
-func (p *Participant) serveLockMany(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *participant) serveLockMany(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	return s.answerLockMany(ctx, q, false)
 }
 
 // serveLockAndGetMany is serveLockMany whose results have the rows.
-func (p *Participant) serveLockAndGetMany(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *participant) serveLockAndGetMany(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	return s.answerLockMany(ctx, q, true)
 }
 

@@ -49,7 +49,7 @@ type lockCensus struct {
 }
 
 // admitLocks refuses a transaction n more locks if the node has too many. It spares a small transaction, and one that has nearly all.
-func (p *Participant) admitLocks(txn id.Key, n int) error {
+func (p *participant) admitLocks(txn id.Key, n int) error {
 	limit := p.o.MaxLocks
 	if limit == 0 || p.census.requested.Add(int64(n)) < int64(min(censusInterval, limit/8)) {
 		return nil

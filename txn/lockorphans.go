@@ -13,7 +13,7 @@ import (
 // block a request at once, and about the others now and then.
 
 // allLeaseholders returns the node's leaseholders.
-func (p *Participant) allLeaseholders() []*leaseholder {
+func (p *participant) allLeaseholders() []*leaseholder {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.Collect(maps.Values(p.leaseholders))
@@ -21,7 +21,7 @@ func (p *Participant) allLeaseholders() []*leaseholder {
 
 // abortAbandonedBlockers aborts the lock holders that block a waiter, if their coordinators do not answer or do not
 // know them as open. It skips prepared locks: the requests that wait for those push their holders.
-func (p *Participant) abortAbandonedBlockers() {
+func (p *participant) abortAbandonedBlockers() {
 	type blockedWait struct {
 		s   *leaseholder
 		key string
@@ -59,7 +59,7 @@ type orphanSearch struct {
 }
 
 // run searches if that is due. An owner keeps its locks if its node does not answer and is not dead.
-func (o *orphanSearch) run(p *Participant) {
+func (o *orphanSearch) run(p *participant) {
 	if time.Since(o.last) < orphanInterval {
 		return
 	}

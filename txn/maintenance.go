@@ -35,7 +35,7 @@ const (
 
 // maintain runs garbage collection and recovery for this node's replicas, and aborts abandoned lock holders. It
 // repeats that every maintenanceInterval until the participant closes.
-func (p *Participant) maintain() {
+func (p *participant) maintain() {
 	var orphans orphanSearch
 	var receipts receiptSweep
 	pauses := sweepPauses{}
@@ -51,7 +51,7 @@ func (p *Participant) maintain() {
 }
 
 // forEachReplica calls visit for each replica of a shard on this node.
-func (p *Participant) forEachReplica(visit func(r *cluster.Replica, store *mvcc.Store)) {
+func (p *participant) forEachReplica(visit func(r *cluster.Replica, store *mvcc.Store)) {
 	n := p.node.Load()
 	for _, g := range n.Host().Groups() {
 		r, err := n.Replica(meta.ShardID(g))
@@ -85,7 +85,7 @@ func (s sweepPauses) countDown() {
 
 // maintainReplica garbage collects some of a replica's old versions. If the node leads the shard, it first runs
 // maintainShard.
-func (p *Participant) maintainReplica(r *cluster.Replica, store *mvcc.Store, pauses sweepPauses) {
+func (p *participant) maintainReplica(r *cluster.Replica, store *mvcc.Store, pauses sweepPauses) {
 	p.clockMonitor.noteStoredTime(store.State().Closed)
 	if l, ok := r.Holds(); ok || l.Term != 0 && !isStalled(r) {
 		p.maintainShard(r, store, l.Term)
@@ -120,7 +120,7 @@ type overdueWork struct {
 }
 
 // overdueWorkIn returns the maintenance that the store needs at a time.
-func (p *Participant) overdueWorkIn(store *mvcc.Store, span meta.Span, now hlc.Timestamp) (o overdueWork) {
+func (p *participant) overdueWorkIn(store *mvcc.Store, span meta.Span, now hlc.Timestamp) (o overdueWork) {
 	unfinished := map[id.Txn]hlc.Timestamp{}
 	// Before the intents: later ones are above this closed timestamp, so no replica has to look for
 	// intents below the GC threshold.
@@ -175,7 +175,7 @@ func (p *Participant) overdueWorkIn(store *mvcc.Store, span meta.Span, now hlc.T
 
 // isCloseDue reports whether a shard that has fallen idle should close a timestamp. Only that proves to a lone survivor that it has the
 // last writes. The pauses double, until the steps of the GC threshold take over. A protection can stop those for hours.
-func (p *Participant) isCloseDue(closed, written, now hlc.Timestamp) bool {
+func (p *participant) isCloseDue(closed, written, now hlc.Timestamp) bool {
 	step, least := p.o.Retention/thresholdSteps, p.o.ClosedLag+maintenanceInterval
 	pause := max(least, closed.Sub(written))
 	if written == 0 || pause >= step/2 {
@@ -187,7 +187,7 @@ func (p *Participant) isCloseDue(closed, written, now hlc.Timestamp) bool {
 // maintainShard does the overdueWork of a shard that this node leads: it resolves unfinished transactions, deletes
 // records and expired protections, and raises the GC threshold. It needs no Raft lease, because all of it goes
 // through the log.
-func (p *Participant) maintainShard(r *cluster.Replica, store *mvcc.Store, term uint64) {
+func (p *participant) maintainShard(r *cluster.Replica, store *mvcc.Store, term uint64) {
 	now, h := p.clockMonitor.wall(), r.Header()
 	o := p.overdueWorkIn(store, h.Span, now)
 	if len(o.unfinished) == 0 && len(o.dead) == 0 && len(o.expired) == 0 && !o.raise && !o.ended && !o.receipts && !o.closes {
@@ -292,7 +292,7 @@ func (s *leaseholder) raiseThreshold(threshold hlc.Timestamp) {
 
 // supervise periodically shuts down stale leaseholders and revokes forwarded work. It runs beside maintain, which may wait
 // for a proposal: without a quorum, a proposal returns only when its leaseholder is shut down.
-func (p *Participant) supervise() {
+func (p *participant) supervise() {
 	var forwarded workSupervisor
 	for p.ctx.Err() == nil {
 		p.shutDownStaleLeaseholders()
@@ -305,7 +305,7 @@ func (p *Participant) supervise() {
 // and those of a stalled node. Otherwise their requests could wait forever. It removes those of
 // deleted replicas, and keeps the others: a later leaseholder of the same term must not reuse the
 // lease number.
-func (p *Participant) shutDownStaleLeaseholders() {
+func (p *participant) shutDownStaleLeaseholders() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for id, s := range p.leaseholders {

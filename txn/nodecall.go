@@ -41,7 +41,7 @@ func (c *Client) OnCall(topic string, fn CallFunc) {
 }
 
 // onCall adds a handler for the calls with a topic.
-func (p *Participant) onCall(topic string, handler callHandler) {
+func (p *participant) onCall(topic string, handler callHandler) {
 	h := &p.calls
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -74,7 +74,7 @@ func (c *Client) CallNode(ctx context.Context, node NodeID, topic string, reques
 }
 
 // serveCall runs the functions for a topic, and replies with their answers and a timestamp above the commits of their clients.
-func (p *Participant) serveCall(ctx context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
+func (p *participant) serveCall(ctx context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
 	q, err := parseCall(req)
 	if err != nil {
 		return nil, err

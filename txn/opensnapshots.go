@@ -93,7 +93,7 @@ const openLogInterval = 5 * time.Minute
 // protect is a loop that runs until the participant stops. It makes all shards keep the snapshot of this
 // node's oldest open transaction, and renews that protection for as long as there is one. It ignores transactions
 // older than MaxSnapshotAge, and those younger than a quarter of Retention, which most never reach.
-func (s *openSnapshots) protect(p *Participant) {
+func (s *openSnapshots) protect(p *participant) {
 	every, lasts := max(p.o.Retention/8, time.Millisecond), 4*p.o.Retention // renewed after half of its duration
 	g := protectRequest{name: rand.Uint64()}
 	failed, logged := false, time.Time{}
@@ -118,7 +118,7 @@ func (s *openSnapshots) protect(p *Participant) {
 
 // keepSnapshot sends a protection to all shards, and reports whether each has accepted it or has a GC threshold above it
 // already. within is its timeout, so that a shard that hangs does not delay the renewal at the others.
-func keepSnapshot(p *Participant, g *protectRequest, within time.Duration) bool {
+func keepSnapshot(p *participant, g *protectRequest, within time.Duration) bool {
 	ctx, cancel := context.WithTimeout(p.ctx, within)
 	defer cancel()
 	_, errs := sendProtection(ctx, p, meta.Span{}, g)

@@ -5,8 +5,6 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/lock"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
@@ -84,12 +82,9 @@ func (o Options) withDefaults() (Options, error) {
 	return o, nil
 }
 
-// storeOptions returns the options of the storage engine in dir.
-func (o *Options) storeOptions(fs vfs.FS, dir string) mvcc.Options {
-	m := o.Store
-	m.FS, m.Dir = fs, dir
-	if m.Logger == nil {
-		m.Logger = o.Logger
+func (o *Options) serverConfig() config {
+	return config{
+		Clock: o.Clock, Policy: o.Policy, ClosedLag: o.ClosedLag, Retention: o.Retention, History: o.History, MaxSnapshotAge: o.MaxSnapshotAge,
+		MaxLocks: o.MaxLocks, Store: o.Store, Programs: o.Programs, Logger: o.Logger,
 	}
-	return m
 }

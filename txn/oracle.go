@@ -40,7 +40,7 @@ func NewOracle(n *cluster.Node, key string) *hlc.OracleClient {
 
 // serveTimestamps allocates the requested number of timestamps from the leaseholder's oracle, and
 // replies with the first.
-func (p *Participant) serveTimestamps(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *participant) serveTimestamps(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	count, err := parseTimestamps(q.Body)
 	if err != nil {
 		return nil, err

@@ -41,7 +41,7 @@ func (c *Client) Outcome(ctx context.Context, txn id.Txn) (Outcome, error) {
 }
 
 // outcome runs transaction recovery, which aborts txn unless it has committed, and waits for the result.
-func (p *Participant) outcome(ctx context.Context, txn id.Txn) (commit.Outcome, error) {
+func (p *participant) outcome(ctx context.Context, txn id.Txn) (commit.Outcome, error) {
 	r := p.recover(txn, commit.Hint{Abort: commit.Abandoned})
 	if err := p.awaitOutcome(ctx, r.known, txn.Anchor); err != nil {
 		return commit.Outcome{}, fmt.Errorf("txn: outcome of %v: %w: %w", txn, consensus.ErrUnknown, err)
@@ -64,7 +64,7 @@ func (c *Client) resolveUnknown(ctx context.Context, txn id.Txn, why error) (hlc
 
 // awaitOutcome returns when known is closed. It returns an error if ctx ends or the shard of a key
 // is unavailable.
-func (p *Participant) awaitOutcome(ctx context.Context, known <-chan struct{}, key string) error {
+func (p *participant) awaitOutcome(ctx context.Context, known <-chan struct{}, key string) error {
 	check := time.NewTicker(maintenanceInterval)
 	defer check.Stop()
 	for {

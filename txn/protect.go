@@ -39,7 +39,7 @@ func parseProtect(b []byte) (g protectRequest, err error) {
 
 // serveProtect adds, renews or removes a protection. It refuses a new one beyond maxProtections, and one below the GC
 // threshold.
-func (p *Participant) serveProtect(_ context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *participant) serveProtect(_ context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	g, err := parseProtect(q.Body)
 	if err != nil {
 		return nil, err
@@ -118,7 +118,7 @@ func (c *Client) Protect(ctx context.Context, start, end string, at hlc.Timestam
 // sendProtection sends a request to all shards of a span. It returns the spans of the shards that may have
 // received it; after a split, both shards have the protection. An error of one shard does not keep
 // the request from others. It repeats the request after a split or an unknown outcome.
-func sendProtection(ctx context.Context, p *Participant, span meta.Span, g *protectRequest) (held []meta.Span, failed []error) {
+func sendProtection(ctx context.Context, p *participant, span meta.Span, g *protectRequest) (held []meta.Span, failed []error) {
 	body := g.encode()
 	for todo := []meta.Span{span}; len(todo) > 0; {
 		var parts []cluster.Route
@@ -148,7 +148,7 @@ func sendProtection(ctx context.Context, p *Participant, span meta.Span, g *prot
 
 // sendProtectionToShard sends an encoded protectRequest to one shard, and converts the response to an error. at is only for
 // the error's text.
-func sendProtectionToShard(ctx context.Context, p *Participant, span meta.Span, at hlc.Timestamp, body []byte) error {
+func sendProtectionToShard(ctx context.Context, p *participant, span meta.Span, at hlc.Timestamp, body []byte) error {
 	b, err := p.node.Load().CallSpan(ctx, serviceProtect, span, body)
 	if err != nil {
 		return err

@@ -58,7 +58,7 @@ func (s *leaseholder) askLastRead(st *mvcc.State, old *leaseholder) (answer func
 }
 
 // callLastRead returns a node's answer to a request of serviceLastRead. It is 0 after an error, as from an older version.
-func (p *Participant) callLastRead(ctx context.Context, node consensus.NodeID, req []byte) hlc.Timestamp {
+func (p *participant) callLastRead(ctx context.Context, node consensus.NodeID, req []byte) hlc.Timestamp {
 	b, err := p.node.Load().CallNode(ctx, node, serviceLastRead, req)
 	if err != nil {
 		return 0
@@ -70,7 +70,7 @@ func (p *Participant) callLastRead(ctx context.Context, node consensus.NodeID, r
 }
 
 // serveLastRead implements serviceLastRead.
-func (p *Participant) serveLastRead(ctx context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
+func (p *participant) serveLastRead(ctx context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
 	q, err := parseLastRead(req)
 	if err != nil {
 		return nil, err

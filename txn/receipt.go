@@ -109,7 +109,7 @@ func (c *Client) storeReceipt(ctx context.Context, r *receipt) error {
 	return parseAck(b, serviceReceipt)
 }
 
-func (p *Participant) serveReceipt(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *participant) serveReceipt(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	r, err := parseReceipt(q.Body)
 	if err != nil {
 		return nil, err
@@ -197,7 +197,7 @@ func (c *Client) fenceTicket(ctx context.Context, ticket id.Txn) (*receipt, erro
 }
 
 // serveFenceTicket fences a ticket by a tombstone, and replies with its receipt. The proposal also proves the lease.
-func (p *Participant) serveFenceTicket(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *participant) serveFenceTicket(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	ticket, err := parseFence(q.Body)
 	if err != nil {
 		return nil, err

@@ -34,7 +34,7 @@ type shardTickets struct {
 }
 
 // run starts a sweep in the background if that is due and there are receipts.
-func (w *receiptSweep) run(p *Participant) {
+func (w *receiptSweep) run(p *participant) {
 	if time.Since(w.last) < receiptSweepInterval || w.running.Load() {
 		return
 	}
@@ -72,7 +72,7 @@ func (w *receiptSweep) run(p *Participant) {
 }
 
 // askOpenTickets returns the open tickets of those nodes that answer.
-func (p *Participant) askOpenTickets(nodes []uint64) map[uint64]map[id.Key]bool {
+func (p *participant) askOpenTickets(nodes []uint64) map[uint64]map[id.Key]bool {
 	ctx, cancel := context.WithTimeout(p.ctx, receiptSweepInterval)
 	defer cancel()
 	answers, errs := make([][]byte, len(nodes)), make([]error, len(nodes))
@@ -88,7 +88,7 @@ func (p *Participant) askOpenTickets(nodes []uint64) map[uint64]map[id.Key]bool 
 	return byNode
 }
 
-func (p *Participant) serveOpenTickets(context.Context, consensus.NodeID, []byte) ([]byte, error) {
+func (p *participant) serveOpenTickets(context.Context, consensus.NodeID, []byte) ([]byte, error) {
 	p.forwarding.mu.Lock()
 	defer p.forwarding.mu.Unlock()
 	return p.forwarding.open.encode(), nil

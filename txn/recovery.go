@@ -51,7 +51,7 @@ type recovery struct {
 
 // recover starts the recovery of a transaction in the background, or returns the one that is running. In that case it
 // ignores h.
-func (p *Participant) recover(txn id.Txn, h commit.Hint) *recovery {
+func (p *participant) recover(txn id.Txn, h commit.Hint) *recovery {
 	p.recoveries.mu.Lock()
 	defer p.recoveries.mu.Unlock()
 	if r := p.recoveries.running[txn.Key]; r != nil {
@@ -84,7 +84,7 @@ func (r *recovery) fail() {
 
 // run drives the state machine m until it finishes or the node closes: it sends m's requests, retries them with
 // backoff, and publishes the outcome. The caller has acquired a slot, which run releases.
-func (r *recovery) run(p *Participant, m *commit.Recovery) {
+func (r *recovery) run(p *participant, m *commit.Recovery) {
 	slots := p.recoveries.slots
 	defer func() { <-slots }()
 	in, acked, timeout := commit.Input{Kind: commit.Begin}, false, requestTimeout
@@ -134,7 +134,7 @@ func (r *recovery) run(p *Participant, m *commit.Recovery) {
 
 // sendToShards sends a request to all shards that have its keys, concurrently, with a timeout for each. An
 // error together with a reply means that some of the keys are missing in the reply.
-func (p *Participant) sendToShards(ctx context.Context, m commit.Request, within time.Duration) (commit.Reply, error) {
+func (p *participant) sendToShards(ctx context.Context, m commit.Request, within time.Duration) (commit.Reply, error) {
 	_, keys, anchored := requestKeys(m)
 	n := p.node.Load()
 	ask := func(m commit.Request) (commit.Reply, error) {
@@ -157,7 +157,7 @@ func (p *Participant) sendToShards(ctx context.Context, m commit.Request, within
 }
 
 // splitKeys groups keys by shard. A group has at most as many keys as one command resolves.
-func (p *Participant) splitKeys(keys []string) (parts [][]string) {
+func (p *participant) splitKeys(keys []string) (parts [][]string) {
 	n, indexOf := p.node.Load(), map[meta.ShardID]int{}
 	for _, key := range keys {
 		route, _ := n.Locate(key)

@@ -187,7 +187,7 @@ func (c *Client) requestBarrier(v readView, key string) *barrierRequest {
 }
 
 // serveReadBarrier replies with the barrier of a read timestamp.
-func (p *Participant) serveReadBarrier(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *participant) serveReadBarrier(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	v, err := parseBarrierRequest(q.Body)
 	if err != nil {
 		return nil, err

@@ -137,7 +137,7 @@ func (c *Client) requestBarriers(ctx context.Context, r *barrierRound, node Node
 
 // serveBarriers replies with the barrier of each shard. The reply is empty if the node does not lead one of them, or that has a write
 // in progress.
-func (p *Participant) serveBarriers(ctx context.Context, from NodeID, request []byte) ([]byte, error) {
+func (p *participant) serveBarriers(ctx context.Context, from NodeID, request []byte) ([]byte, error) {
 	q, err := parseBarriers(request, make([]meta.ShardID, 0, maxBatchedCalls))
 	if err != nil {
 		return nil, err

@@ -93,7 +93,7 @@ func (c *Client) weakenLocks(ctx context.Context, txn id.Key, keys []string, kee
 
 // serveUnlock releases the locks of a transaction, except those of its intents. The lock table also forgets why the
 // transaction lost its locks, if it did.
-func (p *Participant) serveUnlock(_ context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *participant) serveUnlock(_ context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	u, err := parseUnlock(q.Body)
 	if err != nil {
 		return nil, err
