@@ -11,9 +11,13 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/commit"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/clock"
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
+	"github.com/phantomdb/phantomdb/txn/internal/server"
 )
 
 // A Level is an isolation level.
@@ -89,7 +93,7 @@ func (o ClientOptions) withDefaults() (ClientOptions, error) {
 		o.TotalBytes = math.MaxInt64
 	}
 	if o.MaxReads == 0 {
-		o.MaxReads = maxSpans
+		o.MaxReads = protocol.MaxSpans
 	}
 	if o.MaxTries == 0 {
 		o.MaxTries = 64
@@ -102,16 +106,16 @@ func (o ClientOptions) withDefaults() (ClientOptions, error) {
 		return o, fmt.Errorf("txn: client options: %w: %v, expected %v, %v or %v", ErrLevel, o.Level, Snapshot, Serializable, Strict)
 	case o.Protocol > TwoPhase:
 		return o, fmt.Errorf("txn: client options: no such protocol: %v", o.Protocol)
-	case o.MaxBytes < 0 || o.MaxReads < 0 || o.MaxReads > maxSpans || o.MaxTries < 0 || o.Patience < 0:
+	case o.MaxBytes < 0 || o.MaxReads < 0 || o.MaxReads > protocol.MaxSpans || o.MaxTries < 0 || o.Patience < 0:
 		return o, fmt.Errorf("txn: client options: MaxBytes %d, MaxReads %d, MaxTries %d, Patience %v, expected positive ones and at most %d reads",
-			o.MaxBytes, o.MaxReads, o.MaxTries, o.Patience, maxSpans)
+			o.MaxBytes, o.MaxReads, o.MaxTries, o.Patience, protocol.MaxSpans)
 	}
 	return o, nil
 }
 
 // A Client runs transactions and coordinates them on its node. It is safe for concurrent use.
 type Client struct {
-	p      *participant
+	p      *server.Participant
 	shared *sharedState
 	n      *cluster.Node
 	o      ClientOptions
@@ -133,17 +137,17 @@ func NewClient(n *cluster.Node, p *Participant, o ClientOptions) (*Client, error
 	switch {
 	case n == nil || p == nil:
 		return nil, fmt.Errorf("txn: client: %w: expected a node and the participant that serves it", ErrParticipant)
-	case p.server.node.Load() == nil:
+	case p.server.Node() == nil:
 		return nil, fmt.Errorf("txn: client on node %d: %w: it serves none yet", n.ID(), ErrParticipant)
-	case p.server.node.Load() != n:
-		return nil, fmt.Errorf("txn: client on node %d: %w: it serves node %d", n.ID(), ErrParticipant, p.server.node.Load().ID())
+	case p.server.Node() != n:
+		return nil, fmt.Errorf("txn: client on node %d: %w: it serves node %d", n.ID(), ErrParticipant, p.server.Node().ID())
 	}
 	o, err := o.withDefaults()
 	if err != nil {
 		return nil, err
 	}
 	if o.Source == nil {
-		o.Source = p.server.clock
+		o.Source = p.server.Clock()
 	}
 	return &Client{p: p.server, shared: &p.clients, n: n, o: o, source: newTimestampSource(p.server, o.Source)}, nil
 }
@@ -189,7 +193,7 @@ type TxOptions struct {
 func (c *Client) Level() Level { return c.o.Level }
 
 // MaxUncertainty returns the greatest possible difference between Tx.Horizon and Tx.At.
-func (c *Client) MaxUncertainty() time.Duration { return 2 * c.p.clock.Bound() }
+func (c *Client) MaxUncertainty() time.Duration { return 2 * c.p.Clock().Bound() }
 
 // Begin begins a transaction, which Commit or Rollback must end. It sends no request. It waits for the node's first
 // comparison of clocks, and fails if the clock is wrong. In a cluster of format 1, ReadCommitted becomes Serializable.
@@ -222,17 +226,17 @@ func (c *Client) begin(ctx context.Context, o TxOptions, age hlc.Timestamp) (*Tx
 	}
 	t.at = now
 	if o.Followers && o.At == 0 {
-		if o.At = c.p.followerReadTimestamp(); o.Staleness > 0 {
-			o.At = max(1, c.p.clockMonitor.wall().Add(-o.Staleness))
+		if o.At = c.p.FollowerReadTimestamp(); o.Staleness > 0 {
+			o.At = max(1, c.p.Monitor().Wall().Add(-o.Staleness))
 		}
 	}
 	if o.At != 0 {
-		if latest := now.Add(c.p.clock.Bound()); o.At > latest {
+		if latest := now.Add(c.p.Clock().Bound()); o.At > latest {
 			return nil, fmt.Errorf("txn: begin at %v: %w: expected at most %v", o.At, ErrFuture, latest)
 		}
 		t.at, t.fixedTimestamp = o.At, true
 	}
-	t.id = id.Txn{Key: id.Key{Node: uint64(c.n.ID()), Epoch: c.n.Epoch(), Seq: c.p.registry.nextSeq(), Start: now}}
+	t.id = id.Txn{Key: id.Key{Node: uint64(c.n.ID()), Epoch: c.n.Epoch(), Seq: c.p.Registry().NextSeq(), Start: now}}
 	if o.Since != 0 {
 		age = o.Since
 	}
@@ -254,7 +258,7 @@ func (c *Client) begin(ctx context.Context, o TxOptions, age hlc.Timestamp) (*Tx
 // now returns a timestamp above the commits of this client, and above earlier results. It fails if
 // the node's clock is wrong.
 func (c *Client) now(ctx context.Context) (hlc.Timestamp, error) {
-	if err := c.p.clockMonitor.awaitClockCheck(ctx); err != nil {
+	if err := c.p.Monitor().AwaitClockCheck(ctx); err != nil {
 		return 0, err // before the wrong clock advances
 	}
 	ts, err := c.source.Timestamp(ctx)
@@ -276,7 +280,7 @@ func (c *Client) now(ctx context.Context) (hlc.Timestamp, error) {
 }
 
 // observe makes later transactions of this client begin above ts.
-func (c *Client) observe(ts hlc.Timestamp) { raise(&c.observed, ts) }
+func (c *Client) observe(ts hlc.Timestamp) { clock.Raise(&c.observed, ts) }
 
 // Run runs fn in a transaction and commits it. If the transaction is aborted for a transient reason, Run calls fn again in
 // a new transaction of the same age, up to MaxTries times in all; fn must not keep results of an earlier call. Any other
@@ -305,14 +309,14 @@ func (t *Tx) Restart(ctx context.Context, o TxOptions, cause error, try int) (*T
 	case aborted.Reason == Expired:
 		age = 0
 	}
-	if t.resolved != nil && len(t.buffer.list)+len(t.buffer.streamed) > maxPartWrites { // otherwise it would meet its own intents
+	if t.resolved != nil && len(t.buffer.list)+len(t.buffer.streamed) > protocol.MaxPartWrites { // otherwise it would meet its own intents
 		select {
 		case <-t.resolved:
 		case <-ctx.Done():
 		}
 	}
 	if t.level == Strict && try >= strictWaitAfter && aborted.Reason == Conflict {
-		_ = c.p.clockMonitor.awaitClock(ctx, min(t.horizon, t.at.Add(c.MaxUncertainty())))
+		_ = c.p.Monitor().AwaitClock(ctx, min(t.horizon, t.at.Add(c.MaxUncertainty())))
 	}
 	cluster.MeterOf(ctx).Add(cluster.Cost{}, cluster.Cost{Retries: 1})
 	backoff(ctx, try)
@@ -347,4 +351,21 @@ func backoff(ctx context.Context, try int) {
 // Format returns the cluster's format as the transaction's node knows it.
 func (t *Tx) Format() uint64 {
 	return t.c.n.Format()
+}
+
+// callRead is cluster.Node.CallSpan for reads and locks. If the leaseholder fails during the
+// request, it sends the request to the next one: reading or locking twice does no harm. So the
+// error never wraps consensus.ErrUnknown.
+func (c *Client) callRead(ctx context.Context, service string, span meta.Span, body []byte) ([]byte, error) {
+	for try := 0; ; try++ {
+		b, err := c.n.CallSpan(ctx, service, span, body)
+		switch {
+		case !errors.Is(err, consensus.ErrUnknown):
+			return b, err
+		case ctx.Err() != nil:
+			return nil, fmt.Errorf("txn: %w: %w: %s", consensus.ErrRejected, context.Cause(ctx), err.Error())
+		case try > 0:
+			backoff(ctx, try) // a stopping node may answer so at once, until another one leads
+		}
+	}
 }

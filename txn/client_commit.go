@@ -14,6 +14,8 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/internal/invariant"
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
+	"github.com/phantomdb/phantomdb/txn/internal/server"
 	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -60,7 +62,7 @@ func (t *Tx) close(ctx context.Context) {
 	}
 	if transferred := t.locks.objects.end(); len(transferred) > 0 {
 		t.locks.requested = append(t.locks.requested, transferred...)
-		t.c.p.registry.dropEnsured(t.id.Key)
+		t.c.p.Registry().DropEnsured(t.id.Key)
 	}
 	t.finishSample()
 	t.countBuffer()
@@ -99,7 +101,7 @@ func (t *Tx) Commit(ctx context.Context) error {
 	}
 	t.id.Anchor = t.ID().Anchor // other transactions may ask for its outcome from now on
 	if work := t.forwardedWork(); work != nil {
-		r, err := work.beginCommit(t.id)
+		r, err := work.BeginCommit(t.id)
 		if err != nil {
 			t.close(ctx)
 			return fmt.Errorf("txn: commit of %v: %w", t.id, err)
@@ -111,7 +113,7 @@ func (t *Tx) Commit(ctx context.Context) error {
 	t.close(ctx)
 	switch refusal, refused := errors.AsType[*Refusal](err); {
 	case refused:
-		t.forwardedWork().noteAborted(refusal.Reason)
+		t.forwardedWork().NoteAborted(refusal.Reason)
 		return t.abortedError(refusal)
 	case errors.Is(err, consensus.ErrUnknown):
 		t.unknown = true
@@ -150,7 +152,7 @@ func (t *Tx) findOutcome(ctx context.Context) error {
 	}
 	if !o.Committed {
 		t.unknown = false
-		t.forwardedWork().noteAborted(Recovered)
+		t.forwardedWork().NoteAborted(Recovered)
 		return &AbortedError{t.id.Key, Refusal{Reason: Recovered}}
 	}
 	return t.commitWait(ctx, o.TS)
@@ -173,21 +175,13 @@ func (t *Tx) commit(ctx context.Context, writes []mvcc.Write) (hlc.Timestamp, er
 		refusal, refused := errors.AsType[*Refusal](err)
 		switch {
 		case errors.Is(err, cluster.ErrSplit) && ctx.Err() == nil: // retry with the new shards
-		case refused && refusal.Reason == pushed && pushes < maxWriteTries:
+		case refused && refusal.Reason == protocol.Pushed && pushes < server.MaxWriteTries:
 			floor, pushes = max(floor, refusal.TS), pushes+1
-			t.locks.requested = append(t.locks.requested, keysOf(writes)...) // the shard keeps their locks
+			t.locks.requested = append(t.locks.requested, protocol.KeysOf(writes)...) // the shard keeps their locks
 		default:
 			return ts, err
 		}
 	}
-}
-
-func keysOf(writes []mvcc.Write) []string {
-	list := make([]string, len(writes))
-	for i := range writes {
-		list[i] = writes[i].Key
-	}
-	return list
 }
 
 // commitOnce tries to commit at a timestamp of at least at. After cluster.ErrSplit or a Refusal the
@@ -210,7 +204,7 @@ func (t *Tx) commitOnce(ctx context.Context, writes []mvcc.Write, at hlc.Timesta
 	if err := t.attachReceipt(ctx, parts); err != nil {
 		return 0, err
 	}
-	w := &writeRequest{txn: t.id, at: at, read: t.at, writes: writes, receipt: t.receiptIn(parts[0])}
+	w := &protocol.WriteRequest{Txn: t.id, At: at, Read: t.at, Writes: writes, Receipt: t.receiptIn(parts[0])}
 	if onePhase = onePhase && len(parts) == 1; !onePhase || !t.addDependencies(w) {
 		if err := t.confirmEarlyReads(ctx); err != nil {
 			return 0, err
@@ -219,8 +213,8 @@ func (t *Tx) commitOnce(ctx context.Context, writes []mvcc.Write, at hlc.Timesta
 	if !shortcut.OnePhaseCommit.Count(onePhase) {
 		return t.commitParts(ctx, parts, at)
 	}
-	w.firstCommitterWins = t.level == Snapshot && t.reads.points.len()+len(t.reads.spans)+len(t.reads.uncommitted) > 0
-	if w.spans, w.fixedTimestamp, err = t.refreshRemoteReads(ctx, writes[0].Key, len(writes), at); err != nil {
+	w.FirstCommitterWins = t.level == Snapshot && t.reads.points.len()+len(t.reads.spans)+len(t.reads.uncommitted) > 0
+	if w.Spans, w.FixedTimestamp, err = t.refreshRemoteReads(ctx, writes[0].Key, len(writes), at); err != nil {
 		return 0, err
 	}
 	if t.guarding || len(t.locks.guards)+len(t.reads.vouched.list) > 0 {
@@ -231,15 +225,15 @@ func (t *Tx) commitOnce(ctx context.Context, writes []mvcc.Write, at hlc.Timesta
 	if ts, done, err := t.commitLocally(ctx, w); done {
 		return ts, err
 	}
-	w.confined = t.isConfinedAt(writes[0].Key)
-	return t.commitInShard(ctx, serviceWrite, w.receipt.cover(writeSpan(writes)), append(slices.Clip(w.spans), guardSpans(w.guards)...), w.encode())
+	w.Confined = t.isConfinedAt(writes[0].Key)
+	return t.commitInShard(ctx, protocol.ServiceWrite, w.Receipt.Cover(writeSpan(writes)), append(slices.Clip(w.Spans), protocol.GuardSpans(w.Guards)...), w.Encode())
 }
 
 // planParts returns the commit's work in each shard. Large transactions write most of their keys as
 // blocks.
 func (t *Tx) planParts(writes []mvcc.Write) ([]*shardPart, error) {
 	parts, err := t.splitLargeParts(t.splitWrites(writes))
-	if len(t.buffer.streamed) == 0 && (err != nil || len(parts) == 1 || len(writes) <= maxPartWrites || !t.supportsProvisional()) {
+	if len(t.buffer.streamed) == 0 && (err != nil || len(parts) == 1 || len(writes) <= protocol.MaxPartWrites || !t.supportsProvisional()) {
 		return parts, err
 	}
 	blocks, rest := t.splitBlocks(writes)
@@ -261,7 +255,7 @@ func (t *Tx) refreshRemoteReads(ctx context.Context, key string, writes int, at 
 	if err != nil {
 		return nil, false, err
 	}
-	if len(t.reads.spans) >= manyReads { // of many single keys most are written too, and the leaseholder drops these
+	if len(t.reads.spans) >= protocol.ManyReads { // of many single keys most are written too, and the leaseholder drops these
 		spans = joinSpans(spans)
 	}
 	spans, away := clip(route.Span, spans)
@@ -276,40 +270,31 @@ func (t *Tx) refreshRemoteReads(ctx context.Context, key string, writes int, at 
 func (t *Tx) commitInShard(ctx context.Context, service string, writes meta.Span, reads []meta.Span, body []byte) (hlc.Timestamp, error) {
 	span := writes
 	for _, sp := range reads {
-		span = union(span, sp)
+		span = protocol.Union(span, sp)
 	}
 	wait := t.noteWaiting(writes.Start)
 	b, err := t.c.n.CallSpan(ctx, service, span, body)
-	wait.end()
-	var reply committedReply
+	wait.End()
+	var reply protocol.CommittedReply
 	if err == nil {
-		reply, err = parseCommitted(b)
+		reply, err = protocol.ParseCommitted(b)
 	}
 	if invariant.Enabled {
-		invariant.Always(err != nil || reply.ts >= t.at, "%v commits at %v, below its reads at %v", t.id.Key, reply.ts, t.at)
+		invariant.Always(err != nil || reply.TS >= t.at, "%v commits at %v, below its reads at %v", t.id.Key, reply.TS, t.at)
 	}
-	if reply.unlocked { // otherwise the next leaseholder may have the locks, and the end of the transaction releases them
+	if reply.Unlocked { // otherwise the next leaseholder may have the locks, and the end of the transaction releases them
 		t.forgetWriteLocks()
 	}
 	if errors.Is(err, consensus.ErrUnknown) { // the command may still be applied; recovery finds it, or prevents it
 		sometimes("outcome of a commit in one shard is looked up")
 		return t.c.resolveUnknown(ctx, t.id, err)
 	}
-	return reply.ts, err
+	return reply.TS, err
 }
 
 // writeSpan returns the span of sorted writes.
 func writeSpan(writes []mvcc.Write) meta.Span {
 	return meta.Span{Start: writes[0].Key, End: writes[len(writes)-1].Key + "\x00"}
-}
-
-// union returns the smallest span that contains a and b.
-func union(a, b meta.Span) meta.Span {
-	a.Start = min(a.Start, b.Start)
-	if b.End == "" || a.End != "" && b.End > a.End {
-		a.End = b.End
-	}
-	return a
 }
 
 // clip splits spans into the parts inside and outside of bounds.
@@ -356,8 +341,8 @@ type shardPart struct {
 	shard  meta.ShardID
 	bounds meta.Span
 	writes []mvcc.Write
-	spans  []meta.Span    // read set to validate there
-	guards []guardedSpans // likewise
+	spans  []meta.Span             // read set to validate there
+	guards []protocol.GuardedSpans // likewise
 	// sent counts the requests for this part, and prepares the prepare requests among them.
 	sent, prepares int
 	failed         int // requests without a response
@@ -385,7 +370,7 @@ func (t *Tx) splitWrites(writes []mvcc.Write) (list []*shardPart) {
 		if j := slices.IndexFunc(list, func(s *shardPart) bool { return s.shard == at.Shard }); j >= 0 {
 			list[j].writes = append(list[j].writes, some...)
 		} else {
-			list = appendFew(list, &shardPart{shard: at.Shard, bounds: at.Span, writes: some})
+			list = protocol.AppendFew(list, &shardPart{shard: at.Shard, bounds: at.Span, writes: some})
 		}
 	}
 	return list

@@ -13,7 +13,10 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/commit"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
+	"github.com/phantomdb/phantomdb/txn/internal/server"
 	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
+	"github.com/phantomdb/phantomdb/txn/internal/tasks"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
@@ -45,13 +48,13 @@ func (t *Tx) commitParts(ctx context.Context, parts []*shardPart, ts hlc.Timesta
 	if c.hasBlocks && t.reads.points.len()+len(t.reads.spans) > 0 {
 		plan.Floating = false // shards do not validate reads when they write blocks
 	}
-	if keys, bytes := countKeys(parts); c.hasBlocks || bytes > maxPromisedBytes || keys > maxPartWrites || rarely("commit in two phases") {
+	if keys, bytes := countKeys(parts); c.hasBlocks || bytes > maxPromisedBytes || keys > protocol.MaxPartWrites || rarely("commit in two phases") {
 		plan.Protocol = commit.TwoPhase // its record need not list the keys, and pushes can raise its timestamp
-		c.omitPromises = c.hasBlocks || bytes > maxCommandBytes
+		c.omitPromises = c.hasBlocks || bytes > protocol.MaxCommandBytes
 	}
 	if plan.Protocol == commit.TwoPhase {
-		t.c.p.registry.allowPush(t.id.Key)
-		plan.Choose = func(low hlc.Timestamp) hlc.Timestamp { return t.c.p.registry.fixCommitTimestamp(t.id.Key, low) }
+		t.c.p.Registry().AllowPush(t.id.Key)
+		plan.Choose = func(low hlc.Timestamp) hlc.Timestamp { return t.c.p.Registry().FixCommitTimestamp(t.id.Key, low) }
 	}
 	bySlots := slotsByShard{}
 	for _, p := range parts {
@@ -100,7 +103,7 @@ func (t *Tx) hasUnprotectedReads() bool {
 // A committer drives the commit.Coordinator of one transaction.
 type committer struct {
 	t                  *Tx
-	p                  *participant
+	p                  *server.Participant
 	machine            *commit.Coordinator
 	plan               commit.Plan
 	firstCommitterWins bool
@@ -145,8 +148,8 @@ func (c *committer) run(ctx context.Context) (hlc.Timestamp, error) {
 	case c.t.c.shared.commits <- struct{}{}:
 	case <-ctx.Done():
 		return 0, fmt.Errorf("%w: %w", consensus.ErrRejected, context.Cause(ctx))
-	case <-c.p.ctx.Done():
-		return 0, errClosed
+	case <-c.p.Context().Done():
+		return 0, protocol.ErrClosed
 	}
 	c.t.finishing = true
 	ctx, c.cancelRequests = context.WithCancel(ctx)
@@ -158,7 +161,7 @@ func (c *committer) run(ctx context.Context) (hlc.Timestamp, error) {
 	if c.deferred.isActive {
 		c.deferEnd()
 	} else {
-		c.p.background.Go(c.finish)
+		c.p.Go(c.finish)
 	}
 	switch {
 	case err != nil:
@@ -173,7 +176,7 @@ func (c *committer) run(ctx context.Context) (hlc.Timestamp, error) {
 	case why == nil && lost != nil:
 		return 0, lost
 	case why == nil:
-		return 0, &Refusal{Reason: reasons[o.Reason]}
+		return 0, &Refusal{Reason: protocol.AbortReasons[o.Reason]}
 	}
 	return 0, why
 }
@@ -182,7 +185,7 @@ func (c *committer) run(ctx context.Context) (hlc.Timestamp, error) {
 // It then unregisters the transaction and frees its slot among the node's commits.
 func (c *committer) finish() {
 	defer func() { <-c.t.c.shared.commits }()
-	ctx, cancel := context.WithCancel(c.p.ctx)
+	ctx, cancel := context.WithCancel(c.p.Context())
 	c.idleTimer = time.AfterFunc(coordinatorIdleTimeout, cancel)
 	_ = c.runUntil(ctx, func() bool { return c.finished })
 	c.idleTimer.Stop()
@@ -198,7 +201,7 @@ func (c *committer) finish() {
 // unregister leaves any remaining intents to recovery.
 func (c *committer) unregister() {
 	c.cancelRequests()
-	c.p.registry.drop(c.plan.Txn.Key)
+	c.p.Registry().Drop(c.plan.Txn.Key)
 	close(c.t.resolved)
 }
 
@@ -214,13 +217,13 @@ func (c *committer) runUntil(ctx context.Context, until func() bool) error {
 			c.pending--
 			c.handleReply(ctx, a)
 		case <-ctx.Done():
-			c.handleOutputs(c.p.ctx, c.machine.Step(commit.Input{Kind: commit.GiveUp, Reason: commit.Deadline}))
+			c.handleOutputs(c.p.Context(), c.machine.Step(commit.Input{Kind: commit.GiveUp, Reason: commit.Deadline}))
 			if until() {
 				return nil
 			}
 			return context.Cause(ctx)
-		case <-c.p.ctx.Done():
-			return errClosed
+		case <-c.p.Context().Done():
+			return protocol.ErrClosed
 		}
 	}
 	return nil
@@ -234,7 +237,7 @@ func (c *committer) handleOutputs(ctx context.Context, outs []commit.Output) {
 		case commit.Send:
 			switch {
 			case c.deferred.isActive: // deferEnd sends it
-			case c.p.deferForget(o.Request):
+			case c.p.DeferForget(o.Request):
 				c.finished = true // the Forget is the last request
 			default:
 				c.send(ctx, o.Part, o.Request)
@@ -246,11 +249,11 @@ func (c *committer) handleOutputs(ctx context.Context, outs []commit.Output) {
 			c.t.c.shared.commitCount.Add(1)
 			c.t.c.shared.commitRounds.Add(uint64(c.rounds))
 			c.aborted.Store(o.Outcome.Status == commit.Aborted)
-			st := txnStatus{state: txnAborted}
+			st := protocol.TxnStatus{State: protocol.TxnAborted}
 			if o.Outcome.Status == commit.Committed {
-				st = txnStatus{state: txnCommitted, ts: o.Outcome.TS}
+				st = protocol.TxnStatus{State: protocol.TxnCommitted, TS: o.Outcome.TS}
 			}
-			isAwaited := c.p.registry.setOutcome(c.plan.Txn.Key, st)
+			isAwaited := c.p.Registry().SetOutcome(c.plan.Txn.Key, st)
 			c.deferred.isActive = shortcut.DeferredEnd.Take(!isAwaited && c.idleTimer == nil && c.mayDeferEnd())
 		case commit.Finished:
 			c.finished = true
@@ -282,13 +285,13 @@ func (c *committer) keepRefusal(err error) {
 // outcome is certain are cancelled when the client stops waiting.
 func (c *committer) send(ctx context.Context, part int, m commit.Request) {
 	if c.acked {
-		ctx = c.p.ctx
+		ctx = c.p.Context()
 	}
 	p := c.parts[part]
 	p.sent++
 	c.pending++
 	a := partReply{part: part, attempt: p.sent, rounds: c.rounds + 1}
-	within := min(requestTimeout<<min(p.failed, 8), maxRequestTimeout)
+	within := min(server.RequestTimeout<<min(p.failed, 8), server.MaxRequestTimeout)
 	_, a.prepare = m.(commit.Prepare)
 	if a.prepare {
 		p.prepares++
@@ -302,14 +305,14 @@ func (c *committer) send(ctx context.Context, part int, m commit.Request) {
 
 // start makes a request in a goroutine, and completes a with its result.
 func (c *committer) start(ctx context.Context, p *shardPart, m commit.Request, within time.Duration, a partReply) {
-	c.p.parallel.start(func() {
+	c.p.Parallel().Start(func() {
 		a := a
 		if a.err = p.slots.acquire(ctx); a.err == nil {
 			a.reply, a.err = c.request(ctx, p, m, within)
 			p.slots.release()
 		}
 		if a.err != nil && !errors.As(a.err, new(*Refusal)) {
-			sleep(ctx, min(time.Millisecond<<min(a.attempt, 6), 50*time.Millisecond)) // before the request is repeated
+			tasks.Sleep(ctx, min(time.Millisecond<<min(a.attempt, 6), 50*time.Millisecond)) // before the request is repeated
 		}
 		c.replies <- a
 	})
@@ -336,7 +339,7 @@ func (c *committer) request(ctx context.Context, p *shardPart, m commit.Request,
 			return p.block.resolve(ctx, c.p, m, within)
 		}
 	}
-	return c.p.sendToShards(ctx, m, within)
+	return c.p.SendToShards(ctx, m, within)
 }
 
 // prepare writes the intents or the block of a part to its shard, with the staging record if m has promises.
@@ -345,24 +348,24 @@ func (c *committer) prepare(ctx context.Context, p *shardPart, m *commit.Prepare
 		err := c.t.prewrite(ctx, p.block, m.TS)
 		return commit.PrepareReply{TS: p.block.lowestCommit}, err
 	}
-	w := &writeRequest{
-		txn: m.Txn, mode: modePrepare, at: m.TS, read: c.t.at, fixedTimestamp: !c.plan.Floating, firstCommitterWins: c.firstCommitterWins, spans: p.spans, writes: p.writes,
-		since: c.t.sinceOf(p.writes), guards: p.guards, grants: c.t.locks.grantsOf(p.writes), receipt: c.t.receiptIn(p),
+	w := &protocol.WriteRequest{
+		Txn: m.Txn, Mode: protocol.ModePrepare, At: m.TS, Read: c.t.at, FixedTimestamp: !c.plan.Floating, FirstCommitterWins: c.firstCommitterWins, Spans: p.spans, Writes: p.writes,
+		Since: c.t.sinceOf(p.writes), Guards: p.guards, Grants: c.t.locks.grantsOf(p.writes), Receipt: c.t.receiptIn(p),
 	}
 	if len(m.Promises) > 0 {
-		w.mode, w.promised = modeStage, m.Promises
+		w.Mode, w.Promised = protocol.ModeStage, m.Promises
 	}
-	span := w.receipt.cover(writeSpan(w.writes))
-	for _, sp := range append(slices.Clip(w.spans), guardSpans(w.guards)...) {
-		span = union(span, sp)
+	span := w.Receipt.Cover(writeSpan(w.Writes))
+	for _, sp := range append(slices.Clip(w.Spans), protocol.GuardSpans(w.Guards)...) {
+		span = protocol.Union(span, sp)
 	}
-	wait := c.t.noteWaiting(w.writes[0].Key)
-	b, err := c.t.c.n.CallSpan(ctx, serviceWrite, span, w.encode())
-	wait.end()
+	wait := c.t.noteWaiting(w.Writes[0].Key)
+	b, err := c.t.c.n.CallSpan(ctx, protocol.ServiceWrite, span, w.Encode())
+	wait.End()
 	if err != nil {
 		return nil, err
 	}
-	return parsePrepared(b)
+	return protocol.ParsePrepared(b)
 }
 
 // handleReply passes a reply to the coordinator. After a failed request it repeats the request, divides the part
@@ -378,10 +381,10 @@ func (c *committer) handleReply(ctx context.Context, a partReply) {
 	switch refusal, refused := errors.AsType[*Refusal](a.err); {
 	case a.prepare && refused:
 		c.keepRefusal(refusal)
-		state := prepareStateOf(refusal)
+		state := protocol.PrepareStateOf(refusal)
 		// The only prepare request was answered, so no later one can succeed.
-		final := state.final || (!state.hasIntents && p.prepares == 1)
-		a.reply = commit.PrepareReply{Answer: commit.Refused, Reason: commit.Conflict, Final: final, Clean: !state.hasIntents}
+		final := state.Final || (!state.HasIntents && p.prepares == 1)
+		a.reply = commit.PrepareReply{Answer: commit.Refused, Reason: commit.Conflict, Final: final, Clean: !state.HasIntents}
 	case a.err == nil:
 	case a.attempt < p.sent:
 		return // a later request was sent since
@@ -409,7 +412,7 @@ func (c *committer) handleReply(ctx context.Context, a partReply) {
 // retryPart makes the coordinator repeat an unanswered request. After ClientOptions.Patience it also makes it give
 // up the commit.
 func (c *committer) retryPart(ctx context.Context, a partReply) {
-	if c.p.ctx.Err() != nil {
+	if c.p.Context().Err() != nil {
 		return
 	}
 	c.parts[a.part].failed++
@@ -461,4 +464,4 @@ func (c *committer) splitPart(ctx context.Context, i int) {
 }
 
 // keys returns the keys that a part writes.
-func (p *shardPart) keys() []string { return keysOf(p.writes) }
+func (p *shardPart) keys() []string { return protocol.KeysOf(p.writes) }

@@ -6,11 +6,12 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/commit"
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 )
 
 // No client waits for the requests that follow a commit in several shards. On a busy node they travel in the frames of other requests, and
-// ride in the commands of other transactions: see leaseholder_riders.go. Their replies drive the coordinator, which needs no goroutine.
+// ride in the commands of other transactions: see internal/server/leaseholder_riders.go. Their replies drive the coordinator, which needs no goroutine.
 // That only covers success. After an error, or once another transaction asks about the intents, the committer repeats the open requests
 // at once. The protocol permits that at any time.
 
@@ -68,7 +69,7 @@ type deferredEnd struct {
 
 // deferEnd sends the requests that handleOutputs has left out.
 func (c *committer) deferEnd() {
-	if c.p.registry.hurryOnQuestion(c.plan.Txn.Key, c) {
+	if c.p.Registry().HurryOnQuestion(c.plan.Txn.Key, c) {
 		c.stepDeferred(commit.Input{Kind: commit.Retry})
 	} else {
 		c.Hurry()
@@ -82,7 +83,7 @@ func (c *committer) stepDeferred(in commit.Input) {
 	c.deferred.mu.Lock()
 	if c.deferred.isActive {
 		outs = append(outs, c.machine.Step(in)...)
-		isLast = len(outs) == 1 && (outs[0].Kind == commit.Finished || c.p.deferForget(outs[0].Request))
+		isLast = len(outs) == 1 && (outs[0].Kind == commit.Finished || c.p.DeferForget(outs[0].Request))
 		c.deferred.isActive = !isLast
 	}
 	c.deferred.mu.Unlock()
@@ -99,15 +100,15 @@ func (c *committer) stepDeferred(in commit.Input) {
 }
 
 func (c *committer) sendDeferred(part int, m commit.Request) {
-	service := serviceCommit
+	service := protocol.ServiceCommit
 	if _, isForget := m.(commit.Forget); !isForget && c.t.Format() >= meta.FormatRiders {
-		service = serviceRide
+		service = protocol.ServiceRide
 	}
-	span := requestSpan(m)
-	c.t.c.n.CallSpanAsync(service, span, c.p.appendForgets(encodeCommitRequest(m), span.Start), func(b []byte, err error) {
+	span := protocol.RequestSpan(m)
+	c.t.c.n.CallSpanAsync(service, span, c.p.AppendForgets(protocol.EncodeCommitRequest(m), span.Start), func(b []byte, err error) {
 		var reply commit.Reply
 		if err == nil {
-			reply, err = parseCommitReply(m, b)
+			reply, err = protocol.ParseCommitReply(m, b)
 		}
 		if err != nil {
 			c.Hurry()
@@ -127,8 +128,8 @@ func (c *committer) Hurry() {
 	sometimes("deferred end of a commit is hurried")
 	c.deferred.isActive = false
 	c.t.c.shared.deferrals.charge(hurriedDebt)
-	c.p.background.Go(func() {
-		c.handleOutputs(c.p.ctx, c.machine.Step(commit.Input{Kind: commit.Retry}))
+	c.p.Go(func() {
+		c.handleOutputs(c.p.Context(), c.machine.Step(commit.Input{Kind: commit.Retry}))
 		c.finish()
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/lock"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -27,7 +28,7 @@ func (t *Tx) GetAndLock(ctx context.Context, key string, o LockOptions) ([]byte,
 		return nil, false, fmt.Errorf("txn: get and lock in %v: %w", t.id.Key, ErrReadOnly)
 	}
 	o = t.supported(o)
-	mode, optional := o.mode(), t.c.p.hasAllModes()
+	mode, optional := o.mode(), t.c.p.HasAllModes()
 	if !mode.Conflicts(lock.Exclusive) || mode == lock.Add {
 		return nil, false, fmt.Errorf("txn: get and lock in %v: a lock in the mode %v does not keep the value", t.id.Key, mode)
 	}
@@ -48,12 +49,12 @@ func (t *Tx) AwaitDependencies(ctx context.Context) error {
 func (t *Tx) confirmEarlyReads(ctx context.Context) error {
 	for key, from := range t.reads.uncommitted {
 		// The lock is held already, or granted again.
-		now, err := t.requestLock(ctx, &lockRequest{readView: readView{txn: t.id.Key, at: t.at}, key: key, mode: lock.Exclusive})
+		now, err := t.requestLock(ctx, &protocol.LockRequest{ReadView: protocol.ReadView{Txn: t.id.Key, At: t.at}, Key: key, Mode: lock.Exclusive})
 		if err != nil {
 			return err
 		}
-		if from != (versionID{now.ts, now.writer}) {
-			return &Refusal{Reason: Conflict, Key: key, By: now.writer, TS: now.ts}
+		if from != (protocol.VersionID{TS: now.TS, Writer: now.Writer}) {
+			return &Refusal{Reason: Conflict, Key: key, By: now.Writer, TS: now.TS}
 		}
 		delete(t.reads.uncommitted, key)
 		t.notePoint(key)
@@ -63,14 +64,14 @@ func (t *Tx) confirmEarlyReads(ctx context.Context) error {
 
 // addDependencies adds the uncommitted versions that the writes depend on to the request. It
 // returns false if the transaction depends on versions of other keys too.
-func (t *Tx) addDependencies(w *writeRequest) bool {
+func (t *Tx) addDependencies(w *protocol.WriteRequest) bool {
 	for key, from := range t.reads.uncommitted {
-		i, ok := slices.BinarySearchFunc(w.writes, key, func(w mvcc.Write, key string) int { return strings.Compare(w.Key, key) })
-		if !ok || w.writes[i].Kind == mvcc.Add {
-			w.dependencies = nil
+		i, ok := slices.BinarySearchFunc(w.Writes, key, func(w mvcc.Write, key string) int { return strings.Compare(w.Key, key) })
+		if !ok || w.Writes[i].Kind == mvcc.Add {
+			w.Dependencies = nil
 			return false
 		}
-		w.dependencies = append(w.dependencies, dependency{i, from})
+		w.Dependencies = append(w.Dependencies, protocol.Dependency{Write: i, VersionID: from})
 	}
 	return true
 }

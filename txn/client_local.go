@@ -10,6 +10,8 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/internal/invariant"
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
+	"github.com/phantomdb/phantomdb/txn/internal/server"
 	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 )
 
@@ -19,33 +21,16 @@ import (
 
 // localLeaseholder returns the leaseholder on this node that can serve the keys from first to last, both included, or nil.
 // It counts the request as load of the shard.
-func (t *Tx) localLeaseholder(first, last string) *leaseholder {
+func (t *Tx) localLeaseholder(first, last string) *server.Leaseholder {
 	s := t.leaseholder
-	if !s.serves(first) {
-		if s = t.c.p.leaseholderOf(first); s == nil {
+	if !s.Serves(first) {
+		if s = t.c.p.LeaseholderOf(first); s == nil {
 			shortcut.LocalCall.Count(false)
 			return nil
 		}
 		t.leaseholder = s
 	}
-	if !s.admitsLocal(t.clientNode(), first, last) {
-		return nil
-	}
-	return s
-}
-
-// leaseholderOf returns this node's leaseholder of the shard with a key, if its lease has begun and not ended.
-func (p *participant) leaseholderOf(key string) *leaseholder {
-	route, _ := p.node.Load().Locate(key)
-	return p.activeLeaseholder(route.Shard)
-}
-
-// activeLeaseholder is leaseholderOf for a shard.
-func (p *participant) activeLeaseholder(shard meta.ShardID) *leaseholder {
-	p.mu.Lock()
-	s := p.leaseholders[shard]
-	p.mu.Unlock()
-	if s == nil || !s.began.Load() || s.checkActive() != nil {
+	if !s.AdmitsLocal(t.clientNode(), first, last) {
 		return nil
 	}
 	return s
@@ -58,45 +43,45 @@ func isFinal(err error) bool {
 }
 
 // requestGet reads a key from its leaseholder.
-func (t *Tx) requestGet(ctx context.Context, service, key string) (keyRead, error) {
-	return t.requestGetAt(ctx, service, getRequest{readView{txn: t.id.Key, at: t.at, horizon: t.horizon}, key})
+func (t *Tx) requestGet(ctx context.Context, service, key string) (protocol.KeyRead, error) {
+	return t.requestGetAt(ctx, service, protocol.GetRequest{ReadView: t.readView(), Key: key})
 }
 
 // requestGetAt is requestGet at any timestamp.
-func (t *Tx) requestGetAt(ctx context.Context, service string, g getRequest) (keyRead, error) {
-	key := g.key
-	if service == serviceGet {
-		if s := t.localLeaseholder(key, key); s != nil && s.prepareSnapshotRead(&g.readView) == nil {
-			if read, err := s.get(ctx, &g); isFinal(err) {
+func (t *Tx) requestGetAt(ctx context.Context, service string, g protocol.GetRequest) (protocol.KeyRead, error) {
+	key := g.Key
+	if service == protocol.ServiceGet {
+		if s := t.localLeaseholder(key, key); s != nil && s.PrepareSnapshotRead(&g.ReadView) == nil {
+			if read, err := s.Get(ctx, &g); isFinal(err) {
 				return read, err
 			}
 		}
 	}
-	if g.at == t.at && t.isRemote(key) {
+	if g.At == t.at && t.isRemote(key) {
 		t.noteRemoteRead(key)
 	}
-	b, err := t.c.callRead(ctx, service, point(key), g.append(make([]byte, 0, maxReadView))) // it is in no lock's queue: see watchWaitingRead
+	b, err := t.c.callRead(ctx, service, protocol.Point(key), g.Append(make([]byte, 0, protocol.MaxReadView))) // it is in no lock's queue: see watchWaitingRead
 	if err != nil {
-		return keyRead{}, err
+		return protocol.KeyRead{}, err
 	}
-	return parseKeyRead(b, service, false)
+	return protocol.ParseKeyRead(b, service, false)
 }
 
 // requestLock locks and reads a key at its leaseholder.
-func (t *Tx) requestLock(ctx context.Context, g *lockRequest) (keyRead, error) {
-	defer t.noteWaiting(g.key).end()
-	if s := t.localLeaseholder(g.key, g.key); s != nil && s.prepareRead(g.at) == nil {
-		g.confined = t.isConfinedTo(s.span)
-		if read, err := s.lockAndMark(ctx, g); isFinal(err) {
+func (t *Tx) requestLock(ctx context.Context, g *protocol.LockRequest) (protocol.KeyRead, error) {
+	defer t.noteWaiting(g.Key).End()
+	if s := t.localLeaseholder(g.Key, g.Key); s != nil && s.PrepareRead(g.At) == nil {
+		g.Confined = t.isConfinedTo(s.Span())
+		if read, err := s.LockAndMark(ctx, g); isFinal(err) {
 			return read, err
 		}
 	}
-	g.confined = t.isConfinedAt(g.key)
-	b, err := t.c.callRead(ctx, serviceLock, point(g.key), g.encode())
+	g.Confined = t.isConfinedAt(g.Key)
+	b, err := t.c.callRead(ctx, protocol.ServiceLock, protocol.Point(g.Key), g.Encode())
 	if err != nil {
-		return keyRead{}, err
+		return protocol.KeyRead{}, err
 	}
-	return parseKeyRead(b, serviceLock, g.fenced)
+	return protocol.ParseKeyRead(b, protocol.ServiceLock, g.Fenced)
 }
 
 // isConfinedTo reports whether all locks of a small transaction are in the span of a shard.
@@ -107,7 +92,7 @@ func (t *Tx) isConfinedTo(shard meta.Span) bool {
 // isConfinedAt is isConfinedTo for a routed request with a key. It is false while some nodes cannot be told so.
 func (t *Tx) isConfinedAt(key string) bool {
 	route, ok := t.c.n.Locate(key)
-	return ok && t.isConfinedTo(route.Span) && t.c.p.canFence()
+	return ok && t.isConfinedTo(route.Span) && t.c.p.CanFence()
 }
 
 // keyBounds are the lowest and the highest key of a request.
@@ -118,7 +103,7 @@ type keyBounds struct {
 }
 
 // addReads extends the bounds by spans and guards. The end of a span counts as a key, so one that ends with its shard is routed.
-func (b *keyBounds) addReads(spans []meta.Span, guards []guardedSpans) {
+func (b *keyBounds) addReads(spans []meta.Span, guards []protocol.GuardedSpans) {
 	for _, sp := range spans {
 		if b.spans++; b.last == "" || sp.Start < b.first {
 			b.first = sp.Start
@@ -126,12 +111,12 @@ func (b *keyBounds) addReads(spans []meta.Span, guards []guardedSpans) {
 		b.last, b.unbounded = max(b.last, sp.End), b.unbounded || sp.End == ""
 	}
 	for _, g := range guards {
-		b.addReads(g.spans, nil)
+		b.addReads(g.Spans, nil)
 	}
 }
 
 // leaseholderWithin is localLeaseholder for bounds.
-func (t *Tx) leaseholderWithin(b *keyBounds) *leaseholder {
+func (t *Tx) leaseholderWithin(b *keyBounds) *server.Leaseholder {
 	if b.unbounded || b.spans > maxLatches {
 		return nil
 	}
@@ -139,37 +124,37 @@ func (t *Tx) leaseholderWithin(b *keyBounds) *leaseholder {
 }
 
 // refreshLocally runs a refresh if one leaseholder on this node has all its keys.
-func (t *Tx) refreshLocally(ctx context.Context, c *refreshRequest) (done bool, err error) {
+func (t *Tx) refreshLocally(ctx context.Context, c *protocol.RefreshRequest) (done bool, err error) {
 	var b keyBounds
-	if b.addReads(c.spans, c.guards); b.spans == 0 {
+	if b.addReads(c.Spans, c.Guards); b.spans == 0 {
 		return true, nil
 	}
 	s := t.leaseholderWithin(&b)
 	if s == nil {
 		return false, nil
 	}
-	err = s.refresh(ctx, c)
+	err = s.Refresh(ctx, c)
 	return isFinal(err), err
 }
 
 // commitLocally commits by one command if a leaseholder on this node has all keys of the request.
-func (t *Tx) commitLocally(ctx context.Context, w *writeRequest) (ts hlc.Timestamp, done bool, err error) {
-	b := keyBounds{first: w.writes[0].Key, last: w.writes[len(w.writes)-1].Key}
-	if w.receipt != nil {
-		b.first, b.last = min(b.first, w.receipt.ticket.Anchor), max(b.last, w.receipt.ticket.Anchor)
+func (t *Tx) commitLocally(ctx context.Context, w *protocol.WriteRequest) (ts hlc.Timestamp, done bool, err error) {
+	b := keyBounds{first: w.Writes[0].Key, last: w.Writes[len(w.Writes)-1].Key}
+	if w.Receipt != nil {
+		b.first, b.last = min(b.first, w.Receipt.Ticket.Anchor), max(b.last, w.Receipt.Ticket.Anchor)
 	}
-	b.addReads(w.spans, w.guards)
+	b.addReads(w.Spans, w.Guards)
 	s := t.leaseholderWithin(&b)
-	if s == nil || t.c.p.Engine().Throttled() || t.c.p.clockMonitor.observe(w.at) != nil { // a routed request waits
+	if s == nil || t.c.p.Engine().Throttled() || t.c.p.Monitor().Observe(w.At) != nil { // a routed request waits
 		return 0, false, nil
 	}
 	own := *w // the leaseholder changes it, and may keep it after ctx has ended
-	own.first, own.confined = !t.sentCommit, t.isConfinedTo(s.span)
-	wait := t.noteWaiting(w.writes[0].Key)
-	ts, err = s.commit(ctx, &own)
-	wait.end()
+	own.First, own.Confined = !t.sentCommit, t.isConfinedTo(s.Span())
+	wait := t.noteWaiting(w.Writes[0].Key)
+	ts, err = s.Commit(ctx, &own)
+	wait.End()
 	if meter := cluster.MeterOf(ctx); err == nil {
-		s.countReplication(meter, meter.Cost())
+		s.CountReplication(meter, meter.Cost())
 	}
 	if invariant.Enabled {
 		invariant.Always(err != nil || ts >= t.at, "%v commits at %v, below its reads at %v", t.id.Key, ts, t.at)
@@ -179,7 +164,7 @@ func (t *Tx) commitLocally(ctx context.Context, w *writeRequest) (ts hlc.Timesta
 		sometimes("outcome of a commit in one shard is looked up")
 		ts, err = t.c.resolveUnknown(ctx, t.id, err)
 		return ts, true, err
-	case err == nil && s.checkActive() == nil: // so it has released the locks of the written keys, and not handed them over
+	case err == nil && s.CheckActive() == nil: // so it has released the locks of the written keys, and not handed them over
 		t.forgetWriteLocks()
 	}
 	return ts, isFinal(err), err // after any other error than a Refusal nothing was applied, so the request can be routed
@@ -194,21 +179,39 @@ func (t *Tx) unlockLocally(keys []string) bool {
 		return false
 	}
 	s := t.localLeaseholder(slices.Min(keys), slices.Max(keys))
-	return s != nil && s.unlock(t.id.Key, keys) == nil
+	return s != nil && s.Unlock(t.id.Key, keys) == nil
 }
 
-// serves reports whether the shard has a key, and the lease has not ended. s may be nil.
-func (s *leaseholder) serves(key string) bool {
-	return s != nil && s.span.Contains(key) && s.ctx.Err() == nil
-}
-
-// admitsLocal makes the checks of a routed request for a plain call with the keys from first to last, and counts it as load from a node.
-// False is always safe: the caller then routes the request, which waits for the lease or finds the next leaseholder.
-func (s *leaseholder) admitsLocal(from NodeID, first, last string) bool {
-	// Without the Raft lease of its own term, this leaseholder may have a successor. A clock in doubt needs no wait here: the transaction
-	// has checked the clock's drift for each of its timestamps.
-	if lease, holds := s.r.Holds(); !holds || lease.Term != s.term || s.p.clockMonitor.isFenced() || !shortcut.LocalCall.On() {
-		return false
+// GetLocal is Get of several sorted keys in one step, if one leaseholder on this node has them all. It calls visit for each key that has
+// a value, until visit returns false. The value is valid during the call, which must not block.
+//
+// It returns how many leading keys it has read. It stops before a key that this transaction or an open one has written, or that has a
+// version above the read timestamp. If it returns 0, the caller must discard what visit has got.
+func (t *Tx) GetLocal(ctx context.Context, keys []string, visit func(key string, value []byte) bool) (int, error) {
+	if err := t.checkOpen("get"); err != nil || t.readsFollowers || len(t.buffer.streamed) > 0 || !shortcut.LocalGet.On() {
+		return 0, err
 	}
-	return shortcut.LocalCall.Count(s.r.AdmitFor(from, s.generation, first, last)) // refuses after a split or a merge
+	for i, key := range keys {
+		if checkKey(key) != nil || i > 0 && key <= keys[i-1] || t.buffer.visibleWrite(key) != nil {
+			keys = keys[:i]
+			break
+		}
+	}
+	if len(keys) == 0 {
+		return 0, nil
+	}
+	s := t.localLeaseholder(keys[0], keys[len(keys)-1])
+	if s == nil || s.PrepareSnapshotRead(&protocol.ReadView{Txn: t.id.Key, At: t.at}) != nil {
+		return 0, nil
+	}
+	if err := t.observeKeys(ctx, keys[0]); err != nil {
+		return 0, err
+	}
+	n := s.GetNewest(ctx, &protocol.ReadView{Txn: t.id.Key, At: t.at}, keys, visit)
+	t.limitReadSet()
+	t.reads.points.grow(n)
+	for _, key := range keys[:n] {
+		t.notePoint(key)
+	}
+	return n, nil
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/lock"
 )
 
@@ -27,9 +28,9 @@ type history struct {
 	undo     []guardChange // since then
 	released []string      // the keys that ReleaseLocks has taken from lockSet.requested
 
-	known   *knownRows  // may be nil
-	ahead   *locksAhead // nil except during WhileLockingExisting
-	receipt *receipt    // nil until forwarded work commits. Requests of an aborted commit may read it while the next try runs
+	known   *knownRows        // may be nil
+	ahead   *locksAhead       // nil except during WhileLockingExisting
+	receipt *protocol.Receipt // nil until forwarded work commits. Requests of an aborted commit may read it while the next try runs
 
 	snapshots []replicaSnapshot // of the shards that it has read at other nodes
 }
@@ -84,7 +85,7 @@ func (t *Tx) MarkLocks() LockMark {
 
 // failLockRequest is abortIfRefused for a request that only waits for locks: see MarkLocks.
 func (t *Tx) failLockRequest(ctx context.Context, err error) error {
-	if refusal, ok := errors.AsType[*Refusal](err); ok && refusal.Reason == Deadlock && t.hasLockMarks() && t.c.p.hasAllModes() {
+	if refusal, ok := errors.AsType[*Refusal](err); ok && refusal.Reason == Deadlock && t.hasLockMarks() && t.c.p.HasAllModes() {
 		return t.abortedError(refusal)
 	}
 	return t.abortIfRefused(ctx, err)
@@ -93,7 +94,7 @@ func (t *Tx) failLockRequest(ctx context.Context, err error) error {
 // ReleaseLocks gives the transaction the locks that it had at a mark. At ReadCommitted it also forgets the keys that it has held since.
 // The caller must have undone the writes since the mark. Later marks become invalid. Before format 4 it does nothing.
 func (t *Tx) ReleaseLocks(ctx context.Context, m LockMark) error {
-	if err := t.checkOpen("release locks"); err != nil || !t.c.p.hasAllModes() {
+	if err := t.checkOpen("release locks"); err != nil || !t.c.p.HasAllModes() {
 		return err
 	}
 	ls, h := &t.locks, t.keepHistory()

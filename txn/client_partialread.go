@@ -9,6 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 )
 
@@ -75,19 +76,19 @@ func (t *Tx) validatePartialReads(ctx context.Context, spans []meta.Span, at hlc
 		return spans, false, nil
 	}
 	for _, r := range t.reads.points.partial {
-		i := slices.Index(spans, point(r.key)) // only one: another is from a scan
+		i := slices.Index(spans, protocol.Point(r.key)) // only one: another is from a scan
 		if _, wrote := t.buffer.latest[r.key]; wrote || i < 0 {
 			continue
 		}
-		now, err := t.requestGetAt(ctx, serviceGet, getRequest{readView{txn: t.id.Key, at: at}, r.key})
+		now, err := t.requestGetAt(ctx, protocol.ServiceGet, protocol.GetRequest{ReadView: protocol.ReadView{Txn: t.id.Key, At: at}, Key: r.key})
 		if err != nil {
 			return nil, false, err
 		}
-		if now.ts > t.at {
+		if now.TS > t.at {
 			sometimes("a partially read key has changed")
 		}
-		if !now.found || !r.used.Same(r.key, r.value, now.value) {
-			return nil, false, &Refusal{Reason: Conflict, Key: r.key, TS: now.ts}
+		if !now.Found || !r.used.Same(r.key, r.value, now.Value) {
+			return nil, false, &Refusal{Reason: Conflict, Key: r.key, TS: now.TS}
 		}
 		spans, cut = slices.Delete(spans, i, i+1), true
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
-	"github.com/phantomdb/phantomdb/txn/mvcc"
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 )
 
 // A transaction in one shard commits by one command, which is the cheapest way. The size of a
@@ -14,40 +14,20 @@ import (
 // parts, which are prepared like those of different shards. Leaseholders accept several parts of
 // one transaction in any case, because shards may merge during a commit.
 const (
-	// maxCommandBytes and maxCommandWrites bound the writes of one command. They leave space for headers in
-	// the 8 MiB of consensus.Options.MaxCommandBytes.
-	maxCommandBytes  = 7 << 20
-	maxCommandWrites = 1 << 15
-	// maxPartBytes and maxPartWrites bound the parts of a larger transaction. A single write may be larger.
-	maxPartBytes  = 2 << 20
-	maxPartWrites = 1 << 13
 	// maxLatches is the maximum of latches per request, below the limit of package latch.
 	maxLatches = 1<<16 - 16
 	// maxPromisedBytes bounds the keys in the record that OneRound writes in parallel with the
 	// intents.
 	maxPromisedBytes = 2 << 20
-	// writeOverheadBytes is the approximate size of a write in a command without its key and value.
-	writeOverheadBytes = 16
 )
-
-// sizeOf returns the approximate bytes of a write in a command.
-func sizeOf(w *mvcc.Write) int { return len(w.Key) + len(w.Value) + writeOverheadBytes }
-
-// sizeOfAll returns the approximate size of writes in a request or a command, to allocate buffers.
-func sizeOfAll(writes []mvcc.Write) (bytes int) {
-	for i := range writes {
-		bytes += sizeOf(&writes[i])
-	}
-	return bytes
-}
 
 // splitLargeParts divides the parts that exceed one command. Before meta.FormatLargeRecovery, it returns a *LimitError for a
 // part with more than maxLatches writes.
 func (t *Tx) splitLargeParts(parts []*shardPart) ([]*shardPart, error) {
 	list := make([]*shardPart, 0, len(parts))
 	for _, s := range parts {
-		size := sizeOfAll(s.writes)
-		if size <= maxCommandBytes && len(s.writes) <= maxCommandWrites {
+		size := protocol.SizeOfAll(s.writes)
+		if size <= protocol.MaxCommandBytes && len(s.writes) <= protocol.MaxCommandWrites {
 			list = append(list, s)
 			continue
 		}
@@ -65,8 +45,8 @@ func (p *shardPart) split() (list []*shardPart) {
 	bounds, by := p.bounds, make(slots, 2)
 	from, size := 0, 0
 	for i := range p.writes {
-		n := sizeOf(&p.writes[i])
-		if i > from && (size+n > maxPartBytes || i-from == maxPartWrites) {
+		n := protocol.SizeOf(&p.writes[i])
+		if i > from && (size+n > protocol.MaxPartBytes || i-from == protocol.MaxPartWrites) {
 			next := p.writes[i].Key
 			list = append(list, &shardPart{shard: p.shard, bounds: meta.Span{Start: bounds.Start, End: next}, writes: p.writes[from:i:i], slots: by})
 			bounds.Start, from, size = next, i, 0

@@ -3,9 +3,9 @@ package txn
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 )
 
 // A readSet has what a transaction has read, and what its commit validates. At ReadCommitted points and spans are those of the
@@ -13,23 +13,23 @@ import (
 type readSet struct {
 	points      keySet
 	spans       []meta.Span
-	aside       []readKeys           // the other points and spans while ReadUnvalidated or HoldReads runs
-	absent      map[string]bool      // keys without a value that PrefetchAbsent has read and Get has not returned yet
-	uncommitted map[string]versionID // by key, the uncommitted version that was read there
+	aside       []readKeys                    // the other points and spans while ReadUnvalidated or HoldReads runs
+	absent      map[string]bool               // keys without a value that PrefetchAbsent has read and Get has not returned yet
+	uncommitted map[string]protocol.VersionID // by key, the uncommitted version that was read there
 
 	// Commit validates the rest at any isolation level.
 	held      []string
 	heldIndex map[string]bool // held, if there are many
 	heldSpans []meta.Span
 	vouched   vouchedKeys
-	guarded   []guardedSpans // replaces heldSpans at ReadCommitted
+	guarded   []protocol.GuardedSpans // replaces heldSpans at ReadCommitted
 }
 
 // limitReadSet bounds the size of the read set. When it is full, neighbouring spans are merged; a
 // write between them then counts as a conflict.
 func (t *Tx) limitReadSet() {
 	if t.reads.points.len()+len(t.reads.spans) >= t.c.o.MaxReads {
-		t.reads.spans, t.reads.points = mergeSpans(appendPoints(slices.Clone(t.reads.spans), t.reads.points.list()), max(1, t.c.o.MaxReads/2)), keySet{}
+		t.reads.spans, t.reads.points = protocol.MergeSpans(protocol.AppendPoints(slices.Clone(t.reads.spans), t.reads.points.list()), max(1, t.c.o.MaxReads/2)), keySet{}
 	}
 }
 
@@ -77,64 +77,13 @@ func (k *keySet) list() []string {
 	return slices.AppendSeq(append(make([]string, 0, k.len()), k.few[:]...), maps.Keys(k.more))
 }
 
-// mergeSpans covers a non-empty list of spans with at most limit spans. It merges those with the longest common
-// prefixes first, so that few spans cross shards and tables. It modifies list.
-func mergeSpans(list []meta.Span, limit int) []meta.Span {
-	slices.SortFunc(list, func(a, b meta.Span) int { return strings.Compare(a.Start, b.Start) })
-	disjoint := list[:1]
-	for _, next := range list[1:] {
-		if last := &disjoint[len(disjoint)-1]; last.End != "" && last.End < next.Start {
-			disjoint = append(disjoint, next)
-		} else if last.End != "" && (next.End == "" || next.End > last.End) {
-			last.End = next.End
-		}
-	}
-	if len(disjoint) <= limit {
-		return disjoint
-	}
-	common := make([]int, len(disjoint)-1) // length of the common prefix with the next span, in bytes
-	for i := range common {
-		common[i] = commonPrefixLen(disjoint[i].Start, disjoint[i+1].Start)
-	}
-	// The remaining spans begin where the common prefix is shortest, and at the first of equal ones.
-	longest, ties := lowestValues(common, limit-1)
-	out := append(make([]meta.Span, 0, limit), disjoint[0])
-	for i, n := range common {
-		if n == longest {
-			ties--
-		}
-		if n < longest || n == longest && ties >= 0 {
-			out = append(out, disjoint[i+1])
-		} else {
-			out[len(out)-1].End = disjoint[i+1].End
-		}
-	}
-	return out
-}
-
-// lowestValues describes the n lowest of more than n small numbers: they are those below bound, and ties of those that equal it.
-func lowestValues(numbers []int, n int) (bound, ties int) {
-	counts := make([]int, slices.Max(numbers)+1)
-	for _, x := range numbers {
-		counts[x]++
-	}
-	for ; counts[bound] <= n; bound++ {
-		n -= counts[bound]
-	}
-	return bound, n
-}
-
-// manyReads is the number of spans from which a read set is sorted and joined before its validation, and leaseholders latch and record
-// wider spans in their place.
-const manyReads = 256
-
 // joinSpans joins the spans of a large read set that overlap or touch, and sorts them. It must come after validatePartialReads, which
 // counts duplicates.
 func joinSpans(list []meta.Span) []meta.Span {
-	if len(list) < manyReads {
+	if len(list) < protocol.ManyReads {
 		return list
 	}
-	return mergeSpans(sortedSpans(list), len(list))
+	return protocol.MergeSpans(sortedSpans(list), len(list))
 }
 
 // addSpans adds spans to the read set. A loop over consecutive keys extends the spans of its last read instead.
@@ -142,21 +91,12 @@ func (t *Tx) addSpans(spans []meta.Span) {
 	last := t.reads.spans[max(0, len(t.reads.spans)-len(spans)):]
 	if !slices.EqualFunc(last, spans, func(a, b meta.Span) bool { return a.End == b.Start && a.End != "" }) {
 		t.limitReadSet()
-		t.reads.spans = appendFew(t.reads.spans, spans...)
+		t.reads.spans = protocol.AppendFew(t.reads.spans, spans...)
 		return
 	}
 	for i := range last {
 		last[i].End = spans[i].End
 	}
-}
-
-// commonPrefixLen returns the length of the common prefix of two keys.
-func commonPrefixLen(a, b string) int {
-	n := 0
-	for n < len(a) && n < len(b) && a[n] == b[n] {
-		n++
-	}
-	return n
 }
 
 // readKeys are a part of the read set.

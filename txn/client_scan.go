@@ -10,8 +10,13 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/internal/invariant"
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
+
+// A Row is a key with the value that a transaction reads.
+// Beside Key and Value it has TS, the timestamp of the version, or 0 if only the transaction's buffered write provides the row.
+type Row = protocol.Row
 
 // Scan returns the rows with keys in [start, end) in order of keys, at most limit of them. A limit of 0 means no limit; an
 // empty end means no upper bound. It sees the transaction's own writes, and adds the scanned span to the read set.
@@ -23,7 +28,7 @@ func (t *Tx) Scan(ctx context.Context, start, end string, limit int) ([]Row, err
 // ScanPage is Scan for a caller that reads a span in pages: it also stops after a few megabytes. next is the start of the next
 // page, and empty if the span has no more rows. A page before the last one may have no rows.
 func (t *Tx) ScanPage(ctx context.Context, start, end string, limit int) (rows []Row, next string, err error) {
-	return t.scanUpTo(ctx, start, end, limit, maxScanBytes/2)
+	return t.scanUpTo(ctx, start, end, limit, protocol.MaxScanBytes/2)
 }
 
 // scanUpTo implements Scan and ScanPage. It sends no further request once it has maxBytes of values.
@@ -114,7 +119,7 @@ type scanPosition struct {
 // scanShard reads the first rows of a span in one shard, as many as fit into one response, and returns where to
 // continue. If it meets a version in the uncertainty interval, it advances the read timestamp instead.
 func (t *Tx) scanShard(ctx context.Context, span meta.Span, limit int) ([]Row, scanPosition, error) {
-	service := serviceScan
+	service := protocol.ServiceScan
 	if t.readsFollowers {
 		rows, next, ask, err := t.scanLocal(span, max(0, limit))
 		if err != nil || ask == "" {
@@ -125,22 +130,22 @@ func (t *Tx) scanShard(ctx context.Context, span meta.Span, limit int) ([]Row, s
 	if err := t.observeKeys(ctx, span.Start); err != nil {
 		return nil, scanPosition{}, err
 	}
-	g := scanRequest{readView: readView{txn: t.id.Key, at: t.at, horizon: t.horizon}, span: span, limit: max(0, limit)}
-	b, err := t.c.callRead(ctx, service, span, g.encode())
+	g := protocol.ScanRequest{ReadView: t.readView(), Span: span, Limit: max(0, limit)}
+	b, err := t.c.callRead(ctx, service, span, g.Encode())
 	if err != nil {
 		return nil, scanPosition{}, err
 	}
-	reply, rows, err := parseScanReply(b)
+	reply, rows, err := protocol.ParseScanReply(b)
 	if err != nil {
 		return nil, scanPosition{}, err
 	}
 	if invariant.Enabled {
-		invariant.Always(reply.next == "" || (reply.next > span.Start && span.Contains(reply.next)), "a scan of %v continues at %q", span, reply.next)
+		invariant.Always(reply.Next == "" || (reply.Next > span.Start && span.Contains(reply.Next)), "a scan of %v continues at %q", span, reply.Next)
 	}
-	if reply.above > t.at { // that version may have been committed before the transaction began, so these rows may be stale
-		return nil, scanPosition{restart: true}, t.advanceReadTimestamp(ctx, reply.above)
+	if reply.Above > t.at { // that version may have been committed before the transaction began, so these rows may be stale
+		return nil, scanPosition{restart: true}, t.advanceReadTimestamp(ctx, reply.Above)
 	}
-	return rows, positionAfter(span, reply.next), nil
+	return rows, positionAfter(span, reply.Next), nil
 }
 
 // positionAfter returns the position at next, or after the span if next is empty.

@@ -15,24 +15,16 @@ import (
 	"github.com/phantomdb/phantomdb/txn/commit"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/internal/invariant"
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
+	"github.com/phantomdb/phantomdb/txn/internal/server"
 	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
+	"github.com/phantomdb/phantomdb/txn/internal/tasks"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
 // A large transaction writes most keys as blocks of provisional versions, each in one shard. It
 // writes the rest as intents: its anchor, whose version is the permanent proof of the outcome, additions to
 // counters, and large values.
-
-const (
-	// blockBytes and blockWrites bound a block before compression. The shard evaluates and applies
-	// nothing else while it handles one.
-	blockBytes  = 2 << 20
-	blockWrites = 1 << 13
-	// streamBytes and streamWrites are the size of the buffered writes from which Stream sends
-	// them.
-	streamBytes  = 32 << 20
-	streamWrites = 1 << 17
-)
 
 // A block is a set of writes that become provisional versions in one shard.
 type block struct {
@@ -65,7 +57,7 @@ func (t *Tx) Stream(ctx context.Context) error {
 	}
 	others, limit := t.countBuffer(), t.c.o.TotalBytes
 	crowded := others > 0 && others+t.buffer.countedBytes > limit/2
-	isLarge := t.buffer.bytes >= min(streamBytes, t.c.o.MaxBytes/4) || len(t.buffer.list) >= shortcut.Streaming.Limit(streamWrites)
+	isLarge := t.buffer.bytes >= min(protocol.StreamBytes, t.c.o.MaxBytes/4) || len(t.buffer.list) >= shortcut.Streaming.Limit(protocol.StreamWrites)
 	switch {
 	case !crowded && !shortcut.Streaming.Take(isLarge):
 		return nil
@@ -97,7 +89,7 @@ func (t *Tx) stream(ctx context.Context) error {
 		blocks[i].lastCommand = t.buffer.commands.last
 	}
 	t.register()
-	t.c.p.registry.allowPush(t.id.Key) // it will commit in two phases
+	t.c.p.Registry().AllowPush(t.id.Key) // it will commit in two phases
 	t.buffer.streamed = append(t.buffer.streamed, blocks...)
 	if err := t.prewriteAll(ctx, blocks, t.buffer.aboveStreamed(at)); err != nil {
 		err = t.abortIfRefused(ctx, err)
@@ -151,16 +143,16 @@ func (t *Tx) splitBlocks(writes []mvcc.Write) (list []*block, rest []mvcc.Write)
 	size, first := 0, 0
 	for i := range writes {
 		w := &writes[i]
-		n := sizeOf(w)
-		if w.Key == t.id.Anchor || w.Kind == mvcc.Add || n > blockBytes {
+		n := protocol.SizeOf(w)
+		if w.Key == t.id.Anchor || w.Kind == mvcc.Add || n > protocol.BlockBytes {
 			rest = append(rest, *w)
 			continue
 		}
-		if b == nil || size+n > blockBytes || len(b.writes) == blockWrites || !bounds.Contains(w.Key) {
+		if b == nil || size+n > protocol.BlockBytes || len(b.writes) == protocol.BlockWrites || !bounds.Contains(w.Key) {
 			if b == nil || !bounds.Contains(w.Key) {
 				at, known := t.c.n.Locate(w.Key)
 				if bounds = at.Span; !known {
-					bounds = point(w.Key)
+					bounds = protocol.Point(w.Key)
 				}
 			}
 			b, size, first = &block{}, 0, i
@@ -189,7 +181,7 @@ func (t *Tx) prewriteAll(ctx context.Context, list []*block, at hlc.Timestamp) e
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	errs := make([]error, len(list))
-	t.c.p.parallel.forEach(len(list), func(i int) {
+	t.c.p.Parallel().ForEach(len(list), func(i int) {
 		if errs[i] = of[i].acquire(ctx); errs[i] != nil {
 			return
 		}
@@ -210,7 +202,7 @@ func (t *Tx) prewriteAll(ctx context.Context, list []*block, at hlc.Timestamp) e
 // retryPrewrite repeats prewrite while the shard does not answer, for up to coordinatorIdleTimeout. The time
 // before the first failure does not count: the request may have waited for locks.
 func (t *Tx) retryPrewrite(ctx context.Context, b *block, at hlc.Timestamp) error {
-	for failing := (time.Time{}); ; sleep(ctx, 10*time.Millisecond) {
+	for failing := (time.Time{}); ; tasks.Sleep(ctx, 10*time.Millisecond) {
 		err := t.prewrite(ctx, b, at)
 		switch {
 		case !errors.Is(err, consensus.ErrUnknown) || ctx.Err() != nil:
@@ -226,26 +218,28 @@ func (t *Tx) retryPrewrite(ctx context.Context, b *block, at hlc.Timestamp) erro
 // prewrite writes a block to its shard, or to several if the shard was split. On success it records the timestamps in
 // b and frees b.writes. Repeating a failed call writes the same versions at the same timestamp.
 func (t *Tx) prewrite(ctx context.Context, b *block, at hlc.Timestamp) error {
-	q := &prewriteRequest{txn: t.id, at: at, read: t.at, firstCommitterWins: t.level == Snapshot && t.reads.points.len()+len(t.reads.spans) > 0, since: t.sinceOf(b.writes), block: packWrites(b.writes)}
-	q.grants = t.locks.grantsOf(b.writes)
+	q := &protocol.PrewriteRequest{
+		Txn: t.id, At: at, Read: t.at, FirstCommitterWins: t.level == Snapshot && t.reads.points.len()+len(t.reads.spans) > 0, Since: t.sinceOf(b.writes), Block: packWrites(b.writes),
+	}
+	q.Grants = t.locks.grantsOf(b.writes)
 	wait := t.noteWaiting(b.span.Start)
-	answer, err := t.c.n.CallSpan(ctx, servicePrewrite, b.span, q.encode())
-	wait.end()
+	answer, err := t.c.n.CallSpan(ctx, protocol.ServicePrewrite, b.span, q.Encode())
+	wait.End()
 	if errors.Is(err, cluster.ErrSplit) && ctx.Err() == nil { // no shard has taken the request
 		return t.prewriteParts(ctx, b, at)
 	}
 	if err != nil {
 		return err
 	}
-	reply, err := parsePrewriteReply(answer)
+	reply, err := protocol.ParsePrewriteReply(answer)
 	if err != nil {
 		return err
 	}
 	if invariant.Enabled {
-		invariant.Always(at <= reply.stored && reply.stored <= reply.lowestCommit,
-			"%v asks for versions at %v, gets them at %v, and may commit at %v", t.id.Key, at, reply.stored, reply.lowestCommit)
+		invariant.Always(at <= reply.Stored && reply.Stored <= reply.LowestCommit,
+			"%v asks for versions at %v, gets them at %v, and may commit at %v", t.id.Key, at, reply.Stored, reply.LowestCommit)
 	}
-	b.stored, b.lowestCommit, b.writes = reply.stored, reply.lowestCommit, nil
+	b.stored, b.lowestCommit, b.writes = reply.Stored, reply.LowestCommit, nil
 	return nil
 }
 
@@ -257,7 +251,7 @@ func (t *Tx) prewriteParts(ctx context.Context, b *block, at hlc.Timestamp) erro
 		err := t.prewrite(ctx, p, at)
 		var refusal *Refusal
 		if errors.As(err, &refusal) {
-			prepareStateOf(refusal).hasIntents = true // in other shards
+			protocol.PrepareStateOf(refusal).HasIntents = true // in other shards
 		}
 		if err != nil {
 			return err
@@ -271,7 +265,7 @@ func (t *Tx) prewriteParts(ctx context.Context, b *block, at hlc.Timestamp) erro
 // packWrites encodes writes as an mvcc.Block.
 func packWrites(writes []mvcc.Write) []byte {
 	var p mvcc.Packer
-	p.Grow(sizeOfAll(writes))
+	p.Grow(protocol.SizeOfAll(writes))
 	for i := range writes {
 		if w := &writes[i]; w.Kind == mvcc.Delete {
 			p.Delete(w.Key)
@@ -289,14 +283,14 @@ func blockPart(b *block) *shardPart {
 }
 
 // resolve sends the outcome of the transaction to the shards that have the block. within is its timeout.
-func (b *block) resolve(ctx context.Context, p *participant, m commit.Resolve, within time.Duration) (commit.Reply, error) {
+func (b *block) resolve(ctx context.Context, p *server.Participant, m commit.Resolve, within time.Duration) (commit.Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	ts := m.TS
 	if !m.Commit {
 		ts = 0
 	}
-	return commit.ResolveReply{Keys: m.Keys}, p.resolveProvisionalIn(ctx, b.span, m.Txn.Key, ts)
+	return commit.ResolveReply{Keys: m.Keys}, p.ResolveProvisionalIn(ctx, b.span, m.Txn.Key, ts)
 }
 
 // abortStreamed marks the transaction as aborted, and aborts its blocks in the shards in the background. If a shard
@@ -304,16 +298,16 @@ func (b *block) resolve(ctx context.Context, p *participant, m commit.Resolve, w
 func (t *Tx) abortStreamed() {
 	list, txn, p := t.buffer.streamed, t.id.Key, t.c.p
 	t.buffer.streamed = nil
-	p.registry.setOutcome(txn, txnStatus{state: txnAborted})
-	p.background.Go(func() {
-		ctx, cancel := context.WithTimeout(p.ctx, coordinatorIdleTimeout)
+	p.Registry().SetOutcome(txn, protocol.TxnStatus{State: protocol.TxnAborted})
+	p.Go(func() {
+		ctx, cancel := context.WithTimeout(p.Context(), coordinatorIdleTimeout)
 		defer cancel()
 		for _, sp := range spansOf(list) {
-			if err := p.resolveProvisionalIn(ctx, sp, txn, 0); err != nil {
-				p.o.Logger.Debug("txn: cannot abort the streamed writes of a transaction", "txn", txn, "err", err)
+			if err := p.ResolveProvisionalIn(ctx, sp, txn, 0); err != nil {
+				p.Config().Logger.Debug("txn: cannot abort the streamed writes of a transaction", "txn", txn, "err", err)
 			}
 		}
-		p.registry.drop(txn)
+		p.Registry().Drop(txn)
 	})
 }
 
@@ -323,7 +317,7 @@ func spansOf(list []*block) []meta.Span {
 	for i, b := range list {
 		spans[i] = b.span
 	}
-	return mergeSpans(spans, maxResolveSpans)
+	return protocol.MergeSpans(spans, maxResolveSpans)
 }
 
 // maxResolveSpans bounds the number of requests that send the outcome of a streamed transaction.

@@ -3,8 +3,10 @@ package txn
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/server"
 )
 
 // A timestampSource is a ClientOptions.Source with the rules that depend on its kind.
@@ -21,7 +23,7 @@ type timestampSource interface {
 }
 
 // newTimestampSource wraps source in the rules for its kind: the node's clock, a timestamp oracle, or any other.
-func newTimestampSource(p *participant, source hlc.Source) timestampSource {
+func newTimestampSource(p *server.Participant, source hlc.Source) timestampSource {
 	switch source := source.(type) {
 	case *hlc.Clock:
 		return &clockSource{source, p}
@@ -34,13 +36,13 @@ func newTimestampSource(p *participant, source hlc.Source) timestampSource {
 // A clockSource is the node's hybrid logical clock, the default source.
 type clockSource struct {
 	*hlc.Clock
-	p *participant
+	p *server.Participant
 }
 
 // Timestamp does not advance a clock that is not confirmed. If that is an hour ahead, the whole cluster would have to skip that hour
 // once the clock is corrected.
 func (s *clockSource) Timestamp(context.Context) (hlc.Timestamp, error) {
-	if !s.p.clockMonitor.isConfirmed() {
+	if !s.p.Monitor().IsConfirmed() {
 		return max(s.Last(), hlc.At(s.Wall())).Next(), nil
 	}
 	return s.Now(), nil
@@ -54,12 +56,12 @@ func (*clockSource) isNodeClock() bool { return true }
 // An externalSource is a source other than the node's clock.
 type externalSource struct {
 	hlc.Source
-	p *participant
+	p *server.Participant
 }
 
 // validate rejects a timestamp that is too far ahead of the node's clock.
 func (s *externalSource) validate(ts hlc.Timestamp) error {
-	wall, most := hlc.At(s.p.clock.Wall()), 2*s.p.clock.Bound()
+	wall, most := hlc.At(s.p.Clock().Wall()), 2*s.p.Clock().Bound()
 	if ahead := ts.Sub(wall); ahead > most {
 		return fmt.Errorf("txn: timestamp %v: %w: it is %v ahead of %v, expected at most %v", ts, ErrFuture, ahead, wall, most)
 	}
@@ -67,3 +69,27 @@ func (s *externalSource) validate(ts hlc.Timestamp) error {
 }
 
 func (*externalSource) isNodeClock() bool { return false }
+
+// uncertaintyLimit returns the end of the uncertainty interval of a transaction that began at start, or 0 if it has none.
+func (t *Tx) uncertaintyLimit(start hlc.Timestamp) hlc.Timestamp {
+	switch {
+	case t.fixedTimestamp || !t.c.source.isNodeClock():
+		return 0
+	case !t.c.p.Monitor().IsAnchored():
+		// The node has started without an answer from a peer, so cluster time may be any distance ahead.
+		return hlc.Max
+	case t.level == Strict:
+		// Another clock may be ahead of this one by the bound, and a new leaseholder writes ahead
+		// of its own clock by the bound. Commits after the first try need not be seen, so that a
+		// retried transaction whose reads are often overwritten succeeds in the end.
+		return start.Add(t.c.MaxUncertainty())
+	}
+	return 0
+}
+
+// ClusterTime returns the physical time that timestamps follow. The nodes agree on it within the clock bound, and steps of their wall
+// clocks do not affect it. Use it for stored deadlines; it can be far from the wall clock.
+func (c *Client) ClusterTime() time.Time { return c.p.Clock().Wall() }
+
+// Time returns the read timestamp as a time of the node's wall clock, for display. See Client.ClusterTime.
+func (t *Tx) Time() time.Time { return t.at.Time().Add(-t.c.p.Monitor().Shift()) }

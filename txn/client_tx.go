@@ -11,6 +11,8 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
+	"github.com/phantomdb/phantomdb/txn/internal/server"
 	"github.com/phantomdb/phantomdb/txn/lock"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -48,9 +50,9 @@ type Tx struct {
 
 	ended error // error of further calls, nil while the transaction is open
 
-	leaseholder *leaseholder       // the local one of the latest request; may be nil
-	footprint   *cluster.Footprint // nil unless the transaction is sampled
-	forwarding  *Forwarding        // may be nil
+	leaseholder *server.Leaseholder // the local one of the latest request; may be nil
+	footprint   *cluster.Footprint  // nil unless the transaction is sampled
+	forwarding  *Forwarding         // may be nil
 
 	link snapshotLink // guarded by the mutex of openSnapshots
 }
@@ -78,6 +80,11 @@ func (t *Tx) At() hlc.Timestamp { return t.at }
 // Horizon returns the upper end of the uncertainty interval. The read timestamp of a transaction
 // without writes never exceeds it.
 func (t *Tx) Horizon() hlc.Timestamp { return max(t.at, t.horizon) }
+
+// readView returns the header of a read at the present read timestamp.
+func (t *Tx) readView() protocol.ReadView {
+	return protocol.ReadView{Txn: t.id.Key, At: t.at, Horizon: t.horizon}
+}
 
 // RefreshSnapshot moves the read timestamp to the present if the transaction has read and written nothing yet. So its
 // snapshot is that of its first statement, however long ago it began. It does nothing if the timestamp is fixed, if the
@@ -166,7 +173,7 @@ func (t *Tx) GetForUpdate(ctx context.Context, key string) ([]byte, bool, error)
 	return t.get(ctx, key, readLock{mode: lock.Exclusive})
 }
 
-// A readLock is the lock that a read takes: see lockRequest. The zero value is none.
+// A readLock is the lock that a read takes: see protocol.LockRequest. The zero value is none.
 type readLock struct {
 	mode                    lock.Mode
 	early, existing, noWait bool
@@ -208,7 +215,7 @@ func (t *Tx) get(ctx context.Context, key string, l readLock) ([]byte, bool, err
 // the read timestamp if the shard has a newer version that the transaction must see.
 func (t *Tx) fetch(ctx context.Context, key string, l readLock) (value []byte, there bool, err error) {
 	for {
-		service, at, mode := serviceGet, t.at, l.mode
+		service, at, mode := protocol.ServiceGet, t.at, l.mode
 		if t.readsFollowers {
 			if value, there, service, err = t.getLocal(key); err != nil || service == "" {
 				return value, there, err
@@ -223,21 +230,23 @@ func (t *Tx) fetch(ctx context.Context, key string, l readLock) (value []byte, t
 				return value, there, nil
 			}
 		}
-		var read keyRead
+		var read protocol.KeyRead
 		if mode == 0 {
 			read, err = t.requestGet(ctx, service, key)
 		} else {
 			t.noteLocks(key)
-			view := readView{txn: t.id.Key, at: at, horizon: t.horizon}
-			read, err = t.requestLock(ctx, &lockRequest{readView: view, key: key, mode: mode, early: l.early, existing: l.existing, noWait: l.noWait, fenced: t.fencesWriteLocks()})
+			view := protocol.ReadView{Txn: t.id.Key, At: at, Horizon: t.horizon}
+			read, err = t.requestLock(ctx, &protocol.LockRequest{
+				ReadView: view, Key: key, Mode: mode, Early: l.early, Existing: l.existing, NoWait: l.noWait, Fenced: t.fencesWriteLocks(),
+			})
 		}
-		if read.unlocked {
+		if read.Unlocked {
 			mode = 0
 		}
 		if err != nil {
 			return nil, false, err
 		}
-		if newTimestamp := max(read.above, read.ts); newTimestamp > t.at {
+		if newTimestamp := max(read.Above, read.TS); newTimestamp > t.at {
 			if err := t.advanceReadTimestamp(ctx, newTimestamp); err != nil {
 				return nil, false, err
 			}
@@ -246,33 +255,21 @@ func (t *Tx) fetch(ctx context.Context, key string, l readLock) (value []byte, t
 			}
 		}
 		if mode != 0 {
-			t.noteGrant(key, max(at, read.ts), mode, read.grant)
+			t.noteGrant(key, max(at, read.TS), mode, read.Grant)
 		}
 		if mode != 0 && !t.guarding {
-			t.locks.granted = appendFew(t.locks.granted, key)
+			t.locks.granted = protocol.AppendFew(t.locks.granted, key)
 		}
-		if read.pending {
+		if read.Pending {
 			if t.reads.uncommitted == nil {
-				t.reads.uncommitted = map[string]versionID{}
+				t.reads.uncommitted = map[string]protocol.VersionID{}
 			}
-			t.reads.uncommitted[key] = versionID{read.ts, read.writer}
+			t.reads.uncommitted[key] = protocol.VersionID{TS: read.TS, Writer: read.Writer}
 		} else {
 			t.notePoint(key)
 		}
-		return read.value, read.found, nil
+		return read.Value, read.Found, nil
 	}
-}
-
-// appendFew is append that begins with room for a small transaction, instead of doubling from one element. It keeps doubling up to
-// the size at which writes are streamed: append grows long lists by a quarter, and would copy each element five times.
-func appendFew[T any](list []T, more ...T) []T {
-	switch n := len(list); {
-	case list == nil:
-		list = make([]T, 0, max(4, len(more)))
-	case n == cap(list) && n >= manyWrites && n < streamWrites/2:
-		list = slices.Grow(list, n+1)
-	}
-	return append(list, more...)
 }
 
 // noteLocks records that the transaction may have locks at keys. With the first lock it registers the transaction as
@@ -281,17 +278,17 @@ func (t *Tx) noteLocks(keys ...string) {
 	if len(t.locks.requested) == 0 {
 		t.register()
 	}
-	t.locks.requested = appendFew(t.locks.requested, keys...)
+	t.locks.requested = protocol.AppendFew(t.locks.requested, keys...)
 }
 
 // noteWaiting records that the transaction may wait at the shard of a key, for deadlock detection. The caller ends the result
 // after the wait.
-func (t *Tx) noteWaiting(key string) notedWait {
+func (t *Tx) noteWaiting(key string) server.NotedWait {
 	w := t.forwardedWork()
 	if w != nil && t.isRemote(key) { // the answer does not say whether it has waited
-		w.noteRemoteLock()
+		w.NoteRemoteLock()
 	}
-	return t.c.p.noteWaiting(t.id.Key, key, w)
+	return t.c.p.NoteWaiting(t.id.Key, key, w)
 }
 
 // advanceReadTimestamp moves the read timestamp forward, and makes the client's later transactions begin above it. It
@@ -318,18 +315,18 @@ func (t *Tx) advanceReadTimestamp(ctx context.Context, to hlc.Timestamp) error {
 // refreshReads makes the shards validate that spans have not changed between the read timestamp and
 // a later one. They reject later writes below that.
 func (t *Tx) refreshReads(ctx context.Context, spans []meta.Span, to hlc.Timestamp) error {
-	if done, err := t.refreshLocally(ctx, &refreshRequest{txn: t.id.Key, after: t.at, at: to, spans: spans}); done {
+	if done, err := t.refreshLocally(ctx, &protocol.RefreshRequest{Txn: t.id.Key, After: t.at, At: to, Spans: spans}); done {
 		return err
 	}
 	for len(spans) > 0 {
 		parts := t.groupByShard(spans)
 		spans = nil
 		errs := make([]error, len(parts))
-		t.c.p.parallel.forEach(len(parts), func(i int) {
-			body := (&refreshRequest{txn: t.id.Key, after: t.at, at: to, spans: parts[i].spans}).encode()
-			b, err := t.c.callRead(ctx, serviceRefresh, parts[i].span, body)
+		t.c.p.Parallel().ForEach(len(parts), func(i int) {
+			body := (&protocol.RefreshRequest{Txn: t.id.Key, After: t.at, At: to, Spans: parts[i].spans}).Encode()
+			b, err := t.c.callRead(ctx, protocol.ServiceRefresh, parts[i].span, body)
 			if err == nil {
-				err = parseAck(b, serviceRefresh)
+				err = protocol.ParseAck(b, protocol.ServiceRefresh)
 			}
 			errs[i] = err
 		})
@@ -348,10 +345,10 @@ func (t *Tx) refreshReads(ctx context.Context, spans []meta.Span, to hlc.Timesta
 func (rs *readSet) all() []meta.Span {
 	var list []meta.Span
 	if n := rs.points.len() + len(rs.spans); n > 0 {
-		list = append(appendPoints(make([]meta.Span, 0, n), rs.points.list()), rs.spans...)
+		list = append(protocol.AppendPoints(make([]meta.Span, 0, n), rs.points.list()), rs.spans...)
 	}
 	for i := range rs.aside {
-		list = append(appendPoints(list, rs.aside[i].points.list()), rs.aside[i].spans...)
+		list = append(protocol.AppendPoints(list, rs.aside[i].points.list()), rs.aside[i].spans...)
 	}
 	return list
 }
@@ -370,7 +367,7 @@ func (t *Tx) spansToValidate() (list []meta.Span) {
 	list = t.reads.heldReads()
 	for _, key := range t.locks.granted { // an older transaction may have wounded it since; written keys are checked anyway
 		if _, writes := t.buffer.latest[key]; !writes {
-			list = append(list, point(key))
+			list = append(list, protocol.Point(key))
 		}
 	}
 	return list
@@ -405,4 +402,11 @@ func (t *Tx) groupByShard(spans []meta.Span) (parts []*shardSpans) {
 		slices.SortFunc(p.spans, func(a, b meta.Span) int { return strings.Compare(a.Start, b.Start) })
 	}
 	return parts
+}
+
+// register records the transaction as open, for status requests. Waiters abort a younger transaction with intents after
+// some milliseconds, which ends deadlocks between intents and the validation of reads. At ReadCommitted few reads are
+// validated, and clients expect no such aborts. There deadlock detection and the usual grace are enough.
+func (t *Tx) register() {
+	t.c.p.Registry().Begin(t.id.Key, t.guarding && t.c.p.Config().Policy == lock.Detect)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
@@ -46,7 +47,7 @@ func (t *Tx) write(w mvcc.Write) error {
 		return fmt.Errorf("txn: write %q in %v: %w", w.Key, t.id.Key, errFills)
 	}
 	i, ok := t.buffer.latest[w.Key]
-	if w.Kind == mvcc.Add && !ok && t.buffer.wroteBlock(point(w.Key)) {
+	if w.Kind == mvcc.Add && !ok && t.buffer.wroteBlock(protocol.Point(w.Key)) {
 		return fmt.Errorf("txn: add to %q in %v: the transaction has streamed writes around that key, and cannot add to it", w.Key, t.id.Key)
 	}
 	if ok && w.Kind == mvcc.Add {
@@ -59,32 +60,32 @@ func (t *Tx) write(w mvcc.Write) error {
 	if t.buffer.bytes+size > t.c.o.MaxBytes {
 		return &LimitError{TransactionBytes, t.buffer.bytes + size, t.c.o.MaxBytes, fmt.Sprintf("%v writes %d bytes", t.id.Key, t.buffer.bytes+size)}
 	}
-	if len(t.buffer.list) >= maxKeys {
-		return &LimitError{Writes, maxKeys + 1, maxKeys, fmt.Sprintf("%v writes %d times", t.id.Key, maxKeys+1)}
+	if len(t.buffer.list) >= protocol.MaxKeys {
+		return &LimitError{Writes, protocol.MaxKeys + 1, protocol.MaxKeys, fmt.Sprintf("%v writes %d times", t.id.Key, protocol.MaxKeys+1)}
 	}
 	t.buffer.bytes += size
 	if t.buffer.latest == nil {
 		t.buffer.latest = map[string]int{}
 	}
 	if t.guarding {
-		t.buffer.since = appendFew(t.buffer.since, t.writeSince(&w))
+		t.buffer.since = protocol.AppendFew(t.buffer.since, t.writeSince(&w))
 	}
 	if l := t.buffer.commands; l != nil {
 		if !ok {
 			i = -1
 		}
-		l.links = appendFew(l.links, writeLink{l.writing, i})
+		l.links = protocol.AppendFew(l.links, writeLink{l.writing, i})
 	}
 	t.buffer.latest[w.Key] = len(t.buffer.list)
-	t.buffer.list = appendFew(t.buffer.list, w)
+	t.buffer.list = protocol.AppendFew(t.buffer.list, w)
 	return nil
 }
 
 // CheckWriteLimit returns a *LimitError if the transaction cannot write that many more times, even with calls
 // of Stream in between.
 func (t *Tx) CheckWriteLimit(writes int) error {
-	if n := len(t.buffer.list) + writes; n > maxKeys && !t.mayStream() {
-		return &LimitError{Writes, n, maxKeys, fmt.Sprintf("%v writes %d times", t.id.Key, n)}
+	if n := len(t.buffer.list) + writes; n > protocol.MaxKeys && !t.mayStream() {
+		return &LimitError{Writes, n, protocol.MaxKeys, fmt.Sprintf("%v writes %d times", t.id.Key, n)}
 	}
 	return nil
 }
@@ -104,7 +105,7 @@ func mergeAdd(old, w *mvcc.Write) (mvcc.Write, error) {
 	switch {
 	case !ok:
 		return next, &Refusal{Reason: NoCounter, Key: w.Key}
-	case !inRange(n, w):
+	case !protocol.InRange(n, w):
 		return next, &Refusal{Reason: OutOfRange, Key: w.Key}
 	}
 	return mvcc.Write{Key: w.Key, Kind: mvcc.Put, Value: mvcc.AppendCounter(nil, n+w.Delta)}, nil

@@ -56,3 +56,29 @@ func (t *Tx) countBuffer() (others int64) {
 	}
 	return t.c.bufferedBytes.Load() - size
 }
+
+const (
+	// heldLockBytes is the memory of a lock without its key, in the transaction and at the leaseholder together.
+	heldLockBytes = 416
+	// listedKeyBytes is that of an entry in a list of keys, and readBytes that of a key or a span in the read set.
+	listedKeyBytes, readBytes = 24, 64
+)
+
+// MemoryBytes estimates the memory of the transaction: its buffered writes, its read set, and its locks with the leaseholders' part. It takes
+// constant time, and returns 0 once the transaction has ended.
+func (t *Tx) MemoryBytes() int64 {
+	if t.ended != nil {
+		return 0
+	}
+	bytes := t.buffer.bytes + len(t.buffer.list)*bufferedWriteBytes + len(t.locks.guards)*heldLockBytes
+	if n := len(t.locks.requested); n > 0 {
+		bytes += n*listedKeyBytes + (n+len(t.locks.guards))*len(t.locks.requested[n/2])
+	}
+	if points := &t.reads.points; points.count > 0 {
+		bytes += points.len() * (readBytes + len(points.few[points.count-1]))
+	}
+	if n := len(t.reads.spans); n > 0 {
+		bytes += n * (readBytes + 2*len(t.reads.spans[n/2].Start))
+	}
+	return int64(bytes + (len(t.reads.held)+len(t.reads.heldSpans))*readBytes)
+}

@@ -18,7 +18,7 @@ func (t *Tx) commitWait(ctx context.Context, ts hlc.Timestamp) error {
 		t.unknown = true
 		return &UnknownError{t.id, fmt.Errorf("it is committed, and may not be visible on all nodes yet: %w", err)}
 	}
-	t.forwardedWork().noteCommitted()
+	t.forwardedWork().NoteCommitted()
 	return nil
 }
 
@@ -27,26 +27,26 @@ func (t *Tx) commitWait(ctx context.Context, ts hlc.Timestamp) error {
 func (s *clockSource) commitWait(ctx context.Context, level Level, ts hlc.Timestamp) error {
 	p := s.p
 	if level != Strict {
-		p.clockMonitor.announceToLive(ctx, ts)
+		p.Monitor().AnnounceToLive(ctx, ts)
 		return nil
 	}
-	if err := p.clockMonitor.awaitClock(ctx, ts); err != nil {
+	if err := p.Monitor().AwaitClock(ctx, ts); err != nil {
 		return err
 	}
-	every := ts.Add(p.clock.Bound())
-	short, cancel := context.WithTimeout(ctx, every.Sub(p.clockMonitor.wall()))
+	every := ts.Add(p.Clock().Bound())
+	short, cancel := context.WithTimeout(ctx, every.Sub(p.Monitor().Wall()))
 	defer cancel()
-	if p.clockMonitor.announceCommit(short, ts, true) == nil {
+	if p.Monitor().AnnounceCommit(short, ts, true) == nil {
 		return nil
 	}
-	return p.clockMonitor.awaitClock(ctx, every)
+	return p.Monitor().AwaitClock(ctx, every)
 }
 
 // commitWait announces a commit to the live nodes, unless it is strict. For a strict commit it does nothing: no wait
 // orders the timestamps of an unknown source.
 func (s *externalSource) commitWait(ctx context.Context, level Level, ts hlc.Timestamp) error {
 	if level != Strict {
-		s.p.clockMonitor.announceToLive(ctx, ts)
+		s.p.Monitor().AnnounceToLive(ctx, ts)
 	}
 	return nil
 }

@@ -5,8 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
+	"github.com/phantomdb/phantomdb/txn/internal/server"
 	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -21,7 +22,7 @@ const quietTime = 200 * time.Millisecond
 // It returns nil, and adds nothing to the read set, unless the node has replicas of all spans without recent or open writes, and the
 // program succeeds. The caller then uses Compute.
 func (t *Tx) ComputeHere(ctx context.Context, program string, calls []Call) ([][]byte, error) {
-	run := t.c.p.o.Programs[program]
+	run := t.c.p.Config().Programs[program]
 	if err := t.checkOpen("compute"); err != nil || run == nil || !shortcut.QuietReplicas.On() {
 		return nil, err
 	}
@@ -33,7 +34,7 @@ func (t *Tx) ComputeHere(ctx context.Context, program string, calls []Call) ([][
 	if err := t.observeRound(ctx, len(calls), func(i int) string { return calls[i].Start }); err != nil {
 		return nil, err
 	}
-	answers := t.computeAtBarriers(ctx, run, calls, t.c.sharedBarriers(ctx, shards, readView{txn: t.id.Key, at: t.at}))
+	answers := t.computeAtBarriers(ctx, run, calls, t.c.sharedBarriers(ctx, shards, protocol.ReadView{Txn: t.id.Key, At: t.at}))
 	if !shortcut.QuietReplicas.Count(answers != nil) {
 		return nil, nil
 	}
@@ -48,12 +49,12 @@ func (t *Tx) quietShards(calls []Call) (shards []shardAt) {
 		return nil
 	}
 	n := t.c.n
-	quietSince, isRemote := t.c.p.clockMonitor.wall().Add(-quietTime), false
+	quietSince, isRemote := t.c.p.Monitor().Wall().Add(-quietTime), false
 	for i := range calls {
 		c := &calls[i]
 		route, _ := n.Locate(c.Start)
 		isMember := slices.ContainsFunc(route.Members, func(m meta.Member) bool { return m.Node == n.ID() })
-		if !isMember || !isInside(callSpan(c), route.Span) || t.Wrote(c.Start, c.End) {
+		if !isMember || !isInside(protocol.CallSpan(c), route.Span) || t.Wrote(c.Start, c.End) {
 			return nil
 		}
 		if i > 0 && shards[len(shards)-1].id == route.Shard {
@@ -70,51 +71,28 @@ func (t *Tx) quietShards(calls []Call) (shards []shardAt) {
 		isRemote = isRemote || leader != n.ID()
 		shards = append(slices.Grow(shards, len(calls)-i), shardAt{route.Shard, leader})
 	}
-	if !isRemote || len(shards) < 2 || len(shards) > maxBatchedCalls {
+	if !isRemote || len(shards) < 2 || len(shards) > protocol.MaxBatchedCalls {
 		return nil
 	}
 	return shards
 }
 
-// computeAtBarriers returns the answer of each call with its readLog, or nil.
-func (t *Tx) computeAtBarriers(ctx context.Context, program Program, calls []Call, barriers []readBarrier) [][]byte {
+// computeAtBarriers returns the answer of each call with its protocol.ReadLog, or nil.
+func (t *Tx) computeAtBarriers(ctx context.Context, program Program, calls []Call, barriers []protocol.ReadBarrier) [][]byte {
 	if barriers == nil {
 		return nil
 	}
 	answers, rows := make([][]byte, len(calls)), new(Rows)
 	for i := range calls {
 		// A wrong barrier, as after a split, is never reached.
-		if route, _ := t.c.n.Locate(calls[i].Start); route.Shard != barriers[0].shard && len(barriers) > 1 {
+		if route, _ := t.c.n.Locate(calls[i].Start); route.Shard != barriers[0].Shard && len(barriers) > 1 {
 			barriers = barriers[1:]
 		}
-		resetRows(rows, callSpan(&calls[i]), readView{txn: t.id.Key, at: t.at}, nil, 0)
-		answers[i] = t.c.p.runAtBarrier(ctx, program, calls[i].Arg, rows, &barriers[0])
+		server.ResetRows(rows, protocol.CallSpan(&calls[i]), protocol.ReadView{Txn: t.id.Key, At: t.at}, nil, 0)
+		answers[i] = t.c.p.RunAtBarrier(ctx, program, calls[i].Arg, rows, &barriers[0])
 		if answers[i] == nil {
 			return nil
 		}
 	}
 	return answers
-}
-
-// resetRows prepares rows for runAtBarrier. own are writes of the reader. A program that reads more than maxRows fails, unless that is 0.
-func resetRows(rows *Rows, span meta.Span, view readView, own []mvcc.Intent, maxRows int) {
-	*rows = Rows{span: span, view: view, maxRows: maxRows}
-	rows.unresolved = rows.unresolved.with(own, view.at)
-}
-
-// runAtBarrier points rows to this node's replica, and runs a program. It returns the answer with its readLog. It returns nil, and leaves
-// errors to the leaseholder, if the replica cannot answer.
-func (p *participant) runAtBarrier(ctx context.Context, program Program, arg []byte, rows *Rows, barrier *readBarrier) (answer []byte) {
-	rows.read = newReadLog(rows.span)
-	defer rows.read.release()
-	f, err := p.readLocal(&rows.view, barrier, rows.span, func(r *cluster.Replica, store *mvcc.Store) (err error) {
-		rows.replica, rows.store = r, store
-		answer, err = rows.run(ctx, program, slices.Clip(arg))
-		return err
-	})
-	if f != readLocally || err != nil || rows.hasExceeded() {
-		return nil
-	}
-	p.node.Load().CountRequest()
-	return rows.read.appendTo(answer)
 }

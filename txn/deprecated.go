@@ -71,16 +71,6 @@ func (p *Participant) Skewed() error { return p.CheckClock() }
 // Deprecated: Use ClockOffsets.
 func (p *Participant) Offsets() hlc.Verdict { return p.ClockOffsets() }
 
-// Saw is ObserveVersion.
-//
-// Deprecated: Use ObserveVersion.
-func (r *Rows) Saw(ts hlc.Timestamp) { r.ObserveVersion(ts) }
-
-// Place is Replica.
-//
-// Deprecated: Use Replica.
-func (r *Rows) Place() (node uint64, leads bool) { return r.Replica() }
-
 // Holding is LedShard.
 //
 // Deprecated: Use LedShard.

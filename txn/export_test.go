@@ -10,32 +10,39 @@ import (
 	"github.com/phantomdb/phantomdb/txn/commit"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/clock"
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
+	"github.com/phantomdb/phantomdb/txn/internal/server"
+	"github.com/phantomdb/phantomdb/txn/internal/tasks"
 	"github.com/phantomdb/phantomdb/txn/lock"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
 // MaxProtections is the maximum number of protections per shard.
-const MaxProtections = maxProtections
+const MaxProtections = protocol.MaxProtections
 
 // The pace of garbage collection.
 const (
-	MaintenanceInterval = maintenanceInterval
-	SweepBatch          = sweepBatch
-	SparseGarbage       = sparseGarbage
+	MaintenanceInterval = server.MaintenanceInterval
+	SweepBatch          = server.SweepBatch
+	SparseGarbage       = server.SparseGarbage
 )
 
 // RequestForget is the first byte of a request to remove a record.
-const RequestForget = requestForget
+const RequestForget = protocol.RequestForget
 
 // InParallel calls a function concurrently.
 func InParallel(n int, fn func(int)) {
-	var q callQueue
-	defer q.close()
-	q.forEach(n, fn)
+	var q tasks.Queue
+	defer q.Close()
+	q.ForEach(n, fn)
 }
 
+// DriftMeter returns a function that measures how far a wall clock was set.
+var DriftMeter = clock.DriftMeter
+
 // MergeSpans covers spans with a limited number of spans.
-var MergeSpans = mergeSpans
+var MergeSpans = protocol.MergeSpans
 
 // WriteOrphanIntentVia is WriteOrphanIntent for any shard, through any node.
 func WriteOrphanIntentVia(ctx context.Context, n *cluster.Node, txn id.Txn, key string) error {
@@ -45,54 +52,56 @@ func WriteOrphanIntentVia(ctx context.Context, n *cluster.Node, txn id.Txn, key 
 // Prepare prepares writes of a transaction in one shard, at its start timestamp if possible, and
 // writes the staging record if promised is not empty.
 func Prepare(ctx context.Context, n *cluster.Node, txn id.Txn, promised []string, writes ...mvcc.Write) error {
-	w := &writeRequest{txn: txn, mode: modePrepare, at: txn.Start, writes: writes}
+	w := &protocol.WriteRequest{Txn: txn, Mode: protocol.ModePrepare, At: txn.Start, Writes: writes}
 	if len(promised) > 0 {
-		w.mode, w.promised, w.fixedTimestamp = modeStage, promised, true
+		w.Mode, w.Promised, w.FixedTimestamp = protocol.ModeStage, promised, true
 	}
-	b, err := n.CallSpan(ctx, serviceWrite, writeSpan(writes), w.encode())
+	b, err := n.CallSpan(ctx, protocol.ServiceWrite, writeSpan(writes), w.Encode())
 	if err == nil {
-		_, err = parsePrepared(b)
+		_, err = protocol.ParsePrepared(b)
 	}
 	return err
 }
 
 // LockVia acquires an exclusive lock for a transaction.
 func LockVia(ctx context.Context, n *cluster.Node, txn id.Txn, key string) error {
-	b, err := n.Call(ctx, serviceLock, key, (&lockRequest{readView: readView{txn: txn.Key, at: txn.Start}, key: key, mode: lock.Exclusive}).encode())
+	b, err := n.Call(ctx, protocol.ServiceLock, key, (&protocol.LockRequest{
+		ReadView: protocol.ReadView{Txn: txn.Key, At: txn.Start}, Key: key, Mode: lock.Exclusive,
+	}).Encode())
 	if err != nil {
 		return err
 	}
-	return parseAck(b, serviceLock)
+	return protocol.ParseAck(b, protocol.ServiceLock)
 }
 
 // CommitOnce sends a request to commit a transaction in one shard.
 func CommitOnce(ctx context.Context, n *cluster.Node, txn id.Txn, writes ...mvcc.Write) (hlc.Timestamp, error) {
-	w := &writeRequest{txn: txn, at: txn.Start, read: txn.Start, writes: writes}
-	b, err := n.CallSpan(ctx, serviceWrite, writeSpan(writes), w.encode())
+	w := &protocol.WriteRequest{Txn: txn, At: txn.Start, Read: txn.Start, Writes: writes}
+	b, err := n.CallSpan(ctx, protocol.ServiceWrite, writeSpan(writes), w.Encode())
 	if err != nil {
 		return 0, err
 	}
-	reply, err := parseCommitted(b)
-	return reply.ts, err
+	reply, err := protocol.ParseCommitted(b)
+	return reply.TS, err
 }
 
 // QueryOutcome requests the outcome of a transaction like the cleanup after a dead node. It reports
 // whether the transaction is committed or open.
 func QueryOutcome(ctx context.Context, n *cluster.Node, txn id.Txn) (open bool, err error) {
-	b, err := n.CallSpan(ctx, serviceOutcomes, point(txn.Anchor), appendTxns(nil, []id.Txn{txn}))
+	b, err := n.CallSpan(ctx, protocol.ServiceOutcomes, protocol.Point(txn.Anchor), protocol.AppendTxns(nil, []id.Txn{txn}))
 	if err != nil {
 		return false, err
 	}
-	list, err := parseOutcomes(b, 1)
+	list, err := protocol.ParseOutcomes(b, 1)
 	return err != nil || list[0].Status != commit.Aborted, err
 }
 
 // SetOpen makes the coordinator report that a transaction is open, or that it does not know it.
 func (p *Participant) SetOpen(txn id.Txn, open bool) {
 	if open {
-		p.server.registry.begin(txn.Key, false)
+		p.server.Registry().Begin(txn.Key, false)
 	} else {
-		p.server.registry.drop(txn.Key)
+		p.server.Registry().Drop(txn.Key)
 	}
 }
 
@@ -121,22 +130,24 @@ func (t *Tx) ReadLocal(span meta.Span, meanwhile func()) (bool, error) {
 		meanwhile()
 		return nil
 	})
-	return f == readLocally, err
+	return f == server.ReadLocally, err
 }
 
 // EncodeNodeCompute returns an encoded request to a node's replicas, and a function that decodes and encodes
 // it again.
 func EncodeNodeCompute(program string, calls []Call) (b []byte, again func([]byte) ([]byte, error)) {
-	q := nodeComputeRequest{readView{txn: id.Key{Node: 1, Epoch: 2, Seq: 3, Start: 4}, at: 5, horizon: 6}, program, calls}
-	return q.encode(), func(b []byte) ([]byte, error) {
-		q, err := parseNodeCompute(b)
-		return q.encode(), err
+	q := protocol.NodeComputeRequest{
+		ReadView: protocol.ReadView{Txn: id.Key{Node: 1, Epoch: 2, Seq: 3, Start: 4}, At: 5, Horizon: 6}, Program: program, Calls: calls,
+	}
+	return q.Encode(), func(b []byte) ([]byte, error) {
+		q, err := protocol.ParseNodeCompute(b)
+		return q.Encode(), err
 	}
 }
 
 // EncodeNodeResults returns encoded results, and the function that decodes them.
 func EncodeNodeResults(answers [][]byte) (b []byte, read func(b []byte, n int) ([][]byte, error)) {
-	return nodeResults(answers).encode(), parseNodeResults
+	return protocol.NodeResults(answers).Encode(), protocol.ParseNodeResults
 }
 
 // AllowedHedges returns how many of a number of requests may be hedged if all are slow.
@@ -152,12 +163,12 @@ func AllowedHedges(requests int) (hedged int) {
 }
 
 func (p *Participant) AnnounceTargets() []consensus.NodeID {
-	return p.server.clockMonitor.AnnounceTargets()
+	return p.server.Monitor().AnnounceTargets()
 }
 
 // ReceiveAnnouncement makes the participant receive an announcement from a node.
 func (p *Participant) ReceiveAnnouncement(from consensus.NodeID) error {
-	_, err := p.server.clockMonitor.serveAnnounce(p.server.ctx, from, announceRequest{at: p.server.clock.Last()}.encode())
+	_, err := p.server.Monitor().ServeAnnounce(p.server.Context(), from, protocol.AnnounceRequest{At: p.server.Clock().Last()}.Encode())
 	return err
 }
 
@@ -165,7 +176,7 @@ func (p *Participant) ReceiveAnnouncement(from consensus.NodeID) error {
 func (p *Participant) ReadAsOlder(ctx context.Context, n *cluster.Node, than id.Txn, key string, at hlc.Timestamp) error {
 	by := than.Key
 	by.Start, by.Seq = by.Start-1, by.Seq+1<<40
-	_, err := n.CallSpan(ctx, serviceGet, point(key), (&readView{txn: by, at: at}).append(nil))
+	_, err := n.CallSpan(ctx, protocol.ServiceGet, protocol.Point(key), (&protocol.ReadView{Txn: by, At: at}).Append(nil))
 	return err
 }
 
@@ -179,25 +190,25 @@ func (t *Tx) StreamNow(ctx context.Context) error {
 
 // StreamVia writes a provisional version of a transaction.
 func StreamVia(ctx context.Context, n *cluster.Node, txn id.Txn, key, value string) error {
-	q := prewriteRequest{txn: txn, at: txn.Start, read: txn.Start, block: packWrites([]mvcc.Write{{Key: key, Kind: mvcc.Put, Value: []byte(value)}})}
-	b, err := n.CallSpan(ctx, servicePrewrite, point(key), q.encode())
+	q := protocol.PrewriteRequest{Txn: txn, At: txn.Start, Read: txn.Start, Block: packWrites([]mvcc.Write{{Key: key, Kind: mvcc.Put, Value: []byte(value)}})}
+	b, err := n.CallSpan(ctx, protocol.ServicePrewrite, protocol.Point(key), q.Encode())
 	if err != nil {
 		return err
 	}
-	return parseAck(b, servicePrewrite)
+	return protocol.ParseAck(b, protocol.ServicePrewrite)
 }
 
 // ResolveProvisionalVia sends the commit timestamp of a streamed transaction to a shard.
 func ResolveProvisionalVia(ctx context.Context, n *cluster.Node, txn id.Txn, key string, ts hlc.Timestamp) error {
-	b, err := n.CallSpan(ctx, serviceResolveProvisional, point(key), resolveProvisionalRequest{txn: txn.Key, ts: ts}.encode())
+	b, err := n.CallSpan(ctx, protocol.ServiceResolveProvisional, protocol.Point(key), protocol.ResolveProvisionalRequest{Txn: txn.Key, TS: ts}.Encode())
 	if err != nil {
 		return err
 	}
-	return parseAck(b, serviceResolveProvisional)
+	return protocol.ParseAck(b, protocol.ServiceResolveProvisional)
 }
 
 // RefusalOf converts an error of the lock table.
-var RefusalOf = refusalOf
+var RefusalOf = server.RefusalOf
 
 // Stopped reports whether the client's node has stopped.
 func (c *Client) Stopped() bool {
@@ -211,20 +222,20 @@ func (c *Client) Stopped() bool {
 
 // AnnounceToLive announces a commit timestamp to the live nodes, within ctx.
 func (p *Participant) AnnounceToLive(ctx context.Context, ts hlc.Timestamp) error {
-	return p.server.clockMonitor.announceCommit(ctx, ts, false)
+	return p.server.Monitor().AnnounceCommit(ctx, ts, false)
 }
 
 // AnnounceCommit does what follows a commit below the strict level.
 func (p *Participant) AnnounceCommit(ctx context.Context, ts hlc.Timestamp) {
-	p.server.clockMonitor.announceToLive(ctx, ts)
+	p.server.Monitor().AnnounceToLive(ctx, ts)
 }
 
-// ClockNeighboursOf is neighboursOf.
-var ClockNeighboursOf = neighboursOf
+// ClockNeighboursOf is clock.NeighboursOf.
+var ClockNeighboursOf = clock.NeighboursOf
 
-func (p *Participant) PeerLag() time.Duration { return p.server.clockMonitor.PeerLag() }
+func (p *Participant) PeerLag() time.Duration { return p.server.Monitor().PeerLag() }
 
-func (p *Participant) WakeAfter(d time.Duration) { p.server.clockMonitor.WakeAfter(d) }
+func (p *Participant) WakeAfter(d time.Duration) { p.server.Monitor().WakeAfter(d) }
 
 // IsSampled reports whether the transaction is in the sample of its node's load.
 func (t *Tx) IsSampled() bool { return t.footprint != nil }

@@ -2,23 +2,12 @@ package txn
 
 import (
 	"context"
-	"encoding/binary"
-	"fmt"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
-	"github.com/phantomdb/phantomdb/consensus/codec"
-	"github.com/phantomdb/phantomdb/txn/mvcc"
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 )
-
-// serviceComputeOnNode runs a program on a node's own replicas, leaseholder or not.
-const serviceComputeOnNode = "txn.compute.near"
-
-// maxNodeComputeBytes bounds a request to a node and its response. The leaseholders run the remaining
-// calls.
-const maxNodeComputeBytes = 16 << 20
 
 // A nodeCalls is a set of calls that one node runs on its replicas.
 type nodeCalls struct {
@@ -52,7 +41,7 @@ func (t *Tx) computeOnReplicas(ctx context.Context, program string, calls []Call
 	byNode := t.c.assignCalls(calls, slow)
 	list, stragglers := make([]callResults, len(byNode)), newStragglerTimer(len(byNode))
 	defer stragglers.stop()
-	t.c.p.parallel.forEach(len(byNode), func(i int) {
+	t.c.p.Parallel().ForEach(len(byNode), func(i int) {
 		if v := &byNode[i]; v.node == 0 || v.node == t.c.n.ID() || slow != 0 {
 			list[i] = t.callNode(ctx, program, v)
 		} else {
@@ -75,13 +64,13 @@ func (t *Tx) computeOnReplicas(ctx context.Context, program string, calls []Call
 
 // callNode runs calls on a node, and on the leaseholders where the node returns no result.
 func (t *Tx) callNode(ctx context.Context, program string, v *nodeCalls) callResults {
-	q := nodeComputeRequest{readView{txn: t.id.Key, at: t.at, horizon: t.horizon}, program, v.calls}
+	q := protocol.NodeComputeRequest{ReadView: t.readView(), Program: program, Calls: v.calls}
 	var c callResults
 	switch v.node {
 	case 0:
 		c.answers = make([][]byte, len(v.calls))
 	case t.c.n.ID():
-		c.answers = t.c.p.computeLocally(ctx, &q)
+		c.answers = t.c.p.ComputeLocally(ctx, &q)
 	default:
 		c.answers = t.c.computeOnNode(ctx, v.node, &q)
 	}
@@ -122,7 +111,7 @@ func (c *Client) assignCalls(calls []Call, slow consensus.NodeID) (list []nodeCa
 		}
 		placed := false
 		for _, m := range at.Members {
-			if n, known := state.Node(m.Node); known && n.Condition == meta.Live && !m.Learner && m.Node != slow && len(calls[i].Arg) < maxNodeComputeBytes {
+			if n, known := state.Node(m.Node); known && n.Condition == meta.Live && !m.Learner && m.Node != slow && len(calls[i].Arg) < protocol.MaxNodeComputeBytes {
 				byNode[m.Node], placed = append(byNode[m.Node], i), true
 			}
 		}
@@ -134,7 +123,7 @@ func (c *Client) assignCalls(calls []Call, slow consensus.NodeID) (list []nodeCa
 		v := nodeCalls{node: c.nodeWithMostCalls(byNode)}
 		bytes := 0
 		for _, i := range byNode[v.node] {
-			if bytes += len(calls[i].Arg); bytes < maxNodeComputeBytes {
+			if bytes += len(calls[i].Arg); bytes < protocol.MaxNodeComputeBytes {
 				add(&v, i)
 			}
 		}
@@ -167,111 +156,14 @@ func (c *Client) nodeWithMostCalls(have map[consensus.NodeID][]int) (best consen
 }
 
 // computeOnNode runs calls on another node. It returns nil for calls without a result.
-func (c *Client) computeOnNode(ctx context.Context, to consensus.NodeID, q *nodeComputeRequest) [][]byte {
-	b, err := c.n.CallNode(ctx, to, serviceComputeOnNode, q.encode())
+func (c *Client) computeOnNode(ctx context.Context, to consensus.NodeID, q *protocol.NodeComputeRequest) [][]byte {
+	b, err := c.n.CallNode(ctx, to, protocol.ServiceComputeOnNode, q.Encode())
 	if err == nil {
 		var answers [][]byte
-		if answers, err = parseNodeResults(b, len(q.calls)); err == nil {
+		if answers, err = protocol.ParseNodeResults(b, len(q.Calls)); err == nil {
 			return answers
 		}
 	}
-	c.p.o.Logger.Debug("txn: follower did not run a program", "node", uint64(to), "err", err)
-	return make([][]byte, len(q.calls))
-}
-
-// serveComputeOnNode runs the requested calls on this node's replicas: see computeLocally.
-func (p *participant) serveComputeOnNode(ctx context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
-	q, err := parseNodeCompute(req)
-	if err != nil {
-		return nil, err
-	}
-	if p.node.Load() == nil {
-		return nil, errClosed
-	}
-	return nodeResults(p.computeLocally(ctx, &q)).encode(), nil
-}
-
-// computeLocally runs calls on this node's replicas. The result is nil where a replica cannot serve
-// the call or the program fails; the leaseholder then reports the error.
-func (p *participant) computeLocally(ctx context.Context, q *nodeComputeRequest) [][]byte {
-	answers := make([][]byte, len(q.calls))
-	program := p.o.Programs[q.program]
-	if program == nil {
-		return answers
-	}
-	p.parallel.forEach(len(answers), func(i int) {
-		span := meta.Span{Start: q.calls[i].Start, End: q.calls[i].End}
-		var b []byte
-		f, err := p.readLocal(&q.readView, nil, span, func(r *cluster.Replica, store *mvcc.Store) (err error) {
-			b, err = (&Rows{replica: r, store: store, span: span, view: q.readView}).run(ctx, program, q.calls[i].Arg)
-			return err
-		})
-		if f == readLocally && err == nil {
-			answers[i] = b
-			if b == nil {
-				answers[i] = []byte{}
-			}
-		}
-	})
-	return answers
-}
-
-// A nodeComputeRequest calls a program for several spans of one node.
-type nodeComputeRequest struct {
-	readView
-	program string
-	calls   []Call
-}
-
-func (q *nodeComputeRequest) encode() []byte {
-	size := 128
-	for i := range q.calls {
-		size += 16 + len(q.calls[i].Start) + len(q.calls[i].End) + len(q.calls[i].Arg)
-	}
-	b := codec.AppendText(q.append(make([]byte, 0, size)), q.program)
-	b = binary.AppendUvarint(b, uint64(len(q.calls)))
-	for i := range q.calls {
-		c := &q.calls[i]
-		b = codec.AppendBytes(codec.AppendText(codec.AppendText(b, c.Start), c.End), c.Arg)
-	}
-	return b
-}
-
-// parseNodeCompute decodes a request. The arguments alias b.
-func parseNodeCompute(b []byte) (q nodeComputeRequest, err error) {
-	r := newReader(b)
-	q.readView, q.program = r.readView(), r.Text(maxText)
-	for n := r.Count(maxSpans); n > 0 && !r.Bad; n-- {
-		q.calls = append(q.calls, Call{Start: r.key(), End: r.key(), Arg: r.Bytes(maxNodeComputeBytes)})
-	}
-	return q, r.finish(serviceComputeOnNode)
-}
-
-// nodeResults is the reply to a nodeComputeRequest: the result of each call, or nil if it has none.
-type nodeResults [][]byte
-
-// encode omits the results that exceed maxNodeComputeBytes in total.
-func (n nodeResults) encode() (b []byte) {
-	remaining := maxNodeComputeBytes
-	for _, a := range n {
-		there := a != nil && len(a) <= remaining
-		if b = codec.AppendBool(b, there); there {
-			b, remaining = codec.AppendBytes(b, a), remaining-len(a)
-		}
-	}
-	return b
-}
-
-// parseNodeResults decodes the answers to the n calls of a nodeComputeRequest. A call without an answer has nil.
-func parseNodeResults(b []byte, n int) ([][]byte, error) {
-	r, answers := newReader(b), make([][]byte, n)
-	for i := range answers {
-		if r.Bool() {
-			answers[i] = r.Bytes(maxNodeComputeBytes)
-		}
-	}
-	if err := r.finish(serviceComputeOnNode); err != nil {
-		return nil, fmt.Errorf("%w: expected %d answers", err, n)
-	}
-	return answers, nil
+	c.p.Config().Logger.Debug("txn: follower did not run a program", "node", uint64(to), "err", err)
+	return make([][]byte, len(q.Calls))
 }

@@ -6,6 +6,8 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 )
 
 // Hold makes Commit fail if the key has changed since the read timestamp. Levels above Snapshot do so for all keys that
@@ -41,7 +43,7 @@ func (t *Tx) HoldReads(fn func() error) (err error) {
 			}
 		}
 		if perStatement && err == nil && len(inner.spans) > 0 {
-			t.reads.guarded = append(t.reads.guarded, guardedSpans{since: t.at, spans: inner.spans})
+			t.reads.guarded = append(t.reads.guarded, protocol.GuardedSpans{Since: t.at, Spans: inner.spans})
 		} else if !perStatement {
 			t.reads.heldSpans = append(t.reads.heldSpans, inner.spans...)
 		}
@@ -88,7 +90,7 @@ func (rs *readSet) addHeld(key string) {
 // heldReads returns what Commit validates on any isolation level.
 func (rs *readSet) heldReads() (list []meta.Span) {
 	for _, key := range rs.held {
-		list = append(list, point(key))
+		list = append(list, protocol.Point(key))
 	}
 	return append(list, rs.heldSpans...)
 }
@@ -97,6 +99,57 @@ func (rs *readSet) heldReads() (list []meta.Span) {
 // for all reads.
 func (t *Tx) limitHeldReads() {
 	if len(t.reads.held)+len(t.reads.heldSpans) >= t.c.o.MaxReads {
-		t.reads.heldSpans, t.reads.held, t.reads.heldIndex = mergeSpans(t.reads.heldReads(), max(1, t.c.o.MaxReads/2)), nil, nil
+		t.reads.heldSpans, t.reads.held, t.reads.heldIndex = protocol.MergeSpans(t.reads.heldReads(), max(1, t.c.o.MaxReads/2)), nil, nil
 	}
+}
+
+// A Voucher knows without a request that some keys do not change, for example because their writers first revoke a lease. Keys
+// that every transaction depends on would otherwise make their shard the bottleneck of the cluster.
+type Voucher interface {
+	// Vouches reports whether no transaction has written the keys, or ever will, at a timestamp in (from, to].
+	Vouches(from, to hlc.Timestamp) bool
+}
+
+// vouchedKeys are the keys of Tx.HoldVouched.
+type vouchedKeys struct {
+	by   Voucher
+	list []vouchedKey // the earliest first
+}
+
+type vouchedKey struct {
+	key   string
+	since hlc.Timestamp
+}
+
+// HoldVouched is Hold for a key that is validated only if a voucher cannot vouch for it.
+func (t *Tx) HoldVouched(key string, by Voucher) error {
+	v := &t.reads.vouched
+	if slices.ContainsFunc(v.list, func(k vouchedKey) bool { return k.key == key && k.since <= t.at }) {
+		return nil
+	}
+	if len(v.list) == 0 {
+		if t.c.n.Format() >= meta.FormatCommitLeases {
+			v.by, v.list = by, make([]vouchedKey, 0, 6)
+		}
+	}
+	// The read timestamp can fall when Nest returns.
+	if n := len(v.list); v.by != by || n == maxUnindexedHeld || n > 0 && t.at < v.list[0].since {
+		return t.Hold(key)
+	}
+	if err := errors.Join(t.checkOpen("hold"), checkKey(key)); err != nil {
+		return err
+	}
+	v.list = append(v.list, vouchedKey{key, t.at})
+	return nil
+}
+
+// unvouched returns guards for the keys, unless the voucher vouches for them up to a timestamp.
+func (v *vouchedKeys) unvouched(to hlc.Timestamp) (list []protocol.GuardedSpans) {
+	if len(v.list) == 0 || shortcut.VouchedKeys.Take(to != hlc.Max && v.by.Vouches(v.list[0].since, to)) {
+		return nil
+	}
+	for _, k := range v.list {
+		list = append(list, protocol.GuardedSpans{Since: k.since, Spans: []meta.Span{protocol.Point(k.key)}})
+	}
+	return list
 }

@@ -53,7 +53,7 @@ func (h *LedShard) InsertionPoint(start, end string) (at string, err error) {
 
 // LedShards returns the shards whose lease the client's node holds.
 func (c *Client) LedShards() (list []LedShard) {
-	c.p.forEachReplica(func(r *cluster.Replica, store *mvcc.Store) {
+	c.p.ForEachReplica(func(r *cluster.Replica, store *mvcc.Store) {
 		if _, leads := r.Holds(); leads {
 			list = append(list, LedShard{r.Shard(), r.Header().Span, store})
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/lock"
 )
@@ -17,7 +18,7 @@ func (t *Tx) LockExisting(ctx context.Context, keys []string) ([]bool, error) {
 	if err := t.checkLockable(keys); err != nil {
 		return nil, err
 	}
-	if !t.c.p.hasAllModes() {
+	if !t.c.p.HasAllModes() {
 		return nil, fmt.Errorf("txn: lock existing keys in %v: the cluster's format lacks that", t.id.Key)
 	}
 	exists, todo := make([]bool, len(keys)), make([]string, 0, len(keys))
@@ -32,7 +33,7 @@ func (t *Tx) LockExisting(ctx context.Context, keys []string) ([]bool, error) {
 	defer t.reads.restore(t.reads.setAside())
 	for i, key := range keys {
 		exists[i] = t.locks.guards[key].exists
-		if _, wrote := t.buffer.latest[key]; wrote || t.buffer.wroteBlock(point(key)) {
+		if _, wrote := t.buffer.latest[key]; wrote || t.buffer.wroteBlock(protocol.Point(key)) {
 			var err error
 			if _, exists[i], err = t.Get(ctx, key); err != nil {
 				return nil, err
@@ -55,10 +56,10 @@ func (t *Tx) requestExisting(ctx context.Context, keys []string) error {
 	// The order does not matter: these locks conflict only with deletions, and PostgreSQL takes them in the order of the referring rows.
 	found, err := t.lockShards(ctx, keys, existingRequest())
 	for _, f := range found {
-		if f.there {
+		if f.There {
 			t.noteExisting(&f)
-		} else if f.ts > t.at && !t.PerStatement() {
-			deleted = &Refusal{Reason: Conflict, Key: f.key, TS: f.ts}
+		} else if f.TS > t.at && !t.PerStatement() {
+			deleted = &Refusal{Reason: Conflict, Key: f.Key, TS: f.TS}
 		}
 	}
 	if err == nil && deleted != nil {
@@ -67,21 +68,21 @@ func (t *Tx) requestExisting(ctx context.Context, keys []string) error {
 	return t.failLockRequest(ctx, err)
 }
 
-func existingRequest() lockManyRequest {
-	return lockManyRequest{mode: lock.KeyShared, existence: true, existing: true, fenced: true}
+func existingRequest() protocol.LockManyRequest {
+	return protocol.LockManyRequest{Mode: lock.KeyShared, Existence: true, Existing: true, Fenced: true}
 }
 
 // noteExisting records a lock of existingRequest on a key with a value.
-func (t *Tx) noteExisting(f *lockResult) {
-	t.addGuard(f.key, guard{since: unguarded, mode: lock.KeyShared, grant: f.grant, exists: true})
-	t.c.observe(max(f.floor, f.ts))
+func (t *Tx) noteExisting(f *protocol.LockResult) {
+	t.addGuard(f.Key, guard{since: protocol.Unguarded, mode: lock.KeyShared, grant: f.Grant, exists: true})
+	t.c.observe(max(f.Floor, f.TS))
 }
 
 // locksAhead are the requests of WhileLockingExisting.
 type locksAhead struct {
 	keys    []string // nil once they are sent
 	sent    []string
-	results [][]lockResult
+	results [][]protocol.LockResult
 	running sync.WaitGroup
 }
 
@@ -92,7 +93,7 @@ func (t *Tx) WhileLockingExisting(ctx context.Context, keys []string, fn func() 
 		_, wrote := t.buffer.latest[key]
 		return wrote || t.locks.guards[key].exists || !t.isRemote(key)
 	})
-	if !shortcut.LocksAhead.Take(len(keys) > 0 && t.checkLockable(keys) == nil && t.c.p.hasAllModes()) {
+	if !shortcut.LocksAhead.Take(len(keys) > 0 && t.checkLockable(keys) == nil && t.c.p.HasAllModes()) {
 		return fn()
 	}
 	slices.Sort(keys)
@@ -106,7 +107,7 @@ func (t *Tx) WhileLockingExisting(ctx context.Context, keys []string, fn func() 
 			return
 		}
 		for _, f := range slices.Concat(a.results...) {
-			if f.there && !f.busy {
+			if f.There && !f.Busy {
 				t.noteExisting(&f)
 			}
 		}
@@ -121,13 +122,13 @@ func (t *Tx) sendLocksAhead(ctx context.Context, a *locksAhead) {
 	}
 	a.sent, a.keys = a.keys, nil
 	t.noteLocks(a.sent...)
-	parts := t.groupByShard(appendPoints(nil, a.sent))
-	a.results = make([][]lockResult, len(parts))
+	parts := t.groupByShard(protocol.AppendPoints(nil, a.sent))
+	a.results = make([][]protocol.LockResult, len(parts))
 	for i, p := range parts {
 		q := existingRequest()
-		q.readView, q.noWait = readView{txn: t.id.Key, at: t.at, horizon: t.horizon}, true
+		q.ReadView, q.NoWait = t.readView(), true
 		for _, span := range p.spans {
-			q.keys = append(q.keys, span.Start)
+			q.Keys = append(q.Keys, span.Start)
 		}
 		a.running.Go(func() { a.results[i], _ = t.c.sendLocks(ctx, p.span, &q) })
 	}
@@ -136,7 +137,7 @@ func (t *Tx) sendLocksAhead(ctx context.Context, a *locksAhead) {
 // AwaitWriters waits for the transactions that have locked keys in order to write them, and keeps no lock. It returns the keys that
 // have lost their value since the read timestamp. The client's later snapshots see that. Before format 4 it does nothing.
 func (t *Tx) AwaitWriters(ctx context.Context, keys []string) (deleted []string, err error) {
-	if err := t.checkLockable(keys); err != nil || !t.c.p.hasAllModes() {
+	if err := t.checkLockable(keys); err != nil || !t.c.p.HasAllModes() {
 		return nil, err
 	}
 	todo := make([]string, 0, len(keys))
@@ -149,15 +150,15 @@ func (t *Tx) AwaitWriters(ctx context.Context, keys []string) (deleted []string,
 		return nil, nil
 	}
 	t.register()
-	found, err := t.lockShards(ctx, todo, lockManyRequest{mode: lock.Shared, existence: true, existing: true, brief: true})
+	found, err := t.lockShards(ctx, todo, protocol.LockManyRequest{Mode: lock.Shared, Existence: true, Existing: true, Brief: true})
 	if err != nil {
 		t.noteLocks(todo...) // a canceled request may still be granted
 		return nil, t.failLockRequest(ctx, err)
 	}
 	for _, f := range found {
-		if !f.there && f.ts > t.at {
-			t.c.observe(f.ts)
-			deleted = append(deleted, f.key)
+		if !f.There && f.TS > t.at {
+			t.c.observe(f.TS)
+			deleted = append(deleted, f.Key)
 		}
 	}
 	return deleted, nil

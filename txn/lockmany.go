@@ -2,25 +2,16 @@ package txn
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
-	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/txn/hlc"
-	"github.com/phantomdb/phantomdb/txn/internal/invariant"
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/lock"
 )
-
-// serviceLockMany locks many keys of a shard.
-const serviceLockMany = "txn.claim"
-
-// serviceLockAndGetMany also returns their values.
-const serviceLockAndGetMany = "txn.claim.get"
 
 // LockOptions configures Tx.Lock. The zero value acquires exclusive locks, and waits for other lock
 // holders.
@@ -64,7 +55,7 @@ func (t *Tx) Lock(ctx context.Context, keys []string, c LockOptions) (skipped ma
 
 // supported returns the options without what the cluster's format lacks.
 func (t *Tx) supported(c LockOptions) LockOptions {
-	if c.Mode <= lock.Add && !c.Existing || t.c.p.hasAllModes() {
+	if c.Mode <= lock.Add && !c.Existing || t.c.p.HasAllModes() {
 		return c
 	}
 	switch c.Existing = false; c.Mode {
@@ -112,38 +103,38 @@ func (t *Tx) lockMany(ctx context.Context, keys []string, c LockOptions, locked 
 	}
 	t.noteLocks(keys...)
 	// Two transactions that insert the same key conflict anyway, so LockNew needs no fence.
-	q := lockManyRequest{mode: c.mode(), noWait: c.NoWait, existence: locked != nil, fenced: locked == nil && t.c.p.canFence(), existing: c.Existing}
-	keepsValue := q.mode.Conflicts(lock.Exclusive)
-	q.existence = q.existence || !keepsValue
-	if c.Values && keepsValue && q.mode != lock.Add && q.fenced && len(keys) <= maxKnownRows && t.readsBatches() {
-		q.values = len(keys) == 1 && !c.NoWait || slices.ContainsFunc(keys, t.isRemote)
+	q := protocol.LockManyRequest{Mode: c.mode(), NoWait: c.NoWait, Existence: locked != nil, Fenced: locked == nil && t.c.p.CanFence(), Existing: c.Existing}
+	keepsValue := q.Mode.Conflicts(lock.Exclusive)
+	q.Existence = q.Existence || !keepsValue
+	if c.Values && keepsValue && q.Mode != lock.Add && q.Fenced && len(keys) <= protocol.MaxKnownRows && t.readsBatches() {
+		q.Values = len(keys) == 1 && !c.NoWait || slices.ContainsFunc(keys, t.isRemote)
 		t.makeRoom(len(keys))
 	}
 	skipped, late, stale := map[string]bool{}, hlc.Timestamp(0), false
-	err = t.requestLocks(ctx, keys, q, func(f lockResult) {
-		if !keepsValue && f.there && !c.AnyWrite {
-			f.ts = 0
+	err = t.requestLocks(ctx, keys, q, func(f protocol.LockResult) {
+		if !keepsValue && f.There && !c.AnyWrite {
+			f.TS = 0
 		}
 		switch {
-		case f.busy || c.Same && f.ts > t.at:
-			skipped[f.key] = true
+		case f.Busy || c.Same && f.TS > t.at:
+			skipped[f.Key] = true
 		case locked != nil:
-			if t.c.observe(f.ts); t.guarding {
-				t.addGuard(f.key, guard{since: max(t.at, f.ts), mode: q.mode, fresh: true})
+			if t.c.observe(f.TS); t.guarding {
+				t.addGuard(f.Key, guard{since: max(t.at, f.TS), mode: q.Mode, fresh: true})
 			}
-			locked(f.key, f.there)
+			locked(f.Key, f.There)
 		default:
-			if since := max(t.at, f.ts); !keepsValue && f.grant != 0 {
-				t.noteGrant(f.key, unguarded, q.mode, f.lockGrant)
-			} else if !q.existing || f.grant != 0 {
-				t.noteGrant(f.key, since, q.mode, f.lockGrant)
+			if since := max(t.at, f.TS); !keepsValue && f.Grant != 0 {
+				t.noteGrant(f.Key, protocol.Unguarded, q.Mode, f.LockGrant)
+			} else if !q.Existing || f.Grant != 0 {
+				t.noteGrant(f.Key, since, q.Mode, f.LockGrant)
 			}
-			if f.row != nil {
-				f.row.at, f.row.grant = t.at, f.grant
-				t.remember(f.key, *f.row)
+			if f.Row != nil {
+				f.Row.At, f.Row.Grant = t.at, f.Grant
+				t.remember(f.Key, *f.Row)
 			}
-			late = max(late, f.ts)
-			stale = stale || f.ts > t.at && t.PerStatement() && t.reads.has(f.key)
+			late = max(late, f.TS)
+			stale = stale || f.TS > t.at && t.PerStatement() && t.reads.has(f.Key)
 		}
 	})
 	if err != nil {
@@ -180,10 +171,10 @@ func (t *Tx) checkLockable(keys []string) error {
 	return nil
 }
 
-// requestLocks sends q for keys, and calls visit for each result. A shard locks its keys in ascending order, so other lists
+// server.requestLocks sends q for keys, and calls visit for each result. A shard locks its keys in ascending order, so other lists
 // that may wait need lockInOrder.
-func (t *Tx) requestLocks(ctx context.Context, keys []string, q lockManyRequest, visit func(lockResult)) error {
-	if len(keys) > 1 && !q.noWait && t.c.p.canFence() {
+func (t *Tx) requestLocks(ctx context.Context, keys []string, q protocol.LockManyRequest, visit func(protocol.LockResult)) error {
+	if len(keys) > 1 && !q.NoWait && t.c.p.CanFence() {
 		if route, _ := t.c.n.Locate(keys[0]); !slices.IsSorted(keys) || !route.Span.Contains(keys[len(keys)-1]) {
 			return t.lockInOrder(ctx, keys, q, visit)
 		}
@@ -196,19 +187,19 @@ func (t *Tx) requestLocks(ctx context.Context, keys []string, q lockManyRequest,
 }
 
 // lockShards sends q for keys, in parallel to their shards. The results are in no particular order.
-func (t *Tx) lockShards(ctx context.Context, keys []string, q lockManyRequest) (all []lockResult, err error) {
+func (t *Tx) lockShards(ctx context.Context, keys []string, q protocol.LockManyRequest) (all []protocol.LockResult, err error) {
 	if len(keys) == 1 { // no split can divide that
-		return t.lockShard(ctx, point(keys[0]), keys, q)
+		return t.lockShard(ctx, protocol.Point(keys[0]), keys, q)
 	}
 	todo := make([]meta.Span, len(keys))
 	for i, key := range keys {
-		todo[i] = point(key)
+		todo[i] = protocol.Point(key)
 	}
 	for len(todo) > 0 {
 		parts := t.groupByShard(todo)
 		todo = nil
-		found, errs := make([][]lockResult, len(parts)), make([]error, len(parts))
-		t.c.p.parallel.forEach(len(parts), func(i int) {
+		found, errs := make([][]protocol.LockResult, len(parts)), make([]error, len(parts))
+		t.c.p.Parallel().ForEach(len(parts), func(i int) {
 			keys := make([]string, len(parts[i].spans))
 			for j, span := range parts[i].spans {
 				keys[j] = span.Start
@@ -242,210 +233,23 @@ func (t *Tx) addLocksToReadSet(keys []string, skipped map[string]bool) {
 	}
 }
 
-// A lockResult reports whether another transaction has locked a key, or else when the key was last
-// written.
-type lockResult struct {
-	lockGrant // only known if the request is fenced
-	key       string
-	ts        hlc.Timestamp
-	busy      bool
-	there     bool      // it has a value; only known if the request asks for that
-	row       *knownRow // likewise; nil if it was left out
-}
-
 // lockShard sends q for the keys of one shard.
-func (t *Tx) lockShard(ctx context.Context, span meta.Span, keys []string, q lockManyRequest) ([]lockResult, error) {
-	q.readView, q.keys = readView{txn: t.id.Key, at: t.at, horizon: t.horizon}, keys
-	q.confined = !q.noWait && t.isConfinedAt(q.keys[0])
-	defer t.noteWaiting(q.keys[0]).end()
+func (t *Tx) lockShard(ctx context.Context, span meta.Span, keys []string, q protocol.LockManyRequest) ([]protocol.LockResult, error) {
+	q.ReadView, q.Keys = t.readView(), keys
+	q.Confined = !q.NoWait && t.isConfinedAt(q.Keys[0])
+	defer t.noteWaiting(q.Keys[0]).End()
 	return t.c.sendLocks(ctx, span, &q)
 }
 
 // sendLocks sends a request to the shard of a span that has all its keys.
-func (c *Client) sendLocks(ctx context.Context, span meta.Span, q *lockManyRequest) ([]lockResult, error) {
-	service := serviceLockMany
-	if q.values {
-		service = serviceLockAndGetMany
+func (c *Client) sendLocks(ctx context.Context, span meta.Span, q *protocol.LockManyRequest) ([]protocol.LockResult, error) {
+	service := protocol.ServiceLockMany
+	if q.Values {
+		service = protocol.ServiceLockAndGetMany
 	}
-	b, err := c.callRead(ctx, service, span, q.encode())
+	b, err := c.callRead(ctx, service, span, q.Encode())
 	if err != nil {
 		return nil, err
 	}
-	return parseLockManyReply(b, q)
-}
-
-// A lockManyRequest locks many keys.
-type lockManyRequest struct {
-	readView
-	mode   lock.Mode
-	noWait bool
-	keys   []string
-	// existence asks whether the keys have values. Nodes of format 1 do not know it.
-	existence bool
-	// fenced asks for a lockGrant of each key. probe, with noWait, reports a lock as busy even if its holder has ended.
-	// confined is as in lockRequest. Nodes before formatLockFence know none of them.
-	fenced, probe, confined bool
-	// existing and yields are as in LockOptions. brief releases each lock at once. transfer takes it ahead of all waiters, and reads
-	// nothing. Nodes before meta.FormatLockModes know none of them.
-	existing, yields, brief, transfer bool
-	// values asks for the rows. It is not encoded: the service says it.
-	values bool
-}
-
-func (q *lockManyRequest) encode() []byte {
-	size := 64
-	for _, key := range q.keys {
-		size += len(key) + 2
-	}
-	b := codec.AppendBool(append(q.append(make([]byte, 0, size)), byte(q.mode)), q.noWait)
-	b = binary.AppendUvarint(b, uint64(len(q.keys)))
-	for _, key := range q.keys {
-		b = codec.AppendText(b, key)
-	}
-	return appendFlags(b, q.existence, q.fenced, q.probe, q.confined, q.existing, q.yields, q.brief, q.transfer)
-}
-
-func parseLockMany(b []byte) (q lockManyRequest, err error) {
-	r := newReader(b)
-	q.readView, q.mode, q.noWait = r.readView(), lock.Mode(r.Byte()), r.Bool()
-	if !isMode(q.mode) {
-		r.Fail()
-	}
-	q.keys = make([]string, r.Count(maxKeys))
-	for i := 0; i < len(q.keys) && !r.Bad; i++ {
-		q.keys[i] = r.key()
-	}
-	r.flags(&q.existence, &q.fenced, &q.probe, &q.confined, &q.existing, &q.yields, &q.brief, &q.transfer)
-	return q, r.finish(serviceLockMany)
-}
-
-// serveLockMany locks the requested keys, and replies with a lockResult for each.
-func (p *participant) serveLockMany(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
-	return s.answerLockMany(ctx, q, false)
-}
-
-// serveLockAndGetMany is serveLockMany whose results have the rows.
-func (p *participant) serveLockAndGetMany(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
-	return s.answerLockMany(ctx, q, true)
-}
-
-func (s *leaseholder) answerLockMany(ctx context.Context, q *cluster.Request, values bool) ([]byte, error) {
-	c, err := parseLockMany(q.Body)
-	if c.values = values; err != nil {
-		return nil, err
-	}
-	if err := s.prepareRead(c.at); err != nil {
-		return nil, err
-	}
-	return encodeRefusal(s.lockMany(ctx, q.Span, &c))
-}
-
-// lockMany acquires locks in the order of the request, and returns the encoded lockResult of each key.
-func (s *leaseholder) lockMany(ctx context.Context, span meta.Span, q *lockManyRequest) ([]byte, error) {
-	if !q.transfer && !q.brief { // the owner has a transferred lock already
-		if err := s.p.admitLocks(q.txn, len(q.keys)); err != nil {
-			return nil, err
-		}
-	}
-	name, err := s.newGrant(q.fenced)
-	if err != nil {
-		return nil, err
-	}
-	reply := newLockManyReply(q)
-	for _, key := range q.keys {
-		if !span.Contains(key) {
-			return nil, errors.New("txn: the key to lock is in another shard")
-		}
-		g := lockRequest{readView: q.readView, key: key, mode: q.mode, fenced: q.fenced, confined: q.confined, existing: q.existing}
-		one, busy, err := s.lockKey(ctx, &g, q)
-		isLocked := err == nil && !busy && !one.unlocked
-		isUnwanted := q.brief || (q.existing && !one.found)
-		if isLocked && !(isUnwanted && s.releaseUnlessHeld(&g)) { // a lock from an earlier request stays, since the commit may depend on it
-			one.grant, err = s.markLock(&g, name)
-			if invariant.Enabled {
-				invariant.Always(err != nil || !q.fenced || one.grant.grant != 0, "%v gets a fenced lock on %q without a grant", q.txn, key)
-			}
-		}
-		if err != nil {
-			return nil, err
-		}
-		reply = reply.append(q, &one, busy)
-	}
-	return reply, nil
-}
-
-// lockKey locks one key of q, and returns its latest version. With q.noWait it reports busy instead of waiting for another transaction.
-// The result is unlocked if it has not waited for a key without a value.
-func (s *leaseholder) lockKey(ctx context.Context, g *lockRequest, q *lockManyRequest) (one keyRead, busy bool, err error) {
-	switch {
-	case q.transfer:
-		busy = !s.locks.Overtake(g.txn, g.key, g.mode) && s.locks.Try(g.txn, g.key, g.mode) != nil
-		return one, busy, s.confirmLease(ctx)
-	case q.noWait:
-		if !s.overtakes(g) {
-			if busy, err = s.tryLock(ctx, g, q.probe); busy || err != nil {
-				return one, busy, refusalOf(err)
-			}
-		}
-		if busy, err = s.hasOpenWriter(ctx, g); busy || err != nil {
-			return one, busy, err
-		}
-		one, err = s.readLocked(ctx, g)
-	case q.yields:
-		stop := s.detectDeadlocks(ctx, g.txn, detectAfter)
-		err = s.locks.AcquireYielding(ctx, g.txn, g.key, g.mode)
-		if stop(); err != nil {
-			return one, false, refusalOf(err)
-		}
-		one, err = s.readLocked(ctx, g)
-	default:
-		one, err = s.lock(ctx, g)
-	}
-	return one, false, err
-}
-
-// hasOpenWriter reports whether another open transaction has a provisional version at the key. If so, it releases the
-// lock. A transaction whose coordinator does not answer does not count as open.
-func (s *leaseholder) hasOpenWriter(ctx context.Context, g *lockRequest) (bool, error) {
-	find := s.store.ProvisionalAt
-	if !g.mode.Conflicts(lock.Exclusive) {
-		find = s.store.ProvisionalDeletionAt
-	}
-	p, err := find(g.key)
-	if p == nil || p.Txn.Key == g.txn || err != nil {
-		return false, err
-	}
-	if st, err := s.p.askStatus(ctx, p.Txn.Key, 0); err != nil || !st.open() {
-		return false, ctx.Err() // it ends in a moment
-	}
-	s.locks.Release(g.txn, g.key)
-	return true, nil
-}
-
-// maxLockTries bounds the attempts to get a lock whose holder has ended.
-const maxLockTries = 16
-
-// tryLock acquires a lock unless an open transaction holds it. A holder that has ended, or commits
-// in this shard only, releases the lock in a moment, so it retries up to maxLockTries times. It aborts
-// a holder whose coordinator is gone. With once it does neither.
-func (s *leaseholder) tryLock(ctx context.Context, g *lockRequest, once bool) (busy bool, err error) {
-	var conflict *lock.ConflictError
-	for n := range maxLockTries {
-		if err = s.locks.Try(g.txn, g.key, g.mode); !errors.As(err, &conflict) {
-			return false, err
-		}
-		if once {
-			break
-		}
-		holder, err := s.p.askHolder(ctx, conflict.Holder)
-		if err == nil && holder.open() || ctx.Err() != nil {
-			break
-		}
-		if err != nil || holder.state == txnUnknown && n > 0 {
-			// Its coordinator is gone. A waiting request would leave this to abortAbandonedBlockers.
-			s.locks.Abort(conflict.Holder, &lock.WoundedError{Owner: conflict.Holder, By: g.txn, Key: g.key})
-		}
-		sleep(ctx, 100*time.Microsecond<<min(n, 6))
-	}
-	return true, ctx.Err()
+	return protocol.ParseLockManyReply(b, q)
 }

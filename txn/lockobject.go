@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/lock"
 )
 
@@ -162,19 +163,19 @@ func (t *Tx) LockObject(ctx context.Context, l ObjectLock, c LockOptions) (busy 
 		return false, err
 	}
 	o := &t.locks.objects
-	q := lockManyRequest{
-		readView: readView{txn: t.id.Key, at: t.at}, keys: []string{l.Key}, mode: l.Mode.Join(o.modeOf(l.Key)), noWait: c.NoWait, yields: c.Yield, fenced: true,
+	q := protocol.LockManyRequest{
+		ReadView: protocol.ReadView{Txn: t.id.Key, At: t.at}, Keys: []string{l.Key}, Mode: l.Mode.Join(o.modeOf(l.Key)), NoWait: c.NoWait, Yields: c.Yield, Fenced: true,
 	}
 	t.noteLocks(l.Key)
 	o.await(l)
 	defer o.await(ObjectLock{})
 	wait := t.noteWaiting(l.Key)
-	found, err := t.c.sendLocks(ctx, point(l.Key), &q)
-	if wait.end(); err != nil || found[0].busy {
+	found, err := t.c.sendLocks(ctx, protocol.Point(l.Key), &q)
+	if wait.End(); err != nil || found[0].Busy {
 		return err == nil, t.failLockRequest(ctx, err)
 	}
-	t.addGuard(l.Key, guard{since: unguarded, mode: q.mode, grant: found[0].grant})
-	t.c.observe(found[0].floor)
+	t.addGuard(l.Key, guard{since: protocol.Unguarded, mode: q.Mode, grant: found[0].Grant})
+	t.c.observe(found[0].Floor)
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.open().add(l)
@@ -194,7 +195,7 @@ func (c *Client) TransferLocks(ctx context.Context, wanted ObjectLock, by id.Key
 		}
 	}
 	errs := make([]error, len(owners))
-	c.p.parallel.forEach(len(owners), func(i int) { errs[i] = owners[i].transfer(ctx, ObjectLock{wanted.Key, held[i]}) })
+	c.p.Parallel().ForEach(len(owners), func(i int) { errs[i] = owners[i].transfer(ctx, ObjectLock{wanted.Key, held[i]}) })
 	return conflicts, errors.Join(errs...)
 }
 
@@ -212,14 +213,14 @@ func (t *Tx) beginTransfer(wanted ObjectLock) lock.Mode {
 	if !slices.Contains(o.table.transferred, wanted.Key) {
 		o.table.transferred = append(o.table.transferred, wanted.Key)
 	}
-	t.c.p.registry.ensure(t.id.Key) // or the leaseholder would take the lock for an orphan
+	t.c.p.Registry().Ensure(t.id.Key) // or the leaseholder would take the lock for an orphan
 	return mode
 }
 
 // transfer requests a lock for the transaction. Any goroutine may call it.
 func (t *Tx) transfer(ctx context.Context, l ObjectLock) error {
-	q := lockManyRequest{readView: readView{txn: t.id.Key}, keys: []string{l.Key}, mode: l.Mode, transfer: true}
-	_, err := t.c.sendLocks(ctx, point(l.Key), &q)
+	q := protocol.LockManyRequest{ReadView: protocol.ReadView{Txn: t.id.Key}, Keys: []string{l.Key}, Mode: l.Mode, Transfer: true}
+	_, err := t.c.sendLocks(ctx, protocol.Point(l.Key), &q)
 	o := &t.locks.objects
 	o.mu.Lock()
 	now := o.modeOf(l.Key)
@@ -228,7 +229,7 @@ func (t *Tx) transfer(ctx context.Context, l ObjectLock) error {
 	}
 	o.mu.Unlock()
 	if now.Join(l.Mode) != now { // its own release may have come before the request
-		err = errors.Join(err, t.c.weakenLocks(ctx, t.id.Key, q.keys, now))
+		err = errors.Join(err, t.c.weakenLocks(ctx, t.id.Key, q.Keys, now))
 	}
 	return err
 }
@@ -256,7 +257,7 @@ func (c *Client) OpenTransactions() (list []OpenTransaction) {
 			ID: t.id.Key, Session: t.session, Began: t.link.oldest, KeepsSnapshot: !t.guarding, ReadOnly: t.readOnly, Objects: slices.Clone(o.list()), Awaited: o.awaited(),
 		}
 		o.mu.Unlock()
-		open.Requests = len(c.p.registry.waitKeys(open.ID)) > 0
+		open.Requests = len(c.p.Registry().WaitKeys(open.ID)) > 0
 		list = append(list, open)
 	}
 	return list
@@ -264,5 +265,5 @@ func (c *Client) OpenTransactions() (list []OpenTransaction) {
 
 // Blockers returns the transactions whose locks or earlier requests a transaction waits for, in all shards.
 func (c *Client) Blockers(ctx context.Context, txn id.Key) ([]id.Key, error) {
-	return c.p.askWaitsFor(ctx, txn, nil)
+	return c.p.AskWaitsFor(ctx, txn, nil)
 }

@@ -3,6 +3,8 @@ package txn
 import (
 	"context"
 	"slices"
+
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 )
 
 // Programs avoid deadlocks by locking in one order. Parallel requests to several shards have no order, and one request
@@ -14,16 +16,16 @@ import (
 const firstLockWindow = 8
 
 // lockInOrder locks keys as if one after the other, and calls visit for each.
-func (t *Tx) lockInOrder(ctx context.Context, keys []string, q lockManyRequest, visit func(lockResult)) error {
+func (t *Tx) lockInOrder(ctx context.Context, keys []string, q protocol.LockManyRequest, visit func(protocol.LockResult)) error {
 	try := q
-	try.noWait, try.probe = true, true
+	try.NoWait, try.Probe = true, true
 	for window := len(keys); len(keys) > 0; {
 		some := keys[:min(window, len(keys))]
 		found, err := t.lockShards(ctx, some, try)
 		if err != nil {
 			return err
 		}
-		if !slices.ContainsFunc(found, func(f lockResult) bool { return f.busy }) {
+		if !slices.ContainsFunc(found, func(f protocol.LockResult) bool { return f.Busy }) {
 			for _, f := range found {
 				visit(f)
 			}
@@ -45,14 +47,14 @@ func (t *Tx) lockInOrder(ctx context.Context, keys []string, q lockManyRequest, 
 
 // keepUntilBusy returns the index of the first key that another transaction has locked. It calls visit for the results
 // before it, and releases the new locks after it.
-func (t *Tx) keepUntilBusy(ctx context.Context, keys []string, found []lockResult, visit func(lockResult)) (busy int, err error) {
-	byKey := make(map[string]lockResult, len(found))
+func (t *Tx) keepUntilBusy(ctx context.Context, keys []string, found []protocol.LockResult, visit func(protocol.LockResult)) (busy int, err error) {
+	byKey := make(map[string]protocol.LockResult, len(found))
 	for _, f := range found {
-		if !byKey[f.key].busy { // a key may be listed twice
-			byKey[f.key] = f
+		if !byKey[f.Key].Busy { // a key may be listed twice
+			byKey[f.Key] = f
 		}
 	}
-	for ; !byKey[keys[busy]].busy; busy++ {
+	for ; !byKey[keys[busy]].Busy; busy++ {
 		visit(byKey[keys[busy]])
 	}
 	for _, key := range t.locks.granted { // it had these locks before
@@ -60,7 +62,7 @@ func (t *Tx) keepUntilBusy(ctx context.Context, keys []string, found []lockResul
 	}
 	later := slices.DeleteFunc(slices.Clone(keys[busy+1:]), func(key string) bool {
 		f, isNew := byKey[key]
-		return !isNew || f.busy || t.locks.guards[key].mode != 0
+		return !isNew || f.Busy || t.locks.guards[key].mode != 0
 	})
 	return busy, t.c.unlockKeys(ctx, t.id.Key, later)
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/commit"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/lock"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -101,7 +102,7 @@ func newMessageRig(t *testing.T) *messageRig {
 	require.NoError(t, err)
 	m.c, err = NewClient(l.Node(1), p, ClientOptions{})
 	require.NoError(t, err)
-	require.NoError(t, m.send(serviceLease, nil))
+	require.NoError(t, m.send(protocol.ServiceLease, nil))
 	require.NoError(t, p.NameLockTable("a", 7))
 	m.nextStep()
 	return m
@@ -147,8 +148,8 @@ func (m *messageRig) newTxn(anchor string) id.Txn {
 	return id.Txn{Key: id.Key{Node: 1, Epoch: m.c.n.Epoch(), Seq: 1000, Start: m.at}, Anchor: anchor}
 }
 
-func (m *messageRig) view() readView {
-	return readView{txn: m.newTxn("").Key, at: m.at + 1, horizon: m.at + 2}
+func (m *messageRig) view() protocol.ReadView {
+	return protocol.ReadView{Txn: m.newTxn("").Key, At: m.at + 1, Horizon: m.at + 2}
 }
 
 func (m *messageRig) begin() *Tx {
@@ -196,105 +197,117 @@ func TestMessagesKeepTheirBytes(t *testing.T) {
 
 func (m *messageRig) pinWrites() {
 	old := m.at - 1
-	m.pinShard(serviceWrite, (&writeRequest{txn: m.newTxn("a"), at: m.at + 1, read: m.at, writes: puts("a", "b")}).encode())
-	guards := []guardedSpans{{since: old, spans: []meta.Span{point("g")}}, {since: unguarded, grant: 9, spans: []meta.Span{point("h")}}}
-	refused := writeRequest{
-		txn: m.newTxn("a"), at: m.at + 1, read: old, bounded: true, confined: true, firstCommitterWins: true, writes: puts("a"), spans: []meta.Span{rigSpan},
-		since: []hlc.Timestamp{old}, guards: guards, grants: []lock.Grant{8}, dependencies: []dependency{{0, versionID{old, m.view().txn}}},
-		receipt: &receipt{m.newTxn("t"), m.newTxn("a"), []byte("reply")},
+	m.pinShard(protocol.ServiceWrite, (&protocol.WriteRequest{Txn: m.newTxn("a"), At: m.at + 1, Read: m.at, Writes: puts("a", "b")}).Encode())
+	guards := []protocol.GuardedSpans{{Since: old, Spans: []meta.Span{protocol.Point("g")}}, {Since: protocol.Unguarded, Grant: 9, Spans: []meta.Span{protocol.Point("h")}}}
+	refused := protocol.WriteRequest{
+		Txn: m.newTxn("a"), At: m.at + 1, Read: old, Bounded: true, Confined: true, FirstCommitterWins: true, Writes: puts("a"), Spans: []meta.Span{rigSpan},
+		Since: []hlc.Timestamp{old}, Guards: guards, Grants: []lock.Grant{8}, Dependencies: []protocol.Dependency{{Write: 0, VersionID: protocol.VersionID{TS: old, Writer: m.view().Txn}}},
+		Receipt: &protocol.Receipt{Ticket: m.newTxn("t"), Txn: m.newTxn("a"), Reply: []byte("reply")},
 	}
-	m.pinShard(serviceWrite, refused.encode())
-	m.pinShard(serviceWrite, (&writeRequest{txn: m.newTxn("a"), mode: modePrepare, at: m.at, read: old, firstCommitterWins: true, writes: puts("a")}).encode())
-	m.pinShard(serviceRefresh, (&refreshRequest{txn: m.view().txn, after: old, at: m.at, spans: []meta.Span{point("c")}}).encode())
-	m.pinShard(serviceRefresh, (&refreshRequest{txn: m.view().txn, after: old, at: m.at, guards: guards}).encode())
+	m.pinShard(protocol.ServiceWrite, refused.Encode())
+	m.pinShard(protocol.ServiceWrite, (&protocol.WriteRequest{
+		Txn: m.newTxn("a"), Mode: protocol.ModePrepare, At: m.at, Read: old, FirstCommitterWins: true, Writes: puts("a"),
+	}).Encode())
+	m.pinShard(protocol.ServiceRefresh, (&protocol.RefreshRequest{Txn: m.view().Txn, After: old, At: m.at, Spans: []meta.Span{protocol.Point("c")}}).Encode())
+	m.pinShard(protocol.ServiceRefresh, (&protocol.RefreshRequest{Txn: m.view().Txn, After: old, At: m.at, Guards: guards}).Encode())
 
 	txn, keys := m.newTxn("c"), []string{"c", "d"}
-	m.pinShard(serviceWrite, (&writeRequest{txn: txn, mode: modeStage, at: m.at, fixedTimestamp: true, writes: puts(keys...), promised: keys}).encode())
-	m.pinShard(serviceUnresolved, appendTxns(nil, []id.Txn{txn, m.newTxn("e")}))
+	m.pinShard(protocol.ServiceWrite, (&protocol.WriteRequest{
+		Txn: txn, Mode: protocol.ModeStage, At: m.at, FixedTimestamp: true, Writes: puts(keys...), Promised: keys,
+	}).Encode())
+	m.pinShard(protocol.ServiceUnresolved, protocol.AppendTxns(nil, []id.Txn{txn, m.newTxn("e")}))
 	resolve := commit.Resolve{Txn: txn, Commit: true, TS: txn.Start, Keys: keys[1:]}
 	for _, q := range []commit.Request{
 		commit.Query{Txn: txn}, commit.Prevent{Txn: txn, Keys: keys}, commit.Decide{Txn: txn, Commit: true, TS: txn.Start, Keys: keys[:1], Promises: keys},
 		resolve, commit.Forget{Txn: txn}, commit.Query{Txn: m.newTxn("e"), Abort: commit.Abandoned},
 	} {
-		m.pinShard(serviceCommit, encodeCommitRequest(q))
+		m.pinShard(protocol.ServiceCommit, protocol.EncodeCommitRequest(q))
 	}
 	rode := make(chan error, 1)
-	m.c.n.CallSpanAsync(serviceRide, rigSpan, appendTxns(encodeCommitRequest(resolve), []id.Txn{txn}), func(_ []byte, err error) { rode <- err })
-	m.pin(<-rode, serviceRide)
-	m.pinShard(serviceOutcomes, appendTxns(nil, []id.Txn{{Key: id.Key{Node: 9, Epoch: 2, Seq: 3, Start: m.at}, Anchor: "e"}}))
+	m.c.n.CallSpanAsync(protocol.ServiceRide, rigSpan, protocol.AppendTxns(protocol.EncodeCommitRequest(resolve), []id.Txn{txn}), func(_ []byte, err error) { rode <- err })
+	m.pin(<-rode, protocol.ServiceRide)
+	m.pinShard(protocol.ServiceOutcomes, protocol.AppendTxns(nil, []id.Txn{{Key: id.Key{Node: 9, Epoch: 2, Seq: 3, Start: m.at}, Anchor: "e"}}))
 
 	txn = m.newTxn("p")
-	large := prewriteRequest{txn: txn, at: old, read: old - 1, firstCommitterWins: true, block: packWrites(puts("q"))}
-	m.pinShard(servicePrewrite, large.encode())
-	large.since, large.grants, large.block = []hlc.Timestamp{old}, []lock.Grant{0}, packWrites(puts("g"))
-	m.pinShard(servicePrewrite, large.encode())
-	m.pin(m.c.p.resolveProvisionalIn(m.ctx, rigSpan, txn.Key, m.at), serviceResolveProvisional)
+	large := protocol.PrewriteRequest{Txn: txn, At: old, Read: old - 1, FirstCommitterWins: true, Block: packWrites(puts("q"))}
+	m.pinShard(protocol.ServicePrewrite, large.Encode())
+	large.Since, large.Grants, large.Block = []hlc.Timestamp{old}, []lock.Grant{0}, packWrites(puts("g"))
+	m.pinShard(protocol.ServicePrewrite, large.Encode())
+	m.pin(m.c.p.ResolveProvisionalIn(m.ctx, rigSpan, txn.Key, m.at), protocol.ServiceResolveProvisional)
 	rows := packWrites(puts(strings.Fields("f0 f1 f2 f3 f4 f5 f6 f7 f8 f9 fa fb fc fd fe ff")...))
-	m.pinShard(serviceFill, (&fillRequest{txn: m.newTxn("f0"), at: m.at + 1, read: m.at, spans: []meta.Span{point("a")}, block: rows}).encode())
-	m.pin(errOf(m.c.Clear(m.ctx, "x", "y", 1, m.at)), serviceClear)
-	m.pin(errOf(m.c.Clear(m.ctx, "x", "y", old, m.at)), serviceClear)
-	m.pinShard(serviceProtect, (&protectRequest{name: 5, at: old, until: m.at}).encode())
-	m.pinShard(serviceProtect, (&protectRequest{name: 6, at: 1, until: m.at}).encode())
+	m.pinShard(protocol.ServiceFill, (&protocol.FillRequest{
+		Txn: m.newTxn("f0"), At: m.at + 1, Read: m.at, Spans: []meta.Span{protocol.Point("a")}, Block: rows,
+	}).Encode())
+	m.pin(errOf(m.c.Clear(m.ctx, "x", "y", 1, m.at)), protocol.ServiceClear)
+	m.pin(errOf(m.c.Clear(m.ctx, "x", "y", old, m.at)), protocol.ServiceClear)
+	m.pinShard(protocol.ServiceProtect, (&protocol.ProtectRequest{Name: 5, At: old, Until: m.at}).Encode())
+	m.pinShard(protocol.ServiceProtect, (&protocol.ProtectRequest{Name: 6, At: 1, Until: m.at}).Encode())
 }
 
 func (m *messageRig) pinReads() {
 	v := m.view()
-	m.pinShard(serviceGet, v.append(nil))
-	m.pinShard(serviceGet, (&readView{txn: v.txn, at: 1}).append(nil))
-	m.pinShard(serviceGetClosing, v.append(nil))
-	m.pinShard(serviceScan, (&scanRequest{v, rigSpan, 2}).encode())
-	m.pinShard(serviceScanClosing, (&scanRequest{v, point("a"), 0}).encode())
-	m.pinShard(serviceExist, (&existRequest{v, []string{"a", "aa", "c"}}).encode())
-	m.pinShard(serviceGetMany, (&existRequest{v, []string{"a", "aa"}}).encode())
-	m.pinShard(serviceReadBarrier, v.append(nil))
+	m.pinShard(protocol.ServiceGet, v.Append(nil))
+	m.pinShard(protocol.ServiceGet, (&protocol.ReadView{Txn: v.Txn, At: 1}).Append(nil))
+	m.pinShard(protocol.ServiceGetClosing, v.Append(nil))
+	m.pinShard(protocol.ServiceScan, (&protocol.ScanRequest{ReadView: v, Span: rigSpan, Limit: 2}).Encode())
+	m.pinShard(protocol.ServiceScanClosing, (&protocol.ScanRequest{ReadView: v, Span: protocol.Point("a"), Limit: 0}).Encode())
+	m.pinShard(protocol.ServiceExist, (&protocol.ExistRequest{ReadView: v, Keys: []string{"a", "aa", "c"}}).Encode())
+	m.pinShard(protocol.ServiceGetMany, (&protocol.ExistRequest{ReadView: v, Keys: []string{"a", "aa"}}).Encode())
+	m.pinShard(protocol.ServiceReadBarrier, v.Append(nil))
 	route, _ := m.c.n.Locate("a")
-	require.Len(m.t, m.c.sharedBarriers(m.ctx, []shardAt{{route.Shard, 1}}, readView{txn: m.view().txn, at: v.at}), 1)
-	m.pin(nil, serviceBarriers)
+	require.Len(m.t, m.c.sharedBarriers(m.ctx, []shardAt{{route.Shard, 1}}, protocol.ReadView{Txn: m.view().Txn, At: v.At}), 1)
+	m.pin(nil, protocol.ServiceBarriers)
 }
 
 func (m *messageRig) pinPrograms() {
 	calls := []Call{{Start: "a", End: "d", Arg: []byte("x")}, {Start: "a", End: "e", Arg: []byte("y")}}
-	q := computeRequest{m.view(), []byte("echo"), []byte("x")}
-	m.pinShard(serviceCompute, q.appendTo(nil))
-	m.pinShard(serviceComputeClosing, q.appendTo(nil))
-	q.at = 1
-	m.pinShard(serviceCompute, q.appendTo(nil))
+	q := protocol.ComputeRequest{ReadView: m.view(), Program: []byte("echo"), Arg: []byte("x")}
+	m.pinShard(protocol.ServiceCompute, q.AppendTo(nil))
+	m.pinShard(protocol.ServiceComputeClosing, q.AppendTo(nil))
+	q.At = 1
+	m.pinShard(protocol.ServiceCompute, q.AppendTo(nil))
 	tx := m.begin()
 	defer tx.Rollback(m.ctx)
-	m.pin(errOf(tx.Compute(m.ctx, "echo", calls[:1])), serviceComputeLogged)
+	m.pin(errOf(tx.Compute(m.ctx, "echo", calls[:1])), protocol.ServiceComputeLogged)
 	round := callRound{t: tx, program: "echo", calls: calls, replies: make([][]byte, 2)}
-	m.pin(round.sendBatch(m.ctx, []int{0, 1}), serviceComputeBatch)
+	m.pin(round.sendBatch(m.ctx, []int{0, 1}), protocol.ServiceComputeBatch)
 	require.NoError(m.t, errors.Join(tx.Put("a", []byte("own")), tx.Delete("b")))
-	m.pin(errOf(tx.ComputeOverWrites(m.ctx, "echo", calls[:1])), serviceComputeOverWrites)
+	m.pin(errOf(tx.ComputeOverWrites(m.ctx, "echo", calls[:1])), protocol.ServiceComputeOverWrites)
 	calls[1].Start = "b" // so the program fails
-	m.c.computeOnNode(m.ctx, 1, &nodeComputeRequest{readView{txn: q.txn, at: m.at.Add(-time.Minute)}, "echo", calls})
-	m.pin(nil, serviceComputeOnNode)
+	m.c.computeOnNode(m.ctx, 1, &protocol.NodeComputeRequest{ReadView: protocol.ReadView{Txn: q.Txn, At: m.at.Add(-time.Minute)}, Program: "echo", Calls: calls})
+	m.pin(nil, protocol.ServiceComputeOnNode)
 }
 
 func (m *messageRig) pinLocks() {
 	v, keys := m.view(), []string{"a", "aa"}
-	m.p.SetOpen(id.Txn{Key: v.txn}, true)
-	m.pinShard(serviceLock, (&lockRequest{readView: v, key: "a", mode: lock.Exclusive, early: true}).encode())
-	m.pinShard(serviceLock, (&lockRequest{readView: v, key: "b", mode: lock.Shared, fenced: true, confined: true, existing: true, noWait: true}).encode())
-	m.pinShard(serviceLockMany, (&lockManyRequest{readView: m.view(), keys: keys, mode: lock.Shared, noWait: true, probe: true, brief: true}).encode())
-	m.pinShard(serviceLockAndGetMany, (&lockManyRequest{readView: v, keys: keys, mode: lock.Exclusive, existence: true, fenced: true, yields: true}).encode())
+	m.p.SetOpen(id.Txn{Key: v.Txn}, true)
+	m.pinShard(protocol.ServiceLock, (&protocol.LockRequest{ReadView: v, Key: "a", Mode: lock.Exclusive, Early: true}).Encode())
+	m.pinShard(protocol.ServiceLock, (&protocol.LockRequest{
+		ReadView: v, Key: "b", Mode: lock.Shared, Fenced: true, Confined: true, Existing: true, NoWait: true,
+	}).Encode())
+	m.pinShard(protocol.ServiceLockMany, (&protocol.LockManyRequest{
+		ReadView: m.view(), Keys: keys, Mode: lock.Shared, NoWait: true, Probe: true, Brief: true,
+	}).Encode())
+	m.pinShard(protocol.ServiceLockAndGetMany, (&protocol.LockManyRequest{
+		ReadView: v, Keys: keys, Mode: lock.Exclusive, Existence: true, Fenced: true, Yields: true,
+	}).Encode())
 
 	waiter, granted := m.begin(), make(chan error)
 	go func() { granted <- errOf(waiter.Lock(m.ctx, keys[:1], LockOptions{})) }()
 	m.nextStep()
-	m.pin(errOf(m.c.Blockers(m.ctx, waiter.id.Key)), serviceWaits, serviceEdges)
-	m.pinNode(serviceWaits, edgesRequest{txn: v.txn, cycle: []id.Key{v.txn, waiter.id.Key}, relieve: true}.encode())
-	m.pinNode(serviceWaitsElsewhere, waitsElsewhereRequest{span: point("b"), txns: []id.Key{waiter.id.Key}}.encode())
-	m.pin(m.c.weakenLocks(m.ctx, v.txn, keys, lock.Shared), serviceUnlock)
-	m.pin(m.c.unlockKeys(m.ctx, v.txn, keys), serviceUnlock)
+	m.pin(errOf(m.c.Blockers(m.ctx, waiter.id.Key)), protocol.ServiceWaits, protocol.ServiceEdges)
+	m.pinNode(protocol.ServiceWaits, protocol.EdgesRequest{Txn: v.Txn, Cycle: []id.Key{v.Txn, waiter.id.Key}, Relieve: true}.Encode())
+	m.pinNode(protocol.ServiceWaitsElsewhere, protocol.WaitsElsewhereRequest{Span: protocol.Point("b"), Txns: []id.Key{waiter.id.Key}}.Encode())
+	m.pin(m.c.weakenLocks(m.ctx, v.Txn, keys, lock.Shared), protocol.ServiceUnlock)
+	m.pin(m.c.unlockKeys(m.ctx, v.Txn, keys), protocol.ServiceUnlock)
 	require.NoError(m.t, <-granted)
 	waiter.Rollback(m.ctx)
-	m.c.p.registry.begin(v.txn, true)
-	m.c.p.registry.allowPush(v.txn)
-	m.pinNode(serviceStatus, statusRequest{txn: v.txn, above: m.at, canPush: true}.encode())
-	m.pinNode(serviceStatus, statusRequest{txn: v.txn}.encode())
-	m.pinNode(serviceHandOver, handOverRequest{table: 7, span: rigSpan}.encode())
-	m.pinShard(serviceLease, nil)
+	m.c.p.Registry().Begin(v.Txn, true)
+	m.c.p.Registry().AllowPush(v.Txn)
+	m.pinNode(protocol.ServiceStatus, protocol.StatusRequest{Txn: v.Txn, Above: m.at, CanPush: true}.Encode())
+	m.pinNode(protocol.ServiceStatus, protocol.StatusRequest{Txn: v.Txn}.Encode())
+	m.pinNode(protocol.ServiceHandOver, protocol.HandOverRequest{Table: 7, Span: rigSpan}.Encode())
+	m.pinShard(protocol.ServiceLease, nil)
 }
 
 // pinNode is a step with one request to the node.
@@ -309,43 +322,43 @@ func (m *messageRig) pinNode(service string, request []byte) {
 
 func (m *messageRig) pinForwarding() {
 	require.ErrorIs(m.t, errOf(m.c.Forward(m.ctx, "a", []byte("work"), false)), ErrRejected)
-	m.pin(nil, serviceForward)
+	m.pin(nil, protocol.ServiceForward)
 	ctx, cancel := context.WithCancel(m.ctx)
 	defer cancel()
 	m.c.OnForward(func(running context.Context, _ *ForwardedWork, _ []byte) []byte {
-		_, _ = m.c.n.CallNode(m.ctx, 1, serviceOpenTickets, nil)
+		_, _ = m.c.n.CallNode(m.ctx, 1, protocol.ServiceOpenTickets, nil)
 		cancel()
 		<-running.Done()
 		time.Sleep(time.Millisecond) // virtual time, until the cancellation has its reply
 		return []byte("done")
 	})
-	m.pin(errOf(m.c.Forward(ctx, "a", []byte("work"), true)), serviceForward, serviceOpenTickets, serviceCancelForward)
+	m.pin(errOf(m.c.Forward(ctx, "a", []byte("work"), true)), protocol.ServiceForward, protocol.ServiceOpenTickets, protocol.ServiceCancelForward)
 	ticket := m.newTxn("t")
 	m.c.revokeAt(1, ticket.Key)
-	m.pin(nil, serviceRevoke)
-	stored := &receipt{ticket, m.newTxn("a"), []byte("reply")}
-	m.pin(m.c.storeReceipt(m.ctx, stored), serviceReceipt)
-	m.pin(errOf(m.c.fenceTicket(m.ctx, ticket)), serviceFenceTicket)
-	m.pinShard(serviceReceipt, stored.append(nil))
-	m.pin(errOf(m.c.fenceTicket(m.ctx, m.newTxn("t"))), serviceFenceTicket)
+	m.pin(nil, protocol.ServiceRevoke)
+	stored := &protocol.Receipt{Ticket: ticket, Txn: m.newTxn("a"), Reply: []byte("reply")}
+	m.pin(m.c.storeReceipt(m.ctx, stored), protocol.ServiceReceipt)
+	m.pin(errOf(m.c.fenceTicket(m.ctx, ticket)), protocol.ServiceFenceTicket)
+	m.pinShard(protocol.ServiceReceipt, stored.Append(nil))
+	m.pin(errOf(m.c.fenceTicket(m.ctx, m.newTxn("t"))), protocol.ServiceFenceTicket)
 	ticket.Start = 1
 	require.ErrorIs(m.t, errOf(m.c.fenceTicket(m.ctx, ticket)), ErrOutcomeExpired)
-	m.pin(nil, serviceFenceTicket)
+	m.pin(nil, protocol.ServiceFenceTicket)
 }
 
 func (m *messageRig) pinNodeRequests() {
 	m.c.OnCall("topic", func(context.Context, []byte) ([]byte, error) { return []byte("answer"), nil })
-	m.pin(errOf(m.c.CallNode(m.ctx, 1, "topic", []byte("question"))), serviceCall)
+	m.pin(errOf(m.c.CallNode(m.ctx, 1, "topic", []byte("question"))), protocol.ServiceCall)
 	m.c.OnAnnounce(func(string, hlc.Timestamp) hlc.Timestamp { return 5 })
-	m.pin(errOf(m.c.AnnounceSubject(m.ctx, "subject", m.at)), serviceAnnounce)
-	m.pin(m.p.AnnounceToLive(m.ctx, m.at), serviceAnnounce)
-	for _, request := range []clockRequest{{}, {wantsReport: true}, {ask: askForSlowest, wantsReport: true}, {ask: askToMeasure}} {
-		m.pinNode(serviceClock, request.encode())
+	m.pin(errOf(m.c.AnnounceSubject(m.ctx, "subject", m.at)), protocol.ServiceAnnounce)
+	m.pin(m.p.AnnounceToLive(m.ctx, m.at), protocol.ServiceAnnounce)
+	for _, request := range []protocol.ClockRequest{{}, {WantsReport: true}, {Ask: protocol.AskForSlowest, WantsReport: true}, {Ask: protocol.AskToMeasure}} {
+		m.pinNode(protocol.ServiceClock, request.Encode())
 	}
-	m.pin(errOf(NewOracle(m.c.n, "a").Timestamp(m.ctx)), serviceTimestamps)
+	m.pin(errOf(NewOracle(m.c.n, "a").Timestamp(m.ctx)), protocol.ServiceTimestamps)
 	route, _ := m.c.n.Locate("a")
 	r, err := m.c.n.Replica(route.Shard)
 	require.NoError(m.t, err)
 	lease, generation := r.Store().(*mvcc.Store).State().Lease, r.Header().Generation
-	m.pinNode(serviceLastRead, lastReadRequest{shard: route.Shard, lease: lease, generation: generation}.encode())
+	m.pinNode(protocol.ServiceLastRead, protocol.LastReadRequest{Shard: route.Shard, Lease: lease, Generation: generation}.Encode())
 }

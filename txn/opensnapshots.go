@@ -10,6 +10,9 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
+	"github.com/phantomdb/phantomdb/txn/internal/server"
+	"github.com/phantomdb/phantomdb/txn/internal/tasks"
 )
 
 // openSnapshots has the open transactions of a node's clients, so that shards keep the versions
@@ -31,7 +34,7 @@ func (s *openSnapshots) add(t *Tx) {
 	// Shards refuse the writes of a transaction that began at or below their GC threshold.
 	t.link.oldest = min(t.at, t.id.Start.Prev())
 	if w := t.forwardedWork(); w != nil { // likewise its receipt
-		t.link.oldest = min(t.link.oldest, w.ticketKey().Start.Prev())
+		t.link.oldest = min(t.link.oldest, w.TicketKey().Start.Prev())
 	}
 	l := &s[t.id.Seq%uint64(len(s))]
 	l.mu.Lock()
@@ -93,24 +96,24 @@ const openLogInterval = 5 * time.Minute
 // protect is a loop that runs until the participant stops. It makes all shards keep the snapshot of this
 // node's oldest open transaction, and renews that protection for as long as there is one. It ignores transactions
 // older than MaxSnapshotAge, and those younger than a quarter of Retention, which most never reach.
-func (s *openSnapshots) protect(p *participant) {
-	every, lasts := max(p.o.Retention/8, time.Millisecond), 4*p.o.Retention // renewed after half of its duration
-	g := protectRequest{name: rand.Uint64()}
+func (s *openSnapshots) protect(p *server.Participant) {
+	every, lasts := max(p.Config().Retention/8, time.Millisecond), 4*p.Config().Retention // renewed after half of its duration
+	g := protocol.ProtectRequest{Name: rand.Uint64()}
 	failed, logged := false, time.Time{}
-	for ; p.ctx.Err() == nil; sleep(p.ctx, every) {
-		now := p.clockMonitor.wall()
-		at := s.oldest(now.Add(-p.o.MaxSnapshotAge), now.Add(-p.o.Retention/4))
-		if at != 0 && now.Sub(at) > p.o.Retention && (logged.IsZero() || time.Since(logged) > openLogInterval) {
-			p.o.Logger.Info("txn: garbage collection waits for an open transaction", "since", at.Time(), "at-most", p.o.MaxSnapshotAge)
+	for ; p.Context().Err() == nil; tasks.Sleep(p.Context(), every) {
+		now := p.Monitor().Wall()
+		at := s.oldest(now.Add(-p.Config().MaxSnapshotAge), now.Add(-p.Config().Retention/4))
+		if at != 0 && now.Sub(at) > p.Config().Retention && (logged.IsZero() || time.Since(logged) > openLogInterval) {
+			p.Config().Logger.Info("txn: garbage collection waits for an open transaction", "since", at.Time(), "at-most", p.Config().MaxSnapshotAge)
 			logged = time.Now()
 		}
 		switch {
-		case !failed && at == g.at && (at == 0 || g.until.Sub(now) > lasts/2):
+		case !failed && at == g.At && (at == 0 || g.Until.Sub(now) > lasts/2):
 			continue
 		case at == 0:
-			g.at, g.until = 0, 0 // ends the protection
+			g.At, g.Until = 0, 0 // ends the protection
 		default:
-			g.at, g.until = at, now.Add(lasts)
+			g.At, g.Until = at, now.Add(lasts)
 		}
 		failed = !keepSnapshot(p, &g, max(every, time.Second))
 	}
@@ -118,14 +121,14 @@ func (s *openSnapshots) protect(p *participant) {
 
 // keepSnapshot sends a protection to all shards, and reports whether each has accepted it or has a GC threshold above it
 // already. within is its timeout, so that a shard that hangs does not delay the renewal at the others.
-func keepSnapshot(p *participant, g *protectRequest, within time.Duration) bool {
-	ctx, cancel := context.WithTimeout(p.ctx, within)
+func keepSnapshot(p *server.Participant, g *protocol.ProtectRequest, within time.Duration) bool {
+	ctx, cancel := context.WithTimeout(p.Context(), within)
 	defer cancel()
 	_, errs := sendProtection(ctx, p, meta.Span{}, g)
 	// A shard that is newer than the transaction rejects it, and has nothing to keep for it.
 	errs = slices.DeleteFunc(errs, func(err error) bool { return errors.Is(err, ErrSnapshotTooOld) })
-	if len(errs) > 0 && p.ctx.Err() == nil {
-		p.o.Logger.Debug("txn: cannot protect the snapshot of an open transaction", "at", g.at, "err", errors.Join(errs...))
+	if len(errs) > 0 && p.Context().Err() == nil {
+		p.Config().Logger.Debug("txn: cannot protect the snapshot of an open transaction", "at", g.At, "err", errors.Join(errs...))
 	}
 	return len(errs) == 0
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/server"
 	"github.com/phantomdb/phantomdb/txn/lock"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -82,8 +83,8 @@ func (o Options) withDefaults() (Options, error) {
 	return o, nil
 }
 
-func (o *Options) serverConfig() config {
-	return config{
+func (o *Options) serverConfig() server.Config {
+	return server.Config{
 		Clock: o.Clock, Policy: o.Policy, ClosedLag: o.ClosedLag, Retention: o.Retention, History: o.History, MaxSnapshotAge: o.MaxSnapshotAge,
 		MaxLocks: o.MaxLocks, Store: o.Store, Programs: o.Programs, Logger: o.Logger,
 	}

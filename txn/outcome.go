@@ -3,9 +3,7 @@ package txn
 import (
 	"context"
 	"fmt"
-	"time"
 
-	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/commit"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
@@ -27,7 +25,7 @@ func (c *Client) Outcome(ctx context.Context, txn id.Txn) (Outcome, error) {
 	if txn.Anchor == "" {
 		return Outcome{}, fmt.Errorf("txn: outcome of %v: it has written nothing, so it has no anchor", txn.Key)
 	}
-	switch o, err := c.p.outcome(ctx, txn); {
+	switch o, err := c.p.Outcome(ctx, txn); {
 	case err != nil:
 		return Outcome{}, err
 	case o.Status == commit.Expired: // the version that would prove a commit may be gone, so its absence proves nothing
@@ -38,15 +36,6 @@ func (c *Client) Outcome(ctx context.Context, txn id.Txn) (Outcome, error) {
 		invariant.Always(o.Status == commit.Aborted, "the recovery of %v ends as %v", txn, o.Status)
 	}
 	return Outcome{}, nil // recovery has prevented a later commit
-}
-
-// outcome runs transaction recovery, which aborts txn unless it has committed, and waits for the result.
-func (p *participant) outcome(ctx context.Context, txn id.Txn) (commit.Outcome, error) {
-	r := p.recover(txn, commit.Hint{Abort: commit.Abandoned})
-	if err := p.awaitOutcome(ctx, r.known, txn.Anchor); err != nil {
-		return commit.Outcome{}, fmt.Errorf("txn: outcome of %v: %w: %w", txn, consensus.ErrUnknown, err)
-	}
-	return r.outcome, r.err
 }
 
 // resolveUnknown recovers a transaction whose commit request got no response, and returns its commit timestamp. It
@@ -60,33 +49,4 @@ func (c *Client) resolveUnknown(ctx context.Context, txn id.Txn, why error) (hlc
 		return 0, &Refusal{Reason: Recovered}
 	}
 	return o.TS, nil
-}
-
-// awaitOutcome returns when known is closed. It returns an error if ctx ends or the shard of a key
-// is unavailable.
-func (p *participant) awaitOutcome(ctx context.Context, known <-chan struct{}, key string) error {
-	check := time.NewTicker(maintenanceInterval)
-	defer check.Stop()
-	for {
-		select {
-		case <-known:
-			return nil
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-check.C:
-			if err := p.node.Load().Available(key); err != nil {
-				return err
-			}
-		}
-	}
-}
-
-// sleep waits for d, or until ctx ends.
-func sleep(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
 }

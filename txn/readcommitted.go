@@ -9,6 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/lock"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -33,23 +34,6 @@ type guard struct {
 	fresh  bool       // only LockNew relies on the guard
 	exists bool       // LockExisting has found the key
 }
-
-// A guardedSpans lists spans that must not have changed since a timestamp. If that is unguarded, they are single keys
-// that must be locked under grant.
-type guardedSpans struct {
-	since hlc.Timestamp
-	grant lock.Grant
-	spans []meta.Span
-}
-
-// with returns the guard for other spans.
-func (g guardedSpans) with(spans []meta.Span) guardedSpans {
-	g.spans = spans
-	return g
-}
-
-// unguarded is the timestamp for a written key that others may have written at any time before the commit.
-const unguarded = hlc.Max
 
 // PerStatement reports whether each statement can read from a snapshot of its own: see NextSnapshot.
 func (t *Tx) PerStatement() bool { return t.level == ReadCommitted }
@@ -86,8 +70,8 @@ func (t *Tx) Nest(fn func() error) error {
 	defer func() {
 		if t.reads.aside = otherReads; t.PerStatement() {
 			t.at, t.reads.points, t.reads.spans, t.reads.absent = at, outer.points, outer.spans, absent
-		} else if spans := appendPoints(outer.spans, outer.points.list()); len(spans) > 0 {
-			t.reads.guarded = append(t.reads.guarded, guardedSpans{since: at, spans: spans})
+		} else if spans := protocol.AppendPoints(outer.spans, outer.points.list()); len(spans) > 0 {
+			t.reads.guarded = append(t.reads.guarded, protocol.GuardedSpans{Since: at, Spans: spans})
 		}
 	}()
 	return fn()
@@ -137,23 +121,23 @@ func (rs *readSet) has(key string) bool {
 
 // writeSince returns since when no other transaction may have written a key that this one writes now.
 func (t *Tx) writeSince(w *mvcc.Write) hlc.Timestamp {
-	if i, again := t.buffer.latest[w.Key]; again && t.buffer.since[i] != unguarded {
+	if i, again := t.buffer.latest[w.Key]; again && t.buffer.since[i] != protocol.Unguarded {
 		return t.buffer.since[i]
 	}
 	g, guarded := t.locks.guards[w.Key]
-	switch guarded = guarded && g.since != unguarded; {
+	switch guarded = guarded && g.since != protocol.Unguarded; {
 	case w.Kind == mvcc.Add:
-		return unguarded
+		return protocol.Unguarded
 	case guarded && g.since > t.at && !g.fresh && t.reads.has(w.Key):
 		return t.at // a nested statement has locked a later version than this one has read
 	case guarded:
 		return g.since
 	case slices.ContainsFunc(t.buffer.blind, func(sp meta.Span) bool { return sp.Contains(w.Key) }):
-		return unguarded
+		return protocol.Unguarded
 	case t.level == ReadCommitted:
 		return t.at
 	}
-	return unguarded // MakeStrict was called; the read set says what must not have changed
+	return protocol.Unguarded // MakeStrict was called; the read set says what must not have changed
 }
 
 // WriteBlindly lets later writes in [start, end) replace whatever others have written there since the snapshot, at ReadCommitted. It is
@@ -172,7 +156,7 @@ func (t *Tx) sinceOf(writes []mvcc.Write) []hlc.Timestamp {
 	}
 	list := make([]hlc.Timestamp, len(writes))
 	for i := range writes {
-		list[i] = unguarded
+		list[i] = protocol.Unguarded
 		if at, ok := t.buffer.latest[writes[i].Key]; ok {
 			list[i] = t.buffer.since[at]
 		}
@@ -181,60 +165,52 @@ func (t *Tx) sinceOf(writes []mvcc.Write) []hlc.Timestamp {
 }
 
 // guardsToValidate returns the guards and locks that a commit at or below a timestamp validates, except for those of written keys.
-func (t *Tx) guardsToValidate(upTo hlc.Timestamp) []guardedSpans {
+func (t *Tx) guardsToValidate(upTo hlc.Timestamp) []protocol.GuardedSpans {
 	return slices.Concat(t.unchangedSpans(), t.locksToValidate(), t.reads.vouched.unvouched(upTo))
 }
 
 // unchangedSpans returns the spans that must not have changed at the commit, grouped by timestamp, except for the
 // written keys. If there are too many, it merges them into fewer spans under the earliest timestamp.
-func (t *Tx) unchangedSpans() (list []guardedSpans) {
+func (t *Tx) unchangedSpans() (list []protocol.GuardedSpans) {
 	if len(t.locks.guards)+len(t.reads.guarded) == 0 {
 		return nil
 	}
 	bySince := map[hlc.Timestamp][]meta.Span{}
 	count := 0
 	for key, g := range t.locks.guards {
-		if _, writes := t.buffer.latest[key]; !writes && g.since != unguarded {
-			bySince[g.since] = append(bySince[g.since], point(key))
+		if _, writes := t.buffer.latest[key]; !writes && g.since != protocol.Unguarded {
+			bySince[g.since] = append(bySince[g.since], protocol.Point(key))
 			count++
 		}
 	}
 	for _, g := range t.reads.guarded {
-		bySince[g.since] = append(bySince[g.since], g.spans...)
-		count += len(g.spans)
+		bySince[g.Since] = append(bySince[g.Since], g.Spans...)
+		count += len(g.Spans)
 	}
 	for since, spans := range bySince {
-		list = append(list, guardedSpans{since: since, spans: spans})
+		list = append(list, protocol.GuardedSpans{Since: since, Spans: spans})
 	}
 	if count > t.c.o.MaxReads/2 {
-		all := guardedSpans{since: hlc.Max}
+		all := protocol.GuardedSpans{Since: hlc.Max}
 		for _, g := range list {
-			all.since, all.spans = min(all.since, g.since), append(all.spans, g.spans...)
+			all.Since, all.Spans = min(all.Since, g.Since), append(all.Spans, g.Spans...)
 		}
-		all.spans = mergeSpans(all.spans, max(1, t.c.o.MaxReads/4))
-		return []guardedSpans{all}
+		all.Spans = protocol.MergeSpans(all.Spans, max(1, t.c.o.MaxReads/4))
+		return []protocol.GuardedSpans{all}
 	}
-	slices.SortFunc(list, func(a, b guardedSpans) int { return int(a.since.Sub(b.since)) })
-	return list
-}
-
-// guardSpans returns the spans of all guards.
-func guardSpans(guards []guardedSpans) (list []meta.Span) {
-	for _, g := range guards {
-		list = append(list, g.spans...)
-	}
+	slices.SortFunc(list, func(a, b protocol.GuardedSpans) int { return int(a.Since.Sub(b.Since)) })
 	return list
 }
 
 // clipGuards splits guards into the parts inside and outside of bounds. Each part keeps its timestamp.
-func clipGuards(bounds meta.Span, guards []guardedSpans) (in, out []guardedSpans) {
+func clipGuards(bounds meta.Span, guards []protocol.GuardedSpans) (in, out []protocol.GuardedSpans) {
 	for _, g := range guards {
-		with, without := clip(bounds, g.spans)
+		with, without := clip(bounds, g.Spans)
 		if len(with) > 0 {
-			in = append(in, g.with(with))
+			in = append(in, g.With(with))
 		}
 		if len(without) > 0 {
-			out = append(out, g.with(without))
+			out = append(out, g.With(without))
 		}
 	}
 	return in, out
@@ -242,42 +218,42 @@ func clipGuards(bounds meta.Span, guards []guardedSpans) (in, out []guardedSpans
 
 // refreshGuards makes the shards validate guards up to a timestamp, as refreshReads does for the read set, with one
 // request per shard.
-func (t *Tx) refreshGuards(ctx context.Context, guards []guardedSpans, to hlc.Timestamp) error {
-	if done, err := t.refreshLocally(ctx, &refreshRequest{txn: t.id.Key, after: t.at, at: to, guards: guards}); done {
+func (t *Tx) refreshGuards(ctx context.Context, guards []protocol.GuardedSpans, to hlc.Timestamp) error {
+	if done, err := t.refreshLocally(ctx, &protocol.RefreshRequest{Txn: t.id.Key, After: t.at, At: to, Guards: guards}); done {
 		return err
 	}
 	for len(guards) > 0 {
 		var parts []*shardSpans
-		requests := map[meta.ShardID]*refreshRequest{}
-		var some []guardedSpans
+		requests := map[meta.ShardID]*protocol.RefreshRequest{}
+		var some []protocol.GuardedSpans
 		some, guards = cutGuards(guards, maxLatches)
 		for _, g := range some {
-			for _, p := range t.groupByShard(g.spans) {
+			for _, p := range t.groupByShard(g.Spans) {
 				c := requests[p.shard]
 				if c == nil {
-					c = &refreshRequest{txn: t.id.Key, after: t.at, at: to}
+					c = &protocol.RefreshRequest{Txn: t.id.Key, After: t.at, At: to}
 					requests[p.shard] = c
 					parts = append(parts, p)
 				}
-				c.guards = append(c.guards, g.with(p.spans))
+				c.Guards = append(c.Guards, g.With(p.spans))
 			}
 		}
 		errs := make([]error, len(parts))
-		t.c.p.parallel.forEach(len(parts), func(i int) {
+		t.c.p.Parallel().ForEach(len(parts), func(i int) {
 			c := requests[parts[i].shard]
 			span := parts[i].span
-			for _, sp := range guardSpans(c.guards) {
-				span = union(span, sp)
+			for _, sp := range protocol.GuardSpans(c.Guards) {
+				span = protocol.Union(span, sp)
 			}
-			b, err := t.c.callRead(ctx, serviceRefresh, span, c.encode())
+			b, err := t.c.callRead(ctx, protocol.ServiceRefresh, span, c.Encode())
 			if err == nil {
-				err = parseAck(b, serviceRefresh)
+				err = protocol.ParseAck(b, protocol.ServiceRefresh)
 			}
 			errs[i] = err
 		})
 		for i, err := range errs {
 			if errors.Is(err, cluster.ErrSplit) {
-				guards = append(guards, requests[parts[i].shard].guards...)
+				guards = append(guards, requests[parts[i].shard].Guards...)
 			} else if err != nil {
 				return err
 			}
@@ -287,20 +263,20 @@ func (t *Tx) refreshGuards(ctx context.Context, guards []guardedSpans, to hlc.Ti
 }
 
 // cutGuards divides guards after the first n spans, as the size of a request is limited.
-func cutGuards(guards []guardedSpans, n int) (first, rest []guardedSpans) {
+func cutGuards(guards []protocol.GuardedSpans, n int) (first, rest []protocol.GuardedSpans) {
 	for i, g := range guards {
-		if len(g.spans) > n {
-			return append(guards[:i:i], g.with(g.spans[:n])), append([]guardedSpans{g.with(g.spans[n:])}, guards[i+1:]...)
+		if len(g.Spans) > n {
+			return append(guards[:i:i], g.With(g.Spans[:n])), append([]protocol.GuardedSpans{g.With(g.Spans[n:])}, guards[i+1:]...)
 		}
-		n -= len(g.spans)
+		n -= len(g.Spans)
 	}
 	return guards, nil
 }
 
 // limitGuards keeps the guards of a request, with, if they and its other latches number at most maxLatches. Otherwise
 // it moves all of them to before, the guards that are validated before the request.
-func limitGuards(with, before []guardedSpans, others int) (in, rest []guardedSpans) {
-	if others+len(guardSpans(with)) > maxLatches {
+func limitGuards(with, before []protocol.GuardedSpans, others int) (in, rest []protocol.GuardedSpans) {
+	if others+len(protocol.GuardSpans(with)) > maxLatches {
 		return nil, append(before, with...)
 	}
 	return with, before
@@ -308,15 +284,15 @@ func limitGuards(with, before []guardedSpans, others int) (in, rest []guardedSpa
 
 // guardWrite adds the guards to a request that commits in one shard. It validates those in other shards now; the commit
 // timestamp is then fixed.
-func (t *Tx) guardWrite(ctx context.Context, w *writeRequest) error {
-	w.since, w.grants, w.bounded = t.sinceOf(w.writes), t.locks.grantsOf(w.writes), len(t.reads.vouched.list) > 0
-	route, _ := t.c.n.Locate(w.writes[0].Key)
-	guards, away := clipGuards(route.Span, t.guardsToValidate(w.at.Add(maxVouchedPush)))
-	if w.guards, away = limitGuards(guards, away, len(w.writes)+len(w.spans)); len(away) == 0 {
+func (t *Tx) guardWrite(ctx context.Context, w *protocol.WriteRequest) error {
+	w.Since, w.Grants, w.Bounded = t.sinceOf(w.Writes), t.locks.grantsOf(w.Writes), len(t.reads.vouched.list) > 0
+	route, _ := t.c.n.Locate(w.Writes[0].Key)
+	guards, away := clipGuards(route.Span, t.guardsToValidate(w.At.Add(protocol.MaxVouchedPush)))
+	if w.Guards, away = limitGuards(guards, away, len(w.Writes)+len(w.Spans)); len(away) == 0 {
 		return nil
 	}
-	w.fixedTimestamp = true
-	return t.refreshGuards(ctx, away, w.at)
+	w.FixedTimestamp = true
+	return t.refreshGuards(ctx, away, w.At)
 }
 
 // dropStreamedGuards removes the guards of the written keys after Stream has sent all buffered writes except for rest:
@@ -337,7 +313,7 @@ func (t *Tx) dropStreamedGuards(rest []mvcc.Write) {
 func (t *Tx) LockNew(ctx context.Context, keys []string) (exists map[string]bool, err error) {
 	todo := make([]string, 0, len(keys))
 	for _, key := range keys {
-		if _, wrote := t.buffer.latest[key]; !wrote && !t.buffer.wroteBlock(point(key)) {
+		if _, wrote := t.buffer.latest[key]; !wrote && !t.buffer.wroteBlock(protocol.Point(key)) {
 			todo = append(todo, key)
 		}
 	}

@@ -2,16 +2,15 @@ package txn
 
 import (
 	"context"
-	"encoding/binary"
 	"slices"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
+	"github.com/phantomdb/phantomdb/txn/internal/server"
 	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
-	"github.com/phantomdb/phantomdb/txn/latch"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
@@ -22,33 +21,12 @@ import (
 // The leaseholder treats the request as a read of the whole shard, so it needs no command, and the next leaseholder respects it. The
 // transaction hardly waits for the barrier, and keeps asking the leaseholder until its replica has reached it.
 
-const serviceReadBarrier = "txn.barrier"
-
 // readsBeforeBarrier is how often a transaction reads from the leaseholder of a shard before its next read asks for a barrier,
 // which costs about as much as they do.
 const readsBeforeBarrier = 2
 
 // maxReplicaSnapshots bounds the shards for which a transaction counts its reads.
 const maxReplicaSnapshots = 8
-
-// A readBarrier is valid for one read timestamp.
-type readBarrier struct {
-	shard             meta.ShardID
-	generation, index uint64
-}
-
-func (b *readBarrier) append(out []byte) []byte {
-	return binary.AppendUvarint(binary.AppendUvarint(binary.AppendUvarint(out, uint64(b.shard)), b.generation), b.index)
-}
-
-func (r *reader) barrier() readBarrier {
-	return readBarrier{meta.ShardID(r.Uvarint()), r.Uvarint(), r.Uvarint()}
-}
-
-// isBarrierReached reports whether a replica has all writes up to the barrier's timestamp. b may be nil.
-func isBarrierReached(b *readBarrier, r *cluster.Replica, store *mvcc.Store) bool {
-	return b != nil && r.Shard() == b.shard && r.Header().Generation == b.generation && store.Applied() >= b.index
-}
 
 // A replicaSnapshot is a transaction's way to reading a shard from its node's replica.
 type replicaSnapshot struct {
@@ -62,7 +40,7 @@ type replicaSnapshot struct {
 type barrierRequest struct {
 	sent      time.Time
 	ended     chan struct{}
-	barrier   *readBarrier // is set before ended is closed; nil after an error
+	barrier   *protocol.ReadBarrier // is set before ended is closed; nil after an error
 	isAwaited bool
 }
 
@@ -75,7 +53,7 @@ const maxBarrierWait = 2 * time.Millisecond
 // answer returns the barrier, or nil if there is none yet. Its first call waits. The barrier was asked for together with a read that has
 // returned, so it is due, and likely sooner than another read. It can also be behind a slow write, so the wait is no longer than the time
 // since.
-func (q *barrierRequest) answer() *readBarrier {
+func (q *barrierRequest) answer() *protocol.ReadBarrier {
 	if q == noBarrier {
 		return nil
 	}
@@ -110,7 +88,7 @@ func (t *Tx) snapshotOf(key string) *replicaSnapshot {
 
 // barrierOf returns the barrier with which this node's replica may answer for a key, or nil. A replica does not have the transaction's
 // streamed writes yet.
-func (t *Tx) barrierOf(key string) *readBarrier {
+func (t *Tx) barrierOf(key string) *protocol.ReadBarrier {
 	if s := t.snapshotOf(key); s != nil && s.request != nil && len(t.buffer.streamed) == 0 {
 		return s.request.answer()
 	}
@@ -131,7 +109,7 @@ func (t *Tx) noteRemoteRead(key string) {
 	}
 	s.reads++
 	if (s.reads > readsBeforeBarrier || shortcut.ReadBarrier.IsEager()) && shortcut.ReadBarrier.On() {
-		s.request = t.c.requestBarrier(readView{txn: t.id.Key, at: t.at}, key)
+		s.request = t.c.requestBarrier(protocol.ReadView{Txn: t.id.Key, At: t.at}, key)
 	}
 }
 
@@ -158,7 +136,7 @@ func (t *Tx) addSnapshot(key string) *replicaSnapshot {
 }
 
 // requestBarrier asks the leaseholder of a key for a barrier. It returns noBarrier if this node has no replica.
-func (c *Client) requestBarrier(v readView, key string) *barrierRequest {
+func (c *Client) requestBarrier(v protocol.ReadView, key string) *barrierRequest {
 	n := c.n
 	route, _ := n.Locate(key)
 	r, err := n.Replica(route.Shard)
@@ -166,50 +144,24 @@ func (c *Client) requestBarrier(v readView, key string) *barrierRequest {
 		return noBarrier
 	}
 	q := &barrierRequest{sent: time.Now(), ended: make(chan struct{})}
-	c.p.background.Go(func() {
+	c.p.Go(func() {
 		defer close(q.ended)
-		ctx, cancel := context.WithTimeout(c.p.ctx, requestTimeout)
+		ctx, cancel := context.WithTimeout(c.p.Context(), server.RequestTimeout)
 		defer cancel()
-		reply, err := n.Call(ctx, serviceReadBarrier, key, v.append(nil))
+		reply, err := n.Call(ctx, protocol.ServiceReadBarrier, key, v.Append(nil))
 		if err != nil {
 			return
 		}
-		b, err := parseReadBarrier(reply)
+		b, err := protocol.ParseReadBarrier(reply)
 		if err != nil {
 			return
 		}
 		q.barrier = &b
-		if store, ok := r.Store().(*mvcc.Store); ok && r.Shard() == b.shard && store.Applied() < b.index {
-			n.Host().Expedite(consensus.GroupID(b.shard), b.index)
+		if store, ok := r.Store().(*mvcc.Store); ok && r.Shard() == b.Shard && store.Applied() < b.Index {
+			n.Host().Expedite(consensus.GroupID(b.Shard), b.Index)
 		}
 	})
 	return q
-}
-
-// serveReadBarrier replies with the barrier of a read timestamp.
-func (p *participant) serveReadBarrier(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
-	v, err := parseBarrierRequest(q.Body)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.prepareSnapshotRead(&v); err != nil {
-		return encodeRefusal(nil, err)
-	}
-	b, err := s.readBarrier(ctx, &v)
-	if err != nil {
-		return nil, err
-	}
-	s.r.Node().Host().Expedite(consensus.GroupID(b.shard), b.index)
-	return b.encode(), s.confirmLease(ctx)
-}
-
-// readBarrier returns the barrier of a prepared read, after waiting for the writes in progress. The caller then confirms the lease.
-func (s *leaseholder) readBarrier(ctx context.Context, v *readView) (readBarrier, error) {
-	// A write that gets its latches from now on finds this read, and goes above it. One that has them keeps them until it is applied. A
-	// latch on the whole shard would also delay the former.
-	s.noteRead(s.span, v.at, v.txn)
-	err := s.latches.Wait(ctx, []latch.Want{latch.Span(s.span.Start, s.span.End, latch.Read)})
-	return readBarrier{s.r.Shard(), s.generation, s.store.Applied()}, err
 }
 
 // getAtBarrier reads a key from this node's replica, if that has reached a barrier and no intent is in the way. It leaves errors to the
@@ -231,9 +183,9 @@ func (t *Tx) getAtBarrier(key string) (value []byte, there, ok bool) {
 // leaseholder, which has the caches for large scans.
 const maxRowsAtBarrier = 512
 
-// computeAtBarrier is getAtBarrier for the only call of a program. It returns the answer with its readLog, or nil.
+// computeAtBarrier is getAtBarrier for the only call of a program. It returns the answer with its protocol.ReadLog, or nil.
 func (t *Tx) computeAtBarrier(ctx context.Context, name string, c *Call, own [][]byte) (answer []byte) {
-	program, span := t.c.p.o.Programs[name], meta.Span{Start: c.Start, End: c.End}
+	program, span := t.c.p.Config().Programs[name], meta.Span{Start: c.Start, End: c.End}
 	barrier := t.barrierOf(c.Start)
 	if program == nil || barrier == nil {
 		return nil
@@ -241,13 +193,13 @@ func (t *Tx) computeAtBarrier(ctx context.Context, name string, c *Call, own [][
 	var writes []mvcc.Intent
 	if own != nil {
 		var err error
-		if writes, _, err = cutOwnWrites(own[0], span); err != nil {
+		if writes, _, err = protocol.CutOwnWrites(own[0], span); err != nil {
 			return nil
 		}
 	}
 	rows := new(Rows)
-	resetRows(rows, span, readView{txn: t.id.Key, at: t.at}, writes, shortcut.ReadBarrier.Limit(maxRowsAtBarrier))
-	answer = t.c.p.runAtBarrier(ctx, program, c.Arg, rows, barrier)
+	server.ResetRows(rows, span, protocol.ReadView{Txn: t.id.Key, At: t.at}, writes, shortcut.ReadBarrier.Limit(maxRowsAtBarrier))
+	answer = t.c.p.RunAtBarrier(ctx, program, c.Arg, rows, barrier)
 	shortcut.ReadBarrier.Count(answer != nil)
 	return answer
 }

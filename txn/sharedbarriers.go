@@ -9,13 +9,11 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 )
 
 // A read barrier holds for all timestamps up to its own. So the transactions of a node that need barriers of the same shards share a
 // round of requests, one to each leaseholder's node, as reads share a round of ReadIndex.
-
-// serviceBarriers returns the read barriers of some shards that a node leads. It needs meta.FormatNodeRequests.
-const serviceBarriers = "txn.barriers"
 
 // maxRoundDelay is how long a round waits for the one ahead, and so for further transactions. On a slow network they overlap instead.
 const maxRoundDelay = 2 * time.Millisecond
@@ -30,11 +28,11 @@ type barrierRound struct {
 	shards []shardAt
 	// Guarded by the mutex of barrierRounds, and fixed once isSent is set.
 	at       hlc.Timestamp // the latest read timestamp
-	earliest hlc.Timestamp // of the transactions, for checkBegunInTime
+	earliest hlc.Timestamp // of the transactions, for CheckBegunInTime
 	isSent   bool
 
 	ended    chan struct{}
-	barriers []readBarrier // by shard; set before ended is closed, unless one is missing
+	barriers []protocol.ReadBarrier // by shard; set before ended is closed, unless one is missing
 }
 
 // barrierRounds has the rounds that have not ended.
@@ -44,8 +42,8 @@ type barrierRounds struct {
 }
 
 // join returns a round that covers a read. If it is new, the caller must run it. ahead is then the latest other one, or nil.
-func (b *barrierRounds) join(shards []shardAt, v readView) (round, ahead *barrierRound, isNew bool) {
-	began := max(v.txn.Start, v.at)
+func (b *barrierRounds) join(shards []shardAt, v protocol.ReadView) (round, ahead *barrierRound, isNew bool) {
+	began := max(v.Txn.Start, v.At)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, r := range b.open {
@@ -54,11 +52,11 @@ func (b *barrierRounds) join(shards []shardAt, v readView) (round, ahead *barrie
 		case r.isSent: // its barriers may be below the read
 			ahead = r
 		default:
-			r.at, r.earliest = max(r.at, v.at), min(r.earliest, began)
+			r.at, r.earliest = max(r.at, v.At), min(r.earliest, began)
 			return r, nil, false
 		}
 	}
-	round = &barrierRound{shards: shards, at: v.at, earliest: began, ended: make(chan struct{})}
+	round = &barrierRound{shards: shards, at: v.At, earliest: began, ended: make(chan struct{})}
 	b.open = append(b.open, round)
 	return round, ahead, true
 }
@@ -78,7 +76,7 @@ func (b *barrierRounds) end(r *barrierRound) {
 }
 
 // sharedBarriers returns a barrier of each shard for a read, or nil if one cannot be had at once.
-func (c *Client) sharedBarriers(ctx context.Context, shards []shardAt, v readView) []readBarrier {
+func (c *Client) sharedBarriers(ctx context.Context, shards []shardAt, v protocol.ReadView) []protocol.ReadBarrier {
 	r, ahead, isNew := c.shared.barriers.join(shards, v)
 	if !isNew {
 		sometimes("reads share a round of barriers")
@@ -104,56 +102,33 @@ func (c *Client) sharedBarriers(ctx context.Context, shards []shardAt, v readVie
 	var nodes []NodeID
 	for _, s := range shards {
 		if !slices.Contains(nodes, s.node) {
-			nodes = appendFew(nodes, s.node)
+			nodes = protocol.AppendFew(nodes, s.node)
 		}
 	}
-	barriers := make([]readBarrier, len(shards))
-	c.p.parallel.forEach(len(nodes), func(i int) { c.requestBarriers(ctx, r, nodes[i], barriers) })
-	if !slices.Contains(barriers, readBarrier{}) {
+	barriers := make([]protocol.ReadBarrier, len(shards))
+	c.p.Parallel().ForEach(len(nodes), func(i int) { c.requestBarriers(ctx, r, nodes[i], barriers) })
+	if !slices.Contains(barriers, protocol.ReadBarrier{}) {
 		r.barriers = barriers
 	}
 	return r.barriers
 }
 
 // requestBarriers sets the barriers of a round's shards at one node, unless that fails.
-func (c *Client) requestBarriers(ctx context.Context, r *barrierRound, node NodeID, barriers []readBarrier) {
-	q := barriersRequest{at: r.at, earliest: r.earliest, shards: make([]meta.ShardID, 0, maxBatchedCalls)}
+func (c *Client) requestBarriers(ctx context.Context, r *barrierRound, node NodeID, barriers []protocol.ReadBarrier) {
+	q := protocol.BarriersRequest{At: r.at, Earliest: r.earliest, Shards: make([]meta.ShardID, 0, protocol.MaxBatchedCalls)}
 	for _, s := range r.shards {
 		if s.node == node {
-			q.shards = append(q.shards, s.id)
+			q.Shards = append(q.Shards, s.id)
 		}
 	}
-	reply, err := c.n.CallNode(ctx, node, serviceBarriers, q.encode())
+	reply, err := c.n.CallNode(ctx, node, protocol.ServiceBarriers, q.Encode())
 	if err != nil {
 		return
 	}
-	rest := barriersReply(reply)
+	rest := protocol.BarriersReply(reply)
 	for i, s := range r.shards {
 		if s.node == node {
-			barriers[i], rest = rest.cut()
+			barriers[i], rest = rest.Cut()
 		}
 	}
-}
-
-// serveBarriers replies with the barrier of each shard. The reply is empty if the node does not lead one of them, or that has a write
-// in progress.
-func (p *participant) serveBarriers(ctx context.Context, from NodeID, request []byte) ([]byte, error) {
-	q, err := parseBarriers(request, make([]meta.ShardID, 0, maxBatchedCalls))
-	if err != nil {
-		return nil, err
-	}
-	reply := make(barriersReply, 0, 32)
-	v, earliest := readView{at: q.at}, readView{at: q.earliest}
-	for _, shardID := range q.shards {
-		s := p.activeLeaseholder(shardID)
-		if s == nil || !s.admits(ctx, from, s.span) || p.clockMonitor.checkBegunInTime(&earliest) != nil || s.prepareRead(v.at) != nil {
-			return nil, nil
-		}
-		b, err := s.readBarrier(noWait, &v)
-		if err != nil || s.confirmLease(ctx) != nil {
-			return nil, nil //nolint:nilerr // the leaseholders run the calls, and report any error
-		}
-		reply = reply.append(b)
-	}
-	return reply, nil
 }

@@ -48,9 +48,9 @@ var kindsOf = []struct {
 	{"phantomdb/consensus.(*replica).drain", replicas},
 	{"phantomdb/consensus.(*worker).", inputs},
 	{"phantomdb/consensus.(*Host).Receive", inputs},
-	{"phantomdb/txn.(*Participant).Join", requests},
-	{"phantomdb/txn.(*Participant).withLeaseholder", requests},
-	{"phantomdb/txn.(*leaseholder).", requests},
+	{"phantomdb/txn/internal/server.(*Participant).Join", requests},
+	{"phantomdb/txn/internal/server.(*Participant).withLeaseholder", requests},
+	{"phantomdb/txn/internal/server.(*Leaseholder).", requests},
 }
 
 // kindOf returns the kind of work that a stack belongs to, and kinds if it has no single cause.
@@ -65,7 +65,7 @@ func kindOf(functions []string) kind {
 				return k.kind
 			}
 		}
-		if strings.HasPrefix(name, "phantomdb/txn.") || strings.HasPrefix(name, "phantomdb/harness/") {
+		if strings.HasPrefix(name, "phantomdb/txn.") || strings.HasPrefix(name, "phantomdb/txn/internal/") || strings.HasPrefix(name, "phantomdb/harness/") {
 			rest = transactions
 		}
 	}
@@ -75,7 +75,7 @@ func kindOf(functions []string) kind {
 func TestKindOf(t *testing.T) {
 	const base = "github.com/phantomdb/phantomdb/"
 	require.Equal(t, commands, kindOf([]string{"runtime.memmove", "github.com/cockroachdb/pebble/v2.(*Batch).Commit", base + "txn/mvcc.(*Store).Apply", base + "consensus.(*replica).drain"}))
-	require.Equal(t, requests, kindOf([]string{base + "txn.(*leaseholder).look", base + "txn.(*Participant).withLeaseholder.func1", base + "consensus/transport.(*Sim).serve"}))
+	require.Equal(t, requests, kindOf([]string{base + "txn/internal/server.(*Leaseholder).look", base + "txn/internal/server.(*Participant).withLeaseholder.func1", base + "consensus/transport.(*Sim).serve"}))
 	require.Equal(t, transactions, kindOf([]string{base + "txn.(*Tx).Put", "sync.(*WaitGroup).Go.func1"}))
 	require.Equal(t, kinds, kindOf([]string{"runtime.scanObject", "runtime.gcBgMarkWorker"}))
 }
@@ -147,7 +147,7 @@ func TestSlowerCodeMovesTheModel(t *testing.T) {
 	measured := func(applyMillis int64) costTable {
 		p, o := new(profile.Profile), outcome{Did: [kinds]int64{100, 300, 1000, 1000, 300, 900}}
 		for name, millis := range map[string]int64{
-			"txn.(*Tx).Put": 4, "txn.(*Participant).Join.func1": 6, "consensus/transport.(*conn).read": 10,
+			"txn.(*Tx).Put": 4, "txn/internal/server.(*Participant).Join.func1": 6, "consensus/transport.(*conn).read": 10,
 			"consensus.(*worker).run": 2, "consensus.(*replica).drain": 3, "txn/mvcc.(*Store).Apply": applyMillis,
 		} {
 			at := &profile.Location{Line: []profile.Line{{Function: &profile.Function{Name: base + name}}}}

@@ -11,56 +11,56 @@ var pastFixes = []pastFix{
 		"consensus/transfer.go": {returnIfUndone("replica.campaignAfterFailedTransfer", "")},
 	}},
 	{"two-row-lock-holders", map[string][]edit{ // 84e371e5
-		"txn/lockfence.go": {returnIfUndone("leaseholder.validateLocks", "nil"), returnIfUndone("leaseholder.validateWriteLocks", "nil")},
+		"txn/internal/server/lockfence.go": {returnIfUndone("Leaseholder.validateLocks", "nil"), returnIfUndone("Leaseholder.validateWriteLocks", "nil")},
 	}},
 	{"two-advisory-lock-holders", map[string][]edit{
 		"txn/lockfence.go": {returnIfUndone("Tx.isLeased", "false")},
 	}},
 	{"split-aborts-commits", map[string][]edit{ // f297dfa5
-		"txn/leaseholder.go": {{"leaseholder.proposeFor", after, "c.Quit = s.leadership.Done()", "if UNDONE { c.Quit = s.ctx.Done() }"}},
+		"txn/internal/server/leaseholder.go": {{"Leaseholder.proposeFor", after, "c.Quit = s.leadership.Done()", "if UNDONE { c.Quit = s.ctx.Done() }"}},
 	}},
 	{"destroyed-replica-stays-durable", map[string][]edit{ // fed59281
 		"txn/mvcc/engine.go": {{"Engine.raiseDurable", before, "raise(d.index, p.index)", "if UNDONE { d.index = d.store.durable.Load() }; "}},
 	}},
 	{"busy-loop-in-compute", map[string][]edit{ // bc3dbf94
-		"txn/compute.go": {{"leaseholder.openRows", instead, "if err := s.awaitVersions(ctx, left[0].intent.Txn); err != nil {",
+		"txn/internal/server/compute.go": {{"Leaseholder.openRows", instead, "if err := s.awaitVersions(ctx, left[0].intent.Txn); err != nil {",
 			"if err := s.awaitVersions(ctx, left[0].intent.Txn); err != nil && !UNDONE { return err }"}},
 	}},
 	{"next-lock-holder-misses-commit", map[string][]edit{ // 84e371e5
-		"txn/lockfence.go": {{"Tx.noteGrant", before, "t.c.observe(g.floor)", "if UNDONE { return }; "}},
+		"txn/lockfence.go": {{"Tx.noteGrant", before, "t.c.observe(g.Floor)", "if UNDONE { return }; "}},
 	}},
 	{"orphaned-locks-stay", map[string][]edit{ // 2859b5ed
-		"txn/lockorphans.go": {returnIfUndone("orphanSearch.run", "")},
+		"txn/internal/server/lockorphans.go": {returnIfUndone("orphanSearch.run", "")},
 	}},
 	{"large-record-stays", map[string][]edit{ // 8db1ecf3
-		"txn/keylessrecords.go": {returnIfUndone("leaseholder.queueKeylessRecord", "")},
+		"txn/internal/server/keylessrecords.go": {returnIfUndone("Leaseholder.queueKeylessRecord", "")},
 	}},
 	{"broken-link", map[string][]edit{
 		"cluster/relay.go": {returnIfUndone("Node.findRelay", "")},
 	}},
 	{"timestamps-follow-clock-steps", map[string][]edit{
-		"txn/clusterclock.go": {{"clusterClock.rebase", instead, "b.shift.size -= step", "if !UNDONE { b.shift.size -= step }"}},
+		"txn/internal/clock/clusterclock.go": {{"clusterClock.rebase", instead, "b.shift.size -= step", "if !UNDONE { b.shift.size -= step }"}},
 	}},
 	{"earlier-clock-hides-rows", map[string][]edit{
-		"txn/clockalign.go": {returnIfUndone("Participant.noteStoredTime", "false")},
+		"txn/internal/clock/align.go": {returnIfUndone("Monitor.NoteStoredTime", "false")},
 	}},
 	{"slow-clock-misses-commit", map[string][]edit{
-		"txn/clockoffsets.go": {returnIfUndone("Participant.updatePeerLag", "")},
+		"txn/internal/clock/offsets.go": {returnIfUndone("Monitor.updatePeerLag", "")},
 	}},
 	{"lost-reply-runs-again", map[string][]edit{
-		"txn/receipt.go": {returnIfUndone("leaseholder.storedReceipt", "nil, nil")},
+		"txn/internal/server/receipt.go": {returnIfUndone("Leaseholder.storedReceipt", "nil, nil")},
 	}},
 	{"fenced-work-commits", map[string][]edit{
-		"txn/receipt.go":        {returnIfUndone("leaseholder.checkReceipt", "nil")},
-		"txn/forward_revoke.go": {returnIfUndone("Client.revokeAt", "")},
+		"txn/internal/server/receipt.go": {returnIfUndone("Leaseholder.checkReceipt", "nil")},
+		"txn/forward.go":                 {returnIfUndone("Client.revokeAt", "")},
 	}},
 	{"checkpoint-loses-intents", map[string][]edit{
 		"txn/mvcc/checkpoint.go": {returnIfUndone("applier.stageTxnRow", "")},
 	}},
 	{"query-ignores-barrier", map[string][]edit{
-		"txn/sharedbarriers.go": {{"Participant.requestBarriers", after, "barriers[i] = b", "if UNDONE { barriers[i].index = 0 }"}},
+		"txn/sharedbarriers.go": {{"Client.requestBarriers", after, "barriers[i], rest = rest.Cut()", "if UNDONE { barriers[i].Index = 0 }"}},
 	}},
 	{"commit-under-new-lease-is-invisible", map[string][]edit{ // 59f9a976
-		"txn/announce.go": {returnIfUndone("Participant.announceToLive", "")},
+		"txn/internal/clock/announce.go": {returnIfUndone("Monitor.AnnounceToLive", "")},
 	}},
 }

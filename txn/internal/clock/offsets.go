@@ -1,0 +1,199 @@
+package clock
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
+	"github.com/phantomdb/phantomdb/txn/internal/tasks"
+)
+
+// A clockReport is what a node tells about its cluster time, beyond the time itself.
+type clockReport struct {
+	shift       clockShift
+	serving     bool          // see Monitor.isServing
+	floor, void hlc.Timestamp // see align.go; the floor is 0 while the node serves
+	legacy      bool          // the node has sent no report: its release has no shift
+}
+
+// ServeClock returns cluster time.
+func (k *Monitor) ServeClock(ctx context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
+	q := protocol.ParseClock(req)
+	if q.Ask == protocol.AskToMeasure && k.host.Node.Load() != nil {
+		k.measureAnew(ctx, uint64(from))
+	}
+	serving := k.isServing() // first, because a node corrects its time before it serves
+	now, shift := k.clock.read()
+	reply := protocol.ClockReply{Time: now, Slowest: k.slowest.Load(), HasReport: q.WantsReport, Shift: shift, Serving: serving}
+	if q.WantsReport && !serving {
+		reply.Floor = k.clockFloor()
+	}
+	reply.Void = hlc.Timestamp(k.void.Load())
+	return reply.Encode(q), nil
+}
+
+// forget drops the readings of a peer's clock. The caller holds readingsMu.
+func (k *Monitor) forget(peer uint64) {
+	k.offsets.Forget(peer)
+	delete(k.reports, peer)
+}
+
+// forgetAll drops all readings. The caller holds readingsMu.
+func (k *Monitor) forgetAll() {
+	for peer := range k.reports {
+		k.forget(peer)
+	}
+}
+
+// updatePeerLag sets peerLag from the latest measurements. It leaves out their errors: those are below the time in which any message
+// reaches the peer, also one of a client. It also leaves out a clock beyond the bound, whose node serves nothing. The caller holds readingsMu.
+func (k *Monitor) updatePeerLag() {
+	now := k.hybrid.Wall()
+	lag, slowest := time.Duration(0), consensus.NodeID(0)
+	for _, peer := range k.targets(true) { // a node that starts may not be live yet
+		if offset, ok := k.offsets.Of(uint64(peer), now); ok && -offset.Ahead <= k.hybrid.Bound() && -offset.Ahead > lag {
+			lag, slowest = -offset.Ahead, peer
+		}
+	}
+	k.slowest.Store(uint64(slowest))
+	k.peerLag.Store(int64(k.sample.hold(lag)))
+}
+
+// requestMeasurements makes the peers that answer measure this node's clock, before it serves after a start or a step. Until then they
+// might not announce their commits to it. Those that are far may follow this node, so it reads their clocks again.
+func (k *Monitor) requestMeasurements(peers []uint64) {
+	ctx, cancel := context.WithTimeout(k.host.Context, compareTimeout)
+	defer cancel()
+	far := make([]uint64, len(peers))
+	k.host.Parallel.ForEach(len(peers), func(i int) {
+		offset, answers := k.offsets.Of(peers[i], k.hybrid.Wall())
+		if !answers {
+			return
+		}
+		_, _ = k.host.Node.Load().CallNode(ctx, consensus.NodeID(peers[i]), protocol.ServiceClock, protocol.ClockRequest{Ask: protocol.AskToMeasure}.Encode()) // or at their next comparison
+		if isFar(offset, k.hybrid.Bound()) {
+			far[i] = peers[i]
+		}
+	})
+	k.measureOffsets(slices.DeleteFunc(far, func(peer uint64) bool { return peer == 0 }), nil)
+}
+
+// measureAnew replaces the readings of a peer's clock, and follows it if need be. It retries, because calls to a node that was down
+// are refused for a moment.
+func (k *Monitor) measureAnew(ctx context.Context, peer uint64) {
+	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
+	defer cancel()
+	k.announcer.noteStarting(peer)
+	k.readingsMu.Lock()
+	k.forget(peer)
+	k.readingsMu.Unlock()
+	for ; ctx.Err() == nil; tasks.Sleep(ctx, 5*time.Millisecond) {
+		seen := k.gate.count()
+		k.measureOffsets([]uint64{peer}, nil)
+		k.readingsMu.Lock() // so that endComparison does not drop the reading before it counts
+		_, known := k.offsets.Of(peer, k.hybrid.Wall())
+		if known {
+			k.updatePeerLag()
+		}
+		k.readingsMu.Unlock()
+		if !known {
+			continue
+		}
+		// Otherwise the node begins no transaction before its next comparison, and its other readings may be from before a step.
+		if k.IsTimeChecked() {
+			k.alignClock(k.peers(), seen)
+		}
+		return
+	}
+}
+
+// peers returns the other live nodes that this node knows.
+func (k *Monitor) peers() (list []uint64) {
+	n := k.host.Node.Load()
+	s, _ := n.View()
+	for _, other := range s.Nodes() {
+		if other.Condition == meta.Live && other.ID != n.ID() {
+			list = append(list, uint64(other.ID))
+		}
+	}
+	return list
+}
+
+// readClock asks a peer for its cluster time. Unless slowest is nil, it stores there the peer's slowest peer.
+func (k *Monitor) readClock(ctx context.Context, peer consensus.NodeID, slowest *uint64) (time.Time, clockReport, error) {
+	n := k.host.Node.Load()
+	view, _ := n.View()
+	other, known := view.Node(peer)
+	q := protocol.ClockRequest{WantsReport: view.Format >= meta.FormatClockSample || (known && other.Formats.Max >= meta.FormatClockSample)}
+	if slowest != nil {
+		q = protocol.ClockRequest{Ask: protocol.AskForSlowest, WantsReport: true}
+	}
+	b, err := n.CallNode(ctx, peer, protocol.ServiceClock, q.Encode())
+	if err != nil {
+		return time.Time{}, clockReport{}, err
+	}
+	reply, err := protocol.ParseClockReply(b, q)
+	if slowest != nil {
+		*slowest = reply.Slowest
+	}
+	if !reply.HasReport {
+		return reply.Time, clockReport{serving: true, legacy: true}, err
+	}
+	shift := clockShift{reply.Shift, k.clock.mono()}
+	return reply.Time, clockReport{shift: shift, serving: reply.Serving, floor: reply.Floor, void: reply.Void}, err
+}
+
+// addReading records a round trip to a peer, unless this node's clock has changed since it had seen that many changes. If the
+// peer's shift has changed, its earlier readings are of another clock.
+func (k *Monitor) addReading(peer uint64, t hlc.RoundTrip, report clockReport, seen uint64) {
+	k.readingsMu.Lock()
+	defer k.readingsMu.Unlock()
+	if k.gate.count() != seen {
+		return
+	}
+	if (report.shift.size - k.reports[peer].shift.at(report.shift.asOf)).Abs() > maxStep(k.hybrid)/4 {
+		k.forget(peer)
+	}
+	k.reports[peer] = report
+	if err := k.offsets.Add(peer, t); err != nil {
+		k.host.Logger.Debug("txn: invalid clock reading", "peer", peer, "err", err)
+	}
+}
+
+// measureOffsets reads the clock of each peer, and records its offset and the round-trip time. slowest is nil, or has an element
+// for each peer, which gets the peer's slowest peer.
+func (k *Monitor) measureOffsets(peers, slowest []uint64) {
+	ctx, cancel := context.WithTimeout(k.host.Context, compareTimeout)
+	defer cancel()
+	var work sync.WaitGroup
+	slots := make(chan struct{}, maxConcurrentMeasurements)
+	for i, peer := range peers {
+		var hint *uint64
+		if slowest != nil {
+			hint = &slowest[i]
+		}
+		slots <- struct{}{}
+		work.Go(func() {
+			defer func() { <-slots }()
+			k.readingsMu.Lock() // alignClock counts a change before it makes it
+			seen, began, t := k.gate.count(), time.Now(), hlc.RoundTrip{Sent: k.hybrid.Wall()}
+			k.readingsMu.Unlock()
+			shown, report, err := k.readClock(ctx, consensus.NodeID(peer), hint)
+			t.Shown, t.Received = shown, k.hybrid.Wall()
+			if err != nil {
+				if ctx.Err() != nil {
+					k.measureRoundTrip(peer)
+				}
+				return
+			}
+			k.roundTrips.record(peer, time.Since(began))
+			k.addReading(peer, t, report, seen)
+		})
+	}
+	work.Wait()
+}

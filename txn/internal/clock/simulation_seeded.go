@@ -1,0 +1,7 @@
+//go:build seeded
+
+package clock
+
+import "runtime"
+
+func sometimes(name string) { runtime.SeededSometimes(name) }

@@ -1,0 +1,44 @@
+package server
+
+import (
+	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/invariant"
+	"github.com/phantomdb/phantomdb/txn/lock"
+	"github.com/phantomdb/phantomdb/txn/mvcc"
+)
+
+// auditUnchanged asserts what the caches of writes have shown: that no other transaction has a version in spans in (after, at].
+func (s *Leaseholder) auditUnchanged(txn id.Key, spans []meta.Span, after, at hlc.Timestamp) {
+	if !invariant.Audits() {
+		return
+	}
+	r, err := s.reader(after)
+	if err != nil {
+		return
+	}
+	defer r.Close()
+	for _, sp := range spans {
+		ts, err := r.Changed(sp.Start, sp.End, after, at, txn)
+		// The caches end with the lease.
+		invariant.Always(err != nil || ts == 0 || s.CheckActive() != nil || s.store.State().Lease != s.lease,
+			"shard %d: the caches of writes miss a version at %v in [%q, %q)", s.r.Shard(), ts, sp.Start, sp.End)
+	}
+}
+
+// assertSoleLease asserts that a lease that has just begun supersedes the lease in an earlier state, and this node's old one, which may be nil.
+func (s *Leaseholder) assertSoleLease(old *Leaseholder, earlier *mvcc.State) {
+	invariant.Always(s.lease >= earlier.Lease, "shard %d: lease %d begins after lease %d", s.r.Shard(), s.lease, earlier.Lease)
+	invariant.Always(old == nil || old.CheckActive() != nil, "shard %d: lease %d begins while the node still serves its last one", s.r.Shard(), s.lease)
+}
+
+// assertInheritable asserts that the sorted locks of an earlier lease belong to the shard, and that no two conflict.
+func (s *Leaseholder) assertInheritable(locks []lock.Lock) {
+	for i, l := range locks {
+		invariant.Always(s.span.Contains(l.Key), "shard %d inherits a lock on %q, which is outside its span", s.r.Shard(), l.Key)
+		for j := i + 1; j < len(locks) && locks[j].Key == l.Key; j++ {
+			invariant.Always(!l.Mode.Conflicts(locks[j].Mode), "shard %d inherits conflicting locks %v and %v", s.r.Shard(), l, locks[j])
+		}
+	}
+}
