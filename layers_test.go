@@ -57,6 +57,10 @@ func harnessTier(dir string) (group string, tier int) {
 // cluster and txn, the root package is the facade, and imports its subpackages.
 var consensusPackages = []string{"consensus/internal/sockets", "consensus/internal/stacks", "consensus/folder", "consensus/codec", "consensus/raftlog", "consensus/transport", "consensus", "consensus/stream", "consensus/kv"}
 
+// txnParts orders the parts of package txn, which is their client: each may only import those before it. No other package may import the
+// internal ones. docs/internals/transactions.md describes them.
+var txnParts = []string{"txn/internal/tasks", "txn/internal/protocol", "txn/internal/clock", "txn/internal/server", "txn"}
+
 // queryTiers orders the packages of the SQL layer, the lowest first. Each may only import those of earlier tiers. The names are
 // relative to directory query, and to query/internal if they begin with "_". docs/internals/query.md describes the tiers.
 var queryTiers = [][]string{
@@ -176,6 +180,8 @@ func forbidden(from, to string, r role) string {
 		if r == code && queryTier(from) <= queryTier(to) { // a test may use the support packages
 			return fmt.Sprintf("%s is not in a higher tier than %s", from, to)
 		}
+	case to != "txn" && slices.Index(txnParts, from) < slices.Index(txnParts, to):
+		return fmt.Sprintf("only the parts of txn above %s may use it", path.Base(to))
 	case a == b && slices.Contains(aboveFacade, from) != slices.Contains(aboveFacade, to):
 		if slices.Contains(aboveFacade, to) {
 			return fmt.Sprintf("%s is above the facade of its layer", to)
@@ -355,6 +361,12 @@ func TestLayersReject(t *testing.T) {
 		{"facade to above", "txn/doc.go", imports("txn", "txn/saga"), "txn/doc.go: imports txn/saga: txn/saga is above the facade of its layer"},
 		{"package to above", "txn/lock/doc.go", imports("lock", "txn/saga"), "txn/lock/doc.go: imports txn/saga: txn/saga is above the facade of its layer"},
 		{"facade to package", "txn/doc.go", imports("txn", "txn/hlc"), ""},
+		{"client to its parts", "txn/doc.go", imports("txn", txnParts[:4]...), ""},
+		{"server to lower parts", "txn/internal/server/doc.go", imports("server", "txn/internal/clock", "txn/internal/protocol", "txn/mvcc"), ""},
+		{"server to client", "txn/internal/server/doc.go", imports("server", "txn"), "txn/internal/server/doc.go: imports txn: a package does not import the facade of its layer"},
+		{"clock to server", "txn/internal/clock/doc.go", imports("clock", "txn/internal/server"), "txn/internal/clock/doc.go: imports txn/internal/server: only the parts of txn above server may use it"},
+		{"protocol to clock", "txn/internal/protocol/doc.go", imports("protocol", "txn/internal/clock"), "txn/internal/protocol/doc.go: imports txn/internal/clock: only the parts of txn above clock may use it"},
+		{"saga to protocol", "txn/saga/doc.go", imports("saga", "txn/internal/protocol"), "txn/saga/doc.go: imports txn/internal/protocol: only the parts of txn above protocol may use it"},
 		{"binder to optimizer", "query/internal/binder/doc.go", imports("binder", "query/internal/plan", "query/catalog"), ""},
 		{"optimizer to binder", "query/internal/plan/doc.go", imports("plan", "query/internal/binder"), "query/internal/plan/doc.go: imports query/internal/binder: query/internal/plan is not in a higher tier than query/internal/binder"},
 		{"within a tier", "query/exec/doc.go", imports("exec", "query/internal/binder"), "query/exec/doc.go: imports query/internal/binder: query/exec is not in a higher tier than query/internal/binder"},
