@@ -58,7 +58,12 @@ type pkg struct {
 	XTestGoFiles    []string
 
 	limit time.Duration // timeout of the tests of a mutant
+
+	facade *pkg // its tests must pass too; nil for most packages
 }
+
+// testedByFacade matches the packages whose tests with a cluster are two directories above them.
+var testedByFacade = regexp.MustCompile(`^(.*/txn)/internal/(?:server|clock|protocol)$`)
 
 // run tries up to count mutants of args in the order that seed selects, and writes the summary to out. It starts no
 // mutant after until. Mutants that do not compile do not count.
@@ -160,6 +165,9 @@ func find(args []string) (all []mutant, err error) {
 		if len(p.TestGoFiles)+len(p.XTestGoFiles) == 0 {
 			continue
 		}
+		if m := testedByFacade.FindStringSubmatch(p.ImportPath); m != nil {
+			p.facade = &pkg{Dir: filepath.Dir(filepath.Dir(p.Dir)), ImportPath: m[1]}
+		}
 		for _, f := range p.GoFiles {
 			path := filepath.Join(p.Dir, f)
 			name, err := filepath.Rel(p.Module.Dir, path)
@@ -258,6 +266,9 @@ func (p *pkg) test(work, overlay string, limit time.Duration) (result string, te
 	_ = kill() // processes that they left running
 	if err != nil {
 		return killed, text, nil
+	}
+	if p.facade != nil {
+		return p.facade.test(work, overlay, limit)
 	}
 	return survived, text, nil
 }
