@@ -73,7 +73,7 @@ func (c *testCluster) advanceLogs() {
 // Statements would need seconds for that, so it finds the caches by reflection. The nodes must be at rest.
 func (c *testCluster) fillTimestampCaches() {
 	const keys = 400_000 // they miss one of the 16,384 pages in one of two million caches
-	leaseholders := reflect.ValueOf(c.nodes[0].Participant()).Elem().FieldByName("leaseholders")
+	leaseholders := reflect.ValueOf(c.nodes[0].Participant()).Elem().FieldByName("server").Elem().FieldByName("leaseholders")
 	require.NotZero(c.t, leaseholders.Len())
 	for _, holder := range leaseholders.Seq2() {
 		for _, name := range []string{"reads", "writes"} {
