@@ -349,7 +349,8 @@ func (c *committer) prepare(ctx context.Context, p *shardPart, m *commit.Prepare
 		return commit.PrepareReply{TS: p.block.lowestCommit}, err
 	}
 	w := &protocol.WriteRequest{
-		Txn: m.Txn, Mode: protocol.ModePrepare, At: m.TS, Read: c.t.at, FixedTimestamp: !c.plan.Floating, FirstCommitterWins: c.firstCommitterWins, Spans: p.spans, Writes: p.writes,
+		Txn: m.Txn, Mode: protocol.ModePrepare, At: m.TS, Read: c.t.at, FixedTimestamp: !c.plan.Floating,
+		FirstCommitterWins: c.firstCommitterWins, Spans: p.spans, Writes: p.writes,
 		Since: c.t.sinceOf(p.writes), Guards: p.guards, Grants: c.t.locks.grantsOf(p.writes), Receipt: c.t.receiptIn(p),
 	}
 	if len(m.Promises) > 0 {

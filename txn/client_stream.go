@@ -219,7 +219,8 @@ func (t *Tx) retryPrewrite(ctx context.Context, b *block, at hlc.Timestamp) erro
 // b and frees b.writes. Repeating a failed call writes the same versions at the same timestamp.
 func (t *Tx) prewrite(ctx context.Context, b *block, at hlc.Timestamp) error {
 	q := &protocol.PrewriteRequest{
-		Txn: t.id, At: at, Read: t.at, FirstCommitterWins: t.level == Snapshot && t.reads.points.len()+len(t.reads.spans) > 0, Since: t.sinceOf(b.writes), Block: packWrites(b.writes),
+		Txn: t.id, At: at, Read: t.at, FirstCommitterWins: t.level == Snapshot && t.reads.points.len()+len(t.reads.spans) > 0,
+		Since: t.sinceOf(b.writes), Block: packWrites(b.writes),
 	}
 	q.Grants = t.locks.grantsOf(b.writes)
 	wait := t.noteWaiting(b.span.Start)

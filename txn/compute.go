@@ -16,8 +16,7 @@ import (
 // A Program computes a result from rows on a node that stores them, so that the rows need not be
 // sent. It may be called several times for one transaction. Its result should not exceed a few MiB.
 // The program must not retain arg, and must not use its result after it returns, because the caller
-// appends to it. The client receives an error as text.
-// It is a
+// appends to it. The client receives an error as text. Its type is
 //
 //	func(ctx context.Context, rows *Rows, arg []byte) ([]byte, error)
 type Program = server.Program

@@ -25,43 +25,43 @@ type Reason = protocol.Reason
 // The reasons.
 const (
 	// Conflict: a concurrent transaction wrote to Key, which the isolation level does not permit.
-	Conflict = protocol.Conflict
+	Conflict Reason = protocol.Conflict
 	// Wounded: an older transaction, By, took over a lock of this one.
-	Wounded = protocol.Wounded
+	Wounded Reason = protocol.Wounded
 	// Died: this transaction would have had to wait for an older one, By.
-	Died = protocol.Died
+	Died Reason = protocol.Died
 	// Deadlock: the transaction was part of a cycle of waiting transactions.
-	Deadlock = protocol.Deadlock
+	Deadlock Reason = protocol.Deadlock
 	// Recovered: another transaction recovered this one before its commit.
-	Recovered = protocol.Recovered
+	Recovered Reason = protocol.Recovered
 	// Fenced: the other nodes assumed that the transaction's node was dead.
-	Fenced = protocol.Fenced
+	Fenced Reason = protocol.Fenced
 	// Expired: the transaction began too long ago.
-	Expired = protocol.Expired
+	Expired Reason = protocol.Expired
 	// OutOfRange: the counter at Key would have left its bounds, whatever concurrent transactions
 	// do.
-	OutOfRange = protocol.OutOfRange
+	OutOfRange Reason = protocol.OutOfRange
 	// NoCounter: the value at Key is not a counter.
-	NoCounter = protocol.NoCounter
+	NoCounter Reason = protocol.NoCounter
 	// RolledBack: the client rolled the transaction back.
-	RolledBack = protocol.RolledBack
+	RolledBack Reason = protocol.RolledBack
 
 	// Unreached: a shard did not answer in time, and executed nothing of the transaction.
-	Unreached = protocol.Unreached
+	Unreached Reason = protocol.Unreached
 	// TooLarge: the writes to one shard exceed the size of a command.
-	TooLarge = protocol.TooLarge
+	TooLarge Reason = protocol.TooLarge
 
 	// Occupied: Fill found a row, an intent or a lock in the span to fill. Put can write there.
-	Occupied = protocol.Occupied
+	Occupied Reason = protocol.Occupied
 
 	// DiskFull: the disk of a shard's leader is nearly full, and the transaction writes many rows.
-	DiskFull = protocol.DiskFull
+	DiskFull Reason = protocol.DiskFull
 
 	// LockLost: the transaction has not held its lock at Key without interruption, or its Lease has expired.
-	LockLost = protocol.LockLost
+	LockLost Reason = protocol.LockLost
 
 	// TooManyLocks: the lock table of a shard or a node is full. Waiting could last for ever, as the transaction may have filled it.
-	TooManyLocks = protocol.TooManyLocks
+	TooManyLocks Reason = protocol.TooManyLocks
 )
 
 // A Refusal is a shard's rejection of a request.

@@ -115,7 +115,8 @@ func (c *Client) sendWork(ctx context.Context, ticket id.Txn, body []byte) ([]by
 	defer context.AfterFunc(ctx, func() {
 		short, cancel := context.WithTimeout(call, cancelTimeout)
 		defer cancel()
-		if found, err := c.n.Call(short, protocol.ServiceCancelForward, ticket.Anchor, protocol.TicketRequest(ticket.Key).Encode()); err == nil && protocol.ParseCancelReply(found) {
+		found, err := c.n.Call(short, protocol.ServiceCancelForward, ticket.Anchor, protocol.TicketRequest(ticket.Key).Encode())
+		if err == nil && protocol.ParseCancelReply(found) {
 			tasks.Sleep(call, outcomeTimeout)
 		}
 		abandon()

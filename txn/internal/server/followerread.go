@@ -118,7 +118,7 @@ type closeLimiter struct {
 
 // closeThen returns a handler that starts to close the request's read timestamp in the background, and then calls
 // h.
-func (p *Participant) closeThen(h func(context.Context, *Leaseholder, *cluster.Request) ([]byte, error)) func(context.Context, *Leaseholder, *cluster.Request) ([]byte, error) {
+func (p *Participant) closeThen(h shardHandler) shardHandler {
 	return func(ctx context.Context, s *Leaseholder, q *cluster.Request) ([]byte, error) {
 		if l, ok := protocol.PeekReadView(q.Body); ok {
 			s.closeTimestamp(l.At)
