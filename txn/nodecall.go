@@ -24,7 +24,7 @@ func (c *Client) CallNode(ctx context.Context, node NodeID, topic string, reques
 	if err != nil {
 		return nil, err
 	}
-	b, err := c.n.CallNode(ctx, node, protocol.ServiceCall, protocol.CallRequest{At: now, Topic: topic, Body: request}.Encode())
+	b, err := c.n.CallNode(ctx, node, protocol.ServiceCall, protocol.CallRequest{At: now, Topic: []byte(topic), Body: request}.Encode())
 	if err != nil {
 		return nil, fmt.Errorf("txn: node %d: %w", node, err)
 	}

@@ -16,19 +16,19 @@ const maxCallBytes = 64 << 20
 // A CallRequest runs the functions that a node has registered for a topic.
 type CallRequest struct {
 	At    hlc.Timestamp // above the caller's commits
-	Topic string
+	Topic []byte        // a string would cost the receiver an allocation
 	Body  []byte
 }
 
 // Encode returns the bytes of the message.
 func (q CallRequest) Encode() []byte {
-	return append(codec.AppendText(appendTS(nil, q.At), q.Topic), q.Body...)
+	return append(codec.AppendBytes(appendTS(nil, q.At), q.Topic), q.Body...)
 }
 
-// ParseCall decodes a CallRequest, whose body aliases b.
+// ParseCall decodes a CallRequest, which aliases b.
 func ParseCall(b []byte) (q CallRequest, err error) {
 	r := newReader(b)
-	q = CallRequest{At: r.ts(), Topic: r.Text(maxSubject)}
+	q = CallRequest{At: r.ts(), Topic: r.Bytes(maxSubject)}
 	q.Body, r.Rest = r.Rest, nil
 	return q, r.finish(ServiceCall)
 }

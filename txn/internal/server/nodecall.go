@@ -42,7 +42,7 @@ func (p *Participant) serveCall(ctx context.Context, from consensus.NodeID, req 
 		return nil, err
 	}
 	p.calls.mu.Lock()
-	handlers := p.calls.byTopic[q.Topic]
+	handlers := p.calls.byTopic[string(q.Topic)]
 	p.calls.mu.Unlock()
 	if err := p.monitor.ObserveFrom(ctx, from, q.At); err != nil { // for the clients that are created later
 		return nil, err
