@@ -36,6 +36,7 @@ func ParseFill(b []byte) (f FillRequest, err error) {
 	return f, r.finish(ServiceFill)
 }
 
+// The services for provisional versions.
 const (
 	ServicePrewrite           = "txn.prewrite" // writes provisional versions
 	ServiceResolveProvisional = "txn.conclude" // sends the outcome of a transaction with provisional versions

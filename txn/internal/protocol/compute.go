@@ -76,7 +76,10 @@ func ParseComputed(b []byte) (ComputeReply, error) {
 const ServiceComputeOverWrites = "txn.compute.written"
 
 // MaxSentWrites and MaxSentBytes bound the writes of a call. A loop of writes and queries sends them again and again.
-const MaxSentWrites, MaxSentBytes = 1 << 10, 256 << 10
+const (
+	MaxSentWrites = 1 << 10
+	MaxSentBytes  = 256 << 10
+)
 
 // EncodeOwnWrites encodes sorted puts and deletions, with which a request to ServiceComputeOverWrites begins.
 func EncodeOwnWrites(writes []*mvcc.Write, at hlc.Timestamp) []byte {

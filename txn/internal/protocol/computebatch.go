@@ -13,8 +13,10 @@ import (
 const ServiceComputeBatch = "txn.compute.batch"
 
 const (
-	// MaxBatchedCalls and MaxBatchedArgBytes bound a request.
-	MaxBatchedCalls, MaxBatchedArgBytes = 64, 1 << 20
+	// MaxBatchedCalls bounds the calls of a request.
+	MaxBatchedCalls = 64
+	// MaxBatchedArgBytes bounds their arguments.
+	MaxBatchedArgBytes = 1 << 20
 	// maxBatchReplyBytes bounds a reply, well below the limit of a message. The replies beyond it are empty, and their calls are repeated alone.
 	maxBatchReplyBytes = 32 << 20
 )

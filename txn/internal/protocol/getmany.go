@@ -106,7 +106,10 @@ func ParseGetManyReply(b []byte, q *ExistRequest) ([]*KnownRow, error) {
 }
 
 // MaxKnownRows and MaxKnownBytes bound the rows of a reply, and those that a transaction remembers.
-const MaxKnownRows, MaxKnownBytes = 1 << 10, 1 << 20
+const (
+	MaxKnownRows  = 1 << 10
+	MaxKnownBytes = 1 << 20
+)
 
 // A KnownRow is the latest version of a key up to a read timestamp, or for as long as a lock is held.
 type KnownRow struct {

@@ -8,6 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/lock"
 )
 
+// The services by which locks pass to the next leaseholder.
 const (
 	ServiceHandOver = "txn.handover" // sent to a node: the final locks of one of its tables
 	ServiceLease    = "txn.lease"    // sent to a shard: begins its lease, and does nothing else
