@@ -55,7 +55,7 @@ type Copy struct {
 	isAdmitted bool
 	// writer has a command if triggers or functions can see the rows. These are then pending until they are written.
 	writer   writer
-	batch    rowwriter.ChangedRows // the rows that the writer has now
+	change   binder.Change // of the writer
 	st       *statement
 	progress *monitor.Progress
 	shown    bool

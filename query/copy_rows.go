@@ -195,9 +195,7 @@ func (c *Copy) writeRows(ctx context.Context) error {
 		if err := c.s.writeLoadsInBlock(ctx); err != nil {
 			return err
 		}
-		c.batch = *rowwriter.NewChangedRows(ctx, c.s.engine.runner, rows)
-		defer c.batch.Reset()
-		return c.writer.write(ctx, c.writer.change, &c.batch, false)
+		return c.writer.write(ctx, &c.change, rowwriter.NewChangedRows(ctx, c.s.engine.runner, rows), false)
 	}
 	if c.frozenRows == nil {
 		c.frozenRows = bulk.NewWriter(ctx, c.s.engine.runner, "COPY "+c.table.Name, c.table, bulk.Target{Current: c.frozenTable, Visible: true})

@@ -15,7 +15,8 @@ import (
 // a command like an INSERT.
 func (c *Copy) beginWriter(ctx context.Context, schema *catalog.Schema) (err error) {
 	s, t, w := c.s, c.table, &c.writer
-	w.stageRunner = stageRunner{st: c.st, tx: s.block.tx, change: &binder.Change{Table: t, New: true}, now: value.NewTimestamp(s.block.began.UnixMicro())}
+	c.change = binder.Change{Table: t, New: true}
+	w.stageRunner = stageRunner{st: c.st, tx: s.block.tx, change: &c.change, now: value.NewTimestamp(s.block.began.UnixMicro())}
 	w.triggers = t.TriggersFor(catalog.Insert, true, true, nil)
 	if len(t.Triggers) == 0 && !c.callsFunctions {
 		w.initEvents(schema, len(t.ForeignKeys) > 0)

@@ -215,9 +215,16 @@ func spreadColumns(t *catalog.Table, columns []int, list []value.Value) []value.
 // queuedCheck returns the queued check for a foreign key and an event. If there is none, it queues one, and locks the table that it will
 // read.
 func (f *foreignKeys) queuedCheck(ctx context.Context, r catalog.Referrer, event foreignKeyEvent) (*foreignKeyCheck, error) {
-	for _, c := range f.queue {
-		if c.event == event && c.ID == r.ID && c.From.QualifiedName() == r.From.QualifiedName() {
+	for _, c := range slices.Backward(f.queue) {
+		if c.ID != r.ID || c.From.QualifiedName() != r.From.QualifiedName() {
+			continue
+		}
+		if c.event == event {
 			return c, nil
+		}
+		// An update can take the key that a delete has freed, and the reverse. So neither may pass the other.
+		if c.event != keyReferenced && event != keyReferenced {
+			break
 		}
 	}
 	c := &foreignKeyCheck{Referrer: r, event: event, referenced: f.schema.Table(r.References), known: map[string]bool{}, lookupAt: maxPendingKeys, due: f.dueAt - 1}

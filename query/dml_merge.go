@@ -18,8 +18,8 @@ var mergeOrder = []catalog.Event{catalog.Delete, catalog.Update, catalog.Insert}
 
 // A mergePart has rows of a MERGE with the same action. An insert has only the new values, the others the old and the new ones.
 type mergePart struct {
-	change *binder.Change
-	rows   *rowwriter.ChangedRows
+	event catalog.Event
+	rows  [][]value.Value
 }
 
 // writeMerge is write for a MERGE. The actions of foreign keys must run in the order of the writes: otherwise the cascade of a delete could
@@ -27,13 +27,20 @@ type mergePart struct {
 func (w *writer) writeMerge(ctx context.Context, changed *rowwriter.ChangedRows) error {
 	var held exec.Hold
 	defer held.Release()
-	parts, err := w.splitMerge(ctx, changed, &held)
-	for i := 0; err == nil && i < len(parts); i++ { // all locks first: a statement that has streamed writes cannot run again
-		err = w.lock(ctx, parts[i].change, parts[i].rows)
+	parts, err := w.splitMerge(changed, &held)
+	for i := 0; err == nil && i < len(mergeOrder); i++ { // all locks first: a statement that has streamed writes cannot run again
+		all := rowwriter.NewChangedRows(ctx, changed.Runner, nil)
+		for _, p := range parts {
+			if p.event == mergeOrder[i] && p.event != catalog.Insert {
+				all.Rows = append(all.Rows, p.rows...)
+			}
+		}
+		err = w.lock(ctx, mergeAction(w.change, mergeOrder[i]), all)
 	}
 	for i := 0; err == nil && i < len(parts); i++ {
-		if err = w.apply(ctx, parts[i].change, parts[i].rows); err == nil {
-			err = w.events.addAll(ctx, parts[i].change, parts[i].rows, false)
+		c, rows := mergeAction(w.change, parts[i].event), rowwriter.NewChangedRows(ctx, changed.Runner, parts[i].rows)
+		if err = w.apply(ctx, c, rows); err == nil {
+			err = w.events.addAll(ctx, c, rows, false)
 		}
 	}
 	return err
@@ -51,18 +58,18 @@ func errMergedTwice() error {
 
 // splitMerge groups the rows of a MERGE in memory, which held counts. AFTER row triggers see their order, so with those it keeps that, and
 // otherwise it has one part for each action of mergeOrder. It returns an error if the statement affects a target row twice.
-func (w *writer) splitMerge(ctx context.Context, changed *rowwriter.ChangedRows, held *exec.Hold) (parts []mergePart, err error) {
+func (w *writer) splitMerge(changed *rowwriter.ChangedRows, held *exec.Hold) (parts []mergePart, err error) {
 	c, n, keepsOrder := w.change, len(w.change.Table.Columns), w.events.rows != nil
-	partFor := func(e catalog.Event) *rowwriter.ChangedRows {
-		for _, p := range slices.Backward(parts) {
-			if p.change.Event() == e {
-				return p.rows
+	partFor := func(e catalog.Event) *mergePart {
+		for i, p := range slices.Backward(parts) {
+			if p.event == e {
+				return &parts[i]
 			} else if keepsOrder {
 				break
 			}
 		}
-		parts = append(parts, mergePart{mergeAction(c, e), rowwriter.NewChangedRows(ctx, changed.Runner, nil)})
-		return parts[len(parts)-1].rows
+		parts = append(parts, mergePart{event: e})
+		return &parts[len(parts)-1]
 	}
 	seen, kept := map[string]bool{}, rowsource.Collector{Runner: changed.Runner, Held: held}
 	err = changed.EachChunk(func(rows [][]value.Value) error {
@@ -70,7 +77,7 @@ func (w *writer) splitMerge(ctx context.Context, changed *rowwriter.ChangedRows,
 			v := versionsOf(c, row)
 			part := partFor(v.event())
 			if v.before == nil {
-				part.Rows = append(part.Rows, v.after)
+				part.rows = append(part.rows, v.after)
 				continue
 			}
 			key := c.Table.RowKey(v.before)
@@ -78,13 +85,13 @@ func (w *writer) splitMerge(ctx context.Context, changed *rowwriter.ChangedRows,
 				return errMergedTwice()
 			}
 			seen[key] = true
-			part.Rows = append(part.Rows, row[:2*n])
+			part.rows = append(part.rows, row[:2*n])
 		}
 		return kept.Reserve(rowsource.BoxedRowBytes(rows))
 	})
 	if !keepsOrder {
 		slices.SortFunc(parts, func(a, b mergePart) int {
-			return slices.Index(mergeOrder, a.change.Event()) - slices.Index(mergeOrder, b.change.Event())
+			return slices.Index(mergeOrder, a.event) - slices.Index(mergeOrder, b.event)
 		})
 	}
 	return parts, err

@@ -3,6 +3,7 @@ package query
 import (
 	"context"
 	"slices"
+	"time"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
@@ -14,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/rowsource"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/parse"
+	"github.com/phantomdb/phantomdb/txn"
 )
 
 // Data-modifying WITH queries, as in WITH gone AS (DELETE ... RETURNING *) INSERT ..., share the command of their statement. So all parts
@@ -158,6 +160,34 @@ func (w *withRun) runParts(ctx context.Context, positions []int) error {
 		}
 		st.returned = append(slices.Clip(st.returned), binder.SubqueryResult{Columns: r.Columns, Rows: r.Rows})
 		w.with, w.shared[i] = binder.ReplaceWithQuery(w.with, i, len(st.returned)), false
+	}
+	return nil
+}
+
+// explainParts plans the WITH queries of a statement that change rows, for an EXPLAIN that runs nothing. p is the plan of the whole.
+func (st *statement) explainParts(ctx context.Context, tx *txn.Tx, p *compiled, began time.Time) error {
+	if !p.query.bound.Changes || st.explained.json {
+		return nil
+	}
+	n, err := st.syntaxTree(false)
+	if err != nil {
+		return err
+	}
+	part, with := st.part(nil), *syntax.WithClause(n)
+	part.types, st.explained.parts = p.query.Params[:len(st.args):len(st.args)], nil
+	for i, e := range with.Ctes {
+		if e.GetCommonTableExpr().Ctequery.GetSelectStmt() != nil {
+			continue
+		}
+		around := st.asParent(byWithClause, tx, began)
+		around.explained = st.explained.addPart(e.GetCommonTableExpr().Ctename)
+		part.node = binder.ChangingWithQuery(with, i)
+		if _, err := st.session.execute(ctx, part, around, toMemory{}); err != nil {
+			return err
+		}
+		planned := around.explained.plan
+		part.returned = append(slices.Clip(part.returned), binder.SubqueryResult{Columns: planned.columns(planned.query.Query)})
+		with = binder.ReplaceWithQuery(with, i, len(part.returned))
 	}
 	return nil
 }

@@ -49,7 +49,7 @@ func (x *explanation) lines() ([]string, error) {
 	}
 	text := x.operatorText()
 	for _, part := range x.parts {
-		text += "with " + part.name + ":\n"
+		text += strings.TrimSpace(fmt.Sprintf("with %s: %s %s", part.name, strings.ToLower(part.plan.command), targetOf(part.plan).Name)) + "\n"
 		for line := range strings.Lines(part.operatorText()) {
 			text += "  " + line
 		}

@@ -73,6 +73,9 @@ func TestExplain(t *testing.T) {
 		require.Contains(t, ask("explain analyze update t set c = 0 where a = 1 returning b"), "scan t")
 		require.Equal(t, "0", ask("select sum(c) from t where a = 1"), "what is analyzed is carried out")
 		ask("explain delete from t")
+		const parts = "with gone as (delete from t returning *), back as (insert into t select a + 10, b, c from gone) select 1"
+		require.Regexp(t, `(?s)with gone: delete t.*scan t.*with back: insert t`, ask("explain "+parts))
+		require.Regexp(t, `(?s)with gone: delete t.*24 rows in.*with back: insert t`, ask("explain analyze "+parts))
 		require.Equal(t, "24", ask("select count(*) from t"), "what is explained is not")
 
 		for sql, want := range map[string]string{

@@ -350,7 +350,7 @@ func (st *statement) planAndRun(ctx context.Context, tx *txn.Tx, began time.Time
 	}
 	if x := st.explained; x != nil && !x.executes() {
 		x.plan = p
-		return &Result{}, nil
+		return &Result{}, st.explainParts(ctx, tx, p, began)
 	} else if x != nil && !x.isRunning {
 		defer x.begin(ctx, st.session)()
 	}

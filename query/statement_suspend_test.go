@@ -67,7 +67,7 @@ func TestCursorAgreesWithQuery(t *testing.T) {
 		"insert into items select max(k) + 1, 5 from items", "update kinds set name = 'new' where id < 20", "delete from pairs where c % 9 = 0",
 		"savepoint a",
 	}
-	for _, nodes := range []int{1, 3}[:slowtest.Rounds(1, 2)] {
+	for _, nodes := range []int{3, 1}[:slowtest.Rounds(1, 2)] {
 		t.Run(fmt.Sprintf("nodes=%d", nodes), func(t *testing.T) {
 			virtualtime.Test(t, func(t *testing.T) {
 				e := boot(t, nodes, 4).engines[0]

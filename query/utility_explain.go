@@ -94,7 +94,7 @@ type explanation struct {
 	undecided bool // see verifyResult
 	isRunning bool
 
-	parts []*explanation // the WITH queries that have run by themselves
+	parts []*explanation // the WITH queries that run by themselves
 	name  string         // of such a query
 }
 

@@ -86,8 +86,10 @@ func (h *Holder) Lock(ctx context.Context, list []Request, noWait bool) (acquire
 		failed, err := h.lockEach(ctx, list, noWait)
 		aborted, _ := errors.AsType[*txn.AbortedError](err)
 		yields := aborted != nil && aborted.Reason == txn.Deadlock && failed > 0
-		if err == nil && o.conflicts {
-			err = o.confirm(ctx)
+		if err == nil && o.conflicts && noWait {
+			err = o.announce(ctx)
+		} else if err == nil && o.conflicts {
+			err = lockwait.Watch(ctx, o.confirm)
 		}
 		if err != nil && !yields {
 			return false, err

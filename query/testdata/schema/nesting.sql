@@ -100,3 +100,15 @@ merge into moved using (values (20, 30), (30, null)) s (old_id, new_id) on id = 
 merge into moved using (values (20, null), (30, 20)) s (old_id, new_id) on id = old_id
   when matched and new_id is null then delete when matched then update set id = new_id;
 select * from follower order by id;
+
+-- Also if a trigger makes the MERGE write each row by itself, or WITH queries write them.
+drop trigger watch on moved;
+create function look() returns trigger language plpgsql as 'begin perform from moved; if tg_op = ''DELETE'' then return old; end if; return new; end';
+create trigger look before update or delete on moved for each row execute function look();
+delete from moved;
+insert into moved select generate_series(1, 6);
+insert into follower select id, id from moved;
+merge into moved using (values (1, 10), (2, null), (3, 2)) s (old_id, new_id) on id = old_id
+  when matched and new_id is null then delete when matched then update set id = new_id;
+with last as (update moved set id = 5 where id = 6), second as (delete from moved where id = 5), first as (update moved set id = 40 where id = 4) select 1;
+select * from follower order by id;
