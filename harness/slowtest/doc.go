@@ -1,6 +1,6 @@
 // Package slowtest keeps slow tests and long random rounds out of a plain go test.
 //
 // A test runs in full whenever -run selects it, so go test -run . ./... runs everything. The script .ci/slow, a step of
-// .ci/run, finds the tests that call [Mark] in the sources and runs only them. The race detector's job and the nightly
-// job pass -run, and so run all [Rounds].
+// .ci/run, finds the tests that call [Mark] in the sources and runs only them. The nightly job passes -run, and so
+// runs all [Rounds].
 package slowtest
