@@ -38,7 +38,7 @@ type foreignKeyCheck struct {
 	referenced *catalog.Table // the referenced table
 	event      foreignKeyEvent
 	keys       []foreignKeyValue
-	known      map[string]bool // the keys, as they are stored
+	known      map[string]bool // the keys, as they are stored, or nil until has needs them
 	// lookupAt is the number of pending keys at which the existing ones are looked up and removed, before the statement ends.
 	lookupAt int
 	due      int // the position in the queue of triggers before which it runs
@@ -227,7 +227,7 @@ func (f *foreignKeys) queuedCheck(ctx context.Context, r catalog.Referrer, event
 			break
 		}
 	}
-	c := &foreignKeyCheck{Referrer: r, event: event, referenced: f.schema.Table(r.References), known: map[string]bool{}, lookupAt: maxPendingKeys, due: f.dueAt - 1}
+	c := &foreignKeyCheck{Referrer: r, event: event, referenced: f.schema.Table(r.References), lookupAt: maxPendingKeys, due: f.dueAt - 1}
 	if c.due < 0 && f.triggers != nil {
 		c.due = len(f.triggers.events)
 	}
@@ -240,11 +240,24 @@ func (f *foreignKeys) queuedCheck(ctx context.Context, r catalog.Referrer, event
 
 // add adds a key, unless the check has it already.
 func (c *foreignKeyCheck) add(v foreignKeyValue) {
-	if v.row != "" && c.known[v.row] {
+	if v.row != "" && c.has(v.row) {
 		return
 	}
-	c.known[v.row] = true
+	if c.known != nil {
+		c.known[v.row] = true
+	}
 	c.keys = append(c.keys, v)
+}
+
+// has reports whether a key is pending. Most checks get a single key, and so need no map.
+func (c *foreignKeyCheck) has(row string) bool {
+	if c.known == nil && len(c.keys) > 0 {
+		c.known = make(map[string]bool, len(c.keys))
+		for _, k := range c.keys {
+			c.known[k.row] = true
+		}
+	}
+	return c.known[row]
 }
 
 // refersToRow reports whether the columns of a foreign key refer to a row: whether none is null. It fails if only some
@@ -369,16 +382,13 @@ func (f *foreignKeys) keepMissingRows(ctx context.Context, checks ...*foreignKey
 		return err
 	}
 	for _, c := range checks {
-		c.known = map[string]bool{}
+		c.known = nil
 		c.keys = slices.DeleteFunc(c.keys, func(v foreignKeyValue) bool {
 			if v.row == "" {
 				return false
 			}
 			present := exists[0]
 			exists = exists[1:]
-			if !present {
-				c.known[v.row] = true
-			}
 			return present
 		})
 	}

@@ -91,7 +91,7 @@ func (c *foreignKeyCheck) looksUpInZone() bool { return c.event == keyReferenced
 
 // keepMissingInZone is keepMissingKeys for such a check.
 func (f *foreignKeys) keepMissingInZone(ctx context.Context, c *foreignKeyCheck) error {
-	candidates := &foreignKeyCheck{Referrer: c.Referrer, referenced: c.referenced, event: keyReferenced, known: map[string]bool{}}
+	candidates := &foreignKeyCheck{Referrer: c.Referrer, referenced: c.referenced, event: keyReferenced}
 	rows := make([][]string, len(c.keys))
 	for i, v := range c.keys {
 		for _, values := range f.equalKeys(v.values, c.referenced, c.Referenced) {
@@ -105,9 +105,9 @@ func (f *foreignKeys) keepMissingInZone(ctx context.Context, c *foreignKeyCheck)
 		return err
 	}
 	keys := c.keys
-	c.keys, c.known = nil, map[string]bool{}
+	c.keys, c.known = nil, nil
 	for i, v := range keys {
-		if !slices.ContainsFunc(rows[i], func(row string) bool { return !candidates.known[row] }) {
+		if !slices.ContainsFunc(rows[i], func(row string) bool { return !candidates.has(row) }) {
 			c.add(v)
 		}
 	}
