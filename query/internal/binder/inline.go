@@ -1,10 +1,10 @@
 package binder
 
 import (
+	"cmp"
 	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
@@ -99,7 +99,12 @@ func (b *binder) inlineBody(f *catalog.Function) *pgquery.Node {
 // SoleExpression returns the expression of a SELECT that has one and no other clause, nil for other statements.
 func SoleExpression(n *pgquery.Node) *pgquery.Node {
 	s := n.GetSelectStmt()
-	if len(s.GetTargetList()) != 1 || !proto.Equal(s, &pgquery.SelectStmt{TargetList: s.TargetList, LimitOption: s.LimitOption, Op: s.Op}) {
+	if len(s.GetTargetList()) != 1 { // also VALUES and set operations
+		return nil
+	}
+	// Not by proto.Equal: its work depends on a hash of the binary, and so would the budgets.
+	items := len(s.DistinctClause) + len(s.FromClause) + len(s.GroupClause) + len(s.WindowClause) + len(s.SortClause) + len(s.LockingClause)
+	if items > 0 || s.IntoClause != nil || s.WithClause != nil || cmp.Or(s.WhereClause, s.HavingClause, s.LimitOffset, s.LimitCount) != nil {
 		return nil
 	}
 	return s.TargetList[0].GetResTarget().Val
