@@ -103,7 +103,9 @@ func readCases(t *testing.T) (all []gateCase) {
 // All verdicts that need no times.
 func TestChanges(t *testing.T) {
 	slowtest.Mark(t)
-	address := postgres.Need(t, "shared_preload_libraries=pg_stat_statements", "autovacuum=off", "wal_level=logical", "max_connections=200").Address()
+	// The cases share pg_stat_statements. Once it has dropped a statement, the gate takes no column for unused.
+	address := postgres.Need(t, "shared_preload_libraries=pg_stat_statements", "pg_stat_statements.max=50000",
+		"autovacuum=off", "wal_level=logical", "max_connections=200").Address()
 	admin, err := sqladdress.ParseNode(address, "test")
 	require.NoError(t, err)
 	require.NoError(t, dbcopy.Execute(t.Context(), admin, "create role worker", "create role app login in role worker", "create database forum owner app"))
