@@ -117,9 +117,9 @@ func TestStallShowsInItsInterval(t *testing.T) {
 			var stalled sync.Once
 			start := time.Now()
 			Run(b, Spec{Warmup: -1}, func(*Client) error {
-				time.Sleep(time.Millisecond)
+				time.Sleep(time.Millisecond) // the usual latency
 				if time.Since(start) > 250*time.Millisecond {
-					stalled.Do(func() { time.Sleep(300 * time.Millisecond) })
+					stalled.Do(func() { time.Sleep(300 * time.Millisecond) }) // the stall that the watcher must see
 				}
 				return nil
 			})
