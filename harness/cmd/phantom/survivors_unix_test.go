@@ -135,9 +135,10 @@ func TestBackupOfSurvivors(t *testing.T) {
 		address, out, status := f.salvaged(t, nil, nodes...)
 		require.Zero(t, status, out)
 		at := completeUpTo(t, out)
+		require.Equal(t, strings.Contains(out, "have later commits"), strings.Contains(out, "less than --clock-bound before that time"), out)
 		due := []string{"-1"}
 		for id, when := range acknowledged {
-			if when.Before(at) || len(nodes) > 1 {
+			if when.Add(testClockBound).Before(at) || len(nodes) > 1 {
 				due = append(due, fmt.Sprint(id))
 			}
 		}

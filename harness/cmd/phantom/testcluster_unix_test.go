@@ -17,6 +17,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/testbed"
 )
 
+const testClockBound = 100 * time.Millisecond
+
 // A testCluster is a local cluster that is closed when its test ends.
 type testCluster struct {
 	*testbed.Cluster
@@ -36,7 +38,7 @@ func launchIn(t testing.TB, dir string, isRelayed bool, nodes int) *testCluster 
 	hosts, err := agent.StartAll(t.Context(), agent.Specs{{Name: agent.Local}})
 	require.NoError(t, err)
 	f := &testCluster{t: t, Cluster: &testbed.Cluster{
-		Hosts: hosts, Dir: dir, IsRelayed: isRelayed, SizeFlags: []string{"--buckets", "4", "--memory", "256MiB", "--clock-bound", "100ms"},
+		Hosts: hosts, Dir: dir, IsRelayed: isRelayed, SizeFlags: []string{"--buckets", "4", "--memory", "256MiB", "--clock-bound", testClockBound.String()},
 	}}
 	f.faults.stopped, f.faults.restarted = map[int]bool{}, map[int]time.Time{}
 	t.Cleanup(f.tearDown)

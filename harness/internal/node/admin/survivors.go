@@ -60,6 +60,8 @@ func (s *backupSpec) printCompleteness(out io.Writer, at, newest time.Time, gaps
 	case !newest.After(at):
 		fmt.Fprintln(out, "the directories have no later commit")
 	default:
+		// A new leaseholder writes ahead of the clock, above any read that the last one may have served.
+		fmt.Fprintln(out, "a commit that was acknowledged less than --clock-bound before that time may count as later")
 		fmt.Fprintf(out, "the directories have later commits, but may lack others: --as-of '%s' saves those that are whole, and exits with 3\n", text(newest.Add(lastWriteMargin)))
 	}
 	if len(gaps) > 0 {
