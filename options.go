@@ -83,7 +83,8 @@ type Options struct {
 	// transaction that is open for longer may fail with SQLSTATE 72000. At least 1 s. Default: 12 h.
 	MaxSnapshotAge time.Duration
 	// History is how long replaced and deleted rows are kept, and so how far back a backup can reach. It should be the same on all
-	// nodes. At least 5 min, which is the default.
+	// nodes. Below the default it also shortens the time in which the outcome of an interrupted commit can be found out, so that is
+	// for tests of ageing. At least 2 s. Default: 5 min.
 	History time.Duration
 	// OpenFiles bounds the files of rows that are open at a time. Default: 1,000.
 	OpenFiles int
@@ -96,7 +97,8 @@ const (
 	minLease       = 200 * time.Millisecond
 	minMemoryBytes = 256 << 20
 	minShardBytes  = 1 << 20
-	minHistory     = 5 * time.Minute
+	minHistory     = 2 * time.Second
+	defaultHistory = 5 * time.Minute
 	// defaultMachineBytes is the assumed memory of a machine if it cannot be determined.
 	defaultMachineBytes = 4 << 30
 )
@@ -119,7 +121,7 @@ func (o Options) withDefaults() (Options, error) {
 	setDefault(&o.MemoryBytes, max(minMemoryBytes, availableMemoryBytes()/2))
 	setDefault(&o.TransactionBytes, min(256<<20, o.MemoryBytes/4))
 	setDefault(&o.MaxSnapshotAge, 12*time.Hour)
-	setDefault(&o.History, minHistory)
+	setDefault(&o.History, defaultHistory)
 	if o.FS == nil {
 		o.FS = vfs.Default
 	}
@@ -156,7 +158,7 @@ func (o Options) withDefaults() (Options, error) {
 	expect(o.MemoryBytes >= minMemoryBytes, "MemoryBytes", o.MemoryBytes, fmt.Sprintf("%d or more", minMemoryBytes))
 	expect(o.TransactionBytes >= 1<<20 && o.TransactionBytes <= math.MaxInt32, "TransactionBytes", o.TransactionBytes, fmt.Sprintf("%d to %d", 1<<20, math.MaxInt32))
 	expect(o.MaxSnapshotAge >= time.Second, "MaxSnapshotAge", o.MaxSnapshotAge, "1s or more")
-	expect(o.History >= minHistory, "History", o.History, "5m or more")
+	expect(o.History >= minHistory, "History", o.History, "2s or more")
 	expect(o.OpenFiles >= 0, "OpenFiles", o.OpenFiles, "0 or more")
 	if o.Dir != "" {
 		dir, err := filepath.Abs(o.Dir)
