@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
@@ -169,24 +168,6 @@ func (e *Engine) openPebble() (err error) {
 		err = fmt.Errorf("%w: start the later version that wrote it", err)
 	}
 	return err
-}
-
-// pebbleOptions returns the options of Pebble.
-func pebbleOptions(e *Engine) *pebble.Options {
-	p := &pebble.Options{
-		FS: e.fs, Comparer: comparer, DisableWAL: true,
-		FormatMajorVersion: pebble.FormatColumnarBlocks,
-		CacheSize:          e.opts.CacheBytes, MemTableSize: uint64(e.opts.MemTableBytes),
-		MemTableStopWritesThreshold: maxMemTables, MaxOpenFiles: e.opts.OpenFiles,
-		L0CompactionThreshold: 4, L0StopWritesThreshold: 1000,
-		CompactionConcurrencyRange: func() (int, int) { return 1, 1 },
-		Logger:                     logger{e.opts.Logger},
-		EventListener:              eventListener(e),
-	}
-	for i := range p.Levels {
-		p.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
-	}
-	return p
 }
 
 // eventListener returns the listener that stops the engine when a flush or compaction fails or data is

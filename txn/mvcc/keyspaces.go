@@ -1,11 +1,8 @@
 package mvcc
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
-
-	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
@@ -75,32 +72,6 @@ func cutKey(b []byte) (t table, key string, suffix []byte, err error) {
 
 // keyOf returns the user key in a Pebble key.
 func keyOf(b []byte) string { return string(b[prefixBytes : suffixOffset(b)-1]) }
-
-// comparer orders keys by the part before the suffix, and then by suffix.
-var comparer = &pebble.Comparer{
-	Name:  "phantomdb.mvcc.1",
-	Split: suffixOffset,
-	Compare: func(a, b []byte) int {
-		n, m := suffixOffset(a), suffixOffset(b)
-		if c := bytes.Compare(a[:n], b[:m]); c != 0 {
-			return c
-		}
-		return bytes.Compare(a[n:], b[m:])
-	},
-	Equal: bytes.Equal,
-	AbbreviatedKey: func(b []byte) uint64 { // the shard
-		if n := suffixOffset(b); n < 8 {
-			return binary.BigEndian.Uint64(append(bytes.Clone(b[:n]), make([]byte, 8-n)...))
-		}
-		return binary.BigEndian.Uint64(b)
-	},
-	ComparePointSuffixes: bytes.Compare,
-	CompareRangeSuffixes: bytes.Compare,
-	Separator:            func(dst, a, _ []byte) []byte { return append(dst, a...) },
-	Successor:            func(dst, a []byte) []byte { return append(dst, a...) },
-	ImmediateSuccessor:   func(dst, a []byte) []byte { return append(append(dst, a...), 0) },
-	FormatKey:            pebble.DefaultComparer.FormatKey,
-}
 
 // suffixOffset returns the length of a Pebble key without its suffix. The last byte of a key is the length of the suffix.
 func suffixOffset(b []byte) int {

@@ -219,3 +219,11 @@ func parseAbortedRow(it *pebble.Iterator) (t table, start hlc.Timestamp, counted
 	}
 	return t, start, true, nil
 }
+
+// HasGarbageUpTo reports whether Sweep may find more to remove if the GC threshold rises to ts. It reads only memory.
+func (s *Store) HasGarbageUpTo(ts hlc.Timestamp) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	threshold := s.State().Threshold
+	return ts > threshold && max(s.latestReplacing, s.youngestAborted) > threshold
+}
