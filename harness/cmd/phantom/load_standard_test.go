@@ -19,7 +19,7 @@ func TestStandardWorkloadsInProcess(t *testing.T) {
 	if harness.CurrentMode() != harness.ModeStandard {
 		t.Skip("only in the standard mode")
 	}
-	for _, name := range []string{"orderentry", "smallbank", "pgbench/all", "sysbench/all", "ycsb/all", "application", "decision", "star", "clicks"} {
+	for _, name := range []string{"orderentry", "smallbank", "pgbench/all", "sysbench/all", "ycsb/all", "application", "queue", "retention", "decision", "star", "clicks"} {
 		t.Run(name, func(t *testing.T) {
 			at, _ := serving(t, "--memory", "4GiB")
 			out, errs, _ := phantom(t, clitest.NoGo, "load", name, at["sql"], "--rate=5", "--for=10s", "--warmup=0s", "--lag=1", "--timeout=5m", "-c=4", "--level=errors < 1%")

@@ -31,8 +31,8 @@ Examples:
   {program} load -b select-only 127.0.0.1:5432 --rate 1000 --out new.txt    # for benchstat old.txt new.txt
 
 A workload is a file with tables, transactions, levels and checks, or a standard one: orderentry (derived from
-TPC-C), smallbank, pgbench/tpcb-like, sysbench/read-write, ycsb/a to ycsb/f, application, and the analytical queries of
-decision (derived from TPC-H), star and clicks. Its tables are created and filled if they are missing:
+TPC-C), smallbank, pgbench/tpcb-like, sysbench/read-write, ycsb/a to ycsb/f, application, queue, retention, and the analytical
+queries of decision (derived from TPC-H), star and clicks. Its tables are created and filled if they are missing:
 
   {program} load smallbank 127.0.0.1:5432                               # checks that money is conserved
   {program} load orderentry -s 10 127.0.0.1:5432 --rate 200 --for 5m    # ten warehouses

@@ -169,3 +169,29 @@ func TestOrderEntryFollowsSpecification(t *testing.T) {
 	require.Equal(t, [][][]byte{{[]byte("BC"), []byte("t"), []byte("500")}, {[]byte("GC"), []byte("f"), []byte("500")}}, query(t, conn,
 		"select distinct c_credit, c_data like c_id || ' %', length(c_data) from oe_customer where c_payment_cnt > 0 order by 1"))
 }
+
+// Both workloads replace all of their rows without growing, and their first check counts exactly what their scripts did.
+func TestQueueAndRetentionKeepTheirSize(t *testing.T) {
+	slowtest.Mark(t)
+	t.Parallel()
+	const rows, rounds = 50, 10
+	ctx, conn := t.Context(), connect(t)
+	for name, counted := range map[string]int{"queue": 21 * rounds, "retention": rows + 10*rounds} {
+		text, err := os.ReadFile("standard/" + name + workload.Ending)
+		require.NoError(t, err)
+		w, err := workload.Parse(name+workload.Ending, regexp.MustCompile(`\d+ \* :scale`).ReplaceAllString(string(text), strconv.Itoa(rows)))
+		require.NoError(t, err)
+		client := pgbench.NewClients(1, pgbench.Options{Protocol: pgbench.Extended})[0]
+		client.Connect(conn)
+		require.NoError(t, client.Define(w.Define))
+		require.NoError(t, (&workload.Filler{Workload: w, Conn: conn, Client: client, Scale: 1}).Fill(ctx))
+		for _, script := range slices.Repeat(w.Scripts, rounds) {
+			require.NoError(t, client.Run(ctx, script))
+		}
+		_, sql, _ := strings.Cut(w.Checks[0], " = ")
+		require.Equal(t, strconv.Itoa(counted), string(query(t, conn, sql)[0][0]), name)
+		table := w.Tables[len(w.Tables)-1].Name
+		require.Len(t, query(t, conn, "select id from "+table), rows, name)
+		require.Empty(t, query(t, conn, "select id from "+table+" where id <= 0"), name)
+	}
+}
