@@ -118,6 +118,8 @@ func ioMeters() []Meter {
 		{Name: "os-write", Unit: "B", Kind: Counter},
 		{Name: "os-read-calls", Unit: "1", Kind: Counter}, // system calls, cached ones too
 		{Name: "os-write-calls", Unit: "1", Kind: Counter},
+		{Name: "os-read-call", Unit: "B", Kind: Counter}, // what those calls have transferred, also on sockets
+		{Name: "os-write-call", Unit: "B", Kind: Counter},
 	}
 }
 
@@ -134,6 +136,10 @@ func parseIO(text []byte, into []float64) {
 			into[2] = parseNumber(rest, "\n")
 		case "syscw":
 			into[3] = parseNumber(rest, "\n")
+		case "rchar":
+			into[4] = parseNumber(rest, "\n")
+		case "wchar":
+			into[5] = parseNumber(rest, "\n")
 		}
 	}
 }

@@ -23,9 +23,9 @@ type server struct {
 	sessions sync.WaitGroup
 
 	mu        sync.Mutex
-	processes map[int]*child // by process ID, until the controller has waited for them; guarded by mu
-	used      map[int]effort // by process ID, also of those that have ended; guarded by mu
-	isEnding  bool           // guarded by mu
+	processes map[int]*child        // by process ID, until the controller has waited for them; guarded by mu
+	used      map[int]time.Duration // CPU time by process ID, also of those that have ended; guarded by mu
+	isEnding  bool                  // guarded by mu
 }
 
 // Serve answers the calls of a controller until in ends, the controller falls silent, or ctx ends. Then it kills its processes, and removes
@@ -44,7 +44,7 @@ func newServer() (*server, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &server{dir: dir, links: newLinkRelay(), processes: map[int]*child{}, used: map[int]effort{}}, nil
+	return &server{dir: dir, links: newLinkRelay(), processes: map[int]*child{}, used: map[int]time.Duration{}}, nil
 }
 
 func (s *server) serve(ctx context.Context, in io.Reader, out io.Writer) error {

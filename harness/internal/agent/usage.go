@@ -19,7 +19,7 @@ type Usage struct {
 	Busy, All, Own time.Duration
 	Processors     int
 	Quota          machineload.Quota
-	// MemoryBytes are resident in the agent's processes, and DiskBytes were written by them.
+	// MemoryBytes are resident in the agent's processes, and DiskBytes were written to all block devices.
 	MemoryBytes, DiskBytes int64
 	// NetworkBytes were sent over all interfaces, including loopback.
 	NetworkBytes int64
@@ -92,24 +92,20 @@ func (u Usage) BusySince(earlier Usage) float64 {
 	return float64(u.Busy-earlier.Busy) / float64(max(u.All-earlier.All, 1))
 }
 
-// An effort is what a process had used at the last reading.
-type effort struct {
-	cpu     time.Duration
-	written int64
-}
-
 func (s *server) usage(context.Context, none) (u Usage, _ error) {
 	u.Busy, u.All, u.Processors = machineload.Read().Times()
 	u.Quota, u.Own = machineload.ReadQuota(), machineload.ProcessTime(os.Getpid())
 	s.mu.Lock()
 	for pid := range s.processes {
 		u.MemoryBytes += sumAfter(fmt.Sprintf("/proc/%d/status", pid), "VmRSS:", 0) << 10
-		s.used[pid] = effort{max(s.used[pid].cpu, machineload.ProcessTime(pid)), max(s.used[pid].written, sumAfter(fmt.Sprintf("/proc/%d/io", pid), "write_bytes:", 0))}
+		s.used[pid] = max(s.used[pid], machineload.ProcessTime(pid))
 	}
-	for _, e := range s.used {
-		u.Own, u.DiskBytes = u.Own+e.cpu, u.DiskBytes+e.written
+	for _, cpu := range s.used {
+		u.Own += cpu
 	}
 	s.mu.Unlock()
+	// The write_bytes of a process would count a whole folio of the page cache for each small write.
+	u.DiskBytes = sumAfter("/proc/vmstat", "pgpgout", 0) << 10
 	const sentColumn = 8
 	u.NetworkBytes = sumAfter("/proc/net/dev", ":", sentColumn)
 	return u, nil

@@ -43,7 +43,7 @@ const (
 	GcMetric          = "phantomdb_gc_cpu_seconds_total"
 	UserMetric        = "phantomdb_cpu_user_seconds_total"
 	SystemMetric      = "phantomdb_cpu_system_seconds_total"
-	WrittenMetric     = "phantomdb_os_write_bytes_total"
+	WrittenMetric     = "phantomdb_os_write_call_bytes_total" // os_write_bytes counts a whole folio for a small write
 	LeadsMetric       = "phantomdb_replicas_leading"
 	CopiesMetric      = "phantomdb_replicas"
 	MemoryMetric      = "phantomdb_rss_bytes"

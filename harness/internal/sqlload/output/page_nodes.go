@@ -44,7 +44,7 @@ func (w *page) nodeCharts() []livepage.Chart {
 	}
 	all := []livepage.Chart{{Title: "CPU time per transaction, all nodes", Unit: "ns", Lines: []string{"CPU"}}}
 	if !w.load.SimulatesSyncs {
-		all = append(all, livepage.Chart{Title: "Disk writes per transaction", Unit: "B", Lines: []string{"all nodes"}})
+		all = append(all, livepage.Chart{Title: "Writes to files and sockets per transaction", Unit: "B", Lines: []string{"all nodes"}})
 	}
 	if w.drawsLeads() {
 		leads := livepage.Chart{Title: "Shards that a node leads", Unit: "1"}
