@@ -68,6 +68,23 @@ jobs:
           if-no-files-found: error
           retention-days: 90
 
+  size:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - run: .ci/bench/validate --strict --mode stress --only size
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        if: always()
+        with:
+          name: size
+          path: _artifacts/validate
+          if-no-files-found: error
+          retention-days: 90
+
   mutate:
     runs-on: ubuntu-24.04
     timeout-minutes: 240
@@ -303,7 +320,7 @@ jobs:
       - run: .ci/rehearse
 
   notify:
-    needs: [stress, soak, leaks, mutate, programs, suites, versus, pgbench, timezones, answers, undo, hosts, planted, upgrades, readme, rehearse]
+    needs: [stress, soak, leaks, size, mutate, programs, suites, versus, pgbench, timezones, answers, undo, hosts, planted, upgrades, readme, rehearse]
     if: ${{ !cancelled() }}
     runs-on: ubuntu-24.04
     timeout-minutes: 10

@@ -69,6 +69,13 @@ var units = []Unit{
 	{"file-growth", "lower"},
 	{"cost-growth", "lower"},
 	{"wait-growth", "lower"},
+	{"growth", "lower"}, // of what the case names
+	// The cost of large, aged or idle data.
+	{"cost-ratio", "lower"}, // CPU time, as a multiple of that with small or fresh data
+	{"sync-ratio", "lower"},
+	{"read-B", "lower"},     // by read calls
+	{"read-share", "lower"}, // read-B over the size of the table
+	{"core-share", "lower"}, // CPU time over wall time
 	{"frames/op", "lower"},
 	{"commit-ns", "lower"},
 	{"applied-ns", "lower"},

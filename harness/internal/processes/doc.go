@@ -4,4 +4,6 @@
 //
 // Transactions and queries go through SQL, from this process or from generators. Cluster operations and consensus commands run inside the
 // nodes, because no client can send them. All of it uses TCP between the nodes, and a log for each.
+//
+// The storage benchmarks start further nodes, and measure what large, aged and idle data costs by the nodes' own metrics.
 package processes

@@ -52,8 +52,10 @@ var quiet = &cli.Console{Out: io.Discard, Err: io.Discard}
 // Measure measures the deployment of a plan, or starts clusters and measures them. After an error of the database, the results have what
 // was measured until then.
 func Measure(ctx context.Context, c *cli.Console, plan *validate.ProcessPlan) (*validate.ProcessResults, error) {
-	s := &session{ProcessPlan: plan, results: validate.ProcessResults{Errors: map[string]string{}}}
-	fmt.Fprintf(&s.text, "# phantom: mode!=%s data!=%d\n", plan.Mode, plan.DataBytes)
+	s := &session{ProcessPlan: plan, results: validate.ProcessResults{Errors: map[string]string{}, Evidence: map[string]string{}, StorageFailures: map[string]error{}}}
+	if plan.HasSQLLoad() {
+		fmt.Fprintf(&s.text, "# phantom: mode!=%s data!=%d\n", plan.Mode, plan.DataBytes)
+	}
 	fmt.Fprintf(&s.text, "goos: %s\ngoarch: %s\nphantom-mode: %s\npkg: %s\n", runtime.GOOS, runtime.GOARCH, plan.Mode, validate.ProcessPackage)
 	measureTarget := s.measureClusters
 	if len(plan.Deployed) > 0 {
@@ -62,7 +64,7 @@ func Measure(ctx context.Context, c *cli.Console, plan *validate.ProcessPlan) (*
 	if err := measureTarget(ctx, c); err != nil {
 		return nil, err
 	}
-	if s.results.Failure == nil {
+	if s.results.Failure == nil && len(s.results.StorageFailures) == 0 {
 		s.text.WriteString("PASS\n")
 	}
 	err := measure.WriteUnits(&s.text) // for benchstat
@@ -84,6 +86,19 @@ func (s *session) measureClusters(ctx context.Context, c *cli.Console) (err erro
 			return err
 		}
 	}
+	if s.HasSQLLoad() {
+		if err := s.measureLayout(ctx, c); err != nil {
+			return err
+		}
+	}
+	if s.results.Failure == nil {
+		s.measureStorage(ctx)
+	}
+	return nil
+}
+
+// measureLayout measures the cluster that the parameters describe, and the scaling. An error says that it has not begun.
+func (s *session) measureLayout(ctx context.Context, c *cli.Console) error {
 	b, err := s.start(ctx, c, s.Layout, s.mostNodes)
 	if err != nil {
 		return err
@@ -99,7 +114,8 @@ func (s *session) measureClusters(ctx context.Context, c *cli.Console) (err erro
 	b.timeline = followHosts(ctx, b.allHosts())
 	err = b.blame(ctx, b.measureAll(ctx))
 	s.results.Timeline = b.timeline.finish()
-	if b.Close(); err == nil && !s.OnlySQL {
+	b.Close()
+	if err == nil && !s.OnlySQL && len(s.Only) == 0 {
 		s.results.HasBegunScaling = true
 		err = s.measureScaling(ctx, b.Hosts)
 	}
@@ -155,9 +171,15 @@ func (s *session) start(ctx context.Context, c *cli.Console, l agent.Layout, mos
 
 // measureAll measures all cases but the scaling by nodes. The layers come last, because they leave shards and registered nodes behind.
 func (b *bed) measureAll(ctx context.Context) error {
+	if slices.Contains(b.Only, validate.ProcessOverload) {
+		return b.measureOverload(ctx)
+	}
 	// Nodes that share a host divide its CPUs, as if each had a machine. Otherwise they displace each other from the caches, and the
 	// kernel may queue their threads at one CPU while another is idle.
 	err := b.withCPUs(ctx, nodeload.OwnCPUs, func() error { return b.measureSQL(ctx, b) })
+	if len(b.Only) > 0 {
+		return err
+	}
 	if err == nil {
 		err = b.measureStages(ctx)
 	}

@@ -37,14 +37,15 @@ type reading struct {
 }
 
 func (b *bed) read(ctx context.Context) (r reading, err error) {
-	for i, m := range monitor.ReadAll(ctx, monitor.Nodes(nil, b.Cluster), 10*time.Second) {
-		if m == nil {
-			return r, fmt.Errorf("node %d does not answer; its last log lines:\n%s", i+1, b.Nodes[i].LastLogLines())
-		}
+	nodes, err := b.scrape(ctx)
+	if err != nil {
+		return r, err
+	}
+	for _, m := range nodes {
 		r.cpu = append(r.cpu, int64(1e9*(m[monitor.UserMetric]+m[monitor.SystemMetric])))
 		r.residentBytes = max(r.residentBytes, m[monitor.MemoryMetric])
 		r.statements = append(r.statements, int64(m["phantomdb_sql_statement_seconds_count"]))
-		r.syncTime, r.syncs = append(r.syncTime, int64(1e9*m["phantomdb_log_sync_seconds_total"])), append(r.syncs, int64(m["phantomdb_log_syncs_total"]))
+		r.syncTime, r.syncs = append(r.syncTime, int64(1e9*m["phantomdb_log_sync_seconds_total"])), append(r.syncs, int64(m[syncsMetric]))
 	}
 	replies, err := b.askNodes(ctx, nodeload.Request{}, 0)
 	for _, reply := range replies {

@@ -18,7 +18,7 @@ var processBaselines string
 // EndToEnd begins the name of a baseline on processes where that of its layer is judged too.
 const EndToEnd = "end-to-end-"
 
-// ProcessBaselines returns the baselines of phantom validate on processes. Their benchmarks have no parameters.
+// ProcessBaselines returns the baselines of phantom validate on processes. Their benchmarks lack the parameters of a run.
 func ProcessBaselines() ([]*baseline.Entry, error) {
 	return baseline.Parse("processes.baseline", strings.NewReader(processBaselines))
 }
@@ -44,12 +44,12 @@ func DefaultBaselines(set *results.Set) (all []*baseline.Entry, _ error) {
 	}
 	for _, e := range known {
 		e.Name = prefix + e.Name
-		function, _, isOfSizes := strings.Cut(e.Bench, "/")
+		function, _, namesCase := strings.Cut(e.Bench, "/")
 		for _, r := range rows {
 			if r.Samples[0].Base != function {
 				continue
 			}
-			if isOfSizes { // only validate has the model for these, so they stay missing
+			if namesCase { // those of the scaling stay missing, because only validate has their model
 				all = append(all, e)
 				break
 			}

@@ -60,9 +60,10 @@ It needs Go, and a C compiler for the fast SQL parser. In a clone of PhantomDB i
 measures the working tree, and elsewhere the source of its own version.
 
 The limits of times and rates apply to the standard mode, and a miss in another mode is
-only indicative. The stress mode also judges an overload, and the long-running mode
-leaks and drift. A time that misses its baseline while other programs keep the machine
-busy has the verdict "busy machine".
+only indicative. The stress mode also judges an overload, and data of five times the
+memory. The long-running mode judges leaks and drift, aged against fresh cost, and idle
+nodes. --only selects among these rows. A time that misses its baseline while other
+programs keep the machine busy has the verdict "busy machine".
 
 With --hosts all rows are measured on processes of this binary: on other machines
 by ssh or in pods, or on this one with local. That needs no Go. Scaling beyond the
@@ -82,6 +83,7 @@ Examples:
   {program} validate --hosts local --nodes 3 --latency 2ms
   {program} validate --against old/results.txt
   {program} validate --mode long-running --duration 30m
+  {program} validate --mode long-running --only age,idle
   {program} validate postgres://me@db1:5432/shop postgres://me@db2:5432/shop
   {program} validate postgres://me@db1:5432/shop --against before --out after
 

@@ -139,6 +139,8 @@ func (v *validation) diagnose(x *row, set *results.Set, profiles *artifact.Tree)
 		}}}, nil
 	case x.benchmark.isOnProcesses() && x.Verdict == baseline.Missing:
 		return diagnosis{cause: "It has no verdict: " + x.Note + "."}, nil
+	case x.benchmark.isOfStorage():
+		return diagnosis{cause: "Measured: " + v.onProcesses.Evidence[x.benchmark.name] + "."}, nil
 	case x.benchmark == overload:
 		return diagnosis{cause: "phantomdb_admission_waiting shows whether transactions queue at the nodes during a spike."}, nil
 	case x.benchmark == soak:
@@ -312,6 +314,10 @@ func format(v float64, unit string) string {
 		return textfmt.Thousands(v) + "/s"
 	case "ns":
 		return cli.HumanTime(v)
+	case CostRatioUnit, SyncRatioUnit:
+		return fmt.Sprintf("%.1fx", v)
+	case ReadUnit:
+		return textfmt.SI(v) + "B"
 	case "B/op":
 		return textfmt.Thousands(v) + " B"
 	case "1", "frames/op", "load-max":

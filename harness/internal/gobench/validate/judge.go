@@ -100,6 +100,7 @@ func (v *validation) judge(set *results.Set) (rows []*row) {
 	for _, c := range criteria {
 		onProcesses := processCases[c.local]
 		switch {
+		case len(v.options.only) > 0:
 		case v.options.isDeployed() && c.local.role != counted:
 			rows = append(rows, v.judgeCriterion(c, benchmark{}, set))
 		case !v.options.runsSuites():
@@ -113,7 +114,10 @@ func (v *validation) judge(set *results.Set) (rows []*row) {
 		}
 	}
 	for _, c := range modeCriteria[v.options.mode] {
-		// A long run that cannot look for leaks must not pass. An overload is not for the user's cluster.
+		if !v.processPlan().Includes(c.local.function()) {
+			continue
+		}
+		// A long run that cannot look for leaks must not pass. The other rows are not for the user's cluster.
 		if c.local == soak || (v.processes != nil && !v.options.isDeployed()) {
 			endToEnd = append(endToEnd, v.judgeCriterion(c, c.local, set))
 		}
@@ -204,7 +208,8 @@ func (r *record) setVerdict() {
 	}
 	r.Status, r.Verdict = baseline.Status(findings), strings.Join(parts, ", ")
 	if x := r.missOfMode(); x != nil {
-		r.Verdict = "a baseline of " + x.Subject + " is missed; " + r.Verdict
+		topic, _, _ := strings.Cut(x.Subject, ",")
+		r.Verdict = "a baseline of " + topic + " is missed; " + r.Verdict
 	} else if r.Indicative && r.Status != cli.StatusOK {
 		r.Status, r.Verdict = cli.StatusMissing, "indicative, as the baselines apply to the standard mode: "+r.Verdict
 	}

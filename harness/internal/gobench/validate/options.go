@@ -50,6 +50,7 @@ type options struct {
 	duration                                         time.Duration
 	out, against                                     string
 	addresses                                        []string
+	only                                             []string     // the benchmarks that --only selects
 	layout                                           agent.Layout // without Nodes
 	given                                            []string     // the command line
 	generators                                       agent.Specs
@@ -86,6 +87,7 @@ func parseOptions(c *cli.Console, self *cli.Command, args []string) (*options, e
 	}
 	fs.StringVar(&o.out, "out", defaultOut, "`directory` for results.txt, report.html and validation.json")
 	fs.StringVar(&o.against, "against", "", "results.txt of an earlier run, or its directory: adds the change since that `file`")
+	fs.Func("only", "measure only these `rows`, separated by commas, on processes of this binary: "+rowGroupsUsage, o.addOnly)
 	o.layout.DefineFlags(fs)
 	fs.Var(&o.generators, "generators", "`machines` that divide the SQL clients of the processes, named as for --hosts; default: this process")
 	o.json.DefineJSON(fs)
@@ -93,7 +95,7 @@ func parseOptions(c *cli.Console, self *cli.Command, args []string) (*options, e
 	if o.addresses, err = self.Parse(c, fs, args); err != nil {
 		return nil, err
 	}
-	if len(o.addresses) == 0 && !o.isHosted() {
+	if len(o.addresses) == 0 && !o.isHosted() && len(o.only) == 0 {
 		o.addresses = strings.Fields(c.Getenv("PHANTOM_TARGET"))
 	}
 	given := map[string]bool{}
@@ -109,7 +111,7 @@ func parseOptions(c *cli.Console, self *cli.Command, args []string) (*options, e
 	if o.isDeployed() && given["nodes"] {
 		errs = append(errs, errors.New("--nodes is for clusters that validate starts: expected none with addresses"))
 	}
-	errs = append(errs, o.checkHosts())
+	errs = append(errs, o.applyOnly(), o.checkHosts())
 	for _, word := range o.addresses {
 		if slices.Contains(harness.Modes(), harness.Mode(word)) {
 			errs = append(errs, fmt.Errorf("%s: expected --mode %[1]s; an argument is the address of a node", word))

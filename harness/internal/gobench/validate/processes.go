@@ -36,6 +36,8 @@ type ProcessPlan struct {
 	// Source is the module from which the nodes are built, into Scratch. Without it they run this binary.
 	Source, Scratch string
 	Mode            harness.Mode
+	// Only has the benchmarks of --only. If there are any, no other runs.
+	Only []string
 	// OnlySQL omits all cases but transactions and queries.
 	OnlySQL          bool
 	Clients, Samples int
@@ -61,6 +63,10 @@ type ProcessResults struct {
 	Errors map[string]string
 	// Failure is the error or the wrong result that has ended the measurements.
 	Failure error
+	// StorageFailures has the error that has ended a storage benchmark, by its function. They only run without a Failure.
+	StorageFailures map[string]error
+	// Evidence has the measurements behind the values of each case of storage.
+	Evidence map[string]string
 	// HasBegunScaling says that all other cases were measured before the failure.
 	HasBegunScaling bool
 	// NotDurable says why the syncs of a host cost nothing.
@@ -159,21 +165,21 @@ var overload, soak = onProcesses(ProcessOverload, timed), onProcesses(ProcessSoa
 
 // modeCriteria are the further rows of a mode. They are not indicative: that mode is the one to which they apply.
 var modeCriteria = map[harness.Mode][]criterion{
-	harness.ModeStress: {
+	harness.ModeStress: append([]criterion{
 		{"overload", "share of the peak", "overload-goodput", overload},
 		{"overload", "recovery", "overload-recovery", overload},
-	},
-	harness.ModeLongRunning: {
+	}, sizeCriteria...),
+	harness.ModeLongRunning: append([]criterion{
 		{"leak", "live heap", "leak-heap", soak},
 		{"leak", "goroutines", "leak-goroutines", soak},
 		{"leak", "open files", "leak-files", soak},
 		{"leak", "resident memory", "leak-resident", soak},
 		{"drift", "CPU time per operation", "drift-cpu", soak},
 		{"drift", "mean latency", "drift-latency", soak},
-	},
+	}, ageAndIdleCriteria...),
 }
 
-func (b benchmark) isOfOneMode() bool { return b == overload || b == soak }
+func (b benchmark) isOfOneMode() bool { return b == overload || b == soak || b.isOfStorage() }
 
 // endToEndNodes is the number of local processes that a validation without hosts adds.
 const endToEndNodes = 3
@@ -189,7 +195,7 @@ func (v *validation) processPlan() *ProcessPlan {
 	p := &ProcessPlan{
 		Layout: o.layout, Generators: o.generators, Mode: o.mode, Clients: cmp.Or(o.clients, 20), Samples: mode.samples,
 		Length: mode.duration / time.Duration(mode.samples), Transactions: o.transactions, Queries: o.queries,
-		Deployed: o.addresses, DataBytes: cmp.Or(o.dataBytes, 1e6), Soak: mode.soak,
+		Deployed: o.addresses, DataBytes: cmp.Or(o.dataBytes, 1e6), Soak: mode.soak, Only: o.only,
 	}
 	if p.Soak > 0 { // a count would end the load early
 		p.Transactions, p.Queries = 0, 0
@@ -214,7 +220,10 @@ func (v *validation) nameProcessCases() {
 		v.names[b] = v.processPlan().CaseName(b.name)
 	}
 	for _, c := range modeCriteria[v.options.mode] {
-		v.names[c.local] = v.processPlan().CaseName(c.local.name)
+		v.names[c.local] = c.local.name
+		if !c.local.isOfStorage() {
+			v.names[c.local] = v.processPlan().CaseName(c.local.name)
+		}
 	}
 }
 
@@ -234,6 +243,7 @@ func (v *validation) measureOnProcesses(ctx context.Context) (string, error) {
 		v.failures = append(v.failures, failure{processFailure, r.Failure.Error()})
 		v.display.Remark("failed: " + processFailure)
 	}
+	v.recordStorageFailures()
 	if v.options.isDeployed() {
 		return markBusy(r.Text, v.othersBefore), nil
 	}
@@ -249,6 +259,8 @@ func (v *validation) amendOnProcesses(f *baseline.Finding, b benchmark, set *res
 		}
 	}
 	switch isCutShort := r.Failure != nil && (b.role == study || !r.HasBegunScaling); {
+	case b.isOfStorage():
+		v.amendStorage(f, b)
 	case isCutShort && errors.Is(r.Failure, ErrNotMeasured):
 		f.Verdict, f.Note = baseline.Missing, r.Failure.Error()
 	case isCutShort && f.Verdict != baseline.Miss: // the samples before the failure are a biased selection

@@ -28,11 +28,12 @@ type fakeCluster struct {
 	stages     map[string]float64 // in ms
 	resources  string
 	hasOwnCPUs bool
-	scaling    map[int]float64 // the capacity by size
-	scaled     int             // the transactions in a sample of the scaling
-	wobble     float64         // by how much every other sample of the largest size is slower
-	overload   string          // the figures of a spike
-	soak       string          // the figures of a long run
+	scaling    map[int]float64    // the capacity by size
+	scaled     int                // the transactions in a sample of the scaling
+	wobble     float64            // by how much every other sample of the largest size is slower
+	overload   string             // the figures of a spike
+	soak       string             // the figures of a long run
+	storage    map[string]float64 // by baseline: its value over its limit, or 0 for no value
 	ending     ProcessResults
 	plan       *ProcessPlan
 }
@@ -77,9 +78,10 @@ func (f *fakeCluster) measure(_ context.Context, _ *cli.Console, p *ProcessPlan)
 	for stage, ms := range f.stages {
 		fmt.Fprintf(&text, "Benchmark%s 100 %g p50-ns\n", StageName(stage), ms*1e6)
 	}
+	err := f.writeStorage(&text, p)
 	r := f.ending
 	r.Text = text.String() + "PASS\n"
-	return &r, nil
+	return &r, err
 }
 
 func (f *fakeCluster) validate(t *testing.T, args ...string) (outcome, map[string]*row) {

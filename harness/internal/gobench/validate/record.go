@@ -80,7 +80,7 @@ func (v *validation) conclude(took time.Duration) (*record, error) {
 		return nil, err
 	}
 	r := &record{
-		Schema: schema, Mode: v.options.mode, Indicative: v.options.mode != harness.ModeStandard, Source: v.source.Title, Nodes: v.deployedNodes,
+		Schema: schema, Mode: v.options.mode, Indicative: v.options.mode != harness.ModeStandard && len(v.options.only) == 0, Source: v.source.Title, Nodes: v.deployedNodes,
 		Parameters: v.parametersOf(samples), Seconds: took.Round(time.Second).Seconds(), Rows: v.judge(set), Failures: v.failures,
 		Suites: v.suiteResults(set), Notes: v.notes(set), Coverage: v.coverage(), Vertical: verticalScalingOf(set),
 	}
@@ -110,6 +110,8 @@ func (v *validation) coverage() string {
 	switch o := v.options; {
 	case o.isDeployed():
 		return ""
+	case len(o.only) > 0:
+		return "The other rows of the mode were not measured, because of --only."
 	case o.isHosted():
 		return "The rows cover processes with TCP and a log each: " + v.processPlan().Layout.Describe(o.generators) + ". Transactions and queries use SQL."
 	case o.layout.Latency > 0 && v.processes != nil:
@@ -125,6 +127,9 @@ func (v *validation) parametersOf(samples *artifact.Tree) (p parameters) {
 	o := v.options
 	if !o.runsSuites() {
 		plan := v.processPlan()
+		if !plan.HasSQLLoad() {
+			return p
+		}
 		return parameters{
 			Nodes: plan.Layout.Size(), Clients: plan.Clients, Transactions: o.transactions, Queries: o.queries,
 			DataBytes: plan.DataBytes, Seconds: cmp.Or(plan.Soak, plan.Length*time.Duration(plan.Samples)).Round(time.Millisecond).Seconds(),
@@ -197,7 +202,7 @@ func (v *validation) notes(set *results.Set) (list []string) {
 			list = append(list, text)
 		}
 	}
-	if soak := v.options.plan().soak; soak > 0 && soak < minSoak {
+	if soak := v.options.plan().soak; v.processPlan().Includes(ProcessSoak) && soak < minSoak {
 		list = append(list, fmt.Sprintf("a load of %v shows only a fast leak or drift: use a --duration of 15m or more", soak))
 	}
 	if v.throttled >= machineload.Busy {

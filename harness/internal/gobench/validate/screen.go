@@ -134,9 +134,10 @@ func (r *record) rowNotes() (list []string) {
 	return list
 }
 
-// isShare reports whether the row's value is a ratio, and no time or rate.
+// isShare reports whether the row's value is a percentage, and no time, rate, factor or size.
 func (r *row) isShare() bool {
-	return r.Kind == baseline.Scaling || !measure.Timed(r.finding.Entry.Unit)
+	unit := r.finding.Entry.Unit
+	return r.Kind == baseline.Scaling || (!measure.Timed(unit) && !slices.Contains([]string{CostRatioUnit, SyncRatioUnit, ReadUnit}, unit))
 }
 
 // valueText formats the measured value, "-" if there is none.

@@ -1,0 +1,55 @@
+package validate
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/internal/agent"
+)
+
+// rowGroups has the benchmark behind each word of --only.
+var rowGroups = map[string]string{"overload": ProcessOverload, "size": ProcessSize, "leaks": ProcessSoak, "age": ProcessAge, "idle": ProcessIdle}
+
+const rowGroupsUsage = "overload and size of the stress mode, or leaks, age and idle of the long-running mode"
+
+func (o *options) addOnly(text string) error {
+	for word := range strings.SplitSeq(text, ",") {
+		if rowGroups[word] == "" {
+			return errors.New("expected some of " + rowGroupsUsage)
+		}
+		o.only = append(o.only, rowGroups[word])
+	}
+	return nil
+}
+
+// applyOnly checks --only, and makes this machine the default host: all of its rows are measured on processes.
+func (o *options) applyOnly() error {
+	switch {
+	case len(o.only) == 0:
+	case o.isDeployed():
+		return errors.New("--only is for clusters that validate starts: expected none with addresses")
+	case slices.ContainsFunc(o.only, func(function string) bool { return !modeRuns(o.mode, function) }):
+		return fmt.Errorf("--only names rows that --mode %s lacks: expected %s", o.mode, rowGroupsUsage)
+	case !o.isHosted():
+		o.layout.Hosts = agent.Specs{{Name: agent.Local}}
+	}
+	return nil
+}
+
+// modeRuns reports whether a benchmark measures some of a mode's further rows.
+func modeRuns(mode harness.Mode, function string) bool {
+	return slices.ContainsFunc(modeCriteria[mode], func(c criterion) bool { return c.local.function() == function })
+}
+
+// Includes reports whether the plan has a benchmark that belongs to one mode.
+func (p *ProcessPlan) Includes(function string) bool {
+	return modeRuns(p.Mode, function) && (len(p.Only) == 0 || slices.Contains(p.Only, function))
+}
+
+// HasSQLLoad reports whether the plan needs the cluster and the clients of its parameters. The storage benchmarks have their own.
+func (p *ProcessPlan) HasSQLLoad() bool {
+	return len(p.Only) == 0 || p.Includes(ProcessOverload) || p.Includes(ProcessSoak)
+}
