@@ -78,7 +78,7 @@ func formatNumber(v float64, unit string) Number {
 // shares are units that are read in percent, like the limits on them.
 var shares = []string{
 	"share", "peak-share", "load-cv", "dip", "uneven", "uneven-before", "partial-share", "transfer-share", "merge-share",
-	"memory-share", "heap-growth", "goroutine-growth", "file-growth", "cost-growth", "wait-growth",
+	"memory-share", "heap-growth", "goroutine-growth", "file-growth", "cost-growth", "wait-growth", "growth", "read-share", "core-share",
 }
 
 // isNanoseconds reports whether a unit is in nanoseconds.
