@@ -29,6 +29,8 @@ type shardRequest struct {
 	StatusOnly bool `json:"Look,omitempty"`
 	// Flush asks any replica to make durable what it has applied.
 	Flush bool `json:"Settled,omitempty"`
+	// BeforeSplit asks the replica that answers StatusOnly to flush first, if it has much to flush.
+	BeforeSplit bool `json:",omitempty"`
 	// CheckSize asks any replica whether the shard is small enough for a merge. Flush includes that.
 	CheckSize bool `json:"Weigh,omitempty"`
 	// FindMiddle asks the leader for the key that halves the shard. It needs format 3.
@@ -71,6 +73,9 @@ func (n *Node) runShardRequest(ctx context.Context, request shardRequest) shardR
 		}
 		return reply
 	case request.StatusOnly:
+		if request.BeforeSplit {
+			n.flushBeforeSplit(ctx, request.Shard)
+		}
 		if st, err := n.host.Status(g); err == nil {
 			return shardReply{Status: &st}
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/cluster/shard"
+	"github.com/phantomdb/phantomdb/consensus"
 )
 
 // Split splits a shard at key and returns the new shard, which starts there, when it has a leader.
@@ -69,6 +70,7 @@ func (r *rebalancer) nextSplitStep(ctx context.Context, m *meta.Move, reply shar
 	case h.Generation == 0:
 		return waitStep("the shard has a leader")
 	case h.Span.End != m.Key:
+		r.prepareSplit(ctx, m.Shard, reply.Status.Voters)
 		return moveStep{request: shardRequest{Shard: m.Shard, Control: &shard.Control{
 			Kind: shard.Split, Generation: h.Generation, Move: m.ID, Key: m.Key, Other: m.Other,
 		}}}
@@ -81,4 +83,34 @@ func (r *rebalancer) nextSplitStep(ctx context.Context, m *meta.Move, reply shar
 		return waitStep("the new shard has a leader")
 	}
 	return moveStep{done: true}
+}
+
+// prepareSplit waits until a majority of voters has flushed, or for attemptTimeout. The new shard serves nothing until a majority has
+// flushed again, and then little is left to write.
+func (r *rebalancer) prepareSplit(ctx context.Context, id meta.ShardID, voters []consensus.Member) {
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	defer cancel()
+	ended := make(chan struct{}, len(voters))
+	for _, voter := range voters {
+		r.work.Go(func() {
+			_, _ = r.n.requestNode(ctx, voter.Node, shardRequest{Shard: id, StatusOnly: true, BeforeSplit: true}) // the split is safe without it
+			ended <- struct{}{}
+		})
+	}
+	for range len(voters)/2 + 1 {
+		<-ended
+	}
+}
+
+// minEntriesToFlush saves flushBeforeSplit for a shard that was itself just split off.
+const minEntriesToFlush = 16
+
+func (n *Node) flushBeforeSplit(ctx context.Context, id meta.ShardID) {
+	r, err := n.Replica(id)
+	if err != nil {
+		return
+	}
+	if st, err := n.host.Status(consensus.GroupID(id)); err == nil && st.Applied >= r.m.Durable()+minEntriesToFlush {
+		_ = r.m.Flush(ctx, st.Applied) // the split's own flush reports an error that lasts
+	}
 }

@@ -45,9 +45,20 @@ func (f *Fork) config(g GroupID, node NodeID, id ReplicaID) (*config, error) {
 	return c, nil
 }
 
+// A sharingView is a Fork.View that can give its data to the new machine without a copy.
+type sharingView interface {
+	// ShareWith has the effect of Fork.Write, Stage and Install. If ok is false it has none.
+	ShareWith(ctx context.Context, sm StateMachine, at State) (ok bool, err error)
+}
+
 // seed installs the initial state in an empty machine, durably.
 func (f *Fork) seed(ctx context.Context, sm StateMachine) (State, error) {
 	at := State{Index: f.Index, Term: f.Term, Rows: f.View.State().Rows}
+	if v, ok := f.View.(sharingView); ok {
+		if ok, err := v.ShareWith(ctx, sm, at); ok || err != nil {
+			return at, err
+		}
+	}
 	r, w := io.Pipe()
 	written := make(chan error, 1)
 	go func() {

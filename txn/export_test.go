@@ -24,8 +24,6 @@ const MaxProtections = protocol.MaxProtections
 // The pace of garbage collection.
 const (
 	MaintenanceInterval = server.MaintenanceInterval
-	SweepBatch          = server.SweepBatch
-	SparseGarbage       = server.SparseGarbage
 )
 
 // RequestForget is the first byte of a request to remove a record.

@@ -12,12 +12,13 @@
 // the right half as a pending split: the store still holds that data, above the end of the span, and the
 // node creates its replica of the new shard from it. Span and pending split are stored atomically, and a
 // machine opened after a crash offers the pending splits again. The store drops the data once the new
-// shard has committed an entry, because a majority of its replicas then has its initial state.
+// shard has committed an entry, because a majority of its replicas then has its initial state. A store that
+// can share its data with the new replica copies none, and only gives up its claim then.
 //
 // # Merge
 //
 // Freeze is the last command that the right neighbour accepts. Once all its replicas have applied it,
-// Subsume in the left shard's log copies the data from the right shard's replica on the same node. That
+// Subsume in the left shard's log takes the data from the right shard's replica on the same node. That
 // replica must exist until the left one is durable beyond Subsume; its header names the shard and the
 // move that it waits for.
 //

@@ -24,8 +24,9 @@ type pendingSplit struct {
 	header      *Header // header of the new shard
 	index, term uint64  // log position of the split
 	rows        []consensus.Row
-	storeState  []byte        // see StatefulPart; nil if the store's view is no StatefulPart
-	released    chan struct{} // closed when the store has dropped the data
+	storeState  []byte         // see StatefulPart; nil if the store's view is no StatefulPart
+	released    chan struct{}  // closed when the store has dropped the data
+	published   sync.WaitGroup // waits until the shard's header has the narrowed span
 }
 
 // pendingSplitPrefix starts the keys of the rows that store pending splits. The new shard's id
@@ -71,6 +72,12 @@ func (p *pendingSplit) encode() []consensus.Row {
 		}
 		key = binary.BigEndian.AppendUint32(slices.Clone(rowHeader), uint32(i))
 	}
+}
+
+// withHeader adds the header of the new shard to its initial state.
+func (p *pendingSplit) withHeader(at consensus.State) consensus.State {
+	at.Rows = append(slices.Clone(at.Rows), consensus.Row{Key: rowHeader, Value: p.header.Append(nil)})
+	return at
 }
 
 // deletions returns the rows that delete what encode stored.
@@ -173,10 +180,9 @@ func (m *Machine) addPendingSplit(p *pendingSplit) error {
 	m.pendingSplits = append(m.pendingSplits, p)
 	m.mu.Unlock()
 	m.o.Fork(p.header.Shard, &consensus.Fork{
-		View: &preSplitView{Part: part, split: p}, Index: p.index, Term: p.term,
+		View: &preSplitView{Part: part, m: m, split: p}, Index: p.index, Term: p.term,
 		Write: func(w io.Writer, at consensus.State) error {
-			at.Rows = append(slices.Clone(at.Rows), consensus.Row{Key: rowHeader, Value: p.header.Append(nil)})
-			return part.WritePart(w, p.header.Span.Start, p.header.Span.End, at)
+			return part.WritePart(w, p.header.Span.Start, p.header.Span.End, p.withHeader(at))
 		},
 	}, sync.OnceFunc(func() { m.releasePendingSplit(p) }))
 	return nil
@@ -250,6 +256,7 @@ func (m *Machine) awaitNoPendingSplits(ctx context.Context) error {
 // created.
 type preSplitView struct {
 	Part
+	m     *Machine
 	split *pendingSplit
 }
 

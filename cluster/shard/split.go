@@ -1,6 +1,10 @@
 package shard
 
 import (
+	"context"
+	"slices"
+
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 )
 
@@ -41,9 +45,50 @@ func (m *Machine) applySplit(b *consensus.Batch, h *Header, c *Control, results 
 	}
 	// The header comes last: other nodes conclude from it that the split was applied here, and
 	// whether a replica of the new shard may start empty.
+	pending.published.Add(1)
+	defer pending.published.Done()
 	if err := m.addPendingSplit(pending); err != nil {
 		return nil, err
 	}
 	m.setHeader(&next, b.Index)
 	return &next, nil
+}
+
+// A sharingPart is a Part whose keys can pass to another Store without a copy.
+type sharingPart interface {
+	// Share has the effect of WritePart and Install on an empty Store, but is not durable yet. The view's Store then no longer reads
+	// the span. It has no keys from limit on, unless that is empty. If ok is false, nothing has changed.
+	Share(with Store, span meta.Span, limit string, at consensus.State) (ok bool, err error)
+}
+
+// ShareWith gives the new shard's machine its initial state without a copy, if the store can. The Host tries it before Fork.Write.
+func (v *preSplitView) ShareWith(ctx context.Context, sm consensus.StateMachine, at consensus.State) (ok bool, err error) {
+	part, canShare := v.Part.(sharingPart)
+	child, isShard := sm.(*Machine)
+	if !canShare || !isShard {
+		return false, nil
+	}
+	v.split.published.Wait() // until then, reads of the span count as valid
+	if ok, err = v.m.sharePendingSplit(v.split, part, child.store, at); !ok || err != nil {
+		return false, err
+	}
+	if err := child.Flush(ctx, at.Index); err != nil {
+		return false, err
+	}
+	child.header.Store(v.split.header)
+	return true, nil
+}
+
+// sharePendingSplit shares the data of a split unless it was dropped. A merge may then have made its span the shard's own again.
+func (m *Machine) sharePendingSplit(p *pendingSplit, part sharingPart, with Store, at consensus.State) (ok bool, err error) {
+	m.dropMu.Lock()
+	defer m.dropMu.Unlock()
+	m.mu.Lock()
+	list := slices.Clone(m.pendingSplits)
+	m.mu.Unlock()
+	if !slices.Contains(list, p) {
+		return false, nil
+	}
+	// The oldest split has the highest keys: the shard cannot grow past it without dropping it.
+	return part.Share(with, p.header.Span, list[0].header.Span.End, p.withHeader(at))
 }

@@ -75,8 +75,9 @@ func (s *Store) applyBatch(b *consensus.Batch, fn func(*applier) error) (err err
 type applier struct {
 	s       *Store
 	batch   batch
-	state   State // the store's state after the batch
-	changed bool  // state differs from the store's
+	space   uint64 // of the store's versions
+	state   State  // the store's state after the batch
+	changed bool   // state differs from the store's
 	// tableCopied says that the commit table in state is a copy of the store's.
 	tableCopied bool
 	dropped     []id.Key // transactions that the batch removes from the commit table
@@ -129,6 +130,7 @@ func (a *applier) begin(s *Store) {
 	a.staged, a.changes, a.observerVisits, a.absorbed, a.cleared = a.staged[:0], nil, 0, false, nil
 	a.tableCopied, a.dropped, a.deletesRange = false, a.dropped[:0], false
 	a.isLazy = true
+	a.space = s.claim.Load().space
 }
 
 // Limits of the buffers that a store keeps for the next batch.
@@ -428,7 +430,7 @@ func (a *applier) versionExists(o *operation) (bool, error) {
 	if v, ok := a.s.cachedVersion(rowcache.Owner(a.s.cacheOwner.Load()), o.write.Key, a.value[:0]); ok && v.Exists() && v.TS == o.ts && v.Writer == o.txn.Key {
 		return true, nil
 	}
-	b, err := a.s.get(appendVersion(nil, a.s.shard, o.write.Key, o.ts))
+	b, err := a.s.get(appendVersion(nil, a.space, o.write.Key, o.ts))
 	if b == nil || err != nil {
 		return false, err
 	}
@@ -530,8 +532,9 @@ func (a *applier) stageVersion(key string, version Version) {
 	a.staged = append(a.staged, stagedVersion{key, version})
 	v := &a.staged[len(a.staged)-1].v // the hook would make version escape
 	a.value = appendVersionValue(a.value[:0], v)
-	a.stageSet(appendVersion(a.buf[:0], a.s.shard, key, v.TS), a.value)
-	a.s.latestReplacing, a.s.latestWrite = max(a.s.latestReplacing, v.TS), max(a.s.latestWrite, v.TS)
+	a.stageSet(appendVersion(a.buf[:0], a.space, key, v.TS), a.value)
+	a.s.latestWrite = max(a.s.latestWrite, v.TS)
+	a.s.stats.changed.addKey(key, v.TS)
 	if len(a.s.counters) > 0 {
 		delete(a.s.counters, key)
 	}

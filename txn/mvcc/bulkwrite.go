@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -90,7 +92,7 @@ func (a *applier) setVersions(h *Header, b *Block, flag byte, each func(key stri
 			head = deleted
 		}
 		d := asBatch(a.batch).SetDeferred(prefixBytes+len(key)+1+len(suffix), len(head)+len(value))
-		k := append(binary.BigEndian.AppendUint64(d.Key[:0], a.s.shard), byte(tableVersions))
+		k := append(binary.BigEndian.AppendUint64(d.Key[:0], a.space), byte(tableVersions))
 		_ = append(append(append(k, key...), 0), suffix...)
 		_ = append(append(d.Value[:0], head...), value...)
 		_ = d.Finish() // fails only on an indexed batch
@@ -105,8 +107,8 @@ func (a *applier) setVersions(h *Header, b *Block, flag byte, each func(key stri
 func (a *applier) stageClear(start, end string) error {
 	clear(a.s.counters)
 	a.cleared, a.deletesRange = append(a.cleared, meta.Span{Start: start, End: end}), true
-	a.s.garbage.spans = append(a.s.garbage.spans, meta.Span{Start: start, End: end})
-	lower, upper := bounds(a.s.shard, tableVersions, start, end)
+	lower, upper := a.s.claim.Load().bounds(start, end)
+	a.s.garbage.ranges = append(a.s.garbage.ranges, pebble.KeyRange{Start: lower, End: upper})
 	return asBatch(a.batch).DeleteRange(lower, upper, nil)
 }
 

@@ -150,7 +150,7 @@ func (s *Store) checkpoint() error {
 	return nil
 }
 
-// lockAndCheckpoint is checkpoint for a caller that holds nothing.
+// lockAndCheckpoint is checkpoint for a caller that holds nothing. It also saves the garbage statistics.
 func (s *Store) lockAndCheckpoint() error {
 	if err := s.e.enter(); err != nil {
 		return err
@@ -158,5 +158,8 @@ func (s *Store) lockAndCheckpoint() error {
 	defer s.e.leave()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.checkpoint()
+	if err := s.checkpoint(); err != nil {
+		return err
+	}
+	return s.saveStats()
 }

@@ -33,7 +33,7 @@ func (a *applier) versionsDownTo(key string, down hlc.Timestamp) (list []Version
 		return nil, err
 	}
 	reads := stats.Reads{Iterators: 1, Keys: 1}
-	for ok := it.SeekPrefixGE(appendVersion(nil, a.s.shard, key, hlc.Max)); ok && err == nil; ok = it.Next() {
+	for ok := it.SeekPrefixGE(appendVersion(nil, a.space, key, hlc.Max)); ok && err == nil; ok = it.Next() {
 		reads.Versions++
 		var v Version
 		if v, err = versionAt(it); err == nil && !a.state.table.resolveTimestamp(key, &v, id.Key{}) {

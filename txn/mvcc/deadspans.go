@@ -6,6 +6,7 @@ import (
 	"sort"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -18,7 +19,7 @@ import (
 // them again. So a store remembers long runs of deleted keys, and scans jump over them.
 
 const (
-	// deadLookupKeys is after how many deleted keys in a row a scan looks for a dead span. Other scans pay nothing.
+	// deadLookupKeys is after how many deleted keys in a row a scan looks for a dead span.
 	deadLookupKeys = 8
 	// minDeadKeys is the length of a run that is worth a span.
 	minDeadKeys = 32
@@ -31,6 +32,7 @@ const (
 
 // deadSpans are spans in which the newest version of each key is a tombstone. It is a cache, and safe for concurrent use.
 type deadSpans struct {
+	isUsed  atomic.Bool // the list has had a span
 	mu      sync.Mutex
 	owner   rowcache.Owner // guarded by mu; the list is valid as long as the store has it
 	list    []deadSpan     // guarded by mu; sorted and disjoint
@@ -92,6 +94,7 @@ func (d *deadSpans) reserve(owner rowcache.Owner, start, end string) (_ string, 
 		return end, 0
 	}
 	d.tickets++
+	d.isUsed.Store(true)
 	d.list = slices.Insert(d.list, i, deadSpan{start: start, end: end, ticket: d.tickets})
 	return end, d.tickets
 }
@@ -159,6 +162,9 @@ func (d *deadSpans) cut(key string) {
 // markDead remembers a span in which a scan has found only tombstones, as far as that is still true. The scan may have read an old
 // state, so the span is first reserved, and then read again.
 func (s *Store) markDead(start, end string) error {
+	if s.e.rows == nil || !shortcut.DeadSpans.On() { // without the row cache nothing reports the writes
+		return nil
+	}
 	end, ticket := s.dead.reserve(rowcache.Owner(s.cacheOwner.Load()), start, end)
 	if ticket == 0 {
 		return nil
@@ -188,6 +194,7 @@ func (s *Store) markDead(start, end string) error {
 	})
 	if err = errors.Join(err, r.Close()); err == nil {
 		verified = end
+		since = max(since, s.State().Threshold) // an older reader may still see rows that were collected
 	}
 	return err
 }
@@ -206,6 +213,11 @@ func (run *deadRun) add(s *Store, key string, at hlc.Timestamp) string {
 	if run.last = key; run.keys%shortcut.DeadSpans.Limit(deadLookupKeys) != 0 || s.e.rows == nil {
 		return ""
 	}
+	return s.skipDead(key, at)
+}
+
+// skipDead returns the end of the dead spans from a key on for a read at a timestamp, or "" if there is none.
+func (s *Store) skipDead(key string, at hlc.Timestamp) string {
 	if next := s.dead.skip(rowcache.Owner(s.cacheOwner.Load()), key, at); shortcut.DeadSpans.Take(next != key) {
 		if invariant.Enabled {
 			s.assertDead(key, at)
@@ -217,7 +229,7 @@ func (run *deadRun) add(s *Store, key string, at hlc.Timestamp) string {
 
 // end ends the run, and begins the next at a key, which may be empty.
 func (run *deadRun) end(s *Store, next string) (err error) {
-	if run.keys >= shortcut.DeadSpans.Limit(minDeadKeys) && s.e.rows != nil && shortcut.DeadSpans.On() { // without the row cache nothing reports the writes
+	if run.keys >= shortcut.DeadSpans.Limit(minDeadKeys) {
 		err = s.markDead(run.start, run.last+"\x00")
 	}
 	*run = deadRun{start: next}

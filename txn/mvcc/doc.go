@@ -12,11 +12,14 @@
 // Every key in Pebble consists of the shard (8 bytes), a table (1 byte), a key and a zero byte, and a
 // suffix that ends with its own length:
 //
+//	local     | name                   garbage statistics of this replica
 //	rows      | key of the shard's host or of the store
 //	intents   | key | transaction      a write of an open transaction
 //	records   | anchor | transaction   a transaction's record: see package commit
 //	prevented | key | transaction      a tombstone: this transaction must not write here
 //	versions  | key | ~timestamp       value and writer; the latest first
+//
+// The keys of versions begin with a space instead, which a shard that is split off shares with its parent: see claims.go.
 //
 // So one seek finds the version that is visible at a timestamp, with the help of a Bloom filter over
 // the part before the suffix. Intents and open records are in memory too: they are few, and every
@@ -48,7 +51,7 @@
 //
 // Closed is the timestamp at and below which nothing is written any more, except by existing intents.
 // Threshold is the timestamp below which nothing is read: of the versions at or below it each replica
-// keeps the latest, and removes the others at its own pace. A transaction that began at or below the
+// keeps the latest, and removes the others at its own pace: see [Store.Sweep]. A transaction that began at or below the
 // threshold cannot write any more, because its outcome could not be found out.
 //
 // # Concurrency

@@ -136,7 +136,7 @@ func (r *Reader) nextKey(key string) (string, error) {
 	r.reads.Keys++
 	var end []byte
 	next := searchLimit(key)
-	r.key, end = bounds(r.s.shard, tableVersions, key, next)
+	r.key, end = r.claim.bounds(key, next)
 	if asIterator(r.it).SetBounds(r.key, end); asIterator(r.it).First() {
 		next = keyOf(asIterator(r.it).Key())
 	}

@@ -90,7 +90,11 @@ type Engine struct {
 	fs      *failStopFS
 	failure atomic.Pointer[error] // why writes no longer become durable; nil: they do
 
+	claims     claimTable
+	tombstones tombstones
+
 	throttle             writeThrottle
+	fileChanges          atomic.Uint64 // counts flushes, compactions and ingestions
 	flushes, compactions atomic.Uint64 // that have succeeded
 	unflushedIngestBytes atomic.Int64  // of blocks since noteIngested last asked for a flush
 
@@ -158,8 +162,10 @@ func (e *Engine) openPebble() (err error) {
 	db := dbOf(e)
 	db.DB, err = pebble.Open(e.opts.Dir, db.options)
 	db.opened.Store(err == nil)
-	if err == nil && e.Err() != nil {
-		err = db.Close()
+	if err == nil {
+		if err = e.loadClaims(); err != nil || e.Err() != nil {
+			err = errors.Join(err, db.Close())
+		}
 	}
 	if ended := e.failure.Load(); ended != nil {
 		err = errors.Join(*ended, err)

@@ -67,7 +67,7 @@ func (s *Store) mayReplayAddition() bool { return s.lastAddition > s.Durable() }
 
 // isEmpty reports whether Pebble has no version in a span.
 func (s *Store) isEmpty(span meta.Span) (bool, error) {
-	lower, upper := bounds(s.shard, tableVersions, span.Start, span.End)
+	lower, upper := s.claim.Load().bounds(span.Start, span.End)
 	it, err := dbOf(s.e).NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	if err != nil {
 		return false, err
@@ -93,7 +93,7 @@ func (s *Store) ingestVersions(h *Header, b *Block) error {
 }
 
 // buildTable writes the rows of a block as versions to a staged SSTable, and returns its name.
-func (s *Store) buildTable(h *Header, b *Block) (name string, err error) {
+func (s *Store) buildTable(space uint64, h *Header, b *Block) (name string, err error) {
 	name, w, err := createStagedTable(s.e)
 	if err != nil {
 		return "", err
@@ -102,7 +102,7 @@ func (s *Store) buildTable(h *Header, b *Block) (name string, err error) {
 	value := h.Writer.Append([]byte{byte(Put)})
 	head := len(value)
 	for i := 0; i < len(b.keys) && err == nil; i++ {
-		key, value = appendVersion(key[:0], s.shard, b.keys[i], h.TS), append(value[:head], b.value(i)...)
+		key, value = appendVersion(key[:0], space, b.keys[i], h.TS), append(value[:head], b.value(i)...)
 		err = w.Set(key, value)
 	}
 	if err = errors.Join(err, w.Close()); err != nil {

@@ -25,7 +25,7 @@ func (s *Store) betweenBatches(check func(*Reader, rowcache.Owner)) {
 		return
 	}
 	defer s.mu.RUnlock()
-	if !s.open {
+	if !s.open || len(s.claim.Load().kept) == 0 {
 		return
 	}
 	r, err := s.Reader()
@@ -42,7 +42,7 @@ func (s *Store) assertCached(key string) {
 	s.betweenBatches(func(r *Reader, owner rowcache.Owner) {
 		cached, isCached := s.cachedVersion(owner, key, nil)
 		stored, isCommitted, err := r.newest(key)
-		if !isCached || err != nil {
+		if !isCached || err != nil || !r.claim.span.Contains(key) {
 			return
 		}
 		// Below the GC threshold, the store forgets the commit timestamps of provisional versions.

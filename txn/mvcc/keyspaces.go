@@ -12,7 +12,8 @@ import (
 type table byte
 
 const (
-	tableRows table = 1 + iota
+	tableLocal table = iota // is not replicated. Releases up to 0.4.0 never read it
+	tableRows
 	tableIntents
 	tableRecords
 	tablePreventedIntents
@@ -30,8 +31,8 @@ func appendKey(b []byte, shard uint64, t table, key string) []byte {
 }
 
 // appendVersion appends the Pebble key of a version.
-func appendVersion(b []byte, shard uint64, key string, ts hlc.Timestamp) []byte {
-	b = ts.AppendDescending(appendKey(b, shard, tableVersions, key))
+func appendVersion(b []byte, space uint64, key string, ts hlc.Timestamp) []byte {
+	b = ts.AppendDescending(appendKey(b, space, tableVersions, key))
 	return append(b, hlc.Size+1)
 }
 

@@ -113,7 +113,7 @@ func (r *Reader) fillCache(t rowcache.Ticket, owner rowcache.Owner, key string, 
 // that fits in memory would miss once. It stops at the first key that is cached, deleted or not committed.
 func (r *Reader) readAhead(t rowcache.Ticket, owner rowcache.Owner, after string) error {
 	var end []byte
-	r.key, end = bounds(r.s.shard, tableVersions, after+"\x00", "")
+	r.key, end = r.claim.bounds(after+"\x00", "")
 	asIterator(r.it).SetBounds(r.key, end)
 	for n, more := 0, asIterator(r.it).First(); more && n < shortcut.RowCache.Limit(readAheadKeys); n, more = n+1, asIterator(r.it).NextPrefix() {
 		r.reads.Keys++

@@ -23,6 +23,7 @@ func pebbleOptions(e *Engine) *pebble.Options {
 	for i := range p.Levels {
 		p.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
 	}
+	p.BlockPropertyCollectors = append(p.BlockPropertyCollectors, newTimeCollector)
 	return p
 }
 

@@ -20,6 +20,7 @@ type preparedTable struct {
 	packed []byte
 	block  *Block
 	ts     hlc.Timestamp
+	space  uint64
 }
 
 // PrepareFill builds the SSTable for a command with AppendFill that the caller is about to propose. b is the parsed form of packed.
@@ -28,8 +29,9 @@ type preparedTable struct {
 //
 // The result of the command does not depend on it: without the file, Apply writes the rows itself.
 func (s *Store) PrepareFill(h *Header, packed []byte, b *Block) (release func()) {
-	name := s.tableToIngest(h, b)
-	writer, table := h.Writer, &preparedTable{name, bytes.Clone(packed), b, h.TS}
+	space := s.claim.Load().space
+	name := s.tableToIngest(space, h, b)
+	writer, table := h.Writer, &preparedTable{name, bytes.Clone(packed), b, h.TS, space}
 	if !s.prepared.add(writer, table) && name != "" { // the request was repeated
 		s.e.removeStaged(name)
 	}
@@ -41,7 +43,7 @@ func (s *Store) PrepareFill(h *Header, packed []byte, b *Block) (release func())
 }
 
 // tableToIngest builds the SSTable of a block if Apply is likely to ingest it, and returns its name, or else "".
-func (s *Store) tableToIngest(h *Header, b *Block) (name string) {
+func (s *Store) tableToIngest(space uint64, h *Header, b *Block) (name string) {
 	if !b.isLarge() || s.e.enter() != nil {
 		return ""
 	}
@@ -50,7 +52,7 @@ func (s *Store) tableToIngest(h *Header, b *Block) (name string) {
 	replays := s.mayReplayAddition()
 	s.mu.RUnlock()
 	if empty, _ := s.isEmpty(b.span()); empty && !replays { // Apply reports an error that lasts
-		name, _ = s.buildTable(h, b)
+		name, _ = s.buildTable(space, h, b)
 	}
 	return name
 }
@@ -94,9 +96,10 @@ func (p *preparedTables) parseBlock(writer id.Key, packed []byte) (*Block, error
 
 // tableFor returns the name of a staged SSTable with the versions of a block: the prepared one, or a new one.
 func (s *Store) tableFor(h *Header, b *Block) (name string, err error) {
-	name = s.prepared.take(h.Writer, func(t *preparedTable) bool { return t.ts == h.TS && t.block == b })
+	space := s.claim.Load().space
+	name = s.prepared.take(h.Writer, func(t *preparedTable) bool { return t.ts == h.TS && t.block == b && t.space == space })
 	if name != "" {
 		return name, nil
 	}
-	return s.buildTable(h, b)
+	return s.buildTable(space, h, b)
 }

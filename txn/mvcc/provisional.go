@@ -281,10 +281,11 @@ func (a *applier) recordOutcome(txn id.Key, ts hlc.Timestamp) {
 }
 
 // notifyCommitted tells observers and OnBulkWrite that the versions of a transaction have become visible. They may
-// replace any version in their span, so it also clears the cache of counters and advances latestReplacing.
+// replace any version in their span, so it also clears the cache of counters, and adds the span to the garbage statistics.
 func (a *applier) notifyCommitted(p *Provisional) {
 	clear(a.s.counters)
-	a.s.latestReplacing, a.s.latestWrite = max(a.s.latestReplacing, p.TS), max(a.s.latestWrite, p.TS)
+	a.s.latestWrite = max(a.s.latestWrite, p.TS)
+	a.s.stats.changed.add(changedSpan{first: p.Start, last: p.End, stored: p.First, oldest: p.TS, newest: p.TS})
 	a.cleared = append(a.cleared, meta.Span{Start: p.Start, End: p.End})
 	if note := a.s.onSpan.Load(); note != nil {
 		(*note)(p.Start, p.End, p.TS, p.Txn.Key)
@@ -296,7 +297,7 @@ func (a *applier) discardProvisional(txn id.Key, start, end string) error {
 	replaced := a.stagedByOthers(txn)
 	discard := func(key string, ts hlc.Timestamp) {
 		if !replaced(key, ts) {
-			a.stageDelete(appendVersion(a.buf[:0], a.s.shard, key, ts))
+			a.stageDelete(appendVersion(a.buf[:0], a.space, key, ts))
 		}
 	}
 	for i := range a.provisionals { // staged versions, which the iterator below does not see
@@ -310,7 +311,7 @@ func (a *applier) discardProvisional(txn id.Key, start, end string) error {
 	return a.s.eachVersion(start, end, func(key string, v *Version) bool {
 		if v.Writer == txn && v.provisional {
 			discard(key, v.TS)
-			a.s.garbage.addVersion(key, v)
+			a.s.stats.removedBytes += int64(len(key) + len(v.Value) + versionOverheadBytes)
 		}
 		return true
 	})
@@ -341,7 +342,7 @@ func (a *applier) stagedByOthers(txn id.Key) func(key string, ts hlc.Timestamp) 
 // eachVersion calls visit for all stored versions of the keys in [start, end), until visit returns false. It
 // does not consult the commit table.
 func (s *Store) eachVersion(start, end string, visit func(key string, v *Version) bool) error {
-	lower, upper := bounds(s.shard, tableVersions, start, end)
+	lower, upper := s.claim.Load().bounds(start, end)
 	it, err := dbOf(s.e).NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	if err != nil {
 		return err

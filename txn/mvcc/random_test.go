@@ -58,6 +58,7 @@ func TestRandomCommands(t *testing.T) {
 			for range steps {
 				w.step()
 			}
+			w.checkCollected()
 			w.check(w.m)
 			w.obs.check(w)
 		})

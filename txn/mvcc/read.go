@@ -46,11 +46,8 @@ type Reader struct {
 	key          []byte
 	value        []byte // buffer of fillCache
 	table        *commitTable
-	asTxn        id.Key        // the open transaction whose provisional versions are visible; see ReadAs
-	storedAt     hlc.Timestamp // the stored timestamp of the version that walkVersions visits
-	// withReplaced makes walkVersions also visit provisional versions that a later write of the same transaction
-	// replaces.
-	withReplaced bool
+	asTxn        id.Key // the open transaction whose provisional versions are visible; see ReadAs
+	claim        *claim
 	reads        stats.Reads // since the reader was opened
 }
 
@@ -59,7 +56,7 @@ func (s *Store) Reader() (*Reader, error) {
 	if err := s.e.enter(); err != nil {
 		return nil, err
 	}
-	it, table, err := s.newIterator()
+	it, table, claim, err := s.newIterator()
 	if err != nil {
 		s.e.leave()
 		return nil, fmt.Errorf("mvcc: shard %d: %w", s.id, err)
@@ -68,21 +65,21 @@ func (s *Store) Reader() (*Reader, error) {
 	if r == nil {
 		r = &Reader{}
 	}
-	r.s, r.it, r.table, r.asTxn, r.withReplaced = s, it, table, id.Key{}, false
+	r.s, r.it, r.table, r.claim, r.asTxn = s, it, table, claim, id.Key{}
 	r.reads = stats.Reads{Iterators: 1}
 	return r, nil
 }
 
-// newIterator returns an iterator and the commit table that matches its state.
-func (s *Store) newIterator() (iterator, *commitTable, error) {
+// newIterator returns an iterator with the commit table and the claim that match its state.
+func (s *Store) newIterator() (iterator, *commitTable, *claim, error) {
 	for {
-		table := s.table.Load()
+		table, claim := s.table.Load(), s.claim.Load()
 		it, err := dbOf(s.e).NewIter(nil)
-		if err != nil || s.table.Load() == table {
-			return it, table, err
+		if err != nil || (s.table.Load() == table && s.claim.Load() == claim) {
+			return it, table, claim, err
 		}
 		if err := it.Close(); err != nil {
-			return nil, nil, err
+			return nil, nil, nil, err
 		}
 	}
 }
@@ -108,6 +105,7 @@ func (r *Reader) seekFrom(ts hlc.Timestamp) hlc.Timestamp {
 
 // Close releases the reader.
 func (r *Reader) Close() error {
+	r.countSteps(r.it)
 	err := errors.Join(r.it.Close(), r.putCursor(scanCursor{}))
 	r.ahead = ""
 	stats.AddReads(r.reads)
@@ -122,7 +120,7 @@ func (r *Reader) Close() error {
 // one. The iterator then ends after the key's oldest version.
 func (r *Reader) seekKey(key string, ts hlc.Timestamp) bool {
 	r.reads.Keys++
-	r.key = appendVersion(r.key[:0], r.s.shard, key, ts)
+	r.key = appendVersion(r.key[:0], r.claim.space, key, ts)
 	return asIterator(r.it).SeekPrefixGE(r.key)
 }
 
@@ -156,16 +154,16 @@ func (r *Reader) Get(key string, at, horizon hlc.Timestamp) (v Version, above hl
 // keys must be sorted. It takes a single seek.
 func (r *Reader) LeadingAbsent(keys []string) (int, error) {
 	r.reads.Keys++
-	r.key = appendKey(r.key[:0], r.s.shard, tableVersions, keys[0])
+	r.key = appendKey(r.key[:0], r.claim.space, tableVersions, keys[0])
 	// Without the limit the seek would skip all tombstones after the last key.
-	end := appendKey(nil, r.s.shard, tableVersions, keys[len(keys)-1]+"\x00")
+	end := appendKey(nil, r.claim.space, tableVersions, keys[len(keys)-1]+"\x00")
 	if asIterator(r.it).SeekGEWithLimit(r.key, end) != pebble.IterValid {
 		return len(keys), asIterator(r.it).Error()
 	}
 	next := asIterator(r.it).Key()
 	next = next[:suffixOffset(next)]
 	n, _ := slices.BinarySearchFunc(keys, next, func(key string, next []byte) int {
-		r.key = appendKey(r.key[:0], r.s.shard, tableVersions, key)
+		r.key = appendKey(r.key[:0], r.claim.space, tableVersions, key)
 		return bytes.Compare(r.key, next)
 	})
 	return n, nil
@@ -243,7 +241,7 @@ const (
 // walkVersions calls visit for versions of the keys in [start, end), by key. For each key it begins with the
 // latest version at or below from(key).
 func (r *Reader) walkVersions(start, end string, from func(key string) hlc.Timestamp, visit func(key string, v *Version) (versionCursor, error)) (err error) {
-	lower, upper := bounds(r.s.shard, tableVersions, start, end)
+	lower, upper := r.claim.bounds(start, end)
 	it, err := cloneIterator(r.it, lower, upper)
 	if err != nil {
 		return err
@@ -251,7 +249,9 @@ func (r *Reader) walkVersions(start, end string, from func(key string) hlc.Times
 	r.reads.Iterators++
 	defer func() { err = errors.Join(err, it.Close()) }() // also after a panic in visit, which may end only a statement
 	asIterator(it).First()
-	return r.walkFrom(it, "", from, visit)
+	err = r.walkFrom(it, "", from, visit)
+	r.endWalk(it, start, end)
+	return err
 }
 
 // walkFrom does the work of walkVersions from the position of an iterator that is bounded to the span. It skips provisional versions
@@ -283,14 +283,13 @@ func (r *Reader) walkFrom(position iterator, end string, from func(key string) h
 			key, began, leaving = string(k[prefixBytes:n-1]), true, false
 			upTo, last = from(key), 0
 			if seek := r.seekFrom(upTo); v.TS > seek {
-				seekKey = appendVersion(seekKey[:0], r.s.shard, key, seek)
+				seekKey = appendVersion(seekKey[:0], r.claim.space, key, seek)
 				ok = skipTo(it, seekKey)
 				continue
 			}
 		}
-		r.storedAt = v.TS
 		// With asTxn the iteration also passes committed versions above upTo.
-		if v.provisional && (!r.table.resolveTimestamp(key, &v, r.asTxn) || v.TS == last && !r.withReplaced) || v.TS > upTo {
+		if (v.provisional && (!r.table.resolveTimestamp(key, &v, r.asTxn) || v.TS == last)) || v.TS > upTo {
 			ok = it.Next()
 			continue
 		}

@@ -3,10 +3,9 @@ package mvcc
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
-
-	"github.com/phantomdb/phantomdb/cluster/meta"
 )
 
 // Removing a version only writes a tombstone. Pebble frees the space when a compaction merges the two, and it compacts only
@@ -23,39 +22,41 @@ const (
 	versionOverheadBytes = 12
 )
 
-// A garbage is what a store has removed since its last compaction.
+// A garbage is what a store has removed besides garbageStats.removedBytes.
 type garbage struct {
-	bytes   int64       // of versions, before compression
-	spans   []meta.Span // removed by range deletions, and not yet in bytes
-	checked int64       // bytes when it was last found too little
-}
-
-// addVersion counts a removed version.
-func (g *garbage) addVersion(key string, v *Version) {
-	g.bytes += int64(len(key) + len(v.Value) + versionOverheadBytes)
+	ranges  []pebble.KeyRange // removed as a whole, and not yet in removedBytes
+	checked int64             // removedBytes when it was last found too little
 }
 
 // reclaimSpace requests compactions for the store's garbage: of each large span that was removed as a whole, and of the shard if
 // the rest is a large part of it. Only Sweep calls it.
 func (s *Store) reclaimSpace() {
 	s.mu.Lock()
-	g := s.garbage
-	s.garbage = garbage{}
+	g, before := s.garbage, s.stats.removedBytes
+	s.garbage.ranges = nil
 	s.mu.Unlock()
-	for _, span := range g.spans {
-		if size := s.SizeOf(span.Start, span.End); size < minReclaimSpanBytes {
-			g.bytes += size
-		} else {
-			s.e.requestCompaction(bounds(s.shard, tableVersions, span.Start, span.End))
-		}
-	}
-	if g.bytes >= minReclaimBytes && g.bytes != g.checked && g.bytes >= s.SizeBytes()/reclaimDivisor {
-		s.e.requestCompaction(appendKey(nil, s.shard, tableRows, ""), appendKey(nil, s.shard, tableEnd, ""))
+	if len(g.ranges) == 0 && before == g.checked {
 		return
 	}
+	bytes := before
+	for _, r := range g.ranges {
+		if size := s.e.sizeOf(r.Start, r.End); size < minReclaimSpanBytes {
+			bytes += size
+		} else {
+			s.e.requestCompaction(r.Start, r.End)
+		}
+	}
+	if bytes >= minReclaimBytes && bytes >= s.SizeBytes()/reclaimDivisor {
+		s.e.requestCompaction(s.claim.Load().bounds("", ""))
+		bytes = 0
+	}
 	s.mu.Lock()
-	s.garbage.bytes, s.garbage.checked = s.garbage.bytes+g.bytes, g.bytes
-	s.mu.Unlock()
+	defer s.mu.Unlock()
+	s.garbage.checked = bytes
+	if bytes != before {
+		s.stats.removedBytes += bytes - before
+		s.stats.savedIndex = 0
+	}
 }
 
 // requestCompaction queues a compaction of the keys in [lower, upper), unless one is queued already.
@@ -80,6 +81,7 @@ func (e *Engine) compactRequested(ctx context.Context) error {
 	list := e.toCompact
 	e.toCompact = nil
 	e.mu.Unlock()
+	defer e.tombstones.restAfter(time.Now())
 	var errs []error
 	for _, r := range list {
 		if ctx.Err() == nil && e.Err() == nil {

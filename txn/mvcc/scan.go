@@ -58,14 +58,20 @@ func (r *Reader) ScanSpans(spans []meta.Span, at, horizon hlc.Timestamp, visit f
 		return nextKey, dead.end(r.s, "")
 	}
 	for i := 0; i < len(spans) && err == nil && !stopped; i++ {
-		for start, end := spans[i].Start, spans[i].End; err == nil; start = resume {
+		start, end := spans[i].Start, spans[i].End
+		if r.s.dead.isUsed.Load() { // before the seek, which steps over the keys that garbage collection has removed
+			dead.start = r.s.skipDead(start, at)
+			start = max(start, dead.start)
+		}
+		for ; err == nil && (end == "" || start < end); start = resume {
 			if err = r.seek(&c, start, end); err != nil {
 				return 0, err
 			}
 			resume = ""
 			err = r.walkFrom(c.it, c.before(end), func(string) hlc.Timestamp { return max(at, horizon) }, step)
+			r.endWalk(c.it, start, c.limit)
 			c.parked, c.gap = err == nil && !stopped && resume == "" && end != "", max(start, end)
-			if err = cmp.Or(err, dead.end(r.s, resume)); resume == "" || end != "" && resume >= end {
+			if err = cmp.Or(err, dead.end(r.s, resume)); resume == "" {
 				break
 			}
 		}
@@ -85,7 +91,7 @@ func (c *scanCursor) before(end string) string {
 // seek moves a cursor to the first version from start on. It can then reach end.
 func (r *Reader) seek(c *scanCursor, start, end string) error {
 	if c.parked && start >= c.gap && end != "" && end <= c.limit {
-		if r.lower = appendKey(r.lower[:0], r.s.shard, tableVersions, start); asIterator(c.it).Valid() && comparer.Compare(asIterator(c.it).Key(), r.lower) < 0 {
+		if r.lower = appendKey(r.lower[:0], r.claim.space, tableVersions, start); asIterator(c.it).Valid() && comparer.Compare(asIterator(c.it).Key(), r.lower) < 0 {
 			asIterator(c.it).SeekGE(r.lower) // which first tries a few steps in each level
 		}
 		return nil
@@ -93,22 +99,26 @@ func (r *Reader) seek(c *scanCursor, start, end string) error {
 	if end != "" {
 		end = max(end, r.ahead)
 	}
-	err := r.bound(c, start, end)
-	if err == nil {
-		asIterator(c.it).First()
+	if err := r.bound(c, start, end); err != nil {
+		return err
 	}
-	return err
+	asIterator(c.it).First()
+	if first, isHindered := r.endWalk(c.it, start, end); isHindered {
+		return r.s.markDead(start, first)
+	}
+	return nil
 }
 
 // bound limits a cursor to the versions in a span.
 func (r *Reader) bound(c *scanCursor, start, end string) (err error) {
 	if c.parked, c.limit = false, end; c.it == nil {
-		lower, upper := bounds(r.s.shard, tableVersions, start, end)
+		lower, upper := r.claim.bounds(start, end)
 		r.reads.Iterators++
 		c.it, err = cloneIterator(r.it, lower, upper)
 		return err
 	}
-	r.lower, r.upper = appendBounds(r.lower[:0], r.upper[:0], r.s.shard, tableVersions, start, end)
+	start, end = r.claim.clip(start, end)
+	r.lower, r.upper = appendBounds(r.lower[:0], r.upper[:0], r.claim.space, tableVersions, start, end)
 	asIterator(c.it).SetBounds(r.lower, r.upper) // copies them
 	return nil
 }

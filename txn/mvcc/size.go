@@ -1,16 +1,34 @@
 package mvcc
 
+// A knownSize is a result of SizeBytes, with what it depends on.
+type knownSize struct {
+	bytes       int64
+	claim       *claim
+	fileChanges uint64
+}
+
 // SizeBytes returns the approximate size of the shard's versions in files. It does not include recent writes
-// that were not flushed.
-func (s *Store) SizeBytes() int64 { return s.SizeOf("", "") }
+// that were not flushed. While the engine's files stay the same, it reads none of them again.
+func (s *Store) SizeBytes() int64 {
+	claim, fileChanges := s.claim.Load(), s.e.fileChanges.Load()
+	known := s.size.Load()
+	if known == nil || known.claim != claim || known.fileChanges != fileChanges {
+		known = &knownSize{s.SizeOf("", ""), claim, fileChanges}
+		s.size.Store(known)
+	}
+	return known.bytes
+}
 
 // SizeOf is SizeBytes for the keys in [start, end). An empty end means no upper bound. It returns 0 after an error.
-func (s *Store) SizeOf(start, end string) int64 {
-	if end != "" && end <= start || s.e.enter() != nil {
+func (s *Store) SizeOf(start, end string) int64 { return s.e.sizeOf(s.claim.Load().bounds(start, end)) }
+
+// sizeOf returns the approximate size of the files between two Pebble keys.
+func (e *Engine) sizeOf(lower, upper []byte) int64 {
+	if comparer.Compare(lower, upper) >= 0 || e.enter() != nil {
 		return 0
 	}
-	defer s.e.leave()
-	n, err := dbOf(s.e).EstimateDiskUsage(bounds(s.shard, tableVersions, start, end))
+	defer e.leave()
+	n, err := dbOf(e).EstimateDiskUsage(lower, upper)
 	if err != nil {
 		return 0 // the next read of the files returns the error
 	}

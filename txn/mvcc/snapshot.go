@@ -2,7 +2,6 @@ package mvcc
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -30,6 +29,8 @@ type snapshotView struct {
 	s           *Store
 	index, term uint64
 	state       *State
+	claim       *claim
+	stats       []byte // see inheritedStats
 
 	rowErr atomic.Pointer[error] // the latest failure to read a row; it makes later writes of the view fail
 
@@ -52,6 +53,8 @@ func (s *Store) View() (consensus.View, error) {
 		return nil, err
 	}
 	f := &snapshotView{s: s, index: s.applied.Load(), term: s.term, state: s.state.Load(), snap: dbOf(s.e).NewSnapshot()}
+	f.claim = s.claim.Load() // after the snapshot: if a neighbour has absorbed the versions, it may have changed them
+	f.stats = s.inheritedStats()
 	s.e.mu.Lock()
 	s.e.views[f] = true
 	s.e.mu.Unlock()
@@ -122,6 +125,15 @@ func (f *snapshotView) State() consensus.State {
 // eachEntry calls visit for each entry of a table with a key in [start, end).
 func (f *snapshotView) eachEntry(snap *pebble.Snapshot, t table, start, end string, visit func(key string, it *pebble.Iterator) error) error {
 	lower, upper := bounds(f.s.shard, t, start, end)
+	switch {
+	case t != tableVersions:
+	case len(f.claim.kept) == 0:
+		return errors.New("the shard was merged into its neighbour")
+	case f.claim.keeps(meta.Span{Start: start, End: end}): // also a part that was split off
+		lower, upper = bounds(f.claim.space, t, start, end)
+	default:
+		lower, upper = f.claim.bounds(start, end)
+	}
 	it, err := snap.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	if err != nil {
 		return err
@@ -246,157 +258,4 @@ func (f *snapshotView) streamRows(at consensus.State) []consensus.Row {
 	})
 	slices.SortFunc(list, func(a, b consensus.Row) int { return cmp.Compare(string(a.Key), string(b.Key)) })
 	return list
-}
-
-// Stage implements consensus.StateMachine. It writes the stream to files that Pebble can ingest. In memory it
-// needs one chunk and the Host's rows.
-func (s *Store) Stage(r io.Reader) (consensus.Staged, error) {
-	if err := s.e.enter(); err != nil {
-		return nil, err
-	}
-	defer s.e.leave()
-	c, err := stream.NewReader(r, magic)
-	if err != nil {
-		return nil, fmt.Errorf("mvcc: stage for shard %d: %w", s.id, err)
-	}
-	st := &stagedSnapshot{s: s, files: newStagedTables(s)}
-	if err := st.read(c); err != nil {
-		return nil, errors.Join(fmt.Errorf("mvcc: stage for shard %d: %w", s.id, err), st.Discard())
-	}
-	return st, nil
-}
-
-// A stagedSnapshot is a consensus.Staged. Its methods must not be called concurrently.
-type stagedSnapshot struct {
-	s           *Store
-	files       *stagedTables
-	state       consensus.State
-	ownState    State // the store's own rows
-	hasPosition bool  // the stream has a position
-}
-
-// read decodes and checks the entries of a snapshot stream, and writes them to the staged SSTables.
-func (st *stagedSnapshot) read(c *stream.Reader) error {
-	var last, key, value []byte
-	for {
-		n, err := c.Length("key", MaxKeyBytes+64)
-		if err != nil {
-			return err
-		}
-		if n == 0 {
-			break
-		}
-		if key, err = c.Append(appendShard(key[:0], st.s.shard), n, true); err != nil {
-			return err
-		}
-		if n, err = c.Length("value", maxRowBytes); err != nil {
-			return err
-		}
-		if value, err = c.Append(value[:0], n, true); err != nil {
-			return err
-		}
-		if err := st.addEntry(last, key, value); err != nil {
-			return err
-		}
-		last = append(last[:0], key...)
-	}
-	if err := c.End(); err != nil {
-		return err
-	}
-	if !st.hasPosition {
-		return fmt.Errorf("%w: there is no position", stream.ErrDamaged)
-	}
-	return st.files.finish()
-}
-
-// addEntry checks an entry and adds it to the files. last is the key before it.
-func (st *stagedSnapshot) addEntry(last, key, value []byte) error {
-	t, name, _, err := cutKey(key)
-	switch {
-	case err != nil || t < tableRows || t >= tableEnd:
-		return fmt.Errorf("%w: key %x", stream.ErrDamaged, key)
-	case len(last) > 0 && comparer.Compare(last, key) >= 0:
-		return fmt.Errorf("%w: key %x after %x, expected ascending keys", stream.ErrDamaged, key, last)
-	}
-	switch t {
-	case tableRows:
-		err = st.addRow(name, value)
-	case tableIntents:
-		_, err = parseIntent(value)
-	case tableRecords:
-		_, err = parseRecord(value)
-	}
-	if err != nil {
-		return fmt.Errorf("%w: %w", stream.ErrDamaged, err)
-	}
-	return st.files.add(key, value)
-}
-
-// addRow decodes a row of tableRows into st: a row of the Host, the position, or a part of the store's own state.
-func (st *stagedSnapshot) addRow(name string, value []byte) error {
-	switch {
-	case name == "":
-		return errMalformed
-	case name[0] == rowHost:
-		st.state.Rows = append(st.state.Rows, consensus.Row{Key: []byte(name[1:]), Value: append([]byte{}, value...)})
-		return nil
-	case name[0] == rowPosition:
-		p, err := parsePosition(value)
-		st.state.Index, st.state.Term, st.hasPosition = p.index, p.term, err == nil
-		return err
-	}
-	return st.ownState.loadRow(name, value)
-}
-
-// State implements consensus.Staged.
-func (st *stagedSnapshot) State() consensus.State { return st.state }
-
-// Discard implements consensus.Staged.
-func (st *stagedSnapshot) Discard() error { return st.files.discard() }
-
-// Install implements consensus.Staged. It replaces the store's contents by the snapshot, flushes the engine, and discards
-// the staged files. If the snapshot is not ahead of the store, it is refused and stays staged. After any other error the
-// store must be closed.
-func (st *stagedSnapshot) Install(ctx context.Context) error {
-	s := st.s
-	if err := s.e.enter(); err != nil {
-		return err
-	}
-	defer s.e.leave()
-	if err := st.install(ctx); err != nil {
-		return fmt.Errorf("mvcc: shard %d: install of index %d: %w", s.id, st.state.Index, err)
-	}
-	// If the files overlap unflushed rows, Pebble keeps them in its queue of memtables until the next flush.
-	if err := s.Flush(ctx, st.state.Index); err != nil {
-		return err
-	}
-	return st.Discard()
-}
-
-// install ingests the files of the snapshot, reloads the state in memory, and resets the observers. It fails if the store
-// is closed or the snapshot is not ahead of it.
-func (st *stagedSnapshot) install(ctx context.Context) error {
-	s := st.s
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch applied := s.applied.Load(); {
-	case !s.open:
-		return ErrClosed
-	case st.state.Index <= applied:
-		return fmt.Errorf("index %d is applied, expected less", applied)
-	}
-	if err := dbOf(s.e).Ingest(ctx, st.files.names); err != nil {
-		return err
-	}
-	s.resetMemory()
-	if err := s.e.Err(); err != nil {
-		return err
-	}
-	if _, err := s.loadMemory(); err != nil {
-		s.resetMemory()
-		return err
-	}
-	s.open = true
-	s.resetObservers(meta.Span{}, st.state.Index)
-	return nil
 }

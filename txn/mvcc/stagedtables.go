@@ -19,10 +19,11 @@ const tableBytes = 32 << 20
 // hundred rows.
 const stagedBlockBytes = 16 << 10
 
-// stagedTables are SSTables with all rows of a store. Each also has a range deletion from its first key to
+// stagedTables are SSTables with all rows of a store, or all its versions. Each also has a range deletion from its first key to
 // that of the next file, so that together they replace the store's rows when Pebble ingests them.
 type stagedTables struct {
-	s     *Store
+	e     *Engine
+	space uint64
 	names []string
 	w     *sstable.Writer
 	start []byte // lower bound of the present file
@@ -30,8 +31,8 @@ type stagedTables struct {
 	bytes int    // size of the present file
 }
 
-func newStagedTables(s *Store) *stagedTables {
-	return &stagedTables{s: s, start: appendKey(nil, s.shard, tableRows, "")}
+func newStagedTables(e *Engine, space uint64) *stagedTables {
+	return &stagedTables{e: e, space: space, start: appendKey(nil, space, tableLocal, "")}
 }
 
 func appendShard(b []byte, shard uint64) []byte { return binary.BigEndian.AppendUint64(b, shard) }
@@ -59,7 +60,7 @@ func createStagedTable(e *Engine) (name string, w *sstable.Writer, err error) {
 
 // createFile creates the next file.
 func (t *stagedTables) createFile() error {
-	name, w, err := createStagedTable(t.s.e)
+	name, w, err := createStagedTable(t.e)
 	if err == nil {
 		t.names, t.w, t.bytes = append(t.names, name), w, 0
 	}
@@ -95,7 +96,14 @@ func (t *stagedTables) finishFile(to []byte) error {
 }
 
 // finish closes the last file, with a range deletion up to the end of the store's keys.
-func (t *stagedTables) finish() error { return t.finishFile(appendKey(nil, t.s.shard, tableEnd, "")) }
+func (t *stagedTables) finish() error {
+	if t.w == nil {
+		if err := t.createFile(); err != nil {
+			return err
+		}
+	}
+	return t.finishFile(appendKey(nil, t.space, tableEnd, ""))
+}
 
 // discard removes the files.
 func (t *stagedTables) discard() (err error) {
@@ -104,7 +112,7 @@ func (t *stagedTables) discard() (err error) {
 		t.w = nil
 	}
 	for _, name := range t.names {
-		if e := t.s.e.opts.FS.Remove(name); !errors.Is(e, os.ErrNotExist) {
+		if e := t.e.opts.FS.Remove(name); !errors.Is(e, os.ErrNotExist) {
 			err = errors.Join(err, e)
 		}
 	}

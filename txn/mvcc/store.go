@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/tidwall/btree"
@@ -23,6 +22,8 @@ type Store struct {
 	e     *Engine
 	id    meta.ShardID
 	shard uint64
+	claim atomic.Pointer[claim] // changes under claimTable.mu
+	size  atomic.Pointer[knownSize]
 
 	applied   atomic.Uint64
 	durable   atomic.Pointer[atomic.Uint64] // see resetDurable; invariant: durable <= applied while the store is open
@@ -54,7 +55,8 @@ type Store struct {
 	sweepState       sweep                    // guarded by mu
 	garbage          garbage                  // guarded by mu
 	latestWrite      hlc.Timestamp            // guarded by mu
-	latestReplacing  hlc.Timestamp            // guarded by mu; no version above it is a tombstone or replaces another version
+	stats            garbageStats             // guarded by mu
+	stagedInPlace    int                      // guarded by mu; staged snapshots that replace the whole space of the shard
 
 	lazy     lazyRows    // guarded by mu
 	filled   filledSpans // guarded by mu
@@ -86,11 +88,11 @@ const fewIntents = 8
 
 var idleHolders = sync.Pool{New: func() any { return &intentHolder{keys: map[string]bool{}} }}
 
-// maxVersionAboveClosed is an upper bound of how far the versions of a command can be above the closed timestamp.
-const maxVersionAboveClosed = time.Hour
-
 func newStore(e *Engine, s meta.ShardID) *Store {
 	st := &Store{e: e, id: s, shard: uint64(s)}
+	e.claims.mu.Lock()
+	st.claim.Store(e.claims.of(st.shard))
+	e.claims.mu.Unlock()
 	st.resetMemory()
 	st.resetDurable()
 	return st
@@ -104,6 +106,7 @@ func (s *Store) resetMemory() {
 	s.holders, s.records, s.counters = map[id.Key]*intentHolder{}, map[id.Key]*Record{}, map[string]counter{}
 	s.aborted, s.preventedIntents, s.youngestAborted = 0, 0, 0
 	s.lazy = lazyRows{isStored: map[txnRow]bool{}}
+	s.stats = garbageStats{}
 	s.applied.Store(0)
 	s.state.Store(&State{})
 	s.table.Store(nil)
@@ -130,6 +133,9 @@ func (s *Store) Open() (consensus.State, error) {
 	}
 	s.resetMemory()
 	rows, err := s.loadMemory()
+	if err == nil && s.applied.Load() == 0 {
+		err = s.leaveInheritedSpace()
+	}
 	if err != nil {
 		s.resetMemory()
 		return consensus.State{}, fmt.Errorf("mvcc: open shard %d: %w", s.id, err)
@@ -139,6 +145,7 @@ func (s *Store) Open() (consensus.State, error) {
 		return consensus.State{}, fmt.Errorf("mvcc: open shard %d: %w", s.id, err)
 	}
 	s.open = true
+	s.stats.openedAt = s.applied.Load()
 	return consensus.State{Index: s.applied.Load(), Term: s.term, Rows: rows}, nil
 }
 
@@ -176,8 +183,8 @@ func (s *Store) loadMemory() (rows []consensus.Row, err error) {
 	}
 	s.state.Store(st)
 	s.table.Store(st.table)
-	s.latestReplacing, s.lastAddition = st.Closed.Add(maxVersionAboveClosed), s.applied.Load()
-	return rows, errors.Join(err, it.Error(), it.Close())
+	s.lastAddition = s.applied.Load()
+	return rows, errors.Join(err, it.Error(), it.Close(), s.loadStats())
 }
 
 // loadRow loads one row into memory. It appends the Host's rows to rows.
@@ -371,8 +378,7 @@ func (s *Store) Destroy() error {
 	s.resetObservers(meta.Span{}, s.applied.Load())
 	s.resetMemory()
 	defer s.resetDurable() // after the flush: until then the old position is read as durable
-	lower, upper := appendKey(nil, s.shard, tableRows, ""), appendKey(nil, s.shard, tableEnd, "")
-	err := dbOf(s.e).DeleteRange(lower, upper, pebble.NoSync)
+	err := s.e.changeClaims(func(b batch) { s.stageReplacement(b, nil, nil) })
 	if err == nil {
 		err = s.e.flush(context.Background())
 	}

@@ -22,6 +22,14 @@ func (r *Reader) TailStart(start, end string, n int) (_ string, err error) {
 		return "", err
 	}
 	it := asIterator(c.it)
+	defer func() {
+		if hidden := r.countSteps(it); hidden >= minHiddenSteps && err == nil {
+			if it.Valid() {
+				start = keyOf(it.Key())
+			}
+			r.noteHindered(hidden, start, end)
+		}
+	}()
 	var dead deadRun
 	var prefix []byte
 	for ok := it.Last(); ok && err == nil; {
@@ -45,7 +53,7 @@ func (r *Reader) TailStart(start, end string, n int) (_ string, err error) {
 			continue
 		}
 		if below := r.s.dead.skipBackward(rowcache.Owner(r.s.cacheOwner.Load()), key); shortcut.DeadSpans.Take(below != key) {
-			lower, _ := bounds(r.s.shard, tableVersions, below, "")
+			lower, _ := r.claim.bounds(below, "")
 			ok, err = it.SeekLT(lower), dead.end(r.s, "")
 		}
 	}

@@ -1,9 +1,9 @@
 package mvcc
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -11,35 +11,46 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
-// A sweep is the progress of a store's garbage collection of versions.
+// A sweep is the state of a store's garbage collection that is not stored.
 type sweep struct {
-	running    bool          // a call of Sweep is running
-	generation uint64        // generation of the store to which the progress applies
-	key        string        // where the next call continues
-	threshold  hlc.Timestamp // GC threshold at the start of the present pass
-	complete   bool          // the pass has reached the end, so there is no garbage below threshold
+	running bool // a call of Sweep is running
+	// avoidsRanges says that the last removal has failed, because a key was written into one of its ranges.
+	avoidsRanges bool
+	// The rows of aborted transactions were last collected at this generation and GC threshold.
+	generation uint64
+	threshold  hlc.Timestamp
 }
 
-// A removal is a batch of rows that a sweep removes.
+// A removal is the result of one call of Sweep. It is prepared without the store's mu.
 type removal struct {
-	generation uint64 // generation of the store when the rows were read
-	batch      batch
-	removed    int
-	garbage    garbage
-	// aborted and preventedIntents are the store's counts when the rows were read. left has the actual numbers that
-	// remain, by table.
+	// The state of the store before the rows were read.
+	generation, index uint64
+	claim             *claim
+	threshold         hlc.Timestamp
+	avoidsRanges      bool
+
+	passes  []pass // those that remain
+	batch   batch
+	ranges  []deletedRange
+	removed int
+	bytes   int64
+	work    int          // of passes that remove: see collector
+	found   changedSpans // by a census
+
+	// With hasAbortedRows, aborted and preventedIntents are the store's counts when the rows were read. left has the actual
+	// numbers that remain, by table.
+	hasAbortedRows            bool
 	aborted, preventedIntents int
 	left                      [tableEnd]int
 }
 
-// Sweep visits about limit versions, and removes those that no reader at or above the GC threshold can see.
-// After the last version it removes the Aborted records and prevented intents of transactions that began at or
-// below the threshold. It continues where the last call stopped, and reports whether it has reached the end.
-// It does nothing while another call is running.
+// Sweep visits about limit versions, and removes those that no reader at or above the GC threshold can see. It looks only at keys
+// whose changes the threshold has passed since the last round. After these it removes the Aborted records and prevented intents of
+// transactions that began at or below the threshold. It continues where the last call stopped, and reports whether nothing more is
+// due. It does nothing while another call is running.
 //
-// Each replica sweeps independently. If the store's contents were replaced during a call, the call removes
-// nothing and the next one starts over. A complete pass is repeated only when the threshold has risen and
-// there may be new garbage. After a pass, Sweep has the files compacted in the background if much of them is garbage.
+// Each replica sweeps independently. If the store's contents were replaced during a call, the call removes nothing. After a round,
+// Sweep has the files compacted in the background if much of them is garbage.
 //
 // Sweep stays in the span that within returns, which it calls after it has read the threshold. The store may
 // still have rows of a shard that was split off, and that shard may have a lower threshold.
@@ -48,132 +59,139 @@ func (s *Store) Sweep(limit int, within func() meta.Span) (removed int, ended bo
 		return 0, false, err
 	}
 	defer s.e.leave()
-	s.mu.Lock()
-	open, last := s.open, s.sweepState
-	generation, threshold := s.generation, s.State().Threshold
-	s.sweepState.running = true
-	replaced, others := s.latestReplacing, s.aborted+s.preventedIntents
-	s.mu.Unlock()
-	if last.running {
-		return 0, false, nil
+	g, ended, err := s.beginRemoval()
+	if g != nil {
+		removed, ended, err = s.endRemoval(g, s.collect(g, within(), max(limit, 1)))
 	}
-	if last.generation != generation {
-		last = sweep{generation: generation}
+	if err != nil {
+		return 0, false, fmt.Errorf("mvcc: shard %d: sweep: %w", s.id, err)
 	}
-	// If the last pass covered the latest version that replaced another one, a higher threshold yields no garbage either.
-	idle := last.complete && (last.threshold == threshold || last.threshold >= replaced && others == 0)
-	if last.key == "" && !idle {
-		last.threshold = threshold
-	}
-	next := sweep{generation: generation, threshold: last.threshold, complete: idle}
-	defer func() {
-		s.mu.Lock()
-		s.sweepState = next
-		s.mu.Unlock()
-	}()
-	if !open {
-		return 0, false, fmt.Errorf("mvcc: shard %d: sweep: %w", s.id, ErrClosed)
-	}
-	if idle {
+	if ended {
 		s.reclaimSpace()
-		return 0, true, nil
 	}
-	span := within()
-	r, to, err := s.collectVersions(generation, meta.Span{Start: max(last.key, span.Start), End: span.End}, threshold, limit)
-	ok, err := s.applyRemoval(r, err)
-	if !ok {
-		return 0, false, err
-	}
-	if next.key = to; to != "" {
-		return r.removed, false, nil
-	}
-	rows, err := s.collectAbortedRows(generation, span, threshold)
-	if ok, err = s.applyRemoval(rows, err); !ok {
-		return r.removed, false, err
-	}
-	next.complete = true
-	s.reclaimSpace()
-	return r.removed + rows.removed, true, nil
+	s.e.flushTombstones(ended)
+	return removed, ended, nil
 }
 
-// applyRemoval commits a removal, unless err is set or the store's contents were replaced since the rows were
-// read. In that case a version may no longer have a later one: the new contents can come from a replica that
-// has swept less. It always closes the removal's batch, and reports whether it has committed it.
-func (s *Store) applyRemoval(r *removal, err error) (ok bool, _ error) {
-	if err == nil {
-		ok, err = s.commitRemoval(r)
-	}
-	if err = errors.Join(err, r.batch.Close()); err != nil {
-		return false, fmt.Errorf("mvcc: shard %d: sweep: %w", s.id, err)
-	}
-	return ok, nil
+// isSweepDue reports whether Sweep has work. The caller holds mu.
+func (s *Store) isSweepDue() bool {
+	threshold, last := s.State().Threshold, &s.sweepState
+	hasAbortedRows := s.aborted+s.preventedIntents > 0 && (last.generation != s.generation || last.threshold != threshold)
+	isAbsorbed := len(s.claim.Load().kept) == 0
+	return !isAbsorbed && (len(s.stats.passes) > 0 || s.stats.isDue(threshold) || hasAbortedRows)
 }
 
-// commitRemoval writes a removal's batch to Pebble without a sync, and updates the store's counts of Aborted records and
-// prevented intents. It returns false and does nothing if the store's generation has changed since the rows were read.
-func (s *Store) commitRemoval(r *removal) (ok bool, err error) {
+// beginRemoval returns an empty removal for endRemoval, or nil if the store is idle or another one has begun.
+func (s *Store) beginRemoval() (g *removal, isIdle bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.generation != r.generation {
-		return false, nil
+	st, claim := s.State(), s.claim.Load()
+	switch {
+	case s.sweepState.running:
+		return nil, false, nil
+	case !s.open:
+		return nil, false, ErrClosed
+	case s.isSaveDue():
+		err = s.saveStats()
 	}
-	if r.removed > 0 {
-		if err := s.e.Err(); err != nil {
-			return false, err
-		}
-		if err := asBatch(r.batch).Commit(pebble.NoSync); err != nil {
-			return false, err
-		}
+	if err != nil || !s.isSweepDue() {
+		return nil, true, err
 	}
-	s.garbage.bytes += r.garbage.bytes
-	s.aborted += r.left[tableRecords] - r.aborted
-	s.preventedIntents += r.left[tablePreventedIntents] - r.preventedIntents
-	return true, nil
+	if len(s.stats.passes) == 0 && s.stats.isDue(st.Threshold) {
+		s.stats.beginRound(st)
+	}
+	s.sweepState.running = true
+	return &removal{
+		generation: s.generation, index: s.applied.Load(), claim: claim, threshold: st.Threshold, avoidsRanges: s.sweepState.avoidsRanges,
+		passes: slices.Clone(s.stats.passes), batch: dbOf(s.e).NewBatch(),
+	}, false, nil
 }
 
-// collectVersions collects the garbage versions of the keys in a span. It returns the key at which to
-// continue, empty at the end. All garbage versions of a key are removed together: otherwise a tombstone could
-// disappear before the versions that it hides.
-func (s *Store) collectVersions(generation uint64, span meta.Span, threshold hlc.Timestamp, limit int) (g *removal, next string, err error) {
-	g = &removal{generation: generation, batch: dbOf(s.e).NewBatch()}
+// collect fills a removal from the keys in a span.
+func (s *Store) collect(g *removal, span meta.Span, limit int) error {
 	r, err := s.Reader()
 	if err != nil {
-		return g, "", err
+		return err
 	}
-	r.withReplaced = true   // a replaced version would become visible once the one that replaces it is removed
-	seen, below := 0, false // below: a version of this key at or below the threshold was visited
-	// Keys without such a version count too, or one call would read all rows that were loaded recently.
-	beginKey := func(k string) hlc.Timestamp {
-		if seen >= max(limit, 1) {
-			next = cmp.Or(next, k)
-			return hlc.Max // any version is visited, which ends the walk
+	c := collector{removal: g, r: r, budget: limit}
+	for len(g.passes) > 0 && c.budget > 0 && err == nil {
+		p := &g.passes[0]
+		var goesOn bool
+		if p.span, goesOn = intersect(p.span, span); goesOn {
+			goesOn, err = c.runPass(p)
 		}
-		seen, below = seen+1, false
-		return threshold
+		if !goesOn {
+			g.passes = g.passes[1:]
+		}
 	}
-	err = r.walkVersions(span.Start, span.End, beginKey, func(k string, v *Version) (versionCursor, error) {
-		if next != "" {
-			return done, nil
+	if err = errors.Join(err, r.Close()); err != nil || len(g.passes) > 0 {
+		return err
+	}
+	return s.collectAbortedRows(g, span)
+}
+
+// endRemoval commits a removal unless failure is set, and returns the results of Sweep.
+func (s *Store) endRemoval(g *removal, failure error) (removed int, ended bool, err error) {
+	defer func() { err = errors.Join(err, g.batch.Close()) }()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.sweepState.running = false
+	if failure != nil {
+		return 0, false, failure
+	}
+	if ok, err := s.commitRemoval(g); !ok {
+		return 0, false, err
+	}
+	s.e.tombstones.add(g.removed, len(g.ranges))
+	stats := &s.stats
+	stats.removedBytes += g.bytes
+	stats.work += g.work
+	stats.removed += g.removed
+	for _, c := range g.found.list {
+		stats.changed.add(c)
+	}
+	if len(stats.passes) > 0 && len(g.passes) == 0 {
+		stats.endRound(g.threshold)
+	}
+	stats.passes = g.passes
+	if g.hasAbortedRows {
+		s.aborted += g.left[tableRecords] - g.aborted
+		s.preventedIntents += g.left[tablePreventedIntents] - g.preventedIntents
+		s.sweepState.generation, s.sweepState.threshold = g.generation, g.threshold
+	}
+	stats.savedIndex = 0
+	return g.removed, !s.isSweepDue(), s.saveStats()
+}
+
+// commitRemoval writes a removal's batch to Pebble without a sync, if it is still safe. The caller holds mu.
+func (s *Store) commitRemoval(g *removal) (ok bool, err error) {
+	s.e.claims.mu.Lock()
+	defer s.e.claims.mu.Unlock()
+	// New contents can come from a replica that has swept less, so a tombstone may hide versions again. With another claim, another
+	// store may write the keys.
+	if s.generation != g.generation || s.claim.Load() != g.claim {
+		return false, nil
+	}
+	s.sweepState.avoidsRanges = false
+	if s.applied.Load() != g.index {
+		if ok, err := s.areUnchanged(g); !ok {
+			s.sweepState.avoidsRanges = true
+			return false, err
 		}
-		if below {
-			seen++
+	}
+	if g.removed > 0 {
+		if err = s.e.Err(); err == nil {
+			err = asBatch(g.batch).Commit(pebble.NoSync)
 		}
-		if below || v.Deleted {
-			g.removed++
-			g.garbage.addVersion(k, v)
-			_ = asBatch(g.batch).Delete(appendVersion(nil, s.shard, k, r.storedAt), nil) // fails only on a committed batch
-		}
-		below = true
-		return nextVersion, nil
-	})
-	return g, next, errors.Join(err, r.Close())
+	}
+	return err == nil, err
 }
 
 // collectAbortedRows collects the Aborted records and prevented intents of old transactions in a span.
-func (s *Store) collectAbortedRows(generation uint64, span meta.Span, threshold hlc.Timestamp) (g *removal, err error) {
-	g = &removal{generation: generation, batch: dbOf(s.e).NewBatch()}
+func (s *Store) collectAbortedRows(g *removal, span meta.Span) (err error) {
 	lower, _ := bounds(s.shard, tableRecords, "", "")
 	_, upper := bounds(s.shard, tablePreventedIntents, "", "")
+	g.hasAbortedRows = true
 	s.mu.Lock()
 	g.aborted, g.preventedIntents = s.aborted, s.preventedIntents
 	var it *pebble.Iterator
@@ -182,7 +200,7 @@ func (s *Store) collectAbortedRows(generation uint64, span meta.Span, threshold 
 	}
 	s.mu.Unlock()
 	if it == nil || err != nil {
-		return g, err
+		return err
 	}
 	for ok := it.First(); ok && err == nil; ok = it.Next() {
 		var t table
@@ -191,14 +209,14 @@ func (s *Store) collectAbortedRows(generation uint64, span meta.Span, threshold 
 		t, start, counted, err = parseAbortedRow(it)
 		switch {
 		case err != nil || !counted:
-		case start <= threshold && span.Contains(keyOf(it.Key())):
+		case start <= g.threshold && span.Contains(keyOf(it.Key())):
 			g.removed++
 			_ = asBatch(g.batch).Delete(it.Key(), nil) // fails only on a committed batch
 		default:
 			g.left[t]++
 		}
 	}
-	return g, errors.Join(err, it.Error(), it.Close())
+	return errors.Join(err, it.Error(), it.Close())
 }
 
 // parseAbortedRow returns the start timestamp of the transaction of a record or a prevented intent. counted is
@@ -218,12 +236,4 @@ func parseAbortedRow(it *pebble.Iterator) (t table, start hlc.Timestamp, counted
 		return t, start, err == nil && rec.Status == Aborted, err
 	}
 	return t, start, true, nil
-}
-
-// HasGarbageUpTo reports whether Sweep may find more to remove if the GC threshold rises to ts. It reads only memory.
-func (s *Store) HasGarbageUpTo(ts hlc.Timestamp) bool {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	threshold := s.State().Threshold
-	return ts > threshold && max(s.latestReplacing, s.youngestAborted) > threshold
 }

@@ -40,8 +40,8 @@ func (r *rig) counted() {
 	r.s.mu.RLock()
 	aborted, bars := r.s.aborted, r.s.preventedIntents
 	r.s.mu.RUnlock()
-	g, err := r.s.collectAbortedRows(0, all(), hlc.Max)
-	require.NoError(r.t, err)
+	g := &removal{threshold: hlc.Max, batch: dbOf(r.e).NewBatch()}
+	require.NoError(r.t, r.s.collectAbortedRows(g, all()))
 	require.NoError(r.t, g.batch.Close())
 	require.LessOrEqual(r.t, g.removed, aborted+bars)
 	for who := range uint64(100) {
@@ -61,6 +61,18 @@ func (r *rig) sweep() (removed int) {
 			return removed
 		}
 	}
+}
+
+// sweepAround is one call of Sweep, with something else between its reads and its commit.
+func (r *rig) sweepAround(meanwhile func()) (found, removed int) {
+	r.t.Helper()
+	g, _, err := r.s.beginRemoval()
+	require.NoError(r.t, err)
+	require.NoError(r.t, r.s.collect(g, all(), 1<<20))
+	meanwhile()
+	removed, _, err = r.s.endRemoval(g, nil)
+	require.NoError(r.t, err)
+	return g.removed, removed
 }
 
 // A sweep keeps all versions above the threshold, and the latest one at or below it unless that is
@@ -112,8 +124,8 @@ func TestSweepInSteps(t *testing.T) {
 // Keys that have only versions above the threshold count towards the limit of a call.
 func TestSweepOfNewKeysIsBounded(t *testing.T) {
 	r := newRig(t)
-	r.apply(r.put(1, 1, "z", "x"), r.put(2, 2, "z", "y"))
-	r.apply(r.put(3, 20, "a", "x"), r.put(4, 20, "b", "x"), r.put(5, 20, "c", "x"), r.put(6, 20, "d", "x"))
+	r.apply(r.put(3, 20, "a", "x"), r.put(1, 1, "z", "x"), r.put(2, 2, "z", "y")) // one changed span
+	r.apply(r.put(4, 20, "b", "x"), r.put(5, 20, "c", "x"), r.put(6, 20, "d", "x"))
 	r.must(Header{Closed: 9})
 	r.must(Header{}, threshold(9))
 	for i, want := range []int{0, 0, 1} {
@@ -154,8 +166,7 @@ func TestSweepWaitsForHigherThreshold(t *testing.T) {
 	require.NoError(t, err)
 	require.False(t, ended)
 	r.must(Header{}, threshold(5)) // behind the position of the sweep
-	require.Equal(t, 2, sweep())
-	require.Equal(t, 1, sweep())
+	require.Equal(t, 3, sweep())
 	require.Zero(t, sweep())
 	require.False(t, looked)
 
@@ -237,13 +248,8 @@ func TestSweepOfRowsWhileContentsChange(t *testing.T) {
 				one.must(Header{}, threshold(20))
 			}
 			other.sweep() // it has none of those that are about to be removed
-			life := r.s.generation
-			g, err := r.s.collectAbortedRows(life, all(), 20)
-			require.Equal(t, 10, g.removed)
-			change(t, r, other)
-			ok, err := r.s.applyRemoval(g, err)
-			require.NoError(t, err)
-			require.False(t, ok)
+			found, removed := r.sweepAround(func() { change(t, r, other) })
+			require.Equal(t, []int{1 + 10, 0}, []int{found, removed})
 			require.True(t, r.aborted(30))
 			r.counted()
 			r.sweep()
@@ -266,12 +272,8 @@ func TestSweepOfVersionsWhileContentsChange(t *testing.T) {
 				one.must(Header{Closed: 40}, threshold(5))
 				one.must(Header{}, threshold(35))
 			}
-			g, next, err := r.s.collectVersions(r.s.generation, all(), 35, 100)
-			require.Equal(t, 2, g.removed)
-			require.Empty(t, next)
-			changes[name](t, r, other)
-			_, err = r.s.applyRemoval(g, err)
-			require.NoError(t, err)
+			found, _ := r.sweepAround(func() { changes[name](t, r, other) })
+			require.Equal(t, 2+10, found)
 			require.Empty(t, r.get("v", 40), "what was deleted is there again")
 			r.sweep()
 			require.Empty(t, r.get("v", 40))
@@ -286,52 +288,11 @@ func TestSweepCounts(t *testing.T) {
 		r.must(Header{}, abort(30), abort(31))
 	}
 	require.Equal(t, []int{6, 6}, []int{r.s.aborted, r.s.preventedIntents})
-	g, err := r.s.collectAbortedRows(r.s.generation, all(), 0)
-	require.NoError(t, err)
-	r.must(Header{}, abort(32)) // during the sweep
-	ok, err := r.s.applyRemoval(g, nil)
-	require.NoError(t, err)
-	require.True(t, ok)
+	r.sweepAround(func() { r.must(Header{}, abort(32)) })
 	require.Equal(t, []int{3, 3}, []int{r.s.aborted, r.s.preventedIntents})
 	r.counted()
-	r.must(Header{}, forget(30, anchorOf(30)))
+	r.must(Header{Closed: 1}, forget(30, anchorOf(30)))
+	r.must(Header{}, threshold(1))
 	r.sweep()
 	require.Equal(t, []int{2, 3}, []int{r.s.aborted, r.s.preventedIntents})
-}
-
-// Without changes since the last sweep, a higher threshold has nothing to remove, also after a
-// restart. The rows of a bulk load replace none.
-func TestUnchangedStoreIsNotSweptAgain(t *testing.T) {
-	r := newRig(t)
-	const empty = hlc.Timestamp(1 << 50) // above all versions that a store assumes from before it was opened
-	began := func() hlc.Timestamp {
-		r.sweep()
-		return r.s.sweepState.threshold - empty
-	}
-	raise := func(ts hlc.Timestamp) {
-		ts += empty
-		r.must(Header{Closed: ts})
-		r.must(Header{}, threshold(ts))
-	}
-	r.apply(r.put(uint64(empty+1), empty+10, "a", "1"), r.put(uint64(empty+2), empty+20, "a", "2"))
-	raise(15)
-	require.EqualValues(t, 15, began())
-	raise(25)
-	require.EqualValues(t, 25, began(), "the first version went only now")
-	r.must(r.header(uint64(empty+30), empty+31), fillWith(packed("b", "1", "c", "2")))
-	raise(40)
-	require.EqualValues(t, 25, began())
-	r.apply(r.put(uint64(empty+50), empty+51, "b", "2"))
-	raise(60)
-	require.EqualValues(t, 60, began())
-	require.Equal(t, "", r.get("b", empty+31))
-	require.NoError(t, r.s.Flush(t.Context(), r.index))
-	r.crash()
-	raise(70)
-	require.EqualValues(t, 70, began(), "what was changed before the restart is not known")
-	late := hlc.Timestamp(70).Add(2 * maxVersionAboveClosed)
-	raise(late)
-	require.Equal(t, late, began())
-	raise(late + 10)
-	require.Equal(t, late, began())
 }

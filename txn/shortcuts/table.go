@@ -51,5 +51,5 @@ var Table = []Shortcut{
 	{"RowCache", "a search of Pebble", "readAheadKeys", "application/upsert-many iterators"},
 	{"EmptySpans", "the seek for an absent key", "maxEmptySpans", "application/plpgsql-write-read iterators"},
 	{"FilledSpans", "reading the rows of a load to count them", "ingestRows maxFilledSpans", "BenchmarkCountLoaded/rows=65536 keys/op"},
-	{"DeadSpans", "stepping over tombstones", "deadLookupKeys maxDeadSpans minDeadKeys", "application/queue-drained keys"},
+	{"DeadSpans", "stepping over tombstones", "deadLookupKeys maxDeadSpans minDeadKeys minHiddenSteps minRangeVersions", "application/queue-drained keys"},
 }

@@ -10,23 +10,23 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
-// The search for sparse garbage costs a node as much as its bytes would in full shards, however they are divided, and at least as much as one.
-func TestSweepsFollowBytesAndNotShards(t *testing.T) {
-	const rounds = 20000
-	for _, c := range []struct{ shards, bytes, fullShards int64 }{
-		{1, 1 << 20, 1}, {1, fullShardBytes, 1}, {2, fullShardBytes / 2, 1}, {50, 1 << 20, 1}, {32, fullShardBytes / 8, 4}, {3, 2 * fullShardBytes, 3},
-	} {
-		pauses, batches := sweepPauses{}, 0
+// The search for sparse garbage costs a node one replica's batches in a round at most, and each replica gets its turn.
+func TestSparseSweepsTakeTurns(t *testing.T) {
+	const rounds = 5000
+	for _, shards := range []int{1, 2, 50} {
+		pauses, turns := sweepPauses{}, make([]int, shards)
 		for range rounds {
-			for id := range meta.ShardID(c.shards) {
+			for id := range meta.ShardID(shards) {
 				if _, paused := pauses[id]; !paused {
-					batches++
-					pauses.begin(id, c.bytes)
+					turns[id]++
+					pauses.begin(id)
 				}
 			}
 			pauses.countDown()
 		}
-		require.InEpsilon(t, c.fullShards*rounds/(sweepPause+1), batches, 0.1, "%+v", c)
+		for _, n := range turns {
+			require.InEpsilon(t, rounds/(shards+1), n, 0.1, "%d shards", shards)
+		}
 	}
 }
 

@@ -1,0 +1,6 @@
+//go:build !seeded
+
+package mvcc
+
+// sometimes names a rare state that a long search of the simulator must reach.
+func sometimes(string) {}
