@@ -48,6 +48,7 @@ func TestBudgets(t *testing.T) {
 			}
 		})
 	}
+	t.Run("aged", func(t *testing.T) { checkAged(t, file) })
 	t.Run("round-trips", func(t *testing.T) { checkRoundTrips(t, file) })
 	t.Run("mirrors", func(t *testing.T) {
 		counts := measureWriteBesideMirrors(t)

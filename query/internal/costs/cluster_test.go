@@ -128,6 +128,7 @@ func (c *testCluster) counters() map[string]func() int64 {
 		"iterators":     func() int64 { return reads.Total().Iterators + stats.MirrorScans.Load() },
 		"keys":          func() int64 { return reads.Total().Keys + stats.MirrorRows.Load() },
 		"versions":      func() int64 { return reads.Total().Versions + stats.MirrorRows.Load() },
+		"steps":         func() int64 { return reads.Total().Steps },
 		"plan-misses":   stats.PlanCacheMisses.Load,
 	}
 	maps.Copy(all, c.moreCounters)
