@@ -18,6 +18,7 @@ type logExpiry struct {
 	// applied has for each replica its applied index at the last logExpiryChecks checks, the oldest first.
 	applied      map[*replica][]uint64
 	writtenBytes int64 // of the store's log, at the last check
+	quietChecks int // in a row
 }
 
 // logExpiryTicks returns the interval of expireLogs.
@@ -44,9 +45,14 @@ func (h *Host) expireLogs() {
 		return true
 	})
 	disk := h.log.Disk()
-	written := disk.Stats().Bytes
-	if written-e.writtenBytes < quietLogBytes {
+	stats := disk.Stats()
+	e.quietChecks++
+	if stats.Bytes-e.writtenBytes >= quietLogBytes {
+		e.quietChecks = 0
+	}
+	// Shrink copies the live entries, so it waits for those of a burst to expire.
+	if e.quietChecks > logExpiryChecks || (e.quietChecks > 0 && stats.LiveBytes < quietLogBytes) {
 		disk.Shrink()
 	}
-	e.applied, e.writtenBytes = applied, written
+	e.applied, e.writtenBytes = applied, stats.Bytes
 }

@@ -26,3 +26,19 @@ func TestQuietLogsExpire(t *testing.T) {
 		require.NoError(t, cl.load(t.Context(), 1, 1))
 	})
 }
+
+// The tail of a burst is not copied to smaller files just before it expires.
+func TestQuietLogIsNotRewritten(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		const tail = 10 * time.Second
+		cl := newCluster(t, clusterOptions{nodes: 1, replicas: 1, groups: 1, options: func(o *consensus.Options) { o.LogTailTime = tail }})
+		cl.leaders()
+		require.NoError(t, cl.load(t.Context(), 160, 256<<10))
+		time.Sleep(tail / 20)
+		before := cl.disks[0].Stats().RewrittenBytes
+		time.Sleep(2 * tail)
+		st := cl.disks[0].Stats()
+		require.Less(t, st.RewrittenBytes-before, int64(1<<20))
+		require.LessOrEqual(t, st.DiskBytes, int64(8<<20))
+	})
+}
