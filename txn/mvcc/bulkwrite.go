@@ -67,14 +67,19 @@ func (a *applier) stageFill(h *Header, b *Block) {
 			(*note)(span.Start, span.End, h.TS, h.Writer)
 		}
 	}
+	var ingested table
 	if b.isLarge() {
 		a.cleared = append(a.cleared, runs...) // also if it is not ingested: it may have been before a crash
-		if a.ingest(h, b) {
-			return
+		if t, hasAttachments := b.mainTable(); a.ingest(h, b, t) {
+			if !hasAttachments {
+				a.s.filled.noteIngested(h, b)
+				return
+			}
+			ingested = t
 		}
 	}
 	a.fills = append(a.fills, stagedBlock{b, h.TS, h.Writer})
-	a.setVersions(h, b, 0, func(key string, value []byte) {
+	a.setVersions(h, b, 0, ingested, func(key string, value []byte) {
 		if !b.isLarge() && a.noteChange(key) {
 			a.changes = append(a.changes, Change{Key: key, Version: Version{TS: h.TS, Writer: h.Writer, Value: value}})
 		}
@@ -82,17 +87,22 @@ func (a *applier) stageFill(h *Header, b *Block) {
 }
 
 // setVersions adds the rows of a block to the batch, as versions of h's writer at h's timestamp. A nil value is a
-// tombstone, and flag is ORed into each version's kind. If each is not nil, it is called for every row.
-func (a *applier) setVersions(h *Header, b *Block, flag byte, each func(key string, value []byte)) {
+// tombstone, and flag is ORed into each version's kind. It leaves out the rows of the table except, which may be 0.
+// If each is not nil, it is called for every other row.
+func (a *applier) setVersions(h *Header, b *Block, flag byte, except table, each func(key string, value []byte)) {
 	put, deleted := h.Writer.Append([]byte{byte(Put) | flag}), h.Writer.Append([]byte{byte(Delete) | flag})
 	suffix := append(h.TS.AppendDescending(nil), hlc.Size+1)
 	for i, key := range b.keys {
+		t := versionTableOf(key)
+		if t == except {
+			continue
+		}
 		value, head := b.value(i), put
 		if value == nil {
 			head = deleted
 		}
 		d := asBatch(a.batch).SetDeferred(prefixBytes+len(key)+1+len(suffix), len(head)+len(value))
-		k := append(binary.BigEndian.AppendUint64(d.Key[:0], a.space), byte(tableVersions))
+		k := append(binary.BigEndian.AppendUint64(d.Key[:0], a.space), byte(t))
 		_ = append(append(append(k, key...), 0), suffix...)
 		_ = append(append(d.Value[:0], head...), value...)
 		_ = d.Finish() // fails only on an indexed batch
@@ -107,9 +117,14 @@ func (a *applier) setVersions(h *Header, b *Block, flag byte, each func(key stri
 func (a *applier) stageClear(start, end string) error {
 	clear(a.s.counters)
 	a.cleared, a.deletesRange = append(a.cleared, meta.Span{Start: start, End: end}), true
-	lower, upper := a.s.claim.Load().bounds(start, end)
-	a.s.garbage.ranges = append(a.s.garbage.ranges, pebble.KeyRange{Start: lower, End: upper})
-	return asBatch(a.batch).DeleteRange(lower, upper, nil)
+	for _, t := range versionTables {
+		lower, upper := a.s.claim.Load().boundsIn(t, start, end)
+		a.s.garbage.ranges = append(a.s.garbage.ranges, pebble.KeyRange{Start: lower, End: upper})
+		if err := asBatch(a.batch).DeleteRange(lower, upper, nil); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // OnBulkWrite has fn called for each bulk write and each commit of provisional versions, once or more, with spans that contain

@@ -46,8 +46,13 @@ func (c *claim) clip(start, end string) (_, _ string) {
 
 // bounds returns the Pebble bounds of the store's versions in [start, end). An empty end means no upper bound.
 func (c *claim) bounds(start, end string) (lower, upper []byte) {
+	return c.boundsIn(tableVersions, start, end)
+}
+
+// boundsIn is bounds for any of versionTables.
+func (c *claim) boundsIn(t table, start, end string) (lower, upper []byte) {
 	start, end = c.clip(start, end)
-	return bounds(c.space, tableVersions, start, end)
+	return bounds(c.space, t, start, end)
 }
 
 // keeps reports whether the claim has all keys of a span.
@@ -143,8 +148,8 @@ func (e *Engine) loadClaims() (err error) {
 	}
 	for ; it.Valid() && err == nil; it.SeekGE(upper) {
 		space := binary.BigEndian.Uint64(it.Key())
-		lower, upper = bounds(space, tableVersions, "", "")
-		if table(it.Key()[prefixBytes-1]) == tableVersions && len(t.keptIn(space, 0)) == 0 {
+		lower, upper = appendKey(nil, space, tableVersions, ""), appendKey(nil, space, tableEnd, "")
+		if table(it.Key()[prefixBytes-1]).hasVersions() && len(t.keptIn(space, 0)) == 0 {
 			raise(&t.lastSpace, space)
 			err = dbOf(e).DeleteRange(lower, upper, pebble.NoSync)
 		}
@@ -167,9 +172,11 @@ func (s *Store) stageClaim(b batch, next *claim) (deleted []pebble.KeyRange) {
 	}
 	s.claim.Store(t.of(s.shard))
 	for _, span := range subtract(old.kept, t.keptIn(old.space, 0)...) {
-		lower, upper := bounds(old.space, tableVersions, span.Start, span.End)
-		_ = asBatch(b).DeleteRange(lower, upper, nil)
-		deleted = append(deleted, pebble.KeyRange{Start: lower, End: upper})
+		for _, versions := range versionTables {
+			lower, upper := bounds(old.space, versions, span.Start, span.End)
+			_ = asBatch(b).DeleteRange(lower, upper, nil)
+			deleted = append(deleted, pebble.KeyRange{Start: lower, End: upper})
+		}
 	}
 	return deleted
 }

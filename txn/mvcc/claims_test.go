@@ -61,6 +61,10 @@ func (f *family) write(s *modelShard) {
 		if s.span.Contains(rowKey(i)) && f.rng.IntN(3) == 0 {
 			s.rows[rowKey(i)] = []string{"", fmt.Sprint(f.index)}[f.rng.IntN(2)]
 			f.putMany(i, i+1, 1, s.rows[rowKey(i)])
+			if key := attachedTo(rowKey(i)); i%2 == 0 {
+				s.rows[key] = s.rows[rowKey(i)]
+				f.apply(f.put(uint64(f.closed), f.closed+1, key, s.rows[key]))
+			}
 		}
 	}
 	maps.DeleteFunc(s.rows, func(_, value string) bool { return value == "" })
@@ -159,6 +163,7 @@ func (f *family) restart() {
 func (f *family) check(s *modelShard) {
 	rd, err := s.Reader()
 	require.NoError(f.t, err)
+	rd.IncludeAttachments(true)
 	found := map[string]string{}
 	_, err = rd.Scan("", "", hlc.Max, 0, func(key string, v *Version) bool {
 		found[key] = string(v.Value)

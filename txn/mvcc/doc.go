@@ -18,6 +18,7 @@
 //	records   | anchor | transaction   a transaction's record: see package commit
 //	prevented | key | transaction      a tombstone: this transaction must not write here
 //	versions  | key | ~timestamp       value and writer; the latest first
+//	attached  | key | ~timestamp       likewise for large parts of values: see attachment.go
 //
 // The keys of versions begin with a space instead, which a shard that is split off shares with its parent: see claims.go.
 //

@@ -31,6 +31,7 @@ type garbageStats struct {
 
 // A pass visits the keys in a span that have a version stored from one timestamp up to another.
 type pass struct {
+	table      table
 	span       meta.Span
 	from, upTo hlc.Timestamp
 }
@@ -40,7 +41,12 @@ func (p *pass) isCensus() bool { return p.upTo == hlc.Max }
 
 // addCensus makes the next sweeps search a span for unknown versions from a timestamp on.
 func (g *garbageStats) addCensus(span meta.Span, from hlc.Timestamp) {
-	g.passes = append(g.passes, pass{span, from, hlc.Max})
+	g.addPasses(span, from, hlc.Max)
+}
+
+// addPasses adds a pass for each table with versions. The time filter keeps a change of a row from reading its older attachments.
+func (g *garbageStats) addPasses(span meta.Span, from, upTo hlc.Timestamp) {
+	g.passes = append(g.passes, pass{tableAttachments, span, from, upTo}, pass{tableVersions, span, from, upTo})
 }
 
 // isDue reports whether a round would have work at a GC threshold.
@@ -54,7 +60,7 @@ func (g *garbageStats) beginRound(st *State) {
 	later := g.changed.list[:0]
 	for _, c := range g.changed.list {
 		if c.oldest <= st.Threshold {
-			g.passes = append(g.passes, pass{meta.Span{Start: c.first, End: c.last + "\x00"}, c.stored, min(c.newest, st.Threshold)})
+			g.addPasses(meta.Span{Start: c.first, End: c.last + "\x00"}, c.stored, min(c.newest, st.Threshold))
 			c.oldest, c.stored = st.Threshold+1, max(c.stored, stored)
 		}
 		if c.newest > st.Threshold {
@@ -149,7 +155,7 @@ func (s *Store) encodeStats(index uint64) []byte {
 	b := binary.AppendVarint(binary.AppendUvarint(nil, index), g.removedBytes)
 	b = binary.AppendUvarint(appendTimestamps(b, complete, g.pausedUntil), uint64(len(g.passes)))
 	for _, p := range g.passes {
-		b = appendTimestamps(appendSpan(b, p.span), p.from, p.upTo)
+		b = appendTimestamps(appendSpan(append(b, byte(p.table)), p.span), p.from, p.upTo)
 	}
 	for _, c := range g.changed.list {
 		b = appendTimestamps(appendSpan(b, meta.Span{Start: c.first, End: c.last}), c.oldest, c.newest, c.stored)
@@ -175,7 +181,7 @@ func (s *Store) loadStats() error {
 		g.savedIndex, g.removedBytes = r.Uvarint(), r.Varint()
 		complete, g.pausedUntil = r.timestamp(), r.timestamp()
 		for n := r.Uvarint(); n > 0 && !r.Bad; n-- {
-			g.passes = append(g.passes, pass{r.span(), r.timestamp(), r.timestamp()})
+			g.passes = append(g.passes, pass{table(r.Byte()), r.span(), r.timestamp(), r.timestamp()})
 		}
 		for own := s.claim.Load().span; len(r.Rest) > 0 && !r.Bad; {
 			keys := r.span()

@@ -63,7 +63,7 @@ func (r *rig) checkCollected() {
 	r.t.Helper()
 	r.sweep()
 	last, st := "", r.s.State()
-	require.NoError(r.t, r.s.eachVersion("", "", func(key string, v *Version) bool {
+	require.NoError(r.t, r.s.eachVersion(tableVersions, "", "", func(key string, v *Version) bool {
 		if st.table.resolveTimestamp(key, v, id.Key{}) && v.TS <= st.Threshold {
 			assert.False(r.t, v.Deleted || key+"." == last, "%s is garbage at %d", formatVersion(key, v), st.Threshold)
 			last = key + "."

@@ -31,15 +31,12 @@ func (b *Block) isLarge() bool {
 	return len(b.keys) >= shortcut.FilledSpans.Limit(ingestRows) || len(b.raw) >= ingestBytes
 }
 
-// ingest writes the rows of a block as versions by ingestion. It returns false if the caller must stage them in the batch.
-func (a *applier) ingest(h *Header, b *Block) bool {
+// ingest writes the versions that a block has for a table by ingestion. It returns false if the caller must stage them in the batch.
+func (a *applier) ingest(h *Header, b *Block, t table) bool {
 	s := a.s
-	can, err := a.canIngest(b)
+	can, err := a.canIngest(b, t)
 	if can {
 		err = s.ingestVersions(h, b)
-	}
-	if can && err == nil {
-		s.filled.noteIngested(h, b)
 	}
 	if err != nil { // if the disk has failed, the commit of the batch reports it
 		s.e.opts.Logger.Warn("mvcc: ingestion failed; writing the rows to the memtable", "shard", s.id, "err", err)
@@ -48,7 +45,7 @@ func (a *applier) ingest(h *Header, b *Block) bool {
 }
 
 // canIngest reports whether ingesting a block has the same effect as staging it, also after a crash.
-func (a *applier) canIngest(b *Block) (bool, error) {
+func (a *applier) canIngest(b *Block, t table) (bool, error) {
 	s := a.s
 	switch {
 	case a.deletesRange: // the batch is committed later, and would delete the rows
@@ -58,16 +55,16 @@ func (a *applier) canIngest(b *Block) (bool, error) {
 	case s.mayReplayAddition(), s.e.Err() != nil:
 		return false, nil
 	}
-	return s.isEmpty(b.span()) // a file that overlaps other rows forces a flush, and must be compacted anyway
+	return s.isEmpty(t, b.span()) // a file that overlaps other rows forces a flush, and must be compacted anyway
 }
 
 // mayReplayAddition reports whether a crash would apply an addition again. It reads the latest version, so with ingested rows it
 // could have another result. The caller holds mu.
 func (s *Store) mayReplayAddition() bool { return s.lastAddition > s.Durable() }
 
-// isEmpty reports whether Pebble has no version in a span.
-func (s *Store) isEmpty(span meta.Span) (bool, error) {
-	lower, upper := s.claim.Load().bounds(span.Start, span.End)
+// isEmpty reports whether a table has no version in a span.
+func (s *Store) isEmpty(t table, span meta.Span) (bool, error) {
+	lower, upper := s.claim.Load().boundsIn(t, span.Start, span.End)
 	it, err := dbOf(s.e).NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	if err != nil {
 		return false, err
@@ -92,7 +89,7 @@ func (s *Store) ingestVersions(h *Header, b *Block) error {
 	return nil
 }
 
-// buildTable writes the rows of a block as versions to a staged SSTable, and returns its name.
+// buildTable writes the versions of a block's mainTable to a staged SSTable, and returns its name.
 func (s *Store) buildTable(space uint64, h *Header, b *Block) (name string, err error) {
 	name, w, err := createStagedTable(s.e)
 	if err != nil {
@@ -101,7 +98,11 @@ func (s *Store) buildTable(space uint64, h *Header, b *Block) (name string, err 
 	var key []byte
 	value := h.Writer.Append([]byte{byte(Put)})
 	head := len(value)
+	t, _ := b.mainTable()
 	for i := 0; i < len(b.keys) && err == nil; i++ {
+		if versionTableOf(b.keys[i]) != t {
+			continue
+		}
 		key, value = appendVersion(key[:0], space, b.keys[i], h.TS), append(value[:head], b.value(i)...)
 		err = w.Set(key, value)
 	}

@@ -18,6 +18,7 @@ const (
 	tableRecords
 	tablePreventedIntents
 	tableVersions
+	tableAttachments
 	tableEnd
 )
 
@@ -32,7 +33,7 @@ func appendKey(b []byte, shard uint64, t table, key string) []byte {
 
 // appendVersion appends the Pebble key of a version.
 func appendVersion(b []byte, space uint64, key string, ts hlc.Timestamp) []byte {
-	b = ts.AppendDescending(appendKey(b, space, tableVersions, key))
+	b = ts.AppendDescending(appendKey(b, space, versionTableOf(key), key))
 	return append(b, hlc.Size+1)
 }
 

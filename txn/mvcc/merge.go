@@ -64,10 +64,11 @@ func absorb(a *applier, f *snapshotView, snap *pebble.Snapshot, start, end strin
 	if hasVersions || err != nil {
 		return err
 	}
-	return f.eachEntry(snap, tableVersions, start, end, func(_ string, it *pebble.Iterator) error {
+	stage := func(_ string, it *pebble.Iterator) error {
 		a.stageSet(append(appendShard(a.buf[:0], a.space), it.Key()[8:]...), it.Value())
 		return nil
-	})
+	}
+	return errors.Join(f.eachEntry(snap, tableVersions, start, end, stage), f.eachEntry(snap, tableAttachments, start, end, stage))
 }
 
 // extendClaim claims the span of the right neighbour. Afterwards that has either the neighbour's versions, or none.
@@ -96,18 +97,20 @@ func (a *applier) moveToFreshSpace(next *claim) (err error) {
 	next.space = s.e.claims.lastSpace.Add(1)
 	files := newStagedTables(s.e, next.space)
 	defer func() { err = errors.Join(err, files.discard()) }()
-	for _, span := range slices.SortedFunc(slices.Values(own.kept), func(a, b meta.Span) int { return cmp.Compare(a.Start, b.Start) }) {
-		lower, upper := bounds(own.space, tableVersions, span.Start, span.End)
-		it, err := dbOf(s.e).NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
-		if err != nil {
-			return err
-		}
-		for ok := it.First(); ok && err == nil; ok = it.Next() {
-			a.buf = append(appendShard(a.buf[:0], next.space), it.Key()[8:]...)
-			err = files.add(a.buf, it.Value())
-		}
-		if err := errors.Join(err, it.Close()); err != nil {
-			return err
+	for _, t := range versionTables {
+		for _, span := range slices.SortedFunc(slices.Values(own.kept), func(a, b meta.Span) int { return cmp.Compare(a.Start, b.Start) }) {
+			lower, upper := bounds(own.space, t, span.Start, span.End)
+			it, err := dbOf(s.e).NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
+			if err != nil {
+				return err
+			}
+			for ok := it.First(); ok && err == nil; ok = it.Next() {
+				a.buf = append(appendShard(a.buf[:0], next.space), it.Key()[8:]...)
+				err = files.add(a.buf, it.Value())
+			}
+			if err := errors.Join(err, it.Close()); err != nil {
+				return err
+			}
 		}
 	}
 	if err := files.finish(); err != nil {

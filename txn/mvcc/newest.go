@@ -18,13 +18,16 @@ import (
 const readAheadKeys = 64
 
 // Newest returns the newest committed version of a key, which is zero if there is none. The value is a copy, in the
-// memory of buf if it fits. ok is false if the key has an open provisional version: the caller then needs a Reader.
+// memory of buf if it fits. ok is false if the key has an open provisional version, or is an attachment: the caller then needs a Reader.
 //
 // While a batch is being applied, the result may be that from before it, although a Reader sees the batch already. It is up to
 // date once Intents, State or Applied show the batch.
 func (s *Store) Newest(key string, buf []byte) (v Version, ok bool, err error) {
 	if v, ok := s.Cached(key, buf); ok {
 		return v, true, nil
+	}
+	if IsAttachment(key) { // empty spans know only the owners
+		return Version{}, false, nil
 	}
 	owner := rowcache.Owner(s.cacheOwner.Load())
 	ticket := s.e.rows.Ticket()

@@ -32,6 +32,9 @@ type observer struct {
 
 // noteChange reports whether a key is observed, and makes its observers due for the changes of the batch.
 func (a *applier) noteChange(key string) bool {
+	if IsAttachment(key) {
+		return false
+	}
 	list := a.s.observers.at(key)
 	a.observerVisits += len(list)
 	a.due = appendDue(a.due, list)

@@ -51,7 +51,8 @@ func (s *Store) tableToIngest(space uint64, h *Header, b *Block) (name string) {
 	s.mu.RLock()
 	replays := s.mayReplayAddition()
 	s.mu.RUnlock()
-	if empty, _ := s.isEmpty(b.span()); empty && !replays { // Apply reports an error that lasts
+	t, _ := b.mainTable()
+	if empty, _ := s.isEmpty(t, b.span()); empty && !replays { // Apply reports an error that lasts
 		name, _ = s.buildTable(space, h, b)
 	}
 	return name

@@ -258,7 +258,7 @@ func (a *applier) stageProvisional(h *Header, anchor string, b *Block) {
 		p = p.merge(was)
 	}
 	a.provisionals = append(a.provisionals, provisionalBlock{b, h.TS, h.Writer})
-	a.setVersions(h, b, flagProvisional, nil)
+	a.setVersions(h, b, flagProvisional, 0, nil)
 	a.setProvisional(p)
 }
 
@@ -308,13 +308,14 @@ func (a *applier) discardProvisional(txn id.Key, start, end string) error {
 			}
 		}
 	}
-	return a.s.eachVersion(start, end, func(key string, v *Version) bool {
+	visit := func(key string, v *Version) bool {
 		if v.Writer == txn && v.provisional {
 			discard(key, v.TS)
 			a.s.stats.removedBytes += int64(len(key) + len(v.Value) + versionOverheadBytes)
 		}
 		return true
-	})
+	}
+	return errors.Join(a.s.eachVersion(tableVersions, start, end, visit), a.s.eachVersion(tableAttachments, start, end, visit))
 }
 
 // stagedByOthers returns a function that reports whether the batch has a version of another transaction at a key and a
@@ -339,10 +340,10 @@ func (a *applier) stagedByOthers(txn id.Key) func(key string, ts hlc.Timestamp) 
 	}
 }
 
-// eachVersion calls visit for all stored versions of the keys in [start, end), until visit returns false. It
+// eachVersion calls visit for a table's stored versions of the keys in [start, end), until visit returns false. It
 // does not consult the commit table.
-func (s *Store) eachVersion(start, end string, visit func(key string, v *Version) bool) error {
-	lower, upper := s.claim.Load().bounds(start, end)
+func (s *Store) eachVersion(t table, start, end string, visit func(key string, v *Version) bool) error {
+	lower, upper := s.claim.Load().boundsIn(t, start, end)
 	it, err := dbOf(s.e).NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	if err != nil {
 		return err
@@ -388,20 +389,24 @@ func (s *Store) Discardable(txn id.Key, span meta.Span, limit int) (end string, 
 		return "", 0, err
 	}
 	defer s.e.leave()
-	seen, previous := 0, ""
-	err = s.eachVersion(start, last, func(key string, v *Version) bool {
-		if key != previous && (found >= limit || seen >= 16*limit) {
-			end = key
-			return false
+	end = last
+	for _, t := range versionTables {
+		seen, own, previous := 0, 0, ""
+		err := s.eachVersion(t, start, end, func(key string, v *Version) bool {
+			if key != previous && (own >= limit || seen >= 16*limit) {
+				end = key
+				return false
+			}
+			previous = key
+			if seen++; v.Writer == txn && v.provisional {
+				own++
+			}
+			return true
+		})
+		if err != nil {
+			return "", 0, err
 		}
-		previous = key
-		if seen++; v.Writer == txn && v.provisional {
-			found++
-		}
-		return true
-	})
-	if end == "" && err == nil {
-		end = last
+		found += own
 	}
-	return end, found, err
+	return end, found, nil
 }

@@ -49,6 +49,8 @@ type Reader struct {
 	asTxn        id.Key // the open transaction whose provisional versions are visible; see ReadAs
 	claim        *claim
 	reads        stats.Reads // since the reader was opened
+
+	withAttachments bool // see IncludeAttachments
 }
 
 // Reader returns a reader of the state that is applied now.
@@ -108,6 +110,7 @@ func (r *Reader) Close() error {
 	r.countSteps(r.it)
 	err := errors.Join(r.it.Close(), r.putCursor(scanCursor{}))
 	r.ahead = ""
+	r.withAttachments = false
 	stats.AddReads(r.reads)
 	e := r.s.e
 	r.s, r.it, r.table = nil, nil, nil
@@ -151,8 +154,23 @@ func (r *Reader) Get(key string, at, horizon hlc.Timestamp) (v Version, above hl
 }
 
 // LeadingAbsent returns the number of keys before the first stored key, which therefore have no versions. The
-// keys must be sorted. It takes a single seek.
+// keys must be sorted. It takes a single seek, and one for each attachment.
 func (r *Reader) LeadingAbsent(keys []string) (int, error) {
+	n, err := r.leadingGap(keys)
+	for i := 0; i < n && err == nil; i++ {
+		if !IsAttachment(keys[i]) {
+			continue
+		}
+		if r.seekKey(keys[i], hlc.Max) {
+			return i, nil
+		}
+		err = asIterator(r.it).Error()
+	}
+	return n, err
+}
+
+// leadingGap is LeadingAbsent without regard to stored attachments.
+func (r *Reader) leadingGap(keys []string) (int, error) {
 	r.reads.Keys++
 	r.key = appendKey(r.key[:0], r.claim.space, tableVersions, keys[0])
 	// Without the limit the seek would skip all tombstones after the last key.
@@ -249,7 +267,11 @@ func (r *Reader) walkVersions(start, end string, from func(key string) hlc.Times
 	r.reads.Iterators++
 	defer func() { err = errors.Join(err, it.Close()) }() // also after a panic in visit, which may end only a statement
 	asIterator(it).First()
-	err = r.walkFrom(it, "", from, visit)
+	if r.withAttachments {
+		err = r.walkBothTables(it, start, end, from, visit)
+	} else {
+		err = r.walkFrom(it, "", from, visit)
+	}
 	r.endWalk(it, start, end)
 	return err
 }

@@ -47,7 +47,9 @@ func (s *Store) reclaimSpace() {
 		}
 	}
 	if bytes >= minReclaimBytes && bytes >= s.SizeBytes()/reclaimDivisor {
-		s.e.requestCompaction(s.claim.Load().bounds("", ""))
+		for _, t := range versionTables {
+			s.e.requestCompaction(s.claim.Load().boundsIn(t, "", ""))
+		}
 		bytes = 0
 	}
 	s.mu.Lock()

@@ -28,6 +28,9 @@ func (r *Reader) ScanAhead(end string) { r.ahead = end }
 // last one visited, zero if there is none. An empty end means no upper bound. The value is valid during the
 // call.
 func (r *Reader) Scan(start, end string, at, horizon hlc.Timestamp, visit func(key string, v *Version) bool) (above hlc.Timestamp, err error) {
+	if r.withAttachments {
+		return r.scanBothTables(start, end, at, horizon, visit)
+	}
 	return r.ScanSpans([]meta.Span{{Start: start, End: end}}, at, horizon, visit)
 }
 

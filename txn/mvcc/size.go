@@ -20,7 +20,10 @@ func (s *Store) SizeBytes() int64 {
 }
 
 // SizeOf is SizeBytes for the keys in [start, end). An empty end means no upper bound. It returns 0 after an error.
-func (s *Store) SizeOf(start, end string) int64 { return s.e.sizeOf(s.claim.Load().bounds(start, end)) }
+func (s *Store) SizeOf(start, end string) int64 {
+	c := s.claim.Load()
+	return s.e.sizeOf(c.bounds(start, end)) + s.e.sizeOf(c.boundsIn(tableAttachments, start, end))
+}
 
 // sizeOf returns the approximate size of the files between two Pebble keys.
 func (e *Engine) sizeOf(lower, upper []byte) int64 {

@@ -126,13 +126,13 @@ func (f *snapshotView) State() consensus.State {
 func (f *snapshotView) eachEntry(snap *pebble.Snapshot, t table, start, end string, visit func(key string, it *pebble.Iterator) error) error {
 	lower, upper := bounds(f.s.shard, t, start, end)
 	switch {
-	case t != tableVersions:
+	case !t.hasVersions():
 	case len(f.claim.kept) == 0:
 		return errors.New("the shard was merged into its neighbour")
 	case f.claim.keeps(meta.Span{Start: start, End: end}): // also a part that was split off
 		lower, upper = bounds(f.claim.space, t, start, end)
 	default:
-		lower, upper = f.claim.bounds(start, end)
+		lower, upper = f.claim.boundsIn(t, start, end)
 	}
 	it, err := snap.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	if err != nil {

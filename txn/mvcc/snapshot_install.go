@@ -107,7 +107,7 @@ func (st *stagedSnapshot) addEntry(last, key, value []byte) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", stream.ErrDamaged, err)
 	}
-	if !st.isInPlace && t != tableVersions {
+	if !st.isInPlace && !t.hasVersions() {
 		st.rows = append(st.rows, st.s.ownRow(key, value))
 		return nil
 	}

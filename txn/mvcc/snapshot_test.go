@@ -97,7 +97,7 @@ func TestForeignSnapshots(t *testing.T) {
 	for want, rows := range map[string][]consensus.Row{
 		"there is no position":       {row(tableVersions, "a", "x")},
 		"expected ascending keys":    {position, row(tableVersions, "b", "x"), row(tableVersions, "a", "x")},
-		"key 000000000000000706":     {position, row(tableEnd, "a", "x")},
+		"key 000000000000000707":     {position, row(tableEnd, "a", "x")},
 		"position of 1 bytes":        {row(tableRows, string([]byte{rowPosition}), "x")},
 		"intent is malformed":        {position, row(tableIntents, "a", "x")},
 		"record is malformed":        {position, row(tableRecords, "a", "x")},

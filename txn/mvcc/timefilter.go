@@ -42,7 +42,7 @@ func (timeMapper) MapRangeKeys(sstable.Span) (sstable.BlockInterval, error) {
 // storedTime returns the timestamp in a Pebble key, if that is the key of a version.
 func storedTime(key []byte) (ts hlc.Timestamp, ok bool) {
 	n := suffixOffset(key)
-	if n < prefixBytes || table(key[prefixBytes-1]) != tableVersions || len(key)-n != hlc.Size+1 {
+	if n < prefixBytes || !table(key[prefixBytes-1]).hasVersions() || len(key)-n != hlc.Size+1 {
 		return 0, false
 	}
 	ts, err := hlc.Descending(key[n : len(key)-1])

@@ -44,7 +44,7 @@ type deletedRange struct {
 // runPass visits the keys of a pass until the budget is used up. If some remain, it moves the start of the pass to the next.
 func (c *collector) runPass(p *pass) (goesOn bool, err error) {
 	// The filter hides the older versions of a changed key, so it takes a second iterator to read these.
-	lower, upper := c.r.claim.bounds(p.span.Start, p.span.End)
+	lower, upper := c.r.claim.boundsIn(p.table, p.span.Start, p.span.End)
 	versions := asIterator(c.r.it)
 	versions.SetBounds(lower, upper)
 	changes, err := versions.Clone(pebble.CloneOptions{IterOptions: &pebble.IterOptions{LowerBound: lower, UpperBound: upper, PointKeyFilters: timeFilter(p.from, p.upTo)}})
