@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -23,8 +24,7 @@ type claim struct {
 	space uint64
 	// span bounds the store's scans and garbage collection. No other store writes there.
 	span meta.Span
-	// kept is what must not be deleted: the span, and the parts that were split off until Drop. It is empty after a neighbour
-	// has absorbed the versions.
+	// kept is what must not be deleted: the span, and the parts that were split off until Drop.
 	kept []meta.Span
 	// isStored is false for a claim on the whole space of the store's shard. That is the only kind before meta.FormatSharedSpaces.
 	isStored bool
@@ -57,6 +57,11 @@ func (c *claim) boundsIn(t table, start, end string) (lower, upper []byte) {
 
 // keeps reports whether the claim has all keys of a span.
 func (c *claim) keeps(span meta.Span) bool { return len(subtract([]meta.Span{span}, c.kept...)) == 0 }
+
+// isAbsorbed reports whether the left neighbour has taken over the store's versions.
+func (c *claim) isAbsorbed() bool {
+	return !slices.ContainsFunc(c.kept, func(kept meta.Span) bool { return kept.Contains(c.span.Start) })
+}
 
 // splitAt returns the claim of a store that was split at a key, and no longer keeps the spans released.
 func (c *claim) splitAt(key string, released ...meta.Span) *claim {
@@ -104,7 +109,7 @@ func claimKey(shard uint64) []byte {
 type claimTable struct {
 	// mu is held from a change of a claim until its batch is committed, so that Pebble has the changes in the same order. It is
 	// taken after Store.mu.
-	mu        sync.Mutex
+	mu        sync.RWMutex
 	byShard   map[uint64]*claim // guarded by mu
 	lastSpace atomic.Uint64
 }

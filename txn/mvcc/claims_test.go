@@ -231,3 +231,33 @@ func TestShareDeclines(t *testing.T) {
 		require.False(t, ok, name)
 	}
 }
+
+// splitOff shares the keys from one on with a new store, and leaves the split pending.
+func (r *rig) splitOff(parent *Store, id meta.ShardID, from int) *Store {
+	v, child := r.view(parent), r.shard(id)
+	ok, err := v.Share(child, meta.Span{Start: rowKey(from)}, "", v.State())
+	require.NoError(r.t, errors.Join(err, v.Close()))
+	require.True(r.t, ok)
+	return child
+}
+
+func TestMergeKeepsPendingSplitOfRightShard(t *testing.T) {
+	r := newRig(t)
+	r.putMany(0, 30, 1, "x")
+	right := r.splitOff(r.s, 8, 10)
+	require.NoError(t, r.s.Drop(rowKey(10), "", nil))
+	require.NoError(t, r.s.Absorb(&consensus.Batch{Index: r.index + 1}, r.view(right), rowKey(10), rowKey(20)))
+	r.s = r.splitOff(right, 9, 20)
+	require.NoError(t, right.Destroy())
+	require.Equal(t, "x", r.get(rowKey(25), hlc.Max))
+	require.Equal(t, 30, r.storedVersions())
+}
+
+func TestOfflineResolutionAddsOnce(t *testing.T) {
+	r := newRig(t)
+	r.must(r.header(1, 5), writeIntent(add(rowKey(20), 3, 0, 100)))
+	parent := r.s
+	r.s = r.splitOff(parent, 8, 10)
+	require.NoError(t, errors.Join(parent.ResolveOffline(txn(1), 5), r.s.ResolveOffline(txn(1), 5)))
+	require.EqualValues(t, 3, r.count(rowKey(20), hlc.Max))
+}

@@ -16,7 +16,7 @@ import (
 // memory, and they are saved now and then with the applied index. If a store opens at a later index, a census finds the versions since.
 type garbageStats struct {
 	changed changedSpans
-	passes  []pass // the rest of the present round of collection
+	passes  []pass // the rest of the present round of collection, and then of the censuses
 	// pausedUntil is the GC threshold below which no round begins: see endRound.
 	pausedUntil hlc.Timestamp
 	// removedBytes is the size of the versions that were removed since the store last asked for a compaction, before compression.
@@ -39,6 +39,9 @@ type pass struct {
 // isCensus reports whether the pass adds its keys to the statistics. Other passes remove their garbage.
 func (p *pass) isCensus() bool { return p.upTo == hlc.Max }
 
+// hasRound reports whether a round of collection is among some passes.
+func hasRound(passes []pass) bool { return len(passes) > 0 && !passes[0].isCensus() }
+
 // addCensus makes the next sweeps search a span for unknown versions from a timestamp on.
 func (g *garbageStats) addCensus(span meta.Span, from hlc.Timestamp) {
 	g.addPasses(span, from, hlc.Max)
@@ -54,10 +57,11 @@ func (g *garbageStats) isDue(threshold hlc.Timestamp) bool {
 	return threshold >= g.pausedUntil && slices.ContainsFunc(g.changed.list, func(c changedSpan) bool { return c.oldest <= threshold })
 }
 
-// beginRound turns the changes up to the GC threshold into passes.
+// beginRound turns the changes up to the GC threshold into passes. They go before a census, which can take minutes.
 func (g *garbageStats) beginRound(st *State) {
 	stored := st.lowestStoredAbove(st.Threshold)
-	later := g.changed.list[:0]
+	later, censuses := g.changed.list[:0], g.passes
+	g.passes = nil
 	for _, c := range g.changed.list {
 		if c.oldest <= st.Threshold {
 			g.addPasses(meta.Span{Start: c.first, End: c.last + "\x00"}, c.stored, min(c.newest, st.Threshold))
@@ -68,6 +72,7 @@ func (g *garbageStats) beginRound(st *State) {
 		}
 	}
 	g.changed.list = later
+	g.passes = append(g.passes, censuses...)
 }
 
 // A round is wasteful if it has done minWastefulWork, and more than maxWorkPerRemoval for each removed version.

@@ -233,3 +233,15 @@ func TestReadersSkipCollectedVersions(t *testing.T) {
 		}
 	}
 }
+
+func TestCensusDoesNotDelayCollection(t *testing.T) {
+	r, source := newRig(t), newRig(t)
+	source.putMany(0, 1000, 1, "old")
+	install(t, r.s, snapshot(t, source.s))
+	r.index, r.closed = source.index, source.closed
+	r.putMany(999, 1000, 1, "new")
+	r.age()
+	removed, ended, err := r.s.Sweep(10, all)
+	require.NoError(t, err)
+	require.Equal(t, []any{1, false}, []any{removed, ended})
+}

@@ -25,7 +25,7 @@ func (s *Store) betweenBatches(check func(*Reader, rowcache.Owner)) {
 		return
 	}
 	defer s.mu.RUnlock()
-	if !s.open || len(s.claim.Load().kept) == 0 {
+	if !s.open || s.claim.Load().isAbsorbed() {
 		return
 	}
 	r, err := s.Reader()

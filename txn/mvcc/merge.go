@@ -24,8 +24,10 @@ func (s *Store) Absorb(b *consensus.Batch, from consensus.View, start, end strin
 	unlock := func() {}
 	defer func() { unlock() }() // after the commit
 	return s.applyBatch(b, func(a *applier) error {
-		s.e.claims.mu.Lock()
-		unlock = s.e.claims.mu.Unlock
+		if s.claim.Load().isStored {
+			s.e.claims.mu.Lock()
+			unlock = s.e.claims.mu.Unlock
+		}
 		a.beginCheckpoint()
 		theirs := *f.state
 		theirs.table = theirs.table.restrictTo(start, end)
@@ -79,9 +81,10 @@ func (a *applier) extendClaim(right *snapshotView, span meta.Span) (hasVersions 
 		return false, nil
 	case right.s.e == s.e && right.claim.space == own.space && theirs.space == own.space && theirs.isStored && theirs.keeps(span):
 		// The neighbour is frozen. Without its claim it also collects no garbage, and sends no snapshot with this store's writes.
+		// It keeps what it has split off: this node may have yet to make that shard's replica.
 		sometimes("merge copies no version")
 		s.stageClaim(a.batch, own.with(span))
-		right.s.stageClaim(a.batch, &claim{space: own.space, span: theirs.span, isStored: true})
+		right.s.stageClaim(a.batch, &claim{space: own.space, span: theirs.span, kept: subtract(theirs.kept, span), isStored: true})
 		return true, nil
 	case slices.ContainsFunc(s.e.claims.keptIn(own.space, s.shard), span.Overlaps):
 		// A replica that is about to be removed still has older versions of these keys, and may read or write them.

@@ -11,7 +11,9 @@ import (
 func (s *Store) ResolveOffline(txn id.Key, ts hlc.Timestamp) error {
 	command := AppendHeader(nil, &Header{}) // without a lease or a writer, nothing can refuse it
 	for _, intent := range s.IntentsOf(txn) {
-		command = AppendResolve(command, txn, intent.Write.Key, ts)
+		if s.claim.Load().span.Contains(intent.Write.Key) { // others are resolved by the store that was split off, in the same space
+			command = AppendResolve(command, txn, intent.Write.Key, ts)
+		}
 	}
 	if s.Provisional(txn) != nil {
 		command = AppendOutcome(command, txn, ts)

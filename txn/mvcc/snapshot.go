@@ -127,10 +127,10 @@ func (f *snapshotView) eachEntry(snap *pebble.Snapshot, t table, start, end stri
 	lower, upper := bounds(f.s.shard, t, start, end)
 	switch {
 	case !t.hasVersions():
-	case len(f.claim.kept) == 0:
-		return errors.New("the shard was merged into its neighbour")
 	case f.claim.keeps(meta.Span{Start: start, End: end}): // also a part that was split off
 		lower, upper = bounds(f.claim.space, t, start, end)
+	case f.claim.isAbsorbed():
+		return errors.New("the shard was merged into its neighbour")
 	default:
 		lower, upper = f.claim.boundsIn(t, start, end)
 	}

@@ -66,10 +66,11 @@ func (s *Store) Sweep(limit int, within func() meta.Span) (removed int, ended bo
 	if err != nil {
 		return 0, false, fmt.Errorf("mvcc: shard %d: sweep: %w", s.id, err)
 	}
-	if ended {
+	hasRoundEnded := ended || (g != nil && !hasRound(g.passes))
+	if hasRoundEnded {
 		s.reclaimSpace()
 	}
-	s.e.flushTombstones(ended)
+	s.e.flushTombstones(hasRoundEnded)
 	return removed, ended, nil
 }
 
@@ -77,8 +78,7 @@ func (s *Store) Sweep(limit int, within func() meta.Span) (removed int, ended bo
 func (s *Store) isSweepDue() bool {
 	threshold, last := s.State().Threshold, &s.sweepState
 	hasAbortedRows := s.aborted+s.preventedIntents > 0 && (last.generation != s.generation || last.threshold != threshold)
-	isAbsorbed := len(s.claim.Load().kept) == 0
-	return !isAbsorbed && (len(s.stats.passes) > 0 || s.stats.isDue(threshold) || hasAbortedRows)
+	return !s.claim.Load().isAbsorbed() && (len(s.stats.passes) > 0 || s.stats.isDue(threshold) || hasAbortedRows)
 }
 
 // beginRemoval returns an empty removal for endRemoval, or nil if the store is idle or another one has begun.
@@ -97,7 +97,7 @@ func (s *Store) beginRemoval() (g *removal, isIdle bool, err error) {
 	if err != nil || !s.isSweepDue() {
 		return nil, true, err
 	}
-	if len(s.stats.passes) == 0 && s.stats.isDue(st.Threshold) {
+	if !hasRound(s.stats.passes) && s.stats.isDue(st.Threshold) {
 		s.stats.beginRound(st)
 	}
 	s.sweepState.running = true
@@ -116,8 +116,11 @@ func (s *Store) collect(g *removal, span meta.Span, limit int) error {
 	c := collector{removal: g, r: r, budget: limit}
 	for len(g.passes) > 0 && c.budget > 0 && err == nil {
 		p := &g.passes[0]
-		var goesOn bool
-		if p.span, goesOn = intersect(p.span, span); goesOn {
+		goesOn := true
+		if !p.isCensus() { // which removes nothing. After a merge, the span may not have its keys yet
+			p.span, goesOn = intersect(p.span, span)
+		}
+		if goesOn {
 			goesOn, err = c.runPass(p)
 		}
 		if !goesOn {
@@ -150,7 +153,7 @@ func (s *Store) endRemoval(g *removal, failure error) (removed int, ended bool, 
 	for _, c := range g.found.list {
 		stats.changed.add(c)
 	}
-	if len(stats.passes) > 0 && len(g.passes) == 0 {
+	if hasRound(stats.passes) && !hasRound(g.passes) {
 		stats.endRound(g.threshold)
 	}
 	stats.passes = g.passes
@@ -165,8 +168,10 @@ func (s *Store) endRemoval(g *removal, failure error) (removed int, ended bool, 
 
 // commitRemoval writes a removal's batch to Pebble without a sync, if it is still safe. The caller holds mu.
 func (s *Store) commitRemoval(g *removal) (ok bool, err error) {
-	s.e.claims.mu.Lock()
-	defer s.e.claims.mu.Unlock()
+	if !s.e.claims.mu.TryRLock() { // a merge may copy rows under it, and this shard's commands must not wait for that
+		return false, nil
+	}
+	defer s.e.claims.mu.RUnlock()
 	// New contents can come from a replica that has swept less, so a tombstone may hide versions again. With another claim, another
 	// store may write the keys.
 	if s.generation != g.generation || s.claim.Load() != g.claim {
