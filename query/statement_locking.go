@@ -213,8 +213,13 @@ func limitAndOffset(q *plannedQuery, r []value.Value) (from, to int, err error) 
 
 // lockAvailableRows locks and returns the first wanted rows that no other transaction has locked or changed.
 func lockAvailableRows(ctx context.Context, tx *txn.Tx, q *plannedQuery, rows [][]value.Value, wanted int) (list [][]value.Value, err error) {
+	canLimit := len(rows) > wanted && hasKeyPerRow(q, rows)
 	for len(rows) > 0 && len(list) < wanted {
-		chunk := slices.Clone(rows[:min(len(rows), wanted-len(list), rowwriter.RowsPerWrite)])
+		size, limit := wanted-len(list), 0
+		if canLimit {
+			size, limit = len(rows), size
+		}
+		chunk := slices.Clone(rows[:min(len(rows), size, rowwriter.RowsPerWrite)])
 		rows = rows[len(chunk):]
 		for i := range q.Locks {
 			keys := make([]string, 0, len(chunk))
@@ -223,7 +228,9 @@ func lockAvailableRows(ctx context.Context, tx *txn.Tx, q *plannedQuery, rows []
 					keys = append(keys, key)
 				}
 			}
-			left, err := tx.Lock(ctx, keys, skipping(&q.Locks[i]))
+			o := skipping(&q.Locks[i])
+			o.Limit = limit
+			left, err := tx.Lock(ctx, keys, o)
 			if err != nil {
 				return nil, err
 			}
@@ -232,6 +239,18 @@ func lockAvailableRows(ctx context.Context, tx *txn.Tx, q *plannedQuery, rows []
 		list = append(list, chunk...)
 	}
 	return list, nil
+}
+
+// hasKeyPerRow reports whether each row locks exactly one key of its own against writes, so that a limit of keys is one of rows.
+func hasKeyPerRow(q *plannedQuery, rows [][]value.Value) bool {
+	if len(q.Locks) != 1 || q.Locks[0].Mode == lock.KeyShared {
+		return false
+	}
+	keys := make(map[string]bool, len(rows))
+	for _, r := range rows {
+		keys[lockedKey(q, 0, r)] = true
+	}
+	return len(keys) == len(rows) && !keys[""]
 }
 
 // skipping returns the options of a lock in a query with SKIP LOCKED, which skips the rows of all its tables.

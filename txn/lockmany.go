@@ -25,6 +25,9 @@ type LockOptions struct {
 	// Same skips keys that were written since the read timestamp. Otherwise the transaction moves
 	// its read timestamp, and is aborted if its read set has changed.
 	Same bool
+	// Limit, unless 0, skips all keys after so many that were not skipped. It needs NoWait, Same, distinct keys, and a mode that
+	// excludes writes.
+	Limit int
 
 	// Mode, if not 0, replaces Shared and Intention. Before format 4, lock.KeyShared is Shared and lock.KeyExclusive is exclusive.
 	// With lock.KeyShared only a deletion counts as a write since the read timestamp, unless AnyWrite is set.
@@ -50,7 +53,10 @@ type LockOptions struct {
 // At ReadCommitted it returns ErrStatementStale, with all locks, if one of the keys was read before and has changed since.
 func (t *Tx) Lock(ctx context.Context, keys []string, c LockOptions) (skipped map[string]bool, err error) {
 	c = t.supported(c)
-	return t.lockMany(ctx, t.withoutLocked(keys, c.mode()), c, nil)
+	if c.Limit == 0 { // otherwise such keys must count
+		keys = t.withoutLocked(keys, c.mode())
+	}
+	return t.lockMany(ctx, keys, c, nil)
 }
 
 // supported returns the options without what the cluster's format lacks.
@@ -103,7 +109,7 @@ func (t *Tx) lockMany(ctx context.Context, keys []string, c LockOptions, locked 
 	}
 	t.noteLocks(keys...)
 	// Two transactions that insert the same key conflict anyway, so LockNew needs no fence.
-	q := protocol.LockManyRequest{Mode: c.mode(), NoWait: c.NoWait, Existence: locked != nil, Fenced: locked == nil && t.c.p.CanFence(), Existing: c.Existing}
+	q := protocol.LockManyRequest{Mode: c.mode(), NoWait: c.NoWait, Existence: locked != nil, Fenced: locked == nil && t.c.p.CanFence(), Existing: c.Existing, Limit: c.Limit}
 	keepsValue := q.Mode.Conflicts(lock.Exclusive)
 	q.Existence = q.Existence || !keepsValue
 	if c.Values && keepsValue && q.Mode != lock.Add && q.Fenced && len(keys) <= protocol.MaxKnownRows && t.readsBatches() {
@@ -171,9 +177,12 @@ func (t *Tx) checkLockable(keys []string) error {
 	return nil
 }
 
-// server.requestLocks sends q for keys, and calls visit for each result. A shard locks its keys in ascending order, so other lists
+// requestLocks sends q for keys, and calls visit for each result. A shard locks its keys in ascending order, so other lists
 // that may wait need lockInOrder.
 func (t *Tx) requestLocks(ctx context.Context, keys []string, q protocol.LockManyRequest, visit func(protocol.LockResult)) error {
+	if q.Limit > 0 {
+		return t.lockFirstAvailable(ctx, keys, q, visit)
+	}
 	if len(keys) > 1 && !q.NoWait && t.c.p.CanFence() {
 		if route, _ := t.c.n.Locate(keys[0]); !slices.IsSorted(keys) || !route.Span.Contains(keys[len(keys)-1]) {
 			return t.lockInOrder(ctx, keys, q, visit)

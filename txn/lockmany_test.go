@@ -1,11 +1,15 @@
 package txn_test
 
 import (
+	"errors"
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/id"
@@ -161,5 +165,51 @@ func TestPanicUnlocks(t *testing.T) {
 			})
 		})
 		require.NoError(t, c.Run(ctx, txn.TxOptions{}, lock))
+	})
+}
+
+// With a limit, Lock passes locked and changed keys in one request for each shard, and leaves the keys after the limit to others.
+func TestLockFirstAvailable(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 3})
+		ctx, c := contextWithin(t, 30*time.Second), w.client(1, txn.ClientOptions{})
+		var keys []string
+		for i := range 200 {
+			keys = append(keys, fmt.Sprintf("%d/%03d", 90-i/100*80, 200-i))
+		}
+		lockSome := func(tx *txn.Tx, limit int) []string {
+			skipped, err := tx.Lock(ctx, keys, txn.LockOptions{NoWait: true, Same: true, Limit: limit})
+			require.NoError(t, err)
+			return slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return skipped[key] })
+		}
+		late, err := c.Begin(ctx, txn.TxOptions{})
+		require.NoError(t, err)
+		defer late.Rollback(ctx)
+		var workers [3]*txn.Tx
+		for i := range workers {
+			tx, err := c.Begin(ctx, txn.TxOptions{})
+			require.NoError(t, err)
+			defer tx.Rollback(ctx)
+			workers[i] = tx
+		}
+		require.NoError(t, c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return tx.Put(keys[0], nil) }))
+		require.Equal(t, keys[1:99], lockSome(workers[0], 98))
+		require.Equal(t, keys[99:102], lockSome(workers[1], 3))
+		require.Equal(t, keys[99:103], lockSome(workers[1], 4), "its own locks count")
+		require.Equal(t, keys[103:104], lockSome(workers[2], 1))
+		for _, tx := range workers {
+			tx.Rollback(ctx)
+		}
+		require.NoError(t, c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) (err error) {
+			for _, key := range keys[:199] {
+				err = errors.Join(err, tx.Put(key, nil))
+			}
+			return err
+		}))
+		time.Sleep(100 * time.Millisecond) // for the resolution of its intents
+		var meter cluster.Meter
+		ctx = meter.Attach(ctx)
+		require.Equal(t, keys[199:], lockSome(late, 1))
+		require.Less(t, meter.Cost().RoundTrips, int64(10))
 	})
 }

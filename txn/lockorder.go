@@ -2,8 +2,11 @@ package txn
 
 import (
 	"context"
+	"errors"
 	"slices"
 
+	"github.com/phantomdb/phantomdb/cluster"
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 )
 
@@ -65,4 +68,41 @@ func (t *Tx) keepUntilBusy(ctx context.Context, keys []string, found []protocol.
 		return !isNew || f.Busy || t.locks.guards[key].mode != 0
 	})
 	return busy, t.c.unlockKeys(ctx, t.id.Key, later)
+}
+
+// lockFirstAvailable is requestLocks with a limit. The leaseholder goes through the keys: with a round trip for each, a worker at another
+// node would never catch up with those that empty a queue there.
+func (t *Tx) lockFirstAvailable(ctx context.Context, keys []string, q protocol.LockManyRequest, visit func(protocol.LockResult)) error {
+	for wanted := q.Limit; wanted > 0 && len(keys) > 0; {
+		route, _ := t.c.n.Locate(keys[0])
+		n := 0
+		for n < min(len(keys), protocol.MaxKeys) && route.Span.Contains(keys[n]) {
+			n++
+		}
+		var found []protocol.LockResult
+		err := cluster.ErrSplit
+		if n > wanted && q.Fenced && t.Format() >= meta.FormatLockLimit {
+			q.Limit = wanted
+			found, err = t.lockShard(ctx, meta.Span{Start: slices.Min(keys[:n]), End: slices.Max(keys[:n]) + "\x00"}, keys[:n], q)
+		}
+		if errors.Is(err, cluster.ErrSplit) { // the next keys are in several shards
+			q.Limit = 0
+			n = min(wanted, len(keys))
+			found, err = t.lockShards(ctx, keys[:n], q)
+		}
+		if err != nil {
+			return err
+		}
+		for _, f := range found {
+			if !f.Busy && f.TS <= t.at {
+				wanted--
+			}
+			visit(f)
+		}
+		keys = keys[n:]
+	}
+	for _, key := range keys {
+		visit(protocol.LockResult{Key: key, Busy: true})
+	}
+	return nil
 }

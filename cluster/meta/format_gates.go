@@ -50,5 +50,6 @@ const (
 	FormatLazyIntents  = 5 // a store writes its intents, records and position only at checkpoints, so its versions can be ahead of them
 	FormatSharedSpaces = 5 // the replica of a shard that was split off has its versions under the key prefix of its parent
 	FormatAttachments  = 5 // values from 2 KiB on are attachments of their row, in a table of their own in each store
+	FormatLockLimit    = 5 // a request locks the first available keys of a list
 	FormatNodeRequests = 5 // one request has the calls of a program, or asks for the read barriers, in all shards that a node leads
 )

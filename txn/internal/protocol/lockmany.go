@@ -28,6 +28,9 @@ type LockManyRequest struct {
 	// Existing and Yields are as in LockOptions. Brief releases each lock at once. Transfer takes it ahead of all waiters, and reads
 	// nothing. Nodes before meta.FormatLockModes know none of them.
 	Existing, Yields, Brief, Transfer bool
+	// Limit, unless 0, ends the request after so many locked keys that have not changed since At. The others count as busy. It needs
+	// meta.FormatLockLimit, and Fenced: it follows the byte of flags.
+	Limit int
 	// Values asks for the rows. It is not encoded: the service says it.
 	Values bool
 }
@@ -43,7 +46,11 @@ func (q *LockManyRequest) Encode() []byte {
 	for _, key := range q.Keys {
 		b = codec.AppendText(b, key)
 	}
-	return appendFlags(b, q.Existence, q.Fenced, q.Probe, q.Confined, q.Existing, q.Yields, q.Brief, q.Transfer)
+	b = appendFlags(b, q.Existence, q.Fenced, q.Probe, q.Confined, q.Existing, q.Yields, q.Brief, q.Transfer)
+	if q.Limit > 0 {
+		b = binary.AppendUvarint(b, uint64(q.Limit))
+	}
+	return b
 }
 
 // ParseLockMany decodes a LockManyRequest.
@@ -58,6 +65,10 @@ func ParseLockMany(b []byte) (q LockManyRequest, err error) {
 		q.Keys[i] = r.key()
 	}
 	r.flags(&q.Existence, &q.Fenced, &q.Probe, &q.Confined, &q.Existing, &q.Yields, &q.Brief, &q.Transfer)
+	if len(r.Rest) > 0 {
+		q.Limit = int(min(r.Uvarint(), MaxKeys))
+		r.Bad = r.Bad || q.Limit == 0
+	}
 	return q, r.finish(ServiceLockMany)
 }
 

@@ -41,6 +41,7 @@ func (s *Leaseholder) lockMany(ctx context.Context, span meta.Span, q *protocol.
 			return nil, err
 		}
 	}
+	unchanged := 0
 	name, err := s.newGrant(q.Fenced)
 	if err != nil {
 		return nil, err
@@ -50,9 +51,16 @@ func (s *Leaseholder) lockMany(ctx context.Context, span meta.Span, q *protocol.
 		if !span.Contains(key) {
 			return nil, errors.New("txn: the key to lock is in another shard")
 		}
+		if q.Limit > 0 && unchanged == q.Limit {
+			reply = reply.Append(q, &protocol.KeyRead{}, true)
+			continue
+		}
 		g := protocol.LockRequest{ReadView: q.ReadView, Key: key, Mode: q.Mode, Fenced: q.Fenced, Confined: q.Confined, Existing: q.Existing}
 		one, busy, err := s.lockKey(ctx, &g, q)
 		isLocked := err == nil && !busy && !one.Unlocked
+		if !busy && one.TS <= q.At {
+			unchanged++
+		}
 		isUnwanted := q.Brief || (q.Existing && !one.Found)
 		if isLocked && !(isUnwanted && s.releaseUnlessHeld(&g)) { // a lock from an earlier request stays, since the commit may depend on it
 			one.Grant, err = s.markLock(&g, name)
