@@ -134,15 +134,12 @@ func SameDefinition(a, b *Table) bool {
 	return errX == nil && errY == nil && string(x) == string(y)
 }
 
-// EndLoad makes the rows of a load visible: the table gets the load's ID. It schedules the removal of the old rows, deletes their
+// EndLoad makes the rows of a load visible: the table gets the load's ID. It schedules the removal of the old rows and their
 // statistics, and aborts the transactions that hold the table's version. Transactions on other tables are not affected.
 func (s *Schema) EndLoad(tx *txn.Tx, old, to *Table) (next *Schema, err error) {
 	s.needLock(old, lock.TableExclusive)
 	if err = recordRemnant(tx, old, 0); err == nil {
 		err = remnantOf(to, 0).Forget(tx)
-	}
-	if err == nil {
-		err = tx.Delete(s.rootOrFirst().statisticsKey(old))
 	}
 	if err != nil {
 		return nil, err

@@ -27,6 +27,8 @@ type Remnant struct {
 	// Keys is set for a dropped database: one of its key ranges. Table is then the database's ID, and Index the number of the
 	// range.
 	Keys *meta.Span `json:",omitempty"`
+	// Successor is the ID of the table that has got a copy of the statistics, 0 for none.
+	Successor uint32 `json:",omitempty"`
 	// Until is set for the rows of an unfinished bulk load: they are removed after this time. See Schema.BeginLoad.
 	Until time.Time `json:",omitzero"`
 	// Dropped is the commit timestamp of the transaction that dropped the table or index.

@@ -73,16 +73,38 @@ func (r *Root) statisticsKey(t *Table) string {
 	return fmt.Sprintf("%s%08x", r.statisticsPrefix(), t.ID)
 }
 
-// moveStatistics moves the statistics of a table to another one.
-func (r *Root) moveStatistics(ctx context.Context, tx *txn.Tx, from, to *Table) error {
-	b, there, err := tx.Get(ctx, r.statisticsKey(from))
-	if err != nil || !there {
+// DDL must not conflict with ANALYZE, which runs at any time. So it validates no read of statistics, and writes neither the epoch nor a key
+// that ANALYZE knows. It leaves a Remnant, and the sweep calls RetireStatistics.
+
+// recordRewrite schedules the removal of the rows of old, and copies its statistics to the table that replaces it.
+func (r *Root) recordRewrite(ctx context.Context, tx *txn.Tx, old, to *Table) error {
+	remnant := remnantOf(old, 0)
+	var b []byte
+	err := tx.ReadUnvalidated(func() (err error) {
+		b, _, err = tx.Get(ctx, r.statisticsKey(old))
+		return err
+	})
+	if err == nil && len(b) > 0 {
+		remnant.Successor = to.ID
+		err = tx.Put(r.statisticsKey(to), b)
+	}
+	return errors.Join(err, remnant.put(tx))
+}
+
+// RetireStatistics deletes the statistics of the remnant's table, if it has any, and makes the nodes load those of its Successor.
+func (r *Remnant) RetireStatistics(ctx context.Context, tx *txn.Tx) error {
+	if r.Index != 0 || r.Keys != nil {
+		return nil
+	}
+	root, err := Owner(ctx, tx, r.Table)
+	if root == nil || err != nil {
 		return err
 	}
-	if err := errors.Join(tx.Delete(r.statisticsKey(from)), tx.Put(r.statisticsKey(to), b)); err != nil {
+	key := root.statisticsKey(&Table{ID: r.Table})
+	if _, found, err := tx.Get(ctx, key); !found || err != nil {
 		return err
 	}
-	return r.SaveStatistics(ctx, tx, nil) // so that other nodes reload them
+	return errors.Join(tx.Delete(key), root.SaveStatistics(ctx, tx, nil))
 }
 
 // SaveStatistics is Root.SaveStatistics for the first database.

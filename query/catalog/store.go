@@ -335,11 +335,11 @@ func (s *Schema) Alter(tx *txn.Tx, old, t *Table) (next *Schema, err error) {
 	return next, err
 }
 
-// Truncate replaces a table by an empty one with the same definition and a new ID. It deletes the statistics, and abandons a
-// move in progress. The old rows are removed later: see Remnants.
+// Truncate replaces a table by an empty one with the same definition and a new ID. It abandons a move in progress.
+// The old rows and their statistics are removed later: see Remnants.
 func (s *Schema) Truncate(tx *txn.Tx, t *Table) (next *Schema, err error) {
 	s.needLock(t, lock.TableExclusive) // all that a concurrent REFRESH takes
-	if err := errors.Join(recordRemnant(tx, t, 0), abandonMove(tx, t), tx.Delete(s.rootOrFirst().statisticsKey(t))); err != nil {
+	if err := errors.Join(recordRemnant(tx, t, 0), abandonMove(tx, t)); err != nil {
 		return nil, err
 	}
 	if next, err = s.withoutTable(tx, t); err != nil {
@@ -353,12 +353,12 @@ func (s *Schema) Truncate(tx *txn.Tx, t *Table) (next *Schema, err error) {
 	return next, next.putTable(tx, c)
 }
 
-// Drop drops a table or a view, with its statistics and the sequences that it owns. Its rows are removed later: see Remnants.
+// Drop drops a table or a view, with the sequences that it owns. Its rows and statistics are removed later: see Remnants.
 func (s *Schema) Drop(tx *txn.Tx, t *Table) (next *Schema, err error) {
 	s.needLock(t, lock.KeyExclusive)
 	next, err = s.withoutTable(tx, t)
 	if !t.IsView() {
-		err = errors.Join(err, recordRemnant(tx, t, 0), abandonMove(tx, t), tx.Delete(s.rootOrFirst().statisticsKey(t)))
+		err = errors.Join(err, recordRemnant(tx, t, 0), abandonMove(tx, t))
 	}
 	if err == nil {
 		err = errors.Join(next.dropOwnedSequences(tx, t, nil), s.deleteDefinition(tx, s.rootOrFirst().tableKey(t.QualifiedName())))

@@ -40,14 +40,11 @@ func (s *Schema) BeginMove(tx *txn.Tx, old, t *Table, build uint64) (to *Table, 
 	return to, err
 }
 
-// FinishMove replaces a table by the one to which its rows were copied. It moves the statistics to the new table, and schedules
+// FinishMove replaces a table by the one to which its rows were copied. It copies the statistics to the new table, and schedules
 // the removal of the old rows.
 func (s *Schema) FinishMove(ctx context.Context, tx *txn.Tx, old, to *Table) (next *Schema, err error) {
 	s.needLock(old, lock.KeyExclusive)
-	if err = recordRemnant(tx, old, 0); err == nil {
-		err = s.rootOrFirst().moveStatistics(ctx, tx, old, to)
-	}
-	if err != nil {
+	if err = s.rootOrFirst().recordRewrite(ctx, tx, old, to); err != nil {
 		return nil, err
 	}
 	if next, err = s.withoutTable(tx, old); err != nil {
@@ -56,18 +53,15 @@ func (s *Schema) FinishMove(ctx context.Context, tx *txn.Tx, old, to *Table) (ne
 	return next, next.putTable(tx, to)
 }
 
-// Rekey replaces old by t, whose rows must all be rewritten, and returns t with a new ID. It moves the statistics, and
+// Rekey replaces old by t, whose rows must all be rewritten, and returns t with a new ID. It copies the statistics, and
 // schedules the removal of the old rows. The caller writes the new rows in the same transaction.
 func (s *Schema) Rekey(ctx context.Context, tx *txn.Tx, old, t *Table) (to *Table, next *Schema, err error) {
 	s.needLock(old, lock.KeyExclusive)
-	if err = recordRemnant(tx, old, 0); err != nil {
-		return nil, nil, err
-	}
 	if next, err = s.withoutTable(tx, old); err != nil {
 		return nil, nil, err
 	}
 	if to, err = next.assignNewID(old, t); err == nil {
-		err = s.rootOrFirst().moveStatistics(ctx, tx, old, to)
+		err = s.rootOrFirst().recordRewrite(ctx, tx, old, to)
 	}
 	if err == nil {
 		err = next.putTable(tx, to)

@@ -106,7 +106,7 @@ func (o *Overlay) Edit(ctx context.Context, d *Database, tx *txn.Tx) (*catalog.S
 			}
 			tx.MakeStrict()
 		}
-		tx.WriteBlindly(catalog.Home, catalog.Prefix) // such as the statistics of a dropped table; Lock guards the definitions
+		tx.WriteBlindly(catalog.Home, catalog.Prefix) // such as the remnant of a dropped table; Lock guards the definitions
 	}
 	committed, err := d.SchemaFor(ctx, tx)
 	if err != nil {

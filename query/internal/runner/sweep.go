@@ -2,6 +2,7 @@ package runner
 
 import (
 	"context"
+	"errors"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -45,7 +46,7 @@ func (r *Runner) sweepDropped(ctx context.Context, remove func(ctx context.Conte
 				if found, err := list[i].Hold(ctx, tx); !found || err != nil {
 					return err
 				}
-				return list[i].Forget(tx)
+				return errors.Join(list[i].RetireStatistics(ctx, tx), list[i].Forget(tx))
 			})
 		}
 	}
@@ -144,6 +145,11 @@ func (r *Runner) SweepByRanges(ctx context.Context) {
 	seen := hlc.Timestamp(r.sweptDrops.Load())
 	latest := seen
 	r.sweepDropped(ctx, func(ctx context.Context, remnant *catalog.Remnant) (bool, error) {
+		if remnant.Dropped > seen {
+			if err := r.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return remnant.RetireStatistics(ctx, tx) }); err != nil {
+				return false, err
+			}
+		}
 		latest = max(latest, remnant.Dropped)
 		return r.deleteRange(ctx, remnant, remnant.Dropped > seen)
 	})

@@ -128,7 +128,7 @@ func abortedError(a *txn.AbortedError, schema *catalog.Schema) error {
 		return err.With("", hint)
 	}
 	if !strings.HasPrefix(a.Key, catalog.Prefix) {
-		return err.With("The definition or the statistics of a table have changed.", hint)
+		return err.With("The definition of a table has changed.", hint)
 	}
 	t, index, key := schema.Describe(a.Key)
 	if t == nil {
