@@ -139,6 +139,9 @@ func (c *compiled) bindStatement(ctx context.Context, locale value.Locale, sql s
 // optimize completes c with the plans of the bound query q, of the further stages of a change, and of ON CONFLICT DO UPDATE. With cached,
 // it also records the selectivity classes of the arguments, by which the plan cache chooses among plans.
 func (st *statement) optimize(ctx context.Context, c *compiled, q *plan.Query, cached bool) error {
+	all := st.statistics
+	st.statistics = c.statistics // each part of the plan keeps them
+	defer func() { st.statistics = all }()
 	args, err := st.params(c)
 	if err == nil && c.change != nil {
 		q, c.stages, err = st.optimizeStages(ctx, c.change)

@@ -389,11 +389,12 @@ func (st *statement) buildPlan(ctx context.Context, schema *catalog.Schema, lift
 	if err != nil {
 		return nil, err
 	}
-	c := &compiled{schema: schema, statistics: st.statistics}
+	c := &compiled{schema: schema}
 	q, err := st.bind(ctx, c, n, lift)
 	if err != nil {
 		return nil, err
 	}
+	c.statistics = statisticsOfTables(st.statistics, c.tables)
 	if err := st.optimize(ctx, c, q, cached); err != nil {
 		return nil, err
 	}

@@ -234,7 +234,7 @@ func (st *statement) plansIn(c *planCache, key []byte) []*compiled {
 // add caches a plan. It replaces one for the same constants and arguments, and removes plans with older
 // statistics or an outdated schema. Plans for the previous schema stay, as open transactions may still
 // see it. If the cache is full, add first clears it.
-func (c *planCache) add(key []byte, p *compiled) {
+func (c *planCache) add(key []byte, p *compiled, statistics *catalog.AllStatistics) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.makeRoom()
@@ -255,7 +255,7 @@ func (c *planCache) add(key []byte, p *compiled) {
 	list := []*compiled{p}
 	for _, old := range e.plans() {
 		same := old.schema == p.schema && slices.Equal(old.fixed, p.fixed) && slices.Equal(old.classes, p.classes)
-		if !same && old.schema.Version+1 >= p.schema.Version && old.statistics == p.statistics && len(list) < shortcut.PlanCache.Limit(maxPlans) {
+		if !same && old.schema.Version+1 >= p.schema.Version && old.fitsStatistics(statistics) && len(list) < shortcut.PlanCache.Limit(maxPlans) {
 			list = append(list, old)
 		}
 	}
@@ -324,7 +324,7 @@ func (st *statement) compile(ctx context.Context, schema *catalog.Schema) (*comp
 func (st *statement) findPlan(ctx context.Context, schema *catalog.Schema) (*compiled, error) {
 	schema = st.session.underSearchPath(schema)
 	if st.keptPlan != nil {
-		if c := st.keptPlan.Load(); c != nil && c.schema == schema && c.statistics == st.statistics && shortcut.PlanCache.Take(c.suitsArguments(st)) {
+		if c := st.keptPlan.Load(); c != nil && c.schema == schema && c.fitsStatistics(st.statistics) && shortcut.PlanCache.Take(c.suitsArguments(st)) {
 			return c, nil
 		}
 		c, err := st.buildPlan(ctx, schema, false)
@@ -336,7 +336,7 @@ func (st *statement) findPlan(ctx context.Context, schema *catalog.Schema) (*com
 		var other *compiled
 		plans := 0
 		for _, c := range st.plansIn(st.session.plans(), st.key) {
-			if c.schema != schema || c.statistics != st.statistics {
+			if c.schema != schema || !c.fitsStatistics(st.statistics) {
 				continue
 			}
 			plans++
@@ -357,7 +357,7 @@ func (st *statement) findPlan(ctx context.Context, schema *catalog.Schema) (*com
 		shortcut.PlanCache.Count(false)
 		if c, err := st.buildPlan(ctx, schema, true); err == nil {
 			if c.cacheable() {
-				st.session.plans().add(st.key, c)
+				st.session.plans().add(st.key, c, st.statistics)
 			}
 			return c, nil
 		} else if ctx.Err() != nil {

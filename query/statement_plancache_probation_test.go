@@ -15,7 +15,7 @@ func TestStatementsThatRunOnceDisplaceNoPlans(t *testing.T) {
 	misses := func(name string, statements int) (n int) {
 		for i := range statements {
 			if key := fmt.Append(nil, name, i); cache.find(key) == nil {
-				cache.add(key, &compiled{schema: schema})
+				cache.add(key, &compiled{schema: schema}, nil)
 				n++
 			}
 		}

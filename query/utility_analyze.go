@@ -8,9 +8,9 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/analyze"
+	"github.com/phantomdb/phantomdb/query/internal/monitor"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
-	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -72,12 +72,15 @@ func (st *statement) tablesToAnalyze(ctx context.Context, committed *catalog.Sch
 // analyzeTables collects the statistics of tables for ANALYZE.
 func (st *statement) analyzeTables(ctx context.Context, tables []*catalog.Table) error {
 	s := st.session
-	uses := s.db.counters.Uses()
+	seen := make([]monitor.Changes, len(tables))
+	for i, t := range tables {
+		seen[i] = s.db.counters.Use(t).Total
+	}
 	if err := analyze.Run(ctx, s.engine.runner, s.db.Database, tables); err != nil {
 		return err
 	}
-	for _, t := range tables {
-		s.db.counters.NoteAnalyzed(t, uses[system.TableOID(t)].Total, false)
+	for i, t := range tables {
+		s.db.counters.NoteAnalyzed(t, seen[i], false)
 	}
 	return nil
 }

@@ -147,6 +147,9 @@ func (b Backup) PublishAll(ctx context.Context, tx *txn.Tx, keep string) error {
 			err = errors.Join(err, tx.Delete(r.Key))
 		}
 	}
+	if key := First.statisticsVersionKey(); counts[key] > 0 { // the epoch must also grow if the backup has no statistics
+		err = errors.Join(err, tx.Put(key, binary.BigEndian.AppendUint64(nil, counts[key]+1)))
+	}
 	for _, r := range b {
 		_, name := splitRootKey(r.Key)
 		switch {

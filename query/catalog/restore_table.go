@@ -122,7 +122,7 @@ func (b Backup) PublishTable(ctx context.Context, tx *txn.Tx, s *Schema, databas
 	if i := slices.IndexFunc(all, func(t *Table) bool { return t.isNamed(name) }); i >= 0 {
 		t.Access = all[i].Access
 		if of := b.get(db.Root().statisticsKey(all[i])); of != nil {
-			if err := errors.Join(tx.Put(s.rootOrFirst().statisticsKey(t), of), s.rootOrFirst().SaveStatistics(ctx, tx, nil)); err != nil {
+			if err := errors.Join(tx.Put(s.rootOrFirst().statisticsKey(t), of), s.rootOrFirst().logStatistics(ctx, tx, t.ID)); err != nil {
 				return err
 			}
 		}

@@ -1,11 +1,16 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"strconv"
+
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -28,32 +33,49 @@ func LoadStatistics(ctx context.Context, tx *txn.Tx, known *AllStatistics) (*All
 }
 
 // LoadStatistics returns the statistics that a transaction sees. known is an earlier result or nil. It is
-// returned if nothing has changed since.
+// returned unless they are newer. Otherwise the result shares the Statistics of unchanged tables with it.
 func (r *Root) LoadStatistics(ctx context.Context, tx *txn.Tx, known *AllStatistics) (*AllStatistics, error) {
 	epoch, err := r.readStatisticsEpoch(ctx, tx)
 	if err != nil {
 		return nil, err
 	}
-	if known != nil && known.Epoch == epoch {
+	if known != nil && known.Epoch >= epoch { // a follower can be behind
 		return known, nil
 	}
-	c := &AllStatistics{Epoch: epoch, Tables: map[uint32]*Statistics{}}
-	rows, err := tx.Scan(ctx, r.statisticsPrefix(), r.statisticsPrefix()+"\xff", 0)
+	rows, isLogged, err := r.changedStatistics(ctx, tx, known, epoch)
 	if err != nil {
 		return nil, err
 	}
-	for _, row := range rows {
-		s := new(Statistics)
-		if err := json.Unmarshal(row.Value, s); err != nil {
-			return nil, fmt.Errorf("catalog: statistics at %q: %w", row.Key, err)
-		}
-		var id uint32
-		if _, err := fmt.Sscanf(row.Key[len(r.statisticsPrefix()):], "%08x", &id); err != nil {
-			return nil, fmt.Errorf("catalog: statistics at %q: %w", row.Key, err)
-		}
-		c.Tables[id] = s
+	next := &AllStatistics{Epoch: epoch, Tables: map[uint32]*Statistics{}}
+	if isLogged {
+		next.Tables = maps.Clone(known.Tables)
+	} else if rows, err = tx.Scan(ctx, r.statisticsPrefix(), r.statisticsPrefix()+"\xff", 0); err != nil {
+		return nil, err
 	}
-	return c, nil
+	for _, row := range rows {
+		if err := next.setStored(row.Key[len(r.statisticsPrefix()):], row.Value, known); err != nil {
+			return nil, fmt.Errorf("catalog: statistics at %q: %w", row.Key, err)
+		}
+	}
+	return next, nil
+}
+
+// setStored sets the statistics of a table, or removes them if stored is empty. It decodes them unless known, which may be nil, has them.
+func (a *AllStatistics) setStored(hexID string, stored []byte, known *AllStatistics) error {
+	n, err := strconv.ParseUint(hexID, 16, 32)
+	if err != nil {
+		return err
+	}
+	switch id, sum := uint32(n), xxhash.Sum64(stored); {
+	case len(stored) == 0:
+		delete(a.Tables, id)
+	case known != nil && known.Tables[id] != nil && known.Tables[id].sum == sum:
+		a.Tables[id] = known.Tables[id]
+	default:
+		a.Tables[id] = &Statistics{sum: sum}
+		return json.Unmarshal(stored, a.Tables[id])
+	}
+	return nil
 }
 
 // readStatisticsEpoch returns the version of the statistics, 0 before the first ANALYZE.
@@ -104,7 +126,7 @@ func (r *Remnant) RetireStatistics(ctx context.Context, tx *txn.Tx) error {
 	if _, found, err := tx.Get(ctx, key); !found || err != nil {
 		return err
 	}
-	return errors.Join(tx.Delete(key), root.SaveStatistics(ctx, tx, nil))
+	return errors.Join(tx.Delete(key), root.logStatistics(ctx, tx, r.Table, cmp.Or(r.Successor, r.Table)))
 }
 
 // SaveStatistics is Root.SaveStatistics for the first database.
@@ -114,11 +136,9 @@ func SaveStatistics(ctx context.Context, tx *txn.Tx, of map[*Table]*Statistics) 
 
 // SaveStatistics stores the statistics of some tables, and increments the epoch.
 func (r *Root) SaveStatistics(ctx context.Context, tx *txn.Tx, of map[*Table]*Statistics) error {
-	epoch, err := r.readStatisticsEpoch(ctx, tx)
-	if err != nil {
-		return err
-	}
+	ids := make([]uint32, 0, len(of))
 	for t, s := range of {
+		ids = append(ids, t.ID)
 		b, err := json.Marshal(s)
 		if err != nil {
 			return err
@@ -127,7 +147,7 @@ func (r *Root) SaveStatistics(ctx context.Context, tx *txn.Tx, of map[*Table]*St
 			return err
 		}
 	}
-	return tx.Put(r.statisticsVersionKey(), binary.BigEndian.AppendUint64(nil, epoch+1))
+	return r.logStatistics(ctx, tx, ids...)
 }
 
 // A Statistics has the statistics of a table at the time of its last ANALYZE. They only affect the choice of
@@ -137,4 +157,6 @@ type Statistics struct {
 	Rows int64
 	// Columns has an element for each column of the table.
 	Columns []Distribution
+
+	sum uint64 // the hash of the stored form, if they were loaded
 }

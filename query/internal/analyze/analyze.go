@@ -31,12 +31,13 @@ func Run(ctx context.Context, r *runner.Runner, db *catalogcache.Database, table
 // save stores the statistics of some tables, and gives them to the node's planner.
 func save(ctx context.Context, r *runner.Runner, db *catalogcache.Database, found map[*catalog.Table]*catalog.Statistics) (err error) {
 	root := db.Root()
+	known := db.LastStatistics()
 	var statistics *catalog.AllStatistics
 	err = r.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
 		if err := root.SaveStatistics(ctx, tx, found); err != nil {
 			return err
 		}
-		statistics, err = root.LoadStatistics(ctx, tx, nil)
+		statistics, err = root.LoadStatistics(ctx, tx, known)
 		return err
 	})
 	if err == nil {

@@ -16,8 +16,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// Each node counts the rows that its own sessions change, and analyzes a table when these are enough. New statistics discard all plans of
-// the database, so a table whose size stays about the same waits longer.
+// Each node counts the rows that its own sessions change, and analyzes a table when these are enough. New statistics discard the plans of
+// their table, so a table whose size stays about the same waits longer.
 
 const (
 	// A table is due after minChanges and changedShare of its rows have changed. These are the defaults of PostgreSQL.

@@ -65,7 +65,7 @@ func TestRefreshLooksOnlyAtChangedTables(t *testing.T) {
 // Analyses can overlap, and the counters of a table can be removed during one.
 func TestChangesSinceAnalysisAreNeverNegative(t *testing.T) {
 	table, counters := &catalog.Table{ID: 1}, new(monitor.DatabaseCounters)
-	use := func() monitor.TableUse { return counters.Uses()[system.TableOID(table)] }
+	use := func() monitor.TableUse { return counters.Use(table) }
 	countInserts(counters, table, 100)
 	early := use().Total
 	countInserts(counters, table, 10)

@@ -179,15 +179,11 @@ func (c *DatabaseCounters) ScanCounter(t *catalog.Table, index int) *atomic.Int6
 	return counts.scans[index]
 }
 
-// Uses returns the use of each table by its OID.
-func (c *DatabaseCounters) Uses() map[uint32]TableUse {
+// Use returns the use of a table.
+func (c *DatabaseCounters) Use(t *catalog.Table) TableUse {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	uses := make(map[uint32]TableUse, len(c.tables))
-	for oid, t := range c.tables {
-		uses[oid] = t.TableUse
-	}
-	return uses
+	return c.table(system.TableOID(t)).TableUse
 }
 
 // TakeChanged returns the uses that have changed since its last call. For another version of the schema it returns all, because their
