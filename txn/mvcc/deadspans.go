@@ -203,6 +203,7 @@ func (s *Store) markDead(start, end string) error {
 type deadRun struct {
 	start, last string
 	keys        int
+	resumed     bool // it begins at the end of a dead span
 }
 
 // add counts a deleted key, and returns the key at which the scan should continue, "" for the next.
@@ -229,9 +230,10 @@ func (s *Store) skipDead(key string, at hlc.Timestamp) string {
 
 // end ends the run, and begins the next at a key, which may be empty.
 func (run *deadRun) end(s *Store, next string) (err error) {
-	if run.keys >= shortcut.DeadSpans.Limit(minDeadKeys) {
+	// A short run between two spans joins them. Otherwise each key that is written and deleted within a span would cost all later scans a seek.
+	if run.keys >= shortcut.DeadSpans.Limit(minDeadKeys) || (run.resumed && next != "") {
 		err = s.markDead(run.start, run.last+"\x00")
 	}
-	*run = deadRun{start: next}
+	*run = deadRun{start: next, resumed: next != ""}
 	return err
 }

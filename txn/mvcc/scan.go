@@ -64,6 +64,7 @@ func (r *Reader) ScanSpans(spans []meta.Span, at, horizon hlc.Timestamp, visit f
 		start, end := spans[i].Start, spans[i].End
 		if r.s.dead.isUsed.Load() { // before the seek, which steps over the keys that garbage collection has removed
 			dead.start = r.s.skipDead(start, at)
+			dead.resumed = dead.start != ""
 			start = max(start, dead.start)
 		}
 		for ; err == nil && (end == "" || start < end); start = resume {
