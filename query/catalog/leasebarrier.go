@@ -26,7 +26,8 @@ func Close(tx *txn.Tx, at hlc.Timestamp) (LeaseBarrier, error) { return First.Cl
 // Close writes a LeaseBarrier to the catalog. at is the timestamp of the transaction that began it. It must remain
 // until all leases of the old schema have ended, and is removed by the transaction that changes the schema.
 func (r *Root) Close(tx *txn.Tx, at hlc.Timestamp) (LeaseBarrier, error) {
-	c := LeaseBarrier{fmt.Sprintf("%s%016x", r.barriersPrefix(), rand.Uint64()), at}
+	// Keys in the order of time leave their tombstones in one run, which the scan of each lease renewal skips.
+	c := LeaseBarrier{fmt.Sprintf("%s%016x%016x", r.barriersPrefix(), uint64(at), rand.Uint64()), at}
 	return c, tx.Put(c.key, binary.BigEndian.AppendUint64(nil, uint64(c.At)))
 }
 

@@ -159,7 +159,7 @@ func (h *Holder) openGate(ctx context.Context, list []Request) (*opening, error)
 	if len(open.Locks) == 0 {
 		return o, nil
 	}
-	key := h.DB.Root().Key(fmt.Sprintf("%s%016x", catalog.GateKeys, rand.Uint64()))
+	key := h.DB.Root().Key(fmt.Sprintf("%s%016x%016x", catalog.GateKeys, r.Client.ClusterTime().UnixNano(), rand.Uint64())) // ordered like lease barriers
 	b, err := json.Marshal(open)
 	if err != nil {
 		return nil, err
