@@ -42,6 +42,9 @@ func (c *Client) Clear(ctx context.Context, start, end string, dropped, knownAt 
 	}
 }
 
+// History returns how long this node keeps old versions at least. Clear removes nothing that was dropped more recently.
+func (c *Client) History() time.Duration { return max(c.p.Config().Retention, c.p.Config().History) }
+
 // AwaitClears returns when no earlier call of Clear, on any node, can still remove rows. Rows
 // written to the cleared spans from then on remain.
 func (c *Client) AwaitClears(ctx context.Context) error {

@@ -52,4 +52,5 @@ const (
 	FormatAttachments  = 5 // values from 2 KiB on are attachments of their row, in a table of their own in each store
 	FormatLockLimit    = 5 // a request locks the first available keys of a list
 	FormatNodeRequests = 5 // one request has the calls of a program, or asks for the read barriers, in all shards that a node leads
+	FormatRemnantQueue = 5 // dropped tables wait in a queue by time; older nodes would never remove them
 )

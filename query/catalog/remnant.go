@@ -1,9 +1,12 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
@@ -11,9 +14,16 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
-// remnantKeys is the prefix of remnants, by table and index. All databases share it, because dropping a database leaves
-// remnants.
-const remnantKeys = Home + "remnant/"
+// DDL records a remnant by table and index. From meta.FormatRemnantQueue on the sweep moves it to a queue by the time of the drop, and
+// does not read it again until it is due. All databases share these keys, because dropping a database leaves remnants.
+const (
+	remnantKeys       = Home + "remnant/"
+	queuedRemnantKeys = remnantKeys + "queue/" // sorts after the others
+)
+
+func remnantQueueAt(dropped hlc.Timestamp) string {
+	return fmt.Sprintf("%s%016x/", queuedRemnantKeys, uint64(dropped))
+}
 
 // A Remnant is a key range of a dropped table or index that has yet to be removed. The transaction that drops
 // the table records it, so that any node can remove it later.
@@ -29,14 +39,23 @@ type Remnant struct {
 	Keys *meta.Span `json:",omitempty"`
 	// Successor is the ID of the table that has got a copy of the statistics, 0 for none.
 	Successor uint32 `json:",omitempty"`
+	// Temporary says that the table was a temporary one.
+	Temporary bool `json:",omitempty"`
 	// Until is set for the rows of an unfinished bulk load: they are removed after this time. See Schema.BeginLoad.
 	Until time.Time `json:",omitzero"`
 	// Dropped is the commit timestamp of the transaction that dropped the table or index.
 	Dropped hlc.Timestamp `json:"-"`
+
+	// storedKey and storedAt identify the version of the record that was read.
+	storedKey string
+	storedAt  hlc.Timestamp
 }
 
 // key returns the catalog key under which the remnant is recorded.
 func (r *Remnant) key() string {
+	if r.storedKey != "" {
+		return r.storedKey
+	}
 	of := ""
 	if r.Keys != nil {
 		of = "database/"
@@ -73,7 +92,7 @@ func (r *Remnant) Span(bucket int) (start, end string) {
 // transaction fail if it changes before the commit. Otherwise the keys could belong to a restored table.
 func (r *Remnant) Hold(ctx context.Context, tx *txn.Tx) (bool, error) {
 	rows, err := tx.Scan(ctx, r.key(), r.key()+"\x00", 1)
-	if err != nil || len(rows) == 0 || rows[0].TS != r.Dropped {
+	if err != nil || len(rows) == 0 || rows[0].TS != cmp.Or(r.storedAt, r.Dropped) {
 		return false, err
 	}
 	return true, tx.Hold(r.key())
@@ -82,9 +101,16 @@ func (r *Remnant) Hold(ctx context.Context, tx *txn.Tx) (bool, error) {
 // Forget deletes the remnant's record. The caller must have removed all its keys.
 func (r *Remnant) Forget(tx *txn.Tx) error { return tx.Delete(r.key()) }
 
+// Enqueue moves a result of NewRemnants to the queue of DueRemnants. It needs meta.FormatRemnantQueue.
+func (r *Remnant) Enqueue(tx *txn.Tx) error {
+	queued := *r
+	queued.storedKey = remnantQueueAt(r.Dropped) + r.key()[len(remnantKeys):]
+	return errors.Join(r.Forget(tx), queued.put(tx))
+}
+
 // remnantOf returns the remnant of an index, or with index 0 that of a whole table.
 func remnantOf(t *Table, index uint16) *Remnant {
-	r := &Remnant{Group: t.Group.ID, Table: t.ID, Buckets: t.Group.Buckets, Index: index, Ordered: t.hasTenants()}
+	r := &Remnant{Group: t.Group.ID, Table: t.ID, Buckets: t.Group.Buckets, Index: index, Ordered: t.hasTenants(), Temporary: IsTemporary(t.Namespace)}
 	if r.Ordered {
 		r.Buckets++
 	}
@@ -98,7 +124,24 @@ func DropEntries(tx *txn.Tx, t *Table, index uint16) error { return recordRemnan
 
 // Remnants returns the remnants of all dropped tables and indexes.
 func Remnants(ctx context.Context, tx *txn.Tx) ([]Remnant, error) {
-	rows, err := tx.Scan(ctx, remnantKeys, remnantKeys+"\xff", 0)
+	return scanRemnants(ctx, tx, remnantKeys, remnantKeys+"\xff", nil, 0)
+}
+
+// NewRemnants returns up to limit remnants that are not in the queue. They follow after, unless that is nil.
+func NewRemnants(ctx context.Context, tx *txn.Tx, after *Remnant, limit int) ([]Remnant, error) {
+	return scanRemnants(ctx, tx, remnantKeys, queuedRemnantKeys, after, limit)
+}
+
+// DueRemnants is NewRemnants for the remnants in the queue that were dropped before a timestamp, the oldest first.
+func DueRemnants(ctx context.Context, tx *txn.Tx, before hlc.Timestamp, after *Remnant, limit int) ([]Remnant, error) {
+	return scanRemnants(ctx, tx, queuedRemnantKeys, remnantQueueAt(before), after, limit)
+}
+
+func scanRemnants(ctx context.Context, tx *txn.Tx, start, end string, after *Remnant, limit int) ([]Remnant, error) {
+	if after != nil {
+		start = after.key() + "\x00"
+	}
+	rows, err := tx.Scan(ctx, start, end, limit)
 	if err != nil {
 		return nil, err
 	}
@@ -133,7 +176,13 @@ func parseRemnants(rows []txn.Row) ([]Remnant, error) {
 		if err := json.Unmarshal(row.Value, &list[i]); err != nil {
 			return nil, fmt.Errorf("catalog: remnant at %q: %w", row.Key, err)
 		}
+		list[i].storedKey, list[i].storedAt = row.Key, row.TS
 		list[i].Dropped = row.TS
+		if rest, isQueued := strings.CutPrefix(row.Key, queuedRemnantKeys); isQueued {
+			if _, err := fmt.Sscanf(rest, "%016x/", &list[i].Dropped); err != nil {
+				return nil, fmt.Errorf("catalog: remnant at %q: %w", row.Key, err)
+			}
+		}
 	}
 	return list, nil
 }

@@ -37,7 +37,7 @@ type Runner struct {
 
 	nextRowID       atomic.Int64 // see ReserveRowIDs
 	hasCatalogShard atomic.Bool
-	sweptDrops      atomic.Uint64 // the timestamp of the latest drop that SweepByRanges has seen
+	sweep           backgroundSweep
 	// covered is the last meta.State.Placed for which EnsureShards had nothing to do, 0 if there is none.
 	covered atomic.Uint64
 	members atomic.Pointer[clusterSize] // the result for the latest state of the cluster

@@ -3,6 +3,7 @@ package runner
 import (
 	"context"
 	"errors"
+	"math"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -23,42 +24,70 @@ func (r *Runner) RemoveDropped(ctx context.Context) {
 	}
 }
 
-// sweepDropped calls remove for each dropped table and index, and expires abandoned bulk loads. If remove reports that all
-// rows are gone, sweepDropped deletes the remnant from the catalog. It stops silently at the first error, and the next sweep
-// continues: no query can see the rows.
-func (r *Runner) sweepDropped(ctx context.Context, remove func(ctx context.Context, remnant *catalog.Remnant) (bool, error)) {
+// SweepByRows removes all dropped tables and indexes by deletions of single rows, which need not wait for older transactions. It also
+// expires abandoned bulk loads. It stops silently at the first error, and the next sweep continues: no query can see the rows.
+func (r *Runner) SweepByRows(ctx context.Context) {
 	var list []catalog.Remnant
-	o := txn.TxOptions{Level: txn.Serializable, Set: true}
-	err := r.Run(ctx, o, func(tx *txn.Tx) (err error) {
+	err := r.Run(ctx, serializable, func(tx *txn.Tx) (err error) {
 		list, err = catalog.Remnants(ctx, tx)
 		return err
 	})
 	for i := 0; err == nil && i < len(list); i++ {
 		if !list[i].Until.IsZero() {
-			if r.Client.ClusterTime().After(list[i].Until) {
-				err = r.Run(ctx, o, func(tx *txn.Tx) error { return list[i].ExpireLoad(ctx, tx) }) // the next sweep removes the rows
-			}
+			err = r.expireLoad(ctx, &list[i])
 			continue
 		}
 		var done bool
-		if done, err = remove(ctx, &list[i]); done && err == nil {
-			err = r.Run(ctx, o, func(tx *txn.Tx) error {
-				if found, err := list[i].Hold(ctx, tx); !found || err != nil {
-					return err
-				}
-				return errors.Join(list[i].RetireStatistics(ctx, tx), list[i].Forget(tx))
-			})
+		if done, err = r.deleteRows(ctx, &list[i], math.MaxInt); done && err == nil {
+			err = r.Run(ctx, serializable, func(tx *txn.Tx) error { return recordOutcome(ctx, tx, &list[i], removed) })
 		}
 	}
 }
 
+var serializable = txn.TxOptions{Level: txn.Serializable, Set: true}
+
+// expireLoad ends the bulk load of a remnant if its time is over. The next sweep removes the rows.
+func (r *Runner) expireLoad(ctx context.Context, remnant *catalog.Remnant) error {
+	if !r.Client.ClusterTime().After(remnant.Until) {
+		return nil
+	}
+	return r.Run(ctx, serializable, func(tx *txn.Tx) error { return remnant.ExpireLoad(ctx, tx) })
+}
+
+// A sweepOutcome is what a sweep has done with a remnant.
+type sweepOutcome int
+
+const (
+	skipped   sweepOutcome = iota
+	refused                // it is due, but a shard has kept its rows
+	postponed              // it is new, and its rows stay for now
+	removed
+)
+
+// changesCatalog reports whether recordOutcome has work to do.
+func (o sweepOutcome) changesCatalog() bool { return o == postponed || o == removed }
+
+// recordOutcome updates the catalog for a remnant that is postponed or removed, unless its record has changed. Both retire the
+// statistics, because an ANALYZE can end after the drop.
+func recordOutcome(ctx context.Context, tx *txn.Tx, remnant *catalog.Remnant, outcome sweepOutcome) error {
+	found, err := remnant.Hold(ctx, tx)
+	switch {
+	case !found || err != nil:
+		return err
+	case outcome == removed:
+		err = remnant.Forget(tx)
+	case tx.Format() >= meta.FormatRemnantQueue:
+		err = remnant.Enqueue(tx)
+	}
+	return errors.Join(err, remnant.RetireStatistics(ctx, tx))
+}
+
 // deleteRange removes the rows of a dropped table with a range deletion for each bucket, once no
 // transaction reads a time before the drop. It reports whether all are gone. In a cluster format without range
-// deletions it uses deleteRows. It stops at the first bucket that must wait, unless the remnant is new: a request also frees the
-// bucket's mirrors.
-func (r *Runner) deleteRange(ctx context.Context, remnant *catalog.Remnant, isNew bool) (bool, error) {
+// deletions it uses deleteRows. It also asks the buckets that must wait: a request frees their mirrors.
+func (r *Runner) deleteRange(ctx context.Context, remnant *catalog.Remnant) (bool, error) {
 	if r.Node.Format() < meta.FormatFill {
-		return r.deleteRows(ctx, remnant)
+		return r.deleteRows(ctx, remnant, math.MaxInt)
 	}
 	all := true
 	for bucket := range remnant.Buckets {
@@ -72,20 +101,24 @@ func (r *Runner) deleteRange(ctx context.Context, remnant *catalog.Remnant, isNe
 		if !found || err != nil {
 			return false, err
 		}
-		done, err := r.Client.Clear(ctx, start, end, remnant.Dropped, at)
-		if all = all && done; err != nil || !done && !isNew {
+		short, cancel := context.WithTimeout(ctx, shardTimeout)
+		done, err := r.Client.Clear(short, start, end, remnant.Dropped, at)
+		cancel()
+		if err != nil {
 			return false, err
 		}
+		all = all && done
 	}
 	return all, nil
 }
 
 // deleteRows removes the rows of a dropped table one by one, while older transactions may still
-// read them. It reports whether all are gone: false after an error, or if the remnant is no longer in the catalog.
-func (r *Runner) deleteRows(ctx context.Context, remnant *catalog.Remnant) (bool, error) {
+// read them. It reports whether all are gone: false after an error, if the remnant is no longer in the catalog, or if a bucket needs
+// more than maxRounds transactions.
+func (r *Runner) deleteRows(ctx context.Context, remnant *catalog.Remnant, maxRounds int) (bool, error) {
 	for bucket := range remnant.Buckets {
 		start, end := remnant.Span(bucket)
-		if found, err := r.deleteSpanRows(ctx, remnant, start, end); !found || err != nil {
+		if found, err := r.deleteSpanRows(ctx, remnant, start, end, maxRounds); !found || err != nil {
 			return false, err
 		}
 	}
@@ -93,9 +126,12 @@ func (r *Runner) deleteRows(ctx context.Context, remnant *catalog.Remnant) (bool
 }
 
 // deleteSpanRows deletes all rows of a span that is no longer written, in transactions of at most sweepRows rows or
-// sweepPieces chunks of large values: each reads what it deletes. It returns false if the remnant is no longer in the catalog.
-func (r *Runner) deleteSpanRows(ctx context.Context, remnant *catalog.Remnant, start, end string) (found bool, err error) {
-	for done := false; !done; {
+// sweepPieces chunks of large values: each reads what it deletes. Its result is that of deleteRows.
+func (r *Runner) deleteSpanRows(ctx context.Context, remnant *catalog.Remnant, start, end string, maxRounds int) (found bool, err error) {
+	for done := false; !done; maxRounds-- {
+		if maxRounds == 0 {
+			return false, nil
+		}
 		next := start
 		err := r.Run(ctx, txn.TxOptions{Level: txn.Snapshot, Set: true}, func(tx *txn.Tx) error {
 			if found, err = remnant.Hold(ctx, tx); !found || err != nil {
@@ -135,23 +171,4 @@ func (r *Runner) deleteSpanRows(ctx context.Context, remnant *catalog.Remnant, s
 		}
 	}
 	return found, nil
-}
-
-// SweepByRows is sweepDropped with deletions of single rows, which need not wait for older transactions.
-func (r *Runner) SweepByRows(ctx context.Context) { r.sweepDropped(ctx, r.deleteRows) }
-
-// SweepByRanges is sweepDropped with range deletions, which cost far less.
-func (r *Runner) SweepByRanges(ctx context.Context) {
-	seen := hlc.Timestamp(r.sweptDrops.Load())
-	latest := seen
-	r.sweepDropped(ctx, func(ctx context.Context, remnant *catalog.Remnant) (bool, error) {
-		if remnant.Dropped > seen {
-			if err := r.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return remnant.RetireStatistics(ctx, tx) }); err != nil {
-				return false, err
-			}
-		}
-		latest = max(latest, remnant.Dropped)
-		return r.deleteRange(ctx, remnant, remnant.Dropped > seen)
-	})
-	r.sweptDrops.Store(uint64(latest))
 }
