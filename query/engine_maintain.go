@@ -28,14 +28,31 @@ func (e *Engine) Maintain(ctx context.Context, bytes int64) error {
 		}
 	}
 	list := e.runner.Client.LedShards()
-	if slices.ContainsFunc(list, func(h txn.LedShard) bool { return h.Span.Contains(catalog.Home) }) {
-		impatient := lockwait.WithTimeout(ctx, maintenancePatience)
-		if err := errors.Join(unlessBusy(e.sweepTemporary(impatient)), unlessBusy(e.abandonDeadBuilds(impatient)), e.notifications.Sweep(ctx)); err != nil {
-			return err
-		}
-		e.runner.SweepByRanges(ctx)
+	if !slices.ContainsFunc(list, func(h txn.LedShard) bool { return h.Span.Contains(catalog.Home) }) {
+		return e.splitLargeShards(ctx, list, bytes)
 	}
-	return e.splitLargeShards(ctx, list, bytes)
+	swept := make(chan error, 1)
+	go func() { swept <- e.sweepCatalog(ctx) }()
+	for {
+		err := e.splitLargeShards(ctx, list, bytes)
+		select {
+		case failure := <-swept:
+			return errors.Join(err, failure)
+		case <-time.After(splitInterval):
+			list = e.runner.Client.LedShards()
+		}
+	}
+}
+
+// splitInterval is how often Maintain looks for large shards while a sweep lasts, which can wait for any shard of the cluster.
+const splitInterval = 2 * time.Second
+
+// sweepCatalog is the part of Maintain for the leaseholder of the catalog.
+func (e *Engine) sweepCatalog(ctx context.Context) error {
+	impatient := lockwait.WithTimeout(ctx, maintenancePatience)
+	err := errors.Join(unlessBusy(e.sweepTemporary(impatient)), unlessBusy(e.abandonDeadBuilds(impatient)), e.notifications.Sweep(ctx))
+	e.runner.SweepByRanges(ctx)
+	return err
 }
 
 // maintenancePatience is how long Maintain waits for a lock of a client's transaction.
