@@ -53,4 +53,5 @@ const (
 	FormatLockLimit    = 5 // a request locks the first available keys of a list
 	FormatNodeRequests = 5 // one request has the calls of a program, or asks for the read barriers, in all shards that a node leads
 	FormatRemnantQueue = 5 // dropped tables wait in a queue by time; older nodes would never remove them
+	FormatBlockSamples = 5 // the programs that measure a span, and analyze a sample of its blocks
 )

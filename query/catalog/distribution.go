@@ -15,8 +15,9 @@ import (
 // maxCommon is the maximum number of common values in a Distribution, and maxParts that of histogram buckets.
 const maxCommon, maxParts = 32, 32
 
-// fillFromSample sets the most common values and the histogram bounds from a column of a sample of rows.
-func (d *Distribution) fillFromSample(sample [][]value.Value, column int) {
+// fillFromSample sets the most common values and the histogram bounds from a column of a sample of rows. Among many values, a
+// common one must occur minCommon times.
+func (d *Distribution) fillFromSample(sample [][]value.Value, column, minCommon int) {
 	var list []value.Value
 	for _, values := range sample {
 		if v := values[column]; !v.IsNull() {
@@ -35,7 +36,7 @@ func (d *Distribution) fillFromSample(sample [][]value.Value, column int) {
 	}
 	// Common values occur more than once, and more often than the average value.
 	common := slices.DeleteFunc(slices.Clone(runs), func(r run) bool {
-		return r.n < 2 || len(runs) > maxCommon && 4*r.n*len(runs) < 5*len(list)
+		return r.n < 2 || (len(runs) > maxCommon && (r.n < minCommon || 4*r.n*len(runs) < 5*len(list)))
 	})
 	slices.SortStableFunc(common, func(a, b run) int { return cmp.Compare(b.n, a.n) })
 	common = common[:min(len(common), maxCommon)]

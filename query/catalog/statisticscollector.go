@@ -35,6 +35,7 @@ type StatisticsCollector struct {
 	distinct []*hyperloglog.Sketch // nil for a column that is the primary key by itself
 	dense    bool
 	sample   sample
+	blocks   *blockSample // nil before BeginBlock
 
 	decoder *BatchDecoder // nil before the first Add
 	hashes  []uint64
@@ -119,6 +120,13 @@ func (c *StatisticsCollector) AddBatch(b *batch.Batch) {
 		if slices.Contains(c.table.Key, i) {
 			for n, h := range c.hashes {
 				c.tags[n] = splitMix64(c.tags[n] + h)
+			}
+		}
+		if c.blocks != nil && c.distinct[i] != nil {
+			for n, h := range c.hashes {
+				if !v.Null(int(rows[n])) {
+					c.blocks.add(i, h)
+				}
 			}
 		}
 		switch s := c.distinct[i]; {
@@ -245,6 +253,7 @@ func (c *StatisticsCollector) Merge(other *StatisticsCollector) error {
 		}
 	}
 	c.sample.merge(&other.sample)
+	c.blocks = c.blocks.merge(other.blocks)
 	return nil
 }
 
@@ -269,17 +278,24 @@ func (c *StatisticsCollector) Statistics() (*Statistics, error) {
 	if c.rows == 0 {
 		return s, nil
 	}
+	if c.blocks != nil {
+		s.Rows *= int64(c.blocks.Stride)
+	}
 	var group errgroup.Group // as sorting takes a few milliseconds for a column
 	group.SetLimit(runtime.GOMAXPROCS(0))
 	for i := range s.Columns {
 		group.Go(func() error {
 			d := &s.Columns[i]
-			d.Distinct = c.rows
+			d.Distinct = s.Rows
 			if c.distinct[i] != nil {
 				d.Distinct = min(int64(c.distinct[i].Estimate()), c.rows-c.nulls[i])
 			}
 			d.Nulls = float64(c.nulls[i]) / float64(c.rows)
-			d.fillFromSample(sample, i)
+			clump := 0.0
+			if c.blocks != nil && c.distinct[i] != nil {
+				d.Distinct, clump = c.blocks.estimate(i, d.Distinct, c.rows-c.nulls[i])
+			}
+			d.fillFromSample(sample, i, int(minCommonBlocks*clump*float64(len(sample))/float64(c.rows)))
 			return nil
 		})
 	}

@@ -16,6 +16,7 @@ type encodedCount struct {
 	Threshold uint64
 	Tags      []uint64
 	Sample    []string
+	Blocks    *blockSample
 }
 
 // Encode encodes the collector for DecodeStatisticsCollector. It first flushes the collector, and shrinks its sample
@@ -25,7 +26,7 @@ func (c *StatisticsCollector) Encode() ([]byte, error) {
 		return nil, err
 	}
 	c.sample.shrink(sentSampleBytes)
-	out := encodedCount{Rows: c.rows, Nulls: c.nulls, Distinct: make([][]byte, len(c.distinct)), Threshold: c.sample.threshold}
+	out := encodedCount{Rows: c.rows, Nulls: c.nulls, Distinct: make([][]byte, len(c.distinct)), Threshold: c.sample.threshold, Blocks: c.blocks}
 	for i, s := range c.distinct {
 		if s != nil && c.rows > 0 {
 			var err error
@@ -52,7 +53,11 @@ func DecodeStatisticsCollector(t *Table, b []byte) (*StatisticsCollector, error)
 	if err == nil && (len(in.Nulls) != n || len(in.Distinct) != n || len(in.Tags) != len(in.Sample)) {
 		err = row.ErrMalformed
 	}
+	if err == nil && in.Blocks != nil && len(in.Blocks.Columns) != n {
+		err = row.ErrMalformed
+	}
 	c := NewStatisticsCollector(t)
+	c.blocks = in.Blocks
 	c.rows, c.nulls, c.sample.threshold = in.Rows, in.Nulls, in.Threshold
 	for i := 0; i < n && err == nil; i++ {
 		if len(in.Distinct[i]) > 0 && c.distinct[i] != nil {

@@ -25,6 +25,7 @@ var Table = []Shortcut{
 	{"Forwarding", "a request for each read and write", "", "update/nodes=3/serializable messages"},
 	{"CatalogLease", "the read of the catalog", "", "select-by-index/nodes=1/serializable allocs"},
 	{"BulkLoad", "transactional writes", "RowsPerWrite", "BenchmarkBulkLoad/write=ordered allocs/op"},
+	{"BlockSample", "reading all rows, for ANALYZE", "", "TestAnalyzeReadsSampleOfBlocks"},
 	{"LocalCall", "routing and encoding", "fewLocks", "application/upsert-many allocs"},
 	{"LocalGet", "a get for each key", "minLocalKeys", "join-order-limit/nodes=1/serializable/large allocs"},
 	{"LocalScan", "a routed scan", "maxLocalScanBytes", "application/plpgsql-write-read iterators"},

@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
 	"golang.org/x/sync/errgroup"
@@ -43,6 +44,8 @@ type partRequest struct {
 	Threshold uint64
 	// Stride, if above 1, asks for only one in so many rows, chosen by a hash of their keys. Nodes before meta.FormatOrderedTables ignore it.
 	Stride uint64
+	// BlockStride, unless 0, asks for the rows of one in so many blocks. It needs meta.FormatBlockSamples.
+	BlockStride int
 }
 
 // A partAnswer is what ProgramName returns.
@@ -52,6 +55,8 @@ type partAnswer struct {
 	Next string
 	// Skipped is the number of rows that the stride has left out.
 	Skipped int64
+	// Yield is set for a BlockStride.
+	Yield blockYield
 	// Failure is a sqlstate.Error as JSON.
 	Failure []byte
 }
@@ -96,6 +101,9 @@ func (p partAnalyzer) collect(ctx context.Context, rows *txn.Rows, q *partReques
 	}()
 	c = catalog.NewStatisticsCollector(q.Table)
 	c.Limit(q.Threshold)
+	if q.BlockStride > 0 {
+		return c, collectBlocks(ctx, rows, q.BlockStride, c, a)
+	}
 	start, end := rows.Span()
 	if p.mirrors != nil && q.Stride <= 1 {
 		allColumns := make([]int, len(q.Table.Columns))
@@ -140,22 +148,27 @@ func collectBatches(ctx context.Context, c *catalog.StatisticsCollector, next fu
 
 // A tableAnalysis is an ANALYZE of a table that is under way.
 type tableAnalysis struct {
-	runner *runner.Runner
-	table  *catalog.Table
-	stride uint64 // see partRequest
+	runner      *runner.Runner
+	table       *catalog.Table
+	stride      uint64 // see partRequest
+	blockStride int    // likewise
 
 	skipped atomic.Int64 // rows
 
 	mu    sync.Mutex
 	total *catalog.StatisticsCollector // guarded by mu
+	yield blockYield                   // guarded by mu
 	page  rowwriter.BatchSize          // guarded by mu; the page size of analyzeLocally
 }
 
-// collectStatistics collects the statistics of a table from about one in every so many rows, several parts at a time, on the nodes that have them.
-// Each part has a transaction of its own, so no snapshot stays open for long.
+// collectStatistics collects the statistics of a table from a sample of its blocks, or else from about one in every so many rows. It reads
+// several parts at a time, on the nodes that have them. Each part has a transaction of its own, so no snapshot stays open for long.
 func collectStatistics(ctx context.Context, r *runner.Runner, t *catalog.Table, every int) (*catalog.Statistics, error) {
 	if loaded, err := TakeLoaded(ctx, r, t); loaded != nil || err != nil {
 		return loaded, err
+	}
+	if sampled, err := sampleBlocks(ctx, r, t); sampled != nil || err != nil {
+		return sampled, err
 	}
 	c := tableAnalysis{runner: r, table: t, total: catalog.NewStatisticsCollector(t)}
 	buckets := t.Group.Buckets
@@ -164,6 +177,25 @@ func collectStatistics(ctx context.Context, r *runner.Runner, t *catalog.Table, 
 	} else if r.SupportsFormat(meta.FormatOrderedTables) {
 		c.stride = uint64(min(every, maxStride))
 	}
+	if err := c.readBuckets(ctx, buckets); err != nil {
+		return nil, err
+	}
+	statistics, err := c.total.Statistics()
+	switch skipped := c.skipped.Load(); {
+	case err != nil:
+	case buckets < t.Group.Buckets:
+		extrapolate(statistics, float64(buckets)/float64(t.Group.Buckets))
+	case skipped > 0 && statistics.Rows > 0:
+		all := statistics.Rows + skipped
+		extrapolate(statistics, float64(statistics.Rows)/float64(all))
+		statistics.Rows = all
+	}
+	return statistics, err
+}
+
+// readBuckets adds the parts of the table's first buckets to the total.
+func (c *tableAnalysis) readBuckets(ctx context.Context, buckets int) error {
+	r, t := c.runner, c.table
 	part := c.analyzeLocally
 	if r.Format() >= meta.FormatDataPrograms {
 		part = c.analyzeOnLeaseholder
@@ -185,21 +217,27 @@ func collectStatistics(ctx context.Context, r *runner.Runner, t *catalog.Table, 
 			})
 		}
 	}
-	if err := group.Wait(); err != nil {
-		return nil, err
-	}
-	statistics, err := c.total.Statistics()
-	switch skipped := c.skipped.Load(); {
-	case err != nil:
-	case buckets < t.Group.Buckets:
-		extrapolate(statistics, float64(buckets)/float64(t.Group.Buckets))
-	case skipped > 0 && statistics.Rows > 0:
-		all := statistics.Rows + skipped
-		extrapolate(statistics, float64(statistics.Rows)/float64(all))
-		statistics.Rows = all
-	}
-	return statistics, err
+	return group.Wait()
 }
+
+// computeOnRows runs a program in each shard of each bucket of a table.
+func computeOnRows(ctx context.Context, r *runner.Runner, t *catalog.Table, program string, arg []byte) (answers [][]byte, err error) {
+	var calls []txn.Call
+	for bucket := range t.Group.Buckets {
+		start, end := t.Span(bucket)
+		for _, span := range shardsOf(r, meta.Span{Start: start, End: end}) {
+			calls = append(calls, txn.Call{Start: span.Start, End: span.End, Arg: arg})
+		}
+	}
+	err = r.Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) (err error) {
+		answers, err = tx.Compute(ctx, program, calls)
+		return err
+	})
+	return answers, err
+}
+
+// splitPause is the time that this node gets to learn of a split.
+const splitPause = 20 * time.Millisecond
 
 // shardsOf splits a span at the bounds of shards, as far as this node knows them.
 func shardsOf(r *runner.Runner, span meta.Span) (list []meta.Span) {
@@ -216,7 +254,7 @@ func shardsOf(r *runner.Runner, span meta.Span) (list []meta.Span) {
 // the total. It returns the first key that remains, empty at the end.
 func (c *tableAnalysis) analyzeOnLeaseholder(ctx context.Context, span meta.Span) (next string, err error) {
 	c.mu.Lock()
-	q := partRequest{c.table, c.total.Threshold(), c.stride}
+	q := partRequest{c.table, c.total.Threshold(), c.stride, c.blockStride}
 	c.mu.Unlock()
 	var arg bytes.Buffer
 	if err := gob.NewEncoder(&arg).Encode(&q); err != nil {
@@ -227,6 +265,9 @@ func (c *tableAnalysis) analyzeOnLeaseholder(ctx context.Context, span meta.Span
 		answers, err = tx.Compute(ctx, ProgramName, []txn.Call{{Start: first.Start, End: first.End, Arg: arg.Bytes()}})
 		return err
 	})
+	if errors.Is(err, cluster.ErrSplit) && c.blockStride > 0 {
+		return span.Start, runner.Sleep(ctx, splitPause)
+	}
 	if errors.Is(err, cluster.ErrSplit) {
 		return c.analyzeLocally(ctx, span) // by then this node knows the new shards
 	}
@@ -249,6 +290,9 @@ func (c *tableAnalysis) analyzeOnLeaseholder(ctx context.Context, span meta.Span
 		return "", err
 	}
 	c.skipped.Add(a.Skipped)
+	c.mu.Lock()
+	c.yield.add(a.Yield)
+	c.mu.Unlock()
 	if a.Next == "" && first.End != span.End {
 		a.Next = first.End
 	}

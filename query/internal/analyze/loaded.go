@@ -6,7 +6,6 @@ import (
 	"errors"
 
 	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/txn"
@@ -43,18 +42,7 @@ func TakeLoaded(ctx context.Context, r *runner.Runner, t *catalog.Table) (*catal
 	if !found {
 		return nil, nil
 	}
-	var calls []txn.Call
-	for bucket := range t.Group.Buckets {
-		start, end := t.Span(bucket)
-		for _, span := range shardsOf(r, meta.Span{Start: start, End: end}) {
-			calls = append(calls, txn.Call{Start: span.Start, End: span.End})
-		}
-	}
-	var answers [][]byte
-	err := r.Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) (err error) {
-		answers, err = tx.Compute(ctx, FingerprintProgramName, calls)
-		return err
-	})
+	answers, err := computeOnRows(ctx, r, t, FingerprintProgramName, nil)
 	if errors.Is(err, cluster.ErrSplit) {
 		return nil, nil
 	}

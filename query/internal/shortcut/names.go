@@ -14,6 +14,7 @@ const (
 	Forwarding    id = "Forwarding"
 	CatalogLease  id = "CatalogLease"
 	BulkLoad      id = "BulkLoad"
+	BlockSample   id = "BlockSample"
 	LocalGet      id = "LocalGet"
 	LocksAhead    id = "LocksAhead"
 )
