@@ -15,6 +15,9 @@ type Change struct {
 
 // An Observer receives the changes that a store applies, in order. The store applies nothing during a call,
 // so the methods must neither block nor call the store.
+//
+// An observer may also have a method ResetSpan(meta.Span). If the store knows which keys have changed, it then calls that method, after
+// Applied, instead of Reset.
 type Observer interface {
 	// Applied receives the changes of the batch that ends at an index.
 	Applied(index uint64, changes []Change)
@@ -73,9 +76,24 @@ func (a *applier) notifyObservers(index uint64) {
 		}
 	}
 	for _, o := range a.due[changed:] {
-		o.o.Reset(index)
+		a.resetCleared(o, index)
 	}
 	stats.AddObservers(a.observerVisits)
+}
+
+// resetCleared resets an observer, if possible only for the cleared spans.
+func (a *applier) resetCleared(o *observer, index uint64) {
+	partial, ok := o.o.(interface{ ResetSpan(meta.Span) })
+	if !ok {
+		o.o.Reset(index)
+		return
+	}
+	o.o.Applied(index, a.changes)
+	for _, span := range a.cleared {
+		if span.Overlaps(o.span) {
+			partial.ResetSpan(span)
+		}
+	}
 }
 
 // resetObservers resets each observer of a span once. The caller holds mu.
