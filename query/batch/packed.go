@@ -155,7 +155,14 @@ func (p *Packed) packTexts(v *Vector) *Vector {
 		p.offsets8 = codes
 		return own
 	}
+	size := 0
+	for i, s := range v.Texts {
+		if !v.Null(i) {
+			size += len(s)
+		}
+	}
 	var all strings.Builder
+	all.Grow(size) // Bytes would not count spare capacity
 	for i, s := range v.Texts {
 		if !v.Null(i) {
 			all.WriteString(s)
