@@ -88,7 +88,7 @@ func TestMirrorsWhileRowsChange(t *testing.T) {
 	})
 }
 
-// A node limits the memory of its mirrors: it keeps the most recently used ones, and reads tables by
+// A node limits the memory of its mirrors: it reads tables by
 // row if they do not fit. The results are the same.
 func TestMirrorsBeyondMemoryLimit(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
@@ -111,6 +111,47 @@ func TestMirrorsBeyondMemoryLimit(t *testing.T) {
 			require.True(t, columns("other"))
 			require.False(t, columns("large"))
 		}
+	})
+}
+
+// A scan reads the cached groups by column and the others by row.
+func TestMirrorsServePartialHits(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 3, 1, func(o *txn.Options) { o.Programs = query.MirrorPrograms(200_000) })
+		s := w.engines[1].Session()
+		defer s.Close(t.Context())
+		play(t, s, []step{
+			{"create table t (a int primary key, b text, c text, d int)", nil},
+			{"insert into t select i, i || repeat('x', 100), repeat('y', i % 200), nullif(i % 7, 0) from generate_series(1, 2500) i", nil},
+			{"alter table t add e int default 5", nil},
+		})
+		for _, sql := range []string{
+			"select count(b), sum(a), sum(d), sum(e) from t", "select count(b), sum(a) from t where a between 500 and 2200",
+			"select a, b from t where d = 3 order by a desc limit 300", "select a, b from t where d = 3 order by a limit 200",
+			"select a, b from t order by b desc limit 3",
+		} {
+			require.Contains(t, said(t, s, "explain (analyze, dist, verify) "+sql), "as columns", sql)
+			play(t, s, []step{{"update t set d = d + 1 where a in (9, 700, 1500, 2400)", nil}})
+		}
+	})
+}
+
+// Values that are stored apart are cached too, unless they are longer than a row can be.
+func TestMirrorsOfLargeValues(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		s := boot(t, 1, 1).engines[0].Session()
+		defer s.Close(t.Context())
+		play(t, s, []step{
+			{"create table t (a int primary key, b text, c text, d int)", nil},
+			{"insert into t select i, repeat('b', i % 2 * 200000) || i, repeat('c', i % 2 * 70000), i from generate_series(1, 16) i", nil},
+		})
+		const sql = "explain (analyze, dist, verify) select sum(length(b) * a), sum(d) from t"
+		for _, change := range []string{"d = 0 where a = 2", "d = 0 where a = 3", "b = b || 'x' where a = 15", "b = b || b where a = 1"} {
+			require.Contains(t, said(t, s, sql), "as columns", "before %s", change)
+			play(t, s, []step{{"update t set " + change, nil}})
+			require.Contains(t, said(t, s, "explain (analyze, dist, verify) select sum(d) from t"), "as columns")
+		}
+		said(t, s, sql)
 	})
 }
 

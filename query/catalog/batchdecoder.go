@@ -7,7 +7,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// A BatchDecoder collects stored rows of a table, and decodes all their columns at once. That takes one allocation for a batch
+// A BatchDecoder collects stored rows of a table, and decodes them at once. That takes one allocation for a batch
 // instead of one for each row. It is for one goroutine.
 type BatchDecoder struct {
 	table   *Table
@@ -18,20 +18,27 @@ type BatchDecoder struct {
 	batch   batch.Batch
 }
 
-// BatchDecoder returns a decoder without rows.
+// BatchDecoder returns a decoder of all columns.
 func (t *Table) BatchDecoder() *BatchDecoder {
-	d, all := &BatchDecoder{table: t}, make([]int, len(t.Columns))
+	all := make([]int, len(t.Columns))
 	for i := range all {
 		all[i] = i
+	}
+	return t.BatchDecoderOf(all)
+}
+
+// BatchDecoderOf returns a decoder of some columns.
+func (t *Table) BatchDecoderOf(columns []int) *BatchDecoder {
+	d := &BatchDecoder{table: t, decoder: t.Decoder(columns)}
+	for range columns {
 		d.batch.Columns = append(d.batch.Columns, new(batch.Vector))
 	}
-	d.decoder = t.Decoder(all)
 	return d
 }
 
 // Add adds a row, and returns how many there are. It copies data.
 func (d *BatchDecoder) Add(key string, data []byte) int {
-	d.data = append(d.data, data...)
+	d.data = d.decoder.AppendTrimmed(d.data, data)
 	d.keys, d.ends = append(d.keys, key), append(d.ends, len(d.data))
 	return len(d.keys)
 }

@@ -14,6 +14,7 @@ import (
 type Decoder struct {
 	keyFields, storedFields []field
 	kinds                   []value.Kind // of the vectors
+	skipsStrings            bool         // see AppendTrimmed
 }
 
 // A field is a stored column, and the vector to decode it into, -1 to skip it.
@@ -53,6 +54,7 @@ func (t *Table) Decoder(columns []int) *Decoder {
 			f.missingValue = t.missingValues[c]
 		}
 		d.storedFields = append(d.storedFields, f)
+		d.skipsStrings = d.skipsStrings || (f.vector < 0 && f.kind.Bytes())
 	}
 	for len(d.keyFields) > 0 && d.keyFields[len(d.keyFields)-1].vector < 0 { // no column needs the end of the key
 		d.keyFields = d.keyFields[:len(d.keyFields)-1]

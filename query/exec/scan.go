@@ -23,7 +23,7 @@ type Rows func(visit func(key string, data []byte) bool) (more bool, err error)
 type Columnar interface {
 	Source
 	// Columns returns a cursor of some columns of a table. [start, end) must be a whole bucket. It is
-	// nil if the rows must be read instead. skip decides by the zone maps of all columns whether to
+	// nil if the rows must be read instead. skip decides by the zone maps of these columns whether to
 	// skip a group of rows. The cursor must not be called again after its end.
 	Columns(t *catalog.Table, start, end string, columns []int, skip func([]batch.Zone) bool) func() (*batch.Batch, error)
 }
@@ -70,6 +70,7 @@ func (c *compiler) scan(s *plan.Scan, cond *plan.Expr, need needs) (operator, la
 			skips = append(skips, zoneCondition{column: column, minMaxFilter: m.filter + 1, sortKeys: m.sortedBy(s)})
 		}
 	}
+	skips = slices.DeleteFunc(skips, func(z zoneCondition) bool { return !z.isWithin(columns) })
 	order := c.keyOrder(s, a, columns)
 	a.stopsEarly = order.filter != 0 && (order.exact || t.Index != 0)
 	return func(r *run) cursor {
@@ -79,6 +80,7 @@ func (c *compiler) scan(s *plan.Scan, cond *plan.Expr, need needs) (operator, la
 			s.table, s.columns, s.decoder, s.skips, s.out.Columns, s.cutoff, s.greatestFirst, s.order = t, columns, d, skips, newVectors(&l), first, back, order
 		}
 		s.r, s.access, s.onlySpan, s.rows, s.columnCursor, s.size, s.known, s.backward, s.out.Rows, s.text = r, a, span{}, nil, nil, firstBatchRows, false, nil, 0, ""
+		s.readsMisses = false
 		if s.counts, s.held = nil, 0; r.counts != nil {
 			s.counts = &r.counts[at]
 		}
@@ -112,6 +114,7 @@ type scanIter struct {
 	cutoff        keyCutoff
 	order         keyOrder
 	greatestFirst bool // a top-N sort above wants the greatest values of a column first; later rows often have them
+	readsMisses   bool // the remaining spans of the current bucket are what its columns have lacked
 	// backward is the backward scan of the current span, nil for a forward one.
 	backward     *backwardScan
 	rows         Rows
@@ -123,6 +126,7 @@ type scanIter struct {
 	// The rows read: each key and its row in bytes, and where they end.
 	bytes    []byte
 	ends     []int
+	stored   int    // bytes of these rows before they were trimmed
 	maxBytes int    // see batchLimit
 	text     string // copy of bytes while rows remain to be decoded
 	done     int    // rows decoded so far
@@ -140,7 +144,7 @@ func (s *scanIter) next() (*batch.Batch, error) {
 	if s.text != "" {
 		return s.decode()
 	}
-	if err := s.r.admitIfLarge(s.out.Rows > 0 && len(s.bytes) >= s.maxBytes && s.columnCursor == nil); err != nil {
+	if err := s.r.admitIfLarge(s.out.Rows > 0 && s.stored >= s.maxBytes && s.columnCursor == nil); err != nil {
 		return nil, err
 	}
 	if part := s.r.input.part; part != nil && s.access != nil {
@@ -158,7 +162,7 @@ func (s *scanIter) next() (*batch.Batch, error) {
 	}
 	if s.columnCursor != nil {
 		b, err := s.columnCursor()
-		if b != nil || err != nil {
+		if b != nil || (err != nil && !s.queueMisses(err)) {
 			if s.counts != nil {
 				s.counts.Columns++
 			}
@@ -166,7 +170,7 @@ func (s *scanIter) next() (*batch.Batch, error) {
 		}
 		s.columnCursor = nil
 	}
-	s.bytes, s.ends, s.maxBytes = s.bytes[:0], s.ends[:0], s.r.batchLimit()
+	s.bytes, s.ends, s.stored, s.maxBytes = s.bytes[:0], s.ends[:0], 0, s.r.batchLimit()
 	if n := s.out.Rows; s.rows != nil && n > 0 && s.cutoff.filter > 0 && s.cutoff.endsAt(s.r, s.out.Columns[s.cutoff.column].Ints[n-1]) {
 		s.rows = nil // no later row can match
 	}
@@ -187,7 +191,7 @@ func (s *scanIter) next() (*batch.Batch, error) {
 			return s.next()
 		}
 	}
-	s.r.countScanned(len(s.ends)/2, len(s.bytes))
+	s.r.countScanned(len(s.ends)/2, s.stored)
 	s.size = batch.Size
 	s.text, s.done = string(s.bytes), 0 // one allocation, which the texts of all rows share
 	return s.decode()
@@ -196,7 +200,7 @@ func (s *scanIter) next() (*batch.Batch, error) {
 // readRows reads the key-value pairs of one batch into s.bytes. It stops before a span that is available as columns, and sets
 // s.columnCursor for it.
 func (s *scanIter) readRows() error {
-	for len(s.ends) < 2*s.size && len(s.bytes) < s.maxBytes {
+	for len(s.ends) < 2*s.size && s.stored < s.maxBytes {
 		if s.rows == nil && len(s.ends) > 0 && s.stopsEarly() { // the sort must see these rows before the scan goes on
 			break
 		}
@@ -250,13 +254,16 @@ func (s *scanIter) openNextSpan() (err error) {
 	} else {
 		s.spans = s.spans[1:]
 	}
+	s.readsMisses = s.readsMisses && at.bucket == s.bucket
 	s.bucket, s.prefetched = at.bucket, s.prefetched-1
-	if s.rows, err = s.search.open(s.r, at); s.rows != nil || err != nil {
-		s.onlySpan = span{} // or the scan would switch to cached columns
-		return err
-	}
-	if s.columnCursor = s.columnsOf(at); s.columnCursor != nil {
-		return nil
+	if !s.readsMisses {
+		if s.rows, err = s.search.open(s.r, at); s.rows != nil || err != nil {
+			s.onlySpan = span{} // or the scan would switch to cached columns
+			return err
+		}
+		if s.columnCursor = s.columnsOf(at); s.columnCursor != nil {
+			return nil
+		}
 	}
 	if s.backward = s.scanBackward(at); s.backward == nil {
 		s.rows = s.r.input.Source.Open(s.r.ctx, at.start, at.end)
@@ -300,9 +307,10 @@ func (s *scanIter) decode() (*batch.Batch, error) {
 func (s *scanIter) addRow(key string, data []byte) bool {
 	s.bytes = append(s.bytes, key...)
 	s.ends = append(s.ends, len(s.bytes))
-	s.bytes = append(s.bytes, data...)
+	s.bytes = s.decoder.AppendTrimmed(s.bytes, data)
+	s.stored += len(key) + len(data)
 	s.ends = append(s.ends, len(s.bytes))
-	return len(s.ends) < 2*s.size && len(s.bytes) < s.maxBytes
+	return len(s.ends) < 2*s.size && s.stored < s.maxBytes
 }
 
 // columnsOf returns a cursor of the columns of a whole bucket, nil if the rows must be read.

@@ -1,6 +1,10 @@
 package exec
 
 import (
+	"errors"
+	"slices"
+
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/catalog"
 )
@@ -31,4 +35,30 @@ func (s *scanIter) switchToCachedColumns() cursor {
 		s.rows, s.bytes, s.ends = nil, s.bytes[:0], s.ends[:0]
 	}
 	return next
+}
+
+// A missError ends a cursor of columns that has had only some of its rows.
+type missError interface {
+	error
+	// Misses returns the sorted spans of the other rows.
+	Misses() []meta.Span
+}
+
+// queueMisses reports whether err is a missError, and makes its spans the next to be read by row.
+func (s *scanIter) queueMisses(err error) bool {
+	partial, ok := errors.AsType[missError](err)
+	if !ok {
+		return false
+	}
+	var misses []span
+	for _, miss := range partial.Misses() {
+		misses = append(misses, span{miss.Start, miss.End, s.bucket})
+	}
+	if s.order.desc && s.stopsEarly() {
+		s.spans = slices.Concat(s.spans, misses)
+	} else {
+		s.spans = append(misses, s.spans...)
+	}
+	s.readsMisses, s.onlySpan = true, span{}
+	return true
 }

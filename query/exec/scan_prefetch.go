@@ -38,11 +38,11 @@ func (s *scanIter) readLocalKeys() (int, error) {
 	if len(s.keys) < shortcut.LocalGet.Limit(minLocalKeys) {
 		return 0, nil
 	}
-	bytes, ends := len(s.bytes), len(s.ends)
+	bytes, ends, stored := len(s.bytes), len(s.ends), s.stored
 	n, err := source.LocalRows(s.r.ctx, s.keys, s.visit)
 	shortcut.LocalGet.Count(n > 0)
 	if s.spans = s.spans[n:]; n == 0 {
-		s.bytes, s.ends = s.bytes[:bytes], s.ends[:ends]
+		s.bytes, s.ends, s.stored = s.bytes[:bytes], s.ends[:ends], stored
 	}
 	return n, err
 }

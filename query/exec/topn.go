@@ -320,7 +320,7 @@ func (s *scanIter) prefersBackward(of BackwardColumnar, at span) bool {
 		if !ok {
 			break
 		}
-		first, last := edges.EdgeZones(s.table, at.start, at.end)
+		first, last := edges.EdgeZones(s.table, at.start, at.end, s.columns)
 		if last == nil {
 			break
 		}
@@ -333,5 +333,5 @@ func (s *scanIter) prefersBackward(of BackwardColumnar, at span) bool {
 
 // A zonedColumnar is a BackwardColumnar that knows the zone maps of its first and last group of rows. They are nil unless two groups have any.
 type zonedColumnar interface {
-	EdgeZones(t *catalog.Table, start, end string) (first, last []batch.Zone)
+	EdgeZones(t *catalog.Table, start, end string, columns []int) (first, last []batch.Zone)
 }

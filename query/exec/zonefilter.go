@@ -19,6 +19,11 @@ type zoneCondition struct {
 	sortKeys     []sortedBy // the leading keys of the top-N sort that sets minMaxFilter; may be nil
 }
 
+// isWithin reports whether the condition needs only the zone maps of some columns.
+func (s *zoneCondition) isWithin(columns []int) bool {
+	return slices.Contains(columns, s.column) && !slices.ContainsFunc(s.sortKeys, func(k sortedBy) bool { return !slices.Contains(columns, k.column) })
+}
+
 // zoneConditions returns those of a scan's conditions that zone maps can test: IS [NOT] NULL, IN lists, and comparisons of
 // columns that are not integral. scan adds the comparisons of integral columns.
 func (c *compiler) zoneConditions(s *plan.Scan, conds []*plan.Expr) (list []zoneCondition, err error) {

@@ -1,18 +1,16 @@
-// Package mirror (not meant for applications) keeps columnar copies of tables in addition to the rows of shards, for
-// full table scans.
+// Package mirror (not meant for applications) caches columns of tables, for scans of many rows.
 //
-// A mirror is built when a table is first scanned. From then on it observes all changes that are applied to the
-// shard (see mvcc.Observer), before the client gets its answer. It has every later version of a row with the
-// timestamps between which the version is visible. It therefore returns the same as the store at any timestamp
-// since it was built.
+// A mirror has what is cached of one bucket of a table in one shard. It is a list of row groups, each for a span of keys. A group has
+// only the columns that scans have asked for. They are packed (see [batch.Pack]), and have zone maps, by which a scan can skip the group.
+// The groups share a dictionary for each column of strings.
 //
-// Versions are stored in groups, in the order of their arrival: first those that existed when the mirror was built,
-// then the observed ones. A full group is sealed: its columns are packed (see [batch.Pack]) and get zone maps, by
-// which a reader can skip the group. Zone maps cover all versions, visible or not. The groups share a dictionary for each
-// column of strings.
+// A scan takes a [Snapshot] of the groups that have its columns. It first loads the missing groups that the cache admits, and leaves the
+// other spans to its caller, who reads them from the store.
 //
-// A [Cache] has a memory limit. It abandons a mirror that observes many changes and few reads, or a change that it
-// cannot decode. Rows are then read from the store, until the mirror is built again. A mirror also ends when its table is
-// dropped, truncated or rewritten, when its rows leave the node, when a scan needs other columns, and when scans have spent as much on its
-// dead versions as a new mirror costs.
+// A mirror observes all changes that are applied to its shard (see mvcc.Observer), before the client gets its answer. A change goes to
+// the delta of its group, with its timestamp. So a group returns the same as the store at any timestamp from its newest packed row on.
+// A group is dropped when its delta is full, or has cost scans as much as loading the group again.
+//
+// A [Cache] has a memory limit. A column displaces another only if it saves twice as much work for each byte: see admission.go. A mirror
+// ends when its table is dropped, truncated or rewritten, when the table gets other columns, and when its rows leave the shard.
 package mirror

@@ -72,6 +72,9 @@ func (d *Dictionary) Encode(texts []string, nulls []bool) *Encoded {
 	return d.Encode(texts, nulls)
 }
 
+// Bytes returns the memory of the words.
+func (d *Dictionary) Bytes() int64 { return d.bytes }
+
 // encode returns nil if the dictionary becomes full.
 func (d *Dictionary) encode(texts []string, nulls []bool) *Encoded {
 	if d.words == nil {

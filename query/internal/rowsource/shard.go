@@ -18,65 +18,63 @@ type shardSource struct {
 	mirrors *mirror.Cache
 }
 
-// Columns returns an iterator over batches of the span from the table's columnar mirror, nil without mirrors. It
-// implements exec.Columnar.
+// Columns implements exec.Columnar.
 func (s shardSource) Columns(t *catalog.Table, start, end string, columns []int, skip func([]batch.Zone) bool) func() (*batch.Batch, error) {
-	if s.mirrors == nil {
-		return nil
-	}
-	from, to := s.rows.Span() // the replica may only have a part of the bucket
-	return s.mirrors.Open(s.rows, t, max(start, from), min(end, to), columns, skip)
+	return s.bucketSnapshot(t, start, end, columns).Open(skip, false)
 }
 
-// ColumnsBackward is like Columns, but reads from the end of the span. It implements exec.BackwardColumnar.
+// ColumnsBackward implements exec.BackwardColumnar.
 func (s shardSource) ColumnsBackward(t *catalog.Table, start, end string, columns []int, skip func([]batch.Zone) bool) func() (*batch.Batch, error) {
-	if s.mirrors == nil {
-		return nil
-	}
-	from, to := s.rows.Span()
-	return s.mirrors.OpenBackward(s.rows, t, max(start, from), min(end, to), columns, skip)
+	return s.bucketSnapshot(t, start, end, columns).Open(skip, true)
 }
 
 // EdgeZones is mirror.Cache.EdgeZones for the span of Columns.
-func (s shardSource) EdgeZones(t *catalog.Table, start, end string) (first, last []batch.Zone) {
+func (s shardSource) EdgeZones(t *catalog.Table, start, end string, columns []int) (first, last []batch.Zone) {
 	if s.mirrors == nil {
 		return nil, nil
 	}
-	from, to := s.rows.Span()
-	return s.mirrors.EdgeZones(s.rows, t, max(start, from), min(end, to))
+	return s.mirrors.EdgeZones(s.rows, t, s.clip(start, end), columns)
 }
 
-// CachedColumns returns an iterator over the batches of a bucket from its columnar mirror. It returns nil if the
-// mirror does not exist yet, or see mirroredSpan. It implements exec.PartialColumnar.
+// CachedColumns implements exec.PartialColumnar.
 func (s shardSource) CachedColumns(t *catalog.Table, bucket int, start, end string, columns []int, skip func([]batch.Zone) bool) func() (*batch.Batch, error) {
-	start, end, ok := s.mirroredSpan(t, bucket, start, end)
-	if !ok {
-		return nil
-	}
-	return s.mirrors.OpenKnown(s.rows, t, start, end, columns, skip)
-}
-
-// mirroredSpan returns the keys of the mirror that has the shard's rows in [start, end): all that the shard has of the bucket. It returns
-// false if the call is only for some of those rows, as after a merge of shards. Another call then gets the others.
-func (s shardSource) mirroredSpan(t *catalog.Table, bucket int, start, end string) (first, last string, ok bool) {
-	first, last = t.Span(bucket)
-	shard := s.rows.ShardSpan()
-	first, last = max(first, shard.Start), min(last, cmp.Or(shard.End, last))
-	from, to := s.rows.Span()
-	return first, last, s.mirrors != nil && max(start, first) >= from && min(end, last) <= to
+	return s.rangeSnapshot(t, bucket, start, end, columns).Open(skip, false)
 }
 
 // ColumnParts returns the rows of Columns, or with cached those of CachedColumns, in parts for several goroutines. t has one bucket.
 func (s shardSource) ColumnParts(t *catalog.Table, at meta.Span, columns []int, cached bool) []mirror.Part {
-	from, to := s.rows.Span()
-	start, end, ok := max(at.Start, from), min(at.End, to), s.mirrors != nil
 	if cached {
-		start, end, ok = s.mirroredSpan(t, 0, at.Start, at.End)
+		return s.rangeSnapshot(t, 0, at.Start, at.End, columns).Parts()
 	}
-	if !ok {
-		return nil
+	return s.bucketSnapshot(t, at.Start, at.End, columns).Parts()
+}
+
+// clip returns the part of [start, end) that the call may read.
+func (s shardSource) clip(start, end string) meta.Span {
+	from, to := s.rows.Span()
+	return meta.Span{Start: max(start, from), End: min(end, to)}
+}
+
+// bucketSnapshot returns the mirrored rows of the bucket [start, end), of which the replica may only have a part.
+func (s shardSource) bucketSnapshot(t *catalog.Table, start, end string, columns []int) mirror.Snapshot {
+	if s.mirrors == nil {
+		return mirror.Snapshot{}
 	}
-	return s.mirrors.Parts(s.rows, t, start, end, columns, !cached)
+	whole := s.clip(start, end)
+	return s.mirrors.Snapshot(s.rows, t, whole, whole, columns)
+}
+
+// rangeSnapshot returns the mirrored rows of a bucket in [start, end), and perhaps others. There are none if the call is only for some of
+// the shard's rows in that range, as after a merge of shards. Another call then gets the others.
+func (s shardSource) rangeSnapshot(t *catalog.Table, bucket int, start, end string, columns []int) mirror.Snapshot {
+	first, last := t.Span(bucket)
+	shard := s.rows.ShardSpan()
+	whole := meta.Span{Start: max(first, shard.Start), End: min(last, cmp.Or(shard.End, last))}
+	wanted := meta.Span{Start: max(start, whole.Start), End: min(end, whole.End)}
+	if s.mirrors == nil || s.clip(wanted.Start, wanted.End) != wanted {
+		return mirror.Snapshot{}
+	}
+	return s.mirrors.Snapshot(s.rows, t, whole, wanted, columns)
 }
 
 // Replica returns the node of the replica, and whether it leads its shard. It implements exec.ReplicaSource.
