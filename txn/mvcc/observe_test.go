@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
@@ -113,4 +114,19 @@ func TestObserverOfResets(t *testing.T) {
 	require.Equal(t, []string{"6: reset", "7: reset"}, w.events)
 	require.Equal(t, "theirs", r.get("a", 10))
 	require.Equal(t, "right", r.get("z", 10))
+}
+
+type spanObserver struct{ recordingObserver }
+
+func (w *spanObserver) ResetSpan(span meta.Span) {
+	w.events = append(w.events, "reset "+span.Start+" to "+span.End)
+}
+
+// An observer that can reset a span also gets the other changes of the batch.
+func TestObserverOfSpans(t *testing.T) {
+	r := newRig(t)
+	var w spanObserver
+	defer r.s.Observe(&w, "a", "m", func(uint64) {})()
+	r.apply(r.put(1, 10, "a", "kept"), command(Header{}, clearing("c", "d", 0)), command(Header{}, clearing("x", "y", 0)))
+	require.Equal(t, []string{"1: a@10=kept by 1", "reset c to d"}, w.events)
 }
