@@ -106,12 +106,11 @@ type evictor struct {
 	needed []int // the components of spared that must stay, besides its groups
 
 	victims []victim // by ascending benefit
-	isFresh bool     // nothing was admitted since victims were listed
 }
 
 // makeRoom reserves memory for something with a benefit, and reports whether it could. It evicts no more than it needs.
 func (e *evictor) makeRoom(bytes int64, benefit float64) bool {
-	for !e.cache.packed.reserve(bytes) {
+	for hasListed := false; !e.cache.packed.reserve(bytes); {
 		switch {
 		case bytes > e.cache.packed.limit || benefit == 0:
 			return false
@@ -119,18 +118,19 @@ func (e *evictor) makeRoom(bytes int64, benefit float64) bool {
 			if v := e.victims[0]; !v.m.evict(v.component) {
 				e.victims = e.victims[1:]
 			}
-		case e.isFresh:
+		case hasListed:
 			return false
 		default:
-			e.listVictims()
+			e.listVictims(benefit / hysteresis)
+			hasListed = true
 		}
 	}
-	e.isFresh = false
 	return true
 }
 
-func (e *evictor) listVictims() {
-	e.victims, e.isFresh = nil, true
+// listVictims lists components with less than a benefit.
+func (e *evictor) listVictims(below float64) {
+	e.victims = nil
 	for _, m := range e.cache.sample() {
 		m.mu.RLock()
 		for i := range m.components {
@@ -140,8 +140,11 @@ func (e *evictor) listVictims() {
 			if i == m.groupsComponent() {
 				cost += groupBytes // for the history of uses, without which the mirror would never displace another
 			}
-			if bytes > 0 && !isNeeded {
-				e.victims = append(e.victims, victim{m, i, m.frequency(i, false) * float64(cost) / float64(bytes)})
+			if bytes == 0 || isNeeded {
+				continue
+			}
+			if benefit := m.frequency(i, false) * float64(cost) / float64(bytes); benefit < below {
+				e.victims = append(e.victims, victim{m, i, benefit})
 			}
 		}
 		m.mu.RUnlock()

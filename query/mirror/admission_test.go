@@ -4,6 +4,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/query/batch"
@@ -50,7 +51,7 @@ func TestScansThatStopEarlyLoadOneStep(t *testing.T) {
 		table.Group.Buckets = 1 << 10 // for steps of one group
 		for range 3 {
 			r.compute(nil, table, func(rows *txn.Rows) {
-				require.Len(t, r.cache.Snapshot(rows, table.Table, table.span, table.span, nil).groups, 1)
+				assert.Len(t, r.cache.Snapshot(rows, table.Table, table.span, table.span, nil).groups, 1)
 			})
 		}
 		hits, _ := r.scan(table)

@@ -128,7 +128,7 @@ func (c *Cache) forget(m *mirror) {
 }
 
 // sampledMirrors bounds the work of an eviction among thousands of tables.
-const sampledMirrors = 256
+const sampledMirrors = 128
 
 // sample returns the mirrors that eviction has not looked at for the longest time.
 func (c *Cache) sample() []*mirror {

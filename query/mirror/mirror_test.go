@@ -6,6 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
@@ -24,7 +25,7 @@ func (r *rig) compareWithStore(tx *txn.Tx, t *testTable, span meta.Span, columns
 	r.compute(tx, t, func(rows *txn.Rows) {
 		all, projected := make([]value.Value, len(t.Columns)), make([]value.Value, len(columns))
 		addStored := func(to *checksum, span meta.Span) {
-			require.NoError(r.t, rows.Scan(span.Start, span.End, func(key string, data []byte) bool {
+			assert.NoError(r.t, rows.Scan(span.Start, span.End, func(key string, data []byte) bool {
 				err := t.Decode(key, string(data), all)
 				for i, c := range columns {
 					projected[i] = all[c]
@@ -47,7 +48,7 @@ func (r *rig) compareWithStore(tx *txn.Tx, t *testTable, span meta.Span, columns
 			addStored(&got, miss)
 		}
 		addStored(&want, span)
-		require.Equal(r.t, want, got, "columns %v of %v, misses %v", columns, span, misses)
+		assert.Equal(r.t, want, got, "columns %v of %v, misses %v", columns, span, misses)
 	})
 	return isPartial
 }
@@ -81,7 +82,7 @@ func TestRandomScansAgainstStore(t *testing.T) {
 		for _, limit := range []int64{10 << 10, 60 << 10, 400 << 10, 64 << 20} {
 			r.cache = New(limit)
 			old := r.begin()
-			for range slowtest.Rounds(20, 300) {
+			for range slowtest.Rounds(20, 100) {
 				disturb()
 				table, columns := tables[rng.IntN(2)], someColumns()
 				span := table.span

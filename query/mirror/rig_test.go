@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
@@ -105,7 +106,7 @@ func (r *rig) begin() *txn.Tx {
 	return tx
 }
 
-// compute calls fn with the rows of a table, in tx or, if that is nil, in a new transaction.
+// compute calls fn with the rows of a table, in tx or, if that is nil, in a new transaction. fn must not end its goroutine, as require does.
 func (r *rig) compute(tx *txn.Tx, t *testTable, fn func(*txn.Rows)) {
 	if tx == nil {
 		tx = r.begin()
@@ -140,7 +141,7 @@ func (r *rig) drain(s Snapshot, span meta.Span, backward bool, visit func(*batch
 			misses, _ := errors.AsType[missError](err)
 			return misses
 		}
-		require.LessOrEqual(r.t, b.Rows, batch.Size)
+		assert.LessOrEqual(r.t, b.Rows, batch.Size)
 		visit(b)
 	}
 }
