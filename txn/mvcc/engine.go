@@ -95,6 +95,7 @@ type Engine struct {
 
 	throttle             writeThrottle
 	fileChanges          atomic.Uint64 // counts flushes, compactions and ingestions
+	bottomFilters        filterCredit
 	flushes, compactions atomic.Uint64 // that have succeeded
 	unflushedIngestBytes atomic.Int64  // of blocks since noteIngested last asked for a flush
 

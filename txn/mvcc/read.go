@@ -49,6 +49,7 @@ type Reader struct {
 	asTxn        id.Key // the open transaction whose provisional versions are visible; see ReadAs
 	claim        *claim
 	reads        stats.Reads // since the reader was opened
+	lookups      lookups     // likewise
 
 	withAttachments bool // see IncludeAttachments
 }
@@ -58,7 +59,8 @@ func (s *Store) Reader() (*Reader, error) {
 	if err := s.e.enter(); err != nil {
 		return nil, err
 	}
-	it, table, claim, err := s.newIterator()
+	filtered := s.e.bottomFilters.enabled()
+	it, table, claim, err := s.newIterator(filtered)
 	if err != nil {
 		s.e.leave()
 		return nil, fmt.Errorf("mvcc: shard %d: %w", s.id, err)
@@ -69,14 +71,15 @@ func (s *Store) Reader() (*Reader, error) {
 	}
 	r.s, r.it, r.table, r.claim, r.asTxn = s, it, table, claim, id.Key{}
 	r.reads = stats.Reads{Iterators: 1}
+	r.lookups = lookups{filtered: filtered}
 	return r, nil
 }
 
 // newIterator returns an iterator with the commit table and the claim that match its state.
-func (s *Store) newIterator() (iterator, *commitTable, *claim, error) {
+func (s *Store) newIterator(useBottomFilters bool) (iterator, *commitTable, *claim, error) {
 	for {
 		table, claim := s.table.Load(), s.claim.Load()
-		it, err := dbOf(s.e).NewIter(nil)
+		it, err := dbOf(s.e).NewIter(&pebble.IterOptions{UseL6Filters: useBottomFilters})
 		if err != nil || (s.table.Load() == table && s.claim.Load() == claim) {
 			return it, table, claim, err
 		}
@@ -107,6 +110,7 @@ func (r *Reader) seekFrom(ts hlc.Timestamp) hlc.Timestamp {
 
 // Close releases the reader.
 func (r *Reader) Close() error {
+	r.accountLookups()
 	r.countSteps(r.it)
 	err := errors.Join(r.it.Close(), r.putCursor(scanCursor{}))
 	r.ahead = ""
@@ -124,7 +128,7 @@ func (r *Reader) Close() error {
 func (r *Reader) seekKey(key string, ts hlc.Timestamp) bool {
 	r.reads.Keys++
 	r.key = appendVersion(r.key[:0], r.claim.space, key, ts)
-	return asIterator(r.it).SeekPrefixGE(r.key)
+	return r.lookups.count(asIterator(r.it).SeekPrefixGE(r.key))
 }
 
 // version decodes the version at the iterator's position. Its value is valid until the iterator moves.

@@ -15,10 +15,6 @@ import (
 // tableBytes is the size from which on a staged file is finished.
 const tableBytes = 32 << 20
 
-// stagedBlockBytes is the size of the blocks of a staged file. Pebble's 4 KiB cost a scan a read and an allocation for every
-// hundred rows.
-const stagedBlockBytes = 16 << 10
-
 // stagedTables are SSTables with all rows of a store, or all its versions. Each also has a range deletion from its first key to
 // that of the next file, so that together they replace the store's rows when Pebble ingests them.
 type stagedTables struct {
@@ -54,7 +50,6 @@ func createStagedTable(e *Engine) (name string, w *sstable.Writer, err error) {
 		return "", nil, err
 	}
 	o := dbOf(e).options.MakeWriterOptions(0, dbOf(e).TableFormat())
-	o.BlockSize = stagedBlockBytes
 	return name, sstable.NewWriter(objstorageprovider.NewFileWritable(f), o), nil
 }
 
