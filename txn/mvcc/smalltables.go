@@ -7,10 +7,10 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// Ingestion leaves an SSTable for each block, and Pebble never merges files that nothing overlaps. It keeps 1,000 files open;
+// Ingestion leaves an SSTable for each block, and Pebble never merges files that nothing overlaps. It keeps Options.OpenFiles open;
 // with more, point reads spend their time opening files. So the engine merges neighbours when there are many.
 const (
-	// maxSmallTables is the number of small SSTables at which merging starts.
+	// maxSmallTables is the number of small SSTables at which merging starts, unless half of Options.OpenFiles is more.
 	maxSmallTables = 512
 	// smallTableBytes is the size below which an SSTable is small. Pebble's own are at least as large, but for the last of a
 	// compaction.
@@ -34,7 +34,9 @@ func (e *Engine) compactLoop() {
 		select {
 		case <-e.compactionRequested:
 		case <-e.ingested:
-			compact = func(ctx context.Context) error { return e.mergeSmallTables(ctx, maxSmallTables) }
+			compact = func(ctx context.Context) error {
+				return e.mergeSmallTables(ctx, max(maxSmallTables, e.opts.OpenFiles/2))
+			}
 		case <-e.closed:
 			return
 		}
@@ -50,6 +52,9 @@ func (e *Engine) compactLoop() {
 
 // mergeSmallTables merges runs of small SSTables if they have at least limit files in all. The caller keeps the engine open.
 func (e *Engine) mergeSmallTables(ctx context.Context, limit int) error {
+	if dbOf(e).Metrics().Total().TablesCount < int64(limit) { // a list of all files for each block would make a load quadratic
+		return nil
+	}
 	levels, err := dbOf(e).SSTables()
 	if err != nil {
 		return err

@@ -48,7 +48,7 @@ func TestCertificatesAreReportedInTime(t *testing.T) {
 }
 
 func TestClientsLeaveFilesToTheNode(t *testing.T) {
-	for limit, want := range map[uint64][2]int{256: {64, 64}, 1024: {256, 312}, 4096: {1000, 1896}, 65536: {1000, 10_000}, math.MaxUint64: {1000, 10_000}} {
+	for limit, want := range map[uint64][2]int{256: {64, 64}, 1024: {256, 312}, 4096: {1000, 1896}, 65536: {10_000, 10_000}, math.MaxUint64: {10_000, 10_000}} {
 		storage, clients := divideFiles(limit, 10_000)
 		require.Equal(t, want, [2]int{storage, clients}, limit)
 	}
