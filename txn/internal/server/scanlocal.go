@@ -46,6 +46,7 @@ func (s *Leaseholder) hasOpenWrites(sp meta.Span) (some bool) {
 func (s *Leaseholder) readSpans(l *protocol.ReadView, spans []meta.Span, keys []string, want LocalRows) (rows []protocol.Row, ok bool) {
 	found := want
 	if !s.readCached(l, spans, keys, &found) {
+		want.expected, want.rows, want.values = found.expected, found.rows[:0], found.values[:0] // the scan reuses their memory
 		found = want
 		r, err := s.readerAs(l.Txn, l.At)
 		if err != nil {
