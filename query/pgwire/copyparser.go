@@ -180,8 +180,24 @@ func (l *copyParser) failRow(rest []byte, err *sqlstate.Error) error {
 	return l.failField("", rest, err)
 }
 
+// splitPlainLine is parseText or parseCSV for a line without escapes or quotes.
+func (l *copyParser) splitPlainLine(line []byte) {
+	for more := true; more; {
+		var field []byte
+		field, line, more = bytes.Cut(line, []byte{l.Delimiter})
+		if string(field) == l.Null && !isOptionSet(l.ForceNotNull, len(l.fields)) {
+			field = nil
+		}
+		l.fields = append(l.fields, field)
+	}
+}
+
 // parseText splits a line of the text format into l.fields, and unescapes them. A null is nil.
 func (l *copyParser) parseText(line []byte) {
+	if bytes.IndexByte(line, '\\') < 0 {
+		l.splitPlainLine(line)
+		return
+	}
 	for begin, i := 0, 0; ; i++ {
 		if i < len(line) && line[i] == '\\' {
 			i++
@@ -252,6 +268,10 @@ func hexDigit(c byte) byte {
 // parseCSV splits a line of CSV into l.fields, and unquotes them. A quoted field is never null, except in columns
 // with FORCE_NULL.
 func (l *copyParser) parseCSV(line []byte) {
+	if bytes.IndexByte(line, l.Quote) < 0 {
+		l.splitPlainLine(line)
+		return
+	}
 	for i := 0; ; i++ {
 		from, quoted, open := len(l.unescaped), false, false
 		for ; i < len(line); i++ {

@@ -12,6 +12,15 @@ const endMarker = `\.`
 // endOfLine returns the index of the newline or carriage return that ends the first row, or -1. It skips escaped and quoted ones. As in
 // PostgreSQL, the first line of the data decides whether a carriage return alone ends a line.
 func (l *copyParser) endOfLine(data []byte) int {
+	if l.lineEnd == '\n' && l.scanned == 0 && !l.quoted { // three vectorized searches are faster than the loop
+		special := byte('\\')
+		if l.CSV {
+			special = l.Quote
+		}
+		if n := bytes.IndexByte(data, '\n'); n >= 0 && bytes.IndexByte(data[:n+1], special) < 0 && bytes.IndexByte(data[:n], '\r') < 0 {
+			return n
+		}
+	}
 	for i := l.scanned; i < len(data); i++ {
 		switch c := data[i]; {
 		case !l.CSV && c == '\\', l.quoted && c == l.Escape && l.Escape != l.Quote:
