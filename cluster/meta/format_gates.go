@@ -54,4 +54,5 @@ const (
 	FormatNodeRequests = 5 // one request has the calls of a program, or asks for the read barriers, in all shards that a node leads
 	FormatRemnantQueue = 5 // dropped tables wait in a queue by time; older nodes would never remove them
 	FormatBlockSamples = 5 // the programs that measure a span, and analyze a sample of its blocks
+	FormatColumnScans  = 5 // the program that reads some columns of a table for DDL
 )

@@ -14,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/monitor"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -128,19 +129,13 @@ func (b *backfill) collectBuckets(ctx context.Context, from, to int) error {
 	}
 	defer reader.Rollback(ctx)
 	var batch entryBatch
-	for rows, err := range rowwriter.ScanBuckets(ctx, reader, b.table, from, to) {
-		if err == nil {
-			err = rowwriter.EachIndexEntry(ctx, reader, b.table, b.x, rows, batch.add)
-		}
-		if err == nil {
-			err = b.addEntries(&batch)
-		}
-		if err != nil {
+	return rowwriter.ScanColumns(ctx, b.change.Runner, reader, b.table, rowwriter.EntryColumns(b.table, b.x), from, to, func(rows [][]value.Value) error {
+		if err := rowwriter.EachEntryOfValues(ctx, reader, b.table, b.x, rows, batch.add); err != nil {
 			return err
 		}
 		b.progress.Rows.Add(int64(len(rows)))
-	}
-	return nil
+		return b.addEntries(&batch)
+	})
 }
 
 // An entryBatch has the index entries that one goroutine has computed, until it gets its turn at the sorter.

@@ -154,16 +154,11 @@ func (ch *Change) scanForViolations(ctx context.Context, tx *txn.Tx, schema *cat
 	added := *t
 	added.ForeignKeys = slices.DeleteFunc(slices.Clone(t.ForeignKeys), func(k catalog.ForeignKey) bool { return !slices.Contains(ids, k.ID) })
 	foreign := ch.Host.ForeignKeyChecker(tx, schema)
-	for rows, err := range rowwriter.ScanTable(ctx, tx, t) {
-		if err != nil {
-			return err
-		}
-		list := make([][]value.Value, len(rows))
-		for i, r := range rows {
-			if list[i], err = rowwriter.DecodeRow(ctx, tx, t, r.Key, string(r.Value)); err != nil {
-				return err
-			}
-		}
+	columns := compiled.Columns()
+	for _, k := range added.ForeignKeys {
+		columns = append(columns, k.Columns...)
+	}
+	err := rowwriter.ScanColumns(ctx, ch.Runner, tx, t, columns, 0, t.Group.Buckets, func(list [][]value.Value) error {
 		_, check, err := compiled.FirstViolation(ctx, tx, list)
 		if err != nil {
 			return err
@@ -176,6 +171,10 @@ func (ch *Change) scanForViolations(ctx context.Context, tx *txn.Tx, schema *cat
 				return err
 			}
 		}
+		return nil
+	})
+	if err != nil {
+		return err
 	}
 	return foreign.Finish(ctx)
 }

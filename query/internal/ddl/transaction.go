@@ -7,7 +7,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
-	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
+	"github.com/phantomdb/phantomdb/query/internal/bulk"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -118,20 +118,7 @@ func (ch *Change) fillIndexInBlock(ctx context.Context, name string) error {
 		return err
 	}
 	t, x := schema.Index(name)
-	return underLock(tx, func() error {
-		for rows, err := range rowwriter.ScanTable(ctx, tx, t) {
-			if err == nil {
-				err = tx.ReadUnvalidated(func() error { return rowwriter.AddEntries(ctx, tx, t, x, rows, nil) }) // no one else sees the index
-			}
-			if err == nil {
-				err = tx.Stream(ctx)
-			}
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	return underLock(tx, func() error { return bulk.FillIndex(ctx, ch.Runner, tx, t, x) })
 }
 
 // refuseInBlock returns an error for statements about whole databases, which cannot be rolled back.

@@ -172,7 +172,7 @@ func (g *generator) refill() {
 
 func (g *generator) load() {
 	g.add(plainly, "truncate loaded", "insert into loaded select n, v from {t}", "delete from loaded where {false|n % 50 = 0}", "analyze loaded",
-		"select * from loaded where n between {range}")
+		"select * from loaded where n between {range}", "create index by_v on loaded (v)", "select n from loaded where v = {k}", "drop index by_v")
 }
 
 func (g *generator) replan() {

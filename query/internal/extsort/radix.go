@@ -11,7 +11,7 @@ import (
 const minRadixPairs = 128
 
 // maxRadixPairs bounds a radix sort of a whole partition, which cannot be interrupted and needs a copy of the pairs.
-const maxRadixPairs = 1 << 17
+const maxRadixPairs = 1 << 18
 
 // sort sorts all pairs in memory.
 func (p *partition) sort(ctx context.Context) error {

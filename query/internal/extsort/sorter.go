@@ -9,7 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// Options configures a Sorter. All fields are required.
+// Options configures a Sorter. All fields but Context and TotalOrder are required.
 type Options struct {
 	// PrefixBytes is the length of the prefix that the keys of a partition share. No key is shorter.
 	PrefixBytes int
@@ -23,6 +23,8 @@ type Options struct {
 	Context context.Context //nolint:containedctx // a sorter serves one statement
 	// Emit receives each block and may keep it. The keys within a block ascend; blocks come in no overall order.
 	Emit func(block []txn.Row) error
+	// TotalOrder makes the blocks ascend too. Only Finish emits them then.
+	TotalOrder bool
 }
 
 // A Sorter sorts key-value pairs. It is for one goroutine.
@@ -44,7 +46,7 @@ func (s *Sorter) Add(key, value []byte) {
 	prefix := key[:s.o.PrefixBytes]
 	p := s.partitions[string(prefix)]
 	if p == nil {
-		p = &partition{prefix: string(prefix), inOrder: true}
+		p = &partition{prefix: string(prefix), inOrder: !s.o.TotalOrder}
 		s.partitions[p.prefix] = p
 	}
 	if p.batchStart == len(p.pairs) {

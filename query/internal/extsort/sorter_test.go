@@ -103,3 +103,16 @@ func TestBlocksDoNotOverlap(t *testing.T) {
 		})
 	}
 }
+
+// A late duplicate of ordered input follows its twin.
+func TestTotalOrder(t *testing.T) {
+	r := newRecorder(t, 10, 1<<20, 1<<10)
+	r.o.TotalOrder = true
+	for i := range 101 {
+		r.Add(fmt.Appendf(nil, "%c%03d", 'a'+i%2, i%100), nil)
+		require.NoError(t, r.EndBatch())
+	}
+	require.NoError(t, r.Finish(t.Context()))
+	require.True(t, slices.IsSortedFunc(slices.Concat(r.blocks...), byKey))
+	require.Len(t, r.pairs(), 101)
+}

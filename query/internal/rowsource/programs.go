@@ -6,6 +6,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/internal/analyze"
 	"github.com/phantomdb/phantomdb/query/internal/archive"
+	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
 	"github.com/phantomdb/phantomdb/query/mirror"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
@@ -14,7 +15,7 @@ import (
 // fragmentProgram is the name of the txn.Program that runs fragments for other nodes.
 const fragmentProgram = "query.fragment"
 
-// Programs returns, by name, the txn.Programs that run query fragments, collect statistics, read rows for backups
+// Programs returns, by name, the txn.Programs that run query fragments, collect statistics, read rows for backups and DDL,
 // and estimate the size of spans. mirrors may be nil.
 func Programs(m *exec.Memory, mirrors *mirror.Cache, d *sqlstate.Defects) map[string]txn.Program {
 	s := exec.NewServer(m, d)
@@ -25,6 +26,7 @@ func Programs(m *exec.Memory, mirrors *mirror.Cache, d *sqlstate.Defects) map[st
 		fragmentProgram: answer, analyze.ProgramName: analyze.Program(mirrors, d), analyze.FingerprintProgramName: analyze.FingerprintProgram,
 		archive.ReadProgram: archive.Program, SizeProgram: estimateSpanBytes, tailProgram: findTail,
 		analyze.MeasureProgramName: analyze.MeasureProgram(),
+		rowwriter.ColumnProgramName: rowwriter.ColumnProgram(d),
 	}
 }
 

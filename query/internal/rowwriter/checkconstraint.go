@@ -35,6 +35,21 @@ func CompileChecks(t *catalog.Table, list []catalog.Check, style settings.TextSt
 	return c
 }
 
+// Columns returns the columns that the constraints read, some of them repeatedly.
+func (c *Checks) Columns() (list []int) {
+	if c.err != nil {
+		return nil
+	}
+	for _, cond := range c.bound.Conditions {
+		cond.ReferencedColumns(func(id plan.ID) {
+			if i := slices.Index(c.bound.Columns, id); i >= 0 {
+				list = append(list, i)
+			}
+		})
+	}
+	return list
+}
+
 // mayUseSession reports whether a condition may depend on now() or on the text style. The classes of volatility miss some cases: a day
 // that is added in a time zone, the text of an interval or a float, and a function that is wrongly declared IMMUTABLE.
 func mayUseSession(cond *plan.Expr) bool {

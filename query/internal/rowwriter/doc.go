@@ -9,6 +9,7 @@
 //	upsert*.go          the buffer and the locks of INSERT ... ON CONFLICT
 //	changedrows.go      the rows of a statement, in memory or in a temporary file
 //	tablescan.go        reads of whole tables for DDL and loads
+//	columnscan*.go      the same for some columns, which the leaseholders extract
 //
 // Foreign keys, triggers and privileges are left to the caller: they need a session to run further statements.
 package rowwriter

@@ -149,15 +149,11 @@ func (r *IndexedRow) TokenEntries() iter.Seq2[string, []byte] {
 	return r.table.TokenEntries(r.index, r.values, nil)
 }
 
-// describe returns the key of the entry for an error's detail.
-func (r *IndexedRow) describe() string { return r.table.Text(r.Columns, r.values) }
+// Describe returns the key of the entry for an error's detail.
+func (r *IndexedRow) Describe() string { return r.table.Text(r.Columns, r.values) }
 
 // IndexEntriesOf returns the entries of stored rows in one index.
 func IndexEntriesOf(ctx context.Context, tx *txn.Tx, t *catalog.Table, x catalog.Index, rows []txn.Row) ([]IndexedRow, error) {
-	if t.Computes() { // the other indexes cost time, and can fail
-		t = t.Copy()
-		t.Indexes = []catalog.Index{x}
-	}
 	values, inputs := make([][]value.Value, len(rows)), x.Inputs()
 	n := len(t.Columns)
 	all := make([]value.Value, len(rows)*n)
@@ -167,7 +163,16 @@ func IndexEntriesOf(ctx context.Context, tx *txn.Tx, t *catalog.Table, x catalog
 			return nil, err
 		}
 	}
-	values, err := WithComputed(ctx, tx, t, values)
+	return indexRows(ctx, tx, t, x, values)
+}
+
+// indexRows is IndexEntriesOf for decoded rows.
+func indexRows(ctx context.Context, tx *txn.Tx, t *catalog.Table, x catalog.Index, rows [][]value.Value) ([]IndexedRow, error) {
+	if t.Computes() { // the other indexes cost time, and can fail
+		t = t.Copy()
+		t.Indexes = []catalog.Index{x}
+	}
+	values, err := WithComputed(ctx, tx, t, rows)
 	if err != nil {
 		return nil, err
 	}
@@ -193,6 +198,31 @@ func EachIndexEntry(ctx context.Context, tx *txn.Tx, t *catalog.Table, x catalog
 		return nil
 	}
 	list, err := IndexEntriesOf(ctx, tx, t, x, rows)
+	visitEntries(list, visit)
+	return err
+}
+
+// EntryColumns returns the columns from which the entries of an index are computed.
+func EntryColumns(t *catalog.Table, x catalog.Index) []int {
+	return slices.Concat(x.Inputs(), t.Key, t.Shard)
+}
+
+// EachEntryOfValues is EachIndexEntry for decoded rows, which need only have the EntryColumns.
+func EachEntryOfValues(ctx context.Context, tx *txn.Tx, t *catalog.Table, x catalog.Index, rows [][]value.Value, visit func(key string, data []byte)) error {
+	if x.Computes() {
+		list, err := indexRows(ctx, tx, t, x, rows)
+		visitEntries(list, visit)
+		return err
+	}
+	for _, values := range rows {
+		e := t.IndexEntry(&x, values)
+		visit(e.Key, e.Value)
+	}
+	return nil
+}
+
+// visitEntries calls visit for the key-value pairs of rows.
+func visitEntries(list []IndexedRow, visit func(key string, data []byte)) {
 	for i := range list {
 		if e := &list[i]; e.Key != "" {
 			visit(e.Key, e.Value)
@@ -202,18 +232,17 @@ func EachIndexEntry(ctx context.Context, tx *txn.Tx, t *catalog.Table, x catalog
 			visit(token, data)
 		}
 	}
-	return err
 }
 
 // AddEntries writes the entries of stored rows in index x. It fails at a duplicate in a unique index. In an inverted index it writes
-// only the entries with the keys in onlyKeys, unless that is nil.
+// only the entries with the keys in onlyKeys.
 func AddEntries(ctx context.Context, tx *txn.Tx, t *catalog.Table, x catalog.Index, rows []txn.Row, onlyKeys map[string]bool) error {
 	list, err := IndexEntriesOf(ctx, tx, t, x, rows)
 	if err != nil {
 		return err
 	}
 	if x.Inverted() {
-		return addTokens(ctx, tx, list, onlyKeys)
+		return addTokens(tx, list, onlyKeys)
 	}
 	list = slices.DeleteFunc(list, func(r IndexedRow) bool { return r.Key == "" })
 	unique := []string(nil)
@@ -232,7 +261,7 @@ func AddEntries(ctx context.Context, tx *txn.Tx, t *catalog.Table, x catalog.Ind
 				return err
 			}
 			if found && string(b) != string(e.Value) {
-				return sqlerror.DuplicatedKey(t, x.Name, e.describe())
+				return sqlerror.DuplicatedKey(t, x.Name, e.Describe())
 			}
 		}
 		if err := tx.Put(e.Key, e.Entry.Value); err != nil {

@@ -1,7 +1,6 @@
 package rowwriter
 
 import (
-	"context"
 	"iter"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -54,20 +53,14 @@ func deleteTokens(s rowStore, t *catalog.Table, values, next []value.Value) erro
 	return nil
 }
 
-// addTokens writes the entries of rows in their inverted index: those with the keys in onlyKeys, or all if that is nil. In the latter
-// case it streams the transaction's writes.
-func addTokens(ctx context.Context, tx *txn.Tx, rows []IndexedRow, onlyKeys map[string]bool) error {
+// addTokens writes those entries of rows in their inverted index whose keys are in onlyKeys.
+func addTokens(tx *txn.Tx, rows []IndexedRow, onlyKeys map[string]bool) error {
 	for i := range rows {
 		for key, data := range rows[i].TokenEntries() {
-			if onlyKeys != nil && !onlyKeys[key] {
+			if !onlyKeys[key] {
 				continue
 			}
 			if err := tx.Put(key, data); err != nil {
-				return err
-			}
-		}
-		if onlyKeys == nil { // all rows of a table
-			if err := tx.Stream(ctx); err != nil {
 				return err
 			}
 		}

@@ -70,14 +70,9 @@ func StoredBytes(rows []txn.Row) (bytes int) {
 
 // ScanTable returns all rows of a table that a transaction sees, in batches. An error ends the sequence.
 func ScanTable(ctx context.Context, tx *txn.Tx, t *catalog.Table) iter.Seq2[[]txn.Row, error] {
-	return ScanBuckets(ctx, tx, t, 0, t.Group.Buckets)
-}
-
-// ScanBuckets is ScanTable for the buckets in [from, to).
-func ScanBuckets(ctx context.Context, tx *txn.Tx, t *catalog.Table, from, to int) iter.Seq2[[]txn.Row, error] {
 	return func(yield func([]txn.Row, error) bool) {
 		var size BatchSize
-		for position := (TablePosition{Bucket: from}); position.Bucket < to; {
+		for position := (TablePosition{}); position.Bucket < t.Group.Buckets; {
 			rows, next, err := position.ReadBatch(ctx, tx, t, size.Rows())
 			if !yield(rows, err) || err != nil {
 				return

@@ -15,6 +15,7 @@ const (
 	CatalogLease  id = "CatalogLease"
 	BulkLoad      id = "BulkLoad"
 	BlockSample   id = "BlockSample"
+	ColumnScan    id = "ColumnScan"
 	LocalGet      id = "LocalGet"
 	LocksAhead    id = "LocksAhead"
 )
