@@ -188,7 +188,7 @@ func TestPendingLoadSharesOutcomeOfTransaction(t *testing.T) {
 func TestBlockWriterReportsFailureOfWrite(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		f, failure := newFixture(t), errors.New("disk full")
-		w := bulk.NewBlockWriter(t.Context(), f.Runner, "COPY t", func(context.Context, []txn.Row) error { return failure })
+		w := bulk.NewBlockWriter(t.Context(), f.Runner, "COPY t", false, func(context.Context, []txn.Row) error { return failure })
 		w.Add([]byte(f.table.RowKey(rowsOf([]int64{1})[0])), nil)
 		require.ErrorIs(t, w.Finish(), failure)
 		require.ErrorIs(t, w.Abort(), failure)

@@ -38,12 +38,12 @@ type BlockWriter struct {
 	file spill.File
 }
 
-// NewBlockWriter returns a writer that calls write for each block. The caller must call Finish or Abort.
-func NewBlockWriter(ctx context.Context, r *runner.Runner, sql string, write func(ctx context.Context, block []txn.Row) error) *BlockWriter {
+// NewBlockWriter returns a writer that calls write for each block. For totalOrder see extsort.Options. The caller must call Finish or Abort.
+func NewBlockWriter(ctx context.Context, r *runner.Runner, sql string, totalOrder bool, write func(ctx context.Context, block []txn.Row) error) *BlockWriter {
 	w := &BlockWriter{work: newParallelWriter(ctx, r, sql), file: spill.File{FS: r.Disk.FS, Dir: r.Disk.Dir}}
 	w.Sorter = extsort.New(extsort.Options{
 		PrefixBytes: catalog.IndexPrefixBytes, BlockRows: blockRows, BlockBytes: blockBytes, MemoryBytes: r.SortBytes, File: &w.file,
-		Context: ctx,
+		Context: ctx, TotalOrder: totalOrder,
 		Emit: func(block []txn.Row) error {
 			return w.work.start(func(ctx context.Context) error { return write(ctx, block) })
 		},
@@ -91,7 +91,7 @@ type Target struct {
 // NewWriter returns a writer of rows of a table. The caller must call Finish or Abort.
 func NewWriter(ctx context.Context, r *runner.Runner, sql string, t *catalog.Table, target Target) *Writer {
 	w := &Writer{runner: r, rows: rowwriter.New(r), table: t, Target: target}
-	w.BlockWriter = NewBlockWriter(ctx, r, sql, w.writeBlock)
+	w.BlockWriter = NewBlockWriter(ctx, r, sql, false, w.writeBlock)
 	if !target.Moves && r.SupportsFormat(meta.FormatFingerprint) {
 		w.statistics = newRowStatistics(t)
 	}

@@ -83,7 +83,9 @@ func (ch *Change) backfillOnce(ctx context.Context, namespace string, x catalog.
 	var end func()
 	b.progress, end = ch.Host.ShowIndexProgress(ctx, b.table, x.ID)
 	defer end()
-	b.entries = bulk.NewBlockWriter(ctx, ch.Runner, ch.sql, b.writeBlock)
+	// A column often ascends only at first. Blocks that overlap earlier ones could not be ingested.
+	const totalOrder = true
+	b.entries = bulk.NewBlockWriter(ctx, ch.Runner, ch.sql, totalOrder, b.writeBlock)
 	defer b.entries.CloseFile() // also after a panic, which ends only the statement
 	if err := b.collectEntries(ctx); err != nil {
 		return cmp.Or(b.entries.Abort(), err)
