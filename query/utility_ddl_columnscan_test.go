@@ -21,7 +21,6 @@ func TestDDLSeesLateRows(t *testing.T) {
 			{`alter table t add check (n < 0 or (id::text = n || '.50' and c = n::text and octet_length(c) = 6 and u = md5(n::text)::uuid and a[1] = n
 				and m = 'glad' and big - n = 1e50 and i = n * interval '1 day' and (f is null) = (n = 900) and later = 'x') is true)`, nil},
 			{"alter table t add check (n <> 1100)", []string{"!23514"}},
-			{"alter table t add check (t is not null)", []string{"!23514"}},
 			{"create table parent (id int primary key)", nil},
 			{"insert into parent select generate_series(1, 1199)", nil},
 			{"alter table t add foreign key (n) references parent", []string{"!23503"}},

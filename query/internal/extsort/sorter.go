@@ -154,6 +154,8 @@ func (s *Sorter) Finish(ctx context.Context) error {
 				return err
 			}
 		}
+		s.block.ends = slices.Grow(s.block.ends, min(len(p.pairs), s.o.BlockRows))
+		s.block.keys = slices.Grow(s.block.keys, min(len(p.data)+len(p.pairs)*len(p.prefix), s.o.BlockBytes))
 		err := p.merge(ctx, s.o.File, func(key, value []byte) error {
 			if s.block.add(p.prefix, key, value); !s.isFull(len(s.block.ends), s.block.bytes()) {
 				return nil

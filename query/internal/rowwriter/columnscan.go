@@ -7,6 +7,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"unsafe"
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
@@ -22,8 +23,12 @@ import (
 // An index or a constraint needs few columns of each row, and a whole row is copied several times on its way from the shard. So the
 // leaseholder extracts the columns. The scan reads whole rows only where that cannot work, and at first, since most tables are small.
 
-// maxBatchValues bounds the values in a batch of a table with many columns.
-const maxBatchValues = 32 << 10
+const (
+	// minBatchRows is the size of the first batches. They grow with the rows so far, so that a small table needs little memory.
+	minBatchRows = 16
+	// maxBatchValues bounds the values in a batch of a table with many columns.
+	maxBatchValues = 32 << 10
+)
 
 // ScanColumns calls visit for batches of the rows that a transaction sees in the buckets [from, to). Each row has the length of
 // t.Columns, but only the given columns are defined. visit may keep values, but no slice.
@@ -59,8 +64,9 @@ type columnScan struct {
 	wholeRows  int       // read so far
 	wholeUntil string    // the rows below this key must be read whole
 
-	rows  [][]value.Value // the batch; its capacity has those of earlier batches
-	bytes int             // of its strings
+	rows    [][]value.Value // the batch; its capacity has those of earlier batches
+	bytes   int             // of its strings
+	visited int             // rows of earlier batches
 }
 
 // readWholeRows adds the first rows of a span, and returns where to continue.
@@ -68,7 +74,8 @@ func (s *columnScan) readWholeRows(ctx context.Context, start, end string) (next
 	rows, next, err := s.tx.ScanPage(ctx, start, end, s.size.Rows())
 	for i := 0; err == nil && i < len(rows); i++ {
 		values := s.beginRow()
-		if _, err = decodeRowInto(ctx, s.tx, s.table, rows[i].Key, string(rows[i].Value), values, s.columns); err == nil {
+		data := unsafe.String(unsafe.SliceData(rows[i].Value), len(rows[i].Value)) // a copy that never changes
+		if _, err = decodeRowInto(ctx, s.tx, s.table, rows[i].Key, data, values, s.columns); err == nil {
 			err = s.endRow(RowMemoryBytes(values))
 		}
 	}
@@ -146,7 +153,8 @@ func (s *columnScan) beginRow() []value.Value {
 // endRow counts the strings of the last row, and flushes the batch if it is full.
 func (s *columnScan) endRow(bytes int) error {
 	s.bytes += bytes
-	if len(s.rows) < batch.Size && len(s.rows)*len(s.table.Columns) < maxBatchValues && s.bytes < BatchBytes {
+	maxRows := min(max(minBatchRows, s.visited/4), batch.Size)
+	if len(s.rows) < maxRows && len(s.rows)*len(s.table.Columns) < maxBatchValues && s.bytes < BatchBytes {
 		return nil
 	}
 	return s.flush()
@@ -155,6 +163,7 @@ func (s *columnScan) endRow(bytes int) error {
 // flush visits the batch, and empties it.
 func (s *columnScan) flush() error {
 	err := s.visit(s.rows)
+	s.visited += len(s.rows)
 	if s.bytes >= BatchBytes {
 		clear(s.rows) // shorter batches would keep their large values alive
 	}
