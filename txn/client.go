@@ -361,7 +361,7 @@ func (c *Client) callRead(ctx context.Context, service string, span meta.Span, b
 		b, err := c.n.CallSpan(ctx, service, span, body)
 		switch {
 		case !errors.Is(err, consensus.ErrUnknown):
-			return b, err
+			return c.p.ReceiveAttachments(b, service), err
 		case ctx.Err() != nil:
 			return nil, fmt.Errorf("txn: %w: %w: %s", consensus.ErrRejected, context.Cause(ctx), err.Error())
 		case try > 0:

@@ -29,6 +29,7 @@ type history struct {
 	released []string      // the keys that ReleaseLocks has taken from lockSet.requested
 
 	known   *knownRows        // may be nil
+	owner   *ownerRow         // may be nil
 	ahead   *locksAhead       // nil except during WhileLockingExisting
 	receipt *protocol.Receipt // nil until forwarded work commits. Requests of an aborted commit may read it while the next try runs
 

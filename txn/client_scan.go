@@ -21,18 +21,31 @@ type Row = protocol.Row
 // Scan returns the rows with keys in [start, end) in order of keys, at most limit of them. A limit of 0 means no limit; an
 // empty end means no upper bound. It sees the transaction's own writes, and adds the scanned span to the read set.
 func (t *Tx) Scan(ctx context.Context, start, end string, limit int) ([]Row, error) {
-	rows, _, err := t.scanUpTo(ctx, start, end, limit, math.MaxInt)
+	rows, _, err := t.scanUpTo(ctx, start, end, limit, math.MaxInt, false)
 	return rows, err
 }
 
 // ScanPage is Scan for a caller that reads a span in pages: it also stops after a few megabytes. next is the start of the next
 // page, and empty if the span has no more rows. A page before the last one may have no rows.
 func (t *Tx) ScanPage(ctx context.Context, start, end string, limit int) (rows []Row, next string, err error) {
-	return t.scanUpTo(ctx, start, end, limit, protocol.MaxScanBytes/2)
+	return t.scanUpTo(ctx, start, end, limit, protocol.MaxScanBytes/2, false)
+}
+
+// ScanWithAttachments is ScanPage that also returns attachments, which other scans skip: see mvcc.IsAttachment.
+func (t *Tx) ScanWithAttachments(ctx context.Context, start, end string, limit int) (rows []Row, next string, err error) {
+	format := t.Format()
+	if format < meta.FormatAttachments { // other nodes may have learned of an upgrade first, and written some
+		latest, err := t.c.n.Latest(ctx)
+		if err != nil {
+			return nil, "", fmt.Errorf("txn: scan [%q, %q): %w", start, end, err)
+		}
+		format = latest.Format
+	}
+	return t.scanUpTo(ctx, start, end, limit, protocol.MaxScanBytes/2, format >= meta.FormatAttachments)
 }
 
 // scanUpTo implements Scan and ScanPage. It sends no further request once it has maxBytes of values.
-func (t *Tx) scanUpTo(ctx context.Context, start, end string, limit, maxBytes int) (rows []Row, next string, err error) {
+func (t *Tx) scanUpTo(ctx context.Context, start, end string, limit, maxBytes int, withAttachments bool) (rows []Row, next string, err error) {
 	if err := t.checkOpen("scan"); err != nil {
 		return nil, "", err
 	}
@@ -44,7 +57,7 @@ func (t *Tx) scanUpTo(ctx context.Context, start, end string, limit, maxBytes in
 	}
 	t.limitReadSet()
 	for {
-		rows, at, err := t.scan(ctx, meta.Span{Start: start, End: end}, limit, maxBytes)
+		rows, at, err := t.scan(ctx, meta.Span{Start: start, End: end}, limit, maxBytes, withAttachments)
 		switch {
 		case err != nil:
 			return nil, "", t.abortIfRefused(ctx, err)
@@ -59,8 +72,8 @@ func (t *Tx) scanUpTo(ctx context.Context, start, end string, limit, maxBytes in
 
 // scan makes one attempt of Scan, and adds the span to the read set. It can return more than limit rows. stop has a key
 // if the scan has reached maxBytes before its limit and its end.
-func (t *Tx) scan(ctx context.Context, span meta.Span, limit, maxBytes int) (rows []Row, stop scanPosition, err error) {
-	own := t.buffer.appendWritesIn(nil, &span, limit)
+func (t *Tx) scan(ctx context.Context, span meta.Span, limit, maxBytes int, withAttachments bool) (rows []Row, stop scanPosition, err error) {
+	own := t.buffer.appendWritesIn(nil, &span, limit, withAttachments)
 	want := limit
 	if limit > 0 {
 		want += len(own) // the transaction may delete that many of the rows
@@ -71,7 +84,7 @@ func (t *Tx) scan(ctx context.Context, span meta.Span, limit, maxBytes int) (row
 		if len(parts) == 0 {
 			break
 		}
-		got, next, err := t.scanShard(ctx, parts[0].Span, want-len(rows)*min(want, 1))
+		got, next, err := t.scanShard(ctx, parts[0].Span, want-len(rows)*min(want, 1), withAttachments)
 		if errors.Is(err, cluster.ErrSplit) {
 			continue
 		}
@@ -90,7 +103,7 @@ func (t *Tx) scan(ctx context.Context, span meta.Span, limit, maxBytes int) (row
 			break
 		}
 		for i := range got {
-			maxBytes -= len(got[i].Value)
+			maxBytes -= len(got[i].Value) + mvcc.AttachedBytes(got[i].Value)
 		}
 		if maxBytes <= 0 && at != span.End {
 			stop.key = at
@@ -118,10 +131,10 @@ type scanPosition struct {
 
 // scanShard reads the first rows of a span in one shard, as many as fit into one response, and returns where to
 // continue. If it meets a version in the uncertainty interval, it advances the read timestamp instead.
-func (t *Tx) scanShard(ctx context.Context, span meta.Span, limit int) ([]Row, scanPosition, error) {
+func (t *Tx) scanShard(ctx context.Context, span meta.Span, limit int, withAttachments bool) ([]Row, scanPosition, error) {
 	service := protocol.ServiceScan
 	if t.readsFollowers {
-		rows, next, ask, err := t.scanLocal(span, max(0, limit))
+		rows, next, ask, err := t.scanLocal(span, max(0, limit), withAttachments)
 		if err != nil || ask == "" {
 			return rows, positionAfter(span, next), err
 		}
@@ -130,7 +143,7 @@ func (t *Tx) scanShard(ctx context.Context, span meta.Span, limit int) ([]Row, s
 	if err := t.observeKeys(ctx, span.Start); err != nil {
 		return nil, scanPosition{}, err
 	}
-	g := protocol.ScanRequest{ReadView: t.readView(), Span: span, Limit: max(0, limit)}
+	g := protocol.ScanRequest{ReadView: t.readView(), Span: span, Limit: max(0, limit), WithAttachments: withAttachments}
 	b, err := t.c.callRead(ctx, service, span, g.Encode())
 	if err != nil {
 		return nil, scanPosition{}, err

@@ -70,7 +70,7 @@ func (t *Tx) scanLocally(ctx context.Context, spans []meta.Span, keys []string, 
 	}
 	var own []*mvcc.Write
 	for i := 0; len(t.buffer.list) > 0 && i < len(spans); i++ {
-		own = t.buffer.appendWritesIn(own, &spans[i], 0)
+		own = t.buffer.appendWritesIn(own, &spans[i], 0, false)
 	}
 	rows = mergeWrites(rows, own)
 	if !shortcut.LocalScan.Count(len(rows) <= want.Limit) {

@@ -144,7 +144,7 @@ func checkKey(key string) error {
 	return nil
 }
 
-// Get returns the value of a key, and false if there is none.
+// Get returns the value of a key, and false if there is none. For mvcc.IsAttachment it may also return a value that is not in the snapshot.
 func (t *Tx) Get(ctx context.Context, key string) ([]byte, bool, error) {
 	return t.get(ctx, key, readLock{})
 }
@@ -185,6 +185,9 @@ func (t *Tx) get(ctx context.Context, key string, l readLock) ([]byte, bool, err
 		return nil, false, err
 	}
 	own := t.buffer.visibleWrite(key)
+	if mvcc.IsAttachment(key) && (own == nil || own.Kind != mvcc.Put) {
+		return t.getAttachment(ctx, key)
+	}
 	if own != nil && own.Kind != mvcc.Add {
 		return slices.Clone(own.Value), own.Kind == mvcc.Put, nil
 	}
@@ -202,6 +205,7 @@ func (t *Tx) get(ctx context.Context, key string, l readLock) ([]byte, bool, err
 		return nil, false, t.failLockRequest(ctx, err)
 	}
 	if own == nil {
+		t.rememberOwner(key, value)
 		return value, there, nil
 	}
 	n, ok := mvcc.Counter(&mvcc.Version{TS: 1, Deleted: !there, Value: value})

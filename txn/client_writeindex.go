@@ -73,11 +73,11 @@ func (t *Tx) Wrote(start, end string) (found bool) {
 
 // appendWritesIn appends the visible buffered writes in a span, sorted by key. Unless limit is 0, it may stop after that many values,
 // and then shortens the span.
-func (wb *writeBuffer) appendWritesIn(list []*mvcc.Write, span *meta.Span, limit int) []*mvcc.Write {
+func (wb *writeBuffer) appendWritesIn(list []*mvcc.Write, span *meta.Span, limit int, withAttachments bool) []*mvcc.Write {
 	if !wb.usesIndex() {
 		had := len(list)
 		for i := range wb.list {
-			if w := &wb.list[i]; span.Contains(w.Key) && wb.visibleWrite(w.Key) == w {
+			if w := &wb.list[i]; span.Contains(w.Key) && wb.visibleWrite(w.Key) == w && (withAttachments || !mvcc.IsAttachment(w.Key)) {
 				list = append(list, w)
 			}
 		}
@@ -88,7 +88,7 @@ func (wb *writeBuffer) appendWritesIn(list []*mvcc.Write, span *meta.Span, limit
 		if !span.Contains(key) {
 			return false
 		}
-		if w := wb.visibleWrite(key); w != nil {
+		if w := wb.visibleWrite(key); w != nil && (withAttachments || !mvcc.IsAttachment(key)) {
 			if list = append(list, w); w.Kind != mvcc.Delete {
 				if limit--; limit == 0 {
 					span.End = key + "\x00"
@@ -108,7 +108,9 @@ func (t *Tx) TailOfWrites(start, end string, n int) string {
 		return tail
 	}
 	orderedWrites(&t.buffer).Descend(end, func(key string) bool {
-		if w := t.buffer.visibleWrite(key); key >= start && key < end && w != nil && w.Kind != mvcc.Delete {
+		w := t.buffer.visibleWrite(key)
+		isRow := w != nil && w.Kind != mvcc.Delete && !mvcc.IsAttachment(key)
+		if isRow && key >= start && key < end {
 			if n--; n <= 0 {
 				tail = key
 			}

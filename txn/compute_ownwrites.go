@@ -54,7 +54,7 @@ func (t *Tx) writesToSend(start, end string) (writes []*mvcc.Write, ok bool) {
 	if !t.readsBatches() || t.buffer.wroteBlock(span) {
 		return nil, false
 	}
-	writes = t.buffer.appendWritesIn(nil, &span, protocol.MaxSentWrites+1)
+	writes = t.buffer.appendWritesIn(nil, &span, protocol.MaxSentWrites+1, true)
 	return writes, len(writes) <= protocol.MaxSentWrites && !slices.ContainsFunc(writes, func(w *mvcc.Write) bool {
 		size += len(w.Key) + len(w.Value)
 		return w.Kind == mvcc.Add || size > protocol.MaxSentBytes

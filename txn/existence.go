@@ -10,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
+	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
 // PrefetchAbsent finds out which of many keys have no row, in batches by shard, and adds those to the read set. The next
@@ -68,7 +69,7 @@ func (t *Tx) Exist(ctx context.Context, keys []string) ([]bool, error) {
 		if _, known := found[key]; known {
 			continue
 		}
-		if _, wrote := t.buffer.latest[key]; wrote || t.readsFollowers || len(keys) == 1 {
+		if _, wrote := t.buffer.latest[key]; wrote || t.readsFollowers || (len(keys) == 1 && !mvcc.IsAttachment(key)) {
 			_, there, err := t.Get(ctx, key)
 			if err != nil {
 				return nil, err

@@ -42,12 +42,13 @@ func (t *Tx) getLocal(key string) (value []byte, there bool, ask string, err err
 
 // scanLocal reads a span like getLocal. next is the key to continue at if there are more rows than
 // limit; a limit of 0 means no limit.
-func (t *Tx) scanLocal(span meta.Span, limit int) (rows []Row, next, ask string, err error) {
+func (t *Tx) scanLocal(span meta.Span, limit int, withAttachments bool) (rows []Row, next, ask string, err error) {
 	f, err := t.readLocal(span, func(_ *cluster.Replica, store *mvcc.Store) error {
 		r, err := store.Reader()
 		if err != nil {
 			return err
 		}
+		r.IncludeAttachments(withAttachments)
 		_, err = r.Scan(span.Start, span.End, t.at, 0, func(key string, v *mvcc.Version) bool {
 			if limit > 0 && len(rows) == limit {
 				next = key

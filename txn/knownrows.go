@@ -7,10 +7,12 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/lock"
+	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
 // A read of a key on another node costs a round trip. So a transaction remembers the rows that came with other requests: those of
@@ -78,20 +80,25 @@ func (t *Tx) Prefetch(ctx context.Context, keys []string) error {
 	if len(todo) < 2 || !shortcut.KnownRows.On() {
 		return nil
 	}
-	parts := t.groupByShard(todo)
+	t.makeRoom(len(todo))
+	return t.fetchRows(ctx, todo, t.remember)
+}
+
+// fetchRows reads some keys in one round trip, and calls visit for the rows that the replies have.
+func (t *Tx) fetchRows(ctx context.Context, points []meta.Span, visit func(key string, row protocol.KnownRow)) error {
+	parts := t.groupByShard(points)
 	if err := t.observeParts(ctx, parts); err != nil {
 		return err
 	}
 	rows, errs := make([][]*protocol.KnownRow, len(parts)), make([]error, len(parts))
 	t.c.p.Parallel().ForEach(len(parts), func(i int) { rows[i], errs[i] = t.getMany(ctx, parts[i]) })
-	t.makeRoom(len(todo))
 	for i, p := range parts {
 		if errs[i] != nil && !errors.Is(errs[i], cluster.ErrSplit) { // after a split, Get finds the keys
 			return t.abortIfRefused(ctx, errs[i])
 		}
 		for j, row := range rows[i] {
 			if row != nil {
-				t.remember(p.spans[j].Start, *row)
+				visit(p.spans[j].Start, *row)
 			}
 		}
 	}
@@ -130,4 +137,85 @@ func (t *Tx) getKnown(key string, l readLock) (value []byte, found, ok bool) {
 	}
 	t.notePoint(key)
 	return slices.Clone(row.Value), row.Found, true
+}
+
+// getAttachment reads an attachment, from this node if it can. The read of its owner is validated in its place.
+func (t *Tx) getAttachment(ctx context.Context, key string) (value []byte, found bool, err error) {
+	if shortcut.LocalAttachments.On() {
+		value, found = t.c.p.LocalAttachment(key)
+	}
+	if shortcut.LocalAttachments.Count(found) {
+		return value, true, nil
+	}
+	read, err := t.requestGetAt(ctx, protocol.ServiceGet, protocol.GetRequest{ReadView: protocol.ReadView{Txn: t.id.Key, At: t.at}, Key: key})
+	if err == nil && !read.Found { // the owner may be from a commit that has failed
+		err = t.confirmEarlyReads(ctx)
+	}
+	return read.Value, read.Found, t.abortIfRefused(ctx, err)
+}
+
+// An ownerRow is the last row with attachments that a transaction has fetched by its key.
+type ownerRow struct {
+	key   string
+	value []byte
+	at    hlc.Timestamp // the read timestamp afterwards
+}
+
+// rememberOwner keeps a fetched row for GetAgain, if it has attachments.
+func (t *Tx) rememberOwner(key string, value []byte) {
+	if !t.readOnly && mvcc.AttachedBytes(value) > 0 {
+		t.keepHistory().owner = &ownerRow{key, slices.Clone(value), t.at}
+	}
+}
+
+// GetAgain returns the values of keys that the transaction has read and is about to write, for the references to their attachments. A
+// value is empty if there is none, and must not be modified. The last owner that was read needs no request, and no wait for the commit of a
+// speculative read. The other keys share round trips, also after Stream.
+func (t *Tx) GetAgain(ctx context.Context, keys []string) ([][]byte, error) {
+	if err := t.checkOpen("get"); err != nil {
+		return nil, err
+	}
+	values := make([][]byte, len(keys))
+	var remote []meta.Span
+	for i, key := range keys {
+		if _, wrote := t.buffer.latest[key]; wrote || !shortcut.KnownRows.On() {
+			continue
+		}
+		values[i] = t.lastOwner(key)
+		if _, known := t.knownRow(key, readLock{}); !known && values[i] == nil && t.isRemote(key) {
+			remote = append(remote, protocol.Point(key))
+		}
+	}
+	fetched := map[string][]byte{}
+	if len(remote) > 1 && t.readsBatches() {
+		for chunk := range slices.Chunk(remote, protocol.MaxKnownRows/2) { // rows of up to 2 KiB fit in the reply
+			if err := t.fetchRows(ctx, chunk, func(key string, row protocol.KnownRow) { fetched[key] = row.Value }); err != nil {
+				return nil, err
+			}
+		}
+	}
+	for i, key := range keys {
+		if values[i] == nil {
+			values[i] = fetched[key]
+		}
+		if len(values[i]) > 0 {
+			continue
+		}
+		var err error
+		if values[i], _, err = t.Get(ctx, key); err != nil {
+			return nil, err
+		}
+	}
+	return values, nil
+}
+
+// lastOwner returns the row of rememberOwner if it has a key and is still that of the snapshot, or else nil.
+func (t *Tx) lastOwner(key string) []byte {
+	if t.history == nil || len(t.buffer.streamed) > 0 {
+		return nil
+	}
+	if o := t.history.owner; o != nil && o.key == key && o.at == t.at {
+		return o.value
+	}
+	return nil
 }

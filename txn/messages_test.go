@@ -182,6 +182,7 @@ func TestMessagesKeepTheirBytes(t *testing.T) {
 		m.pinLocks()
 		m.pinForwarding()
 		m.pinNodeRequests()
+		m.pinAttachments()
 		require.Empty(t, m.unpinned, "each service needs a step")
 
 		text, err := os.ReadFile("testdata/messages.txt")
@@ -193,6 +194,12 @@ func TestMessagesKeepTheirBytes(t *testing.T) {
 		}
 		require.Len(t, m.lines, len(pinned))
 	})
+}
+
+func (m *messageRig) pinAttachments() {
+	m.pinShard(protocol.ServiceScan, (&protocol.ScanRequest{ReadView: m.view(), Span: protocol.Point("b"), WithAttachments: true}).Encode())
+	// Only another node gets one before its reply.
+	m.lines = append(m.lines, fmt.Sprintf("attachment %x", protocol.AppendAttachment(nil, mvcc.AttachmentKey("b", [16]byte{1}, 2), []byte("v"))))
 }
 
 func (m *messageRig) pinWrites() {

@@ -126,7 +126,7 @@ func (t *Tx) writeSince(w *mvcc.Write) hlc.Timestamp {
 	}
 	g, guarded := t.locks.guards[w.Key]
 	switch guarded = guarded && g.since != protocol.Unguarded; {
-	case w.Kind == mvcc.Add:
+	case w.Kind == mvcc.Add, mvcc.IsAttachment(w.Key): // the guard of its owner covers an attachment
 		return protocol.Unguarded
 	case guarded && g.since > t.at && !g.fresh && t.reads.has(w.Key):
 		return t.at // a nested statement has locked a later version than this one has read

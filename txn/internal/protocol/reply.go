@@ -10,9 +10,10 @@ import (
 
 // First byte of a response.
 const (
-	answerOK      = iota // the result follows
-	answerRefused        // a Refusal follows
-	answerTooOld         // a TooOldError follows
+	answerOK         = iota // the result follows
+	answerRefused           // a Refusal follows
+	answerTooOld            // a TooOldError follows
+	answerAttachment        // the key and the value of an attachment follow, and then a response
 )
 
 // EncodeRefusal encodes errors whose type the client needs as a response. Other errors of a handler

@@ -21,18 +21,21 @@ type ScanRequest struct {
 	ReadView
 	Span  meta.Span
 	Limit int // maximum number of rows, or 0
+	// WithAttachments asks for attachments as rows. It needs meta.FormatAttachments.
+	WithAttachments bool
 }
 
 // Encode returns the bytes of the message.
 func (s *ScanRequest) Encode() []byte {
 	b := codec.AppendText(codec.AppendText(s.Append(nil), s.Span.Start), s.Span.End)
-	return binary.AppendUvarint(b, uint64(s.Limit))
+	return appendFlags(binary.AppendUvarint(b, uint64(s.Limit)), s.WithAttachments)
 }
 
 // ParseScan decodes a ScanRequest.
 func ParseScan(b []byte) (s ScanRequest, err error) {
 	r := newReader(b)
 	s.ReadView, s.Span, s.Limit = r.readView(), meta.Span{Start: r.key(), End: r.key()}, int(r.Uvarint())
+	r.flags(&s.WithAttachments)
 	return s, r.finish(ServiceScan)
 }
 
@@ -49,19 +52,23 @@ const sampledScanRows = 64
 
 // A ScanReply has the first rows of a span.
 type ScanReply struct {
-	Above   hlc.Timestamp // of the latest version in the uncertainty interval, 0 if there is none
-	Next    string        // where the scan continues; empty after the span's last row
-	encoded []byte        // the rows
-	count   int
+	Above    hlc.Timestamp // of the latest version in the uncertainty interval, 0 if there is none
+	Next     string        // where the scan continues; empty after the span's last row
+	encoded  []byte        // the rows
+	count    int
+	attached int // bytes to which the rows refer; they count because the client may read them all
 }
 
 // Add adds a row, unless the reply to q is full. It then sets Next, and returns false.
 func (s *ScanReply) Add(q *ScanRequest, key string, v *mvcc.Version) bool {
-	if (s.count == q.Limit && s.count > 0) || len(s.encoded) >= MaxScanBytes {
+	if (s.count == q.Limit && s.count > 0) || len(s.encoded)+s.attached >= MaxScanBytes {
 		s.Next = key
 		return false
 	}
 	s.count++
+	if !q.WithAttachments {
+		s.attached += mvcc.AttachedBytes(v.Value)
+	}
 	if s.count == sampledScanRows && q.Limit > s.count { // growing step by step would copy the rows several times
 		s.encoded = slices.Grow(s.encoded, min(MaxScanBytes, len(s.encoded)/(s.count-1)*min(q.Limit, MaxScanBytes)*9/8))
 	}

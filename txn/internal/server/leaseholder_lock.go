@@ -27,7 +27,9 @@ func (p *Participant) serveLock(ctx context.Context, s *Leaseholder, q *cluster.
 	if err != nil {
 		return protocol.EncodeRefusal(nil, err)
 	}
-	return read.EncodeLocked(&g), nil
+	attachments := attachmentSender{s: s, to: q.From}
+	attachments.add(g.Key, read.Value)
+	return attachments.prependTo(read.EncodeLocked(&g)), nil
 }
 
 // LockAndMark is lock, and names the hold: see markLock.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
@@ -27,7 +28,9 @@ func (p *Participant) serveGet(ctx context.Context, s *Leaseholder, q *cluster.R
 	if err != nil {
 		return protocol.EncodeRefusal(nil, err)
 	}
-	return read.Encode(), nil
+	attachments := attachmentSender{s: s, to: q.From}
+	attachments.add(g.Key, read.Value)
+	return attachments.prependTo(read.Encode()), nil
 }
 
 // Get reads a key after waiting for intents that block it, and records the read in the timestamp cache. It
@@ -78,7 +81,12 @@ func (s *Leaseholder) readKey(g *protocol.GetRequest, committed *mvcc.Version) (
 	} else if committed != nil && committed.TS > g.At {
 		above = max(above, committed.TS)
 	}
-	return protocol.NewKeyRead(&v, above), err
+	read := protocol.NewKeyRead(&v, above)
+	if !read.Found && err == nil && mvcc.IsAttachment(g.Key) { // the client may have read the owner at another timestamp
+		read.Value, read.Found, err = s.store.Attachment(g.Key)
+		read.TS = g.At
+	}
+	return read, err
 }
 
 // versionAt returns the latest version of a key at or below upTo, for a transaction with the read timestamp at. above is as for
@@ -171,17 +179,17 @@ func (p *Participant) serveScan(ctx context.Context, s *Leaseholder, q *cluster.
 	if err := s.PrepareSnapshotRead(&g.ReadView); err != nil {
 		return protocol.EncodeRefusal(nil, err)
 	}
-	return protocol.EncodeRefusal(s.scan(ctx, &g))
+	return protocol.EncodeRefusal(s.scan(ctx, &g, q.From))
 }
 
 // scan returns the encoded rows of a span, up to the size of one response. It waits for intents that block the read,
 // records the read in the timestamp cache, and confirms the lease.
-func (s *Leaseholder) scan(ctx context.Context, g *protocol.ScanRequest) ([]byte, error) {
+func (s *Leaseholder) scan(ctx context.Context, g *protocol.ScanRequest, from consensus.NodeID) ([]byte, error) {
 	guard, left, err := s.latchSpan(ctx, &g.ReadView, g.Span)
 	if err != nil {
 		return nil, err
 	}
-	b, err := s.readSpan(g, left)
+	b, err := s.readSpan(g, left, from)
 	guard.Release()
 	if err != nil {
 		return nil, err
@@ -234,13 +242,21 @@ func (s *Leaseholder) latchSpan(ctx context.Context, l *protocol.ReadView, span 
 
 // readSpan returns the rows of a span up to the limits of the request, and the key at which the next request
 // continues. It records the read in the timestamp cache.
-func (s *Leaseholder) readSpan(g *protocol.ScanRequest, left unresolved) ([]byte, error) {
+func (s *Leaseholder) readSpan(g *protocol.ScanRequest, left unresolved, from consensus.NodeID) ([]byte, error) {
 	r, err := s.readerAs(g.Txn, g.At)
 	if err != nil {
 		return nil, err
 	}
+	r.IncludeAttachments(g.WithAttachments)
 	var reply protocol.ScanReply
-	reply.Above, err = left.scan(r, &g.ReadView, g.Span.Start, g.Span.End, func(key string, v *mvcc.Version) bool { return reply.Add(g, key, v) })
+	attachments := attachmentSender{s: s, to: from}
+	reply.Above, err = left.scan(r, &g.ReadView, g.Span.Start, g.Span.End, func(key string, v *mvcc.Version) bool {
+		fits := reply.Add(g, key, v)
+		if fits && !g.WithAttachments {
+			attachments.add(key, v.Value)
+		}
+		return fits
+	})
 	if err = errors.Join(err, r.Close()); err != nil {
 		return nil, err
 	}
@@ -249,7 +265,7 @@ func (s *Leaseholder) readSpan(g *protocol.ScanRequest, left unresolved) ([]byte
 		read.End = reply.Next
 	}
 	s.noteRead(read, g.At, g.Txn)
-	return reply.Encode(), nil
+	return attachments.prependTo(reply.Encode()), nil
 }
 
 // serveGetMany replies with the row of each key. It leaves out those that would move the read timestamp.
@@ -262,6 +278,7 @@ func (p *Participant) serveGetMany(ctx context.Context, s *Leaseholder, q *clust
 		return protocol.EncodeRefusal(nil, err)
 	}
 	reply := protocol.NewGetManyReply()
+	attachments := attachmentSender{s: s, to: q.From}
 	for _, key := range a.Keys {
 		if !q.Span.Contains(key) {
 			return nil, errors.New("txn: the key is in another shard")
@@ -271,6 +288,7 @@ func (p *Participant) serveGetMany(ctx context.Context, s *Leaseholder, q *clust
 			return protocol.EncodeRefusal(nil, err)
 		}
 		reply = reply.Append(&a, &read)
+		attachments.add(key, read.Value)
 	}
-	return reply, nil
+	return attachments.prependTo(reply), nil
 }

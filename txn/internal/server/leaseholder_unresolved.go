@@ -84,7 +84,7 @@ func (u *unresolved) scan(
 			v := list[i].version()
 			if v.TS > l.At {
 				late = max(late, v.TS)
-			} else if !v.Deleted {
+			} else if !v.Deleted && !r.Skips(list[i].intent.Write.Key) {
 				goOn = visit(list[i].intent.Write.Key, &v)
 			}
 		}

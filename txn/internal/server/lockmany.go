@@ -7,6 +7,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/tasks"
@@ -31,11 +32,11 @@ func (s *Leaseholder) answerLockMany(ctx context.Context, q *cluster.Request, va
 	if err := s.PrepareRead(c.At); err != nil {
 		return nil, err
 	}
-	return protocol.EncodeRefusal(s.lockMany(ctx, q.Span, &c))
+	return protocol.EncodeRefusal(s.lockMany(ctx, q.Span, &c, q.From))
 }
 
 // lockMany acquires locks in the order of the request, and returns the encoded protocol.LockResult of each key.
-func (s *Leaseholder) lockMany(ctx context.Context, span meta.Span, q *protocol.LockManyRequest) ([]byte, error) {
+func (s *Leaseholder) lockMany(ctx context.Context, span meta.Span, q *protocol.LockManyRequest, from consensus.NodeID) ([]byte, error) {
 	if !q.Transfer && !q.Brief { // the owner has a transferred lock already
 		if err := s.p.admitLocks(q.Txn, len(q.Keys)); err != nil {
 			return nil, err
@@ -47,6 +48,7 @@ func (s *Leaseholder) lockMany(ctx context.Context, span meta.Span, q *protocol.
 		return nil, err
 	}
 	reply := protocol.NewLockManyReply(q)
+	attachments := attachmentSender{s: s, to: from}
 	for _, key := range q.Keys {
 		if !span.Contains(key) {
 			return nil, errors.New("txn: the key to lock is in another shard")
@@ -72,8 +74,11 @@ func (s *Leaseholder) lockMany(ctx context.Context, span meta.Span, q *protocol.
 			return nil, err
 		}
 		reply = reply.Append(q, &one, busy)
+		if q.Values {
+			attachments.add(key, one.Value)
+		}
 	}
-	return reply, nil
+	return attachments.prependTo(reply), nil
 }
 
 // lockKey locks one key of q, and returns its latest version. With q.noWait it reports busy instead of waiting for another transaction.

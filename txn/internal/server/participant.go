@@ -58,6 +58,8 @@ type Participant struct {
 	forwarding forwardingState
 	tables     recordedTables
 
+	attachments receivedAttachments
+
 	engine     atomic.Pointer[mvcc.Engine] // nil until the node opens it
 	recoveries recoveryTable
 	forgets    forgetQueue

@@ -29,4 +29,6 @@ const (
 	EmptySpans     id = "EmptySpans"
 	FilledSpans    id = "FilledSpans"
 	DeadSpans      id = "DeadSpans"
+
+	LocalAttachments id = "LocalAttachments"
 )
