@@ -86,6 +86,9 @@ func (s shardSource) Replica() exec.Replica {
 // Span returns the keys that the call may read.
 func (s shardSource) Span() (start, end string) { return s.rows.Span() }
 
+// Attachment returns a piece of a large value, if this replica has it.
+func (s shardSource) Attachment(key string) ([]byte, bool, error) { return s.rows.Attachment(key) }
+
 // Format returns the cluster's format, for the encoding of the answer.
 func (s shardSource) Format() uint64 { return s.rows.Format() }
 

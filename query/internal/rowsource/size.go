@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 
 	"github.com/phantomdb/phantomdb/txn"
+	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
 // SizeProgram is the txn.Program that estimates the bytes of a span on a node.
@@ -28,7 +29,7 @@ func estimateSpanBytes(_ context.Context, rows *txn.Rows, _ []byte) ([]byte, err
 	}
 	counted := int64(0)
 	err := rows.Scan(start, end, func(key string, value []byte) bool {
-		counted += int64(len(key) + len(value))
+		counted += int64(len(key) + len(value) + mvcc.AttachedBytes(value))
 		return counted < countedBytes
 	})
 	return binary.AppendVarint(nil, max(size, counted)), err
