@@ -187,7 +187,12 @@ func (c *StatisticsCollector) hashColumn(v *batch.Vector, rows []int32) {
 		}
 	case !v.Kind.Exact(): // equal values may differ in bits
 		for n, i := range rows {
-			c.buffer = row.AppendKey(c.buffer[:0], v.Value(int(i)))
+			x := v.Value(int(i))
+			if len(x.Text()) > maxSampledTextBytes { // it may be a largeValueHash, which is no value of this kind
+				c.hashes[n] = xxhash.Sum64String(x.Text())
+				continue
+			}
+			c.buffer = row.AppendKey(c.buffer[:0], x)
 			c.hashes[n] = xxhash.Sum64(c.buffer)
 		}
 	case v.Kind.Bytes():
