@@ -63,6 +63,8 @@ func endSplitKey(h txn.LedShard, middle string, size int64) (string, error) {
 	at, err := h.InsertionPoint(middle, end)
 	if at != "" && h.Bytes(end, h.Span.End) > size/16 { // otherwise each split would copy the keys beyond again
 		at = end
+	} else if at != "" {
+		at = at[:len(at)-1] + "\xff" // after the attachments of the last row
 	}
 	return at, err
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
 // splitRules implements cluster.SplitRules. Load divides neither the catalog nor a bucket of a table that is not
@@ -24,6 +25,7 @@ func (r splitRules) Floor(ctx context.Context, keys []*string) error {
 		if !strings.HasPrefix(*key, catalog.Prefix) { // of a program that uses package txn beside SQL
 			continue
 		}
+		*key = mvcc.OwnerOf(*key) // a row stays with its large values
 		group, bucket := catalog.BucketOfPrefix(*key)
 		if bucket >= catalog.OrderedBucket {
 			continue

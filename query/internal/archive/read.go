@@ -17,7 +17,7 @@ const ReadProgram = "query.backup"
 // Program builds a block of the rows of a span, on a node that stores them. arg is Read.Known.
 func Program(_ context.Context, rows *txn.Rows, arg []byte) ([]byte, error) {
 	start, end := rows.Span()
-	b, err := PackRows(arg, func(add func(key string, value []byte) bool) error { return rows.Scan(start, end, add) })
+	b, err := PackRows(arg, func(add func(key string, value []byte) bool) error { return rows.ScanWithAttachments(start, end, add) })
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +102,7 @@ func (s *Server) buildBlockAtReplica(ctx context.Context, tx *txn.Tx, span meta.
 func buildBlockByScan(ctx context.Context, tx *txn.Tx, span meta.Span, known []byte) (*Block, error) {
 	p := newPacker(known)
 	for limit := 16; ; {
-		rows, err := tx.Scan(ctx, span.Start, span.End, limit)
+		rows, next, err := tx.ScanWithAttachments(ctx, span.Start, span.End, limit)
 		if err != nil {
 			return nil, err
 		}
@@ -113,10 +113,10 @@ func buildBlockByScan(ctx context.Context, tx *txn.Tx, span meta.Span, known []b
 			}
 			bytes += len(r.Key) + len(r.Value)
 		}
-		if len(rows) < limit {
+		if next == "" || next == span.End {
 			return p.pack(known)
 		}
-		span.Start = rows[len(rows)-1].Key + "\x00"
+		span.Start = next
 		limit = min(4*limit, max(16, (512<<10)*len(rows)/max(1, bytes)))
 	}
 }

@@ -194,6 +194,7 @@ func (s *Survivors) scan(span meta.Span, at hlc.Timestamp, visit func(key string
 		if err != nil {
 			return err
 		}
+		r.IncludeAttachments(true)
 		var lastKey string
 		err = r.Versions(max(p.Start, span.Start), end, 0, at, func(key string, v *mvcc.Version) bool {
 			if key != lastKey && !s.omitted[v.Writer] {

@@ -56,6 +56,7 @@ func findRecentCommits(ctx context.Context, list pieces, after hlc.Timestamp) (r
 		if err != nil {
 			return c, err
 		}
+		r.IncludeAttachments(true)
 		var lastKey string
 		var overwriter id.Key
 		err = r.Versions(p.Start, p.End, after, hlc.Max, func(key string, v *mvcc.Version) bool {
