@@ -15,20 +15,27 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
+	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
 // pieces is how many pieces of large values there are in all tables.
 func (w *testCluster) pieces(t *testing.T) (n int) {
 	t.Helper()
 	require.NoError(t, w.clients[0].Run(t.Context(), txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
-		rows, err := tx.Scan(t.Context(), catalog.Prefix, catalog.Prefix+"\xff", 0)
 		n = 0
-		for _, r := range rows {
-			if _, is := catalog.EndOfKeyKind(r.Key); is {
-				n++
+		for from := catalog.Prefix; from != ""; {
+			rows, next, err := tx.ScanWithAttachments(t.Context(), from, catalog.Prefix+"\xff", 0)
+			if err != nil {
+				return err
 			}
+			for _, r := range rows {
+				if _, is := catalog.EndOfKeyKind(r.Key); is || mvcc.IsAttachment(r.Key) {
+					n++
+				}
+			}
+			from = next
 		}
-		return err
+		return nil
 	}))
 	return n
 }

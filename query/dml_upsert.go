@@ -192,7 +192,7 @@ func (u *upsert) insertRow(ctx context.Context, row, next []value.Value) error {
 			return err
 		}
 	}
-	if err := u.put(ctx, nil, next); err != nil {
+	if err := u.put(ctx, nil, next, nil); err != nil {
 		return err
 	}
 	return u.w.report(ctx, row, u.w.result)
@@ -220,16 +220,18 @@ func (u *upsert) updateRow(ctx context.Context, key string, excluded []value.Val
 	if row == nil || err != nil {
 		return err
 	}
-	if _, err := rowwriter.ReleaseLargeValues(ctx, d, t, old, nil); err != nil {
+	after := versionsOf(s.change, row).after
+	kept, err := rowwriter.ReleaseStoredValues(d, t, data, old, after[:len(t.Columns)])
+	if err != nil {
 		return err
 	}
 	before, err := rowwriter.WithComputedOrNone(ctx, d.Tx, t, [][]value.Value{old})
 	if err != nil {
 		return err
 	}
-	next, err := d.PrepareUpdatedRow(ctx, t, before[0], versionsOf(s.change, row).after)
+	next, err := d.PrepareUpdatedRow(ctx, t, before[0], after)
 	if err == nil {
-		err = u.put(ctx, before[0], next)
+		err = u.put(ctx, before[0], next, kept)
 	}
 	if err != nil {
 		return err
@@ -263,9 +265,9 @@ func (u *upsert) updatedRow(ctx context.Context, key string, old, excluded []val
 
 // put buffers the writes of a row, and queues its checks and triggers. Its versions have the values that indexes compute, and old is nil
 // for an inserted row.
-func (u *upsert) put(ctx context.Context, old, next []value.Value) error {
+func (u *upsert) put(ctx context.Context, old, next []value.Value, kept rowwriter.LargeValues) error {
 	t := u.p.change.Table
-	if err := u.w.st.session.engine.rows.PutRow(ctx, &u.buffer, t.Computed(), next, old); err != nil {
+	if err := u.w.st.session.engine.rows.PutRow(ctx, &u.buffer, t.Computed(), next, old, kept); err != nil {
 		return err
 	}
 	row := changedRow{old[:min(len(t.Columns), len(old))], next[:len(t.Columns)]}

@@ -31,8 +31,12 @@ type checkedCluster struct {
 	parent, children *catalog.Table
 }
 
-func bootChecked(t *testing.T) *checkedCluster {
-	c := &checkedCluster{t: t, nodes: testnodes.Start(t, 3, func(_ *cluster.Options, o *txn.Options) { o.Programs = query.Programs() })}
+// bootUnfilled starts a checkedCluster without tables.
+func bootUnfilled(t *testing.T, nodes int, format uint64) *checkedCluster {
+	c := &checkedCluster{t: t, nodes: testnodes.Start(t, nodes, func(o *cluster.Options, po *txn.Options) {
+		o.Format = format
+		po.Programs = query.Programs()
+	})}
 	for i, p := range c.nodes.Participants {
 		var err error
 		c.client, err = txn.NewClient(c.nodes.Node(i+1), p, txn.ClientOptions{Level: txn.Strict})
@@ -41,6 +45,11 @@ func bootChecked(t *testing.T) *checkedCluster {
 		require.NoError(t, err)
 		c.engines = append(c.engines, e)
 	}
+	return c
+}
+
+func bootChecked(t *testing.T) *checkedCluster {
+	c := bootUnfilled(t, 3, 0)
 	ask(t, c.engines[0], "create table parents (id bigint primary key, code text unique) shard by hash (id) buckets 2",
 		"create table children (id int primary key, parent int references parents, code text references parents (code), tags int[], n numeric)",
 		"create index by_parent on children (parent)", "create index by_tag on children using gin (tags)",

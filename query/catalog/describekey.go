@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"encoding/binary"
+	"errors"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/row"
@@ -50,13 +51,22 @@ func (t *Table) DescribeDuplicate(key, data string) (constraint, columns string)
 			return x.Name, t.Text(x.Columns, values)
 		}
 		key, _ = t.Owner(data) // the key of any other entry ends with the primary key; if malformed, no columns are shown
-	} else if values := make([]value.Value, len(t.Columns)); t.Decode(key, data, values) == nil {
+	} else if values := make([]value.Value, len(t.Columns)); t.decodesKey(key, data, values) {
 		return t.KeyName(), t.Text(t.Key, values) // a key does not have the scale of a numeric
 	}
 	if values := t.decodeKeyColumns(key, t.Key); values != nil {
 		columns = t.Text(t.Key, values)
 	}
 	return t.KeyName(), columns
+}
+
+// decodesKey reports whether Decode sets the values of the primary key.
+func (t *Table) decodesKey(key, data string, values []value.Value) bool {
+	err := t.Decode(key, data, values)
+	if large, ok := errors.AsType[*LargeError](err); ok {
+		return !slices.ContainsFunc(large.Places, func(c int) bool { return slices.Contains(t.Key, c) })
+	}
+	return err == nil
 }
 
 // indexOfKey returns the ID of the index to which a key belongs, 0 for a row.

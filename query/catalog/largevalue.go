@@ -5,20 +5,28 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unsafe"
 
 	"github.com/phantomdb/phantomdb/query/batch"
+	"github.com/phantomdb/phantomdb/query/internal/shortcut"
 	"github.com/phantomdb/phantomdb/query/row"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
+	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
-// Large values of text and bytea are stored out of line, like PostgreSQL's TOAST: in pieces under keys of the same table and
-// bucket, so that splits and DROP TABLE include them. The row has references to them. The transaction that writes or deletes the
-// row also writes or deletes its pieces. Pieces are immutable: an UPDATE that does not change a value keeps them.
+// Large values are stored out of line, like PostgreSQL's TOAST: in pieces under keys of the same table and bucket, so that splits and
+// DROP TABLE include them. The row has references to them. The transaction that writes or deletes the row also writes or deletes its
+// pieces. Pieces are immutable: an UPDATE that does not change a value keeps them.
+//
+// The pieces are attachments of the row, and so in its shard: see mvcc.IsAttachment. Before meta.FormatAttachments, or if the row's key is
+// too long for that, they follow the indexes of the bucket. That can be another shard, so only very long rows have such pieces.
 const (
-	// MaxRowBytes is the total length of a row's values above which the longest ones are stored out of line. It must not be
-	// lowered: deleting a row uses it to find out which values have pieces.
+	// MaxRowBytes is the total length of a row's values above which the longest ones are stored out of line even if they cannot be
+	// attached. Nodes before meta.FormatAttachments look for the pieces of no other row.
 	MaxRowBytes = 256 << 10
-	// minOutOfLineBytes is the length from which a value can be stored out of line.
+	// minOutOfLineBytes is the length from which a value is attached. It must not be raised: deleting a row with only shorter values
+	// does not look for pieces.
 	minOutOfLineBytes = 2 << 10
 	// PieceBytes is the length of all pieces of a value but the last.
 	PieceBytes = 1 << 20
@@ -26,7 +34,22 @@ const (
 	largeValueIndex = 1<<16 - 1
 )
 
-// LargeColumns returns the columns of a row that are stored out of line, the longest first.
+// isLarge reports whether a value is long enough to be stored out of line.
+func isLarge(v *value.Value) bool {
+	return len(v.Text()) >= shortcut.Attachments.LimitBytes(minOutOfLineBytes) && v.Kind().Layout() == value.LayoutTexts
+}
+
+// AttachedColumns returns the columns of a row that are stored as attachments.
+func (t *Table) AttachedColumns(values []value.Value) (list []int) {
+	for i := range t.storedValues(values) {
+		if isLarge(&values[i]) && !t.isDecodableFromKey(i) {
+			list = append(list, i)
+		}
+	}
+	return list
+}
+
+// LargeColumns returns the columns of a row that are stored out of line if it can have no attachments, the longest first.
 func (t *Table) LargeColumns(values []value.Value) (list []int) {
 	values = t.storedValues(values)
 	size := 0
@@ -36,11 +59,7 @@ func (t *Table) LargeColumns(values []value.Value) (list []int) {
 	if size <= MaxRowBytes {
 		return nil
 	}
-	for i, v := range values {
-		if len(v.Text()) >= minOutOfLineBytes && !t.isDecodableFromKey(i) {
-			list = append(list, i)
-		}
-	}
+	list = t.AttachedColumns(values)
 	slices.SortStableFunc(list, func(a, b int) int { return len(values[b].Text()) - len(values[a].Text()) })
 	for i, c := range list {
 		if size <= MaxRowBytes {
@@ -79,6 +98,9 @@ func (t *Table) AppendLarge(b []byte, values []value.Value, large map[int]row.La
 
 // PieceKey returns the key of a piece of a large value, for the row at rowKey.
 func PieceKey(rowKey string, l *row.Large, piece int) string {
+	if l.Attached {
+		return mvcc.AttachmentKey(rowKey, l.ID, piece)
+	}
 	b := append(make([]byte, 0, prefixBytes+len(l.ID)+4), rowKey[:prefixBytes-2]...)
 	b = append(binary.BigEndian.AppendUint16(b, largeValueIndex), l.ID[:]...)
 	return string(binary.BigEndian.AppendUint32(b, uint32(piece)))
@@ -86,6 +108,29 @@ func PieceKey(rowKey string, l *row.Large, piece int) string {
 
 // Pieces returns the number of pieces of a large value.
 func Pieces(l *row.Large) int { return int((l.Bytes + PieceBytes - 1) / PieceBytes) }
+
+// ReadLarge returns a large value of the row at rowKey. get returns a copy of a piece, which ReadLarge keeps.
+func ReadLarge(rowKey string, l row.Large, get func(key string) (piece []byte, found bool, err error)) (string, error) {
+	var b []byte
+	for i := range Pieces(&l) {
+		piece, found, err := get(PieceKey(rowKey, &l, i))
+		if err != nil {
+			return "", err
+		}
+		if !found {
+			break
+		}
+		if i == 0 {
+			b = slices.Grow(piece, max(0, int(l.Bytes)-len(piece)))
+		} else {
+			b = append(b, piece...)
+		}
+	}
+	if text := unsafe.String(unsafe.SliceData(b), len(b)); l.Matches(text) {
+		return text, nil
+	}
+	return "", sqlstate.New(sqlstate.DataCorrupted, "value of %d bytes is corrupt: %d bytes were found", l.Bytes, len(b))
+}
 
 // EndOfKeyKind returns the end of the key range after key that has only keys of the same kind: rows and index
 // entries of one table, or pieces of large values.

@@ -3,18 +3,25 @@ package exec
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/row"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // A LargeValueSource is a Source that also has large values. These are stored out of line, in pieces.
-// Fragments run on a source without them: if a fragment needs one, the node that sent it reads the rows itself.
 type LargeValueSource interface {
 	Source
 	// Large returns a large value of the row with a key.
 	Large(ctx context.Context, key string, l row.Large) (string, error)
+}
+
+// An attachmentSource is the Source of a fragment. If it lacks a large value, the node that sent the fragment reads the rows itself.
+type attachmentSource interface {
+	// Attachment returns a copy of the attachment at a key, if the shard has it.
+	Attachment(key string) (piece []byte, found bool, err error)
 }
 
 // errLargeValue reports that a row has a large value which the source cannot read.
@@ -30,15 +37,53 @@ func (s *scanIter) readLargeValues(key string, i int, err error) error {
 	if !errors.As(err, &large) {
 		return sqlstate.New(sqlstate.DataCorrupted, "row at %q of table %q: %w", key, s.table.Name, err)
 	}
-	from, ok := s.r.input.Source.(LargeValueSource)
-	if !ok {
-		return errLargeValue
-	}
 	return large.Resolve(s.out.Columns, i, func(l row.Large) (string, error) {
 		s.largeBytes += int64(l.Bytes)
 		if err := s.r.hold(&s.held, s.largeBytes); err != nil {
 			return "", err
 		}
-		return from.Large(s.r.ctx, key, l)
+		s.r.countScanned(0, int(l.Bytes))
+		return readLargeValue(s.r.ctx, s.r.input.Source, key, l)
 	})
+}
+
+// readLargeValue reads a large value of the row at a key.
+func readLargeValue(ctx context.Context, source Source, key string, l row.Large) (string, error) {
+	if from, ok := source.(LargeValueSource); ok {
+		return from.Large(ctx, key, l)
+	}
+	shard, ok := source.(attachmentSource)
+	if !ok || !l.Attached || catalog.Pieces(&l) > 1 { // a longer one may not fit in the answer
+		return "", errLargeValue
+	}
+	return catalog.ReadLarge(key, l, func(key string) ([]byte, bool, error) {
+		piece, found, err := shard.Attachment(key)
+		if !found && err == nil {
+			err = errLargeValue
+		}
+		return piece, found, err
+	})
+}
+
+// readLargeValues replaces the references in the needed ones of some columns by their values. A RowPlan accounts for no memory, so it
+// leaves more than maxBatchLargeBytes to a Program.
+func (f *rowFetch) readLargeValues(r *rowRun, key string, columns []int) error {
+	for _, c := range columns {
+		if !slices.Contains(f.needed, c) {
+			continue
+		}
+		slot := &r.slots[f.first+c]
+		l, err := row.ParseLarge(slot.Text())
+		r.largeBytes += l.Bytes
+		from, ok := r.source.(LargeValueSource)
+		if err != nil || !ok || r.largeBytes > maxBatchLargeBytes {
+			return ErrNeedsProgram
+		}
+		text, err := from.Large(r.ctx, key, l)
+		if err != nil {
+			return err
+		}
+		*slot = value.NewString(f.table.Columns[c].Type.Kind, text)
+	}
+	return nil
 }

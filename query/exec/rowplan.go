@@ -28,7 +28,7 @@ type RowSource interface {
 	Row(ctx context.Context, key string, used Projection) (data []byte, found bool, err error)
 }
 
-// ErrNeedsProgram says that a RowPlan has met a row with large values, which only a Program reads, or that its page is not short and
+// ErrNeedsProgram says that a RowPlan has met more large values than it reads, or that its page is not short and
 // local. It has called no function of the session yet.
 var ErrNeedsProgram = errors.New("exec: the row has large values")
 
@@ -52,6 +52,8 @@ type rowRun struct {
 	key     []byte
 	results [][]value.Value
 	failure error // see integerExpr
+
+	largeBytes uint64 // of the large values that it has read
 }
 
 // CallsSession reports whether Run needs Input.Calls.
@@ -120,6 +122,7 @@ func (r *rowRun) assign(list []rowAssignment) (err error) {
 // recycle releases the memory of a run, and keeps its buffers for the next one.
 func (p *RowPlan) recycle(r *rowRun) {
 	r.release()
+	r.largeBytes = 0
 	clear(r.slots)
 	clear(r.stack[:cap(r.stack)])
 	r.ownInput.Params, r.ownInput.Calls, r.ownInput.Variables = nil, nil, nil

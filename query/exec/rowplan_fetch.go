@@ -117,9 +117,7 @@ func (r *rowRun) row(key string, used Projection) (data []byte, found bool, err 
 func (f *rowFetch) decode(r *rowRun, key string, data []byte) error {
 	err := f.table.Decode(key, unsafe.String(unsafe.SliceData(data), len(data)), r.slots[f.first:][:len(f.table.Columns)])
 	if large, ok := errors.AsType[*catalog.LargeError](err); ok {
-		if err = nil; slices.ContainsFunc(large.Places, func(i int) bool { return slices.Contains(f.needed, i) }) {
-			err = ErrNeedsProgram
-		}
+		return f.readLargeValues(r, key, large.Places)
 	}
 	return err
 }

@@ -2,7 +2,11 @@ package exec
 
 import (
 	"bytes"
+	"encoding/binary"
+	"errors"
+	"slices"
 
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -21,14 +25,21 @@ func (f *rowFetch) Same(key string, a, b []byte) bool {
 	return x != nil && y != nil && bytes.Equal(x, y)
 }
 
-// project encodes a row with nulls in the columns that are not needed. It returns nil if the row is malformed or has large values.
+// project encodes a row with nulls in the columns that are not needed. It returns nil if the row is malformed. Large values are immutable, so their
+// references stand for them.
 func (f *rowFetch) project(key string, data []byte) []byte {
 	all, needed := make([]value.Value, len(f.table.Columns)), make([]value.Value, len(f.table.Columns))
-	if f.table.Decode(key, string(data), all) != nil {
+	err := f.table.Decode(key, string(data), all)
+	large, hasLarge := errors.AsType[*catalog.LargeError](err)
+	if err != nil && !hasLarge {
 		return nil
 	}
+	var references []byte // their columns, since a short value can have the same bytes
 	for _, i := range f.needed {
 		needed[i] = all[i]
+		if hasLarge && slices.Contains(large.Places, i) {
+			references = binary.AppendUvarint(references, uint64(i))
+		}
 	}
-	return f.table.AppendRow([]byte{}, needed)
+	return append(f.table.AppendRow([]byte{}, needed), references...)
 }

@@ -28,6 +28,8 @@
 //
 //	16 bytes of ID | 8 bytes of length | 4 bytes of CRC-32C, little endian
 //
+// If the value is attached to the row, a mark replaces the last 4 bytes of the length.
+//
 // A numeric is twice its scale | varint of the coefficient, or twice its scale + 1 | 16 bytes. A wide one is
 //
 //	1 | 8 bytes of length | 8 bytes of -2^63, little endian | its text

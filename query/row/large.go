@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"math"
+	"unsafe"
 
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -15,11 +16,16 @@ type Large struct {
 	// Bytes is the length of the value, Sum its CRC-32C.
 	Bytes uint64
 	Sum   uint32
+	// Attached says that the pieces are attachments of the row. Otherwise they follow the indexes of its bucket.
+	Attached bool
 }
 
 // largeMark replaces the length of a text. Versions of the program that do not support Large report such a row as
 // malformed.
 const largeMark = 1 << 40
+
+// attachedMark replaces the high half of the length if Attached. Package mvcc finds references by it.
+const attachedMark = "\xf7ATT"
 
 const largeBytes = 16 + 8 + 4
 
@@ -36,19 +42,18 @@ func (l *Large) Matches(text string) bool {
 }
 
 // checksum returns the CRC-32C of text.
-func checksum(text string) (sum uint32) {
-	var b [4096]byte // so that the entire text is not copied
-	for len(text) > 0 {
-		n := copy(b[:], text)
-		sum, text = crc32.Update(sum, castagnoli, b[:n]), text[n:]
-	}
-	return sum
+func checksum(text string) uint32 {
+	return crc32.Checksum(unsafe.Slice(unsafe.StringData(text), len(text)), castagnoli)
 }
 
 // append appends the reference as a row stores it: largeMark, then ID, length and checksum.
 func (l *Large) append(b []byte) []byte {
 	b = append(binary.AppendUvarint(b, largeMark), l.ID[:]...)
-	return binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint64(b, l.Bytes), l.Sum)
+	b = binary.LittleEndian.AppendUint64(b, l.Bytes)
+	if l.Attached {
+		copy(b[len(b)-len(attachedMark):], attachedMark)
+	}
+	return binary.LittleEndian.AppendUint32(b, l.Sum)
 }
 
 // ParseLarge decodes a reference, which a Reader returns for the values in Reader.Large.
@@ -59,6 +64,10 @@ func ParseLarge(s string) (l Large, err error) {
 	copy(l.ID[:], s)
 	l.Bytes = binary.LittleEndian.Uint64([]byte(s[16:]))
 	l.Sum = binary.LittleEndian.Uint32([]byte(s[24:]))
+	l.Attached = s[20:24] == attachedMark
+	if l.Attached {
+		l.Bytes &= math.MaxUint32
+	}
 	if l.Bytes > math.MaxInt32 {
 		return l, ErrMalformed
 	}

@@ -27,6 +27,7 @@ var Table = []Shortcut{
 	{"BulkLoad", "transactional writes", "RowsPerWrite", "BenchmarkBulkLoad/write=ordered allocs/op"},
 	{"BlockSample", "reading all rows, for ANALYZE", "", "TestAnalyzeReadsSampleOfBlocks"},
 	{"ColumnScan", "whole rows for DDL", "firstBatch maxColumnPageBytes", "TestColumnScanReadsFewWholeRows"},
+	{"Attachments", "rewriting and scanning large values with their row", "minOutOfLineBytes", "TestUpdateLeavesLargeValuesAlone"},
 	{"LocalAttachments", "a request for each large value", "generationBytes", "TestLargeValuesCostNoRoundTrip"},
 	{"LocalCall", "routing and encoding", "fewLocks", "application/upsert-many allocs"},
 	{"LocalGet", "a get for each key", "minLocalKeys", "join-order-limit/nodes=1/serializable/large allocs"},

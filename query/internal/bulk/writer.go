@@ -18,6 +18,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/sqlerror"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
+	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
 // A load encodes each row once, sorts the keys of rows and index entries, and writes them in blocks by txn.Tx.Fill. Blocks that
@@ -167,7 +168,7 @@ func (w *Writer) Write(rows [][]value.Value) error {
 	})
 }
 
-// sortRows checks and encodes rows, and passes their pairs to the sorter as one batch. Rows with large values bypass it.
+// sortRows checks and encodes rows, and passes their pairs to the sorter as one batch. Very long rows bypass it.
 func (w *Writer) sortRows(rows [][]value.Value) error {
 	t := w.table
 	full, violation := w.prepareRows(rows)
@@ -180,11 +181,15 @@ func (w *Writer) sortRows(rows [][]value.Value) error {
 		if i == len(full) {
 			break
 		}
-		w.key, w.value = t.AppendRowKey(w.key[:0], values), t.AppendRow(w.value[:0], values)
-		if len(w.key)+len(w.value) > catalog.MaxRowBytes/2 && len(t.LargeColumns(values)) > 0 { // the sizes are cheaper to check
-			large, w.value = append(large, values), nil
-			continue
+		var references rowwriter.LargeValues
+		if len(t.AttachedColumns(values)) > 0 {
+			if w.Visible || len(t.LargeColumns(values)) > 0 { // a block can end between a row and its attachments
+				large = append(large, values)
+				continue
+			}
+			references, _ = w.rows.PutLargeValues(t, values, nil, w.addPiece) // fails only if addPiece does
 		}
+		w.key, w.value = t.AppendRowKey(w.key[:0], values), t.AppendLarge(w.value[:0], values, references)
 		w.Add(w.key, w.value)
 		w.addIndexEntries(computed, full[i])
 		for key, data := range rowwriter.ChangedTokens(computed, full[i], nil) {
@@ -201,6 +206,13 @@ func (w *Writer) sortRows(rows [][]value.Value) error {
 		}
 	}
 	return cmp.Or(w.EndBatch(), w.work.failure())
+}
+
+// addPiece adds a piece of a large value to the batch.
+func (w *Writer) addPiece(key string, piece []byte) error {
+	w.key = append(w.key[:0], key...)
+	w.Add(w.key, piece)
+	return nil
 }
 
 // prepareRows tests rows against the table's CHECK constraints, and returns them with their computed index values.
@@ -277,13 +289,10 @@ func (w *Writer) writeBlock(ctx context.Context, block []txn.Row) error {
 	return nil
 }
 
-// countRows returns how many of the pairs are rows, and not index entries.
+// countRows returns how many of the pairs are rows, and not index entries or attachments.
 func (w *Writer) countRows(pairs []txn.Row) (n int) {
-	if len(w.table.Indexes) == 0 {
-		return len(pairs)
-	}
 	for i := range pairs {
-		if w.table.Has(pairs[i].Key) {
+		if !mvcc.IsAttachment(pairs[i].Key) && (len(w.table.Indexes) == 0 || w.table.Has(pairs[i].Key)) {
 			n++
 		}
 	}
@@ -309,15 +318,21 @@ func (w *Writer) putPairs(ctx context.Context, tx *txn.Tx, t *catalog.Table, pai
 		}
 		return w.rows.PutRows(ctx, tx, t, rows, false, 0, nil)
 	}
-	keys := make([]string, len(pairs))
+	keys := make([]string, 0, len(pairs))
 	for i := range pairs {
-		keys[i] = pairs[i].Key
+		if !mvcc.IsAttachment(pairs[i].Key) {
+			keys = append(keys, pairs[i].Key)
+		}
 	}
 	if err := tx.PrefetchAbsent(ctx, keys); err != nil {
 		return err
 	}
 	for _, r := range pairs {
-		_, found, err := tx.Get(ctx, r.Key)
+		var found bool
+		var err error
+		if !mvcc.IsAttachment(r.Key) { // its key is unique
+			_, found, err = tx.Get(ctx, r.Key)
+		}
 		if found {
 			return errDuplicateEntry(t, r)
 		}

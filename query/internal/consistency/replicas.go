@@ -137,6 +137,7 @@ func (c *Checker) readReplica(ctx context.Context, q digestRequest, d *digest) e
 	if err != nil {
 		return err
 	}
+	reader.IncludeAttachments(true)
 	all := xxhash.New()
 	var buffer []byte
 	var length [binary.MaxVarintLen64]byte

@@ -56,10 +56,10 @@ func (c *Checker) checkTables(ctx context.Context, tx *txn.Tx, at Position, r *R
 	return nil
 }
 
-// firstTable returns the table with the lowest ID from one on that has an index or a foreign key, nil if there is none.
+// firstTable returns the table with the lowest ID from one on that has an index, a foreign key or large values, nil if there is none.
 func firstTable(s *catalog.Schema, id uint32) (first *catalog.Table) {
 	for t := range s.AllTables() {
-		if t.ID >= id && len(t.Indexes)+len(t.ForeignKeys) > 0 && (first == nil || t.ID < first.ID) {
+		if t.ID >= id && (len(t.Indexes)+len(t.ForeignKeys) > 0 || canHaveLargeValues(t)) && (first == nil || t.ID < first.ID) {
 			first = t
 		}
 	}
@@ -85,15 +85,19 @@ func (c *tableCheck) step(ctx context.Context, at Position) error {
 		}
 		return nil
 	}
-	page, next, err := c.tx.ScanPage(ctx, max(spans[i].Start, string(at.Key)), spans[i].End, tablePageRows)
+	page, next, err := c.tx.ScanWithAttachments(ctx, max(spans[i].Start, string(at.Key)), spans[i].End, tablePageRows)
 	if err != nil {
 		return err
 	}
 	if at.Key = []byte(next); next == "" {
 		at.Key = []byte(spans[i].End)
 	}
+	page, attachments := cutAttachments(page)
 	if c.result.Next, c.result.Bytes = at, int64(rowwriter.StoredBytes(page)); at.Index != 0 {
 		return c.checkEntries(ctx, x, page)
+	}
+	if canHaveLargeValues(c.table) {
+		page, err = c.checkLargeValues(ctx, page, attachments)
 	}
 	for i := range c.table.Indexes {
 		if x := &c.table.Indexes[i]; isComplete(x) && err == nil {

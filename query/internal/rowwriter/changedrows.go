@@ -165,7 +165,10 @@ func RowMode(c *binder.Change) lock.Mode {
 // removed may be nil. A key of an index comes after its row, because the holder of the row may need it.
 func (c *ChangedRows) Lock(ctx context.Context, tx *txn.Tx, change *binder.Change, removed func(list []string, row []value.Value) []string) error {
 	t := change.Table
-	err := c.LockKeys(ctx, tx, RowMode(change), func(list []string, row []value.Value) []string { return append(list, t.RowKey(row[:len(t.Columns)])) })
+	// The writer needs the stored form of rows with large values, and gets it with their locks.
+	o := txn.LockOptions{Mode: RowMode(change)}
+	o.Values = slices.ContainsFunc(c.Rows, func(row []value.Value) bool { return len(t.AttachedColumns(row[:len(t.Columns)])) > 0 })
+	err := c.lockKeys(ctx, tx, o, func(list []string, row []value.Value) []string { return append(list, t.RowKey(row[:len(t.Columns)])) })
 	if err != nil || removed == nil {
 		return err
 	}
@@ -202,7 +205,11 @@ func (c *ChangedRows) Reset() {
 // LockKeys locks the keys that keysOf appends for each row, up to maxLockedRows. It locks in the order of their values,
 // like an index scan of PostgreSQL. Rows from the file are sorted only rowsPerLock at a time. After txn.ErrStatementStale
 // it locks the other keys too before it returns that error, so that the retry holds all locks.
-func (c *ChangedRows) LockKeys(ctx context.Context, tx *txn.Tx, mode lock.Mode, keysOf func(list []string, row []value.Value) []string) (stale error) {
+func (c *ChangedRows) LockKeys(ctx context.Context, tx *txn.Tx, mode lock.Mode, keysOf func(list []string, row []value.Value) []string) error {
+	return c.lockKeys(ctx, tx, txn.LockOptions{Mode: mode}, keysOf)
+}
+
+func (c *ChangedRows) lockKeys(ctx context.Context, tx *txn.Tx, o txn.LockOptions, keysOf func(list []string, row []value.Value) []string) (stale error) {
 	n := 0
 	if c.More != nil {
 		c.More.Rewind()
@@ -217,7 +224,7 @@ func (c *ChangedRows) LockKeys(ctx context.Context, tx *txn.Tx, mode lock.Mode, 
 			if err := c.beginChunk(); err != nil {
 				return err
 			}
-			if err := lockwait.LockAll(ctx, tx, chunk, mode); errors.Is(err, txn.ErrStatementStale) {
+			if err := lockwait.LockWith(ctx, tx, chunk, o); errors.Is(err, txn.ErrStatementStale) {
 				stale = err
 			} else if err != nil {
 				return err

@@ -3,46 +3,78 @@ package rowwriter
 import (
 	"context"
 	"crypto/rand"
+	"encoding/binary"
 	"errors"
+	"maps"
 	"slices"
-	"strings"
+	"time"
+	"unsafe"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/shortcut"
 	"github.com/phantomdb/phantomdb/query/row"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
+// LargeValues has the references of a row to its large values, by column.
+type LargeValues = map[int]row.Large
+
 // appendEntries appends the key-value pairs of a row and its index entries, without writing them. It does write the
 // pieces of the row's large values to s, except for the columns in kept, whose pieces exist already.
-func (w Writer) appendEntries(list []catalog.Entry, s rowStore, t *catalog.Table, values []value.Value, kept map[int]row.Large) ([]catalog.Entry, error) {
-	columns := t.LargeColumns(values)
-	if len(columns) == 0 || !w.runner.SupportsFormat(meta.FormatLargeValues) {
-		return appendEntriesWith(list, t, values, t.AppendRow(make([]byte, 0, usualRowBytes), values)), nil
+func (w Writer) appendEntries(list []catalog.Entry, s rowStore, t *catalog.Table, values []value.Value, kept LargeValues) ([]catalog.Entry, error) {
+	large, err := w.PutLargeValues(t, values, kept, s.Put)
+	if err != nil {
+		return nil, err
 	}
-	large := make(map[int]row.Large, len(columns))
+	return appendEntriesWith(list, t, values, t.AppendLarge(make([]byte, 0, usualRowBytes), values, large)), nil
+}
+
+// PutLargeValues passes the pieces of a row's large values to put, except for the columns in kept. put must not modify them. It returns
+// the references of all columns that are out of line.
+func (w Writer) PutLargeValues(t *catalog.Table, values []value.Value, kept LargeValues, put func(key string, piece []byte) error) (LargeValues, error) {
+	columns := t.AttachedColumns(values)
+	if len(columns) == 0 || !w.runner.SupportsFormat(meta.FormatLargeValues) {
+		shortcut.Attachments.Count(false)
+		return kept, nil
+	}
 	key := t.RowKey(values)
+	keyFits := len(catalog.PieceKey(key, &row.Large{Attached: true}, 0)) < meta.MaxKeyBytes
+	attaches := shortcut.Attachments.Take(keyFits && w.runner.SupportsFormat(meta.FormatAttachments))
+	if !attaches {
+		columns = t.LargeColumns(values)
+	}
+	large := make(LargeValues, len(columns))
+	maps.Copy(large, kept)
 	for _, c := range columns {
-		if l, ok := kept[c]; ok {
-			large[c] = l
+		if _, ok := kept[c]; ok {
 			continue
 		}
-		var id [16]byte
-		_, _ = rand.Read(id[:]) // never fails
 		text := values[c].Text()
-		l := row.NewLarge(id, text)
+		l := row.NewLarge(newLargeID(attaches), text)
+		l.Attached = attaches
 		for i := 0; len(text) > 0; i++ {
 			n := min(len(text), catalog.PieceBytes)
-			if err := s.Put(catalog.PieceKey(key, &l, i), []byte(text[:n])); err != nil {
+			if err := put(catalog.PieceKey(key, &l, i), unsafe.Slice(unsafe.StringData(text), n)); err != nil {
 				return nil, err
 			}
 			text = text[n:]
 		}
 		large[c] = l
 	}
-	return appendEntriesWith(list, t, values, t.AppendLarge(nil, values, large)), nil
+	return large, nil
+}
+
+// newLargeID returns a random ID. The ID of an attachment need only be unique within its row. It begins with the time, by which a
+// leaseholder estimates whether its followers have the value.
+func newLargeID(isAttached bool) (id [16]byte) {
+	_, _ = rand.Read(id[:]) // never fails
+	if isAttached {
+		binary.BigEndian.PutUint64(id[:], uint64(time.Now().UnixNano()))
+	}
+	return id
 }
 
 // usualRowBytes is the initial capacity of an encoded row.
@@ -57,40 +89,68 @@ func appendEntriesWith(list []catalog.Entry, t *catalog.Table, values []value.Va
 	return list
 }
 
-// ReleaseLargeValues deletes the pieces of a row's large values. It keeps and returns those of values that the
+// mayHaveLarge reports whether the stored row with these values can have references. That does not depend on the cluster's format, of
+// which this node may learn last.
+func mayHaveLarge(t *catalog.Table, values []value.Value) bool {
+	return len(t.AttachedColumns(values)) > 0 || t.HadLarge()
+}
+
+// releaseLargeValues is ReleaseStoredValues for rows that the transaction has read. It sets kept for each row.
+func releaseLargeValues(ctx context.Context, tx *txn.Tx, t *catalog.Table, old, next [][]value.Value, kept []LargeValues) error {
+	var keys []string
+	var rows []int
+	for i, values := range old {
+		if mayHaveLarge(t, values) {
+			keys, rows = append(keys, t.RowKey(values)), append(rows, i)
+		}
+	}
+	if len(keys) == 0 {
+		return nil
+	}
+	stored, err := tx.GetAgain(ctx, keys)
+	for n, i := range rows {
+		if err == nil && len(stored[n]) > 0 {
+			kept[i], err = ReleaseStoredValues(tx, t, stored[n], old[i], next[i])
+		}
+	}
+	return err
+}
+
+// References returns the references of a stored row to its large values, by column.
+func References(t *catalog.Table, key string, stored []byte) (LargeValues, error) {
+	values := make([]value.Value, len(t.Columns))
+	err := t.Decode(key, string(stored), values)
+	var references LargeValues
+	if large, ok := errors.AsType[*catalog.LargeError](err); ok {
+		references = make(LargeValues, len(large.Places))
+		for _, c := range large.Places {
+			if references[c], err = row.ParseLarge(values[c].Text()); err != nil {
+				break
+			}
+		}
+	}
+	if err != nil {
+		return nil, errCorruptRow(t, key, err)
+	}
+	return references, nil
+}
+
+// ReleaseStoredValues deletes the pieces of a row's large values. It keeps and returns those of values that the
 // next version of the row has as well. next is nil if there is none.
-func ReleaseLargeValues(ctx context.Context, s rowStore, t *catalog.Table, values, next []value.Value) (kept map[int]row.Large, err error) {
-	if len(t.LargeColumns(values)) == 0 && !t.HadLarge() {
+func ReleaseStoredValues(s rowStore, t *catalog.Table, stored []byte, values, next []value.Value) (kept LargeValues, err error) {
+	if !mayHaveLarge(t, values) {
 		return nil, nil
 	}
 	key := t.RowKey(values)
-	data, found, err := s.Get(ctx, key)
-	if err != nil || !found {
+	if kept, err = References(t, key, stored); err != nil {
 		return nil, err
 	}
-	old := make([]value.Value, len(t.Columns))
-	var large *catalog.LargeError
-	if err := t.Decode(key, string(data), old); err == nil || !errors.As(err, &large) {
-		return nil, err
-	}
-	stay := map[int]bool{}
-	if next != nil && t.Bucket(values) == t.Bucket(next) {
-		for _, c := range t.LargeColumns(next) {
-			stay[c] = next[c] == values[c]
-		}
-	}
-	for _, c := range large.Places {
-		l, err := row.ParseLarge(old[c].Text())
-		if err != nil {
-			return nil, errCorruptRow(t, key, err)
-		}
-		if stay[c] {
-			if kept == nil {
-				kept = map[int]row.Large{}
-			}
-			kept[c] = l
+	for c := range t.Columns {
+		l, isLarge := kept[c]
+		if !isLarge || (next != nil && next[c] == values[c] && canKeep(t, key, c, &l, next)) {
 			continue
 		}
+		delete(kept, c)
 		for i := range catalog.Pieces(&l) {
 			if err := s.Delete(catalog.PieceKey(key, &l, i)); err != nil {
 				return nil, err
@@ -100,24 +160,17 @@ func ReleaseLargeValues(ctx context.Context, s rowStore, t *catalog.Table, value
 	return kept, nil
 }
 
+// canKeep reports whether the next version of the row at a key can refer to the pieces of an unchanged column.
+func canKeep(t *catalog.Table, key string, column int, l *row.Large, next []value.Value) bool {
+	if t.Columns[column].Dropped() || catalog.PieceKey(key, l, 0) != catalog.PieceKey(t.RowKey(next), l, 0) {
+		return false
+	}
+	return l.Attached || slices.Contains(t.LargeColumns(next), column)
+}
+
 // ReadLarge reads the pieces of a large value of the row at a key.
 func ReadLarge(ctx context.Context, tx *txn.Tx, key string, l row.Large) (string, error) {
-	var b strings.Builder
-	b.Grow(int(l.Bytes))
-	for i := range catalog.Pieces(&l) {
-		piece, found, err := tx.Get(ctx, catalog.PieceKey(key, &l, i))
-		if err != nil {
-			return "", err
-		}
-		if !found {
-			break
-		}
-		_, _ = b.Write(piece)
-	}
-	if text := b.String(); l.Matches(text) {
-		return text, nil
-	}
-	return "", sqlstate.New(sqlstate.DataCorrupted, "value of %d bytes is corrupt: %d bytes were found", l.Bytes, b.Len())
+	return catalog.ReadLarge(key, l, func(piece string) ([]byte, bool, error) { return tx.Get(ctx, piece) })
 }
 
 func errCorruptRow(t *catalog.Table, key string, err error) error {

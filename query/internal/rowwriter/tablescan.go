@@ -8,6 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
+	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
 // A TablePosition is a position in a scan of all rows of a table, whose batches can be read by different transactions.
@@ -60,10 +61,10 @@ func RowMemoryBytes(row []value.Value) (n int) {
 	return n
 }
 
-// StoredBytes returns the size of stored rows.
+// StoredBytes returns the size of stored rows with their attachments.
 func StoredBytes(rows []txn.Row) (bytes int) {
 	for _, r := range rows {
-		bytes += len(r.Key) + len(r.Value)
+		bytes += len(r.Key) + len(r.Value) + mvcc.AttachedBytes(r.Value)
 	}
 	return bytes
 }

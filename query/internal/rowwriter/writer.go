@@ -9,7 +9,6 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/query/internal/sqlerror"
-	"github.com/phantomdb/phantomdb/query/row"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
@@ -41,11 +40,11 @@ func (w Writer) ApplyChange(ctx context.Context, tx *txn.Tx, c *binder.Change, r
 		})
 	}
 	// All deletions come before all writes, so that rows can swap keys.
-	kept, n := map[int]map[int]row.Large{}, 0 // by number of the row: most have no large values
+	kept, n := map[int]LargeValues{}, 0 // by number of the row: most have no large values
 	if err := rows.EachDistinctChunk(c, func(chunk [][]value.Value) error {
 		list, err := w.deleteOldRows(ctx, tx, c, chunk)
 		for _, large := range list {
-			if n++; large != nil {
+			if n++; len(large) > 0 {
 				kept[n] = large
 			}
 		}
@@ -55,7 +54,7 @@ func (w Writer) ApplyChange(ctx context.Context, tx *txn.Tx, c *binder.Change, r
 	}
 	n = 0
 	return rows.EachDistinctChunk(c, func(chunk [][]value.Value) error {
-		list := make([]map[int]row.Large, len(chunk))
+		list := make([]LargeValues, len(chunk))
 		for i := range list {
 			n++
 			list[i] = kept[n]
@@ -80,7 +79,12 @@ func (w Writer) changeRow(ctx context.Context, tx *txn.Tx, c *binder.Change, cha
 		next = changed[:n:n]
 	}
 	if c.Old {
-		if old.large, err = deleteOldRow(ctx, tx, t, old.values, next); err != nil || !c.New {
+		var kept [1]LargeValues
+		if err := releaseLargeValues(ctx, tx, t, [][]value.Value{old.values}, [][]value.Value{next}, kept[:]); err != nil {
+			return err
+		}
+		old.large = kept[0]
+		if err = deleteOldRow(ctx, tx, t, old.values, next); err != nil || !c.New {
 			return err
 		}
 	}
@@ -119,8 +123,8 @@ func appendUniqueKeys(keys []string, list []catalog.Entry) []string {
 
 // deleteOldRows deletes the old versions of changed rows and their index entries, except for the keys that the new versions
 // have too. For each row it returns the large values that the new version keeps.
-func (w Writer) deleteOldRows(ctx context.Context, tx *txn.Tx, c *binder.Change, rows [][]value.Value) ([]map[int]row.Large, error) {
-	t, kept := c.Table, make([]map[int]row.Large, len(rows))
+func (w Writer) deleteOldRows(ctx context.Context, tx *txn.Tx, c *binder.Change, rows [][]value.Value) ([]LargeValues, error) {
+	t, kept := c.Table, make([]LargeValues, len(rows))
 	old, next := SplitVersions(c, rows)
 	before, err := WithComputedOrNone(ctx, tx, t, old)
 	if err != nil {
@@ -130,27 +134,27 @@ func (w Writer) deleteOldRows(ctx context.Context, tx *txn.Tx, c *binder.Change,
 	if err != nil {
 		return nil, err
 	}
+	if err := releaseLargeValues(ctx, tx, t, old, next, kept); err != nil {
+		return nil, err
+	}
 	for i := range rows {
-		if kept[i], err = deleteOldRow(ctx, tx, t, before[i], after[i]); err != nil {
+		if err = deleteOldRow(ctx, tx, t, before[i], after[i]); err != nil {
 			return nil, err
 		}
 	}
 	return kept, nil
 }
 
-// deleteOldRow is deleteOldRows for one row. Its versions include the values that indexes compute; next is nil if it is deleted.
-func deleteOldRow(ctx context.Context, tx *txn.Tx, t *catalog.Table, old, next []value.Value) (kept map[int]row.Large, err error) {
-	n := len(t.Columns)
-	if kept, err = ReleaseLargeValues(ctx, tx, t, old[:n], next[:min(n, len(next))]); err != nil {
-		return nil, err
-	}
+// deleteOldRow deletes the keys of one row, apart from its large values. Its versions include the values that indexes compute; next is nil
+// if it is deleted.
+func deleteOldRow(ctx context.Context, tx *txn.Tx, t *catalog.Table, old, next []value.Value) (err error) {
 	if err = removeRow(ctx, tx, t.Computed(), old, next); err == nil {
 		err = deleteTokens(tx, t.Computed(), old, next)
 	}
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return kept, tx.Stream(ctx)
+	return tx.Stream(ctx)
 }
 
 // SplitVersions returns the old and the new versions of changed rows. Those that do not exist are nil.
@@ -181,7 +185,7 @@ func (w Writer) insertRows(ctx context.Context, tx *txn.Tx, c *binder.Change, ro
 }
 
 // putNewRows writes the new versions of changed rows, if they have any, and passes the rows to written.
-func (w Writer) putNewRows(ctx context.Context, tx *txn.Tx, c *binder.Change, rows [][]value.Value, kept []map[int]row.Large, written writtenFunc) error {
+func (w Writer) putNewRows(ctx context.Context, tx *txn.Tx, c *binder.Change, rows [][]value.Value, kept []LargeValues, written writtenFunc) error {
 	if c.New {
 		before, next := SplitVersions(c, rows)
 		oldRow := func(i int) replacedRow { return replacedRow{before[i], kept[i]} }
@@ -196,7 +200,7 @@ func (w Writer) putNewRows(ctx context.Context, tx *txn.Tx, c *binder.Change, ro
 // new version keeps.
 type replacedRow struct {
 	values []value.Value
-	large  map[int]row.Large
+	large  LargeValues
 }
 
 // changedEntries filters list, the key-value pairs of the row values, in place. It keeps the row itself, and the
@@ -371,10 +375,10 @@ func replacedRows(ctx context.Context, tx *txn.Tx, t *catalog.Table, n int, oldR
 }
 
 // PutRow writes a row with its index entries. old is nil, or the version that it replaces; entries that both have stay
-// as they are. The table and the rows include the values that indexes compute: see WithComputed.
-func (w Writer) PutRow(ctx context.Context, s rowStore, t *catalog.Table, values, old []value.Value) error {
+// as they are. The table and the rows include the values that indexes compute: see WithComputed. kept is from ReleaseStoredValues.
+func (w Writer) PutRow(ctx context.Context, s rowStore, t *catalog.Table, values, old []value.Value, kept LargeValues) error {
 	var few [fewEntries]catalog.Entry
-	list, err := w.appendEntries(few[:0], s, t, values, nil)
+	list, err := w.appendEntries(few[:0], s, t, values, kept)
 	if err == nil && old != nil {
 		if err = removeRow(ctx, s, t, old, values); err == nil {
 			err = deleteTokens(s, t, old, values)

@@ -16,6 +16,7 @@ const (
 	BulkLoad      id = "BulkLoad"
 	BlockSample   id = "BlockSample"
 	ColumnScan    id = "ColumnScan"
+	Attachments   id = "Attachments"
 	LocalGet      id = "LocalGet"
 	LocksAhead    id = "LocksAhead"
 )

@@ -87,7 +87,12 @@ func (n Node) Stored(t *testing.T) map[string]string {
 	t.Helper()
 	var rows []txn.Row
 	n.Commit(t, func(tx *txn.Tx) (err error) {
-		rows, err = tx.Scan(t.Context(), catalog.Prefix, catalog.Prefix+"\xff", 0)
+		rows = nil
+		for next := catalog.Prefix; next != "" && err == nil; {
+			var page []txn.Row
+			page, next, err = tx.ScanWithAttachments(t.Context(), next, catalog.Prefix+"\xff", 0)
+			rows = append(rows, page...)
+		}
 		return err
 	})
 	pairs := make(map[string]string, len(rows))
