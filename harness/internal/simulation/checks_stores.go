@@ -96,6 +96,7 @@ func (r replica) versions(span meta.Span, threshold hlc.Timestamp) (list []strin
 		list = append(list, fmt.Sprintf("%s at %v, deleted %t: %s", key, v.TS, v.Deleted, v.Value))
 		return true
 	}
+	reader.IncludeAttachments(true)
 	_, err = reader.Scan(span.Start, span.End, threshold, 0, add)
 	err = errors.Join(err, reader.Versions(span.Start, span.End, threshold, hlc.Max, add), reader.Close())
 	return list, err
@@ -108,6 +109,7 @@ func (r replica) keys(span meta.Span) (list []string) {
 		return nil
 	}
 	defer func() { _ = reader.Close() }()
+	reader.IncludeAttachments(true)
 	_, _ = reader.Scan(span.Start, span.End, hlc.Max, 0, func(key string, _ *mvcc.Version) bool {
 		if key > catalog.Prefix {
 			list = append(list, strings.Clone(key))

@@ -53,7 +53,7 @@ var changes = []string{
 	"insert into {u} select * from {t} where p = {p} on conflict do nothing",
 	"insert into copied select n, v from {t} where {where}",
 	"insert into copied select n, v from {t} where {where} order by {order} {limit}",
-	"update {t} set {v = v + 1|k = 1 + v % 5|k = 2|s = repeat('y', v % 90)} where {where} {|returning n, v}",
+	"update {t} set {v = v + 1|k = 1 + v % 5|k = 2|s = repeat('y', v % 90 * 30)} where {where} {|returning n, v}",
 	"update {t} set v = v + 1 where p = {p} and n = {n}",
 	"update {t} set n = n - {unique} * 10000000 where {where} and n > 0",
 	"update {t} a set v = b.v + 1 from {u} b where a.p = {p} and b.p = a.p and b.n = a.n + 1",
@@ -75,7 +75,7 @@ var fragments = map[string][]string{
 	"order":   {"p, n", "p desc, n desc", "n, p", "n desc, p desc", "v desc, n, p", "k, v, p, n", "p desc, n"},
 	"limit":   {"limit 1", "limit {size}", "limit {size} offset {size}", "limit {2|3} offset {0|1}"},
 	"lock":    {"for update", "for share", "for update nowait", "for no key update skip locked"},
-	"row":     {"g, 1 + g % 5, g % 100, 'x' || g", "g, {k}, g * 7 % 31, null"},
+	"row":     {"g, 1 + g % 5, g % 100, repeat('x', case when g % 11 = 0 then g % 3 * 1100 else 1 end) || g", "g, {k}, g * 7 % 31, null"},
 	"level":   {"read committed", "repeatable read", "serializable"},
 }
 
