@@ -138,7 +138,7 @@ func (r *Runner) deleteSpanRows(ctx context.Context, remnant *catalog.Remnant, s
 				done = true
 				return err
 			}
-			first, err := tx.Scan(ctx, start, end, 1)
+			first, _, err := tx.ScanWithAttachments(ctx, start, end, 1)
 			if done = len(first) == 0; done || err != nil {
 				return err
 			}
@@ -149,12 +149,12 @@ func (r *Runner) deleteSpanRows(ctx context.Context, remnant *catalog.Remnant, s
 			if next < end || end == "" {
 				until = next
 			}
-			rows, err := tx.Scan(ctx, first[0].Key, until, limit)
+			rows, rest, err := tx.ScanWithAttachments(ctx, first[0].Key, until, limit)
 			if err != nil {
 				return err
 			}
-			if len(rows) == limit {
-				next = rows[limit-1].Key + "\x00"
+			if rest != "" {
+				next = rest
 			}
 			for _, row := range rows {
 				if err := tx.Delete(row.Key); err != nil {
