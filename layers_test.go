@@ -65,7 +65,7 @@ var txnParts = []string{"txn/internal/tasks", "txn/internal/protocol", "txn/inte
 // relative to directory query, and to query/internal if they begin with "_". docs/internals/query.md describes the tiers.
 var queryTiers = [][]string{
 	// Data types and formats.
-	{"sqlstate", "_ballast", "_dictionary", "_interrupt", "_invariant", "_libm", "_released", "_scram", "_shortcut", "_stats", "_syntaxtree", "_timezone", "_timezone/generate", "_wire"},
+	{"sqlstate", "_ballast", "_dictionary", "_interrupt", "_invariant", "_libm", "_released", "_schemaindex", "_scram", "_shortcut", "_stats", "_syntaxtree", "_timezone", "_timezone/generate", "_wire"},
 	{"_archive", "_nesting", "_numeric", "_regex", "_spill"},
 	{"_extsort", "_jsonb", "_textsearch"},
 	{"value"},

@@ -323,12 +323,13 @@ func (f *foreignKeys) statisticsForChecks(actual *catalog.AllStatistics) *catalo
 		if scans {
 			return c
 		}
+		byWidth := map[int]*catalog.Statistics{}
 		for t := range f.schema.AllTables() {
-			s := &catalog.Statistics{Rows: 1 << 30}
-			for range t.Columns {
-				s.Columns = append(s.Columns, catalog.Distribution{Distinct: 1 << 30})
+			n := len(t.Columns)
+			if byWidth[n] == nil {
+				byWidth[n] = &catalog.Statistics{Rows: 1 << 30, Columns: slices.Repeat([]catalog.Distribution{{Distinct: 1 << 30}}, n)}
 			}
-			c.Tables[t.ID] = s
+			c.Tables[t.ID] = byWidth[n]
 		}
 		return c
 	}).(*catalog.AllStatistics) //nolint:forcetypeassert // see the function

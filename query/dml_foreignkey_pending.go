@@ -10,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/rowsource"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
+	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
@@ -73,7 +74,7 @@ func (st *statement) setConstraints(ctx context.Context) (*Result, error) {
 // checkSetConstraint returns an error if no constraint has the name, or if deferred is set and one is not DEFERRABLE.
 func checkSetConstraint(schema *catalog.Schema, name string, deferred bool) error {
 	found := false
-	for t := range schema.AllTables() {
+	for t := range schema.TablesWith(schemaindex.Name.Text(name)) {
 		i := slices.IndexFunc(t.ForeignKeys, func(k catalog.ForeignKey) bool { return k.Name == name })
 		if i < 0 && !t.HasConstraint(name) {
 			continue

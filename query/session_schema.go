@@ -6,6 +6,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
+	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/internal/settings"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/txn"
@@ -159,8 +160,8 @@ func hasOnCommitTables(schema *catalog.Schema) bool {
 	if own == "" {
 		return false
 	}
-	for t := range schema.AllTables() {
-		if t.Namespace == own && t.OnCommit != "" {
+	for t := range schema.TablesWith(schemaindex.Namespace.Text(own)) {
+		if t.OnCommit != "" {
 			return true
 		}
 	}

@@ -17,10 +17,10 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/acl"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/internal/settings"
 	"github.com/phantomdb/phantomdb/query/internal/shortcut"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
-	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -354,25 +354,11 @@ func (s *Session) requirePrivileges(ctx context.Context, schema *catalog.Schema,
 func indexConstants(s *catalog.Schema) map[string]bool {
 	return s.Derive("index constants", func() any {
 		var known map[string]bool
-		add := func(text string) {
-			var scan parse.Scanner
-			if scan.Scan(text) != nil {
-				return
+		for _, text := range s.TermTexts(schemaindex.IndexConstant, "") {
+			if known == nil {
+				known = map[string]bool{}
 			}
-			for _, c := range scan.Constants {
-				if known == nil {
-					known = map[string]bool{}
-				}
-				known[constantText(text[c.Start:c.End])] = true
-			}
-		}
-		for t := range s.AllTables() {
-			for _, x := range t.Indexes {
-				for _, e := range x.Expressions {
-					add(e.Text)
-				}
-				add(x.Condition)
-			}
+			known[text] = true
 		}
 		return known
 	}).(map[string]bool) //nolint:forcetypeassert // see the function

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/internal/catalogedit"
+	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -170,12 +171,7 @@ func (s *Schema) forget(rest string) {
 // dropEmptyGroups removes the groups without tables from s, as a new table must not join one whose shards are being removed.
 func (s *Schema) dropEmptyGroups() {
 	s.Groups = slices.DeleteFunc(slices.Clone(s.Groups), func(g Group) bool {
-		for t := range s.AllTables() {
-			if t.Group.ID == g.ID {
-				return false
-			}
-		}
-		return true
+		return first(s.TablesWith(schemaindex.HashGroup.Number(g.ID))) == nil
 	})
 }
 

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"encoding/binary"
 	"slices"
+
+	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 )
 
 // A Check is a CHECK constraint.
@@ -106,22 +108,16 @@ func (t *Table) markValid(is func(id uint16) bool) {
 // ReferencesTo returns the foreign keys that refer to a table with a QualifiedName, sorted by the ID of their own
 // table and then by their ID.
 func (s *Schema) ReferencesTo(table string) []Referrer {
-	all := s.Derive("references", func() any {
-		to := map[string][]Referrer{}
-		for t := range s.AllTables() {
-			for i := range t.ForeignKeys {
-				k := &t.ForeignKeys[i]
-				to[k.References] = append(to[k.References], Referrer{k, t})
+	var list []Referrer
+	for t := range s.TablesWith(schemaindex.References.Text(table)) {
+		for i := range t.ForeignKeys {
+			if k := &t.ForeignKeys[i]; k.References == table {
+				list = append(list, Referrer{k, t})
 			}
 		}
-		for _, list := range to {
-			slices.SortFunc(list, func(a, b Referrer) int {
-				return cmp.Or(cmp.Compare(a.From.ID, b.From.ID), cmp.Compare(a.ID, b.ID))
-			})
-		}
-		return to
-	})
-	return slices.Clone(all.(map[string][]Referrer)[table]) //nolint:forcetypeassert // the function above returns it
+	}
+	slices.SortFunc(list, func(a, b Referrer) int { return cmp.Or(cmp.Compare(a.From.ID, b.From.ID), cmp.Compare(a.ID, b.ID)) })
+	return list
 }
 
 // Related returns the tables that a change of t's rows can read or change through foreign keys: those that refer to t,

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/row"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -17,11 +18,7 @@ func (s *Schema) Describe(key string) (t *Table, index, columns string) {
 		return nil, "", ""
 	}
 	id := binary.BigEndian.Uint32([]byte(key[prefixBytes-6 : prefixBytes]))
-	for c := range s.AllTables() {
-		if c.ID == id {
-			t = c
-		}
-	}
+	t = first(s.TablesWith(schemaindex.ID.Number(id)))
 	if t == nil {
 		return nil, "", ""
 	}

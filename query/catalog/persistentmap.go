@@ -40,10 +40,15 @@ func (m persistentMap[T]) get(plain map[string]*T, name string) *T {
 	}
 	i, j, k := triePath(name)
 	if branch := m.root[i]; branch != nil && branch[j] != nil {
-		for _, e := range branch[j][k] {
-			if e.name == name {
-				return e.object
-			}
+		return findInBucket(branch[j][k], name)
+	}
+	return nil
+}
+
+func findInBucket[T any](bucket []trieEntry[T], name string) *T {
+	for _, e := range bucket {
+		if e.name == name {
+			return e.object
 		}
 	}
 	return nil
@@ -72,12 +77,13 @@ func (m *persistentMap[T]) set(plain *map[string]*T, name string, object *T) {
 	m.root[i][j][k] = bucket
 }
 
-func copyOrNew[T any](node *T) *T {
-	c := new(T)
+func copyOrNew[T any](node *T) *T { return new(valueOrZero(node)) }
+
+func valueOrZero[T any](node *T) (value T) {
 	if node != nil {
-		*c = *node
+		value = *node
 	}
-	return c
+	return value
 }
 
 // each yields all objects, in no order.
@@ -99,6 +105,39 @@ func (m persistentMap[T]) each(plain map[string]*T, yield func(*T) bool) {
 					}
 				}
 			}
+		}
+	}
+}
+
+// eachChange calls visit for the names whose object differs in another version. It skips the nodes that both share.
+func (m persistentMap[T]) eachChange(old persistentMap[T], visit func(name string, before, after *T)) {
+	oldRoot := valueOrZero(old.root)
+	for i, branch := range m.root {
+		if branch == oldRoot[i] {
+			continue
+		}
+		oldBranch := valueOrZero(oldRoot[i])
+		for j, leaf := range valueOrZero(branch) {
+			if leaf == oldBranch[j] {
+				continue
+			}
+			oldLeaf := valueOrZero(oldBranch[j])
+			for k, bucket := range valueOrZero(leaf) {
+				eachChangeInBucket(oldLeaf[k], bucket, visit)
+			}
+		}
+	}
+}
+
+func eachChangeInBucket[T any](old, bucket []trieEntry[T], visit func(name string, before, after *T)) {
+	for _, e := range old {
+		if after := findInBucket(bucket, e.name); after != e.object {
+			visit(e.name, e.object, after)
+		}
+	}
+	for _, e := range bucket {
+		if findInBucket(old, e.name) == nil {
+			visit(e.name, nil, e.object)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -85,7 +86,8 @@ func (t *Table) NamesRelation(qualified string) (found bool) {
 // RenameInLiterals changes the strings in all stored SQL that name a relation, which has got another QualifiedName.
 func (s *Schema) RenameInLiterals(tx *txn.Tx, old, name string) (next *Schema, err error) {
 	_, bare := SplitName(old)
-	return s.RewriteSQL(tx, func(sql string) bool { return storedsql.MayNameInString(sql, bare) }, func(p StoredSQL) string {
+	parts := slices.DeleteFunc(s.SQLMentioning(bare), func(p StoredSQL) bool { return !storedsql.MayNameInString(p.Text, bare) })
+	return s.rewriteSQL(tx, parts, func(p StoredSQL) string {
 		replacement := RelationLiteral(name)
 		if p.Kind == DefaultPart { // as in NextvalDefault
 			replacement = strings.TrimPrefix(replacement, PublicNamespace+".")

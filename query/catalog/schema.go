@@ -6,8 +6,10 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/phantomdb/phantomdb/query/internal/catalogedit"
+	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -40,6 +42,9 @@ type Schema struct {
 	functions  copyOnWrite[Function]
 	types      copyOnWrite[Type]
 	namespaces copyOnWrite[Namespace]
+	// The indexes may be those of an earlier version: see updateIndex.
+	tableIndex    atomic.Pointer[relationIndex[Table]]
+	sequenceIndex atomic.Pointer[relationIndex[Sequence]]
 
 	root        *Root            // of the database, nil: the first one
 	log         string           // the prefix of the log rows of changes to the loaded version; empty: they are not logged
@@ -82,6 +87,7 @@ func (s *Schema) TablesByName(keep func(*Table) bool) (list []*Table) {
 func (s *Schema) shareObjects(earlier *Schema) {
 	s.Tables, s.Sequences = maps.Clone(earlier.Tables), maps.Clone(earlier.Sequences) // nil if the persistent maps are in use
 	s.tables, s.sequences = earlier.tables, earlier.sequences
+	s.shareIndexes(earlier)
 	s.Functions, s.Types, s.Namespaces = earlier.Functions, earlier.Types, earlier.Namespaces
 	s.Defaults, s.Groups = earlier.Defaults, slices.Clip(earlier.Groups)
 }
@@ -107,7 +113,7 @@ func (s *Schema) DeriveByPath(key string, of func() any) any {
 // Index finds an index by its QualifiedName, with its table. The table is nil if there is none.
 func (s *Schema) Index(name string) (*Table, Index) {
 	namespace, name := SplitName(name)
-	for t := range s.AllTables() {
+	for t := range s.TablesWith(schemaindex.Name.Text(name)) {
 		for _, x := range t.Indexes {
 			if x.Name == name && t.SchemaName() == namespace {
 				return t, x
@@ -123,7 +129,7 @@ func (s *Schema) IndexedTable(name string) *Table {
 		return t
 	}
 	namespace, name := SplitName(name)
-	for t := range s.AllTables() {
+	for t := range s.TablesWith(schemaindex.Name.Text(name)) {
 		if t.SchemaName() == namespace && t.KeyName() == name && t.HasConstraint(name) {
 			return t
 		}

@@ -51,11 +51,13 @@ func (s *Schema) WithoutSearchPath() *Schema {
 // withPath returns the schema with another search path. Both share their maps, because nextVersion copies them before a change.
 // whole is the same schema without a search path, for WithoutSearchPath, and may be nil.
 func (s *Schema) withPath(path *searchPath, whole *Schema) *Schema {
-	return &Schema{
+	c := &Schema{
 		Version: s.Version, Tables: s.Tables, Sequences: s.Sequences, Functions: s.Functions, Types: s.Types, Namespaces: s.Namespaces, Defaults: s.Defaults,
 		tables: s.tables, sequences: s.sequences, Groups: s.Groups, Next: s.Next, End: s.End, Numbers: s.Numbers, root: s.root, log: s.log, path: path, withoutPath: whole,
 		edits: s.edits,
 	}
+	c.shareIndexes(s)
+	return c
 }
 
 // searchPath returns the schema's search path, or defaultPath if it has none.

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -90,12 +91,7 @@ func (s *Schema) addSequence(q *Sequence) {
 
 // SequenceByID returns a sequence, nil if there is none.
 func (s *Schema) SequenceByID(id uint32) *Sequence {
-	for q := range s.AllSequences() {
-		if q.ID == id {
-			return q
-		}
-	}
-	return nil
+	return first(s.SequencesWith(schemaindex.ID.Number(id)))
 }
 
 // CreateSequence creates a sequence. It returns the sequence with its IDs, and the new schema.
@@ -142,7 +138,7 @@ func (s *Schema) DropSequence(tx *txn.Tx, q *Sequence) (next *Schema, err error)
 
 // OwnerOf returns the table and the column that own a sequence. The table is nil if there is none.
 func (s *Schema) OwnerOf(q *Sequence) (t *Table, column int) {
-	for t := range s.AllTables() {
+	for t := range s.TablesWith(schemaindex.OwnsSequence.Number(q.ID)) {
 		for _, o := range t.Sequences {
 			if o.Sequence == q.ID {
 				return t, o.Column

@@ -2,10 +2,12 @@ package catalog
 
 import (
 	"cmp"
+	"iter"
 	"maps"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -105,6 +107,15 @@ func unpinBeforeUpgrade(tx *txn.Tx, d sqlOwner) {
 // FindSQL returns the stored SQL whose text passes a test: that of tables and views, of domains and of functions, each in the order
 // of creation. It allocates nothing for a definition without such text.
 func (s *Schema) FindSQL(test func(sql string) bool) (list []StoredSQL) {
+	return s.findSQL(s.AllTables(), test)
+}
+
+// SQLMentioning is FindSQL for the SQL that may have a name. It visits only the tables with such SQL.
+func (s *Schema) SQLMentioning(name string) []StoredSQL {
+	return s.findSQL(s.TablesWith(schemaindex.Word.Text(storedsql.WordOf(name))), func(sql string) bool { return storedsql.Mentions(sql, name) })
+}
+
+func (s *Schema) findSQL(tables iter.Seq[*Table], test func(sql string) bool) (list []StoredSQL) {
 	var owner StoredSQL
 	visit := func(p Part, sql *string) {
 		if *sql != "" && test(*sql) {
@@ -112,7 +123,7 @@ func (s *Schema) FindSQL(test func(sql string) bool) (list []StoredSQL) {
 			list = append(list, owner)
 		}
 	}
-	for t := range s.AllTables() {
+	for t := range tables {
 		owner = StoredSQL{Table: t}
 		t.eachSQL(visit)
 	}
@@ -141,8 +152,12 @@ func (p *StoredSQL) order() uint64 {
 // RewriteSQL replaces the stored SQL whose text passes a test by the result of rewrite, which must mean the same. It stores the
 // definitions that change, and the tables that have copies of them.
 func (s *Schema) RewriteSQL(tx *txn.Tx, test func(sql string) bool, rewrite func(StoredSQL) string) (next *Schema, err error) {
+	return s.rewriteSQL(tx, s.FindSQL(test), rewrite)
+}
+
+func (s *Schema) rewriteSQL(tx *txn.Tx, parts []StoredSQL, rewrite func(StoredSQL) string) (next *Schema, err error) {
 	tables, domains, functions := map[*Table]*Table{}, map[*Type]*Type{}, map[*Function]*Function{}
-	for _, p := range s.FindSQL(test) {
+	for _, p := range parts {
 		text := rewrite(p)
 		if tx.Format() < meta.FormatPinnedCalls {
 			text = storedsql.WithoutPins(text)

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -16,7 +17,7 @@ import (
 // The OID of an object with a Number is FirstOID + Number*OIDsPerObject. Those up to the next object's belong to its parts.
 const (
 	FirstOID      = 1 << 14
-	OIDsPerObject = 1 << 10
+	OIDsPerObject = schemaindex.OIDsPerBlock
 )
 
 // A Type is an enum, a domain or a composite type. It is immutable.

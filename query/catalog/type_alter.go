@@ -39,7 +39,7 @@ func (s *Schema) AlterType(tx *txn.Tx, old, t *Type) (next *Schema, err error) {
 	if err != nil || old.QualifiedName() == t.QualifiedName() {
 		return next, err
 	}
-	return next.RewriteSQL(tx, func(sql string) bool { return storedsql.Mentions(sql, old.Name) }, func(p StoredSQL) string { return c.sql(p.Part, p.Text) })
+	return next.rewriteSQL(tx, next.SQLMentioning(old.Name), func(p StoredSQL) string { return c.sql(p.Part, p.Text) })
 }
 
 // A typeChange converts definitions that use a type from its old version to the next.

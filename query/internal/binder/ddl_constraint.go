@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -24,7 +25,7 @@ func (b *ddlBinder) constraintName(t *catalog.Table, name string, words []string
 		if t.HasConstraint(name) {
 			return true
 		}
-		for other := range b.schema.AllTables() {
+		for other := range b.schema.TablesWith(schemaindex.Name.Text(name)) {
 			if other.Namespace == t.Namespace && other.Name != t.Name && other.HasConstraint(name) {
 				return true
 			}

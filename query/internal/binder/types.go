@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -450,7 +451,7 @@ func TypeWithOID(schema *catalog.Schema, oid uint32) (value.Type, error) {
 		}
 	}
 	if candidates == nil {
-		for t := range schema.AllTables() {
+		for t := range schema.TablesWith(schemaindex.OfOID(oid)) {
 			candidates = append(candidates, system.RowType(t))
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/catalogedit"
 	"github.com/phantomdb/phantomdb/query/internal/lockwait"
@@ -139,7 +140,10 @@ func (c *directChange) lockNames(ctx context.Context, noWait bool) error {
 // closeCatalog ends the leases of the schema, and calls reopenCatalog.
 func (c *directChange) closeCatalog(ctx context.Context, tx *txn.Tx, committed *catalog.Schema) error {
 	d := c.db
-	err := d.AwaitWritersBriefly(ctx, tx, committed.OutdatedTables(tx))
+	var err error
+	if tx.Format() < meta.FormatLockModes { // OutdatedTables visits all tables
+		err = d.AwaitWritersBriefly(ctx, tx, committed.OutdatedTables(tx))
+	}
 	if err == nil {
 		c.barrier, err = d.cluster.closeCatalog(ctx, d.Root(), d.Root().Subject())
 	}

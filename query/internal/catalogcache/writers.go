@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/lockwait"
+	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/lock"
@@ -56,8 +57,8 @@ func (c *Cluster) AnswerPoll(subject string, at hlc.Timestamp, databases func(id
 	}
 	var keys []string
 	for _, d := range databases(ids[0]) {
-		for t := range d.LastSchemaOrEmpty().AllTables() {
-			if slices.Contains(ids[1:], t.ID) {
+		for _, id := range ids[1:] {
+			for t := range d.LastSchemaOrEmpty().TablesWith(schemaindex.ID.Number(id)) {
 				keys = append(keys, t.LockKey())
 				d.Locks.Gates.NoteChange(t.LockKey(), at) // a statement that locks the table after this poll must not use the old definition
 			}

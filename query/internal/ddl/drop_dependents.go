@@ -6,7 +6,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
-	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
@@ -129,7 +128,7 @@ func (ch *Change) dropReferencesTo(tx *txn.Tx, schema *catalog.Schema, relation 
 		return nil, err
 	}
 	_, bare := catalog.SplitName(relation)
-	parts := slices.DeleteFunc(schema.FindSQL(func(sql string) bool { return storedsql.MayNameInString(sql, bare) }), func(p catalog.StoredSQL) bool {
+	parts := slices.DeleteFunc(schema.SQLMentioning(bare), func(p catalog.StoredSQL) bool {
 		isOwn := p.Table != nil && (p.Table.QualifiedName() == relation || owner != nil && p.Table.ID == owner.ID)
 		return isOwn || p.Kind == catalog.ViewPart || !p.NamesRelation(relation)
 	})
@@ -150,7 +149,7 @@ func (ch *Change) dropReferencesToSequences(tx *txn.Tx, schema *catalog.Schema, 
 
 // callersOf returns the stored SQL that calls a function, and its triggers.
 func callersOf(schema *catalog.Schema, f *catalog.Function) []catalog.StoredSQL {
-	list := slices.DeleteFunc(schema.FindSQL(func(sql string) bool { return storedsql.Mentions(sql, f.Name) }), func(p catalog.StoredSQL) bool {
+	list := slices.DeleteFunc(schema.SQLMentioning(f.Name), func(p catalog.StoredSQL) bool {
 		return !binder.Calls(schema, p, f)
 	})
 	if f.Returns != catalog.ReturnsTrigger {

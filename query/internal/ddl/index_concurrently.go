@@ -10,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
+	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -35,16 +36,13 @@ func (ch *Change) endOldWriters(ctx context.Context, table *catalog.Table, also 
 		return err
 	}
 	return ch.DB.Change(ctx, func(tx *txn.Tx, schema *catalog.Schema) (err error) {
-		for t := range schema.AllTables() {
-			if t.ID != table.ID {
-				continue
-			}
+		for t := range schema.TablesWith(schemaindex.ID.Number(table.ID)) {
 			if also != nil {
 				err = also(tx, t)
 			}
-			return errors.Join(err, schema.AbortOldWriters(tx, t))
+			err = errors.Join(err, schema.AbortOldWriters(tx, t))
 		}
-		return nil // the change of its ID has aborted all writers
+		return err // if no table has the ID, its change has aborted all writers
 	})
 }
 

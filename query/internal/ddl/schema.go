@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
+	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -120,16 +121,8 @@ func (ch *Change) alterSchemaIn(ctx context.Context, tx *txn.Tx, schema *catalog
 
 // relationsOf returns the tables and the sequences of a schema, in the order in which they were created.
 func relationsOf(schema *catalog.Schema, name string) (tables []*catalog.Table, sequences []*catalog.Sequence) {
-	for t := range schema.AllTables() {
-		if t.SchemaName() == name {
-			tables = append(tables, t)
-		}
-	}
-	for q := range schema.AllSequences() {
-		if q.SchemaName() == name {
-			sequences = append(sequences, q)
-		}
-	}
+	term := schemaindex.Namespace.Text(name)
+	tables, sequences = slices.Collect(schema.TablesWith(term)), slices.Collect(schema.SequencesWith(term))
 	slices.SortFunc(tables, func(a, b *catalog.Table) int {
 		return cmp.Compare(system.PlaceOf(a, 0).Table, system.PlaceOf(b, 0).Table)
 	})

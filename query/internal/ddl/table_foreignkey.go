@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/acl"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
+	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/txn"
@@ -94,10 +95,7 @@ func dropIndexDependents(tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, x
 
 // renameReferences makes foreign keys refer to the new name of a table. Both names are qualified.
 func renameReferences(tx *txn.Tx, schema *catalog.Schema, from, to string) (*catalog.Schema, error) {
-	for t := range schema.AllTables() {
-		if !slices.ContainsFunc(t.ForeignKeys, func(k catalog.ForeignKey) bool { return k.References == from }) {
-			continue
-		}
+	for t := range schema.TablesWith(schemaindex.References.Text(from)) {
 		c := t.Copy()
 		for i := range c.ForeignKeys {
 			if k := &c.ForeignKeys[i]; k.References == from {

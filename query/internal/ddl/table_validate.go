@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/plexec"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
+	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
@@ -131,15 +132,14 @@ func (ch *Change) tableWithConstraints(ctx context.Context, tx *txn.Tx, a *binde
 // since a. It does nothing if the table was dropped or rewritten.
 func (ch *Change) ChangeConstraints(ctx context.Context, a *binder.Alteration, change func(t *catalog.Table)) error {
 	return ch.changeSchema(ctx, func(tx *txn.Tx, schema *catalog.Schema) error {
-		for t := range schema.AllTables() {
-			if t.ID == a.Table.ID { // it may have been renamed meanwhile
-				c := t.Copy()
-				change(c)
-				_, err := schema.AlterSparingWriters(tx, c)
-				return err
-			}
+		var err error
+		// There is none if its constraints were dropped with it, or its rows were.
+		for t := range schema.TablesWith(schemaindex.ID.Number(a.Table.ID)) {
+			c := t.Copy()
+			change(c)
+			_, err = schema.AlterSparingWriters(tx, c)
 		}
-		return nil // its constraints were dropped with it, or its rows were
+		return err
 	})
 }
 

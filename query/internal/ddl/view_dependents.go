@@ -8,6 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -49,13 +50,15 @@ func viewsMentioning(schema *catalog.Schema, relation string, dropped map[string
 			}
 		}
 	}
-	for v := range schema.AllTables() {
-		if v.View != nil && slices.ContainsFunc(names, func(name string) bool { return storedsql.Mentions(v.View.Query, name) }) && !dropped[v.QualifiedName()] {
-			list = append(list, v)
+	for _, name := range names {
+		for v := range schema.TablesWith(schemaindex.Word.Text(storedsql.WordOf(name))) {
+			if v.View != nil && storedsql.Mentions(v.View.Query, name) && !dropped[v.QualifiedName()] {
+				list = append(list, v)
+			}
 		}
 	}
 	slices.SortFunc(list, func(a, b *catalog.Table) int { return cmp.Compare(system.TableOID(a), system.TableOID(b)) })
-	return list
+	return slices.Compact(list)
 }
 
 // describeRelation returns a table or a view as messages about dependent objects name it.

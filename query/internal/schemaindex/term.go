@@ -1,0 +1,53 @@
+package schemaindex
+
+import (
+	"cmp"
+	"strings"
+)
+
+// A Kind says what a Term means.
+type Kind byte
+
+// The kinds. Sequences have only the first four.
+const (
+	ID            Kind = iota // Number: the ID of the relation
+	OIDBlock                  // Number: see OfOID
+	Name                      // Text: its name, or the name of an index, a constraint or a trigger, without the namespace
+	Namespace                 // Text: its namespace
+	HashGroup                 // Number: the ID of its group, if it is sharded by hash
+	References                // Text: the qualified name of the parent of a foreign key
+	OwnsSequence              // Number: the ID of a sequence that belongs to a column
+	Word                      // Text: one of the storedsql.Words of its SQL
+	IndexConstant             // Text: a constant in an expression or the predicate of an index, without quotes
+	Kinds                     // the number of kinds
+)
+
+// A Term is a property by which relations are found.
+type Term struct {
+	Kind   Kind
+	Number uint32
+	Text   string
+}
+
+// Number returns a term with a number.
+func (k Kind) Number(n uint32) Term { return Term{Kind: k, Number: n} }
+
+// Text returns a term with a string.
+func (k Kind) Text(s string) Term { return Term{Kind: k, Text: s} }
+
+// Each object has a block of OIDs. Its constraints, defaults and so on have OIDs at multiples of OIDStride from that block.
+const (
+	OIDsPerBlock = 1 << 10
+	OIDStride    = 1 << 27
+)
+
+// OfOID returns a term of the object to which an OID belongs. A few other objects may have the term too.
+func OfOID(oid uint32) Term { return OIDBlock.Number(oid % OIDStride / OIDsPerBlock) }
+
+// Compare orders terms by kind, number and text.
+func Compare(a, b Term) int {
+	if order := cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Number, b.Number)); order != 0 {
+		return order
+	}
+	return strings.Compare(a.Text, b.Text)
+}
