@@ -70,7 +70,7 @@ var queryTiers = [][]string{
 	{"_extsort", "_jsonb", "_textsearch"},
 	{"value"},
 	{"batch", "parse", "_jsonpath"},
-	{"function", "row", "_plpgsql"},
+	{"function", "row", "_plpgsql", "_virtualtable"},
 	{"_catalogedit", "_inverted", "_storedsql"},
 	// The catalog, the planner and the executor, which need no node.
 	{"catalog"},

@@ -1,6 +1,8 @@
 package query
 
 import (
+	"sync/atomic"
+
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/archive"
 	"github.com/phantomdb/phantomdb/query/internal/catalogcache"
@@ -18,7 +20,8 @@ type database struct {
 
 	counters monitor.DatabaseCounters
 
-	users map[*Session]func() // guarded by Engine.opening; the functions that end the sessions
+	users        map[*Session]func()          // guarded by Engine.opening; the functions that end the sessions
+	rowEstimates atomic.Pointer[rowEstimates] // the last result of rowEstimatesFact
 }
 
 // maxIdleDatabases is how many databases without sessions an engine keeps.

@@ -91,7 +91,7 @@ func (s *Session) factValue(f system.Fact) value.Value {
 	case system.TimeZones:
 		return function.Table(system.TimeZoneRows(time.Now()))
 	case system.RowEstimates:
-		return system.EncodeRowEstimates(s.db.LastStatistics())
+		return s.db.rowEstimatesFact()
 	case system.Settings:
 		return function.Table(s.settings.CatalogRows(s.Setting))
 	case system.Statements:
@@ -112,6 +112,22 @@ func (s *Session) factValue(f system.Fact) value.Value {
 		return value.NewInt(value.Int8, 0)
 	}
 	return function.Table(s.roleView().Rows(f))
+}
+
+// rowEstimates are the fact system.RowEstimates for some statistics.
+type rowEstimates struct {
+	statistics *catalog.AllStatistics
+	fact       value.Value
+}
+
+// rowEstimatesFact caches its result, which has an entry for each table, and which each query of pg_class needs.
+func (d *database) rowEstimatesFact() value.Value {
+	last, statistics := d.rowEstimates.Load(), d.LastStatistics()
+	if last == nil || last.statistics != statistics {
+		last = &rowEstimates{statistics, system.EncodeRowEstimates(statistics)}
+		d.rowEstimates.Store(last)
+	}
+	return last.fact
 }
 
 // isOfOrigin reports whether only the node of the client's connection can compute a fact.

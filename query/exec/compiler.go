@@ -29,6 +29,7 @@ func compile(ctx context.Context, r plan.Rel, result []plan.ID, outer layout) (*
 
 // program compiles a plan with the given result columns.
 func (c *compiler) program(r plan.Rel, result []plan.ID) (*Program, error) {
+	c.root = r
 	need := needs{}
 	for _, id := range result {
 		need[id] = true
@@ -211,6 +212,8 @@ func (c *compiler) operator(r plan.Rel, need needs) (operator, layout, error) {
 		return c.chunks(r, need)
 	case *plan.Chunk:
 		return c.chunk(r)
+	case *plan.SystemScan:
+		return c.systemScan(r, need)
 	case *plan.Values:
 		return c.values(r, need)
 	}

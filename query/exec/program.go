@@ -2,6 +2,7 @@ package exec
 
 import (
 	"context"
+	"slices"
 	"sync"
 
 	"github.com/phantomdb/phantomdb/query/batch"
@@ -9,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/spill"
+	"github.com/phantomdb/phantomdb/query/internal/virtualtable"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -120,9 +122,10 @@ type reusedBuffers struct {
 	fixed         []memo
 	spares        []reusable
 	minMaxFilters []minMaxFilter
-	out           batch.Batch     // result rows
-	values        []value.Value   // by column: the parts of a key that is being built
-	bounds        []*batch.Vector // the values of its keyRanges
+	out           batch.Batch           // result rows
+	values        []value.Value         // by column: the parts of a key that is being built
+	bounds        []*batch.Vector       // the values of its keyRanges
+	systemReaders []virtualtable.Reader // see openSystemTable
 }
 
 // A memo is a value that is computed once per run: one that is the same for all rows, or the results of
@@ -206,6 +209,7 @@ func (p *Program) recycle(r *run) {
 	}
 	clear(r.fixed)
 	clear(r.minMaxFilters)
+	r.systemReaders = slices.Delete(r.systemReaders, 0, len(r.systemReaders))
 	for i := range r.spares {
 		r.spares[i].inUse = false
 	}
@@ -342,6 +346,8 @@ type compiler struct {
 	singleRows map[plan.Rel]bool
 	readAhead  plan.Rel     // see plan.ReadAhead; may be nil
 	stream     *streamShape // nil unless the plan is for a Stream
+	root       plan.Rel
+	system     *systemScans // nil before the first one
 }
 
 // rowList returns the run's buffer with index list (see addRowList), resized to rows. Its content is undefined.

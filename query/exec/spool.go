@@ -44,7 +44,10 @@ func (c *compiler) spool(r plan.Rel, need needs) (operator, layout, error) {
 	// Filters that the operators above derive for one outer row do not hold for the next.
 	filters := c.filteredColumns
 	c.spooled, c.filteredColumns = true, nil
+	root, system := c.root, c.system
+	c.root, c.system = r, nil // neither do their keys for system relations
 	in, l, err := c.rel(r, need)
+	c.root, c.system = root, system
 	c.spooled, c.filteredColumns = false, filters
 	s := &spool{in, l}
 	return s.begin, l, err

@@ -88,7 +88,7 @@ func isConstantOf(e *plan.Expr, k value.Kind) bool {
 // maxCopiedRows is the length up to which a list of constants is cheap to copy in each run.
 const maxCopiedRows = 16
 
-// constantBatches returns some columns of a long list of constants, such as a system table. It returns nil for other lists.
+// constantBatches returns some columns of a long list of constants. It returns nil for other lists.
 func constantBatches(v *plan.Values, columns []int, l *layout) (list []batch.Batch) {
 	if len(v.Rows) <= maxCopiedRows {
 		return nil

@@ -81,6 +81,8 @@ func (e *evaluator) rows(r plan.Rel) ([][]value.Value, error) {
 	switch r := r.(type) {
 	case *plan.Scan:
 		return e.scan(r)
+	case *plan.SystemScan:
+		return systemRows(r), nil
 	case *plan.Values:
 		return e.values(r)
 	case *plan.Filter:
@@ -122,6 +124,20 @@ func (e *evaluator) scan(r *plan.Scan) (out [][]value.Value, err error) {
 		return nil
 	})
 	return out, err
+}
+
+// systemRows is scan for a system relation.
+func systemRows(r *plan.SystemScan) [][]value.Value {
+	rows := r.Table.Rows()
+	for n, values := range rows {
+		rows[n] = nil
+		for i, id := range r.Columns {
+			if id != 0 {
+				rows[n] = append(rows[n], values[i])
+			}
+		}
+	}
+	return rows
 }
 
 // values evaluates the expressions of a VALUES list, and returns its rows.

@@ -1,7 +1,7 @@
 package system
 
 import (
-	"maps"
+	"cmp"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/value"
@@ -13,74 +13,95 @@ type comment struct {
 	text string
 }
 
-// allComments returns the comments of a database by the OID of their object.
-func (w *pgCatalog) allComments() map[uint32][]comment {
-	all := map[uint32][]comment{}
-	add := func(class string, oid uint32, column int, text string) {
-		if text != "" {
-			all[oid] = append(all[oid], comment{address{class, oid, column}, text})
-		}
+// appendComment appends a comment unless it is empty.
+func appendComment(list []comment, on address, text string) []comment {
+	if text == "" {
+		return list
 	}
-	for _, t := range w.tables {
-		add("pg_class", t.oid, 0, t.Comment)
+	return append(list, comment{on, text})
+}
+
+// tableComments returns the comments on a table and its parts. The definition caches them, because clients ask for each column.
+func (w *pgCatalog) tableComments(t *table) []comment {
+	return t.Derive("comments", func() any {
+		list := appendComment(nil, t.columnAddress(-1), t.Comment)
 		for i := range t.Columns {
-			if text := t.Columns[i].Comment; text != "" {
-				add("pg_class", t.oid, t.ColumnNumber(i), text)
-			}
+			list = appendComment(list, t.columnAddress(i), t.Columns[i].Comment)
 		}
 		for _, x := range t.indexes {
-			add("pg_class", x.oid, 0, t.Comments[x.name])
+			list = appendComment(list, address{"pg_class", x.oid, 0}, t.Comments[x.name])
+		}
+		for _, c := range w.constraintsOf(t) {
+			list = appendComment(list, address{"pg_constraint", c.oid, 0}, t.Comments[c.name])
 		}
 		for i := range t.Triggers {
-			add("pg_trigger", t.triggerOID(i), 0, t.Triggers[i].Comment)
+			list = appendComment(list, address{"pg_trigger", t.triggerOID(i), 0}, t.Triggers[i].Comment)
+		}
+		return list
+	}).([]comment)
+}
+
+// commentsIn returns the comments on the objects of a scope.
+func (w *pgCatalog) commentsIn(s *scope) (list []comment) {
+	if s.builtIn {
+		list = appendComment(list, address{"pg_extension", plpgsqlExtension, 0}, extensions[0].comment)
+		list = appendComment(list, address{"pg_language", languagePLpgSQL, 0}, extensions[0].comment)
+	}
+	for _, t := range s.tables {
+		list = append(list, w.tableComments(t)...)
+	}
+	for _, name := range s.schemas {
+		if n := w.schema.Namespace(name); n != nil {
+			list = appendComment(list, address{"pg_namespace", w.namespaces[name], 0}, n.Comment)
 		}
 	}
-	w.eachConstraint(func(c *constraint) { add("pg_constraint", c.oid, 0, c.of.Comments[c.name]) })
-	for _, n := range w.schema.AllNamespaces() {
-		add("pg_namespace", w.namespaces[n.Name], 0, n.Comment)
+	for _, t := range s.types {
+		list = appendComment(list, address{"pg_type", t.OID(), 0}, t.Comment)
 	}
-	for _, t := range w.schema.AllTypes() {
-		add("pg_type", t.OID(), 0, t.Comment)
+	for _, f := range s.functions {
+		list = appendComment(list, address{"pg_proc", functionOID(f), 0}, f.Comment)
 	}
-	for _, f := range w.schema.Functions {
-		add("pg_proc", functionOID(f), 0, f.Comment)
+	for _, o := range s.sequences {
+		list = appendComment(list, address{"pg_class", o.oid, 0}, o.sequence.Comment)
 	}
-	for _, o := range w.sequences {
-		add("pg_class", o.oid, 0, o.sequence.Comment)
+	return list
+}
+
+// findComment returns the comment on an object, null if there is none. An empty class matches all.
+func (w *pgCatalog) findComment(on address) value.Value {
+	var list []comment
+	if t := w.tableByOID(on.oid); t != nil && on.class == "pg_class" {
+		list = w.tableComments(t)
+	} else {
+		list = w.commentsIn(w.scopeOfOID(on.oid))
 	}
-	add("pg_language", languagePLpgSQL, 0, extensions[0].comment)
-	add("pg_extension", plpgsqlExtension, 0, extensions[0].comment)
-	return all
+	for _, c := range list {
+		if c.on == (address{cmp.Or(on.class, c.on.class), on.oid, on.column}) {
+			return value.NewText(c.text)
+		}
+	}
+	return value.Value{}
 }
 
 // fillDescription adds the rows of pg_description.
 func fillDescription(w *pgCatalog, add func(row)) {
-	all := w.comments()
-	for _, oid := range slices.Sorted(maps.Keys(all)) {
-		for _, c := range all[oid] {
-			add(row{"objoid": oid, "classoid": Find(Catalog, c.on.class).oid, "objsubid": c.on.column, "description": c.text})
-		}
+	for _, c := range w.commentsIn(&w.scope) {
+		add(row{"objoid": c.on.oid, "classoid": Find(Catalog, c.on.class).oid, "objsubid": c.on.column, "description": c.text})
 	}
 }
 
 // objectComment implements obj_description. Its optional second argument is the relation that lists the object.
 func objectComment(w *pgCatalog, a values) (value.Value, error) {
-	for _, c := range w.comments()[uint32(a[0].Int())] {
-		if c.on.column == 0 && (len(a) == 1 || c.on.class == a[1].Text()) {
-			return value.NewText(c.text), nil
-		}
+	on := address{oid: uint32(a[0].Int())}
+	if len(a) > 1 {
+		on.class = cmp.Or(a[1].Text(), "no class")
 	}
-	return value.Value{}, nil
+	return w.findComment(on), nil
 }
 
 // columnComment implements col_description.
 func columnComment(w *pgCatalog, a values) (value.Value, error) {
-	for _, c := range w.comments()[uint32(a[0].Int())] {
-		if c.on.class == "pg_class" && int64(c.on.column) == a[1].Int() {
-			return value.NewText(c.text), nil
-		}
-	}
-	return value.Value{}, nil
+	return w.findComment(address{"pg_class", uint32(a[0].Int()), int(a[1].Int())}), nil
 }
 
 // sharedDescription is the function that returns the comment on a role or a database. It needs the fact Roles.

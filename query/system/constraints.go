@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 )
 
@@ -37,8 +38,8 @@ func (w *pgCatalog) constraintsOf(t *table) (list []*constraint) {
 	for i := range t.ForeignKeys {
 		k := &t.ForeignKeys[i]
 		c := &constraint{oid: t.constraintOID(k.ID), name: k.Name, kind: "f", of: t, columns: k.Columns, foreign: k}
-		if j := slices.IndexFunc(w.tables, func(o *table) bool { return o.QualifiedName() == k.References }); j >= 0 {
-			c.to = w.tables[j]
+		if parent := w.schema.Table(k.References); parent != nil {
+			c.to = tableOf(parent)
 			if j := slices.IndexFunc(c.to.indexes, func(x *index) bool { return x.number == k.Index }); j >= 0 {
 				c.index = c.to.indexes[j]
 			}
@@ -52,18 +53,12 @@ func (w *pgCatalog) constraintsOf(t *table) (list []*constraint) {
 // constraints and indexes share one sequence of IDs.
 func (t *table) constraintOID(id uint16) uint32 { return constraintOffset + t.oid + 1 + uint32(id) }
 
-// allConstraints returns the constraints of all tables.
-func (w *pgCatalog) allConstraints() (list []*constraint) {
-	for _, t := range w.tables {
-		list = append(list, w.constraintsOf(t)...)
-	}
-	return list
-}
-
 // eachConstraint calls visit for all constraints.
 func (w *pgCatalog) eachConstraint(visit func(c *constraint)) {
-	for _, c := range w.constraints() {
-		visit(c)
+	for _, t := range w.tables {
+		for _, c := range w.constraintsOf(t) {
+			visit(c)
+		}
 	}
 }
 
@@ -82,14 +77,20 @@ func (w *pgCatalog) hasTriggers(t *table) bool { return len(t.Triggers) > 0 || w
 
 // hasForeignKey reports whether a table has foreign keys, or others refer to it.
 func (w *pgCatalog) hasForeignKey(t *table) bool {
-	return len(t.ForeignKeys) > 0 || slices.ContainsFunc(w.constraints(), func(c *constraint) bool { return c.to == t })
+	for range w.schema.TablesWith(schemaindex.References.Text(t.QualifiedName())) {
+		return true
+	}
+	return len(t.ForeignKeys) > 0
 }
 
 // findConstraint finds a constraint by its OID or that of its index, nil if there is none.
 func (w *pgCatalog) findConstraint(oid uint32) *constraint {
-	list := w.constraints()
-	if i := slices.IndexFunc(list, func(c *constraint) bool { return c.oid == oid || c.oid == constraintOffset+oid }); i >= 0 {
-		return list[i]
+	for _, t := range w.scopeOfOID(oid).tables {
+		for _, c := range w.constraintsOf(t) {
+			if c.oid == oid || c.oid == constraintOffset+oid {
+				return c
+			}
+		}
 	}
 	return nil
 }

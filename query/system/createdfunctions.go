@@ -1,13 +1,12 @@
 package system
 
 import (
-	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -23,17 +22,12 @@ func functionOID(f *catalog.Function) uint32 { return firstOID + f.Number*tableO
 
 // createdFunction returns a created function by its OID, nil if there is none.
 func (w *pgCatalog) createdFunction(oid uint32) *catalog.Function {
-	for _, f := range w.schema.Functions {
-		if functionOID(f) == oid {
+	for _, o := range w.otherOwners()[schemaindex.OfOID(oid)] {
+		if f, ok := o.definition.(*catalog.Function); ok && o.oid == oid {
 			return f
 		}
 	}
 	return nil
-}
-
-// createdFunctions returns the user-defined functions in the order of their OIDs.
-func (w *pgCatalog) createdFunctions() []*catalog.Function {
-	return slices.SortedFunc(maps.Values(w.schema.Functions), func(a, b *catalog.Function) int { return cmp.Compare(a.Number, b.Number) })
 }
 
 // isFunctionVisible reports whether the unqualified name of a function and its argument types resolve to it.
@@ -51,7 +45,7 @@ func (w *pgCatalog) functionName(f *catalog.Function) string {
 
 // fillCreatedFunctions adds the rows of pg_proc for user-defined functions.
 func fillCreatedFunctions(w *pgCatalog, add func(row)) {
-	for _, f := range w.createdFunctions() {
+	for _, f := range w.functions {
 		language := languagePLpgSQL
 		if f.Language == "sql" {
 			language = languageSQL
@@ -168,7 +162,7 @@ func triggerType(g *catalog.Trigger) (bits int) {
 // triggerText implements pg_get_triggerdef.
 func triggerText(w *pgCatalog, a values) (value.Value, error) {
 	oid := uint32(a[0].Int())
-	for _, t := range w.tables {
+	for _, t := range w.scopeOfOID(oid).tables {
 		for i := range t.Triggers {
 			if t.triggerOID(i) == oid {
 				return value.NewText(w.triggerDefinition(t, &t.Triggers[i], len(a) > 1 && a[1].Bool())), nil
@@ -263,7 +257,7 @@ func describeFunction(created func(*pgCatalog, *catalog.Function) string, builtI
 // fillTriggerDepend adds the rows of pg_depend from triggers to their tables and functions. It also adds those from
 // functions to their language.
 func fillTriggerDepend(w *pgCatalog, add func(row)) {
-	for _, f := range w.createdFunctions() {
+	for _, f := range w.functions {
 		if f.Language != "sql" { // which cannot be dropped
 			add(dependency(address{"pg_proc", functionOID(f), 0}, address{"pg_language", languagePLpgSQL, 0}, dependsNormally))
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -113,7 +114,7 @@ func (w *pgCatalog) describeParameters(r row, f *catalog.Function) {
 // fillSignatureDepend adds the rows of pg_depend from functions to the user-defined types of their parameters and results, and
 // to the tables of row types. pg_dump then creates these first.
 func fillSignatureDepend(w *pgCatalog, add func(row)) {
-	for _, f := range w.createdFunctions() {
+	for _, f := range w.functions {
 		self, oids := address{"pg_proc", functionOID(f), 0}, []uint32{resultOID(f)}
 		types := []value.Type{f.Result}
 		for _, p := range f.Parameters() {
@@ -136,7 +137,7 @@ func fillSignatureDepend(w *pgCatalog, add func(row)) {
 // TableOfRowType returns the table or the view whose row type is t or the element type of t. It returns nil if there is none.
 func TableOfRowType(s *catalog.Schema, t value.Type) *catalog.Table {
 	if IsRowType(t) {
-		for of := range s.AllTables() {
+		for of := range s.TablesWith(schemaindex.OfOID(t.OID)) {
 			if rowTypeOffset+tableOID(of) == t.OID {
 				return of
 			}

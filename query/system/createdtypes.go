@@ -7,6 +7,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -65,8 +66,8 @@ func (w *pgCatalog) isTypeVisible(t *catalog.Type) bool {
 
 // createdType returns the user-defined type with an OID, or whose array type has it. It is nil if there is none.
 func (w *pgCatalog) createdType(oid uint32) *catalog.Type {
-	for _, t := range w.schema.Types {
-		if oid == t.OID() || oid == t.OID()+arrayOffset {
+	for _, o := range w.otherOwners()[schemaindex.OfOID(oid)] {
+		if t, ok := o.definition.(*catalog.Type); ok && (oid == o.oid || oid == o.oid+arrayOffset) {
 			return t
 		}
 	}
@@ -163,7 +164,7 @@ func (w *pgCatalog) schemaOfCall(stored, name string) string {
 
 // fillCreatedTypes adds the rows of pg_type for user-defined types, and for their array types.
 func fillCreatedTypes(w *pgCatalog, add func(row)) {
-	for _, t := range w.schema.AllTypes() {
+	for _, t := range w.types {
 		d := w.createdInfo(t)
 		r, list := w.typeRow(d), w.typeRow(d.arrayInfo())
 		for _, r := range []row{r, list} {
@@ -199,7 +200,7 @@ func fillCreatedTypes(w *pgCatalog, add func(row)) {
 
 // fillEnum adds the rows of pg_enum.
 func fillEnum(w *pgCatalog, add func(row)) {
-	for _, t := range w.schema.AllTypes() {
+	for _, t := range w.types {
 		for _, l := range t.Labels {
 			add(row{"oid": t.OID() + partsOffset + l.ID, "enumtypid": t.OID(), "enumsortorder": value.NewFloatOf(value.Float4, float64(l.Order)), "enumlabel": l.Value().Label()})
 		}
@@ -207,8 +208,8 @@ func fillEnum(w *pgCatalog, add func(row)) {
 }
 
 // eachDomainCheck calls visit for the constraints of all domains, with their OIDs.
-func (w *pgCatalog) eachDomainCheck(visit func(t *catalog.Type, c *catalog.Check, oid uint32)) {
-	for _, t := range w.schema.AllTypes() {
+func (s *scope) eachDomainCheck(visit func(t *catalog.Type, c *catalog.Check, oid uint32)) {
+	for _, t := range s.types {
 		for i := 0; t.Domain != nil && i < len(t.Domain.Checks); i++ {
 			visit(t, &t.Domain.Checks[i], t.OID()+partsOffset+uint32(t.Domain.Checks[i].ID))
 		}
@@ -228,7 +229,7 @@ func fillDomainConstraints(w *pgCatalog, add func(row)) {
 // domainConstraintText returns the definition of the domain's CHECK constraint with the OID of, as
 // pg_get_constraintdef shows it. It is null if there is none.
 func (w *pgCatalog) domainConstraintText(of uint32, pretty bool) (text value.Value) {
-	w.eachDomainCheck(func(t *catalog.Type, c *catalog.Check, oid uint32) {
+	w.scopeOfOID(of).eachDomainCheck(func(t *catalog.Type, c *catalog.Check, oid uint32) {
 		if oid == of {
 			text = value.NewText(w.checkDefinition(w.domainTree(t, c), c, storedsql.Style{Pretty: pretty, Domain: true}))
 		}
@@ -238,7 +239,7 @@ func (w *pgCatalog) domainConstraintText(of uint32, pretty bool) (text value.Val
 
 // fillInfoDomains adds the rows of information_schema.domains.
 func fillInfoDomains(w *pgCatalog, add func(row)) {
-	for _, t := range w.schema.AllTypes() {
+	for _, t := range w.types {
 		if t.Domain == nil {
 			continue
 		}
@@ -256,7 +257,7 @@ func fillInfoDomains(w *pgCatalog, add func(row)) {
 func fillTypeDepend(w *pgCatalog, add func(row)) {
 	class, typeClass, functions := Find(Catalog, "pg_class").oid, Find(Catalog, "pg_type").oid, Find(Catalog, "pg_proc").oid
 	fillCompositeDepend(w, add)
-	for _, t := range w.schema.AllTypes() {
+	for _, t := range w.types {
 		add(row{"classid": typeClass, "objid": t.OID() + arrayOffset, "refclassid": typeClass, "refobjid": t.OID(), "deptype": "i"})
 		needs := w.schema.DomainDependencies(t)
 		for _, o := range needs.Types {

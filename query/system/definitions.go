@@ -77,7 +77,11 @@ func getExpr(w *pgCatalog, a values) (value.Value, error) {
 }
 
 // columnsIn returns the columns that a stored expression names, in the order of their first use.
-func (t *table) columnsIn(sql string) (columns []int) {
+func (t *table) columnsIn(sql string) []int {
+	return t.Derive("columns in "+sql, func() any { return t.parseColumnsIn(sql) }).([]int)
+}
+
+func (t *table) parseColumnsIn(sql string) (columns []int) {
 	list, err := parse.Parse("select " + sql)
 	if err != nil {
 		return nil

@@ -58,10 +58,10 @@ func fillNamespaceDepend(w *pgCatalog, add func(row)) {
 	for _, o := range w.sequences {
 		in("pg_class", o.oid, o.schema)
 	}
-	for _, t := range w.schema.AllTypes() {
+	for _, t := range w.types {
 		in("pg_type", t.OID(), t.SchemaName())
 	}
-	for _, f := range w.createdFunctions() {
+	for _, f := range w.functions {
 		in("pg_proc", functionOID(f), f.SchemaName())
 	}
 }

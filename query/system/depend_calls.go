@@ -21,7 +21,7 @@ func fillCallDepend(w *pgCatalog, add func(row)) {
 			}
 		}
 	}
-	for _, f := range w.createdFunctions() {
+	for _, f := range w.functions {
 		for _, a := range f.Args {
 			depend(address{"pg_proc", functionOID(f), 0}, "select "+a.Default)
 		}
@@ -48,7 +48,7 @@ func fillCallDepend(w *pgCatalog, add func(row)) {
 			}
 		}
 	}
-	for _, t := range w.schema.AllTypes() {
+	for _, t := range w.types {
 		if t.Domain != nil {
 			depend(address{"pg_type", t.OID(), 0}, "select "+t.Domain.Default)
 		}
@@ -81,7 +81,7 @@ func (w *pgCatalog) calledBy(sql string) (list []address) {
 	}
 	parse.Walk(statements[0].Stmt.ProtoReflect(), func(n any) bool {
 		if literal := storedsql.RelationLiteral(n); literal != nil {
-			if oid := w.byName[catalog.QualifiedName(catalog.SplitRelationLiteral(literal.Sval))]; oid != 0 {
+			if oid := w.relationOID(catalog.QualifiedName(catalog.SplitRelationLiteral(literal.Sval))); oid != 0 {
 				found(address{"pg_class", oid, 0})
 			}
 		}

@@ -7,7 +7,7 @@ import (
 
 // describeObject implements pg_describe_object for the objects that pg_depend has. It returns null for others.
 func describeObject(w *pgCatalog, a values) (value.Value, error) {
-	class := w.byOID[uint32(a[0].Int())]
+	class := w.relationByOID(uint32(a[0].Int()))
 	if class == nil || class.schema != Catalog {
 		return value.Value{}, nil
 	}
@@ -48,7 +48,7 @@ func (w *pgCatalog) describe(a address) string {
 			return "constraint " + c.name + " on " + w.describeRelation(c.of.oid, 0)
 		}
 		name := ""
-		w.eachDomainCheck(func(_ *catalog.Type, c *catalog.Check, oid uint32) {
+		w.scopeOfOID(a.oid).eachDomainCheck(func(_ *catalog.Type, c *catalog.Check, oid uint32) {
 			if oid == a.oid {
 				name = c.Name
 			}
@@ -60,7 +60,7 @@ func (w *pgCatalog) describe(a address) string {
 
 // describeTablePart is describe for a default, a trigger or the rule of a view.
 func (w *pgCatalog) describeTablePart(a address) string {
-	for _, t := range w.tables {
+	for _, t := range w.scopeOfOID(a.oid).tables {
 		if a.class == "pg_rewrite" && t.View != nil && a.oid == t.ruleOID() {
 			return "rule _RETURN on " + w.describeRelation(t.oid, 0)
 		}
@@ -76,7 +76,7 @@ func (w *pgCatalog) describeTablePart(a address) string {
 
 // describeRelation is describe for a relation, or for its column with a number from 1.
 func (w *pgCatalog) describeRelation(oid uint32, column int) string {
-	o := w.byOID[oid]
+	o := w.relationByOID(oid)
 	if o == nil {
 		return ""
 	}

@@ -4,6 +4,12 @@
 // Their rows are computed from a [catalog.Schema] when a statement reads them, and never stored. A
 // statement therefore sees the catalog at its own snapshot. The columns and their order are PostgreSQL's.
 //
+// # Scans and lookups
+//
+// A row is built in, or belongs to one owner: a table, a sequence, a type, a function or a namespace (owner.go). A lookup finds the
+// owners of its keys in the schema's index (keys.go), and computes only their rows. A version of the schema caches the rows that
+// statements have read (scan.go). Built-in rows are computed once.
+//
 // # Types
 //
 // Some PostgreSQL types of the catalog have no [value.Kind]. An oid is stored as a bigint; a name and a

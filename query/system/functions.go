@@ -133,7 +133,7 @@ var functions = map[string][]catalogFunction{
 		return 0, sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", name)
 	})}},
 	ClassName: {{kindList{value.Int8}, text, nameByOID(func(w *pgCatalog, oid uint32) string {
-		if o := w.byOID[oid]; o != nil {
+		if o := w.relationByOID(oid); o != nil {
 			return w.quotedName(o)
 		}
 		return ""
@@ -177,7 +177,7 @@ var functions = map[string][]catalogFunction{
 	}}},
 
 	"pg_table_is_visible": {{kindList{value.Int8}, truth, func(w *pgCatalog, a values) (value.Value, error) {
-		o := w.byOID[uint32(a[0].Int())]
+		o := w.relationByOID(uint32(a[0].Int()))
 		if o == nil {
 			return value.Value{}, nil
 		}
@@ -375,7 +375,7 @@ func constraintText(w *pgCatalog, a values) (value.Value, error) {
 // unknown OID.
 func describeIndex(f func(w *pgCatalog, x *index, a values) string) func(*pgCatalog, values) (value.Value, error) {
 	return func(w *pgCatalog, a values) (value.Value, error) {
-		if o := w.byOID[uint32(a[0].Int())]; o != nil && o.index != nil {
+		if o := w.relationByOID(uint32(a[0].Int())); o != nil && o.index != nil {
 			return value.NewText(f(w, o.index, a)), nil
 		}
 		return value.Value{}, nil

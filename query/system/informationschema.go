@@ -24,7 +24,7 @@ func fillInfoTables(w *pgCatalog, add func(row)) {
 			"is_typed": "NO", seenBy: by,
 		})
 	}
-	for _, r := range sortedRelations {
+	for _, r := range w.systemRelations() {
 		if r.view {
 			table(r.Schema, r.Name, "VIEW", false, r.audience())
 		} else {
@@ -57,7 +57,7 @@ func fillInfoColumns(w *pgCatalog, add func(row)) {
 		maps.Copy(r, more)
 		add(r)
 	}
-	for _, r := range sortedRelations {
+	for _, r := range w.systemRelations() {
 		for i, c := range r.Columns {
 			column(r.Schema, r.Name, c.Name, i+1, c.Type, c.NotNull, nil, row{seenBy: r.audience()})
 		}
@@ -140,7 +140,7 @@ func setTypeLimits(r row, t value.Type) {
 
 // fillInfoSchemata adds the rows of information_schema.schemata.
 func fillInfoSchemata(w *pgCatalog, add func(row)) {
-	for _, name := range w.namespacesInOrder() {
+	for _, name := range w.schemas {
 		by := everyone
 		if w.schema.Namespace(name) != nil {
 			by = granteesOf(catalog.SchemaObject, w.schemaPrivileges(name), catalog.SchemaObject.All())

@@ -29,7 +29,7 @@ func routineType(t value.Type, prefix string) row {
 
 // fillInfoRoutines adds the rows of information_schema.routines for user-defined functions.
 func fillInfoRoutines(w *pgCatalog, add func(row)) {
-	for _, f := range w.createdFunctions() {
+	for _, f := range w.functions {
 		result, body := f.Result, "EXTERNAL"
 		if f.Returns != "" {
 			result = typesByName[f.Returns].valueType()
@@ -59,7 +59,7 @@ func fillInfoRoutines(w *pgCatalog, add func(row)) {
 
 // fillInfoParameters adds the rows of information_schema.parameters for user-defined functions.
 func fillInfoParameters(w *pgCatalog, add func(row)) {
-	for _, f := range w.createdFunctions() {
+	for _, f := range w.functions {
 		for i, a := range f.Parameters() {
 			mode := map[catalog.ParameterMode]string{catalog.Variadic: "IN", catalog.TableColumn: "OUT"}[a.Mode]
 			if a.IsPolymorphic() {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -30,7 +31,7 @@ const (
 
 // Offsets that give other objects than relations OIDs of their own. Tools join pg_description and pg_depend by the OID alone.
 const (
-	constraintOffset = (iota + 1) << 27
+	constraintOffset = (iota + 1) * schemaindex.OIDStride
 	defaultOffset
 	triggerOffset
 	ruleOffset
@@ -38,21 +39,18 @@ const (
 	rowTypeOffset
 )
 
-// A pgCatalog has the tables and indexes of a [catalog.Schema] with the OIDs that PostgreSQL's system catalog
-// would give them. It is immutable.
+// A pgCatalog finds the objects of a [catalog.Schema] by the OIDs that PostgreSQL's system catalog would give them. To make one
+// visits no table. It is immutable.
 type pgCatalog struct {
 	schema     *catalog.Schema // with the search path by which names are found
 	namespaces map[string]uint32
-	tables     []*table
-	sequences  []*object
-	byOID      map[uint32]*object
-	byName     map[string]uint32 // by catalog.QualifiedName
+	// otherOwners returns the types, functions and namespaces, which the schema's index lacks.
+	otherOwners func() map[schemaindex.Term][]owner
 
 	procedures *procedures
 	view       *atomic.Pointer[decodedView] // the last one
-	// constraints returns the constraints of all tables.
-	constraints func() []*constraint
-	comments    func() map[uint32][]comment // see allComments
+
+	scope // empty except in the copy that a fill function gets
 }
 
 // A table is a user's table with its indexes, the primary key first.
@@ -94,9 +92,9 @@ func pgCatalogOf(s *catalog.Schema) *pgCatalog {
 	}).(*pgCatalog)
 }
 
-// newPGCatalog assigns OIDs to all namespaces, tables, indexes and sequences of a schema, and adds the system relations.
+// newPGCatalog assigns OIDs to the namespaces of a schema.
 func newPGCatalog(s *catalog.Schema) *pgCatalog {
-	w := &pgCatalog{schema: s, byOID: map[uint32]*object{}, byName: map[string]uint32{}, namespaces: map[string]uint32{}, procedures: allProcedures(), view: new(atomic.Pointer[decodedView])}
+	w := &pgCatalog{schema: s, namespaces: map[string]uint32{}, procedures: allProcedures(), view: new(atomic.Pointer[decodedView])}
 	for name, oid := range namespaces {
 		if Exists(s, name) {
 			w.namespaces[name] = oid
@@ -107,8 +105,13 @@ func newPGCatalog(s *catalog.Schema) *pgCatalog {
 			w.namespaces[n.Name] = firstOID + n.Number*tableOIDs
 		}
 	}
-	w.constraints, w.comments = sync.OnceValue(w.allConstraints), sync.OnceValue(w.allComments)
-	for t := range s.AllTables() {
+	w.otherOwners = sync.OnceValue(w.indexOtherOwners)
+	return w
+}
+
+// tableOf assigns OIDs to a table and its indexes. The definition caches the result for all versions of the schema.
+func tableOf(t *catalog.Table) *table {
+	return t.Derive("system", func() any {
 		of := &table{Table: t, object: object{oid: tableOID(t), schema: t.SchemaName(), name: t.Name}}
 		of.table = of
 		add := func(x index, number uint32, name string) {
@@ -122,38 +125,82 @@ func newPGCatalog(s *catalog.Schema) *pgCatalog {
 		for _, x := range t.Indexes {
 			add(index{number: x.ID, columns: x.Columns, unique: x.Unique, constraint: x.Constraint, filling: x.Filling, stored: &x}, 1+uint32(x.ID), x.Name)
 		}
-		w.tables = append(w.tables, of)
-	}
-	slices.SortFunc(w.tables, func(a, b *table) int { return cmp.Compare(a.oid, b.oid) })
-	for _, t := range w.tables {
-		w.register(&t.object)
-		for _, x := range t.indexes {
-			w.register(&x.object)
-		}
-	}
-	for q := range s.AllSequences() {
-		w.sequences = append(w.sequences, &object{oid: SequenceOID(q), schema: q.SchemaName(), name: q.Name, sequence: q})
-	}
-	slices.SortFunc(w.sequences, func(a, b *object) int { return cmp.Compare(a.oid, b.oid) })
-	for _, o := range w.sequences {
-		w.register(o)
-	}
-	w.eachComposite(func(t *catalog.Type) {
-		w.register(&object{oid: compositeRelation(t), schema: t.SchemaName(), name: t.Name})
-	})
-	for _, r := range sortedRelations {
-		w.byOID[r.oid] = &object{oid: r.oid, schema: r.Schema, name: r.Name}
-	}
-	return w
+		return of
+	}).(*table)
+}
+
+func sequenceObject(q *catalog.Sequence) *object {
+	return &object{oid: SequenceOID(q), schema: q.SchemaName(), name: q.Name, sequence: q}
 }
 
 // tableOID returns the OID of a table.
 func tableOID(t *catalog.Table) uint32 { return firstOID + cmp.Or(t.Number, t.ID)*tableOIDs }
 
-// register makes an object known by its OID and its name.
-func (w *pgCatalog) register(o *object) {
-	w.byOID[o.oid] = o
-	w.byName[catalog.QualifiedName(o.schema, o.name)] = o.oid
+// systemObjects has the system relations by their OIDs.
+var systemObjects = func() map[uint32]*object {
+	all := map[uint32]*object{}
+	for _, r := range sortedRelations {
+		all[r.oid] = &object{oid: r.oid, schema: r.Schema, name: r.Name}
+	}
+	return all
+}()
+
+// relationByOID returns a user's or a system relation, nil if there is none.
+func (w *pgCatalog) relationByOID(oid uint32) (found *object) {
+	if !IsCreatedOID(oid) {
+		return systemObjects[oid]
+	}
+	for definition := range w.schema.TablesWith(schemaindex.OfOID(oid)) {
+		t := tableOf(definition)
+		if t.oid == oid {
+			return &t.object
+		}
+		if i := slices.IndexFunc(t.indexes, func(x *index) bool { return x.oid == oid }); i >= 0 {
+			found = &t.indexes[i].object // unless it lies beyond the block of its table, where another relation has the OID
+		}
+	}
+	for q := range w.schema.SequencesWith(schemaindex.OfOID(oid)) {
+		if SequenceOID(q) == oid {
+			return sequenceObject(q)
+		}
+	}
+	if found != nil {
+		return found
+	}
+	if t := w.createdType(oid - partsOffset); t != nil && t.Composite != nil && compositeRelation(t) == oid {
+		return &object{oid: oid, schema: t.SchemaName(), name: t.Name}
+	}
+	return nil
+}
+
+// tableByOID returns a user's table or view, nil if there is none.
+func (w *pgCatalog) tableByOID(oid uint32) *table {
+	if o := w.relationByOID(oid); o != nil {
+		return o.asTable()
+	}
+	return nil
+}
+
+// relationOID returns the OID of a user's relation by its catalog.QualifiedName, 0 if there is none.
+func (w *pgCatalog) relationOID(qualified string) uint32 {
+	if t := w.schema.Table(qualified); t != nil {
+		return tableOID(t)
+	}
+	if q := w.schema.Sequence(qualified); q != nil {
+		return SequenceOID(q)
+	}
+	if t := w.schema.Types[qualified]; t != nil && t.Composite != nil {
+		return compositeRelation(t)
+	}
+	if t := w.schema.IndexedTable(qualified); t != nil {
+		_, name := catalog.SplitName(qualified)
+		for _, x := range tableOf(t).indexes {
+			if x.name == name {
+				return x.oid
+			}
+		}
+	}
+	return 0
 }
 
 // findRelation returns the OID of a user's or a system relation. The name may be qualified and quoted, as in SQL.
@@ -162,8 +209,8 @@ func (w *pgCatalog) findRelation(name string) (uint32, bool) {
 	if r := Lookup(w.schema, schema, name); r != nil {
 		return r.oid, true
 	}
-	oid, ok := w.byName[w.schema.Lookup(schema, name)]
-	return oid, ok
+	oid := w.relationOID(w.schema.Lookup(schema, name))
+	return oid, oid != 0
 }
 
 // findColumn returns a user's table and the position of its column. relation may be qualified and quoted, as in SQL;
@@ -173,10 +220,7 @@ func (w *pgCatalog) findColumn(relation, column string) (*table, int, error) {
 	if !ok {
 		return nil, 0, sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", relation)
 	}
-	for _, t := range w.tables {
-		if t.oid != oid {
-			continue
-		}
+	if t := w.tableByOID(oid); t != nil {
 		if i := t.Column(column); i >= 0 {
 			return t, i, nil
 		}
@@ -223,7 +267,7 @@ func (w *pgCatalog) showRelations(sql string) string {
 			return text
 		}
 		namespace, name := catalog.SplitRelationLiteral(strings.ReplaceAll(m[2], "''", "'"))
-		o := w.byOID[w.byName[catalog.QualifiedName(namespace, name)]]
+		o := w.relationByOID(w.relationOID(catalog.QualifiedName(namespace, name)))
 		if o == nil {
 			return text
 		}

@@ -1,14 +1,13 @@
 package system
 
 import (
-	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -24,7 +23,7 @@ func (w *pgCatalog) eachRelation(visit func(t *table, x *index, o *object)) {
 
 // fillClass adds the rows of pg_class.
 func fillClass(w *pgCatalog, add func(row)) {
-	for _, r := range sortedRelations {
+	for _, r := range w.systemRelations() {
 		kind := "r"
 		if r.view {
 			kind = "v"
@@ -94,7 +93,7 @@ func fillAttribute(w *pgCatalog, add func(row)) {
 		}
 		add(r)
 	}
-	for _, of := range sortedRelations {
+	for _, of := range w.systemRelations() {
 		for i, c := range of.Columns {
 			attribute(of.oid, i+1, c.Name, TypeOID(c.Type), row{"attnotnull": c.NotNull})
 		}
@@ -206,9 +205,11 @@ func fillIndex(w *pgCatalog, add func(row)) {
 
 // fillType adds the rows of pg_type.
 func fillType(w *pgCatalog, add func(row)) {
-	for line := range strings.Lines(typesText) {
-		oid, _, _ := strings.Cut(line, " ")
-		add(w.typeRow(types[parseOID(oid)]))
+	if w.builtIn {
+		for line := range strings.Lines(typesText) {
+			oid, _, _ := strings.Cut(line, " ")
+			add(w.typeRow(types[parseOID(oid)]))
+		}
 	}
 	fillCreatedTypes(w, add)
 	fillRowTypes(w, add)
@@ -235,22 +236,17 @@ func persistence(o *object) string {
 
 // namespaceName returns the name of the schema with an OID, empty if there is none.
 func (w *pgCatalog) namespaceName(oid uint32) string {
-	for name, n := range w.namespaces {
-		if n == oid {
-			return name
+	for _, o := range w.otherOwners()[schemaindex.OfOID(oid)] {
+		if o.definition == nil && o.oid == oid {
+			return o.schema
 		}
 	}
 	return ""
 }
 
-// namespacesInOrder returns the names of all schemas, by their OIDs.
-func (w *pgCatalog) namespacesInOrder() []string {
-	return slices.SortedFunc(maps.Keys(w.namespaces), func(a, b string) int { return cmp.Compare(w.namespaces[a], w.namespaces[b]) })
-}
-
 // fillNamespace adds the rows of pg_namespace.
 func fillNamespace(w *pgCatalog, add func(row)) {
-	for _, name := range w.namespacesInOrder() {
+	for _, name := range w.schemas {
 		r := row{"oid": w.namespaces[name], "nspname": name, "nspowner": ownerOID}
 		if n := w.schema.Namespace(name); n != nil {
 			r["nspowner"], r["nspacl"] = n.EffectiveAccess().OwnerID(), encodeAccess(n.EffectiveAccess())
@@ -314,7 +310,7 @@ func fillTablespace(_ *pgCatalog, add func(row)) {
 
 // fillTables adds the rows of pg_tables.
 func fillTables(w *pgCatalog, add func(row)) {
-	for _, r := range sortedRelations {
+	for _, r := range w.systemRelations() {
 		if !r.view {
 			add(row{"schemaname": r.Schema, "tablename": r.Name, "tableowner": encodeOwner(nil), "hasindexes": false, "hasrules": false, "hastriggers": false, "rowsecurity": false})
 		}

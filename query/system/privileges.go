@@ -202,7 +202,7 @@ func (w *pgCatalog) relation(of value.Value) (*object, error) {
 	} else {
 		oid = uint32(of.Int())
 	}
-	return w.byOID[oid], nil
+	return w.relationByOID(oid), nil
 }
 
 // systemAccess lets all roles read the relations of the system catalog.
@@ -337,7 +337,7 @@ func fillTablePrivileges(public bool) func(w *pgCatalog, add func(row)) {
 // fillRoutinePrivileges adds the rows of information_schema.routine_privileges, or without public those of role_routine_grants.
 func fillRoutinePrivileges(public bool) func(w *pgCatalog, add func(row)) {
 	return func(w *pgCatalog, add func(row)) {
-		for _, f := range w.createdFunctions() {
+		for _, f := range w.functions {
 			for _, g := range f.Access.List(catalog.FunctionObject) {
 				r := routineRow(f)
 				r["routine_catalog"], r["routine_schema"], r["routine_name"] = Database, f.SchemaName(), f.Name

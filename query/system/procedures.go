@@ -177,6 +177,9 @@ func (p *procedure) resultType() string {
 // fillProc adds the rows of pg_proc.
 func fillProc(w *pgCatalog, add func(row)) {
 	fillCreatedFunctions(w, add)
+	if !w.builtIn {
+		return
+	}
 	for _, p := range w.procedures.all {
 		r := row{
 			"oid": p.oid, "proname": p.name, "pronamespace": namespaces[Catalog], "proowner": ownerOID, "prolang": 12, "procost": 1, "prokind": p.kind,

@@ -83,7 +83,7 @@ func SequenceOID(q *catalog.Sequence) uint32 { return firstOID + cmp.Or(q.Number
 
 // SequenceByOID returns a sequence, nil if there is none.
 func SequenceByOID(s *catalog.Schema, oid int64) *catalog.Sequence {
-	if o := pgCatalogOf(s).byOID[uint32(oid)]; o != nil {
+	if o := pgCatalogOf(s).relationByOID(uint32(oid)); o != nil {
 		return o.sequence
 	}
 	return nil
@@ -98,7 +98,7 @@ func FindSequence(s *catalog.Schema, name string) *catalog.Sequence {
 
 // RelationName returns the name of a relation by its OID, empty if there is none.
 func RelationName(s *catalog.Schema, oid int64) string {
-	if o := pgCatalogOf(s).byOID[uint32(oid)]; o != nil {
+	if o := pgCatalogOf(s).relationByOID(uint32(oid)); o != nil {
 		return o.name
 	}
 	return ""
@@ -135,11 +135,7 @@ func (r *Relation) RowsWithAudience(s *catalog.Schema) (rows [][]value.Value) {
 	if fill == nil {
 		return nil
 	}
-	rows = r.withAudience().rows(func(add func(row)) { fill(pgCatalogOf(s), add) })
-	if zeroRows[r.Name] {
-		r.zeroNumbers(rows)
-	}
-	return rows
+	return r.withAudience().rows(func(add func(row)) { fill(pgCatalogOf(s).withAll(), add) })
 }
 
 // zeroRows are the relations whose counters are 0 because there is nothing to count.
@@ -173,35 +169,43 @@ func (r *Relation) zeroNumbers(rows [][]value.Value) {
 	}
 }
 
-// rows converts the rows that fill adds. Columns that a row does not set are null, or zero if they are NOT NULL.
+// rows converts the rows that fill adds.
 func (r *Relation) rows(fill func(add func(row))) (rows [][]value.Value) {
-	places := make(map[string]int, len(r.Columns))
+	appendRow := r.rowAppender()
+	fill(func(fields row) { rows = append(rows, appendRow(nil, fields)) })
+	return rows
+}
+
+// rowAppender returns a function that appends a value for each column. Columns that a row does not set are null, or zero if they are NOT NULL.
+func (r *Relation) rowAppender() func(values, row) values {
+	places, defaults := make(map[string]int, len(r.Columns)), make(values, len(r.Columns))
 	for i, c := range r.Columns {
 		places[c.Name] = i
-	}
-	fill(func(fields row) {
-		values := make([]value.Value, len(r.Columns))
-		for i, c := range r.Columns {
-			if c.NotNull {
-				values[i] = zeroValue(c.Type.Kind)
-			}
+		if c.NotNull {
+			defaults[i] = zeroValue(c.Type.Kind)
 		}
+	}
+	if zeroRows[r.Name] {
+		r.zeroNumbers([]values{defaults})
+	}
+	return func(list values, fields row) values {
+		start := len(list)
+		list = append(list, defaults...)
 		for name, v := range fields {
 			i, ok := places[name]
 			if !ok {
 				panic(fmt.Sprintf("system: relation %s has no column %s", r.Name, name))
 			}
-			values[i] = r.Columns[i].value(v)
+			list[start+i] = r.Columns[i].value(v)
 		}
-		rows = append(rows, values)
-	})
-	return rows
+		return list
+	}
 }
 
 // A row has values by column name. Missing columns are null or zero.
 type row map[string]any
 
-// rowFunctions compute the rows of relations. Relations that are not listed are empty.
+// rowFunctions compute the rows of relations for the objects in the scope of w. Relations that are not listed are empty.
 var rowFunctions = map[string]func(w *pgCatalog, add func(row)){
 	Catalog + ".pg_class":                        fillClass,
 	Catalog + ".pg_attribute":                    fillAttribute,

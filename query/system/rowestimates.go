@@ -33,7 +33,7 @@ func EncodeRowEstimates(all *catalog.AllStatistics) value.Value {
 // unknown, for a table without statistics and a partial index.
 func rowEstimate(w *pgCatalog, a values) (value.Value, error) {
 	rows := -1.0
-	o, fact := w.byOID[uint32(a[0].Int())], a[1].Text()
+	o, fact := w.relationByOID(uint32(a[0].Int())), a[1].Text()
 	switch {
 	case o == nil:
 	case o.sequence != nil:

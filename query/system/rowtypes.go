@@ -40,10 +40,7 @@ func (w *pgCatalog) tableOfRowType(oid uint32) *table {
 	if oid < rowTypeOffset {
 		return nil
 	}
-	if o := w.byOID[(oid-rowTypeOffset)&^arrayOffset]; o != nil {
-		return o.asTable()
-	}
-	return nil
+	return w.tableByOID((oid - rowTypeOffset) &^ arrayOffset)
 }
 
 // rowTypeNamed returns the row type of the table with a name, nil if there is none. The schema may be empty.
@@ -78,7 +75,7 @@ func compositeRelation(t *catalog.Type) uint32 { return t.OID() + partsOffset }
 
 // eachComposite calls visit for all types that CREATE TYPE ... AS has made.
 func (w *pgCatalog) eachComposite(visit func(t *catalog.Type)) {
-	for _, t := range w.schema.AllTypes() {
+	for _, t := range w.types {
 		if t.Composite != nil {
 			visit(t)
 		}

@@ -1,7 +1,6 @@
 package system
 
 import (
-	"slices"
 	"strconv"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -20,15 +19,12 @@ func (r *Relation) LastValue(column int) bool {
 // eachSequence calls visit for all sequences, with their OID and the table and column that own them. t is nil if there is
 // none.
 func (w *pgCatalog) eachSequence(visit func(q *catalog.Sequence, oid uint32, t *table, column int)) {
-	owners := map[uint32]*table{}
-	places := map[uint32]int{}
-	for _, t := range w.tables {
-		for _, o := range t.Sequences {
-			owners[o.Sequence], places[o.Sequence] = t, o.Column
-		}
-	}
 	for _, o := range w.sequences {
-		visit(o.sequence, o.oid, owners[o.sequence.ID], places[o.sequence.ID])
+		if t, column := w.schema.OwnerOf(o.sequence); t != nil {
+			visit(o.sequence, o.oid, tableOf(t), column)
+		} else {
+			visit(o.sequence, o.oid, nil, 0)
+		}
 	}
 }
 
@@ -83,10 +79,14 @@ func fillSequenceDepend(w *pgCatalog, add func(row)) {
 			return
 		}
 		add(dependency(self, t.columnAddress(column), dependsAutomatically))
-		if c.Default != "" {
-			add(dependency(address{"pg_attrdef", t.defaultOID(column), 0}, self, dependsNormally))
-		}
 	})
+	for _, t := range w.tables { // which own the rows of their defaults
+		for _, o := range t.Sequences {
+			if c, q := &t.Columns[o.Column], w.schema.SequenceByID(o.Sequence); q != nil && c.Identity == "" && c.Default != "" {
+				add(dependency(address{"pg_attrdef", t.defaultOID(o.Column), 0}, address{"pg_class", SequenceOID(q), 0}, dependsNormally))
+			}
+		}
+	}
 }
 
 // serialSequence implements pg_get_serial_sequence.
@@ -95,10 +95,8 @@ func serialSequence(w *pgCatalog, a values) (value.Value, error) {
 	if err != nil || len(t.OwnedBy(column)) == 0 {
 		return value.Value{}, err
 	}
-	for _, o := range w.sequences {
-		if o.sequence.ID == t.OwnedBy(column)[0] {
-			return value.NewText(o.qualifiedName()), nil
-		}
+	if q := w.schema.SequenceByID(t.OwnedBy(column)[0]); q != nil {
+		return value.NewText(sequenceObject(q).qualifiedName()), nil
 	}
 	return value.Value{}, nil
 }
@@ -110,8 +108,8 @@ func (w *pgCatalog) identityOf(t *table, column int) row {
 		return nil
 	}
 	r := row{"is_identity": "YES", "identity_generation": map[catalog.Identity]string{catalog.Always: "ALWAYS", catalog.ByDefault: "BY DEFAULT"}[c.Identity]}
-	for _, o := range w.sequences {
-		if q := o.sequence; slices.Contains(t.OwnedBy(column), q.ID) {
+	for _, id := range t.OwnedBy(column) {
+		if q := w.schema.SequenceByID(id); q != nil {
 			text := func(n int64) string { return strconv.FormatInt(n, 10) }
 			r["identity_start"], r["identity_increment"], r["identity_minimum"], r["identity_maximum"] = text(q.Start), text(q.Increment), text(q.Min), text(q.Max)
 			r["identity_cycle"] = yesOrNo(q.Cycle)

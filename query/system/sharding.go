@@ -12,7 +12,7 @@ import (
 // shardingText implements phantom_sharding: it describes how a table is sharded, in the words of SHARD BY. It returns null for a relation
 // that stores no rows. It is a function because pg_dump and psql would copy or show a storage parameter.
 func shardingText(w *pgCatalog, a values) (value.Value, error) {
-	o := w.byOID[uint32(a[0].Int())]
+	o := w.relationByOID(uint32(a[0].Int()))
 	if o == nil || o.table == nil || o.index != nil || o.table.Group.Method == 0 {
 		return value.Value{}, nil
 	}

@@ -15,18 +15,15 @@ func TableOID(t *catalog.Table) uint32 { return tableOID(t) }
 // whose rows are the table's.
 func SpansOf(s *catalog.Schema, oid int64, size string) (spans []meta.Span, ok bool) {
 	w := pgCatalogOf(s)
-	o := w.byOID[uint32(oid)]
+	o := w.relationByOID(uint32(oid))
 	if o == nil {
 		return nil, false
 	}
 	add := func(t *catalog.Table, index uint16) { spans = append(spans, t.IndexSpans(index)...) }
-	for _, t := range w.tables {
-		if o.index != nil && o.index.of == t && !o.index.primary && size != function.IndexesSize {
-			add(t.Table, o.index.number)
-		}
-		if &t.object != o {
-			continue
-		}
+	if o.index != nil && !o.index.primary && size != function.IndexesSize {
+		add(o.table.Table, o.index.number)
+	}
+	if t := o.asTable(); t != nil {
 		if size != function.IndexesSize {
 			add(t.Table, 0)
 		}
@@ -43,7 +40,7 @@ func SpansOf(s *catalog.Schema, oid int64, size string) (spans []meta.Span, ok b
 // That of a primary key is 0.
 func IndexStatisticRows(s *catalog.Schema, scans func(table uint32, index uint16) int64) [][]value.Value {
 	var list []map[string]any
-	for _, t := range pgCatalogOf(s).tables {
+	for _, t := range pgCatalogOf(s).withAll().tables {
 		for _, x := range t.indexes {
 			list = append(list, row{
 				"relid": t.oid, "indexrelid": x.oid, "schemaname": t.schema, "relname": t.Name, "indexrelname": x.name, "idx_scan": scans(t.oid, x.number),

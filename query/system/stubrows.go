@@ -28,6 +28,9 @@ const (
 
 // fillExtensionDepend adds the rows of pg_depend for the members of the extension plpgsql.
 func fillExtensionDepend(w *pgCatalog, add func(row)) {
+	if !w.builtIn {
+		return
+	}
 	extension := address{"pg_extension", plpgsqlExtension, 0}
 	add(dependency(address{"pg_language", languagePLpgSQL, 0}, extension, dependsAsMember))
 	for _, name := range []string{callHandler, inlineHandler, validator} {

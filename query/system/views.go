@@ -108,10 +108,8 @@ func viewText(w *pgCatalog, a values) (value.Value, error) {
 	} else {
 		oid = uint32(a[0].Int())
 	}
-	for _, t := range w.tables {
-		if t.oid == oid && t.View != nil {
-			return value.NewText(w.viewDefinition(t.Table)), nil
-		}
+	if t := w.tableByOID(oid); t != nil && t.View != nil {
+		return value.NewText(w.viewDefinition(t.Table)), nil
 	}
 	return value.Value{}, nil
 }
@@ -172,7 +170,7 @@ func (t *table) ruleOID() uint32 { return ruleOffset + t.oid }
 
 // ruleText implements pg_get_ruledef. Only views have rules.
 func ruleText(w *pgCatalog, a values) (value.Value, error) {
-	o := w.byOID[uint32(a[0].Int())-ruleOffset]
+	o := w.relationByOID(uint32(a[0].Int()) - ruleOffset)
 	if o == nil || o.asTable() == nil || o.table.View == nil {
 		return value.Value{}, nil
 	}
@@ -207,7 +205,7 @@ func fillViewDepend(w *pgCatalog, add func(row)) {
 		there := map[uint32]bool{}
 		parse.Walk(list[0].Stmt.ProtoReflect(), func(n any) bool {
 			if r, ok := n.(*pgquery.RangeVar); ok && r.Schemaname != "" {
-				if oid := w.byName[catalog.QualifiedName(r.Schemaname, r.Relname)]; oid != 0 && !there[oid] {
+				if oid := w.relationOID(catalog.QualifiedName(r.Schemaname, r.Relname)); oid != 0 && !there[oid] {
 					there[oid] = true
 					add(row{"classid": rules, "objid": t.ruleOID(), "refclassid": class, "refobjid": oid, "deptype": "n"})
 				}

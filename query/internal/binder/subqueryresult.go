@@ -91,3 +91,19 @@ func (b *binder) returnedRows(r *SubqueryResult, keepUnknown bool) (plan.Rel, []
 	}
 	return v, out
 }
+
+// constantRows returns rows as constants. A cell that equals the one above shares its expression.
+func constantRows(rows [][]value.Value, types []value.Type) [][]*plan.Expr {
+	list := make([][]*plan.Expr, len(rows))
+	for i, values := range rows {
+		list[i] = make([]*plan.Expr, len(values))
+		for j, c := range values {
+			if i > 0 && rows[i-1][j] == c {
+				list[i][j] = list[i-1][j]
+			} else {
+				list[i][j] = &plan.Expr{Op: plan.Constant, Type: types[j], Value: c}
+			}
+		}
+	}
+	return list
+}

@@ -12,7 +12,7 @@ import (
 )
 
 // The relations of pg_catalog and information_schema are not stored. Package system computes their rows from the schema,
-// and the binder puts them into the plan as a Values operator. Columns and filters that depend on the session are added on
+// when a SystemScan reads them. Columns and filters that depend on the session are added on
 // top, so that the rows can be cached with the schema.
 
 // systemTable returns the system relation of a name, nil if there is none.
@@ -20,7 +20,7 @@ func (b *resolver) systemTable(r *pgquery.RangeVar) *system.Relation {
 	return system.Lookup(b.schema, r.Schemaname, r.Relname)
 }
 
-// fromSystem binds a system relation. The plan contains its rows, so it is only valid for the schema that it was bound in.
+// fromSystem binds a system relation. The plan is only valid for the schema that it was bound in.
 // A relation whose rows the session supplies is the exception: see fromSession.
 func (b *binder) fromSystem(relation *system.Relation, r *pgquery.RangeVar) (plan.Rel, []*source, error) {
 	b.systemTables = append(b.systemTables, relation)
@@ -31,7 +31,7 @@ func (b *binder) fromSystem(relation *system.Relation, r *pgquery.RangeVar) (pla
 		return b.fromSession(relation, r)
 	}
 	b.readsSystemTables = true
-	v := &plan.Values{}
+	v := &plan.SystemScan{Name: relation.Name, Table: relation.In(b.schema)}
 	out := make([]namedColumn, len(relation.Columns))
 	for i, c := range relation.Columns {
 		out[i] = namedColumn{name: c.Name, id: b.newID(), typ: c.Type, from: relation.Place(i)}
@@ -40,11 +40,6 @@ func (b *binder) fromSystem(relation *system.Relation, r *pgquery.RangeVar) (pla
 	if relation.IsFiltered() {
 		v.Columns, v.Types = append(v.Columns, b.newID(), b.newID()), append(v.Types, value.Type{Kind: value.Text}, value.Type{Kind: value.Text})
 	}
-	derive := b.schema.Derive
-	if relation.DependsOnPath() {
-		derive = b.schema.DeriveByPath
-	}
-	v.Rows = derive(relation.Schema+"."+relation.Name, func() any { return constantRows(relation.RowsWithAudience(b.schema), v.Types) }).([][]*plan.Expr) // cached in the schema and shared by plans
 	rel, err := b.visibleRows(relation, v, out, b.positionOf(r.Location))
 	if err != nil {
 		return nil, nil, err
@@ -57,7 +52,10 @@ func (b *binder) fromSystem(relation *system.Relation, r *pgquery.RangeVar) (pla
 
 // visibleRows returns the rows of v that the current role may see, with nulls in the columns that only owners see. It updates
 // their IDs in out. The audiences of a filtered relation are the last two columns of v.
-func (b *binder) visibleRows(relation *system.Relation, v *plan.Values, out []namedColumn, at int) (_ plan.Rel, err error) {
+func (b *binder) visibleRows(relation *system.Relation, v *plan.SystemScan, out []namedColumn, at int) (_ plan.Rel, err error) {
+	if v.Table == nil { // the optimizer removes what it joins
+		return &plan.Values{Columns: v.Columns, Types: v.Types}, nil
+	}
 	if !relation.IsFiltered() {
 		return v, nil
 	}
@@ -76,22 +74,6 @@ func (b *binder) visibleRows(relation *system.Relation, v *plan.Values, out []na
 		p.Columns = append(p.Columns, plan.Computed{ID: out[i].id, Expr: e})
 	}
 	return p, nil
-}
-
-// constantRows returns rows as constants. Most cells of a system table equal the one above, and share its expression.
-func constantRows(rows [][]value.Value, types []value.Type) [][]*plan.Expr {
-	list := make([][]*plan.Expr, len(rows))
-	for i, values := range rows {
-		list[i] = make([]*plan.Expr, len(values))
-		for j, c := range values {
-			if i > 0 && rows[i-1][j] == c {
-				list[i][j] = list[i-1][j]
-			} else {
-				list[i][j] = &plan.Expr{Op: plan.Constant, Type: types[j], Value: c}
-			}
-		}
-	}
-	return list
 }
 
 // scalarFunctions returns the overloads of a scalar function.

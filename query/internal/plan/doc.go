@@ -16,6 +16,7 @@
 //	rel*.go            operators, their traversal (rel_walk), sets of columns and EXPLAIN lines
 //	expr*.go           expressions, their construction, comparison and evaluation
 //	keyrange*.go       the ranges of a key that conditions select, for the planner and for package exec
+//	systemlookup*.go   the keys by which package exec looks up the rows of system relations
 //
 // # Stages
 //

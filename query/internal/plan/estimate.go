@@ -173,6 +173,8 @@ func (e *Estimator) estimate(r Rel) float64 {
 		return e.recursive(r)
 	case *WorkingTable:
 		return e.workingTable(r)
+	case *SystemScan:
+		return e.systemScan(r)
 	case *Values:
 		for _, id := range r.Columns {
 			e.setStats(id, columnStats{distinct: float64(len(r.Rows))})

@@ -41,8 +41,8 @@ func (o *optimizer) assignNewIDs(r Rel, mapping map[ID]ID) {
 		for _, id := range r.Columns {
 			add(id)
 		}
-	case *Values:
-		for _, id := range r.Columns {
+	case *Values, *SystemScan:
+		for _, id := range r.Outputs() {
 			add(id)
 		}
 	case *Recursive:
@@ -132,6 +132,8 @@ func (to columnMapping) rel(r Rel) Rel {
 	case *Set:
 		c.Columns = to.ids(c.Columns)
 		return c
+	case *SystemScan:
+		return c.withColumns(to.ids(c.Columns))
 	case *Values:
 		c.Columns = to.ids(c.Columns)
 		return c

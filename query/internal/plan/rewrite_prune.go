@@ -57,6 +57,8 @@ func prune(r Rel, need ColumnSet) Rel {
 		return r.prune(need)
 	case *Recursive:
 		return r.rebuild(pruneAll)
+	case *SystemScan:
+		return r.prune(need)
 	case *Values:
 		return r.prune(need)
 	}

@@ -9,6 +9,7 @@ const (
 	LocalPage     id = "LocalPage"
 	DenseKeys     id = "DenseKeys"
 	KeptBuild     id = "KeptBuild"
+	SystemLookup  id = "SystemLookup"
 	QuietReplicas id = "QuietReplicas"
 	Mirror        id = "Mirror"
 	Forwarding    id = "Forwarding"
