@@ -104,8 +104,8 @@ func (s *Schema) loadChanged(ctx context.Context, tx *txn.Tx, earlier *Schema, k
 	s.shareObjects(earlier)
 	for _, key := range keys {
 		definition, found, err := tx.Get(ctx, key)
-		if s.forget(key[len(s.root.prefix):]); found && err == nil {
-			err = s.addObject(&txn.Row{Key: key, Value: definition})
+		if err == nil {
+			err = s.replaceObject(&txn.Row{Key: key, Value: definition}, found)
 		}
 		if err != nil {
 			return false, err
@@ -146,6 +146,17 @@ func (s *Schema) AfterCommit(ctx context.Context, tx *txn.Tx, log *catalogedit.L
 		return nil, err
 	}
 	return next, nil
+}
+
+// replaceObject gives s the definition in a row, or removes the object unless it exists.
+func (s *Schema) replaceObject(row *txn.Row, exists bool) error {
+	if rest := row.Key[len(s.root.prefix):]; !exists || strings.HasPrefix(rest, defaultObjects) { // addObject overwrites the other kinds
+		s.forget(rest)
+	}
+	if !exists {
+		return nil
+	}
+	return s.addObject(row)
 }
 
 // forget removes an object from s in place. rest is the key of its definition without the prefix of the root.

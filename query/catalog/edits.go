@@ -42,10 +42,7 @@ func (s *Schema) WithEdits(log *catalogedit.Log) (*Schema, error) {
 	next := s.nextVersion()
 	next.Version, next.edits, next.applied = s.Version+uint64(len(log.Edits)-from), log, len(log.Edits)
 	for _, e := range catalogedit.Latest(log.Edits[from:]) {
-		if next.forget(e.Key); e.Definition == nil {
-			continue
-		}
-		if err := next.addObject(&txn.Row{Key: next.root.prefix + e.Key, Value: e.Definition}); err != nil {
+		if err := next.replaceObject(&txn.Row{Key: next.root.prefix + e.Key, Value: e.Definition}, e.Definition != nil); err != nil {
 			return nil, err
 		}
 	}

@@ -17,12 +17,24 @@ import (
 
 // TablesWith returns the tables and views that have a term, in no order.
 func (s *Schema) TablesWith(term schemaindex.Term) iter.Seq[*Table] {
-	return func(yield func(*Table) bool) { search(&s.tableIndex, s.tables, s.Tables, term, yield) }
+	return func(yield func(*Table) bool) { s.searchTables(term, yield) }
 }
 
 // SequencesWith returns the sequences that have a term, in no order.
 func (s *Schema) SequencesWith(term schemaindex.Term) iter.Seq[*Sequence] {
-	return func(yield func(*Sequence) bool) { search(&s.sequenceIndex, s.sequences, s.Sequences, term, yield) }
+	return func(yield func(*Sequence) bool) { s.searchSequences(term, yield) }
+}
+
+// If another package inlined the call of a generic function, the body of its loop would escape to the heap.
+//
+//go:noinline
+func (s *Schema) searchTables(term schemaindex.Term, yield func(*Table) bool) {
+	search(&s.tableIndex, s.tables, s.Tables, term, yield)
+}
+
+//go:noinline
+func (s *Schema) searchSequences(term schemaindex.Term, yield func(*Sequence) bool) {
+	search(&s.sequenceIndex, s.sequences, s.Sequences, term, yield)
 }
 
 // TermTexts returns the texts with a prefix that the terms of a kind have, in no order. It may repeat some.

@@ -23,7 +23,6 @@ var Table = []Shortcut{
 	{"KeptBuild", "the build of a hash join", "maxKeptInputBytes", "BenchmarkJoin/kind=broadcast cpu-ns/op"},
 	{"Mirror", "the decoding of rows", "deltaRows groupBytes stepCost", "join-order-limit/nodes=3/serializable allocs"},
 	{"SystemLookup", "the scan of a system table", "MaxKeys", "TestCatalogCostIgnoresOtherTables"},
-	{"Mirror", "the decoding of rows", "groupBytes", "join-order-limit/nodes=3/serializable allocs"},
 	{"Forwarding", "a request for each read and write", "", "update/nodes=3/serializable messages"},
 	{"CatalogLease", "the read of the catalog", "", "select-by-index/nodes=1/serializable allocs"},
 	{"BulkLoad", "transactional writes", "RowsPerWrite", "BenchmarkBulkLoad/write=ordered allocs/op"},

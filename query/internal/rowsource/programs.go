@@ -25,7 +25,7 @@ func Programs(m *exec.Memory, mirrors *mirror.Cache, d *sqlstate.Defects) map[st
 	return map[string]txn.Program{
 		fragmentProgram: answer, analyze.ProgramName: analyze.Program(mirrors, d), analyze.FingerprintProgramName: analyze.FingerprintProgram,
 		archive.ReadProgram: archive.Program, SizeProgram: estimateSpanBytes, tailProgram: findTail,
-		analyze.MeasureProgramName: analyze.MeasureProgram(),
+		analyze.MeasureProgramName:  analyze.MeasureProgram(),
 		rowwriter.ColumnProgramName: rowwriter.ColumnProgram(d),
 	}
 }

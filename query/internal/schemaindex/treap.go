@@ -1,17 +1,10 @@
 package schemaindex
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/cespare/xxhash/v2"
 )
-
-// An Index is an immutable set of terms with the names of their relations. The zero value is empty.
-type Index struct {
-	root       *node
-	generation uint64 // of the Editor that has made it
-}
 
 type entry struct {
 	term     Term
@@ -38,32 +31,6 @@ type node struct {
 	priority, generation uint64
 }
 
-// Find yields the names of the relations with a term, in order.
-func (x Index) Find(term Term, yield func(relation string) bool) {
-	x.root.ascend(term, func(e *entry) bool { return e.term == term && yield(e.relation) })
-}
-
-// AppendTexts appends the distinct texts with a prefix that the terms of a kind have, in order.
-func (x Index) AppendTexts(list []string, kind Kind, prefix string) []string {
-	for from, seeks := prefix, true; seeks; {
-		var last *entry
-		seeks = false
-		x.root.ascend(kind.Text(from), func(e *entry) bool {
-			if e.term.Kind != kind || !strings.HasPrefix(e.term.Text, prefix) {
-				return false
-			}
-			if last != nil && last.term == e.term { // all tables may have it
-				from, seeks = e.term.Text+"\x00", true
-				return false
-			}
-			last = e
-			list = append(list, e.term.Text)
-			return true
-		})
-	}
-	return list
-}
-
 // ascend yields the entries from a term on. It returns false as soon as yield does.
 func (n *node) ascend(from Term, yield func(*entry) bool) bool {
 	for ; n != nil; n = n.children[1] {
@@ -72,29 +39,6 @@ func (n *node) ascend(from Term, yield func(*entry) bool) bool {
 		}
 	}
 	return true
-}
-
-// An Editor makes the next version of an Index. It changes the nodes of its own generation in place, so its Index is only immutable after the
-// last change.
-type Editor struct{ Index }
-
-// Edit returns an Editor whose changes do not affect x.
-func (x Index) Edit() Editor { return Editor{Index{x.root, x.generation + 1}} }
-
-// Replace changes the terms of a relation. It sorts both lists, which may have duplicates.
-func (d *Editor) Replace(relation string, before, after []Term) {
-	slices.SortFunc(before, Compare)
-	slices.SortFunc(after, Compare)
-	for _, term := range before {
-		if _, stays := slices.BinarySearchFunc(after, term, Compare); !stays {
-			d.root = d.remove(d.root, &entry{term, relation})
-		}
-	}
-	for _, term := range after {
-		if _, stays := slices.BinarySearchFunc(before, term, Compare); !stays {
-			d.root = d.insert(d.root, &entry{term, relation})
-		}
-	}
 }
 
 // mutable returns n, or a copy if other versions share n.
