@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/cluster/shard"
 	"github.com/phantomdb/phantomdb/consensus"
 )
 
@@ -60,10 +61,11 @@ func (l shardLoad) almostEquals(o shardLoad) bool {
 type loadMeter struct {
 	n *Node
 
-	mu         sync.Mutex
-	measuredAt time.Time                          // guarded by mu; time of the last measurement
-	replicas   map[consensus.GroupID]*replicaLoad // guarded by mu
-	changed    bool                               // guarded by mu; since the last frame
+	mu          sync.Mutex
+	measuredAt  time.Time                          // guarded by mu; time of the last measurement
+	inspectedAt time.Time                          // guarded by mu; time of the last measurement that included the sizes of idle replicas
+	replicas    map[consensus.GroupID]*replicaLoad // guarded by mu
+	changed     bool                               // guarded by mu; since the last frame
 
 	// What the leader of the meta group has confirmed.
 	receiver       consensus.NodeID           // guarded by mu
@@ -83,6 +85,8 @@ type replicaLoad struct {
 	client                     consensus.NodeID
 	// history is the weight of the measurements in the averages. It approaches 1.
 	history float64
+
+	machine *shard.Machine // nil for the meta group
 }
 
 // average adds a measurement to the averages. They are normalized by their history, so that the first one counts in full.
@@ -91,6 +95,15 @@ func (r *replicaLoad) average(weight, ops, cpu float64) {
 	r.opsPerSecond += weight / r.history * (ops - r.opsPerSecond)
 	r.cpuPerSecond += weight / r.history * (cpu - r.cpuPerSecond)
 }
+
+// isIdle reports whether the replica has done nothing since its last measurement.
+func (r *replicaLoad) isIdle(l consensus.Load) bool {
+	last := consensus.Load{Leads: r.leads, Commands: r.commands, Worked: r.cpuTime, Stopped: r.stopped}
+	return r.machine != nil && l == last && (!r.leads || r.machine.Ops() == r.ops)
+}
+
+// maxSizeAge bounds the time between two measurements of an idle replica's size.
+const maxSizeAge = 5 * time.Second
 
 // A sizedStore is a store that knows its size.
 type sizedStore interface{ SizeBytes() int64 }
@@ -105,6 +118,11 @@ func (m *loadMeter) measure(now time.Time) {
 	}
 	elapsed := now.Sub(m.measuredAt).Seconds()
 	m.measuredAt, m.changed = now, true
+	// Only flushes and compactions change the size of an idle replica.
+	inspectsAll := now.Sub(m.inspectedAt) >= min(m.n.o.LoadWindow/2, maxSizeAge)
+	if inspectsAll {
+		m.inspectedAt = now
+	}
 	weight := 1 - math.Exp(-elapsed/m.n.o.LoadWindow.Seconds())
 	for _, g := range m.replicas {
 		g.fresh = false
@@ -115,9 +133,15 @@ func (m *loadMeter) measure(now time.Time) {
 			r = &replicaLoad{}
 			m.replicas[id] = r
 		}
+		if !inspectsAll && r.isIdle(l) {
+			r.average(weight, 0, 0)
+			r.fresh = true
+			return
+		}
 		ops, generation := uint64(0), uint64(0)
 		if at, err := m.n.Replica(meta.ShardID(id)); err == nil {
 			ops, generation, r.client = at.m.Ops(), at.Header().Generation, at.m.MainClient()
+			r.machine = at.m
 			if s, ok := at.Store().(sizedStore); ok {
 				r.bytes = s.SizeBytes()
 			}

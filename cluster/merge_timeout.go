@@ -33,12 +33,19 @@ func (n *Node) abandonExpiredMerges() {
 // out. since is when this node first saw each merge freeze its shard, also as a follower: a new leader does not wait anew.
 func (n *Node) thawExpired(since map[uint64]time.Time) {
 	freezing := map[uint64]bool{}
-	for _, g := range n.host.Groups() {
-		r, err := n.Replica(meta.ShardID(g))
+	var frozen []meta.ShardID
+	for _, m := range mapIn(n.machines).Range {
+		if h := m.(*shard.Machine).Header(); h != nil && h.Frozen != 0 {
+			frozen = append(frozen, h.Shard)
+		}
+	}
+	slices.Sort(frozen)
+	for _, id := range frozen {
+		r, err := n.Replica(id)
 		if err != nil || r.Header().Frozen == 0 {
 			continue
 		}
-		id, move := r.Shard(), r.Header().By
+		move := r.Header().By
 		if freezing[move] = true; since[move].IsZero() {
 			since[move] = time.Now()
 		}

@@ -17,6 +17,8 @@ import (
 const (
 	planInterval = time.Second
 	pollInterval = 10 * time.Millisecond
+	// maxSettledTime bounds the time between two plans: see isSettled.
+	maxSettledTime = 10 * time.Second
 	// standbyInterval is how often the other nodes check whether they lead the meta group now.
 	standbyInterval = 100 * time.Millisecond
 	// firstPollInterval is the delay before the first check after a step. It doubles up to
@@ -44,9 +46,12 @@ type rebalancer struct {
 	promoting map[meta.ShardID]bool           // guarded by mu; shards whose learners are being promoted
 	// When the loads of all nodes became known, and when a plan last used them.
 	loadsKnownSince, loadsUsedAt time.Time
-	lastUpgradeLog               string        // last logged state of an upgrade
-	moveEnded                    chan struct{} // holds a token after a move has ended
-	work                         sync.WaitGroup
+	// The last round has found nothing to do at this time, in the State with this Changed.
+	settledAt      time.Time
+	settledState   uint64
+	lastUpgradeLog string        // last logged state of an upgrade
+	moveEnded      chan struct{} // holds a token after a move has ended
+	work           sync.WaitGroup
 }
 
 // rebalance runs a rebalancer while this node leads the meta group.
@@ -97,7 +102,7 @@ func (r *rebalancer) runOnce() {
 		return
 	}
 	state := m.State()
-	if state.Cluster == 0 {
+	if state.Cluster == 0 || r.isSettled(state) {
 		return
 	}
 	r.logUpgrade(state)
@@ -109,6 +114,22 @@ func (r *rebalancer) runOnce() {
 		r.startMove(move)
 	}
 	r.promoteLearners(state)
+}
+
+// isSettled reports whether a round would again find nothing to do, and only cost time for each shard: the cluster is as it was, and the loads
+// are not due for balancing.
+func (r *rebalancer) isSettled(state *meta.State) bool {
+	isCurrent := state.Changed == r.settledState && time.Since(r.settledAt) < maxSettledTime && time.Since(r.loadsUsedAt) < r.n.o.LoadWindow
+	return isCurrent && len(r.n.monitor.loads.shardsWithStoppedReplicas()) == 0
+}
+
+// isAtRest reports whether all nodes serve, and no replica moves or waits for its vote.
+func isAtRest(state *meta.State) bool {
+	isAway := func(n *meta.Node) bool { return n.Condition != meta.Live || n.Draining }
+	hasLearner := func(sh *meta.Shard) bool {
+		return slices.ContainsFunc(sh.Members, func(m meta.Member) bool { return m.Learner })
+	}
+	return len(state.Moves()) == 0 && !slices.ContainsFunc(state.Nodes(), isAway) && !slices.ContainsFunc(state.Shards(), hasLearner)
 }
 
 // metaReplicas returns how many replicas the meta group has in a cluster of that many nodes.
@@ -166,6 +187,10 @@ func (r *rebalancer) planMoves(state *meta.State) {
 	if err != nil {
 		r.n.logger.Error("cluster: rebalancer: planning failed; replicas are not moved", "err", err)
 		return
+	}
+	r.settledState = 0
+	if len(result.Moves)+len(p.Pending) == 0 && isAtRest(state) {
+		r.settledState, r.settledAt = state.Changed, time.Now()
 	}
 	var work sync.WaitGroup
 	for _, m := range r.removalsOfStoppedReplicas(state) {

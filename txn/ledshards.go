@@ -19,10 +19,18 @@ type LedShard struct {
 
 // Bytes returns the approximate size of the keys in [start, end) in the storage engine's files. An
 // empty end means no upper bound.
-func (h *LedShard) Bytes(start, end string) int64 { return h.store.SizeOf(start, end) }
+func (h *LedShard) Bytes(start, end string) int64 {
+	if start == "" && end == "" {
+		return h.store.SizeBytes()
+	}
+	return h.store.SizeOf(start, end)
+}
 
 // insertionSample is how many keys InsertionPoint compares at each place.
 const insertionSample = 32
+
+// maxSampledKeys bounds the keys that it visits for them, including deleted ones.
+const maxSampledKeys = 64 * insertionSample
 
 // InsertionPoint returns the key after the last one in [start, end) if keys are inserted there in ascending order: each of the last ones is
 // newer than most of the first ones. Otherwise it returns "".
@@ -33,19 +41,27 @@ func (h *LedShard) InsertionPoint(start, end string) (at string, err error) {
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
 	sample := func(from string) (written []hlc.Timestamp, err error) {
+		visited := 0
 		err = r.Last(from, end, func(key string, v *mvcc.Version) bool {
 			if !v.Deleted {
 				written, at = append(written, v.TS), key+"\x00"
 			}
-			return len(written) < insertionSample
+			visited++
+			return len(written) < insertionSample && visited < maxSampledKeys
 		})
+		if visited == maxSampledKeys {
+			return nil, err
+		}
 		slices.Sort(written)
 		return written, err
 	}
+	first, err := sample(start)
+	if len(first) == 0 || err != nil {
+		return "", err
+	}
 	tail, errTail := r.TailStart(start, end, insertionSample)
-	first, errFirst := sample(start)
 	last, errLast := sample(tail)
-	if err := errors.Join(errTail, errFirst, errLast); err != nil || len(first) == 0 || len(last) == 0 || last[0] <= first[len(first)/2] {
+	if err := errors.Join(errTail, errLast); err != nil || len(last) == 0 || last[0] <= first[len(first)/2] {
 		return "", err
 	}
 	return at, nil

@@ -183,6 +183,9 @@ func TestMessagesKeepTheirBytes(t *testing.T) {
 		m.pinForwarding()
 		m.pinNodeRequests()
 		m.pinAttachments()
+		m.pinShard(protocol.ServiceLease, nil)
+		m.pinNode(protocol.ServiceClose, protocol.CloseRequest{2, 9}.Encode())
+		m.pinNode(protocol.ServiceClosed, (&protocol.CloseReply{At: 7, Barriers: []protocol.ReadBarrier{{Shard: 2, Generation: 1, Index: 3}}}).Encode())
 		require.Empty(t, m.unpinned, "each service needs a step")
 
 		text, err := os.ReadFile("testdata/messages.txt")

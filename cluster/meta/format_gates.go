@@ -55,4 +55,6 @@ const (
 	FormatRemnantQueue = 5 // dropped tables wait in a queue by time; older nodes would never remove them
 	FormatBlockSamples = 5 // the programs that measure a span, and analyze a sample of its blocks
 	FormatColumnScans  = 5 // the program that reads some columns of a table for DDL
+	FormatIdleShards   = 5 // idle shards close timestamps outside their logs, and raise their GC thresholds only over garbage
+	FormatPinnedShards = 5 // a shard's record says whether a user has asked for its start; other small shards merge
 )

@@ -52,12 +52,16 @@ func (list pieces) at(key string) *piece {
 // piecesOf returns the keys of the cluster's shards, each from its latest replica.
 func piecesOf(survivors []*survivor) (list pieces) {
 	view := slices.MaxFunc(survivors, func(a, b *survivor) int { return cmp.Compare(a.view.Index, b.view.Index) }).view
+	var closedSpans []mvcc.ClosedSpan // the latest replica has the committed entries of all others, so their spans hold for it too
+	for _, s := range survivors {
+		closedSpans = append(closedSpans, s.closed...)
+	}
 	for _, r := range latestReplicas(survivors) {
 		var members []meta.Member
 		if sh, ok := view.Shard(r.Shard); ok {
 			members = sh.Members
 		}
-		closed := r.store.State().Closed
+		closed := max(r.store.State().Closed, mvcc.ClosedUpTo(closedSpans, &r.Header, r.store.Applied()))
 		if isFinal(r, members, survivors) {
 			closed = final
 		}

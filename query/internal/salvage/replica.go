@@ -21,6 +21,7 @@ type survivor struct {
 	node     txn.NodeID
 	view     *meta.State
 	engine   *mvcc.Engine
+	closed   []mvcc.ClosedSpan
 	replicas map[meta.ShardID]*replica
 }
 
@@ -54,6 +55,7 @@ func replay(ctx context.Context, dir string, written writeSets) (*survivor, erro
 	if s.engine, err = mvcc.Open(stores); err != nil {
 		return nil, err
 	}
+	s.closed, _ = s.engine.ClosedSpans() // without a damaged file the backup is older, or lists the tables of idle shards as incomplete
 	for id, r := range s.replicas {
 		r.store = s.engine.Shard(id)
 		if _, err := r.store.Open(); err != nil {

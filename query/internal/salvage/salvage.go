@@ -72,6 +72,11 @@ func (s *Survivors) recoverCommits(ctx context.Context, written writeSets) error
 		s.threshold = max(s.threshold, p.store.State().Threshold)
 		closed = max(closed, p.store.State().Closed)
 	}
+	for _, n := range s.nodes {
+		for _, span := range n.closed {
+			closed = max(closed, span.At)
+		}
+	}
 	s.complete = final
 	for p := range s.pieces.stored {
 		if !p.isLost(s.threshold) {

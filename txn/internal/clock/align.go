@@ -122,8 +122,8 @@ func (k *Monitor) alignClock(peers []uint64, seen uint64) {
 	defer k.readingsMu.Unlock()
 	a := alignment{
 		now: k.Wall(), floor: k.clockFloor(), void: hlc.Timestamp(k.void.Load()), serving: k.isServing(), peers: k.knownClocks(peers), nodes: len(peers) + 1, bound: bound,
-		// Versions are up to two bounds ahead of their command. The cluster may have gone on without a command, for as
-		// long as the GC threshold takes to be raised again.
+		// Versions are up to two bounds ahead of their command. The cluster may have gone on without a command, until
+		// its next closed timestamp was due.
 		overshoot: 3*bound + k.host.MaxIdleTime,
 	}
 	move, void := a.decide()

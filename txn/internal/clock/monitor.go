@@ -38,7 +38,7 @@ type Host struct {
 	Logger     *slog.Logger
 	Background *tasks.Group
 	Parallel   *tasks.Queue
-	// MaxIdleTime is for how long a running shard can go without a command.
+	// MaxIdleTime is for how long a running node can go without storing a time.
 	MaxIdleTime time.Duration
 	// VisitStoredTimes calls visit for each replica with the time of its last command.
 	VisitStoredTimes func(visit func(hlc.Timestamp))

@@ -23,13 +23,21 @@ func (p *Participant) serveClear(ctx context.Context, s *Leaseholder, q *cluster
 	return protocol.FlagReply(done).Encode(), err
 }
 
-// clear removes the versions in a dropped span, and reports whether it did. While the GC threshold is below dropped,
-// it only closes that timestamp, so that the threshold can rise. It removes nothing once cluster time has reached
+// clear removes the versions in a dropped span, and reports whether it did. The GC threshold must have reached dropped, and
+// clear raises it if it can: to maintenance the rows are no garbage. It removes nothing once cluster time has reached
 // until. The span has no intents, because the GC threshold stays below the oldest one.
 func (s *Leaseholder) clear(ctx context.Context, span meta.Span, dropped, until hlc.Timestamp) (bool, error) {
+	// A client that runs out of time begins again with its first shard, and must get further then.
+	if last := s.cleared.Load(); last != nil && *last == (clearedSpan{span, dropped, s.store.Applied()}) {
+		return true, nil
+	}
+	if now := s.p.monitor.Wall(); s.store.State().Threshold < dropped && s.p.thresholdLimitOf(s.store, s.span, now).at >= dropped {
+		if err := s.raiseThreshold(now); err != nil {
+			return false, err
+		}
+	}
 	if s.store.State().Threshold < dropped {
 		s.store.ResetObservers(span.Start, span.End) // copies of the rows need not wait
-		s.closeTimestamp(dropped)                    // without writes the threshold would not rise
 		return false, nil
 	}
 	guard, err := s.latches.Acquire(ctx, []latch.Want{latch.Span(span.Start, span.End, latch.Write)})
@@ -49,5 +57,13 @@ func (s *Leaseholder) clear(ctx context.Context, span meta.Span, dropped, until 
 	case a.Verdict != mvcc.Done:
 		return false, fmt.Errorf("txn: shard %d: removal of a dropped span was %v", s.r.Shard(), a.Verdict)
 	}
+	s.cleared.Store(&clearedSpan{span, dropped, s.store.Applied()})
 	return true, nil
+}
+
+// A clearedSpan is empty as of an applied index.
+type clearedSpan struct {
+	span    meta.Span
+	dropped hlc.Timestamp
+	applied uint64
 }

@@ -45,6 +45,7 @@ const (
 // timestamp. So a follower needs no timestamp cache, and a replica that lags can answer too. Only
 // intents that exist already can still become versions below the closed timestamp. They are left to
 // the leaseholder, which can push them. A barrier, if there is one, stands in for the closed timestamp.
+// So does a timestamp that was closed outside the log: see closedts.go.
 func (p *Participant) ReadLocal(v *protocol.ReadView, barrier *protocol.ReadBarrier, span meta.Span, fn func(*cluster.Replica, *mvcc.Store) error) (LocalRead, error) {
 	n, ts := p.node.Load(), v.At
 	at, ok := n.Locate(span.Start)
@@ -60,10 +61,10 @@ func (p *Participant) ReadLocal(v *protocol.ReadView, barrier *protocol.ReadBarr
 	if !ok || !h.Covers(span) {
 		return NotLocal, nil
 	}
-	if closed := store.State().Closed; closed > v.Txn.Start && p.monitor.NoteStoredTime(closed) || p.monitor.CheckBegunInTime(v) != nil {
+	if closed := max(store.State().Closed, p.closed.highest()); (closed > v.Txn.Start && p.monitor.NoteStoredTime(closed)) || p.monitor.CheckBegunInTime(v) != nil {
 		return NotLocal, nil // the timestamp is older than the transaction has asked for
 	}
-	f, err := checkClosed(r, store, ts, barrier)
+	f, err := p.checkClosed(r, store, ts, barrier)
 	if barrier == nil {
 		shortcut.FollowerRead.Count(f == ReadLocally)
 	}
@@ -90,7 +91,7 @@ func (p *Participant) ReadLocal(v *protocol.ReadView, barrier *protocol.ReadBarr
 	}
 	// During the read, garbage collection may have removed versions, and the replica may have been
 	// destroyed, restored from a snapshot, split or merged.
-	f, err = checkClosed(r, store, ts, barrier)
+	f, err = p.checkClosed(r, store, ts, barrier)
 	if f == ReadLocally && r.Header() != h {
 		f = NotLocal
 	}
@@ -99,21 +100,21 @@ func (p *Participant) ReadLocal(v *protocol.ReadView, barrier *protocol.ReadBarr
 
 // checkClosed returns ReadLocally if a replica has closed the timestamp at or reached its barrier, and otherwise NotClosed. It returns a
 // *TooOldError if at is below the GC threshold.
-func checkClosed(r *cluster.Replica, store *mvcc.Store, at hlc.Timestamp, barrier *protocol.ReadBarrier) (LocalRead, error) {
+func (p *Participant) checkClosed(r *cluster.Replica, store *mvcc.Store, at hlc.Timestamp, barrier *protocol.ReadBarrier) (LocalRead, error) {
 	st := store.State()
 	switch {
 	case at < st.Threshold:
 		return NotLocal, &protocol.TooOldError{Shard: uint64(r.Shard()), At: at, Threshold: st.Threshold}
-	case st.Closed < at && !isBarrierReached(barrier, r, store):
+	case st.Closed < at && !isBarrierReached(barrier, r, store) && p.closedTimestamp(r, store) < at:
 		return NotClosed, nil
 	}
 	return ReadLocally, nil
 }
 
-// A closeLimiter limits the commands that close timestamps of a shard without writes.
+// A closeLimiter limits how often a shard without writes closes a timestamp.
 type closeLimiter struct {
-	inProgress sync.Mutex // held while a command is in progress
-	last       time.Time  // guarded by inProgress; time of the latest command
+	inProgress sync.Mutex // held while it does
+	last       time.Time  // guarded by inProgress; when it last began to
 }
 
 // closeThen returns a handler that starts to close the request's read timestamp in the background, and then calls
@@ -121,7 +122,11 @@ type closeLimiter struct {
 func (p *Participant) closeThen(h shardHandler) shardHandler {
 	return func(ctx context.Context, s *Leaseholder, q *cluster.Request) ([]byte, error) {
 		if l, ok := protocol.PeekReadView(q.Body); ok {
-			s.closeTimestamp(l.At)
+			how := (*Leaseholder).proposeClosed
+			if p.closesOutsideLog() {
+				how = (*Leaseholder).publishClosed
+			}
+			s.closeTimestamp(l.At, how)
 		}
 		return h(ctx, s, q)
 	}
@@ -130,7 +135,7 @@ func (p *Participant) closeThen(h shardHandler) shardHandler {
 // closeTimestamp closes a timestamp for follower reads if it is at least ClosedLag old. Writes close timestamps anyway;
 // without any, followers could not serve newer timestamps. It works in the background, because the leaseholder answers the
 // present request itself. It does nothing if an earlier call is in progress, or began less than half a ClosedLag ago.
-func (s *Leaseholder) closeTimestamp(at hlc.Timestamp) {
+func (s *Leaseholder) closeTimestamp(at hlc.Timestamp, how func(*Leaseholder) error) {
 	lag := s.p.o.ClosedLag
 	if s.store.State().Closed >= at || s.p.monitor.Wall().Add(-lag) < at || !s.closer.inProgress.TryLock() {
 		return
@@ -143,11 +148,15 @@ func (s *Leaseholder) closeTimestamp(at hlc.Timestamp) {
 	s.closer.last = now
 	s.p.background.Go(func() {
 		defer s.closer.inProgress.Unlock()
-		h := s.header()
-		if _, err := s.propose(mvcc.AppendHeader(nil, &h)); err != nil {
+		if err := how(s); err != nil {
 			s.p.o.Logger.Debug("txn: cannot advance the closed timestamp", "shard", uint64(s.r.Shard()), "err", err)
 		}
 	})
+}
+
+// proposeClosed closes a timestamp by a command that does nothing else.
+func (s *Leaseholder) proposeClosed() error {
+	return s.proposeChange(func(header []byte) []byte { return header })
 }
 
 // serveComputeOnNode runs the requested calls on this node's replicas: see ComputeLocally.

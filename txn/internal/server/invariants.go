@@ -42,3 +42,16 @@ func (s *Leaseholder) assertInheritable(locks []lock.Lock) {
 		}
 	}
 }
+
+// assertAboveClosed asserts that a write is above all that this node knows to be closed for its key outside the log, under any earlier
+// lease or in any earlier shard. A deposed leaseholder may know a later lease's timestamp, but its command is refused.
+func (s *Leaseholder) assertAboveClosed(key string, at hlc.Timestamp) {
+	s.p.closed.mu.RLock()
+	defer s.p.closed.mu.RUnlock()
+	for _, c := range s.p.closed.byShard {
+		if at <= c.At && c.Generation <= s.generation && c.Span.Contains(key) {
+			invariant.Always(s.CheckActive() != nil || s.store.State().Lease != s.lease,
+				"shard %d writes %q at %v, but shard %d has closed %v", s.r.Shard(), key, at, c.Shard, c.At)
+		}
+	}
+}

@@ -39,6 +39,7 @@ type Leaseholder struct {
 	ready      chan struct{} // closed when the lease has begun or failure is set
 	failure    error         // why the lease did not begin; set before ready is closed
 	began      atomic.Bool   // the lease has begun
+	use        atomic.Int32  // see noteUse
 	neverBegan bool          // the log certainly lacks the lease; set before ready is closed
 
 	latches *latch.Manager
@@ -64,6 +65,7 @@ type Leaseholder struct {
 	recording      chan struct{}       // has a token while recordRead or recordTable proposes a command
 	prewriting     *semaphore.Weighted // see maxPrewritingBytes
 	closer         closeLimiter
+	cleared        atomic.Pointer[clearedSpan] // by the last call of clear
 	lastMaintained hlc.Timestamp               // when unresolved transactions were last looked for; only used by the maintenance loop
 	oracle         func() (*hlc.Oracle, error) // created for the first request for timestamps
 
@@ -129,6 +131,7 @@ func (p *Participant) leaseholderInTerm(ctx context.Context, r *cluster.Replica,
 		p.background.Go(func() { s.acquireLease(old) })
 	}
 	p.mu.Unlock()
+	s.noteUse()
 	select {
 	case <-s.ready:
 		return s, s.failure

@@ -8,6 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/commit"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/latch"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
@@ -201,6 +202,9 @@ func (s *Leaseholder) lowestTimestamp(w *protocol.WriteRequest, l *evaluation) h
 		if wr.Kind != mvcc.Add {
 			at = max(at, l.latest[i].TS.Next())
 		}
+	}
+	if invariant.Enabled && len(w.Writes) > 0 {
+		s.assertAboveClosed(w.Writes[0].Key, at)
 	}
 	return at
 }

@@ -56,7 +56,7 @@ func (s *Leaseholder) beginLease(old *Leaseholder) error {
 	if invariant.Enabled {
 		s.assertSoleLease(old, st)
 	}
-	if err := s.p.monitor.AwaitStoredTime(s.ctx, s.p.lastWritten(s.store.State())); err != nil { // all earlier commands are applied by now
+	if err := s.p.monitor.AwaitStoredTime(s.ctx, max(s.p.lastWritten(s.store.State()), s.p.closed.highest())); err != nil { // all earlier commands are applied by now
 		return err
 	}
 	if err := s.inheritReads(old, lastRead()); err != nil {

@@ -45,6 +45,7 @@ func (s *Leaseholder) AdmitsLocal(from consensus.NodeID, first, last string) boo
 	if lease, holds := s.r.Holds(); !holds || lease.Term != s.term || s.p.monitor.IsFenced() || !shortcut.LocalCall.On() {
 		return false
 	}
+	s.noteUse()
 	return shortcut.LocalCall.Count(s.r.AdmitFor(from, s.generation, first, last)) // refuses after a split or a merge
 }
 
@@ -62,5 +63,6 @@ func (p *Participant) activeLeaseholder(shard meta.ShardID) *Leaseholder {
 	if s == nil || !s.began.Load() || s.CheckActive() != nil {
 		return nil
 	}
+	s.noteUse()
 	return s
 }

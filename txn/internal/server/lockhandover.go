@@ -161,7 +161,7 @@ func (p *Participant) serveLease(context.Context, *Leaseholder, *cluster.Request
 
 // HandOverLocks waits until other leaseholders have taken over the locks of all leases that have ended.
 func (p *Participant) HandOverLocks(ctx context.Context) error {
-	p.shutDownStaleLeaseholders()
+	p.shutDownStaleLeaseholders(p.allLeaseholders())
 	p.tables.mu.Lock()
 	tables := slices.Collect(maps.Values(p.tables.byID))
 	p.tables.mu.Unlock()

@@ -28,8 +28,9 @@ func (p *Participant) abortAbandonedBlockers() {
 		by  id.Key
 	}
 	holders := map[id.Key][]blockedWait{}
-	for _, s := range p.allLeaseholders() {
+	for _, s := range p.used.all() {
 		for _, w := range s.locks.Waits() {
+			s.noteUse()
 			for _, h := range s.locks.Holders(w.Key) {
 				if !h.Prepared && h.Owner != w.Owner {
 					holders[h.Owner] = append(holders[h.Owner], blockedWait{s, w.Key, w.Owner})
@@ -68,6 +69,7 @@ func (o *orphanSearch) run(p *Participant) {
 	suspects := map[id.Key][]*Leaseholder{}
 	for _, s := range p.allLeaseholders() {
 		for _, owner := range s.locks.PendingOwners() {
+			s.noteUse() // a request may have begun to wait for the lock long after its arrival
 			if o.seen[owner] = true; before[owner] {
 				suspects[owner] = append(suspects[owner], s)
 			}

@@ -57,6 +57,8 @@ type Participant struct {
 	calls      callHandlers
 	forwarding forwardingState
 	tables     recordedTables
+	closed     closedSpans
+	used       usedLeaseholders
 
 	attachments receivedAttachments
 
@@ -79,13 +81,14 @@ type Participant struct {
 // New returns a participant for a node that is not started yet. See Join.
 func New(o Config) *Participant {
 	p := &Participant{o: o, clock: o.Clock, leaseholders: map[meta.ShardID]*Leaseholder{}}
+	p.closed.byShard = map[meta.ShardID]mvcc.ClosedSpan{}
 	p.registry.init()
 	p.recoveries.init()
 	p.forwarding.init()
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.monitor.Init(p.clock, clock.Host{
 		Context: p.ctx, Node: &p.node, Logger: o.Logger, Background: &p.background, Parallel: &p.parallel,
-		MaxIdleTime: o.Retention / thresholdSteps, VisitStoredTimes: p.visitStoredTimes, EndLeases: p.endLeases,
+		MaxIdleTime: max(o.Retention/thresholdSteps, o.closeInterval()), VisitStoredTimes: p.visitStoredTimes, EndLeases: p.endLeases,
 	})
 	return p
 }
@@ -152,6 +155,8 @@ func (p *Participant) Join(o *cluster.Options) {
 		protocol.ServiceLock, protocol.ServiceLockMany, protocol.ServiceLockAndGetMany,
 		protocol.ServiceWrite, protocol.ServiceCommit, protocol.ServicePrewrite, protocol.ServiceFill)
 	o.NodeServices[protocol.ServiceBarriers] = p.serveBarriers
+	o.NodeServices[protocol.ServiceClose] = p.serveClose
+	o.NodeServices[protocol.ServiceClosed] = p.serveClosed
 	o.NodeServices[protocol.ServiceStatus] = p.serveStatus
 	o.NodeServices[protocol.ServiceHandOver] = p.serveHandOver
 	o.NodeServices[protocol.ServiceLastRead] = p.serveLastRead
@@ -167,7 +172,9 @@ func (p *Participant) Join(o *cluster.Options) {
 
 // Serve starts the background work on the running node.
 func (p *Participant) Serve(n *cluster.Node) {
+	stored := p.loadClosedSpans()
 	p.node.Store(n)
+	p.background.Go(func() { p.closeIdleShards(stored) })
 	p.background.Go(p.maintain)
 	p.background.Go(p.supervise)
 	p.background.Go(p.monitor.Run)
@@ -279,7 +286,8 @@ func (p *Participant) lastWritten(st *mvcc.State) hlc.Timestamp {
 	return st.Closed.Add(p.o.ClosedLag)
 }
 
-// visitStoredTimes calls visit with the lastWritten of each replica.
+// visitStoredTimes calls visit with the lastWritten of each replica, and with the time at which idle ones last closed a timestamp.
 func (p *Participant) visitStoredTimes(visit func(hlc.Timestamp)) {
+	visit(p.lastWritten(&mvcc.State{Closed: p.closed.highest()}))
 	p.ForEachReplica(func(_ *cluster.Replica, store *mvcc.Store) { visit(p.lastWritten(store.State())) })
 }

@@ -39,7 +39,7 @@ func (w *receiptSweep) run(p *Participant) {
 	w.last = time.Now()
 	var shards []shardTickets
 	origins := map[uint64]bool{}
-	for _, s := range p.allLeaseholders() {
+	for _, s := range p.used.all() {
 		if !s.began.Load() || s.CheckActive() != nil {
 			continue
 		}

@@ -350,7 +350,7 @@ func (p *Participant) FailNextLeases(n uint64) {
 
 // LookForStaleLeaseholders is a step of the maintenance loop. It reports whether a recovery is running.
 func (p *Participant) LookForStaleLeaseholders() (recovers bool) {
-	p.shutDownStaleLeaseholders()
+	p.shutDownStaleLeaseholders(p.allLeaseholders())
 	p.recoveries.mu.Lock()
 	defer p.recoveries.mu.Unlock()
 	return len(p.recoveries.running) > 0

@@ -33,10 +33,10 @@ func (s sweepPauses) countDown() {
 	}
 }
 
-// collectGarbage removes some of a replica's old versions.
-func (p *Participant) collectGarbage(r *cluster.Replica, store *mvcc.Store, pauses sweepPauses) {
+// collectGarbage removes some of a replica's old versions, and reports whether the sweep has ended.
+func (p *Participant) collectGarbage(r *cluster.Replica, store *mvcc.Store, pauses sweepPauses) bool {
 	if _, paused := pauses[r.Shard()]; paused {
-		return
+		return false
 	}
 	total := 0
 	for range maxSweepBatches {
@@ -45,11 +45,12 @@ func (p *Participant) collectGarbage(r *cluster.Replica, store *mvcc.Store, paus
 			p.o.Logger.Warn("txn: MVCC garbage collection failed", "shard", uint64(r.Shard()), "err", err)
 		}
 		if err != nil || ended {
-			return
+			return ended
 		}
 		total += removed
 	}
 	if total < maxSweepBatches*sparseGarbage {
 		pauses.begin(r.Shard())
 	}
+	return false
 }
