@@ -37,6 +37,9 @@ type loadSplitter struct {
 	stored  meta.SplitJournal
 	journal *loadsplit.Journal
 	logged  uint64 // number of the last decision in stored
+
+	small       loadsplit.SmallShards
+	indivisible map[meta.ShardID]int64 // shards that were too large for a merge and had no middle, with their sizes then
 }
 
 // splitAndMergeByLoad runs a loadSplitter once per load window, as long as this node leads the meta group.
@@ -51,10 +54,10 @@ func (n *Node) splitAndMergeByLoad() {
 			continue
 		}
 		if s == nil {
-			s = &loadSplitter{n: n, rules: *rules, options: options, machine: loadsplit.New(options)}
+			s = &loadSplitter{n: n, rules: *rules, options: options, machine: loadsplit.New(options), indivisible: map[meta.ShardID]int64{}}
 		}
 		if err := s.runOnce(m.State()); err != nil && n.ctx.Err() == nil {
-			n.logger.Info("cluster: load-based splitting failed; retrying", "err", err)
+			n.logger.Info("cluster: automatic split or merge failed; retrying", "err", err)
 		}
 	}
 }
@@ -79,7 +82,10 @@ func (s *loadSplitter) runOnce(state *meta.State) (err error) {
 	if err := s.storeJournal(); err != nil {
 		return err
 	}
-	return s.reshape(state)
+	if s.journal.Trial != nil || len(s.journal.Merging) > 0 { // other merges would distort the measurements of a trial
+		return s.reshape(state)
+	}
+	return s.mergeSmall(state, o)
 }
 
 // observe returns the shards with their loads. It asks the nodes for samples only if the cluster is busy, so an idle

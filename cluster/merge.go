@@ -12,10 +12,10 @@ import (
 // nodes of left's, and client sessions with it end. If the neighbour is larger than
 // Options.MaxMergeBytes, nothing changes and Merge returns a *TooLargeError.
 func (n *Node) Merge(ctx context.Context, left meta.ShardID) error {
-	return n.merge(ctx, left, "", "requested")
+	return n.merge(ctx, left, "", meta.Requested)
 }
 
-// mergeAt merges the shards that end and start at key. It does nothing if there are no such shards.
+// mergeAt merges the shards that end and start at key. It does nothing if there are no such shards, or the boundary is pinned.
 func (n *Node) mergeAt(ctx context.Context, key, why string) error {
 	for {
 		s, err := n.Latest(ctx)
@@ -23,7 +23,7 @@ func (n *Node) mergeAt(ctx context.Context, key, why string) error {
 			return fmt.Errorf("cluster: merge at %q: %w", key, err)
 		}
 		upTo := s.In(meta.Span{End: key + "\x00"})
-		if len(upTo) < 2 || upTo[len(upTo)-1].Span.Start != key || upTo[len(upTo)-2].Span.End != key {
+		if len(upTo) < 2 || upTo[len(upTo)-1].Span.Start != key || upTo[len(upTo)-2].Span.End != key || upTo[len(upTo)-1].Pinned {
 			return nil
 		}
 		if err := n.merge(ctx, upTo[len(upTo)-2].ID, key, why); err != nil {
@@ -32,7 +32,7 @@ func (n *Node) mergeAt(ctx context.Context, key, why string) error {
 	}
 }
 
-// merge is Merge with the reason of its move. If end is not empty, it does nothing once left ends elsewhere.
+// merge is Merge with the reason of its move. If end is not empty, it does nothing once left ends elsewhere, or that boundary is pinned.
 func (n *Node) merge(ctx context.Context, left meta.ShardID, end, why string) error {
 	ctx, cancel := n.whileAvailable(ctx, meta.MetaShard)
 	defer cancel()
@@ -51,7 +51,7 @@ func (n *Node) merge(ctx context.Context, left meta.ShardID, end, why string) er
 		if err != nil {
 			return err
 		}
-		if end != "" && r.Span.Start != end {
+		if end != "" && (r.Span.Start != end || r.Pinned) {
 			return nil
 		}
 		right = r.ID

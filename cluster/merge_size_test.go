@@ -114,7 +114,7 @@ func TestMergeOfGrowingShard(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, write(ctx, l.Node(1), "z", strings.Repeat("x", 10_000)))
 		await(t, l, "no move", isStable)
-		move, err := l.Node(1).Propose(ctx, &meta.Begin{Shard: left, Kind: meta.MoveMerge, Other: right, Why: "test"})
+		move, err := l.Node(1).Propose(ctx, &meta.Begin{Shard: left, Kind: meta.MoveMerge, Other: right, Why: meta.Requested})
 		require.NoError(t, err)
 		require.Eventually(t, func() bool { return shardHeaders(l, right)[0].Over == move.ID }, time.Minute, time.Millisecond, "the merge is not given up")
 		require.False(t, frozen.Load())

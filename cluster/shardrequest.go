@@ -47,6 +47,8 @@ type shardReply struct {
 	TooLarge *TooLargeError `json:",omitempty"`
 	// Middle answers FindMiddle. It is empty if no key halves the shard.
 	Middle []byte `json:",omitempty"`
+	// Protected is the result of protectingStore.OldestProtection at the leader.
+	Protected uint64 `json:",omitempty"`
 }
 
 // serveShard handles a shardRequest of another node.
@@ -108,6 +110,9 @@ func (n *Node) runShardRequest(ctx context.Context, request shardRequest) shardR
 	}
 	if r, err := n.Replica(request.Shard); err == nil {
 		reply.Header = r.Header()
+		if store, ok := r.Store().(protectingStore); ok {
+			reply.Protected = store.OldestProtection()
+		}
 	}
 	if err != nil {
 		reply.Err = err.Error()

@@ -13,8 +13,14 @@ import (
 // Split splits a shard at key and returns the new shard, which starts there, when it has a leader.
 // If a shard starts at key already, Split returns that one. The error is an *UnavailableError
 // if the shard or the meta group has lost its majority; the split may then still happen when that returns.
+// From format 5 on the boundary is pinned: it stays until Merge removes it.
 func (n *Node) Split(ctx context.Context, key string) (meta.ShardID, error) {
-	return n.split(ctx, key, "requested")
+	return n.split(ctx, key, meta.Requested)
+}
+
+// SplitUnpinned is Split for a boundary that the cluster may remove again when the shards are small, if the rules of SplitByLoad permit.
+func (n *Node) SplitUnpinned(ctx context.Context, key string) (meta.ShardID, error) {
+	return n.split(ctx, key, "layout")
 }
 
 // split is Split with the reason of its move.
@@ -33,7 +39,10 @@ func (n *Node) split(ctx context.Context, key, why string) (meta.ShardID, error)
 			return 0, fmt.Errorf("cluster: split at %q: %w: no shard contains that key", key, meta.ErrNoShard)
 		}
 		at := sh.ID
-		if sh.Span.Start == key {
+		// A boundary that is being merged away is made again afterwards. For one that lacks its pin, the Begin below adds that.
+		lacksPin := why == meta.Requested && s.Format >= meta.FormatPinnedShards && !sh.Pinned
+		exists := sh.Span.Start == key && sh.Into == 0 && !lacksPin
+		if exists {
 			if _, parentMoving := s.Move(sh.Parent); !parentMoving {
 				return sh.ID, nil
 			}
@@ -49,7 +58,7 @@ func (n *Node) split(ctx context.Context, key, why string) (meta.ShardID, error)
 		}); err != nil {
 			return 0, fmt.Errorf("cluster: split at %q: %w", key, err)
 		}
-		if sh.Span.Start == key {
+		if exists || sh.Into != 0 {
 			continue
 		}
 		tried = sh

@@ -197,7 +197,7 @@ func TestSplitFollowsItsKey(t *testing.T) {
 			return &meta.Begin{Shard: right, Kind: meta.MoveSplit, Key: "p"}
 		},
 		"merge": func(left, right meta.ShardID) *meta.Begin {
-			return &meta.Begin{Shard: left, Kind: meta.MoveMerge, Other: right}
+			return &meta.Begin{Shard: left, Kind: meta.MoveMerge, Other: right, Why: meta.Requested}
 		},
 	} {
 		virtualtime.Run(t, name, func(t *testing.T) {

@@ -92,6 +92,8 @@ type Engine struct {
 	cluster *catalogcache.Cluster
 	// largeShards has the sizes of the large shards that Maintain has last left whole.
 	largeShards atomic.Pointer[map[meta.ShardID]int64]
+	// shardBytes is the size limit of the last call of Maintain.
+	shardBytes atomic.Int64
 
 	// retainedMemory and messageMemory limit the sessionMemory of all sessions.
 	retainedMemory, messageMemory *exec.Memory
@@ -169,7 +171,7 @@ func New(n *cluster.Node, c *txn.Client, o Options) (*Engine, error) {
 	e.checker = consistency.New(e.runner, parentKey)
 	c.OnForward(e.serveForwarded)
 	if o.Tended {
-		n.SplitByLoad(splitRules{e})
+		n.SplitByLoad(splitRules{e, map[uint32]*database{}})
 	}
 	return e, nil
 }

@@ -3,12 +3,12 @@ package query
 import (
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"sort"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -19,17 +19,24 @@ import (
 // splitLargeShards splits each of the shards once if it is too large for a limit of bytes.
 func (e *Engine) splitLargeShards(ctx context.Context, shards []txn.LedShard, bytes int64) error {
 	sizes := map[meta.ShardID]int64{}
+	dividesBuckets := e.runner.SupportsFormat(meta.FormatDividedBuckets)
 	last := e.largeShards.Swap(nil)
+	if e.shardBytes.Swap(bytes) != bytes {
+		last = nil
+	}
 	for _, h := range shards {
+		if h.Bytes("", "") <= bytes/4*3 { // costs far less than the size of a span
+			continue
+		}
 		size := h.Bytes(h.Span.Start, h.Span.End)
 		if size <= bytes/4*3 {
 			continue
 		}
-		if size <= bytes && last != nil && size <= (*last)[h.Shard] { // it has not grown since it was examined
+		if last != nil && size <= (*last)[h.Shard] { // it has not grown since it was examined
 			sizes[h.Shard] = size
 			continue
 		}
-		middle, err := e.middleKey(ctx, h, size > bytes && e.runner.SupportsFormat(meta.FormatDividedBuckets))
+		middle, err := e.middleKey(ctx, h, size > bytes && dividesBuckets)
 		if err != nil {
 			return err
 		}
@@ -41,8 +48,10 @@ func (e *Engine) splitLargeShards(ctx context.Context, shards []txn.LedShard, by
 			at = middle
 		}
 		if at == "" {
-			sizes[h.Shard] = size
-		} else if _, err := e.runner.Node.Split(ctx, at); err != nil {
+			if size <= bytes || dividesBuckets { // otherwise a later format permits more keys
+				sizes[h.Shard] = size
+			}
+		} else if _, err := e.runner.Node.SplitUnpinned(ctx, at); err != nil {
 			return fmt.Errorf("query: shard %d has grown to %d bytes: %w", h.Shard, size, err)
 		}
 	}
@@ -123,8 +132,8 @@ func (e *Engine) isRangeSharded(ctx context.Context, group uint32) (ranged bool,
 		if err != nil || root == nil {
 			return err
 		}
-		s, err := root.Load(ctx, tx, e.databaseOf(root).SchemaOfVersion)
-		if errors.Is(err, catalog.ErrDropped) {
+		s, err := e.databaseOf(root).SchemaFor(ctx, tx)
+		if sqlstate.Of(err) == sqlstate.UndefinedDatabase {
 			return nil
 		}
 		if err != nil {

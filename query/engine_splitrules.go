@@ -12,7 +12,11 @@ import (
 
 // splitRules implements cluster.SplitRules. Load divides neither the catalog nor a bucket of a table that is not
 // ordered.
-type splitRules struct{ e *Engine }
+type splitRules struct {
+	e *Engine
+	// databases keeps the schemas of the last call of Unneeded cached, also without a session. The cluster makes one call at a time.
+	databases map[uint32]*database
+}
 
 // Floor implements cluster.SplitRules.
 func (r splitRules) Floor(ctx context.Context, keys []*string) error {

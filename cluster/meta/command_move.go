@@ -5,7 +5,8 @@ import (
 	"github.com/phantomdb/phantomdb/consensus/codec"
 )
 
-// Begin starts a move and reserves the ids that it needs. The answer is the move's id.
+// Begin starts a move and reserves the ids that it needs. The answer is the move's id. A Requested split at the start of the shard
+// needs no move: it only pins the shard, and the answer is 0.
 type Begin struct {
 	Shard    ShardID
 	Kind     MoveKind
@@ -35,6 +36,9 @@ func (c *Begin) apply(t *transition) Answer {
 	sh, a := t.findShard(c.Shard)
 	if a.code != 0 {
 		return a
+	}
+	if c.Kind == MoveSplit && c.Key == sh.Span.Start && t.pins(c.Why) {
+		return t.pin(&sh)
 	}
 	if m, ok := t.Move(sh.ID); ok {
 		if m.Kind == c.Kind && m.From == c.From && m.To == c.To && m.Key == c.Key && (m.Other == c.Other || c.Other == 0) {
@@ -80,6 +84,19 @@ func (c *Begin) apply(t *transition) Answer {
 	t.setMove(m)
 	t.recordChanged(recordMove, uint64(sh.ID), m.append(nil))
 	return accepted(m.ID)
+}
+
+// pins reports whether a split for this reason pins the new shard.
+func (t *transition) pins(why string) bool { return why == Requested && t.Format >= FormatPinnedShards }
+
+// pin pins a shard, unless its merge has begun.
+func (t *transition) pin(sh *Shard) Answer {
+	if sh.Into != 0 {
+		return refused(ErrMoving, "shard %d is being merged into shard %d", sh.ID, sh.Into)
+	}
+	sh.Pinned = true
+	t.putShard(sh)
+	return accepted(0)
 }
 
 // checkReplicaMove refuses a move that adds a replica to a node that has one or accepts none, removes a missing replica
@@ -139,6 +156,8 @@ func (t *transition) checkMerge(sh *Shard, c *Begin) Answer {
 		return refused(ErrInvalid, "shard %d, %v: merge with shard %d, %v: expected its right neighbour", sh.ID, sh.Span, right.ID, right.Span)
 	case sh.Generation == 0 || right.Generation == 0:
 		return refused(ErrInvalid, "shard %d: merge with shard %d: one of them has no leader yet: try again", sh.ID, right.ID)
+	case right.Pinned && c.Why != Requested:
+		return refused(ErrInvalid, "shard %d: merge with shard %d: a user has asked for their boundary", sh.ID, right.ID)
 	case moving:
 		return refused(ErrMoving, "shard %d: %v", right.ID, m)
 	}

@@ -157,6 +157,7 @@ func (t *transition) applySpanChange(sh *Shard, c *Report) Answer {
 		child := &Shard{
 			ID: m.Other, Span: Span{m.Key, sh.Span.End}, Generation: c.Generation, Version: 1, Members: slices.Clone(c.Members),
 			Want: sh.Want, Require: sh.Require, Replicas: sh.Replicas, Parent: sh.ID, Born: c.Generation,
+			Pinned: t.pins(m.Why),
 		}
 		sh.Span = c.Span
 		t.putShard(sh) // first, since the child takes over a part of its span

@@ -25,6 +25,9 @@ func (k MoveKind) String() string {
 	return [...]string{"add", "remove", "swap", "split", "merge"}[k-1]
 }
 
+// Requested is the Why of a split or a merge that a user has asked for: see Shard.Pinned.
+const Requested = "requested"
+
 // A Move is a change of a shard's members or span that is under way.
 type Move struct {
 	ID       uint64

@@ -63,7 +63,11 @@ func (sh *Shard) append(b []byte) []byte {
 	b = appendNumbers(append(b, recordVersion), uint64(sh.ID), sh.Generation, sh.Version, uint64(sh.Want), uint64(sh.Replicas), sh.Request)
 	b = appendNumbers(b, uint64(sh.Parent), sh.Born, uint64(sh.Into))
 	b = appendTexts(codec.AppendText(codec.AppendText(b, sh.Span.Start), sh.Span.End), sh.Require)
-	return appendMembers(b, sh.Members)
+	b = appendMembers(b, sh.Members)
+	if sh.Pinned { // since format 5
+		b = codec.AppendBool(b, true)
+	}
+	return b
 }
 
 // readShard reads what Shard.append writes, in the same order.
@@ -71,7 +75,7 @@ func readShard(r *codec.Reader) *Shard {
 	return &Shard{
 		ID: ShardID(r.Uvarint()), Generation: r.Uvarint(), Version: r.Uvarint(), Want: int(readUpTo(r, MaxMembers)),
 		Replicas: consensus.ReplicaID(r.Uvarint()), Request: r.Uvarint(), Parent: ShardID(r.Uvarint()), Born: r.Uvarint(), Into: ShardID(r.Uvarint()), Span: readSpan(r),
-		Require: readTexts(r, MaxLocality, MaxLocalityBytes), Members: readMembers(r),
+		Require: readTexts(r, MaxLocality, MaxLocalityBytes), Members: readMembers(r), Pinned: len(r.Rest) > 0 && r.Bool(),
 	}
 }
 

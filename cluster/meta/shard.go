@@ -36,6 +36,8 @@ type Shard struct {
 	Born    uint64
 	// Into is the left neighbour that the shard is being merged into, 0 if there is none.
 	Into ShardID
+	// Pinned says that a user has asked for a shard to start at Span.Start. Only a user's merge removes that boundary.
+	Pinned bool
 }
 
 // On returns the shard's replica on node n, and false if it has none there.

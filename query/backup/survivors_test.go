@@ -21,6 +21,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/backup"
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/testnodes"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
@@ -212,5 +213,27 @@ func TestSurvivorsRecoverLargeTransaction(t *testing.T) {
 		require.Equal(t, "1", ask(t, salvage(t, images[false][:2]...), "select count(*) from t"))
 		require.Equal(t, "9001", ask(t, salvage(t, images[true][:2]...), "select count(*) from t"))
 		require.Contains(t, []string{"1", "9001"}, ask(t, salvage(t, images[true][0]), "select count(*) from t"))
+	})
+}
+
+// The logs of idle shards close no timestamps. A lone survivor still has a recent snapshot, also right after a split and a merge.
+func TestLoneSurvivorOfIdleShardsIsRecent(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		c := bootDoomed(t, 3)
+		ask(t, c.engines[0], "create table t (id int primary key)", "insert into t select generate_series(1, 30)")
+		c.spreadLeaders()
+		time.Sleep(40 * time.Second)
+		parts := c.Node(1).Parts(meta.Span{Start: catalog.Prefix})
+		require.NoError(t, c.Node(1).Merge(t.Context(), parts[0].Shard))
+		_, err := c.Node(1).Split(t.Context(), parts[2].Span.Start+"x")
+		require.NoError(t, err)
+		lost := time.Now()
+		s := openSurvivors(t, c.crashImages()[2])
+		m, err := backup.Create(t.Context(), s, t.TempDir(), backup.CreateOptions{})
+		require.NoError(t, err)
+		gaps, err := s.Gaps(m)
+		require.NoError(t, err)
+		require.Empty(t, gaps)
+		require.WithinDuration(t, lost, m.Time, 20*time.Second)
 	})
 }

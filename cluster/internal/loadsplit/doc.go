@@ -9,7 +9,7 @@
 // A split is a trial. When the rebalancer has placed the new shards, the Machine compares measured counters with those
 // from before, and merges the shards again unless the split has helped. After that it makes no split for a time that
 // grows with each undone one. It also merges shards that have become idle, or that a changed workload keeps crossing.
-// It only removes boundaries that it has made.
+// It only removes boundaries that it has made. [SmallShards] finds the others that no longer pay.
 //
 // The Machine has no clock, no goroutine and no randomness. All that must survive it is in a [Journal], which the caller
 // stores before it splits or merges as the Journal says.

@@ -83,7 +83,11 @@ func (i *injection) split(ctx context.Context) bool {
 		if key == s.Span.Start {
 			return errSkipped
 		}
-		if _, err = p.Cluster().Split(ctx, key); err != nil && ctx.Err() == nil && !i.w.hadOutage() {
+		split := p.Cluster().Split
+		if i.w.LoadWindow != 0 && i.Pick%4 != 0 { // the cluster then merges the small shards again
+			split = p.Cluster().SplitUnpinned
+		}
+		if _, err = split(ctx, key); err != nil && ctx.Err() == nil && !i.w.hadOutage() {
 			i.w.fail("split", "%v: %v", p.m, err)
 		}
 		return err

@@ -160,6 +160,25 @@ func loadProgress(ctx context.Context, tx *txn.Tx, id string) (*progress, error)
 	return p, nil
 }
 
+// IsRestoring reports whether a restore has begun, and was neither finished nor abandoned.
+func IsRestoring(ctx context.Context, tx *txn.Tx) (bool, error) {
+	for from := ProgressKeys; ; {
+		rows, err := tx.Scan(ctx, from, prefixEnd(ProgressKeys), 1)
+		if len(rows) == 0 || err != nil {
+			return false, err
+		}
+		id, _, isRange := strings.Cut(rows[0].Key[len(ProgressKeys):], "/")
+		if isRange {
+			from = prefixEnd(donePrefix(id))
+			continue
+		}
+		if p, err := loadProgress(ctx, tx, id); err != nil || !p.Finished {
+			return err == nil, err
+		}
+		from = rows[0].Key + "\x00"
+	}
+}
+
 // save writes the progress of the restore id to tx, as JSON. It does not commit.
 func (p *progress) save(tx *txn.Tx, id string) error {
 	b, err := json.Marshal(p)
@@ -269,7 +288,7 @@ func (s *Server) splitShards(ctx context.Context, p *Plan, shard Span) error {
 	if start == "" {
 		return nil
 	}
-	if _, err := s.Node.Split(ctx, start); err != nil {
+	if _, err := s.Node.SplitUnpinned(ctx, start); err != nil {
 		return fmt.Errorf("backup: split shard at key %x: %w", start, err)
 	}
 	return nil

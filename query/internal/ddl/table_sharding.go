@@ -7,6 +7,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -68,5 +69,11 @@ func (ch *Change) createShards(ctx context.Context, t, old *catalog.Table) error
 	if old != nil && ch.shardBy.By == "" {
 		perBucket = old.Group.Buckets == t.Group.Buckets && ch.Runner.IsSplit(old.Group)
 	}
-	return ch.Runner.CreateGroupShards(ctx, t.Group, perBucket && (!t.AutoSharded || t.Group.Buckets > 1))
+	perBucket = perBucket && (!t.AutoSharded || t.Group.Buckets > 1)
+	if tx := ch.Host.Tx(); tx != nil && perBucket { // or its empty shards would merge before the commit
+		if _, err := tx.Lock(ctx, []string{runner.BucketsLockKey(t.Group.ID)}, txn.LockOptions{Shared: true}); err != nil {
+			return err
+		}
+	}
+	return ch.Runner.CreateGroupShards(ctx, t.Group, perBucket)
 }

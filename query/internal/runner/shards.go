@@ -141,7 +141,7 @@ func (r *Runner) splitAtRange(ctx context.Context, g catalog.Group, first, end i
 		return nil
 	}
 	middle := (first + end) / 2
-	if _, err := r.Node.Split(ctx, catalog.BucketStart(g.ID, middle)); err != nil {
+	if _, err := r.Node.SplitUnpinned(ctx, catalog.BucketStart(g.ID, middle)); err != nil {
 		return fmt.Errorf("query: a shard for bucket %d of group %d: %w", middle, g.ID, err)
 	}
 	if end-first <= g.Buckets/maxConcurrentSplits {
@@ -155,3 +155,6 @@ func (r *Runner) splitAtRange(ctx context.Context, g catalog.Group, first, end i
 	upper := r.splitAtRange(ctx, g, middle+1, end)
 	return cmp.Or(<-lower, upper)
 }
+
+// BucketsLockKey returns the key that a transaction locks while the buckets of a group are those of a table that only it sees.
+func BucketsLockKey(group uint32) string { return fmt.Sprintf("%sC/buckets/%08x", catalog.Home, group) }

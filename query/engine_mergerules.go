@@ -1,0 +1,110 @@
+package query
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/archive"
+	"github.com/phantomdb/phantomdb/query/internal/runner"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/txn"
+)
+
+// With the methods of this file the cluster also merges small shards. The catalog decides which boundaries stay, and not the history of a shard:
+// that covers those of earlier releases and of restores, and a dropped table has nothing to release.
+
+// ShardBytes returns the size limit of shards.
+func (r splitRules) ShardBytes() int64 { return r.e.shardBytes.Load() }
+
+// Unneeded returns those of the keys at which no shard must start. It keeps the boundaries outside the rows of tables.
+func (r splitRules) Unneeded(ctx context.Context, keys []string) (map[string]bool, error) {
+	groups := map[string]uint32{} // of the keys that are unneeded so far
+	for _, key := range keys {
+		if key > catalog.Prefix && strings.HasPrefix(key, catalog.Prefix) {
+			groups[key], _ = catalog.BucketOfPrefix(key)
+		}
+	}
+	// The first step spares an idle cluster the locks. The last one sees the tables of transactions that have released theirs meanwhile.
+	for _, omit := range []func(context.Context, *txn.Tx, map[string]uint32) error{r.omitCommitted, omitUncommitted, r.omitCommitted} {
+		if len(groups) == 0 {
+			break
+		}
+		if err := r.e.runner.Run(ctx, txn.TxOptions{Level: txn.Snapshot, Set: true}, func(tx *txn.Tx) error { return omit(ctx, tx, groups) }); err != nil {
+			return nil, err
+		}
+	}
+	unneeded := map[string]bool{}
+	for key := range groups {
+		unneeded[key] = true
+	}
+	return unneeded, nil
+}
+
+// omitCommitted removes the starts of buckets that have shards of their own. During a restore it also removes the keys of unknown
+// groups, which may be about to get their rows.
+func (r splitRules) omitCommitted(ctx context.Context, tx *txn.Tx, groups map[string]uint32) error {
+	isRestoring, err := archive.IsRestoring(ctx, tx)
+	if err != nil {
+		return err
+	}
+	buckets := map[uint32]int{} // see ownShards, for each group of the loaded databases
+	loaded := map[uint32]bool{}
+	for _, group := range slices.Compact(slices.Sorted(maps.Values(groups))) {
+		root, err := catalog.Owner(ctx, tx, group)
+		if err != nil {
+			return err
+		}
+		if root == nil || loaded[root.ID()] {
+			continue
+		}
+		loaded[root.ID()] = true
+		if r.databases[root.ID()] == nil {
+			r.databases[root.ID()] = r.e.databaseOf(root)
+		}
+		schema, err := r.databases[root.ID()].SchemaFor(ctx, tx)
+		if sqlstate.Of(err) == sqlstate.UndefinedDatabase {
+			continue
+		} else if err != nil {
+			return err
+		}
+		for t := range schema.AllTables() {
+			if buckets[t.Group.ID] == 0 {
+				buckets[t.Group.ID] = r.ownShards(t.Group, t.AutoSharded)
+			}
+			if m := t.Moving; m != nil && buckets[m.Group.ID] == 0 {
+				buckets[m.Group.ID] = r.ownShards(m.Group, m.AutoSharded)
+			}
+		}
+	}
+	maps.DeleteFunc(r.databases, func(id uint32, _ *database) bool { return !loaded[id] })
+	maps.DeleteFunc(groups, func(key string, group uint32) bool {
+		count, isKnown := buckets[group]
+		_, bucket := catalog.BucketOfPrefix(key)
+		return (bucket < count && key == catalog.BucketStart(group, bucket)) || (isRestoring && !isKnown)
+	})
+	return nil
+}
+
+// ownShards returns how many buckets of a table's group keep shards of their own: all if their number was named, and otherwise none. The
+// catalog does not tell whether the default number was named, but then each bucket has its shard.
+func (r splitRules) ownShards(g catalog.Group, isAutoSharded bool) int {
+	isHashedByUser := g.Method == catalog.Hash && !isAutoSharded
+	if r.e.runner.Buckets > 0 || (isHashedByUser && (g.Buckets != catalog.DefaultBuckets || r.e.runner.IsSplit(g))) {
+		return g.Buckets
+	}
+	return 0
+}
+
+// omitUncommitted removes the keys of groups whose buckets an open transaction has split for a new table.
+func omitUncommitted(ctx context.Context, tx *txn.Tx, groups map[string]uint32) error {
+	var locks []string
+	for _, group := range slices.Compact(slices.Sorted(maps.Values(groups))) {
+		locks = append(locks, runner.BucketsLockKey(group))
+	}
+	isHeld, err := tx.Lock(ctx, locks, txn.LockOptions{NoWait: true})
+	maps.DeleteFunc(groups, func(_ string, group uint32) bool { return isHeld[runner.BucketsLockKey(group)] })
+	return err
+}
