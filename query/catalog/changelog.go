@@ -28,7 +28,7 @@ const (
 
 // changesOf returns the prefix of the log rows of the change that began at a version.
 func (r *Root) changesOf(version uint64) string {
-	return fmt.Sprintf("%s%s%016x/", r.prefix, changeKeys, version)
+	return r.prefix + changeKeys + string(fmt.Appendf(make([]byte, 0, 17), "%016x/", version))
 }
 
 // putDefinition writes the definition of an object, and logs that.

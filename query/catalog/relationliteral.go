@@ -24,7 +24,6 @@ func RelationLiteral(qualified string) string {
 
 // SplitRelationLiteral returns the parts of a string that names a relation or another object. The namespace is empty if it has none.
 func SplitRelationLiteral(text string) (namespace, name string) {
-	var parts []string
 	for text = strings.TrimSpace(text); ; {
 		var part string
 		if rest, quoted := strings.CutPrefix(text, `"`); quoted {
@@ -41,16 +40,13 @@ func SplitRelationLiteral(text string) (namespace, name string) {
 			end := strings.IndexByte(text+".", '.')
 			part, text = strings.ToLower(strings.TrimSpace(text[:end])), text[end:]
 		}
-		parts = append(parts, part)
+		namespace, name = name, part
 		if !strings.HasPrefix(text, ".") {
 			break
 		}
 		text = strings.TrimSpace(text[1:])
 	}
-	if len(parts) > 1 {
-		namespace = parts[len(parts)-2]
-	}
-	return namespace, parts[len(parts)-1]
+	return namespace, name
 }
 
 // literalsOf returns the strings in a syntax tree that name a relation, given by its QualifiedName.

@@ -95,7 +95,7 @@ func (s *Schema) Lookup(namespace, name string) (qualified string) {
 	if namespace != "" {
 		return QualifiedName(namespace, name)
 	}
-	path := slices.DeleteFunc(slices.Clone(s.searchPath().names), func(n string) bool { return n == systemCatalog })
+	path := slices.DeleteFunc(append(make([]string, 0, 8), s.searchPath().names...), func(n string) bool { return n == systemCatalog })
 	for _, n := range path {
 		if q := QualifiedName(n, name); s.Table(q) != nil || s.Sequence(q) != nil {
 			return q

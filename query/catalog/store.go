@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -166,6 +167,9 @@ func (s *Schema) addTable(t *Table) error {
 		return err
 	}
 	t.lockKey = s.rootOrFirst().lockKeyOf(t.Namespace, t.number())
+	if t.derived == nil { // the system catalog derives something from each table of a schema
+		t.derived = new(sync.Map)
+	}
 	s.tables.set(&s.Tables, t.QualifiedName(), t)
 	if t.Group.Method == Hash && s.findHashGroup(t.Group.Kinds, t.Group.Buckets) == nil {
 		s.Groups = append(s.Groups, t.Group)

@@ -41,7 +41,7 @@ func (r *Root) lockKeyOf(namespace string, number uint32) string {
 	if IsTemporary(namespace) {
 		return ""
 	}
-	return fmt.Sprintf("%slock/%08x", r.prefix, number)
+	return r.prefix + "lock/" + string(fmt.Appendf(make([]byte, 0, 8), "%08x", number))
 }
 
 // HoldTableVersion makes a transaction that depends on the rows of a table fail if the table gets another ID or definition
