@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
@@ -179,7 +180,7 @@ func TestSystemLookupsKeepResults(t *testing.T) {
 // DDL and a query about one table allocate as much among many other tables as among none. A session with a temporary table keeps no
 // copy of the catalog.
 func TestCatalogCostIgnoresOtherTables(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // not parallel: it measures the whole process
 		e := boot(t, 1, 1).engines[0]
 		s := e.Session()
 		createLinkedObjects(t, s)
@@ -196,7 +197,9 @@ func TestCatalogCostIgnoresOtherTables(t *testing.T) {
 			play(t, s, []step{{fmt.Sprintf("create table other%d (id serial primary key, a text unique, b int check (b > 0))", i), nil}})
 		}
 		for i, many := range costs() {
-			require.Less(t, many, 1.3*few[i], lookupQueries[i])
+			if many > 1.3*few[i] {
+				t.Errorf("%v allocations, and %v without other tables: %s", many, few[i], lookupQueries[i])
+			}
 		}
 
 		liveBytes := func() int {

@@ -112,6 +112,7 @@ type run struct {
 	outermost     *run
 	spools        map[*spool]*spooledRows
 	workingTables map[plan.ID]*workingRows // by working table, in the outermost run
+	keysFor       *run                     // the run for whose systemRead this one computes keys; may be nil
 	reusedBuffers
 }
 
@@ -347,7 +348,7 @@ type compiler struct {
 	readAhead  plan.Rel     // see plan.ReadAhead; may be nil
 	stream     *streamShape // nil unless the plan is for a Stream
 	root       plan.Rel
-	system     *systemScans // nil before the first one
+	system     *systemReads // nil before the first SystemScan
 }
 
 // rowList returns the run's buffer with index list (see addRowList), resized to rows. Its content is undefined.

@@ -215,7 +215,7 @@ func (s *rowSource) hasKey(r virtualtable.Row, keys []virtualtable.Key) bool {
 		return true
 	}
 	for column := keys[0].Column; column <= keys[len(keys)-1].Column; column++ {
-		if s.kinds[column] == noKey || r.Value(column).IsNull() {
+		if s.kinds[column] == noKey || r.Batch.Columns[column].Null(r.Index) {
 			continue
 		}
 		if _, found := slices.BinarySearchFunc(keys, virtualtable.KeyOf(column, r.Value(column)), virtualtable.Compare); found {

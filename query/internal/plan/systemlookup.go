@@ -32,7 +32,7 @@ type SystemKey struct {
 	Match *function.Scalar
 }
 
-// A keyCost orders lookups: by how many objects their keys may match, and then by the number of scans that they run.
+// A keyCost orders lookups: by how many objects their keys may match, and then by the number of scans through which the keys pass.
 type keyCost struct{ breadth, scans int }
 
 // The breadths.
@@ -42,9 +42,6 @@ const (
 	byNamespace
 	noLookup
 )
-
-// maxLookupScans bounds keyCost.scans. Sources can share scans, so their work could grow exponentially.
-const maxLookupScans = 64
 
 func (c keyCost) isLess(other keyCost) bool {
 	return cmp.Or(c.breadth-other.breadth, c.scans-other.scans) < 0
@@ -113,7 +110,7 @@ func (c keyCosts) cheapestKeys(options [][]SystemKey) (best []SystemKey, least k
 				cost = c.withSource(cost, k.Source)
 			}
 		}
-		if cost.scans <= maxLookupScans && cost.isLess(least) {
+		if cost.isLess(least) {
 			best, least = keys, cost
 		}
 	}
@@ -127,7 +124,7 @@ func (c keyCosts) withSource(sum keyCost, r Rel) keyCost {
 		if !isSettled {
 			cost.breadth = noLookup
 		}
-		return keyCost{max(sum.breadth, cost.breadth), sum.scans + cost.scans}
+		return keyCost{max(sum.breadth, cost.breadth), max(sum.scans, cost.scans+1)}
 	}
 	for _, in := range r.Inputs() {
 		sum = c.withSource(sum, in)
@@ -137,7 +134,8 @@ func (c keyCosts) withSource(sum keyCost, r Rel) keyCost {
 
 // Prefix returns the characters with which all names begin that match a pattern of k. isWhole says that no longer name matches.
 func (k *SystemKey) Prefix(pattern string) (prefix string, isWhole bool) {
-	switch k.Match.Name {
+	test := patternTest(k.Match)
+	switch test {
 	case "like":
 		isWhole = literalPrefix(pattern+"x", `\`) != literalPrefix(pattern, `\`) && !strings.HasSuffix(pattern, `\`)
 	case "~":
@@ -145,8 +143,11 @@ func (k *SystemKey) Prefix(pattern string) (prefix string, isWhole bool) {
 			return m[1], m[2] == ""
 		}
 	}
-	return prefixTests[k.Match.Name].prefix(pattern, `\`), isWhole
+	return prefixTests[test].prefix(pattern, `\`), isWhole
 }
+
+// patternTest returns the name of a function in prefixTests. Names have the collation C, whose variant of a function has the same prefix.
+func patternTest(f *function.Scalar) string { return strings.TrimPrefix(f.Name, "ascii ") }
 
 // groupedName matches the regular expressions that psql makes of name and name*.
 var groupedName = regexp.MustCompile(`^\^\(([^\\.\[\]()*+?{}^$|]+)(\.\*)?\)\$$`)

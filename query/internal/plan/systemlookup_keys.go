@@ -142,7 +142,7 @@ func (f *keyFinder) options(cond *Expr, class virtualtable.KeyClass) (list [][]S
 		add(args[1], args[0].Kind(), SystemKey{Value: args[0]})
 	case cond.Op == Call && cond.Func.Name == anyEqual && args[1].Kind() == value.Array:
 		add(args[0], args[1].Type.Element, SystemKey{Value: args[1]})
-	case cond.Op == Call && len(args) == 2 && isPrefixMatch(cond):
+	case cond.Op == Call && len(args) == 2 && cond.Func.User == nil && prefixTests[patternTest(cond.Func)] != nil:
 		add(args[0], args[1].Kind(), SystemKey{Value: args[1], Match: cond.Func})
 	}
 	return list

@@ -64,7 +64,13 @@ func KeyOf(column int, v value.Value) Key {
 
 // Compare orders keys by column, and then by value.
 func Compare(a, b Key) int {
-	return cmp.Or(cmp.Compare(a.Column, b.Column), cmp.Compare(a.OID, b.OID), strings.Compare(a.Name, b.Name))
+	switch {
+	case a.Column != b.Column:
+		return a.Column - b.Column
+	case a.OID != b.OID:
+		return cmp.Compare(a.OID, b.OID)
+	}
+	return strings.Compare(a.Name, b.Name)
 }
 
 // A Row is a position in a batch.
