@@ -321,7 +321,10 @@ func sizePretty(_ *pgCatalog, a values) (value.Value, error) {
 func oidByName(f func(w *pgCatalog, name string) (uint32, error)) func(*pgCatalog, values) (value.Value, error) {
 	return func(w *pgCatalog, a values) (value.Value, error) {
 		name := a[0].Text()
-		n, err := strconv.ParseUint(name, 10, 32)
+		n, err := uint64(0), strconv.ErrSyntax
+		if name != "" && name[0] >= '0' && name[0] <= '9' { // ParseUint allocates its error
+			n, err = strconv.ParseUint(name, 10, 32)
+		}
 		if errors.Is(err, strconv.ErrRange) {
 			return value.Value{}, sqlstate.New(sqlstate.NumericOutOfRange, "value %q is out of range for type oid", name)
 		}
