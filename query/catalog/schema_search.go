@@ -156,7 +156,7 @@ func (t *Table) appendTerms(list []schemaindex.Term, kind schemaindex.Kind) []sc
 	case schemaindex.Word:
 		t.eachSQL(func(_ Part, sql *string) {
 			for word := range storedsql.Words(*sql) {
-				list = append(list, kind.Text(word))
+				list = append(list, schemaindex.OfWord(word))
 			}
 		})
 	case schemaindex.IndexConstant:

@@ -112,7 +112,7 @@ func (s *Schema) FindSQL(test func(sql string) bool) (list []StoredSQL) {
 
 // SQLMentioning is FindSQL for the SQL that may have a name. It visits only the tables with such SQL.
 func (s *Schema) SQLMentioning(name string) []StoredSQL {
-	return s.findSQL(s.TablesWith(schemaindex.Word.Text(storedsql.WordOf(name))), func(sql string) bool { return storedsql.Mentions(sql, name) })
+	return s.findSQL(s.TablesWith(schemaindex.OfWord(storedsql.WordOf(name))), func(sql string) bool { return storedsql.Mentions(sql, name) })
 }
 
 func (s *Schema) findSQL(tables iter.Seq[*Table], test func(sql string) bool) (list []StoredSQL) {

@@ -162,7 +162,7 @@ func (s *ownerSearch) addDependents(oid uint32) {
 	}
 	addUsersOf := func(o *object) {
 		if o.oid == oid {
-			s.addTerm(schemaindex.Word.Text(storedsql.WordOf(o.name)))
+			s.addTerm(schemaindex.OfWord(storedsql.WordOf(o.name)))
 		}
 	}
 	for _, t := range used.tables {

@@ -51,7 +51,7 @@ func viewsMentioning(schema *catalog.Schema, relation string, dropped map[string
 		}
 	}
 	for _, name := range names {
-		for v := range schema.TablesWith(schemaindex.Word.Text(storedsql.WordOf(name))) {
+		for v := range schema.TablesWith(schemaindex.OfWord(storedsql.WordOf(name))) {
 			if v.View != nil && storedsql.Mentions(v.View.Query, name) && !dropped[v.QualifiedName()] {
 				list = append(list, v)
 			}

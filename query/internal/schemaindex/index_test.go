@@ -21,7 +21,7 @@ func TestIndexKeepsItsVersions(t *testing.T) {
 	for range 100 {
 		editor := x.Edit()
 		for range r.IntN(5) {
-			relation, next := name(), []schemaindex.Term{schemaindex.Word.Text(name())}
+			relation, next := name(), []schemaindex.Term{schemaindex.OfWord(name())}
 			for range r.IntN(4) {
 				next = append(next, schemaindex.Name.Text(name()))
 			}

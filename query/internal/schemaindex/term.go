@@ -17,7 +17,7 @@ const (
 	HashGroup                 // Number: the ID of its group, if it is sharded by hash
 	References                // Text: the qualified name of the parent of a foreign key
 	OwnsSequence              // Number: the ID of a sequence that belongs to a column
-	Word                      // Text: one of the storedsql.Words of its SQL
+	Word                      // Number: see OfWord
 	IndexConstant             // Text: a constant in an expression or the predicate of an index, without quotes
 	Kinds                     // the number of kinds
 )
@@ -43,6 +43,16 @@ const (
 
 // OfOID returns a term of the object to which an OID belongs. A few other objects may have the term too.
 func OfOID(oid uint32) Term { return OIDBlock.Number(oid % OIDStride / OIDsPerBlock) }
+
+// OfWord returns the term for one of the storedsql.Words of a table's SQL. It is an FNV-1a hash that ignores case, so it needs no allocation,
+// and a few other words may have it too.
+func OfWord(word string) Term {
+	hash := uint32(2166136261)
+	for i := range len(word) {
+		hash = (hash ^ uint32(word[i]|0x20)) * 16777619
+	}
+	return Word.Number(hash)
+}
 
 // Compare orders terms by kind, number and text.
 func Compare(a, b Term) int {

@@ -22,21 +22,21 @@ func Mentions(sql, name string) bool {
 	return first == ""
 }
 
-// Words returns the words of SQL in lower case. They include the WordOf each name that it Mentions. Empty SQL has none.
+// Words returns the words of SQL. Ignoring case, they include the WordOf each name that it Mentions. Empty SQL has none.
 func Words(sql string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for rest, more := sql, sql != ""; more; {
 			var word string
 			word, rest = cutWord(rest)
-			more = yield(strings.ToLower(word)) && word != "" // the last word is empty, like the word of a name without ASCII letters
+			more = yield(word) && word != "" // the last word is empty, like the word of a name without ASCII letters
 		}
 	}
 }
 
-// WordOf returns the word by which Mentions finds a name, in lower case.
+// WordOf returns the word by which Mentions finds a name.
 func WordOf(name string) string {
 	word, _ := cutWord(name)
-	return strings.ToLower(word)
+	return word
 }
 
 // cutWord returns the first run of ASCII letters, digits and underscores in a string, and what follows it.
