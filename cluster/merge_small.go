@@ -16,6 +16,8 @@ type mergeRules interface {
 	ShardBytes() int64
 	// Unneeded returns those of the keys at which the layer needs no boundary.
 	Unneeded(ctx context.Context, keys []string) (map[string]bool, error)
+	// WhileUnneeded calls merge if the layer still needs no boundary at the keys, and keeps it so until merge returns.
+	WhileUnneeded(ctx context.Context, keys []string, merge func() error) error
 }
 
 // A protectingStore keeps old versions for some readers. A merged shard has only the history that both of its parts have kept.
@@ -52,7 +54,8 @@ func (s *loadSplitter) mergeSmall(state *meta.State, o *loadsplit.Observation) e
 		if time.Since(began) > s.options.Window || !s.n.leadsMetaGroup() {
 			break
 		}
-		if err := s.mergePair(ctx, p); err != nil {
+		merge := func() error { return s.mergePair(ctx, p) }
+		if err := rules.WhileUnneeded(ctx, []string{p.Left.Span.End, p.Right.Span.Start}, merge); err != nil {
 			return err
 		}
 	}
@@ -73,7 +76,7 @@ func canMerge(state *meta.State, p loadsplit.Pair) bool {
 	return !slices.ContainsFunc(left.Members, isAway) && !slices.ContainsFunc(right.Members, isAway)
 }
 
-// mergePair merges two shards, unless that could take its snapshot from a reader of one, such as the backup of one database.
+// mergePair merges two shards, unless that could take its snapshot from a reader of one.
 func (s *loadSplitter) mergePair(ctx context.Context, p loadsplit.Pair) error {
 	state, err := s.n.Latest(ctx)
 	if err != nil {

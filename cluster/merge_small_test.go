@@ -54,3 +54,7 @@ func TestSmallShardsMergeUnlessPinned(t *testing.T) {
 		require.NoError(t, n.Merge(ctx, want[0]))
 	})
 }
+
+func (anyMerge) WhileUnneeded(_ context.Context, _ []string, merge func() error) error {
+	return merge()
+}

@@ -27,12 +27,8 @@ func (r splitRules) Unneeded(ctx context.Context, keys []string) (map[string]boo
 			groups[key], _ = catalog.BucketOfPrefix(key)
 		}
 	}
-	// The first step spares an idle cluster the locks. The last one sees the tables of transactions that have released theirs meanwhile.
-	for _, omit := range []func(context.Context, *txn.Tx, map[string]uint32) error{r.omitCommitted, omitUncommitted, r.omitCommitted} {
-		if len(groups) == 0 {
-			break
-		}
-		if err := r.e.runner.Run(ctx, txn.TxOptions{Level: txn.Snapshot, Set: true}, func(tx *txn.Tx) error { return omit(ctx, tx, groups) }); err != nil {
+	if len(groups) > 0 {
+		if err := r.e.runner.Run(ctx, mergeRulesTx, func(tx *txn.Tx) error { return r.omitCommitted(ctx, tx, groups) }); err != nil {
 			return nil, err
 		}
 	}
@@ -41,6 +37,31 @@ func (r splitRules) Unneeded(ctx context.Context, keys []string) (map[string]boo
 		unneeded[key] = true
 	}
 	return unneeded, nil
+}
+
+var mergeRulesTx = txn.TxOptions{Level: txn.Snapshot, Set: true}
+
+// WhileUnneeded calls merge unless a table has come to need one of the keys, or an open transaction has split their groups for a new table. A
+// transaction that is about to do so waits for the merge.
+func (r splitRules) WhileUnneeded(ctx context.Context, keys []string, merge func() error) error {
+	var locks []string
+	for _, key := range keys {
+		group, _ := catalog.BucketOfPrefix(key)
+		locks = append(locks, runner.BucketsLockKey(group))
+	}
+	locks = slices.Compact(locks)
+	return r.e.runner.Run(ctx, mergeRulesTx, func(tx *txn.Tx) error {
+		isHeld, err := tx.Lock(ctx, locks, txn.LockOptions{NoWait: true})
+		if err != nil || slices.ContainsFunc(locks, func(lock string) bool { return isHeld[lock] }) {
+			return err
+		}
+		// Its snapshot is later than that of tx, so it has the tables of all that held the locks before.
+		unneeded, err := r.Unneeded(ctx, keys)
+		if err != nil || slices.ContainsFunc(keys, func(key string) bool { return !unneeded[key] }) {
+			return err
+		}
+		return merge()
+	})
 }
 
 // omitCommitted removes the starts of buckets that have shards of their own. During a restore it also removes the keys of unknown
@@ -96,15 +117,4 @@ func (r splitRules) ownShards(g catalog.Group, isAutoSharded bool) int {
 		return g.Buckets
 	}
 	return 0
-}
-
-// omitUncommitted removes the keys of groups whose buckets an open transaction has split for a new table.
-func omitUncommitted(ctx context.Context, tx *txn.Tx, groups map[string]uint32) error {
-	var locks []string
-	for _, group := range slices.Compact(slices.Sorted(maps.Values(groups))) {
-		locks = append(locks, runner.BucketsLockKey(group))
-	}
-	isHeld, err := tx.Lock(ctx, locks, txn.LockOptions{NoWait: true})
-	maps.DeleteFunc(groups, func(_ string, group uint32) bool { return isHeld[runner.BucketsLockKey(group)] })
-	return err
 }

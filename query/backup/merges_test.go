@@ -15,7 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// Small shards merge, except for the buckets of tables that exist or are being created, and while a backup reads only one of two.
+// Small shards merge, except for the buckets of tables that exist or are being created, and while a reader protects only one of two.
 func TestSmallShardsMergeUnlessNeeded(t *testing.T) {
 	for name, buckets := range map[string]int{"shared shard": 0, "keys without a shard": 2} {
 		virtualtime.Run(t, name, func(t *testing.T) {
@@ -57,6 +57,14 @@ func TestSmallShardsMergeUnlessNeeded(t *testing.T) {
 			after("drop table b", 4)
 			require.NoError(t, release(ctx))
 			after("select", 3)
+
+			// A table comes to need boundaries while their neighbours are being merged.
+			after("create table d"+hashed+"24", 27)
+			_, err = s.Run(ctx, "drop table d")
+			require.NoError(t, err)
+			_, err = c.Node(1).Await(ctx, func(s *meta.State) bool { return len(s.In(meta.Span{Start: catalog.Home})) < 27 })
+			require.NoError(t, err)
+			after("create table d"+hashed+"24", 27)
 		})
 	}
 }
