@@ -132,7 +132,10 @@ func (s *Server) begin(ctx context.Context, q *Begin) (*Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	view, _ := s.Node.View()
+	view, err := s.Node.Latest(ctx) // with an older one, the snapshot could have rows of a later format than it names
+	if err != nil {
+		return nil, err
+	}
 	a := &Snapshot{Cluster: s.Node.Cluster(), Format: view.Format, At: uint64(at), Time: wall, Catalog: SpanOf(s.Catalog.Span())}
 	for _, r := range s.Node.Parts(meta.Span{}) {
 		a.Shards = append(a.Shards, SpanOf(r.Span))
@@ -174,10 +177,11 @@ func (s *Server) hold(ctx context.Context, q *Hold) error {
 	if d <= 0 || d > maxHold {
 		return sqlstate.New(sqlstate.NotInPrerequisiteState, "cannot hold a snapshot for %v: the duration must be positive and at most %v", d, maxHold)
 	}
-	for _, span := range q.Spans {
-		if _, err := s.Client.Protect(ctx, string(span.Start), string(span.End), timestamp(q.At), d); err != nil { // the protection expires, so it need not be released
-			return err
-		}
+	if len(q.Spans) == 0 {
+		return nil
 	}
-	return nil
+	// One protection for all spans, which are in order: a shard into which many of them have merged would reach its limit. It expires, so it
+	// need not be released.
+	_, err := s.Client.Protect(ctx, string(q.Spans[0].Start), string(q.Spans[len(q.Spans)-1].End), timestamp(q.At), d)
+	return err
 }
