@@ -173,3 +173,20 @@ func TestLargeValuesOfDroppedColumn(t *testing.T) {
 		}
 	})
 }
+
+// An UPDATE of a unique column remembers the large values of only so many rows, and writes the others again.
+func TestManyLargeValuesSurviveChangedKeys(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 1, 1, defaultMemTable)
+		s := w.engines[0].Session()
+		defer s.Close(t.Context())
+		run(t, s, "create table t (id int primary key, u int unique, body text)")
+		run(t, s, "insert into t select i, i, repeat(md5(i::text), 65) from generate_series(1, 6000) i")
+		before := w.pieces(t)
+		run(t, s, "update t set u = u + 1")
+		require.Equal(t, before, w.pieces(t))
+		r, err := s.Run(t.Context(), "select count(*) from t where u = id + 1 and body = repeat(md5(id::text), 65)")
+		require.NoError(t, err)
+		require.Equal(t, "6000", r.Rows[0][0].String())
+	})
+}

@@ -32,7 +32,7 @@ func (w Writer) ApplyChange(ctx context.Context, tx *txn.Tx, c *binder.Change, r
 	}
 	if !c.New || c.KeepsKeys {
 		return rows.EachDistinctChunk(c, func(chunk [][]value.Value) error {
-			kept, err := w.deleteOldRows(ctx, tx, c, chunk)
+			kept, err := w.deleteOldRows(ctx, tx, c, chunk, true)
 			if err != nil {
 				return err
 			}
@@ -42,7 +42,7 @@ func (w Writer) ApplyChange(ctx context.Context, tx *txn.Tx, c *binder.Change, r
 	// All deletions come before all writes, so that rows can swap keys.
 	kept, n := map[int]LargeValues{}, 0 // by number of the row: most have no large values
 	if err := rows.EachDistinctChunk(c, func(chunk [][]value.Value) error {
-		list, err := w.deleteOldRows(ctx, tx, c, chunk)
+		list, err := w.deleteOldRows(ctx, tx, c, chunk, len(kept) < maxKeepingRows)
 		for _, large := range list {
 			if n++; len(large) > 0 {
 				kept[n] = large
@@ -62,6 +62,10 @@ func (w Writer) ApplyChange(ctx context.Context, tx *txn.Tx, c *binder.Change, r
 		return w.putNewRows(ctx, tx, c, chunk, list, written)
 	})
 }
+
+// maxKeepingRows bounds the rows whose large values a statement remembers between its deletions and its writes. It writes those of later
+// rows again.
+const maxKeepingRows = 4096
 
 // fewEntries is how many key-value pairs of a row need no allocation.
 const fewEntries = 6
@@ -122,8 +126,8 @@ func appendUniqueKeys(keys []string, list []catalog.Entry) []string {
 }
 
 // deleteOldRows deletes the old versions of changed rows and their index entries, except for the keys that the new versions
-// have too. For each row it returns the large values that the new version keeps.
-func (w Writer) deleteOldRows(ctx context.Context, tx *txn.Tx, c *binder.Change, rows [][]value.Value) ([]LargeValues, error) {
+// have too. For each row it returns the large values that the new version keeps, which are none without mayKeep.
+func (w Writer) deleteOldRows(ctx context.Context, tx *txn.Tx, c *binder.Change, rows [][]value.Value, mayKeep bool) ([]LargeValues, error) {
 	t, kept := c.Table, make([]LargeValues, len(rows))
 	old, next := SplitVersions(c, rows)
 	before, err := WithComputedOrNone(ctx, tx, t, old)
@@ -133,6 +137,9 @@ func (w Writer) deleteOldRows(ctx context.Context, tx *txn.Tx, c *binder.Change,
 	after, err := WithComputedOrNone(ctx, tx, t, next)
 	if err != nil {
 		return nil, err
+	}
+	if !mayKeep {
+		next = make([][]value.Value, len(rows))
 	}
 	if err := releaseLargeValues(ctx, tx, t, old, next, kept); err != nil {
 		return nil, err
