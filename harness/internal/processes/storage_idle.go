@@ -46,27 +46,32 @@ func (b *storageBed) idleMinute(ctx context.Context, name string) (usage, error)
 // measureIdleData restarts a node whose rows exceed its caches. It measures an idle minute, and then one in which a single row changes.
 func (b *storageBed) measureIdleData(ctx context.Context) error {
 	table := newArchive("archive", minMemoryBytes)
-	write := func(name string, u usage) {
-		read := u.increase(readMetric)
+	write := func(name string, u usage, read float64) {
 		b.writeStorageLine(name, figures{validate.CoreShareUnit: u.coreShare(), validate.ReadUnit: read},
-			fmt.Sprintf("%.1f %% of a core and %sB read in a minute, with %sB of rows", 100*u.coreShare(), textfmt.SI(read), textfmt.SI(table.bytes())))
+			fmt.Sprintf("%.1f %% of a core and %sB read, with %sB of rows", 100*u.coreShare(), textfmt.SI(read), textfmt.SI(table.bytes())))
 	}
 	if err := b.fill(ctx, table); err != nil {
 		return err
 	}
-	if err := errors.Join(b.exec(ctx, "analyze archive"), b.awaitBackgroundWork(ctx), b.conn.Close(ctx)); err != nil {
+	restart := func() error { return errors.Join(b.conn.Close(ctx), b.ShutDown(1), b.Start(1), b.reconnect(ctx)) }
+	if err := errors.Join(b.exec(ctx, "analyze archive"), b.awaitBackgroundWork(ctx), restart()); err != nil {
 		return err
 	}
-	if err := errors.Join(b.ShutDown(1), b.Start(1), b.reconnect(ctx)); err != nil {
+	var u usage
+	sinceRestart, err := b.usageOf(ctx, func() (err error) { // the rest is long enough to read all rows
+		u, err = b.idleMinute(ctx, validate.IdleRestarted)
 		return err
-	}
-	u, err := b.idleMinute(ctx, validate.IdleRestarted)
+	})
 	if err != nil {
 		return err
 	}
-	write(validate.IdleRestarted, u)
+	write(validate.IdleRestarted, u, sinceRestart.increase(readMetric))
 
 	b.Progress(validate.IdleOneRow)
+	b.Flags = append(b.Flags, "--history", shortHistory.String()) // or no version would become garbage within the minute
+	if err := errors.Join(restart(), b.rest(ctx)); err != nil {
+		return err
+	}
 	u, err = b.usageOf(ctx, func() (err error) {
 		for second := 1; err == nil && second <= 60; second++ {
 			err = errors.Join(b.expect(ctx, "update archive set amount = amount + 1 where id = 1000 returning amount", fmt.Sprint(second)), sleep(ctx, time.Second))
@@ -74,7 +79,7 @@ func (b *storageBed) measureIdleData(ctx context.Context) error {
 		return err
 	})
 	if err == nil {
-		write(validate.IdleOneRow, u)
+		write(validate.IdleOneRow, u, u.increase(readMetric))
 	}
 	return err
 }

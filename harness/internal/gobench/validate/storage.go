@@ -69,7 +69,7 @@ var ageAndIdleCriteria = []criterion{
 	{"age, retention", "growth of the directory", "age-disk", onProcesses(AgeRetention+OfDisk, timed)},
 	{"age, retention", "growth of the shards", "age-shards", onProcesses(AgeRetention+OfShards, timed)},
 	{"idle, restarted", "share of a core", "idle-cpu", onProcesses(IdleRestarted, timed)},
-	{"idle, restarted", "read in a minute", "idle-read", onProcesses(IdleRestarted, timed)},
+	{"idle, restarted", "read since then", "idle-read", onProcesses(IdleRestarted, timed)},
 	{"idle, one row changes", "read in a minute", "idle-update-read", onProcesses(IdleOneRow, timed)},
 	{"idle, many shards", "CPU time", "idle-shards-cpu", onProcesses(IdleShards, timed)},
 	{"idle, many shards", "syncs", "idle-shards-syncs", onProcesses(IdleShards, timed)},
