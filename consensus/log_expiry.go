@@ -18,7 +18,7 @@ type logExpiry struct {
 	// applied has for each replica its applied index at the last logExpiryChecks checks, the oldest first.
 	applied      map[*replica][]uint64
 	writtenBytes int64 // of the store's log, at the last check
-	quietChecks int // in a row
+	quietChecks  int   // in a row
 }
 
 // logExpiryTicks returns the interval of expireLogs.

@@ -317,3 +317,8 @@ func (p *Participant) LookForStaleLeaseholders() (recovers bool) {
 func (p *Participant) NameLockTable(key string, name uint64) error {
 	return p.server.NameLockTable(key, name)
 }
+
+// ClosedTimestamp returns the timestamp up to which a replica has every write.
+func (p *Participant) ClosedTimestamp(r *cluster.Replica) hlc.Timestamp {
+	return p.server.ClosedTimestamp(r, r.Store().(*mvcc.Store))
+}

@@ -17,7 +17,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
-	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
 // A bootForFollowerCompute world has more nodes than a shard has replicas, and shards that close timestamps soon.
@@ -150,7 +149,7 @@ func TestComputeAvoidsPartitionedFollower(t *testing.T) {
 // closedBy returns the number of replicas of a shard that have closed a timestamp.
 func (w *world) closedBy(at hlc.Timestamp, id meta.ShardID) (n int) {
 	for i := range w.Nodes() {
-		if r, err := w.Node(i + 1).Replica(id); err == nil && r.Store().(*mvcc.Store).State().Closed >= at {
+		if r, err := w.Node(i + 1).Replica(id); err == nil && w.parts[i].ClosedTimestamp(r) >= at {
 			n++
 		}
 	}

@@ -29,6 +29,9 @@ type ClosedSpan struct {
 // Each split and merge raises the generation of its keys, and passes on all their writes. So a replica with a later generation has the
 // entries that a ClosedSpan names, whichever shard had the keys then.
 func ClosedUpTo(list []ClosedSpan, h *shard.Header, applied uint64) hlc.Timestamp {
+	if applied == 0 { // a destroyed replica keeps its header, but has no rows
+		return 0
+	}
 	for key, closed := h.Span.Start, hlc.Max; ; {
 		var best ClosedSpan
 		for i := range list {

@@ -28,6 +28,7 @@ func TestClosedSpansHoldForLaterReplicas(t *testing.T) {
 		"lagging":                  {2, "b", "m", 3, 9, 0},
 		"earlier generation":       {2, "b", "m", 2, 99, 0},
 		"split off":                {4, "f", "m", 4, 1, 200},
+		"destroyed":                {4, "f", "m", 4, 0, 0},
 		"merged":                   {2, "b", "", 6, 11, 100},
 		"merged with unknown keys": {5, "a", "m", 6, 99, 0},
 	} {

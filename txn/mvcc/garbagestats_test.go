@@ -62,6 +62,8 @@ func stepsOf(work func()) int {
 func (r *rig) checkCollected() {
 	r.t.Helper()
 	r.sweep()
+	r.s.stats.pausedUntil = 0 // a pause only delays the next round
+	r.sweep()
 	last, st := "", r.s.State()
 	require.NoError(r.t, r.s.eachVersion(tableVersions, "", "", func(key string, v *Version) bool {
 		if st.table.resolveTimestamp(key, v, id.Key{}) && v.TS <= st.Threshold {

@@ -52,7 +52,7 @@ func (s *Store) Absorb(b *consensus.Batch, from consensus.View, start, end strin
 
 // absorb stages the rows of a view with keys in [start, end), and loads their intents and records into memory.
 func absorb(a *applier, f *snapshotView, snap *pebble.Snapshot, start, end string) error {
-	hasVersions, err := a.extendClaim(f, meta.Span{Start: start, End: end})
+	hasVersions, err := extendClaim(a, f, meta.Span{Start: start, End: end})
 	for t := tableIntents; t < tableVersions && err == nil; t++ {
 		err = f.eachEntry(snap, t, start, end, func(key string, it *pebble.Iterator) error {
 			a.stageSet(append(appendShard(a.buf[:0], a.s.shard), it.Key()[8:]...), it.Value())
@@ -74,7 +74,7 @@ func absorb(a *applier, f *snapshotView, snap *pebble.Snapshot, start, end strin
 }
 
 // extendClaim claims the span of the right neighbour. Afterwards that has either the neighbour's versions, or none.
-func (a *applier) extendClaim(right *snapshotView, span meta.Span) (hasVersions bool, err error) {
+func extendClaim(a *applier, right *snapshotView, span meta.Span) (hasVersions bool, err error) {
 	s, own, theirs := a.s, a.s.claim.Load(), right.s.claim.Load()
 	switch {
 	case !own.isStored:

@@ -1,7 +1,10 @@
 package mvcc
 
+import "sync"
+
 // A knownSize is a result of SizeBytes, with what it depends on.
 type knownSize struct {
+	mu          sync.Mutex
 	bytes       int64
 	claim       *claim
 	fileChanges uint64
@@ -11,10 +14,11 @@ type knownSize struct {
 // that were not flushed. While the engine's files stay the same, it reads none of them again.
 func (s *Store) SizeBytes() int64 {
 	claim, fileChanges := s.claim.Load(), s.e.fileChanges.Load()
-	known := s.size.Load()
-	if known == nil || known.claim != claim || known.fileChanges != fileChanges {
-		known = &knownSize{s.SizeOf("", ""), claim, fileChanges}
-		s.size.Store(known)
+	known := &s.size
+	known.mu.Lock()
+	defer known.mu.Unlock()
+	if known.claim != claim || known.fileChanges != fileChanges {
+		known.bytes, known.claim, known.fileChanges = s.SizeOf("", ""), claim, fileChanges
 	}
 	return known.bytes
 }

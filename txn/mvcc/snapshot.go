@@ -15,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/consensus/stream"
+	"github.com/phantomdb/phantomdb/txn/internal/stats"
 )
 
 // magic identifies snapshot streams of this package.
@@ -141,6 +142,7 @@ func (f *snapshotView) eachEntry(snap *pebble.Snapshot, t table, start, end stri
 	for ok := it.First(); ok && err == nil; ok = it.Next() {
 		err = visit(keyOf(it.Key()), it)
 	}
+	stats.AddReads(stats.Reads{Steps: int64(it.Stats().InternalStats.PointCount)})
 	return errors.Join(err, it.Error(), it.Close())
 }
 

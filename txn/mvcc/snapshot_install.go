@@ -23,7 +23,7 @@ func (s *Store) Stage(r io.Reader) (consensus.Staged, error) {
 	if err != nil {
 		return nil, fmt.Errorf("mvcc: stage for shard %d: %w", s.id, err)
 	}
-	st := s.newStagedSnapshot()
+	st := newStagedSnapshot(s)
 	if err := st.read(c); err != nil {
 		return nil, errors.Join(fmt.Errorf("mvcc: stage for shard %d: %w", s.id, err), st.Discard())
 	}
@@ -43,7 +43,7 @@ type stagedSnapshot struct {
 	rows      []consensus.Row
 }
 
-func (s *Store) newStagedSnapshot() *stagedSnapshot {
+func newStagedSnapshot(s *Store) *stagedSnapshot {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.claim.Load().isStored {

@@ -115,7 +115,9 @@ func (a *applier) commitDrop(span meta.Span) error {
 	s := a.s
 	s.e.claims.mu.Lock()
 	defer s.e.claims.mu.Unlock()
-	if c := s.claim.Load(); c.isStored {
+	c := s.claim.Load()
+	keepsLaterKeys := span.End != "" && c.span.Contains(span.End) // so this is not the end of a split
+	if c.isStored && !keepsLaterKeys {
 		s.garbage.ranges = append(s.garbage.ranges, s.stageClaim(a.batch, c.splitAt(span.Start, span))...)
 	} else if err := a.stageClear(span.Start, span.End); err != nil {
 		return err

@@ -23,7 +23,7 @@ type Store struct {
 	id    meta.ShardID
 	shard uint64
 	claim atomic.Pointer[claim] // changes under claimTable.mu
-	size  atomic.Pointer[knownSize]
+	size  knownSize
 
 	applied   atomic.Uint64
 	durable   atomic.Pointer[atomic.Uint64] // see resetDurable; invariant: durable <= applied while the store is open

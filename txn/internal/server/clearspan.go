@@ -28,7 +28,7 @@ func (p *Participant) serveClear(ctx context.Context, s *Leaseholder, q *cluster
 // until. The span has no intents, because the GC threshold stays below the oldest one.
 func (s *Leaseholder) clear(ctx context.Context, span meta.Span, dropped, until hlc.Timestamp) (bool, error) {
 	// A client that runs out of time begins again with its first shard, and must get further then.
-	if last := s.cleared.Load(); last != nil && *last == (clearedSpan{span, dropped, s.store.Applied()}) {
+	if s.cleared.Load() == (clearedSpan{span, dropped, s.store.Applied()}) {
 		return true, nil
 	}
 	if now := s.p.monitor.Wall(); s.store.State().Threshold < dropped && s.p.thresholdLimitOf(s.store, s.span, now).at >= dropped {
@@ -57,7 +57,7 @@ func (s *Leaseholder) clear(ctx context.Context, span meta.Span, dropped, until 
 	case a.Verdict != mvcc.Done:
 		return false, fmt.Errorf("txn: shard %d: removal of a dropped span was %v", s.r.Shard(), a.Verdict)
 	}
-	s.cleared.Store(&clearedSpan{span, dropped, s.store.Applied()})
+	s.cleared.Store(clearedSpan{span, dropped, s.store.Applied()})
 	return true, nil
 }
 

@@ -77,8 +77,8 @@ func (c *closedSpans) highest() hlc.Timestamp { return hlc.Timestamp(c.latest.Lo
 // closesOutsideLog reports whether all nodes serve protocol.ServiceClose.
 func (p *Participant) closesOutsideLog() bool { return p.node.Load().Format() >= meta.FormatIdleShards }
 
-// closedTimestamp returns the timestamp up to which a replica has every write, as a version or an intent.
-func (p *Participant) closedTimestamp(r *cluster.Replica, store *mvcc.Store) hlc.Timestamp {
+// ClosedTimestamp returns the timestamp up to which a replica has every write, as a version or an intent.
+func (p *Participant) ClosedTimestamp(r *cluster.Replica, store *mvcc.Store) hlc.Timestamp {
 	return max(store.State().Closed, mvcc.ClosedUpTo([]mvcc.ClosedSpan{p.closed.of(r.Shard())}, r.Header(), store.Applied()))
 }
 
@@ -125,7 +125,7 @@ func (p *Participant) closeIdleShards(stored []mvcc.ClosedSpan) {
 				p.closed.add(mvcc.ClosedSpan{Shard: h.Shard, Span: h.Span, Generation: h.Generation, Index: applied, At: mvcc.ClosedUpTo(stored, h, applied)})
 			}
 			all = append(all, r.Shard())
-			if closed := p.closedTimestamp(r, store); closed != 0 && closed < recent { // a shard that was never used gets no lease
+			if closed := p.ClosedTimestamp(r, store); closed != 0 && closed < recent { // a shard that was never used gets no lease
 				stale = append(stale, r.Shard())
 			}
 		})

@@ -105,7 +105,7 @@ func (p *Participant) checkClosed(r *cluster.Replica, store *mvcc.Store, at hlc.
 	switch {
 	case at < st.Threshold:
 		return NotLocal, &protocol.TooOldError{Shard: uint64(r.Shard()), At: at, Threshold: st.Threshold}
-	case st.Closed < at && !isBarrierReached(barrier, r, store) && p.closedTimestamp(r, store) < at:
+	case st.Closed < at && !isBarrierReached(barrier, r, store) && p.ClosedTimestamp(r, store) < at:
 		return NotClosed, nil
 	}
 	return ReadLocally, nil

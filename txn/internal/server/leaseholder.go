@@ -65,7 +65,7 @@ type Leaseholder struct {
 	recording      chan struct{}       // has a token while recordRead or recordTable proposes a command
 	prewriting     *semaphore.Weighted // see maxPrewritingBytes
 	closer         closeLimiter
-	cleared        atomic.Pointer[clearedSpan] // by the last call of clear
+	cleared        atomic.Value                // the clearedSpan of the last call of clear
 	lastMaintained hlc.Timestamp               // when unresolved transactions were last looked for; only used by the maintenance loop
 	oracle         func() (*hlc.Oracle, error) // created for the first request for timestamps
 
