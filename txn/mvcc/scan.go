@@ -75,7 +75,8 @@ func (r *Reader) ScanSpans(spans []meta.Span, at, horizon hlc.Timestamp, visit f
 			err = r.walkFrom(c.it, c.before(end), func(string) hlc.Timestamp { return max(at, horizon) }, step)
 			r.endWalk(c.it, start, c.limit)
 			c.parked, c.gap = err == nil && !stopped && resume == "" && end != "", max(start, end)
-			if err = cmp.Or(err, dead.end(r.s, resume)); resume == "" {
+			err = cmp.Or(err, dead.end(r.s, resume))
+			if resume == "" {
 				break
 			}
 		}

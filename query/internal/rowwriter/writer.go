@@ -44,7 +44,8 @@ func (w Writer) ApplyChange(ctx context.Context, tx *txn.Tx, c *binder.Change, r
 	if err := rows.EachDistinctChunk(c, func(chunk [][]value.Value) error {
 		list, err := w.deleteOldRows(ctx, tx, c, chunk, len(kept) < maxKeepingRows)
 		for _, large := range list {
-			if n++; len(large) > 0 {
+			n++
+			if len(large) > 0 {
 				kept[n] = large
 			}
 		}
