@@ -27,6 +27,8 @@ const (
 	notificationWindow = 20 * time.Second
 	// notificationAge is the age at which Sweep removes notifications.
 	notificationAge = time.Minute
+	// sweepPause is how long Sweep does nothing after it has found none to remove.
+	sweepPause = 10 * time.Second
 	// notificationWake bounds how long the sender's node waits for a node that does not answer before it announces later ones.
 	notificationWake = 250 * time.Millisecond
 )
@@ -61,7 +63,8 @@ type Queue struct {
 	// complete is when the last read of the whole window began.
 	complete time.Time
 
-	sweeping hlc.Timestamp // Sweep removes notifications up to here; 0 if there are none
+	sweeping  hlc.Timestamp // Sweep removes notifications up to here; 0 if there are none
+	foundNone time.Time     // when Sweep last did
 }
 
 // NewQueue returns the queue of a node. It starts no goroutine until a session listens.
@@ -273,6 +276,9 @@ func (n *Queue) Sweep(ctx context.Context) error {
 	if !n.runner.SupportsFormat(meta.FormatDatabases) { // this format has no notifications
 		return nil
 	}
+	if time.Since(n.foundNone) < sweepPause {
+		return nil
+	}
 	start := catalog.NotificationKey(0, 0)
 	var rows []txn.Row
 	var at hlc.Timestamp
@@ -285,7 +291,9 @@ func (n *Queue) Sweep(ctx context.Context) error {
 		return err
 	})
 	done := len(rows) == 0
-	if err == nil && !done {
+	if err == nil && done {
+		n.foundNone = time.Now()
+	} else if err == nil {
 		done, err = n.runner.Client.Clear(ctx, start, catalog.NotificationKey(n.sweeping, 0), n.sweeping, at)
 	}
 	if done {
