@@ -18,7 +18,7 @@ import (
 // The table names the limits that the code adjusts, and witnesses that exist.
 func TestTableAgreesWithSources(t *testing.T) {
 	module := os.DirFS("../..")
-	limitCall, benchmark := regexp.MustCompile(`shortcut\.(\w+)\.Limit(?:Bytes)?\((?:protocol\.|server\.)?(\w+)`), regexp.MustCompile(`func ((?:Benchmark|Test)\w+)`)
+	limitCall, benchmark := regexp.MustCompile(`shortcut\.(\w+)\.Limit(?:Bytes)?\((?:protocol\.|server\.|virtualtable\.)?(\w+)`), regexp.MustCompile(`func ((?:Benchmark|Test)\w+)`)
 	limits, witnesses := map[string][]string{}, map[string]bool{}
 	for _, dir := range []string{"txn", "query"} {
 		require.NoError(t, fs.WalkDir(module, dir, func(path string, _ fs.DirEntry, err error) error {
