@@ -132,6 +132,11 @@ func (p *projectIter) next() (*batch.Batch, error) {
 	if err != nil || !split {
 		return &p.out, err
 	}
+	for i, isMetered := range p.metered {
+		if isMetered { // the first part reuses its vector
+			p.out.Columns[p.passed+i] = nil
+		}
+	}
 	p.width = len(b.Columns)
 	p.parts.from, p.parts.remaining = &batch.Batch{Columns: slices.Concat(b.Columns, p.out.Columns[p.passed:])}, rows
 	return p.nextPart()

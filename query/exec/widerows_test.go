@@ -168,3 +168,19 @@ func TestValuesThatDoNotFit(t *testing.T) {
 		require.Equal(t, sqlstate.OutOfMemory, sqlstate.Of(err), "%s: %v", sql, err)
 	}
 }
+
+// A batch is split although an earlier column was computed for all its rows.
+func TestLaterColumnSplitsBatch(t *testing.T) {
+	for _, sql := range []string{
+		"select k, repeat('a', k % 7), repeat('b', 9000 + k) from generate_series(1, 1000) k",
+		"select k, upper(repeat('a', k % 7)), lpad('b', 9000 + k) from generate_series(1, 1000) k where k > 100",
+		"select k, max(repeat('a', k % 7)), max(repeat('b', 9000 + k)) from generate_series(1, 1000) k group by k",
+	} {
+		rows, err := newWideRun(t).run(t, sql)
+		require.NoError(t, err, sql)
+		require.GreaterOrEqual(t, len(rows), 900, sql)
+		for _, row := range rows {
+			require.Equal(t, []int64{row[0].Int() % 7, 9000 + row[0].Int()}, []int64{row[1].Int(), row[2].Int()}, sql)
+		}
+	}
+}
