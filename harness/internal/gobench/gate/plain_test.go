@@ -169,5 +169,9 @@ func TestProfileCoversOneBenchmark(t *testing.T) {
 		require.Equal(t, "tiny.work", c.Allocations[0].Function, c.Benchmark)
 		require.InEpsilon(t, 512, c.Allocations[0].Head, 0.1, c.Benchmark)
 	}
-	require.Len(t, results.ReadFiles("kept/head.txt").Samples, 5*6, "a run has one benchmark")
+	rows := results.ReadFiles("kept/head.txt").Rows()
+	require.Len(t, rows, 5)
+	for _, row := range rows { // noise can add the pairs of a confirmation
+		require.Contains(t, []int{6, 6 + 9}, len(row.Samples), "a run has one benchmark: %s", row.Name)
+	}
 }
