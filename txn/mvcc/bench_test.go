@@ -34,7 +34,7 @@ const (
 // An operation of get reads the latest version of a random row; of put writes such a row by one
 // command, 64 in a batch; of scan reads the latest versions of 100 rows; of gc sweeps all rows,
 // with the given number of garbage versions each beside the one that remains: entries/s are removed
-// versions.
+// versions. For insert see benchInsert.
 //
 //	go test -run='^$' -bench=MVCC -count=10 ./txn/mvcc
 func BenchmarkMVCC(b *testing.B) {
@@ -56,6 +56,10 @@ func BenchmarkMVCC(b *testing.B) {
 		b.Run(name("scan"), func(b *testing.B) { benchScans(b, loaded(b, size{rows, versions})) })
 		b.Run(name("put"), func(b *testing.B) { benchPut(b, loaded(b, size{rows, versions})) }) // last, because it changes the store
 		b.Run(name("gc"), func(b *testing.B) { benchSweep(b, rows, versions) })
+	}
+	for _, cacheBytes := range harness.Points(nil, []int64{8 << 20}) { // a short run does not outgrow the cache
+		fmt.Println("Unit read-B/op better=lower\nUnit compacted-B/op better=lower")
+		b.Run(harness.Name("op", "insert", "cache", cacheBytes), func(b *testing.B) { benchInsert(b, cacheBytes) })
 	}
 }
 

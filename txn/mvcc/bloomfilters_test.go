@@ -68,12 +68,12 @@ func TestAbsentKeysUseFiltersThatFit(t *testing.T) {
 	}
 }
 
-// BenchmarkRandomKeys asks what it costs to insert 1,000 random keys as a store outgrows its cache of 8 MiB. Compare two lengths. With
+// benchInsert asks what it costs to insert 1,000 random keys as a store outgrows its cache. Compare two lengths. With
 // one core the time includes compactions.
 //
-//	go test -run='^$' -bench=RandomKeys -cpu=1 -benchtime=1000x ./txn/mvcc
-func BenchmarkRandomKeys(b *testing.B) {
-	s, read := openRandomKeys(b, 8<<20), uint64(0)
+//	PHANTOM_MATRIX=full go test -run='^$' -bench=MVCC/op=insert -cpu=1 -benchtime=1000x ./txn/mvcc
+func benchInsert(b *testing.B, cacheBytes int64) {
+	s, read := openRandomKeys(b, cacheBytes), uint64(0)
 	for b.Loop() {
 		read += s.insert(b, 1_000)
 	}

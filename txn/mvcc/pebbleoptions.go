@@ -23,7 +23,7 @@ const (
 	maxCompactions     = 4
 )
 
-// pebbleOptions returns the options of Pebble. BenchmarkRandomKeys measures them. All levels keep Snappy: upper levels without
+// pebbleOptions returns the options of Pebble. BenchmarkMVCC measures them. All levels keep Snappy: upper levels without
 // compression save no time.
 func pebbleOptions(e *Engine) *pebble.Options {
 	compactions := min(max(runtime.GOMAXPROCS(0)/coresPerCompaction, 1), maxCompactions)
