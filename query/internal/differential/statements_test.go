@@ -42,7 +42,7 @@ var queries = []string{
 	"select id, n from parent, lateral (select n from {t} where p = id order by n {asc|desc} limit {1|2|5}) l",
 	"select n, sum(v) over (order by p, n) from {t} where {where}",
 	"select total_{t}({p}), walk_{t}({p}, {n})",
-	"select attname, typname from pg_class c join pg_attribute on attrelid = c.oid join pg_type t on t.oid = atttypid where {relname|lower(relname)} = '{t}'",
+	"select attname, typname from pg_class c join pg_attribute on attrelid = c.oid join pg_type t on t.oid = atttypid where {relname|lower(relname)} = '{t}' and attnum > 0",
 }
 
 var changes = []string{
