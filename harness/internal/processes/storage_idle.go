@@ -90,6 +90,8 @@ func (b *storageBed) measureIdleShards(ctx context.Context) error {
 		tables, buckets = 9, 64 // on average: tables with equally many buckets would share their shards
 		// leastSyncs in a minute is the floor of the ratio's base, so that a few more syncs than almost none are no miss.
 		leastSyncs = 30
+		// defaultHistory after its last write, a shard raises its GC threshold once. The leaders spread meanwhile.
+		defaultHistory = 5 * time.Minute
 	)
 	few, err := b.idleMinute(ctx, validate.IdleShards)
 	if err != nil {
@@ -101,6 +103,10 @@ func (b *storageBed) measureIdleShards(ctx context.Context) error {
 			fmt.Sprintf("insert into t%d select generate_series(1, 1000)", i)); err != nil {
 			return err
 		}
+	}
+	b.Progress("waiting for garbage collection")
+	if err := sleep(ctx, defaultHistory); err != nil {
+		return err
 	}
 	many, err := b.idleMinute(ctx, validate.IdleShards)
 	if err != nil {
