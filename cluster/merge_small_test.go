@@ -49,7 +49,7 @@ func TestSmallShardsMergeUnlessPinned(t *testing.T) {
 		for _, n := range l.Nodes() {
 			n.SplitByLoad(anyMerge{anyRow{n}})
 		}
-		time.Sleep(20 * splitWindow)
+		time.Sleep(20 * splitWindow) // enough cold windows for all merges
 		require.Equal(t, want, dataShards(n))
 		require.NoError(t, n.Merge(ctx, want[0]))
 	})

@@ -34,9 +34,9 @@ func TestQuietLogIsNotRewritten(t *testing.T) {
 		cl := newCluster(t, clusterOptions{nodes: 1, replicas: 1, groups: 1, options: func(o *consensus.Options) { o.LogTailTime = tail }})
 		cl.leaders()
 		require.NoError(t, cl.load(t.Context(), 160, 256<<10))
-		time.Sleep(tail / 20)
+		time.Sleep(tail / 20) // until the work for the load has ended
 		before := cl.disks[0].Stats().RewrittenBytes
-		time.Sleep(2 * tail)
+		time.Sleep(2 * tail) // until the tail has expired
 		st := cl.disks[0].Stats()
 		require.Less(t, st.RewrittenBytes-before, int64(1<<20))
 		require.LessOrEqual(t, st.DiskBytes, int64(8<<20))

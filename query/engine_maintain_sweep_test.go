@@ -36,7 +36,7 @@ func bootSwept(t *testing.T, format uint64) sweptNode {
 // maintain runs some rounds of maintenance, and returns the keys that the last has read.
 func (n sweptNode) maintain(rounds int) (keys int64) {
 	for range rounds {
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // the interval of maintenance
 		before := reads.Total().Keys
 		require.NoError(n.t, n.e.Maintain(n.t.Context(), 1<<40))
 		keys = reads.Total().Keys - before
@@ -68,7 +68,7 @@ func TestDroppedTablesWaitWithoutCost(t *testing.T) {
 			require.Less(t, n.maintain(3), maxKeys)
 			n.requireLeft(drops, drops) // the temporary table is gone
 			require.Empty(t, n.storedStatistics(t))
-			time.Sleep(sweptHistory)
+			time.Sleep(sweptHistory) // until the dropped rows are due
 			n.maintain(5)
 			n.requireLeft(0, 0)
 		})
@@ -90,7 +90,7 @@ func TestProtectedTablesDoNotHoldUpTheQueue(t *testing.T) {
 		}
 		run(t, n.s, "drop table apart")
 		n.maintain(1)
-		time.Sleep(sweptHistory)
+		time.Sleep(sweptHistory) // until the dropped rows are due
 		n.maintain(10)
 		n.requireLeft(drops, 0)
 		require.NoError(t, release(t.Context()))

@@ -21,7 +21,7 @@ func TestFollowerReadsOfIdleShardWriteNothing(t *testing.T) {
 		f := w.follower("00")
 		c := w.client(f, txn.ClientOptions{})
 		w.put(c, "00", "old")
-		time.Sleep(2 * time.Second)
+		time.Sleep(2 * time.Second) // until the shard is idle
 		_, store := w.store(f, w.ids[0])
 		closed, applied := store.State().Closed, store.Applied()
 		for range 10 {
@@ -42,7 +42,7 @@ func (w *world) readOnFollower(c *txn.Client, key string) hlc.Timestamp {
 	return at
 }
 
-// A transaction that began before a timestamp was closed outside the log commits above it, whoever has its key by then.
+// A transaction that began before a timestamp was closed outside the log commits above it, also at another leaseholder.
 func TestWritesStayAboveTimestampClosedOutsideLog(t *testing.T) {
 	for name, change := range map[string]func(w *world, follower int) error{
 		"same lease": func(*world, int) error { return nil },
@@ -60,10 +60,10 @@ func TestWritesStayAboveTimestampClosedOutsideLog(t *testing.T) {
 			w := closing(t, 3, 2, 20*time.Millisecond, 16*time.Second)
 			f := w.follower("00")
 			c := w.client(f, txn.ClientOptions{})
-			time.Sleep(2 * time.Second)
+			time.Sleep(2 * time.Second) // until the shard is idle
 			began := w.after(c)
-			time.Sleep(50 * time.Millisecond)
-			at := w.readOnFollower(c, "00") // the leaseholder sees no read of the writer's key
+			time.Sleep(50 * time.Millisecond) // so that the closed timestamp is well above began
+			at := w.readOnFollower(c, "00")   // the leaseholder sees no read of the writer's key
 			require.NoError(t, change(w, f))
 			late := protocol.WriteRequest{ // as if the network had delayed it
 				Mode: protocol.ModeCommit, At: began, Writes: []mvcc.Write{{Key: "20", Kind: mvcc.Put, Value: []byte("late")}},
@@ -71,7 +71,7 @@ func TestWritesStayAboveTimestampClosedOutsideLog(t *testing.T) {
 			}
 			_, err := w.Node(f).CallSpan(t.Context(), protocol.ServiceWrite, protocol.Point("20"), late.Encode())
 			require.NoError(t, err)
-			time.Sleep(time.Second)
+			time.Sleep(time.Second) // until the clocks have passed the commit
 			written, _ := w.get(w.beginAt(c, 0, false), "20")
 			require.Equal(t, "late", written)
 			value, _ := w.get(w.beginAt(c, at, false), "20")
@@ -87,13 +87,13 @@ func TestClearRaisesThresholdOfIdleShard(t *testing.T) {
 		w := closing(t, 1, 1, 20*time.Millisecond, retention)
 		c := w.client(1, txn.ClientOptions{})
 		w.put(c, "00", "row")
-		time.Sleep(3 * retention)
+		time.Sleep(3 * retention) // the idle shard keeps its GC threshold meanwhile
 		dropped := w.after(c)
 		for _, isDue := range []bool{false, true} {
 			done, err := c.Clear(t.Context(), "00", "01", dropped, w.after(c))
 			require.NoError(t, err)
 			require.Equal(t, isDue, done)
-			time.Sleep(retention + time.Millisecond)
+			time.Sleep(retention + time.Millisecond) // until the drop is due
 		}
 	})
 }

@@ -36,7 +36,7 @@ func TestSmallShardsMergeUnlessNeeded(t *testing.T) {
 				_, err := s.Run(ctx, sql)
 				require.NoError(t, err)
 				require.NoError(t, e.Maintain(ctx, 1<<30))
-				time.Sleep(30 * window)
+				time.Sleep(30 * window) // enough cold windows for all merges
 				parts := c.Node(1).Parts(meta.Span{Start: catalog.Home})
 				require.Len(t, parts, shards, sql)
 				return parts

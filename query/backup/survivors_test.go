@@ -222,7 +222,7 @@ func TestLoneSurvivorOfIdleShardsIsRecent(t *testing.T) {
 		c := bootDoomed(t, 3)
 		ask(t, c.engines[0], "create table t (id int primary key)", "insert into t select generate_series(1, 30)")
 		c.spreadLeaders()
-		time.Sleep(40 * time.Second)
+		time.Sleep(40 * time.Second) // until the idle shards have closed a later timestamp
 		parts := c.Node(1).Parts(meta.Span{Start: catalog.Prefix})
 		require.NoError(t, c.Node(1).Merge(t.Context(), parts[0].Shard))
 		_, err := c.Node(1).Split(t.Context(), parts[2].Span.Start+"x")

@@ -14,7 +14,7 @@ import (
 // restLength passes between the last statement and an idle minute, so that shards can quiesce.
 const restLength = 30 * time.Second
 
-// measureIdle measures what nodes use for data and for shards that nobody asks for.
+// measureIdle measures what nodes use for data and shards without requests.
 func (s *session) measureIdle(ctx context.Context) error {
 	// The nodes have the default --history, because a short one speeds their periodic work up.
 	err := s.withNodes(ctx, 1, []string{"--memory", fmt.Sprint(minMemoryBytes)}, func(b *storageBed) error { return b.measureIdleData(ctx) })

@@ -45,7 +45,7 @@ func measureAged(t *testing.T, deleted int) (counts []budget.Counts) {
 			admin.do(simple(fmt.Sprintf("do $$ begin insert into %s select generate_series(-10, %d + 10), 1; end $$", p.name, deleted), "DO"))
 			admin.do(simple(fmt.Sprintf("do $$ begin delete from %s where "+p.deleted+"; end $$", p.name, deleted), "DO"))
 		}
-		time.Sleep(5 * history)
+		time.Sleep(5 * history) // until the garbage is collected
 		c.hold(true)
 		for _, p := range agedPaths {
 			counts = append(counts, c.measure(sqlPath{name: p.name, exchanges: func(*client, int) []exchange {

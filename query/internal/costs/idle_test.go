@@ -30,7 +30,7 @@ func TestIdleMinute(t *testing.T) {
 			for name := range idleMinute {
 				before[name] = counters[name]()
 			}
-			time.Sleep(time.Minute)
+			time.Sleep(time.Minute) // the measured minute
 			for name, limit := range idleMinute {
 				count := counters[name]() - before[name]
 				t.Logf("%d buckets: %d %s", buckets, count, name)

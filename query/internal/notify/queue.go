@@ -64,7 +64,7 @@ type Queue struct {
 	complete time.Time
 
 	sweeping  hlc.Timestamp // Sweep removes notifications up to here; 0 if there are none
-	foundNone time.Time     // when Sweep last did
+	foundNone time.Time     // when Sweep last had nothing to remove
 }
 
 // NewQueue returns the queue of a node. It starts no goroutine until a session listens.
