@@ -1,8 +1,8 @@
 package query_test
 
 import (
-	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -59,13 +59,13 @@ func (n sweptNode) requireLeft(remnants, rows int) {
 func TestDroppedTablesWaitWithoutCost(t *testing.T) {
 	const drops = 100
 	for format, maxKeys := range map[uint64]int64{meta.FormatRemnantQueue - 1: drops * 3 / 2, meta.FormatRemnantQueue: drops / 2} {
-		virtualtime.Run(t, fmt.Sprintf("format=%d", format), func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) { // not parallel: it counts the reads of the process
 			n := bootSwept(t, format)
 			runEach(t, n.s, "create table t (k int)", "analyze", "create temp table work as select 1", "drop table work")
 			for range drops {
 				runEach(t, n.s, "insert into t values (1)", "truncate t")
 			}
-			require.Less(t, n.maintain(3), maxKeys)
+			require.Less(t, n.maintain(3), maxKeys, "format %d", format)
 			n.requireLeft(drops, drops) // the temporary table is gone
 			require.Empty(t, n.storedStatistics(t))
 			time.Sleep(sweptHistory) // until the dropped rows are due

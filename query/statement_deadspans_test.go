@@ -3,17 +3,17 @@ package query_test
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/testdata/reads"
 )
 
 // The catalog's lists of temporary schemas, index builds and new remnants get such keys, and maintenance scans them all the time.
 func TestScanSkipsShortLivedKeysInAnyOrder(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // not parallel: it counts the reads of the process
 		const keys = 500
 		w := boot(t, 1, 0)
 		run(t, streamingSession(t, w.engines[0]), "create table t ()") // creates the shard

@@ -4,10 +4,10 @@ import (
 	"encoding/binary"
 	"fmt"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/stats"
 	"github.com/phantomdb/phantomdb/txn"
@@ -15,7 +15,7 @@ import (
 )
 
 func TestAnalyzeLeavesOtherTablesAlone(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // not parallel: it counts the reads of the process
 		const tables = 40
 		w := boot(t, 1, 0)
 		s := streamingSession(t, w.engines[0])

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/analyze"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
@@ -19,7 +19,7 @@ import (
 
 // The keys have growing gaps, the rows grow with them, and the last ones are not flushed.
 func TestAnalyzeReadsSampleOfBlocks(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // not parallel: it counts the reads of the process
 		const count = 16_000
 		analyze.SetSampleSize(t, 64, count/8)
 		nodes, _ := start(t)

@@ -4,7 +4,7 @@ package reads
 
 import "github.com/phantomdb/phantomdb/txn/internal/stats"
 
-// Total is stats.TotalReads.
+// Total is stats.TotalReads. It counts for the whole process, so a test that judges it must not be parallel.
 func Total() stats.Reads { return stats.TotalReads() }
 
 // Observers is stats.TotalObservers.
