@@ -12,9 +12,9 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// A split copies the keys above it to the new shard. So a shard that grows at its end, as with serial keys, is split there: nothing is copied,
-// and the old shard stays full. That happens at three quarters of the size limit, since sizes lag behind the writes, and the old shard must
-// not exceed the limit afterwards. Any other shard is halved at the limit.
+// A shard that grows at its end, as with serial keys, is split there, so that the old shard stays full. That happens at three quarters of
+// the size limit, since sizes lag behind the writes, and the old shard must not exceed the limit afterwards. Any other shard is halved at the
+// limit.
 
 // splitLargeShards splits each of the shards once if it is too large for a limit of bytes.
 func (e *Engine) splitLargeShards(ctx context.Context, shards []txn.LedShard, bytes int64) error {
@@ -70,7 +70,7 @@ func endSplitKey(h txn.LedShard, middle string, size int64) (string, error) {
 		return "", nil
 	}
 	at, err := h.InsertionPoint(middle, end)
-	if at != "" && h.Bytes(end, h.Span.End) > size/16 { // otherwise each split would copy the keys beyond again
+	if at != "" && h.Bytes(end, h.Span.End) > size/16 { // otherwise the keys beyond would fill each new shard
 		at = end
 	} else if at != "" {
 		at = at[:len(at)-1] + "\xff" // after the attachments of the last row
@@ -106,6 +106,9 @@ func splitKey(span meta.Span, size func(start, end string) int64, isRanged func(
 	below := func(key string) int64 {
 		if key <= span.Start {
 			return 0
+		}
+		if span.End != "" && key >= span.End {
+			return total
 		}
 		return size(span.Start, key)
 	}

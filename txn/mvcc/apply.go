@@ -48,13 +48,12 @@ func (s *Store) applyBatch(b *consensus.Batch, fn func(*applier) error) (err err
 	case b.Index <= applied:
 		return fmt.Errorf("mvcc: shard %d: apply at index %d: %d is already applied", s.id, b.Index, applied)
 	}
-	a := &s.apply
-	a.begin(s)
+	a := s.beginBatch()
 	a.index = b.Index
 	if len(b.Commands) == 0 || b.Alone {
 		a.beginCheckpoint()
 	}
-	defer a.releaseMemory()
+	defer a.release()
 	defer func() {
 		if err != nil {
 			err = errors.Join(fmt.Errorf("mvcc: shard %d: apply at index %d: %w", s.id, b.Index, err), a.batch.Close())
@@ -122,49 +121,6 @@ type operation struct {
 type stagedVersion struct {
 	key string
 	v   Version
-}
-
-// begin resets the applier for the next batch of s, with a new Pebble batch and a copy of the store's state.
-func (a *applier) begin(s *Store) {
-	a.s, a.batch, a.state, a.changed = s, dbOf(s.e).NewBatch(), *s.state.Load(), false
-	a.staged, a.changes, a.observerVisits, a.absorbed, a.cleared = a.staged[:0], nil, 0, false, nil
-	a.tableCopied, a.dropped, a.deletesRange = false, a.dropped[:0], false
-	a.isLazy = true
-	a.space = s.claim.Load().space
-}
-
-// Limits of the buffers that a store keeps for the next batch.
-const (
-	keptBytes = 64 << 10
-	keptOps   = 4096
-)
-
-// releaseMemory drops references to the batch and buffers that are too large, because the next batch may not
-// come for long.
-func (a *applier) releaseMemory() {
-	clear(a.ops)
-	clear(a.staged)
-	clear(a.fills)
-	clear(a.provisionals)
-	clear(a.blocks)
-	for _, o := range a.due { // also if the batch has failed
-		o.due = false
-	}
-	clear(a.due)
-	a.due = a.due[:0]
-	a.batch, a.changes, a.fills, a.provisionals, a.blocks = nil, nil, a.fills[:0], a.provisionals[:0], a.blocks[:0]
-	if cap(a.ops) > keptOps {
-		a.ops = nil
-	}
-	if cap(a.staged) > keptOps {
-		a.staged = nil
-	}
-	if cap(a.dropped) > keptOps {
-		a.dropped = nil
-	}
-	if cap(a.value) > keptBytes {
-		a.value = nil
-	}
 }
 
 // commit commits the batch to Pebble, publishes the new state to readers, and notifies observers.

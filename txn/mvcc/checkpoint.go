@@ -134,9 +134,8 @@ func (s *Store) checkpoint() error {
 	if s.lazy.commands == 0 {
 		return nil
 	}
-	a := &s.apply
-	a.begin(s)
-	defer a.releaseMemory()
+	a := s.beginBatch()
+	defer a.release()
 	a.beginCheckpoint()
 	a.stagePosition(s.applied.Load(), s.term)
 	err := s.e.Err()

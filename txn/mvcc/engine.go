@@ -92,6 +92,8 @@ type Engine struct {
 
 	claims     claimTable
 	tombstones tombstones
+	cuts       fileCuts
+	appliers   idleAppliers
 
 	throttle             writeThrottle
 	fileChanges          atomic.Uint64 // counts flushes, compactions and ingestions

@@ -46,6 +46,7 @@ func pebbleOptions(e *Engine) *pebble.Options {
 		p.TargetFileSizes[i] = min(2<<20<<i, max(4<<20, e.opts.CacheBytes/4))
 	}
 	p.BlockPropertyCollectors = append(p.BlockPropertyCollectors, newTimeCollector)
+	p.Experimental.SpanPolicyFunc = spanPolicyOf(&e.cuts)
 	return p
 }
 

@@ -48,7 +48,9 @@ func (s *Store) reclaimSpace() {
 	}
 	if bytes >= minReclaimBytes && bytes >= s.SizeBytes()/reclaimDivisor {
 		for _, t := range versionTables {
-			s.e.requestCompaction(s.claim.Load().boundsIn(t, "", ""))
+			if lower, upper := s.claim.Load().boundsIn(t, "", ""); t == tableVersions || s.e.sizeOf(lower, upper) >= minReclaimSpanBytes {
+				s.e.requestCompaction(lower, upper)
+			}
 		}
 		bytes = 0
 	}
@@ -87,6 +89,7 @@ func (e *Engine) compactRequested(ctx context.Context) error {
 	var errs []error
 	for _, r := range list {
 		if ctx.Err() == nil && e.Err() == nil {
+			e.cuts.add(r.Start, r.End)
 			errs = append(errs, dbOf(e).Compact(ctx, r.Start, r.End, true)) // in parts, between which L0 gets its turn
 		}
 	}

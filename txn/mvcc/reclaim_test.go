@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -49,4 +50,26 @@ func TestSmallShardShrinksAfterASplit(t *testing.T) {
 	require.NoError(t, r.s.Drop("k070", "", nil))
 	r.sweep()
 	require.Eventually(t, func() bool { return r.s.SizeBytes() < keys*valueBytes*2/3 }, time.Minute, time.Millisecond)
+}
+
+func TestRequestedCompactionLeavesOtherRowsAlone(t *testing.T) {
+	const rounds, liveKeys, valueBytes = 5, 500, 8 << 10
+	r, random, value := newRig(t), rand.NewChaCha8([32]byte{}), make([]byte, valueBytes)
+	compact := func(start, end string) (total uint64) {
+		lower, upper := r.s.claim.Load().bounds(start, end)
+		r.e.toCompact = []pebble.KeyRange{{Start: lower, End: upper}}
+		require.NoError(t, r.e.compactRequested(t.Context()))
+		return dbOf(r.e).Metrics().Total().TableBytesCompacted
+	}
+	for key := range liveKeys {
+		_, _ = random.Read(value)
+		r.apply(r.put(1, 10, fmt.Sprintf("live%03d", key), string(value)))
+	}
+	before, after := compact("", ""), uint64(0)
+	for round := range hlc.Timestamp(rounds) {
+		r.apply(r.put(1, 20+round, "catalog", "x")) // so each flush has keys on both sides of the live rows
+		r.apply(r.put(1, 20+round, "queue", "x"))
+		after = compact("q", "r")
+	}
+	require.Less(t, after-before, uint64(liveKeys*valueBytes))
 }

@@ -108,7 +108,7 @@ func (r *Reader) seek(c *scanCursor, start, end string) error {
 		return err
 	}
 	asIterator(c.it).First()
-	if first, isHindered := r.endWalk(c.it, start, end); isHindered {
+	if first, hasSkipped := r.endWalk(c.it, start, end); hasSkipped {
 		return r.s.markDead(start, first)
 	}
 	return nil

@@ -20,8 +20,8 @@ const (
 	maxMergedBytes  = 64 << 20
 )
 
-// compactLoop runs the compactions that Pebble does not start by itself, until the engine is closed: mergeSmallTables after each
-// ingestion, and compactRequested.
+// compactLoop runs the compactions that Pebble does not start by itself, until the engine is closed: compactRequested, and
+// mergeSmallTables after that and after each ingestion. Both leave small files.
 func (e *Engine) compactLoop() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -30,20 +30,25 @@ func (e *Engine) compactLoop() {
 		cancel()
 	})
 	for {
-		compact := e.compactRequested
+		var isRequested bool
 		select {
 		case <-e.compactionRequested:
+			isRequested = true
 		case <-e.ingested:
-			compact = func(ctx context.Context) error {
-				return e.mergeSmallTables(ctx, max(maxSmallTables, e.opts.OpenFiles/2))
-			}
 		case <-e.closed:
 			return
 		}
 		if e.enter() != nil {
 			return
 		}
-		if err := compact(ctx); err != nil && ctx.Err() == nil && e.Err() == nil {
+		var err error
+		if isRequested {
+			err = e.compactRequested(ctx)
+		}
+		if err == nil {
+			err = e.mergeSmallTables(ctx, max(maxSmallTables, e.opts.OpenFiles/2))
+		}
+		if err != nil && ctx.Err() == nil && e.Err() == nil {
 			e.opts.Logger.Warn("mvcc: compaction failed; its disk space is freed by a later one", "dir", e.opts.Dir, "err", err)
 		}
 		e.leave()

@@ -86,8 +86,8 @@ func (s *Store) Drop(start, end string, rows []consensus.Row) error {
 	if err := s.checkpoint(); err != nil {
 		return err
 	}
-	a := &s.apply
-	a.begin(s)
+	a := s.beginBatch()
+	defer a.release()
 	err := a.stageHostRows(rows)
 	for t := tableIntents; t < tableVersions && err == nil; t++ {
 		lower, upper := bounds(s.shard, t, start, end)

@@ -139,7 +139,7 @@ func TestCommandsAreNotRetained(t *testing.T) {
 	command := apply()
 	runtime.GC()
 	require.Nil(t, command.Value())
-	require.LessOrEqual(t, cap(f.s.apply.value), keptBytes)
+	require.LessOrEqual(t, cap(f.s.e.appliers.take().value), keptBytes)
 	require.Len(t, f.get("a", 10), 1<<20)
 }
 

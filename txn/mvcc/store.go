@@ -61,8 +61,6 @@ type Store struct {
 	lazy     lazyRows    // guarded by mu
 	filled   filledSpans // guarded by mu
 	prepared preparedTables
-
-	apply applier // scratch of Apply
 }
 
 var (

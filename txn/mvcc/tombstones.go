@@ -70,16 +70,19 @@ func (r *Reader) countSteps(of iterator) (hidden int) {
 	return int(stats.InternalStats.PointCount) - 2*returned
 }
 
-// endWalk counts the steps of an iterator that has moved from start towards end. If it was hindered, it returns how far it has come.
-func (r *Reader) endWalk(it iterator, start, end string) (reached string, isHindered bool) {
+// endWalk counts the steps of an iterator that has moved from start towards end. If Pebble has skipped enough for a dead span, it returns how
+// far it has come.
+func (r *Reader) endWalk(it iterator, start, end string) (reached string, hasSkipped bool) {
 	hidden := r.countSteps(it)
-	if hidden < shortcut.DeadSpans.Limit(minHiddenSteps) {
+	if hidden < shortcut.DeadSpans.Limit(minDeadKeys) {
 		return "", false
 	}
 	if asIterator(it).Valid() {
 		end = keyOf(asIterator(it).Key())
 	}
-	r.noteHindered(hidden, start, end)
+	if hidden >= shortcut.DeadSpans.Limit(minHiddenSteps) {
+		r.noteHindered(hidden, start, end)
+	}
 	return end, true
 }
 
