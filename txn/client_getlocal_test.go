@@ -101,3 +101,24 @@ func TestScanLocalCountsOwnWrites(t *testing.T) {
 		require.NoError(t, tx.Commit(ctx))
 	})
 }
+
+func TestScanLocalReadsToEndOfShard(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		ctx := contextWithin(t, time.Minute)
+		w := boot(t, worldOptions{nodes: 1, shards: 1})
+		_, err := w.Node(1).Split(ctx, "m")
+		require.NoError(t, err)
+		client := w.client(1, txn.ClientOptions{})
+		w.put(client, "a", "a")
+		w.put(client, "m", "m")
+		tx, err := client.Begin(ctx, txn.TxOptions{})
+		require.NoError(t, err)
+		defer tx.Rollback(ctx)
+		for end, want := range map[string]int{"l": 1, "m": 1, "m\x00": 0} {
+			rows, ok, err := tx.ScanLocalHead(ctx, meta.Span{Start: "a", End: end}, 2)
+			require.NoError(t, err)
+			require.Equal(t, want > 0, ok, end)
+			require.Len(t, rows, want, end)
+		}
+	})
+}

@@ -22,17 +22,23 @@ import (
 // localLeaseholder returns the leaseholder on this node that can serve the keys from first to last, both included, or nil.
 // It counts the request as load of the shard.
 func (t *Tx) localLeaseholder(first, last string) *server.Leaseholder {
-	s := t.leaseholder
-	if !s.Serves(first) {
-		if s = t.c.p.LeaseholderOf(first); s == nil {
-			shortcut.LocalCall.Count(false)
-			return nil
-		}
-		t.leaseholder = s
+	if s := t.leaseholderOf(first); s != nil && s.AdmitsLocal(t.clientNode(), first, last) {
+		return s
 	}
-	if !s.AdmitsLocal(t.clientNode(), first, last) {
+	return nil
+}
+
+// leaseholderOf returns the leaseholder on this node whose shard has a key, or nil.
+func (t *Tx) leaseholderOf(key string) *server.Leaseholder {
+	if t.leaseholder.Serves(key) {
+		return t.leaseholder
+	}
+	s := t.c.p.LeaseholderOf(key)
+	if s == nil {
+		shortcut.LocalCall.Count(false)
 		return nil
 	}
+	t.leaseholder = s
 	return s
 }
 

@@ -57,8 +57,8 @@ func (t *Tx) scanLocally(ctx context.Context, spans []meta.Span, keys []string, 
 	if i := slices.IndexFunc(keys, func(key string) bool { return !inSpans(spans, key) }); i >= 0 {
 		return nil, false, fmt.Errorf("txn: scan: key %q is in none of the spans", keys[i])
 	}
-	s := t.localLeaseholder(spans[0].Start, spans[len(spans)-1].End)
-	if s == nil || s.PrepareSnapshotRead(&protocol.ReadView{Txn: t.id.Key, At: t.at}) != nil {
+	s := t.leaseholderOf(spans[0].Start)
+	if s == nil || !s.AdmitsSpans(t.clientNode(), spans) || s.PrepareSnapshotRead(&protocol.ReadView{Txn: t.id.Key, At: t.at}) != nil {
 		return nil, false, nil
 	}
 	if err := t.observeKeys(ctx, spans[0].Start); err != nil {

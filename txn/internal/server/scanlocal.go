@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/latch"
@@ -27,6 +28,15 @@ func (s *Leaseholder) ScanSpans(ctx context.Context, l *protocol.ReadView, spans
 	}
 	guard.Release()
 	return rows, ok && s.confirmLease(ctx) == nil
+}
+
+// AdmitsSpans is AdmitsLocal for bounded and sorted spans.
+func (s *Leaseholder) AdmitsSpans(from consensus.NodeID, spans []meta.Span) bool {
+	last := spans[len(spans)-1]
+	if last.End == s.span.End { // that key is in the next shard, but in no span
+		last.End = last.Start
+	}
+	return s.AdmitsLocal(from, spans[0].Start, last.End)
 }
 
 // hasOpenWrites reports whether a span may have intents or provisional versions.
