@@ -17,6 +17,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/acl"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
 	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/internal/settings"
 	"github.com/phantomdb/phantomdb/query/internal/shortcut"
@@ -145,6 +146,9 @@ func (st *statement) optimize(ctx context.Context, c *compiled, q *plan.Query, c
 	args, err := st.params(c)
 	if err == nil && c.change != nil {
 		q, c.stages, err = st.optimizeStages(ctx, c.change)
+		if q == c.change.Rows { // later stages would look at the rows
+			plan.AllowReferences(q, rowwriter.CarriedColumns(c.change))
+		}
 	}
 	if err == nil {
 		c.query, err = st.optimizeForSession(ctx, q, args)
@@ -246,6 +250,7 @@ func optimizeQuery(ctx context.Context, q *plan.Query, joins plan.JoinOptions, s
 	if q.Procedures {
 		r.calls = plan.CallsBelow(r.Rel)
 	}
+	plan.MarkCarried(q, distributed)
 	r.program, err = exec.CompileContext(ctx, r.Rel, r.Outputs())
 	return r, err
 }

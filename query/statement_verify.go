@@ -2,11 +2,14 @@ package query
 
 import (
 	"context"
+	"slices"
 
 	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/rowsource"
+	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
 	"github.com/phantomdb/phantomdb/query/naive"
+	"github.com/phantomdb/phantomdb/query/row"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
@@ -30,6 +33,12 @@ func (st *statement) verifyResult(ctx context.Context, tx *txn.Tx, q *plannedQue
 			return err
 		}
 		defer from.Tx.Rollback(ctx)
+	}
+	if p := st.planned; p != nil && p.query == q && p.change != nil && p.change.Old {
+		rows = slices.Clone(rows)
+		for i := range rows {
+			rows[i] = rowwriter.WithCarriedValues(p.change.Table, rows[i], func(key string, l row.Large) (string, error) { return from.Large(ctx, key, l) })
+		}
 	}
 	verified, err := naive.Verify(ctx, q.bound, naive.Input{Params: params, Now: now, Scan: from.Scan}, rows)
 	if !verified && err == nil && !st.undecided {

@@ -6,9 +6,11 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/shortcut"
 	"github.com/phantomdb/phantomdb/query/row"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
+	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
 // A LargeValueSource is a Source that also has large values. These are stored out of line, in pieces.
@@ -37,6 +39,7 @@ func (s *scanIter) readLargeValues(key string, i int, err error) error {
 	if !errors.As(err, &large) {
 		return sqlstate.New(sqlstate.DataCorrupted, "row at %q of table %q: %w", key, s.table.Name, err)
 	}
+	large.Places = slices.DeleteFunc(large.Places, func(p int) bool { return isCarried(s.carried, s.columns[p], s.out.Columns[p].Texts[i]) })
 	return large.Resolve(s.out.Columns, i, func(l row.Large) (string, error) {
 		s.largeBytes += int64(l.Bytes)
 		if err := s.r.hold(&s.held, s.largeBytes); err != nil {
@@ -45,6 +48,27 @@ func (s *scanIter) readLargeValues(key string, i int, err error) error {
 		s.r.countScanned(0, int(l.Bytes))
 		return readLargeValue(s.r.ctx, s.r.input.Source, key, l)
 	})
+}
+
+// isCarried reports whether a scan returns a reference in a column as it is: see plan.Scan.Carried.
+func isCarried(carried []int, column int, reference string) bool {
+	return shortcut.CarriedValues.Take(slices.Contains(carried, column) && row.IsAttached(reference))
+}
+
+// carriesMuch reports whether a scan with carried columns finds attachments in a quarter of the first rows of a span. It then reads rows,
+// because cached columns have the values.
+func (s *scanIter) carriesMuch(at span) bool {
+	if len(s.carried) == 0 {
+		return false
+	}
+	const sampledRows = 8
+	rows, attached := 0, 0
+	_, _ = s.r.input.Source.Open(s.r.ctx, at.start, at.end)(func(_ string, data []byte) bool { // the scan meets an error again
+		rows++
+		attached += min(mvcc.AttachedBytes(data), 1)
+		return rows < sampledRows
+	})
+	return attached > 0 && 4*attached >= rows
 }
 
 // readLargeValue reads a large value of the row at a key.
@@ -69,10 +93,10 @@ func readLargeValue(ctx context.Context, source Source, key string, l row.Large)
 // leaves more than maxBatchLargeBytes to a Program.
 func (f *rowFetch) readLargeValues(r *rowRun, key string, columns []int) error {
 	for _, c := range columns {
-		if !slices.Contains(f.needed, c) {
+		slot := &r.slots[f.first+c]
+		if !slices.Contains(f.needed, c) || isCarried(f.carried, c, slot.Text()) {
 			continue
 		}
-		slot := &r.slots[f.first+c]
 		l, err := row.ParseLarge(slot.Text())
 		r.largeBytes += l.Bytes
 		from, ok := r.source.(LargeValueSource)

@@ -39,6 +39,7 @@ func (c *rowCompiler) rowAtKey(s *plan.Scan, cond *plan.Expr, need needs) bool {
 
 // place records the slots of the needed columns of a scan.
 func (c *rowCompiler) place(f *rowFetch, s *plan.Scan, need needs) {
+	f.carried = s.Carried
 	for i, id := range s.Columns {
 		if id != 0 && need[id] {
 			c.slotOf[id], f.needed = f.first+i, append(f.needed, i)
@@ -85,11 +86,12 @@ func (c *rowCompiler) keyValues(s *plan.Scan, cond *plan.Expr, columns []int, fi
 
 // A rowFetch reads a row by its key into the slots from first on, one for each column of the table.
 type rowFetch struct {
-	table  *catalog.Table
-	index  *catalog.Index // nil for the primary key
-	key    []rowAssignment
-	first  int
-	needed []int // columns
+	table   *catalog.Table
+	index   *catalog.Index // nil for the primary key
+	key     []rowAssignment
+	first   int
+	needed  []int // columns
+	carried []int // see plan.Scan
 }
 
 func (f *rowFetch) fetch(r *rowRun) (bool, error) {

@@ -38,7 +38,7 @@ func (c *compiler) scan(s *plan.Scan, cond *plan.Expr, need needs) (operator, la
 			columns = append(columns, i)
 		}
 	}
-	t, d := s.Table, s.Table.Decoder(columns)
+	t, d, carried := s.Table, s.Table.Decoder(columns), s.Carried
 	a, err := c.accessPath(s, cond)
 	if err != nil {
 		return nil, l, err
@@ -76,7 +76,7 @@ func (c *compiler) scan(s *plan.Scan, cond *plan.Expr, need needs) (operator, la
 	return func(r *run) cursor {
 		s := reuse[scanIter](r, spare)
 		if s.nextFunc == nil {
-			s.nextFunc, s.visit, s.skip, s.search = s.next, s.addRow, s.skipGroup, a.search
+			s.nextFunc, s.visit, s.skip, s.search, s.carried = s.next, s.addRow, s.skipGroup, a.search, carried
 			s.table, s.columns, s.decoder, s.skips, s.out.Columns, s.cutoff, s.greatestFirst, s.order = t, columns, d, skips, newVectors(&l), first, back, order
 		}
 		s.r, s.access, s.onlySpan, s.rows, s.columnCursor, s.size, s.known, s.backward, s.out.Rows, s.text = r, a, span{}, nil, nil, firstBatchRows, false, nil, 0, ""
@@ -99,6 +99,7 @@ type scanIter struct {
 	r       *run
 	table   *catalog.Table
 	columns []int
+	carried []int // see plan.Scan
 	decoder *catalog.Decoder
 	zoneFilter
 	skip          func(zones []batch.Zone) bool      // the method value skipGroup, kept to allocate it once
@@ -319,7 +320,7 @@ func (s *scanIter) columnsOf(at span) cursor {
 	if !ok || s.table.Index != 0 || s.readsFirstRows() {
 		return nil
 	}
-	if start, end := s.table.Span(at.bucket); at.start != start || at.end != end {
+	if start, end := s.table.Span(at.bucket); at.start != start || at.end != end || s.carriesMuch(at) {
 		return nil
 	}
 	if back, ok := c.(BackwardColumnar); ok && s.prefersBackward(back, at) {

@@ -24,7 +24,7 @@ type PartialColumnar interface {
 // Otherwise switchToCachedColumns returns nil, and the scan continues with rows.
 func (s *scanIter) switchToCachedColumns() cursor {
 	c, ok := s.r.input.Source.(PartialColumnar)
-	if !ok || s.table.Index != 0 || s.backward != nil || s.onlySpan.end == "" {
+	if !ok || s.table.Index != 0 || s.backward != nil || s.onlySpan.end == "" || s.carriesMuch(s.onlySpan) {
 		return nil
 	}
 	next, divides := s.firstPartOf(s.onlySpan, true)

@@ -56,6 +56,9 @@ func (l *Large) append(b []byte) []byte {
 	return binary.LittleEndian.AppendUint32(b, l.Sum)
 }
 
+// IsAttached reports whether s has the form of a reference that is Attached.
+func IsAttached(s string) bool { return len(s) == largeBytes && s[20:24] == attachedMark }
+
 // ParseLarge decodes a reference, which a Reader returns for the values in Reader.Large.
 func ParseLarge(s string) (l Large, err error) {
 	if len(s) != largeBytes {
@@ -64,7 +67,7 @@ func ParseLarge(s string) (l Large, err error) {
 	copy(l.ID[:], s)
 	l.Bytes = binary.LittleEndian.Uint64([]byte(s[16:]))
 	l.Sum = binary.LittleEndian.Uint32([]byte(s[24:]))
-	l.Attached = s[20:24] == attachedMark
+	l.Attached = IsAttached(s)
 	if l.Attached {
 		l.Bytes &= math.MaxUint32
 	}

@@ -29,6 +29,7 @@ var Table = []Shortcut{
 	{"BlockSample", "reading all rows, for ANALYZE", "", "TestAnalyzeReadsSampleOfBlocks"},
 	{"ColumnScan", "whole rows for DDL", "firstBatch maxColumnPageBytes", "TestColumnScanReadsFewWholeRows"},
 	{"Attachments", "rewriting and scanning large values with their row", "minOutOfLineBytes", "TestUpdateLeavesLargeValuesAlone"},
+	{"CarriedValues", "reading the large values that an UPDATE or DELETE does not look at", "", "TestChangesDoNotReadCarriedValues"},
 	{"LocalAttachments", "a request for each large value", "generationBytes", "TestLargeValuesCostNoRoundTrip"},
 	{"LocalCall", "routing and encoding", "fewLocks", "application/upsert-many allocs"},
 	{"LocalGet", "a get for each key", "minLocalKeys", "join-order-limit/nodes=1/serializable/large allocs"},

@@ -53,6 +53,7 @@ type Query struct {
 	bindIndexes IndexBinder // nil: indexes with expressions or predicates are not used
 
 	comparesParams bool
+	carried        []int // see AllowReferences
 }
 
 // ComparesParams reports whether the result can depend on which parameters are the same: a volatile or set-returning expression in

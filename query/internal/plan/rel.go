@@ -31,6 +31,8 @@ type Scan struct {
 	// of a bucket in which the search finds more than about MaxFound.
 	Search   *TokenSearch
 	MaxFound int
+	// Carried are the columns, by position, for whose attachments the scan may return references: see AllowReferences.
+	Carried []int `wire:"optional"`
 }
 
 // A Filter returns the rows for which a condition is true.

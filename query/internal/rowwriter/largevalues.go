@@ -92,7 +92,12 @@ func appendEntriesWith(list []catalog.Entry, t *catalog.Table, values []value.Va
 // mayHaveLarge reports whether the stored row with these values can have references. That does not depend on the cluster's format, of
 // which this node may learn last.
 func mayHaveLarge(t *catalog.Table, values []value.Value) bool {
-	return len(t.AttachedColumns(values)) > 0 || t.HadLarge()
+	return hasLarge(t, values) || t.HadLarge()
+}
+
+// hasLarge reports whether some values are large, or may be references.
+func hasLarge(t *catalog.Table, values []value.Value) bool {
+	return len(t.AttachedColumns(values)) > 0 || slices.ContainsFunc(values, looksCarried)
 }
 
 // releaseLargeValues is ReleaseStoredValues for rows that the transaction has read. It sets kept for each row.
@@ -109,6 +114,9 @@ func releaseLargeValues(ctx context.Context, tx *txn.Tx, t *catalog.Table, old, 
 	}
 	stored, err := tx.GetAgain(ctx, keys)
 	for n, i := range rows {
+		if err == nil {
+			err = checkCarried(t, keys[n], stored[n], old[i])
+		}
 		if err == nil && len(stored[n]) > 0 {
 			kept[i], err = ReleaseStoredValues(tx, t, stored[n], old[i], next[i])
 		}

@@ -98,7 +98,7 @@ func (w Writer) changeRow(ctx context.Context, tx *txn.Tx, c *binder.Change, cha
 		_, violation = enforceChecks(ctx, tx, t, [][]value.Value{next})
 	}
 	if err := cmp.Or(CompleteRow(t, next, !c.Old, w.NewRowIDs(ctx, c, 1)), violation); err != nil {
-		return err
+		return describeCarried(ctx, tx, t, next, old.large, err)
 	}
 	var few [fewEntries]catalog.Entry
 	list, err := w.appendEntries(few[:0], tx, t, next, old.large)
@@ -324,6 +324,7 @@ func (w Writer) PutRows(
 			bad = violation
 		}
 		if bad != nil {
+			bad = describeCarried(ctx, tx, t, values, before[i].large, bad)
 			break
 		}
 		if computed != t {
@@ -466,6 +467,7 @@ func HasRow(ctx context.Context, tx *txn.Tx, t *catalog.Table, key string, value
 	if !found || err != nil {
 		return false, err
 	}
+	values = WithCarriedValues(t, values, readerOf(ctx, tx))
 	stored, err := DecodeRow(ctx, tx, t, key, string(data))
 	for i := 0; err == nil && i < len(stored); i++ {
 		if stored[i] != values[i] && !t.Columns[i].Dropped() {

@@ -18,6 +18,7 @@ const (
 	BlockSample   id = "BlockSample"
 	ColumnScan    id = "ColumnScan"
 	Attachments   id = "Attachments"
+	CarriedValues id = "CarriedValues"
 	LocalGet      id = "LocalGet"
 	LocksAhead    id = "LocksAhead"
 )

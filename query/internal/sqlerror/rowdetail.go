@@ -9,6 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/acl"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/row"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -109,6 +110,10 @@ func FailingRow(t *catalog.Table, values []value.Value) *RowDetail {
 	d := &RowDetail{table: t, Cells: make([]string, len(t.Columns))}
 	for i := range t.Columns {
 		if d.Cells[i] = "null"; t.Columns[i].Hidden || values[i].IsNull() {
+			continue
+		}
+		if values[i].Kind() != value.Bytea && row.IsAttached(values[i].Text()) { // no valid value: the writer has yet to read it
+			d.Cells[i] = "..."
 			continue
 		}
 		text := values[i].String()

@@ -1,0 +1,119 @@
+package rowwriter
+
+import (
+	"context"
+	"slices"
+	"unicode/utf8"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/binder"
+	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/settings"
+	"github.com/phantomdb/phantomdb/query/internal/shortcut"
+	"github.com/phantomdb/phantomdb/query/internal/sqlerror"
+	"github.com/phantomdb/phantomdb/query/row"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/value"
+	"github.com/phantomdb/phantomdb/txn"
+)
+
+// An UPDATE or DELETE does not read the attachments that it only carries from the old row to the new one, or deletes. Its rows have the
+// references in their place. A short value can look the same, so only the stored row says which are: see ReleaseStoredValues.
+
+// minCarriedBytes is the least limit of a type for which a statement expects attachments.
+const minCarriedBytes = 2 << 10
+
+// CarriedColumns returns the positions in the rows of a change that may have references, because no step of writing looks at their values.
+func CarriedColumns(c *binder.Change) (positions []int) {
+	t := c.Table
+	// Attachments move with their row's key.
+	if !c.Old || (c.New && !c.KeepsKeys) || c.Merges != nil || len(t.Triggers) > 0 || !shortcut.CarriedValues.On() {
+		return nil
+	}
+	for i := range t.Columns {
+		if !canBeCarried(&t.Columns[i]) || slices.Contains(c.Sets, i) || isInKey(t, i) {
+			continue
+		}
+		if !c.New {
+			positions = append(positions, i)
+		} else if !isChecked(t, i) {
+			positions = append(positions, i, len(t.Columns)+i)
+		}
+	}
+	return positions
+}
+
+func canBeCarried(c *catalog.Column) bool {
+	switch c.Type.Kind {
+	case value.Text:
+		return !c.Dropped() && (c.Type.Size == 0 || int(c.Type.Size) >= minCarriedBytes/utf8.UTFMax)
+	case value.Bytea, value.JSON, value.JSONB, value.Array, value.TSVector:
+		return !c.Dropped()
+	}
+	return false
+}
+
+// isInKey reports whether the primary key, an index or a foreign key depends on a column.
+func isInKey(t *catalog.Table, column int) bool {
+	return slices.Contains(t.Key, column) ||
+		slices.ContainsFunc(t.Indexes, func(x catalog.Index) bool { return slices.Contains(x.Inputs(), column) }) ||
+		slices.ContainsFunc(t.ForeignKeys, func(k catalog.ForeignKey) bool { return slices.Contains(k.Columns, column) })
+}
+
+// isChecked reports whether a CHECK constraint may read a column.
+func isChecked(t *catalog.Table, column int) bool {
+	if len(t.Checks) == 0 {
+		return false
+	}
+	c := checksOf(t, settings.TextStyle{})
+	return c.err != nil || slices.ContainsFunc(c.bound.Conditions, func(e *plan.Expr) bool { return plan.ExprColumns(e).Has(c.bound.Columns[column]) })
+}
+
+// looksCarried reports whether a value has the form of a reference to an attachment.
+func looksCarried(v value.Value) bool {
+	return row.IsAttached(v.Text())
+}
+
+// A largeReader returns a large value of the row at a key.
+type largeReader = func(key string, l row.Large) (string, error)
+
+func readerOf(ctx context.Context, tx *txn.Tx) largeReader {
+	return func(key string, l row.Large) (string, error) { return ReadLarge(ctx, tx, key, l) }
+}
+
+// checkCarried returns an error unless a stored row has the references among the values that were read from it. The writer would
+// otherwise store them as values.
+func checkCarried(t *catalog.Table, key string, stored []byte, values []value.Value) error {
+	if !slices.ContainsFunc(values, looksCarried) {
+		return nil
+	}
+	current := make([]value.Value, len(t.Columns))
+	_ = t.Decode(key, string(stored), current) // after a failure they differ
+	for i := range current {
+		if looksCarried(values[i]) && current[i].Text() != values[i].Text() {
+			return sqlstate.New(sqlstate.SerializationFailure, "could not serialize access due to concurrent update")
+		}
+	}
+	return nil
+}
+
+// WithCarriedValues returns a copy of a changed row with values in place of its references. What read does not find stays as it is.
+func WithCarriedValues(t *catalog.Table, values []value.Value, read largeReader) []value.Value {
+	values = slices.Clone(values)
+	for i, v := range values {
+		if l, err := row.ParseLarge(v.Text()); err == nil && l.Attached {
+			if text, err := read(t.RowKey(values), l); err == nil {
+				values[i] = value.NewString(v.Kind(), text)
+			}
+		}
+	}
+	return values
+}
+
+// describeCarried completes the detail of an error about a new row that keeps some large values of the old one.
+func describeCarried(ctx context.Context, tx *txn.Tx, t *catalog.Table, values []value.Value, kept LargeValues, failure error) error {
+	if _, detail := sqlerror.RowDetailOf(failure); detail != nil && detail.Cells != nil && len(kept) > 0 {
+		detail.Cells = sqlerror.FailingRow(t, WithCarriedValues(t, values, readerOf(ctx, tx))).Cells
+	}
+	return failure
+}
