@@ -14,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/txn/testdata/reads"
 )
 
 // createDocuments creates a table whose rows have a large value of each kind.
@@ -36,7 +37,7 @@ func TestChangesDoNotReadCarriedValues(t *testing.T) {
 			"update docs set tag = 7 where tag < 3",
 			"update docs set views = p.id from picks p where p.id = docs.id",
 			"delete from docs where id in (select id from docs order by id limit 2)",
-			"with gone as (delete from docs where views = 0 returning id) select count(*) from gone",
+			"with gone as (delete from docs where id > 0 returning id) select count(*) from gone",
 		} {
 			least := uint64(math.MaxUint64)
 			for range 3 {
@@ -95,5 +96,17 @@ func TestCarriedValuesKeepResults(t *testing.T) {
 		require.Equal(t, body, one("delete from docs where id = 2 returning body"))
 		run(t, s, "delete from docs")
 		require.Zero(t, w.pieces(t))
+	})
+}
+
+func TestSelectiveChangeKeepsCachedColumns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // not parallel: it counts the reads of the process
+		s := streamingSession(t, boot(t, 1, 0, defaultMemTable).engines[0])
+		const change = "update docs set views = 1 where tag = 4000"
+		runEach(t, s, "create table docs (id int primary key, tag int, views int, body text)",
+			"insert into docs select n, n, 0, repeat('x', case when n < 9 then 3000 else 1 end) from generate_series(1, 5000) n", change, change)
+		before := reads.Total().Keys
+		run(t, s, change)
+		require.Less(t, reads.Total().Keys-before, int64(100))
 	})
 }

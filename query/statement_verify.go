@@ -2,7 +2,6 @@ package query
 
 import (
 	"context"
-	"slices"
 
 	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
@@ -34,11 +33,8 @@ func (st *statement) verifyResult(ctx context.Context, tx *txn.Tx, q *plannedQue
 		}
 		defer from.Tx.Rollback(ctx)
 	}
-	if p := st.planned; p != nil && p.query == q && p.change != nil && p.change.Old {
-		rows = slices.Clone(rows)
-		for i := range rows {
-			rows[i] = rowwriter.WithCarriedValues(p.change.Table, rows[i], func(key string, l row.Large) (string, error) { return from.Large(ctx, key, l) })
-		}
+	if p := st.planned; p != nil && p.query == q && p.change != nil {
+		rows = rowwriter.WithCarriedColumns(p.change, rows, func(key string, l row.Large) (string, error) { return from.Large(ctx, key, l) })
 	}
 	verified, err := naive.Verify(ctx, q.bound, naive.Input{Params: params, Now: now, Scan: from.Scan}, rows)
 	if !verified && err == nil && !st.undecided {

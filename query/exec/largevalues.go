@@ -56,9 +56,9 @@ func isCarried(carried []int, column int, reference string) bool {
 }
 
 // carriesMuch reports whether a scan with carried columns finds attachments in a quarter of the first rows of a span. It then reads rows,
-// because cached columns have the values.
+// because cached columns have the values. With a filter these remain faster, as it may pass few rows.
 func (s *scanIter) carriesMuch(at span) bool {
-	if len(s.carried) == 0 {
+	if !s.carriesAll {
 		return false
 	}
 	const sampledRows = 8

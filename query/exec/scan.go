@@ -72,11 +72,13 @@ func (c *compiler) scan(s *plan.Scan, cond *plan.Expr, need needs) (operator, la
 	}
 	skips = slices.DeleteFunc(skips, func(z zoneCondition) bool { return !z.isWithin(columns) })
 	order := c.keyOrder(s, a, columns)
+	carriesAll := len(carried) > 0 && (cond == nil || a.Exact) && len(c.filteredColumns) == 0
 	a.stopsEarly = order.filter != 0 && (order.exact || t.Index != 0)
 	return func(r *run) cursor {
 		s := reuse[scanIter](r, spare)
 		if s.nextFunc == nil {
-			s.nextFunc, s.visit, s.skip, s.search, s.carried = s.next, s.addRow, s.skipGroup, a.search, carried
+			s.nextFunc, s.visit, s.skip, s.search = s.next, s.addRow, s.skipGroup, a.search
+			s.carried, s.carriesAll = carried, carriesAll
 			s.table, s.columns, s.decoder, s.skips, s.out.Columns, s.cutoff, s.greatestFirst, s.order = t, columns, d, skips, newVectors(&l), first, back, order
 		}
 		s.r, s.access, s.onlySpan, s.rows, s.columnCursor, s.size, s.known, s.backward, s.out.Rows, s.text = r, a, span{}, nil, nil, firstBatchRows, false, nil, 0, ""
@@ -115,6 +117,7 @@ type scanIter struct {
 	cutoff        keyCutoff
 	order         keyOrder
 	greatestFirst bool // a top-N sort above wants the greatest values of a column first; later rows often have them
+	carriesAll    bool // it has carried columns, and no filter but its key ranges
 	readsMisses   bool // the remaining spans of the current bucket are what its columns have lacked
 	// backward is the backward scan of the current span, nil for a forward one.
 	backward     *backwardScan

@@ -97,8 +97,8 @@ func checkCarried(t *catalog.Table, key string, stored []byte, values []value.Va
 	return nil
 }
 
-// WithCarriedValues returns a copy of a changed row with values in place of its references. What read does not find stays as it is.
-func WithCarriedValues(t *catalog.Table, values []value.Value, read largeReader) []value.Value {
+// withCarriedValues returns a copy of a changed row with values in place of its references. What read does not find stays as it is.
+func withCarriedValues(t *catalog.Table, values []value.Value, read largeReader) []value.Value {
 	values = slices.Clone(values)
 	for i, v := range values {
 		if l, err := row.ParseLarge(v.Text()); err == nil && l.Attached {
@@ -110,10 +110,28 @@ func WithCarriedValues(t *catalog.Table, values []value.Value, read largeReader)
 	return values
 }
 
+// WithCarriedColumns returns copies of the rows of a change with the values of their CarriedColumns. A reference elsewhere is a fault, and
+// stays.
+func WithCarriedColumns(c *binder.Change, rows [][]value.Value, read largeReader) [][]value.Value {
+	positions := CarriedColumns(c)
+	if len(positions) == 0 {
+		return rows
+	}
+	copies := make([][]value.Value, len(rows))
+	for i, values := range rows {
+		copies[i] = slices.Clone(values)
+		whole := withCarriedValues(c.Table, values, read)
+		for _, p := range positions {
+			copies[i][p] = whole[p]
+		}
+	}
+	return copies
+}
+
 // describeCarried completes the detail of an error about a new row that keeps some large values of the old one.
 func describeCarried(ctx context.Context, tx *txn.Tx, t *catalog.Table, values []value.Value, kept LargeValues, failure error) error {
 	if _, detail := sqlerror.RowDetailOf(failure); detail != nil && detail.Cells != nil && len(kept) > 0 {
-		detail.Cells = sqlerror.FailingRow(t, WithCarriedValues(t, values, readerOf(ctx, tx))).Cells
+		detail.Cells = sqlerror.FailingRow(t, withCarriedValues(t, values, readerOf(ctx, tx))).Cells
 	}
 	return failure
 }

@@ -467,7 +467,7 @@ func HasRow(ctx context.Context, tx *txn.Tx, t *catalog.Table, key string, value
 	if !found || err != nil {
 		return false, err
 	}
-	values = WithCarriedValues(t, values, readerOf(ctx, tx))
+	values = withCarriedValues(t, values, readerOf(ctx, tx))
 	stored, err := DecodeRow(ctx, tx, t, key, string(data))
 	for i := 0; err == nil && i < len(stored); i++ {
 		if stored[i] != values[i] && !t.Columns[i].Dropped() {
