@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -104,7 +105,9 @@ func TestSelectiveChangeKeepsCachedColumns(t *testing.T) {
 		s := streamingSession(t, boot(t, 1, 0, defaultMemTable).engines[0])
 		const change = "update docs set views = 1 where tag = 4000"
 		runEach(t, s, "create table docs (id int primary key, tag int, views int, body text)",
-			"insert into docs select n, n, 0, repeat('x', case when n < 9 then 3000 else 1 end) from generate_series(1, 5000) n", change, change)
+			"insert into docs select n, n, 0, repeat('x', case when n < 9 then 3000 else 1 end) from generate_series(1, 5000) n")
+		time.Sleep(time.Second) // until the writes of the INSERT are resolved, which mirrors wait for
+		runEach(t, s, change, change)
 		before := reads.Total().Keys
 		run(t, s, change)
 		require.Less(t, reads.Total().Keys-before, int64(100))
