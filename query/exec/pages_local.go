@@ -108,7 +108,8 @@ func (s *pagedScan) readLocally(b *pagedBucket, size int) (ok bool, err error) {
 		return false, err
 	}
 	b.page, b.size, b.left, b.bytes = p.nextFunc, size, size, 0
-	b.passed = 0 // asking several shards at once saves round trips, of which this page had none
+	// Asking several shards at once saves round trips, of which this page had none.
+	b.passed = 0
 	if s.input.stream != nil { // a cursor converts whole batches, and may want only a few rows
 		b.page = inSmallBatches(b.page, firstMergeRows)
 	}
