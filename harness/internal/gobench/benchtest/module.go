@@ -32,6 +32,8 @@ func report(b *testing.B, cost float64) {
 	for b.Loop() {
 	}
 	b.ReportMetric(1000*cost*(1+float64(seed%100)/100), "ns/op")
+	b.ReportMetric(0, "allocs/op") // or a short run counts a new thread of the runtime
+	b.ReportMetric(0, "B/op")
 }
 
 func BenchmarkWork(b *testing.B) { b.Run("k=1", func(b *testing.B) { report(b, work) }) }
