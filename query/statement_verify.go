@@ -33,7 +33,7 @@ func (st *statement) verifyResult(ctx context.Context, tx *txn.Tx, q *plannedQue
 		}
 		defer from.Tx.Rollback(ctx)
 	}
-	if p := st.planned; p != nil && p.query == q && p.change != nil {
+	if p := st.planned; p != nil && p.change != nil && q.bound == p.change.Rows {
 		rows = rowwriter.WithCarriedColumns(p.change, rows, func(key string, l row.Large) (string, error) { return from.Large(ctx, key, l) })
 	}
 	verified, err := naive.Verify(ctx, q.bound, naive.Input{Params: params, Now: now, Scan: from.Scan}, rows)
