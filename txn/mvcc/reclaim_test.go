@@ -73,3 +73,20 @@ func TestRequestedCompactionLeavesOtherRowsAlone(t *testing.T) {
 	}
 	require.Less(t, after-before, uint64(liveKeys*valueBytes))
 }
+
+// Pebble reports a compaction shortly before its readers see the new files. A size that is read in between must not be kept.
+func TestSizeReadDuringACompactionIsNotKept(t *testing.T) {
+	r := newRig(t)
+	for round := range 200 {
+		r.apply(r.put(1, hlc.Timestamp(10+round), "k", "x"))
+		require.NoError(t, r.e.flush(t.Context()))
+		lower, upper := r.s.claim.Load().bounds("", "")
+		compacted := make(chan error, 1)
+		go func() { compacted <- dbOf(r.e).Compact(t.Context(), lower, upper, false) }()
+		for len(compacted) == 0 {
+			r.s.SizeBytes()
+		}
+		require.NoError(t, <-compacted)
+		require.Eventually(t, func() bool { return r.s.SizeBytes() == r.s.SizeOf("", "") }, 10*time.Second, time.Millisecond, "round %d", round)
+	}
+}

@@ -18,9 +18,19 @@ func (s *Store) SizeBytes() int64 {
 	known.mu.Lock()
 	defer known.mu.Unlock()
 	if known.claim != claim || known.fileChanges != fileChanges {
+		s.e.awaitReportedFiles()
 		known.bytes, known.claim, known.fileChanges = s.SizeOf("", ""), claim, fileChanges
 	}
 	return known.bytes
+}
+
+// awaitReportedFiles returns when readers see all changes that fileChanges has counted. Pebble reports the end of a compaction before
+// it shows the new files, but does both under its mutex.
+func (e *Engine) awaitReportedFiles() {
+	if e.enter() == nil {
+		defer e.leave()
+		dbOf(e).DebugCurrentVersion() // only takes the mutex
+	}
 }
 
 // SizeOf is SizeBytes for the keys in [start, end). An empty end means no upper bound. It returns 0 after an error.
