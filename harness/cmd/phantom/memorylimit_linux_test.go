@@ -88,6 +88,7 @@ func (n *cappedNode) checkPeak(after string) {
 	require.NoError(n.t, err)
 	peak, err := strconv.Atoi(string(regexp.MustCompile(`VmHWM:\s*(\d+) kB`).FindSubmatch(status)[1]))
 	require.NoError(n.t, err)
+	n.t.Logf("peak of %d MiB after %.40s", peak>>10, after)
 	require.LessOrEqual(n.t, peak<<10, n.capBytes, "after %.200s", after)
 }
 
