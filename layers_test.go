@@ -65,11 +65,11 @@ var txnParts = []string{"txn/internal/tasks", "txn/internal/protocol", "txn/inte
 // relative to directory query, and to query/internal if they begin with "_". docs/internals/query.md describes the tiers.
 var queryTiers = [][]string{
 	// Data types and formats.
-	{"sqlstate", "_ballast", "_dictionary", "_interrupt", "_invariant", "_libm", "_released", "_schemaindex", "_scram", "_shortcut", "_stats", "_syntaxtree", "_timezone", "_timezone/generate", "_wire"},
-	{"_archive", "_nesting", "_numeric", "_regex", "_spill"},
+	{"sqlstate", "_ballast", "_dictionary", "_interrupt", "_invariant", "_libm", "_released", "_routine", "_schemaindex", "_scram", "_shortcut", "_stats", "_syntaxtree", "_timezone", "_timezone/generate", "_typeinfo", "_wire"},
+	{"_archive", "_fuzzy", "_hstore", "_ltree", "_nesting", "_numeric", "_regex", "_spill", "_trigram"},
 	{"_extsort", "_jsonb", "_textsearch"},
 	{"value"},
-	{"batch", "parse", "_jsonpath"},
+	{"batch", "parse", "_extension", "_jsonpath"},
 	{"function", "row", "_plpgsql", "_virtualtable"},
 	{"_catalogedit", "_inverted", "_storedsql"},
 	// The catalog, the planner and the executor, which need no node.

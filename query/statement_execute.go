@@ -121,7 +121,7 @@ func (st *statement) runUncached(ctx context.Context, tx *txn.Tx, q *plan.Query,
 
 // castParameter converts a parameter to its type in a plan. now is the start of the transaction.
 func (s *Session) castParameter(v value.Value, t value.Type, now value.Value) (value.Value, error) {
-	if v.Kind() == value.Text && t.Kind != value.Text && t.Contains(func(k value.Kind) bool { return k.Day() || k == value.Time || k == value.Interval }) {
+	if v.Kind() == value.Text && t.Kind != value.Text && t.Contains(func(k value.Kind) bool { return k.Info().HasClock || k == value.Interval }) {
 		locale := s.Locale()
 		locale.Now = now.Int()
 		return value.ParseIn(v.Text(), t, locale)

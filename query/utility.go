@@ -55,8 +55,6 @@ func utilityOf(n *pgquery.Node) (_ utility, readsTables bool) {
 	switch {
 	case isBackup(n):
 		return (*statement).backup, false
-	case extensionCommand(n) != "":
-		return (*statement).checkExtension, false
 	case ddl.RoleCommand(n) != "":
 		return (*statement).changeRoles, false
 	case n.GetCreateTableAsStmt().GetQuery().GetExecuteStmt() != nil:

@@ -33,11 +33,11 @@ download_source() {
 	(cd "$work" && apt-get "${apt[@]}" source --download-only "$2")
 }
 
-# fetch_source DIRECTORY unpacks a directory of src/test in PostgreSQL's source in $artifacts/source.
+# fetch_source DIRECTORY... unpacks directories of PostgreSQL's source in $artifacts/source.
 fetch_source() {
 	download_source bookworm postgresql-15
 	mkdir -p "$artifacts/source"
-	tar -xf "$work"/postgresql-15_*.orig.tar.bz2 -C "$artifacts/source" --strip-components 4 --wildcards "*/src/test/$1"
+	tar -xf "$work"/postgresql-15_*.orig.tar.bz2 -C "$artifacts/source" --strip-components 1 --wildcards "${@/#/*/}"
 }
 
 # start_postgres PORT starts a PostgreSQL of its own, which runs as another user if this one is root.

@@ -169,7 +169,9 @@ func (s *Schema) forget(rest string) {
 		namespace, name, _ := strings.Cut(name, "\x00")
 		s.sequences.set(&s.Sequences, QualifiedName(namespace, name), nil)
 	} else if name, ok := strings.CutPrefix(rest, functionObjects); ok {
-		s.functions.set(&s.Functions, name, nil)
+		s.setFunction(name, nil)
+	} else if name, ok := strings.CutPrefix(rest, extensionObjects); ok {
+		s.extensions.set(&s.Extensions, name, nil)
 	} else if name, ok := strings.CutPrefix(rest, typeObjects); ok {
 		s.types.set(&s.Types, name, nil)
 	} else if name, ok := strings.CutPrefix(rest, schemaObjects); ok {

@@ -1,12 +1,15 @@
 package catalog
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
+	"github.com/phantomdb/phantomdb/query/internal/typeinfo"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
@@ -176,20 +179,44 @@ func (c *collector) addFunction(f *Function) {
 		return
 	}
 	c.addValueType(f.Result)
-	for _, a := range f.Args {
+	for _, a := range slices.Concat(f.Args, f.States) {
 		c.addValueType(a.Type)
-		c.addSQL(Part{Kind: CheckPart}, a.Default) // it runs where the call does
 	}
-	if f.Language == "sql" {
-		if list, err := parse.Parse(f.Body); err == nil && len(list) > 0 {
-			for _, s := range list {
-				c.addNames(s.Stmt, true, f.InlinePath())
-			}
-		}
-	} else {
-		c.addWords(f.Body, f.InlinePath())
+	f.eachSQL(func(_ Part, sql *string) { c.addSQL(Part{Kind: CheckPart}, *sql) }) // it runs where the call does
+	if f.Extension == "" && f.Form == "" {
+		c.addBody(f)
 	}
 	c.Functions = append(c.Functions, f)
+}
+
+// addBody adds what the names and the operators in the body of a function can mean.
+func (c *collector) addBody(f *Function) {
+	if f.Language != "sql" {
+		c.addWords(f.Body, f.InlinePath())
+	} else if list, err := parse.Parse(f.Body); err == nil {
+		for _, s := range list {
+			c.addNames(s.Stmt, true, f.InlinePath())
+		}
+	}
+	var candidates []*Function
+	for _, o := range c.schema.Functions {
+		isLike := strings.Contains(o.Name, "~~") && strings.Contains(strings.ToLower(f.Body), "like")
+		if isChosenByType(o) && (isLike || strings.Contains(strings.ToLower(f.Body), o.Name)) {
+			candidates = append(candidates, o)
+		}
+	}
+	slices.SortFunc(candidates, func(a, b *Function) int { return cmp.Compare(a.Number, b.Number) })
+	isCreated := func(a Argument) bool { return a.Type.Definition != "" }
+	for _, o := range candidates {
+		if !slices.ContainsFunc(o.Args, isCreated) || slices.ContainsFunc(c.Types, o.HasType) {
+			c.addFunction(o)
+		}
+	}
+}
+
+// isChosenByType reports whether the name of a routine is also that of built-in ones. A body that has no value of its types does not depend on it.
+func isChosenByType(f *Function) bool {
+	return !f.Form.IsCallable() || (f.Extension != "" && len(f.Args) > 0 && f.Args[0].Type.Kind.Info().Category == typeinfo.String && f.Args[0].Type.Definition != "")
 }
 
 // addWords adds the functions that a PL/pgSQL body calls, and the types of its casts and declarations.
@@ -205,7 +232,9 @@ func (c *collector) addWords(body string, path []string) {
 				continue
 			}
 			for _, f := range c.schema.FunctionsNamed(in, r.Name) {
-				c.addFunction(f)
+				if !isChosenByType(f) {
+					c.addFunction(f)
+				}
 			}
 		}
 	}
@@ -244,8 +273,7 @@ func (c *collector) addSQL(p Part, sql string) {
 // addNames adds the types in a tree, and if calls is set the functions: for a call without a pin all overloads. Stored SQL names both with
 // their namespaces. In the body of a function a name without one is looked up in a path.
 func (c *collector) addNames(n *pgquery.Node, calls bool, path []string) {
-	each := func(names []*pgquery.Node, add func(namespace, name string)) {
-		namespace, name := parse.QualifiedName(names)
+	each := func(namespace, name string, add func(namespace, name string)) {
 		if namespace != "" {
 			add(namespace, name)
 			return
@@ -256,15 +284,16 @@ func (c *collector) addNames(n *pgquery.Node, calls bool, path []string) {
 	}
 	parse.Walk(n.ProtoReflect(), func(n any) bool {
 		if t, ok := n.(*pgquery.TypeName); ok {
-			each(t.Names, func(namespace, name string) { c.addType(c.schema.FindType(namespace, name)) })
+			namespace, name := parse.QualifiedName(t.Names)
+			each(namespace, name, func(namespace, name string) { c.addType(c.schema.FindType(namespace, name)) })
 		}
 		if literal := storedsql.TypeLiteral(n); literal != nil {
 			c.addType(c.schema.Types[QualifiedName(SplitRelationLiteral(literal.Sval))])
 		}
-		if call, ok := n.(*pgquery.FuncCall); ok && calls {
-			each(call.Funcname, func(namespace, name string) {
+		if r, ok := storedsql.ReferenceOf(n); ok && calls {
+			each(r.Namespace, r.Name, func(namespace, name string) {
 				for _, f := range c.schema.FunctionsNamed(namespace, name) {
-					if pin := storedsql.PinOf(call); pin == 0 || pin == f.Number {
+					if r.Pin == f.Number || (r.Pin == 0 && (r.Namespace != "" || !isChosenByType(f))) {
 						c.addFunction(f)
 					}
 				}

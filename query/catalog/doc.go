@@ -38,7 +38,7 @@
 //	    changes/...       which definitions each version has changed
 //	    table/NAME        a table of the namespace public
 //	    object/           KIND/NAMESPACE 0x00 NAME: sequences, functions, types, and tables of other namespaces.
-//	                      schema/NAME is a Namespace
+//	                      schema/NAME is a Namespace, and extension/NAME an Extension
 //	    sequence/ID       the state of a sequence
 //	    ids/ID            a block of IDs that belongs to the database
 //	    temporary/TOKEN/  the definitions that only one session sees, below their usual keys

@@ -113,6 +113,9 @@ func (s *Schema) namesUsedBy(name objectName, qualified string, earlier *Table) 
 		for _, p := range f.Parameters() {
 			used = s.appendNamesIn(s.appendNamesIn(used, p.SQL), p.Default)
 		}
+		for _, c := range f.Support {
+			used = s.appendNamesIn(used, c.Text)
+		}
 		if f.Result.Definition != "" && !f.Result.Anonymous() { // also the row type of a table
 			used = append(used, nameOf(relationName, QualifiedName(f.Result.Definition.Name())))
 		}
@@ -188,6 +191,9 @@ func (s *Schema) appendNamesIn(used []objectName, sql string) []objectName {
 			return strings.ReplaceAll(name[1:len(name)-1], `""`, `"`)
 		}
 		return name
+	}
+	for _, r := range storedsql.OperatorsIn(sql) {
+		used = append(used, objectName{functionName, r.Namespace, r.Name})
 	}
 	for _, match := range sqlName.FindAllStringSubmatch(storedsql.WithoutPins(sql), -1) {
 		qualified := QualifiedName(unquote(match[1]), unquote(match[2]))

@@ -1,18 +1,20 @@
 package catalog
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/query/internal/routine"
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// A Function is what CREATE FUNCTION makes. It is immutable.
+// A Function is a routine: a function, a procedure, an operator, an aggregate or a cast. It is immutable.
 type Function struct {
 	// Number identifies the function within its database.
 	Number uint32
@@ -47,6 +49,15 @@ type Function struct {
 	Enforced bool `json:",omitempty"`
 	// WholeTypes says that it was first created with meta.FormatWholeTypes. Otherwise a text in its signature may have been declared as bpchar.
 	WholeTypes bool `json:",omitempty" wire:"optional"`
+
+	// Extension has created it. Its language is then c, and its body the signature of the extension's member.
+	Extension string `json:",omitempty"`
+	// Form is empty for a function and for a procedure. The other forms have no body. Their Support has the calls that they are made of,
+	// as stored SQL of $1, $2 and so on, and their Options have the other clauses.
+	Form             routine.Form    `json:",omitempty"`
+	Support, Options routine.Clauses `json:",omitempty"`
+	// States has the types of an aggregate's STYPE and MSTYPE.
+	States []Argument `json:",omitempty"`
 }
 
 // A FunctionSetting is a SET clause of a function.
@@ -87,12 +98,12 @@ func (f *Function) SchemaName() string {
 	return f.Namespace
 }
 
-// Kind returns "function" or "procedure".
+// Kind returns "function", "procedure" or the Form.
 func (f *Function) Kind() string {
 	if f.Procedure {
 		return "procedure"
 	}
-	return "function"
+	return cmp.Or(string(f.Form), "function")
 }
 
 // Signature returns the types of the arguments as SQL.
@@ -110,7 +121,8 @@ func (f *Function) Key() string { return f.SchemaName() + "\x00" + f.Name + "\x0
 // HasType reports whether an argument or the result has the given type, is an array of it, or has a field of it.
 func (f *Function) HasType(t *Type) bool {
 	has := func(v value.Type) bool { return t.IsTypeOf(v) || t.IsFieldOf(v) || v.Domain == t.OID() }
-	return has(f.Result) || slices.ContainsFunc(f.Parameters(), func(a Parameter) bool { return has(a.Type) })
+	return has(f.Result) || slices.ContainsFunc(f.Parameters(), func(a Parameter) bool { return has(a.Type) }) ||
+		slices.ContainsFunc(f.States, func(a Argument) bool { return has(a.Type) })
 }
 
 // HasDomain reports whether a parameter or the result has a domain as its type. Such a function needs meta.FormatWholeTypes.
@@ -122,6 +134,7 @@ func (f *Function) HasDomain() bool {
 // ComputesAs reports whether a function has the same definition as another one with its key.
 func (f *Function) ComputesAs(o *Function) bool {
 	return f.Language == o.Language && f.Body == o.Body && f.Strict == o.Strict && f.Volatility == o.Volatility &&
+		slices.EqualFunc(f.Support, o.Support, func(a, b routine.Clause) bool { return storedsql.WithoutPins(a.Text) == storedsql.WithoutPins(b.Text) }) &&
 		slices.EqualFunc(f.Args, o.Args, func(a, b Argument) bool {
 			return a.Name == b.Name && storedsql.WithoutPins(a.Default) == storedsql.WithoutPins(b.Default)
 		})
@@ -164,13 +177,14 @@ func parseFunction(r *txn.Row) (*Function, error) {
 
 // addFunction adds f to s.Functions, in memory only.
 func (s *Schema) addFunction(f *Function) {
-	s.functions.set(&s.Functions, f.Key(), f)
+	s.setFunction(f.Key(), f)
 }
 
 // FunctionsNamed returns the overloads of a name in a namespace, or in the whole search path if that is empty. They are
 // ordered by signature, and then by search path.
 func (s *Schema) FunctionsNamed(namespace, name string) (list []*Function) {
-	if len(s.Functions) == 0 {
+	overloads := s.Overloads(name)
+	if len(overloads) == 0 {
 		return nil
 	}
 	path := []string{namespace}
@@ -181,8 +195,8 @@ func (s *Schema) FunctionsNamed(namespace, name string) (list []*Function) {
 		path[0] = s.TemporaryNamespace()
 	}
 	for _, in := range path {
-		for _, f := range s.Functions {
-			if f.Name == name && f.SchemaName() == in {
+		for _, f := range overloads {
+			if f.SchemaName() == in {
 				list = append(list, f)
 			}
 		}
@@ -235,7 +249,7 @@ func (s *Schema) putFunction(tx *txn.Tx, f *Function) error {
 // DropFunction drops a function.
 func (s *Schema) DropFunction(tx *txn.Tx, f *Function) (next *Schema, err error) {
 	next = s.nextVersion()
-	next.functions.set(&next.Functions, f.Key(), nil)
+	next.setFunction(f.Key(), nil)
 	return next, errors.Join(next.invalidateLoadedSchemas(tx, f.Namespace), next.deleteDefinition(tx, next.root.prefix+functionObjects+f.Key()), next.saveVersion(tx))
 }
 
@@ -245,11 +259,11 @@ func (s *Schema) RenameRowType(tx *txn.Tx, row value.Type, sql string) (next *Sc
 	next = s
 	for _, old := range s.Functions {
 		f, changed := *old, old.Result.OID == row.OID
-		f.Args, f.Outputs = slices.Clone(f.Args), slices.Clone(f.Outputs)
+		f.Args, f.Outputs, f.States = slices.Clone(f.Args), slices.Clone(f.Outputs), slices.Clone(f.States)
 		if changed {
 			f.Result.Definition = row.Definition
 		}
-		for _, list := range [][]Argument{f.Args, f.Outputs} {
+		for _, list := range [][]Argument{f.Args, f.Outputs, f.States} {
 			for i := range list {
 				if a := &list[i]; a.Type.OID == row.OID {
 					if a.Type.Definition, a.SQL, changed = row.Definition, sql, true; a.Type.Kind == value.Array {

@@ -270,6 +270,8 @@ func (s *Schema) addObject(r *txn.Row) error {
 		return addParsed(r, parseSequence, s.addSequence)
 	case strings.HasPrefix(rest, functionObjects):
 		return addParsed(r, parseFunction, s.addFunction)
+	case strings.HasPrefix(rest, extensionObjects):
+		return addParsed(r, parseExtension, s.addExtension)
 	case strings.HasPrefix(rest, typeObjects):
 		return addParsed(r, parseType, s.addType)
 	case strings.HasPrefix(rest, schemaObjects):

@@ -64,6 +64,13 @@ func objectWithRolesOf(r *txn.Row, rest string, from, to *Roles) ([]byte, error)
 		}
 		f.Access = f.Access.withRolesOf(from, to)
 		return json.Marshal(f)
+	case strings.HasPrefix(rest, extensionObjects):
+		e, err := parseExtension(r)
+		if err != nil {
+			return nil, err
+		}
+		e.Access = e.Access.withRolesOf(from, to)
+		return json.Marshal(e)
 	case strings.HasPrefix(rest, typeObjects):
 		t, err := parseType(r)
 		if err != nil {

@@ -12,6 +12,9 @@ import (
 // restoreDependencies creates the types and functions that a restored table needs and the database lacks. It returns the table with the
 // types of this database. Those that exist must mean the same for the restored rows.
 func (s *Schema) restoreDependencies(tx *txn.Tx, t *Table) (_ *Schema, _ *Table, err error) {
+	if s, err = s.restoreExtensions(tx, t.Dependencies); err != nil {
+		return nil, nil, err
+	}
 	var changes typeChanges
 	for _, was := range t.Dependencies.Types {
 		wanted := was.Copy()
@@ -71,7 +74,7 @@ func (b Backup) functionNumbers(from *Root, s *Schema) (map[uint32]uint32, error
 
 // requireNamespace returns an error unless the SQL schema exists, which a restored table needs.
 func (s *Schema) requireNamespace(name string) error {
-	if s.Namespace(name) == nil {
+	if s.Namespace(name) == nil && name != systemCatalog {
 		return sqlstate.New(sqlstate.UndefinedSchema, "schema %q does not exist", name).With("", "Create it before the table is restored.")
 	}
 	return nil
@@ -93,7 +96,7 @@ func (t *Type) includes(o *Type) bool {
 		}
 		return reflect.DeepEqual(t.Domain, o.Domain) && reflect.DeepEqual(t.Composite, o.Composite)
 	}
-	return !slices.ContainsFunc(o.Labels, func(l Label) bool {
+	return t.Kind == o.Kind && !slices.ContainsFunc(o.Labels, func(l Label) bool {
 		return !slices.ContainsFunc(t.Labels, func(m Label) bool { return m.Stored == l.Stored })
 	})
 }
@@ -119,8 +122,13 @@ func (list typeChanges) valueType(v value.Type) value.Type {
 
 // function returns a copy of a function with its types converted, and without its Access. It must not run as its new owner, a superuser.
 func (list typeChanges) function(old *Function) Function {
-	f := *old
-	f.Access, f.Args, f.Result = nil, slices.Clone(f.Args), list.valueType(f.Result)
+	f := *old.copyWithSQL()
+	f.Access = nil
+	f.Result = list.valueType(f.Result)
+	f.States = slices.Clone(f.States)
+	for i := range f.States {
+		f.States[i].Type = list.valueType(f.States[i].Type)
+	}
 	f.SecurityDefiner = false
 	repin(&f, nil)
 	for i := range f.Args {

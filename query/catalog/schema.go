@@ -25,6 +25,8 @@ type Schema struct {
 	Functions map[string]*Function
 	// Types are by QualifiedName.
 	Types map[string]*Type
+	// Extensions are by name.
+	Extensions map[string]*Extension
 	// Namespaces are by name. PublicNamespace can be missing: see Schema.Namespace.
 	Namespaces map[string]*Namespace
 	// Defaults are the default privileges that ALTER DEFAULT PRIVILEGES has changed.
@@ -42,6 +44,9 @@ type Schema struct {
 	functions  copyOnWrite[Function]
 	types      copyOnWrite[Type]
 	namespaces copyOnWrite[Namespace]
+	extensions copyOnWrite[Extension]
+	overloads  copyOnWrite[[]*Function]
+	byName     map[string]*[]*Function // see Overloads
 	// The indexes may be those of an earlier version: see updateIndex.
 	tableIndex    atomic.Pointer[relationIndex[Table]]
 	sequenceIndex atomic.Pointer[relationIndex[Sequence]]
@@ -89,6 +94,7 @@ func (s *Schema) shareObjects(earlier *Schema) {
 	s.tables, s.sequences = earlier.tables, earlier.sequences
 	s.shareIndexes(earlier)
 	s.Functions, s.Types, s.Namespaces = earlier.Functions, earlier.Types, earlier.Namespaces
+	s.Extensions, s.byName = earlier.Extensions, earlier.byName
 	s.Defaults, s.Groups = earlier.Defaults, slices.Clip(earlier.Groups)
 }
 

@@ -54,7 +54,7 @@ func (s *Schema) withPath(path *searchPath, whole *Schema) *Schema {
 	c := &Schema{
 		Version: s.Version, Tables: s.Tables, Sequences: s.Sequences, Functions: s.Functions, Types: s.Types, Namespaces: s.Namespaces, Defaults: s.Defaults,
 		tables: s.tables, sequences: s.sequences, Groups: s.Groups, Next: s.Next, End: s.End, Numbers: s.Numbers, root: s.root, log: s.log, path: path, withoutPath: whole,
-		edits: s.edits,
+		edits: s.edits, Extensions: s.Extensions, byName: s.byName,
 	}
 	c.shareIndexes(s)
 	return c

@@ -68,6 +68,9 @@ func (f *Function) eachSQL(visit func(Part, *string)) {
 	for i := range f.Args {
 		visit(Part{DefaultPart, f.Args[i].Name}, &f.Args[i].Default)
 	}
+	for i := range f.Support {
+		visit(Part{DefaultPart, f.Support[i].Name}, &f.Support[i].Text)
+	}
 }
 
 // copyWithSQL returns a table whose SQL can be changed too.
@@ -84,7 +87,7 @@ func (t *Table) copyWithSQL() *Table {
 
 func (f *Function) copyWithSQL() *Function {
 	c := *f
-	c.Args = slices.Clone(f.Args)
+	c.Args, c.Support = slices.Clone(f.Args), slices.Clone(f.Support)
 	return &c
 }
 

@@ -20,7 +20,7 @@ const (
 	OIDsPerObject = schemaindex.OIDsPerBlock
 )
 
-// A Type is an enum, a domain or a composite type. It is immutable.
+// A Type is an enum, a domain, a composite type or the type of an extension. It is immutable.
 type Type struct {
 	// Number identifies the type within its database.
 	Number uint32
@@ -34,7 +34,12 @@ type Type struct {
 	Composite *Composite `json:",omitempty"`
 	Access    *Access    `json:",omitempty"`
 	Comment   string     `json:",omitempty"`
+	// Kind is that of an extension's type, and otherwise Null.
+	Kind value.Kind `json:",omitempty"`
 }
+
+// Extension returns the extension that has created the type, empty if there is none.
+func (t *Type) Extension() string { return t.Kind.Info().Extension }
 
 // A Label is a value of an enum.
 type Label struct {
@@ -50,6 +55,7 @@ func (l Label) Value() value.Value { return value.NewString(value.Enum, l.Stored
 
 // A Domain is a type whose values are those of another one that satisfy constraints.
 type Domain struct {
+	// Base has a Domain if this one is over another domain.
 	Base    value.Type
 	NotNull bool `json:",omitempty"`
 	// Default is an expression as SQL, empty for null.
@@ -105,7 +111,7 @@ func (t *Type) ValueType() value.Type {
 	for i, l := range t.Labels {
 		values[i] = l.Value()
 	}
-	return value.Type{Kind: value.Enum, OID: t.OID(), Definition: value.NewEnumType(t.SchemaName(), t.Name, values)}
+	return value.Type{Kind: cmp.Or(t.Kind, value.Enum), OID: t.OID(), Definition: value.NewEnumType(t.SchemaName(), t.Name, values)}
 }
 
 // Label returns the position in Labels of a label, -1 if the enum does not have it.

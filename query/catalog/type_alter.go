@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -85,6 +86,7 @@ func (c typeChange) dependent(d *Type) *Type {
 func (c typeChange) function(old *Function) *Function {
 	f := *old
 	f.Args, f.Outputs, f.Result = c.parameters(f.Args), c.parameters(f.Outputs), c.valueType(f.Result)
+	f.States = c.parameters(f.States)
 	return &f
 }
 
@@ -133,7 +135,7 @@ func (c typeChange) table(old *Table) *Table {
 // literal returns the text of a value of the enum, or of an array of it, with the new labels.
 func (c typeChange) literal(of value.Type, text string) string {
 	v, err := value.Parse(text, of)
-	if err != nil || of.OfRecords() {
+	if err != nil || cmp.Or(of.Element, of.Kind) != value.Enum {
 		return text
 	}
 	return c.next.ValueType().Definition.Relabel(v).String()

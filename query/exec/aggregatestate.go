@@ -17,7 +17,7 @@ import (
 
 // newState returns an empty state for an aggregate: a specialized one for its function and kind if there is one,
 // otherwise a genericState.
-func newState(a *compiledAggregate) aggregateState {
+func newState(r *run, a *compiledAggregate) aggregateState {
 	in, k := aggregateInput{compiledAggregate: a}, a.arg
 	if len(a.order) == 0 {
 		switch name := a.Func.Name; {
@@ -33,7 +33,7 @@ func newState(a *compiledAggregate) aggregateState {
 			return &minMaxState{aggregateInput: in, isMin: name == "bool_and", best: batch.Vector{Kind: a.kind}}
 		}
 	}
-	return &genericState{aggregateInput: in}
+	return &genericState{aggregateInput: in, r: r}
 }
 
 // A countState is the aggregateState of count. As in all states of this file, grow allocates groups, add adds input rows to their
@@ -450,7 +450,7 @@ func (s *minMaxState) result(v *batch.Vector) error {
 // A genericState runs any other aggregate, one value at a time.
 type genericState struct {
 	aggregateInput
-	r      *run // of the last add
+	r      *run
 	states []function.State
 	// With ORDER BY, the rows to add at the end: their groups, arguments and sort keys.
 	groups  []int32
@@ -463,7 +463,7 @@ func (s *genericState) clear() bool { return false }
 // grow adds empty states until there are n groups.
 func (s *genericState) grow(n int) {
 	for len(s.states) < n {
-		s.states = append(s.states, s.Func.Begin())
+		s.states = append(s.states, s.r.beginAggregate(s.Func))
 	}
 }
 

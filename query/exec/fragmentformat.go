@@ -62,6 +62,9 @@ func visitSent(v reflect.Value, note func(line string)) {
 		if t, ok := v.Interface().(value.Type); ok && t.Wide() {
 			note("wide numeric")
 		}
+		if t, ok := v.Interface().(value.Type); ok && t.Size != 0 && plan.ScalarType(t).Kind == value.Interval {
+			note("interval fields")
+		}
 		note("type " + wireType(v.Type()))
 		if w, ok := v.Interface().(plan.Windowed); ok && w.Agg == nil {
 			note("window " + w.Name)

@@ -191,7 +191,7 @@ func (g *groupIter) newTable(times int) *groupTable {
 	for i := range g.aggs {
 		a := &g.aggs[i]
 		if n.states[i] == nil || !n.states[i].clear() {
-			n.states[i] = newState(a)
+			n.states[i] = newState(g.r, a)
 		}
 		n.grows = n.grows || len(a.order) > 0 || a.Func.Gathers()
 	}

@@ -62,7 +62,7 @@ func (m *slidingAggregate) restart(from int) {
 	if m.Name == "string_agg" { // its results share memory with the state
 		m.sent += m.texts
 	}
-	m.state, m.included, m.known, m.texts = m.Agg.Begin(), [2]int{from, from}, false, 0
+	m.state, m.included, m.known, m.texts = m.window.r.beginAggregate(m.Agg), [2]int{from, from}, false, 0
 }
 
 // account counts a row or a text. bytes is the memory in use. After stepRows rows or stepBytes more bytes it adjusts

@@ -82,3 +82,20 @@ func (c *compiler) let(x *plan.Expr, l *layout) (expr, error) {
 		return body.eval(r, &with, rows)
 	}}, err
 }
+
+// beginAggregate returns the state of an empty group, which can call the functions of the session.
+func (r *run) beginAggregate(a *function.Aggregate) function.State {
+	if a.User == nil {
+		return a.Begin()
+	}
+	return a.User.Begin(func(f *function.Scalar, args []value.Value) (value.Value, error) {
+		if !f.Session || r.input.Calls == nil {
+			return f.CallContext(r.ctx, args)
+		}
+		results, err := r.input.Calls(r.ctx, f, [][]value.Value{args})
+		if err != nil {
+			return value.Value{}, err
+		}
+		return results[0], nil
+	})
+}

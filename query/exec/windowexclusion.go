@@ -55,7 +55,7 @@ func (f *excludingFunction) eachRow(current int, visit func(row int) (more bool,
 
 // aggregateFrame computes the aggregate anew from the rows in the frame of the current row, without the excluded ones.
 func (f *excludingFunction) aggregateFrame(current int) (value.Value, error) {
-	state := f.Agg.Begin()
+	state := f.window.r.beginAggregate(f.Agg)
 	f.texts = 0
 	err := f.eachRow(current, func(row int) (bool, error) {
 		counts, err := f.readArgs(&f.entering, row)

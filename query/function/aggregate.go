@@ -14,6 +14,8 @@ type Aggregate struct {
 	Args []value.Kind
 	// Result is the kind of the result, Null for that of the first argument.
 	Result value.Kind
+	// User is set for the call of an aggregate that CREATE AGGREGATE has made.
+	User *UserAggregate
 
 	begin  func() State
 	legacy bool // only fragments of nodes of older versions call it
@@ -36,7 +38,12 @@ type Removing interface {
 }
 
 // Begin returns the state of an empty group.
-func (a *Aggregate) Begin() State { return a.begin() }
+func (a *Aggregate) Begin() State {
+	if a.User != nil {
+		return a.User.Begin((*Scalar).Call)
+	}
+	return a.begin()
+}
 
 // Aggregates returns the overloads of an aggregate, in the order in which they are tried.
 func Aggregates(name string) []*Aggregate {
@@ -60,6 +67,7 @@ var aggregates = func() map[string][]*Aggregate {
 	for _, k := range (kind{value.Int8, value.Numeric}) {
 		add("sum", kind{k}, value.Numeric, func() State { return &decimalSum{} })
 	}
+	add("sum", kind{value.Money}, value.Money, func() State { return new(moneySum) })
 	add("sum", kind{value.Float4}, value.Float4, func() State { return &sequentialSum{} })
 	for _, k := range (kind{value.Float8, value.Interval}) {
 		add("sum", kind{k}, k, func() State { return &sequentialSum{} })
@@ -69,7 +77,7 @@ var aggregates = func() map[string][]*Aggregate {
 		add("avg", kind{k}, value.Numeric, func() State { return &decimalSum{mean: true} })
 	}
 	// text comes first: untyped literals are texts.
-	for _, k := range (kind{text, value.Int2, value.Int4, value.Int8, value.Numeric, value.Float8, value.Date, value.Timestamp, value.Interval, value.TimestampTZ, value.Float4, value.Time, value.Inet, value.Array, value.Enum, value.Char}) {
+	for _, k := range (kind{text, value.Int2, value.Int4, value.Int8, value.Numeric, value.Float8, value.Date, value.Timestamp, value.Interval, value.TimestampTZ, value.Float4, value.Time, value.Inet, value.Array, value.Enum, value.Char, value.CIText, value.Money, value.TimeTZ}) {
 		add("min", kind{k}, value.Null, func() State { return &minMax{sign: -1} })
 		add("max", kind{k}, value.Null, func() State { return &minMax{sign: 1} })
 	}

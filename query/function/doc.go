@@ -12,7 +12,8 @@
 //	dates and times           time, maketime, timezone
 //	to_char and its inverses  tochar_*, fromchar*, tonumber, numberformat
 //	containers                array, record, json*, subscriptassignment
-//	other types               network, oid, createdtype, textsearch*, lexemes
+//	other types               network, macaddr, money, point, timetz, oid, createdtype, textsearch*, lexemes
+//	operators, extensions     operator, extension
 //	aggregates and windows    aggregate, variance, orderedset, hypothetical, window
 //	volatile or per session   volatile, sequence, advisory, monitoring, sessiontable, userfunction
 //

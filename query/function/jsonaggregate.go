@@ -27,7 +27,7 @@ func (a *Aggregate) Gathers() bool {
 	case "string_agg", "array_agg", "json_agg", RowsAsJSON, "json_object_agg", "jsonb_agg", "jsonb_object_agg":
 		return true
 	}
-	return false
+	return a.User != nil // which may
 }
 
 // A jsonAgg is json_agg, or json_object_agg if there are keys.

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/phantomdb/phantomdb/query/internal/hstore"
 	"github.com/phantomdb/phantomdb/query/internal/jsonb"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -263,6 +264,8 @@ func appendJSON(b []byte, v value.Value) []byte {
 		if v.Finite() {
 			return v.Append(b)
 		}
+	case value.HStore:
+		return append(b, hstore.Map(v.Text()).JSON(jsonb.AppendQuoted, jsonb.AppendQuoted)...)
 	case value.Array:
 		items := v.Elements()
 		return appendJSONArray(b, &items, v.Dimensions())
@@ -312,7 +315,7 @@ func nodeOf(v value.Value) (jsonb.Node, error) {
 		}
 	case value.JSONB:
 		return v.Document().Node(), nil
-	case value.JSON, value.Array, value.Float8, value.Float4:
+	case value.JSON, value.HStore, value.Array, value.Float8, value.Float4:
 		d, err := jsonb.Parse(string(appendJSON(nil, v)))
 		return d.Node(), err
 	}

@@ -50,6 +50,7 @@ var networkFunctions = func() []Scalar {
 		}},
 		{Name: "inet_merge", Args: kind{value.Inet, value.Inet}, Result: value.CIDR, call: mergeNetworks},
 		{Name: AddToAddress, Args: kind{value.Inet, value.Int8}, Result: value.Inet, call: func(a args) (value.Value, error) { return offsetAddress(a[0], a[1].Int(), 1) }},
+		{Name: AddToAddress, Args: kind{value.Int8, value.Inet}, Result: value.Inet, call: func(a args) (value.Value, error) { return offsetAddress(a[1], a[0].Int(), 1) }},
 		{Name: SubtractFromAddress, Args: kind{value.Inet, value.Int8}, Result: value.Inet, call: func(a args) (value.Value, error) { return offsetAddress(a[0], a[1].Int(), -1) }},
 		{Name: SubtractFromAddress, Args: kind{value.Inet, value.Inet}, Result: value.Int8, call: subtractAddresses},
 		{Name: "&", Args: kind{value.Inet, value.Inet}, Result: value.Inet, call: func(a args) (value.Value, error) {

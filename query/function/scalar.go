@@ -3,6 +3,7 @@ package function
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -27,6 +28,8 @@ type Scalar struct {
 	// Volatile says that calls with the same arguments return different values, or have an effect. The function is
 	// called once for each row for which the statement evaluates it.
 	Volatile bool
+	// Stable says that PostgreSQL does not promise the same result in a later statement, so no index can store it.
+	Stable bool
 	// Former says that only fragments of nodes with an older version call the function.
 	Former bool
 	// Session says that the session computes the function, on its own node: see exec.Input. Unless it is Volatile, it only reads
@@ -112,12 +115,17 @@ var callableScalars = func() map[string][]*Scalar {
 			all[name] = list
 		}
 	}
+	for symbol, name := range operatorAliases {
+		all[symbol] = slices.Concat(all[symbol], all[name])
+	}
 	return all
 }()
 
 var scalars = func() map[string][]*Scalar {
 	all := map[string][]*Scalar{}
-	for _, list := range [][]Scalar{mathFunctions, moreMathFunctions, textFunctions, stringFunctions, timeFunctions, zoneFunctions, numberFormatFunctions, bitFunctions, arrayFunctions, anyAllComparisons, legacyArrayFunctions, regexpFunctions, volatileFunctions, sampleFunctions, sequenceFunctions, advisoryFunctions, sessionTableFunctions, jsonFunctions, byteFunctions, degreeFunctions, fromCharFunctions, makeTimeFunctions, jsonOperators, jsonOperatorFunctions, jsonBuilders, jsonAccessors, jsonPathFunctions, networkFunctions, bitStringFunctions, textSearchFunctions, cryptoFunctions, createdTypeFunctions, recordFunctions, orderedSetFunctions, unicodeFunctions, sendFunctions, lexemeFunctions} {
+	for _, list := range [][]Scalar{mathFunctions, moreMathFunctions, textFunctions, stringFunctions, timeFunctions, zoneFunctions, numberFormatFunctions, bitFunctions, arrayFunctions, anyAllComparisons, legacyArrayFunctions, regexpFunctions, volatileFunctions, sampleFunctions, sequenceFunctions, advisoryFunctions, sessionTableFunctions, jsonFunctions, byteFunctions, degreeFunctions, fromCharFunctions, makeTimeFunctions, jsonOperators, jsonOperatorFunctions, jsonBuilders, jsonAccessors, jsonPathFunctions, networkFunctions, bitStringFunctions, textSearchFunctions, cryptoFunctions, createdTypeFunctions, recordFunctions, orderedSetFunctions, unicodeFunctions, sendFunctions, lexemeFunctions,
+		macFunctions, moneyFunctions(), pointFunctions, timeTZFunctions(), operatorImplementations(), extensionFunctions(),
+	} {
 		for i := range list {
 			f := &list[i]
 			all[f.Name], f.memory = append(all[f.Name], f), memoryEstimates[f.Name]
@@ -132,11 +140,11 @@ var scalars = func() map[string][]*Scalar {
 	return all
 }()
 
-// Names returns the sorted names of all functions, without operators. It includes internal names, which contain a
+// Names returns the sorted names of all functions, without operators and extensions. It includes internal names, which contain a
 // blank.
 func Names() (list []string) {
 	for name := range callableScalars {
-		if name[0] >= 'a' && name[0] <= 'z' {
+		if name[0] >= 'a' && name[0] <= 'z' && !strings.Contains(name, ".") {
 			list = append(list, name)
 		}
 	}

@@ -45,3 +45,11 @@ func (c *UserCall) Scalar(args []value.Kind) *Scalar {
 	result, name := c.Returned()[0], strings.SplitN(c.Key, "\x00", 3)
 	return &Scalar{Name: userFunctionPrefix + name[0] + "." + name[1], Args: args, Result: result.Kind, OID: result.OID, Nulls: true, Volatile: !c.Stable, Session: true, User: c}
 }
+
+// A UserAggregate is the call of a user-defined aggregate in a plan. Its only argument is a record, because its transition function can
+// take nulls.
+type UserAggregate struct {
+	Result value.Type
+	// Begin returns the state of an empty group. call computes a function, also one of the session.
+	Begin func(call func(*Scalar, []value.Value) (value.Value, error)) State
+}

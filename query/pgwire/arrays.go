@@ -19,7 +19,7 @@ func appendTyped(b []byte, v value.Value, t value.Type) ([]byte, error) {
 		return appendArray(b, v, of)
 	case t.Kind == value.Record:
 		return appendRecord(b, v, t)
-	case t.OID == 0, t.Kind == value.Enum:
+	case t.OID == 0, t.Definition != "":
 		return appendBinary(b, v, t.Kind)
 	case list:
 		return appendVector(b, v, of)
@@ -73,6 +73,11 @@ func appendVector(b []byte, v value.Value, of value.Type) ([]byte, error) {
 
 // parseArray decodes an array in PostgreSQL's binary format, which names the element type.
 func parseArray(data []byte) (value.Value, error) { return parseArrayWith(data, decodeElement) }
+
+// decodeExtensionArray is parseArray for the type of an extension, whose OID differs between databases.
+func decodeExtensionArray(data []byte, k value.Kind) (value.Value, error) {
+	return parseArrayWith(data, func(data []byte, _ uint32) (value.Value, error) { return value.Receive(data, k) })
+}
 
 // decodeElement decodes an element of a binary array by the OID of its type. It returns an enum as a text.
 func decodeElement(data []byte, of uint32) (value.Value, error) {

@@ -15,46 +15,26 @@ import (
 
 // Type OIDs of pg_type. Some only occur as the declared types of parameters.
 const (
-	oidBool        = 16
-	oidBytea       = 17
-	oidName        = 19
-	oidInt8        = 20
-	oidInt2        = 21
-	oidInt4        = 23
-	oidText        = 25
-	oidOID         = 26
-	oidFloat4      = 700
-	oidFloat8      = 701
-	oidUnknown     = 705
-	oidBpchar      = 1042
-	oidVarchar     = 1043
-	oidDate        = 1082
-	oidTime        = 1083
-	oidTimestamp   = 1114
-	oidTimestampTZ = 1184
-	oidXID         = 28
-	oidCID         = 29
-	oidInterval    = 1186
-	oidNumeric     = 1700
-	oidUUID        = 2950
-	oidJSON        = 114
-	oidJSONB       = 3802
-	oidInet        = 869
-	oidCIDR        = 650
-	oidBit         = 1560
-	oidVarBit      = 1562
-	oidTSVector    = 3614
-	oidTSQuery     = 3615
+	oidName    = 19
+	oidInt8    = 20
+	oidOID     = 26
+	oidXID     = 28
+	oidCID     = 29
+	oidFloat4  = 700
+	oidUnknown = 705
+	oidVarchar = 1043
 )
 
 // kindByOID maps the declared type of a parameter to its kind. Null means that the statement determines it.
-var kindByOID = map[uint32]value.Kind{
-	0: value.Null, oidUnknown: value.Null, oidBool: value.Bool, oidBytea: value.Bytea, oidInt2: value.Int2, oidInt4: value.Int4, oidInt8: value.Int8,
-	oidOID: value.Int8, oidText: value.Text, oidName: value.Text, oidBpchar: value.Char, oidVarchar: value.Text, oidFloat4: value.Float4, oidTime: value.Time,
-	oidFloat8: value.Float8, oidDate: value.Date, oidTimestamp: value.Timestamp, oidTimestampTZ: value.TimestampTZ, oidInterval: value.Interval,
-	oidNumeric: value.Numeric, oidUUID: value.UUID, oidJSON: value.JSON, oidJSONB: value.JSONB, oidInet: value.Inet, oidCIDR: value.CIDR,
-	oidBit: value.Bit, oidVarBit: value.VarBit, oidTSVector: value.TSVector, oidTSQuery: value.TSQuery,
-}
+var kindByOID = func() map[uint32]value.Kind {
+	all := map[uint32]value.Kind{0: value.Null, oidUnknown: value.Null, oidOID: value.Int8, oidName: value.Text, oidVarchar: value.Text}
+	for k := range value.Kinds() {
+		if info := k.Info(); info.Name != "" && info.OID != 0 {
+			all[info.OID] = k
+		}
+	}
+	return all
+}()
 
 // declaredType returns the type that an OID declares a parameter or an element to have. For a user-defined type it has only the OID.
 func declaredType(oid uint32) (value.Type, error) {
@@ -235,29 +215,16 @@ func appendBinary(b []byte, v value.Value, k value.Kind) ([]byte, error) {
 		return binary.BigEndian.AppendUint32(b, uint32(p.Months)), nil
 	case value.Numeric:
 		return appendNumeric(b, v), nil
-	case value.JSONB:
-		return v.Append(append(b, jsonbVersion)), nil
-	case value.Inet, value.CIDR:
-		return appendNetwork(b, v), nil
-	case value.Enum:
-		return v.Append(b), nil
-	case value.Bit, value.VarBit:
-		return appendBitString(b, v.Text()), nil
-	case value.TSVector:
-		return appendTSVector(b, v), nil
-	case value.TSQuery:
-		return nil, errBinaryTSQuery()
+	case value.Text, value.Char, value.Bytea, value.UUID:
+		return append(b, v.Text()...), nil
 	}
-	return append(b, v.Text()...), nil
+	return v.Send(b)
 }
-
-// jsonbVersion is the first byte of a jsonb in binary. The text follows it.
-const jsonbVersion = 1
 
 // decodeParameter decodes a parameter. It reads dates and intervals in text format by the session's settings.
 func (c *conn) decodeParameter(data []byte, oid uint32, t *value.Type, format int16) (value.Value, error) {
 	switch {
-	case (t.Kind.Day() || t.Kind == value.Time || t.Kind == value.Interval) && format == formatText:
+	case (t.Kind.Info().HasClock || t.Kind == value.Interval) && format == formatText:
 		text := string(data)
 		v, err := value.ParseIn(text, value.Type{Kind: t.Kind}, c.session.Locale())
 		if word, _ := value.ClockWord(text); word != "" && err == nil {
@@ -266,6 +233,8 @@ func (c *conn) decodeParameter(data []byte, oid uint32, t *value.Type, format in
 		return v, err
 	case t.OfRecords() && format == formatBinary:
 		return decodeRecords(data, *t)
+	case t.Kind == value.Array && format == formatBinary && t.Element.Info().Extension != "":
+		return decodeExtensionArray(data, t.Element)
 	case t.Kind == value.Text && t.OID != 0 && format == formatBinary && isRegType(t.OID):
 		number, err := decodeFixedSize(data, oid, value.Int8)
 		return value.NewText(number.String()), err
@@ -307,27 +276,16 @@ func decodeParameter(data []byte, oid uint32, k value.Kind, format int16) (value
 		return parseArray(data)
 	}
 	switch k {
-	case value.Text, value.Char, value.JSON:
+	case value.Text, value.Char:
 		return value.Parse(string(data), value.Type{Kind: k})
-	case value.JSONB:
-		if len(data) == 0 || data[0] != jsonbVersion {
-			return value.Value{}, sqlstate.New(sqlstate.InvalidBinary, "unsupported jsonb version number")
-		}
-		return value.Parse(string(data[1:]), value.Type{Kind: k})
 	case value.Bytea:
 		return value.NewBytes(string(data)), nil
-	case value.Inet, value.CIDR:
-		return parseNetwork(data, k)
 	case value.Numeric:
 		return parseNumeric(data)
-	case value.Bit, value.VarBit:
-		return parseBitString(data, k)
-	case value.TSVector:
-		return parseTSVector(data)
-	case value.TSQuery:
-		return value.Value{}, errBinaryTSQuery()
+	case value.Null, value.Bool, value.Int2, value.Int4, value.Int8, value.Float4, value.Float8, value.UUID, value.Date, value.Time, value.Timestamp, value.TimestampTZ, value.Interval:
+		return decodeFixedSize(data, oid, k)
 	}
-	return decodeFixedSize(data, oid, k)
+	return value.Receive(data, k)
 }
 
 // decodeFixedSize decodes a binary parameter of a type with a fixed size.

@@ -52,8 +52,6 @@ func appendScalar(b []byte, v value.Value) []byte {
 		return append(b, null)
 	case value.UUID:
 		return append(append(b, present), v.Text()...)
-	case value.Char:
-		return appendEscaped(append(b, present), strings.TrimRight(v.Text(), " "))
 	case value.JSONB: // recursive too
 		return append(append(b, present), v.Document().AppendKey(nil)...)
 	}
@@ -67,7 +65,7 @@ func appendScalar(b []byte, v value.Value) []byte {
 		}
 		return appendNumeric(b, v.Text())
 	case value.LayoutTexts:
-		return appendEscaped(append(b, present), v.Text())
+		return appendEscaped(append(b, present), v.SortKey())
 	case value.LayoutPeriods:
 		days, micros := v.Period().Span()
 		return appendInt(appendInt(b, days), micros)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/phantomdb/phantomdb/query/internal/extension"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -44,8 +45,8 @@ func (w *pgCatalog) tableComments(t *table) []comment {
 // commentsIn returns the comments on the objects of a scope.
 func (w *pgCatalog) commentsIn(s *scope) (list []comment) {
 	if s.builtIn {
-		list = appendComment(list, address{"pg_extension", plpgsqlExtension, 0}, extensions[0].comment)
-		list = appendComment(list, address{"pg_language", languagePLpgSQL, 0}, extensions[0].comment)
+		list = appendComment(list, address{"pg_extension", plpgsqlExtension, 0}, extension.PLpgSQL.Comment)
+		list = appendComment(list, address{"pg_language", languagePLpgSQL, 0}, extension.PLpgSQL.Comment)
 	}
 	for _, t := range s.tables {
 		list = append(list, w.tableComments(t)...)
@@ -58,8 +59,11 @@ func (w *pgCatalog) commentsIn(s *scope) (list []comment) {
 	for _, t := range s.types {
 		list = appendComment(list, address{"pg_type", t.OID(), 0}, t.Comment)
 	}
-	for _, f := range s.functions {
-		list = appendComment(list, address{"pg_proc", functionOID(f), 0}, f.Comment)
+	for _, e := range s.extensions {
+		list = appendComment(list, extensionAddress(e), e.Comment)
+	}
+	for _, f := range s.routines {
+		list = appendComment(list, routineAddress(f), f.Comment)
 	}
 	for _, o := range s.sequences {
 		list = appendComment(list, address{"pg_class", o.oid, 0}, o.sequence.Comment)

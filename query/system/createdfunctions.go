@@ -1,21 +1,19 @@
 package system
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/routine"
 	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// The OIDs of the languages.
-const (
-	languageSQL     = 14
-	languagePLpgSQL = 13563
-)
+const languagePLpgSQL = 13563
 
 // functionOID returns the OID of a user-defined function.
 func functionOID(f *catalog.Function) uint32 { return firstOID + f.Number*tableOIDs }
@@ -37,18 +35,24 @@ func (w *pgCatalog) isFunctionVisible(f *catalog.Function) bool {
 
 // functionName returns the name of a function as SQL, with its schema only if the search path does not find it.
 func (w *pgCatalog) functionName(f *catalog.Function) string {
-	if w.isFunctionVisible(f) {
-		return function.QuoteName(f.Name)
+	name := f.Name
+	if f.Form != routine.Operator {
+		name = function.QuoteName(name)
 	}
-	return function.QuoteName(f.SchemaName()) + "." + function.QuoteName(f.Name)
+	if w.isFunctionVisible(f) {
+		return name
+	}
+	return function.QuoteName(f.SchemaName()) + "." + name
 }
 
 // fillCreatedFunctions adds the rows of pg_proc for user-defined functions.
 func fillCreatedFunctions(w *pgCatalog, add func(row)) {
 	for _, f := range w.functions {
-		language := languagePLpgSQL
-		if f.Language == "sql" {
-			language = languageSQL
+		language := 0
+		for _, l := range languages {
+			if l.name == f.Language {
+				language = l.oid
+			}
 		}
 		r := row{
 			"oid": functionOID(f), "proname": f.Name, "pronamespace": w.namespaces[f.SchemaName()], "proowner": f.Access.OwnerID(), "prolang": language, "procost": 100,
@@ -60,6 +64,9 @@ func fillCreatedFunctions(w *pgCatalog, add func(row)) {
 		}
 		if f.Procedure {
 			r["prokind"] = "p"
+		}
+		if f.Form == routine.Aggregate {
+			r["prokind"], r["proparallel"] = "a", cmp.Or(f.Options.Get("parallel"), "u")[:1]
 		}
 		w.describeParameters(r, f)
 		add(r)
@@ -258,7 +265,7 @@ func describeFunction(created func(*pgCatalog, *catalog.Function) string, builtI
 // functions to their language.
 func fillTriggerDepend(w *pgCatalog, add func(row)) {
 	for _, f := range w.functions {
-		if f.Language != "sql" { // which cannot be dropped
+		if f.Language == "plpgsql" { // the others cannot be dropped
 			add(dependency(address{"pg_proc", functionOID(f), 0}, address{"pg_language", languagePLpgSQL, 0}, dependsNormally))
 		}
 	}

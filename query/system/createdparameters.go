@@ -114,11 +114,11 @@ func (w *pgCatalog) describeParameters(r row, f *catalog.Function) {
 // fillSignatureDepend adds the rows of pg_depend from functions to the user-defined types of their parameters and results, and
 // to the tables of row types. pg_dump then creates these first.
 func fillSignatureDepend(w *pgCatalog, add func(row)) {
-	for _, f := range w.functions {
-		self, oids := address{"pg_proc", functionOID(f), 0}, []uint32{resultOID(f)}
+	for _, f := range w.routines {
+		self, oids := routineAddress(f), []uint32{resultOID(f)}
 		types := []value.Type{f.Result}
-		for _, p := range f.Parameters() {
-			oids, types = append(oids, parameterOID(p.Argument)), append(types, p.Type)
+		for _, p := range slices.Concat(f.Args, f.Outputs, f.States) {
+			oids, types = append(oids, parameterOID(p)), append(types, p.Type)
 		}
 		for _, t := range types {
 			if of := TableOfRowType(w.schema, t); of != nil {

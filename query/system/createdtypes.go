@@ -1,14 +1,17 @@
 package system
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/extension"
 	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
+	"github.com/phantomdb/phantomdb/query/internal/typeinfo"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -28,8 +31,13 @@ func typeInfoOf(t value.Type) *typeInfo {
 	}
 	_, name := t.Definition.Name()
 	like := types[typeAnyEnum]
-	if t.OfRecords() {
+	switch info := cmp.Or(t.Element, t.Kind).Info(); {
+	case t.OfRecords():
 		like = types[typeRecord]
+	case info.Category == typeinfo.String:
+		like = types[typeText]
+	case info.Extension != "":
+		like = types[value.Bytea.Info().OID]
 	}
 	d := derivedType(like, t.OID, name, function.QuoteName(name))
 	if t.Kind == value.Array {
@@ -45,7 +53,7 @@ func derivedType(like *typeInfo, oid uint32, name, sqlName string) *typeInfo {
 
 // arrayInfo returns the array type of a created type.
 func (d *typeInfo) arrayInfo() *typeInfo {
-	list := derivedType(types[types[kindOIDs[value.Int4]].list], d.list, "_"+d.name, d.sqlName+"[]")
+	list := derivedType(types[types[value.Int4.Info().OID].list], d.list, "_"+d.name, d.sqlName+"[]")
 	list.element, list.list = d.oid, 0
 	return list
 }
@@ -121,6 +129,13 @@ func (w *pgCatalog) unqualifySQL(sql string) string {
 	if len(w.schema.Types)+len(w.schema.Functions) == 0 {
 		return sql
 	}
+	if storedsql.OperatorsIn(sql) != nil {
+		sql = storedsql.RewriteReferences(sql, func(r *storedsql.Reference) {
+			if r.IsOperator && w.isOperatorVisible(*r) {
+				r.Namespace = ""
+			}
+		})
+	}
 	return qualifiedNames.ReplaceAllStringFunc(sql, func(text string) string {
 		if name, cast := strings.CutPrefix(text, "::"); cast {
 			if t := w.schema.FindType(catalog.SplitRelationLiteral(name)); t != nil && !strings.HasSuffix(name, "(") {
@@ -144,6 +159,11 @@ func (w *pgCatalog) schemaOfCall(stored, name string) string {
 	list, path := w.schema.FunctionsNamed("", name), w.schema.SearchPath()
 	if stored != Catalog && !storedsql.IsOutsideCatalog(stored, name) && len(w.schema.FunctionsNamed(stored, name)) == 0 {
 		stored = "" // releases up to 0.4.0 accepted a built-in function with any schema
+	}
+	if stored == "" && storedsql.IsOfExtension(name) { // it is older than its extension, in whose schema PostgreSQL has the function
+		if e := w.schema.Extensions[extension.Providing(name)]; e != nil {
+			stored = e.Namespace
+		}
 	}
 	if len(list) == 0 {
 		return stored
@@ -170,10 +190,18 @@ func fillCreatedTypes(w *pgCatalog, add func(row)) {
 		for _, r := range []row{r, list} {
 			r["typnamespace"], r["typowner"], r["typispreferred"] = w.namespaces[t.SchemaName()], t.Access.OwnerID(), false
 		}
+		if t.Extension() != "" {
+			add(r)
+			add(list)
+			continue
+		}
 		prefix := "enum"
 		if of := t.Domain; of != nil {
 			prefix = "domain"
-			r["typtype"], r["typbasetype"], r["typtypmod"], r["typnotnull"] = "d", TypeOID(of.Base), int(TypeModifier(of.Base)), of.NotNull
+			r["typtype"], r["typbasetype"], r["typtypmod"], r["typnotnull"] = "d", cmp.Or(of.Base.Domain, TypeOID(of.Base)), int(TypeModifier(of.Base)), of.NotNull
+			if of.Base.Domain != 0 {
+				r["typtypmod"] = -1
+			}
 			if of.Base.Collation != 0 {
 				r["typcollation"] = collationC
 			}
@@ -255,7 +283,7 @@ func fillInfoDomains(w *pgCatalog, add func(row)) {
 // fillTypeDepend adds the rows of pg_depend for array types, domains, and columns of user-defined types. pg_dump orders
 // objects by them.
 func fillTypeDepend(w *pgCatalog, add func(row)) {
-	class, typeClass, functions := Find(Catalog, "pg_class").oid, Find(Catalog, "pg_type").oid, Find(Catalog, "pg_proc").oid
+	class, typeClass := Find(Catalog, "pg_class").oid, Find(Catalog, "pg_type").oid
 	fillCompositeDepend(w, add)
 	for _, t := range w.types {
 		add(row{"classid": typeClass, "objid": t.OID() + arrayOffset, "refclassid": typeClass, "refobjid": t.OID(), "deptype": "i"})
@@ -264,7 +292,7 @@ func fillTypeDepend(w *pgCatalog, add func(row)) {
 			add(row{"classid": typeClass, "objid": t.OID(), "refclassid": typeClass, "refobjid": o.OID(), "deptype": "n"})
 		}
 		for _, f := range needs.Functions {
-			add(row{"classid": typeClass, "objid": t.OID(), "refclassid": functions, "refobjid": functionOID(f), "deptype": "n"})
+			add(row{"classid": typeClass, "objid": t.OID(), "refclassid": Find(Catalog, routineAddress(f).class).oid, "refobjid": functionOID(f), "deptype": "n"})
 		}
 	}
 	for _, t := range w.tables {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/routine"
 )
 
 // An address identifies an object in pg_depend: the relation of pg_catalog that lists it, its OID, and a column number,
@@ -61,8 +62,10 @@ func fillNamespaceDepend(w *pgCatalog, add func(row)) {
 	for _, t := range w.types {
 		in("pg_type", t.OID(), t.SchemaName())
 	}
-	for _, f := range w.functions {
-		in("pg_proc", functionOID(f), f.SchemaName())
+	for _, f := range w.routines {
+		if f.Form != routine.Cast {
+			in(routineAddress(f).class, functionOID(f), f.SchemaName())
+		}
 	}
 }
 

@@ -21,7 +21,10 @@ func fillCallDepend(w *pgCatalog, add func(row)) {
 			}
 		}
 	}
-	for _, f := range w.functions {
+	for _, f := range w.routines {
+		for _, c := range f.Support {
+			depend(routineAddress(f), "select "+c.Text)
+		}
 		for _, a := range f.Args {
 			depend(address{"pg_proc", functionOID(f), 0}, "select "+a.Default)
 		}
@@ -85,10 +88,14 @@ func (w *pgCatalog) calledBy(sql string) (list []address) {
 				found(address{"pg_class", oid, 0})
 			}
 		}
+		if r, _ := storedsql.ReferenceOf(n); r.IsOperator && r.Pin != 0 {
+			found(address{"pg_operator", firstOID + r.Pin*tableOIDs, 0})
+		}
 		if call, ok := n.(*pgquery.FuncCall); ok {
 			for _, f := range w.schema.FunctionsNamed(parse.QualifiedName(call.Funcname)) {
 				pin, given := storedsql.PinOf(call), len(call.Args)
-				if pin == f.Number || pin == 0 && given >= len(f.Args)-f.Defaults() && (given <= len(f.Args) || f.IsVariadic()) {
+				takes := given >= len(f.Args)-f.Defaults() && (given <= len(f.Args) || f.IsVariadic())
+				if pin == f.Number || (pin == 0 && takes && f.Extension == "") {
 					found(address{"pg_proc", functionOID(f), 0})
 				}
 			}

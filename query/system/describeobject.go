@@ -2,6 +2,7 @@ package system
 
 import (
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/routine"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -29,6 +30,12 @@ func (w *pgCatalog) describe(a address) string {
 		return named("schema", w.namespaceName(a.oid))
 	case "pg_proc":
 		return named("function", w.signature(a.oid))
+	case "pg_operator":
+		return named("operator", w.signature(a.oid))
+	case "pg_cast":
+		if f := w.createdFunction(a.oid); f != nil && f.Form == routine.Cast {
+			return "cast from " + w.formatType(parameterOID(f.Args[0]), -1) + " to " + w.formatType(parameterOID(f.Args[1]), -1)
+		}
 	case "pg_type":
 		if d := w.typeByOID(a.oid); d != nil {
 			return "type " + d.sqlName
@@ -42,6 +49,9 @@ func (w *pgCatalog) describe(a address) string {
 	case "pg_extension":
 		if a.oid == plpgsqlExtension {
 			return "extension plpgsql"
+		}
+		if list := w.scopeOfOID(a.oid).extensions; len(list) > 0 {
+			return "extension " + list[0].Name
 		}
 	case "pg_constraint":
 		if c := w.findConstraint(a.oid); c != nil {

@@ -1,8 +1,10 @@
 package system
 
 import (
+	"cmp"
 	"maps"
 	"strconv"
+	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
@@ -130,7 +132,11 @@ func setTypeLimits(r row, t value.Type) {
 		r["character_octet_length"] = 1 << 30
 	case t.Kind == value.Date:
 		r["datetime_precision"] = 0
-	case t.Kind.Day() || t.Kind == value.Interval || t.Kind == value.Time:
+	case t.Kind == value.Interval:
+		r["datetime_precision"] = int(cmp.Or(t.IntervalFields().Size, value.MaxPrecision+1) - 1)
+		_, fields, _ := strings.Cut(strings.ToUpper(t.String()), " ")
+		r["interval_type"] = orNull(fields)
+	case t.Kind.Info().HasPrecision:
 		r["datetime_precision"] = 6
 		if digits, ok := t.Precision(); ok {
 			r["datetime_precision"] = int(digits)

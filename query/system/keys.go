@@ -46,6 +46,10 @@ var relationKeys = map[string]keysByName{
 	Catalog + ".pg_type":               {"oid": ownOID, "typrelid": optionalOID, "typelem": optionalOID, "typarray": optionalOID, "typname": typeOrArrayName, "typnamespace": namespaceKey},
 	Catalog + ".pg_enum":               {"enumtypid": ownOID},
 	Catalog + ".pg_proc":               {"oid": ownOID, "proname": ownName, "pronamespace": namespaceKey},
+	Catalog + ".pg_operator":           {"oid": ownOID, "oprname": ownName, "oprnamespace": namespaceKey},
+	Catalog + ".pg_aggregate":          {"aggfnoid": ownOID},
+	Catalog + ".pg_cast":               {"oid": ownOID},
+	Catalog + ".pg_extension":          {"oid": ownOID, "extname": ownName},
 	Catalog + ".pg_namespace":          {"oid": ownOID, "nspname": ownName},
 	Catalog + ".pg_trigger":            {"oid": ownOID, "tgrelid": ownOID, "tgname": ownName},
 	Catalog + ".pg_rewrite":            {"oid": ownOID, "ev_class": ownOID},
@@ -156,7 +160,7 @@ func (s *ownerSearch) addKey(kind keyKind, k virtualtable.Key) {
 // the users of types, functions, namespaces and built-in objects.
 func (s *ownerSearch) addDependents(oid uint32) {
 	used := s.w.scopeOfOID(oid)
-	if (used.builtIn && oid != 0 && systemObjects[oid] == nil) || len(used.types)+len(used.functions)+len(used.schemas) > 0 || s.w.tableOfRowType(oid) != nil {
+	if (used.builtIn && oid != 0 && systemObjects[oid] == nil) || len(used.types)+len(used.routines)+len(used.extensions)+len(used.schemas) > 0 || s.w.tableOfRowType(oid) != nil {
 		s.needsScan = true
 		return
 	}

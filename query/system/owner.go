@@ -13,7 +13,7 @@ import (
 type owner struct {
 	oid        uint32
 	schema     string // its namespace, or the name of a namespace
-	definition any    // a pointer to a Table, Sequence, Type or Function of package catalog; nil for a namespace
+	definition any    // a pointer to a Table, Sequence, Type, Function or Extension of package catalog; nil for a namespace
 }
 
 func tableOwner(t *catalog.Table) owner { return owner{tableOID(t), t.SchemaName(), t} }
@@ -49,6 +49,9 @@ func (w *pgCatalog) indexOtherOwners() map[schemaindex.Term][]owner {
 		if IsRowType(f.Result) || slices.ContainsFunc(f.Parameters(), func(p catalog.Parameter) bool { return IsRowType(p.Type) || p.Default != "" }) {
 			add(o, mayUseRelations)
 		}
+	}
+	for _, e := range w.schema.Extensions {
+		addNamed(owner{extensionAddress(e).oid, e.Namespace, e}, e.Name)
 	}
 	for _, t := range w.schema.Types {
 		o := owner{t.OID(), t.SchemaName(), t}
@@ -96,12 +99,14 @@ func (w *pgCatalog) allOwners() []owner {
 
 // A scope has the objects whose rows a fill function adds. The function must find any other object through the schema.
 type scope struct {
-	builtIn   bool // the system relations, and the built-in types and functions
-	tables    []*table
-	sequences []*object
-	types     []*catalog.Type
-	functions []*catalog.Function
-	schemas   []string
+	builtIn    bool // the system relations, and the built-in types and functions
+	tables     []*table
+	sequences  []*object
+	types      []*catalog.Type
+	routines   []*catalog.Function
+	functions  []*catalog.Function // the routines that pg_proc lists
+	extensions []*catalog.Extension
+	schemas    []string
 }
 
 func scopeOf(owners ...owner) (s scope) {
@@ -114,7 +119,12 @@ func scopeOf(owners ...owner) (s scope) {
 		case *catalog.Type:
 			s.types = append(s.types, d)
 		case *catalog.Function:
-			s.functions = append(s.functions, d)
+			s.routines = append(s.routines, d)
+			if d.Form.IsCallable() {
+				s.functions = append(s.functions, d)
+			}
+		case *catalog.Extension:
+			s.extensions = append(s.extensions, d)
 		default:
 			s.schemas = append(s.schemas, o.schema)
 		}

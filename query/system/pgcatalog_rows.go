@@ -103,7 +103,7 @@ func fillAttribute(w *pgCatalog, add func(row)) {
 			name string
 			kind value.Kind
 		}{{lastValue, value.Int8}, {"log_cnt", value.Int8}, {"is_called", value.Bool}} {
-			attribute(o.oid, i+1, c.name, kindOIDs[c.kind], row{"attnotnull": true})
+			attribute(o.oid, i+1, c.name, c.kind.Info().OID, row{"attnotnull": true})
 		}
 	}
 	w.eachComposite(func(t *catalog.Type) {

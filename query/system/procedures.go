@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/routine"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -51,9 +52,12 @@ var allProcedures = sync.OnceValue(func() *procedures {
 		if k == value.Null {
 			return typeElement
 		}
-		return kindOIDs[k]
+		return k.Info().OID
 	}
 	add := func(n procedure, of []value.Kind) {
+		if slices.ContainsFunc(of, func(k value.Kind) bool { return k.Info().Extension != "" }) { // the extension lists it
+			return
+		}
 		for _, k := range of {
 			n.args = append(n.args, kind(k))
 		}
@@ -82,9 +86,9 @@ var allProcedures = sync.OnceValue(func() *procedures {
 		}
 	}
 	// Functions that package function does not have.
-	add(procedure{name: "now", kind: "f", result: kindOIDs[value.TimestampTZ]}, nil)
+	add(procedure{name: "now", kind: "f", result: value.TimestampTZ.Info().OID}, nil)
 	for _, k := range []value.Kind{value.Int4, value.Int8} {
-		add(procedure{name: "generate_series", kind: "f", result: kindOIDs[k], returnsSet: true}, []value.Kind{k, k})
+		add(procedure{name: "generate_series", kind: "f", result: k.Info().OID, returnsSet: true}, []value.Kind{k, k})
 	}
 	names := make([]string, 0, len(functions))
 	for name := range functions {
@@ -116,28 +120,31 @@ func (p *procedures) addInternal() {
 		f := strings.Fields(line)
 		own, in := genericType(f), []uint32{}
 		if own != parseOID(f[0]) || f[14] != "-" || own == typeRecord { // they depend on the element type or on the modifier
-			in = []uint32{typeOID, kindOIDs[value.Int4]}
+			in = []uint32{typeOID, value.Int4.Info().OID}
 		}
 		add(f[9], typeInternal, typeInternal)
 		add(f[10], own, append([]uint32{typeCstring}, in...)...)
 		add(f[11], typeCstring, own)
 		add(f[12], own, append([]uint32{typeInternal}, in...)...)
 		add(f[13], 17, own)
-		add(f[14], kindOIDs[value.Int4], types[typeCstring].list)
-		add(f[15], typeCstring, kindOIDs[value.Int4])
-		add(f[16], kindOIDs[value.Bool], typeInternal)
+		add(f[14], value.Int4.Info().OID, types[typeCstring].list)
+		add(f[15], typeCstring, value.Int4.Info().OID)
+		add(f[16], value.Bool.Info().OID, typeInternal)
 	}
 	add("ginhandler", typeInternal, typeInternal)
 	add("hashhandler", typeInternal, typeInternal)
 	add(callHandler, typesByName["language_handler"].oid)
 	add(inlineHandler, typesByName["void"].oid, typeInternal)
 	add(validator, typesByName["void"].oid, typeOID)
+	for _, name := range routine.Estimators {
+		add(name, value.Float8.Info().OID, typeInternal)
+	}
 	add("enum_in", typeAnyEnum, typeCstring, typeOID)
 	add("enum_out", typeCstring, typeAnyEnum)
 	add("enum_recv", typeAnyEnum, typeInternal, typeOID)
-	add("enum_send", kindOIDs[value.Bytea], typeAnyEnum)
-	add("domain_in", typeAny, typeCstring, typeOID, kindOIDs[value.Int4])
-	add("domain_recv", typeAny, typeInternal, typeOID, kindOIDs[value.Int4])
+	add("enum_send", value.Bytea.Info().OID, typeAnyEnum)
+	add("domain_in", typeAny, typeCstring, typeOID, value.Int4.Info().OID)
+	add("domain_recv", typeAny, typeInternal, typeOID, value.Int4.Info().OID)
 }
 
 // genericType returns the type that a type's input function returns. f is a line of types.txt. Arrays share a function,

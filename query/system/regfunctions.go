@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/routine"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -25,10 +26,8 @@ var lookups = map[string]struct {
 func init() {
 	functions[ProcedureOf] = []catalogFunction{{kindList{value.Text}, oid, oidByName((*pgCatalog).findProcedure)}}
 	functions[ProcedureName] = []catalogFunction{{kindList{value.Int8}, text, nameByOID((*pgCatalog).signature)}}
-	functions[operatorOf] = []catalogFunction{{kindList{value.Text}, oid, oidByName(func(*pgCatalog, string) (uint32, error) {
-		return 0, sqlstate.New(sqlstate.FeatureNotSupported, "names of type regoperator are not supported: pg_operator is empty")
-	})}}
-	functions[operatorName] = []catalogFunction{{kindList{value.Int8}, text, nameByOID(func(*pgCatalog, uint32) string { return "" })}}
+	functions[operatorOf] = []catalogFunction{{kindList{value.Text}, oid, oidByName((*pgCatalog).findOperator)}}
+	functions[operatorName] = functions[ProcedureName]
 	functions[dictionaryOf] = []catalogFunction{{kindList{value.Text}, oid, oidByName(findDictionary)}}
 	functions[dictionaryOut] = []catalogFunction{{kindList{value.Int8}, text, nameByOID(dictionaryName)}}
 	for name, l := range lookups {
@@ -43,6 +42,9 @@ func (w *pgCatalog) signature(oid uint32) string {
 		list := make([]string, len(f.Args))
 		for i, a := range f.Args {
 			list[i] = w.formatType(parameterOID(a), -1)
+		}
+		if f.Form == routine.Operator && len(list) == 1 {
+			list = []string{"NONE", list[0]}
 		}
 		return w.functionName(f) + "(" + strings.Join(list, ",") + ")"
 	}
@@ -115,6 +117,15 @@ func (w *pgCatalog) findProcedure(text string) (uint32, error) {
 		}
 	}
 	return 0, sqlstate.New(sqlstate.UndefinedFunction, "function %q does not exist", text)
+}
+
+// findOperator returns the OID of a created operator by its symbol and its operands, such as %(text,text).
+func (w *pgCatalog) findOperator(text string) (uint32, error) {
+	oid, err := w.findProcedure(strings.NewReplacer("(NONE,", "(", "(none,", "(").Replace(text))
+	if sqlstate.Of(err) == sqlstate.UndefinedFunction {
+		err = sqlstate.New(sqlstate.FeatureNotSupported, "operator %s is not in pg_operator, which lacks the built-in operators", text)
+	}
+	return oid, err
 }
 
 // splitSignature splits a text such as f(numeric(10,2), "a,b") into the name and the argument types.

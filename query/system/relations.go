@@ -245,6 +245,8 @@ var rowFunctions = map[string]func(w *pgCatalog, add func(row)){
 	Catalog + ".pg_stat_wal":                     fillZeros,
 	Catalog + ".pg_available_extensions()":       fillExtensionFiles,
 	Catalog + ".pg_available_extension_versions": fillExtensionVersions,
+	Catalog + ".pg_operator":                     fillOperator,
+	Catalog + ".pg_aggregate":                    fillAggregate,
 	Catalog + ".pg_cast":                         fillCast,
 	Catalog + ".pg_opfamily":                     fillOperatorFamily,
 	Catalog + ".pg_ts_parser":                    fillTextParsers,

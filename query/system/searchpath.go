@@ -1,6 +1,8 @@
 package system
 
 import (
+	"strings"
+
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
 )
@@ -8,6 +10,9 @@ import (
 // Lookup returns the relation of the system catalog that a name refers to, nil if there is none. The schema may be empty: then
 // the search path decides, which has pg_catalog first unless it names it elsewhere.
 func Lookup(s *catalog.Schema, schema, name string) *Relation {
+	if e := s.Extensions["pg_stat_statements"]; e != nil && schema == e.Namespace && strings.HasPrefix(name, e.Name) {
+		schema = Catalog
+	}
 	if schema != "" {
 		return Find(schema, name)
 	}

@@ -35,7 +35,7 @@ func cacheSize(q *catalog.Sequence) int64 { return max(q.Cache, 1) }
 func fillSequence(w *pgCatalog, add func(row)) {
 	w.eachSequence(func(q *catalog.Sequence, oid uint32, _ *table, _ int) {
 		add(row{
-			"seqrelid": oid, "seqtypid": kindOIDs[q.Type], "seqstart": q.Start, "seqincrement": q.Increment, "seqmax": q.Max, "seqmin": q.Min,
+			"seqrelid": oid, "seqtypid": q.Type.Info().OID, "seqstart": q.Start, "seqincrement": q.Increment, "seqmax": q.Max, "seqmin": q.Min,
 			"seqcache": cacheSize(q), "seqcycle": q.Cycle,
 		})
 	})
@@ -45,7 +45,7 @@ func fillSequence(w *pgCatalog, add func(row)) {
 func fillSequences(w *pgCatalog, add func(row)) {
 	w.eachSequence(func(q *catalog.Sequence, oid uint32, _ *table, _ int) {
 		add(row{
-			"schemaname": q.SchemaName(), "sequencename": q.Name, "sequenceowner": encodeOwner(q.Access), "data_type": kindOIDs[q.Type], "start_value": q.Start,
+			"schemaname": q.SchemaName(), "sequencename": q.Name, "sequenceowner": encodeOwner(q.Access), "data_type": q.Type.Info().OID, "start_value": q.Start,
 			"min_value": q.Min, "max_value": q.Max, "increment_by": q.Increment, "cycle": q.Cycle, "cache_size": cacheSize(q), lastValue: oid,
 		})
 	})
@@ -59,7 +59,7 @@ func fillInfoSequences(w *pgCatalog, add func(row)) {
 			return
 		}
 		add(row{
-			"sequence_catalog": Database, "sequence_schema": q.SchemaName(), "sequence_name": q.Name, "data_type": types[kindOIDs[q.Type]].sqlName,
+			"sequence_catalog": Database, "sequence_schema": q.SchemaName(), "sequence_name": q.Name, "data_type": types[q.Type.Info().OID].sqlName,
 			"numeric_precision": map[value.Kind]int{value.Int2: 16, value.Int4: 32, value.Int8: 64}[q.Type], "numeric_precision_radix": 2, "numeric_scale": 0,
 			"start_value": text(q.Start), "minimum_value": text(q.Min), "maximum_value": text(q.Max), "increment": text(q.Increment), "cycle_option": yesOrNo(q.Cycle),
 			seenBy: granteesOf(catalog.SequenceObject, q.Access, catalog.SequenceObject.All()).in(q.SchemaName()),

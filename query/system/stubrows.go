@@ -26,25 +26,6 @@ const (
 	validator     = "plpgsql_validator"
 )
 
-// fillExtensionDepend adds the rows of pg_depend for the members of the extension plpgsql.
-func fillExtensionDepend(w *pgCatalog, add func(row)) {
-	if !w.builtIn {
-		return
-	}
-	extension := address{"pg_extension", plpgsqlExtension, 0}
-	add(dependency(address{"pg_language", languagePLpgSQL, 0}, extension, dependsAsMember))
-	for _, name := range []string{callHandler, inlineHandler, validator} {
-		add(dependency(address{"pg_proc", w.procedures.internal[name], 0}, extension, dependsAsMember))
-	}
-}
-
-const plpgsqlExtension = 13559
-
-// fillExtension adds the rows of pg_extension.
-func fillExtension(_ *pgCatalog, add func(row)) {
-	add(row{"oid": plpgsqlExtension, "extname": "plpgsql", "extowner": ownerOID, "extnamespace": namespaces[Catalog], "extversion": "1.0"})
-}
-
 // fillUserTables adds the rows of pg_statio_user_tables and pg_statio_all_tables. Their counters are null, because I/O
 // is not counted.
 func fillUserTables(w *pgCatalog, add func(row)) {
@@ -58,32 +39,3 @@ func fillUserTables(w *pgCatalog, add func(row)) {
 
 // fillZeros adds the only row of a relation such as pg_stat_wal, whose counters are all 0: see zeroRows.
 func fillZeros(_ *pgCatalog, add func(row)) { add(row{}) }
-
-// extensions are those that are built in, and so always installed.
-var extensions = []struct{ name, version, comment string }{
-	{"plpgsql", "1.0", "PL/pgSQL procedural language"},
-	{"pg_stat_statements", "1.10", "track planning and execution statistics of all SQL statements executed"},
-	{"pgcrypto", "1.3", "cryptographic functions"},
-	{"uuid-ossp", "1.1", "generate universally unique identifiers (UUIDs)"},
-}
-
-// fillAvailableExtensions adds the rows of pg_available_extensions.
-func fillAvailableExtensions(_ *pgCatalog, add func(row)) {
-	for _, e := range extensions {
-		add(row{"name": e.name, "default_version": e.version, "installed_version": e.version, "comment": e.comment})
-	}
-}
-
-// fillExtensionFiles adds the rows of pg_available_extensions().
-func fillExtensionFiles(_ *pgCatalog, add func(row)) {
-	for _, e := range extensions {
-		add(row{"name": e.name, "default_version": e.version, "comment": e.comment})
-	}
-}
-
-// fillExtensionVersions adds the rows of pg_available_extension_versions.
-func fillExtensionVersions(_ *pgCatalog, add func(row)) {
-	for _, e := range extensions {
-		add(row{"name": e.name, "version": e.version, "installed": true, "superuser": false, "trusted": true, "relocatable": false, "schema": Catalog, "comment": e.comment})
-	}
-}

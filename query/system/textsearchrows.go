@@ -1,7 +1,10 @@
 package system
 
 import (
+	"slices"
+
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/extension"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -83,12 +86,16 @@ func fillTextMappings(_ *pgCatalog, add func(row)) {
 
 // dictionaryName returns the name of a text search dictionary, empty if there is none with the OID.
 func dictionaryName(_ *pgCatalog, oid uint32) string {
-	return map[uint32]string{simpleDictionary: "simple", englishStemmer: "english_stem"}[oid]
+	return map[uint32]string{simpleDictionary: "simple", englishStemmer: "english_stem", extension.UnaccentDictionary: "unaccent"}[oid]
 }
 
 // findDictionary returns the OID of a text search dictionary.
 func findDictionary(w *pgCatalog, text string) (uint32, error) {
 	schema, name := catalog.SplitRelationLiteral(text)
+	// The scope of a table has the extension's functions, but not the extension.
+	if name == "unaccent" && slices.ContainsFunc(w.schema.FunctionsNamed(schema, name), func(f *catalog.Function) bool { return f.Extension == name }) {
+		return extension.UnaccentDictionary, nil
+	}
 	for _, oid := range []uint32{simpleDictionary, englishStemmer} {
 		if dictionaryName(w, oid) == name && (schema == "" || schema == Catalog) {
 			return oid, nil

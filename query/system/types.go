@@ -20,8 +20,6 @@ const (
 	typeOID          = 26
 	typeBpchar       = 1042
 	typeVarchar      = 1043
-	typeTimestamp    = 1114
-	typeTimestampTZ  = 1184
 	typeNumeric      = 1700
 	typeClass        = 2205
 	typeRecord       = 2249
@@ -49,16 +47,6 @@ const (
 // Pair is the type of a row (x smallint, n integer).
 var Pair = value.Type{Kind: value.Text, OID: typeRecord}
 
-// kindOIDs has the OID of the type of each Kind.
-var kindOIDs = [...]uint32{
-	value.Null: typeText, value.Bool: 16, value.Int2: 21, value.Int4: 23, value.Int8: 20, value.Numeric: 1700, value.Float8: 701, value.Text: typeText,
-	value.Bytea: 17, value.Date: 1082, value.Timestamp: 1114, value.Interval: 1186, value.TimestampTZ: 1184, value.UUID: 2950, value.Float4: 700, value.Time: 1083,
-	value.JSON: 114, value.JSONB: 3802, value.Inet: 869, value.CIDR: 650, value.Array: typeAnyArray,
-	value.Bit: 1560, value.VarBit: 1562, value.TSVector: 3614, value.TSQuery: 3615,
-	value.Enum:   typeAnyEnum, // the OID of its type is in the [value.Type]
-	value.Record: typeRecord, value.Char: typeBpchar,
-}
-
 // TypeOID returns PostgreSQL's OID of a type.
 func TypeOID(t value.Type) uint32 {
 	switch {
@@ -74,10 +62,8 @@ func TypeOID(t value.Type) uint32 {
 		return typeBpchar
 	case t.Varying():
 		return typeVarchar
-	case t.Kind.Known():
-		return kindOIDs[t.Kind]
 	}
-	return typeText
+	return t.Kind.Info().OID
 }
 
 // TypeSize returns the size of a type's values in PostgreSQL in bytes, -1 if it varies.
@@ -100,6 +86,8 @@ func TypeModifier(t value.Type) int32 {
 		return -1
 	case precise:
 		return digits
+	case t.Kind == value.Interval:
+		return t.Scale<<16 | digits
 	case t.Kind.BitString():
 		return t.Size
 	case t.Kind == value.Numeric:
@@ -192,8 +180,8 @@ func (d *typeInfo) valueType() value.Type {
 	case d.isArray():
 		return value.ArrayOf(types[d.element].valueType())
 	}
-	if k := slices.Index(kindOIDs[:], d.oid); k > 0 && d.oid != typeRecord { // the records of the catalog are texts
-		return value.Type{Kind: value.Kind(k)}
+	if k := kindWithOID(d.oid); k != value.Null && d.oid != typeRecord { // the records of the catalog are texts
+		return value.Type{Kind: k}
 	}
 	t := value.Type{Kind: value.Text, OID: d.oid}
 	switch d.name {
@@ -201,6 +189,16 @@ func (d *typeInfo) valueType() value.Type {
 		t.Kind = value.Int8
 	}
 	return t
+}
+
+// kindWithOID returns the kind whose only type has an OID, Null if there is none.
+func kindWithOID(oid uint32) value.Kind {
+	for k := range value.Kinds() {
+		if k.Info().OID == oid {
+			return k
+		}
+	}
+	return value.Null
 }
 
 // unboundedTypeNames has the names for types without a length whose SQL names mean the length 1.
@@ -216,11 +214,13 @@ func formatType(oid uint32, modifier int64) string {
 		return "???"
 	case d.isArray():
 		return formatType(d.element, modifier) + "[]"
-	case (oid == typeTimestamp || oid == typeTimestampTZ) && modifier >= 0:
-		return strings.Replace(d.sqlName, "timestamp", fmt.Sprintf("timestamp(%d)", modifier), 1)
-	case oid == kindOIDs[value.Time] && modifier >= 0:
-		return fmt.Sprintf("time(%d) without time zone", modifier)
-	case (oid == kindOIDs[value.Bit] || oid == kindOIDs[value.VarBit]) && modifier > 0:
+	case modifier < 0:
+		return d.sqlName
+	case kindWithOID(oid).Info().HasPrecision:
+		return value.Precise(kindWithOID(oid), int32(modifier)).String()
+	case kindWithOID(oid) == value.Interval:
+		return value.Type{Kind: value.Interval, Size: int32(modifier&0xffff) + 1, Scale: int32(modifier >> 16)}.String()
+	case kindWithOID(oid).BitString() && modifier > 0:
 		return fmt.Sprintf("%s(%d)", d.sqlName, modifier)
 	case modifier < 4:
 		return d.sqlName

@@ -29,6 +29,11 @@ func (w *pgCatalog) viewDefinition(t *catalog.Table) string {
 				name.Names = name.Names[1:]
 			}
 		}
+		if x, ok := n.(*pgquery.A_Expr); ok && len(x.Name) > 1 {
+			if r, _ := storedsql.ReferenceOf(x); w.isOperatorVisible(r) {
+				x.Name = x.Name[1:]
+			}
+		}
 		if f, ok := n.(*pgquery.FuncCall); ok {
 			name := f.Funcname[len(f.Funcname)-1]
 			if schema := w.schemaOfCall(parse.QualifiedName(f.Funcname)); schema != "" {

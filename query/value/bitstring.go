@@ -1,6 +1,7 @@
 package value
 
 import (
+	"encoding/binary"
 	"strconv"
 	"strings"
 
@@ -12,11 +13,27 @@ import (
 // MaxBits is the greatest length of a bit string type, as in PostgreSQL.
 const MaxBits = 83_886_080
 
+func init() {
+	d := descriptor{
+		info:   info{Name: "varbit", SQL: "bit varying", OID: 1562, Overloads: true, Class: 10043, Family: 2002},
+		layout: LayoutTexts, parse: parseBits, send: sendBits, receive: receiveBits,
+		modify: func(v Value, t Type) (Value, error) { return v, v.checkBits(t) },
+	}
+	register(VarBit, d)
+	d.info = info{Name: "bit", OID: 1560, Overloads: true, Class: 10002, Family: 423}
+	d.casts = []cast{
+		{Bit, VarBit, implicit, relabel}, {VarBit, Bit, implicit, relabel},
+		{Bit, Int4, explicit, Value.bitsAsInteger}, {Bit, Int8, explicit, Value.bitsAsInteger},
+		{Int4, Bit, explicit, nil}, {Int8, Bit, explicit, nil}, // they need the length: see castToBits
+	}
+	register(Bit, d)
+}
+
 // BitString reports whether the kind is bit or bit varying.
 func (k Kind) BitString() bool { return k == Bit || k == VarBit }
 
 // parseBits parses binary digits, with or without a b before them, or an x and hexadecimal digits.
-func parseBits(text string, k Kind) (Value, error) {
+func parseBits(text string, k Kind, _ Locale) (Value, error) {
 	base, name, digits := 2, "binary", text
 	if text != "" && text[0]|0x20 == 'x' {
 		base, name, digits = 16, "hexadecimal", text[1:]
@@ -88,4 +105,29 @@ func (v Value) checkBits(t Type) error {
 		return sqlstate.New(sqlstate.StringTooLong, "bit string too long for type %v", t)
 	}
 	return nil
+}
+
+// sendBits appends a bit string in binary: the number of bits, and the bits from the highest one of each byte on.
+func sendBits(b []byte, v Value) []byte {
+	digits := v.s
+	b = binary.BigEndian.AppendUint32(b, uint32(len(digits)))
+	for i := range len(digits) {
+		if i%8 == 0 {
+			b = append(b, 0)
+		}
+		b[len(b)-1] |= digits[i] & 1 << (7 - i%8)
+	}
+	return b
+}
+
+// receiveBits decodes the binary format of sendBits into a value of kind k.
+func receiveBits(data []byte, k Kind) (Value, error) {
+	if len(data) < 4 || (uint64(binary.BigEndian.Uint32(data))+7)/8 != uint64(len(data)-4) {
+		return Value{}, sqlstate.New(sqlstate.InvalidBinary, "invalid length in external bit string")
+	}
+	digits := make([]byte, binary.BigEndian.Uint32(data))
+	for i := range digits {
+		digits[i] = '0' + data[4+i/8]>>(7-i%8)&1
+	}
+	return NewString(k, string(digits)), nil
 }

@@ -41,20 +41,12 @@ func Cast(v Value, t Type) (Value, error) {
 // Castable reports whether there is a cast from one kind to another.
 func Castable(from, to Kind) bool {
 	switch {
-	case from == to, from == Null, to.isString(), from.isString():
+	case from == to, from == Null, to.castsThroughText(), from.castsThroughText(), castBetween(from, to).context != 0:
 		return true
 	case from.Number() && to.Number():
 		return true
 	case from == Bool && to == Int4, from == Int4 && to == Bool:
 		return true
-	case from == Inet && to == CIDR, from == CIDR && to == Inet:
-		return true
-	case from.BitString() && to.BitString(), from == Bit && (to == Int4 || to == Int8), to == Bit && (from == Int4 || from == Int8):
-		return true
-	case from == JSON && to == JSONB, from == JSONB && (to == JSON || to == Bool || to.Number()):
-		return true
-	}
-	switch {
 	case from == Time:
 		return to == Interval
 	case to == Time:
@@ -66,33 +58,20 @@ func Castable(from, to Kind) bool {
 // convert converts v, which must not be null, to the kind k, without length, precision or scale. It returns an error if
 // there is no such cast.
 func (v Value) convert(k Kind) (Value, error) {
-	switch {
-	case v.kind == Char && k == Text:
-		return NewText(trimBlanks(v.s)), nil
-	case v.kind.isString():
+	switch registered := castBetween(v.kind, k); {
+	case registered.convert != nil:
+		return registered.convert(v, k)
+	case v.kind == Char && k.castsThroughText():
+		return NewString(k, trimBlanks(v.s)), nil
+	case v.kind.castsThroughText():
 		return parse(v.s, k)
-	case k == Char:
+	case k != Text && k.castsThroughText():
 		text, err := v.convert(Text)
-		return NewString(Char, text.s), err
+		return NewString(k, text.s), err
 	case k == Text && v.kind == Bool:
 		return NewText(map[bool]string{true: "true", false: "false"}[v.Bool()]), nil
-	case k == Text && v.kind == Inet: // with the netmask, which the output leaves out for a single address
-		return NewText(string(appendNetwork(nil, v, true))), nil
 	case k == Text:
 		return NewText(v.String()), nil
-	case k == Inet && v.kind == CIDR, k.BitString() && v.kind.BitString():
-		return NewString(k, v.s), nil
-	case v.kind == Bit && k.Integer():
-		return v.bitsAsInteger(k)
-	case k == CIDR && v.kind == Inet:
-		addr, bits := v.Network()
-		return NewNetwork(k, addr, bits), nil
-	case k == JSON && v.kind == JSONB:
-		return NewJSON(v.String()), nil
-	case k == JSONB && v.kind == JSON:
-		return parse(v.s, k)
-	case v.kind == JSONB && Castable(JSONB, k):
-		return v.convertDocument(k)
 	case v.kind.Number() && k.Number():
 		return v.convertNumber(k)
 	case v.kind == Bool && k == Int4:
@@ -265,13 +244,14 @@ func (v Value) applyModifier(t Type) (Value, error) {
 		return NewString(t.Kind, cut), nil
 	case Numeric:
 		return v.applyPrecision(t)
-	case Bit, VarBit:
-		return v, v.checkBits(t)
 	case Timestamp, TimestampTZ:
 		return v.roundSeconds(t)
 	case Time:
 		digits, _ := t.Precision()
 		return NewTime(roundFraction(v.n, digits)), nil
+	}
+	if modify := t.Kind.descriptor().modify; modify != nil && !v.IsNull() {
+		return modify(v, t)
 	}
 	return v, nil
 }

@@ -57,6 +57,9 @@ func Extract(name string, v Value) (Value, error) {
 	if v.kind == Interval {
 		return extractFromPeriod(name, v.Period())
 	}
+	if v.kind == TimeTZ {
+		return extractFromTimeTZ(name, v)
+	}
 	if v.kind == Time {
 		return extractFromTime(name, v.n)
 	}

@@ -5,6 +5,20 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
+func init() {
+	register(JSON, descriptor{info: info{Name: "json", OID: 114, Unordered: true}, layout: LayoutTexts, parse: parseDocument, send: sendBytes, receive: receiveText})
+	casts := []cast{{JSON, JSONB, assignment, func(v Value, to Kind) (Value, error) { return parse(v.s, to) }}, {JSONB, JSON, assignment, textAs}}
+	for _, k := range []Kind{Bool, Int2, Int4, Int8, Numeric, Float4, Float8} {
+		casts = append(casts, cast{JSONB, k, explicit, Value.convertDocument})
+	}
+	register(JSONB, descriptor{
+		info: info{Name: "jsonb", OID: 3802}, layout: LayoutTexts, isInexact: true, parse: parseDocument, send: sendVersionedText, receive: receiveVersionedText, casts: casts,
+		append: func(b []byte, v Value) []byte { return v.Document().Append(b) },
+	})
+}
+
+func textAs(v Value, to Kind) (Value, error) { return NewString(to, v.String()), nil }
+
 // NewJSON returns a json from its text, which must be valid.
 func NewJSON(text string) Value { return NewString(JSON, text) }
 
@@ -15,10 +29,7 @@ func NewJSONB(d jsonb.Doc) Value { return NewString(JSONB, string(d)) }
 func (v Value) Document() jsonb.Doc { return jsonb.Doc(v.s) }
 
 // parseDocument parses a json or a jsonb.
-func parseDocument(text string, k Kind) (Value, error) {
-	if _, err := checkedText(text); err != nil {
-		return Value{}, err
-	}
+func parseDocument(text string, k Kind, _ Locale) (Value, error) {
 	if k == JSON {
 		return NewJSON(text), jsonb.Check(text)
 	}

@@ -20,12 +20,11 @@ const (
 	LayoutPeriods
 )
 
-var layouts = [256]Layout{
-	Float4: LayoutFloats, Float8: LayoutFloats, Numeric: LayoutDecimals, Interval: LayoutPeriods,
-	Text: LayoutTexts, Bytea: LayoutTexts, UUID: LayoutTexts, JSON: LayoutTexts, JSONB: LayoutTexts, Array: LayoutTexts,
-	Inet: LayoutTexts, CIDR: LayoutTexts, Enum: LayoutTexts, Bit: LayoutTexts, VarBit: LayoutTexts, TSVector: LayoutTexts, TSQuery: LayoutTexts,
-	Record: LayoutTexts, Char: LayoutTexts,
-}
+// These copy two facts of the descriptors, for loops that must not check a bound.
+var (
+	layouts [256]Layout
+	inexact [256]bool
+)
 
 // Layout returns the layout of the kind's values.
 func (k Kind) Layout() Layout { return layouts[k] }
@@ -35,9 +34,7 @@ func (k Kind) Bytes() bool { return layouts[k] == LayoutTexts }
 
 // Exact reports whether values compare as their integers or bytes do, so that equal values have the same
 // representation. Counterexamples are 0 and -0, 1.0 and 1.00, a month and 30 days, a Char with and without trailing blanks.
-func (k Kind) Exact() bool {
-	return layouts[k] == LayoutInts || layouts[k] == LayoutTexts && k != JSONB && k != Array && k != Record && k != Char
-}
+func (k Kind) Exact() bool { return !inexact[k] }
 
 // Digits returns the significant digits to print for a float of the kind, given those for a double precision: a real
 // has nine fewer.

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/query/internal/typeinfo"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -20,6 +21,26 @@ const (
 	familyIPv4 = 2
 	familyIPv6 = 3
 )
+
+func init() {
+	d := descriptor{
+		info:   info{Name: "cidr", OID: 650, Category: typeinfo.Network, Overloads: true, Class: 10009, Family: 1974},
+		layout: LayoutTexts, parse: parseNetwork, send: sendNetwork, receive: receiveNetwork,
+		append: func(b []byte, v Value) []byte { return appendNetwork(b, v, v.kind == CIDR) },
+	}
+	register(CIDR, d)
+	d.info = info{Name: "inet", OID: 869, Category: typeinfo.Network, Preferred: true, Overloads: true, Class: 10015, Family: 1974}
+	d.casts = []cast{
+		{CIDR, Inet, implicit, relabel},
+		{Inet, CIDR, assignment, func(v Value, to Kind) (Value, error) {
+			addr, bits := v.Network()
+			return NewNetwork(to, addr, bits), nil
+		}},
+		// With the netmask, which the output leaves out for a single address.
+		{Inet, Text, assignment, func(v Value, _ Kind) (Value, error) { return NewText(string(appendNetwork(nil, v, true))), nil }},
+	}
+	register(Inet, d)
+}
 
 // NewNetwork returns an inet or a cidr from an address and the length of its netmask, which must fit. For a cidr it clears
 // the host bits.
@@ -74,7 +95,7 @@ func AppendAddress(b []byte, addr netip.Addr) []byte {
 
 // parseNetwork parses an IPv4 or IPv6 address with an optional prefix length, as inet or cidr. A cidr must have no host
 // bits.
-func parseNetwork(text string, k Kind) (Value, error) {
+func parseNetwork(text string, k Kind, _ Locale) (Value, error) {
 	address, length, masked := strings.Cut(text, "/")
 	bits := -1
 	if masked {
@@ -140,4 +161,37 @@ func parseIPv4(text string, bits int, k Kind) (netip.Addr, int, bool) {
 		bits = max(8, written)
 	}
 	return netip.AddrFrom4(b), bits, true
+}
+
+// sendNetwork appends an inet or a cidr in binary: the family, the length of the netmask, whether it is a cidr, and the address
+// with its size.
+func sendNetwork(b []byte, v Value) []byte {
+	addr, bits := v.Network()
+	family, isCIDR := byte(familyIPv6), byte(0)
+	if addr.Is4() {
+		family = familyIPv4
+	}
+	if v.Kind() == CIDR {
+		isCIDR = 1
+	}
+	b = append(b, family, byte(bits), isCIDR, byte(addr.BitLen()/8))
+	return append(b, addr.AsSlice()...)
+}
+
+// receiveNetwork decodes an inet or a cidr, as k says, from the binary format of sendNetwork.
+func receiveNetwork(data []byte, k Kind) (Value, error) {
+	if len(data) < 4 || len(data) != 4+int(data[3]) {
+		return Value{}, sqlstate.New(sqlstate.InvalidBinary, "invalid length in external %q value", k)
+	}
+	addr, ok := netip.AddrFromSlice(data[4:])
+	bits := int(data[1])
+	switch {
+	case !ok || (data[0] != familyIPv4 && data[0] != familyIPv6) || addr.Is4() != (data[0] == familyIPv4):
+		return Value{}, sqlstate.New(sqlstate.InvalidBinary, "invalid address family in external %q value", k)
+	case bits > addr.BitLen():
+		return Value{}, sqlstate.New(sqlstate.InvalidBinary, "invalid bits in external %q value", k)
+	case k == CIDR && netip.PrefixFrom(addr, bits).Masked().Addr() != addr:
+		return Value{}, sqlstate.New(sqlstate.InvalidBinary, "invalid external %q value", k).With("Value has bits set to right of mask.", "")
+	}
+	return NewNetwork(k, addr, bits), nil
 }

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/phantomdb/phantomdb/query/internal/textsearch"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -49,24 +48,16 @@ func (v Value) Append(b []byte) []byte {
 			return append(b, v.s...)
 		}
 		return v.d.Append(b)
-	case Text, Char, Bit, VarBit, TSQuery:
+	case Text, Char:
 		return append(b, v.s...)
 	case Enum:
 		return append(b, v.Label()...)
-	case TSVector:
-		return textsearch.Vector(v.s).Append(b)
 	case Bytea:
 		return hex.AppendEncode(append(b, `\x`...), []byte(v.s))
 	case UUID:
 		return appendUUID(b, v.s)
-	case JSON:
-		return append(b, v.s...)
-	case JSONB:
-		return v.Document().Append(b)
 	case Date, Timestamp, TimestampTZ:
 		return Locale{}.AppendDateTime(b, v)
-	case Inet, CIDR:
-		return appendNetwork(b, v, v.kind == CIDR)
 	case Interval:
 		return append(b, v.Period().String()...)
 	case Array:
@@ -74,7 +65,10 @@ func (v Value) Append(b []byte) []byte {
 	case Record:
 		return v.AppendRecord(b, func(b []byte, f Value) []byte { return f.Append(b) })
 	}
-	return b
+	if d := v.kind.descriptor(); d.append != nil {
+		return d.append(b, v)
+	}
+	return append(b, v.s...)
 }
 
 // formatFloat returns the shortest text that parses to the same float, with an exponent where PostgreSQL
@@ -141,6 +135,8 @@ func Parse(text string, t Type) (Value, error) {
 		return parseRecord(text, t, Locale{})
 	case Enum:
 		return t.Definition.Parse(text)
+	case Interval:
+		return parseIntervalOf(text, t, Locale{})
 	}
 	v, err := parse(text, t.Kind)
 	if err != nil || !t.hasModifier() {
@@ -196,21 +192,23 @@ func parse(text string, k Kind) (Value, error) {
 		return parseBytes(text)
 	case UUID:
 		return parseUUID(text)
-	case JSON, JSONB:
-		return parseDocument(text, k)
-	case Inet, CIDR:
-		return parseNetwork(text, k)
-	case Bit, VarBit:
-		return parseBits(text, k)
-	case TSVector, TSQuery:
-		return parseTextSearch(text, k)
 	case Date:
 		return parseDate(text, Locale{})
 	case Timestamp, TimestampTZ:
 		return parseTimestamp(text, k, Locale{})
 	case Interval:
-		p, err := ParseInterval(text, IntervalFields{Last: "second"})
-		return NewInterval(p), err
+		return parseIntervalOf(text, Type{}, Locale{})
+	}
+	return parseRegistered(text, k, Locale{})
+}
+
+// parseRegistered parses a value by the descriptor of its kind.
+func parseRegistered(text string, k Kind, in Locale) (Value, error) {
+	if _, err := checkedText(text); err != nil {
+		return Value{}, err
+	}
+	if d := k.descriptor(); d.parse != nil {
+		return d.parse(text, k, in)
 	}
 	return Value{}, errInvalidText(text, k)
 }

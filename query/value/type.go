@@ -50,23 +50,31 @@ const (
 	// Char is a bpchar: a string whose trailing blanks are written but not compared. A char(n), whose length determines them, has
 	// the kind Text instead: see Type.Fixed.
 	Char
+	// CIText is a citext: a string that compares in lower case.
+	CIText
+	HStore
+	LTree
+	LQuery
+	LTextQuery
+	// TimeTZ is a time with time zone.
+	TimeTZ
+	MACAddr
+	Money
+	Point
+	XML
+
+	kindCount
 )
 
-var kindNames = [...]string{
-	"unknown", "boolean", "smallint", "integer", "bigint", "numeric", "double precision", "text", "bytea", "date",
-	"timestamp without time zone", "interval", "timestamp with time zone", "uuid", "real", "time without time zone", "json", "jsonb",
-	"array", "inet", "cidr", "enum", "bit", "bit varying", "tsvector", "tsquery", "record", "character",
-}
-
 // Known reports whether the kind exists.
-func (k Kind) Known() bool { return int(k) < len(kindNames) }
+func (k Kind) Known() bool { return k < kindCount }
 
 // String returns the name of the type as in PostgreSQL's messages.
 func (k Kind) String() string {
 	if !k.Known() {
 		return fmt.Sprintf("kind %d", uint8(k))
 	}
-	return kindNames[k]
+	return descriptors[k].SQL
 }
 
 // Integer reports whether the kind is an integer type.
@@ -100,18 +108,18 @@ type Type struct {
 	// Collation is that of a string, or of the strings in an array.
 	Collation Collation `json:",omitempty" wire:"optional"`
 	// Size is the length of a char or varchar in characters, that of a bit string, or the precision of a numeric. 0: the limits of the kind. For a
-	// timestamp it is one more than the digits of its seconds: see Precise.
+	// timestamp or an interval it is one more than the digits of its seconds: see Precise.
 	Size int32
 	// Scale is the number of digits after the decimal point of a numeric with a Size; a negative one rounds before the
-	// point. For a text without a Size, 1 means varchar: see Varchar.
+	// point. For a text without a Size, 1 means varchar: see Varchar. For an interval with a Size it has the bits of its fields.
 	Scale int32
 	// OID is PostgreSQL's OID of types that package system represents by another kind, and of enums and records. 0: the OID of
 	// Kind.
 	OID uint32 `json:",omitempty"`
 	// Domain is the OID of a domain, whose base type the other fields describe. 0: none.
 	Domain uint32 `json:",omitempty" wire:"optional"`
-	// Definition has the name and the labels of an Enum, or the name and the fields of a Record. Its key is that in
-	// stored catalogs and backups.
+	// Definition has the name and the labels of an Enum, the name and the fields of a Record, or the name of an extension's type.
+	// Its key is that in stored catalogs and backups.
 	Definition Definition `json:"Enum,omitempty"`
 }
 
@@ -164,7 +172,7 @@ func Precise(k Kind, digits int32) Type { return Type{Kind: k, Size: digits + 1}
 // Precision returns the number of fractional digits in the seconds of a time or timestamp, and false for a type without
 // this modifier.
 func (t Type) Precision() (digits int32, ok bool) {
-	return t.Size - 1, (t.Kind == Timestamp || t.Kind == TimestampTZ || t.Kind == Time) && t.Size > 0
+	return t.Size - 1, t.Size > 0 && t.Kind.Info().HasPrecision
 }
 
 func (t Type) String() string {
@@ -177,6 +185,8 @@ func (t Type) String() string {
 		return name
 	case t.Size == 0:
 		return t.Kind.String()
+	case t.Kind == Interval:
+		return t.intervalName()
 	case t.Kind.BitString():
 		return fmt.Sprintf("%v(%d)", t.Kind, t.Size)
 	case precise:

@@ -112,17 +112,18 @@ func Compare(a, b Value) int {
 		}
 		return a.d.Compare(b.d)
 	case LayoutTexts:
+		if a.kind.Exact() {
+			return strings.Compare(a.s, b.s)
+		}
 		switch a.kind {
 		case Array:
 			return compareArrays(a, b)
 		case Record:
 			return compareRecords(a, b)
-		case Char:
-			return strings.Compare(trimBlanks(a.s), trimBlanks(b.s))
 		case JSONB:
 			return jsonb.Compare(a.Document(), b.Document())
 		}
-		return strings.Compare(a.s, b.s)
+		return strings.Compare(a.SortKey(), b.SortKey())
 	case LayoutPeriods:
 		return a.Period().Compare(b.Period())
 	}

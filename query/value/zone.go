@@ -22,10 +22,12 @@ func ParseIn(text string, t Type, in Locale) (v Value, err error) {
 	case Time:
 		v, err = parseTimeOfDay(text, in)
 	case Interval:
-		p, err := ParseInterval(text, IntervalFields{Last: "second", Style: in.Intervals})
-		return NewInterval(p), err
+		return parseIntervalOf(text, t, in)
 	default:
-		return Parse(text, t)
+		if t.Kind.descriptor().parse == nil {
+			return Parse(text, t)
+		}
+		v, err = parseRegistered(text, t.Kind, in)
 	}
 	if err != nil || t.Size == 0 {
 		return v, err

@@ -120,9 +120,8 @@ func (s *scope) aggregateScope(a *plan.Aggregation, at int) (*scope, error) {
 	return s, nil
 }
 
-// resolveAggregate resolves an overload of an aggregate function. It returns the converted arguments and the
-// type of the result.
-func (b *binder) resolveAggregate(f *pgquery.FuncCall, name string, args []*plan.Expr, at int) (overload *function.Aggregate, converted []*plan.Expr, typ value.Type, err error) {
+// builtInAggregate is resolveAggregate without created aggregates.
+func (b *binder) builtInAggregate(f *pgquery.FuncCall, name string, args []*plan.Expr, at int) (overload *function.Aggregate, converted []*plan.Expr, typ value.Type, err error) {
 	if len(args) == 0 && !f.AggStar && name == "count" {
 		return nil, nil, typ, sqlstate.New(sqlstate.WrongObjectType, "%s(*) must be used to call a parameterless aggregate function", name).At(at)
 	}

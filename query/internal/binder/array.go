@@ -7,6 +7,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/typeinfo"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -176,9 +177,9 @@ func (b *binder) castArray(e *plan.Expr, t value.Type, at int) (*plan.Expr, erro
 	switch {
 	case e.Type == t:
 		return e, nil
-	case plan.IsString(t):
+	case categoryOf(t.Kind) == typeinfo.String:
 		return plan.Convert(b.objectName(e), t), nil
-	case e.Kind() == value.Text && t.Kind == value.Array && !isRegType(to):
+	case categoryOf(e.Kind()) == typeinfo.String && t.Kind == value.Array && !isRegType(to):
 		return plan.Convert(e, t), nil
 	case !isArray(e) || t.Kind != value.Array || from.Kind != value.Null && to.Kind != value.Null && !value.Castable(from.Kind, to.Kind):
 		return nil, sqlstate.New(sqlstate.CannotCoerce, "cannot cast type %s to %s", typeText(e.Type), typeText(t)).At(at)
@@ -193,10 +194,17 @@ func (b *binder) castArray(e *plan.Expr, t value.Type, at int) (*plan.Expr, erro
 	return plan.Convert(e, t), nil
 }
 
-// bindSubscripts binds subscripts or a slice of list: an array, a jsonb or a name. x has only subscripts.
+// bindSubscripts binds subscripts or a slice of list: an array, a jsonb, a name, or a type with a subscriptFunction. x has only subscripts.
 //
 // As in PostgreSQL, one slice among the subscripts makes all of them slices, and the result an array.
 func (b *binder) bindSubscripts(s *scope, list *plan.Expr, x *pgquery.A_Indirection) (_ *plan.Expr, err error) {
+	if f := subscriptFunction(list.Type); f != nil {
+		args, err := b.soleSubscript(s, list, x.Indirection)
+		if err != nil {
+			return nil, err
+		}
+		return plan.NewCall(f, args...), nil
+	}
 	if list.Kind() == value.JSONB {
 		return b.documentSubscripts(s, list, x)
 	}

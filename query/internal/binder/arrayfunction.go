@@ -151,7 +151,7 @@ const maxListed = 100
 // which can use an index. Other arrays, and a literal that is compared and has more than maxListed elements, become a call
 // that goes through the elements at run time.
 func (b *binder) anyOfArray(s *scope, x *pgquery.A_Expr, name string) (*plan.Expr, error) {
-	at, all := b.positionOf(x.Location), x.Kind == pgquery.A_Expr_Kind_AEXPR_OP_ALL
+	at := b.positionOf(x.Location)
 	left, err := b.expr(s, x.Lexpr)
 	if err != nil {
 		return nil, err
@@ -164,7 +164,7 @@ func (b *binder) anyOfArray(s *scope, x *pgquery.A_Expr, name string) (*plan.Exp
 		if err = b.countCopies(left, len(items)-1); err != nil {
 			return nil, err
 		}
-		return b.computeOnce(left, func(left *plan.Expr) (*plan.Expr, error) { return b.anyOfItems(name, left, items, all, at) })
+		return b.computeOnce(left, func(left *plan.Expr) (*plan.Expr, error) { return b.anyOfItems(s, x, name, left, items) })
 	}
 	right, err := b.expr(s, x.Rexpr)
 	if err != nil {
@@ -184,21 +184,18 @@ func (b *binder) anyOfArray(s *scope, x *pgquery.A_Expr, name string) (*plan.Exp
 	if !isArray(right) {
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "op ANY/ALL (array) requires array on right side").At(at)
 	}
-	return b.anyOfElements(name, left, right, all, at)
+	return b.anyOfElements(s, x, name, left, right)
 }
 
-// anyOfItems applies the operator name to left and each item. It returns the OR of the results, or with all their AND.
-func (b *binder) anyOfItems(name string, left *plan.Expr, items []*plan.Expr, all bool, at int) (*plan.Expr, error) {
-	e := &plan.Expr{Op: plan.Or, Type: plan.Boolean, At: at}
-	if all {
+// anyOfItems applies the operator name to left and each item. It returns the OR of the results, or for ALL their AND.
+func (b *binder) anyOfItems(s *scope, x *pgquery.A_Expr, name string, left *plan.Expr, items []*plan.Expr) (*plan.Expr, error) {
+	e := &plan.Expr{Op: plan.Or, Type: plan.Boolean, At: b.positionOf(x.Location)}
+	if x.Kind == pgquery.A_Expr_Kind_AEXPR_OP_ALL {
 		e.Op = plan.And
 	}
 	for _, item := range items {
-		c, err := b.binaryOperator(name, left, item, at)
+		c, err := b.applyTest(s, x, name, left, item)
 		if err != nil {
-			return nil, err
-		}
-		if c, err = b.coerce(c, plan.Boolean, "argument of ANY/ALL"); err != nil {
 			return nil, err
 		}
 		e.Args = append(e.Args, c)
@@ -210,7 +207,8 @@ func (b *binder) anyOfItems(name string, left *plan.Expr, items []*plan.Expr, al
 }
 
 // anyOfElements binds ANY or ALL over the array right, whose elements are known only at run time.
-func (b *binder) anyOfElements(name string, left, right *plan.Expr, all bool, at int) (*plan.Expr, error) {
+func (b *binder) anyOfElements(s *scope, node *pgquery.A_Expr, name string, left, right *plan.Expr) (*plan.Expr, error) {
+	at, all := b.positionOf(node.Location), node.Kind == pgquery.A_Expr_Kind_AEXPR_OP_ALL
 	x, item := left, &plan.Expr{Op: plan.Column, Type: right.Type.ElementType(), ID: b.newID(), At: right.At}
 	if isUntyped(left) {
 		var err error
@@ -219,14 +217,20 @@ func (b *binder) anyOfElements(name string, left, right *plan.Expr, all bool, at
 		}
 	}
 	operand := &plan.Expr{Op: plan.Column, Type: x.Type, ID: b.newID(), At: left.At}
-	c, err := b.binaryOperator(name, operand, item, at)
+	c, err := b.applyOperator(s, node, name, operand, item)
 	if err != nil {
 		return nil, err
 	}
 	if c.Kind() != value.Bool {
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "op ANY/ALL (array) requires operator to yield boolean").At(at)
 	}
-	if c.Op == plan.Compare && item.Kind() != value.TSQuery { // use a registered function, which other nodes can run; convert both sides as for the operator
+	if b.operators[node] != nil && (!isPlain(c) || plan.CallsOf(c) != 0) {
+		return b.computeOnce(x, func(x *plan.Expr) (*plan.Expr, error) {
+			return b.anyByQuery(plan.Substitute(c, map[plan.ID]*plan.Expr{operand.ID: x}), item, right, all)
+		})
+	}
+	isBuiltIn := b.operators[node] == nil && b.unstorable == "" && item.Kind() != value.TSQuery
+	if c.Op == plan.Compare && (isBuiltIn || (c.Args[0] == operand && c.Args[1] == item)) { // use a registered function, which other nodes can run; convert both sides as for the operator
 		if c.Args[0] != operand {
 			x = plan.Convert(x, c.Args[0].Type)
 		}
@@ -255,7 +259,7 @@ func (b *binder) arrayElements(s *scope, n *pgquery.Node) (items []*plan.Expr, e
 	}
 	c, elementType := n.GetAConst(), value.Type{}
 	if cast := n.GetTypeCast(); cast != nil {
-		t, _, err := b.typeName(cast.TypeName)
+		t, err := b.typeName(cast.TypeName)
 		if err != nil || t.Kind != value.Array {
 			return nil, nil // the error is reported when the cast is bound
 		}

@@ -53,6 +53,9 @@ func (b *binder) builtInCall(s *scope, f *pgquery.FuncCall) (*plan.Expr, error) 
 	if err != nil {
 		return nil, err
 	}
+	if e, err := b.closerCall(s, f, args); e != nil || err != nil {
+		return e, err
+	}
 	return b.scalarCall(name, args, at)
 }
 
@@ -208,15 +211,13 @@ var clockNames = map[pgquery.SQLValueFunctionOp]string{
 	pgquery.SQLValueFunctionOp_SVFOP_LOCALTIMESTAMP: "localtimestamp",
 	pgquery.SQLValueFunctionOp_SVFOP_LOCALTIME:      "localtime", pgquery.SQLValueFunctionOp_SVFOP_LOCALTIME_N: "localtime",
 	pgquery.SQLValueFunctionOp_SVFOP_CURRENT_TIMESTAMP_N: "current_timestamp", pgquery.SQLValueFunctionOp_SVFOP_LOCALTIMESTAMP_N: "localtimestamp",
+	pgquery.SQLValueFunctionOp_SVFOP_CURRENT_TIME: "current_time", pgquery.SQLValueFunctionOp_SVFOP_CURRENT_TIME_N: "current_time",
 }
 
 // valueFunction binds a function that is called without parentheses, such as current_date or current_user.
 func (b *binder) valueFunction(f *pgquery.SQLValueFunction) (*plan.Expr, error) {
 	if name := sessionNames[f.Op]; name != "" {
 		return b.callFunction(name, nil, b.positionOf(f.Location))
-	}
-	if clockNames[f.Op] == "" { // only CURRENT_TIME is left
-		return nil, b.unsupported(f, "current_time, a time with time zone,")
 	}
 	e := &plan.Expr{Op: plan.Now, Type: value.Type{Kind: value.Timestamp}, At: b.positionOf(f.Location)}
 	switch f.Op {
@@ -226,6 +227,10 @@ func (b *binder) valueFunction(f *pgquery.SQLValueFunction) (*plan.Expr, error) 
 		return plan.Convert(e, value.Type{Kind: value.TimestampTZ}), nil
 	case pgquery.SQLValueFunctionOp_SVFOP_CURRENT_TIMESTAMP_N:
 		return plan.Convert(e, value.Precise(value.TimestampTZ, min(f.Typmod, value.MaxPrecision))), nil
+	case pgquery.SQLValueFunctionOp_SVFOP_CURRENT_TIME:
+		return plan.Convert(plan.TransactionStart(), value.Type{Kind: value.TimeTZ}), nil
+	case pgquery.SQLValueFunctionOp_SVFOP_CURRENT_TIME_N:
+		return plan.Convert(plan.TransactionStart(), value.Precise(value.TimeTZ, min(f.Typmod, value.MaxPrecision))), nil
 	case pgquery.SQLValueFunctionOp_SVFOP_LOCALTIME:
 		return plan.Convert(e, value.Type{Kind: value.Time}), nil
 	case pgquery.SQLValueFunctionOp_SVFOP_LOCALTIME_N:

@@ -18,7 +18,7 @@ const oidType = 26
 // cast binds a CAST.
 func (b *binder) cast(s *scope, c *pgquery.TypeCast) (*plan.Expr, error) {
 	if d := b.domainOf(c.TypeName); d != nil {
-		e, err := b.castAs(s, c, d.Domain.Base.Base(), value.IntervalFields{})
+		e, err := b.castAs(s, c, d.Domain.Base.Base())
 		if err == nil {
 			e, err = b.checkDomain(e, d)
 		}
@@ -27,19 +27,18 @@ func (b *binder) cast(s *scope, c *pgquery.TypeCast) (*plan.Expr, error) {
 		}
 		return retyped(e, domainType(d)), nil
 	}
-	t, fields, err := b.typeName(c.TypeName)
+	t, err := b.typeName(c.TypeName)
 	if err != nil {
 		return nil, err
 	}
 	if b.formerTypes && t == plan.Bpchar && !strings.HasSuffix(c.Arg.GetAConst().GetSval().GetSval(), " ") {
 		t.Kind = value.Text
 	}
-	return b.castAs(s, c, t, fields)
+	return b.castAs(s, c, t)
 }
 
-// castAs binds the operand of a CAST and converts it to t, the resolved type. fields are those of an interval type, as
-// in '1:30'::interval hour to minute.
-func (b *binder) castAs(s *scope, c *pgquery.TypeCast, t value.Type, fields value.IntervalFields) (*plan.Expr, error) {
+// castAs binds the operand of a CAST and converts it to t, the resolved type.
+func (b *binder) castAs(s *scope, c *pgquery.TypeCast, t value.Type) (*plan.Expr, error) {
 	if x := c.Arg.GetAArrayExpr(); x != nil && t.Kind == value.Array {
 		return b.castArrayItems(s, x, t)
 	}
@@ -47,11 +46,11 @@ func (b *binder) castAs(s *scope, c *pgquery.TypeCast, t value.Type, fields valu
 	if err != nil {
 		return nil, err
 	}
-	if fields.Last != "" && !plan.IsNullConstant(e) {
-		if t.Kind == value.Array {
-			return nil, b.unsupported(c, "a cast to an array of some fields of an interval")
-		}
-		return b.castToIntervalFields(e, t, fields)
+	if t.Kind == value.Interval && t.Size != 0 && !plan.IsNullConstant(e) {
+		return b.castToIntervalFields(e, t.Bare(), t.IntervalFields())
+	}
+	if converted, err := b.explicitCreatedCast(s, c, e, t); converted != nil || err != nil {
+		return converted, err
 	}
 	return b.castTo(e, t, b.positionOf(c.Location))
 }

@@ -10,10 +10,13 @@ import (
 // transaction's start time, so that a cached plan stays right on another day.
 func clockLiteral(e *plan.Expr, t value.Type) *plan.Expr {
 	word, clock := value.ClockWord(e.Value.Text())
-	if word == "" || !t.Kind.Day() && !(t.Kind == value.Time && word == "now") {
+	if word == "" || !t.Kind.Info().HasClock || (!t.Kind.Day() && word != "now") {
 		return nil
 	}
 	now := &plan.Expr{Op: plan.Now, Type: value.Type{Kind: value.Timestamp}, At: e.At}
+	if t.Kind == value.TimeTZ {
+		now = plan.TransactionStart()
+	}
 	if word == "now" {
 		return plan.Convert(now, t)
 	}

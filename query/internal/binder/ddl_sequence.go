@@ -94,7 +94,7 @@ func (b *ddlBinder) applySequenceOptions(c *SequenceChange, options []*pgquery.N
 	}
 	oldType := c.Type
 	if d := byName["as"]; d != nil {
-		t, _, err := b.typeName(d.Arg.GetTypeName())
+		t, err := b.typeName(d.Arg.GetTypeName())
 		if err != nil {
 			return err
 		}

@@ -327,12 +327,10 @@ func (b *resolver) setFieldType(c *catalog.Column, n *pgquery.TypeName) error {
 		c.Type, c.Domain, c.ASCIICase = d.Domain.Base.Base(), d.QualifiedName(), d.Domain.Base.Collation != plan.DefaultCollation
 		return nil
 	}
-	t, fields, err := b.typeName(n)
+	t, err := b.typeName(n)
 	switch {
 	case err != nil:
 		return err
-	case fields.Last != "":
-		return sqlstate.New(sqlstate.FeatureNotSupported, "a column of an interval of some fields is not supported").At(b.positionOf(n.Location))
 	case !isColumnType(t):
 		return sqlstate.New(sqlstate.FeatureNotSupported, "a column of type %s is not supported", system.NameOf(t)).At(b.positionOf(n.Location))
 	}

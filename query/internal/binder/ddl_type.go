@@ -16,9 +16,6 @@ import (
 // BindCreateDomain binds the definition in a CREATE DOMAIN, and stores it in t.Domain.
 func BindCreateDomain(schema *catalog.Schema, sql string, t *catalog.Type, s *pgquery.CreateDomainStmt) error {
 	b := newDDLBinder(schema, sql)
-	if b.domainOf(s.TypeName) != nil {
-		return b.unsupported(s.TypeName, "a domain over a domain")
-	}
 	var c catalog.Column
 	err := b.setColumnType(&c, s.TypeName)
 	if err == nil && s.CollClause != nil {
@@ -38,6 +35,9 @@ func BindCreateDomain(schema *catalog.Schema, sql string, t *catalog.Type, s *pg
 		default:
 			err = b.addDomainConstraint(t, con)
 		}
+	}
+	if parent := b.domainOf(s.TypeName); parent != nil && t.Domain.Default == "" {
+		t.Domain.Default = parent.Domain.Default
 	}
 	if err == nil && nullable && t.Domain.NotNull {
 		err = sqlstate.New(sqlstate.SyntaxError, "conflicting NULL/NOT NULL constraints")

@@ -133,6 +133,9 @@ func bindViewQuery(ctx context.Context, schema *catalog.Schema, sql string, n *p
 	b.resolveOriginals()
 	b.names.qualify(s, func(t *catalog.Table) *catalog.Table { return t })
 	b.resolveReferences(n, n)
+	if err := b.checkStorable(); err != nil {
+		return "", nil, false, err
+	}
 	text, err = queryText(b.names.nameResults(s, visibleColumnNames(columns)))
 	if err == nil && !returnsColumns(schema, text, columns) {
 		err = sqlstate.New(sqlstate.FeatureNotSupported, "a view whose columns cannot be told apart by their names is not supported").

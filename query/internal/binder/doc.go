@@ -31,10 +31,11 @@
 //	WITH            with, recursive, selfreference, searchcycle, modifyingcte
 //	grouping        group, aggregate, groupingsets, groupingcall, hypothetical, window
 //	expressions     expr, operator, case, in, pattern, row, clockliteral
-//	types           types, cast, character, collation, domain, enum, oid, typeof, typehint, textsearch
+//	types           types, typename, cast, character, collation, domain, enum, oid, typeof, typehint, textsearch
 //	containers      array*, json*, record*, rowvalue, rowtojson, wholerow
 //	calls           call, overload, namedargument, rewrittencall, series, builtinschema
 //	user functions  userfunction, useroverload, polymorphic, inline, procedure
+//	other routines  routine*: created operators, aggregates and casts, and the members of extensions
 //	DML             insert*, update, merge, conflict, arbiter, currentof, copy, fieldassignment, subscriptassignment,
 //	                generated, trigger, viewchange
 //	DDL             ddl*, createas

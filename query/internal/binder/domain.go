@@ -71,7 +71,12 @@ func (b *binder) domainScope(d *catalog.Domain) (*scope, plan.ID) {
 // constraint is violated.
 //
 // As in PostgreSQL, NOT NULL is checked first, and then the CHECK constraints in the order of their names.
-func (b *binder) checkDomain(e *plan.Expr, t *catalog.Type) (*plan.Expr, error) {
+func (b *binder) checkDomain(e *plan.Expr, t *catalog.Type) (_ *plan.Expr, err error) {
+	if parent := b.schema.DomainOf(t.Domain.Base); parent != nil {
+		if e, err = b.checkDomain(e, parent); err != nil {
+			return nil, err
+		}
+	}
 	if !t.Domain.NotNull && len(t.Domain.Checks) == 0 {
 		return e, nil
 	}

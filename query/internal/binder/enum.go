@@ -12,7 +12,11 @@ import (
 // differentEnums reports whether two types are different enums or record types, or arrays of such. Their kinds do not tell them apart.
 // Only convertRecord converts one to another.
 func differentEnums(a, b value.Type) bool {
-	return a.Definition != "" && b.Definition != "" && a.OID != b.OID
+	return a.Definition != "" && b.Definition != "" && a.OID != b.OID && !isOfExtension(a) && !isOfExtension(b)
+}
+
+func isOfExtension(t value.Type) bool {
+	return plan.ScalarType(t).Kind.Info().Extension != ""
 }
 
 // currentType returns a type with the labels that it has now. That of a prepared statement's parameter can be older.

@@ -198,6 +198,9 @@ func (b *binder) reference(s *scope, r *pgquery.ColumnRef) (*plan.Expr, error) {
 // unknown at the end.
 func (b *binder) param(p *pgquery.ParamRef) (*plan.Expr, error) {
 	n := int(p.Number)
+	if b.template != nil && n <= len(b.template.args) {
+		return b.template.args[n-1], nil
+	}
 	if n < 1 || n > 65_535 {
 		return nil, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", n).At(b.positionOf(p.Location))
 	}

@@ -29,7 +29,7 @@ func (b *binder) in(s *scope, x *pgquery.A_Expr, negative bool) (*plan.Expr, err
 	}
 	return b.computeOnce(left, func(left *plan.Expr) (*plan.Expr, error) {
 		list[0] = left
-		return b.inList(s, list, negative, b.positionOf(x.Location))
+		return b.inList(s, x, list, negative)
 	})
 }
 
@@ -38,8 +38,8 @@ func (b *binder) in(s *scope, x *pgquery.A_Expr, negative bool) (*plan.Expr, err
 //
 // This follows PostgreSQL's transformAExprIn. The OR gives SQL's nulls for free: without a match, a null in the list makes
 // IN null, so NOT IN is never true.
-func (b *binder) inList(s *scope, list []*plan.Expr, negative bool, at int) (*plan.Expr, error) {
-	left, result := list[0], &plan.Expr{Op: plan.Or, Type: plan.Boolean, At: at}
+func (b *binder) inList(s *scope, x *pgquery.A_Expr, list []*plan.Expr, negative bool) (*plan.Expr, error) {
+	left, result := list[0], &plan.Expr{Op: plan.Or, Type: plan.Boolean, At: b.positionOf(x.Location)}
 	// Elements that do not depend on the row are converted to a common type if there is one. The others are compared
 	// in their own types.
 	constants, positions := []*plan.Expr{left}, []int(nil)
@@ -58,7 +58,7 @@ func (b *binder) inList(s *scope, list []*plan.Expr, negative bool, at int) (*pl
 		}
 	}
 	for _, e := range list[1:] {
-		equality, err := b.compare(plan.Equal, left, e, result.At)
+		equality, err := b.applyTest(s, x, "=", left, e)
 		if err != nil {
 			return nil, err
 		}
@@ -113,11 +113,11 @@ func (b *binder) between(s *scope, x *pgquery.A_Expr) (*plan.Expr, error) {
 		}
 	}
 	inRange := func(low, high *plan.Expr) (*plan.Expr, error) {
-		l, err := b.compare(plan.GreaterEqual, e, low, at)
+		l, err := b.applyTest(s, x, ">=", e, low)
 		if err != nil {
 			return nil, err
 		}
-		h, err := b.compare(plan.LessEqual, e, high, at)
+		h, err := b.applyTest(s, x, "<=", e, high)
 		if err != nil {
 			return nil, err
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/routine"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -419,6 +420,12 @@ func (b *binder) assign(e *plan.Expr, c *catalog.Column) (*plan.Expr, error) {
 		return b.setType(e, c.Type)
 	case e.Type.Base() == c.Type.Base():
 		return e, nil
+	case b.findCast(e.Type, c.Type, routine.Assignment+routine.Implicit) != nil:
+		e, err := b.unwrittenCast(e, c.Type, routine.Assignment+routine.Implicit)
+		if err != nil {
+			return nil, err
+		}
+		return plan.Assignment(e, c.Type), nil
 	case isOIDType(c.Type) && IsAssignable(e.Type, c.Type):
 		return b.castTo(asOperand(e), c.Type, e.At)
 	case isRegType(plan.ScalarType(e.Type)) && plan.IsString(plan.ScalarType(c.Type)):

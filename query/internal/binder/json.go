@@ -106,11 +106,13 @@ func (b *binder) documentArguments(name string, args []*plan.Expr) (bool, error)
 	return true, nil
 }
 
+func isUnordered(t value.Type) bool { return plan.ScalarType(t).Kind.Info().Unordered }
+
 // checkEquality returns an error if values of the expression's type cannot be compared.
 //
 // As in PostgreSQL, json has no equality, because it keeps the input's spelling; jsonb has.
 func checkEquality(e *plan.Expr) error {
-	if e.Kind() == value.JSON || e.Type.Element == value.JSON {
+	if isUnordered(e.Type) {
 		return sqlstate.New(sqlstate.UndefinedFunction, "could not identify an equality operator for type %s", typeText(e.Type)).At(e.At)
 	}
 	return checkComparableFields(e)
@@ -118,7 +120,7 @@ func checkEquality(e *plan.Expr) error {
 
 // checkOrder returns an error if values of the expression's type have no order.
 func checkOrder(e *plan.Expr) error {
-	if e.Kind() == value.JSON || e.Type.Element == value.JSON {
+	if isUnordered(e.Type) {
 		return sqlstate.New(sqlstate.UndefinedFunction, "could not identify an ordering operator for type %s", typeText(e.Type)).
 			With("", "Use an explicit ordering operator or modify the query.").At(e.At)
 	}
@@ -132,7 +134,7 @@ func checkKeyType(t value.Type, at int) error {
 		k = t.Element
 	}
 	switch {
-	case k == value.JSON:
+	case k.Info().Unordered:
 		return sqlstate.New(sqlstate.UndefinedObject, "data type %v has no default operator class for access method \"btree\"", k).
 			With("", "You must specify an operator class for the index or define a default operator class for the data type.").At(at)
 	case k == value.TSQuery, k == value.Record, t.Kind == value.Array && (k == value.Interval || k == value.JSONB):

@@ -1,6 +1,7 @@
 package binder
 
 import (
+	"slices"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -12,9 +13,9 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// PostgreSQL looks operators up in pg_operator (manual, 10.2, "Operators"). Here an operator is dispatched by the types of
+// PostgreSQL looks operators up in pg_operator (manual, 10.2, "Operators"). Here a built-in one is dispatched by the types of
 // its operands: comparisons convert both to a common type, arithmetic asks value.Result, and most others are functions
-// with the operator's name, resolved like any overload.
+// with the operator's name, resolved like any overload. Created operators are in routine_operator.go.
 
 // tests has the comparison operators.
 var tests = map[string]plan.Test{"=": plan.Equal, "<>": plan.NotEqual, "!=": plan.NotEqual, "<": plan.Less, "<=": plan.LessEqual, ">": plan.Greater, ">=": plan.GreaterEqual}
@@ -23,9 +24,7 @@ var tests = map[string]plan.Test{"=": plan.Equal, "<>": plan.NotEqual, "!=": pla
 // IS DISTINCT FROM, SIMILAR TO, NULLIF, ANY and ALL. It binds a comparison of rows as comparisons of their columns.
 func (b *binder) operator(s *scope, x *pgquery.A_Expr) (*plan.Expr, error) {
 	name, at := x.Name[len(x.Name)-1].GetString_().GetSval(), b.positionOf(x.Location)
-	if err := b.checkBuiltInSchema("operator", x.Name, x.Location, sqlstate.UndefinedFunction); err != nil {
-		return nil, err
-	}
+	delete(b.operators, x) // a tree can be bound again
 	if rows, err := b.compareRows(x, name); err != nil || rows != nil {
 		if err != nil {
 			return nil, err
@@ -69,18 +68,16 @@ func (b *binder) operator(s *scope, x *pgquery.A_Expr) (*plan.Expr, error) {
 		return e, nil
 	case pgquery.A_Expr_Kind_AEXPR_NULLIF:
 		return b.computeOnce(left, func(left *plan.Expr) (*plan.Expr, error) { return b.nullIf(left, right, at) })
-	case pgquery.A_Expr_Kind_AEXPR_LIKE, pgquery.A_Expr_Kind_AEXPR_ILIKE:
-		return b.like(name, left, right, at)
 	}
-	return b.binaryOperator(name, left, right, at)
+	return b.applyOperator(s, x, name, left, right)
 }
 
-// binaryOperator binds an operator by its name. left is nil for a prefix operator.
+// binaryOperator binds a built-in operator by its name. left is nil for a prefix operator.
 func (b *binder) binaryOperator(name string, left, right *plan.Expr, at int) (*plan.Expr, error) {
 	if likes[name] != "" && left != nil {
 		return b.like(name, left, right, at)
 	}
-	if t, ok := tests[name]; ok && left != nil {
+	if t, ok := tests[name]; ok && left != nil && !left.Kind().Info().Unordered && !right.Kind().Info().Unordered {
 		return b.compare(t, left, right, at)
 	}
 	return b.nonComparisonOperator(name, left, right, at)
@@ -151,9 +148,6 @@ func (b *binder) nonComparisonOperator(name string, left, right *plan.Expr, at i
 	if isOperatorFunction(name, left, right) {
 		return b.operatorFunction(name, left, right, at)
 	}
-	if left == nil && prefixFunctions[name] != "" {
-		return b.callFunction(prefixFunctions[name], []*plan.Expr{right}, at)
-	}
 	if left == nil && name == "~" && right.Kind().Integer() {
 		return b.bitwiseOperator("#", right, &plan.Expr{Op: plan.Constant, Type: right.Type.Bare(), Value: value.NewInt(right.Kind(), -1), At: at}, at)
 	}
@@ -166,26 +160,68 @@ func (b *binder) nonComparisonOperator(name string, left, right *plan.Expr, at i
 	if isDocumentOperator(name, left, right) {
 		return b.documentOperator(name, left, right, at)
 	}
-	if implementation := addressOperators[name]; implementation != "" && (categoryOf(left.Kind()) == networkTypes || categoryOf(right.Kind()) == networkTypes) {
-		return b.addressOperator(name, implementation, left, right, at)
-	}
 	if e, err := b.arrayOperator(name, left, right, at); e != nil || err != nil {
 		return e, err
 	}
 	if name == "||" {
 		return b.concatenate(left, right, at)
 	}
-	if function.Scalars(name) != nil {
-		return b.bitwiseOperator(name, left, right, at)
+	if len(name) == 1 && strings.Contains("+-*/%^", name) {
+		return b.arithmetic(name, left, right, at)
 	}
-	if len(name) != 1 || !strings.Contains("+-*/%^", name) {
+	if function.Scalars(name) == nil {
 		return nil, errNoOperator(name, left, right, at)
 	}
-	return b.arithmetic(name, left, right, at)
+	return b.bitwiseOperator(name, left, right, at)
 }
 
-// prefixFunctions has the prefix operators that are other names of functions.
-var prefixFunctions = map[string]string{"@": "abs", "|/": function.FloatRoot, "||/": "cbrt"}
+// isOperatorFunction reports whether an operator is an overload of the function with its name. left is nil for a prefix operator.
+func isOperatorFunction(name string, left, right *plan.Expr) bool {
+	switch {
+	case left == nil:
+		return right.Kind().Info().Overloads || (name != "+" && name != "-" && name != "~")
+	case name == "@@":
+		return !isDocument(left)
+	case !left.Kind().Info().Overloads && !right.Kind().Info().Overloads:
+		return false
+	case name == "||": // strings and arrays take any other operand
+		return slices.ContainsFunc(function.Scalars(name), func(f *function.Scalar) bool {
+			return f.Args[0].Info().Overloads && accepts([]*plan.Expr{left, right}, f.Kind)
+		})
+	}
+	return true
+}
+
+// operatorFunction binds an operator as a call of the function with its name. As in PostgreSQL, an operand of unknown type is first
+// assumed to have that of the other.
+func (b *binder) operatorFunction(name string, left, right *plan.Expr, at int) (e *plan.Expr, err error) {
+	args := operandsOf(left, right)
+	if i := slices.IndexFunc(args, isUntyped); i >= 0 && left != nil {
+		k := args[1-i].Kind()
+		if k.Info().Overloads && slices.ContainsFunc(function.Scalars(name), func(f *function.Scalar) bool { return slices.Equal(f.Args, []value.Kind{k, k}) }) {
+			if args[i], err = b.setType(args[i], value.Type{Kind: k}); err != nil {
+				return nil, err
+			}
+		}
+	}
+	e, err = b.callFunction(name, args, at)
+	if isUnresolved(err) {
+		return nil, errNoOperator(name, left, right, at)
+	}
+	return e, err
+}
+
+func operandsOf(left, right *plan.Expr) []*plan.Expr {
+	if left == nil {
+		return []*plan.Expr{right}
+	}
+	return []*plan.Expr{left, right}
+}
+
+// isUnresolved reports whether an error says that no function or operator, or more than one, takes some arguments.
+func isUnresolved(err error) bool {
+	return err != nil && (sqlstate.Of(err) == sqlstate.UndefinedFunction || sqlstate.Of(err) == sqlstate.AmbiguousFunction)
+}
 
 // unaryOperator binds a prefix + or -.
 func unaryOperator(name string, right *plan.Expr, at int) (*plan.Expr, error) {
@@ -269,22 +305,6 @@ func (b *binder) bitwiseOperator(name string, left, right *plan.Expr, at int) (*
 	}
 	if err == nil && smallResult {
 		e = plan.Convert(e, value.Type{Kind: value.Int2})
-	}
-	return e, err
-}
-
-// addressOperators has the functions of + and - for inet.
-var addressOperators = map[string]string{"+": function.AddToAddress, "-": function.SubtractFromAddress}
-
-// addressOperator binds + and - of an inet.
-func (b *binder) addressOperator(name, function string, left, right *plan.Expr, at int) (*plan.Expr, error) {
-	args := []*plan.Expr{left, right}
-	if name == "+" && categoryOf(left.Kind()) != networkTypes {
-		args = []*plan.Expr{right, left}
-	}
-	e, err := b.callFunction(function, args, at)
-	if code := sqlstate.Of(err); code == sqlstate.UndefinedFunction || code == sqlstate.AmbiguousFunction {
-		return nil, errNoOperator(name, left, right, at)
 	}
 	return e, err
 }

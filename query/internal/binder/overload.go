@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/typeinfo"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -12,37 +13,9 @@ import (
 // A signature returns the kind of the i-th parameter of a function. Null accepts any kind.
 type signature func(i int) value.Kind
 
-// A category is PostgreSQL's type category. Each has preferred types for the resolution of overloads.
-type category byte
+func categoryOf(k value.Kind) typeinfo.Category { return k.Info().Category }
 
-// The type categories.
-const (
-	otherTypes category = iota
-	numericTypes
-	stringTypes
-	dateTimeTypes
-	networkTypes
-)
-
-// categoryOf returns the type category of k for the resolution of overloads.
-func categoryOf(k value.Kind) category {
-	switch {
-	case k.Number():
-		return numericTypes
-	case k == value.Text || k == value.Char:
-		return stringTypes
-	case k.Day() || k == value.Time:
-		return dateTimeTypes
-	case k == value.Inet || k == value.CIDR:
-		return networkTypes
-	}
-	return otherTypes
-}
-
-// isPreferredKind reports whether k is a preferred type of its category.
-func isPreferredKind(k value.Kind) bool {
-	return k == value.Float8 || k == value.Text || k == value.TimestampTZ || k == value.Interval || k == value.Bool || k == value.Inet
-}
+func isPreferredKind(k value.Kind) bool { return k.Info().Preferred }
 
 // resolveOverload picks the overload for a call by PostgreSQL's rules (manual, 10.3, "Function Type Resolution"). It
 // returns -1 if no overload accepts the arguments. If several remain, it returns the first one and false.
@@ -109,8 +82,8 @@ func accepts(args []*plan.Expr, kind signature) bool {
 // there are any.
 func preferCategory(candidates []int, kind func(i int) value.Kind) []int {
 	chosen := categoryOf(kind(candidates[0]))
-	if slices.ContainsFunc(candidates, func(i int) bool { return categoryOf(kind(i)) == stringTypes }) {
-		chosen = stringTypes
+	if slices.ContainsFunc(candidates, func(i int) bool { return categoryOf(kind(i)) == typeinfo.String }) {
+		chosen = typeinfo.String
 	} else if slices.ContainsFunc(candidates, func(i int) bool { return categoryOf(kind(i)) != chosen }) {
 		return candidates
 	}

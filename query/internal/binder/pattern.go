@@ -55,7 +55,11 @@ func (b *binder) similar(s *scope, x *pgquery.A_Expr, name string) (*plan.Expr, 
 	if err != nil {
 		return nil, atPosition(err, at)
 	}
-	e, err := b.callFunction("~", []*plan.Expr{left, {Op: plan.Constant, Type: value.Type{Kind: value.Text}, Value: value.NewText(pattern), At: at}}, at)
+	match := "~"
+	if left.Kind() == value.CIText {
+		match = "~*"
+	}
+	e, err := b.callFunction(match, []*plan.Expr{left, {Op: plan.Constant, Type: value.Type{Kind: value.Text}, Value: value.NewText(pattern), At: at}}, at)
 	if err == nil && name[0] == '!' {
 		e = plan.Negation(e)
 	}

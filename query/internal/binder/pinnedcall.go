@@ -10,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/parse"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 )
 
@@ -23,32 +24,57 @@ type resolvedCall struct {
 	args []*plan.Expr
 }
 
+// pins has what the names of created routines in a statement have resolved to.
+type pins struct {
+	calls map[*pgquery.FuncCall]resolvedCall
+	// operators has the created operators that each operation has applied, in order.
+	operators map[*pgquery.A_Expr][]*catalog.Function
+	// casts has the results of castSQL.
+	casts map[*pgquery.TypeCast]string
+	// unstorable names a part of the statement whose meaning stored SQL would lose. It is empty if there is none.
+	unstorable string
+}
+
+// checkStorable must follow pinCalls.
+func (p *pins) checkStorable() error {
+	if p.unstorable == "" {
+		return nil
+	}
+	return sqlstate.New(sqlstate.FeatureNotSupported, "%s is not supported in a definition", p.unstorable).With("", "Add explicit type casts.")
+}
+
 // overloads returns the user-defined functions that a call can mean.
 func (b *binder) overloads(f *pgquery.FuncCall) []*catalog.Function {
 	list := b.schema.VisibleFunctions(parse.QualifiedName(f.Funcname))
-	if pin := storedsql.PinOf(f); pin != 0 {
-		return slices.DeleteFunc(list, func(o *catalog.Function) bool { return o.Number != pin })
-	}
-	return list
+	pin := storedsql.PinOf(f)
+	return slices.DeleteFunc(list, func(o *catalog.Function) bool { return !o.Form.IsCallable() || (pin != 0 && o.Number != pin) })
 }
 
-// pinCalls pins the calls of user-defined functions in stored, which is the tree that b has bound or a copy of it.
+// pinCalls pins the created functions, operators and casts in stored, which is the tree that b has bound or a copy of it.
 func (b *binder) pinCalls(bound, stored *pgquery.Node) {
-	if len(b.calls) == 0 {
+	if len(b.calls)+len(b.casts) == 0 {
 		return
 	}
-	copies := callsIn(stored)
-	for i, f := range callsIn(bound) {
-		if c, ok := b.calls[f]; ok {
-			c.pin(copies[i])
+	copies, done := callsIn(stored), map[*pgquery.Node]bool{}
+	for i, n := range callsIn(bound) {
+		if done[copies[i]] {
+			continue
+		}
+		done[copies[i]] = true
+		if c, ok := b.calls[n.GetFuncCall()]; ok {
+			c.pin(copies[i].GetFuncCall())
+		} else if sql, ok := b.casts[n.GetTypeCast()]; ok {
+			pinCast(copies[i].GetTypeCast(), sql)
+		} else if applied := b.operators[n.GetAExpr()]; applied != nil && !pinOperation(copies[i], applied) {
+			b.unstorable = "IN or BETWEEN with both built-in and created operators"
 		}
 	}
 }
 
-func callsIn(n *pgquery.Node) (list []*pgquery.FuncCall) {
-	parse.Walk(n.ProtoReflect(), func(n any) bool {
-		if f, ok := n.(*pgquery.FuncCall); ok {
-			list = append(list, f)
+func callsIn(n *pgquery.Node) (list []*pgquery.Node) {
+	parse.Walk(n.ProtoReflect(), func(m any) bool {
+		if n, ok := m.(*pgquery.Node); ok && (n.GetFuncCall() != nil || n.GetAExpr() != nil || n.GetTypeCast() != nil) {
+			list = append(list, n)
 		}
 		return true
 	})

@@ -107,6 +107,13 @@ func hasOtherParameter(name string, i int) bool {
 // operation returns the replacement for an A_Expr.
 func (t *boundTree) operation(n *pgquery.Node) *pgquery.Node {
 	x := n.GetAExpr()
+	if applied := t.operators[x]; applied != nil {
+		if parameters := applied[0].Args; x.Kind == pgquery.A_Expr_Kind_AEXPR_OP {
+			x.Lexpr = t.typedLiteral(x.Lexpr, parameters[0].Type)
+			x.Rexpr = t.typedLiteral(x.Rexpr, parameters[len(parameters)-1].Type)
+		}
+		return n
+	}
 	x.Name = x.Name[len(x.Name)-1:]
 	name := x.Name[0].GetString_().GetSval()
 	switch x.Kind {

@@ -149,8 +149,7 @@ type binder struct {
 	partial  bool
 	inserted insertedQuery
 	assigned []int // the columns that SET names
-	// calls are the statement's calls of user-defined functions: see pinCalls.
-	calls map[*pgquery.FuncCall]resolvedCall
+	pins
 	// bound records the result for each expression. It is nil unless the tree is to be printed: see boundTree.
 	bound map[*pgquery.Node]*plan.Expr
 	// objectLiterals are the literals of a definition that name an object, each with the type that it is stored with.

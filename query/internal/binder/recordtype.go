@@ -128,7 +128,7 @@ func (b *binder) recordLiteral(e *plan.Expr, t value.Type) (*plan.Expr, error) {
 func (b *binder) hasConstrainedField(t value.Type) bool {
 	return t.HasField(func(f value.Field) bool {
 		d := b.schema.Types[f.Domain]
-		return d != nil && (d.Domain.NotNull || len(d.Domain.Checks) > 0)
+		return d != nil && (d.Domain.NotNull || d.Domain.Base.Domain != 0 || len(d.Domain.Checks) > 0)
 	})
 }
 
@@ -250,7 +250,7 @@ func checkSimilar(a, b value.Type) error {
 			if err := checkSimilar(p, q); err != nil {
 				return err
 			}
-		case p.Kind == value.JSON || p.Element == value.JSON:
+		case isUnordered(p):
 			return sqlstate.New(sqlstate.UndefinedFunction, "could not identify a comparison function for type %s", typeText(p))
 		}
 	}

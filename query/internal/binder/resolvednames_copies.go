@@ -28,7 +28,7 @@ func (n *resolvedNames) addStandIn(bound, original proto.Message) {
 func namingNodes(tree proto.Message) (list []any) {
 	parse.Walk(tree.ProtoReflect(), func(m any) bool {
 		switch m := m.(type) {
-		case *pgquery.ColumnRef, *pgquery.RangeVar, *pgquery.JoinExpr, *pgquery.A_Indirection, *pgquery.FuncCall:
+		case *pgquery.ColumnRef, *pgquery.RangeVar, *pgquery.JoinExpr, *pgquery.A_Indirection, *pgquery.FuncCall, *pgquery.A_Expr, *pgquery.TypeCast:
 			list = append(list, m)
 		case *pgquery.TypeName:
 			list = append(list, m.Names[0])
@@ -50,6 +50,8 @@ func (b *binder) resolveOriginals() {
 	copyToOriginals(n.standIns, n.fields)
 	copyToOriginals(n.standIns, n.rowTypes)
 	copyToOriginals(n.standIns, b.calls)
+	copyToOriginals(n.standIns, b.operators)
+	copyToOriginals(n.standIns, b.casts)
 }
 
 func copyToOriginals[K comparable, V any](standIns []standIn, resolved map[K]V) {

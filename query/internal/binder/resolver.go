@@ -20,6 +20,8 @@ type resolver struct {
 	bytes, runes int
 	// stored is true while the binder is in stored SQL, whose calls do not depend on the search path.
 	stored bool
+	// template is the innermost one that is being bound; may be nil.
+	template *template
 	// views are the views whose queries are being bound, the innermost last.
 	views []*catalog.Table
 
@@ -40,7 +42,7 @@ type resolver struct {
 func (b *resolver) positionOf(location int32) int {
 	n := int(location)
 	switch {
-	case n < 0 || n > len(b.sql) || len(b.views) > 0: // a view's query is not a part of the statement
+	case n < 0 || n > len(b.sql) || len(b.views) > 0 || b.template != nil: // these are not a part of the statement
 		return 0
 	case n < b.bytes:
 		b.runes -= utf8.RuneCountInString(b.sql[n:b.bytes])

@@ -40,12 +40,12 @@ func (b *binder) overlaps(args []*plan.Expr, at int) (_ *plan.Expr, err error) {
 		if err = b.countCopies(ends[i-1], 1); err != nil {
 			return nil, err
 		}
-		if ends[i], err = b.arithmetic("+", ends[i-1], ends[i], at); err != nil {
+		if ends[i], err = b.nonComparisonOperator("+", ends[i-1], ends[i], at); err != nil {
 			return nil, err
 		}
 	}
 	t, err := b.unify(ends, "OVERLAPS")
-	if sqlstate.Of(err) == sqlstate.DatatypeMismatch || err == nil && !t.Kind.Day() && t.Kind != value.Time {
+	if sqlstate.Of(err) == sqlstate.DatatypeMismatch || (err == nil && !t.Kind.Info().HasClock) {
 		return nil, errNoFunction("overlaps", args, at)
 	} else if err != nil {
 		return nil, err

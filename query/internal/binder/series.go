@@ -83,9 +83,12 @@ func (r *seriesCollector) addSeries(in plan.Rel) plan.Rel {
 }
 
 // forbidSeries makes set-returning functions an error until allow is called. In a branch they would run even if it is not taken.
-func (s *scope) forbidSeries() (allow func()) {
+func (s *scope) forbidSeries() (allow func()) { return s.collectSeries(nil) }
+
+// collectSeries adds set-returning functions to rows until restore is called.
+func (s *scope) collectSeries(rows *seriesCollector) (restore func()) {
 	saved := s.series
-	s.series = nil
+	s.series = rows
 	return func() { s.series = saved }
 }
 
@@ -111,6 +114,10 @@ func (b *binder) seriesColumn(s *scope, rows *seriesCollector, f *pgquery.FuncCa
 		if args[i], err = b.expr(s, n); err != nil {
 			return nil, err
 		}
+	}
+	defer s.collectSeries(rows)()
+	if e, err := b.closerCall(s, f, args); e != nil || err != nil {
+		return e, err
 	}
 	run, typ, err := b.setFunctionFor(name, args, at)
 	if err != nil {

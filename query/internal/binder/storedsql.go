@@ -16,11 +16,14 @@ func (b *binder) storedSQL(n *pgquery.Node) (string, error) {
 	if b.namesRowType { // nothing would keep the table from being dropped
 		return "", b.unsupported(n, "the row type of a table in a default, a constraint, an index or a trigger")
 	}
-	if len(b.schema.Types)+len(b.calls)+len(b.resolvedLiterals) == 0 {
+	if len(b.schema.Types)+len(b.calls)+len(b.casts)+len(b.unstorable)+len(b.resolvedLiterals) == 0 {
 		return deparse(n)
 	}
 	stored := proto.CloneOf(n) // the statement can run again
 	b.resolveReferences(n, stored)
+	if err := b.checkStorable(); err != nil {
+		return "", err
+	}
 	return deparse(stored)
 }
 

@@ -61,6 +61,8 @@ func (b *binder) assignedPartType(t value.Type, r *pgquery.ResTarget) (value.Typ
 		return b.assignedPathType(t, r, n)
 	case t.Kind == value.JSONB:
 		return t, nil
+	case subscriptFunction(t) != nil:
+		return value.Type{Kind: subscriptFunction(t).Result}, nil
 	case !isArray(&plan.Expr{Type: t}):
 		return t, sqlstate.New(sqlstate.DatatypeMismatch, "cannot subscript type %s because it does not support subscripting", typeText(t)).At(b.positionOf(r.Location))
 	case hasSlice(r.Indirection):
@@ -84,6 +86,8 @@ func (b *binder) assignPart(s *scope, old *plan.Expr, r *pgquery.ResTarget, part
 	name, bind := function.WithElement, b.assignedArraySubscripts
 	if old.Kind() == value.JSONB {
 		name, bind = function.WithMember, b.assignedDocumentSubscripts
+	} else if subscriptFunction(old.Type) != nil {
+		name, bind = old.Kind().Info().Name+".with_subscript", b.soleSubscript
 	} else if hasSlice(r.Indirection) {
 		name = function.WithSlice
 	}

@@ -65,34 +65,3 @@ func equalityOperand(e *plan.Expr) *plan.Expr {
 	}
 	return &plan.Expr{Op: plan.Call, Type: e.Type, Func: function.Scalars(function.UnmarkedQuery)[0], Args: []*plan.Expr{e}, At: e.At}
 }
-
-// hasOperatorFunctions reports whether the operators of a kind are implemented as functions named like the operator.
-func hasOperatorFunctions(k value.Kind) bool {
-	return k == value.TSVector || k == value.TSQuery || k.BitString()
-}
-
-// isOperatorFunction reports whether an operator is one of text search or of bit strings. left is nil for a unary one.
-func isOperatorFunction(name string, left, right *plan.Expr) bool {
-	switch {
-	case left == nil:
-		return hasOperatorFunctions(right.Kind())
-	case name == "@@":
-		return !isDocument(left)
-	case name == "||" && (plan.IsString(left.Type) || plan.IsString(right.Type) || isArray(left) || isArray(right)):
-		return false
-	}
-	return hasOperatorFunctions(left.Kind()) || hasOperatorFunctions(right.Kind())
-}
-
-// operatorFunction binds an operator as a call of the function of its name.
-func (b *binder) operatorFunction(name string, left, right *plan.Expr, at int) (*plan.Expr, error) {
-	args := []*plan.Expr{left, right}
-	if left == nil {
-		args = args[1:]
-	}
-	e, err := b.callFunction(name, args, at)
-	if code := sqlstate.Of(err); code == sqlstate.UndefinedFunction || code == sqlstate.AmbiguousFunction {
-		return nil, errNoOperator(name, left, right, at)
-	}
-	return e, err
-}

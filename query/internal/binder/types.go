@@ -2,17 +2,13 @@ package binder
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
-	pgquery "github.com/pganalyze/pg_query_go/v6"
-
-	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/extension"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
-	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
-	"github.com/phantomdb/phantomdb/query/parse"
+	"github.com/phantomdb/phantomdb/query/internal/routine"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -47,6 +43,9 @@ func (b *binder) coerce(e *plan.Expr, t value.Type, purpose string) (*plan.Expr,
 		return e, nil
 	case e.Kind().CastsImplicitly(t.Kind) && (t.Kind != value.Array || e.Type.Element.CastsImplicitly(t.Element)):
 		return plan.Convert(e, t), nil
+	}
+	if converted, err := b.unwrittenCast(e, t, routine.Implicit); converted != e {
+		return converted, err
 	}
 	return nil, sqlstate.New(sqlstate.DatatypeMismatch, "%s must be type %s, not type %s", purpose, typeText(t), typeText(e.Type)).At(e.At)
 }
@@ -85,7 +84,7 @@ func (b *binder) setType(e *plan.Expr, t value.Type) (*plan.Expr, error) {
 		if now := clockLiteral(e, t); now != nil {
 			return now, nil
 		}
-		if t.Kind.Day() && value.DependsOnOrder(e.Value.Text()) || t.Kind == value.Interval && value.DependsOnIntervalStyle(e.Value.Text()) {
+		if (t.Kind.Day() && value.DependsOnOrder(e.Value.Text())) || (!t.Kind.Day() && plan.DependsOnLocale(e.Value.Text(), t)) {
 			text := &plan.Expr{Op: plan.Constant, Type: value.Type{Kind: value.Text}, Value: e.Value, At: e.At}
 			return &plan.Expr{Op: plan.Cast, Type: t, Args: []*plan.Expr{text}, At: e.At}, nil
 		}
@@ -196,6 +195,9 @@ func commonKind(list []*plan.Expr, purpose string) (value.Kind, error) {
 func (b *binder) unify(list []*plan.Expr, purpose string) (value.Type, error) {
 	k, err := commonKind(list, purpose)
 	if err != nil {
+		k, err = b.commonKindByCasts(list, err)
+	}
+	if err != nil {
 		return value.Type{Kind: k}, err
 	}
 	whole := wholeCommonType(value.Type{}, list)
@@ -301,7 +303,7 @@ func (b *binder) convertOperands(x, y *plan.Expr, operator string, at int) (*pla
 		return nil, nil, err
 	}
 	k, err := commonKind(pair, "comparison")
-	if err != nil || k == value.JSON {
+	if err != nil || k.Info().Unordered {
 		return nil, nil, errNoOperator(operator, x, y, at)
 	}
 	if k == value.Char { // the other operand is a text, which is the preferred type
@@ -357,7 +359,11 @@ func errNoOperator(operator string, x, y *plan.Expr, at int) error {
 // errNoFunction returns the error that no function fits the types of args. If the name is unknown it suggests a similar one.
 func errNoFunction(name string, args []*plan.Expr, at int) error {
 	err := errNoOverload(name, args, at)
-	if function.Scalars(name) == nil && function.Aggregates(name) == nil && !system.IsFunction(name) {
+	switch {
+	case function.Scalars(name) != nil || function.Aggregates(name) != nil || system.IsFunction(name):
+	case extension.Providing(name) != "":
+		err = err.With("", "It needs CREATE EXTENSION "+function.QuoteName(extension.Providing(name))+", and that extension's schema in the search path.")
+	default:
 		err = err.SuggestName(name, function.Names())
 	}
 	return err
@@ -392,226 +398,4 @@ func (b *binder) convertArguments(args []*plan.Expr, kind func(i int) value.Kind
 		}
 	}
 	return converted, nil
-}
-
-// typeNames has the types that columns can have, by the names of the grammar.
-var typeNames = map[string]value.Kind{
-	"bool": value.Bool, "int2": value.Int2, "int4": value.Int4, "int8": value.Int8, "float8": value.Float8, "numeric": value.Numeric, "text": value.Text,
-	"varchar": value.Text, "bpchar": value.Char, "bytea": value.Bytea, "date": value.Date, "timestamp": value.Timestamp, "timestamptz": value.TimestampTZ, "interval": value.Interval,
-	"uuid": value.UUID, "float4": value.Float4, "time": value.Time, "json": value.JSON, "jsonb": value.JSONB,
-	"inet": value.Inet, "cidr": value.CIDR, "bit": value.Bit, "varbit": value.VarBit, "tsvector": value.TSVector, "tsquery": value.TSQuery,
-}
-
-// The bits of the grammar for the fields of an interval type.
-const (
-	monthField  = 1 << 1
-	yearField   = 1 << 2
-	dayField    = 1 << 3
-	hourField   = 1 << 10
-	minuteField = 1 << 11
-	secondField = 1 << 12
-	allFields   = 1<<15 - 1
-)
-
-// intervalFields has the smallest field of each valid combination.
-var intervalFields = map[int32]string{
-	yearField: "year", monthField: "month", yearField | monthField: "month", dayField: "day", hourField: "hour", dayField | hourField: "hour",
-	minuteField: "minute", hourField | minuteField: "minute", dayField | hourField | minuteField: "minute",
-	secondField: "second", minuteField | secondField: "second", hourField | minuteField | secondField: "second",
-	dayField | hourField | minuteField | secondField: "second",
-}
-
-// BindParameterTypes is BindTypesIn for built-in types.
-func BindParameterTypes(sql string, names []*pgquery.Node) ([]value.Type, error) {
-	return BindTypesIn(new(catalog.Schema), sql, names)
-}
-
-// BindTypesIn binds the types of parameters or variables. Their lengths are ignored, as in PostgreSQL.
-func BindTypesIn(schema *catalog.Schema, sql string, names []*pgquery.Node) ([]value.Type, error) {
-	b := &resolver{schema: schema, sql: sql}
-	list := make([]value.Type, len(names))
-	for i, n := range names {
-		t, err := b.wholeTypeName(n.GetTypeName())
-		if err != nil {
-			return nil, err
-		}
-		list[i] = declaredType(t)
-	}
-	return list, nil
-}
-
-// TypeWithOID returns the user-defined type, the row type or the array of one that has an OID.
-func TypeWithOID(schema *catalog.Schema, oid uint32) (value.Type, error) {
-	var candidates []value.Type
-	for _, t := range schema.Types {
-		if t.Domain != nil && t.OID() == oid {
-			return domainType(t), nil
-		} else if t.OID() == oid || t.OID()+1 == oid {
-			candidates = append(candidates, t.ValueType())
-		}
-	}
-	if candidates == nil {
-		for t := range schema.TablesWith(schemaindex.OfOID(oid)) {
-			candidates = append(candidates, system.RowType(t))
-		}
-	}
-	for _, t := range candidates {
-		if t.OID == oid {
-			return t, nil
-		} else if array := value.ArrayOf(t); system.TypeOID(array) == oid {
-			return array, nil
-		}
-	}
-	return value.Type{}, sqlstate.New(sqlstate.UndefinedObject, "type with OID %d does not exist", oid)
-}
-
-// withoutModifiers returns a type without its length or precision.
-func withoutModifiers(t value.Type) value.Type {
-	bare := value.Type{Kind: t.Kind, Element: t.Element, OID: t.OID, Definition: t.Definition}
-	if t.Fixed {
-		return plan.WithScalarKind(bare, value.Char)
-	}
-	if plan.ScalarType(t).Varying() {
-		bare.Scale = value.Varchar.Scale
-	}
-	return bare
-}
-
-// userDefinedType returns the enum, domain or composite type that a name refers to, nil if there is none. Built-in types come first.
-// It sets b.namesType if there is one.
-func (b *resolver) userDefinedType(n *pgquery.TypeName) (found *catalog.Type) {
-	if len(b.schema.Types) == 0 {
-		return nil
-	}
-	defer func() { b.namesType = b.namesType || found != nil }()
-	namespace, name := parse.QualifiedName(n.Names)
-	if _, builtIn := system.Type(name); namespace == "" && (builtIn || typeNames[name] != value.Null) {
-		return nil
-	}
-	return b.schema.FindType(namespace, name)
-}
-
-// wholeTypeName is typeName for a place in which the name of a domain is allowed.
-func (b *resolver) wholeTypeName(n *pgquery.TypeName) (value.Type, error) {
-	if d := b.domainOf(n); d != nil {
-		return domainType(d), nil
-	}
-	t, _, err := b.typeName(n)
-	return t, err
-}
-
-// typeName resolves a type name with its modifiers. For an interval it also returns the fields.
-func (b *resolver) typeName(n *pgquery.TypeName) (t value.Type, fields value.IntervalFields, err error) {
-	name := n.Names[len(n.Names)-1].GetString_().GetSval()
-	at := b.positionOf(n.Location)
-	if len(n.ArrayBounds) > 0 { // the number and sizes of dimensions are ignored
-		t, fields, err = b.typeName(&pgquery.TypeName{Names: n.Names, TypeOid: n.TypeOid, Setof: n.Setof, Typmods: n.Typmods, Typemod: n.Typemod, Location: n.Location})
-		if err == nil {
-			t, err = b.arrayType(t, at)
-		}
-		return t, fields, err
-	}
-	switch created := b.userDefinedType(n); {
-	case created == nil:
-	case len(n.Typmods) > 0:
-		return t, fields, sqlstate.New(sqlstate.SyntaxError, "type modifier is not allowed for type %q", name).At(at)
-	case created.Domain != nil:
-		return t, fields, sqlstate.New(sqlstate.FeatureNotSupported, "an array of domain %s is not supported", name).At(at)
-	default:
-		return created.ValueType(), fields, nil
-	}
-	kind, ok := typeNames[name]
-	if system.IsTypeName(name) {
-		if err := b.checkBuiltInSchema("type", n.Names, n.Location, sqlstate.UndefinedObject); err != nil {
-			if t, found := b.recordTypeNamed(n); found {
-				return t, fields, nil
-			}
-			return t, fields, err
-		}
-	}
-	if t, known := system.Type(name); known && !ok && !n.Setof && len(n.Typmods) == 0 {
-		return t, fields, nil
-	}
-	if !ok {
-		if t, found := b.otherTypeNamed(n); found {
-			return t, fields, nil
-		}
-	}
-	if !ok || n.Setof {
-		return t, fields, b.errUnknownType(n, name, at)
-	}
-	return withTypeModifiers(kind, name, n.Typmods, at)
-}
-
-// otherTypeNamed resolves the name of a record type, or the name of an array type in the catalog, such as _int4.
-func (b *resolver) otherTypeNamed(n *pgquery.TypeName) (value.Type, bool) {
-	if t, found := b.recordTypeNamed(n); found || n.Setof {
-		return t, found
-	}
-	last := len(n.Names) - 1
-	element, isArray := strings.CutPrefix(n.Names[last].GetString_().GetSval(), "_")
-	if !isArray || typeNames[element] == value.Null {
-		return value.Type{}, false
-	}
-	t, _, err := withTypeModifiers(typeNames[element], element, n.Typmods, 0)
-	return value.ArrayOf(t), err == nil
-}
-
-// errUnknownType returns the error for a type that does not exist or is not supported.
-func (b *resolver) errUnknownType(n *pgquery.TypeName, name string, at int) error {
-	hint := "The supported types are boolean, smallint, integer, bigint, numeric, real, double precision, text, varchar, char, name, bytea, date, time, timestamp, timestamptz, interval, uuid, json, jsonb, inet, cidr, bit, bit varying, tsvector, tsquery, enums and composite types, arrays of them, and domains."
-	code, text := sqlstate.UndefinedObject, "type %q does not exist"
-	if namespace, _ := parse.QualifiedName(n.Names); namespace == system.Catalog {
-		code, text = sqlstate.FeatureNotSupported, "type %q is not supported"
-	}
-	if k, serial := serialTypes[name]; serial {
-		return sqlstate.New(code, text, name).With("", fmt.Sprintf("Only a new column can be %s. Its type is %v.", name, k)).At(at)
-	}
-	return b.suggestType(sqlstate.New(code, text, name).With("", hint), name).At(at)
-}
-
-// withTypeModifiers returns a built-in type with its modifiers: length, precision and scale, or the fields of an interval.
-func withTypeModifiers(kind value.Kind, name string, modifiers []*pgquery.Node, at int) (t value.Type, fields value.IntervalFields, err error) {
-	t.Kind = kind
-	var mods []int32
-	for _, m := range modifiers {
-		c, ok := m.GetAConst().GetVal().(*pgquery.A_Const_Ival)
-		if !ok {
-			return t, fields, sqlstate.New(sqlstate.InvalidParameterValue, "type modifiers must be simple constants").At(at)
-		}
-		mods = append(mods, c.Ival.GetIval())
-	}
-	switch {
-	case len(mods) == 0 && name == "varchar":
-		t = value.Varchar
-	case len(mods) == 0:
-	case kind == value.Interval:
-		fields = value.IntervalFields{Last: intervalFields[mods[0]], MinuteToSecond: mods[0] == minuteField|secondField}
-		if mods[0] == allFields {
-			fields.Last = "second"
-		}
-		if len(mods) > 1 {
-			fields.Size = min(mods[1], value.MaxPrecision) + 1
-		}
-		if fields.Last == "" {
-			return t, fields, sqlstate.New(sqlstate.FeatureNotSupported, "this precision of an interval is not supported").At(at)
-		}
-	case kind == value.Numeric && len(mods) <= 2:
-		t.Size = mods[0]
-		if len(mods) == 2 {
-			t.Scale = mods[1]
-		}
-	case (kind == value.Timestamp || kind == value.TimestampTZ || kind == value.Time) && len(mods) == 1 && mods[0] >= 0:
-		return value.Precise(kind, min(mods[0], value.MaxPrecision)), fields, nil
-	case kind == value.Char && len(mods) == 1:
-		t = value.Type{Kind: value.Text, Size: mods[0], Fixed: true}
-	case (name == "varchar" || kind.BitString()) && len(mods) == 1:
-		t.Size = mods[0]
-	default:
-		return t, fields, sqlstate.New(sqlstate.SyntaxError, "type modifier is not allowed for type %q", name).At(at)
-	}
-	if len(mods) > 0 && t.Size < 1 && kind != value.Interval {
-		t.Size = -1 // an invalid length, which Check reports
-	}
-	return t, fields, atPosition(t.Check(), at)
 }

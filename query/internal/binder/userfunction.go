@@ -2,6 +2,7 @@ package binder
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"strconv"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/routine"
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -24,6 +26,18 @@ import (
 // functionCall binds a function call. A user-defined function is called if its schema is named, or if no built-in one
 // takes the arguments.
 func (b *binder) functionCall(s *scope, f *pgquery.FuncCall) (*plan.Expr, error) {
+	e, err := b.callByName(s, f)
+	if failure, ok := errors.AsType[*sqlstate.Error](err); ok && isUnresolved(err) && failure.Position == b.positionOf(f.Location) {
+		return b.callByCasts(s, f, err)
+	}
+	return e, err
+}
+
+// callByName is functionCall without created casts.
+func (b *binder) callByName(s *scope, f *pgquery.FuncCall) (*plan.Expr, error) {
+	if e, err := b.compiledCall(s, f); e != nil || err != nil {
+		return e, err
+	}
 	if functionName(f) == subscriptAssignment {
 		target := f.Args[0].GetAIndirection()
 		old, err := b.expr(s, target.Arg)
@@ -36,6 +50,13 @@ func (b *binder) functionCall(s *scope, f *pgquery.FuncCall) (*plan.Expr, error)
 		return b.nextIdentity(s, f)
 	}
 	list := b.overloads(f)
+	switch {
+	case len(list) == 0 || !b.callsCreatedAggregate(s, f, list):
+	case f.Over != nil:
+		return b.bindWindowFunction(s, f, functionName(f))
+	default:
+		return b.aggregate(s, f, functionName(f))
+	}
 	if c := b.hidingCall(s, f, list); c != nil {
 		return b.userCallValue(s, c)
 	}
@@ -90,7 +111,7 @@ func (b *binder) nextIdentity(s *scope, f *pgquery.FuncCall) (*plan.Expr, error)
 // mayBeBuiltIn reports whether a call that names a user-defined function can also mean a built-in one.
 func mayBeBuiltIn(f *pgquery.FuncCall) bool {
 	isNamed := func(n *pgquery.Node) bool { return n.GetNamedArgExpr() != nil }
-	inAnySchema := len(f.Funcname) == 2 && storedsql.IsOfExtension(functionName(f))
+	inAnySchema := len(f.Funcname) == 2 && (storedsql.IsOfExtension(functionName(f)) || f.Funcname[0].GetString_().GetSval() == system.Catalog)
 	return (len(f.Funcname) == 1 || inAnySchema) && (!slices.ContainsFunc(f.Args, isNamed) || function.ParameterNames(functionName(f)) != nil)
 }
 
@@ -114,17 +135,25 @@ type userCall struct {
 
 // resolveUserCall picks the overload for a call from list, and binds its arguments. isCall is true if the statement is CALL.
 func (b *binder) resolveUserCall(s *scope, f *pgquery.FuncCall, list []*catalog.Function, isCall bool) (*userCall, error) {
-	c, name := &userCall{at: b.positionOf(f.Location)}, functionName(f)
+	at := b.positionOf(f.Location)
 	if f.Over != nil || f.AggDistinct || f.AggFilter != nil || len(f.AggOrder) > 0 || f.AggStar {
-		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is not an aggregate function", name).At(c.at)
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is not an aggregate function", functionName(f)).At(at)
 	}
 	args, err := b.userArguments(s, f)
-	if err == nil {
-		c.candidate, err = chooseOverload(list, f, args, c.at)
-	}
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, err
+	}
+	best, err := chooseOverload(list, f, args, at)
+	if err != nil {
+		return nil, err
+	}
+	return b.newUserCall(s, f, best, args, isCall)
+}
+
+// newUserCall converts the arguments of a call for its overload, and records the call.
+func (b *binder) newUserCall(s *scope, f *pgquery.FuncCall, chosen *candidate, args []*plan.Expr, isCall bool) (_ *userCall, err error) {
+	c, name := &userCall{candidate: chosen, at: b.positionOf(f.Location)}, functionName(f)
+	switch {
 	case c.function.Returns == catalog.ReturnsTrigger:
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "trigger functions can only be called as triggers").At(c.at)
 	case c.function.Procedure && !isCall:
@@ -236,12 +265,18 @@ var storedPlaces = []string{constraintPlace, indexExpressionPlace, indexConditio
 func (b *binder) userCallValue(s *scope, c *userCall) (*plan.Expr, error) {
 	c.packed = c.record.Kind == value.Record
 	switch {
+	case c.function.Form == routine.Aggregate:
+		return nil, sqlstate.New(sqlstate.GroupingError, "aggregate functions are not allowed here").At(c.at)
+	case c.function.Extension != "", c.function.Form != "":
+		return b.routineValue(s, c)
 	case c.packed && c.record.HasField(func(f value.Field) bool { return isRegType(f.Type) }):
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "function %s returns a row with an object identifier, which is only supported in FROM", c.function.Name).At(c.at)
 	case c.function.Set && s.series == nil:
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "set-returning functions are not allowed here").At(c.at)
 	case c.function.Set:
 		return b.addUserSeries(s.series, c)[0], nil
+	case b.template != nil && b.template.keepsCalls:
+		return b.callExpr(c, false), nil
 	}
 	stored := slices.Contains(storedPlaces, s.place)
 	if e := b.inline(c, s); e != nil {

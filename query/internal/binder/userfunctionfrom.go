@@ -29,6 +29,9 @@ func (c *functionColumns) addUserFunction(f *pgquery.FuncCall, list []*catalog.F
 			return err
 		}
 	}
+	if call.function.Extension != "" || call.function.Form != "" {
+		return c.addRoutine(call)
+	}
 	correlated := false
 	for _, e := range call.args {
 		e.ReferencedColumns(func(plan.ID) { correlated = true })
@@ -66,6 +69,26 @@ func (c *functionColumns) addUserFunction(f *pgquery.FuncCall, list []*catalog.F
 	return nil
 }
 
+// addRoutine adds the columns of a routine without a body.
+func (c *functionColumns) addRoutine(call *userCall) error {
+	if !call.function.Set {
+		e, err := c.userCallValue(c.scope, call)
+		if err == nil && isRecord(e) {
+			return c.addRecord(c.oneRow(e))
+		}
+		if err == nil {
+			c.addScalar(call.function.Name, e)
+		}
+		return err
+	}
+	defer c.scope.collectSeries(&c.rows)()
+	list, err := c.expandRoutine(c.scope, call)
+	for i, e := range list {
+		c.addColumn(cmp.Or(call.columns[i].name, call.function.Name), e)
+	}
+	return err
+}
+
 // dependOnRowType records that the statement depends on the columns of a table, without needing a privilege. A view then keeps
 // them from being dropped or changed. If a further column would shift the names of an alias, it also depends on that one.
 func (c *functionColumns) dependOnRowType(t *catalog.Table) {
@@ -86,7 +109,7 @@ func (b *binder) definedColumns(definitions []*pgquery.Node) (columns []namedCol
 		if slices.ContainsFunc(columns, func(c namedColumn) bool { return c.name == d.Colname }) {
 			return nil, sqlstate.New(sqlstate.DuplicateColumn, "column name %q specified more than once", d.Colname)
 		}
-		t, _, err := b.typeName(d.TypeName)
+		t, err := b.typeName(d.TypeName)
 		if err == nil && d.CollClause != nil {
 			t.Collation, err = b.bindCollation(d.CollClause, t)
 			t.Collation = plan.Implicit(t.Collation)

@@ -155,6 +155,7 @@ func (b *binder) inputArguments(c *candidate, args []*plan.Expr, at int) (inputs
 			e, err = b.assign(e, &catalog.Column{Type: t})
 		case isUntyped(e):
 			e, err = b.setType(e, t)
+		case isRecord(e) && c.function.Extension != "": // which needs its fields
 		case isRecord(e):
 			e, err = b.coerce(e, t, "argument")
 		case e.Type != t:

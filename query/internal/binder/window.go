@@ -273,7 +273,7 @@ const (
 // resolveWindowFunction resolves the window function or aggregate of a call with OVER.
 func (b *binder) resolveWindowFunction(f *pgquery.FuncCall, name string, args []*plan.Expr, at int) (c plan.Windowed, err error) {
 	c.Name = name
-	aggregate := function.Aggregates(name) != nil
+	aggregate := function.Aggregates(name) != nil || len(b.createdAggregates(f)) > 0
 	switch {
 	case !aggregate && function.Windows(name) == nil && (b.scalarFunctions(name) != nil || slices.Contains(seriesNames, name)):
 		return c, sqlstate.New(sqlstate.WrongObjectType, "OVER specified, but %s is not a window function nor an aggregate function", name).At(at)
@@ -287,6 +287,9 @@ func (b *binder) resolveWindowFunction(f *pgquery.FuncCall, name string, args []
 		return c, sqlstate.New(sqlstate.FeatureNotSupported, "FILTER is not implemented for non-aggregate %s", windowed).At(at)
 	case aggregate:
 		c.Agg, c.Args, c.Type, err = b.resolveAggregate(f, name, args, at)
+		if err == nil && c.Agg.User != nil {
+			c.Name = c.Agg.Name
+		}
 		return c, err
 	}
 	for _, fn := range function.Windows(name) {

@@ -1,6 +1,7 @@
 package ddl
 
 import (
+	"cmp"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -11,7 +12,8 @@ func Command(n *pgquery.Node) string {
 	if command := DatabaseCommand(n); command != "" {
 		return command
 	}
-	if command := typeStatementOf(n).command; command != "" {
+	command, _ := extensionCommand(n)
+	if command := cmp.Or(command, routineCommand(n), typeStatementOf(n).command); command != "" {
 		return command
 	}
 	if _, ok := alteredSchemaName(n); ok && n.GetCommentStmt() == nil {

@@ -73,7 +73,7 @@ func isPartOfTable(kind pgquery.ObjectType) bool {
 
 // commentOnFunction runs COMMENT ON FUNCTION in tx.
 func (ch *Change) commentOnFunction(tx *txn.Tx, schema *catalog.Schema, s *pgquery.CommentStmt) error {
-	f, err := ch.findOwnedFunction(schema, s.Objtype, s.Object.GetObjectWithArgs())
+	f, err := ch.findOwnedFunction(schema, s.Objtype, signatureOf(s.Object))
 	if err != nil {
 		return err
 	}

@@ -31,6 +31,7 @@ func (ch *Change) dispatch(ctx context.Context, command string) (filled int, err
 	case DatabaseCommand(n) != "":
 		err = ch.runDatabaseCommand(ctx, command)
 	case len(n.GetCreateSchemaStmt().GetSchemaElts()) > 0, ch.mayUseTemporary(),
+		isAboutExtension(n), routineCommand(n) != "",
 		typeStatementOf(n).command != "", n.GetCreateStmt() != nil && n.GetCreateStmt().Oncommit == pgquery.OnCommitAction_ONCOMMIT_DROP:
 		err = ch.Host.InTransaction(ctx, func() error { return ch.changeSchemaInBlock(ctx) })
 	case n.GetCreateStmt() != nil:
@@ -93,6 +94,10 @@ func (ch *Change) catalogChange(ctx context.Context) func(tx *txn.Tx, schema *ca
 		return func(tx *txn.Tx, schema *catalog.Schema) error { return ch.alterSchemaIn(ctx, tx, schema) }
 	}
 	switch n := ch.node; {
+	case isAboutExtension(n):
+		return func(tx *txn.Tx, schema *catalog.Schema) error { return ch.changeExtensionIn(ctx, tx, schema) }
+	case routineCommand(n) != "":
+		return ch.changeRoutineIn
 	case typeStatementOf(n).command != "":
 		return func(tx *txn.Tx, schema *catalog.Schema) error { return ch.changeTypeIn(ctx, tx, schema) }
 	case n.GetCreateFunctionStmt() != nil:

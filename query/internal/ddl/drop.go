@@ -77,7 +77,7 @@ func (ch *Change) dropObjects(ctx context.Context, tx *txn.Tx, schema *catalog.S
 	case d.RemoveType == pgquery.ObjectType_OBJECT_TRIGGER:
 		return ch.dropTriggers(tx, schema, d)
 	case kind == nil:
-		return sqlstate.New(sqlstate.FeatureNotSupported, "DROP of anything but tables, views, indexes, sequences, schemas, types, domains, functions and triggers is not supported")
+		return sqlstate.New(sqlstate.FeatureNotSupported, "DROP %s is not supported", objectName(d.RemoveType))
 	}
 	r := newDropSet(ctx, d.Behavior == pgquery.DropBehavior_DROP_CASCADE)
 	var names []string

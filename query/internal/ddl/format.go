@@ -1,6 +1,7 @@
 package ddl
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -43,6 +44,10 @@ func (ch *Change) requireColumnFormat(columns []catalog.Column) error {
 // its collation, as for the nodes of that format. They refuse a type of OIDs, except in CREATE TABLE AS, where it becomes a name or a number.
 // A materialized view cannot have such a name: they would refresh it as a number.
 func (ch *Change) requireTypeFormat(t *value.Type) error {
+	hasFields := plan.ScalarType(*t).Kind == value.Interval && t.Size != 0
+	if t.Contains(ch.lacksKind) || (hasFields && !ch.Runner.SupportsFormat(meta.FormatRegistry)) {
+		return runner.ErrBeforeUpgrade(fmt.Sprintf("storing type %s is", system.TypeText(*t)), "Nodes of the old version cannot read it.")
+	}
 	if ch.Runner.SupportsFormat(meta.FormatWholeTypes) {
 		return nil
 	}
@@ -59,6 +64,27 @@ func (ch *Change) requireTypeFormat(t *value.Type) error {
 		*t = t.Bare()
 	}
 	return nil
+}
+
+// lacksKind reports whether some nodes may not know a kind.
+func (ch *Change) lacksKind(k value.Kind) bool { return k.Info().Format > ch.Runner.Format() }
+
+// kindNamedBy returns the built-in kind that a part of a syntax tree names, Null if there is none.
+func kindNamedBy(n any) value.Kind {
+	switch n := n.(type) {
+	case *pgquery.SQLValueFunction:
+		if n.Op == pgquery.SQLValueFunctionOp_SVFOP_CURRENT_TIME || n.Op == pgquery.SQLValueFunctionOp_SVFOP_CURRENT_TIME_N {
+			return value.TimeTZ
+		}
+	case *pgquery.TypeName:
+		namespace, name := parse.QualifiedName(n.Names)
+		for k := range value.Kinds() {
+			if k.Info().Name == name && k.Info().Extension == "" && cmp.Or(namespace, system.Catalog) == system.Catalog {
+				return k
+			}
+		}
+	}
+	return value.Null
 }
 
 // requireViewFormat refuses a view, or a materialized one, whose query some nodes could not bind. It accepts a table.
@@ -95,7 +121,7 @@ func (ch *Change) keepFormerTypes(t *catalog.Table) {
 	}
 }
 
-// requireCallFormat refuses DDL that would store a call of a function that some nodes lack. In format 1 only defaults can be stored,
+// requireCallFormat refuses DDL that would store a type or the call of a function that some nodes lack. In format 1 only defaults can be stored,
 // which requireDefaultFormat checks.
 func (ch *Change) requireCallFormat(statement *pgquery.Node) (err error) {
 	format := max(ch.Runner.Format(), 2)
@@ -103,6 +129,9 @@ func (ch *Change) requireCallFormat(statement *pgquery.Node) (err error) {
 		return nil
 	}
 	parse.Walk(statement.ProtoReflect(), func(n any) bool {
+		if k := kindNamedBy(n); ch.lacksKind(k) {
+			err = runner.ErrBeforeUpgrade("type "+k.String()+" in a definition is", "Nodes of the old version do not have it. A type of your own with this name needs its schema.")
+		}
 		if f, ok := n.(*pgquery.FuncCall); ok {
 			if namespace, name := parse.QualifiedName(f.Funcname); (namespace == "" || namespace == system.Catalog) && lacksFunction(format, name) {
 				err = runner.ErrBeforeUpgrade(name+" in a definition is", "Nodes of the old version do not have the function.")

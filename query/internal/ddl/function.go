@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
+	"github.com/phantomdb/phantomdb/query/internal/routine"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -43,7 +44,7 @@ func (ch *Change) createFunctionIn(ctx context.Context, tx *txn.Tx, schema *cata
 		return sqlstate.New(sqlstate.DuplicateFunction, "function %q already exists with same argument types", f.Name)
 	case old != nil && ch.requireFunctionOwner(old) != nil:
 		return ch.requireFunctionOwner(old)
-	case old != nil && old.Procedure != f.Procedure:
+	case old != nil && old.Kind() != f.Kind():
 		return sqlstate.New(sqlstate.WrongObjectType, "cannot change routine kind").With(strconv.Quote(f.Name)+" is a "+old.Kind()+".", "")
 	case old != nil && forbiddenChange(old, f) != "":
 		return sqlstate.New(sqlstate.InvalidFunction, "cannot %s", forbiddenChange(old, f)).
@@ -85,22 +86,19 @@ func forbiddenChange(old, f *catalog.Function) string {
 	return ""
 }
 
-// isRoutine reports whether a statement about an object names a function or a procedure.
-func isRoutine(t pgquery.ObjectType) bool {
-	return t == pgquery.ObjectType_OBJECT_FUNCTION || t == pgquery.ObjectType_OBJECT_PROCEDURE || t == pgquery.ObjectType_OBJECT_ROUTINE
-}
-
 // dropFunctions runs DROP FUNCTION.
 func (ch *Change) dropFunctions(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, d *pgquery.DropStmt) error {
 	var list []*catalog.Function
 	for _, n := range d.Objects {
-		f, err := ch.findFunction(schema, d.RemoveType, n.GetObjectWithArgs())
+		f, err := ch.findFunction(schema, d.RemoveType, signatureOf(n))
+		if err == nil {
+			err = refuseMember("drop", describeFunction(f), f.Extension)
+		}
 		if err == nil && !ch.ownsNamespace(schema, f.SchemaName()) {
 			err = ch.requireFunctionOwner(f)
 		}
-		if d.MissingOk && sqlstate.Of(err) == sqlstate.UndefinedFunction {
-			_, name := parse.QualifiedName(n.GetObjectWithArgs().Objname)
-			ch.noticeSkipped("function %s() does not exist", name)
+		if code := sqlstate.Of(err); d.MissingOk && (code == sqlstate.UndefinedFunction || code == sqlstate.UndefinedObject) {
+			ch.noticeSkipped("%s", sqlstate.MessageOf(err))
 			continue
 		}
 		if err != nil {
@@ -131,6 +129,9 @@ func (ch *Change) findFunction(schema *catalog.Schema, kind pgquery.ObjectType, 
 			return nil, err
 		}
 	}
+	if slices.ContainsFunc(signature.Objargs, func(n *pgquery.Node) bool { return n.GetTypeName() == nil }) {
+		return nil, sqlstate.New(sqlstate.SyntaxError, "postfix operators are not supported")
+	}
 	list := schema.VisibleFunctions(namespace, name)
 	if !signature.ArgsUnspecified {
 		var err error
@@ -139,12 +140,19 @@ func (ch *Change) findFunction(schema *catalog.Schema, kind pgquery.ObjectType, 
 		}
 	}
 	isOtherKind := func(f *catalog.Function) bool {
+		if f.Form != routineForms[kind] { // GRANT and ALTER take an aggregate for a function
+			return f.Form != routine.Aggregate || (ch.node.GetDropStmt() != nil && kind != pgquery.ObjectType_OBJECT_ROUTINE) || ch.node.GetAlterFunctionStmt() != nil
+		}
 		return kind != pgquery.ObjectType_OBJECT_ROUTINE && f.Procedure != (kind == pgquery.ObjectType_OBJECT_PROCEDURE)
 	}
 	if signature.ArgsUnspecified {
 		list = slices.DeleteFunc(list, isOtherKind)
 	}
 	switch {
+	case len(list) == 0 && kind == pgquery.ObjectType_OBJECT_CAST:
+		return nil, sqlstate.New(sqlstate.UndefinedObject, "cast does not exist")
+	case len(list) == 0 && routineForms[kind] != "":
+		return nil, sqlstate.New(sqlstate.UndefinedFunction, "%s %s does not exist", routineForms[kind], name)
 	case len(list) == 0:
 		return nil, sqlstate.New(sqlstate.UndefinedFunction, "function %s() does not exist", name)
 	case len(list) > 1:
@@ -159,7 +167,7 @@ func (ch *Change) findFunction(schema *catalog.Schema, kind pgquery.ObjectType, 
 func (ch *Change) changeFunctionOwnerIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) error {
 	s := ch.node.GetAlterOwnerStmt()
 	ch.notices = nil
-	f, err := ch.findOwnedFunction(schema, s.ObjectType, s.Object.GetObjectWithArgs())
+	f, err := ch.findOwnedFunction(schema, s.ObjectType, signatureOf(s.Object))
 	if err != nil {
 		return err
 	}
@@ -201,7 +209,7 @@ func (ch *Change) dropFunctionsOfRowType(tx *txn.Tx, schema *catalog.Schema, t *
 	isRowOfTable := func(v value.Type) bool { return v.OID == oid }
 	for _, key := range slices.Sorted(maps.Keys(functions)) {
 		f := functions[key]
-		if !isRowOfTable(f.Result) && !slices.ContainsFunc(f.Parameters(), func(p catalog.Parameter) bool { return isRowOfTable(p.Type) }) {
+		if !isRowOfTable(f.Result) && !slices.ContainsFunc(slices.Concat(f.Args, f.Outputs, f.States), func(p catalog.Argument) bool { return isRowOfTable(p.Type) }) {
 			continue
 		}
 		if r.numbers[f.Number] {
@@ -301,6 +309,9 @@ func (ch *Change) dropTriggers(tx *txn.Tx, schema *catalog.Schema, d *pgquery.Dr
 
 // describeFunction names a function for an error or a notice, as in "function f(integer)".
 func describeFunction(f *catalog.Function) string {
+	if f.Form == routine.Cast {
+		return "cast from " + f.Args[0].SQL + " to " + f.Args[1].SQL
+	}
 	return f.Kind() + " " + f.Name + "(" + f.Signature() + ")"
 }
 

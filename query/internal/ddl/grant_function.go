@@ -58,7 +58,7 @@ func (g *grant) functions(schema *catalog.Schema, n *pgquery.Node) (list []*cata
 		return nil, err
 	}
 	for _, f := range functionsOf(schema, []*catalog.Namespace{namespace}) {
-		if kind == pgquery.ObjectType_OBJECT_ROUTINE || f.Procedure == (kind == pgquery.ObjectType_OBJECT_PROCEDURE) {
+		if f.Form.IsCallable() && (kind == pgquery.ObjectType_OBJECT_ROUTINE || f.Procedure == (kind == pgquery.ObjectType_OBJECT_PROCEDURE)) {
 			list = append(list, f)
 		}
 	}

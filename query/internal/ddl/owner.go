@@ -168,6 +168,19 @@ func changeAccess(tx *txn.Tx, schema *catalog.Schema, change func(a *catalog.Acc
 			schema, err = schema.SetFunctionAccess(tx, f, next)
 		}
 	}
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range schema.AllExtensions() {
+		given := *e
+		given.Access = change(e.Access)
+		if given.Access == e.Access {
+			continue
+		}
+		if schema, err = schema.AlterExtension(tx, given); err != nil {
+			return nil, err
+		}
+	}
 	for _, t := range schema.AllTypes() {
 		if next := change(t.Access); err == nil && next != t.Access {
 			t = schema.Types[t.QualifiedName()]
@@ -212,11 +225,19 @@ func (ch *Change) dropOwned(ctx context.Context, tx *txn.Tx, schema *catalog.Sch
 	if err != nil {
 		return nil, err
 	}
+	for _, e := range schema.AllExtensions() {
+		if e.Access.OwnerID() != role {
+			continue
+		}
+		if schema, err = ch.dropExtension(tx, schema, e, r); err != nil {
+			return nil, err
+		}
+	}
 	for _, n := range schema.Namespaces {
 		if n.Access.OwnerID() != role {
 			continue
 		}
-		if t, q := relationsOf(schema, n.Name); len(t)+len(q)+len(typesOf(schema, n)) > 0 {
+		if t, q := relationsOf(schema, n.Name); len(t)+len(q)+len(typesOf(schema, n))+len(extensionsOf(schema, n)) > 0 {
 			return nil, sqlstate.New(sqlstate.DependentObjects, "cannot drop schema %s because other objects depend on it", n.Name)
 		}
 		if schema, err = schema.DropNamespace(tx, n); err != nil {

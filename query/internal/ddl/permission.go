@@ -45,6 +45,8 @@ func (ch *Change) permitByKind(p schemaPermit) error {
 		return p.changeType(s, ch.node)
 	}
 	switch n := ch.node; {
+	case isAboutExtension(n), routineCommand(n) != "", isRoutine(n.GetDropStmt().GetRemoveType()):
+		return nil // these statements check each object
 	case n.GetCreateStmt() != nil:
 		return p.createTable(n.GetCreateStmt())
 	case n.GetCreateFunctionStmt() != nil:
@@ -294,7 +296,7 @@ func (p schemaPermit) alterTable(s *pgquery.AlterTableStmt) error {
 // drop checks the ownership of the dropped object, or of its schema.
 func (p schemaPermit) drop(s *pgquery.DropStmt) error {
 	switch s.RemoveType {
-	case pgquery.ObjectType_OBJECT_FUNCTION, pgquery.ObjectType_OBJECT_PROCEDURE, pgquery.ObjectType_OBJECT_ROUTINE, pgquery.ObjectType_OBJECT_TYPE, pgquery.ObjectType_OBJECT_DOMAIN:
+	case pgquery.ObjectType_OBJECT_TYPE, pgquery.ObjectType_OBJECT_DOMAIN:
 		return nil // the statement checks each object
 	case pgquery.ObjectType_OBJECT_TRIGGER:
 		for _, n := range s.Objects {

@@ -10,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
+	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -23,6 +24,9 @@ func (p schemaPermit) useNamedSchemas(statement *pgquery.Node) (err error) {
 		switch n := n.(type) {
 		case *pgquery.FuncCall:
 			namespace, _ = parse.QualifiedName(n.Funcname)
+		case *pgquery.A_Expr:
+			r, _ := storedsql.ReferenceOf(n)
+			namespace = r.Namespace
 		case *pgquery.TypeName:
 			if len(n.Names) > 1 && !n.PctType {
 				namespace, _ = parse.QualifiedName(n.Names)

@@ -63,6 +63,11 @@ func (c *roleChange) refuseDependentsIn(ctx context.Context, dir *catalog.Direct
 		for _, f := range slices.Sorted(maps.Keys(schema.Functions)) {
 			add(acl.FunctionObject(schema.Functions[f]), location)
 		}
+		for _, e := range schema.AllExtensions() {
+			if e.Access.OwnerID() == role.OID {
+				list = append(list, "owner of extension "+e.Name+location)
+			}
+		}
 		for _, t := range schema.AllTypes() {
 			add(acl.TypeObject(t), location)
 		}

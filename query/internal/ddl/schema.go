@@ -130,19 +130,21 @@ func relationsOf(schema *catalog.Schema, name string) (tables []*catalog.Table, 
 	return tables, sequences
 }
 
-// moveSchemaContents moves all types, tables and sequences of a schema to another one. It fails if the schema has
-// functions.
+// moveSchemaContents moves all objects of a schema to another one.
 func (ch *Change) moveSchemaContents(tx *txn.Tx, schema *catalog.Schema, from, target string) (*catalog.Schema, error) {
 	tables, sequences := relationsOf(schema, from)
-	if len(functionsOf(schema, []*catalog.Namespace{{Name: from}})) > 0 {
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "renaming a schema that has functions is not supported").With("", "Drop the functions, and create them again.")
+	source := &catalog.Namespace{Name: from}
+	schema, err := moveTypes(tx, schema, typesOf(schema, source), target)
+	if err == nil {
+		schema, err = ch.moveRoutines(tx, schema, functionsOf(schema, []*catalog.Namespace{source}), target)
 	}
-	var err error
-	for _, t := range typesOf(schema, &catalog.Namespace{Name: from}) {
-		t = schema.Types[t.QualifiedName()]
-		moved := t.Copy()
-		moved.Rename(target, t.Name)
-		if schema, err = alterType(tx, schema, t, moved); err != nil {
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range extensionsOf(schema, source) {
+		moved := *e
+		moved.Namespace = target
+		if schema, err = schema.AlterExtension(tx, moved); err != nil {
 			return nil, err
 		}
 	}
@@ -153,6 +155,22 @@ func (ch *Change) moveSchemaContents(tx *txn.Tx, schema *catalog.Schema, from, t
 	}
 	for _, t := range tables {
 		if schema, err = ch.moveTable(tx, schema, schema.Table(t.QualifiedName()), target); err != nil {
+			return nil, err
+		}
+	}
+	return schema, nil
+}
+
+// moveTypes moves types to another schema.
+func moveTypes(tx *txn.Tx, schema *catalog.Schema, list []*catalog.Type, target string) (_ *catalog.Schema, err error) {
+	for _, t := range list {
+		t = schema.Types[t.QualifiedName()]
+		moved := t.Copy()
+		moved.Rename(target, t.Name)
+		if schema.Types[moved.QualifiedName()] != nil || schema.Table(moved.QualifiedName()) != nil {
+			return nil, sqlstate.New(sqlstate.DuplicateObject, "type %q already exists in schema %q", t.Name, target)
+		}
+		if schema, err = alterType(tx, schema, t, moved); err != nil {
 			return nil, err
 		}
 	}
@@ -312,12 +330,17 @@ func (ch *Change) dropContents(ctx context.Context, tx *txn.Tx, schema *catalog.
 			}
 		}
 	}
-	functions := functionsOf(schema, dropped)
+	extensions := extensionsOf(schema, dropped...)
+	for _, e := range extensions {
+		r.cascaded = append(r.cascaded, "extension "+e.Name)
+		depends = append(depends, "extension "+e.Name+" depends on schema "+e.Namespace)
+	}
+	functions := slices.DeleteFunc(functionsOf(schema, dropped), func(f *catalog.Function) bool { return f.Extension != "" })
 	for _, f := range functions {
 		description := describeFunction(f)
 		r.cascaded, depends = append(r.cascaded, description), append(depends, description+" depends on schema "+f.SchemaName())
 	}
-	types := typesOf(schema, dropped...)
+	types := slices.DeleteFunc(typesOf(schema, dropped...), func(t *catalog.Type) bool { return t.Extension() != "" })
 	for _, t := range types {
 		r.cascaded, depends = append(r.cascaded, "type "+t.Name), append(depends, "type "+t.Name+" depends on schema "+t.SchemaName())
 	}
@@ -339,6 +362,9 @@ func (ch *Change) dropContents(ctx context.Context, tx *txn.Tx, schema *catalog.
 		}
 	}
 	schema, err := ch.dropTypesAndFunctions(tx, schema, types, functions, r)
+	for i := 0; err == nil && i < len(extensions); i++ {
+		schema, err = ch.dropExtension(tx, schema, extensions[i], r)
+	}
 	if err != nil {
 		return nil, err
 	}

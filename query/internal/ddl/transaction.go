@@ -44,7 +44,7 @@ func (ch *Change) changeSchemaInBlock(ctx context.Context) error {
 // the statement names. For a CREATE it creates the session's database if that does not exist yet.
 func (ch *Change) beginSchemaChange(ctx context.Context) (*catalog.Schema, error) {
 	if ch.node.GetCreateStmt() != nil || ch.node.GetCreateSeqStmt() != nil || ch.node.GetCreateSchemaStmt() != nil || ch.node.GetViewStmt() != nil || ch.node.GetCreateFunctionStmt() != nil || CreateTableAsOf(ch.node) != nil ||
-		typeStatementOf(ch.node).creates {
+		typeStatementOf(ch.node).creates || ch.node.GetCreateExtensionStmt() != nil || routineCommand(ch.node) != "" {
 		if err := ch.ensureSessionDatabase(ctx); err != nil {
 			return nil, err
 		}

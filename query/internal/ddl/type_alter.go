@@ -40,6 +40,8 @@ func renamesLabel(s *pgquery.AlterEnumStmt) bool { return s.GetOldVal() != "" }
 // bindAlterType applies the statement to t, which the caller has copied. It does not write the catalog.
 func (ch *Change) bindAlterType(ctx context.Context, schema *catalog.Schema, t *catalog.Type) error {
 	switch n := ch.node; {
+	case t.Extension() != "" && n.GetCommentStmt() == nil:
+		return refuseMember("alter", "type "+t.Name, t.Extension())
 	case n.GetAlterEnumStmt() != nil:
 		return ch.alterLabels(t, n.GetAlterEnumStmt())
 	case n.GetAlterDomainStmt() != nil:
@@ -164,7 +166,11 @@ func (ch *Change) validateDomain(ctx context.Context, tx *txn.Tx, schema *catalo
 	added := slices.DeleteFunc(slices.Clone(next.Domain.Checks), func(c catalog.Check) bool { return c.Unvalidated || slices.Contains(old.Domain.Checks, c) })
 	for _, t := range sortedTables(schema) {
 		for i, c := range t.Columns {
-			if c.Domain != old.QualifiedName() {
+			d := schema.Types[c.Domain]
+			for d != nil && d.Number != old.Number {
+				d = schema.DomainOf(d.Domain.Base)
+			}
+			if d == nil {
 				continue
 			}
 			if next.Domain.NotNull && !old.Domain.NotNull {

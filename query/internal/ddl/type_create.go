@@ -99,6 +99,9 @@ func (ch *Change) createTypeIn(tx *txn.Tx, schema *catalog.Schema, s typeStateme
 	t.Access = ch.newAccess(schema, catalog.TypeObject, t.SchemaName())
 	if s.domain {
 		err = binder.BindCreateDomain(schema.WithLocale(ch.locale()), ch.sql, &t, ch.node.GetCreateDomainStmt())
+		if err == nil && t.Domain.Base.Domain != 0 && !ch.Runner.SupportsFormat(meta.FormatRegistry) {
+			err = runner.ErrBeforeUpgrade("a domain over a domain is", "Nodes of the old version would not check it.")
+		}
 		if err == nil {
 			t.Domain.WholeTypes = ch.Runner.SupportsFormat(meta.FormatWholeTypes)
 			err = ch.requireTypeFormat(&t.Domain.Base)
@@ -178,7 +181,7 @@ func (ch *Change) findOwnedType(schema *catalog.Schema, names []*pgquery.Node, d
 	case domain && t.Domain == nil:
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "%q is not a domain", name)
 	}
-	if a := ch.Identity.LastAuthority(); a != nil && !a.Owns(t.Access.OwnerID()) && !(drops && a.Owns(schema.Namespace(t.SchemaName()).EffectiveAccess().OwnerID())) {
+	if a := ch.Identity.LastAuthority(); a != nil && !a.Owns(t.Access.OwnerID()) && !(drops && ch.ownsNamespace(schema, t.SchemaName())) {
 		return nil, acl.Denied("must be owner of type %s", name)
 	}
 	return t, nil

@@ -28,6 +28,8 @@ func (ch *Change) dropTypes(ctx context.Context, tx *txn.Tx, schema *catalog.Sch
 			ch.noticeSkipped("type %q does not exist", name)
 		case err != nil:
 			return err
+		case t.Extension() != "":
+			return refuseMember("drop", "type "+t.Name, t.Extension())
 		case len(n.GetTypeName().ArrayBounds) > 0:
 			return sqlstate.New(sqlstate.DependentObjects, "cannot drop type %s[] because type %s requires it", t.Name, t.Name)
 		default:

@@ -42,7 +42,8 @@ func (r *Final) explainLine() string { return r.Aggregate.explainLine() + " of p
 // partialColumns returns how many columns the intermediate result of an aggregate has. It is 0 if partial
 // results cannot be combined.
 func (a *Aggregation) partialColumns() int {
-	if a.Distinct || len(a.Order) > 0 || len(a.Args) > 0 && a.Args[0].Type.Kind == value.Interval || a.Type().Kind == value.Float4 && a.Func.Name == "sum" {
+	isSequential := a.Func.Name == "sum" && (a.Type().Kind == value.Float4 || a.Type().Kind == value.Money)
+	if a.Distinct || len(a.Order) > 0 || (len(a.Args) > 0 && a.Args[0].Type.Kind == value.Interval) || isSequential {
 		return 0
 	}
 	switch a.Func.Name {

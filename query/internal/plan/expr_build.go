@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -52,7 +53,7 @@ func Assignment(e *Expr, t value.Type) *Expr {
 
 // cast is Convert for an operand that needs no castOperand.
 func cast(e *Expr, t value.Type) *Expr {
-	dependsOnZone := IsTimestampTZ(e.Type) != IsTimestampTZ(t)
+	dependsOnZone := IsTimestampTZ(e.Type) != IsTimestampTZ(t) || (hasTimeTZ(t) && !hasTimeTZ(e.Type))
 	sourceKind := cmp.Or(e.Type.Element, e.Kind())
 	dependsOnStyle := sourceKind.Layout() == value.LayoutFloats || sourceKind.Day() || sourceKind == value.Interval
 	dependsOnStyle = dependsOnStyle && cmp.Or(t.Element, t.Kind) == value.Text || e.Op == Constant && sourceKind == value.Text && (DependsOnLocale(e.Value.Text(), t) || HasClock(t) && mentionsClock(e))
@@ -68,6 +69,13 @@ func cast(e *Expr, t value.Type) *Expr {
 // It is false for words such as 'today', which are read when they are evaluated.
 func DependsOnLocale(text string, t value.Type) bool {
 	switch kind := cmp.Or(t.Element, t.Kind); {
+	case t.Kind == value.TimeTZ:
+		inUTC, _ := value.Parse(text, t)
+		elsewhere, _ := value.ParseIn(text, t, value.Locale{Zone: time.FixedZone("", 3600)})
+		word, _ := value.ClockWord(text)
+		return word == "" && inUTC != elsewhere
+	case hasTimeTZ(t):
+		return true
 	case t.OfRecords():
 		return t.Contains(func(k value.Kind) bool { return k.Day() || k == value.Interval })
 	case t.Kind == value.Array:

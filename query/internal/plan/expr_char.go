@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"github.com/phantomdb/phantomdb/query/internal/typeinfo"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -21,6 +22,12 @@ func ScalarType(t value.Type) value.Type {
 
 // IsString reports whether a type is one of PostgreSQL's string category.
 func IsString(t value.Type) bool { return t.Kind == value.Text || t.Kind == value.Char }
+
+// isOtherString reports whether a type is a string of an extension. Its casts go through text, for which the rewrites for DateStyle and
+// time zones look.
+func isOtherString(t value.Type) bool {
+	return !IsString(t) && t.Kind.Info().Category == typeinfo.String
+}
 
 // IsChar reports whether a type is a bpchar in either representation.
 func IsChar(t value.Type) bool { return t.Kind == value.Char || t.Kind == value.Text && t.Fixed }
@@ -62,6 +69,11 @@ func WithBlanks(e *Expr) *Expr {
 func castOperand(e *Expr, t value.Type) *Expr {
 	from, to := ScalarType(e.Type), ScalarType(t)
 	switch {
+	case from.Kind != to.Kind && from.Kind != value.Null && isOtherString(to) && (from.Kind != value.Text || from.Fixed),
+		isOtherString(t) && e.Kind() == value.Array:
+		return Convert(e, WithScalarKind(value.Type{Kind: t.Kind}, value.Text))
+	case isOtherString(e.Type) && t.Kind != e.Kind() && t.Kind != value.Text:
+		return cast(e, value.Type{Kind: value.Text})
 	case e.Kind() == value.Array && t.Kind == value.Array && IsChar(from) && !IsString(to):
 		return cast(AsChar(e), value.ArrayOf(value.Type{Kind: value.Text})) // the rewrites for DateStyle and time zones look for texts
 	case e.Kind() == value.Array && t.Kind == value.Array && from.Fixed && !to.Fixed, IsChar(e.Type) && t.Kind == value.Char:

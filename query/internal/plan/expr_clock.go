@@ -12,7 +12,7 @@ import (
 
 // HasClock reports whether a type is a date or time, or contains one.
 func HasClock(t value.Type) bool {
-	return t.Contains(func(k value.Kind) bool { return k.Day() || k == value.Time })
+	return t.Contains(func(k value.Kind) bool { return k.Info().HasClock })
 }
 
 // TransactionStart returns now() as a timestamp with time zone.
@@ -64,4 +64,9 @@ func parseInLocale(text *Expr, t value.Type, locale value.Locale) *Expr {
 		return value.ParseIn(a[0].String(), t, in)
 	})
 	return &Expr{Op: Call, Type: t, Func: f, Args: args, At: text.At}
+}
+
+// hasTimeTZ reports whether a type is a time with time zone, or contains one. A value that names no zone gets that of the session.
+func hasTimeTZ(t value.Type) bool {
+	return t.Contains(func(k value.Kind) bool { return k == value.TimeTZ })
 }

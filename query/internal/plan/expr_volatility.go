@@ -65,7 +65,7 @@ func isStableBuiltIn(e *Expr) bool {
 	f := e.Func
 	withZone := f.Name != "timezone" && slices.ContainsFunc(e.Args, func(a *Expr) bool { return a.Kind() == value.TimestampTZ })
 	writesRecord := f.Result == value.Text && slices.ContainsFunc(e.Args, func(a *Expr) bool { return a.Type.OfRecords() })
-	return f.Session || withZone || writesRecord || function.TakesLocale(f.Name) || f.IsZonedPath() || f.UsesDefaultConfiguration() ||
+	return f.Session || f.Stable || withZone || writesRecord || function.TakesLocale(f.Name) || f.IsZonedPath() || f.UsesDefaultConfiguration() ||
 		slices.Contains(formattingFunctions, f.Name)
 }
 
@@ -74,7 +74,7 @@ func isImmutableCast(from, to value.Kind) bool {
 	switch {
 	case from == to || from == value.Null:
 		return true
-	case from == value.TimestampTZ || to == value.TimestampTZ, from == value.Enum || to == value.Enum, // labels can be renamed
+	case from == value.TimestampTZ || to == value.TimestampTZ, to == value.TimeTZ, from == value.Enum || to == value.Enum, // labels can be renamed
 		from == value.Record || to == value.Record:
 		return false
 	case from == value.Text:

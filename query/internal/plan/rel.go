@@ -98,6 +98,9 @@ type Aggregation struct {
 
 // Type returns the type of the column.
 func (a *Aggregation) Type() value.Type {
+	if a.Func.User != nil {
+		return a.Func.User.Result
+	}
 	if a.Func.Result == value.Null || a.Func.Name == "min" || a.Func.Name == "max" {
 		return a.Args[0].Type
 	}

@@ -38,7 +38,7 @@ const (
 
 // CallsOf returns the calls in an expression and its subqueries.
 func CallsOf(e *Expr) (calls Calls) {
-	if e.Op == Call && e.Func.Session {
+	if e.Op == Call && (e.Func.Session || e.Func.User != nil) { // the argument of a user-defined aggregate stands for its functions
 		switch calls = CallsSession; {
 		case e.Func.User != nil && e.Func.User.Stable:
 			if calls |= CallsReader; !e.Func.User.Once {

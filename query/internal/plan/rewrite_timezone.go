@@ -126,7 +126,7 @@ func (z *zoneRewriter) cast(e *Expr) *Expr {
 	from, to := arg.Kind(), e.Kind()
 	switch {
 	case !ParsesTime(e):
-	case IsTimestampTZ(e.Type):
+	case IsTimestampTZ(e.Type), hasTimeTZ(e.Type):
 		return parseInLocale(arg, e.Type, value.Locale{Zone: z.zone})
 	case mentionsClock(arg):
 		e.Args = []*Expr{arg, z.toLocalTime(TransactionStart())} // see ParseAt
@@ -138,6 +138,8 @@ func (z *zoneRewriter) cast(e *Expr) *Expr {
 	switch {
 	case from == to || from == value.Null:
 		return e
+	case to == value.TimeTZ:
+		arg = NewCall(ScalarFunction("time in zone", value.Text, value.TimestampTZ, from), TextConstant(z.zone.String()), TransactionStart(), arg)
 	case from == value.TimestampTZ && to == value.Text:
 		arg = NewCall(z.toText, arg)
 	case from == value.TimestampTZ && (to.Day() || to == value.Time):
@@ -160,6 +162,7 @@ func (z *zoneRewriter) cast(e *Expr) *Expr {
 func (z *zoneRewriter) castArray(e *Expr) *Expr {
 	arg := e.Args[0]
 	switch {
+	case arg.Type.Element == value.Time && e.Type.Element == value.TimeTZ:
 	case IsTimestampTZ(arg.Type) == IsTimestampTZ(e.Type) || arg.Kind() == value.Null:
 		return e
 	case e.Kind() == value.Text:

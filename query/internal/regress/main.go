@@ -13,16 +13,18 @@ import (
 
 // files are the regression files that count, chosen by their subject: the types that docs/reference/types.md lists with their functions, queries,
 // changes of rows, transactions, constraints, sequences and views. Left out are the files about other types, other schema changes,
-// procedures, privileges and PostgreSQL's internals. The order is that of its parallel_schedule.
+// procedures, privileges and PostgreSQL's internals. The order is that of its parallel_schedule. A name with a slash is in a directory of contrib.
 var files = strings.Fields(`test_setup
-	boolean char varchar text int2 int4 int8 float4 float8 bit numeric uuid enum
-	strings numerology date time timestamp timestamptz interval inet
+	boolean char varchar text int2 int4 int8 float4 float8 bit numeric uuid enum money
+	strings numerology point date time timetz timestamp timestamptz interval inet macaddr
 	horology tstypes regex comments expressions unicode
-	copyselect copydml insert insert_conflict create_view constraints select errors
+	copyselect copydml insert insert_conflict create_operator create_view create_aggregate create_cast constraints select errors
 	select_into select_distinct select_distinct_on select_implicit select_having subselect union case join aggregates
 	transactions random portals arrays update delete matview groupingsets identity generated merge tsrf
 	foreign_key window functional_deps json jsonb json_encoding jsonpath jsonpath_encoding jsonb_jsonpath
-	limit copy2 temp domain rangefuncs prepare truncate sequence rowtypes returning with`)
+	limit copy2 temp domain rangefuncs prepare truncate sequence rowtypes returning with
+	citext/citext fuzzystrmatch/fuzzystrmatch hstore/hstore ltree/ltree pg_trgm/pg_trgm pg_trgm/pg_word_trgm pg_trgm/pg_strict_word_trgm
+	unaccent/unaccent uuid-ossp/uuid_ossp`)
 
 // A recording is a regression file with PostgreSQL's answers.
 type recording struct {
@@ -56,11 +58,15 @@ func main() {
 func record(source, path string, urls []string) error {
 	var all []recording
 	for _, name := range files {
-		text, err := os.ReadFile(filepath.Join(source, "sql", name+".sql"))
+		dir, base := source, name
+		if module, file, ok := strings.Cut(name, "/"); ok {
+			dir, base = filepath.Join(source, "../../../contrib", module), file
+		}
+		text, err := os.ReadFile(filepath.Join(dir, "sql", base+".sql"))
 		if err != nil {
 			return err
 		}
-		list, err := splitScript(string(text), source)
+		list, err := splitScript(string(text), dir)
 		if err != nil {
 			return fmt.Errorf("%s.sql: %w", name, err)
 		}

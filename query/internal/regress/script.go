@@ -37,7 +37,7 @@ type splitter struct {
 }
 
 // splitScript returns the statements of a psql script. It reads the files that COPY names, below source. Of psql's commands it
-// follows \set and \g; statements that need the variable of another one are left out.
+// follows \set, \g and \copy of a data file; statements that need the variable of another one are left out.
 func splitScript(script, source string) ([]statement, error) {
 	s := splitter{script: script, variables: map[string]string{"abs_srcdir": source}}
 	for s.at < len(script) {
@@ -54,6 +54,9 @@ func splitScript(script, source string) ([]statement, error) {
 			s.depth++
 		case t == ")":
 			s.depth--
+		case strings.HasPrefix(t, `\copy `) && strings.Contains(t, "'data/"):
+			s.text.WriteString(strings.Replace(t[1:], "'data/", "'"+source+"/data/", 1))
+			ends = true
 		case t[0] == '\\':
 			s.setVariable(strings.Fields(t))
 			t, ends = "", strings.HasPrefix(t, `\g`) && !strings.HasPrefix(t, `\getenv`)

@@ -47,7 +47,7 @@ func canBeCarried(c *catalog.Column) bool {
 	switch c.Type.Kind {
 	case value.Text:
 		return !c.Dropped() && (c.Type.Size == 0 || int(c.Type.Size) >= minCarriedBytes/utf8.UTFMax)
-	case value.Bytea, value.JSON, value.JSONB, value.Array, value.TSVector:
+	case value.Bytea, value.JSON, value.JSONB, value.Array, value.TSVector, value.HStore, value.XML:
 		return !c.Dropped()
 	}
 	return false

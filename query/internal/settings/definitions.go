@@ -90,6 +90,9 @@ var inOrder = func() []definition {
 		{"server_version_num", "150000", "The value of server_version as an integer.", preset, rule{kind: "integer", low: "150000", high: "150000"}},
 		{"standard_conforming_strings", "on", "Whether string literals treat backslashes literally.", legacyCompatibility, synonyms("on", "true", "yes", "1").withKind("bool")},
 		{Forwarding, "on", "Whether a whole transaction may run at the leaseholder of its rows.", behaviour, boolRule},
+		{"pg_trgm.similarity_threshold", "0.3", "The least similarity for the operator %.", behaviour, fraction()},
+		{"pg_trgm.strict_word_similarity_threshold", "0.5", "The least similarity for the operator <<%.", behaviour, fraction()},
+		{"pg_trgm.word_similarity_threshold", "0.6", "The least similarity for the operator <%.", behaviour, fraction()},
 		{"statement_timeout", "0", "The maximum duration of a statement. 0 means no limit.", behaviour, timeout},
 		{"synchronize_seqscans", "on", "Has no effect: scans of a large table do not share their reads.", planning, boolRule},
 		{"synchronous_commit", "on", "Has no effect: COMMIT always waits until changes are on disk.", writeAheadLog, oneOf("on", "off", "local", "remote_write", "remote_apply")},
@@ -168,6 +171,13 @@ func ParseOnOff(text string) (string, bool) {
 
 // OnOff returns a Boolean as SHOW prints it: "on" or "off".
 func OnOff(on bool) string { return map[bool]string{true: "on", false: "off"}[on] }
+
+// fraction returns a rule that accepts the numbers from 0 to 1.
+func fraction() rule {
+	r := rule{kind: "real", low: "0", high: "1"}
+	r.check = r.checkQuantity
+	return r
+}
 
 // checkJoinStrategy validates and normalizes a value of join_strategy.
 func checkJoinStrategy(text string) (string, bool) {

@@ -6,6 +6,10 @@
 //
 //	"#12".public.fee(50::numeric)
 //
+// An operator has the number in the name of its schema, because its syntax has no place for a database.
+//
+//	a OPERATOR("#13.public".%) b
+//
 // A pin is valid SQL, so it survives each rewrite of the text. Clients must not see it: see [WithoutPins]. Calls of built-in functions
 // have no pin and no schema. A call with a schema and no pin is from before meta.FormatPinnedCalls, and resolves by its arguments.
 package storedsql

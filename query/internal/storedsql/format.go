@@ -190,7 +190,7 @@ func (p *printer) constant(n *pgquery.Node) {
 var standardTypes = map[string]string{
 	"bool": "boolean", "int2": "smallint", "int4": "integer", "int8": "bigint", "float4": "real", "float8": "double precision", "numeric": "numeric%",
 	"varchar": "character varying%", "bpchar": "character%", "bit": "bit%", "varbit": "bit varying%", "interval": "interval", "json": "json",
-	"time": "time% without time zone", "timestamp": "timestamp% without time zone", "timestamptz": "timestamp% with time zone",
+	"timetz": "time% with time zone", "time": "time% without time zone", "timestamp": "timestamp% without time zone", "timestamptz": "timestamp% with time zone",
 }
 
 func (p *printer) cast(n *pgquery.Node) {
@@ -224,7 +224,8 @@ func (p *printer) cast(n *pgquery.Node) {
 
 func (p *printer) operator(n *pgquery.Node) {
 	x := n.GetAExpr()
-	_, name := parse.QualifiedName(x.Name)
+	reference, _ := ReferenceOf(x)
+	name := reference.SQL()
 	switch x.Kind {
 	case pgquery.A_Expr_Kind_AEXPR_DISTINCT:
 		name = "IS DISTINCT FROM"
@@ -395,7 +396,7 @@ var arithmeticPrecedence = map[string]int{"+": 1, "-": 1, "*": 2, "/": 2, "%": 2
 
 // infixOperator returns the name of a binary operator, "" for other expressions.
 func infixOperator(n *pgquery.Node) (name string) {
-	if x := n.GetAExpr(); x.GetKind() == pgquery.A_Expr_Kind_AEXPR_OP && x.Lexpr != nil {
+	if x := n.GetAExpr(); x.GetKind() == pgquery.A_Expr_Kind_AEXPR_OP && x.Lexpr != nil && len(x.Name) == 1 {
 		_, name = parse.QualifiedName(x.Name)
 	}
 	return name

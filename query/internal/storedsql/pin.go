@@ -41,8 +41,9 @@ const (
 	anyName    = `[\pL_][\pL\d_$]*|` + quotedName
 )
 
-// callPattern matches a call, with its pin, its schema and its name. It also matches strings and quoted names, to skip them.
-var callPattern = regexp.MustCompile(`(?:(?:"#(\d+)"\.)?(` + anyName + `)\.)?(` + anyName + `)\(|'(?:[^']|'')*'|` + quotedName)
+// callPattern matches a qualified operator with its schema and its symbol, or a call with its pin, its schema and its name. It also matches
+// strings and quoted names, to skip them.
+var callPattern = regexp.MustCompile(`OPERATOR\((` + anyName + `)\.([^)]+)\)|(?:(?:"#(\d+)"\.)?(` + anyName + `)\.)?(` + anyName + `)\(|'(?:[^']|'')*'|` + quotedName)
 
 // PinsOfCalls returns the pins of the calls of a qualified name in stored SQL, with 0 for a call that has none.
 func PinsOfCalls(sql, namespace, name string) (pins []uint32) {
@@ -50,8 +51,8 @@ func PinsOfCalls(sql, namespace, name string) (pins []uint32) {
 		return nil
 	}
 	for _, m := range callPattern.FindAllStringSubmatch(sql, -1) {
-		if (unquote(m[2]) == namespace || m[2] == "" && hasGroupingSets(sql)) && unquote(m[3]) == name {
-			pins = append(pins, parseNumber(m[1]))
+		if r := parseReference(m); r.Name == name && (r.Namespace == namespace || (r.Namespace == "" && hasGroupingSets(sql))) {
+			pins = append(pins, r.Pin)
 		}
 	}
 	return pins
@@ -93,17 +94,7 @@ func Repin(sql string, numbers map[uint32]uint32) string {
 	if !strings.Contains(sql, `"#`) {
 		return sql
 	}
-	return callPattern.ReplaceAllStringFunc(sql, func(text string) string {
-		m := callPattern.FindStringSubmatch(text)
-		if m[1] == "" {
-			return text
-		}
-		call := m[2] + "." + m[3] + "("
-		if n := numbers[parseNumber(m[1])]; n != 0 {
-			return `"#` + strconv.FormatUint(uint64(n), 10) + `".` + call
-		}
-		return call
-	})
+	return RewriteReferences(sql, func(r *Reference) { r.Pin = numbers[r.Pin] })
 }
 
 // WithoutPins returns stored SQL as a client could write it.

@@ -87,7 +87,8 @@ const (
 	changesQuery    = `select relid, n_mod_since_analyze from pg_stat_user_tables`
 	partitionsQuery = `select inhrelid, inhparent from pg_inherits join pg_class on oid = inhrelid where relispartition`
 	shardingQuery   = `select oid, phantom_sharding(oid) from pg_class where relkind = 'r' and oid >= 16384`
-	trigramsQuery   = `select (select extnamespace::regnamespace from pg_extension where extname = name) from pg_available_extensions where name = 'pg_trgm'`
+	trigramsQuery   = `select (select extnamespace::regnamespace from pg_extension where extname = name) from pg_available_extensions where name = 'pg_trgm'
+		and exists (select from pg_am where amname = 'gist')` // a server without GiST has no operator classes for trigrams
 )
 
 // ReadSchema reads the catalog.
