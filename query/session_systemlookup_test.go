@@ -25,6 +25,7 @@ const linkedObjects = `create schema app; create sequence tickets; create sequen
 	create type mood as enum ('sad', 'glad'); create type app.pair as (a int, b mood);
 	create domain ticket as bigint default nextval('tickets') constraint positive check (value > 0);
 	create function twice(n bigint default nextval('tickets')) returns bigint immutable language sql as 'select 2 * n';
+	create extension citext; create aggregate total (int) (sfunc = int4pl, stype = int); create operator ## (function = twice, rightarg = bigint);
 	create function noop() returns trigger language plpgsql as 'begin return null; end';
 	create table first (id serial primary key, name text not null unique, m mood, t ticket, p app.pair, old int unique);
 	create table child (id int generated always as identity primary key, parent int references first, name text references first (name),

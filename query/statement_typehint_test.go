@@ -16,7 +16,7 @@ func TestHintsForTypes(t *testing.T) {
 		defer s.Close(t.Context())
 		_, err := s.Run(t.Context(), "create type colour as enum ()")
 		require.NoError(t, err)
-		for name, hint := range map[string]string{"color": `Perhaps you meant "public.colour".`, "point": "The supported types are "} {
+		for name, hint := range map[string]string{"color": `Perhaps you meant "public.colour".`, "polygon": "The supported types are "} {
 			_, err := s.Run(t.Context(), "select null::"+name)
 			known := new(sqlstate.Error)
 			require.ErrorAs(t, err, &known)

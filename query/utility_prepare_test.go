@@ -24,7 +24,7 @@ func TestNamedStatements(t *testing.T) {
 			{"execute put (1)", []string{"!42601"}}, {"execute put ((select id from n), '')", []string{"!0A000"}}, {"execute none", []string{"!26000"}},
 			{"execute put ('x', '')", []string{"!22P02"}},
 			{"PREPARE \"As\" /* as */ AS select v, $1::date from n where id = $2", nil}, {"execute \"As\" ('2024-02-29', 2)", []string{"x|2024-02-29"}},
-			{"prepare wrong as select 1 +", []string{"!42601"}}, {"prepare wrong as select * from nowhere", []string{"!42P01"}}, {"prepare wrong (point) as select $1", []string{"!42704"}},
+			{"prepare wrong as select 1 +", []string{"!42601"}}, {"prepare wrong as select * from nowhere", []string{"!42P01"}}, {"prepare wrong (polygon) as select $1", []string{"!42704"}},
 			{"select name, parameter_types, from_sql, generic_plans from pg_prepared_statements order by name", []string{"As|{date,integer}|t|1", "put|{integer,text}|t|3"}},
 			{"select statement from pg_prepared_statements where name = 'put'", []string{"prepare put (int, text) as insert into n values ($1, $2) returning id"}},
 			{"begin", nil}, {"execute put (4, 'x')", []string{"4"}}, {"rollback", nil}, {"execute put (4, 'x')", []string{"4"}},

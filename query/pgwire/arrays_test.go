@@ -93,6 +93,6 @@ func TestDeclaredArrayParameters(t *testing.T) {
 		require.NoError(t, r.Err, p.name)
 		require.Equal(t, p.text, string(r.Rows[0][0]), p.name)
 	}
-	const pointArray = 1017
-	require.ErrorContains(t, c.PgConn().ExecParams(t.Context(), "select $1", [][]byte{nil}, []uint32{pointArray}, nil, nil).Read().Err, "42704")
+	const polygonArray = 1027
+	require.ErrorContains(t, c.PgConn().ExecParams(t.Context(), "select $1", [][]byte{nil}, []uint32{polygonArray}, nil, nil).Read().Err, "42704")
 }

@@ -101,7 +101,7 @@ func describeType(r row, t value.Type) {
 		r["data_type"] = "USER-DEFINED"
 		r["udt_schema"], _ = t.Definition.Name()
 	}
-	if d.element != 0 && d.oid != typeName {
+	if d.element != 0 && d.oid != typeName && t.Kind != value.Point {
 		r["data_type"] = "ARRAY"
 	}
 	setTypeLimits(r, t)

@@ -349,7 +349,8 @@ func (b *binder) concatenate(left, right *plan.Expr, at int) (*plan.Expr, error)
 	args := []*plan.Expr{left, right}
 	bytes := left.Kind() == value.Bytea || right.Kind() == value.Bytea
 	if !bytes {
-		if !plan.IsString(left.Type) && !plan.IsString(right.Type) && !isUntyped(left) && !isUntyped(right) {
+		isString := func(e *plan.Expr) bool { return plan.IsString(e.Type) || e.Kind() == value.CIText || isUntyped(e) }
+		if !isString(left) && !isString(right) {
 			return nil, errNoOperator("||", left, right, at)
 		}
 		for i, a := range args {

@@ -31,6 +31,10 @@ type pins struct {
 	operators map[*pgquery.A_Expr][]*catalog.Function
 	// casts has the results of castSQL.
 	casts map[*pgquery.TypeCast]string
+	// rebound has the stored operations that name the schema of a created operator and now mean a built-in one, after a change of a type.
+	rebound []*pgquery.A_Expr
+	// failedCalls has the errors of the calls that resolve only by callByCasts.
+	failedCalls map[*pgquery.FuncCall]error
 	// unstorable names a part of the statement whose meaning stored SQL would lose. It is empty if there is none.
 	unstorable string
 }
@@ -52,8 +56,11 @@ func (b *binder) overloads(f *pgquery.FuncCall) []*catalog.Function {
 
 // pinCalls pins the created functions, operators and casts in stored, which is the tree that b has bound or a copy of it.
 func (b *binder) pinCalls(bound, stored *pgquery.Node) {
-	if len(b.calls)+len(b.casts) == 0 {
+	if len(b.calls)+len(b.casts)+len(b.rebound) == 0 {
 		return
+	}
+	if len(b.casts) > 0 {
+		defer keepColumnNames(stored)()
 	}
 	copies, done := callsIn(stored), map[*pgquery.Node]bool{}
 	for i, n := range callsIn(bound) {
@@ -65,6 +72,9 @@ func (b *binder) pinCalls(bound, stored *pgquery.Node) {
 			c.pin(copies[i].GetFuncCall())
 		} else if sql, ok := b.casts[n.GetTypeCast()]; ok {
 			pinCast(copies[i].GetTypeCast(), sql)
+		} else if slices.Contains(b.rebound, n.GetAExpr()) {
+			x := copies[i].GetAExpr()
+			x.Name = x.Name[len(x.Name)-1:]
 		} else if applied := b.operators[n.GetAExpr()]; applied != nil && !pinOperation(copies[i], applied) {
 			b.unstorable = "IN or BETWEEN with both built-in and created operators"
 		}

@@ -32,7 +32,7 @@ func (b *binder) findCast(from, to value.Type, contexts string) *catalog.Functio
 
 // castsFrom ignores the casts of domains, as PostgreSQL does.
 func (b *binder) castsFrom(f *catalog.Function, from value.Type, contexts string) bool {
-	if f.Form != routine.Cast || f.HasDomain() || from.Kind == value.Null || b.isStored(0) || b.template != nil {
+	if f.Form != routine.Cast || f.HasDomain() || from.Kind == value.Null || b.isStored(0) || b.storedDefault || b.template != nil {
 		return false
 	}
 	return system.TypeOID(f.Args[0].Type) == system.TypeOID(from) && strings.Contains(contexts, f.Options.Get(routine.Context))
@@ -89,6 +89,24 @@ func pinCast(c *pgquery.TypeCast, sql string) {
 		n.GetTypeCast().Arg = c.Arg
 	}
 	c.Arg = n
+}
+
+// keepColumnNames returns a function that gives an alias to each result column whose default name pinCast has changed in the meantime.
+func keepColumnNames(n *pgquery.Node) (restore func()) {
+	names := map[*pgquery.ResTarget]string{}
+	parse.Walk(n.ProtoReflect(), func(m any) bool {
+		if t, ok := m.(*pgquery.ResTarget); ok && t.Name == "" {
+			names[t] = defaultName(t.Val)
+		}
+		return true
+	})
+	return func() {
+		for t, name := range names {
+			if defaultName(t.Val) != name {
+				t.Name = name
+			}
+		}
+	}
 }
 
 // unwrittenCast applies a created cast that the statement does not ask for. It returns e if there is none.

@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/routine"
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -26,6 +27,9 @@ func (b *binder) applyOperator(s *scope, x *pgquery.A_Expr, name string, left, r
 	o.reference.Name = name
 	e, err := o.resolve(left, right)
 	if !isUnresolved(err) {
+		if len(x.Name) > 1 && o.reference.Namespace != system.Catalog && b.operators[x] == nil {
+			b.rebound = append(b.rebound, x)
+		}
 		return e, err
 	}
 	for args := range b.withImplicitCasts(operandsOf(left, right)) {
@@ -178,9 +182,17 @@ func pinOperation(n *pgquery.Node, applied []*catalog.Function) bool {
 	if len(applied) != len(items) {
 		return false
 	}
+	kind := pgquery.A_Expr_Kind_AEXPR_OP
+	if x.Kind == pgquery.A_Expr_Kind_AEXPR_IN && x.Lexpr.GetColumnRef() == nil && applied[0].Extension != "" && len(slices.Compact(slices.Clone(applied))) == 1 {
+		array := &pgquery.A_ArrayExpr{Location: -1} // with which the left operand is computed once
+		for _, item := range items {
+			array.Elements = append(array.Elements, withCast(item, applied[0].Args[1].SQL))
+		}
+		kind, items = pgquery.A_Expr_Kind_AEXPR_OP_ANY, []*pgquery.Node{{Node: &pgquery.Node_AArrayExpr{AArrayExpr: array}}}
+	}
 	var terms []*pgquery.Node
 	for i, item := range items {
-		term := pgquery.MakeAExprNode(pgquery.A_Expr_Kind_AEXPR_OP, name(i), x.Lexpr, item, -1)
+		term := pgquery.MakeAExprNode(kind, name(i), x.Lexpr, item, -1)
 		if x.Kind != pgquery.A_Expr_Kind_AEXPR_IN && i%2 == 1 {
 			terms[i/2] = logicNode(pgquery.BoolExprType_AND_EXPR, -1, terms[i/2], term)
 		} else {

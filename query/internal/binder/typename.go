@@ -131,6 +131,11 @@ func (b *resolver) typeName(n *pgquery.TypeName) (t value.Type, err error) {
 		return created.ValueType(), nil
 	}
 	kind, ok := typeNames[name]
+	if ok && kind.Info().Format > 0 && len(n.Names) > 1 { // up to 0.4.0 the name could only mean a table
+		if t, found := b.recordTypeNamed(n); found {
+			return t, nil
+		}
+	}
 	if system.IsTypeName(name) {
 		if err := b.checkBuiltInSchema("type", n.Names, n.Location, sqlstate.UndefinedObject); err != nil {
 			if t, found := b.recordTypeNamed(n); found {

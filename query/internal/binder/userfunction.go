@@ -26,9 +26,18 @@ import (
 // functionCall binds a function call. A user-defined function is called if its schema is named, or if no built-in one
 // takes the arguments.
 func (b *binder) functionCall(s *scope, f *pgquery.FuncCall) (*plan.Expr, error) {
+	if err := b.failedCalls[f]; err != nil { // each attempt binds the arguments, which is exponential for nested calls
+		return b.callByCasts(s, f, err)
+	}
 	e, err := b.callByName(s, f)
 	if failure, ok := errors.AsType[*sqlstate.Error](err); ok && isUnresolved(err) && failure.Position == b.positionOf(f.Location) {
-		return b.callByCasts(s, f, err)
+		if b.failedCalls == nil {
+			b.failedCalls = map[*pgquery.FuncCall]error{}
+		}
+		e, err = b.callByCasts(s, f, failure)
+		if err == nil {
+			b.failedCalls[f] = failure
+		}
 	}
 	return e, err
 }

@@ -2,6 +2,8 @@ package ddl
 
 import (
 	"fmt"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -21,9 +23,19 @@ func TestFunctionsOfLaterFormatsAreRecognized(t *testing.T) {
 
 // requireCallFormat knows only the names of scalar functions. A new aggregate, or a new overload of an old name, would slip through.
 // Stored SQL cannot name a function with a blank, and older nodes bind a bpchar as a text.
+// An overload for a new type needs a value of that type, which is refused.
 func TestStoredCallsOfAllNewFunctionsAreRefused(t *testing.T) {
+	takesNewType := func(signature string) bool {
+		args, _, _ := strings.Cut(signature, ">")
+		return slices.ContainsFunc(slices.Collect(value.Kinds()), func(k value.Kind) bool {
+			return k.Info().Format > 0 && slices.Contains(strings.Split(args, ","), strconv.Itoa(int(k)))
+		})
+	}
 	for _, id := range function.WireIDs() {
 		words := strings.Fields(id)
+		if takesNewType(words[len(words)-1]) {
+			continue
+		}
 		if released.Since(id) > 2 && len(words) <= 3 && !strings.HasPrefix(words[len(words)-1], fmt.Sprintf("%d>", value.Char)) {
 			require.True(t, words[0] == "scalar" && lacksFunction(2, words[1]), "%s is new: teach requireCallFormat to refuse stored SQL that calls it", id)
 		}

@@ -196,7 +196,8 @@ func (ch *Change) dropFunction(tx *txn.Tx, schema *catalog.Schema, f *catalog.Fu
 	if err != nil {
 		return nil, err
 	}
-	if caller := describeStoredCaller(schema, f, r); caller != "" {
+	// A table has each operator whose symbol is in the body of a function that it calls. That proves no dependency.
+	if caller := describeStoredCaller(schema, f, r); caller != "" && f.Form != routine.Operator {
 		return nil, sqlstate.New(sqlstate.DependentObjects, "cannot drop %s because other objects depend on it", description).With(caller+" depends on "+description, "")
 	}
 	return schema.DropFunction(tx, f)

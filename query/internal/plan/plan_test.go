@@ -216,12 +216,12 @@ func TestNotSupported(t *testing.T) {
 	table := &catalog.Table{ID: 1, Name: "t", Columns: []catalog.Column{{Name: "i", Type: value.Type{Kind: value.Int4}, NotNull: true}}, Key: []int{0}}
 	schema := &catalog.Schema{Tables: map[string]*catalog.Table{"t": table}}
 	for sql, want := range map[string]string{
-		"select distinct on (i) generate_series(1, 2) from t":                     "set-returning functions are not supported with DISTINCT ON",
-		"select * from (with x as (delete from t returning i) select i from x) y": "WITH clause containing a data-modifying statement must be at the top level (SQLSTATE 0A000, at character 21)",
-		"with x as (delete from t) select * from x":                               "does not have a RETURNING clause",
-		"select count(generate_series(1, 2))":                                     "set-returning functions are not supported in aggregates and windows",
-		"select 1 where generate_series(1, 2) = 1":                                "set-returning functions are not allowed here",
-		"select '1'::point": `type "point" does not exist (SQLSTATE 42704, at character 13)`,
+		"select distinct on (i) generate_series(1, 2) from t":                                 "set-returning functions are not supported with DISTINCT ON",
+		"select * from (with x as (delete from t returning i) select i from x) y":             "WITH clause containing a data-modifying statement must be at the top level (SQLSTATE 0A000, at character 21)",
+		"with x as (delete from t) select * from x":                                           "does not have a RETURNING clause",
+		"select count(generate_series(1, 2))":                                                 "set-returning functions are not supported in aggregates and windows",
+		"select 1 where generate_series(1, 2) = 1":                                            "set-returning functions are not allowed here",
+		"select '1'::polygon":                                                                 `type "polygon" does not exist (SQLSTATE 42704, at character 13)`,
 		"select a from (values (1)) as x (a) order by a fetch first (random()) row with ties": "WITH TIES with a volatile count or offset is not supported",
 	} {
 		list, err := parse.Parse(sql)

@@ -335,5 +335,8 @@ func convertAtUTC(e *Expr) *Expr {
 	if e.Func.Name != "timezone" || e.Args[0].Op != Constant || e.Args[0].Kind() != value.Text || !strings.EqualFold(e.Args[0].Value.Text(), "UTC") {
 		return e
 	}
+	if e.Kind() == value.TimeTZ { // it keeps its offset in a cast
+		return e
+	}
 	return Convert(e.Args[1], e.Type)
 }

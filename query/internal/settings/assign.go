@@ -41,10 +41,10 @@ func AssignedText(name string, args []*pgquery.Node) string {
 }
 
 // Check checks a new value of a setting, and returns it in the form that SHOW prints. If explicit is false, as for RESET, it only
-// checks that the name is known. A name with a dot accepts any value.
+// checks that the name is known. An unknown name with a dot accepts any value.
 func Check(name, text string, explicit bool) (string, error) {
 	k, ok := byName[name]
-	custom := strings.Contains(name, ".") // a name with a dot is the client's own setting
+	custom := !ok && strings.Contains(name, ".") // a name with a dot is the client's own setting
 	switch {
 	case !ok && !custom:
 		return "", errUnrecognizedSetting(name)
