@@ -39,6 +39,9 @@ func operatorImplementations() (list []Scalar) {
 		add(prefix+"smaller", k, k, extreme(-1))
 		add(prefix+"eq", k, value.Bool, equals)
 	}
+	list = append(list, Scalar{Name: "int8inc", Args: kind{value.Int8}, Result: value.Int8, call: func(a args) (value.Value, error) {
+		return value.Calculate(value.Add, a[0], value.NewInt(value.Int8, 1))
+	}})
 	add("texteq", text, value.Bool, equals)
 	add("textcat", text, text, func(a args) (value.Value, error) {
 		if len(a[0].Text())+len(a[1].Text()) > MaxTextBytes {

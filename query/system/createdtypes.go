@@ -53,7 +53,11 @@ func derivedType(like *typeInfo, oid uint32, name, sqlName string) *typeInfo {
 
 // arrayInfo returns the array type of a created type.
 func (d *typeInfo) arrayInfo() *typeInfo {
-	list := derivedType(types[types[value.Int4.Info().OID].list], d.list, "_"+d.name, d.sqlName+"[]")
+	like := value.Int4
+	if parseOID(d.fields[19]) == defaultCollation {
+		like = value.Text
+	}
+	list := derivedType(types[types[like.Info().OID].list], d.list, "_"+d.name, d.sqlName+"[]")
 	list.element, list.list = d.oid, 0
 	return list
 }

@@ -18,6 +18,7 @@ import (
 var operatorClasses = []string{
 	"text_pattern_ops", "varchar_pattern_ops", "bpchar_pattern_ops", "text_ops", "varchar_ops", "bpchar_ops", "name_ops", "int2_ops", "int4_ops",
 	"int8_ops", "float8_ops", "numeric_ops", "bool_ops", "bytea_ops", "date_ops", "timestamp_ops", "timestamptz_ops", "uuid_ops", "enum_ops",
+	"citext_ops", "citext_pattern_ops",
 }
 
 // bindIndexForm checks the clauses of CREATE INDEX that do not affect lookups: access method, sort order, operator

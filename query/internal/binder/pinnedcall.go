@@ -35,6 +35,7 @@ type pins struct {
 	rebound []*pgquery.A_Expr
 	// failedCalls has the errors of the calls that resolve only by callByCasts.
 	failedCalls map[*pgquery.FuncCall]error
+	folds       []boundFold
 	// unstorable names a part of the statement whose meaning stored SQL would lose. It is empty if there is none.
 	unstorable string
 }

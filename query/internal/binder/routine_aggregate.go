@@ -59,13 +59,31 @@ func (b *binder) resolveAggregate(f *pgquery.FuncCall, name string, args []*plan
 	if c.function.Extension != "" {
 		return b.builtInAggregate(f, name, c.args, at)
 	}
+	// Equal calls must have equal expressions, for SELECT DISTINCT with ORDER BY.
+	sameType := func(x, y *plan.Expr) bool { return x.Type == y.Type }
+	for _, known := range b.folds {
+		if known.routine == c.function && slices.EqualFunc(known.packed.Args, c.args, sameType) {
+			packed := *known.packed
+			packed.Args, packed.At = c.args, c.at
+			return known.aggregate, []*plan.Expr{&packed}, known.aggregate.User.Result, nil
+		}
+	}
 	steps, err := b.bindFold(c)
 	if err != nil {
 		return nil, nil, value.Type{}, err
 	}
 	user := &function.UserAggregate{Result: steps.final.Type, Begin: steps.begin}
 	a := &function.Aggregate{Name: c.function.SchemaName() + "." + name, Args: []value.Kind{value.Record}, Result: user.Result.Kind, User: user}
-	return a, []*plan.Expr{steps.pack(c)}, user.Result, nil
+	packed := steps.pack(c)
+	b.folds = append(b.folds, boundFold{c.function, a, packed})
+	return a, []*plan.Expr{packed}, user.Result, nil
+}
+
+// A boundFold is an earlier call of a created aggregate in the statement.
+type boundFold struct {
+	routine   *catalog.Function
+	aggregate *function.Aggregate
+	packed    *plan.Expr
 }
 
 // A fold is a created aggregate for the types of one call. Its expressions read the state as column 0, and then the arguments.

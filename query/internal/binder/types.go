@@ -98,6 +98,9 @@ func (b *binder) setType(e *plan.Expr, t value.Type) (*plan.Expr, error) {
 		}
 	// The first use of a parameter decides its type. Later uses convert from that.
 	case plan.Param:
+		if t.Kind == value.Interval && t.Size > 0 { // its fields say what a literal such as '3' means, so that must stay a literal
+			b.comparesParams = true
+		}
 		known := &b.params[e.N-1]
 		if known.Kind == value.Null {
 			known.Kind, known.OID, known.Element, known.Definition = t.Kind, t.OID, t.Element, t.Definition

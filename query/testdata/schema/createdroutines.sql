@@ -59,7 +59,7 @@ insert into public.codes values ('1');
 select * from public.sized;
 select pg_get_constraintdef(oid) from pg_constraint where conname = 'codes_code_check';
 reset search_path;
-select oid::regoperator, oprcode, oprresult::regtype from pg_operator where oprnamespace = 'public'::regnamespace order by oprname;
+select oid::regoperator, oprcode, oprresult::regtype from pg_operator where oprnamespace = 'public'::regnamespace and oprname <> '-' order by oprname;
 drop operator ~<< (text, text);
 drop function matched_by;
 drop function matched_by cascade;

@@ -45,3 +45,8 @@ insert into t values ('b');
 drop table t;
 drop function g;
 drop extension citext;
+
+create aggregate total (int) (sfunc = int4pl, stype = int);
+create aggregate tally (*) (sfunc = int8inc, stype = int8, initcond = '0');
+select distinct total(i), total(-i), tally(*) from generate_series(1, 5) i group by i % 2 order by total(i);
+drop aggregate total (int), tally (*);
