@@ -43,7 +43,11 @@ func compareScripts(t *testing.T, isChosen func(name string) bool) {
 			hours := rand.New(rand.NewPCG(harness.Seed(), uint64(i))).IntN(4 * 365 * 24)
 			time.Sleep(time.Until(time.Date(2030, time.January, 1, hours, 0, 0, 0, time.UTC)))
 			t.Logf("seed %d (PHANTOM_SEED), at %v", harness.Seed(), time.Now().UTC())
-			s := boot(t, 3, 3*(i%2)).sessions(t)[i%3]
+			shards := 3 * (i % 2)
+			if f.Name == "mergetriggers" { // it shows the order in which rows are read
+				shards = 0
+			}
+			s := boot(t, 3, shards).sessions(t)[i%3]
 			f.Compare(t, func(sql string) ([][]value.Value, error) {
 				r, err := s.Run(t.Context(), sql)
 				if err != nil {

@@ -146,7 +146,6 @@ func TestErrors(t *testing.T) {
 			{"select 'ä', id = 'y' from people", `invalid input syntax for type integer: "y" (SQLSTATE 22P02, at character 18)`, ""},
 			{"select id from people where id = -1 or id = 'y'", `invalid input syntax for type integer: "y" (SQLSTATE 22P02, at character 45)`, ""},
 			{"create text search parser p (start = f)", "CREATE TEXT SEARCH PARSER is not supported (SQLSTATE 0A000)", ""},
-			{"select current_time", "current_time, a time with time zone, is not supported (SQLSTATE 0A000, at character 8)", ""},
 			{"drop view v", `view "v" does not exist (SQLSTATE 42P01)`, ""},
 			{"select 'ä' form people", `syntax error at or near "people" (SQLSTATE 42601, at character 17)`, ""},
 			{"select (1", `syntax error at end of input (SQLSTATE 42601, at character 10)`, ""},

@@ -35,9 +35,13 @@ func (b *binder) aggregate(s *scope, f *pgquery.FuncCall, name string) (*plan.Ex
 		return nil, errNestedAggregate(at)
 	}
 	g.grouped = true
+	written := a.Args
+	if a.Func != nil && a.Func.User != nil { // see fold.pack
+		written = written[0].Args
+	}
 	// Equal calls share a column. That also makes ORDER BY sum(x) the same expression as sum(x) in the select list.
 	for i := range g.aggs {
-		if o := &g.aggs[i]; o.Func == a.Func && o.Distinct == a.Distinct && slices.EqualFunc(o.Args, a.Args, plan.EqualUpToIDs) && o.Filter == nil && a.Filter == nil && o.Order == nil && a.Order == nil && !slices.ContainsFunc(a.Args, plan.IsVolatile) {
+		if o := &g.aggs[i]; o.Func == a.Func && o.Distinct == a.Distinct && slices.EqualFunc(o.Args, a.Args, plan.EqualUpToIDs) && o.Filter == nil && a.Filter == nil && o.Order == nil && a.Order == nil && !slices.ContainsFunc(written, plan.IsVolatile) {
 			return &plan.Expr{Op: plan.Column, Type: typ, ID: o.ID, At: at}, nil
 		}
 	}
