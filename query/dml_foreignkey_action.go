@@ -133,6 +133,9 @@ func (s *keyStatement) matchSQL() string {
 			referring, key = "pg_catalog.rtrim("+referring+")", "pg_catalog.rtrim("+key+")"
 		}
 		list[i] = referring + " = " + key
+		if s.c.From.Columns[column].Type.Kind == value.CIText && s.c.referenced.Columns[s.c.Referenced[i]].Type.Kind != value.CIText {
+			list[i] += " and " + referring + "::text = " + key + "::text" // as the referenced key compares
+		}
 	}
 	return strings.Join(list, " and ")
 }

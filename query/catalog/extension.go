@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/internal/extension"
 	"github.com/phantomdb/phantomdb/query/internal/routine"
+	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
@@ -177,4 +179,26 @@ func (s *Schema) restoreExtensions(tx *txn.Tx, d *Dependencies) (_ *Schema, err 
 		}
 	}
 	return s, nil
+}
+
+// restoreExtensionsOfDefaults is restoreExtensions for the calls in a table's defaults, which are not among its dependencies.
+func (b Backup) restoreExtensionsOfDefaults(ctx context.Context, tx *txn.Tx, s *Schema, from *Root, t *Table) (*Schema, error) {
+	var called Dependencies
+	for _, row := range b.rowsWithPrefix(from.prefix + functionObjects) {
+		f, err := parseFunction(&row)
+		if err != nil {
+			return nil, err
+		}
+		calls := func(c Column) bool {
+			return slices.Contains(storedsql.PinsOfCalls(s.DefaultOf(&c), f.SchemaName(), f.Name), f.Number)
+		}
+		if f.Extension != "" && slices.ContainsFunc(t.Columns, calls) {
+			called.Functions = append(called.Functions, f)
+		}
+	}
+	s, err := s.Reserve(ctx, tx, len(called.Functions))
+	if err != nil {
+		return nil, err
+	}
+	return s.restoreExtensions(tx, &called)
 }

@@ -141,6 +141,9 @@ func (b Backup) PublishTable(ctx context.Context, tx *txn.Tx, s *Schema, databas
 			return err
 		}
 	}
+	if s, err = b.restoreExtensionsOfDefaults(ctx, tx, s, db.Root(), t); err != nil {
+		return err
+	}
 	numbers, err := b.functionNumbers(db.Root(), s)
 	if err != nil {
 		return err

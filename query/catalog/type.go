@@ -192,7 +192,12 @@ func (s *Schema) EnumOf(v value.Type) *Type {
 	return nil
 }
 
-// DomainOf returns the domain of a value type, nil if it has none or that has been dropped.
+// IsElementOf reports whether a value type that has this domain is an array of it. A domain over an array has no arrays.
+func (t *Type) IsElementOf(v value.Type) bool {
+	return v.Kind == value.Array && t.Domain.Base.Kind != value.Array
+}
+
+// DomainOf returns the domain of a value type or of its elements, nil if it has none or that has been dropped.
 func (s *Schema) DomainOf(v value.Type) *Type {
 	if v.Domain == 0 {
 		return nil
@@ -207,7 +212,7 @@ func (s *Schema) DomainOf(v value.Type) *Type {
 
 // DefaultOf returns the default of a column as SQL: its own, or that of its domain. It is empty for null.
 func (s *Schema) DefaultOf(c *Column) string {
-	if t := s.Types[c.Domain]; t != nil && c.Default == "" {
+	if t := s.Types[c.Domain]; t != nil && c.Default == "" && !t.IsElementOf(c.Type) {
 		return t.Domain.Default
 	}
 	return c.Default

@@ -3,6 +3,7 @@ package catalog
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -96,7 +97,7 @@ func (c typeChange) parameters(old []Argument) []Argument {
 	for i := range list {
 		a := &list[i]
 		if a.Type.Domain == c.old.OID() {
-			a.SQL, a.Default = c.next.SQL(), c.sql(Part{}, a.Default)
+			a.SQL, a.Default = c.next.SQL()+strings.TrimPrefix(a.SQL, c.old.SQL()), c.sql(Part{}, a.Default)
 		}
 		if !c.old.IsTypeOf(a.Type) || a.Type.Domain != 0 {
 			a.Type = c.valueType(a.Type)

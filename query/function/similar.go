@@ -88,3 +88,8 @@ func (s *bracketState) read(r rune) {
 		s.closable = true
 	}
 }
+
+func similarPattern(pattern, escape string) (value.Value, error) {
+	text, err := Similar(pattern, escape)
+	return value.NewText(text), err
+}

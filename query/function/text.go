@@ -261,6 +261,8 @@ var textFunctions = []Scalar{
 	{Name: "ilike", Args: kind{text, text}, Result: value.Bool, slowCall: like(true)},
 	{Name: "like", Args: kind{text, text, text}, Result: value.Bool, slowCall: like(false)},
 	{Name: "ilike", Args: kind{text, text, text}, Result: value.Bool, slowCall: like(true)},
+	{Name: "similar_to_escape", Args: kind{text}, Result: text, call: func(a args) (value.Value, error) { return similarPattern(a[0].Text(), `\`) }},
+	{Name: "similar_to_escape", Args: kind{text, text}, Result: text, call: func(a args) (value.Value, error) { return similarPattern(a[0].Text(), a[1].Text()) }},
 	{Name: "like_escape", Args: kind{text, text}, Result: text, call: func(a args) (value.Value, error) { return a[0], nil }}, // never called: the binder replaces it
 	{Name: "like", Args: kind{value.Bytea, value.Bytea}, Result: value.Bool, slowCall: likeBytes},
 	{Name: "like", Args: kind{value.Bytea, value.Bytea, value.Bytea}, Result: value.Bool, slowCall: likeBytes},

@@ -85,7 +85,7 @@ var operators = []string{"+", "-", "*", "/", "%", "^", "||", "=", "<>", "<", "<=
 
 // untestedFunctions are functions that Values does not call. The result of some depends on more than their
 // arguments, and PostgreSQL lacks others.
-var untestedFunctions = []string{"version", "json_build_object", "like", "ilike", "like_escape", "element", "item", "step", "cbrt", "gcd", "lcm", "substr", "right", "repeat", "random", "gen_random_uuid", "uuid_generate_v4", "timezone", "clock_timestamp",
+var untestedFunctions = []string{"version", "json_build_object", "like", "ilike", "like_escape", "similar_to_escape", "element", "item", "step", "cbrt", "gcd", "lcm", "substr", "right", "repeat", "random", "gen_random_uuid", "uuid_generate_v4", "timezone", "clock_timestamp",
 	"sinh", "cosh", "tanh", "asinh", "acosh", "atanh", "width_bucket",
 	"crypt", "digest", "gen_random_bytes", "gen_salt", "hmac", "to_tsvector", "to_tsquery", "plainto_tsquery", "phraseto_tsquery", "websearch_to_tsquery",
 	"json_to_tsvector", "jsonb_to_tsvector"}

@@ -56,7 +56,7 @@ func fillCreatedFunctions(w *pgCatalog, add func(row)) {
 		}
 		r := row{
 			"oid": functionOID(f), "proname": f.Name, "pronamespace": w.namespaces[f.SchemaName()], "proowner": f.Access.OwnerID(), "prolang": language, "procost": 100,
-			"prokind": "f", "proisstrict": f.Strict, "provolatile": f.Volatility[:1], "proparallel": "u", "prorettype": resultOID(f), "prosrc": f.Body,
+			"prokind": "f", "proisstrict": f.Strict, "provolatile": f.Volatility[:1], "proparallel": "u", "prorettype": w.resultOID(f), "prosrc": f.Body,
 			"prosecdef": f.SecurityDefiner, "proacl": encodeAccess(f.Access), "proconfig": functionSettings(f),
 		}
 		if f.Set {

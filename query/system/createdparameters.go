@@ -13,25 +13,25 @@ import (
 )
 
 // parameterOID returns the OID of a parameter's type.
-func parameterOID(a catalog.Argument) uint32 {
+func (w *pgCatalog) parameterOID(a catalog.Argument) uint32 {
 	if a.IsPolymorphic() {
 		return typesByName[a.SQL].oid
 	}
-	return cmp.Or(a.Type.Domain, TypeOID(a.Type))
+	return wholeTypeOID(w.schema.DomainOf(a.Type), a.Type)
 }
 
 // resultOID returns the OID of a function's result type.
-func resultOID(f *catalog.Function) uint32 {
+func (w *pgCatalog) resultOID(f *catalog.Function) uint32 {
 	if f.Returns != "" {
 		return typesByName[f.Returns].oid
 	}
-	return cmp.Or(f.Result.Domain, TypeOID(f.Result))
+	return wholeTypeOID(w.schema.DomainOf(f.Result), f.Result)
 }
 
 // resultTypeSQL returns what follows RETURNS in the definition of a function.
 func (w *pgCatalog) resultTypeSQL(f *catalog.Function) string {
 	columns := slices.DeleteFunc(f.Parameters(), func(p catalog.Parameter) bool { return p.Mode != catalog.TableColumn })
-	text := w.formatType(resultOID(f), -1)
+	text := w.formatType(w.resultOID(f), -1)
 	switch {
 	case len(columns) > 0:
 		return "TABLE(" + w.parameterList(f, columns, false) + ")"
@@ -69,7 +69,7 @@ func (w *pgCatalog) parameterList(f *catalog.Function, params []catalog.Paramete
 		if p.Name != "" {
 			list[i] += function.QuoteName(p.Name) + " "
 		}
-		if list[i] += w.formatType(parameterOID(p.Argument), -1); withDefaults && p.Default != "" {
+		if list[i] += w.formatType(w.parameterOID(p.Argument), -1); withDefaults && p.Default != "" {
 			list[i] += " DEFAULT " + w.parameterDefault(p.Argument)
 		}
 	}
@@ -79,7 +79,7 @@ func (w *pgCatalog) parameterList(f *catalog.Function, params []catalog.Paramete
 // parameterDefault returns the default of a parameter as PostgreSQL shows it, "" if there is none.
 func (w *pgCatalog) parameterDefault(a catalog.Argument) string {
 	if strings.EqualFold(a.Default, "null") {
-		return "NULL::" + w.formatType(parameterOID(a), -1)
+		return "NULL::" + w.formatType(w.parameterOID(a), -1)
 	}
 	return w.show(w.defaultTree(a.Default, a.Type), storedsql.Style{})
 }
@@ -87,12 +87,12 @@ func (w *pgCatalog) parameterDefault(a catalog.Argument) string {
 // describeParameters adds the columns about the parameters of f to its row of pg_proc.
 func (w *pgCatalog) describeParameters(r row, f *catalog.Function) {
 	r["pronargs"], r["pronargdefaults"] = len(f.Args), f.Defaults()
-	r["proargtypes"] = joinInts(len(f.Args), func(i int) int { return int(parameterOID(f.Args[i])) })
+	r["proargtypes"] = joinInts(len(f.Args), func(i int) int { return int(w.parameterOID(f.Args[i])) })
 	var names, modes, oids []value.Value
 	var defaults []string
 	for _, p := range f.Parameters() {
 		names, modes = append(names, value.NewText(p.Name)), append(modes, value.NewText(string(p.Mode)))
-		oids = append(oids, value.NewInt(value.Int8, int64(parameterOID(p.Argument))))
+		oids = append(oids, value.NewInt(value.Int8, int64(w.parameterOID(p.Argument))))
 		if p.Default != "" {
 			defaults = append(defaults, string(w.defaultTree(p.Default, p.Type)))
 		}
@@ -115,10 +115,10 @@ func (w *pgCatalog) describeParameters(r row, f *catalog.Function) {
 // to the tables of row types. pg_dump then creates these first.
 func fillSignatureDepend(w *pgCatalog, add func(row)) {
 	for _, f := range w.routines {
-		self, oids := routineAddress(f), []uint32{resultOID(f)}
+		self, oids := routineAddress(f), []uint32{w.resultOID(f)}
 		types := []value.Type{f.Result}
 		for _, p := range slices.Concat(f.Args, f.Outputs, f.States) {
-			oids, types = append(oids, parameterOID(p)), append(types, p.Type)
+			oids, types = append(oids, w.parameterOID(p)), append(types, p.Type)
 		}
 		for _, t := range types {
 			if of := TableOfRowType(w.schema, t); of != nil {

@@ -202,7 +202,7 @@ func fillCreatedTypes(w *pgCatalog, add func(row)) {
 		prefix := "enum"
 		if of := t.Domain; of != nil {
 			prefix = "domain"
-			r["typtype"], r["typbasetype"], r["typtypmod"], r["typnotnull"] = "d", cmp.Or(of.Base.Domain, TypeOID(of.Base)), int(TypeModifier(of.Base)), of.NotNull
+			r["typtype"], r["typbasetype"], r["typtypmod"], r["typnotnull"] = "d", wholeTypeOID(w.schema.DomainOf(of.Base), of.Base), int(TypeModifier(of.Base)), of.NotNull
 			if of.Base.Domain != 0 {
 				r["typtypmod"] = -1
 			}
@@ -310,8 +310,16 @@ func fillTypeDepend(w *pgCatalog, add func(row)) {
 
 // columnTypeOID returns the OID of a column's domain or type.
 func (w *pgCatalog) columnTypeOID(c *catalog.Column) uint32 {
-	if t := w.schema.Types[c.Domain]; t != nil {
-		return t.OID()
+	return wholeTypeOID(w.schema.Types[c.Domain], c.Type)
+}
+
+// wholeTypeOID returns the OID of a type with its domain, which may be nil.
+func wholeTypeOID(domain *catalog.Type, t value.Type) uint32 {
+	switch {
+	case domain == nil:
+		return TypeOID(t)
+	case domain.IsElementOf(t):
+		return domain.OID() + 1
 	}
-	return TypeOID(c.Type)
+	return domain.OID()
 }

@@ -34,7 +34,7 @@ func (w *pgCatalog) describe(a address) string {
 		return named("operator", w.signature(a.oid))
 	case "pg_cast":
 		if f := w.createdFunction(a.oid); f != nil && f.Form == routine.Cast {
-			return "cast from " + w.formatType(parameterOID(f.Args[0]), -1) + " to " + w.formatType(parameterOID(f.Args[1]), -1)
+			return "cast from " + w.formatType(w.parameterOID(f.Args[0]), -1) + " to " + w.formatType(w.parameterOID(f.Args[1]), -1)
 		}
 	case "pg_type":
 		if d := w.typeByOID(a.oid); d != nil {

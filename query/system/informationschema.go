@@ -81,7 +81,7 @@ func fillInfoColumns(w *pgCatalog, add func(row)) {
 				more["is_generated"], more["generation_expression"] = "ALWAYS", w.show(w.columnTree(t, c), storedsql.Style{})
 			}
 			notNull := c.NotNull
-			if d := w.schema.Types[c.Domain]; d != nil {
+			if d := w.schema.Types[c.Domain]; d != nil && !d.IsElementOf(c.Type) {
 				more["domain_catalog"], more["domain_schema"], more["domain_name"], notNull = Database, d.SchemaName(), d.Name, notNull || d.Domain.NotNull
 			}
 			if t.IsView() {

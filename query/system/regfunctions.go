@@ -41,7 +41,7 @@ func (w *pgCatalog) signature(oid uint32) string {
 	if f := w.createdFunction(oid); f != nil {
 		list := make([]string, len(f.Args))
 		for i, a := range f.Args {
-			list[i] = w.formatType(parameterOID(a), -1)
+			list[i] = w.formatType(w.parameterOID(a), -1)
 		}
 		if f.Form == routine.Operator && len(list) == 1 {
 			list = []string{"NONE", list[0]}
@@ -112,7 +112,7 @@ func (w *pgCatalog) findProcedure(text string) (uint32, error) {
 		}
 	}
 	for _, f := range w.schema.VisibleFunctions(schema, bare) {
-		if slices.EqualFunc(f.Args, args, func(a catalog.Argument, oid uint32) bool { return parameterOID(a) == oid }) {
+		if slices.EqualFunc(f.Args, args, func(a catalog.Argument, oid uint32) bool { return w.parameterOID(a) == oid }) {
 			return functionOID(f), nil
 		}
 	}

@@ -30,7 +30,7 @@ func (w *pgCatalog) supportOID(f *catalog.Function, clause string) (oid uint32) 
 		}
 	}
 	for _, p := range w.procedures.byName[r.Name] {
-		if oid == 0 || (len(f.Args) > 0 && slices.Equal(p.args, []uint32{parameterOID(f.Args[0])})) {
+		if oid == 0 || (len(f.Args) > 0 && slices.Equal(p.args, []uint32{w.parameterOID(f.Args[0])})) {
 			oid = p.oid
 		}
 	}
@@ -56,13 +56,13 @@ func fillOperator(w *pgCatalog, add func(row)) {
 		right := f.Args[len(f.Args)-1]
 		r := row{
 			"oid": functionOID(f), "oprname": f.Name, "oprnamespace": w.namespaces[f.SchemaName()], "oprowner": f.Access.OwnerID(), "oprkind": "l",
-			"oprright": parameterOID(right), "oprresult": resultOID(f), "oprcode": w.supportOID(f, routine.Function),
+			"oprright": w.parameterOID(right), "oprresult": w.resultOID(f), "oprcode": w.supportOID(f, routine.Function),
 			"oprcanmerge": f.Options.Get("merges") == "true", "oprcanhash": f.Options.Get("hashes") == "true",
 			"oprcom": w.operatorOID(f.Options.Get("commutator"), right, f.Args[0]), "oprnegate": w.operatorOID(f.Options.Get("negator"), f.Args...),
 			"oprrest": w.procedures.internal[f.Options.Get("restrict")], "oprjoin": w.procedures.internal[f.Options.Get("join")],
 		}
 		if len(f.Args) == 2 {
-			r["oprkind"], r["oprleft"] = "b", parameterOID(f.Args[0])
+			r["oprkind"], r["oprleft"] = "b", w.parameterOID(f.Args[0])
 		}
 		add(r)
 	}
@@ -82,7 +82,7 @@ func fillAggregate(w *pgCatalog, add func(row)) {
 			r["agg"+m+"finalmodify"] = cmp.Or(map[string]string{"shareable": "s", "read_write": "w"}[f.Options.Get(m+"finalfunc_modify")], "r")
 			r["agg"+m+"transspace"] = parseOID(f.Options.Get(m + "sspace"))
 			if i < len(f.States) {
-				r["agg"+m+"transtype"] = parameterOID(f.States[i])
+				r["agg"+m+"transtype"] = w.parameterOID(f.States[i])
 			}
 			if text, ok := f.Options.Lookup(m + routine.Initial); ok {
 				r["agg"+m+"initval"] = text
@@ -103,7 +103,7 @@ func fillCreatedCasts(w *pgCatalog, add func(row)) {
 			method = "i"
 		}
 		add(row{
-			"oid": functionOID(f), "castsource": parameterOID(f.Args[0]), "casttarget": parameterOID(f.Args[1]),
+			"oid": functionOID(f), "castsource": w.parameterOID(f.Args[0]), "casttarget": w.parameterOID(f.Args[1]),
 			"castfunc": callee, "castmethod": method, "castcontext": f.Options.Get(routine.Context),
 		})
 	}

@@ -116,7 +116,7 @@ type Type struct {
 	// OID is PostgreSQL's OID of types that package system represents by another kind, and of enums and records. 0: the OID of
 	// Kind.
 	OID uint32 `json:",omitempty"`
-	// Domain is the OID of a domain, whose base type the other fields describe. 0: none.
+	// Domain is the OID of a domain. The other fields describe its base type, or an array of that. 0: none.
 	Domain uint32 `json:",omitempty" wire:"optional"`
 	// Definition has the name and the labels of an Enum, the name and the fields of a Record, or the name of an extension's type.
 	// Its key is that in stored catalogs and backups.

@@ -53,7 +53,7 @@ func (b *resolver) arrayType(elementType value.Type, at int) (value.Type, error)
 	if elementType.Kind == value.Null {
 		elementType.Kind = value.Text
 	}
-	elementType.Domain = 0 // there are no arrays of domains
+	elementType.Domain = 0 // only a cast or an assignment makes an array of a domain
 	if t, ok := system.ListOf(elementType); ok {
 		return t, nil
 	}

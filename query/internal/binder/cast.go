@@ -18,14 +18,15 @@ const oidType = 26
 // cast binds a CAST.
 func (b *binder) cast(s *scope, c *pgquery.TypeCast) (*plan.Expr, error) {
 	if d := b.domainOf(c.TypeName); d != nil {
-		e, err := b.castAs(s, c, d.Domain.Base.Base())
+		t := domainType(d, c.TypeName.ArrayBounds != nil)
+		e, err := b.castAs(s, c, t.Base())
 		if err == nil {
 			e, err = b.checkDomain(e, d)
 		}
 		if err != nil {
 			return nil, err
 		}
-		return retyped(e, domainType(d)), nil
+		return retyped(e, t), nil
 	}
 	t, err := b.typeName(c.TypeName)
 	if err != nil {

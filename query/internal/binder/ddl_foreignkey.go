@@ -145,7 +145,7 @@ func canReference(from, to value.Kind) bool {
 	case from == to, from.Integer() && to.Integer(), from.Day() && to.Day():
 		return true
 	case to == value.Text, to == value.Char:
-		return from.CastsImplicitly(to) && from != value.CIText // its equality would find the children of other parents
+		return from.CastsImplicitly(to)
 	case to == value.Numeric:
 		return from.Integer()
 	case to == value.Float8 || to == value.Float4:

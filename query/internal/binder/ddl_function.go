@@ -146,7 +146,7 @@ func (b *ddlBinder) parameterType(n *pgquery.TypeName) (a catalog.Argument, err 
 	a.Type = signatureType(a.Type)
 	a.SQL = system.QualifiedNameOf(a.Type)
 	if d := b.schema.DomainOf(a.Type); d != nil {
-		a.Type, a.SQL = domainType(d), d.SQL()
+		a.Type, a.SQL = domainType(d, d.IsElementOf(a.Type)), DomainSQL(d, a.Type)
 	}
 	return a, err
 }

@@ -324,7 +324,7 @@ func (b *ddlBinder) setColumnType(c *catalog.Column, n *pgquery.TypeName) error 
 // setFieldType is setColumnType for a field of a record, which can be of any record type.
 func (b *resolver) setFieldType(c *catalog.Column, n *pgquery.TypeName) error {
 	if d := b.domainOf(n); d != nil {
-		c.Type, c.Domain, c.ASCIICase = d.Domain.Base.Base(), d.QualifiedName(), d.Domain.Base.Collation != plan.DefaultCollation
+		c.Type, c.Domain, c.ASCIICase = domainType(d, n.ArrayBounds != nil).Base(), d.QualifiedName(), d.Domain.Base.Collation != plan.DefaultCollation
 		return nil
 	}
 	t, err := b.typeName(n)

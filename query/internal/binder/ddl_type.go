@@ -36,7 +36,7 @@ func BindCreateDomain(schema *catalog.Schema, sql string, t *catalog.Type, s *pg
 			err = b.addDomainConstraint(t, con)
 		}
 	}
-	if parent := b.domainOf(s.TypeName); parent != nil && t.Domain.Default == "" {
+	if parent := b.domainOf(s.TypeName); parent != nil && s.TypeName.ArrayBounds == nil && t.Domain.Default == "" {
 		t.Domain.Default = parent.Domain.Default
 	}
 	if err == nil && nullable && t.Domain.NotNull {

@@ -15,11 +15,22 @@ import (
 // The values of a domain are those of its base type. Its constraints are checked where a value of another type is converted to it: in a
 // cast, for a column, a parameter, a result or a variable.
 
-// domainType returns the type of the values of a domain.
-func domainType(d *catalog.Type) value.Type {
+// domainType returns the type of the values of a domain, or of their arrays.
+func domainType(d *catalog.Type, isArray bool) value.Type {
 	t := d.Domain.Base
+	if isArray {
+		t = value.ArrayOf(t)
+	}
 	t.Domain = d.OID()
 	return t
+}
+
+// DomainSQL returns the name of a type that has a domain.
+func DomainSQL(d *catalog.Type, t value.Type) string {
+	if d.IsElementOf(t) {
+		return d.SQL() + "[]"
+	}
+	return d.SQL()
 }
 
 // columnType returns the whole type of a column.
@@ -41,7 +52,7 @@ func (b *binder) fieldType(f value.Field) value.Type {
 
 // assignToDomain is assign for a parameter or a variable whose type is a domain. A table checks the domains of its columns itself.
 func (b *binder) assignToDomain(e *plan.Expr, c *catalog.Column) (*plan.Expr, error) {
-	if e.Type.Domain == c.Type.Domain {
+	if e.Type.Domain == c.Type.Domain && e.Kind() == c.Type.Kind {
 		return e, nil
 	}
 	e, err := b.assign(e, &catalog.Column{Name: c.Name, Type: c.Type.Base()})
@@ -52,9 +63,9 @@ func (b *binder) assignToDomain(e *plan.Expr, c *catalog.Column) (*plan.Expr, er
 	return e, err
 }
 
-// domainOf returns the domain that a name refers to, nil for other types and for arrays.
+// domainOf returns the domain that a name refers to, or whose array. It is nil for other types.
 func (b *resolver) domainOf(n *pgquery.TypeName) *catalog.Type {
-	if t := b.userDefinedType(n); t != nil && t.Domain != nil && len(n.ArrayBounds)+len(n.Typmods) == 0 {
+	if t := b.userDefinedType(n); t != nil && t.Domain != nil && len(n.Typmods) == 0 && (n.ArrayBounds == nil || t.Domain.Base.Kind != value.Array) {
 		return t
 	}
 	return nil
@@ -67,7 +78,7 @@ func (b *binder) domainScope(d *catalog.Domain) (*scope, plan.ID) {
 	return s, s.sources[0].columns[0].id
 }
 
-// checkDomain wraps e, a value of the base type, in the checks of the domain t. The result is e, or fails if a
+// checkDomain wraps e, a value of the base type or an array of these, in the checks of the domain t. The result is e, or fails if a
 // constraint is violated.
 //
 // As in PostgreSQL, NOT NULL is checked first, and then the CHECK constraints in the order of their names.
@@ -84,13 +95,26 @@ func (b *binder) checkDomain(e *plan.Expr, t *catalog.Type) (_ *plan.Expr, err e
 		return &plan.Expr{Op: plan.Constant, Type: value.Type{Kind: value.Text}, Value: v}
 	}
 	return b.computeOnce(e, func(e *plan.Expr) (*plan.Expr, error) {
-		checked := e
-		require := func(condition *plan.Expr, constraint value.Value) {
+		checked, item, typ := e, e, domainType(t, t.IsElementOf(e.Type)).Base()
+		require := func(test func(item *plan.Expr) *plan.Expr, constraint value.Value) (err error) {
+			if t.IsElementOf(e.Type) {
+				item = plan.ColumnRef(b.newID(), e.Type.ElementType())
+			}
+			condition := test(item)
+			if item != e {
+				condition, err = b.anyByQuery(condition, item, e, true)
+			}
 			args := []*plan.Expr{checked, condition, text(value.NewText(t.Name)), text(constraint)}
-			checked = &plan.Expr{Op: plan.Call, Type: t.Domain.Base.Base(), Func: function.Scalars(function.CheckDomain)[0], Args: args}
+			checked = &plan.Expr{Op: plan.Call, Type: typ, Func: function.Scalars(function.CheckDomain)[0], Args: args}
+			return err
 		}
 		if t.Domain.NotNull {
-			require(plan.Negation(&plan.Expr{Op: plan.IsNull, Type: plan.Boolean, Args: []*plan.Expr{e}}), value.Value{})
+			isPresent := func(e *plan.Expr) *plan.Expr {
+				return plan.Negation(&plan.Expr{Op: plan.IsNull, Type: plan.Boolean, Args: []*plan.Expr{e}})
+			}
+			if err := require(isPresent, value.Value{}); err != nil {
+				return nil, err
+			}
 		}
 		inner := &binder{resolver: resolver{schema: b.schema}, ctx: b.ctx, lastID: b.lastID}
 		s, id := inner.domainScope(t.Domain)
@@ -99,10 +123,14 @@ func (b *binder) checkDomain(e *plan.Expr, t *catalog.Type) (_ *plan.Expr, err e
 			if err == nil {
 				err = b.countCopies(e, 1)
 			}
+			if err == nil {
+				b.lastID = inner.lastID
+				err = require(func(e *plan.Expr) *plan.Expr { return plan.Substitute(condition, map[plan.ID]*plan.Expr{id: e}) }, value.NewText(c.Name))
+				inner.lastID = b.lastID
+			}
 			if err != nil {
 				return nil, err
 			}
-			require(plan.Substitute(condition, map[plan.ID]*plan.Expr{id: e}), value.NewText(c.Name))
 		}
 		b.lastID, b.needs, b.procedures = inner.lastID, append(b.needs, inner.needs...), b.procedures || inner.procedures
 		return checked, nil

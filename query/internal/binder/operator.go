@@ -29,7 +29,12 @@ func (b *binder) operator(s *scope, x *pgquery.A_Expr) (*plan.Expr, error) {
 		if err != nil {
 			return nil, err
 		}
-		return b.expr(s, rows)
+		applied := len(b.operators)
+		e, err := b.expr(s, rows)
+		if len(b.operators) > applied {
+			b.rows = append(b.rows, comparedRows{x, name, rows})
+		}
+		return e, err
 	}
 	if comparesExpandedRows(x) {
 		return b.compareExpandedRows(s, x, name)
@@ -41,8 +46,6 @@ func (b *binder) operator(s *scope, x *pgquery.A_Expr) (*plan.Expr, error) {
 		return b.between(s, x)
 	case pgquery.A_Expr_Kind_AEXPR_OP_ANY, pgquery.A_Expr_Kind_AEXPR_OP_ALL:
 		return b.anyOfArray(s, x, name)
-	case pgquery.A_Expr_Kind_AEXPR_SIMILAR:
-		return b.similar(s, x, name)
 	}
 	var left *plan.Expr
 	if x.Lexpr != nil {
@@ -66,6 +69,10 @@ func (b *binder) operator(s *scope, x *pgquery.A_Expr) (*plan.Expr, error) {
 			e = plan.Negation(e)
 		}
 		return e, nil
+	case pgquery.A_Expr_Kind_AEXPR_SIMILAR:
+		if right, err = foldSimilar(right); err != nil {
+			return nil, err
+		}
 	case pgquery.A_Expr_Kind_AEXPR_NULLIF:
 		return b.computeOnce(left, func(left *plan.Expr) (*plan.Expr, error) { return b.nullIf(left, right, at) })
 	}

@@ -1,9 +1,6 @@
 package binder
 
 import (
-	pgquery "github.com/pganalyze/pg_query_go/v6"
-
-	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -27,41 +24,16 @@ func (b *binder) like(name string, left, right *plan.Expr, at int) (*plan.Expr, 
 	return e, err
 }
 
-// similar binds SIMILAR TO with a constant pattern, which it translates to a regular expression.
-//
-// The grammar has already turned it into a regular expression match with a call of similar_to_escape, whose arguments are
-// the pattern and the escape character.
-func (b *binder) similar(s *scope, x *pgquery.A_Expr, name string) (*plan.Expr, error) {
-	left, err := b.expr(s, x.Lexpr)
-	if err != nil {
-		return nil, err
-	}
-	words := []string{"", `\`}
-	for i, n := range x.Rexpr.GetFuncCall().GetArgs() {
-		e, err := b.expr(s, n)
-		if err != nil {
-			return nil, err
+// foldSimilar computes the regular expression for a constant pattern of SIMILAR TO, so that nodes without similar_to_escape can match it.
+// The grammar has put that call around the pattern and the escape character.
+func foldSimilar(call *plan.Expr) (*plan.Expr, error) {
+	var args []value.Value
+	for _, a := range call.Args {
+		if a.Op != plan.Constant {
+			return call, nil
 		}
-		if e.Op != plan.Constant || i > 1 || !isUntyped(e) && !plan.IsString(e.Type) {
-			return nil, b.unsupported(x, "SIMILAR TO with a non-constant pattern")
-		}
-		if e.Value.IsNull() {
-			return &plan.Expr{Op: plan.Constant, Type: plan.Boolean, At: e.At}, nil
-		}
-		words[i] = plan.Convert(e, value.Type{Kind: value.Text}).Value.Text()
+		args = append(args, a.Value)
 	}
-	at := b.positionOf(x.Location)
-	pattern, err := function.Similar(words[0], words[1])
-	if err != nil {
-		return nil, atPosition(err, at)
-	}
-	match := "~"
-	if left.Kind() == value.CIText {
-		match = "~*"
-	}
-	e, err := b.callFunction(match, []*plan.Expr{left, {Op: plan.Constant, Type: value.Type{Kind: value.Text}, Value: value.NewText(pattern), At: at}}, at)
-	if err == nil && name[0] == '!' {
-		e = plan.Negation(e)
-	}
-	return e, err
+	pattern, err := call.Apply(args)
+	return &plan.Expr{Op: plan.Constant, Type: call.Type, Value: pattern, At: call.At}, atPosition(err, call.At)
 }

@@ -29,6 +29,7 @@ type pins struct {
 	calls map[*pgquery.FuncCall]resolvedCall
 	// operators has the created operators that each operation has applied, in order.
 	operators map[*pgquery.A_Expr][]*catalog.Function
+	rows      []comparedRows
 	// casts has the results of castSQL.
 	casts map[*pgquery.TypeCast]string
 	// rebound has the stored operations that name the schema of a created operator and now mean a built-in one, after a change of a type.
@@ -38,6 +39,13 @@ type pins struct {
 	folds       []boundFold
 	// unstorable names a part of the statement whose meaning stored SQL would lose. It is empty if there is none.
 	unstorable string
+}
+
+// comparedRows is a comparison of rows that has applied created operators, with the result of compareRows.
+type comparedRows struct {
+	operation *pgquery.A_Expr
+	name      string
+	byFields  *pgquery.Node
 }
 
 // checkStorable must follow pinCalls.
@@ -63,7 +71,11 @@ func (b *binder) pinCalls(bound, stored *pgquery.Node) {
 	if len(b.casts) > 0 {
 		defer keepColumnNames(stored)()
 	}
-	copies, done := callsIn(stored), map[*pgquery.Node]bool{}
+	b.pinOnce(bound, stored, map[*pgquery.Node]bool{})
+}
+
+func (b *binder) pinOnce(bound, stored *pgquery.Node, done map[*pgquery.Node]bool) {
+	copies := callsIn(stored)
 	for i, n := range callsIn(bound) {
 		if done[copies[i]] {
 			continue
@@ -73,6 +85,10 @@ func (b *binder) pinCalls(bound, stored *pgquery.Node) {
 			c.pin(copies[i].GetFuncCall())
 		} else if sql, ok := b.casts[n.GetTypeCast()]; ok {
 			pinCast(copies[i].GetTypeCast(), sql)
+		} else if at := slices.IndexFunc(b.rows, func(r comparedRows) bool { return r.operation == n.GetAExpr() }); at >= 0 {
+			byFields, _ := b.compareRows(copies[i].GetAExpr(), b.rows[at].name) // it has succeeded before
+			b.pinOnce(b.rows[at].byFields, byFields, done)
+			copies[i].Node = byFields.Node
 		} else if slices.Contains(b.rebound, n.GetAExpr()) {
 			x := copies[i].GetAExpr()
 			x.Name = x.Name[len(x.Name)-1:]

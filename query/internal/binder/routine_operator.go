@@ -170,7 +170,7 @@ func pinOperation(n *pgquery.Node, applied []*catalog.Function) bool {
 	}
 	items, keywords := x.Rexpr.GetList().GetItems(), x.Name[0].GetString_().GetSval()
 	if items == nil {
-		if x.Kind == pgquery.A_Expr_Kind_AEXPR_LIKE || x.Kind == pgquery.A_Expr_Kind_AEXPR_ILIKE {
+		if x.Kind == pgquery.A_Expr_Kind_AEXPR_LIKE || x.Kind == pgquery.A_Expr_Kind_AEXPR_ILIKE || x.Kind == pgquery.A_Expr_Kind_AEXPR_SIMILAR {
 			x.Kind = pgquery.A_Expr_Kind_AEXPR_OP
 		}
 		x.Name = name(0)

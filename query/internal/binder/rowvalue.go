@@ -170,7 +170,7 @@ func (b *binder) selectField(record *plan.Expr, name string) (*plan.Expr, error)
 	case i >= 0:
 		e, err := b.fieldAt(record, i, fields[i])
 		if d := b.schema.Types[fields[i].Domain]; d != nil && err == nil {
-			e = retyped(e, plan.Collated(domainType(d), e.Type.Collation))
+			e = retyped(e, plan.Collated(domainType(d, isArray(e)), e.Type.Collation))
 		}
 		if err == nil { // for the subscripts that may follow
 			b.collation = plan.MergeCollations(b.collation, plan.Implicit(e.Type.Collation))

@@ -52,8 +52,8 @@ func BindTypesIn(schema *catalog.Schema, sql string, names []*pgquery.Node) ([]v
 func TypeWithOID(schema *catalog.Schema, oid uint32) (value.Type, error) {
 	var candidates []value.Type
 	for _, t := range schema.Types {
-		if t.Domain != nil && t.OID() == oid {
-			return domainType(t), nil
+		if t.Domain != nil && (t.OID() == oid || t.OID()+1 == oid) {
+			return domainType(t, t.OID() != oid), nil
 		} else if t.OID() == oid || t.OID()+1 == oid {
 			candidates = append(candidates, t.ValueType())
 		}
@@ -105,7 +105,7 @@ func (b *resolver) userDefinedType(n *pgquery.TypeName) (found *catalog.Type) {
 // wholeTypeName is typeName for a place in which the name of a domain is allowed.
 func (b *resolver) wholeTypeName(n *pgquery.TypeName) (value.Type, error) {
 	if d := b.domainOf(n); d != nil {
-		return domainType(d), nil
+		return domainType(d, n.ArrayBounds != nil), nil
 	}
 	return b.typeName(n)
 }
@@ -126,7 +126,7 @@ func (b *resolver) typeName(n *pgquery.TypeName) (t value.Type, err error) {
 	case len(n.Typmods) > 0:
 		return t, sqlstate.New(sqlstate.SyntaxError, "type modifier is not allowed for type %q", name).At(at)
 	case created.Domain != nil:
-		return t, sqlstate.New(sqlstate.FeatureNotSupported, "an array of domain %s is not supported", name).At(at)
+		return t, sqlstate.New(sqlstate.FeatureNotSupported, "an array of domain %s, which is itself an array, is not supported", name).At(at)
 	default:
 		return created.ValueType(), nil
 	}

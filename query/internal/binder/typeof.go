@@ -18,7 +18,7 @@ func (b *binder) typeOf(s *scope, n *pgquery.Node, at int) (*plan.Expr, error) {
 	}
 	name := "unknown"
 	if d := b.schema.DomainOf(e.Type); d != nil {
-		name = d.SQL()
+		name = DomainSQL(d, e.Type)
 	} else if !isUntyped(e) {
 		name = system.QualifiedNameOf(e.Type)
 	}

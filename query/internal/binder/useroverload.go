@@ -77,7 +77,7 @@ func (c *candidate) acceptsTypes(args []*plan.Expr) (ok bool) {
 func (c *candidate) matchesExactly(args []*plan.Expr) bool {
 	return slices.EqualFunc(c.wanted, args, func(a catalog.Argument, e *plan.Expr) bool {
 		if a.Type.Domain != 0 || e.Type.Domain != 0 {
-			return a.Type.Domain == e.Type.Domain
+			return a.Type.Domain == e.Type.Domain && a.Type.Kind == e.Kind()
 		}
 		return !isUntyped(e) && a.Type == signatureType(e.Type)
 	})

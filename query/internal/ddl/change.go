@@ -1,6 +1,7 @@
 package ddl
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -115,7 +116,7 @@ func (ch *Change) maxNewTables() int {
 // reserved for new tables. For the first temporary relation it creates the session's temporary schema.
 func (ch *Change) prepareSchemaChange(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) (*catalog.Schema, error) {
 	schema = ch.Host.UnderSearchPath(schema)
-	if err := ch.permitChange(ctx, schema); err != nil {
+	if err := cmp.Or(ch.permitChange(ctx, schema), ch.requireDomainArrayFormat(schema)); err != nil {
 		return nil, err
 	}
 	schema, err := schema.Reserve(ctx, tx, ch.maxNewTables())

@@ -66,6 +66,22 @@ func (ch *Change) requireTypeFormat(t *value.Type) error {
 	return nil
 }
 
+// requireDomainArrayFormat refuses a statement that names an array of a domain, until the format is raised.
+func (ch *Change) requireDomainArrayFormat(schema *catalog.Schema) (err error) {
+	if ch.node == nil || ch.Runner.SupportsFormat(meta.FormatRegistry) {
+		return nil
+	}
+	parse.Walk(ch.node.ProtoReflect(), func(n any) bool {
+		if name, ok := n.(*pgquery.TypeName); ok && name.ArrayBounds != nil {
+			if t := schema.FindType(parse.QualifiedName(name.Names)); t != nil && t.Domain != nil {
+				err = runner.ErrBeforeUpgrade("an array of domain "+t.Name+" is", "Nodes of the old version cannot check its elements.")
+			}
+		}
+		return err == nil
+	})
+	return err
+}
+
 // lacksKind reports whether some nodes may not know a kind.
 func (ch *Change) lacksKind(k value.Kind) bool { return k.Info().Format > ch.Runner.Format() }
 
@@ -128,11 +144,16 @@ func (ch *Change) requireCallFormat(statement *pgquery.Node) (err error) {
 	if format >= meta.Format {
 		return nil
 	}
+	var folded *pgquery.FuncCall // the constant pattern of SIMILAR TO, which all nodes translate
+	isVariable := func(n *pgquery.Node) bool { return cmp.Or(n.GetTypeCast().GetArg(), n).GetAConst() == nil }
 	parse.Walk(statement.ProtoReflect(), func(n any) bool {
+		if x, ok := n.(*pgquery.A_Expr); ok && x.Kind == pgquery.A_Expr_Kind_AEXPR_SIMILAR && !slices.ContainsFunc(x.Rexpr.GetFuncCall().GetArgs(), isVariable) {
+			folded = x.Rexpr.GetFuncCall()
+		}
 		if k := kindNamedBy(n); ch.lacksKind(k) {
 			err = runner.ErrBeforeUpgrade("type "+k.String()+" in a definition is", "Nodes of the old version do not have it. A type of your own with this name needs its schema.")
 		}
-		if f, ok := n.(*pgquery.FuncCall); ok {
+		if f, ok := n.(*pgquery.FuncCall); ok && f != folded {
 			if namespace, name := parse.QualifiedName(f.Funcname); (namespace == "" || namespace == system.Catalog) && lacksFunction(format, name) {
 				err = runner.ErrBeforeUpgrade(name+" in a definition is", "Nodes of the old version do not have the function.")
 			}

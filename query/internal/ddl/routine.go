@@ -107,6 +107,9 @@ func (ch *Change) createRoutine(tx *txn.Tx, schema *catalog.Schema) error {
 	} else {
 		err = ch.requireCreate(schema, f.SchemaName())
 	}
+	if err == nil {
+		err = ch.requireExecuteOfSupport(schema, f)
+	}
 	switch old := schema.Functions[f.Key()]; {
 	case err != nil, old == nil:
 	case f.Form == routine.Cast:
@@ -125,6 +128,26 @@ func (ch *Change) createRoutine(tx *txn.Tx, schema *catalog.Schema) error {
 		_, err = ch.putOverload(tx, schema, f)
 	}
 	return err
+}
+
+// requireExecuteOfSupport returns an error unless the session's role may call the functions of a new operator or aggregate.
+func (ch *Change) requireExecuteOfSupport(schema *catalog.Schema, f *catalog.Function) error {
+	a := ch.Identity.LastAuthority()
+	if a == nil || a.Super || f.Form == routine.Cast {
+		return nil
+	}
+	for _, callee := range schema.Functions {
+		calls := func(c routine.Clause) bool {
+			return storedsql.Mentions(c.Text, callee.Name) && slices.Contains(storedsql.PinsOfCalls(c.Text, callee.SchemaName(), callee.Name), callee.Number)
+		}
+		if !slices.ContainsFunc(f.Support, calls) {
+			continue
+		}
+		if err := a.Require(acl.FunctionObject(callee), catalog.MayExecute); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // requireCastOwner returns an error unless the session's role owns one of the types of a cast.

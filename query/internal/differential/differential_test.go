@@ -46,18 +46,23 @@ func TestSessionsAgreeWithPostgreSQL(t *testing.T) {
 		s.steps = slices.DeleteFunc(s.steps, func(st step) bool {
 			return st.way == atOnce || st.way == byOther || strings.HasPrefix(st.sql, "set join_strategy")
 		})
-		script := []string{"drop schema public cascade", "create schema public"}
-		for _, st := range slices.Concat(s.setup, s.steps) {
-			sql, _, err := parse.CutShardClause(st.sql)
-			require.NoError(t, err)
-			script = append(script, sql)
-		}
-		want := ask(script)[len(script)-len(s.steps):]
-		for j, got := range (variant{place: alone}).run(t, s) {
-			expected := answer{rows: sortUnlessOrdered(s.steps[j].sql, want[j].Rows)}
-			if got.code() != want[j].Error || !slices.Equal(got.rows, expected.rows) {
-				t.Fatalf("PHANTOM_SEED=%d: %v\nis       %s\nexpected %s %s", seedOf(i), s.steps[j], got.beside(expected), expected.beside(got), want[j].Error)
-			}
+		compareWithPostgreSQL(t, ask, seedOf(i), s)
+	}
+}
+
+func compareWithPostgreSQL(t *testing.T, ask func([]string) []postgres.Answer, seed uint64, s session) {
+	t.Helper()
+	script := []string{"drop schema public cascade", "create schema public"}
+	for _, st := range slices.Concat(s.setup, s.steps) {
+		sql, _, err := parse.CutShardClause(st.sql)
+		require.NoError(t, err)
+		script = append(script, sql)
+	}
+	want := ask(script)[len(script)-len(s.steps):]
+	for j, got := range (variant{place: alone}).run(t, s) {
+		expected := answer{rows: sortUnlessOrdered(s.steps[j].sql, want[j].Rows)}
+		if got.code() != want[j].Error || !slices.Equal(got.rows, expected.rows) {
+			t.Fatalf("PHANTOM_SEED=%d: %v\nis       %s\nexpected %s %s", seed, s.steps[j], got.beside(expected), expected.beside(got), want[j].Error)
 		}
 	}
 }

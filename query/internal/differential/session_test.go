@@ -81,6 +81,7 @@ func newSession(seed uint64) session {
 		interlude()
 	}
 	g.add(plainly, finalQueries...)
+	g.useFeature(features[seed%uint64(len(features))], 40)
 	return session{g.steps[:setup], g.steps[setup:]}
 }
 

@@ -192,7 +192,7 @@ func (f *frame) castPlan(ctx context.Context, from, to value.Type) (*Plan, error
 			return nil, err
 		}
 		if d := schema.DomainOf(to); d != nil {
-			name = d.SQL()
+			name = binder.DomainSQL(d, to)
 		}
 	}
 	q := &Statement{Text: "select cast(" + operand + " as " + name + ")"}
