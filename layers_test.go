@@ -72,6 +72,7 @@ var queryTiers = [][]string{
 	{"batch", "parse", "_extension", "_jsonpath"},
 	{"function", "row", "_plpgsql", "_virtualtable"},
 	{"_catalogedit", "_inverted", "_storedsql"},
+	{"_opclass"},
 	// The catalog, the planner and the executor, which need no node.
 	{"catalog"},
 	{"_boundsql"},

@@ -19,7 +19,7 @@ func TestDefinitionsWaitForFormat5(t *testing.T) {
 		"create extension citext", "create table m (a money)", "alter table t add c interval day", "create view v as select current_time",
 		"create domain e as d", "create table ds (a d[])", "create function g(d[]) returns int language sql as 'select 1'",
 		"alter table t add check (b similar to b)", "create operator ## (function = f, leftarg = int, rightarg = int)",
-		"create aggregate fs(int) (sfunc = f, stype = int)",
+		"create aggregate fs(int) (sfunc = f, stype = int)", "create index on t using brin (a)",
 	}
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWith(t, 1, 2, func(o *cluster.Options) { o.Format = 4 })

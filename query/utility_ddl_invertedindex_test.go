@@ -366,3 +366,28 @@ func TestInvertedIndexWithoutEntries(t *testing.T) {
 		play(t, s, []step{{"reindex index z", []string{"!55006"}}})
 	})
 }
+
+// Each operator class reads rows in proportion to the result, also from another node.
+func TestOperatorClassesReadFewRows(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		sessions := boot(t, 2, 2).sessions(t)
+		for _, sql := range []string{
+			"create extension pg_trgm", "create extension hstore", "create extension ltree", "create extension btree_gin", "create extension citext",
+			"create table t (id int primary key, n int, name varchar(20), nick citext, doc jsonb, more hstore, path ltree, net inet)",
+			`insert into t select i, i, 'A ' || left(md5(i::text), 8), 'N' || i, jsonb_build_object('a', jsonb_build_object('b', i)), hstore('k', i::text), ('a.' || i)::ltree,
+				'10.0.0.0'::inet + i from generate_series(1, 1000) i`,
+			"create index on t using gin (n, name gin_trgm_ops, nick gin_trgm_ops, doc, more)", "create index on t using gist (path, net inet_ops)",
+		} {
+			play(t, sessions[0], []step{{sql, nil}})
+		}
+		for _, where := range []string{
+			"name ilike '%CA423%'", "name like 'A c4ca%' escape '!'", "name ~ 'ca423|81e72'", "name % 'c4ca4239'", "'c4ca423' <% name", "nick like '%777%'",
+			"doc @@ '$.a.b == 7'", "doc @? '$.a ? (@.b > 998)'", "more @> 'k=>7'", "path <@ 'a.7'", "path @> 'a.7.b'", "path ~ '*.7'", "path @ '7 & a'",
+			"net << '10.0.1.0/30'", "net >>= '10.0.1.0'", "n = 7", "n < 3", "n in (7, 8)",
+		} {
+			for _, s := range sessions {
+				assert.InDelta(t, 3, rowsSearched(t, s, "select id from t where "+where), 2, where)
+			}
+		}
+	})
+}

@@ -63,18 +63,20 @@ func TestRestoreCompositeTypes(t *testing.T) {
 	})
 }
 
-// A table that is restored alone brings the extensions of its columns, checks and defaults.
+// A table that is restored alone brings the extensions of its columns, checks, defaults and indexes.
 func TestRestoreExtensions(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		e := boot(t, 1, 1)[0]
 		ask(t, e, "create extension citext", "create extension unaccent", "create extension fuzzystrmatch",
-			"create table p (name citext primary key check (soundex(name) <> 'B100'), plain text default unaccent('é'))", "insert into p values ('Ann')")
+			"create table p (name citext primary key check (soundex(name) <> 'B100'), plain text default unaccent('é'))", "insert into p values ('Ann')",
+			"create extension pg_trgm", "create index on p using gin (plain gin_trgm_ops)")
 		dir := t.TempDir()
 		_, err := backup.Create(t.Context(), e, dir, backup.CreateOptions{})
 		require.NoError(t, err)
-		ask(t, e, "drop table p", "drop extension citext, unaccent, fuzzystrmatch")
+		ask(t, e, "drop table p", "drop extension citext, unaccent, fuzzystrmatch, pg_trgm")
 		_, err = backup.Restore(t.Context(), e, open(t, dir), backup.RestoreOptions{Table: "p", As: "q"})
 		require.NoError(t, err)
+		require.Equal(t, "Ann", ask(t, e, "select name from q where plain % 'e'"))
 		require.Equal(t, "Cy|e", ask(t, e, "insert into q values ('ANN'), ('Cy') on conflict do nothing returning *"))
 		_, err = e.Session().Run(t.Context(), "insert into q values ('Bob')")
 		require.ErrorContains(t, err, "check constraint")

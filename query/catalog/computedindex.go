@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/phantomdb/phantomdb/query/internal/inverted"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -23,6 +24,10 @@ type IndexForm struct {
 	Suffixes []string `json:",omitempty"`
 	Include  []int    `json:",omitempty"`
 	With     string   `json:",omitempty"`
+	// Schemes has those of the parts of an inverted index. It is nil for a GIN index whose parts all have inverted.Containers.
+	Schemes []inverted.Scheme `json:",omitempty"`
+	// Extensions provide operator classes of the index, but not the types of their columns.
+	Extensions []string `json:",omitempty"`
 }
 
 // Computes reports whether an index has expressions or a condition, or is inverted, so that its entries must be computed from

@@ -164,6 +164,10 @@ func (s *Schema) restoreExtensions(tx *txn.Tx, d *Dependencies) (_ *Schema, err 
 			needed = append(needed, Extension{Name: f.Extension, Namespace: f.SchemaName()})
 		}
 	}
+	return s.ensureExtensions(tx, needed)
+}
+
+func (s *Schema) ensureExtensions(tx *txn.Tx, needed []Extension) (_ *Schema, err error) {
 	for _, e := range needed {
 		switch present := s.Extensions[e.Name]; {
 		case e.Name == "":
@@ -181,9 +185,18 @@ func (s *Schema) restoreExtensions(tx *txn.Tx, d *Dependencies) (_ *Schema, err 
 	return s, nil
 }
 
-// restoreExtensionsOfDefaults is restoreExtensions for the calls in a table's defaults, which are not among its dependencies.
-func (b Backup) restoreExtensionsOfDefaults(ctx context.Context, tx *txn.Tx, s *Schema, from *Root, t *Table) (*Schema, error) {
-	var called Dependencies
+// restoreOtherExtensions is restoreExtensions for the calls in a table's defaults and for its operator classes, which are not among its dependencies.
+func (b Backup) restoreOtherExtensions(ctx context.Context, tx *txn.Tx, s *Schema, from *Root, t *Table) (*Schema, error) {
+	var needed []Extension
+	for _, row := range b.rowsWithPrefix(from.prefix + extensionObjects) {
+		e, err := parseExtension(&row)
+		if err != nil {
+			return nil, err
+		}
+		if s.Extensions[e.Name] == nil && slices.ContainsFunc(t.Indexes, func(x Index) bool { return x.NeedsExtension(e.Name) }) {
+			needed = append(needed, Extension{Name: e.Name, Namespace: e.Namespace})
+		}
+	}
 	for _, row := range b.rowsWithPrefix(from.prefix + functionObjects) {
 		f, err := parseFunction(&row)
 		if err != nil {
@@ -193,12 +206,12 @@ func (b Backup) restoreExtensionsOfDefaults(ctx context.Context, tx *txn.Tx, s *
 			return slices.Contains(storedsql.PinsOfCalls(s.DefaultOf(&c), f.SchemaName(), f.Name), f.Number)
 		}
 		if f.Extension != "" && slices.ContainsFunc(t.Columns, calls) {
-			called.Functions = append(called.Functions, f)
+			needed = append(needed, Extension{Name: f.Extension, Namespace: f.SchemaName()})
 		}
 	}
-	s, err := s.Reserve(ctx, tx, len(called.Functions))
+	s, err := s.Reserve(ctx, tx, len(needed))
 	if err != nil {
 		return nil, err
 	}
-	return s.restoreExtensions(tx, &called)
+	return s.ensureExtensions(tx, needed)
 }

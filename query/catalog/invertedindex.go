@@ -3,21 +3,54 @@ package catalog
 import (
 	"iter"
 	"slices"
+	"strings"
 
 	"github.com/phantomdb/phantomdb/query/internal/inverted"
+	"github.com/phantomdb/phantomdb/query/internal/opclass"
 	"github.com/phantomdb/phantomdb/query/row"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// Gin is the method of inverted indexes.
-const Gin = "gin"
+// Gin is the method whose indexes are all inverted.
+const Gin = opclass.GIN
 
-// Inverted reports whether an index is USING gin. Its entries come from TokenEntries, not from IndexEntry.
-func (x *Index) Inverted() bool { return x.Form != nil && x.Form.Method == Gin }
+// Inverted reports whether the entries of an index come from TokenEntries, and not from IndexEntry.
+func (x *Index) Inverted() bool {
+	return x.Form != nil && (x.Form.Method == Gin || x.Form.Schemes != nil)
+}
+
+// Method returns the access method that an index was declared with. x may be nil.
+func (x *Index) Method() string {
+	if x == nil || x.Form == nil || x.Form.Method == "" {
+		return opclass.BTree
+	}
+	return x.Form.Method
+}
+
+// DeclaredClass returns the operator class of a part of the key, empty for the default of its type. x may be nil.
+func (x *Index) DeclaredClass(position int) string {
+	if x != nil && x.Form != nil && x.Form.Suffixes != nil {
+		for word := range strings.FieldsSeq(x.Form.Suffixes[position]) {
+			if strings.HasSuffix(word, "_ops") {
+				return word
+			}
+		}
+	}
+	return ""
+}
+
+// NeedsExtension reports whether an index has an operator class of an extension, for a type of another origin.
+func (x *Index) NeedsExtension(name string) bool {
+	return x.Form != nil && slices.Contains(x.Form.Extensions, name)
+}
 
 // InvertedColumn returns a column of the key of an inverted index, by its position in Columns.
 func (x *Index) InvertedColumn(position int) inverted.Column {
-	return inverted.Column{Index: x.ID, Position: position, PathsOnly: x.Form.Suffixes[position] == " jsonb_path_ops"}
+	c := inverted.Column{Index: x.ID, Position: position, PathsOnly: x.DeclaredClass(position) == opclass.PathsOnly}
+	if x.Form.Schemes != nil {
+		c.Scheme = x.Form.Schemes[position]
+	}
+	return c
 }
 
 // tokensOf returns the sorted, distinct tokens of a row in an index, which must be from Table.Computed.

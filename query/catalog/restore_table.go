@@ -141,7 +141,7 @@ func (b Backup) PublishTable(ctx context.Context, tx *txn.Tx, s *Schema, databas
 			return err
 		}
 	}
-	if s, err = b.restoreExtensionsOfDefaults(ctx, tx, s, db.Root(), t); err != nil {
+	if s, err = b.restoreOtherExtensions(ctx, tx, s, db.Root(), t); err != nil {
 		return err
 	}
 	numbers, err := b.functionNumbers(db.Root(), s)

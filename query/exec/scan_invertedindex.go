@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -62,19 +63,24 @@ func (c *compiler) tokenSearch(s *plan.Scan) (*tokenSearch, error) {
 // A tokenQuery returns the query for each of some rows.
 type tokenQuery func(r *run, b *batch.Batch, rows []int32) []*inverted.Query
 
+var noOption = &plan.Expr{Op: plan.Constant, Type: plan.Boolean}
+
 // tokenQuery compiles a search whose operands are computed for rows with a layout.
 func (c *compiler) tokenQuery(s *plan.TokenSearch, l *layout) (_ tokenQuery, err error) {
 	if s.Op == plan.Call {
 		operand, err := c.expr(s.Operand, l)
+		option, errOption := c.expr(cmp.Or(s.Option, noOption), l)
 		return func(r *run, b *batch.Batch, rows []int32) []*inverted.Query {
 			list := make([]*inverted.Query, len(rows))
-			if v, err := operand.eval(r, b, rows); err == nil { // or the recheck reports it, if it needs the operand for a row
+			operands, err := operand.eval(r, b, rows)
+			options, errOption := option.eval(r, b, rows)
+			if err == nil && errOption == nil { // or the recheck reports it, if it needs the operand for a row
 				for n, i := range rows {
-					list[n] = s.Column.Query(s.Operator, v.Value(int(i)))
+					list[n] = s.Column.Query(s.Operator, operands.Value(int(i)), options.Value(int(i)))
 				}
 			}
 			return list
-		}, err
+		}, cmp.Or(err, errOption)
 	}
 	parts := make([]tokenQuery, len(s.Args))
 	for i, a := range s.Args {
@@ -121,10 +127,9 @@ func (s *tokenSearch) findKeys(m *reservation, bucket int) (keys []string, found
 	if err != nil || !s.isAvailable(r, bucket) {
 		return nil, false, err
 	}
-	keys, found, err = inverted.SearchAll(queries, func(index uint16, prefix string) inverted.Entries {
+	keys, found, err = inverted.SearchAll(queries, func(index uint16, first, last string) inverted.Entries {
 		start, _ := s.table.IndexSpan(bucket, index)
-		start += prefix
-		rows := r.input.Source.Open(r.ctx, start, string(toPrefixEnd([]byte(start))))
+		rows := r.input.Source.Open(r.ctx, start+first, string(toPrefixEnd([]byte(start+last))))
 		return func(visit func(string) bool) (bool, error) {
 			more, err := rows(func(key string, _ []byte) bool {
 				bytes += foundKeyBytes

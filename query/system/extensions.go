@@ -3,6 +3,7 @@ package system
 import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/extension"
+	"github.com/phantomdb/phantomdb/query/internal/opclass"
 )
 
 const plpgsqlExtension = 13559
@@ -35,6 +36,11 @@ func fillExtensionDepend(w *pgCatalog, add func(row)) {
 	}
 	for _, e := range w.extensions {
 		add(dependency(extensionAddress(e), address{"pg_namespace", w.namespaces[e.Namespace], 0}, dependsNormally))
+		for _, c := range opclass.All() {
+			if c.Extension == e.Name {
+				add(dependency(address{"pg_opclass", w.classOID(c), 0}, extensionAddress(e), dependsAsMember))
+			}
+		}
 	}
 	for _, t := range w.types {
 		if e := w.schema.Extensions[t.Extension()]; e != nil {

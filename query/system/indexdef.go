@@ -18,14 +18,6 @@ func (x *index) form() catalog.IndexForm {
 	return *x.stored.Form
 }
 
-// method returns the access method that the index was declared with, btree by default.
-func (x *index) method() string {
-	if m := x.form().Method; m != "" {
-		return m
-	}
-	return "btree"
-}
-
 // allColumns returns the columns of the key, in which expressions are negative, and those of INCLUDE.
 func (x *index) allColumns() []int { return slices.Concat(x.columns, x.form().Include) }
 
@@ -108,15 +100,13 @@ func (w *pgCatalog) indexDefinition(x *index, pretty bool) string {
 	if pretty {
 		table = w.quotedName(&x.of.object)
 	}
-	write("INDEX ", function.QuoteName(x.name), " ON ", table, " USING ", x.method(), " (")
+	write("INDEX ", function.QuoteName(x.name), " ON ", table, " USING ", x.stored.Method(), " (")
 	f := x.form()
 	for i, c := range x.columns {
 		if i > 0 {
 			write(", ")
 		}
-		if write(w.columnSQL(x, c, pretty)); i < len(f.Suffixes) {
-			write(f.Suffixes[i])
-		}
+		write(w.columnSQL(x, c, pretty), w.partSuffix(x, i))
 	}
 	write(")")
 	if len(f.Include) > 0 {

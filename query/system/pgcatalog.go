@@ -22,9 +22,6 @@ const (
 	databaseOID = 5
 	ownerOID    = 10
 	heapOID     = 2
-	btreeOID    = 403
-	hashOID     = 405
-	ginOID      = 2742
 	firstOID    = catalog.FirstOID      // the first OID of a user's object
 	tableOIDs   = catalog.OIDsPerObject // OIDs reserved for each table: the table, its primary key and its indexes
 )

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/opclass"
 	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -50,9 +51,9 @@ func fillClass(w *pgCatalog, add func(row)) {
 				r["reloptions"] = viewOptions(t.View)
 			}
 		} else {
-			r["relkind"], r["relam"], r["relnatts"], r["relreplident"] = "i", btreeOID, len(x.allColumns()), "n"
-			if oid, other := map[string]int{"hash": hashOID, catalog.Gin: ginOID}[x.method()]; other {
-				r["relam"] = oid
+			r["relkind"], r["relam"], r["relnatts"], r["relreplident"] = "i", opclass.FindMethod(x.stored.Method()).OID, len(x.allColumns()), "n"
+			if with := x.form().With; with != "" {
+				r["reloptions"] = "{" + strings.NewReplacer("'", "", ", ", ",").Replace(with) + "}"
 			}
 		}
 		add(r)
@@ -197,7 +198,7 @@ func fillIndex(w *pgCatalog, add func(row)) {
 				"indcollation": joinInts(len(x.columns), func(i int) int {
 					return int(parseOID(typeInfoOf(x.typeOf(x.columns[i])).fields[19]))
 				}), "indoption": joinInts(len(x.columns), x.option), "indexprs": expressions, "indpred": condition,
-				"indclass": joinInts(len(x.columns), func(i int) int { return operatorClassOf(x.typeOf(x.columns[i])) }),
+				"indclass": joinInts(len(x.columns), func(i int) int { return int(w.classOID(x.class(i))) }),
 			})
 		}
 	}
@@ -253,14 +254,6 @@ func fillNamespace(w *pgCatalog, add func(row)) {
 		}
 		add(r)
 	}
-}
-
-// fillAccessMethod adds the rows of pg_am.
-func fillAccessMethod(w *pgCatalog, add func(row)) {
-	add(row{"oid": heapOID, "amname": "heap", "amhandler": w.procedures.internal["heap_tableam_handler"], "amtype": "t"})
-	add(row{"oid": btreeOID, "amname": "btree", "amhandler": w.procedures.internal["bthandler"], "amtype": "i"})
-	add(row{"oid": hashOID, "amname": "hash", "amhandler": w.procedures.internal["hashhandler"], "amtype": "i"})
-	add(row{"oid": ginOID, "amname": catalog.Gin, "amhandler": w.procedures.internal["ginhandler"], "amtype": "i"})
 }
 
 const utf8 = 6 // PostgreSQL's number of the encoding UTF8

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/opclass"
 	"github.com/phantomdb/phantomdb/query/internal/routine"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -115,7 +116,6 @@ func (p *procedures) addInternal() {
 		}
 	}
 	add("heap_tableam_handler", typeInternal, typeInternal)
-	add("bthandler", typeInternal, typeInternal)
 	for line := range strings.Lines(typesText) {
 		f := strings.Fields(line)
 		own, in := genericType(f), []uint32{}
@@ -131,8 +131,9 @@ func (p *procedures) addInternal() {
 		add(f[15], typeCstring, value.Int4.Info().OID)
 		add(f[16], value.Bool.Info().OID, typeInternal)
 	}
-	add("ginhandler", typeInternal, typeInternal)
-	add("hashhandler", typeInternal, typeInternal)
+	for _, m := range opclass.Methods {
+		add(m.Handler, typeInternal, typeInternal)
+	}
 	add(callHandler, typesByName["language_handler"].oid)
 	add(inlineHandler, typesByName["void"].oid, typeInternal)
 	add(validator, typesByName["void"].oid, typeOID)

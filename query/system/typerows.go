@@ -1,13 +1,5 @@
 package system
 
-import (
-	"cmp"
-	"maps"
-	"slices"
-
-	"github.com/phantomdb/phantomdb/query/value"
-)
-
 // delimiter returns the character between the elements of an array of the type.
 func (d *typeInfo) delimiter() string {
 	if d.name == "box" || d.name == "_box" {
@@ -27,40 +19,4 @@ func fillRange(_ *pgCatalog, add func(row)) {
 	for _, r := range ranges {
 		add(row{"rngtypid": r[0], "rngsubtype": r[1], "rngmultitypid": r[2], "rngsubopc": r[3]})
 	}
-}
-
-// className returns the name of the B-tree operator class of a kind.
-func className(k value.Kind) string { return cmp.Or(k.Info().Name, k.String()) + "_ops" }
-
-// fillOperatorClass adds the rows of pg_opclass.
-func fillOperatorClass(_ *pgCatalog, add func(row)) {
-	for k := range value.Kinds() {
-		if info := k.Info(); info.Class != 0 {
-			add(row{
-				"oid": info.Class, "opcmethod": btreeOID, "opcname": className(k), "opcnamespace": namespaces[Catalog], "opcowner": ownerOID, "opcfamily": info.Family,
-				"opcintype": info.OID, "opcdefault": true,
-			})
-		}
-	}
-}
-
-// fillOperatorFamily adds the rows of pg_opfamily. A family with one class has its name.
-func fillOperatorFamily(_ *pgCatalog, add func(row)) {
-	names := map[int]string{434: "datetime_ops", 1970: "float_ops", 1974: "network_ops", 1976: "integer_ops"}
-	for k := range value.Kinds() {
-		if family := k.Info().Family; family != 0 {
-			names[family] = cmp.Or(names[family], className(k))
-		}
-	}
-	for _, oid := range slices.Sorted(maps.Keys(names)) {
-		add(row{"oid": oid, "opfmethod": btreeOID, "opfname": names[oid], "opfnamespace": namespaces[Catalog], "opfowner": ownerOID})
-	}
-}
-
-// operatorClassOf returns the OID of the operator class by which an index orders a type, 0 if there is none.
-func operatorClassOf(t value.Type) int {
-	if t.Fixed {
-		return value.Char.Info().Class
-	}
-	return t.Kind.Info().Class
 }

@@ -7,7 +7,9 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/opclass"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -179,7 +181,11 @@ func (b *binder) conflictTargetPart(t *catalog.Table, s *scope, e *pgquery.Index
 	if e.Ordering > pgquery.SortByDir_SORTBY_DEFAULT || e.NullsOrdering > pgquery.SortByNulls_SORTBY_NULLS_DEFAULT {
 		return p, sqlstate.New(sqlstate.InvalidColumnReference, "ASC/DESC and NULLS FIRST/LAST are not allowed in ON CONFLICT clause").At(at)
 	}
-	if p.suffix, err = b.indexSuffix(e); err != nil {
+	var typ value.Type // of which a default class then is the default
+	if _, name := parse.QualifiedName(e.Opclass); name != "" && opclass.Named(opclass.BTree, name) != nil {
+		typ.Kind = opclass.Named(opclass.BTree, name).Kind
+	}
+	if p.suffix, err = b.indexSuffix(opclass.BTree, e, typ); err != nil {
 		return p, err
 	}
 	if e.Expr == nil {

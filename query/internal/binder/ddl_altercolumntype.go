@@ -2,7 +2,6 @@ package binder
 
 import (
 	"slices"
-	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -62,7 +61,7 @@ func (b *ddlBinder) alterType(t *catalog.Table, i int, d *pgquery.ColumnDef) err
 			return err
 		}
 	}
-	if err := checkIndexesOf(t, i, typ, at); err != nil {
+	if err := b.retypeIndexes(t, i, typ, at); err != nil {
 		return err
 	}
 	if d.CollClause != nil {
@@ -93,29 +92,18 @@ func (b *ddlBinder) alterType(t *catalog.Table, i int, d *pgquery.ColumnDef) err
 	return nil
 }
 
-// checkIndexesOf returns an error if an index that has column i in its key cannot hold values of a type.
-func checkIndexesOf(t *catalog.Table, i int, typ value.Type, at int) error {
-	for _, x := range t.Indexes {
-		part := slices.Index(x.Columns, i)
-		if part < 0 {
-			continue
-		}
-		class := ""
-		if x.Form != nil && part < len(x.Form.Suffixes) {
-			for word := range strings.FieldsSeq(x.Form.Suffixes[part]) {
-				if strings.HasSuffix(word, "_ops") {
-					class = word
-				}
+// retypeIndexes gives the indexes that have column i in their keys the operator classes for its new type.
+func (b *ddlBinder) retypeIndexes(t *catalog.Table, i int, typ value.Type, at int) (err error) {
+	retyped := t.Copy()
+	retyped.Columns[i].Type = typ
+	for j := 0; err == nil && j < len(t.Indexes); j++ {
+		if x := &t.Indexes[j]; slices.Contains(x.Columns, i) {
+			if err = chooseStructure(retyped, x, at); err == nil {
+				err = b.requireDefaultClasses(retyped, x)
 			}
 		}
-		if strings.HasSuffix(class, "_pattern_ops") && !plan.IsString(typ) {
-			return sqlstate.New(sqlstate.DatatypeMismatch, "operator class %q does not accept data type %s", class, typeText(typ))
-		}
-		if err := checkIndexedType(&x, typ, class, at); err != nil {
-			return err
-		}
 	}
-	return nil
+	return err
 }
 
 // changesLiterals reports whether a quoted literal for a value of one type may mean something else for another one. An

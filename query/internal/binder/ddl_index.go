@@ -1,13 +1,13 @@
 package binder
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -31,31 +31,8 @@ func BindIndex(schema *catalog.Schema, sql string, s *pgquery.IndexStmt) (*catal
 		return nil, x, err
 	}
 	at := b.positionOf(s.Relation.Location)
-	if !isDefaultTablespace(s.TableSpace) {
-		return nil, x, b.unsupported(s.Relation, "TABLESPACE")
-	}
-	if err := b.bindIndexForm(t, &x, s); err != nil {
+	if err := b.defineIndex(t, &x, s); err != nil {
 		return nil, x, err
-	}
-	for _, n := range s.IndexParams {
-		e := n.GetIndexElem()
-		_, class := parse.QualifiedName(e.Opclass)
-		switch i := t.Column(e.Name); {
-		case e.Expr != nil:
-			err = b.addIndexPart(t, &x, e.Expr, class)
-		case i < 0 || t.Columns[i].Hidden:
-			err = sqlstate.New(sqlstate.UndefinedColumn, "column %q does not exist", e.Name).At(at)
-		default:
-			x.Columns, err = append(x.Columns, i), checkIndexedType(&x, t.Columns[i].Type, class, at)
-		}
-		if err != nil {
-			return nil, x, err
-		}
-	}
-	if s.WhereClause != nil {
-		if err := b.addIndexCondition(t, &x, s.WhereClause); err != nil {
-			return nil, x, err
-		}
 	}
 	if unfinished := unfinishedIndex(t, x); unfinished != nil {
 		return t, *unfinished, nil
@@ -67,12 +44,37 @@ func BindIndex(schema *catalog.Schema, sql string, s *pgquery.IndexStmt) (*catal
 	return t, x, err
 }
 
+// defineIndex sets the key, the form and the condition of a new index.
+func (b *ddlBinder) defineIndex(t *catalog.Table, x *catalog.Index, s *pgquery.IndexStmt) (err error) {
+	if !isDefaultTablespace(s.TableSpace) {
+		return b.unsupported(s.Relation, "TABLESPACE")
+	}
+	for _, n := range s.IndexParams {
+		e := n.GetIndexElem()
+		switch i := t.Column(e.Name); {
+		case e.Expr != nil:
+			err = b.addIndexPart(t, x, e.Expr)
+		case i < 0 || t.Columns[i].Hidden:
+			err = sqlstate.New(sqlstate.UndefinedColumn, "column %q does not exist", e.Name).At(b.positionOf(s.Relation.Location))
+		default:
+			x.Columns = append(x.Columns, i)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if err := b.bindIndexForm(t, x, s); err != nil || s.WhereClause == nil {
+		return err
+	}
+	return b.addIndexCondition(t, x, s.WhereClause)
+}
+
 // unfinishedIndex returns the table's index with the same definition whose backfill has not finished, nil if
 // there is none. If x has no name, any name matches.
 func unfinishedIndex(t *catalog.Table, x catalog.Index) *catalog.Index {
 	i := slices.IndexFunc(t.Indexes, func(o catalog.Index) bool {
 		return o.Filling && o.Unique == x.Unique && o.NullsNotDistinct == x.NullsNotDistinct &&
-			o.Inverted() == x.Inverted() && o.HasTokens == x.HasTokens && o.Constraint == x.Constraint && slices.Equal(o.Columns, x.Columns) && sameComputed(&o, &x) && (x.Name == "" || o.Name == x.Name)
+			reflect.DeepEqual(o.Form, x.Form) && o.HasTokens == x.HasTokens && o.Constraint == x.Constraint && slices.Equal(o.Columns, x.Columns) && sameComputed(&o, &x) && (x.Name == "" || o.Name == x.Name)
 	})
 	if i < 0 {
 		return nil

@@ -62,14 +62,11 @@ func countInIndex(t *catalog.Table, x catalog.Index, test func(*plan.Expr) bool)
 	return n
 }
 
-// addIndexPart adds an expression to the key of an index. class is its operator class, and may be empty.
-func (b *ddlBinder) addIndexPart(t *catalog.Table, x *catalog.Index, n *pgquery.Node, class string) error {
+// addIndexPart adds an expression to the key of an index.
+func (b *ddlBinder) addIndexPart(t *catalog.Table, x *catalog.Index, n *pgquery.Node) error {
 	inner := b.exprBinder()
 	s := inner.rowScope(t)
 	e, err := inner.indexExpression(s, n)
-	if err == nil {
-		err = checkIndexedType(x, e.Type, class, e.At)
-	}
 	if err != nil {
 		return err
 	}
@@ -142,7 +139,7 @@ func (b *ddlBinder) rebindIndex(t *catalog.Table, x *catalog.Index, rename func(
 		oldExpr := &x.Expressions[-c-1]
 		n, err := renamedExpr(oldExpr.Text, rename)
 		if err == nil {
-			err = b.addIndexPart(t, &next, n, "")
+			err = b.addIndexPart(t, &next, n)
 		}
 		if err != nil {
 			return err
@@ -161,7 +158,7 @@ func (b *ddlBinder) rebindIndex(t *catalog.Table, x *catalog.Index, rename func(
 		}
 	}
 	x.Columns, x.Expressions, x.Condition, x.Reads = next.Columns, next.Expressions, next.Condition, next.Reads
-	return nil
+	return chooseStructure(t, x, 0)
 }
 
 // renameInIndexes replaces the name of a column in the expressions and conditions of a table's indexes.

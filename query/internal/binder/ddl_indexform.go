@@ -10,44 +10,54 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/opclass"
+	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// operatorClasses are those of btree and hash indexes that sort strings byte by byte or are the default of their type. All
-// strings are sorted byte by byte here, so an index finds the same rows with each.
-var operatorClasses = []string{
-	"text_pattern_ops", "varchar_pattern_ops", "bpchar_pattern_ops", "text_ops", "varchar_ops", "bpchar_ops", "name_ops", "int2_ops", "int4_ops",
-	"int8_ops", "float8_ops", "numeric_ops", "bool_ops", "bytea_ops", "date_ops", "timestamp_ops", "timestamptz_ops", "uuid_ops", "enum_ops",
-	"citext_ops", "citext_pattern_ops",
+// indexMethod returns the access method of a CREATE INDEX, or an error if it lacks one of the clauses.
+func (b *ddlBinder) indexMethod(s *pgquery.IndexStmt) (*opclass.Method, error) {
+	m := opclass.FindMethod(cmp.Or(s.AccessMethod, opclass.BTree))
+	hasOrder := func(n *pgquery.Node) bool {
+		return n.GetIndexElem().Ordering > pgquery.SortByDir_SORTBY_DEFAULT || n.GetIndexElem().NullsOrdering > pgquery.SortByNulls_SORTBY_NULLS_DEFAULT
+	}
+	var lacks string
+	switch {
+	case m == nil:
+		return nil, sqlstate.New(sqlstate.UndefinedObject, "access method %q does not exist", s.AccessMethod)
+	case s.Unique && m.Name != opclass.BTree:
+		lacks = "unique indexes"
+	case s.IndexIncludingParams != nil && !m.CanInclude:
+		lacks = "included columns"
+	case len(s.IndexParams) > 1 && !m.IsMulticolumn:
+		lacks = "multicolumn indexes"
+	case m.Name != opclass.BTree && slices.ContainsFunc(s.IndexParams, hasOrder):
+		lacks = "ASC/DESC and NULLS FIRST/LAST options"
+	default:
+		return m, nil
+	}
+	return nil, sqlstate.New(sqlstate.FeatureNotSupported, "access method %q does not support %s", m.Name, lacks)
 }
 
-// bindIndexForm checks the clauses of CREATE INDEX that do not affect lookups: access method, sort order, operator
-// classes, INCLUDE and WITH. It stores them in x.Form, so that the definition can be shown. It leaves USING gin, which
-// does affect lookups, to bindGinForm.
+// bindIndexForm sets x.Form from the access method, sort orders, operator classes, INCLUDE and WITH of a CREATE INDEX. x has its key.
 func (b *ddlBinder) bindIndexForm(t *catalog.Table, x *catalog.Index, s *pgquery.IndexStmt) error {
-	f := new(catalog.IndexForm)
-	switch method := cmp.Or(s.AccessMethod, "btree"); {
-	case method == "hash" && (s.Unique || len(s.IndexParams) > 1 || len(s.IndexIncludingParams) > 0):
-		what := map[bool]string{true: "unique indexes", false: "multicolumn indexes"}[s.Unique]
-		if !s.Unique && len(s.IndexIncludingParams) > 0 {
-			what = "included columns"
-		}
-		return sqlstate.New(sqlstate.FeatureNotSupported, "access method \"hash\" does not support %s", what)
-	case method == "hash":
-		f.Method = method
-	case method == catalog.Gin:
-		return bindGinForm(x, s)
-	case method != "btree":
-		return b.unsupported(s.Relation, "an index by "+method)
+	m, err := b.indexMethod(s)
+	if err != nil {
+		return err
 	}
-	for _, n := range s.IndexParams {
-		suffix, err := b.indexSuffix(n.GetIndexElem())
+	f := new(catalog.IndexForm)
+	if m.Name != opclass.BTree {
+		f.Method = m.Name
+	}
+	for i, n := range s.IndexParams {
+		suffix, err := b.indexSuffix(m.Name, n.GetIndexElem(), partType(t, x, i))
 		if err != nil {
 			return err
 		}
 		f.Suffixes = append(f.Suffixes, suffix)
 	}
-	if !slices.ContainsFunc(f.Suffixes, func(s string) bool { return s != "" }) {
+	if m.Name != opclass.GIN && slices.Max(f.Suffixes) == "" { // nodes up to 0.4.0 expect those of a GIN index
 		f.Suffixes = nil
 	}
 	for _, n := range s.IndexIncludingParams {
@@ -55,20 +65,22 @@ func (b *ddlBinder) bindIndexForm(t *catalog.Table, x *catalog.Index, s *pgquery
 		if e.Expr != nil {
 			return sqlstate.New(sqlstate.FeatureNotSupported, "expressions are not supported in included columns")
 		}
-		columns, err := b.keyColumns(t, []string{e.Name}, "column %q does not exist", b.positionOf(s.Relation.Location))
-		if err != nil {
-			return err
+		column := t.Column(e.Name)
+		if column < 0 || t.Columns[column].Hidden {
+			return sqlstate.New(sqlstate.UndefinedColumn, "column %q does not exist", e.Name)
 		}
-		f.Include = append(f.Include, columns...)
+		f.Include = append(f.Include, column)
 	}
-	var err error
-	if f.With, err = storageParameters(s.Options, "fillfactor", "deduplicate_items"); err != nil {
+	if f.With, err = storageParameters(s.Options, m.Parameters...); err != nil {
 		return err
 	}
 	if f.Method+f.With != "" || f.Suffixes != nil || f.Include != nil {
 		x.Form = f
 	}
-	return nil
+	if err := chooseStructure(t, x, b.positionOf(s.Relation.Location)); err != nil {
+		return err
+	}
+	return b.requireDefaultClasses(t, x)
 }
 
 // storageParameters returns the options of WITH as PostgreSQL shows them, or an error for one that is not in known.
@@ -96,6 +108,8 @@ func deparseOption(d *pgquery.DefElem) (string, error) {
 	switch {
 	case d.Arg.GetInteger() != nil:
 		return fmt.Sprint(d.Arg.GetInteger().Ival), nil
+	case d.Arg.GetFloat() != nil:
+		return d.Arg.GetFloat().Fval, nil
 	case d.Arg.GetString_() != nil:
 		return d.Arg.GetString_().Sval, nil
 	case d.Arg.GetTypeName() != nil: // a word such as off
@@ -109,26 +123,21 @@ func deparseOption(d *pgquery.DefElem) (string, error) {
 
 // indexSuffix checks the collation and operator class of an index element. It returns them with the sort order as
 // PostgreSQL shows them after the element, without defaults.
-func (b *resolver) indexSuffix(e *pgquery.IndexElem) (suffix string, err error) {
-	last := func(list []*pgquery.Node) string { return list[len(list)-1].GetString_().GetSval() }
+func (b *resolver) indexSuffix(method string, e *pgquery.IndexElem, t value.Type) (suffix string, err error) {
 	if len(e.Collation) > 0 {
-		name := last(e.Collation)
+		_, name := parse.QualifiedName(e.Collation)
 		if !slices.Contains([]string{"C", "POSIX", "ucs_basic", "default"}, name) {
 			return "", b.unsupported(e, "an index with the collation "+name)
 		}
-		if name != "default" {
+		if name != "default" && method != opclass.GIN {
 			suffix += " COLLATE " + function.QuoteName(name)
 		}
 	}
-	if len(e.Opclass) > 0 {
-		name := last(e.Opclass)
-		if !slices.Contains(operatorClasses, name) {
-			return "", sqlstate.New(sqlstate.UndefinedObject, "operator class %q does not exist for access method \"btree\"", name)
-		}
-		if strings.HasSuffix(name, "_pattern_ops") {
-			suffix += " " + name
-		}
+	class, err := b.classSuffix(method, e, t)
+	if err != nil {
+		return "", err
 	}
+	suffix += class
 	descending := e.Ordering == pgquery.SortByDir_SORTBY_DESC
 	if descending {
 		suffix += " DESC"

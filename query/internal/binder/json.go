@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/opclass"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -135,8 +136,7 @@ func checkKeyType(t value.Type, at int) error {
 	}
 	switch {
 	case k.Info().Unordered:
-		return sqlstate.New(sqlstate.UndefinedObject, "data type %v has no default operator class for access method \"btree\"", k).
-			With("", "You must specify an operator class for the index or define a default operator class for the data type.").At(at)
+		return errNoDefaultClass(plan.ScalarType(t), opclass.BTree).At(at)
 	case k == value.TSQuery, k == value.Record, t.Kind == value.Array && (k == value.Interval || k == value.JSONB):
 		return sqlstate.New(sqlstate.FeatureNotSupported, "a key of type %v is not supported", k).At(at)
 	}

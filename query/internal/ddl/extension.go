@@ -158,12 +158,36 @@ func membersOf(schema *catalog.Schema, e *catalog.Extension) ([]*catalog.Type, [
 }
 
 func (ch *Change) dropExtension(tx *txn.Tx, schema *catalog.Schema, e *catalog.Extension, r *dropSet) (*catalog.Schema, error) {
+	schema, err := dropIndexesOfClasses(tx, schema, e, r)
+	if err != nil {
+		return nil, err
+	}
 	types, functions := membersOf(schema, e)
-	schema, err := ch.dropTypesAndFunctions(tx, schema, types, functions, r)
+	schema, err = ch.dropTypesAndFunctions(tx, schema, types, functions, r)
 	if err != nil {
 		return nil, err
 	}
 	return schema.DropExtension(tx, e)
+}
+
+// dropIndexesOfClasses drops the indexes that have operator classes of an extension. Without CASCADE it fails if there is one.
+func dropIndexesOfClasses(tx *txn.Tx, schema *catalog.Schema, e *catalog.Extension, r *dropSet) (_ *catalog.Schema, err error) {
+	for _, t := range sortedTables(schema) {
+		for _, x := range t.Indexes {
+			if !x.NeedsExtension(e.Name) {
+				continue
+			}
+			if !r.cascade {
+				return nil, sqlstate.New(sqlstate.DependentObjects, "cannot drop extension %s because other objects depend on it", e.Name).
+					With("index "+x.Name+" depends on one of its operator classes", "Use DROP ... CASCADE to drop the dependent objects too.")
+			}
+			r.cascaded = append(r.cascaded, "index "+x.Name)
+			if schema, err = schema.DropIndex(tx, schema.Table(t.QualifiedName()), x); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return schema, nil
 }
 
 // refuseMember returns an error if an object that a statement is to drop or to change belongs to an extension.

@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
+	"github.com/phantomdb/phantomdb/query/internal/opclass"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/plexec"
 	"github.com/phantomdb/phantomdb/query/internal/released"
@@ -150,6 +151,9 @@ func (ch *Change) requireCallFormat(statement *pgquery.Node) (err error) {
 		if x, ok := n.(*pgquery.A_Expr); ok && x.Kind == pgquery.A_Expr_Kind_AEXPR_SIMILAR && !slices.ContainsFunc(x.Rexpr.GetFuncCall().GetArgs(), isVariable) {
 			folded = x.Rexpr.GetFuncCall()
 		}
+		if what := clauseOfFormat5(n); what != "" {
+			err = runner.ErrBeforeUpgrade(what+" is", "Nodes of the old version would ignore it.")
+		}
 		if k := kindNamedBy(n); ch.lacksKind(k) {
 			err = runner.ErrBeforeUpgrade("type "+k.String()+" in a definition is", "Nodes of the old version do not have it. A type of your own with this name needs its schema.")
 		}
@@ -161,6 +165,17 @@ func (ch *Change) requireCallFormat(statement *pgquery.Node) (err error) {
 		return err == nil
 	})
 	return err
+}
+
+// clauseOfFormat5 names a part of a syntax tree whose meaning nodes of format 4 do not know. It is empty for other parts.
+func clauseOfFormat5(n any) string {
+	switch n := n.(type) {
+	case *pgquery.IndexStmt:
+		if slices.Contains([]string{opclass.GiST, opclass.SPGiST, opclass.BRIN}, n.AccessMethod) {
+			return "USING " + n.AccessMethod
+		}
+	}
+	return ""
 }
 
 // lacksFunction reports whether a built-in scalar function is newer than a cluster format, with all its overloads.

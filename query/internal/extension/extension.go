@@ -21,6 +21,8 @@ var PLpgSQL = &Extension{Name: "plpgsql", Version: "1.0", Comment: "PL/pgSQL pro
 
 // All are in the order of their names.
 var All = []*Extension{
+	{"btree_gin", "1.3", "support for indexing common datatypes in GIN", false, nil},
+	{"btree_gist", "1.7", "support for indexing common datatypes in GiST", false, nil},
 	{"citext", "1.6", "data type for case-insensitive character strings", false, citextMembers()},
 	{"fuzzystrmatch", "1.1", "determine similarities and distance between strings", false, fuzzyMembers},
 	{"hstore", "1.8", "data type for storing sets of (key, value) pairs", false, hstoreMembers},

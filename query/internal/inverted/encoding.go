@@ -11,6 +11,8 @@ const (
 	tagLeaf                // followed by the index, the length of the prefix, and the prefix
 	tagIntersection        // followed by the number of operands, and these
 	tagUnion               // likewise
+	tagBounds              // followed by first and last, each with its length, and the leaf
+	tagQuorum              // followed by the quorum, and the intersection of the operands
 )
 
 // Append appends the encoding of a query.
@@ -19,8 +21,12 @@ func (q *Query) Append(b []byte) []byte {
 	case q == nil:
 		return append(b, tagAll)
 	case q.prefix != "":
-		b = binary.AppendUvarint(append(b, tagLeaf), uint64(q.index))
-		return append(binary.AppendUvarint(b, uint64(len(q.prefix))), q.prefix...)
+		if q.sendsBounds {
+			b = appendText(appendText(append(b, tagBounds), q.first), q.last)
+		}
+		return appendText(binary.AppendUvarint(append(b, tagLeaf), uint64(q.index)), q.prefix)
+	case q.quorum > 0:
+		b = append(binary.AppendUvarint(append(b, tagQuorum), uint64(q.quorum)), tagIntersection)
 	case q.union:
 		b = append(b, tagUnion)
 	default:
@@ -31,6 +37,10 @@ func (q *Query) Append(b []byte) []byte {
 		b = operand.Append(b)
 	}
 	return b
+}
+
+func appendText(b []byte, s string) []byte {
+	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
 }
 
 var errMalformedQuery = errors.New("inverted: a malformed query")
@@ -58,15 +68,33 @@ func (d *queryDecoder) uvarint() uint64 {
 	return u
 }
 
+func (d *queryDecoder) text() string {
+	n := d.uvarint()
+	if n == 0 || n > uint64(len(d.rest)) {
+		d.bad = true
+		return ""
+	}
+	s := string(d.rest[:n])
+	d.rest = d.rest[n:]
+	return s
+}
+
 func (d *queryDecoder) query() *Query {
 	switch tag := d.uvarint(); tag {
 	case tagAll:
 		return nil
 	case tagLeaf:
-		index, n := d.uvarint(), d.uvarint()
-		if n > 0 && n <= uint64(len(d.rest)) {
-			q := &Query{index: uint16(index), prefix: string(d.rest[:n])}
-			d.rest = d.rest[n:]
+		return &Query{index: uint16(d.uvarint()), prefix: d.text()}
+	case tagBounds:
+		first, last := d.text(), d.text()
+		if q := d.query(); q != nil {
+			q.first, q.last = first, last
+			return q
+		}
+	case tagQuorum:
+		quorum := d.uvarint()
+		if q := d.query(); q != nil {
+			q.quorum = int(quorum)
 			return q
 		}
 	case tagIntersection, tagUnion:

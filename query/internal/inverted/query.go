@@ -2,9 +2,6 @@ package inverted
 
 import (
 	"slices"
-
-	"github.com/phantomdb/phantomdb/query/internal/textsearch"
-	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // A Query selects rows by their tokens. The nil Query selects all rows, also those without tokens, so that no index can answer it.
@@ -13,7 +10,12 @@ type Query struct {
 	// A leaf selects the rows with an entry that begins with prefix in an index. Other queries have no prefix.
 	index  uint16
 	prefix string
-	// union says that a row must be in one of the operands, instead of all.
+	// If first is set, the leaf has only the entries from first up to those that begin with last. Without sendsBounds its encoding
+	// omits them, so that nodes up to 0.4.0 can read it.
+	first, last string
+	sendsBounds bool
+	// union says that a row must be in one of the operands, instead of all. A quorum above 0 says in how many.
+	quorum   int
 	union    bool
 	operands []*Query
 }
@@ -35,58 +37,10 @@ func Or(list ...*Query) *Query {
 	return &Query{union: true, operands: list}
 }
 
-// Supports reports whether the column, whose values have the kind k, can answer an operator with the column on its left.
-func (c Column) Supports(k value.Kind, operator string) bool {
-	switch k {
-	case value.Array:
-		return operator == "@>" || operator == "&&"
-	case value.JSONB:
-		return operator == "@>" || !c.PathsOnly && (operator == "?" || operator == "?|" || operator == "?&")
+// atLeast returns the rows that are in n of some leaves.
+func atLeast(n int, leaves []*Query) *Query {
+	if n <= 0 {
+		return nil
 	}
-	return k == value.TSVector && operator == "@@"
-}
-
-// Query returns a query for the rows in which a supported operator can be true of the column and an operand.
-func (c Column) Query(operator string, operand value.Value) *Query {
-	var leaves []*Query
-	add := func(term string) { leaves = append(leaves, &Query{index: c.Index, prefix: c.token(term)}) }
-	switch {
-	case operand.IsNull():
-		return Or()
-	case operator == "@@":
-		return c.textQuery(operand.Text())
-	case operator == "?":
-		add(termOfKey(operand.Text()))
-	case operator == "?|" || operator == "?&":
-		for _, key := range operand.Elements() {
-			if !key.IsNull() {
-				add(termOfKey(key.Text()))
-			}
-		}
-	case operand.Kind() == value.Array:
-		elementTerms(operand, add)
-	default:
-		// The keys of a document are more common than its scalars. They only help where it has none, as in {"a": {}}.
-		if pathTerms(operand.Document(), 0, add); leaves == nil && !c.PathsOnly {
-			keyTerms(operand.Document(), add)
-		}
-	}
-	if operator == "&&" || operator == "?|" {
-		return Or(leaves...)
-	}
-	return And(leaves...)
-}
-
-// textQuery returns the query for a tsquery. It leaves negations, weights and positions to the recheck.
-func (c Column) textQuery(text string) *Query {
-	q, err := textsearch.ParseQuery(text)
-	if err != nil {
-		return nil // the recheck reports it
-	}
-	return textsearch.RequiredWords(q, And, Or, func(word string, isPrefix bool) *Query {
-		if isPrefix {
-			return &Query{index: c.Index, prefix: c.tokenPrefix(word)}
-		}
-		return &Query{index: c.Index, prefix: c.token(word)}
-	})
+	return &Query{quorum: n, operands: leaves}
 }

@@ -1,6 +1,8 @@
 package inverted
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -16,13 +18,16 @@ const (
 // after the last entry. An entry is valid during the call of visit.
 type Entries func(visit func(entry string) bool) (more bool, err error)
 
-// Search returns the sorted primary keys of the rows that the query may select. open returns the entries of an index that begin with a
-// prefix. found is false if the search gave up, because it would return more than about maxRows rows.
+// Open returns the entries of an index from first up to those that begin with last.
+type Open func(index uint16, first, last string) Entries
+
+// Search returns the sorted primary keys of the rows that the query may select.
+// found is false if the search gave up, because it would return more than about maxRows rows.
 //
 // No statistics say which tokens are rare. So Search reads all posting lists up to a limit, and raises it until the complete lists
 // answer the query (iterative deepening). An intersection ignores its incomplete operands: a common token costs little beside a
 // rare one.
-func (q *Query) Search(open func(index uint16, prefix string) Entries, maxRows int) (keys []string, found bool, err error) {
+func (q *Query) Search(open Open, maxRows int) (keys []string, found bool, err error) {
 	if q == nil {
 		return nil, false, nil
 	}
@@ -43,7 +48,7 @@ func (q *Query) Search(open func(index uint16, prefix string) Entries, maxRows i
 }
 
 // SearchAll is Search for the union of some queries. Unlike their Or, each reads its common tokens only as far as its own result needs.
-func SearchAll(list []*Query, open func(index uint16, prefix string) Entries, maxRows int) (keys []string, found bool, err error) {
+func SearchAll(list []*Query, open Open, maxRows int) (keys []string, found bool, err error) {
 	if len(list) == 1 {
 		return list[0].Search(open, maxRows)
 	}
@@ -59,7 +64,7 @@ func SearchAll(list []*Query, open func(index uint16, prefix string) Entries, ma
 
 // A search is the state of one call of Search.
 type search struct {
-	open   func(index uint16, prefix string) Entries
+	open   Open
 	lists  map[*Query]*postingList // by leaf
 	budget int                     // how many more entries it may read; a seek counts as entriesPerRow
 	err    error                   // the first one; no list is read after it
@@ -77,6 +82,8 @@ func (s *search) evaluate(q *Query, limit int) ([]string, bool) {
 	switch {
 	case q.prefix != "":
 		return s.readList(q, limit)
+	case q.quorum > 0:
+		return s.count(q.operands, q.quorum, limit)
 	case q.union:
 		return s.unite(q.operands, limit)
 	}
@@ -94,6 +101,23 @@ func (s *search) unite(operands []*Query, limit int) (keys []string, ok bool) {
 	}
 	slices.Sort(keys)
 	return slices.Compact(keys), true
+}
+
+// count is evaluate for a quorum. Any row may be in the incomplete operands.
+func (s *search) count(operands []*Query, quorum, limit int) (keys []string, ok bool) {
+	counts := map[string]int{}
+	for _, q := range operands {
+		list, complete := s.evaluate(q, limit)
+		if !complete {
+			quorum--
+			continue
+		}
+		for _, key := range list {
+			counts[key]++
+		}
+	}
+	maps.DeleteFunc(counts, func(_ string, n int) bool { return n < quorum })
+	return slices.Sorted(maps.Keys(counts)), quorum > 0 && len(counts) <= limit
 }
 
 // intersect is evaluate for an intersection. One complete operand is enough.
@@ -123,7 +147,7 @@ func (s *search) readList(q *Query, limit int) (keys []string, complete bool) {
 		if s.budget <= 0 {
 			return nil, false
 		}
-		l = &postingList{rest: s.open(q.index, q.prefix)}
+		l = &postingList{rest: s.open(q.index, cmp.Or(q.first, q.prefix), cmp.Or(q.last, q.prefix))}
 		s.lists[q], s.budget = l, s.budget-entriesPerRow
 	}
 	wanted := func() bool { return len(l.keys) <= limit && s.budget > 0 && s.err == nil }

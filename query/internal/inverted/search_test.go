@@ -43,7 +43,7 @@ type index struct {
 	read    int
 }
 
-func (x *index) open(_ uint16, prefix string) inverted.Entries {
+func (x *index) open(_ uint16, prefix, _ string) inverted.Entries {
 	at, _ := slices.BinarySearch(x.entries, prefix)
 	return func(visit func(string) bool) (bool, error) {
 		for at < len(x.entries) && strings.HasPrefix(x.entries[at], prefix) {
@@ -80,7 +80,7 @@ func TestSearchAvoidsLongLists(t *testing.T) {
 		{"@>", "{" + strings.Repeat("-1,", 50) + "-1}", gaveUp, 800},
 	} {
 		x.read = 0
-		keys, found, err := c.Query(test.operator, parse(t, test.operand, integers)).Search(x.open, 100)
+		keys, found, err := c.Query(test.operator, parse(t, test.operand, integers), value.Value{}).Search(x.open, 100)
 		require.NoError(t, err)
 		require.Equal(t, test.rows != gaveUp, found, test)
 		require.Len(t, keys, max(test.rows, 0), test)
@@ -89,12 +89,12 @@ func TestSearchAvoidsLongLists(t *testing.T) {
 }
 
 func TestSearchReportsErrors(t *testing.T) {
-	q, failed := inverted.Column{}.Query("@>", parse(t, "{1}", integers)), errors.New("failed")
+	q, failed := inverted.Column{}.Query("@>", parse(t, "{1}", integers), value.Value{}), errors.New("failed")
 	for _, entries := range []inverted.Entries{
 		func(func(string) bool) (bool, error) { return false, failed },
 		func(visit func(string) bool) (bool, error) { return !visit("malformed"), nil },
 	} {
-		_, found, err := q.Search(func(uint16, string) inverted.Entries { return entries }, 100)
+		_, found, err := q.Search(func(uint16, string, string) inverted.Entries { return entries }, 100)
 		require.Error(t, err)
 		require.False(t, found)
 	}
@@ -110,7 +110,7 @@ func TestEncodedQueries(t *testing.T) {
 		}
 	}
 	slices.Sort(x.entries)
-	encoded := c.Query("&&", parse(t, "{7,8}", integers)).Append(c.Query("@>", parse(t, "{-1,7}", integers)).Append(nil))
+	encoded := c.Query("&&", parse(t, "{7,8}", integers), value.Value{}).Append(c.Query("@>", parse(t, "{-1,7}", integers), value.Value{}).Append(nil))
 	search := func(encoded []byte) ([]string, bool) {
 		queries, err := inverted.DecodeQueries(string(encoded))
 		require.NoError(t, err)
@@ -120,7 +120,7 @@ func TestEncodedQueries(t *testing.T) {
 	}
 	keys, _ := search(encoded)
 	require.Equal(t, []string{"07", "08", "57", "58"}, keys)
-	_, found := search(c.Query("@>", parse(t, "{}", integers)).Append(slices.Clone(encoded)))
+	_, found := search(c.Query("@>", parse(t, "{}", integers), value.Value{}).Append(slices.Clone(encoded)))
 	require.False(t, found, "all rows contain the empty array")
 
 	_, err := inverted.DecodeQueries(string(encoded[:len(encoded)-1]))

@@ -125,3 +125,9 @@ func CommonAncestor(paths []Path) (Path, bool) {
 	// Every path continues after the last separator of the shared bytes.
 	return shared.parent(), true
 }
+
+// Head returns up to n first labels.
+func (p Path) Head(n int) Path {
+	labels := strings.SplitN(string(p), separator, n+1)
+	return Path(strings.Join(labels[:min(n, len(labels))], separator))
+}

@@ -29,6 +29,8 @@ type TokenSearch struct {
 	Operator string
 	Operand  *Expr
 	Among    []uint16
+	// Option is a further operand of Operator, or nil: see inverted.Column.Query.
+	Option *Expr
 }
 
 // Indexes returns the IDs of the indexes that the search reads, in ascending order.
@@ -49,6 +51,9 @@ func (s *TokenSearch) rebuild(fn func(*Expr) *Expr) *TokenSearch {
 	c := *s
 	if c.Args = nil; s.Operand != nil {
 		c.Operand = fn(s.Operand)
+	}
+	if s.Option != nil {
+		c.Option = fn(s.Option)
 	}
 	for _, a := range s.Args {
 		c.Args = append(c.Args, a.rebuild(fn))
@@ -158,8 +163,9 @@ type tokenMatcher struct {
 // A search may find too many rows, which the filter removes, but never too few. So it can ignore a part of an AND, but not
 // of an OR.
 func (m *tokenMatcher) search(c *Expr) *TokenSearch {
-	if c.Op == Call && len(c.Args) == 2 {
-		return m.searchOperator(c)
+	if s := m.searchTest(c); s != nil {
+		m.used[c] = true
+		return s
 	}
 	if c.Op != And && c.Op != Or {
 		return nil
@@ -178,35 +184,57 @@ func (m *tokenMatcher) search(c *Expr) *TokenSearch {
 	return s
 }
 
-// searchOperators has, by the name of a function, the operator that it applies to its first argument and to its second one.
-var searchOperators = map[string][2]string{
-	"@>": {"@>", ""}, "<@": {"", "@>"}, "&&": {"&&", "&&"}, "@@": {"@@", "@@"}, "?": {"?", ""}, "?|": {"?|", ""}, "?&": {"?&", ""},
-	"jsonb_contains": {"@>", ""}, "jsonb_contained": {"", "@>"}, "jsonb_exists": {"?", ""}, "jsonb_exists_any": {"?|", ""}, "jsonb_exists_all": {"?&", ""},
+// searchTest returns the search for a call or a comparison, nil if no index answers it.
+func (m *tokenMatcher) searchTest(c *Expr) *TokenSearch {
+	switch {
+	case c.Op == Call:
+		return m.searchFunction(c.Func.Name, c.Args)
+	case c.Op != Compare:
+		return nil
+	}
+	measure, bound := c.Args[0], c.Args[1]
+	if c.Test == Less || c.Test == LessEqual {
+		measure, bound = bound, measure
+	}
+	if measure.Op == Cast && measure.Kind() == value.Float8 {
+		measure = measure.Args[0]
+	}
+	if measure.Op == Call && measure.Kind() == value.Float4 && c.Test != NotEqual {
+		if s := m.searchFunction(measure.Func.Name, append(slices.Clip(measure.Args), bound)); s != nil && s.Operator == inverted.Similar {
+			return s
+		}
+	}
+	return m.searchFunction(c.Test.String(), c.Args)
 }
 
-// searchOperator returns the search for a call with two arguments, nil if no index answers it. It sets m.computes if the index
-// is of an expression.
-func (m *tokenMatcher) searchOperator(c *Expr) *TokenSearch {
-	for i, operator := range searchOperators[c.Func.Name] {
-		indexed, operand := withoutWidening(c.Args[i]), c.Args[1-i]
+// searchFunction is searchTest for a function of two operands and perhaps an option. It sets m.computes if the index is of an expression.
+func (m *tokenMatcher) searchFunction(name string, args []*Expr) *TokenSearch {
+	var option *Expr
+	if len(args) == 3 && m.isValue(args[2]) {
+		option = args[2]
+	} else if len(args) != 2 {
+		return nil
+	}
+	for i := range 2 {
+		indexed, operand := withoutWidening(args[i]), args[1-i]
 		for _, k := range m.keys {
-			if k.column.Supports(indexed.Kind(), operator) && k.expr.Same(indexed) && m.isValue(operand) {
-				m.used[c] = true
-				m.computes = m.computes || indexed.Op != Column
-				return &TokenSearch{Op: Call, Column: k.column, Operator: operator, Operand: operand}
+			if column, operator := k.column.Operator(indexed.Kind(), name, i); operator != "" && k.expr.Same(indexed) && m.isValue(operand) {
+				m.computes = m.computes || indexed.Op != Column || operator == inverted.Similar
+				return &TokenSearch{Op: Call, Column: column, Operator: operator, Operand: operand, Option: option}
 			}
 		}
 	}
 	return nil
 }
 
-// withoutWidening removes a cast of an array that keeps the tokens of its elements, such as that of varchar(10)[] to text[].
+// withoutWidening removes a cast that keeps the tokens of a value or of its elements, such as that of varchar(10)[] to text[].
 func withoutWidening(e *Expr) *Expr {
-	if e.Op != Cast || e.Kind() != value.Array || e.Args[0].Kind() != value.Array {
+	if e.Op != Cast || (e.Kind() == value.Array) != (e.Args[0].Kind() == value.Array) {
 		return e
 	}
-	from, to := e.Args[0].Type.ElementType(), e.Type.ElementType()
-	if Widens(from, to) || from.Kind.Integer() && to.Kind.Integer() && from.Kind.CastsImplicitly(to.Kind) {
+	from, to := ScalarType(e.Args[0].Type), ScalarType(e.Type)
+	keepsBytes := (from.Kind == value.CIDR && to.Kind == value.Inet) || (from.Kind == value.CIText && e.Type == value.Type{Kind: value.Text})
+	if Widens(from, to) || keepsBytes || (from.Kind.Integer() && to.Kind.Integer() && from.Kind.CastsImplicitly(to.Kind)) {
 		return withoutWidening(e.Args[0])
 	}
 	return e

@@ -6,6 +6,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/interrupt"
+	"github.com/phantomdb/phantomdb/query/internal/inverted"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -200,7 +201,7 @@ func isSearch(c *Expr) bool {
 		start, _ := prefixRange(c)
 		return start != nil
 	}
-	_, ok := searchOperators[c.Func.Name]
+	ok := inverted.TestsContainer(c.Func.Name)
 	return ok
 }
 

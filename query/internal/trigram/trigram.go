@@ -7,6 +7,9 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/text/unicode/rangetable"
 )
 
 // A trigram holds three ASCII characters, or three bytes of the hash of other characters. The first byte is the most significant.
@@ -36,7 +39,13 @@ func (t trigram) String() string {
 	return text
 }
 
+// characters are those that words can have. Indexes store trigrams, so this version must never change.
+var characters = rangetable.Assigned("15.0.0")
+
 func isDelimiter(r rune) bool {
+	if r >= utf8.RuneSelf && !unicode.Is(characters, r) {
+		return true
+	}
 	return !unicode.IsLetter(r) && !unicode.In(r, unicode.Nd, unicode.Nl, unicode.Other_Alphabetic)
 }
 
@@ -56,6 +65,22 @@ func sortedSet(text string) []trigram {
 	sequence, _ := extract(text)
 	slices.Sort(sequence)
 	return slices.Compact(sequence)
+}
+
+// Terms returns the distinct trigrams that each text with a part has. Unless the part begins or ends the text, its first or last word may go on.
+func Terms(part string, begins, ends bool) (terms []string) {
+	sequence, _ := extract(part)
+	if first, _ := utf8.DecodeRuneInString(part); !begins && !isDelimiter(first) {
+		sequence = sequence[2:]
+	}
+	if last, _ := utf8.DecodeLastRuneInString(part); !ends && !isDelimiter(last) {
+		sequence = sequence[:max(0, len(sequence)-1)]
+	}
+	slices.Sort(sequence)
+	for _, t := range slices.Compact(sequence) {
+		terms = append(terms, string([]byte{byte(t >> 16), byte(t >> 8), byte(t)}))
+	}
+	return terms
 }
 
 // Show is show_trgm: the distinct trigrams of text. A hash appears in hexadecimal, unless its bytes look like a trigram.
