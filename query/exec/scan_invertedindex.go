@@ -129,7 +129,8 @@ func (s *tokenSearch) findKeys(m *reservation, bucket int) (keys []string, found
 	}
 	keys, found, err = inverted.SearchAll(queries, func(index uint16, first, last string) inverted.Entries {
 		start, _ := s.table.IndexSpan(bucket, index)
-		rows := r.input.Source.Open(r.ctx, start+first, string(toPrefixEnd([]byte(start+last))))
+		var buffer [128]byte
+		rows := r.input.Source.Open(r.ctx, start+first, string(toPrefixEnd(append(append(buffer[:0], start...), last...))))
 		return func(visit func(string) bool) (bool, error) {
 			more, err := rows(func(key string, _ []byte) bool {
 				bytes += foundKeyBytes

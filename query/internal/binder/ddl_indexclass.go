@@ -71,6 +71,9 @@ func chooseStructure(t *catalog.Table, x *catalog.Index, at int) error {
 				return err
 			}
 		}
+		if x.Form == nil { // a B-tree of default classes
+			continue
+		}
 		isInverted = isInverted || c.IsInverted()
 		f.Schemes = append(f.Schemes, c.Scheme)
 		if c.Extension != "" && c.Extension != plan.ScalarType(typ).Kind.Info().Extension {
@@ -81,7 +84,7 @@ func chooseStructure(t *catalog.Table, x *catalog.Index, at int) error {
 		f.Schemes = nil
 	}
 	if x.Form != nil {
-		x.Form = &f
+		x.Form = new(f)
 	}
 	if f.Method != opclass.GIN || x.ID == 0 { // an old GIN index may lack its entries
 		x.HasTokens = isInverted

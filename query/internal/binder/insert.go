@@ -266,6 +266,7 @@ func (b *binder) buildChange(c *Change, rel plan.Rel, old []namedColumn, next []
 
 // completeChange sets the columns of c.Rows to all, and records there what the statement reads and needs.
 func (b *binder) completeChange(c *Change, all []namedColumn) (err error) {
+	c.Rows.Columns = slices.Grow(c.Rows.Columns, len(all))
 	for _, n := range all {
 		c.Rows.Columns = append(c.Rows.Columns, plan.Output{Name: n.name, ID: n.id, Type: n.typ, From: n.from})
 	}

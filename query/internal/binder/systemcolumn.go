@@ -22,13 +22,20 @@ const tableOID = "tableoid"
 // systemColumns are the system columns. All tables have the first.
 var systemColumns = []systemColumn{{tableOID, "oid", 0}, {"xmin", "xid", 1}, {"xmax", "xid", 0}, {"cmin", "cid", 0}, {"cmax", "cid", 0}}
 
+// noSystemColumns stays empty. Most statements name none, and share it.
+var noSystemColumns []systemColumn
+
 // withSystemColumns adds the system columns whose names occur in the statement's text to rel and to the first source,
 // as constants. table is the OID for tableoid. Only a system relation (isSystem) gets the others.
 func (b *binder) withSystemColumns(rel plan.Rel, sources []*source, table uint32, isSystem bool) plan.Rel {
 	if b.systemColumns == nil {
 		text := strings.ToLower(b.sql)
-		named := slices.DeleteFunc(slices.Clone(systemColumns), func(c systemColumn) bool { return !strings.Contains(text, c.name) })
-		b.systemColumns = &named
+		b.systemColumns = &noSystemColumns
+		for _, c := range systemColumns {
+			if strings.Contains(text, c.name) {
+				b.systemColumns = new(append(*b.systemColumns, c))
+			}
+		}
 	}
 	if len(*b.systemColumns) == 0 || len(sources) == 0 {
 		return rel

@@ -46,7 +46,7 @@ func (ch *Change) requireColumnFormat(columns []catalog.Column) error {
 // A materialized view cannot have such a name: they would refresh it as a number.
 func (ch *Change) requireTypeFormat(t *value.Type) error {
 	hasFields := plan.ScalarType(*t).Kind == value.Interval && t.Size != 0
-	if t.Contains(ch.lacksKind) || (hasFields && !ch.Runner.SupportsFormat(meta.FormatRegistry)) {
+	if (ch.Runner.Format() < meta.Format && t.Contains(ch.lacksKind)) || (hasFields && !ch.Runner.SupportsFormat(meta.FormatRegistry)) {
 		return runner.ErrBeforeUpgrade(fmt.Sprintf("storing type %s is", system.TypeText(*t)), "Nodes of the old version cannot read it.")
 	}
 	if ch.Runner.SupportsFormat(meta.FormatWholeTypes) {
@@ -68,10 +68,11 @@ func (ch *Change) requireTypeFormat(t *value.Type) error {
 }
 
 // requireDomainArrayFormat refuses a statement that names an array of a domain, until the format is raised.
-func (ch *Change) requireDomainArrayFormat(schema *catalog.Schema) (err error) {
+func (ch *Change) requireDomainArrayFormat(schema *catalog.Schema) error {
 	if ch.node == nil || ch.Runner.SupportsFormat(meta.FormatRegistry) {
 		return nil
 	}
+	var err error
 	parse.Walk(ch.node.ProtoReflect(), func(n any) bool {
 		if name, ok := n.(*pgquery.TypeName); ok && name.ArrayBounds != nil {
 			if t := schema.FindType(parse.QualifiedName(name.Names)); t != nil && t.Domain != nil {
@@ -140,11 +141,12 @@ func (ch *Change) keepFormerTypes(t *catalog.Table) {
 
 // requireCallFormat refuses DDL that would store a type or the call of a function that some nodes lack. In format 1 only defaults can be stored,
 // which requireDefaultFormat checks.
-func (ch *Change) requireCallFormat(statement *pgquery.Node) (err error) {
+func (ch *Change) requireCallFormat(statement *pgquery.Node) error {
 	format := max(ch.Runner.Format(), 2)
 	if format >= meta.Format {
 		return nil
 	}
+	var err error
 	var folded *pgquery.FuncCall // the constant pattern of SIMILAR TO, which all nodes translate
 	isVariable := func(n *pgquery.Node) bool { return cmp.Or(n.GetTypeCast().GetArg(), n).GetAConst() == nil }
 	parse.Walk(statement.ProtoReflect(), func(n any) bool {
@@ -169,11 +171,8 @@ func (ch *Change) requireCallFormat(statement *pgquery.Node) (err error) {
 
 // clauseOfFormat5 names a part of a syntax tree whose meaning nodes of format 4 do not know. It is empty for other parts.
 func clauseOfFormat5(n any) string {
-	switch n := n.(type) {
-	case *pgquery.IndexStmt:
-		if slices.Contains([]string{opclass.GiST, opclass.SPGiST, opclass.BRIN}, n.AccessMethod) {
-			return "USING " + n.AccessMethod
-		}
+	if s, ok := n.(*pgquery.IndexStmt); ok && slices.Contains([]string{opclass.GiST, opclass.SPGiST, opclass.BRIN}, s.AccessMethod) {
+		return "USING " + s.AccessMethod
 	}
 	return ""
 }

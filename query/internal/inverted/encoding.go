@@ -21,8 +21,8 @@ func (q *Query) Append(b []byte) []byte {
 	case q == nil:
 		return append(b, tagAll)
 	case q.prefix != "":
-		if q.sendsBounds {
-			b = appendText(appendText(append(b, tagBounds), q.first), q.last)
+		if q.bounds != nil && q.bounds.areSent {
+			b = appendText(appendText(append(b, tagBounds), q.bounds.first), q.bounds.last)
 		}
 		return appendText(binary.AppendUvarint(append(b, tagLeaf), uint64(q.index)), q.prefix)
 	case q.quorum > 0:
@@ -88,13 +88,13 @@ func (d *queryDecoder) query() *Query {
 	case tagBounds:
 		first, last := d.text(), d.text()
 		if q := d.query(); q != nil {
-			q.first, q.last = first, last
+			q.bounds = &bounds{first, last, true}
 			return q
 		}
 	case tagQuorum:
 		quorum := d.uvarint()
 		if q := d.query(); q != nil {
-			q.quorum = int(quorum)
+			q.quorum = int32(quorum)
 			return q
 		}
 	case tagIntersection, tagUnion:

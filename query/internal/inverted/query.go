@@ -8,16 +8,19 @@ import (
 // A Query is immutable.
 type Query struct {
 	// A leaf selects the rows with an entry that begins with prefix in an index. Other queries have no prefix.
-	index  uint16
 	prefix string
-	// If first is set, the leaf has only the entries from first up to those that begin with last. Without sendsBounds its encoding
-	// omits them, so that nodes up to 0.4.0 can read it.
-	first, last string
-	sendsBounds bool
+	bounds *bounds // may be nil
+	index  uint16
 	// union says that a row must be in one of the operands, instead of all. A quorum above 0 says in how many.
-	quorum   int
 	union    bool
+	quorum   int32
 	operands []*Query
+}
+
+// bounds restrict a leaf to the entries from first up to those that begin with last. Unless they are sent, nodes up to 0.4.0 can decode the leaf.
+type bounds struct {
+	first, last string
+	areSent     bool
 }
 
 // And returns the intersection of queries. A nil query selects all rows: And ignores those, and returns nil if no other
@@ -42,5 +45,5 @@ func atLeast(n int, leaves []*Query) *Query {
 	if n <= 0 {
 		return nil
 	}
-	return &Query{quorum: n, operands: leaves}
+	return &Query{quorum: int32(n), operands: leaves}
 }

@@ -79,7 +79,7 @@ func (c Column) havingPrefix(prefix string) *Query {
 
 // between selects the rows with a term from first up to the terms that begin with last. All of these must begin with prefix.
 func (c Column) between(prefix, first, last string) *Query {
-	return &Query{index: c.Index, prefix: c.tokenPrefix(prefix), first: c.tokenPrefix(first), last: c.tokenPrefix(last), sendsBounds: c.Scheme != JSONPaths}
+	return &Query{index: c.Index, prefix: c.tokenPrefix(prefix), bounds: &bounds{c.tokenPrefix(first), c.tokenPrefix(last), c.Scheme != JSONPaths}}
 }
 
 // eachElement returns a query for each element of an array that is not null, or for a value that is no array.

@@ -1,7 +1,6 @@
 package inverted
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -83,7 +82,7 @@ func (s *search) evaluate(q *Query, limit int) ([]string, bool) {
 	case q.prefix != "":
 		return s.readList(q, limit)
 	case q.quorum > 0:
-		return s.count(q.operands, q.quorum, limit)
+		return s.count(q.operands, int(q.quorum), limit)
 	case q.union:
 		return s.unite(q.operands, limit)
 	}
@@ -147,7 +146,11 @@ func (s *search) readList(q *Query, limit int) (keys []string, complete bool) {
 		if s.budget <= 0 {
 			return nil, false
 		}
-		l = &postingList{rest: s.open(q.index, cmp.Or(q.first, q.prefix), cmp.Or(q.last, q.prefix))}
+		first, last := q.prefix, q.prefix
+		if q.bounds != nil {
+			first, last = q.bounds.first, q.bounds.last
+		}
+		l = &postingList{rest: s.open(q.index, first, last)}
 		s.lists[q], s.budget = l, s.budget-entriesPerRow
 	}
 	wanted := func() bool { return len(l.keys) <= limit && s.budget > 0 && s.err == nil }
