@@ -8,7 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 )
 
-// A feature has its own tables. Its statements may fail, but then only in one way.
+// A feature has its own tables. None of its statements fails, which would abort a transaction.
 type feature struct {
 	name                             string
 	schema, statements, finalQueries []string
@@ -58,7 +58,7 @@ var features = []feature{{
 		"select lower(city), count(*), sum(due) from names group by city",
 		"select count(*) from names a join names b using ({city|path}) where a.more ? 'k{0|1}'",
 		"select name from names where path {<@|@>|=|>} '{a|a.1|a.2.b}' and due < '{size}'",
-		"insert into names values ('{na|NA}{size}', 'Oslo') {|on conflict (name) do update set due = names.due * 2}",
+		"insert into names values ('{na|NA}{size}', 'Oslo') {on conflict do nothing|on conflict (name) do update set due = names.due * 2}",
 		"update names set name = upper(name), more = more || 'x=>1', path = path || 'b'::text where name = 'nA{size}' returning *",
 		"delete from names where name in ('NA{size}', 'na{size}')",
 	},
