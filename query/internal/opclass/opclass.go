@@ -20,7 +20,14 @@ type Method struct {
 }
 
 // The names of the methods. Only BTree accepts UNIQUE and sort orders.
-const BTree, Hash, GIN, GiST, SPGiST, BRIN = "btree", "hash", "gin", "gist", "spgist", "brin"
+const (
+	BTree  = "btree"
+	Hash   = "hash"
+	GIN    = "gin"
+	GiST   = "gist"
+	SPGiST = "spgist"
+	BRIN   = "brin"
+)
 
 // Methods are in the order of their OIDs.
 var Methods = []Method{
