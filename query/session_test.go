@@ -138,7 +138,7 @@ func TestErrors(t *testing.T) {
 			{"alter table people inherit others", "ALTER TABLE ... INHERIT is not supported (SQLSTATE 0A000, at character 13)", ""},
 			{"alter table people alter name type int", `column "name" cannot be cast automatically to type integer (SQLSTATE 42804)`, `You might need to specify "USING name::integer".`},
 			{"alter table people add primary key (name)", `multiple primary keys for table "people" are not allowed (SQLSTATE 42P16, at character 24)`, ""},
-			{"create index on people using gist (name)", "an index by gist is not supported (SQLSTATE 0A000, at character 17)", ""},
+			{"create index on people using gist (name)", `data type text has no default operator class for access method "gist" (SQLSTATE 42704)`, "Extension btree_gist has one."},
 			{"create table x (a int) tablespace y", "TABLESPACE is not supported (SQLSTATE 0A000, at character 14)", ""},
 			{"create table x (a text collate \"de_DE\")", `collation "de_DE" is not supported (SQLSTATE 0A000, at character 24)`, ""},
 			{"create table x (a int primary key deferrable)", "DEFERRABLE is not supported (SQLSTATE 0A000, at character 23)", ""},

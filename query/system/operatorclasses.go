@@ -85,9 +85,7 @@ func fillOperatorClass(w *pgCatalog, add func(row)) {
 			"oid": w.classOID(c), "opcmethod": opclass.FindMethod(c.Method).OID, "opcname": c.Name, "opcnamespace": w.namespaces[namespace], "opcowner": ownerOID,
 			"opcintype": c.Kind.Info().OID, "opcdefault": c.IsDefault,
 		}
-		if c.Method == opclass.BTree {
-			r["opcfamily"] = c.Kind.Info().Family
-		}
+		r["opcfamily"] = familyOID(c)
 		if c.Kind.Info().Extension != "" {
 			r["opcintype"] = w.schema.FindType(namespace, c.Kind.Info().Name).OID()
 		}
@@ -95,8 +93,21 @@ func fillOperatorClass(w *pgCatalog, add func(row)) {
 	}
 }
 
+// familyOID returns the OID of the family of a class. Apart from those of B-trees, each class has its own, in pg_catalog.
+func familyOID(c *opclass.Class) int {
+	if c.Method == opclass.BTree && c.Kind.Info().Family != 0 {
+		return c.Kind.Info().Family
+	}
+	return firstClassOID + slices.Index(opclass.All(), c)
+}
+
 // fillOperatorFamily adds the rows of pg_opfamily. A family with one class has its name.
-func fillOperatorFamily(_ *pgCatalog, add func(row)) {
+func fillOperatorFamily(w *pgCatalog, add func(row)) {
+	for _, c := range opclass.All() {
+		if oid := familyOID(c); oid >= firstClassOID && classNamespace(w.schema, c) != "" {
+			add(row{"oid": oid, "opfmethod": opclass.FindMethod(c.Method).OID, "opfname": c.Name, "opfnamespace": namespaces[Catalog], "opfowner": ownerOID})
+		}
+	}
 	names := map[int]string{434: "datetime_ops", 1970: "float_ops", 1974: "network_ops", 1976: "integer_ops"}
 	for k := range value.Kinds() {
 		if family := k.Info().Family; family != 0 {

@@ -70,6 +70,7 @@ func (b *binder) operator(s *scope, x *pgquery.A_Expr) (*plan.Expr, error) {
 		}
 		return e, nil
 	case pgquery.A_Expr_Kind_AEXPR_SIMILAR:
+		delete(b.bound, x.Rexpr) // the text has no such call, so the printer must leave it alone
 		if right, err = foldSimilar(right); err != nil {
 			return nil, err
 		}
