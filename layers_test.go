@@ -65,21 +65,21 @@ var txnParts = []string{"txn/internal/tasks", "txn/internal/protocol", "txn/inte
 // relative to directory query, and to query/internal if they begin with "_". docs/internals/query.md describes the tiers.
 var queryTiers = [][]string{
 	// Data types and formats.
-	{"sqlstate", "_ballast", "_dictionary", "_interrupt", "_invariant", "_libm", "_released", "_routine", "_schemaindex", "_scram", "_shortcut", "_stats", "_syntaxtree", "_timezone", "_timezone/generate", "_typeinfo", "_wire"},
+	{"sqlstate", "_ballast", "_dictionary", "_interrupt", "_invariant", "_libm", "_lookup3", "_released", "_routine", "_schemaindex", "_scram", "_shortcut", "_stats", "_syntaxtree", "_timezone", "_timezone/generate", "_typeinfo", "_wire"},
 	{"_archive", "_fuzzy", "_hstore", "_ltree", "_nesting", "_numeric", "_regex", "_spill", "_trigram"},
 	{"_extsort", "_jsonb", "_textsearch"},
 	{"value"},
-	{"batch", "parse", "_extension", "_jsonpath"},
+	{"batch", "parse", "_extension", "_jsonpath", "_partition"},
 	{"function", "row", "_plpgsql", "_virtualtable"},
 	{"_catalogedit", "_inverted", "_storedsql"},
 	{"_opclass"},
 	// The catalog, the planner and the executor, which need no node.
 	{"catalog"},
-	{"_boundsql"},
+	{"_boundsql", "_inheritance"},
 	{"mirror", "system"},
 	{"_plan"},
 	{"exec", "naive", "_binder"},
-	{"plan"},
+	{"plan", "_pruning"},
 	// The parts of an engine and of a session.
 	{"_admission", "_lockwait", "_runner", "_settings"},
 	{"_acl", "_tablelock"},

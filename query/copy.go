@@ -33,6 +33,7 @@ type Copy struct {
 	SourceLine int
 
 	s              *Session
+	schema         *catalog.Schema
 	table          *catalog.Table
 	tableIndex     []int           // the position in table of each copied column
 	defaults       []defaultColumn // the other columns
@@ -125,7 +126,7 @@ func (st *statement) copyOut(ctx context.Context, s *pgquery.CopyStmt, c *Copy) 
 		if s.Relation.Schemaname != "" {
 			name = syntax.QuoteName(s.Relation.Schemaname) + "." + name
 		}
-		query = request{sql: "select " + strings.Join(columns, ", ") + " from " + name, scan: &noConstants}
+		query = request{sql: "select " + strings.Join(columns, ", ") + " from only " + name, scan: &noConstants}
 		if query.node, err = syntax.ParseOne(query.sql); err != nil {
 			return nil, err
 		}
@@ -216,7 +217,8 @@ func (c *Copy) bindTable(ctx context.Context, st *statement, s *pgquery.CopyStmt
 	if err != nil {
 		return err
 	}
-	if len(c.table.Triggers) > 0 {
+	c.schema = schema
+	if len(c.table.Triggers) > 0 || c.table.Inheritance != nil {
 		c.frozen = false
 	}
 	if tx := c.s.block.tx; tx.PerStatement() {

@@ -56,18 +56,17 @@ func (c *Copy) writing(ctx context.Context) context.Context {
 	return c.s.writing(ctx, c.s.block.began)
 }
 
-// completeRows sets the generated columns of a COPY's rows, and checks their domains.
-func (c *Copy) completeRows(ctx context.Context, rows [][]value.Value) error {
-	t := c.table
+// completeRows sets the generated columns of new rows, and checks their domains.
+func (s *Session) completeRows(ctx context.Context, t *catalog.Table, now value.Value, rows [][]value.Value) error {
 	if !t.CompletesRows() || len(rows) == 0 {
 		return nil
 	}
-	style := c.s.settings.Now().TextStyle()
+	style := s.settings.Now().TextStyle()
 	compiled := t.Derive(style.Key("completion"), func() any { return compileCompletion(t, style) }).(*compiledCompletion) //nolint:forcetypeassert // the callback returns this type
 	if compiled.err != nil || len(compiled.columns) == 0 {
 		return compiled.err
 	}
-	in := exec.Input{Now: value.NewTimestamp(c.s.block.began.UTC().UnixMicro()), Bucket: -1, Calls: compiled.calls}
+	in := exec.Input{Now: now, Bucket: -1, Calls: compiled.calls}
 	computed := make([][]value.Value, len(rows))
 	if err := compiled.program.Eval(ctx, &in, rows, computed); err != nil {
 		return err
@@ -161,6 +160,9 @@ func hasDuplicateKey(t *catalog.Table, values []value.Value, constraint, key str
 func (c *Copy) write(ctx context.Context) error {
 	rows, lines := c.rows, c.lines
 	c.lines = lines[:0]
+	if c.writer.router != nil {
+		return c.s.discloseRow(c.route(ctx, lines), nil)
+	}
 	if err := c.writeRows(ctx); err != nil {
 		return c.s.discloseRow(c.locateViolation(err, rows, lines), []plan.RequiredPrivilege{c.insertPrivilege()})
 	}
@@ -179,7 +181,10 @@ func (c *Copy) writeRows(ctx context.Context) error {
 	c.wrote = true
 	rows, err := c.s.engine.runner.ToStoredForm(c.rows)
 	if err == nil {
-		err = c.completeRows(ctx, rows)
+		err = c.s.completeRows(ctx, c.table, c.writer.now, rows)
+	}
+	for i := 0; err == nil && c.table.IsPartition() && i < len(rows); i++ {
+		err = rowwriter.CheckBounds(ctx, c.schema, c.table, rows[i])
 	}
 	if err != nil {
 		return err

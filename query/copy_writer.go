@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strconv"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
@@ -15,10 +16,13 @@ import (
 // a command like an INSERT.
 func (c *Copy) beginWriter(ctx context.Context, schema *catalog.Schema) (err error) {
 	s, t, w := c.s, c.table, &c.writer
-	c.change = binder.Change{Table: t, New: true}
+	c.change = binder.CopyChange(t)
 	w.stageRunner = stageRunner{st: c.st, tx: s.block.tx, change: &c.change, now: value.NewTimestamp(s.block.began.UnixMicro())}
-	w.triggers = t.TriggersFor(catalog.Insert, true, true, nil)
-	if len(t.Triggers) == 0 && !c.callsFunctions {
+	family := binder.RoutedFamily(w.change)
+	if family == nil {
+		w.triggers = t.TriggersFor(catalog.Insert, true, true, nil)
+	}
+	if len(t.Triggers) == 0 && !c.callsFunctions && family == nil {
 		w.initEvents(schema, len(t.ForeignKeys) > 0)
 		return nil
 	}
@@ -28,7 +32,9 @@ func (c *Copy) beginWriter(ctx context.Context, schema *catalog.Schema) (err err
 	w.command = c.st.beginCommand(s.block.tx, schema, []*catalog.Table{t}, s.block.began)
 	w.command.pin(hasStableTrigger(schema, w.command.tables) || slices.ContainsFunc(c.defaults, func(d defaultColumn) bool { return d.query != nil && plan.Reads(d.query.Rel) }))
 	w.initEvents(schema, len(t.ForeignKeys) > 0)
-	if err = w.command.beginChange(ctx, w.change); err == nil {
+	if err = w.command.beginChange(ctx, w.change); err == nil && family != nil {
+		w.beginRouting(family)
+	} else if err == nil {
 		err = w.join(context.WithoutCancel(ctx), copiedRows{c}) // the rows outlive this context: each message of the client has its own
 	}
 	if err != nil {
@@ -71,3 +77,16 @@ func (r copiedRows) flush(ctx context.Context, _ bool) error {
 }
 
 func (copiedRows) close() {}
+
+// route writes the collected rows into the partitions of the table. lines are their input lines.
+func (c *Copy) route(ctx context.Context, lines []int) error {
+	ctx = c.s.writing(ctx, c.s.block.began)
+	rows := c.rows
+	c.rows, c.bytes = nil, 0
+	for i, row := range rows {
+		if err := c.writer.router.add(ctx, append(row, value.Value{})); err != nil {
+			return c.FailAt("line "+strconv.Itoa(lines[i]), err)
+		}
+	}
+	return c.writer.command.flush(ctx, false)
+}

@@ -3,6 +3,7 @@ package query
 import (
 	"context"
 
+	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -24,7 +25,7 @@ func (st *statement) runChange(ctx context.Context, tx *txn.Tx, now value.Value,
 	}
 	w.initEvents(p.schema, p.references && st.kind != byTruncate)
 	switch {
-	case p.change.Conflict != nil:
+	case p.change.Conflict != nil && binder.RoutedFamily(p.change) == nil:
 		u, err := newUpsert(w)
 		if err != nil {
 			return err
@@ -44,7 +45,9 @@ func (w *writer) feedStages(ctx context.Context) error {
 	if w.command == nil {
 		return w.feed(ctx, nil)
 	}
-	if err := w.join(ctx, w); err != nil {
+	if f := binder.RoutedFamily(w.change); f != nil {
+		w.beginRouting(f)
+	} else if err := w.join(ctx, w); err != nil {
 		return err
 	}
 	w.boundReturned()

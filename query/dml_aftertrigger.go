@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sort"
@@ -136,6 +137,7 @@ type rowEvents struct {
 	table    *catalog.Table
 	foreign  *foreignKeys // nil if the table has nothing to do with foreign keys
 	position int          // in the queue of triggers, at which its checks are due; -1 without a command
+	isMember bool         // the root of a router fills the transition tables
 	kinds    []rowEventKind
 	// rows has the old and the new version of each row, and the index of its kind. It is nil without AFTER row triggers. Otherwise the
 	// foreign keys wait until these fire.
@@ -149,19 +151,39 @@ type rowEventKind struct {
 	triggers []*catalog.Trigger
 }
 
-// queueRowTriggers gives the events of a change their place in the queue.
-func (c *command) queueRowTriggers(ctx context.Context, change *binder.Change, e *rowEvents) {
+// queueRowTriggers gives the events of a change their place in the queue. The member of a family fires no statement triggers.
+func (c *command) queueRowTriggers(ctx context.Context, change *binder.Change, e *rowEvents, isMember bool) {
 	t, q := change.Table, c.triggerQueue()
-	e.position = len(q.events)
+	e.position, e.isMember = len(q.events), isMember
 	if len(t.Triggers) == 0 {
 		return
 	}
-	for _, part := range slices.Backward(eventsOf(change)) { // AFTER STATEMENT triggers fire in the reverse order
-		k := rowEventKind{q.group(t, part.Event()), t.TriggersFor(part.Event(), false, true, part.Sets)}
-		k.group.sets = part.Sets
-		if e.kinds, c.changing = append(e.kinds, k), append(c.changing, k.group); len(k.triggers) > 0 && e.rows == nil {
-			e.rows, q.events = rowwriter.NewChangedRows(ctx, c.session.engine.runner, nil), append(q.events, triggerEvent{rows: e})
+	if !isMember {
+		c.queueStatementOnly(change, e)
+	}
+	parts := eventsOf(change)
+	slices.Reverse(parts)
+	for i, part := range parts {
+		if isMember {
+			e.kinds = append(e.kinds, rowEventKind{group: cmp.Or(q.group(t, part.Event()), &triggerGroup{table: t, event: part.Event()})})
 		}
+		e.kinds[i].triggers = t.TriggersFor(part.Event(), false, true, part.Sets)
+		if len(e.kinds[i].triggers) > 0 && e.rows == nil {
+			e.rows = rowwriter.NewChangedRows(ctx, c.session.engine.runner, nil)
+			q.events = append(q.events, triggerEvent{rows: e})
+		}
+	}
+}
+
+// queueStatementOnly is queueRowTriggers for the AFTER STATEMENT triggers and their transition tables.
+func (c *command) queueStatementOnly(change *binder.Change, e *rowEvents) {
+	if len(change.Table.Triggers) == 0 {
+		return
+	}
+	for _, part := range slices.Backward(eventsOf(change)) { // they fire in the reverse order
+		g := c.triggerQueue().group(change.Table, part.Event())
+		g.sets = part.Sets
+		e.kinds, c.changing = append(e.kinds, rowEventKind{group: g}), append(c.changing, g)
 	}
 }
 
@@ -200,7 +222,7 @@ func (e *rowEvents) keep(row changedRow) error {
 	if i < 0 {
 		return nil
 	}
-	if rows := e.kinds[i].group.transition; rows != nil {
+	if rows := e.kinds[i].group.transition; rows != nil && !e.isMember {
 		if err := rows.Add(e.table, row.before, row.after); err != nil {
 			return err
 		}

@@ -122,7 +122,7 @@ func (f *foreignKeys) addChanges(ctx context.Context, c *binder.Change, rows [][
 // referenced keys early when many are queued.
 func (f *foreignKeys) AddRow(ctx context.Context, t *catalog.Table, old, next []value.Value) error {
 	if old != nil {
-		if err := f.addRemovedKeys(ctx, t, old, next); err != nil {
+		if err := f.addRemovedKeys(ctx, t, changedRow{old, next}, false); err != nil {
 			return err
 		}
 	}
@@ -146,7 +146,7 @@ func (f *foreignKeys) addReferences(ctx context.Context, t *catalog.Table, old, 
 		if !refers {
 			continue
 		}
-		c, err := f.queuedCheck(ctx, catalog.Referrer{ForeignKey: k, From: t}, keyReferenced)
+		c, err := f.queuedCheck(ctx, routeReference(f.schema, catalog.Referrer{ForeignKey: k, From: t}, next), keyReferenced)
 		if err != nil {
 			return err
 		}
@@ -165,9 +165,13 @@ func (f *foreignKeys) addReferences(ctx context.Context, t *catalog.Table, old, 
 
 // addRemovedKeys queues the checks for the referenced keys that a row loses by a delete or an update. If the primary key is
 // among them and checks may take no locks, it deletes the row's existence key, so that transactions that refer to the row conflict.
-func (f *foreignKeys) addRemovedKeys(ctx context.Context, t *catalog.Table, old, next []value.Value) error {
+func (f *foreignKeys) addRemovedKeys(ctx context.Context, t *catalog.Table, row changedRow, moves bool) error {
 	released := false
-	for _, r := range f.schema.ReferencesTo(t.QualifiedName()) {
+	for _, r := range enforcedReferences(f.schema, t) {
+		old, next := row.before, row.after
+		if moves && declared(r).References == r.References { // for a key to the partition itself, a row that leaves is gone
+			next = nil
+		}
 		if next != nil && rowwriter.SameColumns(r.Referenced, old, next) || slices.ContainsFunc(r.Referenced, func(i int) bool { return old[i].IsNull() }) {
 			continue
 		}
@@ -216,7 +220,7 @@ func spreadColumns(t *catalog.Table, columns []int, list []value.Value) []value.
 // read.
 func (f *foreignKeys) queuedCheck(ctx context.Context, r catalog.Referrer, event foreignKeyEvent) (*foreignKeyCheck, error) {
 	for _, c := range slices.Backward(f.queue) {
-		if c.ID != r.ID || c.From.QualifiedName() != r.From.QualifiedName() {
+		if c.ID != r.ID || c.References != r.References || c.From.QualifiedName() != r.From.QualifiedName() {
 			continue
 		}
 		if c.event == event {
@@ -315,6 +319,7 @@ func parentKey(s *catalog.Schema, k catalog.Referrer, row []value.Value) (key st
 	if refers, err := refersToRow(k.From, k.ForeignKey, row); !refers {
 		return "", err != nil
 	}
+	k = routeReference(s, k, row)
 	c := foreignKeyCheck{Referrer: k, referenced: s.Table(k.References)}
 	if c.dependsOnZone() {
 		return "", false
@@ -397,7 +402,8 @@ func (f *foreignKeys) keepMissingRows(ctx context.Context, checks ...*foreignKey
 
 // errMissing returns the error for a row that refers to a missing one.
 func (c *foreignKeyCheck) errMissing(v *foreignKeyValue) error {
-	detail := sqlerror.KeyDetail(c.From, c.Columns, c.From.Text(c.Columns, spreadColumns(c.From, c.Columns, v.values)), `is not present in table "`+c.referenced.Name+`".`)
+	_, referenced := catalog.SplitName(declared(c.Referrer).References)
+	detail := sqlerror.KeyDetail(c.From, c.Columns, c.From.Text(c.Columns, spreadColumns(c.From, c.Columns, v.values)), `is not present in table "`+referenced+`".`)
 	return sqlstate.Wrap(sqlstate.ForeignKeyViolation, detail, "insert or update on table %q violates foreign key constraint %q", c.From.Name, c.Name).
 		On(c.From.QualifiedName(), "", c.Name)
 }

@@ -143,6 +143,14 @@ func (s *keyStatement) matchSQL() string {
 // tableSQL returns the quoted name of the referencing table.
 func (s *keyStatement) tableSQL() string { return syntax.QuotedTable(s.c.From) }
 
+// targetSQL is tableSQL for FROM. Partitions have the foreign key too, but inheriting tables do not.
+func (s *keyStatement) targetSQL() string {
+	if t := s.c.From; t.IsParent() && !t.IsPartitioned() {
+		return "only " + s.tableSQL()
+	}
+	return s.tableSQL()
+}
+
 // run runs sql with the keys as its parameters, in the transaction of the check, as the owner of the referencing table.
 func (s *keyStatement) run(ctx context.Context, sql string) (*Result, error) {
 	f, session := s.f, s.f.session
@@ -191,11 +199,11 @@ func (f *foreignKeys) refuseReferenced(ctx context.Context, c *foreignKeyCheck) 
 func (s *keyStatement) findReferenced(ctx context.Context) (*Result, error) {
 	tx := s.f.tx
 	for {
-		r, err := s.run(ctx, "select * from "+s.valuesSQL()+" where exists (select from "+s.tableSQL()+" where "+s.matchSQL()+")")
+		r, err := s.run(ctx, "select * from "+s.valuesSQL()+" where exists (select from "+s.targetSQL()+" where "+s.matchSQL()+")")
 		if err != nil || len(r.Rows) == 0 || tx.Format() < meta.FormatLockModes {
 			return r, err
 		}
-		_, err = s.run(ctx, "select from "+s.tableSQL()+", "+s.valuesSQL()+" where "+s.matchSQL()+" limit 1 for key share of "+syntax.QuoteName(s.c.From.Name))
+		_, err = s.run(ctx, "select from "+s.targetSQL()+", "+s.valuesSQL()+" where "+s.matchSQL()+" limit 1 for key share of "+syntax.QuoteName(s.c.From.Name))
 		if !errors.Is(err, txn.ErrStatementStale) {
 			return r, err
 		}
@@ -233,7 +241,7 @@ func (f *foreignKeys) runAction(ctx context.Context, c *foreignKeyCheck, action 
 	}
 	err := f.eachKeyStatement(ctx, c, c.keys, false, func(s *keyStatement, _ []foreignKeyValue) error {
 		if action == catalog.Cascade {
-			_, err := s.run(ctx, "delete from "+s.tableSQL()+" using "+s.valuesSQL()+" where "+s.matchSQL())
+			_, err := s.run(ctx, "delete from "+s.targetSQL()+" using "+s.valuesSQL()+" where "+s.matchSQL())
 			return err
 		}
 		columns, newValue := c.Columns, map[catalog.Action]string{catalog.SetNull: "null", catalog.SetDefault: "default"}[action]
@@ -244,7 +252,7 @@ func (f *foreignKeys) runAction(ctx context.Context, c *foreignKeyCheck, action 
 		for i, column := range columns {
 			sets[i] = syntax.QuoteName(c.From.Columns[column].Name) + " = " + newValue
 		}
-		_, err := s.run(ctx, "update "+s.tableSQL()+" set "+strings.Join(sets, ", ")+" from "+s.valuesSQL()+" where "+s.matchSQL())
+		_, err := s.run(ctx, "update "+s.targetSQL()+" set "+strings.Join(sets, ", ")+" from "+s.valuesSQL()+" where "+s.matchSQL())
 		return err
 	})
 	if err != nil || action != catalog.SetDefault {
@@ -269,7 +277,7 @@ func (f *foreignKeys) cascadeUpdate(ctx context.Context, c *foreignKeyCheck) err
 	}
 	for _, keys := range batches {
 		err := f.eachKeyStatement(ctx, c, keys, true, func(s *keyStatement, _ []foreignKeyValue) error {
-			_, err := s.run(ctx, "update "+s.tableSQL()+" set "+strings.Join(sets, ", ")+" from "+s.valuesSQL()+" where "+s.matchSQL())
+			_, err := s.run(ctx, "update "+s.targetSQL()+" set "+strings.Join(sets, ", ")+" from "+s.valuesSQL()+" where "+s.matchSQL())
 			return err
 		})
 		if err != nil {
@@ -347,6 +355,9 @@ const (
 
 // prefersScan reports whether one scan of the referencing table is likely cheaper than a lookup of each key.
 func (f *foreignKeys) prefersScan(ctx context.Context, c *foreignKeyCheck) bool {
+	if c.From.IsPartitioned() {
+		return false
+	}
 	if !slices.ContainsFunc(c.From.Indexes, func(x catalog.Index) bool {
 		return !x.Filling && !x.Computes() && slices.Contains(c.Columns, x.Columns[0])
 	}) &&

@@ -163,6 +163,9 @@ func (c *foreignKeyCheck) rebind(schema *catalog.Schema) *foreignKeyCheck {
 		return nil
 	}
 	next.ForeignKey = &next.From.ForeignKeys[i]
+	if next.References != c.References && next.referenced != nil {
+		next.Referrer, _ = next.ToPartition(schema.Table(next.References), next.referenced)
+	}
 	if c.event == keyReferenced && next.referenced != c.referenced { // a rewrite moves the keys
 		for i := range next.keys {
 			next.keys[i].row = next.referencedKey(next.keys[i].values)

@@ -59,7 +59,7 @@ func (f *foreignKeys) findsMissingReferences(ctx context.Context, e *rowEvents) 
 func (f *foreignKeys) enforceRow(ctx context.Context, t *catalog.Table, row changedRow, references bool) error {
 	list, err := f.checksOf(func() (err error) {
 		if row.before != nil {
-			err = f.addRemovedKeys(ctx, t, row.before, row.after)
+			err = f.addRemovedKeys(ctx, t, row, false)
 		}
 		if err == nil && references {
 			err = f.addReferences(ctx, t, row.before, row.after)

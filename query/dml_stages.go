@@ -70,18 +70,28 @@ func (s *stageRunner) complete(ctx context.Context, row []value.Value) (_ []valu
 	if len(s.triggers) == 0 {
 		return row, nil
 	}
+	if proceeds, err := s.fireBefore(ctx, versionsOf(s.change, row)); !proceeds {
+		return nil, err
+	}
+	return s.runCompletion(ctx, row)
+}
+
+// fireBefore fires the BEFORE triggers, which change the new version in place. It returns false if one skips the row or fails.
+func (s *stageRunner) fireBefore(ctx context.Context, versions changedRow) (proceeds bool, err error) {
 	if s.firing == nil {
 		if s.firing, err = s.st.command.loadTriggers(s.change.Table, s.triggers); err != nil {
-			return nil, err
+			return false, err
 		}
 	}
-	versions, firing := versionsOf(s.change, row), s.firing
+	firing := s.firing
 	if c := s.change; c.Merges != nil {
 		firing = firing.only(c.Table.TriggersFor(versions.event(), true, true, c.Sets))
 	}
-	if proceeds, err := firing.fireBefore(ctx, versions); !proceeds || err != nil {
-		return nil, err
-	}
+	return firing.fireBefore(ctx, versions)
+}
+
+// runCompletion computes the rest of a row after its BEFORE triggers.
+func (s *stageRunner) runCompletion(ctx context.Context, row []value.Value) ([]value.Value, error) {
 	if s.completion != nil {
 		return s.runFor(ctx, s.completion, row)
 	}

@@ -19,8 +19,10 @@ import (
 // An upsert is step 3 of the writer of INSERT ... ON CONFLICT: it inserts rows one by one, and runs ON CONFLICT for those whose keys exist.
 // Its writes are pending in a buffer, where its key checks see them.
 type upsert struct {
-	w        writer
-	p        *compiled
+	w writer
+	p *compiled
+	// member is nil without a router. With one, the stages work on rows of the family, which follow the member's versions in a row.
+	member   *memberWriter
 	number   txn.Command // of its command, 0 without one
 	update   stageRunner // of DO UPDATE
 	arbiters []int       // the keys that it checks
@@ -53,12 +55,12 @@ func newUpsert(w writer) (u *upsert, err error) {
 		u.number = w.command.number
 	}
 	if u.updates() {
-		u.update = stageRunner{changeStages: u.p.updateStages, st: w.st, tx: w.tx, change: w.change.Conflict.Update, now: w.now}
+		u.update = stageRunner{changeStages: u.p.updateStages, st: w.st, tx: w.tx, change: u.p.change.Conflict.Update, now: w.now}
 		if err := u.update.castArguments(); err != nil {
 			return nil, err
 		}
 	}
-	u.arbiters, err = binder.ArbiterKeys(w.change.Conflict, w.params)
+	u.arbiters, err = binder.ArbiterKeys(u.p.change, w.change.Table, w.params)
 	return u, err
 }
 
@@ -139,7 +141,7 @@ func (u *upsert) wouldSeeOwnWrites() bool {
 
 // propose inserts complete rows, or resolves their conflicts.
 func (u *upsert) propose(ctx context.Context, rows [][]value.Value) error {
-	c, d := u.p.change, &u.buffer
+	c, d := u.w.change, &u.buffer
 	t, n, computed := c.Table, len(c.Table.Columns), c.Table.Computed()
 	full, violation := rowwriter.PrepareRows(ctx, d.Tx, t, rows)
 	locks, err := d.BeginUpsertLocks(ctx, t, u.arbiters, full, u.updates())
@@ -160,6 +162,9 @@ func (u *upsert) propose(ctx context.Context, rows [][]value.Value) error {
 		}
 		if i == len(full) {
 			return violation
+		}
+		if err := rowwriter.CheckBounds(ctx, u.p.schema, t, row[:n]); err != nil {
+			return err
 		}
 		next := full[i][:len(computed.Columns)]
 		copy(next, row[:n]) // the upsert has completed the row by now
@@ -187,6 +192,9 @@ func (u *upsert) propose(ctx context.Context, rows [][]value.Value) error {
 // insertRow writes a row without a conflict, unless it violates the check option of a view. next has the values that indexes compute.
 func (u *upsert) insertRow(ctx context.Context, row, next []value.Value) error {
 	n := len(u.p.change.Table.Columns)
+	if u.member != nil {
+		row = row[len(u.member.Table.Columns):]
+	}
 	if s := &u.w; u.p.check != nil {
 		if _, err := s.run(ctx, u.p.check, slices.Concat(s.params[:len(s.st.values)], row[:n])); err != nil {
 			return err
@@ -195,12 +203,15 @@ func (u *upsert) insertRow(ctx context.Context, row, next []value.Value) error {
 	if err := u.put(ctx, nil, next, nil); err != nil {
 		return err
 	}
+	if m := u.member; m != nil {
+		return m.reportShared(ctx, &m.router.root.stageRunner, row)
+	}
 	return u.w.report(ctx, row, u.w.result)
 }
 
 // updateRow runs DO UPDATE for the existing row at a key. excluded is the proposed row.
 func (u *upsert) updateRow(ctx context.Context, key string, excluded []value.Value) error {
-	t, d, s := u.p.change.Table, &u.buffer, &u.update
+	t, d, s := u.w.change.Table, &u.buffer, &u.update
 	_, pending := d.Latest[key]
 	if last, exact := d.Tx.LastWrite(key); pending || u.written != nil && u.written[digestOf(key)] || exact && last >= u.number && u.number != 0 { // also by its functions
 		return errAffectedTwice()
@@ -220,7 +231,12 @@ func (u *upsert) updateRow(ctx context.Context, key string, excluded []value.Val
 	if row == nil || err != nil {
 		return err
 	}
-	after := versionsOf(s.change, row).after
+	after := versionsOf(u.w.change.Conflict.Update, row).after
+	if err := rowwriter.CheckBounds(ctx, u.p.schema, t, after); sqlstate.Of(err) == sqlstate.CheckViolation {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "invalid ON UPDATE specification").With("The result tuple would appear in a different partition than the original tuple.", "")
+	} else if err != nil {
+		return err
+	}
 	kept, err := rowwriter.ReleaseStoredValues(d, t, data, old, after[:len(t.Columns)])
 	if err != nil {
 		return err
@@ -236,6 +252,9 @@ func (u *upsert) updateRow(ctx context.Context, key string, excluded []value.Val
 	if err != nil {
 		return err
 	}
+	if u.member != nil {
+		return u.member.reportShared(ctx, s, row[2*len(old):])
+	}
 	return s.report(ctx, row, u.w.result)
 }
 
@@ -245,9 +264,15 @@ func (u *upsert) updatedRow(ctx context.Context, key string, old, excluded []val
 	if u.number != 0 {
 		began = tx.NextCommand()
 	}
-	s.params = append(append(slices.Grow(s.params[:len(s.st.values)], len(old)+len(excluded)), old...), excluded...)
+	existing := old
+	if u.member != nil {
+		existing, excluded = u.member.Shared(old), u.member.Shared(excluded)
+	}
+	s.params = append(append(slices.Grow(s.params[:len(s.st.values)], len(existing)+len(excluded)), existing...), excluded...)
 	row, err := s.run(ctx, u.p.update, s.params)
-	if row != nil {
+	if row != nil && u.member != nil {
+		row, err = u.member.completeConflict(ctx, s, old, row)
+	} else if row != nil {
 		row, err = s.complete(ctx, row)
 	}
 	if row == nil || err != nil || began == 0 {
@@ -256,7 +281,7 @@ func (u *upsert) updatedRow(ctx context.Context, key string, old, excluded []val
 	if last, exact := tx.LastWrite(key); last > began && exact {
 		return nil, errChangedByTrigger(true)
 	} else if last > began {
-		if same, err := rowwriter.HasRow(ctx, tx, s.change.Table, key, old); !same {
+		if same, err := rowwriter.HasRow(ctx, tx, u.w.change.Table, key, old); !same {
 			return nil, cmp.Or(err, errChangedByTrigger(true))
 		}
 	}
@@ -266,7 +291,7 @@ func (u *upsert) updatedRow(ctx context.Context, key string, old, excluded []val
 // put buffers the writes of a row, and queues its checks and triggers. Its versions have the values that indexes compute, and old is nil
 // for an inserted row.
 func (u *upsert) put(ctx context.Context, old, next []value.Value, kept rowwriter.LargeValues) error {
-	t := u.p.change.Table
+	t := u.w.change.Table
 	if err := u.w.st.session.engine.rows.PutRow(ctx, &u.buffer, t.Computed(), next, old, kept); err != nil {
 		return err
 	}

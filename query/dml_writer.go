@@ -29,12 +29,14 @@ type writer struct {
 	command *command // may be nil
 	result  *Result  // nil for COPY
 	events  rowEvents
+	router  *router // nil unless the table is that of a family
 	upsert  *upsert // nil without ON CONFLICT
 
 	pending *rowwriter.ChangedRows // nil until the first
 	seen    map[string]bool        // the keys of the old rows so far, if the source can repeat them
 	// hasRowLocks and hasKeyLocks tell whether all old rows are locked, and the unique keys that they lose.
 	hasRowLocks, hasKeyLocks bool
+	isMember                 bool // it belongs to a router
 }
 
 // initEvents prepares step 4. references is true if the table has foreign keys, or others refer to it.
@@ -57,7 +59,7 @@ func (w *writer) join(ctx context.Context, rows pendingRows) error {
 			return err
 		}
 	}
-	c.queueRowTriggers(ctx, w.change, &w.events)
+	c.queueRowTriggers(ctx, w.change, &w.events, w.isMember)
 	c.pending = append(c.pending, rows)
 	return nil
 }
@@ -89,7 +91,11 @@ func (w *writer) addAll(ctx context.Context, rows *rowwriter.ChangedRows) (err e
 		return w.upsert.addAll(ctx, rows)
 	case w.command != nil:
 		return w.addEach(ctx, rows)
-	case isLarge:
+	}
+	if err := w.checkBounds(ctx, rows); err != nil {
+		return err
+	}
+	if isLarge {
 		if w.result.Changed, err = st.loadRows(ctx, w.tx, c, rows); w.result.Changed > 0 || err != nil {
 			w.count(catalog.Insert, w.result.Changed)
 			return err
@@ -115,7 +121,7 @@ func (w *writer) addEach(ctx context.Context, rows *rowwriter.ChangedRows) error
 			return err
 		}
 	}
-	if c.Merges != nil { // a deleted row needs a stronger lock
+	if c.Merges != nil || w.router != nil { // a deleted row needs a stronger lock
 		return rows.EachChunk(add)
 	}
 	w.hasRowLocks = true
@@ -130,7 +136,7 @@ func (w *writer) addEach(ctx context.Context, rows *rowwriter.ChangedRows) error
 
 func (w *writer) appendOldKey(keys []string, row []value.Value) []string {
 	if old := versionsOf(w.change, row).before; old != nil {
-		return append(keys, w.change.Table.RowKey(old))
+		return append(keys, binder.OldRowKey(w.change, old))
 	}
 	return keys
 }
@@ -141,21 +147,50 @@ func (w *writer) addNext(ctx context.Context, row []value.Value) error {
 	if err != nil {
 		return err
 	}
-	if c := w.change; c.Old && !c.Once {
-		key := c.Table.RowKey(stored[0])
-		if w.seen[key] {
-			return nil
-		}
-		if w.seen == nil {
-			w.seen = map[string]bool{}
-		}
-		w.seen[key] = true
+	if w.router == nil && w.change.Old && !w.change.Once && w.isRepeated(stored[0]) {
+		return nil
 	}
 	return w.add(ctx, stored[0])
 }
 
+// isRepeated reports whether the source has returned the old version of a row before.
+func (w *writer) isRepeated(row []value.Value) bool {
+	if w.change.Once && w.change.Merges == nil {
+		return false
+	}
+	if w.seen == nil {
+		w.seen = map[string]bool{}
+	}
+	n := len(w.seen)
+	w.seen[binder.OldRowKey(w.change, row)] = true
+	return len(w.seen) == n
+}
+
+// checkBounds returns an error if a change puts a row into a partition to which it does not belong. A router has checked its own.
+func (w *writer) checkBounds(ctx context.Context, rows *rowwriter.ChangedRows) error {
+	c := w.change
+	if !c.Table.IsPartition() || !c.New || w.isMember {
+		return nil
+	}
+	schema := w.st.planned.schema
+	if c.Old && c.Merges == nil && !binder.MayLeaveBounds(schema, c.Table, c.Sets) {
+		return nil
+	}
+	return rows.EachChunk(func(chunk [][]value.Value) (err error) {
+		for i := 0; err == nil && i < len(chunk); i++ {
+			if next := versionsOf(c, chunk[i]).after; next != nil {
+				err = rowwriter.CheckBounds(ctx, schema, c.Table, next)
+			}
+		}
+		return err
+	})
+}
+
 // add takes one row through steps 2 and 5, and leaves it pending.
 func (w *writer) add(ctx context.Context, row []value.Value) (err error) {
+	if w.router != nil {
+		return w.router.add(ctx, row)
+	}
 	c, old := w.change, versionsOf(w.change, row).before
 	if current, err := w.isCurrent(ctx, old); !current || err != nil {
 		return err
@@ -233,6 +268,9 @@ func (w *writer) flush(ctx context.Context, last bool) error {
 		return nil
 	}
 	defer w.pending.Reset()
+	if err := w.checkBounds(ctx, w.pending); err != nil {
+		return err
+	}
 	distinct := *w.change
 	distinct.Once = true
 	return w.st.session.discloseRow(w.write(ctx, &distinct, w.pending, last && !w.command.isAction), distinct.Rows.Needs)

@@ -102,7 +102,7 @@ func embeddedDestination(p *plexec.Plan) destination {
 
 // plan returns the plan of a query or a change of a procedure.
 func (h callHost) plan(ctx context.Context, p *plexec.Plan, args []value.Value) (*compiled, error) {
-	return h.c.session.newStatement(embeddedRequest(p, args, nil)).plan(ctx, h.c.tx)
+	return h.c.session.newStatement(embeddedRequest(p, args, nil)).plan(ctx, h.c.tx, h.c.began)
 }
 
 // runNested calls run, which runs a statement inside the session's present one. The rows of a long result are in a temporary file.

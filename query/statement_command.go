@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/nesting"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/plexec"
@@ -79,9 +80,10 @@ func (c *callStack) pop() { c.depth-- }
 // locks reports whether the statement changes or locks rows.
 func (c *compiled) locks() bool { return c.change != nil || len(c.query.Locks) > 0 }
 
-// runsOthers reports whether the statement needs a command. So does one whose RETURNING is a stage, which only a command runs.
+// runsOthers reports whether the statement needs a command. So does one whose RETURNING is a stage, or whose rows are routed.
 func (c *compiled) runsOthers() bool {
-	return c.query.bound.Procedures || c.query.bound.Changes || c.actionsFire || c.stages.returning != nil || c.updateStages.returning != nil
+	return c.query.bound.Procedures || c.query.bound.Changes || c.actionsFire || c.stages.returning != nil || c.updateStages.returning != nil ||
+		binder.RoutedFamily(c.change) != nil
 }
 
 // beginCommand gives the statement a command, which the caller must end.
@@ -192,7 +194,8 @@ func (c *command) foreignKeys() *foreignKeys {
 // refuseInUse returns an error if a running statement uses a table that a command of one of its functions would change.
 func (c *callStack) refuseInUse(command string, t *catalog.Table) error {
 	for _, running := range c.commands {
-		if slices.ContainsFunc(running.tables, func(other *catalog.Table) bool { return other.QualifiedName() == t.QualifiedName() }) {
+		isWritten := func(p pendingRows) bool { return p.changedTable().ID == t.ID } // a router adds tables
+		if slices.ContainsFunc(running.pending, isWritten) || slices.ContainsFunc(running.tables, func(other *catalog.Table) bool { return other.QualifiedName() == t.QualifiedName() }) {
 			return sqlstate.New(sqlstate.ObjectInUse, "cannot %s %q because it is being used by active queries in this session", command, t.Name)
 		}
 	}
@@ -213,11 +216,16 @@ func (c *callStack) checkDefinitions(schema *catalog.Schema) error {
 	return nil
 }
 
+// rowStages returns the queries that run for each row of a change. Any may be nil.
+func (c *compiled) rowStages() [6]*plannedQuery {
+	return [...]*plannedQuery{c.stages.completion, c.stages.returning, c.check, c.update, c.updateStages.completion, c.updateStages.returning}
+}
+
 // mayReadLater computes compiled.readsLater.
 func (c *compiled) mayReadLater() bool {
 	_, later := plan.ReadAhead(c.query.Rel)
-	stages := []*plannedQuery{c.stages.completion, c.stages.returning, c.check, c.update, c.updateStages.completion, c.updateStages.returning}
-	return later || slices.ContainsFunc(stages, func(q *plannedQuery) bool { return q != nil && plan.Reads(q.Rel) }) || hasStableTrigger(c.schema, c.tables)
+	stages := c.rowStages()
+	return later || slices.ContainsFunc(stages[:], func(q *plannedQuery) bool { return q != nil && plan.Reads(q.Rel) }) || hasStableTrigger(c.schema, c.tables)
 }
 
 // hasStableTrigger reports whether one of some tables has a trigger whose function is not volatile.

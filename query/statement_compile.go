@@ -55,7 +55,7 @@ func (st *statement) bind(ctx context.Context, c *compiled, n *pgquery.Node, lif
 	switch {
 	case st.kind == byLockingClause:
 		c.command = "SELECT"
-		q, err = binder.BindSubquery(c.schema, st.sql, n.GetSelectStmt(), params, st.returned...)
+		q, err = binder.BindSubquery(ctx, c.schema, st.sql, n.GetSelectStmt(), params, st.returned...)
 	case st.embedded != nil && st.embedded.FormerTypes && n.GetSelectStmt() != nil:
 		c.command = "SELECT"
 		q, err = binder.BindFormer(ctx, c.schema, st.sql, n.GetSelectStmt(), params, st.returned...)
@@ -80,11 +80,19 @@ func (st *statement) bind(ctx context.Context, c *compiled, n *pgquery.Node, lif
 	if c.tables = q.Tables; c.change != nil {
 		related := c.schema.Related(c.change.Table)
 		c.tables, c.references = append(c.tables[:len(c.tables):len(c.tables)], related...), len(related) > 0
-		c.actionsFire = (c.change.Old || c.change.Conflict != nil) && slices.ContainsFunc(related, func(t *catalog.Table) bool { return len(t.Triggers) > 0 && len(t.ForeignKeys) > 0 })
+		c.actionsFire = actionsMayFire(c.change, related)
+		if f := binder.RoutedFamily(c.change); f != nil && binder.EnvironmentOf(ctx).Members != nil {
+			q.Procedures = q.Procedures || mayFireInFamily(c.schema, c.change, f)
+		}
 	}
 	c.listTableLocks(q)
 	c.tableless = c.change == nil && !q.Tells && !q.Procedures && len(q.Tables) == 0 && !plan.ReadsTables(q.Rel) && len(q.Needs) == 0
 	return q, nil
+}
+
+// actionsMayFire reports whether the foreign keys of the tables that are related to a change can fire triggers.
+func actionsMayFire(c *binder.Change, related []*catalog.Table) bool {
+	return (c.Old || c.Conflict != nil) && slices.ContainsFunc(related, func(t *catalog.Table) bool { return len(t.Triggers) > 0 && len(t.ForeignKeys) > 0 })
 }
 
 // errEqualConstants makes a statement keep its constants, since equal ones would become different parameters.
@@ -107,7 +115,7 @@ func (c *compiled) bindStatement(ctx context.Context, locale value.Locale, sql s
 	switch {
 	case binder.CurrentOf(n) != "":
 		c.command = map[bool]string{true: "UPDATE", false: "DELETE"}[n.GetUpdateStmt() != nil]
-		c.change, err = binder.BindCurrentOf(c.schema, sql, n, key, params, returned...)
+		c.change, err = binder.BindCurrentOf(ctx, c.schema, sql, n, key, params, returned...)
 	case n.GetSelectStmt() != nil:
 		c.command = "SELECT"
 		return binder.BindContext(ctx, c.schema, sql, n.GetSelectStmt(), params, returned...)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/exec"
+	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/lockwait"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/plexec"
@@ -27,7 +28,7 @@ func (st *statement) executePlan(ctx context.Context, tx *txn.Tx, p *compiled, n
 	if c != nil && (st.session.isReadOnly() || tx.ReadOnly()) {
 		return nil, sqlstate.New(sqlstate.ReadOnlyTransaction, "cannot execute %s in a read-only transaction", p.command)
 	}
-	if c != nil && rowwriter.ChecksUseSession(c.Table) {
+	if c != nil && (rowwriter.ChecksUseSession(c.Table) || binder.RoutedFamily(c) != nil) {
 		ctx = st.session.writing(ctx, time.UnixMicro(now.Int()))
 	}
 	r := &Result{Command: p.command, Columns: p.columns(p.query.Query)}
@@ -81,7 +82,9 @@ func (st *statement) beginExecution(ctx context.Context, tx *txn.Tx, p *compiled
 		// Outside a transaction block a conflict is rare, and a retry costs less than locks.
 		isOptimistic := st.session.block.tx == nil && !st.hasFailed() && !lockwait.HasTimeout(ctx)
 		st.changes = rowsource.Changes{Table: c.Table, Mode: rowwriter.RowMode(c), OnlyContended: isOptimistic}
-		if !isOptimistic && p.rejectsRows && tx.PerStatement() && tx.Format() >= meta.FormatLockModes {
+		if binder.RoutedFamily(c) != nil { // its rows are locked when all are known
+			st.changes.Table = nil
+		} else if !isOptimistic && p.rejectsRows && tx.PerStatement() && tx.Format() >= meta.FormatLockModes {
 			st.changes.Tentative, st.changes.IsRange = new([]string), p.changesRange
 		}
 		if err := st.lockChanged(ctx, tx, p); err != nil {

@@ -94,8 +94,11 @@ func (st *statement) runWithLockingSubqueries(ctx context.Context, tx *txn.Tx, p
 	if err := st.runLockingSubqueries(ctx, tx, p, began); err != nil {
 		return nil, err
 	}
-	if p, err = st.plan(ctx, tx); err != nil {
+	if p, err = st.plan(ctx, tx, began); err != nil {
 		return nil, err
+	}
+	if st.command == nil && p.runsOthers() { // the results may have chosen other partitions
+		defer st.beginCommand(tx, p.schema, p.tables, began).end()
 	}
 	return st.runPlan(ctx, tx, p, began)
 }

@@ -341,7 +341,7 @@ func (st *statement) runAtSnapshot(ctx context.Context, tx *txn.Tx, began time.T
 // planAndRun finds or builds a plan for the schema that tx sees, and runs it. began is the time that now() returns. It first runs
 // data-modifying WITH queries and locking subqueries. Outside a transaction block it can return errNeedsBlock.
 func (st *statement) planAndRun(ctx context.Context, tx *txn.Tx, began time.Time) (*Result, error) {
-	p, err := st.plan(ctx, tx)
+	p, err := st.plan(ctx, tx, began)
 	if err == nil {
 		err = st.showToProbe(p)
 	}
@@ -378,6 +378,7 @@ func (st *statement) planAndRun(ctx context.Context, tx *txn.Tx, began time.Time
 // parameters where possible.
 func (st *statement) buildPlan(ctx context.Context, schema *catalog.Schema, lift bool) (*compiled, error) {
 	stats.PlanCacheMisses.Add(1)
+	forCache := lift
 	cached := lift || st.keptPlan != nil
 	if st.embedded != nil {
 		var scan parse.Scanner // its constants stay in the plan, but its parameters must exist
@@ -397,6 +398,9 @@ func (st *statement) buildPlan(ctx context.Context, schema *catalog.Schema, lift
 	c.statistics = statisticsOfTables(st.statistics, c.tables)
 	if err := st.optimize(ctx, c, q, cached); err != nil {
 		return nil, err
+	}
+	if c.needsExpansion(ctx) {
+		c.expansions = newExpansions(c, forCache)
 	}
 	c.readsLater = c.runsOthers() && c.mayReadLater()
 	if c.query.bound.Within && !c.query.bound.Changes {

@@ -43,6 +43,7 @@ type compiled struct {
 	forOwners       bool                     // other roles need some of them: the owners of views and functions
 	permitted       permitted
 	stream          atomic.Pointer[streamPlan] // on first use
+	expansions      *expansions                // nil unless it needsExpansion
 	locking         *lockingParts              // nil unless it has subqueries that lock rows
 	outputArguments []*pgquery.Node            // of a CALL
 	tableless       bool                       // it names no table and no user-defined type, and does not show the schema
@@ -278,12 +279,12 @@ func (c *planCache) makeRoom() {
 }
 
 // chargePart counts a plan that a cached one keeps for a part of its statement, until the cache is cleared. It has a parameter for each
-// of its arguments, which takes as much memory as some bytes of text.
-func (c *planCache) chargePart(st *statement) {
-	const textBytesPerArgument = 6
+// of its arguments, which takes as much memory as some bytes of text. So does each further member of a family.
+func (c *planCache) chargePart(st *statement, members int) {
+	const textBytesPerArgument, textBytesPerMember = 6, 32
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.textBytes += len(st.sql) + textBytesPerArgument*len(st.args)
+	c.textBytes += len(st.sql) + textBytesPerArgument*len(st.args) + textBytesPerMember*max(members-1, 0)
 	c.makeRoom()
 }
 
@@ -329,7 +330,7 @@ func (st *statement) findPlan(ctx context.Context, schema *catalog.Schema) (*com
 		}
 		c, err := st.buildPlan(ctx, schema, false)
 		st.keptPlan.Store(c)
-		st.session.plans().chargePart(st)
+		st.session.plans().chargePart(st, 0)
 		return c, err
 	}
 	if st.key != nil && shortcut.PlanCache.On() {

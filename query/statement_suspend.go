@@ -271,7 +271,7 @@ func (st *statement) finishWriters(ctx context.Context) error {
 		return nil
 	}
 	if st.reads {
-		if p, err := st.plan(ctx, s.block.tx); err == nil && !p.runsOthers() {
+		if p, err := st.plan(ctx, s.block.tx, s.block.began); err == nil && !p.runsOthers() {
 			return nil
 		}
 	}

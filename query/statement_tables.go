@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/internal/tablelock"
@@ -21,11 +23,11 @@ import (
 
 // plan returns a plan for the schema that a transaction sees, and locks its tables. It first writes the block's bulk loads if the statement
 // reads tables. At READ COMMITTED it can return txn.ErrStatementStale.
-func (st *statement) plan(ctx context.Context, tx *txn.Tx) (*compiled, error) {
+func (st *statement) plan(ctx context.Context, tx *txn.Tx, began time.Time) (*compiled, error) {
 	if st.statistics = st.session.db.Statistics(ctx); st.foreign != nil {
 		st.statistics = st.foreign.statisticsForChecks(st.statistics)
 	}
-	p, err := st.compileAndLock(ctx, tx)
+	p, err := st.compileAndLock(ctx, tx, began)
 	block := &st.session.block
 	if err != nil || block.tx == nil || len(p.tables) == 0 || st.foreign != nil && tx.PerStatement() {
 		return p, err
@@ -36,7 +38,7 @@ func (st *statement) plan(ctx context.Context, tx *txn.Tx) (*compiled, error) {
 	if err := st.session.writeLoadsInBlock(ctx); err != nil {
 		return nil, err
 	}
-	return st.plan(ctx, tx) // that can change the schema and move the read timestamp
+	return st.plan(ctx, tx, began) // that can change the schema and move the read timestamp
 }
 
 // A schemaSource says how a statement has got its schema.
@@ -48,9 +50,12 @@ type schemaSource struct {
 }
 
 // compileAndLock takes the three steps.
-func (st *statement) compileAndLock(ctx context.Context, tx *txn.Tx) (*compiled, error) {
+func (st *statement) compileAndLock(ctx context.Context, tx *txn.Tx, began time.Time) (*compiled, error) {
 	for {
 		p, from, err := st.compileAtSnapshot(ctx, tx)
+		if err == nil && p.expansions != nil && (!p.query.bound.Changes || st.explained != nil) { // otherwise each part gets its own plan
+			p, err = st.expand(ctx, p, began)
+		}
 		locks := []txn.ObjectLock(nil)
 		if err == nil {
 			locks = p.tableLocks
@@ -135,6 +140,9 @@ func (c *compiled) listTableLocks(q *plan.Query) {
 	if c.change != nil {
 		c.written[0] = c.change.Table
 		add(c.change.Table, lock.Add)
+		for t := c.change.Table; binder.NamesParent(c.change) && t != nil; t = c.schema.PartitionParent(t) {
+			add(t, lock.Add)
+		}
 	}
 	for i := range q.Locks {
 		add(q.Locks[i].Table, lock.RowShare)
@@ -187,6 +195,23 @@ func (s *Session) useTable(ctx context.Context, tx *txn.Tx, at hlc.Timestamp, l 
 		err = tablelock.Await(s.watched(ctx), tx, l)
 	}
 	return stale, err
+}
+
+// useLate locks and holds a member into which a running statement is about to write, and holds the tables of its foreign keys.
+func (st *statement) useLate(ctx context.Context, tx *txn.Tx, t *catalog.Table, related []*catalog.Table) error {
+	s, tables := st.session, append([]*catalog.Table{t}, related...)
+	if stale, err := s.useTable(ctx, tx, st.plannedAt, txn.ObjectLock{Key: t.LockKey(), Mode: lock.Add}); err != nil || (stale && tx.PerStatement()) {
+		return cmp.Or(err, txn.ErrStatementStale)
+	}
+	if tx.PerStatement() {
+		tables = tables[:1]
+		ignoreBackfills(tx, tables)
+	}
+	leased := s.db.ExactSchema(tx)
+	if leased != nil && !slices.ContainsFunc(tables, func(t *catalog.Table) bool { return leased.Table(t.QualifiedName()) != t }) {
+		return s.db.HoldLeased(tx, tables)
+	}
+	return s.db.Root().HoldTablesSince(tx, tables, st.plannedAt) // the snapshot may have moved since
 }
 
 // holdDefinitions makes the commit, or a move of the snapshot, fail if a definition changes on which the statement depends.

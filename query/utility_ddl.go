@@ -279,7 +279,7 @@ func (h ddlHost) KeepLoad(l *bulk.NewTableLoad) {
 func (h ddlHost) DeleteAllRows(ctx context.Context, t *catalog.Table) error {
 	around := h.asParent(byTruncate)
 	around.trusted = true
-	_, err := h.st.session.execute(ctx, request{sql: "delete from " + syntax.QuotedTable(t), scan: &noConstants}, around, toMemory{})
+	_, err := h.st.session.execute(ctx, request{sql: "delete from only " + syntax.QuotedTable(t), scan: &noConstants}, around, toMemory{})
 	return err
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/acl"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/catalogcache"
+	"github.com/phantomdb/phantomdb/query/internal/inheritance"
 	"github.com/phantomdb/phantomdb/query/internal/lockwait"
 	"github.com/phantomdb/phantomdb/query/internal/tablelock"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -84,7 +85,13 @@ func (st *statement) lockRelation(ctx context.Context, name *pgquery.RangeVar, s
 		if err != nil {
 			return err
 		}
-		acquired, err := st.session.tableLocks(tx).Lock(ctx, []tablelock.Request{tablelock.Of(t, tableLockModes[s.Mode])}, s.Nowait)
+		var requests []tablelock.Request
+		for i, t := range inheritance.Tree(schema, t) {
+			if i == 0 || name.Inh {
+				requests = append(requests, tablelock.Of(t, tableLockModes[s.Mode]))
+			}
+		}
+		acquired, err := st.session.tableLocks(tx).Lock(ctx, requests, s.Nowait)
 		if !acquired || err != nil || !tx.PerStatement() && st.session.block.has(readTables) {
 			return err
 		}

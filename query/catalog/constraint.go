@@ -17,6 +17,8 @@ type Check struct {
 	Condition string
 	// Unvalidated says that rows from before the constraint may violate it.
 	Unvalidated bool `json:",omitempty"`
+	// NoInherit says that children do not get it. Inherited is like Column.Inherited.
+	NoInherit, Inherited bool `json:",omitempty" wire:"optional"`
 }
 
 // An Action is the referential action of a foreign key when the referenced row is deleted or its key changes. The numbers are part
@@ -106,9 +108,9 @@ func (t *Table) markValid(is func(id uint16) bool) {
 }
 
 // ReferencesTo returns the foreign keys that refer to a table with a QualifiedName, sorted by the ID of their own
-// table and then by their ID.
+// table and then by their ID. Those to a partitioned table also refer to its partitions.
 func (s *Schema) ReferencesTo(table string) []Referrer {
-	var list []Referrer
+	list := s.inheritedReferences(s.Table(table))
 	for t := range s.TablesWith(schemaindex.References.Text(table)) {
 		for i := range t.ForeignKeys {
 			if k := &t.ForeignKeys[i]; k.References == table {

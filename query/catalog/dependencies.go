@@ -58,6 +58,7 @@ const (
 	IndexPart
 	TriggerPart
 	ViewPart
+	PartitionKeyPart
 )
 
 // A Part is a part of a definition that has SQL. Its name is that of a column, a parameter, a constraint, an index, a trigger or the view.
@@ -265,7 +266,7 @@ func (c *collector) addSQL(p Part, sql string) {
 		return
 	}
 	p.rewrite(sql, func(n *pgquery.Node) bool {
-		c.addNames(n, p.Kind == CheckPart || p.Kind == IndexPart || p.Kind == GeneratedPart, nil)
+		c.addNames(n, p.Kind == CheckPart || p.Kind == IndexPart || p.Kind == GeneratedPart || p.Kind == PartitionKeyPart, nil)
 		return false
 	})
 }

@@ -50,10 +50,43 @@ func (b Backup) ReserveTable(ctx context.Context, tx *txn.Tx, s *Schema, databas
 		return nil, nil, err
 	}
 	s.renameRestored(t, as)
+	t.leaveParents()
 	if err := b.requireOwnerOfTable(ctx, tx, t); err != nil {
 		return nil, nil, err
 	}
 	return t, appendRelocations(nil, old, t), next.saveVersion(tx)
+}
+
+// leaveParents makes a table, which must be a copy, one without parents.
+func (t *Table) leaveParents() {
+	if t.Inheritance == nil {
+		return
+	}
+	h := t.EditInheritance()
+	h.Parents, h.Bound = nil, nil
+	for i := range t.Columns {
+		t.Columns[i].Inherited = false
+	}
+	for i := range t.Checks {
+		t.Checks[i].Inherited = false
+	}
+}
+
+// TableTree returns a table of the backup and its descendants, none if there is no such table.
+func (b Backup) TableTree(database, name string) ([]*Table, error) {
+	db, err := b.database(database)
+	if err != nil {
+		return nil, err
+	}
+	all, err := b.tables(db.Root())
+	s := &Schema{Tables: map[string]*Table{}}
+	for _, t := range all {
+		s.Tables[t.QualifiedName()] = t
+	}
+	if i := slices.IndexFunc(all, func(t *Table) bool { return t.isNamed(name) }); i >= 0 {
+		return append([]*Table{all[i]}, s.Descendants(all[i])...), nil
+	}
+	return nil, err
 }
 
 // isNamed reports whether a table has a name as users write it: with its namespace, or without it for PublicNamespace.

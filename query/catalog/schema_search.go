@@ -149,6 +149,10 @@ func (t *Table) appendTerms(list []schemaindex.Term, kind schemaindex.Kind) []sc
 		for i := range t.ForeignKeys {
 			list = append(list, kind.Text(t.ForeignKeys[i].References))
 		}
+	case schemaindex.Parent:
+		for i := 0; t.Inheritance != nil && i < len(t.Inheritance.Parents); i++ {
+			list = append(list, kind.Text(t.Inheritance.Parents[i]))
+		}
 	case schemaindex.OwnsSequence:
 		for _, o := range t.Sequences {
 			list = append(list, kind.Number(o.Sequence))
@@ -161,7 +165,7 @@ func (t *Table) appendTerms(list []schemaindex.Term, kind schemaindex.Kind) []sc
 		})
 	case schemaindex.IndexConstant:
 		t.eachSQL(func(p Part, sql *string) {
-			if p.Kind == IndexPart && *sql != "" {
+			if (p.Kind == IndexPart || p.Kind == PartitionKeyPart) && *sql != "" {
 				list = appendConstants(list, *sql)
 			}
 		})

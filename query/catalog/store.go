@@ -234,6 +234,9 @@ func (s *Schema) outdateReferenced(tx *txn.Tx, old, t *Table) (err error) {
 		if to := s.Table(k.References); !old.hasForeignKey(&k) && to != nil {
 			s.needLock(to, lock.Exclusive)
 			err = errors.Join(err, s.outdateTable(tx, to))
+			for _, below := range s.Descendants(to) {
+				err = errors.Join(err, s.outdateTable(tx, below))
+			}
 		}
 	}
 	return err

@@ -49,6 +49,9 @@ func (t *Table) eachSQL(visit func(Part, *string)) {
 	for i := range t.Triggers {
 		visit(Part{TriggerPart, t.Triggers[i].Name}, &t.Triggers[i].Condition)
 	}
+	for i := 0; t.IsPartitioned() && i < len(t.Inheritance.Key.Expressions); i++ {
+		visit(Part{PartitionKeyPart, t.Name}, &t.Inheritance.Key.Expressions[i].Text)
+	}
 	if t.View != nil {
 		visit(Part{ViewPart, t.Name}, &t.View.Query)
 	}
@@ -78,6 +81,9 @@ func (t *Table) copyWithSQL() *Table {
 	c := t.Copy()
 	for i := range c.Indexes {
 		c.Indexes[i].Expressions = slices.Clone(c.Indexes[i].Expressions)
+	}
+	if c.Inheritance != nil {
+		c.EditInheritance()
 	}
 	if c.View != nil {
 		c.View = new(*c.View)

@@ -59,6 +59,8 @@ type Table struct {
 	Triggers []Trigger `json:",omitempty"`
 	// View is the query whose rows the table has, nil if it is no view.
 	View *View `json:",omitempty"`
+	// Inheritance is nil if the table has never had a parent or a child, and is not partitioned.
+	Inheritance *Inheritance `json:",omitempty"`
 	// Dependencies is nil if the table uses only built-in types and functions. It is set when the table is stored.
 	Dependencies *Dependencies `json:",omitempty"`
 
@@ -96,6 +98,8 @@ type Column struct {
 	// Hidden columns are not part of *. These are the generated key of a table without a primary key, and dropped columns, which
 	// have no name and are null.
 	Hidden bool
+	// Inherited says that only parents declare the column, so it is dropped with theirs.
+	Inherited bool `json:",omitempty" wire:"optional"`
 	// WasKey says that a dropped column is the generated key that a primary key has replaced. It only affects ColumnNumber,
 	// so nodes that do not know it can run plans with it.
 	WasKey  bool   `json:",omitempty" wire:"optional"`

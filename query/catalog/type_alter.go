@@ -125,7 +125,19 @@ func (c typeChange) table(old *Table) *Table {
 		}
 		column.Default, column.Type = c.defaultOf(column.Type, column.Default), c.valueType(column.Type)
 	}
-	for _, x := range t.Indexes {
+	indexes := t.Indexes
+	if t.IsPartitioned() {
+		indexes = append(slices.Clip(indexes), *t.Inheritance.Key)
+	}
+	if t.IsPartition() {
+		t.Inheritance.Bound = t.Inheritance.Bound.Retyped(func(of value.Type, text string) (value.Type, string) {
+			if c.old.IsTypeOf(of) {
+				text = c.literal(of, text)
+			}
+			return c.valueType(of), text
+		})
+	}
+	for _, x := range indexes {
 		for i := range x.Expressions {
 			x.Expressions[i].Type = c.valueType(x.Expressions[i].Type)
 		}

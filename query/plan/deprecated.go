@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"time"
@@ -511,7 +512,7 @@ func BindCreateView(schema *catalog.Schema, sql string, s *pgquery.ViewStmt) (*c
 //
 // Deprecated: Applications have no replacement.
 func BindCurrentOf(schema *catalog.Schema, sql string, n *pgquery.Node, key CursorKey, params []value.Type, returned ...SubqueryResult) (*Change, error) {
-	return binder.BindCurrentOf(schema, sql, n, key, params, returned...)
+	return binder.BindCurrentOf(context.Background(), schema, sql, n, key, params, returned...)
 }
 
 // BindDefault calls [binder.BindDefault].
@@ -586,7 +587,7 @@ func BindSequenceOptions(schema *catalog.Schema, sql string, q *catalog.Sequence
 //
 // Deprecated: Applications have no replacement.
 func BindSubquery(schema *catalog.Schema, sql string, s *pgquery.SelectStmt, params []value.Type, returned ...SubqueryResult) (*Query, error) {
-	return binder.BindSubquery(schema, sql, s, params, returned...)
+	return binder.BindSubquery(context.Background(), schema, sql, s, params, returned...)
 }
 
 // BindTrigger calls [binder.BindTrigger].

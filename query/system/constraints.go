@@ -105,7 +105,10 @@ func fillConstraint(w *pgCatalog, add func(row)) {
 	w.eachConstraint(func(c *constraint) {
 		r := row{
 			"oid": c.oid, "conname": c.name, "connamespace": w.namespaces[c.of.schema], "contype": c.kind, "convalidated": true, "conrelid": c.of.oid,
-			"confupdtype": " ", "confdeltype": " ", "confmatchtype": " ", "conislocal": true, "connoinherit": c.check == nil,
+			"confupdtype": " ", "confdeltype": " ", "confmatchtype": " ", "conislocal": true, "connoinherit": c.check == nil || c.check.NoInherit,
+		}
+		if c.of.Inheritance != nil {
+			w.describeInheritedConstraint(r, c)
 		}
 		if len(c.columns) > 0 {
 			r["conkey"] = c.of.attnumArray(c.columns)
@@ -147,6 +150,9 @@ func (w *pgCatalog) constraintDefinition(c *constraint, pretty bool) string {
 // checkDefinition returns the CHECK clause for a condition, as pg_get_constraintdef does.
 func (w *pgCatalog) checkDefinition(condition nodeTree, c *catalog.Check, style storedsql.Style) string {
 	text := "CHECK (" + w.show(condition, style) + ")"
+	if c.NoInherit {
+		text += " NO INHERIT"
+	}
 	if c.Unvalidated {
 		text += " NOT VALID"
 	}

@@ -144,7 +144,7 @@ func fillTriggers(w *pgCatalog, add func(row)) {
 				oid = functionOID(f)
 			}
 			add(row{
-				"oid": t.triggerOID(i), "tgrelid": t.oid, "tgname": g.Name, "tgfoid": oid, "tgtype": triggerType(g), "tgenabled": enabled,
+				"oid": t.triggerOID(i), "tgrelid": t.oid, "tgname": g.Name, "tgfoid": oid, "tgtype": triggerType(g), "tgenabled": enabled, "tgparentid": w.originalTrigger(t, g.Name),
 				"tgattr": joinInts(len(g.Columns), func(i int) int { return t.ColumnNumber(g.Columns[i]) }), "tgqual": orNull(string(w.conditionTree(t, catalog.TriggerPart, g.Condition))),
 				"tgoldtable": orNull(g.OldTable), "tgnewtable": orNull(g.NewTable), "tgnargs": len(g.Arguments), "tgargs": value.NewBytes(strings.Join(append(slices.Clip(g.Arguments), ""), "\x00")),
 			})

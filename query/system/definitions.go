@@ -2,6 +2,7 @@ package system
 
 import (
 	"slices"
+	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -72,6 +73,9 @@ func (w *pgCatalog) show(tree nodeTree, style storedsql.Style) string {
 
 // getExpr implements pg_get_expr. Only the constraint of a domain has a column and no relation.
 func getExpr(w *pgCatalog, a values) (value.Value, error) {
+	if text := a[0].Text(); text == "DEFAULT" || strings.HasPrefix(text, "FOR VALUES ") { // the bound of a partition
+		return a[0], nil
+	}
 	style := storedsql.Style{Pretty: len(a) > 2 && a[2].Bool(), Domain: a[1].Int() == 0}
 	return value.NewText(w.show(nodeTree(a[0].Text()), style)), nil
 }

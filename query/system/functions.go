@@ -270,7 +270,13 @@ var functions = map[string][]catalogFunction{
 	"pg_get_function_sqlbody":         constantFunction(value.Value{}, text, kindList{value.Int8}),
 	"pg_size_pretty":                  {{kindList{value.Int8}, text, sizePretty}, {kindList{value.Numeric}, text, sizePretty}},
 	"pg_get_serial_sequence":          {{kindList{value.Text, value.Text}, text, serialSequence}},
-	"pg_get_partkeydef":               constantFunction(value.Value{}, text, kindList{value.Int8}),
+	"pg_get_partkeydef":               describeTable(partitionKeyText),
+	"pg_get_partition_constraintdef":  describeTable(partitionCondition),
+	"pg_partition_root":               {{kindList{value.Int8}, value.Type{Kind: value.Int8, OID: typeClass}, partitionRoot}},
+	"pg_partition_tree list":          {{kindList{value.Int8}, value.ArrayOf(value.Type{Kind: value.Record}), partitionTree}},
+	"pg_partition_ancestors list": {{kindList{value.Int8}, value.ArrayOf(long), func(w *pgCatalog, a values) (value.Value, error) {
+		return value.NewArray(w.partitionAncestors(a[0])), nil
+	}}},
 	"pg_get_viewdef": {
 		{kindList{value.Int8}, text, viewText}, {kindList{value.Int8, value.Bool}, text, viewText}, {kindList{value.Int8, value.Int4}, text, viewText},
 		{kindList{value.Text}, text, viewText}, {kindList{value.Text, value.Bool}, text, viewText},

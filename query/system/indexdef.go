@@ -100,6 +100,9 @@ func (w *pgCatalog) indexDefinition(x *index, pretty bool) string {
 	if pretty {
 		table = w.quotedName(&x.of.object)
 	}
+	if x.of.IsPartitioned() {
+		table = "ONLY " + table
+	}
 	write("INDEX ", function.QuoteName(x.name), " ON ", table, " USING ", x.stored.Method(), " (")
 	f := x.form()
 	for i, c := range x.columns {

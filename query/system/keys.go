@@ -18,7 +18,7 @@ const (
 	noKey           keyKind = iota
 	ownOID                  // the OID of the owner, or of one of its parts
 	optionalOID             // an ownOID, or 0
-	parentOID               // an optionalOID, or the ownOID of the parent of a foreign key
+	parentOID               // an optionalOID, or the ownOID of the parent of the owner or of a foreign key
 	dependedOnOID           // the OID of anything that the owner uses
 	ownName                 // the name of the owner, or of one of its parts
 	parentName              // an ownName, or the ownName of the parent of a foreign key
@@ -41,6 +41,8 @@ var relationKeys = map[string]keysByName{
 	Catalog + ".pg_class":              {"oid": ownOID, "reltype": optionalOID, "relname": ownName, "relnamespace": namespaceKey},
 	Catalog + ".pg_attribute":          {"attrelid": ownOID},
 	Catalog + ".pg_attrdef":            {"oid": ownOID, "adrelid": ownOID},
+	Catalog + ".pg_inherits":           {"inhrelid": ownOID, "inhparent": parentOID},
+	Catalog + ".pg_partitioned_table":  {"partrelid": ownOID},
 	Catalog + ".pg_index":              {"indexrelid": ownOID, "indrelid": ownOID},
 	Catalog + ".pg_constraint":         {"oid": ownOID, "conrelid": optionalOID, "contypid": optionalOID, "conindid": parentOID, "confrelid": parentOID, "conname": ownName, "connamespace": namespaceKey},
 	Catalog + ".pg_type":               {"oid": ownOID, "typrelid": optionalOID, "typelem": optionalOID, "typarray": optionalOID, "typname": typeOrArrayName, "typnamespace": namespaceKey},
@@ -140,6 +142,7 @@ func (s *ownerSearch) addKey(kind keyKind, k virtualtable.Key) {
 	case parentOID, parentName:
 		for parent := range s.w.schema.TablesWith(term) {
 			s.addTerm(schemaindex.References.Text(parent.QualifiedName()))
+			s.addTerm(schemaindex.Parent.Text(parent.QualifiedName()))
 		}
 	case dependedOnOID:
 		s.addDependents(uint32(k.OID))
@@ -175,6 +178,7 @@ func (s *ownerSearch) addDependents(oid uint32) {
 			addUsersOf(&x.object)
 		}
 		s.addTerm(schemaindex.References.Text(t.QualifiedName()))
+		s.addTerm(schemaindex.Parent.Text(t.QualifiedName()))
 		for _, o := range t.Sequences {
 			s.addTerm(schemaindex.ID.Number(o.Sequence))
 		}

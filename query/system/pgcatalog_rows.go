@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/inheritance"
 	"github.com/phantomdb/phantomdb/query/internal/opclass"
 	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -55,6 +56,9 @@ func fillClass(w *pgCatalog, add func(row)) {
 			if with := x.form().With; with != "" {
 				r["reloptions"] = "{" + strings.NewReplacer("'", "", ", ", ",").Replace(with) + "}"
 			}
+		}
+		if t.Inheritance != nil {
+			w.describeInheritance(r, t, x)
 		}
 		add(r)
 	})
@@ -141,6 +145,9 @@ func fillAttribute(w *pgCatalog, add func(row)) {
 				if c.ASCIICase {
 					r["attcollation"] = collationC
 				}
+				if t.Inheritance != nil {
+					r["attislocal"], r["attinhcount"] = !c.Inherited, inheritance.Count(w.schema, t.Table, inheritance.Column, c.Name)
+				}
 				if c.Generated != "" {
 					r["attgenerated"] = "s"
 				}
@@ -194,14 +201,20 @@ func fillIndex(w *pgCatalog, add func(row)) {
 			add(row{
 				"indexrelid": x.oid, "indrelid": t.oid, "indnatts": len(x.allColumns()), "indnkeyatts": len(x.columns), "indisunique": x.unique,
 				"indnullsnotdistinct": x.nullsClause() != "",
-				"indisprimary":        x.primary, "indimmediate": true, "indisvalid": !x.filling, "indisready": true, "indislive": true, "indkey": x.columnNumbers(),
-				"indcollation": joinInts(len(x.columns), func(i int) int {
-					return int(parseOID(typeInfoOf(x.typeOf(x.columns[i])).fields[19]))
-				}), "indoption": joinInts(len(x.columns), x.option), "indexprs": expressions, "indpred": condition,
-				"indclass": joinInts(len(x.columns), func(i int) int { return int(w.classOID(x.class(i))) }),
+				"indisprimary":        x.primary, "indimmediate": true, "indisvalid": !x.filling && inheritance.IsComplete(w.schema, t.Table, x.number), "indisready": true, "indislive": true, "indkey": x.columnNumbers(),
+				"indcollation": x.collations(), "indoption": joinInts(len(x.columns), x.option), "indexprs": expressions, "indpred": condition,
+				"indclass": w.classOIDs(x),
 			})
 		}
 	}
+}
+
+func (x *index) collations() string {
+	return joinInts(len(x.columns), func(i int) int { return int(parseOID(typeInfoOf(x.typeOf(x.columns[i])).fields[19])) })
+}
+
+func (w *pgCatalog) classOIDs(x *index) string {
+	return joinInts(len(x.columns), func(i int) int { return int(w.classOID(x.class(i))) })
 }
 
 // fillType adds the rows of pg_type.

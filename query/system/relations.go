@@ -210,6 +210,8 @@ var rowFunctions = map[string]func(w *pgCatalog, add func(row)){
 	Catalog + ".pg_class":                        fillClass,
 	Catalog + ".pg_attribute":                    fillAttribute,
 	Catalog + ".pg_attrdef":                      fillDefault,
+	Catalog + ".pg_inherits":                     fillInherits,
+	Catalog + ".pg_partitioned_table":            fillPartitioned,
 	Catalog + ".pg_index":                        fillIndex,
 	Catalog + ".pg_constraint":                   fillConstraint,
 	Catalog + ".pg_type":                         fillType,

@@ -24,13 +24,10 @@ var tableFunctions = map[string]tableFunction{
 	"pg_available_extensions": {0, functionRelation("pg_available_extensions()",
 		Column{Name: "name", Type: name}, Column{Name: "default_version", Type: text}, Column{Name: "comment", Type: text})},
 
-	// These return no rows, as there are no such options, files and partitions.
+	// These return no rows, as there are no such options and files.
 	"pg_options_to_table": {1, functionRelation("pg_options_to_table", Column{Name: "option_name", Type: text}, Column{Name: "option_value", Type: text})},
 	"pg_ls_waldir": {0, functionRelation("pg_ls_waldir",
 		Column{Name: "name", Type: text}, Column{Name: "size", Type: long}, Column{Name: "modification", Type: value.Type{Kind: value.TimestampTZ}})},
-	"pg_partition_tree": {1, functionRelation("pg_partition_tree",
-		Column{Name: "relid", Type: types[typeClass].valueType()}, Column{Name: "parentrelid", Type: types[typeClass].valueType()},
-		Column{Name: "isleaf", Type: truth}, Column{Name: "level", Type: value.Type{Kind: value.Int4}})},
 }
 
 // ReturnedBy returns the result columns of the built-in table function name with args arguments, as a Relation. It

@@ -7,6 +7,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/catalogcache"
+	"github.com/phantomdb/phantomdb/query/internal/inheritance"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -46,7 +47,7 @@ func save(ctx context.Context, r *runner.Runner, db *catalogcache.Database, foun
 	return err
 }
 
-// Tables returns the tables that an ANALYZE names, or all if it names none. It leaves out views.
+// Tables returns the tables that an ANALYZE names, or all if it names none. It adds their descendants, and leaves out views.
 func Tables(schema *catalog.Schema, s *pgquery.VacuumStmt) (tables []*catalog.Table, err error) {
 	if len(s.Rels) == 0 {
 		return schema.TablesByName(func(t *catalog.Table) bool { return !t.IsView() }), nil
@@ -58,7 +59,7 @@ func Tables(schema *catalog.Schema, s *pgquery.VacuumStmt) (tables []*catalog.Ta
 			return nil, sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", r.Relname)
 		}
 		if !t.IsView() { // PostgreSQL warns, and continues
-			tables = append(tables, t)
+			tables = append(tables, inheritance.Tree(schema, t)...)
 		}
 	}
 	return tables, nil

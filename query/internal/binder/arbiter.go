@@ -7,6 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/inheritance"
 	"github.com/phantomdb/phantomdb/query/internal/opclass"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/parse"
@@ -124,8 +125,32 @@ func (a *arbiter) matchingKeys() (keys []int, err error) {
 	return keys, nil
 }
 
-// ArbiterKeys returns those of c.Keys that an execution with some parameters checks.
-func ArbiterKeys(c *Conflict, params []value.Value) ([]int, error) {
+// ArbiterKeys returns the keys of t, a table into which an upsert writes, that an execution with some parameters checks.
+func ArbiterKeys(c *Change, t *catalog.Table, params []value.Value) (own []int, err error) {
+	keys, err := c.Conflict.keysFor(params)
+	switch {
+	case c.family == nil || err != nil:
+		return keys, err
+	case c.Conflict.isForAll:
+		return uniqueKeys(t), nil
+	}
+	matches := inheritance.MatchIndexes(c.family.Parent, t)
+	for _, k := range keys {
+		id := uint16(0)
+		if k > 0 {
+			id = c.family.Parent.Indexes[k-1].ID
+		}
+		id, ok := matches[id]
+		if !ok {
+			return new(arbiter).matchingKeys()
+		}
+		own = append(own, 1+slices.IndexFunc(t.Indexes, func(x catalog.Index) bool { return x.ID == id }))
+	}
+	return own, nil
+}
+
+// keysFor returns those of c.Keys that some parameters select.
+func (c *Conflict) keysFor(params []value.Value) ([]int, error) {
 	if c.target == nil {
 		return c.Keys, nil
 	}

@@ -8,13 +8,13 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
-	"github.com/phantomdb/phantomdb/query/system"
 )
 
 // A Conflict is the ON CONFLICT clause of an INSERT.
 type Conflict struct {
 	// Keys are the keys that are checked, by their position in Table.Entries.
-	Keys []int
+	Keys     []int
+	isForAll bool // there is no conflict target
 	// target is the conflict target if its parameters select among Keys: see ArbiterKeys.
 	target *arbiter
 	// Update is the DO UPDATE clause, nil for DO NOTHING. Its Rows compute the new row for one conflict. Their
@@ -37,16 +37,10 @@ func (b *binder) bindOnConflict(t *catalog.Table, s *scope, stmt *pgquery.Insert
 	}
 	keys, target, err := b.conflictKeys(t, clause)
 	if err != nil || clause.Action != pgquery.OnConflictAction_ONCONFLICT_UPDATE {
-		return &Conflict{Keys: keys, target: target}, err
+		return &Conflict{Keys: keys, target: target, isForAll: clause.Infer == nil}, err
 	}
 	row := &plan.Values{}
-	columns := func() (list []namedColumn) { // reading the excluded row needs SELECT too
-		for i, c := range t.Columns {
-			n := namedColumn{name: c.Name, id: b.newID(), typ: b.columnType(&c), hidden: c.Hidden, from: system.PlaceOf(t, i)}
-			list, row.Columns = append(list, n), append(row.Columns, n.id)
-		}
-		return list
-	}
+	columns := func() []namedColumn { return b.parameterRow(row, t) } // reading the excluded row needs SELECT too
 	existing, err := b.aliasedSource(columns(), stmt.Relation.Relname, stmt.Relation.Alias, nil, 0)
 	if err != nil {
 		return nil, err
@@ -77,23 +71,49 @@ func (b *binder) bindOnConflict(t *catalog.Table, s *scope, stmt *pgquery.Insert
 	if err != nil {
 		return nil, err
 	}
-	b.rowsAsParameters(c.Update.Rows, row, t) // the parameters of the statement are complete only now
+	b.rowsAsParameters(c.Update.Rows, row) // the parameters of the statement are complete only now
 	return c, nil
 }
 
-// rowsAsParameters makes the values of row, one or two rows of t, the last parameters of q.
-func (b *binder) rowsAsParameters(q *plan.Query, row *plan.Values, t *catalog.Table) {
+// parameterRow adds a row of the changed table t to values, and returns its columns. rowsAsParameters gives them their values.
+func (b *binder) parameterRow(values *plan.Values, t *catalog.Table) []namedColumn {
+	m := b.soleMember(catalog.Insert)
+	if m != nil {
+		t = m.Table
+	}
+	if values.Rows == nil {
+		values.Rows = make([][]*plan.Expr, 1)
+	}
+	add := func(c plan.Computed) {
+		values.Columns, values.Rows[0] = append(values.Columns, c.ID), append(values.Rows[0], c.Expr)
+	}
+	row := make([]namedColumn, len(t.Columns))
+	for i := range row {
+		row[i] = b.newColumn(t, i)
+		add(plan.Computed{ID: row[i].id, Expr: &plan.Expr{Op: plan.Param, Type: t.Columns[i].Type.Bare()}})
+	}
+	if m != nil {
+		return b.asFamilyRow(m, row, add)
+	}
+	return row
+}
+
+// rowsAsParameters makes the values of parameterRow the last parameters of q.
+func (b *binder) rowsAsParameters(q *plan.Query, row *plan.Values) {
 	q.Params = slices.Clone(b.params)
-	row.Rows = [][]*plan.Expr{make([]*plan.Expr, len(row.Columns))}
-	for i := range row.Columns {
-		typ := t.Columns[i%len(t.Columns)].Type.Bare()
-		q.Params = append(q.Params, typ)
-		row.Rows[0][i] = &plan.Expr{Op: plan.Param, Type: typ, N: len(q.Params)}
+	for _, e := range row.Rows[0] {
+		if e.Op == plan.Param {
+			q.Params = append(q.Params, e.Type)
+			e.N = len(q.Params)
+		}
 	}
 }
 
 // conflictKeys returns the arbiters of an ON CONFLICT clause, and records that the statement reads their columns.
 func (b *binder) conflictKeys(t *catalog.Table, clause *pgquery.OnConflictClause) (keys []int, target *arbiter, err error) {
+	if b.family != nil {
+		t = b.family.Parent
+	}
 	if b.through != nil {
 		if clause, err = b.conflictOnTable(t, clause); err != nil {
 			return nil, nil, err
@@ -127,13 +147,7 @@ func (b *binder) arbiters(t *catalog.Table, clause *pgquery.OnConflictClause) (k
 		return nil, nil, sqlstate.New(sqlstate.SyntaxError, "ON CONFLICT DO UPDATE requires inference specification or constraint name").
 			With("", "For example, ON CONFLICT (column_name).").At(b.positionOf(clause.Location))
 	case infer == nil:
-		keys = append(keys, 0)
-		for i, x := range t.Indexes {
-			if x.Unique {
-				keys = append(keys, i+1)
-			}
-		}
-		return keys, nil, nil
+		return uniqueKeys(t), nil, nil
 	case infer.Conname != "":
 		i := slices.IndexFunc(t.Indexes, func(x catalog.Index) bool { return x.Constraint && x.Name == infer.Conname })
 		if i < 0 && infer.Conname != t.KeyName() {
@@ -148,4 +162,15 @@ func (b *binder) arbiters(t *catalog.Table, clause *pgquery.OnConflictClause) (k
 func sameColumns(a, b []int) bool {
 	in := func(list []int) func(int) bool { return func(i int) bool { return !slices.Contains(list, i) } }
 	return !slices.ContainsFunc(a, in(b)) && !slices.ContainsFunc(b, in(a))
+}
+
+// uniqueKeys returns the positions of all unique keys in Table.Entries.
+func uniqueKeys(t *catalog.Table) []int {
+	keys := []int{0}
+	for i, x := range t.Indexes {
+		if x.Unique {
+			keys = append(keys, i+1)
+		}
+	}
+	return keys
 }

@@ -21,6 +21,9 @@ func BindCopy(schema *catalog.Schema, sql string, s *pgquery.CopyStmt) (*catalog
 	if err == nil && s.IsFrom {
 		err = refuseWhileMoving(t)
 	}
+	if err == nil && !s.IsFrom && t.IsPartitioned() {
+		err = sqlstate.New(sqlstate.WrongObjectType, "cannot copy from partitioned table %q", t.Name).With("", "Try the COPY (SELECT ...) TO variant.")
+	}
 	if err != nil {
 		return nil, nil, err
 	}

@@ -1,11 +1,13 @@
 package binder
 
 import (
+	"context"
 	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -24,8 +26,9 @@ func CurrentOf(n *pgquery.Node) string {
 
 // BindCurrentOf binds an UPDATE or DELETE with WHERE CURRENT OF. The plan has the key of the cursor's row as constants, so it is valid for
 // one execution. If key is nil, the plan changes no row and only provides the types. The other parameters are those of Bind.
-func BindCurrentOf(schema *catalog.Schema, sql string, n *pgquery.Node, key CursorKey, params []value.Type, returned ...SubqueryResult) (c *Change, err error) {
-	b := &binder{resolver: resolver{schema: schema, sql: sql}, params: slices.Clone(params), returned: returned, cursorKey: key}
+func BindCurrentOf(ctx context.Context, schema *catalog.Schema, sql string, n *pgquery.Node, key CursorKey, params []value.Type, returned ...SubqueryResult) (c *Change, err error) {
+	defer interrupt.Catch(&err)
+	b := &binder{resolver: resolver{schema: schema, sql: sql}, ctx: ctx, params: slices.Clone(params), returned: returned, cursorKey: key}
 	if key == nil {
 		b.cursorKey = func(_ string, t *catalog.Table) ([]value.Value, error) { return make([]value.Value, len(t.Key)), nil }
 	}
@@ -48,14 +51,24 @@ func (b *binder) currentRowCondition(changed *source, n *pgquery.CurrentOfExpr) 
 	case b.cursorKey == nil:
 		return nil, b.unsupported(n, "WHERE CURRENT OF in a WITH query")
 	}
-	key, err := b.cursorKey(n.CursorName, changed.table)
-	if err != nil {
-		return nil, err
+	var missing error
+	isCurrent := &plan.Expr{Op: plan.Or, Type: plan.Boolean}
+	for _, stored := range changed.storedKeys(changed.table) {
+		key, err := b.cursorKey(n.CursorName, stored.table)
+		if sqlstate.Of(err) == sqlstate.InvalidCursorState { // the cursor may read only other members of a family
+			missing = err
+			continue
+		} else if err != nil {
+			return nil, err
+		}
+		var equal []*plan.Expr
+		for i, part := range stored.parts {
+			equal = append(equal, &plan.Expr{Op: plan.Compare, Test: plan.Equal, Type: plan.Boolean, Args: []*plan.Expr{part, {Op: plan.Constant, Type: part.Type, Value: key[i]}}})
+		}
+		isCurrent.Args = append(isCurrent.Args, plan.Conjunction(equal))
 	}
-	var equal []*plan.Expr
-	for i, position := range changed.table.Key {
-		c := changed.columns[position]
-		equal = append(equal, &plan.Expr{Op: plan.Compare, Test: plan.Equal, Type: plan.Boolean, Args: []*plan.Expr{plan.ColumnRef(c.id, c.typ), {Op: plan.Constant, Type: c.typ, Value: key[i]}}})
+	if isCurrent.Args == nil { // without an error, the family has no members yet
+		return &plan.Expr{Op: plan.Constant, Type: plan.Boolean, Value: value.NewBool(true)}, missing
 	}
-	return plan.Conjunction(equal), nil
+	return plan.SimplifyExpr(isCurrent), nil
 }

@@ -121,6 +121,8 @@ func (b *ddlBinder) alter(a *Alteration, c *pgquery.AlterTableCmd, r *pgquery.Ra
 	case pgquery.AlterTableType_AT_ColumnDefault, pgquery.AlterTableType_AT_DropNotNull, pgquery.AlterTableType_AT_SetNotNull, pgquery.AlterTableType_AT_AlterColumnType,
 		pgquery.AlterTableType_AT_AddIdentity, pgquery.AlterTableType_AT_SetIdentity, pgquery.AlterTableType_AT_DropIdentity, pgquery.AlterTableType_AT_DropExpression:
 		return b.alterColumn(a, c)
+	case pgquery.AlterTableType_AT_AddInherit, pgquery.AlterTableType_AT_DropInherit, pgquery.AlterTableType_AT_AttachPartition, pgquery.AlterTableType_AT_DetachPartition:
+		return nil // package ddl runs these afterwards, as they change two tables
 	case pgquery.AlterTableType_AT_ChangeOwner:
 		return b.unsupported(r, "OWNER TO together with other changes of ALTER TABLE")
 	case pgquery.AlterTableType_AT_SetStatistics, pgquery.AlterTableType_AT_SetStorage, pgquery.AlterTableType_AT_SetCompression,
@@ -144,11 +146,7 @@ func (b *ddlBinder) alter(a *Alteration, c *pgquery.AlterTableCmd, r *pgquery.Ra
 		i := slices.IndexFunc(t.Indexes, func(x catalog.Index) bool { return x.Constraint && x.Name == c.Name })
 		switch {
 		case i >= 0:
-			if err := b.dropKeyReferrers(a, t.Indexes[i], c.Behavior == pgquery.DropBehavior_DROP_CASCADE); err != nil {
-				return err
-			}
-			a.Gone = append(a.Gone, t.Indexes[i])
-			t.Indexes = slices.Delete(t.Indexes, i, i+1)
+			return b.dropKey(a, t.Indexes[i].ID, c.Behavior == pgquery.DropBehavior_DROP_CASCADE)
 		case dropConstraint(t, c.Name):
 		case c.Name == t.KeyName() && t.HasConstraint(c.Name):
 			return b.dropPrimary(a, c.Behavior == pgquery.DropBehavior_DROP_CASCADE)
@@ -190,6 +188,8 @@ func (b *ddlBinder) alterIndex(s *pgquery.AlterTableStmt) error {
 				return err
 			}
 		case pgquery.AlterTableType_AT_SetStatistics:
+		case pgquery.AlterTableType_AT_AttachPartition:
+			return b.checkAttachedIndex(s.Relation, c.Def.GetPartitionCmd().Name)
 		default:
 			return b.unsupported(s.Relation, "ALTER INDEX ... "+alterKeywords(c.Subtype))
 		}
@@ -200,10 +200,6 @@ func (b *ddlBinder) alterIndex(s *pgquery.AlterTableStmt) error {
 // alterKeywords returns the SQL keywords of an ALTER TABLE command, such as ENABLE ROW SECURITY, for error messages.
 func alterKeywords(t pgquery.AlterTableType) string {
 	switch t {
-	case pgquery.AlterTableType_AT_AddInherit:
-		return "INHERIT"
-	case pgquery.AlterTableType_AT_DropInherit:
-		return "NO INHERIT"
 	case pgquery.AlterTableType_AT_AddOf:
 		return "OF"
 	case pgquery.AlterTableType_AT_DropOf:
@@ -226,6 +222,8 @@ func (b *ddlBinder) addColumn(a *Alteration, c *pgquery.AlterTableCmd) error {
 	at := b.positionOf(d.Location)
 	yieldKeyName(t, d.Colname)
 	switch {
+	case t.IsPartition():
+		return sqlstate.New(sqlstate.WrongObjectType, "cannot add column to a partition")
 	case t.Column(d.Colname) >= 0 && c.MissingOk: // IF NOT EXISTS
 		a.Skipped = append(a.Skipped, fmt.Sprintf("column %q of relation %q already exists", d.Colname, t.Name))
 		return nil
@@ -234,22 +232,15 @@ func (b *ddlBinder) addColumn(a *Alteration, c *pgquery.AlterTableCmd) error {
 	case len(t.Columns) >= maxTableColumns:
 		return sqlstate.New(sqlstate.TooManyColumns, "tables can have at most %d columns", maxTableColumns)
 	}
-	keys, err := b.createColumn(t, d)
+	keys, err := b.createColumn(t, d, nil)
 	if err != nil {
 		return err
 	}
 	if err := b.bindGenerations(t); err != nil {
 		return err
 	}
-	a.Added = append(a.Added, len(t.Columns)-1)
-	if c := t.Columns[len(t.Columns)-1]; c.Generated != "" || c.Domain != "" {
-		b.rewrite.needed = true // the rewrite computes generated columns and checks domains
-	} else if slices.ContainsFunc(b.sequences, func(q ColumnSequence) bool { return q.Column == len(t.Columns)-1 }) {
-		b.rewrite.needed = true // the default cannot be bound yet
-	} else if e, err := b.exprBinder().defaultOrNull(&t.Columns[len(t.Columns)-1]); err != nil {
+	if err := b.noteAddedColumn(a); err != nil {
 		return err
-	} else if plan.IsVolatile(e) {
-		b.rewrite.needed = true
 	}
 	keys, others, err := b.splitConstraints(keys)
 	if err != nil {
@@ -269,6 +260,23 @@ func (b *ddlBinder) addColumn(a *Alteration, c *pgquery.AlterTableCmd) error {
 		}
 	}
 	return nil
+}
+
+// noteAddedColumn records that the existing rows need a value for the last column. A rewrite computes a generated column, checks a domain
+// and evaluates a volatile default.
+func (b *ddlBinder) noteAddedColumn(a *Alteration) error {
+	last := len(a.Table.Columns) - 1
+	a.Added = append(a.Added, last)
+	c := &a.Table.Columns[last]
+	if c.Generated != "" || c.Domain != "" || slices.ContainsFunc(b.sequences, func(q ColumnSequence) bool { return q.Column == last }) {
+		b.rewrite.needed = true
+		return nil
+	}
+	e, err := b.exprBinder().defaultOrNull(c)
+	if err == nil && plan.IsVolatile(e) {
+		b.rewrite.needed = true
+	}
+	return err
 }
 
 // addKey adds a PRIMARY KEY or UNIQUE constraint, also with USING INDEX. A new unique index becomes a.Build, which
@@ -301,6 +309,8 @@ func (b *ddlBinder) addKeyByIndex(a *Alteration, con *pgquery.Constraint) error 
 	}
 	x := &t.Indexes[i]
 	switch {
+	case t.IsPartitioned():
+		return b.unsupported(con, "ADD CONSTRAINT USING INDEX on a partitioned table")
 	case x.Constraint:
 		return sqlstate.New(sqlstate.NotInPrerequisiteState, "index %q is already associated with a constraint", x.Name)
 	case x.Computes():
@@ -335,11 +345,23 @@ func (b *ddlBinder) addKeyByIndex(a *Alteration, con *pgquery.Constraint) error 
 //
 // Rows are stored by their primary key, so a new key moves all of them.
 func (b *ddlBinder) addPrimary(t *catalog.Table, con *pgquery.Constraint) error {
-	if old := t.Key[0]; t.Columns[old].Hidden {
+	if t.Key != nil && !t.HasPrimaryKey() {
+		old := t.Key[0]
 		t.Columns[old], t.Key = catalog.Column{Type: t.Columns[old].Type, Hidden: true, WasKey: true}, nil
 	}
 	_, err := b.createKey(t, con)
 	return err
+}
+
+// dropKey drops an index by its ID, or the primary key for 0.
+func (b *ddlBinder) dropKey(a *Alteration, id uint16, cascade bool) error {
+	if id == 0 {
+		return b.dropPrimary(a, cascade)
+	}
+	x := *a.Table.IndexByID(id)
+	a.Gone = append(a.Gone, x)
+	a.Table.Indexes = slices.DeleteFunc(a.Table.Indexes, func(o catalog.Index) bool { return o.ID == id })
+	return b.dropKeyReferrers(a, x, cascade)
 }
 
 // dropPrimary drops the primary key. Rows then have a hidden row id as their key.
@@ -368,7 +390,7 @@ func refuseWhileMoving(t *catalog.Table) error {
 // valid.
 func (b *ddlBinder) dropColumn(a *Alteration, i int, r *pgquery.RangeVar, cascade bool) error {
 	t := a.Table
-	if err := b.dropGeneratedReaders(a, i, r, cascade); err != nil {
+	if err := cmp.Or(refuseInPartitionKey(t, i, "drop"), b.dropGeneratedReaders(a, i, r, cascade)); err != nil {
 		return err
 	}
 	if err := dropTriggersUsing(t, i, cascade); err != nil {
@@ -402,10 +424,15 @@ func BindDefault(schema *catalog.Schema, c *catalog.Column) (*plan.Query, error)
 	if err != nil {
 		return nil, err
 	}
+	return b.valueQuery(e, c), nil
+}
+
+// valueQuery returns a query that computes a value for a column.
+func (b *binder) valueQuery(e *plan.Expr, c *catalog.Column) *plan.Query {
 	id := b.newID()
 	return newQuery(plan.Query{
 		Rel:     &plan.Project{Input: &plan.Values{Rows: [][]*plan.Expr{{}}}, Columns: []plan.Computed{{ID: id, Expr: e}}},
 		Columns: []plan.Output{{Name: c.Name, ID: id, Type: c.Type}}, Last: b.lastID, Params: b.params, Facts: b.facts, Needs: b.needs,
 		Procedures: b.procedures,
-	}), nil
+	})
 }

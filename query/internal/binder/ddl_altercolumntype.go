@@ -1,6 +1,7 @@
 package binder
 
 import (
+	"cmp"
 	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -45,7 +46,7 @@ func (b *ddlBinder) alterType(t *catalog.Table, i int, d *pgquery.ColumnDef) err
 	if err := b.setColumnType(&next, d.TypeName); err != nil {
 		return err
 	}
-	if err := refuseRetypeForTriggers(t, i); err != nil {
+	if err := cmp.Or(refuseRetypeForTriggers(t, i), refuseInPartitionKey(t, i, "alter")); err != nil {
 		return err
 	}
 	typ := next.Type
@@ -146,6 +147,9 @@ func (w *tableRewrite) convertColumn(i int, oldType value.Type, c *catalog.Colum
 		var err error
 		if e, err = w.binder.expr(w.scope, using); err != nil {
 			return nil, err
+		}
+		if plan.ContainsSubquery(e) {
+			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cannot use subquery in transform expression")
 		}
 		if !isUntyped(e) && !IsAssignable(e.Type, c.Type) {
 			return nil, sqlstate.New(sqlstate.DatatypeMismatch, "result of USING clause for column %q cannot be cast automatically to type %v", c.Name, c.Type).

@@ -6,15 +6,13 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/inheritance"
 )
 
 // addCheck binds and names a CHECK constraint, adds it to a table as not yet validated, and returns its ID. It also
 // updates the table's Dependencies.
 func (b *ddlBinder) addCheck(t *catalog.Table, c *pgquery.Constraint) (uint16, error) {
 	at := b.positionOf(c.Location)
-	if c.IsNoInherit {
-		return 0, b.unsupported(c, "NO INHERIT")
-	}
 	inner := b.exprBinder()
 	s := inner.rowScope(t)
 	e, err := inner.checkCondition(s, c.RawExpr)
@@ -34,11 +32,15 @@ func (b *ddlBinder) addCheck(t *catalog.Table, c *pgquery.Constraint) (uint16, e
 	if used := columnsOf(s.sources[0], e); len(used) == 1 {
 		words = append(words, t.Columns[used[0]].Name)
 	}
+	if own := inheritance.Check(t, c.Conname); own != nil && own.Inherited && !t.IsPartition() && !c.IsNoInherit && b.sameCheck(t, own, &catalog.Check{Condition: text}) {
+		own.Inherited = false
+		return own.ID, nil
+	}
 	name, err := b.constraintName(t, c.Conname, words, "check", at)
 	if err != nil {
 		return 0, err
 	}
-	t.Checks = append(t.Checks, catalog.Check{ID: t.AddConstraint(), Name: name, Condition: text, Unvalidated: true})
+	t.Checks = append(t.Checks, catalog.Check{ID: t.AddConstraint(), Name: name, Condition: text, Unvalidated: true, NoInherit: c.IsNoInherit})
 	t.Dependencies = b.schema.DependenciesOf(t)
 	return t.LastIndex, nil
 }

@@ -125,6 +125,9 @@ func rebindIndexes(t *catalog.Table, rename func(name string) string) error {
 			}
 		}
 	}
+	if t.IsPartitioned() {
+		return b.rebindIndex(t, t.EditInheritance().Key, rename)
+	}
 	return nil
 }
 

@@ -151,16 +151,6 @@ func (b *resolver) indexSuffix(method string, e *pgquery.IndexElem, t value.Type
 	return suffix, nil
 }
 
-// remapIndexForm returns a copy of an index form with move applied to the positions of its INCLUDE columns.
-func remapIndexForm(f *catalog.IndexForm, move func([]int) []int) *catalog.IndexForm {
-	if f == nil {
-		return nil
-	}
-	next := *f
-	next.Include = move(f.Include)
-	return &next
-}
-
 // usesColumn reports whether an index reads or includes a column, and so is dropped with it.
 func usesColumn(x *catalog.Index, column int) bool {
 	return slices.Contains(x.Inputs(), column) || x.Form != nil && slices.Contains(x.Form.Include, column)

@@ -96,38 +96,55 @@ func (b *ddlBinder) createTable(s *pgquery.CreateStmt) (*catalog.Table, error) {
 	if err := applyStorageOptions(t, s.Options, false); err != nil {
 		return nil, err
 	}
-	keys, like, err := b.createColumns(t, s.TableElts)
+	parents, err := b.inheritColumns(t, s)
 	if err != nil {
 		return nil, err
 	}
-	if err := b.bindGenerations(t); err != nil {
-		return nil, err
+	constraints, like, err := b.createColumns(t, s.TableElts)
+	if err == nil {
+		err = b.bindGenerations(t)
 	}
-	keys, others, err := b.splitConstraints(keys)
+	if err == nil && s.Partspec != nil {
+		err = b.bindPartitionBy(t, s)
+	}
+	if err == nil && s.Partbound != nil {
+		err = b.heirOfNew(t, parents[0]).addIndexes()
+	}
+	if err == nil {
+		err = b.createConstraints(t, constraints, like)
+	}
+	for i := 0; err == nil && i < len(parents); i++ {
+		err = b.heirOfNew(t, parents[i]).addConstraints()
+	}
 	if err != nil {
 		return nil, err
+	}
+	t.MarkAllValid() // there are no rows yet
+	return t, CheckPartitioned(t)
+}
+
+// createConstraints adds the keys and then the other constraints of a new table. like is from createColumns.
+func (b *ddlBinder) createConstraints(t *catalog.Table, constraints []*pgquery.Constraint, like []func() error) error {
+	keys, others, err := b.splitConstraints(constraints)
+	if err != nil {
+		return err
 	}
 	for _, c := range withoutRepeatedKeys(keys) {
 		if _, err := b.createKey(t, c); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	for _, copyConstraints := range like {
-		if err := copyConstraints(); err != nil {
-			return nil, err
-		}
+	if err := inOrder(like...); err != nil {
+		return err
 	}
 	if t.Key == nil {
 		t.Key = []int{len(t.Columns)}
 		t.Columns = append(t.Columns, hiddenKey())
 	}
-	for _, c := range others {
-		if _, err := b.addConstraint(t, c); err != nil {
-			return nil, err
-		}
+	for i := 0; err == nil && i < len(others); i++ {
+		_, err = b.addConstraint(t, others[i])
 	}
-	t.MarkAllValid() // there are no rows yet
-	return t, nil
+	return err
 }
 
 // refuseTableClauses returns an error if CREATE TABLE has an unsupported clause.
@@ -136,8 +153,6 @@ func (b *ddlBinder) refuseTableClauses(s *pgquery.CreateStmt) error {
 		name    string
 		present bool
 	}{
-		{"INHERITS", len(s.InhRelations) > 0 && s.Partbound == nil},
-		{"PARTITION", s.Partbound != nil || s.Partspec != nil},
 		{"CREATE TABLE OF a type", s.OfTypename != nil},
 		{"a WITH option other than a storage parameter", slices.ContainsFunc(s.Options, func(n *pgquery.Node) bool { return !isStorageOption(n.GetDefElem()) })},
 		{"TABLESPACE", !isDefaultTablespace(s.Tablespacename)},
@@ -166,11 +181,14 @@ func (b *ddlBinder) createColumns(t *catalog.Table, elements []*pgquery.Node) (k
 			like = append(like, copyConstraints)
 			continue
 		}
-		more, err := b.createColumn(t, n.GetColumnDef())
+		err := declareColumn(t, n.GetColumnDef().Colname, func(inherited *catalog.Column) error {
+			more, err := b.createColumn(t, n.GetColumnDef(), inherited)
+			keys = append(keys, more...)
+			return err
+		})
 		if err != nil {
 			return nil, nil, err
 		}
-		keys = append(keys, more...)
 	}
 	return keys, like, nil
 }
@@ -227,23 +245,15 @@ func isOptionOn(d *pgquery.DefElem) (on bool, err error) {
 func isDefaultTablespace(name string) bool { return name == "" || name == "pg_default" }
 
 // createColumn adds a column to a table. It returns the column's PRIMARY KEY, UNIQUE, FOREIGN KEY and CHECK
-// constraints, which the caller binds for the table.
-func (b *ddlBinder) createColumn(t *catalog.Table, d *pgquery.ColumnDef) (keys []*pgquery.Constraint, err error) {
+// constraints, which the caller binds for the table. inherited may be nil.
+func (b *ddlBinder) createColumn(t *catalog.Table, d *pgquery.ColumnDef, inherited *catalog.Column) (keys []*pgquery.Constraint, err error) {
 	at := b.positionOf(d.Location)
 	if t.Column(d.Colname) >= 0 {
 		return nil, sqlstate.New(sqlstate.DuplicateColumn, "column %q specified more than once", d.Colname).At(at)
 	}
-	c := catalog.Column{Name: d.Colname}
-	serial, isSerial := serialType(d.TypeName)
-	if isSerial {
-		c.Type.Kind = serial
-	} else if err = b.setColumnType(&c, d.TypeName); err != nil {
+	c, isSerial, err := b.typedColumn(d, inherited)
+	if err != nil {
 		return nil, err
-	}
-	if d.CollClause != nil {
-		if c.ASCIICase, err = b.asciiCase(d.CollClause, c.Type); err != nil {
-			return nil, err
-		}
 	}
 	seen := map[pgquery.ConstrType]bool{}
 	for _, n := range d.Constraints {
@@ -273,6 +283,27 @@ func (b *ddlBinder) createColumn(t *catalog.Table, d *pgquery.ColumnDef) (keys [
 	}
 	t.Columns = append(t.Columns, c)
 	return keys, nil
+}
+
+// typedColumn returns a new column with its type and collation. That of a partition has those of the inherited column.
+func (b *ddlBinder) typedColumn(d *pgquery.ColumnDef, inherited *catalog.Column) (c catalog.Column, isSerial bool, err error) {
+	switch {
+	case d.TypeName == nil && inherited == nil:
+		return c, false, sqlstate.New(sqlstate.UndefinedColumn, "column %q does not exist", d.Colname).At(b.positionOf(d.Location))
+	case d.TypeName == nil:
+		c = *inherited
+		c.Default = ""
+		return c, false, nil
+	}
+	c.Name = d.Colname
+	c.Type.Kind, isSerial = serialType(d.TypeName)
+	if !isSerial {
+		err = b.setColumnType(&c, d.TypeName)
+	}
+	if err == nil && d.CollClause != nil {
+		c.ASCIICase, err = b.asciiCase(d.CollClause, c.Type)
+	}
+	return c, isSerial, err
 }
 
 // columnConstraint applies a constraint to c, the next column of t. It reports whether the constraint belongs to the table instead,

@@ -30,19 +30,14 @@ func (b *ddlBinder) createLike(t *catalog.Table, l *pgquery.TableLikeClause) (co
 		return nil, err
 	}
 	copies := func(part uint32) bool { return l.Options&part != 0 }
-	positions := map[int]int{}
-	for i, c := range from.Columns {
+	for _, c := range from.Columns {
 		if c.Hidden {
 			continue
 		}
-		positions[i] = len(t.Columns)
 		next := catalog.Column{Name: c.Name, Type: c.Type, NotNull: c.NotNull, Domain: c.Domain, ASCIICase: c.ASCIICase}
 		switch {
 		case c.Identity != "" && copies(likeIdentity):
 			next.Identity = c.Identity
-			if err := b.addColumnSequence(t, len(t.Columns), &next, nil); err != nil {
-				return nil, err
-			}
 		case c.Identity == "" && copies(likeDefaults):
 			next.Default = c.Default
 		}
@@ -52,17 +47,29 @@ func (b *ddlBinder) createLike(t *catalog.Table, l *pgquery.TableLikeClause) (co
 		if copies(likeComments) {
 			next.Comment = c.Comment
 		}
-		t.Columns = append(t.Columns, next)
+		err := declareColumn(t, c.Name, func(*catalog.Column) (err error) {
+			if t.Column(c.Name) >= 0 {
+				return sqlstate.New(sqlstate.DuplicateColumn, "column %q specified more than once", c.Name)
+			}
+			if next.Identity != "" {
+				err = b.addColumnSequence(t, len(t.Columns), &next, nil)
+			}
+			t.Columns = append(t.Columns, next)
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
 	}
 	return func() error {
 		if copies(likeIndexes) {
-			if err := b.copyIndexes(t, from, positions); err != nil {
+			if err := b.copyIndexes(t, from); err != nil {
 				return err
 			}
 		}
 		if copies(likeConstraints) {
 			for _, c := range slices.Clone(from.Checks) {
-				c.ID = t.AddConstraint()
+				c.ID, c.Inherited = t.AddConstraint(), false
 				t.Checks = append(t.Checks, c)
 			}
 		}
@@ -71,40 +78,35 @@ func (b *ddlBinder) createLike(t *catalog.Table, l *pgquery.TableLikeClause) (co
 	}, nil
 }
 
-// copyIndexes gives t the primary key and the finished indexes of from. positions maps the columns of from to those of t.
-func (b *ddlBinder) copyIndexes(t, from *catalog.Table, positions map[int]int) error {
-	move := func(columns []int) []int {
-		list := make([]int, len(columns))
-		for i, c := range columns {
-			if list[i] = positions[c]; c < 0 { // an expression of an index
-				list[i] = c
-			}
-		}
-		return list
-	}
-	if !from.Columns[from.Key[0]].Hidden {
+// copyIndexes gives t the primary key and the finished indexes of from.
+func (b *ddlBinder) copyIndexes(t, from *catalog.Table) (err error) {
+	if from.HasPrimaryKey() {
 		if t.Key != nil {
 			return sqlstate.New(sqlstate.InvalidTableDefinition, "multiple primary keys for table %q are not allowed", t.Name)
 		}
-		t.Key = move(from.Key)
+		t.Key = t.ColumnsOf(from, from.Key)
 	}
 	for _, x := range from.Indexes {
-		if x.Filling {
-			continue
+		if err == nil && !x.Filling {
+			err = b.copyIndex(t, from, x)
 		}
-		label := "idx"
-		if x.Constraint {
-			label = "key"
-		}
-		next := catalog.Index{
-			Columns: move(x.Columns), Unique: x.Unique, NullsNotDistinct: x.NullsNotDistinct, Constraint: x.Constraint, HasTokens: x.Inverted(),
-			Expressions: x.Expressions, Condition: x.Condition, Reads: move(x.Reads), Form: remapIndexForm(x.Form, move),
-		}
-		var err error
-		if next.Name, err = b.indexName(t, next, label, 0); err != nil {
-			return err
-		}
-		t.AddIndex(next)
 	}
-	return nil
+	return err
+}
+
+// copyIndex gives t an index of from, under a new name.
+func (b *ddlBinder) copyIndex(t, from *catalog.Table, x catalog.Index) (err error) {
+	label := "idx"
+	if x.Constraint {
+		label = "key"
+	}
+	x.Name, x.HasTokens = "", x.Inverted()
+	x.Columns, x.Reads = t.ColumnsOf(from, x.Columns), t.ColumnsOf(from, x.Reads)
+	if x.Form != nil {
+		x.Form = new(*x.Form)
+		x.Form.Include = t.ColumnsOf(from, x.Form.Include)
+	}
+	x.Name, err = b.indexName(t, x, label, 0)
+	t.AddIndex(x)
+	return err
 }

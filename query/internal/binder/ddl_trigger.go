@@ -41,6 +41,9 @@ func BindTrigger(schema *catalog.Schema, sql string, s *pgquery.CreateTrigStmt) 
 	if err := bindTransitionTables(&g, s); err != nil {
 		return nil, g, err
 	}
+	if g.EachRow && s.TransitionRels != nil && (t.IsPartitioned() || schema.Parents(t) != nil) {
+		return nil, g, b.unsupported(s.Relation, "a ROW trigger with transition tables on a partitioned table, a partition or an inheritance child")
+	}
 	for _, n := range s.Columns {
 		i, err := tableColumn(t, n.GetString_().GetSval(), 0)
 		if err != nil {

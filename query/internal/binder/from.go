@@ -86,14 +86,11 @@ func (b *binder) fromTable(s *scope, r *pgquery.RangeVar, views viewAccess) (pla
 
 // scan binds a table in FROM, or one that the statement changes.
 func (b *binder) scan(t *catalog.Table, r *pgquery.RangeVar) (plan.Rel, []*source, error) {
-	scan := &plan.Scan{Table: t, Columns: make([]plan.ID, len(t.Columns))}
-	out := make([]namedColumn, len(t.Columns))
-	for i, c := range t.Columns {
-		scan.Columns[i] = b.newID()
-		out[i] = namedColumn{name: c.Name, id: scan.Columns[i], typ: b.columnType(&c), hidden: c.Hidden, from: system.PlaceOf(t, i)}
-	}
+	f := b.familyToRead(t, r)
+	scan, out := b.scanRows(t, f)
 	src, err := b.aliasedSource(out, r.Relname, r.Alias, nil, b.positionOf(r.Location))
 	if err == nil {
+		src.family = f
 		if t != b.keyless {
 			src.table = t
 		}

@@ -159,6 +159,8 @@ func (c *functionColumns) addBuiltIn(n *pgquery.Node) (err error) {
 		name := functionName(f)
 		if documentSeries[name].listFunction == function.JSONElements {
 			name = elementName
+		} else if name == partitionAncestors {
+			name, c.named = "relid", true
 		}
 		c.addColumn(name, e)
 	}

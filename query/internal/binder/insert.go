@@ -7,11 +7,11 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/inheritance"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/routine"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
-	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -48,6 +48,8 @@ type Change struct {
 	// be nil.
 	before                       []*catalog.Trigger
 	triggerInput, returningInput *plan.Project
+	// family is that of the table which the statement names, and may be nil. Table is then its table, or its only member.
+	family *inheritance.Family
 }
 
 // BindInsert binds an INSERT. The parameters are those of Bind.
@@ -63,6 +65,8 @@ func (b *binder) bindInsert(s *pgquery.InsertStmt) (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
+	b.family = b.familyToFill(t)
+	t = shapeOf(t, b.family)
 	b.requireOnTarget(t, catalog.MayInsert)
 	stmtScope := &scope{}
 	if s.WithClause != nil {
@@ -118,7 +122,7 @@ func (b *binder) buildUpsert(t *catalog.Table, rel plan.Rel, next []*plan.Expr, 
 		return nil, err
 	}
 	if c.Conflict, conflict.Check = conflict, check; check != nil {
-		b.rowsAsParameters(check, checked, t)
+		b.rowsAsParameters(check, checked)
 	}
 	return c, nil
 }
@@ -130,7 +134,7 @@ func (b *binder) buildUpsert(t *catalog.Table, rel plan.Rel, next []*plan.Expr, 
 func (b *binder) insertSource(stmtScope *scope, t *catalog.Table, into []int, s *pgquery.InsertStmt) (rel plan.Rel, out []namedColumn, err error) {
 	rel = &plan.Values{Rows: [][]*plan.Expr{{}}} // DEFAULT VALUES
 	if q := s.SelectStmt.GetSelectStmt(); q != nil {
-		b.expandDefaults(t, into, q)
+		q = b.expandDefaults(t, into, q)
 		if len(q.ValuesLists) == 1 && b.callsSeries(q.ValuesLists[0]) {
 			q = selectOfValues(q)
 		}
@@ -205,6 +209,8 @@ func isSingleTable(rel plan.Rel) bool {
 	switch r := rel.(type) {
 	case *plan.Scan:
 		return true
+	case *plan.Set: // of the members of a family
+		return true
 	case *plan.Filter:
 		return isSingleTable(r.Input)
 	case *plan.Project, *plan.Limit:
@@ -217,34 +223,37 @@ func isSingleTable(rel plan.Rel) bool {
 // row. Either is nil if there is no such row. It adds the triggers and the generated columns of t, and binds
 // RETURNING: r names the table there, and s has the statement's other tables.
 func (b *binder) buildChange(c *Change, rel plan.Rel, old []namedColumn, next []*plan.Expr, s *scope, r *pgquery.RangeVar, returning []*pgquery.Node) (*Change, error) {
+	c.Old, c.New, c.Once, c.family = old != nil, next != nil, isSingleTable(rel), b.family
+	var member *inheritance.Member
+	assigned := b.assigned
+	if c.Merges == nil {
+		member = b.soleMember(c.Event())
+	}
+	if member != nil {
+		c.Table, assigned = member.Table, member.Table.ColumnsOf(c.Table, assigned)
+		old, next = inMemberOrder(member, old), inMemberOrder(member, next)
+	}
 	t := c.Table
 	if err := refuseWhileMoving(t); err != nil {
 		return nil, err
 	}
-	c.Old, c.New, c.Once = old != nil, next != nil, isSingleTable(rel)
 	for i, e := range next {
-		if old != nil && (e.Op != plan.Column || e.ID != old[i].id || slices.Contains(b.assigned, i)) {
+		if old != nil && (e.Op != plan.Column || e.ID != old[i].id || slices.Contains(assigned, i)) {
 			c.Sets = append(c.Sets, i)
 		}
 	}
-	rel, next = b.withTriggerInput(c, rel, old, next, s.sources)
-	rel, completed, err := b.withCompletedRow(t, rel, old, next, s.sources)
+	rel, next, err := b.withNewRow(c, rel, old, next, s.sources)
 	if err != nil {
 		return nil, err
-	}
-	for i := range completed {
-		if old != nil && t.Columns[i].Generated != "" && (completed[i].Op != plan.Column || completed[i].ID != old[i].id) && !slices.Contains(c.Sets, i) {
-			c.Sets = append(c.Sets, i)
-		}
-	}
-	if next = completed; next != nil {
-		b.requireOfTable(t, c.Sets)
 	}
 	p, all, sets := b.projectOldAndNew(t, rel, old, next)
 	c.Rows, c.KeepsKeys = newQuery(plan.Query{Rel: p}), old != nil && next != nil && !hasKeyColumn(t, sets)
 	row := old
 	if next != nil {
 		row = all[len(old):]
+	}
+	if member != nil {
+		row = b.asFamilyRow(member, row, func(absent plan.Computed) { p.Columns = append(p.Columns, absent) })
 	}
 	if b.through != nil && (len(returning) > 0 || b.through.hasCheckOption()) {
 		if p, row, err = b.showChangedRow(c, p, all, row, s.sources); err != nil {
@@ -262,6 +271,26 @@ func (b *binder) buildChange(c *Change, rel plan.Rel, old []namedColumn, next []
 		}
 	}
 	return c, b.completeChange(c, all)
+}
+
+// withNewRow adds the steps between the row that a change proposes and the row that it stores, and returns the latter.
+func (b *binder) withNewRow(c *Change, rel plan.Rel, old []namedColumn, next []*plan.Expr, others []*source) (_ plan.Rel, _ []*plan.Expr, err error) {
+	t := c.Table
+	rel, next = b.withTriggerInput(c, rel, old, next, others)
+	if RoutedFamily(c) == nil { // otherwise each member completes its rows
+		if rel, next, err = b.withCompletedRow(t, rel, old, next, others); err != nil {
+			return nil, nil, err
+		}
+	}
+	for i, e := range next {
+		if old != nil && t.Columns[i].Generated != "" && (e.Op != plan.Column || e.ID != old[i].id) && !slices.Contains(c.Sets, i) {
+			c.Sets = append(c.Sets, i)
+		}
+	}
+	if next != nil {
+		b.requireOfTable(t, c.Sets)
+	}
+	return rel, next, nil
 }
 
 // completeChange sets the columns of c.Rows to all, and records there what the statement reads and needs.
@@ -287,8 +316,7 @@ func (b *binder) projectOldAndNew(t *catalog.Table, rel plan.Rel, old []namedCol
 		p.Columns = append(p.Columns, plan.Computed{ID: o.id, Expr: plan.ColumnRef(o.id, o.typ)})
 	}
 	for i, e := range next {
-		col := t.Columns[i]
-		n := namedColumn{name: col.Name, id: b.newID(), typ: b.columnType(&col), hidden: col.Hidden, from: system.PlaceOf(t, i)}
+		n := b.newColumn(t, i)
 		all = append(all, n)
 		p.Columns = append(p.Columns, plan.Computed{ID: n.id, Expr: e})
 		if old != nil && (e.Op != plan.Column || e.ID != old[i].id) {
@@ -304,13 +332,18 @@ func (b *binder) returningScope(c *Change, p *plan.Project, row []namedColumn, s
 	if err != nil {
 		return nil, err
 	}
+	t := c.Table
+	if b.family != nil {
+		t = b.family.Parent
+	}
 	if b.through == nil {
-		src.table = c.Table
+		src.table = t
+		b.addTableOID(p, src)
 	}
 	if b.inserts && b.through == nil {
 		b.addXmax(p, src, c.Old)
 	}
-	src.setNamespace(b.through.named(c.Table).SchemaName(), r.Alias)
+	src.setNamespace(b.through.named(t).SchemaName(), r.Alias)
 	return &scope{ctes: s.ctes, sources: append([]*source{src}, s.sources...), place: "RETURNING"}, nil
 }
 
@@ -380,17 +413,23 @@ func (b *binder) insertValues(s *scope, t *catalog.Table, into []int, named bool
 	return v, out, nil
 }
 
-// expandDefaults replaces DEFAULT in VALUES lists by the default of the column. It modifies the syntax tree q.
-func (b *binder) expandDefaults(t *catalog.Table, into []int, q *pgquery.SelectStmt) {
-	for _, list := range q.ValuesLists {
+// expandDefaults returns q with the default of the column for each DEFAULT in its VALUES lists. q stays as it is, to be bound again.
+func (b *binder) expandDefaults(t *catalog.Table, into []int, q *pgquery.SelectStmt) *pgquery.SelectStmt {
+	expanded := q
+	for row, list := range q.ValuesLists {
 		for i, n := range list.GetList().GetItems() {
-			if n.GetSetToDefault() != nil && i < len(into) {
-				if e, err := b.parseDefault(&t.Columns[into[i]]); err == nil {
-					n.Node = e.Node
-				}
+			if n.GetSetToDefault() == nil || i >= len(into) {
+				continue
+			}
+			if expanded == q {
+				expanded = proto.CloneOf(q)
+			}
+			if e, err := b.parseDefault(&t.Columns[into[i]]); err == nil {
+				expanded.ValuesLists[row].GetList().Items[i] = e
 			}
 		}
 	}
+	return expanded
 }
 
 // defaultOrNull binds the default of a column. It is null if there is none.

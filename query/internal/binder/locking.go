@@ -55,13 +55,14 @@ func (b *binder) locking(s *scope, q *pgquery.SelectStmt, outermost bool) (list 
 		if outermost && src.view == nil { // lockedTable has recorded the privileges for a view
 			b.requirePrivilege(l.Table, catalog.MayUpdate)
 		}
-		for _, i := range l.Table.Key {
-			c := src.columns[i]
-			l.Key = append(l.Key, len(out))
-			c.id, c.name, c.hidden = b.newID(), "", true
-			out, exprs = append(out, c), append(exprs, plan.ColumnRef(src.columns[i].id, c.typ))
+		for _, key := range src.storedKeys(l.Table) {
+			l.Table, l.Key = key.table, nil
+			for _, e := range key.parts {
+				l.Key = append(l.Key, len(out))
+				out, exprs = append(out, namedColumn{id: b.newID(), typ: e.Type, hidden: true}), append(exprs, e)
+			}
+			list = append(list, *l)
 		}
-		list = append(list, *l)
 	}
 	return list, out, exprs, nil
 }

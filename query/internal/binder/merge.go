@@ -32,7 +32,7 @@ func (b *binder) bindMerge(s *pgquery.MergeStmt) (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := w.target.table
+	t := w.table
 	clauses, err := b.mergeClauses(w, s.MergeWhenClauses)
 	if err != nil {
 		return nil, err
@@ -98,6 +98,8 @@ func (b *binder) bindMergedRows(s *pgquery.MergeStmt) (*changedRows, error) {
 	switch {
 	case err != nil:
 		return nil, err
+	case t.IsPartitioned() && !s.Relation.Inh:
+		return nil, b.unsupported(s.Relation, "MERGE into ONLY a partitioned table")
 	case len(s.ReturningList) > 0:
 		return nil, b.unsupported(s.Relation, "MERGE with RETURNING")
 	}
@@ -121,13 +123,14 @@ func (b *binder) bindMergedRows(s *pgquery.MergeStmt) (*changedRows, error) {
 		return nil, err
 	}
 	on, err := b.condition(in, s.JoinCondition, "JOIN/ON")
-	return &changedRows{t, &plan.Join{Kind: plan.Left, Left: from, Right: target, On: on}, in.sources[0], in}, err
+	b.family = targetSources[0].family
+	return &changedRows{shapeOf(t, b.family), &plan.Join{Kind: plan.Left, Left: from, Right: target, On: on}, in.sources[0], in}, err
 }
 
 // mergeClauses binds the WHEN clauses. Those for rows without a match cannot refer to the target.
 func (b *binder) mergeClauses(w *changedRows, list []*pgquery.Node) (clauses []mergeClause, err error) {
-	t, unconditional := w.target.table, map[bool]bool{}
-	key := w.target.columns[t.Key[0]]
+	t, unconditional := w.table, map[bool]bool{}
+	key := w.target.identity()[0]
 	for _, n := range list {
 		when := n.GetMergeWhenClause()
 		matched := when.MatchKind == pgquery.MergeMatchKind_MERGE_WHEN_MATCHED
@@ -138,7 +141,7 @@ func (b *binder) mergeClauses(w *changedRows, list []*pgquery.Node) (clauses []m
 			return nil, sqlstate.New(sqlstate.SyntaxError, "unreachable WHEN clause specified after unconditional WHEN clause")
 		}
 		// A key column is never null in a stored row, so it is null exactly if the left join found no match.
-		s, c := w.others(), mergeClause{applies: &plan.Expr{Op: plan.IsNull, Type: plan.Boolean, Args: []*plan.Expr{plan.ColumnRef(key.id, key.typ)}}}
+		s, c := w.others(), mergeClause{applies: &plan.Expr{Op: plan.IsNull, Type: plan.Boolean, Args: []*plan.Expr{key}}}
 		if matched {
 			s, c.applies = w.scope, plan.Negation(c.applies)
 		}

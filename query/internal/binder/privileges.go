@@ -14,7 +14,7 @@ import (
 // requirePrivilege records that the statement needs privileges on a table, or on the given columns of it. Tables stay
 // in the order in which the statement names them.
 func (b *resolver) requirePrivilege(t *catalog.Table, privileges catalog.Privileges, columns ...int) {
-	i := slices.IndexFunc(b.needs, func(n plan.RequiredPrivilege) bool { return n.Table == t && n.View == nil })
+	i := slices.IndexFunc(b.needs, func(n plan.RequiredPrivilege) bool { return n.Table != nil && n.Table.ID == t.ID && n.View == nil })
 	if i < 0 {
 		i = len(b.needs)
 		b.needs = append(b.needs, plan.RequiredPrivilege{Table: t})

@@ -8,6 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/inheritance"
 	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/internal/nesting"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
@@ -173,6 +174,8 @@ type binder struct {
 	callsStored bool
 	// through are the views through which the statement changes its table.
 	through viewChain
+	// family is that of the table which the statement changes; may be nil.
+	family *inheritance.Family
 	// keyless is a table that is bound as if it had no primary key; may be nil.
 	keyless *catalog.Table
 	// cursorKey is for WHERE CURRENT OF; may be nil.

@@ -7,6 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/inheritance"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -38,12 +39,13 @@ type source struct {
 	name       string
 	namespace  string // of a table without an alias, empty for other sources
 	columns    []namedColumn
-	table      *catalog.Table // nil for other sources
-	view       *lockedView    // a view in a query with a locking clause; nil for other sources
-	single     bool           // a function with one column, to which the source's name also refers
-	definition *catalog.Table // of a view, nil for other sources
-	returns    *value.Type    // of a function that returns records, nil for other sources
-	outerJoin  *nullableSide  // nil unless an outer join adds null rows for the source
+	table      *catalog.Table      // nil for other sources
+	family     *inheritance.Family // of that table, or of the table below view; may be nil
+	view       *lockedView         // a view in a query with a locking clause; nil for other sources
+	single     bool                // a function with one column, to which the source's name also refers
+	definition *catalog.Table      // of a view, nil for other sources
+	returns    *value.Type         // of a function that returns records, nil for other sources
+	outerJoin  *nullableSide       // nil unless an outer join adds null rows for the source
 }
 
 // schemaQualified returns the source name for a reference with a schema, such as other.t.c: both names, separated by a

@@ -14,11 +14,9 @@ import (
 )
 
 // seriesNames are the set-returning functions.
-var seriesNames = append(slices.Concat(slices.Sorted(maps.Keys(documentSeries)), jsonRecordSetFunctions), "generate_series", "generate_subscripts", "string_to_table", splitToTable, regexpMatches, "unnest", expandArray, partitionAncestors, listeningChannels, explodePrivileges)
+var seriesNames = append(slices.Concat(slices.Sorted(maps.Keys(documentSeries)), jsonRecordSetFunctions), "generate_series", "generate_subscripts", "string_to_table", splitToTable, regexpMatches, "unnest", expandArray, partitionAncestors, partitionTree, listeningChannels, explodePrivileges)
 
-// partitionAncestors returns the tables above a partition: none, as there are no partitions. psql lists foreign keys with
-// it.
-const partitionAncestors = "pg_partition_ancestors"
+const partitionAncestors, partitionTree = "pg_partition_ancestors", "pg_partition_tree"
 
 // listeningChannels returns the channels on which the session listens.
 const listeningChannels = "pg_listening_channels"
@@ -150,10 +148,8 @@ func (b *binder) setFunctionFor(name string, args []*plan.Expr, at int) (r plan.
 			r.To, err = b.callFunction("array_upper", args, at)
 		}
 		return r, r.Type, err
-	case name == partitionAncestors && len(args) == 1:
-		r.Type, r.List = value.Type{Kind: value.Text}, &plan.Expr{Op: plan.Constant, Type: value.ArrayOf(value.Type{Kind: value.Text}), Value: value.NewArray(nil)}
-		typ, _ = system.Type("regclass")
-		return r, typ, nil
+	case name == partitionAncestors || name == partitionTree:
+		return b.partitionRows(name, args, at)
 	case name == explodePrivileges:
 		r, err = b.privilegeRecords(args, at)
 		return r, system.PrivilegeRecord, err
@@ -209,6 +205,26 @@ func (b *binder) generateSeries(args []*plan.Expr, at int) (r plan.SetFunction, 
 	}
 	if err == nil && len(args) == 3 {
 		r.By, err = b.coerce(args[2], stepType, "argument")
+	}
+	return r, r.Type, err
+}
+
+// partitionRows returns the SetFunction for pg_partition_ancestors or pg_partition_tree.
+func (b *binder) partitionRows(name string, args []*plan.Expr, at int) (r plan.SetFunction, typ value.Type, err error) {
+	if len(args) != 1 {
+		return r, typ, errNoFunction(name, args, at)
+	}
+	r.Type = mustType("regclass")
+	if args[0], err = b.castTo(args[0], r.Type, at); err != nil {
+		return r, typ, err
+	}
+	if name == partitionTree {
+		r.Type = value.AnonymousRecord([]value.Field{
+			{Name: "relid", Type: r.Type}, {Name: "parentrelid", Type: r.Type}, {Name: "isleaf", Type: plan.Boolean}, {Name: "level", Type: value.Type{Kind: value.Int4}},
+		})
+	}
+	if r.List, err = b.callFunction(name+" list", args, at); err == nil {
+		r.List.Type = value.ArrayOf(r.Type)
 	}
 	return r, r.Type, err
 }

@@ -40,8 +40,8 @@ func HasParameters(r *SubqueryResult) bool { return r.firstParam > 0 }
 
 // BindSubquery binds a subquery that runs before the statement. Its columns keep the types that the statement
 // needs: a char(n) is not padded, and an untyped literal has the kind Null.
-func BindSubquery(schema *catalog.Schema, sql string, s *pgquery.SelectStmt, params []value.Type, returned ...SubqueryResult) (*plan.Query, error) {
-	return bind(context.Background(), schema, sql, s, params, returned, true)
+func BindSubquery(ctx context.Context, schema *catalog.Schema, sql string, s *pgquery.SelectStmt, params []value.Type, returned ...SubqueryResult) (*plan.Query, error) {
+	return bind(ctx, schema, sql, s, params, returned, true)
 }
 
 // ResultPlaceholder returns the syntax tree that represents the n-th result, from 1, that Bind gets. No SQL

@@ -47,6 +47,9 @@ func (b *binder) withSystemColumns(rel plan.Rel, sources []*source, table uint32
 	src := sources[0]
 	for _, c := range *b.systemColumns {
 		n := c.version
+		if slices.ContainsFunc(src.columns, func(own namedColumn) bool { return own.system && own.name == c.name }) { // a family has its OIDs
+			continue
+		}
 		if c.name == tableOID {
 			n = int64(table)
 		} else if !isSystem {
@@ -59,6 +62,16 @@ func (b *binder) withSystemColumns(rel plan.Rel, sources []*source, table uint32
 	}
 	return p
 }
+
+// addTableOID adds the column tableoid to the row that a change returns, if the statement names it.
+func (b *binder) addTableOID(p *plan.Project, row *source) {
+	constants := b.withSystemColumns(noRows, []*source{row}, system.TableOID(row.table), false)
+	if constants, ok := constants.(*plan.Project); ok {
+		p.Columns = append(p.Columns, constants.Columns...)
+	}
+}
+
+var noRows = new(plan.Values)
 
 // addXmax adds the column xmax to the row that an INSERT returns, if the statement names it. Applications use it to find out
 // whether ON CONFLICT has updated a row: in PostgreSQL it is then the ID of the transaction, and otherwise 0.

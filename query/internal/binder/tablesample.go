@@ -43,9 +43,7 @@ func (b *binder) fromSample(s *scope, r *pgquery.RangeTableSample, views viewAcc
 			return nil, nil, err
 		}
 		draw = &plan.Expr{Op: plan.Call, Type: double, Func: function.Scalars(function.SampleDraw)[0], Args: []*plan.Expr{seed}}
-		for _, i := range sampled.table.Key {
-			draw.Args = append(draw.Args, plan.ColumnRef(sampled.columns[i].id, sampled.columns[i].typ))
-		}
+		draw.Args = append(draw.Args, sampled.identity()...)
 	}
 	fraction := &plan.Expr{Op: plan.Call, Type: double, Func: function.Scalars(function.SampleFraction)[0], Args: []*plan.Expr{percent}}
 	return &plan.Filter{Input: rel, Cond: &plan.Expr{Op: plan.Compare, Test: plan.Less, Type: plan.Boolean, Args: []*plan.Expr{draw, fraction}}}, sources, nil

@@ -22,8 +22,11 @@ func (c *Change) Event() catalog.Event {
 // withTriggerInput adds the projection whose rows the BEFORE row triggers of a change get, if it has any: the old row, the proposed one
 // next, and the columns of others, the other joined tables. It returns that, and the row as the triggers return it.
 func (b *binder) withTriggerInput(c *Change, rel plan.Rel, old []namedColumn, next []*plan.Expr, others []*source) (plan.Rel, []*plan.Expr) {
-	if c.before = beforeRowTriggers(c); len(c.before) == 0 {
-		return rel, next
+	if RoutedFamily(c) == nil { // otherwise the rows pass their members here
+		c.before = beforeRowTriggers(c)
+		if len(c.before) == 0 {
+			return rel, next
+		}
 	}
 	p := keepColumns(rel, old, nil)
 	var after []*plan.Expr

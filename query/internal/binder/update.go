@@ -208,7 +208,8 @@ func (b *binder) bindChangedRows(e catalog.Event, r *pgquery.RangeVar, with *pgq
 		}
 		s = in
 	}
-	w := &changedRows{t, rel, sources[0], s}
+	b.family = sources[0].family
+	w := &changedRows{shapeOf(t, b.family), rel, sources[0], s}
 	return w, b.filterChangedRows(w, cond)
 }
 

@@ -209,6 +209,9 @@ func namedAs(t *catalog.Table, row []namedColumn) []namedColumn {
 	for i, c := range t.Columns {
 		out[i] = namedColumn{name: c.Name, id: row[i].id, typ: row[i].typ, hidden: c.Hidden, from: system.PlaceOf(t, i)}
 	}
+	if len(row) > len(out) && row[len(out)].system { // the OID of a family's row
+		out = append(out, row[len(out)])
+	}
 	return out
 }
 
@@ -237,16 +240,16 @@ func (b *binder) viewSource(r *pgquery.RangeVar, row, shown []namedColumn) (*sou
 
 // scanThroughViews binds the rows of the table t that the view r shows, for UPDATE and DELETE.
 func (b *binder) scanThroughViews(t *catalog.Table, r *pgquery.RangeVar) (plan.Rel, []*source, error) {
-	scan, row := &plan.Scan{Table: t}, make([]namedColumn, len(t.Columns))
-	for i, c := range t.Columns {
-		row[i] = namedColumn{id: b.newID(), typ: b.columnType(&c)}
-		scan.Columns = append(scan.Columns, row[i].id)
-	}
+	f := b.familyToRead(t, b.through[len(b.through)-1].source.Query.FromClause[0].GetRangeVar())
+	scan, row := b.scanRows(t, f)
 	rel, shown, err := b.showThroughViews(scan, row, row, hideOtherRows)
 	if err != nil {
 		return nil, nil, err
 	}
 	src, err := b.viewSource(r, row, shown)
+	if err == nil {
+		src.family = f
+	}
 	return rel, []*source{src}, err
 }
 
@@ -257,6 +260,9 @@ func (b *binder) showChangedRow(c *Change, p *plan.Project, all, row []namedColu
 	filter, kept := keepAllRows, slices.Clone(all)
 	if c.New && (c.Old || !b.upserts) { // see Conflict.Check
 		filter = checkNewRows
+	}
+	if b.family != nil {
+		kept = append(kept, row...)
 	}
 	for _, src := range others {
 		kept = append(kept, src.columns...)
@@ -305,11 +311,8 @@ func (b *binder) conflictOnTable(t *catalog.Table, clause *pgquery.OnConflictCla
 
 // bindInsertCheck binds Conflict.Check for the table t, without its parameters. row is the operator that needs them.
 func (b *binder) bindInsertCheck(t *catalog.Table) (q *plan.Query, row *plan.Values, err error) {
-	row, columns := &plan.Values{}, make([]namedColumn, len(t.Columns))
-	for i, c := range t.Columns {
-		columns[i] = namedColumn{id: b.newID(), typ: b.columnType(&c)}
-		row.Columns = append(row.Columns, columns[i].id)
-	}
+	row = &plan.Values{}
+	columns := b.parameterRow(row, t)
 	rel, _, err := b.showThroughViews(row, columns, columns, checkNewRows)
 	return newQuery(plan.Query{Rel: rel, Columns: []plan.Output{{ID: columns[0].id, Type: columns[0].typ}}, Last: b.lastID, Procedures: b.procedures}), row, err
 }

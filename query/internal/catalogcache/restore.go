@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/archive"
-	"github.com/phantomdb/phantomdb/query/internal/catalogedit"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -64,11 +64,7 @@ func (c archiveCatalog) Reserve(ctx context.Context, tx *txn.Tx, rows []txn.Row,
 	var note restoredNote
 	switch b := catalog.Backup(rows); {
 	case q.Table != "":
-		_, schema, e := c.db.lockSchema(ctx, tx, &catalogedit.Log{Direct: true})
-		if e != nil {
-			return p, e
-		}
-		note.Table, list, err = b.ReserveTable(ctx, tx, schema, c.sourceDatabase(q), q.Table, q.As)
+		list, err = c.reserveTables(ctx, tx, b, q, &note)
 	case q.Database != "":
 		note.Database, list, err = b.ReserveDatabase(ctx, tx, q.Database, q.As)
 	default:
@@ -99,11 +95,7 @@ func (c archiveCatalog) Publish(ctx context.Context, tx *txn.Tx, rows []txn.Row,
 	case note.Table == nil:
 		return b.PublishAll(ctx, tx, archive.ProgressKeys)
 	}
-	_, schema, err := c.db.lockSchema(ctx, tx, &catalogedit.Log{Direct: true})
-	if err != nil {
-		return err
-	}
-	return b.PublishTable(ctx, tx, schema, c.sourceDatabase(q), q.Table, note.Table)
+	return c.publishTables(ctx, tx, b, q, &note)
 }
 
 // Abandon schedules the removal of the data that a canceled restore has written.
@@ -116,7 +108,11 @@ func (c archiveCatalog) Abandon(ctx context.Context, tx *txn.Tx, rows []txn.Row,
 	case note.Database != nil:
 		return catalog.AbandonDatabase(ctx, tx, note.Database)
 	case note.Table != nil:
-		return catalog.AbandonTable(tx, note.Table)
+		err := catalog.AbandonTable(tx, note.Table)
+		for _, t := range note.Descendants {
+			err = errors.Join(err, catalog.AbandonTable(tx, t))
+		}
+		return err
 	}
 	return catalog.Backup(rows).AbandonAll(tx)
 }
@@ -124,6 +120,7 @@ func (c archiveCatalog) Abandon(ctx context.Context, tx *txn.Tx, rows []txn.Row,
 // A restoredNote is the catalog's record of a restore: the table or the database that is being
 // restored, or neither for the whole cluster.
 type restoredNote struct {
-	Table    *catalog.Table       `json:",omitempty"`
-	Database *catalog.Renumbering `json:",omitempty"`
+	Table       *catalog.Table       `json:",omitempty"`
+	Descendants []*catalog.Table     `json:",omitempty"` // of Table, in the order of catalog.Backup.TableTree
+	Database    *catalog.Renumbering `json:",omitempty"`
 }

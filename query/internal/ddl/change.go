@@ -3,6 +3,7 @@ package ddl
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -74,6 +75,9 @@ func (ch *Change) Run(ctx context.Context) (tag string, filled int, err error) {
 	if err = ch.requireCallFormat(ch.node); err == nil {
 		filled, err = ch.dispatch(ctx, tag)
 	}
+	if errors.Is(err, errInherited) {
+		err = ch.Host.InTransaction(ctx, func() error { return ch.changeSchemaInBlock(ctx) })
+	}
 	if err != nil {
 		return "", 0, err
 	}
@@ -141,6 +145,9 @@ func (ch *Change) prepareSchemaChange(ctx context.Context, tx *txn.Tx, schema *c
 func (ch *Change) withPreparation(ctx context.Context, fn catalogcache.ChangeFunc) catalogcache.ChangeFunc {
 	return func(tx *txn.Tx, schema *catalog.Schema) error {
 		schema, err := ch.prepareSchemaChange(ctx, tx, schema)
+		if err == nil {
+			err = ch.requireBlockForRelatives(schema)
+		}
 		if err != nil {
 			return err
 		}

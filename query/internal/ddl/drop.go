@@ -90,6 +90,14 @@ func (ch *Change) dropObjects(ctx context.Context, tx *txn.Tx, schema *catalog.S
 			names, r.names[name] = append(names, name), true
 		}
 	}
+	before := schema
+	for _, name := range names {
+		if t := schema.Table(name); t != nil && t.IsPartitioned() {
+			for _, below := range schema.Descendants(t) {
+				r.names[below.QualifiedName()] = true
+			}
+		}
+	}
 	for _, name := range names {
 		next, err := kind.drop(ch, tx, schema, name, r)
 		_, bare := catalog.SplitName(name)
@@ -100,6 +108,7 @@ func (ch *Change) dropObjects(ctx context.Context, tx *txn.Tx, schema *catalog.S
 			schema = next
 		case schema.IsNameTaken(name):
 			return errOtherKind(schema.Table(name), bare, kind)
+		case before.IsNameTaken(name): // it has gone with another
 		case d.MissingOk:
 			ch.noticeSkipped("%s %q does not exist", kind.name, bare)
 		default:
@@ -181,6 +190,9 @@ func (ch *Change) dropNamed(tx *txn.Tx, schema *catalog.Schema, name string, r *
 // and stored SQL that depend on them; without, it fails if there are any.
 func (ch *Change) dropRelation(tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, r *dropSet) (*catalog.Schema, error) {
 	schema, err := ch.dropTableDependents(tx, schema, t, r)
+	if err == nil && t.IsParent() {
+		schema, err = ch.dropChildren(tx, schema, t, r)
+	}
 	if err == nil {
 		schema, err = ch.dropReferencesToSequences(tx, schema, t, t.Sequences, "table "+t.Name, r)
 	}

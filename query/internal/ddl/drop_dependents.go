@@ -75,7 +75,7 @@ func describeSQL(schema *catalog.Schema, p catalog.StoredSQL) string {
 	return map[catalog.PartKind]string{
 		catalog.DefaultPart: "default value for column " + p.Name + " of " + table, catalog.GeneratedPart: "column " + p.Name + " of " + table,
 		catalog.CheckPart: "constraint " + p.Name + " on " + table, catalog.IndexPart: "index " + p.Name,
-		catalog.TriggerPart: "trigger " + p.Name + " on " + table, catalog.ViewPart: table,
+		catalog.TriggerPart: "trigger " + p.Name + " on " + table, catalog.ViewPart: table, catalog.PartitionKeyPart: table,
 	}[p.Kind]
 }
 
@@ -101,7 +101,7 @@ func (ch *Change) dropPartOfTable(tx *txn.Tx, schema *catalog.Schema, p catalog.
 	}
 	t := old.Copy()
 	switch column := t.Column(p.Name); {
-	case p.Kind == catalog.ViewPart:
+	case p.Kind == catalog.ViewPart, p.Kind == catalog.PartitionKeyPart:
 		r.names[old.QualifiedName()] = true // views can depend on each other
 		return ch.dropRelation(tx, schema, old, r)
 	case p.Kind == catalog.IndexPart && slices.ContainsFunc(t.Indexes, func(x catalog.Index) bool { return x.Name == p.Name }):

@@ -171,8 +171,23 @@ func (ch *Change) requireCallFormat(statement *pgquery.Node) error {
 
 // clauseOfFormat5 names a part of a syntax tree whose meaning nodes of format 4 do not know. It is empty for other parts.
 func clauseOfFormat5(n any) string {
-	if s, ok := n.(*pgquery.IndexStmt); ok && slices.Contains([]string{opclass.GiST, opclass.SPGiST, opclass.BRIN}, s.AccessMethod) {
-		return "USING " + s.AccessMethod
+	switch n := n.(type) {
+	case *pgquery.IndexStmt:
+		if slices.Contains([]string{opclass.GiST, opclass.SPGiST, opclass.BRIN}, n.AccessMethod) {
+			return "USING " + n.AccessMethod
+		}
+	case *pgquery.CreateStmt:
+		if n.Partspec != nil || n.InhRelations != nil {
+			return "a partitioned or inheriting table"
+		}
+	case *pgquery.AlterTableCmd:
+		if otherRelative(n) != nil {
+			return "inheritance"
+		}
+	case *pgquery.Constraint:
+		if n.IsNoInherit {
+			return "NO INHERIT"
+		}
 	}
 	return ""
 }

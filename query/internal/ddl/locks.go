@@ -2,6 +2,7 @@ package ddl
 
 import (
 	"context"
+	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -19,9 +20,16 @@ import (
 
 // namedLocks returns the locks of the tables that the statement names.
 func (ch *Change) namedLocks(schema *catalog.Schema) (list []tablelock.Request) {
+	relatives, only := ch.changedRelatives(schema)
 	add := func(t *catalog.Table, mode lock.Mode) {
 		if t != nil {
 			list = append(list, tablelock.Of(t, mode))
+		}
+		// The statement cannot begin again once it has written the rows or entries of one child.
+		if t != nil && t.IsParent() && slices.Contains(relatives, t) && !only && !slices.ContainsFunc(ch.node.GetAlterTableStmt().GetCmds(), changesParents) {
+			for _, below := range schema.Descendants(t) {
+				list = append(list, tablelock.Of(below, mode))
+			}
 		}
 	}
 	named := func(r *pgquery.RangeVar) *catalog.Table { return schema.Table(syntax.RelationName(schema, r)) }
@@ -29,12 +37,19 @@ func (ch *Change) namedLocks(schema *catalog.Schema) (list []tablelock.Request) 
 	case n.GetAlterTableStmt() != nil:
 		for _, c := range n.GetAlterTableStmt().Cmds {
 			add(named(n.GetAlterTableStmt().Relation), alterMode(c))
+			if other := otherRelative(c.GetAlterTableCmd()); other != nil {
+				add(named(other), lock.Exclusive)
+			}
 			def := c.GetAlterTableCmd().Def
 			for _, constraint := range append([]*pgquery.Node{def}, def.GetColumnDef().GetConstraints()...) {
 				if parent := constraint.GetConstraint().GetPktable(); parent != nil {
 					add(named(parent), lock.Exclusive)
 				}
 			}
+		}
+	case n.GetCreateStmt() != nil:
+		for _, parent := range n.GetCreateStmt().InhRelations {
+			add(named(parent.GetRangeVar()), lock.Exclusive)
 		}
 	case n.GetIndexStmt().GetConcurrent():
 		add(named(n.GetIndexStmt().Relation), lock.ShareUpdateExclusive)
@@ -75,7 +90,7 @@ func alterMode(n *pgquery.Node) lock.Mode {
 	switch c.Subtype {
 	case pgquery.AlterTableType_AT_EnableTrig, pgquery.AlterTableType_AT_EnableAlwaysTrig, pgquery.AlterTableType_AT_EnableReplicaTrig,
 		pgquery.AlterTableType_AT_EnableTrigAll, pgquery.AlterTableType_AT_EnableTrigUser, pgquery.AlterTableType_AT_DisableTrig,
-		pgquery.AlterTableType_AT_DisableTrigAll, pgquery.AlterTableType_AT_DisableTrigUser:
+		pgquery.AlterTableType_AT_DisableTrigAll, pgquery.AlterTableType_AT_DisableTrigUser, pgquery.AlterTableType_AT_AttachPartition:
 		return lock.Exclusive
 	}
 	switch {

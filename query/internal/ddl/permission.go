@@ -179,6 +179,11 @@ func (p schemaPermit) createTable(s *pgquery.CreateStmt) error {
 	if err := p.createRelation(s.Relation); err != nil {
 		return err
 	}
+	for _, parent := range s.InhRelations {
+		if err := p.requireRelationOwner(parent.GetRangeVar()); err != nil {
+			return err
+		}
+	}
 	for _, n := range s.TableElts {
 		if like := n.GetTableLikeClause(); like != nil {
 			if err := p.requireOnTable(like.Relation, catalog.MaySelect); err != nil {
@@ -278,6 +283,11 @@ func (p schemaPermit) alterTable(s *pgquery.AlterTableStmt) error {
 		return err
 	}
 	for _, n := range s.Cmds {
+		if c := n.GetAlterTableCmd(); c.Subtype == pgquery.AlterTableType_AT_AttachPartition || c.Subtype == pgquery.AlterTableType_AT_AddInherit {
+			if err := p.requireRelationOwner(otherRelative(c)); err != nil {
+				return err
+			}
+		}
 		d := n.GetAlterTableCmd().Def
 		for _, c := range append(d.GetColumnDef().GetConstraints(), d) {
 			err := p.foreignKey(c.GetConstraint())

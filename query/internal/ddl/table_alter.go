@@ -9,6 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
+	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
 	"github.com/phantomdb/phantomdb/query/internal/sqlerror"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
@@ -52,44 +53,49 @@ func (ch *Change) alterTableIn(ctx context.Context, tx *txn.Tx, schema *catalog.
 	if ch.noticeAllSkipped(a); a.Table == nil {
 		return a, nil
 	}
+	return a, ch.applyAlteration(ctx, tx, schema, a)
+}
+
+// applyAlteration is alterTableIn after binding.
+func (ch *Change) applyAlteration(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, a *binder.Alteration) error {
 	old := schema.Table(a.Table.QualifiedName())
 	moves, err := ch.reshard(old, a.Table)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if a.Rewrites = a.Rewrites || moves; a.Rewrites && ch.Host.Tx() == nil {
-		return nil, errRewrite
+		return errRewrite
 	}
 	if err := ch.requireColumnFormat(a.Table.Columns); err != nil {
-		return nil, err
+		return err
 	}
 	if err := ch.requireConstraintFormat(a.Table); err != nil {
-		return nil, err
+		return err
 	}
 	if err := ch.permitValidation(ctx, schema, a); err != nil {
-		return nil, err
+		return err
 	}
 	if err := ch.requireDefaultFormat(schema, old, a.Table); err != nil {
-		return nil, err
+		return err
 	}
 	if err := ch.refusePendingChecks(tx, old, a.Table); err != nil {
-		return nil, err
+		return err
 	}
 	if schema, err = ch.dropViewsOfColumns(ctx, tx, schema, old, a.Table); err != nil {
-		return nil, err
+		return err
 	}
 	ch.noticeCascade(describeForeignKeys(schema, a.Cascaded))
 	if schema, err = dropForeignKeys(tx, schema, a.Cascaded); err != nil {
-		return nil, err
+		return err
 	}
 	if schema, err = ch.alterSequencesOf(ctx, tx, schema, a); err != nil {
-		return nil, err
+		return err
 	}
 	old = schema.Table(old.QualifiedName())
 	if a.Rewrites || !slices.Equal(a.Table.Key, old.Key) { // outside a transaction block, moveRows adds a key
-		return a, ch.rewriteTable(ctx, tx, schema, old, a)
+		return ch.rewriteTable(ctx, tx, schema, old, a)
 	}
-	return a, ch.alterInPlace(ctx, tx, schema, old, a)
+	return ch.alterInPlace(ctx, tx, schema, old, a)
 }
 
 // noticeAllSkipped adds the notices of an alteration's IF EXISTS and IF NOT EXISTS.
@@ -132,7 +138,7 @@ func (ch *Change) alterInPlace(ctx context.Context, tx *txn.Tx, schema *catalog.
 	if err != nil {
 		return err
 	}
-	if old.View == nil && !slices.ContainsFunc(ch.node.GetAlterTableStmt().GetCmds(), affectsWriters) {
+	if old.View == nil && ch.node.GetAlterTableStmt() != nil && !slices.ContainsFunc(ch.node.GetAlterTableStmt().GetCmds(), affectsWriters) {
 		schema, err = schema.AlterSparingWriters(tx, a.Table)
 	} else {
 		schema, err = schema.Alter(tx, old, a.Table)
@@ -161,17 +167,12 @@ func affectsWriters(n *pgquery.Node) bool {
 // fails if that is null, the column is NOT NULL and the table has rows.
 func (ch *Change) setMissingValue(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, c *catalog.Column) error {
 	q, err := binder.BindDefault(schema, c)
-	if err == nil {
-		err = ch.requirePrivileges(ctx, schema, q.Needs)
-	}
 	if err != nil {
 		return err
 	}
-	rows, err := ch.Host.Query(ctx, tx, q, nil)
-	if err != nil {
+	if v, err := ch.evaluate(ctx, tx, schema, q); err != nil {
 		return err
-	}
-	if v := rows[0][0]; !v.IsNull() {
+	} else if !v.IsNull() {
 		text := v.String()
 		c.Former = &text
 		return nil
@@ -183,6 +184,18 @@ func (ch *Change) setMissingValue(ctx context.Context, tx *txn.Tx, schema *catal
 		return err
 	}
 	return errNulls(t, c.Name)
+}
+
+// evaluate returns the value of a query of one expression, if the role may call its functions.
+func (ch *Change) evaluate(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, q *plan.Query) (value.Value, error) {
+	if err := ch.requirePrivileges(ctx, schema, q.Needs); err != nil {
+		return value.Value{}, err
+	}
+	rows, err := ch.Host.Query(ctx, tx, q, nil)
+	if err != nil {
+		return value.Value{}, err
+	}
+	return rows[0][0], nil
 }
 
 // errNulls is the error of existing rows with nulls in a column that becomes NOT NULL.
@@ -197,7 +210,7 @@ func (ch *Change) refuseNulls(ctx context.Context, tx *txn.Tx, schema *catalog.S
 	if t.Columns[column].Type.Kind == value.Record { // on a record, IS NULL tests the fields
 		test = "pg_catalog.num_nulls(" + syntax.QuoteName(name) + ") = 1"
 	}
-	found, err := ch.findsRow(ctx, tx, schema, "select 1 from "+syntax.QuotedTable(t)+" where "+test+" limit 1", false)
+	found, err := ch.findsRow(ctx, tx, schema, "select 1 from only "+syntax.QuotedTable(t)+" where "+test+" limit 1", false)
 	if found {
 		return errNulls(t, name)
 	}

@@ -21,7 +21,7 @@ func (ch *Change) createTable(ctx context.Context) error {
 	var t *catalog.Table
 	closed := false
 	create := func(tx *txn.Tx, schema *catalog.Schema) (err error) {
-		if t, err = ch.createTableIn(tx, schema); err == nil && !closed && schema.HidesOthers(t) {
+		if t, err = ch.createTableIn(ctx, tx, schema); err == nil && !closed && schema.HidesOthers(t) {
 			return errShadows
 		}
 		return err
@@ -47,7 +47,7 @@ func (ch *Change) createTable(ctx context.Context) error {
 
 // createTableIn adds the table of CREATE TABLE and its sequences to the catalog in tx, without creating shards. With
 // IF NOT EXISTS it can return the existing table.
-func (ch *Change) createTableIn(tx *txn.Tx, schema *catalog.Schema) (*catalog.Table, error) {
+func (ch *Change) createTableIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) (*catalog.Table, error) {
 	s := ch.node.GetCreateStmt()
 	ch.notices = nil
 	if t := schema.Table(binder.NewRelationName(schema, s.Relation)); s.IfNotExists && t != nil {
@@ -67,5 +67,16 @@ func (ch *Change) createTableIn(tx *txn.Tx, schema *catalog.Schema) (*catalog.Ta
 	if err := cmp.Or(ch.requireConstraintFormat(t), ch.requireDefaultFormat(schema, nil, t)); err != nil {
 		return nil, err
 	}
-	return ch.createSharded(tx, schema, t)
+	for _, parent := range schema.Parents(t) {
+		if schema, err = ch.admitChild(ctx, schema, parent, t, s.Partbound); err != nil {
+			return nil, err
+		}
+	}
+	if t, err = ch.createSharded(tx, schema, t); err != nil || s.Partbound == nil {
+		return t, err
+	}
+	if schema, err = ch.currentSchema(ctx, schema); err == nil {
+		_, err = ch.validateDefault(ctx, schema, t)
+	}
+	return t, err
 }

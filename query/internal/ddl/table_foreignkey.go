@@ -93,8 +93,17 @@ func dropIndexDependents(tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, x
 	return dropForeignKeys(tx, schema, list)
 }
 
-// renameReferences makes foreign keys refer to the new name of a table. Both names are qualified.
+// renameReferences makes foreign keys and children refer to the new name of a table. Both names are qualified.
 func renameReferences(tx *txn.Tx, schema *catalog.Schema, from, to string) (*catalog.Schema, error) {
+	for t := range schema.TablesWith(schemaindex.Parent.Text(from)) {
+		c := t.Copy()
+		parents := c.EditInheritance().Parents
+		parents[slices.Index(parents, from)] = to
+		var err error
+		if schema, err = schema.Alter(tx, t, c); err != nil {
+			return nil, err
+		}
+	}
 	for t := range schema.TablesWith(schemaindex.References.Text(from)) {
 		c := t.Copy()
 		for i := range c.ForeignKeys {
@@ -113,11 +122,22 @@ func renameReferences(tx *txn.Tx, schema *catalog.Schema, from, to string) (*cat
 // truncatedTables returns the tables of a TRUNCATE, and checks the privilege on them. With CASCADE it adds the tables
 // that refer to them; without, such a table is an error.
 func (ch *Change) truncatedTables(tx *txn.Tx, schema *catalog.Schema, s *pgquery.TruncateStmt) (list []*catalog.Table, err error) {
+	var inherited []*catalog.Table // these need no privilege
 	for _, n := range s.Relations {
 		t, err := binder.Table(schema, ch.sql, n.GetRangeVar())
 		if err != nil {
 			return nil, err
 		}
+		if !slices.Contains(list, t) {
+			list = append(list, t)
+		}
+		if n.GetRangeVar().Inh {
+			inherited = append(inherited, schema.Descendants(t)...)
+		} else if t.IsPartitioned() {
+			return nil, sqlstate.New(sqlstate.WrongObjectType, "cannot truncate only a partitioned table")
+		}
+	}
+	for _, t := range inherited {
 		if !slices.Contains(list, t) {
 			list = append(list, t)
 		}
@@ -139,7 +159,7 @@ func (ch *Change) truncatedTables(tx *txn.Tx, schema *catalog.Schema, s *pgquery
 		}
 	}
 	for _, t := range list {
-		if a := ch.Identity.LastAuthority(); a != nil {
+		if a := ch.Identity.LastAuthority(); a != nil && !slices.Contains(inherited, t) {
 			if err := a.Require(acl.TableObject(t), catalog.MayTruncate); err != nil {
 				return nil, err
 			}

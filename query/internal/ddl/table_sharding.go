@@ -36,10 +36,13 @@ func (ch *Change) setSharding(t *catalog.Table) error {
 	return t.CheckShardKey(t.Shard)
 }
 
-// createSharded adds a new table to the catalog, sharded as setSharding says.
+// createSharded adds a new table to the catalog, sharded as setSharding says. By default a partition has the SHARD BY of its parent.
 func (ch *Change) createSharded(tx *txn.Tx, schema *catalog.Schema, t *catalog.Table) (*catalog.Table, error) {
 	if err := ch.setSharding(t); err != nil {
 		return nil, err
+	}
+	if parent := schema.PartitionParent(t); parent != nil && ch.shardBy.By == "" && !parent.AutoSharded && parent.HasPrimaryKey() == t.HasPrimaryKey() {
+		t.SetSharding(parent.Group.Method, parent.Group.Buckets, t.ColumnsOf(parent, parent.Shard))
 	}
 	t.Access = ch.newAccess(schema, catalog.TableObject, t.SchemaName())
 	created, _, err := schema.Create(tx, t, t.Group.Method, t.Group.Buckets, t.Shard)

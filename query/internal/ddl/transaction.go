@@ -24,8 +24,13 @@ func (ch *Change) changeSchemaInBlock(ctx context.Context) error {
 	switch n := ch.node; {
 	case n.GetCreateStmt() != nil:
 		var t *catalog.Table
-		if t, err = ch.createTableIn(ch.Host.Tx(), schema); err == nil {
+		if t, err = ch.createTableIn(ctx, ch.Host.Tx(), schema); err == nil {
 			err = ch.createShards(ctx, t, nil) // the transaction may write rows next
+		}
+	case n.GetAlterTableStmt() != nil && n.GetAlterTableStmt().Cmds[0].GetAlterTableCmd().Def.GetPartitionCmd() != nil:
+		_, err = binder.BindAlter(schema, ch.sql, n.GetAlterTableStmt())
+		if err == nil {
+			return ch.changeParents(ctx, schema)
 		}
 	case n.GetIndexStmt() != nil:
 		err = ch.createIndexInBlock(ctx, schema)
@@ -37,7 +42,13 @@ func (ch *Change) changeSchemaInBlock(ctx context.Context) error {
 	default:
 		err = ch.catalogChange(ctx)(ch.Host.Tx(), schema)
 	}
-	return err
+	if err == nil {
+		err = ch.changeRelatives(ctx, schema)
+	}
+	if err != nil {
+		return err
+	}
+	return ch.changeParents(ctx, schema)
 }
 
 // beginSchemaChange returns the schema that a statement of the transaction block is about to change. It locks the tables that

@@ -183,7 +183,7 @@ func (ch *Change) validateDomain(ctx context.Context, tx *txn.Tx, schema *catalo
 				column += ` collate "default"`
 			}
 			for _, check := range added {
-				sql := "select 1 from (select " + column + " as value from " + syntax.QuotedTable(t) + ") t where not (" + check.Condition + ") limit 1"
+				sql := "select 1 from (select " + column + " as value from only " + syntax.QuotedTable(t) + ") t where not (" + check.Condition + ") limit 1"
 				found, err := ch.findsRow(ctx, tx, schema, sql, !next.Domain.WholeTypes)
 				if found {
 					err = sqlstate.New(sqlstate.CheckViolation, "column %q of table %q contains values that violate the new constraint", c.Name, t.Name)

@@ -382,7 +382,7 @@ func (d *distributor) limitAll(r *Limit) Rel {
 		c.Offset = d.distributeSubqueries(r.Offset)
 	}
 	g, ok := in.(*Gather)
-	if !ok || r.Count == nil || !isKeyValue(c.Count) || c.Offset != nil && !isKeyValue(c.Offset) {
+	if !ok || r.Count == nil || !IsKeyValue(c.Count) || c.Offset != nil && !IsKeyValue(c.Offset) {
 		return c
 	}
 	limited := *g

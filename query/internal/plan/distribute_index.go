@@ -198,7 +198,7 @@ func (d *distributor) cheapestIndex(s *Scan, conds []*Expr) (best *indexPath) {
 // indexCandidate returns the path for a scan of index x, without a cost. It is nil if the index cannot answer the query. It also returns
 // the conditions in terms of the path's scan, and the rows that are in the index.
 func (d *distributor) indexCandidate(s *Scan, x *catalog.Index, conds []*Expr) (w *indexPath, _ []*Expr, from Rel) {
-	return d.indexCandidateFor(s, x, conds, isKeyValue)
+	return d.indexCandidateFor(s, x, conds, IsKeyValue)
 }
 
 // indexCandidateFor is indexCandidate with the test for the values that can bound the path.

@@ -77,7 +77,7 @@ func (d *distributor) withTokenSearch(in Rel, cond *Expr) Rel {
 	if !ok || s.Table.Index != 0 {
 		return in
 	}
-	m := d.tokenMatcher(s, Conjuncts(cond), isKeyValue)
+	m := d.tokenMatcher(s, Conjuncts(cond), IsKeyValue)
 	if m == nil || s.isReadByKey(cond) {
 		return in
 	}

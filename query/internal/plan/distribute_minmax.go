@@ -45,7 +45,7 @@ func hasOneValue(e *Expr, r Rel) bool {
 	case *Filter:
 		return slices.ContainsFunc(Conjuncts(r.Cond), func(c *Expr) bool {
 			fixes := func(i int) bool {
-				return isSameOperand(sortOperand(c.Args[i]), sortOperand(e)) && isKeyValue(c.Args[1-i])
+				return isSameOperand(sortOperand(c.Args[i]), sortOperand(e)) && IsKeyValue(c.Args[1-i])
 			}
 			return c.Op == Compare && c.Test == Equal && (fixes(0) || fixes(1))
 		}) || hasOneValue(e, r.Input)
@@ -85,7 +85,7 @@ func (d *distributor) extremeRow(a *Aggregation, r *Aggregate) *Limit {
 
 // seekPlan returns the plan by which a limit reads only the first rows of its tables, and its goal. The plan is nil if there is none.
 func (d *distributor) seekPlan(r *Limit) (*orderedPlan, goal) {
-	if r.Count == nil || !isKeyValue(r.Count) || r.Offset != nil && !isKeyValue(r.Offset) || ReadsWorkingTable(r) {
+	if r.Count == nil || !IsKeyValue(r.Count) || r.Offset != nil && !IsKeyValue(r.Offset) || ReadsWorkingTable(r) {
 		return nil, goal{}
 	}
 	g := d.goalOf(r.Input, rowsToRead(r.Count, r.Offset))

@@ -269,7 +269,7 @@ func (d *distributor) orderedLimit(r *Limit, g goal) *orderedPlan {
 		return d.orderedAbove(r, g, below, len(g.keys))
 	}
 	n, all := commonKeys(g.keys, sortKeysOf(r.Input)), d.rows(r)
-	if n == 0 && len(g.keys) > 0 || all < 4*g.rows(all) || r.Offset != nil && !isKeyValue(r.Offset) {
+	if n == 0 && len(g.keys) > 0 || all < 4*g.rows(all) || r.Offset != nil && !IsKeyValue(r.Offset) {
 		return nil
 	}
 	if below.keys = nil; r.Offset != nil { // the Sort below decides which rows pass

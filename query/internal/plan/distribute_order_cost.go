@@ -26,7 +26,7 @@ const (
 
 // limit distributes a Limit.
 func (d *distributor) limit(r *Limit) Rel {
-	if r.Count == nil || r.isBarrier() || !isKeyValue(r.Count) || r.Offset != nil && !isKeyValue(r.Offset) {
+	if r.Count == nil || r.isBarrier() || !IsKeyValue(r.Count) || r.Offset != nil && !IsKeyValue(r.Offset) {
 		return d.limitAll(r)
 	}
 	g := d.goalOf(r.Input, rowsToRead(r.Count, r.Offset))
@@ -178,7 +178,7 @@ func (d *distributor) workPerRow(r Rel) (cost float64) {
 func (d *distributor) tableWork(s *Scan, conds []*Expr) float64 {
 	cost := costSeek*float64(max(s.Table.Group.Buckets, 1)) + costScanned*d.rows(s)
 	byKey := &indexPath{scan: s, entries: s.Table}
-	if byKey.bound(conds, isKeyValue); byKey.conds != nil {
+	if byKey.bound(conds, IsKeyValue); byKey.conds != nil {
 		cost = min(cost, costSeek*float64(byKey.bucketsPerSeek())+costEntry*d.rows(addFilter(s, withPrefixRanges(byKey.conds))))
 	}
 	if len(conds) > 0 && isUniqueLookup(&Filter{s, Conjunction(conds)}) {

@@ -56,7 +56,7 @@ func (d *distributor) orderedTable(table Rel, s *Scan, conds []*Expr, g goal) (b
 		return d.orderedAroundNulls(t, conds, g)
 	}
 	// The rows that an inverted index finds are too hard to estimate to look for them elsewhere.
-	searches := d.tokenMatcher(s, t.conds, isKeyValue) != nil
+	searches := d.tokenMatcher(s, t.conds, IsKeyValue) != nil
 	all, bestIsSafe := d.work(table), false
 	for _, path := range d.orderPaths(t) {
 		if searches && !path.exact {
@@ -102,9 +102,9 @@ func isSameOperand(a, b *Expr) bool {
 
 // isFixed reports whether an expression has one value in all rows that are found.
 func (t *filteredTable) isFixed(e *Expr) bool {
-	return isKeyValue(e) || slices.ContainsFunc(t.conds, func(c *Expr) bool {
+	return IsKeyValue(e) || slices.ContainsFunc(t.conds, func(c *Expr) bool {
 		is := func(i int) bool { return isSameOperand(sortOperand(c.Args[i]), e) }
-		return c.Op == IsNull && is(0) || c.Op == Compare && c.Test == Equal && (is(0) && isKeyValue(c.Args[1]) || is(1) && isKeyValue(c.Args[0]))
+		return c.Op == IsNull && is(0) || c.Op == Compare && c.Test == Equal && (is(0) && IsKeyValue(c.Args[1]) || is(1) && IsKeyValue(c.Args[0]))
 	})
 }
 
@@ -146,7 +146,7 @@ func (d *distributor) orderedAroundNulls(t *filteredTable, conds []*Expr, g goal
 func (d *distributor) orderPaths(t *filteredTable) []*orderPath {
 	s := t.scan
 	byKey := &indexPath{scan: s, entries: s.Table, covering: true}
-	byKey.bound(t.conds, isKeyValue)
+	byKey.bound(t.conds, IsKeyValue)
 	list := []*orderPath{d.newOrderPath(t, byKey, nil, s)}
 	for i := range s.Table.Indexes {
 		x := &s.Table.Indexes[i]

@@ -70,13 +70,13 @@ func (f *Windowed) lookahead() (rows *Expr, peers, ok bool) {
 		if f.Name == "lag" {
 			rows = &Expr{Op: Negate, Type: rows.Type, Args: []*Expr{rows}}
 		}
-		return rows, false, isKeyValue(rows)
+		return rows, false, IsKeyValue(rows)
 	case end.Open, f.Agg == nil && f.Name != "first_value" && f.Name != "last_value" && f.Name != "nth_value":
 		return nil, false, false
 	case end.By == nil || end.Before:
 		return nil, f.Frame.Unit != Rows, true
 	default:
-		return end.By, false, f.Frame.Unit == Rows && end.By.Kind() == value.Int8 && isKeyValue(end.By)
+		return end.By, false, f.Frame.Unit == Rows && end.By.Kind() == value.Int8 && IsKeyValue(end.By)
 	}
 }
 
@@ -144,13 +144,13 @@ func upperBound(c *Expr) (column ID, bound *Expr) {
 		return 0, nil
 	}
 	x, y, test := c.Args[0], c.Args[1], c.Test
-	if isKeyValue(x) {
+	if IsKeyValue(x) {
 		x, y, test = y, x, test.Mirror()
 	}
-	if !isKeyValue(y) || y.Kind() != value.Int8 || test != Less && test != LessEqual && test != Equal {
+	if !IsKeyValue(y) || y.Kind() != value.Int8 || test != Less && test != LessEqual && test != Equal {
 		return 0, nil
 	}
-	if bound = nonNegative(y); x.Op == Calculate && value.Op(x.N) == value.Sub && x.Args[1].Kind() == value.Int8 && isKeyValue(x.Args[1]) {
+	if bound = nonNegative(y); x.Op == Calculate && value.Op(x.N) == value.Sub && x.Args[1].Kind() == value.Int8 && IsKeyValue(x.Args[1]) {
 		x, bound = x.Args[0], foldDeep(rowsToRead(bound, nonNegative(x.Args[1])))
 	}
 	if x.Op != Column {

@@ -97,7 +97,7 @@ func (d *distributor) searchesByParams(r Rel) bool {
 	if isKeyLookup(f, nil) || d.rows(s) < minIndexedRows {
 		return false
 	}
-	if m := d.tokenMatcher(s, conds, isKeyValue); m != nil && slices.ContainsFunc(m.conds, d.hasOuterParam) {
+	if m := d.tokenMatcher(s, conds, IsKeyValue); m != nil && slices.ContainsFunc(m.conds, d.hasOuterParam) {
 		return true
 	}
 	return d.accessCost(s, conds) < d.accessCost(s, others) || d.cheapestSearch(s, conds) != nil && d.cheapestSearch(s, others) == nil

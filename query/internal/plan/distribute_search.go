@@ -150,7 +150,7 @@ func (d *distributor) filterUnion(s *Scan, conds []*Expr) *indexPath {
 		return float64(w.bucketsPerSeek()*costSeek) + w.matches*(costEntry+costFetch)
 	}}
 	w := t.cheapestUnion(conds)
-	if x, _ := UniqueKeysOf(s, conds, isKeyValue); w == nil || x != nil || d.rows != nil && !w.beatsScan(d.rows(s)) {
+	if x, _ := UniqueKeysOf(s, conds, IsKeyValue); w == nil || x != nil || d.rows != nil && !w.beatsScan(d.rows(s)) {
 		return nil
 	}
 	return w

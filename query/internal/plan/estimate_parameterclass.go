@@ -69,7 +69,7 @@ func scanParameterPredicates(s *Scan, conds []*Expr, k *OptimizerInput) (list []
 	byColumn := make([][]parameterBound, len(s.Columns))
 	for _, c := range conds {
 		c, optional := withoutNullGuard(c)
-		column, by := RestrictionOf(s, c, isKeyValue)
+		column, by := RestrictionOf(s, c, IsKeyValue)
 		bounds := slices.Concat(by.Limits, by.Points)
 		if len(bounds) == 0 || len(by.Points) > 1 {
 			continue

@@ -140,7 +140,7 @@ func UniqueKeysOf(s *Scan, conds []*Expr, isValue func(*Expr) bool) (*catalog.In
 
 // rangesOf is RangesOf for a filter in a fragment.
 func (r *Scan) rangesOf(key []int, conds []*Expr) *KeyRanges {
-	return RangesOf(r, key, conds, isKeyValue)
+	return RangesOf(r, key, conds, IsKeyValue)
 }
 
 // PrefixRange returns the range of a key of n columns in which the first ones have the given values.

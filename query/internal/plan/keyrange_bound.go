@@ -200,18 +200,18 @@ func (f *boundFinder) call(c *Expr) (column int, r Restriction) {
 	return column, r
 }
 
-// isKeyValue reports whether any node can compute an expression before it reads rows, as with now() - interval '1 day'.
-func isKeyValue(e *Expr) bool {
+// IsKeyValue reports whether any node can compute an expression before it reads rows, as with now() - interval '1 day'.
+func IsKeyValue(e *Expr) bool {
 	if e.Op == Column || e.Sub != nil || e.Op == Call && (e.Func.Volatile || e.Func.Local || e.Func.Session) {
 		return false
 	}
-	return !slices.ContainsFunc(e.Args, func(a *Expr) bool { return !isKeyValue(a) })
+	return !slices.ContainsFunc(e.Args, func(a *Expr) bool { return !IsKeyValue(a) })
 }
 
-// valuesOf returns the test whether a join can compute an expression for a row with some columns. For nil it is isKeyValue.
+// valuesOf returns the test whether a join can compute an expression for a row with some columns. For nil it is IsKeyValue.
 func valuesOf(outer ColumnSet) func(*Expr) bool {
 	if outer == nil {
-		return isKeyValue
+		return IsKeyValue
 	}
 	return func(e *Expr) bool { return !ContainsSubquery(e) && !IsVolatile(e) && ExprColumns(e).isSubsetOf(outer) }
 }

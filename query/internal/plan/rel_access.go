@@ -67,7 +67,7 @@ func (r *Scan) visitAccess(conds []*Expr, visit func(t *catalog.Table, index uin
 		}
 		return
 	}
-	if x, _ := UniqueKeysOf(r, conds, isKeyValue); x != nil {
+	if x, _ := UniqueKeysOf(r, conds, IsKeyValue); x != nil {
 		visit(r.Table, x.ID, false)
 		return
 	}

@@ -45,7 +45,7 @@ func (r *Scan) search(conds []*Expr, args []value.Value) (s Search) {
 			continue
 		}
 		for _, c := range conds {
-			at, by := RestrictionOf(r, c, isKeyValue)
+			at, by := RestrictionOf(r, c, IsKeyValue)
 			if v, known := valueWith(by.EqualTo(), args); at == i && known {
 				s.Columns, s.Values = append(s.Columns, i), append(s.Values, v)
 				break

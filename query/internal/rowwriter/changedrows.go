@@ -168,7 +168,7 @@ func (c *ChangedRows) Lock(ctx context.Context, tx *txn.Tx, change *binder.Chang
 	// The writer needs the stored form of rows with large values, and gets it with their locks.
 	o := txn.LockOptions{Mode: RowMode(change)}
 	o.Values = slices.ContainsFunc(c.Rows, func(row []value.Value) bool { return hasLarge(t, row[:len(t.Columns)]) })
-	err := c.lockKeys(ctx, tx, o, func(list []string, row []value.Value) []string { return append(list, t.RowKey(row[:len(t.Columns)])) })
+	err := c.lockKeys(ctx, tx, o, func(list []string, row []value.Value) []string { return append(list, binder.OldRowKey(change, row)) })
 	if err != nil || removed == nil {
 		return err
 	}

@@ -16,6 +16,7 @@ const (
 	Namespace                 // Text: its namespace
 	HashGroup                 // Number: the ID of its group, if it is sharded by hash
 	References                // Text: the qualified name of the parent of a foreign key
+	Parent                    // Text: the qualified name of a table from which it inherits, or of which it is a partition
 	OwnsSequence              // Number: the ID of a sequence that belongs to a column
 	Word                      // Number: see OfWord
 	IndexConstant             // Text: a constant in an expression or the predicate of an index, without quotes

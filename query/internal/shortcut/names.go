@@ -16,6 +16,7 @@ const (
 	CatalogLease  id = "CatalogLease"
 	BulkLoad      id = "BulkLoad"
 	BlockSample   id = "BlockSample"
+	Pruning       id = "Pruning"
 	ColumnScan    id = "ColumnScan"
 	Attachments   id = "Attachments"
 	CarriedValues id = "CarriedValues"

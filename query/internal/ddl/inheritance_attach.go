@@ -1,0 +1,180 @@
+package ddl
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/binder"
+	"github.com/phantomdb/phantomdb/query/internal/inheritance"
+	"github.com/phantomdb/phantomdb/query/internal/partition"
+	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
+	"github.com/phantomdb/phantomdb/query/internal/syntax"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/value"
+	"github.com/phantomdb/phantomdb/txn/lock"
+)
+
+// changesParents reports whether a command of ALTER TABLE is ATTACH or DETACH PARTITION, INHERIT or NO INHERIT.
+func changesParents(n *pgquery.Node) bool { return otherRelative(n.GetAlterTableCmd()) != nil }
+
+// otherRelative returns the partition or the parent that such a command names, nil for other commands.
+func otherRelative(c *pgquery.AlterTableCmd) *pgquery.RangeVar {
+	return cmp.Or(c.GetDef().GetPartitionCmd().GetName(), c.GetDef().GetRangeVar())
+}
+
+// changeParents runs the commands of an ALTER TABLE for which changesParents is true.
+func (ch *Change) changeParents(ctx context.Context, schema *catalog.Schema) (err error) {
+	s := ch.node.GetAlterTableStmt()
+	for _, n := range s.GetCmds() {
+		if !changesParents(n) || schema.Table(syntax.RelationName(schema, s.Relation)) == nil { // IF EXISTS, or an index
+			continue
+		}
+		if schema, err = ch.currentSchema(ctx, schema); err != nil {
+			return err
+		}
+		c, t := n.GetAlterTableCmd(), schema.Table(syntax.RelationName(schema, s.Relation))
+		other, err := binder.Table(schema, ch.sql, otherRelative(c))
+		switch {
+		case err != nil:
+		case c.Subtype == pgquery.AlterTableType_AT_AttachPartition:
+			err = ch.attach(ctx, schema, t, other, c.Def.GetPartitionCmd().Bound)
+		case c.Subtype == pgquery.AlterTableType_AT_AddInherit:
+			err = ch.attach(ctx, schema, other, t, nil)
+		case c.Subtype == pgquery.AlterTableType_AT_DropInherit && t.IsPartition():
+			err = sqlstate.New(sqlstate.WrongObjectType, "cannot change inheritance of a partition")
+		case c.Subtype == pgquery.AlterTableType_AT_DropInherit:
+			err = ch.detach(ctx, schema, other, t)
+		case !t.IsPartitioned():
+			err = sqlstate.New(sqlstate.InvalidObjectDefinition, "table %q is not partitioned", t.Name)
+		default:
+			err = ch.detach(ctx, schema, t, other)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// attach makes an existing table a child. spec is nil unless it becomes a partition.
+func (ch *Change) attach(ctx context.Context, schema *catalog.Schema, parent, old *catalog.Table, spec *pgquery.PartitionBoundSpec) error {
+	t := old.Copy()
+	if err := binder.AddParent(t, parent, spec != nil); err != nil {
+		return err
+	}
+	switch tree := inheritance.Tree(schema, old); {
+	case slices.Contains(tree, parent):
+		return sqlstate.New(sqlstate.DuplicateTable, "circular inheritance not allowed")
+	case spec != nil && len(tree) > 1 && !t.IsPartitioned():
+		return sqlstate.New(sqlstate.WrongObjectType, "cannot attach inheritance parent as partition")
+	case slices.ContainsFunc(t.Triggers, func(g catalog.Trigger) bool { return g.EachRow && g.OldTable+g.NewTable != "" }):
+		return sqlstate.New(sqlstate.FeatureNotSupported, "a ROW trigger with transition tables prevents table %q from becoming a child", t.Name)
+	}
+	if err := binder.CheckChild(schema, parent, t, sqlstate.DatatypeMismatch); err != nil {
+		return err
+	}
+	for i := 0; spec != nil && i < len(t.Columns); i++ {
+		t.Columns[i].Inherited = !t.Columns[i].Hidden
+	}
+	schema, err := ch.admitChild(ctx, schema, parent, t, spec)
+	if err == nil {
+		schema, err = schema.Alter(ch.Host.Tx(), old, t)
+	}
+	if err != nil || spec == nil {
+		return err
+	}
+	if schema, err = ch.validateBounds(ctx, schema, t); err == nil {
+		schema, err = ch.validateDefault(ctx, schema, t)
+	}
+	if err == nil {
+		_, err = ch.propagate(ctx, schema, binder.Adoption(parent), []*catalog.Table{t}, map[string]bool{})
+	}
+	return err
+}
+
+// admitChild gives t its bound, unless spec is nil, and changes the parent. That aborts the parent's writers, which do not know t.
+func (ch *Change) admitChild(ctx context.Context, schema *catalog.Schema, parent, t *catalog.Table, spec *pgquery.PartitionBoundSpec) (*catalog.Schema, error) {
+	var err error
+	if spec != nil {
+		t.Inheritance.Bound, err = binder.BindBound(schema.WithLocale(ch.locale()), ch.sql, parent, t.Name, spec, func(q *plan.Query) (value.Value, error) {
+			return ch.evaluate(ctx, ch.Host.Tx(), schema, q)
+		})
+	}
+	if err != nil {
+		return nil, err
+	}
+	next := parent.Copy()
+	next.EditInheritance().HasChildren = true
+	return schema.Alter(ch.Host.Tx(), parent, next)
+}
+
+// validateDefault is validateBounds for the default partition beside t, a new partition that takes some of its keys.
+func (ch *Change) validateDefault(ctx context.Context, schema *catalog.Schema, t *catalog.Table) (*catalog.Schema, error) {
+	p, err := inheritance.PartitionsOf(schema, schema.PartitionParent(t))
+	if err != nil || p.Default == partition.None || t.Inheritance.Bound.IsDefault() {
+		return schema, err
+	}
+	return ch.validateBounds(ctx, schema, p.Tables[p.Default])
+}
+
+// validateBounds returns an error if a partition has a row outside its new bounds. It aborts the writers that do not know these.
+func (ch *Change) validateBounds(ctx context.Context, schema *catalog.Schema, top *catalog.Table) (_ *catalog.Schema, err error) {
+	tx, tables := ch.Host.Tx(), inheritance.Storing(schema, top)
+	for _, t := range tables {
+		if schema, err = schema.Alter(tx, t, t.Copy()); err != nil {
+			return nil, err
+		}
+	}
+	err = ch.lockEdits(ctx)
+	for _, t := range tables {
+		check := func(rows [][]value.Value) error {
+			for _, row := range rows {
+				if ok, err := inheritance.IsInBounds(schema, t, rowwriter.PartitionKeys(ctx, t, row)); err != nil {
+					return err
+				} else if !ok {
+					return sqlstate.New(sqlstate.CheckViolation, "partition constraint of relation %q is violated by some row", t.Name).On(t.QualifiedName(), "", "")
+				}
+			}
+			return nil
+		}
+		if err == nil {
+			err = underLock(tx, func() error {
+				return rowwriter.ScanColumns(ctx, ch.Runner, tx, t, inheritance.BoundColumns(schema, t), 0, t.Group.Buckets, check)
+			})
+		}
+	}
+	return schema, err
+}
+
+// detach takes a parent from a table, which keeps its rows, columns, indexes and constraints.
+func (ch *Change) detach(ctx context.Context, schema *catalog.Schema, parent, old *catalog.Table) error {
+	if !slices.Contains(schema.Parents(old), parent) {
+		return sqlstate.New(sqlstate.UndefinedTable, "relation %q is not a partition or a child of relation %q", old.Name, parent.Name)
+	}
+	tx, t := ch.Host.Tx(), old.Copy()
+	if err := cmp.Or(ch.Host.RefusePendingChecks(tx, "ALTER TABLE", old), ch.lockTables(ctx, lock.KeyExclusive, inheritance.Tree(schema, old)...)); err != nil {
+		return err
+	}
+	h := t.EditInheritance()
+	h.Bound, h.Parents = nil, slices.DeleteFunc(h.Parents, func(name string) bool { return name == parent.QualifiedName() })
+	inheritance.KeepOrphans(schema, t)
+	t.Triggers = slices.DeleteFunc(t.Triggers, func(g catalog.Trigger) bool { return inheritance.Trigger(parent, g.Name) != nil })
+	schema, err := schema.Alter(tx, old, t)
+	if err != nil || !parent.IsPartitioned() {
+		return err
+	}
+	if schema, err = ch.propagate(ctx, schema, binder.ParentChange{Old: old, New: t}, schema.Children(t), map[string]bool{}); err != nil {
+		return err
+	}
+	for _, r := range schema.ReferencesTo(parent.QualifiedName()) { // no row may refer to one that leaves
+		if err == nil && !r.Unvalidated {
+			err = ch.validateRows(ctx, tx, schema, r.From, []uint16{r.ID})
+		}
+	}
+	return err
+}
