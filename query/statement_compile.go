@@ -52,15 +52,9 @@ func (st *statement) bind(ctx context.Context, c *compiled, n *pgquery.Node, lif
 	if st.refreshed != nil {
 		binder.MarkStored(n)
 	}
-	switch {
-	case st.kind == byLockingClause:
-		c.command = "SELECT"
-		q, err = binder.BindSubquery(ctx, c.schema, st.sql, n.GetSelectStmt(), params, st.returned...)
-	case st.embedded != nil && st.embedded.FormerTypes && n.GetSelectStmt() != nil:
-		c.command = "SELECT"
-		q, err = binder.BindFormer(ctx, c.schema, st.sql, n.GetSelectStmt(), params, st.returned...)
-	default:
-		q, err = c.bindStatement(ctx, st.session.Locale(), st.sql, n, st.session.cursors.CurrentKey, params, st.returned...)
+	q, err = st.bindTree(ctx, c, n, params)
+	if err == nil && slices.ContainsFunc(q.Tables, (*catalog.Table).HasRowSecurity) {
+		q, err = st.bindWithPolicies(ctx, c, n, params)
 	}
 	if err != nil {
 		return nil, err
@@ -88,6 +82,19 @@ func (st *statement) bind(ctx context.Context, c *compiled, n *pgquery.Node, lif
 	c.listTableLocks(q)
 	c.tableless = c.change == nil && !q.Tells && !q.Procedures && len(q.Tables) == 0 && !plan.ReadsTables(q.Rel) && len(q.Needs) == 0
 	return q, nil
+}
+
+// bindTree is bindStatement with the rules for the place of the statement.
+func (st *statement) bindTree(ctx context.Context, c *compiled, n *pgquery.Node, params []value.Type) (*plan.Query, error) {
+	switch {
+	case st.kind == byLockingClause:
+		c.command = "SELECT"
+		return binder.BindSubquery(ctx, c.schema, st.sql, n.GetSelectStmt(), params, st.returned...)
+	case st.embedded != nil && st.embedded.FormerTypes && n.GetSelectStmt() != nil:
+		c.command = "SELECT"
+		return binder.BindFormer(ctx, c.schema, st.sql, n.GetSelectStmt(), params, st.returned...)
+	}
+	return c.bindStatement(ctx, st.session.Locale(), st.sql, n, st.session.cursors.CurrentKey, params, st.returned...)
 }
 
 // actionsMayFire reports whether the foreign keys of the tables that are related to a change can fire triggers.
@@ -342,6 +349,9 @@ func (c *Copy) permit(ctx context.Context, schema *catalog.Schema) error {
 	a, err := c.s.authority(ctx)
 	if err != nil || a.Super && c.table.Dependencies == nil { // a dependency could be a SECURITY DEFINER function
 		return err
+	}
+	if a.Answer(binder.Question{Table: c.table}) {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "COPY FROM not supported with row-level security").With("", "Use INSERT statements instead.")
 	}
 	calls, err := binder.CallsOfCopy(schema, c.table, c.tableIndex)
 	if err != nil {

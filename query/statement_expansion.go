@@ -51,7 +51,7 @@ func (st *statement) expand(ctx context.Context, c *compiled, began time.Time) (
 	known := x.plans[string(key)]
 	x.mu.RUnlock()
 	for _, p := range known {
-		if p.fitsStatistics(st.statistics) && (len(known) >= maxPlans || p.suitsArguments(st)) {
+		if p.fitsStatistics(st.statistics) && st.hasPoliciesOf(ctx, p) && (len(known) >= maxPlans || p.suitsArguments(st)) {
 			return p, st.permit(ctx, p)
 		}
 	}

@@ -43,6 +43,7 @@ type compiled struct {
 	forOwners       bool                     // other roles need some of them: the owners of views and functions
 	permitted       permitted
 	stream          atomic.Pointer[streamPlan] // on first use
+	security        *binder.Security           // nil unless a table has row-level security
 	expansions      *expansions                // nil unless it needsExpansion
 	locking         *lockingParts              // nil unless it has subqueries that lock rows
 	outputArguments []*pgquery.Node            // of a CALL
@@ -255,7 +256,7 @@ func (c *planCache) add(key []byte, p *compiled, statistics *catalog.AllStatisti
 	}
 	list := []*compiled{p}
 	for _, old := range e.plans() {
-		same := old.schema == p.schema && slices.Equal(old.fixed, p.fixed) && slices.Equal(old.classes, p.classes)
+		same := old.schema == p.schema && slices.Equal(old.fixed, p.fixed) && slices.Equal(old.classes, p.classes) && samePolicies(old, p)
 		if !same && old.schema.Version+1 >= p.schema.Version && old.fitsStatistics(statistics) && len(list) < shortcut.PlanCache.Limit(maxPlans) {
 			list = append(list, old)
 		}
@@ -325,7 +326,7 @@ func (st *statement) compile(ctx context.Context, schema *catalog.Schema) (*comp
 func (st *statement) findPlan(ctx context.Context, schema *catalog.Schema) (*compiled, error) {
 	schema = st.session.underSearchPath(schema)
 	if st.keptPlan != nil {
-		if c := st.keptPlan.Load(); c != nil && c.schema == schema && c.fitsStatistics(st.statistics) && shortcut.PlanCache.Take(c.suitsArguments(st)) {
+		if c := st.keptPlan.Load(); c != nil && c.schema == schema && c.fitsStatistics(st.statistics) && st.hasPoliciesOf(ctx, c) && shortcut.PlanCache.Take(c.suitsArguments(st)) {
 			return c, nil
 		}
 		c, err := st.buildPlan(ctx, schema, false)
@@ -337,7 +338,7 @@ func (st *statement) findPlan(ctx context.Context, schema *catalog.Schema) (*com
 		var other *compiled
 		plans := 0
 		for _, c := range st.plansIn(st.session.plans(), st.key) {
-			if c.schema != schema || !c.fitsStatistics(st.statistics) {
+			if c.schema != schema || !c.fitsStatistics(st.statistics) || !st.hasPoliciesOf(ctx, c) {
 				continue
 			}
 			plans++

@@ -332,19 +332,7 @@ func (a *Access) withRolesOf(from, to *Roles) *Access {
 	if a == nil {
 		return nil
 	}
-	find := func(oid uint32) (uint32, bool) {
-		role := from.Get(oid)
-		if oid == Everyone || role == nil {
-			return Everyone, oid == Everyone
-		}
-		if role.BuiltIn() {
-			return oid, true
-		}
-		if role = to.Find(role.Name); role == nil {
-			return Everyone, false
-		}
-		return role.OID, true
-	}
+	find := roleMapping(from, to)
 	owner, _ := find(a.OwnerID())
 	return a.withGrants(owner, func(list []Grant) []Grant {
 		next := []Grant{}

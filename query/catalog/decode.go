@@ -50,7 +50,7 @@ func (t *Table) Decoder(columns []int) *Decoder {
 			continue
 		}
 		f := field{kind: t.Columns[c].Type.Kind, vector: to[c]}
-		if t.missingValues != nil {
+		if c < len(t.missingValues) {
 			f.missingValue = t.missingValues[c]
 		}
 		d.storedFields = append(d.storedFields, f)

@@ -59,6 +59,7 @@ const (
 	TriggerPart
 	ViewPart
 	PartitionKeyPart
+	PolicyPart
 )
 
 // A Part is a part of a definition that has SQL. Its name is that of a column, a parameter, a constraint, an index, a trigger or the view.

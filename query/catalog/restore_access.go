@@ -29,7 +29,7 @@ func (b Backup) withRolesOf(ctx context.Context, tx *txn.Tx) (Backup, error) {
 		_, rest := splitRootKey(r.Key)
 		if strings.HasPrefix(rest, defaultObjects) {
 			next[i].Value, err = defaultWithRolesOf(r.Value, from, to)
-		} else if bytes.Contains(r.Value, []byte(`"Access":`)) {
+		} else if bytes.Contains(r.Value, []byte(`"Access":`)) || bytes.Contains(r.Value, []byte(`"Policies":`)) {
 			next[i].Value, err = objectWithRolesOf(&r, rest, from, to)
 		}
 		if err != nil {
@@ -49,6 +49,9 @@ func objectWithRolesOf(r *txn.Row, rest string, from, to *Roles) ([]byte, error)
 			return nil, err
 		}
 		t.Access = t.Access.withRolesOf(from, to)
+		if t.Security != nil {
+			t.Security.MapRoles(roleMapping(from, to))
+		}
 		return json.Marshal(t)
 	case strings.HasPrefix(rest, sequenceObjects):
 		q, err := parseSequence(r)
@@ -180,4 +183,21 @@ func (b Backup) requireOwners(ctx context.Context, tx *txn.Tx, objects map[uint3
 	}
 	return sqlstate.New(sqlstate.UndefinedObject, "roles of the backup do not exist: %s", strings.Join(missing, ", ")).
 		With("These objects act with the privileges of their owners.", "Create the roles, and restore again.")
+}
+
+// roleMapping returns a function that finds the role of this cluster for one of a backup, by its name.
+func roleMapping(from, to *Roles) func(oid uint32) (uint32, bool) {
+	return func(oid uint32) (uint32, bool) {
+		role := from.Get(oid)
+		if oid == Everyone || role == nil {
+			return Everyone, oid == Everyone
+		}
+		if role.BuiltIn() {
+			return oid, true
+		}
+		if role = to.Find(role.Name); role == nil {
+			return Everyone, false
+		}
+		return role.OID, true
+	}
 }

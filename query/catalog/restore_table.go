@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -153,7 +154,11 @@ func (b Backup) PublishTable(ctx context.Context, tx *txn.Tx, s *Schema, databas
 		return err
 	}
 	if i := slices.IndexFunc(all, func(t *Table) bool { return t.isNamed(name) }); i >= 0 {
-		t.Access = all[i].Access
+		t.Access, t.Security = all[i].Access, all[i].Security
+		namesTable := func(p Policy) bool { return storedsql.Mentions(p.Using+" "+p.Check, all[i].Name) }
+		if t.QualifiedName() != all[i].QualifiedName() && slices.ContainsFunc(t.Policies(), namesTable) {
+			t.Security.Policies = nil // which hides all rows: the others alone could show more than before
+		}
 		if of := b.get(db.Root().statisticsKey(all[i])); of != nil {
 			if err := errors.Join(tx.Put(s.rootOrFirst().statisticsKey(t), of), s.rootOrFirst().logStatistics(ctx, tx, t.ID)); err != nil {
 				return err

@@ -133,7 +133,7 @@ func (t *Table) appendTerms(list []schemaindex.Term, kind schemaindex.Kind) []sc
 	case schemaindex.ID:
 		return append(list, kind.Number(t.ID))
 	case schemaindex.OIDBlock:
-		lastPart := uint32(max(int(t.LastIndex)+1, len(t.Columns), len(t.Triggers))) // its OID can lie in a later block
+		lastPart := uint32(max(int(t.LastIndex)+1, len(t.Columns), len(t.Triggers), len(t.Policies()))) // its OID can lie in a later block
 		for block := range lastPart/OIDsPerObject + 1 {
 			list = append(list, schemaindex.OfOID(FirstOID+(t.number()+block)*OIDsPerObject))
 		}

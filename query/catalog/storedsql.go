@@ -52,6 +52,11 @@ func (t *Table) eachSQL(visit func(Part, *string)) {
 	for i := 0; t.IsPartitioned() && i < len(t.Inheritance.Key.Expressions); i++ {
 		visit(Part{PartitionKeyPart, t.Name}, &t.Inheritance.Key.Expressions[i].Text)
 	}
+	for i := range t.Policies() {
+		p := &t.Security.Policies[i]
+		visit(Part{PolicyPart, p.Name}, &p.Using)
+		visit(Part{PolicyPart, p.Name}, &p.Check)
+	}
 	if t.View != nil {
 		visit(Part{ViewPart, t.Name}, &t.View.Query)
 	}
@@ -84,6 +89,9 @@ func (t *Table) copyWithSQL() *Table {
 	}
 	if c.Inheritance != nil {
 		c.EditInheritance()
+	}
+	if c.Security != nil {
+		c.EditSecurity()
 	}
 	if c.View != nil {
 		c.View = new(*c.View)

@@ -61,6 +61,8 @@ type Table struct {
 	View *View `json:",omitempty"`
 	// Inheritance is nil if the table has never had a parent or a child, and is not partitioned.
 	Inheritance *Inheritance `json:",omitempty"`
+	// Security is nil if the table has never had row-level security or a policy.
+	Security *RowSecurity `json:",omitempty"`
 	// Dependencies is nil if the table uses only built-in types and functions. It is set when the table is stored.
 	Dependencies *Dependencies `json:",omitempty"`
 

@@ -35,6 +35,9 @@ func (w *pgCatalog) tableComments(t *table) []comment {
 		for _, c := range w.constraintsOf(t) {
 			list = appendComment(list, address{"pg_constraint", c.oid, 0}, t.Comments[c.name])
 		}
+		for _, p := range t.Policies() {
+			list = appendComment(list, t.policyAddress(p), p.Comment)
+		}
 		for i := range t.Triggers {
 			list = appendComment(list, address{"pg_trigger", t.triggerOID(i), 0}, t.Triggers[i].Comment)
 		}

@@ -43,6 +43,8 @@ var relationKeys = map[string]keysByName{
 	Catalog + ".pg_attrdef":            {"oid": ownOID, "adrelid": ownOID},
 	Catalog + ".pg_inherits":           {"inhrelid": ownOID, "inhparent": parentOID},
 	Catalog + ".pg_partitioned_table":  {"partrelid": ownOID},
+	Catalog + ".pg_policy":             {"oid": ownOID, "polrelid": ownOID},
+	Catalog + ".pg_policies":           {"tablename": ownName, "schemaname": namespaceKey},
 	Catalog + ".pg_index":              {"indexrelid": ownOID, "indrelid": ownOID},
 	Catalog + ".pg_constraint":         {"oid": ownOID, "conrelid": optionalOID, "contypid": optionalOID, "conindid": parentOID, "confrelid": parentOID, "conname": ownName, "connamespace": namespaceKey},
 	Catalog + ".pg_type":               {"oid": ownOID, "typrelid": optionalOID, "typelem": optionalOID, "typarray": optionalOID, "typname": typeOrArrayName, "typnamespace": namespaceKey},

@@ -44,6 +44,9 @@ func fillClass(w *pgCatalog, add func(row)) {
 			r["relacl"], r["reltype"] = encodeAccess(t.Access), rowTypeOffset+t.oid
 			r["relkind"], r["relam"], r["relnatts"], r["relhasindex"], r["relreplident"] = "r", heapOID, t.lastColumnNumber(), len(t.indexes) > 0, "d"
 			r["relchecks"], r["relhastriggers"] = len(t.Checks), w.hasTriggers(t)
+			if s := t.Security; s != nil {
+				r["relrowsecurity"], r["relforcerowsecurity"] = s.Enabled, s.Forced
+			}
 			if t.View != nil {
 				r["relkind"], r["relhasrules"], r["relispopulated"] = "m", true, !t.View.Unfilled
 			}
@@ -325,7 +328,7 @@ func fillTables(w *pgCatalog, add func(row)) {
 		if t.View != nil {
 			continue
 		}
-		add(row{"schemaname": t.schema, "tablename": t.Name, "tableowner": encodeOwner(t.Access), "hasindexes": len(t.indexes) > 0, "hasrules": false, "hastriggers": w.hasTriggers(t), "rowsecurity": false})
+		add(row{"schemaname": t.schema, "tablename": t.Name, "tableowner": encodeOwner(t.Access), "hasindexes": len(t.indexes) > 0, "hasrules": false, "hastriggers": w.hasTriggers(t), "rowsecurity": t.HasRowSecurity()})
 	}
 }
 

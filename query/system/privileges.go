@@ -22,6 +22,7 @@ const (
 
 // roleColumns have the function that writes the names of roles in a column.
 var roleColumns = map[string]string{
+	"roles":  policyRoles,
 	"relacl": accessNames, "proacl": accessNames, "attacl": accessNames, "nspacl": accessNames, "defaclacl": accessNames, "tableowner": ownerName, "viewowner": ownerName, "matviewowner": ownerName, "schema_owner": ownerName, "sequenceowner": ownerName,
 	"grantor": ownerName, "grantee": ownerName,
 }
@@ -113,6 +114,8 @@ func init() {
 	functions["has_any_column_privilege"] = []catalogFunction{
 		{kindList{value.Null, value.Text, value.Text}, truth, hasAnyColumnPrivilege}, {kindList{value.Null, value.Null, value.Text, value.Text}, truth, hasAnyColumnPrivilege},
 	}
+	functions[policyRoles] = []catalogFunction{{kindList{value.Array, value.Text}, names, namePolicyRoles}}
+	functions[rowSecurityActive] = []catalogFunction{{kindList{value.Null, value.Text}, truth, isRowSecurityActive}}
 	functions["pg_has_role"] = []catalogFunction{
 		{kindList{value.Null, value.Text, value.Text}, truth, hasRole}, {kindList{value.Null, value.Null, value.Text, value.Text}, truth, hasRole},
 	}
@@ -121,7 +124,7 @@ func init() {
 // needsRolesFact reports whether a function gets the fact Roles as a hidden last argument.
 func needsRolesFact(name string) bool {
 	switch name {
-	case InAudience, accessNames, ownerName, aclDefault, PrivilegeRecords, sharedDescription, "pg_has_role", "pg_get_userbyid", RoleOf, RoleName, toRole:
+	case InAudience, policyRoles, rowSecurityActive, accessNames, ownerName, aclDefault, PrivilegeRecords, sharedDescription, "pg_has_role", "pg_get_userbyid", RoleOf, RoleName, toRole:
 		return true
 	}
 	return strings.HasPrefix(name, "has_") && strings.HasSuffix(name, "_privilege") && privilegeFunctions[name]

@@ -112,7 +112,7 @@ func PlaceOf(t *catalog.Table, column int) Place {
 // DependsOnPath reports whether the rows depend on the search path: those that show expressions do.
 func (r *Relation) DependsOnPath() bool {
 	switch r.Name {
-	case "pg_type", "pg_indexes", "pg_views", "pg_matviews", "check_constraints", "columns", "domains", "parameters", "triggers", "views":
+	case "pg_type", "pg_indexes", "pg_policies", "pg_views", "pg_matviews", "check_constraints", "columns", "domains", "parameters", "triggers", "views":
 		return true
 	}
 	return false
@@ -212,6 +212,8 @@ var rowFunctions = map[string]func(w *pgCatalog, add func(row)){
 	Catalog + ".pg_attrdef":                      fillDefault,
 	Catalog + ".pg_inherits":                     fillInherits,
 	Catalog + ".pg_partitioned_table":            fillPartitioned,
+	Catalog + ".pg_policy":                       fillPolicy,
+	Catalog + ".pg_policies":                     fillPolicies,
 	Catalog + ".pg_index":                        fillIndex,
 	Catalog + ".pg_constraint":                   fillConstraint,
 	Catalog + ".pg_type":                         fillType,

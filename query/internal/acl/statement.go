@@ -2,8 +2,10 @@ package acl
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 )
 
@@ -94,4 +96,15 @@ func PrivilegesOfRefresh(view *catalog.Table, needs []plan.RequiredPrivilege) (l
 		}
 	}
 	return list
+}
+
+// Answer answers a question about row-level security.
+func (a *Authority) Answer(q binder.Question) bool {
+	if q.Role != 0 {
+		a = a.ForRole(q.Role)
+	}
+	if q.Policy == nil {
+		return !a.Super && q.Table.Restricts(a.Role, a.Has)
+	}
+	return slices.ContainsFunc(q.Policy.Roles, func(role uint32) bool { return role == catalog.Everyone || a.Has[role] })
 }

@@ -14,7 +14,8 @@ import (
 type Conflict struct {
 	// Keys are the keys that are checked, by their position in Table.Entries.
 	Keys     []int
-	isForAll bool // there is no conflict target
+	rows     *plan.Values // of Update
+	isForAll bool         // there is no conflict target
 	// target is the conflict target if its parameters select among Keys: see ArbiterKeys.
 	target *arbiter
 	// Update is the DO UPDATE clause, nil for DO NOTHING. Its Rows compute the new row for one conflict. Their
@@ -35,6 +36,7 @@ func (b *binder) bindOnConflict(t *catalog.Table, s *scope, stmt *pgquery.Insert
 	if clause.Action == pgquery.OnConflictAction_ONCONFLICT_UPDATE {
 		b.requireOnTarget(t, catalog.MayUpdate)
 	}
+	b.readsTarget = b.readsTarget || clause.Infer != nil
 	keys, target, err := b.conflictKeys(t, clause)
 	if err != nil || clause.Action != pgquery.OnConflictAction_ONCONFLICT_UPDATE {
 		return &Conflict{Keys: keys, target: target, isForAll: clause.Infer == nil}, err
@@ -58,12 +60,18 @@ func (b *binder) bindOnConflict(t *catalog.Table, s *scope, stmt *pgquery.Insert
 	if err != nil {
 		return nil, err
 	}
+	var cond *plan.Expr
 	if clause.WhereClause != nil {
 		in.place = "WHERE"
-		cond, err := b.condition(in, clause.WhereClause, "WHERE")
-		if err != nil {
-			return nil, err
-		}
+		cond, err = b.condition(in, clause.WhereClause, "WHERE")
+	}
+	if err == nil {
+		cond, err = b.checkConflictingRow(t, existing.columns, cond)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if cond != nil {
 		rel = &plan.Filter{Input: rel, Cond: cond}
 	}
 	c := &Conflict{Keys: keys, target: target}
@@ -71,7 +79,7 @@ func (b *binder) bindOnConflict(t *catalog.Table, s *scope, stmt *pgquery.Insert
 	if err != nil {
 		return nil, err
 	}
-	b.rowsAsParameters(c.Update.Rows, row) // the parameters of the statement are complete only now
+	c.rows = row
 	return c, nil
 }
 

@@ -156,8 +156,9 @@ func (b *ddlBinder) alter(a *Alteration, c *pgquery.AlterTableCmd, r *pgquery.Ra
 			a.Skipped = append(a.Skipped, fmt.Sprintf("constraint %q of relation %q does not exist", c.Name, t.Name))
 		}
 		return nil
-	case pgquery.AlterTableType_AT_DisableRowSecurity, pgquery.AlterTableType_AT_NoForceRowSecurity:
-		return nil // there are no policies
+	case pgquery.AlterTableType_AT_EnableRowSecurity, pgquery.AlterTableType_AT_DisableRowSecurity, pgquery.AlterTableType_AT_ForceRowSecurity, pgquery.AlterTableType_AT_NoForceRowSecurity:
+		setRowSecurity(t, c.Subtype)
+		return nil
 	case pgquery.AlterTableType_AT_DisableTrigAll, pgquery.AlterTableType_AT_EnableTrigAll, pgquery.AlterTableType_AT_EnableTrigUser,
 		pgquery.AlterTableType_AT_DisableTrigUser, pgquery.AlterTableType_AT_EnableTrig, pgquery.AlterTableType_AT_DisableTrig:
 		return b.enableTriggers(t, c, r)
@@ -197,7 +198,7 @@ func (b *ddlBinder) alterIndex(s *pgquery.AlterTableStmt) error {
 	return nil
 }
 
-// alterKeywords returns the SQL keywords of an ALTER TABLE command, such as ENABLE ROW SECURITY, for error messages.
+// alterKeywords returns the SQL keywords of an ALTER TABLE command, such as SET ACCESS METHOD, for error messages.
 func alterKeywords(t pgquery.AlterTableType) string {
 	switch t {
 	case pgquery.AlterTableType_AT_AddOf:

@@ -24,6 +24,8 @@ type Environment struct {
 	Members map[uint32][]*catalog.Table
 	// Inserted is the partition that gets all rows of an INSERT, nil if that is unknown.
 	Inserted *catalog.Table
+	// Security may be nil.
+	Security *Security
 }
 
 type environmentKey struct{}

@@ -80,6 +80,7 @@ func (b *binder) fromTable(s *scope, r *pgquery.RangeVar, views viewAccess) (pla
 	rel, sources, err := bind(t, r)
 	if err == nil {
 		b.names.addTable(r, t, sources[0])
+		err = b.admitRows(sources[0], "", true)
 	}
 	return rel, sources, err
 }
@@ -88,6 +89,7 @@ func (b *binder) fromTable(s *scope, r *pgquery.RangeVar, views viewAccess) (pla
 func (b *binder) scan(t *catalog.Table, r *pgquery.RangeVar) (plan.Rel, []*source, error) {
 	f := b.familyToRead(t, r)
 	scan, out := b.scanRows(t, f)
+	scan = b.guardScan(scan, out, b.guardOf(t, nil))
 	src, err := b.aliasedSource(out, r.Relname, r.Alias, nil, b.positionOf(r.Location))
 	if err == nil {
 		src.family = f

@@ -150,6 +150,9 @@ func (c *functionColumns) addBuiltIn(n *pgquery.Node) (err error) {
 		if system.FieldsOf(e.Type) != nil {
 			return c.addFields(e)
 		}
+		if functionName(f) == partitionTree {
+			return c.addRecordFields(e)
+		}
 		if isRecord(e) {
 			if err := c.addRecord(e); err != nil {
 				return err

@@ -30,7 +30,8 @@ type Change struct {
 	// Once is true if Rows returns each row of the table at most once.
 	Once bool
 	// KeepsKeys is true if an UPDATE assigns no column of the primary key or of a unique index.
-	KeepsKeys bool
+	KeepsKeys   bool
+	readsTarget bool // see binder.changeReadsRows
 	// Returns is true if the statement has a RETURNING clause, with Returned columns.
 	Returns  bool
 	Returned int
@@ -120,6 +121,9 @@ func (b *binder) buildUpsert(t *catalog.Table, rel plan.Rel, next []*plan.Expr, 
 	}
 	if c, err = b.buildChange(&Change{Table: t}, rel, nil, next, stmtScope, s.Relation, s.ReturningList); err != nil {
 		return nil, err
+	}
+	if conflict.Update != nil { // the parameters of the statement are complete only now
+		b.rowsAsParameters(conflict.Update.Rows, conflict.rows)
 	}
 	if c.Conflict, conflict.Check = conflict, check; check != nil {
 		b.rowsAsParameters(check, checked)
@@ -255,6 +259,10 @@ func (b *binder) buildChange(c *Change, rel plan.Rel, old []namedColumn, next []
 	if member != nil {
 		row = b.asFamilyRow(member, row, func(absent plan.Computed) { p.Columns = append(p.Columns, absent) })
 	}
+	if p, err = b.checkNewRow(c, p, all, row, s.sources); err != nil {
+		return nil, err
+	}
+	c.Rows.Rel = p
 	if b.through != nil && (len(returning) > 0 || b.through.hasCheckOption()) {
 		if p, row, err = b.showChangedRow(c, p, all, row, s.sources); err != nil {
 			return nil, err
@@ -301,6 +309,7 @@ func (b *binder) completeChange(c *Change, all []namedColumn) (err error) {
 	}
 	c.Rows.Params, err = b.parameterTypes()
 	c.Rows.Last, c.Rows.Facts, c.Rows.Tables, c.Rows.Within = b.lastID, b.facts, b.tables, b.subqueriesLock
+	c.readsTarget = b.readsTarget
 	c.Rows.SystemTables = b.systemTables
 	plan.SetComparesParams(c.Rows, b.comparesParams)
 	c.Rows.Changes, c.Rows.Needs, c.Rows.Procedures = b.hasModifyingCTE, b.requiredPrivileges(), b.procedures || len(c.Table.Triggers) > 0
@@ -332,6 +341,7 @@ func (b *binder) returningScope(c *Change, p *plan.Project, row []namedColumn, s
 	if err != nil {
 		return nil, err
 	}
+	markTarget(src)
 	t := c.Table
 	if b.family != nil {
 		t = b.family.Parent

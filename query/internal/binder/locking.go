@@ -55,6 +55,9 @@ func (b *binder) locking(s *scope, q *pgquery.SelectStmt, outermost bool) (list 
 		if outermost && src.view == nil { // lockedTable has recorded the privileges for a view
 			b.requirePrivilege(l.Table, catalog.MayUpdate)
 		}
+		if err := b.admitRows(src, catalog.Update, true); err != nil {
+			return nil, nil, nil, err
+		}
 		for _, key := range src.storedKeys(l.Table) {
 			l.Table, l.Key = key.table, nil
 			for _, e := range key.parts {

@@ -66,7 +66,14 @@ func (b *binder) bindMerge(s *pgquery.MergeStmt) (*Change, error) {
 	const name = "*clause*"
 	clause := &scope{sources: []*source{{columns: []namedColumn{{name: name, id: chosen.ID, typ: chosen.Type}}}}}
 	last := pgquery.MakeResTargetNodeWithVal(pgquery.MakeColumnRefNode([]*pgquery.Node{pgquery.MakeStrNode(name)}, -1), -1)
-	c, err := b.buildChange(&Change{Table: t, Merges: events}, &plan.Filter{Input: p, Cond: plan.Negation(&plan.Expr{Op: plan.IsNull, Type: plan.Boolean, Args: []*plan.Expr{chosen}})}, old, next, clause, s.Relation, []*pgquery.Node{last})
+	rel := &plan.Filter{Input: p, Cond: plan.Negation(&plan.Expr{Op: plan.IsNull, Type: plan.Boolean, Args: []*plan.Expr{chosen}})}
+	if g := b.targetGuard(t); g != nil {
+		rel = &plan.Filter{Input: rel}
+		if rel.Cond, err = b.enforceByClause(g, old, events, chosen, mergedRowRule, catalog.Insert); err != nil {
+			return nil, err
+		}
+	}
+	c, err := b.buildChange(&Change{Table: t, Merges: events}, rel, old, next, clause, s.Relation, []*pgquery.Node{last})
 	if err == nil {
 		c.Returns = false
 		c.Once = true // a repeated row is an error
@@ -115,6 +122,10 @@ func (b *binder) bindMergedRows(s *pgquery.MergeStmt) (*changedRows, error) {
 	}
 	b.requirePrivilege(t, 0) // so that ON and the conditions of WHEN record the columns that they read
 	target, targetSources, err := b.scan(t, s.Relation)
+	if err == nil {
+		markTarget(targetSources[0])
+		err = b.admitRows(targetSources[0], "", b.changeReadsRows())
+	}
 	if err != nil {
 		return nil, err
 	}

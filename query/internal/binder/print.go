@@ -35,6 +35,9 @@ func printStored(schema *catalog.Schema, e boundsql.Expression, literals spellin
 	if err != nil {
 		return style.Reformat(e.SQL)
 	}
+	if e.Kind == catalog.PolicyPart && hasSubLink(original.root) { // the printer knows no queries
+		return "(" + e.SQL + ")"
+	}
 	tree, meaning := original.root, original.bound[original.root]
 	original.literals = literals
 	original.rewrite(tree)

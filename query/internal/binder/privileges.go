@@ -31,6 +31,7 @@ func (b *resolver) requirePrivilege(t *catalog.Table, privileges catalog.Privile
 // requireSelect records that the statement needs SELECT on a column that it refers to. So a statement that changes a
 // table needs SELECT only if it reads a column.
 func (b *binder) requireSelect(c *namedColumn) {
+	b.readsTarget = b.readsTarget || c.isTarget
 	for _, n := range b.needs {
 		if n.Table != nil && n.View == nil && c.from.Table == system.PlaceOf(n.Table, 0).Table {
 			b.requirePrivilege(n.Table, catalog.MaySelect, n.Table.ColumnByNumber(int(c.from.Column)))

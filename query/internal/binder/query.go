@@ -138,6 +138,7 @@ type binder struct {
 	// locks are the row locks of the outermost query.
 	locks           []plan.Lock
 	inserts         bool // the statement is an INSERT
+	readsTarget     bool // it reads a column of the rows that it changes
 	upserts         bool // it has ON CONFLICT
 	subqueriesLock  bool // subqueries lock rows
 	hasModifyingCTE bool // queries of WITH change rows

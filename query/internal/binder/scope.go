@@ -78,6 +78,8 @@ type namedColumn struct {
 	from   system.Place
 	// system is true if the column is hidden, but a reference by name finds it, such as tableoid.
 	system bool
+	// isTarget is true for a column of the relation that the statement changes.
+	isTarget bool
 }
 
 // isVisible reports whether a reference with the given table name, or with none, can name the column.

@@ -1,6 +1,7 @@
 package binder
 
 import (
+	"cmp"
 	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -61,6 +62,11 @@ func VerifyTable(schema *catalog.Schema, t *catalog.Table) (err error) {
 			if n, err = parseExpr(g.Condition); err == nil {
 				_, err = (&ddlBinder{resolver: resolver{schema: schema, stored: true}}).triggerCondition(t, g, n)
 			}
+		}
+	}
+	for _, p := range t.Policies() {
+		if err == nil {
+			_, _, err = bindStoredQuery(schema, PolicyAsView(t, cmp.Or(p.Using, "null")+", "+cmp.Or(p.Check, "null")))
 		}
 	}
 	if err == nil {

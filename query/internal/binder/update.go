@@ -180,6 +180,10 @@ func (b *binder) bindChangedRows(e catalog.Event, r *pgquery.RangeVar, with *pgq
 		scan = b.scanThroughViews
 	}
 	rel, sources, err := scan(t, r)
+	if err == nil {
+		markTarget(sources[0])
+		err = b.admitRows(sources[0], e, b.changeReadsRows())
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -242,6 +242,7 @@ func (b *binder) viewSource(r *pgquery.RangeVar, row, shown []namedColumn) (*sou
 func (b *binder) scanThroughViews(t *catalog.Table, r *pgquery.RangeVar) (plan.Rel, []*source, error) {
 	f := b.familyToRead(t, b.through[len(b.through)-1].source.Query.FromClause[0].GetRangeVar())
 	scan, row := b.scanRows(t, f)
+	scan = b.guardScan(scan, row, b.guardOf(t, b.through))
 	rel, shown, err := b.showThroughViews(scan, row, row, hideOtherRows)
 	if err != nil {
 		return nil, nil, err

@@ -24,14 +24,15 @@ func roleLock(oid uint32) string {
 	return catalog.Cluster.Key("name/role/" + strconv.FormatUint(uint64(oid), 10))
 }
 
-// RolesIn returns the roles that some definitions name as an owner or in a privilege, and that can be dropped.
+// RolesIn returns the roles that some definitions name as an owner, in a privilege or in a policy, and that can be dropped.
 func RolesIn(edits []catalogedit.Edit) (roles []uint32, err error) {
 	for _, e := range edits {
-		if !bytes.Contains(e.Definition, []byte(`"Grants":`)) {
+		if !bytes.Contains(e.Definition, []byte(`"Grants":`)) && !bytes.Contains(e.Definition, []byte(`"Policies":`)) {
 			continue
 		}
 		var d struct {
-			Access catalog.Access
+			Access   catalog.Access
+			Security catalog.RowSecurity
 			// These are of a catalog.DefaultAccess.
 			Role   uint32
 			Grants []catalog.Grant
@@ -40,6 +41,9 @@ func RolesIn(edits []catalogedit.Edit) (roles []uint32, err error) {
 			return nil, err
 		}
 		roles = append(roles, d.Role, d.Access.Owner)
+		for _, p := range d.Security.Policies {
+			roles = append(roles, p.Roles...)
+		}
 		for _, g := range slices.Concat(append(slices.Collect(maps.Values(d.Access.Columns)), d.Grants, d.Access.Grants)...) {
 			roles = append(roles, g.To, g.By)
 		}

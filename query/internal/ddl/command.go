@@ -13,7 +13,8 @@ func Command(n *pgquery.Node) string {
 		return command
 	}
 	command, _ := extensionCommand(n)
-	if command := cmp.Or(command, routineCommand(n), typeStatementOf(n).command); command != "" {
+	policy, _, _ := policyCommand(n)
+	if command := cmp.Or(command, policy, routineCommand(n), typeStatementOf(n).command); command != "" {
 		return command
 	}
 	if _, ok := alteredSchemaName(n); ok && n.GetCommentStmt() == nil {

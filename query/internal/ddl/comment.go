@@ -50,7 +50,7 @@ func (ch *Change) commentIn(tx *txn.Tx, schema *catalog.Schema) error {
 			return sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", last)
 		}
 	case pgquery.ObjectType_OBJECT_TABLE, pgquery.ObjectType_OBJECT_VIEW, pgquery.ObjectType_OBJECT_MATVIEW, pgquery.ObjectType_OBJECT_COLUMN, pgquery.ObjectType_OBJECT_TABCONSTRAINT,
-		pgquery.ObjectType_OBJECT_TRIGGER:
+		pgquery.ObjectType_OBJECT_TRIGGER, pgquery.ObjectType_OBJECT_POLICY:
 		var err error
 		if t, err = binder.Relation(schema, ch.sql, parent); err != nil {
 			return err
@@ -68,7 +68,8 @@ func (ch *Change) commentIn(tx *txn.Tx, schema *catalog.Schema) error {
 
 // isPartOfTable reports whether the name of an object in COMMENT ON begins with that of its table.
 func isPartOfTable(kind pgquery.ObjectType) bool {
-	return kind == pgquery.ObjectType_OBJECT_COLUMN || kind == pgquery.ObjectType_OBJECT_TABCONSTRAINT || kind == pgquery.ObjectType_OBJECT_TRIGGER
+	return kind == pgquery.ObjectType_OBJECT_COLUMN || kind == pgquery.ObjectType_OBJECT_TABCONSTRAINT || kind == pgquery.ObjectType_OBJECT_TRIGGER ||
+		kind == pgquery.ObjectType_OBJECT_POLICY
 }
 
 // commentOnFunction runs COMMENT ON FUNCTION in tx.
@@ -100,7 +101,7 @@ func (ch *Change) commentOnDatabase(ctx context.Context, s *pgquery.CommentStmt)
 
 func errCommentUnsupported(kind pgquery.ObjectType) error {
 	return sqlstate.New(sqlstate.FeatureNotSupported, "COMMENT ON %s is not supported", objectName(kind)).
-		With("", "Databases, roles, schemas, tables, views, columns, indexes, constraints, triggers, sequences, types and functions can have comments.")
+		With("", "Databases, roles, schemas, tables, views, columns, indexes, constraints, triggers, policies, sequences, types and functions can have comments.")
 }
 
 // setComment sets the comment of a table, or of its column, index, constraint or trigger. t must be a private copy.
@@ -115,6 +116,12 @@ func setComment(t *catalog.Table, kind pgquery.ObjectType, name, text string) er
 			return sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", name, t.Name)
 		}
 		t.Columns[i].Comment = text
+		return nil
+	case pgquery.ObjectType_OBJECT_POLICY:
+		if t.Policy(name) < 0 {
+			return errNoPolicy(t, name)
+		}
+		t.EditSecurity().Policies[t.Policy(name)].Comment = text
 		return nil
 	case pgquery.ObjectType_OBJECT_TRIGGER:
 		i := t.Trigger(name)

@@ -94,6 +94,8 @@ func (ch *Change) catalogChange(ctx context.Context) func(tx *txn.Tx, schema *ca
 		return func(tx *txn.Tx, schema *catalog.Schema) error { return ch.alterSchemaIn(ctx, tx, schema) }
 	}
 	switch n := ch.node; {
+	case policyTable(n) != nil:
+		return func(tx *txn.Tx, schema *catalog.Schema) error { return ch.changePolicyIn(ctx, tx, schema) }
 	case isAboutExtension(n):
 		return func(tx *txn.Tx, schema *catalog.Schema) error { return ch.changeExtensionIn(ctx, tx, schema) }
 	case routineCommand(n) != "":

@@ -76,6 +76,7 @@ func describeSQL(schema *catalog.Schema, p catalog.StoredSQL) string {
 		catalog.DefaultPart: "default value for column " + p.Name + " of " + table, catalog.GeneratedPart: "column " + p.Name + " of " + table,
 		catalog.CheckPart: "constraint " + p.Name + " on " + table, catalog.IndexPart: "index " + p.Name,
 		catalog.TriggerPart: "trigger " + p.Name + " on " + table, catalog.ViewPart: table, catalog.PartitionKeyPart: table,
+		catalog.PolicyPart: "policy " + p.Name + " on " + table,
 	}[p.Kind]
 }
 
@@ -112,6 +113,9 @@ func (ch *Change) dropPartOfTable(tx *txn.Tx, schema *catalog.Schema, p catalog.
 		t.Columns[column].Default = ""
 	case p.Kind == catalog.CheckPart && t.HasConstraint(p.Name):
 		t.Checks = slices.DeleteFunc(t.Checks, func(c catalog.Check) bool { return c.Name == p.Name })
+	case p.Kind == catalog.PolicyPart && t.Policy(p.Name) >= 0:
+		s := t.EditSecurity()
+		s.Policies = slices.DeleteFunc(s.Policies, func(o catalog.Policy) bool { return o.Name == p.Name })
 	case p.Kind == catalog.TriggerPart && t.Trigger(p.Name) >= 0:
 		t.Triggers = slices.DeleteFunc(t.Triggers, func(g catalog.Trigger) bool { return g.Name == p.Name })
 	default:

@@ -180,7 +180,12 @@ func clauseOfFormat5(n any) string {
 		if n.Partspec != nil || n.InhRelations != nil {
 			return "a partitioned or inheriting table"
 		}
+	case *pgquery.CreatePolicyStmt:
+		return "a policy"
 	case *pgquery.AlterTableCmd:
+		if n.Subtype == pgquery.AlterTableType_AT_EnableRowSecurity || n.Subtype == pgquery.AlterTableType_AT_ForceRowSecurity {
+			return "row-level security"
+		}
 		if otherRelative(n) != nil {
 			return "inheritance"
 		}

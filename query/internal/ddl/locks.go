@@ -47,6 +47,8 @@ func (ch *Change) namedLocks(schema *catalog.Schema) (list []tablelock.Request) 
 				}
 			}
 		}
+	case policyTable(n) != nil:
+		add(named(policyTable(n)), lock.KeyExclusive)
 	case n.GetCreateStmt() != nil:
 		for _, parent := range n.GetCreateStmt().InhRelations {
 			add(named(parent.GetRangeVar()), lock.Exclusive)

@@ -218,6 +218,9 @@ func (ch *Change) dropOwned(ctx context.Context, tx *txn.Tx, schema *catalog.Sch
 	functions := slices.DeleteFunc(slices.Collect(maps.Values(schema.Functions)), func(f *catalog.Function) bool { return f.Access.OwnerID() != role })
 	r.add(types, functions)
 	schema, err := ch.dropOwnedRelations(tx, schema, role, r)
+	if err == nil {
+		schema, err = dropRoleFromPolicies(tx, schema, role)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -47,6 +47,8 @@ func (ch *Change) permitByKind(p schemaPermit) error {
 	switch n := ch.node; {
 	case isAboutExtension(n), routineCommand(n) != "", isRoutine(n.GetDropStmt().GetRemoveType()):
 		return nil // these statements check each object
+	case policyTable(n) != nil:
+		return p.requireRelationOwner(policyTable(n))
 	case n.GetCreateStmt() != nil:
 		return p.createTable(n.GetCreateStmt())
 	case n.GetCreateFunctionStmt() != nil:

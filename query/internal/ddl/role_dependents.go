@@ -56,6 +56,9 @@ func (c *roleChange) refuseDependentsIn(ctx context.Context, dir *catalog.Direct
 		}
 		for _, t := range schema.TablesByName(nil) {
 			add(acl.TableObject(t), location)
+			if hasPolicyFor(t, role.OID) {
+				list = append(list, "target of a policy on table "+t.Name+location)
+			}
 		}
 		for _, q := range sequenceNames(schema) {
 			add(acl.SequenceObject(schema.Sequence(q)), location)

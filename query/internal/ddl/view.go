@@ -99,7 +99,14 @@ func (ch *Change) dropViewsOfColumns(ctx context.Context, tx *txn.Tx, schema *ca
 			return nil, err
 		}
 	}
+	if next.Security != nil {
+		next.EditSecurity().Policies = schema.Table(old.QualifiedName()).Policies()
+	}
 	for _, i := range retyped {
+		if list := policiesReading(schema, old.QualifiedName(), i); list != nil {
+			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used in a policy definition").
+				With(describeSQL(schema, list[0])+" depends on column \""+old.Columns[i].Name+"\"", "")
+		}
 		if list := viewsOf(schema, old, i, nil); len(list) > 0 {
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used by a view or rule").
 				With("rule _RETURN on "+describeRelation(schema, list[0])+" depends on column \""+old.Columns[i].Name+"\"", "")
@@ -177,18 +184,19 @@ func dropColumnCommand(cmds []*pgquery.Node, column string) int {
 // renameInViews changes the queries of the views that read a table which was renamed, or whose columns were. before is the
 // schema in which it had the old ones. It fails if a view cannot be bound with the new ones.
 func renameInViews(tx *txn.Tx, before, schema *catalog.Schema, old, t *catalog.Table) (*catalog.Schema, error) {
+	renamed := func(o *catalog.Table) *catalog.Table {
+		if o.QualifiedName() == old.QualifiedName() {
+			return t
+		}
+		return o
+	}
 	for _, v := range viewsOf(before, old, -1, nil) {
 		kept, err := binder.KeepViewMeaning(before, v, old, t)
 		if err != nil {
 			return nil, err
 		}
 		v = cmp.Or(kept, v)
-		text, err := binder.RenameInView(before, v, func(o *catalog.Table) *catalog.Table {
-			if o.QualifiedName() == old.QualifiedName() {
-				return t
-			}
-			return o
-		})
+		text, err := binder.RenameInView(before, v, renamed)
 		if err != nil {
 			return nil, err
 		}
@@ -203,6 +211,10 @@ func renameInViews(tx *txn.Tx, before, schema *catalog.Schema, old, t *catalog.T
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "this new name is not supported while view %q uses the old one", v.Name).
 				With("", "Drop the view, and create it again.")
 		}
+	}
+	schema, err := renameInPolicies(tx, before, schema, old, renamed)
+	if err != nil {
+		return nil, err
 	}
 	return renameInLiterals(tx, schema, old, t)
 }

@@ -66,9 +66,14 @@ func describeRelation(schema *catalog.Schema, t *catalog.Table) string {
 	return t.Kind() + " " + system.QuotedName(schema, t.SchemaName(), t.Name)
 }
 
-// dropDependentViews drops the dependentViews of a relation or a column, before that is dropped. description names it in errors. Without
+// dropDependentViews drops the policies and the dependentViews of a relation or a column, before that is dropped. description names it in errors. Without
 // CASCADE it fails if there are any.
 func (ch *Change) dropDependentViews(tx *txn.Tx, schema *catalog.Schema, relation string, column int, description string, r *dropSet) (_ *catalog.Schema, err error) {
+	if policies := policiesReading(schema, relation, column); policies != nil {
+		if schema, err = dropDependents(schema, ch.dependentsInSQL(tx, schema, policies, r), description, r); err != nil {
+			return nil, err
+		}
+	}
 	views := dependentViews(schema, relation, column, r.names)
 	if len(views) > 0 && !r.cascade {
 		return nil, errDependentViews(schema, views, description, r)

@@ -60,7 +60,7 @@ func (w *indexPath) entryConditions() []*Expr {
 	}
 	conds := slices.Clip(w.conds)
 	for _, c := range w.all {
-		if isLeakproof(c) && ExprColumns(c).isSubsetOf(inKey) && !slices.Contains(conds, c) {
+		if IsLeakproof(c) && ExprColumns(c).isSubsetOf(inKey) && !slices.Contains(conds, c) {
 			conds = append(conds, c)
 		}
 	}

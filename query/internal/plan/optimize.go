@@ -52,7 +52,11 @@ func optimize(ctx context.Context, q *Query, k *OptimizerInput) *Query {
 	// because its estimates need each filter at its table.
 	o.secondPass = true // subqueries are not unnested again
 	simplify()
-	c.Rel = o.orderJoins(o.pushDown(c.Rel))
+	c.Rel = o.pushDown(c.Rel)
+	if o.hasBarrier {
+		c.Rel = o.liftBarriers(c.Rel, forResult).complete().rel
+	}
+	c.Rel = o.orderJoins(c.Rel)
 	var need ColumnSet
 	for _, out := range c.Columns {
 		need.Add(out.ID)
@@ -81,6 +85,7 @@ type optimizer struct {
 	subqueryJoins int
 	// secondPass is true if subqueries have been optimized.
 	secondPass  bool
+	hasBarrier  bool
 	sorts       bool // the plan has a Sort
 	locksRows   bool // the query has FOR UPDATE or the like
 	callsStable bool // see Query.callsStable

@@ -45,6 +45,7 @@ func (o *optimizer) simplifyOperator(r Rel) Rel {
 	case *ProjectSet:
 		return emptyIfInputIs(RebuildProjectSet(r, o.simplify(r.Input), o.expr))
 	case *Limit:
+		o.hasBarrier = o.hasBarrier || r.isBarrier()
 		return o.limit(r)
 	case *Set:
 		return o.set(r)

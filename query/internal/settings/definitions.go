@@ -83,7 +83,7 @@ var inOrder = func() []definition {
 		{"max_identifier_length", "63", "The maximum length of an identifier, in bytes.", preset, rule{kind: "integer", low: "63", high: "63"}},
 		{"read_staleness", "0", "Age of the rows that read-only statements may return, or auto.", behaviour, rule{check: checkStaleness, kind: "string"}},
 		{"default_with_oids", "off", "Always off: tables have no OID column.", behaviour, synonyms("off", "false", "no", "0").withKind("bool")},
-		{"row_security", "on", "Has no effect: row security policies are not supported.", behaviour, boolRule},
+		{"row_security", "on", "If off, a statement fails if row-level security would apply to it.", behaviour, boolRule},
 		{SearchPath, `"` + SessionUser + `", public`, "The schema search order for unqualified names.", behaviour, rule{check: checkSearchPath, kind: "string"}},
 		{"server_encoding", "UTF8", "The character set of the database.", preset, rule{kind: "string"}},
 		{"server_version", function.Version, "The PostgreSQL version that the server is compatible with.", preset, rule{kind: "string"}},

@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/acl"
+	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/row"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -41,6 +42,9 @@ func (d *RowDetail) Unwrap() error { return d.cause }
 // its columns. Of a row, the columns are shown that the role may read, or that the statement with these needs has assigned.
 func (d *RowDetail) textFor(a *acl.Authority, needs []plan.RequiredPrivilege) string {
 	t := d.table
+	if a.Answer(binder.Question{Table: t}) { // a policy may hide the row
+		return d.withoutKey
+	}
 	wholeTable := a.PrivilegesOn(catalog.TableObject, t.Access)&catalog.MaySelect != 0
 	isHidden := func(column int) bool {
 		return !wholeTable && a.PrivilegesOn(catalog.ColumnObject, t.Access.Column(column))&catalog.MaySelect == 0
