@@ -218,7 +218,7 @@ func (c *Copy) bindTable(ctx context.Context, st *statement, s *pgquery.CopyStmt
 		return err
 	}
 	c.schema = schema
-	if len(c.table.Triggers) > 0 || c.table.Inheritance != nil {
+	if len(c.table.Triggers) > 0 || c.table.Inheritance != nil || c.table.HasExclusions() {
 		c.frozen = false
 	}
 	if tx := c.s.block.tx; tx.PerStatement() {

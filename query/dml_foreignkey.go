@@ -63,8 +63,8 @@ type foreignKeys struct {
 	plannedAt hlc.Timestamp // at which schema is valid
 	began     time.Time     // what now() returns
 	queue     []*foreignKeyCheck
-	// deferred are the checks for the commit. It is empty if immediate is set.
-	deferred  []*foreignKeyCheck
+	// deferred are the checks for the commit, and the searches for conflicts at the end of the statement.
+	deferred  []pendingCheck
 	immediate bool
 	// validates is true if the rows are those of a table that gets a foreign key. Writers are then locked out, or enforce the key.
 	validates bool
@@ -97,11 +97,18 @@ func (st *statement) enforceForeignKeys(ctx context.Context, f *foreignKeys) err
 	if err := f.Finish(ctx); err != nil {
 		return err
 	}
-	if st.session.block.tx != nil {
-		st.session.block.deferred = append(st.session.block.deferred, f.deferred...)
+	block := &st.session.block
+	if block.tx == nil {
+		return f.runPending(ctx, f.deferred)
+	}
+	first := len(block.deferred)
+	block.deferred = append(block.deferred, f.deferred...)
+	if !slices.ContainsFunc(f.deferred, func(c pendingCheck) bool { return !block.isDeferred(c.timing()) }) {
 		return nil
 	}
-	return f.checkDeferred(ctx, f.deferred)
+	immediate, later := block.splitPending(f.deferred)
+	block.deferred = append(block.deferred[:first], later...)
+	return f.runPending(ctx, immediate)
 }
 
 // maxPendingKeys is how many keys are looked up together.
@@ -129,10 +136,14 @@ func (f *foreignKeys) AddRow(ctx context.Context, t *catalog.Table, old, next []
 	return f.addReferences(ctx, t, old, next)
 }
 
-// addReferences queues the checks for the keys that the new version of a row refers to, and the old one did not.
+// addReferences queues the checks for the keys that the new version of a row refers to, and the old one did not. It also
+// queues the searches for conflicts.
 func (f *foreignKeys) addReferences(ctx context.Context, t *catalog.Table, old, next []value.Value) error {
 	if next == nil {
 		return nil
+	}
+	if err := f.addConflictChecks(ctx, t, old, next); err != nil || f.ignores(t) {
+		return err
 	}
 	for i := range t.ForeignKeys {
 		k := &t.ForeignKeys[i]
@@ -166,6 +177,9 @@ func (f *foreignKeys) addReferences(ctx context.Context, t *catalog.Table, old, 
 // addRemovedKeys queues the checks for the referenced keys that a row loses by a delete or an update. If the primary key is
 // among them and checks may take no locks, it deletes the row's existence key, so that transactions that refer to the row conflict.
 func (f *foreignKeys) addRemovedKeys(ctx context.Context, t *catalog.Table, row changedRow, moves bool) error {
+	if f.ignores(t) {
+		return nil
+	}
 	released := false
 	for _, r := range enforcedReferences(f.schema, t) {
 		old, next := row.before, row.after
@@ -416,7 +430,12 @@ func (c *foreignKeyCheck) errReferenced(v *foreignKeyValue) error {
 }
 
 // Finish checks all keys, and runs the actions of the foreign keys. These can add more.
-func (f *foreignKeys) Finish(ctx context.Context) error { return f.finishUpTo(ctx, math.MaxInt) }
+func (f *foreignKeys) Finish(ctx context.Context) error {
+	if err := f.finishUpTo(ctx, math.MaxInt); err != nil || !f.validates {
+		return err
+	}
+	return f.runPending(ctx, f.deferred)
+}
 
 // finishUpTo is Finish for the checks that are due at a position in the queue of triggers. f may be nil.
 func (f *foreignKeys) finishUpTo(ctx context.Context, position int) error {
@@ -453,27 +472,14 @@ func (f *foreignKeys) finishUpTo(ctx context.Context, position int) error {
 	return nil
 }
 
-// checkDeferred runs deferred checks. A missing key is only a violation if a row still refers to it.
-func (f *foreignKeys) checkDeferred(ctx context.Context, list []*foreignKeyCheck) error {
-	for _, deferred := range list {
-		c := deferred.rebind(f.schema)
-		if c == nil {
-			continue
-		}
-		err := f.keepMissingKeys(ctx, c)
-		if err == nil {
-			err = f.refuseReferenced(ctx, c)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+// ignores reports whether changes of a table enforce no foreign keys. In PostgreSQL these are triggers, and are disabled like them.
+func (f *foreignKeys) ignores(t *catalog.Table) bool {
+	return !f.validates && (t.ForeignKeysOff || f.session.actsAsReplica())
 }
 
 // isDeferred reports whether a foreign key is checked at the commit.
 func (f *foreignKeys) isDeferred(k *catalog.ForeignKey) bool {
-	return !f.immediate && f.session.block.isDeferred(k)
+	return !f.immediate && f.session.block.isDeferred(timingOfKey(k))
 }
 
 // enforce handles the deleted or updated keys of a check by its referential action, or defers the check. Finish handles the immediate

@@ -29,7 +29,8 @@ var keysPerStatement = []int{1, 8, 64, 256, 1024, 4096}
 // A keyStatement is a statement about rows that refer to some keys.
 type keyStatement struct {
 	f        *foreignKeys
-	c        *foreignKeyCheck
+	table    *catalog.Table   // that it reads or changes
+	c        *foreignKeyCheck // nil for the search of a conflictCheck
 	types    []value.Type
 	args     []value.Value
 	rows     []string // the parameters of each key, as a row of VALUES
@@ -56,7 +57,7 @@ func (f *foreignKeys) eachKeyStatement(ctx context.Context, c *foreignKeyCheck, 
 		}
 		chunk := keys[:min(len(keys), keysPerStatement[i])]
 		keys = keys[len(chunk):]
-		s := &keyStatement{f: f, c: c, excluded: excluded}
+		s := &keyStatement{f: f, table: c.From, c: c, excluded: excluded}
 		for n := range keysPerStatement[i] {
 			if n < len(chunk) {
 				s.addKey(&chunk[n], next)
@@ -71,13 +72,16 @@ func (f *foreignKeys) eachKeyStatement(ctx context.Context, c *foreignKeyCheck, 
 	return nil
 }
 
+// addParameter adds a parameter, and returns the reference to it.
+func (s *keyStatement) addParameter(t value.Type, v value.Value) string {
+	s.types, s.args = append(s.types, t.Bare()), append(s.args, v)
+	return "$" + strconv.Itoa(len(s.args))
+}
+
 // addKey adds a row of parameters for a key, or for nil one that matches nothing.
 func (s *keyStatement) addKey(v *foreignKeyValue, next bool) {
 	var list []string
-	add := func(t value.Type, x value.Value) {
-		s.types, s.args = append(s.types, t.Bare()), append(s.args, x)
-		list = append(list, "$"+strconv.Itoa(len(s.args)))
-	}
+	add := func(t value.Type, x value.Value) { list = append(list, s.addParameter(t, x)) }
 	for i, column := range s.c.Columns {
 		t, x := s.c.From.Columns[column].Type, value.Value{}
 		if v != nil {
@@ -155,7 +159,7 @@ func (s *keyStatement) targetSQL() string {
 func (s *keyStatement) run(ctx context.Context, sql string) (*Result, error) {
 	f, session := s.f, s.f.session
 	defer session.resumeStatement(session.suspendStatement())
-	defer session.identity.SwitchContext(session.identity.SwitchRole(s.c.From.Access.OwnerID()))
+	defer session.identity.SwitchContext(session.identity.SwitchRole(s.table.Access.OwnerID()))
 	defer f.queueAt(f.queueAt(-1))
 	defer session.block.takeBack(session.block.lend(f.tx, f.schema))
 	session.calls.triggerDepth++ // in PostgreSQL a trigger runs it
@@ -168,7 +172,7 @@ func (s *keyStatement) run(ctx context.Context, sql string) (*Result, error) {
 	if err := inner.scanText(); err != nil {
 		return nil, err
 	}
-	inner.key = inner.planCacheKey(session)
+	inner.key = append(inner.planCacheKey(session), 0) // a client's plan for the same text may have the client's operators
 	var r *Result
 	err := f.search(s.excluded, func() (err error) {
 		r, err = session.execute(ctx, inner, around, toMemory{})

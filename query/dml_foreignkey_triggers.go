@@ -70,7 +70,7 @@ func (f *foreignKeys) enforceRow(ctx context.Context, t *catalog.Table, row chan
 		if c := list[i]; c.event != keyReferenced {
 			err = f.enforce(ctx, c)
 		} else if !f.isDeferred(c.ForeignKey) {
-			err = f.checkDeferred(ctx, list[i:i+1]) // a trigger may have removed the row meanwhile
+			err = c.run(ctx, f) // a trigger may have removed the row meanwhile
 		}
 	}
 	return err

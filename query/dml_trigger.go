@@ -25,6 +25,10 @@ func (r changedRow) event() catalog.Event {
 	return catalog.Update
 }
 
+func (r changedRow) clone() changedRow {
+	return changedRow{slices.Clone(r.before), slices.Clone(r.after)}
+}
+
 // versionsOf returns the versions in a row of a change. They share its memory.
 func versionsOf(c *binder.Change, row []value.Value) (r changedRow) {
 	n := len(c.Table.Columns)
@@ -75,8 +79,14 @@ func (l *triggerList) only(triggers []*catalog.Trigger) *triggerList {
 // fire runs a trigger's function if its WHEN condition holds. A BEFORE row trigger changes row.after in place, or returns false to skip the
 // row.
 func (l *triggerList) fire(ctx context.Context, g *plexec.Trigger, e catalog.Event, row changedRow) (proceeds bool, err error) {
+	if isReplica := l.session.actsAsReplica(); (isReplica && !g.OnReplica) || (!isReplica && g.OnlyReplica) {
+		return true, nil
+	}
 	if fires, err := g.Begin(ctx, e, row.before, row.after); !fires {
 		return err == nil, err
+	}
+	if l.session.block.isDeferred(timingOfTrigger(g.Trigger)) {
+		return true, l.session.deferTrigger(g, row)
 	}
 	calls := &l.session.calls
 	if err := calls.push(); err != nil {

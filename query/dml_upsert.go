@@ -172,6 +172,13 @@ func (u *upsert) propose(ctx context.Context, rows [][]value.Value) error {
 			return err
 		}
 		key, taken, err := rowwriter.ConflictingKey(ctx, d, computed, u.arbiters, next)
+		excluded := false
+		if err == nil && key == "" {
+			excluded, err = u.isExcluded(ctx, row[:n])
+		}
+		if excluded && err == nil {
+			continue
+		}
 		if err == nil && key == "" {
 			err = u.insertRow(ctx, row, next)
 		} else if err == nil && u.updates() {

@@ -73,7 +73,7 @@ type transactionBlock struct {
 
 	// The remaining fields hold work that is deferred to the commit.
 	loads           bulk.Pending
-	deferred        []*foreignKeyCheck
+	deferred        []pendingCheck
 	constraintModes constraintModes
 	// resetSequences are the keys of sequences whose numbers all nodes must give up. DDL outside a transaction block uses the list too.
 	resetSequences []string

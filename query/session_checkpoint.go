@@ -20,7 +20,7 @@ type checkpoint struct {
 	mode            transactionMode // RELEASE restores it too
 	edits           catalogcache.Mark
 	roles           *catalog.Roles
-	deferred        []*foreignKeyCheck
+	deferred        []pendingCheck
 	constraintModes constraintModes
 	settings        settings.Mark
 	cursors         cursor.Mark

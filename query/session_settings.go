@@ -9,9 +9,12 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/acl"
 	"github.com/phantomdb/phantomdb/query/internal/lockwait"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/query/internal/settings"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -128,13 +131,7 @@ func (st *statement) runSetting(ctx context.Context) (*Result, error) {
 		}
 	}
 	if err == nil {
-		err = s.identity.RefuseRoleChange(name)
-	}
-	if err == nil && explicit && settings.IsRoleSetting(name) {
-		err = s.checkRoleSetting(ctx, name, text)
-	}
-	if err == nil {
-		err = s.reserveSetting(text)
+		err = s.permitSetting(ctx, name, text, explicit)
 	}
 	if err != nil {
 		return nil, err
@@ -146,6 +143,35 @@ func (st *statement) runSetting(ctx context.Context) (*Result, error) {
 	return &Result{Command: "RESET"}, nil
 }
 
+// permitSetting returns an error unless the session may give a setting a value, or without explicit its default.
+func (s *Session) permitSetting(ctx context.Context, name, text string, explicit bool) error {
+	err := s.identity.RefuseRoleChange(name)
+	switch {
+	case err != nil || !explicit:
+	case settings.IsRoleSetting(name):
+		err = s.checkRoleSetting(ctx, name, text)
+	case name != settings.ReplicationRole || text != "replica":
+	case s.Setting("is_superuser") != "on":
+		err = acl.Denied("permission denied to set parameter %q", name)
+	case !s.engine.runner.SupportsFormat(meta.FormatReplicaRole):
+		err = runner.ErrBeforeUpgrade(name+" is", "Nodes of the old version would ignore it.")
+	}
+	if err != nil {
+		return err
+	}
+	return s.reserveSetting(text)
+}
+
+// actsAsReplica reports whether foreign keys and ordinary triggers are off. The setting can also come from the connection, a role, a
+// database or a function, where anyone can put it. So it only counts for a superuser.
+func (s *Session) actsAsReplica() bool {
+	if s.settings.Now()[settings.ReplicationRole] != "replica" || !s.engine.runner.SupportsFormat(meta.FormatReplicaRole) {
+		return false
+	}
+	a := s.knownAuthority()
+	return a == nil || a.Super || (a.User != nil && a.User.Superuser)
+}
+
 // setConfig computes set_config: it changes a setting, and returns its new value.
 func (s *Session) setConfig(ctx context.Context, args []value.Value) (value.Value, error) {
 	if args[0].IsNull() {
@@ -154,13 +180,7 @@ func (s *Session) setConfig(ctx context.Context, args []value.Value) (value.Valu
 	name, explicit := strings.ToLower(args[0].Text()), !args[1].IsNull()
 	text, err := settings.Check(name, args[1].Text(), explicit)
 	if err == nil {
-		err = s.identity.RefuseRoleChange(name)
-	}
-	if err == nil && settings.IsRoleSetting(name) && explicit {
-		err = s.checkRoleSetting(ctx, name, text)
-	}
-	if err == nil {
-		err = s.reserveSetting(text)
+		err = s.permitSetting(ctx, name, text, explicit)
 	}
 	if err != nil {
 		return value.Value{}, err

@@ -44,12 +44,12 @@ func (st *statement) bind(ctx context.Context, c *compiled, n *pgquery.Node, lif
 	if st.scan.Params > len(params) { // its number would be that of a lifted constant
 		return nil, errNoParameter(st.scan.Params)
 	}
-	if lift {
+	if lift && st.kind != byForeignKey {
 		if params, err = st.liftConstants(c, n, params); err != nil {
 			return nil, err
 		}
 	}
-	if st.refreshed != nil {
+	if st.refreshed != nil || st.kind == byForeignKey { // these run as an owner, under the client's search path
 		binder.MarkStored(n)
 	}
 	q, err = st.bindTree(ctx, c, n, params)

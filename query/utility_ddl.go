@@ -192,11 +192,11 @@ func (h ddlHost) HoldsNothing() bool {
 func (h ddlHost) TableLocks() *tablelock.Holder { return h.st.session.tableLocks(h.Tx()) }
 
 func (h ddlHost) RefusePendingChecks(tx *txn.Tx, command string, t *catalog.Table) error {
-	return h.st.session.refusePendingChecks(tx, command, t, (*foreignKeyCheck).involves)
+	return h.st.session.refusePendingChecks(tx, command, t, pendingCheck.involves)
 }
 
 func (h ddlHost) RefuseOwnPendingChecks(tx *txn.Tx, t *catalog.Table) error {
-	return h.st.session.refusePendingChecks(tx, "ALTER TABLE", t, (*foreignKeyCheck).isForRowsOf)
+	return h.st.session.refusePendingChecks(tx, "ALTER TABLE", t, pendingCheck.isForRowsOf)
 }
 
 func (h ddlHost) NoteSequenceReset(key string) {
@@ -284,7 +284,7 @@ func (h ddlHost) DeleteAllRows(ctx context.Context, t *catalog.Table) error {
 }
 
 func (h ddlHost) ForeignKeyChecker(tx *txn.Tx, schema *catalog.Schema) ddl.ForeignKeyChecker {
-	return &foreignKeys{session: h.st.session, tx: tx, schema: schema, immediate: true, validates: true}
+	return &foreignKeys{session: h.st.session, tx: tx, schema: schema, plannedAt: tx.At(), immediate: true, validates: true}
 }
 
 // CheckBody checks the body of a new function, which is already in schema, unless check_function_bodies is off.

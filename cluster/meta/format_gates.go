@@ -56,6 +56,8 @@ const (
 	FormatBlockSamples = 5 // the programs that measure a span, and analyze a sample of its blocks
 	FormatColumnScans  = 5 // the program that reads some columns of a table for DDL
 	FormatIdleShards   = 5 // idle shards close timestamps outside their logs, and raise their GC thresholds only over garbage
+	FormatReplicaRole  = 5 // foreign keys that session_replication_role or DISABLE TRIGGER ALL turns off
+	FormatExclusions   = 5 // exclusion constraints, and deferrable unique ones
 	FormatRegistry     = 5 // extensions, created operators, aggregates and casts, nested domains, and columns with the fields of an interval
 	FormatPinnedShards = 5 // a shard's record says whether a user has asked for its start; other small shards merge
 )

@@ -17,7 +17,8 @@ type Expression struct {
 	Name string
 }
 
-// An IndexForm has the clauses of CREATE INDEX that only affect how the index is displayed, unless it is an inverted one.
+// An IndexForm has the clauses of CREATE INDEX that only affect how the index is displayed, unless it is an inverted one
+// or has an Exclusion.
 type IndexForm struct {
 	Method string `json:",omitempty"` // empty: btree
 	// Suffixes follow the parts of the key: operator classes and orders. There are none, or as many as Columns.
@@ -27,7 +28,8 @@ type IndexForm struct {
 	// Schemes has those of the parts of an inverted index. It is nil for a GIN index whose parts all have inverted.Containers.
 	Schemes []inverted.Scheme `json:",omitempty"`
 	// Extensions provide operator classes of the index, but not the types of their columns.
-	Extensions []string `json:",omitempty"`
+	Extensions []string   `json:",omitempty"`
+	Exclusion  *Exclusion `json:",omitempty"`
 }
 
 // Computes reports whether an index has expressions or a condition, or is inverted, so that its entries must be computed from

@@ -50,6 +50,8 @@ type Table struct {
 	Access *Access `json:",omitempty"`
 	// ManualStatistics is true if only ANALYZE collects its statistics: the option autovacuum_enabled is off.
 	ManualStatistics bool `json:",omitempty" wire:"optional"`
+	// ForeignKeysOff says that changes of its rows enforce no foreign keys, after DISABLE TRIGGER ALL. It needs format 5.
+	ForeignKeysOff bool `json:",omitempty" wire:"optional"`
 	// WholeTypes says that its checks, indexes and generated columns follow all rules for bpchar and collations. Without it they
 	// keep those of format 3, by which their stored results were computed. It needs meta.FormatWholeTypes.
 	WholeTypes bool `json:",omitempty" wire:"optional"`
@@ -63,6 +65,8 @@ type Table struct {
 	Inheritance *Inheritance `json:",omitempty"`
 	// Security is nil if the table has never had row-level security or a policy.
 	Security *RowSecurity `json:",omitempty"`
+	// Clauses may be nil.
+	Clauses *Clauses `json:",omitempty" wire:"optional"`
 	// Dependencies is nil if the table uses only built-in types and functions. It is set when the table is stored.
 	Dependencies *Dependencies `json:",omitempty"`
 

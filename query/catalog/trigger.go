@@ -25,7 +25,12 @@ type Trigger struct {
 	OldTable string `json:",omitempty"`
 	NewTable string `json:",omitempty"`
 	Disabled bool   `json:",omitempty"`
-	Comment  string `json:",omitempty"`
+	// The fields below need format 5. OnReplica says that it fires if session_replication_role is replica, and OnlyReplica only then.
+	OnReplica, OnlyReplica bool `json:",omitempty" wire:"optional"`
+	// Constraint is set by CREATE CONSTRAINT TRIGGER. The other two are as for a ForeignKey.
+	Constraint, Deferrable, Deferred bool `json:",omitempty" wire:"optional"`
+
+	Comment string `json:",omitempty"`
 }
 
 // An Event is a statement that changes rows, as TG_OP has it.

@@ -108,6 +108,13 @@ var aggregates = func() map[string][]*Aggregate {
 		a := &jsonAggregates[i]
 		all[a.Name] = append(all[a.Name], a)
 	}
+	for _, multi := range multirangeKinds() {
+		single, _ := multi.RangeKinds()
+		for _, k := range (kind{single, multi}) {
+			add("range_agg", kind{k}, multi, func() State { return &rangeAggregate{result: multi} })
+			add("range_intersect_agg", kind{k}, k, func() State { return &rangeAggregate{result: k, intersects: true} })
+		}
+	}
 	all["every"] = all["bool_and"]
 	return all
 }()

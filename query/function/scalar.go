@@ -124,7 +124,7 @@ var callableScalars = func() map[string][]*Scalar {
 var scalars = func() map[string][]*Scalar {
 	all := map[string][]*Scalar{}
 	for _, list := range [][]Scalar{mathFunctions, moreMathFunctions, textFunctions, stringFunctions, timeFunctions, zoneFunctions, numberFormatFunctions, bitFunctions, arrayFunctions, anyAllComparisons, legacyArrayFunctions, regexpFunctions, volatileFunctions, sampleFunctions, sequenceFunctions, advisoryFunctions, sessionTableFunctions, jsonFunctions, byteFunctions, degreeFunctions, fromCharFunctions, makeTimeFunctions, jsonOperators, jsonOperatorFunctions, jsonBuilders, jsonAccessors, jsonPathFunctions, networkFunctions, bitStringFunctions, textSearchFunctions, cryptoFunctions, createdTypeFunctions, recordFunctions, orderedSetFunctions, unicodeFunctions, sendFunctions, lexemeFunctions,
-		macFunctions, moneyFunctions(), pointFunctions, timeTZFunctions(), operatorImplementations(), extensionFunctions(),
+		macFunctions, moneyFunctions(), pointFunctions, timeTZFunctions(), operatorImplementations(), extensionFunctions(), rangeFunctions(),
 	} {
 		for i := range list {
 			f := &list[i]

@@ -5,6 +5,7 @@ import (
 	"hash/fnv"
 	"math"
 	"math/rand/v2"
+	"slices"
 
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -20,6 +21,10 @@ const (
 
 var sampleFunctions = []Scalar{
 	{Name: SampleFraction, Args: kind{value.Float4}, Result: value.Float8, Nulls: true, call: sampleFraction},
+	// The value of ctid, from the key of a row. A key of a family has nulls for the other members.
+	{Name: "row address", Args: kind{value.Null}, More: true, Result: text, OID: 27, Nulls: true, call: func(a args) (value.Value, error) {
+		return value.NewText(value.NewRecord(slices.DeleteFunc(slices.Clone(a), value.Value.IsNull)).String()), nil
+	}},
 	{Name: SampleDraw, Args: kind{value.Float8, value.Null}, More: true, Result: value.Float8, Nulls: true, call: sampleDraw},
 }
 

@@ -160,6 +160,9 @@ func appendText(b []byte, v value.Value, style textStyle) []byte {
 	if v.Kind() == value.Record {
 		return v.AppendRecord(b, func(b []byte, f value.Value) []byte { return appendText(b, f, style) })
 	}
+	if v.Kind().Subtype().Day() {
+		return v.AppendRange(b, style.AppendDateTime)
+	}
 	if v.Kind().Day() {
 		return style.AppendDateTime(b, v)
 	}
@@ -217,6 +220,9 @@ func appendBinary(b []byte, v value.Value, k value.Kind) ([]byte, error) {
 		return appendNumeric(b, v), nil
 	case value.Text, value.Char, value.Bytea, value.UUID:
 		return append(b, v.Text()...), nil
+	}
+	if v.Kind().Subtype() != value.Null {
+		return appendRanges(b, v)
 	}
 	return v.Send(b)
 }
@@ -284,6 +290,9 @@ func decodeParameter(data []byte, oid uint32, k value.Kind, format int16) (value
 		return parseNumeric(data)
 	case value.Null, value.Bool, value.Int2, value.Int4, value.Int8, value.Float4, value.Float8, value.UUID, value.Date, value.Time, value.Timestamp, value.TimestampTZ, value.Interval:
 		return decodeFixedSize(data, oid, k)
+	}
+	if k.Subtype() != value.Null {
+		return parseRanges(data, k)
 	}
 	return value.Receive(data, k)
 }

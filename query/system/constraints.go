@@ -13,22 +13,23 @@ import (
 // A constraint is one of a table. A primary key or a unique constraint has an index of its own; a foreign key has that of
 // the referenced table.
 type constraint struct {
-	oid     uint32
-	name    string
-	kind    string // as in pg_constraint.contype
-	of      *table
-	columns []int
-	index   *index              // nil for a CHECK constraint
-	check   *catalog.Check      // nil for others
-	foreign *catalog.ForeignKey // likewise
-	to      *table              // that a foreign key refers to
+	oid                  uint32
+	name                 string
+	kind                 string // as in pg_constraint.contype
+	of                   *table
+	columns              []int
+	index                *index              // nil for a CHECK constraint
+	check                *catalog.Check      // nil for others
+	foreign              *catalog.ForeignKey // likewise
+	deferrable, deferred bool
+	to                   *table // that a foreign key refers to
 }
 
 // constraintsOf returns the constraints of a table. It omits a foreign key whose referenced table is not in the catalog.
 func (w *pgCatalog) constraintsOf(t *table) (list []*constraint) {
 	for _, x := range t.indexes {
 		if x.constraint {
-			list = append(list, &constraint{oid: constraintOffset + x.oid, name: x.name, kind: map[bool]string{true: "p", false: "u"}[x.primary], of: t, columns: x.columns, index: x})
+			list = append(list, x.asConstraint())
 		}
 	}
 	for i := range t.Checks {
@@ -37,7 +38,7 @@ func (w *pgCatalog) constraintsOf(t *table) (list []*constraint) {
 	}
 	for i := range t.ForeignKeys {
 		k := &t.ForeignKeys[i]
-		c := &constraint{oid: t.constraintOID(k.ID), name: k.Name, kind: "f", of: t, columns: k.Columns, foreign: k}
+		c := &constraint{oid: t.constraintOID(k.ID), name: k.Name, kind: "f", of: t, columns: k.Columns, foreign: k, deferrable: k.Deferrable, deferred: k.Deferred}
 		if parent := w.schema.Table(k.References); parent != nil {
 			c.to = tableOf(parent)
 			if j := slices.IndexFunc(c.to.indexes, func(x *index) bool { return x.number == k.Index }); j >= 0 {
@@ -47,6 +48,30 @@ func (w *pgCatalog) constraintsOf(t *table) (list []*constraint) {
 		}
 	}
 	return list
+}
+
+// asConstraint returns the constraint that an index enforces.
+func (x *index) asConstraint() *constraint {
+	c := &constraint{oid: constraintOffset + x.oid, name: x.name, kind: "u", of: x.of, columns: x.columns, index: x}
+	if x.primary {
+		c.kind = "p"
+	} else if !x.unique {
+		c.kind, c.columns = "x", x.stored.Inputs()
+	}
+	if e := x.stored.Exclusion(); e != nil {
+		c.deferrable, c.deferred = e.Deferrable, e.Deferred
+	}
+	return c
+}
+
+// timingClause returns DEFERRABLE and INITIALLY DEFERRED, as far as they apply.
+func (c *constraint) timingClause() string {
+	if c.deferred {
+		return " DEFERRABLE INITIALLY DEFERRED"
+	} else if c.deferrable {
+		return " DEFERRABLE"
+	}
+	return ""
 }
 
 // constraintOID returns the OID of a CHECK or FOREIGN KEY constraint. It differs from the OIDs of keys, because
@@ -65,7 +90,7 @@ func (w *pgCatalog) eachConstraint(visit func(c *constraint)) {
 // eachKey calls visit for all primary keys, unique constraints and foreign keys.
 func (w *pgCatalog) eachKey(visit func(c *constraint)) {
 	w.eachConstraint(func(c *constraint) {
-		if c.check == nil {
+		if c.check == nil && c.kind != "x" {
 			visit(c)
 		}
 	})
@@ -105,6 +130,7 @@ func fillConstraint(w *pgCatalog, add func(row)) {
 	w.eachConstraint(func(c *constraint) {
 		r := row{
 			"oid": c.oid, "conname": c.name, "connamespace": w.namespaces[c.of.schema], "contype": c.kind, "convalidated": true, "conrelid": c.of.oid,
+			"condeferrable": c.deferrable, "condeferred": c.deferred,
 			"confupdtype": " ", "confdeltype": " ", "confmatchtype": " ", "conislocal": true, "connoinherit": c.check == nil || c.check.NoInherit,
 		}
 		if c.of.Inheritance != nil {
@@ -123,7 +149,6 @@ func fillConstraint(w *pgCatalog, add func(row)) {
 		if k := c.foreign; k != nil {
 			r["confrelid"], r["confkey"], r["convalidated"] = c.to.oid, c.to.attnumArray(k.Referenced), !k.Unvalidated
 			r["confupdtype"], r["confdeltype"], r["confmatchtype"] = actionCode(k.OnUpdate), actionCode(k.OnDelete), map[bool]string{true: "f", false: "s"}[k.Full]
-			r["condeferrable"], r["condeferred"] = k.Deferrable, k.Deferred
 			if len(k.DeleteSets) > 0 {
 				r["confdelsetcols"] = c.of.attnumArray(k.DeleteSets)
 			}
@@ -142,7 +167,7 @@ func (w *pgCatalog) constraintDefinition(c *constraint, pretty bool) string {
 	case c.foreign != nil:
 		return w.foreignKeyDefinition(c)
 	case c.check == nil:
-		return c.index.constraintDefinition()
+		return w.keyDefinition(c.index, pretty) + c.timingClause()
 	}
 	return w.checkDefinition(w.conditionTree(c.of, catalog.CheckPart, c.check.Condition), c.check, storedsql.Style{Pretty: pretty})
 }
@@ -175,12 +200,7 @@ func (w *pgCatalog) foreignKeyDefinition(c *constraint) string {
 	if len(k.DeleteSets) > 0 {
 		text += " (" + c.of.columnList(k.DeleteSets) + ")"
 	}
-	if k.Deferrable {
-		text += " DEFERRABLE"
-	}
-	if k.Deferred {
-		text += " INITIALLY DEFERRED"
-	}
+	text += c.timingClause()
 	if k.Unvalidated {
 		text += " NOT VALID"
 	}
@@ -203,11 +223,13 @@ func fillInfoConstraints(w *pgCatalog, add func(row)) {
 	}
 	kinds := map[string]string{"p": "PRIMARY KEY", "u": "UNIQUE", "c": "CHECK", "f": "FOREIGN KEY"}
 	w.eachConstraint(func(c *constraint) {
-		r := row{"is_deferrable": yesOrNo(c.foreign != nil && c.foreign.Deferrable), "initially_deferred": yesOrNo(c.foreign != nil && c.foreign.Deferred)}
+		r := row{"is_deferrable": yesOrNo(c.deferrable), "initially_deferred": yesOrNo(c.deferred)}
 		if c.kind == "u" {
 			r["nulls_distinct"] = "YES"
 		}
-		describe(c.of, c.name, kinds[c.kind], r)
+		if c.kind != "x" {
+			describe(c.of, c.name, kinds[c.kind], r)
+		}
 	})
 	eachNotNull(w, func(t *table, column int) {
 		describe(t, w.notNullName(t, column), "CHECK", row{"is_deferrable": "NO", "initially_deferred": "NO"})

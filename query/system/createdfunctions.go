@@ -136,15 +136,21 @@ func fillTriggers(w *pgCatalog, add func(row)) {
 		for i := range t.Triggers {
 			g := &t.Triggers[i]
 			enabled := "O"
-			if g.Disabled {
+			switch {
+			case g.Disabled:
 				enabled = "D"
+			case g.OnlyReplica:
+				enabled = "R"
+			case g.OnReplica:
+				enabled = "A"
 			}
 			oid := uint32(0)
 			if f := w.schema.Functions[g.Function]; f != nil {
 				oid = functionOID(f)
 			}
 			add(row{
-				"oid": t.triggerOID(i), "tgrelid": t.oid, "tgname": g.Name, "tgfoid": oid, "tgtype": triggerType(g), "tgenabled": enabled, "tgparentid": w.originalTrigger(t, g.Name),
+				"oid": t.triggerOID(i), "tgrelid": t.oid, "tgname": g.Name, "tgfoid": oid, "tgtype": triggerType(g), "tgenabled": enabled,
+				"tgdeferrable": g.Deferrable, "tginitdeferred": g.Deferred, "tgparentid": w.originalTrigger(t, g.Name),
 				"tgattr": joinInts(len(g.Columns), func(i int) int { return t.ColumnNumber(g.Columns[i]) }), "tgqual": orNull(string(w.conditionTree(t, catalog.TriggerPart, g.Condition))),
 				"tgoldtable": orNull(g.OldTable), "tgnewtable": orNull(g.NewTable), "tgnargs": len(g.Arguments), "tgargs": value.NewBytes(strings.Join(append(slices.Clip(g.Arguments), ""), "\x00")),
 			})
@@ -231,6 +237,10 @@ func (w *pgCatalog) triggerDefinition(t *table, g *catalog.Trigger, pretty bool)
 		}
 	}
 	text := "CREATE TRIGGER " + function.QuoteName(g.Name) + " " + when + " " + strings.Join(events, " OR ") + " ON " + on
+	if g.Constraint {
+		text = "CREATE CONSTRAINT" + strings.TrimPrefix(text, "CREATE") + map[bool]string{false: " NOT"}[g.Deferrable] + " DEFERRABLE INITIALLY " +
+			map[bool]string{false: "IMMEDIATE", true: "DEFERRED"}[g.Deferred]
+	}
 	if g.OldTable+g.NewTable != "" {
 		text += " REFERENCING"
 	}

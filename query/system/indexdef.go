@@ -12,6 +12,9 @@ import (
 
 // form returns the clauses of an index that are only shown, and have no effect on its entries.
 func (x *index) form() catalog.IndexForm {
+	if x.primary && x.of.Clauses != nil && x.of.Clauses.Key != nil {
+		return *x.of.Clauses.Key
+	}
 	if x.stored == nil || x.stored.Form == nil {
 		return catalog.IndexForm{}
 	}
@@ -34,7 +37,7 @@ func (w *pgCatalog) columnSQL(x *index, column int, pretty bool) string {
 // partNames returns the column names that pg_attribute lists for the index: those of the key, then those of INCLUDE.
 func (x *index) partNames() []string {
 	if x.stored == nil {
-		return x.of.PartNames(&catalog.Index{Columns: x.columns})
+		return x.of.PartNames(&catalog.Index{Columns: x.allColumns()})
 	}
 	return x.of.PartNames(x.stored)
 }
@@ -123,4 +126,31 @@ func (w *pgCatalog) indexDefinition(x *index, pretty bool) string {
 		write(" WHERE ", w.show(w.conditionTree(x.of, catalog.IndexPart, x.stored.Condition), storedsql.Style{Pretty: pretty}))
 	}
 	return b.String()
+}
+
+// keyDefinition returns the PRIMARY KEY, UNIQUE or EXCLUDE clause that an index enforces.
+func (w *pgCatalog) keyDefinition(x *index, pretty bool) (text string) {
+	f := x.form()
+	switch {
+	case x.primary:
+		text = "PRIMARY KEY (" + x.of.columnList(x.columns) + ")"
+	case x.unique:
+		text = "UNIQUE" + x.nullsClause() + " (" + x.of.columnList(x.columns) + ")"
+	default:
+		var parts []string
+		for i, c := range x.columns {
+			parts = append(parts, w.columnSQL(x, c, pretty)+w.partSuffix(x, i)+" WITH "+f.Exclusion.Operators[i])
+		}
+		text = "EXCLUDE USING " + x.stored.Method() + " (" + strings.Join(parts, ", ") + ")"
+	}
+	if f.Include != nil {
+		text += " INCLUDE (" + x.of.columnList(f.Include) + ")"
+	}
+	if f.With != "" && !x.unique {
+		text += " WITH (" + f.With + ")"
+	}
+	if !x.unique && x.stored.Condition != "" {
+		text += " WHERE (" + w.show(w.conditionTree(x.of, catalog.IndexPart, x.stored.Condition), storedsql.Style{Pretty: pretty}) + ")"
+	}
+	return text
 }

@@ -120,7 +120,7 @@ func tableOf(t *catalog.Table) *table {
 			add(index{columns: t.Key, primary: true, unique: true, constraint: true}, 1, t.KeyName())
 		}
 		for _, x := range t.Indexes {
-			add(index{number: x.ID, columns: x.Columns, unique: x.Unique, constraint: x.Constraint, filling: x.Filling, stored: &x}, 1+uint32(x.ID), x.Name)
+			add(index{number: x.ID, columns: x.Columns, unique: x.Unique || (x.Exclusion() != nil && x.Exclusion().IsUnique), constraint: x.Constraint, filling: x.Filling, stored: &x}, 1+uint32(x.ID), x.Name)
 		}
 		return of
 	}).(*table)
@@ -235,14 +235,6 @@ func (t *table) columnList(columns []int) string {
 		list[i] = function.QuoteName(t.Columns[c].Name)
 	}
 	return strings.Join(list, ", ")
-}
-
-// constraintDefinition returns the PRIMARY KEY or UNIQUE clause that the index enforces.
-func (x *index) constraintDefinition() string {
-	if x.primary {
-		return "PRIMARY KEY (" + x.of.columnList(x.columns) + ")"
-	}
-	return "UNIQUE" + x.nullsClause() + " (" + x.of.columnList(x.columns) + ")"
 }
 
 // nullsClause returns " NULLS NOT DISTINCT" if the index has that clause.

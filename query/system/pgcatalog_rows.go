@@ -204,7 +204,8 @@ func fillIndex(w *pgCatalog, add func(row)) {
 			add(row{
 				"indexrelid": x.oid, "indrelid": t.oid, "indnatts": len(x.allColumns()), "indnkeyatts": len(x.columns), "indisunique": x.unique,
 				"indnullsnotdistinct": x.nullsClause() != "",
-				"indisprimary":        x.primary, "indimmediate": true, "indisvalid": !x.filling && inheritance.IsComplete(w.schema, t.Table, x.number), "indisready": true, "indislive": true, "indkey": x.columnNumbers(),
+				"indisprimary":        x.primary, "indimmediate": x.stored.Exclusion() == nil || !x.stored.Exclusion().Deferrable,
+				"indisexclusion": x.constraint && !x.unique, "indisvalid": !x.filling && inheritance.IsComplete(w.schema, t.Table, x.number), "indisready": true, "indislive": true, "indkey": x.columnNumbers(),
 				"indcollation": x.collations(), "indoption": joinInts(len(x.columns), x.option), "indexprs": expressions, "indpred": condition,
 				"indclass": w.classOIDs(x),
 			})

@@ -8,7 +8,7 @@ func (d *typeInfo) delimiter() string {
 	return ","
 }
 
-// ranges has the OIDs of PostgreSQL's range types, which tables cannot have, each with its subtype, its multirange type
+// ranges has the OIDs of PostgreSQL's range types, each with its subtype, its multirange type
 // and the operator class of its subtype.
 var ranges = [][4]int{
 	{3904, 23, 4451, 1978}, {3906, 1700, 4532, 3125}, {3908, 1114, 4533, 3128}, {3910, 1184, 4534, 3127}, {3912, 1082, 4535, 3122}, {3926, 20, 4536, 3124},

@@ -114,7 +114,7 @@ func parseRecord(text string, t Type, in Locale) (_ Value, err error) {
 				return malformed("Too few columns.")
 			}
 		}
-		field, after := cutField(rest)
+		field, after := cutField(rest, ",)")
 		if after == "" {
 			return malformed("Unexpected end of input.")
 		}
@@ -134,14 +134,14 @@ func parseRecord(text string, t Type, in Locale) (_ Value, err error) {
 	return NewRecord(values), nil
 }
 
-// cutField returns the first field of a record's text without its quotes and escapes. rest begins with the comma or parenthesis
+// cutField returns the first field of a record's text without its quotes and escapes. rest begins with the one of ends
 // after it, and is empty if there is none.
-func cutField(text string) (field, rest string) {
+func cutField(text, ends string) (field, rest string) {
 	var b []byte
 	quoted := false
 	for i := 0; i < len(text); i++ {
 		switch c := text[i]; {
-		case !quoted && (c == ',' || c == ')'):
+		case !quoted && strings.IndexByte(ends, c) >= 0:
 			return string(b), text[i:]
 		case i+1 < len(text) && (c == '\\' || quoted && c == '"' && text[i+1] == '"'):
 			i++

@@ -1,6 +1,7 @@
 package value
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -107,8 +108,11 @@ func (t Type) HasField(test func(Field) bool) bool {
 	return slices.ContainsFunc(fields, func(f Field) bool { return test(f) || f.Type.HasField(test) })
 }
 
-// Contains reports whether the kind of the type, of its elements or of a field passes a test, at any depth.
+// Contains reports whether the kind of the type, of its elements, its bounds or a field passes a test, at any depth.
 func (t Type) Contains(test func(Kind) bool) bool {
-	return test(t.Kind) || t.Kind == Array && test(t.Element) ||
-		t.OfRecords() && t.HasField(func(f Field) bool { return test(f.Type.Kind) || f.Type.Kind == Array && test(f.Type.Element) })
+	has := func(t Type) bool {
+		subtype := cmp.Or(t.Element, t.Kind).Subtype()
+		return test(t.Kind) || (t.Kind == Array && test(t.Element)) || (subtype != Null && test(subtype))
+	}
+	return has(t) || (t.OfRecords() && t.HasField(func(f Field) bool { return has(f.Type) }))
 }

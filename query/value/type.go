@@ -63,7 +63,10 @@ const (
 	Point
 	XML
 
-	kindCount
+	// Each range type and each multirange type has a kind: see rangeTypes.
+	firstRange
+	lastRange = firstRange + 11
+	kindCount = lastRange + 1
 )
 
 // Known reports whether the kind exists.

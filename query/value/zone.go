@@ -54,6 +54,8 @@ func (v Value) AppendIn(b []byte, zone *time.Location) []byte {
 		return v.AppendArray(b, func(b []byte, e Value) []byte { return e.AppendIn(b, zone) })
 	case v.kind == Record:
 		return v.AppendRecord(b, func(b []byte, f Value) []byte { return f.AppendIn(b, zone) })
+	case v.kind.Subtype() == TimestampTZ:
+		return v.AppendRange(b, func(b []byte, bound Value) []byte { return bound.AppendIn(b, zone) })
 	case v.kind != TimestampTZ || isInfinite(v.n):
 		return v.Append(b)
 	}

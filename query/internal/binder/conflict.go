@@ -15,6 +15,7 @@ type Conflict struct {
 	// Keys are the keys that are checked, by their position in Table.Entries.
 	Keys     []int
 	rows     *plan.Values // of Update
+	named    string       // the constraint of ON CONSTRAINT
 	isForAll bool         // there is no conflict target
 	// target is the conflict target if its parameters select among Keys: see ArbiterKeys.
 	target *arbiter
@@ -39,7 +40,7 @@ func (b *binder) bindOnConflict(t *catalog.Table, s *scope, stmt *pgquery.Insert
 	b.readsTarget = b.readsTarget || clause.Infer != nil
 	keys, target, err := b.conflictKeys(t, clause)
 	if err != nil || clause.Action != pgquery.OnConflictAction_ONCONFLICT_UPDATE {
-		return &Conflict{Keys: keys, target: target, isForAll: clause.Infer == nil}, err
+		return &Conflict{Keys: keys, target: target, isForAll: clause.Infer == nil, named: clause.Infer.GetConname()}, err
 	}
 	row := &plan.Values{}
 	columns := func() []namedColumn { return b.parameterRow(row, t) } // reading the excluded row needs SELECT too
@@ -154,6 +155,8 @@ func (b *binder) arbiters(t *catalog.Table, clause *pgquery.OnConflictClause) (k
 	case infer == nil && clause.Action == pgquery.OnConflictAction_ONCONFLICT_UPDATE:
 		return nil, nil, sqlstate.New(sqlstate.SyntaxError, "ON CONFLICT DO UPDATE requires inference specification or constraint name").
 			With("", "For example, ON CONFLICT (column_name).").At(b.positionOf(clause.Location))
+	case slices.ContainsFunc(t.Indexes, func(x catalog.Index) bool { return isDeferrableArbiter(t, &x, infer) }):
+		return nil, nil, sqlstate.New(sqlstate.NotInPrerequisiteState, "ON CONFLICT does not support deferrable unique constraints/exclusion constraints as arbiters")
 	case infer == nil:
 		return uniqueKeys(t), nil, nil
 	case infer.Conname != "":
@@ -161,7 +164,13 @@ func (b *binder) arbiters(t *catalog.Table, clause *pgquery.OnConflictClause) (k
 		if i < 0 && infer.Conname != t.KeyName() {
 			return nil, nil, sqlstate.New(sqlstate.UndefinedObject, "constraint %q for table %q does not exist", infer.Conname, t.Name).At(b.positionOf(infer.Location))
 		}
-		return []int{i + 1}, nil, nil
+		switch {
+		case i < 0 || t.Indexes[i].Unique:
+			keys = []int{i + 1}
+		case clause.Action == pgquery.OnConflictAction_ONCONFLICT_UPDATE:
+			err = sqlstate.New(sqlstate.WrongObjectType, "ON CONFLICT DO UPDATE not supported with exclusion constraints")
+		}
+		return keys, nil, err
 	}
 	return b.inferredKeys(t, infer)
 }
@@ -181,4 +190,27 @@ func uniqueKeys(t *catalog.Table) []int {
 		}
 	}
 	return keys
+}
+
+// isDeferrableArbiter reports whether a conflict target, which may be nil, selects an index whose constraint is deferrable.
+func isDeferrableArbiter(t *catalog.Table, x *catalog.Index, infer *pgquery.InferClause) bool {
+	e := x.Exclusion()
+	if e == nil || !e.Deferrable {
+		return false
+	}
+	var columns []int
+	for _, n := range infer.GetIndexElems() {
+		columns = append(columns, t.Column(n.GetIndexElem().Name))
+	}
+	return infer == nil || infer.Conname == x.Name || (e.IsUnique && sameColumns(columns, x.Columns))
+}
+
+// SearchedArbiters returns the EXCLUDE constraints of t, a table into which an upsert writes, for which it does nothing.
+func SearchedArbiters(c *Conflict, t *catalog.Table) (list []*catalog.Index) {
+	for i := range t.Indexes {
+		if x := &t.Indexes[i]; x.Exclusion() != nil && (c.isForAll || c.named == x.Name) {
+			list = append(list, x)
+		}
+	}
+	return list
 }

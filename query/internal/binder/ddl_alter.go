@@ -160,8 +160,9 @@ func (b *ddlBinder) alter(a *Alteration, c *pgquery.AlterTableCmd, r *pgquery.Ra
 		setRowSecurity(t, c.Subtype)
 		return nil
 	case pgquery.AlterTableType_AT_DisableTrigAll, pgquery.AlterTableType_AT_EnableTrigAll, pgquery.AlterTableType_AT_EnableTrigUser,
-		pgquery.AlterTableType_AT_DisableTrigUser, pgquery.AlterTableType_AT_EnableTrig, pgquery.AlterTableType_AT_DisableTrig:
-		return b.enableTriggers(t, c, r)
+		pgquery.AlterTableType_AT_DisableTrigUser, pgquery.AlterTableType_AT_EnableTrig, pgquery.AlterTableType_AT_DisableTrig,
+		pgquery.AlterTableType_AT_EnableAlwaysTrig, pgquery.AlterTableType_AT_EnableReplicaTrig:
+		return b.enableTriggers(t, c)
 	}
 	return b.unsupported(r, "ALTER TABLE ... "+alterKeywords(c.Subtype))
 }
@@ -329,6 +330,9 @@ func (b *ddlBinder) addKeyByIndex(a *Alteration, con *pgquery.Constraint) error 
 	}
 	if con.Contype != pgquery.ConstrType_CONSTR_PRIMARY {
 		x.Name, x.Constraint = name, true
+		if con.Deferrable { // its entries differ
+			return b.unsupported(con, "a DEFERRABLE constraint with USING INDEX")
+		}
 		return nil
 	}
 	con = proto.CloneOf(con) // the statement is bound again for the rewrite

@@ -62,7 +62,7 @@ func withoutRepeatedKeys(keys []*pgquery.Constraint) (kept []*pgquery.Constraint
 	}
 	for _, c := range keys {
 		repeats := func(other *pgquery.Constraint) bool {
-			return (other.Contype == pgquery.ConstrType_CONSTR_PRIMARY || slices.Contains(kept, other)) &&
+			return (other.Contype == pgquery.ConstrType_CONSTR_PRIMARY || slices.Contains(kept, other)) && !other.Deferrable &&
 				slices.EqualFunc(c.Keys, other.Keys, func(a, b *pgquery.Node) bool { return a.GetString_().GetSval() == b.GetString_().GetSval() })
 		}
 		plain := c.Contype == pgquery.ConstrType_CONSTR_UNIQUE && c.Conname == "" && !c.NullsNotDistinct && !c.Deferrable && len(c.Including) == 0

@@ -40,7 +40,7 @@ func BindIndex(schema *catalog.Schema, sql string, s *pgquery.IndexStmt) (*catal
 	if err := b.refuseZoneArithmetic(t, s); err != nil {
 		return nil, x, err
 	}
-	x.Name, err = b.indexName(t, x, "idx", at)
+	x.Name, err = b.indexName(t, x, at)
 	return t, x, err
 }
 
@@ -96,9 +96,9 @@ func (b *ddlBinder) keyColumns(t *catalog.Table, names []string, missing string,
 	return columns, nil
 }
 
-// indexName returns the name of a new index: its own, or one generated from the table, the columns and the label. It returns
+// indexName returns the name of a new index: its own, or one generated from the table and the columns. It returns
 // an error if the given name is taken, or the table has had maxIndexes indexes.
-func (b *ddlBinder) indexName(t *catalog.Table, x catalog.Index, label string, at int) (string, error) {
+func (b *ddlBinder) indexName(t *catalog.Table, x catalog.Index, at int) (string, error) {
 	taken := b.nameTakenFor(t)
 	switch {
 	case t.LastIndex >= maxIndexes:
@@ -112,5 +112,5 @@ func (b *ddlBinder) indexName(t *catalog.Table, x catalog.Index, label string, a
 	case x.Name != "":
 		return x.Name, nil
 	}
-	return freeName(t.Name, strings.Join(t.PartNames(&x), "_"), label, taken), nil
+	return freeName(t.Name, strings.Join(t.PartNames(&x), "_"), indexLabel(&x), taken), nil
 }

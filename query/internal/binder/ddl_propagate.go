@@ -193,6 +193,9 @@ func (h *heir) addConstraints() (err error) {
 	if !h.New.IsPartitioned() {
 		return nil
 	}
+	if h.Old.ForeignKeysOff != h.New.ForeignKeysOff {
+		t.ForeignKeysOff = h.New.ForeignKeysOff
+	}
 	matches := inheritance.MatchForeignKeys(h.New, t)
 	for _, k := range h.New.ForeignKeys {
 		if matches[k.ID] != 0 {

@@ -337,7 +337,7 @@ func (b *ddlBinder) columnConstraint(t *catalog.Table, c *catalog.Column, con *p
 		return true, nil
 	default:
 		if con.Contype != pgquery.ConstrType_CONSTR_CHECK && !isConstraintAttribute(con) {
-			return false, b.unsupportedConstraint(con)
+			return false, b.unsupported(con, "this constraint")
 		}
 		return true, nil
 	}
@@ -397,23 +397,17 @@ func (b *ddlBinder) checkDefault(c *catalog.Column, n *pgquery.Node) (string, er
 	return b.canonicalNextval(text)
 }
 
-// createKey adds a primary key or a unique constraint to a table. For a unique constraint it returns the index,
+// createKey adds a PRIMARY KEY, UNIQUE or EXCLUDE constraint to a table. For the last two it returns the index,
 // which may exist with an unfinished backfill.
 func (b *ddlBinder) createKey(t *catalog.Table, c *pgquery.Constraint) (*catalog.Index, error) {
 	primary := c.Contype == pgquery.ConstrType_CONSTR_PRIMARY
-	if !primary && c.Contype != pgquery.ConstrType_CONSTR_UNIQUE {
-		return nil, b.unsupportedConstraint(c)
-	}
-	for _, part := range []struct {
-		name    string
-		present bool
-	}{
-		{"INCLUDE", len(c.Including) > 0}, {"WITH", len(c.Options) > 0},
-		{"USING INDEX", c.Indexname != ""}, {"TABLESPACE", !isDefaultTablespace(c.Indexspace)}, {"DEFERRABLE", c.Deferrable || c.Initdeferred},
-	} {
-		if part.present {
-			return nil, b.unsupported(c, part.name)
-		}
+	switch {
+	case c.Indexname != "":
+		return nil, b.unsupported(c, "USING INDEX")
+	case primary && c.Deferrable:
+		return nil, b.unsupported(c, "a DEFERRABLE primary key")
+	case c.Exclusions != nil && t.IsPartitioned():
+		return nil, b.unsupported(c, "an exclusion constraint on a partitioned table")
 	}
 	at := b.positionOf(c.Location)
 	names := make([]string, len(c.Keys))
@@ -427,12 +421,17 @@ func (b *ddlBinder) createKey(t *catalog.Table, c *pgquery.Constraint) (*catalog
 	if err != nil {
 		return nil, err
 	}
+	x := catalog.Index{Name: c.Conname, Columns: columns, Unique: true, NullsNotDistinct: c.NullsNotDistinct, Constraint: true}
+	if c.Deferrable || len(c.Exclusions)+len(c.Including)+len(c.Options)+len(c.Indexspace) > 0 {
+		if x, err = b.constraintIndex(t, c); err != nil {
+			return nil, err
+		}
+	}
 	if !primary {
-		x := catalog.Index{Name: c.Conname, Columns: columns, Unique: true, NullsNotDistinct: c.NullsNotDistinct, Constraint: true}
 		if unfinished := unfinishedIndex(t, x); unfinished != nil {
 			return unfinished, nil
 		}
-		if x.Name, err = b.indexName(t, x, "key", at); err != nil {
+		if x.Name, err = b.indexName(t, x, at); err != nil {
 			return nil, err
 		}
 		t.AddIndex(x)
@@ -445,23 +444,13 @@ func (b *ddlBinder) createKey(t *catalog.Table, c *pgquery.Constraint) (*catalog
 		return nil, sqlstate.New(sqlstate.DuplicateTable, "relation %q already exists", c.Conname).At(at)
 	}
 	t.Key, t.Primary = columns, c.Conname
+	if x.Form != nil || t.Clauses != nil {
+		t.EditClauses().Key = x.Form
+	}
 	for _, i := range columns {
 		t.Columns[i].NotNull = true
 	}
 	return nil, nil
-}
-
-// unsupportedConstraint returns the error for a kind of constraint that is not supported.
-func (b *ddlBinder) unsupportedConstraint(c *pgquery.Constraint) error {
-	name := map[pgquery.ConstrType]string{
-		pgquery.ConstrType_CONSTR_CHECK: "CHECK", pgquery.ConstrType_CONSTR_FOREIGN: "FOREIGN KEY", pgquery.ConstrType_CONSTR_IDENTITY: "GENERATED AS IDENTITY",
-		pgquery.ConstrType_CONSTR_EXCLUSION:       "EXCLUDE",
-		pgquery.ConstrType_CONSTR_ATTR_DEFERRABLE: "DEFERRABLE", pgquery.ConstrType_CONSTR_ATTR_DEFERRED: "INITIALLY DEFERRED",
-	}[c.Contype]
-	if name == "" {
-		name = "this constraint"
-	}
-	return b.unsupported(c, name)
 }
 
 // applyStorageOptions applies the one storage option that has an effect, autovacuum_enabled. With reset they get their defaults.

@@ -96,17 +96,13 @@ func (b *ddlBinder) copyIndexes(t, from *catalog.Table) (err error) {
 
 // copyIndex gives t an index of from, under a new name.
 func (b *ddlBinder) copyIndex(t, from *catalog.Table, x catalog.Index) (err error) {
-	label := "idx"
-	if x.Constraint {
-		label = "key"
-	}
 	x.Name, x.HasTokens = "", x.Inverted()
 	x.Columns, x.Reads = t.ColumnsOf(from, x.Columns), t.ColumnsOf(from, x.Reads)
 	if x.Form != nil {
 		x.Form = new(*x.Form)
 		x.Form.Include = t.ColumnsOf(from, x.Form.Include)
 	}
-	x.Name, err = b.indexName(t, x, label, 0)
+	x.Name, err = b.indexName(t, x, 0)
 	t.AddIndex(x)
 	return err
 }

@@ -14,7 +14,7 @@ import (
 // BindTrigger binds a CREATE TRIGGER. It returns the table, and the trigger.
 func BindTrigger(schema *catalog.Schema, sql string, s *pgquery.CreateTrigStmt) (*catalog.Table, catalog.Trigger, error) {
 	b := newDDLBinder(schema, sql)
-	g := catalog.Trigger{Name: s.Trigname, Before: s.Timing&triggerBefore != 0, EachRow: s.Row}
+	g := catalog.Trigger{Name: s.Trigname, Before: s.Timing&triggerBefore != 0, EachRow: s.Row, Constraint: s.Isconstraint, Deferrable: s.Deferrable, Deferred: s.Initdeferred}
 	t, err := b.table(s.Relation)
 	if err != nil {
 		return nil, g, err
@@ -23,7 +23,7 @@ func BindTrigger(schema *catalog.Schema, sql string, s *pgquery.CreateTrigStmt) 
 		name    string
 		present bool
 	}{
-		{"CREATE CONSTRAINT TRIGGER", s.Isconstraint}, {"INSTEAD OF", s.Timing&triggerInstead != 0},
+		{"FROM of a constraint trigger", s.Constrrel != nil}, {"INSTEAD OF", s.Timing&triggerInstead != 0},
 	} {
 		if part.present {
 			return nil, g, b.unsupported(s.Relation, part.name)
@@ -149,18 +149,20 @@ func (b *ddlBinder) triggerCondition(t *catalog.Table, g *catalog.Trigger, n *pg
 }
 
 // enableTriggers applies ENABLE or DISABLE TRIGGER to t, in place: to the named trigger, or to all.
-func (b *ddlBinder) enableTriggers(t *catalog.Table, c *pgquery.AlterTableCmd, r *pgquery.RangeVar) error {
+func (b *ddlBinder) enableTriggers(t *catalog.Table, c *pgquery.AlterTableCmd) error {
 	disabled := c.Subtype == pgquery.AlterTableType_AT_DisableTrigAll || c.Subtype == pgquery.AlterTableType_AT_DisableTrigUser ||
 		c.Subtype == pgquery.AlterTableType_AT_DisableTrig
-	if c.Subtype == pgquery.AlterTableType_AT_DisableTrigAll && len(b.schema.Related(t)) > 0 { // the foreign keys are triggers for PostgreSQL
-		return b.unsupported(r, "DISABLE TRIGGER ALL of a table with foreign keys")
+	if c.Subtype == pgquery.AlterTableType_AT_DisableTrigAll || c.Subtype == pgquery.AlterTableType_AT_EnableTrigAll {
+		t.ForeignKeysOff = disabled && len(b.schema.Related(t)) > 0 // they are triggers for PostgreSQL
 	}
 	if c.Name != "" && t.Trigger(c.Name) < 0 {
 		return sqlstate.New(sqlstate.UndefinedObject, "trigger %q for table %q does not exist", c.Name, t.Name)
 	}
 	for i := range t.Triggers {
 		if c.Name == "" || t.Triggers[i].Name == c.Name {
-			t.Triggers[i].Disabled = disabled
+			g := &t.Triggers[i]
+			g.Disabled, g.OnlyReplica = disabled, c.Subtype == pgquery.AlterTableType_AT_EnableReplicaTrig
+			g.OnReplica = g.OnlyReplica || c.Subtype == pgquery.AlterTableType_AT_EnableAlwaysTrig
 		}
 	}
 	return nil

@@ -150,6 +150,10 @@ func (b *binder) setFunctionFor(name string, args []*plan.Expr, at int) (r plan.
 		return r, r.Type, err
 	case name == partitionAncestors || name == partitionTree:
 		return b.partitionRows(name, args, at)
+	case name == "unnest" && len(args) == 1 && args[0].Kind().IsMultirange():
+		r.Type.Kind, _ = args[0].Kind().RangeKinds()
+		r.List, err = b.callFunction("ranges of", args, at)
+		return r, r.Type, err
 	case name == explodePrivileges:
 		r, err = b.privilegeRecords(args, at)
 		return r, system.PrivilegeRecord, err

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -11,16 +12,16 @@ import (
 )
 
 // A systemColumn is a column that each table has, and that * leaves out. version is its constant value in system
-// relations, as in the rows that PostgreSQL's initdb creates. Other tables have only tableoid.
+// relations, as in the rows that PostgreSQL's initdb creates. Other tables have only tableoid and ctid.
 type systemColumn struct {
 	name, typ string
 	version   int64
 }
 
-const tableOID = "tableoid"
+const tableOID, rowAddress = "tableoid", "ctid"
 
-// systemColumns are the system columns. All tables have the first.
-var systemColumns = []systemColumn{{tableOID, "oid", 0}, {"xmin", "xid", 1}, {"xmax", "xid", 0}, {"cmin", "cid", 0}, {"cmax", "cid", 0}}
+// systemColumns are the system columns.
+var systemColumns = []systemColumn{{tableOID, "oid", 0}, {rowAddress, "tid", 0}, {"xmin", "xid", 1}, {"xmax", "xid", 0}, {"cmin", "cid", 0}, {"cmax", "cid", 0}}
 
 // noSystemColumns stays empty. Most statements name none, and share it.
 var noSystemColumns []systemColumn
@@ -46,21 +47,31 @@ func (b *binder) withSystemColumns(rel plan.Rel, sources []*source, table uint32
 	}
 	src := sources[0]
 	for _, c := range *b.systemColumns {
-		n := c.version
-		if slices.ContainsFunc(src.columns, func(own namedColumn) bool { return own.system && own.name == c.name }) { // a family has its OIDs
+		e := &plan.Expr{Op: plan.Constant, Type: mustType(c.typ), Value: value.NewInt(value.Int8, c.version)}
+		column := namedColumn{name: c.name, typ: e.Type, hidden: true, system: true}
+		switch {
+		case slices.ContainsFunc(src.columns, func(own namedColumn) bool { return own.name == c.name }): // a family has its OIDs
+			continue
+		case c.name == tableOID:
+			e.Value = value.NewInt(value.Int8, int64(table))
+		case c.name == rowAddress && src.table != nil && rel != noRows:
+			e = &plan.Expr{Op: plan.Call, Type: e.Type, Func: rowAddressFunction(), Args: src.identity()}
+			column.from.Table = table // it shows the key, so it needs SELECT on the table
+		case c.name == rowAddress || !isSystem:
 			continue
 		}
-		if c.name == tableOID {
-			n = int64(table)
-		} else if !isSystem {
-			continue
-		}
-		typ, _ := system.Type(c.typ)
-		id := b.newID()
-		p.Columns = append(p.Columns, plan.Computed{ID: id, Expr: &plan.Expr{Op: plan.Constant, Type: typ, Value: value.NewInt(value.Int8, n)}})
-		src.columns = append(src.columns, namedColumn{name: c.name, id: id, typ: typ, hidden: true, system: true})
+		column.id = b.newID()
+		p.Columns, src.columns = append(p.Columns, plan.Computed{ID: column.id, Expr: e}), append(src.columns, column)
 	}
 	return p
+}
+
+func rowAddressFunction() *function.Scalar { return function.Scalars("row address")[0] }
+
+// RowAddress returns the ctid of the row with a primary key, as a scan of ONLY its table shows it.
+func RowAddress(key []value.Value) value.Value {
+	v, _ := rowAddressFunction().Call(key) // never fails
+	return v
 }
 
 // addTableOID adds the column tableoid to the row that a change returns, if the statement names it.
@@ -95,7 +106,7 @@ func qualifySystemColumns(list []*source) {
 
 // refuseSystemColumn returns an error if a name is that of a system column which the tables here do not have.
 func refuseSystemColumn(s *scope, table, name string, at int) error {
-	if name != "ctid" && !slices.ContainsFunc(systemColumns[1:], func(c systemColumn) bool { return c.name == name }) {
+	if !slices.ContainsFunc(systemColumns[1:], func(c systemColumn) bool { return c.name == name }) {
 		return nil
 	}
 	for ; s != nil; s = s.outer {

@@ -46,9 +46,10 @@ type Load struct {
 	ended  bool
 }
 
-// IsLoadable reports whether the definition of a table permits a load. Foreign keys, triggers, a move or an index backfill rule it out.
+// IsLoadable reports whether the definition of a table permits a load. Foreign keys, exclusion constraints, triggers,
+// a move or an index backfill rule it out.
 func IsLoadable(r *runner.Runner, t *catalog.Table) bool {
-	return r.Format() >= meta.FormatFill && t.Moving == nil && len(t.ForeignKeys)+len(t.Triggers) == 0 && !hasIndexBackfill(t) && shortcut.BulkLoad.On()
+	return r.Format() >= meta.FormatFill && t.Moving == nil && len(t.ForeignKeys)+len(t.Triggers) == 0 && !t.HasExclusions() && !hasIndexBackfill(t) && shortcut.BulkLoad.On()
 }
 
 // CanLoad reports whether a statement that writes many rows into a table can be a load: the table must be loadable and empty.

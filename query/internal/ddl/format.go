@@ -182,7 +182,14 @@ func clauseOfFormat5(n any) string {
 		}
 	case *pgquery.CreatePolicyStmt:
 		return "a policy"
+	case *pgquery.CreateTrigStmt:
+		if n.Isconstraint {
+			return "a constraint trigger"
+		}
 	case *pgquery.AlterTableCmd:
+		if n.Subtype == pgquery.AlterTableType_AT_EnableAlwaysTrig || n.Subtype == pgquery.AlterTableType_AT_EnableReplicaTrig {
+			return "a trigger for replicas"
+		}
 		if n.Subtype == pgquery.AlterTableType_AT_EnableRowSecurity || n.Subtype == pgquery.AlterTableType_AT_ForceRowSecurity {
 			return "row-level security"
 		}
@@ -192,6 +199,9 @@ func clauseOfFormat5(n any) string {
 	case *pgquery.Constraint:
 		if n.IsNoInherit {
 			return "NO INHERIT"
+		}
+		if n.Including != nil || (n.Options != nil && n.Contype != pgquery.ConstrType_CONSTR_IDENTITY) {
+			return "INCLUDE or WITH of a constraint"
 		}
 	}
 	return ""

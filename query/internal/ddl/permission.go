@@ -293,7 +293,7 @@ func (p schemaPermit) alterTable(s *pgquery.AlterTableStmt) error {
 		d := n.GetAlterTableCmd().Def
 		for _, c := range append(d.GetColumnDef().GetConstraints(), d) {
 			err := p.foreignKey(c.GetConstraint())
-			if k := c.GetConstraint().GetContype(); err == nil && (k == pgquery.ConstrType_CONSTR_PRIMARY || k == pgquery.ConstrType_CONSTR_UNIQUE) {
+			if k := c.GetConstraint().GetContype(); err == nil && (k == pgquery.ConstrType_CONSTR_PRIMARY || k == pgquery.ConstrType_CONSTR_UNIQUE || k == pgquery.ConstrType_CONSTR_EXCLUSION) {
 				namespace, _ := catalog.SplitName(syntax.RelationName(p.schema, s.Relation))
 				err = p.RequireCreate(p.schema, namespace) // for the index
 			}

@@ -63,8 +63,12 @@ func (ch *Change) applyAlteration(ctx context.Context, tx *txn.Tx, schema *catal
 	if err != nil {
 		return err
 	}
-	if a.Rewrites = a.Rewrites || moves; a.Rewrites && ch.Host.Tx() == nil {
+	a.Rewrites = a.Rewrites || moves
+	if (a.Rewrites || a.Build.Exclusion() != nil) && ch.Host.Tx() == nil { // writers could not search an index that is being filled
 		return errRewrite
+	}
+	if err := ch.permitForeignKeysOff(ctx, old, a.Table); err != nil {
+		return err
 	}
 	if err := ch.requireColumnFormat(a.Table.Columns); err != nil {
 		return err
@@ -263,7 +267,11 @@ func (ch *Change) rewriteTable(ctx context.Context, tx *txn.Tx, schema *catalog.
 		return err
 	}
 	for i := range a.Table.Indexes {
-		a.Table.Indexes[i].Filling = false
+		x := &a.Table.Indexes[i]
+		x.Filling = false
+		if x.Exclusion() != nil {
+			a.Validate = append(a.Validate, x.ID)
+		}
 	}
 	a.Table.MarkValid(a.Validate)
 	target, schema, err := schema.Rekey(ctx, tx, old, a.Table)

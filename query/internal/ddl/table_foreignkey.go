@@ -1,6 +1,7 @@
 package ddl
 
 import (
+	"context"
 	"fmt"
 	"reflect"
 	"slices"
@@ -8,9 +9,11 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/acl"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
+	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -166,4 +169,19 @@ func (ch *Change) truncatedTables(tx *txn.Tx, schema *catalog.Schema, s *pgquery
 		}
 	}
 	return list, nil
+}
+
+// permitForeignKeysOff checks an ENABLE or DISABLE TRIGGER ALL that concerns foreign keys.
+func (ch *Change) permitForeignKeysOff(ctx context.Context, old, t *catalog.Table) error {
+	if old.ForeignKeysOff == t.ForeignKeysOff {
+		return nil
+	}
+	if !ch.Runner.SupportsFormat(meta.FormatReplicaRole) {
+		return runner.ErrBeforeUpgrade("DISABLE TRIGGER ALL of a table with foreign keys is", "Nodes of the old version would ignore it.")
+	}
+	a, err := ch.Host.Authority(ctx)
+	if err == nil && !a.Super {
+		err = acl.Denied("permission denied: only a superuser can disable or enable the foreign keys of table %q", t.Name)
+	}
+	return err
 }

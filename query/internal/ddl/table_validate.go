@@ -32,6 +32,9 @@ func (ch *Change) requireConstraintFormat(t *catalog.Table) error {
 			t.Columns[i].ASCIICase = false // they would compute other index entries
 		}
 	}
+	if t != nil && t.HasExclusions() && !ch.Runner.SupportsFormat(meta.FormatExclusions) {
+		return runner.ErrBeforeUpgrade("exclusion constraints and deferrable unique constraints are", "Nodes of the old version would not enforce them.")
+	}
 	if err := ch.permitCheckCalls(ch.Host.LatestSchema(), t); err != nil {
 		return err
 	}
@@ -151,12 +154,16 @@ func (ch *Change) validateRows(ctx context.Context, tx *txn.Tx, schema *catalog.
 func (ch *Change) scanForViolations(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, ids []uint16) error {
 	checks := slices.DeleteFunc(slices.Clone(t.Checks), func(c catalog.Check) bool { return !slices.Contains(ids, c.ID) })
 	compiled := rowwriter.CompileChecks(t, checks, plexec.WritingSessionOf(ctx).TextStyle())
-	added := *t
-	added.ForeignKeys = slices.DeleteFunc(slices.Clone(t.ForeignKeys), func(k catalog.ForeignKey) bool { return !slices.Contains(ids, k.ID) })
+	added := t.Copy()
+	added.Indexes = slices.DeleteFunc(added.Indexes, func(x catalog.Index) bool { return !slices.Contains(ids, x.ID) })
+	added.ForeignKeys = slices.DeleteFunc(added.ForeignKeys, func(k catalog.ForeignKey) bool { return !slices.Contains(ids, k.ID) })
 	foreign := ch.Host.ForeignKeyChecker(tx, schema)
 	columns := compiled.Columns()
 	for _, k := range added.ForeignKeys {
 		columns = append(columns, k.Columns...)
+	}
+	for _, x := range added.Indexes {
+		columns = slices.Concat(columns, x.Inputs(), t.Key)
 	}
 	err := rowwriter.ScanColumns(ctx, ch.Runner, tx, t, columns, 0, t.Group.Buckets, func(list [][]value.Value) error {
 		_, check, err := compiled.FirstViolation(ctx, tx, list)
@@ -167,7 +174,7 @@ func (ch *Change) scanForViolations(ctx context.Context, tx *txn.Tx, schema *cat
 			return sqlstate.New(sqlstate.CheckViolation, "check constraint %q of relation %q is violated by some row", check.Name, t.Name).On(t.QualifiedName(), "", check.Name)
 		}
 		for _, values := range list {
-			if err := foreign.AddRow(ctx, &added, nil, values); err != nil {
+			if err := foreign.AddRow(ctx, added, nil, values); err != nil {
 				return err
 			}
 		}

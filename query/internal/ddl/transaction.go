@@ -129,7 +129,10 @@ func (ch *Change) fillIndexInBlock(ctx context.Context, name string) error {
 		return err
 	}
 	t, x := schema.Index(name)
-	return underLock(tx, func() error { return bulk.FillIndex(ctx, ch.Runner, tx, t, x) })
+	if err := underLock(tx, func() error { return bulk.FillIndex(ctx, ch.Runner, tx, t, x) }); err != nil || x.Exclusion() == nil {
+		return err
+	}
+	return ch.validateRows(ctx, tx, schema, t, []uint16{x.ID})
 }
 
 // refuseInBlock returns an error for statements about whole databases, which cannot be rolled back.

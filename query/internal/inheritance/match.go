@@ -37,7 +37,7 @@ func SameIndex(parent, child *catalog.Table, x, own catalog.Index) bool {
 		sameKey = sameKey && x.DeclaredClass(i) == own.DeclaredClass(i)
 	}
 	sameSQL := x.Condition == own.Condition && slices.EqualFunc(x.Expressions, own.Expressions, func(a, b catalog.Expression) bool { return a.Text == b.Text })
-	return sameRules && sameKey && sameSQL && x.Method() == own.Method() && !own.Filling
+	return sameRules && sameKey && sameSQL && reflect.DeepEqual(x.Exclusion(), own.Exclusion()) && x.Method() == own.Method() && !own.Filling
 }
 
 // MatchForeignKeys is MatchIndexes for foreign keys.
@@ -130,4 +130,18 @@ func KeepOrphans(s *catalog.Schema, t *catalog.Table) {
 	for i, c := range t.Checks {
 		t.Checks[i].Inherited = c.Inherited && Count(s, t, Check, c.Name) > 0
 	}
+}
+
+// IndexNamesBelow returns the names that an index of a table has in its partitions.
+func IndexNamesBelow(s *catalog.Schema, t *catalog.Table, name string) (list []string) {
+	i := slices.IndexFunc(t.Indexes, func(x catalog.Index) bool { return x.Name == name })
+	if i < 0 || !t.IsPartitioned() {
+		return nil
+	}
+	for _, child := range s.Children(t) {
+		if own := child.IndexByID(MatchIndexes(t, child)[t.Indexes[i].ID]); own != nil {
+			list = append(append(list, own.Name), IndexNamesBelow(s, child, own.Name)...)
+		}
+	}
+	return list
 }

@@ -22,6 +22,7 @@ const (
 	Networks
 	// NoTerms is for a type of which no operator is searched.
 	NoTerms
+	Ranges
 )
 
 type scheme struct {
@@ -34,7 +35,7 @@ type scheme struct {
 }
 
 var schemes = [...]scheme{
-	Containers: containers, JSONPaths: jsonPaths, Scalars: scalars, Trigrams: trigrams, Pairs: pairs, Labels: labels, Networks: networks,
+	Containers: containers, JSONPaths: jsonPaths, Scalars: scalars, Trigrams: trigrams, Pairs: pairs, Labels: labels, Networks: networks, Ranges: ranges,
 	NoTerms: {terms: func(Column, value.Value, func(string)) {}},
 }
 

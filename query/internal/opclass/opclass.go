@@ -99,18 +99,29 @@ var All = sync.OnceValue(func() []*Class {
 // PathsOnly is the class of inverted.Column.PathsOnly.
 const PathsOnly = "jsonb_path_ops"
 
-// scalarClasses returns the classes that store the key of a value.
+// scalarClasses returns the classes of an ordered kind.
 func scalarClasses(k value.Kind) (list []*Class) {
 	add := func(method, name, extension string, isDefault bool, parameters ...string) {
 		list = append(list, &Class{Method: method, Name: name + "_ops", Kind: k, Extension: extension, IsDefault: isDefault, Scheme: inverted.Scalars, Parameters: parameters})
 	}
 	name := cmp.Or(k.Info().Name, k.String())
+	if k.IsMultirange() {
+		name = "multirange"
+	} else if k.Subtype() != value.Null {
+		name = "range"
+	}
 	for _, method := range []string{BTree, Hash} {
 		add(method, name, k.Info().Extension, true)
 		// All strings are sorted byte by byte here, so an index finds the same rows with each of these.
 		for _, other := range map[value.Kind][]string{value.Text: {"text_pattern", "varchar_pattern", "varchar", "name"}, value.Char: {"bpchar_pattern"}}[k] {
 			add(method, other, "", false)
 		}
+	}
+	if k.Subtype() != value.Null {
+		for _, c := range [][2]string{{GiST, "_ops"}, {SPGiST, "_ops"}, {BRIN, "_inclusion_ops"}} {
+			list = append(list, &Class{Method: c[0], Name: name + c[1], Kind: k, IsDefault: true, Scheme: inverted.Ranges})
+		}
+		return list
 	}
 	if k.Info().Extension != "" || slices.Contains([]value.Kind{value.Array, value.Record, value.JSONB, value.TSVector, value.TSQuery}, k) {
 		return list

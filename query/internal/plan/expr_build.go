@@ -76,7 +76,7 @@ func DependsOnLocale(text string, t value.Type) bool {
 		return word == "" && inUTC != elsewhere
 	case hasTimeTZ(t):
 		return true
-	case t.OfRecords():
+	case t.OfRecords(), kind.Subtype() != value.Null:
 		return t.Contains(func(k value.Kind) bool { return k.Day() || k == value.Interval })
 	case t.Kind == value.Array:
 		return kind.Day() || kind == value.Interval

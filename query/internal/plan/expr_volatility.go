@@ -63,7 +63,8 @@ var formattingFunctions = []string{"to_char", "concat", "concat_ws", "format", "
 // isStableBuiltIn reports whether the call of a built-in function depends on the session. For most, the types of the arguments decide.
 func isStableBuiltIn(e *Expr) bool {
 	f := e.Func
-	withZone := f.Name != "timezone" && slices.ContainsFunc(e.Args, func(a *Expr) bool { return a.Kind() == value.TimestampTZ })
+	isOfRanges := f.Result.Subtype() != value.Null || f.Name == "@>" || f.Name == "<@"
+	withZone := f.Name != "timezone" && !isOfRanges && slices.ContainsFunc(e.Args, func(a *Expr) bool { return a.Kind() == value.TimestampTZ })
 	writesRecord := f.Result == value.Text && slices.ContainsFunc(e.Args, func(a *Expr) bool { return a.Type.OfRecords() })
 	return f.Session || f.Stable || withZone || writesRecord || function.TakesLocale(f.Name) || f.IsZonedPath() || f.UsesDefaultConfiguration() ||
 		slices.Contains(formattingFunctions, f.Name)
@@ -78,9 +79,9 @@ func isImmutableCast(from, to value.Kind) bool {
 		from == value.Record || to == value.Record:
 		return false
 	case from == value.Text:
-		return !to.Day() && to != value.Time
+		return !to.Day() && !to.Subtype().Day() && to != value.Time
 	}
-	return to != value.Text || !from.Day()
+	return to != value.Text || (!from.Day() && !from.Subtype().Day())
 }
 
 // IsStatementConstant reports whether an expression has one value for all rows of its statement.

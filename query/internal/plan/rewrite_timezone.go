@@ -132,7 +132,7 @@ func (z *zoneRewriter) cast(e *Expr) *Expr {
 		e.Args = []*Expr{arg, z.toLocalTime(TransactionStart())} // see ParseAt
 		return e
 	}
-	if from == value.Array || to == value.Array || from == value.Record || to == value.Record {
+	if from == value.Array || to == value.Array || from == value.Record || to == value.Record || from.Subtype() != value.Null {
 		return z.castArray(e)
 	}
 	switch {
@@ -200,8 +200,8 @@ func (z *zoneRewriter) writtenParts(call *Expr, i int) *Expr {
 	case a.Kind() == value.TimestampTZ || !IsTimestampTZ(a.Type) || function.TakesLocale(f.Name):
 	case f.Name == "array_to_string":
 		return z.castArray(&Expr{Op: Cast, Type: value.ArrayOf(text), Args: []*Expr{a}, At: a.At})
-	case f.Kind(i) != value.Null:
-	case f.Result == value.Text:
+	case f.Kind(i) != value.Null, f.OID != 0:
+	case f.Result == value.Text, a.Kind().Subtype() != value.Null && (f.Result == value.JSON || f.Result == value.JSONB):
 		return z.castArray(&Expr{Op: Cast, Type: text, Args: []*Expr{a}, At: a.At})
 	case a.Type.Element == value.TimestampTZ && (f.Result == value.JSON || f.Result == value.JSONB):
 		return MapElements(a, value.Type{Kind: value.JSON}, func(item *Expr) *Expr { return NewCall(z.toJSON, item) })

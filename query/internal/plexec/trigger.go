@@ -185,3 +185,6 @@ func (p Procedure) triggerResult(t *catalog.Table) *function.UserCall {
 	}).(*function.UserCall)
 	return result
 }
+
+// Table returns the table of the trigger.
+func (r *Trigger) Table() *catalog.Table { return r.table }

@@ -85,6 +85,7 @@ var inOrder = func() []definition {
 		{"default_with_oids", "off", "Always off: tables have no OID column.", behaviour, synonyms("off", "false", "no", "0").withKind("bool")},
 		{"row_security", "on", "If off, a statement fails if row-level security would apply to it.", behaviour, boolRule},
 		{SearchPath, `"` + SessionUser + `", public`, "The schema search order for unqualified names.", behaviour, rule{check: checkSearchPath, kind: "string"}},
+		{ReplicationRole, "origin", "If replica, foreign keys and ordinary triggers are off. It is for superusers.", behaviour, oneOf("origin", "replica", "local")},
 		{"server_encoding", "UTF8", "The character set of the database.", preset, rule{kind: "string"}},
 		{"server_version", function.Version, "The PostgreSQL version that the server is compatible with.", preset, rule{kind: "string"}},
 		{"server_version_num", "150000", "The value of server_version as an integer.", preset, rule{kind: "integer", low: "150000", high: "150000"}},
@@ -102,7 +103,7 @@ var inOrder = func() []definition {
 		{"transaction_isolation", "", "The isolation level of the transaction. It is set by SET TRANSACTION.", behaviour, rule{kind: "enum", values: isolation.values}},
 		{"transaction_read_only", "", "Whether the transaction is read-only. It is set by SET TRANSACTION.", behaviour, rule{kind: "bool"}},
 		{UnknownDatabases, "", "How to treat connections to a database that was never created. It is set by ALTER SYSTEM.", preset, rule{kind: "enum", values: []string{"created", "refused", "shared"}}},
-		{"xmloption", "content", "Has no effect: XML values are not supported.", behaviour, oneOf("content", "document")},
+		{"xmloption", "content", "Has no effect: XML values are parsed as content.", behaviour, oneOf("content", "document")},
 		{"verify", "off", "Whether results are compared with those of the reference evaluator.", "Developer Options", boolRule},
 	}
 	list = append(list, unusedSettings()...)
@@ -115,6 +116,9 @@ const UnknownDatabases = "unknown_databases"
 
 // Forwarding is the setting that lets a session's work run at other nodes.
 const Forwarding = "statement_forwarding"
+
+// ReplicationRole is the setting that turns off foreign keys and triggers.
+const ReplicationRole = "session_replication_role"
 
 // MaxConnections is the setting that shows query.Client.MaxConnections.
 const MaxConnections = "max_connections"

@@ -83,7 +83,7 @@ var intervalsAsTexts = func() map[value.IntervalStyle]*function.Scalar {
 // applies.
 func (t TextStyle) formatter(typ value.Type) *function.Scalar {
 	switch {
-	case typ.OfRecords():
+	case typ.OfRecords(), typ.Kind.Subtype().Day():
 		return t.recordFormatter(typ.Kind)
 	case typ.Kind == value.Array:
 		return t.arrayFormatter(typ)
@@ -116,7 +116,7 @@ func (t TextStyle) arrayFormatter(typ value.Type) *function.Scalar {
 	})
 }
 
-// recordFormatter is formatter for a record, or an array of records. The function declares its argument's kind k, or else
+// recordFormatter is formatter for a range, a record, or an array of records. The function declares its argument's kind k, or else
 // plan.InTimeZone would convert the argument to text first.
 func (t TextStyle) recordFormatter(k value.Kind) *function.Scalar {
 	zone := ZoneNamed(t.zone)
@@ -127,6 +127,9 @@ func (t TextStyle) recordFormatter(k value.Kind) *function.Scalar {
 			return v.AppendRecord(b, write)
 		case value.Array:
 			return v.AppendArray(b, write)
+		}
+		if v.Kind().Subtype() != value.Null {
+			return v.AppendRange(b, write)
 		}
 		if f := t.formatter(value.Type{Kind: v.Kind()}); f != nil {
 			v, _ = f.Call([]value.Value{v}) // never fails
@@ -193,7 +196,7 @@ func (t TextStyle) operandFormatter(e *plan.Expr, i int) (*function.Scalar, valu
 	case typ.Kind == value.Array && (cast && e.Type.Element == value.Text || e.Op == plan.Call && e.Func.Name == "array_to_string"):
 		return t.elementsFormatter(typ), value.ArrayOf(text)
 	case e.Op == plan.Call && e.Func.Name == function.KeyAsText && typ.Kind.Day(): // JSON has ISO 8601 in all styles
-	case cast && e.Kind() == value.Text, e.Op == plan.Call && e.Func.Result == value.Text && e.Func.Kind(i) == value.Null:
+	case cast && e.Kind() == value.Text, e.Op == plan.Call && e.Func.Result == value.Text && e.Func.OID == 0 && e.Func.Kind(i) == value.Null:
 		return t.formatter(typ), text
 	}
 	return nil, text

@@ -152,3 +152,18 @@ func Disclose(err error, knownAuthority func() *acl.Authority, needs []plan.Requ
 	}
 	return known.With(*d.disclosed, known.Hint)
 }
+
+// Conflict returns the error for a key that violates the catalog.Exclusion of an index. isNew says that the constraint is being added.
+func Conflict(t *catalog.Table, x *catalog.Index, key string, isNew bool) error {
+	message := "conflicting key value violates exclusion constraint %q"
+	switch {
+	case x.Exclusion().IsUnique && isNew:
+		return AsDuplicateRows(UniqueViolation(t, x.Name, key))
+	case x.Exclusion().IsUnique:
+		return UniqueViolation(t, x.Name, key)
+	case isNew:
+		message = "could not create exclusion constraint %q"
+	}
+	const exclusionViolation, predicate = "23P01", "conflicts with existing key."
+	return sqlstate.Wrap(exclusionViolation, indexKeyDetail(t, x.Name, key, predicate, "Key "+predicate), message, x.Name).On(t.QualifiedName(), "", x.Name)
+}

@@ -10,6 +10,7 @@ const (
 	String
 	DateTime
 	Network
+	Range
 )
 
 // An Info describes a kind.

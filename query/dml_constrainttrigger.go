@@ -1,0 +1,63 @@
+package query
+
+import (
+	"context"
+	"slices"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/plexec"
+	"github.com/phantomdb/phantomdb/query/internal/rowsource"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/value"
+)
+
+// A deferredTrigger is an event of a constraint trigger whose WHEN condition has held.
+type deferredTrigger struct {
+	table   *catalog.Table
+	trigger *catalog.Trigger
+	row     changedRow
+	// queuedBytes is the memory of the rows of the transaction's events, up to this one.
+	queuedBytes int64
+}
+
+func (d *deferredTrigger) timing() checkTiming           { return timingOfTrigger(d.trigger) }
+func (d *deferredTrigger) isForRowsOf(table string) bool { return d.table.QualifiedName() == table }
+func (d *deferredTrigger) involves(table string) bool    { return d.isForRowsOf(table) }
+
+// deferTrigger queues an event for the commit.
+func (s *Session) deferTrigger(g *plexec.Trigger, row changedRow) error {
+	d := &deferredTrigger{g.Table(), g.Trigger, row.clone(), rowsource.BoxedRowBytes([][]value.Value{row.before, row.after})}
+	for _, c := range slices.Backward(s.block.deferred) {
+		if last, ok := c.(*deferredTrigger); ok {
+			d.queuedBytes += last.queuedBytes
+			break
+		}
+	}
+	if d.queuedBytes > max(s.engine.runner.MemoryBytes, function.MaxTextBytes) {
+		return sqlstate.New(sqlstate.OutOfMemory, "out of memory").
+			With("The rows for deferred triggers exceed the memory for a statement.", "Use SET CONSTRAINTS ... IMMEDIATE, or several transactions.")
+	}
+	s.block.deferred = append(s.block.deferred, d)
+	return nil
+}
+
+// run fires the trigger as a command of its own, unless it was dropped.
+func (d *deferredTrigger) run(ctx context.Context, f *foreignKeys) error {
+	t := f.schema.Table(d.table.QualifiedName())
+	i := t.Trigger(d.trigger.Name)
+	if i < 0 {
+		return nil
+	}
+	g := t.Triggers[i]
+	g.Condition, g.Deferrable, g.OnReplica, g.OnlyReplica = "", false, true, false // all that was decided at the event
+	st := f.session.newStatement(request{})
+	st.plannedAt = f.plannedAt
+	c := st.beginCommand(f.tx, f.schema, []*catalog.Table{t}, f.began)
+	defer c.end()
+	l, err := c.loadTriggers(t, []*catalog.Trigger{&g})
+	if err != nil {
+		return err
+	}
+	return l.fireEach(ctx, l.list, d.row.event(), d.row.clone())
+}

@@ -1,0 +1,188 @@
+package query
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/inheritance"
+	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/txn"
+)
+
+// A pendingCheck waits for the end of its statement, or of its transaction if it is deferred: the check of a foreign key, the search for
+// conflicts, or a constraint trigger. ROLLBACK TO can bring one back, so running it does not change it.
+type pendingCheck interface {
+	timing() checkTiming
+	// isForRowsOf reports whether changed rows of a table have caused it, and involves whether it uses the table at all.
+	isForRowsOf(table string) bool
+	involves(table string) bool
+	run(ctx context.Context, f *foreignKeys) error
+}
+
+// A checkTiming has the name of a constraint, and its DEFERRABLE and INITIALLY DEFERRED.
+type checkTiming struct {
+	name                 string
+	deferrable, deferred bool
+}
+
+func timingOfKey(k *catalog.ForeignKey) checkTiming {
+	return checkTiming{k.Name, k.Deferrable, k.Deferred}
+}
+func timingOfTrigger(g *catalog.Trigger) checkTiming {
+	return checkTiming{g.Name, g.Deferrable, g.Deferred}
+}
+
+// timingOfConstraint finds a constraint of a table by its name.
+func timingOfConstraint(t *catalog.Table, name string) (_ checkTiming, found bool) {
+	if i := slices.IndexFunc(t.ForeignKeys, func(k catalog.ForeignKey) bool { return k.Name == name }); i >= 0 {
+		return timingOfKey(&t.ForeignKeys[i]), true
+	}
+	if i := slices.IndexFunc(t.Indexes, func(x catalog.Index) bool { return x.Name == name && x.Exclusion() != nil }); i >= 0 {
+		return (&conflictCheck{index: &t.Indexes[i]}).timing(), true
+	}
+	if i := t.Trigger(name); i >= 0 && t.Triggers[i].Constraint {
+		return timingOfTrigger(&t.Triggers[i]), true
+	}
+	return checkTiming{}, t.HasConstraint(name)
+}
+
+// constraintModes records SET CONSTRAINTS in a transaction block: whether a constraint is deferred, by its name, or with an empty name
+// for all others. It is immutable.
+type constraintModes map[string]bool
+
+// isDeferred reports whether a constraint is checked at the commit.
+func (b *transactionBlock) isDeferred(k checkTiming) bool {
+	if !k.deferrable {
+		return false
+	}
+	for _, name := range []string{k.name, ""} {
+		if deferred, isSet := b.constraintModes[name]; isSet {
+			return deferred
+		}
+	}
+	return k.deferred
+}
+
+// setConstraints runs SET CONSTRAINTS.
+func (st *statement) setConstraints(ctx context.Context) (*Result, error) {
+	s, n := st.session, st.node
+	set := n.GetConstraintsSetStmt()
+	const command = "SET CONSTRAINTS"
+	if !s.isInBlock() {
+		return s.warn(sqlstate.New(sqlstate.NoActiveTransaction, "SET CONSTRAINTS can only be used in transaction blocks"), command)
+	}
+	if err := s.beginShared(ctx); err != nil {
+		return nil, err
+	}
+	modes := constraintModes{"": set.Deferred}
+	if len(set.Constraints) > 0 {
+		schema, err := s.schemaFor(ctx, s.block.tx)
+		if err != nil {
+			return nil, err
+		}
+		if modes = maps.Clone(s.block.constraintModes); modes == nil {
+			modes = constraintModes{}
+		}
+		for _, c := range set.Constraints {
+			name := c.GetRangeVar().Relname
+			if err := checkSetConstraint(schema, name, set.Deferred); err != nil {
+				return nil, err
+			}
+			modes[name] = set.Deferred
+			for t := range schema.TablesWith(schemaindex.Name.Text(name)) {
+				for _, inherited := range inheritance.IndexNamesBelow(schema, t, name) {
+					modes[inherited] = set.Deferred
+				}
+			}
+		}
+	}
+	s.block.constraintModes = modes
+	s.block.note(ranStatement)
+	if !set.Deferred {
+		if err := s.checkDeferred(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return &Result{Command: command}, nil
+}
+
+// checkSetConstraint returns an error if no constraint has the name, or if deferred is set and one is not DEFERRABLE.
+func checkSetConstraint(schema *catalog.Schema, name string, deferred bool) error {
+	found := false
+	for t := range schema.TablesWith(schemaindex.Name.Text(name)) {
+		timing, ok := timingOfConstraint(t, name)
+		found = found || ok
+		if ok && deferred && !timing.deferrable {
+			return sqlstate.New(sqlstate.WrongObjectType, "constraint %q is not deferrable", name)
+		}
+	}
+	if !found {
+		return sqlstate.New(sqlstate.UndefinedObject, "constraint %q does not exist", name)
+	}
+	return nil
+}
+
+// splitPending separates the checks that must run now from those that are deferred.
+func (b *transactionBlock) splitPending(list []pendingCheck) (immediate, later []pendingCheck) {
+	for _, c := range list {
+		if b.isDeferred(c.timing()) {
+			later = append(later, c)
+		} else {
+			immediate = append(immediate, c)
+		}
+	}
+	return immediate, later
+}
+
+// checkDeferred runs the transaction's postponed checks whose constraints are now immediate, and those that their triggers add.
+func (s *Session) checkDeferred(ctx context.Context) error {
+	for {
+		immediate, later := s.block.splitPending(s.block.deferred)
+		if len(immediate) == 0 {
+			return nil
+		}
+		if err := s.block.tx.NextSnapshot(ctx); err != nil {
+			return err
+		}
+		schema, err := s.schemaFor(ctx, s.block.tx)
+		if err != nil {
+			return err
+		}
+		s.block.deferred = later
+		f := &foreignKeys{session: s, tx: s.block.tx, schema: s.underSearchPath(schema), plannedAt: s.block.tx.At(), began: s.block.began, immediate: true}
+		if err := f.runPending(ctx, immediate); err != nil {
+			return s.discloseRow(err, nil) // before the rollback ends SET LOCAL ROLE
+		}
+	}
+}
+
+// runPending runs some checks until one fails.
+func (f *foreignKeys) runPending(ctx context.Context, list []pendingCheck) (err error) {
+	for i := 0; err == nil && i < len(list); i++ {
+		err = list[i].run(ctx, f)
+	}
+	return err
+}
+
+// allImmediate is the result of SET CONSTRAINTS ALL IMMEDIATE. Like all constraintModes it is never changed.
+var allImmediate = constraintModes{"": false}
+
+// checkAllDeferred makes all constraints immediate and runs the transaction's postponed checks, before a commit.
+func (s *Session) checkAllDeferred(ctx context.Context) error {
+	s.block.constraintModes = allImmediate
+	return s.checkDeferred(ctx)
+}
+
+// refusePendingChecks refuses to change a table that has pending checks, or that a running statement uses.
+func (s *Session) refusePendingChecks(tx *txn.Tx, command string, t *catalog.Table, concerns func(pendingCheck, string) bool) error {
+	if err := s.calls.refuseInUse(command, t); err != nil {
+		return err
+	}
+	if tx != s.block.tx || !slices.ContainsFunc(s.block.deferred, func(c pendingCheck) bool { return concerns(c, t.QualifiedName()) }) {
+		return nil
+	}
+	return sqlstate.New(sqlstate.ObjectInUse, "cannot %s %q because it has pending trigger events", command, t.Name)
+}

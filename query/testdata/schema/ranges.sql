@@ -1,0 +1,27 @@
+-- Ranges and multiranges are canonical and ordered, and their bounds follow the session's settings.
+create table spans (id serial primary key, n numrange unique, i int4range, m int4multirange);
+insert into spans (n, i, m) values ('empty', '(1,2)', '{}'), ('[1.0,2.50)', '[1,3]', '{[1,2],[3,4),[8,9]}'), ('[2.5,2.5]', '(3,)', '{(,0),[4,6)}'), ('(,-1e-3]', '(,)', '{[10,)}'), ('(2.5,NaN]', '[2,3)', null);
+insert into spans (n) values ('[1,2.5)');
+create index on spans using gist (n);
+create index on spans using spgist (i);
+select n, lower(n), upper(n), lower_inc(n), upper_inc(n), lower_inf(n), upper_inf(n), isempty(n), lower(m), upper(m), range_merge(m) from spans order by n;
+select a.n && b.n, a.n @> b.n, a.n << b.n, a.n >> b.n, a.n &< b.n, a.n &> b.n, a.n -|- b.n, a.n * b.n, range_merge(a.n, b.n), a.i < b.i from spans a, spans b order by a.id, b.id;
+select a.m && b.i, a.m @> b.i, a.m <@ b.i, a.i -|- b.m, a.m + b.m, a.m - b.m, a.m * multirange(b.i), a.m < b.m from spans a, spans b order by a.id, b.id;
+select range_agg(n), range_intersect_agg(i) filter (where id in (2, 4, 5)), range_agg(m), count(distinct n) from spans;
+select unnest(m), int4multirange(), int4multirange(i, '[7,7]'), i::int4multirange from spans where id = 2;
+select int4range(1, 5) - '[2,3)';
+select int4range(1, 5, '[');
+select int8range(null, 5, '(]'), 3 <@ int4range(1, 5), daterange('2024-01-01', '2024-01-02', '[]'), array[int4range(1, 2)], lower('A');
+create table slots (during tstzrange default '[2024-01-01 10:00,)' check (during <@ '[2020-01-01,)'), days daterange);
+set timezone = 'Asia/Tokyo';
+insert into slots values ('[2024-01-01 10:00, 2024-01-01 12:00+00)', '[2024-01-02,2024-03-01]'), (default, null);
+select during::text, to_jsonb(during), array[during]::text, slots::text, during @> timestamptz '2024-01-01 10:30' from slots order by 1;
+set datestyle = 'SQL, DMY';
+select during::text, days::text, days = '[02/01/2024,01/03/2024]' from slots order by 1;
+reset datestyle;
+reset timezone;
+select 'copy the database';
+select id from spans where n @> 2.5 or n -|- '[0,1)' order by id;
+select id from spans where i <@ '[1,4)' order by id;
+select id from spans where i @> 'empty'::int4range and n && '(,0)' order by id;
+select during::text from slots order by during;
