@@ -68,7 +68,7 @@ func (w *writer) feed(ctx context.Context, each func(row []value.Value) error) (
 	}
 	rows.Rows, err = st.runQuery(ctx, w.tx, source, w.now, &into)
 	isPart := w.command != nil && w.command.hasParts
-	hasAllMatches := c.Old && c.Merges == nil && each == nil
+	hasAllMatches := c.Old && c.Merges == nil && each == nil && !c.Table.IsView()
 	if err == nil && hasAllMatches && !isPart { // the next attempt may lock them first
 		st.session.running.matched, st.session.running.matchedBy = rows, c
 	} else {

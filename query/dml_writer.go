@@ -116,6 +116,9 @@ func (w *writer) addEach(ctx context.Context, rows *rowwriter.ChangedRows) error
 	if rows.IsEmpty() { // addNext may have got them, which leaves their locks to write
 		return nil
 	}
+	if c.Table.IsView() {
+		return rows.EachChunk(add)
+	}
 	if c.Old && locksRows(ctx, w.tx) {
 		if err := rows.LockKeys(ctx, w.tx, rowwriter.RowMode(c), w.appendOldKey); err != nil {
 			return err
@@ -206,6 +209,9 @@ func (w *writer) add(ctx context.Context, row []value.Value) (err error) {
 	if w.upsert != nil {
 		return w.upsert.proposeMany(ctx, [][]value.Value{row})
 	}
+	if c.Table.IsView() { // its triggers have made the change
+		return w.report(ctx, row, w.result)
+	}
 	width := len(c.Rows.Columns)
 	if c.Returns {
 		width -= c.Returned
@@ -223,7 +229,7 @@ func (w *writer) add(ctx context.Context, row []value.Value) (err error) {
 // the statement has changed the row, which then stays as that has left it. If a function or a trigger has, the statement fails: either
 // change would silently undo the other.
 func (w *writer) isCurrent(ctx context.Context, old []value.Value) (bool, error) {
-	if old == nil {
+	if old == nil || w.change.Table.IsView() {
 		return true, nil
 	}
 	t := w.change.Table

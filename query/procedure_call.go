@@ -59,6 +59,10 @@ func (c *command) runFunction(ctx context.Context, definition *catalog.Function,
 		return err
 	}
 	defer c.session.calls.pop()
+	if isAtomic(definition) {
+		c.session.calls.atomic++
+		defer func() { c.session.calls.atomic-- }()
+	}
 	if err := c.session.runInFunctionScope(ctx, definition, func(ctx context.Context) error { return p.Call(ctx, call, args, emit) }); err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package query
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/phantomdb/phantomdb/query/internal/plexec"
 	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
@@ -40,10 +41,6 @@ func (st *statement) do(ctx context.Context) (*Result, error) {
 		f.probe.Enter([]byte(code), false, true)
 		f.commits = true
 	}
-	if s.block.tx == nil {
-		s.calls.mayCommit = true
-		defer func() { s.calls.mayCommit = false }()
-	}
 	return st.runAttempts(ctx, retryLoop{scope: s.blockScope()}, func(*txn.Tx) (*Result, error) {
 		return &Result{Command: "DO"}, st.runDo(ctx, body)
 	})
@@ -51,11 +48,14 @@ func (st *statement) do(ctx context.Context) (*Result, error) {
 
 // runDo runs the body of a DO block in the open transaction, like a volatile function.
 func (st *statement) runDo(ctx context.Context, body *plpgsql.Function) error {
-	s, tx := st.session, st.session.block.tx
+	s := st.session
 	if err := s.calls.push(); err != nil {
 		return err
 	}
 	defer s.calls.pop()
-	err := plexec.RunInline(ctx, volatileHost{callHost{&command{session: s, tx: tx, began: s.block.began}}}, s.procedureCache(), body)
-	return cmp.Or(tx.AwaitDependencies(ctx), err)
+	c, outer := &command{session: s, tx: s.block.tx, began: s.block.began}, len(s.calls.inline)
+	s.calls.inline = append(s.calls.inline, c)
+	defer func() { s.calls.inline = slices.Delete(s.calls.inline, outer, outer+1) }()
+	err := plexec.RunInline(ctx, volatileHost{callHost{c}}, s.procedureCache(), body)
+	return cmp.Or(c.tx.AwaitDependencies(ctx), err)
 }

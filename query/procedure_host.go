@@ -115,7 +115,7 @@ func (h callHost) runNested(sql string, run func() (*Result, error)) (plexec.Res
 		return plexec.Result{}, plexec.WithContext(err, sql)
 	}
 	result := plexec.Result{Command: r.Command, Changed: r.Changed, Columns: r.Columns, Rows: r.Rows, More: r.More, Resources: r}
-	result.Fetch = s.calls.fetchForProcedure(r, sql)
+	result.Fetch = s.fetchForProcedure(r, sql)
 	if call := s.running.call; call != nil {
 		result.OutputArguments = call.outputArguments
 	}

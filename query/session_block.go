@@ -97,6 +97,8 @@ const (
 	lockedTables         // by LOCK TABLE before format 4
 	truncatedTables      // before format 4, so that the commit fails if an empty one gets rows from another transaction
 	changedTableVersions // see changeTableVersion
+	changedDirectory
+	beganForStatement // it is an ownBlock
 )
 
 // A seenSchema is the schema that a transaction has read. It must be the same at the commit.

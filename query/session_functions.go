@@ -75,6 +75,8 @@ func (s *Session) callForRow(ctx context.Context, name string, args []value.Valu
 		s.completeUnlocks(ctx)
 		s.grant.pause()
 		return sleep(ctx, args[0].Float())
+	case "pg_export_snapshot":
+		return s.exportSnapshot(ctx)
 	case function.SetConfig:
 		return s.setConfig(ctx, args)
 	case function.CancelBackend, function.TerminateBackend:

@@ -98,7 +98,7 @@ func (s *Session) endAndChain(ctx context.Context, chain bool) {
 	if s.endTransaction(ctx); !chain {
 		return
 	}
-	if err := s.begin(ctx, mode.options); err != nil {
+	if err := s.begin(ctx, withoutSnapshot(mode.options)); err != nil {
 		s.block.start(ended, mode, s.now())
 		s.block.handle(eventError)
 		s.settings.Begin()
@@ -255,6 +255,8 @@ func (e *Engine) applyBeginOptions(o *txn.TxOptions, isolation string, list []*p
 			e.setIsolation(o, isolation)
 		case "transaction_read_only":
 			o.ReadOnly = c.GetIval().GetIval() != 0
+		case snapshotOption:
+			o.At, o.ReadOnly = parseSnapshot(c.GetSval().GetSval()), true
 		case "transaction_deferrable": // a read-only transaction has a safe snapshot without waiting
 		default:
 			return "", sqlstate.New(sqlstate.FeatureNotSupported, "%s is not supported", strings.ReplaceAll(d.Defname, "_", " "))
@@ -270,7 +272,7 @@ func (s *Session) commit(ctx context.Context) error {
 		return err
 	}
 	b := &s.block
-	if b.ownRoles != nil {
+	if b.ownRoles != nil || b.has(changedDirectory) {
 		b.tx.MakeStrict()
 	}
 	edits := s.overlay.IsEditing()
@@ -289,6 +291,11 @@ func (s *Session) commit(ctx context.Context) error {
 	}
 	if b.ownRoles != nil {
 		s.engine.cluster.AnnounceRoles(ctx)
+	}
+	if b.has(changedDirectory) {
+		if err := s.engine.cluster.EndDirectoryLeases(ctx); err != nil {
+			s.warnAfterCommit("new sessions may not see the change of the database yet", err)
+		}
 	}
 	if err := s.mailbox.Flush(ctx); err != nil {
 		return err
@@ -339,7 +346,7 @@ func (s *Session) prepareCommit(ctx context.Context) error {
 	if err == nil {
 		err = s.checkAllDeferred(ctx)
 	}
-	if err == nil && (s.overlay.IsEditing() || s.block.ownRoles != nil) {
+	if err == nil && (s.overlay.IsEditing() || s.block.ownRoles != nil || s.block.has(changedDirectory)) {
 		err = s.block.tx.NextSnapshot(ctx) // the commit must not validate the reads of the last statement
 	}
 	if err == nil {
@@ -373,6 +380,9 @@ func (s *Session) publishLoads(ctx context.Context) error {
 // make the block read-only. Outside a block it does nothing.
 func (st *statement) setTransaction(ctx context.Context, set *pgquery.VariableSetStmt) error {
 	s := st.session
+	if set.Name == "TRANSACTION SNAPSHOT" {
+		return s.importSnapshot(ctx, set.Args[0])
+	}
 	if set.Name == "TRANSACTION" {
 		if err := s.beginShared(ctx); err != nil {
 			return err

@@ -63,7 +63,8 @@ type callStack struct {
 	commands            []*command    // the outermost first
 	cache               *plexec.Cache // nil until the client's statement runs a procedure
 	definitions         int           // see plexec.Environment
-	mayCommit           bool          // the outermost call is a DO outside a transaction block, where PostgreSQL would allow COMMIT
+	inline              []*command    // those of DO, which have no number
+	atomic              int           // the running calls of which isAtomic is true
 }
 
 // push counts a call, and fails if calls are nested too deeply. Otherwise pop must follow.

@@ -78,7 +78,7 @@ func (st *statement) beginExecution(ctx context.Context, tx *txn.Tx, p *compiled
 			return err
 		}
 	}
-	if c != nil && c.Old && c.Merges == nil {
+	if c != nil && c.Old && c.Merges == nil && !c.Table.IsView() {
 		// Outside a transaction block a conflict is rare, and a retry costs less than locks.
 		isOptimistic := st.session.block.tx == nil && !st.hasFailed() && !lockwait.HasTimeout(ctx)
 		st.changes = rowsource.Changes{Table: c.Table, Mode: rowwriter.RowMode(c), OnlyContended: isOptimistic}

@@ -331,7 +331,8 @@ func (st *statement) runAtSnapshot(ctx context.Context, tx *txn.Tx, began time.T
 	at := tx.At()
 	r, err := st.planAndRun(ctx, tx, began)
 	mayHaveMisread := (err == nil && st.reads) || errors.Is(err, row.ErrMalformed)
-	if mayHaveMisread && tx.At() != at && !st.session.db.IsUnchangedSince(tx, at) {
+	isOpen := tx == st.session.block.tx // unless a procedure has ended it
+	if mayHaveMisread && isOpen && tx.At() != at && !st.session.db.IsUnchangedSince(tx, at) {
 		// It has waited for a lock, and the definition of the table may have changed meanwhile. A row may then have more columns.
 		err = txn.ErrStatementStale
 	}

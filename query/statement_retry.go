@@ -211,7 +211,9 @@ func (st *statement) provideTransaction(ctx context.Context, loop *retryLoop) (e
 		loop.tx, err = s.engine.runner.Begin(ctx, st.ownTxOptions())
 		return err
 	case loop.scope == ownBlock:
-		err = s.begin(ctx, nil)
+		if err = s.begin(ctx, nil); err == nil {
+			s.block.note(beganForStatement)
+		}
 	case !s.block.has(ranStatement):
 		err = s.block.tx.RefreshSnapshot(ctx) // the snapshot is not that of BEGIN, which may be long ago
 	}

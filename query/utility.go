@@ -88,7 +88,7 @@ func (st *statement) checkpoint(ctx context.Context) (*Result, error) {
 
 // commandWords are the commands of statements that are not supported, where they differ from the name of their node in the syntax tree.
 var commandWords = map[string]string{
-	"Rule": "CREATE RULE", "CreateStats": "CREATE STATISTICS", "CreatePLang": "CREATE LANGUAGE",
+	"Rule": "CREATE RULE", "AlterStats": "ALTER STATISTICS", "CreatePLang": "CREATE LANGUAGE",
 	"CreateRange": "CREATE TYPE ... AS RANGE",
 	"CreateFdw":   "CREATE FOREIGN DATA WRAPPER", "SecLabel": "SECURITY LABEL", "CheckPoint": "CHECKPOINT",
 }

@@ -15,7 +15,7 @@ import (
 // closeCursor runs CLOSE.
 func (st *statement) closeCursor(context.Context) (*Result, error) {
 	s, name := st.session, st.node.GetClosePortalStmt().Portalname
-	st.noteCursorUse(name)
+	s.noteCursorUse(name)
 	if name == "" {
 		s.cursors.CloseAll()
 		return &Result{Command: "CLOSE CURSOR ALL"}, nil
@@ -24,9 +24,9 @@ func (st *statement) closeCursor(context.Context) (*Result, error) {
 }
 
 // noteCursorUse tells the running attempts that a function moves or closes a cursor, or all cursors if name is empty.
-func (st *statement) noteCursorUse(name string) {
-	if declared := st.session.cursors.DeclaredAt(name); declared != 0 {
-		st.session.undo.add(undoObject{cursor: declared}, undoEntry{})
+func (s *Session) noteCursorUse(name string) {
+	if declared := s.cursors.DeclaredAt(name); declared != 0 {
+		s.undo.add(undoObject{cursor: declared}, undoEntry{})
 	}
 }
 
@@ -56,22 +56,32 @@ func (st *statement) declare(ctx context.Context) (*Result, error) {
 		query = request{sql: st.sql[start:], args: st.args, scan: new(parse.Scanner)}
 	}
 	r, err := s.execute(ctx, query, parent{kind: byUtility}, toCursor{cursor: c, suspends: inTransaction && !s.running.nested})
+	if err == nil {
+		c.Columns = r.Columns
+	}
+	if err := s.addCursor(d.Portalname, c, err); err != nil {
+		return nil, atOffset(err, st.sql, start)
+	}
+	return &Result{Command: "DECLARE CURSOR"}, nil
+}
+
+// addCursor opens a new cursor, or closes its rows if their query has failed with err or the node lacks the memory.
+func (s *Session) addCursor(name string, c *cursor.Cursor, err error) error {
 	if size := c.Rows.Spool.MemoryBytes(); err == nil && size >= minRetainedBytes {
 		err = s.countRetained(size)
 	}
 	if err != nil {
 		c.Rows.Close()
-		return nil, atOffset(err, st.sql, start)
+		return err
 	}
-	c.Columns = r.Columns
-	s.cursors.Add(d.Portalname, c, s.block.tx != nil)
-	return &Result{Command: "DECLARE CURSOR"}, nil
+	s.cursors.Add(name, c, s.block.tx != nil)
+	return nil
 }
 
 // fetch runs FETCH and MOVE.
 func (st *statement) fetch(ctx context.Context) (*Result, error) {
 	s, f := st.session, st.node.GetFetchStmt()
-	st.noteCursorUse(f.Portalname)
+	s.noteCursorUse(f.Portalname)
 	c, err := s.cursors.Find(f.Portalname)
 	if err == nil && !f.Ismove {
 		err = st.preparedStmt.checkResultColumns(c.Columns) // since it was prepared, the name may have been given to another cursor

@@ -205,6 +205,8 @@ func (h ddlHost) NoteSequenceReset(key string) {
 	}
 }
 
+func (h ddlHost) NoteDirectoryChange() { h.st.session.block.note(changedDirectory) }
+
 func (h ddlHost) Authority(ctx context.Context) (*acl.Authority, error) {
 	return h.st.session.authority(ctx)
 }

@@ -29,8 +29,8 @@ type Sequence struct {
 	// Type is smallint, integer or bigint.
 	Type                       value.Kind
 	Start, Increment, Min, Max int64
-	// Cache is 1 if numbers must ascend in the order of the calls on all nodes, and otherwise 0: nodes
-	// then take blocks of numbers.
+	// Cache is 1 if numbers must ascend in the order of the calls on all nodes. Otherwise nodes take blocks of numbers, of a
+	// size that they choose.
 	Cache int64 `json:",omitempty"`
 	// Cycle says that the sequence wraps around after its last number.
 	Cycle   bool    `json:",omitempty"`

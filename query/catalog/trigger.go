@@ -27,6 +27,8 @@ type Trigger struct {
 	Disabled bool   `json:",omitempty"`
 	// The fields below need format 5. OnReplica says that it fires if session_replication_role is replica, and OnlyReplica only then.
 	OnReplica, OnlyReplica bool `json:",omitempty" wire:"optional"`
+	// Instead says that it replaces the change of a view's row. Before is then set too.
+	Instead bool `json:",omitempty" wire:"optional"`
 	// Constraint is set by CREATE CONSTRAINT TRIGGER. The other two are as for a ForeignKey.
 	Constraint, Deferrable, Deferred bool `json:",omitempty" wire:"optional"`
 
@@ -62,4 +64,15 @@ func (t *Table) TriggersFor(e Event, before, eachRow bool, sets []int) (list []*
 // Trigger returns the position in Triggers of the named trigger, -1 if there is none.
 func (t *Table) Trigger(name string) int {
 	return slices.IndexFunc(t.Triggers, func(g Trigger) bool { return g.Name == name })
+}
+
+// Timing returns BEFORE, AFTER or INSTEAD OF.
+func (g *Trigger) Timing() string {
+	switch {
+	case g.Instead:
+		return "INSTEAD OF"
+	case g.Before:
+		return "BEFORE"
+	}
+	return "AFTER"
 }

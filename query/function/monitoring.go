@@ -49,4 +49,5 @@ var monitoringFunctions = []Scalar{
 	{Name: BlockingBackends, Args: kind{value.Int4}, Result: value.Array, Element: value.Int4, Volatile: true, Session: true},
 	{Name: ResetStatements, Result: text, OID: typeVoid, Volatile: true, Session: true},
 	{Name: ResetStatistics, Result: text, OID: typeVoid, Volatile: true, Session: true},
+	{Name: "pg_export_snapshot", Result: text, Volatile: true, Session: true},
 }

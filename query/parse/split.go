@@ -12,6 +12,7 @@ func Split(sql string) (list []Part) {
 		return []Part{{0, len(sql)}}
 	}
 	var s Scanner
+	var body atomicBody
 	start, some := 0, false
 	end := func(i int) {
 		if some {
@@ -22,10 +23,11 @@ func Split(sql string) (list []Part) {
 	for i := 0; i < len(sql); {
 		s.Constants, s.text = s.Constants[:0], s.text[:0]
 		next := s.token(sql, i)
-		if sql[i] == ';' {
+		if sql[i] == ';' && body.depth == 0 {
 			end(i)
-		} else {
-			some = some || len(s.text) > 0
+		} else if len(s.text) > 0 {
+			body.note(sql[i:next], !some)
+			some = true
 		}
 		i = next
 	}
@@ -45,4 +47,24 @@ func AfterKeyword(sql, word string) int {
 		i = end
 	}
 	return len(sql)
+}
+
+// An atomicBody finds BEGIN ATOMIC ... END, in which a semicolon does not end CREATE FUNCTION.
+type atomicBody struct {
+	creates bool
+	last    string
+	depth   int // of the body and of CASE in it
+}
+
+func (b *atomicBody) note(token string, isFirst bool) {
+	switch is := strings.EqualFold; {
+	case isFirst:
+		b.creates = is(token, "create")
+	case !b.creates || b.last == "." || is(b.last, "as"): // any word is a name there
+	case is(token, "atomic") && is(b.last, "begin"), b.depth > 0 && is(token, "case"):
+		b.depth++
+	case b.depth > 0 && is(token, "end"):
+		b.depth--
+	}
+	b.last = token
 }

@@ -47,8 +47,16 @@ func (w *pgCatalog) constraintsOf(t *table) (list []*constraint) {
 			list = append(list, c)
 		}
 	}
+	for i, g := range t.Triggers {
+		if g.Constraint {
+			list = append(list, &constraint{oid: t.triggerConstraintOID(i), name: g.Name, kind: "t", of: t, deferrable: g.Deferrable, deferred: g.Deferred})
+		}
+	}
 	return list
 }
+
+// isStandard reports whether the information schema has a constraint.
+func (c *constraint) isStandard() bool { return c.kind != "x" && c.kind != "t" }
 
 // asConstraint returns the constraint that an index enforces.
 func (x *index) asConstraint() *constraint {
@@ -90,7 +98,7 @@ func (w *pgCatalog) eachConstraint(visit func(c *constraint)) {
 // eachKey calls visit for all primary keys, unique constraints and foreign keys.
 func (w *pgCatalog) eachKey(visit func(c *constraint)) {
 	w.eachConstraint(func(c *constraint) {
-		if c.check == nil && c.kind != "x" {
+		if c.check == nil && c.isStandard() {
 			visit(c)
 		}
 	})
@@ -133,7 +141,7 @@ func fillConstraint(w *pgCatalog, add func(row)) {
 			"condeferrable": c.deferrable, "condeferred": c.deferred,
 			"confupdtype": " ", "confdeltype": " ", "confmatchtype": " ", "conislocal": true, "connoinherit": c.check == nil || c.check.NoInherit,
 		}
-		if c.of.Inheritance != nil {
+		if c.of.Inheritance != nil && c.kind != "t" {
 			w.describeInheritedConstraint(r, c)
 		}
 		if len(c.columns) > 0 {
@@ -166,6 +174,8 @@ func (w *pgCatalog) constraintDefinition(c *constraint, pretty bool) string {
 	switch {
 	case c.foreign != nil:
 		return w.foreignKeyDefinition(c)
+	case c.kind == "t":
+		return "TRIGGER" + c.timingClause()
 	case c.check == nil:
 		return w.keyDefinition(c.index, pretty) + c.timingClause()
 	}
@@ -227,7 +237,7 @@ func fillInfoConstraints(w *pgCatalog, add func(row)) {
 		if c.kind == "u" {
 			r["nulls_distinct"] = "YES"
 		}
-		if c.kind != "x" {
+		if c.isStandard() {
 			describe(c.of, c.name, kinds[c.kind], r)
 		}
 	})

@@ -130,6 +130,14 @@ func (w *pgCatalog) functionDefinition(f *catalog.Function) string {
 // triggerOID returns the OID of the table's trigger with index i.
 func (t *table) triggerOID(i int) uint32 { return triggerOffset + t.oid + uint32(i) }
 
+// triggerConstraintOID returns the OID of a constraint trigger in pg_constraint, and 0 for another trigger.
+func (t *table) triggerConstraintOID(i int) uint32 {
+	if !t.Triggers[i].Constraint {
+		return 0
+	}
+	return t.triggerOID(tableOIDs - 1 - i)
+}
+
 // fillTriggers adds the rows of pg_trigger.
 func fillTriggers(w *pgCatalog, add func(row)) {
 	for _, t := range w.tables {
@@ -150,7 +158,7 @@ func fillTriggers(w *pgCatalog, add func(row)) {
 			}
 			add(row{
 				"oid": t.triggerOID(i), "tgrelid": t.oid, "tgname": g.Name, "tgfoid": oid, "tgtype": triggerType(g), "tgenabled": enabled,
-				"tgdeferrable": g.Deferrable, "tginitdeferred": g.Deferred, "tgparentid": w.originalTrigger(t, g.Name),
+				"tgconstraint": t.triggerConstraintOID(i), "tgdeferrable": g.Deferrable, "tginitdeferred": g.Deferred, "tgparentid": w.originalTrigger(t, g.Name),
 				"tgattr": joinInts(len(g.Columns), func(i int) int { return t.ColumnNumber(g.Columns[i]) }), "tgqual": orNull(string(w.conditionTree(t, catalog.TriggerPart, g.Condition))),
 				"tgoldtable": orNull(g.OldTable), "tgnewtable": orNull(g.NewTable), "tgnargs": len(g.Arguments), "tgargs": value.NewBytes(strings.Join(append(slices.Clip(g.Arguments), ""), "\x00")),
 			})
@@ -163,7 +171,9 @@ func triggerType(g *catalog.Trigger) (bits int) {
 	if g.EachRow {
 		bits |= 1
 	}
-	if g.Before {
+	if g.Instead {
+		bits |= 1 << 6
+	} else if g.Before {
 		bits |= 1 << 1
 	}
 	for _, e := range g.Events {
@@ -187,14 +197,10 @@ func triggerText(w *pgCatalog, a values) (value.Value, error) {
 
 // triggerTiming returns the keywords for when a trigger fires and for what.
 func triggerTiming(g *catalog.Trigger) (when, each string) {
-	when, each = "AFTER", "STATEMENT"
-	if g.Before {
-		when = "BEFORE"
-	}
 	if g.EachRow {
-		each = "ROW"
+		return g.Timing(), "ROW"
 	}
-	return when, each
+	return g.Timing(), "STATEMENT"
 }
 
 // triggerCondition returns the condition of a trigger's WHEN clause, empty if there is none.

@@ -87,6 +87,9 @@ func fillInfoColumns(w *pgCatalog, add func(row)) {
 			if t.IsView() {
 				more["is_updatable"] = yesOrNo(assignable != nil && assignable[i])
 			}
+			if c.ASCIICase {
+				more["collation_catalog"], more["collation_schema"], more["collation_name"] = Database, Catalog, "C"
+			}
 			more[seenBy] = t.columnAudience(i)
 			column(t.schema, t.Name, c.Name, t.ColumnNumber(i), c.Type, notNull, standard, more)
 		}

@@ -43,6 +43,7 @@ var relationKeys = map[string]keysByName{
 	Catalog + ".pg_attrdef":            {"oid": ownOID, "adrelid": ownOID},
 	Catalog + ".pg_inherits":           {"inhrelid": ownOID, "inhparent": parentOID},
 	Catalog + ".pg_partitioned_table":  {"partrelid": ownOID},
+	Catalog + ".pg_statistic_ext":      {"oid": ownOID, "stxrelid": ownOID},
 	Catalog + ".pg_policy":             {"oid": ownOID, "polrelid": ownOID},
 	Catalog + ".pg_policies":           {"tablename": ownName, "schemaname": namespaceKey},
 	Catalog + ".pg_index":              {"indexrelid": ownOID, "indrelid": ownOID},

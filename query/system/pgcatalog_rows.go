@@ -60,6 +60,9 @@ func fillClass(w *pgCatalog, add func(row)) {
 				r["reloptions"] = "{" + strings.NewReplacer("'", "", ", ", ",").Replace(with) + "}"
 			}
 		}
+		if t.Clauses != nil {
+			describeClauses(r, t, x)
+		}
 		if t.Inheritance != nil {
 			w.describeInheritance(r, t, x)
 		}
@@ -154,6 +157,7 @@ func fillAttribute(w *pgCatalog, add func(row)) {
 				if c.Generated != "" {
 					r["attgenerated"] = "s"
 				}
+				describeColumnClauses(r, t, i)
 				attribute(o.oid, number, c.Name, w.columnTypeOID(&c), r)
 			}
 		}
@@ -207,7 +211,7 @@ func fillIndex(w *pgCatalog, add func(row)) {
 				"indisprimary":        x.primary, "indimmediate": x.stored.Exclusion() == nil || !x.stored.Exclusion().Deferrable,
 				"indisexclusion": x.constraint && !x.unique, "indisvalid": !x.filling && inheritance.IsComplete(w.schema, t.Table, x.number), "indisready": true, "indislive": true, "indkey": x.columnNumbers(),
 				"indcollation": x.collations(), "indoption": joinInts(len(x.columns), x.option), "indexprs": expressions, "indpred": condition,
-				"indclass": w.classOIDs(x),
+				"indclass": w.classOIDs(x), "indisclustered": t.ShownClauses().ClusterIndex == x.number+1, "indisreplident": t.ShownClauses().IdentityIndex == x.number+1,
 			})
 		}
 	}

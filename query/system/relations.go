@@ -212,6 +212,7 @@ var rowFunctions = map[string]func(w *pgCatalog, add func(row)){
 	Catalog + ".pg_attrdef":                      fillDefault,
 	Catalog + ".pg_inherits":                     fillInherits,
 	Catalog + ".pg_partitioned_table":            fillPartitioned,
+	Catalog + ".pg_statistic_ext":                fillStatisticsObjects,
 	Catalog + ".pg_policy":                       fillPolicy,
 	Catalog + ".pg_policies":                     fillPolicies,
 	Catalog + ".pg_index":                        fillIndex,

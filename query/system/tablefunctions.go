@@ -26,14 +26,18 @@ var tableFunctions = map[string]tableFunction{
 
 	// These return no rows, as there are no such options and files.
 	"pg_options_to_table": {1, functionRelation("pg_options_to_table", Column{Name: "option_name", Type: text}, Column{Name: "option_value", Type: text})},
-	"pg_ls_waldir": {0, functionRelation("pg_ls_waldir",
-		Column{Name: "name", Type: text}, Column{Name: "size", Type: long}, Column{Name: "modification", Type: value.Type{Kind: value.TimestampTZ}})},
+	"pg_ls_waldir":        {0, fileList("pg_ls_waldir")},
+	"pg_ls_tmpdir":        {1, fileList("pg_ls_tmpdir")},
+}
+
+func fileList(name string) *Relation {
+	return functionRelation(name, Column{Name: "name", Type: text}, Column{Name: "size", Type: long}, Column{Name: "modification", Type: value.Type{Kind: value.TimestampTZ}})
 }
 
 // ReturnedBy returns the result columns of the built-in table function name with args arguments, as a Relation. It
 // returns nil if there is no such function.
 func ReturnedBy(name string, args int) *Relation {
-	if f := tableFunctions[name]; f.args == args {
+	if f := tableFunctions[name]; f.args == args || (name == "pg_ls_tmpdir" && args == 0) {
 		return f.rows
 	}
 	return nil

@@ -131,7 +131,7 @@ func parseOID(s string) uint32 {
 // Type returns a catalog type that has no Kind of its own but that statements can name, such as regclass. It returns false
 // for other names.
 func Type(name string) (value.Type, bool) {
-	if !slices.Contains([]string{"char", "name", "oid", "xid", "int2vector", "oidvector", "cid", "tid", "regproc", "regprocedure", "regclass", "regtype", "regnamespace", "regrole", "jsonpath", "regconfig", "regoperator", "regdictionary", "aclitem", "pg_lsn"}, name) {
+	if !slices.Contains([]string{"char", "name", "oid", "xid", "int2vector", "oidvector", "cid", "tid", "refcursor", "regproc", "regprocedure", "regclass", "regtype", "regnamespace", "regrole", "jsonpath", "regconfig", "regoperator", "regdictionary", "aclitem", "pg_lsn"}, name) {
 		return value.Type{}, false
 	}
 	return typesByName[name].valueType(), true

@@ -11,8 +11,8 @@ from django.test.runner import DiscoverRunner
 
 from results import record
 
-# These modules have tables that need a missing feature. Only the tests of those tables should fail.
-PARTLY_CREATED = ("constraints", "inspectdb", "postgres_tests")
+# This module has tables with the collation of a language. Only the tests of those tables should fail.
+PARTLY_CREATED = "inspectdb"
 
 
 class Result(unittest.TextTestResult):
@@ -51,7 +51,7 @@ class Runner(DiscoverRunner):
         return self.test_suite(tests)
 
     def setup_databases(self, **kwargs):
-        if not any(map(apps.is_installed, PARTLY_CREATED)):
+        if not apps.is_installed(PARTLY_CREATED):
             return super().setup_databases(**kwargs)
         execute = BaseDatabaseSchemaEditor.execute
 

@@ -6,16 +6,8 @@ import pytest
 
 from results import record
 
-# The first two name other addresses than the node's. The third are thousands of tests that need range types.
-LEFT_OUT = re.compile(r"MultiHostConnectTest|test_multiple_host|ange(RoundTrip|Compilation)Test")
-
-
-@pytest.hookimpl(tryfirst=True)
-def pytest_sessionstart():
-    from sqlalchemy.dialects.postgresql import provision
-
-    # The setup would end at CREATE EXTENSION. The suite skips most tests of an extension that is not there.
-    provision._extensions.clear()
+# These name other addresses than the node's.
+LEFT_OUT = re.compile(r"MultiHostConnectTest|test_multiple_host")
 
 
 @pytest.hookimpl(trylast=True)

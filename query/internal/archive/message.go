@@ -87,6 +87,8 @@ type Prepare struct {
 	Database string `json:",omitempty"`
 	Table    string `json:",omitempty"`
 	As       string `json:",omitempty"`
+
+	attempt uint64 // if it is not 0, the restore continues no other: each copy has a snapshot of its own
 }
 
 // A Prepared has the state of a restore.

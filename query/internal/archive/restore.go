@@ -2,6 +2,7 @@ package archive
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -239,10 +240,14 @@ func (s *Server) prepare(ctx context.Context, q *Prepare, packed []byte) (*Prepa
 	}
 	var p *progress
 	err = s.Catalog.Change(ctx, func(tx *txn.Tx) (err error) {
-		if p, err = loadProgress(ctx, tx, q.ID); err != nil || p != nil && !p.Finished {
+		if p, err = loadProgress(ctx, tx, q.ID); err != nil {
 			return err
+		} else if p != nil && !p.Finished && q.attempt != 0 && p.Attempt != q.attempt {
+			return errOtherCopy(q)
+		} else if p != nil && !p.Finished {
+			return nil
 		}
-		p = &progress{Attempt: rand.Uint64()}
+		p = &progress{Attempt: cmp.Or(q.attempt, rand.Uint64())}
 		if p.Plan, err = s.Catalog.Reserve(ctx, tx, rows, q); err != nil {
 			return err
 		}
@@ -433,13 +438,15 @@ func (s *Server) finish(ctx context.Context, q *Prepare, packed []byte) error {
 			return err
 		case p == nil:
 			return sqlstate.New(sqlstate.NotInPrerequisiteState, "restore %s is not running", q.ID)
+		case q.attempt != 0 && p.Attempt != q.attempt:
+			return errOtherCopy(q)
 		case p.Finished:
 			return nil
 		}
 		if err := s.Catalog.Publish(ctx, tx, rows, q, p.Plan); err != nil {
 			return err
 		}
-		return (&progress{Finished: true}).save(tx, q.ID)
+		return (&progress{Attempt: q.attempt, Finished: true}).save(tx, q.ID)
 	})
 	if err != nil {
 		return err
@@ -456,7 +463,7 @@ func (s *Server) cancel(ctx context.Context, q *Prepare, packed []byte) error {
 	}
 	err = s.Catalog.Change(ctx, func(tx *txn.Tx) error {
 		p, err := loadProgress(ctx, tx, q.ID)
-		if err != nil || p == nil || p.Finished {
+		if err != nil || p == nil || p.Finished || (q.attempt != 0 && p.Attempt != q.attempt) {
 			return err
 		}
 		return errors.Join(s.Catalog.Abandon(ctx, tx, rows, p.Plan), tx.Delete(progressKey(q.ID)))

@@ -53,20 +53,25 @@ type Alteration struct {
 	Skipped []string
 }
 
-// BindAlter binds an ALTER TABLE, and decides whether the table's rows must be rewritten. It also checks an ALTER INDEX,
-// which changes nothing.
+// BindAlter binds an ALTER TABLE, and decides whether the table's rows must be rewritten. It also binds ALTER INDEX and ALTER VIEW.
 func BindAlter(schema *catalog.Schema, sql string, s *pgquery.AlterTableStmt) (*Alteration, error) {
 	b := newDDLBinder(schema, sql)
 	if s.Objtype == pgquery.ObjectType_OBJECT_INDEX {
-		return &Alteration{}, b.alterIndex(s)
+		return b.alterIndex(s)
+	}
+	if t := schema.Table(relationName(schema, s.Relation)); t != nil && t.IsView() {
+		return b.alterView(t, s)
 	}
 	if s.Objtype == pgquery.ObjectType_OBJECT_TYPE {
 		return nil, b.unsupported(s.Relation, "ALTER TYPE with ADD, DROP or ALTER ATTRIBUTE")
 	}
-	if s.Objtype != pgquery.ObjectType_OBJECT_TABLE {
-		return nil, b.unsupported(s.Relation, "ALTER of anything but tables and indexes")
+	if s.Objtype != pgquery.ObjectType_OBJECT_TABLE && s.Objtype != pgquery.ObjectType_OBJECT_VIEW {
+		return nil, b.unsupported(s.Relation, "ALTER of anything but tables, views and indexes")
 	}
 	t, err := b.table(s.Relation)
+	if err == nil {
+		err = refuseOtherKind(t, s.Objtype)
+	}
 	if err != nil {
 		if s.MissingOk && sqlstate.Of(err) == sqlstate.UndefinedTable {
 			return &Alteration{Skipped: []string{fmt.Sprintf("relation %q does not exist", s.Relation.Relname)}}, nil
@@ -126,16 +131,18 @@ func (b *ddlBinder) alter(a *Alteration, c *pgquery.AlterTableCmd, r *pgquery.Ra
 	case pgquery.AlterTableType_AT_ChangeOwner:
 		return b.unsupported(r, "OWNER TO together with other changes of ALTER TABLE")
 	case pgquery.AlterTableType_AT_SetStatistics, pgquery.AlterTableType_AT_SetStorage, pgquery.AlterTableType_AT_SetCompression,
-		pgquery.AlterTableType_AT_ClusterOn, pgquery.AlterTableType_AT_DropCluster, pgquery.AlterTableType_AT_SetLogged, pgquery.AlterTableType_AT_SetUnLogged,
-		pgquery.AlterTableType_AT_ReplicaIdentity, pgquery.AlterTableType_AT_DropOids, pgquery.AlterTableType_AT_SetOptions, pgquery.AlterTableType_AT_ResetOptions:
-		return nil // accepted without effect, so that dumps and migrations run
+		pgquery.AlterTableType_AT_SetOptions, pgquery.AlterTableType_AT_ResetOptions:
+		return setColumnClause(t, c)
+	case pgquery.AlterTableType_AT_ClusterOn, pgquery.AlterTableType_AT_DropCluster, pgquery.AlterTableType_AT_SetLogged, pgquery.AlterTableType_AT_SetUnLogged,
+		pgquery.AlterTableType_AT_ReplicaIdentity, pgquery.AlterTableType_AT_DropOids:
+		return setTableClause(t, c)
 	case pgquery.AlterTableType_AT_SetTableSpace:
 		if isDefaultTablespace(c.Name) {
 			return nil
 		}
 		return b.unsupported(r, "TABLESPACE")
 	case pgquery.AlterTableType_AT_SetRelOptions, pgquery.AlterTableType_AT_ResetRelOptions:
-		return cmp.Or(checkStorageOptions(c), applyStorageOptions(t, c.Def.GetList().GetItems(), c.Subtype == pgquery.AlterTableType_AT_ResetRelOptions))
+		return applyStorageOptions(t, c.Def.GetList().GetItems(), c.Subtype == pgquery.AlterTableType_AT_ResetRelOptions)
 	case pgquery.AlterTableType_AT_AddConstraint:
 		return b.alterAddConstraint(a, c.Def.GetConstraint())
 	case pgquery.AlterTableType_AT_AlterConstraint:
@@ -165,38 +172,6 @@ func (b *ddlBinder) alter(a *Alteration, c *pgquery.AlterTableCmd, r *pgquery.Ra
 		return b.enableTriggers(t, c)
 	}
 	return b.unsupported(r, "ALTER TABLE ... "+alterKeywords(c.Subtype))
-}
-
-// checkStorageOptions checks the options of SET (...) and RESET (...).
-func checkStorageOptions(c *pgquery.AlterTableCmd) error {
-	for _, n := range c.Def.GetList().GetItems() {
-		if !isStorageOption(n.GetDefElem()) {
-			return sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized parameter %q", n.GetDefElem().GetDefname())
-		}
-	}
-	return nil
-}
-
-// alterIndex checks an ALTER INDEX. It accepts only storage options and statistics targets, which have no effect.
-func (b *ddlBinder) alterIndex(s *pgquery.AlterTableStmt) error {
-	if b.schema.IndexedTable(b.schema.Lookup(s.Relation.Schemaname, s.Relation.Relname)) == nil && !s.MissingOk {
-		return sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", s.Relation.Relname).At(b.positionOf(s.Relation.Location))
-	}
-	for _, n := range s.Cmds {
-		c := n.GetAlterTableCmd()
-		switch c.Subtype {
-		case pgquery.AlterTableType_AT_SetRelOptions, pgquery.AlterTableType_AT_ResetRelOptions:
-			if err := checkStorageOptions(c); err != nil {
-				return err
-			}
-		case pgquery.AlterTableType_AT_SetStatistics:
-		case pgquery.AlterTableType_AT_AttachPartition:
-			return b.checkAttachedIndex(s.Relation, c.Def.GetPartitionCmd().Name)
-		default:
-			return b.unsupported(s.Relation, "ALTER INDEX ... "+alterKeywords(c.Subtype))
-		}
-	}
-	return nil
 }
 
 // alterKeywords returns the SQL keywords of an ALTER TABLE command, such as SET ACCESS METHOD, for error messages.
@@ -375,6 +350,9 @@ func (b *ddlBinder) dropPrimary(a *Alteration, cascade bool) error {
 	if err := b.dropKeyReferrers(a, catalog.Index{Name: t.KeyName()}, cascade); err != nil {
 		return err
 	}
+	if t.Clauses != nil {
+		t.EditClauses().Key = nil
+	}
 	t.Key, t.Primary, a.NewKey = []int{len(t.Columns)}, "", true
 	t.Columns = append(t.Columns, hiddenKey())
 	b.rewrite.needed = true
@@ -404,7 +382,11 @@ func (b *ddlBinder) dropColumn(a *Alteration, i int, r *pgquery.RangeVar, cascad
 	if err := b.dropForeignKeysOf(a, i, cascade); err != nil {
 		return err
 	}
-	if slices.Contains(t.Key, i) {
+	if t.Clauses != nil {
+		c := t.EditClauses()
+		c.Statistics = slices.DeleteFunc(c.Statistics, func(o catalog.StatisticsObject) bool { return slices.Contains(o.Columns, i) })
+	}
+	if key := t.ShownClauses().Key; slices.Contains(t.Key, i) || (key != nil && slices.Contains(key.Include, i)) {
 		if err := b.dropPrimary(a, cascade); err != nil {
 			return err
 		}

@@ -19,9 +19,6 @@ import (
 // It stores the body as a string and does not bind it.
 func BindCreateFunction(schema *catalog.Schema, sql string, s *pgquery.CreateFunctionStmt) (_ *catalog.Function, err error) {
 	b := newDDLBinder(schema, sql)
-	if s.SqlBody != nil {
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a function body that is not a string literal is not supported")
-	}
 	f := &catalog.Function{Volatility: "volatile", Procedure: s.IsProcedure}
 	if f.Namespace, f.Name, err = newFunctionName(schema, s.Funcname); err != nil {
 		return nil, err
@@ -40,7 +37,7 @@ func BindCreateFunction(schema *catalog.Schema, sql string, s *pgquery.CreateFun
 	if err := checkPolymorphicResult(f); err != nil {
 		return nil, err
 	}
-	return f, b.applyFunctionOptions(f, s.Options)
+	return f, b.applyFunctionOptions(f, s)
 }
 
 // newFunctionName returns the namespace of a new function, as catalog.Function has it, and its name.
@@ -259,8 +256,11 @@ func (b *ddlBinder) applyEachOption(f *catalog.Function, list []*pgquery.Node) (
 }
 
 // applyFunctionOptions applies the options of CREATE FUNCTION to f, and checks them.
-func (b *ddlBinder) applyFunctionOptions(f *catalog.Function, list []*pgquery.Node) error {
-	seen, err := b.applyEachOption(f, list)
+func (b *ddlBinder) applyFunctionOptions(f *catalog.Function, s *pgquery.CreateFunctionStmt) error {
+	seen, err := b.applyEachOption(f, s.Options)
+	if err == nil && s.SqlBody != nil {
+		err = b.setStandardBody(f, s.SqlBody)
+	}
 	if err != nil {
 		return err
 	}
@@ -269,7 +269,9 @@ func (b *ddlBinder) applyFunctionOptions(f *catalog.Function, list []*pgquery.No
 		return errInvalidFunction("no language specified")
 	case f.Language != "sql" && f.Language != "plpgsql":
 		return sqlstate.New(sqlstate.UndefinedObject, "language %q does not exist", f.Language)
-	case !seen["as"]:
+	case seen["as"] && s.SqlBody != nil:
+		return errInvalidFunction("duplicate function body specified")
+	case !seen["as"] && s.SqlBody == nil:
 		return errInvalidFunction("no function body specified")
 	case f.Language == "sql" && slices.ContainsFunc(f.Args, func(a catalog.Argument) bool { return a.Type.Anonymous() }):
 		return errInvalidFunction("SQL functions cannot have arguments of type record")

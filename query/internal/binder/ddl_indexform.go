@@ -24,6 +24,8 @@ func (b *ddlBinder) indexMethod(s *pgquery.IndexStmt) (*opclass.Method, error) {
 	}
 	var lacks string
 	switch {
+	case s.AccessMethod == "bloom":
+		return nil, b.unsupported(s.Relation, "a bloom index")
 	case m == nil:
 		return nil, sqlstate.New(sqlstate.UndefinedObject, "access method %q does not exist", s.AccessMethod)
 	case s.Unique && m.Name != opclass.BTree:

@@ -20,7 +20,8 @@ func BindRename(schema *catalog.Schema, sql string, s *pgquery.RenameStmt) (old,
 		return t == pgquery.ObjectType_OBJECT_TABLE || t == pgquery.ObjectType_OBJECT_VIEW || t == pgquery.ObjectType_OBJECT_MATVIEW
 	}
 	isColumn := s.RenameType == pgquery.ObjectType_OBJECT_COLUMN && relation(s.RelationType)
-	if !isColumn && !relation(s.RenameType) && s.RenameType != pgquery.ObjectType_OBJECT_TABCONSTRAINT {
+	isTrigger := s.RenameType == pgquery.ObjectType_OBJECT_TRIGGER
+	if !isColumn && !isTrigger && !relation(s.RenameType) && s.RenameType != pgquery.ObjectType_OBJECT_TABCONSTRAINT {
 		return nil, nil, b.unsupported(s.Relation, "RENAME of this kind of object")
 	}
 	kind := s.RenameType
@@ -42,6 +43,9 @@ func BindRename(schema *catalog.Schema, sql string, s *pgquery.RenameStmt) (old,
 	t = old.Copy()
 	if s.RenameType == pgquery.ObjectType_OBJECT_TABCONSTRAINT {
 		return old, t, b.renameConstraint(t, s.Subname, s.Newname)
+	}
+	if isTrigger {
+		return old, t, renameTrigger(t, s)
 	}
 	if !isColumn {
 		newName := catalog.QualifiedName(t.Namespace, s.Newname)

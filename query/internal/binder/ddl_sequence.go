@@ -183,9 +183,7 @@ func (options sequenceOptionSet) applyCache(c *SequenceChange) error {
 	if cache < 1 {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "CACHE (%d) must be greater than zero", cache)
 	}
-	if c.Cache = 0; cache == 1 {
-		c.Cache = 1
-	}
+	c.Cache = cache
 	return nil
 }
 

@@ -3,7 +3,6 @@ package binder
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -92,6 +91,9 @@ func (b *ddlBinder) createTable(s *pgquery.CreateStmt) (*catalog.Table, error) {
 	t := &catalog.Table{Namespace: namespace, Name: name, OnCommit: onCommit[s.Oncommit], WholeTypes: true}
 	if s.Oncommit > pgquery.OnCommitAction_ONCOMMIT_NOOP && !catalog.IsTemporary(namespace) {
 		return nil, sqlstate.New(sqlstate.InvalidTableDefinition, "ON COMMIT can only be used on temporary tables")
+	}
+	if s.Relation.Relpersistence == "u" {
+		t.EditClauses().Unlogged = true
 	}
 	if err := applyStorageOptions(t, s.Options, false); err != nil {
 		return nil, err
@@ -210,18 +212,6 @@ func yieldKeyName(t *catalog.Table, name string) {
 		}
 		t.Columns[i].Name = name
 	}
-}
-
-// isStorageOption reports whether a table option concerns PostgreSQL's page storage or vacuum. Such options are
-// accepted, and ignored except by applyStorageOptions.
-func isStorageOption(d *pgquery.DefElem) bool {
-	if name := d.GetDefname(); name != "oids" {
-		return strings.HasPrefix(name, "autovacuum_") || slices.Contains([]string{
-			"fillfactor", "parallel_workers", "toast_tuple_target", "vacuum_index_cleanup", "vacuum_truncate", "log_autovacuum_min_duration",
-		}, name)
-	}
-	on, err := isOptionOn(d)
-	return !on && err == nil
 }
 
 // isOptionOn returns the value of a Boolean option of a table.
@@ -451,20 +441,4 @@ func (b *ddlBinder) createKey(t *catalog.Table, c *pgquery.Constraint) (*catalog
 		t.Columns[i].NotNull = true
 	}
 	return nil, nil
-}
-
-// applyStorageOptions applies the one storage option that has an effect, autovacuum_enabled. With reset they get their defaults.
-func applyStorageOptions(t *catalog.Table, options []*pgquery.Node, reset bool) error {
-	for _, n := range options {
-		d := n.GetDefElem()
-		if d.GetDefname() != "autovacuum_enabled" || d.Defnamespace != "" {
-			continue
-		}
-		enabled, err := isOptionOn(d)
-		if err != nil {
-			return err
-		}
-		t.ManualStatistics = !enabled && !reset
-	}
-	return nil
 }

@@ -15,19 +15,12 @@ import (
 func BindTrigger(schema *catalog.Schema, sql string, s *pgquery.CreateTrigStmt) (*catalog.Table, catalog.Trigger, error) {
 	b := newDDLBinder(schema, sql)
 	g := catalog.Trigger{Name: s.Trigname, Before: s.Timing&triggerBefore != 0, EachRow: s.Row, Constraint: s.Isconstraint, Deferrable: s.Deferrable, Deferred: s.Initdeferred}
-	t, err := b.table(s.Relation)
+	t, err := b.triggerRelation(s)
 	if err != nil {
 		return nil, g, err
 	}
-	for _, part := range []struct {
-		name    string
-		present bool
-	}{
-		{"FROM of a constraint trigger", s.Constrrel != nil}, {"INSTEAD OF", s.Timing&triggerInstead != 0},
-	} {
-		if part.present {
-			return nil, g, b.unsupported(s.Relation, part.name)
-		}
+	if s.Timing&triggerInstead != 0 {
+		g.Instead, g.Before = true, true
 	}
 	for bit, e := range map[int32]catalog.Event{triggerInsert: catalog.Insert, triggerUpdate: catalog.Update, triggerDelete: catalog.Delete, triggerTruncate: catalog.Truncate} {
 		if s.Events&bit != 0 {
@@ -65,6 +58,40 @@ func BindTrigger(schema *catalog.Schema, sql string, s *pgquery.CreateTrigStmt) 
 		g.Condition, err = b.triggerCondition(t, &g, s.WhenClause)
 	}
 	return t, g, err
+}
+
+// triggerRelation returns the table or view of a new trigger, if that can have one of its kind.
+func (b *ddlBinder) triggerRelation(s *pgquery.CreateTrigStmt) (*catalog.Table, error) {
+	t, err := b.relation(s.Relation)
+	switch instead := s.Timing&triggerInstead != 0; {
+	case err != nil:
+		return nil, err
+	case s.Constrrel != nil:
+		return nil, b.unsupported(s.Relation, "FROM of a constraint trigger")
+	case instead && !t.IsView():
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "%q is a table", t.Name).With("Tables cannot have INSTEAD OF triggers.", "")
+	case !t.IsView():
+		return b.table(s.Relation)
+	case (s.Row && !instead) || s.Events&triggerTruncate != 0 || s.TransitionRels != nil:
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "%q is a view", t.Name).
+			With("Views cannot have row-level BEFORE or AFTER triggers, TRUNCATE triggers or transition tables.", "")
+	case instead && (!s.Row || s.WhenClause != nil || s.Columns != nil):
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "INSTEAD OF triggers must be FOR EACH ROW, without WHEN and a column list")
+	}
+	return t, nil
+}
+
+// renameTrigger applies ALTER TRIGGER ... RENAME to t, in place.
+func renameTrigger(t *catalog.Table, s *pgquery.RenameStmt) error {
+	i := t.Trigger(s.Subname)
+	switch {
+	case i < 0:
+		return sqlstate.New(sqlstate.UndefinedObject, "trigger %q for table %q does not exist", s.Subname, t.Name)
+	case t.Trigger(s.Newname) >= 0:
+		return sqlstate.New(sqlstate.DuplicateObject, "trigger %q for relation %q already exists", s.Newname, t.Name)
+	}
+	t.Triggers[i].Name = s.Newname
+	return nil
 }
 
 // bindTransitionTables sets the names of a trigger's REFERENCING clause.

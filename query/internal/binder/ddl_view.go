@@ -1,6 +1,7 @@
 package binder
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strconv"
@@ -49,16 +50,56 @@ func BindCreateViewContext(ctx context.Context, schema *catalog.Schema, sql stri
 		}
 	}
 	t.View, view.Query, view.Simple = view, query, isSimpleQuery(schema, query)
-	if view.CheckOption != "" {
-		if why := whyReadOnly(system.SourceOf(schema, t), catalog.Update); why != "" {
-			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "WITH CHECK OPTION is supported only on automatically updatable views").With("", why)
-		}
+	if err := refuseIdleCheckOption(schema, t); err != nil {
+		return nil, err
 	}
 	if old == nil || !s.Replace {
 		t.Columns = columns
 		return t, nil
 	}
 	return t, replaceColumns(t, columns)
+}
+
+func refuseIdleCheckOption(schema *catalog.Schema, t *catalog.Table) error {
+	if t.View.CheckOption == "" {
+		return nil
+	}
+	if why := whyReadOnly(system.SourceOf(schema, t), catalog.Update); why != "" {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "WITH CHECK OPTION is supported only on automatically updatable views").With("", why)
+	}
+	return nil
+}
+
+// alterView binds SET and RESET of the options of a view.
+func (b *ddlBinder) alterView(old *catalog.Table, s *pgquery.AlterTableStmt) (_ *Alteration, err error) {
+	list := old.View.Options
+	if old.View.CheckOption != "" {
+		list = append(slices.Clip(list), "check_option="+old.View.CheckOption)
+	}
+	for _, n := range s.Cmds {
+		c := n.GetAlterTableCmd()
+		reset := c.Subtype == pgquery.AlterTableType_AT_ResetRelOptions
+		if c.Subtype == pgquery.AlterTableType_AT_ColumnDefault {
+			return nil, b.unsupported(s.Relation, "a default for a column of a view")
+		} else if !reset && c.Subtype != pgquery.AlterTableType_AT_SetRelOptions {
+			return nil, sqlstate.New(sqlstate.WrongObjectType, "%q is not a table", old.Name)
+		}
+		for _, o := range c.Def.GetList().GetItems() {
+			if list, err = withOption(list, o.GetDefElem(), reset); err != nil {
+				return nil, err
+			}
+		}
+	}
+	t, again := old.Copy(), new(pgquery.ViewStmt)
+	for _, o := range list {
+		name, text, _ := strings.Cut(o, "=")
+		again.Options = append(again.Options, pgquery.MakeSimpleDefElemNode(name, pgquery.MakeStrNode(text), -1))
+	}
+	if t.View, err = viewOptions(again); err != nil {
+		return nil, err
+	}
+	t.View.Query, t.View.Simple = old.View.Query, old.View.Simple
+	return &Alteration{Table: t}, cmp.Or(refuseOtherKind(t, s.Objtype), refuseIdleCheckOption(b.schema, t))
 }
 
 // viewOptions returns a view with the options of CREATE VIEW, and no query yet.

@@ -66,6 +66,9 @@ func (b *binder) bindInsert(s *pgquery.InsertStmt) (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
+	if t.IsView() && b.upserts {
+		return nil, b.unsupported(s.Relation, "ON CONFLICT on a view with an INSTEAD OF trigger")
+	}
 	b.family = b.familyToFill(t)
 	t = shapeOf(t, b.family)
 	b.requireOnTarget(t, catalog.MayInsert)
@@ -227,7 +230,7 @@ func isSingleTable(rel plan.Rel) bool {
 // row. Either is nil if there is no such row. It adds the triggers and the generated columns of t, and binds
 // RETURNING: r names the table there, and s has the statement's other tables.
 func (b *binder) buildChange(c *Change, rel plan.Rel, old []namedColumn, next []*plan.Expr, s *scope, r *pgquery.RangeVar, returning []*pgquery.Node) (*Change, error) {
-	c.Old, c.New, c.Once, c.family = old != nil, next != nil, isSingleTable(rel), b.family
+	c.Old, c.New, c.Once, c.family = old != nil, next != nil, isSingleTable(rel) || c.Table.IsView(), b.family
 	var member *inheritance.Member
 	assigned := b.assigned
 	if c.Merges == nil {

@@ -96,7 +96,7 @@ func (b *binder) fromLockedView(v *catalog.Table, r *pgquery.RangeVar) (rel plan
 	defer func(changed viewChain) { b.through = changed }(b.through)
 	b.through = nil
 	locked := &lockedView{view: v}
-	if t, readOnly := b.changedTable(r, catalog.Delete); readOnly == nil {
+	if t, readOnly := b.changedTable(r, catalog.Select); readOnly == nil {
 		locked.table, locked.through = t, b.through
 		rel, sources, err = b.scanThroughViews(t, r)
 	} else {

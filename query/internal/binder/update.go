@@ -178,6 +178,8 @@ func (b *binder) bindChangedRows(e catalog.Event, r *pgquery.RangeVar, with *pgq
 	}
 	if b.requireOnTarget(t, privileges); b.through != nil {
 		scan = b.scanThroughViews
+	} else if t.IsView() {
+		scan = b.fromView
 	}
 	rel, sources, err := scan(t, r)
 	if err == nil {

@@ -105,6 +105,7 @@ func chooseOverload(list []*catalog.Function, f *pgquery.FuncCall, args []*plan.
 			break
 		}
 	}
+	candidates = preferTextToCursors(candidates, args)
 	signatures := make([]signature, len(candidates))
 	for i, c := range candidates {
 		signatures[i] = func(i int) value.Kind { return declaredType(c.wanted[i].Type).Kind }
@@ -118,6 +119,21 @@ func chooseOverload(list []*catalog.Function, f *pgquery.FuncCall, args []*plan.
 		return candidates[i], nil
 	}
 }
+
+// preferTextToCursors keeps the overloads that take a refcursor exactly where the call has one, if there are any. Its kind is that of text.
+func preferTextToCursors(all []*candidate, args []*plan.Expr) []*candidate {
+	differs := func(c *candidate) bool {
+		return !slices.EqualFunc(c.wanted, args, func(a catalog.Argument, e *plan.Expr) bool {
+			return (a.Type.OID == cursorOID) == (e.Type.OID == cursorOID)
+		})
+	}
+	if !slices.ContainsFunc(all, func(c *candidate) bool { return !differs(c) }) {
+		return all
+	}
+	return slices.DeleteFunc(all, differs)
+}
+
+var cursorOID = mustType("refcursor").OID
 
 // userArguments binds the arguments of a call, in its order and without their names.
 func (b *binder) userArguments(s *scope, f *pgquery.FuncCall) (args []*plan.Expr, err error) {

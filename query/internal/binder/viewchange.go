@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/inheritance"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -39,7 +40,8 @@ const (
 // changeVerbs are the words for the changes in errors.
 var changeVerbs = map[catalog.Event]string{catalog.Insert: "insert into", catalog.Update: "update", catalog.Delete: "delete from"}
 
-// changedTable returns the table in which a statement changes rows, and sets b.through if r names a view.
+// changedTable returns the table in which a statement changes rows, and sets b.through if r names a view. It returns a view instead if
+// that has an INSTEAD OF trigger for e.
 func (b *binder) changedTable(r *pgquery.RangeVar, e catalog.Event) (*catalog.Table, error) {
 	t, err := b.relation(r)
 	if err != nil {
@@ -48,7 +50,7 @@ func (b *binder) changedTable(r *pgquery.RangeVar, e catalog.Event) (*catalog.Ta
 	if t.IsMaterialized() {
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "cannot change materialized view %q", t.Name).At(b.positionOf(r.Location))
 	}
-	for t.IsView() {
+	for t.IsView() && t.TriggersFor(e, true, true, nil) == nil {
 		if slices.ContainsFunc(b.through, func(l viewLevel) bool { return l.view == t }) {
 			return nil, errViewRecursion(t)
 		}
@@ -70,7 +72,7 @@ func whyReadOnly(source *system.ViewSource, e catalog.Event) string {
 	case source == nil, source.Table.IsMaterialized():
 		return "A view is automatically updatable if it selects from a single table or view, without WITH, DISTINCT, GROUP BY, HAVING, LIMIT, OFFSET, " +
 			"TABLESAMPLE, set operations, aggregates, window functions and set-returning functions."
-	case e != catalog.Delete && !slices.ContainsFunc(source.Places, func(position int) bool { return position >= 0 }):
+	case e != catalog.Delete && e != catalog.Select && !slices.ContainsFunc(source.Places, func(position int) bool { return position >= 0 }):
 		return "Views that have no updatable columns are not automatically updatable."
 	}
 	return ""
@@ -241,8 +243,10 @@ func (b *binder) viewSource(r *pgquery.RangeVar, row, shown []namedColumn) (*sou
 // scanThroughViews binds the rows of the table t that the view r shows, for UPDATE and DELETE.
 func (b *binder) scanThroughViews(t *catalog.Table, r *pgquery.RangeVar) (plan.Rel, []*source, error) {
 	f := b.familyToRead(t, b.through[len(b.through)-1].source.Query.FromClause[0].GetRangeVar())
-	scan, row := b.scanRows(t, f)
-	scan = b.guardScan(scan, row, b.guardOf(t, b.through))
+	scan, row, err := b.rowsBelowViews(t, f)
+	if err != nil {
+		return nil, nil, err
+	}
 	rel, shown, err := b.showThroughViews(scan, row, row, hideOtherRows)
 	if err != nil {
 		return nil, nil, err
@@ -252,6 +256,19 @@ func (b *binder) scanThroughViews(t *catalog.Table, r *pgquery.RangeVar) (plan.R
 		src.family = f
 	}
 	return rel, []*source{src}, err
+}
+
+// rowsBelowViews binds the rows of the result of changedTable.
+func (b *binder) rowsBelowViews(t *catalog.Table, f *inheritance.Family) (plan.Rel, []namedColumn, error) {
+	if !t.IsView() {
+		scan, row := b.scanRows(t, f)
+		return b.guardScan(scan, row, b.guardOf(t, b.through)), row, nil
+	}
+	rel, row, err := b.viewQuery(t)
+	if err != nil {
+		return nil, nil, err
+	}
+	return plan.BehindBarrier(rel, t), namedAs(t, row), nil
 }
 
 // showChangedRow adds the check options of the views above p, the projection of a change with the columns all. row is the new row

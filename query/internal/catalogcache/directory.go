@@ -94,8 +94,8 @@ func (c *Cluster) CreateDirectory(ctx context.Context) (dir *catalog.Directory, 
 // A directoryChange changes the database list in a transaction. It returns the new list, nil if nothing changes.
 type directoryChange func(tx *txn.Tx, dir *catalog.Directory) (*catalog.Directory, error)
 
-// endDirectoryLeases returns when all nodes use the stored list of databases, which has changed without a lease barrier.
-func (c *Cluster) endDirectoryLeases(ctx context.Context) error {
+// EndDirectoryLeases returns when all nodes use the stored list of databases, which has changed without a lease barrier.
+func (c *Cluster) EndDirectoryLeases(ctx context.Context) error {
 	if !c.runner.SupportsFormat(meta.FormatDatabases) {
 		return nil
 	}

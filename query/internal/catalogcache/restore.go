@@ -52,7 +52,7 @@ func (c archiveCatalog) Change(ctx context.Context, fn func(tx *txn.Tx) error) e
 		return err
 	}
 	c.db.cluster.AnnounceRoles(ctx) // a restore of the cluster replaces them
-	return c.db.cluster.endDirectoryLeases(ctx)
+	return c.db.cluster.EndDirectoryLeases(ctx)
 }
 
 // Sweep deletes the rows of dropped tables.

@@ -14,7 +14,7 @@ func Command(n *pgquery.Node) string {
 	}
 	command, _ := extensionCommand(n)
 	policy, _, _ := policyCommand(n)
-	if command := cmp.Or(command, policy, routineCommand(n), typeStatementOf(n).command); command != "" {
+	if command := cmp.Or(command, policy, statisticsCommand(n), routineCommand(n), typeStatementOf(n).command); command != "" {
 		return command
 	}
 	if _, ok := alteredSchemaName(n); ok && n.GetCommentStmt() == nil {
@@ -74,7 +74,9 @@ func alterRelationCommand(n *pgquery.Node) string {
 	switch {
 	case n.GetAlterSeqStmt() != nil, rename.GetRenameType() == pgquery.ObjectType_OBJECT_SEQUENCE, move.GetObjectType() == pgquery.ObjectType_OBJECT_SEQUENCE:
 		return "ALTER SEQUENCE"
-	case rename.GetRenameType() == pgquery.ObjectType_OBJECT_INDEX:
+	case isKind(pgquery.ObjectType_OBJECT_TRIGGER):
+		return "ALTER TRIGGER"
+	case isKind(pgquery.ObjectType_OBJECT_INDEX):
 		return "ALTER INDEX"
 	case isKind(pgquery.ObjectType_OBJECT_VIEW):
 		return "ALTER VIEW"

@@ -81,23 +81,43 @@ func (ch *Change) createDatabase(ctx context.Context, s *pgquery.CreatedbStmt) e
 			access = catalog.OwnedBy(owner)
 		}
 	}
-	return ch.Cluster.ChangeDirectory(ctx, func(tx *txn.Tx, dir *catalog.Directory) (*catalog.Directory, error) {
+	db := catalog.Database{Name: s.Dbname, Access: access}
+	var template *catalog.Database
+	err = ch.Cluster.ChangeDirectory(ctx, func(tx *txn.Tx, dir *catalog.Directory) (next *catalog.Directory, err error) {
 		ch.notices = nil
 		if first := dir.First(); dir.Unknown == catalog.UnknownShared && dir.Databases[s.Dbname] == nil {
 			// Clients that connect by this name would find an empty database instead of their tables.
 			return nil, sqlstate.New(sqlstate.NotInPrerequisiteState, "cannot create database %q while its name leads to database %q, as unknown ones do in this cluster", s.Dbname, first.Name).
 				With("", fmt.Sprintf("To make this name refer to the tables of %[1]q, use ALTER DATABASE %[1]q RENAME TO %[2]q. To treat unknown names as empty databases, use ALTER SYSTEM SET unknown_databases = created.", first.Name, s.Dbname))
 		}
-		db := catalog.Database{Name: s.Dbname, Access: access}
 		if err := ch.checkDatabaseOptions(dir, &db, s.Options); err != nil {
 			return nil, err
 		}
 		if dir.Databases[s.Dbname] != nil {
 			return nil, errDatabaseExists(s.Dbname)
 		}
-		_, next, err := dir.Create(ctx, tx, db)
+		if template = templateOf(dir, s); template == nil {
+			_, next, err = dir.Create(ctx, tx, db)
+		}
 		return next, err
 	})
+	if err != nil || template == nil {
+		return err
+	}
+	if a.RequireOwner(acl.DatabaseObject(template)) != nil {
+		return acl.Denied("permission denied to copy database %q", template.Name)
+	}
+	return ch.DB.CopyDatabase(ctx, template.Name, db)
+}
+
+// templateOf returns the database that CREATE DATABASE copies, nil for an empty one.
+func templateOf(dir *catalog.Directory, s *pgquery.CreatedbStmt) *catalog.Database {
+	for _, n := range s.Options {
+		if name, _ := optionText(n.GetDefElem().Arg); n.GetDefElem().Defname == "template" && !slices.Contains(templateDatabases, name) {
+			return dir.Databases[name]
+		}
+	}
+	return nil
 }
 
 func errDatabaseExists(name string) error {
@@ -229,7 +249,7 @@ func (ch *Change) renameDatabase(ctx context.Context, s *pgquery.RenameStmt) err
 
 // alterDatabase replaces the directory's entry of a database by a copy that fn has changed.
 func (ch *Change) alterDatabase(ctx context.Context, name string, fn func(db *catalog.Database) error) error {
-	return ch.Cluster.ChangeDirectory(ctx, func(tx *txn.Tx, dir *catalog.Directory) (*catalog.Directory, error) {
+	change := func(tx *txn.Tx, dir *catalog.Directory) (*catalog.Directory, error) {
 		old := dir.Databases[name]
 		if old == nil {
 			return nil, catalogcache.ErrNoDatabase(name, dir)
@@ -240,6 +260,21 @@ func (ch *Change) alterDatabase(ctx context.Context, name string, fn func(db *ca
 			return nil, err
 		}
 		return dir.Alter(tx, old, &db)
+	}
+	if !ch.inBlock {
+		return ch.Cluster.ChangeDirectory(ctx, change)
+	}
+	if ch.DB.Root() == nil { // the transaction would look for its database in the changed list, and cache that
+		return refuseInBlock(ch.node, Command(ch.node))
+	}
+	ch.Host.NoteDirectoryChange()
+	tx := ch.Host.Tx()
+	return tx.HoldReads(func() error {
+		dir, err := catalog.LoadDirectory(ctx, tx, nil)
+		if err == nil {
+			_, err = change(tx, dir)
+		}
+		return err
 	})
 }
 
@@ -355,8 +390,6 @@ func (ch *Change) checkDatabaseOption(dir *catalog.Directory, db *catalog.Databa
 		if dir != nil && dir.Databases[text] == nil {
 			return sqlstate.New(sqlstate.UndefinedDatabase, "template database %q does not exist", text).SuggestName(text, catalogcache.DatabaseNames(dir))
 		}
-		return sqlstate.New(sqlstate.FeatureNotSupported, "copying database %q is not supported", text).
-			With("", "Use pg_dump or phantom backup to fill a new database.")
 	case "encoding":
 		if _, err := settings.Check("client_encoding", text, true); err != nil && text != "6" { // PostgreSQL's number of UTF8
 			return sqlstate.New(sqlstate.FeatureNotSupported, "encoding %q is not supported", text).With("", "All databases use UTF8. Convert the data on the client.")

@@ -24,6 +24,8 @@ func (ch *Change) dispatch(ctx context.Context, command string) (filled int, err
 		err = ch.runRefresh(ctx)
 	case n.GetTruncateStmt() != nil:
 		err = ch.Host.InTransaction(ctx, func() error { return ch.truncate(ctx, n.GetTruncateStmt()) })
+	case ch.inBlock && (n.GetAlterDatabaseSetStmt() != nil || n.GetCommentStmt().GetObjtype() == pgquery.ObjectType_OBJECT_DATABASE):
+		err = ch.Host.InTransaction(ctx, func() error { return ch.runDatabaseCommand(ctx, command) })
 	case ch.inBlock:
 		if err = refuseInBlock(n, command); err == nil {
 			err = ch.Host.InTransaction(ctx, func() error { return ch.changeSchemaInBlock(ctx) })
@@ -96,6 +98,8 @@ func (ch *Change) catalogChange(ctx context.Context) func(tx *txn.Tx, schema *ca
 	switch n := ch.node; {
 	case policyTable(n) != nil:
 		return func(tx *txn.Tx, schema *catalog.Schema) error { return ch.changePolicyIn(ctx, tx, schema) }
+	case statisticsCommand(n) != "":
+		return func(tx *txn.Tx, schema *catalog.Schema) error { return ch.changeStatisticsIn(ctx, tx, schema) }
 	case isAboutExtension(n):
 		return func(tx *txn.Tx, schema *catalog.Schema) error { return ch.changeExtensionIn(ctx, tx, schema) }
 	case routineCommand(n) != "":

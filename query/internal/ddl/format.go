@@ -180,6 +180,12 @@ func clauseOfFormat5(n any) string {
 		if n.Partspec != nil || n.InhRelations != nil {
 			return "a partitioned or inheriting table"
 		}
+	case *pgquery.CreateStatsStmt:
+		return "CREATE STATISTICS"
+	case *pgquery.TypeName:
+		if _, name := parse.QualifiedName(n.Names); name == "refcursor" || name == "tid" {
+			return "type " + name
+		}
 	case *pgquery.CreatePolicyStmt:
 		return "a policy"
 	case *pgquery.CreateTrigStmt:

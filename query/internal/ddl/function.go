@@ -264,6 +264,9 @@ func (ch *Change) createTriggerIn(tx *txn.Tx, schema *catalog.Schema) error {
 	if (len(s.TransitionRels) > 0 || slices.Contains(g.Events, catalog.Truncate) || g.IsBuiltIn()) && !ch.Runner.SupportsFormat(meta.FormatStoredSQL) {
 		return runner.ErrBeforeUpgrade("transition tables, built-in trigger functions and triggers on TRUNCATE are", "Nodes of the old version would not run them.")
 	}
+	if t.IsView() && !ch.Runner.SupportsFormat(meta.FormatRegistry) {
+		return runner.ErrBeforeUpgrade("triggers on views are", "Nodes of the old version would not run them.")
+	}
 	next := t.Copy()
 	if i := next.Trigger(g.Name); i >= 0 && !s.Replace {
 		return sqlstate.New(sqlstate.DuplicateObject, "trigger %q for relation %q already exists", g.Name, t.Name)

@@ -45,7 +45,7 @@ func (ch *Change) permitByKind(p schemaPermit) error {
 		return p.changeType(s, ch.node)
 	}
 	switch n := ch.node; {
-	case isAboutExtension(n), routineCommand(n) != "", isRoutine(n.GetDropStmt().GetRemoveType()):
+	case isAboutExtension(n), routineCommand(n) != "", statisticsCommand(n) != "", isRoutine(n.GetDropStmt().GetRemoveType()):
 		return nil // these statements check each object
 	case policyTable(n) != nil:
 		return p.requireRelationOwner(policyTable(n))

@@ -21,6 +21,7 @@ var PLpgSQL = &Extension{Name: "plpgsql", Version: "1.0", Comment: "PL/pgSQL pro
 
 // All are in the order of their names.
 var All = []*Extension{
+	{"bloom", "1.0", "bloom access method - signature file based index", false, nil}, // migrations install it; its indexes are refused
 	{"btree_gin", "1.3", "support for indexing common datatypes in GIN", false, nil},
 	{"btree_gist", "1.7", "support for indexing common datatypes in GiST", false, nil},
 	{"citext", "1.6", "data type for case-insensitive character strings", false, citextMembers()},

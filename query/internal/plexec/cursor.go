@@ -4,20 +4,16 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// A localCursor is an open cursor of PL/pgSQL. Only its frame can read it. It does not see later changes.
+// A localCursor is an open cursor of PL/pgSQL. Only its frame can read it, until shareCursor. It does not see later changes.
 type localCursor struct {
 	Result
 	next func() ([]value.Value, error)
-}
-
-func errCursorAsValue(v *plpgsql.Variable) error {
-	return sqlstate.New(sqlstate.FeatureNotSupported, "cursor %q as a value is not supported", v.Name).
-		With("", "Only the function that declares a cursor can open, fetch and close it. Return rows with RETURN QUERY.")
 }
 
 // runBody runs the outermost block of a procedure, and then closes the cursors that are still open.
@@ -53,6 +49,9 @@ func (f *frame) openCursor(ctx context.Context, s *plpgsql.Open) error {
 		f.cursors = map[*plpgsql.Variable]*localCursor{}
 	}
 	f.cursors[s.Cursor] = &localCursor{r, cursorReader(ctx, r, 1, 1)}
+	if !s.Cursor.IsCursor() || f.variables[s.Cursor.Index].Value != defaultCursorName(s.Cursor) { // others know its name
+		return f.shareCursor(s.Cursor)
+	}
 	return nil
 }
 
@@ -87,21 +86,22 @@ func returnsRows(r Result) bool { return r.Columns != nil || r.Command == "SELEC
 
 const invalidCursorDefinition sqlstate.Code = "42P11"
 
-// openedCursor returns the cursor of a variable. It fails if that is not open.
-func (f *frame) openedCursor(v *plpgsql.Variable) (*localCursor, error) {
+// nextRow returns the next row of the cursor in a variable, nil after the last.
+func (f *frame) nextRow(ctx context.Context, v *plpgsql.Variable) ([]plan.Output, []value.Value, error) {
 	if c := f.cursors[v]; c != nil {
-		return c, nil
+		row, err := c.next()
+		return c.Columns, row, err
 	}
-	return nil, sqlstate.New(sqlstate.InvalidCursorName, "cursor %q does not exist", v.Name)
+	s, name, err := f.sharedCursor(v)
+	if err != nil {
+		return nil, nil, err
+	}
+	return s.FetchCursor(ctx, name)
 }
 
 // fetch runs FETCH or MOVE, and sets ROW_COUNT and FOUND. After the last row the targets become null.
 func (f *frame) fetch(ctx context.Context, s *plpgsql.Fetch) error {
-	c, err := f.openedCursor(s.Cursor)
-	if err != nil {
-		return err
-	}
-	row, err := c.next()
+	columns, row, err := f.nextRow(ctx, s.Cursor)
 	if err != nil {
 		return err
 	}
@@ -109,24 +109,35 @@ func (f *frame) fetch(ctx context.Context, s *plpgsql.Fetch) error {
 		f.rowCount = 1
 	}
 	f.setFound(row != nil)
-	return f.store(ctx, s.Into, newRecord(c.Columns, row))
+	return f.store(ctx, s.Into, newRecord(columns, row))
 }
 
 // closeCursor runs CLOSE.
 func (f *frame) closeCursor(v *plpgsql.Variable) error {
-	c, err := f.openedCursor(v)
-	if err == nil {
+	if f.cursors[v] != nil {
+		f.closeLocalCursor(v)
+		return nil
+	}
+	s, name, err := f.sharedCursor(v)
+	if err != nil {
+		return err
+	}
+	return s.CloseCursor(name)
+}
+
+// closeLocalCursor closes the cursor of a variable, if the frame has one.
+func (f *frame) closeLocalCursor(v *plpgsql.Variable) {
+	if c := f.cursors[v]; c != nil {
 		c.close()
 		delete(f.cursors, v)
 	}
-	return err
 }
 
 // closeCursorsExcept closes the cursors that were opened since open was copied from f.cursors, as a rollback does.
 func (f *frame) closeCursorsExcept(open map[*plpgsql.Variable]*localCursor) {
 	for v, c := range f.cursors {
 		if open[v] != c {
-			_ = f.closeCursor(v) // cannot fail: the cursor is open
+			f.closeLocalCursor(v)
 		}
 	}
 }
@@ -136,7 +147,13 @@ func (f *frame) runForCursor(ctx context.Context, s *plpgsql.ForCursor) (jump, e
 	if err := cmp.Or(f.declare(ctx, s.Row), f.openCursor(ctx, &s.Open)); err != nil {
 		return jump{}, err
 	}
-	c := f.cursors[s.Open.Cursor]
-	j, err := f.loopOverRows(ctx, &s.Loop, []plpgsql.Target{{Variable: s.Row}}, c.Columns, c.next)
+	target := []plpgsql.Target{{Variable: s.Row}}
+	j, err := f.loopAndSetFound(ctx, &s.Loop, func() (bool, error) {
+		columns, row, err := f.nextRow(ctx, s.Open.Cursor)
+		if row == nil || err != nil {
+			return false, err
+		}
+		return true, f.store(ctx, target, newRecord(columns, row))
+	})
 	return j, cmp.Or(err, f.closeCursor(s.Open.Cursor))
 }

@@ -136,8 +136,8 @@ func (f *frame) nullOfDeclaration(ctx context.Context, d *plpgsql.Variable) (var
 	case strings.EqualFold(d.Type, catalog.ReturnsRecord):
 		return nullOf(value.AnyRecord), nil
 	case d.IsCursor():
-		_ = f.closeCursor(d) // the cursor of an earlier run of the block, if it is open
-		return variable{}, nil
+		f.closeLocalCursor(d) // that of an earlier run of the block
+		return variableOf(TypedValue{defaultCursorName(d), cursorType}), nil
 	}
 	t, err := f.declaredType(ctx, d)
 	if f.formerTypes { // a bpchar was a text, and a variable had no collation
@@ -190,8 +190,9 @@ func (f *frame) field(variable *plpgsql.Variable, name string) (*TypedValue, err
 // valueOf returns the value of a variable or of a field.
 func (f *frame) valueOf(t plpgsql.Target) (TypedValue, error) {
 	switch v := &f.variables[t.Variable.Index]; {
-	case t.Variable.IsCursor():
-		return TypedValue{}, errCursorAsValue(t.Variable)
+	case f.cursors != nil && f.cursors[t.Variable] != nil:
+		err := f.shareCursor(t.Variable)
+		return v.TypedValue, err
 	case t.Field != "":
 		cell, err := f.field(t.Variable, t.Field)
 		if err != nil {
@@ -308,8 +309,8 @@ func (f *frame) assign(ctx context.Context, target plpgsql.Target, v TypedValue)
 	state := &f.variables[target.Variable.Index]
 	cell, declared := &state.TypedValue, state.declared
 	switch {
-	case target.Variable.IsCursor():
-		return errCursorAsValue(target.Variable)
+	case f.cursors != nil && f.cursors[target.Variable] != nil:
+		f.closeLocalCursor(target.Variable) // nothing else has its name
 	case target.Field != "":
 		if cell, err = f.field(target.Variable, target.Field); err != nil {
 			return err

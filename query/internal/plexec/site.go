@@ -90,7 +90,7 @@ func (f *frame) site(ctx context.Context, e *plpgsql.Expr, form sqlForm) (*site,
 	environment := f.host.Environment()
 	if s := f.cache.sites[e]; s != nil && s.environment.is(environment) && s.FormerTypes == f.formerTypes &&
 		(s.fitted == f && s.declarations == f.declarations || f.fits(s)) {
-		return s, nil
+		return s, f.shareCursorsOf(s)
 	}
 	q, err := f.statement(e, form)
 	if err != nil {
@@ -111,7 +111,7 @@ func (f *frame) site(ctx context.Context, e *plpgsql.Expr, form sqlForm) (*site,
 		s.direct, s.update = exec.CompileExpression(s.Expr), compileUpdate(s.Expr)
 	}
 	f.cache.sites[e] = s
-	return s, nil
+	return s, f.shareCursorsOf(s)
 }
 
 // argumentsOf returns what the parameters of a statement stand for, and their present types.
@@ -126,8 +126,6 @@ func (f *frame) argumentsOf(q *Statement) ([]argument, []value.Type, error) {
 			a.Target = q.references[i-first]
 		}
 		switch v := &f.variables[a.Variable.Index]; {
-		case a.Variable.IsCursor():
-			return nil, nil, errCursorAsValue(a.Variable)
 		case a.Field != "":
 			cell, err := f.field(a.Variable, a.Field)
 			if err != nil {

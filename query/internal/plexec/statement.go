@@ -89,6 +89,8 @@ func (f *frame) runOne(ctx context.Context, s plpgsql.Statement) (j jump, err er
 		err = f.fetch(ctx, s)
 	case *plpgsql.Close:
 		err = f.closeCursor(s.Cursor)
+	case *plpgsql.EndTransaction:
+		err = f.endTransaction(ctx, s)
 	case *plpgsql.Unsupported:
 		err = sqlstate.New(sqlstate.FeatureNotSupported, "%s in PL/pgSQL is not supported", s.Name).In("line " + strconv.Itoa(s.Line))
 	}

@@ -50,17 +50,14 @@ func (p Procedure) NewTrigger(t *catalog.Table, g *catalog.Trigger) *Trigger {
 		r.versions[i] = nullRowOf(t, f.result.Record)
 		f.variables[i] = variable{TypedValue: TypedValue{Type: f.result.Record}, isRow: true, fixed: true, row: &r.versions[i]}
 	}
-	timing, level := "AFTER", "STATEMENT"
-	if g.Before {
-		timing = "BEFORE"
-	}
+	level := "STATEMENT"
 	if g.EachRow {
 		level = "ROW"
 	}
 	oid, _ := system.Type("oid")
 	rows := TypedValue{Type: value.ArrayOf(f.result.Record)}
 	for i, v := range []TypedValue{
-		textValue(""), textValue(g.Name), textValue(timing), textValue(level), textValue(t.Name), textValue(t.Name), textValue(t.SchemaName()),
+		textValue(""), textValue(g.Name), textValue(g.Timing()), textValue(level), textValue(t.Name), textValue(t.Name), textValue(t.SchemaName()),
 		{value.NewInt(value.Int8, int64(system.PlaceOf(t, 0).Table)), oid}, {value.NewInt(value.Int4, int64(len(g.Arguments))), value.Type{Kind: value.Int4}},
 		triggerArguments(g), rows, rows,
 	} {

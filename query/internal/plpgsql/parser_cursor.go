@@ -33,7 +33,7 @@ func (p *parser) boundCursor(v *Variable) {
 // cursor consumes the name of a cursor.
 func (p *parser) cursor() *Variable {
 	v := p.target().Variable
-	if p.err == nil && !v.IsCursor() {
+	if p.err == nil && !v.IsCursor() && v.Type != "" { // the interpreter checks the type of a parameter
 		p.fail(sqlstate.DatatypeMismatch, "variable %q must be of type cursor or refcursor", v.Name)
 	}
 	return cmp.Or(v, new(Variable))

@@ -69,8 +69,13 @@ func (p *parser) statement() Statement {
 		return p.fetch(t.text)
 	case p.accept("close"):
 		return &Close{p.cursor()}
-	case t.is("commit", "rollback"):
-		return p.unsupported(strings.ToUpper(t.text))
+	case p.accept("commit", "rollback"):
+		s := &EndTransaction{Commits: t.is("commit")}
+		if p.accept("and") {
+			s.Chains = !p.accept("no")
+			p.expect("chain")
+		}
+		return s
 	}
 	return p.sql()
 }

@@ -165,6 +165,8 @@ type (
 	}
 	// A Close is CLOSE.
 	Close struct{ Cursor *Variable }
+	// An EndTransaction is COMMIT or ROLLBACK.
+	EndTransaction struct{ Commits, Chains bool }
 	// An Unsupported is a statement that fails when it is reached.
 	Unsupported struct {
 		Name string

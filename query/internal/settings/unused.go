@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// unusedText has the settings of PostgreSQL that sessions may change and that have no effect here, as they concern its planner, its
-// memory or its log: name, kind, default, unit, least value or all values of an enum, and greatest value. Of those that would
-// change results only the values without an effect are there.
+// unusedText has the settings of PostgreSQL that have no effect here, as they concern its planner, its processes, its files or its log:
+// name, kind, default, unit, least value or all values of an enum, greatest value, and "fixed" if no session may change it. Of those that
+// would change results only the values without an effect are there.
 //
 //go:embed unused.txt
 var unusedText string
@@ -20,7 +20,7 @@ var unusedText string
 // them again.
 func unusedSettings() (list []definition) {
 	for line := range strings.Lines(unusedText) {
-		f := strings.Split(strings.TrimSpace(line)+strings.Repeat("|", 5), "|")
+		f := strings.Split(strings.TrimSpace(line)+strings.Repeat("|", 6), "|")
 		r := rule{kind: f[1], unit: f[3], low: f[4], high: f[5]}
 		switch r.kind {
 		case "bool":
@@ -33,6 +33,9 @@ func unusedSettings() (list []definition) {
 			r.check = r.checkQuantity
 		}
 		first, _ := r.check(f[2])
+		if f[6] == "fixed" {
+			r.check = nil
+		}
 		list = append(list, definition{f[0], first, "Accepted for compatibility with PostgreSQL. It has no effect.", planning, r})
 	}
 	return list

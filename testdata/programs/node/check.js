@@ -21,3 +21,15 @@ function run(name, worked, main) {
 }
 
 module.exports = { assert, violates, run, url: process.env.DATABASE_URL }
+
+
+// nodeURLs has the address of the database at each node.
+module.exports.nodeURLs = (process.env.PGPORTS || process.env.PGPORT).split(' ').map((port) => Object.assign(new URL(module.exports.url), { port }).href)
+
+// until waits for a condition, for at most a minute.
+module.exports.until = async (holds) => {
+  for (let i = 0; !(await holds()); i++) {
+    assert.ok(i < 600, `still false: ${holds}`)
+    await new Promise((resolve) => setTimeout(resolve, 100))
+  }
+}
