@@ -62,8 +62,8 @@ func compareScripts(t *testing.T, isChosen func(name string) bool) {
 
 // dropAll drops the tables and views that a script has left.
 func dropAll(t *testing.T, s *query.Session) {
-	left, err := s.Run(t.Context(), `select case relkind when 'r' then 'table' when 'v' then 'view' else 'materialized view' end || ' if exists ' || quote_ident(relname)
-		from pg_class where relnamespace = 'public'::regnamespace and relkind in ('r', 'v', 'm')`)
+	left, err := s.Run(t.Context(), `select case relkind when 'm' then 'materialized view' when 'v' then 'view' else 'table' end || ' if exists ' || quote_ident(relname)
+		from pg_class where relnamespace = 'public'::regnamespace and relkind in ('r', 'p', 'v', 'm')`)
 	require.NoError(t, err)
 	for _, r := range left.Rows {
 		_, err := s.Run(t.Context(), "drop "+r[0].Text()+" cascade")

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/inheritance"
 	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
@@ -88,7 +90,7 @@ func (st *statement) setConstraints(ctx context.Context) (*Result, error) {
 		}
 		for _, c := range set.Constraints {
 			name := c.GetRangeVar().Relname
-			if err := checkSetConstraint(schema, name, set.Deferred); err != nil {
+			if err := checkSetConstraint(s.underSearchPath(schema), c.GetRangeVar(), set.Deferred); err != nil {
 				return nil, err
 			}
 			modes[name] = set.Deferred
@@ -110,17 +112,24 @@ func (st *statement) setConstraints(ctx context.Context) (*Result, error) {
 }
 
 // checkSetConstraint returns an error if no constraint has the name, or if deferred is set and one is not DEFERRABLE.
-func checkSetConstraint(schema *catalog.Schema, name string, deferred bool) error {
-	found := false
-	for t := range schema.TablesWith(schemaindex.Name.Text(name)) {
-		timing, ok := timingOfConstraint(t, name)
-		found = found || ok
-		if ok && deferred && !timing.deferrable {
-			return sqlstate.New(sqlstate.WrongObjectType, "constraint %q is not deferrable", name)
+func checkSetConstraint(schema *catalog.Schema, r *pgquery.RangeVar, deferred bool) error {
+	path, found := schema.SearchPath(), false
+	if r.Schemaname != "" {
+		path = []string{r.Schemaname}
+	}
+	for i := 0; i < len(path) && !found; i++ {
+		for t := range schema.TablesWith(schemaindex.Name.Text(r.Relname)) {
+			timing, ok := timingOfConstraint(t, r.Relname)
+			if !ok || t.SchemaName() != path[i] {
+				continue
+			}
+			if found = true; deferred && !timing.deferrable {
+				return sqlstate.New(sqlstate.WrongObjectType, "constraint %q is not deferrable", r.Relname)
+			}
 		}
 	}
 	if !found {
-		return sqlstate.New(sqlstate.UndefinedObject, "constraint %q does not exist", name)
+		return sqlstate.New(sqlstate.UndefinedObject, "constraint %q does not exist", r.Relname)
 	}
 	return nil
 }

@@ -74,9 +74,11 @@ func appendVector(b []byte, v value.Value, of value.Type) ([]byte, error) {
 // parseArray decodes an array in PostgreSQL's binary format, which names the element type.
 func parseArray(data []byte) (value.Value, error) { return parseArrayWith(data, decodeElement) }
 
-// decodeExtensionArray is parseArray for the type of an extension, whose OID differs between databases.
-func decodeExtensionArray(data []byte, k value.Kind) (value.Value, error) {
-	return parseArrayWith(data, func(data []byte, _ uint32) (value.Value, error) { return value.Receive(data, k) })
+// decodeCreatedArray is parseArray for a domain or the type of an extension, whose OID differs between databases.
+func decodeCreatedArray(data []byte, k value.Kind) (value.Value, error) {
+	return parseArrayWith(data, func(data []byte, _ uint32) (value.Value, error) {
+		return decodeParameter(data, k.Info().OID, k, formatBinary)
+	})
 }
 
 // decodeElement decodes an element of a binary array by the OID of its type. It returns an enum as a text.
@@ -140,4 +142,10 @@ func parseArrayWith(data []byte, decode func(data []byte, of uint32) (value.Valu
 		return bad()
 	}
 	return list.Array(dimensions...), nil
+}
+
+// hasCreatedElements reports whether the header of an array in binary has a domain or the type of an extension, so that only t tells
+// the kind of its elements.
+func hasCreatedElements(data []byte, t value.Type) bool {
+	return t.Kind == value.Array && t.Element != value.Enum && len(data) >= 12 && system.IsCreatedOID(binary.BigEndian.Uint32(data[8:]))
 }

@@ -72,7 +72,7 @@ func decodeColumn(data []byte, t value.Type) (v value.Value, err error) {
 	case t.OfRecords():
 		return decodeRecords(data, t)
 	case t.Element.Info().Extension != "":
-		return decodeExtensionArray(data, t.Element)
+		return decodeCreatedArray(data, t.Element)
 	case t.Kind == value.Array && t.Element != value.Enum: // labels are parsed below
 		v, err = parseArrayWith(data, func(data []byte, of uint32) (value.Value, error) {
 			if declared, _ := declaredType(of); declared.Kind != t.Element && !(plan.IsString(declared) && plan.IsString(t.ElementType())) {

@@ -103,8 +103,8 @@ func decodeField(data []byte, oid uint32, t value.Type) (value.Value, error) {
 		return value.Value{}, sqlstate.New(sqlstate.DatatypeMismatch, "binary data has type %d instead of expected %d (%s) in a record", oid, want, system.NameOf(t))
 	case t.OfRecords():
 		return decodeRecords(data, t)
-	case t.Element.Info().Extension != "":
-		return decodeExtensionArray(data, t.Element)
+	case hasCreatedElements(data, t):
+		return decodeCreatedArray(data, t.Element)
 	}
 	return decodeParameter(data, want, t.Kind, formatBinary)
 }

@@ -18,16 +18,18 @@ const (
 	oidName    = 19
 	oidInt8    = 20
 	oidOID     = 26
+	oidTID     = 27
 	oidXID     = 28
 	oidCID     = 29
 	oidFloat4  = 700
 	oidUnknown = 705
 	oidVarchar = 1043
+	oidCursor  = 1790
 )
 
 // kindByOID maps the declared type of a parameter to its kind. Null means that the statement determines it.
 var kindByOID = func() map[uint32]value.Kind {
-	all := map[uint32]value.Kind{0: value.Null, oidUnknown: value.Null, oidOID: value.Int8, oidName: value.Text, oidVarchar: value.Text}
+	all := map[uint32]value.Kind{0: value.Null, oidUnknown: value.Null, oidOID: value.Int8, oidName: value.Text, oidCursor: value.Text, oidVarchar: value.Text}
 	for k := range value.Kinds() {
 		if info := k.Info(); info.Name != "" && info.OID != 0 {
 			all[info.OID] = k
@@ -47,7 +49,7 @@ func declaredType(oid uint32) (value.Type, error) {
 	switch k, known := kindByOID[oid]; {
 	case oid == oidVarchar:
 		return value.Varchar, nil
-	case oid == oidName, oid == oidOID, system.IsCreatedOID(oid):
+	case oid == oidName, oid == oidCursor, oid == oidOID, system.IsCreatedOID(oid):
 		return value.Type{Kind: k, OID: oid}, nil
 	case oid == oidXID, oid == oidCID:
 		return value.Type{Kind: value.Int8, OID: oid}, nil
@@ -64,6 +66,9 @@ func isRegType(oid uint32) bool { return system.Casts[oid][0] != "" }
 
 // wireType returns the OID, the size and the modifier of a type as RowDescription has them.
 func wireType(t value.Type) (oid uint32, size int16, modifier int32) {
+	if t.OID == oidTID { // a ctid is a primary key, which does not fit the binary format of tid
+		t.OID = 0
+	}
 	return system.TypeOID(t), system.TypeSize(t), system.TypeModifier(t)
 }
 
@@ -239,8 +244,8 @@ func (c *conn) decodeParameter(data []byte, oid uint32, t *value.Type, format in
 		return v, err
 	case t.OfRecords() && format == formatBinary:
 		return decodeRecords(data, *t)
-	case t.Kind == value.Array && format == formatBinary && t.Element.Info().Extension != "":
-		return decodeExtensionArray(data, t.Element)
+	case t.Kind == value.Array && format == formatBinary && hasCreatedElements(data, *t):
+		return decodeCreatedArray(data, t.Element)
 	case t.Kind == value.Text && t.OID != 0 && format == formatBinary && isRegType(t.OID):
 		number, err := decodeFixedSize(data, oid, value.Int8)
 		return value.NewText(number.String()), err

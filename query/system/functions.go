@@ -273,7 +273,7 @@ var functions = map[string][]catalogFunction{
 	"pg_get_serial_sequence":          {{kindList{value.Text, value.Text}, text, serialSequence}},
 	"pg_get_partkeydef":               describeTable(partitionKeyText),
 	"pg_get_partition_constraintdef":  describeTable(partitionCondition),
-	"pg_partition_root":               {{kindList{value.Int8}, value.Type{Kind: value.Int8, OID: typeClass}, partitionRoot}},
+	"pg_partition_root":               {{kindList{value.Int8}, value.Type{Kind: value.Int8, OID: typeClass}, partitionRoot}, {kindList{value.Text}, value.Type{Kind: value.Int8, OID: typeClass}, partitionRoot}},
 	"pg_partition_tree list":          {{kindList{value.Int8}, value.ArrayOf(value.Type{Kind: value.Record}), partitionTree}},
 	"pg_partition_ancestors list": {{kindList{value.Int8}, value.ArrayOf(long), func(w *pgCatalog, a values) (value.Value, error) {
 		return value.NewArray(w.partitionAncestors(a[0])), nil

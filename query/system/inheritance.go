@@ -229,7 +229,11 @@ func (w *pgCatalog) partitionAncestors(oid value.Value) values {
 
 // partitionRoot implements pg_partition_root.
 func partitionRoot(w *pgCatalog, a values) (root value.Value, _ error) {
-	if list := w.partitionAncestors(a[0]); list != nil {
+	o, err := w.relation(a[0])
+	if o == nil {
+		return root, err
+	}
+	if list := w.partitionAncestors(value.NewInt(value.Int8, int64(o.oid))); list != nil {
 		root = list[len(list)-1]
 	}
 	return root, nil

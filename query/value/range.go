@@ -149,10 +149,29 @@ func encodeEdges(edges []Edge, appendNumber func([]byte, Value) []byte) string {
 // appendNumberKey appends bytes that sort like a numeric, and are no prefix of those of another.
 func appendNumberKey(b []byte, v Value) []byte {
 	if !v.Finite() {
-		return append(b, byte(slices.Index([]string{"-Infinity", "", "Infinity", "NaN"}, v.s)))
+		return append(b, byte(slices.Index(numberClasses, v.s)))
 	}
 	number, _ := jsonb.Parse(v.String()) // never fails
 	return number.AppendKey(append(b, 1))
+}
+
+// numberClasses are in their order. The empty one has the finite numbers.
+var numberClasses = []string{"-Infinity", "", "Infinity", "NaN"}
+
+// cutNumber decodes the numeric of an edge: a text, or the result of appendNumberKey in a range from an index.
+func cutNumber(s string) (v Value, rest string) {
+	var text string
+	switch class := int(s[0]); {
+	case class >= len(numberClasses):
+		text, rest, _ = strings.Cut(s, "\x00")
+	case numberClasses[class] != "":
+		text, rest = numberClasses[class], s[1:]
+	default:
+		number, after, _ := jsonb.DecodeKey(s[1:])
+		text, rest = NewJSONB(number).String(), after
+	}
+	v, _ = parse(text, Numeric) // never fails
+	return v, rest
 }
 
 // Edges returns the edges of a range or a multirange.
@@ -162,9 +181,7 @@ func (v Value) Edges() (edges []Edge) {
 		switch {
 		case e.Infinity != 0:
 		case subtype == Numeric:
-			var text string
-			text, rest, _ = strings.Cut(rest[1:], "\x00")
-			e.Value, _ = parse(text, Numeric) // never fails
+			e.Value, rest = cutNumber(rest[1:])
 		default:
 			e.Value = NewInt(subtype, int64(binary.BigEndian.Uint64([]byte(rest[1:9]))^1<<63))
 			rest = rest[9:]

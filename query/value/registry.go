@@ -19,7 +19,8 @@ type descriptor struct {
 	layout Layout
 	// isInexact says that equal values can have different bytes.
 	isInexact bool
-	// sortKey returns the bytes by which a value of LayoutTexts compares; nil: its own.
+	// sortKey returns the bytes by which a value of LayoutTexts compares; nil: its own. They must be those of an equal value,
+	// because conditions are applied to the keys of indexes.
 	sortKey func(s string) string
 
 	// parse gets valid UTF-8. A nil append writes the value's bytes.

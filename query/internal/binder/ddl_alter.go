@@ -62,9 +62,6 @@ func BindAlter(schema *catalog.Schema, sql string, s *pgquery.AlterTableStmt) (*
 	if t := schema.Table(relationName(schema, s.Relation)); t != nil && t.IsView() {
 		return b.alterView(t, s)
 	}
-	if s.Objtype == pgquery.ObjectType_OBJECT_TYPE {
-		return nil, b.unsupported(s.Relation, "ALTER TYPE with ADD, DROP or ALTER ATTRIBUTE")
-	}
 	if s.Objtype != pgquery.ObjectType_OBJECT_TABLE && s.Objtype != pgquery.ObjectType_OBJECT_VIEW {
 		return nil, b.unsupported(s.Relation, "ALTER of anything but tables, views and indexes")
 	}

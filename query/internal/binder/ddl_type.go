@@ -1,6 +1,7 @@
 package binder
 
 import (
+	"cmp"
 	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -131,13 +132,50 @@ func BindCreateComposite(schema *catalog.Schema, sql string, t *catalog.Type, s 
 		return sqlstate.New(sqlstate.DuplicateTable, "relation %q already exists", t.Name)
 	}
 	fields, err := newDDLBinder(schema, sql).bindFields(s.Coldeflist)
+	return cmp.Or(err, setFields(t, fields))
+}
+
+// BindAlterComposite applies ADD, DROP and ALTER ATTRIBUTE to t.
+func BindAlterComposite(schema *catalog.Schema, sql string, t *catalog.Type, s *pgquery.AlterTableStmt) error {
+	fields := slices.Clone(t.Composite.Fields)
+	for _, n := range s.Cmds {
+		c := n.GetAlterTableCmd()
+		name, adds := c.Name+c.Def.GetColumnDef().GetColname(), c.Subtype == pgquery.AlterTableType_AT_AddColumn
+		i := slices.IndexFunc(fields, func(f value.Field) bool { return f.Name == name })
+		switch {
+		case adds && i >= 0:
+			return sqlstate.New(sqlstate.DuplicateColumn, "column %q of relation %q already exists", name, t.Name)
+		case adds:
+			i = len(fields)
+		case i >= 0:
+			fields = slices.Delete(fields, i, i+1)
+		case !c.MissingOk:
+			return sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", name, t.Name)
+		}
+		if c.Def == nil {
+			continue
+		}
+		bound, err := newDDLBinder(schema, sql).bindFields([]*pgquery.Node{c.Def})
+		if err != nil {
+			return err
+		}
+		if bound[0].Name = name; t.IsTypeOf(bound[0].Type) {
+			return sqlstate.New(sqlstate.InvalidTableDefinition, "composite type %s cannot be made a member of itself", t.Name)
+		}
+		fields = slices.Insert(fields, i, bound[0])
+	}
+	return cmp.Or(checkDefinitionSize(len(fields), func(i int) value.Type { return fields[i].Type }), setFields(t, fields))
+}
+
+// setFields makes t a composite type, if its fields can be stored.
+func setFields(t *catalog.Type, fields []value.Field) error {
 	for _, f := range fields {
 		if f.Type.Anonymous() || system.IsRowType(f.Type) {
 			return checkStorable(f.Name, f.Type)
 		}
 	}
 	t.Composite = &catalog.Composite{Fields: fields}
-	return err
+	return nil
 }
 
 // Relabeling returns the alteration that gives the stored values of an enum the labels that it has now. It is nil if the table has no

@@ -34,7 +34,7 @@ func (ch *Change) changeSchemaInBlock(ctx context.Context) error {
 		}
 	case n.GetIndexStmt() != nil:
 		err = ch.createIndexInBlock(ctx, schema)
-	case n.GetAlterTableStmt() != nil && ownerToRole(n) == nil:
+	case n.GetAlterTableStmt() != nil && ownerToRole(n) == nil && typeStatementOf(n).command == "":
 		var a *binder.Alteration
 		if a, err = ch.alterTableIn(ctx, ch.Host.Tx(), schema); err == nil && a.Build.Name != "" {
 			err = ch.fillIndexInBlock(ctx, catalog.QualifiedName(a.Table.Namespace, a.Build.Name))

@@ -42,6 +42,8 @@ func (ch *Change) bindAlterType(ctx context.Context, schema *catalog.Schema, t *
 	switch n := ch.node; {
 	case t.Extension() != "" && n.GetCommentStmt() == nil:
 		return refuseMember("alter", "type "+t.Name, t.Extension())
+	case n.GetAlterTableStmt() != nil:
+		return ch.alterAttributes(schema, t)
 	case n.GetAlterEnumStmt() != nil:
 		return ch.alterLabels(t, n.GetAlterEnumStmt())
 	case n.GetAlterDomainStmt() != nil:
@@ -60,6 +62,22 @@ func (ch *Change) bindAlterType(ctx context.Context, schema *catalog.Schema, t *
 		return nameType(schema, t, n.GetAlterObjectSchemaStmt().Newschema, t.Name)
 	}
 	return nil
+}
+
+// alterAttributes applies ADD, DROP and ALTER ATTRIBUTE. Only functions may use the type, because stored values have their fields.
+func (ch *Change) alterAttributes(schema *catalog.Schema, t *catalog.Type) error {
+	if t.Composite == nil {
+		return sqlstate.New(sqlstate.WrongObjectType, "%q is not a composite type", t.Name)
+	}
+	isUsed := slices.ContainsFunc(schema.AllTypes(), func(d *catalog.Type) bool { return d.Number != t.Number && schema.DomainDependencies(d).HasType(t) })
+	if isUsed || len(schema.TablesByName(func(user *catalog.Table) bool { return user.Dependencies.HasType(t) })) > 0 {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "changing the attributes of type %s while a table, a view or another type uses it is not supported", t.Name)
+	}
+	err := binder.BindAlterComposite(schema, ch.sql, t, ch.node.GetAlterTableStmt())
+	for i := 0; err == nil && i < len(t.Composite.Fields); i++ {
+		err = ch.requireTypeFormat(&t.Composite.Fields[i].Type)
+	}
+	return err
 }
 
 // alterLabels applies ADD VALUE or RENAME VALUE.

@@ -48,6 +48,10 @@ func typeStatementOf(n *pgquery.Node) typeStatement {
 		return typeStatement{command: "CREATE DOMAIN", names: n.CreateDomainStmt.Domainname, creates: true, domain: true}
 	case *pgquery.Node_AlterEnumStmt:
 		return typeStatement{command: "ALTER TYPE", names: n.AlterEnumStmt.TypeName}
+	case *pgquery.Node_AlterTableStmt:
+		if n.AlterTableStmt.Objtype == pgquery.ObjectType_OBJECT_TYPE {
+			return typeStatement{command: "ALTER TYPE", names: namesOf(n.AlterTableStmt.Relation)}
+		}
 	case *pgquery.Node_AlterDomainStmt:
 		return typeStatement{command: "ALTER DOMAIN", names: n.AlterDomainStmt.TypeName, domain: true}
 	case *pgquery.Node_RenameStmt:

@@ -91,4 +91,107 @@ var features = []feature{{
 		"update found set {name = concat(name, id)|path = 'a1.b2'|more = null|net = net + 256|id = -id} where id = {size}",
 		"delete from found where name like '%pot 1%' and id < {size}",
 	},
+}, {
+	name: "partitions",
+	schema: []string{
+		"create table parts (k int, id int, tag text, v int) partition by range (k)",
+		"create table parts_low partition of parts for values from (minvalue) to ({1|8|16}) partition by list (tag)",
+		"create table parts_a partition of parts_low for values in ('a', {null|'b'})", "create table parts_z partition of parts_low default",
+		"create table parts_high partition of parts for values from (33) to ({64|65|maxvalue}) partition by hash (id)",
+		"create table parts_0 partition of parts_high for values with (modulus 2, remainder 0)",
+		"create table parts_1 partition of parts_high for values with (modulus 2, remainder 1)",
+		"create table parts_rest (v int, gone int, tag text, id int, k int)", "alter table parts_rest drop gone",
+		"alter table parts attach partition parts_rest default", "create unique index on parts (k, id, tag)", "create index on parts ({v|id})",
+		"insert into parts select nullif(g % 70, 5), g, (array['a', 'b', 'c', null])[1 + g % 4], g % 9 from generate_series(1, 150) g",
+		"create table base (id int primary key, v int)", "create table heir (more text) inherits (base)",
+		"insert into base select g, 0 from generate_series(1, 40) g", "insert into heir select g, 1 from generate_series(1, 80, 2) g",
+	},
+	statements: []string{
+		"select tableoid::regclass::text, * from parts where {|not} (k {=|=|<|<=|>|>=|<>} {size}{||.5|::int8} {and|or} {tag = 'a'|tag is null|tag > 'a'|id = 33|k is null})",
+		"select * from parts where k {in|not in} ({size}, {size}, {33|null}) or (k, id) = ({size}, {size})",
+		"select id from parts where k = any (array[{size}, {size}]) {and|or} k between {size} and {size}",
+		"select k, id from parts order by k {asc|desc}, id limit {size}",
+		"select {tag|k}, count(*), sum(v), max(id) from {parts|parts_low|only parts} group by 1",
+		"select b.id, p.id from base b {|left|full} join parts p on p.k = b.id and p.k {<|=} {size} where {b.id < 9|p.k is null|p.k = 2}",
+		"insert into parts values ({size}, {size}, {'a'|'c'|null}, 0) on conflict (k, id, tag) do {nothing|update set v = parts.v + 1} returning *",
+		"insert into parts select g, 1000 + {unique}, 'b', 1 from generate_series({size}, 70, 9) g",
+		"update parts set v = v + 1 where k {=|=|<} {size} {|and tag = 'a'|and id > 20} returning *",
+		"update parts set k = {size}, tag = null where {k|id} = {size} returning tableoid::regclass::text, *",
+		"delete from parts where k = {size} and id {=|>} {size} returning id",
+		"merge into parts p using (values ({size})) s (k) on p.k = s.k when matched then update set k = 40, tag = null when not matched then insert (k) values (s.k)",
+		"update {|only} base set v = v + 1 where id {=|<} {size} returning *",
+		"select distinct id{|, v} from {|only} base where id {=|<} {size}",
+	},
+	finalQueries: []string{"select tableoid::regclass::text, * from parts", "select * from base"},
+}, {
+	name: "policies",
+	schema: []string{
+		`do $$ begin create role staff; create role ann in role staff; create role bob noinherit in role staff; create role keeper;
+			exception when duplicate_object then null; end $$`,
+		"create table notes (id int primary key, author text, level int, v int) {|shard by range}", "create index on notes (level)",
+		"insert into notes select g, (array['ann', 'bob', null])[1 + g % 3], nullif(g % 5, 4), 0 from generate_series(1, 70) g",
+		"create table readers as select * from (values ('ann', 1), ('bob', 2), ('keeper', 3)) r (name, rank)",
+		"create view own_notes as table notes", "create view your_notes with (security_invoker) as table notes",
+		"create function seen() returns setof int {stable|volatile} security {definer|invoker} language sql as 'select id from notes'",
+		// Errors are results, so that the transaction goes on.
+		`create function try(who text, command text) returns text language plpgsql as $$ declare n int; begin
+			perform set_config('role', who, true); execute command; get diagnostics n = row_count; return n;
+			exception when insufficient_privilege or division_by_zero or unique_violation then return sqlstate; end $$`,
+		"grant all on schema public to public", "grant all on all tables in schema public to public",
+		"alter table notes owner to keeper", "alter view own_notes owner to {keeper|ann}", "alter function seen owner to {keeper|bob}",
+		"alter table notes enable row level security", "set app.level = 2",
+		"create policy p1 on notes to {public|staff} using ({policy})",
+		"create policy p2 on notes as {permissive|restrictive} for {all|update} to {grantee} using ({policy}) with check ({policy})",
+		"create policy p3 on notes as {permissive|restrictive} for {select|delete} to {grantee} using ({policy})",
+		"create policy p4 on notes as {permissive|restrictive} for insert to {grantee} with check ({policy})",
+	},
+	statements: []string{
+		"set role {ann|bob|keeper|staff}", "set role {ann|bob}", "set app.level = {0|1|3}",
+		"do $$ declare me text := current_setting('role'); begin reset role; {policy change}; perform set_config('role', me, false); end $$",
+		"select * from {notes|own_notes|your_notes} where {id|level} {=|=|<} {size}",
+		"select count(*), max(id), (select sum(s) from seen() s) from notes",
+		"select name, id from readers left join {notes|own_notes} on {level|id} = rank",
+		"select id from notes where id < {size} for {share|update}",
+		"delete from notes where id = {size} {|returning *}",
+		"select try('{ann|bob|keeper}', 'select from {notes|your_notes} where 1 / (id - {size}) = 0')",
+		"select try('{ann|bob|keeper}', 'update {notes|own_notes} set {v = 1|v = v + 1|author = current_user} {|where level = 1|where id = 2} {|returning id}')",
+		`select try('{ann|bob|keeper}', 'insert into notes values ({size}, {current_user|null}, {0|1|3}, 0)
+			{|on conflict do nothing|on conflict (id) do update set level = 2} {|returning id}')`,
+	},
+	finalQueries: []string{"reset role", "select * from notes"},
+}, {
+	name: "ranges",
+	schema: []string{
+		"create extension if not exists btree_gist",
+		"create table stays (id int primary key, room int, during int4range, price numrange, exclude using gist (room with =, during with &&) {|where (id % 5 > 0)})",
+		"create index on stays using {btree|gist} (price)", "create table queue (id int primary key, place int unique deferrable {|initially deferred})",
+		"insert into queue select g, g from generate_series(1, 40) g",
+		"insert into stays select g, g % 4, int4range(g, g + g % 5), numrange(nullif(g % 9, 0) / 2.0, 4 + g % 3, '[]') from generate_series(1, 60) g",
+		`create function attempt(command text) returns text language plpgsql as $$ begin execute command; set constraints all immediate; return 'ok';
+			exception when exclusion_violation or unique_violation then return sqlstate; end $$`,
+	},
+	statements: []string{
+		"select id from stays where during {&&|@>|<@|<<|>>|&<|&>|=|<} int4range({null|0|7|31}, {31|32|40|null}, '{[|(}{]|)}') {|and room = 1} {|and id % 5 > 0}",
+		"select id from stays where price {&&|@>|<@|=|>=} '{[|(}{|0.5|2.00|4},{4|5.0|}{]|)}'::numrange",
+		"select id from stays where during @> {size} {and|or} price @> {0.5|4.0|5.5}",
+		"select room, range_agg(during) {-|*|+} int4multirange(int4range(0, {size})), count(distinct price) from stays group by room",
+		"select a.id, b.id from stays a join stays b on {b.price = a.price|b.price @> a.price|b.during && a.during and b.room = 2} where a.id = {size}",
+		"insert into stays select 100 * {unique} + g, {1|2|null}, int4range(n + g, n + g + {1|3}) from generate_series(0, 2) g, abs({size}) n order by g on conflict do nothing returning id",
+		"select attempt('update stays set {room = 1|room = 7|during = int4range(lower(during), null)|id = -id} where id = {size}')",
+		"select attempt('update queue set place = {place + 1|41 - place|null} where id {<=|>|=} {size}')",
+		"delete from stays where ctid in (select ctid from stays where during @> {size} order by id limit 1) returning id",
+	},
+	finalQueries: []string{"select * from stays", "select * from queue"},
 }}
+
+func init() {
+	fragments["grantee"] = []string{"public", "staff", "ann", "bob, keeper"}
+	fragments["policy"] = []string{
+		"author = current_user", "id % {2|3} = 0", "level {<|=|>=} current_setting('app.level')::int", "{true|true|null}",
+		"level <= (select rank from readers where name = current_user)", "{|not} exists (select from readers where name = author and rank = level)",
+	}
+	fragments["policy change"] = []string{
+		"alter policy p{1|2|3} on notes to {grantee} using ({policy})", "alter policy p{2|4} on notes with check ({policy})",
+		"alter table notes {force|no force} row level security",
+	}
+}

@@ -23,6 +23,7 @@ var files = strings.Fields(`test_setup
 	transactions random portals arrays update delete matview groupingsets identity generated merge tsrf
 	foreign_key window functional_deps json jsonb json_encoding jsonpath jsonpath_encoding jsonb_jsonpath
 	limit copy2 temp domain rangefuncs prepare truncate sequence rowtypes returning with
+	inherit create_table partition_prune partition_join partition_aggregate partition_info hash_part indexing rowsecurity rangetypes multirangetypes
 	citext/citext fuzzystrmatch/fuzzystrmatch hstore/hstore ltree/ltree pg_trgm/pg_trgm pg_trgm/pg_word_trgm pg_trgm/pg_strict_word_trgm
 	unaccent/unaccent uuid-ossp/uuid_ossp`)
 

@@ -68,12 +68,13 @@ const (
 	Backup               Workload = "backup and restore"
 	Queries              Workload = "random queries"
 	Forwarded            Workload = "forwarded work"
+	Bookings             Workload = "bookings"
 )
 
 // Workloads lists all workloads.
 var Workloads = []Workload{
 	Appends, AppendsSnapshot, AppendsReadCommitted, Transfers, RowMutex, AdvisoryMutex, Totals, Unique, Sequence, Inserts, Copy, DDL, Sagas, Backup, Queries,
-	Migrations, Forwarded,
+	Migrations, Forwarded, Bookings,
 }
 
 // RunsAt reports whether a cluster of a format supports the workload.
@@ -83,6 +84,8 @@ func (w Workload) RunsAt(format uint64) bool {
 		return format == 0 || format >= 3
 	case Migrations, Forwarded:
 		return format == 0 || format >= 4
+	case Bookings:
+		return format == 0 || format >= 5
 	case Totals, Sequence, Backup, Queries:
 		return format != 1
 	}
