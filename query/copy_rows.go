@@ -57,7 +57,8 @@ func (c *Copy) writing(ctx context.Context) context.Context {
 }
 
 // completeRows sets the generated columns of new rows, and checks their domains.
-func (s *Session) completeRows(ctx context.Context, t *catalog.Table, now value.Value, rows [][]value.Value) error {
+func (stage *stageRunner) completeRows(ctx context.Context, t *catalog.Table, rows [][]value.Value) error {
+	s, now := stage.st.session, stage.now
 	if !t.CompletesRows() || len(rows) == 0 {
 		return nil
 	}
@@ -181,7 +182,7 @@ func (c *Copy) writeRows(ctx context.Context) error {
 	c.wrote = true
 	rows, err := c.s.engine.runner.ToStoredForm(c.rows)
 	if err == nil {
-		err = c.s.completeRows(ctx, c.table, c.writer.now, rows)
+		err = c.writer.completeRows(ctx, c.table, rows)
 	}
 	for i := 0; err == nil && c.table.IsPartition() && i < len(rows); i++ {
 		err = rowwriter.CheckBounds(ctx, c.schema, c.table, rows[i])

@@ -158,10 +158,10 @@ func (c *command) queueRowTriggers(ctx context.Context, change *binder.Change, e
 	if len(t.Triggers) == 0 {
 		return
 	}
-	if !isMember {
-		c.queueStatementOnly(change, e)
-	}
 	parts := eventsOf(change)
+	if !isMember {
+		c.queueStatementEvents(t, parts, e)
+	}
 	slices.Reverse(parts)
 	for i, part := range parts {
 		if isMember {
@@ -177,11 +177,14 @@ func (c *command) queueRowTriggers(ctx context.Context, change *binder.Change, e
 
 // queueStatementOnly is queueRowTriggers for the AFTER STATEMENT triggers and their transition tables.
 func (c *command) queueStatementOnly(change *binder.Change, e *rowEvents) {
-	if len(change.Table.Triggers) == 0 {
-		return
+	if len(change.Table.Triggers) > 0 {
+		c.queueStatementEvents(change.Table, eventsOf(change), e)
 	}
-	for _, part := range slices.Backward(eventsOf(change)) { // they fire in the reverse order
-		g := c.triggerQueue().group(change.Table, part.Event())
+}
+
+func (c *command) queueStatementEvents(t *catalog.Table, parts []*binder.Change, e *rowEvents) {
+	for _, part := range slices.Backward(parts) { // they fire in the reverse order
+		g := c.triggerQueue().group(t, part.Event())
 		g.sets = part.Sets
 		e.kinds, c.changing = append(e.kinds, rowEventKind{group: g}), append(c.changing, g)
 	}

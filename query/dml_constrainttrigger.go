@@ -26,7 +26,8 @@ func (d *deferredTrigger) isForRowsOf(table string) bool { return d.table.Qualif
 func (d *deferredTrigger) involves(table string) bool    { return d.isForRowsOf(table) }
 
 // deferTrigger queues an event for the commit.
-func (s *Session) deferTrigger(g *plexec.Trigger, row changedRow) error {
+func (l *triggerList) deferTrigger(g *plexec.Trigger, row changedRow) error {
+	s := l.session
 	d := &deferredTrigger{g.Table(), g.Trigger, row.clone(), rowsource.BoxedRowBytes([][]value.Value{row.before, row.after})}
 	for _, c := range slices.Backward(s.block.deferred) {
 		if last, ok := c.(*deferredTrigger); ok {

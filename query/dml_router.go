@@ -205,7 +205,7 @@ func (s *stageRunner) completeInPlace(ctx context.Context, own changedRow) (proc
 	}
 	rows, err := s.st.session.engine.runner.ToStoredForm([][]value.Value{own.after})
 	if err == nil {
-		err = s.st.session.completeRows(ctx, s.change.Table, s.now, rows)
+		err = s.completeRows(ctx, s.change.Table, rows)
 		copy(own.after, rows[0])
 	}
 	return err == nil, err

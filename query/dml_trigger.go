@@ -86,7 +86,7 @@ func (l *triggerList) fire(ctx context.Context, g *plexec.Trigger, e catalog.Eve
 		return err == nil, err
 	}
 	if l.session.block.isDeferred(timingOfTrigger(g.Trigger)) {
-		return true, l.session.deferTrigger(g, row)
+		return true, l.deferTrigger(g, row)
 	}
 	calls := &l.session.calls
 	if err := calls.push(); err != nil {

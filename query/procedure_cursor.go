@@ -13,14 +13,14 @@ import (
 )
 
 // fetchForProcedure returns the plexec.Result.Fetch of a result, nil unless its query is suspended.
-func (s *Session) fetchForProcedure(r *Result, sql string) func(ctx context.Context, n int) ([][]value.Value, error) {
+func (h callHost) fetchForProcedure(r *Result, sql string) func(ctx context.Context, n int) ([][]value.Value, error) {
 	rest := r.portalRows()
 	if rest == nil {
 		return nil
 	}
 	// PostgreSQL fetches single rows for a procedure that could commit. Only calls make that worth its cost.
 	q, _ := rest.Query.(*suspendedQuery)
-	single := s.mayEndTransaction() && q.plan.stream.Load().calls != 0
+	single := h.mayEndTransaction() && q.plan.stream.Load().calls != 0
 	return func(ctx context.Context, n int) ([][]value.Value, error) {
 		if rows, err := r.takeComputed(); len(rows) > 0 || err != nil {
 			return rows, err
@@ -64,7 +64,7 @@ var fetchNext = &pgquery.FetchStmt{Direction: pgquery.FetchDirection_FETCH_FORWA
 
 func (h callHost) FetchCursor(ctx context.Context, name string) ([]plan.Output, []value.Value, error) {
 	s := h.c.session
-	s.noteCursorUse(name)
+	s.undo.noteCursorUse(&s.cursors, name)
 	c, err := s.cursors.Find(name)
 	if err = cmp.Or(s.needsOrigin(), err); err != nil {
 		return nil, nil, err
@@ -85,6 +85,6 @@ func (h callHost) CloseCursor(name string) error {
 	if err := s.needsOrigin(); err != nil {
 		return err
 	}
-	s.noteCursorUse(name)
+	s.undo.noteCursorUse(&s.cursors, name)
 	return s.cursors.Close(name)
 }

@@ -115,7 +115,7 @@ func (h callHost) runNested(sql string, run func() (*Result, error)) (plexec.Res
 		return plexec.Result{}, plexec.WithContext(err, sql)
 	}
 	result := plexec.Result{Command: r.Command, Changed: r.Changed, Columns: r.Columns, Rows: r.Rows, More: r.More, Resources: r}
-	result.Fetch = s.fetchForProcedure(r, sql)
+	result.Fetch = h.fetchForProcedure(r, sql)
 	if call := s.running.call; call != nil {
 		result.OutputArguments = call.outputArguments
 	}
@@ -174,6 +174,9 @@ func (h volatileHost) Run(ctx context.Context, p *plexec.Plan, args []value.Valu
 	if err := h.flushFor(ctx, p, args); err != nil {
 		return r, err
 	}
+	if p.Node.GetVariableSetStmt() == nil || !h.mayEndTransaction() { // SET TRANSACTION can follow a COMMIT
+		s.block.note(ranStatement)
+	}
 	if s.locks.HoldsAny() && locksStoredRows(p.Node) {
 		s.completeUnlocks(ctx)
 	}
@@ -224,6 +227,9 @@ func (h volatileHost) runUtility(ctx context.Context, p *plexec.Plan, args []val
 		return nil, err
 	}
 	r, err := s.execute(ctx, utility, parent{kind: byUtility}, toCaller{})
+	if err == nil && s.block.tx != h.c.tx && h.mayEndTransaction() {
+		err = h.followTransaction(ctx)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -18,7 +18,8 @@ func isAtomic(f *catalog.Function) bool {
 }
 
 // mayEndTransaction reports whether only CALL and DO are running, outside the client's transaction blocks.
-func (s *Session) mayEndTransaction() bool {
+func (h callHost) mayEndTransaction() bool {
+	s := h.c.session
 	return s.block.has(beganForStatement) && s.calls.atomic+s.calls.triggerDepth == 0
 }
 
@@ -29,7 +30,7 @@ func (h callHost) EndTransaction(ctx context.Context, commits, chains bool) erro
 	switch err := s.needsOrigin(); {
 	case err != nil:
 		return err
-	case !s.mayEndTransaction():
+	case !h.mayEndTransaction():
 		return sqlstate.New(invalidTransactionTermination, "invalid transaction termination")
 	case len(s.block.savepoints) > 0:
 		return sqlstate.New(invalidTransactionTermination, "cannot end a transaction while a subtransaction is active")
@@ -50,7 +51,13 @@ func (h callHost) EndTransaction(ctx context.Context, commits, chains bool) erro
 	if err := s.begin(ctx, options); err != nil {
 		return err
 	}
-	s.block.note(beganForStatement | ranStatement)
+	s.block.note(beganForStatement)
+	return h.followTransaction(ctx)
+}
+
+// followTransaction moves the running calls to the session's new transaction.
+func (h callHost) followTransaction(ctx context.Context) error {
+	s := h.c.session
 	s.calls.definitions++
 	tx := s.block.tx
 	schema, err := s.schemaFor(ctx, tx)

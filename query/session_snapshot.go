@@ -40,7 +40,8 @@ func parseSnapshot(text string) hlc.Timestamp {
 }
 
 // importSnapshot runs SET TRANSACTION SNAPSHOT.
-func (s *Session) importSnapshot(ctx context.Context, name *pgquery.Node) error {
+func (st *statement) importSnapshot(ctx context.Context, name *pgquery.Node) error {
+	s := st.session
 	switch text := settings.ValueText(name); {
 	case s.block.tx == nil || strings.HasPrefix(s.block.mode.isolation, "read "):
 		return sqlstate.New(sqlstate.FeatureNotSupported, "a snapshot-importing transaction must have isolation level SERIALIZABLE or REPEATABLE READ")
@@ -52,7 +53,21 @@ func (s *Session) importSnapshot(ctx context.Context, name *pgquery.Node) error 
 	if err := s.needsOrigin(); err != nil {
 		return err
 	}
-	return s.begin(ctx, append(slices.Clip(s.block.mode.options), pgquery.MakeSimpleDefElemNode(snapshotOption, name, -1)))
+	if err := s.begin(ctx, append(slices.Clip(s.block.mode.options), pgquery.MakeSimpleDefElemNode(snapshotOption, name, -1))); err != nil {
+		return err
+	}
+	// Anyone can make up a timestamp, which must not bring back a revoked privilege or an earlier policy.
+	then, err := s.db.SchemaFor(ctx, s.block.tx)
+	if err != nil {
+		return err
+	}
+	return s.engine.runner.Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
+		now, err := s.db.SchemaFor(ctx, tx)
+		if err != nil || now.Version == then.Version {
+			return err
+		}
+		return s.requireSuperuser(ctx, "import a snapshot from before the latest schema change")
+	})
 }
 
 // withoutSnapshot returns the options of a transaction that the next one of a chain keeps.

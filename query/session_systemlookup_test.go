@@ -32,6 +32,9 @@ const linkedObjects = `create schema app; create sequence tickets; create sequen
 	  n bigint default nextval('表') constraint positive check (twice(n) > 0), g int generated always as (parent + 1) stored);
 	create table app.child (id int primary key references public.child, x bigint default 'first_pkey'::regclass::oid::bigint);
 	create table _child (a int); create table gone (id serial primary key references first);
+	create table parts (a int primary key, b int references first) partition by list (a); create table app.part partition of parts default;
+	create policy some_rows on child using (twice(n) > 1); create statistics pairs on id, n from child;
+	create constraint trigger late after insert on child for each row execute function noop();
 	create index partial on child (lower(name)) where n > 5;
 	create trigger noop after insert on child for each row execute function noop();
 	create view names as select name, 'tickets'::regclass::text from first; create materialized view app.counts as select count(*) from names;

@@ -135,7 +135,7 @@ func TestErrors(t *testing.T) {
 			{"drop table peopel", `table "peopel" does not exist (SQLSTATE 42P01)`, `Perhaps you meant "people".`},
 			{"drop index by_cty", `index "by_cty" does not exist (SQLSTATE 42704)`, `Perhaps you meant "by_city".`},
 			{"set statment_timeout = 1", `unrecognized configuration parameter "statment_timeout" (SQLSTATE 42704)`, `Perhaps you meant "statement_timeout".`},
-			{"alter table people inherit others", "ALTER TABLE ... INHERIT is not supported (SQLSTATE 0A000, at character 13)", ""},
+			{"alter table people not of", "ALTER TABLE ... NOT OF is not supported (SQLSTATE 0A000, at character 13)", ""},
 			{"alter table people alter name type int", `column "name" cannot be cast automatically to type integer (SQLSTATE 42804)`, `You might need to specify "USING name::integer".`},
 			{"alter table people add primary key (name)", `multiple primary keys for table "people" are not allowed (SQLSTATE 42P16, at character 24)`, ""},
 			{"create index on people using gist (name)", `data type text has no default operator class for access method "gist" (SQLSTATE 42704)`, "Extension btree_gist has one."},

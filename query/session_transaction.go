@@ -293,7 +293,10 @@ func (s *Session) commit(ctx context.Context) error {
 		s.engine.cluster.AnnounceRoles(ctx)
 	}
 	if b.has(changedDirectory) {
-		if err := s.engine.cluster.EndDirectoryLeases(ctx); err != nil {
+		if err = s.engine.cluster.EndDirectoryLeases(ctx); err == nil {
+			_, err = s.engine.cluster.Directory(ctx) // for the system catalog
+		}
+		if err != nil {
 			s.warnAfterCommit("new sessions may not see the change of the database yet", err)
 		}
 	}
@@ -381,7 +384,7 @@ func (s *Session) publishLoads(ctx context.Context) error {
 func (st *statement) setTransaction(ctx context.Context, set *pgquery.VariableSetStmt) error {
 	s := st.session
 	if set.Name == "TRANSACTION SNAPSHOT" {
-		return s.importSnapshot(ctx, set.Args[0])
+		return st.importSnapshot(ctx, set.Args[0])
 	}
 	if set.Name == "TRANSACTION" {
 		if err := s.beginShared(ctx); err != nil {

@@ -12,12 +12,16 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/archive"
 	"github.com/phantomdb/phantomdb/query/internal/ballast"
 	"github.com/phantomdb/phantomdb/query/internal/testnodes"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
 func TestMain(m *testing.M) {
+	if err := archive.InitCoders(); err != nil {
+		panic(err)
+	}
 	ballast.Hold()
 	harness.Main(m)
 }

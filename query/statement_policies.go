@@ -23,7 +23,7 @@ func (st *statement) bindWithPolicies(ctx context.Context, c *compiled, n *pgque
 	q, err := st.bindTree(binder.WithEnvironment(ctx, env), c, n, params)
 	c.security = env.Security
 	for _, answer := range c.security.Answers {
-		if answer.Yes && st.session.refusesPolicies() {
+		if answer.Yes && st.refusesPolicies() {
 			return nil, acl.Denied("query would be affected by row-level security policy for table %q", answer.Table.Name)
 		}
 	}
@@ -35,7 +35,9 @@ func (st *statement) bindWithPolicies(ctx context.Context, c *compiled, n *pgque
 func (st *statement) bypassesPolicies() bool { return st.kind == byForeignKey || st.kind == byTruncate }
 
 // refusesPolicies reports whether the client prefers an error to missing rows, as pg_dump does.
-func (s *Session) refusesPolicies() bool { return s.settings.Now()["row_security"] == "off" }
+func (st *statement) refusesPolicies() bool {
+	return st.session.settings.Now()["row_security"] == "off"
+}
 
 // hasPoliciesOf reports whether a plan has the policies that apply to the statement.
 func (st *statement) hasPoliciesOf(ctx context.Context, c *compiled) bool {
@@ -44,7 +46,7 @@ func (st *statement) hasPoliciesOf(ctx context.Context, c *compiled) bool {
 	}
 	a, err := st.session.authority(ctx)
 	return err == nil && !slices.ContainsFunc(c.security.Answers, func(old binder.Answer) bool {
-		return old.Yes != (!st.bypassesPolicies() && a.Answer(old.Question)) || (old.Yes && st.session.refusesPolicies())
+		return old.Yes != (!st.bypassesPolicies() && a.Answer(old.Question)) || (old.Yes && st.refusesPolicies())
 	})
 }
 

@@ -15,7 +15,7 @@ import (
 // closeCursor runs CLOSE.
 func (st *statement) closeCursor(context.Context) (*Result, error) {
 	s, name := st.session, st.node.GetClosePortalStmt().Portalname
-	s.noteCursorUse(name)
+	s.undo.noteCursorUse(&s.cursors, name)
 	if name == "" {
 		s.cursors.CloseAll()
 		return &Result{Command: "CLOSE CURSOR ALL"}, nil
@@ -24,9 +24,9 @@ func (st *statement) closeCursor(context.Context) (*Result, error) {
 }
 
 // noteCursorUse tells the running attempts that a function moves or closes a cursor, or all cursors if name is empty.
-func (s *Session) noteCursorUse(name string) {
-	if declared := s.cursors.DeclaredAt(name); declared != 0 {
-		s.undo.add(undoObject{cursor: declared}, undoEntry{})
+func (l *undoLog) noteCursorUse(cursors *cursor.Set, name string) {
+	if declared := cursors.DeclaredAt(name); declared != 0 {
+		l.add(undoObject{cursor: declared}, undoEntry{})
 	}
 }
 
@@ -81,7 +81,7 @@ func (s *Session) addCursor(name string, c *cursor.Cursor, err error) error {
 // fetch runs FETCH and MOVE.
 func (st *statement) fetch(ctx context.Context) (*Result, error) {
 	s, f := st.session, st.node.GetFetchStmt()
-	s.noteCursorUse(f.Portalname)
+	s.undo.noteCursorUse(&s.cursors, f.Portalname)
 	c, err := s.cursors.Find(f.Portalname)
 	if err == nil && !f.Ismove {
 		err = st.preparedStmt.checkResultColumns(c.Columns) // since it was prepared, the name may have been given to another cursor

@@ -205,7 +205,21 @@ func (h ddlHost) NoteSequenceReset(key string) {
 	}
 }
 
-func (h ddlHost) NoteDirectoryChange() { h.st.session.block.note(changedDirectory) }
+func (h ddlHost) ChangeDirectoryAtCommit(write func(context.Context, *txn.Tx) error) {
+	h.st.session.block.deferred = append(h.st.session.block.deferred, directoryChange(write))
+}
+
+// A directoryChange waits among the deferred checks, where a rollback to a savepoint removes it.
+type directoryChange func(context.Context, *txn.Tx) error
+
+func (directoryChange) timing() checkTiming     { return checkTiming{deferrable: true, deferred: true} }
+func (directoryChange) isForRowsOf(string) bool { return false }
+func (directoryChange) involves(string) bool    { return false }
+
+func (write directoryChange) run(ctx context.Context, f *foreignKeys) error {
+	f.session.block.note(changedDirectory)
+	return f.tx.HoldReads(func() error { return write(ctx, f.tx) })
+}
 
 func (h ddlHost) Authority(ctx context.Context) (*acl.Authority, error) {
 	return h.st.session.authority(ctx)

@@ -96,7 +96,7 @@ func TestCreateAndDropDatabase(t *testing.T) {
 		require.Empty(t, s.notices)
 		play(t, s.Session, []step{
 			{"create database shop owner ann encoding 'utf8' template template0", nil}, {"create database shop", []string{"!42P04"}},
-			{"create database " + strings.Repeat("n", 70), nil}, {"create database x template shop", []string{"!0A000"}}, {"create database x template nix", []string{"!3D000"}},
+			{"create database " + strings.Repeat("n", 70), nil}, {"create database x template nix", []string{"!3D000"}},
 			{"create database x encoding 'latin1'", []string{"!0A000"}}, {"create database x tablespace nix", []string{"!42704"}},
 			{"drop database nix", []string{"!3D000"}}, {"drop database if exists nix", nil},
 			{"drop database postgres", []string{"!55006"}}, {"drop database phantom", []string{"!0A000"}},

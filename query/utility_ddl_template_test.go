@@ -23,6 +23,7 @@ func TestTemplatesAndSettingsOfDatabases(t *testing.T) {
 		in(1, "original", []step{
 			{"create table t (id serial primary key, v text)", nil}, {"insert into t (v) select repeat(md5(g::text), 100) from generate_series(1, 900) g", nil},
 			{"begin", nil}, {"alter database original set lock_timeout = '3s'", nil}, {"commit", nil},
+			{"select setconfig from pg_db_role_setting", []string{"{lock_timeout=3s}"}},
 			{"begin", nil}, {"alter database original set lock_timeout = '9s'", nil}, {"rollback", nil},
 		}...)
 		in(2, "original", step{"show lock_timeout", []string{"3s"}})
@@ -34,8 +35,8 @@ func TestTemplatesAndSettingsOfDatabases(t *testing.T) {
 			}...)
 		}
 		in(1, "original", []step{
-			{"select count(*) from t", []string{"900"}}, {"create database copy template original", []string{"42P04"}},
-			{"set role other", nil}, {"create database stolen template original", []string{"42501"}},
+			{"select count(*) from t", []string{"900"}}, {"create database copy template original", []string{"!42P04"}},
+			{"set role other", nil}, {"create database stolen template original", []string{"!42501"}},
 		}...)
 	})
 }

@@ -2,6 +2,7 @@ package system
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -24,11 +25,16 @@ func optionArray(options []string) value.Value {
 
 // describeClauses completes the row of pg_class for a table with catalog.Clauses, or for its index x.
 func describeClauses(r row, t *table, x *index) {
-	if t.Clauses.Unlogged && !catalog.IsTemporary(t.schema) {
+	c := t.ShownClauses()
+	options := c.Options
+	if t.ManualStatistics && !slices.ContainsFunc(options, func(o string) bool { return strings.HasPrefix(o, "autovacuum_enabled=") }) {
+		options = append([]string{"autovacuum_enabled=off"}, options...)
+	}
+	if c.Unlogged && !catalog.IsTemporary(t.schema) {
 		r["relpersistence"] = "u"
 	}
 	if x == nil && !t.IsView() {
-		r["reloptions"], r["relreplident"] = optionArray(t.Clauses.Options), cmp.Or(t.Clauses.ReplicaIdentity, "d")
+		r["reloptions"], r["relreplident"] = optionArray(options), cmp.Or(c.ReplicaIdentity, "d")
 	}
 }
 

@@ -60,7 +60,7 @@ func fillClass(w *pgCatalog, add func(row)) {
 				r["reloptions"] = "{" + strings.NewReplacer("'", "", ", ", ",").Replace(with) + "}"
 			}
 		}
-		if t.Clauses != nil {
+		if t.Clauses != nil || t.ManualStatistics {
 			describeClauses(r, t, x)
 		}
 		if t.Inheritance != nil {

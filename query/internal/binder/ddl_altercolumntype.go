@@ -46,6 +46,10 @@ func (b *ddlBinder) alterType(t *catalog.Table, i int, d *pgquery.ColumnDef) err
 	if err := b.setColumnType(&next, d.TypeName); err != nil {
 		return err
 	}
+	if i < len(t.ShownClauses().Columns) {
+		shown := &t.EditClauses().Columns[i]
+		shown.Storage, shown.Compression = "", ""
+	}
 	if err := cmp.Or(refuseRetypeForTriggers(t, i), refuseInPartitionKey(t, i, "alter")); err != nil {
 		return err
 	}

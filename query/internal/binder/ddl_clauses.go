@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/opclass"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/system"
 )
 
 // This file binds the clauses that the catalog only shows: see catalog.Clauses.
@@ -49,10 +50,17 @@ func applyStorageOptions(t *catalog.Table, options []*pgquery.Node, reset bool) 
 			return sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized parameter %q", d.GetDefname())
 		case d.Defnamespace != "" || d.Defname == "oids": // there is no TOAST table that could show it
 			continue
+		case d.Defname == "fillfactor" && !reset:
+			if n, _ := strconv.Atoi(optionWord(d)); n < 10 || n > 100 {
+				return sqlstate.New(sqlstate.InvalidParameterValue, `value %s out of bounds for option "fillfactor"`, optionWord(d)).With(`Valid values are between "10" and "100".`, "")
+			}
 		case d.Defname == "autovacuum_enabled":
 			enabled, err := isOptionOn(d)
 			if t.ManualStatistics = !enabled && !reset; err != nil {
 				return err
+			}
+			if t.Clauses == nil && optionWord(d) == "off" { // that is how ManualStatistics alone is shown
+				continue
 			}
 		}
 		c := t.EditClauses()
@@ -70,7 +78,9 @@ func setTableClause(t *catalog.Table, command *pgquery.AlterTableCmd) error {
 	if name := command.Name + identity.GetName(); t.HasPrimaryKey() && name == t.KeyName() {
 		index = 1
 	} else if i := slices.IndexFunc(t.Indexes, func(x catalog.Index) bool { return x.Name == name }); i >= 0 {
-		index = t.Indexes[i].ID + 1
+		if index = t.Indexes[i].ID + 1; identity != nil && !t.Indexes[i].Unique {
+			return sqlstate.New(sqlstate.WrongObjectType, "cannot use non-unique index %q as replica identity", name)
+		}
 	} else if name != "" {
 		return sqlstate.New(sqlstate.UndefinedObject, "index %q for table %q does not exist", name, t.Name)
 	}
@@ -102,6 +112,9 @@ func setColumnClause(t *catalog.Table, command *pgquery.AlterTableCmd) error {
 	if word != "" && !isKnown {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "invalid value %q for %s", word, alterKeywords(command.Subtype))
 	}
+	if letter != "" && word != "plain" && system.TypeSize(t.Columns[i].Type) > 0 {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "column data type %s can only have storage PLAIN, without compression", system.NameOf(t.Columns[i].Type))
+	}
 	all := t.EditClauses()
 	all.Columns = append(all.Columns, make([]catalog.ColumnClauses, max(0, i+1-len(all.Columns)))...)
 	switch c := &all.Columns[i]; command.Subtype {
@@ -113,6 +126,9 @@ func setColumnClause(t *catalog.Table, command *pgquery.AlterTableCmd) error {
 		c.Compression = letter
 	default:
 		for _, n := range command.Def.GetList().GetItems() {
+			if name := n.GetDefElem().Defname; name != "n_distinct" && name != "n_distinct_inherited" {
+				return sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized parameter %q", name)
+			}
 			if c.Options, err = withOption(c.Options, n.GetDefElem(), command.Subtype == pgquery.AlterTableType_AT_ResetOptions); err != nil {
 				break
 			}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -13,8 +15,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/parse"
 )
 
-// setStandardBody stores RETURN or BEGIN ATOMIC as an equivalent string. Such a body means the same under each search path, so a function
-// that needs the present one gets it as a SET clause.
+// setStandardBody stores RETURN or BEGIN ATOMIC as an equivalent string. Such a body means the same under each search path, so its names get
+// their schemas. If that needs the types of their operands, the function gets the present path as a SET clause.
 func (b *ddlBinder) setStandardBody(f *catalog.Function, body *pgquery.Node) error {
 	if f.Language = cmp.Or(f.Language, "sql"); f.Language != "sql" {
 		return errInvalidFunction("inline SQL function body only valid for language SQL")
@@ -22,6 +24,8 @@ func (b *ddlBinder) setStandardBody(f *catalog.Function, body *pgquery.Node) err
 	if slices.ContainsFunc(f.Args, catalog.Argument.IsPolymorphic) {
 		return errInvalidFunction("SQL function with unquoted function body cannot have polymorphic arguments")
 	}
+	body = proto.CloneOf(body)
+	needsPath := b.qualifyBody(body)
 	statements := []*pgquery.Node{body}
 	if list := body.GetList(); list != nil {
 		statements = list.Items[0].GetList().GetItems()
@@ -43,7 +47,8 @@ func (b *ddlBinder) setStandardBody(f *catalog.Function, body *pgquery.Node) err
 			return err
 		}
 	}
-	if f.Body = strings.Join(texts, "; "); b.usesSearchPath(body) {
+	f.Body = strings.Join(texts, "; ")
+	if needsPath {
 		var path []string
 		for _, name := range b.schema.SearchPath() {
 			if !catalog.IsTemporary(name) {
@@ -55,24 +60,48 @@ func (b *ddlBinder) setStandardBody(f *catalog.Function, body *pgquery.Node) err
 	return nil
 }
 
-// usesSearchPath reports whether a tree may name a created object without its schema.
-func (b *ddlBinder) usesSearchPath(tree *pgquery.Node) (uses bool) {
-	isRoutine := func(name []*pgquery.Node) bool {
-		return len(name) == 1 && len(b.schema.VisibleFunctions(parse.QualifiedName(name))) > 0
-	}
+// qualifyBody adds schemas to the names of created objects in a tree, and reports whether some may still need the search path.
+func (b *ddlBinder) qualifyBody(tree *pgquery.Node) (needsPath bool) {
+	b.exprBinder().qualifyTypes(tree)
+	var queries []string
+	parse.Walk(tree.ProtoReflect(), func(n any) bool {
+		if with, ok := n.(*pgquery.CommonTableExpr); ok {
+			queries = append(queries, with.Ctename)
+		}
+		return true
+	})
 	parse.Walk(tree.ProtoReflect(), func(n any) bool {
 		switch n := n.(type) {
+		case *pgquery.LockingClause: // it names items of FROM
+			return false
 		case *pgquery.RangeVar:
-			uses = uses || n.Schemaname == ""
+			if t := b.schema.Table(relationName(b.schema, n)); t != nil && slices.Contains(queries, n.Relname) {
+				needsPath = true
+			} else if t != nil {
+				n.Schemaname = t.SchemaName()
+			}
 		case *pgquery.FuncCall:
-			uses = uses || isRoutine(n.Funcname)
+			needsPath = !b.qualifyCall(n) || needsPath
 		case *pgquery.A_Expr:
-			uses = uses || isRoutine(n.Name)
-		case *pgquery.TypeName:
-			uses = uses || (len(n.Names) == 1 && b.userDefinedType(n) != nil)
+			needsPath = needsPath || (len(n.Name) == 1 && len(b.schema.VisibleFunctions(parse.QualifiedName(n.Name))) > 0)
 		}
-		uses = uses || storedsql.RelationLiteral(n) != nil
-		return !uses
+		needsPath = needsPath || storedsql.RelationLiteral(n) != nil
+		return true
 	})
-	return uses
+	return needsPath
+}
+
+// qualifyCall adds its schema to the name of a created function. It returns false if the overloads are in several.
+func (b *ddlBinder) qualifyCall(call *pgquery.FuncCall) bool {
+	name := functionName(call)
+	list := b.schema.VisibleFunctions("", name)
+	if len(call.Funcname) > 1 || len(list) == 0 {
+		return true
+	}
+	if function.Scalars(name) != nil || function.Aggregates(name) != nil || list[0].Extension != "" ||
+		slices.ContainsFunc(list, func(f *catalog.Function) bool { return f.Namespace != list[0].Namespace }) {
+		return false
+	}
+	call.Funcname = []*pgquery.Node{pgquery.MakeStrNode(list[0].SchemaName()), call.Funcname[0]}
+	return true
 }

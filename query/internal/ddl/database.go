@@ -264,24 +264,30 @@ func (ch *Change) alterDatabase(ctx context.Context, name string, fn func(db *ca
 	if !ch.inBlock {
 		return ch.Cluster.ChangeDirectory(ctx, change)
 	}
-	if ch.DB.Root() == nil { // the transaction would look for its database in the changed list, and cache that
-		return refuseInBlock(ch.node, Command(ch.node))
-	}
-	ch.Host.NoteDirectoryChange()
-	tx := ch.Host.Tx()
-	return tx.HoldReads(func() error {
+	write := func(ctx context.Context, tx *txn.Tx) error {
 		dir, err := catalog.LoadDirectory(ctx, tx, nil)
 		if err == nil {
 			_, err = change(tx, dir)
 		}
 		return err
-	})
+	}
+	err := ch.Runner.DryRun(ctx, func(tx *txn.Tx) error { return write(ctx, tx) })
+	if err == nil {
+		ch.Host.ChangeDirectoryAtCommit(write)
+	}
+	return err
 }
 
 // setDatabaseDefaults changes the settings that sessions in a database begin with.
 func (ch *Change) setDatabaseDefaults(ctx context.Context, name string, set *pgquery.VariableSetStmt) error {
+	assigned, err := ch.changedDefaults(nil, set) // FROM CURRENT means now, also if the change waits for the commit
+	if err != nil {
+		return err
+	}
 	return ch.alterDatabase(ctx, name, func(db *catalog.Database) (err error) {
-		db.Settings, err = ch.changedDefaults(db.Settings, set)
+		if db.Settings, err = ch.changedDefaults(db.Settings, set); err == nil {
+			maps.Copy(db.Settings, assigned)
+		}
 		return err
 	})
 }

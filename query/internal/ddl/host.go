@@ -36,8 +36,8 @@ type Host interface {
 	RefuseOwnPendingChecks(tx *txn.Tx, t *catalog.Table) error
 	// NoteSequenceReset makes all nodes give up their numbers of the sequence with a key after the commit.
 	NoteSequenceReset(key string)
-	// NoteDirectoryChange makes all nodes read the list of databases again after the commit.
-	NoteDirectoryChange()
+	// ChangeDirectoryAtCommit defers a change of the list of databases, which would otherwise conflict with all others.
+	ChangeDirectoryAtCommit(write func(context.Context, *txn.Tx) error)
 
 	// Authority returns the current role.
 	Authority(ctx context.Context) (*acl.Authority, error)

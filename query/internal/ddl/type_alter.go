@@ -70,6 +70,9 @@ func (ch *Change) alterAttributes(schema *catalog.Schema, t *catalog.Type) error
 		return sqlstate.New(sqlstate.WrongObjectType, "%q is not a composite type", t.Name)
 	}
 	isUsed := slices.ContainsFunc(schema.AllTypes(), func(d *catalog.Type) bool { return d.Number != t.Number && schema.DomainDependencies(d).HasType(t) })
+	for _, f := range schema.Functions {
+		isUsed = isUsed || (f.HasType(t) && len(callersOf(schema, f)) > 0)
+	}
 	if isUsed || len(schema.TablesByName(func(user *catalog.Table) bool { return user.Dependencies.HasType(t) })) > 0 {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "changing the attributes of type %s while a table, a view or another type uses it is not supported", t.Name)
 	}

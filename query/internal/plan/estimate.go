@@ -73,6 +73,7 @@ type columnStats struct {
 	distinct     float64 // number of distinct values, 0 if unknown
 	nulls        float64 // fraction of nulls
 	distribution *catalog.Distribution
+	mayBeHidden  bool // a policy may hide the values of the distribution
 }
 
 // NewEstimator returns an Estimator. k may be nil.
@@ -250,7 +251,7 @@ func (e *Estimator) scan(r *Scan) float64 {
 	for i, id := range r.Columns[:len(s.Columns)] { // the others were added since
 		if id != 0 {
 			d := &s.Columns[i]
-			e.setStats(id, columnStats{distinct: float64(d.Distinct), nulls: d.Nulls, distribution: d})
+			e.setStats(id, columnStats{distinct: float64(d.Distinct), nulls: d.Nulls, distribution: d, mayBeHidden: r.Table.HasRowSecurity() || r.Table.Inheritance != nil})
 		}
 	}
 	return float64(s.Rows)

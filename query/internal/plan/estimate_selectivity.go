@@ -221,7 +221,7 @@ func (e *Estimator) sampledSelectivity(c *Expr) (float64, bool) {
 		return 0, false
 	}
 	f := e.columnStats(id)
-	if f.distribution == nil || len(f.distribution.Common)+len(f.distribution.Bounds) == 0 {
+	if f.distribution == nil || len(f.distribution.Common)+len(f.distribution.Bounds) == 0 || (f.mayBeHidden && !IsLeakproof(c)) {
 		return 0, false
 	}
 	holds := func(v value.Value) bool {

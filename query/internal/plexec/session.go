@@ -57,7 +57,7 @@ func (f *frame) cursorSession(v *plpgsql.Variable) (Session, error) {
 // sharedCursor is cursorSession with the name, which must not be null.
 func (f *frame) sharedCursor(v *plpgsql.Variable) (Session, string, error) {
 	name := f.variables[v.Index].Value
-	if name.IsNull() {
+	if _, hasSession := f.host.(Session); name.IsNull() || !hasSession {
 		return nil, "", sqlstate.New(sqlstate.InvalidCursorName, "cursor %q does not exist", v.Name)
 	}
 	s, err := f.cursorSession(v)
