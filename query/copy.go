@@ -195,6 +195,11 @@ func (c *Copy) lockTable(ctx context.Context, st *statement, s *pgquery.CopyStmt
 			return nil, err
 		}
 		locks := []txn.ObjectLock{{Key: c.table.LockKey(), Mode: lock.Add}}
+		if c.table.IsPartitioned() { // it could not begin again for one that changes
+			for _, t := range schema.Descendants(c.table) {
+				locks = append(locks, txn.ObjectLock{Key: t.LockKey(), Mode: lock.Add})
+			}
+		}
 		for _, k := range c.table.ForeignKeys {
 			locks = append(locks, txn.ObjectLock{Key: schema.Table(k.References).LockKey(), Mode: lock.RowShare})
 		}

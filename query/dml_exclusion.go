@@ -25,7 +25,7 @@ import (
 //   - At the other levels the lock moves the snapshot past the key's last write, or aborts the transaction.
 //
 // Any later writer of a conflicting row waits for the lock. So the commit need not validate the search, and writers of rows that differ
-// in a column with the operator = never conflict.
+// in a column with the operator = never conflict. A writer also locks the keys of the rows that it removes, so that no search finds these.
 
 // A conflictCheck holds the rows of a table that may conflict with others under one constraint.
 type conflictCheck struct {
@@ -35,47 +35,54 @@ type conflictCheck struct {
 	// narrowAt is the number of rows at which those without a conflict are removed, which bounds the memory of a large statement.
 	narrowAt   int
 	isProposed bool // the rows are not stored, so one with the same primary key is another
+	isRemoved  bool // the rows are old versions, which only need their locks
 }
 
 func (c *conflictCheck) timing() checkTiming {
-	return checkTiming{c.index.Name, c.index.Exclusion().Deferrable, c.index.Exclusion().Deferred}
+	return checkTiming{c.index.Name, c.index.Exclusion().Deferrable && !c.isRemoved, c.index.Exclusion().Deferred}
 }
 
 func (c *conflictCheck) isForRowsOf(table string) bool { return c.table.QualifiedName() == table }
 func (c *conflictCheck) involves(table string) bool    { return c.isForRowsOf(table) }
 
-// addConflictChecks queues a new version of a row for the constraints whose columns it has changed.
-func (f *foreignKeys) addConflictChecks(ctx context.Context, t *catalog.Table, old, next []value.Value) error {
-	for i := range t.Indexes {
+// addConflictChecks queues the versions of a row for the constraints whose columns it has changed. Either may be nil.
+func (f *foreignKeys) addConflictChecks(ctx context.Context, t *catalog.Table, old, next []value.Value) (err error) {
+	for i := 0; err == nil && i < len(t.Indexes); i++ {
 		x := &t.Indexes[i]
 		// A row is found again by its primary key, so a new one counts too.
-		if x.Exclusion() == nil || (old != nil && rowwriter.SameColumns(x.Inputs(), old, next) && rowwriter.SameColumns(t.Key, old, next)) {
+		if x.Exclusion() == nil || (old != nil && next != nil && rowwriter.SameColumns(x.Inputs(), old, next) && binder.RowAddress(t, old) == binder.RowAddress(t, next)) {
 			continue
 		}
-		c := f.conflictCheckOf(t, x)
-		c.rows = append(c.rows, slices.Clone(next))
-		if len(c.rows) < c.narrowAt {
-			continue
+		if old != nil {
+			err = f.conflictCheckOf(t, x, true).add(ctx, f, old)
 		}
-		found, err := c.search(ctx, f, c.rows)
-		if err != nil {
-			return err
-		}
-		c.rows, c.narrowAt = nil, max(maxPendingKeys, 2*len(found))
-		for _, s := range found {
-			c.rows = append(c.rows, s.row)
+		if next != nil && err == nil {
+			err = f.conflictCheckOf(t, x, false).add(ctx, f, next)
 		}
 	}
-	return nil
+	return err
 }
 
-func (f *foreignKeys) conflictCheckOf(t *catalog.Table, x *catalog.Index) *conflictCheck {
+func (c *conflictCheck) add(ctx context.Context, f *foreignKeys, row []value.Value) error {
+	c.rows = append(c.rows, slices.Clone(row))
+	if len(c.rows) < c.narrowAt {
+		return nil
+	}
+	found, err := c.search(ctx, f, c.rows)
+	c.rows, c.narrowAt = nil, max(maxPendingKeys, 2*len(found))
+	for _, s := range found {
+		c.rows = append(c.rows, s.row)
+	}
+	return err
+}
+
+func (f *foreignKeys) conflictCheckOf(t *catalog.Table, x *catalog.Index, isRemoved bool) *conflictCheck {
 	for _, pending := range f.deferred {
-		if c, ok := pending.(*conflictCheck); ok && c.index == x {
+		if c, ok := pending.(*conflictCheck); ok && c.index == x && c.isRemoved == isRemoved {
 			return c
 		}
 	}
-	c := &conflictCheck{table: t, index: x, narrowAt: maxPendingKeys}
+	c := &conflictCheck{table: t, index: x, narrowAt: maxPendingKeys, isRemoved: isRemoved}
 	f.deferred = append(f.deferred, c)
 	return c
 }
@@ -99,7 +106,7 @@ func (c *conflictCheck) run(ctx context.Context, f *foreignKeys) error {
 		differs := func(i int) bool {
 			return current[i].IsNull() != s.row[i].IsNull() || value.Compare(current[i], s.row[i]) != 0
 		}
-		if exists && !slices.ContainsFunc(c.index.Inputs(), differs) {
+		if exists && !slices.ContainsFunc(c.index.Inputs(), differs) && binder.RowAddress(c.table, current) == binder.RowAddress(c.table, s.row) {
 			t := c.table.Computed()
 			columns := t.IndexByID(c.index.ID).Columns
 			return sqlerror.Conflict(c.table, c.index, t.Text(columns, spreadColumns(t, columns, s.parts)), f.validates)
@@ -126,7 +133,7 @@ func (c *conflictCheck) search(ctx context.Context, f *foreignKeys, rows [][]val
 		return err
 	}
 	readLatest := func() error {
-		if err := c.excludeWriters(ctx, f, list); err != nil {
+		if err := c.excludeWriters(ctx, f, list); err != nil || c.isRemoved {
 			return err
 		}
 		return f.tx.ReadUnvalidated(read)
@@ -164,7 +171,10 @@ func (c *conflictCheck) excludeWriters(ctx context.Context, f *foreignKeys, list
 
 // query is search without the locks. Like a keyStatement it pads the list, so that few plans are needed.
 func (c *conflictCheck) query(ctx context.Context, f *foreignKeys, list []suspect) (found []suspect, err error) {
-	const maxRows = 256
+	maxRows := 256
+	if c.index.Inverted() { // the join compares each row with all that the batch has found
+		maxRows = 8
+	}
 	t := c.table.Computed()
 	for chunk := range slices.Chunk(list, maxRows) {
 		s := &keyStatement{f: f, table: c.table, excluded: true}
@@ -172,7 +182,7 @@ func (c *conflictCheck) query(ctx context.Context, f *foreignKeys, list []suspec
 			var address value.Value
 			parts := make([]value.Value, len(c.index.Columns))
 			if i < len(chunk) {
-				address, parts = binder.RowAddress(pickColumns(chunk[i].row, t.Key)), chunk[i].parts
+				address, parts = binder.RowAddress(c.table, chunk[i].row), chunk[i].parts
 			}
 			if i < len(chunk) && c.isProposed {
 				address = value.NewText("")
@@ -197,7 +207,7 @@ func (c *conflictCheck) query(ctx context.Context, f *foreignKeys, list []suspec
 // sql returns the query for the numbers of the conflicting rows of a VALUES list, which has a number, an address and the parts of a key.
 func (c *conflictCheck) sql(rows []string) string {
 	x := c.index
-	conds := []string{"ctid::text <> " + keysAlias + ".column2", cmp.Or(x.Condition, "true")}
+	conds := []string{cmp.Or(x.Condition, "true")}
 	for i, column := range x.Columns {
 		part, operator := "", x.Exclusion().Operators[i]
 		if column < 0 {
@@ -210,6 +220,7 @@ func (c *conflictCheck) sql(rows []string) string {
 		}
 		conds = append(conds, fmt.Sprintf("(%s) %s %s.column%d", part, operator, keysAlias, i+3))
 	}
+	conds = append(conds, "ctid::text <> "+keysAlias+".column2")
 	return fmt.Sprintf("select column1 from (values %s) %s where exists (select from only %s where (%s)) order by 1",
 		strings.Join(rows, ", "), keysAlias, syntax.QuotedTable(c.table), strings.Join(conds, ") and ("))
 }

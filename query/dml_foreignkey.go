@@ -139,10 +139,7 @@ func (f *foreignKeys) AddRow(ctx context.Context, t *catalog.Table, old, next []
 // addReferences queues the checks for the keys that the new version of a row refers to, and the old one did not. It also
 // queues the searches for conflicts.
 func (f *foreignKeys) addReferences(ctx context.Context, t *catalog.Table, old, next []value.Value) error {
-	if next == nil {
-		return nil
-	}
-	if err := f.addConflictChecks(ctx, t, old, next); err != nil || f.ignores(t) {
+	if err := f.addConflictChecks(ctx, t, old, next); err != nil || next == nil || f.ignores(t) {
 		return err
 	}
 	for i := range t.ForeignKeys {

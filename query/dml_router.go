@@ -70,7 +70,10 @@ func (r *router) writerFor(ctx context.Context, t *catalog.Table, e catalog.Even
 	root.st.session.cursors.NoteKeyChanges(c)
 	w := &writer{stageRunner: stageRunner{st: root.st, tx: root.tx, change: c, now: root.now}, command: command, result: root.result, isMember: true}
 	w.triggers = t.TriggersFor(e, true, true, c.Sets)
-	w.initEvents(command.schema, len(related) > 0 && !moves)
+	w.initEvents(command.schema, len(related) > 0)
+	if moves { // see move
+		w.events.foreign = nil
+	}
 	m := &memberWriter{w, r.family.MemberFor(t), r}
 	if c.Conflict != nil {
 		u, err := newUpsert(*w)
@@ -175,10 +178,12 @@ func (r *router) move(ctx context.Context, t *catalog.Table, own changedRow, row
 	if err := m.pending.Append(own.before, m.change.Rows.Columns); err != nil {
 		return err
 	}
-	if err := r.root.command.foreignKeys().addRemovedKeys(ctx, t, own, true); err != nil {
+	next := versionsOf(r.root.change, row).after
+	if err := r.insert(ctx, row, next); err != nil {
 		return err
 	}
-	return r.insert(ctx, row, versionsOf(r.root.change, row).after)
+	own.after = m.Own(next, nil) // as the triggers of the insert have left it
+	return r.root.command.foreignKeys().addRemovedKeys(ctx, t, own, true)
 }
 
 // holds reports whether a row of the member is within its bounds.

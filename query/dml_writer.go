@@ -43,7 +43,7 @@ type writer struct {
 func (w *writer) initEvents(schema *catalog.Schema, references bool) {
 	w.events = rowEvents{table: w.change.Table, position: -1}
 	switch {
-	case !references && !(w.change.New && w.change.Table.HasExclusions()):
+	case !references && !w.change.Table.HasExclusions():
 	case w.command != nil:
 		w.events.foreign = w.command.foreignKeys()
 	default:

@@ -143,6 +143,7 @@ func (c *compiled) listTableLocks(q *plan.Query) {
 		for t := c.change.Table; binder.NamesParent(c.change) && t != nil; t = c.schema.PartitionParent(t) {
 			add(t, lock.Add)
 		}
+		slices.Reverse(c.tableLocks) // DDL begins at the root too
 	}
 	for i := range q.Locks {
 		add(q.Locks[i].Table, lock.RowShare)

@@ -386,6 +386,9 @@ type shardSpans struct {
 
 // groupByShard splits spans at shard boundaries and groups them by shard.
 func (t *Tx) groupByShard(spans []meta.Span) (parts []*shardSpans) {
+	if only := t.soleShard(spans); only != nil {
+		return []*shardSpans{only}
+	}
 	byShard := map[meta.ShardID]*shardSpans{}
 	for _, sp := range spans {
 		for _, at := range t.c.n.Parts(sp) {
@@ -403,10 +406,34 @@ func (t *Tx) groupByShard(spans []meta.Span) (parts []*shardSpans) {
 		}
 	}
 	for _, p := range parts {
-		slices.SortFunc(p.spans, func(a, b meta.Span) int { return strings.Compare(a.Start, b.Start) })
+		slices.SortFunc(p.spans, compareStarts)
 	}
 	return parts
 }
+
+// soleShard is groupByShard for many spans of one shard, without a search for each. It returns nil for others.
+func (t *Tx) soleShard(spans []meta.Span) *shardSpans {
+	const many = 64
+	if len(spans) < many {
+		return nil
+	}
+	all := spans[0]
+	for _, sp := range spans {
+		if sp.End <= sp.Start { // it is empty or has no end
+			return nil
+		}
+		all.Start, all.End = min(all.Start, sp.Start), max(all.End, sp.End)
+	}
+	parts := t.c.n.Parts(all)
+	if len(parts) != 1 || parts[0].Span != all {
+		return nil
+	}
+	spans = slices.Clone(spans)
+	slices.SortFunc(spans, compareStarts)
+	return &shardSpans{shard: parts[0].Shard, span: all, spans: spans}
+}
+
+func compareStarts(a, b meta.Span) int { return strings.Compare(a.Start, b.Start) }
 
 // register records the transaction as open, for status requests. Waiters abort a younger transaction with intents after
 // some milliseconds, which ends deadlocks between intents and the validation of reads. At ReadCommitted few reads are

@@ -1,6 +1,7 @@
 package backup_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -40,5 +41,21 @@ func TestRestoreConstraints(t *testing.T) {
 		fails(other[0], "insert into c values (200, 1, 1)", sqlstate.CheckViolation)
 		fails(other[0], "insert into c values (2, 2, 1)", sqlstate.ForeignKeyViolation)
 		fails(other[0], "delete from p", sqlstate.ForeignKeyViolation)
+	})
+}
+
+// A parent is restored with its partitions, which get valid names of their own.
+func TestRestorePartitionedTable(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		e := boot(t, 1, 1)[0]
+		ask(t, e, "create schema s", "create table p (id serial, k int) partition by list (k)", "create table one partition of p for values in (1)",
+			"create table s.one partition of p for values in (2)", "create table "+strings.Repeat("n", 63)+" partition of p default", "insert into p (k) values (1), (2), (3)")
+		dir := t.TempDir()
+		_, err := backup.Create(t.Context(), e, dir, backup.CreateOptions{})
+		require.NoError(t, err)
+		_, err = backup.Restore(t.Context(), e, open(t, dir), backup.RestoreOptions{Table: "p", As: "old"})
+		require.NoError(t, err)
+		ask(t, e, "drop table p", "insert into old (k) values (3)", `do $$ begin
+			assert (select (count(distinct id), count(distinct tableoid), max(length(tableoid::regclass::text)))::text from old) = '(4,3,63)'; end $$`)
 	})
 }

@@ -47,7 +47,7 @@ var workloads = map[scenario.Workload]func(w *world) workload{
 	},
 	scenario.Totals:     func(*world) workload { return new(totals) },
 	scenario.Unique:     func(*world) workload { return unique{} },
-	scenario.Bookings:   func(*world) workload { return bookings{} },
+	scenario.Bookings:   func(w *world) workload { return bookings{[]string{"", "deferrable initially deferred"}[w.Seed%2]} },
 	scenario.Sequence:   func(*world) workload { return &sequence{drawn: map[int64]bool{}} },
 	scenario.Inserts:    func(*world) workload { return &batches{table: "inserted", write: insertBatch} },
 	scenario.Copy:       func(*world) workload { return &batches{table: "copied", write: copyBatch} },

@@ -8,16 +8,16 @@ import (
 )
 
 // bookings lets guests book, move and cancel stays at all isolation levels. An exclusion constraint keeps two from having a room at once.
-type bookings struct{}
+type bookings struct{ timing string }
 
 const exclusionViolation sqlstate.Code = "23P01"
 
-func (bookings) setup(ctx context.Context, c *client) error {
+func (b bookings) setup(ctx context.Context, c *client) error {
 	if err := c.exec(ctx, "create extension btree_gist"); err != nil {
 		return err
 	}
 	return c.exec(ctx, fmt.Sprintf(`create table stays (id int primary key, room int, during int4range, exclude using gist (room with =, during with &&) %s)
-		shard by hash (id) buckets 3`, oneOf(c, "", "deferrable initially deferred")))
+		shard by hash (id) buckets 3`, b.timing))
 }
 
 func (bookings) expects(code sqlstate.Code) bool {

@@ -255,16 +255,21 @@ func (s *source) storedKeys(t *catalog.Table) (list []storedKey) {
 	if s.family == nil {
 		return []storedKey{keyOf(t, s.columns)}
 	}
-	oid := s.columns[s.family.OIDColumn()]
 	for _, m := range s.family.Members {
 		k := keyOf(m.Table, inMemberOrder(m, s.columns))
-		if first := k.parts[0]; len(s.family.Members) > 1 {
-			isOwn := &plan.Expr{Op: plan.Compare, Type: plan.Boolean, Args: []*plan.Expr{plan.ColumnRef(oid.id, oid.typ), {Op: plan.Constant, Type: oid.typ, Value: m.OID}}}
-			k.parts[0] = &plan.Expr{Op: plan.Case, Type: first.Type, Args: []*plan.Expr{isOwn, first, {Op: plan.Constant, Type: first.Type}}}
+		if len(s.family.Members) > 1 {
+			k.parts[0] = s.ifMember(m, k.parts[0])
 		}
 		list = append(list, k)
 	}
 	return list
+}
+
+// ifMember returns e for the rows of one member, and null for the others.
+func (s *source) ifMember(m *inheritance.Member, e *plan.Expr) *plan.Expr {
+	oid := s.columns[s.family.OIDColumn()]
+	isOwn := &plan.Expr{Op: plan.Compare, Type: plan.Boolean, Args: []*plan.Expr{plan.ColumnRef(oid.id, oid.typ), {Op: plan.Constant, Type: oid.typ, Value: m.OID}}}
+	return &plan.Expr{Op: plan.Case, Type: e.Type, Args: []*plan.Expr{isOwn, e, {Op: plan.Constant, Type: e.Type}}}
 }
 
 // identity returns columns that tell the rows of a table's source apart. The first is never null.

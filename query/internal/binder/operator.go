@@ -82,6 +82,9 @@ func (b *binder) operator(s *scope, x *pgquery.A_Expr) (*plan.Expr, error) {
 
 // binaryOperator binds a built-in operator by its name. left is nil for a prefix operator.
 func (b *binder) binaryOperator(name string, left, right *plan.Expr, at int) (*plan.Expr, error) {
+	if err := refusePageRange(name, left, right, at); err != nil {
+		return nil, err
+	}
 	if likes[name] != "" && left != nil {
 		return b.like(name, left, right, at)
 	}

@@ -4,7 +4,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/inheritance"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -55,7 +57,7 @@ func (b *binder) withSystemColumns(rel plan.Rel, sources []*source, table uint32
 		case c.name == tableOID:
 			e.Value = value.NewInt(value.Int8, int64(table))
 		case c.name == rowAddress && src.table != nil && rel != noRows:
-			e = &plan.Expr{Op: plan.Call, Type: e.Type, Func: rowAddressFunction(), Args: src.identity()}
+			e = &plan.Expr{Op: plan.Call, Type: e.Type, Func: rowAddressFunction(), Args: src.addressParts()}
 			column.from.Table = table // it shows the key, so it needs SELECT on the table
 		case c.name == rowAddress || !isSystem:
 			continue
@@ -68,10 +70,51 @@ func (b *binder) withSystemColumns(rel plan.Rel, sources []*source, table uint32
 
 func rowAddressFunction() *function.Scalar { return function.Scalars("row address")[0] }
 
-// RowAddress returns the ctid of the row with a primary key, as a scan of ONLY its table shows it.
-func RowAddress(key []value.Value) value.Value {
-	v, _ := rowAddressFunction().Call(key) // never fails
+// RowAddress returns the ctid of a row.
+func RowAddress(t *catalog.Table, row []value.Value) value.Value {
+	parts := []value.Value{oidOf(t)}
+	for _, i := range t.Key {
+		parts = append(parts, row[i])
+	}
+	v, _ := rowAddressFunction().Call(parts) // never fails
 	return v
+}
+
+func oidOf(t *catalog.Table) value.Value { return value.NewInt(value.Int8, int64(system.TableOID(t))) }
+
+// addressParts returns the OID and the key of the table that stores a row, with nulls in between. They do not depend on how it is reached.
+func (s *source) addressParts() []*plan.Expr {
+	if s.family == nil {
+		return append([]*plan.Expr{{Op: plan.Constant, Type: mustType("oid"), Value: oidOf(s.table)}}, s.identity()...)
+	}
+	members := s.family.Members
+	hasOtherKey := func(m *inheritance.Member) bool {
+		return !slices.EqualFunc(m.Table.Key, members[0].Table.Key, func(i, j int) bool { return m.Places[i] == members[0].Places[j] })
+	}
+	parts := s.identity()
+	if !slices.ContainsFunc(members, hasOtherKey) {
+		return parts
+	}
+	parts = parts[:1]
+	for _, m := range members {
+		for _, i := range m.Table.Key {
+			c := s.columns[m.Places[i]]
+			parts = append(parts, s.ifMember(m, plan.ColumnRef(c.id, c.typ)))
+		}
+	}
+	return parts
+}
+
+var addressOID = mustType("tid").OID
+
+// refusePageRange returns an error if an operator orders a ctid and a literal, which would mean a page of PostgreSQL.
+func refusePageRange(name string, left, right *plan.Expr, at int) error {
+	isAddress := left.Type.OID == addressOID || right.Type.OID == addressOID
+	if isAddress && slices.Contains([]string{"<", "<=", ">", ">="}, name) && left.Sub == nil && right.Sub == nil &&
+		(len(plan.ExprColumns(left)) == 0 || len(plan.ExprColumns(right)) == 0) {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "a range of ctid is not supported").With("", "Use a range of the primary key.").At(at)
+	}
+	return nil
 }
 
 // addTableOID adds the column tableoid to the row that a change returns, if the statement names it.

@@ -3,6 +3,7 @@ package catalogcache
 import (
 	"context"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -34,12 +35,23 @@ func (c archiveCatalog) reserveTables(ctx context.Context, tx *txn.Tx, b catalog
 	for i := 1; err == nil && i < len(tree); i++ {
 		as := nameInBackup(tree[i])
 		if note.Table.QualifiedName() != tree[0].QualifiedName() {
-			as = nameInBackup(note.Table) + "_" + strings.TrimPrefix(tree[i].Name, tree[0].Name+"_")
+			as = note.Table.SchemaName() + "." + note.freeName(strings.TrimPrefix(tree[i].Name, tree[0].Name+"_"))
 		}
 		note.Descendants = append(note.Descendants, nil)
 		note.Descendants[i-1], err = reserve(nameInBackup(tree[i]), as)
 	}
 	return list, err
+}
+
+// freeName returns a name for the next descendant: that of the table with a suffix, and with a number if that is too long or repeated.
+func (n *restoredNote) freeName(suffix string) string {
+	const maxBytes = 63
+	name := n.Table.Name + "_" + suffix
+	if len(name) <= maxBytes && !slices.ContainsFunc(n.Descendants, func(t *catalog.Table) bool { return t.Name == name }) {
+		return name
+	}
+	number := "_" + strconv.Itoa(len(n.Descendants)+1)
+	return strings.ToValidUTF8(name[:min(len(name), maxBytes-len(number))], "") + number
 }
 
 // publishTables creates the tables that reserveTables has reserved, and links them as they were.

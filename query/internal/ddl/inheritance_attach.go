@@ -172,7 +172,11 @@ func (ch *Change) detach(ctx context.Context, schema *catalog.Schema, parent, ol
 		return err
 	}
 	for _, r := range schema.ReferencesTo(parent.QualifiedName()) { // no row may refer to one that leaves
-		if err == nil && !r.Unvalidated {
+		if err == nil { // a writer with an earlier snapshot would still find it
+			from := schema.Table(r.From.QualifiedName())
+			schema, err = schema.Alter(tx, from, from.Copy())
+		}
+		if err == nil {
 			err = ch.validateRows(ctx, tx, schema, r.From, []uint16{r.ID})
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/internal/tablelock"
+	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/lock"
 )
@@ -71,6 +72,12 @@ func (ch *Change) namedLocks(schema *catalog.Schema) (list []tablelock.Request) 
 		add(named(n.GetRefreshMatViewStmt().Relation), lock.TableExclusive)
 	case n.GetRefreshMatViewStmt() != nil:
 		add(named(n.GetRefreshMatViewStmt().Relation), lock.KeyExclusive)
+	case n.GetDropStmt().GetRemoveType() == pgquery.ObjectType_OBJECT_TABLE:
+		for _, object := range n.GetDropStmt().Objects {
+			if t := schema.Table(schema.Lookup(parse.QualifiedName(object.GetList().GetItems()))); t != nil {
+				add(schema.PartitionParent(t), lock.KeyExclusive)
+			}
+		}
 	case n.GetDropStmt().GetConcurrent():
 		add(ch.tableOfDroppedIndex(schema), lock.ShareUpdateExclusive)
 	case n.GetDropStmt().GetRemoveType() == pgquery.ObjectType_OBJECT_INDEX:

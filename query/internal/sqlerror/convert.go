@@ -132,7 +132,7 @@ func abortedError(a *txn.AbortedError, schema *catalog.Schema) error {
 	}
 	t, index, key := schema.Describe(a.Key)
 	if t == nil {
-		return err.With("The row belongs to a table that was just created or dropped.", hint)
+		return err.With("The key belongs to an exclusion constraint, or to a table that was just created or dropped.", hint)
 	}
 	cause := "was changed by another transaction"
 	switch a.Reason {

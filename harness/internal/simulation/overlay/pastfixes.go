@@ -35,6 +35,9 @@ var pastFixes = []pastFix{
 	{"large-record-stays", map[string][]edit{ // 8db1ecf3
 		"txn/internal/server/keylessrecords.go": {returnIfUndone("Leaseholder.queueKeylessRecord", "")},
 	}},
+	{"double-booking", map[string][]edit{
+		"query/dml_exclusion.go": {returnIfUndone("conflictCheck.excludeWriters", "nil")},
+	}},
 	{"broken-link", map[string][]edit{
 		"cluster/relay.go": {returnIfUndone("Node.findRelay", "")},
 	}},
