@@ -229,7 +229,7 @@ func (c *Copy) bindTable(ctx context.Context, st *statement, s *pgquery.CopyStmt
 	if tx := c.s.block.tx; tx.PerStatement() {
 		ignoreBackfills(tx, []*catalog.Table{c.table})
 	}
-	if len(c.table.ForeignKeys) > 0 { // also of rows that are written in parts
+	if len(c.table.ForeignKeys) > 0 && !c.table.ForeignKeysOff { // also of rows that are written in parts
 		c.frozen = false
 		if err := holdVersions(c.s.block.tx, heldTables(c.s.block.tx, schema.Related(c.table), []*catalog.Table{c.table})); err != nil {
 			return err

@@ -35,6 +35,7 @@ const linkedObjects = `create schema app; create sequence tickets; create sequen
 	create table parts (a int primary key, b int references first) partition by list (a); create table app.part partition of parts default;
 	create policy some_rows on child using (twice(n) > 1); create statistics pairs on id, n from child;
 	create constraint trigger late after insert on child for each row execute function noop();
+	create view grouped as select id, n from child group by id;
 	create index partial on child (lower(name)) where n > 5;
 	create trigger noop after insert on child for each row execute function noop();
 	create view names as select name, 'tickets'::regclass::text from first; create materialized view app.counts as select count(*) from names;

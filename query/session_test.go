@@ -141,7 +141,7 @@ func TestErrors(t *testing.T) {
 			{"create index on people using gist (name)", `data type text has no default operator class for access method "gist" (SQLSTATE 42704)`, "Extension btree_gist has one."},
 			{"create table x (a int) tablespace y", "TABLESPACE is not supported (SQLSTATE 0A000, at character 14)", ""},
 			{"create table x (a text collate \"de_DE\")", `collation "de_DE" is not supported (SQLSTATE 0A000, at character 24)`, ""},
-			{"create table x (a int primary key deferrable)", "DEFERRABLE is not supported (SQLSTATE 0A000, at character 23)", ""},
+			{"create table x (a int primary key deferrable)", "a DEFERRABLE primary key is not supported (SQLSTATE 0A000, at character 23)", ""},
 			{"select * from people tablesample system (random())", "a volatile argument of TABLESAMPLE is not supported (SQLSTATE 0A000, at character 42)", ""},
 			{"select 'ä', id = 'y' from people", `invalid input syntax for type integer: "y" (SQLSTATE 22P02, at character 18)`, ""},
 			{"select id from people where id = -1 or id = 'y'", `invalid input syntax for type integer: "y" (SQLSTATE 22P02, at character 45)`, ""},

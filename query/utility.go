@@ -122,5 +122,5 @@ func errUnsupported(n *pgquery.Node) error {
 	}
 	return sqlstate.New(sqlstate.FeatureNotSupported, "%s is not supported", command).
 		With("The supported statements are SELECT, VALUES, INSERT, UPDATE, DELETE, MERGE, TRUNCATE, COPY, CREATE, ALTER and DROP of tables, views, indexes, sequences, "+
-			"types, domains, functions, procedures, triggers, schemas, databases and roles, GRANT, DO, CALL, LISTEN, transactions, cursors, SET and SHOW.", "")
+			"types, domains, functions, procedures, triggers, policies, extensions, schemas, databases and roles, COMMENT, GRANT, DO, CALL, LISTEN, transactions, cursors, SET and SHOW.", "")
 }

@@ -38,6 +38,12 @@ func rowEstimate(w *pgCatalog, a values) (value.Value, error) {
 	case o == nil:
 	case o.sequence != nil:
 		rows = 1
+	case o.table != nil && o.index == nil && o.table.IsPartitioned():
+		for _, child := range w.schema.Children(o.table.Table) {
+			if own, _ := rowEstimate(w, values{value.NewInt(value.Int8, int64(TableOID(child))), a[1]}); own.Float() >= 0 {
+				rows = max(rows, 0) + own.Float()
+			}
+		}
 	case o.table != nil && (o.index == nil || o.index.stored == nil || o.index.stored.Condition == ""):
 		id, n := string(binary.BigEndian.AppendUint32(nil, o.table.ID)), len(fact)/estimateBytes
 		entry := func(i int) string { return fact[i*estimateBytes:][:estimateBytes] }

@@ -7,6 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/boundsql"
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/internal/syntaxtree"
 	"github.com/phantomdb/phantomdb/query/parse"
@@ -213,9 +214,23 @@ func fillViewDepend(w *pgCatalog, add func(row)) {
 				if oid := w.relationOID(catalog.QualifiedName(r.Schemaname, r.Relname)); oid != 0 && !there[oid] {
 					there[oid] = true
 					add(row{"classid": rules, "objid": t.ruleOID(), "refclassid": class, "refobjid": oid, "deptype": "n"})
+					w.fillKeyDepend(t, w.tableByOID(oid), add)
 				}
 			}
 			return true
 		})
+	}
+}
+
+// fillKeyDepend adds the dependency of a view on the primary key by which it groups a table, which may be nil. pg_dump then creates the
+// key first.
+func (w *pgCatalog) fillKeyDepend(view, t *table, add func(row)) {
+	if t == nil || !strings.Contains(view.View.Query, "GROUP BY") {
+		return
+	}
+	for _, x := range t.indexes {
+		if x.primary && boundsql.ViewNeedsKey(w.schema.WithoutSearchPath(), view.Table, t.Table) {
+			add(dependency(address{"pg_rewrite", view.ruleOID(), 0}, address{"pg_constraint", x.asConstraint().oid, 0}, dependsNormally))
+		}
 	}
 }

@@ -100,6 +100,13 @@ func BindAlter(schema *catalog.Schema, sql string, s *pgquery.AlterTableStmt) (*
 	// transaction.
 	if b.rewrite.needed || (a.Build.Name != "" || keyChanges) && len(s.Cmds) > 1 {
 		a.Build, a.Rewrites, a.values = catalog.Index{}, true, b.rewrite.values
+		a.Table.Sequences = slices.DeleteFunc(slices.Clone(a.Table.Sequences), func(o catalog.OwnedSequence) bool {
+			isDropped := a.Table.Columns[o.Column].Dropped()
+			if isDropped { // only a change in place drops it by itself
+				a.Disowned = append(a.Disowned, o.Sequence)
+			}
+			return isDropped
+		})
 	}
 	return a, nil
 }
@@ -327,6 +334,9 @@ func (b *ddlBinder) addPrimary(t *catalog.Table, con *pgquery.Constraint) error 
 		t.Columns[old], t.Key = catalog.Column{Type: t.Columns[old].Type, Hidden: true, WasKey: true}, nil
 	}
 	_, err := b.createKey(t, con)
+	if err == nil {
+		b.freeKeyName(t)
+	}
 	return err
 }
 

@@ -63,3 +63,14 @@ func (b *ddlBinder) nameTakenFor(t *catalog.Table) func(name string) bool {
 func isIndexName(t *catalog.Table, name string) bool {
 	return t.HasPrimaryKey() && name == t.KeyName() || slices.ContainsFunc(t.Indexes, func(x catalog.Index) bool { return x.Name == name })
 }
+
+// freeKeyName gives a new primary key without a name another one than its usual if that is taken, as after the rename of a table.
+func (b *ddlBinder) freeKeyName(t *catalog.Table) {
+	if t.Primary != "" || !t.HasPrimaryKey() {
+		return
+	}
+	name := catalog.QualifiedName(t.Namespace, t.KeyName())
+	if owner := b.schema.IndexedTable(name); b.schema.IsNameTaken(name) && (owner == nil || owner.Name != t.Name) {
+		t.Primary = freeName(t.Name, "", "pkey", b.nameTakenFor(t))
+	}
+}

@@ -121,6 +121,7 @@ func (b *ddlBinder) createTable(s *pgquery.CreateStmt) (*catalog.Table, error) {
 	if err != nil {
 		return nil, err
 	}
+	b.freeKeyName(t)
 	t.MarkAllValid() // there are no rows yet
 	return t, CheckPartitioned(t)
 }

@@ -10,6 +10,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/boundsql"
 	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/parse"
@@ -274,6 +275,8 @@ func bindStoredQuery(schema *catalog.Schema, v *catalog.Table) (*binder, *pgquer
 	b.resolveOriginals()
 	return b, q, err
 }
+
+func init() { boundsql.ViewNeedsKey = ViewNeedsKey }
 
 // ViewNeedsKey reports whether a view relies on the primary key of t: it groups by the key, and returns other columns.
 func ViewNeedsKey(schema *catalog.Schema, v, t *catalog.Table) bool {

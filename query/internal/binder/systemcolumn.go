@@ -109,7 +109,7 @@ var addressOID = mustType("tid").OID
 
 // refusePageRange returns an error if an operator orders a ctid and a literal, which would mean a page of PostgreSQL.
 func refusePageRange(name string, left, right *plan.Expr, at int) error {
-	isAddress := left.Type.OID == addressOID || right.Type.OID == addressOID
+	isAddress := left != nil && (left.Type.OID == addressOID || right.Type.OID == addressOID)
 	if isAddress && slices.Contains([]string{"<", "<=", ">", ">="}, name) && left.Sub == nil && right.Sub == nil &&
 		(len(plan.ExprColumns(left)) == 0 || len(plan.ExprColumns(right)) == 0) {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "a range of ctid is not supported").With("", "Use a range of the primary key.").At(at)

@@ -22,3 +22,6 @@ type Expression struct {
 var Print = func(_ *catalog.Schema, e Expression) string {
 	return storedsql.Style{Domain: e.Domain != nil}.Reformat(e.SQL)
 }
+
+// ViewNeedsKey reports whether a view relies on the primary key of a table. In a program without the binder it is false.
+var ViewNeedsKey = func(_ *catalog.Schema, _, _ *catalog.Table) bool { return false }

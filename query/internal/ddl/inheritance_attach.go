@@ -179,6 +179,9 @@ func (ch *Change) detach(ctx context.Context, schema *catalog.Schema, parent, ol
 		if err == nil {
 			err = ch.validateRows(ctx, tx, schema, r.From, []uint16{r.ID})
 		}
+		if sqlstate.Of(err) == sqlstate.ForeignKeyViolation {
+			return sqlstate.New(sqlstate.ForeignKeyViolation, "removing partition %q violates foreign key constraint %q", old.Name, r.Name)
+		}
 	}
 	return err
 }

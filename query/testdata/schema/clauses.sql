@@ -42,6 +42,16 @@ create trigger each_event after insert on events for each row execute function i
 alter trigger each_event on events rename to any_event;
 set autovacuum_max_workers = 1;
 set log_statement = 'none';
+create table swapped (id int primary key, name text);
+alter table swapped rename to swapped_1;
+create table swapped (like swapped_1 including all);
+alter table swapped rename to swapped_2;
+create table swapped (old serial primary key, id int, name text);
+alter table swapped drop old, add primary key (id);
+create view grouped as select id, name from swapped group by id;
+insert into events values (1), (2);
+analyze events;
+select reltuples from pg_class where relname = 'events';
 select 'copy the database';
 insert into positive values (-1);
 select relname, relpersistence, relreplident, reloptions from pg_class where relnamespace = 'public'::regnamespace and relkind <> 'S' order by 1;

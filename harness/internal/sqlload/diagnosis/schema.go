@@ -103,7 +103,7 @@ func ReadSchema(ctx context.Context, conn *pgconn.PgConn) (*Schema, error) {
 	s := &Schema{byName: map[trace.Relation]*Table{}, names: map[string]bool{}, IsPhantomDB: sqladdress.IsPhantomDB(results["select version()"][0][0])}
 	optional := []string{changesQuery, partitionsQuery, trigramsQuery}
 	if s.IsPhantomDB {
-		optional = []string{changesQuery, shardingQuery}
+		optional = append(optional, shardingQuery)
 	}
 	for _, sql := range optional {
 		results[sql], _ = sqlrows.Query(ctx, conn, sql)
