@@ -3,6 +3,7 @@ package query_test
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -19,7 +20,7 @@ func TestWaitsForPartitionsAndExclusions(t *testing.T) {
 		{"insert into e values ('[2,3)') on conflict do nothing", "delete from e", "select 1"},
 		{"insert into p values (5, 1)", "drop table p2", "table p"},
 	} {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			a, b := partitionsAndExclusions(t)
 			play(t, a, []step{{"begin isolation level read committed", nil}, {c.open, nil}})
 			done := make(chan error, 1)
@@ -56,4 +57,31 @@ func partitionsAndExclusions(t *testing.T) (a, b *query.Session) {
 		{"create table e (r int4range, exclude using gist (r with &&))", nil}, {"insert into e values ('[1,5)')", nil},
 	})
 	return a, b
+}
+
+// At READ COMMITTED a statement that has waited for the delete of its key can write the same entries of an index again.
+func TestReinsertAfterWaitingForDelete(t *testing.T) {
+	for _, sql := range []string{
+		"insert into t values (1, 7)", "insert into t values (1, 7), (3, 7) on conflict do nothing", "update t set id = 1 where id = 2",
+		"insert into t values (2, 7) on conflict (id) do update set id = 1",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			e := boot(t, 1, 1).engines[0]
+			a, b := e.Session(), e.Session()
+			play(t, a, []step{
+				{"create table t (id int primary key, v int)", nil}, {"create index on t (v)", nil}, {"insert into t values (1, 7), (2, 7)", nil},
+				{"begin isolation level read committed", nil}, {"delete from t where id = 1", nil},
+			})
+			play(t, b, []step{{"begin isolation level read committed", nil}})
+			done := make(chan error, 1)
+			go func() {
+				_, err := b.Run(t.Context(), sql)
+				done <- err
+			}()
+			time.Sleep(time.Second)
+			play(t, a, []step{{"commit", nil}})
+			require.NoError(t, <-done, sql)
+			play(t, b, []step{{"commit", nil}, {"select min(id) from t where v = 7", []string{"1"}}})
+		})
+	}
 }

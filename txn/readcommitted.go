@@ -103,6 +103,12 @@ func (t *Tx) hasLockedSnapshot(key string, mode lock.Mode) bool {
 	return g.mode.Join(mode) == g.mode && g.since <= t.at
 }
 
+// HasLockedLater reports whether a locked key has a version above the statement's snapshot.
+func (t *Tx) HasLockedLater(key string) bool {
+	since := t.locks.guards[key].since
+	return since != protocol.Unguarded && since > t.at
+}
+
 // notePoint adds a key to the read set, unless the transaction began at ReadCommitted and has locked it: its guard
 // is validated instead.
 func (t *Tx) notePoint(key string) {

@@ -51,8 +51,25 @@ func checkNewKeys(ctx context.Context, tx *txn.Tx, t *catalog.Table, keys []stri
 	if err := tx.PrefetchAbsent(ctx, ids); err != nil || len(named) == 0 {
 		return tx, err
 	}
-	taken, err := tx.LockNew(ctx, named)
+	taken, err := lockNew(ctx, tx, t, named)
 	return lockedStore{tx, taken}, err
+}
+
+// lockNew is txn.Tx.LockNew for keys of a table. If a row was deleted since the snapshot, so were its entries, which the new row may have
+// too. That is no conflict: entries that are not unique follow from their row.
+func lockNew(ctx context.Context, tx *txn.Tx, t *catalog.Table, keys []string) (taken map[string]bool, err error) {
+	taken, err = tx.LockNew(ctx, keys)
+	if len(t.Indexes) == 0 || !slices.ContainsFunc(keys, func(key string) bool { return !taken[key] && tx.HasLockedLater(key) }) {
+		return taken, err
+	}
+	for _, x := range t.Indexes {
+		if !x.Unique {
+			for _, span := range t.IndexSpans(x.ID) {
+				tx.WriteBlindly(span.Start, span.End)
+			}
+		}
+	}
+	return taken, err
 }
 
 // hasHiddenKey reports whether a table was declared without a primary key.

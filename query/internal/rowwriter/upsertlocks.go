@@ -19,6 +19,7 @@ import (
 // UpsertLocks locks what INSERT ... ON CONFLICT inserts. The row that DO UPDATE changes is locked when it is read: see
 // GetToUpdate.
 type UpsertLocks struct {
+	t       *catalog.Table
 	d       *WriteBuffer
 	updates bool // the statement has DO UPDATE
 	rows    []proposedRow
@@ -37,7 +38,7 @@ func (d *WriteBuffer) BeginUpsertLocks(ctx context.Context, t *catalog.Table, ar
 	if d.locks = !d.OmitsLocks && (d.Tx.PerStatement() || lockwait.HasTimeout(ctx) && updates); !d.locks {
 		return nil, nil
 	}
-	l := &UpsertLocks{d: d, updates: updates, rows: proposedRows(t, arbiters, rows)}
+	l := &UpsertLocks{t: t, d: d, updates: updates, rows: proposedRows(t, arbiters, rows)}
 	var keys []string
 	others := false
 	for _, r := range l.rows {
@@ -114,7 +115,7 @@ func (l *UpsertLocks) LockFrom(ctx context.Context, i int) error {
 			run, keys, r.keys = append(run, *r), append(keys, r.keys...), nil
 		}
 	}
-	taken, err := l.d.lockNewKeys(ctx, keys)
+	taken, err := l.d.lockNewKeys(ctx, l.t, keys)
 	if err != nil {
 		return err
 	}
@@ -136,12 +137,12 @@ func (l *UpsertLocks) LockFrom(ctx context.Context, i int) error {
 }
 
 // lockNewKeys locks keys that the statement is about to insert. At READ COMMITTED it returns which of them have a value now.
-func (d *WriteBuffer) lockNewKeys(ctx context.Context, keys []string) (taken map[string]bool, err error) {
+func (d *WriteBuffer) lockNewKeys(ctx context.Context, t *catalog.Table, keys []string) (taken map[string]bool, err error) {
 	if !d.Tx.PerStatement() {
 		return nil, lockwait.LockAll(ctx, d.Tx, keys, lock.Exclusive)
 	}
 	err = lockwait.Await(ctx, func(ctx context.Context) (err error) {
-		taken, err = d.Tx.LockNew(ctx, keys)
+		taken, err = lockNew(ctx, d.Tx, t, keys)
 		return err
 	})
 	for key, exists := range taken {
@@ -170,7 +171,7 @@ func (d *WriteBuffer) lockChangedKeys(ctx context.Context, t *catalog.Table, old
 	}
 	err := lockwait.LockAll(ctx, d.Tx, removed, lock.KeyExclusive)
 	if err == nil {
-		_, err = d.lockNewKeys(ctx, uniqueKeys(next, old))
+		_, err = d.lockNewKeys(ctx, t, uniqueKeys(next, old))
 	}
 	return err
 }
