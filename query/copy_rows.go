@@ -57,17 +57,16 @@ func (c *Copy) writing(ctx context.Context) context.Context {
 }
 
 // completeRows sets the generated columns of new rows, and checks their domains.
-func (stage *stageRunner) completeRows(ctx context.Context, t *catalog.Table, rows [][]value.Value) error {
-	s, now := stage.st.session, stage.now
+func (s *stageRunner) completeRows(ctx context.Context, t *catalog.Table, rows [][]value.Value) error {
 	if !t.CompletesRows() || len(rows) == 0 {
 		return nil
 	}
-	style := s.settings.Now().TextStyle()
+	style := s.st.session.settings.Now().TextStyle()
 	compiled := t.Derive(style.Key("completion"), func() any { return compileCompletion(t, style) }).(*compiledCompletion) //nolint:forcetypeassert // the callback returns this type
 	if compiled.err != nil || len(compiled.columns) == 0 {
 		return compiled.err
 	}
-	in := exec.Input{Now: now, Bucket: -1, Calls: compiled.calls}
+	in := exec.Input{Now: s.now, Bucket: -1, Calls: compiled.calls}
 	computed := make([][]value.Value, len(rows))
 	if err := compiled.program.Eval(ctx, &in, rows, computed); err != nil {
 		return err

@@ -123,7 +123,8 @@ func checkSetConstraint(schema *catalog.Schema, r *pgquery.RangeVar, deferred bo
 			if !ok || t.SchemaName() != path[i] {
 				continue
 			}
-			if found = true; deferred && !timing.deferrable {
+			found = true
+			if deferred && !timing.deferrable {
 				return sqlstate.New(sqlstate.WrongObjectType, "constraint %q is not deferrable", r.Relname)
 			}
 		}

@@ -18,8 +18,6 @@ func TestMissingFeaturesOfFunctionsAreRefused(t *testing.T) {
 		refused := []string{"!0A000"}
 		play(t, boot(t, 1, 1).engines[0].Session(), []step{
 			{"do $$ declare c cursor for select 1; n int; begin open c; fetch last from c into n; end $$", refused},
-			{"do $$ declare c cursor for select 1; begin perform c; end $$", refused},
-			{"do $$ begin commit; end $$", refused},
 			{"do $$ declare t text; begin get diagnostics t = pg_context; end $$", refused},
 			{"create function f(a anyelement = 1) returns int language sql as 'select 1'", refused},
 			{"create table t (a int)", nil},

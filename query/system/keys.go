@@ -179,6 +179,9 @@ func (s *ownerSearch) addDependents(oid uint32) {
 		addUsersOf(&t.object)
 		for _, x := range t.indexes {
 			addUsersOf(&x.object)
+			if x.primary && oid == constraintOffset+x.oid { // a view may group by it
+				s.addTerm(schemaindex.OfWord(storedsql.WordOf(t.name)))
+			}
 		}
 		s.addTerm(schemaindex.References.Text(t.QualifiedName()))
 		s.addTerm(schemaindex.Parent.Text(t.QualifiedName()))

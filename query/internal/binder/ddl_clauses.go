@@ -34,7 +34,8 @@ func withoutOption(list []string, name string) []string {
 
 // withOption returns a copy of a list of name=value after the SET or RESET of one.
 func withOption(list []string, d *pgquery.DefElem, reset bool) ([]string, error) {
-	if list = withoutOption(list, d.Defname); reset {
+	list = withoutOption(list, d.Defname)
+	if reset {
 		return list, nil
 	}
 	text, err := deparseOption(d)
@@ -56,7 +57,8 @@ func applyStorageOptions(t *catalog.Table, options []*pgquery.Node, reset bool) 
 			}
 		case d.Defname == "autovacuum_enabled":
 			enabled, err := isOptionOn(d)
-			if t.ManualStatistics = !enabled && !reset; err != nil {
+			t.ManualStatistics = !enabled && !reset
+			if err != nil {
 				return err
 			}
 			if t.Clauses == nil && optionWord(d) == "off" { // that is how ManualStatistics alone is shown
@@ -78,7 +80,8 @@ func setTableClause(t *catalog.Table, command *pgquery.AlterTableCmd) error {
 	if name := command.Name + identity.GetName(); t.HasPrimaryKey() && name == t.KeyName() {
 		index = 1
 	} else if i := slices.IndexFunc(t.Indexes, func(x catalog.Index) bool { return x.Name == name }); i >= 0 {
-		if index = t.Indexes[i].ID + 1; identity != nil && !t.Indexes[i].Unique {
+		index = t.Indexes[i].ID + 1
+		if identity != nil && !t.Indexes[i].Unique {
 			return sqlstate.New(sqlstate.WrongObjectType, "cannot use non-unique index %q as replica identity", name)
 		}
 	} else if name != "" {
@@ -140,7 +143,8 @@ func setColumnClause(t *catalog.Table, command *pgquery.AlterTableCmd) error {
 // alterIndex binds an ALTER INDEX.
 func (b *ddlBinder) alterIndex(s *pgquery.AlterTableStmt) (a *Alteration, err error) {
 	t := b.schema.IndexedTable(relationName(b.schema, s.Relation))
-	if a = new(Alteration); t == nil && !s.MissingOk {
+	a = new(Alteration)
+	if t == nil && !s.MissingOk {
 		return nil, sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", s.Relation.Relname).At(b.positionOf(s.Relation.Location))
 	}
 	for i := 0; t != nil && err == nil && i < len(s.Cmds); i++ {

@@ -34,7 +34,8 @@ func (b *ddlBinder) setStandardBody(f *catalog.Function, body *pgquery.Node) err
 	for i, n := range statements {
 		if r := n.GetReturnStmt(); r != nil {
 			text, err := deparse(r.Returnval)
-			if texts[i] = "SELECT " + text; err != nil {
+			texts[i] = "SELECT " + text
+			if err != nil {
 				return err
 			}
 			continue

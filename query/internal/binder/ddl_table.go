@@ -186,7 +186,11 @@ func (b *ddlBinder) createColumns(t *catalog.Table, elements []*pgquery.Node) (k
 		}
 		err := declareColumn(t, n.GetColumnDef().Colname, func(inherited *catalog.Column) error {
 			more, err := b.createColumn(t, n.GetColumnDef(), inherited)
-			keys = append(keys, more...)
+			if keys == nil { // most tables have one
+				keys = more
+			} else {
+				keys = append(keys, more...)
+			}
 			return err
 		})
 		if err != nil {

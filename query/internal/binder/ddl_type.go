@@ -159,7 +159,8 @@ func BindAlterComposite(schema *catalog.Schema, sql string, t *catalog.Type, s *
 		if err != nil {
 			return err
 		}
-		if bound[0].Name = name; t.IsTypeOf(bound[0].Type) {
+		bound[0].Name = name
+		if t.IsTypeOf(bound[0].Type) {
 			return sqlstate.New(sqlstate.InvalidTableDefinition, "composite type %s cannot be made a member of itself", t.Name)
 		}
 		fields = slices.Insert(fields, i, bound[0])

@@ -109,7 +109,8 @@ func (ch *Change) createStatistics(tx *txn.Tx, schema *catalog.Schema, a *acl.Au
 
 func bindStatistics(t *catalog.Table, s *pgquery.CreateStatsStmt) (o catalog.StatisticsObject, err error) {
 	namespace, name := parse.QualifiedName(s.Defnames)
-	if o.Name = name; namespace != "" && namespace != t.SchemaName() {
+	o.Name = name
+	if namespace != "" && namespace != t.SchemaName() {
 		return o, sqlstate.New(sqlstate.FeatureNotSupported, "statistics in another schema than their table are not supported")
 	}
 	for _, n := range s.Exprs {

@@ -112,6 +112,7 @@ var features = []feature{{
 		"select id from parts where k = any (array[{size}, {size}]) {and|or} k between {size} and {size}",
 		"select k, id from parts order by k {asc|desc}, id limit {size}",
 		"select {tag|k}, count(*), sum(v), max(id) from {parts|parts_low|only parts} group by 1",
+		"select count(*), avg(v + 1), min(tag) filter (where id > {size}){|, count(distinct v)} from parts where id > {size} {|group by k % 3}",
 		"select b.id, p.id from base b {|left|full} join parts p on p.k = b.id and p.k {<|=} {size} where {b.id < 9|p.k is null|p.k = 2}",
 		"insert into parts values ({size}, {size}, {'a'|'c'|null}, 0) on conflict (k, id, tag) do {nothing|update set v = parts.v + 1} returning *",
 		"insert into parts select g, 1000 + {unique}, 'b', 1 from generate_series({size}, 70, 9) g",

@@ -60,6 +60,9 @@ func (a *Aggregation) partialColumns() int {
 // aggregates. For DISTINCT see aggregateDistinct. If the fragments cannot compute the aggregates, even in part, it
 // aggregates after gathering the rows.
 func (d *distributor) aggregate(r *Aggregate) (Rel, *fragment) {
+	if out := d.aggregateUnion(r); out != nil {
+		return out, nil
+	}
 	d.markReduced(r.Input)
 	in, s := d.distribute(r.Input)
 	if s == nil {
@@ -97,13 +100,7 @@ func (d *distributor) aggregate(r *Aggregate) (Rel, *fragment) {
 	case d.hasTooManyGroups(r, s): // the rows are gathered
 	case pushable && decomposable:
 		whole := Aggregate{Input: s.Input, Group: r.Group, Aggs: aggs, One: r.One}
-		list := make([][]ID, len(aggs))
-		for i := range aggs {
-			for range aggs[i].partialColumns() {
-				d.lastID++
-				list[i] = append(list[i], d.lastID)
-			}
-		}
+		list := d.newPartialColumns(aggs)
 		f.Input, f.Order = &Partial{whole, list}, nil
 		whole.Input = d.gather(&f)
 		return &Final{whole, list}, nil
@@ -141,4 +138,16 @@ func (d *distributor) hasTooManyGroups(r *Aggregate, s *fragment) bool {
 		product, most = product*distinct, max(most, distinct)
 	}
 	return math.Sqrt(product*most)*minRowsPerPartial > d.rows(r.Input)/float64(s.Group.Buckets)
+}
+
+// newPartialColumns returns IDs for the partial results of each aggregate.
+func (d *distributor) newPartialColumns(aggs []Aggregation) [][]ID {
+	list := make([][]ID, len(aggs))
+	for i := range aggs {
+		for range aggs[i].partialColumns() {
+			d.lastID++
+			list[i] = append(list[i], d.lastID)
+		}
+	}
+	return list
 }

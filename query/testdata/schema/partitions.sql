@@ -132,6 +132,12 @@ create trigger renumber before insert on addressed_2 for each row execute functi
 update addressed set k = 2 where id = 7;
 table addressing;
 alter table addressed detach partition addressed_2;
+create view mixed as select id, k::numeric, null::text as s from addressed union all select null, 1.5, 'x' union all (select id, k, 'y' from addressing order by 1 limit 1) union all select 1, 1, null where false;
+select count(*), count(id), avg(k), sum(id), max(s), bool_and(id > 8), round(stddev(k), 3) from mixed;
+select s, count(*), min(id) filter (where k > 2) from mixed group by rollup (s) order by 1, 2;
+select a.id, (select sum(m.k + a.id) from mixed m where m.id <= a.id), g.n from addressed a join (select id, count(*) as n from mixed group by id) g using (id) order by 1;
+select sum(k), count(*) from mixed where id < 0;
+select distinct id from (select id, id as again from addressed union select id, id from addressing) u order by 1;
 select 'copy the database';
 select tableoid::regclass, * from journal order by id;
 select tableoid::regclass, a from hashed order by a;
