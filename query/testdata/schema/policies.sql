@@ -1,4 +1,5 @@
 -- Policies filter what a role reads and changes, whatever the statement, and no function or error sees a hidden row.
+grant usage on schema public to public;
 create role policy_ann;
 create role policy_bob;
 create role policy_staff role policy_bob;

@@ -1,4 +1,5 @@
 -- Standard bodies, cursors as values, transactions in procedures, and INSTEAD OF triggers.
+grant usage on schema public to public;
 create table done (n int primary key, note text);
 create function twice(n int) returns int immutable return n * 2;
 create function sign_of(n int) returns text begin atomic select 1; select case when n < 0 then 'minus' else 'plus' end; end;
