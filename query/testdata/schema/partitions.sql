@@ -40,7 +40,7 @@ update logs set day = '2024-02-20', note = 'moved' where id = 1 returning tableo
 update logs set day = '2030-01-01' where id = 1;
 update logs_2 set day = '2024-01-01' where id = 1;
 update logs l set id = l.id + 100 from generate_series(1, 2) g where l.id > 18;
-with gone as (delete from logs where id in (10, 15) returning *) insert into logs select id, day - 60, note from gone;
+with gone as (delete from logs where id in (10, 15) returning *) insert into logs select id, day - 60, note from gone returning note;
 merge into logs using (values (11, 0), (12, 1), (50, 2)) s (id, n) on logs.id = s.id when matched and n = 0 then delete when matched then update set day = '2024-01-02' when not matched then insert values (s.id, '2024-03-03');
 update logs set note = 'locked' where id in (select id from logs where id > 100 order by id limit 2 for update skip locked);
 select tableoid::regclass, * from logs order by id for update;
