@@ -27,7 +27,7 @@ var Table = []Shortcut{
 	{"CatalogLease", "the read of the catalog", "", "select-by-index/nodes=1/serializable allocs"},
 	{"BulkLoad", "transactional writes", "RowsPerWrite", "BenchmarkBulkLoad/write=ordered allocs/op"},
 	{"BlockSample", "reading all rows, for ANALYZE", "", "TestAnalyzeReadsSampleOfBlocks"},
-	{"Pruning", "all partitions, and the routing of each row", "maxListedRows maxKeys", "TestOnePartitionCostsTheSameAmongMany"},
+	{"Pruning", "all partitions, and the routing of each row", "maxKeys maxListedRows", "TestOnePartitionCostsTheSameAmongMany"},
 	{"ColumnScan", "whole rows for DDL", "firstBatch maxColumnPageBytes", "TestColumnScanReadsFewWholeRows"},
 	{"Attachments", "rewriting and scanning large values with their row", "minOutOfLineBytes", "TestUpdateLeavesLargeValuesAlone"},
 	{"CarriedValues", "reading the large values that an UPDATE or DELETE does not look at", "", "TestChangesDoNotReadCarriedValues"},

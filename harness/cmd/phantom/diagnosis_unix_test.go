@@ -160,11 +160,14 @@ func TestDiagnosisOnPhantomDB(t *testing.T) {
 	node, _ := serving(t)
 	mustRunSQL(t, diagnosedSchema+`
 		create table lines (id int, cart int, sku int, primary key (cart, id)) shard by hash (id) buckets 8; create index on lines (sku);
+		create table logs (day int, who int) partition by range (day); create table logs_a partition of logs for values from (0) to (5);
+		create table logs_b partition of logs default; insert into logs select i % 10, i % 3001 from generate_series(1, 9000) i;
 		insert into lines select i, i / 4, i % 900 from generate_series(1, 3000) i; analyze;`, node["sql"])
 	checkFixes(t, node["sql"], commonCases, nestedCases, []diagnosedCase{
 		{"select id from orders where state <> 'done' order by at limit 1", "orders (at) WHERE state <> 'done'"},
 		{"select * from users where name like 'abc%'", "users (name)"},
-		{"select * from users where name ilike '%a1b2%'", ""},
+		{"select * from users where name ilike '%a1b2%'", "users USING gin (name gin_trgm_ops)"},
+		{"select count(*) from logs where who = :n", "logs (who)"},
 		{"select * from users where doc ->> 'k' = :n::text", "users ((doc ->> 'k'))"},
 		{"select * from lines where cart = :n % 700", "ALTER TABLE public.lines SHARD BY HASH (cart) BUCKETS 8"},
 		{"select * from lines where sku = :n % 900", "ALTER TABLE public.lines SHARD BY DEFAULT"},
