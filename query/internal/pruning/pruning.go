@@ -115,7 +115,8 @@ func listedRows(r plan.Rel) (rows []map[plan.ID]*plan.Expr) {
 // Choose sets the members for one execution in env. It returns a key that is the same for equal choices.
 func (p *Pruner) Choose(env *binder.Environment, eval Evaluator) (key []byte, err error) {
 	env.Members = map[uint32][]*catalog.Table{}
-	if !shortcut.Pruning.Take(true) {
+	hasConditions := func(u *use) bool { return u.parent.IsPartitioned() && len(u.conds) > 0 }
+	if !shortcut.Pruning.Take(len(p.inserted) > 0 || slices.ContainsFunc(p.scans, hasConditions)) {
 		return nil, nil
 	}
 	if env.Inserted = p.solePartition(eval); env.Inserted != nil {
