@@ -61,12 +61,7 @@ type Table struct {
 	Triggers []Trigger `json:",omitempty"`
 	// View is the query whose rows the table has, nil if it is no view.
 	View *View `json:",omitempty"`
-	// Inheritance is nil if the table has never had a parent or a child, and is not partitioned.
-	Inheritance *Inheritance `json:",omitempty"`
-	// Security is nil if the table has never had row-level security or a policy.
-	Security *RowSecurity `json:",omitempty"`
-	// Clauses may be nil.
-	Clauses *Clauses `json:",omitempty" wire:"optional"`
+	rareParts
 	// Dependencies is nil if the table uses only built-in types and functions. It is set when the table is stored.
 	Dependencies *Dependencies `json:",omitempty"`
 
@@ -83,6 +78,17 @@ type Table struct {
 	derived *sync.Map
 	// storedColumns is the number of columns in stored rows, if the others come from Computed. 0: all.
 	storedColumns int
+}
+
+// rareParts are fields of Table, also in JSON. They are embedded because gob describes the types of all exported fields in each fragment,
+// although a table encodes itself.
+type rareParts struct {
+	// Inheritance is nil if the table has never had a parent or a child, and is not partitioned.
+	Inheritance *Inheritance `json:",omitempty"`
+	// Security is nil if the table has never had row-level security or a policy.
+	Security *RowSecurity `json:",omitempty"`
+	// Clauses may be nil.
+	Clauses *Clauses `json:",omitempty"`
 }
 
 // An OnCommit is the ON COMMIT clause of a temporary table.
