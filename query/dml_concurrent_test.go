@@ -28,7 +28,7 @@ func TestWaitsForPartitionsAndExclusions(t *testing.T) {
 				_, err := b.Run(t.Context(), c.waits)
 				done <- err
 			}()
-			time.Sleep(time.Second)
+			time.Sleep(time.Second) // virtual time: the other statement reaches its wait
 			require.Empty(t, done, c.waits)
 			play(t, a, []step{{c.then, nil}, {"commit", nil}})
 			require.NoError(t, <-done, c.waits)
@@ -78,7 +78,7 @@ func TestReinsertAfterWaitingForDelete(t *testing.T) {
 				_, err := b.Run(t.Context(), sql)
 				done <- err
 			}()
-			time.Sleep(time.Second)
+			time.Sleep(time.Second) // virtual time: the other statement reaches its wait
 			play(t, a, []step{{"commit", nil}})
 			require.NoError(t, <-done, sql)
 			play(t, b, []step{{"commit", nil}, {"select min(id) from t where v = 7", []string{"1"}}})

@@ -20,7 +20,7 @@ func TestImportedSnapshot(t *testing.T) {
 		r, err := first.Run(t.Context(), "select pg_export_snapshot()")
 		require.NoError(t, err)
 		set := "set transaction snapshot '" + r.Rows[0][0].Text() + "'"
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // virtual time: the update must commit above the snapshot
 		play(t, second, []step{
 			{"update t set n = 2", nil}, {"begin isolation level repeatable read", nil}, {set, nil}, {"table t", []string{"1"}},
 			{"commit and chain", nil}, {"table t", []string{"2"}}, {set, []string{"!25001"}}, {"rollback and chain", nil},
