@@ -12,18 +12,20 @@ import (
 )
 
 // files are the regression files that count, chosen by their subject: the types that docs/reference/types.md lists with their functions, queries,
-// changes of rows, transactions, constraints, sequences and views. Left out are the files about other types, other schema changes,
-// procedures, privileges and PostgreSQL's internals. The order is that of its parallel_schedule. A name with a slash is in a directory of contrib.
+// changes of rows, transactions, schema changes, constraints, sequences, views, routines and privileges. Left out are the files about other
+// types and PostgreSQL's internals. The order is that of its parallel_schedule. A name with a slash is in a directory of contrib.
 var files = strings.Fields(`test_setup
 	boolean char varchar text int2 int4 int8 float4 float8 bit numeric uuid enum money
 	strings numerology point date time timetz timestamp timestamptz interval inet macaddr
 	horology tstypes regex comments expressions unicode
-	copyselect copydml insert insert_conflict create_operator create_view create_aggregate create_cast constraints select errors
+	copyselect copydml insert insert_conflict create_operator create_view create_aggregate create_cast constraints create_function_sql
+	triggers updatable_views select errors
 	select_into select_distinct select_distinct_on select_implicit select_having subselect union case join aggregates
-	transactions random portals arrays update delete matview groupingsets identity generated merge tsrf
+	transactions random portals arrays update delete privileges matview groupingsets identity generated merge tsrf
 	foreign_key window functional_deps json jsonb json_encoding jsonpath jsonpath_encoding jsonb_jsonpath
-	limit copy2 temp domain rangefuncs prepare truncate sequence rowtypes returning with
+	limit plpgsql copy2 temp domain rangefuncs prepare truncate alter_table sequence rowtypes returning with
 	inherit create_table partition_prune partition_join partition_aggregate partition_info hash_part indexing rowsecurity rangetypes multirangetypes
+	fast_default
 	citext/citext fuzzystrmatch/fuzzystrmatch hstore/hstore ltree/ltree pg_trgm/pg_trgm pg_trgm/pg_word_trgm pg_trgm/pg_strict_word_trgm
 	unaccent/unaccent uuid-ossp/uuid_ossp`)
 
