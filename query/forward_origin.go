@@ -49,7 +49,8 @@ func (s *Session) startsWork() bool {
 // mayLeave reports whether the session has no state that work would miss at another node. changes says that the work changes rows.
 func (s *Session) mayLeave(changes bool) bool {
 	now := s.settings.Now()
-	return now[settings.Forwarding] != "off" && now["verify"] != "on" && (changes || !now.ReadsFollowers()) && s.db.Root() != nil &&
+	return now[settings.Forwarding] != "off" && now["verify"] != "on" && now[settings.ReplicationRole] != settings.Replica &&
+		(changes || !now.ReadsFollowers()) && s.db.Root() != nil &&
 		s.temporary.token == 0 && s.cursors.IsEmpty() && !s.locks.HoldsAny() && len(s.mailbox.Channels()) == 0 && shortcut.Forwarding.On()
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/acl"
 	"github.com/phantomdb/phantomdb/query/internal/catalogcache"
+	"github.com/phantomdb/phantomdb/query/internal/settings"
 	"github.com/phantomdb/phantomdb/query/internal/sqlerror"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -126,15 +127,32 @@ func (s *Session) applyDefaultSettings(ctx context.Context, db *catalog.Database
 			layers = append(layers, a.User.Within[db.ID])
 		}
 	}
-	for _, settings := range layers {
-		for name, text := range settings {
-			var known *sqlstate.Error
-			if err := s.Initially(name, text); errors.As(err, &known) {
+	for _, defaults := range layers {
+		for name, text := range defaults {
+			// The role that has stored a default was checked then, except by 0.5.0. Its value counts as that release had it, for a superuser,
+			// unless the owner of the database may have stored it.
+			var err error
+			if settings.IsUnvetted(name, text) && (!a.Super || hasUnvettedDefault(a.Roles, db)) {
+				err = sqlstate.New(sqlstate.InsufficientPrivilege, "the stored default of %q is ignored, because any role could set it in an earlier version", name).
+					With("", "Set it again as a superuser, or reset it.")
+			} else {
+				err = s.settings.SetInitial(name, text)
+			}
+			if known, ok := errors.AsType[*sqlstate.Error](err); ok {
 				s.notice(known)
 			}
 		}
 	}
 	return nil
+}
+
+// hasUnvettedDefault reports whether a database, which may be nil, has a privileged default that an ordinary role may have stored as its owner.
+func hasUnvettedDefault(roles *catalog.Roles, db *catalog.Database) bool {
+	if db == nil || !settings.IsUnvetted(settings.ReplicationRole, db.Settings[settings.ReplicationRole]) {
+		return false
+	}
+	owner := roles.Get(db.Access.OwnerID())
+	return owner == nil || !owner.Superuser
 }
 
 // notice sends a notice to the client, if it accepts them.

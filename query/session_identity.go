@@ -118,8 +118,8 @@ func (s *Session) runInFunctionScope(ctx context.Context, f *catalog.Function, r
 	for _, set := range f.Settings {
 		name := set.Key()
 		text, err := settings.Check(name, set.Value, true)
-		if err == nil && settings.IsRoleSetting(name) {
-			err = cmp.Or(s.identity.RefuseRoleChange(name), s.checkRoleSetting(ctx, name, text))
+		if err == nil {
+			err = s.permitSetting(ctx, name, text, true) // the role may not be the one that has stored the clause
 		}
 		if err != nil {
 			return err

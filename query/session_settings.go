@@ -131,45 +131,56 @@ func (st *statement) runSetting(ctx context.Context) (*Result, error) {
 		}
 	}
 	if err == nil {
-		err = s.permitSetting(ctx, name, text, explicit)
+		err = s.changeSetting(ctx, name, text, explicit, set.IsLocal)
 	}
 	if err != nil {
 		return nil, err
 	}
-	s.settings.Change(name, text, explicit, set.IsLocal)
 	if explicit || set.Kind == pgquery.VariableSetKind_VAR_SET_DEFAULT {
 		return &Result{Command: "SET"}, nil
 	}
 	return &Result{Command: "RESET"}, nil
 }
 
-// permitSetting returns an error unless the session may give a setting a value, or without explicit its default.
+// permitSetting returns an error unless the current role may give a setting a value, or without explicit its default.
 func (s *Session) permitSetting(ctx context.Context, name, text string, explicit bool) error {
-	err := s.identity.RefuseRoleChange(name)
-	switch {
-	case err != nil || !explicit:
-	case settings.IsRoleSetting(name):
-		err = s.checkRoleSetting(ctx, name, text)
-	case name != settings.ReplicationRole || text != "replica":
-	case s.Setting("is_superuser") != "on":
-		err = acl.Denied("permission denied to set parameter %q", name)
-	case !s.engine.runner.SupportsFormat(meta.FormatReplicaRole):
-		err = runner.ErrBeforeUpgrade(name+" is", "Nodes of the old version would ignore it.")
-	}
-	if err != nil {
+	if err := s.identity.RefuseRoleChange(name); err != nil {
 		return err
 	}
-	return s.reserveSetting(text)
+	if settings.NeedsSuperuser(name, settings.InSession) { // the others need no roles
+		if err := acl.PermitSetting(s.knownAuthority(), name, settings.InSession); err != nil {
+			return err
+		}
+	}
+	switch {
+	case !explicit:
+	case settings.IsRoleSetting(name):
+		return s.checkRoleSetting(ctx, name, text)
+	case name == settings.ReplicationRole && text == settings.Replica && !s.engine.runner.SupportsFormat(meta.FormatReplicaRole):
+		return runner.ErrBeforeUpgrade(name+" is", "Nodes of the old version would ignore it.")
+	}
+	return nil
 }
 
-// actsAsReplica reports whether foreign keys and ordinary triggers are off. The setting can also come from the connection, a role, a
-// database or a function, where anyone can put it. So it only counts for a superuser.
+// changeSetting does the work of SET, RESET and set_config. text must have passed settings.Check.
+func (s *Session) changeSetting(ctx context.Context, name, text string, explicit, local bool) error {
+	if err := s.permitSetting(ctx, name, text, explicit); err != nil {
+		return err
+	}
+	if err := s.reserveSetting(text); err != nil {
+		return err
+	}
+	s.settings.Change(name, text, explicit, local)
+	return nil
+}
+
+// actsAsReplica reports whether foreign keys and ordinary triggers are off.
 func (s *Session) actsAsReplica() bool {
-	if s.settings.Now()[settings.ReplicationRole] != "replica" || !s.engine.runner.SupportsFormat(meta.FormatReplicaRole) {
+	if s.settings.Now()[settings.ReplicationRole] != settings.Replica || !s.engine.runner.SupportsFormat(meta.FormatReplicaRole) {
 		return false
 	}
-	a := s.knownAuthority()
-	return a == nil || a.Super || (a.User != nil && a.User.Superuser)
+	// A node of 0.5.0 takes the setting from any role, and forwards it unchecked. So such work stays at its origin.
+	return s.guest == nil || s.needsOrigin() == nil
 }
 
 // setConfig computes set_config: it changes a setting, and returns its new value.
@@ -180,18 +191,23 @@ func (s *Session) setConfig(ctx context.Context, args []value.Value) (value.Valu
 	name, explicit := strings.ToLower(args[0].Text()), !args[1].IsNull()
 	text, err := settings.Check(name, args[1].Text(), explicit)
 	if err == nil {
-		err = s.permitSetting(ctx, name, text, explicit)
+		err = s.changeSetting(ctx, name, text, explicit, args[2].Bool())
 	}
 	if err != nil {
 		return value.Value{}, err
 	}
-	s.settings.Change(name, text, explicit, args[2].Bool())
 	s.running.setsConfig = true
 	return value.NewText(s.Setting(name)), nil
 }
 
-// SetInitial sets a setting at the start of the session. RESET restores this value.
-func (s *Session) SetInitial(name, text string) error { return s.settings.SetInitial(name, text) }
+// SetInitial sets a setting at the start of the session. RESET restores this value. It fails with 42501 if the setting needs a superuser, and
+// the session's role is none.
+func (s *Session) SetInitial(name, text string) error {
+	if err := acl.PermitSetting(s.knownAuthority(), strings.ToLower(name), settings.InSession); err != nil {
+		return err
+	}
+	return s.settings.SetInitial(name, text)
+}
 
 // Setting returns the value of a setting, empty if there is none.
 func (s *Session) Setting(name string) string {

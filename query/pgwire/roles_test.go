@@ -1,6 +1,7 @@
 package pgwire_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -118,6 +119,41 @@ func TestRolesWithoutPasswords(t *testing.T) {
 			require.Equal(t, user != "bob", super, user)
 		}
 	}
+}
+
+// The settings of a login come from the client, its role and its database. Only those of a superuser turn off foreign keys.
+func TestPrivilegedSettingsAtLogin(t *testing.T) {
+	t.Parallel()
+	s := serve(t, boot(t), pgwire.Options{})
+	outcome := func(user, options, sql string) string {
+		c, err := pgx.Connect(t.Context(), fmt.Sprintf("postgres://%s@127.0.0.1:%d/store?sslmode=disable&%s", user, s.port, options))
+		if err == nil {
+			defer func() { _ = c.Close(t.Context()) }()
+			_, err = c.Exec(t.Context(), sql)
+		}
+		if err != nil {
+			return cmp.Or(code(err), err.Error())
+		}
+		return ""
+	}
+	root, _ := s.logIn(t, "root", "")
+	for _, sql := range []string{"create role clerk login", "create role loader login", "create database store owner clerk", "alter role loader set session_replication_role = replica"} {
+		_, err := root.Exec(t.Context(), sql)
+		require.NoError(t, err)
+	}
+	const orphan, passes = "insert into payment values (404)", ""
+	require.Equal(t, passes, outcome("root", "", "create table account (id int primary key); create table payment (account int references account); grant all on payment to public"))
+	for _, options := range []string{"session_replication_role=replica", "options=-c%20Session_Replication_Role%3Dreplica"} {
+		require.Equal(t, "42501", outcome("clerk", options, "select"))
+		require.Equal(t, passes, outcome("root", options, orphan))
+	}
+	require.Equal(t, "23503", outcome("clerk", "", orphan))
+	require.Equal(t, passes, outcome("loader", "", orphan))
+	require.Equal(t, "42501", outcome("clerk", "", "alter database store set session_replication_role = replica"))
+	require.Equal(t, "42501", outcome("clerk", "", "alter role clerk in database store set session_replication_role = replica"))
+	require.Equal(t, passes, outcome("root", "", "alter database store set session_replication_role = replica"))
+	require.Equal(t, passes, outcome("clerk", "", "alter database store reset all"))
+	require.Equal(t, passes, outcome("clerk", "", orphan))
 }
 
 // An interruptedLogin calls meanwhile before it sends the client's SCRAM proof, the third message.

@@ -1,6 +1,8 @@
 package pgwire
 
 import (
+	"errors"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -17,23 +19,21 @@ var reportedNames = [...]string{
 }
 
 // applyStartupSettings applies the settings of the startup message, and reports the resulting ones. An invalid one causes
-// only a warning, because drivers always send some that this server does not support.
-func (c *conn) applyStartupSettings(all map[string]string) error {
-	set := func(name, text string) {
-		err := c.session.SetInitial(name, text)
-		if known, ok := err.(*sqlstate.Error); ok { //nolint:errorlint // settings return no others
-			c.sendNotice(known)
+// only a warning, because drivers always send some that this server does not support. One that the role may not set ends the connection.
+func (c *conn) applyStartupSettings(parameters map[string]string) error {
+	all := parseOptions(parameters["options"])
+	for name, text := range parameters {
+		if !slices.Contains([]string{"user", "database", "replication", "options"}, name) {
+			all[name] = text
 		}
 	}
 	for name, text := range all {
-		switch name {
-		case "user", "database", "replication":
-		case "options":
-			for name, text := range parseOptions(text) {
-				set(name, text)
-			}
-		default:
-			set(name, text)
+		known, failed := errors.AsType[*sqlstate.Error](c.session.SetInitial(name, text))
+		switch {
+		case failed && known.Code == sqlstate.InsufficientPrivilege:
+			return connectionEnd{known}
+		case failed:
+			c.sendNotice(known)
 		}
 	}
 	c.reportSettings(true)

@@ -249,7 +249,11 @@ func settingList(all map[string]string) any {
 	}
 	var list []value.Value
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		list = append(list, value.NewText(name+"="+all[name]))
+		text := all[name]
+		if name == "session_replication_role" { // see settings.AsDefault
+			text = strings.ToLower(text)
+		}
+		list = append(list, value.NewText(name+"="+text))
 	}
 	return value.NewArray(list)
 }

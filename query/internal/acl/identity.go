@@ -46,6 +46,15 @@ func (i *Identity) RefuseRoleChange(name string) error {
 	return Denied("cannot set parameter %q within security-definer function", name)
 }
 
+// PermitSetting returns an error unless a role may set or reset a setting, whose name is in lower case. All sources of values call it. a is
+// nil in a cluster without roles.
+func PermitSetting(a *Authority, name string, l settings.Lifetime) error {
+	if a == nil || a.Super || !settings.NeedsSuperuser(name, l) {
+		return nil
+	}
+	return Denied("permission denied to set parameter %q", name)
+}
+
 // An Identity determines the role as which a session acts. The zero value is that of a session without a role.
 type Identity struct {
 	// Login is the OID of the role that has logged in, 0 for a user without one.

@@ -295,14 +295,18 @@ func (ch *Change) setDatabaseDefaults(ctx context.Context, name string, set *pgq
 // changedDefaults returns a copy of the default settings of a database or a role, with a SET or RESET of ALTER DATABASE
 // or ALTER ROLE applied.
 func (ch *Change) changedDefaults(defaults map[string]string, set *pgquery.VariableSetStmt) (map[string]string, error) {
-	if set.Kind == pgquery.VariableSetKind_VAR_RESET_ALL {
-		return nil, nil
+	next := maps.Clone(defaults)
+	if set.Kind == pgquery.VariableSetKind_VAR_RESET_ALL { // it leaves what the role may not change
+		maps.DeleteFunc(next, func(name, _ string) bool { return ch.permitStoredSetting(name) == nil })
+		return next, nil
 	}
 	name, text, err := settings.Assignment(set)
+	if err == nil {
+		err = ch.permitStoredSetting(name)
+	}
 	if err != nil {
 		return nil, err
 	}
-	next := maps.Clone(defaults)
 	switch set.Kind {
 	case pgquery.VariableSetKind_VAR_SET_CURRENT:
 		_, text, err = ch.Host.Setting(name)
@@ -317,7 +321,7 @@ func (ch *Change) changedDefaults(defaults map[string]string, set *pgquery.Varia
 	if next == nil {
 		next = map[string]string{}
 	}
-	next[name] = text
+	next[name] = settings.AsDefault(name, text)
 	return next, err
 }
 

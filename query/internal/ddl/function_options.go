@@ -112,8 +112,7 @@ func (ch *Change) applySetClauses(f *catalog.Function, options []*pgquery.Node) 
 // bindSetClause checks one SET or RESET of a function. assigns is false for RESET and SET ... TO DEFAULT.
 func (ch *Change) bindSetClause(set *pgquery.VariableSetStmt) (s catalog.FunctionSetting, assigns bool, err error) {
 	name := strings.ToLower(set.Name)
-	var known bool
-	s.Name, known = settings.CanonicalName(name)
+	s.Name, _ = settings.CanonicalName(name)
 	switch set.Kind {
 	case pgquery.VariableSetKind_VAR_SET_VALUE:
 		s.Value, assigns = settings.AssignedText(name, set.Args), true
@@ -126,10 +125,12 @@ func (ch *Change) bindSetClause(set *pgquery.VariableSetStmt) (s catalog.Functio
 	if _, err = settings.Check(name, s.Value, assigns); err != nil {
 		return s, false, err
 	}
-	if a := ch.Identity.LastAuthority(); a != nil && !a.Super && !known { // as in PostgreSQL, where an extension could later give the name a meaning
-		return s, false, acl.Denied("permission denied to set parameter %q", name)
-	}
-	return s, assigns, nil
+	return s, assigns, ch.permitStoredSetting(name)
+}
+
+// permitStoredSetting returns an error unless the session's role may change a setting of a function, a role or a database.
+func (ch *Change) permitStoredSetting(name string) error {
+	return acl.PermitSetting(ch.Identity.LastAuthority(), name, settings.InCatalog)
 }
 
 // requireFunctionOwner returns an error unless the session's role has the rights of a function's owner.

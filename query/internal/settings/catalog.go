@@ -42,6 +42,8 @@ func (s *State) CatalogRows(show func(name string) string) (rows [][]value.Value
 		context, source := "user", "default"
 		if k.check == nil {
 			context = "internal"
+		} else if NeedsSuperuser(name, InSession) {
+			context = "superuser"
 		}
 		first := k.initial
 		if initial, ok := s.initial[name]; ok {
