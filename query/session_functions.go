@@ -8,6 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -69,6 +70,8 @@ func (s *Session) callForRow(ctx context.Context, name string, args []value.Valu
 		return s.notifyFunction(args)
 	case plan.CurrentSetting.Name:
 		return s.currentSetting(args[0].Text(), args[1].Bool())
+	case plan.ChangingFact.Name:
+		return s.factValue(system.Fact(args[0].Int())), nil
 	case plan.TriggerDepth.Name:
 		return value.NewInt(value.Int4, int64(s.calls.triggerDepth)), nil
 	case function.Sleep:

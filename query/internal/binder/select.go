@@ -533,11 +533,13 @@ type distinctness struct {
 func (b *binder) project(rel plan.Rel, out []namedColumn, exprs []*plan.Expr, keys []plan.Key, distinct distinctness) (plan.Rel, []namedColumn, error) {
 	p, last := &plan.Project{Input: rel}, &plan.Project{}
 	needsFinalProjection := false // last computes or removes a column
+	mayPostpone := len(keys) > 0 && distinct == (distinctness{}) && b.repeated == 0
+	setsConfig := mayPostpone && slices.ContainsFunc(exprs, func(e *plan.Expr) bool { return plan.CallsOf(e)&plan.CallsSetConfig != 0 })
 	for i, e := range exprs {
 		e = b.unknownAsText(e)
 		out[i].typ = e.Type
-		// As in PostgreSQL, a function with an effect, such as nextval, is called in the order of the result.
-		if len(keys) > 0 && distinct == (distinctness{}) && b.repeated == 0 && callsInOrder(e) && !hasKey(keys, e) {
+		// As in PostgreSQL, a function with an effect, such as nextval, is called in the order of the result. Any expression may read a setting.
+		if mayPostpone && (setsConfig || callsInOrder(e)) && !hasKey(keys, e) {
 			passOn(p, plan.ExprColumns(e))
 			last.Columns, needsFinalProjection = append(last.Columns, plan.Computed{ID: out[i].id, Expr: e}), true
 			continue

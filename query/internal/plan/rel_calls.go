@@ -15,7 +15,10 @@ import (
 var (
 	// CurrentSetting has the arguments of current_setting: the name and missing_ok.
 	CurrentSetting = &function.Scalar{Name: "current_setting", Args: []value.Kind{value.Text, value.Bool}, Result: value.Text, Session: true}
-	TriggerDepth   = &function.Scalar{Name: "pg_trigger_depth", Result: value.Int4, Session: true}
+	// ChangingSetting is CurrentSetting where the statement may change the setting. ChangingFact likewise returns the system.Fact with a number.
+	ChangingSetting = &function.Scalar{Name: CurrentSetting.Name, Args: CurrentSetting.Args, Result: value.Text, Session: true, Volatile: true}
+	ChangingFact    = &function.Scalar{Name: "session fact", Args: []value.Kind{value.Int4}, Session: true, Volatile: true}
+	TriggerDepth    = &function.Scalar{Name: "pg_trigger_depth", Result: value.Int4, Session: true}
 )
 
 // Calls is a set of kinds of calls.
@@ -34,6 +37,8 @@ const (
 	CallsSession
 	// CallsReaderPerRow is a CallsReader that runs for each row: see rewrite_stable.go.
 	CallsReaderPerRow
+	// CallsSetConfig is the CallsEffect set_config.
+	CallsSetConfig
 )
 
 // CallsOf returns the calls in an expression and its subqueries.
@@ -48,6 +53,8 @@ func CallsOf(e *Expr) (calls Calls) {
 			calls |= CallsWriter
 		case e.Func.Name == function.Nextval:
 			calls |= CallsNextval
+		case e.Func.Name == function.SetConfig:
+			calls |= CallsEffect | CallsSetConfig
 		case e.Func.Volatile && !function.IsSize(e.Func.Name) && e.Func.Name != function.BlockingBackends: // these ask other nodes, for a batch
 			calls |= CallsEffect
 		}

@@ -1,0 +1,27 @@
+package plan
+
+// MapAfterSettingChanges returns a bound plan with fn applied to the expressions that may run after the statement has changed a setting, and r
+// itself if there are none. fn must not descend into subqueries.
+//
+// These are the expressions of the operators at and above a call of set_config. Any volatile user-defined function can change a setting too, but
+// few do. So for them it leaves out conditions and subqueries, which keep their keys and indexes. PostgreSQL too computes a search value once.
+func MapAfterSettingChanges(r Rel, fn func(*Expr) *Expr) Rel {
+	calls := CallsBelow(r)
+	if calls&(CallsSetConfig|CallsWriter) == 0 {
+		return r
+	}
+	descend := func(in Rel) Rel { return MapAfterSettingChanges(in, fn) }
+	var everywhere func(e *Expr) *Expr
+	everywhere = func(e *Expr) *Expr {
+		return mapSubqueries(fn(e), func(sub Rel) Rel { return Map(sub, everywhere) })
+	}
+	return rebuild(r, descend, func(e *Expr) *Expr {
+		switch {
+		case calls&CallsSetConfig != 0:
+			return everywhere(e)
+		case !hasCondition(r):
+			e = fn(e)
+		}
+		return mapSubqueries(e, descend)
+	})
+}
