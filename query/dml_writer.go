@@ -180,6 +180,7 @@ func (w *writer) checkBounds(ctx context.Context, rows *rowwriter.ChangedRows) e
 		return nil
 	}
 	return rows.EachChunk(func(chunk [][]value.Value) (err error) {
+		rowwriter.MarkReferences(c, chunk)
 		for i := 0; err == nil && i < len(chunk); i++ {
 			if next := versionsOf(c, chunk[i]).after; next != nil {
 				err = rowwriter.CheckBounds(ctx, schema, c.Table, next)

@@ -162,7 +162,7 @@ func (st *statement) optimize(ctx context.Context, c *compiled, q *plan.Query, c
 	if err == nil && c.change != nil {
 		q, c.stages, err = st.optimizeStages(ctx, c.change)
 		if q == c.change.Rows { // later stages would look at the rows
-			plan.AllowReferences(q, rowwriter.CarriedColumns(c.change))
+			plan.AllowReferences(q, rowwriter.CarriedColumns(c.schema, c.change))
 		}
 	}
 	if err == nil {
@@ -221,6 +221,7 @@ func (st *statement) optimizeForRow(ctx context.Context, q *plan.Query) (*planne
 // optimizeForSession is optimizeQuery with the session's settings. It rewrites q for the session's text style.
 func (st *statement) optimizeForSession(ctx context.Context, q *plan.Query, args []value.Value) (*plannedQuery, error) {
 	now := st.session.settings.Now()
+	settings.FollowChanges(q)
 	if style := now.TextStyle(); style != (settings.TextStyle{}) {
 		q.Rel = style.Apply(q.Rel)
 	}

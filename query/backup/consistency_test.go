@@ -139,6 +139,24 @@ func TestCheckFindsDamagedTables(t *testing.T) {
 	}
 }
 
+func TestCheckFindsRowInWrongPartition(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		c := bootUnfilled(t, 1, 0)
+		ask(t, c.engines[0], "create table task (start int, body text) partition by range ((start + length(body)))",
+			"create table soon partition of task for values from (0) to (4000)", "create table later partition of task default",
+			"insert into task values (1, repeat('x', 3000)), (1, repeat('x', 5000)), (5000, 'x')")
+		require.Empty(t, c.findings())
+		c.change(func(tx *txn.Tx) error {
+			s, err := catalog.Load(t.Context(), tx, nil)
+			require.NoError(t, err)
+			later := s.Table("later")
+			row := []value.Value{value.NewInt(value.Int4, 7), value.NewText("x"), value.NewInt(value.Int8, 1)}
+			return tx.Put(later.RowKey(row), later.AppendLarge(nil, row, nil))
+		})
+		require.Equal(t, []string{"phantom.public.later: rows are outside the bounds of the partition: 1"}, c.findings())
+	})
+}
+
 func TestCheckNamesReplicaThatDiffers(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		c := bootChecked(t)

@@ -2,6 +2,7 @@ package exec
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
@@ -57,24 +58,30 @@ func (c *Conditions) FirstFalse(ctx context.Context, in *Input, rows [][]value.V
 }
 
 // batchOf returns the columns of rows that the conditions need.
-func (c *Conditions) batchOf(rows [][]value.Value) *batch.Batch {
+func (c *Conditions) batchOf(rows [][]value.Value) (*batch.Batch, error) {
 	vectors := make([]batch.Vector, len(c.columns))
 	b := batch.Batch{Rows: len(rows), Columns: make([]*batch.Vector, len(c.columns))}
 	for i, column := range c.columns {
 		v := &vectors[i]
 		v.Reset(c.layout.kinds[i], len(rows))
 		for j, r := range rows {
+			if r[column].Kind() == value.Reference {
+				return nil, fmt.Errorf("exec: an expression needs column %d of a row, whose large value was not read", column+1)
+			}
 			v.Set(j, r[column])
 		}
 		b.Columns[i] = v
 	}
-	return &b
+	return &b, nil
 }
 
 // firstFalse evaluates the conditions on one batch of rows. It returns the first row for which one is false (-1 if
 // none), and the condition's index. Unlike FirstFalse, it does not find the row that causes an error.
 func (c *Conditions) firstFalse(ctx context.Context, in *Input, rows [][]value.Value) (row, condition int, err error) {
-	b := c.batchOf(rows)
+	b, err := c.batchOf(rows)
+	if err != nil {
+		return 0, 0, err
+	}
 	r := c.program.begin(ctx, in, nil)
 	defer c.program.recycle(r)
 	row = -1

@@ -35,7 +35,10 @@ func (x *RowExpressions) Eval(ctx context.Context, in *Input, rows, to [][]value
 
 // evalBatch is Eval for at most batch.Size rows.
 func (x *RowExpressions) evalBatch(ctx context.Context, in *Input, rows, to [][]value.Value) error {
-	b := x.compiled.batchOf(rows)
+	b, err := x.compiled.batchOf(rows)
+	if err != nil {
+		return err
+	}
 	r := x.compiled.program.begin(ctx, in, nil)
 	defer x.compiled.program.recycle(r)
 	for _, e := range x.compiled.list {

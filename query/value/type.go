@@ -69,6 +69,10 @@ const (
 	kindCount = lastRange + 1
 )
 
+// Reference is the kind of a string that stands for a large value which a change of its row has not read. No type has it, it is not Known, and no
+// expression accepts it.
+const Reference Kind = 255
+
 // Known reports whether the kind exists.
 func (k Kind) Known() bool { return k < kindCount }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/inheritance"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
@@ -56,10 +57,10 @@ func (c *Checker) checkTables(ctx context.Context, tx *txn.Tx, at Position, r *R
 	return nil
 }
 
-// firstTable returns the table with the lowest ID from one on that has an index, a foreign key or large values, nil if there is none.
+// firstTable returns the table with the lowest ID from one on that has an index, a foreign key, bounds or large values, nil if there is none.
 func firstTable(s *catalog.Schema, id uint32) (first *catalog.Table) {
 	for t := range s.AllTables() {
-		if t.ID >= id && (len(t.Indexes)+len(t.ForeignKeys) > 0 || canHaveLargeValues(t)) && (first == nil || t.ID < first.ID) {
+		if t.ID >= id && (len(t.Indexes)+len(t.ForeignKeys) > 0 || t.IsPartition() || canHaveLargeValues(t)) && (first == nil || t.ID < first.ID) {
 			first = t
 		}
 	}
@@ -109,7 +110,29 @@ func (c *tableCheck) step(ctx context.Context, at Position) error {
 			err = c.checkParents(ctx, k, page)
 		}
 	}
+	if c.table.IsPartition() && err == nil {
+		err = c.checkBounds(ctx, page)
+	}
 	return err
+}
+
+// checkBounds computes the partition of each row again.
+func (c *tableCheck) checkBounds(ctx context.Context, rows []txn.Row) error {
+	columns := inheritance.BoundColumns(c.schema, c.table)
+	for _, row := range rows {
+		values, err := rowwriter.DecodeRow(ctx, c.tx, c.table, row.Key, string(row.Value), columns...)
+		if err != nil {
+			return err
+		}
+		belongs, err := inheritance.IsInBounds(c.schema, c.table, rowwriter.PartitionKeys(ctx, c.table, values))
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if err != nil || !belongs { // a key that cannot be computed is in no partition
+			c.result.add(c.name, "rows are outside the bounds of the partition", c.describe(row.Key))
+		}
+	}
+	return nil
 }
 
 func (c *tableCheck) indexName(x *catalog.Index) string {

@@ -6,6 +6,9 @@ import "slices"
 // then spares the scans those values that the query only passes on.
 func AllowReferences(q *Query, positions []int) { q.carried = positions }
 
+// AllowedReferences returns the positions of AllowReferences.
+func AllowedReferences(q *Query) []int { return q.carried }
+
 // MarkCarried sets Scan.Carried in the final plan of a bound query.
 func MarkCarried(bound, final *Query) {
 	if len(bound.carried) == 0 {

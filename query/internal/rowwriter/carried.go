@@ -7,6 +7,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
+	"github.com/phantomdb/phantomdb/query/internal/inheritance"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/settings"
 	"github.com/phantomdb/phantomdb/query/internal/shortcut"
@@ -24,23 +25,67 @@ import (
 const minCarriedBytes = 2 << 10
 
 // CarriedColumns returns the positions in the rows of a change that may have references, because no step of writing looks at their values.
-func CarriedColumns(c *binder.Change) (positions []int) {
+func CarriedColumns(schema *catalog.Schema, c *binder.Change) (positions []int) {
 	t := c.Table
-	// Attachments move with their row's key.
-	if !c.Old || (c.New && !c.KeepsKeys) || c.Merges != nil || len(t.Triggers) > 0 || !shortcut.CarriedValues.On() {
+	// Attachments move with their row's key. Triggers get whole rows, and so do the writers of a family's members.
+	getsWholeRows := c.Merges != nil || len(t.Triggers) > 0 || binder.RoutedFamily(c) != nil
+	if !c.Old || (c.New && !c.KeepsKeys) || getsWholeRows || !shortcut.CarriedValues.On() {
 		return nil
 	}
 	for i := range t.Columns {
-		if !canBeCarried(&t.Columns[i]) || slices.Contains(c.Sets, i) || isInKey(t, i) {
+		if !canBeCarried(&t.Columns[i]) || slices.Contains(c.Sets, i) || isReadByWriter(schema, c, i) {
 			continue
 		}
-		if !c.New {
-			positions = append(positions, i)
-		} else if !isChecked(t, i) {
-			positions = append(positions, i, len(t.Columns)+i)
+		positions = append(positions, i)
+		if c.New {
+			positions = append(positions, len(t.Columns)+i)
 		}
 	}
 	return positions
+}
+
+// isReadByWriter reports whether the writer of a change computes something from a column. This is the list of all that it computes. If one is
+// missing here, its statement fails on a value.Reference: see MarkReferences.
+func isReadByWriter(schema *catalog.Schema, c *binder.Change, column int) bool {
+	t := c.Table
+	switch {
+	case slices.Contains(t.Key, column),
+		slices.ContainsFunc(t.Indexes, func(x catalog.Index) bool { return slices.Contains(x.Inputs(), column) }),
+		slices.ContainsFunc(t.ForeignKeys, func(k catalog.ForeignKey) bool { return slices.Contains(k.Columns, column) }):
+		return true
+	case !c.New: // the rest concerns new versions
+		return false
+	case binder.MayLeaveBounds(schema, t, c.Sets) && slices.Contains(inheritance.BoundColumns(schema, t), column):
+		return true
+	case len(t.Checks) == 0:
+		return false
+	}
+	checks := checksOf(t, settings.TextStyle{})
+	return checks.err != nil || slices.Contains(checks.Columns(), column)
+}
+
+// MarkReferences gives the kind value.Reference to the carried values of a change's rows that may be references. Vectors and fragments have
+// only the kinds of columns, so the writer does this before it computes anything from the rows.
+func MarkReferences(c *binder.Change, rows [][]value.Value) {
+	if c.Rows == nil { // COPY and the actions of MERGE have no plan of their own
+		return
+	}
+	for _, i := range plan.AllowedReferences(c.Rows) {
+		for _, values := range rows {
+			if looksCarried(values[i]) {
+				values[i] = value.NewString(value.Reference, values[i].Text())
+			}
+		}
+	}
+}
+
+// unmarkReferences undoes MarkReferences for a row that is about to be stored. It may have marked a short value.
+func unmarkReferences(t *catalog.Table, values []value.Value) {
+	for i := range values {
+		if values[i].Kind() == value.Reference {
+			values[i] = value.NewString(t.Columns[i].Type.Kind, values[i].Text())
+		}
+	}
 }
 
 func canBeCarried(c *catalog.Column) bool {
@@ -51,22 +96,6 @@ func canBeCarried(c *catalog.Column) bool {
 		return !c.Dropped()
 	}
 	return false
-}
-
-// isInKey reports whether the primary key, an index or a foreign key depends on a column.
-func isInKey(t *catalog.Table, column int) bool {
-	return slices.Contains(t.Key, column) ||
-		slices.ContainsFunc(t.Indexes, func(x catalog.Index) bool { return slices.Contains(x.Inputs(), column) }) ||
-		slices.ContainsFunc(t.ForeignKeys, func(k catalog.ForeignKey) bool { return slices.Contains(k.Columns, column) })
-}
-
-// isChecked reports whether a CHECK constraint may read a column.
-func isChecked(t *catalog.Table, column int) bool {
-	if len(t.Checks) == 0 {
-		return false
-	}
-	c := checksOf(t, settings.TextStyle{})
-	return c.err != nil || slices.ContainsFunc(c.bound.Conditions, func(e *plan.Expr) bool { return plan.ExprColumns(e).Has(c.bound.Columns[column]) })
 }
 
 // looksCarried reports whether a value has the form of a reference to an attachment.
@@ -100,6 +129,7 @@ func checkCarried(t *catalog.Table, key string, stored []byte, values []value.Va
 // withCarriedValues returns a copy of a changed row with values in place of its references. What read does not find stays as it is.
 func withCarriedValues(t *catalog.Table, values []value.Value, read largeReader) []value.Value {
 	values = slices.Clone(values)
+	unmarkReferences(t, values)
 	for i, v := range values {
 		if l, err := row.ParseLarge(v.Text()); err == nil && l.Attached {
 			if text, err := read(t.RowKey(values), l); err == nil {
@@ -113,7 +143,7 @@ func withCarriedValues(t *catalog.Table, values []value.Value, read largeReader)
 // WithCarriedColumns returns copies of the rows of a change with the values of their CarriedColumns. A reference elsewhere is a fault, and
 // stays.
 func WithCarriedColumns(c *binder.Change, rows [][]value.Value, read largeReader) [][]value.Value {
-	positions := CarriedColumns(c)
+	positions := plan.AllowedReferences(c.Rows)
 	if len(positions) == 0 {
 		return rows
 	}

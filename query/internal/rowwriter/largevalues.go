@@ -25,6 +25,7 @@ type LargeValues = map[int]row.Large
 // appendEntries appends the key-value pairs of a row and its index entries, without writing them. It does write the
 // pieces of the row's large values to s, except for the columns in kept, whose pieces exist already.
 func (w Writer) appendEntries(list []catalog.Entry, s rowStore, t *catalog.Table, values []value.Value, kept LargeValues) ([]catalog.Entry, error) {
+	unmarkReferences(t, values)
 	large, err := w.PutLargeValues(t, values, kept, s.Put)
 	if err != nil {
 		return nil, err

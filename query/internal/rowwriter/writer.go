@@ -17,6 +17,7 @@ import (
 // ApplyChange writes the rows of an INSERT, UPDATE or DELETE with their index entries, and passes them to written.
 func (w Writer) ApplyChange(ctx context.Context, tx *txn.Tx, c *binder.Change, rows *ChangedRows, written writtenFunc) error {
 	if rows.More == nil && len(rows.Rows) == 1 && !c.Table.Computes() {
+		MarkReferences(c, rows.Rows)
 		if err := w.changeRow(ctx, tx, c, rows.Rows[0]); err != nil {
 			return err
 		}
@@ -32,6 +33,7 @@ func (w Writer) ApplyChange(ctx context.Context, tx *txn.Tx, c *binder.Change, r
 	}
 	if !c.New || c.KeepsKeys {
 		return rows.EachDistinctChunk(c, func(chunk [][]value.Value) error {
+			MarkReferences(c, chunk)
 			kept, err := w.deleteOldRows(ctx, tx, c, chunk, true)
 			if err != nil {
 				return err

@@ -10,7 +10,6 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/acl"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
-	"github.com/phantomdb/phantomdb/query/row"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -116,7 +115,7 @@ func FailingRow(t *catalog.Table, values []value.Value) *RowDetail {
 		if d.Cells[i] = "null"; t.Columns[i].Hidden || values[i].IsNull() {
 			continue
 		}
-		if values[i].Kind() != value.Bytea && row.IsAttached(values[i].Text()) { // no valid value: the writer has yet to read it
+		if values[i].Kind() == value.Reference {
 			d.Cells[i] = "..."
 			continue
 		}
