@@ -53,6 +53,9 @@ type schemaSource struct {
 func (st *statement) compileAndLock(ctx context.Context, tx *txn.Tx, began time.Time) (*compiled, error) {
 	for {
 		p, from, err := st.compileAtSnapshot(ctx, tx)
+		if err == nil {
+			p, err = st.underCurrentAccess(ctx, tx, p)
+		}
 		if err == nil && p.expansions != nil && (!p.query.bound.Changes || st.explained != nil) { // otherwise each part gets its own plan
 			p, err = st.expand(ctx, p, began)
 		}

@@ -42,6 +42,7 @@ type Database struct {
 	trimmed  atomic.Uint64 // the version at the last TrimChanges
 	// latestStatistics holds the latest statistics. statisticsDue is when to look for newer ones, in nanoseconds of the wall clock.
 	latestStatistics atomic.Pointer[catalog.AllStatistics]
+	statisticsPause  atomic.Int64 // see completeStatistics; in Unix nanoseconds
 	statisticsDue    atomic.Int64
 	askedStatistics  atomic.Uint64 // see CatchUpStatistics
 }
@@ -84,6 +85,21 @@ func (d *Database) ExactSchema(tx *txn.Tx) *catalog.Schema {
 		return l.value
 	}
 	return nil
+}
+
+// CurrentSchema returns a schema with all acknowledged changes of existing definitions. It reads the catalog only if the node has no lease.
+func (d *Database) CurrentSchema(ctx context.Context) (schema *catalog.Schema, err error) {
+	now := hlc.At(d.runner.Client.ClusterTime())
+	if l := d.leases.coveringRange(now, now.Add(d.runner.Client.MaxUncertainty())); l != nil {
+		return l.value, nil
+	}
+	err = d.runner.Run(ctx, txn.TxOptions{Level: txn.Serializable, Set: true, ReadOnly: true}, func(tx *txn.Tx) (err error) {
+		if schema, err = d.SchemaFor(ctx, tx); err != nil {
+			return err
+		}
+		return d.RenewLease(ctx, tx, schema)
+	})
+	return schema, err
 }
 
 // HoldLeased makes a transaction that uses ExactSchema fail if a definition, or the ID of one of the tables, changes before its
