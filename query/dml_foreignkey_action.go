@@ -371,8 +371,7 @@ func (f *foreignKeys) prefersScan(ctx context.Context, c *foreignKeyCheck) bool 
 	if len(c.keys) < manyKeys {
 		return false
 	}
-	statistics := f.session.db.Statistics(ctx)
-	return statistics == nil || statistics.Tables[c.From.ID] == nil || statistics.Tables[c.From.ID].Rows < int64(len(c.keys))*rowsPerLookup
+	return f.session.db.AnalyzedRows(ctx, c.From) < int64(len(c.keys))*rowsPerLookup
 }
 
 // refuseReferencedByScan scans the referencing table, and returns a foreign key violation if a row refers to one of

@@ -30,7 +30,17 @@ func (e *Engine) Statistics(ctx context.Context, table string) *catalog.Statisti
 	if c == nil || s == nil || s.Table(table) == nil {
 		return nil
 	}
-	return c.Tables[s.Table(table).ID]
+	return e.first.StatisticsFor(ctx, c, []*catalog.Table{s.Table(table)}).Tables[s.Table(table).ID]
+}
+
+// LoadedStatistics returns the number of tables whose statistics the node has read.
+func (e *Engine) LoadedStatistics() (n int) {
+	for _, s := range e.first.LastStatistics().Tables {
+		if s != nil {
+			n++
+		}
+	}
+	return n
 }
 
 // AdoptStatistics gives e the statistics of another node now. Its own follower read would find them only after more than a second.

@@ -2,6 +2,7 @@ package query
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"slices"
 	"strings"
@@ -122,7 +123,7 @@ type rowEstimates struct {
 
 // rowEstimatesFact caches its result, which has an entry for each table, and which each query of pg_class needs.
 func (d *database) rowEstimatesFact() value.Value {
-	last, statistics := d.rowEstimates.Load(), d.LastStatistics()
+	last, statistics := d.rowEstimates.Load(), d.RowCounts(context.Background())
 	if last == nil || last.statistics != statistics {
 		last = &rowEstimates{statistics, system.EncodeRowEstimates(statistics)}
 		d.rowEstimates.Store(last)

@@ -120,7 +120,7 @@ func (s *Session) statisticRows(f system.Fact) [][]value.Value {
 	case system.DatabaseStatistics:
 		return sessions.DatabaseRows(v, func(db *catalog.Database) *monitor.DatabaseCounters { return &s.engine.databaseOf(db.Root()).counters })
 	case system.TableStatistics:
-		return s.db.counters.TableRows(s.latestSchema(), s.db.LastStatistics())
+		return s.db.counters.TableRows(s.latestSchema(), s.db.RowCounts(context.Background()))
 	case system.IndexStatistics:
 		return s.db.counters.IndexRows(s.latestSchema())
 	case system.StatementStatistics:

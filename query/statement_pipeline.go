@@ -396,7 +396,7 @@ func (st *statement) buildPlan(ctx context.Context, schema *catalog.Schema, lift
 	if err != nil {
 		return nil, err
 	}
-	c.statistics = statisticsOfTables(st.statistics, c.tables)
+	st.chooseStatistics(ctx, c)
 	if err := st.optimize(ctx, c, q, cached); err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"context"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -18,11 +19,17 @@ func (c *compiled) fitsStatistics(now *catalog.AllStatistics) bool {
 		return false
 	}
 	for _, t := range c.tables {
-		if old.Tables[t.ID] != now.Tables[t.ID] || !slices.Equal(old.Divided[t.Group.ID], now.Divided[t.Group.ID]) {
+		if now.Lacks(t) || old.Tables[t.ID] != now.Tables[t.ID] || !slices.Equal(old.Divided[t.Group.ID], now.Divided[t.Group.ID]) {
 			return false
 		}
 	}
 	return true
+}
+
+// chooseStatistics gives a bound statement the statistics of its tables, and reads those that the node has not used yet.
+func (st *statement) chooseStatistics(ctx context.Context, c *compiled) {
+	st.statistics = st.session.db.StatisticsFor(ctx, st.statistics, c.tables)
+	c.statistics = statisticsOfTables(st.statistics, c.tables)
 }
 
 // maxKeptStatistics is the number of tables up to which a plan keeps the statistics of all, which saves it a copy.

@@ -5,9 +5,12 @@ import (
 	"fmt"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/virtualtime"
+	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/stats"
 	"github.com/phantomdb/phantomdb/txn"
@@ -51,5 +54,40 @@ func TestAnalyzeLeavesOtherTablesAlone(t *testing.T) {
 		}))
 		runEach(t, s, "insert into t0 values (2)", "analyze t0")
 		load()
+	})
+}
+
+// A node that starts reads the statistics of the tables that it uses, and follows their changes.
+func TestStatisticsLoadAtFirstUse(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		const tables = 60
+		w := boot(t, 1, 0)
+		s := streamingSession(t, w.engines[0])
+		for i := range tables {
+			run(t, s, fmt.Sprintf("create table t%d as select g %% 7 as k from generate_series(1, %d) g", i, 70+7*i))
+		}
+		runEach(t, s, "analyze", "create table fresh (k int) with (autovacuum_enabled = false)")
+		time.Sleep(time.Minute) // in virtual time: statistics are read at a past timestamp
+		restarted, err := query.New(w.Node(1), w.clients[0], query.Options{})
+		require.NoError(t, err)
+		other := streamingSession(t, restarted)
+		requireSamePlan := func(table string) {
+			sql := "explain select * from " + table + " where k = 3"
+			require.Equal(t, rows(run(t, s, sql)), rows(run(t, other, sql)))
+		}
+		requireSamePlan("t1")
+		require.Equal(t, 1, restarted.LoadedStatistics())
+		requireSamePlan("t2")
+		requireSamePlan("fresh")
+		require.Equal(t, 2, restarted.LoadedStatistics())
+
+		runEach(t, s, "insert into t1 select 3 from generate_series(1, 500)", "insert into fresh values (3), (3)", "analyze")
+		time.Sleep(time.Minute)
+		requireSamePlan("t1")
+		requireSamePlan("fresh")
+		require.Equal(t, 3, restarted.LoadedStatistics())
+
+		play(t, other, []step{{"select reltuples from pg_class where relname = 't10'", []string{"140"}}})
+		requireSamePlan("t20")
 	})
 }

@@ -327,9 +327,7 @@ func (h ddlHost) CheckBody(ctx context.Context, schema *catalog.Schema, f *catal
 func (h ddlHost) ShowIndexProgress(ctx context.Context, t *catalog.Table, index uint16) (p *monitor.Progress, end func()) {
 	p = h.st.session.newProgress(t, "CREATE INDEX")
 	p.Info.Index = index
-	if statistics := h.st.session.db.Statistics(ctx); statistics != nil && statistics.Tables[t.ID] != nil {
-		p.Info.Total = statistics.Tables[t.ID].Rows
-	}
+	p.Info.Total = h.st.session.db.AnalyzedRows(ctx, t)
 	p.SetPhase(monitor.PhaseScan)
 	h.st.session.engine.progress.Add(p)
 	return p, func() { h.st.session.engine.progress.Remove(p) }

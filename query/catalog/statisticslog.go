@@ -14,7 +14,7 @@ import (
 //
 //	census/SLOT   the epoch (8 bytes), and the IDs of the tables that it has changed (4 each)
 //
-// The log only saves work. If a slot has another epoch, as after a restore or an ANALYZE by 0.4.0, the node reads all statistics.
+// The log only saves work. If a slot has another epoch, as after a restore or an ANALYZE by 0.4.0, the node forgets what it has read.
 
 // statisticsLogSlots is the number of epochs in the log.
 const statisticsLogSlots = 256
@@ -40,13 +40,12 @@ func (r *Root) logStatistics(ctx context.Context, tx *txn.Tx, ids ...uint32) err
 	return tx.Put(r.statisticsLogKey(epoch+1), entry)
 }
 
-// changedStatistics returns the rows of the statistics that have changed between known and an epoch, deleted ones without a value. ok is
-// false if the log does not tell.
-func (r *Root) changedStatistics(ctx context.Context, tx *txn.Tx, known *AllStatistics, epoch uint64) (rows []txn.Row, ok bool, err error) {
-	if known == nil || len(known.Tables) == 0 || epoch-known.Epoch > statisticsLogSlots {
+// changedStatistics returns the IDs of the tables whose statistics have changed between known and an epoch. ok is false if the log does not tell.
+func (r *Root) changedStatistics(ctx context.Context, tx *txn.Tx, known *AllStatistics, epoch uint64) (changed []uint32, ok bool, err error) {
+	if known == nil || epoch-known.Epoch > statisticsLogSlots {
 		return nil, false, nil
 	}
-	var slots, keys []string
+	var slots []string
 	for e := known.Epoch + 1; e <= epoch; e++ {
 		slots = append(slots, r.statisticsLogKey(e))
 	}
@@ -59,12 +58,10 @@ func (r *Root) changedStatistics(ctx context.Context, tx *txn.Tx, known *AllStat
 			return nil, false, nil
 		}
 		for ids := e.Value[8:]; len(ids) >= 4; ids = ids[4:] {
-			keys = append(keys, r.statisticsKey(&Table{ID: binary.BigEndian.Uint32(ids)}))
+			changed = append(changed, binary.BigEndian.Uint32(ids))
 		}
 	}
-	slices.Sort(keys)
-	rows, err = getRows(ctx, tx, slices.Compact(keys))
-	return rows, err == nil, err
+	return changed, true, nil
 }
 
 // getRows returns a row for each key, without a value if it is absent.

@@ -23,7 +23,9 @@ func EncodeRowEstimates(all *catalog.AllStatistics) value.Value {
 	var b []byte
 	if all != nil {
 		for _, id := range slices.Sorted(maps.Keys(all.Tables)) {
-			b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(b, id), uint64(all.Tables[id].Rows))
+			if s := all.Tables[id]; s != nil {
+				b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(b, id), uint64(s.Rows))
+			}
 		}
 	}
 	return value.NewText(string(b))

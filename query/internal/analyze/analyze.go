@@ -38,7 +38,7 @@ func save(ctx context.Context, r *runner.Runner, db *catalogcache.Database, foun
 		if err := root.SaveStatistics(ctx, tx, found); err != nil {
 			return err
 		}
-		statistics, err = root.LoadStatistics(ctx, tx, known)
+		statistics, err = root.UpdateStatistics(ctx, tx, known, nil, false)
 		return err
 	})
 	if err == nil {

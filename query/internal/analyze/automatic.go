@@ -124,7 +124,11 @@ func dueTables(
 	if err != nil {
 		return nil, err
 	}
-	due, dropped := find(schema, db.Statistics(ctx))
+	used := schema.TablesByName(func(t *catalog.Table) bool {
+		_, isUsed := uses[system.TableOID(t)]
+		return isUsed
+	})
+	due, dropped := find(schema, db.StatisticsFor(ctx, db.Statistics(ctx), used))
 	for _, oid := range dropped {
 		counters.Forget(oid)
 	}
