@@ -19,6 +19,7 @@ import (
 
 	"github.com/phantomdb/phantomdb"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/backup"
 	"github.com/phantomdb/phantomdb/testdata/released/script"
 	"github.com/phantomdb/phantomdb/txn"
@@ -110,9 +111,24 @@ func (r release) runScript(t *testing.T, n *phantomdb.Node, name string) string 
 var asPostgreSQL = strings.NewReplacer("((twice(id, 0)))", "(twice(id, 0))", "((folded(a)))", "(folded(a))", "((((at).city)))", "(((at).city))",
 	"((label(id::numeric)))", "(label((id)::numeric))")
 
+// requireCorrections requires right answers where the release gave wrong ones, if it has such a script.
+func (r release) requireCorrections(t *testing.T, n *phantomdb.Node) {
+	t.Helper()
+	if _, err := os.Stat(r.file("corrected.sql")); errors.Is(err, os.ErrNotExist) {
+		return
+	}
+	text := r.runScript(t, n, "corrected.sql")
+	require.Equal(t, strings.Count(text, "\nselect "), strings.Count(text, "\n[true]"), text)
+	guest, err := n.Engine().Connect(within(t, time.Minute), query.Client{User: "guest"}, nil, nil)
+	require.NoError(t, err)
+	defer guest.Close(within(t, time.Minute))
+	require.Equal(t, "origin", guest.Setting("session_replication_role"), "the role has stored another default for itself")
+}
+
 // requireAnswers requires that the queries, and then the writes, have the results that the release has recorded.
 func (r release) requireAnswers(t *testing.T, n *phantomdb.Node) {
 	t.Helper()
+	r.requireCorrections(t, n)
 	recorded, err := os.ReadFile(r.file("answers.txt"))
 	require.NoError(t, err)
 	require.Equal(t, asPostgreSQL.Replace(string(recorded)), r.runScript(t, n, "queries.sql")+r.runScript(t, n, "writes.sql"))
@@ -164,6 +180,7 @@ func (r release) raiseFormat(t *testing.T, n *phantomdb.Node) {
 	run(t, db, "create table later (id int primary key, v text)")
 	run(t, db, "insert into later select id, t from kinds where id < 100")
 	before := r.runScript(t, n, "queries.sql")
+	r.requireCorrections(t, n)
 	require.EventuallyWithT(t, func(c *assert.CollectT) { // nodes that have just started may still be suspect
 		require.NoError(c, n.Cluster().Raise(within(t, time.Minute), meta.Format))
 	}, time.Minute, 10*time.Millisecond)
