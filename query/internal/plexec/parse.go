@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/parse"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
 // A Statement is a parsed statement of a procedure. Its parameters are the values of the numbered variables, if it has a $, and then those of
@@ -119,6 +120,12 @@ func (f *frame) parse(e *plpgsql.Expr, form sqlForm) (*Statement, error) {
 	if err != nil || !q.hasVariables() {
 		return q, err
 	}
+	if name := binder.CurrentOf(q.Node); name != "" {
+		if v, _ := e.Scope.Lookup([]string{name}, f.hasFields); v != nil { // the binder would look for a cursor of the session
+			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "WHERE CURRENT OF a cursor variable is not supported").
+				With("", "Identify the row by its primary key.")
+		}
+	}
 	f.parsing = q
 	defer func() { f.parsing = nil }()
 	if !q.IsUtility {
@@ -133,9 +140,9 @@ func (f *frame) parse(e *plpgsql.Expr, form sqlForm) (*Statement, error) {
 		if v == nil || len(fields) > 1 {
 			return 0
 		}
-		q.references = append(q.references, plpgsql.Target{Variable: v, Field: strings.Join(fields, "")})
-		variant = fmt.Appendf(variant, "%q", names)
-		return first + len(q.references)
+		number := q.parameterFor(plpgsql.Target{Variable: v, Field: strings.Join(fields, "")}, first)
+		variant = strconv.AppendInt(fmt.Appendf(variant, "%q", names), int64(number), 10)
+		return number
 	})
 	if form == asStored {
 		binder.MarkStored(q.Node)
@@ -146,6 +153,18 @@ func (f *frame) parse(e *plpgsql.Expr, form sqlForm) (*Statement, error) {
 	q.references = append(q.references, f.addTransitionTables(q.Node, first+len(q.references))...)
 	q.Variant = string(variant) + strings.Join(f.transitions[:], "\x00")
 	return q, nil
+}
+
+// parameterFor returns the number of the parameter for a variable or a field. first is the result of numberedIn. All references to one variable
+// share their parameter, so that an expression equals its repetition in GROUP BY.
+func (q *Statement) parameterFor(t plpgsql.Target, first int) int {
+	if t.Field == "" && t.Variable.Index < first {
+		return t.Variable.Index + 1
+	}
+	if !slices.Contains(q.references, t) {
+		q.references = append(q.references, t)
+	}
+	return first + slices.Index(q.references, t) + 1
 }
 
 // contains reports whether a tree has a node of a type.

@@ -82,3 +82,7 @@ drop procedure scopes(int);
 drop procedure add_note, totals(int);
 drop routine scopes, walk, elements, typed, diagnosed, named_column, changed_parameter;
 drop table notes;
+-- All references to a variable are the same expression.
+create function grouped(step int) returns text language plpgsql as $$ declare r record; begin select 2 as n into r; return (select string_agg(x::text, ',' order by x) from (select g / step + $1 + r.n as x from generate_series(1, 9) g group by g / grouped.step + step + r.n) s); end $$;
+select grouped(3);
+drop function grouped;
