@@ -41,7 +41,13 @@ func (w *pgCatalog) columnAccess(of, column value.Value) (catalog.ObjectKind, *c
 		return 0, nil, err
 	}
 	t := o.asTable()
-	if t == nil { // of the system catalog, which has privileges on whole tables only
+	if r := Find(o.schema, o.name); t == nil && r != nil { // the system catalog has privileges on whole tables only
+		t = &table{Table: &catalog.Table{Name: o.name}}
+		for _, c := range r.Columns {
+			t.Columns = append(t.Columns, catalog.Column{Name: c.Name})
+		}
+	}
+	if t == nil {
 		return catalog.ColumnObject, (*catalog.Access)(nil).Column(0), nil
 	}
 	if column.Kind() != value.Text {

@@ -1,6 +1,7 @@
 package system
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"strconv"
@@ -136,34 +137,28 @@ var privilegeFunctions = map[string]bool{
 	"has_column_privilege": true, "has_function_privilege": true,
 }
 
-// role returns the role that an argument gives by name or OID. An unknown name is an error; for an unknown OID it
-// returns false.
-func (v *View) role(of value.Value) (*catalog.Role, bool, error) {
+// role returns the role that an argument gives by name or OID. An unknown name is an error. An unknown OID has the privileges of PUBLIC.
+func (v *View) role(of value.Value) (*catalog.Role, error) {
 	if of.Kind() != value.Text {
-		r := v.Roles.Get(uint32(of.Int()))
-		return r, r != nil, nil
+		return cmp.Or(v.Roles.Get(uint32(of.Int())), &catalog.Role{OID: uint32(of.Int())}), nil
 	}
 	if r := v.Roles.Find(of.Text()); r != nil {
-		return r, true, nil
+		return r, nil
 	}
-	return nil, false, sqlstate.New(sqlstate.UndefinedObject, "role %q does not exist", of.Text())
+	return nil, sqlstate.New(sqlstate.UndefinedObject, "role %q does not exist", of.Text())
 }
 
 // hasPrivilege implements has_table_privilege and the like. args are the role, which can be missing, and the object.
 // text lists privileges, of which one suffices. fact has the encoded roles, and find looks up the object. The result
-// is null for an unknown OID.
+// is null for an unknown OID of the object.
 func (w *pgCatalog) hasPrivilege(args values, text string, fact value.Value, find func(w *pgCatalog, v *View, of value.Value) (catalog.ObjectKind, *catalog.Access, error)) (value.Value, error) {
 	v := w.decodeRoles(fact)
 	role := v.Roles.Get(v.Role)
 	if len(args) > 1 {
-		var ok bool
 		var err error
 		if args[0].Kind() == value.Text && args[0].Text() == "public" {
-			role, ok = &catalog.Role{}, true
-		} else {
-			role, ok, err = v.role(args[0])
-		}
-		if err != nil || !ok {
+			role = &catalog.Role{}
+		} else if role, err = v.role(args[0]); err != nil {
 			return value.Value{}, err
 		}
 	}
@@ -294,14 +289,14 @@ func hasRole(w *pgCatalog, a values) (value.Value, error) {
 	v := w.decodeRoles(a[len(a)-1])
 	who, args := v.Roles.Get(v.Role), a[:len(a)-2]
 	if len(args) > 1 {
-		r, ok, err := v.role(args[0])
-		if err != nil || !ok {
+		r, err := v.role(args[0])
+		if err != nil {
 			return value.Value{}, err
 		}
 		who = r
 	}
-	of, ok, err := v.role(args[len(args)-1])
-	if err != nil || !ok || who == nil {
+	of, err := v.role(args[len(args)-1])
+	if err != nil || who == nil {
 		return value.Value{}, err
 	}
 	switch text := strings.ToUpper(a[len(a)-2].Text()); text {

@@ -175,3 +175,7 @@ reset role;
 reset search_path;
 drop schema q_a, q_b cascade;
 drop role q_ann;
+-- A role that does not exist has the privileges of PUBLIC. The system catalog has columns like other tables.
+select has_table_privilege(999999, 'pg_class', 'select'), has_table_privilege(999999, 'pg_authid', 'update'), pg_has_role(999999, 'pg_monitor', 'member');
+select has_column_privilege('pg_class', 'relname', 'select'), has_column_privilege('pg_class', 2::int2, 'select'), has_column_privilege('pg_class', 99::int2, 'select');
+select has_column_privilege('pg_class', 'no_such_column', 'select');
