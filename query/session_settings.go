@@ -131,11 +131,12 @@ func (st *statement) runSetting(ctx context.Context) (*Result, error) {
 		}
 	}
 	if err == nil {
-		err = s.changeSetting(ctx, name, text, explicit, set.IsLocal)
+		err = s.permitSetting(ctx, name, text, explicit)
 	}
 	if err != nil {
 		return nil, err
 	}
+	s.settings.Change(name, text, explicit, set.IsLocal)
 	if explicit || set.Kind == pgquery.VariableSetKind_VAR_SET_DEFAULT {
 		return &Result{Command: "SET"}, nil
 	}
@@ -159,19 +160,7 @@ func (s *Session) permitSetting(ctx context.Context, name, text string, explicit
 	case name == settings.ReplicationRole && text == settings.Replica && !s.engine.runner.SupportsFormat(meta.FormatReplicaRole):
 		return runner.ErrBeforeUpgrade(name+" is", "Nodes of the old version would ignore it.")
 	}
-	return nil
-}
-
-// changeSetting does the work of SET, RESET and set_config. text must have passed settings.Check.
-func (s *Session) changeSetting(ctx context.Context, name, text string, explicit, local bool) error {
-	if err := s.permitSetting(ctx, name, text, explicit); err != nil {
-		return err
-	}
-	if err := s.reserveSetting(text); err != nil {
-		return err
-	}
-	s.settings.Change(name, text, explicit, local)
-	return nil
+	return s.reserveSetting(text)
 }
 
 // actsAsReplica reports whether foreign keys and ordinary triggers are off.
@@ -191,11 +180,12 @@ func (s *Session) setConfig(ctx context.Context, args []value.Value) (value.Valu
 	name, explicit := strings.ToLower(args[0].Text()), !args[1].IsNull()
 	text, err := settings.Check(name, args[1].Text(), explicit)
 	if err == nil {
-		err = s.changeSetting(ctx, name, text, explicit, args[2].Bool())
+		err = s.permitSetting(ctx, name, text, explicit)
 	}
 	if err != nil {
 		return value.Value{}, err
 	}
+	s.settings.Change(name, text, explicit, args[2].Bool())
 	s.running.setsConfig = true
 	return value.NewText(s.Setting(name)), nil
 }

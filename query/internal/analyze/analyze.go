@@ -2,6 +2,8 @@ package analyze
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -38,7 +40,7 @@ func save(ctx context.Context, r *runner.Runner, db *catalogcache.Database, foun
 		if err := root.SaveStatistics(ctx, tx, found); err != nil {
 			return err
 		}
-		statistics, err = root.UpdateStatistics(ctx, tx, known, nil, false)
+		statistics, err = root.UpdateStatistics(ctx, tx, known, slices.Collect(maps.Keys(found)), false)
 		return err
 	})
 	if err == nil {

@@ -53,7 +53,8 @@ func TestEachRowCountsOnceAcrossBucketsAndShards(t *testing.T) {
 		nodes, table := start(t)
 		empty := nodes[0].CreateTable(t, "create table empty (k int primary key)")
 		require.NoError(t, analyze.Run(t.Context(), nodes[0].Runner, nodes[0].Database, []*catalog.Table{table, empty}))
-		for _, all := range []*catalog.AllStatistics{nodes[0].Database.LastStatistics(), stored(t, nodes[1])} {
+		db := nodes[0].Database
+		for _, all := range []*catalog.AllStatistics{db.StatisticsFor(t.Context(), db.RowCounts(t.Context()), []*catalog.Table{table}), stored(t, nodes[1])} {
 			require.NotNil(t, all)
 			require.Len(t, all.Tables, 2)
 			require.Zero(t, all.Tables[empty.ID].Rows)

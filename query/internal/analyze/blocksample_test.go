@@ -35,7 +35,8 @@ func TestAnalyzeReadsSampleOfBlocks(t *testing.T) {
 		}
 		statistics := func(node int) *catalog.Statistics {
 			require.NoError(t, analyze.Run(t.Context(), nodes[node].Runner, nodes[node].Database, []*catalog.Table{table}))
-			return nodes[node].Database.LastStatistics().Tables[table.ID]
+			db := nodes[node].Database
+			return db.StatisticsFor(t.Context(), db.LastStatistics(), []*catalog.Table{table}).Tables[table.ID]
 		}
 		for node := range nodes { // one of them is not the leaseholder
 			before := reads.Total().Keys
