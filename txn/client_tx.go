@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/id"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/server"
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/lock"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -385,10 +386,17 @@ type shardSpans struct {
 }
 
 // groupByShard splits spans at shard boundaries and groups them by shard.
-func (t *Tx) groupByShard(spans []meta.Span) (parts []*shardSpans) {
-	if only := t.soleShard(spans); only != nil {
-		return []*shardSpans{only}
+func (t *Tx) groupByShard(spans []meta.Span) []*shardSpans {
+	if shortcut.SoleShard.On() && len(spans) >= shortcut.SoleShard.Limit(minSoleShardSpans) {
+		if only := t.soleShard(spans); shortcut.SoleShard.Count(only != nil) {
+			return []*shardSpans{only}
+		}
 	}
+	return t.routeEachSpan(spans)
+}
+
+// routeEachSpan is groupByShard with a search for each span.
+func (t *Tx) routeEachSpan(spans []meta.Span) (parts []*shardSpans) {
 	byShard := map[meta.ShardID]*shardSpans{}
 	for _, sp := range spans {
 		for _, at := range t.c.n.Parts(sp) {
@@ -411,12 +419,11 @@ func (t *Tx) groupByShard(spans []meta.Span) (parts []*shardSpans) {
 	return parts
 }
 
-// soleShard is groupByShard for many spans of one shard, without a search for each. It returns nil for others.
+// minSoleShardSpans is the number of spans beside whose searches one more, which may be in vain, costs little.
+const minSoleShardSpans = 64
+
+// soleShard is groupByShard for spans of one shard, without a search for each. It returns nil for others.
 func (t *Tx) soleShard(spans []meta.Span) *shardSpans {
-	const many = 64
-	if len(spans) < many {
-		return nil
-	}
 	all := spans[0]
 	for _, sp := range spans {
 		if sp.End <= sp.Start { // it is empty or has no end

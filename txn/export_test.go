@@ -322,3 +322,9 @@ func (p *Participant) NameLockTable(key string, name uint64) error {
 func (p *Participant) ClosedTimestamp(r *cluster.Replica) hlc.Timestamp {
 	return p.server.ClosedTimestamp(r, r.Store().(*mvcc.Store))
 }
+
+// GroupByShard groups spans by their shards.
+func (c *Client) GroupByShard(spans []meta.Span) any { return (&Tx{c: c}).groupByShard(spans) }
+
+// RouteEachSpan is GroupByShard without its shortcut.
+func (c *Client) RouteEachSpan(spans []meta.Span) any { return (&Tx{c: c}).routeEachSpan(spans) }

@@ -35,6 +35,7 @@ var Table = []Shortcut{
 	{"LocalCall", "routing and encoding", "fewLocks", "application/upsert-many allocs"},
 	{"LocalGet", "a get for each key", "minLocalKeys", "join-order-limit/nodes=1/serializable/large allocs"},
 	{"LocalScan", "a routed scan", "maxLocalScanBytes", "application/plpgsql-write-read iterators"},
+	{"SoleShard", "routing each of many keys", "minSoleShardSpans", "TestKeysOfOneShardAreRoutedAtOnce"},
 	{"WriteIndex", "the search of all buffered writes", "maxUnindexedWrites", "application/plpgsql-last-row keys"},
 	{"KnownRows", "a remote get", "MaxKnownBytes MaxKnownRows", "round-trips/new-order/serializable at-other"},
 	{"AbsentKeys", "a get before each insert", "MaxCommandWrites", "round-trips/insert-20-rows/serializable at-spread"},

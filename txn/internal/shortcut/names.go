@@ -5,6 +5,7 @@ const (
 	LocalCall      id = "LocalCall"
 	LocalGet       id = "LocalGet"
 	LocalScan      id = "LocalScan"
+	SoleShard      id = "SoleShard"
 	WriteIndex     id = "WriteIndex"
 	KnownRows      id = "KnownRows"
 	AbsentKeys     id = "AbsentKeys"
