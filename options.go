@@ -68,7 +68,7 @@ type Options struct {
 	// Buckets is the default number of hash buckets of a table, each in a shard of its own. Default: tables are not
 	// hashed, and share a shard with others until it exceeds ShardBytes or is split by load.
 	Buckets int
-	// ShardBytes is the size above which a shard is split. At least 1 MiB. Default: 256 MiB.
+	// ShardBytes is the size above which a shard is split, before compression. At least 1 MiB. Default: 256 MiB.
 	ShardBytes int64
 	// LoadWindow is the time over which loads are averaged. Shards are split by a load that has lasted for three windows,
 	// and leaders move once per window. At least 1 s. Default: 10 s.

@@ -94,6 +94,8 @@ type Engine struct {
 	largeShards atomic.Pointer[map[meta.ShardID]int64]
 	// shardBytes is the size limit of the last call of Maintain.
 	shardBytes atomic.Int64
+	// dividesBuckets says whether the format has permitted that call to split a hash bucket.
+	dividesBuckets atomic.Bool
 
 	// retainedMemory and messageMemory limit the sessionMemory of all sessions.
 	retainedMemory, messageMemory *exec.Memory

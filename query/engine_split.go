@@ -4,7 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"sort"
+	"slices"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -13,45 +13,47 @@ import (
 )
 
 // A shard that grows at its end, as with serial keys, is split there, so that the old shard stays full. That happens at three quarters of
-// the size limit, since sizes lag behind the writes, and the old shard must not exceed the limit afterwards. Any other shard is halved at the
+// the size limit, since the writes go on meanwhile, and the old shard must not exceed the limit afterwards. Any other shard is halved at the
 // limit.
+//
+// Without writes the splits come to rest: each follows a recount of the shard, and leaves rows on both sides.
 
 // splitLargeShards splits each of the shards once if it is too large for a limit of bytes.
 func (e *Engine) splitLargeShards(ctx context.Context, shards []txn.LedShard, bytes int64) error {
 	sizes := map[meta.ShardID]int64{}
 	dividesBuckets := e.runner.SupportsFormat(meta.FormatDividedBuckets)
 	last := e.largeShards.Swap(nil)
-	if e.shardBytes.Swap(bytes) != bytes {
+	lastBytes := e.shardBytes.Swap(bytes)
+	dividedBuckets := e.dividesBuckets.Swap(dividesBuckets)
+	if lastBytes != bytes || dividedBuckets != dividesBuckets {
 		last = nil
 	}
 	for _, h := range shards {
-		if h.Bytes("", "") <= bytes/4*3 { // costs far less than the size of a span
+		size := h.Bytes("", "")
+		if last != nil && size > bytes/2 {
+			sizes[h.Shard] = (*last)[h.Shard]
+		}
+		if !mayNeedSplit(size, sizes[h.Shard], bytes) {
 			continue
 		}
-		size := h.Bytes(h.Span.Start, h.Span.End)
-		if size <= bytes/4*3 {
+		rowKeys, ok, err := h.Recount(ctx)
+		if err != nil {
+			return err
+		}
+		if !ok {
 			continue
 		}
-		if last != nil && size <= (*last)[h.Shard] { // it has not grown since it was examined
+		size = h.Bytes("", "")
+		at, err := e.sizeSplitKey(ctx, h, rowKeys, bytes, dividesBuckets)
+		if err != nil {
+			return err
+		}
+		if at == "" {
 			sizes[h.Shard] = size
 			continue
 		}
-		middle, err := e.middleKey(ctx, h, size > bytes && dividesBuckets)
-		if err != nil {
-			return err
-		}
-		at, err := endSplitKey(h, middle, size)
-		if err != nil {
-			return err
-		}
-		if at == "" && size > bytes {
-			at = middle
-		}
-		if at == "" {
-			if size <= bytes || dividesBuckets { // otherwise a later format permits more keys
-				sizes[h.Shard] = size
-			}
-		} else if _, err := e.runner.Node.SplitUnpinned(ctx, at); err != nil {
+		delete(sizes, h.Shard)
+		if _, err := e.runner.Node.SplitUnpinned(ctx, at); err != nil {
 			return fmt.Errorf("query: shard %d has grown to %d bytes: %w", h.Shard, size, err)
 		}
 	}
@@ -59,8 +61,39 @@ func (e *Engine) splitLargeShards(ctx context.Context, shards []txn.LedShard, by
 	return nil
 }
 
+// mayNeedSplit reports whether a shard is worth a recount, which reads all of it. examined is the size at which it was last left whole, or 0.
+func mayNeedSplit(size, examined, limit int64) bool {
+	switch {
+	case size <= limit/4*3:
+		return false
+	case examined > limit: // it could not be divided
+		return size < examined-examined/8 || size > examined+examined/8
+	case examined > limit/4*3 && size <= limit: // it does not grow at its end
+		return false
+	}
+	return size > examined+examined/16
+}
+
+// sizeSplitKey returns where to split a shard that was just recounted, and "" if it is small enough for a limit or cannot be divided.
+func (e *Engine) sizeSplitKey(ctx context.Context, h txn.LedShard, rowKeys []string, limit int64, dividesBuckets bool) (string, error) {
+	size := h.Bytes("", "")
+	if size <= limit/4*3 {
+		return "", nil
+	}
+	// Beside a huge row, an eighth of the whole could be many times the limit.
+	middle, err := e.middleKey(ctx, h, rowKeys, min(size, limit)/8, size > limit && dividesBuckets)
+	if err != nil {
+		return "", err
+	}
+	at, err := endSplitKey(h, rowKeys, middle, size)
+	if at == "" && size > limit {
+		at = middle
+	}
+	return at, err
+}
+
 // endSplitKey returns where to split a shard if the rows or the index that have its middle key grow at their end, and otherwise "".
-func endSplitKey(h txn.LedShard, middle string, size int64) (string, error) {
+func endSplitKey(h txn.LedShard, rowKeys []string, middle string, size int64) (string, error) {
 	const indexAt = catalog.IndexPrefixBytes - 2
 	if len(middle) <= catalog.IndexPrefixBytes || middle[indexAt] == 0xff { // the latter are pieces of large values, with random keys
 		return "", nil
@@ -69,63 +102,70 @@ func endSplitKey(h txn.LedShard, middle string, size int64) (string, error) {
 	if h.Span.End != "" && h.Span.End < end { // another shard has the end
 		return "", nil
 	}
-	at, err := h.InsertionPoint(middle, end)
-	if at != "" && h.Bytes(end, h.Span.End) > size/16 { // otherwise the keys beyond would fill each new shard
-		at = end
-	} else if at != "" {
-		at = at[:len(at)-1] + "\xff" // after the attachments of the last row
+	afterLast, err := h.InsertionPoint(middle, end)
+	if afterLast == "" {
+		return "", err
 	}
-	return at, err
+	beyond, _ := slices.BinarySearch(rowKeys, end)
+	if beyond < len(rowKeys) && h.Bytes(rowKeys[beyond], h.Span.End) > size/16 { // otherwise the keys beyond would fill each new shard
+		return end, err
+	}
+	return afterLast[:len(afterLast)-1], err // the last row
 }
 
-// middleKey returns the key at which a shard can be halved, and "" if there is none. With dividesBuckets that may be inside a hash bucket,
-// if no boundary between buckets will do.
-func (e *Engine) middleKey(ctx context.Context, h txn.LedShard, dividesBuckets bool) (string, error) {
-	var err error
-	at, ok := splitKey(h.Span, h.Bytes, func(group uint32) (ranged bool) {
-		ranged, err = e.isRangeSharded(ctx, group)
-		return ranged
-	})
-	if err == nil && !ok && dividesBuckets {
-		at, ok = splitKey(h.Span, h.Bytes, func(uint32) bool { return true })
+// middleKey returns the key that comes closest to halving a shard and leaves leastBytes on each side, and "" if there is none. With
+// dividesBuckets that may be inside a hash bucket, if no boundary between buckets will do.
+func (e *Engine) middleKey(ctx context.Context, h txn.LedShard, rowKeys []string, leastBytes int64, dividesBuckets bool) (string, error) {
+	if len(rowKeys) < 2 {
+		return "", nil
 	}
-	if err != nil || !ok {
+	// Each row of a hashed table stands for both ends of its bucket.
+	floors := slices.Clone(rowKeys)
+	var bounds []*string
+	for i := range floors {
+		bounds = append(bounds, &floors[i])
+	}
+	if err := (splitRules{e: e}).Floor(ctx, bounds); err != nil {
 		return "", err
+	}
+	candidates := slices.Clone(floors)
+	for i, floor := range floors {
+		if floor != rowKeys[i] && floor >= catalog.Prefix {
+			group, bucket := catalog.BucketOfPrefix(floor)
+			candidates = append(candidates, catalog.BucketStart(group, bucket+1))
+		}
+	}
+	at := bestSplitKey(h, betweenRows(candidates, rowKeys), leastBytes)
+	if at == "" && dividesBuckets {
+		at = bestSplitKey(h, betweenRows(rowKeys, rowKeys), leastBytes)
 	}
 	return at, nil
 }
 
-// maxSplitKeyBytes bounds the length of split keys. Rows that only differ after so many bytes are not split.
-const maxSplitKeyBytes = 256
+// betweenRows returns the candidates that have one of the ascending rowKeys on each side. One in the catalog moves to the end of that.
+func betweenRows(candidates, rowKeys []string) (keys []string) {
+	for _, key := range candidates {
+		key = max(key, catalog.BucketStart(0, 0))
+		if rowKeys[0] < key && key <= rowKeys[len(rowKeys)-1] {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
 
-// splitKey returns a key that splits a span into halves of about the same size: the start of a bucket, or any key of an ordered
-// index or in a group for which isRanged returns true. It returns false if no key leaves at least an eighth on each side. size returns
-// the bytes between two keys.
-func splitKey(span meta.Span, size func(start, end string) int64, isRanged func(group uint32) bool) (string, bool) {
-	total := size(span.Start, span.End)
-	below := func(key string) int64 {
-		if key <= span.Start {
-			return 0
+// bestSplitKey returns the key that leaves most bytes on the smaller side, if these are more than leastBytes, and otherwise "".
+func bestSplitKey(h txn.LedShard, keys []string, leastBytes int64) (best string) {
+	for _, key := range keys {
+		left, right := h.Bytes(h.Span.Start, key), h.Bytes(key, h.Span.End)
+		// Bytes whose side is unknown count on both. If they are so many, the split may make neither shard smaller.
+		if left+right > h.Bytes("", "")/2*3 {
+			continue
 		}
-		if span.End != "" && key >= span.End {
-			return total
-		}
-		return size(span.Start, key)
-	}
-	key := []byte(nil)
-	for len(key) < maxSplitKeyBytes && below(string(key)) < total*7/16 {
-		// Find the greatest next key byte that leaves at most half of the span's data below the key.
-		next := sort.Search(256, func(b int) bool { return below(string(append(key, byte(b)))) > total/2 })
-		key = append(key, byte(max(next-1, 0)))
-	}
-	at := max(string(key), catalog.BucketStart(0, 0))
-	if group, bucket := catalog.BucketOfPrefix(at); bucket < catalog.OrderedBucket && !isRanged(group) {
-		at = catalog.BucketStart(group, bucket)
-		if after := catalog.BucketStart(group, bucket+1); total/2-below(at) > below(after)-total/2 {
-			at = after
+		if smaller := min(left, right); smaller > leastBytes {
+			best, leastBytes = key, smaller
 		}
 	}
-	return at, below(at) > total/8 && below(at) < total*7/8 && (span.End == "" || at < span.End)
+	return best
 }
 
 // isRangeSharded reports whether a group is sharded by range, so that it may be split at any key.

@@ -50,9 +50,17 @@ func (r splitRules) Floor(ctx context.Context, keys []*string) error {
 // Middle implements cluster.SplitRules.
 func (r splitRules) Middle(ctx context.Context, id meta.ShardID) (string, error) {
 	for _, h := range r.e.runner.Client.LedShards() {
-		if h.Shard == id {
-			return r.e.middleKey(ctx, h, false)
+		if h.Shard != id {
+			continue
 		}
+		rowKeys, ok, err := h.Recount(ctx)
+		if err != nil {
+			return "", err
+		}
+		if !ok {
+			return "", fmt.Errorf("query: shard %d or its leader has changed during the search for its middle", id)
+		}
+		return r.e.middleKey(ctx, h, rowKeys, h.Bytes("", "")/8, false)
 	}
 	return "", fmt.Errorf("query: this node does not hold the lease of shard %d", id)
 }

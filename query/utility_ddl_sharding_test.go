@@ -200,7 +200,7 @@ func TestTableWithoutKeyKeepsInsertionOrder(t *testing.T) {
 	})
 }
 
-// With serial keys each new shard begins after the last row, so that a split copies none. Random keys are split in the middle.
+// With serial keys each new shard begins at the last row, so that the old one stays full. Random keys are split in the middle.
 func TestAscendingKeysSplitAtTheEnd(t *testing.T) {
 	slowtest.Mark(t)
 	for key, atEnd := range map[string]bool{"g": true, "g * 7919 % 10007": false} {
@@ -224,7 +224,7 @@ func TestAscendingKeysSplitAtTheEnd(t *testing.T) {
 				}
 			}
 			require.Greater(t, shards, 1)
-			require.Equal(t, atEnd, copied == 0, "%d rows in %d new shards", copied, shards-1)
+			require.Equal(t, atEnd, copied == shards-1, "%d rows in %d new shards", copied, shards-1)
 			play(t, s, []step{{"select count(*) from t", []string{"6000"}}})
 		})
 	}

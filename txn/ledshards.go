@@ -1,29 +1,42 @@
 package txn
 
 import (
+	"context"
 	"errors"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/server"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
 // A LedShard is a shard that this node leads.
 type LedShard struct {
-	Shard meta.ShardID
-	Span  meta.Span
-	store *mvcc.Store
+	Shard   meta.ShardID
+	Span    meta.Span
+	replica *cluster.Replica
+	store   *mvcc.Store
 }
 
-// Bytes returns the approximate size of the keys in [start, end) in the storage engine's files. An
-// empty end means no upper bound.
+// Bytes returns the approximate size of the keys in [start, end), with their old versions and before compression. An empty end means no
+// upper bound. For a part of the shard it is an upper bound, which is tight after Recount.
 func (h *LedShard) Bytes(start, end string) int64 {
 	if start == "" && end == "" {
 		return h.store.SizeBytes()
 	}
-	return h.store.SizeOf(start, end)
+	return h.store.BytesIn(start, end)
+}
+
+// Recount reads the shard, corrects its size, and returns ascending keys of its rows that divide it into parts of similar size. The first is
+// that of the first row. Requests do not wait for it. ok is false if the shard or its leader has changed.
+func (h *LedShard) Recount(ctx context.Context) (rowKeys []string, ok bool, err error) {
+	if ok, err = server.Recount(ctx, h.replica, h.store); !ok {
+		return nil, false, err
+	}
+	rowKeys = h.store.RowKeys()
+	return rowKeys, h.replica.Header().Span == h.Span, err
 }
 
 // insertionSample is how many keys InsertionPoint compares at each place.
@@ -71,7 +84,7 @@ func (h *LedShard) InsertionPoint(start, end string) (at string, err error) {
 func (c *Client) LedShards() (list []LedShard) {
 	c.p.ForEachReplica(func(r *cluster.Replica, store *mvcc.Store) {
 		if _, leads := r.Holds(); leads {
-			list = append(list, LedShard{r.Shard(), r.Header().Span, store})
+			list = append(list, LedShard{r.Shard(), r.Header().Span, r, store})
 		}
 	})
 	return list

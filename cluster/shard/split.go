@@ -40,7 +40,12 @@ func (m *Machine) applySplit(b *consensus.Batch, h *Header, c *Control, results 
 	pending := &pendingSplit{header: &child, index: b.Index, term: b.Term, rows: hostRows(at.Rows), storeState: storeState, released: make(chan struct{})}
 	inner := m.withoutCommand(b, results, &next)
 	inner.Rows = append(inner.Rows, pending.encode()...)
-	if err := m.store.Apply(inner, nil); err != nil {
+	if store, ok := m.store.(dividingStore); ok {
+		err = store.ApplySplit(inner, c.Key)
+	} else {
+		err = m.store.Apply(inner, nil)
+	}
+	if err != nil {
 		return nil, err
 	}
 	// The header comes last: other nodes conclude from it that the split was applied here, and
@@ -52,6 +57,12 @@ func (m *Machine) applySplit(b *consensus.Batch, h *Header, c *Control, results 
 	}
 	m.setHeader(&next, b.Index)
 	return &next, nil
+}
+
+// A dividingStore has state that a split divides, such as its size.
+type dividingStore interface {
+	// ApplySplit is Apply for a batch without commands that ends the shard's span at a key.
+	ApplySplit(b *consensus.Batch, key string) error
 }
 
 // A sharingPart is a Part whose keys can pass to another Store without a copy.

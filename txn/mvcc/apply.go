@@ -159,6 +159,7 @@ func (a *applier) commit(index, term uint64) error {
 		s.table.Store(a.state.table)
 	}
 	s.filled.update(a)
+	s.publishSize()
 	s.term = term
 	s.applied.Store(index)
 	if !s.observers.isEmpty() {
@@ -284,6 +285,15 @@ func (r *reader) operation(prepared *preparedTables, writer id.Key) (o operation
 		o.txn.Key = r.txnKey()
 	case opClear:
 		o.write.Key, o.end, o.ts = string(r.Bytes(MaxKeyBytes)), string(r.Bytes(MaxKeyBytes)), r.timestamp()
+	case opReplicateSize:
+		o.end = r.Text(len(r.Rest))
+	case opRecount:
+		var size logicalSize
+		o.write.Value = r.Bytes(MaxValueBytes)
+		if err := size.decode(o.write.Value); err != nil {
+			r.Fail()
+		}
+		o.n = size.revision
 	default:
 		r.Fail()
 	}
@@ -371,6 +381,10 @@ func (a *applier) checkOperation(h *Header, o *operation) Verdict {
 		if o.ts < st.Threshold {
 			return Expired
 		}
+	case opRecount:
+		if !a.s.size.isReplicated || o.n != a.s.size.revision+1 {
+			return Missing
+		}
 	}
 	return Done
 }
@@ -399,6 +413,7 @@ func (a *applier) applyOperation(h *Header, o *operation) error {
 	s, st := a.s, &a.state
 	if o.block != nil {
 		a.blocks = append(a.blocks, o.block)
+		s.size.addBlock(o.block)
 	}
 	switch o.kind {
 	case opWrite:
@@ -406,7 +421,11 @@ func (a *applier) applyOperation(h *Header, o *operation) error {
 	case opFill:
 		a.stageFill(h, o.block)
 	case opClear:
-		return a.stageClear(o.write.Key, o.end)
+		return errors.Join(a.noteClear(o.write.Key, o.end), a.stageClear(o.write.Key, o.end))
+	case opReplicateSize:
+		a.replicateSize(o.end)
+	case opRecount:
+		return a.applyRecount(o.write.Value)
 	case opProvisional:
 		a.stageProvisional(h, o.anchor, o.block)
 	case opOutcome:
@@ -507,6 +526,7 @@ func (a *applier) stageVersion(key string, version Version) {
 // stageWrite stages the put, delete or counter addition of o as a version with the header's timestamp and writer.
 func (a *applier) stageWrite(h *Header, o *operation) error {
 	w := &o.write
+	a.s.size.addWrite(w)
 	if w.Kind == Add {
 		return a.addToCounter(w.Key, h.TS, h.Writer, w.Delta)
 	}
@@ -526,11 +546,12 @@ func (a *applier) resolveIntent(o *operation) error {
 	if !a.deferRow(txnRow{tableIntents, key, o.txn.Key}, true, false) {
 		a.stageDelete(appendTxnKey(a.buf[:0], s.shard, tableIntents, key, o.txn.Key))
 	}
-	w := &i.Write
-	switch {
-	case o.ts == 0:
+	if o.ts == 0 {
 		return nil
-	case w.Kind == Add:
+	}
+	w := &i.Write
+	s.size.addWrite(w)
+	if w.Kind == Add {
 		return a.addToCounter(key, o.ts, o.txn.Key, w.Delta)
 	}
 	a.stageVersion(key, Version{TS: o.ts, Writer: o.txn.Key, Deleted: w.Kind == Delete, Value: w.Value})

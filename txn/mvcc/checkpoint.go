@@ -125,8 +125,9 @@ func (a *applier) stageTxnRow(row txnRow) {
 }
 
 func (a *applier) stagePosition(index, term uint64) {
-	p := positionOf(&a.state, index, term)
-	a.stageSet(appendKey(a.buf[:0], a.s.shard, tableRows, string([]byte{rowPosition})), p.encode())
+	p := positionOf(&a.state, &a.s.size, index, term)
+	a.value = p.append(a.value[:0])
+	a.stageSet(appendKey(a.buf[:0], a.s.shard, tableRows, string([]byte{rowPosition})), a.value)
 }
 
 // checkpoint brings Pebble up to the applied index. If that fails, it closes the store. The caller holds mu, and has entered the engine.

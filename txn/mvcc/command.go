@@ -130,6 +130,8 @@ const (
 	opDiscard
 	opDeleteProvisional
 	opLockTable
+	opReplicateSize
+	opRecount
 )
 
 // AppendWrite appends an operation to command b that writes a version of the header's writer at the header's
@@ -239,7 +241,7 @@ const (
 	OutOfRange         // a counter could leave its bounds
 	NoCounter          // the value to which it adds is not a counter
 	Protected          // the data that it would remove may still be needed
-	Missing            // the version on which it depends does not exist
+	Missing            // the version or the size on which it depends does not exist
 	Ended              // its writer has committed or aborted already
 )
 

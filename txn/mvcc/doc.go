@@ -12,7 +12,7 @@
 // Every key in Pebble consists of the shard (8 bytes), a table (1 byte), a key and a zero byte, and a
 // suffix that ends with its own length:
 //
-//	local     | name                   garbage statistics of this replica
+//	local     | name                   garbage statistics and removed bytes of this replica
 //	rows      | key of the shard's host or of the store
 //	intents   | key | transaction      a write of an open transaction
 //	records   | anchor | transaction   a transaction's record: see package commit
@@ -54,6 +54,11 @@
 // Threshold is the timestamp below which nothing is read: of the versions at or below it each replica
 // keeps the latest, and removes the others at its own pace: see [Store.Sweep]. A transaction that began at or below the
 // threshold cannot write any more, because its outcome could not be found out.
+//
+// # Size
+//
+// A store knows the logical bytes of its versions: see [Store.SizeBytes]. Writes add to them, splits divide them, merges add them up, and
+// [Store.Recount] takes off what is gone. size.go has the design.
 //
 // # Concurrency
 //

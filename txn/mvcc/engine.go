@@ -96,7 +96,6 @@ type Engine struct {
 	appliers   idleAppliers
 
 	throttle             writeThrottle
-	fileChanges          atomic.Uint64 // counts flushes, compactions and ingestions
 	bottomFilters        filterCredit
 	flushes, compactions atomic.Uint64 // that have succeeded
 	unflushedIngestBytes atomic.Int64  // of blocks since noteIngested last asked for a flush

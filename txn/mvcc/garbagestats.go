@@ -130,14 +130,17 @@ func (s *Store) isSaveDue() bool {
 	return g.savedIndex == 0 || s.State().Closed.Sub(g.savedClosed) > time.Second+time.Duration(len(g.changed.list))*time.Second/10
 }
 
-// saveStats writes the statistics, if they have changed. The caller holds mu, and has entered the engine.
+// saveStats writes the statistics and a size that is not replicated, if they have changed. The caller holds mu, and has entered the engine.
 func (s *Store) saveStats() error {
 	applied := s.applied.Load()
 	if s.stats.savedIndex == applied || s.e.failure.Load() != nil {
 		return nil
 	}
 	s.stats.savedIndex, s.stats.savedClosed = applied, s.State().Closed
-	return dbOf(s.e).Set(s.statsKey(), s.encodeStats(applied), pebble.NoSync)
+	if err := dbOf(s.e).Set(s.statsKey(), s.encodeStats(applied), pebble.NoSync); err != nil {
+		return err
+	}
+	return s.saveLocalSize(applied)
 }
 
 // inheritedStats returns the statistics for a shard that the last command has split off, or nil. A store that was just opened may

@@ -36,6 +36,10 @@ func (s *Store) Absorb(b *consensus.Batch, from consensus.View, start, end strin
 		a.setLockTables(append(a.state.LockTables(meta.Span{End: start}), theirs.LockTables(meta.Span{Start: start, End: end})...))
 		a.changed, a.absorbed = true, true
 		s.generation++
+		a.setSize(s.size.join(&f.size, end))
+		s.removals.countedThreshold = 0
+		s.stageRemoved(a.batch, f.uncountedBytes)
+		s.stats.removedBytes += f.unreclaimedBytes
 		s.stats.addCensus(meta.Span{Start: start, End: end}, 0)
 		a.stageSet(s.statsKey(), s.encodeStats(b.Index))
 		clear(s.counters)

@@ -294,7 +294,7 @@ func (a *applier) notifyCommitted(p *Provisional) {
 
 // discardProvisional removes the provisional versions of an aborted transaction in a span.
 func (a *applier) discardProvisional(txn id.Key, start, end string) error {
-	replaced := a.stagedByOthers(txn)
+	replaced, removed := a.stagedByOthers(txn), int64(0)
 	discard := func(key string, ts hlc.Timestamp) {
 		if !replaced(key, ts) {
 			a.stageDelete(appendVersion(a.buf[:0], a.space, key, ts))
@@ -302,20 +302,24 @@ func (a *applier) discardProvisional(txn id.Key, start, end string) error {
 	}
 	for i := range a.provisionals { // staged versions, which the iterator below does not see
 		b := &a.provisionals[i]
-		for _, key := range b.keys {
+		for row, key := range b.keys {
 			if b.writer == txn && start <= key && key < end {
 				discard(key, b.ts)
+				removed += versionBytes(len(key), len(b.value(row)))
 			}
 		}
 	}
 	visit := func(key string, v *Version) bool {
 		if v.Writer == txn && v.provisional {
 			discard(key, v.TS)
-			a.s.stats.removedBytes += int64(len(key) + len(v.Value) + versionOverheadBytes)
+			removed += versionBytes(len(key), len(v.Value))
 		}
 		return true
 	}
-	return errors.Join(a.s.eachVersion(tableVersions, start, end, visit), a.s.eachVersion(tableAttachments, start, end, visit))
+	err := errors.Join(a.s.eachVersion(tableVersions, start, end, visit), a.s.eachVersion(tableAttachments, start, end, visit))
+	a.s.stats.removedBytes += removed
+	a.s.stageRemoved(a.batch, removed)
+	return err
 }
 
 // stagedByOthers returns a function that reports whether the batch has a version of another transaction at a key and a

@@ -24,6 +24,7 @@ type loggedBatch struct {
 	headers []Header
 	ops     [][]operation
 	answers []Answer
+	bytes   int64 // the size of the store after it, 0 until it was applied
 }
 
 // A walker generates random operations on a store, and checks their results.
@@ -55,6 +56,8 @@ func TestRandomCommands(t *testing.T) {
 			w.rowCacheBytes = []int64{0, rowcache.MinBytes, 0, -1}[i%4]
 			w.crash()
 			w.observe()
+			w.log = []loggedBatch{{b: consensus.Batch{Index: 1, Term: 1, Commands: [][]byte{command(Header{}, replicateSize)}}, answers: []Answer{{}}}}
+			w.applyBatch(&w.log[0])
 			for range steps {
 				w.step()
 			}
@@ -122,8 +125,12 @@ func (w *walker) applyBatch(l *loggedBatch) {
 	for i := range results {
 		got, err := ParseAnswer(results[i].Data)
 		require.NoError(w.t, err)
-		require.Equal(w.t, l.answers[i], got, "index %d: %+v %+v", l.b.Index, l.headers[i], l.ops[i])
+		require.Equal(w.t, l.answers[i], got, "index %d: %+v %+v", l.b.Index, l.headers, l.ops)
 	}
+	if l.bytes == 0 {
+		l.bytes = w.s.SizeBytes()
+	}
+	require.Equal(w.t, l.bytes, w.s.SizeBytes(), "the size after the replay of index %d", l.b.Index)
 }
 
 // puts reports whether a command only puts values, as in a bulk load.
@@ -460,5 +467,6 @@ func (w *walker) replace() {
 	w.observe()
 	install(w.t, other.s, b)
 	other.index = other.s.Applied()
+	require.Equal(w.t, w.log[w.index-1].bytes, w.s.SizeBytes())
 	w.check(w.m)
 }

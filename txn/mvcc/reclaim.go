@@ -13,40 +13,37 @@ import (
 const (
 	// minReclaimBytes is the least garbage that is worth a compaction.
 	minReclaimBytes = 1 << 20
-	// minReclaimSpanBytes is that for a span, whose compaction rewrites little else. It is far below half of the smallest shard that
-	// splits: the half that has left counts in SizeBytes until it is compacted.
+	// minReclaimSpanBytes is that for a span, whose compaction rewrites little else, and for a shard that will have no more garbage.
 	minReclaimSpanBytes = 128 << 10
-	// A shard is compacted when 1/reclaimDivisor of its files is garbage. That bounds the bytes written for a byte that is freed.
+	// A shard is compacted when its garbage is 1/reclaimDivisor of its size. That bounds the bytes written for a byte that is freed.
 	reclaimDivisor = 3
-	// versionOverheadBytes estimates what a version takes in a file besides its key and value.
-	versionOverheadBytes = 12
 )
 
 // A garbage is what a store has removed besides garbageStats.removedBytes.
 type garbage struct {
-	ranges  []pebble.KeyRange // removed as a whole, and not yet in removedBytes
-	checked int64             // removedBytes when it was last found too little
+	ranges []pebble.KeyRange // removed as a whole, and not yet in removedBytes
 }
 
 // reclaimSpace requests compactions for the store's garbage: of each large span that was removed as a whole, and of the shard if
 // the rest is a large part of it. Only Sweep calls it.
 func (s *Store) reclaimSpace() {
 	s.mu.Lock()
-	g, before := s.garbage, s.stats.removedBytes
+	ranges, before := s.garbage.ranges, s.stats.removedBytes
 	s.garbage.ranges = nil
-	s.mu.Unlock()
-	if len(g.ranges) == 0 && before == g.checked {
-		return
+	least := int64(minReclaimBytes)
+	if len(s.stats.changed.list) == 0 && len(s.stats.passes) == 0 {
+		least = minReclaimSpanBytes
 	}
+	s.mu.Unlock()
 	bytes := before
-	for _, r := range g.ranges {
+	for _, r := range ranges {
 		if size := s.e.sizeOf(r.Start, r.End); size < minReclaimSpanBytes {
 			bytes += size
 		} else {
 			s.e.requestCompaction(r.Start, r.End)
 		}
 	}
-	if bytes >= minReclaimBytes && bytes >= s.SizeBytes()/reclaimDivisor {
+	if bytes >= least && bytes >= s.SizeBytes()/reclaimDivisor {
 		for _, t := range versionTables {
 			if lower, upper := s.claim.Load().boundsIn(t, "", ""); t == tableVersions || s.e.sizeOf(lower, upper) >= minReclaimSpanBytes {
 				s.e.requestCompaction(lower, upper)
@@ -54,10 +51,9 @@ func (s *Store) reclaimSpace() {
 		}
 		bytes = 0
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.garbage.checked = bytes
 	if bytes != before {
+		s.mu.Lock()
+		defer s.mu.Unlock()
 		s.stats.removedBytes += bytes - before
 		s.stats.savedIndex = 0
 	}

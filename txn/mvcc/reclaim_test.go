@@ -28,13 +28,13 @@ func TestIdleStoreFreesDiskSpace(t *testing.T) {
 				}
 			}
 			require.NoError(t, r.e.flush(t.Context()))
-			require.Greater(t, r.s.SizeBytes(), int64(5*keys*valueBytes))
+			require.Greater(t, r.s.SizeOf("", ""), int64(5*keys*valueBytes))
 			r.must(Header{Closed: 900}, threshold(0))
 			r.must(Header{}, threshold(1))
 			remove(r)
 			r.sweep()
 			require.Eventually(t, func() bool { return dbOf(r.e).Metrics().Total().TablesSize < 2*keys*valueBytes }, time.Minute, time.Millisecond)
-			require.Greater(t, r.s.SizeBytes(), int64(10*valueBytes))
+			require.Greater(t, r.s.SizeOf("", ""), int64(10*valueBytes))
 		})
 	}
 }
@@ -49,7 +49,7 @@ func TestSmallShardShrinksAfterASplit(t *testing.T) {
 	require.NoError(t, r.e.flush(t.Context()))
 	require.NoError(t, r.s.Drop("k070", "", nil))
 	r.sweep()
-	require.Eventually(t, func() bool { return r.s.SizeBytes() < keys*valueBytes*2/3 }, time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { return r.s.SizeOf("", "") < keys*valueBytes*2/3 }, time.Minute, time.Millisecond)
 }
 
 func TestRequestedCompactionLeavesOtherRowsAlone(t *testing.T) {
@@ -74,19 +74,15 @@ func TestRequestedCompactionLeavesOtherRowsAlone(t *testing.T) {
 	require.Less(t, after-before, uint64(liveKeys*valueBytes))
 }
 
-// Pebble reports a compaction shortly before its readers see the new files. A size that is read in between must not be kept.
-func TestSizeReadDuringACompactionIsNotKept(t *testing.T) {
-	r := newRig(t)
-	for round := range 200 {
-		r.apply(r.put(1, hlc.Timestamp(10+round), "k", "x"))
-		require.NoError(t, r.e.flush(t.Context()))
-		lower, upper := r.s.claim.Load().bounds("", "")
-		compacted := make(chan error, 1)
-		go func() { compacted <- dbOf(r.e).Compact(t.Context(), lower, upper, false) }()
-		for len(compacted) == 0 {
-			r.s.SizeBytes()
-		}
-		require.NoError(t, <-compacted)
-		require.Eventually(t, func() bool { return r.s.SizeBytes() == r.s.SizeOf("", "") }, 10*time.Second, time.Millisecond, "round %d", round)
-	}
+// Each of many small shards has less garbage than is worth a compaction while more may follow.
+func TestSmallShardFreesItsLastGarbage(t *testing.T) {
+	r, value := newRig(t), make([]byte, minReclaimBytes/3)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(value)
+	r.must(Header{}, replicateSize)
+	r.apply(r.put(1, 10, attachedTo("k"), string(value)), r.put(2, 11, attachedTo("k"), ""))
+	require.NoError(t, r.e.flush(t.Context()))
+	r.must(Header{Closed: 20})
+	r.must(Header{}, threshold(20))
+	r.sweep()
+	require.Eventually(t, func() bool { return dbOf(r.e).Metrics().Total().TablesSize < int64(len(value)/2) }, time.Minute, time.Millisecond)
 }

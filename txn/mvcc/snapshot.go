@@ -32,6 +32,9 @@ type snapshotView struct {
 	state       *State
 	claim       *claim
 	stats       []byte // see inheritedStats
+	size        logicalSize
+	// What the store has removed since its last recount, and since its last compaction.
+	uncountedBytes, unreclaimedBytes int64
 
 	rowErr atomic.Pointer[error] // the latest failure to read a row; it makes later writes of the view fail
 
@@ -55,7 +58,8 @@ func (s *Store) View() (consensus.View, error) {
 	}
 	f := &snapshotView{s: s, index: s.applied.Load(), term: s.term, state: s.state.Load(), snap: dbOf(s.e).NewSnapshot()}
 	f.claim = s.claim.Load() // after the snapshot: if a neighbour has absorbed the versions, it may have changed them
-	f.stats = s.inheritedStats()
+	f.stats, f.size = s.inheritedStats(), s.size
+	f.uncountedBytes, f.unreclaimedBytes = s.removals.uncounted(), s.stats.removedBytes
 	s.e.mu.Lock()
 	s.e.views[f] = true
 	s.e.mu.Unlock()
@@ -179,10 +183,10 @@ func (f *snapshotView) WritePart(w io.Writer, start, end string, at consensus.St
 	return err
 }
 
-// Held implements shard.Holder: it encodes the store's own state, such as its lease, timestamps, fences and
-// protections.
+// Held implements shard.Holder: it encodes the store's own state, such as its lease, timestamps, fences,
+// protections and size.
 func (f *snapshotView) Held() (held []byte, err error) {
-	for _, r := range f.streamRows(consensus.State{}) {
+	for _, r := range f.streamRows("", consensus.State{}) {
 		held = codec.AppendText(codec.AppendText(held, string(r.Key)), string(r.Value))
 	}
 	return held, f.readError()
@@ -190,22 +194,24 @@ func (f *snapshotView) Held() (held []byte, err error) {
 
 // Hold implements shard.Holder: it replaces the view's copy of the store's own state by one that Held has encoded.
 func (f *snapshotView) Hold(held []byte) error {
-	st := &State{}
+	st, size := &State{}, logicalSize{}
 	for r := read(held); len(r.Rest) > 0; {
-		row, value := string(r.Bytes(MaxKeyBytes)), r.Bytes(MaxValueBytes)
-		if row != string([]byte{rowPosition}) {
-			if err := st.loadRow(row, value); err != nil {
-				return err
-			}
-			continue
+		var err error
+		switch row, value := string(r.Bytes(MaxKeyBytes)), r.Bytes(MaxValueBytes); row {
+		case string([]byte{rowPosition}):
+			var p position
+			p, err = parsePosition(value)
+			p.copyTo(st, &size)
+		case rowSize:
+			err = size.loadRow(value)
+		default:
+			err = st.loadRow(row, value)
 		}
-		p, err := parsePosition(value)
 		if err != nil {
 			return err
 		}
-		p.copyTo(st)
 	}
-	f.state = st
+	f.state, f.size = st, size
 	return nil
 }
 
@@ -223,7 +229,7 @@ func (f *snapshotView) write(w io.Writer, start, end string, at consensus.State)
 		}
 		return nil
 	}
-	for _, r := range f.streamRows(at) {
+	for _, r := range f.streamRows(start, at) {
 		_ = entry(appendKey(nil, 0, tableRows, string(r.Key))[8:], r.Value) // c.Close returns the error
 	}
 	err = f.withSnapshot(func(snap *pebble.Snapshot) error {
@@ -248,10 +254,17 @@ func (f *snapshotView) write(w io.Writer, start, end string, at consensus.State)
 }
 
 // streamRows returns the rows of the first table of a stream, sorted: the position, the Host's rows, and the
-// view's state.
-func (f *snapshotView) streamRows(at consensus.State) []consensus.Row {
-	p := positionOf(f.state, at.Index, at.Term)
-	list := []consensus.Row{{Key: []byte{rowPosition}, Value: p.encode()}}
+// view's state, with the size of the keys from start on.
+func (f *snapshotView) streamRows(start string, at consensus.State) []consensus.Row {
+	size := f.size
+	if start != "" {
+		_, size = size.divide(start)
+	}
+	p := positionOf(f.state, &size, at.Index, at.Term)
+	list := []consensus.Row{{Key: []byte{rowPosition}, Value: p.append(nil)}}
+	if size.isReplicated {
+		list = append(list, consensus.Row{Key: []byte(rowSize), Value: size.append(nil)})
+	}
 	for _, r := range at.Rows {
 		list = append(list, consensus.Row{Key: append([]byte{rowHost}, r.Key...), Value: r.Value})
 	}

@@ -126,6 +126,8 @@ func (st *stagedSnapshot) addRow(name string, value []byte) error {
 		p, err := parsePosition(value)
 		st.state.Index, st.state.Term, st.hasPosition = p.index, p.term, err == nil
 		return err
+	case name == rowSize:
+		return new(logicalSize).loadRow(value)
 	}
 	return st.ownState.loadRow(name, value)
 }

@@ -87,7 +87,7 @@ func TestDamagedSnapshots(t *testing.T) {
 
 // So is a complete snapshot of another shard or format.
 func TestForeignSnapshots(t *testing.T) {
-	position := consensus.Row{Key: appendKey(nil, 0, tableRows, string([]byte{rowPosition}))[8:], Value: (&position{index: 5}).encode()}
+	position := consensus.Row{Key: appendKey(nil, 0, tableRows, string([]byte{rowPosition}))[8:], Value: (&position{index: 5}).append(nil)}
 	row := func(t table, key, value string) consensus.Row {
 		return consensus.Row{Key: appendKey(nil, 0, t, key)[8:], Value: []byte(value)}
 	}

@@ -11,6 +11,19 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 )
 
+// ApplySplit applies b, which has no commands and ends the shard at a key. The store keeps its part of the size. The other part goes to the
+// new shard, through WritePart or Share of an earlier view.
+func (s *Store) ApplySplit(b *consensus.Batch, key string) error {
+	return s.applyBatch(b, func(a *applier) error {
+		left, _ := s.size.divide(key)
+		a.setSize(left)
+		if b.ResultRows != nil {
+			return a.stageHostRows(b.ResultRows(nil))
+		}
+		return nil
+	})
+}
+
 // Share makes an empty store the replica of a span that was split off, with the position and the Host's rows of at. It has the effect of
 // WritePart and Install, but copies no version and does not flush. The view's store must not have dropped the span yet, and has no keys
 // from limit on, unless that is empty. If ok is false nothing has changed, and the caller must copy the span.
@@ -54,9 +67,9 @@ func (f *snapshotView) Share(with shard.Store, span meta.Span, limit string, at 
 // rowsFor returns the Pebble entries with which the replica of a span begins, but for its versions.
 func (f *snapshotView) rowsFor(child *Store, span meta.Span, at consensus.State) (rows []consensus.Row, err error) {
 	if f.stats != nil {
-		rows = append(rows, consensus.Row{Key: child.statsKey(), Value: f.stats})
+		rows = append(rows, consensus.Row{Key: child.statsKey(), Value: f.stats}, child.uncountedRow(f.uncountedBytes))
 	}
-	for _, row := range f.streamRows(at) {
+	for _, row := range f.streamRows(span.Start, at) {
 		rows = append(rows, consensus.Row{Key: appendKey(nil, child.shard, tableRows, string(row.Key)), Value: row.Value})
 	}
 	err = f.withSnapshot(func(snap *pebble.Snapshot) (err error) {

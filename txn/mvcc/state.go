@@ -81,31 +81,41 @@ func setInMap[V any](m *map[uint64]V, k uint64, v V) {
 type position struct {
 	index, term, lease       uint64
 	closed, threshold, reads hlc.Timestamp
+	// written is that of the logicalSize. It is stored only if that is replicated.
+	written    int64
+	hasWritten bool
 }
 
-// copyTo copies to a State the fields that a position has.
-func (p *position) copyTo(s *State) {
+// copyTo copies to a State and a size the fields that a position has.
+func (p *position) copyTo(s *State, size *logicalSize) {
 	s.Lease, s.Closed, s.Threshold, s.Reads = p.lease, p.closed, p.threshold, p.reads
+	size.written = p.written
 }
 
-// positionOf returns the position of a state after a log entry.
-func positionOf(s *State, index, term uint64) position {
-	return position{index, term, s.Lease, s.Closed, s.Threshold, s.Reads}
+// positionOf returns the position of a state and a size after a log entry.
+func positionOf(s *State, size *logicalSize, index, term uint64) position {
+	return position{index, term, s.Lease, s.Closed, s.Threshold, s.Reads, size.written, size.isReplicated}
 }
 
+// positionBytes is the length of a position without written.
 const positionBytes = 6 * 8
 
-func (p *position) encode() []byte {
-	b := make([]byte, 0, positionBytes)
+func (p *position) append(b []byte) []byte {
 	for _, v := range []uint64{p.index, p.term, p.lease, uint64(p.closed), uint64(p.threshold), uint64(p.reads)} {
 		b = binary.BigEndian.AppendUint64(b, v)
+	}
+	if p.hasWritten {
+		b = binary.BigEndian.AppendUint64(b, uint64(p.written))
 	}
 	return b
 }
 
 func parsePosition(b []byte) (p position, err error) {
-	if len(b) != positionBytes {
-		return p, fmt.Errorf("mvcc: position of %d bytes, expected %d", len(b), positionBytes)
+	p.hasWritten = len(b) == positionBytes+8
+	if p.hasWritten {
+		p.written = int64(binary.BigEndian.Uint64(b[positionBytes:]))
+	} else if len(b) != positionBytes {
+		return p, fmt.Errorf("mvcc: position of %d bytes, expected %d or %d", len(b), positionBytes, positionBytes+8)
 	}
 	for i, v := range []*uint64{&p.index, &p.term, &p.lease, (*uint64)(&p.closed), (*uint64)(&p.threshold), (*uint64)(&p.reads)} {
 		*v = binary.BigEndian.Uint64(b[8*i:])
@@ -121,6 +131,7 @@ const (
 	rowLockTables  = 'l'
 	rowPosition    = 'p'
 	rowProtect     = 'q'
+	rowSize        = "s" // the whole key
 	rowProvisional = 't'
 )
 

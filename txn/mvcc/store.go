@@ -23,7 +23,7 @@ type Store struct {
 	id    meta.ShardID
 	shard uint64
 	claim atomic.Pointer[claim] // changes under claimTable.mu
-	size  knownSize
+	bytes atomic.Int64          // see publishSize
 
 	applied   atomic.Uint64
 	durable   atomic.Pointer[atomic.Uint64] // see resetDurable; invariant: durable <= applied while the store is open
@@ -58,6 +58,8 @@ type Store struct {
 	stats            garbageStats             // guarded by mu
 	stagedInPlace    int                      // guarded by mu; staged snapshots that replace the whole space of the shard
 
+	size     logicalSize // guarded by mu
+	removals removals    // guarded by mu
 	lazy     lazyRows    // guarded by mu
 	filled   filledSpans // guarded by mu
 	prepared preparedTables
@@ -105,6 +107,8 @@ func (s *Store) resetMemory() {
 	s.aborted, s.preventedIntents, s.youngestAborted = 0, 0, 0
 	s.lazy = lazyRows{isStored: map[txnRow]bool{}}
 	s.stats = garbageStats{}
+	s.size, s.removals = logicalSize{}, removals{}
+	s.publishSize()
 	s.applied.Store(0)
 	s.state.Store(&State{})
 	s.table.Store(nil)
@@ -182,7 +186,7 @@ func (s *Store) loadMemory() (rows []consensus.Row, err error) {
 	s.state.Store(st)
 	s.table.Store(st.table)
 	s.lastAddition = s.applied.Load()
-	return rows, errors.Join(err, it.Error(), it.Close(), s.loadStats())
+	return rows, errors.Join(err, it.Error(), it.Close(), s.loadStats(), s.loadLocalSize())
 }
 
 // loadRow loads one row into memory. It appends the Host's rows to rows.
@@ -201,8 +205,10 @@ func (s *Store) loadRow(st *State, rows []consensus.Row, t table, key string, su
 			}
 			s.applied.Store(p.index)
 			s.term = p.term
-			p.copyTo(st)
+			p.copyTo(st, &s.size)
 			return rows, nil
+		case key == rowSize:
+			return rows, s.size.loadRow(value)
 		}
 		return rows, st.loadRow(key, value)
 	case tableIntents:

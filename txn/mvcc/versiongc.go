@@ -185,6 +185,9 @@ func (s *Store) commitRemoval(g *removal) (ok bool, err error) {
 		}
 	}
 	if g.removed > 0 {
+		if g.threshold > s.removals.countedThreshold {
+			s.stageRemoved(g.batch, g.bytes)
+		}
 		if err = s.e.Err(); err == nil {
 			err = asBatch(g.batch).Commit(pebble.NoSync)
 		}

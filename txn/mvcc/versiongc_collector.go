@@ -159,7 +159,7 @@ func (c *collector) collectKey(p *pass, prefix []byte) error {
 		}
 		isOld := v.TS != 0 && v.TS <= c.threshold
 		if isOld && (isHidden || v.Deleted) {
-			c.bytes += int64(len(prefix) - prefixBytes + len(v.Value) + versionOverheadBytes)
+			c.bytes += versionBytes(len(prefix)-prefixBytes-1, len(v.Value))
 			c.extendRun(it.Key(), len(it.Value()))
 		} else {
 			c.endRun()

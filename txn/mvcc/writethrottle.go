@@ -105,7 +105,6 @@ func (e *Engine) trackSublevels() {
 // noteLevelsChanged follows a change that may have added some sublevels. A measurement is expensive, so it only asks for one if there
 // can be too many.
 func (e *Engine) noteLevelsChanged(added int32) {
-	e.fileChanges.Add(1)
 	if t := &e.throttle; t.added.Add(added)+t.sublevels.Load() >= maxSublevels {
 		select {
 		case e.levelsChanged <- struct{}{}:

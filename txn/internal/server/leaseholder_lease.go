@@ -77,12 +77,16 @@ func (s *Leaseholder) leaseCommand(st *mvcc.State) consensus.Command {
 	if hasLocks || s.followsEarlierTerm(st) {
 		h.Lease = st.Lease
 	}
-	b := mvcc.AppendLease(mvcc.AppendHeader(nil, &h), s.lease)
-	if !hasLocks {
-		return consensus.Command{Data: b}
+	c := consensus.Command{Data: mvcc.AppendHeader(nil, &h)}
+	if mustReplicateSize(s.r, s.store) { // before its first lease a shard is empty, and needs no recount
+		c.Data, c.Format = mvcc.AppendReplicateSize(c.Data, s.span.End), meta.FormatLogicalSizes
 	}
-	s.isTableRecorded.Store(true)
-	return consensus.Command{Data: s.appendLockTable(b), Format: protocol.FormatLockFence}
+	c.Data = mvcc.AppendLease(c.Data, s.lease)
+	if hasLocks {
+		s.isTableRecorded.Store(true)
+		c.Data, c.Format = s.appendLockTable(c.Data), max(c.Format, protocol.FormatLockFence)
+	}
+	return c
 }
 
 // trackWrites starts a cache of write timestamps, with which conflict checks need not read rows. It

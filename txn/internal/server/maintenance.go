@@ -30,9 +30,17 @@ func (p *Participant) maintain() {
 	var receipts receiptSweep
 	var schedule replicaSchedule
 	pauses := sweepPauses{}
+	recounts := make(chan struct{}, 1)
+	p.background.Go(func() { p.recountSizes(recounts) })
 	for p.ctx.Err() == nil {
 		p.monitor.NoteStoredTime(p.closed.highest())
-		schedule.forEachDue(p, func(r *cluster.Replica, store *mvcc.Store) bool { return p.maintainReplica(r, store, pauses) })
+		schedule.forEachDue(p, func(r *cluster.Replica, store *mvcc.Store) bool {
+			hasWork := p.maintainReplica(r, store, pauses)
+			if len(recounts) == 0 && isRecountDue(r, store) {
+				recounts <- struct{}{} // there is no other sender
+			}
+			return hasWork
+		})
 		pauses.countDown()
 		p.abortAbandonedBlockers()
 		orphans.run(p)
