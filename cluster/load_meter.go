@@ -118,7 +118,7 @@ func (m *loadMeter) measure(now time.Time) {
 	}
 	elapsed := now.Sub(m.measuredAt).Seconds()
 	m.measuredAt, m.changed = now, true
-	// Only flushes and compactions change the size of an idle replica.
+	// Only a recount changes the size of an idle replica.
 	inspectsAll := now.Sub(m.inspectedAt) >= min(m.n.o.LoadWindow/2, maxSizeAge)
 	if inspectsAll {
 		m.inspectedAt = now

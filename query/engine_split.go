@@ -119,7 +119,7 @@ func (e *Engine) middleKey(ctx context.Context, h txn.LedShard, rowKeys []string
 	if len(rowKeys) < 2 {
 		return "", nil
 	}
-	// Each row of a hashed table stands for both ends of its bucket.
+	// A row of a hashed table stands for the start and the end of its bucket.
 	floors := slices.Clone(rowKeys)
 	var bounds []*string
 	for i := range floors {

@@ -59,6 +59,12 @@ func (w *tinyShards) save(times, rows, bodyBytes int) {
 func (w *tinyShards) rest() (sizes []int64) {
 	w.t.Helper()
 	const quietRounds, maxRounds = 4, 25
+	for _, h := range w.client.LedShards() { // only in files do replaced values weigh on their neighbours
+		r, err := w.node.Replica(h.Shard)
+		require.NoError(w.t, err)
+		store := r.Store().(*mvcc.Store)
+		require.NoError(w.t, store.Flush(w.t.Context(), store.Applied()))
+	}
 	var last []cluster.Route
 	for round, quiet := 0, 0; quiet < quietRounds; round++ {
 		require.Less(w.t, round, maxRounds, "%d shards do not come to rest", len(last))
@@ -168,5 +174,21 @@ func TestSliversMerge(t *testing.T) {
 		require.Len(t, sizes, 1)
 		require.InEpsilon(t, saves*rows*bodyBytes, sizes[0], 0.25)
 		play(t, w.s, []step{{"select sum(length(body)) from doc", []string{fmt.Sprint(rows * bodyBytes)}}})
+	})
+}
+
+// The rows that were written since the recount may be on either side of a key.
+func TestSplitWithOverlappingHalvesIsRefused(t *testing.T) {
+	inBothSizeFormats(t, "outdated", func(t *testing.T, w *tinyShards) {
+		run(t, w.s, "create table doc (tenant int, id int primary key, body text)")
+		w.save(1, 8, 4<<10)
+		h := w.client.LedShards()[0]
+		time.Sleep(time.Second) // until the node's own first recount has ended
+		rowKeys, ok, err := h.Recount(t.Context())
+		require.NoError(t, err)
+		require.True(t, ok)
+		require.NotEmpty(t, query.BestSplitKey(h, rowKeys, 0))
+		w.save(4, 8, 4<<10)
+		require.Empty(t, query.BestSplitKey(h, rowKeys, 0))
 	})
 }

@@ -396,3 +396,6 @@ func (e *Engine) SessionsWithTemporary(ctx context.Context) (n int, err error) {
 	})
 	return n, err
 }
+
+// BestSplitKey chooses among the keys at which a shard may be split.
+var BestSplitKey = bestSplitKey

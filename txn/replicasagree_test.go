@@ -14,7 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
-// agree waits until all replicas of each shard have the same versions. It ignores versions below
+// agree waits until all replicas of each shard have the same versions and size. It ignores versions below
 // the GC threshold, which each replica removes at its own pace. Replicas that have diverged never
 // agree.
 func (w *world) agree() {
@@ -60,6 +60,9 @@ func (w *world) replicaDifference() string {
 				return err.Error()
 			case i == 0:
 				first = list
+			case store.IsSizeReplicated() && store.SizeBytes() != stores[0].SizeBytes():
+				return fmt.Sprintf("shard %d has a size of %d bytes at node %d, and of %d at node %d",
+					sh.ID, stores[0].SizeBytes(), sh.Members[0].Node, store.SizeBytes(), sh.Members[i].Node)
 			case !reflect.DeepEqual(first, list):
 				return fmt.Sprintf("shard %d has %d versions above %v at node %d, and others, %d, at node %d",
 					sh.ID, len(first), from, sh.Members[0].Node, len(list), sh.Members[i].Node)

@@ -294,7 +294,8 @@ func (a *applier) notifyCommitted(p *Provisional) {
 
 // discardProvisional removes the provisional versions of an aborted transaction in a span.
 func (a *applier) discardProvisional(txn id.Key, start, end string) error {
-	replaced, removed := a.stagedByOthers(txn), int64(0)
+	replaced := a.stagedByOthers(txn)
+	var removed int64
 	discard := func(key string, ts hlc.Timestamp) {
 		if !replaced(key, ts) {
 			a.stageDelete(appendVersion(a.buf[:0], a.space, key, ts))

@@ -58,7 +58,8 @@ func (s *Store) View() (consensus.View, error) {
 	}
 	f := &snapshotView{s: s, index: s.applied.Load(), term: s.term, state: s.state.Load(), snap: dbOf(s.e).NewSnapshot()}
 	f.claim = s.claim.Load() // after the snapshot: if a neighbour has absorbed the versions, it may have changed them
-	f.stats, f.size = s.inheritedStats(), s.size
+	f.stats = s.inheritedStats()
+	f.size = s.size
 	f.uncountedBytes, f.unreclaimedBytes = s.removals.uncounted(), s.stats.removedBytes
 	s.e.mu.Lock()
 	s.e.views[f] = true
