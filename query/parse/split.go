@@ -23,7 +23,7 @@ func Split(sql string) (list []Part) {
 	for i := 0; i < len(sql); {
 		s.Constants, s.text = s.Constants[:0], s.text[:0]
 		next := s.token(sql, i)
-		if sql[i] == ';' && body.depth == 0 {
+		if sql[i] == ';' && !body.isOpen {
 			end(i)
 		} else if len(s.text) > 0 {
 			body.note(sql[i:next], !some)
@@ -49,22 +49,37 @@ func AfterKeyword(sql, word string) int {
 	return len(sql)
 }
 
-// An atomicBody finds BEGIN ATOMIC ... END, in which a semicolon does not end CREATE FUNCTION.
+// An atomicBody finds BEGIN ATOMIC ... END, in which a semicolon does not end CREATE FUNCTION. Its END is the one in the place of a
+// statement. Counting CASE would not do: both words can also be the names of columns, as in SELECT 1 case.
 type atomicBody struct {
-	creates bool
-	last    string
-	depth   int // of the body and of CASE in it
+	words       int // of the statement, so far
+	isRoutine   bool
+	parentheses int
+	last        string
+	isOpen      bool
+	opened      bool // the last token began the body
 }
 
 func (b *atomicBody) note(token string, isFirst bool) {
-	switch is := strings.EqualFold; {
-	case isFirst:
-		b.creates = is(token, "create")
-	case !b.creates || b.last == "." || is(b.last, "as"): // any word is a name there
-	case is(token, "atomic") && is(b.last, "begin"), b.depth > 0 && is(token, "case"):
-		b.depth++
-	case b.depth > 0 && is(token, "end"):
-		b.depth--
+	is := strings.EqualFold
+	if isFirst {
+		*b = atomicBody{}
+	}
+	atStatement := b.opened || b.last == ";"
+	b.opened = false
+	b.words++
+	switch {
+	case b.words <= 4 && (is(token, "function") || is(token, "procedure")):
+		b.isRoutine = b.isRoutine || is(b.last, "create") || is(b.last, "replace")
+	case token == "(":
+		b.parentheses++
+	case token == ")":
+		b.parentheses--
+	case !b.isRoutine || b.parentheses > 0:
+	case !b.isOpen && is(token, "atomic") && is(b.last, "begin"):
+		b.isOpen, b.opened = true, true
+	case atStatement && is(token, "end"):
+		b.isOpen = false
 	}
 	b.last = token
 }
