@@ -59,6 +59,8 @@ func (c *command) runFunction(ctx context.Context, definition *catalog.Function,
 		return err
 	}
 	defer c.session.calls.pop()
+	defer func(outer *catalog.Function) { c.session.calls.function = outer }(c.session.calls.function)
+	c.session.calls.function = definition
 	if isAtomic(definition) {
 		c.session.calls.atomic++
 		defer func() { c.session.calls.atomic-- }()

@@ -89,7 +89,7 @@ var noConstants parse.Scanner
 func embeddedRequest(p *plexec.Plan, args []value.Value, variables exec.Variables) request {
 	return request{
 		sql: p.Text, node: p.Node, sharesNode: true, args: args, types: slices.Clip(p.Types), scan: &noConstants, key: p.Key, reads: !p.Writes,
-		embedded: p, variables: variables,
+		embedded: p, variables: variables, inBody: p.HasScope,
 	}
 }
 

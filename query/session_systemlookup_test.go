@@ -40,6 +40,7 @@ const linkedObjects = `create schema app; create sequence tickets; create sequen
 	create trigger noop after insert on child for each row execute function noop();
 	create view names as select name, 'tickets'::regclass::text from first; create materialized view app.counts as select count(*) from names;
 	create function children() returns setof child language sql as 'select * from child';
+	create function last_n() returns bigint return (select twice(max(n)) from child) + nextval('tickets');
 	comment on table child is 'a'; comment on column child.n is 'b'; comment on index partial is 'c'; comment on constraint positive on child is 'd';
 	comment on trigger noop on child is 'e'; comment on schema app is 'f'; comment on type mood is 'g'; comment on function noop is 'h';
 	comment on sequence tickets is 'i'; grant select (n) on child to public; alter default privileges grant select on tables to public;

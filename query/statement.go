@@ -48,11 +48,12 @@ type request struct {
 
 	reads      bool // it changes no rows
 	sharesNode bool // node belongs to another statement, so the binder needs a copy
+	inBody     bool // it is bound in the scope of the innermost running function: see binder.ScopeOfBody
 }
 
 // part returns the request for a statement inside r's, which has the same text and arguments.
 func (r *request) part(n *pgquery.Node) request {
-	return request{sql: r.sql, node: n, sharesNode: true, scan: r.scan, args: r.args, types: r.knownTypes(), returned: r.returned}
+	return request{sql: r.sql, node: n, sharesNode: true, scan: r.scan, args: r.args, types: r.knownTypes(), returned: r.returned, inBody: r.inBody}
 }
 
 // A parentKind says what has started a statement.

@@ -60,11 +60,12 @@ type pendingRows interface {
 // A callStack describes the functions, triggers and DO statements that are running.
 type callStack struct {
 	depth, triggerDepth int
-	commands            []*command    // the outermost first
-	cache               *plexec.Cache // nil until the client's statement runs a procedure
-	definitions         int           // see plexec.Environment
-	inline              []*command    // those of DO, which have no number
-	atomic              int           // the running calls of which isAtomic is true
+	commands            []*command        // the outermost first
+	cache               *plexec.Cache     // nil until the client's statement runs a procedure
+	definitions         int               // see plexec.Environment
+	inline              []*command        // those of DO, which have no number
+	atomic              int               // the running calls of which isAtomic is true
+	function            *catalog.Function // the innermost that an expression or CALL has started
 }
 
 // push counts a call, and fails if calls are nested too deeply. Otherwise pop must follow.

@@ -86,6 +86,10 @@ func (st *statement) bind(ctx context.Context, c *compiled, n *pgquery.Node, lif
 
 // bindTree is bindStatement with the rules for the place of the statement.
 func (st *statement) bindTree(ctx context.Context, c *compiled, n *pgquery.Node, params []value.Type) (*plan.Query, error) {
+	if st.inBody {
+		defer func(caller *catalog.Schema) { c.schema = caller }(c.schema)
+		c.schema = binder.ScopeOfBody(c.schema, st.session.calls.function)
+	}
 	switch {
 	case st.kind == byLockingClause:
 		c.command = "SELECT"

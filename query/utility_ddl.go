@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/acl"
+	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/bulk"
 	"github.com/phantomdb/phantomdb/query/internal/ddl"
 	"github.com/phantomdb/phantomdb/query/internal/monitor"
@@ -313,7 +314,7 @@ func (h ddlHost) CheckBody(ctx context.Context, schema *catalog.Schema, f *catal
 			defer h.st.session.settings.Override(settings.SearchPath, set.Value)()
 		}
 	}
-	schema = h.st.session.underSearchPath(schema)
+	schema = binder.ScopeOfBody(h.st.session.underSearchPath(schema), f)
 	return plexec.CheckNewBody(ctx, h.st.session.engine.runner, schema, f, func(sql string, n *pgquery.Node, types []value.Type) ([]plan.Output, int, error) {
 		c := &compiled{schema: schema}
 		bound, err := c.bindStatement(ctx, value.Locale{}, sql, n, nil, types)

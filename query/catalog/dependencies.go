@@ -60,29 +60,39 @@ const (
 	ViewPart
 	PartitionKeyPart
 	PolicyPart
+	BodyPart // with RETURN or BEGIN ATOMIC
 )
 
-// A Part is a part of a definition that has SQL. Its name is that of a column, a parameter, a constraint, an index, a trigger or the view.
+// A Part is a part of a definition that has SQL. Its name is that of a column, a parameter, a constraint, an index, a trigger, a
+// policy, the view or the function.
 type Part struct {
 	Kind PartKind
 	Name string
 }
 
-// rewrite parses the SQL of a part as a query, and calls change. It returns the deparsed tree if change reports true,
+// rewrite parses the SQL of a part as statements, and calls change for each. It returns the deparsed trees if change reports true for one,
 // and sql otherwise or on an error.
-func (p Part) rewrite(sql string, change func(query *pgquery.Node) bool) string {
-	text := sql
-	if p.Kind != ViewPart {
+func (p Part) rewrite(sql string, change func(statement *pgquery.Node) bool) string {
+	text, isExpression := sql, p.Kind != ViewPart && p.Kind != BodyPart
+	if isExpression {
 		text = "select " + sql
 	}
 	list, err := parse.Parse(text)
-	if sql == "" || err != nil || !change(list[0].Stmt) {
+	if sql == "" || err != nil {
 		return sql
 	}
-	if p.Kind == ViewPart {
-		text, err = parse.Statement(list[0].Stmt)
-	} else {
-		text, err = parse.Expression(list[0].Stmt.GetSelectStmt().TargetList[0].GetResTarget().Val)
+	changed, statements := false, make([]*pgquery.Node, len(list))
+	for i, s := range list {
+		statements[i] = s.Stmt
+		changed = change(s.Stmt) || changed
+	}
+	switch {
+	case !changed:
+		return sql
+	case isExpression:
+		text, err = parse.Expression(statements[0].GetSelectStmt().TargetList[0].GetResTarget().Val)
+	default:
+		text, err = storedsql.Statements(statements)
 	}
 	if err != nil {
 		return sql
@@ -107,13 +117,7 @@ func (s *Schema) DependenciesOf(t *Table) *Dependencies {
 		return nil
 	}
 	c := collector{schema: s}
-	for _, column := range t.Columns {
-		if !column.Dropped() {
-			c.addValueType(column.Type)
-			c.addType(s.Types[column.Domain])
-		}
-	}
-	t.eachSQL(func(p Part, sql *string) { c.addSQL(p, *sql) })
+	c.addTable(t)
 	if len(c.Types)+len(c.Functions) == 0 {
 		return nil
 	}
@@ -133,6 +137,19 @@ type collector struct {
 	Dependencies
 	schema *Schema
 	seen   map[any]bool
+	// allCalls adds the functions of defaults, policies and other SQL that a session evaluates.
+	allCalls bool
+}
+
+// addTable adds the types of a table's columns, and the dependencies of its SQL.
+func (c *collector) addTable(t *Table) {
+	for _, column := range t.Columns {
+		if !column.Dropped() {
+			c.addValueType(column.Type)
+			c.addType(c.schema.Types[column.Domain])
+		}
+	}
+	t.eachSQL(func(p Part, sql *string) { c.addSQL(p, *sql) })
 }
 
 // markSeen marks an object as visited, and reports whether it is the first visit.
@@ -181,11 +198,16 @@ func (c *collector) addFunction(f *Function) {
 		return
 	}
 	c.addValueType(f.Result)
-	for _, a := range slices.Concat(f.Args, f.States) {
+	for _, a := range slices.Concat(f.Args, f.Outputs, f.States) {
 		c.addValueType(a.Type)
 	}
-	f.eachSQL(func(_ Part, sql *string) { c.addSQL(Part{Kind: CheckPart}, *sql) }) // it runs where the call does
-	if f.Extension == "" && f.Form == "" {
+	f.eachSQL(func(p Part, sql *string) {
+		if p.Kind != BodyPart {
+			p.Kind = CheckPart // it runs where the call does
+		}
+		c.addSQL(p, *sql)
+	})
+	if f.Extension == "" && f.Form == "" && f.Options.StandardBody() == nil {
 		c.addBody(f)
 	}
 	c.Functions = append(c.Functions, f)
@@ -245,7 +267,7 @@ func (c *collector) addWords(body string, path []string) {
 // refreshDependencies stores the tables again whose functions can call a new function in their bodies.
 func (s *Schema) refreshDependencies(tx *txn.Tx, f *Function) (next *Schema, err error) {
 	next = s
-	mayCall := func(o *Function) bool { return storedsql.Mentions(o.Body, f.Name) }
+	mayCall := func(o *Function) bool { return o.Options.StandardBody() == nil && storedsql.Mentions(o.Body, f.Name) }
 	isOverload := func(o *Function) bool { return o.Name == f.Name || storedsql.IsOfExtension(f.Name) }
 	for t := range s.AllTables() {
 		d := t.Dependencies
@@ -260,14 +282,13 @@ func (s *Schema) refreshDependencies(tx *txn.Tx, f *Function) (next *Schema, err
 	return next, err
 }
 
-// addSQL adds the types that the SQL of a part names, and for a check, an index or a generated column also the
-// functions.
+// addSQL adds the types that the SQL of a part names, and if it can run without a session also the functions.
 func (c *collector) addSQL(p Part, sql string) {
 	if sql == "" {
 		return
 	}
 	p.rewrite(sql, func(n *pgquery.Node) bool {
-		c.addNames(n, p.Kind == CheckPart || p.Kind == IndexPart || p.Kind == GeneratedPart || p.Kind == PartitionKeyPart, nil)
+		c.addNames(n, c.allCalls || slices.Contains([]PartKind{CheckPart, IndexPart, GeneratedPart, PartitionKeyPart, BodyPart}, p.Kind), nil)
 		return false
 	})
 }

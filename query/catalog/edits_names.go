@@ -116,6 +116,9 @@ func (s *Schema) namesUsedBy(name objectName, qualified string, earlier *Table) 
 		for _, c := range f.Support {
 			used = s.appendNamesIn(used, c.Text)
 		}
+		if body := f.Options.StandardBody(); body != nil {
+			used = s.appendNamesIn(used, body.Text)
+		}
 		if f.Result.Definition != "" && !f.Result.Anonymous() { // also the row type of a table
 			used = append(used, nameOf(relationName, QualifiedName(f.Result.Definition.Name())))
 		}

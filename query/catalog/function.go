@@ -33,7 +33,8 @@ type Function struct {
 	// Set says that it returns any number of rows, and Procedure that only CALL runs it.
 	Set       bool `json:",omitempty"`
 	Procedure bool `json:",omitempty"`
-	// Language is the language of Body: sql or plpgsql.
+	// Language is the language of Body: sql or plpgsql. A body with RETURN or BEGIN ATOMIC is stored SQL in Options. Body then has its
+	// statements without pins, which nodes of 0.5.0 run.
 	Language, Body string
 	// Strict says that the function is not called if an argument is null, and returns null.
 	Strict bool `json:",omitempty"`
@@ -196,7 +197,7 @@ func (s *Schema) FunctionsNamed(namespace, name string) (list []*Function) {
 	}
 	for _, in := range path {
 		for _, f := range overloads {
-			if f.SchemaName() == in {
+			if f.SchemaName() == in && !s.hides(f.Number, namespace) {
 				list = append(list, f)
 			}
 		}
@@ -237,6 +238,9 @@ func (s *Schema) PutFunction(tx *txn.Tx, f Function) (next *Schema, err error) {
 // putFunction stores a function and the schema's version, and adds the function to s, which must be a new version.
 func (s *Schema) putFunction(tx *txn.Tx, f *Function) error {
 	unpinBeforeUpgrade(tx, f)
+	if body := f.Options.StandardBody(); body != nil {
+		f.Body = storedsql.WithoutPins(body.Text)
+	}
 	f.Enforced = f.Access.Granted()
 	b, err := json.Marshal(f)
 	if err != nil {

@@ -43,7 +43,7 @@ func (s *Schema) RenameFunction(tx *txn.Tx, old *Function, namespace, name strin
 		err = next.putFunction(tx, &f)
 	}
 	if err == nil {
-		next, err = next.rewriteSQL(tx, next.SQLMentioning(old.Name), func(p StoredSQL) string { return storedsql.RenamePinned(p.Text, f.Number, namespace, name) })
+		next, err = next.ReplaceSQL(tx, next.SQLMentioning(old.Name), func(p StoredSQL) string { return storedsql.RenamePinned(p.Text, f.Number, namespace, name) })
 	}
 	key := old.Key()
 	calls := func(g Trigger) bool { return g.Function == key }

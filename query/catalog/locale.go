@@ -6,7 +6,7 @@ import "github.com/phantomdb/phantomdb/query/value"
 // meaning of the definition's date and time literals. Schemas that derive from the result have no locale.
 func (s *Schema) WithLocale(in value.Locale) *Schema {
 	next := s.withPath(s.path, s.WithoutSearchPath())
-	next.locale = &in
+	next.locale, next.body = &in, s.body
 	return next
 }
 

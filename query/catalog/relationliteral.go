@@ -66,7 +66,7 @@ func literalsOf(tree *pgquery.Node, qualified string) (list []*pgquery.String) {
 func (p *StoredSQL) NamesRelation(qualified string) (found bool) {
 	if _, bare := SplitName(qualified); storedsql.MayNameInString(p.Text, bare) {
 		p.rewrite(p.Text, func(tree *pgquery.Node) bool {
-			found = literalsOf(tree, qualified) != nil
+			found = found || literalsOf(tree, qualified) != nil
 			return false
 		})
 	}
@@ -79,11 +79,13 @@ func (t *Table) NamesRelation(qualified string) (found bool) {
 	return found
 }
 
-// RenameInLiterals changes the strings in all stored SQL that name a relation, which has got another QualifiedName.
+// RenameInLiterals changes the strings in all stored SQL that name a relation, which has got another QualifiedName. For a sequence it
+// also changes the items of FROM.
 func (s *Schema) RenameInLiterals(tx *txn.Tx, old, name string) (next *Schema, err error) {
 	_, bare := SplitName(old)
-	parts := slices.DeleteFunc(s.SQLMentioning(bare), func(p StoredSQL) bool { return !storedsql.MayNameInString(p.Text, bare) })
-	return s.rewriteSQL(tx, parts, func(p StoredSQL) string {
+	isSequence := s.Sequence(name) != nil
+	parts := slices.DeleteFunc(s.SQLMentioning(bare), func(p StoredSQL) bool { return !isSequence && !storedsql.MayNameInString(p.Text, bare) })
+	return s.ReplaceSQL(tx, parts, func(p StoredSQL) string {
 		replacement := RelationLiteral(name)
 		if p.Kind == DefaultPart { // as in NextvalDefault
 			replacement = strings.TrimPrefix(replacement, PublicNamespace+".")
@@ -93,7 +95,20 @@ func (s *Schema) RenameInLiterals(tx *txn.Tx, old, name string) (next *Schema, e
 			for _, literal := range list {
 				literal.Sval = replacement
 			}
-			return list != nil
+			return (isSequence && renameInFrom(tree, old, name)) || list != nil
 		})
 	})
+}
+
+// renameInFrom gives a relation another QualifiedName in the items of FROM, and reports whether there are any. Its former name becomes
+// their alias, for the references to its columns.
+func renameInFrom(tree *pgquery.Node, old, name string) (found bool) {
+	parse.Walk(tree.ProtoReflect(), func(n any) bool {
+		if r, ok := n.(*pgquery.RangeVar); ok && r.Schemaname != "" && QualifiedName(r.Schemaname, r.Relname) == old {
+			r.Alias, found = cmp.Or(r.Alias, &pgquery.Alias{Aliasname: r.Relname}), true
+			r.Schemaname, r.Relname = SplitName(name)
+		}
+		return true
+	})
+	return found
 }

@@ -59,6 +59,7 @@ type Schema struct {
 	path        *searchPath      // nil: defaultPath
 	withoutPath *Schema          // the same without a path; may be nil
 	locale      *value.Locale    // see WithLocale; may be nil
+	body        *bodyScope       // see InBody; may be nil
 }
 
 // Table returns the table or view with a QualifiedName, nil if there is none.

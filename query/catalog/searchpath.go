@@ -25,7 +25,7 @@ func (s *Schema) WithSearchPath(names []string, creates string) *Schema {
 	if slices.Equal(names, defaultPath.names) && creates == defaultPath.creates {
 		return s.WithoutSearchPath()
 	}
-	if s.path != nil && slices.Equal(names, s.path.names) && creates == s.path.creates {
+	if s.path != nil && s.body == nil && slices.Equal(names, s.path.names) && creates == s.path.creates {
 		return s
 	}
 	of := s.WithoutSearchPath()

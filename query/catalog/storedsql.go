@@ -15,7 +15,7 @@ import (
 // Tables, views, domains and functions store SQL. Whatever renames or drops an object finds the references to it through this file, so
 // that no kind of definition is left out. Package storedsql describes the references.
 
-// A StoredSQL is a query or an expression in a definition. One of Table, Domain and Function is that definition.
+// A StoredSQL is a query, an expression or a standard body in a definition. One of Table, Domain and Function is that definition.
 type StoredSQL struct {
 	Part
 	Text     string
@@ -71,13 +71,16 @@ func (t *Type) eachSQL(visit func(Part, *string)) {
 	}
 }
 
-// eachSQL leaves out the body. As in PostgreSQL, each call resolves its names.
+// eachSQL leaves out a quoted body. As in PostgreSQL, each call resolves its names.
 func (f *Function) eachSQL(visit func(Part, *string)) {
 	for i := range f.Args {
 		visit(Part{DefaultPart, f.Args[i].Name}, &f.Args[i].Default)
 	}
 	for i := range f.Support {
 		visit(Part{DefaultPart, f.Support[i].Name}, &f.Support[i].Text)
+	}
+	if body := f.Options.StandardBody(); body != nil {
+		visit(Part{BodyPart, f.Name}, &body.Text)
 	}
 }
 
@@ -101,7 +104,7 @@ func (t *Table) copyWithSQL() *Table {
 
 func (f *Function) copyWithSQL() *Function {
 	c := *f
-	c.Args, c.Support = slices.Clone(f.Args), slices.Clone(f.Support)
+	c.Args, c.Support, c.Options = slices.Clone(f.Args), slices.Clone(f.Support), slices.Clone(f.Options)
 	return &c
 }
 
@@ -169,10 +172,11 @@ func (p *StoredSQL) order() uint64 {
 // RewriteSQL replaces the stored SQL whose text passes a test by the result of rewrite, which must mean the same. It stores the
 // definitions that change, and the tables that have copies of them.
 func (s *Schema) RewriteSQL(tx *txn.Tx, test func(sql string) bool, rewrite func(StoredSQL) string) (next *Schema, err error) {
-	return s.rewriteSQL(tx, s.FindSQL(test), rewrite)
+	return s.ReplaceSQL(tx, s.FindSQL(test), rewrite)
 }
 
-func (s *Schema) rewriteSQL(tx *txn.Tx, parts []StoredSQL, rewrite func(StoredSQL) string) (next *Schema, err error) {
+// ReplaceSQL is RewriteSQL for some stored SQL of s.
+func (s *Schema) ReplaceSQL(tx *txn.Tx, parts []StoredSQL, rewrite func(StoredSQL) string) (next *Schema, err error) {
 	tables, domains, functions := map[*Table]*Table{}, map[*Type]*Type{}, map[*Function]*Function{}
 	for _, p := range parts {
 		text := rewrite(p)

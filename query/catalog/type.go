@@ -172,7 +172,7 @@ func (s *Schema) FindType(namespace, name string) *Type {
 		return s.Types[QualifiedName(namespace, name)]
 	}
 	for _, in := range s.SearchPath() {
-		if t := s.Types[QualifiedName(in, name)]; t != nil {
+		if t := s.Types[QualifiedName(in, name)]; t != nil && !s.hides(t.Number, "") {
 			return t
 		}
 	}

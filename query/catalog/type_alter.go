@@ -41,7 +41,7 @@ func (s *Schema) AlterType(tx *txn.Tx, old, t *Type) (next *Schema, err error) {
 	if err != nil || old.QualifiedName() == t.QualifiedName() {
 		return next, err
 	}
-	return next.rewriteSQL(tx, next.SQLMentioning(old.Name), func(p StoredSQL) string { return c.sql(p.Part, p.Text) })
+	return next.ReplaceSQL(tx, next.SQLMentioning(old.Name), func(p StoredSQL) string { return c.sql(p.Part, p.Text) })
 }
 
 // A typeChange converts definitions that use a type from its old version to the next.

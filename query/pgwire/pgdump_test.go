@@ -51,6 +51,39 @@ func TestDumpIsRestored(t *testing.T) {
 	require.Equal(t, first, dump("copy"))
 }
 
+// A dump has standard bodies as such, after what they need, so that they mean the same when it is restored.
+func TestStandardBodiesAreDumped(t *testing.T) {
+	slowtest.Mark(t)
+	t.Parallel()
+	s := serve(t, boot(t), pgwire.Options{})
+	s.restore(t, "shop", `set timezone = 'Asia/Tokyo';
+		create type z_mood as enum ('glad'); create sequence z_numbers;
+		create table z_stock (item text constraint z_key primary key, n int, tag text constraint z_tag unique);
+		create view z_view as select * from z_stock;
+		create function z_fee(numeric) returns text return 'numeric';
+		create function fee_of(n int) returns text return z_fee(n) || 'glad'::z_mood || nextval('z_numbers');
+		create function z_fee(int) returns text return 'int';
+		create function deadline() returns timestamptz return '2030-01-01'::timestamptz;
+		create function put(i text, more int) returns setof text begin atomic
+			insert into z_stock values (i, more, z_fee(more)) on conflict (item) do nothing;
+			insert into z_stock values (i) on conflict on constraint z_tag do update set n = 0 returning tag;
+		end;
+		create function has(more int) returns bool return exists (select from z_view where n = more);
+		create function tags() returns setof text begin atomic select tag from z_stock group by item; end;
+		create procedure nothing() begin atomic end;
+		alter table z_stock add more int; insert into z_stock values ('a', 1, 'x', 5);
+		create or replace view z_view as select * from z_stock`)
+	first := s.dump(t, "shop")
+	require.Contains(t, first, "BEGIN ATOMIC")
+	_, errs, err := s.program(t, "", "createdb", "copy")
+	require.NoError(t, err, errs)
+	s.restore(t, "copy", first)
+	require.ElementsMatch(t, strings.Split(first, "\n"), strings.Split(s.dump(t, "copy"), "\n"), "only the order depends on OIDs")
+	out, errs, err := s.program(t, "select fee_of(1), deadline() = '2029-12-31 15:00+00', has(1), has(5), tags()", "psql", "-XAt", "copy")
+	require.NoError(t, err, errs)
+	require.Equal(t, "numericglad1|t|t|f|x\n", out)
+}
+
 var (
 	restrictLine = regexp.MustCompile(`(?m)^\\(un)?restrict .*$`) // which ends with a random word
 	copiedRows   = regexp.MustCompile(`(?ms) FROM stdin;\n.*?^\\\.$`)

@@ -669,7 +669,7 @@ func CurrentOf(n *pgquery.Node) string { return binder.CurrentOf(n) }
 // Deprecated: Applications have no replacement.
 func DefaultsCalling(schema *catalog.Schema, f *catalog.Function) (list []*catalog.Function) {
 	for _, p := range schema.FindSQL(func(string) bool { return true }) {
-		if o := p.Function; o != nil && o.Number != f.Number && !slices.Contains(list, o) && binder.Calls(schema, p, f) {
+		if o := p.Function; o != nil && p.Kind != catalog.BodyPart && o.Number != f.Number && !slices.Contains(list, o) && binder.Calls(schema, p, f) {
 			list = append(list, o)
 		}
 	}
@@ -737,11 +737,15 @@ func IsWholeResult(call *function.UserCall, columns []Output) bool {
 	return binder.IsWholeResult(call, columns)
 }
 
-// KeepViewMeaning calls [binder.KeepViewMeaning].
+// KeepViewMeaning calls [binder.KeepMeaning] for a view. It returns nil if the view can stay.
 //
 // Deprecated: Applications have no replacement.
 func KeepViewMeaning(schema *catalog.Schema, v, old, next *catalog.Table) (*catalog.Table, error) {
-	return binder.KeepViewMeaning(schema, v, old, next)
+	text, err := binder.KeepMeaning(schema, binder.QueryOf(v), old, next)
+	if err != nil || text == v.View.Query {
+		return nil, err
+	}
+	return binder.WithQuery(schema, v, text), nil
 }
 
 // Line calls [plan.Line].
@@ -815,11 +819,11 @@ func Relation(schema *catalog.Schema, sql string, r *pgquery.RangeVar) (*catalog
 	return binder.Relation(schema, sql, r)
 }
 
-// RenameInView calls [binder.RenameInView].
+// RenameInView calls [binder.RenameIn] for a view.
 //
 // Deprecated: Applications have no replacement.
 func RenameInView(schema *catalog.Schema, v *catalog.Table, as func(*catalog.Table) *catalog.Table) (string, error) {
-	return binder.RenameInView(schema, v, as)
+	return binder.RenameIn(schema, binder.QueryOf(v), as)
 }
 
 // ReplaceWithQuery calls [binder.ReplaceWithQuery].
@@ -874,18 +878,18 @@ func ViewCalls(schema *catalog.Schema, v *catalog.Table, f *catalog.Function) bo
 	return binder.Calls(schema, catalog.StoredSQL{Part: catalog.Part{Kind: catalog.ViewPart, Name: v.Name}, Text: v.View.Query, Table: v}, f)
 }
 
-// ViewNeedsKey calls [binder.ViewNeedsKey].
+// ViewNeedsKey calls [binder.NeedsConstraint] for a view and a primary key.
 //
 // Deprecated: Applications have no replacement.
 func ViewNeedsKey(schema *catalog.Schema, v, t *catalog.Table) bool {
-	return binder.ViewNeedsKey(schema, v, t)
+	return binder.NeedsConstraint(schema, binder.QueryOf(v), t, t.KeyName())
 }
 
-// ViewReads calls [binder.ViewReads].
+// ViewReads calls [binder.Reads] for a view.
 //
 // Deprecated: Applications have no replacement.
 func ViewReads(schema *catalog.Schema, v *catalog.Table) []RequiredPrivilege {
-	return binder.ViewReads(schema, v)
+	return binder.Reads(schema, binder.QueryOf(v))
 }
 
 // Volatile calls [plan.Volatile].

@@ -56,8 +56,11 @@ func fillCreatedFunctions(w *pgCatalog, add func(row)) {
 		}
 		r := row{
 			"oid": functionOID(f), "proname": f.Name, "pronamespace": w.namespaces[f.SchemaName()], "proowner": f.Access.OwnerID(), "prolang": language, "procost": 100,
-			"prokind": "f", "proisstrict": f.Strict, "provolatile": f.Volatility[:1], "proparallel": "u", "prorettype": w.resultOID(f), "prosrc": f.Body,
-			"prosecdef": f.SecurityDefiner, "proacl": encodeAccess(f.Access), "proconfig": functionSettings(f),
+			"prokind": "f", "proisstrict": f.Strict, "provolatile": f.Volatility[:1], "proparallel": "u", "prorettype": w.resultOID(f), "prosrc": quotedBody(f),
+			"prosecdef": f.SecurityDefiner, "proleakproof": f.Options.Has(routine.Leakproof), "proacl": encodeAccess(f.Access), "proconfig": functionSettings(f),
+		}
+		if body := f.Options.StandardBody(); body != nil { // clients only ask whether it is null
+			r["prosqlbody"] = body.Name + " " + f.Body
 		}
 		if f.Set {
 			r["proretset"], r["prorows"] = true, 1000
@@ -114,11 +117,17 @@ func (w *pgCatalog) functionDefinition(f *catalog.Function) string {
 	if f.SecurityDefiner {
 		options += " SECURITY DEFINER"
 	}
+	if f.Options.Has(routine.Leakproof) {
+		options += " LEAKPROOF"
+	}
 	if options != "" {
 		text += options + "\n"
 	}
 	for _, s := range f.Settings {
 		text += setClause(s)
+	}
+	if body := w.standardBody(f); body != "" {
+		return text + body + "\n"
 	}
 	tag := "$" + f.Kind() + "$"
 	for strings.Contains(f.Body, tag) {

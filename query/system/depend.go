@@ -43,7 +43,7 @@ func (t *table) columnAddress(column int) address {
 func fillDepend(w *pgCatalog, add func(row)) {
 	for _, fill := range []func(*pgCatalog, func(row)){
 		fillNamespaceDepend, fillViewDepend, fillTriggerDepend, fillSignatureDepend, fillCallDepend, fillTypeDepend, fillSequenceDepend, fillConstraintDepend, fillColumnDepend, fillExtensionDepend,
-		fillInheritanceDepend, fillPolicyDepend,
+		fillInheritanceDepend, fillPolicyDepend, fillBodyDepend,
 	} {
 		fill(w, add)
 	}

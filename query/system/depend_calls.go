@@ -66,7 +66,7 @@ func fillCallDepend(w *pgCatalog, add func(row)) {
 	})
 }
 
-// calledBy returns the user-defined functions that a query calls, and the relations that it names in strings. For a call without a
+// calledBy returns the user-defined functions that some statements call, and the relations that they name in strings. For a call without a
 // pin it returns all overloads that take the number of its arguments.
 func (w *pgCatalog) calledBy(sql string) (list []address) {
 	if !strings.Contains(sql, "'") && (len(w.schema.Functions) == 0 || !strings.Contains(sql, "(")) {
@@ -82,7 +82,7 @@ func (w *pgCatalog) calledBy(sql string) (list []address) {
 			seen[a], list = true, append(list, a)
 		}
 	}
-	parse.Walk(statements[0].Stmt.ProtoReflect(), func(n any) bool {
+	parse.Walk((&pgquery.ParseResult{Stmts: statements}).ProtoReflect(), func(n any) bool {
 		if literal := storedsql.RelationLiteral(n); literal != nil {
 			if oid := w.relationOID(catalog.QualifiedName(catalog.SplitRelationLiteral(literal.Sval))); oid != 0 {
 				found(address{"pg_class", oid, 0})

@@ -268,7 +268,7 @@ var functions = map[string][]catalogFunction{
 	"pg_relation_is_publishable":      constantFunction(value.NewBool(true), truth, kindList{value.Int8}),
 	"pg_get_statisticsobjdef_columns": describeStatisticsObject(true),
 	"pg_get_statisticsobjdef":         describeStatisticsObject(false),
-	"pg_get_function_sqlbody":         constantFunction(value.Value{}, text, kindList{value.Int8}),
+	"pg_get_function_sqlbody":         {{kindList{value.Int8}, text, standardBodyText}},
 	"pg_size_pretty":                  {{kindList{value.Int8}, text, sizePretty}, {kindList{value.Numeric}, text, sizePretty}},
 	"pg_get_serial_sequence":          {{kindList{value.Text, value.Text}, text, serialSequence}},
 	"pg_get_partkeydef":               describeTable(partitionKeyText),

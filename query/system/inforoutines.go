@@ -39,7 +39,7 @@ func fillInfoRoutines(w *pgCatalog, add func(row)) {
 		}
 		r := row{
 			"routine_catalog": Database, "routine_schema": f.SchemaName(), "routine_name": f.Name, "routine_type": strings.ToUpper(f.Kind()), "dtd_identifier": "0",
-			"routine_body": body, "routine_definition": f.Body, "external_language": strings.ToUpper(f.Language), "parameter_style": "GENERAL",
+			"routine_body": body, "routine_definition": quotedBody(f), "external_language": strings.ToUpper(f.Language), "parameter_style": "GENERAL",
 			"is_deterministic": yesOrNo(f.Volatility == "immutable"), "sql_data_access": "MODIFIES", "is_null_call": yesOrNo(f.Strict), "schema_level_routine": "YES",
 			"max_dynamic_result_sets": 0, "security_type": "INVOKER", "as_locator": "NO", "is_udt_dependent": "NO",
 		}

@@ -33,6 +33,7 @@ type keysByName = map[string]keyKind
 var (
 	tableKeys      = keysByName{"table_name": ownName, "table_schema": namespaceKey}
 	constraintKeys = keysByName{"table_name": ownName, "constraint_name": constraintName, "table_schema": namespaceKey, "constraint_schema": namespaceKey}
+	specificKeys   = keysByName{"specific_name": specificName, "specific_schema": namespaceKey}
 	routineKeys    = keysByName{"routine_name": ownName, "specific_name": specificName, "routine_schema": namespaceKey, "specific_schema": namespaceKey}
 )
 
@@ -88,7 +89,11 @@ var relationKeys = map[string]keysByName{
 	Information + ".routines":                routineKeys,
 	Information + ".routine_privileges":      routineKeys,
 	Information + ".role_routine_grants":     routineKeys,
-	Information + ".parameters":              {"specific_name": specificName, "specific_schema": namespaceKey},
+	Information + ".parameters":              specificKeys,
+	Information + ".routine_routine_usage":   specificKeys,
+	Information + ".routine_sequence_usage":  specificKeys,
+	Information + ".routine_table_usage":     specificKeys,
+	Information + ".routine_column_usage":    specificKeys,
 	Information + ".schemata":                {"schema_name": ownName},
 }
 

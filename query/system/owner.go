@@ -26,7 +26,7 @@ func sortOwners(list []owner) []owner {
 	return slices.Compact(list)
 }
 
-// Terms that only otherOwners have: all of them, and those with a row type or with SQL that may name a relation in a string.
+// Terms that only otherOwners have: all of them, and those with a row type or with SQL that may name a relation.
 var everyOther, mayUseRelations = schemaindex.Kinds.Number(0), schemaindex.Kinds.Number(1)
 
 // indexOtherOwners implements otherOwners.
@@ -46,7 +46,7 @@ func (w *pgCatalog) indexOtherOwners() map[schemaindex.Term][]owner {
 	for _, f := range w.schema.Functions {
 		o := owner{functionOID(f), f.SchemaName(), f}
 		addNamed(o, f.Name)
-		if IsRowType(f.Result) || slices.ContainsFunc(f.Parameters(), func(p catalog.Parameter) bool { return IsRowType(p.Type) || p.Default != "" }) {
+		if IsRowType(f.Result) || f.Options.StandardBody() != nil || slices.ContainsFunc(f.Parameters(), func(p catalog.Parameter) bool { return IsRowType(p.Type) || p.Default != "" }) {
 			add(o, mayUseRelations)
 		}
 	}

@@ -2,6 +2,7 @@ package system
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -21,7 +22,18 @@ func (w *pgCatalog) viewDefinition(t *catalog.Table) string {
 	if err != nil {
 		return t.View.Query
 	}
-	parse.Walk(list[0].Stmt.ProtoReflect(), func(n any) bool {
+	w.unqualifyStatement(list[0].Stmt)
+	s := list[0].Stmt.GetSelectStmt()
+	text := clauseLines(s)
+	if again, err := parse.Parse(text); err != nil || len(again) != 1 || !syntaxtree.Equivalent(list[0].Stmt, again[0].Stmt) {
+		text = queryText(s)
+	}
+	return " " + text + ";"
+}
+
+// unqualifyStatement removes the schemas from the names in stored SQL that the search path finds.
+func (w *pgCatalog) unqualifyStatement(statement *pgquery.Node) {
+	parse.Walk(statement.ProtoReflect(), func(n any) bool {
 		if r, ok := n.(*pgquery.RangeVar); ok && r.Schemaname != "" && isVisible(w.schema, r.Schemaname, r.Relname) {
 			r.Schemaname = ""
 		}
@@ -45,12 +57,6 @@ func (w *pgCatalog) viewDefinition(t *catalog.Table) string {
 		}
 		return true
 	})
-	s := list[0].Stmt.GetSelectStmt()
-	text := clauseLines(s)
-	if again, err := parse.Parse(text); err != nil || len(again) != 1 || !syntaxtree.Equivalent(list[0].Stmt, again[0].Stmt) {
-		text = queryText(s)
-	}
-	return " " + text + ";"
 }
 
 // clauseLines returns the common clauses of a query, each on a line.
@@ -146,10 +152,12 @@ func fillInfoViews(w *pgCatalog, add func(row)) {
 	for _, t := range w.tables {
 		if t.IsView() {
 			writable := yesOrNo(w.isWritable(t.Table))
+			hasTrigger := func(e catalog.Event) string { return yesOrNo(t.TriggersFor(e, true, true, nil) != nil) }
 			add(row{
 				"table_catalog": Database, "table_schema": t.schema, "table_name": t.Name, "view_definition": w.viewDefinition(t.Table),
 				"check_option": strings.ToUpper(cmp.Or(t.View.CheckOption, "none")),
-				"is_updatable": writable, "is_insertable_into": writable, "is_trigger_updatable": "NO", "is_trigger_deletable": "NO", "is_trigger_insertable_into": "NO",
+				"is_updatable": writable, "is_insertable_into": writable,
+				"is_trigger_updatable": hasTrigger(catalog.Update), "is_trigger_deletable": hasTrigger(catalog.Delete), "is_trigger_insertable_into": hasTrigger(catalog.Insert),
 				seenBy: t.audience(anyPrivilege), ownedBy: ownerOf(t.Access),
 			})
 		}
@@ -204,33 +212,46 @@ func fillViewDepend(w *pgCatalog, add func(row)) {
 			continue
 		}
 		add(row{"classid": rules, "objid": t.ruleOID(), "refclassid": class, "refobjid": t.oid, "deptype": "i"})
-		list, err := parse.Parse(t.View.Query)
-		if err != nil {
-			continue
+		for _, on := range w.readBy(catalog.StoredSQL{Part: catalog.Part{Kind: catalog.ViewPart}, Text: t.View.Query, Table: t.Table}) {
+			add(dependency(address{"pg_rewrite", t.ruleOID(), 0}, on, dependsNormally))
 		}
-		there := map[uint32]bool{}
-		parse.Walk(list[0].Stmt.ProtoReflect(), func(n any) bool {
-			if r, ok := n.(*pgquery.RangeVar); ok && r.Schemaname != "" {
-				if oid := w.relationOID(catalog.QualifiedName(r.Schemaname, r.Relname)); oid != 0 && !there[oid] {
-					there[oid] = true
-					add(row{"classid": rules, "objid": t.ruleOID(), "refclassid": class, "refobjid": oid, "deptype": "n"})
-					w.fillKeyDepend(t, w.tableByOID(oid), add)
-				}
-			}
-			return true
-		})
 	}
 }
 
-// fillKeyDepend adds the dependency of a view on the primary key by which it groups a table, which may be nil. pg_dump then creates the
-// key first.
-func (w *pgCatalog) fillKeyDepend(view, t *table, add func(row)) {
-	if t == nil || !strings.Contains(view.View.Query, "GROUP BY") {
-		return
+// readBy returns the relations that a view or a standard body names, and the constraints of these that it needs. pg_dump then creates
+// such a constraint first. For a body it also returns the types.
+func (w *pgCatalog) readBy(p catalog.StoredSQL) (list []address) {
+	found := func(a address) (isNew bool) {
+		if isNew = !slices.Contains(list, a); isNew {
+			list = append(list, a)
+		}
+		return isNew
 	}
-	for _, x := range t.indexes {
-		if x.primary && boundsql.ViewNeedsKey(w.schema.WithoutSearchPath(), view.Table, t.Table) {
-			add(dependency(address{"pg_rewrite", view.ruleOID(), 0}, address{"pg_constraint", x.asConstraint().oid, 0}, dependsNormally))
+	read := func(namespace, name string) {
+		oid := w.relationOID(catalog.QualifiedName(namespace, name))
+		if namespace == "" || oid == 0 || !found(address{"pg_class", oid, 0}) || w.tableByOID(oid) == nil {
+			return
+		}
+		t := w.tableByOID(oid)
+		for _, x := range t.indexes {
+			if x.constraint && boundsql.NeedsConstraint(w.schema.WithoutSearchPath(), p, t.Table, x.name) {
+				found(address{"pg_constraint", x.asConstraint().oid, 0})
+			}
 		}
 	}
+	statements, _ := parse.Parse(p.Text) // it has been parsed before
+	parse.Walk((&pgquery.ParseResult{Stmts: statements}).ProtoReflect(), func(n any) bool {
+		if r, ok := n.(*pgquery.RangeVar); ok {
+			read(r.Schemaname, r.Relname)
+		}
+		if name, ok := n.(*pgquery.TypeName); ok && p.Kind == catalog.BodyPart && len(name.Names) > 1 {
+			if t := w.schema.FindType(parse.QualifiedName(name.Names)); t != nil {
+				found(address{"pg_type", t.OID(), 0})
+			} else {
+				read(parse.QualifiedName(name.Names))
+			}
+		}
+		return true
+	})
+	return list
 }

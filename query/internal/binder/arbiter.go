@@ -68,9 +68,15 @@ func (b *binder) inferredKeys(t *catalog.Table, infer *pgquery.InferClause) (key
 	// A separate binder, as the columns are not those of the statement's plan.
 	inner := &binder{resolver: resolver{schema: b.schema, sql: b.sql}, ctx: b.ctx, params: b.params, facts: b.facts, ownParams: b.ownParams}
 	s := inner.rowScope(t)
+	done := b.recordFor(inner)
 	a, err := inner.bindConflictTarget(t, s, infer)
+	done()
 	if err != nil {
 		return nil, nil, err
+	}
+	if b.names != nil { // a definition depends on the columns, and finds its keys when it runs: a dump creates them later
+		b.requirePrivilege(t, catalog.MaySelect, slices.Concat(a.columns, columnsOfExpressions(s.sources[0], slices.Concat(a.expressions, a.predicate)))...)
+		return nil, nil, nil
 	}
 	b.params, b.facts, b.ownParams = inner.params, inner.facts, inner.ownParams
 	inner.params, inner.facts = nil, nil // an index has none
@@ -99,6 +105,16 @@ func (b *binder) inferredKeys(t *catalog.Table, infer *pgquery.InferClause) (key
 		keys = append(keys, c.position)
 	}
 	return keys, new(a), nil
+}
+
+// columnsOfExpressions returns the positions of the columns of a row that some expressions read.
+func columnsOfExpressions(row *source, list []*plan.Expr) (positions []int) {
+	for i, c := range row.columns {
+		if slices.ContainsFunc(list, func(e *plan.Expr) bool { return plan.ExprColumns(e).Has(c.id) }) {
+			positions = append(positions, i)
+		}
+	}
+	return positions
 }
 
 func comparableForm(e *plan.Expr) *plan.Expr { return plan.WithoutRelabels(plan.SimplifyExpr(e)) }

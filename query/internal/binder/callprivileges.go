@@ -66,7 +66,7 @@ func (b *binder) markSequenceName(f *pgquery.FuncCall, e *plan.Expr) *plan.Expr 
 	if e.Op != plan.Call || !slices.Contains([]string{function.Nextval, function.Currval, function.Setval}, e.Func.Name) || f.Location == storedCall || len(b.views) > 0 {
 		return e
 	}
-	if arg := e.Args[0]; arg.Op == plan.Call && arg.Func.Name == system.ClassOf {
+	if arg := e.Args[0]; arg.Op == plan.Call && arg.Func.Name == system.ClassOf && (!b.inStandardBody() || arg.Args[0].Op != plan.Constant) {
 		named := *e.Func
 		named.ByName = true
 		e.Func = &named
@@ -80,6 +80,9 @@ func (b *binder) requireOfInlined(f *catalog.Function, needs []plan.RequiredPriv
 		if n := &b.needs[i]; n.Function == f {
 			plan.ConditionsOf(n).Replaced = true
 		}
+	}
+	if f.Options.StandardBody() != nil {
+		markStoredNeeds(needs)
 	}
 	for _, n := range needs {
 		if n.Inlined = true; f.SecurityDefiner && n.Definer == nil {

@@ -57,6 +57,8 @@ func (b *binder) bindOnConflict(t *catalog.Table, s *scope, stmt *pgquery.Insert
 			return nil, err
 		}
 	}
+	b.names.addTargetRow(stmt.Relation, in.sources[0])
+	b.names.addExcludedRow(stmt.Relation, in.sources[1])
 	next, err := b.assignments(t, in, clause.TargetList)
 	if err != nil {
 		return nil, err

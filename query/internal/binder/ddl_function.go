@@ -8,6 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/routine"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -16,7 +17,7 @@ import (
 
 // BindCreateFunction binds a CREATE FUNCTION or a CREATE PROCEDURE.
 //
-// It stores the body as a string and does not bind it.
+// It does not bind a quoted body.
 func BindCreateFunction(schema *catalog.Schema, sql string, s *pgquery.CreateFunctionStmt) (_ *catalog.Function, err error) {
 	b := newDDLBinder(schema, sql)
 	f := &catalog.Function{Volatility: "volatile", Procedure: s.IsProcedure}
@@ -258,11 +259,11 @@ func (b *ddlBinder) applyEachOption(f *catalog.Function, list []*pgquery.Node) (
 // applyFunctionOptions applies the options of CREATE FUNCTION to f, and checks them.
 func (b *ddlBinder) applyFunctionOptions(f *catalog.Function, s *pgquery.CreateFunctionStmt) error {
 	seen, err := b.applyEachOption(f, s.Options)
-	if err == nil && s.SqlBody != nil {
-		err = b.setStandardBody(f, s.SqlBody)
-	}
 	if err != nil {
 		return err
+	}
+	if s.SqlBody != nil {
+		f.Language = cmp.Or(f.Language, "sql")
 	}
 	switch {
 	case f.Language == "":
@@ -273,14 +274,24 @@ func (b *ddlBinder) applyFunctionOptions(f *catalog.Function, s *pgquery.CreateF
 		return errInvalidFunction("duplicate function body specified")
 	case !seen["as"] && s.SqlBody == nil:
 		return errInvalidFunction("no function body specified")
+	case slices.ContainsFunc(s.Options, hasSeveralBodies):
+		return errInvalidFunction("only one AS item needed for language %q", f.Language)
 	case f.Language == "sql" && slices.ContainsFunc(f.Args, func(a catalog.Argument) bool { return a.Type.Anonymous() }):
 		return errInvalidFunction("SQL functions cannot have arguments of type record")
 	case f.Language == "sql" && f.Returns == catalog.ReturnsTrigger:
 		return errInvalidFunction("SQL functions cannot return type trigger")
 	case f.Returns == catalog.ReturnsTrigger && (len(f.Args) > 0 || f.Set):
 		return errInvalidFunction("trigger functions cannot have declared arguments or return a set")
+	case s.SqlBody != nil:
+		return b.setStandardBody(f, s.SqlBody)
+	case looksStandard(f):
+		f.Options = append(f.Options, routine.Clause{Name: routine.Quoted})
 	}
 	return nil
+}
+
+func hasSeveralBodies(option *pgquery.Node) bool {
+	return option.GetDefElem().Defname == "as" && len(option.GetDefElem().Arg.GetList().GetItems()) > 1
 }
 
 // applyFunctionOption sets one option of f.
@@ -296,7 +307,12 @@ func applyFunctionOption(f *catalog.Function, d *pgquery.DefElem) error {
 		f.Strict = d.Arg.GetBoolean().GetBoolval()
 	case "security":
 		f.SecurityDefiner = d.Arg.GetBoolean().GetBoolval()
-	case "parallel", "cost", "leakproof", "support", "rows": // for PostgreSQL's planner
+	case routine.Leakproof:
+		f.Options = f.Options.Without(routine.Leakproof)
+		if d.Arg.GetBoolean().GetBoolval() {
+			f.Options = append(f.Options, routine.Clause{Name: routine.Leakproof})
+		}
+	case "parallel", "cost", "support", "rows": // for PostgreSQL's planner
 	default:
 		return sqlstate.New(sqlstate.FeatureNotSupported, "%s of CREATE FUNCTION is not supported", strings.ToUpper(d.Defname))
 	}

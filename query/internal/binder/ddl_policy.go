@@ -7,14 +7,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/parse"
 )
 
-// The conditions of a policy can read other tables. So they are stored, renamed and searched as the targets of a query on their table would
-// be in a view.
-
-// policyQuery returns that query.
+// policyQuery returns the query as whose target a condition is stored: see storedquery.go.
 func policyQuery(t *catalog.Table, condition *pgquery.Node) *pgquery.Node {
 	from := &pgquery.RangeVar{Schemaname: t.SchemaName(), Relname: t.Name, Relpersistence: "p", Location: -1}
 	q := &pgquery.SelectStmt{
@@ -60,21 +56,6 @@ func conditionOfQuery(text string) (string, error) {
 		return !isSubquery
 	})
 	return deparse(n)
-}
-
-// PolicyAsView returns a view that reads what a condition of a policy of t does.
-func PolicyAsView(t *catalog.Table, condition string) *catalog.Table {
-	query := exprPrefix + condition + " from only " + function.QuoteName(t.SchemaName()) + "." + function.QuoteName(t.Name)
-	return &catalog.Table{Name: query, View: &catalog.View{Query: query}}
-}
-
-// RenameInPolicy is RenameInView for a condition of a policy of t.
-func RenameInPolicy(schema *catalog.Schema, t *catalog.Table, condition string, renamed func(*catalog.Table) *catalog.Table) (string, error) {
-	text, err := RenameInView(schema, PolicyAsView(t, condition), renamed)
-	if err != nil {
-		return "", err
-	}
-	return conditionOfQuery(text)
 }
 
 // setRowSecurity applies ENABLE, DISABLE, FORCE or NO FORCE ROW LEVEL SECURITY.

@@ -10,8 +10,6 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/boundsql"
-	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -154,10 +152,8 @@ func optionsOfView(s *pgquery.SelectStmt) queryOptions {
 
 // bindViewQuery binds the query of a new view. It returns the text to store, the columns, and whether the query reads temporary tables.
 func bindViewQuery(ctx context.Context, schema *catalog.Schema, sql string, n *pgquery.Node, aliases []*pgquery.Node, mayLock bool) (text string, columns []catalog.Column, temporary bool, err error) {
-	defer interrupt.Catch(&err)
-	s := n.GetSelectStmt()
-	b := &binder{resolver: resolver{schema: schema, sql: sql, names: newResolvedNames()}, ctx: ctx, underPath: true}
-	_, out, err := b.query(nil, s, optionsOfView(s))
+	s, b := n.GetSelectStmt(), definitionBinder(ctx, schema, sql, nil)
+	bound, err := b.bindDefinition(n, optionsOfView(s))
 	switch {
 	case err != nil:
 	case b.hasModifyingCTE:
@@ -167,15 +163,12 @@ func bindViewQuery(ctx context.Context, schema *catalog.Schema, sql string, n *p
 	case !mayLock && (len(b.locks) > 0 || b.subqueriesLock):
 		err = b.unsupported(n, "a view that locks rows")
 	default:
-		columns, err = newDDLBinder(schema, sql).columnsOfQuery(out, aliases)
+		columns, err = newDDLBinder(schema, sql).columnsOfQuery(bound.columns, aliases)
 	}
 	if err != nil {
 		return "", nil, false, err
 	}
-	b.resolveOriginals()
-	b.names.qualify(s, func(t *catalog.Table) *catalog.Table { return t })
-	b.resolveReferences(n, n)
-	if err := b.checkStorable(); err != nil {
+	if err := bound.pin(); err != nil {
 		return "", nil, false, err
 	}
 	text, err = queryText(b.names.nameResults(s, visibleColumnNames(columns)))
@@ -251,64 +244,37 @@ func replaceColumns(t *catalog.Table, columns []catalog.Column) error {
 	return nil
 }
 
-// ViewReads returns the tables and views that a view reads directly, with the columns. The result is cached in the
-// schema. It is empty if the query cannot be bound, as while a statement drops a table together with its views.
-func ViewReads(schema *catalog.Schema, v *catalog.Table) []plan.RequiredPrivilege {
-	list, _ := schema.Derive("view\x00"+v.QualifiedName(), func() any {
-		b, _, err := bindStoredQuery(schema, v)
-		if err != nil {
-			return []plan.RequiredPrivilege(nil)
-		}
-		return slices.DeleteFunc(b.needs, func(n plan.RequiredPrivilege) bool { return n.View != nil || n.Function != nil || n.System != nil })
-	}).([]plan.RequiredPrivilege)
-	return list
-}
-
-// bindStoredQuery binds the stored query of a view. It returns the binder, which has the resolved names and the
-// required privileges, and the syntax tree.
-func bindStoredQuery(schema *catalog.Schema, v *catalog.Table) (*binder, *pgquery.SelectStmt, error) {
-	b := &binder{resolver: resolver{schema: schema, sql: v.View.Query, stored: true, names: newResolvedNames()}}
-	q, err := parseQuery(v.View.Query)
-	if err == nil {
-		_, _, err = b.query(nil, q, queryOptions{outermost: true})
-	}
-	b.resolveOriginals()
-	return b, q, err
-}
-
-func init() { boundsql.ViewNeedsKey = ViewNeedsKey }
-
-// ViewNeedsKey reports whether a view relies on the primary key of t: it groups by the key, and returns other columns.
-func ViewNeedsKey(schema *catalog.Schema, v, t *catalog.Table) bool {
-	b := &binder{resolver: resolver{schema: schema, sql: v.View.Query, stored: true}, keyless: t}
-	q, err := parseQuery(v.View.Query)
-	if err == nil {
-		_, _, err = b.query(nil, q, queryOptions{outermost: true})
-	}
-	return sqlstate.Of(err) == sqlstate.GroupingError
-}
-
-// RenameInView returns the query text of a view after tables or columns that it reads have been renamed. renamed maps each
-// table to its new definition.
-func RenameInView(schema *catalog.Schema, v *catalog.Table, renamed func(*catalog.Table) *catalog.Table) (string, error) {
-	b, q, err := bindStoredQuery(schema, v)
+// returnsColumns reports whether the stored query of a view can be bound, and has the kinds of the view's columns.
+func returnsColumns(schema *catalog.Schema, text string, columns []catalog.Column) bool {
+	q, err := parseQuery(text)
 	if err != nil {
-		return "", err
+		return false
 	}
-	b.names.keepTableNames(q, renamed)
-	b.names.qualify(q, renamed)
-	return queryText(q)
+	b := &binder{resolver: resolver{schema: schema, sql: text, stored: true}}
+	_, out, err := b.query(nil, q, optionsOfView(q))
+	visible := slices.DeleteFunc(slices.Clone(columns), func(c catalog.Column) bool { return c.Hidden })
+	return err == nil && slices.EqualFunc(out, visible, func(o namedColumn, c catalog.Column) bool {
+		return storedChar(b.unknownAsText(plan.ColumnRef(o.id, o.typ)).Type).Kind == storedChar(c.Type).Kind
+	})
+}
+
+// WithQuery returns a copy of a view with another text of its query, which must mean the same in schema.
+func WithQuery(schema *catalog.Schema, v *catalog.Table, text string) *catalog.Table {
+	next, view := v.Copy(), *v.View
+	view.Query, view.Simple = text, view.Simple && isSimpleQuery(schema, text)
+	next.View = &view
+	return next
 }
 
 // renameViewResults rewrites the query of a view so that its result columns have the names of the view's columns. v
 // must be a copy of the definition.
 func (b *ddlBinder) renameViewResults(v *catalog.Table) error {
-	viewBinder, q, err := bindStoredQuery(b.schema, v)
+	q, err := bindStored(b.schema, QueryOf(v), nil)
 	if err != nil {
 		return err
 	}
-	view := *v.View
-	view.Query, err = queryText(viewBinder.names.nameResults(q, visibleColumnNames(v.Columns)))
+	view, s := *v.View, q.statements[0]
+	view.Query, err = queryText(s.names.nameResults(s.tree.GetSelectStmt(), visibleColumnNames(v.Columns)))
 	v.View = &view
 	return err
 }

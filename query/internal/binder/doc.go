@@ -39,15 +39,16 @@
 //	DML             insert*, update, merge, conflict, arbiter, currentof, copy, fieldassignment, subscriptassignment,
 //	                generated, trigger, viewchange
 //	DDL             ddl*, createas
-//	stored SQL      storedsql, storedliteral, exprtext, resolvednames*, pinnedcall, print*, check, indexexpression
+//	stored SQL      storedsql, storedquery*, storedliteral, exprtext, resolvednames*, pinnedcall, print*, check,
+//	                indexexpression, formerbody, definitionformat
 //	catalog         system, systemcolumn, session
 //	privileges      privileges, callprivileges
 //
 // # Stored SQL
 //
-// The catalog stores views, defaults, constraints and index expressions as SQL text, which is bound again at each use. The text must
-// keep its meaning under any search path, DateStyle or time zone, and after later DDL. So the binder pins its calls,
-// qualifies its names and resolves its literals before it is stored, and rewrites it when a table or a column is renamed.
+// The catalog stores views, policies, standard bodies, defaults, constraints and index expressions as SQL text, which is bound again
+// at each use. The text must keep its meaning under any search path, DateStyle or time zone, and after later DDL. So the binder pins
+// its calls, qualifies its names and resolves its literals before it is stored, and rewrites it when a table or a column is renamed.
 // The system catalog shows such an expression as the binder prints it: see print.go.
 //
 // # Limits

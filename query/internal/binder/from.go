@@ -93,7 +93,7 @@ func (b *binder) scan(t *catalog.Table, r *pgquery.RangeVar) (plan.Rel, []*sourc
 	src, err := b.aliasedSource(out, r.Relname, r.Alias, nil, b.positionOf(r.Location))
 	if err == nil {
 		src.family = f
-		if t != b.keyless {
+		if t != b.keyless || b.names.isTarget(r) {
 			src.table = t
 		}
 		src.setNamespace(t.SchemaName(), r.Alias)

@@ -31,7 +31,7 @@ func (b *binder) inline(c *userCall, in *scope) *plan.Expr {
 	}
 	inner, s, substitute := b.enterFunction(c)
 	if stored || len(f.Settings) > 0 {
-		inner.schema = b.schema.WithSearchPath(f.InlinePath(), "")
+		inner.schema = ScopeOfBody(b.schema.WithSearchPath(f.InlinePath(), ""), f)
 	}
 	if stored {
 		s.place, s.ofTable, s.formerTypes = constraintPlace, in.ofTable, in.formerTypes
@@ -39,6 +39,7 @@ func (b *binder) inline(c *userCall, in *scope) *plan.Expr {
 	e, err := inner.expr(s, body)
 	b.nodes += inner.nodes // functions that call each other several times grow exponentially
 	if err == nil {
+		inner.schema, _ = inner.schema.Body() // the cast to the result is no part of the body
 		e, err = inner.assign(e, &catalog.Column{Type: declaredType(f.Result)})
 	}
 	if err != nil || !inner.isSelfContained(f) || plan.VolatilityOf(e) != plan.ImmutableClass {
@@ -57,7 +58,7 @@ func (b *binder) inline(c *userCall, in *scope) *plan.Expr {
 // parameters, and removes positions, which refer to the body.
 func (b *binder) enterFunction(c *userCall) (inner *binder, s *scope, substitute func(*plan.Expr) *plan.Expr) {
 	f, args := c.function, c.args
-	inner = &binder{resolver: resolver{schema: b.schema}, ctx: b.ctx, lastID: b.lastID, formerBody: b.formerBody, inlined: append(slices.Clip(b.inlined), f.Key())}
+	inner = &binder{resolver: resolver{schema: ScopeOfBody(b.schema, f)}, ctx: b.ctx, lastID: b.lastID, formerBody: b.formerBody, inlined: append(slices.Clip(b.inlined), f.Key())}
 	s = &scope{sources: []*source{{name: f.Name}}, place: "functions"}
 	byName := map[plan.ID]*plan.Expr{}
 	for i, a := range f.Args {
@@ -89,7 +90,7 @@ func (b *binder) inlineBody(f *catalog.Function) *pgquery.Node {
 		slices.ContainsFunc(f.Args, func(a catalog.Argument) bool { return a.IsPolymorphic() || system.IsRowType(a.Type) }) {
 		return nil
 	}
-	list, err := parse.Parse(f.Body)
+	list, err := parse.Parse(BodyOf(b.schema, f))
 	if err != nil || len(list) != 1 {
 		return nil
 	}

@@ -31,12 +31,13 @@ func (b *binder) inlineQuery(c *userCall, suits func(plan.Rel) bool) *plan.Proje
 		return nil
 	}
 	f := c.function
-	list, err := parse.Parse(f.Body)
+	body := BodyOf(b.schema, f)
+	list, err := parse.Parse(body)
 	if err != nil || len(list) != 1 || list[0].Stmt.GetSelectStmt() == nil {
 		return nil
 	}
 	inner, s, substitute := b.enterFunction(c)
-	inner.sql = f.Body
+	inner.sql = body
 	rel, out, err := inner.query(s, list[0].Stmt.GetSelectStmt(), queryOptions{})
 	b.nodes += inner.nodes
 	if err != nil || len(out) != len(c.columns) || !inner.isSelfContained(f) || plan.Volatile(rel) || !suits(rel) {

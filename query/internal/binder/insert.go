@@ -96,6 +96,7 @@ func (b *binder) bindInsert(s *pgquery.InsertStmt) (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
+	b.names.addInserted(s.Relation, len(out))
 	next, err := b.insertedRow(stmtScope, t, &columnList, out, s)
 	if err != nil {
 		return nil, err
@@ -143,7 +144,7 @@ func (b *binder) insertSource(stmtScope *scope, t *catalog.Table, into []int, s 
 	if q := s.SelectStmt.GetSelectStmt(); q != nil {
 		q = b.expandDefaults(t, into, q)
 		if len(q.ValuesLists) == 1 && b.callsSeries(q.ValuesLists[0]) {
-			q = selectOfValues(q)
+			q = b.selectOfValues(q)
 		}
 		if len(q.ValuesLists) > 0 && len(q.SortClause) == 0 && q.LimitCount == nil && q.LimitOffset == nil && q.WithClause == nil {
 			rel, out, err = b.insertValues(stmtScope, t, into, len(s.Cols) > 0, q.ValuesLists)
@@ -176,8 +177,9 @@ func (b *binder) callsSeries(n *pgquery.Node) (calls bool) {
 }
 
 // selectOfValues returns a SELECT of the expressions in a VALUES of one row. In an INSERT these can return sets.
-func selectOfValues(q *pgquery.SelectStmt) *pgquery.SelectStmt {
+func (b *binder) selectOfValues(q *pgquery.SelectStmt) *pgquery.SelectStmt {
 	s := proto.CloneOf(q)
+	b.names.addStandIn(s, q)
 	for _, n := range s.ValuesLists[0].GetList().GetItems() {
 		s.TargetList = append(s.TargetList, pgquery.MakeResTargetNodeWithVal(n, -1))
 	}
@@ -241,7 +243,7 @@ func (b *binder) buildChange(c *Change, rel plan.Rel, old []namedColumn, next []
 		old, next = inMemberOrder(member, old), inMemberOrder(member, next)
 	}
 	t := c.Table
-	if err := refuseWhileMoving(t); err != nil {
+	if err := refuseWhileMoving(t); err != nil && b.names == nil { // a definition changes no rows
 		return nil, err
 	}
 	for i, e := range next {
@@ -345,6 +347,7 @@ func (b *binder) returningScope(c *Change, p *plan.Project, row []namedColumn, s
 		return nil, err
 	}
 	markTarget(src)
+	b.names.addTargetRow(r, src)
 	t := c.Table
 	if b.family != nil {
 		t = b.family.Parent
@@ -436,6 +439,7 @@ func (b *binder) expandDefaults(t *catalog.Table, into []int, q *pgquery.SelectS
 			}
 			if expanded == q {
 				expanded = proto.CloneOf(q)
+				b.names.addStandIn(expanded, q)
 			}
 			if e, err := b.parseDefault(&t.Columns[into[i]]); err == nil {
 				expanded.ValuesLists[row].GetList().Items[i] = e

@@ -110,6 +110,7 @@ func (b *binder) bindMergedRows(s *pgquery.MergeStmt) (*changedRows, error) {
 	case len(s.ReturningList) > 0:
 		return nil, b.unsupported(s.Relation, "MERGE with RETURNING")
 	}
+	b.names.addTarget(s.Relation, t)
 	in := &scope{}
 	if s.WithClause != nil {
 		if err := b.bindWith(in, s.WithClause, topLevelWith); err != nil {
@@ -124,6 +125,7 @@ func (b *binder) bindMergedRows(s *pgquery.MergeStmt) (*changedRows, error) {
 	target, targetSources, err := b.scan(t, s.Relation)
 	if err == nil {
 		markTarget(targetSources[0])
+		b.names.addTargetRow(s.Relation, targetSources[0])
 		err = b.admitRows(targetSources[0], "", b.changeReadsRows())
 	}
 	if err != nil {

@@ -29,22 +29,21 @@ func (b *binder) bindModifyingCTE(w *pgquery.WithClause, i int, level withLevel)
 	if b.facts != nil {
 		knownParams = b.params[:b.ownParams]
 	}
-	n := ChangingWithQuery(w, i)
+	n := proto.CloneOf(e.Ctequery)
+	b.names.addStandIn(n, e.Ctequery)
+	prependQueries(n, w, i)
 	inner := &binder{resolver: resolver{schema: b.schema, sql: b.sql}, ctx: b.ctx, params: slices.Clone(knownParams), returned: b.returned, partial: true}
-	var c *Change
-	var err error
-	switch {
-	case n.GetInsertStmt() != nil:
-		c, err = inner.bindInsert(n.GetInsertStmt())
-	case n.GetUpdateStmt() != nil:
-		c, err = inner.bindUpdate(n.GetUpdateStmt())
-	case n.GetDeleteStmt() != nil:
-		c, err = inner.bindDelete(n.GetDeleteStmt())
-	default:
-		err = b.unsupported(e, "a WITH query of this kind")
+	if n.GetMergeStmt() != nil {
+		return nil, nil, b.unsupported(e, "a WITH query of this kind")
 	}
+	done := b.recordFor(inner)
+	c, err := inner.bindChange(n)
+	done()
 	if err != nil {
 		return nil, nil, err
+	}
+	if b.names != nil {
+		b.names.changes = append(b.names.changes, plansOf(c)...)
 	}
 	b.adoptParameters(c.Rows)
 	for _, t := range append(slices.Clip(c.Rows.Tables), c.Table) {
@@ -80,6 +79,12 @@ func ReplaceWithQuery(w *pgquery.WithClause, i, n int) *pgquery.WithClause {
 // its WITH clause. Those that modify data must have been replaced: see ReplaceWithQuery.
 func ChangingWithQuery(w *pgquery.WithClause, i int) *pgquery.Node {
 	n := proto.CloneOf(w.Ctes[i].GetCommonTableExpr().Ctequery)
+	prependQueries(n, w, i)
+	return n
+}
+
+// prependQueries adds the first i queries of w to the WITH clause of a statement.
+func prependQueries(n *pgquery.Node, w *pgquery.WithClause, i int) {
 	with := &pgquery.WithClause{Ctes: slices.Clone(w.Ctes[:i]), Recursive: w.Recursive, Location: w.Location}
 	var clause **pgquery.WithClause
 	switch q := n.Node.(type) {
@@ -100,7 +105,6 @@ func ChangingWithQuery(w *pgquery.WithClause, i int) *pgquery.Node {
 		}
 		*clause = with
 	}
-	return n
 }
 
 // adoptParameters takes over the types of parameters that another query of the statement has determined.

@@ -157,19 +157,33 @@ func withCast(n *pgquery.Node, sql string) *pgquery.Node {
 
 // PinCalls returns stored SQL with its calls pinned to the functions that they mean in a schema.
 func PinCalls(schema *catalog.Schema, p catalog.StoredSQL) (string, error) {
-	if p.Kind == catalog.ViewPart {
-		b, q, err := bindStoredQuery(schema, p.Table)
+	if IsQuery(p) {
+		q, err := bindStored(schema, p, nil)
 		if err != nil {
 			return "", err
 		}
-		n := &pgquery.Node{Node: &pgquery.Node_SelectStmt{SelectStmt: q}}
-		b.pinCalls(n, n)
-		return queryText(q)
+		for _, s := range q.statements {
+			s.pinCalls(s.tree, s.tree)
+		}
+		return q.text()
 	}
 	n, err := parseExpr(p.Text)
 	if err != nil {
 		return "", err
 	}
+	b, s := expressionBinder(schema, p)
+	if p.Kind == catalog.IndexPart || p.Kind == catalog.GeneratedPart || p.Kind == catalog.PartitionKeyPart {
+		return b.indexText(p.Table, s, n, b.expr)
+	}
+	if _, err := b.expr(s, n); err != nil {
+		return "", err
+	}
+	b.pinCalls(n, n)
+	return deparse(n)
+}
+
+// expressionBinder returns a binder and the scope for stored SQL of which IsQuery does not hold.
+func expressionBinder(schema *catalog.Schema, p catalog.StoredSQL) (*binder, *scope) {
 	b, s := &binder{resolver: resolver{schema: schema.WithoutSearchPath(), stored: true}}, &scope{}
 	switch {
 	case p.Kind == catalog.DefaultPart:
@@ -180,15 +194,9 @@ func PinCalls(schema *catalog.Schema, p catalog.StoredSQL) (string, error) {
 		s, _ = b.domainScope(p.Domain.Domain)
 	default:
 		b.schema = p.Table.Scope()
-		if s = b.rowScope(p.Table); p.Kind != catalog.CheckPart {
-			return b.indexText(p.Table, s, n, b.expr)
-		}
+		s = b.rowScope(p.Table)
 	}
-	if _, err := b.expr(s, n); err != nil {
-		return "", err
-	}
-	b.pinCalls(n, n)
-	return deparse(n)
+	return b, s
 }
 
 // Calls reports whether stored SQL calls a function. A call of its name without a pin counts if the SQL does not bind.

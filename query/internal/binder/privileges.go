@@ -42,6 +42,9 @@ func (b *binder) requireSelect(c *namedColumn) {
 
 // requiredPrivileges returns the recorded privileges, without those whose condition does not hold.
 func (b *binder) requiredPrivileges() []plan.RequiredPrivilege {
+	if b.inStandardBody() {
+		markStoredNeeds(b.needs)
+	}
 	unneeded := func(n plan.RequiredPrivilege) bool {
 		view := plan.ConditionsOf(&n).IfRead
 		return view != nil && !slices.ContainsFunc(b.needs, func(o plan.RequiredPrivilege) bool { return o.Table == view && o.May&catalog.MaySelect != 0 })
@@ -50,4 +53,11 @@ func (b *binder) requiredPrivileges() []plan.RequiredPrivilege {
 		return slices.DeleteFunc(slices.Clone(b.needs), unneeded)
 	}
 	return b.needs
+}
+
+// markStoredNeeds notes that the needs of a standard body come without USAGE on their schemas, which its creator had.
+func markStoredNeeds(needs []plan.RequiredPrivilege) {
+	for i := range needs {
+		needs[i].Stored = needs[i].Stored || !needs[i].Inlined
+	}
 }

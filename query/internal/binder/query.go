@@ -38,6 +38,10 @@ func BindContext(ctx context.Context, schema *catalog.Schema, sql string, s *pgq
 func BindChange(ctx context.Context, schema *catalog.Schema, sql string, n *pgquery.Node, params []value.Type, returned ...SubqueryResult) (_ *Change, err error) {
 	defer interrupt.Catch(&err)
 	b := &binder{resolver: resolver{schema: schema, sql: sql}, ctx: ctx, params: slices.Clone(params), returned: returned}
+	return b.bindChange(n)
+}
+
+func (b *binder) bindChange(n *pgquery.Node) (*Change, error) {
 	switch {
 	case n.GetInsertStmt() != nil:
 		return b.bindInsert(n.GetInsertStmt())
@@ -154,14 +158,9 @@ type binder struct {
 	pins
 	// bound records the result for each expression. It is nil unless the tree is to be printed: see boundTree.
 	bound map[*pgquery.Node]*plan.Expr
-	// objectLiterals are the literals of a definition that name an object, each with the type that it is stored with.
-	objectLiterals map[writtenLiteral]string
-	// objectArrays are the literals of arrays that have such names.
-	objectArrays map[writtenLiteral]objectArray
+	literals
 	// underPath is true if the definition is bound under the search path of each session that uses it.
 	underPath bool
-	// resolvedLiterals are the strings to store for the literals of a definition: see resolveLiteral.
-	resolvedLiterals map[writtenLiteral]string
 	// storedDefault is true if the expression is a stored default, whose literals do not depend on the session.
 	storedDefault bool
 	// inlined are the keys of the functions whose bodies, and of the parameters whose defaults, are being bound.

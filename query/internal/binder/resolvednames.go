@@ -9,11 +9,13 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/system"
+	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// resolvedNames records how the names in a query are resolved, so that it can be stored: with a namespace before each
+// resolvedNames records how the names in a statement are resolved, so that it can be stored: with a namespace before each
 // relation, and the columns of each star. Its methods do nothing if it is nil, as in a statement that is only run.
 //
 // PostgreSQL stores a view as a tree of OIDs and column numbers, which no later change of names affects. Stored text gets
@@ -33,7 +35,15 @@ type resolvedNames struct {
 	fields    map[*pgquery.A_Indirection][]target
 	// rowTypes are the tables whose names are used as types, by the first part of the name.
 	rowTypes map[*pgquery.Node]*catalog.Table
+	// selected are the columns of tables that are selected from values of their row types, by the name after the dot.
+	selected map[*pgquery.Node]selectedField
 	standIns []standIn
+	// targets are the relations that the statement changes, each with the number of columns to which an INSERT gives values.
+	targets map[*pgquery.RangeVar]int
+	// changes are the plans of the queries of WITH that change rows.
+	changes []plan.Rel
+	// parameters are the locations of the references that mean a parameter of a function.
+	parameters map[int32]bool
 }
 
 // A resolvedColumn is a column to which a reference refers. That of a star has several.
@@ -44,6 +54,11 @@ type resolvedColumn struct {
 	namesake  bool // a table of another schema has the same name
 }
 
+type selectedField struct {
+	table  *catalog.Table
+	column int
+}
+
 func newResolvedNames() *resolvedNames {
 	return &resolvedNames{
 		columns: map[*pgquery.ColumnRef][]resolvedColumn{}, tables: map[*pgquery.RangeVar]*catalog.Table{},
@@ -52,6 +67,7 @@ func newResolvedNames() *resolvedNames {
 		sequences: map[*pgquery.RangeVar]*catalog.Sequence{},
 		wholeRows: map[*pgquery.ColumnRef]*source{},
 		fields:    map[*pgquery.A_Indirection][]target{}, rowTypes: map[*pgquery.Node]*catalog.Table{},
+		targets: map[*pgquery.RangeVar]int{}, parameters: map[int32]bool{}, selected: map[*pgquery.Node]selectedField{},
 	}
 }
 
@@ -111,7 +127,33 @@ func (n *resolvedNames) addFields(x *pgquery.A_Indirection, fields []target) {
 	}
 }
 
-// qualifyRows rewrites a part of a query if it is a whole-row reference or a row type, with the name of the table that
+// noteField records that a definition selects a field from a value of a type. It depends on the column if that is the row type of a table.
+func (b *binder) noteField(of value.Type, field *pgquery.Node) {
+	if b.names == nil {
+		return
+	}
+	if t := system.TableOfRowType(b.schema, of); t != nil && t.Column(field.GetString_().GetSval()) >= 0 {
+		b.names.selected[field] = selectedField{t, t.Column(field.GetString_().GetSval())}
+		b.requirePrivilege(t, 0, b.names.selected[field].column)
+	}
+}
+
+// spellOutColumnOfRow replaces (t).c by t.c, if a part of a query is that.
+func (n *resolvedNames) spellOutColumnOfRow(m any) {
+	node, _ := m.(*pgquery.Node)
+	x := node.GetAIndirection()
+	r := x.GetArg().GetColumnRef()
+	if n.wholeRows[r] == nil || len(n.columns[r]) != 1 {
+		return
+	}
+	delete(n.wholeRows, r)
+	r.Fields, x.Indirection = append(r.Fields, x.Indirection[0]), x.Indirection[1:]
+	if len(x.Indirection) == 0 {
+		node.Node = x.Arg.Node
+	}
+}
+
+// qualifyRows rewrites a part of a query if it is a whole-row reference, a row type or a field of one, with the names of the table that
 // renamed returns.
 func (n *resolvedNames) qualifyRows(m any, renamed func(*catalog.Table) *catalog.Table) {
 	switch m := m.(type) {
@@ -121,6 +163,10 @@ func (n *resolvedNames) qualifyRows(m any, renamed func(*catalog.Table) *catalog
 			if m.Fields[max(len(m.Fields)-2, 0)] = pgquery.MakeStrNode(t.Name); len(m.Fields) == 3 {
 				m.Fields[0] = pgquery.MakeStrNode(t.SchemaName())
 			}
+		}
+	case *pgquery.Node:
+		if f, ok := n.selected[m]; ok {
+			m.GetString_().Sval = renamed(f.table).Columns[f.column].Name
 		}
 	case *pgquery.TypeName:
 		if t := n.rowTypes[m.Names[0]]; t != nil {
@@ -163,9 +209,9 @@ func (n *resolvedNames) addSystem(r *pgquery.RangeVar, relation *system.Relation
 	}
 }
 
-// qualify rewrites a query so that it means the same under each search path, and after columns have been added to its
+// qualify rewrites a statement so that it means the same under each search path, and after columns have been added to its
 // tables: it qualifies names and expands stars. renamed maps each table to the definition whose names are written.
-func (n *resolvedNames) qualify(q *pgquery.SelectStmt, renamed func(*catalog.Table) *catalog.Table) {
+func (n *resolvedNames) qualify(q *pgquery.Node, renamed func(*catalog.Table) *catalog.Table) {
 	type named struct {
 		target *pgquery.ResTarget
 		before string
@@ -173,10 +219,10 @@ func (n *resolvedNames) qualify(q *pgquery.SelectStmt, renamed func(*catalog.Tab
 	var unnamed []named
 	n.spellOutNaturalJoins()
 	parse.Walk(q.ProtoReflect(), func(m any) bool { // before anything changes: the names that columns of results have
-		if s, ok := m.(*pgquery.SelectStmt); ok {
-			s.TargetList = n.expandStars(s.TargetList)
-			for _, t := range s.TargetList {
-				if t := t.GetResTarget(); t.Name == "" {
+		for _, list := range starLists(m) {
+			*list = n.expandStars(*list)
+			for _, t := range *list {
+				if t := t.GetResTarget(); t != nil && t.Name == "" {
 					unnamed = append(unnamed, named{t, defaultName(t.Val)})
 				}
 			}
@@ -184,6 +230,7 @@ func (n *resolvedNames) qualify(q *pgquery.SelectStmt, renamed func(*catalog.Tab
 		return true
 	})
 	parse.Walk(q.ProtoReflect(), func(m any) bool {
+		n.spellOutColumnOfRow(m)
 		if r, ok := m.(*pgquery.ColumnRef); ok && len(n.columns[r]) == 1 {
 			n.qualifyColumn(r, n.columns[r][0], renamed)
 		}
@@ -191,6 +238,7 @@ func (n *resolvedNames) qualify(q *pgquery.SelectStmt, renamed func(*catalog.Tab
 		return true
 	})
 	parse.Walk(q.ProtoReflect(), func(m any) bool {
+		n.qualifyTargetColumns(m, renamed)
 		if r, ok := m.(*pgquery.RangeVar); ok {
 			if t := n.tables[r]; t != nil {
 				r.Schemaname, r.Relname = renamed(t).SchemaName(), renamed(t).Name
@@ -209,29 +257,65 @@ func (n *resolvedNames) qualify(q *pgquery.SelectStmt, renamed func(*catalog.Tab
 	}
 }
 
-// expandStars replaces each star of a list by its columns.
-func (n *resolvedNames) expandStars(list []*pgquery.Node) (out []*pgquery.Node) {
+// starLists returns the lists of a part of a syntax tree in which a star stands for several columns.
+func starLists(m any) (lists []*[]*pgquery.Node) {
+	switch m := m.(type) {
+	case *pgquery.SelectStmt:
+		lists = append(lists, &m.TargetList)
+		for _, row := range m.ValuesLists {
+			lists = append(lists, &row.GetList().Items)
+		}
+	case *pgquery.RowExpr:
+		lists = append(lists, &m.Args)
+	case *pgquery.InsertStmt:
+		lists = append(lists, &m.ReturningList)
+	case *pgquery.UpdateStmt:
+		lists = append(lists, &m.ReturningList)
+	case *pgquery.DeleteStmt:
+		lists = append(lists, &m.ReturningList)
+	}
+	return lists
+}
+
+// expandItems replaces each item of one of the starLists by the expressions that expand returns for it, unless that reports false.
+func expandItems(list []*pgquery.Node, expand func(val *pgquery.Node) ([]*pgquery.Node, bool)) (out []*pgquery.Node) {
 	for _, item := range list {
-		if x := item.GetResTarget().GetVal().GetAIndirection(); isFieldStar(item.GetResTarget().GetVal()) {
+		t := item.GetResTarget()
+		columns, ok := expand(cmp.Or(t.GetVal(), item))
+		if !ok {
+			out = append(out, item)
+		}
+		for _, c := range columns {
+			if t != nil {
+				c = pgquery.MakeResTargetNodeWithVal(c, t.Location)
+			}
+			out = append(out, c)
+		}
+	}
+	return out
+}
+
+// expandStars replaces each star of a list by its columns.
+func (n *resolvedNames) expandStars(list []*pgquery.Node) []*pgquery.Node {
+	return expandItems(list, func(val *pgquery.Node) (out []*pgquery.Node, _ bool) {
+		if x := val.GetAIndirection(); isFieldStar(val) {
 			for _, f := range n.fields[x] {
 				expanded := &pgquery.A_Indirection{Arg: x.Arg, Indirection: append(slices.Clone(x.Indirection[:len(x.Indirection)-1]), pgquery.MakeStrNode(f.name))}
-				out = append(out, pgquery.MakeResTargetNodeWithVal(&pgquery.Node{Node: &pgquery.Node_AIndirection{AIndirection: expanded}}, -1))
+				out = append(out, &pgquery.Node{Node: &pgquery.Node_AIndirection{AIndirection: expanded}})
 			}
-			continue
+			return out, true
 		}
-		r := item.GetResTarget().GetVal().GetColumnRef()
-		if _, ok := parseStar(item.GetResTarget().GetVal()); !ok {
-			out = append(out, item)
-			continue
+		r := val.GetColumnRef()
+		if !isStar(val) || (n.columns[r] == nil && n.wholeRows[r] != nil) { // as in INSERT ... VALUES (t.*)
+			return nil, false
 		}
 		for _, c := range n.columns[r] {
 			expanded := &pgquery.ColumnRef{Fields: []*pgquery.Node{pgquery.MakeStrNode(c.name)}, Location: r.Location}
 			n.columns[expanded] = []resolvedColumn{c}
-			val := &pgquery.Node{Node: &pgquery.Node_ColumnRef{ColumnRef: expanded}}
-			out = append(out, &pgquery.Node{Node: &pgquery.Node_ResTarget{ResTarget: &pgquery.ResTarget{Val: val, Location: r.Location}}})
+			out = append(out, &pgquery.Node{Node: &pgquery.Node_ColumnRef{ColumnRef: expanded}})
 		}
-	}
-	return out
+		return out, true
+	})
 }
 
 // qualifyColumn rewrites a column reference with the names of the table that renamed returns. Aliases stay.

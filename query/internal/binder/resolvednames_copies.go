@@ -7,8 +7,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/parse"
 )
 
-// Grouping sets are bound as copies of their query, and an expression that they repeat is bound once. The stored text is that of the
-// original tree, so its nodes must learn how the ones in their place were resolved.
+// Grouping sets and some parts of changes are bound as copies, and an expression that grouping sets repeat is bound once. The stored text
+// is that of the original tree, so its nodes must learn how the ones in their place were resolved.
 
 // A standIn is a node that is bound instead of an equal one.
 type standIn struct{ bound, original any }
@@ -28,8 +28,13 @@ func (n *resolvedNames) addStandIn(bound, original proto.Message) {
 func namingNodes(tree proto.Message) (list []any) {
 	parse.Walk(tree.ProtoReflect(), func(m any) bool {
 		switch m := m.(type) {
-		case *pgquery.ColumnRef, *pgquery.RangeVar, *pgquery.JoinExpr, *pgquery.A_Indirection, *pgquery.FuncCall, *pgquery.A_Expr, *pgquery.TypeCast:
+		case *pgquery.ColumnRef, *pgquery.RangeVar, *pgquery.JoinExpr, *pgquery.FuncCall, *pgquery.A_Expr, *pgquery.TypeCast:
 			list = append(list, m)
+		case *pgquery.A_Indirection:
+			list = append(list, m)
+			for _, field := range m.Indirection {
+				list = append(list, field)
+			}
 		case *pgquery.TypeName:
 			list = append(list, m.Names[0])
 		}
@@ -49,6 +54,8 @@ func (b *binder) resolveOriginals() {
 	copyToOriginals(n.standIns, n.wholeRows)
 	copyToOriginals(n.standIns, n.fields)
 	copyToOriginals(n.standIns, n.rowTypes)
+	copyToOriginals(n.standIns, n.targets)
+	copyToOriginals(n.standIns, n.selected)
 	copyToOriginals(n.standIns, b.calls)
 	copyToOriginals(n.standIns, b.operators)
 	copyToOriginals(n.standIns, b.casts)

@@ -70,7 +70,13 @@ func (b *resolver) unsupported(n any, what string) error {
 
 // isStored reports whether a node is in stored SQL. There a name without a schema is that of a built-in function, whatever the path is.
 func (b *resolver) isStored(location int32) bool {
-	return b.stored || len(b.views) > 0 || location == storedCall
+	return b.stored || len(b.views) > 0 || location == storedCall || b.inStandardBody()
+}
+
+// inStandardBody reports whether the statement is one of a body with RETURN or BEGIN ATOMIC that is being called.
+func (b *resolver) inStandardBody() bool {
+	_, visibility := b.schema.Body()
+	return visibility != nil && visibility.IsStored
 }
 
 // enterStored sets b.stored until leave is called.

@@ -91,7 +91,9 @@ func (b *binder) expandedList(s *scope, list []*pgquery.Node) (out []*plan.Expr,
 		switch source, star := parseStar(n); {
 		case star:
 			if err = b.noteWholeRow(s, n.GetColumnRef(), s.findSource(source)); err == nil {
+				b.names.begin(n.GetColumnRef())
 				columns, err = b.expandStar(s, source, b.positionOf(n.GetColumnRef().Location))
+				b.names.end()
 			}
 		case isFieldStar(n):
 			columns, err = b.expandFields(s, n.GetAIndirection())
@@ -230,6 +232,7 @@ func (b *binder) bindIndirection(s *scope, x *pgquery.A_Indirection) (e *plan.Ex
 		case path[0].GetAStar() != nil:
 			err = sqlstate.New(sqlstate.FeatureNotSupported, `row expansion via "*" is not supported here`).At(e.At)
 		default:
+			b.noteField(e.Type, path[0])
 			e, err = b.selectField(e, path[0].GetString_().GetSval())
 		}
 		path = path[max(n, 1):]

@@ -20,6 +20,16 @@ import (
 // '01/02/2024' would instead be read with the DateStyle of each later session. So such literals are stored in an
 // unambiguous form.
 
+// literals has what the literals of a definition are stored as.
+type literals struct {
+	// resolvedLiterals are the strings to store: see resolveLiteral.
+	resolvedLiterals map[writtenLiteral]string
+	// objectLiterals are the literals that name an object, each with the type that it is stored with.
+	objectLiterals map[writtenLiteral]string
+	// objectArrays are the literals of arrays that have such names.
+	objectArrays map[writtenLiteral]objectArray
+}
+
 // A writtenLiteral identifies a string literal of the statement by its position and its text.
 type writtenLiteral struct {
 	at   int

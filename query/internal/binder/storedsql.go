@@ -51,7 +51,7 @@ func (b *binder) qualifyTypes(n *pgquery.Node) {
 // VerifyTable binds all SQL that a table stores. It fails if a change of a type has made some of it invalid.
 func VerifyTable(schema *catalog.Schema, t *catalog.Table) (err error) {
 	if t.View != nil {
-		_, _, err = bindStoredQuery(schema, t)
+		err = VerifyQuery(schema, QueryOf(t))
 	}
 	for i := 0; err == nil && i < len(t.Columns); i++ {
 		_, err = BindDefault(schema, &t.Columns[i])
@@ -66,7 +66,8 @@ func VerifyTable(schema *catalog.Schema, t *catalog.Table) (err error) {
 	}
 	for _, p := range t.Policies() {
 		if err == nil {
-			_, _, err = bindStoredQuery(schema, PolicyAsView(t, cmp.Or(p.Using, "null")+", "+cmp.Or(p.Check, "null")))
+			conditions := cmp.Or(p.Using, "null") + ", " + cmp.Or(p.Check, "null")
+			err = VerifyQuery(schema, catalog.StoredSQL{Part: catalog.Part{Kind: catalog.PolicyPart}, Text: conditions, Table: t})
 		}
 	}
 	if err == nil {

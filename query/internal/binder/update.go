@@ -184,6 +184,7 @@ func (b *binder) bindChangedRows(e catalog.Event, r *pgquery.RangeVar, with *pgq
 	rel, sources, err := scan(t, r)
 	if err == nil {
 		markTarget(sources[0])
+		b.names.addTargetRow(r, sources[0])
 		err = b.admitRows(sources[0], e, b.changeReadsRows())
 	}
 	if err != nil {

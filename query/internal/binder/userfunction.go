@@ -344,5 +344,8 @@ func (b *binder) variable(s *scope, r *pgquery.ColumnRef, mark *pgquery.ParamRef
 				With("It could refer to either a PL/pgSQL variable or a table column.", "").At(b.positionOf(r.Location))
 		}
 	}
+	if b.names != nil {
+		b.names.parameters[r.Location] = true
+	}
 	return b.param(mark)
 }

@@ -50,6 +50,10 @@ func (b *binder) changedTable(r *pgquery.RangeVar, e catalog.Event) (*catalog.Ta
 	if t.IsMaterialized() {
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "cannot change materialized view %q", t.Name).At(b.positionOf(r.Location))
 	}
+	b.names.addTarget(r, t)
+	if b.names != nil && !b.upserts { // a definition only names the view: a dump creates its triggers later
+		return t, nil
+	}
 	for t.IsView() && t.TriggersFor(e, true, true, nil) == nil {
 		if slices.ContainsFunc(b.through, func(l viewLevel) bool { return l.view == t }) {
 			return nil, errViewRecursion(t)

@@ -17,8 +17,8 @@ const (
 
 // NeedsWholeTypes names a part of a view's query that needs meta.FormatWholeTypes. It returns "" if there is none.
 func NeedsWholeTypes(schema *catalog.Schema, view *catalog.Table) string {
-	b, _, _ := bindStoredQuery(schema, view) // it has just been bound
-	return b.names.feature
+	q, _ := bindStored(schema, QueryOf(view), nil) // it has just been bound
+	return q.statements[0].names.feature
 }
 
 // noteFeature records a part for NeedsWholeTypes, if the query is that of a view.

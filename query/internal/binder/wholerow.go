@@ -130,6 +130,8 @@ func (b *binder) columnOfWholeRow(s *scope, x *pgquery.A_Indirection) (*plan.Exp
 	if err := b.noteWholeRow(s, ref, src); err != nil {
 		return nil, err
 	}
+	b.names.begin(ref)
+	defer b.names.end()
 	return b.resolveColumn(s, name, x.Indirection[0].GetString_().Sval, b.positionOf(ref.Location))
 }
 

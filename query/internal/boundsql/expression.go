@@ -23,5 +23,8 @@ var Print = func(_ *catalog.Schema, e Expression) string {
 	return storedsql.Style{Domain: e.Domain != nil}.Reformat(e.SQL)
 }
 
-// ViewNeedsKey reports whether a view relies on the primary key of a table. In a program without the binder it is false.
-var ViewNeedsKey = func(_ *catalog.Schema, _, _ *catalog.Table) bool { return false }
+// NeedsConstraint reports whether a view or a standard body relies on a constraint of a table. In a program without the binder it is false.
+var NeedsConstraint = func(_ *catalog.Schema, _ catalog.StoredSQL, _ *catalog.Table, _ string) bool { return false }
+
+// ColumnsRead returns the columns of a table that a view or a standard body names. In a program without the binder there are none.
+var ColumnsRead = func(_ *catalog.Schema, _ catalog.StoredSQL, _ *catalog.Table) []int { return nil }

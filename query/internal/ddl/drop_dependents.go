@@ -26,8 +26,7 @@ func dropDependents(schema *catalog.Schema, list []dependent, description string
 		for i, d := range list {
 			lines[i] = d.description + " depends on " + description
 		}
-		return nil, sqlstate.New(sqlstate.DependentObjects, "cannot drop %s because other objects depend on it", description).
-			With(strings.Join(lines, "\n"), "Use DROP ... CASCADE to drop the dependent objects too.")
+		return nil, errDependents(description, lines)
 	}
 	for _, d := range list {
 		at, before := len(r.cascaded), schema
@@ -41,11 +40,21 @@ func dropDependents(schema *catalog.Schema, list []dependent, description string
 	return schema, nil
 }
 
+func errDependents(description string, lines []string) error {
+	return sqlstate.New(sqlstate.DependentObjects, "cannot drop %s because other objects depend on it", description).
+		With(strings.Join(lines, "\n"), "Use DROP ... CASCADE to drop the dependent objects too.")
+}
+
+// drops reports whether the statement drops the definition that has some SQL anyway.
+func (r *dropSet) drops(p catalog.StoredSQL) bool {
+	return (p.Table != nil && r.names[p.Table.QualifiedName()]) || (p.Domain != nil && r.numbers[p.Domain.Number]) || (p.Function != nil && r.numbers[p.Function.Number])
+}
+
 // dependentsInSQL returns what must be dropped with some stored SQL, as PostgreSQL decides it. It leaves out the definitions that the
 // statement drops anyway.
 func (ch *Change) dependentsInSQL(tx *txn.Tx, schema *catalog.Schema, parts []catalog.StoredSQL, r *dropSet) (list []dependent) {
 	for _, p := range parts {
-		if p.Table != nil && r.names[p.Table.QualifiedName()] || p.Domain != nil && r.numbers[p.Domain.Number] || p.Function != nil && r.numbers[p.Function.Number] {
+		if r.drops(p) {
 			continue
 		}
 		list = append(list, dependent{describeSQL(schema, p), func(schema *catalog.Schema) (*catalog.Schema, error) {
@@ -124,19 +133,53 @@ func (ch *Change) dropPartOfTable(tx *txn.Tx, schema *catalog.Schema, p catalog.
 	return schema.Alter(tx, old, t)
 }
 
-// dropReferencesTo drops the views that read a table or a sequence, and the stored SQL that names it in a string. Without CASCADE it
-// fails if there are any. The SQL of the relation itself and of owner does not count. owner may be nil.
+// dropReferencesTo drops the stored SQL that reads a relation or names it in a string. Without CASCADE it fails if there is any. The SQL
+// of the relation itself and of owner does not count. owner may be nil.
 func (ch *Change) dropReferencesTo(tx *txn.Tx, schema *catalog.Schema, relation string, owner *catalog.Table, description string, r *dropSet) (*catalog.Schema, error) {
-	schema, err := ch.dropDependentViews(tx, schema, relation, -1, description, r)
-	if err != nil {
-		return nil, err
-	}
+	return ch.dropStoredSQL(tx, schema, referencesTo(schema, relation, owner), description, r)
+}
+
+func referencesTo(schema *catalog.Schema, relation string, owner *catalog.Table) []catalog.StoredSQL {
 	_, bare := catalog.SplitName(relation)
-	parts := slices.DeleteFunc(schema.SQLMentioning(bare), func(p catalog.StoredSQL) bool {
-		isOwn := p.Table != nil && (p.Table.QualifiedName() == relation || owner != nil && p.Table.ID == owner.ID)
-		return isOwn || p.Kind == catalog.ViewPart || !p.NamesRelation(relation)
-	})
-	return dropDependents(schema, ch.dependentsInSQL(tx, schema, parts, r), description, r)
+	list := readersOf(schema, relation, -1)
+	for _, p := range schema.SQLMentioning(bare) {
+		ofOwner := p.Table != nil && owner != nil && p.Table.ID == owner.ID
+		if !ofOwner && !slices.Contains(list, p) && p.NamesRelation(relation) {
+			list = append(list, p)
+		}
+	}
+	return slices.DeleteFunc(list, func(p catalog.StoredSQL) bool { return p.Table != nil && p.Table.QualifiedName() == relation })
+}
+
+// dropStoredSQL is dropDependents for stored SQL. The error also has what depends on the views among it.
+func (ch *Change) dropStoredSQL(tx *txn.Tx, schema *catalog.Schema, parts []catalog.StoredSQL, description string, r *dropSet) (*catalog.Schema, error) {
+	if r.cascade || len(parts) == 0 {
+		return dropDependents(schema, ch.dependentsInSQL(tx, schema, parts, r), description, r)
+	}
+	var lines []string
+	named := map[string]bool{}
+	var add func(parts []catalog.StoredSQL, description string)
+	add = func(parts []catalog.StoredSQL, description string) {
+		var views []*catalog.Table
+		for _, p := range parts {
+			dependent := describeSQL(schema, p)
+			if r.drops(p) || named[dependent] {
+				continue
+			}
+			lines, named[dependent] = append(lines, dependent+" depends on "+description), true
+			if p.Kind == catalog.ViewPart {
+				views = append(views, p.Table)
+			}
+		}
+		for _, v := range views {
+			add(referencesTo(schema, v.QualifiedName(), nil), describeRelation(schema, v))
+		}
+	}
+	add(parts, description)
+	if lines != nil {
+		return nil, errDependents(description, lines)
+	}
+	return schema, nil
 }
 
 // dropReferencesToSequences is dropReferencesTo for some sequences that a table owns.

@@ -1,6 +1,7 @@
 package ddl
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -32,8 +33,11 @@ func (ch *Change) createFunctionIn(ctx context.Context, tx *txn.Tx, schema *cata
 	if err != nil {
 		return err
 	}
-	if err := ch.applySetClauses(f, s.Options); err != nil {
+	if err := cmp.Or(ch.applySetClauses(f, s.Options), ch.permitLeakproof(s.Options)); err != nil {
 		return err
+	}
+	if ch.Settings.Now()["check_function_bodies"] == "off" { // as in a dump, which has a standard body of 0.5.0 as a string
+		f.Options = f.Options.Without(routine.Quoted)
 	}
 	if err := ch.requireBodyFormat(ctx, schema, f); err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/acl"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
+	"github.com/phantomdb/phantomdb/query/internal/routine"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/query/internal/settings"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -26,12 +27,23 @@ func (ch *Change) alterFunctionIn(tx *txn.Tx, schema *catalog.Schema) error {
 		f, err = binder.BindAlterFunction(ch.sql, f, s.Actions)
 	}
 	if err == nil {
-		err = ch.applySetClauses(f, s.Actions)
+		err = cmp.Or(ch.applySetClauses(f, s.Actions), ch.permitLeakproof(s.Actions))
 	}
 	if err == nil {
 		_, err = ch.putFunction(tx, schema, f)
 	}
 	return err
+}
+
+// permitLeakproof returns an error if a role other than a superuser declares a function LEAKPROOF.
+func (ch *Change) permitLeakproof(options []*pgquery.Node) error {
+	declares := func(n *pgquery.Node) bool {
+		return n.GetDefElem().GetDefname() == routine.Leakproof && n.GetDefElem().Arg.GetBoolean().GetBoolval()
+	}
+	if a := ch.Identity.LastAuthority(); a != nil && !a.Super && slices.ContainsFunc(options, declares) {
+		return acl.Denied("only superuser can define a leakproof function")
+	}
+	return nil
 }
 
 // putFunction stores a new or changed function. It refuses options that not all nodes would apply.
@@ -43,10 +55,20 @@ func (ch *Change) putFunction(tx *txn.Tx, schema *catalog.Schema, f *catalog.Fun
 		return nil, runner.ErrBeforeUpgrade("a domain as the type of a parameter or a result is", "Nodes of the old version would not check it.")
 	}
 	next, err := schema.PutFunction(tx, *f)
-	if old := schema.Functions[f.Key()]; err == nil && old != nil && !(old.ComputesAs(f) && schema.ResolvesAlike(old, f)) {
+	if old := schema.Functions[f.Key()]; err == nil && old != nil && !computesAlike(schema, old, f) {
 		return ch.replaceInChecks(tx, schema, next, old)
 	}
 	return next, err
+}
+
+// computesAlike reports whether the replacement of a function has the same results.
+func computesAlike(schema *catalog.Schema, old, f *catalog.Function) bool {
+	if binder.RepeatsFormerBody(schema, old, f) {
+		bound := *old
+		bound.Body, bound.Options = f.Body, f.Options
+		old = &bound
+	}
+	return old.ComputesAs(f) && schema.ResolvesAlike(old, f)
 }
 
 // replaceInChecks gives the tables that call a function its new definition, which next has. As in PostgreSQL, existing rows are not checked

@@ -69,7 +69,9 @@ func refuseCapturedCalls(before, after *catalog.Schema, f *catalog.Function) err
 // refuseChangedEntries returns an error if f, which is new in after, takes over a call in the body of a function whose results an index or
 // a generated column stores.
 func refuseChangedEntries(before, after *catalog.Schema, f *catalog.Function) error {
-	mayCall := func(o *catalog.Function) bool { return storedsql.Mentions(o.Body, f.Name) }
+	mayCall := func(o *catalog.Function) bool {
+		return o.Options.StandardBody() == nil && storedsql.Mentions(o.Body, f.Name)
+	}
 	for _, t := range before.TablesByName(func(t *catalog.Table) bool {
 		return t.Dependencies != nil && slices.ContainsFunc(t.Dependencies.Functions, mayCall)
 	}) {

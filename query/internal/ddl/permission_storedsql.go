@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
@@ -37,9 +38,9 @@ func (p schemaPermit) useNamedSchemas(statement *pgquery.Node) (err error) {
 			if inQuery {
 				namespace = n.Schemaname
 			}
-		case *pgquery.SelectStmt:
+		case *pgquery.SelectStmt, *pgquery.InsertStmt, *pgquery.UpdateStmt, *pgquery.DeleteStmt, *pgquery.MergeStmt:
 			if !inQuery {
-				parse.Walk(n.ProtoReflect(), func(n any) bool { return visit(n, true) })
+				parse.Walk(n.(proto.Message).ProtoReflect(), func(n any) bool { return visit(n, true) })
 				return false
 			}
 		}

@@ -10,8 +10,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
-	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
-	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
@@ -112,55 +110,6 @@ func (ch *Change) definePolicy(ctx context.Context, schema *catalog.Schema, t *c
 		p.Check, err = binder.BindPolicyCondition(ctx, schema, ch.sql, t, s.WithCheck)
 	}
 	return err
-}
-
-// policiesReading returns the conditions of policies that read a relation, or if column is not negative that column of it.
-func policiesReading(schema *catalog.Schema, relation string, column int) (list []catalog.StoredSQL) {
-	add := func(t *catalog.Table) {
-		for _, p := range t.Policies() {
-			for _, sql := range []string{p.Using, p.Check} {
-				if sql != "" && readsRelation(schema, binder.PolicyAsView(t, sql), relation, column) {
-					list = append(list, catalog.StoredSQL{Part: catalog.Part{Kind: catalog.PolicyPart, Name: p.Name}, Text: sql, Table: t})
-				}
-			}
-		}
-	}
-	_, bare := catalog.SplitName(relation)
-	own := schema.Table(relation)
-	if own != nil {
-		add(own)
-	}
-	for t := range schema.TablesWith(schemaindex.OfWord(storedsql.WordOf(bare))) {
-		if t != own {
-			add(t)
-		}
-	}
-	return list
-}
-
-// renameInPolicies is renameInViews for policies.
-func renameInPolicies(tx *txn.Tx, before, schema *catalog.Schema, old *catalog.Table, renamed func(*catalog.Table) *catalog.Table) (*catalog.Schema, error) {
-	for _, part := range policiesReading(before, old.QualifiedName(), -1) {
-		text, err := binder.RenameInPolicy(before, part.Table, part.Text, renamed)
-		if err != nil {
-			return nil, err
-		}
-		t := schema.Table(renamed(part.Table).QualifiedName())
-		next := t.Copy()
-		p := &next.EditSecurity().Policies[t.Policy(part.Name)]
-		for _, sql := range []*string{&p.Using, &p.Check} {
-			if *sql == part.Text {
-				*sql = text
-			}
-		}
-		if schema, err = schema.Alter(tx, t, next); err != nil {
-			return nil, err
-		}
-		if len(binder.ViewReads(schema, binder.PolicyAsView(next, text))) == 0 {
-			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "this new name is not supported while policy %q uses the old one", p.Name)
-		}
-	}
-	return schema, nil
 }
 
 // hasPolicyFor reports whether a policy of a table names a role.

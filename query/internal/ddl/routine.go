@@ -198,14 +198,22 @@ func (ch *Change) moveRoutines(tx *txn.Tx, schema *catalog.Schema, list []*catal
 // verifyCallers returns an error if a table or a view needs the former name of a routine: in the body of a function, or as the name of a
 // column.
 func verifyCallers(before, after *catalog.Schema, f *catalog.Function) error {
+	calls := func(sql string) bool {
+		return slices.Contains(storedsql.PinsOfCalls(sql, f.SchemaName(), f.Name), f.Number)
+	}
 	for _, old := range before.TablesByName(func(t *catalog.Table) bool {
-		return t.Dependencies.HasFunction(f) || (t.View != nil && slices.Contains(storedsql.PinsOfCalls(t.View.Query, f.SchemaName(), f.Name), f.Number))
+		return t.Dependencies.HasFunction(f) || (t.View != nil && calls(t.View.Query)) ||
+			slices.ContainsFunc(t.Policies(), func(p catalog.Policy) bool { return calls(p.Using) || calls(p.Check) })
 	}) {
 		t := after.Table(old.QualifiedName())
 		if t.Dependencies.HasFunction(f) != old.Dependencies.HasFunction(f) || binder.VerifyTable(after, t) != nil {
 			return sqlstate.New(sqlstate.FeatureNotSupported, "changing the name of %s that %s needs is not supported", describeFunction(f), describeRelation(after, t)).
-				With("", "Drop the constraint, index or view, and create it again afterwards.")
+				With("", "Drop the constraint, index, policy or view, and create it again afterwards.")
 		}
+	}
+	if caller, err := verifyBodies(before, after, calls); err != nil {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "changing the name of %s that %s needs is not supported", describeFunction(f), describeFunction(caller)).
+			With(sqlstate.MessageOf(err), "Give the call an alias in FROM.")
 	}
 	return nil
 }

@@ -128,7 +128,7 @@ func renameDomainCheck(t *catalog.Type, from, to string) error {
 }
 
 // alterType replaces the type old by t in the catalog, and returns the new schema. It fails if the stored SQL of a
-// domain, table or view no longer binds: the catalog cannot tell which literals are enum labels, to rewrite them.
+// domain, table, view or function no longer binds: the catalog cannot tell which literals are enum labels, to rewrite them.
 func alterType(tx *txn.Tx, schema *catalog.Schema, old, t *catalog.Type) (*catalog.Schema, error) {
 	next, err := schema.AlterType(tx, old, t)
 	if err != nil {
@@ -136,7 +136,7 @@ func alterType(tx *txn.Tx, schema *catalog.Schema, old, t *catalog.Type) (*catal
 	}
 	refuse := func(description string, err error) error {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "changing a name or a label of type %s that the definition of %s has is not supported", old.Name, description).
-			With(sqlstate.MessageOf(err), "Drop the constraint, index or view, and create it again afterwards.")
+			With(sqlstate.MessageOf(err), "Drop the constraint, index, view or function, and create it again afterwards.")
 	}
 	for _, d := range next.Types {
 		if d.Domain != nil && next.DomainDependencies(d).HasType(t) {
@@ -150,6 +150,12 @@ func alterType(tx *txn.Tx, schema *catalog.Schema, old, t *catalog.Type) (*catal
 			if err := binder.VerifyTable(next, next.Table(oldTable.QualifiedName())); err != nil {
 				return nil, refuse(describeRelation(next, oldTable), err)
 			}
+		}
+	}
+	// A literal or a field has no name of its type, so any body can have one.
+	if old.Composite != nil || slices.ContainsFunc(old.Labels, func(l catalog.Label) bool { return !slices.Contains(t.Labels, l) }) {
+		if f, err := verifyBodies(schema, next, func(string) bool { return true }); err != nil {
+			return nil, refuse(describeFunction(f), err)
 		}
 	}
 	return next, nil

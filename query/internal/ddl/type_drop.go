@@ -93,7 +93,7 @@ func (ch *Change) dependentsOf(tx *txn.Tx, schema *catalog.Schema, typ *catalog.
 	}
 	for _, key := range slices.Sorted(maps.Keys(schema.Functions)) {
 		f := schema.Functions[key]
-		if f.HasType(typ) || slices.ContainsFunc(f.Args, func(a catalog.Argument) bool { return namesType(schema, a.Default, typ) }) {
+		if f.HasType(typ) || slices.ContainsFunc(f.Args, func(a catalog.Argument) bool { return namesType(schema, a.Default, typ) }) || bodyNamesType(schema, f, typ) {
 			parts = append(parts, catalog.StoredSQL{Function: f})
 		}
 	}
@@ -116,6 +116,15 @@ func partsWithType(schema *catalog.Schema, t *catalog.Table, typ *catalog.Type) 
 // namesType reports whether a default names a type.
 func namesType(schema *catalog.Schema, sql string, typ *catalog.Type) bool {
 	return storedsql.Mentions(sql, typ.Name) && schema.DependenciesOf(&catalog.Table{Columns: []catalog.Column{{Default: sql}}}).HasType(typ)
+}
+
+// bodyNamesType reports whether a function has a standard body that names a type.
+func bodyNamesType(schema *catalog.Schema, f *catalog.Function, typ *catalog.Type) bool {
+	if f.Options.StandardBody() == nil || !storedsql.Mentions(f.Body, typ.Name) {
+		return false
+	}
+	statements := &catalog.Table{View: &catalog.View{Query: f.Body}}
+	return schema.DependenciesOf(statements).HasType(typ)
 }
 
 // alterTableWithSQL runs an ALTER TABLE as a part of the statement, and returns the new schema. Outside a transaction block it can return

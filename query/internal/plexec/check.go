@@ -23,6 +23,7 @@ type bindFunc = func(sql string, n *pgquery.Node, types []value.Type) (columns [
 // SQL without polymorphic parameters also the names and the types of the result.
 func CheckNewBody(ctx context.Context, r *runner.Runner, schema *catalog.Schema, definition *catalog.Function, bind bindFunc) error {
 	own := *definition // a copy, because the parser may outlive a canceled statement
+	own.Body = binder.BodyOf(schema, definition)
 	body, err := syntax.ParseBodyUntilCanceled(ctx, r, definition.Body, func() (*functionBody, error) { return parseBody(ctx, &own) })
 	if err != nil || definition.Language != "sql" || slices.ContainsFunc(definition.Args, catalog.Argument.IsPolymorphic) {
 		return err

@@ -113,6 +113,9 @@ func (h *immutableHost) compile(ctx context.Context, p *Plan) (*immutableQuery, 
 		return nil, h.errNeedsSession()
 	}
 	schema, _ := h.VisibleSchema(ctx)
+	if p.HasScope {
+		schema = binder.ScopeOfBody(schema, h.running[len(h.running)-1])
+	}
 	bind := binder.BindContext
 	if p.FormerTypes {
 		bind = binder.BindFormer

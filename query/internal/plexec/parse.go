@@ -31,6 +31,8 @@ type Statement struct {
 	IsExpression bool
 	// IsDynamic is true for a statement of EXECUTE, whose plan is not worth keeping.
 	IsDynamic bool
+	// HasScope is true if the host must bind it in binder.ScopeOfBody.
+	HasScope bool
 
 	// references are the variables and fields that it names.
 	references []plpgsql.Target
@@ -151,7 +153,8 @@ func (f *frame) parse(e *plpgsql.Expr, form sqlForm) (*Statement, error) {
 	q.isRowVariable = form == asRow && !q.isRowConstructor && len(q.references) == 1 && sole.GetColumnRef() != nil && f.isWholeRow(q.references[0])
 	q.IsExpression = !q.IsUtility && sole != nil && !contains[*pgquery.SubLink](sole)
 	q.references = append(q.references, f.addTransitionTables(q.Node, first+len(q.references))...)
-	q.Variant = string(variant) + strings.Join(f.transitions[:], "\x00")
+	q.Variant = string(variant) + strings.Join(f.transitions[:], "\x00") + f.function.scope
+	q.HasScope = f.function.scope != ""
 	return q, nil
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/parse"
@@ -23,6 +24,7 @@ type functionBody struct {
 	// parameters are those that are variables: all in PL/pgSQL, and those for input in SQL.
 	parameters []catalog.Parameter
 	statements []*plpgsql.Expr // the body of an SQL function
+	scope      string          // distinguishes the plans of its statements if binder.HasScope holds, and is otherwise empty
 	parsed     sync.Map        // by *plpgsql.Expr, its []*Statement: see frame.statement
 }
 
@@ -33,7 +35,12 @@ func parsedBody(schema *catalog.Schema, definition *catalog.Function) (*function
 		err  error
 	}
 	r, _ := schema.Derive("procedure\x00"+definition.Key(), func() any {
-		body, err := parseBody(context.Background(), definition) // the result is cached for other statements
+		own := *definition
+		own.Body = binder.BodyOf(schema, definition)
+		body, err := parseBody(context.Background(), &own) // the result is cached for other statements
+		if err == nil && binder.HasScope(definition) {
+			body.scope = "\x00" + definition.Key()
+		}
 		return result{body, err}
 	}).(result)
 	return r.body, r.err

@@ -48,6 +48,15 @@ func (s Style) Reformat(sql string) string {
 	return cmp.Or(strings.Join(texts, ", "), sql)
 }
 
+// Statements returns statements as the SQL of one body.
+func Statements(list []*pgquery.Node) (_ string, err error) {
+	texts := make([]string, len(list))
+	for i := 0; err == nil && i < len(list); i++ {
+		texts[i], err = parse.Statement(list[i])
+	}
+	return strings.Join(texts, "; "), err
+}
+
 // parseList parses expressions that commas separate. It returns nil if that fails.
 func parseList(sql string) (list []*pgquery.Node) {
 	statements, err := parse.Parse("select " + sql)

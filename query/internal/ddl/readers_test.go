@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -19,7 +20,7 @@ func TestUnrelatedViewsAreNotBound(t *testing.T) {
 			tables[name] = &catalog.Table{Name: name, View: &catalog.View{Query: "SELECT 1 AS total"}}
 		}
 		return testing.AllocsPerRun(5, func() {
-			require.Equal(t, []*catalog.Table{tables["v"]}, dependentViews(&catalog.Schema{Tables: tables}, "t", -1, nil))
+			require.Equal(t, []catalog.StoredSQL{binder.QueryOf(tables["v"])}, readersOf(&catalog.Schema{Tables: tables}, "t", -1))
 		})
 	}
 	require.Less(t, allocations(1000), allocations(0)+100)
