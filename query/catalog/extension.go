@@ -12,7 +12,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/internal/extension"
 	"github.com/phantomdb/phantomdb/query/internal/routine"
-	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
@@ -185,28 +184,12 @@ func (s *Schema) ensureExtensions(tx *txn.Tx, needed []Extension) (_ *Schema, er
 	return s, nil
 }
 
-// restoreOtherExtensions is restoreExtensions for the calls in a table's defaults and for its operator classes, which are not among its dependencies.
-func (b Backup) restoreOtherExtensions(ctx context.Context, tx *txn.Tx, s *Schema, from *Root, t *Table) (*Schema, error) {
+// restoreClassExtensions is restoreExtensions for the operator classes of a table of backup, which are not among its dependencies.
+func (s *Schema) restoreClassExtensions(ctx context.Context, tx *txn.Tx, backup *Schema, t *Table) (*Schema, error) {
 	var needed []Extension
-	for _, row := range b.rowsWithPrefix(from.prefix + extensionObjects) {
-		e, err := parseExtension(&row)
-		if err != nil {
-			return nil, err
-		}
+	for _, e := range backup.AllExtensions() {
 		if s.Extensions[e.Name] == nil && slices.ContainsFunc(t.Indexes, func(x Index) bool { return x.NeedsExtension(e.Name) }) {
 			needed = append(needed, Extension{Name: e.Name, Namespace: e.Namespace})
-		}
-	}
-	for _, row := range b.rowsWithPrefix(from.prefix + functionObjects) {
-		f, err := parseFunction(&row)
-		if err != nil {
-			return nil, err
-		}
-		calls := func(c Column) bool {
-			return slices.Contains(storedsql.PinsOfCalls(s.DefaultOf(&c), f.SchemaName(), f.Name), f.Number)
-		}
-		if f.Extension != "" && slices.ContainsFunc(t.Columns, calls) {
-			needed = append(needed, Extension{Name: f.Extension, Namespace: f.SchemaName()})
 		}
 	}
 	s, err := s.Reserve(ctx, tx, len(needed))

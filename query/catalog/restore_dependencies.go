@@ -1,75 +1,207 @@
 package catalog
 
 import (
+	"cmp"
+	"maps"
 	"reflect"
 	"slices"
+	"strings"
 
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
+	"github.com/phantomdb/phantomdb/query/internal/storedsql"
+	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// restoreDependencies creates the types and functions that a restored table needs and the database lacks. It returns the table with the
-// types of this database. Those that exist must mean the same for the restored rows.
-func (s *Schema) restoreDependencies(tx *txn.Tx, t *Table) (_ *Schema, _ *Table, err error) {
-	if s, err = s.restoreExtensions(tx, t.Dependencies); err != nil {
+// A table is restored with the types, functions and sequences that its definition needs and the database lacks. What cannot come with it,
+// such as another table that a policy reads, must exist. Both are decided before any row is written, and again when the table is created.
+
+// missingObjects are the objects of a backup that a table needs.
+type missingObjects struct {
+	// Types includes those that exist, whose numbers the table must get.
+	Dependencies
+	sequences []*Sequence
+	// numbers maps the functions of the backup to those with the same signatures in the database.
+	numbers map[uint32]uint32
+}
+
+// schema returns the definitions of a database in the backup.
+func (b Backup) schema(r *Root) (*Schema, error) {
+	s := &Schema{Tables: map[string]*Table{}, root: r}
+	for _, row := range slices.Concat(b.rowsWithPrefix(r.tablesPrefix()), b.rowsWithPrefix(r.prefix+objectKeys)) {
+		if err := s.addObject(&row); err != nil {
+			return nil, err
+		}
+	}
+	return s, nil
+}
+
+// missingFor returns what s lacks for t, the restored form of a table of backup. together are the qualified names of the tables that this
+// restore creates. It fails if something is missing that cannot be restored, or if an object of s would give the rows another meaning.
+func (s *Schema) missingFor(backup *Schema, t *Table, together []string) (*missingObjects, error) {
+	m := &missingObjects{numbers: map[uint32]uint32{}}
+	c := collector{schema: backup, allCalls: true, seen: map[any]bool{}}
+	for key, f := range backup.Functions {
+		switch there := s.Functions[key]; {
+		case there == nil:
+		case !t.Dependencies.HasFunction(f): // no stored value is its result, so it may have been replaced since
+			m.numbers[f.Number], c.seen[f] = there.Number, true
+		default:
+			m.numbers[f.Number] = there.Number
+		}
+	}
+	c.addTable(t)
+	m.Types = c.Types
+	if err := s.refuseOtherTypes(m.Types); err != nil {
+		return nil, err
+	}
+	owners := map[sqlOwner]string{t: "table " + t.Name}
+	for _, was := range m.Types {
+		if err := s.requireNamespace(was.SchemaName()); err != nil {
+			return nil, err
+		}
+		if s.Types[was.QualifiedName()] == nil {
+			owners[was] = "type " + was.SQL()
+		}
+	}
+	for _, f := range c.Functions {
+		if there := s.Functions[f.Key()]; there != nil && !there.ComputesAs(f) {
+			return nil, errOtherDefinition("function " + f.Name)
+		} else if there != nil {
+			continue
+		}
+		if err := cmp.Or(s.requireNamespace(f.SchemaName()), backup.refuseRowTypes(f)); err != nil {
+			return nil, err
+		}
+		m.Functions, owners[f] = append(m.Functions, f), f.Kind()+" "+f.SchemaName()+"."+f.Name
+	}
+	for _, owner := range slices.SortedFunc(maps.Keys(owners), func(a, b sqlOwner) int { return strings.Compare(owners[a], owners[b]) }) {
+		for _, name := range backup.relationsUsedBy(owner) {
+			q := backup.Sequence(name)
+			isOwn := q != nil && slices.ContainsFunc(t.Sequences, func(o OwnedSequence) bool { return o.Sequence == q.ID })
+			switch {
+			case s.IsNameTaken(name), slices.Contains(together, name), isOwn, slices.Contains(m.sequences, q):
+			case q != nil:
+				if err := s.requireNamespace(q.SchemaName()); err != nil {
+					return nil, err
+				}
+				m.sequences = append(m.sequences, q)
+			default:
+				return nil, sqlstate.New(sqlstate.UndefinedTable, "%s needs relation %s, which does not exist", owners[owner], RelationLiteral(name)).
+					With("", "Restore or create that relation first, or restore the whole database.")
+			}
+		}
+	}
+	return m, nil
+}
+
+// refuseRowTypes returns an error if a function of s takes or returns the rows of a table, whose type has another OID in each database.
+func (s *Schema) refuseRowTypes(f *Function) error {
+	for _, a := range slices.Concat(f.Args, f.Outputs, f.States, []Argument{{Type: f.Result}}) {
+		if t := a.Type; t.OfRecords() && !t.Anonymous() && s.EnumOf(t) == nil {
+			return sqlstate.New(sqlstate.UndefinedFunction, "%s %s.%s(%s) does not exist, and cannot be restored with a table", f.Kind(), f.SchemaName(), f.Name, f.Signature()).
+				With("It takes or returns the rows of a table.", "Restore the whole database.")
+		}
+	}
+	return nil
+}
+
+// relationsUsedBy returns the qualified names of the tables, views and sequences of s that the SQL of a definition names. For a quoted
+// body it judges by the words.
+func (s *Schema) relationsUsedBy(d sqlOwner) (names []string) {
+	add := func(in *Schema, namespace, name string) {
+		if name = in.Lookup(namespace, name); s.Table(name) != nil || s.Sequence(name) != nil {
+			names = append(names, name)
+		}
+	}
+	d.eachSQL(func(p Part, sql *string) {
+		if p.Kind == ViewPart { // the rows of a materialized view are of use without its tables
+			return
+		}
+		p.rewrite(*sql, func(statement *pgquery.Node) bool {
+			parse.Walk(statement.ProtoReflect(), func(n any) bool {
+				if r, ok := n.(*pgquery.RangeVar); ok && r.Schemaname != "" {
+					add(s, r.Schemaname, r.Relname)
+				}
+				if literal := storedsql.RelationLiteral(n); literal != nil {
+					namespace, name := SplitRelationLiteral(literal.Sval)
+					add(s, namespace, name)
+				}
+				return true
+			})
+			return false
+		})
+	})
+	if f, ok := d.(*Function); ok && f.Extension == "" && f.Options.StandardBody() == nil {
+		for _, r := range plpgsql.Relations(f.Body) {
+			add(s.WithSearchPath(f.InlinePath(), ""), r.Namespace, r.Name)
+		}
+	}
+	return names
+}
+
+// definers describes the missing functions that run as their owners, as requireOwners needs them. It leaves out those of stored, which
+// are restored without that option.
+func (m *missingObjects) definers(stored *Dependencies) map[uint32]string {
+	objects := map[uint32]string{}
+	for _, f := range m.Functions {
+		if f.SecurityDefiner && !stored.HasFunction(f) {
+			objects[f.Access.OwnerID()] = f.Kind() + " " + f.Name
+		}
+	}
+	return objects
+}
+
+// restoreDependencies creates the missing types and functions. It returns the table with the types and the pins of this database.
+func (s *Schema) restoreDependencies(tx *txn.Tx, t *Table, m *missingObjects) (_ *Schema, _ *Table, err error) {
+	if s, err = s.restoreExtensions(tx, &m.Dependencies); err != nil {
 		return nil, nil, err
 	}
 	var changes typeChanges
-	for _, was := range t.Dependencies.Types {
-		wanted := was.Copy()
-		repin(wanted, nil) // the functions have other numbers here
-		if wanted.Access = nil; was.Domain != nil {
-			wanted.Domain.Base = changes.valueType(was.Domain.Base)
-		}
-		if was.Composite != nil {
-			wanted.Composite = &Composite{slices.Clone(was.Composite.Fields)}
-			for i, f := range was.Composite.Fields {
-				wanted.Composite.Fields[i].Type = changes.valueType(f.Type)
+	for _, was := range m.Types {
+		if s.Types[was.QualifiedName()] == nil {
+			if s, err = s.CreateType(tx, *changes.definition(was)); err != nil {
+				return nil, nil, err
 			}
-		}
-		switch there := s.Types[was.QualifiedName()]; {
-		case there == nil:
-			if err = s.requireNamespace(was.SchemaName()); err == nil {
-				s, err = s.CreateType(tx, *wanted)
-			}
-		case !there.includes(wanted):
-			err = errOtherDefinition("type " + was.SQL())
-		}
-		if err != nil {
-			return nil, nil, err
 		}
 		changes = append(changes, typeChange{was, s.Types[was.QualifiedName()]})
 	}
-	for _, was := range t.Dependencies.Functions {
-		switch there := s.Functions[was.Key()]; {
-		case there == nil:
-			if err = s.requireNamespace(was.SchemaName()); err == nil {
-				s, err = s.PutFunction(tx, changes.function(was))
+	for _, was := range m.Functions {
+		if s.Functions[was.Key()] == nil { // otherwise its extension has created it
+			f := changes.function(was)
+			if t.Dependencies.HasFunction(was) { // it uses no table, and its owner need not exist
+				f.Access, f.SecurityDefiner = nil, false
 			}
-		case !there.ComputesAs(was):
-			err = errOtherDefinition("function " + was.Name)
+			repin(&f, m.numbers) // which has its callees, unless they call it back
+			if s, err = s.PutFunction(tx, f); err != nil {
+				return nil, nil, err
+			}
 		}
-		if err != nil {
-			return nil, nil, err
-		}
+		m.numbers[was.Number] = s.Functions[was.Key()].Number
 	}
-	return s, changes.table(t), nil
+	t = changes.table(t)
+	repin(t, m.numbers)
+	return s, t, nil
 }
 
-// functionNumbers maps the numbers of the functions of a database in the backup to those with the same signatures in s.
-func (b Backup) functionNumbers(from *Root, s *Schema) (map[uint32]uint32, error) {
-	numbers := map[uint32]uint32{}
-	for _, row := range b.rowsWithPrefix(from.prefix + functionObjects) {
-		f, err := parseFunction(&row)
-		if err != nil {
-			return nil, err
+// refuseOtherTypes returns an error if a type of s has the name of one in a backup, but would give its values another meaning.
+func (s *Schema) refuseOtherTypes(list []*Type) error {
+	var changes typeChanges
+	for _, was := range list {
+		there := s.Types[was.QualifiedName()]
+		if there == nil {
+			continue
 		}
-		if there := s.Functions[f.Key()]; there != nil {
-			numbers[f.Number] = there.Number
+		if !there.includes(changes.definition(was)) {
+			return errOtherDefinition("type " + was.SQL())
 		}
+		changes = append(changes, typeChange{was, there})
 	}
-	return numbers, nil
+	return nil
 }
 
 // requireNamespace returns an error unless the SQL schema exists, which a restored table needs.
@@ -120,19 +252,32 @@ func (list typeChanges) valueType(v value.Type) value.Type {
 	return v
 }
 
-// function returns a copy of a function with its types converted, and without its Access. It must not run as its new owner, a superuser.
+// definition returns a copy of a type with its parts converted, and without its Access. It has no pins: its functions come later.
+func (list typeChanges) definition(old *Type) *Type {
+	t := old.Copy()
+	repin(t, nil)
+	t.Access = nil
+	if old.Domain != nil {
+		t.Domain.Base = list.valueType(old.Domain.Base)
+	}
+	if old.Composite != nil {
+		t.Composite = &Composite{slices.Clone(old.Composite.Fields)}
+		for i, f := range old.Composite.Fields {
+			t.Composite.Fields[i].Type = list.valueType(f.Type)
+		}
+	}
+	return t
+}
+
+// function returns a copy of a function with its types converted.
 func (list typeChanges) function(old *Function) Function {
 	f := *old.copyWithSQL()
-	f.Access = nil
 	f.Result = list.valueType(f.Result)
-	f.States = slices.Clone(f.States)
-	for i := range f.States {
-		f.States[i].Type = list.valueType(f.States[i].Type)
-	}
-	f.SecurityDefiner = false
-	repin(&f, nil)
-	for i := range f.Args {
-		f.Args[i].Type = list.valueType(f.Args[i].Type)
+	f.Outputs, f.States = slices.Clone(f.Outputs), slices.Clone(f.States)
+	for _, parameters := range [][]Argument{f.Args, f.Outputs, f.States} {
+		for i := range parameters {
+			parameters[i].Type = list.valueType(parameters[i].Type)
+		}
 	}
 	return f
 }

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -52,10 +53,54 @@ func (b Backup) ReserveTable(ctx context.Context, tx *txn.Tx, s *Schema, databas
 	}
 	s.renameRestored(t, as)
 	t.leaveParents()
-	if err := b.requireOwnerOfTable(ctx, tx, t); err != nil {
+	if err := b.requireRestorable(ctx, tx, s, db.Root(), old, t, true); err != nil { // only PublishTable can tell whether its parents come too
 		return nil, nil, err
 	}
 	return t, appendRelocations(nil, old, t), next.saveVersion(tx)
+}
+
+// requireRestorable returns an error unless s has or can get what t needs, the restored form of a table old of the backup.
+func (b Backup) requireRestorable(ctx context.Context, tx *txn.Tx, s *Schema, from *Root, old, t *Table, withParents bool) error {
+	backup, err := b.schema(from)
+	if err != nil {
+		return err
+	}
+	t = t.Copy()
+	t.restoreSecurity(old)
+	missing, err := s.missingFor(backup, t, backup.restoredWith(old, t, withParents))
+	if err != nil {
+		return err
+	}
+	return cmp.Or(b.requireOwnerOfTable(ctx, tx, t), b.requireOwners(ctx, tx, missing.definers(t.Dependencies)))
+}
+
+// restoredWith returns the qualified names that exist once a table old of s is restored as t. If it keeps its name, these include its
+// descendants, and if it is restored with its parents also their families.
+func (s *Schema) restoredWith(old, t *Table, withParents bool) []string {
+	names := []string{t.QualifiedName()}
+	if old.QualifiedName() != t.QualifiedName() {
+		return names
+	}
+	for _, below := range s.Descendants(old) {
+		names = append(names, below.QualifiedName())
+	}
+	for i := 0; withParents && old.hasParents() && i < len(old.Inheritance.Parents); i++ {
+		parent := s.Table(old.Inheritance.Parents[i])
+		names = append(names, s.restoredWith(parent, parent, true)...)
+	}
+	return names
+}
+
+// hasParents reports whether a table is a partition or inherits.
+func (t *Table) hasParents() bool { return t.Inheritance != nil && len(t.Inheritance.Parents) > 0 }
+
+// restoreSecurity gives a restored table the privileges and the policies of old, its definition in the backup.
+func (t *Table) restoreSecurity(old *Table) {
+	t.Access, t.Security = old.Access, old.Security
+	namesTable := func(p Policy) bool { return storedsql.Mentions(p.Using+" "+p.Check, old.Name) }
+	if t.QualifiedName() != old.QualifiedName() && slices.ContainsFunc(t.Policies(), namesTable) {
+		t.EditSecurity().Policies = nil // which hides all rows: the others alone could show more than before
+	}
 }
 
 // leaveParents makes a table, which must be a copy, one without parents.
@@ -138,13 +183,6 @@ func (b Backup) PublishTable(ctx context.Context, tx *txn.Tx, s *Schema, databas
 	if s.IsNameTaken(t.QualifiedName()) {
 		return sqlstate.New(sqlstate.DuplicateTable, "relation %q already exists", t.Name)
 	}
-	if err := b.requireOwnerOfTable(ctx, tx, t); err != nil { // it may have been dropped since ReserveTable
-		return err
-	}
-	b, err := b.withRolesOf(ctx, tx)
-	if err != nil {
-		return err
-	}
 	db, err := b.database(database)
 	if err != nil {
 		return err
@@ -153,42 +191,61 @@ func (b Backup) PublishTable(ctx context.Context, tx *txn.Tx, s *Schema, databas
 	if err != nil {
 		return err
 	}
-	if i := slices.IndexFunc(all, func(t *Table) bool { return t.isNamed(name) }); i >= 0 {
-		t.Access, t.Security = all[i].Access, all[i].Security
-		namesTable := func(p Policy) bool { return storedsql.Mentions(p.Using+" "+p.Check, all[i].Name) }
-		if t.QualifiedName() != all[i].QualifiedName() && slices.ContainsFunc(t.Policies(), namesTable) {
-			t.Security.Policies = nil // which hides all rows: the others alone could show more than before
-		}
-		if of := b.get(db.Root().statisticsKey(all[i])); of != nil {
-			if err := errors.Join(tx.Put(s.rootOrFirst().statisticsKey(t), of), s.rootOrFirst().logStatistics(ctx, tx, t.ID)); err != nil {
-				return err
-			}
+	i := slices.IndexFunc(all, func(t *Table) bool { return t.isNamed(name) })
+	if i < 0 {
+		return sqlstate.New(sqlstate.UndefinedTable, "the backup has no table %q in database %q", name, db.Name)
+	}
+	if err := b.requireRestorable(ctx, tx, s, db.Root(), all[i], t, t.hasParents()); err != nil { // something may have been dropped since ReserveTable
+		return err
+	}
+	if b, err = b.withRolesOf(ctx, tx); err != nil {
+		return err
+	}
+	backup, err := b.schema(db.Root())
+	if err != nil {
+		return err
+	}
+	old := backup.Table(all[i].QualifiedName())
+	t.restoreSecurity(old)
+	missing, err := s.missingFor(backup, t, backup.restoredWith(old, t, t.hasParents()))
+	if err != nil {
+		return err
+	}
+	if of := b.get(db.Root().statisticsKey(old)); of != nil {
+		if err := errors.Join(tx.Put(s.rootOrFirst().statisticsKey(t), of), s.rootOrFirst().logStatistics(ctx, tx, t.ID)); err != nil {
+			return err
 		}
 	}
-	if s, err = s.Reserve(ctx, tx, len(t.Sequences)); err != nil {
+	if s, err = s.Reserve(ctx, tx, len(t.Sequences)+len(missing.sequences)+len(missing.Types)+len(missing.Functions)); err != nil {
 		return err
+	}
+	for _, q := range missing.sequences {
+		if _, s, err = b.restoreSequence(tx, s, db.Root(), q, *q); err != nil {
+			return err
+		}
 	}
 	if s, err = b.restoreSequences(tx, s, db.Root(), t); err != nil {
 		return err
 	}
-	if t.Dependencies != nil {
-		if s, err = s.Reserve(ctx, tx, len(t.Dependencies.Types)+len(t.Dependencies.Functions)); err != nil {
-			return err
-		}
-		if s, t, err = s.restoreDependencies(tx, t); err != nil {
-			return err
-		}
-	}
-	if s, err = b.restoreOtherExtensions(ctx, tx, s, db.Root(), t); err != nil {
+	if s, t, err = s.restoreDependencies(tx, t, missing); err != nil {
 		return err
 	}
-	numbers, err := b.functionNumbers(db.Root(), s)
-	if err != nil {
+	if s, err = s.restoreClassExtensions(ctx, tx, backup, t); err != nil {
 		return err
 	}
-	t = t.copyWithSQL()
-	repin(t, numbers)
 	return s.nextVersion().putTable(tx, t)
+}
+
+// restoreSequence creates the sequence next, which continues q of the backup. The caller reserves its ID.
+func (b Backup) restoreSequence(tx *txn.Tx, s *Schema, from *Root, q *Sequence, next Sequence) (created *Sequence, _ *Schema, err error) {
+	next.Number = 0
+	if created, s, err = s.CreateSequence(tx, next); err != nil {
+		return nil, nil, err
+	}
+	if state := b.get(from.SequenceKey(q)); state != nil {
+		err = tx.Put(s.root.SequenceKey(created), state)
+	}
+	return created, s, err
 }
 
 // restoreSequences creates new sequences for the columns of a restored table, which continue those in the
@@ -207,17 +264,11 @@ func (b Backup) restoreSequences(tx *txn.Tx, s *Schema, from *Root, t *Table) (*
 		}
 		q := all[at]
 		next := *q
-		next.Number, next.Namespace = 0, t.Namespace
+		next.Namespace = t.Namespace
 		for n := 1; s.IsNameTaken(next.QualifiedName()); n++ {
 			next.Name = q.Name + strconv.Itoa(n)
 		}
-		created, schema, err := s.CreateSequence(tx, next)
-		if err != nil {
-			return nil, err
-		}
-		if state := b.get(from.SequenceKey(q)); state != nil {
-			err = tx.Put(schema.root.SequenceKey(created), state)
-		}
+		created, schema, err := b.restoreSequence(tx, s, from, q, next)
 		if err != nil {
 			return nil, err
 		}
