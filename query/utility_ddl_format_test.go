@@ -46,3 +46,47 @@ func TestDefinitionsWaitForFormat5(t *testing.T) {
 		}
 	})
 }
+
+// A definition waits for what it binds to, also in the functions that it calls, and for nothing else.
+func TestBoundDefinitionsWaitForTheirFormat(t *testing.T) {
+	setup := succeeding(
+		"create table t (a int primary key, b text, c char(3), n inet)", "create domain d as int",
+		"create function inlined(n int) returns int language sql immutable as 'select upper(int4range(0, n))'",
+		"create function outer_one(n int) returns int language sql immutable as 'select 1; select inlined(n)'",
+		"create function declared(n int) returns int language plpgsql immutable as 'declare m money; begin return n; end'",
+		"create function called(n int) returns int language plpgsql immutable as 'begin return outer_one(n); end'",
+		"create function any_type(anyelement) returns bool language sql as 'select isempty(int4range(1, 1))'",
+		"create function fired() returns trigger language plpgsql as 'begin perform int4pl(1, 2); return new; end'",
+		"create function plain(n int) returns int language sql immutable as 'select n'", "create view calls_plain as select plain(1)",
+		"create function isempty(text) returns bool language sql immutable as 'select true'",
+	)
+	allowed := succeeding(
+		"create view own_function as select isempty(b), 1 + n from t", "create view by_key as select a, b, max(c) from t group by a",
+		"create table copied as select upper(int4range(0, a)) from t", "create function bound(n int) returns int return plain(n)",
+		"create or replace function declared(n int) returns int language plpgsql immutable as 'declare m money := 1; begin return n; end'",
+	)
+	waiting := []string{
+		"create index on t (inlined(a))", "create index concurrently on t (a) where outer_one(a) > 0", "alter table t add check (declared(a) > 0)",
+		"alter table t add g int generated always as (called(a)) stored", "alter table t alter a set default inlined(1)", "alter domain d add check (inlined(value) > 0)",
+		"create view polymorphic as select any_type(a) from t", "create view address as select ctid::text c from t",
+		"create view root as select pg_partition_root('t')::text", "create materialized view m as select row_security_active('t')",
+		"create view summed as select count(*) from t having range_agg(null::int4range) is null",
+		"create function standard(n int) returns int return int4pl(n, 1)", "create function with_default(n int default inlined(1)) returns int return n",
+		"create function takes(money) returns int language sql as 'select 1'", "create trigger g before insert on t for each row execute function fired()",
+		"create or replace function plain(n int) returns int language sql immutable as 'select inlined(n)'",
+	}
+	virtualtime.Test(t, func(t *testing.T) {
+		w := bootWith(t, 1, 2, func(o *cluster.Options) { o.Format = 4 })
+		s := w.engines[0].Session()
+		defer s.Close(t.Context())
+		play(t, s, append(setup, allowed...))
+		for _, sql := range waiting {
+			_, err := s.Run(t.Context(), sql)
+			assert.ErrorContains(t, err, "upgrade", sql)
+		}
+		play(t, s, []step{{"begin", nil}, {waiting[0], []string{"!0A000"}}, {"rollback", nil}})
+		w.raiseFormat(t, 5)
+		play(t, s, succeeding(waiting...))
+		play(t, s, succeeding("create view by_key_again as select a, b from t group by a"))
+	})
+}

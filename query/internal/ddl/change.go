@@ -72,7 +72,7 @@ func (ch *Change) Run(ctx context.Context) (tag string, filled int, err error) {
 			return "", 0, err
 		}
 	}
-	if err = ch.requireCallFormat(ch.node); err == nil {
+	if err = ch.requireClauseFormat(ch.node); err == nil {
 		filled, err = ch.dispatch(ctx, tag)
 	}
 	if errors.Is(err, errInherited) {
@@ -141,17 +141,20 @@ func (ch *Change) prepareSchemaChange(ctx context.Context, tx *txn.Tx, schema *c
 	return ch.Host.UnderSearchPath(schema), nil
 }
 
-// withPreparation returns fn preceded by prepareSchemaChange.
+// withPreparation returns fn between prepareSchemaChange and requireDefinitionFormat.
 func (ch *Change) withPreparation(ctx context.Context, fn catalogcache.ChangeFunc) catalogcache.ChangeFunc {
 	return func(tx *txn.Tx, schema *catalog.Schema) error {
 		schema, err := ch.prepareSchemaChange(ctx, tx, schema)
 		if err == nil {
 			err = ch.requireBlockForRelatives(schema)
 		}
+		if err == nil {
+			err = fn(tx, schema)
+		}
 		if err != nil {
 			return err
 		}
-		return fn(tx, schema)
+		return ch.requireDefinitionFormat(ctx, tx, schema)
 	}
 }
 

@@ -1,7 +1,6 @@
 package ddl
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,12 +9,10 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/opclass"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/plexec"
-	"github.com/phantomdb/phantomdb/query/internal/released"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -87,24 +84,6 @@ func (ch *Change) requireDomainArrayFormat(schema *catalog.Schema) error {
 // lacksKind reports whether some nodes may not know a kind.
 func (ch *Change) lacksKind(k value.Kind) bool { return k.Info().Format > ch.Runner.Format() }
 
-// kindNamedBy returns the built-in kind that a part of a syntax tree names, Null if there is none.
-func kindNamedBy(n any) value.Kind {
-	switch n := n.(type) {
-	case *pgquery.SQLValueFunction:
-		if n.Op == pgquery.SQLValueFunctionOp_SVFOP_CURRENT_TIME || n.Op == pgquery.SQLValueFunctionOp_SVFOP_CURRENT_TIME_N {
-			return value.TimeTZ
-		}
-	case *pgquery.TypeName:
-		namespace, name := parse.QualifiedName(n.Names)
-		for k := range value.Kinds() {
-			if k.Info().Name == name && k.Info().Extension == "" && cmp.Or(namespace, system.Catalog) == system.Catalog {
-				return k
-			}
-		}
-	}
-	return value.Null
-}
-
 // requireViewFormat refuses a view, or a materialized one, whose query some nodes could not bind. It accepts a table.
 func (ch *Change) requireViewFormat(schema *catalog.Schema, t *catalog.Table) error {
 	if t.View == nil || ch.Runner.SupportsFormat(meta.FormatWholeTypes) {
@@ -139,30 +118,14 @@ func (ch *Change) keepFormerTypes(t *catalog.Table) {
 	}
 }
 
-// requireCallFormat refuses DDL that would store a type or the call of a function that some nodes lack. In format 1 only defaults can be stored,
-// which requireDefaultFormat checks.
-func (ch *Change) requireCallFormat(statement *pgquery.Node) error {
-	format := max(ch.Runner.Format(), 2)
-	if format >= meta.Format {
+// requireClauseFormat refuses a statement with a clause that some nodes would ignore.
+func (ch *Change) requireClauseFormat(statement *pgquery.Node) (err error) {
+	if ch.Runner.SupportsFormat(meta.FormatRegistry) {
 		return nil
 	}
-	var err error
-	var folded *pgquery.FuncCall // the constant pattern of SIMILAR TO, which all nodes translate
-	isVariable := func(n *pgquery.Node) bool { return cmp.Or(n.GetTypeCast().GetArg(), n).GetAConst() == nil }
 	parse.Walk(statement.ProtoReflect(), func(n any) bool {
-		if x, ok := n.(*pgquery.A_Expr); ok && x.Kind == pgquery.A_Expr_Kind_AEXPR_SIMILAR && !slices.ContainsFunc(x.Rexpr.GetFuncCall().GetArgs(), isVariable) {
-			folded = x.Rexpr.GetFuncCall()
-		}
 		if what := clauseOfFormat5(n); what != "" {
 			err = runner.ErrBeforeUpgrade(what+" is", "Nodes of the old version would ignore it.")
-		}
-		if k := kindNamedBy(n); ch.lacksKind(k) {
-			err = runner.ErrBeforeUpgrade("type "+k.String()+" in a definition is", "Nodes of the old version do not have it. A type of your own with this name needs its schema.")
-		}
-		if f, ok := n.(*pgquery.FuncCall); ok && f != folded {
-			if namespace, name := parse.QualifiedName(f.Funcname); (namespace == "" || namespace == system.Catalog) && lacksFunction(format, name) {
-				err = runner.ErrBeforeUpgrade(name+" in a definition is", "Nodes of the old version do not have the function.")
-			}
 		}
 		return err == nil
 	})
@@ -211,16 +174,4 @@ func clauseOfFormat5(n any) string {
 		}
 	}
 	return ""
-}
-
-// lacksFunction reports whether a built-in scalar function is newer than a cluster format, with all its overloads.
-func lacksFunction(format uint64, name string) bool {
-	if name == "has_function_privilege" { // the binder expands it, so package released does not list it
-		return format < meta.FormatFunctionOptions
-	}
-	if name == plan.TriggerDepth.Name {
-		return format < meta.FormatStoredSQL
-	}
-	overloads := function.Scalars(name)
-	return len(overloads) > 0 && !slices.ContainsFunc(overloads, func(f *function.Scalar) bool { return released.Since(f.Wire()) <= format })
 }

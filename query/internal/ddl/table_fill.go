@@ -35,6 +35,9 @@ func (ch *Change) fillInTransaction(ctx context.Context, hasRows bool, fill func
 		if err == nil {
 			err = fill(schema, f.insert)
 		}
+		if err == nil {
+			err = ch.requireDefinitionFormat(ctx, ch.Host.Tx(), schema)
+		}
 		if err == nil && f.load != nil {
 			ch.Host.KeepLoad(f.load)
 			f.load = nil

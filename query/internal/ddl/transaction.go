@@ -43,6 +43,9 @@ func (ch *Change) changeSchemaInBlock(ctx context.Context) error {
 		err = ch.catalogChange(ctx)(ch.Host.Tx(), schema)
 	}
 	if err == nil {
+		err = ch.requireDefinitionFormat(ctx, ch.Host.Tx(), schema)
+	}
+	if err == nil {
 		err = ch.changeRelatives(ctx, schema)
 	}
 	if err != nil {

@@ -7,4 +7,7 @@
 // release adds the file, and from then on a new part needs a higher meta.Format:
 //
 //	go test ./query/exec -run TestWireFormat -describe ../internal/released/5.txt
+//
+// Stored SQL can also name what only the client's node evaluates: the functions of the system catalog. catalog.txt has
+// them with their first formats, and each release appends its own.
 package released

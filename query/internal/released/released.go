@@ -4,6 +4,7 @@ import (
 	"embed"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 )
@@ -23,6 +24,7 @@ var loadList = sync.OnceValue(func() *list {
 	for format := uint64(1); ; format++ {
 		text, err := files.ReadFile(fmt.Sprintf("%d.txt", format))
 		if err != nil {
+			l.addCatalog()
 			return l
 		}
 		l.latest = format
@@ -34,6 +36,18 @@ var loadList = sync.OnceValue(func() *list {
 		}
 	}
 })
+
+// addCatalog adds a line "function NAME" for each function of catalog.txt. They are in no plan that is sent, so Lines leaves them out.
+func (l *list) addCatalog() {
+	text, _ := files.ReadFile("catalog.txt") // it is embedded
+	for line := range strings.Lines(string(text)) {
+		format, name, _ := strings.Cut(strings.TrimSpace(line), " ")
+		l.since["function "+name], _ = strconv.ParseUint(format, 10, 64)
+	}
+}
+
+// Latest returns the format of the latest release.
+func Latest() uint64 { return loadList().latest }
 
 // Since returns the cluster format whose embedded list first has a line. For a line that no list has, it returns the
 // format after the latest released one.
