@@ -70,7 +70,7 @@ func TestBoundDefinitionsWaitForTheirFormat(t *testing.T) {
 		"alter table t add g int generated always as (called(a)) stored", "alter table t alter a set default inlined(1)", "alter domain d add check (inlined(value) > 0)",
 		"create view polymorphic as select any_type(a) from t", "create view address as select ctid::text c from t",
 		"create view root as select pg_partition_root('t')::text", "create materialized view m as select row_security_active('t')",
-		"create view summed as select count(*) from t having range_agg(null::int4range) is null",
+		"create view folded as select null::point::text", "create view summed as select count(*) from t having range_agg(null::int4range) is null",
 		"create function standard(n int) returns int return int4pl(n, 1)", "create function with_default(n int default inlined(1)) returns int return n",
 		"create function takes(money) returns int language sql as 'select 1'", "create trigger g before insert on t for each row execute function fired()",
 		"create or replace function plain(n int) returns int language sql immutable as 'select inlined(n)'",

@@ -73,6 +73,10 @@ func (c *formatChecker) statement(s *boundStatement, sql string) {
 		if f, ok := n.(*pgquery.FuncCall); ok && s.calls[f].candidate == nil && storedsql.PinOf(f) == 0 {
 			c.unlistedFunction(functionName(f))
 		}
+		if name, ok := n.(*pgquery.TypeName); ok { // the plan lacks the type of a folded constant
+			t, _ := s.wholeTypeName(name)
+			c.valueType(t)
+		}
 		return true
 	})
 	for _, n := range s.needs {
