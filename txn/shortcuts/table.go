@@ -28,6 +28,7 @@ var Table = []Shortcut{
 	{"BulkLoad", "transactional writes", "RowsPerWrite", "BenchmarkBulkLoad/write=ordered allocs/op"},
 	{"BlockSample", "reading all rows, for ANALYZE", "", "TestAnalyzeReadsSampleOfBlocks"},
 	{"Pruning", "all partitions, and the routing of each row", "maxKeys maxListedRows", "TestOnePartitionCostsTheSameAmongMany"},
+	{"PartialUnion", "gathering the rows of partitions, or of a UNION ALL, for an aggregate", "", "TestPartitionsAggregateTheirOwnRows"},
 	{"ColumnScan", "whole rows for DDL", "firstBatch maxColumnPageBytes", "TestColumnScanReadsFewWholeRows"},
 	{"Attachments", "rewriting and scanning large values with their row", "minOutOfLineBytes", "TestUpdateLeavesLargeValuesAlone"},
 	{"CarriedValues", "reading the large values that an UPDATE or DELETE does not look at", "", "TestChangesDoNotReadCarriedValues"},

@@ -122,6 +122,8 @@ var features = []feature{{
 		"merge into parts p using (values ({size})) s (k) on p.k = s.k when matched then update set k = 40, tag = null when not matched then insert (k) values (s.k)",
 		"update {|only} base set v = v + 1 where id {=|<} {size} returning *",
 		"select distinct id{|, v} from {|only} base where id {=|<} {size}",
+		"select id, count(*), {sum|avg|bit_or}(v) from {|only} base where id < {size} group by id",
+		"select v, count(id), {min|avg|bit_or}(id) from (select id, v from parts where k < {size} union all select id, v + 1 from base) u group by v",
 	},
 	finalQueries: []string{"select tableoid::regclass::text, * from parts", "select * from base"},
 }, {

@@ -1,13 +1,18 @@
 package plan
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/phantomdb/phantomdb/query/internal/shortcut"
+)
 
 // aggregateUnion computes partial aggregates in each branch of a UNION ALL, so that the rows of partitions stay on their nodes. It returns
 // nil for other inputs, and for aggregates that fragments cannot compute in part.
 func (d *distributor) aggregateUnion(r *Aggregate) Rel {
-	if !isProjectedUnion(r.Input) || slices.ContainsFunc(r.Aggs, func(a Aggregation) bool {
+	needsAllRows := func(a Aggregation) bool {
 		return a.partialColumns() == 0 || needsSession(a.Filter) || slices.ContainsFunc(a.Args, needsSession)
-	}) {
+	}
+	if !isProjectedUnion(r.Input) || !shortcut.PartialUnion.Take(!slices.ContainsFunc(r.Aggs, needsAllRows)) {
 		return nil
 	}
 	final := &Final{*r, d.newPartialColumns(r.Aggs)}

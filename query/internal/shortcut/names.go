@@ -17,6 +17,7 @@ const (
 	BulkLoad      id = "BulkLoad"
 	BlockSample   id = "BlockSample"
 	Pruning       id = "Pruning"
+	PartialUnion  id = "PartialUnion"
 	ColumnScan    id = "ColumnScan"
 	Attachments   id = "Attachments"
 	CarriedValues id = "CarriedValues"
