@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/internal/numeric"
+	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -29,6 +30,8 @@ func newState(r *run, a *compiledAggregate) aggregateState {
 			return &sumState{aggregateInput: in, mean: name == "avg"}
 		case name == "min" || name == "max":
 			return &minMaxState{aggregateInput: in, isMin: name == "min", best: batch.Vector{Kind: a.kind}}
+		case plan.IsAnyValue(a.Aggregation):
+			return &anyValueState{minMaxState: minMaxState{aggregateInput: in, best: batch.Vector{Kind: a.kind}}}
 		case name == "bool_and" || name == "bool_or": // false < true
 			return &minMaxState{aggregateInput: in, isMin: name == "bool_and", best: batch.Vector{Kind: a.kind}}
 		}
@@ -445,6 +448,43 @@ func (s *minMaxState) result(v *batch.Vector) error {
 		}
 	}
 	return nil
+}
+
+// An anyValueState is plan.AnyValue: the maximum of the first row of each group.
+type anyValueState struct {
+	minMaxState
+	hasRow []bool
+	first  []int32 // a buffer
+}
+
+func (s *anyValueState) grow(n int) {
+	s.hasRow = batch.Resize(s.hasRow, n)
+	s.minMaxState.grow(n)
+}
+
+func (s *anyValueState) clear() bool {
+	s.hasRow = s.hasRow[:0]
+	return s.minMaxState.clear()
+}
+
+func (s *anyValueState) add(r *run, b *batch.Batch, rows, groups []int32) error {
+	return s.minMaxState.add(r, b, s.firstRows(rows, groups), groups)
+}
+
+// merge also takes the partial states that are null.
+func (s *anyValueState) merge(v []*batch.Vector, rows, groups []int32) error {
+	return s.minMaxState.merge(v, nonNull(s.firstRows(rows, groups), v[0]), groups)
+}
+
+// firstRows returns the rows that begin a group.
+func (s *anyValueState) firstRows(rows, groups []int32) []int32 {
+	s.first = s.first[:0]
+	for _, i := range rows {
+		if g := groups[i]; !s.hasRow[g] {
+			s.hasRow[g], s.first = true, append(s.first, i)
+		}
+	}
+	return s.first
 }
 
 // A genericState runs any other aggregate, one value at a time.

@@ -262,6 +262,9 @@ func (g *groupTable) add(i int, b *batch.Batch, rows []int32) error {
 		for _, at := range from {
 			g.args = append(g.args, b.Columns[at])
 		}
+		if plan.IsAnyValue(s.common().Aggregation) {
+			return s.merge(g.args, rows, g.rowGroups)
+		}
 		return s.merge(g.args, nonNull(rows, g.args[0]), g.rowGroups)
 	}
 	if err := s.add(g.r, b, rows, g.rowGroups); err != nil {

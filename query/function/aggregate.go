@@ -83,6 +83,7 @@ var aggregates = func() map[string][]*Aggregate {
 	}
 	add("bool_and", kind{value.Bool}, value.Bool, func() State { return &minMax{sign: -1} })
 	add("bool_or", kind{value.Bool}, value.Bool, func() State { return &minMax{sign: 1} })
+	add("any value", kind{value.Null}, value.Null, func() State { return new(anyValue) })
 	add("string_agg", kind{text, text}, text, func() State { return &stringAgg{kind: text} })
 	add("string_agg", kind{value.Bytea, value.Bytea}, value.Bytea, func() State { return &stringAgg{kind: value.Bytea} })
 	add("array_agg", kind{value.Array}, value.Array, func() State { return new(arrayAgg) })
@@ -248,6 +249,21 @@ func (e *minMax) Add(a []value.Value) error {
 }
 
 func (e *minMax) Result() (value.Value, error) { return e.best, nil }
+
+// An anyValue keeps the value of the first row. Unlike other states it also gets nulls: see plan.AnyValue.
+type anyValue struct {
+	first  value.Value
+	hasRow bool
+}
+
+func (s *anyValue) Add(a []value.Value) error {
+	if !s.hasRow {
+		s.first, s.hasRow = a[0], true
+	}
+	return nil
+}
+
+func (s *anyValue) Result() (value.Value, error) { return s.first, nil }
 
 var bitAggregates = map[string]func(a, b int64) int64{
 	"bit_and": func(a, b int64) int64 { return a & b },

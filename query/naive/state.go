@@ -34,7 +34,7 @@ func (s *state) add(e *evaluator) error {
 			return err
 		}
 	}
-	if slices.ContainsFunc(args, value.Value.IsNull) {
+	if slices.ContainsFunc(args, value.Value.IsNull) && !plan.IsAnyValue(s.agg) {
 		return nil
 	}
 	if s.agg.Distinct {

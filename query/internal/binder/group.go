@@ -13,7 +13,7 @@ import (
 // Grouping is bound in two passes, as in PostgreSQL's parseCheckAggregates. The select list, HAVING and ORDER BY are first
 // bound against the rows of FROM, and each aggregate call becomes a reference to a new column. Only then is it known
 // whether the query is grouped. The second pass replaces each subexpression that equals a GROUP BY expression by its
-// grouping column. Any column of FROM that remains is an error.
+// grouping column. A column of FROM that remains is an error, unless the primary key of its table is grouped.
 
 // groups collects the GROUP BY expressions, aggregates and window functions of a query while it is bound.
 type groups struct {
@@ -111,7 +111,13 @@ func (g *groups) aggregate(rel plan.Rel, s *scope, having *plan.Expr, exprs []*p
 			if null := g.nullIfAbsent(e); null != nil {
 				return null
 			}
-			if e.Op == plan.Column && (isOwnColumn(s, e.ID) || g.generated.Has(e.ID)) && !slices.Contains(agg.Group, e.ID) && ungrouped == nil {
+			if e.Op != plan.Column || slices.Contains(agg.Group, e.ID) {
+				return e
+			}
+			if id := g.dependentColumn(agg, s, e.ID); id != 0 {
+				return &plan.Expr{Op: plan.Column, Type: e.Type, ID: id, At: e.At}
+			}
+			if (isOwnColumn(s, e.ID) || g.generated.Has(e.ID)) && ungrouped == nil {
 				ungrouped = e
 			}
 			return e
@@ -148,8 +154,7 @@ func (g *groups) aggregate(rel plan.Rel, s *scope, having *plan.Expr, exprs []*p
 	return out, nil
 }
 
-// newAggregate returns the Aggregate operator over rel, and the column of each GROUP BY expression. If a table's
-// whole primary key is grouped, it also groups by that table's other columns.
+// newAggregate returns the Aggregate operator over rel, and the column of each GROUP BY expression.
 func (g *groups) newAggregate(rel plan.Rel, s *scope) (*plan.Aggregate, []plan.ID) {
 	b := g.binder
 	projection := &plan.Project{Input: rel}
@@ -175,17 +180,26 @@ func (g *groups) newAggregate(rel plan.Rel, s *scope) (*plan.Aggregate, []plan.I
 	if agg.Input = rel; computed {
 		agg.Input = projection
 	}
-	// The primary key determines all columns of a table, so they need not be in GROUP BY.
-	for _, src := range s.sources {
-		if src.table != nil && !slices.ContainsFunc(src.table.Key, func(i int) bool { return !slices.Contains(agg.Group, src.columns[i].id) }) {
-			for _, c := range src.columns {
-				if !slices.Contains(agg.Group, c.id) {
-					agg.Group = append(agg.Group, c.id)
-				}
-			}
+	return agg, ids
+}
+
+// dependentColumn returns the output of agg for a column of a table whose primary key is grouped, and adds it at the first use. It returns 0
+// for other columns.
+func (g *groups) dependentColumn(agg *plan.Aggregate, s *scope, id plan.ID) plan.ID {
+	for i := range agg.Aggs {
+		if a := &agg.Aggs[i]; plan.IsAnyValue(a) && a.Args[0].ID == id {
+			return a.ID
 		}
 	}
-	return agg, ids
+	for _, src := range s.sources {
+		i := slices.IndexFunc(src.columns, func(c namedColumn) bool { return c.id == id })
+		if i >= 0 && src.hasPrimaryKeyIn(agg.Group) {
+			a := plan.AnyValue(g.binder.newID(), plan.ColumnRef(id, src.columns[i].typ), src.isUniqueOn(agg.Group))
+			agg.Aggs = append(agg.Aggs, a)
+			return a.ID
+		}
+	}
+	return 0
 }
 
 // isOwnColumn reports whether a column belongs to the query itself and not to an outer one.

@@ -179,19 +179,21 @@ func noteProjection(p *plan.Project, sources []*source) {
 	}
 }
 
-// presenceMarker returns a column that is null if an outer join has added the source's row: the primary key, or else a constant that it
+// presenceMarker returns a column that is null if an outer join has added the source's row: one that is never null, or else a constant that it
 // adds to the join's input, and to the source as a hidden column.
 //
 // The row's own columns cannot tell: a stored row can consist of nulls, and its whole-row value is then a record of nulls
 // and not null.
 func (b *binder) presenceMarker(s *scope, src *source, at int) (*plan.Expr, error) {
-	if src.table != nil && src.table.HasPrimaryKey() {
-		key := src.columns[src.table.Key[0]]
-		return plan.ColumnRef(key.id, key.typ), nil
+	if c := src.neverNullColumn(); c != nil {
+		return plan.ColumnRef(c.id, c.typ), nil
 	}
 	side := src.outerJoin
 	for ; s != nil && side.marker == 0; s = s.outer {
-		if s.place == "RETURNING" { // the operators between the join and the clause are complete
+		switch { // in RETURNING the operators between the join and the clause are complete
+		case s.place == "RETURNING" && src.table != nil:
+			return src.identity()[0], nil
+		case s.place == "RETURNING":
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a whole row of an outer join is not supported in RETURNING").At(at)
 		}
 	}

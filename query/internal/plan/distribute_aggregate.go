@@ -47,7 +47,7 @@ func (a *Aggregation) partialColumns() int {
 		return 0
 	}
 	switch a.Func.Name {
-	case "count", "sum", "min", "max", "bool_and", "bool_or":
+	case "count", "sum", "min", "max", "bool_and", "bool_or", anyValueName:
 		return 1
 	// The mean of means is wrong for buckets of different sizes, so avg sends a sum and a count.
 	case "avg":

@@ -377,7 +377,7 @@ func (d *distributor) pagesOf(path *orderPath, m keyMatch) *Pages {
 func KeysInOrder(s *Scan, key []int, keys []Key) (n int) {
 	for ; n < min(len(key), len(keys)); n++ {
 		k, column := &keys[n], key[n]
-		if k.Expr.Op != Column || k.Expr.ID != s.Columns[column] || k.Desc != keys[0].Desc || k.First != k.Desc && !s.Table.Columns[column].NotNull {
+		if k.Expr.Op != Column || k.Expr.ID != s.Columns[column] || k.Desc != keys[0].Desc || (k.First != k.Desc && !s.isNeverNull(column)) {
 			break
 		}
 	}

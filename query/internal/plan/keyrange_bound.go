@@ -154,7 +154,7 @@ func (f *boundFinder) truth(c, x *Expr, is bool) (column int, r Restriction) {
 
 // nullTest recognizes the operand of x, an IS NULL. test is Less for its negation.
 func (f *boundFinder) nullTest(c, x *Expr, test Test) (column int, r Restriction) {
-	if column = f.column(x.Args[0]); column < 0 || test == Less && f.scan.Table.Columns[column].NotNull {
+	if column = f.column(x.Args[0]); column < 0 || (test == Less && f.scan.isNeverNull(column)) {
 		return -1, r
 	}
 	return column, f.only(c, KeyBound{Test: test, Value: &Expr{Op: Constant, Type: f.typeOf(column)}, Nulls: true})

@@ -94,6 +94,7 @@ type Aggregation struct {
 	Order    []Key // the ORDER BY clause, if the result depends on the order
 
 	testsExistence bool // it is count(*), and only matters as 0 or more
+	isDetermined   bool // see AnyValue
 }
 
 // Type returns the type of the column.

@@ -76,31 +76,13 @@ func (r *Join) isRedundant(need ColumnSet) bool {
 	return isUniqueOn(r.Right, determinedColumns(nil, Conjuncts(r.On), OutputSet(r.Right)), false)
 }
 
-// minimalGroup returns the grouping columns without those that are not needed and that others determine. The primary
-// key determines all columns of a table.
+// minimalGroup returns the grouping columns without those that are not needed and that others determine.
 func (r *Aggregate) minimalGroup(need ColumnSet) []ID {
 	if newColumnSet(r.Group).isSubsetOf(need) {
 		return r.Group
 	}
-	var determined ColumnSet
-	group := newColumnSet(r.Group)
-	var visit func(Rel)
-	visit = func(in Rel) {
-		s, ok := in.(*Scan)
-		for _, below := range in.Inputs() {
-			visit(below)
-		}
-		if !ok || slices.ContainsFunc(s.Table.Key, func(i int) bool { return !group.Has(s.Columns[i]) }) {
-			return
-		}
-		for i, id := range s.Columns {
-			if id != 0 && !need.Has(id) && !slices.Contains(s.Table.Key, i) {
-				determined.Add(id)
-			}
-		}
-	}
-	visit(r.Input)
-	return slices.DeleteFunc(slices.Clone(r.Group), determined.Has)
+	dependent := dependentColumns(r.Input, newColumnSet(r.Group))
+	return slices.DeleteFunc(slices.Clone(r.Group), func(id ID) bool { return dependent.Has(id) && !need.Has(id) })
 }
 
 // requiredColumns returns needed and the columns that the operator's expressions refer to.

@@ -272,6 +272,17 @@ func (o *optimizer) aggregate(r *Aggregate) Rel {
 			c.Group = append(c.Group, id)
 		}
 	}
+	// A column that the others determine splits no group. As a grouping column it lets conditions and orders pass to its table.
+	c.Aggs = slices.DeleteFunc(c.Aggs, func(a Aggregation) bool {
+		if !a.isDetermined || a.Args[0].Op != Column || !inputColumns.Has(a.Args[0].ID) {
+			return false
+		}
+		if !slices.Contains(c.Group, a.Args[0].ID) {
+			c.Group = append(c.Group, a.Args[0].ID)
+		}
+		o.aliases[a.ID] = a.Args[0].ID
+		return true
+	})
 	for i := range c.Aggs {
 		if f := c.Aggs[i].Filter; f != nil && IsBoolConstant(f, true) {
 			c.Aggs[i].Filter = nil

@@ -1,10 +1,17 @@
 package plan
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/phantomdb/phantomdb/query/value"
+)
 
 // These functions derive keys, functional dependencies and NOT NULL properties from the schema and the plan, never from
 // statistics. Rewrites depend on them for correctness: removing DISTINCT or a left join, or joining a scalar subquery. So
 // false and the empty set mean "not proven".
+//
+// Only a Scan reads such facts from a definition. It shows the rows that one table stores, for which the table's constraints hold. A parent
+// with its children is a Set, which has no key and no NOT NULL column. The index of a deferrable constraint is not Unique.
 
 // isUniqueOn reports whether an operator returns at most one row for given values of some columns. nulls is true if
 // these values may be null, in which case unique indexes on nullable columns do not count.
@@ -49,11 +56,36 @@ func (r *Scan) isUniqueOn(given ColumnSet, nulls bool) bool {
 		return true
 	}
 	for _, x := range r.Table.Indexes {
-		if x.Unique && !x.Filling && !x.Computes() && !slices.ContainsFunc(x.Columns, func(i int) bool { return missing(i) || nulls && !r.Table.Columns[i].NotNull }) {
+		if x.Unique && !x.Filling && !x.Computes() && !slices.ContainsFunc(x.Columns, func(i int) bool { return missing(i) || (nulls && !r.isNeverNull(i)) }) {
 			return true
 		}
 	}
 	return false
+}
+
+// isNeverNull reports whether no row has a null in the column at a position.
+func (r *Scan) isNeverNull(column int) bool { return r.Table.Columns[column].NotNull }
+
+// dependentColumns returns the columns below an operator that belong to a table whose primary key is given, apart from that key. An outer
+// join keeps this dependency, because it makes all columns of a table null. A set operation does not.
+func dependentColumns(r Rel, given ColumnSet) (dependent ColumnSet) {
+	switch r := r.(type) {
+	case *Scan:
+		if slices.ContainsFunc(r.Table.Key, func(i int) bool { return !given.Has(r.Columns[i]) }) {
+			return nil
+		}
+		for i, id := range r.Columns {
+			if id != 0 && !slices.Contains(r.Table.Key, i) {
+				dependent.Add(id)
+			}
+		}
+	case *Set, *Recursive:
+	default:
+		for _, in := range r.Inputs() {
+			dependent.addAll(dependentColumns(in, given))
+		}
+	}
+	return dependent
 }
 
 // isUniqueOn reports whether the join returns at most one row for fixed values of the given columns.
@@ -73,11 +105,12 @@ func (r *Join) isUniqueOn(given ColumnSet, nulls bool) bool {
 		return isUniqueOn(second, determinedColumns(unionOf(given, OutputSet(first)), on, OutputSet(second)), nulls)
 	}
 	deep, other := r.Left, r.Right
-	if r.Kind == Inner && height(deep) < height(other) {
+	isSymmetric := r.Kind == Inner && !r.Lateral // what holds for a lateral side holds only within one left row
+	if isSymmetric && height(deep) < height(other) {
 		deep, other = other, deep
 	}
 	// The deeper side is visited once, or nested joins would take exponential time. More given columns cannot make it less unique.
-	if r.Kind == Inner && isUniqueOn(other, given, nulls) {
+	if isSymmetric && isUniqueOn(other, given, nulls) {
 		return follows(other, deep)
 	}
 	return isUniqueOn(deep, given, nulls) && follows(deep, other)
@@ -105,7 +138,8 @@ func determinedColumns(given ColumnSet, conds []*Expr, own ColumnSet) ColumnSet 
 				if a.Op != Column || given.Has(a.ID) || !own.Has(a.ID) {
 					continue
 				}
-				if refs := ExprColumns(c.Args[1-i]).intersect(own); refs.isSubsetOf(given) {
+				other := c.Args[1-i]
+				if refs := ExprColumns(other).intersect(own); refs.isSubsetOf(given) && keepsEquality(other, refs) {
 					given.Add(a.ID)
 					changed = true
 				}
@@ -115,12 +149,31 @@ func determinedColumns(given ColumnSet, conds []*Expr, own ColumnSet) ColumnSet 
 	return given
 }
 
+// keepsEquality reports whether an expression has equal results for equal values of some columns. Equal values of a type such as numeric
+// or citext can differ in a way that a function or a cast shows.
+func keepsEquality(e *Expr, columns ColumnSet) bool {
+	keeps := true
+	if e.Op != Column {
+		e.Walk(func(e *Expr) bool {
+			showsDifference := e.Op == Column && columns.Has(e.ID) && !hasIdenticalEquals(e.Type)
+			keeps = keeps && !showsDifference && (e.Sub == nil || !OuterColumns(e.Sub).Intersects(columns))
+			return keeps
+		})
+	}
+	return keeps
+}
+
+// hasIdenticalEquals reports whether equal values of a type are identical.
+func hasIdenticalEquals(t value.Type) bool {
+	return !t.Contains(func(k value.Kind) bool { return !k.Exact() })
+}
+
 // notNullColumns returns the columns of an operator that are never null.
 func notNullColumns(r Rel) (s ColumnSet) {
 	switch r := r.(type) {
 	case *Scan:
 		for i, id := range r.Columns {
-			if id != 0 && r.Table.Columns[i].NotNull {
+			if id != 0 && r.isNeverNull(i) {
 				s.Add(id)
 			}
 		}
