@@ -304,6 +304,16 @@ func storageKey(t *catalog.Table, index uint16, values []value.Value) string {
 // referencedKey returns the storage key in the referenced table for values of the referencing columns. It is empty if
 // the table can have no such key.
 func (c *foreignKeyCheck) referencedKey(values []value.Value) string {
+	key := c.referencedValues(values)
+	if key == nil {
+		return ""
+	}
+	return storageKey(c.referenced, c.Index, spreadColumns(c.referenced, c.Referenced, key))
+}
+
+// referencedValues returns the values of the referenced columns that equal those of the referencing ones, nil if there are none. They
+// decide both the partition and the key in it.
+func (c *foreignKeyCheck) referencedValues(values []value.Value) []value.Value {
 	key := make([]value.Value, len(values))
 	for i, v := range values {
 		if c.ignoresBlanks(i) {
@@ -311,10 +321,10 @@ func (c *foreignKeyCheck) referencedKey(values []value.Value) string {
 		}
 		var ok bool
 		if key[i], ok = convertExactly(v, c.referenced.Columns[c.Referenced[i]].Type.Kind); !ok {
-			return ""
+			return nil
 		}
 	}
-	return storageKey(c.referenced, c.Index, spreadColumns(c.referenced, c.Referenced, key))
+	return key
 }
 
 // referencedRow is referencedKey for a new reference.

@@ -16,21 +16,27 @@ func declared(r catalog.Referrer) *catalog.ForeignKey {
 }
 
 // routeReference returns a foreign key as one to the table that stores what a row refers to. If no partition could, that is the partitioned
-// table, which has no rows.
+// table, which has no rows. So it is if the key depends on the time zone: see keepMissingInZone.
 func routeReference(s *catalog.Schema, r catalog.Referrer, row []value.Value) catalog.Referrer {
-	parent := s.Table(r.References)
+	c := foreignKeyCheck{Referrer: r, referenced: s.Table(r.References)}
+	if !c.referenced.IsPartitioned() || c.dependsOnZone() {
+		return r
+	}
+	return c.routed(s, pickColumns(row, r.Columns))
+}
+
+// routed is routeReference for values of the referencing columns whose times have been converted.
+func (c *foreignKeyCheck) routed(s *catalog.Schema, values []value.Value) catalog.Referrer {
+	r, parent := c.Referrer, c.referenced
 	if !parent.IsPartitioned() {
 		return r
 	}
-	key := spreadColumns(parent, r.Referenced, pickColumns(row, r.Columns))
-	for _, i := range r.Referenced {
-		var ok bool
-		if key[i], ok = convertExactly(key[i], parent.Columns[i].Type.Kind); !ok {
-			return r
-		}
+	key := c.referencedValues(values)
+	if key == nil {
+		return r
 	}
 	// A unique key has all parts of the partition keys, and these are columns, so nothing is computed.
-	if t, err := inheritance.Route(s, parent, rowwriter.PartitionKeys(context.Background(), parent, key)); err == nil {
+	if t, err := inheritance.Route(s, parent, rowwriter.PartitionKeys(context.Background(), parent, spreadColumns(parent, r.Referenced, key))); err == nil {
 		r, _ = r.ToPartition(parent, t)
 	}
 	return r

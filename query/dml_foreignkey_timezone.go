@@ -8,6 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/timezone"
 	"github.com/phantomdb/phantomdb/query/value"
+	"github.com/phantomdb/phantomdb/txn/lock"
 )
 
 // As in PostgreSQL, a timestamp or a date equals the timestamptz that it means in the session's time zone, at the time of the check. That
@@ -89,25 +90,37 @@ func (f *foreignKeys) referringKeys(c *foreignKeyCheck, keys []foreignKeyValue) 
 // looksUpInZone reports whether the referenced rows of a check depend on the time zone. foreignKeyValue.row then only tells its keys apart.
 func (c *foreignKeyCheck) looksUpInZone() bool { return c.event == keyReferenced && c.dependsOnZone() }
 
-// keepMissingInZone is keepMissingKeys for such a check.
+// keepMissingInZone is keepMissingKeys for such a check. The keys that equal one reference can be in different partitions.
 func (f *foreignKeys) keepMissingInZone(ctx context.Context, c *foreignKeyCheck) error {
-	candidates := &foreignKeyCheck{Referrer: c.Referrer, referenced: c.referenced, event: keyReferenced}
-	rows := make([][]string, len(c.keys))
+	type candidate struct {
+		check *foreignKeyCheck
+		row   string
+	}
+	var checks []*foreignKeyCheck // one for each table
+	candidates := make([][]candidate, len(c.keys))
 	for i, v := range c.keys {
 		for _, values := range f.equalKeys(v.values, c.referenced, c.Referenced) {
-			if row := f.referencedRow(c, values); row != "" {
-				rows[i] = append(rows[i], row)
-				candidates.add(foreignKeyValue{row: row})
+			r := c.routed(f.schema, values)
+			at := slices.IndexFunc(checks, func(o *foreignKeyCheck) bool { return o.References == r.References })
+			if at < 0 {
+				at, checks = len(checks), append(checks, &foreignKeyCheck{Referrer: r, referenced: f.schema.Table(r.References), event: keyReferenced})
+				if err := f.useTable(ctx, checks[at].referenced, lock.RowShare); err != nil {
+					return err
+				}
+			}
+			if row := f.referencedRow(checks[at], values); row != "" {
+				candidates[i] = append(candidates[i], candidate{checks[at], row})
+				checks[at].add(foreignKeyValue{row: row})
 			}
 		}
 	}
-	if err := f.keepMissingRows(ctx, candidates); err != nil {
+	if err := f.keepMissingRows(ctx, checks...); err != nil {
 		return err
 	}
 	keys := c.keys
 	c.keys, c.known = nil, nil
 	for i, v := range keys {
-		if !slices.ContainsFunc(rows[i], func(row string) bool { return !candidates.has(row) }) {
+		if !slices.ContainsFunc(candidates[i], func(o candidate) bool { return !o.check.has(o.row) }) {
 			c.add(v)
 		}
 	}
