@@ -124,6 +124,21 @@ func TestOverloadCannotChangeIndexEntries(t *testing.T) {
 	})
 }
 
+// Nor must one that fits better than a built-in function or operator. If the body cannot be inspected, the index keeps its functions.
+func TestOverloadOfBuiltInCannotChangeIndexEntries(t *testing.T) {
+	playAlone(t, []step{
+		{"create function inlined(varchar) returns text language sql immutable as 'select lower($1)'", nil},
+		{"create function called(varchar) returns text language plpgsql immutable as $$ begin return nullif(upper($1), 'B'::varchar); end $$", nil},
+		{"create function same(text, varchar) returns boolean language sql immutable as 'select true'", nil},
+		{"create table t (a varchar)", nil}, {"create index on t (inlined(a))", nil}, {"create unique index on t (called(a))", nil},
+		{"insert into t values ('a')", nil},
+		{"create function lower(varchar) returns text language sql immutable as $$ select 'x' $$", []string{"!0A000"}},
+		{"create function upper(varchar) returns text language sql immutable as $$ select 'x' $$", nil},
+		{"create operator = (leftarg = text, rightarg = varchar, function = same)", nil},
+		{"insert into t values ('A')", []string{"!23505"}},
+	})
+}
+
 // Binding a view takes hundreds of allocations. CREATE FUNCTION must not take one for each view, even if all call its name.
 func TestOverloadDoesNotBindViews(t *testing.T) {
 	s := boot(t, 1, 1).engines[0].Session()

@@ -7,7 +7,9 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
+	"github.com/phantomdb/phantomdb/query/internal/routine"
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/internal/typeinfo"
 	"github.com/phantomdb/phantomdb/query/parse"
@@ -224,8 +226,7 @@ func (c *collector) addBody(f *Function) {
 	}
 	var candidates []*Function
 	for _, o := range c.schema.Functions {
-		isLike := strings.Contains(o.Name, "~~") && strings.Contains(strings.ToLower(f.Body), "like")
-		if isChosenByType(o) && (isLike || strings.Contains(strings.ToLower(f.Body), o.Name)) {
+		if isChosenByType(o) && mayApply(strings.ToLower(f.Body), o.Name) {
 			candidates = append(candidates, o)
 		}
 	}
@@ -236,6 +237,17 @@ func (c *collector) addBody(f *Function) {
 			c.addFunction(o)
 		}
 	}
+}
+
+// impliedOperators has the words of the syntax that applies an operator without its symbol.
+var impliedOperators = map[string][]string{
+	"=": {"in", "case", "nullif", "distinct", "using", "natural"}, "<>": {"in", "!="}, "<": {"between"}, "<=": {"between", "<"}, ">": {"between"}, ">=": {"between", ">"},
+	"~~": {"like"}, "!~~": {"like"}, "~~*": {"like"}, "!~~*": {"like"}, "~": {"similar"}, "!~": {"similar"},
+}
+
+// mayApply reports whether a body in lower case may use a routine with a name.
+func mayApply(body, name string) bool {
+	return strings.Contains(body, name) || slices.ContainsFunc(impliedOperators[name], func(word string) bool { return strings.Contains(body, word) })
 }
 
 // isChosenByType reports whether the name of a routine is also that of built-in ones. A body that has no value of its types does not depend on it.
@@ -268,7 +280,8 @@ func (c *collector) addWords(body string, path []string) {
 func (s *Schema) refreshDependencies(tx *txn.Tx, f *Function) (next *Schema, err error) {
 	next = s
 	mayCall := func(o *Function) bool { return o.Options.StandardBody() == nil && storedsql.Mentions(o.Body, f.Name) }
-	isOverload := func(o *Function) bool { return o.Name == f.Name || storedsql.IsOfExtension(f.Name) }
+	isOfBuiltIn := f.Form == routine.Operator || function.Scalars(f.Name) != nil || storedsql.IsOfExtension(f.Name)
+	isOverload := func(o *Function) bool { return o.Name == f.Name || isOfBuiltIn }
 	for t := range s.AllTables() {
 		d := t.Dependencies
 		if err != nil || d == nil || d.HasFunction(f) || !slices.ContainsFunc(d.Functions, mayCall) {

@@ -89,7 +89,10 @@ func (r *run) beginAggregate(a *function.Aggregate) function.State {
 		return a.Begin()
 	}
 	return a.User.Begin(func(f *function.Scalar, args []value.Value) (value.Value, error) {
-		if !f.Session || r.input.Calls == nil {
+		switch {
+		case f == plan.FoldNow:
+			return r.input.Now, nil
+		case !f.Session || r.input.Calls == nil:
 			return f.CallContext(r.ctx, args)
 		}
 		results, err := r.input.Calls(r.ctx, f, [][]value.Value{args})

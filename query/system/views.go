@@ -47,6 +47,9 @@ func (w *pgCatalog) unqualifyStatement(statement *pgquery.Node) {
 				x.Name = x.Name[1:]
 			}
 		}
+		if l, ok := n.(*pgquery.SubLink); ok && len(l.OperName) > 1 && w.isOperatorVisible(storedsql.OperatorNamed(l.OperName)) {
+			l.OperName = l.OperName[1:]
+		}
 		if f, ok := n.(*pgquery.FuncCall); ok {
 			name := f.Funcname[len(f.Funcname)-1]
 			if schema := w.schemaOfCall(parse.QualifiedName(f.Funcname)); schema != "" {

@@ -36,7 +36,7 @@ func (b *binder) aggregate(s *scope, f *pgquery.FuncCall, name string) (*plan.Ex
 	}
 	g.grouped = true
 	written := a.Args
-	if a.Func != nil && a.Func.User != nil { // see fold.pack
+	if a.Func != nil && a.Func.User != nil { // see packArguments
 		written = written[0].Args
 	}
 	// Equal calls share a column. That also makes ORDER BY sum(x) the same expression as sum(x) in the select list.
@@ -139,7 +139,7 @@ func (b *binder) builtInAggregate(f *pgquery.FuncCall, name string, args []*plan
 	list := slices.DeleteFunc(slices.Clone(function.Aggregates(name)), func(a *function.Aggregate) bool { return len(a.Args) != len(args) })
 	signatures := make([]signature, len(list))
 	for i, a := range list {
-		signatures[i] = func(i int) value.Kind { return a.Args[i] }
+		signatures[i] = func(i int) parameter { return parameterOfKind(a.Args[i]) }
 	}
 	i, unique := resolveOverload(args, signatures)
 	switch {

@@ -150,9 +150,9 @@ const maxListed = 100
 // anyOfArray binds an operator with ANY or ALL of an array. ARRAY[...] and a quoted literal become a list of comparisons,
 // which can use an index. Other arrays, and a literal that is compared and has more than maxListed elements, become a call
 // that goes through the elements at run time.
-func (b *binder) anyOfArray(s *scope, x *pgquery.A_Expr, name string) (*plan.Expr, error) {
-	at := b.positionOf(x.Location)
-	left, err := b.expr(s, x.Lexpr)
+func (o *operation) anyOfArray(x *pgquery.A_Expr, name string) (*plan.Expr, error) {
+	b, s, at, all := o.binder, o.scope, o.at, x.Kind == pgquery.A_Expr_Kind_AEXPR_OP_ALL
+	left, err := o.operand(x.Lexpr)
 	if err != nil {
 		return nil, err
 	}
@@ -164,7 +164,7 @@ func (b *binder) anyOfArray(s *scope, x *pgquery.A_Expr, name string) (*plan.Exp
 		if err = b.countCopies(left, len(items)-1); err != nil {
 			return nil, err
 		}
-		return b.computeOnce(left, func(left *plan.Expr) (*plan.Expr, error) { return b.anyOfItems(s, x, name, left, items) })
+		return b.computeOnce(left, func(left *plan.Expr) (*plan.Expr, error) { return o.anyOfItems(name, all, left, items) })
 	}
 	right, err := b.expr(s, x.Rexpr)
 	if err != nil {
@@ -184,17 +184,17 @@ func (b *binder) anyOfArray(s *scope, x *pgquery.A_Expr, name string) (*plan.Exp
 	if !isArray(right) {
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "op ANY/ALL (array) requires array on right side").At(at)
 	}
-	return b.anyOfElements(s, x, name, left, right)
+	return o.anyOfElements(name, all, left, right)
 }
 
 // anyOfItems applies the operator name to left and each item. It returns the OR of the results, or for ALL their AND.
-func (b *binder) anyOfItems(s *scope, x *pgquery.A_Expr, name string, left *plan.Expr, items []*plan.Expr) (*plan.Expr, error) {
-	e := &plan.Expr{Op: plan.Or, Type: plan.Boolean, At: b.positionOf(x.Location)}
-	if x.Kind == pgquery.A_Expr_Kind_AEXPR_OP_ALL {
+func (o *operation) anyOfItems(name string, all bool, left *plan.Expr, items []*plan.Expr) (*plan.Expr, error) {
+	e := &plan.Expr{Op: plan.Or, Type: plan.Boolean, At: o.at}
+	if all {
 		e.Op = plan.And
 	}
 	for _, item := range items {
-		c, err := b.applyTest(s, x, name, left, item)
+		c, err := o.test(name, left, item)
 		if err != nil {
 			return nil, err
 		}
@@ -207,8 +207,8 @@ func (b *binder) anyOfItems(s *scope, x *pgquery.A_Expr, name string, left *plan
 }
 
 // anyOfElements binds ANY or ALL over the array right, whose elements are known only at run time.
-func (b *binder) anyOfElements(s *scope, node *pgquery.A_Expr, name string, left, right *plan.Expr) (*plan.Expr, error) {
-	at, all := b.positionOf(node.Location), node.Kind == pgquery.A_Expr_Kind_AEXPR_OP_ALL
+func (o *operation) anyOfElements(name string, all bool, left, right *plan.Expr) (*plan.Expr, error) {
+	b, at := o.binder, o.at
 	x, item := left, &plan.Expr{Op: plan.Column, Type: right.Type.ElementType(), ID: b.newID(), At: right.At}
 	if isUntyped(left) {
 		var err error
@@ -217,21 +217,22 @@ func (b *binder) anyOfElements(s *scope, node *pgquery.A_Expr, name string, left
 		}
 	}
 	operand := &plan.Expr{Op: plan.Column, Type: x.Type, ID: b.newID(), At: left.At}
-	c, err := b.applyOperator(s, node, name, operand, item)
+	c, err := o.apply(name, operand, item)
 	if err != nil {
 		return nil, err
 	}
 	if c.Kind() != value.Bool {
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "op ANY/ALL (array) requires operator to yield boolean").At(at)
 	}
-	if b.operators[node] != nil && (!isPlain(c) || plan.CallsOf(c) != 0) {
+	x = asOperand(x)
+	if o.created != nil && (!isPlain(c) || plan.CallsOf(c) != 0) {
 		return b.computeOnce(x, func(x *plan.Expr) (*plan.Expr, error) {
 			return b.anyByQuery(plan.Substitute(c, map[plan.ID]*plan.Expr{operand.ID: x}), item, right, all)
 		})
 	}
-	isBuiltIn := b.operators[node] == nil && b.unstorable == "" && item.Kind() != value.TSQuery
+	isBuiltIn := o.created == nil && !o.usesCreatedCast && item.Kind() != value.TSQuery
 	if c.Op == plan.Compare && (isBuiltIn || (c.Args[0] == operand && c.Args[1] == item)) { // use a registered function, which other nodes can run; convert both sides as for the operator
-		if c.Args[0] != operand {
+		if c.Args[0].Op != plan.Column {
 			x = plan.Convert(x, c.Args[0].Type)
 		}
 		if c.Args[1] != item {
@@ -239,10 +240,58 @@ func (b *binder) anyOfElements(s *scope, node *pgquery.A_Expr, name string, left
 		}
 		return b.callFunction(function.AnyTest(c.Test.String(), all), []*plan.Expr{x, right}, at)
 	}
+	// The rewrites for the session's time zone do not see into the function, so the operands are converted before it.
+	if cast := soleConversion(c, operand.ID); cast != nil {
+		x, c = plan.Convert(x, cast.Type), withoutConversion(c, cast)
+	}
+	if cast := soleConversion(c, item.ID); cast != nil {
+		right, c = plan.Convert(right, value.ArrayOf(cast.Type)), withoutConversion(c, cast)
+	}
 	f := function.AnyOfContext(all, func(ctx context.Context, x, e value.Value) (value.Value, error) {
 		return plan.Evaluate(ctx, c, map[plan.ID]value.Value{operand.ID: x, item.ID: e})
 	})
 	return &plan.Expr{Op: plan.Call, Type: plan.Boolean, Func: f, Args: []*plan.Expr{x, right}, At: at}, nil
+}
+
+// soleConversion returns the cast of a date or time by which e reads a column everywhere, nil if there is none.
+func soleConversion(e *plan.Expr, column plan.ID) (cast *plan.Expr) {
+	isSole := true
+	e.Walk(func(e *plan.Expr) bool {
+		if e.Op == plan.Cast && e.Args[0].Op == plan.Column && e.Args[0].ID == column && plan.HasClock(e.Args[0].Type) && (cast == nil || cast.Same(e)) {
+			cast = e
+			return false
+		}
+		isSole = isSole && (e.Op != plan.Column || e.ID != column)
+		return true
+	})
+	if !isSole {
+		return nil
+	}
+	return cast
+}
+
+// withoutConversion returns e for a column that has been converted by the result of soleConversion.
+func withoutConversion(e, cast *plan.Expr) *plan.Expr {
+	return e.Rewrite(func(e *plan.Expr) *plan.Expr {
+		if e.Same(cast) {
+			return plan.ColumnRef(cast.Args[0].ID, cast.Type)
+		}
+		return e
+	})
+}
+
+// anyByQuery returns ANY or ALL of a test over the elements of an array, as a subquery. item is the column by which the test reads them.
+func (b *binder) anyByQuery(test, item, array *plan.Expr, all bool) (*plan.Expr, error) {
+	return b.computeOnce(array, func(array *plan.Expr) (*plan.Expr, error) {
+		elements := seriesCollector{series: &plan.ProjectSet{Number: b.newID(), Runs: []plan.SetFunction{{ID: item.ID, Type: item.Type, List: array}}}}
+		return nullIfAnyNull(b.quantifiedTest(test, elements.addSeries(nil), all), []*plan.Expr{array}, true), nil
+	})
+}
+
+// isPlain reports whether an expression consists of operators that plan.Expr.Apply computes.
+func isPlain(e *plan.Expr) bool {
+	plain := []plan.Op{plan.Constant, plan.Column, plan.Call, plan.Cast, plan.Assign, plan.Compare, plan.Calculate, plan.Negate, plan.Not}
+	return slices.Contains(plain, e.Op) && !slices.ContainsFunc(e.Args, func(a *plan.Expr) bool { return !isPlain(a) })
 }
 
 // arrayElements returns the elements of an ARRAY[...] of one dimension, or of a quoted array literal. It returns none

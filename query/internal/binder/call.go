@@ -53,9 +53,6 @@ func (b *binder) builtInCall(s *scope, f *pgquery.FuncCall) (*plan.Expr, error) 
 	if err != nil {
 		return nil, err
 	}
-	if e, err := b.closerCall(s, f, args); e != nil || err != nil {
-		return e, err
-	}
 	return b.scalarCall(name, args, at)
 }
 
@@ -155,7 +152,7 @@ func (b *binder) callFunction(name string, args []*plan.Expr, at int) (*plan.Exp
 	list := slices.DeleteFunc(slices.Clone(b.scalarFunctions(name)), func(f *function.Scalar) bool { return !f.Takes(len(args)) })
 	signatures := make([]signature, len(list))
 	for i, f := range list {
-		signatures[i] = f.Kind
+		signatures[i] = signatureOf(f)
 	}
 	i, unique := resolveOverload(args, signatures)
 	switch {

@@ -32,6 +32,12 @@ func markCalls(n *pgquery.Node, location int32) {
 			n.Location = location
 		case *pgquery.A_Expr:
 			n.Location = storedCall
+		case *pgquery.SubLink:
+			n.Location = storedCall
+		case *pgquery.CaseExpr:
+			n.Location = storedCall
+		case *pgquery.JoinExpr:
+			n.Rtindex = storedCall // it has no location, and the grammar leaves this field 0
 		case *pgquery.TypeName:
 			n.Location = storedCall
 		case *pgquery.CollateClause:

@@ -14,10 +14,11 @@ import (
 // text, and set-returning functions are not allowed: they would run whichever branch is taken.
 func (b *binder) caseExpr(s *scope, c *pgquery.CaseExpr) (*plan.Expr, error) {
 	defer s.forbidSeries()()
+	o := b.newOperation(s, c, nil, c.Location)
 	if c.Arg == nil {
-		return b.caseBranches(s, c, nil)
+		return o.caseBranches(c, nil)
 	}
-	operand, err := b.expr(s, c.Arg)
+	operand, err := o.operand(c.Arg)
 	if b.withoutOperands(); err != nil {
 		return nil, err
 	}
@@ -25,12 +26,14 @@ func (b *binder) caseExpr(s *scope, c *pgquery.CaseExpr) (*plan.Expr, error) {
 	if err := b.countCopies(operand, len(c.Args)-1); err != nil {
 		return nil, err
 	}
-	return b.computeOnce(operand, func(operand *plan.Expr) (*plan.Expr, error) { return b.caseBranches(s, c, operand) })
+	e, err := b.computeOnce(operand, func(operand *plan.Expr) (*plan.Expr, error) { return o.caseBranches(c, operand) })
+	o.refuseVolatileCopy(operand)
+	return e, err
 }
 
 // caseBranches binds the branches of a CASE. operand is the value that they are compared with, nil if they have conditions.
-func (b *binder) caseBranches(s *scope, c *pgquery.CaseExpr, operand *plan.Expr) (*plan.Expr, error) {
-	at := b.positionOf(c.Location)
+func (o *operation) caseBranches(c *pgquery.CaseExpr, operand *plan.Expr) (*plan.Expr, error) {
+	b, s, at := o.binder, o.scope, o.at
 	var conds, results []*plan.Expr
 	for _, n := range c.Args {
 		w := n.GetCaseWhen()
@@ -39,8 +42,9 @@ func (b *binder) caseBranches(s *scope, c *pgquery.CaseExpr, operand *plan.Expr)
 		outer := b.withoutOperands()
 		if operand == nil {
 			cond, err = b.condition(s, w.Expr, "CASE/WHEN")
-		} else if cond, err = b.expr(s, w.Expr); err == nil {
-			cond, err = b.compare(plan.Equal, operand, cond, b.positionOf(w.Location))
+		} else if cond, err = o.operand(w.Expr); err == nil {
+			o.at = b.positionOf(w.Location)
+			cond, err = o.test("=", operand, cond)
 		}
 		if b.restoreOperands(outer); err != nil {
 			return nil, err

@@ -27,19 +27,19 @@
 // Start with query.go, resolver.go, select.go, scope.go, expr.go and types.go; for DDL, with ddl.go.
 //
 //	queries         query, select, values, setoperation, distinct, limit, locking, selectseries, subqueryresult, output
-//	FROM            from, scope, view, functionfrom, userfunctionfrom, tablesample
+//	FROM            from, scope, keyfacts, view, functionfrom, userfunctionfrom, tablesample
 //	WITH            with, recursive, selfreference, searchcycle, modifyingcte
 //	grouping        group, aggregate, groupingsets, groupingcall, hypothetical, window
-//	expressions     expr, operator, case, in, pattern, row, clockliteral
+//	expressions     expr, operation, operator, case, in, pattern, row, clockliteral
 //	types           types, typename, cast, character, collation, domain, enum, oid, typeof, typehint, textsearch
 //	containers      array*, json*, record*, rowvalue, rowtojson, wholerow
-//	calls           call, overload, namedargument, rewrittencall, series, builtinschema
+//	calls           call, overload, namedargument, rewrittencall, series, builtin*
 //	user functions  userfunction, useroverload, polymorphic, inline, procedure
-//	other routines  routine*: created operators, aggregates and casts, and the members of extensions
+//	other routines  routine*: created aggregates and casts, and the members of extensions
 //	DML             insert*, update, merge, conflict, arbiter, currentof, copy, fieldassignment, subscriptassignment,
 //	                generated, trigger, viewchange
 //	DDL             ddl*, createas
-//	stored SQL      storedsql, storedquery*, storedliteral, exprtext, resolvednames*, pinnedcall, print*, check,
+//	stored SQL      storedsql, storedquery*, storedliteral, exprtext, resolvednames*, pinned*, print*, check,
 //	                indexexpression, formerbody, definitionformat
 //	catalog         system, systemcolumn, session
 //	privileges      privileges, callprivileges

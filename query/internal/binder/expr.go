@@ -50,6 +50,10 @@ func retyped(e *plan.Expr, t value.Type) *plan.Expr {
 
 // wholeExpr binds an expression with its whole type, which includes its domain and its collation.
 func (b *binder) wholeExpr(s *scope, n *pgquery.Node) (*plan.Expr, error) {
+	if e := b.boundArguments[n]; e != nil {
+		b.collation = plan.MergeCollations(b.collation, e.Type.Collation)
+		return e, nil
+	}
 	if err := b.enter(); err != nil {
 		return nil, err
 	}
@@ -231,7 +235,7 @@ func (b *binder) param(p *pgquery.ParamRef) (*plan.Expr, error) {
 	return e, nil
 }
 
-// subquery binds a subquery in an expression: scalar, EXISTS, ARRAY, and IN, ANY or ALL with a comparison. It rewrites (a,
+// subquery binds a subquery in an expression: scalar, EXISTS, ARRAY, and IN, ANY or ALL. It rewrites (a,
 // b) IN (SELECT ...) with EXISTS: see rowInSubquery.
 //
 // The subquery is bound with s as its outer scope, so references to outer columns need no special form. The optimizer
@@ -265,35 +269,8 @@ func (b *binder) subquery(s *scope, l *pgquery.SubLink) (*plan.Expr, error) {
 	if l.SubLinkType == pgquery.SubLinkType_ARRAY_SUBLINK {
 		return b.arraySubquery(rel, out[0], at)
 	}
-	column := &plan.Expr{Op: plan.Column, Type: out[0].typ.Base(), ID: out[0].id}
 	if l.SubLinkType == pgquery.SubLinkType_EXPR_SUBLINK {
 		return &plan.Expr{Op: plan.Scalar, Type: out[0].typ, Sub: rel, At: at}, nil
 	}
-	left, err := b.expr(s, l.Testexpr)
-	if err != nil {
-		return nil, err
-	}
-	name := "="
-	if len(l.OperName) > 0 {
-		name = l.OperName[len(l.OperName)-1].GetString_().GetSval()
-	}
-	t, ok := tests[name]
-	if !ok {
-		return nil, b.unsupported(l, "operator "+name+" with a subquery")
-	}
-	left, right, err := b.convertOperands(left, column, name, at)
-	if err != nil {
-		return nil, err
-	}
-	if left.Kind() == value.TSQuery && t != plan.Equal && t != plan.NotEqual {
-		return nil, b.unsupported(l, "operator "+name+" of tsquery with a subquery")
-	}
-	if left, right = equalityOperand(left), equalityOperand(right); right != column {
-		rel = &plan.Project{Input: rel, Columns: []plan.Computed{{ID: b.newID(), Expr: right}}}
-	}
-	op := plan.AnyOf
-	if l.SubLinkType == pgquery.SubLinkType_ALL_SUBLINK {
-		op = plan.AllOf
-	}
-	return &plan.Expr{Op: op, Type: plan.Boolean, Test: t, Args: []*plan.Expr{left}, Sub: rel, At: at}, nil
+	return b.anyOfQuery(s, l, rel, out[0])
 }

@@ -185,7 +185,7 @@ func (b *binder) join(s *scope, j *pgquery.JoinExpr, views viewAccess) (plan.Rel
 	rel := plan.Rel(join)
 	switch using := j.UsingClause; {
 	case j.IsNatural || len(using) > 0:
-		if rel, all, err = b.joinUsing(join, j, ls, rs); err != nil {
+		if rel, all, err = b.joinUsing(s, join, j, ls, rs); err != nil {
 			return nil, nil, err
 		}
 		if err := refuseDuplicates(all); err != nil { // with the alias of USING
@@ -199,6 +199,9 @@ func (b *binder) join(s *scope, j *pgquery.JoinExpr, views viewAccess) (plan.Rel
 	}
 	// The alias of a join hides the names of the tables in it.
 	if j.Alias != nil {
+		if slices.ContainsFunc(all, func(src *source) bool { return src.sides != nil }) {
+			b.unstorable = usingWithoutForm
+		}
 		var out []namedColumn
 		for _, src := range all {
 			out = append(out, src.columns...)
@@ -244,30 +247,32 @@ func refuseDuplicates(list []*source) error {
 //
 // The merged columns come first in SELECT *, followed by the other columns of the left and the right side. The original
 // columns stay reachable by qualified names.
-func (b *binder) joinUsing(join *plan.Join, j *pgquery.JoinExpr, ls, rs []*source) (plan.Rel, []*source, error) {
+func (b *binder) joinUsing(s *scope, join *plan.Join, j *pgquery.JoinExpr, ls, rs []*source) (plan.Rel, []*source, error) {
 	names := usingNames(j, ls, rs)
 	b.names.addJoin(j, names)
 	merged := source{name: j.GetJoinUsingAlias().GetAliasname()}
 	var on []*plan.Expr
 	project := &plan.Project{Input: join}
+	o := b.newOperation(&scope{outer: s.outer, place: "JOIN conditions"}, j, nil, cmp.Or(j.Rtindex, -1)) // see MarkStored
 	for _, name := range names {
 		l, r, err := b.usingColumns(name, ls, rs)
 		if err != nil {
 			return nil, nil, err
 		}
 		whole := []*plan.Expr{l, r}
-		l, r = asOperand(l), asOperand(r)
-		x, y, err := b.convertOperands(l, r, "=", 0)
+		equal, err := o.test("=", l, r)
 		if err != nil {
 			return nil, nil, err
 		}
-		on = append(on, &plan.Expr{Op: plan.Compare, Type: plan.Boolean, Args: []*plan.Expr{equalityOperand(x), equalityOperand(y)}})
-		if pair := []*plan.Expr{l, r}; plan.IsString(l.Type) { // whose common type is not that of their comparison
+		on = append(on, equal)
+		pair := equal.Args
+		if !o.isComparison(equal) || plan.IsString(l.Type) || l.Kind() == value.TSQuery { // whose common type is not that of their comparison
+			pair = slices.Clone(whole)
 			if _, err := b.unify(pair, "JOIN/USING"); err != nil {
 				return nil, nil, err
 			}
-			x, y = pair[0], pair[1]
 		}
+		x, y := pair[0], pair[1]
 		e := mergedColumn(j.Jointype, x, y)
 		id := e.ID // keeps the statistics of that side's column
 		if e.Op != plan.Column {
@@ -283,6 +288,7 @@ func (b *binder) joinUsing(join *plan.Join, j *pgquery.JoinExpr, ls, rs []*sourc
 	if len(on) > 0 {
 		join.On = plan.Conjunction(on)
 	}
+	b.storeUsingAsCondition(j, &merged, ls, rs)
 	all, projected := []*source{&merged}, plan.ColumnSet(nil)
 	for _, src := range slices.Concat(ls, rs) {
 		c := *src

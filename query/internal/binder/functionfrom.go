@@ -5,10 +5,8 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
-	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -80,31 +78,28 @@ type functionColumns struct {
 	query plan.Rel
 }
 
-// addFunction binds one function of FROM, and adds its columns. definitions are those of its column definition list. It chooses
-// between built-in and user-defined functions as functionCall does.
+// addFunction binds one function of FROM, and adds its columns. definitions are those of its column definition list.
 func (c *functionColumns) addFunction(n *pgquery.Node, definitions []*pgquery.Node) error {
 	defer c.restoreOperands(c.withoutOperands())
+	addBuiltIn := func() error {
+		if len(definitions) > 0 {
+			return c.addDefinedColumns(n, definitions)
+		}
+		return c.addBuiltIn(n)
+	}
 	f := n.GetFuncCall()
-	var list []*catalog.Function
-	if f != nil {
-		list = c.overloads(f)
+	if f == nil {
+		return addBuiltIn()
 	}
-	if len(list) > 0 && !mayBeBuiltIn(f) || c.hidingCall(c.scope, f, list) != nil {
-		return c.addUserFunction(f, list, definitions)
+	chosen, args, err := c.bindBuiltInOrChoose(c.scope, f, c.overloads(f), addBuiltIn)
+	if chosen == nil {
+		return err
 	}
-	err := c.checkCallSchema(f)
+	call, err := c.plainCall(c.scope, f, chosen, args, false)
 	if err != nil {
 		return err
 	}
-	if len(definitions) > 0 {
-		err = c.addDefinedColumns(n, definitions)
-	} else {
-		err = c.addBuiltIn(n)
-	}
-	if len(list) > 0 && sqlstate.Of(err) == sqlstate.UndefinedFunction {
-		return c.addUserFunction(f, list, definitions)
-	}
-	return err
+	return c.addUserFunction(call, definitions)
 }
 
 // addScalar adds the column of a function that returns one value.

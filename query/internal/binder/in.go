@@ -6,51 +6,56 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// in binds IN with a list of expressions.
+// in binds IN with a list of expressions. name is the operator: <> for NOT IN.
 //
 // IN with a subquery is another node of the syntax tree: see binder.subquery.
-func (b *binder) in(s *scope, x *pgquery.A_Expr, negative bool) (*plan.Expr, error) {
-	left, err := b.expr(s, x.Lexpr)
+func (o *operation) in(x *pgquery.A_Expr, name string) (*plan.Expr, error) {
+	left, err := o.operand(x.Lexpr)
 	if err != nil {
 		return nil, err
 	}
 	list := []*plan.Expr{left}
 	for _, n := range x.Rexpr.GetList().GetItems() {
-		e, err := b.expr(s, n)
+		e, err := o.operand(n)
 		if err != nil {
 			return nil, err
 		}
 		list = append(list, e)
 	}
-	if err := b.countCopies(left, len(list)-2); err != nil {
+	if err := o.countCopies(left, len(list)-2); err != nil {
 		return nil, err
 	}
-	return b.computeOnce(left, func(left *plan.Expr) (*plan.Expr, error) {
+	return o.computeOnce(left, func(left *plan.Expr) (*plan.Expr, error) {
 		list[0] = left
-		return b.inList(s, x, list, negative)
+		return o.inList(list, name)
 	})
 }
 
-// inList binds list[0] IN (list[1:]) as an OR of equalities, or with negative as NOT IN. It may convert the elements
+// inList binds list[0] IN (list[1:]) as an OR of equalities, or NOT IN as an AND of inequalities. It may convert the elements
 // of list in place.
 //
 // This follows PostgreSQL's transformAExprIn. The OR gives SQL's nulls for free: without a match, a null in the list makes
 // IN null, so NOT IN is never true.
-func (b *binder) inList(s *scope, x *pgquery.A_Expr, list []*plan.Expr, negative bool) (*plan.Expr, error) {
-	left, result := list[0], &plan.Expr{Op: plan.Or, Type: plan.Boolean, At: b.positionOf(x.Location)}
+func (o *operation) inList(list []*plan.Expr, name string) (*plan.Expr, error) {
+	left, result := list[0], &plan.Expr{Op: plan.Or, Type: plan.Boolean, At: o.at}
+	if name == "<>" {
+		result.Op = plan.And
+	}
 	// Elements that do not depend on the row are converted to a common type if there is one. The others are compared
 	// in their own types.
 	constants, positions := []*plan.Expr{left}, []int(nil)
 	for i, e := range list {
-		if i > 0 && !s.dependsOnRow(e) {
+		if i > 0 && !o.scope.dependsOnRow(e) {
 			constants, positions = append(constants, e), append(positions, i)
 		}
 	}
 	literals := left.Type.Fixed && !slices.ContainsFunc(constants[1:], func(e *plan.Expr) bool { return !isUntyped(e) }) // each takes the form of the char(n)
 	if _, err := commonKind(constants, "IN"); err == nil && len(positions) > 1 && !literals {
-		if _, err := b.unify(constants, "IN"); err != nil {
+		if _, err := o.unify(constants, "IN"); err != nil {
 			return nil, err
 		}
 		for i, at := range positions {
@@ -58,17 +63,14 @@ func (b *binder) inList(s *scope, x *pgquery.A_Expr, list []*plan.Expr, negative
 		}
 	}
 	for _, e := range list[1:] {
-		equality, err := b.applyTest(s, x, "=", left, e)
+		test, err := o.test(name, left, e)
 		if err != nil {
 			return nil, err
 		}
-		result.Args = append(result.Args, equality)
+		result.Args = append(result.Args, test)
 	}
 	if len(result.Args) == 1 {
 		result = result.Args[0]
-	}
-	if negative {
-		result = plan.Negation(result)
 	}
 	return result, nil
 }
@@ -88,10 +90,9 @@ func (s *scope) dependsOnRow(e *plan.Expr) (varies bool) {
 
 // between binds BETWEEN and BETWEEN SYMMETRIC.
 //
-// As in PostgreSQL, x BETWEEN a AND b is x >= a AND x <= b, so a volatile x is evaluated twice.
-func (b *binder) between(s *scope, x *pgquery.A_Expr) (*plan.Expr, error) {
-	at := b.positionOf(x.Location)
-	e, err := b.expr(s, x.Lexpr)
+// As in PostgreSQL, x BETWEEN a AND b is x >= a AND x <= b, so a volatile x is evaluated twice. NOT BETWEEN is x < a OR x > b.
+func (o *operation) between(x *pgquery.A_Expr) (*plan.Expr, error) {
+	e, err := o.operand(x.Lexpr)
 	if err != nil {
 		return nil, err
 	}
@@ -100,42 +101,91 @@ func (b *binder) between(s *scope, x *pgquery.A_Expr) (*plan.Expr, error) {
 	if symmetric {
 		copies = 3
 	}
-	if err := b.countCopies(e, copies); err != nil {
+	if err := o.countCopies(e, copies); err != nil {
 		return nil, err
 	}
 	ends := make([]*plan.Expr, 2)
 	for i, n := range x.Rexpr.GetList().GetItems() {
-		if ends[i], err = b.expr(s, n); err != nil {
+		if ends[i], err = o.operand(n); err != nil {
 			return nil, err
 		}
-		if err := b.countCopies(ends[i], copies/2); err != nil {
+		if err := o.countCopies(ends[i], copies/2); err != nil {
 			return nil, err
 		}
 	}
-	inRange := func(low, high *plan.Expr) (*plan.Expr, error) {
-		l, err := b.applyTest(s, x, ">=", e, low)
-		if err != nil {
-			return nil, err
-		}
-		h, err := b.applyTest(s, x, "<=", e, high)
-		if err != nil {
-			return nil, err
-		}
-		return &plan.Expr{Op: plan.And, Type: plan.Boolean, Args: []*plan.Expr{l, h}, At: at}, nil
+	toLow, toHigh, ofBounds, ofOrders := ">=", "<=", plan.And, plan.Or
+	if x.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN || x.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN_SYM {
+		toLow, toHigh, ofBounds, ofOrders = "<", ">", ofOrders, ofBounds
 	}
-	out, err := inRange(ends[0], ends[1])
+	test := func(low, high *plan.Expr) (*plan.Expr, error) {
+		l, err := o.test(toLow, e, low)
+		if err != nil {
+			return nil, err
+		}
+		h, err := o.test(toHigh, e, high)
+		if err != nil {
+			return nil, err
+		}
+		return &plan.Expr{Op: ofBounds, Type: plan.Boolean, Args: []*plan.Expr{l, h}, At: o.at}, nil
+	}
+	out, err := test(ends[0], ends[1])
+	if err != nil || !symmetric {
+		return out, err
+	}
+	other, err := test(ends[1], ends[0])
 	if err != nil {
 		return nil, err
 	}
-	if symmetric {
-		other, err := inRange(ends[1], ends[0])
+	return &plan.Expr{Op: ofOrders, Type: plan.Boolean, Args: []*plan.Expr{out, other}, At: o.at}, nil
+}
+
+// anyOfQuery binds IN, ANY or ALL with a subquery, which has been bound as rel with one column.
+func (b *binder) anyOfQuery(s *scope, l *pgquery.SubLink, rel plan.Rel, out namedColumn) (*plan.Expr, error) {
+	o, name := b.newOperation(s, l, l.OperName, l.Location), "="
+	if len(l.OperName) > 0 {
+		name = l.OperName[len(l.OperName)-1].GetString_().GetSval()
+	}
+	o.isImplied = len(o.qualifier) == 0
+	left, err := o.operand(l.Testexpr)
+	if err != nil {
+		return nil, err
+	}
+	column, all := plan.ColumnRef(out.id, out.typ), l.SubLinkType == pgquery.SubLinkType_ALL_SUBLINK
+	if out.typ.Domain == 0 {
+		column.Type = out.typ.Base()
+	}
+	test, err := o.apply(name, left, column)
+	switch {
+	case err != nil:
+		return nil, err
+	case test.Kind() != value.Bool:
+		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "row comparison operator must yield type boolean, not type %s", typeText(test.Type)).At(o.at)
+	case o.isComparison(test) && (column.Kind() != value.TSQuery || test.Args[0].Kind() == value.TSQuery): // see compareQueries
+		if right := test.Args[1]; right.Op != plan.Column {
+			rel = &plan.Project{Input: rel, Columns: []plan.Computed{{ID: b.newID(), Expr: right}}}
+		}
+		return &plan.Expr{Op: quantifier(all), Type: plan.Boolean, Test: test.Test, Args: test.Args[:1:1], Sub: rel, At: o.at}, nil
+	}
+	return b.computeOnce(left, func(left *plan.Expr) (*plan.Expr, error) {
+		o.restart()
+		test, err := o.apply(name, left, column)
 		if err != nil {
 			return nil, err
 		}
-		out = &plan.Expr{Op: plan.Or, Type: plan.Boolean, Args: []*plan.Expr{out, other}, At: at}
+		return b.quantifiedTest(test, rel, all), nil
+	})
+}
+
+func quantifier(all bool) plan.Op {
+	if all {
+		return plan.AllOf
 	}
-	if x.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN || x.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN_SYM {
-		out = plan.Negation(out)
-	}
-	return out, nil
+	return plan.AnyOf
+}
+
+// quantifiedTest returns whether a test holds for any row of rel, or for all. The result is null if a null test could change it.
+func (b *binder) quantifiedTest(test *plan.Expr, rel plan.Rel, all bool) *plan.Expr {
+	yes := &plan.Expr{Op: plan.Constant, Type: plan.Boolean, Value: value.NewBool(true)}
+	results := &plan.Project{Input: rel, Columns: []plan.Computed{{ID: b.newID(), Expr: test}}}
+	return &plan.Expr{Op: quantifier(all), Type: plan.Boolean, Test: plan.Equal, Args: []*plan.Expr{yes}, Sub: results, At: test.At}
 }

@@ -1,6 +1,7 @@
 package binder
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -13,9 +14,9 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// PostgreSQL looks operators up in pg_operator (manual, 10.2, "Operators"). Here a built-in one is dispatched by the types of
-// its operands: comparisons convert both to a common type, arithmetic asks value.Result, and most others are functions
-// with the operator's name, resolved like any overload. Created operators are in routine_operator.go.
+// PostgreSQL looks operators up in pg_operator (manual, 10.2, "Operators"). Here operation.apply decides whether a built-in one applies.
+// That is then dispatched by the types of its operands: comparisons convert both to a common type, arithmetic asks value.Result, and most
+// others are functions with the operator's name.
 
 // tests has the comparison operators.
 var tests = map[string]plan.Test{"=": plan.Equal, "<>": plan.NotEqual, "!=": plan.NotEqual, "<": plan.Less, "<=": plan.LessEqual, ">": plan.Greater, ">=": plan.GreaterEqual}
@@ -23,8 +24,7 @@ var tests = map[string]plan.Test{"=": plan.Equal, "<>": plan.NotEqual, "!=": pla
 // operator binds a binary or unary operator, and the constructs that the grammar represents like one: IN, BETWEEN, LIKE,
 // IS DISTINCT FROM, SIMILAR TO, NULLIF, ANY and ALL. It binds a comparison of rows as comparisons of their columns.
 func (b *binder) operator(s *scope, x *pgquery.A_Expr) (*plan.Expr, error) {
-	name, at := x.Name[len(x.Name)-1].GetString_().GetSval(), b.positionOf(x.Location)
-	delete(b.operators, x) // a tree can be bound again
+	name, o := x.Name[len(x.Name)-1].GetString_().GetSval(), b.newOperation(s, x, x.Name, x.Location)
 	if rows, err := b.compareRows(x, name); err != nil || rows != nil {
 		if err != nil {
 			return nil, err
@@ -37,47 +37,94 @@ func (b *binder) operator(s *scope, x *pgquery.A_Expr) (*plan.Expr, error) {
 		return e, err
 	}
 	if comparesExpandedRows(x) {
-		return b.compareExpandedRows(s, x, name)
+		o.node, o.isImplied = nil, true
+		return o.compareExpandedRows(x, name)
+	}
+	if isColumnOfRowSubquery(x.Rexpr) {
+		o.node, o.isImplied = nil, true
 	}
 	switch x.Kind {
 	case pgquery.A_Expr_Kind_AEXPR_IN:
-		return b.in(s, x, name == "<>")
+		return o.in(x, name)
 	case pgquery.A_Expr_Kind_AEXPR_BETWEEN, pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN, pgquery.A_Expr_Kind_AEXPR_BETWEEN_SYM, pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN_SYM:
-		return b.between(s, x)
+		return o.between(x)
 	case pgquery.A_Expr_Kind_AEXPR_OP_ANY, pgquery.A_Expr_Kind_AEXPR_OP_ALL:
-		return b.anyOfArray(s, x, name)
+		return o.anyOfArray(x, name)
 	}
 	var left *plan.Expr
 	if x.Lexpr != nil {
 		var err error
-		if left, err = b.expr(s, x.Lexpr); err != nil {
+		if left, err = o.operand(x.Lexpr); err != nil {
 			return nil, err
 		}
 	}
-	right, err := b.expr(s, x.Rexpr)
+	right, err := o.operand(x.Rexpr)
 	if err != nil {
 		return nil, err
 	}
 	switch x.Kind {
 	case pgquery.A_Expr_Kind_AEXPR_DISTINCT, pgquery.A_Expr_Kind_AEXPR_NOT_DISTINCT:
-		l, r, err := b.convertOperands(left, right, "=", at)
-		if err != nil {
-			return nil, err
-		}
-		e := &plan.Expr{Op: plan.Distinct, Type: plan.Boolean, Args: []*plan.Expr{equalityOperand(l), equalityOperand(r)}, At: at}
-		if x.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_DISTINCT {
+		o.isImplied = true
+		e, err := o.distinct(left, right)
+		if err == nil && x.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_DISTINCT {
 			e = plan.Negation(e)
 		}
-		return e, nil
+		return e, err
 	case pgquery.A_Expr_Kind_AEXPR_SIMILAR:
 		delete(b.bound, x.Rexpr) // the text has no such call, so the printer must leave it alone
 		if right, err = foldSimilar(right); err != nil {
 			return nil, err
 		}
 	case pgquery.A_Expr_Kind_AEXPR_NULLIF:
-		return b.computeOnce(left, func(left *plan.Expr) (*plan.Expr, error) { return b.nullIf(left, right, at) })
+		o.isImplied = true
+		e, err := b.computeOnce(left, func(left *plan.Expr) (*plan.Expr, error) { return o.nullIf(left, right) })
+		o.refuseVolatileCopy(left)
+		return e, err
 	}
-	return b.applyOperator(s, x, name, left, right)
+	return o.apply(name, left, right)
+}
+
+// distinct binds IS DISTINCT FROM, which applies = unless an operand is null.
+func (o *operation) distinct(left, right *plan.Expr) (*plan.Expr, error) {
+	isNull := func(e *plan.Expr) *plan.Expr {
+		return &plan.Expr{Op: plan.IsNull, Type: plan.Boolean, Args: []*plan.Expr{o.unknownAsText(asOperand(e))}, At: o.at}
+	}
+	for _, pair := range [][2]*plan.Expr{{left, right}, {right, left}} {
+		if isUntyped(pair[0]) && plan.IsNullConstant(pair[0]) { // as in PostgreSQL, this needs no operator
+			return plan.Negation(isNull(pair[1])), nil
+		}
+	}
+	e, err := o.equality(left, right, "IS DISTINCT FROM")
+	if err != nil {
+		return nil, err
+	}
+	if o.isComparison(e) {
+		e.Op = plan.Distinct
+		return e, nil
+	}
+	o.refuseVolatileCopy(left)
+	o.refuseVolatileCopy(right)
+	return o.computeOnce(left, func(left *plan.Expr) (*plan.Expr, error) {
+		return o.computeOnce(right, func(right *plan.Expr) (*plan.Expr, error) {
+			o.restart()
+			equal, err := o.test("=", left, right)
+			if err != nil {
+				return nil, err
+			}
+			yes := &plan.Expr{Op: plan.Constant, Type: plan.Boolean, Value: value.NewBool(true)}
+			branches := []*plan.Expr{isNull(left), plan.Negation(isNull(right)), isNull(right), yes, plan.Negation(equal)}
+			return &plan.Expr{Op: plan.Case, Type: plan.Boolean, Args: branches, At: o.at}, cmp.Or(o.countCopies(left, 1), o.countCopies(right, 2))
+		})
+	})
+}
+
+// equality applies = for a construct that does not convert its result.
+func (o *operation) equality(left, right *plan.Expr, construct string) (*plan.Expr, error) {
+	e, err := o.apply("=", left, right)
+	if err == nil && e.Kind() != value.Bool {
+		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "%s requires = operator to yield boolean", construct).At(o.at)
+	}
+	return e, err
 }
 
 // binaryOperator binds a built-in operator by its name. left is nil for a prefix operator.
@@ -97,29 +144,41 @@ func (b *binder) binaryOperator(name string, left, right *plan.Expr, at int) (*p
 // nullIf binds NULLIF.
 //
 // NULLIF(a, b) is CASE WHEN a = b THEN NULL ELSE a END.
-func (b *binder) nullIf(left, right *plan.Expr, at int) (*plan.Expr, error) {
-	equality, err := b.compare(plan.Equal, left, right, at)
+func (o *operation) nullIf(left, right *plan.Expr) (*plan.Expr, error) {
+	equality, err := o.equality(left, right, "NULLIF")
 	if err == nil {
-		err = b.countCopies(left, 1)
+		err = o.countCopies(left, 1)
 	}
 	if err != nil {
 		return nil, err
 	}
-	t := nullIfType(left, right, equality.Args[0].Type)
-	if b.formerTypes && !isUntyped(left) {
-		if t = left.Type; t.Kind.Number() && !equality.Args[0].Kind().Integer() {
+	left = asOperand(left)
+	t := left.Type
+	switch {
+	case o.created != nil:
+		t, err = o.typeInCall(o.created.elements, o.created.wanted[0])
+		t = t.Base()
+	case equality.Op != plan.Compare:
+	case o.formerTypes && !isUntyped(left):
+		if t.Kind.Number() && !equality.Args[0].Kind().Integer() {
 			t = equality.Args[0].Type.Bare()
 		}
+	default:
+		t = nullIfType(left, asOperand(right), equality.Args[0].Type)
 	}
-	if isUntyped(left) {
-		left, err = b.setType(left, t)
-	} else if t != left.Type {
+	switch {
+	case err != nil:
+	case isUntyped(left):
+		left, err = o.setType(left, t)
+	case o.created != nil || o.usesCreatedCast:
+		left, err = o.coerce(left, t, "argument of NULLIF")
+	case t != left.Type:
 		left = plan.Convert(left, t)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &plan.Expr{Op: plan.Case, Type: left.Type, Args: []*plan.Expr{equality, {Op: plan.Constant, Type: left.Type}, left}, At: at}, nil
+	return &plan.Expr{Op: plan.Case, Type: left.Type, Args: []*plan.Expr{equality, {Op: plan.Constant, Type: left.Type}, left}, At: o.at}, nil
 }
 
 // nullIfType returns the type of NULLIF, which is that of the left operand of PostgreSQL's operator =. compared is the type in which the
@@ -197,7 +256,7 @@ func isOperatorFunction(name string, left, right *plan.Expr) bool {
 		return false
 	case name == "||": // strings and arrays take any other operand
 		return slices.ContainsFunc(function.Scalars(name), func(f *function.Scalar) bool {
-			return f.Args[0].Info().Overloads && accepts([]*plan.Expr{left, right}, f.Kind)
+			return f.Args[0].Info().Overloads && accepts([]*plan.Expr{left, right}, signatureOf(f))
 		})
 	}
 	return true

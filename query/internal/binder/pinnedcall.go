@@ -27,9 +27,11 @@ type resolvedCall struct {
 // pins has what the names of created routines in a statement have resolved to.
 type pins struct {
 	calls map[*pgquery.FuncCall]resolvedCall
-	// operators has the created operators that each operation has applied, in order.
-	operators map[*pgquery.A_Expr][]*catalog.Function
+	// operators has the appliedOperators of each operation with a created one, by the result of operationOf.
+	operators map[any][]*catalog.Function
 	rows      []comparedRows
+	// conditions has the ON clauses that replace USING: see storeUsingAsCondition.
+	conditions map[*pgquery.JoinExpr]*pgquery.Node
 	// casts has the results of castSQL.
 	casts map[*pgquery.TypeCast]string
 	// rebound has the stored operations that name the schema of a created operator and now mean a built-in one, after a change of a type.
@@ -53,7 +55,7 @@ func (p *pins) checkStorable() error {
 	if p.unstorable == "" {
 		return nil
 	}
-	return sqlstate.New(sqlstate.FeatureNotSupported, "%s is not supported in a definition", p.unstorable).With("", "Add explicit type casts.")
+	return sqlstate.New(sqlstate.FeatureNotSupported, "%s is not supported in a definition", p.unstorable).With("", "Write out the casts or the operator.")
 }
 
 // overloads returns the user-defined functions that a call can mean.
@@ -68,7 +70,7 @@ func (b *binder) pinCalls(bound, stored *pgquery.Node) {
 	if len(b.calls)+len(b.casts)+len(b.rebound) == 0 {
 		return
 	}
-	if len(b.casts) > 0 {
+	if len(b.casts)+len(b.operators) > 0 {
 		defer keepColumnNames(stored)()
 	}
 	b.pinOnce(bound, stored, map[*pgquery.Node]bool{})
@@ -92,15 +94,18 @@ func (b *binder) pinOnce(bound, stored *pgquery.Node, done map[*pgquery.Node]boo
 		} else if slices.Contains(b.rebound, n.GetAExpr()) {
 			x := copies[i].GetAExpr()
 			x.Name = x.Name[len(x.Name)-1:]
-		} else if applied := b.operators[n.GetAExpr()]; applied != nil && !pinOperation(copies[i], applied) {
-			b.unstorable = "IN or BETWEEN with both built-in and created operators"
+		} else if on := b.conditions[n.GetJoinExpr()]; on != nil {
+			j := copies[i].GetJoinExpr()
+			j.IsNatural, j.UsingClause, j.Quals = false, nil, on
+		} else if applied := b.operators[operationOf(n)]; applied != nil {
+			pinOperation(copies[i], applied)
 		}
 	}
 }
 
 func callsIn(n *pgquery.Node) (list []*pgquery.Node) {
 	parse.Walk(n.ProtoReflect(), func(m any) bool {
-		if n, ok := m.(*pgquery.Node); ok && (n.GetFuncCall() != nil || n.GetAExpr() != nil || n.GetTypeCast() != nil) {
+		if n, ok := m.(*pgquery.Node); ok && (n.GetFuncCall() != nil || operationOf(n) != nil || n.GetTypeCast() != nil) {
 			list = append(list, n)
 		}
 		return true

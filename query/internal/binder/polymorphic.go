@@ -2,6 +2,7 @@ package binder
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
@@ -51,7 +52,14 @@ func inferElementTypes(params []catalog.Argument, args []*plan.Expr) (elements e
 		if !a.IsPolymorphic() || isUntyped(args[i]) {
 			continue
 		}
-		p, t := polymorphicTypes[a.SQL], withoutModifiers(args[i].Type)
+		t := withoutModifiers(args[i].Type)
+		p, ok := polymorphicTypes[a.SQL]
+		if !ok { // only a built-in overload has "any", and the pseudo-types of ranges
+			if strings.HasSuffix(a.SQL, "range") && (t.Kind.Subtype() == value.Null || t.Kind.IsMultirange() != strings.HasSuffix(a.SQL, "multirange")) {
+				return elements, false
+			}
+			continue
+		}
 		if p.array && t.Kind != value.Array || p.nonArray && t.Kind == value.Array || p.enum && t.Kind != value.Enum {
 			return elements, false
 		}

@@ -26,7 +26,16 @@ func BindCall(schema *catalog.Schema, sql string, s *pgquery.CallStmt, params []
 	if name := functionName(f); len(list) == 0 && (function.Scalars(name) != nil || function.Aggregates(name) != nil) {
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is not a procedure", name).With("", "To call a function, use SELECT.").At(b.positionOf(f.Location))
 	}
-	c, err := b.resolveUserCall(&scope{place: "CALL arguments"}, f, list, true)
+	arguments := &scope{place: "CALL arguments"}
+	args, err := b.userArguments(arguments, f)
+	if err != nil {
+		return nil, err
+	}
+	chosen, err := b.chooseOverload(list, createdOnly, f, args)
+	if err != nil {
+		return nil, err
+	}
+	c, err := b.plainCall(arguments, f, chosen, args, true)
 	if err != nil {
 		return nil, err
 	}

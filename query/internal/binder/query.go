@@ -156,6 +156,8 @@ type binder struct {
 	inserted insertedQuery
 	assigned []int // the columns that SET names
 	pins
+	// boundArguments has the arguments of a call that were bound to choose its overload. Binding them again would be exponential for nested calls.
+	boundArguments map[*pgquery.Node]*plan.Expr
 	// bound records the result for each expression. It is nil unless the tree is to be printed: see boundTree.
 	bound map[*pgquery.Node]*plan.Expr
 	literals

@@ -91,6 +91,7 @@ func (n *resolvedNames) addColumn(s, owner *scope, src *source, c *namedColumn) 
 	if n == nil || n.current == nil {
 		return
 	}
+	src = cmp.Or(src.sides[c.name], src)
 	hidden := src.name == ""
 	for ; s != owner; s = s.outer {
 		hidden = hidden || slices.ContainsFunc(s.sources, func(o *source) bool { return o.isNamed(src.name) })

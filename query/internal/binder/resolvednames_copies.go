@@ -28,7 +28,8 @@ func (n *resolvedNames) addStandIn(bound, original proto.Message) {
 func namingNodes(tree proto.Message) (list []any) {
 	parse.Walk(tree.ProtoReflect(), func(m any) bool {
 		switch m := m.(type) {
-		case *pgquery.ColumnRef, *pgquery.RangeVar, *pgquery.JoinExpr, *pgquery.FuncCall, *pgquery.A_Expr, *pgquery.TypeCast:
+		case *pgquery.ColumnRef, *pgquery.RangeVar, *pgquery.JoinExpr, *pgquery.FuncCall, *pgquery.A_Expr, *pgquery.TypeCast,
+			*pgquery.SubLink, *pgquery.CaseExpr:
 			list = append(list, m)
 		case *pgquery.A_Indirection:
 			list = append(list, m)
@@ -59,6 +60,7 @@ func (b *binder) resolveOriginals() {
 	copyToOriginals(n.standIns, b.calls)
 	copyToOriginals(n.standIns, b.operators)
 	copyToOriginals(n.standIns, b.casts)
+	copyToOriginals(n.standIns, b.conditions)
 }
 
 func copyToOriginals[K comparable, V any](standIns []standIn, resolved map[K]V) {

@@ -87,7 +87,7 @@ func (b *binder) variadicCall(s *scope, f *pgquery.FuncCall, name string) (*plan
 		return nil, b.unsupported(f, "VARIADIC with timestamps with time zone")
 	case args[last].Type.OfRecords():
 		return nil, b.unsupported(f, "VARIADIC with records")
-	case !accepts(args, spread.Kind):
+	case !accepts(args, signatureOf(spread)):
 		return nil, errNoFunction(name, args, at)
 	}
 	args, err = b.convertArguments(args, spread.Kind)

@@ -118,37 +118,13 @@ func withFieldNames(c *userCall) ([]*plan.Expr, error) {
 	return append(slices.Clip(c.args), &plan.Expr{Op: plan.Constant, Type: value.ArrayOf(value.Type{Kind: value.Text}), Value: value.NewArray(names)}), nil
 }
 
-// takesCreatedType reports whether a parameter has exactly the created type of its argument. No built-in routine can match as well.
-func (c *candidate) takesCreatedType(args []*plan.Expr) bool {
-	for i, want := range c.wanted {
-		if hasCreatedType(args[i]) && want.Type.OID == args[i].Type.OID {
-			return true
-		}
-	}
-	return false
-}
-
-func hasCreatedType(e *plan.Expr) bool { return e.Type.Definition != "" && !e.Type.Anonymous() }
-
-// closerCall binds the call of a built-in function's name if takesCreatedType holds for a created function. It returns nil otherwise.
-func (b *binder) closerCall(s *scope, f *pgquery.FuncCall, args []*plan.Expr) (*plan.Expr, error) {
-	if len(args) != len(f.Args) || !slices.ContainsFunc(args, hasCreatedType) || b.isStored(f.Location) {
-		return nil, nil
-	}
-	best, _ := chooseOverload(b.overloads(f), f, args, 0)
-	if best == nil || !best.takesCreatedType(args) || !isBuiltInName(functionName(f)) {
-		return nil, nil
-	}
-	return b.callCandidate(s, f, best, args)
-}
-
 func isBuiltInName(name string) bool {
 	return function.Scalars(name) != nil || slices.Contains(seriesNames, name)
 }
 
 // callCandidate returns the value of a call whose overload is chosen.
 func (b *binder) callCandidate(s *scope, f *pgquery.FuncCall, chosen *candidate, args []*plan.Expr) (*plan.Expr, error) {
-	c, err := b.newUserCall(s, f, chosen, args, false)
+	c, err := b.plainCall(s, f, chosen, args, false)
 	if err != nil {
 		return nil, err
 	}

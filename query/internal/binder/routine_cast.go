@@ -172,7 +172,7 @@ func (b *binder) callByCasts(s *scope, f *pgquery.FuncCall, failure error) (*pla
 		return b.castTo(args[0], t.ValueType(), args[0].At)
 	}
 	for args := range b.withImplicitCasts(args) {
-		if c, _ := chooseOverload(b.overloads(f), f, args, 0); c != nil {
+		if c, _ := b.chooseCall(b.overloads(f), f, args); c != nil {
 			return b.callCandidate(s, f, c, args)
 		}
 		if e, err := b.scalarCall(functionName(f), args, 0); err == nil && mayBeBuiltIn(f) {

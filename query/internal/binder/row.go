@@ -1,6 +1,7 @@
 package binder
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 
@@ -50,10 +51,9 @@ func comparesExpandedRows(x *pgquery.A_Expr) bool {
 
 // compareExpandedRows binds a comparison of rows whose columns are known only when they are bound: ROW(t.*) = ROW(u.*), or
 // (a, b) < (SELECT ...).
-func (b *binder) compareExpandedRows(s *scope, x *pgquery.A_Expr, name string) (*plan.Expr, error) {
-	at := b.positionOf(x.Location)
-	test, ok := tests[name]
-	if !ok {
+func (o *operation) compareExpandedRows(x *pgquery.A_Expr, name string) (*plan.Expr, error) {
+	b, s := o.binder, o.scope
+	if _, ok := tests[name]; !ok {
 		return nil, b.unsupported(x, "this operator for rows")
 	}
 	left, err := b.expandedList(s, x.Lexpr.GetRowExpr().Args)
@@ -65,7 +65,7 @@ func (b *binder) compareExpandedRows(s *scope, x *pgquery.A_Expr, name string) (
 		if err != nil {
 			return nil, err
 		}
-		return b.compareColumns(test, left, right, at)
+		return o.compareColumns(name, left, right)
 	}
 	record, err := b.subqueryRecord(s, x.Rexpr.GetSubLink(), len(left))
 	if err != nil {
@@ -76,7 +76,7 @@ func (b *binder) compareExpandedRows(s *scope, x *pgquery.A_Expr, name string) (
 		if err != nil {
 			return nil, err
 		}
-		return b.compareColumns(test, left, right, at)
+		return o.compareColumns(name, left, right)
 	})
 }
 
@@ -101,36 +101,33 @@ func (b *binder) subqueryRecord(s *scope, l *pgquery.SubLink, n int) (*plan.Expr
 }
 
 // compareColumns compares two rows from their first columns on. A null that is reached makes the result null.
-func (b *binder) compareColumns(test plan.Test, left, right []*plan.Expr, at int) (*plan.Expr, error) {
+func (o *operation) compareColumns(name string, left, right []*plan.Expr) (*plan.Expr, error) {
 	switch {
 	case len(left) != len(right):
-		return nil, sqlstate.New(sqlstate.SyntaxError, "unequal number of entries in row expressions").At(at)
+		return nil, sqlstate.New(sqlstate.SyntaxError, "unequal number of entries in row expressions").At(o.at)
 	case len(left) == 0:
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cannot compare rows of zero length").At(at)
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cannot compare rows of zero length").At(o.at)
 	}
-	first, err := b.compare(test, left[0], right[0], at)
+	first, err := o.test(name, left[0], right[0])
 	if err != nil || len(left) == 1 {
 		return first, err
 	}
-	rest, err := b.compareColumns(test, left[1:], right[1:], at)
+	rest, err := o.compareColumns(name, left[1:], right[1:])
 	if err != nil {
 		return nil, err
 	}
 	logic := func(op plan.Op, x, y *plan.Expr) *plan.Expr {
-		return &plan.Expr{Op: op, Type: plan.Boolean, Args: []*plan.Expr{x, y}, At: at}
+		return &plan.Expr{Op: op, Type: plan.Boolean, Args: []*plan.Expr{x, y}, At: o.at}
 	}
-	strict, orEqual := *first, *first
-	switch test {
-	case plan.Equal:
+	switch name {
+	case "=":
 		return logic(plan.And, first, rest), nil
-	case plan.NotEqual:
+	case "<>":
 		return logic(plan.Or, first, rest), nil
-	case plan.Less, plan.LessEqual:
-		strict.Test, orEqual.Test = plan.Less, plan.LessEqual
-	default:
-		strict.Test, orEqual.Test = plan.Greater, plan.GreaterEqual
 	}
-	return logic(plan.And, &orEqual, logic(plan.Or, &strict, rest)), b.countCopies(first, 1)
+	strict, errStrict := o.test(name[:1], left[0], right[0])
+	orEqual, errOrEqual := o.test(name[:1]+"=", left[0], right[0])
+	return logic(plan.And, orEqual, logic(plan.Or, strict, rest)), cmp.Or(errStrict, errOrEqual, o.countCopies(first, 1))
 }
 
 // compareRows rewrites a comparison of rows as comparisons of their columns. It returns nil if x does not compare rows.
@@ -148,7 +145,7 @@ func (b *binder) compareRows(x *pgquery.A_Expr, name string) (*pgquery.Node, err
 	pairwise := func(logic pgquery.BoolExprType) *pgquery.Node {
 		parts := make([]*pgquery.Node, len(left))
 		for i := range left {
-			parts[i] = comparisonNode(x.Kind, name, left[i], right[i], x.Location)
+			parts[i] = pgquery.MakeAExprNode(x.Kind, x.Name, left[i], right[i], x.Location)
 		}
 		return logicNode(logic, x.Location, parts...)
 	}
@@ -169,7 +166,7 @@ func (b *binder) compareRows(x *pgquery.A_Expr, name string) (*pgquery.Node, err
 		if err := nesting.Query.Check(len(left)); err != nil { // each field adds levels
 			return nil, err
 		}
-		return rowInequalityNode(name, left, right, x.Location), nil
+		return rowInequalityNode(x, name, left, right), nil
 	}
 	return nil, sqlstate.New(sqlstate.FeatureNotSupported, "could not determine interpretation of row comparison operator %s", name).At(b.positionOf(x.Location))
 }
@@ -196,14 +193,15 @@ func rowBetweenNode(x *pgquery.A_Expr) *pgquery.Node {
 }
 
 // rowInequalityNode writes (a, b) < (x, y) as a <= x and (a < x or b < y). The first condition is for indexes.
-func rowInequalityNode(name string, left, right []*pgquery.Node, at int32) *pgquery.Node {
+func rowInequalityNode(x *pgquery.A_Expr, name string, left, right []*pgquery.Node) *pgquery.Node {
+	qualifier, at := slices.Clip(x.Name[:len(x.Name)-1]), x.Location
 	compare := func(name string) *pgquery.Node {
-		return comparisonNode(pgquery.A_Expr_Kind_AEXPR_OP, name, left[0], right[0], at)
+		return pgquery.MakeAExprNode(pgquery.A_Expr_Kind_AEXPR_OP, append(qualifier, pgquery.MakeStrNode(name)), left[0], right[0], at)
 	}
 	if len(left) == 1 {
 		return compare(name)
 	}
-	rest := rowInequalityNode(name, left[1:], right[1:], at)
+	rest := rowInequalityNode(x, name, left[1:], right[1:])
 	return logicNode(pgquery.BoolExprType_AND_EXPR, at, compare(name[:1]+"="), logicNode(pgquery.BoolExprType_OR_EXPR, at, compare(name[:1]), rest))
 }
 
@@ -230,6 +228,12 @@ func (b *binder) rowInList(x *pgquery.A_Expr, name string) (*pgquery.Node, error
 // rowSubqueryAlias is the alias that rowInSubquery gives its subquery. No other table has it.
 const rowSubqueryAlias = "rows of the subquery"
 
+// isColumnOfRowSubquery reports whether rowInSubquery has made an expression.
+func isColumnOfRowSubquery(n *pgquery.Node) bool {
+	fields := n.GetColumnRef().GetFields()
+	return len(fields) == 2 && fields[0].GetString_().GetSval() == rowSubqueryAlias
+}
+
 // checkRowSubquery returns an error if a subquery in FROM is that of rowInSubquery, and its columns are not as many as
 // those of the row.
 func checkRowSubquery(a *pgquery.Alias, out []namedColumn) error {
@@ -247,7 +251,7 @@ func checkRowSubquery(a *pgquery.Alias, out []namedColumn) error {
 func (b *binder) rowInSubquery(l *pgquery.SubLink, isFilter bool) (*pgquery.Node, error) {
 	row := l.Testexpr.GetRowExpr()
 	query := l.Subselect.GetSelectStmt()
-	if l.SubLinkType != pgquery.SubLinkType_ANY_SUBLINK || len(l.OperName) > 0 && l.OperName[0].GetString_().GetSval() != "=" {
+	if l.SubLinkType != pgquery.SubLinkType_ANY_SUBLINK || (len(l.OperName) > 0 && l.OperName[len(l.OperName)-1].GetString_().GetSval() != "=") {
 		return nil, b.unsupported(row, "a row with this kind of subquery")
 	}
 	if slices.ContainsFunc(row.Args, isStar) {
@@ -260,6 +264,9 @@ func (b *binder) rowInSubquery(l *pgquery.SubLink, isFilter bool) (*pgquery.Node
 		column := "column " + strconv.Itoa(i+1)
 		columns[i] = pgquery.MakeStrNode(column)
 		equalities[i] = comparisonNode(pgquery.A_Expr_Kind_AEXPR_OP, "=", a, pgquery.MakeColumnRefNode([]*pgquery.Node{pgquery.MakeStrNode(name), columns[i]}, l.Location), l.Location)
+		if l.OperName != nil {
+			equalities[i].GetAExpr().Name = l.OperName
+		}
 	}
 	exists := func(condition *pgquery.Node) *pgquery.Node {
 		from := &pgquery.Node{Node: &pgquery.Node_RangeSubselect{RangeSubselect: &pgquery.RangeSubselect{

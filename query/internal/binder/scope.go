@@ -46,6 +46,8 @@ type source struct {
 	definition *catalog.Table      // of a view, nil for other sources
 	returns    *value.Type         // of a function that returns records, nil for other sources
 	outerJoin  *nullableSide       // nil unless an outer join adds null rows for the source
+	// sides has the source of each merged column of USING, by its name, if the join is stored with ON: see storeUsingAsCondition.
+	sides map[string]*source
 }
 
 // schemaQualified returns the source name for a reference with a schema, such as other.t.c: both names, separated by a

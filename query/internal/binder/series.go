@@ -113,10 +113,6 @@ func (b *binder) seriesColumn(s *scope, rows *seriesCollector, f *pgquery.FuncCa
 			return nil, err
 		}
 	}
-	defer s.collectSeries(rows)()
-	if e, err := b.closerCall(s, f, args); e != nil || err != nil {
-		return e, err
-	}
 	run, typ, err := b.setFunctionFor(name, args, at)
 	if err != nil {
 		return nil, err

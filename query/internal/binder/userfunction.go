@@ -20,11 +20,9 @@ import (
 )
 
 // A call of a user-defined function becomes a call that only the session's node can evaluate, because the body may run SQL
-// in the transaction. A simple immutable SQL function is inlined instead: see inline.go. Built-in functions take
-// precedence, unless the search path names pg_catalog after the function's schema, or PostgreSQL has them only in an extension.
+// in the transaction. A simple immutable SQL function is inlined instead: see inline.go.
 
-// functionCall binds a function call. A user-defined function is called if its schema is named, or if no built-in one
-// takes the arguments.
+// functionCall binds a function call.
 func (b *binder) functionCall(s *scope, f *pgquery.FuncCall) (*plan.Expr, error) {
 	if err := b.failedCalls[f]; err != nil { // each attempt binds the arguments, which is exponential for nested calls
 		return b.callByCasts(s, f, err)
@@ -59,53 +57,55 @@ func (b *binder) callByName(s *scope, f *pgquery.FuncCall) (*plan.Expr, error) {
 		return b.nextIdentity(s, f)
 	}
 	list := b.overloads(f)
+	if len(list) > 0 && len(b.createdAggregates(f)) == len(list) && !isBuiltInName(functionName(f)) { // see resolveAggregate
+		return b.aggregateCall(s, f)
+	}
+	var e *plan.Expr
+	chosen, args, err := b.bindBuiltInOrChoose(s, f, list, func() (err error) {
+		e, err = b.builtInCall(s, f)
+		return err
+	})
 	switch {
-	case len(list) == 0 || !b.callsCreatedAggregate(s, f, list):
-	case f.Over != nil:
-		return b.bindWindowFunction(s, f, functionName(f))
-	default:
-		return b.aggregate(s, f, functionName(f))
-	}
-	if c := b.hidingCall(s, f, list); c != nil {
-		return b.userCallValue(s, c)
-	}
-	if len(list) == 0 && storedsql.PinOf(f) == 0 || mayBeBuiltIn(f) {
-		if err := b.checkCallSchema(f); err != nil {
-			return nil, err
-		}
-		if e, err := b.builtInCall(s, f); err == nil {
-			return b.markSequenceName(f, e), nil
-		} else if len(list) == 0 || sqlstate.Of(err) != sqlstate.UndefinedFunction {
-			return nil, err
-		}
-	}
-	c, err := b.resolveUserCall(s, f, list, false)
-	if err != nil {
+	case err != nil:
 		return nil, err
+	case chosen == nil:
+		return b.markSequenceName(f, e), nil
+	case chosen.function.Form == routine.Aggregate:
+		return b.aggregateCall(s, f)
 	}
-	return b.userCallValue(s, c)
+	return b.callCandidate(s, f, chosen, args)
 }
 
-// hidingCall returns the call of one of some user-defined functions, if it comes before the built-in ones of its name.
-func (b *binder) hidingCall(s *scope, f *pgquery.FuncCall, list []*catalog.Function) *userCall {
-	if len(list) == 0 || !mayBeBuiltIn(f) || !b.precedesBuiltIns(list[0]) {
-		return nil
+// bindBuiltInOrChoose resolves a call, whose created overloads are list. It returns the one that wins with the arguments, or else it calls
+// bindBuiltIn and returns nil.
+func (b *binder) bindBuiltInOrChoose(s *scope, f *pgquery.FuncCall, list []*catalog.Function, bindBuiltIn func() error) (*candidate, []*plan.Expr, error) {
+	if len(list) == 0 && storedsql.PinOf(f) == 0 {
+		if err := b.checkCallSchema(f); err != nil {
+			return nil, nil, err
+		}
+		return nil, nil, bindBuiltIn()
 	}
-	if b.isStored(f.Location) && len(f.Funcname) == 1 {
-		return nil
+	args, err := b.userArguments(s, f)
+	if err != nil {
+		return nil, nil, err
 	}
-	if c, err := b.resolveUserCall(s, f, list, false); err == nil && b.precedesBuiltIns(c.function) {
-		return c
+	chosen, err := b.chooseCall(list, f, args)
+	if chosen != nil || err != nil {
+		return chosen, args, err
 	}
-	delete(b.calls, f)
-	return nil
-}
-
-// precedesBuiltIns reports whether a function has the name of an extension's, or the search path has its schema before pg_catalog.
-func (b *binder) precedesBuiltIns(f *catalog.Function) bool {
-	path := b.schema.SearchPath()
-	i := slices.Index(path, f.SchemaName())
-	return storedsql.IsOfExtension(f.Name) || (i >= 0 && i < slices.Index(path, system.Catalog))
+	defer func(outer map[*pgquery.Node]*plan.Expr) { b.boundArguments = outer }(b.boundArguments)
+	if f.Over == nil && function.Aggregates(functionName(f)) == nil { // the arguments of these have other rules
+		b.boundArguments = make(map[*pgquery.Node]*plan.Expr, len(args))
+		for i, n := range f.Args {
+			b.boundArguments[cmp.Or(n.GetNamedArgExpr().GetArg(), n)] = args[i]
+		}
+	}
+	if err := bindBuiltIn(); sqlstate.Of(err) != sqlstate.UndefinedFunction {
+		return nil, nil, err
+	}
+	// PhantomDB lacks that overload, or an old release has stored the call of a created function without its schema.
+	chosen, err = b.chooseOverload(list, createdOnly, f, args)
+	return chosen, args, err
 }
 
 // nextIdentity binds the call of nextval in the default of an identity column.
@@ -142,24 +142,15 @@ type userCall struct {
 	formerTypes bool
 }
 
-// resolveUserCall picks the overload for a call from list, and binds its arguments. isCall is true if the statement is CALL.
-func (b *binder) resolveUserCall(s *scope, f *pgquery.FuncCall, list []*catalog.Function, isCall bool) (*userCall, error) {
-	at := b.positionOf(f.Location)
+// plainCall is newUserCall for a routine that is no aggregate.
+func (b *binder) plainCall(s *scope, f *pgquery.FuncCall, chosen *candidate, args []*plan.Expr, isCall bool) (*userCall, error) {
 	if f.Over != nil || f.AggDistinct || f.AggFilter != nil || len(f.AggOrder) > 0 || f.AggStar {
-		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is not an aggregate function", functionName(f)).At(at)
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is not an aggregate function", functionName(f)).At(b.positionOf(f.Location))
 	}
-	args, err := b.userArguments(s, f)
-	if err != nil {
-		return nil, err
-	}
-	best, err := chooseOverload(list, f, args, at)
-	if err != nil {
-		return nil, err
-	}
-	return b.newUserCall(s, f, best, args, isCall)
+	return b.newUserCall(s, f, chosen, args, isCall)
 }
 
-// newUserCall converts the arguments of a call for its overload, and records the call.
+// newUserCall converts the arguments of a call for its overload, and records the call. isCall is true if the statement is CALL.
 func (b *binder) newUserCall(s *scope, f *pgquery.FuncCall, chosen *candidate, args []*plan.Expr, isCall bool) (_ *userCall, err error) {
 	c, name := &userCall{candidate: chosen, at: b.positionOf(f.Location)}, functionName(f)
 	switch {

@@ -13,13 +13,9 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// addUserFunction binds a user-defined function of FROM, and adds its columns. list has its overloads, and definitions are those of
-// the call's column definition list.
-func (c *functionColumns) addUserFunction(f *pgquery.FuncCall, list []*catalog.Function, definitions []*pgquery.Node) error {
-	call, err := c.resolveUserCall(c.scope, f, list, false)
+// addUserFunction adds the columns of a user-defined function of FROM. definitions are those of the call's column definition list.
+func (c *functionColumns) addUserFunction(call *userCall, definitions []*pgquery.Node) (err error) {
 	switch {
-	case err != nil:
-		return err
 	case call.columns != nil && len(definitions) > 0:
 		return errNeedlessDefinitions()
 	case call.columns == nil && len(definitions) == 0:

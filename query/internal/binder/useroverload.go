@@ -9,11 +9,13 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/nesting"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/routine"
+	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// A candidate is a user-defined function with the way in which it would take the arguments of a call.
+// A candidate is an overload with the way in which it would take the arguments of a call.
 type candidate struct {
 	function *catalog.Function
 	// listed are the parameters that a call lists: those for input, and all of a procedure.
@@ -60,80 +62,127 @@ func newCandidate(callee *catalog.Function, f *pgquery.FuncCall) *candidate {
 	return c
 }
 
-// acceptsTypes reports whether the arguments fit in what resolveOverload does not compare: user-defined types, the elements of
-// arrays and polymorphic types. It sets c.elements.
-func (c *candidate) acceptsTypes(args []*plan.Expr) (ok bool) {
+// signature implements the type of that name for the arguments of the call.
+func (c *candidate) signature(i int) parameter { return parameterOfType(&c.wanted[i].Type) }
+
+// accepts reports whether all arguments convert implicitly. Beyond their kinds it compares user-defined types, the elements of arrays and
+// polymorphic types. It sets c.elements.
+func (c *candidate) accepts(args []*plan.Expr) (ok bool) {
 	for i, e := range args {
 		want := c.wanted[i].Type
-		if differentEnums(want, e.Type) && !want.Anonymous() && !e.Type.Anonymous() || want.Kind == value.Array && e.Kind() == value.Array && !e.Type.Element.CastsImplicitly(want.Element) {
+		switch {
+		case differentEnums(want, e.Type) && !want.Anonymous() && !e.Type.Anonymous(),
+			want.Kind == value.Array && e.Kind() == value.Array && !e.Type.Element.CastsImplicitly(want.Element),
+			isBuiltInOverload(c.function) && isStoredAsText(want) && !isUntyped(e) && e.Type.OID != want.OID:
 			return false
 		}
 	}
 	c.elements, ok = inferElementTypes(c.wanted, args)
-	return ok
+	return ok && accepts(args, c.signature)
 }
 
 // matchesExactly reports whether all arguments have the types of their parameters.
 func (c *candidate) matchesExactly(args []*plan.Expr) bool {
 	return slices.EqualFunc(c.wanted, args, func(a catalog.Argument, e *plan.Expr) bool {
-		if a.Type.Domain != 0 || e.Type.Domain != 0 {
-			return a.Type.Domain == e.Type.Domain && a.Type.Kind == e.Kind()
-		}
-		return !isUntyped(e) && a.Type == signatureType(e.Type)
+		return !isUntyped(e) && isSameSignatureType(a.Type, e.Type)
 	})
 }
 
-// chooseOverload picks the function for a call from the overloads of its name. args are the call's arguments in its order.
-//
-// It follows the PostgreSQL manual, 10.3: it matches arguments to parameters by position, name, default and VARIADIC,
-// prefers an exact match, and leaves the rest to resolveOverload.
-func chooseOverload(list []*catalog.Function, f *pgquery.FuncCall, args []*plan.Expr, at int) (*candidate, error) {
-	var candidates []*candidate
+// candidatesAmong returns the overloads that accept the arguments of a call.
+func candidatesAmong(list []*catalog.Function, f *pgquery.FuncCall, args []*plan.Expr) (candidates []*candidate) {
 	for _, overload := range list {
-		if c := newCandidate(overload, f); c != nil && c.acceptsTypes(args) {
+		if c := newCandidate(overload, f); c != nil && c.accepts(args) {
 			candidates = append(candidates, c)
 		}
 	}
-	candidates = slices.DeleteFunc(slices.Clone(candidates), func(c *candidate) bool { // a function without VARIADIC hides one that takes the same types
-		return c.spread && slices.ContainsFunc(candidates, func(o *candidate) bool {
-			return !o.spread && slices.EqualFunc(o.wanted, c.wanted, func(a, b catalog.Argument) bool { return a.Type == b.Type })
-		})
+	return candidates
+}
+
+// hides reports whether c takes the same types as another candidate, and comes first: by the search path, or within a schema because only
+// the other one is variadic.
+func (b *binder) hides(c, other *candidate) bool {
+	isSame := func(x, y catalog.Argument) bool { return x.Type == y.Type && (!x.IsPolymorphic() || x.SQL == y.SQL) }
+	if c == other || !slices.EqualFunc(c.wanted, other.wanted, isSame) {
+		return false
+	}
+	for _, namespace := range b.schema.SearchPath() {
+		if has, otherHas := c.function.SchemaName() == namespace, other.function.SchemaName() == namespace; has != otherHas {
+			return has
+		}
+	}
+	return other.spread && !c.spread
+}
+
+// A rivalry says whether the built-in overloads of a name compete with the created ones.
+type rivalry byte
+
+const (
+	createdOnly rivalry = iota
+	withBuiltIns
+)
+
+// chooseOverload resolves the call of a function, an aggregate or an operator by the PostgreSQL manual, 10.2 and 10.3. created are the
+// created overloads of its name, and args its arguments in its order. With built-in overloads the result is nil, without an error, unless a
+// created one can win. The caller then binds the call as that of a built-in routine.
+func (b *binder) chooseOverload(created []*catalog.Function, rivals rivalry, f *pgquery.FuncCall, args []*plan.Expr) (*candidate, error) {
+	name, at := functionName(f), b.positionOf(f.Location)
+	// 1. Match the arguments to parameters by position, name, default and VARIADIC.
+	candidates := candidatesAmong(created, f, args)
+	switch {
+	case len(candidates) == 0 && rivals == createdOnly:
+		return nil, errNoOverload(name, args, at)
+	case len(candidates) == 0:
+		return nil, nil
+	case rivals == withBuiltIns:
+		builtIns := builtInOverloads(name)
+		if builtIns == nil && !storedsql.IsOfExtension(name) && b.scalarFunctions(name) != nil { // a function of PhantomDB alone
+			return nil, nil
+		}
+		candidates = append(candidates, candidatesAmong(builtIns, f, args)...)
+	}
+	// 2. Of those that take the same types, keep the first.
+	all := candidates
+	candidates = slices.DeleteFunc(slices.Clone(all), func(c *candidate) bool {
+		return slices.ContainsFunc(all, func(o *candidate) bool { return b.hides(o, c) })
 	})
-	for _, given := range [][]*plan.Expr{args, plan.MapExprs(args, asOperand)} { // a domain counts as its base type if no overload takes it
+	// 3. Prefer an exact match. For that, an operand of unknown type has the type of the other, and then a domain counts as its base type.
+	assumed := args
+	if i := slices.IndexFunc(args, isUntyped); i >= 0 && len(args) == 2 && created[0].Form == routine.Operator {
+		assumed = []*plan.Expr{args[1-i], args[1-i]}
+	}
+	for _, given := range [][]*plan.Expr{assumed, plan.MapExprs(assumed, asOperand)} {
 		if exact := slices.DeleteFunc(slices.Clone(candidates), func(c *candidate) bool { return !c.matchesExactly(given) }); len(exact) > 0 {
 			candidates = exact
 			break
 		}
 	}
-	candidates = preferTextToCursors(candidates, args)
+	// 4. Rank the conversions. The created overloads come first, so a built-in one is only returned if none of them is left.
 	signatures := make([]signature, len(candidates))
 	for i, c := range candidates {
-		signatures[i] = func(i int) value.Kind { return declaredType(c.wanted[i].Type).Kind }
+		signatures[i] = c.signature
 	}
 	switch i, unique := resolveOverload(plan.MapExprs(args, plan.AsChar), signatures); {
 	case i < 0:
-		return nil, errNoOverload(functionName(f), args, at)
+		return nil, errNoOverload(name, args, at)
+	case isBuiltInOverload(candidates[i].function):
+		return nil, nil
 	case !unique:
-		return nil, errAmbiguousFunction(functionName(f), args, at)
+		return nil, errAmbiguousFunction(name, args, at)
 	default:
 		return candidates[i], nil
 	}
 }
 
-// preferTextToCursors keeps the overloads that take a refcursor exactly where the call has one, if there are any. Its kind is that of text.
-func preferTextToCursors(all []*candidate, args []*plan.Expr) []*candidate {
-	differs := func(c *candidate) bool {
-		return !slices.EqualFunc(c.wanted, args, func(a catalog.Argument, e *plan.Expr) bool {
-			return (a.Type.OID == cursorOID) == (e.Type.OID == cursorOID)
-		})
+// chooseCall is chooseOverload for the call of a function or an aggregate. In stored SQL a name without a schema means a built-in one.
+func (b *binder) chooseCall(created []*catalog.Function, f *pgquery.FuncCall, args []*plan.Expr) (*candidate, error) {
+	switch {
+	case !mayBeBuiltIn(f):
+		return b.chooseOverload(created, createdOnly, f, args)
+	case len(f.Funcname) == 1 && b.isStored(f.Location):
+		return nil, nil
 	}
-	if !slices.ContainsFunc(all, func(c *candidate) bool { return !differs(c) }) {
-		return all
-	}
-	return slices.DeleteFunc(all, differs)
+	return b.chooseOverload(created, withBuiltIns, f, args)
 }
-
-var cursorOID = mustType("refcursor").OID
 
 // userArguments binds the arguments of a call, in its order and without their names.
 func (b *binder) userArguments(s *scope, f *pgquery.FuncCall) (args []*plan.Expr, err error) {

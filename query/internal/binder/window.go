@@ -306,7 +306,7 @@ func (b *binder) resolveWindowFunction(f *pgquery.FuncCall, name string, args []
 			args = []*plan.Expr{pair[0], args[1], pair[1]}
 		}
 		kind := func(i int) value.Kind { return fn.Args[i] }
-		if !accepts(args, kind) {
+		if !accepts(args, func(i int) parameter { return parameterOfKind(kind(i)) }) {
 			continue
 		}
 		if fn.Result == value.Null && isUntyped(args[0]) {

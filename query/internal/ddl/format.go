@@ -86,8 +86,11 @@ func (ch *Change) lacksKind(k value.Kind) bool { return k.Info().Format > ch.Run
 
 // requireViewFormat refuses a view, or a materialized one, whose query some nodes could not bind. It accepts a table.
 func (ch *Change) requireViewFormat(schema *catalog.Schema, t *catalog.Table) error {
-	if t.View == nil || ch.Runner.SupportsFormat(meta.FormatWholeTypes) {
+	if t.View == nil {
 		return nil
+	}
+	if err := ch.requireOperatorFormat(t.View.Query); err != nil || ch.Runner.SupportsFormat(meta.FormatWholeTypes) {
+		return err
 	}
 	if what := binder.NeedsWholeTypes(schema, t); what != "" {
 		return runner.ErrBeforeUpgrade("a view with "+what+" is", "Nodes of the old version cannot read it.")

@@ -62,7 +62,8 @@ func (ch *Change) createFunctionIn(ctx context.Context, tx *txn.Tx, schema *cata
 	}
 	put := ch.putFunction
 	takesNewCalls := old == nil || f.Defaults() > old.Defaults() || f.Modes != old.Modes || !slices.EqualFunc(old.Args, f.Args, func(a, b catalog.Argument) bool { return a.Name == b.Name })
-	if takesNewCalls && slices.ContainsFunc(schema.FunctionsNamed(f.SchemaName(), f.Name), func(o *catalog.Function) bool { return o != old }) {
+	isOther := func(o *catalog.Function) bool { return o != old }
+	if takesNewCalls && (binder.HasBuiltInOverloads(f.Name) || slices.ContainsFunc(schema.FunctionsNamed(f.SchemaName(), f.Name), isOther)) {
 		put = ch.putOverload
 	}
 	next, err := put(tx, schema, f)

@@ -25,7 +25,7 @@ func (p schemaPermit) useNamedSchemas(statement *pgquery.Node) (err error) {
 		switch n := n.(type) {
 		case *pgquery.FuncCall:
 			namespace, _ = parse.QualifiedName(n.Funcname)
-		case *pgquery.A_Expr:
+		case *pgquery.A_Expr, *pgquery.SubLink:
 			r, _ := storedsql.ReferenceOf(n)
 			namespace = r.Namespace
 		case *pgquery.TypeName:

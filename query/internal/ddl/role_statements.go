@@ -106,7 +106,7 @@ func (c *roleChange) applyOptions(role *catalog.Role, options map[string]*pgquer
 				err = sqlstate.New(sqlstate.InvalidParameterValue, "invalid connection limit: %d", n)
 			}
 		case "validUntil":
-			role.ValidUntil, err = parseValidUntil(arg.GetString_().GetSval())
+			role.ValidUntil, err = parseValidUntil(arg.GetString_().GetSval(), c.locale())
 		case "sysid":
 			c.notices = append(c.notices, sqlstate.New(sqlstate.Success, "SYSID can no longer be specified"))
 		case "addroleto", "rolemembers", "adminmembers":
@@ -145,11 +145,11 @@ func (c *roleChange) secretOf(arg *pgquery.Node) (string, error) {
 }
 
 // parseValidUntil validates and normalizes the time of VALID UNTIL.
-func parseValidUntil(text string) (string, error) {
+func parseValidUntil(text string, locale value.Locale) (string, error) {
 	if strings.EqualFold(strings.TrimSpace(text), acl.Forever) {
 		return acl.Forever, nil
 	}
-	expiry, err := value.Parse(text, value.Type{Kind: value.TimestampTZ})
+	expiry, err := value.ParseIn(text, value.Type{Kind: value.TimestampTZ}, locale)
 	return expiry.String(), err
 }
 

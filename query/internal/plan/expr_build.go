@@ -128,18 +128,26 @@ func isRelabel(e *Expr) bool {
 // elementType. Only the session's node can evaluate it.
 func MapElements(list *Expr, elementType value.Type, fn func(item *Expr) *Expr) *Expr {
 	item := &Expr{Op: Column, Type: list.Type.ElementType(), At: list.At}
-	e := fn(item)
-	f := function.LocalContext(function.Scalar{Name: "elements", Args: []value.Kind{value.Array}, Result: value.Array}, func(ctx context.Context, a []value.Value) (value.Value, error) {
+	const start ID = 1 // Evaluate has no transaction, so Now becomes a second argument
+	args, argKinds := []*Expr{list}, kinds{value.Array}
+	e := fn(item).Rewrite(func(e *Expr) *Expr {
+		if e.Op != Now {
+			return e
+		}
+		args, argKinds = []*Expr{list, e}, kinds{value.Array, e.Kind()}
+		return ColumnRef(start, e.Type)
+	})
+	f := function.LocalContext(function.Scalar{Name: "elements", Args: argKinds, Result: value.Array}, func(ctx context.Context, a []value.Value) (value.Value, error) {
 		items := a[0].Elements()
 		for i, v := range items {
 			var err error
-			if items[i], err = Evaluate(ctx, e, map[ID]value.Value{item.ID: v}); err != nil {
+			if items[i], err = Evaluate(ctx, e, map[ID]value.Value{item.ID: v, start: a[len(a)-1]}); err != nil {
 				return value.Value{}, err
 			}
 		}
 		return value.NewArray(items, a[0].Dimensions()...), nil
 	})
-	return &Expr{Op: Call, Type: value.ArrayOf(elementType), Func: f, Args: []*Expr{list}, At: list.At}
+	return &Expr{Op: Call, Type: value.ArrayOf(elementType), Func: f, Args: args, At: list.At}
 }
 
 // Evaluate computes an expression with the given values of columns. It supports constants, columns and the operators

@@ -123,24 +123,22 @@ func isRowIndependent(e *Expr) bool {
 // dateAgainstTimestamp rewrites e, a comparison of the column date with the timestamp moment, as one of two dates, so
 // that the column is not converted. mirrored is true if date is the right operand. It returns nil for = and <>.
 func dateAgainstTimestamp(e, date, moment *Expr, mirrored bool) *Expr {
-	test := e.Test
-	if mirrored {
-		test = test.Mirror()
-	}
-	switch test {
-	case Equal, NotEqual:
-		return nil
-	// The cast to date rounds down, which suits <= and >. Timestamps count microseconds, so d < t is d <= t - 1 µs.
-	case Less, GreaterEqual:
-		earlier := &Expr{Op: Constant, Type: value.Type{Kind: value.Interval}, Value: value.NewInterval(value.Period{Micros: 1})}
-		moment = fold(&Expr{Op: Calculate, Type: moment.Type, N: int(value.Sub), Args: []*Expr{moment, earlier}, At: moment.At})
-	}
 	c := *e
-	c.Test = LessEqual
-	if test == Greater || test == GreaterEqual {
-		c.Test = Greater
+	if mirrored {
+		c.Test = c.Test.Mirror()
 	}
-	c.Args = []*Expr{date, fold(&Expr{Op: Cast, Type: date.Type, Args: []*Expr{moment}, At: moment.At})}
+	convert := func(x *Expr, t value.Type) *Expr { return fold(&Expr{Op: Cast, Type: t, Args: []*Expr{x}, At: x.At}) }
+	bound := convert(moment, date.Type) // which rounds down, as <= and > need
+	switch {
+	case c.Test == Equal, c.Test == NotEqual, IsVolatile(moment):
+		return nil
+	// These need the next day unless the moment is a midnight. Subtracting a microsecond instead would fail for infinity and for the least timestamp.
+	case c.Test == Less, c.Test == GreaterEqual:
+		isLater := fold(&Expr{Op: Compare, Type: Boolean, Test: Greater, Args: []*Expr{moment, convert(bound, moment.Type.Bare())}, At: moment.At})
+		days := convert(isLater, value.Type{Kind: value.Int4})
+		bound = fold(&Expr{Op: Calculate, Type: date.Type, N: int(value.Add), Args: []*Expr{bound, days}, At: moment.At})
+	}
+	c.Args = []*Expr{date, bound}
 	return &c
 }
 

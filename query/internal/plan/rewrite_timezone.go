@@ -203,6 +203,8 @@ func (z *zoneRewriter) writtenParts(call *Expr, i int) *Expr {
 	case f.Kind(i) != value.Null, f.OID != 0:
 	case f.Result == value.Text, a.Kind().Subtype() != value.Null && (f.Result == value.JSON || f.Result == value.JSONB):
 		return z.castArray(&Expr{Op: Cast, Type: text, Args: []*Expr{a}, At: a.At})
+	case a.Type.Element.Subtype() != value.Null && (f.Result == value.JSON || f.Result == value.JSONB):
+		return z.castArray(&Expr{Op: Cast, Type: value.ArrayOf(text), Args: []*Expr{a}, At: a.At})
 	case a.Type.Element == value.TimestampTZ && (f.Result == value.JSON || f.Result == value.JSONB):
 		return MapElements(a, value.Type{Kind: value.JSON}, func(item *Expr) *Expr { return NewCall(z.toJSON, item) })
 	}
@@ -281,7 +283,8 @@ func (z *zoneRewriter) fieldCall(e *Expr) *Expr {
 	case day && name == "date_trunc":
 		return z.fromLocalTime(onClock)
 	case hour && name == "date_trunc": // a local hour can occur twice
-		return difference(at, difference(clock, onClock, value.Interval), value.TimestampTZ)
+		truncated := difference(at, difference(clock, onClock, value.Interval), value.TimestampTZ)
+		return &Expr{Op: Case, Type: truncated.Type, Args: []*Expr{NewCall(ScalarFunction("isfinite", value.TimestampTZ), at), truncated, at}, At: e.At}
 	case name != "date_trunc" && (day || hour || slices.Contains([]string{"dow", "isodow", "doy"}, field)):
 		return onClock
 	case name != "date_trunc" && field == "epoch":

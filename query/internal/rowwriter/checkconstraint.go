@@ -51,12 +51,12 @@ func (c *Checks) Columns() (list []int) {
 }
 
 // mayUseSession reports whether a condition may depend on now() or on the text style. The classes of volatility miss some cases: a day
-// that is added in a time zone, the text of an interval or a float, and a function that is wrongly declared IMMUTABLE.
+// that is added in a time zone, the cast of an array, the text of an interval or a float, and a function that is wrongly declared IMMUTABLE.
 func mayUseSession(cond *plan.Expr) bool {
 	uses := plan.VolatilityOf(cond) != plan.ImmutableClass
 	cond.Walk(func(e *plan.Expr) bool {
 		uses = uses || e.Op == plan.Call && e.Func.User != nil || e.Type.Contains(func(k value.Kind) bool {
-			return k.Day() || k == value.Interval || k == value.Float4 || k == value.Float8
+			return k.Day() || k == value.TimeTZ || k == value.Interval || k == value.Float4 || k == value.Float8
 		})
 		return !uses
 	})

@@ -143,6 +143,9 @@ func (t TextStyle) recordFormatter(k value.Kind) *function.Scalar {
 
 // Apply rewrites a query for the style: its conversions to text, how dates and intervals are read, and its time zone.
 func (t TextStyle) Apply(r plan.Rel) plan.Rel {
+	if t != (TextStyle{}) && plan.HasFolds(r) {
+		r = plan.MapFolds(r, t.ApplyToExpr)
+	}
 	if t.digits != 0 || t.intervals != "" || t.dates != value.ISODates {
 		r = t.applyFormatters(r)
 	}

@@ -25,9 +25,18 @@ func ReferenceOf(n any) (Reference, bool) {
 		namespace, name := parse.QualifiedName(n.Funcname)
 		return Reference{Pin: PinOf(n), Namespace: namespace, Name: name}, true
 	case *pgquery.A_Expr:
-		return operatorReference(parse.QualifiedName(n.Name)), true
+		return OperatorNamed(n.Name), true
+	case *pgquery.SubLink:
+		if n.OperName != nil {
+			return OperatorNamed(n.OperName), true
+		}
 	}
 	return Reference{}, false
+}
+
+// OperatorNamed returns the reference of an operator's qualified name.
+func OperatorNamed(name []*pgquery.Node) Reference {
+	return operatorReference(parse.QualifiedName(name))
 }
 
 func operatorReference(qualifier, symbol string) Reference {

@@ -11,6 +11,15 @@ const (
 	DateTime
 	Network
 	Range
+
+	// An Info has Other for the following. They only decide between created overloads and others.
+	Array
+	BitString
+	Boolean
+	Composite
+	Enum
+	Pseudo
+	Timespan
 )
 
 // An Info describes a kind.
