@@ -59,10 +59,11 @@ func TestPartitionsAggregateTheirOwnRows(t *testing.T) {
 		load(admin, 1)
 		admin.do(simple(`do $$ begin
 			create table readings (id int primary key, v int) partition by range (id);
-			create table readings_low partition of readings for values from (0) to (4000) with (autovacuum_enabled = off);
+			create table readings_low partition of readings for values from (0) to (33000) with (autovacuum_enabled = off);
 			create table readings_high partition of readings default with (autovacuum_enabled = off);
-			insert into readings select g, g from generate_series(1, 8000) g;
+			insert into readings select g, g from generate_series(1, 66000) g;
 		end $$`, "DO"))
+		admin.do(simple("analyze readings_low, readings_high", "ANALYZE")) // the client's node would read small tables from its own replicas
 		sentBytes := func() (sum int64) {
 			for _, n := range c.nodes {
 				out, _ := n.Cluster().Traffic().Total()
@@ -70,12 +71,12 @@ func TestPartitionsAggregateTheirOwnRows(t *testing.T) {
 			}
 			return sum
 		}
-		c.moreCounters = map[string]func() int64{"bytes": sentBytes}
+		c.moreCounters = map[string]func() int64{"sent": sentBytes}
 		c.reachSteadyState()
 		measure := func(aggregate, want string) int64 {
 			query := simple("select "+aggregate+"(v) from readings", want+"; SELECT 1")
-			return c.measure(sqlPath{runs: 2, exchanges: func(*client, int) []exchange { return []exchange{query} }}, levels[0], firstID)["bytes"]
+			return c.measure(sqlPath{runs: 4, exchanges: func(*client, int) []exchange { return []exchange{query} }}, levels[0], firstID)["sent"]
 		}
-		require.Less(t, 4*measure("sum", "32004000"), measure("bit_or", "8191"))
+		require.Less(t, 10*measure("sum", "2178033000"), measure("bit_or", "131071"))
 	})
 }

@@ -137,6 +137,14 @@ func dateAgainstTimestamp(e, date, moment *Expr, mirrored bool) *Expr {
 		isLater := fold(&Expr{Op: Compare, Type: Boolean, Test: Greater, Args: []*Expr{moment, convert(bound, moment.Type.Bare())}, At: moment.At})
 		days := convert(isLater, value.Type{Kind: value.Int4})
 		bound = fold(&Expr{Op: Calculate, Type: date.Type, N: int(value.Add), Args: []*Expr{bound, days}, At: moment.At})
+		if bound.Op != Constant || bound.Value.Infinite() {
+			break
+		}
+		// Estimates take a bound as inclusive, which matters for few dates.
+		before := fold(&Expr{Op: Calculate, Type: date.Type, N: int(value.Sub), Args: []*Expr{bound, IntegerConstant(1)}, At: moment.At})
+		if before.Op == Constant {
+			bound, c.Test = before, map[Test]Test{Less: LessEqual, GreaterEqual: Greater}[c.Test]
+		}
 	}
 	c.Args = []*Expr{date, bound}
 	return &c
