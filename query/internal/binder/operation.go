@@ -74,16 +74,25 @@ func (o *operation) apply(name string, left, right *plan.Expr) (*plan.Expr, erro
 		}
 		return e, err
 	}
+	retry := *o // the iterator would move each operation to the heap
+	if e := retry.applyByCasts(name, left, right); e != nil {
+		o.created, o.usesCreatedCast = retry.created, true
+		return e, nil
+	}
+	return nil, err
+}
+
+// applyByCasts is apply for operands that need a created implicit cast. It returns nil if none helps.
+func (o *operation) applyByCasts(name string, left, right *plan.Expr) *plan.Expr {
 	for args := range o.withImplicitCasts(operandsOf(left, right)) {
 		if left != nil {
 			left = args[0]
 		}
 		if e, err := o.resolve(name, left, args[len(args)-1]); err == nil {
-			o.usesCreatedCast = true
-			return e, nil
+			return e
 		}
 	}
-	return nil, err
+	return nil
 }
 
 // test is apply for a result that must be a boolean.

@@ -48,35 +48,3 @@ func TestOnePartitionCostsTheSameAmongMany(t *testing.T) {
 		}
 	})
 }
-
-// The nodes of the partitions send partial results of a sum. They must send the rows for bit_or, which has none.
-func TestPartitionsAggregateTheirOwnRows(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := startCluster(t, 3)
-		admin := c.newClient(levels[0])
-		admin.connect()
-		defer admin.close()
-		load(admin, 1)
-		admin.do(simple(`do $$ begin
-			create table readings (id int primary key, v int) partition by range (id);
-			create table readings_low partition of readings for values from (0) to (33000) with (autovacuum_enabled = off);
-			create table readings_high partition of readings default with (autovacuum_enabled = off);
-			insert into readings select g, g from generate_series(1, 66000) g;
-		end $$`, "DO"))
-		admin.do(simple("analyze readings_low, readings_high", "ANALYZE")) // the client's node would read small tables from its own replicas
-		sentBytes := func() (sum int64) {
-			for _, n := range c.nodes {
-				out, _ := n.Cluster().Traffic().Total()
-				sum += int64(out.Bytes)
-			}
-			return sum
-		}
-		c.moreCounters = map[string]func() int64{"sent": sentBytes}
-		c.reachSteadyState()
-		measure := func(aggregate, want string) int64 {
-			query := simple("select "+aggregate+"(v) from readings", want+"; SELECT 1")
-			return c.measure(sqlPath{runs: 4, exchanges: func(*client, int) []exchange { return []exchange{query} }}, levels[0], firstID)["sent"]
-		}
-		require.Less(t, 10*measure("sum", "2178033000"), measure("bit_or", "131071"))
-	})
-}

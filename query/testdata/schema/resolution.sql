@@ -62,7 +62,18 @@ create table rs_stock (
   size rs_length check (size is distinct from (2000, 'mm')::rs_length),
   kind int generated always as (case size when (1000, 'mm')::rs_length then 1 else 0 end) stored);
 create function rs_is_metre(rs_length) returns boolean immutable language sql as $$ select $1 is not distinct from (1000, 'mm')::rs_app.rs_length $$;
+create role rs_reader;
+grant usage on schema rs_app to rs_reader;
+grant select on rs_rod, rs_gap to rs_reader;
+alter table rs_rod enable row level security;
+create policy rs_fits on rs_rod using (size in (select size from rs_gap) and nullif(size, (900, 'mm')::rs_length) is not null);
 set search_path = rs_other;
+set role rs_reader;
+select id from rs_app.rs_rod;
+reset role;
+drop policy rs_fits on rs_app.rs_rod;
+drop owned by rs_reader;
+drop role rs_reader;
 select * from rs_app.rs_after order by 1;
 select "nullif", "case" from rs_app.rs_after order by id;
 select * from rs_app.rs_grouped order by 1;
