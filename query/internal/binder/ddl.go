@@ -13,6 +13,9 @@ type ddlBinder struct {
 	generations []generation
 	// rewrite computes the new rows of ALTER TABLE.
 	rewrite *tableRewrite
+	// passes are the steps of ALTER TABLE, and disowned the IDs of the sequences that it drops.
+	passes   [alterPasses][]func() error
+	disowned []uint32
 }
 
 func newDDLBinder(schema *catalog.Schema, sql string) *ddlBinder {

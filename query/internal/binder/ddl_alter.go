@@ -15,16 +15,17 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// ALTER TABLE applies its commands to a copy of the table's definition, and reports in an Alteration what must happen to
-// the stored rows: nothing, a validation, an index backfill or a rewrite. As in PostgreSQL, adding a column with a
-// non-volatile default and dropping a column usually change only the catalog.
+// ALTER TABLE applies its commands to a copy of the table's definition, in passes. Each command records in an Alteration what must happen
+// to the stored rows: nothing, a validation, an index backfill or a rewrite. The final definition cannot tell that, since a later command
+// may change the same column. As in PostgreSQL, adding a column with a non-volatile default and dropping a column usually change only the catalog.
 
 // An Alteration is the effect of an ALTER TABLE.
 type Alteration struct {
 	// Table is the new table definition. It is nil if the statement changes nothing.
 	Table *catalog.Table
-	// Added are the new columns. Existing rows have their default.
+	// Added are the new columns. fills has each as ADD COLUMN has defined it, with the default that existing rows get: see BindFill.
 	Added []int
+	fills map[int]catalog.Column
 	// Gone are the dropped indexes, and Build is a new index that needs a backfill. Its name is empty if there
 	// is none.
 	Gone  []catalog.Index
@@ -38,7 +39,7 @@ type Alteration struct {
 	Revalidate []catalog.Referrer
 	// Cascaded are the foreign keys of other tables that CASCADE drops.
 	Cascaded []catalog.Referrer
-	// NotNull are the columns in which existing rows must not have nulls.
+	// NotNull are the old columns in which existing rows must not have nulls.
 	NotNull []int
 	// Rewrites is true if all rows must be rewritten: see BindRows. NewKey is true if Table has a hidden row id that it did
 	// not have before.
@@ -79,34 +80,25 @@ func BindAlter(schema *catalog.Schema, sql string, s *pgquery.AlterTableStmt) (*
 		return nil, err
 	}
 	a := &Alteration{Table: t.Copy(), OnlyConstraints: true}
-	for _, n := range dropsFirst(s.Cmds) {
-		a.OnlyConstraints = a.OnlyConstraints && isConstraintCommand(n.GetAlterTableCmd())
-		if err := b.alter(a, n.GetAlterTableCmd(), s.Relation); err != nil {
-			return nil, err
-		}
+	for _, n := range s.Cmds {
+		c := n.GetAlterTableCmd()
+		a.OnlyConstraints = a.OnlyConstraints && isConstraintCommand(c)
+		b.schedule(passOf(c), func() error { return b.alter(a, c, s.Relation) })
 	}
-	if err := b.retypeDependents(a.Table); err != nil {
-		return nil, err
-	}
-	if err := b.revalidate(a); err != nil {
+	if err := b.runPasses(a); err != nil {
 		return nil, err
 	}
 	keyChanges := !slices.Equal(a.Table.Key, t.Key)
 	if t.Moving != nil && !keyChanges {
 		return nil, refuseWhileMoving(t)
 	}
-	a.Sequences = b.sequences
+	a.Sequences, a.Disowned = b.sequences, b.disowned
 	// An index or a key by itself is built without blocking writers. With other changes, the table is rewritten in one
 	// transaction.
-	if b.rewrite.needed || (a.Build.Name != "" || keyChanges) && len(s.Cmds) > 1 {
-		a.Build, a.Rewrites, a.values = catalog.Index{}, true, b.rewrite.values
-		a.Table.Sequences = slices.DeleteFunc(slices.Clone(a.Table.Sequences), func(o catalog.OwnedSequence) bool {
-			isDropped := a.Table.Columns[o.Column].Dropped()
-			if isDropped { // only a change in place drops it by itself
-				a.Disowned = append(a.Disowned, o.Sequence)
-			}
-			return isDropped
-		})
+	if b.rewrite.needed || ((a.Build.Name != "" || keyChanges) && len(s.Cmds) > 1) {
+		a.Build, a.Rewrites = catalog.Index{}, true
+	} else if a.Build.Name != "" {
+		a.Build.Filling, a.Table.IndexByID(a.Build.ID).Filling = true, true
 	}
 	return a, nil
 }
@@ -148,7 +140,8 @@ func (b *ddlBinder) alter(a *Alteration, c *pgquery.AlterTableCmd, r *pgquery.Ra
 	case pgquery.AlterTableType_AT_SetRelOptions, pgquery.AlterTableType_AT_ResetRelOptions:
 		return applyStorageOptions(t, c.Def.GetList().GetItems(), c.Subtype == pgquery.AlterTableType_AT_ResetRelOptions)
 	case pgquery.AlterTableType_AT_AddConstraint:
-		return b.alterAddConstraint(a, c.Def.GetConstraint())
+		b.scheduleConstraint(a, c.Def.GetConstraint())
+		return nil
 	case pgquery.AlterTableType_AT_AlterConstraint:
 		return alterConstraint(t, c.Def.GetConstraint())
 	case pgquery.AlterTableType_AT_ValidateConstraint:
@@ -196,8 +189,8 @@ func alterKeywords(t pgquery.AlterTableType) string {
 	return words
 }
 
-// addColumn binds ALTER TABLE ADD COLUMN with the column's constraints. It marks the table for a rewrite if the column is
-// generated, has a domain, a sequence or a volatile default, is the primary key, or is unique and has a default.
+// addColumn binds ALTER TABLE ADD COLUMN, and schedules the column's constraints. It marks the table for a rewrite if the column is
+// generated, has a domain, a sequence or a volatile default, or has a key that the existing rows could violate.
 func (b *ddlBinder) addColumn(a *Alteration, c *pgquery.AlterTableCmd) error {
 	t, d := a.Table, c.Def.GetColumnDef()
 	at := b.positionOf(d.Location)
@@ -227,18 +220,16 @@ func (b *ddlBinder) addColumn(a *Alteration, c *pgquery.AlterTableCmd) error {
 	if err != nil {
 		return err
 	}
-	for _, con := range others {
-		if err := b.alterAddConstraint(a, con); err != nil {
-			return err
-		}
+	keys = withoutRepeatedKeys(keys)
+	for _, con := range slices.Concat(keys, others) {
+		b.scheduleConstraint(a, con)
 	}
-	for _, con := range keys {
-		if t.Columns[len(t.Columns)-1].Default != "" || con.Contype == pgquery.ConstrType_CONSTR_PRIMARY {
-			b.rewrite.needed = true
-		}
-		if err := b.addKey(a, con); err != nil {
-			return err
-		}
+	// The column is committed before its index is built. That is only atomic if the build cannot fail, and there is no second one.
+	mayFail := func(con *pgquery.Constraint) bool {
+		return t.Columns[len(t.Columns)-1].Default != "" || con.Contype == pgquery.ConstrType_CONSTR_PRIMARY || con.NullsNotDistinct
+	}
+	if len(keys) > 1 || slices.ContainsFunc(keys, mayFail) {
+		b.rewrite.needed = true
 	}
 	return nil
 }
@@ -247,8 +238,11 @@ func (b *ddlBinder) addColumn(a *Alteration, c *pgquery.AlterTableCmd) error {
 // and evaluates a volatile default.
 func (b *ddlBinder) noteAddedColumn(a *Alteration) error {
 	last := len(a.Table.Columns) - 1
-	a.Added = append(a.Added, last)
 	c := &a.Table.Columns[last]
+	if a.fills == nil {
+		a.fills = map[int]catalog.Column{}
+	}
+	a.Added, a.fills[last] = append(a.Added, last), *c
 	if c.Generated != "" || c.Domain != "" || slices.ContainsFunc(b.sequences, func(q ColumnSequence) bool { return q.Column == last }) {
 		b.rewrite.needed = true
 		return nil
@@ -267,11 +261,10 @@ func (b *ddlBinder) addKey(a *Alteration, con *pgquery.Constraint) error {
 		return b.addKeyByIndex(a, con)
 	}
 	if con.Contype == pgquery.ConstrType_CONSTR_PRIMARY {
-		return b.addPrimary(a.Table, con)
+		return b.addPrimary(a, con)
 	}
 	x, err := b.createKey(a.Table, con)
 	if err == nil {
-		x.Filling = true
 		a.Build = *x
 	}
 	return err
@@ -322,13 +315,15 @@ func (b *ddlBinder) addKeyByIndex(a *Alteration, con *pgquery.Constraint) error 
 	a.Gone = append(a.Gone, *x)
 	t.Indexes = slices.Delete(t.Indexes, i, i+1)
 	b.rewrite.needed = true
-	return b.addPrimary(t, con)
+	return b.addPrimary(a, con)
 }
 
 // addPrimary adds a primary key to a table that was created without one. It replaces the hidden rowid.
 //
 // Rows are stored by their primary key, so a new key moves all of them.
-func (b *ddlBinder) addPrimary(t *catalog.Table, con *pgquery.Constraint) error {
+func (b *ddlBinder) addPrimary(a *Alteration, con *pgquery.Constraint) error {
+	t := a.Table
+	a.NewKey = false
 	if t.Key != nil && !t.HasPrimaryKey() {
 		old := t.Key[0]
 		t.Columns[old], t.Key = catalog.Column{Type: t.Columns[old].Type, Hidden: true, WasKey: true}, nil
@@ -407,8 +402,22 @@ func (b *ddlBinder) dropColumn(a *Alteration, i int, r *pgquery.RangeVar, cascad
 	if err := dropChecksOf(t, i); err != nil {
 		return err
 	}
+	b.disown(t, i)
 	t.Columns[i], t.Access = catalog.Column{Type: t.Columns[i].Type, Hidden: true}, t.Access.WithColumn(i, nil)
 	return nil
+}
+
+// disown takes the sequences of a column from it, to be dropped.
+func (b *ddlBinder) disown(t *catalog.Table, column int) {
+	for _, id := range t.OwnedBy(column) {
+		b.disowned = append(b.disowned, id)
+		t.Disown(id)
+	}
+}
+
+// BindFill returns a query that computes what the existing rows have in one of a.Added.
+func BindFill(schema *catalog.Schema, a *Alteration, column int) (*plan.Query, error) {
+	return BindDefault(schema, new(a.fills[column]))
 }
 
 // BindDefault returns a query that computes the default of a column.

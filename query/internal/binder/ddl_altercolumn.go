@@ -45,9 +45,10 @@ func (b *ddlBinder) alterColumn(a *Alteration, c *pgquery.AlterTableCmd) error {
 		}
 		col.NotNull = false
 	case pgquery.AlterTableType_AT_SetNotNull:
-		if !col.NotNull {
-			col.NotNull, a.NotNull = true, append(a.NotNull, i)
+		if !col.NotNull && !slices.Contains(a.Added, i) { // a new column is checked when it is filled
+			a.NotNull = append(a.NotNull, i)
 		}
+		col.NotNull = true
 	case pgquery.AlterTableType_AT_AddIdentity:
 		if col.Identity != "" {
 			return sqlstate.New(sqlstate.NotInPrerequisiteState, "column %q of relation %q is already an identity column", col.Name, t.Name)
@@ -62,7 +63,7 @@ func (b *ddlBinder) alterColumn(a *Alteration, c *pgquery.AlterTableCmd) error {
 	case pgquery.AlterTableType_AT_SetIdentity:
 		return b.setIdentity(a, col, c.Def.GetList().GetItems())
 	case pgquery.AlterTableType_AT_DropIdentity:
-		return dropIdentity(a, i, c.MissingOk)
+		return b.dropIdentity(t, i, c.MissingOk)
 	}
 	return nil
 }
@@ -83,17 +84,14 @@ func (b *ddlBinder) setDefault(t *catalog.Table, col *catalog.Column, def *pgque
 }
 
 // dropIdentity makes column i an ordinary column, and detaches its sequence.
-func dropIdentity(a *Alteration, i int, missingOK bool) error {
-	t, col := a.Table, &a.Table.Columns[i]
+func (b *ddlBinder) dropIdentity(t *catalog.Table, i int, missingOK bool) error {
+	col := &t.Columns[i]
 	if col.Identity == "" && missingOK {
 		return nil
 	} else if col.Identity == "" {
 		return errNoIdentity(t, col)
 	}
-	for _, id := range t.OwnedBy(i) {
-		a.Disowned = append(a.Disowned, id)
-		t.Disown(id)
-	}
+	b.disown(t, i)
 	col.Identity, col.Default = "", ""
 	return nil
 }

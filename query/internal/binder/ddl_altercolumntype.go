@@ -14,35 +14,18 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// dropsFirst returns the commands of an ALTER TABLE in the order in which they apply. As in PostgreSQL, drops
-// come first, so a dropped default or constraint need not fit the new type of a column, and a new key can replace an old one.
-func dropsFirst(commands []*pgquery.Node) []*pgquery.Node {
-	var drops, others []*pgquery.Node
-	matters := false
-	for _, n := range commands {
-		c := n.GetAlterTableCmd()
-		matters = matters || c.Subtype == pgquery.AlterTableType_AT_AlterColumnType || c.Subtype == pgquery.AlterTableType_AT_AddConstraint
-		switch {
-		case c.Subtype == pgquery.AlterTableType_AT_DropColumn, c.Subtype == pgquery.AlterTableType_AT_DropConstraint,
-			c.Subtype == pgquery.AlterTableType_AT_DropIdentity, c.Subtype == pgquery.AlterTableType_AT_DropExpression,
-			c.Subtype == pgquery.AlterTableType_AT_ColumnDefault && c.Def == nil:
-			drops = append(drops, n)
-		default:
-			others = append(others, n)
-		}
-	}
-	if !matters {
-		return commands
-	}
-	return append(drops, others...)
-}
-
 // alterType binds ALTER COLUMN ... TYPE. It changes the type of column i in t, and records in b.rewrite how to convert its
 // values and whether the rows need a rewrite.
 func (b *ddlBinder) alterType(t *catalog.Table, i int, d *pgquery.ColumnDef) error {
 	c := &t.Columns[i]
 	at := b.positionOf(d.Location)
 	next, oldType := catalog.Column{Name: c.Name}, c.Type
+	switch old := &b.rewrite.old.Columns[i]; {
+	case old.Generated != "" && d.RawDefault != nil:
+		return sqlstate.New(invalidColumnDefinition, "cannot specify USING when altering type of generated column")
+	case old.Type != c.Type || old.Domain != c.Domain:
+		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of column %q twice", c.Name)
+	}
 	if err := b.setColumnType(&next, d.TypeName); err != nil {
 		return err
 	}

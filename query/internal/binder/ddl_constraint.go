@@ -135,11 +135,11 @@ func (b *ddlBinder) alterAddConstraint(a *Alteration, c *pgquery.Constraint) err
 }
 
 // isConstraintCommand reports whether a command of ALTER TABLE only adds or validates a CHECK or FOREIGN KEY
-// constraint.
+// constraint. NOT VALID does not count: a failed validation takes back only the constraints that it has checked.
 func isConstraintCommand(c *pgquery.AlterTableCmd) bool {
 	if c.Subtype == pgquery.AlterTableType_AT_AddConstraint {
-		kind := c.Def.GetConstraint().Contype
-		return kind == pgquery.ConstrType_CONSTR_CHECK || kind == pgquery.ConstrType_CONSTR_FOREIGN
+		con := c.Def.GetConstraint()
+		return !con.SkipValidation && (con.Contype == pgquery.ConstrType_CONSTR_CHECK || con.Contype == pgquery.ConstrType_CONSTR_FOREIGN)
 	}
 	return c.Subtype == pgquery.AlterTableType_AT_ValidateConstraint
 }
@@ -184,9 +184,9 @@ func (b *ddlBinder) validateConstraint(a *Alteration, name string) error {
 	kind, i := findConstraint(t, name)
 	switch {
 	case kind == checkConstraint && t.Checks[i].Unvalidated:
-		a.Validate, a.Existing = append(a.Validate, t.Checks[i].ID), append(a.Existing, t.Checks[i].ID)
+		a.validateExisting(t.Checks[i].ID)
 	case kind == foreignKeyConstraint && t.ForeignKeys[i].Unvalidated:
-		a.Validate, a.Existing = append(a.Validate, t.ForeignKeys[i].ID), append(a.Existing, t.ForeignKeys[i].ID)
+		a.validateExisting(t.ForeignKeys[i].ID)
 	case kind != noConstraint:
 	case t.HasConstraint(name):
 		return sqlstate.New(sqlstate.WrongObjectType, "constraint %q of relation %q is not a foreign key or check constraint", name, t.Name)
@@ -194,6 +194,13 @@ func (b *ddlBinder) validateConstraint(a *Alteration, name string) error {
 		return sqlstate.New(sqlstate.UndefinedObject, "constraint %q of relation %q does not exist", name, t.Name)
 	}
 	return nil
+}
+
+// validateExisting adds a constraint to a.Validate and a.Existing, unless the statement validates it anyway.
+func (a *Alteration) validateExisting(id uint16) {
+	if !slices.Contains(a.Validate, id) {
+		a.Validate, a.Existing = append(a.Validate, id), append(a.Existing, id)
+	}
 }
 
 // alterConstraint binds ALTER CONSTRAINT, which sets when a foreign key is checked.
@@ -216,8 +223,8 @@ func (b *ddlBinder) revalidate(a *Alteration) error {
 		return slices.ContainsFunc(columns, func(i int) bool { return b.rewrite.values[i] != nil })
 	}
 	validateAgain := func(id uint16, unvalidated bool) {
-		if b.rewrite.needed && !unvalidated && !slices.Contains(a.Validate, id) {
-			a.Validate, a.Existing = append(a.Validate, id), append(a.Existing, id)
+		if b.rewrite.needed && !unvalidated {
+			a.validateExisting(id)
 		}
 	}
 	for _, c := range t.Checks {
@@ -238,18 +245,18 @@ func (b *ddlBinder) revalidate(a *Alteration) error {
 			validateAgain(k.ID, k.Unvalidated)
 		}
 	}
-	for _, r := range b.schema.ReferencesTo(t.QualifiedName()) {
-		_, position := findConstraint(t, r.Name)
+	for _, r := range b.referrers(t) {
 		switch {
 		case !retyped(r.Referenced) && (!plan.SameTable(r.From, t) || !retyped(r.Columns)):
+		case slices.ContainsFunc(a.Cascaded, func(c catalog.Referrer) bool { return c.ID == r.ID && c.From == r.From }):
 		case !plan.SameTable(r.From, t):
 			if err := checkForeignKeyTypes(r.ForeignKey, r.From, t); err != nil {
 				return err
 			}
-			if b.rewrite.needed && !r.Unvalidated && !slices.ContainsFunc(a.Cascaded, func(c catalog.Referrer) bool { return c.ID == r.ID && c.From == r.From }) {
+			if b.rewrite.needed && !r.Unvalidated {
 				a.Revalidate = append(a.Revalidate, r)
 			}
-		case position >= 0: // it refers to its own table, and was not dropped
+		default: // it refers to its own table
 			if err := checkForeignKeyTypes(r.ForeignKey, t, t); err != nil {
 				return err
 			}

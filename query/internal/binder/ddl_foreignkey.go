@@ -187,18 +187,28 @@ func ErrDependents(list []catalog.Referrer, what, needs string) error {
 		With(detail, "Use DROP ... CASCADE to drop the dependent objects too.")
 }
 
-// referrersTo returns the foreign keys that refer to a key of the altered table, by its index: 0 for the primary key.
+// referrers returns the stored foreign keys that refer to the altered table, without its own that the statement has dropped.
+func (b *ddlBinder) referrers(t *catalog.Table) []catalog.Referrer {
+	return slices.DeleteFunc(b.schema.ReferencesTo(t.QualifiedName()), func(r catalog.Referrer) bool {
+		return plan.SameTable(r.From, t) && foreignKeyByID(t, r.ID) < 0
+	})
+}
+
+// foreignKeyByID returns a position in t.ForeignKeys, -1 if there is none.
+func foreignKeyByID(t *catalog.Table, id uint16) int {
+	return slices.IndexFunc(t.ForeignKeys, func(k catalog.ForeignKey) bool { return k.ID == id })
+}
+
+// referrersTo returns the referrers of one key, by its index: 0 for the primary key.
 func (b *ddlBinder) referrersTo(t *catalog.Table, index uint16) []catalog.Referrer {
-	return slices.DeleteFunc(b.schema.ReferencesTo(t.QualifiedName()), func(r catalog.Referrer) bool { return r.Index != index })
+	return slices.DeleteFunc(b.referrers(t), func(r catalog.Referrer) bool { return r.Index != index })
 }
 
 // dropForeignKeysOf drops the foreign keys of a dropped column, and with CASCADE those that refer to it.
 func (b *ddlBinder) dropForeignKeysOf(a *Alteration, column int, cascade bool) error {
 	t := a.Table
 	t.ForeignKeys = slices.DeleteFunc(t.ForeignKeys, func(k catalog.ForeignKey) bool { return slices.Contains(k.Columns, column) })
-	list := slices.DeleteFunc(b.schema.ReferencesTo(t.QualifiedName()), func(r catalog.Referrer) bool {
-		return !slices.Contains(r.Referenced, column) || plan.SameTable(r.From, t) && !t.HasConstraint(r.Name)
-	})
+	list := slices.DeleteFunc(b.referrers(t), func(r catalog.Referrer) bool { return !slices.Contains(r.Referenced, column) })
 	needs := "column " + t.Columns[column].Name + " of table " + t.Name
 	return a.dropReferrers(list, needs, needs, cascade)
 }

@@ -47,16 +47,8 @@ func BindInherited(schema *catalog.Schema, sql string, t *catalog.Table, change 
 	if err := cmp.Or(h.retypeDependents(h.t), h.revalidate(a)); err != nil {
 		return nil, err
 	}
-	a.Rewrites, a.values = h.rewrite.needed, h.rewrite.values
+	a.Rewrites, a.values, a.Disowned = h.rewrite.needed, h.rewrite.values, h.disowned
 	return a, nil
-}
-
-// inOrder runs steps until one fails.
-func inOrder(steps ...func() error) (err error) {
-	for i := 0; err == nil && i < len(steps); i++ {
-		err = steps[i]()
-	}
-	return err
 }
 
 // An heir applies a ParentChange to t, which is a.Table.
@@ -75,10 +67,6 @@ func (b *ddlBinder) heirOfNew(t, parent *catalog.Table) *heir {
 // keepsIndex reports whether another version of a table has one of its inheritance.Indexes.
 func keepsIndex(t *catalog.Table, x catalog.Index) bool {
 	return t.IndexByID(x.ID) != nil || (x.ID == 0 && slices.Equal(t.Key, x.Columns))
-}
-
-func foreignKeyByID(t *catalog.Table, id uint16) int {
-	return slices.IndexFunc(t.ForeignKeys, func(k catalog.ForeignKey) bool { return k.ID == id })
 }
 
 // dropConstraints drops the checks, and from a partition the indexes, foreign keys and triggers, that the parent has lost.
@@ -146,7 +134,10 @@ func (h *heir) followColumns() (err error) {
 }
 
 func (h *heir) repeatCommands() (err error) {
-	for _, n := range dropsFirst(h.Commands) {
+	byPass := func(a, b *pgquery.Node) int {
+		return cmp.Compare(passOf(a.GetAlterTableCmd()), passOf(b.GetAlterTableCmd()))
+	}
+	for _, n := range slices.SortedStableFunc(slices.Values(h.Commands), byPass) {
 		if c := n.GetAlterTableCmd(); err == nil && slices.Contains(inheritedCommands, c.Subtype) {
 			err = h.alterColumn(h.a, c)
 		}
@@ -173,7 +164,7 @@ func (h *heir) addIndexes() (err error) {
 			for _, c := range x.Columns {
 				key.Keys = append(key.Keys, pgquery.MakeStrNode(h.New.Columns[c].Name))
 			}
-			err = h.addPrimary(h.t, key)
+			err = h.addPrimary(h.a, key)
 		default:
 			err = h.copyIndex(h.t, h.New, x)
 		}

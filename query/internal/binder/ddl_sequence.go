@@ -296,7 +296,7 @@ func (b *ddlBinder) addColumnSequence(t *catalog.Table, position int, c *catalog
 	}
 	if q.Name == "" {
 		q.Name = freeName(t.Name, c.Name, "seq", b.nameTakenFor(t))
-	} else if b.schema.IsNameTaken(q.QualifiedName()) {
+	} else if b.nameTakenFor(t)(q.Name) {
 		return sqlstate.New(sqlstate.DuplicateTable, "relation %q already exists", q.Name)
 	}
 	c.NotNull, c.Default = true, catalog.NextvalDefault(q.QualifiedName())

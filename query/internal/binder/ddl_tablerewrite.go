@@ -17,7 +17,7 @@ type tableRewrite struct {
 	rel    plan.Rel
 	scope  *scope // in which expressions find the old columns
 	needed bool   // the stored rows must be rewritten
-	// values bind the new values of columns, by position. Others stay, and new columns have their default.
+	// values bind the new values of retyped columns, by position.
 	values map[int]func(w *tableRewrite) (*plan.Expr, error)
 }
 
@@ -30,7 +30,7 @@ func (a *Alteration) BindRows(schema *catalog.Schema, sql string) (*plan.Query, 
 		return nil, err
 	}
 	w.values = a.values
-	return w.newRowsQuery(a.Table)
+	return w.newRowsQuery(a.Table, a.fills)
 }
 
 // newTableRewrite returns a rewrite that scans t and changes no column yet.
@@ -56,7 +56,7 @@ func (w *tableRewrite) oldValue(i int, t value.Type) *plan.Expr {
 //
 // The first projection converts or fills each column from the old row. The second computes generated columns and checks
 // domains, which must see the new values.
-func (w *tableRewrite) newRowsQuery(t *catalog.Table) (*plan.Query, error) {
+func (w *tableRewrite) newRowsQuery(t *catalog.Table, fills map[int]catalog.Column) (*plan.Query, error) {
 	b := w.binder
 	p, row := &plan.Project{Input: w.rel}, make([]*plan.Expr, len(t.Columns))
 	for i := range t.Columns {
@@ -69,7 +69,7 @@ func (w *tableRewrite) newRowsQuery(t *catalog.Table) (*plan.Query, error) {
 		case w.values[i] != nil:
 			e, err = w.values[i](w)
 		case i >= len(w.old.Columns) && !c.Hidden:
-			e, err = b.defaultOrNull(c)
+			e, err = b.defaultOrNull(new(fills[i]))
 		}
 		if err != nil {
 			return nil, err

@@ -198,19 +198,19 @@ func renameSequence(tx *txn.Tx, schema *catalog.Schema, old *catalog.Sequence, n
 
 // alterSequencesOf creates, drops and alters the sequences of the serial and identity columns that an ALTER TABLE
 // changes. It returns the new schema.
-func (ch *Change) alterSequencesOf(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, a *binder.Alteration) (*catalog.Schema, error) {
-	schema, err := ch.createColumnSequences(tx, schema, a.Table, a.Sequences)
-	if err != nil {
-		return nil, err
-	}
-	for _, id := range a.Disowned {
+func (ch *Change) alterSequencesOf(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, a *binder.Alteration) (_ *catalog.Schema, err error) {
+	for _, id := range a.Disowned { // first, since a new sequence can take the name
 		if q := schema.SequenceByID(id); q != nil {
 			if schema, err = schema.DropSequence(tx, q); err != nil {
 				return nil, err
 			}
 		}
 	}
+	if schema, err = ch.createColumnSequences(tx, schema, a.Table, a.Sequences); err != nil {
+		return nil, err
+	}
 	for _, c := range a.Identities {
+		c.Sequence = schema.SequenceByID(c.Sequence.ID) // with the changes of earlier commands
 		change, err := binder.BindSequenceOptions(schema, ch.sql, c.Sequence, c.Options)
 		if err != nil {
 			return nil, err

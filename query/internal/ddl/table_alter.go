@@ -119,7 +119,7 @@ func (ch *Change) alterInPlace(ctx context.Context, tx *txn.Tx, schema *catalog.
 		}
 	}
 	for _, i := range a.Added {
-		if err := ch.setMissingValue(ctx, tx, schema, old, &a.Table.Columns[i]); err != nil {
+		if err := ch.setMissingValue(ctx, tx, schema, old, a, i); err != nil {
 			return err
 		}
 	}
@@ -167,10 +167,11 @@ func affectsWriters(n *pgquery.Node) bool {
 	return true
 }
 
-// setMissingValue evaluates the default of a new column once, and stores it in c as the value of the existing rows. It
+// setMissingValue evaluates the fill of a new column once, and stores it in a.Table as the value of the existing rows. It
 // fails if that is null, the column is NOT NULL and the table has rows.
-func (ch *Change) setMissingValue(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, c *catalog.Column) error {
-	q, err := binder.BindDefault(schema, c)
+func (ch *Change) setMissingValue(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, a *binder.Alteration, column int) error {
+	c := &a.Table.Columns[column]
+	q, err := binder.BindFill(schema, a, column)
 	if err != nil {
 		return err
 	}
