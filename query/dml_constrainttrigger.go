@@ -21,9 +21,9 @@ type deferredTrigger struct {
 	queuedBytes int64
 }
 
-func (d *deferredTrigger) timing() checkTiming           { return timingOfTrigger(d.trigger) }
-func (d *deferredTrigger) isForRowsOf(table string) bool { return d.table.QualifiedName() == table }
-func (d *deferredTrigger) involves(table string) bool    { return d.isForRowsOf(table) }
+func (d *deferredTrigger) timing() checkTiming               { return timingOfTrigger(d.table, d.trigger) }
+func (d *deferredTrigger) isForRowsOf(t *catalog.Table) bool { return sameRelation(d.table, t) }
+func (d *deferredTrigger) involves(t *catalog.Table) bool    { return d.isForRowsOf(t) }
 
 // deferTrigger queues an event for the commit.
 func (l *triggerList) deferTrigger(g *plexec.Trigger, row changedRow) error {
@@ -45,7 +45,7 @@ func (l *triggerList) deferTrigger(g *plexec.Trigger, row changedRow) error {
 
 // run fires the trigger as a command of its own, unless it was dropped.
 func (d *deferredTrigger) run(ctx context.Context, f *foreignKeys) error {
-	t := f.schema.Table(d.table.QualifiedName())
+	t := laterVersion(f.schema, d.table)
 	i := t.Trigger(d.trigger.Name)
 	if i < 0 {
 		return nil

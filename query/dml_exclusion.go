@@ -14,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
 	"github.com/phantomdb/phantomdb/query/internal/sqlerror"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
+	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn/lock"
 )
@@ -39,11 +40,12 @@ type conflictCheck struct {
 }
 
 func (c *conflictCheck) timing() checkTiming {
-	return checkTiming{c.index.Name, c.index.Exclusion().Deferrable && !c.isRemoved, c.index.Exclusion().Deferred}
+	key := constraintKey{table: system.TableOID(c.table), id: c.index.ID}
+	return checkTiming{key, c.index.Exclusion().Deferrable && !c.isRemoved, c.index.Exclusion().Deferred}
 }
 
-func (c *conflictCheck) isForRowsOf(table string) bool { return c.table.QualifiedName() == table }
-func (c *conflictCheck) involves(table string) bool    { return c.isForRowsOf(table) }
+func (c *conflictCheck) isForRowsOf(t *catalog.Table) bool { return sameRelation(c.table, t) }
+func (c *conflictCheck) involves(t *catalog.Table) bool    { return c.isForRowsOf(t) }
 
 // addConflictChecks queues the versions of a row for the constraints whose columns it has changed. Either may be nil.
 func (f *foreignKeys) addConflictChecks(ctx context.Context, t *catalog.Table, old, next []value.Value) (err error) {
@@ -92,6 +94,13 @@ type suspect struct{ row, parts []value.Value }
 
 // run returns an error if a row conflicts with another. One that has changed meanwhile has a check of its own, if it needs one.
 func (c *conflictCheck) run(ctx context.Context, f *foreignKeys) error {
+	if t := laterVersion(f.schema, c.table); t != nil && t != c.table { // the search must use its present names
+		c = new(*c)
+		c.table, c.index = t, t.IndexByID(c.index.ID)
+		if c.index == nil {
+			return nil
+		}
+	}
 	found, err := c.search(ctx, f, c.rows)
 	for _, s := range found {
 		key := c.table.RowKey(s.row)

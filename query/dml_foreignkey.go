@@ -160,7 +160,7 @@ func (f *foreignKeys) addReferences(ctx context.Context, t *catalog.Table, old, 
 		}
 		v := foreignKeyValue{values: pickColumns(next, k.Columns)}
 		v.row = f.referencedRow(c, v.values)
-		if c.add(v); len(c.keys) < c.lookupAt || f.isDeferred(k) {
+		if c.add(v); len(c.keys) < c.lookupAt || f.isDeferred(c.Referrer) {
 			continue
 		}
 		if err := f.keepMissingKeys(ctx, c); err != nil {
@@ -453,7 +453,7 @@ func (f *foreignKeys) finishUpTo(ctx context.Context, position int) error {
 	}
 	for f != nil && len(f.queue) > 0 && f.queue[0].due <= position {
 		n := slices.IndexFunc(f.queue, func(c *foreignKeyCheck) bool {
-			return c.event != keyReferenced || f.isDeferred(c.ForeignKey) || c.due > position
+			return c.event != keyReferenced || f.isDeferred(c.Referrer) || c.due > position
 		})
 		if n < 0 {
 			n = len(f.queue)
@@ -485,8 +485,8 @@ func (f *foreignKeys) ignores(t *catalog.Table) bool {
 }
 
 // isDeferred reports whether a foreign key is checked at the commit.
-func (f *foreignKeys) isDeferred(k *catalog.ForeignKey) bool {
-	return !f.immediate && f.session.block.isDeferred(timingOfKey(k))
+func (f *foreignKeys) isDeferred(r catalog.Referrer) bool {
+	return !f.immediate && f.session.block.isDeferred(timingOfKey(r))
 }
 
 // enforce handles the deleted or updated keys of a check by its referential action, or defers the check. Finish handles the immediate
@@ -495,7 +495,7 @@ func (f *foreignKeys) enforce(ctx context.Context, c *foreignKeyCheck) error {
 	action := map[foreignKeyEvent]catalog.Action{keyDeleted: c.OnDelete, keyUpdated: c.OnUpdate}[c.event]
 	switch action {
 	case catalog.NoAction:
-		if f.isDeferred(c.ForeignKey) {
+		if f.isDeferred(c.Referrer) {
 			f.deferred = append(f.deferred, c)
 			return nil
 		}

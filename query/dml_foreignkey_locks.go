@@ -105,7 +105,7 @@ func (f *foreignKeys) whileLockingParents(ctx context.Context, c *binder.Change,
 		k := &c.Table.ForeignKeys[i]
 		check := foreignKeyCheck{Referrer: catalog.Referrer{ForeignKey: k, From: c.Table}, referenced: f.schema.Table(k.References)}
 		isGenerated := func(i int) bool { return c.Table.Columns[i].Generated != "" }
-		if f.isDeferred(k) || k.References == c.Table.QualifiedName() || slices.ContainsFunc(k.Columns, isGenerated) { // write may make the key
+		if f.isDeferred(check.Referrer) || k.References == c.Table.QualifiedName() || slices.ContainsFunc(k.Columns, isGenerated) { // write may make the key
 			continue
 		}
 		if check.dependsOnZone() {

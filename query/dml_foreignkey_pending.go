@@ -13,49 +13,57 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-func (c *foreignKeyCheck) timing() checkTiming { return timingOfKey(c.ForeignKey) }
+func (c *foreignKeyCheck) timing() checkTiming { return timingOfKey(c.Referrer) }
 
-// run runs a check that has waited. A missing key is only a violation if a row still refers to it.
+// run runs a check that has waited, for the tables as they are now. It does nothing if the transaction has dropped the foreign key.
 func (c *foreignKeyCheck) run(ctx context.Context, f *foreignKeys) error {
-	current := c.rebind(f.schema)
-	if current == nil {
+	from := laterVersion(f.schema, c.From)
+	if from == nil {
 		return nil
 	}
-	if err := f.keepMissingKeys(ctx, current); err != nil {
-		return err
-	}
-	return f.refuseReferenced(ctx, current)
-}
-
-// involves reports whether a table is on either side of the foreign key.
-func (c *foreignKeyCheck) involves(table string) bool {
-	return c.From.QualifiedName() == table || c.References == table
-}
-
-// isForRowsOf reports whether changed rows of a table have caused the check.
-func (c *foreignKeyCheck) isForRowsOf(table string) bool {
-	if c.event == keyReferenced {
-		return c.From.QualifiedName() == table
-	}
-	return c.References == table
-}
-
-// rebind returns a copy of a deferred check for the tables of a later schema: the transaction may have altered the table that the check
-// reads. It returns nil if that has dropped the foreign key.
-func (c *foreignKeyCheck) rebind(schema *catalog.Schema) *foreignKeyCheck {
-	next := new(*c)
-	next.keys = slices.Clone(c.keys) // ROLLBACK TO can bring the check back, without the locks of this one
-	next.From, next.referenced = schema.Table(c.From.QualifiedName()), schema.Table(c.References)
-	if next.From == nil {
-		return nil
-	}
-	i := slices.IndexFunc(next.From.ForeignKeys, func(k catalog.ForeignKey) bool { return k.ID == c.ID })
+	i := slices.IndexFunc(from.ForeignKeys, func(k catalog.ForeignKey) bool { return k.ID == c.ID })
 	if i < 0 {
 		return nil
 	}
-	next.ForeignKey = &next.From.ForeignKeys[i]
-	if next.References != c.References && next.referenced != nil {
-		next.Referrer, _ = next.ToPartition(schema.Table(next.References), next.referenced)
+	r := catalog.Referrer{ForeignKey: &from.ForeignKeys[i], From: from}
+	if c.event != keyReferenced || !f.schema.Table(r.References).IsPartitioned() {
+		return f.refuseMissingKeys(ctx, c.rebind(f.schema, r))
+	}
+	list, err := f.checksOf(func() error { return c.reroute(ctx, f, r) })
+	for i := 0; err == nil && i < len(list); i++ {
+		err = f.refuseMissingKeys(ctx, list[i])
+	}
+	return err
+}
+
+// refuseMissingKeys returns an error if a key of a check is missing, and a row still refers to it.
+func (f *foreignKeys) refuseMissingKeys(ctx context.Context, c *foreignKeyCheck) error {
+	if err := f.keepMissingKeys(ctx, c); err != nil {
+		return err
+	}
+	return f.refuseReferenced(ctx, c)
+}
+
+// involves reports whether a table is on either side of the foreign key.
+func (c *foreignKeyCheck) involves(t *catalog.Table) bool {
+	return sameRelation(c.From, t) || sameRelation(c.referenced, t)
+}
+
+// isForRowsOf reports whether changed rows of a table have caused the check.
+func (c *foreignKeyCheck) isForRowsOf(t *catalog.Table) bool {
+	if c.event == keyReferenced {
+		return sameRelation(c.From, t)
+	}
+	return sameRelation(c.referenced, t)
+}
+
+// rebind returns a copy of a deferred check for r, its foreign key in a later schema.
+func (c *foreignKeyCheck) rebind(schema *catalog.Schema, r catalog.Referrer) *foreignKeyCheck {
+	next := new(*c)
+	next.keys = slices.Clone(c.keys) // ROLLBACK TO can bring the check back, without the locks of this one
+	next.Referrer, next.referenced = r, laterVersion(schema, c.referenced)
+	if r.References != next.referenced.QualifiedName() {
+		next.Referrer, _ = r.ToPartition(schema.Table(r.References), next.referenced)
 	}
 	if c.event == keyReferenced && next.referenced != c.referenced { // a rewrite moves the keys
 		for i := range next.keys {
@@ -63,6 +71,20 @@ func (c *foreignKeyCheck) rebind(schema *catalog.Schema) *foreignKeyCheck {
 		}
 	}
 	return next
+}
+
+// reroute queues the keys of a deferred check again, for r, its foreign key to a partitioned table. A partition that was created, attached
+// or detached meanwhile changes where a key belongs.
+func (c *foreignKeyCheck) reroute(ctx context.Context, f *foreignKeys, r catalog.Referrer) error {
+	for _, v := range c.keys {
+		next, err := f.queuedCheck(ctx, routeReference(f.schema, r, spreadColumns(r.From, r.Columns, v.values)), keyReferenced)
+		if err != nil {
+			return err
+		}
+		v.row = f.referencedRow(next, v.values)
+		next.add(v)
+	}
+	return nil
 }
 
 // queuedKeyBytes is the memory of a key in a foreignKeyCheck, with its entry in the set and without its values.

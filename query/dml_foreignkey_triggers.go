@@ -42,7 +42,7 @@ func (f *foreignKeys) findsMissingReferences(ctx context.Context, e *rowEvents) 
 		})
 	})
 	list = slices.DeleteFunc(list, func(c *foreignKeyCheck) bool {
-		deferred := f.isDeferred(c.ForeignKey)
+		deferred := f.isDeferred(c.Referrer)
 		if deferred {
 			f.deferred = append(f.deferred, c)
 		}
@@ -69,7 +69,7 @@ func (f *foreignKeys) enforceRow(ctx context.Context, t *catalog.Table, row chan
 	for i := 0; err == nil && i < len(list); i++ {
 		if c := list[i]; c.event != keyReferenced {
 			err = f.enforce(ctx, c)
-		} else if !f.isDeferred(c.ForeignKey) {
+		} else if !f.isDeferred(c.Referrer) {
 			err = c.run(ctx, f) // a trigger may have removed the row meanwhile
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/inheritance"
 	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -19,49 +20,88 @@ import (
 type pendingCheck interface {
 	timing() checkTiming
 	// isForRowsOf reports whether changed rows of a table have caused it, and involves whether it uses the table at all.
-	isForRowsOf(table string) bool
-	involves(table string) bool
+	isForRowsOf(t *catalog.Table) bool
+	involves(t *catalog.Table) bool
 	run(ctx context.Context, f *foreignKeys) error
 }
 
-// A checkTiming has the name of a constraint, and its DEFERRABLE and INITIALLY DEFERRED.
+// sameRelation reports whether two definitions are versions of one table. DDL can rename or rewrite it while a check waits.
+func sameRelation(a, b *catalog.Table) bool { return system.TableOID(a) == system.TableOID(b) }
+
+// laterVersion returns the definition of a table in a later schema, nil if it was dropped.
+func laterVersion(schema *catalog.Schema, t *catalog.Table) *catalog.Table {
+	if next := schema.Table(t.QualifiedName()); next != nil && sameRelation(next, t) {
+		return next
+	}
+	for next := range schema.TablesWith(schemaindex.OfOID(system.TableOID(t))) {
+		if sameRelation(next, t) {
+			return next
+		}
+	}
+	return nil
+}
+
+// A constraintKey identifies a constraint by the OID of its table, and by its ID or the name of its trigger.
+type constraintKey struct {
+	table   uint32
+	id      uint16
+	trigger string
+}
+
+// A checkTiming has a constraint, and its DEFERRABLE and INITIALLY DEFERRED.
 type checkTiming struct {
-	name                 string
+	constraintKey
 	deferrable, deferred bool
 }
 
-func timingOfKey(k *catalog.ForeignKey) checkTiming {
-	return checkTiming{k.Name, k.Deferrable, k.Deferred}
+func timingOfKey(r catalog.Referrer) checkTiming {
+	return checkTiming{constraintKey{table: system.TableOID(r.From), id: r.ID}, r.Deferrable, r.Deferred}
 }
-func timingOfTrigger(g *catalog.Trigger) checkTiming {
-	return checkTiming{g.Name, g.Deferrable, g.Deferred}
+
+func timingOfTrigger(t *catalog.Table, g *catalog.Trigger) checkTiming {
+	return checkTiming{constraintKey{table: system.TableOID(t), trigger: g.Name}, g.Deferrable, g.Deferred}
 }
 
 // timingOfConstraint finds a constraint of a table by its name.
 func timingOfConstraint(t *catalog.Table, name string) (_ checkTiming, found bool) {
 	if i := slices.IndexFunc(t.ForeignKeys, func(k catalog.ForeignKey) bool { return k.Name == name }); i >= 0 {
-		return timingOfKey(&t.ForeignKeys[i]), true
+		return timingOfKey(catalog.Referrer{ForeignKey: &t.ForeignKeys[i], From: t}), true
 	}
 	if i := slices.IndexFunc(t.Indexes, func(x catalog.Index) bool { return x.Name == name && x.Exclusion() != nil }); i >= 0 {
-		return (&conflictCheck{index: &t.Indexes[i]}).timing(), true
+		return (&conflictCheck{table: t, index: &t.Indexes[i]}).timing(), true
 	}
 	if i := t.Trigger(name); i >= 0 && t.Triggers[i].Constraint {
-		return timingOfTrigger(&t.Triggers[i]), true
+		return timingOfTrigger(t, &t.Triggers[i]), true
 	}
 	return checkTiming{}, t.HasConstraint(name)
 }
 
-// constraintModes records SET CONSTRAINTS in a transaction block: whether a constraint is deferred, by its name, or with an empty name
-// for all others. It is immutable.
-type constraintModes map[string]bool
+// constraintModes records SET CONSTRAINTS in a transaction block: whether a constraint is deferred, or with the zero key all others. It is
+// immutable once the block has it.
+type constraintModes map[constraintKey]bool
+
+// set sets the mode of a constraint of t, and of the keys that stand for it in the partitions below. As in PostgreSQL, their
+// triggers are found only by name.
+func (m constraintModes) set(schema *catalog.Schema, t *catalog.Table, k constraintKey, deferred bool) {
+	k.table = system.TableOID(t)
+	m[k] = deferred
+	if !t.IsPartitioned() || k.trigger != "" {
+		return
+	}
+	for _, child := range schema.Children(t) {
+		if id, found := inheritance.Counterpart(t, child, k.id); found {
+			m.set(schema, child, constraintKey{id: id}, deferred)
+		}
+	}
+}
 
 // isDeferred reports whether a constraint is checked at the commit.
 func (b *transactionBlock) isDeferred(k checkTiming) bool {
 	if !k.deferrable {
 		return false
 	}
-	for _, name := range []string{k.name, ""} {
-		if deferred, isSet := b.constraintModes[name]; isSet {
+	for _, key := range []constraintKey{k.constraintKey, {}} {
+		if deferred, isSet := b.constraintModes[key]; isSet {
 			return deferred
 		}
 	}
@@ -79,7 +119,7 @@ func (st *statement) setConstraints(ctx context.Context) (*Result, error) {
 	if err := s.beginShared(ctx); err != nil {
 		return nil, err
 	}
-	modes := constraintModes{"": set.Deferred}
+	modes := constraintModes{{}: set.Deferred}
 	if len(set.Constraints) > 0 {
 		schema, err := s.schemaFor(ctx, s.block.tx)
 		if err != nil {
@@ -89,15 +129,8 @@ func (st *statement) setConstraints(ctx context.Context) (*Result, error) {
 			modes = constraintModes{}
 		}
 		for _, c := range set.Constraints {
-			name := c.GetRangeVar().Relname
-			if err := checkSetConstraint(s.underSearchPath(schema), c.GetRangeVar(), set.Deferred); err != nil {
+			if err := modes.setNamed(s.underSearchPath(schema), c.GetRangeVar(), set.Deferred); err != nil {
 				return nil, err
-			}
-			modes[name] = set.Deferred
-			for t := range schema.TablesWith(schemaindex.Name.Text(name)) {
-				for _, inherited := range inheritance.IndexNamesBelow(schema, t, name) {
-					modes[inherited] = set.Deferred
-				}
 			}
 		}
 	}
@@ -111,8 +144,9 @@ func (st *statement) setConstraints(ctx context.Context) (*Result, error) {
 	return &Result{Command: command}, nil
 }
 
-// checkSetConstraint returns an error if no constraint has the name, or if deferred is set and one is not DEFERRABLE.
-func checkSetConstraint(schema *catalog.Schema, r *pgquery.RangeVar, deferred bool) error {
+// setNamed sets the mode of the constraints with a name, in the first schema that has any. It fails if there are none, or if deferred is
+// set and one is not DEFERRABLE.
+func (m constraintModes) setNamed(schema *catalog.Schema, r *pgquery.RangeVar, deferred bool) error {
 	path, found := schema.SearchPath(), false
 	if r.Schemaname != "" {
 		path = []string{r.Schemaname}
@@ -124,7 +158,9 @@ func checkSetConstraint(schema *catalog.Schema, r *pgquery.RangeVar, deferred bo
 				continue
 			}
 			found = true
-			if deferred && !timing.deferrable {
+			if timing.deferrable {
+				m.set(schema, t, timing.constraintKey, deferred)
+			} else if deferred {
 				return sqlstate.New(sqlstate.WrongObjectType, "constraint %q is not deferrable", r.Relname)
 			}
 		}
@@ -178,7 +214,7 @@ func (f *foreignKeys) runPending(ctx context.Context, list []pendingCheck) (err 
 }
 
 // allImmediate is the result of SET CONSTRAINTS ALL IMMEDIATE. Like all constraintModes it is never changed.
-var allImmediate = constraintModes{"": false}
+var allImmediate = constraintModes{{}: false}
 
 // checkAllDeferred makes all constraints immediate and runs the transaction's postponed checks, before a commit.
 func (s *Session) checkAllDeferred(ctx context.Context) error {
@@ -187,11 +223,11 @@ func (s *Session) checkAllDeferred(ctx context.Context) error {
 }
 
 // refusePendingChecks refuses to change a table that has pending checks, or that a running statement uses.
-func (s *Session) refusePendingChecks(tx *txn.Tx, command string, t *catalog.Table, concerns func(pendingCheck, string) bool) error {
+func (s *Session) refusePendingChecks(tx *txn.Tx, command string, t *catalog.Table, concerns func(pendingCheck, *catalog.Table) bool) error {
 	if err := s.calls.refuseInUse(command, t); err != nil {
 		return err
 	}
-	if tx != s.block.tx || !slices.ContainsFunc(s.block.deferred, func(c pendingCheck) bool { return concerns(c, t.QualifiedName()) }) {
+	if tx != s.block.tx || !slices.ContainsFunc(s.block.deferred, func(c pendingCheck) bool { return concerns(c, t) }) {
 		return nil
 	}
 	return sqlstate.New(sqlstate.ObjectInUse, "cannot %s %q because it has pending trigger events", command, t.Name)

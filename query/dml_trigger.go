@@ -85,7 +85,7 @@ func (l *triggerList) fire(ctx context.Context, g *plexec.Trigger, e catalog.Eve
 	if fires, err := g.Begin(ctx, e, row.before, row.after); !fires {
 		return err == nil, err
 	}
-	if l.session.block.isDeferred(timingOfTrigger(g.Trigger)) {
+	if l.session.block.isDeferred(timingOfTrigger(g.Table(), g.Trigger)) {
 		return true, l.deferTrigger(g, row)
 	}
 	calls := &l.session.calls

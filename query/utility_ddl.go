@@ -200,6 +200,10 @@ func (h ddlHost) RefuseOwnPendingChecks(tx *txn.Tx, t *catalog.Table) error {
 	return h.st.session.refusePendingChecks(tx, "ALTER TABLE", t, pendingCheck.isForRowsOf)
 }
 
+func (h ddlHost) RefuseInUse(t *catalog.Table) error {
+	return h.st.session.calls.refuseInUse("ALTER TABLE", t)
+}
+
 func (h ddlHost) NoteSequenceReset(key string) {
 	if !slices.Contains(h.st.session.block.resetSequences, key) {
 		h.st.session.block.resetSequences = append(h.st.session.block.resetSequences, key)
@@ -213,9 +217,9 @@ func (h ddlHost) ChangeDirectoryAtCommit(write func(context.Context, *txn.Tx) er
 // A directoryChange waits among the deferred checks, where a rollback to a savepoint removes it.
 type directoryChange func(context.Context, *txn.Tx) error
 
-func (directoryChange) timing() checkTiming     { return checkTiming{deferrable: true, deferred: true} }
-func (directoryChange) isForRowsOf(string) bool { return false }
-func (directoryChange) involves(string) bool    { return false }
+func (directoryChange) timing() checkTiming             { return checkTiming{deferrable: true, deferred: true} }
+func (directoryChange) isForRowsOf(*catalog.Table) bool { return false }
+func (directoryChange) involves(*catalog.Table) bool    { return false }
 
 func (write directoryChange) run(ctx context.Context, f *foreignKeys) error {
 	f.session.block.note(changedDirectory)

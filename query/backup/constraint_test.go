@@ -59,3 +59,22 @@ func TestRestorePartitionedTable(t *testing.T) {
 			assert (select (count(distinct id), count(distinct tableoid), max(length(tableoid::regclass::text)))::text from old) = '(4,3,63)'; end $$`)
 	})
 }
+
+// Restored partitions keep the links of their indexes. A partition that is restored alone has none.
+func TestRestoreKeepsLinksOfPartitions(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		e := boot(t, 1, 1)[0]
+		ask(t, e, "create table p (k int primary key, v int) partition by list (k)", "create table p_1 partition of p for values in (1)",
+			"create index p_by_v on p (v)", "create unique index p_1_own on p_1 (k, v)", "create unique index p_top on only p (k, v)")
+		dir := t.TempDir()
+		_, err := backup.Create(t.Context(), e, dir, backup.CreateOptions{})
+		require.NoError(t, err)
+		for table, as := range map[string]string{"p": "old", "p_1": "alone"} {
+			_, err = backup.Restore(t.Context(), e, open(t, dir), backup.RestoreOptions{Table: table, As: as})
+			require.NoError(t, err)
+		}
+		ask(t, e, "drop index old_top, old_by_v", "alter table old drop constraint old_pkey", `do $$ begin
+			assert array(select indexname::text from pg_indexes where tablename = 'old_1') = '{old_1_own}'; end $$`,
+			"create table q (k int, v int) partition by list (k)", "create index on q (k)", "alter table q attach partition alone default", "drop index alone_v_idx")
+	})
+}

@@ -46,7 +46,8 @@ func (a Action) String() string {
 // A ForeignKey is a FOREIGN KEY constraint of the referencing table.
 type ForeignKey struct {
 	// ID is like Check.ID.
-	ID   uint16
+	ID uint16
+	link
 	Name string
 	// Columns reference the columns Referenced of the table with the QualifiedName References.
 	Columns    []int

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/internal/partition"
 	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
+	"github.com/phantomdb/phantomdb/txn"
 )
 
 // Inheritance is the place of a table among partitions or inheriting tables. It is immutable, and needs format 5.
@@ -19,6 +21,44 @@ type Inheritance struct {
 	Key      *Index             `json:",omitempty"`
 	// Bound is set for a partition.
 	Bound *partition.Bound `json:",omitempty"`
+	// Linked says that a partition has links: KeyParent, Index.Parent, ForeignKey.Parent and Trigger.Inherited. They need
+	// meta.FormatInheritanceLinks. Without them, equal definitions tell what it has from its parent.
+	Linked bool `json:",omitempty"`
+	// KeyParent is Index.Parent for the primary key.
+	KeyParent uint16 `json:",omitempty"`
+}
+
+// A link is part of an Index and of a ForeignKey. It is embedded for the reason of rareParts, like a triggerLink.
+type link struct {
+	// Parent is set if a partition has it from its parent: it is one more than the ID there, and so 1 for the primary key.
+	Parent uint16 `json:",omitempty"`
+}
+
+type triggerLink struct {
+	// Inherited says that a partition has the trigger from its parent, where it has the same name.
+	Inherited bool `json:",omitempty"`
+}
+
+// Unlink removes the links of a partition, which must be a copy.
+func (t *Table) Unlink() {
+	h := t.EditInheritance()
+	h.Linked, h.KeyParent = false, 0
+	for i := range t.Indexes {
+		t.Indexes[i].Parent = 0
+	}
+	for i := range t.ForeignKeys {
+		t.ForeignKeys[i].Parent = 0
+	}
+	for i := range t.Triggers {
+		t.Triggers[i].Inherited = false
+	}
+}
+
+// unlinkBeforeUpgrade keeps links out of a definition while older nodes may change its parent without them.
+func unlinkBeforeUpgrade(tx *txn.Tx, t *Table) {
+	if t.Inheritance != nil && t.Inheritance.Linked && tx.Format() < meta.FormatInheritanceLinks {
+		t.Unlink()
+	}
 }
 
 // IsPartitioned reports whether a table has PARTITION BY.

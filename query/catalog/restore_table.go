@@ -108,6 +108,7 @@ func (t *Table) leaveParents() {
 	if t.Inheritance == nil {
 		return
 	}
+	t.Unlink()
 	h := t.EditInheritance()
 	h.Parents, h.Bound = nil, nil
 	for i := range t.Columns {

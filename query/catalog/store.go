@@ -399,6 +399,7 @@ func (s *Schema) withoutTable(tx *txn.Tx, t *Table) (*Schema, error) {
 // be a new version.
 func (s *Schema) putTable(tx *txn.Tx, t *Table) error {
 	unpinBeforeUpgrade(tx, t)
+	unlinkBeforeUpgrade(tx, t)
 	if d := s.DependenciesOf(t); d != nil || t.Dependencies != nil {
 		t.Dependencies = d
 	}

@@ -169,7 +169,8 @@ func (c *Column) Dropped() bool { return c.Name == "" }
 
 // An Index is the definition of a secondary index.
 type Index struct {
-	ID   uint16
+	ID uint16
+	link
 	Name string
 	// Columns are the columns of the key. Negative numbers refer to Expressions: -1 is the first.
 	Columns []int

@@ -31,6 +31,7 @@ type Trigger struct {
 	Instead bool `json:",omitempty" wire:"optional"`
 	// Constraint is set by CREATE CONSTRAINT TRIGGER. The other two are as for a ForeignKey.
 	Constraint, Deferrable, Deferred bool `json:",omitempty" wire:"optional"`
+	triggerLink
 
 	Comment string `json:",omitempty"`
 }

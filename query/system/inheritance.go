@@ -82,7 +82,8 @@ func (w *pgCatalog) describeInheritedConstraint(r row, c *constraint) {
 
 // originalTrigger returns pg_trigger.tgparentid.
 func (w *pgCatalog) originalTrigger(t *table, name string) uint32 {
-	if parent := w.schema.PartitionParent(t.Table); parent != nil && inheritance.Trigger(parent, name) != nil {
+	if inheritance.InheritsTrigger(w.schema, t.Table, name) {
+		parent := w.schema.PartitionParent(t.Table)
 		return tableOf(parent).triggerOID(parent.Trigger(name))
 	}
 	return 0

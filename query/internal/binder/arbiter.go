@@ -150,16 +150,18 @@ func ArbiterKeys(c *Change, t *catalog.Table, params []value.Value) (own []int, 
 	case c.Conflict.isForAll:
 		return uniqueKeys(t), nil
 	}
-	matches := inheritance.MatchIndexes(c.family.Parent, t)
+	parent, indexes := c.family.Parent, inheritance.Indexes(t)
 	for _, k := range keys {
-		id := uint16(0)
+		key := inheritance.PrimaryKey(parent)
 		if k > 0 {
-			id = c.family.Parent.Indexes[k-1].ID
+			key = parent.Indexes[k-1]
 		}
-		id, ok := matches[id]
-		if !ok {
+		// An equal index finds the same conflicts as the one that is attached.
+		i := slices.IndexFunc(indexes, func(x catalog.Index) bool { return inheritance.SameIndex(parent, t, key, x) })
+		if i < 0 {
 			return new(arbiter).matchingKeys()
 		}
+		id := indexes[i].ID
 		own = append(own, 1+slices.IndexFunc(t.Indexes, func(x catalog.Index) bool { return x.ID == id }))
 	}
 	return own, nil

@@ -16,6 +16,8 @@ type ddlBinder struct {
 	// passes are the steps of ALTER TABLE, and disowned the IDs of the sequences that it drops.
 	passes   [alterPasses][]func() error
 	disowned []uint32
+	// passedKeys are for a foreign key to a key of the same statement.
+	passedKeys []passedKey
 }
 
 func newDDLBinder(schema *catalog.Schema, sql string) *ddlBinder {

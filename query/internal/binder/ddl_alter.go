@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/inheritance"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
@@ -52,10 +53,25 @@ type Alteration struct {
 	Identities []IdentityChange
 	// Skipped are the notices of IF EXISTS and IF NOT EXISTS.
 	Skipped []string
+
+	// forChildren are the ChildCommands so far, and pass is the pass that runs.
+	forChildren []ChildCommand
+	pass        alterPass
+	// only is ONLY. isImposed says that the commands follow from a statement on another object, so they may change what is inherited.
+	only, isImposed bool
 }
 
 // BindAlter binds an ALTER TABLE, and decides whether the table's rows must be rewritten. It also binds ALTER INDEX and ALTER VIEW.
 func BindAlter(schema *catalog.Schema, sql string, s *pgquery.AlterTableStmt) (*Alteration, error) {
+	return bindAlter(schema, sql, s, false)
+}
+
+// BindCascadedAlter is BindAlter for a statement by which CASCADE drops a column. That can be an inherited one.
+func BindCascadedAlter(schema *catalog.Schema, sql string, s *pgquery.AlterTableStmt) (*Alteration, error) {
+	return bindAlter(schema, sql, s, true)
+}
+
+func bindAlter(schema *catalog.Schema, sql string, s *pgquery.AlterTableStmt, isImposed bool) (*Alteration, error) {
 	b := newDDLBinder(schema, sql)
 	if s.Objtype == pgquery.ObjectType_OBJECT_INDEX {
 		return b.alterIndex(s)
@@ -79,9 +95,14 @@ func BindAlter(schema *catalog.Schema, sql string, s *pgquery.AlterTableStmt) (*
 	if b.rewrite, err = b.newTableRewrite(t); err != nil {
 		return nil, err
 	}
-	a := &Alteration{Table: t.Copy(), OnlyConstraints: true}
+	a := &Alteration{Table: t.Copy(), OnlyConstraints: true, only: !s.Relation.Inh, isImposed: isImposed}
 	for _, n := range s.Cmds {
 		c := n.GetAlterTableCmd()
+		if c.Subtype == pgquery.AlterTableType_AT_SetNotNull && t.IsPartitioned() && t.Inheritance.HasChildren {
+			if _, err := tableColumn(t, c.Name, 0); err != nil { // PostgreSQL looks it up before the first pass
+				return nil, err
+			}
+		}
 		a.OnlyConstraints = a.OnlyConstraints && isConstraintCommand(c)
 		b.schedule(passOf(c), func() error { return b.alter(a, c, s.Relation) })
 	}
@@ -92,7 +113,7 @@ func BindAlter(schema *catalog.Schema, sql string, s *pgquery.AlterTableStmt) (*
 	if t.Moving != nil && !keyChanges {
 		return nil, refuseWhileMoving(t)
 	}
-	a.Sequences, a.Disowned = b.sequences, b.disowned
+	a.Sequences = b.sequences
 	// An index or a key by itself is built without blocking writers. With other changes, the table is rewritten in one
 	// transaction.
 	if b.rewrite.needed || ((a.Build.Name != "" || keyChanges) && len(s.Cmds) > 1) {
@@ -118,6 +139,9 @@ func (b *ddlBinder) alter(a *Alteration, c *pgquery.AlterTableCmd, r *pgquery.Ra
 			}
 			return err
 		}
+		if err := cmp.Or(b.refuseInheritedColumn(a, "drop", c.Name), b.refuseOnlyPartitioned(a, "column")); err != nil {
+			return err
+		}
 		return b.dropColumn(a, i, r, c.Behavior == pgquery.DropBehavior_DROP_CASCADE)
 	case pgquery.AlterTableType_AT_ColumnDefault, pgquery.AlterTableType_AT_DropNotNull, pgquery.AlterTableType_AT_SetNotNull, pgquery.AlterTableType_AT_AlterColumnType,
 		pgquery.AlterTableType_AT_AddIdentity, pgquery.AlterTableType_AT_SetIdentity, pgquery.AlterTableType_AT_DropIdentity, pgquery.AlterTableType_AT_DropExpression:
@@ -126,8 +150,10 @@ func (b *ddlBinder) alter(a *Alteration, c *pgquery.AlterTableCmd, r *pgquery.Ra
 		return nil // package ddl runs these afterwards, as they change two tables
 	case pgquery.AlterTableType_AT_ChangeOwner:
 		return b.unsupported(r, "OWNER TO together with other changes of ALTER TABLE")
-	case pgquery.AlterTableType_AT_SetStatistics, pgquery.AlterTableType_AT_SetStorage, pgquery.AlterTableType_AT_SetCompression,
-		pgquery.AlterTableType_AT_SetOptions, pgquery.AlterTableType_AT_ResetOptions:
+	case pgquery.AlterTableType_AT_SetStatistics, pgquery.AlterTableType_AT_SetStorage:
+		a.repeatBelow(c)
+		return setColumnClause(t, c)
+	case pgquery.AlterTableType_AT_SetCompression, pgquery.AlterTableType_AT_SetOptions, pgquery.AlterTableType_AT_ResetOptions:
 		return setColumnClause(t, c)
 	case pgquery.AlterTableType_AT_ClusterOn, pgquery.AlterTableType_AT_DropCluster, pgquery.AlterTableType_AT_SetLogged, pgquery.AlterTableType_AT_SetUnLogged,
 		pgquery.AlterTableType_AT_ReplicaIdentity, pgquery.AlterTableType_AT_DropOids:
@@ -143,30 +169,18 @@ func (b *ddlBinder) alter(a *Alteration, c *pgquery.AlterTableCmd, r *pgquery.Ra
 		b.scheduleConstraint(a, c.Def.GetConstraint())
 		return nil
 	case pgquery.AlterTableType_AT_AlterConstraint:
-		return alterConstraint(t, c.Def.GetConstraint())
+		return b.alterConstraint(a, c.Def.GetConstraint())
 	case pgquery.AlterTableType_AT_ValidateConstraint:
 		return b.validateConstraint(a, c.Name)
 	case pgquery.AlterTableType_AT_DropConstraint:
-		i := slices.IndexFunc(t.Indexes, func(x catalog.Index) bool { return x.Constraint && x.Name == c.Name })
-		switch {
-		case i >= 0:
-			return b.dropKey(a, t.Indexes[i].ID, c.Behavior == pgquery.DropBehavior_DROP_CASCADE)
-		case dropConstraint(t, c.Name):
-		case c.Name == t.KeyName() && t.HasConstraint(c.Name):
-			return b.dropPrimary(a, c.Behavior == pgquery.DropBehavior_DROP_CASCADE)
-		case !c.MissingOk:
-			return sqlstate.New(sqlstate.UndefinedObject, "constraint %q of relation %q does not exist", c.Name, t.Name)
-		default:
-			a.Skipped = append(a.Skipped, fmt.Sprintf("constraint %q of relation %q does not exist", c.Name, t.Name))
-		}
-		return nil
+		return b.dropNamedConstraint(a, c)
 	case pgquery.AlterTableType_AT_EnableRowSecurity, pgquery.AlterTableType_AT_DisableRowSecurity, pgquery.AlterTableType_AT_ForceRowSecurity, pgquery.AlterTableType_AT_NoForceRowSecurity:
 		setRowSecurity(t, c.Subtype)
 		return nil
 	case pgquery.AlterTableType_AT_DisableTrigAll, pgquery.AlterTableType_AT_EnableTrigAll, pgquery.AlterTableType_AT_EnableTrigUser,
 		pgquery.AlterTableType_AT_DisableTrigUser, pgquery.AlterTableType_AT_EnableTrig, pgquery.AlterTableType_AT_DisableTrig,
 		pgquery.AlterTableType_AT_EnableAlwaysTrig, pgquery.AlterTableType_AT_EnableReplicaTrig:
-		return b.enableTriggers(t, c)
+		return b.enableTriggers(a, c)
 	}
 	return b.unsupported(r, "ALTER TABLE ... "+alterKeywords(c.Subtype))
 }
@@ -204,7 +218,10 @@ func (b *ddlBinder) addColumn(a *Alteration, c *pgquery.AlterTableCmd) error {
 	case t.Column(d.Colname) >= 0:
 		return sqlstate.New(sqlstate.DuplicateColumn, "column %q of relation %q already exists", d.Colname, t.Name).At(at)
 	case len(t.Columns) >= maxTableColumns:
-		return sqlstate.New(sqlstate.TooManyColumns, "tables can have at most %d columns", maxTableColumns)
+		return errTooManyColumns()
+	}
+	if err := b.refuseOnly(a, sqlstate.InvalidTableDefinition, "column must be added to child tables too"); err != nil {
+		return err
 	}
 	keys, err := b.createColumn(t, d, nil)
 	if err != nil {
@@ -243,6 +260,7 @@ func (b *ddlBinder) noteAddedColumn(a *Alteration) error {
 		a.fills = map[int]catalog.Column{}
 	}
 	a.Added, a.fills[last] = append(a.Added, last), *c
+	a.passDown(inheritColumn(*c))
 	if c.Generated != "" || c.Domain != "" || slices.ContainsFunc(b.sequences, func(q ColumnSequence) bool { return q.Column == last }) {
 		b.rewrite.needed = true
 		return nil
@@ -266,8 +284,17 @@ func (b *ddlBinder) addKey(a *Alteration, con *pgquery.Constraint) error {
 	x, err := b.createKey(a.Table, con)
 	if err == nil {
 		a.Build = *x
+		b.passKeyDown(a, *x)
 	}
 	return err
+}
+
+// passKeyDown gives the partitions a new key, unless the statement has ONLY.
+func (b *ddlBinder) passKeyDown(a *Alteration, x catalog.Index) {
+	if !a.only && a.Table.IsPartitioned() {
+		b.passedKeys = append(b.passedKeys, passedKey{a.Table, x.ID})
+		a.passDown(InheritIndex(a.Table, x))
+	}
 }
 
 // addKeyByIndex binds ADD CONSTRAINT ... USING INDEX. The unique index becomes that of a UNIQUE constraint. For a
@@ -293,7 +320,7 @@ func (b *ddlBinder) addKeyByIndex(a *Alteration, con *pgquery.Constraint) error 
 		return sqlstate.New(sqlstate.WrongObjectType, "%q is not a unique index", x.Name)
 	case x.Filling:
 		return sqlstate.New(sqlstate.NotInPrerequisiteState, "index %q is not valid", x.Name)
-	case con.Contype == pgquery.ConstrType_CONSTR_PRIMARY && len(b.referrersTo(t, x.ID)) > 0:
+	case con.Contype == pgquery.ConstrType_CONSTR_PRIMARY && len(b.referrersTo(a, x.ID)) > 0:
 		return b.unsupported(con, "a primary key by an index to which foreign keys refer")
 	}
 	name := cmp.Or(con.Conname, x.Name)
@@ -312,6 +339,9 @@ func (b *ddlBinder) addKeyByIndex(a *Alteration, con *pgquery.Constraint) error 
 	for _, c := range x.Columns {
 		con.Keys = append(con.Keys, &pgquery.Node{Node: &pgquery.Node_String_{String_: &pgquery.String{Sval: t.Columns[c].Name}}})
 	}
+	if x.Parent != 0 {
+		t.EditInheritance().KeyParent = x.Parent
+	}
 	a.Gone = append(a.Gone, *x)
 	t.Indexes = slices.Delete(t.Indexes, i, i+1)
 	b.rewrite.needed = true
@@ -324,6 +354,11 @@ func (b *ddlBinder) addKeyByIndex(a *Alteration, con *pgquery.Constraint) error 
 func (b *ddlBinder) addPrimary(a *Alteration, con *pgquery.Constraint) error {
 	t := a.Table
 	a.NewKey = false
+	for _, n := range con.Keys {
+		if err := b.alterColumn(a, &pgquery.AlterTableCmd{Subtype: pgquery.AlterTableType_AT_SetNotNull, Name: n.GetString_().GetSval()}); err != nil {
+			return err
+		}
+	}
 	if t.Key != nil && !t.HasPrimaryKey() {
 		old := t.Key[0]
 		t.Columns[old], t.Key = catalog.Column{Type: t.Columns[old].Type, Hidden: true, WasKey: true}, nil
@@ -331,6 +366,7 @@ func (b *ddlBinder) addPrimary(a *Alteration, con *pgquery.Constraint) error {
 	_, err := b.createKey(t, con)
 	if err == nil {
 		b.freeKeyName(t)
+		b.passKeyDown(a, inheritance.PrimaryKey(t))
 	}
 	return err
 }
@@ -341,6 +377,7 @@ func (b *ddlBinder) dropKey(a *Alteration, id uint16, cascade bool) error {
 		return b.dropPrimary(a, cascade)
 	}
 	x := *a.Table.IndexByID(id)
+	a.passToPartitions(DropInheritedIndex(id, cascade))
 	a.Gone = append(a.Gone, x)
 	a.Table.Indexes = slices.DeleteFunc(a.Table.Indexes, func(o catalog.Index) bool { return o.ID == id })
 	return b.dropKeyReferrers(a, x, cascade)
@@ -355,6 +392,10 @@ func (b *ddlBinder) dropPrimary(a *Alteration, cascade bool) error {
 	if t.Clauses != nil {
 		t.EditClauses().Key = nil
 	}
+	if t.IsPartition() {
+		t.EditInheritance().KeyParent = 0
+	}
+	a.passToPartitions(DropInheritedIndex(0, cascade))
 	t.Key, t.Primary, a.NewKey = []int{len(t.Columns)}, "", true
 	t.Columns = append(t.Columns, hiddenKey())
 	b.rewrite.needed = true
@@ -399,7 +440,8 @@ func (b *ddlBinder) dropColumn(a *Alteration, i int, r *pgquery.RangeVar, cascad
 		}
 	}
 	t.Indexes = slices.DeleteFunc(t.Indexes, func(x catalog.Index) bool { return usesColumn(&x, i) })
-	if err := dropChecksOf(t, i); err != nil {
+	a.passDown(dropInheritedColumn(t.Columns[i].Name, a.only, cascade))
+	if err := a.dropChecksOf(i); err != nil {
 		return err
 	}
 	b.disown(t, i)

@@ -1,6 +1,8 @@
 package binder
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -23,6 +25,9 @@ func (b *ddlBinder) alterColumn(a *Alteration, c *pgquery.AlterTableCmd) error {
 		return err
 	}
 	col := &t.Columns[i]
+	if err := b.alterColumnBelow(a, c, col); err != nil {
+		return err
+	}
 	switch c.Subtype {
 	case pgquery.AlterTableType_AT_AlterColumnType:
 		if err := b.alterType(t, i, c.Def.GetColumnDef()); err != nil {
@@ -66,6 +71,32 @@ func (b *ddlBinder) alterColumn(a *Alteration, c *pgquery.AlterTableCmd) error {
 		return b.dropIdentity(t, i, c.MissingOk)
 	}
 	return nil
+}
+
+// alterColumnBelow passes a command of alterColumn down if children repeat it. It refuses one that would set the column apart from
+// that of a parent or a child.
+func (b *ddlBinder) alterColumnBelow(a *Alteration, c *pgquery.AlterTableCmd, col *catalog.Column) (err error) {
+	if a.Table.Inheritance == nil {
+		return nil
+	}
+	switch c.Subtype {
+	case pgquery.AlterTableType_AT_AlterColumnType:
+		err = cmp.Or(b.refuseInheritedColumn(a, "alter", c.Name),
+			b.refuseOnly(a, sqlstate.InvalidTableDefinition, fmt.Sprintf("type of inherited column %q must be changed in child tables too", c.Name)))
+	case pgquery.AlterTableType_AT_DropExpression:
+		err = cmp.Or(b.refuseOnly(a, sqlstate.FeatureNotSupported, "ALTER TABLE / DROP EXPRESSION must be applied to child tables too"),
+			b.refuseInheritedColumn(a, "drop generation expression from", c.Name))
+	case pgquery.AlterTableType_AT_DropNotNull:
+		err = b.refuseOnlyPartitioned(a, "constraint")
+	case pgquery.AlterTableType_AT_SetNotNull:
+		if col.NotNull && a.Table.IsPartitioned() { // so it is in all partitions
+			return nil
+		}
+	case pgquery.AlterTableType_AT_AddIdentity, pgquery.AlterTableType_AT_SetIdentity, pgquery.AlterTableType_AT_DropIdentity:
+		return nil
+	}
+	a.repeatBelow(c)
+	return err
 }
 
 // setDefault sets the default of a column, or drops it if def is nil.

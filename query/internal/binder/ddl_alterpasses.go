@@ -65,6 +65,7 @@ func (b *ddlBinder) scheduleConstraint(a *Alteration, c *pgquery.Constraint) {
 // runPasses runs the scheduled steps on a.Table.
 func (b *ddlBinder) runPasses(a *Alteration) error {
 	for pass := range alterPasses {
+		a.pass = pass
 		err := inOrder(b.passes[pass]...)
 		if err == nil && pass == retypePass {
 			err = b.retypeDependents(a.Table)
@@ -73,7 +74,7 @@ func (b *ddlBinder) runPasses(a *Alteration) error {
 			return err
 		}
 	}
-	a.values = b.rewrite.values
+	a.values, a.Disowned = b.rewrite.values, b.disowned
 	return b.revalidate(a)
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 // addCheck binds and names a CHECK constraint, adds it to a table as not yet validated, and returns its ID. It also
-// updates the table's Dependencies.
+// updates the table's Dependencies. An equal check that the table only inherits becomes its own instead.
 func (b *ddlBinder) addCheck(t *catalog.Table, c *pgquery.Constraint) (uint16, error) {
 	at := b.positionOf(c.Location)
 	inner := b.exprBinder()
@@ -32,7 +32,7 @@ func (b *ddlBinder) addCheck(t *catalog.Table, c *pgquery.Constraint) (uint16, e
 	if used := columnsOf(s.sources[0], e); len(used) == 1 {
 		words = append(words, t.Columns[used[0]].Name)
 	}
-	if own := inheritance.Check(t, c.Conname); own != nil && own.Inherited && !t.IsPartition() && !c.IsNoInherit && b.sameCheck(t, own, &catalog.Check{Condition: text}) {
+	if own := inheritance.Check(t, c.Conname); own != nil && own.Inherited && !t.IsPartition() && b.sameCheck(t, own, &catalog.Check{Condition: text}) {
 		own.Inherited = false
 		return own.ID, nil
 	}
@@ -46,7 +46,8 @@ func (b *ddlBinder) addCheck(t *catalog.Table, c *pgquery.Constraint) (uint16, e
 }
 
 // dropChecksOf drops the CHECK constraints that refer to a dropped column.
-func dropChecksOf(t *catalog.Table, column int) error {
+func (a *Alteration) dropChecksOf(column int) error {
+	t := a.Table
 	var kept []catalog.Check
 	for _, c := range t.Checks {
 		columns, err := CheckColumns(t, c)
@@ -55,6 +56,8 @@ func dropChecksOf(t *catalog.Table, column int) error {
 		}
 		if !slices.Contains(columns, column) {
 			kept = append(kept, c)
+		} else {
+			a.passDown(releaseCheck(c.Name))
 		}
 	}
 	t.Checks = kept

@@ -154,7 +154,7 @@ func (b *ddlBinder) alterIndex(s *pgquery.AlterTableStmt) (a *Alteration, err er
 			err = cmp.Or(refuseWhileMoving(t), setIndexOptions(a.Table, s.Relation.Relname, c))
 		case pgquery.AlterTableType_AT_SetStatistics:
 		case pgquery.AlterTableType_AT_AttachPartition:
-			err = b.checkAttachedIndex(s.Relation, c.Def.GetPartitionCmd().Name)
+			a.Table, err = b.attachIndex(s.Relation, c.Def.GetPartitionCmd().Name)
 		default:
 			err = b.unsupported(s.Relation, "ALTER INDEX ... "+alterKeywords(c.Subtype))
 		}

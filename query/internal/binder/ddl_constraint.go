@@ -1,12 +1,14 @@
 package binder
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/inheritance"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -127,11 +129,27 @@ func (b *ddlBinder) alterAddConstraint(a *Alteration, c *pgquery.Constraint) err
 	if c.Contype != pgquery.ConstrType_CONSTR_CHECK && c.Contype != pgquery.ConstrType_CONSTR_FOREIGN {
 		return b.addKey(a, c)
 	}
-	id, err := b.addConstraint(a.Table, c)
-	if err == nil && !c.SkipValidation {
+	t, last := a.Table, a.Table.LastIndex
+	id, err := b.addConstraint(t, c)
+	if err != nil {
+		return err
+	}
+	if id <= last {
+		return a.refuseCheckMerge(inheritance.Check(t, c.Conname), c.IsNoInherit, !c.SkipValidation)
+	}
+	if !c.SkipValidation {
 		a.Validate = append(a.Validate, id)
 	}
-	return err
+	switch {
+	case c.Contype == pgquery.ConstrType_CONSTR_FOREIGN && a.only && t.IsPartitioned():
+		return sqlstate.New(sqlstate.WrongObjectType, "cannot use ONLY for foreign key on partitioned table %q", t.Name)
+	case c.Contype == pgquery.ConstrType_CONSTR_FOREIGN:
+		a.passToPartitions(inheritForeignKey(t, t.ForeignKeys[len(t.ForeignKeys)-1]))
+	case !c.IsNoInherit:
+		a.passDown(inheritCheck(t.Checks[len(t.Checks)-1], !c.SkipValidation))
+		return b.refuseOnly(a, sqlstate.InvalidTableDefinition, "constraint must be added to child tables too")
+	}
+	return nil
 }
 
 // isConstraintCommand reports whether a command of ALTER TABLE only adds or validates a CHECK or FOREIGN KEY
@@ -165,17 +183,65 @@ func findConstraint(t *catalog.Table, name string) (kind constraintKind, positio
 	return noConstraint, -1
 }
 
-// dropConstraint drops a CHECK or FOREIGN KEY constraint. It returns false if the table has none of that name.
-func dropConstraint(t *catalog.Table, name string) bool {
+// constraintID returns the ID of a constraint of any kind, which is 0 for the primary key.
+func constraintID(t *catalog.Table, name string) (id uint16, found bool) {
 	switch kind, i := findConstraint(t, name); kind {
 	case checkConstraint:
+		return t.Checks[i].ID, true
+	case foreignKeyConstraint:
+		return t.ForeignKeys[i].ID, true
+	}
+	for _, x := range inheritance.Indexes(t) {
+		if x.Constraint && x.Name == name {
+			return x.ID, true
+		}
+	}
+	return 0, false
+}
+
+// isInherited reports whether the statement's table has a constraint from a parent.
+func (b *ddlBinder) isInherited(name string, id uint16) bool {
+	t := b.rewrite.old
+	parent, _ := inheritance.Original(b.schema, t, id)
+	return parent != nil || (inheritance.Check(t, name) != nil && inheritance.Count(b.schema, t, inheritance.Check, name) > 0)
+}
+
+// dropNamedConstraint binds DROP CONSTRAINT.
+func (b *ddlBinder) dropNamedConstraint(a *Alteration, c *pgquery.AlterTableCmd) error {
+	t := a.Table
+	id, found := constraintID(t, c.Name)
+	switch kind, _ := findConstraint(t, c.Name); {
+	case !found && c.MissingOk:
+		a.Skipped = append(a.Skipped, fmt.Sprintf("constraint %q of relation %q does not exist", c.Name, t.Name))
+		return nil
+	case !found:
+		return sqlstate.New(sqlstate.UndefinedObject, "constraint %q of relation %q does not exist", c.Name, t.Name)
+	case b.isInherited(c.Name, id):
+		return sqlstate.New(sqlstate.InvalidTableDefinition, "cannot drop inherited constraint %q of relation %q", c.Name, t.Name)
+	case kind == noConstraint:
+		return b.dropKey(a, id, c.Behavior == pgquery.DropBehavior_DROP_CASCADE)
+	case kind == checkConstraint:
+		if err := b.refuseOnlyPartitioned(a, "constraint"); err != nil {
+			return err
+		}
+	}
+	a.dropConstraint(c.Name)
+	return nil
+}
+
+// dropConstraint drops a CHECK or FOREIGN KEY constraint, if the table has it.
+func (a *Alteration) dropConstraint(name string) {
+	t := a.Table
+	switch kind, i := findConstraint(t, name); kind {
+	case checkConstraint:
+		if !t.Checks[i].NoInherit {
+			a.passDown(dropInheritedCheck(name, a.only))
+		}
 		t.Checks = slices.Delete(t.Checks, i, i+1)
 	case foreignKeyConstraint:
+		a.passToPartitions(onInheritedForeignKey(t.ForeignKeys[i].ID, func(a *Alteration, k *catalog.ForeignKey) { a.dropConstraint(k.Name) }))
 		t.ForeignKeys = slices.Delete(t.ForeignKeys, i, i+1)
-	default:
-		return false
 	}
-	return true
 }
 
 // validateConstraint binds VALIDATE CONSTRAINT.
@@ -185,6 +251,10 @@ func (b *ddlBinder) validateConstraint(a *Alteration, name string) error {
 	switch {
 	case kind == checkConstraint && t.Checks[i].Unvalidated:
 		a.validateExisting(t.Checks[i].ID)
+		if !t.Checks[i].NoInherit {
+			a.passDown(validateInheritedCheck(name))
+			return b.refuseOnly(a, sqlstate.InvalidTableDefinition, "constraint must be validated on child tables too")
+		}
 	case kind == foreignKeyConstraint && t.ForeignKeys[i].Unvalidated:
 		a.validateExisting(t.ForeignKeys[i].ID)
 	case kind != noConstraint:
@@ -204,10 +274,14 @@ func (a *Alteration) validateExisting(id uint16) {
 }
 
 // alterConstraint binds ALTER CONSTRAINT, which sets when a foreign key is checked.
-func alterConstraint(t *catalog.Table, c *pgquery.Constraint) error {
+func (b *ddlBinder) alterConstraint(a *Alteration, c *pgquery.Constraint) error {
+	t := a.Table
 	switch kind, i := findConstraint(t, c.Conname); {
+	case kind == foreignKeyConstraint && b.isInherited(c.Conname, t.ForeignKeys[i].ID):
+		return sqlstate.New(sqlstate.NotInPrerequisiteState, "cannot alter inherited constraint %q of relation %q", c.Conname, t.Name).
+			With("", "Alter the constraint of the partitioned table instead.")
 	case kind == foreignKeyConstraint:
-		t.ForeignKeys[i].Deferrable, t.ForeignKeys[i].Deferred = c.Deferrable, c.Initdeferred
+		a.inEachPartition(&t.ForeignKeys[i], func(_ *Alteration, k *catalog.ForeignKey) { k.Deferrable, k.Deferred = c.Deferrable, c.Initdeferred })
 		return nil
 	case t.HasConstraint(c.Conname):
 		return sqlstate.New(sqlstate.WrongObjectType, "constraint %q of relation %q is not a foreign key constraint", c.Conname, t.Name)
@@ -245,7 +319,7 @@ func (b *ddlBinder) revalidate(a *Alteration) error {
 			validateAgain(k.ID, k.Unvalidated)
 		}
 	}
-	for _, r := range b.referrers(t) {
+	for _, r := range b.referrers(a) {
 		switch {
 		case !retyped(r.Referenced) && (!plan.SameTable(r.From, t) || !retyped(r.Columns)):
 		case slices.ContainsFunc(a.Cascaded, func(c catalog.Referrer) bool { return c.ID == r.ID && c.From == r.From }):
@@ -260,7 +334,9 @@ func (b *ddlBinder) revalidate(a *Alteration) error {
 			if err := checkForeignKeyTypes(r.ForeignKey, t, t); err != nil {
 				return err
 			}
-			validateAgain(r.ID, r.Unvalidated)
+			if b.rewrite.needed && !r.Unvalidated {
+				a.inEachPartition(r.ForeignKey, func(a *Alteration, k *catalog.ForeignKey) { a.validateExisting(k.ID) })
+			}
 		}
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/inheritance"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -41,11 +42,7 @@ func (b *ddlBinder) addForeignKey(t *catalog.Table, c *pgquery.Constraint) (uint
 	if err := b.resolveReferencedKey(&k, referenced, c.PkAttrs); err != nil {
 		return 0, err
 	}
-	words := []string{t.Name}
-	for _, i := range k.Columns {
-		words = append(words, t.Columns[i].Name)
-	}
-	if k.Name, err = b.constraintName(t, c.Conname, words, "fkey", at); err != nil {
+	if k.Name, err = b.foreignKeyName(t, c.Conname, k.Columns, at); err != nil {
 		return 0, err
 	}
 	if err := checkForeignKeyTypes(&k, t, referenced); err != nil {
@@ -73,6 +70,15 @@ func (b *ddlBinder) addForeignKey(t *catalog.Table, c *pgquery.Constraint) (uint
 	return k.ID, nil
 }
 
+// foreignKeyName is constraintName for a foreign key on some columns.
+func (b *ddlBinder) foreignKeyName(t *catalog.Table, name string, columns []int, at int) (string, error) {
+	words := []string{t.Name}
+	for _, i := range columns {
+		words = append(words, t.Columns[i].Name)
+	}
+	return b.constraintName(t, name, words, "fkey", at)
+}
+
 // actionOf returns the referential action for the parser's one-letter code.
 func actionOf(code string) catalog.Action {
 	return map[string]catalog.Action{"r": catalog.Restrict, "c": catalog.Cascade, "n": catalog.SetNull, "d": catalog.SetDefault}[code]
@@ -98,7 +104,7 @@ func foreignKeyColumns(t *catalog.Table, names []*pgquery.Node) (columns []int, 
 // expression.
 func (b *ddlBinder) resolveReferencedKey(k *catalog.ForeignKey, referenced *catalog.Table, names []*pgquery.Node) (err error) {
 	if len(names) == 0 {
-		if !referenced.HasPrimaryKey() {
+		if !referenced.HasPrimaryKey() || !b.isComplete(referenced, 0) {
 			return sqlstate.New(sqlstate.UndefinedObject, "there is no primary key for referenced table %q", referenced.Name)
 		}
 		k.Referenced = referenced.Key
@@ -113,17 +119,28 @@ func (b *ddlBinder) resolveReferencedKey(k *catalog.ForeignKey, referenced *cata
 			return sqlstate.New(sqlstate.InvalidForeignKey, "foreign key referenced-columns list must not contain duplicates")
 		}
 	}
-	if sameColumns(k.Referenced, referenced.Key) {
+	if sameColumns(k.Referenced, referenced.Key) && b.isComplete(referenced, 0) {
 		return nil
 	}
 	i := slices.IndexFunc(referenced.Indexes, func(x catalog.Index) bool {
-		return x.Unique && !x.Filling && !x.Computes() && sameColumns(k.Referenced, x.Columns)
+		return x.Unique && !x.Filling && !x.Computes() && sameColumns(k.Referenced, x.Columns) && b.isComplete(referenced, x.ID)
 	})
 	if i < 0 {
 		return sqlstate.New(sqlstate.InvalidForeignKey, "there is no unique constraint matching given keys for referenced table %q", referenced.Name)
 	}
 	k.Index = referenced.Indexes[i].ID
 	return nil
+}
+
+// isComplete reports whether all partitions of a table have one of its keys, or get it by the statement.
+func (b *ddlBinder) isComplete(t *catalog.Table, id uint16) bool {
+	return slices.Contains(b.passedKeys, passedKey{t, id}) || inheritance.IsComplete(b.schema, t, id)
+}
+
+// A passedKey is a key that the statement gives to all partitions of a table.
+type passedKey struct {
+	table *catalog.Table
+	id    uint16
 }
 
 // checkForeignKeyTypes returns an error if the columns of a foreign key cannot be compared with those to which they refer.
@@ -165,7 +182,7 @@ func (a *Alteration) dropReferrers(list []catalog.Referrer, what, needs string, 
 	}
 	for _, r := range list {
 		if plan.SameTable(r.From, a.Table) {
-			dropConstraint(a.Table, r.Name)
+			a.dropConstraint(r.Name)
 		} else {
 			a.Cascaded = append(a.Cascaded, r)
 		}
@@ -187,10 +204,18 @@ func ErrDependents(list []catalog.Referrer, what, needs string) error {
 		With(detail, "Use DROP ... CASCADE to drop the dependent objects too.")
 }
 
-// referrers returns the stored foreign keys that refer to the altered table, without its own that the statement has dropped.
-func (b *ddlBinder) referrers(t *catalog.Table) []catalog.Referrer {
+// referrers returns the stored foreign keys that an alteration must consider because they refer to its table. It leaves out those that it
+// has dropped, those that its partitions have for its own, and those to a parent whose command it follows.
+func (b *ddlBinder) referrers(a *Alteration) []catalog.Referrer {
+	t := a.Table
 	return slices.DeleteFunc(b.schema.ReferencesTo(t.QualifiedName()), func(r catalog.Referrer) bool {
-		return plan.SameTable(r.From, t) && foreignKeyByID(t, r.ID) < 0
+		switch {
+		case a.isImposed && r.From.ForeignKeys[foreignKeyByID(r.From, r.ID)].References != t.QualifiedName():
+			return true
+		case plan.SameTable(r.From, t):
+			return foreignKeyByID(t, r.ID) < 0
+		}
+		return plan.SameTable(inheritance.Declarer(b.schema, r.From, r.ID), t)
 	})
 }
 
@@ -200,25 +225,25 @@ func foreignKeyByID(t *catalog.Table, id uint16) int {
 }
 
 // referrersTo returns the referrers of one key, by its index: 0 for the primary key.
-func (b *ddlBinder) referrersTo(t *catalog.Table, index uint16) []catalog.Referrer {
-	return slices.DeleteFunc(b.referrers(t), func(r catalog.Referrer) bool { return r.Index != index })
+func (b *ddlBinder) referrersTo(a *Alteration, index uint16) []catalog.Referrer {
+	return slices.DeleteFunc(b.referrers(a), func(r catalog.Referrer) bool { return r.Index != index })
 }
 
 // dropForeignKeysOf drops the foreign keys of a dropped column, and with CASCADE those that refer to it.
 func (b *ddlBinder) dropForeignKeysOf(a *Alteration, column int, cascade bool) error {
 	t := a.Table
 	t.ForeignKeys = slices.DeleteFunc(t.ForeignKeys, func(k catalog.ForeignKey) bool { return slices.Contains(k.Columns, column) })
-	list := slices.DeleteFunc(b.referrers(t), func(r catalog.Referrer) bool { return !slices.Contains(r.Referenced, column) })
+	list := slices.DeleteFunc(b.referrers(a), func(r catalog.Referrer) bool { return !slices.Contains(r.Referenced, column) })
 	needs := "column " + t.Columns[column].Name + " of table " + t.Name
 	return a.dropReferrers(list, needs, needs, cascade)
 }
 
 // dropKeyReferrers drops the foreign keys that refer to a unique constraint, which is being dropped.
 func (b *ddlBinder) dropKeyReferrers(a *Alteration, x catalog.Index, cascade bool) error {
-	return a.dropReferrers(b.referrersTo(a.Table, x.ID), "constraint "+x.Name+" on table "+a.Table.Name, "index "+x.Name, cascade)
+	return a.dropReferrers(b.referrersTo(a, x.ID), "constraint "+x.Name+" on table "+a.Table.Name, "index "+x.Name, cascade)
 }
 
 // IndexReferrers returns the foreign keys that refer to a unique index.
 func IndexReferrers(schema *catalog.Schema, t *catalog.Table, x catalog.Index) []catalog.Referrer {
-	return (&ddlBinder{resolver: resolver{schema: schema}}).referrersTo(t, x.ID)
+	return slices.DeleteFunc(schema.ReferencesTo(t.QualifiedName()), func(r catalog.Referrer) bool { return r.Index != x.ID })
 }

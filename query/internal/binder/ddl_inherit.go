@@ -70,7 +70,7 @@ func AddParent(t, parent *catalog.Table, asPartition bool) error {
 	case isTemporary != catalog.IsTemporary(parent.Namespace): // other sessions could not keep it in step with its parent
 		return sqlstate.New(sqlstate.FeatureNotSupported, "a temporary table that inherits from a permanent one is not supported")
 	}
-	h.Parents = append(h.Parents, parent.QualifiedName())
+	h.Parents, h.Linked = append(h.Parents, parent.QualifiedName()), asPartition
 	return nil
 }
 

@@ -203,25 +203,3 @@ func CheckPartitioned(t *catalog.Table) error {
 	}
 	return nil
 }
-
-// checkAttachedIndex checks ALTER INDEX ... ATTACH PARTITION. Nothing is left to do: an index is attached by having the right definition.
-func (b *ddlBinder) checkAttachedIndex(parentIndex, childIndex *pgquery.RangeVar) error {
-	var tables [2]*catalog.Table
-	var indexes [2]catalog.Index
-	for i, r := range []*pgquery.RangeVar{parentIndex, childIndex} {
-		tables[i] = b.schema.IndexedTable(relationName(b.schema, r))
-		if tables[i] == nil {
-			return sqlstate.New(sqlstate.UndefinedTable, "index %q does not exist", r.Relname)
-		}
-		all := inheritance.Indexes(tables[i])
-		indexes[i] = all[slices.IndexFunc(all, func(x catalog.Index) bool { return x.Name == r.Relname })]
-	}
-	const text = "cannot attach index %q as a partition of index %q"
-	switch {
-	case b.schema.PartitionParent(tables[1]) != tables[0]:
-		return sqlstate.New(sqlstate.NotInPrerequisiteState, text, childIndex.Relname, parentIndex.Relname).With("It is not an index of a partition of that table.", "")
-	case !inheritance.SameIndex(tables[0], tables[1], indexes[0], indexes[1]):
-		return sqlstate.New(sqlstate.InvalidObjectDefinition, text, childIndex.Relname, parentIndex.Relname).With("The index definitions do not match.", "")
-	}
-	return nil
-}

@@ -17,6 +17,10 @@ import (
 // maxTableColumns is the maximum number of columns of a table.
 const maxTableColumns = 1_600
 
+func errTooManyColumns() error {
+	return sqlstate.New(sqlstate.TooManyColumns, "tables can have at most %d columns", maxTableColumns)
+}
+
 // BindCreateTable binds a CREATE TABLE. It returns the table and the sequences of its columns, which have no IDs
 // and no distribution yet.
 func BindCreateTable(schema *catalog.Schema, sql string, s *pgquery.CreateStmt) (*catalog.Table, []ColumnSequence, error) {
@@ -86,7 +90,7 @@ func (b *ddlBinder) createTable(s *pgquery.CreateStmt) (*catalog.Table, error) {
 		return nil, err
 	}
 	if len(s.TableElts) > maxTableColumns {
-		return nil, sqlstate.New(sqlstate.TooManyColumns, "tables can have at most %d columns", maxTableColumns)
+		return nil, errTooManyColumns()
 	}
 	t := &catalog.Table{Namespace: namespace, Name: name, OnCommit: onCommit[s.Oncommit], WholeTypes: true}
 	if s.Oncommit > pgquery.OnCommitAction_ONCOMMIT_NOOP && !catalog.IsTemporary(namespace) {
@@ -110,13 +114,13 @@ func (b *ddlBinder) createTable(s *pgquery.CreateStmt) (*catalog.Table, error) {
 		err = b.bindPartitionBy(t, s)
 	}
 	if err == nil && s.Partbound != nil {
-		err = b.heirOfNew(t, parents[0]).addIndexes()
+		err = b.inheritInNew(t, adoptIndexes(parents[0]))
 	}
 	if err == nil {
 		err = b.createConstraints(t, constraints, like)
 	}
 	for i := 0; err == nil && i < len(parents); i++ {
-		err = b.heirOfNew(t, parents[i]).addConstraints()
+		err = b.inheritInNew(t, adoptConstraints(parents[i]))
 	}
 	if err != nil {
 		return nil, err
@@ -405,6 +409,9 @@ func (b *ddlBinder) createKey(t *catalog.Table, c *pgquery.Constraint) (*catalog
 		return nil, b.unsupported(c, "an exclusion constraint on a partitioned table")
 	}
 	at := b.positionOf(c.Location)
+	if kind, _ := findConstraint(t, c.Conname); kind != noConstraint {
+		return nil, sqlstate.New(sqlstate.DuplicateObject, "constraint %q for relation %q already exists", c.Conname, t.Name).At(at)
+	}
 	names := make([]string, len(c.Keys))
 	for i, n := range c.Keys {
 		names[i] = n.GetString_().GetSval()

@@ -96,7 +96,7 @@ func (b *ddlBinder) copyIndexes(t, from *catalog.Table) (err error) {
 
 // copyIndex gives t an index of from, under a new name.
 func (b *ddlBinder) copyIndex(t, from *catalog.Table, x catalog.Index) (err error) {
-	x.Name, x.HasTokens = "", x.Inverted()
+	x.Name, x.Parent, x.HasTokens = "", 0, x.Inverted()
 	x.Columns, x.Reads = t.ColumnsOf(from, x.Columns), t.ColumnsOf(from, x.Reads)
 	if x.Form != nil {
 		x.Form = new(*x.Form)

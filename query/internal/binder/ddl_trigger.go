@@ -175,22 +175,48 @@ func (b *ddlBinder) triggerCondition(t *catalog.Table, g *catalog.Trigger, n *pg
 	return inner.storedSQL(n)
 }
 
-// enableTriggers applies ENABLE or DISABLE TRIGGER to t, in place: to the named trigger, or to all.
-func (b *ddlBinder) enableTriggers(t *catalog.Table, c *pgquery.AlterTableCmd) error {
+// enableTriggers applies ENABLE or DISABLE TRIGGER: to the named trigger, or to all. Partitions follow for those that they inherit.
+func (b *ddlBinder) enableTriggers(a *Alteration, c *pgquery.AlterTableCmd) error {
+	t := a.Table
 	disabled := c.Subtype == pgquery.AlterTableType_AT_DisableTrigAll || c.Subtype == pgquery.AlterTableType_AT_DisableTrigUser ||
 		c.Subtype == pgquery.AlterTableType_AT_DisableTrig
 	if c.Subtype == pgquery.AlterTableType_AT_DisableTrigAll || c.Subtype == pgquery.AlterTableType_AT_EnableTrigAll {
-		t.ForeignKeysOff = disabled && len(b.schema.Related(t)) > 0 // they are triggers for PostgreSQL
+		b.turnForeignKeys(a, disabled) // they are triggers for PostgreSQL
 	}
 	if c.Name != "" && t.Trigger(c.Name) < 0 {
 		return sqlstate.New(sqlstate.UndefinedObject, "trigger %q for table %q does not exist", c.Name, t.Name)
 	}
-	for i := range t.Triggers {
-		if c.Name == "" || t.Triggers[i].Name == c.Name {
-			g := &t.Triggers[i]
-			g.Disabled, g.OnlyReplica = disabled, c.Subtype == pgquery.AlterTableType_AT_EnableReplicaTrig
-			g.OnReplica = g.OnlyReplica || c.Subtype == pgquery.AlterTableType_AT_EnableAlwaysTrig
+	enable := func(t *catalog.Table, i int) error {
+		g := &t.Triggers[i]
+		g.Disabled, g.OnlyReplica = disabled, c.Subtype == pgquery.AlterTableType_AT_EnableReplicaTrig
+		g.OnReplica = g.OnlyReplica || c.Subtype == pgquery.AlterTableType_AT_EnableAlwaysTrig
+		return nil
+	}
+	for i, g := range t.Triggers {
+		if c.Name != "" && g.Name != c.Name {
+			continue
+		}
+		if err := enable(t, i); err != nil {
+			return err
+		}
+		if !a.only {
+			a.passToPartitions(onInheritedTrigger(g.Name, enable))
 		}
 	}
 	return nil
+}
+
+// turnForeignKeys turns the foreign keys from and to a table off or on, and those of its partitions with them.
+func (b *ddlBinder) turnForeignKeys(a *Alteration, off bool) {
+	t := a.Table
+	if len(b.schema.Related(t))+len(t.ForeignKeys) == 0 && (off || !t.ForeignKeysOff) {
+		return
+	}
+	t.ForeignKeysOff = off
+	if !a.only {
+		a.passToPartitions(ChildCommand{run: func(h *heir) error {
+			h.turnForeignKeys(h.a, off)
+			return nil
+		}})
+	}
 }

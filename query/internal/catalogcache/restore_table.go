@@ -82,6 +82,10 @@ func (c archiveCatalog) publishTables(ctx context.Context, tx *txn.Tx, b catalog
 func relink(t, parent, old, oldParent *catalog.Table) {
 	h := t.EditInheritance()
 	h.Parents, h.Bound = append(h.Parents, parent.QualifiedName()), old.Inheritance.Bound
+	h.Linked, h.KeyParent = old.Inheritance.Linked, old.Inheritance.KeyParent
+	for i := range t.Indexes {
+		t.Indexes[i].Parent = old.IndexByID(t.Indexes[i].ID).Parent
+	}
 	for i, c := range old.Columns {
 		if original := inheritance.Column(oldParent, c.Name); original != nil {
 			t.Columns[i].Inherited = c.Inherited

@@ -30,9 +30,11 @@ type Change struct {
 	node    *pgquery.Node // nil for the changes that no client has asked for
 	shardBy parse.ShardClause
 
-	inBlock bool              // it began in a transaction block of the client
-	trusted bool              // the privileges were checked already
-	notices []*sqlstate.Error // the notices of the last try
+	inBlock bool // it began in a transaction block of the client
+	trusted bool // the privileges were checked already
+	// isCascade says that it is an ALTER TABLE by which another statement drops a dependent column.
+	isCascade bool
+	notices   []*sqlstate.Error // the notices of the last try
 }
 
 // An Environment holds the node, database and session state that a schema change works on.
@@ -147,6 +149,9 @@ func (ch *Change) withPreparation(ctx context.Context, fn catalogcache.ChangeFun
 		schema, err := ch.prepareSchemaChange(ctx, tx, schema)
 		if err == nil {
 			err = ch.requireBlockForRelatives(schema)
+		}
+		if err == nil {
+			schema, err = ch.storeLinks(tx, schema)
 		}
 		if err == nil {
 			err = fn(tx, schema)

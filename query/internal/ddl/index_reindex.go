@@ -110,7 +110,7 @@ func reindexed(schema *catalog.Schema, s *pgquery.ReindexStmt) (tables []*catalo
 			tables = append(tables, t)
 		}
 		for _, x := range t.Indexes {
-			if name := catalog.QualifiedName(t.Namespace, x.Name); covers(t, name) && mayBeOutdated(x) {
+			if name := catalog.QualifiedName(t.Namespace, x.Name); covers(t, name) && mayBeOutdated(x) && !t.IsPartitioned() { // it has no entries, and links use its ID
 				list = append(list, name)
 			}
 		}

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"reflect"
 	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/acl"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
@@ -20,8 +20,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// A statement on a parent or a child runs in one transaction. It first changes its own table as if that stood alone. The descendants then
-// follow, and finally each must still agree with its parents.
+// A statement on a parent or a child runs in one transaction. It first changes its own table as if that stood alone. Each descendant then
+// runs the commands that its parents pass down, and finally each must still agree with its parents.
 
 // errInherited makes a statement that has begun outside a transaction block run again in one.
 var errInherited = errors.New("the statement concerns a parent or a child")
@@ -85,7 +85,32 @@ func (ch *Change) currentSchema(ctx context.Context, schema *catalog.Schema) (*c
 	return schema.Reserve(ctx, ch.Host.Tx(), 1)
 }
 
-// changeRelatives completes a statement that has changed its own tables. before is the schema that it began with.
+// storeLinks stores the links that partitions of format 5 only imply, before the statement changes what they are derived from.
+func (ch *Change) storeLinks(tx *txn.Tx, schema *catalog.Schema) (_ *catalog.Schema, err error) {
+	list, _ := ch.changedRelatives(schema)
+	for _, n := range ch.node.GetAlterTableStmt().GetCmds() {
+		if r := n.GetAlterTableCmd().Def.GetPartitionCmd().GetName(); r != nil {
+			name := syntax.RelationName(schema, r)
+			list = append(list, cmp.Or(schema.Table(name), schema.IndexedTable(name)))
+		}
+	}
+	for _, top := range list {
+		if top == nil || tx.Format() < meta.FormatInheritanceLinks {
+			continue
+		}
+		for _, t := range inheritance.Tree(schema, schema.Table(top.QualifiedName())) {
+			if parent := schema.PartitionParent(t); parent != nil && !t.Inheritance.Linked {
+				if schema, err = schema.AlterSparingWriters(tx, inheritance.Linked(parent, t)); err != nil {
+					return nil, err
+				}
+			}
+		}
+	}
+	return schema, nil
+}
+
+// changeRelatives completes a statement that has changed its own tables, and checks that they still fit their parents and children.
+// before is the schema that it began with.
 func (ch *Change) changeRelatives(ctx context.Context, before *catalog.Schema) error {
 	list, only := ch.changedRelatives(before)
 	for _, old := range list {
@@ -97,16 +122,14 @@ func (ch *Change) changeRelatives(ctx context.Context, before *catalog.Schema) e
 		if t == nil { // renamed
 			continue
 		}
-		if err := cmp.Or(binder.CheckPartitioned(t), checkParents(schema, t), ch.refuseLosses(schema, old, t)); err != nil {
+		commands, err := ch.partitionCommands(before, schema, old)
+		if err = cmp.Or(err, binder.CheckPartitioned(t), checkParents(schema, t)); err != nil {
 			return err
 		}
-		switch rename := ch.node.GetRenameStmt(); {
-		case only:
-			schema, err = ch.leaveChildren(schema, old, t)
-		case rename != nil && rename.RenameType != pgquery.ObjectType_OBJECT_TRIGGER:
-			schema, err = ch.renameInDescendants(ctx, schema, old)
-		default:
-			schema, err = ch.propagate(ctx, schema, ch.parentChange(old, t), schema.Children(t), map[string]bool{})
+		if commands != nil && t.IsPartitioned() {
+			err = ch.descend(ctx, descentBelow(before, old, commands...))
+		} else if ch.node.GetRenameStmt() != nil {
+			schema, err = ch.renameInDescendants(ctx, schema, old, only)
 		}
 		if err != nil {
 			return err
@@ -120,13 +143,47 @@ func (ch *Change) changeRelatives(ctx context.Context, before *catalog.Schema) e
 	return nil
 }
 
-func (ch *Change) parentChange(old, t *catalog.Table) binder.ParentChange {
-	commands := ch.node.GetAlterTableStmt().GetCmds()
-	cascades := func(n *pgquery.Node) bool { return n.GetAlterTableCmd().Behavior == pgquery.DropBehavior_DROP_CASCADE }
-	return binder.ParentChange{
-		Old: old, New: t, Commands: commands,
-		Cascade: slices.ContainsFunc(commands, cascades) || ch.node.GetDropStmt().GetBehavior() == pgquery.DropBehavior_DROP_CASCADE,
+// partitionCommands returns what the partitions of a table must do for a DROP INDEX, or for a statement about a trigger. It fails if the
+// table has that index or trigger from its own parent. schema has the statement's changes, and before has old.
+func (ch *Change) partitionCommands(before, schema *catalog.Schema, old *catalog.Table) (list []binder.ChildCommand, err error) {
+	refuse := func(code sqlstate.Code, verb, name string) error {
+		return sqlstate.New(code, "cannot %s %q, which partition %q has from its parent", verb, name, old.Name).
+			With("", "Do that on table "+before.PartitionParent(old).Name+" instead.")
 	}
+	if s := ch.node.GetCreateTrigStmt(); s != nil {
+		switch t := schema.Table(old.QualifiedName()); {
+		case inheritance.InheritsTrigger(before, old, s.Trigname):
+			return nil, refuse(sqlstate.DuplicateObject, "replace trigger", s.Trigname)
+		case s.Row:
+			return append(list, binder.InheritTrigger(t, t.Triggers[t.Trigger(s.Trigname)], s.Replace)), nil
+		case s.Replace: // it may have been a row trigger
+			return append(list, binder.DropInheritedTrigger(s.Trigname)), nil
+		}
+	}
+	if s := ch.node.GetRenameStmt(); s.GetRenameType() == pgquery.ObjectType_OBJECT_TRIGGER {
+		if inheritance.InheritsTrigger(before, old, s.Subname) {
+			return nil, refuse(sqlstate.InvalidTableDefinition, "rename trigger", s.Subname)
+		}
+		return append(list, binder.RenameInheritedTrigger(s)), nil
+	}
+	s := ch.node.GetDropStmt()
+	for _, object := range s.GetObjects() {
+		items := object.GetList().GetItems()
+		if s.RemoveType == pgquery.ObjectType_OBJECT_TRIGGER {
+			name := items[len(items)-1].GetString_().GetSval()
+			if inheritance.InheritsTrigger(before, old, name) {
+				return nil, refuse(sqlstate.DependentObjects, "drop trigger", name)
+			}
+			list = append(list, binder.DropInheritedTrigger(name))
+		} else if t, x := before.Index(before.Lookup(parse.QualifiedName(items))); t == old {
+			parent, original := inheritance.Original(before, old, x.ID)
+			if parent != nil && (original == 0 || schema.Table(parent.QualifiedName()).IndexByID(original) != nil) {
+				return nil, refuse(sqlstate.DependentObjects, "drop index", x.Name)
+			}
+			list = append(list, binder.DropInheritedIndex(x.ID, s.Behavior == pgquery.DropBehavior_DROP_CASCADE))
+		}
+	}
+	return list, nil
 }
 
 func checkParents(schema *catalog.Schema, t *catalog.Table) (err error) {
@@ -136,57 +193,16 @@ func checkParents(schema *catalog.Schema, t *catalog.Table) (err error) {
 	return err
 }
 
-// refuseLosses returns an error if a statement on a partition has taken an index, a foreign key or a trigger of its parent from it.
-func (ch *Change) refuseLosses(schema *catalog.Schema, old, t *catalog.Table) error {
-	parent := schema.PartitionParent(t)
-	if parent == nil {
-		return nil
-	}
-	count := func(t *catalog.Table) int {
-		n := len(inheritance.MatchIndexes(parent, t)) + len(inheritance.MatchForeignKeys(parent, t))
-		for _, g := range t.Triggers {
-			if original := inheritance.Trigger(parent, g.Name); original != nil && original.Function == g.Function {
-				n++
-			}
-		}
-		return n
-	}
-	if count(t) >= count(old) {
-		return nil
-	}
-	code := sqlstate.InvalidTableDefinition
-	if ch.node.GetDropStmt() != nil {
-		code = sqlstate.DependentObjects
-	}
-	return sqlstate.New(code, "cannot drop or change an inherited index, constraint or trigger of partition %q", t.Name).With("", "Do that on table "+parent.Name+" instead.")
-}
-
-// leaveChildren completes a statement with ONLY: what the parent has lost becomes the children's own.
-func (ch *Change) leaveChildren(schema *catalog.Schema, old, t *catalog.Table) (_ *catalog.Schema, err error) {
-	for _, child := range schema.Children(t) {
-		switch {
-		case t.IsPartitioned() && len(t.ForeignKeys) > len(old.ForeignKeys):
-			return nil, sqlstate.New(sqlstate.WrongObjectType, "cannot use ONLY for foreign key on partitioned table %q", t.Name)
-		case t.IsPartitioned() && len(t.Checks) < len(old.Checks):
-			return nil, sqlstate.New(sqlstate.InvalidTableDefinition, "cannot remove constraint from only the partitioned table when partitions exist")
-		}
-		next := child.Copy()
-		inheritance.KeepOrphans(schema, next)
-		if !slices.Equal(next.Columns, child.Columns) || !slices.Equal(next.Checks, child.Checks) {
-			if schema, err = schema.Alter(ch.Host.Tx(), child, next); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return schema, nil
-}
-
 // renameInDescendants repeats the RENAME of a column or a check of the table old.
-func (ch *Change) renameInDescendants(ctx context.Context, schema *catalog.Schema, old *catalog.Table) (_ *catalog.Schema, err error) {
-	if s := ch.node.GetRenameStmt(); s.RenameType != pgquery.ObjectType_OBJECT_COLUMN && (s.RenameType != pgquery.ObjectType_OBJECT_TABCONSTRAINT || inheritance.Check(old, s.Subname) == nil) {
+func (ch *Change) renameInDescendants(ctx context.Context, schema *catalog.Schema, old *catalog.Table, only bool) (_ *catalog.Schema, err error) {
+	s := ch.node.GetRenameStmt()
+	if s.RenameType != pgquery.ObjectType_OBJECT_COLUMN && (s.RenameType != pgquery.ObjectType_OBJECT_TABCONSTRAINT || inheritance.Check(old, s.Subname) == nil) {
 		return schema, nil
 	}
 	for _, t := range schema.Descendants(old) {
+		if only {
+			return nil, sqlstate.New(sqlstate.InvalidTableDefinition, "inherited column or constraint %q must be renamed in child tables too", s.Subname)
+		}
 		n := proto.CloneOf(ch.node)
 		n.GetRenameStmt().Relation = &pgquery.RangeVar{Schemaname: t.SchemaName(), Relname: t.Name, Location: -1}
 		if err := ch.requireTableOwner(ctx, t); err != nil {
@@ -209,54 +225,6 @@ func (ch *Change) requireTableOwner(ctx context.Context, t *catalog.Table) error
 		return err
 	}
 	return a.RequireOwner(acl.TableObject(t))
-}
-
-// propagate applies a change to some children and their descendants. visited has the tables that have repeated its commands, which one with
-// several parents must do only once.
-func (ch *Change) propagate(ctx context.Context, schema *catalog.Schema, change binder.ParentChange, children []*catalog.Table, visited map[string]bool) (_ *catalog.Schema, err error) {
-	for _, child := range children {
-		name, own := child.QualifiedName(), change
-		if visited[name] {
-			own.Commands = nil
-		}
-		visited[name] = true
-		old := schema.Table(name)
-		if schema, err = ch.followParent(ctx, schema, old, own); err != nil {
-			return nil, err
-		}
-		own.Old, own.New = old, schema.Table(name)
-		if schema, err = ch.propagate(ctx, schema, own, schema.Children(old), visited); err != nil {
-			return nil, err
-		}
-	}
-	return schema, nil
-}
-
-// followParent applies a change of a parent to one child.
-func (ch *Change) followParent(ctx context.Context, schema *catalog.Schema, old *catalog.Table, change binder.ParentChange) (*catalog.Schema, error) {
-	a, err := binder.BindInherited(schema.WithLocale(ch.locale()), ch.sql, old, change)
-	if err != nil {
-		return nil, err
-	}
-	if !a.Rewrites && a.Validate == nil && ch.shardBy.By == "" && reflect.DeepEqual(a.Table, old.Copy()) {
-		return schema, nil
-	}
-	if err := cmp.Or(ch.requireTableOwner(ctx, old), binder.CheckPartitioned(a.Table)); err != nil {
-		return nil, err
-	}
-	if err := ch.applyAlteration(ctx, ch.Host.Tx(), schema, a); err != nil {
-		return nil, err
-	}
-	if schema, err = ch.currentSchema(ctx, schema); err != nil {
-		return nil, err
-	}
-	t := schema.Table(old.QualifiedName())
-	for _, x := range t.Indexes {
-		if err == nil && x.ID > old.LastIndex && t.ID == old.ID { // a rewrite has filled them
-			err = ch.fillIndexInBlock(ctx, catalog.QualifiedName(t.Namespace, x.Name))
-		}
-	}
-	return schema, err
 }
 
 // dropChildren drops the partitions of a table, or with CASCADE the tables that inherit from it.

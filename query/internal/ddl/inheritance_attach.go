@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -63,7 +64,7 @@ func (ch *Change) changeParents(ctx context.Context, schema *catalog.Schema) (er
 
 // attach makes an existing table a child. spec is nil unless it becomes a partition.
 func (ch *Change) attach(ctx context.Context, schema *catalog.Schema, parent, old *catalog.Table, spec *pgquery.PartitionBoundSpec) error {
-	t := old.Copy()
+	before, t := schema, old.Copy()
 	if err := binder.AddParent(t, parent, spec != nil); err != nil {
 		return err
 	}
@@ -92,7 +93,7 @@ func (ch *Change) attach(ctx context.Context, schema *catalog.Schema, parent, ol
 		schema, err = ch.validateDefault(ctx, schema, t)
 	}
 	if err == nil {
-		_, err = ch.propagate(ctx, schema, binder.Adoption(parent), []*catalog.Table{t}, map[string]bool{})
+		err = ch.descend(ctx, descent{before, parent, append([]*catalog.Table{t}, inheritance.ParentsFirst(schema, t)...), binder.Adoption(parent)})
 	}
 	return err
 }
@@ -157,31 +158,58 @@ func (ch *Change) detach(ctx context.Context, schema *catalog.Schema, parent, ol
 		return sqlstate.New(sqlstate.UndefinedTable, "relation %q is not a partition or a child of relation %q", old.Name, parent.Name)
 	}
 	tx, t := ch.Host.Tx(), old.Copy()
-	if err := cmp.Or(ch.Host.RefusePendingChecks(tx, "ALTER TABLE", old), ch.lockTables(ctx, lock.KeyExclusive, inheritance.Tree(schema, old)...)); err != nil {
+	if err := cmp.Or(ch.Host.RefuseInUse(old), ch.lockTables(ctx, lock.KeyExclusive, inheritance.Tree(schema, old)...)); err != nil {
 		return err
 	}
-	h := t.EditInheritance()
-	h.Bound, h.Parents = nil, slices.DeleteFunc(h.Parents, func(name string) bool { return name == parent.QualifiedName() })
-	inheritance.KeepOrphans(schema, t)
-	t.Triggers = slices.DeleteFunc(t.Triggers, func(g catalog.Trigger) bool { return inheritance.Trigger(parent, g.Name) != nil })
-	schema, err := schema.Alter(tx, old, t)
-	if err != nil || !parent.IsPartitioned() {
+	var commands []binder.ChildCommand
+	t.Triggers = slices.DeleteFunc(t.Triggers, func(g catalog.Trigger) bool {
+		isInherited := inheritance.InheritsTrigger(schema, old, g.Name)
+		if isInherited {
+			commands = append(commands, binder.DropInheritedTrigger(g.Name))
+		}
+		return isInherited
+	})
+	inheritance.Leave(schema, t, parent)
+	if _, err := schema.Alter(tx, old, t); err != nil || !parent.IsPartitioned() {
 		return err
 	}
-	if schema, err = ch.propagate(ctx, schema, binder.ParentChange{Old: old, New: t}, schema.Children(t), map[string]bool{}); err != nil {
+	if err := ch.descend(ctx, descentBelow(schema, old, commands...)); err != nil {
 		return err
 	}
-	for _, r := range schema.ReferencesTo(parent.QualifiedName()) { // no row may refer to one that leaves
-		if err == nil { // a writer with an earlier snapshot would still find it
-			from := schema.Table(r.From.QualifiedName())
-			schema, err = schema.Alter(tx, from, from.Copy())
+	return ch.refuseReferencedRows(ctx, schema, parent, old)
+}
+
+// refuseReferencedRows returns an error if a row refers, by a foreign key to parent, to a row of a partition that has left it. Other
+// references do not count: they may be deferred, or older than a key that is NOT VALID.
+func (ch *Change) refuseReferencedRows(ctx context.Context, before *catalog.Schema, parent, left *catalog.Table) error {
+	schema, err := ch.currentSchema(ctx, before)
+	if err != nil {
+		return err
+	}
+	for _, r := range schema.ReferencesTo(parent.QualifiedName()) {
+		from := schema.Table(r.From.QualifiedName())
+		if schema, err = schema.Alter(ch.Host.Tx(), from, from.Copy()); err != nil { // a writer with an earlier snapshot would still find the row
+			return err
 		}
-		if err == nil {
-			err = ch.validateRows(ctx, tx, schema, r.From, []uint16{r.ID})
+		if from.IsPartitioned() {
+			continue
 		}
-		if sqlstate.Of(err) == sqlstate.ForeignKeyViolation {
-			return sqlstate.New(sqlstate.ForeignKeyViolation, "removing partition %q violates foreign key constraint %q", old.Name, r.Name)
+		var equal []string
+		for i, column := range r.Columns {
+			key, reference := parent.Columns[r.Referenced[i]], "r."+syntax.QuoteName(from.Columns[column].Name)
+			if plan.IsChar(key.Type) { // the two compare in the type of the key
+				reference += "::pg_catalog.bpchar"
+			}
+			equal = append(equal, "k."+syntax.QuoteName(key.Name)+" = "+reference)
+		}
+		for _, t := range inheritance.Storing(before, left) {
+			sql := "select 1 from only " + syntax.QuotedTable(from) + " r, only " + syntax.QuotedTable(t) + " k where " + strings.Join(equal, " and ") + " limit 1"
+			if found, err := ch.findsRow(ctx, ch.Host.Tx(), schema, sql, false); err != nil {
+				return err
+			} else if found {
+				return sqlstate.New(sqlstate.ForeignKeyViolation, "removing partition %q violates foreign key constraint %q", left.Name, r.Name)
+			}
 		}
 	}
-	return err
+	return nil
 }

@@ -180,7 +180,7 @@ func moveTypes(tx *txn.Tx, schema *catalog.Schema, list []*catalog.Type, target 
 // moveTable moves a table to another schema, updates the foreign keys and views that refer to it, and returns the new catalog.
 // The sequences of its columns stay where they are.
 func (ch *Change) moveTable(tx *txn.Tx, schema *catalog.Schema, old *catalog.Table, target string) (*catalog.Schema, error) {
-	if err := ch.Host.RefusePendingChecks(tx, "ALTER TABLE", old); err != nil {
+	if err := ch.Host.RefuseInUse(old); err != nil {
 		return nil, err
 	}
 	t := old.Copy()

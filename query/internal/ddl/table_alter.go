@@ -38,35 +38,76 @@ func (ch *Change) alterTable(ctx context.Context) error {
 		return err
 	case a.Build.Name != "":
 		return ch.buildIndex(ctx, a.Table.Namespace, a.Build)
+	case ch.validatesLater(a):
+		return ch.validateLater(ctx, a)
 	}
-	return ch.validateLater(ctx, a)
+	return nil
 }
 
-// alterTableIn binds the ALTER TABLE and applies it in tx, in place or by rewriting the rows. Outside a transaction block it returns
-// errRewrite if a.Rewrites is set. The caller must fill the new index a.Build, if there is one.
+// alterTableIn binds the ALTER TABLE and applies it in tx, in place or by rewriting the rows, also to the table's descendants. Outside a
+// transaction block it can return errRewrite or errInherited. The caller must fill the new index a.Build, if there is one.
 func (ch *Change) alterTableIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) (a *binder.Alteration, err error) {
-	s := ch.node.GetAlterTableStmt()
 	ch.notices = nil
-	if a, err = binder.BindAlter(schema.WithLocale(ch.locale()), ch.sql, s); err != nil {
+	bind := binder.BindAlter
+	if ch.isCascade {
+		bind = binder.BindCascadedAlter
+	}
+	if a, err = bind(schema.WithLocale(ch.locale()), ch.sql, ch.node.GetAlterTableStmt()); err != nil {
 		return a, err
 	}
 	if ch.noticeAllSkipped(a); a.Table == nil {
 		return a, nil
 	}
-	return a, ch.applyAlteration(ctx, tx, schema, a)
+	descends := binder.ChildCommands(a) != nil || (a.Table.IsParent() && ch.reshardsDescendants())
+	if descends && ch.Host.Tx() == nil {
+		return a, errInherited
+	}
+	next, err := ch.applyAlteration(ctx, tx, schema, a)
+	switch {
+	case err != nil || ch.validatesLater(a):
+		return a, err
+	case descends:
+		return a, ch.descend(ctx, descentBelow(schema, schema.Table(a.Table.QualifiedName()), binder.ChildCommands(a)...), a)
+	}
+	return a, ch.validateAltered(ctx, tx, next, a)
 }
 
-// applyAlteration is alterTableIn after binding.
-func (ch *Change) applyAlteration(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, a *binder.Alteration) error {
+// applyAlteration changes the definition and the rows of one table, and returns the new schema. The caller validates the constraints.
+func (ch *Change) applyAlteration(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, a *binder.Alteration) (*catalog.Schema, error) {
 	old := schema.Table(a.Table.QualifiedName())
 	moves, err := ch.reshard(old, a.Table)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	a.Rewrites = a.Rewrites || moves
 	if (a.Rewrites || a.Build.Exclusion() != nil) && ch.Host.Tx() == nil { // writers could not search an index that is being filled
-		return errRewrite
+		return nil, errRewrite
 	}
+	if err := ch.permitAlteration(ctx, tx, schema, old, a); err != nil {
+		return nil, err
+	}
+	if schema, err = ch.dropInheritedDefaults(schema, old, a.Table); err != nil {
+		return nil, err
+	}
+	if schema, err = ch.dropViewsOfColumns(ctx, tx, schema, old, a.Table); err != nil {
+		return nil, err
+	}
+	ch.noticeCascade(describeForeignKeys(schema, a.Cascaded))
+	if schema, err = dropForeignKeys(tx, schema, a.Cascaded); err != nil {
+		return nil, err
+	}
+	if schema, err = ch.alterSequencesOf(ctx, tx, schema, a); err != nil {
+		return nil, err
+	}
+	old = schema.Table(old.QualifiedName())
+	if a.Rewrites || !slices.Equal(a.Table.Key, old.Key) { // outside a transaction block, moveRows adds a key
+		return ch.rewriteTable(ctx, tx, schema, old, a)
+	}
+	return ch.alterInPlace(ctx, tx, schema, old, a)
+}
+
+// permitAlteration returns an error if the role, the cluster's format or the transaction's pending checks forbid an alteration.
+func (ch *Change) permitAlteration(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, old *catalog.Table, a *binder.Alteration) error {
 	if err := ch.permitForeignKeysOff(ctx, old, a.Table); err != nil {
 		return err
 	}
@@ -82,24 +123,7 @@ func (ch *Change) applyAlteration(ctx context.Context, tx *txn.Tx, schema *catal
 	if err := ch.requireDefaultFormat(schema, old, a.Table); err != nil {
 		return err
 	}
-	if err := ch.refusePendingChecks(tx, old, a.Table); err != nil {
-		return err
-	}
-	if schema, err = ch.dropViewsOfColumns(ctx, tx, schema, old, a.Table); err != nil {
-		return err
-	}
-	ch.noticeCascade(describeForeignKeys(schema, a.Cascaded))
-	if schema, err = dropForeignKeys(tx, schema, a.Cascaded); err != nil {
-		return err
-	}
-	if schema, err = ch.alterSequencesOf(ctx, tx, schema, a); err != nil {
-		return err
-	}
-	old = schema.Table(old.QualifiedName())
-	if a.Rewrites || !slices.Equal(a.Table.Key, old.Key) { // outside a transaction block, moveRows adds a key
-		return ch.rewriteTable(ctx, tx, schema, old, a)
-	}
-	return ch.alterInPlace(ctx, tx, schema, old, a)
+	return ch.refusePendingChecks(tx, old, a.Table)
 }
 
 // noticeAllSkipped adds the notices of an alteration's IF EXISTS and IF NOT EXISTS.
@@ -110,23 +134,22 @@ func (ch *Change) noticeAllSkipped(a *binder.Alteration) {
 }
 
 // alterInPlace applies an alteration that needs no rewrite of the table's rows. It checks new NOT NULL columns, sets the missing
-// values of added ones, and drops indexes. It validates new constraints unless validateLater does. Outside a transaction block it
-// records the build of a new index.
-func (ch *Change) alterInPlace(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, old *catalog.Table, a *binder.Alteration) error {
+// values of added ones, and drops indexes. Outside a transaction block it records the build of a new index.
+func (ch *Change) alterInPlace(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, old *catalog.Table, a *binder.Alteration) (*catalog.Schema, error) {
 	for _, i := range a.NotNull {
 		if err := ch.refuseNulls(ctx, tx, schema, old, i); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	for _, i := range a.Added {
 		if err := ch.setMissingValue(ctx, tx, schema, old, a, i); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	var err error
 	for _, x := range a.Gone {
 		if schema, err = schema.DropIndex(tx, old, x); err != nil {
-			return err
+			return nil, err
 		}
 		old = schema.Table(old.QualifiedName())
 	}
@@ -135,23 +158,16 @@ func (ch *Change) alterInPlace(ctx context.Context, tx *txn.Tx, schema *catalog.
 	}
 	if a.Build.Name != "" && ch.Host.Tx() == nil {
 		if a.Build, err = ch.beginIndexBuild(tx, schema, a.Table, a.Build); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	validates, err := ch.prepareValidation(ctx, tx, old, a)
-	if err != nil {
-		return err
+	if err := ch.prepareValidation(ctx, tx, old, a); err != nil {
+		return nil, err
 	}
 	if old.View == nil && ch.node.GetAlterTableStmt() != nil && !slices.ContainsFunc(ch.node.GetAlterTableStmt().GetCmds(), affectsWriters) {
-		schema, err = schema.AlterSparingWriters(tx, a.Table)
-	} else {
-		schema, err = schema.Alter(tx, old, a.Table)
+		return schema.AlterSparingWriters(tx, a.Table)
 	}
-	if err == nil && validates {
-		err = ch.validateRows(ctx, tx, schema, schema.Table(a.Table.QualifiedName()), a.Validate)
-		a.Validate = nil
-	}
-	return err
+	return schema.Alter(tx, old, a.Table)
 }
 
 // affectsWriters reports whether a subcommand of ALTER TABLE can change how rows must be written.
@@ -245,9 +261,8 @@ func (ch *Change) findsRow(ctx context.Context, tx *txn.Tx, schema *catalog.Sche
 	return found, err
 }
 
-// rewriteTable replaces old by a.Table, under new keys. It reads and converts all rows, writes them to the new table
-// in tx, and validates the constraints.
-func (ch *Change) rewriteTable(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, old *catalog.Table, a *binder.Alteration) error {
+// rewriteTable replaces old by a.Table, under new keys. It reads and converts all rows, and writes them to the new table in tx.
+func (ch *Change) rewriteTable(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, old *catalog.Table, a *binder.Alteration) (*catalog.Schema, error) {
 	q, err := a.BindRows(schema, ch.sql)
 	if err == nil {
 		err = ch.requirePrivileges(ctx, schema, q.Needs)
@@ -256,7 +271,7 @@ func (ch *Change) rewriteTable(ctx context.Context, tx *txn.Tx, schema *catalog.
 		err = ch.lockTables(ctx, lock.KeyExclusive, old)
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 	changed := rowwriter.NewChangedRows(ctx, ch.Runner, nil)
 	defer changed.Close()
@@ -265,7 +280,7 @@ func (ch *Change) rewriteTable(ctx context.Context, tx *txn.Tx, schema *catalog.
 		return err
 	})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for i := range a.Table.Indexes {
 		x := &a.Table.Indexes[i]
@@ -280,10 +295,10 @@ func (ch *Change) rewriteTable(ctx context.Context, tx *txn.Tx, schema *catalog.
 		err = ch.lockEdits(ctx)
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if err := ch.createShards(ctx, target, old); err != nil {
-		return err
+		return nil, err
 	}
 	unconstrained := rowwriter.WithoutConstraints(target)
 	err = changed.EachChunk(func(rows [][]value.Value) error {
@@ -297,16 +312,9 @@ func (ch *Change) rewriteTable(ctx context.Context, tx *txn.Tx, schema *catalog.
 		return rowwriter.New(ch.Runner).PutRows(ctx, tx, unconstrained, rows, a.NewKey, ch.Runner.ReserveRowIDs(len(rows)), nil)
 	})
 	if err != nil {
-		return sqlerror.AsDuplicateRows(err)
+		return nil, sqlerror.AsDuplicateRows(err)
 	}
-	if len(a.Validate) > 0 {
-		err = ch.validateRows(ctx, tx, schema, target, a.Validate)
-	}
-	for i := 0; err == nil && i < len(a.Revalidate); i++ {
-		r := a.Revalidate[i]
-		err = ch.validateRows(ctx, tx, schema, schema.Table(r.From.QualifiedName()), []uint16{r.ID})
-	}
-	return err
+	return schema, nil
 }
 
 // renameIn runs ALTER ... RENAME in tx. It also updates the foreign keys and views that use the old name.
@@ -324,7 +332,11 @@ func (ch *Change) renameIn(tx *txn.Tx, schema *catalog.Schema) error {
 	if err != nil || old == nil {
 		return err
 	}
-	if err := ch.Host.RefusePendingChecks(tx, "ALTER TABLE", old); err != nil {
+	err = ch.Host.RefuseInUse(old)
+	if s.RenameType == pgquery.ObjectType_OBJECT_TRIGGER { // a deferred event knows its trigger only by name
+		err = ch.Host.RefuseOwnPendingChecks(tx, old)
+	}
+	if err != nil {
 		return err
 	}
 	next, err := schema.Alter(tx, old, t)

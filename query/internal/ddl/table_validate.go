@@ -50,22 +50,38 @@ func (ch *Change) requireConstraintFormat(t *catalog.Table) error {
 		With("Nodes of an earlier version would not enforce them.", "Upgrade all nodes, then run phantom upgrade --raise.")
 }
 
-// prepareValidation decides when the existing rows are checked against the constraints that a adds. It returns true if
-// the transaction of the alteration must do so, and false if the table is empty or validateLater does. Except in the
-// last case it marks the constraints as valid in a.Table.
-func (ch *Change) prepareValidation(ctx context.Context, tx *txn.Tx, old *catalog.Table, a *binder.Alteration) (bool, error) {
+// validatesLater reports whether the existing rows are checked by validateLater, and not in the transaction of the alteration.
+func (ch *Change) validatesLater(a *binder.Alteration) bool {
+	return a.OnlyConstraints && ch.Host.Tx() == nil
+}
+
+// prepareValidation marks the constraints a.Validate as valid in a.Table, unless validateLater has rows to check first. If the table is
+// empty, it leaves nothing to validate.
+func (ch *Change) prepareValidation(ctx context.Context, tx *txn.Tx, old *catalog.Table, a *binder.Alteration) error {
 	if len(a.Validate) == 0 {
-		return false, nil
+		return nil
 	}
 	hasRows, err := holdHasRows(ctx, tx, old)
-	if err != nil || hasRows && a.OnlyConstraints && ch.Host.Tx() == nil {
-		return false, err
+	if err != nil || (hasRows && ch.validatesLater(a)) {
+		return err
 	}
 	a.Table.MarkValid(a.Validate)
 	if !hasRows {
 		a.Validate = nil
 	}
-	return hasRows, nil
+	return nil
+}
+
+// validateAltered checks the rows against the constraints a.Validate and a.Revalidate. The schema has the altered table.
+func (ch *Change) validateAltered(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, a *binder.Alteration) (err error) {
+	if len(a.Validate) > 0 {
+		err = ch.validateRows(ctx, tx, schema, schema.Table(a.Table.QualifiedName()), a.Validate)
+	}
+	for i := 0; err == nil && i < len(a.Revalidate); i++ {
+		r := a.Revalidate[i]
+		err = ch.validateRows(ctx, tx, schema, schema.Table(r.From.QualifiedName()), []uint16{r.ID})
+	}
+	return err
 }
 
 // holdHasRows reports whether a table has rows. If it has none, others cannot add some that the statement must see.

@@ -18,6 +18,9 @@ import (
 // changeSchemaInBlock runs a DDL statement in the open transaction.
 func (ch *Change) changeSchemaInBlock(ctx context.Context) error {
 	schema, err := ch.beginSchemaChange(ctx)
+	if err == nil {
+		schema, err = ch.storeLinks(ch.Host.Tx(), schema)
+	}
 	if err != nil {
 		return err
 	}
@@ -27,7 +30,7 @@ func (ch *Change) changeSchemaInBlock(ctx context.Context) error {
 		if t, err = ch.createTableIn(ctx, ch.Host.Tx(), schema); err == nil {
 			err = ch.createShards(ctx, t, nil) // the transaction may write rows next
 		}
-	case n.GetAlterTableStmt() != nil && n.GetAlterTableStmt().Cmds[0].GetAlterTableCmd().Def.GetPartitionCmd() != nil:
+	case n.GetAlterTableStmt().GetObjtype() == pgquery.ObjectType_OBJECT_TABLE && n.GetAlterTableStmt().Cmds[0].GetAlterTableCmd().Def.GetPartitionCmd() != nil:
 		_, err = binder.BindAlter(schema, ch.sql, n.GetAlterTableStmt())
 		if err == nil {
 			return ch.changeParents(ctx, schema)
@@ -111,6 +114,9 @@ func (ch *Change) createIndexInBlock(ctx context.Context, schema *catalog.Schema
 	}
 	if _, err = schema.Alter(ch.Host.Tx(), t, c); err != nil {
 		return err
+	}
+	if t.IsPartitioned() && s.Relation.Inh {
+		return ch.descend(ctx, descentBelow(schema, t, binder.InheritIndex(c, x)))
 	}
 	return ch.fillIndexInBlock(ctx, catalog.QualifiedName(t.Namespace, x.Name))
 }

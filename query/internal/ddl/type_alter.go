@@ -176,7 +176,7 @@ func (ch *Change) relabelRows(ctx context.Context, tx *txn.Tx, schema *catalog.S
 			schema, err = schema.Reserve(ctx, tx, 1)
 		}
 		if err == nil {
-			err = ch.rewriteTable(ctx, tx, schema, t, a)
+			schema, err = ch.rewriteTable(ctx, tx, schema, t, a)
 		}
 		if err == nil {
 			schema, err = ch.reloadSchema(ctx, tx, schema)

@@ -131,6 +131,7 @@ func bodyNamesType(schema *catalog.Schema, f *catalog.Function, typ *catalog.Typ
 // errRewrite.
 func (ch *Change) alterTableWithSQL(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, sql string) (_ *catalog.Schema, err error) {
 	inner := ch.part(sql, nil)
+	inner.isCascade = true
 	if inner.node, err = syntax.ParseOne(sql); err != nil {
 		return nil, err
 	}

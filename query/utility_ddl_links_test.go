@@ -1,0 +1,48 @@
+package query_test
+
+import (
+	"testing"
+
+	"github.com/phantomdb/phantomdb/cluster"
+	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/harness/virtualtime"
+)
+
+// Format 5 stores no links, so equal definitions stand for them. They hold after the upgrade, and later ones are explicit.
+func TestPartitionsOfFormat5GetTheirLinks(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := bootWith(t, 1, 1, func(o *cluster.Options) { o.Format = meta.FormatInheritanceLinks - 1 })
+		s := w.engines[0].Session()
+		defer s.Close(t.Context())
+		const attached = `select inhrelid::regclass::text from pg_inherits join pg_index on indexrelid = inhrelid order by 1`
+		const inherited = `select (select count(*) from pg_constraint where conparentid <> 0) + (select count(*) from pg_trigger where tgparentid <> 0)`
+		play(t, s, []step{
+			{"create table head (id int primary key)", nil},
+			{"create function nothing() returns trigger language plpgsql as 'begin return null; end'", nil},
+			{"create table p (k int primary key, v int, w int constraint to_head references head) partition by list (k)", nil},
+			{"create trigger g after insert on p for each row execute function nothing()", nil},
+			{"create table p1 partition of p for values in (1)", nil},
+			{"create table p2 partition of p for values in (2) partition by list (k)", nil},
+			{"create table p21 partition of p2 default", nil},
+			{"create index by_w on p (w)", nil},
+			{"alter table p drop w, add w int constraint to_head references head", nil},
+			{"create index gone on p (w)", nil}, {"drop index gone", nil},
+			{"create index by_v on only p (v)", nil}, {"create index equal on p1 (v)", nil},
+			{"create unique index own on p1 (k, v)", nil},
+			{attached, []string{"equal", "p1_pkey", "p21_pkey", "p2_pkey"}}, {inherited, []string{"9"}},
+			{"alter index by_v attach partition equal", nil},
+			{"drop index equal", []string{"!2BP01"}},
+		})
+		w.raiseFormat(t, meta.FormatInheritanceLinks)
+		play(t, s, []step{
+			{attached, []string{"equal", "p1_pkey", "p21_pkey", "p2_pkey"}}, {inherited, []string{"9"}},
+			{"create index later on p2 (v)", nil},
+			{"create unique index top on only p (k, v)", nil},
+			{attached, []string{"equal", "p1_pkey", "p21_pkey", "p21_v_idx", "p2_pkey"}}, {inherited, []string{"9"}},
+			{"drop index top, by_v", nil}, {"drop index equal", []string{"!42704"}}, {"drop index own, later", nil},
+			{"drop trigger g on p", nil}, {"alter table p drop constraint to_head, drop constraint p_pkey", nil},
+			{"select count(*) from pg_trigger", []string{"0"}},
+			{"insert into p values (1, 1, 404), (1, 1, 404), (2, 1, 404), (2, 1, 404)", nil},
+		})
+	})
+}
