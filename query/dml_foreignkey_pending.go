@@ -26,7 +26,9 @@ func (c *foreignKeyCheck) run(ctx context.Context, f *foreignKeys) error {
 		return nil
 	}
 	r := catalog.Referrer{ForeignKey: &from.ForeignKeys[i], From: from}
-	if c.event != keyReferenced || !f.schema.Table(r.References).IsPartitioned() {
+	// As in PostgreSQL, a removed key must come back to its own partition, unless that has left.
+	root := f.schema.Table(r.References)
+	if !root.IsPartitioned() || (c.event != keyReferenced && isBelow(f.schema, laterVersion(f.schema, c.referenced), root)) {
 		return f.refuseMissingKeys(ctx, c.rebind(f.schema, r))
 	}
 	list, err := f.checksOf(func() error { return c.reroute(ctx, f, r) })
@@ -34,6 +36,12 @@ func (c *foreignKeyCheck) run(ctx context.Context, f *foreignKeys) error {
 		err = f.refuseMissingKeys(ctx, list[i])
 	}
 	return err
+}
+
+// isBelow reports whether t is a partition of root, at any level.
+func isBelow(schema *catalog.Schema, t, root *catalog.Table) bool {
+	parent := schema.PartitionParent(t)
+	return parent != nil && (sameRelation(parent, root) || isBelow(schema, parent, root))
 }
 
 // refuseMissingKeys returns an error if a key of a check is missing, and a row still refers to it.
@@ -77,7 +85,7 @@ func (c *foreignKeyCheck) rebind(schema *catalog.Schema, r catalog.Referrer) *fo
 // or detached meanwhile changes where a key belongs.
 func (c *foreignKeyCheck) reroute(ctx context.Context, f *foreignKeys, r catalog.Referrer) error {
 	for _, v := range c.keys {
-		next, err := f.queuedCheck(ctx, routeReference(f.schema, r, spreadColumns(r.From, r.Columns, v.values)), keyReferenced)
+		next, err := f.queuedCheck(ctx, routeReference(f.schema, r, spreadColumns(r.From, r.Columns, v.values)), c.event)
 		if err != nil {
 			return err
 		}

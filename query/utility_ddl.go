@@ -196,8 +196,8 @@ func (h ddlHost) RefusePendingChecks(tx *txn.Tx, command string, t *catalog.Tabl
 	return h.st.session.refusePendingChecks(tx, command, t, pendingCheck.involves)
 }
 
-func (h ddlHost) RefuseOwnPendingChecks(tx *txn.Tx, t *catalog.Table) error {
-	return h.st.session.refusePendingChecks(tx, "ALTER TABLE", t, pendingCheck.isForRowsOf)
+func (h ddlHost) RefuseOwnPendingChecks(tx *txn.Tx, command string, t *catalog.Table) error {
+	return h.st.session.refusePendingChecks(tx, command, t, pendingCheck.isForRowsOf)
 }
 
 func (h ddlHost) RefuseInUse(t *catalog.Table) error {

@@ -32,8 +32,8 @@ type Host interface {
 	HoldsNothing() bool
 	// RefusePendingChecks returns an error if a transaction has deferred foreign key checks that involve a table.
 	RefusePendingChecks(tx *txn.Tx, command string, t *catalog.Table) error
-	// RefuseOwnPendingChecks is RefusePendingChecks for an ALTER TABLE: only checks for rows of that table count.
-	RefuseOwnPendingChecks(tx *txn.Tx, t *catalog.Table) error
+	// RefuseOwnPendingChecks is RefusePendingChecks for which only checks for rows of that table count.
+	RefuseOwnPendingChecks(tx *txn.Tx, command string, t *catalog.Table) error
 	// RefuseInUse is for an ALTER TABLE that pending checks can follow. It returns an error only if a running statement uses the table.
 	RefuseInUse(t *catalog.Table) error
 	// NoteSequenceReset makes all nodes give up their numbers of the sequence with a key after the commit.

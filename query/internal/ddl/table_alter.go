@@ -334,7 +334,7 @@ func (ch *Change) renameIn(tx *txn.Tx, schema *catalog.Schema) error {
 	}
 	err = ch.Host.RefuseInUse(old)
 	if s.RenameType == pgquery.ObjectType_OBJECT_TRIGGER { // a deferred event knows its trigger only by name
-		err = ch.Host.RefuseOwnPendingChecks(tx, old)
+		err = ch.Host.RefuseOwnPendingChecks(tx, "ALTER TABLE", old)
 	}
 	if err != nil {
 		return err

@@ -61,13 +61,13 @@ func (ch *Change) refusePendingChecks(tx *txn.Tx, old, next *catalog.Table) erro
 	if n := len(old.ForeignKeys); n > 0 && (n > len(next.ForeignKeys) || !reflect.DeepEqual(old.ForeignKeys, next.ForeignKeys[:n])) {
 		return ch.Host.RefusePendingChecks(tx, "ALTER TABLE", old)
 	}
-	return ch.Host.RefuseOwnPendingChecks(tx, old)
+	return ch.Host.RefuseOwnPendingChecks(tx, "ALTER TABLE", old)
 }
 
 // dropTableDependents drops the foreign keys that refer to a table and the views that read it, before the table is
 // dropped. Without CASCADE it fails if there are any that the statement does not drop itself.
 func (ch *Change) dropTableDependents(tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, r *dropSet) (*catalog.Schema, error) {
-	if err := ch.Host.RefusePendingChecks(tx, "DROP TABLE", t); err != nil {
+	if err := ch.Host.RefuseOwnPendingChecks(tx, "DROP TABLE", t); err != nil {
 		return nil, err
 	}
 	list := slices.DeleteFunc(schema.ReferencesTo(t.QualifiedName()), func(k catalog.Referrer) bool { return r.names[k.From.QualifiedName()] })
@@ -146,7 +146,7 @@ func (ch *Change) truncatedTables(tx *txn.Tx, schema *catalog.Schema, s *pgquery
 		}
 	}
 	for i := 0; i < len(list); i++ {
-		if err := ch.Host.RefusePendingChecks(tx, "TRUNCATE", list[i]); err != nil {
+		if err := ch.Host.RefuseOwnPendingChecks(tx, "TRUNCATE", list[i]); err != nil {
 			return nil, err
 		}
 		for _, r := range schema.ReferencesTo(list[i].QualifiedName()) {

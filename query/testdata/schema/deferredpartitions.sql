@@ -58,6 +58,31 @@ create table head_7 partition of head for values from (70) to (80);
 alter table head detach partition head_7;
 drop table old;
 
+-- A removed key can come back in another partition if its own has left.
+begin;
+delete from head where id = 11;
+alter table head detach partition head_1;
+insert into head values (11);
+commit;
+drop table head_1;
+
+-- The table that a check only reads is emptied or dropped.
+begin;
+delete from head where id = 11;
+truncate line;
+set constraints all immediate;
+rollback;
+begin;
+delete from head where id = 11;
+drop table line;
+set constraints all immediate;
+rollback;
+begin;
+insert into line values (404);
+drop table head cascade;
+set constraints all immediate;
+rollback;
+
 -- Either side is renamed, and another table takes its name.
 create schema elsewhere;
 begin;
