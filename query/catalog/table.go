@@ -91,6 +91,9 @@ type rareParts struct {
 	Clauses *Clauses `json:",omitempty"`
 }
 
+// IndexCommentPrefix begins the key in Table.Comments of an index that has the name of a constraint. Without that key the two share a comment.
+const IndexCommentPrefix = "index\x00"
+
 // An OnCommit is the ON COMMIT clause of a temporary table.
 type OnCommit string
 

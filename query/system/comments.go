@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/extension"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -30,7 +31,11 @@ func (w *pgCatalog) tableComments(t *table) []comment {
 			list = appendComment(list, t.columnAddress(i), t.Columns[i].Comment)
 		}
 		for _, x := range t.indexes {
-			list = appendComment(list, address{"pg_class", x.oid, 0}, t.Comments[x.name])
+			text, isApart := t.Comments[catalog.IndexCommentPrefix+x.name]
+			if !isApart {
+				text = t.Comments[x.name]
+			}
+			list = appendComment(list, address{"pg_class", x.oid, 0}, text)
 		}
 		for _, c := range w.constraintsOf(t) {
 			list = appendComment(list, address{"pg_constraint", c.oid, 0}, t.Comments[c.name])

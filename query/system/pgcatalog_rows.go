@@ -40,6 +40,9 @@ func fillClass(w *pgCatalog, add func(row)) {
 			"oid": o.oid, "relname": o.name, "relnamespace": w.namespaces[o.schema], "relowner": t.Access.OwnerID(), "relfilenode": o.oid,
 			"relpersistence": persistence(o), "relispopulated": true,
 		}
+		if x == nil && t.Number != 0 && t.Number != t.ID { // tools tell a rewrite by a new value, and a rewrite gives the table a new ID
+			r["relfilenode"] = t.ID
+		}
 		if x == nil {
 			r["relacl"], r["reltype"] = encodeAccess(t.Access), rowTypeOffset+t.oid
 			r["relkind"], r["relam"], r["relnatts"], r["relhasindex"], r["relreplident"] = "r", heapOID, t.lastColumnNumber(), len(t.indexes) > 0, "d"

@@ -2,11 +2,13 @@ package ddl
 
 import (
 	"context"
+	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
+	"github.com/phantomdb/phantomdb/query/internal/inheritance"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
@@ -138,9 +140,20 @@ func setComment(t *catalog.Table, kind pgquery.ObjectType, name, text string) er
 	for name, text := range t.Comments {
 		comments[name] = text
 	}
-	if delete(comments, name); text != "" {
+	t.Comments = comments
+	indexKey := catalog.IndexCommentPrefix + name
+	_, isApart := comments[indexKey]
+	hasIndex := slices.ContainsFunc(inheritance.Indexes(t), func(x catalog.Index) bool { return x.Name == name })
+	switch {
+	case kind == pgquery.ObjectType_OBJECT_INDEX && (isApart || t.HasConstraint(name)):
+		comments[indexKey] = text
+		return nil
+	case kind != pgquery.ObjectType_OBJECT_INDEX && hasIndex && !isApart:
+		comments[indexKey] = comments[name]
+	}
+	delete(comments, name)
+	if text != "" {
 		comments[name] = text
 	}
-	t.Comments = comments
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/inheritance"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/txn"
@@ -204,6 +205,9 @@ func (ch *Change) dropRelation(tx *txn.Tx, schema *catalog.Schema, t *catalog.Ta
 
 func (ch *Change) dropIndex(tx *txn.Tx, schema *catalog.Schema, name string, r *dropSet) (*catalog.Schema, error) {
 	t, x := schema.Index(name)
+	if keyed := schema.IndexedTable(name); t == nil && keyed != nil {
+		t, x = keyed, inheritance.PrimaryKey(keyed)
+	}
 	switch {
 	case t == nil:
 		return nil, nil

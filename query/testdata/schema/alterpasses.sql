@@ -101,6 +101,19 @@ select conname from pg_constraint where conrelid = 'k'::regclass order by 1;
 select * from k order by id;
 drop table k;
 
+-- A rewrite shows in relfilenode. A key and its index keep comments of their own through it.
+create table f (id int primary key, n int constraint once unique);
+comment on constraint f_pkey on f is 'key';
+comment on index once is 'index';
+create table files as select relfilenode from pg_class where oid = 'f'::regclass;
+alter table f add a int default 1, alter a set default random();
+select relfilenode in (table files) from pg_class where oid = 'f'::regclass;
+alter table f add b int default random(), alter b set default 1;
+select relfilenode in (table files) from pg_class where oid = 'f'::regclass;
+select conname, obj_description(oid, 'pg_constraint'), obj_description(conindid, 'pg_class') from pg_constraint where conrelid = 'f'::regclass order by 1;
+drop index f_pkey;
+drop table f, files;
+
 -- Children get the same values as their parent.
 create table p (k int, v int) partition by list (k);
 create table p1 partition of p for values in (1);
