@@ -160,7 +160,8 @@ func (f *foreignKeys) addReferences(ctx context.Context, t *catalog.Table, old, 
 		}
 		v := foreignKeyValue{values: pickColumns(next, k.Columns)}
 		v.row = f.referencedRow(c, v.values)
-		if c.add(v); len(c.keys) < c.lookupAt || f.isDeferred(c.Referrer) {
+		c.add(v)
+		if len(c.keys) < c.lookupAt || f.isDeferred(c.Referrer) {
 			continue
 		}
 		if err := f.keepMissingKeys(ctx, c); err != nil {

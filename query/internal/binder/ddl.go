@@ -11,13 +11,8 @@ type ddlBinder struct {
 	sequences []ColumnSequence
 	// generations are those of new generated columns.
 	generations []generation
-	// rewrite computes the new rows of ALTER TABLE.
-	rewrite *tableRewrite
-	// passes are the steps of ALTER TABLE, and disowned the IDs of the sequences that it drops.
-	passes   [alterPasses][]func() error
-	disowned []uint32
-	// passedKeys are for a foreign key to a key of the same statement.
-	passedKeys []passedKey
+	// alterState is nil unless the statement runs commands of ALTER TABLE.
+	*alterState
 }
 
 func newDDLBinder(schema *catalog.Schema, sql string) *ddlBinder {

@@ -92,7 +92,7 @@ func bindAlter(schema *catalog.Schema, sql string, s *pgquery.AlterTableStmt, is
 		}
 		return nil, err
 	}
-	if b.rewrite, err = b.newTableRewrite(t); err != nil {
+	if err := b.beginAlter(t); err != nil {
 		return nil, err
 	}
 	a := &Alteration{Table: t.Copy(), OnlyConstraints: true, only: !s.Relation.Inh, isImposed: isImposed}

@@ -1,7 +1,11 @@
 package binder
 
 import (
+	"slices"
+
 	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
 )
 
 // An alterPass is a stage of ALTER TABLE. As in PostgreSQL, the commands run pass by pass, and only within a pass in the order of the
@@ -19,6 +23,29 @@ const (
 	otherPass
 	alterPasses
 )
+
+// An alterState is what the commands of one ALTER TABLE share.
+type alterState struct {
+	// rewrite computes the new rows. It is nil for a new table that follows its parent.
+	rewrite *tableRewrite
+	passes  [alterPasses][]func() error
+	// disowned are the IDs of the sequences to drop. passedKeys are the new keys that all partitions get.
+	disowned   []uint32
+	passedKeys []passedKey
+}
+
+// beginAlter prepares the binder for commands on a table.
+func (b *ddlBinder) beginAlter(t *catalog.Table) error {
+	rewrite, err := b.newTableRewrite(t)
+	b.alterState = &alterState{rewrite: rewrite}
+	return err
+}
+
+// dropsSequence reports whether the statement drops the sequence with a qualified name.
+func (b *ddlBinder) dropsSequence(name string) bool {
+	q := b.schema.Sequence(name)
+	return q != nil && b.alterState != nil && slices.Contains(b.disowned, q.ID)
+}
 
 // passOf returns the pass of a command.
 func passOf(c *pgquery.AlterTableCmd) alterPass {

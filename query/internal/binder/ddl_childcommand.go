@@ -65,7 +65,7 @@ func BindInherited(schema *catalog.Schema, sql string, t *catalog.Table, change 
 		a.Table.EditInheritance().Linked = true
 	}
 	h := &heir{ddlBinder: newDDLBinder(schema, sql), ParentChange: change, a: a, t: a.Table}
-	if h.rewrite, err = h.newTableRewrite(t); err != nil {
+	if err := h.beginAlter(t); err != nil {
 		return nil, err
 	}
 	for _, c := range change.Commands {
@@ -80,6 +80,7 @@ func BindInherited(schema *catalog.Schema, sql string, t *catalog.Table, change 
 
 // inheritInNew runs commands on a table that is being created.
 func (b *ddlBinder) inheritInNew(t *catalog.Table, commands []ChildCommand) (err error) {
+	b.alterState = new(alterState)
 	h := &heir{ddlBinder: b, a: &Alteration{Table: t, isImposed: true}, t: t}
 	for i := 0; err == nil && i < len(commands); i++ {
 		err = commands[i].run(h)

@@ -134,7 +134,7 @@ func (b *ddlBinder) resolveReferencedKey(k *catalog.ForeignKey, referenced *cata
 
 // isComplete reports whether all partitions of a table have one of its keys, or get it by the statement.
 func (b *ddlBinder) isComplete(t *catalog.Table, id uint16) bool {
-	return slices.Contains(b.passedKeys, passedKey{t, id}) || inheritance.IsComplete(b.schema, t, id)
+	return (b.alterState != nil && slices.Contains(b.passedKeys, passedKey{t, id})) || inheritance.IsComplete(b.schema, t, id)
 }
 
 // A passedKey is a key that the statement gives to all partitions of a table.

@@ -47,9 +47,9 @@ func freeName(table, part, label string, taken func(name string) bool) string {
 func (b *ddlBinder) nameTakenFor(t *catalog.Table) func(name string) bool {
 	oldTable := b.schema.Table(t.QualifiedName())
 	return func(name string) bool {
-		q := b.schema.Sequence(catalog.QualifiedName(t.Namespace, name))
-		isFreed := (oldTable != nil && isIndexName(oldTable, name)) || (q != nil && slices.Contains(b.disowned, q.ID))
-		if name == t.Name || isIndexName(t, name) || (b.schema.IsNameTaken(catalog.QualifiedName(t.Namespace, name)) && !isFreed) {
+		qualified := catalog.QualifiedName(t.Namespace, name)
+		isFreed := (oldTable != nil && isIndexName(oldTable, name)) || b.dropsSequence(qualified)
+		if name == t.Name || isIndexName(t, name) || (b.schema.IsNameTaken(qualified) && !isFreed) {
 			return true
 		}
 		for i := range b.sequences {

@@ -22,12 +22,16 @@ import (
 // namedLocks returns the locks of the tables that the statement names.
 func (ch *Change) namedLocks(schema *catalog.Schema) (list []tablelock.Request) {
 	relatives, only := ch.changedRelatives(schema)
+	commands := ch.node.GetAlterTableStmt().GetCmds()
+	dropsConstraint := slices.ContainsFunc(commands, func(n *pgquery.Node) bool { // a key leaves the partitions in spite of ONLY
+		return n.GetAlterTableCmd().Subtype == pgquery.AlterTableType_AT_DropConstraint
+	})
 	add := func(t *catalog.Table, mode lock.Mode) {
 		if t != nil {
 			list = append(list, tablelock.Of(t, mode))
 		}
 		// The statement cannot begin again once it has written the rows or entries of one child.
-		if t != nil && t.IsParent() && slices.Contains(relatives, t) && !only && !slices.ContainsFunc(ch.node.GetAlterTableStmt().GetCmds(), changesParents) {
+		if t != nil && t.IsParent() && slices.Contains(relatives, t) && (!only || dropsConstraint) && !slices.ContainsFunc(commands, changesParents) {
 			for _, below := range schema.Descendants(t) {
 				list = append(list, tablelock.Of(below, mode))
 			}
