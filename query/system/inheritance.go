@@ -14,8 +14,7 @@ import (
 // indexOID returns the OID of an index of a table, or for 0 of its primary key.
 func indexOID(t *catalog.Table, id uint16) uint32 { return tableOID(t) + 1 + uint32(id) }
 
-// originalOf returns the OID of the parent's index for which an index of a partition stands, 0 if there is none. For a foreign key it is
-// the OID that an index with its ID would have.
+// originalOf returns the OID of the parent's index for which an index of a partition stands, 0 if there is none.
 func (w *pgCatalog) originalOf(t *table, id uint16) uint32 {
 	if parent, original := inheritance.Original(w.schema, t.Table, id); parent != nil {
 		return indexOID(parent, original)
@@ -75,8 +74,14 @@ func (w *pgCatalog) describeInheritance(r row, t *table, x *index) {
 func (w *pgCatalog) describeInheritedConstraint(r row, c *constraint) {
 	if c.check != nil {
 		r["conislocal"], r["coninhcount"] = !c.check.Inherited, inheritance.Count(w.schema, c.of.Table, inheritance.Check, c.name)
-	} else if original := w.originalOf(c.of, uint16(c.oid-c.of.constraintOID(0))); original != 0 {
-		r["conislocal"], r["coninhcount"], r["conparentid"], r["connoinherit"] = false, 1, constraintOffset+original, false
+		return
+	}
+	parent, original := inheritance.Original(w.schema, c.of.Table, uint16(c.oid-c.of.constraintOID(0)))
+	if parent == nil {
+		return
+	}
+	if x := parent.IndexByID(original); x == nil || x.Constraint { // a key stays local below a plain index
+		r["conislocal"], r["coninhcount"], r["conparentid"], r["connoinherit"] = false, 1, constraintOffset+indexOID(parent, original), false
 	}
 }
 

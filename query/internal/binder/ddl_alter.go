@@ -377,7 +377,7 @@ func (b *ddlBinder) dropKey(a *Alteration, id uint16, cascade bool) error {
 		return b.dropPrimary(a, cascade)
 	}
 	x := *a.Table.IndexByID(id)
-	a.passToPartitions(DropInheritedIndex(id, cascade))
+	a.passToPartitions(DropInheritedIndex(x, cascade))
 	a.Gone = append(a.Gone, x)
 	a.Table.Indexes = slices.DeleteFunc(a.Table.Indexes, func(o catalog.Index) bool { return o.ID == id })
 	return b.dropKeyReferrers(a, x, cascade)
@@ -395,7 +395,7 @@ func (b *ddlBinder) dropPrimary(a *Alteration, cascade bool) error {
 	if t.IsPartition() {
 		t.EditInheritance().KeyParent = 0
 	}
-	a.passToPartitions(DropInheritedIndex(0, cascade))
+	a.passToPartitions(DropInheritedIndex(inheritance.PrimaryKey(t), cascade))
 	t.Key, t.Primary, a.NewKey = []int{len(t.Columns)}, "", true
 	t.Columns = append(t.Columns, hiddenKey())
 	b.rewrite.needed = true

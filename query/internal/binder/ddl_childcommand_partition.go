@@ -1,6 +1,7 @@
 package binder
 
 import (
+	"cmp"
 	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -110,9 +111,16 @@ func (h *heir) inheritPrimary(parent *catalog.Table) error {
 	return nil
 }
 
-// DropInheritedIndex drops what each partition has for an index or the primary key of its parent.
-func DropInheritedIndex(original uint16, cascade bool) ChildCommand {
-	return onCounterpart(original, func(h *heir, id uint16) error { return h.dropKey(h.a, id, cascade) })
+// DropInheritedIndex drops what each partition has for an index or the primary key of its parent. A constraint that stands for a plain
+// index is still the partition's own, and goes only with cascade.
+func DropInheritedIndex(x catalog.Index, cascade bool) ChildCommand {
+	return onCounterpart(x.ID, func(h *heir, id uint16) error {
+		if own := cmp.Or(h.t.IndexByID(id), new(inheritance.PrimaryKey(h.t))); own.Constraint && !x.Constraint && !cascade {
+			return sqlstate.New(sqlstate.DependentObjects, "cannot drop index %s because other objects depend on it", x.Name).
+				With("constraint "+own.Name+" on table "+h.t.Name+" depends on index "+x.Name, "Use DROP ... CASCADE to drop the dependent objects too.")
+		}
+		return h.dropKey(h.a, id, cascade)
+	})
 }
 
 // inheritForeignKey is InheritIndex for a foreign key.

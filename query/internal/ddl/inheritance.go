@@ -180,7 +180,7 @@ func (ch *Change) partitionCommands(before, schema *catalog.Schema, old *catalog
 			if parent != nil && (original == 0 || schema.Table(parent.QualifiedName()).IndexByID(original) != nil) {
 				return nil, refuse(sqlstate.DependentObjects, "drop index", x.Name)
 			}
-			list = append(list, binder.DropInheritedIndex(x.ID, s.Behavior == pgquery.DropBehavior_DROP_CASCADE))
+			list = append(list, binder.DropInheritedIndex(x, s.Behavior == pgquery.DropBehavior_DROP_CASCADE))
 		}
 	}
 	return list, nil

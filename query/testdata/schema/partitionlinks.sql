@@ -54,6 +54,11 @@ select * from indexes order by 1;
 
 -- Keys.
 alter table p1 add constraint own primary key (k, v);
+create unique index plain on p (k, v);
+select * from keys order by 1, 2;
+drop index plain;
+drop index plain cascade;
+alter table p1 add constraint own primary key (k, v);
 alter table only p add constraint top primary key (k, v);
 alter table p drop constraint top;
 alter table p add constraint u1 unique (k, v), add constraint u2 unique (k, v);
