@@ -45,7 +45,7 @@ func (l *triggerList) deferTrigger(g *plexec.Trigger, row changedRow) error {
 
 // run fires the trigger as a command of its own, unless it was dropped.
 func (d *deferredTrigger) run(ctx context.Context, f *foreignKeys) error {
-	t := laterVersion(f.schema, d.table)
+	t := otherVersion(f.schema, d.table)
 	i := t.Trigger(d.trigger.Name)
 	if i < 0 {
 		return nil

@@ -94,7 +94,7 @@ type suspect struct{ row, parts []value.Value }
 
 // run returns an error if a row conflicts with another. One that has changed meanwhile has a check of its own, if it needs one.
 func (c *conflictCheck) run(ctx context.Context, f *foreignKeys) error {
-	if t := laterVersion(f.schema, c.table); t != nil && t != c.table { // the search must use its present names
+	if t := otherVersion(f.schema, c.table); t != nil && t != c.table { // the search must use its present names
 		c = new(*c)
 		c.table, c.index = t, t.IndexByID(c.index.ID)
 		if c.index == nil {

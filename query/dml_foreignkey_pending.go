@@ -17,7 +17,7 @@ func (c *foreignKeyCheck) timing() checkTiming { return timingOfKey(c.Referrer) 
 
 // run runs a check that has waited, for the tables as they are now. It does nothing if the transaction has dropped the foreign key.
 func (c *foreignKeyCheck) run(ctx context.Context, f *foreignKeys) error {
-	from := laterVersion(f.schema, c.From)
+	from := otherVersion(f.schema, c.From)
 	if from == nil {
 		return nil
 	}
@@ -28,7 +28,7 @@ func (c *foreignKeyCheck) run(ctx context.Context, f *foreignKeys) error {
 	r := catalog.Referrer{ForeignKey: &from.ForeignKeys[i], From: from}
 	// As in PostgreSQL, a removed key must come back to its own partition, unless that has left.
 	root := f.schema.Table(r.References)
-	if !root.IsPartitioned() || (c.event != keyReferenced && isBelow(f.schema, laterVersion(f.schema, c.referenced), root)) {
+	if !root.IsPartitioned() || (c.event != keyReferenced && isBelow(f.schema, otherVersion(f.schema, c.referenced), root)) {
 		return f.refuseMissingKeys(ctx, c.rebind(f.schema, r))
 	}
 	list, err := f.checksOf(func() error { return c.reroute(ctx, f, r) })
@@ -69,7 +69,7 @@ func (c *foreignKeyCheck) isForRowsOf(t *catalog.Table) bool {
 func (c *foreignKeyCheck) rebind(schema *catalog.Schema, r catalog.Referrer) *foreignKeyCheck {
 	next := new(*c)
 	next.keys = slices.Clone(c.keys) // ROLLBACK TO can bring the check back, without the locks of this one
-	next.Referrer, next.referenced = r, laterVersion(schema, c.referenced)
+	next.Referrer, next.referenced = r, otherVersion(schema, c.referenced)
 	if r.References != next.referenced.QualifiedName() {
 		next.Referrer, _ = r.ToPartition(schema.Table(r.References), next.referenced)
 	}

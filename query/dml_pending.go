@@ -28,8 +28,8 @@ type pendingCheck interface {
 // sameRelation reports whether two definitions are versions of one table. DDL can rename or rewrite it while a check waits.
 func sameRelation(a, b *catalog.Table) bool { return system.TableOID(a) == system.TableOID(b) }
 
-// laterVersion returns the definition of a table in a later schema, nil if it was dropped.
-func laterVersion(schema *catalog.Schema, t *catalog.Table) *catalog.Table {
+// otherVersion returns the definition of a table in another version of a schema, nil if that lacks the table.
+func otherVersion(schema *catalog.Schema, t *catalog.Table) *catalog.Table {
 	if next := schema.Table(t.QualifiedName()); next != nil && sameRelation(next, t) {
 		return next
 	}

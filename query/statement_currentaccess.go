@@ -39,7 +39,7 @@ func (st *statement) underCurrentAccess(ctx context.Context, tx *txn.Tx, p *comp
 		return nil, err
 	}
 	for _, t := range p.tables {
-		if before := sameTable(old, t); before != nil && before.ID != t.ID && !catalog.IsTemporary(t.Namespace) {
+		if before := otherVersion(old, t); before != nil && before.ID != t.ID && !catalog.IsTemporary(t.Namespace) {
 			return nil, sqlstate.New(sqlstate.SerializationFailure, "could not serialize access due to a concurrent schema change").
 				With("Table "+t.Name+" was rewritten after the snapshot, and privileges or policies have changed.", "Retry the transaction.")
 		}
@@ -59,23 +59,10 @@ func hasOtherAccess(old, current *catalog.Schema, n *plan.RequiredPrivilege) boo
 	if n.Table == nil || catalog.IsTemporary(n.Table.Namespace) {
 		return false
 	}
-	before, now := n.Table, sameTable(current, n.Table)
+	before, now := n.Table, otherVersion(current, n.Table)
 	if now == nil {
 		return false
 	}
 	return !reflect.DeepEqual(old.Namespace(before.SchemaName()), current.Namespace(now.SchemaName())) ||
 		!reflect.DeepEqual(before.Access, now.Access) || !reflect.DeepEqual(before.Security, now.Security) || !reflect.DeepEqual(before.View, now.View)
-}
-
-// sameTable returns a table of another version of a schema, even if it was renamed or rewritten. It returns nil if the schema lacks it.
-func sameTable(schema *catalog.Schema, t *catalog.Table) *catalog.Table {
-	if named := schema.Table(t.QualifiedName()); named != nil && named.LockKey() == t.LockKey() {
-		return named
-	}
-	for other := range schema.AllTables() {
-		if other.LockKey() == t.LockKey() {
-			return other
-		}
-	}
-	return nil
 }

@@ -61,7 +61,7 @@ const (
 	FormatRegistry     = 5 // extensions, created operators, aggregates and casts, nested domains, and columns with the fields of an interval
 	FormatPinnedShards = 5 // a shard's record says whether a user has asked for its start; other small shards merge
 
-	FormatBoundBodies      = 6 // a body with RETURN or BEGIN ATOMIC is stored as it was bound; older nodes would resolve its names again
-	FormatInheritanceLinks = 6 // a child's definition says which of its parts it has from a parent; older nodes would lose that
-	FormatLogicalSizes     = 6 // a shard's replicated state has the bytes of its rows
+	FormatSubqueryOperators = 6 // a view or policy applies any operator to the rows of a subquery; older nodes know only the built-in comparisons
+	FormatInheritanceLinks  = 6 // a child's definition says which of its parts it has from a parent; older nodes would lose that
+	FormatLogicalSizes      = 6 // a shard's replicated state has the bytes of its rows
 )

@@ -157,7 +157,10 @@ func (s *Schema) ResolvesAlike(old, f *Function) bool {
 // must not depend on the session.
 func (f *Function) InlinePath() []string {
 	if names, ok := f.ownPath(); ok {
-		return append([]string{systemCatalog}, slices.DeleteFunc(names, func(n string) bool { return n == "" || n == systemCatalog || n == OwnTemporary })...)
+		if !slices.Contains(names, systemCatalog) {
+			names = slices.Insert(names, 0, systemCatalog)
+		}
+		return slices.DeleteFunc(names, func(n string) bool { return n == "" || n == OwnTemporary })
 	}
 	return slices.Compact([]string{systemCatalog, f.SchemaName(), PublicNamespace})
 }

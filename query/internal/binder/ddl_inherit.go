@@ -29,6 +29,10 @@ func (b *ddlBinder) inheritColumns(t *catalog.Table, s *pgquery.CreateStmt) (par
 			case c.Hidden:
 			case own == nil:
 				t.Columns = append(t.Columns, c)
+			case (own.Generated == "") != (c.Generated == ""):
+				return nil, sqlstate.New(sqlstate.DatatypeMismatch, "inherited column %q has a generation conflict", c.Name)
+			case own.Generated != c.Generated:
+				return nil, sqlstate.New(invalidColumnDefinition, "column %q inherits conflicting generation expressions", c.Name)
 			case own.Default != c.Default && min(own.Default, c.Default) != "" && !declaresDefault(s, c.Name):
 				return nil, sqlstate.New(invalidColumnDefinition, "column %q inherits conflicting default values", c.Name).
 					With("", "To resolve the conflict, specify a default explicitly.")

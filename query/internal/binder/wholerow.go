@@ -138,6 +138,8 @@ func (b *binder) columnOfWholeRow(s *scope, x *pgquery.A_Indirection) (*plan.Exp
 // A nullableSide is the input of an outer join whose columns are null in the rows that the join adds.
 type nullableSide struct {
 	input *plan.Rel
+	// inner are the sources in the input whose marker comes from another join.
+	inner []*source
 	// above are the projections between the join and its query.
 	above []*plan.Project
 	// marker is a column that is null in just those rows, 0 until a whole-row reference needs it.
@@ -149,7 +151,11 @@ type nullableSide struct {
 func noteNullable(input *plan.Rel, sources []*source) {
 	side := &nullableSide{input: input}
 	for _, src := range sources {
-		src.outerJoin = cmp.Or(src.outerJoin, side)
+		if src.outerJoin == nil {
+			src.outerJoin = side
+		} else {
+			side.inner = append(side.inner, src)
+		}
 	}
 }
 
@@ -205,6 +211,7 @@ func (b *binder) presenceMarker(s *scope, src *source, at int) (*plan.Expr, erro
 		}
 		p.Columns = append(p.Columns, plan.Computed{ID: side.marker, Expr: &plan.Expr{Op: plan.Constant, Type: plan.Boolean, Value: value.NewBool(true)}})
 		*side.input = p
+		noteProjection(p, side.inner)
 		for _, above := range side.above {
 			above.Columns = append(above.Columns, plan.Computed{ID: side.marker, Expr: plan.ColumnRef(side.marker, plan.Boolean)})
 		}

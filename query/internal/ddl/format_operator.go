@@ -14,7 +14,7 @@ import (
 // requireOperatorFormat refuses a stored query that applies an operator to the rows of a subquery, unless that is a built-in comparison.
 // Nodes of format 5 would ignore the pin of a created one.
 func (ch *Change) requireOperatorFormat(query string) error {
-	if ch.Runner.SupportsFormat(meta.FormatBoundBodies) {
+	if ch.Runner.SupportsFormat(meta.FormatSubqueryOperators) {
 		return nil
 	}
 	statements, err := parse.Parse(query)

@@ -99,6 +99,7 @@ create table p (k int, v int) partition by list (k);
 create table p1 partition of p default;
 create function nothing() returns trigger language plpgsql as $$ begin return null; end $$;
 alter table p owner to child_commands;
+grant usage on schema public to public;
 set role child_commands;
 alter table person add salary int;
 alter table only person add salary int;

@@ -53,3 +53,14 @@ truncate reports;
 select count(*) from actions;
 drop table actions cascade;
 select count(*) from pg_inherits;
+
+-- Parents must agree on whether and how a column is generated.
+create table gen_a (id int, m int generated always as (id + 1) stored);
+create table gen_b (id int, m int);
+create table gen_c (id int, m int generated always as (id + 2) stored);
+create table gen_d (id int, m int generated always as (id + 1) stored);
+create table gen_ab () inherits (gen_a, gen_b);
+create table gen_ba () inherits (gen_b, gen_a);
+create table gen_ac () inherits (gen_a, gen_c);
+create table gen_ad () inherits (gen_a, gen_d);
+insert into gen_ad values (1) returning *;

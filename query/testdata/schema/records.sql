@@ -86,3 +86,14 @@ select extract(epoch from i) from json_to_record('{"i": "-1 2:00"}') as x(i inte
 reset intervalstyle;
 reset datestyle;
 reset timezone;
+
+-- Whole rows of tables without a key, under two outer joins.
+create table rec_p (d smallint);
+create table rec_q (w varchar);
+create table rec_r (d text);
+insert into rec_p values (null), (1);
+insert into rec_q values (null), ('a');
+insert into rec_r values ('a'), ('b'), (null);
+select x2::text, x1::text, x3.d from rec_p x1 right join rec_q x2 on x2.w is null right join rec_r x3 on x3.d is not distinct from x2.w order by 1, 2, 3;
+select x1::text, x2::text, x5.d from rec_p x1 left join rec_p x2 on x1.d = 1 right join rec_p x5 on x5.d = 1 order by 1, 2, 3;
+select x1::text, x2::text, x3::text, x4::text from rec_p x1 left join rec_q x2 on x1.d = 1 full join rec_r x3 on x3.d = x2.w right join rec_p x4 on x4.d = 1 order by 1, 2, 3, 4;

@@ -180,3 +180,13 @@ select array_agg(id) over (), min(id) over () from rs_rod where id = 1;
 set search_path = rs_app, pg_catalog;
 select min(id) from rs_rod;
 reset search_path;
+
+-- A function's own search path can put pg_catalog last, wherever the function is called.
+create schema rs_own;
+create function rs_own.upper(text) returns text language sql immutable as $$ select 'own' $$;
+create function rs_sql(text) returns text immutable set search_path = rs_own, pg_catalog language sql as $$ select upper($1) $$;
+create function rs_pl(text) returns text immutable set search_path = rs_own, pg_catalog language plpgsql as $$ begin return upper($1); end $$;
+create function rs_first(text) returns text immutable set search_path = rs_own language sql as $$ select upper($1) $$;
+select rs_sql('b'), rs_pl('b'), rs_first('b');
+create table rs_last (a text, b text generated always as (rs_sql(a)) stored, c text generated always as (rs_pl(a)) stored, d text generated always as (rs_first(a)) stored);
+insert into rs_last values ('b') returning *;
