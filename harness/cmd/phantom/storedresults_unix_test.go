@@ -29,12 +29,33 @@ func TestCheckStoredRows(t *testing.T) {
 	for _, line := range procedure(t, "upgrade.md", "5. Check stored results", "db1:5432", at["sql"]) {
 		follow(t, line)
 	}
-	queries := blocks(t, "upgrade.md", "Rows", "sql")[0] + blocks(t, "upgrade.md", "Definitions", "sql")[0]
-	var found []string
+	require.Equal(t, []string{"2", "2", "2", "2", "2026-01-02"}, foundBy(t, at["sql"], blocks(t, "upgrade.md", "Rows up to 0.4.0", "sql")[0]))
+	require.Equal(t, []string{"digest"}, foundBy(t, at["sql"], blocks(t, "upgrade.md", "Definitions up to 0.4.0", "sql")[0]))
+}
+
+func TestCheckStoredResultsOf050(t *testing.T) {
+	at, _ := serving(t)
+	answerOf(t, at["sql"], `create table invoices (id, created, paid) as values (1, date '2026-01-01', true), (2, '2026-01-01', false), (3, '2026-07-01', false);
+		create table vehicles (id int primary key);
+		create table cars () inherits (vehicles);
+		insert into vehicles values (1), (2);
+		insert into cars values (2), (3);
+		create function lower(int) returns int language sql return $1;
+		create function former(int) returns int language sql as 'SELECT $1';
+		create function quiet() returns int set session_replication_role = replica language sql as 'select 1';
+		create role loader;
+		alter role loader set session_replication_role = replica`)
+	require.Equal(t, []string{"former(integer)", "loader,quiet()"}, foundBy(t, at["sql"], blocks(t, "upgrade.md", "Privileges up to 0.5.0", "sql")[0]))
+	require.Equal(t, []string{"2", "2", "lower(integer)"}, foundBy(t, at["sql"], blocks(t, "upgrade.md", "Rows up to 0.5.0", "sql")[0]))
+}
+
+// foundBy returns the values that each of some queries of one column finds.
+func foundBy(t *testing.T, address, queries string) (found []string) {
+	t.Helper()
 	for query := range strings.SplitSeq(strings.TrimSuffix(queries, ";"), ";") {
-		found = append(found, answerOf(t, at["sql"], "select string_agg(v::text, ',') from ("+query+") q (v)"))
+		found = append(found, answerOf(t, address, "select string_agg(v::text, ',' order by v::text) from ("+query+") q (v)"))
 	}
-	require.Equal(t, []string{"2", "2", "2", "2", "2026-01-02", "digest"}, found)
+	return found
 }
 
 // The upgrade page's comparison of two dumps shows lost parentheses, and nothing if the definitions are equal.
@@ -50,7 +71,7 @@ func TestCheckStoredDefinitions(t *testing.T) {
 	}
 	compare := func(database string) (string, error) {
 		server := "postgres://postgres@" + at["sql"] + "/"
-		cmd := exec.CommandContext(t.Context(), "bash", "-c", blocks(t, "upgrade.md", "Definitions", "sh")[0])
+		cmd := exec.CommandContext(t.Context(), "bash", "-c", blocks(t, "upgrade.md", "Definitions up to 0.4.0", "sh")[0])
 		cmd.Env = append(os.Environ(), "PATH="+tools+":"+os.Getenv("PATH"), "FRESH="+server+"fresh", "UPGRADED="+server+database)
 		out, err := cmd.CombinedOutput()
 		return string(out), err
