@@ -46,6 +46,13 @@ inputs:
       changed, or always without that input.
   migrate-env:
     description: With migrate, the variables that get the copy's address, one a line, as NAME or NAME=TEMPLATE.
+  migrate-allow:
+    description: With migrate, the TCP ports and Unix sockets that the command may connect to besides the copy, one a line, such as 6379.
+  migrate-unconfined:
+    description: >-
+      With migrate, "true" lets the command connect anywhere, also to the database if its files have the address. Only Linux can do
+      without (docs/benchmarking/migration-commands.md).
+    default: 'false'
   clones:
     description: With database, the addresses of disposable clones that are used instead of copies, one a line.
   workload:
@@ -107,6 +114,8 @@ runs:
         BENCHGATE_MIGRATIONS: ${{ inputs.migrations }}
         BENCHGATE_MIGRATE: ${{ inputs.migrate }}
         BENCHGATE_MIGRATE_ENV: ${{ inputs.migrate-env }}
+        BENCHGATE_MIGRATE_ALLOW: ${{ inputs.migrate-allow }}
+        BENCHGATE_MIGRATE_UNCONFINED: ${{ inputs.migrate-unconfined }}
         BENCHGATE_CLONES: ${{ inputs.clones }}
         BENCHGATE_WORKLOAD: ${{ inputs.workload }}
         BENCHGATE_SINGLE_TRANSACTION: ${{ inputs.single-transaction }}

@@ -15,6 +15,8 @@ if [ "${#paths[@]}" -gt 0 ]; then git diff --relative --name-status --find-renam
 if [[ -n $BENCHGATE_MIGRATE && (${#paths[@]} -eq 0 || -s $work/diff) ]]; then
 	args+=(--migrate="$BENCHGATE_MIGRATE") is_changed=yes
 	add_lines --migrate-env "$BENCHGATE_MIGRATE_ENV"
+	add_lines --migrate-allow "$BENCHGATE_MIGRATE_ALLOW"
+	if [ "$BENCHGATE_MIGRATE_UNCONFINED" = true ]; then args+=(--migrate-unconfined); fi
 elif [ -s "$work/diff" ]; then
 	args+=(--git-diff="$work/diff") is_changed=yes
 	if [ "$BENCHGATE_SINGLE_TRANSACTION" = true ]; then args+=(--single-transaction); fi

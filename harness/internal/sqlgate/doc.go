@@ -12,7 +12,7 @@
 //
 // # Promises
 //
-//   - With one address the user's database is only read: see package dbcopy.
+//   - With one address the user's database is only read: see package dbcopy. The command of --migrate cannot connect to it: see package outbound.
 //   - No output has a password or a value of a row: all pass package redact.
 //   - A count decides by itself. A time decides only if its whole interval is beyond the threshold.
 //   - A changed object that is in use and was not judged never gives status 0, unless --accept names it.

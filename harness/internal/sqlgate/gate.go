@@ -172,6 +172,9 @@ func (g *gate) openCopies(ctx context.Context, c *cli.Console) (err error) {
 	if g.source, err = g.inspect(ctx, g.Servers[0]); err != nil {
 		return err
 	}
+	if err := g.withholdOwnPort(); err != nil {
+		return err
+	}
 	var recorded []statmix.Statement
 	if g.report.Server = g.source.Version; g.Trials.NeedsWorkload() {
 		if recorded, err = statmix.Read(ctx, g.source.Config, g.source.Database); !g.canGoOn(err) {

@@ -3,6 +3,7 @@ package sqlgate
 import (
 	"errors"
 	"flag"
+	"strconv"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -14,8 +15,9 @@ import (
 
 // migrateFlags describe a migration that the user's own tool runs.
 type migrateFlags struct {
-	line      string
-	variables []string
+	line               string
+	variables, allowed []string
+	isUnconfined       bool
 }
 
 func (m *migrateFlags) define(fs *flag.FlagSet) {
@@ -24,13 +26,18 @@ func (m *migrateFlags) define(fs *flag.FlagSet) {
 		m.variables = append(m.variables, text)
 		return nil
 	})
+	fs.Func("migrate-allow", "TCP `port`, or path of a Unix socket, that --migrate may connect to besides the copy; several may be given", func(text string) error {
+		m.allowed = append(m.allowed, text)
+		return nil
+	})
+	fs.BoolVar(&m.isUnconfined, "migrate-unconfined", false, "let --migrate connect anywhere, also to your database if its files have the address; only Linux can do without")
 }
 
 // prepareCommand makes --migrate the migration. Its command learns none of the withheld addresses.
 func (o *options) prepareCommand(c *cli.Console, withheld []string) (err error) {
 	switch {
-	case o.migrate.line == "" && len(o.migrate.variables) > 0:
-		return errors.New("--migrate-env: expected --migrate with it")
+	case o.migrate.line == "" && (len(o.migrate.variables)+len(o.migrate.allowed) > 0 || o.migrate.isUnconfined):
+		return errors.New("--migrate-env, --migrate-allow and --migrate-unconfined: expected --migrate with them")
 	case o.migrate.line == "":
 		return nil
 	case len(o.changeArgs) > 0 || o.diffPath != "" || o.isOneTransaction:
@@ -38,6 +45,7 @@ func (o *options) prepareCommand(c *cli.Console, withheld []string) (err error) 
 	}
 	command := &migration.Command{
 		Line: o.migrate.line, Variables: o.migrate.variables, Withheld: make([]*pgconn.Config, len(withheld)), ShowsValues: o.showsErrors,
+		Allowed: o.migrate.allowed, IsUnconfined: o.migrate.isUnconfined,
 		Show: func(line string) { c.Remark("versus", "| %s", errorkinds.Printable(line)) },
 	}
 	for i, address := range withheld {
@@ -47,4 +55,20 @@ func (o *options) prepareCommand(c *cli.Console, withheld []string) (err error) 
 	}
 	o.migration = command
 	return command.Check()
+}
+
+// withholdOwnPort also keeps --migrate from the port on which the source itself listens. Its address may be that of a pooler.
+func (g *gate) withholdOwnPort() error {
+	command, ok := g.migration.(*migration.Command)
+	port, err := strconv.ParseUint(g.source.Settings["port"].Value, 10, 16)
+	if !ok || err != nil {
+		return nil
+	}
+	direct := g.source.Config.Copy()
+	direct.Port = uint16(port)
+	command.Withheld = append(command.Withheld, direct)
+	if err := command.Check(); err != nil {
+		return &migration.StepError{Err: err}
+	}
+	return nil
 }

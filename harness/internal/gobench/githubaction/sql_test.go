@@ -52,6 +52,8 @@ func TestActionHandsOverMigrations(t *testing.T) {
 		{map[string]string{"migrations": "db"}, 0, "A\tdb/1_slim.rb\nM\tdb/R__v.sql\n", "--migrate"},
 		{map[string]string{"migrations": "db :!*.sql", "clones": "a\n\nhost=b port=1\r\n"}, 0, "<--clone=a>\n<--clone=host=b port=1>", "R__v"},
 		{map[string]string{"migrations": "db", "migrate": "rake $X", "migrate-env": "A\nB=c d"}, 0, "<--migrate=rake $X>\n<--migrate-env=A>\n<--migrate-env=B=c d>", "--git-diff"},
+		{map[string]string{"migrate": "rake", "migrate-allow": "443\n/run/a b"}, 0, "<--migrate-allow=443>\n<--migrate-allow=/run/a b>", "unconfined"},
+		{map[string]string{"migrate": "rake", "migrate-unconfined": "true"}, 0, "<--migrate-unconfined>", "--migrate-allow"},
 		{map[string]string{"migrate": "rake"}, 0, "<--migrate=rake>", "inherited <unused>"},
 		{map[string]string{"migrations": "go.mod", "migrate": "rake"}, 0, "no new migration", "<versus>"},
 	} {

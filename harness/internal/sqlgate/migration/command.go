@@ -1,6 +1,7 @@
 package migration
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,9 @@ type Command struct {
 	Variables []string
 	// Withheld are the servers that the command must not reach.
 	Withheld []*pgconn.Config
+	// Allowed are the TCP ports and the Unix sockets that it may reach besides the proxy. With IsUnconfined it may reach anything.
+	Allowed      []string
+	IsUnconfined bool
 	// Show gets the last lines of a command that has failed. Once it has read from the copy they may have rows, and need ShowsValues.
 	Show        func(line string)
 	ShowsValues bool
@@ -44,7 +48,8 @@ func (c *Command) templates() map[string]string {
 	return all
 }
 
-// Check refuses a command that would not get the copy's address, or has another one. Its errors repeat neither, since they may have a password.
+// Check refuses a command that would not get the copy's address, has another one, or cannot be confined. Its errors repeat no address,
+// since that may have a password.
 func (c *Command) Check() error {
 	texts := []string{c.Line}
 	for name, template := range c.templates() {
@@ -64,7 +69,7 @@ func (c *Command) Check() error {
 		return errors.New("--migrate: say where the copy's address goes: expected a variable such as --migrate-env DATABASE_URL, or placeholders: " +
 			"{url}, or {jdbc} and {password}, or {host}, {port} and {password}")
 	}
-	return nil
+	return c.checkConfinement()
 }
 
 // Apply runs the command once. Only its exit status tells whether it has failed, since tools expect some of their errors.
@@ -75,8 +80,12 @@ func (c *Command) Apply(ctx context.Context, copied *pgconn.Config, observe Obse
 	}
 	var output outputTail
 	withheld := secretsOf(c.Withheld)
-	status, exit := cli.ExecShell(ctx, p.address.expand(c.Line), withheld.environment(os.Environ(), c.templates(), p.address), &output)
+	env := withheld.environment(os.Environ(), dotenvVariables(), c.templates(), p.address)
+	var status int
+	var exit error
+	refused, err := c.confined(p.address, func() { status, exit = cli.ExecShell(ctx, p.address.expand(c.Line), env, &output) })
 	seen := p.stop()
+	seen.refusal = cmp.Or(seen.refusal, c.refusalOfWithheld(refused))
 	if status != 0 {
 		exit = fmt.Errorf("status %d", status)
 	}
@@ -84,6 +93,8 @@ func (c *Command) Apply(ctx context.Context, copied *pgconn.Config, observe Obse
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
+	case err != nil:
+		return fmt.Errorf("--migrate: %w", err)
 	case seen.broken != nil:
 		return fmt.Errorf("--migrate: the session on the copy: %w", seen.broken)
 	case exit == nil && hasConnected && seen.refusal == nil:
@@ -101,11 +112,11 @@ func (c *Command) Apply(ctx context.Context, copied *pgconn.Config, observe Obse
 		return &StepError{Err: fmt.Errorf("--migrate: %w", seen.refusal)}
 	case !hasConnected:
 		return &StepError{Err: fmt.Errorf("--migrate: the command has ended with status %d and sent nothing to the copy: "+
-			"check whether it has migrated another database, and where it takes its address from", status)}
+			"check whether it has migrated another database, and where it takes its address from%s", status, refusalsHint(refused))}
 	case seen.failure != nil:
-		return &StepError{seen.failure.Step, fmt.Errorf("the command ends with %w%s, and its last error was: %w", exit, hint, seen.failure.Err)}
+		return &StepError{seen.failure.Step, fmt.Errorf("the command ends with %w%s, and its last error was: %w%s", exit, hint, seen.failure.Err, refusalsHint(refused))}
 	}
-	return &StepError{seen.last, fmt.Errorf("the command ends with %w after this statement%s", exit, hint)}
+	return &StepError{seen.last, fmt.Errorf("the command ends with %w after this statement%s%s", exit, hint, refusalsHint(refused))}
 }
 
 const shownLines, keptOutputBytes = 20, 16 << 10

@@ -56,7 +56,7 @@ func TestCommandMigratesOnlyTheCopy(t *testing.T) {
 	var output string
 	command := func(line string) *Command {
 		output = ""
-		return &Command{Line: line, Variables: []string{"URL"}, Withheld: []*pgconn.Config{source}, Show: func(line string) { output += line }}
+		return &Command{Line: line, Variables: []string{"URL"}, Withheld: []*pgconn.Config{source}, IsUnconfined: true, Show: func(line string) { output += line }}
 	}
 	const create = " -Xc 'create table t (n int)'"
 	require.NoError(t, command("cat; psql $URL -c 'drop table t'"+create+" && pg_dump {url} | grep 'TABLE public.t'").Apply(ctx, copied, intrude))

@@ -152,8 +152,8 @@ func (s secrets) withhold(name, value string, proxy proxyAddress) string {
 	return value
 }
 
-// environment returns that of a command.
-func (s secrets) environment(inherited []string, templates map[string]string, proxy proxyAddress) (env []string) {
+// environment returns that of a command. A variable of the files .env* is set only to withhold it: their loaders keep what is set.
+func (s secrets) environment(inherited, inFiles []string, templates map[string]string, proxy proxyAddress) (env []string) {
 	// Most tools would look for this one in a .env file.
 	values := map[string]string{"DATABASE_URL": s.withhold("DATABASE_URL", "postgresql://", proxy)}
 	for _, variable := range inherited {
@@ -162,11 +162,17 @@ func (s secrets) environment(inherited []string, templates map[string]string, pr
 			values[name] = s.withhold(name, value, proxy)
 		}
 	}
+	for _, variable := range inFiles {
+		name, value, _ := strings.Cut(variable, "=")
+		if replaced := s.withhold(name, value, proxy); replaced != value && values[name] == "" && !libpqOnly.MatchString(name) {
+			values[name] = replaced
+		}
+	}
 	values["PGHOST"], values["PGPASSFILE"] = nowhere, nowhere
 	for name, template := range templates {
 		values[name] = proxy.expand(template)
 	}
-	// These stop an address from a file. A tool's own options override PGOPTIONS, but libpq still sends PGGEQO.
+	// These stop an address from a file if the command is not confined. A tool's own options override PGOPTIONS, but libpq still sends PGGEQO.
 	values["PGOPTIONS"] = strings.TrimSpace(values["PGOPTIONS"] + " " + guardOption)
 	values["PGGEQO"] = guard
 	for name, value := range values {

@@ -2,10 +2,13 @@ package migration
 
 import (
 	"encoding/base64"
+	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/assert"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/outbound"
 )
 
 var withheldServers = []*pgconn.Config{
@@ -15,7 +18,7 @@ var withheldServers = []*pgconn.Config{
 
 func TestEnvironmentWithholdsTheSource(t *testing.T) {
 	environment := func(inherited ...string) []string {
-		return secretsOf(withheldServers).environment(inherited, map[string]string{"TO": "{url}?a=${port}"}, proxyAddress{"7", "u", "p", "d"})
+		return secretsOf(withheldServers).environment(inherited, nil, map[string]string{"TO": "{url}?a=${port}"}, proxyAddress{"7", "u", "p", "d"})
 	}
 	assert.ElementsMatch(t, []string{
 		"TO=postgresql://u:p@127.0.0.1:7/d?a=${port}", "PGHOST=" + nowhere, "PGPASSFILE=" + nowhere, "PGGEQO=" + guard, "PGOPTIONS=-c a=b " + guardOption,
@@ -36,9 +39,41 @@ func TestEnvironmentWithholdsTheSource(t *testing.T) {
 	assert.Subset(t, environment(kept...), kept)
 }
 
+func TestEnvironmentWithholdsDotenvFiles(t *testing.T) {
+	const url = "postgres://app@alias/shop"
+	tree{
+		".env":                          "ABOVE=" + url,
+		"app/.env":                      "\ufeffDIRECT=\"" + url + "\" # direct\r\n# OFF=" + url + "\nexport SHOP_HOST = localhost # ours\r\nTO=" + url + "\nMODE=a\nSET=" + url,
+		"app/.env.production":           "KEY='a\nb'\nSPACED: 'host=alias dbname=shop'\nEMPTY=" + url,
+		"app/apps/api/prisma/.env":      "BELOW=" + url,
+		"app/node_modules/library/.env": "LIBRARY=" + url,
+	}.enter(t)
+	t.Chdir("app")
+	env := secretsOf(withheldServers).environment([]string{"SET=own", "EMPTY="}, dotenvVariables(), map[string]string{"TO": "{port}"}, proxyAddress{port: "7"})
+	for _, name := range []string{"ABOVE", "DIRECT", "BELOW", "EMPTY"} {
+		assert.Contains(t, env, name+"=postgres://127.0.0.1:7/withheld_"+name+"?sslmode=disable")
+	}
+	assert.Subset(t, env, []string{"SHOP_HOST=" + nowhere, "TO=7", "SET=own"})
+	assert.Regexp(t, "(?m)^SPACED=.*dbname=withheld_SPACED", strings.Join(env, "\n"))
+	assert.NotRegexp(t, "(?m)^(OFF|MODE|KEY|LIBRARY)=", strings.Join(env, "\n"))
+}
+
+func TestAllowedPortsAreNotTheSources(t *testing.T) {
+	servers := []*pgconn.Config{{Host: "db1", Port: 5432, Fallbacks: []*pgconn.FallbackConfig{{Host: "db2", Port: 5433}}}}
+	for allowed, want := range map[string]string{
+		"5432": "your database", "05433": "your database", "/run/postgresql/.s.PGSQL.5432": "your database",
+		"0": "expected a TCP port", "65536": "expected a TCP port", "db1:6379": "expected a TCP port", "redis://db1": "expected a TCP port",
+	} {
+		assert.ErrorContains(t, (&Command{Line: "m {url}", Withheld: servers, Allowed: []string{"6379", allowed}}).Check(), want, allowed)
+	}
+	if outbound.CheckConfine() != nil {
+		assert.ErrorContains(t, (&Command{Line: "m {url}"}).Check(), "add --migrate-unconfined")
+	}
+}
+
 func TestCommandNeedsTheCopysAddressAndNoOther(t *testing.T) {
 	check := func(line string, variables ...string) error {
-		return (&Command{Line: line, Variables: variables, Withheld: withheldServers}).Check()
+		return (&Command{Line: line, Variables: variables, Withheld: withheldServers, IsUnconfined: true}).Check()
 	}
 	for _, line := range []string{"goose postgres {url} up", "m {url}?a=b", "m {jdbc} {password}", "m pgx5://{user}:{password}@{host}:{port}/{database}"} {
 		assert.NoError(t, check(line), line)

@@ -1,0 +1,105 @@
+package migration
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/outbound"
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
+)
+
+// socketPrefix and a port are the name of a PostgreSQL's Unix socket.
+const socketPrefix = ".s.PGSQL."
+
+// checkConfinement refuses a command that could reach a withheld server, unless the user accepts that.
+func (c *Command) checkConfinement() error {
+	if c.IsUnconfined {
+		if len(c.Allowed) > 0 {
+			return errors.New("--migrate-allow and --migrate-unconfined: expected one of them")
+		}
+		return nil
+	}
+	if _, err := c.rules(); err != nil {
+		return err
+	}
+	if err := outbound.CheckConfine(); err != nil {
+		return fmt.Errorf("--migrate: %w. The command could change your database through an address in its files: "+
+			"add --migrate-unconfined if these have no credentials for that", err)
+	}
+	return nil
+}
+
+// rules returns what the command may reach besides the proxy.
+func (c *Command) rules() (rules outbound.Rules, err error) {
+	for _, text := range c.Allowed {
+		var to outbound.Destination
+		switch port, err := strconv.ParseUint(text, 10, 16); {
+		case err == nil && port > 0:
+			rules.Ports, to.TCP = append(rules.Ports, uint16(port)), netip.AddrPortFrom(netip.IPv4Unspecified(), uint16(port))
+		case strings.Contains(text, "/") && !strings.Contains(text, "://"):
+			rules.Sockets, to.Socket = append(rules.Sockets, text), text
+			if target, err := filepath.EvalSymlinks(text); err == nil {
+				to.Socket = target
+			}
+		default:
+			return rules, errors.New("--migrate-allow: expected a TCP port such as 6379, or the path of a Unix socket")
+		}
+		if c.mayBeWithheld(to) {
+			return rules, fmt.Errorf("--migrate-allow %s: the command could reach your database there", text)
+		}
+	}
+	return rules, nil
+}
+
+// mayBeWithheld reports whether a destination has the port of a withheld server. Its host says nothing, since a server has aliases.
+func (c *Command) mayBeWithheld(to outbound.Destination) bool {
+	hasPort := func(port uint16) bool {
+		return to.TCP.Port() == port || filepath.Base(to.Socket) == fmt.Sprint(socketPrefix, port)
+	}
+	return slices.ContainsFunc(c.Withheld, func(server *pgconn.Config) bool {
+		return hasPort(server.Port) || slices.ContainsFunc(server.Fallbacks, func(other *pgconn.FallbackConfig) bool { return hasPort(other.Port) })
+	})
+}
+
+// confined calls start, whose programs reach only the proxy and what the user allows.
+func (c *Command) confined(proxy proxyAddress, start func()) (refused []outbound.Destination, err error) {
+	if c.IsUnconfined {
+		start()
+		return nil, nil
+	}
+	rules, err := c.rules()
+	if err != nil {
+		return nil, err
+	}
+	rules.Address = netip.MustParseAddrPort(proxyHost + ":" + proxy.port)
+	return outbound.Confine(rules, start)
+}
+
+// refusalOfWithheld returns an error if the command has tried to reach a withheld server. Other refusals are no failure by themselves,
+// since tools look for updates and send telemetry.
+func (c *Command) refusalOfWithheld(refused []outbound.Destination) error {
+	if i := slices.IndexFunc(refused, c.mayBeWithheld); i >= 0 {
+		return fmt.Errorf("the command was refused a connection to %s, which may be your database: make it take every address from --migrate-env or {url}", refused[i])
+	}
+	return nil
+}
+
+// refusalsHint returns a sentence for the error of a command that may have failed for a refused connection.
+func refusalsHint(refused []outbound.Destination) string {
+	if len(refused) == 0 {
+		return ""
+	}
+	var names []string
+	for _, to := range refused {
+		names = append(names, to.String())
+	}
+	const shown = 3
+	return ". It was refused a connection to " + textfmt.ListFirst(names, shown) + ": --migrate-allow admits a port or a socket"
+}

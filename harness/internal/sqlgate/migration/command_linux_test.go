@@ -1,0 +1,61 @@
+package migration
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
+	"github.com/phantomdb/phantomdb/harness/target/postgres"
+)
+
+// The tool finds the source in a file, and its driver ignores PGOPTIONS and PGGEQO, as Prisma's and JDBC do.
+func TestAddressInAFileDoesNotReachTheSource(t *testing.T) {
+	slowtest.Mark(t)
+	ctx := t.Context()
+	source, err := sqladdress.Parse(postgres.Need(t).Address())
+	require.NoError(t, err)
+	conn, err := sqladdress.Connect(ctx, source)
+	require.NoError(t, err)
+	defer conn.Close(ctx)
+	require.NoError(t, conn.Exec(ctx, "create database copied").Close())
+	copied := source.Copy()
+	copied.Database = "copied"
+	// The server has only a Unix socket. A proxy gives it a TCP port, as a pooler would.
+	pooler, err := startProxy(ctx, source, nil, &stepTable{}, func(_ context.Context, _ *pgconn.PgConn, _ Step, run func() error) error { return run() })
+	require.NoError(t, err)
+	defer pooler.stop()
+	url := pooler.address.expand("{url}")
+	tree{"socket": fmt.Sprintf("host=%s user=postgres", source.Host), "tcp": url, ".env": "DIRECT_URL=" + url}.enter(t)
+
+	const psql = "env -u PGOPTIONS -u PGGEQO psql -Xc 'create table t ()' "
+	apply := func(line string, allowed ...string) (isChanged bool, err error) {
+		c := &Command{Line: line, Variables: []string{"URL"}, Withheld: []*pgconn.Config{source}, Allowed: allowed, Show: func(string) {}}
+		require.NoError(t, c.Check())
+		err = c.Apply(ctx, copied, intrude)
+		_, missing := sqlrows.Query(ctx, conn, "drop table t")
+		return missing == nil, err
+	}
+	for line, want := range map[string]string{
+		psql + `"$(cat tcp)"`:                              "refused a connection to " + net.JoinHostPort(proxyHost, pooler.address.port) + ": --migrate-allow",
+		psql + `"$(cat socket)"`:                           ".s.PGSQL.5432, which may be your database",
+		psql + `"$(cat socket)"; psql $URL -Xc 'select 1'`: ".s.PGSQL.5432, which may be your database",
+		psql + `"${DIRECT_URL:-$(cut -d = -f 2- ./.env)}"`: "add --migrate-env DIRECT_URL",
+	} {
+		isChanged, err := apply(line)
+		require.False(t, isChanged, line)
+		require.ErrorContains(t, err, want, line)
+	}
+	isChanged, err := apply(psql + `"$(cat tcp)"; psql $URL -Xc 'select 1'`)
+	require.NoError(t, err, "a tool may do without another service")
+	require.False(t, isChanged)
+	isChanged, err = apply(psql+`"$(cat tcp)" && psql $URL -Xc 'select 1'`, pooler.address.port)
+	require.NoError(t, err)
+	require.True(t, isChanged, "the user has allowed the port")
+}
