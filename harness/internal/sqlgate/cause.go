@@ -5,8 +5,8 @@ import (
 
 	benchmarks "github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/diagnosis"
-	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/trace"
 )
 
@@ -55,7 +55,7 @@ func (g *gate) explain(r *row, old, now *trace.Statement) {
 func shownFix(f diagnosis.Fix) string {
 	f.Indexes = slices.Clone(f.Indexes)
 	for i := range f.Indexes {
-		f.Indexes[i].Where = pgbench.WithoutValues(f.Indexes[i].Where)
+		f.Indexes[i].Where = sqllex.WithoutValues(f.Indexes[i].Where)
 	}
 	return errorkinds.Printable(f.String())
 }

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlgate/schemadiff"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/diagnosis"
-	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
 )
 
 // judgeDefinition finds the harm that follows from a new definition alone. No short run shows it, or none without rows.
@@ -123,7 +123,7 @@ func (g *gate) judgeHOT(j *judgement, c schemadiff.Change) {
 		indexed = append(indexed, g.before.columnsIn(schemadiff.Change{ID: c.ID, After: x.Definition})...)
 	}
 	for _, st := range g.future {
-		m := assignments.FindStringSubmatch(pgbench.WithoutValues(st.example.SQL))
+		m := assignments.FindStringSubmatch(sqllex.WithoutValues(st.example.SQL))
 		if m == nil || !st.own.Does(schemadiff.Updates, c.Table.Name) {
 			continue
 		}

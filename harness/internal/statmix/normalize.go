@@ -8,23 +8,19 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
 )
 
 // squashed follows the first item of a list whose length is unknown. PostgreSQL 18 writes it.
 const squashed = "/*, ... */"
 
-const (
-	quoted = `"(?:[^"]|"")*"|'(?:[^']|'')*'`
-	cast   = `::(?:"[^"]+"|[\w.]+)(?:\[\])?`
-)
+const cast = `::(?:"[^"]+"|[\w.]+)(?:\[\])?`
 
 var (
 	// The view replaces constants also where a parameter is no SQL.
 	typedConstant = regexp.MustCompile(`(?i)\b(interval|date|timestamptz|timestamp(?: with(?:out)? time zone)?|time|uuid|jsonb?) (\$\d+)`)
 	extractField  = regexp.MustCompile(`(?i)\bextract ?\( ?(\$\d+) from `)
-	// lexeme matches a quoted name, a string, a parameter, a word, blanks and comments, or one other character.
-	lexeme = regexp.MustCompile(quoted + `|\$\d+|` + cast + `|\w[\w$]*|(?:\s|--[^\n]*|/\*(?s:.*?)\*/)+|.`)
 	// wrappers have a query in their only group.
 	prepared = regexp.MustCompile(`(?i)^prepare .*?\bas (.*)`)
 	cursor   = regexp.MustCompile(`(?i)^declare .*? cursor (?:with(?:out)? hold )?for (.*)`)
@@ -37,17 +33,31 @@ var (
 	squashedItem   = regexp.MustCompile(`\$\d+((?:` + cast + `)*) ` + regexp.QuoteMeta(squashed))
 )
 
+var leadingCast = regexp.MustCompile(`^` + cast)
+
+// tokensOf returns the lexemes of SQL, with a cast as one, and with a space for each run of blanks and comments. Only squashed stays.
+func tokensOf(sql string) (tokens []string) {
+	for sql != "" {
+		kind, n := sqllex.First(sql)
+		if sql[0] == ':' {
+			n = max(n, len(leadingCast.FindString(sql)))
+		}
+		switch {
+		case kind != sqllex.Space && kind != sqllex.Comment:
+			tokens = append(tokens, sql[:n])
+		case sql[:n] == squashed:
+			tokens = append(tokens, " "+squashed)
+		case !strings.HasPrefix(sql[n:], squashed) && (len(tokens) == 0 || tokens[len(tokens)-1] != " "):
+			tokens = append(tokens, " ")
+		}
+		sql = sql[n:]
+	}
+	return tokens
+}
+
 // oneLine returns a text of the view as SQL in one line.
 func oneLine(query string) string {
-	query = lexeme.ReplaceAllStringFunc(query, func(text string) string {
-		switch {
-		case strings.TrimSpace(text) == squashed:
-			return " " + squashed
-		case text[0] <= ' ' || strings.HasPrefix(text, "--") || strings.HasPrefix(text, "/*"):
-			return " "
-		}
-		return text
-	})
+	query = strings.Join(tokensOf(query), "")
 	query = strings.Trim(extractField.ReplaceAllString(typedConstant.ReplaceAllString(query, "$2::$1"), "date_part($1, "), " ;")
 	if insertOfArrays.MatchString(query) { // each element needs its own value
 		query = arrayParameter.ReplaceAllString(query, "(ARRAY[$1$2 "+squashed+"])$3")
@@ -55,16 +65,17 @@ func oneLine(query string) string {
 	return query
 }
 
-var parameterOrName = regexp.MustCompile(quoted + `|\w*\$\d+`)
-
 // replaceParameters replaces each parameter for which valueOf returns a text.
 func replaceParameters(sql string, valueOf func(number int) string) string {
-	return parameterOrName.ReplaceAllStringFunc(sql, func(text string) string {
-		if n, err := strconv.Atoi(text[1:]); text[0] == '$' && err == nil {
-			return cmp.Or(valueOf(n), text)
+	var out strings.Builder
+	for kind, text := range sqllex.All(sql) {
+		if kind == sqllex.Parameter {
+			n, _ := strconv.Atoi(text[1:]) // the server has accepted it
+			text = cmp.Or(valueOf(n), text)
 		}
-		return text
-	})
+		out.WriteString(text)
+	}
+	return out.String()
 }
 
 func substitute(sql string, values map[int]string) string {
@@ -131,7 +142,8 @@ func (s *shaper) group(isList bool) string {
 	for len(s.tokens) > 0 {
 		token := s.tokens[0]
 		s.tokens = s.tokens[1:]
-		if token[0] != '"' && token[0] != '\'' {
+		kind, _ := sqllex.First(token)
+		if kind != sqllex.QuotedName && kind != sqllex.String {
 			token = strings.ToLower(token)
 		}
 		switch {
@@ -152,7 +164,7 @@ func (s *shaper) group(isList bool) string {
 			item.WriteString(token + s.group(previous == "in" || previous == "array" || token == "case") + ")")
 		case token == "," || token == "when" || token == "else":
 			endItem()
-		case token[0] == '$' || (s.hasValues && strings.ContainsAny(token[:1], "'0123456789")):
+		case kind == sqllex.Parameter || (s.hasValues && (kind == sqllex.String || kind == sqllex.Number)):
 			item.WriteString("$ ")
 		default:
 			item.WriteString(token + " ")
@@ -187,7 +199,7 @@ func groupByShape(statements []Statement) (all []*family) {
 				st.Query = m[1]
 			}
 		}
-		for s := (shaper{lexeme.FindAllString(st.Query, -1), hasValues}); len(s.tokens) > 0; {
+		for s := (shaper{tokensOf(st.Query), hasValues}); len(s.tokens) > 0; {
 			f.shape += s.group(false)
 		}
 		if !f.isCounted {

@@ -14,6 +14,7 @@ func TestListsOfAnyLengthAreOneStatement(t *testing.T) {
 		{"insert into t values ($1, $2) returning a", "insert into t values ($1, $2::date), ($3, $4) returning a", "insert into t values ($1, $2), ($3, $4), ($5, $6) returning a"},
 		{"select case when a = $1 then $2 else $3 end", "select case when a = $1 then $2 when a = $3 then $4 else $5 end"},
 		{"call p(1, 'a')", "call p(22, 'b')"},
+		{"call q('a', 1)", `call q(E'\')', 1.5)`, "call q($$it's -- $1$$, /* /* */ ' */ 1)"},
 		{"insert into t values ($1) returning a"}, {"select f($1)"}, {"select f($1, $2)"}, {"select a, b from t order by 1"}, {"select a, b from t order by 2"},
 	} {
 		var statements []Statement

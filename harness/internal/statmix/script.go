@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/workload"
 	"github.com/phantomdb/phantomdb/query/parse"
 )
@@ -152,7 +152,7 @@ var notInName = regexp.MustCompile(`[^a-z0-9]+`)
 
 // variable names the variable of a parameter after its key. Reports show that name, so it has no JSON key from the data.
 func (d *draft) variable(r *reference, b binding) string {
-	name := fmt.Sprintf("%s_%d", strings.TrimLeft(strings.Trim(notInName.ReplaceAllString(strings.ToLower(pgbench.WithoutValues(b.key)), "_"), "_"), "0123456789"), b.parameter)
+	name := fmt.Sprintf("%s_%d", strings.TrimLeft(strings.Trim(notInName.ReplaceAllString(strings.ToLower(sqllex.WithoutValues(b.key)), "_"), "_"), "0123456789"), b.parameter)
 	d.values[b.parameter] = ":" + name
 	if b.use != asStored && (b.isNegated || r.categoryOf(b.key) == "B") { // the predicate of a partial index could have it
 		d.values[b.parameter] = workload.Guess + ":" + name

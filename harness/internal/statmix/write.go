@@ -113,7 +113,7 @@ func (a *analysis) assign(target *reference, assignments []*pgquery.Node, where 
 
 // mentions reports whether expressions have a column.
 func mentions(expressions []string, column string) bool {
-	return slices.Contains(lexeme.FindAllString(strings.Join(expressions, " "), -1), column)
+	return slices.Contains(tokensOf(strings.Join(expressions, " ")), column)
 }
 
 // addFreshKeys gives new values to a column of each unique index that an INSERT writes: the last one that refers to no other table.

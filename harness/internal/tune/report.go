@@ -14,13 +14,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
 	"github.com/phantomdb/phantomdb/harness/internal/paired"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
-	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/redact"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/statementtimes"
 	"github.com/phantomdb/phantomdb/harness/measure"
@@ -89,7 +89,7 @@ const shownCharacters = 90
 
 // shownText returns a statement without its values.
 func shownText(k statementtimes.Key) string {
-	return statementtimes.Key{Text: pgbench.WithoutValues(k.Text)}.Short(shownCharacters)
+	return statementtimes.Key{Text: sqllex.WithoutValues(k.Text)}.Short(shownCharacters)
 }
 
 // redact removes passwords and row values. The changes keep their constants, without which they could not be applied.

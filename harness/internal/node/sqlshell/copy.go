@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
 	"github.com/phantomdb/phantomdb/query/parse"
 )
 
@@ -101,15 +102,9 @@ func (s *shell) copy(ctx context.Context, c *copyCommand) error {
 // file is empty for stdin and stdout.
 func splitCopy(arg string) (of string, in bool, file, options string, err error) {
 	wrong := fmt.Errorf(`\copy %s: expected TABLE from FILE or TABLE to FILE, followed by the options of COPY`, arg)
-	depth, quote := 0, byte(0)
-	for i := 0; i < len(arg); i++ {
+	for i, n, depth := 0, 0, 0; i < len(arg); i += n {
+		_, n = sqllex.First(arg[i:])
 		switch c := arg[i]; {
-		case quote != 0:
-			if c == quote {
-				quote = 0
-			}
-		case c == '\'' || c == '"':
-			quote = c
 		case c == '(':
 			depth++
 		case c == ')':

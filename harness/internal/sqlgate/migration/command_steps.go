@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"sync"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/statementtimes"
 )
@@ -29,7 +30,7 @@ func shapeOf(p pgbench.Part) string {
 	if p.FirstWord == "do" { // its string is no value
 		return p.Text
 	}
-	shape := statementtimes.Normalize(pgbench.WithoutValues(p.Text))
+	shape := statementtimes.Normalize(sqllex.WithoutValues(p.Text))
 	switch p.FirstWord {
 	case "insert", "update", "delete", "merge", "select", "with":
 		return valueRun.ReplaceAllString(shape, "?")

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/trace"
 )
@@ -47,7 +48,7 @@ var (
 
 // needsBegin reports whether a statement fails in an implicit transaction as it does without any.
 func needsBegin(p pgbench.Part) bool {
-	return savepointOrChain.MatchString(pgbench.WithoutLiterals(p.Text))
+	return savepointOrChain.MatchString(sqllex.WithoutLiterals(p.Text))
 }
 
 func (s *proxySession) serve(ctx context.Context) error {
@@ -215,7 +216,7 @@ func offsetsOf(parts []pgbench.Part, sql string) (offsets []int) {
 	}
 	// Split omits a piece without a word, such as a stray parenthesis.
 	significant := func(text string) int {
-		return len(strings.Join(strings.Fields(strings.ReplaceAll(pgbench.WithoutLiterals(text), ";", "")), ""))
+		return len(strings.Join(strings.Fields(strings.ReplaceAll(sqllex.WithoutLiterals(text), ";", "")), ""))
 	}
 	if len(parts) > 1 {
 		omitted := significant(sql)

@@ -16,8 +16,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
 	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
-	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/statementtimes"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/trace"
 	"github.com/phantomdb/phantomdb/harness/measure"
@@ -123,7 +123,7 @@ func (o *Observer) sampleSessions(ctx context.Context) {
 	}
 	if rows, _ := sqlrows.Query(ctx, o.conn, blockerQuery, name); len(rows) > 0 {
 		short := func(text string) string { return statementtimes.Key{Text: text}.Short(shownCharacters) }
-		w.Blocker = fmt.Sprintf("session %s (%s) held the lock, last in: %s", rows[0][0], short(rows[0][1]), short(pgbench.WithoutValues(rows[0][2])))
+		w.Blocker = fmt.Sprintf("session %s (%s) held the lock, last in: %s", rows[0][0], short(rows[0][1]), short(sqllex.WithoutValues(rows[0][2])))
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
 )
 
 // Plans print each operator in parentheses, and each column with its alias. So these few functions can take an expression apart, also one
@@ -14,15 +16,11 @@ import (
 // These count as outside of themselves.
 func outsideQuotes(s string) iter.Seq2[int, int] {
 	return func(yield func(int, int) bool) {
-		quote, depth := byte(0), 0
-		for i := range len(s) {
+		for i, n, depth := 0, 0, 0; i < len(s); i += n {
+			n = 1
 			switch c := s[i]; {
-			case quote != 0:
-				if c == quote { // a doubled one opens again
-					quote = 0
-				}
 			case c == '\'' || c == '"':
-				quote = c
+				_, n = sqllex.First(s[i:])
 			case c == '(' || c == '[':
 				if depth++; !yield(i, depth-1) {
 					return

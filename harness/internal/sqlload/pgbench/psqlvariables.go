@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
 )
 
 // PsqlVariables are the variables of a script for psql. Unlike those of pgbench, they are strings and have no effect within quotes.
@@ -28,7 +30,7 @@ func (v PsqlVariables) Run(command string) error {
 	for rest != "" { // psql joins the arguments
 		text, n := v.next(rest)
 		if rest[0] == '\'' {
-			text = strings.ReplaceAll(strings.TrimSuffix(text[1:], "'"), "''", "'")
+			text = sqllex.Content(text)
 		}
 		if rest[0] > ' ' {
 			value.WriteString(text)
@@ -56,10 +58,10 @@ func (v PsqlVariables) Interpolate(sql string) string {
 // next returns the first lexeme or the value of the variable there, and its length in sql.
 func (v PsqlVariables) next(sql string) (text string, length int) {
 	if sql[0] != ':' || len(sql) == 1 {
-		_, n := firstLexeme(sql)
+		_, n := sqllex.First(sql)
 		return sql[:n], n
 	}
-	_, n := firstLexeme(sql[1:]) // which is the second colon of a cast
+	_, n := sqllex.First(sql[1:]) // which is the second colon of a cast
 	value, ok := v[strings.Trim(sql[1:1+n], `'"`)]
 	if !ok {
 		return sql[:1+n], 1 + n

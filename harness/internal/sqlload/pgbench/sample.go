@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
 )
 
 // A sample is the rows of \sample, from which it sets its variables.
@@ -43,12 +45,9 @@ func parseSampleRow(l *lexer) (row []variable, err error) {
 		}
 		rest := l.src[l.pos:]
 		if rest[0] == '\'' {
-			n := 0
-			for n < len(rest) && rest[n] == '\'' { // a doubled quote ends one string, and begins the next
-				n += quotedLength(rest[n:], '\'', false)
-			}
+			_, n := sqllex.First(rest)
 			l.pos += n
-			row = append(row, variable{text: strings.ReplaceAll(rest[1:max(n-1, 1)], "''", "'"), hasText: true, isString: true})
+			row = append(row, variable{text: sqllex.Content(rest[:n]), hasText: true, isString: true})
 			continue
 		}
 		word := rest

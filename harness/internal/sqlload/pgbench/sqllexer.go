@@ -3,6 +3,8 @@ package pgbench
 import (
 	"slices"
 	"strings"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
 )
 
 // A sqlLexer divides a script into statements, as psql does: a semicolon ends one unless it is in quotes, parentheses, a
@@ -50,25 +52,15 @@ func (l *sqlLexer) statement() (text string, backslash bool) {
 	l.lastWord, l.isCopy, l.readsStdin = "", false, false
 	for l.pos < len(l.src) {
 		rest := l.src[l.pos:]
+		kind, n := sqllex.First(rest)
 		switch c := rest[0]; {
-		case strings.IndexByte(blanks+"\n", c) >= 0:
-			l.space(1)
-		case strings.HasPrefix(rest, "--"):
-			end := strings.IndexAny(rest, "\r\n")
-			if end < 0 {
-				end = len(rest)
-			}
-			l.space(end)
-		case strings.HasPrefix(rest, "/*"):
-			l.consume(commentLength(rest))
-		case c == '\'', c == '"':
-			n := quotedLength(rest, c, false)
-			l.traits.mayWrite = l.traits.mayWrite || c == '"' && opensParenthesis(rest[n:])
+		case kind == sqllex.Space, strings.HasPrefix(rest, "--"):
+			l.space(n)
+		case kind == sqllex.Word:
+			l.word(rest, n)
+		case kind != sqllex.Other:
+			l.traits.mayWrite = l.traits.mayWrite || (kind == sqllex.QuotedName && opensParenthesis(rest[n:]))
 			l.consume(n)
-		case c == '$':
-			l.consume(dollarLength(rest))
-		case isLetter(c):
-			l.word(rest)
 		case strings.HasPrefix(rest, `\;`), strings.HasPrefix(rest, `\:`):
 			if rest[1] == ';' {
 				l.traits.isCompound, l.lastWord = true, ""
@@ -112,17 +104,9 @@ func (l *sqlLexer) space(n int) {
 	}
 }
 
-// word consumes a name, or a whole string such as E'...', in which backslashes escape. It tracks BEGIN, CASE and END in
-// the body of a function. It also records in l.traits the statement's first word, and whether the statement may write.
-func (l *sqlLexer) word(rest string) {
-	n := 1
-	for n < len(rest) && (isLetter(rest[n]) || isDigit(rest[n]) || rest[n] == '$') {
-		n++
-	}
-	if n == 1 && rest[0]|0x20 == 'e' && strings.HasPrefix(rest[1:], "'") {
-		l.consume(1 + quotedLength(rest[1:], '\'', true))
-		return
-	}
+// word consumes the n bytes of a name. It tracks BEGIN, CASE and END in the body of a function. It also records in
+// l.traits the statement's first word, and whether the statement may write.
+func (l *sqlLexer) word(rest string, n int) {
 	word := strings.ToLower(rest[:n])
 	if len(l.words) == 0 {
 		l.traits.firstWord = word
@@ -159,52 +143,3 @@ func (l *sqlLexer) createsFunction() bool {
 
 // opensParenthesis reports whether s begins with "(", ignoring blanks and line breaks.
 func opensParenthesis(s string) bool { return strings.HasPrefix(strings.TrimLeft(s, blanks+"\n"), "(") }
-
-// commentLength returns the length of a comment, which may have nested comments.
-func commentLength(s string) int {
-	depth := 0
-	for i := 0; i < len(s); {
-		switch {
-		case strings.HasPrefix(s[i:], "/*"):
-			depth++
-			i += 2
-		case strings.HasPrefix(s[i:], "*/"):
-			i += 2
-			if depth--; depth == 0 {
-				return i
-			}
-		default:
-			i++
-		}
-	}
-	return len(s)
-}
-
-// quotedLength returns the length of a quoted text, in which a doubled quote stands for one.
-func quotedLength(s string, quote byte, escapes bool) int {
-	for i := 1; i < len(s); i++ {
-		switch {
-		case s[i] == quote && i+1 < len(s) && s[i+1] == quote, s[i] == '\\' && escapes:
-			i++
-		case s[i] == quote:
-			return i + 1
-		}
-	}
-	return len(s)
-}
-
-// dollarLength returns the length of a text between $$ or $tag$, or 1 where the dollar begins none.
-func dollarLength(s string) int {
-	n := 1
-	for n < len(s) && (isLetter(s[n]) || n > 1 && isDigit(s[n])) {
-		n++
-	}
-	if n == len(s) || s[n] != '$' {
-		return 1
-	}
-	tag := s[:n+1]
-	if end := strings.Index(s[len(tag):], tag); end >= 0 {
-		return end + 2*len(tag)
-	}
-	return len(s)
-}

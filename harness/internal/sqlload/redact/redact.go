@@ -11,8 +11,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
-	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/statementtimes"
 )
 
@@ -63,7 +63,7 @@ func (r *Redactor) allowWords(text string) {
 // AllowStatements allows the keywords and names of some SQL.
 func (r *Redactor) AllowStatements(statements ...string) {
 	for _, sql := range statements {
-		r.allowWords(pgbench.WithoutValues(sql))
+		r.allowWords(sqllex.WithoutValues(sql))
 	}
 }
 
@@ -149,5 +149,5 @@ const shownCharacters = 70
 
 // SQL returns a statement for a report. Its values must go before it is cut to one line, where the end of a comment is lost.
 func SQL(sql string) string {
-	return statementtimes.Key{Text: pgbench.WithoutValues(sql)}.Short(shownCharacters)
+	return statementtimes.Key{Text: sqllex.WithoutValues(sql)}.Short(shownCharacters)
 }

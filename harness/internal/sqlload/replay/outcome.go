@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/serverlog"
 )
 
@@ -59,7 +59,7 @@ func (s *replayedSession) runAsLogged(ctx context.Context, st *serverlog.Stateme
 		return s.runStatement(ctx, st, false)
 	}
 	word := serverlog.FirstWord(st.SQL)
-	isSingle := !strings.Contains(strings.TrimRight(pgbench.WithoutLiterals(st.SQL), "; \t\r\n"), ";") || st.IsExtended
+	isSingle := !strings.Contains(strings.TrimRight(sqllex.WithoutLiterals(st.SQL), "; \t\r\n"), ";") || st.IsExtended
 	if role.failed && isSingle && (word == "commit" || word == "end") {
 		s.hasOwnBlock = false
 		return s.runStatement(ctx, rollbackStatement, false)

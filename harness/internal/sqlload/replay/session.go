@@ -13,6 +13,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/dbserver"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/loadtest"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
@@ -259,7 +260,7 @@ func endsTransaction(sql string) bool {
 	case "commit", "end", "abort":
 		return true
 	case "rollback":
-		return !slices.Contains(strings.Fields(strings.ToLower(pgbench.WithoutLiterals(sql))), "to") // a savepoint
+		return !slices.Contains(strings.Fields(strings.ToLower(sqllex.WithoutLiterals(sql))), "to") // a savepoint
 	}
 	return false
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
 	"github.com/phantomdb/phantomdb/harness/internal/slo"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/datacheck"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/dbserver"
@@ -140,7 +141,7 @@ func (cfg *Config) describe() result.Load {
 			statements = append(statements, sql)
 		}
 		if len(statements) == 1 && i < len(l.Scripts) {
-			l.SQL[l.Scripts[i]] = pgbench.WithoutValues(statements[0])
+			l.SQL[l.Scripts[i]] = sqllex.WithoutValues(statements[0])
 		}
 	}
 	switch rec := cfg.Recording; {

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
 )
 
 // A Statement is what a client sent.
@@ -89,7 +89,7 @@ var parameter = regexp.MustCompile(`(^|[^\w$[:^ascii:]])\$[1-9]`)
 
 // usesParameters reports whether a statement needs parameters. In the body of a function or a PREPARE, $1 refers to its own.
 func usesParameters(sql string) bool {
-	return strings.Contains(sql, "$") && !slices.Contains([]string{"create", "do", "prepare"}, FirstWord(sql)) && parameter.MatchString(pgbench.WithoutLiterals(sql))
+	return strings.Contains(sql, "$") && !slices.Contains([]string{"create", "do", "prepare"}, FirstWord(sql)) && parameter.MatchString(sqllex.WithoutLiterals(sql))
 }
 
 var errParameters = errors.New("expected parameters such as $1 = '5', $2 = NULL")
@@ -137,7 +137,7 @@ func cutQuoted(text string) (value []byte, rest string, ok bool) {
 func FirstWord(sql string) string {
 	const skipped = " \t\r\n(;"
 	if sql = strings.TrimLeft(sql, skipped); strings.HasPrefix(sql, "--") || strings.HasPrefix(sql, "/*") {
-		sql = strings.TrimLeft(pgbench.WithoutLiterals(sql), skipped)
+		sql = strings.TrimLeft(sqllex.WithoutLiterals(sql), skipped)
 	}
 	if n := strings.IndexFunc(sql, func(r rune) bool { return r != '_' && (r|0x20 < 'a' || r|0x20 > 'z') }); n >= 0 {
 		sql = sql[:n]
@@ -150,7 +150,7 @@ func hasCopyFromStdin(sql string) bool {
 	if !strings.Contains(strings.ToLower(sql), "stdin") {
 		return false
 	}
-	for part := range strings.SplitSeq(pgbench.WithoutLiterals(sql), ";") {
+	for part := range strings.SplitSeq(sqllex.WithoutLiterals(sql), ";") {
 		if FirstWord(part) == "copy" {
 			words := strings.Fields(strings.ToLower(part))
 			for i, word := range words {

@@ -1,26 +1,33 @@
 package statementtimes
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
+)
 
 // Normalize returns a statement without comments, with single spaces, and with ? for each constant and parameter. A list of them becomes
 // one, so that IN lists of all lengths are the same statement. It takes a text in dollar quotes for SQL.
 func Normalize(sql string) string {
-	out := make([]byte, 0, len(sql))
-	for i := 0; i < len(sql); {
-		end, c := tokenEnd(sql, i), sql[i]
-		switch {
-		case c <= ' ' || strings.HasPrefix(sql[i:], "--") || strings.HasPrefix(sql[i:], "/*"):
+	return strings.TrimRight(string(appendNormalized(make([]byte, 0, len(sql)), sql)), " ;")
+}
+
+func appendNormalized(out []byte, sql string) []byte {
+	for kind, text := range sqllex.All(sql) {
+		switch tag := sqllex.DollarTag(text); {
+		case kind == sqllex.Space || kind == sqllex.Comment:
 			if n := len(out); n > 0 && out[n-1] != ' ' {
 				out = append(out, ' ')
 			}
-		case c == '\'' || isDigit(c) || c == '$' && end > i+1 && isDigit(sql[i+1]):
+		case tag != "":
+			out = append(appendNormalized(append(out, tag...), sqllex.Content(text)), tag...)
+		case kind == sqllex.String || kind == sqllex.Number || kind == sqllex.Parameter:
 			out = append(trimListItem(out), '?')
 		default:
-			out = append(out, sql[i:end]...)
+			out = append(out, text...)
 		}
-		i = end
 	}
-	return strings.TrimRight(string(out), " ;")
+	return out
 }
 
 // trimListItem removes a constant and a comma from the end of a normalized text.
@@ -31,36 +38,4 @@ func trimListItem(out []byte) []byte {
 		}
 	}
 	return out
-}
-
-// tokenEnd returns the end of the token or comment that begins at i.
-func tokenEnd(sql string, i int) int {
-	after := func(from int, closing string) int {
-		if n := strings.Index(sql[from:], closing); n >= 0 {
-			return from + n + len(closing)
-		}
-		return len(sql)
-	}
-	end := i + 1
-	switch c := sql[i]; {
-	case c == '\'' || c == '"':
-		for end = after(end, sql[i:i+1]); end < len(sql) && sql[end] == c; {
-			end = after(end+1, sql[i:i+1])
-		}
-	case strings.HasPrefix(sql[i:], "--"):
-		return after(i, "\n")
-	case strings.HasPrefix(sql[i:], "/*"):
-		return after(i+2, "*/")
-	case isWordByte(c):
-		for end < len(sql) && (isWordByte(sql[end]) || isDigit(c) && sql[end] == '.') {
-			end++
-		}
-	}
-	return end
-}
-
-func isDigit(c byte) bool { return c >= '0' && c <= '9' }
-
-func isWordByte(c byte) bool {
-	return isDigit(c) || c|0x20 >= 'a' && c|0x20 <= 'z' || c == '_' || c == '$' || c >= 0x80
 }

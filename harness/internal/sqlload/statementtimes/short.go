@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
 )
 
 // Short returns the text as one printable line of at most n characters. The statements of an ORM begin alike, so a text that is too long
@@ -44,10 +45,9 @@ type tokens []string
 // plainTokens omits comments, and the quotes of names in lower case.
 func plainTokens(sql string) (t tokens) {
 	sql = strings.TrimSuffix(strings.TrimSpace(sql), ";")
-	for i, space := 0, ""; i < len(sql); {
-		token := sql[i:tokenEnd(sql, i)]
-		i += len(token)
-		if token[0] <= ' ' || strings.HasPrefix(token, "--") || strings.HasPrefix(token, "/*") {
+	space := ""
+	for kind, token := range sqllex.All(sql) {
+		if kind == sqllex.Space || kind == sqllex.Comment {
 			if len(t) > 0 {
 				space = " "
 			}
@@ -71,7 +71,8 @@ func (t tokens) length() int { return utf8.RuneCountInString(strings.Join(t, "")
 
 func (t tokens) withoutQualifiers() (out tokens) {
 	for _, token := range t {
-		isName := token[0] == '"' || token == "*" || (isWordByte(token[0]) && !isDigit(token[0]))
+		kind, _ := sqllex.First(token)
+		isName := kind == sqllex.QuotedName || kind == sqllex.Word || token == "*"
 		if last := len(out) - 1; isName && last > 0 && out[last] == "." {
 			if out[last-1][0] == ' ' {
 				token = " " + token

@@ -18,7 +18,9 @@ func TestNormalize(t *testing.T) {
 		"select  a1\n from t2 where id = 17;":              "select a1 from t2 where id = ?",
 		"/* 7 */ select 'it''s -- 1', 1.5 -- end":          "select ?",
 		`select "a 1" from t where k in (1, 2,3) and x=$2`: `select "a 1" from t where k in (?) and x=?`,
-		"select 'open": "select ?",
+		`select /* /* */ ' */ E'\'', a`:                    "select ?, a",
+		"do $a$ f( 1, $$it's$$ ) $a$; select  2":           "do $a$ f( ?, $$it?$$ ) $a$; select ?",
+		"select 'open":                                     "select ?",
 	} {
 		require.Equal(t, want, Normalize(sql))
 	}

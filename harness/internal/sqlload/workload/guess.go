@@ -3,16 +3,15 @@ package workload
 import (
 	"regexp"
 	"strings"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
 )
 
 // Guess precedes a value of a generated statement that may not be the application's. It stays in the text that is traced.
 const Guess = "/*guess*/"
 
-var (
-	// guessList is the line in which 0.4.0 has named the guesses of a script.
-	guessList   = regexp.MustCompile(`(?m)^-- Guessed: .*`)
-	valueOrName = regexp.MustCompile(`'(?:[^']|'')*'|"[^"]*"|[\w.$]+`)
-)
+// guessList is the line in which 0.4.0 has named the guesses of a script.
+var guessList = regexp.MustCompile(`(?m)^-- Guessed: .*`)
 
 // markGuesses marks the guesses in a script of 0.4.0, whose last line is its statement.
 func markGuesses(script string) string {
@@ -21,10 +20,12 @@ func markGuesses(script string) string {
 		return script
 	}
 	last := strings.LastIndexByte(strings.TrimRight(script, " \n"), '\n') + 1
-	return script[:last] + valueOrName.ReplaceAllStringFunc(script[last:], func(value string) string {
-		if strings.Contains(list+",", " = "+value+",") {
-			return Guess + value
+	var marked strings.Builder
+	for kind, value := range sqllex.All(script[last:]) {
+		if kind != sqllex.Other && kind != sqllex.Space && strings.Contains(list+",", " = "+value+",") {
+			marked.WriteString(Guess)
 		}
-		return value
-	})
+		marked.WriteString(value)
+	}
+	return script[:last] + marked.String()
 }
