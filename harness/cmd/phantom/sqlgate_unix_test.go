@@ -112,6 +112,22 @@ func TestGateSeesBlockedRequests(t *testing.T) {
 	}
 }
 
+func TestGateBlamesTheStatementThatTookALock(t *testing.T) {
+	slowtest.Mark(t)
+	t.Parallel()
+	at := postgres.Need(t).Address()
+	mustRunSQL(t, gatedSchema+"create view recent as select id from orders", at)
+	script := scriptFile(t, "a.sql", "select id from recent where id = 1;\nselect pg_advisory_xact_lock_shared(1);")
+	change := scriptFile(t, "m.sql", `begin; create or replace view recent as select id, n from orders;
+		select pg_sleep(1); commit;
+		select pg_advisory_lock(1);
+		select pg_sleep(1);`)
+	out, errs, status := phantom(t, clitest.NoGo, "versus", script, at, "--change", change, "--budget=1ms", "-c=2", "--max-block=1h", "--fail-on=counters")
+	require.Equal(t, cli.StatusMissing, status, out+errs)
+	require.Regexp(t, `m.sql:1: create or replace .*\n.* for its AccessExclusiveLock on recent, while m.sql:2 ran`, out)
+	require.Regexp(t, `not judged m.sql:3: .*\n.* for its advisory lock, while m.sql:4 ran`, out)
+}
+
 func TestGateComparesServersAndScripts(t *testing.T) {
 	slowtest.Mark(t)
 	t.Parallel()

@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -28,6 +30,8 @@ type block struct {
 	worker   migration.Step
 	isQueued bool
 	sessions map[string]bool
+	// isUnexplained says that it is none of the locks under which the quiet run counts the work.
+	isUnexplained bool
 }
 
 // A loadedRun is a migration under the load.
@@ -64,14 +68,17 @@ type watchedSession struct {
 	lockSet
 	// current is the step that runs, worker the last one that is no BEGIN or COMMIT, and writer the last one that may have locked rows.
 	current, worker, writer migration.Step
+	// takenBy has the step during which each lock that it holds now was first seen, by the lock's target.
+	takenBy map[string]migration.Step
 }
 
 const (
 	sampleInterval = 5 * time.Millisecond
-	// locksQuery returns the migration's locks, and the requests that wait for it with their ages.
-	locksQuery = `select l.relation, l.mode, l.granted, l.pid = $1, l.locktype, l.pid, a.query, extract(epoch from clock_timestamp() - a.query_start)
+	// locksQuery returns the migration's locks, and the requests that wait for it with their ages. The last column is a lock's target.
+	locksQuery = `select l.relation, l.mode, l.granted, l.pid = $1, l.locktype, l.pid, a.query, extract(epoch from clock_timestamp() - a.query_start),
+		concat_ws(' ', l.locktype, l.relation, l.classid, l.objid, l.objsubid)
 		from pg_locks l left join pg_stat_activity a on a.pid = l.pid
-		where case when l.pid = $1 then l.locktype = 'relation' when not l.granted then $1 = any (pg_blocking_pids(l.pid)) else false end`
+		where case when l.pid = $1 then l.locktype in ('relation', 'advisory', 'object') when not l.granted then $1 = any (pg_blocking_pids(l.pid)) else false end`
 )
 
 // migrateUnderLoad runs the migration as it is written, while a copy gets a rate of transactions. With a queue, its step starts in that.
@@ -119,7 +126,8 @@ func (w *watcher) observe(ctx context.Context, conn *pgconn.PgConn, s migration.
 		return err
 	}
 	err := run()
-	if conn.TxStatus() == 'T' && !slices.Contains(rowWords, s.FirstWord) { // or the locks of a short step would count for the next
+	keepsLocks := conn.TxStatus() == 'T' || strings.Contains(strings.ToLower(s.Text), "advisory_lock")
+	if keepsLocks && !slices.Contains(rowWords, s.FirstWord) { // or the locks of a short step would count for the next
 		w.sample(ctx)
 	}
 	return err
@@ -142,6 +150,7 @@ func (w *watcher) begin(ctx context.Context, conn *pgconn.PgConn, s migration.St
 	session.current = s
 	if isIdle {
 		session.held = nil
+		maps.DeleteFunc(session.takenBy, func(target string, _ migration.Step) bool { return !strings.HasPrefix(target, "advisory") })
 	}
 	if !s.ControlsTransaction() {
 		session.worker = s
@@ -173,24 +182,43 @@ func (w *watcher) sampleSession(ctx context.Context, session *watchedSession) {
 	}
 	own := slices.DeleteFunc(slices.Clone(rows), func(r sqlrows.Row) bool { return r[3] != "t" })
 	session.update(own, session.current)
+	takenBy := map[string]migration.Step{}
+	for _, r := range own {
+		takenBy[r[8]] = cmp.Or(session.takenBy[r[8]], session.current)
+	}
+	session.takenBy = takenBy
 	for _, r := range rows {
 		if r[3] == "t" {
 			continue
 		}
-		l := heldLock{mode: rowLocks, step: session.writer}
-		if i := slices.IndexFunc(session.held, func(l heldLock) bool { return l.table == w.relations[r[0]].table }); i >= 0 && r[4] == "relation" {
-			l = session.held[i]
-		} else if r[4] == "relation" || r[4] == "advisory" {
-			l = heldLock{w.relations[r[0]].table, "a lock", session.current}
-		}
+		l, isExplained := session.blockerOf(r, own)
 		i := slices.IndexFunc(w.blocks, func(b *block) bool { return b.heldLock == l })
 		if i < 0 {
-			i, w.blocks = len(w.blocks), append(w.blocks, &block{heldLock: l, sessions: map[string]bool{}})
+			i, w.blocks = len(w.blocks), append(w.blocks, &block{heldLock: l, sessions: map[string]bool{}, isUnexplained: !isExplained})
 		}
 		b, age := w.blocks[i], time.Duration(r.Number(7)*float64(time.Second))
 		if b.sessions[r[5]] = true; age >= b.longest {
 			b.longest, b.request, b.worker = age, r[6], session.worker
-			b.isQueued = slices.ContainsFunc(own, func(mine sqlrows.Row) bool { return mine[0] == r[0] && mine[2] != "t" })
+			b.isQueued = slices.ContainsFunc(own, func(mine sqlrows.Row) bool { return mine[8] == r[8] && mine[2] != "t" })
 		}
 	}
+}
+
+// blockerOf returns the lock for which a request waits. Both it and the session's own locks are rows of locksQuery.
+func (s *watchedSession) blockerOf(request sqlrows.Row, own []sqlrows.Row) (l heldLock, isExplained bool) {
+	table, lockType, target := s.relations[request[0]].table, request[4], request[8]
+	switch lockType {
+	case "transactionid", "tuple", "spectoken":
+		return heldLock{mode: rowLocks, step: s.writer}, true
+	case "extend", "page": // these end within a statement, whatever the size of the table
+		return heldLock{table, "page lock", s.current}, true
+	}
+	if i := slices.IndexFunc(s.held, func(l heldLock) bool { return l.table == table }); i >= 0 {
+		return s.held[i], true
+	}
+	l = heldLock{table, lockType + " lock", cmp.Or(s.takenBy[target], s.current)}
+	if i := slices.IndexFunc(own, func(mine sqlrows.Row) bool { return mine[8] == target }); i >= 0 && table.Name != "" {
+		l.mode = own[i][1]
+	}
+	return l, false
 }

@@ -14,8 +14,9 @@ import (
 
 // A heldLock is a lock of a migration that other sessions can notice.
 type heldLock struct {
+	// table may also be a view or a sequence.
 	table trace.Relation
-	// mode is that of pg_locks, rowLocks or keyLocks.
+	// mode is that of pg_locks, rowLocks or keyLocks, or names a lock on something else.
 	mode string
 	// step has taken it.
 	step migration.Step
@@ -30,20 +31,23 @@ const (
 // blockingModes are those that block writes, the strongest first. Only that one blocks reads too.
 var blockingModes = []string{exclusiveLock, "ExclusiveLock", "ShareRowExclusiveLock", "ShareLock"}
 
-// A relation is a table, or an index under the name of its table, as it was before the migration.
+// A relation is one that can be locked, as it was before the migration. An index has the name of its table.
 type relation struct {
-	table   trace.Relation
-	file    string // changes with a rewrite
-	isIndex bool
+	table trace.Relation
+	file  string // changes with a rewrite
+	kind  string // its relkind
 }
 
-// readRelations returns the relations by their OIDs.
+// hasRows reports whether it stores rows, so that a new file means a rewrite.
+func (r relation) hasRows() bool { return r.kind == "r" || r.kind == "m" }
+
+// readRelations returns the user's relations by their OIDs.
 func readRelations(ctx context.Context, conn *pgconn.PgConn) (map[string]relation, error) {
-	rows, err := sqlrows.Query(ctx, conn, `select c.oid, n.nspname, t.relname, c.relfilenode, c.oid <> t.oid from pg_class c left join pg_index i on i.indexrelid = c.oid
-		join pg_class t on t.oid = coalesce(i.indrelid, c.oid) join pg_namespace n on n.oid = t.relnamespace where t.relkind in ('r', 'p', 'm') and n.nspname !~ '^pg_'`)
+	rows, err := sqlrows.Query(ctx, conn, `select c.oid, n.nspname, t.relname, c.relfilenode, c.relkind from pg_class c left join pg_index i on i.indexrelid = c.oid
+		join pg_class t on t.oid = coalesce(i.indrelid, c.oid) join pg_namespace n on n.oid = t.relnamespace where n.nspname !~ '^pg_'`)
 	all := map[string]relation{}
 	for _, r := range rows {
-		all[r[0]] = relation{trace.Relation{Schema: r[1], Name: r[2]}, r[3], r[4] == "t"}
+		all[r[0]] = relation{trace.Relation{Schema: r[1], Name: r[2]}, r[3], r[4]}
 	}
 	return all, err
 }

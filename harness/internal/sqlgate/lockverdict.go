@@ -162,6 +162,9 @@ func (g *gate) judgeLocks(run *loadedRun, queues []queue) *migrationReport {
 		}
 		j.add("%s waited up to %s for its %s%s, such as: %s", textfmt.Plural(len(b.sessions), "session"), formatDuration(b.longest), b.heldLock, meanwhile,
 			redact.SQL(b.request))
+		if b.isUnexplained {
+			j.leaveOpen("nothing counts the work under such a lock, so it may last much longer in production")
+		}
 	}
 	if failure, ok := errors.AsType[*migration.StepError](run.failure); ok {
 		reason := "it fails under the load: " + failure.Err.Error()
@@ -208,6 +211,9 @@ func (g *gate) judgeHazard(j *judgement, h hazard, hasBlocked bool) {
 	case rowLocks:
 		verbs = schemadiff.Updates | schemadiff.Deletes
 	}
+	if g.applied.isSequence[h.table] {
+		blocked = "nextval, and the inserts that call it"
+	}
 	worker, work := "it", fmt.Sprintf("reads or writes %s", formatRows(h.rows))
 	if h.worker != h.step {
 		worker = h.worker.Name()
@@ -225,11 +231,12 @@ func (g *gate) judgeHazard(j *judgement, h hazard, hasBlocked bool) {
 		work += " of " + h.worked.Name
 	}
 	reason := fmt.Sprintf("it holds %s while %s %s. That blocks %s", h.heldLock, worker, work, blocked)
-	otherUse := g.otherUse(h.table, verbs)
+	isNeeded := slices.ContainsFunc(g.statements, func(st *statement) bool { return g.needs(st, h.table, verbs) })
+	otherUse := g.otherNeed(h.table, verbs)
 	switch {
 	case g.staysSmall(h.worked) && h.rows < manyRows:
 		j.warn("%s, but only briefly if the table is as small in production", reason)
-	case hasBlocked || g.touches(h.table, verbs) || g.isSchemaOnly:
+	case hasBlocked || isNeeded || g.isSchemaOnly:
 		j.regress("%s, and lasts longer as the table grows", reason)
 		if remedy := h.remedy(); !slices.Contains(j.Reasons, remedy) {
 			j.add("%s", remedy)

@@ -3,7 +3,6 @@ package sqlgate
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,7 +17,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/trace"
 )
 
-// A longTransaction is one of the application, with a table that it locks.
+// A longTransaction is one of the application, with a relation that it locks.
 type longTransaction struct {
 	name   string
 	table  trace.Relation
@@ -31,7 +30,8 @@ type queue struct {
 	heldLock
 	behind longTransaction
 	// wait is how long the migration would stay in it.
-	wait time.Duration
+	wait       time.Duration
+	isSequence bool
 }
 
 // ownWaiting matches a step that limits its own waits.
@@ -45,8 +45,8 @@ func (g *gate) findQueues() (all []queue) {
 			rivals = slices.Clone(g.usage.open)
 		}
 		for _, st := range g.statements {
-			if g.reaches(st, l.table, schemadiff.Any) && st.isRegular {
-				rivals = append(rivals, longTransaction{"the transaction of " + st.Place, l.table, g.reaches(st, l.table, schemadiff.Writes), st.held})
+			if g.needs(st, l.table, schemadiff.Any) && st.isRegular {
+				rivals = append(rivals, longTransaction{"the transaction of " + st.Place, l.table, g.needs(st, l.table, schemadiff.Writes), st.held})
 			}
 		}
 		rivals = slices.DeleteFunc(rivals, func(t longTransaction) bool { return t.table != l.table || (l.mode != exclusiveLock && !t.writes) })
@@ -54,7 +54,7 @@ func (g *gate) findQueues() (all []queue) {
 			continue
 		}
 		longest := slices.MaxFunc(rivals, func(a, b longTransaction) int { return cmp.Compare(a.length, b.length) })
-		all = append(all, queue{l, longest, min(longest.length, cmp.Or(timeout, longest.length))})
+		all = append(all, queue{l, longest, min(longest.length, cmp.Or(timeout, longest.length)), g.applied.isSequence[l.table]})
 	}
 	slices.SortFunc(all, func(a, b queue) int {
 		return cmp.Or(cmp.Compare(b.wait, a.wait), g.applied.order[a.step]-g.applied.order[b.step], cmp.Compare(a.String(), b.String()))
@@ -68,15 +68,20 @@ const maxStandIn = 3 * time.Second
 // occupy takes the lock of the longest transaction in another session, and keeps it for that time. The application's own may be too
 // rare to be open at the right moment, and pg_stat_statements has none.
 func (q *queue) occupy(ctx context.Context, admin *pgconn.Config, running *sync.WaitGroup) {
-	mode, isHeld := "access share", make(chan struct{}, 2)
-	if q.behind.writes {
-		mode = "row exclusive"
+	quoted := func(text, quote string) string { return quote + strings.ReplaceAll(text, quote, quote+quote) + quote }
+	name := quoted(q.table.Schema, `"`) + "." + quoted(q.table.Name, `"`)
+	lock := "select from only " + name + " limit 0" // LOCK refuses sequences and materialized views
+	switch {
+	case q.behind.writes && q.isSequence:
+		lock = "select nextval(" + quoted(name, "'") + ")"
+	case q.behind.writes:
+		lock = "lock table only " + name + " in row exclusive mode"
 	}
-	quoted := func(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
+	isHeld := make(chan struct{}, 2)
 	running.Go(func() {
 		// It fails if an earlier step has renamed or locked the table. The verdict does not depend on it.
 		_ = sqladdress.With(ctx, admin, func(conn *pgconn.PgConn) error {
-			err := conn.Exec(ctx, fmt.Sprintf("begin; lock table only %s.%s in %s mode nowait", quoted(q.table.Schema), quoted(q.table.Name), mode)).Close()
+			err := conn.Exec(ctx, "begin; set local lock_timeout = 1; "+lock).Close()
 			isHeld <- struct{}{}
 			if err == nil {
 				pace.Sleep(ctx, min(q.behind.length, maxStandIn))

@@ -23,6 +23,7 @@ import (
 type quietRun struct {
 	// These describe the copy before the migration.
 	relations    map[string]relation
+	isSequence   map[trace.Relation]bool
 	rows         map[trace.Relation]float64
 	root         func(trace.Relation) trace.Relation
 	dependencies schemadiff.Dependencies
@@ -72,6 +73,10 @@ func (g *gate) migrateQuietly(ctx context.Context) (err error) {
 		return errors.Join(err, q.noteIndexes(ctx, conn, migration.Step{}))
 	}); err != nil {
 		return err
+	}
+	q.isSequence = map[trace.Relation]bool{}
+	for _, r := range q.relations {
+		q.isSequence[r.table] = r.kind == "S"
 	}
 	observe := q.observeText
 	if !g.source.IsPhantomDB {
@@ -186,7 +191,7 @@ func (q *quietRun) count(ctx context.Context, conn *pgconn.PgConn, session *quie
 	session.update(locks, s)
 	rewritten := map[trace.Relation]bool{}
 	for _, r := range locks {
-		if old, ok := q.relations[r[0]]; ok && r[2] != "" && r[2] != old.file && !old.isIndex {
+		if old, ok := q.relations[r[0]]; ok && r[2] != "" && r[2] != old.file && old.hasRows() {
 			old.file = r[2]
 			q.relations[r[0]], rewritten[q.root(old.table)] = old, true
 		}

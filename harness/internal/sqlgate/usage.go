@@ -44,7 +44,7 @@ const (
 	// A dump is left out: it may be that of another run of the gate.
 	openQuery = `select n.nspname, c.relname, l.mode = 'RowExclusiveLock', max(extract(epoch from clock_timestamp() - a.xact_start))
 		from pg_locks l join pg_stat_activity a on a.pid = l.pid and a.datid = l.database join pg_class c on c.oid = l.relation join pg_namespace n on n.oid = c.relnamespace
-		where a.datname = current_database() and a.backend_type = 'client backend' and l.granted and c.relkind in ('r', 'p', 'm')
+		where a.datname = current_database() and a.backend_type = 'client backend' and l.granted and c.relkind in ('r', 'p', 'm', 'v', 'S', 'f')
 		and a.application_name !~ '^(phantom (versus|tune)|pg_dump)' group by 1, 2, 3`
 )
 

@@ -179,6 +179,21 @@ func (c Catalog) Has(kind Kind, table trace.Relation, name string) bool {
 // HasRelation reports whether a table or a view exists.
 func (c Catalog) HasRelation(r trace.Relation) bool { return c.Has(Table, r, "") || c.Has(View, r, "") }
 
+// ColumnsFilledBy returns the defaults and identities that take their values from a sequence, in the order of their names.
+func (c Catalog) ColumnsFilledBy(sequence trace.Relation) (columns []ID) {
+	for id, definition := range c {
+		if id.Kind != Default {
+			continue
+		}
+		isIdentity := !strings.HasPrefix(definition, " ") && id.Table.Schema == sequence.Schema && c.Has(Sequence, id.Table, sequence.Name)
+		if isIdentity || (strings.Contains(definition, "nextval(") && ReachOfText(definition).Does(Any, sequence.Name)) {
+			columns = append(columns, id)
+		}
+	}
+	slices.SortFunc(columns, func(a, b ID) int { return strings.Compare(a.String(), b.String()) })
+	return columns
+}
+
 // ValuesLeft returns how many values a sequence can still give out, 0 if that is hidden.
 func (c Catalog) ValuesLeft(sequence ID) float64 {
 	sequence.Detail = position
