@@ -58,8 +58,9 @@ inputs:
   workload:
     description: With database, the scripts or the workload, such as load/order.sql@9 load/report.sql@1. By default the statements of pg_stat_statements.
   single-transaction:
-    description: With database, "true" runs each file that is for psql in one transaction.
-    default: 'false'
+    description: >-
+      With database, "true" runs each file of no known tool in one transaction, and "false" each statement. By default numbered files
+      are judged both ways.
   base:
     description: Revision to compare with. By default the base of the pull request, and for a push the previous head of the branch.
   working-directory:

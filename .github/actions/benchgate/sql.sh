@@ -19,7 +19,7 @@ if [[ -n $BENCHGATE_MIGRATE && (${#paths[@]} -eq 0 || -s $work/diff) ]]; then
 	if [ "$BENCHGATE_MIGRATE_UNCONFINED" = true ]; then args+=(--migrate-unconfined); fi
 elif [ -s "$work/diff" ]; then
 	args+=(--git-diff="$work/diff") is_changed=yes
-	if [ "$BENCHGATE_SINGLE_TRANSACTION" = true ]; then args+=(--single-transaction); fi
+	if [ -n "$BENCHGATE_SINGLE_TRANSACTION" ]; then args+=(--single-transaction="$BENCHGATE_SINGLE_TRANSACTION"); fi
 fi
 add_lines --clone "$BENCHGATE_CLONES"
 export -n BENCHGATE_DATABASE BENCHGATE_CLONES # the command of migrate must not inherit them

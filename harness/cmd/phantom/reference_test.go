@@ -42,6 +42,7 @@ over the '--config' file.
 |---|---|
 | 'PGUSER', 'PGPASSWORD', 'PGHOSTADDR' and the other variables of libpq | defaults for SQL addresses |
 | 'PGDATABASE', 'PGBENCH_RANDOM_SEED' | defaults for 'load --pgbench', as for pgbench |
+| 'FLYWAY_POSTGRESQL_TRANSACTIONAL_LOCK' | tells 'versus' how [Flyway holds its lock](../benchmarking/migration-files.md#flyway) |
 | 'GOMEMLIMIT' | replaces the limit that 'serve' derives from '--memory' for the Go runtime |
 | 'GOMAXPROCS' | replaces the number of threads on which 'serve' runs Go code: one more than the CPUs, or its CPU quota |
 | 'GOGC' | replaces the higher value of 'serve' for a small heap, and the lower one with which large results files are compared |

@@ -128,6 +128,35 @@ func TestGateBlamesTheStatementThatTookALock(t *testing.T) {
 	require.Regexp(t, `not judged m.sql:3: .*\n.* for its advisory lock, while m.sql:4 ran`, out)
 }
 
+// The tables are small, so that no load runs.
+func TestGateFollowsTheToolOfTheFiles(t *testing.T) {
+	slowtest.Mark(t)
+	t.Parallel()
+	at := postgres.Need(t).Address()
+	mustRunSQL(t, "create table orders (id int primary key, n int); create type mood as enum ('a')", at)
+	const copying = "alter table orders add note text;\ncreate table totals as select sum(n) from orders;"
+	for _, c := range []struct {
+		name, sql, flag string
+		status          int
+		want            string
+	}{
+		{"1_a.sql", copying, "", cli.StatusMissing, `(?s)not judged 1_a.sql:1.*if each file is one transaction.*ran as with psql`},
+		{"1_a.sql", copying, "--single-transaction", cli.StatusMiss, "a transaction for each migration"},
+		{"1_a.sql", copying, "--single-transaction=false", cli.StatusOK, "a transaction for each statement"},
+		{"1_a.sql", "alter table orders add a int;\nalter table orders add b int;", "", cli.StatusOK, "also ran"},
+		{"1_a.sql", "create index on orders (n);\nalter table orders add b int;", "", cli.StatusMiss, "also ran"},
+		{"1_a.sql", "alter type mood add value 'b';\nselect 'b'::mood;", "", cli.StatusMissing, "it fails if each file is one transaction"},
+		{"V1__a.sql", "create index on orders (n);", "", cli.StatusMiss, "may fix it: CONCURRENTLY.*transactional.lock=false"},
+		{"V1__a.sql", "create index concurrently on orders (n);", "", cli.StatusMissing, "waits for ever.*transactional.lock=false"},
+		{"V1__a.sql", "reindex index concurrently orders_pkey;", "", cli.StatusBadInput, "executeInTransaction=false.*transactional.lock=false.*25001"},
+	} {
+		args := []string{"versus", scriptFile(t, "a.sql", "select n from orders where id = 1;"), at, "--change", scriptFile(t, c.name, c.sql)}
+		out, errs, status := phantom(t, clitest.NoGo, append(args, strings.Fields(c.flag)...)...)
+		require.Equal(t, c.status, status, out+errs)
+		require.Regexp(t, c.want, out+errs)
+	}
+}
+
 func TestGateComparesServersAndScripts(t *testing.T) {
 	slowtest.Mark(t)
 	t.Parallel()

@@ -152,7 +152,7 @@ func (c gateCase) judge(t *testing.T, address string, original dbcopy.Copy) *rep
 	require.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "m.sql")
 	require.NoError(t, os.WriteFile(file, []byte(c.parts["change"]), 0o600))
-	o.migration, err = migration.Read([]string{file}, false)
+	o.migration, err = migration.Read([]string{file}, migration.Unstated)
 	require.NoError(t, err)
 	g := &gate{options: o, before: &side{trials: o.Trials, copied: original, config: original.Config()}, after: &side{trials: o.Trials}, report: &report{}}
 	g.source, err = dbcopy.Inspect(ctx, address+" dbname="+original.Config().Database, "test")

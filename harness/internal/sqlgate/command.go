@@ -29,7 +29,7 @@ type options struct {
 	clones                          []string
 	diffPath                        string
 	showsErrors                     bool
-	isOneTransaction                bool
+	transactions                    migration.Transactions
 	threshold                       float64
 	maxBlock, budget                time.Duration
 	failOn, savedAs                 string
@@ -38,6 +38,7 @@ type options struct {
 
 	// These follow from the others.
 	migration migration.Migration // nil without one
+	files     migration.Files     // zero unless the migration is in files
 	after     *sqlload.Trials     // the same as Trials without --after
 	redactor  *redact.Redactor
 }
@@ -57,7 +58,17 @@ func (o *options) DefineFlags(fs *flag.FlagSet) {
 	fs.StringVar(&o.diffPath, "git-diff", "", "`file` with the output of git diff --name-status, whose new migrations are judged as with --change")
 	fs.Func("clone", "`address` of a clone that you have marked as disposable, to use instead of a copy; at least two", add(&o.clones))
 	fs.Func("after", "`script` or workload that the second side runs instead; several may be given", add(&o.afterArgs))
-	fs.BoolVar(&o.isOneTransaction, "single-transaction", false, "run each file of --change that is for psql in one transaction, as many migration tools do")
+	fs.BoolFunc("single-transaction", "run each file of no known tool in one transaction, or with =false each statement; by default numbered files run both ways", func(text string) error {
+		isOne, err := strconv.ParseBool(text)
+		if err != nil {
+			return errors.New("expected true or false")
+		}
+		o.transactions = migration.PerStatement
+		if isOne {
+			o.transactions = migration.PerFile
+		}
+		return nil
+	})
 	fs.Func("threshold", "`percentage` from which a slower statement is a regression (default 30%)", func(text string) (err error) {
 		percent, err := strconv.ParseFloat(strings.TrimSpace(strings.TrimSuffix(text, "%")), 64)
 		if o.threshold = percent / 100; err != nil || !(percent >= 1 && percent <= 1e6) {
@@ -100,10 +111,10 @@ func (o *options) prepare() (err error) {
 	if o.maxBlock <= 0 || o.budget <= 0 {
 		errs = append(errs, errors.New("--max-block and --budget: expected durations above 0"))
 	}
-	steps, errFiles := o.readMigrationFiles()
+	files, errFiles := o.readMigrationFiles()
 	errs = append(errs, errFiles)
-	if len(steps) > 0 {
-		o.migration = steps
+	if files != nil && len(files.Steps) > 0 {
+		o.files, o.migration = *files, files
 	}
 	if o.after = o.Trials; len(o.afterArgs) > 0 {
 		o.after, err = o.Trials.With(o.afterArgs, len(o.Servers) == 1)
@@ -115,12 +126,12 @@ func (o *options) prepare() (err error) {
 	return errors.Join(append(errs, err, wholefile.CheckOutputs(append(o.changeArgs, o.afterArgs...), outputs...))...)
 }
 
-func (o *options) readMigrationFiles() (migration.Steps, error) {
+func (o *options) readMigrationFiles() (*migration.Files, error) {
 	switch {
 	case len(o.changeArgs) > 0 && o.diffPath != "":
 		return nil, errors.New("--change and --git-diff: expected one of them")
 	case len(o.changeArgs) > 0:
-		return migration.Read(o.changeArgs, o.isOneTransaction)
+		return migration.Read(o.changeArgs, o.transactions)
 	case o.diffPath == "":
 		return nil, nil
 	}
@@ -128,7 +139,7 @@ func (o *options) readMigrationFiles() (migration.Steps, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--git-diff: %w", err)
 	}
-	return migration.ReadDiff(diff, o.isOneTransaction)
+	return migration.ReadDiff(diff, o.transactions)
 }
 
 // showNoMigration reports a diff that has nothing to judge.

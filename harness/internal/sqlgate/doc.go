@@ -8,7 +8,7 @@
 //   - The objects that a migration changes. demand.go says which statements can show the effects of each, and coverage.go whether these have
 //     run. usage.go knows what else the application uses, values.go what they compute, and definitions.go the harm that needs no run.
 //   - Its locks. quietrun.go counts the work under each, queue.go finds the transactions before them, blocking.go runs the migration
-//     under the load, and lockverdict.go judges.
+//     under the load, lockneeds.go knows who needs each, and lockverdict.go judges. conventions.go judges what depends on the tool.
 //
 // # Promises
 //

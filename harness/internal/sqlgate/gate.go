@@ -61,6 +61,9 @@ func judge(ctx context.Context, c *cli.Console, o *options) (_ *report, err erro
 	began := time.Now()
 	g := &gate{options: o, before: &side{name: "before", trials: o.Trials}, after: &side{name: "after", trials: o.after}, report: &report{}}
 	defer g.close(cli.UntilSecondInterrupt(ctx), c)
+	for _, sentence := range o.files.Conventions() {
+		g.report.note("%s", sentence)
+	}
 	if len(o.Servers) == 2 {
 		err = g.openServers(ctx, c)
 	} else {
@@ -80,6 +83,11 @@ func judge(ctx context.Context, c *cli.Console, o *options) (_ *report, err erro
 	if o.migration != nil {
 		g.report.Changes = g.judgeChanges()
 		if err := g.judgeMigration(ctx); err != nil {
+			return g.report, err
+		}
+	}
+	if o.files.OtherWay != nil {
+		if err := g.judgeOtherWay(ctx); err != nil {
 			return g.report, err
 		}
 	}

@@ -25,8 +25,8 @@ type hazard struct {
 	isRewrite bool
 }
 
-// remedy names the usual way to the same result without it.
-func (h hazard) remedy() string {
+// remedy names the usual way to the same result without it. concurrentlyNeeds follows the advice to build an index so.
+func (h hazard) remedy(concurrentlyNeeds string) string {
 	switch word := h.worker.FirstWord; {
 	case h.mode == rowLocks || h.mode == keyLocks:
 		return "may fix it: change the rows in batches, each in its own transaction"
@@ -34,10 +34,12 @@ func (h hazard) remedy() string {
 		return "may fix it: fill a new column or table in batches, and switch to that"
 	case h.worker != h.step:
 		return "may fix it: commit between the two statements"
-	case word == "create" || word == "reindex" || word == "refresh":
-		return "may fix it: CONCURRENTLY, outside of a transaction"
+	case word == "refresh":
+		return "may fix it: CONCURRENTLY"
+	case word == "create" || word == "reindex":
+		return "may fix it: CONCURRENTLY, outside of a transaction" + concurrentlyNeeds
 	}
-	return "may fix it: a NOT VALID constraint that a later transaction validates, or for a key, an index that is built CONCURRENTLY"
+	return "may fix it: a NOT VALID constraint that a later transaction validates, or for a key, an index that is built CONCURRENTLY" + concurrentlyNeeds
 }
 
 // workByTable notes the writes of a step, and returns its work by the old names of the tables, with their partitions.

@@ -141,6 +141,7 @@ func (g *gate) judgeLocks(run *loadedRun, queues []queue) *migrationReport {
 		g.judgeHazard(of(h.step), h, slices.ContainsFunc(run.blocks, func(b *block) bool { return b.heldLock == h.heldLock }))
 	}
 	g.judgeIndexGaps(of)
+	g.judgeFlywayLock(of)
 	for _, s := range g.applied.unseen {
 		of(s).leaveOpen("it commits by itself, which hides what it reads under its locks: run its ALTER statements outside of it")
 	}
@@ -238,7 +239,7 @@ func (g *gate) judgeHazard(j *judgement, h hazard, hasBlocked bool) {
 		j.warn("%s, but only briefly if the table is as small in production", reason)
 	case hasBlocked || isNeeded || g.isSchemaOnly:
 		j.regress("%s, and lasts longer as the table grows", reason)
-		if remedy := h.remedy(); !slices.Contains(j.Reasons, remedy) {
+		if remedy := h.remedy(g.concurrentlyNeeds()); !slices.Contains(j.Reasons, remedy) {
 			j.add("%s", remedy)
 		}
 	case otherUse != "":

@@ -40,7 +40,7 @@ func (o *options) prepareCommand(c *cli.Console, withheld []string) (err error) 
 		return errors.New("--migrate-env, --migrate-allow and --migrate-unconfined: expected --migrate with them")
 	case o.migrate.line == "":
 		return nil
-	case len(o.changeArgs) > 0 || o.diffPath != "" || o.isOneTransaction:
+	case len(o.changeArgs) > 0 || o.diffPath != "" || o.transactions == migration.PerFile:
 		return errors.New("--migrate runs the whole migration: expected no --change, --git-diff or --single-transaction")
 	}
 	command := &migration.Command{

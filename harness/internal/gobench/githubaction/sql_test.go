@@ -54,6 +54,8 @@ func TestActionHandsOverMigrations(t *testing.T) {
 		{map[string]string{"migrations": "db", "migrate": "rake $X", "migrate-env": "A\nB=c d"}, 0, "<--migrate=rake $X>\n<--migrate-env=A>\n<--migrate-env=B=c d>", "--git-diff"},
 		{map[string]string{"migrate": "rake", "migrate-allow": "443\n/run/a b"}, 0, "<--migrate-allow=443>\n<--migrate-allow=/run/a b>", "unconfined"},
 		{map[string]string{"migrate": "rake", "migrate-unconfined": "true"}, 0, "<--migrate-unconfined>", "--migrate-allow"},
+		{map[string]string{"migrations": "db"}, 0, "<--git-diff", "--single-transaction"},
+		{map[string]string{"migrations": "db", "single-transaction": "false"}, 0, "<--single-transaction=false>", "--migrate"},
 		{map[string]string{"migrate": "rake"}, 0, "<--migrate=rake>", "inherited <unused>"},
 		{map[string]string{"migrations": "go.mod", "migrate": "rake"}, 0, "no new migration", "<versus>"},
 	} {

@@ -33,7 +33,7 @@ func refuseFile(place, format string, args ...any) error {
 }
 
 // Read returns the way up of files and directories, as their tool runs it. Files for the way down run only if no others are named.
-func Read(paths []string, isOneTransaction bool) (Steps, error) {
+func Read(paths []string, choice Transactions) (*Files, error) {
 	var files []*file
 	for _, arg := range paths {
 		names, group, err := filesBelow(arg)
@@ -57,15 +57,15 @@ func Read(paths []string, isOneTransaction bool) (Steps, error) {
 	if up := slices.DeleteFunc(slices.Clone(files), func(f *file) bool { return f.isDown }); len(up) > 0 {
 		files = up
 	}
-	steps, err := stepsOfFiles(files, isOneTransaction)
-	if err == nil && len(steps) == 0 {
+	m, err := filesOf(files, choice)
+	if err == nil && len(m.Steps) == 0 {
 		err = fmt.Errorf("--change %s: it has no statement", strings.Join(paths, ", "))
 	}
-	return steps, err
+	return m, err
 }
 
 // ReadDiff returns the way up of the files in the output of git diff --name-status. It returns no steps if none is a migration.
-func ReadDiff(diff string, isOneTransaction bool) (Steps, error) {
+func ReadDiff(diff string, choice Transactions) (*Files, error) {
 	var files []*file
 	for line := range strings.Lines(diff) {
 		fields := strings.Split(strings.TrimRight(line, "\r\n"), "\t")
@@ -92,7 +92,7 @@ func ReadDiff(diff string, isOneTransaction bool) (Steps, error) {
 		}
 	}
 	slices.SortFunc(files, func(a, b *file) int { return compareNumbered(a.path, b.path) })
-	return stepsOfFiles(files, isOneTransaction)
+	return filesOf(files, choice)
 }
 
 // filesBelow returns the files of a directory in the order of their numbers, or else the argument itself without a group.
@@ -162,6 +162,9 @@ func openFile(name, group string) (*file, error) {
 
 func (f *file) isNumbered() bool { return pattern(`\A\d`).matches(migrationName(f.absolute)) }
 
+// hasVersion also accepts a V before the number.
+func (f *file) hasVersion() bool { return pattern(`\A[Vv]?\d`).matches(migrationName(f.absolute)) }
+
 // recognize finds the first tool that claims the file.
 func (f *file) recognize() error {
 	for _, t := range tools {
@@ -219,7 +222,7 @@ func resolveTools(files []*file) error {
 		}
 	}
 	for _, f := range files {
-		if f.group == "" || f.sortKey != "" || pattern(`\AV?\d`).matches(migrationName(f.absolute)) {
+		if f.group == "" || f.sortKey != "" || f.hasVersion() {
 			continue
 		}
 		if i := slices.IndexFunc(files, func(other *file) bool { return other.group == f.group && other.tool != f.tool }); i >= 0 {
@@ -229,10 +232,10 @@ func resolveTools(files []*file) error {
 	return nil
 }
 
-// stepsOfFiles returns the statements of files. Consecutive files of one tool and root are one run of that tool, in its order.
-func stepsOfFiles(files []*file, isOneTransaction bool) (all Steps, err error) {
+// addFiles adds the statements of files. Consecutive files of one tool and root are one run of that tool, in its order.
+func (m *Files) addFiles(files []*file, choice Transactions) error {
 	if err := resolveTools(files); err != nil {
-		return nil, err
+		return err
 	}
 	var errs []error
 	for rest := files; len(rest) > 0; {
@@ -248,18 +251,18 @@ func stepsOfFiles(files []*file, isOneTransaction bool) (all Steps, err error) {
 		var steps Steps
 		for i, f := range run {
 			if i > 0 && f.tool.order == byVersion && f.sortKey == run[i-1].sortKey {
-				return nil, refuseFile(f.path, "%s has the same version", run[i-1].path)
+				return refuseFile(f.path, "%s has the same version", run[i-1].path)
 			}
-			more, err := f.steps(f.distinctPath(files), isOneTransaction)
+			more, err := m.stepsOf(f, f.distinctPath(files), choice)
 			steps = append(steps, more...)
 			errs = append(errs, err)
 		}
 		if run[0].tool.scope == perRun {
 			steps = steps.inTransaction(false)
 		}
-		all = append(all, steps...)
+		m.Steps = append(m.Steps, steps...)
 	}
-	return all, errors.Join(errs...)
+	return errors.Join(errs...)
 }
 
 // distinctPath returns the path, so that its places have as many directories as tell it from the other files.

@@ -48,8 +48,8 @@ func (f *file) sectionsUp() (all []section, err error) {
 	return all, nil
 }
 
-// steps returns the way up of a file, with the transactions that its tool adds within it. name is the File of the steps.
-func (f *file) steps(name string, isOneTransaction bool) (all Steps, err error) {
+// stepsOf returns the way up of a file, with the transactions that its tool adds within it. name is the File of the steps.
+func (m *Files) stepsOf(f *file, name string, choice Transactions) (all Steps, err error) {
 	t := f.tool
 	settings, _ := t.settings.read(f.path)
 	for _, text := range []string{f.text, settings} {
@@ -66,23 +66,30 @@ func (f *file) steps(name string, isOneTransaction bool) (all Steps, err error) 
 		return nil, err
 	}
 	isOptedOut := t.fileOptOut.matches(f.text) || t.fileOptOut.matches(settings)
-	needsNone := func(s Step) bool { return nonTransactional.matches(statementtimes.Normalize(s.Text)) }
+	hasFlywayLock := f.hasFlywayLock()
+	m.HasFlywayLock = m.HasFlywayLock || hasFlywayLock
 	for _, s := range sections {
 		steps, err := s.statements(name)
 		if err != nil {
 			return nil, err
 		}
-		scope := t.scope
+		scope, detected := t.scope, len(steps.matching(t.detects))
+		mayBeOneTransaction := t == psql && f.hasVersion() && len(steps) > 1 && len(steps.matching(nonTransactional)) == 0
+		isOneTransaction := choice == PerFile || (choice == perFileIfPossible && mayBeOneTransaction)
 		switch {
 		case isOptedOut || t.optOut.matches(s.sql):
 			scope = t.optedOut
-		case t.detects && slices.ContainsFunc(steps, needsNone):
-			if t.refusesMixed && slices.ContainsFunc(steps, func(s Step) bool { return !needsNone(s) }) {
+		case detected > 0:
+			if t.refusesMixed && detected < len(steps) {
 				return nil, refuseFile(f.path, "only some of its statements cannot run in a transaction, which %s refuses by default", t.name)
 			}
 			scope = perStatement
 		case isOneTransaction && scope == perStatement && !slices.ContainsFunc(steps, Step.ControlsTransaction):
 			scope = perSection
+		}
+		m.noteConvention(t, scope, strings.TrimSuffix(statementtimes.Key{Script: name}.Place(), ":0"))
+		if hasFlywayLock {
+			m.Hanging = append(m.Hanging, steps.matching(awaitsSnapshots)...)
 		}
 		if scope == perSection || (scope == perQuery && len(steps) > 1) {
 			steps = steps.inTransaction(t.reopens || scope == perQuery)
@@ -90,6 +97,11 @@ func (f *file) steps(name string, isOneTransaction bool) (all Steps, err error) 
 		all = append(all, steps...)
 	}
 	return all, nil
+}
+
+// matching returns the steps whose normalized text matches.
+func (steps Steps) matching(p pattern) Steps {
+	return slices.DeleteFunc(slices.Clone(steps), func(s Step) bool { return p == "" || !p.matches(statementtimes.Normalize(s.Text)) })
 }
 
 // quietCommand matches the commands of psql that do not affect the database.

@@ -52,8 +52,9 @@ type tool struct {
 	scope, optedOut    scope
 	optOut, fileOptOut pattern
 	settings           sidecar
-	// detects says that the tool itself opts out for a statement that needs it. With refusesMixed, all others must need it too.
-	detects, refusesMixed bool
+	// detects matches the normalized statements for which the tool itself opts out. With refusesMixed, all others must match too.
+	detects      pattern
+	refusesMixed bool
 	// reopens says that a transaction follows a COMMIT in the file, as with JDBC.
 	reopens bool
 
@@ -95,18 +96,15 @@ var tools = []*tool{
 		name: "Drizzle", marker: drizzleSeparator, project: sidecar{path: "snapshot.json"}, isMarkerOptional: true, // without a journal
 		separator: drizzleSeparator, order: byName, scope: perRun,
 	},
-	{
-		name: "Flyway", path: `/([VUB]\d[\d._]*|R)__[^/]*$`, skipped: `/[UB][^/]*$`, repeatable: `/R[^/]*$`, order: byVersion,
-		scope: perSection, reopens: true, detects: true, refusesMixed: true,
-		settings: sidecar{path: "*.conf"}, fileOptOut: `^\s*executeInTransaction\s*=\s*false`, configured: `\$\{[\w.:-]+\}|^shouldExecute`,
-	},
+	{name: "Supabase", path: `/supabase/migrations/\d+_[^/]*\.sql$`, project: sidecar{"../config.toml", "project_id"}, order: byName, scope: perQuery},
+	flyway,
 	{name: "golang-migrate", path: `\.(up|down)\.sql$`, order: byNumber, scope: perQuery},
 	{
 		name: "Diesel", path: `/\d[\d-]*_[^/]*/(up|down)\.sql$`, order: byName, scope: perSection,
 		settings: sidecar{path: "metadata.toml"}, fileOptOut: `^\s*run_in_transaction\s*=\s*false`, optedOut: perQuery,
 	},
 	// Newer versions of Prisma split a file. One query holds its locks longer, so that counts unless only a split file can run.
-	{name: "Prisma", path: `/\d+_[^/]*/migration\.sql$`, project: sidecar{path: "../migration_lock.toml"}, order: byName, scope: perQuery, detects: true},
+	{name: "Prisma", path: `/\d+_[^/]*/migration\.sql$`, project: sidecar{path: "../migration_lock.toml"}, order: byName, scope: perQuery, detects: nonTransactional},
 	{
 		name: "Atlas", marker: `^-- atlas:`, project: sidecar{path: "atlas.sum"}, isMarkerOptional: true,
 		order: byName, scope: perSection, fileOptOut: `^-- atlas:txmode none`, configured: `^-- atlas:(delimiter|checkpoint|txtar)`,
@@ -136,8 +134,8 @@ const (
 	unknownDownMarker pattern = `(?i)^[ \t]*(--|/\*)[^\w\n]*([+@]\w+ +|\w+: *|migrat\w+ +)?(downs?|downgrade|undo|rollback|revert)` +
 		`( +(migration|script|section|sql))?( *\(.*\))?[^\w\n;]*$`
 
-	// nonTransactional matches the normalized statements for which Flyway opts out.
-	nonTransactional pattern = `(?i)\A(vacuum|discard all|alter system|reindex( verbose)? (schema|database|system)|reindex.* concurrently|` +
+	// nonTransactional matches the normalized statements that cannot run in a transaction.
+	nonTransactional pattern = `(?i)\A(vacuum|discard all|alter system|reindex( verbose)? (schema|database|system)|(reindex|alter table.* detach).*[ (]concurrently|` +
 		`(create|drop) (database|tablespace|subscription|(unique )?index concurrently))\b`
 )
 
