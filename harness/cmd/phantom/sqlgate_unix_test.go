@@ -157,6 +157,18 @@ func TestGateFollowsTheToolOfTheFiles(t *testing.T) {
 	}
 }
 
+// Sqitch keeps a transaction open while psql runs a script.
+func TestGateLeavesNoSnapshotInTheSessionOfATool(t *testing.T) {
+	slowtest.Mark(t)
+	t.Parallel()
+	at := postgres.Need(t).Address()
+	mustRunSQL(t, "create table orders (n int); create table changes (n int)", at)
+	const tool = `psql {url} -Xc begin -c 'lock changes' -c '\! psql {url} -Xc "set lock_timeout = 20000" -c "create index concurrently on orders (n)"' -c commit`
+	out, errs, status := phantom(t, clitest.NoGo, "versus", scriptFile(t, "a.sql", "select n from orders;"), at, "--migrate", tool, "--migrate-unconfined")
+	require.Equal(t, cli.StatusOK, status, out+errs)
+	require.Contains(t, out, "index:orders.orders_n_idx (added)")
+}
+
 func TestGateComparesServersAndScripts(t *testing.T) {
 	slowtest.Mark(t)
 	t.Parallel()

@@ -186,6 +186,11 @@ func (q *quietRun) count(ctx context.Context, conn *pgconn.PgConn, session *quie
 	}
 	work := session.counters.Since(before)
 	span, err := q.spanOf(ctx, conn, session, s, work)
+	if err == nil {
+		// The portal of our last query keeps its snapshot until a simple query replaces it. CREATE INDEX CONCURRENTLY in another
+		// session of the tool would wait for that for ever.
+		err = conn.Exec(ctx, "select").Close()
+	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	session.update(locks, s)
