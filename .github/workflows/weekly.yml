@@ -125,6 +125,24 @@ jobs:
           if-no-files-found: error
           retention-days: 90
 
+  # The SQL gate must run migration files as their tools do.
+  migrators:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - run: .ci/sql/migrators
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        if: always()
+        with:
+          name: migrators
+          path: _artifacts/migrators
+          if-no-files-found: error
+          retention-days: 90
+
   # The test suites of Django, SQLAlchemy and pgx. The first two come from Debian's source packages.
   suites:
     runs-on: ubuntu-24.04
@@ -320,7 +338,7 @@ jobs:
       - run: .ci/rehearse
 
   notify:
-    needs: [stress, soak, leaks, size, mutate, programs, suites, versus, pgbench, timezones, answers, undo, hosts, planted, upgrades, readme, rehearse]
+    needs: [stress, soak, leaks, size, mutate, programs, migrators, suites, versus, pgbench, timezones, answers, undo, hosts, planted, upgrades, readme, rehearse]
     if: ${{ !cancelled() }}
     runs-on: ubuntu-24.04
     timeout-minutes: 10

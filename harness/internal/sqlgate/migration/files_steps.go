@@ -91,17 +91,33 @@ func (m *Files) stepsOf(f *file, name string, choice Transactions) (all Steps, e
 		if hasFlywayLock {
 			m.Hanging = append(m.Hanging, steps.matching(awaitsSnapshots)...)
 		}
-		if scope == perSection || (scope == perQuery && len(steps) > 1) {
-			steps = steps.inTransaction(t.reopens || scope == perQuery)
+		for _, part := range steps.splitAround(t.sendsAlone) {
+			if scope == perSection || (scope == perQuery && len(part) > 1) {
+				part = part.inTransaction(t.reopens || scope == perQuery)
+			}
+			all = append(all, part...)
 		}
-		all = append(all, steps...)
 	}
 	return all, nil
 }
 
-// matching returns the steps whose normalized text matches.
+// matches reports whether its normalized text does.
+func (s Step) matches(p pattern) bool { return p != "" && p.matches(statementtimes.Normalize(s.Text)) }
+
+// splitAround returns each step that matches by itself, and the runs of steps between them.
+func (steps Steps) splitAround(p pattern) (parts []Steps) {
+	from := 0
+	for i, s := range steps {
+		if s.matches(p) {
+			parts = append(parts, steps[from:i], steps[i:i+1])
+			from = i + 1
+		}
+	}
+	return append(parts, steps[from:])
+}
+
 func (steps Steps) matching(p pattern) Steps {
-	return slices.DeleteFunc(slices.Clone(steps), func(s Step) bool { return p == "" || !p.matches(statementtimes.Normalize(s.Text)) })
+	return slices.DeleteFunc(slices.Clone(steps), func(s Step) bool { return !s.matches(p) })
 }
 
 // quietCommand matches the commands of psql that do not affect the database.

@@ -73,7 +73,7 @@ func TestFilesRunAsTheirToolRunsThem(t *testing.T) {
 		"SQLx":               {tree{"Cargo.toml": "sqlx = 1", "migrations/1_a.sql": "a;", "migrations/2_b.sql": "-- no-transaction\nb;"}, "[ a ] b"},
 		"Liquibase":          {tree{"m.sql": "--liquibase formatted sql\n--changeset me:1\na\n--rollback x;\n--changeset me:2 runInTransaction:false\nb; c;"}, "[ a\n--rollback x ] b c"},
 		"Drizzle":            {tree{"meta/_journal.json": `[{"tag": "1_z"}, {"tag": "1_a"}]`, "meta/1_snapshot.json": "x", "1_z.sql": "a--> statement-breakpoint\nb;", "1_a.sql": "c;"}, "[ a b c ]"},
-		"Supabase":           {tree{"supabase/migrations/2_b.sql": "c;", "supabase/migrations/10_a.sql": "a; b;"}, "[ a b ] c"},
+		"Supabase":           {tree{"supabase/migrations/2_b.sql": "c; d; vacuum; e; f;", "supabase/migrations/10_a.sql": "a; b;"}, "[ a b ] [ c d ] vacuum [ e f ]"},
 		"Supabase elsewhere": {tree{"config.toml": `project_id = "shop"`, "migrations/1_a.sql": "a; b;"}, "[ a b ]"},
 		"Atlas":              {tree{"atlas.sum": "x", "1.sql": "a;", "2.sql": "-- atlas:txmode none\n\nb; c;"}, "[ a ] b c"},
 	} {

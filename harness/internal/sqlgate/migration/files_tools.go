@@ -55,6 +55,8 @@ type tool struct {
 	// detects matches the normalized statements for which the tool itself opts out. With refusesMixed, all others must match too.
 	detects      pattern
 	refusesMixed bool
+	// sendsAlone matches the normalized statements that divide a query: those before and after each are queries of their own.
+	sendsAlone pattern
 	// reopens says that a transaction follows a COMMIT in the file, as with JDBC.
 	reopens bool
 
@@ -96,7 +98,11 @@ var tools = []*tool{
 		name: "Drizzle", marker: drizzleSeparator, project: sidecar{path: "snapshot.json"}, isMarkerOptional: true, // without a journal
 		separator: drizzleSeparator, order: byName, scope: perRun,
 	},
-	{name: "Supabase", path: `/supabase/migrations/\d+_[^/]*\.sql$`, project: sidecar{"../config.toml", "project_id"}, order: byName, scope: perQuery},
+	{
+		name: "Supabase", path: `/supabase/migrations/\d+_[^/]*\.sql$`, project: sidecar{"../config.toml", "project_id"}, order: byName,
+		scope: perQuery, fileOptOut: `\A-- pg-delta: transaction=false`,
+		sendsAlone: `(?i)\A(vacuum|cluster|alter system|((create|drop) (unique )?index|reindex.*) concurrently)\b`,
+	},
 	flyway,
 	{name: "golang-migrate", path: `\.(up|down)\.sql$`, order: byNumber, scope: perQuery},
 	{
