@@ -21,19 +21,22 @@ var reportedNames = [...]string{
 // applyStartupSettings applies the settings of the startup message, and reports the resulting ones. An invalid one causes
 // only a warning, because drivers always send some that this server does not support. One that the role may not set ends the connection.
 func (c *conn) applyStartupSettings(parameters map[string]string) error {
-	all := parseOptions(parameters["options"])
-	for name, text := range parameters {
-		if !slices.Contains([]string{"user", "database", "replication", "options"}, name) {
-			all[name] = text
-		}
+	var options map[string]string
+	if text := parameters["options"]; text != "" {
+		options = parseOptions(text)
 	}
-	for name, text := range all {
-		known, failed := errors.AsType[*sqlstate.Error](c.session.SetInitial(name, text))
-		switch {
-		case failed && known.Code == sqlstate.InsufficientPrivilege:
-			return connectionEnd{known}
-		case failed:
-			c.sendNotice(known)
+	for _, all := range [...]map[string]string{options, parameters} { // as in PostgreSQL, a parameter overrides an option
+		for name, text := range all {
+			if slices.Contains([]string{"user", "database", "replication", "options"}, name) {
+				continue
+			}
+			known, failed := errors.AsType[*sqlstate.Error](c.session.SetInitial(name, text))
+			switch {
+			case failed && known.Code == sqlstate.InsufficientPrivilege:
+				return connectionEnd{known}
+			case failed:
+				c.sendNotice(known)
+			}
 		}
 	}
 	c.reportSettings(true)
