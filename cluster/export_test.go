@@ -126,3 +126,9 @@ func (n *Node) HasBreaker(id consensus.NodeID) bool {
 	_, ok := mapIn(n.breakers.all).Load(id)
 	return ok
 }
+
+// BalanceLeader asks for a transfer of leadership as the rebalancer does.
+func (n *Node) BalanceLeader(ctx context.Context, id meta.ShardID, to consensus.NodeID) error {
+	_, err := n.requestLeader(ctx, shardRequest{Shard: id, Transfer: to, Balances: true})
+	return err
+}

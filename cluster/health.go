@@ -26,23 +26,29 @@ func (n *Node) OnHealth(add func(*Health)) { n.addHealth.Store(&add) }
 
 // health returns the Health of this node.
 func (n *Node) health() (h Health) {
-	state, l, isSlow := n.view.state.Load(), n.host.CommitLatency(), false
-	self, _ := state.Node(n.id.Node)
-	for _, other := range state.Nodes() {
+	for _, other := range n.view.state.Load().Nodes() {
 		if _, _, silent := n.host.Silence(other.ID); silent && other.Condition != meta.Dead {
 			h.Unreachable = append(h.Unreachable, other.ID)
-		} else if n.host.HearsFrom(other.ID) && n.host.IsSlowerThan(other.ID) {
-			// A node in a distant region is meant to be far away.
-			isSlow = isSlow || l.Link < max(l.Sync, l.Apply) || slices.Equal(other.Locality, self.Locality)
 		}
 	}
-	if isSlow {
-		h.Problems = append(h.Problems, describeSlowness(l))
+	if n.isSlow() {
+		h.Problems = append(h.Problems, describeSlowness(n.host.CommitLatency()))
 	}
 	if add := n.addHealth.Load(); add != nil {
 		(*add)(&h)
 	}
 	return h
+}
+
+// isSlow reports whether this node is much slower than another one that it hears from.
+func (n *Node) isSlow() bool {
+	state, l := n.view.state.Load(), n.host.CommitLatency()
+	self, ok := state.Node(n.id.Node)
+	return slices.ContainsFunc(state.Nodes(), func(other *meta.Node) bool {
+		// A node in a distant region is meant to be far away.
+		isComparable := l.Link < max(l.Sync, l.Apply) || (ok && slices.Equal(other.Locality, self.Locality))
+		return isComparable && n.host.HearsFrom(other.ID) && n.host.IsSlowerThan(other.ID)
+	})
 }
 
 // describeSlowness names the largest part of a latency.
@@ -61,10 +67,10 @@ func describeSlowness(l consensus.CommitLatency) string {
 // laggingVoters returns the nodes of the voters that do not get what a leader has committed before ctx ends. The number of missing
 // entries would not tell a busy shard from a stuck follower. Silent nodes are reported otherwise, and are not waited for.
 func (n *Node) laggingVoters(ctx context.Context, st consensus.Status) []consensus.NodeID {
-	for committed := st.Commit; ; {
+	for committed, voters := st.Commit, st.Voters; ; {
 		var lagging []consensus.NodeID
-		for _, m := range st.Voters {
-			if st.Match[m.Replica] < committed && n.host.HearsFrom(m.Node) {
+		for _, m := range voters {
+			if match, isMember := st.Match[m.Replica]; isMember && match < committed && n.host.HearsFrom(m.Node) {
 				lagging = append(lagging, m.Node)
 			}
 		}

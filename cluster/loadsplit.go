@@ -39,7 +39,9 @@ type loadSplitter struct {
 	logged  uint64 // number of the last decision in stored
 
 	small       loadsplit.SmallShards
-	indivisible map[meta.ShardID]int64 // shards that were too large for a merge and had no middle, with their sizes then
+	indivisible map[meta.ShardID]int64  // shards that were too large for a merge and had no middle, with their sizes then
+	committed   map[meta.ShardID]uint64 // commit indexes at the end of the last window: see omitWritten
+	backoffs    map[string]mergeBackoff // by boundary
 }
 
 // splitAndMergeByLoad runs a loadSplitter once per load window, as long as this node leads the meta group.
@@ -54,7 +56,10 @@ func (n *Node) splitAndMergeByLoad() {
 			continue
 		}
 		if s == nil {
-			s = &loadSplitter{n: n, rules: *rules, options: options, machine: loadsplit.New(options), indivisible: map[meta.ShardID]int64{}}
+			s = &loadSplitter{
+				n: n, rules: *rules, options: options, machine: loadsplit.New(options),
+				indivisible: map[meta.ShardID]int64{}, backoffs: map[string]mergeBackoff{},
+			}
 		}
 		if err := s.runOnce(m.State()); err != nil && n.ctx.Err() == nil {
 			n.logger.Info("cluster: automatic split or merge failed; retrying", "err", err)
@@ -79,6 +84,7 @@ func (s *loadSplitter) runOnce(state *meta.State) (err error) {
 		return err
 	}
 	s.machine.Step(s.journal, o)
+	s.pruneBackoffs(state)
 	if err := s.storeJournal(); err != nil {
 		return err
 	}
@@ -143,7 +149,7 @@ func (s *loadSplitter) reshape(state *meta.State) error {
 		}
 	}
 	// From the left, since a merge copies the right shard.
-	for len(s.journal.Merging) > 0 && s.n.leadsMetaGroup() {
+	for len(s.journal.Merging) > 0 && !s.isBackingOff(s.journal.Merging[0]) && s.n.leadsMetaGroup() {
 		if err := s.mergeAt(s.journal.Merging[0]); err != nil {
 			return err
 		}
@@ -164,7 +170,7 @@ func (s *loadSplitter) mergeAt(key string) error {
 	ctx, cancel := context.WithTimeout(s.n.ctx, reshapeTimeout)
 	defer cancel()
 	var large *TooLargeError
-	if err := s.n.mergeAt(ctx, key, "load"); !errors.As(err, &large) {
+	if err := s.tryMerge(ctx, key, "load"); !errors.As(err, &large) {
 		if err != nil {
 			return err
 		}

@@ -4,13 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 )
 
 // Merge merges the right neighbour of a shard into it. The neighbour's replicas first move to the
 // nodes of left's, and client sessions with it end. If the neighbour is larger than
-// Options.MaxMergeBytes, nothing changes and Merge returns a *TooLargeError.
+// Options.MaxMergeBytes, nothing changes and Merge returns a *TooLargeError. While a replica of either shard
+// lags or is down, both keep serving, and Merge tries again at growing intervals.
 func (n *Node) Merge(ctx context.Context, left meta.ShardID) error {
 	return n.merge(ctx, left, "", meta.Requested)
 }
@@ -32,22 +34,35 @@ func (n *Node) mergeAt(ctx context.Context, key, why string) error {
 	}
 }
 
+// The pause of Merge after an aborted attempt doubles between these bounds.
+const (
+	minMergePause = 250 * time.Millisecond
+	maxMergePause = 16 * time.Second
+)
+
+var errMergeAborted = errors.New("the merge was aborted: the log of the meta group's leader has the reason")
+
 // merge is Merge with the reason of its move. If end is not empty, it does nothing once left ends elsewhere, or that boundary is pinned.
+// A merge that no user has requested makes one attempt, and only if all voters keep up: its move holds up splits, and DDL waits for those.
 func (n *Node) merge(ctx context.Context, left meta.ShardID, end, why string) error {
 	ctx, cancel := n.whileAvailable(ctx, meta.MetaShard)
 	defer cancel()
 	ctx, cancelLeft := n.whileAvailable(ctx, left)
 	defer cancelLeft()
 	var right meta.ShardID
-	for timeout := attemptTimeout; ; timeout = min(2*timeout, flushTimeout) {
-		s, err := n.Latest(ctx)
+	failure := func(err error) error {
+		return fmt.Errorf("cluster: merge shard %d into shard %d: %w", right, left, err)
+	}
+	hasBegun, pause := false, minMergePause
+	for timeout := attemptTimeout; ; timeout = min(2*timeout, flushPatience.total) {
+		latest, err := n.Latest(ctx)
 		if err != nil {
 			return fmt.Errorf("cluster: merge into shard %d: %w", left, err)
 		}
-		if right != 0 && s.Merged(right) {
+		if right != 0 && latest.Merged(right) {
 			return nil
 		}
-		r, err := rightNeighbour(s, left)
+		r, err := rightNeighbour(latest, left)
 		if err != nil {
 			return err
 		}
@@ -55,21 +70,37 @@ func (n *Node) merge(ctx context.Context, left meta.ShardID, end, why string) er
 			return nil
 		}
 		right = r.ID
-		if s, err = n.awaitShard(ctx, right, func(s *meta.State) bool {
-			return s.Merged(right) || isIdle(s, left) && isIdle(s, right)
-		}); err != nil {
-			return fmt.Errorf("cluster: merge shard %d into shard %d: %w", right, left, err)
+		s, err := n.awaitShard(ctx, right, func(view *meta.State) bool {
+			// The view follows latest after a delay, and may not have the move yet.
+			return view.Merged(right) || (view.Index >= latest.Index && isIdle(view, left) && isIdle(view, right))
+		})
+		if err != nil {
+			return failure(err)
 		}
 		if s.Merged(right) {
 			return nil
 		}
+		if why != meta.Requested && !hasBegun {
+			if err := n.checkVotersKeepUp(ctx, left, right); err != nil {
+				return failure(err)
+			}
+		}
 		if large := n.checkMergeSize(ctx, timeout, r); large != nil {
 			return large
 		}
+		if hasBegun && why != meta.Requested {
+			return failure(errMergeAborted)
+		}
+		if hasBegun {
+			sleep(ctx, pause)
+			hasBegun, pause = false, min(2*pause, maxMergePause)
+			continue
+		}
 		_, err = n.Propose(ctx, &meta.Begin{Shard: left, Kind: meta.MoveMerge, Other: right, Why: why})
 		if err != nil && !errors.Is(err, meta.ErrMoving) && !errors.Is(err, meta.ErrInvalid) && !errors.Is(err, meta.ErrNoShard) {
-			return fmt.Errorf("cluster: merge shard %d into shard %d: %w", right, left, err)
+			return failure(err)
 		}
+		hasBegun = err == nil
 		sleep(ctx, pollInterval)
 	}
 }

@@ -52,3 +52,13 @@ func (n *Node) mergeSizeError(r *Replica) (*TooLargeError, error) {
 	}
 	return &TooLargeError{Shard: r.id, Node: n.id.Node, Bytes: size, Limit: limit}, nil
 }
+
+// tooLargeError returns the first *TooLargeError among replies, or nil.
+func tooLargeError(replies []shardReply) error {
+	for _, reply := range replies {
+		if reply.TooLarge != nil {
+			return reply.TooLarge
+		}
+	}
+	return nil
+}

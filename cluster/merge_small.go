@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -31,7 +32,7 @@ func (s *loadSplitter) mergeSmall(state *meta.State, o *loadsplit.Observation) e
 	}
 	pairs := slices.DeleteFunc(s.small.Step(s.options, s.journal, o, rules.ShardBytes()), func(p loadsplit.Pair) bool {
 		bytes, isIndivisible := s.indivisible[p.Right.ID]
-		return !canMerge(state, p) || (isIndivisible && p.Right.Bytes >= bytes/4*3)
+		return !canMerge(state, p) || s.isBackingOff(p.Right.Span.Start) || (isIndivisible && p.Right.Bytes >= bytes/4*3)
 	})
 	if len(pairs) == 0 {
 		return nil
@@ -47,6 +48,7 @@ func (s *loadSplitter) mergeSmall(state *meta.State, o *loadsplit.Observation) e
 		return err
 	}
 	pairs = slices.DeleteFunc(pairs, func(p loadsplit.Pair) bool { return !unneeded[p.Left.Span.End] || !unneeded[p.Right.Span.Start] })
+	pairs = s.omitWritten(ctx, pairs)
 	s.n.reshaping.Store(len(pairs) > 0)
 	defer s.n.reshaping.Store(false)
 	began := time.Now()
@@ -55,11 +57,36 @@ func (s *loadSplitter) mergeSmall(state *meta.State, o *loadsplit.Observation) e
 			break
 		}
 		merge := func() error { return s.mergePair(ctx, p) }
-		if err := rules.WhileUnneeded(ctx, []string{p.Left.Span.End, p.Right.Span.Start}, merge); err != nil {
-			return err
-		}
+		// The later pairs may have their replicas on other nodes, so a failure does not end the loop.
+		err = cmp.Or(err, rules.WhileUnneeded(ctx, []string{p.Left.Span.End, p.Right.Span.Start}, merge))
 	}
-	return nil
+	return err
+}
+
+// omitWritten removes the pairs with a tiny shard whose load includes writes. Loads do not tell writes from reads, but the log does.
+func (s *loadSplitter) omitWritten(ctx context.Context, pairs []loadsplit.Pair) []loadsplit.Pair {
+	ctx, cancel := context.WithTimeout(ctx, shardRequestTimeout)
+	defer cancel()
+	earlier := s.committed
+	s.committed = map[meta.ShardID]uint64{}
+	isWritten := func(sh loadsplit.Shard) bool {
+		if s.options.IsCold(sh) {
+			return false
+		}
+		if _, isKnown := s.committed[sh.ID]; !isKnown {
+			reply, err := s.n.requestLeader(ctx, shardRequest{Shard: sh.ID})
+			if err != nil {
+				return true
+			}
+			s.committed[sh.ID] = reply.Status.Commit
+		}
+		before, wasKnown := earlier[sh.ID]
+		return !wasKnown || s.committed[sh.ID] > before+s.options.MaxColdEntries()
+	}
+	return slices.DeleteFunc(pairs, func(p loadsplit.Pair) bool {
+		left, right := isWritten(p.Left), isWritten(p.Right) // both, for the next window
+		return left || right
+	})
 }
 
 // canMerge reports whether no user has asked for two shards to differ, and all their replicas can take part in a merge.
@@ -102,7 +129,7 @@ func (s *loadSplitter) mergePair(ctx context.Context, p loadsplit.Pair) error {
 
 // mergeInPieces removes a boundary. If the shard to its right is too large for one merge, it merges its halves.
 func (s *loadSplitter) mergeInPieces(ctx context.Context, key string) error {
-	err := s.n.mergeAt(ctx, key, "small")
+	err := s.tryMerge(ctx, key, "small")
 	large, isLarge := errors.AsType[*TooLargeError](err)
 	if !isLarge {
 		return err

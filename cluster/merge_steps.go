@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/cluster/shard"
@@ -13,7 +12,7 @@ import (
 
 // nextMergeStep returns the next step of a merge, from the state of both shards. The right shard's replicas first move to
 // the nodes of the left one's. Then it is frozen, and when all its replicas have applied that, the left one subsumes it.
-// If a node is lost meanwhile, the merge is given up: a Fence in the left shard's log prevents it, and then the right
+// If a node is lost or lags, the merge is given up: a Fence in the left shard's log prevents it, and then the right
 // shard is thawed.
 func (r *rebalancer) nextMergeStep(ctx context.Context, m *meta.Move, left shardReply) moveStep {
 	leftHeader := left.Header
@@ -51,37 +50,25 @@ func (r *rebalancer) nextMergeStep(ctx context.Context, m *meta.Move, left shard
 }
 
 // nextSubsumeStep returns the next step of a merge whose replicas are on the same nodes: the Freeze of the right shard, and
-// then the Subsume by the left one. Before each it makes the right shard's voters flush, and waits for them. It abandons the
-// merge if the right shard is too large.
+// then the Subsume by the left one. It abandons the merge if a voter lags or the right shard is too large.
 func (r *rebalancer) nextSubsumeStep(ctx context.Context, m *meta.Move, left, right shardReply) moveStep {
-	var tooLarge *TooLargeError
-	isFlushed := func(reply shardReply) bool {
-		tooLarge = cmp.Or(tooLarge, reply.TooLarge)
-		return reply.Header != nil
+	var err error
+	if right.Header.Frozen == 0 {
+		err = r.prepareFreeze(ctx, m, right)
+	} else {
+		err = r.awaitFrozen(ctx, right)
 	}
-	exists := func(reply shardReply) bool { return reply.Status != nil }
-	switch rightHeader := right.Header; {
-	case rightHeader.Frozen == 0 && !r.allVotersAccept(ctx, attemptTimeout, right, shardRequest{StatusOnly: true}, exists):
-		return waitStep("all replicas of the right shard are reachable")
-	case rightHeader.Frozen == 0 && !r.allVotersAccept(ctx, attemptTimeout, left, shardRequest{StatusOnly: true}, exists):
-		// A node that has yet to apply the left shard's split would remove its right replica before the Subsume copies it: see
-		// isNeededByMerge.
-		return waitStep("all replicas of the left shard exist")
-	case rightHeader.Frozen == 0 && !r.allVotersAccept(ctx, flushTimeout, right, shardRequest{Flush: true}, isFlushed):
-		// Flush while the shard still accepts writes, so that little is left to flush while it is
-		// frozen.
-		return waitStep("all replicas of the right shard are durable")
-	case rightHeader.Frozen == 0 && tooLarge == nil:
+	switch {
+	case ctx.Err() != nil:
+		return waitStep("another node leads the meta group")
+	case err != nil:
+		sometimes("a merge is given up for one replica")
+		r.n.logger.Warn("cluster: merge aborted", "move", m.String(), "was_frozen", right.Header.Frozen != 0, "err", err)
+		return r.abandonMerge(ctx, m, left.Header, right.Header)
+	case right.Header.Frozen == 0:
 		return moveStep{request: shardRequest{Shard: m.Other, Control: &shard.Control{
-			Kind: shard.Freeze, Generation: rightHeader.Generation, Move: m.ID, Other: m.Shard,
+			Kind: shard.Freeze, Generation: right.Header.Generation, Move: m.ID, Other: m.Shard,
 		}}}
-	case tooLarge == nil && !r.allVotersAccept(ctx, shardRequestTimeout, right, shardRequest{Flush: true}, func(reply shardReply) bool {
-		return isFlushed(reply) && reply.Header.Frozen != 0 && reply.Header.Generation == rightHeader.Generation
-	}):
-		return waitStep("all replicas of the right shard are frozen")
-	case tooLarge != nil: // large before, or because of the last commands before the freeze
-		r.n.logger.Warn("cluster: merge aborted: the shard is too large", "move", m.String(), "err", tooLarge)
-		return r.abandonMerge(ctx, m, left.Header, rightHeader)
 	}
 	// The members must not have changed during the checks.
 	if current, err := r.requestLeader(ctx, shardRequest{Shard: m.Other}); err != nil || current.Status.ConfigIndex != right.Status.ConfigIndex {
@@ -91,6 +78,32 @@ func (r *rebalancer) nextSubsumeStep(ctx context.Context, m *meta.Move, left, ri
 		Kind: shard.Subsume, Generation: left.Header.Generation, Move: m.ID, Other: m.Other, Span: right.Header.Span, Right: right.Header.Right,
 		OtherGeneration: right.Header.Generation, Members: left.Status.ConfigIndex,
 	}}}
+}
+
+// prepareFreeze returns nil if the right shard can be expected to stay frozen only briefly.
+func (r *rebalancer) prepareFreeze(ctx context.Context, m *meta.Move, right shardReply) error {
+	// 1. Flush while the shard still accepts writes, so that little is left to flush later.
+	replies, err := r.n.awaitVoters(ctx, flushPatience, right.Status, shardRequest{Flush: true}, func(shardReply) bool { return true })
+	if err = cmp.Or(err, tooLargeError(replies)); err != nil {
+		return err
+	}
+	// 2. Rehearse the Subsume. That also proves that all replicas of the left shard exist. A node that has yet to apply the left
+	// shard's split would remove its right replica before the Subsume copies it: see isNeededByMerge.
+	if _, err := r.n.rehearse(ctx, m.Shard, shardRequest{StatusOnly: true}); err != nil {
+		return err
+	}
+	// 3. Rehearse the Freeze.
+	replies, err = r.n.rehearse(ctx, m.Other, shardRequest{Flush: true})
+	return cmp.Or(err, tooLargeError(replies))
+}
+
+// awaitFrozen returns nil when all voters of the right shard have made its Freeze durable, and none has grown too large by the last
+// commands before it.
+func (r *rebalancer) awaitFrozen(ctx context.Context, right shardReply) error {
+	replies, err := r.n.awaitVoters(ctx, frozenPatience, right.Status, shardRequest{Flush: true}, func(reply shardReply) bool {
+		return reply.Header.Frozen != 0 && reply.Header.Generation == right.Header.Generation
+	})
+	return cmp.Or(err, tooLargeError(replies))
 }
 
 // abandonMerge gives up a merge: it fences the left shard and returns the step that thaws the right
@@ -194,21 +207,3 @@ func newFence(left *shard.Header, move uint64) *shard.Control {
 func newThaw(h *shard.Header, move uint64) *shard.Control {
 	return &shard.Control{Kind: shard.Thaw, Generation: h.Generation, Move: move}
 }
-
-// allVotersAccept sends a request to every voter that reply lists, one after the other, and reports
-// whether accept is true for all their replies.
-func (r *rebalancer) allVotersAccept(ctx context.Context, timeout time.Duration, reply shardReply, request shardRequest, accept func(shardReply) bool) bool {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	request.Shard = meta.ShardID(reply.Status.Group)
-	for _, m := range reply.Status.Voters {
-		answer, err := r.n.requestNode(ctx, m.Node, request)
-		if err != nil || !accept(answer) {
-			return false
-		}
-	}
-	return true
-}
-
-// flushTimeout is how long the replicas of a shard may take to become durable before it is frozen.
-const flushTimeout = 20 * time.Second

@@ -57,49 +57,6 @@ func TestMergeWaitsForStoppedNode(t *testing.T) {
 	})
 }
 
-// A merge waits for a replica that has not applied the freeze, because it could not be subsumed on
-// that node. After a while the merge is given up, even if the node is not declared dead.
-func TestMergeWaitsForAllReplicas(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		l, left, right := newClusterWithNeighbours(t)
-		ctx := within(t, time.Minute)
-		await(t, l, "all replicas", isStable)
-		for _, id := range []meta.ShardID{meta.MetaShard, left} {
-			moveLeader(t, l, id, l.Node(1))
-		}
-		moveLeader(t, l, right, l.Node(2))
-		l.Network().Cut(l.Node(2).ID(), l.Node(3).ID())
-		merged := make(chan error, 1)
-		go func() { merged <- l.Node(1).Merge(ctx, left) }()
-		frozen := func() (count int) {
-			for _, h := range shardHeaders(l, right) {
-				if h.Frozen != 0 {
-					count++
-				}
-			}
-			return count
-		}
-		require.Eventually(t, func() bool { return frozen() == 2 }, time.Minute, time.Millisecond, "the right shard is not frozen")
-		require.Eventually(t, func() bool {
-			for _, h := range shardHeaders(l, left) {
-				require.Equal(t, "m", h.Span.End, "merged although a replica still accepts writes")
-			}
-			return frozen() == 0
-		}, 20*time.Second, time.Millisecond, "the shard stays frozen")
-		require.NoError(t, write(ctx, l.Node(1), "z", "w"))
-		l.Network().Heal()
-		require.NoError(t, <-merged)
-		value, err := read(ctx, l.Node(3), "z")
-		require.NoError(t, err)
-		require.Equal(t, "w", value)
-		for _, n := range l.Nodes() {
-			st, err := n.Host().Status(consensus.GroupID(left))
-			require.NoError(t, err)
-			require.NoError(t, st.Err)
-		}
-	})
-}
-
 // A frozen shard thaws itself even if none of its leaders stays for the whole timeout.
 func TestFreezeTimeoutOutlastsLeaders(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {

@@ -28,9 +28,9 @@ func (n *Node) abandonExpiredMerges() {
 	}
 }
 
-// thawExpired thaws the frozen shards that this node leads if their merge cannot go on, or if they were frozen for too long. The latter
-// happens if a replica is slow, or if the meta group is down and no rebalancer carries the merge
-// out. since is when this node first saw each merge freeze its shard, also as a follower: a new leader does not wait anew.
+// thawExpired thaws the frozen shards that this node leads if their merge cannot go on, or if they were frozen for too long. The rebalancer
+// gives up sooner, but the meta group may be down, or its leader may be the node that has stalled.
+// since is when this node first saw each merge freeze its shard, also as a follower: a new leader does not wait anew.
 func (n *Node) thawExpired(since map[uint64]time.Time) {
 	freezing := map[uint64]bool{}
 	var frozen []meta.ShardID
@@ -49,7 +49,7 @@ func (n *Node) thawExpired(since map[uint64]time.Time) {
 		if freezing[move] = true; since[move].IsZero() {
 			since[move] = time.Now()
 		}
-		if !r.Leads() || time.Since(since[move]) < maxFreezeTime && !rarely("give up a merge early") && n.mayStillMerge(r.Header()) {
+		if !r.Leads() || (!rarely("give up a merge early") && n.mayStillMerge(r.Header(), time.Since(since[move]))) {
 			continue
 		}
 		if err := n.thawShard(r); err != nil && n.ctx.Err() == nil {
@@ -59,9 +59,17 @@ func (n *Node) thawExpired(since map[uint64]time.Time) {
 	maps.DeleteFunc(since, func(move uint64, _ time.Time) bool { return !freezing[move] })
 }
 
-// mayStillMerge reports whether the merge of a frozen shard is worth waiting for: the left neighbour is not known to be fenced, and no
-// replica is on a node that has gone silent.
-func (n *Node) mayStillMerge(frozen *shard.Header) bool {
+// mayStillMerge reports whether the merge of a shard that this node leads is worth waiting for: the left neighbour is not known to be
+// fenced, no voter has long lacked the Freeze, and no replica is on a node that has gone silent.
+func (n *Node) mayStillMerge(frozen *shard.Header, frozenFor time.Duration) bool {
+	if frozenFor >= maxFreezeTime {
+		return false
+	}
+	if st, err := n.host.Status(consensus.GroupID(frozen.Shard)); err == nil && frozenFor > frozenPatience.straggler {
+		if slices.ContainsFunc(st.Voters, func(m consensus.Member) bool { return st.Match[m.Replica] < frozen.Frozen }) {
+			return false
+		}
+	}
 	if left, err := n.Replica(frozen.Into); err == nil && left.Header().Over >= frozen.By && left.Header().Carried < frozen.By {
 		return false
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/cluster/shard"
@@ -21,7 +22,7 @@ type shardRequest struct {
 	Shard    meta.ShardID
 	Steps    []consensus.ChangeStep `json:",omitempty"`
 	Transfer consensus.NodeID       `json:",omitempty"`
-	// Balances says that the Transfer only evens out loads. The leader refuses it if the other node's disk is slow.
+	// Balances says that the Transfer only evens out loads. The leader refuses it if the other node is slow, or its replica lags.
 	Balances bool `json:",omitempty"`
 	// Control changes the shard's header.
 	Control *shard.Control `json:",omitempty"`
@@ -49,6 +50,8 @@ type shardReply struct {
 	Middle []byte `json:",omitempty"`
 	// Protected is the result of protectingStore.OldestProtection at the leader.
 	Protected uint64 `json:",omitempty"`
+	// Slow is the node that answers StatusOnly, if its Health calls it slow. Releases up to 0.5.0 never set it.
+	Slow consensus.NodeID `json:",omitempty"`
 }
 
 // serveShard handles a shardRequest of another node.
@@ -78,10 +81,14 @@ func (n *Node) runShardRequest(ctx context.Context, request shardRequest) shardR
 		if request.BeforeSplit {
 			n.flushBeforeSplit(ctx, request.Shard)
 		}
+		var reply shardReply
 		if st, err := n.host.Status(g); err == nil {
-			return shardReply{Status: &st}
+			reply.Status = &st
 		}
-		return shardReply{}
+		if n.isSlow() {
+			reply.Slow = n.id.Node
+		}
+		return reply
 	}
 	var err error
 	if request.Control != nil {
@@ -99,8 +106,8 @@ func (n *Node) runShardRequest(ctx context.Context, request shardRequest) shardR
 		if !ok {
 			return shardReply{Status: &st, Err: fmt.Sprintf("shard %[2]d has no voter on node %[1]d", request.Transfer, request.Shard)}
 		}
-		if request.Balances && n.host.WasSlow(to.Node) {
-			return shardReply{Status: &st, Err: fmt.Sprintf("node %d is slow", to.Node)}
+		if request.Balances && (n.host.WasSlow(to.Node) || n.lagsForTransfer(ctx, st, to)) {
+			return shardReply{Status: &st, Err: fmt.Sprintf("node %d is slow or lags", to.Node)}
 		}
 		err = n.host.Transfer(ctx, g, to.Replica)
 	}
@@ -119,6 +126,17 @@ func (n *Node) runShardRequest(ctx context.Context, request shardRequest) shardR
 	}
 	return reply
 }
+
+// lagsForTransfer reports whether a voter does not soon have what the leader has committed. A transfer refuses writes until it has.
+func (n *Node) lagsForTransfer(ctx context.Context, st consensus.Status, to consensus.Member) bool {
+	ctx, cancel := context.WithTimeout(ctx, maxTransferLag)
+	defer cancel()
+	st.Voters = []consensus.Member{to}
+	return slices.Contains(n.laggingVoters(ctx, st), to.Node)
+}
+
+// maxTransferLag covers a round trip to a distant region.
+const maxTransferLag = 300 * time.Millisecond
 
 // flushReplica makes durable what the local replica has applied, and returns its status. For a
 // frozen shard, TooLarge is final. After an error the reply is empty.

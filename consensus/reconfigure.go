@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"go.etcd.io/raft/v3"
@@ -203,7 +204,7 @@ func (c *config) toConfChange(ch *Change) (*pb.ConfChangeV2, error) {
 }
 
 // replacementLeader reports whether the change takes the vote of this leader, and returns the remaining voter with the
-// longest log to replace it, 0 if there is none. It prefers voters whose nodes send heartbeats.
+// longest log to replace it, 0 if there is none. It prefers voters whose nodes send heartbeats, and among those the fast ones.
 func (r *replica) replacementLeader(c *Change) (to ReplicaID, leaves bool) {
 	leaving := map[ReplicaID]bool{}
 	for _, s := range c.Steps {
@@ -215,14 +216,20 @@ func (r *replica) replacementLeader(c *Change) (to ReplicaID, leaves bool) {
 		return 0, false
 	}
 	var best uint64
-	bestIsLate := true
+	bestHandicap := math.MaxInt
 	r.rn.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) { // in the order of ids
 		v := ReplicaID(id)
 		if leaving[v] || p.IsLearner || p.Match == 0 {
 			return
 		}
-		if late := r.isLate(v); bestIsLate && !late || late == bestIsLate && p.Match > best {
-			best, bestIsLate, to = p.Match, late, v
+		handicap := 0
+		if r.isLate(v) {
+			handicap = 2
+		} else if r.host.WasSlow(r.nodeOf(v)) {
+			handicap = 1
+		}
+		if handicap < bestHandicap || (handicap == bestHandicap && p.Match > best) {
+			best, bestHandicap, to = p.Match, handicap, v
 		}
 	})
 	return to, true

@@ -12,10 +12,16 @@ const (
 	// mergedEighths bounds a merged shard, in eighths of the size limit. A shard splits from six eighths on, and reported sizes can be 15 %
 	// too low. So neither the result of a merge splits, nor do the results of a split merge, unless their data changes.
 	mergedEighths = 5
-	// A shard of up to 1/emptyDivisor of the size limit counts as cold at any load: scans for the first row of a queue keep passing through
-	// the shards that it has left. If the load needs the boundary, a Trial brings it back, and then the Journal keeps it.
+	// A shard of up to 1/emptyDivisor of the size limit may be merged at any rate of reads: scans for the first row of a queue keep passing
+	// through the shards that it has left. If the load needs the boundary, a Trial brings it back, and then the Journal keeps it.
 	emptyDivisor = 64
 )
+
+// IsCold reports whether a shard has too little load to stay for it. The rate is that of mergeIdle.
+func (o Options) IsCold(sh Shard) bool { return sh.Rate < o.Rate/40 }
+
+// MaxColdEntries returns by how many entries per window the log of a shard that is only read may grow. Leases take a few.
+func (o Options) MaxColdEntries() uint64 { return 2 + uint64(o.Rate/200*o.Window.Seconds()) }
 
 // SmallShards finds the neighbours that are worth merging for their size, whatever has divided them. The zero value has observed nothing.
 type SmallShards struct {
@@ -25,13 +31,13 @@ type SmallShards struct {
 // A Pair is two consecutive shards. There may be keys without a shard between them.
 type Pair struct{ Left, Right Shard }
 
-// Step ends a window, and returns the pairs that are cold and small enough for a size limit, in order. It leaves the boundaries of the
-// Journal to the Machine.
+// Step ends a window, and returns the pairs that are small enough for a size limit, in order. Each of their shards is cold or tiny: the
+// caller must omit the tiny ones that are written. Step leaves the boundaries of the Journal to the Machine.
 func (s *SmallShards) Step(options Options, j *Journal, o *Observation, limitBytes int64) (pairs []Pair) {
 	cold := make(map[meta.ShardID]int, len(o.Shards))
 	for i, right := range o.Shards {
-		// Without a leader's report, no load and no size mean nothing. The rate is that of mergeIdle.
-		if right.Leader != 0 && (right.Rate < options.Rate/40 || right.Bytes <= limitBytes/emptyDivisor) {
+		// Without a leader's report, no load and no size mean nothing.
+		if right.Leader != 0 && (options.IsCold(right) || right.Bytes <= limitBytes/emptyDivisor) {
 			cold[right.ID] = s.cold[right.ID] + 1
 		}
 		if i == 0 {
