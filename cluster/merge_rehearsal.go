@@ -74,12 +74,15 @@ func (n *Node) awaitVoters(ctx context.Context, p patience, leader *consensus.St
 	return replies, nil
 }
 
-// rehearse commits an entry that changes nothing in a shard, and waits until all voters have applied it and answered request. The
-// shard must have its span: all releases then ignore a Begin, and followers apply it without delay, as they do a Freeze.
+// newRehearsal returns a command that changes nothing in a shard that has its span: all releases ignore a second Begin. Followers apply it
+// without delay, as they do a Freeze.
+func newRehearsal() *shard.Control { return &shard.Control{Kind: shard.Begin} }
+
+// rehearse commits a rehearsal in a shard that has its span, and waits until all voters have applied it and answered request.
 func (n *Node) rehearse(ctx context.Context, id meta.ShardID, request shardRequest) ([]shardReply, error) {
 	ctx, cancel := context.WithTimeout(ctx, rehearsalPatience.total)
 	defer cancel()
-	leader, err := n.requestLeader(ctx, shardRequest{Shard: id, Control: &shard.Control{Kind: shard.Begin}})
+	leader, err := n.requestLeader(ctx, shardRequest{Shard: id, Control: newRehearsal()})
 	if err != nil {
 		return nil, fmt.Errorf("the leader of shard %d: %w", id, err)
 	}

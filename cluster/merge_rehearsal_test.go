@@ -297,6 +297,16 @@ func TestNoBalancingTransferToLaggingFollower(t *testing.T) {
 	})
 }
 
+// No statistic shows yet that the disk is slow, and the follower lacks no entry.
+func TestNoBalancingTransferToNewlySlowFollower(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		c := newMergingCluster(t)
+		c.writeFor(time.Second, time.Second)
+		c.syncDelay.Store(int64(500 * time.Millisecond))
+		require.ErrorContains(t, c.Node(1).BalanceLeader(within(t, time.Minute), rightShard, weakNode), "lags")
+	})
+}
+
 // The logs of an idle shard are equally long, also on a slow node.
 func TestLeavingLeaderAvoidsSlowSuccessor(t *testing.T) {
 	for slow := 2; slow <= 3; slow++ {

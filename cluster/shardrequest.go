@@ -106,7 +106,7 @@ func (n *Node) runShardRequest(ctx context.Context, request shardRequest) shardR
 		if !ok {
 			return shardReply{Status: &st, Err: fmt.Sprintf("shard %[2]d has no voter on node %[1]d", request.Transfer, request.Shard)}
 		}
-		if request.Balances && (n.host.WasSlow(to.Node) || n.lagsForTransfer(ctx, st, to)) {
+		if request.Balances && (n.host.WasSlow(to.Node) || n.lagsForTransfer(ctx, request.Shard, to)) {
 			return shardReply{Status: &st, Err: fmt.Sprintf("node %d is slow or lags", to.Node)}
 		}
 		err = n.host.Transfer(ctx, g, to.Replica)
@@ -127,12 +127,20 @@ func (n *Node) runShardRequest(ctx context.Context, request shardRequest) shardR
 	return reply
 }
 
-// lagsForTransfer reports whether a voter does not soon have what the leader has committed. A transfer refuses writes until it has.
-func (n *Node) lagsForTransfer(ctx context.Context, st consensus.Status, to consensus.Member) bool {
+// lagsForTransfer reports whether a voter does not soon have a new entry of a shard that this node leads. A transfer refuses writes until
+// its target has caught up. In an idle shard only a new entry shows that a disk has turned slow.
+func (n *Node) lagsForTransfer(ctx context.Context, id meta.ShardID, to consensus.Member) bool {
+	if r, err := n.Replica(id); err != nil || r.Header().Generation == 0 {
+		return true // the entry would give the shard a span
+	}
+	if _, err := n.proposeControl(ctx, consensus.GroupID(id), newRehearsal()); err != nil {
+		return true
+	}
+	st, err := n.host.Status(consensus.GroupID(id))
 	ctx, cancel := context.WithTimeout(ctx, maxTransferLag)
 	defer cancel()
 	st.Voters = []consensus.Member{to}
-	return slices.Contains(n.laggingVoters(ctx, st), to.Node)
+	return err != nil || len(n.laggingVoters(ctx, st)) > 0
 }
 
 // maxTransferLag covers a round trip to a distant region.
