@@ -73,6 +73,7 @@ func (w *world) checkRecovery(ctx context.Context, list []workload) {
 			}
 		}
 	}
+	w.checkRest()
 	for _, c := range []struct {
 		name     string
 		obstacle func() error

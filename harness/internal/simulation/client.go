@@ -14,8 +14,12 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// statementLimit is the timeout of a statement.
-const statementLimit = 5 * time.Second
+const (
+	// statementLimit is the timeout of a statement.
+	statementLimit = 5 * time.Second
+	// maxWait bounds a statement that needs no lock of another client, while a majority and the leaseholder of each shard are healthy.
+	maxWait = 2500 * time.Millisecond
+)
 
 // A client has a session on a node, for one transaction.
 type client struct {
@@ -25,7 +29,8 @@ type client struct {
 	process    *process
 	session    *query.Session
 	began      time.Time
-	statements []string // so far, for the timeline
+	statements []string      // so far, for the timeline
+	longest    time.Duration // of those statements
 }
 
 func connect(p *process, id int, r *rand.Rand) *client {
@@ -43,7 +48,10 @@ func (c *client) do(ctx context.Context, text string, request func(context.Conte
 		default:
 		}
 	}
-	if c.process.run(func() { err = request(ctx) }); c.process.dead {
+	began := time.Now()
+	c.process.run(func() { err = request(ctx) })
+	c.longest = max(c.longest, time.Since(began))
+	if c.process.dead {
 		return errDead
 	}
 	return err
@@ -115,9 +123,12 @@ func (c *client) checkIndex(ctx context.Context, table, column string, low, high
 		column, strings.Join(searches, " union all "), rows, low, high))
 }
 
-// report adds the client's transaction to the timeline, and checks that its workload or the faults so far explain its error.
+// report adds the client's transaction to the timeline, and checks that its workload or the faults so far explain its error and its waits.
 func (c *client) report(l workload, err error) {
 	text, code := fmt.Sprintf("client %d at %v: %s", c.id, c.process.m, strings.Join(c.statements, "; ")), sqlstate.Of(err)
+	if c.longest > maxWait && isUncontended(l) && !c.hadOutage() {
+		c.w.fail("long wait", "%s: a statement took %v, although all leaseholders and majorities are healthy", text, c.longest)
+	}
 	if err == nil {
 		c.w.result.Commits++
 		c.w.note("%s", text)
@@ -127,12 +138,16 @@ func (c *client) report(l workload, err error) {
 	expired := code == sqlstate.SerializationFailure && time.Since(c.began) > time.Duration(c.w.Retention)
 	switch {
 	case errors.Is(err, errDead) || expired || slices.Contains(c.w.explained, code):
+	case c.process.m == c.w.slowFollower && slices.Contains(outageCodes, code):
 	case code == sqlstate.SerializationFailure && c.w.Format == 0 && slices.Contains(c.statements, beginReadCommitted):
 		c.w.fail("40001 at read committed", "%s: %v", text, err)
 	case !l.expects(code):
 		c.w.fail("error "+string(code), "%s: %v", text, err)
 	}
 }
+
+// hadOutage reports whether the cluster or the client's own node has had a fault.
+func (c *client) hadOutage() bool { return c.w.hadOutage() || c.process.m == c.w.slowFollower }
 
 // hadNoEffect reports whether the error of a commit promises that the transaction is rolled back.
 func hadNoEffect(err error) bool {

@@ -48,11 +48,12 @@ var faultKinds = map[scenario.Kind]faultKind{
 	scenario.WrongMTU:  {(*injection).dropLargeMessages, outageCodes},
 	scenario.SlowLink:  {(*injection).slowLinks, outageCodes},
 
-	scenario.SlowDisk:    {(*injection).slowDisk, outageCodes},
-	scenario.StalledDisk: {(*injection).stallDisk, outageCodes},
-	scenario.FullDisk:    {(*injection).fillDisk, fullDiskCodes},
-	scenario.FailingDisk: {(*injection).breakDisk, outageCodes},
-	scenario.LostDisk:    {(*injection).loseDisk, outageCodes},
+	scenario.SlowDisk:     {(*injection).slowDisk, outageCodes},
+	scenario.SlowFollower: {(*injection).slowFollower, nil}, // but see the monitor
+	scenario.StalledDisk:  {(*injection).stallDisk, outageCodes},
+	scenario.FullDisk:     {(*injection).fillDisk, fullDiskCodes},
+	scenario.FailingDisk:  {(*injection).breakDisk, outageCodes},
+	scenario.LostDisk:     {(*injection).loseDisk, outageCodes},
 
 	scenario.Split:    {(*injection).split, nil},
 	scenario.Merge:    {(*injection).merge, nil},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"syscall"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/consensus"
 )
 
 func (i *injection) slowDisk(context.Context) bool {
@@ -20,6 +22,32 @@ func (i *injection) slowDisk(context.Context) bool {
 	i.node.diskDelay = time.Duration(1+i.Pick%1000) * pick(i, 1, time.Millisecond/50, time.Millisecond/2)
 	defer func() { i.node.diskDelay = 0 }()
 	return i.lastWhile(func() int { return i.node.syncs })
+}
+
+// slowFollower moves the leaders off a node, and makes its disk very slow. No other node's client may notice that, unless the node
+// comes to lead again.
+func (i *injection) slowFollower(ctx context.Context) bool {
+	w, m := i.w, i.node
+	isTaken := func() bool { return m.diskDelay > 0 || (w.slowFollower != nil && w.slowFollower != m) }
+	if isTaken() {
+		return false
+	}
+	for _, s := range w.view().Shards() {
+		if to := slices.IndexFunc(s.Members, func(to meta.Member) bool { return to.Node != m.id }); to >= 0 && m.leads(s.ID) {
+			_ = w.through(ctx, m, func(ctx context.Context, p *process) error { // otherwise the monitor sees that it leads
+				return p.Cluster().Host().Transfer(ctx, consensus.GroupID(s.ID), s.Members[to].Replica)
+			})
+		}
+	}
+	if isTaken() { // by a fault that has begun meanwhile
+		return false
+	}
+	if time.Duration(w.DeadAfter) < settleLimit { // the others may declare it dead
+		w.explain(outageCodes)
+	}
+	w.slowFollower, m.diskDelay = m, pick[time.Duration](i, 1, 100, 700, 1000, 1400)*time.Millisecond
+	defer func() { m.diskDelay = 0 }()
+	return i.lastWhile(func() int { return m.syncs })
 }
 
 func (i *injection) stallDisk(context.Context) bool {

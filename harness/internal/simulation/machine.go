@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/phantomdb/phantomdb"
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -51,6 +52,11 @@ func newMachine(w *world, index int) *machine {
 func (m *machine) String() string { return fmt.Sprint("node ", m.index+1) }
 
 func (m *machine) address() string { return fmt.Sprintf("node%d:7400", m.index+1) }
+
+// leads reports whether the machine's process leads a shard, with or without its lease.
+func (m *machine) leads(id meta.ShardID) bool {
+	return m.process != nil && m.process.Cluster().Host().Leader(consensus.GroupID(id)).Node == m.id
+}
 
 // start starts a process, and returns when it serves. It returns errDead if the process dies before.
 func (m *machine) start(ctx context.Context, p *process) (err error) {

@@ -25,8 +25,12 @@ func (w *world) startMonitor(ctx context.Context) (stop func()) {
 			running := slices.DeleteFunc(slices.Clone(w.processes), func(p *process) bool { return p.Node == nil || p.dead || p.endpoint.closed })
 			for _, s := range w.view().Shards() {
 				if p := w.leaseholder(running, consensus.GroupID(s.ID)); p != nil && p != holders[s.ID] {
-					holders[s.ID] = p
+					holders[s.ID], w.lastNewLeader = p, time.Now()
 					w.note("%v leads shard %d", p.m, s.ID)
+				}
+				if m := w.slowFollower; m != nil && m.leads(s.ID) && !w.hadOutage() {
+					w.note("%v is slow and leads shard %d", m, s.ID)
+					w.explain(outageCodes)
 				}
 			}
 			for _, p := range w.running() {

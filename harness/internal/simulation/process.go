@@ -58,12 +58,16 @@ func (m *machine) newProcess() *process {
 // SimulatedWire is called by phantomdb.Start.
 func (p *process) SimulatedWire() cluster.Wire { return wire{p} }
 
+// SimulatedShardBytes is called by phantomdb.Start.
+func (p *process) SimulatedShardBytes() int64 { return p.m.w.ShardBytes }
+
 // TuneSimulated is called by phantomdb.Start. Files are small, because each sync of a vfs.MemFS copies the whole file.
 func (p *process) TuneSimulated(c *cluster.Options) {
 	w, open, tune := p.m.w, c.Stores, c.Consensus
 	c.Format = w.Format
-	if w.LoadWindow != 0 {
-		c.LoadWindow, c.SplitRate = time.Duration(w.LoadWindow), 1
+	c.LoadWindow = cmp.Or(time.Duration(w.LoadWindow), c.LoadWindow)
+	if w.LoadWindow != 0 && w.ShardBytes == 0 {
+		c.SplitRate = 1
 	}
 	c.Log.Unprepared, c.Log.MinSegmentBytes, c.Log.MaxSegmentBytes = true, w.SegmentBytes, w.SegmentBytes
 	c.Consensus = func(o *consensus.Options) {

@@ -69,6 +69,10 @@ func (w *world) boot(ctx context.Context, list []workload) error {
 			return fmt.Errorf("%s: %w", c.statements[len(c.statements)-1], err)
 		}
 	}
+	w.bootShards = map[string]bool{}
+	for _, s := range w.view().Shards() {
+		w.bootShards[s.Span.Start] = true
+	}
 	w.outwaitClocks()
 	return w.await(w.unreplicated)
 }

@@ -56,6 +56,8 @@ var workloads = map[scenario.Workload]func(w *world) workload{
 	scenario.Sagas:      func(*world) workload { return new(sagas) },
 	scenario.Backup:     func(*world) workload { return &backups{transfers: transfers{table: "saved_accounts"}} },
 	scenario.Forwarded:  func(*world) workload { return new(forwarded) },
+	scenario.Documents:  func(*world) workload { return new(documents) },
+	scenario.Partitions: func(*world) workload { return partitions{} },
 	scenario.Queries:    func(*world) workload { return new(queries) },
 }
 
@@ -76,3 +78,12 @@ func (conflicting) expects(code sqlstate.Code) bool { return slices.Contains(con
 type infallible struct{}
 
 func (infallible) expects(sqlstate.Code) bool { return false }
+
+// isUncontended reports whether the clients of a workload never wait for each other's locks.
+func isUncontended(l workload) bool {
+	switch l.(type) {
+	case *batches, *documents, *sequence:
+		return true
+	}
+	return false
+}

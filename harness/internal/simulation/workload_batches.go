@@ -85,7 +85,7 @@ func (b *batches) readElsewhere(ctx context.Context, c *client, batch, rows int)
 	other := connect(oneOf(c, running...), c.id, nil)
 	defer other.close(ctx)
 	found, err := b.count(ctx, other, batch)
-	if err == nil && found != rows && (c.w.Strict || !c.w.hadOutage()) {
+	if err == nil && found != rows && (c.w.Strict || !other.hadOutage()) {
 		c.w.fail("stale read", "%v has %v of the %d rows of batch %d, which %v has committed", other.process.m, found, rows, batch, c.process.m)
 	}
 }

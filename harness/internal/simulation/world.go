@@ -46,6 +46,12 @@ type world struct {
 	committers chan *machine
 	// transferred has the time of each shard's last transfer.
 	transferred map[consensus.GroupID]time.Time
+	// slowFollower is the only machine that may get that fault. It may lag for a while afterwards.
+	slowFollower *machine
+	// lastNewLeader is when the monitor last saw a shard with another leaseholder.
+	lastNewLeader time.Time
+	// bootShards has the starts of the shards that the workloads' tables have asked for.
+	bootShards map[string]bool
 	// explained are the errors that the faults so far can cause.
 	explained []sqlstate.Code
 

@@ -66,4 +66,11 @@ var pastFixes = []pastFix{
 	{"commit-under-new-lease-is-invisible", map[string][]edit{ // 59f9a976
 		"txn/internal/clock/announce.go": {returnIfUndone("Monitor.AnnounceToLive", "")},
 	}},
+	{"merge-freezes-for-slow-follower", map[string][]edit{
+		"cluster/merge_rehearsal.go": {
+			returnIfUndone("Node.rehearse", "nil, nil"),
+			{"Node.awaitVoters", atStart, "", "if UNDONE { p = patience{flushPatience.total, flushPatience.total} }"},
+		},
+		"cluster/merge_timeout.go": {{"Node.mayStillMerge", instead, "frozenFor > frozenPatience.straggler", "frozenFor > frozenPatience.straggler && !UNDONE"}},
+	}},
 }

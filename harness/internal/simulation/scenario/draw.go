@@ -28,6 +28,10 @@ func Draw(seed uint64, points []string) Scenario {
 	for _, w := range someOf(r, supported, 2) {
 		s.addClients(r, w)
 	}
+	if s.Format == 0 && r.IntN(6) == 0 {
+		s.addSlowFollower(r)
+		return s
+	}
 	kinds := someOf(r, planned, len(planned))
 	onlyPlanned := r.IntN(8) == 0 // these allow no errors
 	if !onlyPlanned {
@@ -56,7 +60,36 @@ func Draw(seed uint64, points []string) Scenario {
 	if !onlyPlanned && r.IntN(8) == 0 {
 		s.addLastingFault(r)
 	}
+	if s.Format == 0 && r.IntN(6) == 0 {
+		s.addTinyShards(r)
+	}
 	return s
+}
+
+// addTinyShards makes the cluster split and merge by size. The documents fill a few shards, and their old versions a few more.
+func (s *Scenario) addTinyShards(r *rand.Rand) {
+	s.ShardBytes, s.LoadWindow = oneOf[int64](r, 96<<10, 192<<10), milliseconds(oneOf(r, 300, 600))
+	s.Retention = milliseconds(oneOf(r, 2000, 2000, 300_000))
+	s.addClients(r, Documents)
+}
+
+// addSlowFollower makes a run in which nothing excuses a wait: shards split and merge, and only one follower is slow. The run is long
+// enough for that node to take its part in a merge, and has as many transactions as others.
+func (s *Scenario) addSlowFollower(r *rand.Rand) {
+	s.Length, s.Think = milliseconds(3*lengthMilliseconds), milliseconds(500)
+	s.Lease, s.DeadAfter = milliseconds(800), milliseconds(300_000)
+	for i := range s.Clients {
+		s.Clients[i].Until = s.Length
+	}
+	if r.IntN(2) == 0 {
+		s.addTinyShards(r)
+	} else {
+		s.addClients(r, Inserts)
+	}
+	f := s.drawFault(r, SlowFollower, milliseconds(r.IntN(3000)))
+	f.For = s.Length
+	s.Faults = append(s.Faults, f)
+	s.drawFaults(r, []Kind{Split, Split, Merge}, 1500)
 }
 
 // addRushHour adds busy clients that tolerate no error, and a storm of splits and merges. An operation takes effect in a moment, which

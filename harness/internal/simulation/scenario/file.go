@@ -64,8 +64,10 @@ func (s *Scenario) decode(b []byte) error {
 
 // Limits of a scenario, beyond which a run would not end in the real time that it gets.
 const (
-	maxNodes  = 20
-	maxLength = Duration(10 * time.Minute)
+	maxNodes         = 20
+	maxLength        = Duration(10 * time.Minute)
+	minShardBytes    = 16 << 10
+	maxRestingWindow = Duration(time.Second)
 )
 
 func (s Scenario) check() error {
@@ -76,6 +78,9 @@ func (s Scenario) check() error {
 		return fmt.Errorf("a Length of %v, expected from 0 to %v", time.Duration(s.Length), time.Duration(maxLength))
 	case min(s.Think, s.LinkDelay, s.SyncDelay, s.AdvisoryLease) <= 0:
 		return errors.New("expected Think, LinkDelay, SyncDelay and AdvisoryLease above 0")
+	case s.ShardBytes != 0 && (s.ShardBytes < minShardBytes || s.Format != 0 || s.LoadWindow <= 0 || s.LoadWindow > maxRestingWindow):
+		return fmt.Errorf("ShardBytes of %d: expected %d or more, the latest Format, and a LoadWindow of at most %v, so that shards merge in time",
+			s.ShardBytes, minShardBytes, time.Duration(maxRestingWindow))
 	}
 	for _, c := range s.Clients {
 		if !slices.Contains(Workloads, c.Workload) {

@@ -24,8 +24,11 @@ type Scenario struct {
 	LinkDelay, SyncDelay Duration
 	// Lease, AdvisoryLease, DeadAfter and Retention are options of the nodes.
 	Lease, AdvisoryLease, DeadAfter, Retention Duration
-	// LoadWindow, if not 0, replaces that of the cluster, which then splits shards by load at any rate.
+	// LoadWindow, if not 0, replaces that of the cluster, which then merges small shards soon. Without ShardBytes it also splits shards by
+	// load at any rate.
 	LoadWindow Duration `json:",omitempty"`
+	// ShardBytes, if not 0, is the size limit of shards. The run then ends with a quiet phase, in which shards and leaders must come to rest.
+	ShardBytes int64 `json:",omitempty"`
 	// SegmentBytes and LogTailBytes are those of the Raft log.
 	SegmentBytes, LogTailBytes int64
 	// RowCacheBytes is the size of the row cache, negative for none. 0 is the node's default.
@@ -69,12 +72,14 @@ const (
 	Queries              Workload = "random queries"
 	Forwarded            Workload = "forwarded work"
 	Bookings             Workload = "bookings"
+	Documents            Workload = "large values"
+	Partitions           Workload = "partitions"
 )
 
 // Workloads lists all workloads.
 var Workloads = []Workload{
 	Appends, AppendsSnapshot, AppendsReadCommitted, Transfers, RowMutex, AdvisoryMutex, Totals, Unique, Sequence, Inserts, Copy, DDL, Sagas, Backup, Queries,
-	Migrations, Forwarded, Bookings,
+	Migrations, Forwarded, Bookings, Documents, Partitions,
 }
 
 // RunsAt reports whether a cluster of a format supports the workload.
@@ -84,7 +89,7 @@ func (w Workload) RunsAt(format uint64) bool {
 		return format == 0 || format >= 3
 	case Migrations, Forwarded:
 		return format == 0 || format >= 4
-	case Bookings:
+	case Bookings, Partitions:
 		return format == 0 || format >= 5
 	case Totals, Sequence, Backup, Queries:
 		return format != 1
@@ -128,11 +133,12 @@ const (
 	WrongMTU  Kind = "large messages dropped"
 	SlowLink  Kind = "slow links"
 
-	SlowDisk    Kind = "slow disk"
-	StalledDisk Kind = "stalled disk"
-	FullDisk    Kind = "full disk"
-	FailingDisk Kind = "failing disk"
-	LostDisk    Kind = "lost disk"
+	SlowDisk     Kind = "slow disk"
+	SlowFollower Kind = "slow follower" // a very slow disk on a node that leads nothing, which other nodes' clients must not notice
+	StalledDisk  Kind = "stalled disk"
+	FullDisk     Kind = "full disk"
+	FailingDisk  Kind = "failing disk"
+	LostDisk     Kind = "lost disk"
 
 	Split    Kind = "split"
 	Merge    Kind = "merge"
@@ -153,7 +159,7 @@ var (
 	lasting = []Kind{WrongMTU, SlowLink, SlowDisk}
 
 	// Kinds lists all kinds of faults.
-	Kinds = slices.Concat(planned, stopping, lasting, []Kind{Pause, SlowCPU, ClockStep, Cut, Isolation, Partition, BadLink, StalledDisk})
+	Kinds = slices.Concat(planned, stopping, lasting, []Kind{Pause, SlowCPU, ClockStep, Cut, Isolation, Partition, BadLink, StalledDisk, SlowFollower})
 )
 
 // A Duration is a time.Duration that JSON shows as text, such as "1.5s".

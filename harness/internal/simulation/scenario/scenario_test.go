@@ -52,7 +52,8 @@ func TestMistakesInFilesAreNamed(t *testing.T) {
 		`unknown field "Nods"`: {"Nodes", "Nods"}, "missing unit": {"1s", "1"}, "expected at least 3": {": 3", ": 1"},
 		"needs a later Format": {"{", `{"Format": 1,`}, `fault "split" stays`: {`"Node":`, `"Stays": true, "Node":`},
 		"line 2: invalid character": {"}]}", "},]}"}, "more text": {"}]}", "}]} {}"}, "is empty": {validFile, ""}, "at most 20": {": 3", ": 1000"},
-		"At within Length": {`"Node":`, `"At": "1s", "Node":`}, "in this order": {`"sequence"`, `"sequence", "Until": "-2s"`},
+		"shards merge in time": {"{", `{"ShardBytes": 65536,`},
+		"At within Length":     {`"Node":`, `"At": "1s", "Node":`}, "in this order": {`"sequence"`, `"sequence", "Until": "-2s"`},
 	} {
 		require.NoError(t, os.WriteFile(path, []byte(strings.Replace(validFile, change[0], change[1], 1)), 0o600))
 		_, err := Read(path)
