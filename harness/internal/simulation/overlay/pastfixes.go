@@ -73,4 +73,19 @@ var pastFixes = []pastFix{
 		},
 		"cluster/merge_timeout.go": {{"Node.mayStillMerge", instead, "frozenFor > frozenPatience.straggler", "frozenFor > frozenPatience.straggler && !UNDONE"}},
 	}},
+	{"endless-splits", map[string][]edit{
+		"txn/mvcc/size.go":      {returnIfUndone("Store.SizeBytes", `s.SizeOf("", "")`)},
+		"txn/ledshards.go":      {returnIfUndone("LedShard.Bytes", "h.store.SizeOf(start, end)")},
+		"query/engine_split.go": {{"Engine.sizeSplitKey", atStart, "", splitByFileSizes}},
+	}},
 }
+
+// splitByFileSizes searches a split key byte by byte, whether or not a row has it. Like all edits it has one line.
+const splitByFileSizes = `if UNDONE { ` +
+	`total := h.Bytes(h.Span.Start, h.Span.End); ` +
+	`below := func(k []byte) int64 { if string(k) <= h.Span.Start { return 0 }; if !h.Span.Contains(string(k)) { return total }; return h.Bytes(h.Span.Start, string(k)) }; ` +
+	`var key []byte; ` +
+	`for len(key) < 256 && below(key) < total*7/16 { ` +
+	`next := 0; for step := 128; step > 0; step /= 2 { if below(append(key, byte(next+step))) <= total/2 { next += step } }; key = append(key, byte(next)) }; ` +
+	`if total <= limit || string(key) < catalog.BucketStart(0, 0) || below(key) <= total/8 || below(key) >= total*7/8 { return "", nil }; ` +
+	`return string(key), nil }`
