@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/cluster/shard"
@@ -69,6 +70,9 @@ func (r *rebalancer) nextSubsumeStep(ctx context.Context, m *meta.Move, left, ri
 		return moveStep{request: shardRequest{Shard: m.Other, Control: &shard.Control{
 			Kind: shard.Freeze, Generation: right.Header.Generation, Move: m.ID, Other: m.Shard,
 		}}}
+	}
+	if rarely("give up a merge early") {
+		sleep(ctx, maxFreezeTime+time.Second) // as if this node had stalled: the frozen shard's leader gives up, and the Subsume comes late
 	}
 	// The members must not have changed during the checks.
 	if current, err := r.requestLeader(ctx, shardRequest{Shard: m.Other}); err != nil || current.Status.ConfigIndex != right.Status.ConfigIndex {
