@@ -39,7 +39,6 @@ func BindCreateAsContext(ctx context.Context, schema *catalog.Schema, sql string
 		if t.View, err = bindMaterialized(ctx, schema, sql, s, len(params) > 0); err != nil {
 			return nil, nil, err
 		}
-		query = s.Query.GetSelectStmt()
 	}
 	q, err := BindContext(ctx, schema, sql, query, params)
 	if err != nil {
@@ -130,7 +129,8 @@ func bindMaterialized(ctx context.Context, schema *catalog.Schema, sql string, s
 		}
 		return true
 	})
-	text, _, temporary, err := bindViewQuery(ctx, schema, sql, s.Query, s.Into.ColNames, true)
+	// Of a copy: under the session's search path, with which the view is filled, the stored form could mean something else.
+	text, _, temporary, err := bindViewQuery(ctx, schema, sql, proto.CloneOf(s.Query), s.Into.ColNames, true)
 	switch code := sqlstate.Of(err); {
 	case hasArguments && code == sqlstate.UndefinedParameter, hasVariables && (code == sqlstate.UndefinedColumn || code == sqlstate.UndefinedTable):
 		err = sqlstate.New(sqlstate.FeatureNotSupported, "materialized views may not be defined using bound parameters")

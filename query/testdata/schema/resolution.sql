@@ -190,3 +190,18 @@ create function rs_first(text) returns text immutable set search_path = rs_own l
 select rs_sql('b'), rs_pl('b'), rs_first('b');
 create table rs_last (a text, b text generated always as (rs_sql(a)) stored, c text generated always as (rs_pl(a)) stored, d text generated always as (rs_first(a)) stored);
 insert into rs_last values ('b') returning *;
+
+-- A materialized view means the same when it is created and refreshed, under any path.
+create function rs_own.greater(int, int) returns boolean immutable language sql as 'select $1 > $2';
+create operator rs_own.= (leftarg = int, rightarg = int, function = rs_own.greater);
+create table rs_pairs (a int, b int);
+insert into rs_pairs values (3, 3), (1, 4), (5, 2), (null, 1);
+create materialized view rs_plain as select a, a = b as equal, upper('b'::text) from rs_pairs;
+set search_path = rs_own, pg_catalog, public;
+create materialized view public.rs_distinct as select a, a is distinct from b as differs, nullif(a, b), pg_catalog.upper('b'::text) from rs_pairs;
+select * from rs_distinct order by a;
+refresh materialized view rs_distinct;
+refresh materialized view rs_plain;
+select * from rs_distinct order by a;
+select * from rs_plain order by a;
+reset search_path;
