@@ -117,8 +117,6 @@ func (c Counts) String() string {
 // runs only an eighth of the statements.
 func Compare(t testing.TB, seed uint64, statements int, ask Ask, run Run) Counts {
 	t.Helper()
-	c := &comparison{t: t, ask: ask, run: run}
-	c.findDifference = c.compareWithPostgreSQL
 	r := rand.New(rand.NewPCG(seed, 1))
 	s := newSchema(r)
 	if r.IntN(4) == 0 {
@@ -127,6 +125,14 @@ func Compare(t testing.TB, seed uint64, statements int, ask Ask, run Run) Counts
 	if s.large {
 		statements = (statements + 7) / 8
 	}
+	return s.compare(t, seed, r, statements, ask, run)
+}
+
+// compare is Compare for a given schema.
+func (s *Schema) compare(t testing.TB, seed uint64, r *rand.Rand, statements int, ask Ask, run Run) Counts {
+	t.Helper()
+	c := &comparison{t: t, ask: ask, run: run}
+	c.findDifference = c.compareWithPostgreSQL
 	all := make([]*Statement, statements)
 	for i := range all {
 		if i > 0 && all[i-1].readBack == "" && r.IntN(5) == 0 { // its plan is in the plan cache

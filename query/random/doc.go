@@ -7,6 +7,8 @@
 //
 // [Types] talks to both servers in PostgreSQL's protocol instead, so that it can declare the types of parameters and send them in binary.
 //
+// [CompareInherited] needs a server with inheritance, which package memory lacks.
+//
 // [RowsRead] also compares how many rows both servers read, for tables with indexes and the statements of an application.
 //
 // # What is compared

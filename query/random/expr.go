@@ -187,8 +187,11 @@ func (g *generator) availableKind(s *scope) value.Kind {
 	return pick(g.Rand, kinds)
 }
 
-// leaf returns a column or a literal of kind k.
+// leaf returns a column, a literal or a function of a whole row, of kind k.
 func (g *generator) leaf(s *scope, k value.Kind) *node {
+	if n := g.wholeRow(s, k); n != nil {
+		return n
+	}
 	if g.IntN(5) > 0 {
 		if c := g.column(s, k); c != nil {
 			return c

@@ -94,6 +94,9 @@ func (g *generator) tableSource(s *scope) (*node, []rowExpr) {
 	}
 	t := &g.schema.tables[g.IntN(len(g.schema.tables))]
 	n := &node{kind: from, text: t.name + " " + name, leaf: true}
+	if len(t.children) > 0 && g.IntN(6) == 0 {
+		n.text = "only " + n.text
+	}
 	if i := slices.IndexFunc(t.columns, func(c column) bool { return c.padded }); i >= 0 {
 		if g.paddedColumns == nil {
 			g.paddedColumns = map[*node]*node{}
@@ -105,9 +108,10 @@ func (g *generator) tableSource(s *scope) (*node, []rowExpr) {
 
 // rowExprs returns the table's columns with the prefix name, such as "t1." or "". It leaves out blank-padded columns.
 func (t *table) rowExprs(name string) (list []rowExpr) {
+	from := &source{t, strings.TrimSuffix(name, ".")}
 	for _, c := range t.columns {
 		if !c.padded {
-			list = append(list, rowExpr{&node{kind: nodeKind(c.kind), text: name + c.name, column: true}, c.kind, true})
+			list = append(list, rowExpr{&node{kind: nodeKind(c.kind), text: name + c.name, column: true}, c.kind, true, from})
 		}
 	}
 	return list
@@ -137,7 +141,7 @@ func (g *generator) joinUsing(s *scope) (*node, *scope) {
 				// In a full join the merged column is an expression, and PostgreSQL does not recognize it in a subquery of
 				// a query that groups by it.
 				merged := &node{kind: nodeKind(c.kind), text: c.name, column: kind != " full join "}
-				in := &scope{outer: s.outer, with: s.with, columns: []rowExpr{{merged, c.kind, false}}}
+				in := &scope{outer: s.outer, with: s.with, columns: []rowExpr{{node: merged, kind: c.kind}}}
 				for _, side := range []struct {
 					of   *table
 					name string

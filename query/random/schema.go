@@ -28,6 +28,7 @@ type table struct {
 	unique       []int   // columns of a unique constraint, nil without one
 	indexes      [][]int // columns of the secondary indexes
 	rows         [][]string
+	children     []child
 }
 
 // A Schema is a set of generated tables with their rows.
@@ -37,6 +38,8 @@ type Schema struct {
 	large bool
 	// edge says that values are at the limits of their types.
 	edge bool
+	// inherited says that tables may have children.
+	inherited bool
 }
 
 var tableNames = []string{"p", "q", "r", "s"}
@@ -251,15 +254,21 @@ func (s *Schema) Script() (list []string) {
 			}
 			list = append(list, "create index on "+t.name+" ("+strings.Join(of, ", ")+")")
 		}
-		if len(t.rows) > 0 {
-			rows := make([]string, len(t.rows))
-			for j, r := range t.rows {
-				rows[j] = "(" + strings.Join(r, ", ") + ")"
-			}
-			list = append(list, "insert into "+t.name+" values "+strings.Join(rows, ", "))
-		}
+		list = slices.Concat(list, insertScript(t.name, t.rows), t.childScript())
 	}
 	return list
+}
+
+// insertScript returns the statement that inserts rows into a table, or none without rows.
+func insertScript(table string, rows [][]string) []string {
+	if len(rows) == 0 {
+		return nil
+	}
+	values := make([]string, len(rows))
+	for i, r := range rows {
+		values[i] = "(" + strings.Join(r, ", ") + ")"
+	}
+	return []string{"insert into " + table + " values " + strings.Join(values, ", ")}
 }
 
 // names returns the names of the tables.
@@ -270,18 +279,18 @@ func (s *Schema) names() (list []string) {
 	return list
 }
 
-// eachReduction calls yield for each schema with a table, a constraint, some rows or a column removed. It stops
+// eachReduction calls yield for each schema with a table, a child, a constraint, some rows or a column removed. It stops
 // when yield returns false.
 func (s *Schema) eachReduction(yield func(*Schema) bool) {
 	with := func(i int, t ...table) bool {
-		return yield(&Schema{tables: slices.Concat(s.tables[:i], t, s.tables[i+1:]), edge: s.edge})
+		return yield(&Schema{tables: slices.Concat(s.tables[:i], t, s.tables[i+1:]), edge: s.edge, inherited: s.inherited})
 	}
 	for i, t := range s.tables {
-		if !with(i) {
+		if !with(i) || !t.eachChildReduction(func(less table) bool { return with(i, less) }) {
 			return
 		}
 		for _, plain := range []table{{}, {key: t.key, unique: t.unique, distribution: t.distribution}, {key: t.key, unique: t.unique, indexes: t.indexes}, {key: t.key, distribution: t.distribution, indexes: t.indexes}} {
-			plain.name, plain.columns, plain.rows = t.name, t.columns, t.rows
+			plain.name, plain.columns, plain.rows, plain.children = t.name, t.columns, t.rows, t.children
 			if (plain.distribution != t.distribution || len(plain.key) != len(t.key) || len(plain.unique) != len(t.unique) || len(plain.indexes) != len(t.indexes)) && !with(i, plain) {
 				return
 			}
@@ -296,7 +305,7 @@ func (s *Schema) eachReduction(yield func(*Schema) bool) {
 			}
 		}
 		for j := range t.columns {
-			if len(t.columns) == 1 || t.key != nil || t.unique != nil || t.indexes != nil {
+			if len(t.columns) == 1 || t.key != nil || t.unique != nil || t.indexes != nil || len(t.children) > 0 {
 				break
 			}
 			c := t

@@ -14,6 +14,8 @@ type rowExpr struct {
 	kind value.Kind
 	// stored marks a column of a table, whose values are literals of the schema.
 	stored bool
+	// source is the table of such a column, nil if its whole row cannot be used.
+	source *source
 }
 
 // A scope has what expressions at some place of a statement can refer to.
@@ -199,6 +201,11 @@ func (g *generator) where(s *scope) *node {
 func (g *generator) groupBy(s *scope) (*node, *scope) {
 	after := &scope{outer: s.outer, with: s.with}
 	by := list(", ", 1)
+	key, determined := g.groupByKey(s)
+	for _, c := range key {
+		by.kids = append(by.kids, c.node)
+	}
+	after.columns = slices.Concat(key, determined)
 	for range g.IntN(3) {
 		if len(s.columns) == 0 {
 			break
@@ -215,6 +222,9 @@ func (g *generator) groupBy(s *scope) (*node, *scope) {
 		}
 		by.kids = append(by.kids, c.node)
 		after.columns = append(after.columns, c)
+	}
+	for i := range after.columns {
+		after.columns[i].source = nil
 	}
 	args := &scope{columns: s.columns, with: s.with}
 	for range 1 + g.IntN(3) {
@@ -237,6 +247,9 @@ func (g *generator) groupBy(s *scope) (*node, *scope) {
 func (g *generator) aggregate(s *scope) rowExpr {
 	if len(s.columns) == 0 {
 		return rowExpr{node: expr(value.Int8, "count(*)"), kind: value.Int8}
+	}
+	if from := g.pickSource(s, 5); from != nil {
+		return rowExpr{node: expr(value.Int8, "count("+from.alias+".*)"), kind: value.Int8}
 	}
 	c := pick(g.Rand, s.columns)
 	arg := c.node
