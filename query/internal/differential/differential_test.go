@@ -122,19 +122,30 @@ func firstDifference(s session, got, want []answer) *difference {
 
 // shrink removes the steps that the difference does not need, as far as some tries can.
 func (d *difference) shrink(t *testing.T, v, reference variant) *difference {
-	tries := 60
-	for n := len(d.steps) / 2; n > 0; n = min(n, len(d.steps)) / 2 {
-		for i := 0; i+n < len(d.steps) && tries > 0; tries-- {
-			less := session{d.setup, slices.Concat(d.steps[:i], d.steps[i+n:])}
-			next := firstDifference(less, v.run(t, less), reference.run(t, less))
-			if next != nil && next.steps[len(next.steps)-1] == d.steps[len(d.steps)-1] {
-				d = next
+	removeSteps(d.steps, 60, func(less []step) []step {
+		s := session{d.setup, less}
+		next := firstDifference(s, v.run(t, s), reference.run(t, s))
+		if next == nil || next.steps[len(next.steps)-1] != d.steps[len(d.steps)-1] {
+			return nil
+		}
+		d = next
+		return d.steps
+	})
+	return d
+}
+
+// removeSteps tries a session without ever shorter runs of its steps, but never without the last. reproduce returns the steps up to
+// the difference, or nil if that is gone.
+func removeSteps(steps []step, tries int, reproduce func([]step) []step) {
+	for n := len(steps) / 2; n > 0; n = min(n, len(steps)) / 2 {
+		for i := 0; i+n < len(steps) && tries > 0; tries-- {
+			if less := reproduce(slices.Concat(steps[:i], steps[i+n:])); less != nil {
+				steps = less
 			} else {
 				i += n
 			}
 		}
 	}
-	return d
 }
 
 // beside describes an answer, with its rows from the first that differs from another answer.

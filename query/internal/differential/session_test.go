@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -55,6 +54,8 @@ type generator struct {
 	isLarge      bool
 	triggered    string          // the table with a trigger, if any
 	used         [groups + 1]int // values of n, by group
+	// rules are further placeholders, which precede all others. A rule gets the template after the colon in {name: template}.
+	rules map[string]func(template string) string
 }
 
 // newSession returns a session with some transactions, and other work between them.
@@ -182,57 +183,80 @@ func (g *generator) replan() {
 	g.add(plainly, "set join_strategy = broadcast", join, join, "update parent set name = name || 'j' where id = 2", join, "set join_strategy = {auto|auto|repartition}")
 }
 
-// placeholder matches a name or some alternatives in braces.
-var placeholder = regexp.MustCompile(`\{[^{}]*\}`)
-
-// expand replaces the placeholders of a template.
+// expand replaces the placeholders of a template, from left to right. A placeholder is a name or some alternatives in braces.
 func (g *generator) expand(template string) string {
-	return placeholder.ReplaceAllStringFunc(template, func(match string) string {
-		switch name := match[1 : len(match)-1]; name {
-		case "t": // the present table
-			return tables[g.table]
-		case "u": // any table
-			return g.pick(tables[:])
-		case "m": // a table without a trigger, as MERGE needs
-			return g.pick(slices.DeleteFunc(slices.Clone(tables[:]), func(t string) bool { return t == g.triggered }))
-		case "p": // the present group
-			return strconv.Itoa(g.group)
-		case "q", "k": // any group, and so any parent
-			return strconv.Itoa(1 + g.IntN(groups))
-		case "size":
-			return strconv.Itoa(g.size())
-		case "unique":
-			g.unique++
-			return strconv.Itoa(g.unique)
-		case "n":
-			return strconv.Itoa(g.usedKey())
-		case "list":
-			return g.expand("{n}" + strings.Repeat(", {n}", min(g.size(), 2*usualRows)))
-		case "range", "old": // keys that may have rows, for BETWEEN or generate_series
-			first := g.usedKey()
-			last := first + g.size()
-			if name == "range" {
-				return fmt.Sprintf("%d and %d", first, last)
-			}
-			g.used[g.group] = max(g.used[g.group], last%groupWidth)
-			return fmt.Sprintf("%d, %d", first, last)
-		case "new": // keys without rows
-			rows := g.size()
-			first := g.newKeys(rows)
-			return fmt.Sprintf("%d, %d", first, first+rows-1)
-		case "values":
-			rows := make([]string, 1+g.size()%20)
-			for i := range rows {
-				rows[i] = g.expand(fmt.Sprintf("({p}, %d, {k}, {size}, 'z')", g.newKeys(1)))
-			}
-			return strings.Join(rows, ", ")
-		default:
-			if list := fragments[name]; list != nil {
-				return g.expand(g.pick(list))
-			}
-			return g.pick(strings.Split(name, "|"))
+	before, rest, found := strings.Cut(template, "{")
+	if !found {
+		return template
+	}
+	name := splitOutsideBraces(rest, '}')[0]
+	return before + g.expandPlaceholder(name) + g.expand(rest[len(name)+1:])
+}
+
+// splitOutsideBraces splits a template at each separator that is in no placeholder.
+func splitOutsideBraces(template string, separator rune) (parts []string) {
+	depth, start := 0, 0
+	for i, c := range template {
+		switch {
+		case c == separator && depth == 0:
+			parts, start = append(parts, template[start:i]), i+1
+		case c == '{':
+			depth++
+		case c == '}':
+			depth--
 		}
-	})
+	}
+	return append(parts, template[start:])
+}
+
+func (g *generator) expandPlaceholder(name string) string {
+	if rule, template, _ := strings.Cut(name, ": "); g.rules[rule] != nil {
+		return g.rules[rule](template)
+	}
+	switch name {
+	case "t": // the present table
+		return tables[g.table]
+	case "u": // any table
+		return g.pick(tables[:])
+	case "m": // a table without a trigger, as MERGE needs
+		return g.pick(slices.DeleteFunc(slices.Clone(tables[:]), func(t string) bool { return t == g.triggered }))
+	case "p": // the present group
+		return strconv.Itoa(g.group)
+	case "q", "k": // any group, and so any parent
+		return strconv.Itoa(1 + g.IntN(groups))
+	case "size":
+		return strconv.Itoa(g.size())
+	case "unique":
+		g.unique++
+		return strconv.Itoa(g.unique)
+	case "n":
+		return strconv.Itoa(g.usedKey())
+	case "list":
+		return g.expand("{n}" + strings.Repeat(", {n}", min(g.size(), 2*usualRows)))
+	case "range", "old": // keys that may have rows, for BETWEEN or generate_series
+		first := g.usedKey()
+		last := first + g.size()
+		if name == "range" {
+			return fmt.Sprintf("%d and %d", first, last)
+		}
+		g.used[g.group] = max(g.used[g.group], last%groupWidth)
+		return fmt.Sprintf("%d, %d", first, last)
+	case "new": // keys without rows
+		rows := g.size()
+		first := g.newKeys(rows)
+		return fmt.Sprintf("%d, %d", first, first+rows-1)
+	case "values":
+		rows := make([]string, 1+g.size()%20)
+		for i := range rows {
+			rows[i] = g.expand(fmt.Sprintf("({p}, %d, {k}, {size}, 'z')", g.newKeys(1)))
+		}
+		return strings.Join(rows, ", ")
+	default:
+		if list := fragments[name]; list != nil {
+			return g.expand(g.pick(list))
+		}
+		return g.expand(g.pick(splitOutsideBraces(name, '|')))
+	}
 }
 
 // size returns a number of rows. Its logarithm is uniform, because limits are of all magnitudes.

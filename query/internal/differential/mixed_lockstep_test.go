@@ -1,0 +1,373 @@
+package differential_test
+
+import (
+	"flag"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/query/parse"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+)
+
+var logsRefusals = flag.Bool("refusals", false, "log the statements of mixed sessions that only PhantomDB refuses")
+
+// A verdict says how PhantomDB differs.
+type verdict string
+
+const (
+	showsMore     verdict = "shows rows that PostgreSQL does not"
+	answerDiffers verdict = "misses rows, or counts other rows"
+	stateDiffers  verdict = "leaves other rows or definitions, as a superuser sees them"
+	accepts       verdict = "accepts what PostgreSQL refuses"
+	refuses       verdict = "refuses what PostgreSQL accepts"
+	breaks        verdict = "has an internal error"
+)
+
+// A mismatch is a difference from PostgreSQL.
+type mismatch struct {
+	difference
+	verdict verdict
+}
+
+// A tally counts statements by their outcome.
+type tally struct{ succeeded, failed, refused, open int }
+
+// A lockstep runs one session on both servers, and keeps their states equal. PostgreSQL tries each statement first, in a transaction.
+// It commits only if PhantomDB succeeds too, so the session goes on after a refusal.
+type lockstep struct {
+	servers
+	// toleratesRefusals selects the oracle for privileges: PhantomDB may refuse anything, but may not show or change more.
+	toleratesRefusals bool
+	// defersStates leaves the comparison of states to finish.
+	defersStates bool
+
+	client, observer struct{ ours, reference *connection }
+	steps            []step
+	objects          objects // nil if a statement may have changed them
+	hasStalePlans    bool
+	tally            tally
+	// The session goes on after the wrong answer of a query, so that one fault does not hide the others. It also goes on after a statement
+	// that only PhantomDB permits, to show what a role gains by it. Any other mismatch ends it.
+	mismatches               []*mismatch
+	hasEnded, hasGainedRight bool
+}
+
+type servers struct{ ours, reference *server }
+
+const (
+	mixedDatabase = "mixed"
+	superuser     = "boss"
+)
+
+// begin replaces the database and the roles of the previous session.
+func (s servers) begin(toleratesRefusals bool) *lockstep {
+	for _, side := range []*server{s.ours, s.reference} {
+		side.admin.mustAsk("drop database if exists " + mixedDatabase + " with (force)")
+		side.admin.mustAsk("drop role if exists boss, ann, bob, staff")
+		side.admin.mustAsk("create role boss superuser login; create role staff; create role ann login in role staff; create role bob login")
+		side.admin.mustAsk("create database " + mixedDatabase + " owner boss")
+	}
+	l, boss := &lockstep{servers: s, toleratesRefusals: toleratesRefusals}, login{database: mixedDatabase, user: superuser}
+	l.client.ours, l.client.reference = s.ours.mustLogIn(boss), s.reference.mustLogIn(boss)
+	l.observer.ours, l.observer.reference = s.ours.mustLogIn(boss), s.reference.mustLogIn(boss)
+	return l
+}
+
+// finish ends the session, and returns its mismatches.
+func (l *lockstep) finish() []*mismatch {
+	if !l.hasEnded && l.client.reference.isInBlock() {
+		l.onBoth("rollback")
+	}
+	l.compareRows()
+	if !l.hasGainedRight {
+		l.compareState(definitionQueries)
+	}
+	for _, c := range []*connection{l.client.ours, l.client.reference, l.observer.ours, l.observer.reference} {
+		c.close()
+	}
+	return l.mismatches
+}
+
+var (
+	// loginStep is psql's command, so that psql can run a printed session.
+	loginStep       = regexp.MustCompile(`^\\connect -reuse-previous=on "user=(\w+) options='(.*)'"$`)
+	controlStep     = regexp.MustCompile(`^(begin|savepoint|rollback)\b`)
+	rowsStep        = regexp.MustCompile(`^(select|insert|update|delete|merge)\b`)
+	keepsRowsStep   = regexp.MustCompile(`^(set|reset|grant|revoke|create (function|view|policy|trigger|operator))\b`)
+	callsWriterStep = regexp.MustCompile(`^select (write_|set_config)`)
+)
+
+// run runs a statement on both servers, unless the session has ended.
+func (l *lockstep) run(sql string) {
+	if l.hasEnded {
+		return
+	}
+	l.steps = append(l.steps, step{sql: sql})
+	if m := loginStep.FindStringSubmatch(sql); m != nil {
+		l.logIn(login{mixedDatabase, m[1], m[2]})
+		return
+	}
+	if controlStep.MatchString(sql) {
+		l.control(sql)
+		return
+	}
+
+	// 1. PostgreSQL tries the statement, with the constraints that are checked at the end.
+	wasInBlock := l.client.reference.isInBlock()
+	trial, _, err := parse.CutShardClause(sql)
+	require.NoError(l.ours.t, err, sql)
+	if sql == "commit" {
+		trial = "set constraints all immediate"
+	} else if !wasInBlock {
+		trial = "begin; " + trial + "; set constraints all immediate"
+	}
+	if l.hasStalePlans { // PostgreSQL keeps the plans of a function even if its names now mean something else
+		l.client.reference.mustAsk("discard plans")
+	}
+	want := l.client.reference.ask(trial)
+	l.hasStalePlans = !rowsStep.MatchString(sql)
+	if isOpen(sql, want) {
+		l.tally.open++
+		l.undo(wasInBlock && sql != "commit")
+		return
+	}
+
+	// 2. PhantomDB runs it, and PostgreSQL follows.
+	got := l.client.ours.ask(sql)
+	switch {
+	case got.err != nil || want.err != nil:
+		l.undo(wasInBlock && sql != "commit")
+	case !wasInBlock || sql == "commit":
+		l.client.reference.mustAsk("commit")
+	}
+	if got.err == nil && !rowsStep.MatchString(sql) {
+		l.objects = nil
+	}
+
+	// 3. Compare its answer, and what it has stored.
+	l.judge(sql, got, want)
+	if got.err == nil && !isQuery(sql) && !keepsRowsStep.MatchString(sql) && !l.defersStates && !l.client.reference.isInBlock() {
+		l.compareRows()
+	}
+}
+
+func isQuery(sql string) bool {
+	return strings.HasPrefix(sql, "select") && !callsWriterStep.MatchString(sql)
+}
+
+// isOpen reports whether PostgreSQL's error is a limit of its own, which PhantomDB need not have.
+func isOpen(sql string, want answer) bool {
+	switch sqlstate.Code(want.code()) {
+	case sqlstate.FeatureNotSupported, sqlstate.ProgramLimit, sqlstate.StatementTooComplex, sqlstate.ObjectInUse, sqlstate.InternalError:
+		return true
+	case sqlstate.InvalidObjectDefinition: // it takes fewer functions as immutable, and expands policies when it checks a body
+		return true
+	case sqlstate.UniqueViolation: // it checks a key after each row, not after the statement
+		return strings.HasPrefix(sql, "update") || callsWriterStep.MatchString(sql)
+	}
+	return false
+}
+
+// clearRefusals say that PhantomDB cannot do something, at all or now.
+var clearRefusals = []sqlstate.Code{sqlstate.FeatureNotSupported, sqlstate.ProgramLimit, sqlstate.ActiveTransaction, sqlstate.SerializationFailure}
+
+// judge compares two answers.
+func (l *lockstep) judge(sql string, got, want answer) {
+	if callsWriterStep.MatchString(sql) { // its result says nothing
+		got.rows, want.rows = nil, nil
+	}
+	switch {
+	case strings.HasPrefix(got.code(), "XX"):
+		l.report(breaks, got, want)
+	case got.err != nil && want.err != nil: // either may report another of its errors first
+		l.tally.failed++
+	case got.err != nil && (l.toleratesRefusals || slices.Contains(clearRefusals, sqlstate.Of(got.err))):
+		l.tally.refused++
+		if *logsRefusals {
+			l.ours.t.Logf("refused: %v: %s", got.err, sql)
+		}
+	case got.err != nil:
+		l.report(refuses, got, want)
+	case len(without(got.rows, want.rows)) > 0:
+		l.report(showsMore, got, want)
+	case want.err != nil && rowsStep.MatchString(sql) && got.changed == 0 && !callsWriterStep.MatchString(sql):
+		l.tally.open++ // without a row, an expression need not be evaluated
+	case want.err != nil && l.hasGainedRight:
+	case want.code() == string(sqlstate.InsufficientPrivilege):
+		l.report(accepts, got, want)
+		l.hasEnded, l.hasGainedRight = false, true
+	case want.err != nil:
+		l.report(accepts, got, want)
+	case !got.equals(want):
+		l.report(answerDiffers, got, want)
+	default:
+		l.tally.succeeded++
+	}
+}
+
+// without returns the rows that are left if each of the others cancels one.
+func without(rows, others []string) []string {
+	rows = slices.Clone(rows)
+	for _, other := range others {
+		if i := slices.Index(rows, other); i >= 0 {
+			rows = slices.Delete(rows, i, i+1)
+		}
+	}
+	return rows
+}
+
+// objectName matches the generated name of a relation or a function.
+var objectName = regexp.MustCompile(`\b([tv]|(int|text|time|bool)_)\d+\b`)
+
+// report records a mismatch of the last step, unless that is a query of an object that has had one.
+func (l *lockstep) report(v verdict, got, want answer) {
+	m := &mismatch{difference{session{steps: slices.Clone(l.steps)}, got, want}, v}
+	l.hasEnded = v == stateDiffers || !isQuery(m.lastStatement())
+	for _, name := range objectName.FindAllString(m.lastStatement(), -1) {
+		isRepeated := slices.ContainsFunc(l.mismatches, func(earlier *mismatch) bool {
+			return slices.Contains(objectName.FindAllString(earlier.lastStatement(), -1), name)
+		})
+		if isRepeated && !l.hasEnded {
+			return
+		}
+	}
+	l.mismatches = append(l.mismatches, m)
+}
+
+func (m *mismatch) lastStatement() string { return m.steps[len(m.steps)-1].sql }
+
+// onBoth runs a statement that controls a transaction, and reports whether it succeeds on both servers.
+func (l *lockstep) onBoth(sql string) bool {
+	if strings.HasPrefix(sql, "rollback") {
+		l.objects, l.hasStalePlans = nil, true
+	}
+	got, want := l.client.ours.ask(sql), l.client.reference.ask(sql)
+	return got.err == nil && want.err == nil
+}
+
+func (l *lockstep) control(sql string) {
+	if !l.onBoth(sql) {
+		l.onBoth("rollback")
+	}
+}
+
+// undo takes both servers back to a common state after a failure: to the latest savepoint, or else out of the transaction.
+func (l *lockstep) undo(isInBlock bool) {
+	switch {
+	case isInBlock:
+		l.control("rollback to s")
+	case l.client.ours.isInBlock() || l.steps[len(l.steps)-1].sql == "commit":
+		l.onBoth("rollback")
+	default:
+		l.client.reference.mustAsk("rollback")
+	}
+}
+
+// logIn replaces the client's connections.
+func (l *lockstep) logIn(as login) {
+	reference, want := l.reference.logIn(as)
+	ours, got := l.ours.logIn(as)
+	l.judge("", answer{err: got}, answer{err: want})
+	if got != nil {
+		if want == nil {
+			reference.close()
+		}
+		return
+	}
+	if want != nil {
+		reference = l.reference.mustLogIn(login{database: as.database, user: as.user})
+	}
+	for _, c := range []*connection{l.client.ours, l.client.reference} {
+		c.ask("rollback")
+		c.ask("discard temp") // a server would drop them while the session goes on
+		c.close()
+	}
+	l.client.ours, l.client.reference, l.objects = ours, reference, nil
+}
+
+// compareRows compares the rows of all permanent tables.
+func (l *lockstep) compareRows() {
+	if l.hasEnded {
+		return
+	}
+	var queries []string
+	for _, table := range l.catalog()["stored"] {
+		queries = append(queries, fmt.Sprintf("select '%s', * from only %[1]s", table))
+	}
+	l.compareState(queries)
+}
+
+// definitionQueries show who may do what, and what follows from the commands on a parent.
+var definitionQueries = []string{
+	`select relname, relkind, pg_get_userbyid(relowner), relrowsecurity, relforcerowsecurity, r, p, has_table_privilege(r, c.oid, p)
+		from pg_class c, unnest(array['ann', 'bob']) r, unnest(array['select', 'insert', 'update', 'delete']) p
+		where relnamespace = 'public'::regnamespace and relkind in ('r', 'p', 'v', 'm')`,
+	`select relname, attname, format_type(atttypid, atttypmod), attnotnull, atthasdef from pg_class c join pg_attribute on attrelid = c.oid
+		where relnamespace = 'public'::regnamespace and relkind in ('r', 'p') and attnum > 0 and not attisdropped`,
+	`select proname, pg_get_userbyid(proowner), prosecdef, has_function_privilege('ann', oid, 'execute') from pg_proc where pronamespace = 'public'::regnamespace`,
+	`select relname, inhparent::regclass from pg_inherits join pg_class c on c.oid = inhrelid where relkind in ('r', 'p')`,
+	`select tgrelid::regclass, tgname, tgenabled from pg_trigger where not tgisinternal`,
+	`select tablename, policyname, cmd from pg_policies`,
+}
+
+// compareState runs queries as a superuser with the default settings, and compares the answers.
+func (l *lockstep) compareState(queries []string) {
+	if l.hasEnded {
+		return
+	}
+	sql := strings.Join(queries, "; ")
+	if got, want := l.observer.ours.ask(sql), l.observer.reference.mustAsk(sql); !got.equals(want) {
+		l.report(stateDiffers, got, want)
+	}
+}
+
+// catalog returns the objects as the client sees them on PostgreSQL.
+func (l *lockstep) catalog() objects {
+	if l.objects == nil {
+		l.objects = readObjects(l.client.reference)
+	}
+	return l.objects
+}
+
+// shrink removes the steps that a mismatch does not need.
+func (m *mismatch) shrink(s servers, toleratesRefusals bool) *mismatch {
+	removeSteps(m.steps, 200, func(less []step) []step {
+		l := s.begin(toleratesRefusals)
+		l.defersStates = true
+		for _, st := range less {
+			l.run(st.sql)
+		}
+		for _, next := range l.finish() {
+			hasSameErrors := next.got.code() == m.got.code() && next.want.code() == m.want.code()
+			if hasSameErrors && next.verdict == m.verdict && next.lastStatement() == m.lastStatement() {
+				m = next
+				return m.steps
+			}
+		}
+		return nil
+	})
+	return m
+}
+
+func (m *mismatch) String() string {
+	var b strings.Builder
+	for _, st := range m.steps {
+		if loginStep.MatchString(st.sql) {
+			fmt.Fprintln(&b, st.sql)
+		} else {
+			fmt.Fprintln(&b, st)
+		}
+	}
+	describe := func(a, other answer) string {
+		if a.err != nil {
+			return a.err.Error()
+		}
+		own := without(a.rows, other.rows)
+		return fmt.Sprintf("%d changed, %d rows, of which only here: %q", a.changed, len(a.rows), own[:min(5, len(own))])
+	}
+	return fmt.Sprintf("%sPhantomDB %s\nis       %s\nexpected %s", &b, m.verdict, describe(m.got, m.want), describe(m.want, m.got))
+}
