@@ -98,6 +98,7 @@ var (
 	controlStep     = regexp.MustCompile(`^(begin|savepoint|rollback)\b`)
 	rowsStep        = regexp.MustCompile(`^(select|insert|update|delete|merge)\b`)
 	keepsRowsStep   = regexp.MustCompile(`^(set|reset|grant|revoke|create (function|view|policy|trigger|operator))\b`)
+	anyStep         = regexp.MustCompile(``)
 	callsWriterStep = regexp.MustCompile(`^select (write_|set_config)`)
 )
 
@@ -159,21 +160,46 @@ func isQuery(sql string) bool {
 	return strings.HasPrefix(sql, "select") && !callsWriterStep.MatchString(sql)
 }
 
-// isOpen reports whether PostgreSQL's error is a limit of its own, which PhantomDB need not have.
-func isOpen(sql string, want answer) bool {
-	switch sqlstate.Code(want.code()) {
-	case sqlstate.FeatureNotSupported, sqlstate.ProgramLimit, sqlstate.StatementTooComplex, sqlstate.ObjectInUse, sqlstate.InternalError:
-		return true
-	case sqlstate.InvalidObjectDefinition: // it takes fewer functions as immutable, and expands policies when it checks a body
-		return true
-	case sqlstate.UniqueViolation: // it checks a key after each row, not after the statement
-		return strings.HasPrefix(sql, "update") || callsWriterStep.MatchString(sql)
-	}
-	return false
+// quirks are the errors of PostgreSQL that PhantomDB need not have, with the statements that may get them.
+var quirks = map[sqlstate.Code]*regexp.Regexp{
+	sqlstate.FeatureNotSupported: anyStep,
+	sqlstate.ProgramLimit:        anyStep,
+	sqlstate.StatementTooComplex: anyStep,
+	sqlstate.InternalError:       anyStep,
+	// It alters no table with pending trigger events.
+	sqlstate.ObjectInUse: anyStep,
+	// It takes fewer functions as immutable, and expands policies when it checks a body.
+	sqlstate.InvalidObjectDefinition: anyStep,
+	// It evaluates the constants of a generated column before they have a collation.
+	"42P22": regexp.MustCompile(`generated always`),
+	// It finds out early that a body writes to a view that is not updatable.
+	sqlstate.NotInPrerequisiteState: regexp.MustCompile(`^create function`),
+	// In a child, these commands run in another order than in its parent.
+	sqlstate.UndefinedColumn: regexp.MustCompile(`alter table.* (add .* set not null|drop (default|not null).*, drop )`),
+	// It checks a key after each row, not after the statement.
+	sqlstate.UniqueViolation: regexp.MustCompile(`^(update|select write_)`),
 }
 
-// clearRefusals say that PhantomDB cannot do something, at all or now.
-var clearRefusals = []sqlstate.Code{sqlstate.FeatureNotSupported, sqlstate.ProgramLimit, sqlstate.ActiveTransaction, sqlstate.SerializationFailure}
+// isOpen reports whether PostgreSQL's answer leaves PhantomDB's open.
+func isOpen(sql string, want answer) bool {
+	steps := quirks[sqlstate.Code(want.code())]
+	return steps != nil && steps.MatchString(sql)
+}
+
+// deliberateRefusals are the messages of documented differences.
+var deliberateRefusals = regexp.MustCompile(strings.Join([]string{
+	`cannot (insert into|update|delete from) view`, // after a change of its table's columns
+	`must be generated as in its parent`,
+}, "|"))
+
+// isClearRefusal reports whether an error says that PhantomDB cannot do something, at all or now.
+func isClearRefusal(err error) bool {
+	switch sqlstate.Of(err) {
+	case sqlstate.FeatureNotSupported, sqlstate.ProgramLimit, sqlstate.ActiveTransaction, sqlstate.SerializationFailure:
+		return true
+	}
+	return deliberateRefusals.MatchString(err.Error())
+}
 
 // judge compares two answers.
 func (l *lockstep) judge(sql string, got, want answer) {
@@ -185,7 +211,7 @@ func (l *lockstep) judge(sql string, got, want answer) {
 		l.report(breaks, got, want)
 	case got.err != nil && want.err != nil: // either may report another of its errors first
 		l.tally.failed++
-	case got.err != nil && (l.toleratesRefusals || slices.Contains(clearRefusals, sqlstate.Of(got.err))):
+	case got.err != nil && (l.toleratesRefusals || isClearRefusal(got.err)):
 		l.tally.refused++
 		if *logsRefusals {
 			l.ours.t.Logf("refused: %v: %s", got.err, sql)

@@ -45,9 +45,9 @@ var mixes = []mix{{
 	sessions: 8,
 }, {
 	name:  "partitions",
-	setup: []string{"{create plain table}", "{create partitioned table}", "6 {create partition}", "8 {insert}", "{create trigger}"},
+	setup: []string{"{create plain table}", "{create partitioned table}", "6 {create partition}", "4 {insert}", "5 {partitioned: insert into {this} {rows}}", "{create trigger}"},
 	actions: []string{
-		"3 {alter columns}", "3 {alter table}", "6 {change}", "2 {query}", "{create table}", "3 {attach}", "2 {index}", "2 {trigger}", "{rename}", "{remove}",
+		"3 {alter columns}", "3 {alter table}", "5 {change}", "3 {change of partition}", "2 {query}", "{create table}", "3 {attach}", "2 {index}", "2 {trigger}", "{rename}", "{remove}",
 		"set timezone = '{zone}'",
 	},
 	sessions: 8,
