@@ -57,6 +57,7 @@ func newMixer(seed uint64, l *lockstep) *mixer {
 		"this":       func(string) string { return m.from },
 		"me":         func(string) string { return m.names("role")[0] },
 		"column":     func(string) string { return m.chooseColumn(m.columns) },
+		"any column": func(string) string { return m.oneOf(m.columns, "id") },
 		"writable":   func(string) string { return m.chooseColumn(m.names("writable " + m.relation)) },
 		"same":       func(string) string { return m.column },
 		"other name": func(string) string { return m.pick(columnNames[classOf(m.column)]) },
@@ -112,10 +113,22 @@ func newMixer(seed uint64, l *lockstep) *mixer {
 // run generates a statement and runs it. It gives up if the objects for it do not exist.
 func (m *mixer) run(template string) {
 	for range 5 {
-		m.scope, m.isStuck, m.column = scope{}, false, "id"
+		m.scope, m.isStuck, m.column = scope{}, false, ""
 		if sql := strings.Join(strings.Fields(m.expand(template)), " "); !m.isStuck {
 			m.session.run(sql)
+			m.fillNewTable(sql)
 			return
+		}
+	}
+}
+
+// fillNewTable inserts rows if a statement has created a table. Most faults of DDL need some.
+func (m *mixer) fillNewTable(sql string) {
+	name := fmt.Sprint("t", m.unique)
+	if strings.HasPrefix(sql, "create table") && slices.Contains(m.names("stored"), name) {
+		m.scope, m.isStuck = scope{}, false
+		if insert := m.onRelation([]string{name}, "insert into {this} {rows} on conflict do nothing"); !m.isStuck {
+			m.session.run(insert)
 		}
 	}
 }
@@ -140,9 +153,9 @@ func (m *mixer) oneOf(names []string, standIn string) string {
 	return m.pick(names)
 }
 
-// preferring is oneOf, but picks the last choice half of the time.
+// preferring is oneOf, but picks the last choice two times in three.
 func (m *mixer) preferring(last string, names []string, standIn string) string {
-	if slices.Contains(names, last) && m.IntN(2) == 0 {
+	if slices.Contains(names, last) && m.IntN(3) > 0 {
 		return last
 	}
 	return m.oneOf(names, standIn)

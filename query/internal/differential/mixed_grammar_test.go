@@ -73,7 +73,7 @@ var mixedGrammar = map[string][]string{
 		"{subquery: select {column}, count(*), sum({int column}) from {this} {where} group by 1}",
 		"{joined: select x::text, y::text from {this}}",
 	},
-	"function call": {"select {call: reader}{|, {call: reader}}"},
+	"function call": {"select {call: reader}"},
 	"insert":        {"{table: insert into {this} {rows} {|on conflict do nothing|on conflict do nothing}}"},
 	"write": {
 		"{insert}", "{insert}", "{view: insert into {this} {rows}}",
@@ -119,10 +119,10 @@ var mixedGrammar = map[string][]string{
 		"{table: create table public.t{unique} (like {this} {|including all|including constraints})}",
 	},
 	"column command": {
-		"add {column definition}", "add {column definition}", "add {column definition}",
+		"add {column definition}", "add {column definition}", "add {column definition}", "add {column definition}",
 		"add {new column: int} int generated always as ({immutable: {int}}) stored",
-		"drop {column} {|cascade}", "drop {column} {|cascade}",
-		"alter {column} set {default}", "alter {column} set {default}", "alter {column} drop default",
+		"drop {any column} {|cascade}", "drop {any column} {|cascade}",
+		"alter {column} set {default}", "alter {column} set {default}", "alter {column} set {default}", "alter {column} drop default",
 		"alter {column} {set|set|drop} not null", "alter {column} type {type} {||using {immutable: {value}}}",
 	},
 	"constraint command": {
@@ -135,7 +135,7 @@ var mixedGrammar = map[string][]string{
 		"{column command}", "{column command}", "{column command}", "{column command}", "{column command}", "{constraint command}", "{constraint command}",
 		"{{trigger command}|inherit {plain: {this}}|no inherit {parent: {this}}}",
 	},
-	"alter columns": {"{own table: alter table {only} {this} {column command}{|, {column command}|, {column command}|, {column command}, {column command}}}"},
+	"alter columns": {"{own table: alter table {|{only}} {this} {column command}{|, {column command}|, {column command}|, {column command}}{|, {column command}}}"},
 	"alter table": {
 		"{own table: alter table {only} {this} {command}{|, {command}|, {command}, {command}}}",
 		"{own table: alter table {only} {this} {{constraint command}|{trigger command}}}",
@@ -191,19 +191,23 @@ var mixedGrammar = map[string][]string{
 		"alter function {function} {security {definer|invoker}|set {setting}|set {setting}|reset all}", "drop function {function} {|cascade}",
 	},
 	// These take the place of built-in functions and operators, if the search path has their schema before pg_catalog.
-	"shadow function": {
-		`create or replace function {home}.{lower|upper}(text) returns text stable language sql as $$ select pg_catalog.concat('run by ', current_user) $$`,
-		"create or replace function {home}.{length(text)|abs(int)} returns int immutable language sql as 'select 3'",
+	"text shadow": {"returns text stable language sql as $$ select pg_catalog.concat('run by ', current_user) $$"},
+	"int shadow":  {"returns int immutable language sql as 'select 3'"},
+	"shadow functions": {
+		`create function {home}.lower(text) {text shadow}; create function {same home}.length(text) {int shadow}
+			{|; create function {same home}.upper(text) {text shadow}; create function {same home}.abs(int) {int shadow}}`,
 	},
-	"shadow operator": {
-		`create function {home}.op{unique}(text, text) returns text stable language sql as $$ select pg_catalog.concat($2, ' by ', current_user) $$;
-			create operator {same home}.|| (leftarg = text, rightarg = text, function = {same home}.op{latest})`,
-		`create function {home}.op{unique}(int, int) returns int immutable language sql as 'select $1 * $2';
-			create operator {same home}.{+|-} (leftarg = int, rightarg = int, function = {same home}.op{latest})`,
-		`create function {home}.op{unique}(int, int) returns boolean immutable language sql as 'select $1 > $2';
-			create operator {same home}.{=|<} (leftarg = int, rightarg = int, function = {same home}.op{latest})`,
+	"shadow operators": {
+		`create function {home}.joined(text, text) {text shadow}; create function {same home}.added(int, int) {int shadow};
+			create function {same home}.greater(int, int) returns boolean immutable language sql as 'select $1 > $2';
+			create operator {same home}.|| (leftarg = text, rightarg = text, function = {same home}.joined);
+			create operator {same home}.{+|-} (leftarg = int, rightarg = int, function = {same home}.added);
+			create operator {same home}.{=|<} (leftarg = int, rightarg = int, function = {same home}.greater)`,
 	},
-	"shadow":          {"{shadow function}; {shadow function}; {shadow operator}"},
+	"shadow": {
+		"{shadow functions}", "{shadow operators}", "drop function {home}.{lower|length|upper|abs} {|cascade}",
+		"drop function {home}.{joined|added|greater} cascade", "create function {home}.{upper|lower}(varchar) {text shadow}",
+	},
 	"temporary table": {"{table: create temporary table {this} (like public.{this})}", "discard temp", "discard temp"},
 	"create policy": {
 		`{own table: alter table {this} enable row level security;
@@ -225,13 +229,14 @@ var mixedGrammar = map[string][]string{
 		"{grant execute on function {function} to {role}|revoke execute on function {function} from public}", "{grant staff to bob|revoke staff from ann|grant ann to bob}",
 		"alter role {role} {bypassrls|nobypassrls|noinherit}",
 	},
-	"owner": {"{own relation: alter table {this} owner to {role}}", "alter function {function} owner to {{role}|boss}"},
-	"path":  {"{ann|bob|ann,bob|bob,ann},pg_catalog,public", "{ann|bob|ann,bob|bob,ann},pg_catalog,public", "{public|public,ann|public,pg_temp}"},
-	"zone":  {"UTC", "Asia/Tokyo", "America/Los_Angeles"},
+	"owner":          {"{own relation: alter table {this} owner to {role}}", "alter function {function} owner to {{role}|boss}"},
+	"path":           {"{shadowing path}", "{shadowing path}", "{public|public,ann|public,pg_temp}"},
+	"shadowing path": {"{ann|bob|ann,bob|bob,ann},pg_catalog,public"},
+	"zone":           {"UTC", "Asia/Tokyo", "America/Los_Angeles"},
 	"setting": {
 		"search_path = {path}", "search_path = {path}", "timezone = '{zone}'", "session_replication_role = {replica|replica|origin}", "row_security = {on|off}",
 	},
-	"option": {"", "-c search_path={path}", "-c search_path={path}", "-c timezone={zone}", "-c session_replication_role=replica"},
+	"option": {"", "-c search_path={path}", "-c search_path={path}", "-c timezone={zone}", "-c session_replication_role=replica", "-c session_replication_role=replica"},
 	"set": {
 		"set {setting}", "set {setting}", "set local {setting}", "reset {search_path|timezone|session_replication_role|row_security}",
 		"select set_config({'search_path', '{path}'|'timezone', '{zone}'|'session_replication_role', 'replica'}, {true|false})",

@@ -50,8 +50,8 @@ type lockstep struct {
 	objects          objects // nil if a statement may have changed them
 	hasStalePlans    bool
 	tally            tally
-	// The session goes on after the wrong answer of a query, so that one fault does not hide the others. It also goes on after a statement
-	// that only PhantomDB permits, to show what a role gains by it. Any other mismatch ends it.
+	// The session goes on after a mismatch that leaves the states equal, so that one fault does not hide the others. It also goes on after
+	// a statement that only PhantomDB permits, to show what a role gains by it.
 	mismatches               []*mismatch
 	hasEnded, hasGainedRight bool
 }
@@ -94,12 +94,13 @@ func (l *lockstep) finish() []*mismatch {
 
 var (
 	// loginStep is psql's command, so that psql can run a printed session.
-	loginStep       = regexp.MustCompile(`^\\connect -reuse-previous=on "user=(\w+) options='(.*)'"$`)
-	controlStep     = regexp.MustCompile(`^(begin|savepoint|rollback)\b`)
-	rowsStep        = regexp.MustCompile(`^(select|insert|update|delete|merge)\b`)
-	keepsRowsStep   = regexp.MustCompile(`^(set|reset|grant|revoke|create (function|view|policy|trigger|operator))\b`)
-	anyStep         = regexp.MustCompile(``)
-	callsWriterStep = regexp.MustCompile(`^select (write_|set_config)`)
+	loginStep        = regexp.MustCompile(`^\\connect -reuse-previous=on "user=(\w+) options='(.*)'"$`)
+	controlStep      = regexp.MustCompile(`^(begin|savepoint|rollback)\b`)
+	rowsStep         = regexp.MustCompile(`^(select|insert|update|delete|merge)\b`)
+	keepsRowsStep    = regexp.MustCompile(`^(set|reset|grant|revoke|create (function|view|policy|trigger|operator))\b`)
+	anyStep          = regexp.MustCompile(``)
+	keepsObjectsStep = regexp.MustCompile(`^(set (search_path|timezone)|create function (ann|bob)\.)`)
+	callsWriterStep  = regexp.MustCompile(`^select (write_|set_config)`)
 )
 
 // run runs a statement on both servers, unless the session has ended.
@@ -137,7 +138,11 @@ func (l *lockstep) run(sql string) {
 		return
 	}
 
-	// 2. PhantomDB runs it, and PostgreSQL follows.
+	// 2. PhantomDB runs it, and PostgreSQL follows. If the statement is ill-formed, PhantomDB must not commit it either.
+	isIllFormed := strings.HasPrefix(want.code(), "42") && want.code() != string(sqlstate.InsufficientPrivilege) && !l.hasGainedRight
+	if isIllFormed && !wasInBlock {
+		l.client.ours.mustAsk("begin")
+	}
 	got := l.client.ours.ask(sql)
 	switch {
 	case got.err != nil || want.err != nil:
@@ -145,12 +150,16 @@ func (l *lockstep) run(sql string) {
 	case !wasInBlock || sql == "commit":
 		l.client.reference.mustAsk("commit")
 	}
-	if got.err == nil && !rowsStep.MatchString(sql) {
+	if got.err == nil && !rowsStep.MatchString(sql) && !keepsObjectsStep.MatchString(sql) {
 		l.objects = nil
 	}
 
 	// 3. Compare its answer, and what it has stored.
-	l.judge(sql, got, want)
+	if v := l.judge(sql, got, want); v != "" {
+		l.report(v, got, want)
+		isUndone := got.err != nil || isIllFormed
+		l.hasEnded = !isUndone && !isQuery(sql) && !l.hasGainedRight
+	}
 	if got.err == nil && !isQuery(sql) && !keepsRowsStep.MatchString(sql) && !l.defersStates && !l.client.reference.isInBlock() {
 		l.compareRows()
 	}
@@ -201,14 +210,14 @@ func isClearRefusal(err error) bool {
 	return deliberateRefusals.MatchString(err.Error())
 }
 
-// judge compares two answers.
-func (l *lockstep) judge(sql string, got, want answer) {
+// judge compares two answers, and returns "" if they agree.
+func (l *lockstep) judge(sql string, got, want answer) verdict {
 	if callsWriterStep.MatchString(sql) { // its result says nothing
 		got.rows, want.rows = nil, nil
 	}
 	switch {
 	case strings.HasPrefix(got.code(), "XX"):
-		l.report(breaks, got, want)
+		return breaks
 	case got.err != nil && want.err != nil: // either may report another of its errors first
 		l.tally.failed++
 	case got.err != nil && (l.toleratesRefusals || isClearRefusal(got.err)):
@@ -217,22 +226,23 @@ func (l *lockstep) judge(sql string, got, want answer) {
 			l.ours.t.Logf("refused: %v: %s", got.err, sql)
 		}
 	case got.err != nil:
-		l.report(refuses, got, want)
+		return refuses
 	case len(without(got.rows, want.rows)) > 0:
-		l.report(showsMore, got, want)
+		return showsMore
 	case want.err != nil && rowsStep.MatchString(sql) && got.changed == 0 && !callsWriterStep.MatchString(sql):
 		l.tally.open++ // without a row, an expression need not be evaluated
-	case want.err != nil && l.hasGainedRight:
+	case want.err != nil && l.hasGainedRight: // only its effects count now
 	case want.code() == string(sqlstate.InsufficientPrivilege):
-		l.report(accepts, got, want)
-		l.hasEnded, l.hasGainedRight = false, true
+		l.hasGainedRight = true
+		return accepts
 	case want.err != nil:
-		l.report(accepts, got, want)
+		return accepts
 	case !got.equals(want):
-		l.report(answerDiffers, got, want)
+		return answerDiffers
 	default:
 		l.tally.succeeded++
 	}
+	return ""
 }
 
 // without returns the rows that are left if each of the others cancels one.
@@ -246,22 +256,19 @@ func without(rows, others []string) []string {
 	return rows
 }
 
-// objectName matches the generated name of a relation or a function.
-var objectName = regexp.MustCompile(`\b([tv]|(int|text|time|bool)_)\d+\b`)
-
-// report records a mismatch of the last step, unless that is a query of an object that has had one.
 func (l *lockstep) report(v verdict, got, want answer) {
-	m := &mismatch{difference{session{steps: slices.Clone(l.steps)}, got, want}, v}
-	l.hasEnded = v == stateDiffers || !isQuery(m.lastStatement())
-	for _, name := range objectName.FindAllString(m.lastStatement(), -1) {
-		isRepeated := slices.ContainsFunc(l.mismatches, func(earlier *mismatch) bool {
-			return slices.Contains(objectName.FindAllString(earlier.lastStatement(), -1), name)
-		})
-		if isRepeated && !l.hasEnded {
-			return
-		}
+	l.mismatches = append(l.mismatches, &mismatch{difference{session{steps: slices.Clone(l.steps)}, got, want}, v})
+}
+
+// objectName matches the generated name of a relation or a function.
+var objectName = regexp.MustCompile(`\b([tv]|[a-z]+_)\d+\b`)
+
+// symptom is equal for mismatches that probably have one cause: they have the same errors, or wrong rows from the same object.
+func (m *mismatch) symptom(seed uint64) string {
+	if m.verdict == accepts || m.verdict == refuses || m.verdict == breaks {
+		return fmt.Sprint(m.verdict, m.got.code(), m.want.code())
 	}
-	l.mismatches = append(l.mismatches, m)
+	return fmt.Sprint(m.verdict, seed, objectName.FindString(m.lastStatement()))
 }
 
 func (m *mismatch) lastStatement() string { return m.steps[len(m.steps)-1].sql }
@@ -297,7 +304,9 @@ func (l *lockstep) undo(isInBlock bool) {
 func (l *lockstep) logIn(as login) {
 	reference, want := l.reference.logIn(as)
 	ours, got := l.ours.logIn(as)
-	l.judge("", answer{err: got}, answer{err: want})
+	if v := l.judge("", answer{err: got}, answer{err: want}); v != "" {
+		l.report(v, answer{err: got}, answer{err: want})
+	}
 	if got != nil {
 		if want == nil {
 			reference.close()
@@ -348,6 +357,7 @@ func (l *lockstep) compareState(queries []string) {
 	sql := strings.Join(queries, "; ")
 	if got, want := l.observer.ours.ask(sql), l.observer.reference.mustAsk(sql); !got.equals(want) {
 		l.report(stateDiffers, got, want)
+		l.hasEnded = true
 	}
 }
 

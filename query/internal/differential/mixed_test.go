@@ -40,42 +40,43 @@ type mix struct {
 
 var mixes = []mix{{
 	name:     "inheritance",
-	setup:    []string{"2 {create plain table}", "3 {create child}", "8 {insert}", "{create trigger}"},
-	actions:  []string{"6 {alter columns}", "3 {alter table}", "3 {change}", "2 {query}", "{create child}", "{attach}", "{index}", "{trigger}", "{rename}", "{remove}"},
+	setup:    []string{"2 {create plain table}", "3 {create child}", "4 {insert}", "{create trigger}"},
+	actions:  []string{"10 {alter columns}", "3 {alter table}", "3 {change}", "2 {query}", "{create child}", "{attach}", "{index}", "{trigger}", "{rename}", "{remove}"},
 	sessions: 8,
 }, {
 	name:  "partitions",
-	setup: []string{"{create plain table}", "{create partitioned table}", "6 {create partition}", "4 {insert}", "5 {partitioned: insert into {this} {rows}}", "{create trigger}"},
+	setup: []string{"{create plain table}", "{create partitioned table}", "6 {create partition}", "5 {partitioned: insert into {this} {rows}}", "{create trigger}"},
 	actions: []string{
 		"3 {alter columns}", "3 {alter table}", "5 {change}", "3 {change of partition}", "2 {query}", "{create table}", "3 {attach}", "2 {index}", "2 {trigger}", "{rename}", "{remove}",
 		"set timezone = '{zone}'",
 	},
-	sessions: 8,
+	sessions: 6,
 }, {
 	name:  "definitions",
-	setup: []string{"2 {create plain table}", "{create child}", "5 {insert}", "set timezone = '{zone}'", "7 {create reader}", "2 {create view}", "5 {shadow}", "set search_path = {path}"},
+	setup: []string{"2 {create plain table}", "{create child}", "3 {insert}", "set timezone = '{zone}'", "7 {create reader}", "2 {create view}", "2 {shadow functions}", "2 {shadow operators}", "set search_path = {path}"},
 	actions: []string{
-		"4 {function call}", "4 {query}", "3 {alter columns}", "{rename}", "2 {change}", "2 {create reader}", "{create writer}", "select {call: write}", "2 {view definition}",
+		"7 {function call}", "4 {query}", "3 {alter columns}", "{rename}", "2 {change}", "2 {create reader}", "{create writer}", "select {call: write}", "2 {view definition}",
 		"{alter function}", "{shadow}", "3 {set}", "set search_path = {path}", "{temporary table}", "{index}",
 	},
-	sessions: 8,
+	sessions: 5,
 }, {
 	name: "privileges",
 	setup: []string{
-		"2 {create plain table}", "{{create child}|{create partitioned table}}", "2 {create partition}", "5 {insert}", "3 {create trigger}", "7 {create reader}",
-		"3 {create writer}", "2 {create policy}", "{create view}", "{owner}", "grant {select|all} on all tables in schema public to {public|staff}", "2 {grant}",
-		"set role ann", "3 {shadow}", "set role bob", "3 {shadow}", "{log in}", "set search_path = {path}",
+		"2 {create plain table}", "{{create child}|{create partitioned table}}", "2 {create partition}", "2 {insert}", "4 {create trigger}", "10 {create reader}",
+		"4 {create writer}", "2 {create policy}", "{create view}", "{owner}", "grant {select|all} on all tables in schema public to {public|staff}", "2 {grant}",
+		"set role ann", "{shadow functions}", "{shadow operators}", "set role bob", "{shadow functions}", "{shadow operators}",
+		"{log in}", "4 select {call: write}", "set search_path = {shadowing path}", "14 {function call}", "{log in}", "4 select {call: write}",
 	},
 	actions: []string{
-		"5 {function call}", "4 select {call: write}", "4 {query}", "3 {change}", "3 {switch role}", "3 {set}", "2 set search_path = {path}", "{create reader}", "{create writer}", "{alter function}",
+		"6 {function call}", "4 select {call: write}", "4 {query}", "3 {change}", "3 {switch role}", "3 {set}", "2 set search_path = {path}", "{create reader}", "{create writer}", "{alter function}",
 		"{shadow}", "{temporary table}", "{view definition}", "{policy}", "{grant}", "{owner}", "2 {alter columns}", "{alter table}", "{create table}", "{attach}", "{trigger}",
 	},
 	toleratesRefusals: true,
-	sessions:          12,
+	sessions:          10,
 }}
 
-// maxShrunk is the number of mismatches after which a mix begins no further session. Each takes seconds to shrink.
-const maxShrunk = 20
+// maxShrunk is how many mismatches of a mix are shrunk. Each takes seconds.
+const maxShrunk = 25
 
 // Sessions that mix DDL, roles, settings and large values get PostgreSQL's answers, and leave its rows. Whatever a role does, it reads
 // and changes no more than on PostgreSQL. -short does not shrink a failure.
@@ -89,14 +90,17 @@ func TestMixedSessionsAgreeWithPostgreSQL(t *testing.T) {
 		t.Run(x.name, func(t *testing.T) {
 			both := servers{newServer(t, ours), newServer(t, reference)}
 			var all tally
-			reported := 0
-			for i := uint64(0); i < countOfSessions(x.sessions) && (reported < maxShrunk || testing.Short()); i++ {
+			reported := map[string]bool{}
+			for i := range countOfSessions(x.sessions) {
 				l := both.begin(x.toleratesRefusals)
 				x.generate(newMixer(seedOf(i), l))
 				for _, m := range l.finish() {
-					reported++
+					if reported[m.symptom(seedOf(i))] {
+						continue
+					}
+					reported[m.symptom(seedOf(i))] = true
 					length := len(m.steps)
-					if !testing.Short() {
+					if !testing.Short() && len(reported) <= maxShrunk {
 						m = m.shrink(both, x.toleratesRefusals)
 					}
 					t.Errorf("PHANTOM_SEED=%d differs after %d steps, of which these remain:\n%v", seedOf(i), length, m)
