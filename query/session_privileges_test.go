@@ -154,6 +154,28 @@ func TestTemporaryTableHidesAnother(t *testing.T) {
 	})
 }
 
+// A search path that names pg_temp last keeps a caller's temporary table from a function, whoever owns that.
+func TestTemporaryTableKeepsItsPlaceInSearchPath(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		e := boot(t, 1, 1).engines[0]
+		play(t, logIn(t, e, "admin"), []step{
+			{"create user ann", nil}, {"create user keeper", nil}, {"create table t as select 1 as n", nil}, {"grant all on t to public", nil},
+			{"create function f() returns int security definer set search_path = public, pg_temp language sql as 'select n from t'", nil},
+			{"alter function f owner to keeper", nil},
+		})
+		play(t, logIn(t, e, "ann"), []step{
+			{"create temporary table t as select 2 as n", nil},
+			{"select n from t", []string{"2"}},
+			{"select f()", []string{"1"}},
+			{"set search_path = public, pg_temp", nil},
+			{"update t set n = n + 10 returning n", []string{"11"}},
+			{"set search_path = pg_temp, public", nil},
+			{"create table u as select n from t", nil},
+			{"select n from pg_temp.u", []string{"2"}},
+		})
+	})
+}
+
 // Naming a sequence needs USAGE on its schema, also in a cached plan. A default, a view and an OID do not name it.
 func TestSequenceNeedsItsSchema(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {

@@ -38,7 +38,11 @@ func (s *Session) underSearchPath(schema *catalog.Schema) *catalog.Schema {
 		case name == catalog.OwnTemporary && creates == "": // the first temporary table creates it
 			creates = name
 		}
-		if !system.Exists(schema, name) || slices.Contains(path, name) || a != nil && a.RequireUse(schema, name) != nil {
+		if !system.Exists(schema, name) || slices.Contains(path, name) {
+			continue
+		}
+		// The temporary namespace keeps its place for every role. Left out, it would come first.
+		if a != nil && name != temporary && a.RequireUse(schema, name) != nil {
 			continue
 		}
 		if path = append(path, name); creates == "" {
