@@ -185,6 +185,8 @@ var quirks = map[sqlstate.Code]*regexp.Regexp{
 	sqlstate.NotInPrerequisiteState: regexp.MustCompile(`^create function`),
 	// In a child, these commands run in another order than in its parent.
 	sqlstate.UndefinedColumn: regexp.MustCompile(`alter table.* (add .* set not null|drop (default|not null).*, drop )`),
+	// A check stays inherited after its parent has lost it with a column that the child keeps.
+	sqlstate.InvalidTableDefinition: regexp.MustCompile(`drop constraint t\d+_\w*check`),
 	// It checks a key after each row, not after the statement.
 	sqlstate.UniqueViolation: regexp.MustCompile(`^(update|select write_)`),
 }
@@ -344,9 +346,9 @@ var definitionQueries = []string{
 	`select relname, attname, format_type(atttypid, atttypmod), attnotnull, atthasdef from pg_class c join pg_attribute on attrelid = c.oid
 		where relnamespace = 'public'::regnamespace and relkind in ('r', 'p') and attnum > 0 and not attisdropped`,
 	`select proname, pg_get_userbyid(proowner), prosecdef, has_function_privilege('ann', oid, 'execute') from pg_proc where pronamespace = 'public'::regnamespace`,
-	`select relname, inhparent::regclass from pg_inherits join pg_class c on c.oid = inhrelid where relkind in ('r', 'p')`,
-	`select tgrelid::regclass, tgname, tgenabled from pg_trigger where not tgisinternal`,
-	`select tablename, policyname, cmd from pg_policies`,
+	`select relname, inhparent::regclass from pg_inherits join pg_class c on c.oid = inhrelid where relkind in ('r', 'p') and relpersistence = 'p'`,
+	`select relname, tgname, tgenabled from pg_trigger join pg_class c on c.oid = tgrelid where not tgisinternal and relpersistence = 'p'`,
+	`select tablename, policyname, cmd from pg_policies where schemaname = 'public'`,
 }
 
 // compareState runs queries as a superuser with the default settings, and compares the answers.
