@@ -183,6 +183,8 @@ var quirks = map[sqlstate.Code]*regexp.Regexp{
 	"42P22": regexp.MustCompile(`generated always`),
 	// It finds out early that a body writes to a view that is not updatable.
 	sqlstate.NotInPrerequisiteState: regexp.MustCompile(`^create function`),
+	// It finds out early that policies apply to a body.
+	sqlstate.InsufficientPrivilege: regexp.MustCompile(`^create function.* set row_security = off`),
 	// In a child, these commands run in another order than in its parent.
 	sqlstate.UndefinedColumn: regexp.MustCompile(`alter table.* (add .* set not null|drop (default|not null).*, drop )`),
 	// A check stays inherited after its parent has lost it with a column that the child keeps.
@@ -206,7 +208,7 @@ var deliberateRefusals = regexp.MustCompile(strings.Join([]string{
 // isClearRefusal reports whether an error says that PhantomDB cannot do something, at all or now.
 func isClearRefusal(err error) bool {
 	switch sqlstate.Of(err) {
-	case sqlstate.FeatureNotSupported, sqlstate.ProgramLimit, sqlstate.ActiveTransaction, sqlstate.SerializationFailure:
+	case sqlstate.FeatureNotSupported, sqlstate.ProgramLimit, sqlstate.ActiveTransaction, sqlstate.ObjectInUse, sqlstate.SerializationFailure:
 		return true
 	}
 	return deliberateRefusals.MatchString(err.Error())
