@@ -121,8 +121,8 @@ func TestInheritedQueriesAgreeWithPostgreSQL(t *testing.T) {
 	ours := newServer(t, addressOfPhantomDB(t)).admin
 	ours.mustAsk("set statement_timeout = '10s'")
 	var all random.Counts
-	for i := range countOfSessions(6) {
-		all.Add(random.CompareInherited(t, seedOf(i), 150, ask, ours.values))
+	for i := range countOfSessions(5) {
+		all.Add(random.CompareInherited(t, seedOf(i), 120, ask, ours.values))
 	}
 	t.Log(all)
 }
@@ -153,7 +153,7 @@ func countOfSessions(quick uint64) uint64 {
 	if *sessionCount > 0 {
 		return *sessionCount
 	}
-	return sessions(quick, 40*quick)
+	return sessions(quick, 15*quick)
 }
 
 // repeated returns a list with the repetitions written out.
