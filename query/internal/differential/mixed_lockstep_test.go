@@ -199,10 +199,11 @@ func isOpen(sql string, want answer) bool {
 	return steps != nil && steps.MatchString(sql)
 }
 
-// deliberateRefusals are the messages of documented differences.
+// deliberateRefusals are the messages of deliberate differences.
 var deliberateRefusals = regexp.MustCompile(strings.Join([]string{
 	`cannot (insert into|update|delete from) view`, // after a change of its table's columns
-	`must be generated as in its parent`,
+	`must be generated as in its parent`,           // PostgreSQL 15 merges a new generated column with a child's plain one
+	`cannot change materialized view`,              // at the creation of a function, not at its call
 }, "|"))
 
 // isClearRefusal reports whether an error says that PhantomDB cannot do something, at all or now.
