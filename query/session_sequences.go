@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -99,6 +100,13 @@ func (ss *sessionSequences) permit(ctx context.Context, q *catalog.Sequence, any
 	a, err := ss.session.authority(ctx)
 	if err != nil || a.Super {
 		return err
+	}
+	if ss.session.mayHaveOldSnapshot() { // nothing else shows it a REVOKE
+		current, err := ss.session.currentSchema(ctx)
+		if err != nil {
+			return err
+		}
+		q = cmp.Or(system.SequenceByOID(current, int64(system.SequenceOID(q))), q)
 	}
 	return a.RequireAny(acl.SequenceObject(q), anyOf)
 }

@@ -3,7 +3,6 @@ package query
 import (
 	"context"
 	"reflect"
-	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
@@ -24,45 +23,90 @@ func (st *statement) underCurrentAccess(ctx context.Context, tx *txn.Tx, p *comp
 	if a := s.identity.LastAuthority(); a.Super && !p.forOwners { // permit has just computed it
 		return p, nil
 	}
-	current, err := s.db.CurrentSchema(ctx)
-	if err == nil {
-		current, err = s.overlay.Over(current)
-	}
+	current, err := s.currentSchema(ctx)
 	if err != nil {
 		return nil, err
 	}
 	old := p.schema
-	if current.Version <= old.Version || !slices.ContainsFunc(p.needs, func(n plan.RequiredPrivilege) bool { return hasOtherAccess(old, current, &n) }) {
+	if current.Version <= old.Version {
 		return p, nil
 	}
-	if p, err = st.compile(ctx, current.ForRowsOf(old)); err != nil {
+	change := sameAccess
+	for i := range p.needs {
+		change = max(change, changeOfAccess(old, current, &p.needs[i]))
+	}
+	if change == sameAccess {
+		return p, nil
+	}
+	fresh, err := st.compile(ctx, current.ForRowsOf(old))
+	if err != nil {
 		return nil, err
 	}
-	for _, t := range p.tables {
-		if before := otherVersion(old, t); before != nil && before.ID != t.ID && !catalog.IsTemporary(t.Namespace) {
+	for _, t := range fresh.tables {
+		switch before := otherVersion(old, t); {
+		case before == nil || before.ID == t.ID || catalog.IsTemporary(t.Namespace):
+		case change == otherGrants: // compile has checked them, and only p finds the rows of the snapshot
+			return p, nil
+		default:
 			return nil, sqlstate.New(sqlstate.SerializationFailure, "could not serialize access due to a concurrent schema change").
-				With("Table "+t.Name+" was rewritten after the snapshot, and privileges or policies have changed.", "Retry the transaction.")
+				With("Table "+t.Name+" was rewritten after the snapshot, and policies, views or owners have changed.", "Retry the transaction.")
 		}
 	}
-	return p, nil
+	return fresh, nil
 }
 
-// hasOtherAccess reports whether the definitions on which a privilege depends differ in the current schema. A dropped table keeps its last ones.
-func hasOtherAccess(old, current *catalog.Schema, n *plan.RequiredPrivilege) bool {
+// mayHaveOldSnapshot is for the functions of a session, which do not have the transaction of their statement.
+func (s *Session) mayHaveOldSnapshot() bool {
+	var o txn.TxOptions
+	s.settings.Now().ApplyStaleness(&o)
+	return o.Followers || (s.block.tx != nil && !s.block.tx.PerStatement())
+}
+
+// currentSchema returns the schema of now, with the session's own changes.
+func (s *Session) currentSchema(ctx context.Context) (*catalog.Schema, error) {
+	current, err := s.db.CurrentSchema(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return s.overlay.Over(current)
+}
+
+// An accessChange says how much DDL has changed what a statement lets a role do.
+type accessChange int
+
+const (
+	sameAccess  accessChange = iota
+	otherGrants              // the statement may now be refused
+	otherRows                // it may have another result
+)
+
+// changeOfAccess compares the definitions on which a privilege depends with the current ones. A dropped table keeps its last ones. A dropped
+// view does not: it has no rows, and a narrower one may have replaced it.
+func changeOfAccess(old, current *catalog.Schema, n *plan.RequiredPrivilege) accessChange {
 	if f := n.Function; f != nil { // its body may be part of a policy
-		return !reflect.DeepEqual(old.Functions[f.Key()], current.Functions[f.Key()])
+		if !reflect.DeepEqual(old.Functions[f.Key()], current.Functions[f.Key()]) {
+			return otherRows
+		}
+		return sameAccess
 	}
 	if q := n.Sequence; q != nil {
-		now := current.Sequence(q.QualifiedName())
-		return now != nil && !reflect.DeepEqual(q.Access, now.Access)
+		if now := current.Sequence(q.QualifiedName()); now != nil && !reflect.DeepEqual(q.Access, now.Access) {
+			return otherGrants
+		}
+		return sameAccess
 	}
 	if n.Table == nil || catalog.IsTemporary(n.Table.Namespace) {
-		return false
+		return sameAccess
 	}
-	before, now := n.Table, otherVersion(current, n.Table)
-	if now == nil {
-		return false
+	switch before, now := n.Table, otherVersion(current, n.Table); {
+	case now == nil && before.IsView():
+		return otherRows
+	case now == nil:
+		return sameAccess
+	case before.Access.OwnerID() != now.Access.OwnerID() || !reflect.DeepEqual(before.Security, now.Security) || !reflect.DeepEqual(before.View, now.View):
+		return otherRows
+	case !reflect.DeepEqual(before.Access, now.Access) || !reflect.DeepEqual(old.Namespace(before.SchemaName()), current.Namespace(now.SchemaName())):
+		return otherGrants
 	}
-	return !reflect.DeepEqual(old.Namespace(before.SchemaName()), current.Namespace(now.SchemaName())) ||
-		!reflect.DeepEqual(before.Access, now.Access) || !reflect.DeepEqual(before.Security, now.Security) || !reflect.DeepEqual(before.View, now.View)
+	return sameAccess
 }

@@ -43,6 +43,16 @@ func TestOldSnapshotHasCurrentAccess(t *testing.T) {
 			[]string{"create view shown as table letter", "grant select on shown to reader"},
 			[]string{"create or replace view shown as select * from letter where id = 2"}, step{"select id from shown", []string{"2"}},
 		},
+		"a recreated view": {
+			[]string{"create view shown as table letter", "grant select on shown to reader"},
+			[]string{"drop view shown", "create view shown as select id from letter where id = 2", "grant select on shown to reader"}, step{"table shown", []string{"2"}},
+		},
+		"a dropped view":     {[]string{"create view shown as table letter", "grant select on shown to reader"}, []string{"drop view shown"}, step{"table shown", []string{"!42P01"}}},
+		"a revoked sequence": {[]string{"create sequence q", "grant all on q to reader"}, []string{"revoke all on q from reader"}, step{"select currval('q')", []string{"!42501"}}},
+		"a rewritten table, and a grant": {
+			nil, []string{"alter table letter alter id type text", "grant insert on letter to public"}, step{"select id from letter where owner = 'boss'", []string{"1"}},
+		},
+		"a rewritten table, and a revoke": {nil, []string{"alter table letter alter id type text", "revoke all on letter from reader"}, step{read, []string{"!42501"}}},
 		"within a function": {
 			[]string{"create function total() returns bigint language plpgsql as 'begin return (select count(*) from letter where id < 4); end'"},
 			[]string{enable, own}, step{"select total()", []string{"1"}},

@@ -84,6 +84,33 @@ func TestFormerBodiesCannotBeTakenOver(t *testing.T) {
 	}
 }
 
+// 0.5.0 has left out the schemas of row types and sequences.
+func TestFormerBodiesKeepRowTypesAndSequences(t *testing.T) {
+	playAlone(t, append(succeeding("create role intruder", "create schema own authorization intruder", "create role maker", "create schema app authorization maker",
+		"create table account (a int)", "set role maker", "create table app.item (a int)", "create sequence app.counter", "reset role",
+		"create table notes (a int)", "set check_function_bodies = off",
+		"create function helper() returns text language sql as 'SELECT ROW(1)::account::text'",
+		"create function by_helper() returns text security definer language sql as 'SELECT public.helper()'",
+		"create function of_app() returns text security definer language sql as 'SELECT ROW(1)::item::text'",
+		"create function counted() returns bigint security definer language sql as 'SELECT (SELECT last_value FROM counter)'",
+		"create function noted() returns bigint language sql as 'SELECT count(NULL::notes) + count(*) FROM notes'", // which can only have been quoted
+		"set role intruder", "create domain own.trap as int check (false)", "create type own.item as (a own.trap)", "create temp table account (a own.trap)",
+		"create view own.counter as select -1::bigint as last_value", "create table own.notes as select 1 as a", "set search_path = own, public"),
+		step{"select by_helper(), of_app(), counted(), noted()", []string{"(1)|(1)|1|1"}}))
+}
+
+// A quoted body that looks like a former one keeps reading a column that a migration replaces.
+func TestLookalikeOfFormerBodyKeepsItsColumn(t *testing.T) {
+	playAlone(t, append(succeeding("create table notes (id int)", "insert into notes values (1), (2), (3)", "set check_function_bodies = off",
+		"create function numbered(id int) returns bigint language sql as 'SELECT count(*) FROM public.notes WHERE id = $1'",
+		"create function named(id int) returns bigint language sql as 'SELECT count(*) FROM public.notes WHERE id = named.id'",
+		"create function added(id int) returns bigint language sql as 'SELECT (SELECT max(id) FROM public.notes) + id'",
+		"create function early(later int) returns bigint language sql as 'SELECT count(*) FROM public.notes WHERE later = $1'",
+		"alter table notes add wide bigint", "update notes set wide = id", "alter table notes drop id", "alter table notes rename wide to id",
+		"alter table notes add later int"),
+		step{"select numbered(1), named(1), added(10), early(1)", []string{"1|1|13|0"}}))
+}
+
 // removeFunctionOptions stores all functions as a node of 0.5.0 would have created them.
 func removeFunctionOptions(t *testing.T, w *testCluster) {
 	changeCatalog(t, w, func(tx *txn.Tx, schema *catalog.Schema) (err error) {

@@ -120,8 +120,8 @@ func inputTypes(schema *catalog.Schema, f *catalog.Function) (types []value.Type
 }
 
 // numberParameters replaces the references of a statement that mean a parameter of f by $1, $2 and so on, which no column can capture.
-// Binding a copy tells which they are, because a column of the same name comes first.
-func numberParameters(schema *catalog.Schema, sql string, f *catalog.Function, params []value.Type, statement *pgquery.Node) error {
+// Binding a copy tells which they are, because a column of the same name comes first. It leaves the bare names of the parameters in except.
+func numberParameters(schema *catalog.Schema, sql string, f *catalog.Function, params []value.Type, statement *pgquery.Node, except ...int) error {
 	defer keepColumnNames(statement)()
 	p := parameterNames{f, params}
 	p.expandStars(statement)
@@ -141,8 +141,9 @@ func numberParameters(schema *catalog.Schema, sql string, f *catalog.Function, p
 	parse.Walk(statement.ProtoReflect(), func(m any) bool {
 		n, _ := m.(*pgquery.Node)
 		if r := n.GetColumnRef(); r != nil && s.names.parameters[r.Location] {
-			number, field := p.lookup(fieldNames(r.Fields))
-			n.Node = parameterNode(number, field, r.Location).Node
+			if number, field := p.lookup(fieldNames(r.Fields)); len(r.Fields) > 1 || !slices.Contains(except, number) {
+				n.Node = parameterNode(number, field, r.Location).Node
+			}
 		}
 		return true
 	})

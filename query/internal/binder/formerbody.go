@@ -1,6 +1,7 @@
 package binder
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -88,11 +89,11 @@ func scopeOfFormerBody(caller *catalog.Schema, f *catalog.Function) *catalog.Sch
 			v.Hidden[o.Number] = true
 		}
 	}
-	path := caller.SearchPath()
+	path, namespaces := caller.SearchPath(), unqualifiedNamespaces(caller, f, isTrusted)
 	if !slices.ContainsFunc(f.Settings, func(s catalog.FunctionSetting) bool { return s.Name == "search_path" }) {
-		path = slices.Concat([]string{system.Catalog}, unqualifiedNamespaces(caller, f), path)
+		path = slices.Concat([]string{system.Catalog}, namespaces, path)
 	}
-	own := caller.WithSearchPath(f.InlinePath(), "")
+	own := caller.WithSearchPath(withoutRepetitions(append(f.InlinePath(), namespaces...)), "")
 	for _, t := range caller.Types {
 		hidesOther := typeNames[t.Name] != value.Null || own.Table(own.Lookup("", t.Name)) != nil
 		if hidesOther && !isTrusted(t.Number, t.SchemaName(), t.Access) {
@@ -102,28 +103,85 @@ func scopeOfFormerBody(caller *catalog.Schema, f *catalog.Function) *catalog.Sch
 	return caller.InBody(withoutRepetitions(path), v)
 }
 
-// unqualifiedNamespaces returns the namespaces of the sequences in FROM and of the row types that a former body names, because 0.5.0 has left
-// them out. It takes those that are in the function's own namespace or in public, and only for SECURITY DEFINER.
-func unqualifiedNamespaces(schema *catalog.Schema, f *catalog.Function) (list []string) {
-	if !f.SecurityDefiner {
-		return nil
+// A trustTest reports whether an object may take the place of another in a former body.
+type trustTest func(number uint32, namespace string, access *catalog.Access) bool
+
+// A namesake is a table or a sequence that a name without a schema could mean.
+type namesake struct {
+	number    uint32
+	namespace string
+	access    *catalog.Access
+}
+
+// unqualifiedNamespaces returns the namespaces to search first for the sequences in FROM and the row types that a former body names, because
+// 0.5.0 has left them out. There are none for a name that the caller's path resolves to a trusted object, and none at all if the body names
+// a table without its schema: then it was quoted, and the caller's path must choose its tables.
+func unqualifiedNamespaces(caller *catalog.Schema, f *catalog.Function, isTrusted trustTest) (list []string) {
+	// An intruder's object is younger than the one that it imitates.
+	original := func(all []namesake) (namespace string) {
+		all = slices.DeleteFunc(all, func(n namesake) bool { return catalog.IsTemporary(n.namespace) })
+		slices.SortFunc(all, func(a, b namesake) int { return cmp.Compare(a.number, b.number) })
+		if i := slices.IndexFunc(all, func(n namesake) bool { return isTrusted(n.number, n.namespace, n.access) }); i >= 0 {
+			return all[i].namespace
+		}
+		if len(all) > 0 && all[0].number < f.Number {
+			return all[0].namespace
+		}
+		return ""
 	}
-	own := schema.WithSearchPath(f.InlinePath(), "")
-	statements, _ := parse.Parse(f.Body) // looksStandard has parsed it
-	parse.Walk((&pgquery.ParseResult{Stmts: statements}).ProtoReflect(), func(n any) bool {
-		if r, ok := n.(*pgquery.RangeVar); ok && r.Schemaname == "" {
-			if q := own.Sequence(own.Lookup("", r.Relname)); q != nil {
-				list = append(list, q.SchemaName())
+	relations, types := unqualifiedNames(f)
+	for _, name := range relations {
+		var all []namesake
+		for q := range caller.AllSequences() {
+			if q.Name == name {
+				all = append(all, namesake{cmp.Or(q.Number, q.ID), q.SchemaName(), q.Access})
 			}
 		}
-		if name, ok := n.(*pgquery.TypeName); ok && len(name.Names) == 1 {
-			if t := own.Table(own.Lookup(parse.QualifiedName(name.Names))); t != nil {
-				list = append(list, t.SchemaName())
+		namespace := original(all)
+		if namespace == "" {
+			return nil
+		}
+		if q := caller.Sequence(caller.Lookup("", name)); q == nil || !isTrusted(cmp.Or(q.Number, q.ID), q.SchemaName(), q.Access) {
+			list = append(list, namespace)
+		}
+	}
+	for _, name := range types {
+		var all []namesake
+		for t := range caller.AllTables() {
+			if t.Name == name {
+				all = append(all, namesake{cmp.Or(t.Number, t.ID), t.SchemaName(), t.Access})
+			}
+		}
+		t, namespace := caller.Table(caller.Lookup("", name)), original(all)
+		if namespace != "" && (t == nil || caller.FindType("", name) != nil || !isTrusted(cmp.Or(t.Number, t.ID), t.SchemaName(), t.Access)) {
+			list = append(list, namespace)
+		}
+	}
+	return list
+}
+
+// unqualifiedNames returns the names without a schema of the relations and types in a former body, except built-in ones and WITH queries.
+func unqualifiedNames(f *catalog.Function) (relations, types []string) {
+	var with []string
+	statements, _ := parse.Parse(f.Body) // looksStandard has parsed it
+	parse.Walk((&pgquery.ParseResult{Stmts: statements}).ProtoReflect(), func(n any) bool {
+		switch n := n.(type) {
+		case *pgquery.CommonTableExpr:
+			with = append(with, n.Ctename)
+		case *pgquery.LockingClause: // it names items of FROM
+			return false
+		case *pgquery.RangeVar:
+			if n.Schemaname == "" && system.Find(system.Catalog, n.Relname) == nil {
+				relations = append(relations, n.Relname)
+			}
+		case *pgquery.TypeName:
+			if namespace, name := parse.QualifiedName(n.Names); namespace == "" && typeNames[name] == value.Null {
+				types = append(types, name)
 			}
 		}
 		return true
 	})
-	return list
+	return slices.DeleteFunc(relations, func(name string) bool { return slices.Contains(with, name) }), types
 }
 
 func withoutRepetitions(names []string) (list []string) {
@@ -149,23 +207,47 @@ func isBuiltInFunction(name string) bool {
 }
 
 // KeepFormerParameters returns the body that a function needs before the columns of a table change from those of old to those of next.
-// That is another one only for a former body in which a new name is that of a parameter.
+// That is another one only for a former body with a parameter whose name a column gets or loses.
+//
+// A quoted body such as "WHERE id = $1" must not become "WHERE $1 = $1" while a migration replaces the column id. So a bare name stays
+// if the body also refers to that parameter in another way. Numbering the parameters before the column goes ensures that it does.
 func KeepFormerParameters(schema *catalog.Schema, f *catalog.Function, old, next *catalog.Table) string {
 	names := columnChangeOf(old, next).names
-	isCaptured := func(a catalog.Argument) bool { return slices.Contains(names, a.Name) }
+	isCaptured := func(a catalog.Argument) bool {
+		return slices.Contains(names, a.Name) || (old.Column(a.Name) >= 0 && next.Column(a.Name) < 0)
+	}
 	if !slices.ContainsFunc(f.Args, isCaptured) || !storedsql.Mentions(f.Body, old.Name) || !mayBeStandard(f) {
 		return f.Body
 	}
 	schema = ScopeOfBody(schema.WithSearchPath(f.InlinePath(), ""), f)
 	statements, _ := parseBody(f.Body) // looksStandard has parsed it
 	params, err := inputTypes(schema, f)
+	explicit := explicitParameters(f, statements)
 	for i := 0; err == nil && i < len(statements); i++ {
-		err = numberParameters(schema, f.Body, f, params, statements[i])
+		err = numberParameters(schema, f.Body, f, params, statements[i], explicit...)
 	}
 	if text, failed := storedsql.Statements(statements); err == nil && failed == nil {
 		return text
 	}
 	return f.Body
+}
+
+// explicitParameters returns the numbers of the parameters that a body writes as $n, or with the name of the function.
+func explicitParameters(f *catalog.Function, statements []*pgquery.Node) (numbers []int) {
+	for _, s := range statements {
+		parse.Walk(s.ProtoReflect(), func(n any) bool {
+			switch n := n.(type) {
+			case *pgquery.ParamRef:
+				numbers = append(numbers, int(n.Number))
+			case *pgquery.ColumnRef:
+				if names := fieldNames(n.Fields); len(names) > 1 && names[0] == f.Name {
+					numbers = append(numbers, 1+slices.IndexFunc(f.Args, func(a catalog.Argument) bool { return a.Name == names[1] }))
+				}
+			}
+			return true
+		})
+	}
+	return numbers
 }
 
 // RepeatsFormerBody reports whether f has the standard body of which old has the former one.

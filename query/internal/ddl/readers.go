@@ -159,7 +159,8 @@ func errRetypedColumn(schema *catalog.Schema, p catalog.StoredSQL, column string
 	user, description := "in a policy definition", describeSQL(schema, p)
 	if p.Kind == catalog.ViewPart {
 		user, description = "by a view or rule", "rule _RETURN on "+description
-	} else if p.Kind == catalog.BodyPart {
+	}
+	if p.Kind == catalog.BodyPart {
 		user = "by a function or procedure"
 	}
 	return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used %s", user).With(description+" depends on column \""+column+"\"", "")

@@ -82,6 +82,14 @@ func OwnCalls(r Rel) (calls Calls) {
 // CallsBelow returns the calls of an operator and of those below it.
 func CallsBelow(r Rel) Calls {
 	calls := OwnCalls(r)
+	switch r := r.(type) { // each statement asks, and Inputs allocates
+	case *Project:
+		return calls | CallsBelow(r.Input)
+	case *Filter:
+		return calls | CallsBelow(r.Input)
+	case *Join:
+		return calls | CallsBelow(r.Left) | CallsBelow(r.Right)
+	}
 	for _, in := range r.Inputs() {
 		calls |= CallsBelow(in)
 	}
