@@ -5,18 +5,18 @@ import (
 	"fmt"
 	"net/netip"
 	"path/filepath"
-	"slices"
+	"regexp"
 	"strconv"
 	"strings"
-
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/outbound"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 )
 
-// socketPrefix and a port are the name of a PostgreSQL's Unix socket.
-const socketPrefix = ".s.PGSQL."
+// containerEngine matches the socket of a daemon that starts containers. They are no children of the command, so nothing confines them.
+var containerEngine = regexp.MustCompile(`(^|/)(docker|podman|containerd|crio)[\w.-]*\.sock$`)
+
+const containerAdvice = "a container is not confined, and may have the address of your database. Add --migrate-unconfined only if it has no credentials for that"
 
 // checkConfinement refuses a command that could reach a withheld server, unless the user accepts that.
 func (c *Command) checkConfinement() error {
@@ -38,6 +38,7 @@ func (c *Command) checkConfinement() error {
 
 // rules returns what the command may reach besides the proxy.
 func (c *Command) rules() (rules outbound.Rules, err error) {
+	ports := c.databasePorts()
 	for _, text := range c.Allowed {
 		var to outbound.Destination
 		switch port, err := strconv.ParseUint(text, 10, 16); {
@@ -51,21 +52,14 @@ func (c *Command) rules() (rules outbound.Rules, err error) {
 		default:
 			return rules, errors.New("--migrate-allow: expected a TCP port such as 6379, or the path of a Unix socket")
 		}
-		if c.mayBeWithheld(to) {
-			return rules, fmt.Errorf("--migrate-allow %s: the command could reach your database there", text)
+		if origin, ok := ports.match(to); ok {
+			return rules, fmt.Errorf("--migrate-allow %s: the command could reach your database there%s", text, origin)
+		}
+		if containerEngine.MatchString(text) || containerEngine.MatchString(to.Socket) {
+			return rules, fmt.Errorf("--migrate-allow %s: %s", text, containerAdvice)
 		}
 	}
 	return rules, nil
-}
-
-// mayBeWithheld reports whether a destination has the port of a withheld server. Its host says nothing, since a server has aliases.
-func (c *Command) mayBeWithheld(to outbound.Destination) bool {
-	hasPort := func(port uint16) bool {
-		return to.TCP.Port() == port || filepath.Base(to.Socket) == fmt.Sprint(socketPrefix, port)
-	}
-	return slices.ContainsFunc(c.Withheld, func(server *pgconn.Config) bool {
-		return hasPort(server.Port) || slices.ContainsFunc(server.Fallbacks, func(other *pgconn.FallbackConfig) bool { return hasPort(other.Port) })
-	})
 }
 
 // confined calls start, whose programs reach only the proxy and what the user allows.
@@ -85,8 +79,11 @@ func (c *Command) confined(proxy proxyAddress, start func()) (refused []outbound
 // refusalOfWithheld returns an error if the command has tried to reach a withheld server. Other refusals are no failure by themselves,
 // since tools look for updates and send telemetry.
 func (c *Command) refusalOfWithheld(refused []outbound.Destination) error {
-	if i := slices.IndexFunc(refused, c.mayBeWithheld); i >= 0 {
-		return fmt.Errorf("the command was refused a connection to %s, which may be your database: make it take every address from --migrate-env or {url}", refused[i])
+	ports := c.databasePorts()
+	for _, to := range refused {
+		if origin, ok := ports.match(to); ok {
+			return fmt.Errorf("the command was refused a connection to %s, which may be your database%s: make it take every address from --migrate-env or {url}", to, origin)
+		}
 	}
 	return nil
 }
@@ -96,10 +93,15 @@ func refusalsHint(refused []outbound.Destination) string {
 	if len(refused) == 0 {
 		return ""
 	}
+	const start = ". It was refused a connection to "
 	var names []string
 	for _, to := range refused {
+		if containerEngine.MatchString(to.Socket) {
+			return start + to.Socket + ": " + containerAdvice
+		}
 		names = append(names, to.String())
 	}
 	const shown = 3
-	return ". It was refused a connection to " + textfmt.ListFirst(names, shown) + ": --migrate-allow admits a port or a socket"
+	return start + textfmt.ListFirst(names, shown) + ": if that is your database or its pooler, correct the tool's address. " +
+		"Use --migrate-allow only for the port or the socket of another service"
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"os"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -32,7 +33,7 @@ func TestAddressInAFileDoesNotReachTheSource(t *testing.T) {
 	require.NoError(t, err)
 	defer pooler.stop()
 	url := pooler.address.expand("{url}")
-	tree{"socket": fmt.Sprintf("host=%s user=postgres", source.Host), "tcp": url, ".env": "DIRECT_URL=" + url}.enter(t)
+	tree{"socket": fmt.Sprintf("host=%s user=postgres", source.Host), "tcp": url, ".env": "DIRECT_URL=postgres://alias/shop"}.enter(t)
 
 	const psql = "env -u PGOPTIONS -u PGGEQO psql -Xc 'create table t ()' "
 	apply := func(line string, allowed ...string) (isChanged bool, err error) {
@@ -43,7 +44,7 @@ func TestAddressInAFileDoesNotReachTheSource(t *testing.T) {
 		return missing == nil, err
 	}
 	for line, want := range map[string]string{
-		psql + `"$(cat tcp)"`:                              "refused a connection to " + net.JoinHostPort(proxyHost, pooler.address.port) + ": --migrate-allow",
+		psql + `"$(cat tcp)"`:                              "refused a connection to " + net.JoinHostPort(proxyHost, pooler.address.port) + ": if that is your database",
 		psql + `"$(cat socket)"`:                           ".s.PGSQL.5432, which may be your database",
 		psql + `"$(cat socket)"; psql $URL -Xc 'select 1'`: ".s.PGSQL.5432, which may be your database",
 		psql + `"${DIRECT_URL:-$(cut -d = -f 2- ./.env)}"`: "add --migrate-env DIRECT_URL",
@@ -58,4 +59,9 @@ func TestAddressInAFileDoesNotReachTheSource(t *testing.T) {
 	isChanged, err = apply(psql+`"$(cat tcp)" && psql $URL -Xc 'select 1'`, pooler.address.port)
 	require.NoError(t, err)
 	require.True(t, isChanged, "the user has allowed the port")
+
+	require.NoError(t, os.WriteFile(".env", []byte("DIRECT_URL="+url), 0o600))
+	isChanged, err = apply(". ./.env; " + psql + `"$DIRECT_URL"; psql $URL -Xc 'select 1'`)
+	require.ErrorContains(t, err, "may be your database (DIRECT_URL has that port)")
+	require.False(t, isChanged)
 }

@@ -71,6 +71,36 @@ func TestAllowedPortsAreNotTheSources(t *testing.T) {
 	}
 }
 
+func TestAllowedPortsAreNotThoseOfAnyDatabaseVariable(t *testing.T) {
+	tree{".env": `POOLED=postgres://app:7001@alias:6001/shop
+HOSTS=postgresql://a:6002,[::1]:6003/shop
+JDBC=jdbc:postgresql://alias/shop?port=6004
+DSN="host=alias port = 6005 dbname=shop"
+DB_CONNECTION=Host=alias;Port=6006;Database=shop
+DB_PORT=6007
+DB_HOST=alias:6008
+PLAIN=postgres://alias/shop
+PORT=7002
+REDIS_URL=redis://alias:7003
+DB_CACHE_PORT=7004
+DB_POOL=7005`}.enter(t)
+	t.Setenv("INHERITED", "postgres://alias:6009")
+	allow := func(text string) error {
+		_, err := (&Command{Allowed: []string{text}}).rules()
+		return err
+	}
+	for _, port := range strings.Fields("6001 6002 6003 6004 6005 6006 6007 6008 6009 5432 /tmp/.s.PGSQL.6001") {
+		assert.ErrorContains(t, allow(port), "has that port", port)
+	}
+	for _, other := range strings.Fields("7001 7002 7003 7004 7005 /run/docker/redis.sock") {
+		assert.NoError(t, allow(other))
+	}
+	for _, socket := range []string{"/absent/docker.sock", "/absent/podman/podman.sock", "./containerd.sock"} {
+		assert.ErrorContains(t, allow(socket), "--migrate-unconfined")
+		assert.NotContains(t, refusalsHint([]outbound.Destination{{Socket: socket}}), "--migrate-allow")
+	}
+}
+
 func TestCommandNeedsTheCopysAddressAndNoOther(t *testing.T) {
 	check := func(line string, variables ...string) error {
 		return (&Command{Line: line, Variables: variables, Withheld: withheldServers, IsUnconfined: true}).Check()
