@@ -112,7 +112,7 @@ func (c *Command) Apply(ctx context.Context, copied *pgconn.Config, observe Obse
 		return &StepError{Err: fmt.Errorf("--migrate: %w", seen.refusal)}
 	case !hasConnected:
 		return &StepError{Err: fmt.Errorf("--migrate: the command has ended with status %d and sent nothing to the copy: "+
-			"check whether it has migrated another database, and where it takes its address from%s", status, refusalsHint(refused))}
+			"check whether it has migrated another database, and where it takes its address from%s%s", status, refusalsHint(refused), withheldHint(env))}
 	case seen.failure != nil:
 		return &StepError{seen.failure.Step, fmt.Errorf("the command ends with %w%s%s. Its last error was: %w", exit, hint, refusalsHint(refused), seen.failure.Err)}
 	}

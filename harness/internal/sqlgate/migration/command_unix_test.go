@@ -61,7 +61,7 @@ func TestCommandMigratesOnlyTheCopy(t *testing.T) {
 	const create = " -Xc 'create table t (n int)'"
 	require.NoError(t, command("cat; psql $URL -c 'drop table t'"+create+" && pg_dump {url} | grep 'TABLE public.t'").Apply(ctx, copied, intrude))
 	for _, c := range []struct{ line, failure, output string }{
-		{"echo done", "status 0 and sent nothing", "done"},
+		{"echo done", "status 0 and sent nothing.*were withheld: .*REAL", "done"},
 		{"psql" + create, "sent nothing", nowhere},
 		{`psql "$REAL"` + create, "add --migrate-env REAL", "withheld"},
 		{`psql "$REAL"` + create + "; psql {url} -Xc 'select 1'", "add --migrate-env REAL", ""},

@@ -13,6 +13,9 @@ const dotenvDepth = 3
 // dotenvLine matches a variable, with its value in one of the later groups.
 const dotenvLine pattern = `^[ \t\x{feff}]*(?:export[ \t]+)?([\w.-]+)[ \t]*[=:][ \t]*(?:"((?:[^"\\]|\\.)*)"|'([^']*)'|(.*?)(?:[ \t]+#.*)?[ \t\r]*$)`
 
+// dotenvTemplate matches the name of a file that people copy, and no tool loads.
+const dotenvTemplate pattern = `(?i)[._-](example|sample|template|dist)\b`
+
 // dotenvVariables returns NAME=VALUE for each variable in the files .env* that a tool may load: those above the working directory, in it,
 // and below it. It leaves out what it cannot read, as the tool must.
 func dotenvVariables() (variables []string) {
@@ -28,12 +31,14 @@ func dotenvVariables() (variables []string) {
 
 func dotenvBelow(dir string, depth int) (variables []string) {
 	entries, _ := os.ReadDir(dir)
+	hasDotenv := slices.ContainsFunc(entries, func(entry os.DirEntry) bool { return entry.Name() == ".env" })
 	for _, entry := range entries {
 		path := filepath.Join(dir, entry.Name())
+		isFallback := entry.Name() == ".env.dist" && !hasDotenv // Symfony loads it
 		switch {
 		case entry.IsDir() && depth > 0 && !slices.Contains([]string{".git", "node_modules", "vendor"}, entry.Name()):
 			variables = append(variables, dotenvBelow(path, depth-1)...)
-		case strings.HasPrefix(entry.Name(), ".env"):
+		case isFallback || (strings.HasPrefix(entry.Name(), ".env") && !dotenvTemplate.matches(entry.Name())):
 			if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // reading a pipe may wait for ever
 				continue
 			}

@@ -64,6 +64,8 @@ var (
 	percentEscape = regexp.MustCompile(`%[0-9a-fA-F]{2}`)
 )
 
+var loopbackHosts = []string{"localhost", "127.0.0.1", "::1"}
+
 // secrets recognize the hosts and the passwords of some servers. An ordinary word, such as localhost or postgres, counts only where the
 // text around it or the name of its variable makes it a host or a password.
 type secrets struct {
@@ -75,7 +77,7 @@ func secretsOf(servers []*pgconn.Config) (s secrets) {
 	for _, server := range servers {
 		hosts, isLocal := []string{strings.ToLower(server.Host)}, sqladdress.IsLocal(server)
 		if isLocal {
-			hosts = append(hosts, "localhost", "127.0.0.1", "::1")
+			hosts = append(hosts, loopbackHosts...)
 		}
 		for _, host := range hosts {
 			before := `(\s-h|\b(host|server))["']?[\s=:]*["']?`
@@ -135,7 +137,7 @@ func (s secrets) withhold(name, value string, proxy proxyAddress) string {
 	decoy := proxyAddress{proxy.port, "withheld", "withheld", decoyPrefix + name}
 	rest := postgresURL.ReplaceAllString(value, "")
 	isNamed := func(kind *regexp.Regexp, isKnown bool) bool {
-		return kind.MatchString(name) && !ofOthers.MatchString(name) && (isKnown || ofDatabase.MatchString(name))
+		return value != "" && kind.MatchString(name) && !ofOthers.MatchString(name) && (isKnown || ofDatabase.MatchString(name))
 	}
 	switch {
 	case ofSystem.MatchString(name) && rest == value:
@@ -164,6 +166,9 @@ func (s secrets) environment(inherited, inFiles []string, templates map[string]s
 	}
 	for _, variable := range inFiles {
 		name, value, _ := strings.Cut(variable, "=")
+		if slices.Contains(loopbackHosts, strings.ToLower(value)) && !ofDatabase.MatchString(name) { // such as the HOST of a web server
+			continue
+		}
 		if replaced := s.withhold(name, value, proxy); replaced != value && values[name] == "" && !libpqOnly.MatchString(name) {
 			values[name] = replaced
 		}
@@ -179,4 +184,20 @@ func (s secrets) environment(inherited, inFiles []string, templates map[string]s
 		env = append(env, name+"="+value)
 	}
 	return env
+}
+
+// withheldHint returns a sentence for the error of a command that may have failed for a replaced variable.
+func withheldHint(env []string) string {
+	var names []string
+	for _, variable := range env {
+		name, value, _ := strings.Cut(variable, "=")
+		if (value == nowhere && name != "PGHOST" && name != "PGPASSFILE") || strings.Contains(value, decoyPrefix+name) {
+			names = append(names, name)
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	slices.Sort(names)
+	return ". The values of these variables were withheld: " + strings.Join(names, ", ") + ". --migrate-env NAME=VALUE sets one"
 }

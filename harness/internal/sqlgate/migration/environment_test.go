@@ -34,7 +34,7 @@ func TestEnvironmentWithholdsTheSource(t *testing.T) {
 	}
 	kept := []string{
 		"PATH=/usr/lib/postgres/bin", "REDIS_URL=redis://localhost/0", "REDIS_HOST=localhost", "DB_USER=postgres", "DB_ENGINE=postgres",
-		"QUEUE=amqp://db1.example.test:5672", "ALLOWED_HOSTS=localhost", "SITE=http://localhost:54321", "EMPTY=",
+		"QUEUE=amqp://db1.example.test:5672", "ALLOWED_HOSTS=localhost", "SITE=http://localhost:54321", "EMPTY=", "DB_SOCKET=",
 	}
 	assert.Subset(t, environment(kept...), kept)
 }
@@ -43,7 +43,7 @@ func TestEnvironmentWithholdsDotenvFiles(t *testing.T) {
 	const url = "postgres://app@alias/shop"
 	tree{
 		".env":                          "ABOVE=" + url,
-		"app/.env":                      "\ufeffDIRECT=\"" + url + "\" # direct\r\n# OFF=" + url + "\nexport SHOP_HOST = localhost # ours\r\nTO=" + url + "\nMODE=a\nSET=" + url,
+		"app/.env":                      "\ufeffDIRECT=\"" + url + "\" # direct\r\n# OFF=" + url + "\nexport SHOP_DB_HOST = localhost # ours\r\nTO=" + url + "\nMODE=a\nSET=" + url,
 		"app/.env.production":           "KEY='a\nb'\nSPACED: 'host=alias dbname=shop'\nEMPTY=" + url,
 		"app/apps/api/prisma/.env":      "BELOW=" + url,
 		"app/node_modules/library/.env": "LIBRARY=" + url,
@@ -53,9 +53,21 @@ func TestEnvironmentWithholdsDotenvFiles(t *testing.T) {
 	for _, name := range []string{"ABOVE", "DIRECT", "BELOW", "EMPTY"} {
 		assert.Contains(t, env, name+"=postgres://127.0.0.1:7/withheld_"+name+"?sslmode=disable")
 	}
-	assert.Subset(t, env, []string{"SHOP_HOST=" + nowhere, "TO=7", "SET=own"})
+	assert.Subset(t, env, []string{"SHOP_DB_HOST=" + nowhere, "TO=7", "SET=own"})
 	assert.Regexp(t, "(?m)^SPACED=.*dbname=withheld_SPACED", strings.Join(env, "\n"))
 	assert.NotRegexp(t, "(?m)^(OFF|MODE|KEY|LIBRARY)=", strings.Join(env, "\n"))
+}
+
+func TestDotenvFilesSetNoUnrelatedVariable(t *testing.T) {
+	tree{
+		".env":               "HOST=localhost\nBIND_ADDRESS=127.0.0.1\nDB_SOCKET=\nDB_PASSWORD=''\nDB_HOST=localhost\nSHOP_HOST=db1.example.test",
+		".env.example":       "DB_REPLICA_HOST=replica",
+		".env.dist":          "DIST=postgres://alias/shop",
+		".env.sample.backup": "SAMPLE=postgres://alias/shop",
+		"symfony/.env.dist":  "LOADED=postgres://alias/shop",
+	}.enter(t)
+	env := secretsOf(withheldServers).environment(nil, dotenvVariables(), map[string]string{"DATABASE_URL": "{url}"}, proxyAddress{port: "7"})
+	assert.Contains(t, withheldHint(env), "withheld: DB_HOST, LOADED, SHOP_HOST. ")
 }
 
 func TestAllowedPortsAreNotTheSources(t *testing.T) {
