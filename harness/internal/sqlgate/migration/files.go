@@ -165,6 +165,9 @@ func (f *file) isNumbered() bool { return pattern(`\A\d`).matches(migrationName(
 // hasVersion also accepts a V before the number.
 func (f *file) hasVersion() bool { return pattern(`\A[Vv]?\d`).matches(migrationName(f.absolute)) }
 
+// hasNumberAnywhere also accepts migration_0042.sql. That gives no order, but suggests a tool.
+func (f *file) hasNumberAnywhere() bool { return pattern(`\d`).matches(migrationName(f.absolute)) }
+
 // recognize finds the first tool that claims the file.
 func (f *file) recognize() error {
 	for _, t := range tools {

@@ -74,7 +74,7 @@ func (m *Files) stepsOf(f *file, name string, choice Transactions) (all Steps, e
 			return nil, err
 		}
 		scope, detected := t.scope, len(steps.matching(t.detects))
-		mayBeOneTransaction := t == psql && f.hasVersion() && len(steps) > 1 && len(steps.matching(nonTransactional)) == 0
+		mayBeOneTransaction := t == psql && f.hasNumberAnywhere() && len(steps) > 1 && len(steps.matching(nonTransactional)) == 0
 		isOneTransaction := choice == PerFile || (choice == perFileIfPossible && mayBeOneTransaction)
 		switch {
 		case isOptedOut || t.optOut.matches(s.sql):

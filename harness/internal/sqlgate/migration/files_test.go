@@ -150,6 +150,7 @@ func TestPlacesTellFilesApart(t *testing.T) {
 func TestNumberedFilesOfNoToolRunBothWays(t *testing.T) {
 	tree{
 		"1_a.sql": "a; b;", "v2.sql": "c; d;", "3.sql": "e;", "4.sql": "f; vacuum;", "5.sql": "BEGIN; g; END;", "m.sql": "h; i;", "6.sql": "-- +goose NO TRANSACTION\n-- +goose Up\nj; k;",
+		"migration_0042.sql": "l; m;", "add_vip_001.sql": "n; o;", "m7.sql": "p; q;",
 	}.enter(t)
 	otherWay := func(choice Transactions, names ...string) string {
 		m, err := Read(names, choice)
@@ -157,6 +158,7 @@ func TestNumberedFilesOfNoToolRunBothWays(t *testing.T) {
 		return outline(&Files{Steps: m.OtherWay}, nil)
 	}
 	require.Equal(t, "[ a b ] [ c d ] f vacuum", otherWay(Unstated, "1_a.sql", "v2.sql", "4.sql"))
+	require.Equal(t, "[ l m ] [ n o ] [ p q ]", otherWay(Unstated, "migration_0042.sql", "add_vip_001.sql", "m7.sql"))
 	require.Empty(t, otherWay(Unstated, "3.sql", "4.sql", "5.sql", "m.sql", "6.sql"))
 	require.Empty(t, otherWay(PerStatement, "1_a.sql")+otherWay(PerFile, "1_a.sql"))
 }
