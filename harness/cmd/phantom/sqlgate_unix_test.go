@@ -146,6 +146,7 @@ func TestGateFollowsTheToolOfTheFiles(t *testing.T) {
 		{"1_a.sql", "alter table orders add a int;\nalter table orders add b int;", "", cli.StatusOK, "also ran"},
 		{"1_a.sql", "create index on orders (n);\nalter table orders add b int;", "", cli.StatusMiss, "also ran"},
 		{"1_a.sql", "alter type mood add value 'b';\nselect 'b'::mood;", "", cli.StatusMissing, "it fails if each file is one transaction"},
+		{"1_a.sql", "create temp table x (a int) on commit drop;\ntable x;", "", cli.StatusBadInput, "(?s)--single-transaction.*fails at 1_a.sql:2.*42P01"},
 		{"V1__a.sql", "create index on orders (n);", "", cli.StatusMiss, "may fix it: CONCURRENTLY.*transactional.lock=false"},
 		{"V1__a.sql", "create index concurrently on orders (n);", "", cli.StatusMissing, "waits for ever.*transactional.lock=false"},
 		{"V1__a.sql", "reindex index concurrently orders_pkey;", "", cli.StatusBadInput, "executeInTransaction=false.*transactional.lock=false.*25001"},

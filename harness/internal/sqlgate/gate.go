@@ -18,6 +18,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/dbcopy"
 	"github.com/phantomdb/phantomdb/harness/internal/paired"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlgate/migration"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlgate/schemadiff"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/diagnosis"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/trace"
@@ -68,6 +69,9 @@ func judge(ctx context.Context, c *cli.Console, o *options) (_ *report, err erro
 		err = g.openServers(ctx, c)
 	} else {
 		err = g.openCopies(ctx, c)
+	}
+	if o.files.OtherWay != nil && errors.As(err, new(*migration.StepError)) {
+		g.report.note("The numbered files may need a transaction for each file, which was not tried. No known tool has them, so %s.", askForTransactions)
 	}
 	if err != nil {
 		return g.report, err
