@@ -140,10 +140,10 @@ func TestGateFollowsTheToolOfTheFiles(t *testing.T) {
 		status          int
 		want            string
 	}{
-		{"1_a.sql", copying, "", cli.StatusMissing, `(?s)not judged 1_a.sql:1.*if each file is one transaction.*ran as with psql`},
-		{"1_a.sql", copying, "--single-transaction", cli.StatusMiss, "a transaction for each migration"},
+		{"1_a.sql", copying, "", cli.StatusMissing, `(?s)not judged 1_a.sql:1.*if each file is one transaction.*ran as with psql,.*from the second run`},
+		{"1_a.sql", copying, "--single-transaction", cli.StatusMiss, "psql and --single-transaction, .*a transaction for each migration"},
 		{"1_a.sql", copying, "--single-transaction=false", cli.StatusOK, "a transaction for each statement"},
-		{"1_a.sql", "alter table orders add a int;\nalter table orders add b int;", "", cli.StatusOK, "also ran"},
+		{"1_a.sql", "alter table orders add a int;\nalter table orders add b int;", "", cli.StatusOK, "also ran.*from the first run"},
 		{"1_a.sql", "create index on orders (n);\nalter table orders add b int;", "", cli.StatusMiss, "also ran"},
 		{"1_a.sql", "alter type mood add value 'b';\nselect 'b'::mood;", "", cli.StatusMissing, "it fails if each file is one transaction"},
 		{"1_a.sql", "create temp table x (a int) on commit drop;\ntable x;", "", cli.StatusBadInput, "(?s)--single-transaction.*fails at 1_a.sql:2.*42P01"},

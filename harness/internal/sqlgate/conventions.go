@@ -39,11 +39,12 @@ func (g *gate) judgeOtherWay(ctx context.Context) error {
 	}
 	firstRank, firstFindings := g.weigh(first)
 	secondRank, secondFindings := g.weigh(second)
-	way := "statement"
+	way, run := "statement", "first"
 	if cmp.Or(secondRank-firstRank, len(secondFindings)-len(firstFindings)) > 0 {
-		g.report.Migration, way = second, "file"
+		g.report.Migration = second
+		way, run = "file", "second"
 	}
-	g.report.note("The numbered files also ran as with most tools: a transaction for each file. The locks above are those with one for each %s.", way)
+	g.report.note("The numbered files also ran a second time, as with most tools: a transaction for each file. The locks above are from the %s run.", run)
 	if firstRank == secondRank {
 		return nil
 	}

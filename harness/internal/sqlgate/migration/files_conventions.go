@@ -76,6 +76,9 @@ func (m *Files) Conventions() (sentences []string) {
 	const shown = 3
 	for _, c := range m.conventions {
 		name := c.tool.name
+		if c.tool.scope == perStatement && c.scope == perSection {
+			name += " and --single-transaction"
+		}
 		if c.tool == psql {
 			name += ", since no other tool was recognized"
 		}
