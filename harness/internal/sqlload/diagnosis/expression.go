@@ -18,10 +18,10 @@ func outsideQuotes(s string) iter.Seq2[int, int] {
 	return func(yield func(int, int) bool) {
 		for i, n, depth := 0, 0, 0; i < len(s); i += n {
 			n = 1
-			switch c := s[i]; {
-			case c == '\'' || c == '"':
+			switch c := s[i]; c {
+			case '\'', '"':
 				_, n = sqllex.First(s[i:])
-			case c == '(' || c == '[':
+			case '(', '[':
 				if depth++; !yield(i, depth-1) {
 					return
 				}
