@@ -164,7 +164,9 @@ func (o *operation) anyOfArray(x *pgquery.A_Expr, name string) (*plan.Expr, erro
 		if err = b.countCopies(left, len(items)-1); err != nil {
 			return nil, err
 		}
-		return b.computeOnce(left, func(left *plan.Expr) (*plan.Expr, error) { return o.anyOfItems(name, all, left, items) })
+		e, err := b.computeOnce(left, func(left *plan.Expr) (*plan.Expr, error) { return o.anyOfItems(name, all, left, items) })
+		b.resolveListedArray(x.Rexpr)
+		return e, err
 	}
 	right, err := b.expr(s, x.Rexpr)
 	if err != nil {

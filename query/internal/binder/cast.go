@@ -48,6 +48,11 @@ func (b *binder) castAs(s *scope, c *pgquery.TypeCast, t value.Type) (*plan.Expr
 		return nil, err
 	}
 	if t.Kind == value.Interval && t.Size != 0 && !plan.IsNullConstant(e) {
+		if isUntyped(e) && e.Op == plan.Constant {
+			if e, err = b.resolveLiteral(e, t); err != nil {
+				return nil, err
+			}
+		}
 		return b.castToIntervalFields(e, t.Bare(), t.IntervalFields())
 	}
 	if converted, err := b.explicitCreatedCast(s, c, e, t); converted != nil || err != nil {

@@ -97,7 +97,7 @@ func (b *binder) bindInsert(s *pgquery.InsertStmt) (*Change, error) {
 		return nil, err
 	}
 	b.names.addInserted(s.Relation, len(out))
-	next, err := b.insertedRow(stmtScope, t, &columnList, out, s)
+	next, err := b.insertedRow(stmtScope, t, &columnList, rel, out, s)
 	if err != nil {
 		return nil, err
 	}

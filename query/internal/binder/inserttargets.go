@@ -95,9 +95,9 @@ func (b *binder) insertColumns(t *catalog.Table, list []*pgquery.Node) (columns 
 	return columns, nil
 }
 
-// insertedRow returns an expression for each column of t: the columns of the source out that are assigned to it, or its default.
+// insertedRow returns an expression for each column of t: the columns out of the source rel that are assigned to it, or its default.
 // stmtScope is the scope of subscripts.
-func (b *binder) insertedRow(stmtScope *scope, t *catalog.Table, targets *insertTargets, out []namedColumn, s *pgquery.InsertStmt) (next []*plan.Expr, err error) {
+func (b *binder) insertedRow(stmtScope *scope, t *catalog.Table, targets *insertTargets, rel plan.Rel, out []namedColumn, s *pgquery.InsertStmt) (next []*plan.Expr, err error) {
 	next = make([]*plan.Expr, len(t.Columns))
 	for i, c := range out {
 		position, err := b.through.storedColumn(targets.positions[i], catalog.Insert)
@@ -105,7 +105,7 @@ func (b *binder) insertedRow(stmtScope *scope, t *catalog.Table, targets *insert
 			return nil, err
 		}
 		b.requireOnTarget(t, catalog.MayInsert, targets.positions[i])
-		column, e := &t.Columns[position], &plan.Expr{Op: plan.Column, Type: c.typ, ID: c.id}
+		column, e := &t.Columns[position], b.literalInDefinition(rel, &plan.Expr{Op: plan.Column, Type: c.typ, ID: c.id})
 		switch r := targets.part(i); {
 		case column.Identity != "" && s.Override == pgquery.OverridingKind_OVERRIDING_USER_VALUE: // the value is ignored
 		case r != nil:

@@ -113,7 +113,7 @@ func (b *binder) recursiveTerm(c *cte, next plan.Rel, out, columns []namedColumn
 			return nil, sqlstate.New(sqlstate.DatatypeMismatch, "recursive query %q column %d has type %s in non-recursive term but type %s overall", c.recursive, i+1, firstType, overallType).
 				With("", "Cast the output of the non-recursive term to the correct type.").At(b.positionOf(c.at))
 		}
-		e, err := b.convertToCommon(pair[1], convertedType(common), "UNION")
+		e, err := b.convertToCommon(b.literalInDefinition(next, pair[1]), convertedType(common), "UNION")
 		if err != nil {
 			return nil, err
 		}

@@ -42,6 +42,7 @@ func (b *binder) setOperation(s *scope, q *pgquery.SelectStmt) (plan.Rel, []name
 		out[i] = namedColumn{name: outs[0][i].name, id: b.newID(), typ: wholeCommonType(typ, whole)}
 		set.Columns = append(set.Columns, out[i].id)
 		for j := range pair {
+			pair[j] = b.literalInDefinition(sides[j], pair[j])
 			e, err := b.convertToCommon(pair[j], common, name)
 			if err == nil {
 				err = checkSetLiteral(sides[j], outs[j][i].id, pair[j], typ)
@@ -97,7 +98,7 @@ func convertedType(t value.Type) value.Type {
 // error even if its row is never read.
 func checkSetLiteral(side plan.Rel, id plan.ID, e *plan.Expr, t value.Type) error {
 	literal := literalOf(side, id)
-	if !isUntyped(e) || literal == nil || literal.Value.IsNull() || isRegType(plan.ScalarType(t)) {
+	if e.Op != plan.Column || !isUntyped(e) || literal == nil || literal.Value.IsNull() || isRegType(plan.ScalarType(t)) {
 		return nil
 	}
 	_, err := value.Parse(literal.Value.Text(), t.Bare())

@@ -56,6 +56,38 @@ func (b *binder) resolveLiteral(e *plan.Expr, t value.Type) (*plan.Expr, error) 
 	return &resolved, nil
 }
 
+// literalInDefinition returns the literal for e, if that is a column of rel that has no type yet. Converting it instead of the column
+// resolves it. Outside definitions it returns e.
+func (b *binder) literalInDefinition(rel plan.Rel, e *plan.Expr) *plan.Expr {
+	if b.schema.Locale() == nil || e.Op != plan.Column || !isUntyped(e) {
+		return e
+	}
+	if literal := literalOf(rel, e.ID); literal != nil {
+		return &plan.Expr{Op: plan.Constant, Type: e.Type, Value: literal.Value, At: literal.At}
+	}
+	return e
+}
+
+// resolveListedArray records what to store for n, if that is the literal of an array whose elements have been resolved one by one.
+func (b *binder) resolveListedArray(n *pgquery.Node) {
+	c := cmp.Or(n.GetAConst(), n.GetTypeCast().GetArg().GetAConst())
+	if len(b.resolvedLiterals) == 0 || c.GetSval() == nil {
+		return
+	}
+	at, text := b.positionOf(c.Location), c.GetSval().Sval
+	array, _ := value.Parse(text, value.Type{Kind: value.Array, Element: value.Text}) // arrayElements has reported the error
+	items, isChanged := array.Elements(), false
+	for i, item := range items {
+		written := writtenLiteral{at, item.Text()}
+		if resolved, ok := b.resolvedLiterals[written]; ok && b.objectLiterals[written] == "" {
+			items[i], isChanged = value.NewText(resolved), true
+		}
+	}
+	if isChanged {
+		b.resolvedLiterals[writtenLiteral{at, text}] = string(value.NewArray(items, array.Dimensions()...).Append(nil))
+	}
+}
+
 func (b *binder) storeLiteralAs(e *plan.Expr, text string) {
 	if b.resolvedLiterals == nil {
 		b.resolvedLiterals = map[writtenLiteral]string{}
