@@ -74,3 +74,24 @@ func TestRestoredTableBringsItsFunctions(t *testing.T) {
 		require.Equal(t, "1", ask(t, to, "set role reader", "select id from notes"))
 	})
 }
+
+// A table that is restored alone brings the sequences that the quoted bodies of its functions name in strings.
+func TestRestoredTableBringsSequencesOfQuotedBodies(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		from, to := boot(t, 1, 1)[0], boot(t, 1, 1)[0]
+		ask(t, from, "create schema app", "create sequence plain start 100", `create sequence app."It's" start 200`, "create sequence app.near start 300",
+			"create sequence unused",
+			"create function a() returns bigint language sql as $$select nextval('plain') where 'unused' <> ''$$",
+			`create function b() returns bigint language plpgsql as $$declare q regclass := 'app."It''s"'::regclass; begin return nextval(q); end$$`,
+			"create function c() returns bigint language sql set search_path = app as $$select pg_catalog.NEXTVAL('Near')$$",
+			"create table t (id int, a int default a(), b int default b(), c int default c())")
+		dir := t.TempDir()
+		_, err := backup.Create(t.Context(), from, dir, backup.CreateOptions{})
+		require.NoError(t, err)
+		ask(t, to, "create schema app")
+		_, err = backup.Restore(t.Context(), to, open(t, dir), backup.RestoreOptions{Table: "t", As: "t"})
+		require.NoError(t, err)
+		require.Equal(t, "100|200|300", ask(t, to, "insert into t values (1) returning a, b, c"))
+		require.Equal(t, "0", ask(t, to, "select count(*) from pg_class where relname = 'unused'"))
+	})
+}

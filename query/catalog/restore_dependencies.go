@@ -9,6 +9,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/parse"
@@ -137,8 +138,13 @@ func (s *Schema) relationsUsedBy(d sqlOwner) (names []string) {
 		})
 	})
 	if f, ok := d.(*Function); ok && f.Extension == "" && f.Options.StandardBody() == nil {
+		in := s.WithSearchPath(f.InlinePath(), "")
 		for _, r := range plpgsql.Relations(f.Body) {
-			add(s.WithSearchPath(f.InlinePath(), ""), r.Namespace, r.Name)
+			add(in, r.Namespace, r.Name)
+		}
+		for _, literal := range plpgsql.RelationLiterals(f.Body, function.TakesClass) {
+			namespace, name := SplitRelationLiteral(literal)
+			add(in, namespace, name)
 		}
 	}
 	return names

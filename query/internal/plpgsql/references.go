@@ -1,6 +1,9 @@
 package plpgsql
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // A Reference is a name in a body that stands where a type or a function does.
 type Reference struct {
@@ -49,6 +52,22 @@ func Relations(body string) (list []Reference) {
 			list = append(list, Reference{Namespace: t.text, Name: tokens[i+2].text})
 		} else {
 			list = append(list, Reference{Name: t.text})
+		}
+	}
+	return list
+}
+
+// RelationLiterals returns the strings in a body that name a relation: those that are cast to regclass, and the first arguments of the
+// functions for which takesClass is true.
+func RelationLiterals(body string, takesClass func(name string) bool) (list []string) {
+	tokens, _ := tokenize(body)
+	for i, t := range tokens {
+		if t.kind != stringToken || t.text[0] != '\'' {
+			continue
+		}
+		isArgument := i >= 2 && tokens[i-1].text == "(" && takesClass(tokens[i-2].text)
+		if isArgument || (tokens[i+1].text == "::" && tokens[i+2].text == "regclass") {
+			list = append(list, strings.ReplaceAll(t.text[1:len(t.text)-1], "''", "'"))
 		}
 	}
 	return list
