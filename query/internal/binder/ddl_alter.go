@@ -96,6 +96,7 @@ func bindAlter(schema *catalog.Schema, sql string, s *pgquery.AlterTableStmt, is
 		return nil, err
 	}
 	a := &Alteration{Table: t.Copy(), OnlyConstraints: true, only: !s.Relation.Inh, isImposed: isImposed}
+	b.reachesChildren = !a.only
 	for _, n := range s.Cmds {
 		c := n.GetAlterTableCmd()
 		if c.Subtype == pgquery.AlterTableType_AT_SetNotNull && t.IsPartitioned() && t.Inheritance.HasChildren {

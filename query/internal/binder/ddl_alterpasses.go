@@ -29,6 +29,8 @@ type alterState struct {
 	// rewrite computes the new rows. It is nil for a new table that follows its parent.
 	rewrite *tableRewrite
 	passes  [alterPasses][]func() error
+	// reachesChildren is true for an ALTER TABLE without ONLY.
+	reachesChildren bool
 	// disowned are the IDs of the sequences to drop. passedKeys are the new keys that all partitions get.
 	disowned   []uint32
 	passedKeys []passedKey

@@ -28,13 +28,27 @@ func (b *ddlBinder) constraintName(t *catalog.Table, name string, words []string
 			return true
 		}
 		for other := range b.schema.TablesWith(schemaindex.Name.Text(name)) {
-			if other.Namespace == t.Namespace && other.Name != t.Name && other.HasConstraint(name) {
+			if other.Namespace == t.Namespace && other.Name != t.Name && other.HasConstraint(name) && !b.dropsInherited(other, name) {
 				return true
 			}
 		}
 		return false
 	}
 	return freeName(words[0], strings.Join(words[1:], "_"), label, taken), nil
+}
+
+// dropsInherited reports whether the constraint of other goes with one that the altered table no longer has. The schema still shows it,
+// because children are changed after their parent.
+func (b *ddlBinder) dropsInherited(other *catalog.Table, name string) bool {
+	if b.alterState == nil || !b.reachesChildren || !b.rewrite.old.HasConstraint(name) {
+		return false
+	}
+	if c := inheritance.Check(other, name); c != nil {
+		return (c.Inherited || other.IsPartition()) && inheritance.Count(b.schema, other, inheritance.Check, name) > 0
+	}
+	id, _ := constraintID(other, name)
+	parent, _ := inheritance.Original(b.schema, other, id)
+	return parent != nil
 }
 
 // splitConstraints separates the constraints that have an index from CHECK and FOREIGN KEY constraints. Attributes such

@@ -145,3 +145,18 @@ insert into bottom (a) values (40);
 select * from top order by a;
 drop table top cascade;
 drop domain small;
+-- A constraint gets the name of one that the statement drops, unless another table keeps that name.
+create table r (id int primary key);
+create table p (id int primary key, x int references r, y int check (y > 0), z int references r check (z > 0), unique (id, y)) partition by hash (id);
+create table p0 partition of p for values with (modulus 1, remainder 0) partition by hash (id);
+create table p00 partition of p0 for values with (modulus 1, remainder 0);
+alter table p drop constraint p_x_fkey, add foreign key (x) references r on delete cascade;
+alter table p add check (y >= 0), drop constraint p_y_check;
+alter table p drop z, add z int references r check (z > 1);
+alter table p drop constraint p_id_y_key, add unique (id, y);
+create table top (a int check (a > 0), b int check (b > 0), c int references r, d int check (d > 0));
+create table below (constraint top_b_check check (b > 0), constraint top_c_fkey foreign key (c) references r) inherits (top);
+alter table top drop constraint top_a_check, add check (a > 1), drop constraint top_b_check, add check (b > 1), drop constraint top_c_fkey, add foreign key (c) references r;
+alter table only top drop constraint top_d_check, add check (d > 1) no inherit;
+select relname, conname, pg_get_constraintdef(k.oid) from pg_constraint k join pg_class c on c.oid = conrelid where relname in ('p', 'p0', 'p00', 'top', 'below') order by 1, 2;
+drop table p, below, top, r;
