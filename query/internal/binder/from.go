@@ -254,6 +254,9 @@ func (b *binder) joinUsing(s *scope, join *plan.Join, j *pgquery.JoinExpr, ls, r
 	var on []*plan.Expr
 	project := &plan.Project{Input: join}
 	o := b.newOperation(&scope{outer: s.outer, place: "JOIN conditions"}, j, nil, cmp.Or(j.Rtindex, -1)) // see MarkStored
+	if b.names != nil {
+		o.implied = map[int]*catalog.Function{}
+	}
 	for _, name := range names {
 		l, r, err := b.usingColumns(name, ls, rs)
 		if err != nil {
@@ -288,7 +291,7 @@ func (b *binder) joinUsing(s *scope, join *plan.Join, j *pgquery.JoinExpr, ls, r
 	if len(on) > 0 {
 		join.On = plan.Conjunction(on)
 	}
-	b.storeUsingAsCondition(j, &merged, ls, rs)
+	b.storeUsingAsCondition(j, &merged, ls, rs, o.implied)
 	all, projected := []*source{&merged}, plan.ColumnSet(nil)
 	for _, src := range slices.Concat(ls, rs) {
 		c := *src

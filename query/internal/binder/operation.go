@@ -33,6 +33,8 @@ type operation struct {
 	// count is the number of operators that it has applied, and created the last of them unless that is built in.
 	count   int
 	created *candidate
+	// implied, unless it is nil, gets the comparisons of extensions that are applied as built-in ones, by their positions.
+	implied map[int]*catalog.Function
 	// usesCreatedCast is true if an operand has needed one.
 	usesCreatedCast bool
 }
@@ -150,6 +152,9 @@ func (o *operation) resolve(name string, left, right *plan.Expr) (*plan.Expr, er
 	case err != nil:
 		return nil, cmp.Or(failure, errNoOperator(name, left, right, o.at))
 	case o.isImplied && isBuiltInComparison(c.function):
+		if o.implied != nil {
+			o.implied[o.count-1] = c.function
+		}
 		return o.applyBuiltIn(name, left, right)
 	}
 	o.record(c)

@@ -151,7 +151,8 @@ const usingWithoutForm = "a created operator for USING in a full join, in a join
 
 // storeUsingAsCondition prepares the stored form of a join whose USING has applied a created operator, or has merged the column of such a
 // join. That form has ON, and a reference to a merged column names the side that has its value. ls and rs are the sources of the sides.
-func (b *binder) storeUsingAsCondition(j *pgquery.JoinExpr, merged *source, ls, rs []*source) {
+// ON must also name the implied comparisons of extensions.
+func (b *binder) storeUsingAsCondition(j *pgquery.JoinExpr, merged *source, ls, rs []*source, implied map[int]*catalog.Function) {
 	if b.names == nil || len(b.views) > 0 {
 		return
 	}
@@ -165,6 +166,10 @@ func (b *binder) storeUsingAsCondition(j *pgquery.JoinExpr, merged *source, ls, 
 	applied := appliedOperators(b.operators[j])
 	if applied == nil && !slices.ContainsFunc(merged.columns, func(c namedColumn) bool { _, isIndirect := sidesOf(c.name); return isIndirect }) {
 		return
+	}
+	applied = slices.Concat(applied, make(appliedOperators, len(merged.columns)))
+	for i, f := range implied {
+		applied[i] = f
 	}
 	merged.sides = map[string]*source{}
 	var terms []*pgquery.Node
