@@ -90,8 +90,8 @@ type Engine struct {
 	forgotten hlc.Timestamp // guarded by opening; the latest horizon of the leases of removed databases
 
 	cluster *catalogcache.Cluster
-	// largeShards has the sizes of the large shards that Maintain has last left whole.
-	largeShards atomic.Pointer[map[meta.ShardID]int64]
+	// largeShards has what Maintain has last found out about the large shards.
+	largeShards atomic.Pointer[map[meta.ShardID]examination]
 	// shardBytes is the size limit of the last call of Maintain.
 	shardBytes atomic.Int64
 	// dividesBuckets says whether the format has permitted that call to split a hash bucket.

@@ -10,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
+	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
 // A shard that grows at its end, as with serial keys, is split there, so that the old shard stays full. That happens at three quarters of
@@ -18,9 +19,14 @@ import (
 //
 // Without writes the splits come to rest: each follows a recount of the shard, and leaves rows on both sides.
 
+// An examination is what the last look at a large shard has found.
+type examination struct {
+	size     int64  // 0 if there was none
+	splitKey string // empty if the shard is left whole
+}
+
 // splitLargeShards splits each of the shards once if it is too large for a limit of bytes.
 func (e *Engine) splitLargeShards(ctx context.Context, shards []txn.LedShard, bytes int64) error {
-	sizes := map[meta.ShardID]int64{}
 	dividesBuckets := e.runner.SupportsFormat(meta.FormatDividedBuckets)
 	last := e.largeShards.Swap(nil)
 	lastBytes := e.shardBytes.Swap(bytes)
@@ -28,37 +34,78 @@ func (e *Engine) splitLargeShards(ctx context.Context, shards []txn.LedShard, by
 	if lastBytes != bytes || dividedBuckets != dividesBuckets {
 		last = nil
 	}
+	large := map[meta.ShardID]examination{}
+	defer e.largeShards.Store(&large)
 	for _, h := range shards {
-		size := h.Bytes("", "")
-		if last != nil && size > bytes/2 {
-			sizes[h.Shard] = (*last)[h.Shard]
-		}
-		if !mayNeedSplit(size, sizes[h.Shard], bytes) {
-			continue
-		}
-		rowKeys, ok, err := h.Recount(ctx)
-		if err != nil {
-			return err
-		}
-		if !ok {
-			continue
-		}
-		size = h.Bytes("", "")
-		at, err := e.sizeSplitKey(ctx, h, rowKeys, bytes, dividesBuckets)
-		if err != nil {
-			return err
-		}
-		if at == "" {
-			sizes[h.Shard] = size
-			continue
-		}
-		delete(sizes, h.Shard)
-		if _, err := e.runner.Node.SplitUnpinned(ctx, at); err != nil {
-			return fmt.Errorf("query: shard %d has grown to %d bytes: %w", h.Shard, size, err)
+		if last != nil && h.Bytes("", "") > bytes/2 {
+			large[h.Shard] = (*last)[h.Shard]
 		}
 	}
-	e.largeShards.Store(&sizes)
+	for _, h := range shards {
+		found, err := e.examineShard(ctx, h, large[h.Shard], bytes, dividesBuckets)
+		if err != nil {
+			return err
+		}
+		large[h.Shard] = found
+		if found.splitKey == "" {
+			continue
+		}
+		if _, err := e.runner.Node.SplitUnpinned(ctx, found.splitKey); err != nil {
+			return fmt.Errorf("query: shard %d has grown to %d bytes: %w", h.Shard, found.size, err)
+		}
+		delete(large, h.Shard)
+	}
 	return nil
+}
+
+// examineShard decides whether to split a shard for a limit, and where. It recounts only if neither the last examination nor the stored
+// histogram settles that.
+func (e *Engine) examineShard(ctx context.Context, h txn.LedShard, last examination, limit int64, dividesBuckets bool) (examination, error) {
+	size := h.Bytes("", "")
+	if last.splitKey != "" { // the split has failed
+		if size == last.size {
+			return last, nil
+		}
+		last = examination{}
+	}
+	if !mayNeedSplit(size, last.size, limit) {
+		return last, nil
+	}
+	// Above the limit a histogram without a key proves nothing: a split may have left just one of its cells.
+	if size <= limit {
+		rowKeys, counted, ok := e.storedHistogram(h)
+		if !ok { // there is time to wait for the node's own recount, which is paced
+			return last, nil
+		}
+		if !mayNeedSplit(size, counted, limit) {
+			if at, err := e.sizeSplitKey(ctx, h, rowKeys, limit, dividesBuckets); at == "" {
+				return examination{size: counted}, err
+			}
+		}
+	}
+	rowKeys, ok, err := h.Recount(ctx)
+	if !ok || err != nil {
+		return last, err
+	}
+	size = h.Bytes("", "")
+	at, err := e.sizeSplitKey(ctx, h, rowKeys, limit, dividesBuckets)
+	return examination{size, at}, err
+}
+
+// storedHistogram returns the row keys and the bytes that a shard has from its last recount. ok is false if another one is due.
+func (e *Engine) storedHistogram(h txn.LedShard) (rowKeys []string, counted int64, ok bool) {
+	r, err := e.runner.Node.Replica(h.Shard)
+	if err != nil { // it was removed
+		return nil, 0, false
+	}
+	store, ok := r.Store().(*mvcc.Store)
+	if !ok || store.NeedsRecount(h.Span) {
+		return nil, 0, false
+	}
+	if rowKeys = store.RowKeys(); len(rowKeys) > 0 {
+		counted = h.Bytes("", "") - h.Bytes("", rowKeys[0]) // only the later writes can be before the first row
+	}
+	return rowKeys, counted, true
 }
 
 // mayNeedSplit reports whether a shard is worth a recount, which reads all of it. examined is the size at which it was last left whole, or 0.
@@ -74,7 +121,7 @@ func mayNeedSplit(size, examined, limit int64) bool {
 	return size > examined+examined/16
 }
 
-// sizeSplitKey returns where to split a shard that was just recounted, and "" if it is small enough for a limit or cannot be divided.
+// sizeSplitKey returns where to split a shard with these row keys, and "" if it is small enough for a limit or cannot be divided.
 func (e *Engine) sizeSplitKey(ctx context.Context, h txn.LedShard, rowKeys []string, limit int64, dividesBuckets bool) (string, error) {
 	size := h.Bytes("", "")
 	if size <= limit/4*3 {

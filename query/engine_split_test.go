@@ -1,7 +1,9 @@
 package query_test
 
 import (
+	"context"
 	"fmt"
+	"reflect"
 	"slices"
 	"testing"
 	"time"
@@ -190,5 +192,59 @@ func TestSplitWithOverlappingHalvesIsRefused(t *testing.T) {
 		require.NotEmpty(t, query.BestSplitKey(h, rowKeys, 0))
 		w.save(4, 8, 4<<10)
 		require.Empty(t, query.BestSplitKey(h, rowKeys, 0))
+	})
+}
+
+// An engine that knows nothing of the full shards, as after a restart or a change of leader, does not read them.
+func TestFullShardsAreNotReadAgain(t *testing.T) {
+	const rows, bodyBytes = 200, 1 << 10
+	for name, batches := range map[string]int{"split at the end": 4, "never split": 1} {
+		inBothSizeFormats(t, name, func(t *testing.T, w *tinyShards) {
+			run(t, w.s, "create table doc (id int primary key, body text)")
+			for i := range batches {
+				run(t, w.s, fmt.Sprintf("insert into doc select g, noise(g, %d) from generate_series(%d, %d) g", bodyBytes, i*rows, (i+1)*rows-1))
+				w.rest()
+			}
+			// A recount shows in that it places these writes in the histogram.
+			run(t, w.s, "update doc set body = '' where id % 50 = 25")
+			time.Sleep(time.Second) // until its intents are resolved
+			unread := func() (count int) {
+				for _, h := range w.client.LedShards() {
+					if h.Bytes("", "") > tinyShardBytes/4*3 && h.Bytes("", "\x00") > 0 {
+						count++
+					}
+				}
+				return count
+			}
+			full := unread()
+			require.Positive(t, full)
+			restarted, err := query.New(w.node, w.client, query.Options{Tended: true})
+			require.NoError(t, err)
+			require.NoError(t, restarted.Maintain(t.Context(), tinyShardBytes))
+			require.Equal(t, full, unread())
+		})
+	}
+}
+
+// A split that fails is tried again without another recount. Only a size that is not replicated can be recounted after a cancellation.
+func TestFailedSplitIsNotRecounted(t *testing.T) {
+	virtualtime.Run(t, "canceled", func(t *testing.T) {
+		w := bootTinyShards(t, meta.FormatLogicalSizes-1)
+		defer w.s.Close(t.Context())
+		run(t, w.s, "create table doc (tenant int, id int primary key, body text)")
+		w.save(1, 40, 8<<10)
+		time.Sleep(time.Second) // until the node's own first recount has ended
+		shards := w.client.LedShards()
+		r, err := w.node.Replica(shards[0].Shard)
+		require.NoError(t, err)
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		recounts := map[any]bool{} // each allocates the keys anew
+		for range 3 {
+			require.ErrorContains(t, query.SplitLargeShards(w.e, ctx, shards, tinyShardBytes), "has grown")
+			recounts[reflect.ValueOf(r.Store().(*mvcc.Store).RowKeys()[0]).UnsafePointer()] = true
+		}
+		require.Len(t, recounts, 1)
+		require.Len(t, w.rest(), 2)
 	})
 }

@@ -399,3 +399,6 @@ func (e *Engine) SessionsWithTemporary(ctx context.Context) (n int, err error) {
 
 // BestSplitKey chooses among the keys at which a shard may be split.
 var BestSplitKey = bestSplitKey
+
+// SplitLargeShards is one round of Maintain's splits.
+var SplitLargeShards = (*Engine).splitLargeShards
