@@ -62,7 +62,7 @@ func (w *world) leftoverTransactions() error {
 	})
 }
 
-// replicaDifference returns an error unless the replicas of each shard have the same versions.
+// replicaDifference returns an error unless the replicas of each shard have the same versions, and the same size if that is replicated.
 func (w *world) replicaDifference() error {
 	return w.eachShard(func(s *meta.Shard, list []replica) error {
 		var threshold hlc.Timestamp
@@ -80,9 +80,24 @@ func (w *world) replicaDifference() error {
 					return fmt.Errorf("%v has %.200q, %v has %.200q", r.m, got[i:min(i+1, len(got))], list[0].m, want[i:min(i+1, len(want))])
 				}
 			}
+			if size, wantSize := r.replicatedSize(), list[0].replicatedSize(); size != wantSize {
+				return fmt.Errorf("%v has the size %s, %v has %s", r.m, size, list[0].m, wantSize)
+			}
 		}
 		return err
 	})
+}
+
+// replicatedSize describes a replica's size with its histogram, unless each replica counts for itself.
+func (r replica) replicatedSize() string {
+	if !r.IsSizeReplicated() {
+		return "of its own"
+	}
+	parts := []string{fmt.Sprint(r.BytesIn("", ""))}
+	for _, key := range r.RowKeys() {
+		parts = append(parts, fmt.Sprintf("%d below %q", r.BytesIn("", key), key))
+	}
+	return strings.Join(parts, ", ")
 }
 
 // versions returns what a replica has in a span: the rows at the GC threshold, and all later versions. Each replica removes earlier ones
