@@ -101,14 +101,28 @@ func (ss *sessionSequences) permit(ctx context.Context, q *catalog.Sequence, any
 	if err != nil || a.Super {
 		return err
 	}
-	if ss.session.mayHaveOldSnapshot() { // nothing else shows it a REVOKE
-		current, err := ss.session.currentSchema(ctx)
-		if err != nil {
-			return err
-		}
-		q = cmp.Or(system.SequenceByOID(current, int64(system.SequenceOID(q))), q)
+	if q, err = ss.withCurrentAccess(ctx, q); err != nil {
+		return err
 	}
 	return a.RequireAny(acl.SequenceObject(q), anyOf)
+}
+
+// withCurrentAccess returns the current definition of a sequence. Under an old snapshot nothing else has shown the node a REVOKE.
+func (ss *sessionSequences) withCurrentAccess(ctx context.Context, q *catalog.Sequence) (*catalog.Sequence, error) {
+	s := ss.session
+	var o txn.TxOptions
+	s.settings.Now().ApplyStaleness(&o)
+	if !o.Followers && (s.block.tx == nil || s.block.tx.PerStatement()) {
+		return q, nil
+	}
+	current, err := s.db.CurrentSchema(ctx)
+	if err == nil {
+		current, err = s.overlay.Over(current)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return cmp.Or(system.SequenceByOID(current, int64(system.SequenceOID(q))), q), nil
 }
 
 // permitSchema returns an error unless the session has USAGE on the schema of a sequence.

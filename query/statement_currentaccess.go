@@ -23,7 +23,10 @@ func (st *statement) underCurrentAccess(ctx context.Context, tx *txn.Tx, p *comp
 	if a := s.identity.LastAuthority(); a.Super && !p.forOwners { // permit has just computed it
 		return p, nil
 	}
-	current, err := s.currentSchema(ctx)
+	current, err := s.db.CurrentSchema(ctx)
+	if err == nil {
+		current, err = s.overlay.Over(current)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -53,22 +56,6 @@ func (st *statement) underCurrentAccess(ctx context.Context, tx *txn.Tx, p *comp
 		}
 	}
 	return fresh, nil
-}
-
-// mayHaveOldSnapshot is for the functions of a session, which do not have the transaction of their statement.
-func (s *Session) mayHaveOldSnapshot() bool {
-	var o txn.TxOptions
-	s.settings.Now().ApplyStaleness(&o)
-	return o.Followers || (s.block.tx != nil && !s.block.tx.PerStatement())
-}
-
-// currentSchema returns the schema of now, with the session's own changes.
-func (s *Session) currentSchema(ctx context.Context) (*catalog.Schema, error) {
-	current, err := s.db.CurrentSchema(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return s.overlay.Over(current)
 }
 
 // An accessChange says how much DDL has changed what a statement lets a role do.
