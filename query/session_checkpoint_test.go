@@ -100,7 +100,11 @@ const (
 // retried there. If that returns true, the attempt ends as after a conflict. hasDrawn says that a retry may leave a gap in a sequence.
 func (s *Session) ForceRetries(kind Retry, fails func(hasDrawn bool) bool) {
 	isFirst, sequences := s.block.tx == nil || s.block.isUnused(), s.sequences.history
+	wasRewound := false // the history can then return to its first value
 	s.injectConflict = func() error {
+		for object := range s.undo.top() {
+			wasRewound = wasRewound || object.rewound.sequence != 0
+		}
 		var possible bool
 		switch tx := s.block.tx; kind {
 		case RetryStale:
@@ -110,7 +114,7 @@ func (s *Session) ForceRetries(kind Retry, fails func(hasDrawn bool) bool) {
 		case RetryForward:
 			possible = s.forwarding != nil && s.forwarding.probe.IsWatching() && s.mayLeave(true)
 		}
-		if !possible || s.undo.depth == 0 || s.undo.irreversible > 0 || !fails(s.sequences.history != sequences) {
+		if !possible || s.undo.depth == 0 || s.undo.irreversible > 0 || !fails(wasRewound || s.sequences.history != sequences) {
 			return nil
 		}
 		switch kind {

@@ -113,7 +113,9 @@ func TestChanges(t *testing.T) {
 	require.NoError(t, dbcopy.Execute(t.Context(), admin, "create extension pg_stat_statements", "set role app", forumSchema))
 	for _, c := range readCases(t) {
 		t.Run(c.name, func(t *testing.T) {
-			t.Parallel()
+			if !strings.Contains(c.parts["change"], "alter database") { // the other cases would take that for their own change
+				t.Parallel()
+			}
 			original, err := (&templateCopy{admin: admin, twins: 1}).Twin(t.Context())
 			require.NoError(t, err)
 			r := c.judge(t, address, original)
