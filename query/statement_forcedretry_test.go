@@ -54,7 +54,8 @@ func TestScriptsUnderForcedRetries(t *testing.T) {
 					points, failing := 0, []int{1, 2 + random.IntN(4), 6 + random.IntN(20)}
 					s.ForceRetries(kind, func(hasDrawn bool) bool {
 						points++
-						if hasDrawn || !slices.Contains(failing, points) { // the answers have no gaps
+						// The answers have no gaps. After a RESTART, hasDrawn misses calls that end at the session's last number.
+						if hasDrawn || strings.HasPrefix(sql, "select nextval(") || !slices.Contains(failing, points) {
 							return false
 						}
 						forced++
