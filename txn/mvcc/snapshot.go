@@ -33,6 +33,8 @@ type snapshotView struct {
 	claim       *claim
 	stats       []byte // see inheritedStats
 	size        logicalSize
+	// isBeforeSplit says that Hold has given it the size of both parts. A part of any other view is the shard's own span, with all of its size.
+	isBeforeSplit bool
 	// What the store has removed since its last recount, and since its last compaction.
 	uncountedBytes, unreclaimedBytes int64
 
@@ -212,7 +214,7 @@ func (f *snapshotView) Hold(held []byte) error {
 			return err
 		}
 	}
-	f.state, f.size = st, size
+	f.state, f.size, f.isBeforeSplit = st, size, true
 	return nil
 }
 
@@ -258,7 +260,7 @@ func (f *snapshotView) write(w io.Writer, start, end string, at consensus.State)
 // view's state, with the size of the keys from start on.
 func (f *snapshotView) streamRows(start string, at consensus.State) []consensus.Row {
 	size := f.size
-	if start != "" {
+	if f.isBeforeSplit && start != "" {
 		_, size = size.divide(start)
 	}
 	p := positionOf(f.state, &size, at.Index, at.Term)
