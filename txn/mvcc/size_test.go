@@ -359,7 +359,15 @@ func (w *sizeWalk) crash(node int) {
 func (w *sizeWalk) sendSnapshot(s *sizedShard, node int) {
 	require.NoError(w.t, s.replicas[node].Destroy())
 	s.replicas[node] = w.nodes[node].shard(s.id)
-	install(w.t, s.replicas[node], snapshot(w.t, s.replicas[1-node]))
+	if w.rng.IntN(2) == 0 {
+		install(w.t, s.replicas[node], snapshot(w.t, s.replicas[1-node]))
+		return
+	}
+	// While a split is pending, a snapshot is the part of the store that the shard still has.
+	var b bytes.Buffer
+	v := w.nodes[1-node].view(s.replicas[1-node])
+	require.NoError(w.t, errors.Join(v.WritePart(&b, s.span.Start, s.span.End, v.State()), v.Close()))
+	install(w.t, s.replicas[node], b.Bytes())
 	w.flush(s)
 }
 
