@@ -6,7 +6,7 @@
 // NEW and each OLD are directories with a version of the module. It compares the exported identifiers of all packages
 // that others can import, by golang.org/x/exp/apidiff, and what can be read of flags, environment
 // variables, HTTP routes and names of benchmarks. It follows aliases: a type may move to another package, even an
-// internal one, if an alias keeps its name and its fields and methods stay compatible.
+// internal one, if an alias keeps its name and its fields and methods stay compatible. An OLD must never change: its API is kept in OLD.api.
 //
 // EXCEPTIONS has a section for each release that needs one, which begins with a line such as "[0.1.0]". Each line of a
 // section is a message of this program, then " # ", then the reason why no program breaks. It applies to that release
@@ -73,7 +73,7 @@ func run(w io.Writer, dir, exceptionsFile, additionsFile string, releases []stri
 		}
 	}
 	for i, version := range versions {
-		old, err := loadAPI(dirs[i])
+		old, err := loadRelease(dirs[i])
 		if err != nil {
 			return false, err
 		}
