@@ -28,17 +28,24 @@ const (
 // errNoValgrind reports that instructions cannot be counted on this machine.
 var errNoValgrind = errors.New(instructions.Program + " is not installed")
 
+// A countRun is a run under valgrind.
+type countRun struct {
+	iterations int
+	timeout    time.Duration
+	keepIn     keptCount // "" discards the output
+}
+
 // count counts the instructions of some iterations of a benchmark.
-func (m *Experiment) count(ctx context.Context, s *runner.Side, b Case, iterations int, timeout time.Duration) (*instructions.Profile, error) {
+func (m *Experiment) count(ctx context.Context, s *runner.Side, b Case, r countRun) (*instructions.Profile, error) {
 	if b.isTwin() {
-		if p, err := m.countWith(ctx, s, b, iterations, timeout, instructions.StartLate); !errors.Is(err, instructions.ErrNothingTimed) {
+		if p, err := m.countWith(ctx, s, b, r, instructions.StartLate); !errors.Is(err, instructions.ErrNothingTimed) {
 			return p, err
 		}
 	}
-	return m.countWith(ctx, s, b, iterations, timeout)
+	return m.countWith(ctx, s, b, r)
 }
 
-func (m *Experiment) countWith(ctx context.Context, s *runner.Side, b Case, iterations int, timeout time.Duration, flags ...string) (*instructions.Profile, error) {
+func (m *Experiment) countWith(ctx context.Context, s *runner.Side, b Case, r countRun, flags ...string) (*instructions.Profile, error) {
 	if _, err := exec.LookPath(instructions.Program); err != nil {
 		return nil, errNoValgrind
 	}
@@ -52,8 +59,8 @@ func (m *Experiment) countWith(ctx context.Context, s *runner.Side, b Case, iter
 	}
 	defer func() { _ = errors.Join(out.Close(), os.Remove(out.Name())) }()
 	text, err := m.runBenchmark(ctx, s, b, m.Plan.RunSeed(gate.Explaining, 0), runner.Invocation{
-		File: file, Wrapper: append(instructions.Command(out.Name()), flags...), Env: instructions.Env, Timeout: timeout,
-		Flags: []string{fmt.Sprintf("-test.benchtime=%dx", iterations)},
+		File: file, Wrapper: append(instructions.Command(out.Name()), flags...), Env: instructions.Env, Timeout: r.timeout,
+		Flags: []string{fmt.Sprintf("-test.benchtime=%dx", r.iterations)},
 	})
 	if err != nil {
 		return nil, err
@@ -62,13 +69,19 @@ func (m *Experiment) countWith(ctx context.Context, s *runner.Side, b Case, iter
 	if run.Iterations == 0 || run.Invalid {
 		return nil, fmt.Errorf("%s fails under %s: %s", s.Title, instructions.Program, textfmt.LastLines(text, 1))
 	}
-	return instructions.Read(out.Name(), file, run.Iterations)
+	p, err := instructions.Read(out.Name(), file, run.Iterations)
+	if err == nil && r.keepIn != "" {
+		if err := r.keepIn.write(out.Name(), run.Iterations); err != nil {
+			m.Remark("--keep-counts: %v", err)
+		}
+	}
+	return p, err
 }
 
 // countSides counts both sides at once, which cannot disturb each other's counts.
 func (m *Experiment) countSides(ctx context.Context, b Case, iterations int, timeout time.Duration) (both [2]*instructions.Profile, err error) {
 	err = runner.OnBothSides(ctx, func(ctx context.Context, side int) (err error) {
-		both[side], err = m.count(ctx, m.Sides[side], b, iterations, timeout)
+		both[side], err = m.count(ctx, m.Sides[side], b, countRun{iterations: iterations, timeout: timeout})
 		return err
 	})
 	return both, err
@@ -79,7 +92,16 @@ func (m *Experiment) addInstructions(ctx context.Context, b Case, line *JournalL
 	if first := m.Journal.Pairs(line.Stage, b); len(first) > 0 && first[0].Head[gate.Instructions] == 0 {
 		return nil // the twin takes turns
 	}
-	both, err := m.countSides(ctx, b, 1, twinTimeout)
+	var both [2]*instructions.Profile
+	err := runner.OnBothSides(ctx, func(ctx context.Context, side int) (err error) {
+		// Later pairs confirm a difference, so they need counts of their own.
+		if side == 0 && line.Stage == gate.Screening && line.Pair == 0 {
+			both[side], err = m.countBase(ctx, b)
+		} else {
+			both[side], err = m.count(ctx, m.Sides[side], b, countRun{iterations: 1, timeout: twinTimeout})
+		}
+		return err
+	})
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}

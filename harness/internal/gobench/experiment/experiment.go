@@ -27,6 +27,8 @@ type Options struct {
 	Equal bool
 	// NoTurns measures only pairs.
 	NoTurns bool
+	// KeptCounts is a directory in which the instruction counts of a base revision outlast the gate. Default: none.
+	KeptCounts string
 }
 
 // An Experiment measures the benchmarks of two sides in interleaved pairs.

@@ -160,7 +160,7 @@ func (m *Experiment) MeasureSide(ctx context.Context, s *runner.Side, b Case, n 
 		text, err := m.runBenchmark(ctx, s, b, m.Plan.RunSeed(gate.Screening, n), runner.Invocation{})
 		values, why = runner.ParseOutput(text, b.Name)
 		if err == nil && why == "" && b.isTwin() {
-			if p, failure := m.count(ctx, s, b, 1, twinTimeout); failure == nil {
+			if p, failure := m.count(ctx, s, b, countRun{iterations: 1, timeout: twinTimeout}); failure == nil {
 				values[gate.Instructions] = p.Total
 			}
 			err = ctx.Err()

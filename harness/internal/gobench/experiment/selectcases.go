@@ -258,10 +258,8 @@ func (m *Experiment) MeasurementKey(budget time.Duration) string {
 			}
 		}
 	}
-	for _, kv := range append(os.Environ(), m.Selected.Environment...) {
-		if strings.HasPrefix(kv, "PHANTOM_") && !strings.HasPrefix(kv, "PHANTOM_DIR=") {
-			fmt.Fprintln(sum, kv)
-		}
+	for _, kv := range m.parameters() {
+		fmt.Fprintln(sum, kv)
 	}
 	return fmt.Sprintf("%x", sum.Sum(nil))
 }

@@ -142,6 +142,7 @@ func parseGate(c *cli.Console, self *cli.Command, args []string) (*gateSpec, err
 	fs.Var(&s.accept, "accept", "let a regression pass, as a line Benchmark-Accept in a commit message does: `'NAME [UNIT] reason'`; repeatable")
 	fs.Var((*failOnFlag)(&s.failOn), "fail-on", "`rows` that decide the status, while the others only warn: all; cpu for counters and CPU time; or counters")
 	fs.BoolVar(&s.NoTurns, "no-turns", false, experiment.NoTurnsUsage)
+	fs.StringVar(&s.KeptCounts, "keep-counts", "", "`directory` that keeps the instruction counts of the twins of a base revision, for later gates")
 	fs.BoolVar(&s.confirmFailures, "confirm-failures", false, "measure again only what could fail the gate, and no improvement or warning")
 	fs.BoolVar(&s.strict, "strict", false, "status 3 if a verdict is inconclusive or unstable")
 	s.json.DefineJSON(fs)

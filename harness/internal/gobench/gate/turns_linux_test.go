@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -153,6 +154,56 @@ func TestInstructionsFailTwinAtItsLine(t *testing.T) {
 	require.NoError(t, err)
 	require.Regexp(t, `\nBenchmarkTwin/clock=virtual.*\t\d+ instructions/op\n`, string(text))
 }
+
+func TestCountsOfARevisionAreKept(t *testing.T) {
+	slowtest.Mark(t)
+	if _, err := exec.LookPath(instructions.Program); err != nil {
+		t.Skip("this test counts with valgrind")
+	}
+	benchtest.TinyModule(t)
+	benchtest.Write(t, "twin_test.go", keptTwin)
+	benchtest.Git(t, "add", "--all")
+	benchtest.Git(t, "commit", "-m", "Add a twin")
+	var counts atomic.Int64
+	x := &bench{cli.ExecGo, func(dir, file string) cli.GoTest {
+		if file == instructions.Program {
+			counts.Add(1)
+		}
+		return cli.ExecProgram(dir, file)
+	}}
+	kept := t.TempDir()
+	run := func(rounds string, wantStatus int) int64 {
+		t.Helper()
+		counts.Store(0)
+		benchtest.Write(t, "twin_test.go", strings.Replace(keptTwin, "100_000", rounds, 1))
+		out, errs, status := x.gate(t.Context(), "HEAD", "--bench=Twin", "--no-turns", "--keep-counts", kept, "--out", t.TempDir())
+		require.Equal(t, wantStatus, status, out+errs)
+		return counts.Load()
+	}
+	both := run("100_001", cli.StatusOK)
+	require.Positive(t, both)
+	require.Equal(t, both/2, run("100_002", cli.StatusOK))
+	require.Greater(t, run("103_000", cli.StatusMiss), both, "the confirmation counts both sides")
+	t.Setenv("PHANTOM_CLIENTS", "2")
+	require.Equal(t, both, run("100_002", cli.StatusOK), "a parameter can change the count")
+}
+
+const keptTwin = `package tiny
+
+import "testing"
+
+var sum int
+
+func BenchmarkTwin(b *testing.B) {
+	b.Run("clock=virtual", func(b *testing.B) {
+		for b.Loop() {
+			for i := range 100_000 {
+				sum += i
+			}
+		}
+	})
+}
+`
 
 // Turns are too noisy for both benchmarks, whose timed instructions are equal. The set-up of one has changed, and so perhaps its data.
 func TestOnlyUnchangedCodeDecidesNoisyTurns(t *testing.T) {
