@@ -32,7 +32,7 @@ var shortCommands = map[string]string{
 	"go test ./...":                         "go test ./txn/hlc",
 }
 
-// ownTools avoids a second build of everything: go tool ignores the flags of .ci/env.
+// ownTools avoids a build of everything for the clone's directory: go tool ignores the flags of .ci/env.
 var ownTools = strings.NewReplacer("go tool phantom", "go run ./harness/cmd/phantom", "go tool benchgate", "go run ./harness/cmd/benchgate")
 
 // worseAllocations matches benchstat's row for a significant increase in its table of allocs/op.
@@ -86,6 +86,8 @@ func newReader(t *testing.T) *reader {
 	u.run(`git init -q -b main && git add --all && git -c user.name=reader -c user.email=reader@example.com -c gc.auto=0 commit -q -m clone`)
 	if *whole {
 		u.env = append(u.env, "GOCACHE="+t.TempDir())
+	} else {
+		u.env = append(u.env, strings.Split(strings.TrimSpace(u.run(`. .ci/env && env | grep -E '^(GOFLAGS|CGO_CFLAGS)='`)), "\n")...)
 	}
 	return u
 }

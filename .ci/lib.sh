@@ -39,7 +39,8 @@ find_packages() {
 	dpkg -s "$@" >/dev/null 2>&1 || install "$*" "$@" >&2
 }
 
-# find_go finds or installs the Go of the cost budgets and the simulator, and sets the build environment.
+# find_go finds or installs the Go of the cost budgets and the simulator. It sets the flags of .ci/env, unless the script has set
+# plain_build to share the build cache of the README's commands.
 find_go() {
 	local root
 	if ! command -v go >/dev/null && [ -x /usr/local/go/bin/go ]; then
@@ -53,7 +54,7 @@ find_go() {
 		root=$(GOROOT='' GOTOOLCHAIN=$go_version go env GOROOT) && mkdir -p "$ci_cache" && ln -sfn "$root" "$ci_cache/$go_version" || return 1
 		export GOROOT=$ci_cache/$go_version PATH=$ci_cache/$go_version/bin:$PATH GOTOOLCHAIN=local
 	fi
-	. .ci/env
+	[ -n "${plain_build:-}" ] || . .ci/env
 }
 
 # find_postgres puts the reference version of PostgreSQL first on the path, and installs it if necessary. Tests compare SQL results

@@ -122,6 +122,26 @@ jobs:
           if-no-files-found: ignore
           retention-days: 90
 
+  # A change only runs the steps whose inputs it touches.
+  gate:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
+        with:
+          persist-credentials: false
+          fetch-depth: 0 # .ci/run compares with the releases
+      - uses: ./.github/actions/setup
+      # The budgets of CPU time hold for two CPUs.
+      - run: taskset -c "$CPUS" .ci/run --all
+        env:
+          CPUS: ${{ vars.GATE_CPUS || '0,1' }}
+      # The full form of each test that has a short one.
+      - run: .ci/check/postgres go test -count=1 -timeout=60m -run . "$PACKAGES"
+        if: ${{ !cancelled() }}
+        env:
+          PACKAGES: ${{ vars.TEST_PACKAGES || './...' }}
+
   # This job has write access to the repository, so it runs as little as possible.
   record:
     needs: measure
@@ -161,7 +181,7 @@ jobs:
           path: _artifacts/record/site
 
   notify:
-    needs: [measure, validate, faults, quick, simulate, record]
+    needs: [measure, validate, faults, quick, simulate, gate, record]
     if: ${{ !cancelled() && needs.record.result != 'skipped' }}
     runs-on: ubuntu-24.04
     timeout-minutes: 10
@@ -173,7 +193,7 @@ jobs:
       - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
         with:
           persist-credentials: false
-      - run: .ci/tell 'The nightly run has failed' "nightly=$MEASURE" "validate=$VALIDATE" "faults=$FAULTS" "quick=$QUICK" "simulate=$SIMULATE" "record=$RECORD"
+      - run: .ci/tell 'The nightly run has failed' "nightly=$MEASURE" "validate=$VALIDATE" "faults=$FAULTS" "quick=$QUICK" "simulate=$SIMULATE" "gate=$GATE" "record=$RECORD"
         env:
           GH_TOKEN: ${{ github.token }}
           MEASURE: ${{ needs.measure.result == 'success' && needs.measure.outputs.undecided && 'undecided' || needs.measure.result }}
@@ -181,6 +201,7 @@ jobs:
           FAULTS: ${{ needs.faults.result }}
           QUICK: ${{ needs.quick.result }}
           SIMULATE: ${{ needs.simulate.result }}
+          GATE: ${{ needs.gate.result }}
           # A regression in the trend has an issue of its own.
           RECORD: ${{ needs.record.outputs.reported && 'success' || needs.record.result }}
 
