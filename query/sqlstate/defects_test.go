@@ -11,7 +11,7 @@ import (
 )
 
 // A panic becomes an error, unless it comes from package txn, where it can affect the whole node.
-func TestDefects(t *testing.T) {
+func TestSQLStateDefects(t *testing.T) {
 	d := sqlstate.Defects{Logger: slog.New(slog.DiscardHandler)}
 	ended := func(fn func()) (err error) {
 		defer func() { err = d.FromPanic(recover()) }()

@@ -20,7 +20,7 @@ func claim(session uint64, m advisory.Mode) advisory.Claim {
 
 // Sessions get the lock in the order of their requests. A later reader does not overtake a writer, and a session does not wait
 // for itself.
-func TestOrder(t *testing.T) {
+func TestAdvisoryClaimOrder(t *testing.T) {
 	var l advisory.Lock
 	require.True(t, l.Acquire(claim(1, advisory.Shared), true))
 	require.False(t, l.Acquire(claim(2, advisory.Exclusive), true))
@@ -39,7 +39,7 @@ func TestOrder(t *testing.T) {
 }
 
 // Whatever sessions do, holders never conflict, and the lock is not idle while a session waits that could have it.
-func TestExclusion(t *testing.T) {
+func TestAdvisoryLockExclusion(t *testing.T) {
 	seed := harness.Seed()
 	t.Logf("seed %d (PHANTOM_SEED)", seed)
 	rng := rand.New(rand.NewPCG(seed, 1))

@@ -18,15 +18,15 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// A fixture is an empty table with an index, on a single node.
-type fixture struct {
+// A loadFixture is an empty table with an index, on a single node.
+type loadFixture struct {
 	testnodes.Node
 	table *catalog.Table
 }
 
-func newFixture(t *testing.T) fixture {
+func newLoadFixture(t *testing.T) loadFixture {
 	_, nodes := testnodes.StartRunners(t, 1, nil)
-	return fixture{nodes[0], nodes[0].CreateTable(t, "create table t (k int primary key, v int)", "create index on_v on t (v)")}
+	return loadFixture{nodes[0], nodes[0].CreateTable(t, "create table t (k int primary key, v int)", "create index on_v on t (v)")}
 }
 
 func rowsOf(keys []int64) (rows [][]value.Value) {
@@ -37,7 +37,7 @@ func rowsOf(keys []int64) (rows [][]value.Value) {
 }
 
 // load begins a load, and passes it the rows with the keys.
-func (f fixture) load(t *testing.T, keys ...int64) *bulk.Load {
+func (f loadFixture) load(t *testing.T, keys ...int64) *bulk.Load {
 	t.Helper()
 	l, err := bulk.Begin(t.Context(), f.Runner, f.Database, f.table, "COPY t")
 	require.NoError(t, err)
@@ -47,7 +47,7 @@ func (f fixture) load(t *testing.T, keys ...int64) *bulk.Load {
 }
 
 // insert writes rows as an ordinary INSERT does.
-func (f fixture) insert(t *testing.T, keys ...int64) {
+func (f loadFixture) insert(t *testing.T, keys ...int64) {
 	t.Helper()
 	f.Commit(t, func(tx *txn.Tx) error {
 		return rowwriter.New(f.Runner).PutRows(t.Context(), tx, f.table, rowsOf(keys), true, 0, nil)
@@ -55,7 +55,7 @@ func (f fixture) insert(t *testing.T, keys ...int64) {
 }
 
 // requireOnly checks that the node stores the rows with the keys and their index entries in the current table, and nothing else.
-func (f fixture) requireOnly(t *testing.T, keys ...int64) {
+func (f loadFixture) requireOnly(t *testing.T, keys ...int64) {
 	t.Helper()
 	f.SweepByRows(t.Context())
 	table, want := f.Schema(t).Table("t"), map[string]string{}
@@ -68,7 +68,7 @@ func (f fixture) requireOnly(t *testing.T, keys ...int64) {
 }
 
 // isEmpty reports whether queries see no rows in the table.
-func (f fixture) isEmpty(t *testing.T) bool {
+func (f loadFixture) isEmpty(t *testing.T) bool {
 	t.Helper()
 	empty, err := bulk.CanLoad(t.Context(), f.Runner, f.Schema(t).Table("t"))
 	require.NoError(t, err)
@@ -77,7 +77,7 @@ func (f fixture) isEmpty(t *testing.T) bool {
 
 func TestRowsAreInvisibleUntilPublished(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		f := newFixture(t)
+		f := newLoadFixture(t)
 		l := f.load(t, 3, 1, 2)
 		require.NoError(t, l.Rows.Finish())
 		require.NotEmpty(t, f.Stored(t))
@@ -91,7 +91,7 @@ func TestRowsAreInvisibleUntilPublished(t *testing.T) {
 
 func TestLoadOfCanceledStatementLeavesNothing(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		f := newFixture(t)
+		f := newLoadFixture(t)
 		l := f.load(t, 1, 2, 3)
 		require.NoError(t, l.Rows.Finish())
 		canceled, cancel := context.WithCancel(t.Context())
@@ -103,7 +103,7 @@ func TestLoadOfCanceledStatementLeavesNothing(t *testing.T) {
 
 func TestPublishKeepsRowsOfOtherWriters(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		f := newFixture(t)
+		f := newLoadFixture(t)
 		first, second := f.load(t, 1, 2), f.load(t, 3, 4)
 		f.insert(t, 5)
 		require.NoError(t, second.Publish(t.Context(), nil))
@@ -115,7 +115,7 @@ func TestPublishKeepsRowsOfOtherWriters(t *testing.T) {
 func TestDuplicateKeyFailsWholeLoad(t *testing.T) {
 	for name, keys := range map[string][]int64{"within the load": {1, 2, 1}, "of another writer": {1, 2, 9}} {
 		virtualtime.Run(t, name, func(t *testing.T) {
-			f := newFixture(t)
+			f := newLoadFixture(t)
 			l := f.load(t, keys...)
 			f.insert(t, 9)
 			require.Equal(t, sqlstate.UniqueViolation, sqlstate.Of(l.Publish(t.Context(), nil)))
@@ -127,7 +127,7 @@ func TestDuplicateKeyFailsWholeLoad(t *testing.T) {
 
 func TestLoadFailsIfTableGetsIndex(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		f := newFixture(t)
+		f := newLoadFixture(t)
 		l := f.load(t, 1, 2)
 		require.NoError(t, f.Database.Alter(t.Context(), func(tx *txn.Tx, schema *catalog.Schema) error {
 			next := schema.Table("t").Copy()
@@ -143,7 +143,7 @@ func TestLoadFailsIfTableGetsIndex(t *testing.T) {
 
 func TestExpiredLoadIsNeverPublished(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		f := newFixture(t)
+		f := newLoadFixture(t)
 		l := f.load(t, 1, 2)
 		require.NoError(t, l.Rows.Finish())
 		f.SweepByRows(t.Context())
@@ -162,7 +162,7 @@ func TestExpiredLoadIsNeverPublished(t *testing.T) {
 func TestPendingLoadSharesOutcomeOfTransaction(t *testing.T) {
 	for name, want := range map[string][]int64{"commit": {1, 2, 3}, "rollback": nil} {
 		virtualtime.Run(t, name, func(t *testing.T) {
-			f, ctx := newFixture(t), t.Context()
+			f, ctx := newLoadFixture(t), t.Context()
 			var pending bulk.Pending
 			require.NoError(t, pending.Keep(f.load(t, 1, 3)))
 			l := pending.Find(f.table) // a second statement adds to it
@@ -187,7 +187,7 @@ func TestPendingLoadSharesOutcomeOfTransaction(t *testing.T) {
 
 func TestBlockWriterReportsFailureOfWrite(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		f, failure := newFixture(t), errors.New("disk full")
+		f, failure := newLoadFixture(t), errors.New("disk full")
 		w := bulk.NewBlockWriter(t.Context(), f.Runner, "COPY t", false, func(context.Context, []txn.Row) error { return failure })
 		w.Add([]byte(f.table.RowKey(rowsOf([]int64{1})[0])), nil)
 		require.ErrorIs(t, w.Finish(), failure)

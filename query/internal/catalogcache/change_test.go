@@ -14,7 +14,7 @@ import (
 // A node reads only the changes since a recent version, and all definitions if the log since its version is trimmed.
 func TestTrimmedChangesAreNotMissed(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		n := start(t)[0]
+		n := startLeasingNodes(t)[0]
 		var versions []*catalog.Schema
 		const changes = 600 // more than twice as many as are kept
 		for i := range changes {

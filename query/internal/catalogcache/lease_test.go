@@ -15,8 +15,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
-// start returns two nodes that give up their leases on request, and have a table t.
-func start(t *testing.T) []testnodes.Node {
+// startLeasingNodes returns two nodes that give up their leases on request, and have a table t.
+func startLeasingNodes(t *testing.T) []testnodes.Node {
 	_, nodes := testnodes.StartRunners(t, 2, nil)
 	for _, n := range nodes {
 		n.Client.OnAnnounce(func(_ string, at hlc.Timestamp) hlc.Timestamp { return n.Database.GiveUpLease(at) })
@@ -46,7 +46,7 @@ func leaseAfterRenewal(t *testing.T, n testnodes.Node, tx *txn.Tx, schema *catal
 
 func TestChangeEndsLeaseOfOtherNode(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		nodes := start(t)
+		nodes := startLeasingNodes(t)
 		tx, old := read(t, nodes[1])
 		require.Same(t, old, leaseAfterRenewal(t, nodes[1], tx, old))
 		require.NoError(t, nodes[0].Database.Alter(t.Context(), func(tx *txn.Tx, schema *catalog.Schema) error {
@@ -64,7 +64,7 @@ func TestChangeEndsLeaseOfOtherNode(t *testing.T) {
 
 func TestSchemaFromBeforeAnnouncementGetsNoLease(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		n := start(t)[0]
+		n := startLeasingNodes(t)[0]
 		tx, schema := read(t, n)
 		require.Same(t, schema, leaseAfterRenewal(t, n, tx, schema))
 		require.GreaterOrEqual(t, n.Database.GiveUpLease(tx.At()), tx.Horizon(), "a change must commit above the reads under the lease")
@@ -74,7 +74,7 @@ func TestSchemaFromBeforeAnnouncementGetsNoLease(t *testing.T) {
 
 func TestFailedChangeReopensCatalog(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		nodes, failure := start(t), errors.New("the change fails")
+		nodes, failure := startLeasingNodes(t), errors.New("the change fails")
 		err := catalogcache.New(nodes[0].Runner).WithClosedCatalog(t.Context(), catalog.First, catalog.First.Subject(), func(*catalog.LeaseBarrier) error {
 			tx, schema := read(t, nodes[1])
 			require.Nil(t, leaseAfterRenewal(t, nodes[1], tx, schema), "no lease begins while the catalog is closed")
@@ -89,7 +89,7 @@ func TestFailedChangeReopensCatalog(t *testing.T) {
 // A strict transaction reads the schema just before a change commits, and looks for barriers just after.
 func TestNoLeaseAfterReadTimestampPassesChange(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		nodes, ctx := start(t), t.Context()
+		nodes, ctx := startLeasingNodes(t), t.Context()
 		var to *catalog.Table
 		require.NoError(t, nodes[0].Database.Change(ctx, func(tx *txn.Tx, s *catalog.Schema) (err error) {
 			to, err = s.BeginLoad(tx, s.Table("t"), time.Now().Add(time.Hour))

@@ -48,18 +48,18 @@ func fetch(t *testing.T, c *cursor.Cursor, f *pgquery.FetchStmt) (numbers []int6
 	}
 }
 
-// A model is a position in the rows 1 to count: 0 is before the first one, and count+1 after the last.
-type model struct{ position, count int64 }
+// A cursorModel is a position in the rows 1 to count: 0 is before the first one, and count+1 after the last.
+type cursorModel struct{ position, count int64 }
 
 // moveTo moves the model, and appends the row there if there is one.
-func (m *model) moveTo(rows []int64, position int64) []int64 {
+func (m *cursorModel) moveTo(rows []int64, position int64) []int64 {
 	if m.position = min(max(position, 0), m.count+1); m.position == 0 || m.position > m.count {
 		return rows
 	}
 	return append(rows, m.position)
 }
 
-func (m *model) fetch(f *pgquery.FetchStmt) (rows []int64) {
+func (m *cursorModel) fetch(f *pgquery.FetchStmt) (rows []int64) {
 	n, step := f.HowMany, int64(1)
 	switch absolute := f.Direction == pgquery.FetchDirection_FETCH_ABSOLUTE; {
 	case absolute && n < 0:
@@ -86,7 +86,7 @@ func TestScrollCursorEqualsPositionInList(t *testing.T) {
 		pgquery.FetchDirection_FETCH_ABSOLUTE, pgquery.FetchDirection_FETCH_RELATIVE,
 	}
 	for _, count := range []int64{0, 1, 4, 2*cursor.RowsPerFetch + 1} {
-		c, m := declare(t, new(cursor.Set), "declare c scroll cursor for select", count), model{count: count}
+		c, m := declare(t, new(cursor.Set), "declare c scroll cursor for select", count), cursorModel{count: count}
 		for range 200 {
 			n := []int64{0, 1, count, count + 1, rng.Int64N(count + 3)}[rng.IntN(5)]
 			f := &pgquery.FetchStmt{Direction: directions[rng.IntN(4)], HowMany: n * (1 - 2*rng.Int64N(2))}

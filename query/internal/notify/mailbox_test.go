@@ -33,8 +33,8 @@ func (s *session) WarnAfterCommit(_ string, err error) { s.warnings = append(s.w
 // window is how far back the queues of the tests look for notifications.
 const window = 4 * time.Second
 
-// start starts a cluster that loses all announcements, and returns a function that opens a session on a node.
-func start(t *testing.T, count int) (open func(node int, database string) *session) {
+// startMailboxes starts a cluster that loses all announcements, and returns a function that opens a session on a node.
+func startMailboxes(t *testing.T, count int) (open func(node int, database string) *session) {
 	_, nodes := testnodes.StartRunners(t, count, nil)
 	queues := make([]*notify.Queue, count)
 	for i, n := range nodes {
@@ -78,7 +78,7 @@ func (s *session) received() (payloads []string) {
 
 func TestCommitAloneDeliversExactlyOnce(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		open := start(t, 2)
+		open := startMailboxes(t, 2)
 		sender, listener, otherChannel, otherDatabase := open(0, ""), open(1, ""), open(1, ""), open(1, "shop")
 		listener.listen(t, "c")
 		otherChannel.listen(t, "d")
@@ -103,7 +103,7 @@ func TestCommitAloneDeliversExactlyOnce(t *testing.T) {
 
 func TestNewListenerGetsNoEarlierNotification(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		open := start(t, 1)
+		open := startMailboxes(t, 1)
 		sender, listener := open(0, ""), open(0, "")
 		require.NoError(t, sender.Notify("c", "before"))
 		sender.commit(t)
@@ -116,7 +116,7 @@ func TestNewListenerGetsNoEarlierNotification(t *testing.T) {
 
 func TestRollbackToMarkForgetsDuplicatesAndChannels(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := start(t, 1)(0, "")
+		s := startMailboxes(t, 1)(0, "")
 		require.NoError(t, s.Listen("c"))
 		require.NoError(t, s.Notify("c", "kept"))
 		mark, bytes := s.Mark(), s.PendingBytes()
@@ -137,7 +137,7 @@ func TestRollbackToMarkForgetsDuplicatesAndChannels(t *testing.T) {
 
 func TestNotificationsOfSeveralRowsKeepTheirOrder(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := start(t, 1)(0, "")
+		s := startMailboxes(t, 1)(0, "")
 		s.listen(t, "c")
 		var want []string
 		for i := range 30 {
@@ -154,7 +154,7 @@ func TestNotificationsOfSeveralRowsKeepTheirOrder(t *testing.T) {
 
 func TestCommitThatOutlastsWindowStillDelivers(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		open := start(t, 1)
+		open := startMailboxes(t, 1)
 		sender, listener := open(0, ""), open(0, "")
 		listener.listen(t, "c")
 		require.NoError(t, sender.Notify("c", "late"))

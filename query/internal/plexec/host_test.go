@@ -56,21 +56,21 @@ func (r *resource) Close() { delete(r.host.open, r) }
 
 var int4 = value.Type{Kind: value.Int4}
 
-func integer(n int64) value.Value { return value.NewInt(value.Int4, n) }
+func int4Of(n int64) value.Value { return value.NewInt(value.Int4, n) }
 
 func (h *fakeHost) Run(_ context.Context, q *plexec.Plan, args []value.Value, _ exec.Variables) (plexec.Result, error) {
 	h.ran = append(h.ran, q.Statement)
 	fields := strings.Fields(q.Text)
 	expression := fields[len(fields)-1]
-	first, resultType := integer(1), int4
+	first, resultType := int4Of(1), int4
 	var more func() ([][]value.Value, error)
 	switch n, err := strconv.ParseInt(expression, 10, 32); {
 	case err == nil:
-		first = integer(n)
+		first = int4Of(n)
 	case len(args) == 1:
 		first, resultType = args[0], q.Types[0]
 	case expression == "three()":
-		rest := [][]value.Value{{integer(2)}, {integer(3)}}
+		rest := [][]value.Value{{int4Of(2)}, {int4Of(3)}}
 		more = func() (rows [][]value.Value, _ error) {
 			n := min(1, len(rest))
 			rows, rest = rest[:n], rest[n:]

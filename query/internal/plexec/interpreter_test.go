@@ -98,7 +98,7 @@ func load(t *testing.T, h *fakeHost, language, body string) func(n int64, emit f
 	require.NoError(t, err)
 	call := &function.UserCall{Parameters: []value.Type{int4}, Columns: []value.Type{int4}, Rows: true}
 	return func(n int64, emit func(row []value.Value) error) error {
-		return p.Call(t.Context(), call, []value.Value{integer(n)}, emit)
+		return p.Call(t.Context(), call, []value.Value{int4Of(n)}, emit)
 	}
 }
 
@@ -112,7 +112,7 @@ func TestCallsShareStatementsButNotVariables(t *testing.T) {
 			return nil
 		}))
 	}
-	require.Equal(t, []value.Value{{}, integer(0), {}, integer(1)}, got)
+	require.Equal(t, []value.Value{{}, int4Of(0), {}, int4Of(1)}, got)
 	require.Len(t, h.ran, 6)
 	for i, q := range h.ran[:3] {
 		require.Same(t, q, h.ran[3+i])

@@ -20,7 +20,7 @@ import (
 func TestColumnScanReadsFewWholeRows(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		_, nodes := testnodes.StartRunners(t, 3, map[string]txn.Program{rowwriter.ColumnProgramName: rowwriter.ColumnProgram(new(sqlstate.Defects))})
-		f := fixture{nodes[0], nodes[0].CreateTable(t, "create table t (id bigint primary key, other text, s text)")}
+		f := writerFixture{nodes[0], nodes[0].CreateTable(t, "create table t (id bigint primary key, other text, s text)")}
 		const n = 4_000
 		all, want := rows{}, map[int64]string{}
 		for id := range int64(n) {

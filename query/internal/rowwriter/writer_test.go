@@ -22,19 +22,19 @@ import (
 
 type rows = [][]value.Value
 
-// A fixture is a table on a single node.
-type fixture struct {
+// A writerFixture is a table on a single node.
+type writerFixture struct {
 	testnodes.Node
 	table *catalog.Table
 }
 
-func newFixture(t *testing.T, sql string, indexes ...string) fixture {
+func newWriterFixture(t *testing.T, sql string, indexes ...string) writerFixture {
 	_, nodes := testnodes.StartRunners(t, 1, nil)
-	return fixture{nodes[0], nodes[0].CreateTable(t, sql, indexes...)}
+	return writerFixture{nodes[0], nodes[0].CreateTable(t, sql, indexes...)}
 }
 
 // apply commits a change of rows. before is nil for an INSERT, and after for a DELETE.
-func (f fixture) apply(t *testing.T, before, after rows) error {
+func (f writerFixture) apply(t *testing.T, before, after rows) error {
 	change := &binder.Change{Table: f.table, Old: before != nil, New: after != nil}
 	return f.Run(t.Context(), txn.TxOptions{}, func(tx *txn.Tx) error {
 		changed := make(rows, max(len(before), len(after)))
@@ -49,7 +49,7 @@ func (f fixture) apply(t *testing.T, before, after rows) error {
 }
 
 // pairsOf encodes rows and their index entries from scratch.
-func (f fixture) pairsOf(t *testing.T, list rows) map[string]string {
+func (f writerFixture) pairsOf(t *testing.T, list rows) map[string]string {
 	t.Helper()
 	f.Commit(t, func(tx *txn.Tx) (err error) {
 		list, err = rowwriter.WithComputed(t.Context(), tx, f.table, list)
@@ -119,7 +119,7 @@ func TestStoredPairsEqualThoseOfRows(t *testing.T) {
 		seed := harness.Seed()
 		t.Logf("seed %d (PHANTOM_SEED)", seed)
 		rng := rand.New(rand.NewPCG(seed, 1))
-		f := newFixture(t, "create table t (k int primary key, v int, tags int[])",
+		f := newWriterFixture(t, "create table t (k int primary key, v int, tags int[])",
 			"create index plain on t (v)", "create unique index pair on t (v, k)", "create index partial on t (k) where v > 2",
 			"create index computed on t ((k + v))", "create index inverted on t using gin (tags)")
 		var table rows
@@ -138,7 +138,7 @@ func TestStoredPairsEqualThoseOfRows(t *testing.T) {
 
 func TestRowsSwapKeysAcrossChunks(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		f := newFixture(t, "create table t (k int primary key, v int)")
+		f := newWriterFixture(t, "create table t (k int primary key, v int)")
 		var before, after rows
 		for i := range rowwriter.RowsPerWrite + 1 {
 			before = append(before, []value.Value{integer(i), integer(i)})
@@ -152,7 +152,7 @@ func TestRowsSwapKeysAcrossChunks(t *testing.T) {
 
 func TestFirstMatchOfRowWins(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		f := newFixture(t, "create table t (k int primary key, v int)", "create index plain on t (v)")
+		f := newWriterFixture(t, "create table t (k int primary key, v int)", "create index plain on t (v)")
 		old, first, second := []value.Value{integer(1), integer(0)}, []value.Value{integer(1), integer(1)}, []value.Value{integer(1), integer(2)}
 		require.NoError(t, f.apply(t, nil, rows{old}))
 		require.NoError(t, f.apply(t, rows{old, old}, rows{first, second}))
@@ -163,7 +163,7 @@ func TestFirstMatchOfRowWins(t *testing.T) {
 // The writer checks each kind of constraint for all rows at once. PostgreSQL checks row by row.
 func TestErrorIsThatOfFirstBadRow(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		f := newFixture(t, "create table t (k int primary key, v int not null check (10 / v > 0))")
+		f := newWriterFixture(t, "create table t (k int primary key, v int not null check (10 / v > 0))")
 		bad := map[sqlstate.Code][]value.Value{
 			sqlstate.UniqueViolation:  {integer(1), integer(1)},
 			sqlstate.NotNullViolation: {integer(2), {}},
@@ -181,7 +181,7 @@ func TestErrorIsThatOfFirstBadRow(t *testing.T) {
 
 func TestPiecesOfLargeValueLiveAsLongAsIt(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		f := newFixture(t, "create table t (k int primary key, v text)")
+		f := newWriterFixture(t, "create table t (k int primary key, v text)")
 		large := func(letter string) value.Value { return value.NewText(strings.Repeat(letter, catalog.MaxRowBytes+1)) }
 		var current rows
 		// change replaces the row, checks that it reads back, and returns the keys of its pieces.
