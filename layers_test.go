@@ -95,7 +95,7 @@ var queryTiers = [][]string{
 	{"pgwire"},
 	// Support for tests, which the database must not link.
 	{"corpus", "memory", "slt", "tpch", "_costs", "_differential", "_interleave", "_mutate", "_testnodes"},
-	{"random", "_answers", "_regress"},
+	{"random", "_answers", "_regress", "_unittests"},
 }
 
 // queryTier returns the position of a package in queryTiers, -1 if it has none.

@@ -12,4 +12,6 @@
 //	columnscan*.go      the same for some columns, which the leaseholders extract
 //
 // Foreign keys, triggers and privileges are left to the caller: they need a session to run further statements.
+//
+// Its tests are in package unittests.
 package rowwriter

@@ -11,4 +11,6 @@
 //
 // Some parameters change how values become text (DateStyle, TimeZone, extra_float_digits). [TextStyle] rewrites a plan for them, so that
 // other nodes need no settings to run its fragments. They are part of the plan cache's key: see [Values.AppendPlanKey].
+//
+// Its tests are in package unittests.
 package settings

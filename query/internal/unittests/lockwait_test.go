@@ -1,4 +1,4 @@
-package lockwait_test
+package unittests_test
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package plexec_test
+package unittests_test
 
 import (
 	"errors"

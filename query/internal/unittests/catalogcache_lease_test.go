@@ -1,4 +1,4 @@
-package catalogcache_test
+package unittests_test
 
 import (
 	"errors"

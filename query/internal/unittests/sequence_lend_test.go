@@ -1,4 +1,4 @@
-package sequence_test
+package unittests_test
 
 import (
 	"math"

@@ -1,4 +1,4 @@
-package advisory_test
+package unittests_test
 
 import (
 	"fmt"
@@ -11,8 +11,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/query/internal/advisory"
 )
-
-func TestMain(m *testing.M) { harness.Main(m) }
 
 func claim(session uint64, m advisory.Mode) advisory.Claim {
 	return advisory.Claim{Owner: advisory.Owner{Node: 1, Epoch: 1, Session: session}, Mode: m}

@@ -1,4 +1,4 @@
-package bulk_test
+package unittests_test
 
 import (
 	"context"

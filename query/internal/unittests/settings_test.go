@@ -1,4 +1,4 @@
-package settings_test
+package unittests_test
 
 import (
 	"fmt"

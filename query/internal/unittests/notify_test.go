@@ -1,4 +1,4 @@
-package notify_test
+package unittests_test
 
 import (
 	"errors"

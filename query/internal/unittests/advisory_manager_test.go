@@ -1,4 +1,4 @@
-package advisory_test
+package unittests_test
 
 import (
 	"math/rand/v2"

@@ -1,4 +1,4 @@
-package sqlerror_test
+package unittests_test
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package syntax_test
+package unittests_test
 
 import (
 	"strings"

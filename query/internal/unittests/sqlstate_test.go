@@ -1,4 +1,4 @@
-package sqlstate_test
+package unittests_test
 
 import (
 	"log/slog"

@@ -1,4 +1,4 @@
-package acl_test
+package unittests_test
 
 import (
 	"slices"

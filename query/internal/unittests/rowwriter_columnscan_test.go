@@ -1,4 +1,4 @@
-package rowwriter_test
+package unittests_test
 
 import (
 	"strconv"
