@@ -23,12 +23,15 @@ func TestOnePartitionCostsTheSameAmongMany(t *testing.T) {
 		defer admin.close()
 		load(admin, 1)
 		for name, count := range map[string]int{"few": 10, "all": 1000} {
-			admin.do(simple(fmt.Sprintf(`do $$ begin
-				create table of_%[1]s (k int, id int, v int, primary key (k, id)) partition by range (k);
-				for i in 1..%[2]d loop
-					execute format('create table %[1]s_%%s partition of of_%[1]s for values from (%%1$s) to (%%1$s + 1) with (autovacuum_enabled = off)', i);
-				end loop;
-			end $$`, name, count), "DO"))
+			admin.do(simple("create table of_"+name+" (k int, id int, v int, primary key (k, id)) partition by range (k)", "CREATE TABLE"))
+			const perTransaction = 10 // each statement parses the definitions that its transaction has written
+			for first := 1; first <= count; first += perTransaction {
+				admin.do(simple(fmt.Sprintf(`do $$ begin
+					for i in %[2]d..%[3]d loop
+						execute format('create table %[1]s_%%s partition of of_%[1]s for values from (%%1$s) to (%%1$s + 1) with (autovacuum_enabled = off)', i);
+					end loop;
+				end $$`, name, first, first+perTransaction-1), "DO"))
+			}
 		}
 		c.reachSteadyState()
 		for _, s := range [][2]string{
