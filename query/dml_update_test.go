@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -56,7 +57,7 @@ func TestUpdatesKeepEntries(t *testing.T) {
 			"e": {"e", "e + 1", "1", "null"},
 		}
 		failed, changed := 0, 0
-		for i := range rounds(180, 600) {
+		for i := range rounds(slowtest.Rounds(60, 180), 600) {
 			table := []string{"p", "h", "q"}[i%3]
 			if i%60 < 3 {
 				play(t, s, []step{{"delete from " + table, nil},

@@ -68,11 +68,11 @@ func TestOldSnapshotHasCurrentAccess(t *testing.T) {
 			runEach(t, admin, "create role reader", "create table clock (n int)", "create table letter (id int primary key, owner text)",
 				"insert into letter values (1, 'boss'), (2, 'reader'), (3, null)", "grant select on clock, letter to reader")
 			runEach(t, admin, c.before...)
-			time.Sleep(time.Minute) // in virtual time: the stale reader must find the table
+			time.Sleep(11 * time.Second) // in virtual time: the stale reader must find the table
 			serializable, repeatable, stale := streamingSession(t, w.engines[1]), streamingSession(t, w.engines[0]), streamingSession(t, w.engines[2])
 			runEach(t, serializable, "set role reader", "begin isolation level serializable", "table clock")
 			runEach(t, repeatable, "set role reader", "create temp table own (n int)", "begin isolation level repeatable read", "table clock")
-			runEach(t, stale, "set role reader", "set read_staleness = '30s'", "table letter")
+			runEach(t, stale, "set role reader", "set read_staleness = '10s'", "table letter")
 			time.Sleep(time.Second) // a commit within the uncertainty of clocks would move the snapshots
 			runEach(t, admin, "insert into letter values (4, 'reader')")
 			runEach(t, admin, c.change...)

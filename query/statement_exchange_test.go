@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 )
@@ -26,8 +27,11 @@ func TestExchange(t *testing.T) {
 		for strategy, want := range map[string]string{"gather": "inner join", "broadcast": "received 0", "repartition": "with 0 by"} {
 			said(t, s, "set join_strategy = "+strategy)
 			said(t, s, "set verify = on")
-			for _, kind := range []string{"join", "left join", "right join", "full join"} {
-				for _, on := range []string{"t.b = u.a", "t.b = u.b", "t.c = u.c and t.b < u.b"} {
+			for i, kind := range []string{"join", "left join", "right join", "full join"} {
+				for j, on := range []string{"t.b = u.a", "t.b = u.b", "t.c = u.c and t.b < u.b"} {
+					if !isSampled(3, i, j) {
+						continue
+					}
 					said(t, s, "select t.c, u.c, count(*), sum(t.a + u.a) from t "+kind+" u on "+on+" group by t.c, u.c")
 				}
 			}
@@ -75,7 +79,7 @@ func TestKeptBuildSideFollowsItsInput(t *testing.T) {
 		run(t, s, change)
 		for _, on := range []string{"m.near = f.near and m.i > $1", "m.near = f.near + $1"} {
 			for _, join := range []string{"join", "left join"} {
-				for shift := range 3 {
+				for shift := range slowtest.Rounds(2, 3) {
 					_, err := s.Run(t.Context(), "select f.word, count(*), sum(m.i) from many m "+join+" few f on "+on+" group by 1", integer(shift))
 					require.NoError(t, err, "after %s: %s on %s", change, join, on)
 				}

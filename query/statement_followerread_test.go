@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/txn"
@@ -172,8 +173,8 @@ func TestStaleSums(t *testing.T) {
 			})
 		}
 		work.Go(func() { w.splitAndTransfer(ctx, t, rand.New(rand.NewPCG(seed, 9)), "accounts", accounts) })
-		followers := 0
-		for i := 0; i < rounds(45, 100) || moved.Load() < int64(rounds(45, 100)); i++ {
+		followers, least := 0, rounds(slowtest.Rounds(15, 45), 100)
+		for i := 0; i < least || moved.Load() < int64(least); i++ {
 			s := w.engines[i%5].Session()
 			play(t, s, []step{
 				{"set read_staleness = " + []string{"auto", "'30ms'", "'200ms'"}[i%3], nil},

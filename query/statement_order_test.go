@@ -83,20 +83,23 @@ func TestPageAgreesWithWholeResult(t *testing.T) {
 		t.Run(sharding, func(t *testing.T) {
 			virtualtime.Test(t, func(t *testing.T) {
 				w := boot(t, 1, 4)
-				s, random := w.engines[0].Session(), rand.New(rand.NewPCG(1, 2))
+				s := w.engines[0].Session()
 				defer s.Close(t.Context())
 				createForum(t, s, 4000, sharding)
 				if strings.Contains(sharding, "range") {
 					splitPosts(t, w, 3, 4, 20, 700, 3990, 3999)
 				}
-				for _, prepare := range [][]string{
+				for i, prepare := range [][]string{
 					nil, {"analyze"}, {"begin", "delete from posts where id < 900 and rank > 0", "update authors set team = 19 where id < 300"},
 				} {
 					for _, sql := range prepare {
 						run(t, s, sql)
 					}
-					for _, sql := range pagedQueries {
-						all := rows(run(t, s, sql))
+					for j, sql := range pagedQueries {
+						if !isSampled(3, i, j) {
+							continue
+						}
+						all, random := rows(run(t, s, sql)), rand.New(rand.NewPCG(uint64(i), uint64(j)))
 						for _, most := range []int{4, 90} {
 							count, offset := 1+random.IntN(most), random.IntN(2)*random.IntN(most)
 							page := fmt.Sprintf("%s limit %d offset %d", sql, count, offset)

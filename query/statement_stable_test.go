@@ -30,10 +30,10 @@ func TestStableCallIsSearchKey(t *testing.T) {
 			{"create view mine as select * from t where team = me()", nil},
 		})
 		const scans = "select sum(seq_scan) from pg_stat_user_tables"
-		for _, e := range w.engines {
+		for i, e := range w.engines {
 			s := e.Session()
 			defer s.Close(t.Context())
-			for _, c := range []struct{ sql, want string }{
+			for j, c := range []struct{ sql, want string }{
 				{"select id from t where id = me()", "8"},
 				{"select id from t where code = me()", "8"},
 				{"select count(*) from t where team = me()", "16"},
@@ -54,6 +54,9 @@ func TestStableCallIsSearchKey(t *testing.T) {
 				{"update t set n = me() where id = me() returning n + me()", "16"},
 				{"delete from t where team = me() and n < 0 returning 1", ""},
 			} {
+				if !isSampled(len(w.engines), i, j) {
+					continue
+				}
 				scanned := run(t, s, scans).Rows
 				run(t, s, "select setval('calls', 1)")
 				got := ""

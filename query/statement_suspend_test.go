@@ -71,13 +71,17 @@ func TestCursorAgreesWithQuery(t *testing.T) {
 		t.Run(fmt.Sprintf("nodes=%d", nodes), func(t *testing.T) {
 			virtualtime.Test(t, func(t *testing.T) {
 				e := boot(t, nodes, 4).engines[0]
-				s, random := e.Session(), rand.New(rand.NewPCG(1, uint64(nodes)))
+				s := e.Session()
 				defer s.Close(t.Context())
 				createItems(t, s, 3000)
 				run(t, s, "create table pairs (a int, b text, c int, primary key (a, b)) shard by range")
 				run(t, s, "insert into pairs select g % 3, 'b' || g, -g from generate_series(1, 2000) g")
 				for round := range 2 {
 					for i, sql := range append(sorted, unsorted...) {
+						if !isSampled(2, round, i) {
+							continue
+						}
+						random := rand.New(rand.NewPCG(uint64(2*i+round), uint64(nodes)))
 						run(t, s, "begin isolation level "+[]string{"serializable", "read committed"}[random.IntN(2)])
 						if random.IntN(3) == 0 {
 							run(t, s, between[1])

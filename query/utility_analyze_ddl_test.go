@@ -27,8 +27,11 @@ func (w *testCluster) storedStatistics(t *testing.T) map[uint32]*catalog.Statist
 // An ANALYZE that commits before or after the DDL of an open transaction does not abort it.
 func TestAnalyzeDoesNotAbortDDL(t *testing.T) {
 	t.Parallel()
-	for _, format := range []uint64{3, 5} {
-		for _, level := range []string{"read committed", "repeatable read", "serializable"} {
+	for i, format := range []uint64{3, 5} {
+		for j, level := range []string{"read committed", "repeatable read", "serializable"} {
+			if !isSampled(2, i, j) {
+				continue
+			}
 			virtualtime.Run(t, fmt.Sprintf("format=%d/%s", format, level), func(t *testing.T) {
 				w := bootWith(t, 1, 0, func(o *cluster.Options) { o.Format = format })
 				s, other := streamingSession(t, w.engines[0]), streamingSession(t, w.engines[0])

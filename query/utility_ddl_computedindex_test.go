@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -33,7 +34,7 @@ func TestComputedIndexesFindWhatScansFind(t *testing.T) {
 		seed := harness.Seed()
 		t.Logf("seed %d (PHANTOM_SEED)", seed)
 		rng := rand.New(rand.NewPCG(seed, 1))
-		for i := range rounds(80, 160) {
+		for i := range rounds(slowtest.Rounds(40, 80), 160) {
 			sql := randomChange(rng)
 			if _, err := w.engines[i%3].Session().Run(t.Context(), sql); err != nil {
 				require.Equal(t, sqlstate.UniqueViolation, sqlstate.Of(err), "%s: %v", sql, err)

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/batch"
@@ -278,7 +279,7 @@ func TestIndexesWhileRowsChange(t *testing.T) {
 				}
 			})
 		}
-		for range rounds(3, 8) {
+		for range rounds(slowtest.Rounds(1, 3), 8) {
 			play(t, s, []step{{"create index x on t (c)", nil}})
 			_, err := w.engines[1].Session().Run(t.Context(), "create unique index y on t (b)")
 			if err != nil {

@@ -71,7 +71,7 @@ func TestSnapshotIsConsistent(t *testing.T) {
 		}
 		time.Sleep(200 * time.Millisecond) // in which there are some transfers
 		dir := t.TempDir()
-		for range 3 {
+		for range slowtest.Rounds(2, 3) {
 			mu.Lock()
 			before := acknowledged
 			mu.Unlock()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/backup"
@@ -194,7 +195,7 @@ func TestCheckFindsNothingBesideWrites(t *testing.T) {
 				}
 			})
 		}
-		for range 3 {
+		for range slowtest.Rounds(1, 3) {
 			time.Sleep(20 * time.Millisecond) // virtual time, in which the writers change rows
 			assert.Empty(t, c.findings())
 		}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/query/corpus"
 	"github.com/phantomdb/phantomdb/query/internal/answers"
@@ -16,21 +15,21 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// TestAgainstPostgreSQL compares the results of the corpus with those of PostgreSQL. Without -run, the seed chooses a fifth of
-// the distributed modes for each script.
+// TestAgainstPostgreSQL compares the results of the corpus with those of PostgreSQL. Without -run, each script runs on a single
+// node and in a fifth of the other modes.
 func TestAgainstPostgreSQL(t *testing.T) {
-	fifths := uint64(slowtest.Rounds(1, 5))
 	for i, f := range answers.Scripts(t, "../testdata") {
 		if slices.Contains([]string{"changes", "definitions", "sessions"}, f.Name) {
 			continue // which need more than tables in memory
 		}
 		onTables := withTables(f)
 		for j, way := range memory.ExecutionModes() {
+			if way.Name != "single node" && !isSampled(5, i, j) {
+				continue
+			}
 			script := onTables // the other modes only differ from these two in how they distribute tables
 			if way.Name == "single node" || way.Name == "low memory" {
 				script = f
-			} else if (harness.Seed()+uint64(i+j))%5 >= fifths {
-				continue
 			}
 			t.Run(f.Name+"/"+way.Name, func(t *testing.T) {
 				t.Parallel()
@@ -70,7 +69,7 @@ func TestComputedParametersWithoutMemory(t *testing.T) {
 	for _, way := range memory.ExecutionModes() {
 		t.Run(way.Name, func(t *testing.T) {
 			d.Answer(way.Answer)
-			for range 5 { // servers do not answer each time
+			for range slowtest.Rounds(2, 5) { // servers do not answer each time
 				got, err := d.Run(t.Context(), sql)
 				require.NoError(t, err)
 				require.Equal(t, texts(want, true), texts(got, true))

@@ -30,14 +30,17 @@ func TestDistinctAggregates(t *testing.T) {
 	ways := map[string]memory.Answer{
 		"spread": memory.Distributed(nil), "by statistics": memory.Distributed(few), "columns": memory.Columnar(few, 100), "tight": memory.LowMemory(1<<16, few),
 	}
-	for _, aggs := range []string{
+	for i, aggs := range []string{
 		"count(distinct few)", "count(distinct few), count(*)", "count(*), sum(distinct few), avg(i), min(word), count(distinct few)",
 		"count(distinct few % 7)", "count(distinct f), count(f)", "count(distinct d), sum(d), max(i)", "sum(distinct d)", "count(distinct none), count(none)",
 		"count(distinct word), max(word)", "count(distinct near), sum(distinct near)", "count(distinct wide), min(distinct wide), max(distinct wide)", "count(distinct wide), count(distinct near)", "count(distinct word), count(distinct few)", "count(distinct few) filter (where i > 9)", "count(distinct g)",
 		"array_agg(distinct g), count(*)", "count(distinct few), string_agg(distinct word, ',')",
 	} {
-		for _, rest := range []string{"", " where i < 0", " where i < 20"} {
-			for _, group := range []string{"", " group by g order by g", " group by word, g order by word, g"} {
+		for j, rest := range []string{"", " where i < 0", " where i < 20"} {
+			for k, group := range []string{"", " group by g order by g", " group by word, g order by word, g"} {
+				if !isSampled(3, i, j, k) {
+					continue
+				}
 				sql := fmt.Sprintf("select %s from t%s%s", aggs, rest, group)
 				d.Answer(memory.Naive)
 				want := run(sql)

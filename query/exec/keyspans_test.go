@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/memory"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -89,7 +90,7 @@ func TestSpansHaveAllMatches(t *testing.T) {
 				return memory.Naive(ctx, q, d)
 			}
 			modes := memory.ExecutionModes()
-			for n := range 120 {
+			for n := range slowtest.Rounds(40, 120) {
 				sql := "select * from t where " + conditionSource{r, false}.condition(3)
 				if n%2 == 1 {
 					sql = conditionSource{r, true}.join()

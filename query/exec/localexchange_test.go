@@ -32,15 +32,18 @@ func TestSharedBuildSide(t *testing.T) {
 		return 10
 	}
 	ways := map[string]memory.Answer{"local": memory.SharedMemory(many, 0, 100), "tight": memory.SharedMemory(many, 1<<15, 100), "apart": memory.Columnar(many, 100)}
-	for _, on := range []string{
+	for i, on := range []string{
 		"m.near = f.near", "m.near = f.near + 1", "m.far = f.far", "m.word = f.word", "m.f = f.f", "m.near = f.near and m.word = f.word", "m.near is not distinct from f.near",
 		"m.near = f.near and m.i > f.k * 3", "m.i = f.k * 10",
 	} {
-		for _, sql := range []string{
+		for j, sql := range []string{
 			"select m.i, f.k, f.word from many m join few f on %s order by 1, 2", "select count(*), sum(f.k) from many m join few f on %s",
 			"select m.i, f.k from many m left join few f on %s order by 1, 2", "select m.i from many m where exists (select 1 from few f where %s) order by 1",
 			"select count(*) from many m where not exists (select 1 from few f where %s)", "select f.word, count(*) from many m join few f on %s join few g on g.k = m.near group by f.word order by 1",
 		} {
+			if !isSampled(3, i, j) {
+				continue
+			}
 			sql = fmt.Sprintf(sql, on)
 			d.Answer(memory.Naive)
 			want := run(sql)

@@ -34,10 +34,12 @@ func TestNullsInGroups(t *testing.T) {
 	run("create table few (k int)")
 	run("insert into few values (750), (760), (null)")
 	var all []string
-	for _, column := range []string{"up", "down", "early", "late", "now", "wide"} {
-		for _, order := range []string{"", " desc", " nulls first", " desc nulls last"} {
-			for _, limit := range []string{"1", "2 offset 1", "5", "250"} {
-				all = append(all, fmt.Sprintf("select %s, i from t order by %[1]s%s, i limit %s", column, order, limit))
+	for i, column := range []string{"up", "down", "early", "late", "now", "wide"} {
+		for j, order := range []string{"", " desc", " nulls first", " desc nulls last"} {
+			for k, limit := range []string{"1", "2 offset 1", "5", "250"} {
+				if isSampled(4, i, j, k) {
+					all = append(all, fmt.Sprintf("select %s, i from t order by %[1]s%s, i limit %s", column, order, limit))
+				}
 			}
 		}
 		all = append(all,

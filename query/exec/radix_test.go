@@ -25,10 +25,13 @@ func TestRadixSort(t *testing.T) {
 		from generate_series(1, 6000) i`)
 	run("update t set few = null, day = null, word = null where i % 11 = 0")
 	ways := map[string]memory.Answer{"whole": memory.Executed, "spread": memory.Distributed(nil), "tight": memory.LowMemory(1<<18, nil)}
-	for _, keys := range []string{"few", "few desc, many", "many desc nulls last, few nulls first", "day nulls first, few desc nulls last", "none, few", "wide", "wide desc, few", "few, wide nulls first", "word, few",
+	for i, keys := range []string{"few", "few desc, many", "many desc nulls last, few nulls first", "day nulls first, few desc nulls last", "none, few", "wide", "wide desc, few", "few, wide nulls first", "word, few",
 		"word desc nulls last, many", "few, word nulls first", "price desc, word", "i::text"} {
-		for _, rows := range []string{"", " where i < 200"} {
-			for _, limit := range []string{"", " limit 700"} {
+		for j, rows := range []string{"", " where i < 200"} {
+			for k, limit := range []string{"", " limit 700"} {
+				if !isSampled(2, i, j, k) {
+					continue
+				}
 				sql := fmt.Sprintf("select few, many, day, wide, i from t%s order by %s, i%s", rows, keys, limit)
 				d.Answer(memory.Naive)
 				want := run(sql)

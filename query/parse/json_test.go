@@ -46,6 +46,7 @@ func statements(t testing.TB) (list []string) {
 // Parse trees from JSON equal those of the parser's protobuf encoding.
 func TestTreesFromJSON(t *testing.T) {
 	fast, all := 0, 0
+	truncated := map[string]bool{} // most trees begin alike
 	for _, sql := range statements(t) {
 		want, err := pgquery.Parse(sql)
 		if err != nil {
@@ -59,7 +60,10 @@ func TestTreesFromJSON(t *testing.T) {
 			require.True(t, proto.Equal(want, got), "%s\nis %v\nexpected %v", sql, got, want)
 		}
 		for i := range text { // a part of one is none
-			require.Nil(t, parse.Short(text[:i]))
+			if part := text[:i]; !truncated[part] {
+				truncated[part] = true
+				require.Nil(t, parse.Short(part))
+			}
 			if i > 300 {
 				break
 			}

@@ -71,7 +71,7 @@ func TestWaitsAsPostgreSQL(t *testing.T) {
 func TestRandomInterleavings(t *testing.T) {
 	t.Parallel()
 	reference, ours := bothSides(t, 2)(t)
-	rounds, compared, steps := uint64(15), 0, 0
+	rounds, compared, steps := uint64(slowtest.Rounds(8, 15)), 0, 0
 	if harness.CurrentMode() == harness.ModeStandard {
 		rounds = 500
 	}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 	"github.com/phantomdb/phantomdb/query/pgwire"
 	"github.com/phantomdb/phantomdb/txn"
@@ -60,7 +61,7 @@ func TestConcurrentSessions(t *testing.T) {
 
 // Random scripts of two sessions give the results of a model of PostgreSQL. -postgres checks the model against PostgreSQL.
 func runRandomScripts(t *testing.T, address string) {
-	rounds := uint64(8)
+	rounds := uint64(slowtest.Rounds(3, 8))
 	if harness.CurrentMode() == harness.ModeStandard {
 		rounds = 100
 	}
