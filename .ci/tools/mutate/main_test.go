@@ -3,6 +3,7 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -48,7 +49,8 @@ func chdir(t *testing.T, files map[string]string) {
 	t.Helper()
 	dir := t.TempDir()
 	for name, text := range files {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+		file := filepath.Join(dir, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, []byte(text), 0o600)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -98,6 +100,34 @@ func TestSurvivors(t *testing.T) {
 	out.Reset()
 	if err := run(&out, []string{"a.go:4"}, 1, 100, later); err != nil || !strings.Contains(out.String(), "killed 2, and 1 survived") {
 		t.Errorf("one line: %v\n%s", err, out.String())
+	}
+}
+
+func TestFindsTestsInPackageUnittests(t *testing.T) {
+	const negate = "\n\nfunc Not(b bool) bool { return !b }\n"
+	chdir(t, map[string]string{
+		"go.mod":              sample["go.mod"],
+		"layer/tested/a.go":   "package tested" + negate,
+		"layer/untested/a.go": "package untested" + negate,
+		"layer/internal/unittests/tested_test.go": `package unittests_test
+
+import (
+	"testing"
+
+	"sample/layer/tested"
+)
+
+func Test(t *testing.T) {
+	if tested.Not(true) {
+		t.Fatal("Not")
+	}
+}
+`,
+	})
+	var out strings.Builder
+	err := run(&out, []string{"./..."}, 1, 100, time.Now().Add(time.Hour))
+	if want := "1 of 1 mutants. The tests of their packages killed 1,"; err != nil || !strings.Contains(out.String(), want) {
+		t.Errorf("got %v, and no %q in\n%s", err, want, out.String())
 	}
 }
 
