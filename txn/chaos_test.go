@@ -59,10 +59,7 @@ func bootSkewed(t *testing.T, nodes int, seed uint64) worldOptions {
 // and clocks differ by up to the bound.
 func TestTransactionsUnderFaults(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		nodes, length := 20, runLength(time.Minute)
-		if testing.Short() || raceEnabled {
-			nodes = 5
-		}
+		nodes, length := crowdedNodes(), runLength(time.Minute)
 		seed := harness.Seed()
 		t.Logf("seed %d (PHANTOM_SEED)", seed)
 		w := boot(t, bootSkewed(t, nodes, seed))

@@ -267,10 +267,7 @@ func TestClocksJump(t *testing.T) {
 		seed := harness.Seed()
 		t.Logf("seed %d (PHANTOM_SEED)", seed)
 		var c clocks
-		nodes := 20
-		if testing.Short() || raceEnabled {
-			nodes = 5
-		}
+		nodes := crowdedNodes()
 		wrong := (nodes - 1) / 2 // a minority
 		w := c.boot(t, nodes, 4)
 		w.slow(2 * time.Millisecond)

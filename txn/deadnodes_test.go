@@ -11,17 +11,18 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/id"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
-// The intents of a dead node are resolved in batches, after a fence against late requests. Here ten
-// thousand transactions have an intent in one shard and their anchor in another one.
+// The intents of a dead node are resolved in batches, after a fence against late requests. Here
+// thousands of transactions have an intent in one shard and their anchor in another one.
 func TestIntentsOfDeadNodeAreResolved(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		many := 10_000
+		many := slowtest.Rounds(1000, 10_000)
 		if raceEnabled {
 			many = 1000
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus/transport"
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
@@ -39,7 +40,15 @@ func runLength(full time.Duration) time.Duration {
 	if testing.Short() || raceEnabled {
 		return byMode(1500*time.Millisecond, full)
 	}
-	return byMode(4*time.Second, full)
+	return byMode(time.Duration(slowtest.Rounds(1500, 4000))*time.Millisecond, full)
+}
+
+// crowdedNodes returns the size of a cluster in which most nodes have no replica of a shard.
+func crowdedNodes() int {
+	if testing.Short() || raceEnabled {
+		return 5
+	}
+	return byMode(slowtest.Rounds(7, 20), 20)
 }
 
 // loadLink is the link for clients that never pause. Its delay lets virtual time pass, and limits their rate.

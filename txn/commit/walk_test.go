@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // everything is too large to explore completely: two transactions with two recoveries each, in
@@ -25,7 +26,7 @@ func everything(p, q Protocol, floating bool) *scene {
 
 // Random walks through a large scene find no error.
 func TestWalks(t *testing.T) {
-	walks := 100
+	walks := slowtest.Rounds(30, 100)
 	if harness.CurrentMode() == harness.ModeStandard {
 		walks = 500
 	}

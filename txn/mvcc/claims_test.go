@@ -16,6 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
@@ -180,7 +181,7 @@ func TestSharedSpaces(t *testing.T) {
 	f := &family{rig: newRig(t), rng: rand.New(rand.NewPCG(seed, 1)), lastID: 10}
 	f.current = []*modelShard{{f.shard(f.lastID), meta.Span{}, map[string]string{}}}
 	f.write(f.current[0])
-	for range 300 {
+	for range slowtest.Rounds(150, 300) {
 		i := f.rng.IntN(len(f.current))
 		switch step := f.rng.IntN(20); {
 		case step < 9:

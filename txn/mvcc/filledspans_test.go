@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
 )
@@ -32,7 +33,7 @@ func TestCountByWriterReadsOnlyChangedBlocks(t *testing.T) {
 
 // Whatever changes an ingested block, also in the batch that ingests it, the counts are those of a scan.
 func TestCountByWriterEqualsScan(t *testing.T) {
-	for seed := range uint64(12) {
+	for seed := range uint64(slowtest.Rounds(4, 12)) {
 		r, rng := newRig(t), rand.New(rand.NewPCG(seed, 1))
 		r.must(Header{Closed: 1})
 		r.must(Header{}, threshold(1))

@@ -15,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
@@ -65,7 +66,7 @@ func TestSizesAgreeWithRecount(t *testing.T) {
 			}
 			w.shards = []*sizedShard{{id: 7, replicas: [2]*Store{w.nodes[0].s, w.nodes[1].s}}}
 			w.apply(w.shards[0], command(Header{}))
-			const steps = 200
+			steps := slowtest.Rounds(80, 200)
 			for step := range steps {
 				if step == steps/2 && i == 1 { // the format is raised
 					w.isReplicated = true

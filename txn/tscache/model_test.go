@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
@@ -36,7 +37,7 @@ func TestModel(t *testing.T) {
 	seed := harness.Seed()
 	t.Logf("seed %d (PHANTOM_SEED)", seed)
 	keys := []string{"", "\x00", "a", "a\x00", "b", "ba", "c", "d", "e", "f", "\xff", "\xff\xff"}
-	rounds := 20
+	rounds := slowtest.Rounds(6, 20)
 	if harness.CurrentMode() == harness.ModeStandard {
 		rounds = 60
 	}
