@@ -19,6 +19,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus/kv"
 	"github.com/phantomdb/phantomdb/consensus/transport"
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
@@ -202,14 +203,14 @@ func TestMetaGroupUnavailable(t *testing.T) {
 // On an overloaded machine no node is declared dead or considers itself stalled, and a node that
 // crashes afterwards is still detected. In the long-running mode this takes ten minutes.
 func TestOverloadedMachine(t *testing.T) {
-	length := time.Second // fifty heartbeats
+	length := time.Duration(slowtest.Rounds(20, 50)) * 20 * time.Millisecond // in heartbeats, of which DeadAfter has eight
 	switch harness.CurrentMode() {
 	case harness.ModeLongRunning:
 		length = 10 * time.Minute
 	case harness.ModeStandard:
 		length = 10 * time.Second
 	}
-	nodes := 20
+	nodes := slowtest.Rounds(5, 20)
 	if raceEnabled {
 		nodes = 5 // the heartbeats of more nodes alone would overload the machine
 	}

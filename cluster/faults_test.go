@@ -17,6 +17,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/transport"
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
@@ -28,7 +29,7 @@ import (
 // the schedule of faults, but not the interleaving of goroutines.
 func TestClusterUnderFaults(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		nodes, length := 7, 4*time.Second
+		nodes, length := 7, time.Duration(slowtest.Rounds(2, 4))*time.Second
 		switch {
 		case harness.CurrentMode() == harness.ModeStandard:
 			nodes, length = 20, 60*time.Second

@@ -18,11 +18,15 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/shard"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/transport"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
 // handOverLimit is the time within which a leader without progress must have handed over.
 const handOverLimit = 15 * time.Second
+
+// stayTime returns how long a test watches a leader that must not hand over.
+func stayTime() time.Duration { return time.Duration(slowtest.Rounds(1, 4)) * handOverLimit }
 
 // replyOfSize is a handler whose reply has a thousand times the size of its request.
 func replyOfSize(_ context.Context, r *cluster.Request) ([]byte, error) {
@@ -220,7 +224,7 @@ func TestLeaderWithSlowDiskHandsOver(t *testing.T) {
 			c.slowDown(delays...)
 			leaders := c.writeFor(handOverLimit)
 			require.Len(t, leaders, 2)
-			require.Equal(t, leaders[1:], c.writeFor(2*time.Minute))
+			require.Equal(t, leaders[1:], c.writeFor(2*stayTime()))
 			require.Contains(t, problemsOf(t, c.Node(2)), fmt.Sprintf("1: its disk is slow: a sync takes %dms", delays[0]))
 			c.slowDown(0, 0, 0)
 			c.writeFor(10 * time.Second)
@@ -241,7 +245,7 @@ func TestLeaderWithSlowLinkOrApplyHandsOver(t *testing.T) {
 			slowDown(c)
 			leaders := c.writeFor(handOverLimit)
 			require.Len(t, leaders, 2)
-			require.Equal(t, leaders[1:], c.writeFor(2*time.Minute))
+			require.Equal(t, leaders[1:], c.writeFor(2*stayTime()))
 			require.Contains(t, strings.Join(problemsOf(t, c.Node(2)), "\n"), "1: "+problem)
 		})
 	}
@@ -254,7 +258,7 @@ func TestLeaderStaysIfAllLinksOrOneFollowerAreSlow(t *testing.T) {
 			for _, node := range nodes {
 				c.delayLinks(node, 50*time.Millisecond)
 			}
-			require.Equal(t, []consensus.NodeID{1}, c.writeFor(time.Minute))
+			require.Equal(t, []consensus.NodeID{1}, c.writeFor(stayTime()))
 		})
 	}
 }
@@ -278,7 +282,7 @@ func TestLeaderStaysWithoutFasterQuorum(t *testing.T) {
 		virtualtime.Run(t, fmt.Sprintf("%d", delays), func(t *testing.T) {
 			c := newSlowCluster(t)
 			c.slowDown(delays...)
-			require.Equal(t, []consensus.NodeID{1}, c.writeFor(time.Minute))
+			require.Equal(t, []consensus.NodeID{1}, c.writeFor(stayTime()))
 		})
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/transport"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
@@ -20,12 +21,12 @@ import (
 // left their logs at different lengths. The limit on the bubble's clock is lower, to leave time for
 // real machines and disks.
 func TestFailoverWithinASecond(t *testing.T) {
-	failover(t, transport.Link{Delay: time.Millisecond, Jitter: 5 * time.Millisecond}, sized(2, 6, 24), 800*time.Millisecond)
+	failover(t, transport.Link{Delay: time.Millisecond, Jitter: 5 * time.Millisecond}, sized(2, slowtest.Rounds(2, 6), 24), 800*time.Millisecond)
 }
 
 // Elections also succeed if a message takes longer than a tick, but later.
 func TestFailoverWithSlowNetwork(t *testing.T) {
-	failover(t, transport.Link{Delay: 100 * time.Millisecond, Jitter: 10 * time.Millisecond}, sized(1, 3, 8), 4*time.Second)
+	failover(t, transport.Link{Delay: 100 * time.Millisecond, Jitter: 10 * time.Millisecond}, sized(1, slowtest.Rounds(2, 3), 8), 4*time.Second)
 }
 
 func failover(t *testing.T, link transport.Link, rounds int, most time.Duration) {

@@ -15,13 +15,14 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/kv"
 	"github.com/phantomdb/phantomdb/consensus/transport"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // At most one node holds the lease at any time, and its machine has every acknowledged write. That
 // holds under lost and delayed messages, pauses, crashes, transfers and membership changes, and
 // with clocks that drift within the limit. A seed replays its run exactly.
 func TestLeaseExclusiveUnderFaults(t *testing.T) {
-	seeds := sized(20, 40, 150)
+	seeds := sized(20, slowtest.Rounds(20, 40), 150)
 	leases := 0
 	for seed := range uint64(seeds) {
 		cryptotest.SetGlobalRandom(t, seed)

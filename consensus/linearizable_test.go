@@ -16,6 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus/transport"
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/fault"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/verify"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
@@ -140,8 +141,9 @@ func checkFaultRun(t *testing.T, a *faultCluster, history *verify.History, clien
 // faultPlan draws the faults. At most one node is down at a time, because with two down a group of
 // three replicas only waits.
 func faultPlan(t *testing.T, a *faultCluster, run faultRun) fault.Plan {
+	usual := time.Duration(slowtest.Rounds(2, 5)) * time.Second
 	o := fault.Options{
-		Seed: run.seed, Kinds: fault.Supported(a), Safety: sized(2*time.Second, 5*time.Second, time.Minute), Liveness: recovery,
+		Seed: run.seed, Kinds: fault.Supported(a), Safety: sized(2*time.Second, usual, time.Minute), Liveness: recovery,
 		MaxDown: 1, MeanGap: 120 * time.Millisecond, MinFor: 50 * time.Millisecond, MaxFor: 600 * time.Millisecond,
 		MaxDiskDelay: 10 * time.Millisecond,
 	}

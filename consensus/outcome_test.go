@@ -11,6 +11,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
@@ -35,7 +36,7 @@ func TestOutcomesAreNeverConfused(t *testing.T) {
 			c.patience = 20 * time.Second // so that the fault ends the wait, not the timeout
 			wg.Go(func() { c.run(work) })
 		}
-		rounds := sized(10, 40, 400)
+		rounds := sized(10, slowtest.Rounds(10, 40), 400)
 		d := &leaderDisturber{a: a, mover: &replicaMover{a: a, rng: rand.New(rand.NewPCG(seed, 12))}, rng: rand.New(rand.NewPCG(seed, 11))}
 		for done := 0; done < rounds; {
 			require.NoError(t, ctx.Err())

@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/kv"
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
@@ -31,7 +32,7 @@ func TestPowerLoss(t *testing.T) {
 		{"all nodes of a shared disk", "all", true},
 		{"one node of a shared disk", "one", true},
 	} {
-		for i := range sized(1, 6, 200) {
+		for i := range sized(1, slowtest.Rounds(2, 6), 200) {
 			seed := harness.Seed() + uint64(i)
 			virtualtime.Run(t, fmt.Sprintf("%s/seed=%d", c.name, seed), func(t *testing.T) { powerLoss(t, seed, c.lose, c.shared) })
 		}
@@ -94,7 +95,7 @@ func TestCrashWhileSnapshotIsInstalled(t *testing.T) {
 		defer cancel()
 		l := newOutcomeLedger()
 		rng := rand.New(rand.NewPCG(seed, 10))
-		crashes, step := 0, sized(7, 1, 1)
+		crashes, step := 0, sized(7, slowtest.Rounds(3, 1), 1)
 		for at := 1; at < 200; at += step {
 			require.True(t, a.awaitWrites(ctx))
 			victim := a.fallBehind(ctx, l, at)

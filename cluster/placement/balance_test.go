@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/placement"
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // With 1,000 shards of lognormal load on up to 50 nodes, no node exceeds its share of replicas and leaders
@@ -18,7 +19,7 @@ func TestBalanceWithFewCopies(t *testing.T) {
 	if harness.CurrentMode() == harness.ModeStandard {
 		seeds = 4
 	}
-	for _, n := range []int{5, 20, 50} {
+	for _, n := range []int{5, 20, 50}[:slowtest.Rounds(2, 3)] {
 		for seed := range seeds {
 			born := newCluster(t, seed, n, 1000, nil)
 			even, _ := planAndApply(t, born, placement.Options{})

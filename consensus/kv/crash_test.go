@@ -13,6 +13,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/kv"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // A crashState is the disk after a power failure, with what the machine had reported as durable
@@ -48,7 +49,7 @@ func (c *crasher) crash() {
 // TestCrash cuts the power between and within operations of the machine. The machine then recovers
 // the complete state after some batch, rows included, which is at least as new as Durable reported.
 func TestCrash(t *testing.T) {
-	seeds := uint64(60)
+	seeds := uint64(slowtest.Rounds(20, 60))
 	if testing.Short() {
 		seeds = 6
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/kv"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 func TestOptions(t *testing.T) {
@@ -156,7 +157,8 @@ func TestClosed(t *testing.T) {
 // Views, scans and checkpoints are written while commands are applied. Each batch sets all keys to
 // one value, so a mixture of batches would show.
 func TestViewsAreConsistent(t *testing.T) {
-	const keys, batches = 300, 300
+	const keys = 300
+	batches := slowtest.Rounds(100, 300)
 	m := open(t, kv.Options{})
 	var writer, readers sync.WaitGroup
 	stop := make(chan struct{})

@@ -14,6 +14,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/kv"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // A model is a simple reference implementation of the machine.
@@ -176,7 +177,7 @@ func (m *model) step(t testing.TB, r *rand.Rand, k *kv.Machine) {
 }
 
 func TestModel(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range uint64(slowtest.Rounds(6, 20)) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 1))
 			k, m := open(t, kv.Options{}), newModel()

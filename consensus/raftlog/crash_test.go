@@ -13,6 +13,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus/raftlog"
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // crashOnce writes and crashes during a file operation or between two flushes.
@@ -138,7 +139,7 @@ func (r *modelTest) matchPrefix() {
 // and no truncated one returns.
 func TestCrash(t *testing.T) {
 	const cycles = 110
-	chains := uint64(12)
+	chains := uint64(slowtest.Rounds(4, 12))
 	if harness.CurrentMode() == harness.ModeStandard {
 		chains = 100
 	}

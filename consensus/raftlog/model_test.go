@@ -15,6 +15,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/phantomdb/phantomdb/consensus/raftlog"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // A modelGroup is the expected state of a group in a simple form. Values are immutable, so a copy
@@ -333,7 +334,7 @@ func (r *modelTest) dropDurable(seq int) {
 
 // The log behaves like the model, across restarts of the disk and of single owners.
 func TestModel(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range uint64(slowtest.Rounds(6, 20)) {
 		r := newModelTest(t, seed)
 		for range 40 {
 			for range r.rng.IntN(30) {

@@ -114,6 +114,7 @@ func TestStreamBreaks(t *testing.T) {
 
 // If the reader closes early, the writer gets an error.
 func TestStreamWriteAfterReaderCloses(t *testing.T) {
+	t.Parallel()
 	forEachTransport(t, func(t *testing.T, a, b Transport) {
 		b.HandleStream("leave", func(_ context.Context, _ NodeID, s io.ReadWriteCloser) { s.Read(make([]byte, 1)) })
 		s, err := a.Stream(t.Context(), 2, "leave")
@@ -150,6 +151,7 @@ func TestStreamCloseDeliversWrites(t *testing.T) {
 // Unread streams, full in both directions, do not block messages, calls or other streams between
 // the same nodes.
 func TestFullStreamsBlockNothingElse(t *testing.T) {
+	t.Parallel()
 	forEachTransport(t, func(t *testing.T, a, b Transport) {
 		in := &inbox{}
 		b.Receive(in)
@@ -200,6 +202,7 @@ func TestFullStreamsBlockNothingElse(t *testing.T) {
 
 // A slow reader blocks the writer: the data buffered between them is limited.
 func TestStreamBackPressure(t *testing.T) {
+	t.Parallel()
 	forEachTransport(t, func(t *testing.T, a, b Transport) {
 		goOn := make(chan struct{})
 		read := make(chan int64, 1)

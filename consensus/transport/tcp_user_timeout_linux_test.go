@@ -57,6 +57,7 @@ func TestTCPDeadPeerTimeouts(t *testing.T) {
 // A connection with unacknowledged data is closed after WriteTimeout even if no write is blocked. A
 // stream instead waits for its reader.
 func TestTCPUserTimeout(t *testing.T) {
+	t.Parallel()
 	s := newTCPNodes()
 	s.openFakeNode(t, 9, func(c net.Conn, h hello, over <-chan struct{}) {
 		if h.purpose == purposeStream {
