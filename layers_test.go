@@ -305,9 +305,15 @@ func parse(t *testing.T, name string, text any) source {
 	return source{dir: path.Dir(name), name: path.Base(name), file: file}
 }
 
-// parseTree parses the module's Go files, as the go tool sees them.
+// parsedTree is the result of parseTree, which takes a second.
+var parsedTree []source
+
+// parseTree parses the module's Go files, as the go tool sees them. Parallel tests must not call it.
 func parseTree(t *testing.T) (tree []source) {
 	t.Helper()
+	if parsedTree != nil {
+		return parsedTree
+	}
 	err := fs.WalkDir(os.DirFS("."), ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -326,6 +332,7 @@ func parseTree(t *testing.T) (tree []source) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	parsedTree = tree
 	return tree
 }
 

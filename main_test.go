@@ -1,6 +1,7 @@
 package phantomdb_test
 
 import (
+	"flag"
 	"os"
 	"testing"
 
@@ -11,5 +12,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv(modesVar) != "" {
 		os.Exit(listModes(os.Args[1:]))
 	}
+	// The parallel tests mostly wait for leases. The command line overrides this.
+	_ = flag.Set("test.parallel", "8")
 	harness.Main(m)
 }

@@ -137,6 +137,7 @@ func (r release) requireAnswers(t *testing.T, n *phantomdb.Node) {
 // Data directories and backups that a release wrote give the answers of that release, also to writes. A saga that the
 // release has left half-way is finished. Data of an earlier format is used before and after the format is raised.
 func TestDataOfReleases(t *testing.T) {
+	t.Parallel()
 	for _, r := range readReleases(t) {
 		for _, total := range []int{1, 3} {
 			t.Run(fmt.Sprintf("release=%s/nodes=%d", r.version, total), func(t *testing.T) {
