@@ -95,7 +95,7 @@ func TestCrashWhileSnapshotIsInstalled(t *testing.T) {
 		defer cancel()
 		l := newOutcomeLedger()
 		rng := rand.New(rand.NewPCG(seed, 10))
-		crashes, step := 0, sized(7, slowtest.Rounds(3, 1), 1)
+		crashes, step := 0, sized(7, 1, 1)
 		for at := 1; at < 200; at += step {
 			require.True(t, a.awaitWrites(ctx))
 			victim := a.fallBehind(ctx, l, at)

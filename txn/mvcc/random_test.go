@@ -13,7 +13,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness"
-	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
 	"github.com/phantomdb/phantomdb/txn/internal/rowcache"
@@ -43,7 +42,7 @@ type walker struct {
 
 // A store and the model agree after random commands, sweeps, power losses and snapshots.
 func TestRandomCommands(t *testing.T) {
-	steps := slowtest.Rounds(120, 250)
+	const steps = 250
 	walks := uint64(4)
 	if harness.CurrentMode() == harness.ModeStandard {
 		walks = 8
