@@ -83,6 +83,7 @@ func TestBackupAndRestoreOutliveNodes(t *testing.T) {
 // Folders that were copied while all nodes were stopped start at other addresses.
 func TestMovedFolders(t *testing.T) {
 	slowtest.Mark(t)
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("this test starts processes")
 	}
@@ -107,6 +108,7 @@ func TestMovedFolders(t *testing.T) {
 // name when it comes back. One whose files are damaged does so after phantom repair.
 func TestLostFolder(t *testing.T) {
 	slowtest.Mark(t)
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("this test starts processes")
 	}
@@ -144,6 +146,7 @@ func TestLostFolder(t *testing.T) {
 // A node that has lost its folder is known by its certificate, at another address too, and comes back as the node that it was.
 func TestLostFolderWithCertificate(t *testing.T) {
 	slowtest.Mark(t)
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("this test starts processes")
 	}
@@ -173,6 +176,7 @@ func TestLostFolderWithCertificate(t *testing.T) {
 // A backup and a restore that were interrupted are completed by the same command, given again.
 func TestInterruptedCommandsResume(t *testing.T) {
 	slowtest.Mark(t)
+	t.Parallel()
 	from, to, dir := launchIn(t, t.TempDir(), false, 1), launchIn(t, t.TempDir(), false, 1), t.TempDir()
 	from.query(1, "create table t (id int primary key, text text); insert into t select g, repeat(md5(g::text), 32) from generate_series(1, 3000) g")
 	const sum = "select count(*), min(id), max(id), sum(length(text)), min(text), max(text) from t"
@@ -273,6 +277,7 @@ func TestBackupCommands(t *testing.T) {
 // Nodes restart at each other's addresses, as after a reboot with DHCP.
 func TestSwappedAddresses(t *testing.T) {
 	slowtest.Mark(t)
+	t.Parallel()
 	f := launchIn(t, t.TempDir(), false, 3)
 	f.query(1, "create table t (id int primary key); insert into t values (1), (2)")
 	for i := range 3 {

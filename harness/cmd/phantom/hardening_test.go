@@ -16,6 +16,7 @@ import (
 
 // A listed user without a role is named at the start. It is a superuser, unless the node is hardened.
 func TestUsersWithoutRoles(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	secret, err := pgwire.NewSecret("pw")
 	require.NoError(t, err)

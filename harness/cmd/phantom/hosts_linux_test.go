@@ -8,8 +8,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -22,9 +24,20 @@ import (
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
-// fakeHosts replaces ssh and kubectl by scripts that run the remote command on this machine. It returns the directory of the agents.
-// The host down is unreachable, hang never answers, and the host arm has another architecture.
+// fakeHosts sets the variables of fakeHostsEnv in this process, and returns the directory of the agents.
 func fakeHosts(t *testing.T) string {
+	t.Helper()
+	dir, env := fakeHostsEnv(t)
+	for _, variable := range env {
+		name, value, _ := strings.Cut(variable, "=")
+		t.Setenv(name, value)
+	}
+	return dir
+}
+
+// fakeHostsEnv returns the directory of the agents, and variables that replace ssh and kubectl by scripts that run the remote command
+// on this machine. The host down is unreachable, hang never answers, and the host arm has another architecture.
+func fakeHostsEnv(t *testing.T) (dir string, env []string) {
 	t.Helper()
 	tools, dir := t.TempDir(), t.TempDir()
 	for name, text := range map[string]string{
@@ -40,16 +53,17 @@ SSH_CONNECTION="127.0.0.1 1 127.0.0.1 22" sh -c "$3"`,
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(tools, name), []byte("#!/bin/sh\n"+text+"\n"), 0o700)) //nolint:gosec // a program
 	}
-	t.Setenv("PHANTOM_SSH", filepath.Join(tools, "ssh"))
-	t.Setenv("PHANTOM_KUBECTL", filepath.Join(tools, "kubectl"))
-	t.Setenv("PHANTOM_DIR", dir)
-	return dir
+	return dir, []string{"PHANTOM_SSH=" + filepath.Join(tools, "ssh"), "PHANTOM_KUBECTL=" + filepath.Join(tools, "kubectl"), "PHANTOM_DIR=" + dir}
 }
+
+// triedPortRanges keeps parallel tests from getting the same ports.
+var triedPortRanges atomic.Int64
 
 // freePorts returns the first of six free ports, below those that the system hands out.
 func freePorts(t *testing.T) int {
 	t.Helper()
-	for first := 20_000 + os.Getpid()%1000*10; ; first += 10 {
+	for {
+		first := 20_000 + (os.Getpid()*10+int(triedPortRanges.Add(1)))%1000*10
 		free := 0
 		for port := first; port < first+6; port++ {
 			if l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port)); err == nil {
@@ -77,6 +91,7 @@ func remains(dir string) (all []string) {
 
 // The nodes use certificates and a password, the controller reaches them through a generator, and the checks cover both generators.
 func TestLoadOnHostsWithGenerators(t *testing.T) {
+	slowtest.Mark(t)
 	dir := fakeHosts(t)
 	marker := filepath.Join(t.TempDir(), "x")
 	t.Chdir(filepath.Dir(marker))
@@ -91,6 +106,7 @@ func TestLoadOnHostsWithGenerators(t *testing.T) {
 
 // Only the last client, which is in the second generator, loses writes. Without that, the writes of the other generator are no surprise.
 func TestGeneratorsFindALostWrite(t *testing.T) {
+	t.Parallel()
 	f := launchIn(t, t.TempDir(), false, 1)
 	f.query(1, "create table t (id bigint primary key)")
 	at, err := f.SQLAddress(1)
@@ -139,29 +155,34 @@ func TestInterruptEndsTheWaitForAHost(t *testing.T) {
 
 // The clients of a node that has ended go to the others, so nothing fails.
 func TestLoadNoticesALostNodeOrHost(t *testing.T) {
+	slowtest.Mark(t)
+	t.Parallel()
 	script := scriptFile(t, "a.sql", "\\set a debug(1)\nselect 1;\n")
 	for victim, want := range map[string]string{"node3\x00": "node 3 has exited unexpectedly", "phantom\x00agent\x00": "host 3 (db3) is lost"} {
-		dir := fakeHosts(t)
-		cmd, out := startLoad(t, script, "--hosts=local=127.0.0.1,local=127.0.0.1,db3", "--for=2s", "--lag=1", "--advice=false")
-		processes, _ := filepath.Glob("/proc/[0-9]*/cmdline")
-		for _, p := range processes {
-			if line, _ := os.ReadFile(p); strings.Contains(string(line), dir) && strings.Contains(string(line), victim) {
-				pid, _ := strconv.Atoi(strings.Split(p, "/")[2])
-				require.NoError(t, syscall.Kill(pid, syscall.SIGKILL))
+		t.Run(strings.Fields(want)[0], func(t *testing.T) {
+			t.Parallel()
+			dir, env := fakeHostsEnv(t)
+			cmd, out := startLoad(t, env, script, "--hosts=local=127.0.0.1,local=127.0.0.1,db3", "--for=2s", "--lag=1", "--advice=false")
+			processes, _ := filepath.Glob("/proc/[0-9]*/cmdline")
+			for _, p := range processes {
+				if line, _ := os.ReadFile(p); strings.Contains(string(line), dir) && strings.Contains(string(line), victim) {
+					pid, _ := strconv.Atoi(strings.Split(p, "/")[2])
+					require.NoError(t, syscall.Kill(pid, syscall.SIGKILL))
+				}
 			}
-		}
-		require.Error(t, cmd.Wait(), out)
-		require.Contains(t, out.String(), want)
-		require.Equal(t, strings.HasPrefix(want, "host"), cmd.ProcessState.ExitCode() == cli.StatusMissing)
+			require.Error(t, cmd.Wait(), out)
+			require.Contains(t, out.String(), want)
+			require.Equal(t, strings.HasPrefix(want, "host"), cmd.ProcessState.ExitCode() == cli.StatusMissing)
+		})
 	}
 }
 
 // startLoad starts a slow load in a process of its own, and returns when its script has called debug.
-func startLoad(t *testing.T, args ...string) (*exec.Cmd, *cli.Buffer) {
+func startLoad(t *testing.T, env []string, args ...string) (*exec.Cmd, *cli.Buffer) {
 	program, err := os.Executable()
 	require.NoError(t, err)
 	cmd, out := exec.Command(program, append([]string{"load", fmt.Sprint("--port=", freePorts(t)), "--rate=20", "--warmup=0s", "-c=1"}, args...)...), new(cli.Buffer)
-	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), commandVar+"="+commandPlain), out, out
+	cmd.Env, cmd.Stdout, cmd.Stderr = slices.Concat(os.Environ(), env, []string{commandVar + "=" + commandPlain}), out, out
 	_, err = cmd.StdinPipe() // the process ends with it
 	require.NoError(t, err)
 	require.NoError(t, cmd.Start())
@@ -170,10 +191,12 @@ func startLoad(t *testing.T, args ...string) (*exec.Cmd, *cli.Buffer) {
 }
 
 func TestNothingOutlivesAKilledController(t *testing.T) {
-	dir := fakeHosts(t)
+	slowtest.Mark(t)
+	t.Parallel()
+	dir, env := fakeHostsEnv(t)
 	kept := filepath.Join(dir, "phantom-agent.other")
 	require.NoError(t, os.Mkdir(kept, 0o700))
-	cmd, _ := startLoad(t, scriptFile(t, "a.sql", "\\set a debug(1)\nselect 1;\n"), "--hosts=db1,local=127.0.0.1", "--generators=g1", "--for=1h")
+	cmd, _ := startLoad(t, env, scriptFile(t, "a.sql", "\\set a debug(1)\nselect 1;\n"), "--hosts=db1,local=127.0.0.1", "--generators=g1", "--for=1h")
 	require.Len(t, remains(dir), 1+3+5, "kept, three directories, two remote agents, two nodes and a generator")
 	require.NoError(t, cmd.Process.Kill())
 	require.Error(t, cmd.Wait())

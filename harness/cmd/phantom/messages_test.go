@@ -15,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli/clitest"
 	"github.com/phantomdb/phantomdb/harness/internal/node/admin"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/query/backup"
 )
 
@@ -43,10 +44,11 @@ func TestMissingPassword(t *testing.T) {
 func TestSQLAtTheWrongPort(t *testing.T) {
 	t.Parallel()
 	at, _ := serving(t)
-	for _, port := range []string{"http", "listen"} {
-		_, errs, status := phantom(t, clitest.NoGo, "sql", at[port], "-c", "select 1")
+	// The HTTP server waits 5 s for a request, and a client that tries TLS first connects twice.
+	for _, address := range []string{at["listen"], "postgres://" + at["http"] + "?sslmode=disable", at["http"]}[:slowtest.Rounds(2, 3)] {
+		_, errs, status := phantom(t, clitest.NoGo, "sql", address, "-c", "select 1")
 		require.Equal(t, cli.StatusBadInput, status)
-		require.Contains(t, errs, "check that the address is the --sql address of a node", port)
+		require.Contains(t, errs, "check that the address is the --sql address of a node", address)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli/clitest"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // inNewDirectory makes the test run in a new directory with these files.
@@ -52,12 +53,12 @@ func TestOutputKeepsFileOfAnotherKind(t *testing.T) {
 func TestOutputReplacesEarlierOne(t *testing.T) {
 	at, _ := serving(t)
 	inNewDirectory(t, map[string]string{"old.txt": someResults, "new.txt": someResults, "a.sql": "select 1;"})
+	load := "load a.sql " + at["sql"] + " --for=1s --warmup=0s --out text --json json --junit junit --prometheus metrics --page run"
 	for range 2 {
-		for _, line := range []string{
+		for _, line := range append([]string{
 			"report -o page --markdown summary --json report old.txt", "report -o page --markdown summary --json report old.txt new.txt",
 			"compare --json=comparison --markdown=summary old.txt new.txt",
-			"load a.sql " + at["sql"] + " --for=1s --warmup=0s --out text --json json --junit junit --prometheus metrics --page run",
-		} {
+		}, []string{load + " --rate=50", load}[:slowtest.Rounds(1, 2)]...) { // without a rate it measures a whole curve
 			_, errs, status := phantom(t, clitest.NoGo, strings.Fields(line)...)
 			require.NotEqual(t, cli.StatusBadInput, status, "%s: %s", line, errs)
 		}

@@ -101,6 +101,7 @@ func answerOf(t *testing.T, address, sql string) string {
 }
 
 func TestRecoverFromMistake(t *testing.T) {
+	t.Parallel()
 	for _, mistake := range []string{"delete from orders", "update orders set total = 0", "truncate orders", "drop table orders"} {
 		t.Run(mistake, func(t *testing.T) {
 			at, _ := serving(t, "--history", "24h")
@@ -120,6 +121,7 @@ func TestRecoverFromMistake(t *testing.T) {
 
 // The time of the last backup outlasts the node that took it, and a restart. A node that joins later learns it.
 func TestLastBackupIsKnown(t *testing.T) {
+	t.Parallel()
 	last := func(at map[string]string) float64 {
 		return scrape(t, at["http"])["phantomdb_last_backup_timestamp_seconds"].GetMetric()[0].GetGauge().GetValue()
 	}
@@ -143,6 +145,7 @@ func TestLastBackupIsKnown(t *testing.T) {
 
 // The log of a node's statements, replayed on an empty node, gives the same rows.
 func TestReplayLogOfNode(t *testing.T) {
+	t.Parallel()
 	at, log, _ := servingWithLog(t)
 	answerOf(t, at["sql"], "alter role all set log_min_duration_statement = 0")
 	conn, err := pgx.Connect(t.Context(), "postgres://ann@"+at["sql"]+"/shop")

@@ -15,6 +15,7 @@ import (
 
 // Each query of the upgrade page finds the damage that an earlier release could leave, and no other row.
 func TestCheckStoredRows(t *testing.T) {
+	t.Parallel()
 	at, _ := serving(t)
 	answerOf(t, at["sql"], `create table cart_lines as select cart from generate_series(1, 2) cart, generate_series(1, 31 + cart);
 		create table order_lines as select cart from generate_series(1, 2) cart, generate_series(1, 32);
@@ -34,6 +35,7 @@ func TestCheckStoredRows(t *testing.T) {
 }
 
 func TestCheckStoredResultsOf050(t *testing.T) {
+	t.Parallel()
 	at, _ := serving(t)
 	answerOf(t, at["sql"], `create table invoices (id, created, paid) as values (1, date '2026-01-01', true), (2, '2026-01-01', false), (3, '2026-07-01', false);
 		create table vehicles (id int primary key);
@@ -60,6 +62,7 @@ func foundBy(t *testing.T, address, queries string) (found []string) {
 
 // The upgrade page's comparison of two dumps shows lost parentheses, and nothing if the definitions are equal.
 func TestCheckStoredDefinitions(t *testing.T) {
+	t.Parallel()
 	tools, err := postgres.Find()
 	if err != nil && os.Getenv("PHANTOM_POSTGRES") == "" {
 		t.Skip(err)

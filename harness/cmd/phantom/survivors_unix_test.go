@@ -113,6 +113,7 @@ func (f *doomedCluster) transferUntilKilled(seed uint64, meanwhile func()) map[i
 // Two have all commits.
 func TestBackupOfSurvivors(t *testing.T) {
 	slowtest.Mark(t)
+	t.Parallel()
 	seed := harness.Seed()
 	t.Logf("seed %d (PHANTOM_SEED)", seed)
 	f := launchDoomed(t, 3)
@@ -163,6 +164,7 @@ func TestBackupOfSurvivors(t *testing.T) {
 // With five nodes a survivor lacks shards. Every table that it does not name is whole at the time that it names.
 func TestBackupOfSurvivorsNamesMissingTables(t *testing.T) {
 	slowtest.Mark(t)
+	t.Parallel()
 	f := launchDoomed(t, 5)
 	const tables = 4
 	for i := range tables {
