@@ -85,6 +85,7 @@ func artifactsOf(t *testing.T, which string, env []string, args ...string) (stdo
 
 // Each line of the text finds its sample, and no other.
 func TestEverySampleIsBoundToItsLine(t *testing.T) {
+	t.Parallel()
 	stdout, stderr, status, tree := artifactsOf(t, "artifacts", []string{"PHANTOM_NODES=7"}, "-test.benchtime=200x", "-test.count=2")
 	require.Equal(t, 1, status, "a benchmark failed")
 	rows := results(t, stdout)

@@ -20,6 +20,7 @@ import (
 // Our lines are read by benchstat as by any user: two runs of different seeds,
 // both streams in one as go test prints them, and a pivot over the clients.
 func TestBenchstatReadsOurLines(t *testing.T) {
+	t.Parallel()
 	if _, err := exec.LookPath("go"); err != nil {
 		t.Skip("no go command to run benchstat with")
 	}

@@ -2,6 +2,7 @@ package harness
 
 import (
 	"errors"
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"sync"
@@ -11,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/load"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // A server does one operation after the other.
@@ -40,12 +42,16 @@ func exponential(mean time.Duration) func() time.Duration {
 	return func() time.Duration { return time.Duration(r.ExpFloat64() * float64(mean)) }
 }
 
-// someOf returns the numbers below n in the standard mode. The quick mode takes one in every so many, chosen by the seed.
+// someOf returns the numbers below n in the standard mode. The quick mode takes one in every so many, chosen by the seed, and its
+// short form only the first of them.
 func someOf(n, every int) (chosen []int) {
 	for i := range n {
 		if CurrentMode() != ModeQuick || uint64(i%every) == Seed()%uint64(every) {
 			chosen = append(chosen, i)
 		}
+	}
+	if CurrentMode() == ModeQuick {
+		return chosen[:slowtest.Rounds(1, len(chosen))]
 	}
 	return chosen
 }
@@ -105,7 +111,7 @@ func TestErrorsLimitTheCapacity(t *testing.T) {
 		}
 	}
 	slo := SLO{Latency: time.Millisecond, Errors: 0.02}
-	c, _, _ := capacityOf(t, "20s", Spec{Clients: 64, Warmup: 100}, slo, refusing)
+	c, _, _ := capacityOf(t, fmt.Sprint(slowtest.Rounds(5, 20), "s"), Spec{Clients: 64, Warmup: 100}, slo, refusing)
 	require.InEpsilon(t, 2000, c.Rate, 0.1)
 	require.Contains(t, c.Broke, "operations failed")
 }

@@ -162,6 +162,7 @@ func TestChild(t *testing.T) {
 }
 
 func TestLeakedGoroutineFailsTheRun(t *testing.T) {
+	t.Parallel()
 	_, stderr, status := child(t, "leak", nil, "-test.run=^TestChild$")
 	require.Equal(t, 1, status)
 	require.Contains(t, stderr, "goroutines outlived the tests")

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/load"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // One client whose operations take a millisecond, so that a thousand a second
@@ -122,15 +123,16 @@ func queued(rate, seconds float64, seed uint64) (l latencyTimeline, offered int,
 // Both error rates over many passes: hardly any stable system is reported as overloaded, and hardly any overloaded
 // one is missed if the run is long enough.
 func TestGrowthIsNotChance(t *testing.T) {
+	seeds := slowtest.Rounds(100, 500)
 	share := func(rate, seconds float64) float64 {
 		found := 0
-		for seed := range uint64(500) {
+		for seed := range uint64(seeds) {
 			l, offered, window := queued(rate, seconds, seed)
 			if l.trend().fallsBehind(offered, 1, window) {
 				found++
 			}
 		}
-		return float64(found) / 500
+		return float64(found) / float64(seeds)
 	}
 	for _, seconds := range []float64{0.2, 2, 20} {
 		for _, rate := range []float64{300, 800, 950, 990, 1000} {

@@ -87,8 +87,7 @@ func TestNoClientStopsEarly(t *testing.T) {
 func TestSlowOperationEndsInTime(t *testing.T) {
 	for _, clients := range []int{1, 4, 256} {
 		r := runs{perClient: make([]atomic.Int64, clients), work: func() { time.Sleep(50 * time.Millisecond) }}
-		res, failed := bench(t, "300ms", func(b *testing.B) { Run(b, Spec{Clients: clients, Warmup: -1}, r.op) })
-		require.False(t, failed)
+		res := inBubble(t, "300ms", func(b *testing.B) { Run(b, Spec{Clients: clients, Warmup: -1}, r.op) })
 		rounds := (res.N + clients - 1) / clients
 		require.LessOrEqual(t, rounds, 10, "%d clients: %d operations", clients, res.N)
 		require.Greater(t, res.N, 1)

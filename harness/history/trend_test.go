@@ -14,6 +14,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/results"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 var series = flag.Int("series", 20, "how many series tests make up where chance has a part; figures need hundreds")
@@ -103,7 +104,7 @@ func TestKnownChanges(t *testing.T) {
 // One allocation more is seen wherever there are runs enough on both sides: a counter has no noise that
 // could hide it, and sums of its values have rounding errors that must not.
 func TestStepOfACounter(t *testing.T) {
-	for n := LeastPoints; n <= 40; n += 5 {
+	for n := LeastPoints; n <= slowtest.Rounds(LeastPoints+10, 40); n += 5 {
 		for at := minLevelPoints; at <= n-minLevelPoints; at++ {
 			for _, level := range []float64{2, 0.1, 7} {
 				xs := make([]float64, n)
@@ -140,7 +141,7 @@ func TestDirectionOfAChange(t *testing.T) {
 // A step that is many times as large as the noise is detected, with any noise.
 func TestLargeStep(t *testing.T) {
 	r := random()
-	for range 20 {
+	for range slowtest.Rounds(5, 20) {
 		for at := 7; at <= 13; at++ {
 			changes := Analyse(history(raise(noisy(r, 20, 0.01, 0, 0), at, 1), "ns/op"), nil, Choice{}).Changes
 			require.Len(t, changes, 1, "after %d runs", at)
@@ -164,7 +165,7 @@ func TestNoChanges(t *testing.T) {
 	} {
 		require.Empty(t, describeChanges(history(xs, "ns/op")), name)
 	}
-	for at := range 40 {
+	for at := 0; at < 40; at += slowtest.Rounds(3, 1) {
 		xs := noisy(r, 40, 0.02, 0, 0)
 		xs[at] *= 10
 		require.Empty(t, describeChanges(history(xs, "ns/op")), "a spike at %d", at)

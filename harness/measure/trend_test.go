@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 func line(n int, slope float64, noise func(i int) float64) (xs, ys []float64) {
@@ -97,9 +99,10 @@ func wander(rnd *rand.Rand, share float64) func(int) float64 {
 // a correction they held the slope in 30 % of the cases at 0.9, for the 90 %
 // promised, and in 17 % at 0.97.
 func TestTheilSenCoversAutocorrelatedNoise(t *testing.T) {
+	seeds := slowtest.Rounds(40, 200)
 	for _, share := range []float64{0, 0.5, 0.9, 0.97} {
 		held := 0
-		for seed := range uint64(200) {
+		for seed := range uint64(seeds) {
 			xs, ys := line(200, 0, wander(rand.New(rand.NewPCG(seed, 5)), share))
 			got, ok := TheilSen(xs, ys, 0.9)
 			require.True(t, ok)
@@ -107,7 +110,7 @@ func TestTheilSenCoversAutocorrelatedNoise(t *testing.T) {
 				held++
 			}
 		}
-		require.GreaterOrEqual(t, held, 165, "share %v", share)
+		require.GreaterOrEqual(t, held, seeds*165/200, "share %v", share)
 	}
 	// Growth that is plain beside it is still seen.
 	xs, ys := line(200, 0.1, wander(rand.New(rand.NewPCG(1, 5)), 0.9))

@@ -16,12 +16,13 @@ import (
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/measure"
 	"github.com/phantomdb/phantomdb/harness/results"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // Ten thousand samples result in a page below ten megabytes and a summary within a job's limit, with at most
 // MaxCharts charts.
 func TestSizesAreBounded(t *testing.T) {
-	const cases = 5000
+	cases := slowtest.Rounds(MaxCases+100, 5000)
 	var text strings.Builder
 	text.WriteString(head)
 	root, run := t.TempDir(), t.TempDir()
@@ -41,7 +42,7 @@ func TestSizesAreBounded(t *testing.T) {
 		}
 	}
 	in := fromText(t, text.String())
-	require.Len(t, in.Set.Samples, 10000)
+	require.Len(t, in.Set.Samples, 2*cases)
 	var err error
 	in.Artifacts, err = artifact.Load(root)
 	require.NoError(t, err)

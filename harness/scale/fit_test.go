@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // measured returns points of a law, each off by a few percent.
@@ -49,7 +51,7 @@ func TestFitRecoversKnownParameters(t *testing.T) {
 // counts are always the same.
 func TestIntervalsCoverTrueParameters(t *testing.T) {
 	for _, law := range []Law{{1000, 0.02, 0}, {1000, 0.05, 0.0005}, {1000, 0.3, 0.001}} {
-		const series = 40
+		series := slowtest.Rounds(20, 40)
 		var sigma, kappa, ahead int
 		for seed := range uint64(series) {
 			f, err := FitLaw(measured(law, 0.03, seed, 3, 5, 10, 20, 35, 50))

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/verify/isolation"
 )
 
@@ -218,7 +219,7 @@ func TestCheckAgainstBruteForce(t *testing.T) {
 		for _, level := range []isolation.Level{isolation.Snapshot, isolation.Serializable, isolation.StrictSerializable} {
 			t.Run(fmt.Sprint(c.name, "/", level), func(t *testing.T) {
 				fine, found, missed := 0, 0, 0
-				for round := range uint64(4000) {
+				for round := range uint64(slowtest.Rounds(1000, 4000)) {
 					txns, orders := randomHistory(rand.New(rand.NewPCG(seed, round)), c.lists, c.tell)
 					h := &isolation.History{}
 					for _, x := range txns {

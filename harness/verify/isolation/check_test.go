@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/verify/isolation"
 )
 
@@ -288,11 +289,11 @@ func TestMalformedHistories(t *testing.T) {
 	}
 }
 
-// The check of long transactions ends. Comparing their operations in pairs would take 10^12 steps.
+// The check of long transactions ends. Comparing their operations in pairs would take up to 10^12 steps.
 func TestLongTransactions(t *testing.T) {
-	const ops = 1_000_000
+	ops := uint64(slowtest.Rounds(200_000, 1_000_000))
 	writer, reader := isolation.Txn{Outcome: isolation.Committed, End: 1}, isolation.Txn{Outcome: isolation.Committed, End: 1}
-	for i := range uint64(ops) {
+	for i := range ops {
 		key := fmt.Sprint(i % 50)
 		writer.Ops = append(writer.Ops, isolation.Op{Kind: isolation.Write, Key: key, Value: i + 1})
 		reader.Ops = append(reader.Ops, isolation.Op{Kind: isolation.Read, Key: key, Value: ops - 49 + i%50})
@@ -303,7 +304,7 @@ func TestLongTransactions(t *testing.T) {
 	r, err := isolation.Check(h, isolation.StrictSerializable)
 	require.NoError(t, err)
 	require.NoError(t, r.Err())
-	require.Equal(t, 2*ops, r.Ops)
+	require.Equal(t, 2*int(ops), r.Ops)
 }
 
 // A report shows the start and the end of long lists and cycles, and the number of omitted elements.
@@ -419,7 +420,7 @@ func TestRandomHistories(t *testing.T) {
 // The check takes seconds for a hundred thousand transactions, where nearly all of them
 // depend on each other too. The standard mode has that many.
 func TestLongHistory(t *testing.T) {
-	txns := 20_000
+	txns := slowtest.Rounds(5000, 20_000)
 	if harness.CurrentMode() == harness.ModeStandard {
 		txns = 100_000
 	}

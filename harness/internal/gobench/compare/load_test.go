@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
@@ -43,7 +44,10 @@ func loadRun(random *rand.Rand, seconds int, correlation, factor float64) string
 // changes are still found.
 func TestFalseAlarmsOfLoads(t *testing.T) {
 	slowtest.Mark(t)
-	const trials = 1000
+	unchanged, changed := 300, 100 // numbers of trials
+	if harness.CurrentMode() == harness.ModeStandard {
+		unchanged = 1000
+	}
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, x := range []struct {
 		seconds     int
@@ -57,7 +61,7 @@ func TestFalseAlarmsOfLoads(t *testing.T) {
 			}
 			return share
 		}
-		alarms, doubled, tenfold := share(1, trials, 1), share(2, trials/10, 1, 3), share(10, trials/10, 1)
+		alarms, doubled, tenfold := share(1, unchanged, 1), share(2, changed, 1, 3), share(10, changed, 1)
 		t.Logf("%+v: %.1f %% false alarms; twice the latency fails %.0f %%, ten times regresses in %.0f %%", x, 100*alarms, 100*doubled, 100*tenfold)
 		assert.LessOrEqual(t, alarms, 0.05, x)
 		assert.Greater(t, doubled, 0.8, x)

@@ -48,6 +48,7 @@ func connectGenerators(t *testing.T, text string, phases ...schedule.Phase) *Run
 
 // The generators have different latencies, so no mean of their percentiles is one of the whole.
 func TestPercentilesOfGeneratorsAreThoseOfThePooledLatencies(t *testing.T) {
+	t.Parallel()
 	r := connectGenerators(t, "\\set pause case when :client_id < 2 then 8 else 0 end\n\\sleep :pause ms\nselect 1;")
 	var mu sync.Mutex
 	pooled, watched, w := new(measure.Histogram), int64(0), r.newWorkload()
@@ -73,6 +74,7 @@ func TestPercentilesOfGeneratorsAreThoseOfThePooledLatencies(t *testing.T) {
 }
 
 func TestLostGeneratorStopsTheRun(t *testing.T) {
+	t.Parallel()
 	for name, victims := range map[string][]int{"one": {1}, "all": {0, 1}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -95,6 +97,7 @@ func TestLostGeneratorStopsTheRun(t *testing.T) {
 }
 
 func TestGeneratorsEndWithTheContext(t *testing.T) {
+	t.Parallel()
 	r := connectGenerators(t, "select 1;", schedule.Poisson(50, time.Hour))
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // course is a series of an hour in 200 intervals with one column.
@@ -116,8 +117,9 @@ func TestSteadyRunsThatWanderAreNoDrift(t *testing.T) {
 		}
 		return alarms
 	}
-	for share, most := range map[float64]int{0: 0, 0.5: 0, 0.9: 0, 0.97: 3} {
-		n := runs(300, share, 0.15, 0)
+	hundreds := slowtest.Rounds(1, 3)
+	for share, most := range map[float64]int{0: 0, 0.5: 0, 0.9: 0, 0.97: hundreds} {
+		n := runs(100*hundreds, share, 0.15, 0)
 		require.LessOrEqual(t, n, most, "share %v", share)
 	}
 	require.GreaterOrEqual(t, runs(20, 0.5, 0.05, -0.5), 19, "half of the rate gone is a drift")
