@@ -32,6 +32,7 @@ type Binary struct {
 	// WhyNoHooks says why it can neither take turns nor be counted, "" if it can.
 	WhyNoHooks string
 	linkArgs   []string // the linker's arguments; nil if they are unknown
+	benchmarks []string // the functions that CompileAtOnce must keep
 
 	mu        sync.Mutex       // one binary can be both sides
 	layouts   map[int64]string // guarded by mu; the files that are kept, by seed

@@ -7,9 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"path"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 
@@ -109,27 +107,6 @@ func (w *Workspace) Compile(ctx context.Context, s, other *Side) error {
 	return nil
 }
 
-// AddPackage adds the package in a directory of the side's module to its binaries, without a look at its sources.
-func (s *Side) AddPackage(module, dir string) {
-	if s.Binaries == nil {
-		s.Binaries = map[string]*Binary{}
-	}
-	pkg := path.Join(module, dir)
-	s.Binaries[pkg] = &Binary{Pkg: pkg, Module: module, dir: filepath.Join(s.Dir, dir)}
-}
-
-// CompileAtOnce builds all binaries in a folder with one go command, which links them in parallel. They cannot be linked again, and
-// the last elements of their packages must differ.
-func (s *Side) CompileAtOnce(ctx context.Context, c *cli.Console, to string) error {
-	for pkg, b := range s.Binaries {
-		if b.File = filepath.Join(to, path.Base(pkg)+".test"); runtime.GOOS == "windows" {
-			b.File += ".exe"
-		}
-	}
-	_, err := s.goCommand(ctx, c, []string{"test", "-c", "-vet=off", "-ldflags=-w", "-o", to + string(filepath.Separator)}, slices.Sorted(maps.Keys(s.Binaries)))
-	return err
-}
-
 // buildTest builds the test binary of a package, and returns the linker's arguments. The linker's inputs stay in the
 // directory of file.
 func (s *Side) buildTest(ctx context.Context, c *cli.Console, pkg, file string, flags []string) (linkArgs []string, err error) {
@@ -160,6 +137,27 @@ func (w *Workspace) pathFlags(s *Side) (flags []string) {
 		}
 	}
 	return flags
+}
+
+// writeOverlay stores the contents of some source files in dir, and returns the build flag that uses them. nil hides a file.
+func writeOverlay(dir string, files map[string][]byte) (flag string, _ error) {
+	replace := map[string]string{}
+	for name, content := range files {
+		replace[name] = ""
+		if content == nil {
+			continue
+		}
+		replace[name] = filepath.Join(dir, fmt.Sprint(len(replace), "-", filepath.Base(name)))
+		if err := os.WriteFile(replace[name], content, 0o666); err != nil {
+			return "", err
+		}
+	}
+	overlay, err := json.Marshal(struct{ Replace map[string]string }{replace})
+	if err != nil {
+		return "", err
+	}
+	file := filepath.Join(dir, "overlay.json")
+	return "-overlay=" + file, os.WriteFile(file, overlay, 0o666)
 }
 
 // quoteFlag quotes a compiler flag for the go command.

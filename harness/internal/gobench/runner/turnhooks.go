@@ -2,7 +2,6 @@ package runner
 
 import (
 	_ "embed"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -63,18 +62,7 @@ func (s *Side) withTurnHooks(g goEnv) (*Side, error) {
 		}
 		text = strings.Replace(text, call[0], call[0]+call[1], 1)
 	}
-	replace := map[string]string{}
-	for name, content := range map[string][]byte{"benchmark.go": []byte(text), "turnhooks.go": turnHooks} {
-		replace[filepath.Join(dir, name)] = filepath.Join(s.BuildDir, name)
-		if err := os.WriteFile(filepath.Join(s.BuildDir, name), content, 0o666); err != nil {
-			return nil, err
-		}
-	}
-	overlay, err := json.Marshal(struct{ Replace map[string]string }{replace})
-	if err != nil {
-		return nil, err
-	}
-	file := filepath.Join(s.BuildDir, "overlay.json")
-	hooked.flags = append(hooked.flags, "-overlay="+file)
-	return hooked, os.WriteFile(file, overlay, 0o666)
+	flag, err := writeOverlay(s.BuildDir, map[string][]byte{filepath.Join(dir, "benchmark.go"): []byte(text), filepath.Join(dir, "turnhooks.go"): turnHooks})
+	hooked.flags = append(hooked.flags, flag)
+	return hooked, err
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 )
 
 // build builds the test binaries of the suites, and finds out what their cases are called with the options.
@@ -17,9 +19,12 @@ func (v *validation) build(ctx context.Context) error {
 		all = append(all, s.cases...)
 	}
 	for _, b := range all {
-		v.source.AddPackage(module, b.dir)
+		v.source.AddBenchmark(module, b.dir, b.function())
 	}
-	if err := v.source.CompileAtOnce(ctx, v.console, v.scratch); err != nil {
+	warn := func(err error) {
+		v.display.Remark("the benchmarks did not build without the tests, which took more time: " + textfmt.LastLines(err.Error(), 3))
+	}
+	if err := v.source.CompileAtOnce(ctx, v.console, v.scratch, warn); err != nil {
 		return fmt.Errorf("the suites in %s do not build: %w", v.source.Dir, err)
 	}
 	listed := map[string][]string{} // by the directory of the package
