@@ -10,6 +10,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/validate"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/dbserver"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/loadtest"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/output"
@@ -27,6 +28,7 @@ const dropTimeout = 30 * time.Second
 
 // measureDeployment measures the load in tables of its own, which it drops even after an interrupt. An error says that it has not begun.
 func (s *session) measureDeployment(ctx context.Context, c *cli.Console) error {
+	s.begin(validate.ClusterPart)
 	d := &deployment{s, shop{name: "phantom_" + strings.ToLower(rand.Text()[:8]), dataBytes: s.DataBytes}}
 	cfg, err := configure(d, "transactions")
 	if err != nil {

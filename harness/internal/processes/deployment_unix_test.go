@@ -30,6 +30,7 @@ func TestDeploymentGetsItsRowsAndKeepsNoTable(t *testing.T) {
 	// A sample ends before any client begins, as on a busy machine.
 	plan := &validate.ProcessPlan{
 		Deployed: []string{address}, Mode: harness.ModeQuick, Clients: 2, Samples: 1, Length: time.Nanosecond, DataBytes: 200_000, Progress: func(string) {},
+		Begin: func(validate.Part, validate.ProcessResults) {},
 	}
 	r, err := Measure(t.Context(), quiet, plan)
 	require.NoError(t, err)

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os/exec"
-	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -32,8 +30,7 @@ type session struct {
 	*validate.ProcessPlan
 
 	generators     agent.Hosts
-	clientsPerNode int    // that saturate the smallest cluster of the scaling
-	program        string // of the nodes; "" for this binary
+	clientsPerNode int // that saturate the smallest cluster of the scaling
 	text           strings.Builder
 	results        validate.ProcessResults
 }
@@ -72,6 +69,12 @@ func Measure(ctx context.Context, c *cli.Console, plan *validate.ProcessPlan) (*
 	return &s.results, errors.Join(err, context.Cause(ctx))
 }
 
+// begin announces a part, with the results so far.
+func (s *session) begin(next validate.Part) {
+	s.results.Text = s.text.String()
+	s.Begin(next, s.results)
+}
+
 // measureClusters starts clusters and measures them. An error says that it has not begun.
 func (s *session) measureClusters(ctx context.Context, c *cli.Console) (err error) {
 	if s.generators, err = agent.StartAll(ctx, s.Generators); err != nil {
@@ -80,11 +83,6 @@ func (s *session) measureClusters(ctx context.Context, c *cli.Console) (err erro
 	defer s.generators.Close()
 	if len(s.generators) > 0 {
 		s.generators.Describe(c, c.Err, "generator")
-	}
-	if s.Source != "" {
-		if err := s.build(ctx); err != nil {
-			return err
-		}
 	}
 	if s.HasSQLLoad() {
 		if err := s.measureLayout(ctx, c); err != nil {
@@ -99,6 +97,7 @@ func (s *session) measureClusters(ctx context.Context, c *cli.Console) (err erro
 
 // measureLayout measures the cluster that the parameters describe, and the scaling. An error says that it has not begun.
 func (s *session) measureLayout(ctx context.Context, c *cli.Console) error {
+	s.begin(validate.ClusterPart)
 	b, err := s.start(ctx, c, s.Layout, s.mostNodes)
 	if err != nil {
 		return err
@@ -117,6 +116,7 @@ func (s *session) measureLayout(ctx context.Context, c *cli.Console) error {
 	b.Close()
 	if err == nil && !s.OnlySQL && len(s.Only) == 0 {
 		s.results.HasBegunScaling = true
+		s.begin(validate.ScalingPart)
 		err = s.measureScaling(ctx, b.Hosts)
 	}
 	s.results.Failure = err
@@ -142,16 +142,6 @@ func (b *bed) blame(ctx context.Context, err error) error {
 	return err
 }
 
-// build builds the nodes' binary from the source.
-func (s *session) build(ctx context.Context) error {
-	s.Progress("building phantom")
-	s.program = filepath.Join(s.Scratch, "phantom")
-	if out, err := exec.CommandContext(ctx, "go", "build", "-C", s.Source, "-buildvcs=false", "-o", s.program, "./harness/cmd/phantom").CombinedOutput(); err != nil {
-		return fmt.Errorf("phantom does not build in %s: %w\n%s", s.Source, err, out)
-	}
-	return nil
-}
-
 const (
 	// bucketsPerNode is the number of shards of a table for each node.
 	bucketsPerNode = 2
@@ -165,7 +155,7 @@ func (s *session) start(ctx context.Context, c *cli.Console, l agent.Layout, mos
 	if s.Soak > 0 {
 		flags = append(flags, "--memory", fmt.Sprint(soakMemoryBytes(s.DataBytes)))
 	}
-	cluster, err := testbed.StartCluster(ctx, c, faults.Options{Layout: l, MostNodes: mostNodes, Generators: s.generators, Flags: flags}, s.program)
+	cluster, err := testbed.StartCluster(ctx, c, faults.Options{Layout: l, MostNodes: mostNodes, Generators: s.generators, Flags: flags}, s.Program)
 	return &bed{session: s, Cluster: cluster, shop: shop{name: "shop", dataBytes: s.DataBytes, isSharded: true}}, err
 }
 

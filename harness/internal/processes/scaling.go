@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/validate"
@@ -106,17 +105,12 @@ func (b *bed) saturate(ctx context.Context) (int, error) {
 	first := max((b.Clients+2)/3, clientsPerCPU*b.cpusPerNode())
 	return saturatingClients(first, b.shop.mostClients()/len(b.Nodes), func(perNode int) (rate float64, err error) {
 		err = b.withClients(ctx, "transactions", perNode*len(b.Nodes), func(c *sqlCase) error {
-			phases, err := c.MeasurePhases(ctx, schedule.Phase{Length: b.probeLength() / 2}, schedule.Phase{Length: b.probeLength()})
+			phases, err := c.MeasurePhases(ctx, schedule.Phase{Length: b.ProbeLength() / 2}, schedule.Phase{Length: b.ProbeLength()})
 			rate = phases[len(phases)-1].Rate()
 			return err
 		})
 		return rate, err
 	})
-}
-
-// probeLength is the length of a measurement that no baseline judges.
-func (s *session) probeLength() time.Duration {
-	return min(max(s.Length/3, 250*time.Millisecond), 5*time.Second)
 }
 
 // saturatingClients doubles the clients until that no longer raises the throughput by a tenth. It returns the last number, which has a

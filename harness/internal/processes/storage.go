@@ -29,6 +29,7 @@ func (s *session) measureStorage(ctx context.Context) {
 		if !s.Includes(function) || ctx.Err() != nil {
 			continue
 		}
+		s.begin(validate.Part(function))
 		if err := benchmarks[function](ctx); err != nil {
 			s.results.StorageFailures[function] = err
 		}
@@ -57,7 +58,7 @@ type storageBed struct {
 func (s *session) withNodes(ctx context.Context, nodes int, flags []string, f func(*storageBed) error) error {
 	l := s.Layout
 	l.Nodes, l.Hosts = nodes, l.Hosts[:min(nodes, len(l.Hosts))]
-	cluster, err := testbed.StartCluster(ctx, quiet, faults.Options{Layout: l, Generators: s.generators, Flags: flags}, s.program)
+	cluster, err := testbed.StartCluster(ctx, quiet, faults.Options{Layout: l, Generators: s.generators, Flags: flags}, s.Program)
 	if err != nil {
 		return fmt.Errorf("%w: %w", validate.ErrNotMeasured, err)
 	}

@@ -56,13 +56,13 @@ func (b *bed) measureWith(ctx context.Context, clients int, sizes ...validate.Re
 		err := b.withClients(ctx, mix, clients, func(c *sqlCase) error {
 			cases := map[string]loop{}
 			for _, size := range sizes {
-				l := c.loop(b.probeLength())
+				l := c.loop(b.ProbeLength())
 				if size == validate.HalfCPUs {
 					l = b.onHalfCPUs(l)
 				}
 				cases[validate.VerticalName(mix, size)] = l
 			}
-			_, err := c.measureFor(ctx, max(b.probeLength(), warmUp))
+			_, err := c.measureFor(ctx, max(b.ProbeLength(), warmUp))
 			for i := 0; err == nil && i < rounds; i++ {
 				_, err = b.measureRound(ctx, b, cases, i, rounds)
 			}

@@ -3,17 +3,18 @@ package validate
 import (
 	"context"
 	"fmt"
+	"os"
+	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 )
 
-// build builds the test binaries of the suites, and finds out what their cases are called with the options.
-func (v *validation) build(ctx context.Context) error {
-	if v.names = map[benchmark]string{}; !v.options.runsSuites() {
-		return nil
-	}
+// buildSuites builds the test binaries of the suites, and finds out what their cases are called with the options.
+func (v *validation) buildSuites(ctx context.Context) error {
+	defer v.beginBuild(buildingSuites)()
 	var all []benchmark
 	for _, s := range v.options.suites() {
 		all = append(all, s.cases...)
@@ -41,6 +42,27 @@ func (v *validation) build(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// buildNodes returns the program of the nodes, "" for this binary. It only builds one if it finds none of the source.
+func (v *validation) buildNodes(ctx context.Context) (string, error) {
+	if !v.options.runsSuites() || (v.isOwnSource && v.own.hasCgo) { // the suites have the fast parser too
+		return "", nil
+	}
+	defer v.beginBuild(buildingNodes)()
+	self, _ := os.Executable() // "" is no candidate
+	file, err := v.source.Program(ctx, v.console, path.Join(module, processDir), self, v.scratch)
+	if err != nil {
+		return "", fmt.Errorf("phantom does not build in %s: %w", v.source.Dir, err)
+	}
+	return file, nil
+}
+
+// beginBuild begins a phase whose time does not count as that of the run. It returns the function that ends it.
+func (v *validation) beginBuild(phase string) (end func()) {
+	v.progress.begin(phase, "")
+	start := time.Now()
+	return func() { v.building += time.Since(start) }
 }
 
 // nameOf returns the listed case that shares most parts with b's name, "" if its function has none. Parameters are

@@ -37,7 +37,7 @@ func command(own stamp, others func(context.Context) float64, processes MeasureP
 			if err != nil {
 				return cli.StatusOf(err)
 			}
-			v := &validation{console: c, options: o, own: own, others: others}
+			v := &validation{console: c, options: o, own: own, others: others, names: map[benchmark]string{}}
 			if startsNodes || o.isDeployed() {
 				v.processes = processes
 			}
@@ -56,6 +56,7 @@ this machine, which also run with half of their CPUs and of their memory.
 
 It prints each row with its margin, then the bottleneck and up to three
 recommendations, and writes results.txt for benchstat, report.html and validation.json.
+Meanwhile standard error has the progress, and the rows that are already decided.
 It needs Go, and a C compiler for the fast SQL parser. In a clone of PhantomDB it
 measures the working tree, and elsewhere the source of its own version.
 
@@ -95,16 +96,19 @@ indicative miss; 130 after an interrupt.
 
 // A validation is one run of the command.
 type validation struct {
-	console *cli.Console
-	options *options
-	own     stamp
-	others  func(context.Context) float64
-	display *cli.Progress
+	console  *cli.Console
+	options  *options
+	own      stamp
+	others   func(context.Context) float64
+	display  *cli.Progress
+	progress *progress
 	// processes is nil if nothing is measured on processes.
 	processes MeasureProcesses
 
 	out, scratch   string                     // absolute: the directory of --out, and a temporary one for the test binaries
+	data           string                     // temporary: of the clusters of the suites
 	source         *runner.Side               // the module from which the suites are built
+	isOwnSource    bool                       // this binary was built from exactly that source
 	deployedNodes  []string                   // host and port of each address
 	entries        map[string]*baseline.Entry // the baselines of the source, by name
 	processEntries map[string]*baseline.Entry
@@ -112,6 +116,9 @@ type validation struct {
 	names          map[benchmark]string // of the cases, with the options
 	othersBefore   float64              // share of the CPU time that other programs took before the first step
 	began          time.Time
+	building       time.Duration // since began
+	hasPartial     bool          // this run has begun its file of results
+	printed        []string      // the baselines of the rows that were printed when they were decided
 	quota          machineload.Quota
 	throttled      float64 // share of its periods in which the quota stopped the benchmarks
 	onProcesses    ProcessResults
@@ -125,12 +132,14 @@ func (v *validation) path(elements ...string) string {
 
 // run validates, prints the result, and returns the exit status.
 func (v *validation) run(ctx context.Context) int {
-	v.display = cli.StartProgress(v.console, "building the suites")
+	v.progress, v.display = newProgress(v.tasks()), cli.StartProgress(v.console, preparing)
+	v.display.Follow(v.progress.line)
 	r, err := v.validate(ctx)
 	v.remove(v.scratch)
+	v.remove(v.data)
 	v.display.Close()
 	switch {
-	case ctx.Err() != nil && v.names != nil && benchio.Exists(v.path(resultsFile+partialEnd)):
+	case ctx.Err() != nil && v.hasPartial && benchio.Exists(v.path(resultsFile+partialEnd)):
 		v.console.Remark("validate", "interrupted; partial results: %s", filepath.Join(v.options.out, resultsFile+partialEnd))
 		return cli.StatusInterrupted
 	case ctx.Err() != nil:
@@ -150,17 +159,20 @@ func (v *validation) validate(ctx context.Context) (*record, error) {
 	if err := v.prepare(ctx); err != nil {
 		return nil, err
 	}
-	if err := v.build(ctx); err != nil {
-		return nil, err
+	if v.options.runsSuites() && !v.buildsLate() {
+		if err := v.buildSuites(ctx); err != nil {
+			return nil, err
+		}
 	}
-	if v.began = time.Now(); v.processes != nil {
+	if v.processes != nil {
 		v.nameProcessCases()
 	}
+	v.began, v.building = time.Now(), 0
 	if err := v.measure(ctx); err != nil {
 		return nil, err
 	}
-	v.display.SetText("judging, after")
-	return v.conclude(time.Since(v.began))
+	v.progress.begin(judging, "")
+	return v.conclude(time.Since(v.began) - v.building)
 }
 
 // prepare checks all input, so that a mistake does not cost a build, and finds the source and its baselines.
@@ -198,7 +210,10 @@ func (v *validation) prepare(ctx context.Context) (err error) {
 	if v.scratch, err = os.MkdirTemp("", "phantom-validate-"); err != nil {
 		return err
 	}
-	if v.source, err = findSource(ctx, v.console, v.own, v.scratch); err != nil {
+	if v.data, err = v.makeDataDir(); err != nil {
+		return err
+	}
+	if v.source, v.isOwnSource, err = findSource(ctx, v.console, v.own, v.scratch); err != nil {
 		return err
 	}
 	v.entries, err = loadBaselines(filepath.Join(v.source.Dir, "testdata", "baselines"))

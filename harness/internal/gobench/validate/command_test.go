@@ -203,14 +203,20 @@ func TestNameOfTheStandardCase(t *testing.T) {
 
 func TestTimeLeftFollowsTheMachine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		one := step{suite: "s", name: "n", length: 10 * time.Second, work: 10 * time.Second}
-		p := &progress{steps: []step{one, one, one}, start: time.Now(), since: time.Now()}
-		require.Equal(t, "[1/3] 0s, about 1m0s to go  s: n", p.line())
+		one := task{phase: "s", length: 10 * time.Second, work: 10 * time.Second}
+		build, skipped := task{phase: "build", work: 10 * time.Second, isRough: true}, task{phase: "skipped", length: time.Minute}
+		p := newProgress([]task{build, skipped, one, one, one})
+		require.Equal(t, "0s, about 2m10s to go  build", p.line())
+		time.Sleep(5 * time.Minute)
+		require.Equal(t, "5m0s, more than 2m0s to go  build", p.line())
+		p.begin("s", "n")
+		require.Equal(t, "5m0s, about 1m0s to go  s: n", p.line(), "the clock goes on, and a cold build says nothing about the machine")
 		time.Sleep(40 * time.Second)
-		p.begin(1)
-		require.Equal(t, "[2/3] 40s, about 1m0s to go  s: n", p.line(), "work takes longer here, but measured time does not")
+		p.begin("s", "n")
+		p.describe("sample 2")
+		require.Equal(t, "5m40s, about 1m0s to go  s: sample 2", p.line(), "work takes longer here, but measured time does not")
 		time.Sleep(time.Hour)
-		require.Contains(t, p.line(), "about 30s to go")
+		require.Contains(t, p.line(), "more than 30s to go")
 	})
 }
 

@@ -1,7 +1,7 @@
 // Package validate has the command phantom validate, which measures PhantomDB and judges it by its baselines.
 //
 // A validation finds the source of its own version, builds the test binaries of the suites, and runs their cases, each
-// sample in a new process. It then only works on the benchmark text and the artifacts: package baseline judges them,
+// sample in a new process. phases.go has the order. It then only works on the benchmark text and the artifacts: package baseline judges them,
 // package advice explains them, and package report draws the page. The limits come from testdata/baselines of the
 // source, so that validate and check cannot disagree.
 //

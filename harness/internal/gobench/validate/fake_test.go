@@ -28,6 +28,8 @@ type fakeMachine struct {
 	runs      []fakeRun
 	builds    int
 	processes MeasureProcesses
+	compile   func() (status int) // of the suites; may be nil
+	errs      cli.Buffer          // standard error so far
 }
 
 // A fakeRun is a process that measured a case.
@@ -46,13 +48,24 @@ type outcome struct {
 func (m *fakeMachine) validate(ctx context.Context, t *testing.T, args ...string) outcome {
 	t.Helper()
 	o := outcome{dir: t.TempDir()}
-	var out, errs strings.Builder
-	c := &cli.Console{Out: &out, Err: &errs, Getenv: func(name string) string { return m.variables[name] }, Program: m.program}
-	c.GoTest = func(context.Context, []string, []string, io.Writer) (int, error) { m.builds++; return 0, nil }
+	var out strings.Builder
+	c := &cli.Console{Out: &out, Err: &m.errs, Getenv: func(name string) string { return m.variables[name] }, Program: m.program}
+	c.GoTest = m.goCommand
 	cmd := command(stamp{}, func(context.Context) float64 { return m.others }, m.processes, true)
 	o.status = cmd.Run(ctx, c, cmd, append([]string{"--out", o.dir}, args...))
-	o.stdout, o.stderr = out.String(), errs.String()
+	o.stdout, o.stderr = out.String(), m.errs.String()
 	return o
+}
+
+func (m *fakeMachine) goCommand(_ context.Context, args, _ []string, out io.Writer) (int, error) {
+	m.builds++
+	switch dir, command := args[1], args[2]; {
+	case command == "env": // as for an installed version, whose tests nobody parses
+		return 0, json.NewEncoder(out).Encode(map[string]string{"GOMODCACHE": dir})
+	case command == "test" && m.compile != nil:
+		return m.compile(), nil
+	}
+	return 0, nil
 }
 
 // record returns validation.json.

@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/disk"
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
@@ -47,6 +46,7 @@ func (v *validation) measure(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("--out: %w", err)
 	}
+	v.hasPartial = true
 	if err = os.MkdirAll(v.path(artifactsDir+partialEnd, samplesDir), 0o777); err == nil {
 		err = v.measureAll(ctx, file)
 	}
@@ -60,42 +60,38 @@ func (v *validation) measure(ctx context.Context) error {
 	return errors.Join(err, os.Rename(v.path(artifactsDir+partialEnd), v.path(artifactsDir)), file.Commit())
 }
 
-// measureAll runs the test binaries, and then the cases on processes. After an error it marks the text as incomplete.
-func (v *validation) measureAll(ctx context.Context, text io.Writer) (err error) {
+// measureAll runs the phases. After an error it marks the text as incomplete.
+func (v *validation) measureAll(ctx context.Context, file io.Writer) (err error) {
 	if !v.options.isHosted() {
 		v.probeMachine(ctx)
 	}
-	if v.options.runsSuites() {
-		if err := v.runSteps(ctx, text); err != nil || v.processes == nil {
-			return err
+	text := &resultsText{file: file}
+	for _, p := range v.phases() {
+		if err = p.run(ctx, text); err != nil {
+			text.processes += results.IncompleteMark + strings.ReplaceAll(err.Error(), "\n", "; ") + "\n"
+			break
 		}
 	}
-	lines, err := v.measureOnProcesses(ctx)
-	if err != nil {
-		lines = fmt.Sprintf("%s%s\n", results.IncompleteMark, strings.ReplaceAll(err.Error(), "\n", "; "))
-	}
-	_, failed := io.WriteString(text, lines)
+	_, failed := io.WriteString(file, text.processes)
 	return errors.Join(err, failed)
 }
 
-func (v *validation) runSteps(ctx context.Context, file io.Writer) error {
-	data, err := v.makeDataDir()
-	if err != nil {
-		return err
-	}
-	defer v.remove(data)
-	p := &progress{steps: v.schedule(), start: time.Now(), since: time.Now()}
-	v.display.Follow(p.line)
+// runSteps runs the test binaries. It prints the rows of a case after its last step, because even a profiled run can fail.
+func (v *validation) runSteps(ctx context.Context, text *resultsText) error {
+	steps, linesOf := v.schedule(), map[benchmark]string{}
 	before := machineload.ReadQuota() // the test binaries are in the same control group
-	for i, s := range p.steps {
-		p.begin(i)
-		text, err := v.runStep(ctx, s, data)
+	for i, s := range steps {
+		v.progress.begin(s.phase, s.name)
+		lines, err := v.runStep(ctx, s)
 		if err == nil {
-			_, err = io.WriteString(file, text)
+			err = text.addToSuites(lines)
 		}
 		if err != nil {
-			_, marked := fmt.Fprintf(file, "%s%v after %d of %d steps\n", results.IncompleteMark, err, i, len(p.steps))
-			return errors.Join(err, marked)
+			return fmt.Errorf("%w after %d of %d steps", err, i, len(steps))
+		}
+		linesOf[s.benchmark] += lines
+		if hasBaseline(s.benchmark) && !slices.ContainsFunc(steps[i+1:], func(later step) bool { return later.benchmark == s.benchmark }) {
+			v.printDecided(linesOf[s.benchmark], func(b benchmark) bool { return b == s.benchmark })
 		}
 	}
 	v.quota = machineload.ReadQuota()
@@ -105,7 +101,7 @@ func (v *validation) runSteps(ctx context.Context, file io.Writer) error {
 
 // runStep runs a step and returns its text for the results. It records a failure, and skips the cases that have failed
 // before.
-func (v *validation) runStep(ctx context.Context, s step, data string) (string, error) {
+func (v *validation) runStep(ctx context.Context, s step) (string, error) {
 	if slices.ContainsFunc(v.failures, func(f failure) bool { return f.Benchmark == s.name }) {
 		return "", nil
 	}
@@ -118,7 +114,7 @@ func (v *validation) runStep(ctx context.Context, s step, data string) (string, 
 	}
 	text, failed, _ := v.source.Binaries[s.benchmark.importPath()].Run(ctx, v.console, runner.Invocation{
 		Benchmark: s.name, Flags: append([]string{"-test.artifacts", "-test.outputdir=" + artifacts}, s.args...),
-		Env: slices.Concat(v.options.environment(), []string{"PHANTOM_DIR=" + data}, s.env),
+		Env: slices.Concat(v.options.environment(), []string{"PHANTOM_DIR=" + v.data}, s.env),
 	}) // a process that is killed, most likely for lack of memory, is a failure like any other
 	if ctx.Err() != nil {
 		return "", errors.New("interrupted")

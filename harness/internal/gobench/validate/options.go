@@ -138,6 +138,9 @@ func (o *options) commandLine() string {
 	return textfmt.ShellWords(words...)
 }
 
+// isIndicative reports whether the baselines were set for another mode.
+func (o *options) isIndicative() bool { return o.mode != harness.ModeStandard && len(o.only) == 0 }
+
 // isDeployed reports whether a running cluster is validated.
 func (o *options) isDeployed() bool { return len(o.addresses) > 0 }
 

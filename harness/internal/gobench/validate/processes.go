@@ -33,9 +33,9 @@ type ProcessPlan struct {
 	Deployed   []string
 	Layout     agent.Layout
 	Generators agent.Specs
-	// Source is the module from which the nodes are built, into Scratch. Without it they run this binary.
-	Source, Scratch string
-	Mode            harness.Mode
+	// Program is that of the nodes, "" for this binary.
+	Program string
+	Mode    harness.Mode
 	// Only has the benchmarks of --only. If there are any, no other runs.
 	Only []string
 	// OnlySQL omits all cases but transactions and queries.
@@ -46,7 +46,9 @@ type ProcessPlan struct {
 	Transactions, Queries int
 	DataBytes             int
 	// Soak is the length of the whole SQL load, if that is to be searched for leaks and drift.
-	Soak     time.Duration
+	Soak time.Duration
+	// Begin is called when a part starts, with the results of the earlier parts. Progress says what the part does now.
+	Begin    func(next Part, earlier ProcessResults)
 	Progress func(step string)
 }
 
@@ -139,6 +141,11 @@ func (p *ProcessPlan) CaseName(function string) string {
 	return name
 }
 
+// ProbeLength returns the length of a measurement that no baseline judges.
+func (p *ProcessPlan) ProbeLength() time.Duration {
+	return min(max(p.Length/3, 250*time.Millisecond), 5*time.Second)
+}
+
 // ScalingName returns the name of a size of the scaling.
 func ScalingName(hasOwnCPUs bool, nodes string) string {
 	if hasOwnCPUs {
@@ -209,7 +216,7 @@ func (v *validation) processPlan() *ProcessPlan {
 	if o.isHosted() {
 		p.Layout.Nodes = o.nodes
 	} else if o.runsSuites() {
-		p.Layout.Nodes, p.OnlySQL, p.Source, p.Scratch = endToEndNodes, true, v.source.Dir, v.scratch
+		p.Layout.Nodes, p.OnlySQL = endToEndNodes, true
 	}
 	return p
 }
@@ -227,27 +234,39 @@ func (v *validation) nameProcessCases() {
 	}
 }
 
-// measureOnProcesses returns the text of the cases on processes. It records a failure.
-func (v *validation) measureOnProcesses(ctx context.Context) (string, error) {
-	plan, start := v.processPlan(), time.Now()
-	plan.Progress = func(step string) {
-		v.display.Follow(func() string { return fmt.Sprintf("%s  on processes: %s", cli.Clock(time.Since(start)), step) })
+// measureOnProcesses measures the cases on processes. It records a failure.
+func (v *validation) measureOnProcesses(ctx context.Context, text *resultsText) (err error) {
+	plan := v.processPlan()
+	plan.Progress = v.progress.describe
+	plan.Begin = func(next Part, earlier ProcessResults) {
+		v.onProcesses, text.processes = earlier, earlier.Text
+		if next != ClusterPart && ctx.Err() == nil {
+			v.printDecided(text.String(), func(b benchmark) bool { return b.isOnProcesses() && next.follows(b) })
+		}
+		v.progress.begin(next.phase(), "")
 	}
-	r, err := v.processes(ctx, &cli.Console{Out: io.Discard, Err: &cli.LineWriter{Line: v.display.Remark}}, plan)
+	var r *ProcessResults
+	if plan.Program, err = v.buildNodes(ctx); err == nil {
+		r, err = v.processes(ctx, &cli.Console{Out: io.Discard, Err: &cli.LineWriter{Line: v.display.Remark}}, plan)
+	}
 	if err != nil && (!v.options.runsSuites() || ctx.Err() != nil) {
-		return "", err
-	} else if err != nil { // the other rows have been measured
+		return err
+	} else if err != nil { // the other rows can be measured
 		r = &ProcessResults{Failure: fmt.Errorf("%w: %w", ErrNotMeasured, err)}
 	}
-	if v.onProcesses = *r; r.Failure != nil && !errors.Is(r.Failure, ErrNotMeasured) {
+	v.onProcesses, text.processes = *r, r.Text
+	if r.Failure != nil && !errors.Is(r.Failure, ErrNotMeasured) {
 		v.failures = append(v.failures, failure{processFailure, r.Failure.Error()})
 		v.display.Remark("failed: " + processFailure)
 	}
 	v.recordStorageFailures()
 	if v.options.isDeployed() {
-		return markBusy(r.Text, v.othersBefore), nil
+		text.processes = markBusy(r.Text, v.othersBefore)
 	}
-	return r.Text, nil
+	if v.options.runsSuites() && v.beginsOnProcesses() { // otherwise the table follows at once
+		v.printDecided(text.String(), benchmark.isOnProcesses)
+	}
+	return nil
 }
 
 // amendOnProcesses withdraws a verdict that the circumstances of its measurement do not support.

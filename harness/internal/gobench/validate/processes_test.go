@@ -49,6 +49,9 @@ func newFakeCluster() *fakeCluster {
 
 func (f *fakeCluster) measure(_ context.Context, _ *cli.Console, p *ProcessPlan) (*ProcessResults, error) {
 	f.plan = p
+	if p.HasSQLLoad() {
+		p.Begin(ClusterPart, ProcessResults{})
+	}
 	var text strings.Builder
 	fmt.Fprintf(&text, "# phantom: mode data!=%d\nphantom-mode: %s\npkg: %s\n", p.DataBytes, p.Mode, ProcessPackage)
 	for round := range max(p.Samples, 2) {
@@ -77,6 +80,9 @@ func (f *fakeCluster) measure(_ context.Context, _ *cli.Console, p *ProcessPlan)
 	}
 	for stage, ms := range f.stages {
 		fmt.Fprintf(&text, "Benchmark%s 100 %g p50-ns\n", StageName(stage), ms*1e6)
+	}
+	if !p.OnlySQL && len(p.Only)+len(p.Deployed) == 0 && (f.ending.Failure == nil || f.ending.HasBegunScaling) {
+		p.Begin(ScalingPart, ProcessResults{Text: regexp.MustCompile(`.*ProcessScaling.*\n`).ReplaceAllString(text.String(), "")})
 	}
 	err := f.writeStorage(&text, p)
 	r := f.ending
@@ -131,7 +137,7 @@ func TestHostsNeedNoGo(t *testing.T) {
 	require.Equal(t, cli.StatusOK, o.status, o.stdout)
 	require.Len(t, rows, 13)
 	require.Equal(t, "ProcessQueries/nodes=4/clients=20/rtt=2ms", rows["queries-latency"].Benchmark)
-	require.Empty(t, f.plan.Source)
+	require.Empty(t, f.plan.Program)
 	require.Contains(t, o.stdout, "pass (model)")
 	require.Contains(t, o.stdout, "at 3, 6, 12 nodes")
 }

@@ -80,7 +80,7 @@ func (v *validation) conclude(took time.Duration) (*record, error) {
 		return nil, err
 	}
 	r := &record{
-		Schema: schema, Mode: v.options.mode, Indicative: v.options.mode != harness.ModeStandard && len(v.options.only) == 0, Source: v.source.Title, Nodes: v.deployedNodes,
+		Schema: schema, Mode: v.options.mode, Indicative: v.options.isIndicative(), Source: v.source.Title, Nodes: v.deployedNodes,
 		Parameters: v.parametersOf(samples), Seconds: took.Round(time.Second).Seconds(), Rows: v.judge(set), Failures: v.failures,
 		Suites: v.suiteResults(set), Notes: v.notes(set), Coverage: v.coverage(), Vertical: verticalScalingOf(set),
 	}

@@ -1,27 +1,23 @@
 package validate
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness"
-	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 )
 
 // A step is one process of a test binary, which measures one sample.
 type step struct {
-	suite     string
+	task // its phase is the title of the suite
+
 	benchmark benchmark
 	name      string // of the case, with the options
 	args, env []string
 	// profiled is set for a run that only explains a case. Profiles cost time, so its sample is not a result.
 	profiled bool
-	// length is the measured time, if that is fixed. work is a guess of all other time, which depends on the machine.
-	length, work time.Duration
 }
 
 // Guesses of a step's work on two processors.
@@ -39,17 +35,17 @@ const shortDuration = 18 * time.Second
 // machine. The confidence interval of six samples reaches to the worst one, so one slow second would take the verdict away.
 const tightFactor = 2
 
-// schedule returns the steps of a validation. The samples of a case are interleaved with all other steps, so that a
-// short disturbance of the machine cannot reach all of them.
+// schedule returns the steps of a validation. The samples of a case are interleaved with those of the other cases, the profiles and the
+// study, so that a short disturbance of the machine cannot reach all of them. The brief cases come last, because no row waits for them.
 func (v *validation) schedule() (steps []step) {
 	plan := v.options.plan()
-	var repeated, again, once []step
+	var repeated, again, once, last []step
 	for _, s := range v.options.suites() {
 		for _, b := range s.cases {
-			base := step{suite: s.title, benchmark: b, name: v.names[b], work: startWork}
+			base := step{task: task{phase: s.title, work: startWork}, benchmark: b, name: v.names[b]}
 			switch b.role {
 			case brief:
-				once = append(once, base.lasting(plan.brief))
+				last = append(last, base.lasting(plan.brief))
 			case timed:
 				if !hasBaseline(b) && v.options.mode == harness.ModeStandard && v.options.duration == 0 {
 					repeated = append(repeated, base.lasting(shortDuration/time.Duration(plan.samples)))
@@ -71,12 +67,15 @@ func (v *validation) schedule() (steps []step) {
 			}
 		}
 	}
+	gaps := max(plan.samples-1, 1) // between the rounds
 	for round := range plan.samples {
 		steps = append(steps, repeated...)
-		steps = append(steps, once[round*len(once)/plan.samples:(round+1)*len(once)/plan.samples]...)
+		if round < gaps {
+			steps = append(steps, once[round*len(once)/gaps:(round+1)*len(once)/gaps]...)
+		}
 		steps = append(steps, slices.Repeat(again, tightFactor-1)...)
 	}
-	return steps
+	return append(steps, last...)
 }
 
 // lasting returns the step with a measured time.
@@ -119,40 +118,4 @@ func (o *options) studySteps(base step) (steps []step) {
 		steps = append(steps, s)
 	}
 	return steps
-}
-
-// A progress knows the running step, and estimates the time left. It is safe for concurrent use.
-type progress struct {
-	steps []step
-	start time.Time
-
-	mu      sync.Mutex
-	current int       // guarded by mu
-	since   time.Time // start of the current step; guarded by mu
-}
-
-// begin notes that step i starts.
-func (p *progress) begin(i int) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.current, p.since = i, time.Now()
-}
-
-// line describes the progress. It scales the guessed work of the steps to come by that of the finished ones.
-func (p *progress) line() string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	// The first seconds count as guessed, so that one slow start does not multiply the estimate.
-	guessed, actual := 10*time.Second, 10*time.Second+p.since.Sub(p.start)
-	for _, s := range p.steps[:p.current] {
-		guessed, actual = guessed+s.work, actual-s.length
-	}
-	factor := max(float64(actual)/float64(guessed), 0.25)
-	expected := func(s step) time.Duration { return s.length + time.Duration(factor*float64(s.work)) }
-	now := p.steps[p.current]
-	left := max(expected(now)-time.Since(p.since), 0)
-	for _, s := range p.steps[p.current+1:] {
-		left += expected(s)
-	}
-	return fmt.Sprintf("[%d/%d] %s, about %s to go  %s: %s", p.current+1, len(p.steps), cli.Clock(time.Since(p.start)), cli.Clock(left), now.suite, now.name)
 }

@@ -22,6 +22,7 @@ type stamp struct {
 	version  string // of the module; "" if no proxy or repository can have it
 	revision string // commit of the checkout that it was built in; "" if there was none, or if that had changes
 	dir      string // of the module at build time; "" if it was built with -trimpath
+	hasCgo   bool   // it has the fast SQL parser
 }
 
 // ownStamp returns the stamp of this binary.
@@ -40,6 +41,7 @@ func ownStamp() (s stamp) {
 	for _, x := range info.Settings {
 		settings[x.Key] = x.Value
 	}
+	s.hasCgo = settings["CGO_ENABLED"] == "1"
 	if settings["vcs.modified"] == "false" {
 		s.revision = settings["vcs.revision"]
 	}
@@ -47,32 +49,34 @@ func ownStamp() (s stamp) {
 }
 
 // findSource returns the checkout of PhantomDB around the working directory, as the other commands measure that.
-// Elsewhere it returns the source of the binary with the stamp. scratch is an empty directory.
-func findSource(ctx context.Context, c *cli.Console, own stamp, scratch string) (*runner.Side, error) {
+// Elsewhere it returns the source of the binary with the stamp. scratch is an empty directory. isOwn says that the stamp
+// proves the source to be that of the binary.
+func findSource(ctx context.Context, c *cli.Console, own stamp, scratch string) (s *runner.Side, isOwn bool, err error) {
 	if _, err := exec.LookPath("go"); err != nil {
-		return nil, errors.New("there is no go command in PATH, which builds the suites: install Go from https://go.dev/dl")
+		return nil, false, errors.New("there is no go command in PATH, which builds the suites: install Go from https://go.dev/dl")
 	}
 	here, err := os.Getwd()
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	for dir := here; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		if hasModule(dir) {
-			return workingTree(ctx, dir), nil
+			return workingTree(ctx, dir), false, nil
+		}
+	}
+	if own.revision != "" && hasModule(own.dir) {
+		if s, err = checkOut(ctx, own, scratch); err == nil || own.version == "" {
+			return s, true, err
 		}
 	}
 	switch {
-	case own.revision != "" && hasModule(own.dir):
-		if s, err := checkOut(ctx, own, scratch); err == nil || own.version == "" {
-			return s, err
-		}
-		return download(ctx, c, own.version, scratch)
 	case own.version != "":
-		return download(ctx, c, own.version, scratch)
+		s, err = download(ctx, c, own.version, scratch)
+		return s, true, err
 	case hasModule(own.dir):
-		return workingTree(ctx, own.dir), nil
+		return workingTree(ctx, own.dir), false, nil
 	}
-	return nil, errors.New("this binary has no version, and the source that it was built from is gone: run it in a clone of PhantomDB, " +
+	return nil, false, errors.New("this binary has no version, and the source that it was built from is gone: run it in a clone of PhantomDB, " +
 		"or install it with go install " + module + "/harness/cmd/phantom@latest")
 }
 

@@ -42,12 +42,15 @@ func TestSourceIsThatOfTheBinary(t *testing.T) {
 		return 0, nil
 	}}
 	find := func(own stamp) string {
-		s, err := findSource(t.Context(), c, own, t.TempDir())
+		s, isOwn, err := findSource(t.Context(), c, own, t.TempDir())
 		if err != nil {
 			return err.Error()
 		}
 		text, err := os.ReadFile(filepath.Join(s.Dir, "version"))
 		require.NoError(t, err)
+		if !isOwn {
+			return string(text) + ", perhaps edited"
+		}
 		return string(text)
 	}
 	t.Chdir(t.TempDir())
@@ -56,12 +59,12 @@ func TestSourceIsThatOfTheBinary(t *testing.T) {
 	require.Equal(t, "second", find(stamp{version: "v1.2.3", revision: second, dir: checkout}), "built in a checkout")
 	require.Equal(t, "first", find(stamp{version: "v1.2.3", revision: first, dir: checkout}), "which has moved on")
 	require.Equal(t, "cached", find(stamp{version: "v1.2.3", revision: first, dir: gone}), "or is gone")
-	require.Equal(t, "second", find(stamp{dir: checkout}), "built with uncommitted changes")
+	require.Equal(t, "second, perhaps edited", find(stamp{dir: checkout}), "built with uncommitted changes")
 	require.Contains(t, find(stamp{version: "v9.9.9"}), "unknown revision")
 	require.Contains(t, find(stamp{dir: gone}), "run it in a clone of PhantomDB")
 
 	t.Chdir(filepath.Join(checkout, ".git"))
-	require.Equal(t, "second", find(stamp{version: "v1.2.3"}), "in a clone")
+	require.Equal(t, "second, perhaps edited", find(stamp{version: "v1.2.3"}), "in a clone")
 
 	t.Setenv("PATH", "")
 	require.Contains(t, find(stamp{}), "there is no go command")

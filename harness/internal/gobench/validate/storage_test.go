@@ -3,8 +3,8 @@ package validate
 import (
 	"errors"
 	"fmt"
-	"io"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -15,9 +15,16 @@ import (
 )
 
 // writeStorage writes a line for each row of storage in a plan, at half of its limit unless f.storage says otherwise.
-func (f *fakeCluster) writeStorage(w io.Writer, p *ProcessPlan) error {
+func (f *fakeCluster) writeStorage(w *strings.Builder, p *ProcessPlan) error {
 	entries, err := loadProcessBaselines()
+	begun := ""
 	for _, c := range slices.Concat(sizeCriteria, ageAndIdleCriteria) {
+		if function := c.local.function(); function != begun && p.Includes(function) {
+			begun = function
+			earlier := f.ending
+			earlier.Text = w.String()
+			p.Begin(Part(function), earlier)
+		}
 		factor, isPlanted := f.storage[c.entry]
 		if !isPlanted {
 			factor = 0.5

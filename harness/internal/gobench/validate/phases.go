@@ -1,0 +1,145 @@
+package validate
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/phantomdb/phantomdb/harness"
+)
+
+// The phases of the progress line, apart from the suites and the parts on processes.
+const (
+	preparing      = "preparing"
+	buildingSuites = "building the suites"
+	buildingNodes  = "building the nodes"
+	judging        = "judging"
+)
+
+// A phase is a part of a validation. Phases never overlap, because a build would disturb a measurement.
+type phase struct {
+	tasks []task
+	run   func(context.Context, *resultsText) error
+}
+
+// buildsLate reports whether the rows on processes come before the build of the suites. In a longer mode the user would learn too late
+// that the suites do not build, or refuse a variable.
+func (v *validation) buildsLate() bool { return v.options.mode == harness.ModeQuick }
+
+// beginsOnProcesses reports whether the processes come before the suites. With the further rows of a mode they take much longer.
+func (v *validation) beginsOnProcesses() bool { return len(modeCriteria[v.options.mode]) == 0 }
+
+// suitesBuild is a guess for a build cache that has the packages of phantom.
+var suitesBuild = task{phase: buildingSuites, work: 20 * time.Second, isRough: true}
+
+// phases returns the phases that write results, in the order that brings verdicts earliest.
+func (v *validation) phases() []phase {
+	var suites, processes []phase
+	if v.options.runsSuites() {
+		if v.buildsLate() {
+			suites = []phase{{[]task{suitesBuild}, func(ctx context.Context, _ *resultsText) error { return v.buildSuites(ctx) }}}
+		}
+		var tasks []task
+		for _, s := range v.schedule() {
+			tasks = append(tasks, s.task)
+		}
+		suites = append(suites, phase{tasks, v.runSteps})
+	}
+	if v.processes != nil {
+		processes = []phase{{v.processTasks(), v.measureOnProcesses}}
+	}
+	if !v.beginsOnProcesses() {
+		return slices.Concat(suites, processes)
+	}
+	return slices.Concat(processes, suites)
+}
+
+// tasks returns those of the whole validation.
+func (v *validation) tasks() []task {
+	tasks := []task{{phase: preparing, work: time.Second, isRough: true}}
+	if v.options.runsSuites() && !v.buildsLate() {
+		tasks = append(tasks, suitesBuild)
+	}
+	for _, p := range v.phases() {
+		tasks = append(tasks, p.tasks...)
+	}
+	return append(tasks, task{phase: judging, work: time.Second, isRough: true})
+}
+
+// A Part is a part of the measurements on processes. No later part changes its results.
+type Part string
+
+// The parts before the storage benchmarks. Each of those is a part too, with the name of its function.
+const (
+	ClusterPart Part = "ProcessCluster" // all cases on the cluster that the parameters describe
+	ScalingPart Part = processScaling
+)
+
+// phase returns the name of the part in the progress line.
+func (p Part) phase() string {
+	return map[Part]string{
+		ClusterPart: "on processes", ScalingPart: "scaling", ProcessSize: "data beyond memory", ProcessAge: "aged data", ProcessIdle: "idle nodes",
+	}[p]
+}
+
+// follows reports whether the rows of a benchmark on processes are final when the part begins.
+func (p Part) follows(b benchmark) bool {
+	if p == ScalingPart { // its samples can show that the machine was busy, which excuses a drift
+		return b.role != study && b != soak && !b.isOfStorage()
+	}
+	return slices.Index(StorageBenchmarks, b.function()) < slices.Index(StorageBenchmarks, string(p))
+}
+
+// processTasks guesses the time of each part on processes. Package processes has the exact lengths.
+func (v *validation) processTasks() (tasks []task) {
+	p := v.processPlan()
+	add := func(part Part, length, work time.Duration) {
+		tasks = append(tasks, task{part.phase(), length, work, true})
+	}
+	if v.options.runsSuites() {
+		tasks = append(tasks, task{phase: buildingNodes, work: time.Second, isRough: true})
+	}
+	const overloadLength = 100 * time.Second
+	samples, fill := time.Duration(p.Samples), time.Duration(p.DataBytes/1e6)*500*time.Millisecond
+	// Transactions and two mixes of queries, unless a count ends their samples.
+	sql := p.Soak
+	for _, count := range []int{p.Transactions, p.Queries, p.Queries} {
+		if count > 0 {
+			fill += samples * time.Duration(count) * operationWork
+		} else if p.Soak == 0 {
+			sql += samples * p.Length
+		}
+	}
+	// Two mixes with three kinds of resources, and a warm-up for most.
+	vertical := time.Duration(6*min(p.Samples, 6)+4) * p.ProbeLength()
+	switch {
+	case len(p.Deployed) == 1:
+		add(ClusterPart, sql, fill+2*time.Second)
+	case len(p.Deployed) > 1:
+		add(ClusterPart, sql+min(30*time.Second, 10*p.Length), fill+2*time.Second)
+	case len(p.Only) > 0 && p.Includes(ProcessOverload):
+		add(ClusterPart, overloadLength, 3*time.Second)
+	case p.Includes(ProcessSoak) && len(p.Only) > 0:
+		add(ClusterPart, sql, fill+15*time.Second)
+	case len(p.Only) == 0:
+		length := sql + vertical
+		if p.Includes(ProcessOverload) {
+			length += overloadLength
+		}
+		if p.OnlySQL {
+			add(ClusterPart, length, fill+12*time.Second)
+			break
+		}
+		add(ClusterPart, length+2*samples*p.Length, fill+18*time.Second)
+		add(ScalingPart, 3*samples*p.Length/2+5*p.ProbeLength(), 5*fill+20*time.Second) // three sizes
+	}
+	for _, x := range []struct {
+		function     string
+		length, work time.Duration
+	}{{ProcessSize, 0, 4 * time.Minute}, {ProcessAge, 2 * max(p.Soak/12, 5*time.Minute), time.Minute}, {ProcessIdle, 12 * time.Minute, 2 * time.Minute}} {
+		if len(p.Deployed) == 0 && p.Includes(x.function) {
+			add(Part(x.function), x.length, x.work)
+		}
+	}
+	return tasks
+}
