@@ -9,6 +9,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -20,7 +21,7 @@ type testFile struct {
 	isExternal bool // its package is x_test
 }
 
-// A symbol is a name as a reference means it, without types: a name with a dot before it can be any method.
+// A symbol is a name as a reference means it, without types: a selected name can be any method.
 type symbol struct {
 	name                 string
 	isExternal, isMethod bool
@@ -150,9 +151,12 @@ func (f *testFile) addUses(node ast.Node, isUsed map[symbol]bool) {
 	ast.Inspect(node, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.SelectorExpr:
-			x, _ := n.X.(*ast.Ident)
-			isOfTestedPackage := x != nil && x.Name+"_test" == f.syntax.Name.Name
-			isUsed[symbol{name: n.Sel.Name, isMethod: !isOfTestedPackage}] = true
+			switch x, _ := n.X.(*ast.Ident); {
+			case x == nil || !slices.ContainsFunc(f.syntax.Imports, func(spec *ast.ImportSpec) bool { return importName(spec) == x.Name }):
+				isUsed[symbol{name: n.Sel.Name, isMethod: true}] = true
+			case x.Name+"_test" == f.syntax.Name.Name:
+				isUsed[symbol{name: n.Sel.Name}] = true
+			}
 			f.addUses(n.X, isUsed)
 			return false
 		case *ast.InterfaceType:
@@ -174,6 +178,14 @@ func (f *testFile) addUses(node ast.Node, isUsed map[symbol]bool) {
 
 // majorVersion is the end of an import path that is no part of the package's name.
 var majorVersion = regexp.MustCompile(`/v\d+$`)
+
+// importName returns the name of an import in its file, if the package is named after its path.
+func importName(spec *ast.ImportSpec) string {
+	if spec.Name != nil {
+		return spec.Name.Name
+	}
+	return path.Base(majorVersion.ReplaceAllString(strings.Trim(spec.Path.Value, "\"`"), ""))
+}
 
 // keepOnly returns the text of the file with some of its declarations, and the imports that these need. It returns nil if there is none.
 func (f *testFile) keepOnly(isKept map[ast.Decl]bool) []byte {
@@ -197,10 +209,7 @@ func (f *testFile) keepOnly(isKept map[ast.Decl]bool) []byte {
 		done = to
 	}
 	for _, spec := range f.syntax.Imports {
-		name := path.Base(majorVersion.ReplaceAllString(strings.Trim(spec.Path.Value, "\"`"), ""))
-		if spec.Name != nil {
-			name = spec.Name.Name
-		}
+		name := importName(spec)
 		if isUsed, isKnown := isQualifier[name]; isKnown && !isUsed {
 			replace(spec.Pos(), spec.End(), `_ "unsafe"`) // an import that costs nothing, with or without parentheses
 		}

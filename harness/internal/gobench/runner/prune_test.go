@@ -24,6 +24,7 @@ var prunable = map[string]string{
 func New() *Sum { return &Sum{7} } // kept
 func (s *Sum) N() int { return s.n } // kept
 func (s *Sum) New() {} // dropped
+func (s *Sum) Println() {} // dropped
 func (s *Sum) Reset() { s.n = 0 } // dropped
 `,
 	"sum_test.go": `package sum_test

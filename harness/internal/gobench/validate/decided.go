@@ -40,11 +40,13 @@ func (v *validation) printDecided(text string, isDecided func(benchmark) bool) {
 	for i, cells := range r.table().Rows {
 		if x := r.Rows[i]; isDecided(x.benchmark) && !slices.Contains(v.printed, x.Baseline) {
 			v.printed = append(v.printed, x.Baseline)
-			line := fmt.Sprintf("%-*s  %-*s  %8s  %10s  %6s", subjectWidth, x.Subject, quantityWidth, x.Quantity, cells[2].Text, cells[3].Text, cells[4].Text)
-			for _, c := range cells[5:] {
-				line += "  " + c.Text
+			change := ""
+			if x.Change != nil {
+				change = x.Change.String()
 			}
-			v.display.Remark(line)
+			line := fmt.Sprintf("%-*s  %-*s  %8s  %10s  %6s  %-25s  %s",
+				subjectWidth, x.Subject, quantityWidth, x.Quantity, cells[2].Text, cells[3].Text, cells[4].Text, cells[5].Text, change)
+			v.display.Remark(strings.TrimSpace(line))
 		}
 	}
 }
