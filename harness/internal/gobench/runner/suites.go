@@ -25,20 +25,23 @@ func (s *Side) AddBenchmark(module, dir, function string) {
 	s.Binaries[pkg].benchmarks = append(s.Binaries[pkg].benchmarks, "Benchmark"+function)
 }
 
-// CompileAtOnce builds all binaries in a folder with one go command, which links them in parallel. They cannot be linked again, and
+// CompileAtOnce builds the missing binaries in a folder with one go command, which links them in parallel. They cannot be linked again, and
 // the last elements of their packages must differ.
 //
 // It omits the test code that the added benchmarks do not need. If the rest does not build, it calls warn and builds all code.
 func (s *Side) CompileAtOnce(ctx context.Context, c *cli.Console, to string, warn func(error)) error {
-	for pkg, b := range s.Binaries {
-		if b.File = filepath.Join(to, path.Base(pkg)+".test"); runtime.GOOS == "windows" {
+	missing := maps.Clone(s.Binaries)
+	maps.DeleteFunc(missing, func(_ string, b *Binary) bool { return b.File != "" })
+	for pkg, b := range missing {
+		b.File = filepath.Join(to, path.Base(pkg)+".test")
+		if runtime.GOOS == "windows" {
 			b.File += ".exe"
 		}
 	}
 	// No flag may reach the compiler, or the packages of go tool phantom would be compiled again.
 	compile := func(flags ...string) error {
 		args := append([]string{"test", "-c", "-vet=off", omitDebugFlag, "-o", to + string(filepath.Separator)}, flags...)
-		_, err := s.goCommand(ctx, c, args, slices.Sorted(maps.Keys(s.Binaries)))
+		_, err := s.goCommand(ctx, c, args, slices.Sorted(maps.Keys(missing)))
 		return err
 	}
 	g, err := s.readGoEnv(ctx, c)
@@ -49,7 +52,7 @@ func (s *Side) CompileAtOnce(ctx context.Context, c *cli.Console, to string, war
 	if strings.Contains(g.GOFLAGS, "-overlay") || isBelow(g.GOMODCACHE, s.Dir) {
 		return compile()
 	}
-	overlay, notPruned := s.pruneAll(to)
+	overlay, notPruned := pruneAll(missing, to)
 	if notPruned == nil {
 		notPruned = compile(overlay)
 	}
@@ -67,9 +70,9 @@ func (s *Side) CompileAtOnce(ctx context.Context, c *cli.Console, to string, war
 const omitDebugFlag = "-ldflags=-s -w"
 
 // pruneAll writes an overlay with the test code that the added benchmarks need, and returns its build flag.
-func (s *Side) pruneAll(to string) (flag string, _ error) {
+func pruneAll(binaries map[string]*Binary, to string) (flag string, _ error) {
 	files := map[string][]byte{}
-	for _, b := range s.Binaries {
+	for _, b := range binaries {
 		pruned, err := pruneTests(b.dir, b.benchmarks)
 		if err != nil {
 			return "", err

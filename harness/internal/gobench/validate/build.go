@@ -12,24 +12,61 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 )
 
-// buildSuites builds the test binaries of the suites, and finds out what their cases are called with the options.
-func (v *validation) buildSuites(ctx context.Context) error {
+// buildSuites builds the test binaries of some cases, and finds out what the cases are called with the options.
+func (v *validation) buildSuites(ctx context.Context, cases []benchmark) error {
 	defer v.beginBuild(buildingSuites)()
-	var all []benchmark
-	for _, s := range v.options.suites() {
-		all = append(all, s.cases...)
+	v.addBenchmarks(cases)
+	if err := v.compile(ctx); err != nil {
+		return err
 	}
-	for _, b := range all {
+	return v.nameCases(ctx, cases)
+}
+
+// buildDuringStudy builds the scaling study, and runs its steps while it builds the other suites. The study keeps only one CPU busy, and a
+// build cannot disturb its virtual time.
+func (v *validation) buildDuringStudy(ctx context.Context, text *resultsText, steps []step) error {
+	if err := v.buildSuites(ctx, []benchmark{scaling}); err != nil {
+		return err
+	}
+	others := slices.DeleteFunc(v.options.cases(), func(b benchmark) bool { return b == scaling })
+	v.addBenchmarks(others)
+	building, cancel := context.WithCancel(ctx)
+	defer cancel()
+	built := make(chan error, 1)
+	go func() { built <- v.compile(building) }()
+	if err := v.runSteps(ctx, text, steps); err != nil {
+		cancel()
+		<-built // it writes to the scratch directory
+		return err
+	}
+	defer v.beginBuild(buildingSuites)()
+	if err := <-built; err != nil {
+		return err
+	}
+	return v.nameCases(ctx, others)
+}
+
+func (v *validation) addBenchmarks(cases []benchmark) {
+	for _, b := range cases {
 		v.source.AddBenchmark(module, b.dir, b.function())
 	}
+}
+
+// compile builds the binaries of the added benchmarks that are not built yet.
+func (v *validation) compile(ctx context.Context) error {
 	warn := func(err error) {
 		v.display.Remark("the benchmarks did not build without the tests, which took more time: " + textfmt.LastLines(err.Error(), 3))
 	}
 	if err := v.source.CompileAtOnce(ctx, v.console, v.scratch, warn); err != nil {
 		return fmt.Errorf("the suites in %s do not build: %w", v.source.Dir, err)
 	}
+	return nil
+}
+
+// nameCases asks the test binaries what some cases are called with the options.
+func (v *validation) nameCases(ctx context.Context, cases []benchmark) error {
 	listed := map[string][]string{} // by the directory of the package
-	for _, b := range all {
+	for _, b := range cases {
 		if listed[b.dir] == nil {
 			var err error
 			// The harness then also checks its variables.

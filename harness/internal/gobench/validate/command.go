@@ -160,7 +160,7 @@ func (v *validation) validate(ctx context.Context) (*record, error) {
 		return nil, err
 	}
 	if v.options.runsSuites() && !v.buildsLate() {
-		if err := v.buildSuites(ctx); err != nil {
+		if err := v.buildSuites(ctx, v.options.cases()); err != nil {
 			return nil, err
 		}
 	}

@@ -59,14 +59,28 @@ func TestEarlyRowsAreThoseOfTheTable(t *testing.T) {
 	}
 }
 
+// The second build and the first step of the study wait for each other.
 func TestQuickModeHasVerdictsBeforeItBuildsTheSuites(t *testing.T) {
 	m := &fakeMachine{processes: newFakeCluster().measure}
 	var beforeBuild []string
+	studying, built := make(chan struct{}), make(chan struct{})
 	m.compile = func() int {
-		beforeBuild = rowsIn(m.errs.String())
+		if beforeBuild == nil {
+			beforeBuild = rowsIn(m.errs.String())
+			return 0
+		}
+		<-studying
+		close(built)
 		return 0
 	}
 	m.values = func(name string) string {
+		select {
+		case <-built:
+		default:
+			require.Contains(t, name, "time=virtual", "only virtual time is measured during a build")
+			close(studying)
+			<-built
+		}
 		if strings.HasPrefix(name, "Join/") {
 			require.Len(t, rowsIn(m.errs.String()), 19, "no row waits for a case without a baseline")
 		}

@@ -77,10 +77,11 @@ func (v *validation) measureAll(ctx context.Context, file io.Writer) (err error)
 }
 
 // runSteps runs the test binaries. It prints the rows of a case after its last step, because even a profiled run can fail.
-func (v *validation) runSteps(ctx context.Context, text *resultsText) error {
-	steps, linesOf := v.schedule(), map[benchmark]string{}
+func (v *validation) runSteps(ctx context.Context, text *resultsText, steps []step) error {
+	linesOf := map[benchmark]string{}
 	before := machineload.ReadQuota() // the test binaries are in the same control group
 	for i, s := range steps {
+		s.name = strings.Replace(v.names[s.benchmark], "*", s.size, 1)
 		v.progress.begin(s.phase, s.name)
 		lines, err := v.runStep(ctx, s)
 		if err == nil {

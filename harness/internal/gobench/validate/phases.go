@@ -16,7 +16,7 @@ const (
 	judging        = "judging"
 )
 
-// A phase is a part of a validation. Phases never overlap, because a build would disturb a measurement.
+// A phase is a part of a validation. Phases never overlap, because a build would disturb a measurement in real time.
 type phase struct {
 	tasks []task
 	run   func(context.Context, *resultsText) error
@@ -29,21 +29,24 @@ func (v *validation) buildsLate() bool { return v.options.mode == harness.ModeQu
 // beginsOnProcesses reports whether the processes come before the suites. With the further rows of a mode they take much longer.
 func (v *validation) beginsOnProcesses() bool { return len(modeCriteria[v.options.mode]) == 0 }
 
-// suitesBuild is a guess for a build cache that has the packages of phantom.
-var suitesBuild = task{phase: buildingSuites, work: 20 * time.Second, isRough: true}
+// Guesses for a build cache that has the packages of phantom.
+var (
+	suitesBuild = task{phase: buildingSuites, work: 20 * time.Second, isRough: true}
+	partOfBuild = task{phase: buildingSuites, work: 4 * time.Second, isRough: true} // before or after the study
+)
 
 // phases returns the phases that write results, in the order that brings verdicts earliest.
 func (v *validation) phases() []phase {
 	var suites, processes []phase
 	if v.options.runsSuites() {
+		steps := v.schedule()
 		if v.buildsLate() {
-			suites = []phase{{[]task{suitesBuild}, func(ctx context.Context, _ *resultsText) error { return v.buildSuites(ctx) }}}
+			study := slices.DeleteFunc(slices.Clone(steps), func(s step) bool { return s.benchmark != scaling })
+			steps = slices.DeleteFunc(steps, func(s step) bool { return s.benchmark == scaling })
+			tasks := slices.Concat([]task{partOfBuild}, tasksOf(study), []task{partOfBuild})
+			suites = []phase{{tasks, func(ctx context.Context, text *resultsText) error { return v.buildDuringStudy(ctx, text, study) }}}
 		}
-		var tasks []task
-		for _, s := range v.schedule() {
-			tasks = append(tasks, s.task)
-		}
-		suites = append(suites, phase{tasks, v.runSteps})
+		suites = append(suites, phase{tasksOf(steps), func(ctx context.Context, text *resultsText) error { return v.runSteps(ctx, text, steps) }})
 	}
 	if v.processes != nil {
 		processes = []phase{{v.processTasks(), v.measureOnProcesses}}
@@ -52,6 +55,13 @@ func (v *validation) phases() []phase {
 		return slices.Concat(suites, processes)
 	}
 	return slices.Concat(processes, suites)
+}
+
+func tasksOf(steps []step) (tasks []task) {
+	for _, s := range steps {
+		tasks = append(tasks, s.task)
+	}
+	return tasks
 }
 
 // tasks returns those of the whole validation.

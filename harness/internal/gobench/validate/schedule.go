@@ -3,7 +3,6 @@ package validate
 import (
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness"
@@ -14,7 +13,8 @@ type step struct {
 	task // its phase is the title of the suite
 
 	benchmark benchmark
-	name      string // of the case, with the options
+	name      string // of the case, with the options; known after the build
+	size      string // the number of nodes, in a step of the study
 	args, env []string
 	// profiled is set for a run that only explains a case. Profiles cost time, so its sample is not a result.
 	profiled bool
@@ -42,7 +42,7 @@ func (v *validation) schedule() (steps []step) {
 	var repeated, again, once, last []step
 	for _, s := range v.options.suites() {
 		for _, b := range s.cases {
-			base := step{task: task{phase: s.title, work: startWork}, benchmark: b, name: v.names[b]}
+			base := step{task: task{phase: s.title, work: startWork}, benchmark: b}
 			switch b.role {
 			case brief:
 				last = append(last, base.lasting(plan.brief))
@@ -89,7 +89,7 @@ func (s step) lasting(d time.Duration) step {
 // unless their number is given.
 func (o *options) countedStep(s step) step {
 	given := o.queries
-	if strings.HasPrefix(s.name, "Transactions") {
+	if s.benchmark == transactions {
 		given = o.transactions
 	}
 	switch plan := o.plan(); {
@@ -109,8 +109,8 @@ func (o *options) countedStep(s step) step {
 func (o *options) studySteps(base step) (steps []step) {
 	for _, nodes := range o.plan().sizes {
 		s := base
-		s.name = strings.Replace(s.name, "*", strconv.Itoa(nodes), 1)
-		s.args, s.env = []string{"-test.benchtime=1x"}, []string{"PHANTOM_NODES=" + strconv.Itoa(nodes)}
+		s.size = strconv.Itoa(nodes)
+		s.args, s.env = []string{"-test.benchtime=1x"}, []string{"PHANTOM_NODES=" + s.size}
 		s.work += time.Duration(nodes*nodes) * nodePairWork
 		if o.mode != harness.ModeQuick {
 			s.work += studyWork

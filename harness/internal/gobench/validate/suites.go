@@ -121,6 +121,14 @@ var criteria = []criterion{
 	{"scaling", "variance of load", "scaling-variance", scaling},
 }
 
+// cases returns those of all suites.
+func (o *options) cases() (all []benchmark) {
+	for _, s := range o.suites() {
+		all = append(all, s.cases...)
+	}
+	return all
+}
+
 // hasBaseline reports whether a criterion is measured by b.
 func hasBaseline(b benchmark) bool {
 	for _, c := range criteria {
