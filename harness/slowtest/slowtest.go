@@ -14,10 +14,11 @@ func Mark(t *testing.T) {
 	}
 }
 
-// Rounds returns how many rounds a test runs: full if -run was given, and short otherwise. The short rounds must be among
-// the full ones, so that -run repeats a failure.
+var keepsShort = flag.Bool("slowtest.short", false, "run the short form of the tests that -run selects, to repeat a failure of a plain go test")
+
+// Rounds returns how many rounds a test runs: full if -run was given, and short otherwise or with -slowtest.short.
 func Rounds(short, full int) int {
-	if isSelected() {
+	if isSelected() && !*keepsShort {
 		return full
 	}
 	return short

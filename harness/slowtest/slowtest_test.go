@@ -37,6 +37,9 @@ func TestRunSelectsMarkedTests(t *testing.T) {
 		require.Contains(t, string(out), want)
 		require.Equal(t, run != "", strings.Contains(string(out), "9 rounds"), "%s", out)
 	}
+	out, err := exec.CommandContext(t.Context(), self, "-test.v", "-test.run=^TestRounds$", "-slowtest.short").CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	require.Contains(t, string(out), "1 rounds")
 }
 
 // A test that is marked in a way that the script does not see would run nowhere.
