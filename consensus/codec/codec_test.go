@@ -13,7 +13,7 @@ import (
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
-func written() []byte {
+func codecWritten() []byte {
 	b := codec.AppendText(nil, "text")
 	b = codec.AppendBytes(b, []byte{1, 2})
 	b = codec.AppendBool(codec.AppendBool(b, true), false)
@@ -24,8 +24,8 @@ func written() []byte {
 	return append(binary.AppendUvarint(b, 2), 'a', 'b')
 }
 
-// read decodes b and checks the values unless b is malformed.
-func read(t *testing.T, b []byte, limit int) error {
+// codecRead decodes b and checks the values unless b is malformed.
+func codecRead(t *testing.T, b []byte, limit int) error {
 	r := codec.Read(b)
 	text, bytes, yes, no := r.Text(limit), r.Bytes(limit), r.Bool(), r.Bool()
 	one, most, least, eight := r.Byte(), r.Uvarint(), r.Varint(), r.Uint64()
@@ -40,18 +40,18 @@ func read(t *testing.T, b []byte, limit int) error {
 	return nil
 }
 
-func TestRoundTrip(t *testing.T) {
-	require.NoError(t, read(t, written(), 4))
+func TestCodecRoundTrip(t *testing.T) {
+	require.NoError(t, codecRead(t, codecWritten(), 4))
 }
 
 // Truncated input, trailing bytes and values beyond a limit are malformed. None of them panics.
-func TestMalformed(t *testing.T) {
-	b := written()
+func TestCodecMalformed(t *testing.T) {
+	b := codecWritten()
 	for n := range b {
-		require.ErrorIs(t, read(t, b[:n:n], 4), codec.ErrMalformed, "%d bytes", n)
+		require.ErrorIs(t, codecRead(t, b[:n:n], 4), codec.ErrMalformed, "%d bytes", n)
 	}
-	require.ErrorIs(t, read(t, append(b, 0), 4), codec.ErrMalformed)
-	require.ErrorIs(t, read(t, b, 3), codec.ErrMalformed)
+	require.ErrorIs(t, codecRead(t, append(b, 0), 4), codec.ErrMalformed)
+	require.ErrorIs(t, codecRead(t, b, 3), codec.ErrMalformed)
 	r := codec.Read([]byte{2})
 	require.False(t, r.Bool())
 	require.ErrorIs(t, r.End(), codec.ErrMalformed)
@@ -60,7 +60,7 @@ func TestMalformed(t *testing.T) {
 	require.ErrorIs(t, r.End(), codec.ErrMalformed)
 }
 
-func TestUvarintLen(t *testing.T) {
+func TestCodecUvarintLen(t *testing.T) {
 	for bit := range 64 {
 		for _, v := range []uint64{1<<bit - 1, 1 << bit, math.MaxUint64 >> bit} {
 			require.Len(t, binary.AppendUvarint(nil, v), codec.UvarintLen(v), v)

@@ -12,7 +12,7 @@ import (
 )
 
 // A lock covers all paths of a directory, and releasing it frees all of them.
-func TestLock(t *testing.T) {
+func TestFolderLock(t *testing.T) {
 	root := t.TempDir()
 	dir := filepath.Join(root, "data")
 	require.NoError(t, os.Mkdir(dir, 0o755))
@@ -42,7 +42,7 @@ func TestLock(t *testing.T) {
 	require.ErrorIs(t, err, os.ErrNotExist)
 }
 
-func TestLockInMemory(t *testing.T) {
+func TestFolderLockInMemory(t *testing.T) {
 	fs := vfs.NewMem()
 	require.NoError(t, fs.MkdirAll("data", 0o755))
 	lock, err := folder.Lock(fs, "data", "lock")

@@ -17,8 +17,8 @@ func TestMain(m *testing.M) { harness.Main(m) }
 
 const magic = "ANYMAGIC"
 
-// written returns a stream of a number, a length and a text.
-func written(t *testing.T, text string) []byte {
+// streamWritten returns a stream of a number, a length and a text.
+func streamWritten(t *testing.T, text string) []byte {
 	t.Helper()
 	var b bytes.Buffer
 	w := stream.NewWriter(&b, magic)
@@ -31,7 +31,7 @@ func written(t *testing.T, text string) []byte {
 	return b.Bytes()
 }
 
-func read(b []byte, limit int) (number uint64, text string, err error) {
+func streamRead(b []byte, limit int) (number uint64, text string, err error) {
 	r, err := stream.NewReader(bytes.NewReader(b), magic)
 	if err != nil {
 		return 0, "", err
@@ -47,10 +47,10 @@ func read(b []byte, limit int) (number uint64, text string, err error) {
 	return number, string(data), errors.Join(err, r.End())
 }
 
-func TestRoundTrip(t *testing.T) {
+func TestStreamRoundTrip(t *testing.T) {
 	for _, size := range []int{0, 1, stream.ChunkBytes - 11, stream.ChunkBytes, 3 * stream.ChunkBytes} {
 		text := strings.Repeat("x", size)
-		number, got, err := read(written(t, text), size)
+		number, got, err := streamRead(streamWritten(t, text), size)
 		require.NoError(t, err)
 		require.EqualValues(t, 7, number)
 		require.True(t, text == got, "%d bytes", size)
@@ -58,25 +58,25 @@ func TestRoundTrip(t *testing.T) {
 }
 
 // Changed and missing bytes are detected, and lengths are limited.
-func TestDamagedStream(t *testing.T) {
-	whole := written(t, strings.Repeat("ab", stream.ChunkBytes))
+func TestStreamDamaged(t *testing.T) {
+	whole := streamWritten(t, strings.Repeat("ab", stream.ChunkBytes))
 	for _, at := range []int{0, stream.MagicBytes, stream.MagicBytes + 4, stream.MagicBytes + stream.HeaderBytes, len(whole) / 2, len(whole) - 1} {
 		bad := bytes.Clone(whole)
 		bad[at] ^= 1
-		_, _, err := read(bad, len(whole))
+		_, _, err := streamRead(bad, len(whole))
 		require.ErrorIs(t, err, stream.ErrDamaged, "byte %d", at)
-		_, _, err = read(whole[:at], len(whole))
+		_, _, err = streamRead(whole[:at], len(whole))
 		require.ErrorIs(t, err, stream.ErrDamaged, "%d bytes", at)
 	}
-	_, _, err := read(whole, 5)
+	_, _, err := streamRead(whole, 5)
 	require.ErrorContains(t, err, "expected at most 5")
 	_, err = stream.NewReader(bytes.NewReader(whole), "ANOTHER!")
 	require.ErrorContains(t, err, `expected "ANOTHER!"`)
 }
 
 // A reader leaves the data after the stream unread.
-func TestReaderStopsAfterLastChunk(t *testing.T) {
-	all := bytes.NewReader(append(written(t, "text"), "rest"...))
+func TestStreamReaderStopsAfterLastChunk(t *testing.T) {
+	all := bytes.NewReader(append(streamWritten(t, "text"), "rest"...))
 	r, err := stream.NewReader(all, magic)
 	require.NoError(t, err)
 	_, err = r.Append(nil, 8+1+4, false)
@@ -87,7 +87,7 @@ func TestReaderStopsAfterLastChunk(t *testing.T) {
 	require.Equal(t, "rest", string(rest))
 }
 
-func TestWriterErrorIsSticky(t *testing.T) {
+func TestStreamWriterErrorIsSticky(t *testing.T) {
 	first := errors.New("first")
 	w := stream.NewWriter(io.Discard, magic)
 	w.Fail(nil)

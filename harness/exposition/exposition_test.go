@@ -16,7 +16,7 @@ import (
 func TestMain(m *testing.M) { harness.Main(m) }
 
 // Whatever a label or a help text holds, the parser of Prometheus reads it back.
-func TestTextIsReadBack(t *testing.T) {
+func TestExpositionTextIsReadBack(t *testing.T) {
 	var text strings.Builder
 	w := exposition.NewWriter(&text)
 	odd := "a\"b\\c\nd{e=\"f\"}\xff,"
@@ -46,7 +46,7 @@ func TestTextIsReadBack(t *testing.T) {
 	require.InDelta(t, 0.5, h.GetBucket()[0].GetUpperBound(), 0)
 }
 
-func TestNames(t *testing.T) {
+func TestExpositionNames(t *testing.T) {
 	for _, c := range []struct {
 		name, unit string
 		total      bool

@@ -32,7 +32,7 @@ func lose(t *testing.T, fs *pagecache.FS) *pagecache.FS {
 
 // What a failed sync should have written stays readable, and reaches the disk only when it
 // is written again.
-func TestFailedSync(t *testing.T) {
+func TestPageCacheFailedSync(t *testing.T) {
 	fs := pagecache.New()
 	require.NoError(t, fs.MkdirAll("dir", 0o755))
 	f, err := fs.Create("dir/a", vfs.WriteCategoryUnspecified)
@@ -64,7 +64,7 @@ func TestFailedSync(t *testing.T) {
 }
 
 // The disk follows the names of files.
-func TestNames(t *testing.T) {
+func TestPageCacheNames(t *testing.T) {
 	fs := pagecache.New()
 	require.NoError(t, fs.MkdirAll("dir", 0o755))
 	f, err := fs.Create("dir/a", vfs.WriteCategoryUnspecified)

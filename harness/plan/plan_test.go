@@ -1,4 +1,4 @@
-package plan
+package plan_test
 
 import (
 	"math"
@@ -10,19 +10,20 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
+	"github.com/phantomdb/phantomdb/harness/plan"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
 const head = "phantom-mode: stress\nphantom-fs: ext4\ngoos: linux\ngoarch: amd64\ncpu: c\npkg: a.b/c\n"
 
-func capacities(t *testing.T, p99 time.Duration, lines string) []Capacity {
+func capacities(t *testing.T, p99 time.Duration, lines string) []plan.Capacity {
 	t.Helper()
 	set := results.Read("x", strings.NewReader(head+lines+"PASS\n"))
 	require.Empty(t, set.Problems)
-	return Capacities(set, p99)
+	return plan.Capacities(set, p99)
 }
 
-func TestCapacities(t *testing.T) {
+func TestPlanCapacities(t *testing.T) {
 	found := capacities(t, 0, "BenchmarkCapacity-2 1 10000 capacity-ops/s 10500 capacity-limit-ops/s 9900 ops/s 150000 cpu-ns/op\nBenchmarkPut/clients=8-2 1 5000 ops/s 100 p99-ns\n")
 	require.Len(t, found, 1, "without a service level nothing is known of other benchmarks")
 	c := found[0]
@@ -53,8 +54,8 @@ func TestPlansAreMadeWithTheLowerEnd(t *testing.T) {
 	require.InDelta(t, 100, found[0].LowerBound(), 0)
 }
 
-func TestNodes(t *testing.T) {
-	c := Capacity{Rate: results.Summary{N: 1, Median: 10000, Low: math.Inf(-1), High: math.Inf(1)}}
+func TestPlanNodes(t *testing.T) {
+	c := plan.Capacity{Rate: results.Summary{N: 1, Median: 10000, Low: math.Inf(-1), High: math.Inf(1)}}
 	for _, x := range []struct {
 		load     float64
 		machines int
@@ -69,28 +70,28 @@ func TestNodes(t *testing.T) {
 	}
 }
 
-func TestReadLoads(t *testing.T) {
-	loads, err := ReadLoads(strings.NewReader("# ours\n2026-05-05, 20\n\n2026-05-04 10\n2026-05-04T12:00:00Z\t15\n"))
+func TestPlanReadLoads(t *testing.T) {
+	loads, err := plan.ReadLoads(strings.NewReader("# ours\n2026-05-05, 20\n\n2026-05-04 10\n2026-05-04T12:00:00Z\t15\n"))
 	require.NoError(t, err)
 	require.Len(t, loads, 3)
 	require.InDelta(t, 15, loads[1].Rate, 0, "in the order of time")
 	for _, text := range []string{"x", "2026-05-04", "2026-05-04 x", "2026-05-04 -1", "2026-05-04 NaN", "2026-05-04 Inf", "yesterday 10", "2026-05-04 1 2"} {
-		_, err := ReadLoads(strings.NewReader("2026-05-01 1\n" + text + "\n"))
+		_, err := plan.ReadLoads(strings.NewReader("2026-05-01 1\n" + text + "\n"))
 		require.ErrorContains(t, err, "line 2: ", text)
 	}
 }
 
 var began = time.Date(2026, 5, 4, 0, 0, 0, 0, time.UTC)
 
-func history(n int, of func(day int) float64) (loads []Load) {
+func planHistory(n int, of func(day int) float64) (loads []plan.Load) {
 	for i := range n {
-		loads = append(loads, Load{began.AddDate(0, 0, i), of(i)})
+		loads = append(loads, plan.Load{At: began.AddDate(0, 0, i), Rate: of(i)})
 	}
 	return loads
 }
 
-func TestForecast(t *testing.T) {
-	f, err := NewForecast(history(20, func(day int) float64 { return 100 + 10*float64(day) }))
+func TestPlanForecast(t *testing.T) {
+	f, err := plan.NewForecast(planHistory(20, func(day int) float64 { return 100 + 10*float64(day) }))
 	require.NoError(t, err)
 	require.InDelta(t, 10, f.PerDay, 1e-9)
 	require.InDelta(t, 0, f.Error, 1e-9)
@@ -108,27 +109,27 @@ func TestForecast(t *testing.T) {
 	require.EqualError(t, err, "a forecast for 2026-06-01: the history supports one up to 2026-06-01")
 }
 
-func TestForecastRefuses(t *testing.T) {
-	_, err := NewForecast(history(MinLoads-1, func(day int) float64 { return float64(day) }))
+func TestPlanForecastRefuses(t *testing.T) {
+	_, err := plan.NewForecast(planHistory(plan.MinLoads-1, func(day int) float64 { return float64(day) }))
 	require.EqualError(t, err, "7 loads: expected at least 8 for a forecast")
-	same := history(10, func(int) float64 { return 1 })
+	same := planHistory(10, func(int) float64 { return 1 })
 	for i := range same {
 		same[i].At = began
 	}
-	_, err = NewForecast(same)
+	_, err = plan.NewForecast(same)
 	require.EqualError(t, err, "all loads are of one time: expected a history")
-	f, err := NewForecast(history(MinLoads, func(day int) float64 { return float64(day) }))
+	f, err := plan.NewForecast(planHistory(plan.MinLoads, func(day int) float64 { return float64(day) }))
 	require.NoError(t, err)
 	require.True(t, math.IsNaN(f.Error), "too few to try it on")
 }
 
 // The prediction interval covers a future load as often as its level says.
-func TestIntervalsHold(t *testing.T) {
+func TestPlanIntervalsHold(t *testing.T) {
 	const tries = 4000
 	r, held := rand.New(rand.NewPCG(1, 2)), 0
 	for range tries {
-		loads := history(15, func(day int) float64 { return 1000 + 5*float64(day) + 50*r.NormFloat64() })
-		f, err := NewForecast(loads[:10])
+		loads := planHistory(15, func(day int) float64 { return 1000 + 5*float64(day) + 50*r.NormFloat64() })
+		f, err := plan.NewForecast(loads[:10])
 		require.NoError(t, err)
 		_, low, high, err := f.At(loads[12].At)
 		require.NoError(t, err)
@@ -136,16 +137,16 @@ func TestIntervalsHold(t *testing.T) {
 			held++
 		}
 	}
-	require.InDelta(t, Confidence, float64(held)/tries, 0.015)
+	require.InDelta(t, plan.Confidence, float64(held)/tries, 0.015)
 }
 
 // A load that varies shows its mean rate if it holds. A miss does not say which of its rates was too high.
-func TestCapacityOfVaryingLoads(t *testing.T) {
+func TestPlanCapacityOfVaryingLoads(t *testing.T) {
 	for _, rate := range []string{"rate=20+40", "rate=20..40", "rate=sine=20..40x2", "phase=day/rate=spike=20..120", "rate=replay"} {
 		set := results.Read("out.txt", strings.NewReader("pkg: "+benchtext.LoadPackage+"\nBenchmarkLoad/script=a/clients=2/"+rate+" 300 30 ops/s 2e6 p90-ns 9e6 max-ns 0 errors/op\nPASS\n"))
-		list := Capacities(set, 10*time.Millisecond)
+		list := plan.Capacities(set, 10*time.Millisecond)
 		require.Len(t, list, 1, rate)
 		require.Equal(t, []float64{30, 0}, []float64{list[0].Rate.Median, list[0].Broke})
-		require.Empty(t, Capacities(set, time.Millisecond))
+		require.Empty(t, plan.Capacities(set, time.Millisecond))
 	}
 }

@@ -1,4 +1,4 @@
-package verify
+package verify_test
 
 import (
 	"errors"
@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/verify"
 )
 
 func TestMain(m *testing.M) { harness.Main(m) }
@@ -24,10 +25,10 @@ func TestMain(m *testing.M) { harness.Main(m) }
 func tick() { time.Sleep(time.Millisecond) }
 
 // story runs a scripted history in virtual time and returns what Check says.
-func story(t *testing.T, tell func(h *History)) (err error) {
+func story(t *testing.T, tell func(h *verify.History)) (err error) {
 	t.Helper()
 	synctest.Test(t, func(*testing.T) {
-		h := NewHistory(0)
+		h := verify.NewHistory(0)
 		tell(h)
 		err = h.Check(0)
 	})
@@ -35,15 +36,15 @@ func story(t *testing.T, tell func(h *History)) (err error) {
 }
 
 // violation returns the Violation in err.
-func violation(t *testing.T, err error) *Violation {
+func violation(t *testing.T, err error) *verify.Violation {
 	t.Helper()
-	var v *Violation
+	var v *verify.Violation
 	require.ErrorAs(t, err, &v)
 	return v
 }
 
-func TestSequentialHistoryPasses(t *testing.T) {
-	require.NoError(t, story(t, func(h *History) {
+func TestVerifySequentialHistoryPasses(t *testing.T) {
+	require.NoError(t, story(t, func(h *verify.History) {
 		for _, step := range []func(){
 			func() { h.Get(1, "x").Value("", false) },
 			func() { h.Put(1, "x", "a").Existed(false) },
@@ -64,8 +65,8 @@ func TestSequentialHistoryPasses(t *testing.T) {
 	}))
 }
 
-func TestStaleReadIsCaught(t *testing.T) {
-	v := violation(t, story(t, func(h *History) {
+func TestVerifyStaleReadIsCaught(t *testing.T) {
+	v := violation(t, story(t, func(h *verify.History) {
 		h.Put(1, "x", "a").OK()
 		tick()
 		h.Put(1, "x", "b").OK()
@@ -79,9 +80,9 @@ func TestStaleReadIsCaught(t *testing.T) {
 }
 
 // Reading the old value is right while the write is still on its way.
-func TestOverlappingReadMayBeOld(t *testing.T) {
-	tell := func(second string) func(h *History) {
-		return func(h *History) {
+func TestVerifyOverlappingReadMayBeOld(t *testing.T) {
+	tell := func(second string) func(h *verify.History) {
+		return func(h *verify.History) {
 			h.Put(1, "x", "a").OK()
 			tick()
 			w := h.Put(1, "x", "b")
@@ -97,8 +98,8 @@ func TestOverlappingReadMayBeOld(t *testing.T) {
 	violation(t, story(t, tell("a"))) // once seen, a write stays
 }
 
-func TestLostWriteIsCaught(t *testing.T) {
-	v := violation(t, story(t, func(h *History) {
+func TestVerifyLostWriteIsCaught(t *testing.T) {
+	v := violation(t, story(t, func(h *verify.History) {
 		h.Put(1, "y", "fine").OK()
 		h.Put(1, "x", "a").OK()
 		tick()
@@ -107,8 +108,8 @@ func TestLostWriteIsCaught(t *testing.T) {
 	require.Equal(t, "x", v.Key)
 }
 
-func TestDoubleAppliedAddIsCaught(t *testing.T) {
-	v := violation(t, story(t, func(h *History) {
+func TestVerifyDoubleAppliedAddIsCaught(t *testing.T) {
+	v := violation(t, story(t, func(h *verify.History) {
 		h.Add(1, "n", 1).Sum(1, true)
 		tick()
 		h.Add(1, "n", 1).Unknown()
@@ -118,26 +119,26 @@ func TestDoubleAppliedAddIsCaught(t *testing.T) {
 	require.Len(t, v.Calls, 3)
 }
 
-func TestWrongSumIsCaught(t *testing.T) {
-	violation(t, story(t, func(h *History) {
+func TestVerifyWrongSumIsCaught(t *testing.T) {
+	violation(t, story(t, func(h *verify.History) {
 		h.Add(1, "n", 1).Sum(1, true)
 		tick()
 		h.Add(1, "n", 1).Sum(3, true)
 	}))
-	violation(t, story(t, func(h *History) {
+	violation(t, story(t, func(h *verify.History) {
 		h.Put(1, "n", "word").OK()
 		tick()
 		h.Add(1, "n", 1).Sum(1, true)
 	}))
-	violation(t, story(t, func(h *History) {
+	violation(t, story(t, func(h *verify.History) {
 		h.Add(1, "n", 1).Sum(0, false)
 	}))
 }
 
-func TestWrongExistenceIsCaught(t *testing.T) {
-	violation(t, story(t, func(h *History) { h.Put(1, "x", "a").Existed(true) }))
-	violation(t, story(t, func(h *History) { h.Delete(1, "x").Existed(true) }))
-	violation(t, story(t, func(h *History) {
+func TestVerifyWrongExistenceIsCaught(t *testing.T) {
+	violation(t, story(t, func(h *verify.History) { h.Put(1, "x", "a").Existed(true) }))
+	violation(t, story(t, func(h *verify.History) { h.Delete(1, "x").Existed(true) }))
+	violation(t, story(t, func(h *verify.History) {
 		h.Put(1, "x", "a").OK()
 		tick()
 		h.Delete(1, "x").Existed(false)
@@ -146,9 +147,9 @@ func TestWrongExistenceIsCaught(t *testing.T) {
 
 // An operation of unknown outcome may have happened at any time after its call,
 // long after later ones too, or never; but not before its call, and not twice.
-func TestUnknownOutcomes(t *testing.T) {
-	after := func(read string, found bool, end func(*Call)) error {
-		return story(t, func(h *History) {
+func TestVerifyUnknownOutcomes(t *testing.T) {
+	after := func(read string, found bool, end func(*verify.Call)) error {
+		return story(t, func(h *verify.History) {
 			h.Put(1, "x", "a").OK()
 			tick()
 			end(h.Put(2, "x", "b"))
@@ -158,7 +159,7 @@ func TestUnknownOutcomes(t *testing.T) {
 			h.Get(3, "x").Value(read, found)
 		})
 	}
-	for name, end := range map[string]func(*Call){"said": (*Call).Unknown, "open": func(*Call) {}} {
+	for name, end := range map[string]func(*verify.Call){"said": (*verify.Call).Unknown, "open": func(*verify.Call) {}} {
 		t.Run(name, func(t *testing.T) {
 			require.NoError(t, after("c", true, end), "never, or before c")
 			require.NoError(t, after("b", true, end), "late")
@@ -168,7 +169,7 @@ func TestUnknownOutcomes(t *testing.T) {
 	}
 	// What failed must not be seen, at no time, and covers nothing.
 	failed := func(read string, found bool) error {
-		return story(t, func(h *History) {
+		return story(t, func(h *verify.History) {
 			h.Put(1, "x", "a").OK()
 			tick()
 			h.Put(2, "x", "b").Failed()
@@ -180,12 +181,12 @@ func TestUnknownOutcomes(t *testing.T) {
 	violation(t, failed("b", true))
 
 	// Late, once, and not before its call.
-	violation(t, story(t, func(h *History) {
+	violation(t, story(t, func(h *verify.History) {
 		h.Get(1, "x").Value("b", true)
 		tick()
 		h.Put(2, "x", "b").Unknown()
 	}))
-	violation(t, story(t, func(h *History) {
+	violation(t, story(t, func(h *verify.History) {
 		h.Put(2, "x", "b").Unknown()
 		tick()
 		h.Get(1, "x").Value("b", true)
@@ -194,7 +195,7 @@ func TestUnknownOutcomes(t *testing.T) {
 		tick()
 		h.Get(1, "x").Value("b", true)
 	}))
-	require.NoError(t, story(t, func(h *History) {
+	require.NoError(t, story(t, func(h *verify.History) {
 		h.Get(1, "x").Unknown()
 		h.Delete(1, "x").Unknown()
 		h.Add(1, "x", 1).Unknown()
@@ -202,8 +203,8 @@ func TestUnknownOutcomes(t *testing.T) {
 }
 
 // A late answer to a call given up replaces "unknown".
-func TestLateAnswerCounts(t *testing.T) {
-	violation(t, story(t, func(h *History) {
+func TestVerifyLateAnswerCounts(t *testing.T) {
+	violation(t, story(t, func(h *verify.History) {
 		c := h.Put(1, "x", "a")
 		c.Unknown()
 		tick()
@@ -215,9 +216,9 @@ func TestLateAnswerCounts(t *testing.T) {
 
 // A real register under real concurrency passes, with some answers thrown away;
 // the same register with a cache in front of it does not.
-func TestConcurrentClients(t *testing.T) {
+func TestVerifyConcurrentClients(t *testing.T) {
 	run := func(seed uint64, stale bool) error {
-		h := NewHistory(0)
+		h := verify.NewHistory(0)
 		var reg struct {
 			sync.Mutex
 			values map[string]int64
@@ -267,30 +268,30 @@ func TestConcurrentClients(t *testing.T) {
 	}
 }
 
-func TestFullHistoryProvesNothing(t *testing.T) {
-	h := NewHistory(2)
+func TestVerifyFullHistoryProvesNothing(t *testing.T) {
+	h := verify.NewHistory(2)
 	for range 3 {
 		h.Put(1, "x", "a").OK()
 	}
-	require.ErrorIs(t, h.Check(0), ErrFull)
+	require.ErrorIs(t, h.Check(0), verify.ErrFull)
 	require.ErrorContains(t, h.Check(0), "2 operations kept, 1 lost")
 }
 
 // Twenty-two adds of unknown outcome and a sum that none of their subsets
 // gives: the search cannot end in time, and that is not a pass.
-func TestUndecidedIsNoPass(t *testing.T) {
-	h := NewHistory(0)
+func TestVerifyUndecidedIsNoPass(t *testing.T) {
+	h := verify.NewHistory(0)
 	for i := range 22 {
 		h.Add(1, "n", 1<<i)
 	}
 	h.Get(2, "n").Value("-1", true)
 	err := h.Check(50 * time.Millisecond)
-	require.ErrorIs(t, err, ErrUndecided)
+	require.ErrorIs(t, err, verify.ErrUndecided)
 	require.ErrorContains(t, err, `key "n": 23 operations, 22 of unknown outcome`)
 }
 
-func TestMisusePanics(t *testing.T) {
-	c := NewHistory(0).Put(1, "x", "a")
+func TestVerifyMisusePanics(t *testing.T) {
+	c := verify.NewHistory(0).Put(1, "x", "a")
 	require.Panics(t, func() { c.Value("a", true) }, "a put has no value to answer")
 	c.OK()
 	require.Panics(t, func() { c.OK() }, "a call ends once")
@@ -309,8 +310,8 @@ func (r *recorder) Fatalf(format string, v ...any) {
 	runtime.Goexit()
 }
 
-func TestRequireReportsSeedAndDraws(t *testing.T) {
-	h := NewHistory(0)
+func TestVerifyRequireReportsSeedAndDraws(t *testing.T) {
+	h := verify.NewHistory(0)
 	h.Put(1, "x", "a").OK()
 	tick()
 	h.Put(3, "x", "never answered")
@@ -320,7 +321,7 @@ func TestRequireReportsSeedAndDraws(t *testing.T) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		Require(r, h, 42)
+		verify.Require(r, h, 42)
 	}()
 	<-done
 	picture := filepath.Join(r.dir, "violation.html")
@@ -331,13 +332,13 @@ func TestRequireReportsSeedAndDraws(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, string(html), "never answered")
 
-	fine := NewHistory(0)
+	fine := verify.NewHistory(0)
 	fine.Put(1, "x", "a").OK()
-	Require(t, fine, 1)
+	verify.Require(t, fine, 1)
 }
 
-func TestPictureThatCannotBeWritten(t *testing.T) {
-	err := violation(t, story(t, func(h *History) { h.Get(1, "x").Value("a", true) })).Draw(filepath.Join(t.TempDir(), "no", "where"))
+func TestVerifyPictureThatCannotBeWritten(t *testing.T) {
+	err := violation(t, story(t, func(h *verify.History) { h.Get(1, "x").Value("a", true) })).Draw(filepath.Join(t.TempDir(), "no", "where"))
 	require.ErrorContains(t, err, `verify: picture of key "x"`)
 	require.True(t, errors.Is(err, os.ErrNotExist), err)
 }

@@ -15,9 +15,9 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// TestAgainstPostgreSQL runs the statements of the corpus with and without the optimizer, and compares the results with
+// TestNaiveAgainstPostgreSQL runs the statements of the corpus with and without the optimizer, and compares the results with
 // PostgreSQL's.
-func TestAgainstPostgreSQL(t *testing.T) {
+func TestNaiveAgainstPostgreSQL(t *testing.T) {
 	for _, f := range answers.Scripts(t, "../testdata") {
 		if slices.Contains([]string{"changes", "definitions", "sessions"}, f.Name) {
 			continue // which need more than tables in memory
@@ -46,7 +46,7 @@ func TestAgainstPostgreSQL(t *testing.T) {
 }
 
 // Two large tables are joined in moments, where all pairs of their rows would take minutes.
-func TestJoinsOfManyRows(t *testing.T) {
+func TestNaiveJoinsOfManyRows(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
 	tables := memory.New(memory.Answer(memory.Naive), 1)
@@ -63,7 +63,7 @@ func TestJoinsOfManyRows(t *testing.T) {
 }
 
 // The frames of a large partition would take minutes. A statement that computes them can be canceled.
-func TestWindowOfManyRowsIsCanceled(t *testing.T) {
+func TestNaiveWindowOfManyRowsIsCanceled(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	_, err := memory.New(memory.Answer(memory.Naive), 1).Run(ctx, "select sum(a) over (order by b) from generate_series(1, 300) a, generate_series(1, 300) b")

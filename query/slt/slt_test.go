@@ -21,7 +21,7 @@ var update = flag.Bool("update", false, "write the answers of PostgreSQL into th
 func TestMain(m *testing.M) { harness.Main(m) }
 
 // The files of the corpus pass on tables in memory, and with -update on PostgreSQL.
-func TestFiles(t *testing.T) {
+func TestSLTFiles(t *testing.T) {
 	paths, err := filepath.Glob("../testdata/*.slt")
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)
@@ -65,7 +65,7 @@ func fake(sql string) slt.Answer {
 	return a
 }
 
-func TestRunner(t *testing.T) {
+func TestSLTRunner(t *testing.T) {
 	for name, c := range map[string]struct{ file, wrong string }{
 		"ok":                   {"# All is well.\n\nstatement ok\nreturn\n", ""},
 		"ok fails":             {"statement ok\nfail 42601\n", `is error 42601`},
@@ -115,7 +115,7 @@ func TestRunner(t *testing.T) {
 }
 
 // Updating a file replaces wrong results by the actual ones.
-func TestRewrite(t *testing.T) {
+func TestSLTRewrite(t *testing.T) {
 	records, err := slt.Parse("# Two.\nquery I rowsort\nreturn 2|1\n----\n5\n\nstatement error\nfail 42601\n")
 	require.NoError(t, err)
 	right, wrong := (&slt.Runner{Run: fake}).Records(records)
@@ -123,7 +123,7 @@ func TestRewrite(t *testing.T) {
 	require.Equal(t, "# Two.\nquery I rowsort\nreturn 2|1\n----\n1\n2\n\nstatement error 42601\nfail 42601\n", right)
 }
 
-func TestMalformed(t *testing.T) {
+func TestSLTMalformed(t *testing.T) {
 	for text, want := range map[string]string{
 		"select 1":                    "slt: line 1: \"select 1\" is no record",
 		"\n\nstatement":               "line 3: statement: expected ok, error or count",

@@ -24,7 +24,7 @@ func tables(scale float64, seed uint64) map[string][][]string {
 }
 
 // There are as many rows as the scale says, and they are related as the queries expect.
-func TestRows(t *testing.T) {
+func TestTPCHRows(t *testing.T) {
 	all := tables(0.002, 1)
 	for table, n := range map[string]int{"region": 5, "nation": 25, "supplier": 20, "part": 400, "partsupp": 1600, "customer": 300, "orders": 3000} {
 		require.Len(t, all[table], n, table)
@@ -69,7 +69,7 @@ func TestRows(t *testing.T) {
 }
 
 // Rows depend only on the seed and the scale, not on which of them are generated.
-func TestRowsAreReproducible(t *testing.T) {
+func TestTPCHRowsAreReproducible(t *testing.T) {
 	first := tables(0, 7)
 	require.Equal(t, first, tables(tpch.MinScale, 7))
 	require.NotEqual(t, first, tables(0, 8))

@@ -19,7 +19,7 @@ var some = []id.Txn{
 	{Key: id.Key{Node: math.MaxUint64, Epoch: 1 << 40, Seq: 127, Start: hlc.Max}, Anchor: "\x00\xff"},
 }
 
-func TestEncodingRoundTrip(t *testing.T) {
+func TestIDEncodingRoundTrip(t *testing.T) {
 	for _, want := range some {
 		b := append(want.Append([]byte{7})[1:], "rest"...)
 		got, rest, err := id.DecodeTxn(b)
@@ -33,7 +33,7 @@ func TestEncodingRoundTrip(t *testing.T) {
 	}
 }
 
-func TestOlderComesFirst(t *testing.T) {
+func TestIDOlderComesFirst(t *testing.T) {
 	order := []id.Key{
 		{},
 		{Node: 9, Epoch: 9, Seq: 9, Start: 1},

@@ -28,7 +28,7 @@ func directPair(t *testing.T) (a, b net.Conn) {
 }
 
 // A write that exceeds the socket's buffers arrives whole, followed by the end of the stream.
-func TestDirectWaitsForRoom(t *testing.T) {
+func TestSocketsDirectWaitsForRoom(t *testing.T) {
 	a, b := directPair(t)
 	sent := bytes.Repeat([]byte("0123456"), 3<<20)
 	var writer sync.WaitGroup
@@ -44,7 +44,7 @@ func TestDirectWaitsForRoom(t *testing.T) {
 	require.True(t, bytes.Equal(sent, got), "%d of %d bytes", len(got), len(sent))
 }
 
-func TestDirectReportsErrors(t *testing.T) {
+func TestSocketsDirectReportsErrors(t *testing.T) {
 	a, b := directPair(t)
 	require.NoError(t, a.SetReadDeadline(time.Now().Add(time.Millisecond)))
 	_, err := a.Read(make([]byte, 1))

@@ -1,4 +1,4 @@
-package finding
+package finding_test
 
 import (
 	"strings"
@@ -8,16 +8,17 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/finding"
 )
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
-func TestPrint(t *testing.T) {
+func TestFindingPrint(t *testing.T) {
 	var out strings.Builder
-	Print(&cli.Console{Out: &out}, Rows([]Finding{
-		{Summary: "A scan.", Evidence: []string{"1000 rows"}, Next: "Add an index.", Test: Test{Command: "tune", Expect: "a gain"}},
-		{Subject: "queries", Next: "Add CPUs.", Evidence: []string{"99 % busy"}, Test: Test{Command: "go test"}},
-		{Summary: "Locks.", Evidence: []string{"half of the time"}, Next: "Lock less.", Test: Test{Command: "load"}},
+	finding.Print(&cli.Console{Out: &out}, finding.Rows([]finding.Finding{
+		{Summary: "A scan.", Evidence: []string{"1000 rows"}, Next: "Add an index.", Test: finding.Test{Command: "tune", Expect: "a gain"}},
+		{Subject: "queries", Next: "Add CPUs.", Evidence: []string{"99 % busy"}, Test: finding.Test{Command: "go test"}},
+		{Summary: "Locks.", Evidence: []string{"half of the time"}, Next: "Lock less.", Test: finding.Test{Command: "load"}},
 	}, 2))
 	require.Equal(t, `
 bottleneck: A scan.

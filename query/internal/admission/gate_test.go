@@ -89,7 +89,7 @@ func sleeps(d time.Duration) func(context.Context) time.Duration {
 	}
 }
 
-func TestContendedKindWaitsAtGateAndOthersPass(t *testing.T) {
+func TestAdmissionContendedKindWaitsAtGateAndOthersPass(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		c, ctx := startCrowd(t)
 		c.loop(ctx, 500, 1, 0, hotRow(time.Millisecond))
@@ -104,7 +104,7 @@ func TestContendedKindWaitsAtGateAndOthersPass(t *testing.T) {
 	})
 }
 
-func TestLongTransactionsAreNotLimited(t *testing.T) {
+func TestAdmissionLongTransactionsAreNotLimited(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		c, ctx := startCrowd(t)
 		c.loop(ctx, 500, 1, 0, sleeps(50*time.Millisecond))
@@ -115,7 +115,7 @@ func TestLongTransactionsAreNotLimited(t *testing.T) {
 }
 
 // Transactions that never end must not keep out the one for which they wait.
-func TestBlockedTransactionsGiveUpTheirPlaces(t *testing.T) {
+func TestAdmissionBlockedTransactionsGiveUpTheirPlaces(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		c, ctx := startCrowd(t)
 		work, unblock := hotRow(time.Millisecond), make(chan struct{})
@@ -137,7 +137,7 @@ func TestBlockedTransactionsGiveUpTheirPlaces(t *testing.T) {
 
 // A server that shares its time among all transactions finishes none before its deadline at three times its capacity. Behind the gate it
 // does, and the limit is gone soon after the spike.
-func TestGoodputSurvivesDeadlines(t *testing.T) {
+func TestAdmissionGoodputSurvivesDeadlines(t *testing.T) {
 	for _, deadline := range []time.Duration{100 * time.Millisecond, 250 * time.Millisecond, time.Second} {
 		virtualtime.Run(t, deadline.String(), func(t *testing.T) {
 			const capacity, slices = 500, 4
@@ -176,7 +176,7 @@ func TestGoodputSurvivesDeadlines(t *testing.T) {
 	}
 }
 
-func TestOpenGateAllocatesNothing(t *testing.T) {
+func TestAdmissionOpenGateAllocatesNothing(t *testing.T) {
 	var g admission.Gate
 	var ticket admission.Ticket
 	require.Zero(t, testing.AllocsPerRun(100, func() {
@@ -186,7 +186,7 @@ func TestOpenGateAllocatesNothing(t *testing.T) {
 }
 
 // After an outage in which all clients gave up, transactions that take half of their deadline by nature get their rate back.
-func TestLimitEndsAfterOutage(t *testing.T) {
+func TestAdmissionLimitEndsAfterOutage(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		c, ctx := startCrowd(t)
 		began := time.Now()
@@ -211,7 +211,7 @@ func TestLimitEndsAfterOutage(t *testing.T) {
 }
 
 // A burst is inside before the limit begins. While it queues at a lock, others do not take its places there.
-func TestQueueAtLockDrains(t *testing.T) {
+func TestAdmissionQueueAtLockDrains(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		c, ctx := startCrowd(t)
 		c.loop(ctx, 300, 1, 0, hotRow(10*time.Millisecond))
@@ -222,7 +222,7 @@ func TestQueueAtLockDrains(t *testing.T) {
 }
 
 // A fifth of the transactions time out on a shard that is lost. The others are fast, and are not held up.
-func TestTimeoutsOfOtherCausesLimitNothing(t *testing.T) {
+func TestAdmissionTimeoutsOfOtherCausesLimitNothing(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		c, ctx := startCrowd(t)
 		c.loop(ctx, 20, 1, 0, sleeps(10*time.Millisecond))

@@ -52,7 +52,7 @@ func (g *graph) Awaited(context.Context, []string) map[uint64]bool {
 	return awaited
 }
 
-func change(bytes, used int64) admission.Request {
+func admissionChange(bytes, used int64) admission.Request {
 	return admission.Request{Bytes: bytes, UsedBytes: used, Kind: admission.Change}
 }
 
@@ -62,7 +62,7 @@ func requireBytes(t *testing.T, q *admission.Queue, reserved, kept int64) {
 	require.Equal(t, []int64{reserved, kept}, []int64{r, k})
 }
 
-func TestLockHoldersGoFirst(t *testing.T) {
+func TestAdmissionLockHoldersGoFirst(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		q := admission.NewQueue(10, nothing, newGraph())
 		order := make(chan string, 5)
@@ -84,32 +84,32 @@ func TestLockHoldersGoFirst(t *testing.T) {
 	})
 }
 
-func TestWaitEndsWithHint(t *testing.T) {
+func TestAdmissionWaitEndsWithHint(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		q := admission.NewQueue(10, func() int64 { return 100 }, newGraph())
 		var first, second admission.Grant
-		require.NoError(t, q.Acquire(t.Context(), &first, change(5, 0), time.Second), "idle sessions cannot keep all work out")
+		require.NoError(t, q.Acquire(t.Context(), &first, admissionChange(5, 0), time.Second), "idle sessions cannot keep all work out")
 		var refusal *sqlstate.Error
-		require.ErrorAs(t, q.Acquire(t.Context(), &second, change(5, 0), time.Minute), &refusal)
+		require.ErrorAs(t, q.Acquire(t.Context(), &second, admissionChange(5, 0), time.Minute), &refusal)
 		require.Equal(t, sqlstate.OutOfMemory, refusal.Code)
 		require.Contains(t, refusal.Hint, "admission_timeout")
 		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 		defer cancel()
-		require.ErrorIs(t, q.Acquire(ctx, &second, change(5, 0), time.Second), context.DeadlineExceeded)
+		require.ErrorIs(t, q.Acquire(ctx, &second, admissionChange(5, 0), time.Second), context.DeadlineExceeded)
 		require.Equal(t, admission.Stats{Queued: 2, Refused: 1}, q.Stats())
 	})
 }
 
-func TestUncontendedGrantAllocatesNothing(t *testing.T) {
+func TestAdmissionUncontendedGrantAllocatesNothing(t *testing.T) {
 	q, g := admission.NewQueue(10, nothing, newGraph()), new(admission.Grant)
 	require.Zero(t, testing.AllocsPerRun(10, func() {
-		_ = q.Acquire(t.Context(), g, change(5, 0), time.Second)
+		_ = q.Acquire(t.Context(), g, admissionChange(5, 0), time.Second)
 		q.Close(g)
 	}))
 }
 
 // What sessions keep cannot be refused, but it shuts out the statements that would add to it. Others pass them.
-func TestKeptMemoryShutsOutOnlyWhatAddsToIt(t *testing.T) {
+func TestAdmissionKeptMemoryShutsOutOnlyWhatAddsToIt(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		q := admission.NewQueue(100, nothing, newGraph())
 		var idle, holder admission.Grant
@@ -120,7 +120,7 @@ func TestKeptMemoryShutsOutOnlyWhatAddsToIt(t *testing.T) {
 		})
 		time.Sleep(time.Second) // virtual time, for it to queue
 		require.Equal(t, 1, q.Stats().Waiting)
-		require.True(t, q.TryAcquire(new(admission.Grant), change(1, 0)))
+		require.True(t, q.TryAcquire(new(admission.Grant), admissionChange(1, 0)))
 		q.Keep(&holder, 20)
 		growth := admission.Request{Kind: admission.ChangeInBlock, HoldsLocks: true}
 		require.True(t, q.TryAcquire(&holder, growth), "it does not wait for its own locks")
@@ -131,12 +131,12 @@ func TestKeptMemoryShutsOutOnlyWhatAddsToIt(t *testing.T) {
 	})
 }
 
-func TestWaitingStatementKeepsOnlyWhatItUses(t *testing.T) {
+func TestAdmissionWaitingStatementKeepsOnlyWhatItUses(t *testing.T) {
 	for _, wait := range []string{"lock", "client", "unknown"} {
 		virtualtime.Run(t, wait, func(t *testing.T) {
 			waits := newGraph()
-			q, g, next := admission.NewQueue(100, nothing, waits), &admission.Grant{Session: 1}, change(90, 0)
-			require.True(t, q.TryAcquire(g, change(80, 3)))
+			q, g, next := admission.NewQueue(100, nothing, waits), &admission.Grant{Session: 1}, admissionChange(90, 0)
+			require.True(t, q.TryAcquire(g, admissionChange(80, 3)))
 			switch wait {
 			case "lock":
 				waits.set(1, 2)
@@ -147,30 +147,30 @@ func TestWaitingStatementKeepsOnlyWhatItUses(t *testing.T) {
 			}
 			require.NoError(t, q.Acquire(t.Context(), new(admission.Grant), next, time.Minute))
 			requireBytes(t, q, 90, 3)
-			require.False(t, q.TryAcquire(g, change(80, 3)), "it must ask again")
+			require.False(t, q.TryAcquire(g, admissionChange(80, 3)), "it must ask again")
 		})
 	}
 }
 
-func TestAwaitedSessionOverdrawsOrIsRefused(t *testing.T) {
+func TestAdmissionAwaitedSessionOverdrawsOrIsRefused(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		waits := newGraph()
 		q, blocked, holder := admission.NewQueue(100, nothing, waits), &admission.Grant{Session: 1}, &admission.Grant{Session: 2}
 		q.Keep(blocked, 1000)
-		require.True(t, q.TryAcquire(holder, change(0, 0)), "one transaction alone does not stop the node")
+		require.True(t, q.TryAcquire(holder, admissionChange(0, 0)), "one transaction alone does not stop the node")
 		q.Keep(new(admission.Grant), 15)
-		require.Error(t, q.Acquire(t.Context(), holder, change(10, 0), time.Minute))
+		require.Error(t, q.Acquire(t.Context(), holder, admissionChange(10, 0), time.Minute))
 		waits.set(1, 2)
-		require.NoError(t, q.Acquire(t.Context(), holder, change(10, 0), time.Minute))
+		require.NoError(t, q.Acquire(t.Context(), holder, admissionChange(10, 0), time.Minute))
 		q.Keep(new(admission.Grant), 15)
 		var refusal *sqlstate.Error
-		require.ErrorAs(t, q.Acquire(t.Context(), holder, change(20, 0), time.Minute), &refusal)
+		require.ErrorAs(t, q.Acquire(t.Context(), holder, admissionChange(20, 0), time.Minute), &refusal)
 		require.Contains(t, refusal.Detail, "Other sessions wait")
 	})
 }
 
 // Transactions grow, wait for older ones and give up at random. None waits until its timeout, the budget holds, and all of it comes back.
-func TestRandomTransactionsNeverStall(t *testing.T) {
+func TestAdmissionRandomTransactionsNeverStall(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		const limit, sessions = 400, 60
 		for seed := range uint64(8) {
@@ -212,7 +212,7 @@ func TestRandomTransactionsNeverStall(t *testing.T) {
 
 // Each of a few large transactions leaves room for the others, but together they exceed the budget. Only the largest may grow, and then all
 // finish.
-func TestFewLargeTransactionsStayWithinBudget(t *testing.T) {
+func TestAdmissionFewLargeTransactionsStayWithinBudget(t *testing.T) {
 	growth := admission.Request{Kind: admission.ChangeInBlock, HoldsLocks: true}
 	virtualtime.Test(t, func(t *testing.T) {
 		for _, sizes := range [][]int64{{600, 500}, {5000, 300}, {550, 550}, {360, 350, 350}} {

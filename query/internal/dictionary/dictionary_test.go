@@ -15,7 +15,7 @@ import (
 const groups, groupRows = 100, 1024
 
 // Groups decode to their strings after the dictionary has grown or started again, and a code means one string in its domain.
-func TestColumns(t *testing.T) {
+func TestDictionaryColumns(t *testing.T) {
 	rng := rand.New(rand.NewPCG(harness.Seed(), 1))
 	for _, c := range []struct {
 		name             string

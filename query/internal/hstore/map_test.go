@@ -1,18 +1,22 @@
-package hstore
+package hstore_test
 
-import "testing"
+import (
+	"testing"
 
-func TestFormsRoundTrip(t *testing.T) {
+	"github.com/phantomdb/phantomdb/query/internal/hstore"
+)
+
+func TestHstoreFormsRoundTrip(t *testing.T) {
 	for text, want := range map[string]string{
 		" ":                        "",
 		`aa=>1, b => null, aa=>2,`: `"b"=>NULL, "aa"=>"1"`,
 		`""=>"null",\"=>,`:         `""=>"null", "\""=>","`,
 	} {
-		m, err := Parse(text)
+		m, err := hstore.Parse(text)
 		if err != nil {
 			t.Fatal(err)
 		}
-		m, err = Receive(m.Send(nil))
+		m, err = hstore.Receive(m.Send(nil))
 		if err != nil || string(m.Append(nil)) != want {
 			t.Errorf("%q: got %s, %v", text, m.Append(nil), err)
 		}
@@ -24,10 +28,10 @@ func TestFormsRoundTrip(t *testing.T) {
 	}
 }
 
-func TestDamageDoesNotPanic(*testing.T) {
-	m := New([]Pair{{Key: "a", Value: "b"}, {Key: "c", IsNull: true}})
+func TestHstoreDamageDoesNotPanic(*testing.T) {
+	m := hstore.New([]hstore.Pair{{Key: "a", Value: "b"}, {Key: "c", IsNull: true}})
 	for i := range len(m) {
-		for _, damaged := range []Map{m[:i], m[i:], m[:i] + "\xff" + m[i+1:]} {
+		for _, damaged := range []hstore.Map{m[:i], m[i:], m[:i] + "\xff" + m[i+1:]} {
 			damaged.Pairs()
 			damaged.Find("c")
 		}

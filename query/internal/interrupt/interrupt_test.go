@@ -18,7 +18,7 @@ func catching(f func()) (err error) {
 	return nil
 }
 
-func TestOnlyLongComputationsPoll(t *testing.T) {
+func TestInterruptOnlyLongComputationsPoll(t *testing.T) {
 	p := interrupt.NewPoller(interrupt.Expired)
 	require.NoError(t, catching(func() { p.Spend(1000) }))
 	require.ErrorIs(t, catching(func() {
@@ -35,11 +35,11 @@ func TestOnlyLongComputationsPoll(t *testing.T) {
 	}
 }
 
-func TestCatchPassesOtherPanicsOn(t *testing.T) {
+func TestInterruptCatchPassesOtherPanicsOn(t *testing.T) {
 	require.PanicsWithValue(t, "defect", func() { _ = catching(func() { panic("defect") }) })
 }
 
-func TestSortStops(t *testing.T) {
+func TestInterruptSortStops(t *testing.T) {
 	list := rand.New(rand.NewPCG(1, 0)).Perm(10_000)
 	require.ErrorIs(t, interrupt.SortFunc(interrupt.Expired, list, cmp.Compare), context.Canceled)
 	require.False(t, slices.IsSorted(list))

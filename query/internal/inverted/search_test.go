@@ -23,7 +23,7 @@ func parse(t *testing.T, text string, of value.Type) value.Value {
 var integers = value.ArrayOf(value.Type{Kind: value.Int4})
 
 // Tokens are stored, so they must not change.
-func TestTokensAreAsStored(t *testing.T) {
+func TestInvertedTokensAreAsStored(t *testing.T) {
 	c := inverted.Column{Position: 1}
 	list := c.AppendTokens(nil, parse(t, "{5,NULL}", integers))
 	list = c.AppendTokens(list, parse(t, `{"a": [1.0]}`, value.Type{Kind: value.JSONB}))
@@ -57,7 +57,7 @@ func (x *index) open(_ uint16, prefix, _ string) inverted.Entries {
 }
 
 // A search reads little of a long posting list, and gives up if it needs one.
-func TestSearchAvoidsLongLists(t *testing.T) {
+func TestInvertedSearchAvoidsLongLists(t *testing.T) {
 	var c inverted.Column
 	x := new(index)
 	for i := range 10_000 { // all rows have -1, and ten have each other element
@@ -88,7 +88,7 @@ func TestSearchAvoidsLongLists(t *testing.T) {
 	}
 }
 
-func TestSearchReportsErrors(t *testing.T) {
+func TestInvertedSearchReportsErrors(t *testing.T) {
 	q, failed := inverted.Column{}.Query("@>", parse(t, "{1}", integers), value.Value{}), errors.New("failed")
 	for _, entries := range []inverted.Entries{
 		func(func(string) bool) (bool, error) { return false, failed },
@@ -101,7 +101,7 @@ func TestSearchReportsErrors(t *testing.T) {
 }
 
 // Decoded queries find the rows of the encoded ones, each once.
-func TestEncodedQueries(t *testing.T) {
+func TestInvertedEncodedQueries(t *testing.T) {
 	var c inverted.Column
 	x := new(index)
 	for i := range 100 {

@@ -13,7 +13,7 @@ import (
 )
 
 // Each version of an index keeps the contents of a Go map that was copied then.
-func TestIndexKeepsItsVersions(t *testing.T) {
+func TestSchemaIndexKeepsItsVersions(t *testing.T) {
 	const names = 30
 	r, terms := rand.New(rand.NewPCG(1, 2)), map[string][]schemaindex.Term{}
 	name := func() string { return strconv.Itoa(r.IntN(names)) }

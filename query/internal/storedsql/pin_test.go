@@ -12,7 +12,7 @@ import (
 func TestMain(m *testing.M) { harness.Main(m) }
 
 // Strings and names that look like a pin are left alone.
-func TestOnlyCallsHavePins(t *testing.T) {
+func TestStoredSQLOnlyCallsHavePins(t *testing.T) {
 	const others = `'"#1".public.f(' || "#1".a || "it's" || E'\\' || "#1".t.a || `
 	sql := others + `"#1".public.f("#2"."My ""s"""."f 2"(), public.f())`
 	require.Equal(t, []uint32{1, 0}, storedsql.PinsOfCalls(sql, "public", "f"))
@@ -24,7 +24,7 @@ func TestOnlyCallsHavePins(t *testing.T) {
 	require.Equal(t, others+`"#7".public.f("My ""s"""."f 2"(), public.f())`, storedsql.Repin(sql, map[uint32]uint32{1: 7}))
 }
 
-func TestMentions(t *testing.T) {
+func TestStoredSQLMentions(t *testing.T) {
 	for name, sql := range map[string]string{
 		"t": "FROM public.t", `a"b`: `FROM public."a""b"`, "it's": `'public."it''s"'::regclass`, "täble": `FROM "täble"`, "表": `FROM "表"`, "q": "nextval('Q')",
 	} {

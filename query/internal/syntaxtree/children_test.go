@@ -15,7 +15,7 @@ import (
 func TestMain(m *testing.M) { harness.Main(m) }
 
 // For every kind of node, and every alternative of a oneof, Children yields all fields in the order of their declaration.
-func TestChildrenAreInDeclarationOrder(t *testing.T) {
+func TestSyntaxTreeChildrenAreInDeclarationOrder(t *testing.T) {
 	kinds := new(pgquery.Node).ProtoReflect().Descriptor().ParentFile().Messages()
 	for i := range kinds.Len() {
 		kind, err := protoregistry.GlobalTypes.FindMessageByName(kinds.Get(i).FullName())
@@ -44,7 +44,7 @@ func TestChildrenAreInDeclarationOrder(t *testing.T) {
 	}
 }
 
-func TestChildrenOfList(t *testing.T) {
+func TestSyntaxTreeChildrenOfList(t *testing.T) {
 	a, b := pgquery.MakeStrNode("a"), pgquery.MakeStrNode("b")
 	var got []protoreflect.ProtoMessage
 	for _, child := range syntaxtree.Children((&pgquery.List{Items: []*pgquery.Node{a, b, a}}).ProtoReflect()) {

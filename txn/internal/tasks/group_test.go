@@ -1,4 +1,4 @@
-package tasks
+package tasks_test
 
 import (
 	"sync/atomic"
@@ -6,13 +6,15 @@ import (
 	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/txn/internal/tasks"
 )
 
 // Background work may start while Close waits for it, also at the moment when the wait ends.
-func TestBackgroundWorkStartsDuringWait(t *testing.T) {
+func TestTasksBackgroundWorkStartsDuringWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const waiters = 100
-		var background Group
+		var background tasks.Group
 		var returned atomic.Int64
 		first, second, last := make(chan struct{}), make(chan struct{}), make(chan struct{})
 		background.Go(func() { <-first })

@@ -1,4 +1,4 @@
-package tasks
+package tasks_test
 
 import (
 	"sync"
@@ -7,11 +7,13 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/txn/internal/tasks"
 )
 
 // All calls run concurrently, on however few goroutines: none must return before all have begun.
-func TestInParallelIsConcurrent(t *testing.T) {
-	var q Queue
+func TestTasksInParallelIsConcurrent(t *testing.T) {
+	var q tasks.Queue
 	defer q.Close()
 	for _, n := range []int{0, 1, 2, 3, 50} {
 		var begun sync.WaitGroup
@@ -29,9 +31,9 @@ func TestInParallelIsConcurrent(t *testing.T) {
 }
 
 // Callers share the goroutines that take over, but no call waits for one of another caller.
-func TestNestedParallelCallsAreConcurrent(t *testing.T) {
+func TestTasksNestedParallelCallsAreConcurrent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var q Queue
+		var q tasks.Queue
 		defer q.Close()
 		start := time.Now()
 		q.ForEach(20, func(i int) { q.ForEach(i, func(int) { time.Sleep(time.Second) }) })

@@ -10,7 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/localhttp"
 )
 
-func TestAddresses(t *testing.T) {
+func TestLocalHTTPAddresses(t *testing.T) {
 	for text, want := range map[string]string{
 		"9464": "127.0.0.1:9464", ":9464": "127.0.0.1:9464", "0.0.0.0:1": "0.0.0.0:1", "[::1]:80": "[::1]:80", "localhost:0": "localhost:0",
 	} {
@@ -27,7 +27,7 @@ func TestAddresses(t *testing.T) {
 	}
 }
 
-func TestRequireLocalHost(t *testing.T) {
+func TestLocalHTTPRequireLocalHost(t *testing.T) {
 	h := localhttp.RequireLocalHost(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), "")
 	for host, local := range map[string]bool{
 		"localhost": true, "127.0.0.1": true, "127.0.0.1:1": true, "[::1]": true, "[::1]:1": true,

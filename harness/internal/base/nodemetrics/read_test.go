@@ -1,4 +1,4 @@
-package nodemetrics
+package nodemetrics_test
 
 import (
 	"io"
@@ -8,27 +8,29 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/nodemetrics"
 )
 
-func TestRead(t *testing.T) {
+func TestNodeMetricsRead(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = io.WriteString(w, "# HELP phantomdb_goroutines Those of the process.\nphantomdb_goroutines 41\nphantomdb_rss_bytes 1.5e+06\nphantomdb_up text\n")
 	}))
 	want := map[string]float64{"phantomdb_goroutines": 41, "phantomdb_rss_bytes": 1.5e6}
-	require.Equal(t, want, Read(t.Context(), node.Listener.Addr().String()))
-	require.Equal(t, want, Read(t.Context(), node.URL+"/"))
+	require.Equal(t, want, nodemetrics.Read(t.Context(), node.Listener.Addr().String()))
+	require.Equal(t, want, nodemetrics.Read(t.Context(), node.URL+"/"))
 	node.Close()
-	require.Nil(t, Read(t.Context(), node.URL))
+	require.Nil(t, nodemetrics.Read(t.Context(), node.URL))
 }
 
-func TestProfile(t *testing.T) {
+func TestNodeMetricsProfile(t *testing.T) {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/debug/pprof/", pprof.Index)
 	node := httptest.NewServer(mux)
 	defer node.Close()
-	p, err := Profile(t.Context(), node.URL, "goroutine")
+	p, err := nodemetrics.Profile(t.Context(), node.URL, "goroutine")
 	require.NoError(t, err)
 	require.NotEmpty(t, p.Sample)
-	_, err = Profile(t.Context(), node.URL, "missing")
+	_, err = nodemetrics.Profile(t.Context(), node.URL, "missing")
 	require.ErrorContains(t, err, "404")
 }

@@ -17,6 +17,8 @@ import (
 func TestMain(m *testing.M) { harness.Main(m) }
 
 func TestProgramCallsItselfAsTheUserCan(t *testing.T) {
+	usual := program.Program{Name: program.Name(), Call: program.Call(), Go: program.Args()}
+	t.Cleanup(func() { program.Set(usual) })
 	own, err := os.Executable()
 	require.NoError(t, err)
 	name, module := strings.TrimSuffix(filepath.Base(own), ".exe"), t.TempDir()

@@ -34,7 +34,7 @@ func acceptPassword(l net.Listener, password string) {
 }
 
 // A password works whether the server has hashed it as it is or after SASLprep.
-func TestPasswordInBothForms(t *testing.T) {
+func TestSQLAddressPasswordInBothForms(t *testing.T) {
 	for stored, works := range map[string]bool{"m\u00b2": true, "m2": true, "m3": false} {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		require.NoError(t, err)

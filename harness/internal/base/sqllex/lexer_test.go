@@ -1,4 +1,4 @@
-package sqllex
+package sqllex_test
 
 import (
 	"strings"
@@ -7,26 +7,27 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
 )
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
-func TestLexemesEndWhereTheServerEndsThem(t *testing.T) {
+func TestSQLLexLexemesEndWhereTheServerEndsThem(t *testing.T) {
 	for _, want := range []string{
 		`/* a /* b */ ' */|x`, "-- ' /*|\r\n |x", `/*/ open`,
 		`'it''s \'|;`, `E'\'; \\'|;`, `type|'\'|;`, "e'a' -- '\n '\\''|;", `E'a'| |'\'|;`, `"a"";'"|.|b`, `'open; `,
 		`$$it's$$|;`, `$a$ $$ $b$ $a$|;`, `a$$|;|$1|$$;$$`, `$|a|;`, `$$`, `1.5e3|+|é1`,
 	} {
 		var got []string
-		for _, text := range All(strings.ReplaceAll(want, "|", "")) {
+		for _, text := range sqllex.All(strings.ReplaceAll(want, "|", "")) {
 			got = append(got, text)
 		}
 		assert.Equal(t, want, strings.Join(got, "|"))
 	}
 }
 
-func TestContent(t *testing.T) {
+func TestSQLLexContent(t *testing.T) {
 	for text, want := range map[string]string{`'a''\n'`: `a'\n`, `E'\'''\\n\n'`: "''\\n\n", `$a$'$$'$a$`: `'$$'`, `'`: "", `E'`: "", `$$open`: "open"} {
-		assert.Equal(t, want, Content(text), text)
+		assert.Equal(t, want, sqllex.Content(text), text)
 	}
 }

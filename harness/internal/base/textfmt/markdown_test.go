@@ -8,7 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 )
 
-func TestMarkdownNotifiesNoUser(t *testing.T) {
+func TestTextFmtMarkdownNotifiesNoUser(t *testing.T) {
 	for text, want := range map[string]string{
 		"thanks @octo_cat!":                   "thanks `@octo_cat`!",
 		"@org/team@other#3":                   "`@org/team@other#3`",

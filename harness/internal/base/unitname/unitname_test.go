@@ -9,7 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
-func TestDirectionOfUndeclaredUnits(t *testing.T) {
+func TestUnitNameDirectionOfUndeclaredUnits(t *testing.T) {
 	for _, c := range []struct {
 		better int
 		timed  bool

@@ -11,7 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 )
 
-func TestOutputReplacesOnlyItsKind(t *testing.T) {
+func TestWholeFileOutputReplacesOnlyItsKind(t *testing.T) {
 	outputs := map[string]wholefile.Kind{
 		"commit: 1\nBenchmarkPut-8 \t 100\t 5 ns/op\n":                                                  wholefile.BenchmarkText,
 		"<!DOCTYPE html>\n<meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'\">": wholefile.Page,
@@ -41,7 +41,7 @@ func TestOutputReplacesOnlyItsKind(t *testing.T) {
 	}
 }
 
-func TestOutputsNeedDifferentFiles(t *testing.T) {
+func TestWholeFileOutputsNeedDifferentFiles(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.WriteFile("empty", nil, 0o600))
 	require.NoError(t, os.Link("empty", "link"))

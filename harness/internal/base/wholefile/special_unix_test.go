@@ -17,7 +17,7 @@ import (
 
 // A named pipe stands for all that is no regular file. /dev/null itself would not survive a failure of this
 // test where it runs as root.
-func TestPipeIsWrittenTo(t *testing.T) {
+func TestWholeFilePipeIsWrittenTo(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "pipe")
 	require.NoError(t, unix.Mkfifo(path, 0o600))
 	got := make(chan string)
@@ -34,7 +34,7 @@ func TestPipeIsWrittenTo(t *testing.T) {
 
 // The shell's "> file" and ">> file" open a file that /dev/stdout then names: a rename would leave the shell
 // with the old one, and truncating it would lose its content.
-func TestDescriptorOfAFileIsWrittenTo(t *testing.T) {
+func TestWholeFileDescriptorOfAFileIsWrittenTo(t *testing.T) {
 	f, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	require.NoError(t, err)
 	defer f.Close()

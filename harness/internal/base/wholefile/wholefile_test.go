@@ -32,7 +32,7 @@ func only(t *testing.T, dir string, names ...string) {
 	require.Equal(t, names, got)
 }
 
-func TestWriteReplacesAtomically(t *testing.T) {
+func TestWholeFileWriteReplacesAtomically(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "page.html")
 	require.NoError(t, wholefile.Write(path, text("old")))
 
@@ -58,13 +58,13 @@ func TestWriteReplacesAtomically(t *testing.T) {
 	only(t, filepath.Dir(path), "page.html")
 }
 
-func TestFolderIsRefused(t *testing.T) {
+func TestWholeFileFolderIsRefused(t *testing.T) {
 	dir := t.TempDir()
 	require.ErrorContains(t, wholefile.Write(dir, text("x")), "is a directory, expected a file")
 	only(t, dir)
 }
 
-func TestLinkAndModeStay(t *testing.T) {
+func TestWholeFileLinkAndModeStay(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("links need a privilege there, and files have no mode")
 	}

@@ -1,4 +1,4 @@
-package blame
+package blame_test
 
 import (
 	"path/filepath"
@@ -9,9 +9,10 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchtest"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/blame"
 )
 
-func TestOnlyChangedCodeThatRunsIsNamed(t *testing.T) {
+func TestBlameOnlyChangedCodeThatRunsIsNamed(t *testing.T) {
 	sources := [2]string{
 		"package p\nfunc helper() { work() }\nfunc (t *T[K]) Put() {\nhelper()\nlog()\n}\nfunc unused() {}\n",
 		"\ufeffpackage p\r\nfunc (t *T[K]) Put() {\r\nhelper()\r\ncheck(helper)\r\nlog()\r\n}\r\nfunc helper() {\r\nwork() // moved\r\n}\r\nfunc unused() { more() }\r\n",
@@ -22,10 +23,10 @@ func TestOnlyChangedCodeThatRunsIsNamed(t *testing.T) {
 
 // culpritsOf compares two versions of a file. A stack has the lines of a sample, the innermost first.
 func culpritsOf(t *testing.T, sources [2]string, stacks [2][][]int64) []gate.Culprit {
-	var versions [2]*Version
+	var versions [2]*blame.Version
 	var profiles [2]gate.Profile
 	for side, source := range sources {
-		versions[side] = &Version{Dir: t.TempDir(), Module: "example.com/m", Checksums: map[string]string{"store/a.go": source}}
+		versions[side] = &blame.Version{Dir: t.TempDir(), Module: "example.com/m", Checksums: map[string]string{"store/a.go": source}}
 		benchtest.Write(t, filepath.Join(versions[side].Dir, "store", "a.go"), source)
 		p := new(profile.Profile)
 		for _, stack := range stacks[side] {
@@ -37,10 +38,10 @@ func culpritsOf(t *testing.T, sources [2]string, stacks [2][][]int64) []gate.Cul
 		}
 		profiles[side].Runs = []*profile.Profile{p}
 	}
-	return ByProfiles(versions, profiles)
+	return blame.ByProfiles(versions, profiles)
 }
 
-func TestUserOfChangedConstantIsNamed(t *testing.T) {
+func TestBlameUserOfChangedConstantIsNamed(t *testing.T) {
 	const functions = "\nfunc fill() { work(size) }\nfunc other() { work(sizes) }\n"
 	got := culpritsOf(t, [2]string{"package p\nconst size = 1" + functions, "package p\nconst size = 2" + functions}, [2][][]int64{{{3}, {4}}, {{3}, {4}}})
 	require.Equal(t, []gate.Culprit{{Function: "store.fill", File: "store/a.go", Line: 3}}, got)

@@ -1,4 +1,4 @@
-package blame
+package blame_test
 
 import (
 	"testing"

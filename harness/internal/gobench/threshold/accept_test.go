@@ -1,14 +1,16 @@
-package threshold
+package threshold_test
 
 import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/threshold"
 )
 
-func TestAcceptanceNames(t *testing.T) {
+func TestThresholdAcceptanceNames(t *testing.T) {
 	const module = "example.com/shop"
-	q := Quantity{Package: module + "/order", Benchmark: "Put/size=64", Unit: "ns/op"}
+	q := threshold.Quantity{Package: module + "/order", Benchmark: "Put/size=64", Unit: "ns/op"}
 	for text, want := range map[string]bool{
 		"Put/size=64 why":                        true,
 		"BenchmarkPut/size=64 why":               true,
@@ -22,13 +24,13 @@ func TestAcceptanceNames(t *testing.T) {
 		"Put/size=6 why":                         false,
 		"./other Put/size=64 why":                false,
 	} {
-		a := ParseAcceptance(text, module, []Quantity{q, {Package: module + "/other"}})
+		a := threshold.ParseAcceptance(text, module, []threshold.Quantity{q, {Package: module + "/other"}})
 		require.Equal(t, want, a.Matches(q), text)
 		require.Equal(t, "why", a.Reason, text)
 	}
 }
 
-func TestAcceptedAnywhereInAMessage(t *testing.T) {
+func TestThresholdAcceptedAnywhereInAMessage(t *testing.T) {
 	for name, message := range map[string]string{
 		"trailer":       "Add a checksum\n\nBenchmark-Accept: Put a checksum is worth it\n",
 		"GitHub squash": "Checksums (#7)\r\n\r\n* Add a checksum\r\n\r\nBenchmark-Accept: Put a checksum is worth it\r\n\r\n* fix a typo\r\n\r\n---------\r\n\r\nCo-authored-by: a <a@example.com>\r\n",
@@ -37,6 +39,6 @@ func TestAcceptedAnywhereInAMessage(t *testing.T) {
 		"folded":        "Add a checksum\n\nBenchmark-Accept: Put a checksum\n  is worth it\nThe end.\n",
 		"beside prose":  "Explain Benchmark-Accept: Get is no line\n\nBenchmark-Accept:\n\nBenchmark-Accept: Put a checksum is worth it\n",
 	} {
-		require.Equal(t, []string{"Put a checksum is worth it"}, AcceptedIn(message), name)
+		require.Equal(t, []string{"Put a checksum is worth it"}, threshold.AcceptedIn(message), name)
 	}
 }

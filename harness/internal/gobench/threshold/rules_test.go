@@ -21,7 +21,7 @@ func quantity(benchmark, unit string, reported ...string) threshold.Quantity {
 	return threshold.Quantity{Package: "example.com/acme/store", Benchmark: benchmark, Processors: 8, Unit: unit, Reported: reported}
 }
 
-func TestSpellings(t *testing.T) {
+func TestThresholdSpellings(t *testing.T) {
 	for _, c := range []struct {
 		q       threshold.Quantity
 		yes, no []string
@@ -51,7 +51,7 @@ func TestSpellings(t *testing.T) {
 	}
 }
 
-func TestDirectoriesAreRelativeToTheModule(t *testing.T) {
+func TestThresholdDirectoriesAreRelativeToTheModule(t *testing.T) {
 	r := parse(t, ".=1%, ./store=2%")
 	r.Module = "example.com/acme"
 	for pkg, want := range map[string]float64{"example.com/acme": 0.01, "example.com/acme/store": 0.02, "example.com/acme/old/store": 0} {
@@ -60,7 +60,7 @@ func TestDirectoriesAreRelativeToTheModule(t *testing.T) {
 	}
 }
 
-func TestMostSpecificRuleWins(t *testing.T) {
+func TestThresholdMostSpecificRuleWins(t *testing.T) {
 	ascending := []string{"", "ns/op", "MB/s", "store", "store MB/s", "P*", "Put/*", "Put/a", "store Put/a", "Put/a-8", "Put/* MB/s", "Put/a MB/s"}
 	q := quantity("Put/a", "MB/s", "ns/op", "MB/s")
 	for i, strong := range ascending {
@@ -75,13 +75,13 @@ func TestMostSpecificRuleWins(t *testing.T) {
 	require.Equal(t, 0.5, share)
 }
 
-func TestMalformedRules(t *testing.T) {
+func TestThresholdMalformedRules(t *testing.T) {
 	for _, text := range []string{"", "10", "Put=", "-1%", "NaN%", "Inf%", "10%,", "2,5%", "a b c d=1%"} {
 		require.ErrorContains(t, new(threshold.Rules).Set(text), "expected a percentage", text)
 	}
 }
 
-func TestCheckListsWhatExists(t *testing.T) {
+func TestThresholdCheckListsWhatExists(t *testing.T) {
 	all := []threshold.Quantity{quantity("Put/a", "ns/op"), quantity("Put/a", "allocs/op"), quantity("Get", "ns/op")}
 	require.EqualError(t, parse(t, "5%,allocs=0%,Get=1%,Get allocs/op=0%").Check(all), `--threshold "allocs=0%", "Get allocs/op=0%": matches nothing that is compared: `+
 		"expected a unit (ns/op, allocs/op), a benchmark (Put/a, Get), or a benchmark, a space and one of its units")

@@ -1,4 +1,4 @@
-package turns
+package turns_test
 
 import (
 	"math"
@@ -8,20 +8,22 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/turns"
 )
 
 // The test is repeated after each sample, which must not add up to false alarms or false passes.
-func TestErrorRatesOfSequentialTest(t *testing.T) {
+func TestTurnsErrorRatesOfSequentialTest(t *testing.T) {
 	const gates = 300
 	random := rand.New(rand.NewPCG(1, 1))
 	verdicts := func(effect, deviation float64) map[gate.Verdict]int {
 		counts := map[gate.Verdict]int{}
 		for range gates {
-			var samples []Sample
+			var samples []turns.Sample
 			verdict := gate.Inconclusive
 			for verdict == gate.Inconclusive && len(samples) < 48 {
-				samples = append(samples, Sample{len(samples) + 1, [2]float64{1, (1 + effect) * math.Exp(deviation*random.NormFloat64())}})
-				verdict = Judge(samples, Threshold, 1).Verdict
+				head := (1 + effect) * math.Exp(deviation*random.NormFloat64())
+				samples = append(samples, turns.Sample{Layout: len(samples) + 1, CPU: [2]float64{1, head}})
+				verdict = turns.Judge(samples, turns.Threshold, 1).Verdict
 			}
 			counts[verdict]++
 		}
@@ -32,12 +34,12 @@ func TestErrorRatesOfSequentialTest(t *testing.T) {
 	require.Greater(t, verdicts(0.03, 0.03)[gate.Regress], gates*95/100)
 }
 
-func TestSamplesOfOneLayoutCountOnce(t *testing.T) {
-	var samples []Sample
+func TestTurnsSamplesOfOneLayoutCountOnce(t *testing.T) {
+	var samples []turns.Sample
 	for i := range 40 {
-		samples = append(samples, Sample{1 + i%4, [2]float64{100, float64(110 + i)}})
+		samples = append(samples, turns.Sample{Layout: 1 + i%4, CPU: [2]float64{100, float64(110 + i)}})
 	}
-	r := Judge(samples, Threshold, 1)
+	r := turns.Judge(samples, turns.Threshold, 1)
 	require.Equal(t, gate.Inconclusive, r.Verdict)
 	require.Equal(t, 4, r.Layouts)
 }

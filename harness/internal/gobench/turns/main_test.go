@@ -1,4 +1,4 @@
-package turns
+package turns_test
 
 import (
 	"testing"

@@ -1,4 +1,4 @@
-package trendverdict
+package trendverdict_test
 
 import (
 	"testing"

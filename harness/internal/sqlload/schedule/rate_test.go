@@ -1,4 +1,4 @@
-package schedule
+package schedule_test
 
 import (
 	"os"
@@ -7,25 +7,27 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/schedule"
 )
 
-func TestRates(t *testing.T) {
+func TestScheduleRates(t *testing.T) {
 	starts := filepath.Join(t.TempDir(), "starts.txt")
 	require.NoError(t, os.WriteFile(starts, []byte("0s\n500ms\n1s\n1s\n"), 0o600))
 	for text, mean := range map[string]float64{
 		"500": 500, "500/s": 500, "100..300": 200, "100,200,600": 300, "spike:100..1000": 190, "spike:100": 190, "sine:100..300x3": 200, "replay:" + starts: 3,
 	} {
-		s, err := ParseRate(text)
+		s, err := schedule.ParseRate(text)
 		require.NoError(t, err, text)
 		require.InDelta(t, mean, s.Rate(), 1e-9, text)
 	}
 	for _, text := range []string{"", "fast", "1..2..3", "wave:1..2", "spike:1,2", "sine:5", "sine:1..2xx", "sine:3..1", "replay:missing.txt", "-1", "NaN"} {
-		_, err := ParseRate(text)
+		_, err := schedule.ParseRate(text)
 		require.Error(t, err, text)
 	}
 }
 
-func TestWrongPhases(t *testing.T) {
+func TestScheduleWrongPhases(t *testing.T) {
 	for text, want := range map[string]string{
 		"rush":              "expected a name, a time and a rate",
 		"rush 1m":           "expected a name, a time and a rate",
@@ -35,17 +37,17 @@ func TestWrongPhases(t *testing.T) {
 		"rush 1ms 5":        "a time of 1ms: expected 1s or more",
 		"rush 1m spike:5,6": "spike:5,6: expected 500",
 	} {
-		_, err := ParsePhase(text)
+		_, err := schedule.ParsePhase(text)
 		require.ErrorContains(t, err, want)
 	}
-	ph := func(name string) Phase { return Phase{Name: name, Length: time.Second} }
-	require.NoError(t, CheckPhases([]Phase{ph("warm"), ph("a"), ph("warm"), ph("b")}))
-	require.ErrorContains(t, CheckPhases([]Phase{ph("a"), ph("a")}), "two phases a")
-	require.ErrorContains(t, CheckPhases([]Phase{ph("warm")}), "none would be measured")
+	ph := func(name string) schedule.Phase { return schedule.Phase{Name: name, Length: time.Second} }
+	require.NoError(t, schedule.CheckPhases([]schedule.Phase{ph("warm"), ph("a"), ph("warm"), ph("b")}))
+	require.ErrorContains(t, schedule.CheckPhases([]schedule.Phase{ph("a"), ph("a")}), "two phases a")
+	require.ErrorContains(t, schedule.CheckPhases([]schedule.Phase{ph("warm")}), "none would be measured")
 }
 
-func TestNamesOfRates(t *testing.T) {
+func TestScheduleNamesOfRates(t *testing.T) {
 	for rate, want := range map[string]string{"100": "100/s", "100/s": "100/s", "1,500": "1, then 500/s", "5/s..9/s": "5..9/s"} {
-		require.Equal(t, want, Phase{Rate: rate}.String())
+		require.Equal(t, want, schedule.Phase{Rate: rate}.String())
 	}
 }

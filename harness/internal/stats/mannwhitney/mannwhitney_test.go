@@ -56,7 +56,7 @@ func enumerate(a, b []float64) float64 {
 	return min(1, 2*min(low, high)/ways)
 }
 
-func TestEqualsEnumeration(t *testing.T) {
+func TestMannWhitneyEqualsEnumeration(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 500 {
 		distinct := []int{1, 2, 3, 5, 1000}[r.IntN(5)]
@@ -65,7 +65,7 @@ func TestEqualsEnumeration(t *testing.T) {
 	}
 }
 
-func TestOrderOfSamplesAndValuesIsIrrelevant(t *testing.T) {
+func TestMannWhitneyOrderOfSamplesAndValuesIsIrrelevant(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	negate := func(xs []float64) (out []float64) {
 		for _, x := range xs {
@@ -84,7 +84,7 @@ func TestOrderOfSamplesAndValuesIsIrrelevant(t *testing.T) {
 }
 
 // With two distinct values the distribution is hypergeometric.
-func TestTiesInSamplesOfDifferentSizes(t *testing.T) {
+func TestMannWhitneyTiesInSamplesOfDifferentSizes(t *testing.T) {
 	sample := func(high, low int) []float64 {
 		return slices.Concat(slices.Repeat([]float64{120}, high), slices.Repeat([]float64{100}, low))
 	}
@@ -93,7 +93,7 @@ func TestTiesInSamplesOfDifferentSizes(t *testing.T) {
 	require.Equal(t, 1.0, mannwhitney.P(nil, sample(1, 1)))
 }
 
-func TestAgreesWithBenchstatWhereThatIsRight(t *testing.T) {
+func TestMannWhitneyAgreesWithBenchstatWhereThatIsRight(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 6))
 	for _, c := range []struct{ m, n, distinct int }{{6, 10, 1 << 30}, {10, 10, 8}, {50, 50, 1 << 30}, {60, 200, 1 << 30}, {300, 400, 20}, {20_000, 30_000, 1000}} {
 		a, b := draw(r, c.m, c.distinct, 0), draw(r, c.n, c.distinct, 0)
