@@ -41,6 +41,7 @@ var harnessTiers = [][]string{
 	{"dbcopy"},
 	{"statmix"},
 	{"tune", "sqlgate", "processes"},
+	{"unittests"},
 }
 
 // harnessTier returns the directory of harness/internal that has a package, and its position in harnessTiers. That is -1 if it has none.

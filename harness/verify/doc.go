@@ -25,4 +25,6 @@
 // The search takes exponential time in the number of operations that overlap on
 // one key, above all those of unknown outcome: spread a load over keys. It ends
 // at a deadline with ErrUndecided, which is not a pass.
+//
+// Its tests are in package unittests.
 package verify

@@ -1,0 +1,59 @@
+package unittests_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness/history"
+	"github.com/phantomdb/phantomdb/harness/internal/page/trendverdict"
+)
+
+func series(name string, from, to int) *history.Series {
+	s := &history.Series{Key: history.Key{Benchmark: name, Unit: "ns/op"}}
+	for run := from; run < to; run++ {
+		s.Points = append(s.Points, history.Point{Run: fmt.Sprintf("%03d", run)})
+	}
+	return s
+}
+
+func TestTrendVerdictShortSeriesAreNotJudgedWhileTheyAreMeasured(t *testing.T) {
+	of := func(all ...*history.Series) trendverdict.Verdict {
+		return trendverdict.Of(&history.Trend{Judged: 1, Series: all}, 0)
+	}
+	require.Equal(t, trendverdict.Verdict{
+		Kind: trendverdict.NotJudged, Sentence: "Not judged: too few runs of 1 of 2 series.",
+		Cause: "Get in ns/op has 5 of the 14 that a change takes. The longer series show no regression.",
+	}, of(series("Put", 0, 30), series("Get", 25, 30)), "a new benchmark")
+	require.Equal(t, trendverdict.NotJudged, of(series("Put", 0, 30), series("Put", 30, 33)).Kind, "a new machine")
+	require.Equal(t, trendverdict.OK, of(series("Put", 0, 30), series("Get", 0, 5)).Kind, "a removed benchmark")
+}
+
+func TestTrendVerdictCauseIsTheLargestRegression(t *testing.T) {
+	change := func(name, unit string, state history.State, effect float64) history.Change {
+		return history.Change{Key: history.Key{Benchmark: name, Unit: unit}, State: state, Before: 1, Effect: effect, Worse: true, Good: "a", Bad: "b"}
+	}
+	trend := &history.Trend{Judged: 4, Changes: []history.Change{
+		change("Put", "ns/op", history.StateRegressed, 0.9), change("Get", "ops/s", history.StateRegressed, -0.6),
+		change("Scan", "ns/op", trendverdict.StateSuspect, 5), change("Sync", "ns/op", history.StateMachine, 9),
+	}}
+	require.Equal(t, trendverdict.Verdict{
+		Kind: trendverdict.Regressed, Sentence: "2 results are worse than before.",
+		Cause: "The largest: Get in ops/s changed by -60 % between a and b.",
+	}, trendverdict.Of(trend, 1))
+}
+
+func TestTrendVerdictSpikeInTheLatestRunIsNamed(t *testing.T) {
+	for last, want := range map[float64]string{400: "by +300 %", 20: "by -80 %", 120: ""} {
+		s := series("Put", 0, 30)
+		for i := range s.Points {
+			s.Points[i].Value = 100
+		}
+		s.Points[29].Value = last
+		v := trendverdict.Of(&history.Trend{Judged: 1, Series: []*history.Series{s}}, 0)
+		require.Equal(t, trendverdict.OK, v.Kind)
+		require.Contains(t, v.Cause, want)
+		require.Equal(t, want == "", v.Cause == "")
+	}
+}
