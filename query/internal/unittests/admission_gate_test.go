@@ -1,4 +1,4 @@
-package admission_test
+package unittests_test
 
 import (
 	"context"

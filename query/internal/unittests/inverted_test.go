@@ -1,4 +1,4 @@
-package inverted_test
+package unittests_test
 
 import (
 	"errors"

@@ -1,4 +1,4 @@
-package slt_test
+package unittests_test
 
 import (
 	"flag"
@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 	"github.com/phantomdb/phantomdb/query/corpus"
 	"github.com/phantomdb/phantomdb/query/memory"
@@ -18,11 +17,9 @@ import (
 
 var update = flag.Bool("update", false, "write the answers of PostgreSQL into the files")
 
-func TestMain(m *testing.M) { harness.Main(m) }
-
 // The files of the corpus pass on tables in memory, and with -update on PostgreSQL.
 func TestSLTFiles(t *testing.T) {
-	paths, err := filepath.Glob("../testdata/*.slt")
+	paths, err := filepath.Glob("../../testdata/*.slt")
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)
 	for _, path := range paths {

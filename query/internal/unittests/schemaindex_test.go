@@ -1,4 +1,4 @@
-package schemaindex_test
+package unittests_test
 
 import (
 	"maps"

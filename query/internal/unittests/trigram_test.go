@@ -1,4 +1,4 @@
-package trigram_test
+package unittests_test
 
 import (
 	"testing"

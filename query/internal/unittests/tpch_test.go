@@ -1,4 +1,4 @@
-package tpch_test
+package unittests_test
 
 import (
 	"slices"
@@ -8,11 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/query/tpch"
 )
-
-func TestMain(m *testing.M) { harness.Main(m) }
 
 // tables are the rows of each table.
 func tables(scale float64, seed uint64) map[string][][]string {

@@ -1,4 +1,4 @@
-package naive_test
+package unittests_test
 
 import (
 	"context"
@@ -18,7 +18,7 @@ import (
 // TestNaiveAgainstPostgreSQL runs the statements of the corpus with and without the optimizer, and compares the results with
 // PostgreSQL's.
 func TestNaiveAgainstPostgreSQL(t *testing.T) {
-	for _, f := range answers.Scripts(t, "../testdata") {
+	for _, f := range answers.Scripts(t, "../../testdata") {
 		if slices.Contains([]string{"changes", "definitions", "sessions"}, f.Name) {
 			continue // which need more than tables in memory
 		}

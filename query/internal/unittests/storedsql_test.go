@@ -1,15 +1,12 @@
-package storedsql_test
+package unittests_test
 
 import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 )
-
-func TestMain(m *testing.M) { harness.Main(m) }
 
 // Strings and names that look like a pin are left alone.
 func TestStoredSQLOnlyCallsHavePins(t *testing.T) {

@@ -1,4 +1,4 @@
-package interrupt_test
+package unittests_test
 
 import (
 	"cmp"

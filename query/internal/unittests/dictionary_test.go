@@ -1,4 +1,4 @@
-package dictionary_test
+package unittests_test
 
 import (
 	"fmt"

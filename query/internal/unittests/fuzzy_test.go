@@ -1,4 +1,4 @@
-package fuzzy_test
+package unittests_test
 
 import (
 	"testing"

@@ -1,4 +1,4 @@
-package hstore_test
+package unittests_test
 
 import (
 	"testing"

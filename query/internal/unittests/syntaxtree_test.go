@@ -1,4 +1,4 @@
-package syntaxtree_test
+package unittests_test
 
 import (
 	"testing"
@@ -8,11 +8,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
-	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/query/internal/syntaxtree"
 )
-
-func TestMain(m *testing.M) { harness.Main(m) }
 
 // For every kind of node, and every alternative of a oneof, Children yields all fields in the order of their declaration.
 func TestSyntaxTreeChildrenAreInDeclarationOrder(t *testing.T) {
