@@ -1,4 +1,4 @@
-package stream_test
+package unittests_test
 
 import (
 	"bytes"
@@ -10,10 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/consensus/stream"
-	"github.com/phantomdb/phantomdb/harness"
 )
-
-func TestMain(m *testing.M) { harness.Main(m) }
 
 const magic = "ANYMAGIC"
 

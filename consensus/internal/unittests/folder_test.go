@@ -1,4 +1,4 @@
-package folder_test
+package unittests_test
 
 import (
 	"os"

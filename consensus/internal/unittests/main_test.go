@@ -1,4 +1,4 @@
-package sockets_test
+package unittests_test
 
 import (
 	"testing"

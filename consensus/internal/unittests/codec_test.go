@@ -1,4 +1,4 @@
-package codec_test
+package unittests_test
 
 import (
 	"encoding/binary"
@@ -8,10 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/consensus/codec"
-	"github.com/phantomdb/phantomdb/harness"
 )
-
-func TestMain(m *testing.M) { harness.Main(m) }
 
 func codecWritten() []byte {
 	b := codec.AppendText(nil, "text")
