@@ -1,2 +1,4 @@
 // Package id defines the identifiers of transactions.
+//
+// Its tests are in package unittests.
 package id

@@ -1,4 +1,4 @@
-package id_test
+package unittests_test
 
 import (
 	"math"
@@ -6,12 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
 )
-
-func TestMain(m *testing.M) { harness.Main(m) }
 
 var some = []id.Txn{
 	{},

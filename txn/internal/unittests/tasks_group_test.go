@@ -1,4 +1,4 @@
-package tasks_test
+package unittests_test
 
 import (
 	"sync/atomic"
