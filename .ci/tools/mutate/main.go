@@ -171,7 +171,7 @@ func find(args []string) (all []mutant, err error) {
 			}
 		}
 		if m := testedByFacade.FindStringSubmatch(p.ImportPath); m != nil {
-			p.facade = &pkg{Dir: filepath.Dir(filepath.Dir(p.Dir)), ImportPath: m[1]}
+			tests.facade = &pkg{Dir: filepath.Dir(filepath.Dir(p.Dir)), ImportPath: m[1]}
 		}
 		for _, f := range p.GoFiles {
 			path := filepath.Join(p.Dir, f)
