@@ -56,7 +56,7 @@ func harnessTier(dir string) (group string, tier int) {
 
 // consensusPackages orders the packages of the lowest layer: each may only import those before it. In
 // cluster and txn, the root package is the facade, and imports its subpackages.
-var consensusPackages = []string{"consensus/internal/sockets", "consensus/internal/stacks", "consensus/folder", "consensus/codec", "consensus/raftlog", "consensus/transport", "consensus", "consensus/stream", "consensus/kv", "consensus/internal/unittests"}
+var consensusPackages = []string{"consensus/internal/atomicptr", "consensus/internal/syncmap", "consensus/internal/sockets", "consensus/internal/stacks", "consensus/folder", "consensus/codec", "consensus/raftlog", "consensus/transport", "consensus", "consensus/stream", "consensus/kv", "consensus/internal/unittests"}
 
 // txnParts orders the parts of package txn, which is their client: each may only import those before it. No other package may import the
 // internal ones. docs/internals/transactions.md describes them.
@@ -65,6 +65,7 @@ var txnParts = []string{"txn/internal/tasks", "txn/internal/protocol", "txn/inte
 // queryTiers orders the packages of the SQL layer, the lowest first. Each may only import those of earlier tiers. The names are
 // relative to directory query, and to query/internal if they begin with "_". docs/internals/query.md describes the tiers.
 var queryTiers = [][]string{
+	{"_atomicptr", "_sorting", "_syncmap"},
 	// Data types and formats.
 	{"sqlstate", "_ballast", "_dictionary", "_interrupt", "_invariant", "_libm", "_lookup3", "_released", "_routine", "_schemaindex", "_scram", "_shortcut", "_stats", "_syntaxtree", "_timezone", "_timezone/generate", "_typeinfo", "_wire"},
 	{"_archive", "_fuzzy", "_hstore", "_ltree", "_nesting", "_numeric", "_regex", "_spill", "_trigram"},

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 )
@@ -184,7 +185,7 @@ func (n *Node) sendHeartbeat(to consensus.NodeID, beat heartbeat) {
 		n.metaLeader.Store(uint64(to))
 		n.view.recordLatestChange(reply.changed)
 		n.view.cancelStalledWatch(reply.changed)
-		if reply.status == heartbeatConfirmed && n.view.state.Load().Index >= reply.changed {
+		if reply.status == heartbeatConfirmed && atomicptr.Load(&n.view.state).Index >= reply.changed {
 			n.view.confirm(began)
 		}
 	}

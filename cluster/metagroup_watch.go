@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 )
@@ -40,17 +41,17 @@ func (n *Node) followMetaGroup() {
 		} else {
 			err = watch.next(n)
 		}
-		if n.view.state.Load().Removed(n.id.Node) {
+		if atomicptr.Load(&n.view.state).Removed(n.id.Node) {
 			n.saveView() // so that the next start fails at once
 			n.fail(n.removedError())
 			return
 		}
-		if n.isSuperseded(n.view.state.Load()) {
+		if n.isSuperseded(atomicptr.Load(&n.view.state)) {
 			n.failSuperseded()
 			return
 		}
 		// The reply to a heartbeat says so too, but the link to the leader may be broken.
-		if isDeclaredDead(n.view.state.Load(), n.id.Node, n.host.Epoch()) {
+		if isDeclaredDead(atomicptr.Load(&n.view.state), n.id.Node, n.host.Epoch()) {
 			n.failDead()
 			return
 		}
@@ -60,7 +61,7 @@ func (n *Node) followMetaGroup() {
 		}
 		// After a restart the node finds the meta group by the stored addresses, also if it has lost its own replica meanwhile.
 		// Other changes can wait: otherwise each join would cost every node a copy of the state, and a sync.
-		s := n.view.state.Load()
+		s := atomicptr.Load(&n.view.state)
 		if s.Index != stored.Index && (time.Since(saved) > time.Second || !locatesMetaGroup(stored, s)) {
 			saved, stored = time.Now(), s
 			n.saveView()
@@ -101,7 +102,7 @@ func (n *Node) saveView() {
 // followLocalReplica copies the State of the local replica and waits for the next change.
 func (n *Node) followLocalReplica(m *meta.Machine) error {
 	changed := m.Changed()
-	if s := m.State(); s.Index > n.view.state.Load().Index {
+	if s := m.State(); s.Index > atomicptr.Load(&n.view.state).Index {
 		if err := n.advanceView(s); err != nil {
 			return err
 		}
@@ -143,7 +144,7 @@ func (n *Node) followOtherNode(to consensus.NodeID) error {
 	defer cancel()
 	n.view.setCancelWatch(cancel)
 	defer n.view.setCancelWatch(nil)
-	since := n.view.state.Load().Index
+	since := atomicptr.Load(&n.view.state).Index
 	answer, err := n.net.Call(ctx, to, serviceWatch, binary.AppendUvarint(nil, since))
 	if err != nil {
 		n.metaLeader.CompareAndSwap(uint64(to), 0)
@@ -179,7 +180,7 @@ func (n *Node) serveWatch(ctx context.Context, _ consensus.NodeID, req []byte) (
 	for began := time.Now(); ; {
 		m, ok := n.metaMachine()
 		if !ok || m.State().Index < since {
-			d := n.view.state.Load().Whole()
+			d := atomicptr.Load(&n.view.state).Whole()
 			if d.Index <= since {
 				return nil, fmt.Errorf("cluster: %s: node %d has no replica of the meta group", serviceWatch, n.id.Node)
 			}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/codec"
@@ -40,13 +41,13 @@ const (
 
 // handle registers the handler of a service, for direct calls and relayed ones.
 func (n *Node) handle(service string, h transport.Handler) {
-	mapIn(n.handlers).Store(service, h)
+	n.handlers.Store(service, h)
 	n.net.Handle(service, h)
 }
 
 // Silence is consensus.Host.Silence for callers of a node: one that they reach through a relay is not silent.
 func (n *Node) Silence(id consensus.NodeID) (silentFor time.Duration, late, silent bool) {
-	if c, ok := mapIn(n.breakers.all).Load(id); ok && c.(*circuitBreaker).relay.Load() != 0 {
+	if c, ok := n.breakers.all.Load(id); ok && c.(*circuitBreaker).relay.Load() != 0 {
 		return 0, false, false
 	}
 	return n.host.Silence(id)
@@ -56,7 +57,7 @@ func (n *Node) Silence(id consensus.NodeID) (silentFor time.Duration, late, sile
 func (n *Node) findRelay(c *circuitBreaker, id consensus.NodeID) {
 	defer c.probing.Store(false)
 	defer sleep(n.ctx, relayProbeInterval)
-	state := n.view.state.Load()
+	state := atomicptr.Load(&n.view.state)
 	target, ok := state.Node(id)
 	others := slices.DeleteFunc(slices.Clone(state.Nodes()), func(o *meta.Node) bool {
 		return o.ID == id || o.ID == n.id.Node || o.Condition != meta.Live || n.isLate(o.ID)
@@ -119,7 +120,7 @@ func (n *Node) serveRelayed(ctx context.Context, _ consensus.NodeID, req []byte)
 	if err != nil {
 		return nil, err
 	}
-	h, ok := mapIn(n.handlers).Load(service)
+	h, ok := n.handlers.Load(service)
 	if !ok {
 		return []byte{relayNotSent}, nil
 	}

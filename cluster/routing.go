@@ -3,6 +3,7 @@ package cluster
 import (
 	"sync"
 
+	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/cluster/shard"
 	"github.com/phantomdb/phantomdb/consensus"
@@ -94,7 +95,7 @@ func (n *Node) Locate(key string) (Route, bool) {
 
 // locate is Locate without the guarantee that the Route's Span contains the key.
 func (n *Node) locate(key string) (Route, bool) {
-	s := n.view.state.Load()
+	s := atomicptr.Load(&n.view.state)
 	sh, ok := s.Locate(key)
 	if !ok {
 		return Route{}, false
@@ -137,7 +138,7 @@ func (n *Node) Parts(span meta.Span) []Route {
 		r, ok := n.Locate(from)
 		if !ok {
 			// No shard contains from: continue with the next one.
-			next := n.view.state.Load().In(meta.Span{Start: from, End: span.End})
+			next := atomicptr.Load(&n.view.state).In(meta.Span{Start: from, End: span.End})
 			if len(next) == 0 || next[0].Span.Start <= from {
 				return list
 			}

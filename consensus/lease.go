@@ -7,6 +7,8 @@ import (
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
+
+	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // A Lease guarantees until Until, a time of Clock.Mono, that this node's replica is the only leader
@@ -40,12 +42,12 @@ func (h *Host) Holds(g GroupID) (Lease, bool) {
 // lease implements Lease and, if caughtUp is false, Holds. It wakes a quiesced group whose lease
 // has expired.
 func (h *Host) lease(g GroupID, caughtUp bool) (Lease, bool) {
-	v, ok := mapIn(h.replicas).Load(g)
+	v, ok := h.replicas.Load(g)
 	if !ok {
 		return Lease{}, false
 	}
 	r := v.(*replica)
-	support := r.leaseSupport.Load()
+	support := atomicptr.Load(&r.leaseSupport)
 	if support == nil {
 		return Lease{}, false
 	}
@@ -84,7 +86,7 @@ func (v *supporter) until() time.Duration {
 	if v.peer == nil {
 		return math.MaxInt64 // the leader gives up its lease before it votes for another
 	}
-	if s := v.peer.supportFrom.Load(); s != nil && s.epoch == v.epoch && s.gen == v.gen {
+	if s := atomicptr.Load(&v.peer.supportFrom); s != nil && s.epoch == v.epoch && s.gen == v.gen {
 		return s.until
 	}
 	return 0
@@ -159,7 +161,7 @@ func (r *replica) mustRefuseVote(m *pb.Message) bool {
 
 // endLease gives up the lease for the rest of the term.
 func (r *replica) endLease() {
-	r.leaseSupport.Store(nil)
+	atomicptr.Store(&r.leaseSupport, nil)
 	r.fortification.leaseEndedTerm = r.term
 }
 
@@ -170,10 +172,10 @@ func (r *replica) fortify() {
 	if r.role != raft.StateLeader || !r.leaderReady || r.fortification.leaseEndedTerm == r.term {
 		return
 	}
-	ls := r.leaseSupport.Load()
+	ls := atomicptr.Load(&r.leaseSupport)
 	if ls == nil || !ls.matchesVoters(r.config) {
 		ls = r.newLeaseSupport(ls)
-		r.leaseSupport.Store(ls)
+		atomicptr.Store(&r.leaseSupport, ls)
 	}
 	for _, half := range ls.configs {
 		for i := range half {
@@ -181,7 +183,7 @@ func (r *replica) fortify() {
 			if v.peer == nil {
 				continue
 			}
-			if s := v.peer.supportFrom.Load(); s != nil && (s.epoch != v.epoch || s.gen != v.gen) {
+			if s := atomicptr.Load(&v.peer.supportFrom); s != nil && (s.epoch != v.epoch || s.gen != v.gen) {
 				r.sendControl(v.replica, kindFortify, r.term)
 			}
 		}
@@ -256,7 +258,7 @@ func (r *replica) onFortify(m *controlMessage) {
 // onFortified records a follower's support. It ignores the message unless this replica has a leaseSupport as leader of that
 // term, and the support is for this node's present epoch.
 func (r *replica) onFortified(m *controlMessage) {
-	ls := r.leaseSupport.Load()
+	ls := atomicptr.Load(&r.leaseSupport)
 	if ls == nil || m.uvarint(0) != ls.term || r.role != raft.StateLeader || m.uvarint(3) != r.host.opts.Epoch {
 		return
 	}
@@ -269,7 +271,7 @@ func (r *replica) onFortified(m *controlMessage) {
 			}
 		}
 	}
-	r.leaseSupport.Store(next)
+	atomicptr.Store(&r.leaseSupport, next)
 }
 
 // releaseFollowers tells the followers that this replica no longer leads. They need not wait until

@@ -1,6 +1,10 @@
 package consensus
 
-import "time"
+import (
+	"time"
+
+	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
+)
 
 // Options.LogTailBytes truncates a log only while it grows. Options.LogTailTime also frees the tails of groups that have become
 // quiet, and then the files of the store's log.
@@ -29,9 +33,9 @@ func (o *Options) logExpiryTicks() int {
 // expireLogs truncates the entries that were applied at least Options.LogTailTime ago, and shrinks the store's log if it is quiet.
 func (h *Host) expireLogs() {
 	e, applied := &h.logExpiry, map[*replica][]uint64{}
-	mapIn(h.replicas).Range(func(_, v any) bool {
+	h.replicas.Range(func(_, v any) bool {
 		r := v.(*replica)
-		if r.failed.Load() != nil {
+		if atomicptr.Load(&r.failed) != nil {
 			return true // its machine cannot be flushed, so its log cannot be truncated
 		}
 		history := e.applied[r]

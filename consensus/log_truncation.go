@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/tracker"
 
+	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/consensus/raftlog"
 )
 
@@ -147,9 +148,9 @@ func (h *Host) truncateLongestLogs() {
 		bytes, cost int64
 	}
 	var list []victim
-	mapIn(h.replicas).Range(func(_, v any) bool {
+	h.replicas.Range(func(_, v any) bool {
 		r := v.(*replica)
-		if r.failed.Load() != nil {
+		if atomicptr.Load(&r.failed) != nil {
 			return true // its machine cannot be flushed, so its log cannot be truncated
 		}
 		bytes, entries := r.log.Size()

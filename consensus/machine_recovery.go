@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	pb "go.etcd.io/raft/v3/raftpb"
+
+	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // applyInitialConfig gives an empty machine the configuration with which the group was created. The
@@ -65,7 +67,7 @@ func (r *replica) setMachineState(state *machineState) {
 func (r *replica) setConfig(c *config) {
 	r.host.peers.updateRefs(c, r.config)
 	r.config = c
-	r.publishedConfig.Store(c)
+	atomicptr.Store(&r.publishedConfig, c)
 }
 
 // reconcileLog checks the log against the machine at start. If the machine is ahead, the node

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/consensus/transport"
 )
 
@@ -52,7 +53,7 @@ type peer struct {
 	// peerTable.mu.
 	refs atomic.Int32
 	// supportFrom is the support that the peer gives this node.
-	supportFrom     atomic.Pointer[support]
+	supportFrom     atomicptr.Pointer[support]
 	lastUnreachable atomic.Int64 // Clock.Mono at the last Unreachable
 	silentNanos     atomic.Int64 // time since its last heartbeat, without pauses of this process
 	unheardNanos    atomic.Int64 // likewise since it has acknowledged a new heartbeat, and without stalls

@@ -3,6 +3,8 @@ package consensus
 import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
+
+	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // handleReady handles what Raft has ready: messages, log writes, entries to apply and changes of
@@ -82,7 +84,7 @@ func (r *replica) roleChanged(s *raft.SoftState) {
 // their outcome.
 func (r *replica) stepDown() {
 	r.dropReadAhead()
-	r.leaseSupport.Store(nil)
+	atomicptr.Store(&r.leaseSupport, nil)
 	r.leading.Store(false)
 	r.leaderReady, r.unstable = false, 0
 	r.releaseFollowers()

@@ -3,6 +3,8 @@ package consensus
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // A watchdog detects a stalled log disk or worker. The ticker is not affected by such a stall: its
@@ -63,7 +65,7 @@ func (d *watchdog) check() {
 	step, busy := d.h.log.Disk().Progress()
 	longest, what, worker := d.log.observe(step, busy, passed), "log", -1
 	for i, w := range d.h.pool.workers {
-		busy := w.serving.Load() == d.h
+		busy := atomicptr.Load(&w.serving) == d.h
 		if held := d.workers[i].observe(w.progress.Load(), busy, passed); held > longest {
 			longest, what, worker = held, "worker", i
 		}

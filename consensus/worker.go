@@ -7,6 +7,8 @@ import (
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
+
+	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // An input is one item of a worker's inbox. kind determines which fields are set.
@@ -54,7 +56,7 @@ type worker struct {
 
 	// For the watchdogs of the hosts: serving is the host the worker works for, nil between passes,
 	// and progress changes with each input, replica and flush.
-	serving  atomic.Pointer[Host]
+	serving  atomicptr.Pointer[Host]
 	progress atomic.Uint64
 
 	// Owned by the worker.
@@ -163,7 +165,7 @@ func (w *worker) beginStep(h *Host) {
 	w.progress.Store(w.steps)
 	if w.servingHost != h {
 		w.servingHost = h
-		w.serving.Store(h)
+		atomicptr.Store(&w.serving, h)
 	}
 }
 

@@ -6,11 +6,12 @@ import (
 	"fmt"
 	"net/url"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // A params has the parameters of a run. It does not change after Main has read it.
@@ -305,7 +306,7 @@ func unknownVariables(environ []string) []string {
 			unknown = append(unknown, name)
 		}
 	}
-	slices.Sort(unknown)
+	sorting.Ordered(unknown)
 	return unknown
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/lockwait"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/sqlerror"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -164,7 +165,7 @@ func (c *conflictCheck) excludeWriters(ctx context.Context, f *foreignKeys, list
 	for i, s := range list {
 		keys[i] = c.table.ExclusionKey(c.index, s.parts)
 	}
-	slices.Sort(keys)
+	sorting.Ordered(keys)
 	keys = slices.Compact(keys)
 	if f.tx.Locks()+len(keys) <= maxKeyShares { // beyond that the writes conflict instead
 		err = lockwait.LockAll(ctx, f.tx, keys, lock.Exclusive)

@@ -20,6 +20,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/acl"
 	"github.com/phantomdb/phantomdb/query/internal/admission"
 	"github.com/phantomdb/phantomdb/query/internal/advisory"
+	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/bulk"
 	"github.com/phantomdb/phantomdb/query/internal/catalogcache"
 	"github.com/phantomdb/phantomdb/query/internal/consistency"
@@ -80,7 +81,7 @@ type Engine struct {
 	// started is when New was called.
 	started  time.Time
 	logger   *slog.Logger
-	onBackup atomic.Pointer[func(time.Time)] // nil until OnBackup
+	onBackup atomicptr.Pointer[func(time.Time)] // nil until OnBackup
 
 	// first is the database of sessions that name no other.
 	first *database
@@ -91,7 +92,7 @@ type Engine struct {
 
 	cluster *catalogcache.Cluster
 	// largeShards has what Maintain has last found out about the large shards.
-	largeShards atomic.Pointer[map[meta.ShardID]examination]
+	largeShards atomicptr.Pointer[map[meta.ShardID]examination]
 	// shardBytes is the size limit of the last call of Maintain.
 	shardBytes atomic.Int64
 	// dividesBuckets says whether the format has permitted that call to split a hash bucket.

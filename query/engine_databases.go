@@ -1,10 +1,9 @@
 package query
 
 import (
-	"sync/atomic"
-
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/archive"
+	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/catalogcache"
 	"github.com/phantomdb/phantomdb/query/internal/monitor"
 	"github.com/phantomdb/phantomdb/query/internal/tablelock"
@@ -20,8 +19,8 @@ type database struct {
 
 	counters monitor.DatabaseCounters
 
-	users        map[*Session]func()          // guarded by Engine.opening; the functions that end the sessions
-	rowEstimates atomic.Pointer[rowEstimates] // the last result of rowEstimatesFact
+	users        map[*Session]func()             // guarded by Engine.opening; the functions that end the sessions
+	rowEstimates atomicptr.Pointer[rowEstimates] // the last result of rowEstimatesFact
 }
 
 // maxIdleDatabases is how many databases without sessions an engine keeps.

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/archive"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -73,7 +75,7 @@ func (r splitRules) omitCommitted(ctx context.Context, tx *txn.Tx, groups map[st
 	}
 	buckets := map[uint32]int{} // see ownShards, for each group of the loaded databases
 	loaded := map[uint32]bool{}
-	for _, group := range slices.Compact(slices.Sorted(maps.Values(groups))) {
+	for _, group := range slices.Compact(sorting.Collect(maps.Values(groups), cmp.Compare)) {
 		root, err := catalog.Owner(ctx, tx, group)
 		if err != nil {
 			return err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
@@ -28,14 +29,14 @@ type examination struct {
 // splitLargeShards splits each of the shards once if it is too large for a limit of bytes.
 func (e *Engine) splitLargeShards(ctx context.Context, shards []txn.LedShard, bytes int64) error {
 	dividesBuckets := e.runner.SupportsFormat(meta.FormatDividedBuckets)
-	last := e.largeShards.Swap(nil)
+	last := atomicptr.Swap(&e.largeShards, nil)
 	lastBytes := e.shardBytes.Swap(bytes)
 	dividedBuckets := e.dividesBuckets.Swap(dividesBuckets)
 	if lastBytes != bytes || dividedBuckets != dividesBuckets {
 		last = nil
 	}
 	large := map[meta.ShardID]examination{}
-	defer e.largeShards.Store(&large)
+	defer atomicptr.Store(&e.largeShards, &large)
 	for _, h := range shards {
 		if last != nil && h.Bytes("", "") > bytes/2 {
 			large[h.Shard] = (*last)[h.Shard]

@@ -10,7 +10,9 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/settings"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -123,10 +125,10 @@ type rowEstimates struct {
 
 // rowEstimatesFact caches its result, which has an entry for each table, and which each query of pg_class needs.
 func (d *database) rowEstimatesFact() value.Value {
-	last, statistics := d.rowEstimates.Load(), d.RowCounts(context.Background())
+	last, statistics := atomicptr.Load(&d.rowEstimates), d.RowCounts(context.Background())
 	if last == nil || last.statistics != statistics {
 		last = &rowEstimates{statistics, system.EncodeRowEstimates(statistics)}
-		d.rowEstimates.Store(last)
+		atomicptr.Store(&d.rowEstimates, last)
 	}
 	return last.fact
 }
@@ -164,7 +166,7 @@ func (s *Session) databases() []*catalog.Database {
 		}
 		list = append(list, db)
 	}
-	slices.SortFunc(list, func(a, b *catalog.Database) int { return strings.Compare(a.Name, b.Name) })
+	sorting.Func(list, func(a, b *catalog.Database) int { return strings.Compare(a.Name, b.Name) })
 	return list
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/lockwait"
 	"github.com/phantomdb/phantomdb/query/internal/monitor"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
@@ -94,7 +95,7 @@ func (o *observedSession) countTransactionEnd(r *Result, err error) {
 
 // countScans counts a run of a plan for the tables and indexes that it reads.
 func (q *plannedQuery) countScans(db *monitor.DatabaseCounters) {
-	counters := q.scans.Load()
+	counters := atomicptr.Load(&q.scans)
 	if counters == nil {
 		counters = new([]*atomic.Int64)
 		plan.EachAccess(q.Rel, func(t *catalog.Table, index uint16, sequential bool) {
@@ -104,7 +105,7 @@ func (q *plannedQuery) countScans(db *monitor.DatabaseCounters) {
 			}
 			*counters = append(*counters, db.ScanCounter(t, id))
 		})
-		q.scans.Store(counters)
+		atomicptr.Store(&q.scans, counters)
 	}
 	for _, n := range *counters {
 		n.Add(1)

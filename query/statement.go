@@ -1,13 +1,13 @@
 package query
 
 import (
-	"sync/atomic"
 	"time"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
+	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/plexec"
@@ -43,8 +43,8 @@ type request struct {
 	embedded     *plexec.Plan            // it as a query or a change of a procedure; may be nil
 	variables    exec.Variables          // of that procedure; may be nil
 
-	key      []byte                    // in the plan cache; nil: not cached
-	keptPlan *atomic.Pointer[compiled] // replaces the plan cache for one of lockingParts; may be nil
+	key      []byte                       // in the plan cache; nil: not cached
+	keptPlan *atomicptr.Pointer[compiled] // replaces the plan cache for one of lockingParts; may be nil
 
 	reads      bool // it changes no rows
 	sharesNode bool // node belongs to another statement, so the binder needs a copy

@@ -15,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/internal/acl"
+	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
@@ -240,11 +241,11 @@ type plannedQuery struct {
 	needs     []plan.RequiredPrivilege // those of bound that remain after optimization
 	choices   []plan.ParameterPredicate
 	program   *exec.Program
-	rowPlan   *exec.RowPlan                   // nil unless the query reads few rows by key
-	pagePlan  *exec.RowPlan                   // nil unless it begins with a short page instead
-	scans     atomic.Pointer[[]*atomic.Int64] // see countScans
-	calls     plan.Calls                      // of user-defined functions; 0 unless bound.Procedures
-	rows      func(plan.Rel) float64          // estimated rows of an operator; may be nil
+	rowPlan   *exec.RowPlan                      // nil unless the query reads few rows by key
+	pagePlan  *exec.RowPlan                      // nil unless it begins with a short page instead
+	scans     atomicptr.Pointer[[]*atomic.Int64] // see countScans
+	calls     plan.Calls                         // of user-defined functions; 0 unless bound.Procedures
+	rows      func(plan.Rel) float64             // estimated rows of an operator; may be nil
 }
 
 // optimizeQuery rewrites a bound query, orders its joins, distributes it over shards and compiles it for package exec. The
@@ -318,7 +319,7 @@ type permission struct {
 }
 
 // permitted is the latest permission of a plan.
-type permitted struct{ atomic.Pointer[permission] }
+type permitted struct{ atomicptr.Pointer[permission] }
 
 // permit returns an error if the session's role lacks a privilege that a plan needs. It caches a success in the plan.
 // Trusted statements are not checked.
@@ -333,14 +334,14 @@ func (st *statement) permit(ctx context.Context, c *compiled) error {
 	if st.refreshed != nil {
 		return a.RequirePrivileges(c.schema, acl.PrivilegesOfRefresh(st.refreshed, c.needs))
 	}
-	last := c.permitted.Load()
+	last := atomicptr.Load(&c.permitted.Pointer)
 	if last != nil && *last == (permission{a.VersionOfRoles(), a.ID(), a.DatabaseOwner}) {
 		return nil
 	}
 	if err := a.RequirePrivileges(c.schema, c.needs); err != nil {
 		return err
 	}
-	c.permitted.Store(&permission{a.VersionOfRoles(), a.ID(), a.DatabaseOwner})
+	atomicptr.Store(&c.permitted.Pointer, &permission{a.VersionOfRoles(), a.ID(), a.DatabaseOwner})
 	return nil
 }
 

@@ -5,12 +5,12 @@ import (
 	"encoding/binary"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/rowsource"
 	"github.com/phantomdb/phantomdb/query/parse"
@@ -34,7 +34,7 @@ type lockingParts struct {
 	cached     bool          // the parts keep their plans
 
 	mu    sync.Mutex
-	plans map[string]*atomic.Pointer[compiled] // guarded by mu; by the lengths of the lists before the part
+	plans map[string]*atomicptr.Pointer[compiled] // guarded by mu; by the lengths of the lists before the part
 }
 
 // splitLocking returns the parts of a statement that has the plan c. lifted says whether that has lifted constants.
@@ -66,7 +66,7 @@ func (l *lockingParts) split(known int, stay []int) error {
 }
 
 // planOf returns where the part after some results keeps its plan, nil if it does not.
-func (l *lockingParts) planOf(results []binder.SubqueryResult) *atomic.Pointer[compiled] {
+func (l *lockingParts) planOf(results []binder.SubqueryResult) *atomicptr.Pointer[compiled] {
 	var key []byte
 	for i := range results {
 		if !binder.HasParameters(&results[i]) {
@@ -81,9 +81,9 @@ func (l *lockingParts) planOf(results []binder.SubqueryResult) *atomic.Pointer[c
 	defer l.mu.Unlock()
 	if l.plans[string(key)] == nil {
 		if l.plans == nil || len(l.plans) == maxPartPlans {
-			l.plans = map[string]*atomic.Pointer[compiled]{}
+			l.plans = map[string]*atomicptr.Pointer[compiled]{}
 		}
-		l.plans[string(key)] = new(atomic.Pointer[compiled])
+		l.plans[string(key)] = new(atomicptr.Pointer[compiled])
 	}
 	return l.plans[string(key)]
 }

@@ -7,6 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/internal/archive"
+	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/consistency"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -89,10 +90,10 @@ func (e *Engine) runBackupCommand(ctx context.Context, d *database, command stri
 
 // OnBackup makes the engine call done when one of its clients has completed a backup of the whole cluster, with the time of the snapshot.
 // It replaces an earlier function.
-func (e *Engine) OnBackup(done func(time.Time)) { e.onBackup.Store(&done) }
+func (e *Engine) OnBackup(done func(time.Time)) { atomicptr.Store(&e.onBackup, &done) }
 
 func (e *Engine) noteBackup(at time.Time) {
-	if done := e.onBackup.Load(); done != nil {
+	if done := atomicptr.Load(&e.onBackup); done != nil {
 		(*done)(at)
 	}
 }

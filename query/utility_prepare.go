@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/phantomdb/phantomdb/query/internal/binder"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -288,7 +288,7 @@ func (st *statement) checkDomains(ctx context.Context) error {
 
 // catalogRows returns the rows of pg_prepared_statements.
 func (s *preparedStatements) catalogRows() (rows [][]value.Value) {
-	for _, name := range slices.Sorted(maps.Keys(s.byName)) {
+	for _, name := range sorting.Keys(s.byName) {
 		if name == "" {
 			continue
 		}

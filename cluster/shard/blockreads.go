@@ -2,6 +2,8 @@ package shard
 
 import (
 	"sync"
+
+	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 )
 
 // BlockReads rejects reads of key and the keys above it until the header changes or every caller has called undo. The
@@ -12,14 +14,14 @@ func (m *Machine) BlockReads(generation uint64, key string) (undo func(), err er
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for {
-		h := m.header.Load()
+		h := atomicptr.Load(&m.header)
 		if h.Generation != generation || !h.acceptsCommands() || h.readLimit != "" && h.readLimit != key {
 			return nil, &StaleError{h}
 		}
 		if h.readLimit == "" {
 			next := *h
 			next.readLimit = key
-			if !m.header.CompareAndSwap(h, &next) {
+			if !atomicptr.CompareAndSwap(&m.header, h, &next) {
 				continue
 			}
 			m.readBlocks = 0
@@ -33,7 +35,7 @@ func (m *Machine) BlockReads(generation uint64, key string) (undo func(), err er
 func (m *Machine) unblockReads(generation uint64, key string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	h := m.header.Load()
+	h := atomicptr.Load(&m.header)
 	if h.Generation != generation || h.readLimit != key {
 		return
 	}
@@ -42,5 +44,5 @@ func (m *Machine) unblockReads(generation uint64, key string) {
 	}
 	next := *h
 	next.readLimit = ""
-	m.header.CompareAndSwap(h, &next) // no effect if the header has just changed
+	atomicptr.CompareAndSwap(&m.header, h, &next) // no effect if the header has just changed
 }

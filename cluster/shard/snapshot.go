@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 )
@@ -99,10 +100,10 @@ func (s *stagedSnapshot) Install(ctx context.Context) error {
 		return err
 	}
 	// An empty header rejects all reads while the span and the data do not match.
-	s.m.header.Store(&Header{Shard: s.m.o.Shard})
+	atomicptr.Store(&s.m.header, &Header{Shard: s.m.o.Shard})
 	if err := s.Staged.Install(ctx); err != nil {
 		return err
 	}
-	s.m.header.Store(s.header)
+	atomicptr.Store(&s.m.header, s.header)
 	return nil
 }

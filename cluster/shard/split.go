@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 )
@@ -86,7 +87,7 @@ func (v *preSplitView) ShareWith(ctx context.Context, sm consensus.StateMachine,
 	if err := child.Flush(ctx, at.Index); err != nil {
 		return false, err
 	}
-	child.header.Store(v.split.header)
+	atomicptr.Store(&child.header, v.split.header)
 	return true, nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/phantomdb/phantomdb/consensus/folder"
+	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // A Disk is a physical log. It is safe for concurrent use.
@@ -40,7 +41,7 @@ type Disk struct {
 	flushStep atomic.Uint64 // progress of flushes, odd during one; changed by the holder of flushLock
 	spareNum  atomic.Uint32
 	stats     counters
-	failure   atomic.Pointer[failure]
+	failure   atomicptr.Pointer[failure]
 
 	// Owned by the holder of flushLock.
 	unsynced       bool // data was written since the last sync
@@ -174,7 +175,7 @@ func (d *Disk) Buffered() int64 { return d.buffered.Load() }
 
 // Err returns the error that stopped the Disk, or nil.
 func (d *Disk) Err() error {
-	if f := d.failure.Load(); f != nil {
+	if f := atomicptr.Load(&d.failure); f != nil {
 		return f.err
 	}
 	return nil
@@ -183,7 +184,7 @@ func (d *Disk) Err() error {
 // fail stops the Disk with err, unless it has stopped already, and returns the error that stopped
 // it.
 func (d *Disk) fail(err error) error {
-	if d.failure.CompareAndSwap(nil, &failure{err}) {
+	if atomicptr.CompareAndSwap(&d.failure, nil, &failure{err}) {
 		d.opts.Logger.Error("raftlog: I/O error, log stopped; check the disk and restart the node", "dir", d.dir, "err", err)
 	}
 	return d.Err()

@@ -4,13 +4,15 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+
+	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // An endpoint is the common part of both transports: receiver, services, stamp hooks and counters.
 type endpoint struct {
 	id         NodeID
-	receiver   atomic.Pointer[Receiver]
-	stampHooks atomic.Pointer[stampHooks]
+	receiver   atomicptr.Pointer[Receiver]
+	stampHooks atomicptr.Pointer[stampHooks]
 
 	out, in    [Classes]counters
 	reconnects atomic.Uint64
@@ -84,19 +86,19 @@ func (e *endpoint) streamHandler(svc string) StreamHandler {
 
 // Receive implements Transport. It sets the receiver of messages, and panics if there is one already.
 func (e *endpoint) Receive(r Receiver) {
-	if !e.receiver.CompareAndSwap(nil, &r) {
+	if !atomicptr.CompareAndSwap(&e.receiver, nil, &r) {
 		panic(fmt.Sprintf("transport: node %d already has a receiver", e.id))
 	}
 }
 
 // Stamp implements Transport. It sets the hooks that stamp outgoing frames and observe the stamps of incoming ones.
 func (e *endpoint) Stamp(set func() uint64, observe func(uint64)) {
-	e.stampHooks.Store(&stampHooks{set, observe})
+	atomicptr.Store(&e.stampHooks, &stampHooks{set, observe})
 }
 
 // stamp returns the stamp for an outgoing frame, 0 without hooks. See Transport.Stamp.
 func (e *endpoint) stamp() uint64 {
-	if h := e.stampHooks.Load(); h != nil {
+	if h := atomicptr.Load(&e.stampHooks); h != nil {
 		return h.set()
 	}
 	return 0
@@ -104,7 +106,7 @@ func (e *endpoint) stamp() uint64 {
 
 // observeStamp passes the stamp of a received frame to the hooks, if any.
 func (e *endpoint) observeStamp(stamp uint64) {
-	if h := e.stampHooks.Load(); h != nil {
+	if h := atomicptr.Load(&e.stampHooks); h != nil {
 		h.observe(stamp)
 	}
 }
@@ -115,7 +117,7 @@ func (e *endpoint) receive(from NodeID, c Class, bytes int, m []Message) {
 	if bytes > 0 {
 		e.in[c].count(len(m), bytes)
 	}
-	if r := e.receiver.Load(); r != nil {
+	if r := atomicptr.Load(&e.receiver); r != nil {
 		(*r).Receive(from, m)
 	} else {
 		e.in[c].dropped.Add(uint64(len(m)))
@@ -124,7 +126,7 @@ func (e *endpoint) receive(from NodeID, c Class, bytes int, m []Message) {
 
 // reportUnreachable tells the receiver, if any, that messages to a node were dropped.
 func (e *endpoint) reportUnreachable(to NodeID) {
-	if r := e.receiver.Load(); r != nil {
+	if r := atomicptr.Load(&e.receiver); r != nil {
 		(*r).Unreachable(to)
 	}
 }

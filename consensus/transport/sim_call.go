@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // Call implements Transport. Over perfect links the handler runs on the caller's goroutine.
@@ -20,17 +22,17 @@ func (s *Sim) Call(ctx context.Context, to NodeID, svc string, req []byte) ([]by
 		return s.serve(ctx, s, svc, req)
 	}
 	r := s.route(to)
-	dest := r.out.dest.Load()
+	dest := atomicptr.Load(&r.out.dest)
 	if dest == nil {
 		return nil, fmt.Errorf("%w: node %d is down", ErrUnreachable, to)
 	}
 	if s.net.opts.Marshal {
 		req = slices.Clone(req)
 	}
-	if !r.out.state.Load().direct || !r.back.state.Load().direct {
+	if !atomicptr.Load(&r.out.state).direct || !atomicptr.Load(&r.back.state).direct {
 		return s.callOverLink(ctx, r, dest, svc, req)
 	}
-	calls := r.callEpoch.Load().ctx
+	calls := atomicptr.Load(r.callEpoch).ctx
 	s.countCall(dest, requestBytes(svc, req))
 	dest.observeStamp(s.stamp())
 	response, err := dest.serve(ctx, s, svc, req)
@@ -43,7 +45,7 @@ func (s *Sim) Call(ctx context.Context, to NodeID, svc string, req []byte) ([]by
 	if dest.closed.Load() || s.closed.Load() {
 		return nil, fmt.Errorf("%w: node %d or %d closed during %q", ErrBroken, s.id, to, svc)
 	}
-	if r.back.state.Load().cut {
+	if atomicptr.Load(&r.back.state).cut {
 		if err := r.back.awaitOpen(ctx, calls, 0); err != nil {
 			return nil, callError(to, svc, err)
 		}
@@ -96,7 +98,7 @@ func (s *Sim) callOverLink(ctx context.Context, r route, dest *Sim, svc string, 
 	if !s.tryEnter() {
 		return nil, fmt.Errorf("%w: node %d", ErrClosed, s.id)
 	}
-	done, epoch := make(chan callResult, 1), r.callEpoch.Load().ctx
+	done, epoch := make(chan callResult, 1), atomicptr.Load(r.callEpoch).ctx
 	s.wg.Go(func() {
 		data, err := s.roundTrip(ctx, epoch, r, dest, svc, req)
 		done <- callResult{data, err}
@@ -144,7 +146,7 @@ func (s *Sim) roundTrip(ctx, epoch context.Context, r route, dest *Sim, svc stri
 func (s *Sim) serveRemote(ctx, epoch context.Context, r route, dest *Sim, svc string, req []byte) ([]byte, error) {
 	remoteCtx, cancel := context.WithCancel(epoch)
 	defer cancel()
-	delay := r.out.state.Load().Delay
+	delay := atomicptr.Load(&r.out.state).Delay
 	if at, ok := ctx.Deadline(); ok {
 		var expire context.CancelFunc
 		remoteCtx, expire = context.WithDeadline(remoteCtx, at.Add(delay))
@@ -175,7 +177,7 @@ func sleepContext(ctx context.Context, d time.Duration) bool {
 // awaitOpen waits until the link is not cut, and passes a message of some bytes.
 func (l *simLink) awaitOpen(ctx, epoch context.Context, bytes int) error {
 	for {
-		cond := l.state.Load()
+		cond := atomicptr.Load(&l.state)
 		if !cond.cut && !cond.isTooLarge(bytes) {
 			return nil
 		}
@@ -197,7 +199,7 @@ func (l *simLink) transmit(ctx, epoch context.Context, dest *Sim, c Class, bytes
 		if err := l.awaitOpen(ctx, epoch, bytes); err != nil {
 			return err
 		}
-		cond := l.state.Load()
+		cond := atomicptr.Load(&l.state)
 		l.mu.Lock()
 		lost := l.draw(cond.Loss)
 		at := l.schedule(cond, c, bytes, true)
@@ -214,7 +216,7 @@ func (l *simLink) transmit(ctx, epoch context.Context, dest *Sim, c Class, bytes
 		if lost {
 			return fmt.Errorf("%w: lost on the link from node %d to %d", ErrBroken, l.from, l.to)
 		}
-		if !l.state.Load().cut {
+		if !atomicptr.Load(&l.state).cut {
 			return nil
 		}
 	}

@@ -3,6 +3,8 @@ package transport
 import (
 	"slices"
 	"sync"
+
+	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // Pending is a message held by a manual Network.
@@ -138,7 +140,7 @@ func (n *Network) deliverHeld(count int, match func(Pending) bool) int {
 	taken := n.manual.removeMatching(count, match)
 	for i := range taken {
 		d := &taken[i].delivery
-		if d.link.state.Load().cut {
+		if atomicptr.Load(&d.link.state).cut {
 			d.dest.in[d.class].dropped.Add(1)
 		} else {
 			d.receive()

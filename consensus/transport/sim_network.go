@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // NetworkOptions configures a Network. A zero field selects its default.
@@ -93,7 +95,7 @@ func (n *Network) Node(id NodeID) *Sim {
 	n.nodes[id] = s
 	for d, link := range n.simLinks {
 		if d.to == id {
-			link.dest.Store(s)
+			atomicptr.Store(&link.dest, s)
 		}
 	}
 	return s
@@ -200,7 +202,7 @@ func (n *Network) simLink(from, to NodeID) *simLink {
 		link = newSimLink(n, from, to)
 		n.simLinks[d] = link
 		n.updateLink(d)
-		link.dest.Store(n.nodes[to])
+		atomicptr.Store(&link.dest, n.nodes[to])
 	}
 	return link
 }
@@ -215,7 +217,7 @@ func (n *Network) removeNode(s *Sim) {
 	delete(n.nodes, s.id)
 	for d, link := range n.simLinks {
 		if d.to == s.id {
-			link.dest.Store(nil)
+			atomicptr.Store(&link.dest, nil)
 		}
 	}
 	for p := range n.pipes {

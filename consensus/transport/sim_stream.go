@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"time"
+
+	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 const (
@@ -28,7 +30,7 @@ func (s *Sim) Stream(ctx context.Context, to NodeID, svc string) (io.ReadWriteCl
 	dest, r := s, route{}
 	if to != s.id {
 		r = s.route(to)
-		if dest = r.out.dest.Load(); dest == nil {
+		if dest = atomicptr.Load(&r.out.dest); dest == nil {
 			return nil, fmt.Errorf("%w: node %d is down", ErrUnreachable, to)
 		}
 	}

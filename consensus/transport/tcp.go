@@ -10,7 +10,9 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus/internal/sockets"
 
+	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/consensus/internal/stacks"
+	"github.com/phantomdb/phantomdb/consensus/internal/syncmap"
 )
 
 // A TCP is a Transport over TCP. It sends messages to a node over two connections, one for Control
@@ -25,14 +27,14 @@ type TCP struct {
 	opts       TCPOptions
 	log        *slog.Logger
 	listener   net.Listener
-	tlsConfigs atomic.Pointer[tlsConfigs] // nil without TLS
+	tlsConfigs atomicptr.Pointer[tlsConfigs] // nil without TLS
 	ctx        context.Context
 	cancel     context.CancelFunc
 	wg         sync.WaitGroup
 
 	handlerStacks stacks.Pool
 
-	peers   sync.Map    // NodeID -> *peerConns
+	peers   syncmap.Map // NodeID -> *peerConns
 	closing atomic.Bool // same as closed, without connMu
 
 	connMu   sync.Mutex

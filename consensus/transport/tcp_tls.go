@@ -5,6 +5,8 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+
+	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // tlsConfigs holds the TLS configurations of the client's and server's side.
@@ -45,7 +47,7 @@ func (t *TCP) SetTLS(config *tls.Config) error {
 	if s.server.ClientCAs == nil {
 		s.server.ClientCAs = s.server.RootCAs
 	}
-	t.tlsConfigs.Store(s)
+	atomicptr.Store(&t.tlsConfigs, s)
 	return nil
 }
 

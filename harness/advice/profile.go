@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/google/pprof/profile"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // module begins the names of the project's functions.
@@ -83,7 +85,7 @@ func summarize(raw *profile.Profile) *Profile {
 	for name, v := range by {
 		p.Top = append(p.Top, Function{name, v / p.Total})
 	}
-	slices.SortFunc(p.Top, func(a, b Function) int { return cmp.Or(-cmp.Compare(a.Share, b.Share), cmp.Compare(a.Name, b.Name)) })
+	sorting.Func(p.Top, func(a, b Function) int { return cmp.Or(-cmp.Compare(a.Share, b.Share), cmp.Compare(a.Name, b.Name)) })
 	p.Top = p.Top[:min(len(p.Top), MaxFunctions)]
 	return p
 }

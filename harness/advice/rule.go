@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
@@ -71,7 +72,7 @@ func Judge(c *Case) []*Advice {
 		a.Against = append(a.Against, c.Disturbance()...)
 		list = append(list, a)
 	}
-	slices.SortStableFunc(list, func(a, b *Advice) int { return -cmp.Compare(a.Size(), b.Size()) })
+	sorting.Stable(list, func(a, b *Advice) int { return -cmp.Compare(a.Size(), b.Size()) })
 	return list
 }
 

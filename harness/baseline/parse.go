@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -50,7 +51,7 @@ func Load(path string) ([]*Entry, error) {
 			return nil, fmt.Errorf("baseline: %s: no file *%s: expected at least one", path, Extension)
 		}
 	}
-	slices.Sort(files)
+	sorting.Ordered(files)
 	var entries []*Entry
 	var errs []error
 	for _, file := range files {
@@ -184,7 +185,7 @@ func (p *parser) finishEntry() {
 		return
 	}
 	// The unit comes first, because it determines how numbers are parsed.
-	slices.SortStableFunc(p.fields, func(a, b field) int {
+	sorting.Stable(p.fields, func(a, b field) int {
 		return strings.Compare(strconv.FormatBool(b.name == "unit"), strconv.FormatBool(a.name == "unit"))
 	})
 	given := map[string]bool{}

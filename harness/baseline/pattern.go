@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // Pattern returns the -bench pattern that selects the benchmarks of the entries, and their packages.
@@ -25,7 +27,7 @@ func Pattern(entries []*Entry) (bench string, packages []string) {
 		alternatives = append(alternatives, strings.Join(elements, "/"))
 		packages = append(packages, e.Package)
 	}
-	slices.Sort(alternatives)
-	slices.Sort(packages)
+	sorting.Ordered(alternatives)
+	sorting.Ordered(packages)
 	return strings.Join(slices.Compact(alternatives), "|"), slices.Compact(packages)
 }

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // Options configures Generate. A zero field selects its default.
@@ -195,7 +197,7 @@ func (g *generator) chooseCore() []uint64 {
 	for _, i := range g.rng.Perm(len(g.Nodes))[:len(g.Nodes)/2+1] {
 		core = append(core, g.Nodes[i])
 	}
-	slices.Sort(core)
+	sorting.Ordered(core)
 	return core
 }
 

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // Kind is a kind of fault.
@@ -191,6 +193,6 @@ func downAt(events []Event, at time.Duration) []uint64 {
 			nodes = append(nodes, e.Nodes...)
 		}
 	}
-	slices.SortFunc(nodes, cmp.Compare)
+	sorting.Func(nodes, cmp.Compare)
 	return slices.Compact(nodes)
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
 )
 
@@ -93,7 +94,7 @@ func (s *Series) logRatios(u unit, stages ...Stage) []float64 {
 func (u unit) layoutRatios(groups [][]Pair) (d []float64) {
 	for _, group := range groups {
 		if ratios := u.pairRatios(group); len(ratios) > 0 {
-			slices.Sort(ratios)
+			sorting.Ordered(ratios)
 			d = append(d, stats.Median(ratios))
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 )
 
@@ -102,7 +103,7 @@ func (s *Store) Annotations() ([]Annotation, error) {
 		}
 		list = append(list, a)
 	}
-	slices.SortStableFunc(list, func(a, b Annotation) int { return a.Time.Compare(b.Time) })
+	sorting.Stable(list, func(a, b Annotation) int { return a.Time.Compare(b.Time) })
 	return list, errors.Join(problems...)
 }
 

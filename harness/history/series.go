@@ -13,6 +13,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/unitname"
 	"github.com/phantomdb/phantomdb/harness/measure"
 	"github.com/phantomdb/phantomdb/harness/results"
@@ -143,7 +144,7 @@ func gatherSeries(runs []Stored, choice Choice) []*Series {
 			}
 		}
 	}
-	slices.SortStableFunc(list, func(a, b *Series) int { return cmp.Or(a.compare(b.Key), strings.Compare(a.Machine, b.Machine)) })
+	sorting.Stable(list, func(a, b *Series) int { return cmp.Or(a.compare(b.Key), strings.Compare(a.Machine, b.Machine)) })
 	return list
 }
 

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
@@ -142,7 +143,7 @@ func (s *Store) list() ([]runLocation, []results.Problem, error) {
 	for _, k := range found {
 		all = append(all, k)
 	}
-	slices.SortFunc(all, func(a, b runLocation) int { return cmp.Compare(a.id, b.id) })
+	sorting.Func(all, func(a, b runLocation) int { return cmp.Compare(a.id, b.id) })
 	return all, problems, nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // module is the module of packages without a full path.
@@ -75,7 +76,7 @@ func (b *builder) sortSubsystems() {
 		}
 		return i
 	}
-	slices.SortStableFunc(b.model.Floors, func(x, y Subsystem) int { return place(x.Name) - place(y.Name) })
+	sorting.Stable(b.model.Floors, func(x, y Subsystem) int { return place(x.Name) - place(y.Name) })
 	for i := range b.model.Floors {
 		for k := range b.model.Floors[i].Benchmarks {
 			shortenCaseNames(&b.model.Floors[i].Benchmarks[k], len(b.machines) > 1)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
@@ -59,7 +60,7 @@ func grids(x *Benchmark) []grid {
 			}
 		}
 	}
-	slices.SortStableFunc(units[latencyGroup], func(a, b string) int {
+	sorting.Stable(units[latencyGroup], func(a, b string) int {
 		return slices.Index(latencyUnits, a) - slices.Index(latencyUnits, b)
 	})
 	rest := units[otherGroup]

@@ -106,6 +106,8 @@ type Row struct {
 }
 
 // Values returns the row's measurements with a unit, without invalid samples.
+//
+//go:noinline // a copy for each of its many calls slows the build
 func (r *Row) Values(unit string) []float64 {
 	var list []float64
 	for _, s := range r.Samples {
@@ -136,6 +138,8 @@ func (r *Row) Invalid() (n int) {
 }
 
 // Rows groups the samples by benchmark, in the order in which the benchmarks first occur.
+//
+//go:noinline // a copy for each of its many calls slows the build
 func (s *Set) Rows() []*Row {
 	type id struct {
 		pkg, name, mode string

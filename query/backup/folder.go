@@ -17,6 +17,8 @@ import (
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 )
 
 // blockName returns the path of a block relative to the folder or archive, with slashes.
@@ -145,7 +147,7 @@ func (f *Folder) Names() (names []string, err error) {
 	for i, name := range names {
 		names[i] = strings.TrimSuffix(name, manifestSuffix)
 	}
-	slices.Sort(names)
+	sorting.Ordered(names)
 	return names, nil
 }
 

@@ -8,8 +8,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"sync"
+
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 )
 
 // journalName is the journal's file, which only exists during a backup and after an interrupted one.
@@ -79,7 +80,7 @@ func (f *Folder) readJournal() ([]Range, error) {
 				some = append(some, r)
 			}
 		}
-		slices.SortFunc(some, compareStarts)
+		sorting.Func(some, compareStarts)
 		list = overlay(list, some)
 	}
 	return list, nil

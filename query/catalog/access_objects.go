@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -120,6 +121,6 @@ func (s *Schema) AccessFor(owner uint32, k ObjectKind, namespace string) *Access
 		a = a.Grant(k, g)
 	}
 	list := slices.Clone(a.List(k))
-	slices.SortStableFunc(list, func(a, b Grant) int { return cmp.Or(cmp.Compare(a.To, b.To), cmp.Compare(a.By, b.By)) })
+	sorting.Stable(list, func(a, b Grant) int { return cmp.Or(cmp.Compare(a.To, b.To), cmp.Compare(a.By, b.By)) })
 	return &Access{Owner: owner, Grants: list}
 }

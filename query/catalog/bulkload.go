@@ -148,6 +148,6 @@ func (s *Schema) EndLoad(tx *txn.Tx, old, to *Table) (next *Schema, err error) {
 		return nil, err
 	}
 	next = s.nextVersion()
-	next.tables.set(&next.Tables, old.QualifiedName(), nil)
+	setObject(&next.tables, &next.Tables, old.QualifiedName(), nil)
 	return next, next.putTable(tx, to)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/internal/catalogedit"
 	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -77,7 +78,7 @@ func (r *Root) changedKeys(ctx context.Context, tx *txn.Tx, from, to uint64) (ke
 			return nil, false, nil
 		}
 	}
-	slices.Sort(keys)
+	sorting.Ordered(keys)
 	return slices.Compact(keys), from == to, nil
 }
 
@@ -130,7 +131,7 @@ func (s *Schema) AfterCommit(ctx context.Context, tx *txn.Tx, log *catalogedit.L
 	for i, e := range log.Edits {
 		keys[i] = s.root.prefix + e.Key
 	}
-	slices.Sort(keys)
+	sorting.Ordered(keys)
 	keys, gap := slices.Compact(keys), s.log+"\x00"
 	for _, key := range keys {
 		row := s.log + key[len(s.root.prefix):]
@@ -162,20 +163,20 @@ func (s *Schema) replaceObject(row *txn.Row, exists bool) error {
 // forget removes an object from s in place. rest is the key of its definition without the prefix of the root.
 func (s *Schema) forget(rest string) {
 	if name, ok := strings.CutPrefix(rest, "table/"); ok {
-		s.tables.set(&s.Tables, name, nil)
+		setObject(&s.tables, &s.Tables, name, nil)
 	} else if name, ok := strings.CutPrefix(rest, tableObjects); ok {
-		s.tables.set(&s.Tables, name, nil)
+		setObject(&s.tables, &s.Tables, name, nil)
 	} else if name, ok := strings.CutPrefix(rest, sequenceObjects); ok {
 		namespace, name, _ := strings.Cut(name, "\x00")
-		s.sequences.set(&s.Sequences, QualifiedName(namespace, name), nil)
+		setObject(&s.sequences, &s.Sequences, QualifiedName(namespace, name), nil)
 	} else if name, ok := strings.CutPrefix(rest, functionObjects); ok {
 		s.setFunction(name, nil)
 	} else if name, ok := strings.CutPrefix(rest, extensionObjects); ok {
-		s.extensions.set(&s.Extensions, name, nil)
+		setInCopy(&s.extensions, &s.Extensions, name, nil)
 	} else if name, ok := strings.CutPrefix(rest, typeObjects); ok {
-		s.types.set(&s.Types, name, nil)
+		setInCopy(&s.types, &s.Types, name, nil)
 	} else if name, ok := strings.CutPrefix(rest, schemaObjects); ok {
-		s.namespaces.set(&s.Namespaces, name, nil)
+		setInCopy(&s.namespaces, &s.Namespaces, name, nil)
 	} else if strings.HasPrefix(rest, defaultObjects) {
 		s.Defaults = slices.Clip(slices.DeleteFunc(slices.Clone(s.Defaults), func(d DefaultAccess) bool { return d.key() == rest }))
 	}

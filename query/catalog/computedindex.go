@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"slices"
-	"sync"
 
 	"github.com/phantomdb/phantomdb/query/internal/inverted"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -131,6 +130,6 @@ func (t *Table) resetDerived() {
 	hasDefault := slices.ContainsFunc(t.Columns, func(c Column) bool { return c.Default != "" })
 	hasCondition := len(t.Checks) > 0 || slices.ContainsFunc(t.Triggers, func(g Trigger) bool { return g.Condition != "" })
 	if len(t.ForeignKeys) > 0 || hasCondition || hasDefault || t.Computes() || t.CompletesRows() {
-		t.derived = new(sync.Map)
+		t.derived = new(derivedValues)
 	}
 }

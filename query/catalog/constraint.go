@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 )
 
 // A Check is a CHECK constraint.
@@ -119,7 +120,7 @@ func (s *Schema) ReferencesTo(table string) []Referrer {
 			}
 		}
 	}
-	slices.SortFunc(list, func(a, b Referrer) int { return cmp.Or(cmp.Compare(a.From.ID, b.From.ID), cmp.Compare(a.ID, b.ID)) })
+	sorting.Func(list, func(a, b Referrer) int { return cmp.Or(cmp.Compare(a.From.ID, b.From.ID), cmp.Compare(a.ID, b.ID)) })
 	return list
 }
 
@@ -168,9 +169,5 @@ func (t *Table) Derive(key string, of func() any) any {
 	if t.derived == nil { // no cache, as in a copy that is still being changed
 		return of()
 	}
-	if v, there := t.derived.Load(key); there {
-		return v
-	}
-	v, _ := t.derived.LoadOrStore(key, of())
-	return v
+	return t.derived.get(key, of)
 }

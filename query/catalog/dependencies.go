@@ -10,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
 	"github.com/phantomdb/phantomdb/query/internal/routine"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/internal/typeinfo"
 	"github.com/phantomdb/phantomdb/query/parse"
@@ -72,9 +73,9 @@ type Part struct {
 	Name string
 }
 
-// rewrite parses the SQL of a part as statements, and calls change for each. It returns the deparsed trees if change reports true for one,
-// and sql otherwise or on an error.
-func (p Part) rewrite(sql string, change func(statement *pgquery.Node) bool) string {
+// rewritePart parses the SQL of a part as statements, and calls change for each. It returns the deparsed trees if change reports true for
+// one, and sql otherwise or on an error. As a method it would make each importer load the parser's types.
+func rewritePart(p Part, sql string, change func(statement *pgquery.Node) bool) string {
 	text, isExpression := sql, p.Kind != ViewPart && p.Kind != BodyPart
 	if isExpression {
 		text = "select " + sql
@@ -230,7 +231,7 @@ func (c *collector) addBody(f *Function) {
 			candidates = append(candidates, o)
 		}
 	}
-	slices.SortFunc(candidates, func(a, b *Function) int { return cmp.Compare(a.Number, b.Number) })
+	sorting.Func(candidates, func(a, b *Function) int { return cmp.Compare(a.Number, b.Number) })
 	isCreated := func(a Argument) bool { return a.Type.Definition != "" }
 	for _, o := range candidates {
 		if !slices.ContainsFunc(o.Args, isCreated) || slices.ContainsFunc(c.Types, o.HasType) {
@@ -300,7 +301,7 @@ func (c *collector) addSQL(p Part, sql string) {
 	if sql == "" {
 		return
 	}
-	p.rewrite(sql, func(n *pgquery.Node) bool {
+	rewritePart(p, sql, func(n *pgquery.Node) bool {
 		c.addNames(n, c.allCalls || slices.Contains([]PartKind{CheckPart, IndexPart, GeneratedPart, PartitionKeyPart, BodyPart}, p.Kind), nil)
 		return false
 	})

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/internal/catalogedit"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 )
 
@@ -60,8 +61,8 @@ func (s *Schema) NameLocks(committed *Schema, edits []catalogedit.Edit) (exclusi
 		exclusive = add(add(add(exclusive, []objectName{name}, nil), before, after), after, before)
 		shared = add(shared, s.namesUsedBy(name, qualified, committed.Table(qualified)), nil)
 	}
-	slices.Sort(exclusive)
-	slices.Sort(shared)
+	sorting.Ordered(exclusive)
+	sorting.Ordered(shared)
 	exclusive = slices.Compact(exclusive)
 	return exclusive, slices.DeleteFunc(slices.Compact(shared), func(key string) bool {
 		_, found := slices.BinarySearch(exclusive, key)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/internal/extension"
 	"github.com/phantomdb/phantomdb/query/internal/routine"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
@@ -36,11 +37,11 @@ func parseExtension(r *txn.Row) (*Extension, error) {
 	return e, nil
 }
 
-func (s *Schema) addExtension(e *Extension) { s.extensions.set(&s.Extensions, e.Name, e) }
+func (s *Schema) addExtension(e *Extension) { setInCopy(&s.extensions, &s.Extensions, e.Name, e) }
 
 // AllExtensions returns the extensions in the order of their creation.
 func (s *Schema) AllExtensions() []*Extension {
-	return slices.SortedFunc(maps.Values(s.Extensions), func(a, b *Extension) int { return cmp.Compare(a.Number, b.Number) })
+	return sorting.Collect(maps.Values(s.Extensions), func(a, b *Extension) int { return cmp.Compare(a.Number, b.Number) })
 }
 
 // AlterExtension replaces the definition of an extension, but not of its members.
@@ -57,7 +58,7 @@ func (s *Schema) AlterExtension(tx *txn.Tx, e Extension) (next *Schema, err erro
 // DropExtension drops an extension whose members are gone.
 func (s *Schema) DropExtension(tx *txn.Tx, e *Extension) (next *Schema, err error) {
 	next = s.nextVersion()
-	next.extensions.set(&next.Extensions, e.Name, nil)
+	setInCopy(&next.extensions, &next.Extensions, e.Name, nil)
 	return next, errors.Join(next.outdateLeases(tx), next.deleteDefinition(tx, next.root.prefix+extensionObjects+e.Name), next.saveVersion(tx))
 }
 

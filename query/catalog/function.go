@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/internal/routine"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
@@ -205,7 +206,7 @@ func (s *Schema) FunctionsNamed(namespace, name string) (list []*Function) {
 			}
 		}
 	}
-	slices.SortStableFunc(list, func(a, b *Function) int { return strings.Compare(a.Signature(), b.Signature()) })
+	sorting.Stable(list, func(a, b *Function) int { return strings.Compare(a.Signature(), b.Signature()) })
 	return list
 }
 

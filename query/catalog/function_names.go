@@ -28,11 +28,11 @@ func (s *Schema) setFunction(key string, f *Function) {
 		list = append(list, f)
 	}
 	if len(list) == 0 {
-		s.overloads.set(&s.byName, name, nil)
+		setInCopy(&s.overloads, &s.byName, name, nil)
 	} else {
-		s.overloads.set(&s.byName, name, &list)
+		setInCopy(&s.overloads, &s.byName, name, &list)
 	}
-	s.functions.set(&s.Functions, key, f)
+	setInCopy(&s.functions, &s.Functions, key, f)
 }
 
 // RenameFunction gives a routine another name or namespace, also in triggers and in the stored SQL that is pinned to it.

@@ -7,6 +7,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/internal/partition"
 	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -107,7 +108,7 @@ func (s *Schema) Children(t *Table) []*Table {
 	if !t.IsParent() {
 		return nil
 	}
-	return slices.SortedFunc(s.TablesWith(schemaindex.Parent.Text(t.QualifiedName())), func(a, b *Table) int { return cmp.Compare(a.number(), b.number()) })
+	return sorting.Collect(s.TablesWith(schemaindex.Parent.Text(t.QualifiedName())), func(a, b *Table) int { return cmp.Compare(a.number(), b.number()) })
 }
 
 // Descendants returns the children of a table, their children and so on, each once.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/internal/inverted"
 	"github.com/phantomdb/phantomdb/query/internal/opclass"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/row"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -61,7 +62,7 @@ func (x *Index) tokensOf(values []value.Value) (list []string) {
 	for position, column := range x.Columns {
 		list = x.InvertedColumn(position).AppendTokens(list, values[column])
 	}
-	slices.Sort(list)
+	sorting.Ordered(list)
 	return slices.Compact(list)
 }
 

@@ -183,7 +183,7 @@ func (s *Schema) DropNamespace(tx *txn.Tx, n *Namespace) (next *Schema, err erro
 	if n.Name == PublicNamespace {
 		return next, next.putNamespace(tx, &Namespace{Name: PublicNamespace, Dropped: true})
 	}
-	next.namespaces.set(&next.Namespaces, n.Name, nil)
+	setInCopy(&next.namespaces, &next.Namespaces, n.Name, nil)
 	return next, errors.Join(next.deleteDefinition(tx, next.root.namespaceKey(n.Name)), next.saveVersion(tx))
 }
 
@@ -199,7 +199,7 @@ func (s *Schema) putNamespace(tx *txn.Tx, n *Namespace) error {
 
 // addNamespace puts n into s in place. It writes nothing to the catalog.
 func (s *Schema) addNamespace(n *Namespace) {
-	s.namespaces.set(&s.Namespaces, n.Name, n)
+	setInCopy(&s.namespaces, &s.Namespaces, n.Name, n)
 }
 
 // The kinds of objects, as the keys of the catalog have them: see the package's comment.

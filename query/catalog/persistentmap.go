@@ -10,7 +10,8 @@ import (
 // A persistentMap maps names to objects. A change copies one path of a hash trie, so copies of the map share the rest and do not see
 // the change. The trie has a fixed depth, and 4,096 buckets: a lookup costs as much as one in a Go map, unlike that in a B-tree.
 //
-// The zero value is not in use, and its methods work on the Go map that they are given instead: see Schema.Tables.
+// The zero value is not in use, and the functions work on the Go map that they are given instead: see Schema.Tables.
+// As methods they would be compiled again by each importer: see docs/contributing.md#build-time.
 type persistentMap[T any] struct{ root *trieRoot[T] }
 
 const trieFanOut = 16
@@ -33,8 +34,8 @@ func triePath(name string) (branch, leaf, bucket uint64) {
 	return h % trieFanOut, h / trieFanOut % trieFanOut, h / trieFanOut / trieFanOut % trieFanOut
 }
 
-// get returns the object with a name, nil if there is none.
-func (m persistentMap[T]) get(plain map[string]*T, name string) *T {
+// getObject returns the object with a name, nil if there is none.
+func getObject[T any](m persistentMap[T], plain map[string]*T, name string) *T {
 	if m.root == nil {
 		return plain[name]
 	}
@@ -54,8 +55,8 @@ func findInBucket[T any](bucket []trieEntry[T], name string) *T {
 	return nil
 }
 
-// set gives a name to an object, or removes the name if that is nil.
-func (m *persistentMap[T]) set(plain *map[string]*T, name string, object *T) {
+// setObject gives a name to an object, or removes the name if that is nil.
+func setObject[T any](m *persistentMap[T], plain *map[string]*T, name string, object *T) {
 	if m.root == nil {
 		if *plain == nil {
 			*plain = map[string]*T{}
@@ -86,8 +87,8 @@ func valueOrZero[T any](node *T) (value T) {
 	return value
 }
 
-// each yields all objects, in no order.
-func (m persistentMap[T]) each(plain map[string]*T, yield func(*T) bool) {
+// eachObject yields all objects, in no order.
+func eachObject[T any](m persistentMap[T], plain map[string]*T, yield func(*T) bool) {
 	if m.root == nil {
 		for _, object := range plain {
 			if !yield(object) {
@@ -109,8 +110,8 @@ func (m persistentMap[T]) each(plain map[string]*T, yield func(*T) bool) {
 	}
 }
 
-// eachChange calls visit for the names whose object differs in another version. It skips the nodes that both share.
-func (m persistentMap[T]) eachChange(old persistentMap[T], visit func(name string, before, after *T)) {
+// eachChange calls visit for the names whose object differs between two versions. It skips the nodes that both share.
+func eachChange[T any](old, m persistentMap[T], visit func(name string, before, after *T)) {
 	oldRoot := valueOrZero(old.root)
 	for i, branch := range m.root {
 		if branch == oldRoot[i] {
@@ -144,12 +145,12 @@ func eachChangeInBucket[T any](old, bucket []trieEntry[T], visit func(name strin
 
 // A copyOnWrite tells whether a version of a schema still shares a Go map with the version before. It suits the kinds of objects that
 // are few, or rarely change.
-type copyOnWrite[T any] struct{ copied bool }
+type copyOnWrite struct{ copied bool }
 
-// set is persistentMap.set. The first call copies the map.
-func (c *copyOnWrite[T]) set(plain *map[string]*T, name string, object *T) {
+// setInCopy is setObject for such a map. The first call copies the map.
+func setInCopy[T any](c *copyOnWrite, plain *map[string]*T, name string, object *T) {
 	if !c.copied {
 		*plain, c.copied = maps.Clone(*plain), true
 	}
-	new(persistentMap[T]).set(plain, name, object)
+	setObject(new(persistentMap[T]), plain, name, object)
 }

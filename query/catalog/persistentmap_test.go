@@ -24,23 +24,24 @@ func TestPersistentMapKeepsItsVersions(t *testing.T) {
 		if want[name] = &name; r.IntN(3) == 0 {
 			delete(want, name)
 		}
-		if m.set(nil, name, want[name]); i%1000 == 0 {
+		setObject(&m, nil, name, want[name])
+		if i%1000 == 0 {
 			versions[m] = maps.Clone(want)
 		}
 	}
 	for m, want := range versions {
 		for i := range names {
 			name := fmt.Sprint("t", i)
-			require.Same(t, want[name], m.get(nil, name))
+			require.Same(t, want[name], getObject(m, nil, name))
 		}
-		m.each(nil, func(name *string) bool {
+		eachObject(m, nil, func(name *string) bool {
 			require.Same(t, want[*name], name)
 			delete(want, *name)
 			return true
 		})
 		require.Empty(t, want)
 	}
-	require.Zero(t, testing.AllocsPerRun(10, func() { m.get(nil, "t1") }))
+	require.Zero(t, testing.AllocsPerRun(10, func() { getObject(m, nil, "t1") }))
 }
 
 // The engine's schemas have no Tables and Sequences, and reading a nil map would fail silently.

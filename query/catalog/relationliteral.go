@@ -65,7 +65,7 @@ func literalsOf(tree *pgquery.Node, qualified string) (list []*pgquery.String) {
 // NamesRelation reports whether the SQL names a relation in a string.
 func (p *StoredSQL) NamesRelation(qualified string) (found bool) {
 	if _, bare := SplitName(qualified); storedsql.MayNameInString(p.Text, bare) {
-		p.rewrite(p.Text, func(tree *pgquery.Node) bool {
+		rewritePart(p.Part, p.Text, func(tree *pgquery.Node) bool {
 			found = found || literalsOf(tree, qualified) != nil
 			return false
 		})
@@ -90,7 +90,7 @@ func (s *Schema) RenameInLiterals(tx *txn.Tx, old, name string) (next *Schema, e
 		if p.Kind == DefaultPart { // as in NextvalDefault
 			replacement = strings.TrimPrefix(replacement, PublicNamespace+".")
 		}
-		return p.rewrite(p.Text, func(tree *pgquery.Node) bool {
+		return rewritePart(p.Part, p.Text, func(tree *pgquery.Node) bool {
 			list := literalsOf(tree, old)
 			for _, literal := range list {
 				literal.Sval = replacement

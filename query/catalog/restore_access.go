@@ -5,10 +5,10 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -173,7 +173,7 @@ func (b Backup) requireOwners(ctx context.Context, tx *txn.Tx, objects map[uint3
 		return err
 	}
 	var missing []string
-	for _, oid := range slices.Sorted(maps.Keys(objects)) {
+	for _, oid := range sorting.Keys(objects) {
 		if role := from.Get(oid); role != nil && !role.Superuser && to.Find(role.Name) == nil {
 			missing = append(missing, role.Name+" (owner of "+objects[oid]+")")
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -80,7 +81,7 @@ func (s *Schema) missingFor(backup *Schema, t *Table, together []string) (*missi
 		}
 		m.Functions, owners[f] = append(m.Functions, f), f.Kind()+" "+f.SchemaName()+"."+f.Name
 	}
-	for _, owner := range slices.SortedFunc(maps.Keys(owners), func(a, b sqlOwner) int { return strings.Compare(owners[a], owners[b]) }) {
+	for _, owner := range sorting.Collect(maps.Keys(owners), func(a, b sqlOwner) int { return strings.Compare(owners[a], owners[b]) }) {
 		for _, name := range backup.relationsUsedBy(owner) {
 			q := backup.Sequence(name)
 			isOwn := q != nil && slices.ContainsFunc(t.Sequences, func(o OwnedSequence) bool { return o.Sequence == q.ID })
@@ -123,7 +124,7 @@ func (s *Schema) relationsUsedBy(d sqlOwner) (names []string) {
 		if p.Kind == ViewPart { // the rows of a materialized view are of use without its tables
 			return
 		}
-		p.rewrite(*sql, func(statement *pgquery.Node) bool {
+		rewritePart(p, *sql, func(statement *pgquery.Node) bool {
 			parse.Walk(statement.ProtoReflect(), func(n any) bool {
 				if r, ok := n.(*pgquery.RangeVar); ok && r.Schemaname != "" {
 					add(s, r.Schemaname, r.Relname)

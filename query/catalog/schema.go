@@ -5,11 +5,11 @@ import (
 	"iter"
 	"maps"
 	"slices"
-	"sync"
-	"sync/atomic"
 
+	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/catalogedit"
 	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -41,21 +41,21 @@ type Schema struct {
 
 	tables     persistentMap[Table]
 	sequences  persistentMap[Sequence]
-	functions  copyOnWrite[Function]
-	types      copyOnWrite[Type]
-	namespaces copyOnWrite[Namespace]
-	extensions copyOnWrite[Extension]
-	overloads  copyOnWrite[[]*Function]
+	functions  copyOnWrite
+	types      copyOnWrite
+	namespaces copyOnWrite
+	extensions copyOnWrite
+	overloads  copyOnWrite
 	byName     map[string]*[]*Function // see Overloads
 	// The indexes may be those of an earlier version: see updateIndex.
-	tableIndex    atomic.Pointer[relationIndex[Table]]
-	sequenceIndex atomic.Pointer[relationIndex[Sequence]]
+	tableIndex    atomicptr.Pointer[relationIndex[Table]]
+	sequenceIndex atomicptr.Pointer[relationIndex[Sequence]]
 
 	root        *Root            // of the database, nil: the first one
 	log         string           // the prefix of the log rows of changes to the loaded version; empty: they are not logged
 	edits       *catalogedit.Log // records the changes; may be nil
 	applied     int              // how many of its edits WithEdits has applied
-	derived     sync.Map         // by key: see Derive
+	derived     derivedValues    // see Derive
 	path        *searchPath      // nil: defaultPath
 	withoutPath *Schema          // the same without a path; may be nil
 	locale      *value.Locale    // see WithLocale; may be nil
@@ -63,19 +63,33 @@ type Schema struct {
 }
 
 // Table returns the table or view with a QualifiedName, nil if there is none.
-func (s *Schema) Table(name string) *Table { return s.tables.get(s.Tables, name) }
+//
+//go:noinline // see eachTable
+func (s *Schema) Table(name string) *Table { return getObject(s.tables, s.Tables, name) }
 
 // Sequence returns the sequence with a QualifiedName, nil if there is none.
-func (s *Schema) Sequence(name string) *Sequence { return s.sequences.get(s.Sequences, name) }
+//
+//go:noinline // see eachTable
+func (s *Schema) Sequence(name string) *Sequence { return getObject(s.sequences, s.Sequences, name) }
 
 // AllTables returns the tables and views, in no order.
 func (s *Schema) AllTables() iter.Seq[*Table] {
-	return func(yield func(*Table) bool) { s.tables.each(s.Tables, yield) }
+	return func(yield func(*Table) bool) { s.eachTable(yield) }
 }
 
 // AllSequences returns the sequences, in no order.
 func (s *Schema) AllSequences() iter.Seq[*Sequence] {
-	return func(yield func(*Sequence) bool) { s.sequences.each(s.Sequences, yield) }
+	return func(yield func(*Sequence) bool) { s.eachSequence(yield) }
+}
+
+// eachTable is not inlined: an importer does not analyze a generic function that it finds by inlining, and would allocate its arguments.
+//
+//go:noinline
+func (s *Schema) eachTable(yield func(*Table) bool) { eachObject(s.tables, s.Tables, yield) }
+
+//go:noinline
+func (s *Schema) eachSequence(yield func(*Sequence) bool) {
+	eachObject(s.sequences, s.Sequences, yield)
 }
 
 // TablesByName returns the tables and views for which keep is true, in the order of their qualified names. keep may be nil.
@@ -85,7 +99,7 @@ func (s *Schema) TablesByName(keep func(*Table) bool) (list []*Table) {
 			list = append(list, t)
 		}
 	}
-	slices.SortFunc(list, func(a, b *Table) int { return cmp.Compare(a.QualifiedName(), b.QualifiedName()) })
+	sorting.Func(list, func(a, b *Table) int { return cmp.Compare(a.QualifiedName(), b.QualifiedName()) })
 	return list
 }
 
@@ -110,11 +124,7 @@ func (s *Schema) Derive(key string, of func() any) any {
 
 // DeriveByPath is Derive for values that also depend on the search path.
 func (s *Schema) DeriveByPath(key string, of func() any) any {
-	if v, there := s.derived.Load(key); there {
-		return v
-	}
-	v, _ := s.derived.LoadOrStore(key, of())
-	return v
+	return s.derived.get(key, of)
 }
 
 // Index finds an index by its QualifiedName, with its table. The table is nil if there is none.

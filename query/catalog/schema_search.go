@@ -5,8 +5,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
-	"sync/atomic"
 
+	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/parse"
@@ -54,21 +54,21 @@ func first[T any](results iter.Seq[*T]) (found *T) {
 
 // A relationIndex is the index of one version of a persistentMap.
 type relationIndex[T any] struct {
-	schemaindex.Index
+	index     schemaindex.Index
 	relations persistentMap[T]
 }
 
 // updateIndex makes latest the index of relations, and returns it. That is nil if the map is not in use.
-func updateIndex[T any](latest *atomic.Pointer[relationIndex[T]], relations persistentMap[T]) *relationIndex[T] {
-	old := latest.Load()
+func updateIndex[T any](latest *atomicptr.Pointer[relationIndex[T]], relations persistentMap[T]) *relationIndex[T] {
+	old := atomicptr.Load(latest)
 	if relations.root == nil || (old != nil && old.relations == relations) {
 		return old
 	}
 	if old == nil {
 		old = new(relationIndex[T])
 	}
-	editor := old.Edit()
-	relations.eachChange(old.relations, func(name string, before, after *T) {
+	editor := old.index.Edit()
+	eachChange(old.relations, relations, func(name string, before, after *T) {
 		removed, added := make([]schemaindex.Term, 0, usualTerms), make([]schemaindex.Term, 0, usualTerms)
 		for kind := range schemaindex.Kinds {
 			removed, added = appendTerms(removed, before, kind), appendTerms(added, after, kind)
@@ -76,7 +76,7 @@ func updateIndex[T any](latest *atomic.Pointer[relationIndex[T]], relations pers
 		editor.Replace(name, removed, added)
 	})
 	next := &relationIndex[T]{editor.Index, relations}
-	latest.Store(next)
+	atomicptr.Store(latest, next)
 	return next
 }
 
@@ -85,22 +85,22 @@ const usualTerms = 32
 
 // shareIndexes gives s the indexes of another version. It updates them there, or else each of its successors would repeat that work.
 func (s *Schema) shareIndexes(other *Schema) {
-	s.tableIndex.Store(updateIndex(&other.tableIndex, other.tables))
-	s.sequenceIndex.Store(updateIndex(&other.sequenceIndex, other.sequences))
+	atomicptr.Store(&s.tableIndex, updateIndex(&other.tableIndex, other.tables))
+	atomicptr.Store(&s.sequenceIndex, updateIndex(&other.sequenceIndex, other.sequences))
 }
 
-func search[T any](latest *atomic.Pointer[relationIndex[T]], relations persistentMap[T], plain map[string]*T, term schemaindex.Term, yield func(*T) bool) {
+func search[T any](latest *atomicptr.Pointer[relationIndex[T]], relations persistentMap[T], plain map[string]*T, term schemaindex.Term, yield func(*T) bool) {
 	if x := updateIndex(latest, relations); x != nil {
-		x.Find(term, func(name string) bool { return yield(relations.get(nil, name)) })
+		x.index.Find(term, func(name string) bool { return yield(getObject(relations, nil, name)) })
 		return
 	}
 	buffer := make([]schemaindex.Term, 0, usualTerms)
-	relations.each(plain, func(r *T) bool { return !slices.Contains(appendTerms(buffer, r, term.Kind), term) || yield(r) })
+	eachObject(relations, plain, func(r *T) bool { return !slices.Contains(appendTerms(buffer, r, term.Kind), term) || yield(r) })
 }
 
-func appendTexts[T any](list []string, latest *atomic.Pointer[relationIndex[T]], relations persistentMap[T], plain map[string]*T, kind schemaindex.Kind, prefix string) []string {
+func appendTexts[T any](list []string, latest *atomicptr.Pointer[relationIndex[T]], relations persistentMap[T], plain map[string]*T, kind schemaindex.Kind, prefix string) []string {
 	if x := updateIndex(latest, relations); x != nil {
-		return x.AppendTexts(list, kind, prefix)
+		return x.index.AppendTexts(list, kind, prefix)
 	}
 	for _, r := range plain {
 		for _, term := range appendTerms(nil, r, kind) {

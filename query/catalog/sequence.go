@@ -86,7 +86,7 @@ func NextvalDefault(sequence string) string {
 // addSequence puts q into s in place, under its qualified name. It writes nothing to the catalog.
 func (s *Schema) addSequence(q *Sequence) {
 	q.lockKey = s.rootOrFirst().lockKeyOf(q.Namespace, cmp.Or(q.Number, q.ID))
-	s.sequences.set(&s.Sequences, q.QualifiedName(), q)
+	setObject(&s.sequences, &s.Sequences, q.QualifiedName(), q)
 }
 
 // SequenceByID returns a sequence, nil if there is none.
@@ -159,7 +159,7 @@ func (s *Schema) dropOwnedSequences(tx *txn.Tx, old, t *Table) error {
 		if t != nil {
 			t.Disown(q.ID)
 		}
-		s.sequences.set(&s.Sequences, q.QualifiedName(), nil)
+		setObject(&s.sequences, &s.Sequences, q.QualifiedName(), nil)
 		if err := errors.Join(s.deleteDefinition(tx, s.root.sequenceDefinitionKey(q.QualifiedName())), tx.Delete(s.root.SequenceKey(q))); err != nil {
 			return err
 		}
@@ -171,7 +171,7 @@ func (s *Schema) dropOwnedSequences(tx *txn.Tx, old, t *Table) error {
 // loaded schemas. Its state remains.
 func (s *Schema) withoutSequence(tx *txn.Tx, q *Sequence) (*Schema, error) {
 	next := s.nextVersion()
-	next.sequences.set(&next.Sequences, q.QualifiedName(), nil)
+	setObject(&next.sequences, &next.Sequences, q.QualifiedName(), nil)
 	return next, errors.Join(next.invalidateLoadedSchemas(tx, q.Namespace), next.deleteDefinition(tx, next.root.sequenceDefinitionKey(q.QualifiedName())))
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -129,7 +130,7 @@ func (a *AllStatistics) toRead(changed []uint32, wanted []*Table) []uint32 {
 }
 
 func (r *Root) statisticsKeys(ids []uint32) (keys []string) {
-	slices.Sort(ids)
+	sorting.Ordered(ids)
 	for _, id := range slices.Compact(ids) {
 		keys = append(keys, r.statisticsKey(&Table{ID: id}))
 	}

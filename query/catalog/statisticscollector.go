@@ -31,8 +31,8 @@ const (
 type StatisticsCollector struct {
 	table    *Table
 	rows     int64
-	nulls    []int64               // by column, like distinct
-	distinct []*hyperloglog.Sketch // nil for a column that is the primary key by itself
+	nulls    []int64 // by column, like distinct
+	distinct []any   // see sketchOf; nil for a column that is the primary key by itself
 	dense    bool
 	sample   sample
 	blocks   *blockSample // nil before BeginBlock
@@ -47,13 +47,19 @@ type StatisticsCollector struct {
 // NewStatisticsCollector returns a collector without rows.
 func NewStatisticsCollector(t *Table) *StatisticsCollector {
 	n := len(t.Columns)
-	c := &StatisticsCollector{table: t, nulls: make([]int64, n), distinct: make([]*hyperloglog.Sketch, n), sample: newSample(), values: make([]value.Value, n)}
+	c := &StatisticsCollector{table: t, nulls: make([]int64, n), distinct: make([]any, n), sample: newSample(), values: make([]value.Value, n)}
 	for i := range c.distinct {
 		if !t.isSoleKeyColumn(i) {
 			c.distinct[i] = newSketch(n, true)
 		}
 	}
 	return c
+}
+
+// sketchOf returns the sketch of a column, nil if it has none. The field hides its type from importers: see docs/contributing.md#build-time.
+func sketchOf(c *StatisticsCollector, column int) *hyperloglog.Sketch {
+	s, _ := c.distinct[column].(*hyperloglog.Sketch)
+	return s
 }
 
 // isSoleKeyColumn reports whether a column is the primary key by itself.
@@ -129,7 +135,7 @@ func (c *StatisticsCollector) AddBatch(b *batch.Batch) {
 				}
 			}
 		}
-		switch s := c.distinct[i]; {
+		switch s := sketchOf(c, i); {
 		case s == nil:
 		case len(v.Nulls) == 0:
 			for _, h := range c.hashes {
@@ -155,10 +161,10 @@ func (c *StatisticsCollector) AddBatch(b *batch.Batch) {
 // densify converts the HyperLogLog sketches to the dense form, which is faster.
 func (c *StatisticsCollector) densify() {
 	c.dense = true
-	for i, s := range c.distinct {
-		if s != nil {
+	for i := range c.distinct {
+		if s := sketchOf(c, i); s != nil {
 			c.distinct[i] = newSketch(len(c.distinct), false)
-			_ = c.distinct[i].Merge(s) // which fails only if their precisions differ
+			_ = sketchOf(c, i).Merge(s) // which fails only if their precisions differ
 		}
 	}
 }
@@ -249,10 +255,10 @@ func (c *StatisticsCollector) Merge(other *StatisticsCollector) error {
 		return err
 	}
 	c.rows += other.rows
-	for i, s := range other.distinct {
+	for i := range other.distinct {
 		c.nulls[i] += other.nulls[i]
-		if s != nil {
-			if err := c.distinct[i].Merge(s); err != nil {
+		if s := sketchOf(other, i); s != nil {
+			if err := sketchOf(c, i).Merge(s); err != nil {
 				return fmt.Errorf("catalog: column %d of a part of table %q: %w", i, c.table.Name, err)
 			}
 		}
@@ -293,7 +299,7 @@ func (c *StatisticsCollector) Statistics() (*Statistics, error) {
 			d := &s.Columns[i]
 			d.Distinct = s.Rows
 			if c.distinct[i] != nil {
-				d.Distinct = min(int64(c.distinct[i].Estimate()), c.rows-c.nulls[i])
+				d.Distinct = min(int64(sketchOf(c, i).Estimate()), c.rows-c.nulls[i])
 			}
 			d.Nulls = float64(c.nulls[i]) / float64(c.rows)
 			clump := 0.0

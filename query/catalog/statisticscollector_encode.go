@@ -27,8 +27,8 @@ func (c *StatisticsCollector) Encode() ([]byte, error) {
 	}
 	c.sample.shrink(sentSampleBytes)
 	out := encodedCount{Rows: c.rows, Nulls: c.nulls, Distinct: make([][]byte, len(c.distinct)), Threshold: c.sample.threshold, Blocks: c.blocks}
-	for i, s := range c.distinct {
-		if s != nil && c.rows > 0 {
+	for i := range c.distinct {
+		if s := sketchOf(c, i); s != nil && c.rows > 0 {
 			var err error
 			if out.Distinct[i], err = s.MarshalBinary(); err != nil {
 				return nil, fmt.Errorf("catalog: encode the count of table %q: %w", c.table.Name, err)
@@ -61,7 +61,7 @@ func DecodeStatisticsCollector(t *Table, b []byte) (*StatisticsCollector, error)
 	c.rows, c.nulls, c.sample.threshold = in.Rows, in.Nulls, in.Threshold
 	for i := 0; i < n && err == nil; i++ {
 		if len(in.Distinct[i]) > 0 && c.distinct[i] != nil {
-			err = c.distinct[i].UnmarshalBinary(in.Distinct[i])
+			err = sketchOf(c, i).UnmarshalBinary(in.Distinct[i])
 		}
 	}
 	if err != nil {

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -168,9 +167,9 @@ func (s *Schema) addTable(t *Table) error {
 	}
 	t.lockKey = s.rootOrFirst().lockKeyOf(t.Namespace, t.number())
 	if t.derived == nil { // the system catalog derives something from each table of a schema
-		t.derived = new(sync.Map)
+		t.derived = new(derivedValues)
 	}
-	s.tables.set(&s.Tables, t.QualifiedName(), t)
+	setObject(&s.tables, &s.Tables, t.QualifiedName(), t)
 	if t.Group.Method == Hash && s.findHashGroup(t.Group.Kinds, t.Group.Buckets) == nil {
 		s.Groups = append(s.Groups, t.Group)
 	}
@@ -391,7 +390,7 @@ func (s *Schema) DropIndex(tx *txn.Tx, t *Table, x Index) (next *Schema, err err
 // concurrent transactions that use the table fail.
 func (s *Schema) withoutTable(tx *txn.Tx, t *Table) (*Schema, error) {
 	next := s.nextVersion()
-	next.tables.set(&next.Tables, t.QualifiedName(), nil)
+	setObject(&next.tables, &next.Tables, t.QualifiedName(), nil)
 	return next, next.outdateTable(tx, t)
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -155,7 +156,7 @@ func (s *Schema) findSQL(tables iter.Seq[*Table], test func(sql string) bool) (l
 		owner = StoredSQL{Function: f}
 		f.eachSQL(visit)
 	}
-	slices.SortStableFunc(list, func(a, b StoredSQL) int { return cmp.Compare(a.order(), b.order()) })
+	sorting.Stable(list, func(a, b StoredSQL) int { return cmp.Compare(a.order(), b.order()) })
 	return list
 }
 
@@ -204,7 +205,7 @@ func (s *Schema) ReplaceSQL(tx *txn.Tx, parts []StoredSQL, rewrite func(StoredSQ
 			}
 		}
 	}
-	for _, old := range slices.SortedFunc(maps.Keys(tables), func(a, b *Table) int { return cmp.Compare(a.ID, b.ID) }) {
+	for _, old := range sorting.Collect(maps.Keys(tables), func(a, b *Table) int { return cmp.Compare(a.ID, b.ID) }) {
 		if next, err = next.Alter(tx, old, tables[old]); err != nil {
 			return nil, err
 		}

@@ -3,7 +3,6 @@ package catalog
 import (
 	"cmp"
 	"slices"
-	"sync"
 
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -75,7 +74,7 @@ type Table struct {
 	// lockKey is the result of LockKey.
 	lockKey string
 	// derived has the results of Derive. nil: it keeps none.
-	derived *sync.Map
+	derived *derivedValues
 	// storedColumns is the number of columns in stored rows, if the others come from Computed. 0: all.
 	storedColumns int
 }

@@ -3,6 +3,8 @@ package catalog
 import (
 	"slices"
 	"strings"
+
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 )
 
 // A Trigger runs a function when a statement changes rows of its table.
@@ -58,7 +60,7 @@ func (t *Table) TriggersFor(e Event, before, eachRow bool, sets []int) (list []*
 			list = append(list, g)
 		}
 	}
-	slices.SortFunc(list, func(a, b *Trigger) int { return strings.Compare(a.Name, b.Name) })
+	sorting.Func(list, func(a, b *Trigger) int { return strings.Compare(a.Name, b.Name) })
 	return list
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -163,7 +164,7 @@ func parseType(r *txn.Row) (*Type, error) {
 
 // addType adds a type to the schema in memory. Unlike putType it stores nothing.
 func (s *Schema) addType(t *Type) {
-	s.types.set(&s.Types, t.QualifiedName(), t)
+	setInCopy(&s.types, &s.Types, t.QualifiedName(), t)
 }
 
 // FindType returns the type that a name refers to, nil if there is none. The namespace may be empty.
@@ -220,7 +221,7 @@ func (s *Schema) DefaultOf(c *Column) string {
 
 // AllTypes returns the types in the order of their creation.
 func (s *Schema) AllTypes() []*Type {
-	return slices.SortedFunc(maps.Values(s.Types), func(a, b *Type) int { return cmp.Compare(a.Number, b.Number) })
+	return sorting.Collect(maps.Values(s.Types), func(a, b *Type) int { return cmp.Compare(a.Number, b.Number) })
 }
 
 // newNumber allocates the Number of a new object from a counter in s. The schema must be a new version.
@@ -258,7 +259,7 @@ func (s *Schema) putType(tx *txn.Tx, t *Type) error {
 // DropType drops a type on which nothing depends.
 func (s *Schema) DropType(tx *txn.Tx, t *Type) (next *Schema, err error) {
 	next = s.nextVersion()
-	next.types.set(&next.Types, t.QualifiedName(), nil)
+	setInCopy(&next.types, &next.Types, t.QualifiedName(), nil)
 	return next, errors.Join(next.invalidateLoadedSchemas(tx, t.Namespace), next.deleteDefinition(tx, next.root.prefix+typeObjects+t.QualifiedName()), next.saveVersion(tx))
 }
 

@@ -160,7 +160,7 @@ func (c typeChange) defaultOf(of value.Type, sql string) string {
 	if !c.old.IsTypeOf(of) {
 		return sql
 	}
-	return Part{}.rewrite(sql, func(n *pgquery.Node) bool {
+	return rewritePart(Part{}, sql, func(n *pgquery.Node) bool {
 		n = n.GetSelectStmt().TargetList[0].GetResTarget().Val
 		if n.GetTypeCast() != nil {
 			n = n.GetTypeCast().Arg
@@ -175,7 +175,7 @@ func (c typeChange) defaultOf(of value.Type, sql string) string {
 
 // sql gives the type its new name in a stored expression.
 func (c typeChange) sql(p Part, sql string) string {
-	return p.rewrite(sql, func(n *pgquery.Node) (changed bool) {
+	return rewritePart(p, sql, func(n *pgquery.Node) (changed bool) {
 		parse.Walk(n.ProtoReflect(), func(n any) bool {
 			if t, ok := n.(*pgquery.TypeName); ok && len(t.Names) > 1 && QualifiedName(parse.QualifiedName(t.Names)) == c.old.QualifiedName() {
 				t.Names, changed = []*pgquery.Node{pgquery.MakeStrNode(c.next.SchemaName()), pgquery.MakeStrNode(c.next.Name)}, true

@@ -7,6 +7,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -67,7 +68,7 @@ func (p *probeInput) narrow(in *Input) (err error) {
 		in.points, err = p.spans.finish()
 		return err
 	}
-	slices.Sort(p.encoded)
+	sorting.Ordered(p.encoded)
 	p.encoded = slices.Compact(p.encoded)
 	in.Params = append(slices.Clip(in.Params[:len(in.Params)-in.given]), value.NewBytes(strings.Join(p.encoded, "")))
 	in.points, in.given = nil, 0

@@ -6,6 +6,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -40,7 +41,7 @@ func (s *radixSort) order(keys []plan.Key, of []*batch.Vector, list []int32) boo
 		s.codes[i] = c<<number | uint64(i)
 	}
 	if len(s.codes) <= maxComparisonSortRows {
-		slices.Sort(s.codes)
+		sorting.Ordered(s.codes)
 	} else {
 		s.sort(number, digits)
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/internal/interrupt"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -154,6 +155,6 @@ func Names() (list []string) {
 	for name := range windows {
 		list = append(list, name)
 	}
-	slices.Sort(list)
+	sorting.Ordered(list)
 	return list
 }

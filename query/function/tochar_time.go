@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/timezone"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -58,7 +59,7 @@ var patternsByLength = func() (list []string) {
 	for word := range timePatterns {
 		list = append(list, word)
 	}
-	slices.SortFunc(list, func(a, b string) int { return len(b) - len(a) })
+	sorting.Func(list, func(a, b string) int { return len(b) - len(a) })
 	return list
 }()
 

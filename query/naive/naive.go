@@ -7,6 +7,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/row"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -368,7 +369,7 @@ func sortRows(e *evaluator, in [][]value.Value, ids []plan.ID, keys []plan.Key) 
 			items[i].by = append(items[i].by, v)
 		}
 	}
-	slices.SortStableFunc(items, func(a, b item) int {
+	sorting.Stable(items, func(a, b item) int {
 		for i, k := range keys {
 			if c := compareValues(a.by[i], b.by[i], k); c != 0 {
 				return c

@@ -5,6 +5,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -61,7 +62,7 @@ func (s *state) add(e *evaluator) error {
 // result sorts and adds the buffered rows, and returns the value of the aggregate.
 func (s *state) result() (value.Value, error) {
 	n := len(s.agg.Args)
-	slices.SortStableFunc(s.later, func(a, b []value.Value) int {
+	sorting.Stable(s.later, func(a, b []value.Value) int {
 		for i, k := range s.agg.Order {
 			if c := compareValues(a[n+i], b[n+i], k); c != 0 {
 				return c

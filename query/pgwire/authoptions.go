@@ -1,6 +1,10 @@
 package pgwire
 
-import "crypto/tls"
+import (
+	"crypto/tls"
+
+	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
+)
 
 // authOptions are the options for authentication: those of Options until SetAccess is called.
 type authOptions struct {
@@ -32,6 +36,6 @@ func (s *Server) SetAccess(config *tls.Config, password func(user string) (Secre
 			return err
 		}
 	}
-	s.auth.Store(newAuthOptions(o))
+	atomicptr.Store(&s.auth, newAuthOptions(o))
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -62,7 +63,7 @@ type conn struct {
 
 // newConn returns the state of a client's connection, with a random cancel key and the server's current authentication.
 func newConn(s *Server, id uint32, n net.Conn) *conn {
-	c := &conn{s: s, id: id, auth: s.auth.Load(), net: n}
+	c := &conn{s: s, id: id, auth: atomicptr.Load(&s.auth), net: n}
 	_, _ = rand.Read(c.key[:]) // never fails
 	c.ctx, c.cancel = context.WithCancel(s.ctx)
 	c.resetStream(n)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/scram"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
@@ -77,7 +78,7 @@ var ErrTrust = errors.New("expected Options.Password for a listener that is not 
 type Server struct {
 	e      *query.Engine
 	o      Options
-	auth   atomic.Pointer[authOptions]
+	auth   atomicptr.Pointer[authOptions]
 	stats  counters
 	ctx    context.Context //nolint:containedctx // ends with the server; parent of the contexts of statements
 	cancel context.CancelFunc
@@ -103,7 +104,7 @@ func New(e *query.Engine, o Options) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{e: e, o: o, listeners: map[net.Listener]bool{}, conns: map[uint32]*conn{}}
-	s.auth.Store(newAuthOptions(o))
+	atomicptr.Store(&s.auth, newAuthOptions(o))
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s, nil
 }
@@ -120,7 +121,7 @@ func (s *Server) Serve(l net.Listener) error {
 		s.mu.Unlock()
 		_ = l.Close()
 	}()
-	a := s.auth.Load()
+	a := atomicptr.Load(&s.auth)
 	if err := checkListener(l.Addr(), a.password); err != nil {
 		return err
 	}

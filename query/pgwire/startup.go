@@ -17,7 +17,9 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/scram"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -114,7 +116,7 @@ func (c *conn) clientOf(parameters map[string]string) query.Client {
 
 // HasUser implements query.UserList: it reports whether Options.Password knows a user.
 func (c *conn) HasUser(user string) bool {
-	a := c.s.auth.Load()
+	a := atomicptr.Load(&c.s.auth)
 	if a.password == nil {
 		return false
 	}
@@ -219,7 +221,7 @@ func (c *conn) negotiateVersion(code uint32, body []byte) (*pgproto3.StartupMess
 		}
 	}
 	if code != pgproto3.ProtocolVersion30 || unknown != nil {
-		slices.Sort(unknown)
+		sorting.Ordered(unknown)
 		// Despite its name the field has the whole version: libpq refuses one below 3.0.
 		c.out.send(&pgproto3.NegotiateProtocolVersion{NewestMinorProtocol: pgproto3.ProtocolVersion30, UnrecognizedOptions: unknown})
 	}

@@ -179,6 +179,8 @@ func (e *Error) Error() string {
 func (e *Error) Unwrap() error { return e.cause }
 
 // At returns the error with a position, unless it has one: the innermost position is the most exact.
+//
+//go:noinline // a copy for each of its many calls slows the build
 func (e *Error) At(position int) *Error {
 	if e.Position != 0 || position == 0 {
 		return e
@@ -189,6 +191,8 @@ func (e *Error) At(position int) *Error {
 }
 
 // With returns the error with a detail and a hint. Either may be empty.
+//
+//go:noinline // a copy for each of its many calls slows the build
 func (e *Error) With(detail, hint string) *Error {
 	c := *e
 	c.Detail, c.Hint = detail, hint

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 )
 
 // maxSuggestions bounds the names in a hint.
@@ -36,7 +38,7 @@ func closestNames(name string, candidates []string) []string {
 			list = append(list, near{c, by})
 		}
 	}
-	slices.SortFunc(list, func(a, b near) int { return cmp.Or(cmp.Compare(a.by, b.by), strings.Compare(a.name, b.name)) })
+	sorting.Func(list, func(a, b near) int { return cmp.Or(cmp.Compare(a.by, b.by), strings.Compare(a.name, b.name)) })
 	var names []string
 	for _, n := range slices.CompactFunc(list, func(a, b near) bool { return a.name == b.name }) {
 		if n.by == list[0].by && len(names) < maxSuggestions {

@@ -8,6 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -125,7 +126,7 @@ func fillSignatureDepend(w *pgCatalog, add func(row)) {
 				add(dependency(self, address{"pg_class", tableOID(of), 0}, dependsNormally))
 			}
 		}
-		slices.Sort(oids)
+		sorting.Ordered(oids)
 		for _, oid := range slices.Compact(oids) {
 			if IsCreatedOID(oid) {
 				add(dependency(self, address{"pg_type", oid, 0}, dependsNormally))

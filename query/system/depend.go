@@ -5,6 +5,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/routine"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 )
 
 // An address identifies an object in pg_depend: the relation of pg_catalog that lists it, its OID, and a column number,
@@ -24,6 +25,8 @@ const (
 )
 
 // dependency returns a row of pg_depend.
+//
+//go:noinline // a copy for each of its many calls slows the build
 func dependency(of, on address, kind string) row {
 	return row{
 		"classid": Find(Catalog, of.class).oid, "objid": of.oid, "objsubid": of.column,
@@ -136,6 +139,6 @@ func (x *index) referencedColumns() []int {
 	if x.stored.Condition != "" {
 		list = append(list, x.of.columnsIn(x.stored.Condition)...)
 	}
-	slices.Sort(list)
+	sorting.Ordered(list)
 	return slices.Compact(list)
 }

@@ -293,6 +293,8 @@ var functions = map[string][]catalogFunction{
 }
 
 // constantFunction returns overloads that return the same value for all arguments that are not null.
+//
+//go:noinline // a copy for each of its many calls slows the build
 func constantFunction(v value.Value, t value.Type, args ...kindList) (list []catalogFunction) {
 	for _, a := range args {
 		list = append(list, catalogFunction{a, t, func(*pgCatalog, values) (value.Value, error) { return v, nil }})

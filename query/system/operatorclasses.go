@@ -2,13 +2,13 @@ package system
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/opclass"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -114,7 +114,7 @@ func fillOperatorFamily(w *pgCatalog, add func(row)) {
 			names[family] = cmp.Or(names[family], cmp.Or(k.Info().Name, k.String())+"_ops")
 		}
 	}
-	for _, oid := range slices.Sorted(maps.Keys(names)) {
+	for _, oid := range sorting.Keys(names) {
 		add(row{"oid": oid, "opfmethod": opclass.FindMethod(opclass.BTree).OID, "opfname": names[oid], "opfnamespace": namespaces[Catalog], "opfowner": ownerOID})
 	}
 }

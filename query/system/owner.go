@@ -6,6 +6,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 )
 
 // An owner is a definition with rows in system relations. The rows of a table include those of its columns, indexes, constraints,
@@ -22,7 +23,7 @@ func sequenceOwner(q *catalog.Sequence) owner { return owner{SequenceOID(q), q.S
 
 // sortOwners sorts owners by their OIDs, which is the order of their rows, and removes duplicates.
 func sortOwners(list []owner) []owner {
-	slices.SortFunc(list, func(a, b owner) int { return cmp.Compare(a.oid, b.oid) })
+	sorting.Func(list, func(a, b owner) int { return cmp.Compare(a.oid, b.oid) })
 	return slices.Compact(list)
 }
 

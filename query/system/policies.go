@@ -2,10 +2,10 @@ package system
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -72,7 +72,7 @@ func namePolicyRoles(w *pgCatalog, a values) (value.Value, error) {
 		}
 		list = append(list, value.NewText(name))
 	}
-	slices.SortFunc(list, value.Compare)
+	sorting.Func(list, value.Compare)
 	return value.NewArray(list), nil
 }
 

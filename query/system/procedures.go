@@ -9,6 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/opclass"
 	"github.com/phantomdb/phantomdb/query/internal/routine"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -97,7 +98,7 @@ var allProcedures = sync.OnceValue(func() *procedures {
 			names = append(names, name)
 		}
 	}
-	slices.Sort(names)
+	sorting.Ordered(names)
 	for _, name := range names {
 		for _, f := range functions[name] {
 			add(procedure{name: name, kind: "f", result: TypeOID(f.result)}, f.args)

@@ -2,12 +2,13 @@ package system
 
 import (
 	"encoding/json"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -31,8 +32,8 @@ type encodedView struct {
 
 // A decodedView is a fact Roles with its decoded form.
 type decodedView struct {
-	text string
-	View
+	text  string
+	view  View
 	super bool
 	has   map[uint32]bool // the roles whose privileges Role has
 }
@@ -53,19 +54,19 @@ func (v *View) Encode() value.Value {
 }
 
 // decodeRoles reverses View.Encode.
-func (w *pgCatalog) decodeRoles(fact value.Value) *View { return &w.decodeView(fact).View }
+func (w *pgCatalog) decodeRoles(fact value.Value) *View { return &w.decodeView(fact).view }
 
 // decodeView decodes the fact Roles. It caches the last result, as all calls of a statement pass the same one.
 func (w *pgCatalog) decodeView(fact value.Value) *decodedView {
-	last := w.view.Load()
+	last := atomicptr.Load(w.view)
 	if text := fact.Text(); last == nil || last.text != text {
 		var e encodedView
 		_ = json.Unmarshal([]byte(text), &e) // of no session: there are the built-in roles
-		last = &decodedView{text: text, View: View{Roles: catalog.NewRoles(e.Roles...).SeenBy(e.First), Role: e.Role, Owner: e.Owner, Databases: &catalog.Directory{Databases: e.Databases}}}
-		if role := last.Roles.Get(e.Role); role != nil {
-			last.super, last.has = role.Superuser, last.Roles.Inherited(e.Role, e.Owner)
+		last = &decodedView{text: text, view: View{Roles: catalog.NewRoles(e.Roles...).SeenBy(e.First), Role: e.Role, Owner: e.Owner, Databases: &catalog.Directory{Databases: e.Databases}}}
+		if role := last.view.Roles.Get(e.Role); role != nil {
+			last.super, last.has = role.Superuser, last.view.Roles.Inherited(e.Role, e.Owner)
 		}
-		w.view.Store(last)
+		atomicptr.Store(w.view, last)
 	}
 	return last
 }
@@ -234,7 +235,7 @@ func (v *View) fillSettings(add func(row)) {
 		if len(r.Settings) > 0 {
 			add(row{"setrole": r.OID, "setconfig": settingList(r.Settings)})
 		}
-		for _, id := range slices.Sorted(maps.Keys(r.Within)) {
+		for _, id := range sorting.Keys(r.Within) {
 			if len(r.Within[id]) > 0 && oids[id] != 0 {
 				add(row{"setdatabase": oids[id], "setrole": r.OID, "setconfig": settingList(r.Within[id])})
 			}
@@ -248,7 +249,7 @@ func settingList(all map[string]string) any {
 		return nil
 	}
 	var list []value.Value
-	for _, name := range slices.Sorted(maps.Keys(all)) {
+	for _, name := range sorting.Keys(all) {
 		text := all[name]
 		if name == "session_replication_role" { // see settings.AsDefault
 			text = strings.ToLower(text)

@@ -2,11 +2,10 @@ package system
 
 import (
 	"encoding/binary"
-	"maps"
-	"slices"
 	"sort"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -22,7 +21,7 @@ const estimateBytes = 4 + 8
 func EncodeRowEstimates(all *catalog.AllStatistics) value.Value {
 	var b []byte
 	if all != nil {
-		for _, id := range slices.Sorted(maps.Keys(all.Tables)) {
+		for _, id := range sorting.Keys(all.Tables) {
 			if s := all.Tables[id]; s != nil {
 				b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(b, id), uint64(s.Rows))
 			}

@@ -12,6 +12,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/syncmap"
 	"github.com/phantomdb/phantomdb/query/internal/virtualtable"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -43,7 +45,7 @@ type rowSource struct {
 }
 
 // rowSources has a *rowSource for each relation that a statement has named.
-var rowSources sync.Map
+var rowSources syncmap.Map
 
 func rowSourceOf(name string, r *Relation) *rowSource {
 	if known, ok := rowSources.Load(name); ok {
@@ -180,7 +182,7 @@ func (c *rowCache) Lookup(rows []virtualtable.Row, keys *virtualtable.Keys) ([]v
 	for _, k := range leading {
 		builtIn = append(builtIn, c.builtInByKey[k]...)
 	}
-	slices.Sort(builtIn)
+	sorting.Ordered(builtIn)
 	for _, i := range slices.Compact(builtIn) {
 		addIfMatching(c.builtIn.row(i))
 	}

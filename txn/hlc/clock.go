@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"sync/atomic"
 	"time"
+
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // A Source hands out strictly increasing timestamps.
@@ -19,7 +21,7 @@ const DefaultBound = 250 * time.Millisecond
 // A Clock is a hybrid logical clock. Use NewClock.
 type Clock struct {
 	wall     func() time.Time
-	physical atomic.Pointer[func() time.Time] // see Follow; nil for wall
+	physical atomicptr.Pointer[func() time.Time] // see Follow; nil for wall
 	bound    time.Duration
 	last     atomic.Uint64
 	ahead    atomic.Uint64
@@ -48,16 +50,16 @@ func (c *Clock) Bound() time.Duration { return c.bound }
 // one again. A txn.Participant calls it, to keep steps of the wall clock out of timestamps.
 func (c *Clock) Follow(physical func() time.Time) (wall func() time.Time) {
 	if physical == nil {
-		c.physical.Store(nil)
+		atomicptr.Store(&c.physical, nil)
 	} else {
-		c.physical.Store(&physical)
+		atomicptr.Store(&c.physical, &physical)
 	}
 	return c.wall
 }
 
 // Wall returns the physical time that the clock follows: that of the node's wall clock, unless Follow has replaced it.
 func (c *Clock) Wall() time.Time {
-	if physical := c.physical.Load(); physical != nil {
+	if physical := atomicptr.Load(&c.physical); physical != nil {
 		return (*physical)()
 	}
 	return c.wall()

@@ -10,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/internal/rowcache"
 )
@@ -134,12 +135,12 @@ func (a *applier) commit(index, term uint64) error {
 	}
 	// Readers must find a transaction in the commit table whenever they can see its provisional versions. So the table
 	// has both the old and the new entries while Pebble commits the batch.
-	was := s.table.Load()
+	was := atomicptr.Load(&s.table)
 	if a.state.table.len() == 0 {
 		a.state.table = nil
 	}
 	if a.state.table != was {
-		s.table.Store(a.state.table.withEarlier(was, a.dropped))
+		atomicptr.Store(&s.table, a.state.table.withEarlier(was, a.dropped))
 	}
 	if err := asBatch(a.batch).Commit(pebble.NoSync); err != nil {
 		return err
@@ -153,10 +154,10 @@ func (a *applier) commit(index, term uint64) error {
 	}
 	if a.changed {
 		next := a.state
-		s.state.Store(&next)
+		atomicptr.Store(&s.state, &next)
 	}
 	if a.state.table != was {
-		s.table.Store(a.state.table)
+		atomicptr.Store(&s.table, a.state.table)
 	}
 	s.filled.update(a)
 	s.publishSize()
@@ -513,7 +514,7 @@ func (a *applier) stageVersion(key string, version Version) {
 	if len(a.s.counters) > 0 {
 		delete(a.s.counters, key)
 	}
-	if note := a.s.onVersion.Load(); note != nil {
+	if note := atomicptr.Load(&a.s.onVersion); note != nil {
 		(*note)(key, v)
 	}
 	if a.noteChange(key) {

@@ -1,6 +1,10 @@
 package mvcc
 
-import "sync"
+import (
+	"sync"
+
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
+)
 
 // Limits of the buffers that an applier keeps for the next batch, and of the appliers that an engine keeps.
 const (
@@ -38,11 +42,11 @@ func (p *idleAppliers) put(a *applier) {
 // beginBatch returns an applier with a new Pebble batch and a copy of the store's state. The caller holds mu until it has called release.
 func (s *Store) beginBatch() *applier {
 	a := s.e.appliers.take()
-	a.s, a.batch, a.state, a.changed = s, dbOf(s.e).NewBatch(), *s.state.Load(), false
+	a.s, a.batch, a.state, a.changed = s, dbOf(s.e).pebble.NewBatch(), *atomicptr.Load(&s.state), false
 	a.staged, a.changes, a.observerVisits, a.absorbed, a.cleared = a.staged[:0], nil, 0, false, nil
 	a.tableCopied, a.dropped, a.deletesRange = false, a.dropped[:0], false
 	a.isLazy, a.index = true, s.applied.Load()
-	a.space = s.claim.Load().space
+	a.space = atomicptr.Load(&s.claim).space
 	return a
 }
 

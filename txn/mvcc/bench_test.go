@@ -141,7 +141,7 @@ func (s *benchStore) load(versions int) {
 
 func (s *benchStore) compact() {
 	require.NoError(s.b, s.s.Flush(s.b.Context(), s.batch.Index))
-	require.NoError(s.b, dbOf(s.e).Compact(s.b.Context(), appendKey(nil, 7, tableRows, ""), appendKey(nil, 7, tableEnd, ""), false))
+	require.NoError(s.b, dbOf(s.e).pebble.Compact(s.b.Context(), appendKey(nil, 7, tableRows, ""), appendKey(nil, 7, tableEnd, ""), false))
 }
 
 // written returns the timestamp of the last version that load wrote to a row.
@@ -256,7 +256,7 @@ func benchSweep(b *testing.B, rows, versions int) {
 
 // count returns the number of versions.
 func (s *benchStore) count() (n int) {
-	it, err := dbOf(s.e).NewIter(&pebble.IterOptions{LowerBound: appendKey(nil, 7, tableVersions, ""), UpperBound: appendKey(nil, 7, tableEnd, "")})
+	it, err := dbOf(s.e).pebble.NewIter(&pebble.IterOptions{LowerBound: appendKey(nil, 7, tableVersions, ""), UpperBound: appendKey(nil, 7, tableEnd, "")})
 	require.NoError(s.b, err)
 	for ok := it.First(); ok; ok = it.Next() {
 		n++

@@ -39,7 +39,7 @@ func (s randomKeys) insert(t testing.TB, n int) (readBytes uint64) {
 	slices.Sort(keys)
 	r, err := s.Reader()
 	require.NoError(t, err)
-	b := dbOf(s.e).NewBatch()
+	b := dbOf(s.e).pebble.NewBatch()
 	for _, key := range keys {
 		if r.seekKey(key, hlc.Max) || b.Set(appendVersion(nil, s.shard, key, 1), append(txn(1).Append([]byte{byte(Put)}), key...), nil) != nil {
 			t.Fatalf("cannot insert %q", key)
@@ -58,7 +58,7 @@ func TestAbsentKeysUseFiltersThatFit(t *testing.T) {
 		s := openRandomKeys(t, cacheBytes)
 		s.insert(t, 60_000)
 		lower, upper := bounds(s.shard, tableVersions, "", "")
-		require.NoError(t, dbOf(s.e).Compact(t.Context(), lower, upper, false))
+		require.NoError(t, dbOf(s.e).pebble.Compact(t.Context(), lower, upper, false))
 		const lookups = 200
 		read := uint64(0)
 		for range lookups {
@@ -78,5 +78,5 @@ func benchInsert(b *testing.B, cacheBytes int64) {
 		read += s.insert(b, 1_000)
 	}
 	b.ReportMetric(float64(read)/float64(b.N), "read-B/op")
-	b.ReportMetric(float64(dbOf(s.e).Metrics().Total().TableBytesCompacted)/float64(b.N), "compacted-B/op")
+	b.ReportMetric(float64(dbOf(s.e).pebble.Metrics().Total().TableBytesCompacted)/float64(b.N), "compacted-B/op")
 }

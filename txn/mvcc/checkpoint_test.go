@@ -30,8 +30,8 @@ func TestShortLivedIntentsNeverReachPebble(t *testing.T) {
 			r.must(h, parts...)
 		}
 	}
-	require.NoError(t, dbOf(r.e).Flush())
-	levels, err := dbOf(r.e).SSTables()
+	require.NoError(t, dbOf(r.e).pebble.Flush())
+	levels, err := dbOf(r.e).pebble.SSTables()
 	require.NoError(t, err)
 	rows := uint64(0) // each takes a sequence number
 	for _, level := range levels {
@@ -87,7 +87,7 @@ func TestCheckpointsAgreeWithEagerStore(t *testing.T) {
 		h.Lazy = true
 		log, tx.steps = append(log, command(h, tx.steps[0]...)), tx.steps[1:]
 		if rng.IntN(12) == 0 {
-			require.NoError(t, dbOf(lazy.e).Flush())
+			require.NoError(t, dbOf(lazy.e).pebble.Flush())
 			applied := lazy.index
 			lazy.crash()
 			replayed += int(applied - lazy.index)

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // The Pebble keys of versions begin with a space. At first that is the store's shard. A shard that is split off stays in the space
@@ -137,7 +138,7 @@ func (e *Engine) loadClaims() (err error) {
 	t := &e.claims
 	t.byShard = map[uint64]*claim{}
 	lower, upper := bounds(firstFreshSpace, tableLocal, "", "")
-	it, err := dbOf(e).NewIter(&pebble.IterOptions{LowerBound: lower})
+	it, err := dbOf(e).pebble.NewIter(&pebble.IterOptions{LowerBound: lower})
 	if err != nil {
 		return err
 	}
@@ -156,7 +157,7 @@ func (e *Engine) loadClaims() (err error) {
 		lower, upper = appendKey(nil, space, tableVersions, ""), appendKey(nil, space, tableEnd, "")
 		if table(it.Key()[prefixBytes-1]).hasVersions() && len(t.keptIn(space, 0)) == 0 {
 			raise(&t.lastSpace, space)
-			err = dbOf(e).DeleteRange(lower, upper, pebble.NoSync)
+			err = dbOf(e).pebble.DeleteRange(lower, upper, pebble.NoSync)
 		}
 	}
 	return err
@@ -175,7 +176,7 @@ func (s *Store) stageClaim(b batch, next *claim) (deleted []pebble.KeyRange) {
 		delete(t.byShard, s.shard)
 		_ = asBatch(b).Delete(claimKey(s.shard), nil)
 	}
-	s.claim.Store(t.of(s.shard))
+	atomicptr.Store(&s.claim, t.of(s.shard))
 	for _, span := range subtract(old.kept, t.keptIn(old.space, 0)...) {
 		for _, versions := range versionTables {
 			lower, upper := bounds(old.space, versions, span.Start, span.End)
@@ -193,7 +194,7 @@ func (e *Engine) changeClaims(stage func(batch)) error {
 	}
 	e.claims.mu.Lock()
 	defer e.claims.mu.Unlock()
-	b := dbOf(e).NewBatch()
+	b := dbOf(e).pebble.NewBatch()
 	stage(b)
 	return errors.Join(b.Commit(pebble.NoSync), b.Close())
 }

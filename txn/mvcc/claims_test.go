@@ -18,6 +18,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // A modelShard is a store with the rows that it must have.
@@ -45,7 +46,7 @@ func (r *rig) view(s *Store) *snapshotView {
 
 // storedVersions counts the versions in all spaces.
 func (r *rig) storedVersions() (n int) {
-	it, err := dbOf(r.e).NewIter(&pebble.IterOptions{})
+	it, err := dbOf(r.e).pebble.NewIter(&pebble.IterOptions{})
 	require.NoError(r.t, err)
 	for it.First(); it.Valid(); it.Next() {
 		if _, ok := storedTime(it.Key()); ok {
@@ -141,10 +142,10 @@ func (f *family) replace(s *modelShard) {
 		f.lastID++
 		s.Store = f.shard(f.lastID)
 	case 2: // the first attempt ends after the ingestion
-		if s.claim.Load().isStored {
+		if atomicptr.Load(&s.claim).isStored {
 			staged, err := s.Stage(bytes.NewReader(b.Bytes()))
 			require.NoError(f.t, err)
-			require.NoError(f.t, dbOf(f.e).Ingest(f.t.Context(), staged.(*stagedSnapshot).files.names))
+			require.NoError(f.t, dbOf(f.e).pebble.Ingest(f.t.Context(), staged.(*stagedSnapshot).files.names))
 			f.restart()
 		}
 	}

@@ -28,7 +28,7 @@ const maxCounters = 1 << 12
 // versionsDownTo returns the versions of a key, including staged ones, from the latest down to the first one
 // below a timestamp.
 func (a *applier) versionsDownTo(key string, down hlc.Timestamp) (list []Version, err error) {
-	it, err := dbOf(a.s.e).NewIter(nil)
+	it, err := dbOf(a.s.e).pebble.NewIter(nil)
 	if err != nil {
 		return nil, err
 	}

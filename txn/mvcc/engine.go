@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"strings"
 	"sync"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/cluster/shard"
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/rowcache"
 )
 
@@ -72,7 +72,7 @@ const maxMemTables = 4
 // An Engine stores the rows of all shards of a node. It is safe for concurrent use.
 type Engine struct {
 	opts                Options
-	db                  io.Closer       // see dbOf
+	db                  any             // see dbOf
 	rows                *rowcache.Cache // nil without one
 	pool                sync.Pool       // of *Reader
 	work                sync.WaitGroup
@@ -88,7 +88,7 @@ type Engine struct {
 	unused  chan struct{} // receives when the last user has left after closing is set
 
 	fs      *failStopFS
-	failure atomic.Pointer[error] // why writes no longer become durable; nil: they do
+	failure atomicptr.Pointer[error] // why writes no longer become durable; nil: they do
 
 	claims     claimTable
 	tombstones tombstones
@@ -143,7 +143,7 @@ func Open(o Options) (*Engine, error) {
 		if e.closing.Load() || !db.opened.Load() {
 			return nil // Pebble.Close waits for compactions
 		}
-		return db.DB
+		return db.pebble
 	})
 	if o.RowCacheBytes > 0 {
 		if e.rows, err = rowcache.New(o.RowCacheBytes); err != nil {
@@ -162,14 +162,14 @@ func Open(o Options) (*Engine, error) {
 // openPebble opens Pebble. If the file system fails meanwhile, it closes Pebble again and returns that error.
 func (e *Engine) openPebble() (err error) {
 	db := dbOf(e)
-	db.DB, err = pebble.Open(e.opts.Dir, db.options)
+	db.pebble, err = pebble.Open(e.opts.Dir, db.options)
 	db.opened.Store(err == nil)
 	if err == nil {
 		if err = e.loadClaims(); err != nil || e.Err() != nil {
-			err = errors.Join(err, db.Close())
+			err = errors.Join(err, db.pebble.Close())
 		}
 	}
-	if ended := e.failure.Load(); ended != nil {
+	if ended := atomicptr.Load(&e.failure); ended != nil {
 		err = errors.Join(*ended, err)
 	}
 	if err != nil && strings.Contains(err.Error(), "unknown format major version") { // Pebble has no error value for it
@@ -184,10 +184,10 @@ func (e *Engine) openPebble() (err error) {
 // Pebble also reports background errors that it retries without loss of data, such as a failed query of the
 // free space or unreadable statistics of a table.
 func eventListener(e *Engine) *pebble.EventListener {
-	var failed atomic.Pointer[error] // error of the last failed flush or compaction, which Pebble reports as a background error next
+	var failed atomicptr.Pointer[error] // error of the last failed flush or compaction, which Pebble reports as a background error next
 	note := func(err error, done *atomic.Uint64) {
 		if err != nil {
-			failed.Store(&err)
+			atomicptr.Store(&failed, &err)
 			return
 		}
 		done.Add(1)
@@ -207,7 +207,7 @@ func eventListener(e *Engine) *pebble.EventListener {
 			}
 		},
 		BackgroundError: func(err error) {
-			switch f := failed.Load(); {
+			switch f := atomicptr.Load(&failed); {
 			case errors.Is(err, pebble.ErrCancelledCompaction):
 			case f != nil && errors.Is(err, *f):
 				e.fs.stop(err)
@@ -232,7 +232,7 @@ func (l logger) Fatalf(format string, a ...any) { panic("mvcc: " + fmt.Sprintf(f
 // failStop records and logs the first failed write or corrupt file. The engine is then read-only: applied rows stay readable,
 // and the stores refuse further commands.
 func (e *Engine) failStop(err error) {
-	if !e.failure.CompareAndSwap(nil, &err) {
+	if !atomicptr.CompareAndSwap(&e.failure, nil, &err) {
 		return
 	}
 	// Pebble's errors are logged as text: a handler would format them with their stack traces.
@@ -245,7 +245,7 @@ func (e *Engine) failStop(err error) {
 
 // Err implements shard.Stores: it returns an error if the engine is read-only after a failed write or a corrupt file.
 func (e *Engine) Err() error {
-	switch ended := e.failure.Load(); {
+	switch ended := atomicptr.Load(&e.failure); {
 	case ended == nil:
 		return nil
 	case pebble.IsCorruptionError(*ended):
@@ -286,7 +286,7 @@ func (e *Engine) Close() error {
 	for f := range e.views { // their users have left
 		errs = append(errs, f.closeSnapshot())
 	}
-	if err := errors.Join(append(errs, e.db.Close(), e.rows.Close())...); err != nil {
+	if err := errors.Join(append(errs, dbOf(e).pebble.Close(), e.rows.Close())...); err != nil {
 		return fmt.Errorf("mvcc: close %s: %w", e.opts.Dir, err)
 	}
 	return nil
@@ -343,7 +343,7 @@ func (e *Engine) refreshDurable() error {
 	if len(list) == 0 {
 		return nil
 	}
-	it, err := dbOf(e).NewIter(&pebble.IterOptions{OnlyReadGuaranteedDurable: true})
+	it, err := dbOf(e).pebble.NewIter(&pebble.IterOptions{OnlyReadGuaranteedDurable: true})
 	if err != nil {
 		return err
 	}
@@ -361,7 +361,7 @@ func (e *Engine) storesNotDurable() (list []durableIndex) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, s := range e.stores {
-		if durable := s.durable.Load(); durable.Load() < s.applied.Load() {
+		if durable := atomicptr.Load(&s.durable); durable.Load() < s.applied.Load() {
 			list = append(list, durableIndex{s, durable})
 		}
 	}
@@ -421,7 +421,7 @@ func (e *Engine) runFlush(f *sharedFlush) {
 	if f.err = e.Err(); f.err != nil {
 		return
 	}
-	done, err := dbOf(e).AsyncFlush()
+	done, err := dbOf(e).pebble.AsyncFlush()
 	if err != nil {
 		f.err = err
 		return

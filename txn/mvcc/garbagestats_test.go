@@ -13,6 +13,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/stats"
 )
 
@@ -48,8 +49,8 @@ func (r *rig) collect() (removed int) {
 }
 
 func (r *rig) compact() {
-	lower, upper := r.s.claim.Load().bounds("", "")
-	require.NoError(r.t, dbOf(r.e).Compact(r.t.Context(), lower, upper, false))
+	lower, upper := atomicptr.Load(&r.s.claim).bounds("", "")
+	require.NoError(r.t, dbOf(r.e).pebble.Compact(r.t.Context(), lower, upper, false))
 }
 
 func stepsOf(work func()) int {

@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/internal/stats"
 )
@@ -64,8 +65,8 @@ func (s *Store) mayReplayAddition() bool { return s.lastAddition > s.Durable() }
 
 // isEmpty reports whether a table has no version in a span.
 func (s *Store) isEmpty(t table, span meta.Span) (bool, error) {
-	lower, upper := s.claim.Load().boundsIn(t, span.Start, span.End)
-	it, err := dbOf(s.e).NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
+	lower, upper := atomicptr.Load(&s.claim).boundsIn(t, span.Start, span.End)
+	it, err := dbOf(s.e).pebble.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	if err != nil {
 		return false, err
 	}
@@ -81,7 +82,7 @@ func (s *Store) ingestVersions(h *Header, b *Block) error {
 	if err != nil {
 		return err
 	}
-	if err := dbOf(s.e).Ingest(context.Background(), []string{name}); err != nil {
+	if err := dbOf(s.e).pebble.Ingest(context.Background(), []string{name}); err != nil {
 		s.e.removeStaged(name)
 		return err
 	}
@@ -130,6 +131,6 @@ func (e *Engine) noteIngested(bytes int) {
 	// Only a flush makes the applied index durable. Without one, a restart would apply the whole load again.
 	if e.unflushedIngestBytes.Add(int64(bytes)) >= e.opts.MemTableBytes {
 		e.unflushedIngestBytes.Store(0)
-		_, _ = dbOf(e).AsyncFlush() // fails only on a read-only database
+		_, _ = dbOf(e).pebble.AsyncFlush() // fails only on a read-only database
 	}
 }

@@ -21,7 +21,7 @@ func largeBlock(prefix string) []byte {
 	return p.Pack()
 }
 
-func (r *rig) ingestions() uint64 { return dbOf(r.e).Metrics().Ingest.Count }
+func (r *rig) ingestions() uint64 { return dbOf(r.e).pebble.Metrics().Ingest.Count }
 
 func (r *rig) flush() {
 	r.t.Helper()
@@ -128,7 +128,7 @@ func TestSmallTablesAreMerged(t *testing.T) {
 		r.must(r.header(1+i, 10), fillWith(largeBlock(fmt.Sprintf("%02d", i))))
 	}
 	before := r.contents()
-	files := func() int64 { return dbOf(r.e).Metrics().Total().TablesCount }
+	files := func() int64 { return dbOf(r.e).pebble.Metrics().Total().TablesCount }
 	require.NoError(t, r.e.mergeSmallTables(t.Context(), minMergedTables+3))
 	require.EqualValues(t, minMergedTables+2, files(), "too few")
 	require.NoError(t, r.e.mergeSmallTables(t.Context(), minMergedTables+2))

@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/internal/rowcache"
 	"github.com/phantomdb/phantomdb/txn/internal/stats"
@@ -25,7 +26,7 @@ func (s *Store) betweenBatches(check func(*Reader, rowcache.Owner)) {
 		return
 	}
 	defer s.mu.RUnlock()
-	if !s.open || s.claim.Load().isAbsorbed() {
+	if !s.open || atomicptr.Load(&s.claim).isAbsorbed() {
 		return
 	}
 	r, err := s.Reader()

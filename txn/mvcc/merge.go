@@ -11,6 +11,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // Absorb implements shard.Store: it applies b, and with it merges the state and the rows in [start, end) of the
@@ -24,7 +25,7 @@ func (s *Store) Absorb(b *consensus.Batch, from consensus.View, start, end strin
 	unlock := func() {}
 	defer func() { unlock() }() // after the commit
 	return s.applyBatch(b, func(a *applier) error {
-		if s.claim.Load().isStored {
+		if atomicptr.Load(&s.claim).isStored {
 			s.e.claims.mu.Lock()
 			unlock = s.e.claims.mu.Unlock
 		}
@@ -79,7 +80,7 @@ func absorb(a *applier, f *snapshotView, snap *pebble.Snapshot, start, end strin
 
 // extendClaim claims the span of the right neighbour. Afterwards that has either the neighbour's versions, or none.
 func extendClaim(a *applier, right *snapshotView, span meta.Span) (hasVersions bool, err error) {
-	s, own, theirs := a.s, a.s.claim.Load(), right.s.claim.Load()
+	s, own, theirs := a.s, atomicptr.Load(&a.s.claim), atomicptr.Load(&right.s.claim)
 	switch {
 	case !own.isStored:
 		return false, nil
@@ -100,14 +101,14 @@ func extendClaim(a *applier, right *snapshotView, span meta.Span) (hasVersions b
 
 // moveToFreshSpace copies the store's versions to a fresh space, and claims that like next.
 func (a *applier) moveToFreshSpace(next *claim) (err error) {
-	s, own := a.s, a.s.claim.Load()
+	s, own := a.s, atomicptr.Load(&a.s.claim)
 	next.space = s.e.claims.lastSpace.Add(1)
 	files := newStagedTables(s.e, next.space)
 	defer func() { err = errors.Join(err, files.discard()) }()
 	for _, t := range versionTables {
 		for _, span := range slices.SortedFunc(slices.Values(own.kept), func(a, b meta.Span) int { return cmp.Compare(a.Start, b.Start) }) {
 			lower, upper := bounds(own.space, t, span.Start, span.End)
-			it, err := dbOf(s.e).NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
+			it, err := dbOf(s.e).pebble.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 			if err != nil {
 				return err
 			}
@@ -123,7 +124,7 @@ func (a *applier) moveToFreshSpace(next *claim) (err error) {
 	if err := files.finish(); err != nil {
 		return err
 	}
-	if err := dbOf(s.e).Ingest(context.Background(), files.names); err != nil {
+	if err := dbOf(s.e).pebble.Ingest(context.Background(), files.names); err != nil {
 		return err
 	}
 	a.space = next.space

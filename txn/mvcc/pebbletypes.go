@@ -11,9 +11,9 @@ import (
 
 // A database is the Pebble instance of an Engine.
 type database struct {
-	*pebble.DB
+	pebble  *pebble.DB
 	options *pebble.Options
-	opened  atomic.Bool // DB is set; compactions may begin before that
+	opened  atomic.Bool // pebble is set; compactions may begin before that
 }
 
 func dbOf(e *Engine) *database { return e.db.(*database) }

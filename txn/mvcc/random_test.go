@@ -102,7 +102,7 @@ func (w *walker) step() {
 	case 0:
 		require.NoError(w.t, w.s.Flush(w.t.Context(), w.index))
 	case 1:
-		_, err := dbOf(w.e).AsyncFlush()
+		_, err := dbOf(w.e).pebble.AsyncFlush()
 		require.NoError(w.t, err)
 	case 2, 3, 4:
 		_, _, err := w.s.Sweep(1+w.rng.IntN(20), all)

@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/stats"
 )
 
@@ -78,9 +79,9 @@ func (s *Store) Reader() (*Reader, error) {
 // newIterator returns an iterator with the commit table and the claim that match its state.
 func (s *Store) newIterator(useBottomFilters bool) (iterator, *commitTable, *claim, error) {
 	for {
-		table, claim := s.table.Load(), s.claim.Load()
-		it, err := dbOf(s.e).NewIter(&pebble.IterOptions{UseL6Filters: useBottomFilters})
-		if err != nil || (s.table.Load() == table && s.claim.Load() == claim) {
+		table, claim := atomicptr.Load(&s.table), atomicptr.Load(&s.claim)
+		it, err := dbOf(s.e).pebble.NewIter(&pebble.IterOptions{UseL6Filters: useBottomFilters})
+		if err != nil || (atomicptr.Load(&s.table) == table && atomicptr.Load(&s.claim) == claim) {
 			return it, table, claim, err
 		}
 		if err := it.Close(); err != nil {
@@ -479,7 +480,7 @@ func (s *Store) get(key []byte) ([]byte, error) {
 	}
 	defer s.e.leave()
 	stats.AddReads(stats.Reads{Iterators: 1, Keys: 1})
-	b, closer, err := dbOf(s.e).Get(key)
+	b, closer, err := dbOf(s.e).pebble.Get(key)
 	if errors.Is(err, pebble.ErrNotFound) {
 		return nil, nil
 	}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // Removing a version only writes a tombstone. Pebble frees the space when a compaction merges the two, and it compacts only
@@ -45,7 +47,7 @@ func (s *Store) reclaimSpace() {
 	}
 	if bytes >= least && bytes >= s.SizeBytes()/reclaimDivisor {
 		for _, t := range versionTables {
-			if lower, upper := s.claim.Load().boundsIn(t, "", ""); t == tableVersions || s.e.sizeOf(lower, upper) >= minReclaimSpanBytes {
+			if lower, upper := atomicptr.Load(&s.claim).boundsIn(t, "", ""); t == tableVersions || s.e.sizeOf(lower, upper) >= minReclaimSpanBytes {
 				s.e.requestCompaction(lower, upper)
 			}
 		}
@@ -86,7 +88,7 @@ func (e *Engine) compactRequested(ctx context.Context) error {
 	for _, r := range list {
 		if ctx.Err() == nil && e.Err() == nil {
 			e.cuts.add(r.Start, r.End)
-			errs = append(errs, dbOf(e).Compact(ctx, r.Start, r.End, true)) // in parts, between which L0 gets its turn
+			errs = append(errs, dbOf(e).pebble.Compact(ctx, r.Start, r.End, true)) // in parts, between which L0 gets its turn
 		}
 	}
 	return errors.Join(errs...)

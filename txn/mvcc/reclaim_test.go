@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // The files shrink after versions were collected or a span was cleared, although no further write makes Pebble compact.
@@ -33,7 +34,7 @@ func TestIdleStoreFreesDiskSpace(t *testing.T) {
 			r.must(Header{}, threshold(1))
 			remove(r)
 			r.sweep()
-			require.Eventually(t, func() bool { return dbOf(r.e).Metrics().Total().TablesSize < 2*keys*valueBytes }, time.Minute, time.Millisecond)
+			require.Eventually(t, func() bool { return dbOf(r.e).pebble.Metrics().Total().TablesSize < 2*keys*valueBytes }, time.Minute, time.Millisecond)
 			require.Greater(t, r.s.SizeOf("", ""), int64(10*valueBytes))
 		})
 	}
@@ -56,10 +57,10 @@ func TestRequestedCompactionLeavesOtherRowsAlone(t *testing.T) {
 	const rounds, liveKeys, valueBytes = 5, 500, 8 << 10
 	r, random, value := newRig(t), rand.NewChaCha8([32]byte{}), make([]byte, valueBytes)
 	compact := func(start, end string) (total uint64) {
-		lower, upper := r.s.claim.Load().bounds(start, end)
+		lower, upper := atomicptr.Load(&r.s.claim).bounds(start, end)
 		r.e.toCompact = []pebble.KeyRange{{Start: lower, End: upper}}
 		require.NoError(t, r.e.compactRequested(t.Context()))
-		return dbOf(r.e).Metrics().Total().TableBytesCompacted
+		return dbOf(r.e).pebble.Metrics().Total().TableBytesCompacted
 	}
 	for key := range liveKeys {
 		_, _ = random.Read(value)
@@ -84,5 +85,5 @@ func TestSmallShardFreesItsLastGarbage(t *testing.T) {
 	r.must(Header{Closed: 20})
 	r.must(Header{}, threshold(20))
 	r.sweep()
-	require.Eventually(t, func() bool { return dbOf(r.e).Metrics().Total().TablesSize < int64(len(value)/2) }, time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { return dbOf(r.e).pebble.Metrics().Total().TablesSize < int64(len(value)/2) }, time.Minute, time.Millisecond)
 }

@@ -220,7 +220,7 @@ func (r *rig) contents() string {
 	defer r.s.mu.RUnlock()
 	var b strings.Builder
 	lower, upper := appendKey(nil, r.s.shard, tableRows, ""), appendKey(nil, r.s.shard, tableEnd, "")
-	it, err := dbOf(r.e).NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
+	it, err := dbOf(r.e).pebble.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	require.NoError(r.t, err)
 	for it.First(); it.Valid(); it.Next() {
 		if string(it.Key()) != string(r.s.positionKey()) {

@@ -13,6 +13,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable/block/blockkind"
 	"github.com/cockroachdb/pebble/v2/sstable/colblk"
 	"github.com/cockroachdb/pebble/v2/sstable/rowblk"
+
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // A sample needs parts of a span that are cheap to read and of similar size, however the keys are distributed. The indexes of the SSTables
@@ -25,7 +27,7 @@ func (s *Store) Measure(start, end string) (blocks, versions, bytes int64, err e
 		return 0, 0, 0, err
 	}
 	defer s.e.leave()
-	levels, err := dbOf(s.e).SSTables(pebble.WithKeyRangeFilter(s.claim.Load().bounds(start, end)), pebble.WithProperties(), pebble.WithApproximateSpanBytes())
+	levels, err := dbOf(s.e).pebble.SSTables(pebble.WithKeyRangeFilter(atomicptr.Load(&s.claim).bounds(start, end)), pebble.WithProperties(), pebble.WithApproximateSpanBytes())
 	for _, t := range slices.Concat(levels...) {
 		share, p := float64(t.ApproximateSpanBytes)/float64(max(t.Size, 1)), t.Properties
 		blocks += int64(share * float64(p.NumDataBlocks))
@@ -42,7 +44,7 @@ func (s *Store) BlockBounds(ctx context.Context, start, end string) (keys []stri
 		return nil, err
 	}
 	defer s.e.leave()
-	lower, upper := s.claim.Load().bounds(start, end)
+	lower, upper := atomicptr.Load(&s.claim).bounds(start, end)
 	const maxTries = 4
 	for range maxTries {
 		// Only a compaction within the first microseconds can delete a file.
@@ -59,11 +61,11 @@ func (s *Store) BlockBounds(ctx context.Context, start, end string) (keys []stri
 
 // blockBounds returns the unsorted result of BlockBounds for Pebble's bounds.
 func blockBounds(ctx context.Context, e *Engine, lower, upper []byte) (keys []string, err error) {
-	levels, err := dbOf(e).SSTables(pebble.WithKeyRangeFilter(lower, upper))
+	levels, err := dbOf(e).pebble.SSTables(pebble.WithKeyRangeFilter(lower, upper))
 	if err != nil {
 		return nil, err
 	}
-	pin, err := dbOf(e).NewIter(nil) // keeps the files
+	pin, err := dbOf(e).pebble.NewIter(nil) // keeps the files
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // A recount reads a snapshot of the store, and holds no lock meanwhile. It skips the garbage at the GC threshold, so its result does not
@@ -89,9 +90,9 @@ func (s *Store) beginRecount(span meta.Span) (*recount, error) {
 	if !s.open {
 		return nil, ErrClosed
 	}
-	claim := s.claim.Load()
+	claim := atomicptr.Load(&s.claim)
 	lower, upper := claim.bounds(span.Start, span.End)
-	rows, err := dbOf(s.e).NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
+	rows, err := dbOf(s.e).pebble.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	if err != nil {
 		return nil, err
 	}
@@ -214,7 +215,7 @@ func (s *Store) endRecount(c *recount) (ok bool, err error) {
 		return false, err
 	}
 	row := s.uncountedRow(s.removals.uncounted())
-	return true, dbOf(s.e).Set(row.Key, row.Value, pebble.NoSync)
+	return true, dbOf(s.e).pebble.Set(row.Key, row.Value, pebble.NoSync)
 }
 
 // applyRecount applies the result of a recount, whose revision was checked.
@@ -264,7 +265,7 @@ func (s *Store) saveLocalSize(index uint64) error {
 		return nil
 	}
 	b := binary.AppendVarint(binary.AppendUvarint(nil, index), s.size.written)
-	return dbOf(s.e).Set(s.localSizeKey(), s.size.append(b), pebble.NoSync)
+	return dbOf(s.e).pebble.Set(s.localSizeKey(), s.size.append(b), pebble.NoSync)
 }
 
 // loadLocalSize reads the removals and a size that is not replicated, after the rest of the store's state.

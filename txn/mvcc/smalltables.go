@@ -57,10 +57,10 @@ func (e *Engine) compactLoop() {
 
 // mergeSmallTables merges runs of small SSTables if they have at least limit files in all. The caller keeps the engine open.
 func (e *Engine) mergeSmallTables(ctx context.Context, limit int) error {
-	if dbOf(e).Metrics().Total().TablesCount < int64(limit) { // a list of all files for each block would make a load quadratic
+	if dbOf(e).pebble.Metrics().Total().TablesCount < int64(limit) { // a list of all files for each block would make a load quadratic
 		return nil
 	}
-	levels, err := dbOf(e).SSTables()
+	levels, err := dbOf(e).pebble.SSTables()
 	if err != nil {
 		return err
 	}
@@ -79,9 +79,9 @@ func (e *Engine) mergeSmallTables(ctx context.Context, limit int) error {
 	for _, span := range spans {
 		// Pebble rewrites files only if a higher level overlaps them. The engine has no range keys, so deleting them has no other
 		// effect.
-		err := dbOf(e).RangeKeyDelete(span.Start, span.End, pebble.NoSync)
+		err := dbOf(e).pebble.RangeKeyDelete(span.Start, span.End, pebble.NoSync)
 		if err == nil {
-			err = dbOf(e).Compact(ctx, span.Start, span.End, false)
+			err = dbOf(e).pebble.Compact(ctx, span.Start, span.End, false)
 		}
 		if err = errors.Join(err, e.Err()); err != nil {
 			return err

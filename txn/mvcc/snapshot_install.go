@@ -10,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/stream"
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // Stage implements consensus.StateMachine. It writes the stream to files that Pebble can ingest. In memory it
@@ -46,7 +47,7 @@ type stagedSnapshot struct {
 func newStagedSnapshot(s *Store) *stagedSnapshot {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.claim.Load().isStored {
+	if atomicptr.Load(&s.claim).isStored {
 		return &stagedSnapshot{s: s, files: newStagedTables(s.e, s.e.claims.lastSpace.Add(1))}
 	}
 	s.stagedInPlace++
@@ -179,7 +180,7 @@ func (st *stagedSnapshot) install(ctx context.Context) error {
 	case len(st.files.names) == 0:
 		return errors.New("the snapshot was discarded")
 	}
-	if err := dbOf(s.e).Ingest(ctx, st.files.names); err != nil {
+	if err := dbOf(s.e).pebble.Ingest(ctx, st.files.names); err != nil {
 		return err
 	}
 	if !st.isInPlace {

@@ -15,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // A fencedRig is a rig whose store is behind the fence of a shard.
@@ -120,7 +121,7 @@ func TestSplitWithLargeCommitTable(t *testing.T) {
 	f.crash()
 	f.open()
 	require.True(t, bytes.Equal(want, f.seed(8)))
-	require.Equal(t, txns, f.s.table.Load().len())
+	require.Equal(t, txns, atomicptr.Load(&f.s.table).len())
 }
 
 // An idle shard does not keep its last commands in memory.

@@ -49,7 +49,7 @@ func createStagedTable(e *Engine) (name string, w *sstable.Writer, err error) {
 	if err != nil {
 		return "", nil, err
 	}
-	o := dbOf(e).options.MakeWriterOptions(0, dbOf(e).TableFormat())
+	o := dbOf(e).options.MakeWriterOptions(0, dbOf(e).pebble.TableFormat())
 	return name, sstable.NewWriter(objstorageprovider.NewFileWritable(f), o), nil
 }
 

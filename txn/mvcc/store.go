@@ -15,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // A Store is the replica of a shard in an Engine. Package consensus says when each method may be called.
@@ -22,14 +23,14 @@ type Store struct {
 	e     *Engine
 	id    meta.ShardID
 	shard uint64
-	claim atomic.Pointer[claim] // changes under claimTable.mu
-	bytes atomic.Int64          // see publishSize
+	claim atomicptr.Pointer[claim] // changes under claimTable.mu
+	bytes atomic.Int64             // see publishSize
 
 	applied   atomic.Uint64
-	durable   atomic.Pointer[atomic.Uint64] // see resetDurable; invariant: durable <= applied while the store is open
-	state     atomic.Pointer[State]
-	table     atomic.Pointer[commitTable]                  // the table in state; entries of the old and the new one while a batch is committed
-	onVersion atomic.Pointer[func(key string, v *Version)] // see OnVersion
+	durable   atomicptr.Pointer[atomic.Uint64] // see resetDurable; invariant: durable <= applied while the store is open
+	state     atomicptr.Pointer[State]
+	table     atomicptr.Pointer[commitTable]                  // the table in state; entries of the old and the new one while a batch is committed
+	onVersion atomicptr.Pointer[func(key string, v *Version)] // see OnVersion
 	// cacheOwner is the rowcache.Owner of its keys in the row cache.
 	cacheOwner atomic.Uint64
 	empty      emptySpans
@@ -37,7 +38,7 @@ type Store struct {
 	emptyProbes emptySpans
 	dead        deadSpans
 	// See OnBulkWrite.
-	onSpan atomic.Pointer[func(start, end string, ts hlc.Timestamp, by id.Key)]
+	onSpan atomicptr.Pointer[func(start, end string, ts hlc.Timestamp, by id.Key)]
 
 	mu               sync.RWMutex
 	open             bool                     // guarded by mu
@@ -91,7 +92,7 @@ var idleHolders = sync.Pool{New: func() any { return &intentHolder{keys: map[str
 func newStore(e *Engine, s meta.ShardID) *Store {
 	st := &Store{e: e, id: s, shard: uint64(s)}
 	e.claims.mu.Lock()
-	st.claim.Store(e.claims.of(st.shard))
+	atomicptr.Store(&st.claim, e.claims.of(st.shard))
 	e.claims.mu.Unlock()
 	st.resetMemory()
 	st.resetDurable()
@@ -110,13 +111,13 @@ func (s *Store) resetMemory() {
 	s.size, s.removals = logicalSize{}, removals{}
 	s.publishSize()
 	s.applied.Store(0)
-	s.state.Store(&State{})
-	s.table.Store(nil)
+	atomicptr.Store(&s.state, &State{})
+	atomicptr.Store(&s.table, nil)
 	s.dropCache()
 }
 
 // State returns the replicated state against which commands are checked.
-func (s *Store) State() *State { return s.state.Load() }
+func (s *Store) State() *State { return atomicptr.Load(&s.state) }
 
 // Applied returns the index of the last applied entry.
 func (s *Store) Applied() uint64 { return s.applied.Load() }
@@ -155,7 +156,7 @@ func (s *Store) Open() (consensus.State, error) {
 // have written later rows that are not flushed yet.
 func (s *Store) loadDurable() error {
 	durable := s.resetDurable()
-	it, err := dbOf(s.e).NewIter(&pebble.IterOptions{OnlyReadGuaranteedDurable: true})
+	it, err := dbOf(s.e).pebble.NewIter(&pebble.IterOptions{OnlyReadGuaranteedDurable: true})
 	if err != nil {
 		return err
 	}
@@ -170,7 +171,7 @@ func (s *Store) loadDurable() error {
 func (s *Store) loadMemory() (rows []consensus.Row, err error) {
 	lower, _ := bounds(s.shard, tableRows, "", "")
 	_, upper := bounds(s.shard, tablePreventedIntents, "", "")
-	it, err := dbOf(s.e).NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
+	it, err := dbOf(s.e).pebble.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	if err != nil {
 		return nil, err
 	}
@@ -183,8 +184,8 @@ func (s *Store) loadMemory() (rows []consensus.Row, err error) {
 			rows, err = s.loadRow(st, rows, t, key, suffix, it.Value())
 		}
 	}
-	s.state.Store(st)
-	s.table.Store(st.table)
+	atomicptr.Store(&s.state, st)
+	atomicptr.Store(&s.table, st.table)
 	s.lastAddition = s.applied.Load()
 	return rows, errors.Join(err, it.Error(), it.Close(), s.loadStats(), s.loadLocalSize())
 }
@@ -337,12 +338,12 @@ func raise(shared *atomic.Uint64, index uint64) {
 // began earlier raises only the old counter.
 func (s *Store) resetDurable() *atomic.Uint64 {
 	durable := new(atomic.Uint64)
-	s.durable.Store(durable)
+	atomicptr.Store(&s.durable, durable)
 	return durable
 }
 
 // Durable implements consensus.StateMachine.
-func (s *Store) Durable() uint64 { return s.durable.Load().Load() }
+func (s *Store) Durable() uint64 { return atomicptr.Load(&s.durable).Load() }
 
 // Flush implements consensus.StateMachine. It flushes all stores of the engine.
 func (s *Store) Flush(ctx context.Context, upTo uint64) error {

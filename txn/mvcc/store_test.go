@@ -172,7 +172,7 @@ func TestDestroyDuringRefresh(t *testing.T) {
 	list := r.e.storesNotDurable()
 	require.Same(t, r.s, list[0].store)
 	require.NoError(t, r.s.Flush(t.Context(), r.index))
-	it, err := dbOf(r.e).NewIter(&pebble.IterOptions{OnlyReadGuaranteedDurable: true})
+	it, err := dbOf(r.e).pebble.NewIter(&pebble.IterOptions{OnlyReadGuaranteedDurable: true})
 	require.NoError(t, err)
 	require.NoError(t, r.s.Destroy())
 	require.NoError(t, r.e.raiseDurable(list, it))

@@ -54,7 +54,7 @@ func (e *Engine) flushTombstones(hasRoundEnded bool) {
 		t.versions.Store(0)
 		t.ranges.Store(0)
 		t.nextFlush.Store(time.Now().Add(flushInterval).UnixNano())
-		_, _ = dbOf(e).AsyncFlush() // fails only on a read-only database
+		_, _ = dbOf(e).pebble.AsyncFlush() // fails only on a read-only database
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // A sweep is the state of a store's garbage collection that is not stored.
@@ -78,14 +79,14 @@ func (s *Store) Sweep(limit int, within func() meta.Span) (removed int, ended bo
 func (s *Store) isSweepDue() bool {
 	threshold, last := s.State().Threshold, &s.sweepState
 	hasAbortedRows := s.aborted+s.preventedIntents > 0 && (last.generation != s.generation || last.threshold != threshold)
-	return !s.claim.Load().isAbsorbed() && (len(s.stats.passes) > 0 || s.stats.isDue(threshold) || hasAbortedRows)
+	return !atomicptr.Load(&s.claim).isAbsorbed() && (len(s.stats.passes) > 0 || s.stats.isDue(threshold) || hasAbortedRows)
 }
 
 // beginRemoval returns an empty removal for endRemoval, or nil if the store is idle or another one has begun.
 func (s *Store) beginRemoval() (g *removal, isIdle bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	st, claim := s.State(), s.claim.Load()
+	st, claim := s.State(), atomicptr.Load(&s.claim)
 	switch {
 	case s.sweepState.running:
 		return nil, false, nil
@@ -103,7 +104,7 @@ func (s *Store) beginRemoval() (g *removal, isIdle bool, err error) {
 	s.sweepState.running = true
 	return &removal{
 		generation: s.generation, index: s.applied.Load(), claim: claim, threshold: st.Threshold, avoidsRanges: s.sweepState.avoidsRanges,
-		passes: slices.Clone(s.stats.passes), batch: dbOf(s.e).NewBatch(),
+		passes: slices.Clone(s.stats.passes), batch: dbOf(s.e).pebble.NewBatch(),
 	}, false, nil
 }
 
@@ -174,7 +175,7 @@ func (s *Store) commitRemoval(g *removal) (ok bool, err error) {
 	defer s.e.claims.mu.RUnlock()
 	// New contents can come from a replica that has swept less, so a tombstone may hide versions again. With another claim, another
 	// store may write the keys.
-	if s.generation != g.generation || s.claim.Load() != g.claim {
+	if s.generation != g.generation || atomicptr.Load(&s.claim) != g.claim {
 		return false, nil
 	}
 	s.sweepState.avoidsRanges = false
@@ -204,7 +205,7 @@ func (s *Store) collectAbortedRows(g *removal, span meta.Span) (err error) {
 	g.aborted, g.preventedIntents = s.aborted, s.preventedIntents
 	var it *pebble.Iterator
 	if g.aborted+g.preventedIntents > 0 {
-		it, err = dbOf(s.e).NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
+		it, err = dbOf(s.e).pebble.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	}
 	s.mu.Unlock()
 	if it == nil || err != nil {

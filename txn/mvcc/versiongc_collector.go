@@ -205,7 +205,7 @@ func (s *Store) areUnchanged(g *removal) (ok bool, err error) {
 		if keyOf(r.lower) == keyOf(r.upper) { // no write is older than a version below the GC threshold
 			continue
 		}
-		it, err := dbOf(s.e).NewIter(&pebble.IterOptions{LowerBound: r.lower, UpperBound: r.upper})
+		it, err := dbOf(s.e).pebble.NewIter(&pebble.IterOptions{LowerBound: r.lower, UpperBound: r.upper})
 		if err != nil {
 			return false, err
 		}

@@ -40,7 +40,7 @@ func (r *rig) counted() {
 	r.s.mu.RLock()
 	aborted, bars := r.s.aborted, r.s.preventedIntents
 	r.s.mu.RUnlock()
-	g := &removal{threshold: hlc.Max, batch: dbOf(r.e).NewBatch()}
+	g := &removal{threshold: hlc.Max, batch: dbOf(r.e).pebble.NewBatch()}
 	require.NoError(r.t, r.s.collectAbortedRows(g, all()))
 	require.NoError(r.t, g.batch.Close())
 	require.LessOrEqual(r.t, g.removed, aborted+bars)

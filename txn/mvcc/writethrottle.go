@@ -83,7 +83,7 @@ func (e *Engine) AwaitWrite(ctx context.Context, bytes int) error { return e.thr
 func (e *Engine) Backlog() (sublevels int, waited time.Duration) {
 	if e.enter() == nil {
 		defer e.leave()
-		sublevels = int(dbOf(e).Metrics().Levels[0].Sublevels)
+		sublevels = int(dbOf(e).pebble.Metrics().Levels[0].Sublevels)
 	}
 	return sublevels, time.Duration(e.throttle.waitedNanos.Load())
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"unsafe"
 
@@ -12,6 +11,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 func newCache(t testing.TB, o Options, low hlc.Timestamp) *Cache {
@@ -213,20 +213,20 @@ func TestRaise(t *testing.T) {
 
 // A read is never recorded in a page that was dropped, and the page that replaces it remains.
 func TestDroppedPages(t *testing.T) {
-	var place atomic.Pointer[page]
+	var place atomicptr.Pointer[page]
 	old := loadOrCreate(&place)
 	require.True(t, old.add(0, record{ts: 5}))
 	old.evict(4, &place)
-	require.Same(t, old, place.Load())
+	require.Same(t, old, atomicptr.Load(&place))
 	old.evict(5, &place)
-	require.Nil(t, place.Load())
+	require.Nil(t, atomicptr.Load(&place))
 	require.False(t, old.add(0, record{ts: 9}))
 	next := loadOrCreate(&place)
 	old.evict(5, &place)
-	require.Same(t, next, place.Load())
+	require.Same(t, next, atomicptr.Load(&place))
 
 	for range 500 {
-		place.Store(nil)
+		atomicptr.Store(&place, nil)
 		var got [4]*page
 		var work sync.WaitGroup
 		for i := range got {
@@ -242,9 +242,9 @@ func TestDroppedPages(t *testing.T) {
 // pages counts the allocated pages.
 func (c *Cache) pages() (n int) {
 	for i := range c.points.dirs {
-		if dir := c.points.dirs[i].Load(); dir != nil {
+		if dir := atomicptr.Load(&c.points.dirs[i]); dir != nil {
 			for j := range dir {
-				if dir[j].Load() != nil {
+				if atomicptr.Load(&dir[j]) != nil {
 					n++
 				}
 			}

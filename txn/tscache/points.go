@@ -3,10 +3,10 @@ package tscache
 import (
 	"hash/maphash"
 	"sync"
-	"sync/atomic"
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // Numbers of bits of a hash that select a directory, a page and a record. Pages are small because hashing spreads keys
@@ -20,10 +20,10 @@ const (
 // points has records of reads of single keys, by the hash of the key.
 type points struct {
 	seed maphash.Seed // random, so that clients cannot choose keys that share a record
-	dirs [1 << dirBits]atomic.Pointer[directory]
+	dirs [1 << dirBits]atomicptr.Pointer[directory]
 }
 
-type directory [1 << pageBits]atomic.Pointer[page]
+type directory [1 << pageBits]atomicptr.Pointer[page]
 
 type page struct {
 	mu      sync.Mutex
@@ -59,11 +59,11 @@ func (pg *page) add(i uint64, r record) bool {
 // maxExcept returns the highest timestamp at which other transactions have read a key.
 func (p *points) maxExcept(key string, except id.Key) hlc.Timestamp {
 	hash := maphash.String(p.seed, key)
-	dir := p.dirs[dirOf(hash)].Load()
+	dir := atomicptr.Load(&p.dirs[dirOf(hash)])
 	if dir == nil {
 		return 0
 	}
-	pg := dir[pageOf(hash)].Load()
+	pg := atomicptr.Load(&dir[pageOf(hash)])
 	if pg == nil {
 		return 0
 	}
@@ -75,12 +75,12 @@ func (p *points) maxExcept(key string, except id.Key) hlc.Timestamp {
 // evict removes the pages whose reads all have timestamps of at most low.
 func (p *points) evict(low hlc.Timestamp) {
 	for i := range p.dirs {
-		dir := p.dirs[i].Load()
+		dir := atomicptr.Load(&p.dirs[i])
 		if dir == nil {
 			continue
 		}
 		for j := range dir {
-			if pg := dir[j].Load(); pg != nil {
+			if pg := atomicptr.Load(&dir[j]); pg != nil {
 				pg.evict(low, &dir[j])
 			}
 		}
@@ -89,7 +89,7 @@ func (p *points) evict(low hlc.Timestamp) {
 
 // evict removes a page from its slot in the directory if all its reads have timestamps of at most low. A
 // goroutine that loaded the page before finds it evicted and loads again.
-func (pg *page) evict(low hlc.Timestamp, slot *atomic.Pointer[page]) {
+func (pg *page) evict(low hlc.Timestamp, slot *atomicptr.Pointer[page]) {
 	pg.mu.Lock()
 	defer pg.mu.Unlock()
 	for _, r := range pg.records {
@@ -99,7 +99,7 @@ func (pg *page) evict(low hlc.Timestamp, slot *atomic.Pointer[page]) {
 	}
 	if !pg.evicted { // otherwise slot may hold a newer page
 		pg.evicted = true
-		slot.Store(nil)
+		atomicptr.Store(slot, nil)
 	}
 }
 
@@ -109,11 +109,11 @@ func recordOf(hash uint64) uint64 { return hash >> (dirBits + pageBits) % (1 << 
 
 // loadOrCreate returns the value that a pointer points to. If the pointer is nil, it sets it to a new zero
 // value first.
-func loadOrCreate[T any](p *atomic.Pointer[T]) *T {
+func loadOrCreate[T any](p *atomicptr.Pointer[T]) *T {
 	for {
-		if v := p.Load(); v != nil {
+		if v := atomicptr.Load(p); v != nil {
 			return v
 		}
-		p.CompareAndSwap(nil, new(T))
+		atomicptr.CompareAndSwap(p, nil, new(T))
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/statementtimes"
@@ -52,7 +53,7 @@ func (s *Source) comparable(outline []string) (operators []string) {
 		}
 	}
 	if s.IsPhantomDB {
-		slices.Sort(operators)
+		sorting.Ordered(operators)
 	}
 	return operators
 }

@@ -4,14 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/validate"
 	"github.com/phantomdb/phantomdb/harness/internal/node/nodeload"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/loadtest"
@@ -101,7 +100,7 @@ func (s *session) writeLine(name string, operations int64, values figures) {
 		values[benchtext.NotDurableUnit] = 1
 	}
 	fmt.Fprintf(&s.text, "Benchmark%s\t%d", name, operations)
-	for _, unit := range slices.Sorted(maps.Keys(values)) {
+	for _, unit := range sorting.Keys(values) {
 		fmt.Fprintf(&s.text, "\t%.5g %s", values[unit], unit)
 	}
 	s.text.WriteString("\n")

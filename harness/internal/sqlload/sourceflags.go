@@ -5,11 +5,11 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/slo"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/datacheck"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
@@ -129,7 +129,7 @@ func (p *arguments) workloadArgs() []string {
 	if p.Workload != nil && p.Options.Seed != 1 { // its tables depend on it
 		args = append(args, "--random-seed", fmt.Sprint(p.Options.Seed))
 	}
-	for _, name := range slices.Sorted(maps.Keys(p.Options.Variables)) {
+	for _, name := range sorting.Keys(p.Options.Variables) {
 		args = append(args, "-D", name+"="+p.Options.Variables[name])
 	}
 	return args

@@ -8,9 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"maps"
 	"os"
-	"slices"
 	"sync"
 	"time"
 
@@ -18,6 +16,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/dbserver"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/loadtest"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
@@ -187,7 +186,7 @@ func (t *Trials) LogStatements() int { return t.log.Statements }
 
 // Skipped describes the statements of the log that are not replayed.
 func (t *Trials) Skipped() (all []string) {
-	for _, lack := range slices.Sorted(maps.Keys(t.log.Missing)) {
+	for _, lack := range sorting.Keys(t.log.Missing) {
 		all = append(all, fmt.Sprintf("%s: %d", lack, t.log.Missing[lack]))
 	}
 	return all

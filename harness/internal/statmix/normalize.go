@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
 )
@@ -88,7 +89,7 @@ func parametersOf(sql string) (numbers []int) {
 		numbers = append(numbers, n)
 		return ""
 	})
-	slices.Sort(numbers)
+	sorting.Ordered(numbers)
 	return slices.Compact(numbers)
 }
 
@@ -213,7 +214,7 @@ func groupByShape(statements []Statement) (all []*family) {
 	for _, f := range all {
 		f.summarize(members[f.shape])
 	}
-	slices.SortStableFunc(all, func(a, b *family) int { return cmp.Compare(b.Milliseconds, a.Milliseconds) })
+	sorting.Stable(all, func(a, b *family) int { return cmp.Compare(b.Milliseconds, a.Milliseconds) })
 	return all
 }
 
@@ -224,7 +225,7 @@ func (f *family) summarize(members []Statement) {
 			f.roles = append(f.roles, st.Role)
 		}
 	}
-	slices.SortStableFunc(members, func(a, b Statement) int { return len(a.Query) - len(b.Query) })
+	sorting.Stable(members, func(a, b Statement) int { return len(a.Query) - len(b.Query) })
 	calls := 0.0
 	for _, st := range members {
 		if 2*calls <= f.Calls {

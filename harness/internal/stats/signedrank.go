@@ -3,7 +3,8 @@ package stats
 import (
 	"cmp"
 	"math"
-	"slices"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // SignedRank applies Wilcoxon's signed-rank test, which assumes independent values that are symmetric around their center. Without values
@@ -34,7 +35,7 @@ func walshAverages(d []float64) []float64 {
 			means = append(means, (a+b)/2)
 		}
 	}
-	slices.Sort(means)
+	sorting.Ordered(means)
 	return means
 }
 
@@ -67,7 +68,7 @@ func SignedRankP(d []float64) float64 {
 	if len(values) == 0 {
 		return 1
 	}
-	slices.SortFunc(values, func(a, b float64) int { return cmp.Compare(math.Abs(a), math.Abs(b)) })
+	sorting.Func(values, func(a, b float64) int { return cmp.Compare(math.Abs(a), math.Abs(b)) })
 	ranks := make([]int, 0, len(values))
 	up, all := 0, 0
 	for first := 0; first < len(values); first = len(ranks) {

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/diagnosis"
@@ -86,7 +87,7 @@ func footprintOf(statements []trace.Statement) (f footprint) {
 			}
 		}
 	}
-	f.Indexes = slices.Compact(slices.Sorted(slices.Values(f.Indexes)))
+	f.Indexes = slices.Compact(sorting.Copy(f.Indexes))
 	return f
 }
 
@@ -132,7 +133,7 @@ func (t *tuner) checkup(ctx context.Context) (checkup, error) {
 			}
 			c.Statements = append(c.Statements, d)
 		}
-		slices.SortStableFunc(c.Statements, func(a, b diagnosed) int { return cmp.Compare(b.Share, a.Share) })
+		sorting.Stable(c.Statements, func(a, b diagnosed) int { return cmp.Compare(b.Share, a.Share) })
 		c.footprint = footprintOf(traced)
 		return c, nil
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/diagnosis"
@@ -80,10 +81,10 @@ func (c checkup) candidates() (list []candidate) {
 				list[i].share, plans = list[i].share+s.Share, append(plans, s.Outline)
 			}
 		}
-		slices.Sort(plans)
+		sorting.Ordered(plans)
 		list[i].plans = strings.Join(plans, "\n")
 	}
-	slices.SortStableFunc(list, func(a, b candidate) int { return cmp.Compare(b.share, a.share) })
+	sorting.Stable(list, func(a, b candidate) int { return cmp.Compare(b.share, a.share) })
 	return list
 }
 

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 	"github.com/phantomdb/phantomdb/harness/internal/dbcopy"
 )
@@ -104,7 +105,7 @@ func knobsOf(list []allowed, source *dbcopy.Source, clients int, mayChange func(
 			return v == s.Value || isLimited && (magnitude(v) > limit || magnitude(v) < magnitude(s.Value)) || !isValid(a.name, v)
 		})
 		k.Values = append(k.Values, s.Value)
-		slices.SortStableFunc(k.Values, func(a, b string) int { return cmp.Compare(magnitude(a), magnitude(b)) })
+		sorting.Stable(k.Values, func(a, b string) int { return cmp.Compare(magnitude(a), magnitude(b)) })
 		if k.Current, k.Guess = slices.Index(k.Values, s.Value), slices.Index(k.Values, a.guess); k.Guess < 0 {
 			k.Guess = k.Current
 		}

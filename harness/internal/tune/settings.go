@@ -11,6 +11,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/paired"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/tune/search"
 )
 
@@ -142,5 +143,5 @@ func (t *tuner) byEffect(knobs []knob, pool [][]float64, results []search.Result
 		}
 		effects[k.Name] = sum / max(n, 1)
 	}
-	return slices.SortedStableFunc(slices.Values(t.settingChanges(knobs, winner)), func(a, b change) int { return cmp.Compare(effects[b.setting], effects[a.setting]) })
+	return sorting.Collect(slices.Values(t.settingChanges(knobs, winner)), func(a, b change) int { return cmp.Compare(effects[b.setting], effects[a.setting]) })
 }

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/outbound"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // ErrMissing says that there is no PostgreSQL on this machine.
@@ -79,7 +80,7 @@ func sortLatestFirst(dirs []string) {
 		v, _ := strconv.ParseFloat(versionInPath.FindString(dir), 64) // 0 if there is none
 		return v
 	}
-	slices.SortStableFunc(dirs, func(a, b string) int { return cmp.Compare(version(b), version(a)) })
+	sorting.Stable(dirs, func(a, b string) int { return cmp.Compare(version(b), version(a)) })
 }
 
 // A Server is a running PostgreSQL server.

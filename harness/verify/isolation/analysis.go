@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math"
 	"slices"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // ErrMalformed reports a history that cannot be checked.
@@ -243,7 +245,7 @@ func (a *analysis) orderRegister(p *keyState, givenOrder []uint64, reads []exter
 				lost = append(lost, v)
 			}
 		}
-		slices.Sort(lost)
+		sorting.Ordered(lost)
 		for _, v := range lost {
 			a.reportTransaction(LostWrite, p.writes[v].txn, "wrote %d to %s, which never had that value", v, p.name)
 		}

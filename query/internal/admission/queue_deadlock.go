@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 )
 
 // A WaitGraph knows which sessions wait for locks, and for whom.
@@ -138,7 +140,7 @@ func (q *Queue) breakLockCycles(ctx context.Context, again bool) {
 	if len(databases) == 0 {
 		return
 	}
-	slices.Sort(databases)
+	sorting.Ordered(databases)
 	awaited := q.graph.Awaited(ctx, slices.Compact(databases))
 	q.mu.Lock()
 	defer q.mu.Unlock()

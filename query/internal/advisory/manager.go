@@ -14,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/query/internal/sqlerror"
+	"github.com/phantomdb/phantomdb/query/internal/syncmap"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -49,7 +50,7 @@ type Manager struct {
 	stop          context.CancelFunc         // ends keepLease; nil if it does not run
 
 	isLeased     atomic.Bool // the node may have written its lease
-	seenExpiries sync.Map    // the hlc.Timestamp of each other node's lease when it was last read, which saves most reads
+	seenExpiries syncmap.Map // the hlc.Timestamp of each other node's lease when it was last read, which saves most reads
 }
 
 // register records that a session requests a lock, and starts keepLease if it is not running.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"math"
-	"slices"
 	"sort"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/catalogcache"
 	"github.com/phantomdb/phantomdb/query/internal/monitor"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -132,7 +132,7 @@ func dueTables(
 	for _, oid := range dropped {
 		counters.Forget(oid)
 	}
-	slices.SortFunc(due, func(a, b *catalog.Table) int {
+	sorting.Func(due, func(a, b *catalog.Table) int {
 		return cmp.Or(uses[system.TableOID(a)].AnalyzedAt.Compare(uses[system.TableOID(b)].AnalyzedAt), cmp.Compare(a.ID, b.ID))
 	})
 	return due, nil

@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -28,7 +29,7 @@ type Checks struct {
 func BindChecks(t *catalog.Table, list []catalog.Check) (*Checks, error) {
 	b := &binder{resolver: resolver{schema: t.Scope()}}
 	s := b.rowScope(t)
-	c := &Checks{List: slices.SortedFunc(slices.Values(list), func(a, b catalog.Check) int { return strings.Compare(a.Name, b.Name) })}
+	c := &Checks{List: sorting.Collect(slices.Values(list), func(a, b catalog.Check) int { return strings.Compare(a.Name, b.Name) })}
 	for _, column := range s.sources[0].columns {
 		c.Columns, c.Types = append(c.Columns, column.id), append(c.Types, column.typ)
 	}
@@ -127,7 +128,7 @@ func CheckColumns(t *catalog.Table, c catalog.Check) ([]int, error) {
 		return nil, err
 	}
 	columns := columnsOf(s.sources[0], e)
-	slices.Sort(columns)
+	sorting.Ordered(columns)
 	return columns, nil
 }
 

@@ -45,7 +45,7 @@ type ParentChange struct {
 
 // An heir runs a ParentChange on t, which is a.Table.
 type heir struct {
-	*ddlBinder
+	binder *ddlBinder
 	ParentChange
 	a *Alteration
 	t *catalog.Table
@@ -64,24 +64,24 @@ func BindInherited(schema *catalog.Schema, sql string, t *catalog.Table, change 
 	} else if t.IsPartition() { // it is being attached, and has no links yet
 		a.Table.EditInheritance().Linked = true
 	}
-	h := &heir{ddlBinder: newDDLBinder(schema, sql), ParentChange: change, a: a, t: a.Table}
-	if err := h.beginAlter(t); err != nil {
+	h := &heir{binder: newDDLBinder(schema, sql), ParentChange: change, a: a, t: a.Table}
+	if err := h.binder.beginAlter(t); err != nil {
 		return nil, err
 	}
 	for _, c := range change.Commands {
-		h.schedule(c.pass, func() error { return c.run(h) })
+		h.binder.schedule(c.pass, func() error { return c.run(h) })
 	}
-	if err := h.runPasses(a); err != nil {
+	if err := h.binder.runPasses(a); err != nil {
 		return nil, err
 	}
-	a.Rewrites = h.rewrite.needed
+	a.Rewrites = h.binder.rewrite.needed
 	return a, nil
 }
 
 // inheritInNew runs commands on a table that is being created.
 func (b *ddlBinder) inheritInNew(t *catalog.Table, commands []ChildCommand) (err error) {
 	b.alterState = new(alterState)
-	h := &heir{ddlBinder: b, a: &Alteration{Table: t, isImposed: true}, t: t}
+	h := &heir{binder: b, a: &Alteration{Table: t, isImposed: true}, t: t}
 	for i := 0; err == nil && i < len(commands); i++ {
 		err = commands[i].run(h)
 	}
@@ -126,7 +126,7 @@ func (a *Alteration) repeatBelow(c *pgquery.AlterTableCmd) {
 		if c.Subtype == pgquery.AlterTableType_AT_AlterColumnType && slices.ContainsFunc(h.Untouched, hasColumn) {
 			return sqlstate.New(sqlstate.InvalidTableDefinition, "cannot alter inherited column %q of relation %q", c.Name, h.t.Name)
 		}
-		return h.alter(h.a, c, nil)
+		return h.binder.alter(h.a, c, nil)
 	}})
 }
 
@@ -148,14 +148,14 @@ func inheritColumn(c catalog.Column) ChildCommand {
 		}
 		yieldKeyName(h.t, c.Name)
 		h.t.Columns = append(h.t.Columns, inheritedColumn(c))
-		h.t.Dependencies = h.schema.DependenciesOf(h.t)
-		return h.noteAddedColumn(h.a)
+		h.t.Dependencies = h.binder.schema.DependenciesOf(h.t)
+		return h.binder.noteAddedColumn(h.a)
 	}}
 }
 
 // keptByParent reports whether a parent still has something that it had before the statement. Something new of the same name does not count.
 func (h *heir) keptByParent(keeps func(old, next *catalog.Table) bool) bool {
-	return slices.ContainsFunc(h.schema.Parents(h.t), func(next *catalog.Table) bool { return keeps(h.Before.Table(next.QualifiedName()), next) })
+	return slices.ContainsFunc(h.binder.schema.Parents(h.t), func(next *catalog.Table) bool { return keeps(h.Before.Table(next.QualifiedName()), next) })
 }
 
 // dropInheritedColumn drops a column with the parent's, unless the child declares it or has it from another parent. After ONLY it becomes
@@ -173,7 +173,7 @@ func dropInheritedColumn(name string, only, cascade bool) ChildCommand {
 		case h.NotOwner != nil:
 			return h.NotOwner
 		default:
-			return h.dropColumn(h.a, h.t.Column(name), nil, cascade)
+			return h.binder.dropColumn(h.a, h.t.Column(name), nil, cascade)
 		}
 		return nil
 	}}
@@ -187,7 +187,7 @@ func inheritCheck(c catalog.Check, validates bool) ChildCommand {
 		case h.NotOwner != nil:
 			return h.NotOwner
 		case !t.HasConstraint(c.Name):
-		case kind != checkConstraint || !h.sameCheck(t, &t.Checks[i], &c):
+		case kind != checkConstraint || !h.binder.sameCheck(t, &t.Checks[i], &c):
 			return sqlstate.New(sqlstate.DuplicateObject, "constraint %q for relation %q already exists", c.Name, t.Name)
 		default:
 			t.Checks[i].Inherited = t.Checks[i].Inherited || t.IsPartition()
@@ -195,7 +195,7 @@ func inheritCheck(c catalog.Check, validates bool) ChildCommand {
 		}
 		own := catalog.Check{ID: t.AddConstraint(), Name: c.Name, Condition: c.Condition, Unvalidated: true, Inherited: true}
 		t.Checks = append(t.Checks, own)
-		t.Dependencies = h.schema.DependenciesOf(t)
+		t.Dependencies = h.binder.schema.DependenciesOf(t)
 		if validates {
 			h.a.Validate = append(h.a.Validate, own.ID)
 		}
@@ -257,5 +257,5 @@ func releaseCheck(name string) ChildCommand {
 
 // validateInheritedCheck validates a check of the child with the parent's.
 func validateInheritedCheck(name string) ChildCommand {
-	return ChildCommand{run: func(h *heir) error { return h.validateConstraint(h.a, name) }}
+	return ChildCommand{run: func(h *heir) error { return h.binder.validateConstraint(h.a, name) }}
 }

@@ -56,7 +56,7 @@ func adoptConstraints(parent *catalog.Table) (list []ChildCommand) {
 // onCounterpart returns a command that calls run with the ID of the partition's index or foreign key for one of the parent, if it has one.
 func onCounterpart(original uint16, run func(h *heir, id uint16) error) ChildCommand {
 	return ChildCommand{run: func(h *heir) error {
-		if id, found := inheritance.Counterpart(h.schema.PartitionParent(h.t), h.t, original); found {
+		if id, found := inheritance.Counterpart(h.binder.schema.PartitionParent(h.t), h.t, original); found {
 			return run(h, id)
 		}
 		return nil
@@ -73,7 +73,7 @@ func inheritIndex(parent *catalog.Table, x catalog.Index, mustBeComplete bool) C
 	return ChildCommand{run: func(h *heir) error {
 		t := h.t
 		for _, own := range inheritance.Indexes(t) {
-			if own.Parent == 0 && inheritance.SameIndex(parent, t, x, own) && (!mustBeComplete || inheritance.IsComplete(h.schema, t, own.ID)) {
+			if own.Parent == 0 && inheritance.SameIndex(parent, t, x, own) && (!mustBeComplete || inheritance.IsComplete(h.binder.schema, t, own.ID)) {
 				inheritance.Link(t, own.ID, x.ID)
 				return nil
 			}
@@ -84,7 +84,7 @@ func inheritIndex(parent *catalog.Table, x catalog.Index, mustBeComplete bool) C
 		if x.Computes() && h.NotOwner != nil { // its functions run as the partition's owner
 			return h.NotOwner
 		}
-		if err := h.copyIndex(t, parent, x); err != nil {
+		if err := h.binder.copyIndex(t, parent, x); err != nil {
 			return err
 		}
 		inheritance.Link(t, t.LastIndex, x.ID)
@@ -99,7 +99,7 @@ func (h *heir) inheritPrimary(parent *catalog.Table) error {
 	for _, c := range parent.Key {
 		key.Keys = append(key.Keys, pgquery.MakeStrNode(parent.Columns[c].Name))
 	}
-	if err := h.addPrimary(h.a, key); err != nil {
+	if err := h.binder.addPrimary(h.a, key); err != nil {
 		return err
 	}
 	if form := parent.ShownClauses().Key; form != nil {
@@ -119,7 +119,7 @@ func DropInheritedIndex(x catalog.Index, cascade bool) ChildCommand {
 			return sqlstate.New(sqlstate.DependentObjects, "cannot drop index %s because other objects depend on it", x.Name).
 				With("constraint "+own.Name+" on table "+h.t.Name+" depends on index "+x.Name, "Use DROP ... CASCADE to drop the dependent objects too.")
 		}
-		return h.dropKey(h.a, id, cascade)
+		return h.binder.dropKey(h.a, id, cascade)
 	})
 }
 
@@ -133,7 +133,7 @@ func inheritForeignKey(parent *catalog.Table, k catalog.ForeignKey) ChildCommand
 		}
 		own := inheritance.ForeignKeyFor(parent, t, k)
 		if t.HasConstraint(own.Name) {
-			if own.Name, err = h.foreignKeyName(t, "", own.Columns, 0); err != nil {
+			if own.Name, err = h.binder.foreignKeyName(t, "", own.Columns, 0); err != nil {
 				return err
 			}
 		}

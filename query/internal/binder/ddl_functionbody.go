@@ -62,9 +62,9 @@ func (b *ddlBinder) storedBody(f *catalog.Function, statements []*pgquery.Node) 
 		s, err := definitionBinder(context.Background(), b.schema, b.sql, params).bindDefinition(n, queryOptions{outermost: true})
 		switch {
 		case err != nil:
-		case len(s.params)-len(s.facts) > len(params):
-			err = sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", len(s.params)-len(s.facts))
-		case slices.ContainsFunc(s.needs, isOnTemporary) && !catalog.IsTemporary(f.Namespace):
+		case len(s.binder.params)-len(s.binder.facts) > len(params):
+			err = sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", len(s.binder.params)-len(s.binder.facts))
+		case slices.ContainsFunc(s.binder.needs, isOnTemporary) && !catalog.IsTemporary(f.Namespace):
 			err = b.unsupported(n, "a temporary table in the unquoted body of a permanent function")
 		default:
 			err = s.pin()
@@ -140,7 +140,7 @@ func numberParameters(schema *catalog.Schema, sql string, f *catalog.Function, p
 	}
 	parse.Walk(statement.ProtoReflect(), func(m any) bool {
 		n, _ := m.(*pgquery.Node)
-		if r := n.GetColumnRef(); r != nil && s.names.parameters[r.Location] {
+		if r := n.GetColumnRef(); r != nil && s.binder.names.parameters[r.Location] {
 			if number, field := p.lookup(fieldNames(r.Fields)); len(r.Fields) > 1 || !slices.Contains(except, number) {
 				n.Node = parameterNode(number, field, r.Location).Node
 			}

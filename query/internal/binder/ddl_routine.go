@@ -22,7 +22,7 @@ import (
 
 // BindCreateRoutine binds CREATE OPERATOR, CREATE AGGREGATE and CREATE CAST.
 func BindCreateRoutine(schema *catalog.Schema, sql string, n *pgquery.Node) (_ *catalog.Function, err error) {
-	b := &routineBinder{ddlBinder: newDDLBinder(schema, sql), clauses: map[string]*pgquery.DefElem{}}
+	b := &routineBinder{binder: newDDLBinder(schema, sql), clauses: map[string]*pgquery.DefElem{}}
 	b.f = &catalog.Function{Language: "internal", Volatility: "immutable", WholeTypes: true}
 	s := n.GetDefineStmt()
 	if s == nil {
@@ -42,7 +42,7 @@ func BindCreateRoutine(schema *catalog.Schema, sql string, n *pgquery.Node) (_ *
 	}
 	if err == nil && len(b.clauses) > 0 {
 		name := slices.Min(slices.Collect(maps.Keys(b.clauses)))
-		err = b.unsupported(b.clauses[name], b.f.Kind()+" attribute "+strconv.Quote(name))
+		err = b.binder.unsupported(b.clauses[name], b.f.Kind()+" attribute "+strconv.Quote(name))
 	}
 	return b.f, err
 }
@@ -50,7 +50,7 @@ func BindCreateRoutine(schema *catalog.Schema, sql string, n *pgquery.Node) (_ *
 var formerClauses = map[string]string{"procedure": routine.Function, "sfunc1": routine.Transition, "stype1": "stype", "initcond1": routine.Initial}
 
 type routineBinder struct {
-	*ddlBinder
+	binder  *ddlBinder
 	f       *catalog.Function
 	clauses map[string]*pgquery.DefElem // those that are not bound yet
 }
@@ -96,7 +96,7 @@ func (b *routineBinder) appendType(list *[]catalog.Argument, clause string) erro
 	case n.Setof:
 		return errInvalidFunction("SETOF type not allowed for %s", clause)
 	}
-	a, err := b.parameterType(n)
+	a, err := b.binder.parameterType(n)
 	*list = append(*list, a)
 	return err
 }
@@ -106,7 +106,7 @@ var standInType = value.Type{Kind: value.Enum, OID: 1, Definition: value.NewEnum
 
 // addSupport finds a function that takes some types without conversion, and stores its call as a clause.
 func (b *routineBinder) addSupport(clause string, names []*pgquery.Node, parameters []catalog.Argument) (result catalog.Argument, isStrict bool, err error) {
-	inner := b.exprBinder()
+	inner := b.binder.exprBinder()
 	inner.template = &template{keepsCalls: true}
 	var list []string
 	element, array := "anyelement", "anyarray"
@@ -220,20 +220,20 @@ func (b *routineBinder) aggregateParameters(s *pgquery.DefineStmt) error {
 		if _, name := parse.QualifiedName(n.Names); strings.EqualFold(name, "any") {
 			return nil
 		}
-		a, err := b.parameterType(n)
+		a, err := b.binder.parameterType(n)
 		b.f.Args = []catalog.Argument{a}
 		return err
 	}
 	if s.Args[1].GetInteger().GetIval() >= 0 {
-		return b.unsupported(s, "an ordered-set aggregate")
+		return b.binder.unsupported(s, "an ordered-set aggregate")
 	}
 	for _, n := range s.Args[0].GetList().GetItems() {
-		if err := b.addParameter(b.f, n.GetFunctionParameter()); err != nil {
+		if err := b.binder.addParameter(b.f, n.GetFunctionParameter()); err != nil {
 			return err
 		}
 	}
 	if b.f.IsVariadic() {
-		return b.unsupported(s, "a variadic aggregate")
+		return b.binder.unsupported(s, "a variadic aggregate")
 	}
 	b.f.Modes = ""
 	return nil
@@ -279,8 +279,8 @@ func (b *routineBinder) aggregateSteps(prefix string) (state catalog.Argument, e
 var castContexts = map[pgquery.CoercionContext]string{pgquery.CoercionContext_COERCION_IMPLICIT: routine.Implicit, pgquery.CoercionContext_COERCION_ASSIGNMENT: routine.Assignment}
 
 func (b *routineBinder) cast(s *pgquery.CreateCastStmt) error {
-	source, errSource := b.parameterType(s.Sourcetype)
-	target, errTarget := b.parameterType(s.Targettype)
+	source, errSource := b.binder.parameterType(s.Sourcetype)
+	target, errTarget := b.binder.parameterType(s.Targettype)
 	from, to := source.Type, target.Type
 	switch {
 	case errSource != nil || errTarget != nil:
@@ -292,7 +292,7 @@ func (b *routineBinder) cast(s *pgquery.CreateCastStmt) error {
 	case from.Domain+to.Domain == 0 && hasBuiltInCast(from, to):
 		return sqlstate.New(sqlstate.DuplicateObject, "cast from type %s to type %s already exists", typeText(from), typeText(to))
 	case s.Func == nil && !s.Inout:
-		return b.unsupported(s, "a cast WITHOUT FUNCTION")
+		return b.binder.unsupported(s, "a cast WITHOUT FUNCTION")
 	}
 	b.f.Form, b.f.Namespace, b.f.Name = routine.Cast, system.Catalog, routine.CastName
 	b.f.Args, b.f.Result = []catalog.Argument{source, target}, to
@@ -301,7 +301,7 @@ func (b *routineBinder) cast(s *pgquery.CreateCastStmt) error {
 		return nil
 	}
 	if len(s.Func.Objargs) > 1 {
-		return b.unsupported(s, "a cast whose function takes a type modifier")
+		return b.binder.unsupported(s, "a cast whose function takes a type modifier")
 	}
 	result, _, err := b.addSupport(routine.Function, s.Func.Objname, b.f.Args[:1])
 	if err == nil && !isSameType(result, target) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 )
@@ -27,7 +28,7 @@ func BindTrigger(schema *catalog.Schema, sql string, s *pgquery.CreateTrigStmt) 
 			g.Events = append(g.Events, e)
 		}
 	}
-	slices.Sort(g.Events)
+	sorting.Ordered(g.Events)
 	if g.EachRow && s.Events&triggerTruncate != 0 {
 		return nil, g, sqlstate.New(sqlstate.FeatureNotSupported, "TRUNCATE FOR EACH ROW triggers are not supported")
 	}
@@ -215,7 +216,7 @@ func (b *ddlBinder) turnForeignKeys(a *Alteration, off bool) {
 	t.ForeignKeysOff = off
 	if !a.only {
 		a.passToPartitions(ChildCommand{run: func(h *heir) error {
-			h.turnForeignKeys(h.a, off)
+			h.binder.turnForeignKeys(h.a, off)
 			return nil
 		}})
 	}

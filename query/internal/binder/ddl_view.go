@@ -274,7 +274,7 @@ func (b *ddlBinder) renameViewResults(v *catalog.Table) error {
 		return err
 	}
 	view, s := *v.View, q.statements[0]
-	view.Query, err = queryText(s.names.nameResults(s.tree.GetSelectStmt(), visibleColumnNames(v.Columns)))
+	view.Query, err = queryText(s.binder.names.nameResults(s.tree.GetSelectStmt(), visibleColumnNames(v.Columns)))
 	v.View = &view
 	return err
 }

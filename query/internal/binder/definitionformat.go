@@ -70,16 +70,16 @@ func (c *formatChecker) statement(s *boundStatement, sql string) {
 		c.rel(r, sql)
 	}
 	parse.Walk(s.tree.ProtoReflect(), func(n any) bool {
-		if f, ok := n.(*pgquery.FuncCall); ok && s.calls[f].candidate == nil && storedsql.PinOf(f) == 0 {
+		if f, ok := n.(*pgquery.FuncCall); ok && s.binder.calls[f].candidate == nil && storedsql.PinOf(f) == 0 {
 			c.unlistedFunction(functionName(f))
 		}
 		if name, ok := n.(*pgquery.TypeName); ok { // the plan lacks the type of a folded constant
-			t, _ := s.wholeTypeName(name)
+			t, _ := s.binder.wholeTypeName(name)
 			c.valueType(t)
 		}
 		return true
 	})
-	for _, n := range s.needs {
+	for _, n := range s.binder.needs {
 		if n.Function != nil {
 			c.callee(n.Function)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -118,7 +119,7 @@ func (b *binder) checkDomain(e *plan.Expr, t *catalog.Type) (_ *plan.Expr, err e
 		}
 		inner := &binder{resolver: resolver{schema: b.schema}, ctx: b.ctx, lastID: b.lastID}
 		s, id := inner.domainScope(t.Domain)
-		for _, c := range slices.SortedFunc(slices.Values(t.Domain.Checks), func(a, b catalog.Check) int { return strings.Compare(a.Name, b.Name) }) {
+		for _, c := range sorting.Collect(slices.Values(t.Domain.Checks), func(a, b catalog.Check) int { return strings.Compare(a.Name, b.Name) }) {
 			condition, err := inner.storedCondition(s, c.Condition)
 			if err == nil {
 				err = b.countCopies(e, 1)

@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/routine"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -120,7 +121,7 @@ func unqualifiedNamespaces(caller *catalog.Schema, f *catalog.Function, isTruste
 	// An intruder's object is younger than the one that it imitates.
 	original := func(all []namesake) (namespace string) {
 		all = slices.DeleteFunc(all, func(n namesake) bool { return catalog.IsTemporary(n.namespace) })
-		slices.SortFunc(all, func(a, b namesake) int { return cmp.Compare(a.number, b.number) })
+		sorting.Func(all, func(a, b namesake) int { return cmp.Compare(a.number, b.number) })
 		if i := slices.IndexFunc(all, func(n namesake) bool { return isTrusted(n.number, n.namespace, n.access) }); i >= 0 {
 			return all[i].namespace
 		}

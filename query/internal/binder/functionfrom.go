@@ -58,11 +58,11 @@ func (b *binder) fromFunction(s *scope, r *pgquery.RangeFunction) (plan.Rel, []*
 
 // functionColumns are the columns of functions in FROM.
 type functionColumns struct {
-	*binder
-	scope *scope
-	rows  seriesCollector
-	out   []namedColumn
-	exprs []*plan.Expr
+	binder *binder
+	scope  *scope
+	rows   seriesCollector
+	out    []namedColumn
+	exprs  []*plan.Expr
 	// scalars are the columns of functions that return one value. They are null after the first row.
 	scalars []int
 	// named is true if an output parameter names a column.
@@ -80,7 +80,7 @@ type functionColumns struct {
 
 // addFunction binds one function of FROM, and adds its columns. definitions are those of its column definition list.
 func (c *functionColumns) addFunction(n *pgquery.Node, definitions []*pgquery.Node) error {
-	defer c.restoreOperands(c.withoutOperands())
+	defer c.binder.restoreOperands(c.binder.withoutOperands())
 	addBuiltIn := func() error {
 		if len(definitions) > 0 {
 			return c.addDefinedColumns(n, definitions)
@@ -91,11 +91,11 @@ func (c *functionColumns) addFunction(n *pgquery.Node, definitions []*pgquery.No
 	if f == nil {
 		return addBuiltIn()
 	}
-	chosen, args, err := c.bindBuiltInOrChoose(c.scope, f, c.overloads(f), addBuiltIn)
+	chosen, args, err := c.binder.bindBuiltInOrChoose(c.scope, f, c.binder.overloads(f), addBuiltIn)
 	if chosen == nil {
 		return err
 	}
-	call, err := c.plainCall(c.scope, f, chosen, args, false)
+	call, err := c.binder.plainCall(c.scope, f, chosen, args, false)
 	if err != nil {
 		return err
 	}
@@ -105,7 +105,7 @@ func (c *functionColumns) addFunction(n *pgquery.Node, definitions []*pgquery.No
 // addScalar adds the column of a function that returns one value.
 func (c *functionColumns) addScalar(name string, e *plan.Expr) {
 	c.scalars = append(c.scalars, len(c.out))
-	c.addColumn(name, c.unknownAsText(e))
+	c.addColumn(name, c.binder.unknownAsText(e))
 }
 
 // addBuiltIn binds a built-in function of FROM, or an expression that looks like one, and adds its columns.
@@ -114,9 +114,9 @@ func (c *functionColumns) addBuiltIn(n *pgquery.Node) (err error) {
 	if f == nil || !slices.Contains(seriesNames, functionName(f)) {
 		var e *plan.Expr
 		if f == nil {
-			e, err = c.expr(c.scope, n)
+			e, err = c.binder.expr(c.scope, n)
 		} else {
-			e, err = c.builtInCall(c.scope, f)
+			e, err = c.binder.builtInCall(c.scope, f)
 		}
 		if err == nil && isRecord(e) {
 			return c.addRecord(c.oneRow(e))
@@ -137,8 +137,8 @@ func (c *functionColumns) addBuiltIn(n *pgquery.Node) (err error) {
 		}
 	}
 	for _, f := range calls {
-		c.collation = plan.DefaultCollation // each array has its own
-		e, err := c.seriesColumn(c.scope, &c.rows, f)
+		c.binder.collation = plan.DefaultCollation // each array has its own
+		e, err := c.binder.seriesColumn(c.scope, &c.rows, f)
 		if err != nil {
 			return err
 		}
@@ -166,8 +166,8 @@ func (c *functionColumns) addBuiltIn(n *pgquery.Node) (err error) {
 }
 
 func (c *functionColumns) addColumn(name string, e *plan.Expr) {
-	t := plan.Collated(e.Type, plan.MergeCollations(e.Type.Collation, c.collation))
-	c.out, c.exprs = append(c.out, namedColumn{name: name, id: c.newID(), typ: t}), append(c.exprs, e)
+	t := plan.Collated(e.Type, plan.MergeCollations(e.Type.Collation, c.binder.collation))
+	c.out, c.exprs = append(c.out, namedColumn{name: name, id: c.binder.newID(), typ: t}), append(c.exprs, e)
 }
 
 // project returns the operators that produce the rows of the functions, with a row number as the last column for WITH
@@ -180,12 +180,12 @@ func (c *functionColumns) project(ordinality bool) plan.Rel {
 	if c.query != nil {
 		p.Input = c.query
 	} else if c.rows.series == nil && len(c.exprs) > 1 {
-		c.rows.series = &plan.ProjectSet{Number: c.newID()}
+		c.rows.series = &plan.ProjectSet{Number: c.binder.newID()}
 	}
 	if c.rows.series != nil {
 		number = c.rows.number()
 		if len(c.scalars) > 0 { // there is a first row, even if the other functions return none
-			c.rows.series.Runs = append(c.rows.series.Runs, plan.SetFunction{ID: c.newID(), Type: long, From: one, To: one})
+			c.rows.series.Runs = append(c.rows.series.Runs, plan.SetFunction{ID: c.binder.newID(), Type: long, From: one, To: one})
 		}
 		for _, i := range c.scalars {
 			isFirst := &plan.Expr{Op: plan.Compare, Type: plan.Boolean, Test: plan.Equal, Args: []*plan.Expr{number, one}}

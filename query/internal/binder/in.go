@@ -26,10 +26,10 @@ func (o *operation) in(x *pgquery.A_Expr, name string) (*plan.Expr, error) {
 		}
 		list = append(list, e)
 	}
-	if err := o.countCopies(left, len(list)-2); err != nil {
+	if err := o.binder.countCopies(left, len(list)-2); err != nil {
 		return nil, err
 	}
-	return o.computeOnce(left, func(left *plan.Expr) (*plan.Expr, error) {
+	return o.binder.computeOnce(left, func(left *plan.Expr) (*plan.Expr, error) {
 		list[0] = left
 		return o.inList(list, name)
 	})
@@ -55,7 +55,7 @@ func (o *operation) inList(list []*plan.Expr, name string) (*plan.Expr, error) {
 	}
 	literals := left.Type.Fixed && !slices.ContainsFunc(constants[1:], func(e *plan.Expr) bool { return !isUntyped(e) }) // each takes the form of the char(n)
 	if _, err := commonKind(constants, "IN"); err == nil && len(positions) > 1 && !literals {
-		if _, err := o.unify(constants, "IN"); err != nil {
+		if _, err := o.binder.unify(constants, "IN"); err != nil {
 			return nil, err
 		}
 		for i, at := range positions {
@@ -101,7 +101,7 @@ func (o *operation) between(x *pgquery.A_Expr) (*plan.Expr, error) {
 	if symmetric {
 		copies = 3
 	}
-	if err := o.countCopies(e, copies); err != nil {
+	if err := o.binder.countCopies(e, copies); err != nil {
 		return nil, err
 	}
 	ends := make([]*plan.Expr, 2)
@@ -109,7 +109,7 @@ func (o *operation) between(x *pgquery.A_Expr) (*plan.Expr, error) {
 		if ends[i], err = o.operand(n); err != nil {
 			return nil, err
 		}
-		if err := o.countCopies(ends[i], copies/2); err != nil {
+		if err := o.binder.countCopies(ends[i], copies/2); err != nil {
 			return nil, err
 		}
 	}

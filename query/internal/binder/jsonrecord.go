@@ -125,7 +125,7 @@ func (b *resolver) bindFields(list []*pgquery.Node) (fields []value.Field, err e
 
 // addDefinedColumns binds a function of FROM that returns anonymous records, and adds the columns of its column definition list.
 func (c *functionColumns) addDefinedColumns(n *pgquery.Node, list []*pgquery.Node) error {
-	defined, err := c.definedRecord(list)
+	defined, err := c.binder.definedRecord(list)
 	if err != nil {
 		return err
 	}
@@ -133,17 +133,17 @@ func (c *functionColumns) addDefinedColumns(n *pgquery.Node, list []*pgquery.Nod
 	f, name := n.GetFuncCall(), defaultName(n)
 	switch {
 	case f != nil && slices.Contains(jsonRecordSetFunctions, name):
-		e, err = c.jsonRecordCall(c.scope, &c.rows, f, defined)
+		e, err = c.binder.jsonRecordCall(c.scope, &c.rows, f, defined)
 	case f != nil && slices.Contains(seriesNames, name):
-		e, err = c.seriesColumn(c.scope, &c.rows, f)
+		e, err = c.binder.seriesColumn(c.scope, &c.rows, f)
 	case f != nil && slices.Contains(jsonRecordFunctions, name):
-		e, err = c.jsonRecordCall(c.scope, nil, f, defined)
+		e, err = c.binder.jsonRecordCall(c.scope, nil, f, defined)
 		e = c.oneRow(e)
 	case f != nil:
-		e, err = c.builtInCall(c.scope, f)
+		e, err = c.binder.builtInCall(c.scope, f)
 		e = c.oneRow(e)
 	default:
-		e, err = c.expr(c.scope, n)
+		e, err = c.binder.expr(c.scope, n)
 		e = c.oneRow(e)
 	}
 	if err == nil {
@@ -189,7 +189,7 @@ func (c *functionColumns) oneRow(e *plan.Expr) *plan.Expr {
 		return e
 	}
 	list := &plan.Expr{Op: plan.Call, Type: value.ArrayOf(e.Type), Func: function.Scalars(function.ArrayOf)[1], Args: []*plan.Expr{e}, At: e.At}
-	return c.unnestColumn(&c.rows, list)
+	return c.binder.unnestColumn(&c.rows, list)
 }
 
 // addRecord adds a column for each field of the record that a function of FROM returns without a column definition list.
@@ -202,9 +202,9 @@ func (c *functionColumns) addRecord(record *plan.Expr) error {
 
 // addRecordFields adds a column for each field of a record.
 func (c *functionColumns) addRecordFields(record *plan.Expr) error {
-	c.collation = plan.DefaultCollation // each field has its own
+	c.binder.collation = plan.DefaultCollation // each field has its own
 	fields, _ := record.Type.Fields()
-	parts, err := c.allFields(record)
+	parts, err := c.binder.allFields(record)
 	for i, e := range parts {
 		c.addColumn(fields[i].Name, e)
 	}

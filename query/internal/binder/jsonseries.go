@@ -134,7 +134,7 @@ func (b *binder) memberRecord(s *scope, rows *seriesCollector, f *pgquery.FuncCa
 
 // addMembers adds the columns key and value of memberColumns.
 func (c *functionColumns) addMembers(f *pgquery.FuncCall) error {
-	key, val, err := c.memberColumns(c.scope, &c.rows, f)
+	key, val, err := c.binder.memberColumns(c.scope, &c.rows, f)
 	if err == nil {
 		c.addColumn("key", key)
 		c.addColumn(elementName, val)

@@ -19,8 +19,8 @@ import (
 // An operation is a construct that applies operators, such as a + b, IN, NULLIF or USING. Each gets its operators and their conversions
 // from operation.apply, so a name means the same in all syntax.
 type operation struct {
-	*binder
-	scope *scope
+	binder *binder
+	scope  *scope
 	// node is the syntax for which pins.operators records the created operators. It is nil if stored SQL has no form for them.
 	node any
 	// qualifier is what the statement has before the operator's symbol.
@@ -49,13 +49,13 @@ func (b *binder) newOperation(s *scope, node any, name []*pgquery.Node, location
 // restart forgets the operators that have been applied.
 func (o *operation) restart() {
 	o.count = 0
-	delete(o.operators, o.node)
+	delete(o.binder.operators, o.node)
 }
 
 // operand binds an operand. It keeps its domain, for which there can be an operator.
 func (o *operation) operand(n *pgquery.Node) (*plan.Expr, error) {
-	e, err := o.wholeExpr(o.scope, n)
-	if err != nil || (e.Type.Domain != 0 && len(o.schema.Functions) > 0) {
+	e, err := o.binder.wholeExpr(o.scope, n)
+	if err != nil || (e.Type.Domain != 0 && len(o.binder.schema.Functions) > 0) {
 		return e, err
 	}
 	return asOperand(e), nil
@@ -66,13 +66,13 @@ func (o *operation) apply(name string, left, right *plan.Expr) (*plan.Expr, erro
 	o.count++
 	o.created = nil
 	// In stored SQL a name without a schema means a built-in operator.
-	if len(o.qualifier) == 0 && (o.isStored(o.location) || len(o.schema.Overloads(name))+len(o.schema.Overloads(routine.CastName)) == 0) {
+	if len(o.qualifier) == 0 && (o.binder.isStored(o.location) || len(o.binder.schema.Overloads(name))+len(o.binder.schema.Overloads(routine.CastName)) == 0) {
 		return o.applyBuiltIn(name, left, right)
 	}
 	e, err := o.resolve(name, left, right)
 	if !isUnresolved(err) {
 		if x, ok := o.node.(*pgquery.A_Expr); ok && len(x.Name) > 1 && o.created == nil && x.Name[len(x.Name)-2].GetString_().GetSval() != system.Catalog {
-			o.rebound = append(o.rebound, x)
+			o.binder.rebound = append(o.binder.rebound, x)
 		}
 		return e, err
 	}
@@ -86,7 +86,7 @@ func (o *operation) apply(name string, left, right *plan.Expr) (*plan.Expr, erro
 
 // applyByCasts is apply for operands that need a created implicit cast. It returns nil if none helps.
 func (o *operation) applyByCasts(name string, left, right *plan.Expr) *plan.Expr {
-	for args := range o.withImplicitCasts(operandsOf(left, right)) {
+	for args := range o.binder.withImplicitCasts(operandsOf(left, right)) {
 		if left != nil {
 			left = args[0]
 		}
@@ -103,7 +103,7 @@ func (o *operation) test(name string, left, right *plan.Expr) (*plan.Expr, error
 	if err != nil || e.Kind() == value.Bool {
 		return e, err
 	}
-	return o.coerce(e, plan.Boolean, "the result of operator "+name)
+	return o.binder.coerce(e, plan.Boolean, "the result of operator "+name)
 }
 
 // isComparison reports whether e, the last result of apply, is a built-in comparison of the converted operands.
@@ -121,7 +121,7 @@ func (o *operation) applyBuiltIn(name string, left, right *plan.Expr) (*plan.Exp
 	if left != nil {
 		left = asOperand(left)
 	}
-	return o.binaryOperator(name, left, asOperand(right), o.at)
+	return o.binder.binaryOperator(name, left, asOperand(right), o.at)
 }
 
 // resolve is apply without created casts.
@@ -129,22 +129,22 @@ func (o *operation) resolve(name string, left, right *plan.Expr) (*plan.Expr, er
 	args := operandsOf(left, right)
 	f := &pgquery.FuncCall{Funcname: append(slices.Clip(o.qualifier), pgquery.MakeStrNode(name)), Args: make([]*pgquery.Node, len(args)), Location: o.location}
 	r := storedsql.OperatorNamed(f.Funcname)
-	list := slices.DeleteFunc(o.schema.VisibleFunctions(r.Namespace, name), func(f *catalog.Function) bool {
+	list := slices.DeleteFunc(o.binder.schema.VisibleFunctions(r.Namespace, name), func(f *catalog.Function) bool {
 		return f.Form != routine.Operator || (r.Pin != 0 && f.Number != r.Pin)
 	})
-	rivals, failure := withBuiltIns, o.checkBuiltInSchema("operator", f.Funcname, o.location, sqlstate.UndefinedFunction)
+	rivals, failure := withBuiltIns, o.binder.checkBuiltInSchema("operator", f.Funcname, o.location, sqlstate.UndefinedFunction)
 	if failure != nil || r.Pin != 0 {
 		rivals = createdOnly
 	}
-	c, err := o.chooseOverload(list, rivals, f, args)
+	c, err := o.binder.chooseOverload(list, rivals, f, args)
 	if c == nil && err == nil {
-		forget := o.rememberParameters(left, right)
+		forget := o.binder.rememberParameters(left, right)
 		var e *plan.Expr
 		if e, failure = o.applyBuiltIn(name, left, right); sqlstate.Of(failure) != sqlstate.UndefinedFunction {
 			return e, failure
 		}
 		forget()
-		c, err = o.chooseOverload(list, createdOnly, f, args) // PhantomDB may lack the built-in one
+		c, err = o.binder.chooseOverload(list, createdOnly, f, args) // PhantomDB may lack the built-in one
 	}
 	switch {
 	case sqlstate.Of(err) == sqlstate.AmbiguousFunction:
@@ -158,25 +158,25 @@ func (o *operation) resolve(name string, left, right *plan.Expr) (*plan.Expr, er
 		return o.applyBuiltIn(name, left, right)
 	}
 	o.record(c)
-	return o.callCandidate(o.scope, f, c, args)
+	return o.binder.callCandidate(o.scope, f, c, args)
 }
 
 // record notes that the current operator is a created one.
 func (o *operation) record(c *candidate) {
 	o.created = c
 	if o.node == nil {
-		o.unstorable = "a created operator between a row and a star or a subquery"
+		o.binder.unstorable = "a created operator between a row and a star or a subquery"
 		return
 	}
-	if o.operators == nil {
-		o.operators = map[any][]*catalog.Function{}
+	if o.binder.operators == nil {
+		o.binder.operators = map[any][]*catalog.Function{}
 	}
-	applied := o.operators[o.node]
+	applied := o.binder.operators[o.node]
 	for len(applied) < o.count {
 		applied = append(applied, nil)
 	}
 	applied[o.count-1] = c.function
-	o.operators[o.node] = applied
+	o.binder.operators[o.node] = applied
 }
 
 // rememberParameters returns a function that undoes the types that the operands get as parameters.
@@ -199,7 +199,7 @@ func (b *binder) rememberParameters(left, right *plan.Expr) (forget func()) {
 // refuseVolatileCopy notes that stored SQL cannot have the construct if it has applied a created operator to a volatile operand. The stored
 // form repeats the operand.
 func (o *operation) refuseVolatileCopy(operand *plan.Expr) {
-	if o.operators[o.node] != nil && plan.IsVolatile(operand) {
-		o.unstorable = "a volatile operand of a created operator in CASE, NULLIF or IS DISTINCT FROM"
+	if o.binder.operators[o.node] != nil && plan.IsVolatile(operand) {
+		o.binder.unstorable = "a volatile operand of a created operator in CASE, NULLIF or IS DISTINCT FROM"
 	}
 }

@@ -87,7 +87,7 @@ func (b *binder) operator(s *scope, x *pgquery.A_Expr) (*plan.Expr, error) {
 // distinct binds IS DISTINCT FROM, which applies = unless an operand is null.
 func (o *operation) distinct(left, right *plan.Expr) (*plan.Expr, error) {
 	isNull := func(e *plan.Expr) *plan.Expr {
-		return &plan.Expr{Op: plan.IsNull, Type: plan.Boolean, Args: []*plan.Expr{o.unknownAsText(asOperand(e))}, At: o.at}
+		return &plan.Expr{Op: plan.IsNull, Type: plan.Boolean, Args: []*plan.Expr{o.binder.unknownAsText(asOperand(e))}, At: o.at}
 	}
 	for _, pair := range [][2]*plan.Expr{{left, right}, {right, left}} {
 		if isUntyped(pair[0]) && plan.IsNullConstant(pair[0]) { // as in PostgreSQL, this needs no operator
@@ -104,8 +104,8 @@ func (o *operation) distinct(left, right *plan.Expr) (*plan.Expr, error) {
 	}
 	o.refuseVolatileCopy(left)
 	o.refuseVolatileCopy(right)
-	return o.computeOnce(left, func(left *plan.Expr) (*plan.Expr, error) {
-		return o.computeOnce(right, func(right *plan.Expr) (*plan.Expr, error) {
+	return o.binder.computeOnce(left, func(left *plan.Expr) (*plan.Expr, error) {
+		return o.binder.computeOnce(right, func(right *plan.Expr) (*plan.Expr, error) {
 			o.restart()
 			equal, err := o.test("=", left, right)
 			if err != nil {
@@ -113,7 +113,7 @@ func (o *operation) distinct(left, right *plan.Expr) (*plan.Expr, error) {
 			}
 			yes := &plan.Expr{Op: plan.Constant, Type: plan.Boolean, Value: value.NewBool(true)}
 			branches := []*plan.Expr{isNull(left), plan.Negation(isNull(right)), isNull(right), yes, plan.Negation(equal)}
-			return &plan.Expr{Op: plan.Case, Type: plan.Boolean, Args: branches, At: o.at}, cmp.Or(o.countCopies(left, 1), o.countCopies(right, 2))
+			return &plan.Expr{Op: plan.Case, Type: plan.Boolean, Args: branches, At: o.at}, cmp.Or(o.binder.countCopies(left, 1), o.binder.countCopies(right, 2))
 		})
 	})
 }
@@ -147,7 +147,7 @@ func (b *binder) binaryOperator(name string, left, right *plan.Expr, at int) (*p
 func (o *operation) nullIf(left, right *plan.Expr) (*plan.Expr, error) {
 	equality, err := o.equality(left, right, "NULLIF")
 	if err == nil {
-		err = o.countCopies(left, 1)
+		err = o.binder.countCopies(left, 1)
 	}
 	if err != nil {
 		return nil, err
@@ -156,10 +156,10 @@ func (o *operation) nullIf(left, right *plan.Expr) (*plan.Expr, error) {
 	t := left.Type
 	switch {
 	case o.created != nil:
-		t, err = o.typeInCall(o.created.elements, o.created.wanted[0])
+		t, err = o.binder.typeInCall(o.created.elements, o.created.wanted[0])
 		t = t.Base()
 	case equality.Op != plan.Compare:
-	case o.formerTypes && !isUntyped(left):
+	case o.binder.formerTypes && !isUntyped(left):
 		if t.Kind.Number() && !equality.Args[0].Kind().Integer() {
 			t = equality.Args[0].Type.Bare()
 		}
@@ -169,9 +169,9 @@ func (o *operation) nullIf(left, right *plan.Expr) (*plan.Expr, error) {
 	switch {
 	case err != nil:
 	case isUntyped(left):
-		left, err = o.setType(left, t)
+		left, err = o.binder.setType(left, t)
 	case o.created != nil || o.usesCreatedCast:
-		left, err = o.coerce(left, t, "argument of NULLIF")
+		left, err = o.binder.coerce(left, t, "argument of NULLIF")
 	case t != left.Type:
 		left = plan.Convert(left, t)
 	}

@@ -168,7 +168,7 @@ func PinCalls(schema *catalog.Schema, p catalog.StoredSQL) (string, error) {
 			return "", err
 		}
 		for _, s := range q.statements {
-			s.pinCalls(s.tree, s.tree)
+			s.binder.pinCalls(s.tree, s.tree)
 		}
 		return q.text()
 	}

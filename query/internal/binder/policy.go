@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -91,7 +92,7 @@ func (b *binder) guardOf(t *catalog.Table, through viewChain) *guard {
 			g.policies = append(g.policies, p)
 		}
 	}
-	slices.SortFunc(g.policies, func(a, b *catalog.Policy) int { return strings.Compare(a.Name, b.Name) })
+	sorting.Func(g.policies, func(a, b *catalog.Policy) int { return strings.Compare(a.Name, b.Name) })
 	return g
 }
 

@@ -38,7 +38,7 @@ func printStored(schema *catalog.Schema, e boundsql.Expression, literals spellin
 	if e.Kind == catalog.PolicyPart && hasSubLink(original.root) { // the printer knows no queries
 		return "(" + e.SQL + ")"
 	}
-	tree, meaning := original.root, original.bound[original.root]
+	tree, meaning := original.root, original.binder.bound[original.root]
 	original.literals = literals
 	original.rewrite(tree)
 	printed := e
@@ -48,7 +48,7 @@ func printStored(schema *catalog.Schema, e boundsql.Expression, literals spellin
 	if printed.SQL == e.SQL || isUntyped(meaning) {
 		return printed.SQL
 	}
-	if again, err := bindForPrinting(schema, printed); err == nil && sameResult(again.bound[again.root], meaning) {
+	if again, err := bindForPrinting(schema, printed); err == nil && sameResult(again.binder.bound[again.root], meaning) {
 		return printed.SQL
 	}
 	return style.Reformat(e.SQL)

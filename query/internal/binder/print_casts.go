@@ -13,10 +13,10 @@ import (
 
 // compared returns the operands of a comparison with their implicit casts.
 func (t *boundTree) compared(left, right *pgquery.Node) (_, _ *pgquery.Node) {
-	if t.bound[left] == nil || t.bound[right] == nil { // rows, which are compared by their fields
+	if t.binder.bound[left] == nil || t.binder.bound[right] == nil { // rows, which are compared by their fields
 		return left, right
 	}
-	l, r, err := t.convertOperands(asOperand(t.bound[left]), asOperand(t.bound[right]), "=", 0)
+	l, r, err := t.binder.convertOperands(asOperand(t.binder.bound[left]), asOperand(t.binder.bound[right]), "=", 0)
 	if err != nil {
 		return left, right
 	}
@@ -29,7 +29,7 @@ func (t *boundTree) compared(left, right *pgquery.Node) (_, _ *pgquery.Node) {
 // argument returns an argument of a function or an operator with its implicit cast. call is the bound parent, in which the
 // converted argument is the topmost expression with the argument's position.
 func (t *boundTree) argument(n *pgquery.Node, call *plan.Expr) *pgquery.Node {
-	e := t.bound[n]
+	e := t.binder.bound[n]
 	if e == nil || e.At == 0 {
 		return n
 	}
@@ -60,7 +60,7 @@ func (t *boundTree) argument(n *pgquery.Node, call *plan.Expr) *pgquery.Node {
 // operand is converted for an operand, with only the casts that PostgreSQL needs too. It has operators for mixed integers, floats and
 // times, and for a text with any other type.
 func (t *boundTree) operand(n *pgquery.Node, to value.Type) *pgquery.Node {
-	from := t.bound[n].Type
+	from := t.binder.bound[n].Type
 	isExact := from.Kind.Integer() || from.Kind == value.Numeric
 	switch to = operandType(to); {
 	case from.Kind == value.Null:
@@ -82,7 +82,7 @@ func operandType(t value.Type) value.Type {
 
 // converted returns an expression with a cast to a type without modifiers, unless it has that type.
 func (t *boundTree) converted(n *pgquery.Node, to value.Type) *pgquery.Node {
-	e := t.bound[n]
+	e := t.binder.bound[n]
 	switch {
 	case e == nil || isUntyped(e):
 		return t.typedLiteral(n, to)
@@ -100,10 +100,10 @@ func (t *boundTree) convertAll(list []*pgquery.Node, to value.Type) {
 
 // explicitCast returns the replacement for a TypeCast. A cast of literals becomes constants, and one that does nothing disappears.
 func (t *boundTree) explicitCast(n *pgquery.Node) *pgquery.Node {
-	c, to := n.GetTypeCast(), t.bound[n].Type
+	c, to := n.GetTypeCast(), t.binder.bound[n].Type
 	items := c.Arg.GetAArrayExpr().GetElements()
-	switch from := t.bound[c.Arg]; {
-	case len(c.TypeName.Typmods) > 0, t.formerTypes && plan.IsString(to):
+	switch from := t.binder.bound[c.Arg]; {
+	case len(c.TypeName.Typmods) > 0, t.binder.formerTypes && plan.IsString(to):
 	case to.Domain != 0:
 		c.Arg = t.typedLiteral(c.Arg, to)
 	case isUntypedLiteral(c.Arg) && hasCastName(to):

@@ -15,7 +15,7 @@ import (
 
 // A boundTree is the syntax tree of a stored expression, with the binder that has recorded the result for each of its nodes.
 type boundTree struct {
-	*binder
+	binder   *binder
 	scope    *scope
 	root     *pgquery.Node
 	literals spelling
@@ -31,7 +31,7 @@ func (t *boundTree) rewrite(n *pgquery.Node) {
 		}
 		return !isNode || child == n
 	})
-	e := t.bound[n]
+	e := t.binder.bound[n]
 	if e == nil { // not an expression, or one that was bound as a part of its parent
 		return
 	}
@@ -76,7 +76,7 @@ func (t *boundTree) rewriteCase(c *pgquery.CaseExpr, result value.Type) {
 }
 
 func (t *boundTree) rewriteCall(f *pgquery.FuncCall, call *plan.Expr) {
-	if _, userDefined := t.calls[f]; userDefined { // pinCalls has written its casts
+	if _, userDefined := t.binder.calls[f]; userDefined { // pinCalls has written its casts
 		return
 	}
 	namespace, name := parse.QualifiedName(f.Funcname)
@@ -107,7 +107,7 @@ func hasOtherParameter(name string, i int) bool {
 // operation returns the replacement for an A_Expr.
 func (t *boundTree) operation(n *pgquery.Node) *pgquery.Node {
 	x := n.GetAExpr()
-	if applied := t.operators[x]; applied != nil {
+	if applied := t.binder.operators[x]; applied != nil {
 		if parameters := applied[0].Args; x.Kind == pgquery.A_Expr_Kind_AEXPR_OP {
 			x.Lexpr = t.typedLiteral(x.Lexpr, parameters[0].Type)
 			x.Rexpr = t.typedLiteral(x.Rexpr, parameters[len(parameters)-1].Type)
@@ -122,7 +122,7 @@ func (t *boundTree) operation(n *pgquery.Node) *pgquery.Node {
 			return t.comparison(x.Lexpr, name, x.Rexpr)
 		}
 		x.Kind = pgquery.A_Expr_Kind_AEXPR_OP
-		x.Lexpr, x.Rexpr = t.argument(x.Lexpr, t.bound[n]), t.argument(x.Rexpr, t.bound[n])
+		x.Lexpr, x.Rexpr = t.argument(x.Lexpr, t.binder.bound[n]), t.argument(x.Rexpr, t.binder.bound[n])
 	case pgquery.A_Expr_Kind_AEXPR_DISTINCT, pgquery.A_Expr_Kind_AEXPR_NULLIF:
 		x.Lexpr, x.Rexpr = t.compared(x.Lexpr, x.Rexpr)
 	case pgquery.A_Expr_Kind_AEXPR_NOT_DISTINCT:
@@ -136,10 +136,10 @@ func (t *boundTree) operation(n *pgquery.Node) *pgquery.Node {
 	case pgquery.A_Expr_Kind_AEXPR_OP_ANY, pgquery.A_Expr_Kind_AEXPR_OP_ALL:
 		if items := x.Rexpr.GetAArrayExpr().GetElements(); len(items) > 0 {
 			t.convertAll(items, t.commonTypeOf(items))
-		} else if left := t.bound[x.Lexpr]; left != nil && !isUntyped(left) {
+		} else if left := t.binder.bound[x.Lexpr]; left != nil && !isUntyped(left) {
 			x.Rexpr = t.typedLiteral(x.Rexpr, value.ArrayOf(operandType(left.Type)))
 		}
-		x.Lexpr = t.argument(x.Lexpr, t.bound[n])
+		x.Lexpr = t.argument(x.Lexpr, t.binder.bound[n])
 	}
 	return n
 }
@@ -173,7 +173,7 @@ func (t *boundTree) expandedIn(x *pgquery.A_Expr, operator string) *pgquery.Node
 	items := x.Rexpr.GetList().Items
 	common := operandType(t.commonTypeOf(append([]*pgquery.Node{x.Lexpr}, items...)))
 	isScalar := common.Kind != value.Null && common.Kind != value.Array && common.Kind != value.Record
-	if isScalar && len(items) > 1 && !slices.ContainsFunc(items, func(n *pgquery.Node) bool { return t.scope.dependsOnRow(t.bound[n]) }) {
+	if isScalar && len(items) > 1 && !slices.ContainsFunc(items, func(n *pgquery.Node) bool { return t.scope.dependsOnRow(t.binder.bound[n]) }) {
 		t.convertAll(items, common)
 		array := &pgquery.Node{Node: &pgquery.Node_AArrayExpr{AArrayExpr: &pgquery.A_ArrayExpr{Elements: items}}}
 		return pgquery.MakeAExprNode(quantifier, x.Name, t.operand(x.Lexpr, common), array, -1)
@@ -189,11 +189,11 @@ func (t *boundTree) expandedIn(x *pgquery.A_Expr, operator string) *pgquery.Node
 func (t *boundTree) commonTypeOf(nodes []*pgquery.Node) value.Type {
 	list := make([]*plan.Expr, len(nodes))
 	for i, n := range nodes {
-		if list[i] = t.bound[n]; list[i] == nil {
+		if list[i] = t.binder.bound[n]; list[i] == nil {
 			return value.Type{}
 		}
 	}
-	common, err := t.unify(list, "")
+	common, err := t.binder.unify(list, "")
 	if err != nil {
 		return value.Type{}
 	}

@@ -55,7 +55,7 @@ func (b *binder) recordField(record *plan.Expr, name string) (*plan.Expr, error)
 // addFields adds a column for each field of a record that a function of FROM returns.
 func (c *functionColumns) addFields(record *plan.Expr) error {
 	for _, f := range system.FieldsOf(record.Type) {
-		e, err := c.recordField(record, f.Name)
+		e, err := c.binder.recordField(record, f.Name)
 		if err != nil {
 			return err
 		}

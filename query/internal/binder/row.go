@@ -127,7 +127,7 @@ func (o *operation) compareColumns(name string, left, right []*plan.Expr) (*plan
 	}
 	strict, errStrict := o.test(name[:1], left[0], right[0])
 	orEqual, errOrEqual := o.test(name[:1]+"=", left[0], right[0])
-	return logic(plan.And, orEqual, logic(plan.Or, strict, rest)), cmp.Or(errStrict, errOrEqual, o.countCopies(first, 1))
+	return logic(plan.And, orEqual, logic(plan.Or, strict, rest)), cmp.Or(errStrict, errOrEqual, o.binder.countCopies(first, 1))
 }
 
 // compareRows rewrites a comparison of rows as comparisons of their columns. It returns nil if x does not compare rows.

@@ -2,7 +2,6 @@ package binder
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/boundsql"
 	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/storedsql"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -24,7 +24,7 @@ import (
 
 // A boundStatement is a statement of such SQL, with the binder that has recorded what its names mean.
 type boundStatement struct {
-	*binder
+	binder  *binder
 	tree    *pgquery.Node
 	columns []namedColumn // of a query
 	plans   []plan.Rel
@@ -61,9 +61,9 @@ func plansOf(c *Change) []plan.Rel {
 
 // pin rewrites the statement to its stored form.
 func (s *boundStatement) pin() error {
-	s.names.qualify(s.tree, sameTable)
-	s.resolveReferences(s.tree, s.tree)
-	return s.checkStorable()
+	s.binder.names.qualify(s.tree, sameTable)
+	s.binder.resolveReferences(s.tree, s.tree)
+	return s.binder.checkStorable()
 }
 
 func sameTable(t *catalog.Table) *catalog.Table { return t }
@@ -140,7 +140,7 @@ func (q *storedQuery) text() (string, error) {
 // reads returns what the statements need of the relations that they name.
 func (q *storedQuery) reads() (list []plan.RequiredPrivilege) {
 	for _, s := range q.statements {
-		list = append(list, s.needs...)
+		list = append(list, s.binder.needs...)
 	}
 	return slices.DeleteFunc(list, func(n plan.RequiredPrivilege) bool { return n.View != nil || n.Function != nil || n.System != nil })
 }
@@ -175,7 +175,7 @@ func init() { boundsql.NeedsConstraint, boundsql.ColumnsRead = NeedsConstraint, 
 
 // ColumnsRead returns the columns of a table or a view that a view, a policy or a standard body names, in order.
 func ColumnsRead(schema *catalog.Schema, p catalog.StoredSQL, t *catalog.Table) []int {
-	return slices.Sorted(maps.Keys(columnsRead(Reads(schema, p), t)))
+	return sorting.Keys(columnsRead(Reads(schema, p), t))
 }
 
 // NeedsConstraint reports whether a view, a policy or a standard body relies on a constraint of t: it names it in ON CONFLICT, or it
@@ -208,8 +208,8 @@ func RenameIn(schema *catalog.Schema, p catalog.StoredSQL, renamed func(*catalog
 		return "", err
 	}
 	for _, s := range q.statements {
-		s.names.keepTableNames(s.tree, renamed)
-		s.names.qualify(s.tree, renamed)
+		s.binder.names.keepTableNames(s.tree, renamed)
+		s.binder.names.qualify(s.tree, renamed)
 	}
 	return q.text()
 }

@@ -33,8 +33,8 @@ func KeepMeaning(schema *catalog.Schema, p catalog.StoredSQL, old, next *catalog
 	}
 	rewritten := strings.Contains(p.Text, ".*") // earlier releases have left the stars of ROW and VALUES
 	for _, s := range q.statements {
-		s.names.qualify(s.tree, sameTable)
-		pinner := columnPinner{names: s.names, table: old, change: change, read: columnsRead(s.needs, old)}
+		s.binder.names.qualify(s.tree, sameTable)
+		pinner := columnPinner{names: s.binder.names, table: old, change: change, read: columnsRead(s.binder.needs, old)}
 		if p.Kind == catalog.PolicyPart {
 			pinner.kept = s.tree.GetSelectStmt().FromClause[0]
 		}

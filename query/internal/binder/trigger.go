@@ -6,6 +6,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 )
 
 // Event returns the event for which the change runs triggers.
@@ -49,7 +50,7 @@ func beforeRowTriggers(c *Change) (list []*catalog.Trigger) {
 	for _, e := range c.Merges {
 		list = append(list, c.Table.TriggersFor(e, true, true, c.Sets)...)
 	}
-	slices.SortFunc(list, func(a, b *catalog.Trigger) int { return strings.Compare(a.Name, b.Name) })
+	sorting.Func(list, func(a, b *catalog.Trigger) int { return strings.Compare(a.Name, b.Name) })
 	return slices.Compact(list)
 }
 

@@ -21,7 +21,7 @@ func (c *functionColumns) addUserFunction(call *userCall, definitions []*pgquery
 	case call.columns == nil && len(definitions) == 0:
 		return sqlstate.New(sqlstate.SyntaxError, `a column definition list is required for functions returning "record"`).At(call.at)
 	case call.columns == nil:
-		if call.columns, err = c.definedColumns(definitions); err != nil {
+		if call.columns, err = c.binder.definedColumns(definitions); err != nil {
 			return err
 		}
 	}
@@ -37,21 +37,21 @@ func (c *functionColumns) addUserFunction(call *userCall, definitions []*pgquery
 	if c.named = c.named || call.columns[0].name != ""; isRow {
 		c.rowType = call.record
 		if !call.record.Anonymous() || len(definitions) > 0 { // each field has its own
-			c.collation = plan.DefaultCollation
+			c.binder.collation = plan.DefaultCollation
 		}
 	}
 	if !call.function.Set && !isRow {
-		e, err := c.userCallValue(c.scope, call)
+		e, err := c.binder.userCallValue(c.scope, call)
 		if err == nil {
 			c.addScalar(cmp.Or(call.columns[0].name, call.function.Name), e)
 		}
 		return err
 	}
-	if t := system.TableOfRowType(c.schema, call.record); t != nil {
+	if t := system.TableOfRowType(c.binder.schema, call.record); t != nil {
 		c.dependOnRowType(t)
 	}
 	if c.alone && call.function.Set && !call.function.Strict {
-		if p := c.inlineQuery(call, func(plan.Rel) bool { return true }); p != nil {
+		if p := c.binder.inlineQuery(call, func(plan.Rel) bool { return true }); p != nil {
 			for i, column := range p.Columns {
 				c.addColumn(cmp.Or(call.columns[i].name, call.function.Name), plan.ColumnRef(column.ID, call.columns[i].typ))
 			}
@@ -59,7 +59,7 @@ func (c *functionColumns) addUserFunction(call *userCall, definitions []*pgquery
 			return nil
 		}
 	}
-	for i, e := range c.addUserSeries(&c.rows, call) {
+	for i, e := range c.binder.addUserSeries(&c.rows, call) {
 		c.addColumn(cmp.Or(call.columns[i].name, call.function.Name), e)
 	}
 	return nil
@@ -68,7 +68,7 @@ func (c *functionColumns) addUserFunction(call *userCall, definitions []*pgquery
 // addRoutine adds the columns of a routine without a body.
 func (c *functionColumns) addRoutine(call *userCall) error {
 	if !call.function.Set {
-		e, err := c.userCallValue(c.scope, call)
+		e, err := c.binder.userCallValue(c.scope, call)
 		if err == nil && isRecord(e) {
 			return c.addRecord(c.oneRow(e))
 		}
@@ -78,7 +78,7 @@ func (c *functionColumns) addRoutine(call *userCall) error {
 		return err
 	}
 	defer c.scope.collectSeries(&c.rows)()
-	list, err := c.expandRoutine(c.scope, call)
+	list, err := c.binder.expandRoutine(c.scope, call)
 	for i, e := range list {
 		c.addColumn(cmp.Or(call.columns[i].name, call.function.Name), e)
 	}
@@ -95,7 +95,7 @@ func (c *functionColumns) dependOnRowType(t *catalog.Table) {
 	if c.positional {
 		need.Columns[len(t.Columns)] = 0
 	}
-	c.needs = append(c.needs, need)
+	c.binder.needs = append(c.binder.needs, need)
 }
 
 // definedColumns binds a column definition list.

@@ -18,7 +18,7 @@ const (
 // NeedsWholeTypes names a part of a view's query that needs meta.FormatWholeTypes. It returns "" if there is none.
 func NeedsWholeTypes(schema *catalog.Schema, view *catalog.Table) string {
 	q, _ := bindStored(schema, QueryOf(view), nil) // it has just been bound
-	return q.statements[0].names.feature
+	return q.statements[0].binder.names.feature
 }
 
 // noteFeature records a part for NeedsWholeTypes, if the query is that of a view.

@@ -9,6 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -411,7 +412,7 @@ func (w *windowCollector) addWindows(b *binder, rel plan.Rel) plan.Rel {
 		rel = projection
 	}
 	// Longer sort orders come first, so that their prefixes can reuse them.
-	slices.SortStableFunc(w.all, func(x, y *windowSpec) int { return len(y.partitionBy) + len(y.keys) - len(x.partitionBy) - len(x.keys) })
+	sorting.Stable(w.all, func(x, y *windowSpec) int { return len(y.partitionBy) + len(y.keys) - len(x.partitionBy) - len(x.keys) })
 	var sorted []plan.Key
 	reproducible := b.repeated == 0 // whether the present order is reproducible at each reference of a CTE
 	for _, d := range w.all {

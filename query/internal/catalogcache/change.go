@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/catalogedit"
 	"github.com/phantomdb/phantomdb/query/internal/lockwait"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
@@ -202,7 +203,7 @@ func (d *Database) abortWriters(ctx context.Context, nodes []txn.NodeID) error {
 
 // commitChange commits a client's transaction that has changed the schema, when no statement uses a lease of the old one any more.
 func (d *Database) commitChange(ctx context.Context, tx *txn.Tx) error {
-	root := d.root.Load()
+	root := atomicptr.Load(&d.root)
 	return d.cluster.WithClosedCatalog(ctx, root, root.Subject(), func(barrier *catalog.LeaseBarrier) error {
 		err := barrier.Lock(ctx, tx)
 		if err == nil {
@@ -220,7 +221,7 @@ func (d *Database) commitChange(ctx context.Context, tx *txn.Tx) error {
 // versions any more. Unlike commitChange it does not move the transaction's snapshot, which could abort it. So the transaction
 // cannot remove the lease barrier. Instead limit gets the latest timestamp at which it may commit, for its txn.Lease.
 func (d *Database) CommitTableVersions(ctx context.Context, tx *txn.Tx, limit func(hlc.Timestamp)) error {
-	root := d.root.Load()
+	root := atomicptr.Load(&d.root)
 	barrier, err := d.cluster.closeCatalog(ctx, root, root.Subject())
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/invariant"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/query/internal/sqlerror"
@@ -27,21 +28,21 @@ type Database struct {
 	// Name is the name that clients asked for, empty for the first database.
 	Name  string
 	Locks tablelock.Database
-	fence atomic.Pointer[string] // the fenceKey of this node
+	fence atomicptr.Pointer[string] // the fenceKey of this node
 	// root is the location of the catalog, nil until the database is created.
-	root atomic.Pointer[catalog.Root]
+	root atomicptr.Pointer[catalog.Root]
 	// empty is the schema of a database that does not exist yet.
 	empty *catalog.Schema
 
 	// schema is the latest schema, and past the one before, or an older one that a transaction has read
 	// since. schemaMu guards writes of both.
-	schema   atomic.Pointer[catalog.Schema]
-	past     atomic.Pointer[catalog.Schema]
+	schema   atomicptr.Pointer[catalog.Schema]
+	past     atomicptr.Pointer[catalog.Schema]
 	schemaMu sync.Mutex
 	leases   leases[*catalog.Schema]
 	trimmed  atomic.Uint64 // the version at the last TrimChanges
 	// latestStatistics holds the latest statistics. statisticsDue is when to look for newer ones, in nanoseconds of the wall clock.
-	latestStatistics atomic.Pointer[catalog.AllStatistics]
+	latestStatistics atomicptr.Pointer[catalog.AllStatistics]
 	statisticsPause  atomic.Int64 // see completeStatistics; in Unix nanoseconds
 	statisticsDue    atomic.Int64
 	askedStatistics  atomic.Uint64 // see CatchUpStatistics
@@ -50,25 +51,27 @@ type Database struct {
 // NewDatabase returns an empty cache for a database. It stores nothing. root is nil if the database does not exist yet.
 func (c *Cluster) NewDatabase(name string, root *catalog.Root) *Database {
 	d := &Database{runner: c.runner, cluster: c, Name: name, empty: &catalog.Schema{Tables: map[string]*catalog.Table{}, Next: 1}}
-	d.root.Store(root)
+	atomicptr.Store(&d.root, root)
 	d.Locks = tablelock.Database{Runner: c.runner, Root: d.Root, AbortWriters: d.abortWriters}
 	return d
 }
 
 // Root returns the location of the database's catalog, nil if the database does not exist yet.
-func (d *Database) Root() *catalog.Root { return d.root.Load() }
+func (d *Database) Root() *catalog.Root { return atomicptr.Load(&d.root) }
 
 // NoteCreated records the root of a database that did not exist before.
-func (d *Database) NoteCreated(root *catalog.Root) { d.root.CompareAndSwap(nil, root) }
+func (d *Database) NoteCreated(root *catalog.Root) { atomicptr.CompareAndSwap(&d.root, nil, root) }
 
 // LastSchema returns the latest schema that the node has read, nil if there is none.
-func (d *Database) LastSchema() *catalog.Schema { return d.schema.Load() }
+func (d *Database) LastSchema() *catalog.Schema { return atomicptr.Load(&d.schema) }
 
 // PastSchema returns the other cached schema, which older transactions see. It may be nil.
-func (d *Database) PastSchema() *catalog.Schema { return d.past.Load() }
+func (d *Database) PastSchema() *catalog.Schema { return atomicptr.Load(&d.past) }
 
 // LastSchemaOrEmpty is LastSchema with an empty schema in the place of nil.
-func (d *Database) LastSchemaOrEmpty() *catalog.Schema { return cmp.Or(d.schema.Load(), d.empty) }
+func (d *Database) LastSchemaOrEmpty() *catalog.Schema {
+	return cmp.Or(atomicptr.Load(&d.schema), d.empty)
+}
 
 // LeasedSchema returns the schema if a lease covers all timestamps that a transaction can see, and otherwise nil. read is when the
 // schema was last read from the catalog.
@@ -105,7 +108,7 @@ func (d *Database) CurrentSchema(ctx context.Context) (schema *catalog.Schema, e
 // HoldLeased makes a transaction that uses ExactSchema fail if a definition, or the ID of one of the tables, changes before its
 // commit. That costs no request while the lease lasts.
 func (d *Database) HoldLeased(tx *txn.Tx, tables []*catalog.Table) error {
-	return d.root.Load().HoldTablesVouched(tx, tables, &d.leases)
+	return atomicptr.Load(&d.root).HoldTablesVouched(tx, tables, &d.leases)
 }
 
 // fenceKey returns the key that the writers of a node hold. It never has a value.
@@ -116,10 +119,10 @@ func fenceKey(root *catalog.Root, node txn.NodeID) string {
 // HoldFence makes a transaction fail if another one takes a table lock without an answer from this node, and so without having waited for
 // it. leased says that the transaction uses ExactSchema.
 func (d *Database) HoldFence(tx *txn.Tx, leased bool) error {
-	key := d.fence.Load()
+	key := atomicptr.Load(&d.fence)
 	if key == nil {
 		key = new(fenceKey(d.Root(), d.runner.Node.ID()))
-		d.fence.Store(key)
+		atomicptr.Store(&d.fence, key)
 	}
 	if leased {
 		return tx.HoldVouched(*key, &d.leases)
@@ -143,14 +146,14 @@ func (d *Database) GiveUpLease(at hlc.Timestamp) (until hlc.Timestamp) {
 // plan cache compares pointers. A writer must hold the versions of its tables. A database that does not exist yet has an
 // empty schema, and a dropped one gives an error.
 func (d *Database) SchemaFor(ctx context.Context, tx *txn.Tx) (*catalog.Schema, error) {
-	root := d.root.Load()
+	root := atomicptr.Load(&d.root)
 	if root == nil {
 		var err error
 		if root, err = d.findRoot(ctx, tx); err != nil || root == nil {
 			return d.empty, err
 		}
 	}
-	s, err := root.LoadSince(ctx, tx, d.SchemaOfVersion, d.schema.Load())
+	s, err := root.LoadSince(ctx, tx, d.SchemaOfVersion, atomicptr.Load(&d.schema))
 	if errors.Is(err, catalog.ErrDropped) && tx.ReadsFollowers() {
 		return d.empty, nil // a read of the past, before the database was created
 	}
@@ -171,7 +174,7 @@ func (d *Database) SchemaFor(ctx context.Context, tx *txn.Tx) (*catalog.Schema, 
 
 // auditLease asserts that a lease which covers a transaction has the definitions that the transaction has read from the catalog.
 func (d *Database) auditLease(tx *txn.Tx, stored *catalog.Schema) {
-	l := d.leases.latest.Load()
+	l := atomicptr.Load(&d.leases.latest)
 	if !invariant.Audits() || !l.covers(tx.At(), tx.At()) || !l.exact || tx.At() < l.read || l.value.Version == stored.Version || tx.Wrote("", "") {
 		return
 	}
@@ -192,11 +195,11 @@ func (d *Database) remember(s *catalog.Schema) *catalog.Schema {
 	if k := d.SchemaOfVersion(s.Version); k != nil { // after a change, many sessions load the schema at once
 		return k
 	}
-	if latest := d.schema.Load(); latest != nil && s.Version < latest.Version {
-		d.past.Store(s)
+	if latest := atomicptr.Load(&d.schema); latest != nil && s.Version < latest.Version {
+		atomicptr.Store(&d.past, s)
 	} else {
-		d.past.Store(latest)
-		d.schema.Store(s)
+		atomicptr.Store(&d.past, latest)
+		atomicptr.Store(&d.schema, s)
 		d.runner.NoteCatalogShard()
 	}
 	return s
@@ -232,13 +235,13 @@ func (d *Database) findRoot(ctx context.Context, tx *txn.Tx) (*catalog.Root, err
 	if err != nil || dir.Databases[d.Name] == nil {
 		return nil, err
 	}
-	d.root.CompareAndSwap(nil, dir.Databases[d.Name].Root())
-	return d.root.Load(), nil
+	atomicptr.CompareAndSwap(&d.root, nil, dir.Databases[d.Name].Root())
+	return atomicptr.Load(&d.root), nil
 }
 
 // SchemaOfVersion returns a version of the schema if it is in schema or past, and nil otherwise.
 func (d *Database) SchemaOfVersion(version uint64) *catalog.Schema {
-	for _, s := range []*catalog.Schema{d.schema.Load(), d.past.Load()} {
+	for _, s := range []*catalog.Schema{atomicptr.Load(&d.schema), atomicptr.Load(&d.past)} {
 		if s != nil && s.Version == version {
 			return s
 		}
@@ -251,7 +254,7 @@ func (d *Database) SchemaOfVersion(version uint64) *catalog.Schema {
 //
 // It can move the read timestamp of a strict transaction, which must then read the schema again.
 func (d *Database) RenewLease(ctx context.Context, tx *txn.Tx, s *catalog.Schema) error {
-	root := d.root.Load()
+	root := atomicptr.Load(&d.root)
 	if root == nil || s == d.empty {
 		return nil
 	}
@@ -274,10 +277,10 @@ func (d *Database) Refresh(ctx context.Context) error {
 func (d *Database) ForgetStaleSchema(err error) {
 	var aborted *txn.AbortedError
 	if errors.As(err, &aborted) && strings.HasPrefix(aborted.Key, catalog.Home) {
-		d.leases.latest.Store(nil)
+		atomicptr.Store(&d.leases.latest, nil)
 	}
 }
 
 // AsSQL converts an error to a sqlstate.Error. It uses the database's schema to name the table and the key of a
 // conflict.
-func (d *Database) AsSQL(err error) error { return sqlerror.FromIn(err, d.schema.Load()) }
+func (d *Database) AsSQL(err error) error { return sqlerror.FromIn(err, atomicptr.Load(&d.schema)) }

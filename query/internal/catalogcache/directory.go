@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync/atomic"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
@@ -21,7 +21,7 @@ type Cluster struct {
 	runner *runner.Runner
 	// directories are leases of the database list, and latest is the latest known one.
 	directories leases[*catalog.Directory]
-	latest      atomic.Pointer[catalog.Directory]
+	latest      atomicptr.Pointer[catalog.Directory]
 	roles       roleCache
 	leaseNeeded chan struct{} // wakes KeepLeases
 }
@@ -30,7 +30,7 @@ type Cluster struct {
 func New(r *runner.Runner) *Cluster { return &Cluster{runner: r, leaseNeeded: make(chan struct{}, 1)} }
 
 // LastDirectory returns the latest database list that the node has read, nil if there is none.
-func (c *Cluster) LastDirectory() *catalog.Directory { return c.latest.Load() }
+func (c *Cluster) LastDirectory() *catalog.Directory { return atomicptr.Load(&c.latest) }
 
 // GiveUpLease is Database.GiveUpLease for the directory.
 func (c *Cluster) GiveUpLease(at hlc.Timestamp) (until hlc.Timestamp) {
@@ -70,7 +70,7 @@ func (c *Cluster) loadDirectory(ctx context.Context, tx *txn.Tx) (*catalog.Direc
 	last := c.LastDirectory()
 	dir, err := catalog.LoadDirectory(ctx, tx, last)
 	if err == nil && dir.Version > 0 && (last == nil || dir.Version > last.Version) {
-		c.latest.CompareAndSwap(last, dir)
+		atomicptr.CompareAndSwap(&c.latest, last, dir)
 	}
 	return dir, err
 }
@@ -86,7 +86,7 @@ func (c *Cluster) CreateDirectory(ctx context.Context) (dir *catalog.Directory, 
 		return err
 	})
 	if err == nil {
-		c.latest.CompareAndSwap(nil, dir)
+		atomicptr.CompareAndSwap(&c.latest, nil, dir)
 	}
 	return dir, runner.ErrOfPreparation(ctx, err)
 }
@@ -128,7 +128,7 @@ func (c *Cluster) ChangeDirectory(ctx context.Context, change directoryChange) e
 			return run(tx)
 		})
 		if err == nil && next != nil {
-			c.latest.Store(next)
+			atomicptr.Store(&c.latest, next)
 		}
 		return err
 	})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/query/internal/shortcut"
 	"github.com/phantomdb/phantomdb/query/internal/tablelock"
@@ -39,7 +40,7 @@ type lease[T any] struct {
 
 // leases holds the latest lease of a part of the catalog.
 type leases[T comparable] struct {
-	latest atomic.Pointer[lease[T]]
+	latest atomicptr.Pointer[lease[T]]
 	usage
 	mu     sync.Mutex
 	closed hlc.Timestamp // guarded by mu; a transaction that read the catalog at this timestamp or before begins no lease
@@ -66,7 +67,7 @@ func (s *leases[T]) covering(tx *txn.Tx) *lease[T] {
 
 // coveringRange is covering for the timestamps in [from, to].
 func (s *leases[T]) coveringRange(from, to hlc.Timestamp) *lease[T] {
-	if !shortcut.CatalogLease.Take(s.latest.Load().covers(from, to)) {
+	if !shortcut.CatalogLease.Take(atomicptr.Load(&s.latest).covers(from, to)) {
 		return nil
 	}
 	for {
@@ -75,7 +76,7 @@ func (s *leases[T]) coveringRange(from, to hlc.Timestamp) *lease[T] {
 		}
 	}
 	// From here on, the horizon that giveUp returns covers the caller.
-	if l := s.latest.Load(); l.covers(from, to) {
+	if l := atomicptr.Load(&s.latest); l.covers(from, to) {
 		return l
 	}
 	return nil
@@ -97,7 +98,7 @@ func (s *leases[T]) giveUp(at hlc.Timestamp) (until hlc.Timestamp) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closed = max(s.closed, at)
-	s.latest.Store(nil)
+	atomicptr.Store(&s.latest, nil)
 	return hlc.Timestamp(s.horizon.Load())
 }
 
@@ -106,13 +107,13 @@ func (s *leases[T]) install(l *lease[T], tx *txn.Tx) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if tx.At() > s.closed {
-		s.latest.Store(l)
+		atomicptr.Store(&s.latest, l)
 	}
 }
 
 // renew is extend, unless the current lease is good enough for tx.
 func (s *leases[T]) renew(ctx context.Context, r *runner.Runner, tx *txn.Tx, root *catalog.Root, content T, gates *tablelock.Gates) error {
-	if l := s.latest.Load(); l != nil && l.value == content && l.until >= tx.Horizon().Add(leaseSlack/2) {
+	if l := atomicptr.Load(&s.latest); l != nil && l.value == content && l.until >= tx.Horizon().Add(leaseSlack/2) {
 		return nil
 	}
 	return s.extend(ctx, r, tx, root, content, gates)
@@ -122,7 +123,7 @@ func (s *leases[T]) renew(ctx context.Context, r *runner.Runner, tx *txn.Tx, roo
 // barriers that failed sessions have left. gates receives the gates of table locks, unless it is nil.
 func (s *leases[T]) extend(ctx context.Context, r *runner.Runner, tx *txn.Tx, root *catalog.Root, content T, gates *tablelock.Gates) error {
 	from, until := tx.At(), tx.At().Add(r.Client.MaxUncertainty()+leaseSlack)
-	if l := s.latest.Load(); l != nil && l.until >= until {
+	if l := atomicptr.Load(&s.latest); l != nil && l.until >= until {
 		return nil
 	} else if l != nil && l.value == content {
 		from = l.from // nothing has changed since, so the lease also covers earlier reads

@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/catalogedit"
 	"github.com/phantomdb/phantomdb/query/internal/lockwait"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/tablelock"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
@@ -48,7 +49,7 @@ func RolesIn(edits []catalogedit.Edit) (roles []uint32, err error) {
 			roles = append(roles, g.To, g.By)
 		}
 	}
-	slices.Sort(roles)
+	sorting.Ordered(roles)
 	return slices.DeleteFunc(slices.Compact(roles), func(oid uint32) bool { return oid < catalog.FirstOID }), nil
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -21,7 +22,7 @@ const (
 
 // A roleCache holds the latest roles that the node knows.
 type roleCache struct {
-	latest atomic.Pointer[knownRoles]
+	latest atomicptr.Pointer[knownRoles]
 	// changes counts the changes that were announced to the node.
 	changes    atomic.Uint64
 	refreshing atomic.Bool
@@ -40,7 +41,7 @@ func (c *Cluster) CurrentRoles(ctx context.Context) (*catalog.Roles, error) {
 
 // rolesWithin is CurrentRoles that tries to reload them from some age on.
 func (c *Cluster) rolesWithin(ctx context.Context, due time.Duration) (*catalog.Roles, error) {
-	k, age := c.roles.latest.Load(), time.Duration(0)
+	k, age := atomicptr.Load(&c.roles.latest), time.Duration(0)
 	if k != nil {
 		age = time.Since(k.since) // each statement comes here, and Since reads one clock where Now reads two
 	}
@@ -61,7 +62,7 @@ func (c *Cluster) rolesWithin(ctx context.Context, due time.Duration) (*catalog.
 
 // loadRoles reads the roles, and caches them unless another load was faster.
 func (c *Cluster) loadRoles(ctx context.Context, o txn.TxOptions) (roles *catalog.Roles, err error) {
-	last, next := c.roles.latest.Load(), &knownRoles{since: time.Now(), changes: c.roles.changes.Load()}
+	last, next := atomicptr.Load(&c.roles.latest), &knownRoles{since: time.Now(), changes: c.roles.changes.Load()}
 	var known *catalog.Roles
 	if last != nil {
 		known = last.roles
@@ -76,7 +77,7 @@ func (c *Cluster) loadRoles(ctx context.Context, o txn.TxOptions) (roles *catalo
 	case known != nil && next.roles.Version < known.Version && o.Followers: // a follower has not applied the last change yet
 		return known, nil
 	}
-	c.roles.latest.CompareAndSwap(last, next)
+	atomicptr.CompareAndSwap(&c.roles.latest, last, next)
 	return next.roles, nil
 }
 
@@ -96,7 +97,7 @@ func (c *Cluster) AnnounceRoles(ctx context.Context) {
 
 // LastRoles returns the latest roles that the node has read, nil if there are none.
 func (c *Cluster) LastRoles() *catalog.Roles {
-	if k := c.roles.latest.Load(); k != nil {
+	if k := atomicptr.Load(&c.roles.latest); k != nil {
 		return k.roles
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -18,23 +19,25 @@ const (
 )
 
 // LastStatistics returns the latest statistics that the node has read, nil if there are none.
-func (d *Database) LastStatistics() *catalog.AllStatistics { return d.latestStatistics.Load() }
+func (d *Database) LastStatistics() *catalog.AllStatistics {
+	return atomicptr.Load(&d.latestStatistics)
+}
 
 // Statistics returns the statistics for the planner, nil if there are none. Once in statisticsAge a caller loads newer
 // ones, which other nodes may have stored. If that fails, it uses the old ones. They may lack any table: see StatisticsFor.
 func (d *Database) Statistics(ctx context.Context) *catalog.AllStatistics {
 	d.refreshStatistics(ctx, 0)
-	return d.latestStatistics.Load()
+	return atomicptr.Load(&d.latestStatistics)
 }
 
 // refreshStatistics loads newer statistics if they are due within some time.
 func (d *Database) refreshStatistics(ctx context.Context, within time.Duration) {
-	now, due, root := d.runner.Client.ClusterTime().UnixNano(), d.statisticsDue.Load(), d.root.Load()
+	now, due, root := d.runner.Client.ClusterTime().UnixNano(), d.statisticsDue.Load(), atomicptr.Load(&d.root)
 	if now+int64(within) >= due && root != nil && d.statisticsDue.CompareAndSwap(due, now+int64(statisticsAge)) {
-		isFirst := d.latestStatistics.Load() == nil
+		isFirst := atomicptr.Load(&d.latestStatistics) == nil
 		d.loadStatistics(ctx, txn.TxOptions{Followers: true, Background: true}, nil, false)
 		// A follower's snapshot may be older than a database that was just restored with its statistics.
-		if loaded := d.latestStatistics.Load(); isFirst && loaded != nil && loaded.Epoch == 0 && root != catalog.First {
+		if loaded := atomicptr.Load(&d.latestStatistics); isFirst && loaded != nil && loaded.Epoch == 0 && root != catalog.First {
 			d.loadStatistics(ctx, txn.TxOptions{ReadOnly: true, Background: true}, nil, false)
 		}
 	}
@@ -43,7 +46,7 @@ func (d *Database) refreshStatistics(ctx context.Context, within time.Duration) 
 // CatchUpStatistics loads the statistics if another node has a later epoch, so that its work gets the same plans here. Only the first
 // caller with an epoch does.
 func (d *Database) CatchUpStatistics(ctx context.Context, epoch uint64) {
-	known, asked, root := d.latestStatistics.Load(), d.askedStatistics.Load(), d.root.Load()
+	known, asked, root := atomicptr.Load(&d.latestStatistics), d.askedStatistics.Load(), atomicptr.Load(&d.root)
 	if (known == nil || known.Epoch < epoch) && asked < epoch && root != nil && d.askedStatistics.CompareAndSwap(asked, epoch) {
 		d.loadStatistics(ctx, txn.TxOptions{ReadOnly: true}, nil, false)
 	}
@@ -74,7 +77,7 @@ func (d *Database) AnalyzedRows(ctx context.Context, t *catalog.Table) int64 {
 
 // RowCounts returns statistics of all tables, of which only the numbers of rows may be used. They are nil if the node has read none.
 func (d *Database) RowCounts(ctx context.Context) *catalog.AllStatistics {
-	if known := d.latestStatistics.Load(); known == nil || !known.Partial {
+	if known := atomicptr.Load(&d.latestStatistics); known == nil || !known.Partial {
 		return known
 	}
 	return d.completeStatistics(ctx, nil, true)
@@ -83,7 +86,7 @@ func (d *Database) RowCounts(ctx context.Context) *catalog.AllStatistics {
 // completeStatistics reads the statistics of some tables, or of all. It asks the leaseholder only if the node's replica is behind. After a
 // failure, statements plan without them for statisticsAge, rather than wait again.
 func (d *Database) completeStatistics(ctx context.Context, tables []*catalog.Table, all bool) *catalog.AllStatistics {
-	known := d.latestStatistics.Load()
+	known := atomicptr.Load(&d.latestStatistics)
 	for _, o := range []txn.TxOptions{{Followers: true, Background: true}, {ReadOnly: true, Background: true}} {
 		now := d.runner.Client.ClusterTime()
 		isComplete := !known.Partial || (!all && !slices.ContainsFunc(tables, known.Lacks))
@@ -105,7 +108,7 @@ func (d *Database) loadStatistics(ctx context.Context, o txn.TxOptions, wanted [
 	defer cancel()
 	var next *catalog.AllStatistics
 	err := d.runner.Client.Run(ctx, o, func(tx *txn.Tx) (err error) {
-		next, err = d.Root().UpdateStatistics(ctx, tx, d.latestStatistics.Load(), wanted, all)
+		next, err = d.Root().UpdateStatistics(ctx, tx, atomicptr.Load(&d.latestStatistics), wanted, all)
 		return err
 	})
 	if err != nil {
@@ -119,13 +122,13 @@ func (d *Database) loadStatistics(ctx context.Context, o txn.TxOptions, wanted [
 func (d *Database) AdoptStatistics(c *catalog.AllStatistics) *catalog.AllStatistics {
 	alone, divided := d.runner.IsSingleNode(), d.runner.DividedGroups()
 	for {
-		old := d.latestStatistics.Load()
+		old := atomicptr.Load(&d.latestStatistics)
 		next := laterStatistics(old, c)
 		if next == old && old.Alone == alone && maps.EqualFunc(old.Divided, divided, slices.Equal) {
 			return old
 		}
 		adopted := &catalog.AllStatistics{Epoch: next.Epoch, Tables: next.Tables, Partial: next.Partial, Alone: alone, Divided: divided}
-		if d.latestStatistics.CompareAndSwap(old, adopted) {
+		if atomicptr.CompareAndSwap(&d.latestStatistics, old, adopted) {
 			return adopted
 		}
 	}

@@ -3,6 +3,7 @@ package catalogcache
 import (
 	"time"
 
+	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
@@ -10,13 +11,13 @@ import (
 
 // ExtendLease extends the current schema lease. It returns false if there is none.
 func (d *Database) ExtendLease(extension time.Duration) bool {
-	l := d.leases.latest.Load()
+	l := atomicptr.Load(&d.leases.latest)
 	if l == nil {
 		return false
 	}
 	next := *l
 	next.until = next.until.Add(extension)
-	d.leases.latest.Store(&next)
+	atomicptr.Store(&d.leases.latest, &next)
 	return true
 }
 

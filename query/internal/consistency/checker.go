@@ -4,10 +4,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync/atomic"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -55,12 +56,12 @@ type ParentKey func(s *catalog.Schema, k catalog.Referrer, row []value.Value) (k
 type Checker struct {
 	r         *runner.Runner
 	parentKey ParentKey
-	last      atomic.Pointer[loadedSchema] // spares most steps the reading of the catalog
+	last      atomicptr.Pointer[loadedSchema] // spares most steps the reading of the catalog
 }
 
 type loadedSchema struct {
 	database uint32
-	*catalog.Schema
+	schema   *catalog.Schema
 }
 
 // New returns the checker of a node, and makes the node answer those of others.
@@ -90,19 +91,19 @@ func databases(ctx context.Context, tx *txn.Tx) (list []*catalog.Database, err e
 	for _, db := range d.Databases {
 		list = append(list, db)
 	}
-	slices.SortFunc(list, func(a, b *catalog.Database) int { return int(a.ID) - int(b.ID) })
+	sorting.Func(list, func(a, b *catalog.Database) int { return int(a.ID) - int(b.ID) })
 	return list, nil
 }
 
 func (c *Checker) schemaOf(ctx context.Context, tx *txn.Tx, db *catalog.Database) (*catalog.Schema, error) {
 	s, err := db.Root().Load(ctx, tx, func(version uint64) *catalog.Schema {
-		if last := c.last.Load(); last != nil && last.database == db.ID && last.Version == version {
-			return last.Schema
+		if last := atomicptr.Load(&c.last); last != nil && last.database == db.ID && last.schema.Version == version {
+			return last.schema
 		}
 		return nil
 	})
 	if err == nil {
-		c.last.Store(&loadedSchema{db.ID, s})
+		atomicptr.Store(&c.last, &loadedSchema{db.ID, s})
 	}
 	return s, err
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
@@ -103,6 +104,6 @@ func pieceKeys(rowKey string, references rowwriter.LargeValues) (keys []string) 
 			keys = append(keys, catalog.PieceKey(rowKey, &l, i))
 		}
 	}
-	slices.Sort(keys)
+	sorting.Ordered(keys)
 	return keys
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -154,5 +155,5 @@ func ErrOtherDatabase(names ...string) *sqlstate.Error {
 
 // sortedTables returns the tables and views of a schema in the order of their IDs.
 func sortedTables(s *catalog.Schema) []*catalog.Table {
-	return slices.SortedFunc(s.AllTables(), func(a, b *catalog.Table) int { return cmp.Compare(a.ID, b.ID) })
+	return sorting.Collect(s.AllTables(), func(a, b *catalog.Table) int { return cmp.Compare(a.ID, b.ID) })
 }

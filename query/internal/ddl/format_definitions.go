@@ -2,8 +2,6 @@ package ddl
 
 import (
 	"context"
-	"maps"
-	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -11,6 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/txn"
@@ -37,7 +36,7 @@ func (ch *Change) requireDefinitionFormat(ctx context.Context, tx *txn.Tx, befor
 			return errLaterPart(what, describeSQL(after, p))
 		}
 	}
-	for _, key := range slices.Sorted(maps.Keys(after.Functions)) {
+	for _, key := range sorting.Keys(after.Functions) {
 		f, old := after.Functions[key], before.Functions[key]
 		if old != nil && old.Body == f.Body {
 			continue

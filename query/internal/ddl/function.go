@@ -3,7 +3,6 @@ package ddl
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/routine"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -213,7 +213,7 @@ func (ch *Change) dropFunction(tx *txn.Tx, schema *catalog.Schema, f *catalog.Fu
 func (ch *Change) dropFunctionsOfRowType(tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, r *dropSet) (_ *catalog.Schema, err error) {
 	functions, oid := schema.Functions, system.RowType(t).OID
 	isRowOfTable := func(v value.Type) bool { return v.OID == oid }
-	for _, key := range slices.Sorted(maps.Keys(functions)) {
+	for _, key := range sorting.Keys(functions) {
 		f := functions[key]
 		if !isRowOfTable(f.Result) && !slices.ContainsFunc(slices.Concat(f.Args, f.Outputs, f.States), func(p catalog.Argument) bool { return isRowOfTable(p.Type) }) {
 			continue
@@ -331,6 +331,6 @@ func functionsOf(schema *catalog.Schema, namespaces []*catalog.Namespace) (list 
 			list = append(list, f)
 		}
 	}
-	slices.SortFunc(list, func(a, b *catalog.Function) int { return int(a.Number) - int(b.Number) })
+	sorting.Func(list, func(a, b *catalog.Function) int { return int(a.Number) - int(b.Number) })
 	return list
 }

@@ -2,7 +2,6 @@ package ddl
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"strings"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/acl"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
@@ -18,7 +18,7 @@ import (
 
 // A grant is a bound GRANT or REVOKE of privileges.
 type grant struct {
-	*Change
+	change        *Change
 	stmt          *pgquery.GrantStmt
 	authority     *acl.Authority
 	grantees      []uint32
@@ -30,7 +30,7 @@ type grant struct {
 
 // bindGrant binds the grantees and the privileges of a GRANT or REVOKE.
 func (ch *Change) bindGrant(ctx context.Context, s *pgquery.GrantStmt) (*grant, error) {
-	g := &grant{Change: ch, stmt: s, allPrivileges: len(s.Privileges) == 0}
+	g := &grant{change: ch, stmt: s, allPrivileges: len(s.Privileges) == 0}
 	var err error
 	if g.authority, err = ch.Host.Authority(ctx); err != nil {
 		return nil, err
@@ -130,7 +130,7 @@ func (g *grant) grantor(o acl.Object, privileges catalog.Privileges) (uint32, ca
 		return o.Access.OwnerID(), o.Kind.All()
 	}
 	grantor, best := g.authority.ID(), o.GrantOptions(g.authority.ID())
-	for _, oid := range slices.Sorted(maps.Keys(g.authority.Has)) {
+	for _, oid := range sorting.Keys(g.authority.Has) {
 		if p := o.GrantOptions(oid); len((p & privileges).Each()) > len((best & privileges).Each()) {
 			grantor, best = oid, p
 		}
@@ -153,10 +153,10 @@ func (g *grant) warnPartly(o acl.Object, none bool) {
 	}
 	if o.Table != nil {
 		message = strings.Replace(message, "%q", "column %q of relation %q", 1)
-		g.notices = append(g.notices, sqlstate.New(code, message, verb, o.Name, o.Table.Name))
+		g.change.notices = append(g.change.notices, sqlstate.New(code, message, verb, o.Name, o.Table.Name))
 		return
 	}
-	g.notices = append(g.notices, sqlstate.New(code, message, verb, o.Name))
+	g.change.notices = append(g.change.notices, sqlstate.New(code, message, verb, o.Name))
 }
 
 // grantIn runs GRANT and REVOKE of privileges on the objects of a database.
@@ -223,7 +223,7 @@ func (g *grant) applyToTable(t *catalog.Table) (access *catalog.Access, err erro
 		}
 	}
 	columns := map[int]catalog.Privileges{}
-	for _, name := range slices.Sorted(maps.Keys(g.columns)) {
+	for _, name := range sorting.Keys(g.columns) {
 		i := t.Column(name)
 		if i < 0 || t.Columns[i].Hidden {
 			return nil, sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", name, t.Name)
@@ -239,7 +239,7 @@ func (g *grant) applyToTable(t *catalog.Table) (access *catalog.Access, err erro
 			columns[place] |= privileges & catalog.ColumnObject.All()
 		}
 	}
-	for _, place := range slices.Sorted(maps.Keys(columns)) {
+	for _, place := range sorting.Keys(columns) {
 		if columns[place] == 0 {
 			continue
 		}
@@ -288,7 +288,7 @@ func (g *grant) relations(schema *catalog.Schema) (tables []*catalog.Table, sequ
 			sequences = append(sequences, q)
 			continue
 		}
-		t, err := binder.Relation(schema, g.sql, r)
+		t, err := binder.Relation(schema, g.change.sql, r)
 		if err != nil {
 			return nil, nil, err
 		}

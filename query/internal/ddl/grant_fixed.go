@@ -62,7 +62,7 @@ func (g *grant) resolveFixedPrivilegeObject(schema *catalog.Schema, n *pgquery.N
 			return name, nil
 		}
 		t := &pgquery.TypeName{Names: items, Location: -1}
-		_, err := binder.BindTypesIn(schema, g.sql, []*pgquery.Node{{Node: &pgquery.Node_TypeName{TypeName: t}}})
+		_, err := binder.BindTypesIn(schema, g.change.sql, []*pgquery.Node{{Node: &pgquery.Node_TypeName{TypeName: t}}})
 		if err == nil && g.stmt.Objtype == pgquery.ObjectType_OBJECT_DOMAIN {
 			err = sqlstate.New(sqlstate.WrongObjectType, "%q is not a domain", name)
 		}

@@ -25,7 +25,7 @@ func (g *grant) applyToFunctions(tx *txn.Tx, schema *catalog.Schema) error {
 		for _, f := range list {
 			access, err := g.apply(acl.FunctionObject(f))
 			if err == nil {
-				err = g.requireExecuteFormat(access)
+				err = g.change.requireExecuteFormat(access)
 			}
 			if err == nil {
 				schema, err = schema.SetFunctionAccess(tx, f, access)
@@ -43,7 +43,7 @@ func (g *grant) applyToFunctions(tx *txn.Tx, schema *catalog.Schema) error {
 func (g *grant) functions(schema *catalog.Schema, n *pgquery.Node) (list []*catalog.Function, err error) {
 	kind := g.stmt.Objtype
 	if g.stmt.Targtype != pgquery.GrantTargetType_ACL_TARGET_ALL_IN_SCHEMA {
-		f, err := g.findFunction(schema, kind, n.GetObjectWithArgs())
+		f, err := g.change.findFunction(schema, kind, n.GetObjectWithArgs())
 		if sqlstate.Of(err) == sqlstate.UndefinedFunction {
 			return nil, nil
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/txn"
@@ -45,7 +46,7 @@ func readersOf(schema *catalog.Schema, relation string, column int) (list []cata
 			add(p)
 		}
 	}
-	slices.SortStableFunc(list, func(a, b catalog.StoredSQL) int { return cmp.Compare(creationOrder(a), creationOrder(b)) })
+	sorting.Stable(list, func(a, b catalog.StoredSQL) int { return cmp.Compare(creationOrder(a), creationOrder(b)) })
 	return list
 }
 
@@ -117,7 +118,7 @@ func (ch *Change) dropViewsOfColumns(ctx context.Context, tx *txn.Tx, schema *ca
 	// As in PostgreSQL, the drops run in the order of their subcommands, and before the changes of types.
 	cmds, name := ch.node.GetAlterTableStmt().GetCmds(), old.QualifiedName()
 	cmdOf := func(column int) int { return dropColumnCommand(cmds, old.Columns[column].Name) }
-	slices.SortStableFunc(dropped, func(a, b int) int { return cmdOf(a) - cmdOf(b) })
+	sorting.Stable(dropped, func(a, b int) int { return cmdOf(a) - cmdOf(b) })
 	r := newDropSet(ctx, false)
 	for _, i := range dropped {
 		at := cmdOf(i)
@@ -343,7 +344,7 @@ func verifyBodies(before, after *catalog.Schema, test func(sql string) bool) (br
 	for _, f := range before.Functions {
 		earlier[f.Number] = f
 	}
-	for _, key := range slices.Sorted(maps.Keys(after.Functions)) {
+	for _, key := range sorting.Keys(after.Functions) {
 		f := after.Functions[key]
 		old, ok := standardBodyOf(earlier[f.Number])
 		if !ok || !test(old.Text) {

@@ -14,7 +14,7 @@ import (
 
 // A roleChange is a statement about roles, with the transaction in which it runs.
 type roleChange struct {
-	*Change
+	change    *Change
 	tx        *txn.Tx
 	roles     *catalog.Roles // as the statement has changed them so far
 	authority *acl.Authority
@@ -120,7 +120,7 @@ func (ch *Change) ChangeRoles(ctx context.Context, tx *txn.Tx, own *catalog.Role
 	if err != nil {
 		return nil, err
 	}
-	c := &roleChange{Change: ch, tx: tx, roles: cmp.Or(own, roles)}
+	c := &roleChange{change: ch, tx: tx, roles: cmp.Or(own, roles)}
 	if c.authority, err = ch.Host.Authority(ctx); err == nil {
 		_, run := roleAction(ch.node)
 		err = run(c, ctx)

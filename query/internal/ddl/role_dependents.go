@@ -2,7 +2,6 @@ package ddl
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"strings"
 
@@ -10,6 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/acl"
 	"github.com/phantomdb/phantomdb/query/internal/catalogcache"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -41,7 +41,7 @@ func (c *roleChange) refuseDependentsIn(ctx context.Context, dir *catalog.Direct
 			list = append(list, "privileges for "+o.Kind.Name()+" "+o.Name+location)
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(dir.Databases)) {
+	for _, name := range sorting.Keys(dir.Databases) {
 		db := dir.Databases[name]
 		add(acl.DatabaseObject(db), "")
 		schema, err := c.schemaOf(ctx, db.Root())
@@ -63,7 +63,7 @@ func (c *roleChange) refuseDependentsIn(ctx context.Context, dir *catalog.Direct
 		for _, q := range sequenceNames(schema) {
 			add(acl.SequenceObject(schema.Sequence(q)), location)
 		}
-		for _, f := range slices.Sorted(maps.Keys(schema.Functions)) {
+		for _, f := range sorting.Keys(schema.Functions) {
 			add(acl.FunctionObject(schema.Functions[f]), location)
 		}
 		for _, e := range schema.AllExtensions() {
@@ -74,7 +74,7 @@ func (c *roleChange) refuseDependentsIn(ctx context.Context, dir *catalog.Direct
 		for _, t := range schema.AllTypes() {
 			add(acl.TypeObject(t), location)
 		}
-		for _, n := range slices.Sorted(maps.Keys(schema.Namespaces)) {
+		for _, n := range sorting.Keys(schema.Namespaces) {
 			add(acl.NamespaceObject(schema.Namespaces[n]), location)
 		}
 		for _, d := range schema.Defaults {
@@ -92,8 +92,8 @@ func (c *roleChange) refuseDependentsIn(ctx context.Context, dir *catalog.Direct
 
 // schemaOf returns the schema of a database, with the changes that the session's transaction has made.
 func (c *roleChange) schemaOf(ctx context.Context, root *catalog.Root) (*catalog.Schema, error) {
-	if own := c.DB.Root(); own != nil && own.ID() == root.ID() {
-		return c.Host.SchemaFor(ctx, c.tx)
+	if own := c.change.DB.Root(); own != nil && own.ID() == root.ID() {
+		return c.change.Host.SchemaFor(ctx, c.tx)
 	}
 	return root.Load(ctx, c.tx, nil)
 }

@@ -14,7 +14,7 @@ import (
 
 // grant runs GRANT and REVOKE of roles.
 func (c *roleChange) grant(context.Context) error {
-	s := c.node.GetGrantRoleStmt()
+	s := c.change.node.GetGrantRoleStmt()
 	admin := false
 	for _, n := range s.Opt {
 		d := n.GetDefElem()
@@ -93,7 +93,7 @@ func (c *roleChange) addMembers(groupSpec *pgquery.RoleSpec, list []*catalog.Rol
 		case i < 0:
 			role.MemberOf = append(role.MemberOf, catalog.Membership{Role: group.OID, Admin: admin, By: c.authority.ID()})
 		case role.MemberOf[i].Admin || !admin:
-			c.notices = append(c.notices, sqlstate.New(sqlstate.Success, "role %q is already a member of role %q", role.Name, group.Name))
+			c.change.notices = append(c.change.notices, sqlstate.New(sqlstate.Success, "role %q is already a member of role %q", role.Name, group.Name))
 			continue
 		default:
 			role.MemberOf[i].Admin = true
@@ -115,7 +115,7 @@ func (c *roleChange) removeMembers(groupSpec *pgquery.RoleSpec, list []*catalog.
 		role := c.roles.Get(m.OID).Copy()
 		i := slices.IndexFunc(role.MemberOf, func(o catalog.Membership) bool { return o.Role == group.OID })
 		if i < 0 {
-			c.notices = append(c.notices, sqlstate.New(sqlstate.Warning, "role %q is not a member of role %q", role.Name, group.Name))
+			c.change.notices = append(c.change.notices, sqlstate.New(sqlstate.Warning, "role %q is not a member of role %q", role.Name, group.Name))
 			continue
 		}
 		if role, err = editableCopy(role); err != nil {

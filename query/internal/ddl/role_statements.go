@@ -16,7 +16,7 @@ import (
 
 // create runs CREATE ROLE, USER and GROUP.
 func (c *roleChange) create(context.Context) error {
-	s := c.node.GetCreateRoleStmt()
+	s := c.change.node.GetCreateRoleStmt()
 	role := &catalog.Role{Name: s.Role, Login: s.StmtType == pgquery.RoleStmtType_ROLESTMT_USER}
 	options, err := roleOptions(s.Options)
 	if err != nil {
@@ -106,9 +106,9 @@ func (c *roleChange) applyOptions(role *catalog.Role, options map[string]*pgquer
 				err = sqlstate.New(sqlstate.InvalidParameterValue, "invalid connection limit: %d", n)
 			}
 		case "validUntil":
-			role.ValidUntil, err = parseValidUntil(arg.GetString_().GetSval(), c.locale())
+			role.ValidUntil, err = parseValidUntil(arg.GetString_().GetSval(), c.change.locale())
 		case "sysid":
-			c.notices = append(c.notices, sqlstate.New(sqlstate.Success, "SYSID can no longer be specified"))
+			c.change.notices = append(c.change.notices, sqlstate.New(sqlstate.Success, "SYSID can no longer be specified"))
 		case "addroleto", "rolemembers", "adminmembers":
 		default:
 			err = sqlstate.New(sqlstate.FeatureNotSupported, "option %s of a role is not supported", strings.ToUpper(name))
@@ -138,7 +138,7 @@ func (c *roleChange) secretOf(arg *pgquery.Node) (string, error) {
 		return "", err
 	}
 	if s.Fits("") {
-		c.notices = append(c.notices, sqlstate.New(sqlstate.Success, "empty string is not a valid password, clearing password"))
+		c.change.notices = append(c.change.notices, sqlstate.New(sqlstate.Success, "empty string is not a valid password, clearing password"))
 		return "", nil
 	}
 	return s.String(), nil
@@ -155,7 +155,7 @@ func parseValidUntil(text string, locale value.Locale) (string, error) {
 
 // alter runs ALTER ROLE, and ALTER GROUP ... ADD and DROP USER.
 func (c *roleChange) alter(context.Context) error {
-	s := c.node.GetAlterRoleStmt()
+	s := c.change.node.GetAlterRoleStmt()
 	old, err := c.find(s.Role)
 	if err != nil {
 		return err
@@ -222,7 +222,7 @@ func (c *roleChange) findAll(list []*pgquery.Node) (roles []*catalog.Role, err e
 
 // drop runs DROP ROLE.
 func (c *roleChange) drop(ctx context.Context) error {
-	s := c.node.GetDropRoleStmt()
+	s := c.change.node.GetDropRoleStmt()
 	if !c.authority.MayCreateRoles() {
 		return acl.Denied("permission denied to drop role")
 	}
@@ -234,7 +234,7 @@ func (c *roleChange) drop(ctx context.Context) error {
 		role := c.roles.Find(r.Rolename)
 		switch {
 		case role == nil && s.MissingOk:
-			c.noticeSkipped("role %q does not exist", r.Rolename)
+			c.change.noticeSkipped("role %q does not exist", r.Rolename)
 			continue
 		case role == nil:
 			return acl.ErrNoRole(r.Rolename)
@@ -265,7 +265,7 @@ func (c *roleChange) drop(ctx context.Context) error {
 
 // rename runs ALTER ROLE ... RENAME TO.
 func (c *roleChange) rename(context.Context) error {
-	s := c.node.GetRenameStmt()
+	s := c.change.node.GetRenameStmt()
 	old := c.roles.Find(s.Subname)
 	switch {
 	case old == nil:
@@ -296,7 +296,7 @@ func (c *roleChange) rename(context.Context) error {
 
 // comment runs COMMENT ON ROLE.
 func (c *roleChange) comment(context.Context) error {
-	s := c.node.GetCommentStmt()
+	s := c.change.node.GetCommentStmt()
 	old := c.roles.Find(s.Object.GetString_().GetSval())
 	switch {
 	case old == nil:
@@ -316,14 +316,14 @@ func (c *roleChange) comment(context.Context) error {
 
 // set runs ALTER ROLE ... SET, which changes the settings that sessions of the role begin with.
 func (c *roleChange) set(ctx context.Context) error {
-	s := c.node.GetAlterRoleSetStmt()
+	s := c.change.node.GetAlterRoleSetStmt()
 	if s.Role == nil {
 		if !c.authority.Super {
 			return acl.Denied("must be superuser to alter settings globally")
 		}
 		role := c.roles.ForAll().Copy()
 		var err error
-		if role.Settings, err = c.changedDefaults(role.Settings, s.Setstmt); err != nil {
+		if role.Settings, err = c.change.changedDefaults(role.Settings, s.Setstmt); err != nil {
 			return err
 		}
 		return c.put(role)
@@ -342,7 +342,7 @@ func (c *roleChange) set(ctx context.Context) error {
 		return err
 	}
 	if s.Database == "" {
-		if role.Settings, err = c.changedDefaults(role.Settings, s.Setstmt); err != nil {
+		if role.Settings, err = c.change.changedDefaults(role.Settings, s.Setstmt); err != nil {
 			return err
 		}
 		return c.put(role)
@@ -358,7 +358,7 @@ func (c *roleChange) set(ctx context.Context) error {
 	if role.Within == nil {
 		role.Within = map[uint32]map[string]string{}
 	}
-	if role.Within[db.ID], err = c.changedDefaults(role.Within[db.ID], s.Setstmt); err != nil {
+	if role.Within[db.ID], err = c.change.changedDefaults(role.Within[db.ID], s.Setstmt); err != nil {
 		return err
 	}
 	return c.put(role)
@@ -367,7 +367,7 @@ func (c *roleChange) set(ctx context.Context) error {
 // refuseListed returns an error if a role that is about to be dropped or renamed has a user of its name in the node's
 // file of users. Without the role, that user would be a superuser.
 func (c *roleChange) refuseListed(role *catalog.Role) error {
-	if !c.Host.IsListedUser(role.Name) {
+	if !c.change.Host.IsListedUser(role.Name) {
 		return nil
 	}
 	return sqlstate.New(sqlstate.DependentObjects, "role %q cannot be dropped or renamed while the --users file lists a user with this name", role.Name).

@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -123,10 +124,10 @@ func (ch *Change) alterSchemaIn(ctx context.Context, tx *txn.Tx, schema *catalog
 func relationsOf(schema *catalog.Schema, name string) (tables []*catalog.Table, sequences []*catalog.Sequence) {
 	term := schemaindex.Namespace.Text(name)
 	tables, sequences = slices.Collect(schema.TablesWith(term)), slices.Collect(schema.SequencesWith(term))
-	slices.SortFunc(tables, func(a, b *catalog.Table) int {
+	sorting.Func(tables, func(a, b *catalog.Table) int {
 		return cmp.Compare(system.PlaceOf(a, 0).Table, system.PlaceOf(b, 0).Table)
 	})
-	slices.SortFunc(sequences, func(a, b *catalog.Sequence) int { return cmp.Compare(system.SequenceOID(a), system.SequenceOID(b)) })
+	sorting.Func(sequences, func(a, b *catalog.Sequence) int { return cmp.Compare(system.SequenceOID(a), system.SequenceOID(b)) })
 	return tables, sequences
 }
 

@@ -2,13 +2,13 @@ package ddl
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/phantomdb/phantomdb/query/internal/settings"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -26,7 +26,7 @@ func (ch *Change) createSchemaElements(ctx context.Context, name string, owner u
 			r.Schemaname = name
 		}
 	}
-	slices.SortStableFunc(list, func(a, b *pgquery.Node) int {
+	sorting.Stable(list, func(a, b *pgquery.Node) int {
 		x, _ := schemaElement(a)
 		y, _ := schemaElement(b)
 		return x - y

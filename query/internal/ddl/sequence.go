@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
@@ -30,7 +30,7 @@ func sequenceNames(s *catalog.Schema) (names []string) {
 	for q := range s.AllSequences() {
 		names = append(names, q.QualifiedName())
 	}
-	slices.Sort(names)
+	sorting.Ordered(names)
 	return names
 }
 

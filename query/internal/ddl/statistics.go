@@ -10,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/acl"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
@@ -126,7 +127,7 @@ func bindStatistics(t *catalog.Table, s *pgquery.CreateStatsStmt) (o catalog.Sta
 			o.Columns = append(o.Columns, i)
 		}
 	}
-	slices.Sort(o.Columns)
+	sorting.Ordered(o.Columns)
 	if len(o.Columns) < 2 || len(o.Columns) > 8 {
 		return o, sqlstate.New(sqlstate.InvalidObjectDefinition, "extended statistics require 2 to 8 columns")
 	}

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 )
 
 const (
@@ -57,7 +59,7 @@ func SearchAll(list []*Query, open Open, maxRows int) (keys []string, found bool
 			return nil, false, err
 		}
 	}
-	slices.Sort(keys)
+	sorting.Ordered(keys)
 	return slices.Compact(keys), true, nil
 }
 
@@ -98,7 +100,7 @@ func (s *search) unite(operands []*Query, limit int) (keys []string, ok bool) {
 		}
 		keys = append(keys, more...)
 	}
-	slices.Sort(keys)
+	sorting.Ordered(keys)
 	return slices.Compact(keys), true
 }
 
@@ -116,7 +118,7 @@ func (s *search) count(operands []*Query, quorum, limit int) (keys []string, ok 
 		}
 	}
 	maps.DeleteFunc(counts, func(_ string, n int) bool { return n < quorum })
-	return slices.Sorted(maps.Keys(counts)), quorum > 0 && len(counts) <= limit
+	return sorting.Keys(counts), quorum > 0 && len(counts) <= limit
 }
 
 // intersect is evaluate for an intersection. One complete operand is enough.
@@ -164,7 +166,7 @@ func (s *search) readList(q *Query, limit int) (keys []string, complete bool) {
 		if err != nil {
 			s.err = err
 		} else if !more {
-			slices.Sort(l.keys) // a prefix can match several tokens of a row
+			sorting.Ordered(l.keys) // a prefix can match several tokens of a row
 			l.keys, l.rest = slices.Compact(l.keys), nil
 		}
 	}

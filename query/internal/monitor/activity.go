@@ -17,6 +17,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/advisory"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/query/internal/settings"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -73,7 +74,7 @@ func (sessions *Sessions) NextBackend() uint32 {
 func (sessions *Sessions) list() []*Activity {
 	sessions.mu.Lock()
 	defer sessions.mu.Unlock()
-	return slices.SortedFunc(maps.Keys(sessions.members), func(x, y *Activity) int { return cmp.Compare(x.client.Backend, y.client.Backend) })
+	return sorting.Collect(maps.Keys(sessions.members), func(x, y *Activity) int { return cmp.Compare(x.client.Backend, y.client.Backend) })
 }
 
 // ActivityRows returns the rows of pg_stat_activity. The statements of other roles are hidden as in PostgreSQL.

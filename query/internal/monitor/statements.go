@@ -12,6 +12,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/phantomdb/phantomdb/cluster"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -144,7 +145,7 @@ func (c *Statements) evict() {
 	for key, entry := range c.byKey {
 		all = append(all, ranked{key, entry.callCount()})
 	}
-	slices.SortFunc(all, func(a, b ranked) int { return cmp.Compare(a.calls, b.calls) })
+	sorting.Func(all, func(a, b ranked) int { return cmp.Compare(a.calls, b.calls) })
 	for _, rare := range all[:len(all)/20] {
 		delete(c.byKey, rare.key)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/internal/advisory"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/id"
 )
@@ -137,7 +138,7 @@ func (sessions *Sessions) Survey(ctx context.Context) (_ *Survey, err error) {
 			a.SQL, a.Awaits = guests[a.Session].SQL, guests[a.Session].Awaits
 		}
 	}
-	slices.SortStableFunc(survey.sessions, func(a, b sessionState) int { return cmp.Compare(a.Backend, b.Backend) })
+	sorting.Stable(survey.sessions, func(a, b sessionState) int { return cmp.Compare(a.Backend, b.Backend) })
 	return survey, err
 }
 

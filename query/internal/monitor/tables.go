@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/wire"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -239,7 +240,7 @@ func (c *DatabaseCounters) NoteAnalyzed(t *catalog.Table, seen Changes, automati
 
 // storedTables returns the tables of a schema that have rows, in the order of their IDs.
 func storedTables(schema *catalog.Schema) []*catalog.Table {
-	tables := slices.SortedFunc(schema.AllTables(), func(a, b *catalog.Table) int { return cmp.Compare(a.ID, b.ID) })
+	tables := sorting.Collect(schema.AllTables(), func(a, b *catalog.Table) int { return cmp.Compare(a.ID, b.ID) })
 	return slices.DeleteFunc(tables, (*catalog.Table).IsView)
 }
 

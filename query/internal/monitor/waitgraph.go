@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/internal/lockwait"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn/id"
 )
@@ -58,7 +59,7 @@ func (survey *Survey) BlockingBackends(pid uint32) (list []value.Value) {
 	for _, session := range survey.blockers()[a.Session] {
 		pids = append(pids, backends[session])
 	}
-	slices.Sort(pids)
+	sorting.Ordered(pids)
 	for _, pid := range slices.Compact(pids) {
 		list = append(list, value.NewInt(value.Int4, int64(int32(pid))))
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/inverted"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -42,7 +43,7 @@ func (s *TokenSearch) Indexes() (list []uint16) {
 	for _, a := range s.Args {
 		list = append(list, a.Indexes()...)
 	}
-	slices.Sort(list)
+	sorting.Ordered(list)
 	return slices.Compact(list)
 }
 

@@ -59,10 +59,10 @@ type sideSearch struct {
 
 // A probePlanner plans the right side of one lookup join.
 type probePlanner struct {
-	*distributor
-	outer     ColumnSet
-	outerRows float64
-	depth     int // of the joins that it has passed on their other side
+	distributor *distributor
+	outer       ColumnSet
+	outerRows   float64
+	depth       int // of the joins that it has passed on their other side
 	// keys are the Lookup.Keys that build is to rely on. If they are nil, it collects probes.
 	keys   []*Expr
 	probes []*Probe
@@ -135,7 +135,7 @@ func (p *probePlanner) below(r Rel, s *sideSearch) *sideSearch {
 func (p *probePlanner) withRepeated(cost func(float64) float64, r Rel) func(float64) float64 {
 	return func(rows float64) float64 {
 		// A wrong estimate of the outer rows multiplies this part, so it allows for four times as many.
-		return cost(rows) + (1+math.Floor(4*rows/lookupRows))*(p.costOf(r)+costMove*p.rows(r))
+		return cost(rows) + (1+math.Floor(4*rows/lookupRows))*(p.distributor.costOf(r)+costMove*p.distributor.rows(r))
 	}
 }
 
@@ -182,7 +182,7 @@ func (r *Set) renaming(side Rel) func(*Expr) *Expr {
 
 // searchJoin is search for a join, with the conditions on each side. It restricts one side, whose few rows can then look up the other.
 func (p *probePlanner) searchJoin(r *Join, ofLeft, ofRight []*Expr) *sideSearch {
-	if r.Kind == Full || p.probeDepth+p.depth >= maxProbeDepth || r.On != nil && ContainsSubquery(r.On) {
+	if r.Kind == Full || p.distributor.probeDepth+p.depth >= maxProbeDepth || r.On != nil && ContainsSubquery(r.On) {
 		return nil
 	}
 	c := *r
@@ -199,10 +199,10 @@ func (p *probePlanner) searchJoin(r *Join, ofLeft, ofRight []*Expr) *sideSearch 
 		*side = s.build()
 		return new(c)
 	}}
-	if p.rows == nil {
+	if p.distributor.rows == nil {
 		return joined
 	}
-	found := s.share * p.rows(*side)
+	found := s.share * p.distributor.rows(*side)
 	if r.Lateral { // it runs for the rows that were found, and no longer for all
 		joined.cost = s.cost
 	} else if r.On != nil {
@@ -226,14 +226,14 @@ func (p *probePlanner) searchTable(s *Scan, filter, conds []*Expr) *sideSearch {
 		later = slices.DeleteFunc(slices.Clone(filter), func(c *Expr) bool { return !ContainsSubquery(c) })
 	}
 	t := &tableSearch{distributor: p.distributor, scan: s, outer: p.outer, cost: func(w *indexPath) float64 {
-		if p.rows == nil {
+		if p.distributor.rows == nil {
 			return w.guessedCost()
 		}
 		return w.lookupCost(p.outerRows, p.outerRows*w.matches)
 	}}
 	conds = slices.Concat(conds, plain)
 	w := t.cheapest(conds, func(w *indexPath) bool { return w.dependsOn(p.outer) })
-	if u := t.cheapestUnion(conds); u != nil && u.dependsOn(p.outer) && (w == nil || p.rows != nil && u.cost < w.cost) {
+	if u := t.cheapestUnion(conds); u != nil && u.dependsOn(p.outer) && (w == nil || p.distributor.rows != nil && u.cost < w.cost) {
 		w = u
 	}
 	if w == nil {
@@ -241,8 +241,8 @@ func (p *probePlanner) searchTable(s *Scan, filter, conds []*Expr) *sideSearch {
 	}
 	found := &sideSearch{only: w, cost: func(rows float64) float64 { return w.lookupCost(rows, rows*w.matches) }}
 	found.build = func() Rel { return p.readTable(s, w, plain) }
-	if p.rows != nil {
-		found.share = w.matches / max(p.rows(s), 1)
+	if p.distributor.rows != nil {
+		found.share = w.matches / max(p.distributor.rows(s), 1)
 	}
 	if later != nil {
 		return p.below(&Filter{s, Conjunction(later)}, found)
@@ -278,13 +278,13 @@ func (p *probePlanner) readTable(s *Scan, w *indexPath, conds []*Expr) Rel {
 	}
 	switch {
 	case w.union != nil:
-		return p.readUnion(s, w.union, f, p.probeEntries)
+		return p.distributor.readUnion(s, w.union, f, p.probeEntries)
 	case w.covering:
 		return p.probe(w, &Scan{Table: w.entries, Columns: w.scan.Columns}, w.conds, conds)
 	}
-	entries, bounds := p.entriesOf(w)
-	p.addPrimaryKey(s, entries)
-	return p.fetchRows(s, p.probeEntries(w, entries, bounds), entries, f)
+	entries, bounds := p.distributor.entriesOf(w)
+	p.distributor.addPrimaryKey(s, entries)
+	return p.distributor.fetchRows(s, p.probeEntries(w, entries, bounds), entries, f)
 }
 
 // probeEntries plans the scan of a path's entries with the conditions of entriesOf.
@@ -303,12 +303,12 @@ func (p *probePlanner) probe(w *indexPath, s *Scan, bounds, filter []*Expr) Rel 
 		return gatherFiltered(s, filter)
 	}
 	if w.tokens != nil {
-		queries := &Expr{Op: Param, Type: value.Type{Kind: value.Bytea}, N: p.params + 1}
+		queries := &Expr{Op: Param, Type: value.Type{Kind: value.Bytea}, N: p.distributor.params + 1}
 		s.Search, s.MaxFound = &TokenSearch{Op: Param, Operand: queries, Among: w.tokens.Indexes()}, maxFoundRows
 	}
-	r := &Probe{Input: gatherFiltered(s, filter), ID: p.newID(), Scan: s, Cond: Conjunction(bounds), Search: w.tokens}
-	if p.rows != nil {
-		r.rows = max(min(p.outerRows, lookupRows)*w.matches, 1) * p.rows(r.Input) / max(p.rows(s), 1)
+	r := &Probe{Input: gatherFiltered(s, filter), ID: p.distributor.newID(), Scan: s, Cond: Conjunction(bounds), Search: w.tokens}
+	if p.distributor.rows != nil {
+		r.rows = max(min(p.outerRows, lookupRows)*w.matches, 1) * p.distributor.rows(r.Input) / max(p.distributor.rows(s), 1)
 	}
 	p.probes = append(p.probes, r)
 	return r

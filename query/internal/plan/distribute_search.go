@@ -11,8 +11,8 @@ const maxUnionBranches = 64
 
 // A tableSearch finds the paths to the rows of a table.
 type tableSearch struct {
-	*distributor
-	scan *Scan
+	distributor *distributor
+	scan        *Scan
 	// outer are the columns of the rows for each of which a join searches, nil for a filter.
 	outer ColumnSet
 	cost  func(*indexPath) float64
@@ -24,7 +24,7 @@ func (t *tableSearch) cheapest(conds []*Expr, test func(*indexPath) bool) (best 
 	s, isValue := t.scan, valuesOf(t.outer)
 	consider := func(w *indexPath, from Rel) {
 		// A partial index needs no bounds. Without statistics, a range of an index may well have most of its rows.
-		if _, partial := from.(*Filter); w == nil || w.conds == nil && !partial || t.rows == nil && w.fixed == 0 && w.entries.Index != 0 || !test(w) {
+		if _, partial := from.(*Filter); w == nil || w.conds == nil && !partial || t.distributor.rows == nil && w.fixed == 0 && w.entries.Index != 0 || !test(w) {
 			return
 		}
 		w.matches = t.matches(w, from)
@@ -38,10 +38,10 @@ func (t *tableSearch) cheapest(conds []*Expr, test func(*indexPath) bool) (best 
 		return best // it has one row at most
 	}
 	for i := range s.Table.Indexes {
-		w, _, from := t.indexCandidateFor(s, &s.Table.Indexes[i], conds, isValue)
+		w, _, from := t.distributor.indexCandidateFor(s, &s.Table.Indexes[i], conds, isValue)
 		consider(w, from)
 	}
-	if m := t.tokenMatcher(s, conds, isValue); m != nil {
+	if m := t.distributor.tokenMatcher(s, conds, isValue); m != nil {
 		consider(&indexPath{scan: s, entries: s.Table, covering: true, tokens: m.found, conds: m.conds}, s)
 	}
 	return best
@@ -49,14 +49,14 @@ func (t *tableSearch) cheapest(conds []*Expr, test func(*indexPath) bool) (best 
 
 // matches estimates the entries that a path finds, for a join with one outer row. from has all its entries.
 func (t *tableSearch) matches(w *indexPath, from Rel) float64 {
-	if t.rows == nil {
+	if t.distributor.rows == nil {
 		return 0
 	}
 	estimate := func(conds []*Expr) float64 {
 		if t.outer == nil {
-			return t.rows(addFilter(from, conds))
+			return t.distributor.rows(addFilter(from, conds))
 		}
-		return t.rows(&Join{Left: &Values{Rows: [][]*Expr{nil}}, Right: from, On: Conjunction(conds)})
+		return t.distributor.rows(&Join{Left: &Values{Rows: [][]*Expr{nil}}, Right: from, On: Conjunction(conds)})
 	}
 	var n float64
 	if w.tokens != nil {

@@ -26,13 +26,13 @@ func Stream(ctx context.Context, q *Query, j JoinOptions, k *OptimizerInput) (_ 
 		input: k, divided: k.Divided, ctx: ctx, lastID: q.Last, params: len(q.Params), options: j, bindIndexes: q.bindIndexes, costs: map[Rel]float64{}, reduced: map[*Join]bool{},
 	}}
 	if len(k.Tables) > 0 {
-		s.rows = e.Rows
+		s.distributor.rows = e.Rows
 	}
 	c := *q
-	if c.Rel, lazy = s.stream(q.Rel); !lazy && s.rows != nil && !j.Unsifted && !j.Local {
-		c.Rel = (&bloomPlacer{rows: s.rows}).place(c.Rel)
+	if c.Rel, lazy = s.stream(q.Rel); !lazy && s.distributor.rows != nil && !j.Unsifted && !j.Local {
+		c.Rel = (&bloomPlacer{rows: s.distributor.rows}).place(c.Rel)
 	}
-	c.Last = s.lastID
+	c.Last = s.distributor.lastID
 	top, _ := q.Rel.(*Project)
 	mayFail := top != nil && slices.ContainsFunc(top.Columns, func(c Computed) bool { return c.Expr.Op != Column }) && e.Rows(top) > 1
 	return &c, lazy || mayFail || CallsBelow(c.Rel) != 0 || generatesRows(q.Rel, e.Rows), nil
@@ -53,8 +53,8 @@ func generatesRows(r Rel, rows func(Rel) float64) bool {
 
 // A streamer distributes a plan for its first rows.
 type streamer struct {
-	distributor
-	estimate func(Rel) float64 // unlike rows, it guesses without statistics
+	distributor distributor
+	estimate    func(Rel) float64 // unlike rows, it guesses without statistics
 }
 
 // stream distributes an operator, and reports whether it reads a table in pages. The projections at the top stay on the session's node,
@@ -63,13 +63,13 @@ func (s *streamer) stream(r Rel) (_ Rel, paged bool) {
 	switch r := r.(type) {
 	case *Project, *ProjectSet:
 		in, paged := s.stream(r.Inputs()[0])
-		return rebuild(r, func(Rel) Rel { return in }, s.distributeSubqueries), paged
+		return rebuild(r, func(Rel) Rel { return in }, s.distributor.distributeSubqueries), paged
 	case *Limit:
 		if r.Count != nil && s.estimate(r) <= minPagedRows {
 			break
 		}
 		if in, paged := s.stream(r.Input); paged {
-			return rebuild(r, func(Rel) Rel { return in }, s.distributeSubqueries), true
+			return rebuild(r, func(Rel) Rel { return in }, s.distributor.distributeSubqueries), true
 		}
 	case *Set:
 		if r.Kind == Union {
@@ -78,10 +78,10 @@ func (s *streamer) stream(r Rel) (_ Rel, paged bool) {
 			return &Set{Union, left, right, r.Columns}, leftPaged || rightPaged
 		}
 	}
-	restore := s.guessRows()
-	p := s.firstRows(r, goal{estimate: cursorGoal, factor: 1})
+	restore := s.distributor.guessRows()
+	p := s.distributor.firstRows(r, goal{estimate: cursorGoal, factor: 1})
 	if restore(); p == nil {
-		return s.gatherRows(r), false
+		return s.distributor.gatherRows(r), false
 	}
 	return p.source, true
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/interrupt"
 	"github.com/phantomdb/phantomdb/query/internal/inverted"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -47,7 +48,7 @@ func (e *Estimator) dampedSelectivity(conds []*Expr, ofJoin bool) float64 {
 		}
 		selectivities = append(selectivities, s)
 	}
-	slices.Sort(selectivities)
+	sorting.Ordered(selectivities)
 	product, exponent := 1.0, 1.0
 	for _, s := range selectivities {
 		product *= math.Pow(s, exponent)

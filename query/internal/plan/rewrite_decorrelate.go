@@ -19,7 +19,7 @@ import (
 // A decorrelator rewrites a correlated operator tree: the result does not refer to outer columns. The correlated
 // conditions move to conds, by which the caller joins the result with the outer rows.
 type decorrelator struct {
-	*optimizer
+	optimizer *optimizer
 	// outer are the columns of the outer rows. outerRows is the operator that returns these rows, nil if it must not be
 	// computed a second time.
 	outer     ColumnSet
@@ -50,7 +50,7 @@ func (p *decorrelator) decorrelate(r Rel) (Rel, bool) {
 		return r, true
 	}
 	if a, ok := r.(*Aggregate); ok {
-		r = p.withExplicitOrder(a)
+		r = p.optimizer.withExplicitOrder(a)
 	}
 	saved := p.save()
 	if n, ok := p.extract(r); ok {
@@ -252,8 +252,8 @@ func (p *decorrelator) groupBy(in Rel, group *[]ID) (Rel, bool) {
 		}
 		key := cond.Args[side]
 		if key.Op != Column {
-			projection.Columns = append(projection.Columns, Computed{p.newID(), key})
-			key = ColumnRef(p.lastID, key.Type)
+			projection.Columns = append(projection.Columns, Computed{p.optimizer.newID(), key})
+			key = ColumnRef(p.optimizer.lastID, key.Type)
 			n := *cond
 			n.Args = slices.Clone(cond.Args)
 			n.Args[side], p.conds[i] = key, &n

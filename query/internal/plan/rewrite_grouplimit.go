@@ -22,7 +22,7 @@ func (p *decorrelator) firstRowsOfGroups(r *Limit) (Rel, bool) {
 	if sort == nil || len(p.conds) > 0 || slices.ContainsFunc(sort.Keys, func(k Key) bool { return k.Expr.Op != Column || p.outer.Has(k.Expr.ID) }) {
 		return nil, false
 	}
-	if s := scanBelow(sort.Input); s == nil || Volatile(sort) || mayReject(sort, false) || p.estimator.input.Tables[s.Table.ID] == nil {
+	if s := scanBelow(sort.Input); s == nil || Volatile(sort) || mayReject(sort, false) || p.optimizer.estimator.input.Tables[s.Table.ID] == nil {
 		return nil, false
 	}
 	defer func(ignores bool) { p.ignoreDuplicates = ignores }(p.ignoreDuplicates)
@@ -35,10 +35,10 @@ func (p *decorrelator) firstRowsOfGroups(r *Limit) (Rel, bool) {
 	if groups.Input, ok = p.groupBy(in, &groups.Group); !ok || len(groups.Group) == 0 {
 		return nil, false
 	}
-	if p.estimator.Rows(in) > maxRankedRows*p.estimator.Rows(groups) {
+	if p.optimizer.estimator.Rows(in) > maxRankedRows*p.optimizer.estimator.Rows(groups) {
 		return nil, false
 	}
-	number := ColumnRef(p.newID(), value.Type{Kind: value.Int8})
+	number := ColumnRef(p.optimizer.newID(), value.Type{Kind: value.Int8})
 	w := &Window{Keys: sort.Keys, Funcs: []Windowed{{ID: number.ID, Type: number.Type, Name: rowNumber, Frame: DefaultFrame}}}
 	var keys []Key
 	for _, id := range groups.Group {

@@ -4,8 +4,8 @@ import "slices"
 
 // A lateralInliner replaces a lateral join by evaluating the right side on top of the left side.
 type lateralInliner struct {
-	*optimizer
-	outer ColumnSet
+	optimizer *optimizer
+	outer     ColumnSet
 }
 
 // isCorrelated reports whether r refers to a column of the outer rows.
@@ -39,7 +39,7 @@ func (e *lateralInliner) inline(in, r Rel) (Rel, bool) {
 	case *Sort:
 		return e.inline(in, r.Input)
 	case *Aggregate:
-		r = e.withExplicitOrder(r)
+		r = e.optimizer.withExplicitOrder(r)
 		inlined, ok := e.inline(in, r.Input)
 		// A scalar aggregate returns a row for an outer row without matches, which grouping would lose.
 		return &Aggregate{Input: inlined, Group: append(in.Outputs(), r.Group...), Aggs: r.Aggs}, ok && !r.One

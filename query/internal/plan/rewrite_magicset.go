@@ -44,10 +44,10 @@ func (o *optimizer) chargeCopyBudget(r Rel) bool {
 // It reports false if the outer rows have no key or cannot be copied, or if the operator cannot be inlined.
 func (p *decorrelator) joinDomain(r Rel) (Rel, bool) {
 	key := notNullKey(p.outerRows)
-	if key == nil || !p.chargeCopyBudget(p.outerRows) {
+	if key == nil || !p.optimizer.chargeCopyBudget(p.outerRows) {
 		return nil, false
 	}
-	domain, mapping := p.copyWithNewIDs(p.outerRows)
+	domain, mapping := p.optimizer.copyWithNewIDs(p.outerRows)
 	e := lateralInliner{p.optimizer, OutputSet(domain)}
 	inlined, ok := e.inline(domain, renameColumns(r, mapping))
 	if !ok {

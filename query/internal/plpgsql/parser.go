@@ -141,6 +141,8 @@ func (p *parser) next() token {
 }
 
 // accept consumes the next token if it is one of some keywords or symbols, and reports whether it was.
+//
+//go:noinline // a copy for each of its many calls slows the build
 func (p *parser) accept(texts ...string) bool {
 	is := p.peek().is(texts...)
 	if is {

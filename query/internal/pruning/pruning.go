@@ -4,13 +4,14 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
-	"sync"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/inheritance"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/shortcut"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/syncmap"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -27,7 +28,7 @@ type use struct {
 	parent *catalog.Table
 	row    []*plan.Expr // by column
 	conds  []*plan.Expr
-	levels sync.Map // a *level for each partitioned *catalog.Table that an execution has reached
+	levels syncmap.Map // a *level for each partitioned *catalog.Table that an execution has reached
 }
 
 // A level has the key of a partitioned table for a use.
@@ -229,7 +230,7 @@ func (p *Pruner) appendMembers(list []*catalog.Table, u *use, t *catalog.Table, 
 		s.addRange(&l.ranges.Ranges[i])
 	}
 	if s.keys > 1 { // so that a list selects the same plan in any order
-		slices.Sort(s.found)
+		sorting.Ordered(s.found)
 	}
 	for _, i := range distinct(s.found) {
 		if list, err = p.appendMembers(list, u, partitions.Tables[i], eval); err != nil {

@@ -138,7 +138,7 @@ func AwaitTaken(ctx context.Context, tx *txn.Tx, keys []string) error {
 // A lockedStore is a transaction that has locked keys before it writes there. taken records which of them have a value, which can be
 // later than the snapshot of the statement.
 type lockedStore struct {
-	*txn.Tx
+	tx    *txn.Tx
 	taken map[string]bool
 }
 
@@ -147,5 +147,8 @@ func (s lockedStore) Get(ctx context.Context, key string) ([]byte, bool, error) 
 	if s.taken[key] {
 		return nil, true, nil
 	}
-	return s.Tx.Get(ctx, key)
+	return s.tx.Get(ctx, key)
 }
+
+func (s lockedStore) Put(key string, value []byte) error { return s.tx.Put(key, value) }
+func (s lockedStore) Delete(key string) error            { return s.tx.Delete(key) }

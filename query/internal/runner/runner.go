@@ -7,6 +7,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/exec"
+	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -40,7 +41,7 @@ type Runner struct {
 	sweep           backgroundSweep
 	// covered is the last meta.State.Placed for which EnsureShards had nothing to do, 0 if there is none.
 	covered atomic.Uint64
-	members atomic.Pointer[clusterSize] // the result for the latest state of the cluster
+	members atomicptr.Pointer[clusterSize] // the result for the latest state of the cluster
 }
 
 // NoteCatalogShard records that the catalog was read, so that Run need not check whether its shard exists.
@@ -66,10 +67,10 @@ type clusterSize struct {
 // in this process.
 func (r *Runner) IsSingleNode() bool {
 	s, _ := r.Node.View()
-	m := r.members.Load()
+	m := atomicptr.Load(&r.members)
 	if m == nil || m.state != s {
 		m = &clusterSize{s, len(s.Nodes()) == 1}
-		r.members.Store(m)
+		atomicptr.Store(&r.members, m)
 	}
 	return m.singleNode
 }

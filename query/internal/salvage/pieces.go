@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -98,7 +99,7 @@ func latestReplicas(survivors []*survivor) []*replica {
 	for _, id := range uncommitted {
 		delete(latest, id)
 	}
-	return slices.SortedFunc(maps.Values(latest), func(a, b *replica) int {
+	return sorting.Collect(maps.Values(latest), func(a, b *replica) int {
 		return cmp.Or(cmp.Compare(b.Generation, a.Generation), cmp.Compare(a.Shard, b.Shard))
 	})
 }
@@ -156,6 +157,6 @@ func claim(list []piece, p piece) []piece {
 		parts = append(parts, rest)
 	}
 	list = append(list, parts...)
-	slices.SortFunc(list, func(a, b piece) int { return strings.Compare(a.Start, b.Start) })
+	sorting.Func(list, func(a, b piece) int { return strings.Compare(a.Start, b.Start) })
 	return list
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -107,7 +108,7 @@ var inOrder = func() []definition {
 		{"verify", "off", "Whether results are compared with those of the reference evaluator.", "Developer Options", boolRule},
 	}
 	list = append(list, unusedSettings()...)
-	slices.SortFunc(list, func(a, b definition) int { return strings.Compare(strings.ToLower(a.name), strings.ToLower(b.name)) })
+	sorting.Func(list, func(a, b definition) int { return strings.Compare(strings.ToLower(a.name), strings.ToLower(b.name)) })
 	return list
 }()
 

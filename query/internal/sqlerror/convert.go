@@ -10,6 +10,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -73,7 +74,7 @@ func FromIn(err error, schema *catalog.Schema) error {
 // the connection, and drivers with a list of hosts try the next one. 08006 would say that the
 // connection is broken, which it is not.
 func errUnavailable(m *cluster.UnavailableError) error {
-	missing := slices.SortedFunc(slices.Values(m.Missing), func(a, b cluster.MissingNode) int { return cmp.Compare(a.ID, b.ID) })
+	missing := sorting.Collect(slices.Values(m.Missing), func(a, b cluster.MissingNode) int { return cmp.Compare(a.ID, b.ID) })
 	names := make([]string, len(missing))
 	for i, n := range missing {
 		names[i] = fmt.Sprintf("%d (%s)", n.ID, n.Address)

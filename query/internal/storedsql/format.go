@@ -76,6 +76,7 @@ type printer struct {
 	indent int // of CASE, in blanks
 }
 
+//go:noinline // a copy for each of its many calls slows the build
 func (p *printer) write(parts ...string) {
 	for _, part := range parts {
 		p.text = append(p.text, part...)

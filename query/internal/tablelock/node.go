@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
@@ -71,7 +73,7 @@ const sweepAge = 10 * time.Second
 
 // Sweep removes the gates of a database whose holders have ended without doing so, as when their node has died.
 func (d *Database) Sweep(ctx context.Context) error {
-	s := d.Gates.state.Load()
+	s := atomicptr.Load(&d.Gates.state)
 	if s == nil || len(s.gates) == 0 {
 		return nil
 	}
@@ -85,7 +87,7 @@ func (d *Database) Sweep(ctx context.Context) error {
 			ended = append(ended, key)
 		}
 	}
-	slices.Sort(ended)
+	sorting.Ordered(ended)
 	return d.removeGates(ctx, ended)
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/lock"
@@ -26,7 +27,7 @@ const checksTopic runner.Topic[struct{}, bool] = "foreign key checks"
 type ParentLocks struct {
 	runner  *runner.Runner
 	certain atomic.Bool
-	failed  atomic.Pointer[time.Time] // when the nodes were last asked in vain
+	failed  atomicptr.Pointer[time.Time] // when the nodes were last asked in vain
 }
 
 // NewParentLocks returns that of a node, and makes the node answer the others.
@@ -48,7 +49,7 @@ func (p *ParentLocks) ChecksLock(tx *txn.Tx) bool {
 
 // AllChecksLock reports whether all transactions of the cluster lock the rows that they refer to.
 func (p *ParentLocks) AllChecksLock(ctx context.Context) bool {
-	if failed := p.failed.Load(); p.certain.Load() || !p.runner.SupportsFormat(meta.FormatLockModes) || failed != nil && time.Since(*failed) < time.Second {
+	if failed := atomicptr.Load(&p.failed); p.certain.Load() || !p.runner.SupportsFormat(meta.FormatLockModes) || (failed != nil && time.Since(*failed) < time.Second) {
 		return p.certain.Load()
 	}
 	view, _ := p.runner.Node.View()
@@ -56,7 +57,7 @@ func (p *ParentLocks) AllChecksLock(ctx context.Context) bool {
 	if err == nil && len(silent) == 0 && !slices.Contains(locks, false) {
 		p.certain.Store(true)
 	} else {
-		p.failed.Store(new(time.Now()))
+		atomicptr.Store(&p.failed, new(time.Now()))
 	}
 	return p.certain.Load()
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/internal/interrupt"
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
 )
 
 // Matches implements the operator @@.
@@ -72,7 +73,7 @@ func (q *Query) occurrencesIn(poller *interrupt.Poller, v Vector) occurrences {
 				}
 			}
 		}
-		slices.Sort(o.ends)
+		sorting.Ordered(o.ends)
 		o.ends = slices.Compact(o.ends)
 		return o
 	})

@@ -6,13 +6,14 @@ import (
 	_ "embed"
 	"encoding/binary"
 	"io"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/phantomdb/phantomdb/query/internal/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/syncmap"
 )
 
 //go:embed zones.zip
@@ -74,7 +75,7 @@ func abbreviatedZone(name string, meaning []string) *time.Location {
 }
 
 // loaded has the zones that were used, by name in lower case.
-var loaded sync.Map
+var loaded syncmap.Map
 
 // Find returns a zone by its name, which is that of a place, an abbreviation or a POSIX zone such as UTC+3. Like PostgreSQL
 // it does not distinguish cases. As in POSIX, a positive offset is west of Greenwich. It returns nil if there is no
@@ -100,7 +101,7 @@ var lastPOSIX atomic.Pointer[time.Location]
 
 // All returns the zones of the IANA database, sorted by name.
 func All() (list []*time.Location) {
-	for _, name := range slices.Sorted(maps.Keys(files())) {
+	for _, name := range sorting.Keys(files()) {
 		if z := load(name); z != nil {
 			list = append(list, z)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/tasks"
 )
@@ -72,8 +73,8 @@ func (k *Monitor) AnnounceSubject(ctx context.Context, subject string, at hlc.Ti
 
 // checkNodeList returns an error if the list of nodes is too old for an announcement.
 func (k *Monitor) checkNodeList() error {
-	if _, age := k.host.Node.Load().View(); age < 0 || age > maxNodeListAge {
-		return fmt.Errorf("txn: node %d has a list of nodes that is %v old, expected at most %v", k.host.Node.Load().ID(), age, maxNodeListAge)
+	if _, age := atomicptr.Load(k.host.Node).View(); age < 0 || age > maxNodeListAge {
+		return fmt.Errorf("txn: node %d has a list of nodes that is %v old, expected at most %v", atomicptr.Load(k.host.Node).ID(), age, maxNodeListAge)
 	}
 	return nil
 }
@@ -139,7 +140,7 @@ func (k *Monitor) AnnounceCommit(ctx context.Context, ts hlc.Timestamp, all bool
 		tasks.Sleep(ctx, time.Until(t.lastSent.Add(announcePausePerNode*time.Duration(len(list)))))
 		t.lastSent = time.Now()
 	}
-	if why := k.failure.Load(); why != nil {
+	if why := atomicptr.Load(&k.failure); why != nil {
 		return why // before the wrong clock advances
 	}
 	// Above most of the commits that wait for the token, but not so far that a node has to wait for them.
@@ -164,14 +165,14 @@ func (k *Monitor) announce(ctx context.Context, list []consensus.NodeID, q proto
 	req := q.Encode()
 	untils, errs := make([]hlc.Timestamp, len(list)), make([]error, len(list))
 	k.host.Parallel.ForEach(len(list), func(i int) {
-		b, err := k.host.Node.Load().CallNode(ctx, list[i], protocol.ServiceAnnounce, req)
+		b, err := atomicptr.Load(k.host.Node).CallNode(ctx, list[i], protocol.ServiceAnnounce, req)
 		var reply protocol.AnnounceReply
 		if err == nil {
 			reply, err = protocol.ParseAnnounceReply(b)
 		}
 		untils[i] = reply.Until
 		// Not this node's own clock, which is unchecked at its start: observe would accept any time from that.
-		if err == nil && list[i] != k.host.Node.Load().ID() {
+		if err == nil && list[i] != atomicptr.Load(k.host.Node).ID() {
 			err = k.Observe(reply.Now)
 		}
 		if err != nil {
@@ -224,7 +225,7 @@ func (k *Monitor) ObserveAnnounced(ctx context.Context, at hlc.Timestamp) error 
 // Both include the startingNodes, from which it removes those that have joined or left since.
 func (k *Monitor) targets(all bool) (list []consensus.NodeID) {
 	now := time.Now()
-	s, age := k.host.Node.Load().View()
+	s, age := atomicptr.Load(k.host.Node).View()
 	asOf := now.Add(-age)
 	for _, n := range s.Nodes() {
 		if n.Condition == meta.Live || all && n.Condition != meta.Joining {
@@ -262,7 +263,7 @@ func (k *Monitor) advancePastAnnouncements(began time.Time, known bool) {
 // ObserveFrom moves the clock past a timestamp of another node, unless that is too far ahead.
 func (k *Monitor) ObserveFrom(ctx context.Context, node consensus.NodeID, at hlc.Timestamp) error {
 	// Other nodes can call between the start of this one and Serve.
-	if n := k.host.Node.Load(); n != nil && n.ID() == node {
+	if n := atomicptr.Load(k.host.Node); n != nil && n.ID() == node {
 		return nil
 	}
 	return k.ObserveAnnounced(ctx, at)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/tasks"
 )
@@ -48,13 +49,13 @@ type clusterClock struct {
 	onStep  func(step time.Duration) // called with mu held, before any reading has the new shift
 
 	mu   sync.Mutex // held while base is replaced
-	base atomic.Pointer[clockBase]
+	base atomicptr.Pointer[clockBase]
 }
 
 // init makes the hybrid clock c follow this clock, which begins without a shift.
 func (k *clusterClock) init(c *hlc.Clock, onStep func(time.Duration)) {
 	k.wall, k.began, k.maxStep, k.onStep = c.Follow(nil), time.Now(), maxStep(c), onStep
-	k.base.Store(&clockBase{drift: k.measureDrift()})
+	atomicptr.Store(&k.base, &clockBase{drift: k.measureDrift()})
 	c.Follow(k.now)
 }
 
@@ -72,7 +73,7 @@ func (k *clusterClock) now() time.Time {
 
 // read returns cluster time, and the shift that it includes.
 func (k *clusterClock) read() (now time.Time, shift time.Duration) {
-	b, mono := k.base.Load(), k.mono()
+	b, mono := atomicptr.Load(&k.base), k.mono()
 	wall := time.Duration(k.wall().UnixNano())
 	if (wall - mono - b.drift).Abs() > k.maxStep { // a step, or the thread was suspended between the two readings
 		b, mono = k.rebase(), k.mono()
@@ -84,7 +85,7 @@ func (k *clusterClock) read() (now time.Time, shift time.Duration) {
 
 // shift returns the present shift. Without one it reads no clock.
 func (k *clusterClock) shift() time.Duration {
-	s := k.base.Load().shift
+	s := atomicptr.Load(&k.base).shift
 	if s.size == 0 {
 		return 0
 	}
@@ -95,13 +96,13 @@ func (k *clusterClock) shift() time.Duration {
 func (k *clusterClock) rebase() *clockBase {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	old, mono := k.base.Load(), k.mono()
+	old, mono := atomicptr.Load(&k.base), k.mono()
 	b := &clockBase{k.measureDrift(), clockShift{old.shift.at(mono), mono}}
 	if step := b.drift - old.drift; step.Abs() > k.maxStep {
 		k.onStep(step)
 		b.shift.size -= step
 	}
-	k.base.Store(b)
+	atomicptr.Store(&k.base, b)
 	return b
 }
 
@@ -109,8 +110,8 @@ func (k *clusterClock) rebase() *clockBase {
 func (k *clusterClock) move(d time.Duration) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	b, mono := k.base.Load(), k.mono()
-	k.base.Store(&clockBase{b.drift, clockShift{b.shift.at(mono) + d, mono}})
+	b, mono := atomicptr.Load(&k.base), k.mono()
+	atomicptr.Store(&k.base, &clockBase{b.drift, clockShift{b.shift.at(mono) + d, mono}})
 }
 
 // measureDrift returns the difference between wall clock and monotonic time. Only its changes are meaningful. A busy machine
@@ -135,7 +136,7 @@ func (k *Monitor) Wall() hlc.Timestamp { return hlc.At(k.hybrid.Wall()) }
 // PeekClock returns the time of the node's clock without advancing it, for callers that have not checked it. It leaves out a cluster
 // time that may be wrong. If a node that has started an hour ahead advanced any clock, the whole cluster would have to skip that hour.
 func (k *Monitor) PeekClock() hlc.Timestamp {
-	if !k.anchored.Load() || k.failure.Load() != nil {
+	if !k.anchored.Load() || atomicptr.Load(&k.failure) != nil {
 		return k.hybrid.Last()
 	}
 	return max(k.hybrid.Last(), k.Wall())

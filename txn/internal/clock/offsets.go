@@ -9,6 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/tasks"
 )
@@ -24,7 +25,7 @@ type clockReport struct {
 // ServeClock returns cluster time.
 func (k *Monitor) ServeClock(ctx context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
 	q := protocol.ParseClock(req)
-	if q.Ask == protocol.AskToMeasure && k.host.Node.Load() != nil {
+	if q.Ask == protocol.AskToMeasure && atomicptr.Load(k.host.Node) != nil {
 		k.measureAnew(ctx, uint64(from))
 	}
 	serving := k.isServing() // first, because a node corrects its time before it serves
@@ -75,7 +76,7 @@ func (k *Monitor) requestMeasurements(peers []uint64) {
 		if !answers {
 			return
 		}
-		_, _ = k.host.Node.Load().CallNode(ctx, consensus.NodeID(peers[i]), protocol.ServiceClock, protocol.ClockRequest{Ask: protocol.AskToMeasure}.Encode()) // or at their next comparison
+		_, _ = atomicptr.Load(k.host.Node).CallNode(ctx, consensus.NodeID(peers[i]), protocol.ServiceClock, protocol.ClockRequest{Ask: protocol.AskToMeasure}.Encode()) // or at their next comparison
 		if isFar(offset, k.hybrid.Bound()) {
 			far[i] = peers[i]
 		}
@@ -114,7 +115,7 @@ func (k *Monitor) measureAnew(ctx context.Context, peer uint64) {
 
 // peers returns the other live nodes that this node knows.
 func (k *Monitor) peers() (list []uint64) {
-	n := k.host.Node.Load()
+	n := atomicptr.Load(k.host.Node)
 	s, _ := n.View()
 	for _, other := range s.Nodes() {
 		if other.Condition == meta.Live && other.ID != n.ID() {
@@ -126,7 +127,7 @@ func (k *Monitor) peers() (list []uint64) {
 
 // readClock asks a peer for its cluster time. Unless slowest is nil, it stores there the peer's slowest peer.
 func (k *Monitor) readClock(ctx context.Context, peer consensus.NodeID, slowest *uint64) (time.Time, clockReport, error) {
-	n := k.host.Node.Load()
+	n := atomicptr.Load(k.host.Node)
 	view, _ := n.View()
 	other, known := view.Node(peer)
 	q := protocol.ClockRequest{WantsReport: view.Format >= meta.FormatClockSample || (known && other.Formats.Max >= meta.FormatClockSample)}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // If every node read every clock each second, an idle cluster would cost the square of its size. A node of a large cluster
@@ -59,15 +60,15 @@ func NeighboursOf(self uint64, peers []uint64) (list []uint64) {
 
 // maySample reports whether a sample can replace the comparison with all peers.
 func (k *Monitor) maySample(peers []uint64) bool {
-	view, _ := k.host.Node.Load().View()
-	return len(peers) > clockNeighbours+rotatingClocks && view.Format >= meta.FormatClockSample && k.confirmed.Load() && k.failure.Load() == nil &&
-		k.suspicion.Load() == nil
+	view, _ := atomicptr.Load(k.host.Node).View()
+	return len(peers) > clockNeighbours+rotatingClocks && view.Format >= meta.FormatClockSample && k.confirmed.Load() && atomicptr.Load(&k.failure) == nil &&
+		atomicptr.Load(&k.suspicion) == nil
 }
 
 // measureSample reads the clocks of a sample of the peers, and those that they name as the slowest. It returns false if
 // the sample has a clock that is far from this node's.
 func (k *Monitor) measureSample(peers []uint64) bool {
-	self := uint64(k.host.Node.Load().ID())
+	self := uint64(atomicptr.Load(k.host.Node).ID())
 	lag, slowest := time.Duration(k.peerLag.Load()), k.slowest.Load()
 	sample := NeighboursOf(self, peers)
 	for range rotatingClocks {
@@ -109,7 +110,7 @@ func (k *Monitor) endComparison(peers []uint64, sampled bool) {
 	k.sample.count++
 	k.sample.lags[k.sample.count%heldComparisons] = 0
 	k.updatePeerLag()
-	kept := append(NeighboursOf(uint64(k.host.Node.Load().ID()), peers), k.slowest.Load())
+	kept := append(NeighboursOf(uint64(atomicptr.Load(k.host.Node).ID()), peers), k.slowest.Load())
 	for _, peer := range peers {
 		if !slices.Contains(kept, peer) {
 			k.forget(peer)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // The hooks in this file serve the tests of package txn, which cannot see the test files of this package. No other code calls them.
@@ -24,9 +25,9 @@ func (k *Monitor) WakeAfter(d time.Duration) {
 	c := &k.clock
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	b := *c.base.Load()
+	b := *atomicptr.Load(&c.base)
 	b.drift -= d
-	c.base.Store(&b)
+	atomicptr.Store(&c.base, &b)
 }
 
 // AnnounceTargets returns the nodes that receive announcements.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
@@ -101,7 +102,7 @@ func (p *Participant) LocalAttachment(key string) (value []byte, found bool) {
 	if value := p.attachments.get(key); value != nil {
 		return slices.Clone(value), true
 	}
-	n := p.node.Load()
+	n := atomicptr.Load(&p.node)
 	route, _ := n.Locate(key)
 	r, err := n.Replica(route.Shard)
 	if err != nil {

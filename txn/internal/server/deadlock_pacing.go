@@ -1,8 +1,9 @@
 package server
 
 import (
-	"sync/atomic"
 	"time"
+
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // A probe asks about every transaction ahead of its request, so the probes of a queue cost the square of its length. Without a bound they
@@ -22,22 +23,22 @@ const (
 
 // A probeDebt grows with the questions since a node has last found a deadlock, and shrinks with time.
 type probeDebt struct {
-	paidAt atomic.Pointer[time.Time] // nil without a debt; concurrent changes may be lost
+	paidAt atomicptr.Pointer[time.Time] // nil without a debt; concurrent changes may be lost
 }
 
 func (d *probeDebt) left() time.Duration {
-	if at := d.paidAt.Load(); at != nil {
+	if at := atomicptr.Load(&d.paidAt); at != nil {
 		return max(time.Until(*at), 0)
 	}
 	return 0
 }
 
 func (d *probeDebt) addQuestion() {
-	d.paidAt.Store(new(time.Now().Add(min(d.left()+questionDebt, freeProbeDebt+maxProbePatience))))
+	atomicptr.Store(&d.paidAt, new(time.Now().Add(min(d.left()+questionDebt, freeProbeDebt+maxProbePatience))))
 }
 
 // forgive follows a deadlock. Where these are frequent, each delay of a probe stops several transactions.
-func (d *probeDebt) forgive() { d.paidAt.Store(nil) }
+func (d *probeDebt) forgive() { atomicptr.Store(&d.paidAt, nil) }
 
 // A queueProgress follows one waiting request.
 type queueProgress struct {

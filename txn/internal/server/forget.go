@@ -6,6 +6,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/commit"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 )
 
@@ -72,7 +73,7 @@ func (p *Participant) DeferForget(m commit.Request) bool {
 	if !ok {
 		return false
 	}
-	n := p.node.Load()
+	n := atomicptr.Load(&p.node)
 	if n.Format() < meta.FormatForgetBatch {
 		return false
 	}
@@ -82,7 +83,7 @@ func (p *Participant) DeferForget(m commit.Request) bool {
 
 // AppendForgets appends the queued Forgets for the shard of a key to an encoded request of the commit protocol.
 func (p *Participant) AppendForgets(request []byte, key string) []byte {
-	route, _ := p.node.Load().Locate(key)
+	route, _ := atomicptr.Load(&p.node).Locate(key)
 	if list := p.forgets.take(route.Shard); len(list) > 0 {
 		return protocol.AppendTxns(request, list)
 	}

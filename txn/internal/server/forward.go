@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/clock"
 	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
@@ -133,7 +134,7 @@ func (w *WorkControl) endCommit(state uint32) {
 
 // A forwardingState is a node's state of forwarding, in both directions.
 type forwardingState struct {
-	handler atomic.Pointer[ForwardHandler]
+	handler atomicptr.Pointer[ForwardHandler]
 
 	mu         sync.Mutex
 	open       protocol.OpenTickets      // guarded by mu; this node's tickets whose work or receipt it still wants
@@ -148,7 +149,7 @@ type ForwardHandler struct {
 }
 
 // OnForward replaces the node's ForwardHandler.
-func (p *Participant) OnForward(h *ForwardHandler) { p.forwarding.handler.Store(h) }
+func (p *Participant) OnForward(h *ForwardHandler) { atomicptr.Store(&p.forwarding.handler, h) }
 
 func (f *forwardingState) init() {
 	f.open, f.running = protocol.OpenTickets{}, map[id.Key]*ForwardedWork{}
@@ -195,7 +196,7 @@ func (f *forwardingState) workOf(ticket id.Key) *ForwardedWork {
 func (p *Participant) serveForward(ctx context.Context, _ *Leaseholder, q *cluster.Request) ([]byte, error) {
 	f, ok := protocol.ParseForward(q.Body)
 	work := &ForwardedWork{ticket: f.Ticket, writes: f.Writes}
-	h := p.forwarding.handler.Load()
+	h := atomicptr.Load(&p.forwarding.handler)
 	if !ok || h == nil || q.From == q.Replica.Node().ID() || p.monitor.ObserveAnnounced(ctx, work.ticket.Start) != nil {
 		return protocol.ForwardReply{Outcome: protocol.ForwardDeclined}.Encode(), nil // the work has not begun
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/tasks"
@@ -127,7 +128,7 @@ func (t *recordedTable) retire() {
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, maxRetirement)
 	defer cancel()
-	n := p.node.Load()
+	n := atomicptr.Load(&p.node)
 	for rest := t.locks; len(rest) > 0 && ctx.Err() == nil; {
 		route, _ := n.Locate(rest[0].Key)
 		some := locksIn(rest, route.Span)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -75,7 +76,7 @@ func (p *Participant) askOpenTickets(nodes []uint64) map[uint64]map[id.Key]bool 
 	defer cancel()
 	answers, errs := make([][]byte, len(nodes)), make([]error, len(nodes))
 	p.parallel.ForEach(len(nodes), func(i int) {
-		answers[i], errs[i] = p.node.Load().CallNode(ctx, consensus.NodeID(nodes[i]), protocol.ServiceOpenTickets, nil)
+		answers[i], errs[i] = atomicptr.Load(&p.node).CallNode(ctx, consensus.NodeID(nodes[i]), protocol.ServiceOpenTickets, nil)
 	})
 	byNode := map[uint64]map[id.Key]bool{}
 	for i, node := range nodes {
@@ -95,7 +96,7 @@ func (p *Participant) serveOpenTickets(context.Context, consensus.NodeID, []byte
 // removeReceipts removes those of closed tickets. If an origin has not answered, it removes its receipts only below the GC threshold, or
 // after it has fenced the node as dead: see serveFenceTicket.
 func (s *Leaseholder) removeReceipts(tickets []id.Txn, open map[uint64]map[id.Key]bool) error {
-	view, _ := s.p.node.Load().View()
+	view, _ := atomicptr.Load(&s.p.node).View()
 	dead, threshold := map[nodeEpoch]bool{}, s.store.State().Threshold
 	tickets = slices.DeleteFunc(tickets, func(t id.Txn) (stays bool) {
 		if ofNode, answered := open[t.Node]; answered {

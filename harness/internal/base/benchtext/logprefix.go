@@ -7,6 +7,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // isEvent reports whether a line is an event of go test -json.
@@ -159,7 +161,7 @@ func (p *prefixFinder) found() framing {
 		f.form = regexp.MustCompile(`^\s*` + form + `\s*`)
 	}
 	// "> >" before ">".
-	slices.SortStableFunc(list, func(a, b *logPrefix) int { return len(b.source) - len(a.source) })
+	sorting.Stable(list, func(a, b *logPrefix) int { return len(b.source) - len(a.source) })
 	if p.indent == math.MaxInt {
 		return framing{prefixes: list}
 	}

@@ -2,11 +2,11 @@ package blame
 
 import (
 	"cmp"
+	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/scanner"
 	"go/token"
-	"go/types"
 	"os"
 	"path"
 	"path/filepath"
@@ -125,11 +125,16 @@ func receiverOf(f *ast.FuncDecl) string {
 	if f.Recv.NumFields() == 0 {
 		return ""
 	}
-	receiver, _, _ := strings.Cut(types.ExprString(f.Recv.List[0].Type), "[")
-	if strings.HasPrefix(receiver, "*") {
-		return "(" + receiver + ")."
+	format := "%s."
+	for n := range ast.Preorder(f.Recv.List[0].Type) { // package go/types could print it, but takes seconds to compile
+		switch n := n.(type) {
+		case *ast.StarExpr:
+			format = "(*%s)."
+		case *ast.Ident:
+			return fmt.Sprintf(format, n.Name)
+		}
 	}
-	return receiver + "."
+	return ""
 }
 
 // A difference has the declarations that differ between two versions, by name. It counts how many more lines with a text the head has.

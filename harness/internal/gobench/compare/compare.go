@@ -9,6 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/threshold"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
@@ -226,7 +227,7 @@ func (c *Comparison) collectChanges() {
 			c.Changes = append(c.Changes, r)
 		}
 	}
-	slices.SortStableFunc(c.Changes, func(a, b *Row) int {
+	sorting.Stable(c.Changes, func(a, b *Row) int {
 		return cmp.Or(rank(a)-rank(b), -cmp.Compare(math.Abs(a.logRatio()), math.Abs(b.logRatio())))
 	})
 }

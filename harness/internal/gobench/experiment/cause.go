@@ -3,10 +3,10 @@ package experiment
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/blame"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/turns"
 	"github.com/phantomdb/phantomdb/harness/results"
@@ -119,5 +119,5 @@ func (m *Experiment) ChangedSources(rows []*gate.Row) []string {
 			}
 		}
 	}
-	return slices.Sorted(maps.Keys(names))
+	return sorting.Keys(names)
 }

@@ -3,12 +3,12 @@ package experiment
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 )
@@ -24,7 +24,7 @@ func (m *Experiment) dropUnchanged() error {
 	if m.Equal {
 		return nil
 	}
-	for _, pkg := range slices.Sorted(maps.Keys(base.Binaries)) {
+	for _, pkg := range sorting.Keys(base.Binaries) {
 		switch b, h := base.Binaries[pkg], head.Binaries[pkg]; {
 		case h == nil && head.Dir == "":
 			delete(base.Binaries, pkg)
@@ -34,7 +34,7 @@ func (m *Experiment) dropUnchanged() error {
 			m.Unchanged++
 		}
 	}
-	for _, pkg := range slices.Sorted(maps.Keys(head.Binaries)) {
+	for _, pkg := range sorting.Keys(head.Binaries) {
 		if base.Dir == "" && base.Binaries[pkg] == nil {
 			delete(head.Binaries, pkg)
 		}
@@ -46,14 +46,14 @@ func (m *Experiment) dropUnchanged() error {
 // example. A package without known benchmarks gets a case that stands for all. If a package fails in the head but works in the
 // base, it returns an error instead: the change has broken it.
 func (m *Experiment) leaveOutFailing(failed [2]map[string]error) (map[string]string, error) {
-	for _, pkg := range slices.Sorted(maps.Keys(failed[1])) {
+	for _, pkg := range sorting.Keys(failed[1]) {
 		if failed[0][pkg] == nil && m.Sides[0].Binaries[pkg] != nil {
 			return nil, fmt.Errorf("%s: %s: %w", m.Sides[1].Title, pkg, failed[1][pkg])
 		}
 	}
 	why := map[string]string{}
 	for i, side := range failed {
-		for _, pkg := range slices.Sorted(maps.Keys(side)) {
+		for _, pkg := range sorting.Keys(side) {
 			if why[pkg] != "" {
 				continue
 			}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/instructions"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/threshold"
@@ -162,7 +163,7 @@ func (m *Experiment) ReportedUnits(b Case) []string {
 	if len(units) > 0 && !m.NoTurns {
 		units[turns.Unit] = 0
 	}
-	return slices.Sorted(maps.Keys(units))
+	return sorting.Keys(units)
 }
 
 // QuantityOf returns a row as the rules of --threshold see it.

@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/gate"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
 )
@@ -116,7 +116,7 @@ func (m *Experiment) selectCases(ctx context.Context) error {
 	for i, s := range m.Sides {
 		var list []Case
 		list, failed[i] = m.listBenchmarks(ctx, s, bench)
-		for _, pkg := range slices.Sorted(maps.Keys(failed[i])) {
+		for _, pkg := range sorting.Keys(failed[i]) {
 			if ctx.Err() != nil || !m.SelectsChanged {
 				return fmt.Errorf("%s: %s: %w", s.Title, pkg, failed[i][pkg])
 			}
@@ -197,7 +197,7 @@ func (m *Experiment) seriesOf(b Case, inBase, inHead bool) gate.Series {
 // listBenchmarks lists the benchmarks of a side that match, and the packages whose binaries failed.
 func (m *Experiment) listBenchmarks(ctx context.Context, s *runner.Side, bench string) (list []Case, failed map[string]error) {
 	failed = map[string]error{}
-	for _, pkg := range slices.Sorted(maps.Keys(s.Binaries)) {
+	for _, pkg := range sorting.Keys(s.Binaries) {
 		names, err := s.Binaries[pkg].ListBenchmarks(ctx, m.Console, bench, m.Selected.Environment)
 		if err != nil {
 			failed[pkg] = err

@@ -14,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/program"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/experiment"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
@@ -215,7 +216,7 @@ func (m *gateRun) failedRowsCommand(rows []*gate.Row) string {
 		args = append(args, m.spec.head)
 	}
 	if m.Sides[1].Dir != "" {
-		slices.Sort(packages)
+		sorting.Ordered(packages)
 		args = append(args, "--packages="+strings.Join(slices.Compact(packages), ","))
 	}
 	if m.spec.prepare != "" {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/experiment"
 )
 
@@ -54,7 +55,7 @@ func (m *gateRun) withReserve(i int, r *gate.Row) *gate.Row {
 		return r
 	}
 	lines := slices.DeleteFunc(slices.Collect(m.Journal.Valid(m.Cases[i])), func(l *experiment.JournalLine) bool { return l.Stage == gate.Confirming })
-	slices.SortStableFunc(lines, func(a, b *experiment.JournalLine) int { return cmp.Compare(a.Layout, b.Layout) })
+	sorting.Stable(lines, func(a, b *experiment.JournalLine) int { return cmp.Compare(a.Layout, b.Layout) })
 	s := m.SeriesAt(i)
 	s.Screen, s.Confirm, s.Layouts = nil, nil, map[gate.Stage][]int{}
 	for _, line := range lines {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/base/program"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/experiment"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/threshold"
@@ -261,7 +262,7 @@ func (m *gateRun) flaggedCases(onlyFailures bool) (again, rows []int) {
 			}
 		}
 	}
-	slices.SortStableFunc(again, func(i, j int) int { return cmp.Compare(worst[j], worst[i]) })
+	sorting.Stable(again, func(i, j int) int { return cmp.Compare(worst[j], worst[i]) })
 	for _, i := range again {
 		rows = append(rows, count[i])
 	}

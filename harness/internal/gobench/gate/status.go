@@ -2,12 +2,12 @@ package gate
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/experiment"
@@ -213,7 +213,7 @@ func (m *gateRun) undirectedUnits() []string {
 			}
 		}
 	}
-	return slices.Sorted(maps.Keys(units))
+	return sorting.Keys(units)
 }
 
 // skippedBenchmarks returns the matching benchmarks that skip themselves, and that neither side runs. Those of
@@ -232,7 +232,7 @@ func (m *gateRun) skippedBenchmarks() []string {
 			}
 		}
 	}
-	return slices.Sorted(maps.Keys(names))
+	return sorting.Keys(names)
 }
 
 // remarkFixedLayouts says why times were measured with one layout of each side, if any were.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/turns"
 )
@@ -65,7 +66,7 @@ func (m *gateRun) suspectsFirst() (cases []int) {
 			slower[i] = max(slower[i], r.Worse())
 		}
 	}
-	slices.SortStableFunc(cases, func(i, j int) int { return cmp.Compare(slower[j], slower[i]) })
+	sorting.Stable(cases, func(i, j int) int { return cmp.Compare(slower[j], slower[i]) })
 	return cases
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
 	"github.com/phantomdb/phantomdb/harness/internal/stats/forecast"
 )
@@ -130,7 +131,7 @@ func measured(g *forecast.Grid) []forecast.Point {
 			points = append(points, forecast.Point{At: g.At(i), Value: v})
 		}
 	}
-	slices.SortFunc(points, func(a, b forecast.Point) int { return a.At.Compare(b.At) })
+	sorting.Func(points, func(a, b forecast.Point) int { return a.At.Compare(b.At) })
 	return points
 }
 

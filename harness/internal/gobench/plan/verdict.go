@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // A verdict answers a question to plan. A greater one is worse.
@@ -53,7 +54,7 @@ type headline struct {
 
 // newHeadline joins some clauses. The worst comes first, and gives the verdict.
 func newHeadline(clauses ...clause) headline {
-	clauses = slices.SortedStableFunc(slices.Values(clauses), func(a, b clause) int { return int(b.verdict - a.verdict) })
+	clauses = sorting.Collect(slices.Values(clauses), func(a, b clause) int { return int(b.verdict - a.verdict) })
 	var texts []string
 	for _, c := range clauses {
 		texts = append(texts, c.text)

@@ -5,13 +5,13 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 )
 
@@ -83,7 +83,7 @@ func (w *Workspace) runPrepareCommand(ctx context.Context, s *Side) error {
 
 // Compile builds the listed test binaries of a configured side. It reuses a binary of the other side if the sources are equal.
 func (w *Workspace) Compile(ctx context.Context, s, other *Side) error {
-	for i, pkg := range slices.Sorted(maps.Keys(s.Binaries)) {
+	for i, pkg := range sorting.Keys(s.Binaries) {
 		b := s.Binaries[pkg]
 		if b.File != "" {
 			continue

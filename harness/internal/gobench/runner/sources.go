@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // ListPackages fills s.Binaries with the packages that match patterns, have tests and pass the filter wanted, and computes
@@ -79,7 +80,7 @@ const packagesPerCommand = 200
 // adds the repository's modules to s.modules.
 func (s *Side) hashPackages(ctx context.Context, c *cli.Console) error {
 	var text strings.Builder
-	for some := range slices.Chunk(slices.Sorted(maps.Keys(s.Binaries)), packagesPerCommand) {
+	for some := range slices.Chunk(sorting.Keys(s.Binaries), packagesPerCommand) {
 		part, err := s.goCommand(ctx, c, []string{"list", "-deps", "-test", "-e", "-f", sourcesFormat()}, some)
 		if err != nil {
 			return err
@@ -133,7 +134,7 @@ func (s *Side) hashPackages(ctx context.Context, c *cli.Console) error {
 func (b *Binary) hashSources(goVersion string) {
 	sum := sha256.New()
 	fmt.Fprintln(sum, goVersion)
-	for _, name := range slices.Sorted(maps.Keys(b.Sources)) {
+	for _, name := range sorting.Keys(b.Sources) {
 		fmt.Fprintf(sum, "%s\n%s", name, b.Sources[name])
 	}
 	b.Fingerprint = fmt.Sprintf("%x", sum.Sum(nil))

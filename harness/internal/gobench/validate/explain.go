@@ -18,6 +18,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
 	"github.com/phantomdb/phantomdb/harness/internal/base/program"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/results"
@@ -74,7 +75,7 @@ func (v *validation) explain(r *record, set *results.Set) error {
 		}
 	}
 	rows := slices.DeleteFunc(slices.Clone(r.Rows), func(x *row) bool { return x.Value == nil })
-	slices.SortStableFunc(rows, func(a, b *row) int { return cmp.Compare(a.headroom(), b.headroom()) })
+	sorting.Stable(rows, func(a, b *row) int { return cmp.Compare(a.headroom(), b.headroom()) })
 	tightest, diagnoses := slices.Clone(rows), map[*row]diagnosis{}
 	for _, x := range rows {
 		var err error
@@ -82,7 +83,7 @@ func (v *validation) explain(r *record, set *results.Set) error {
 			return err
 		}
 	}
-	slices.SortStableFunc(rows, func(a, b *row) int { return a.rank(diagnoses[a]) - b.rank(diagnoses[b]) })
+	sorting.Stable(rows, func(a, b *row) int { return a.rank(diagnoses[a]) - b.rank(diagnoses[b]) })
 	r.Recommendations = []recommendation{}
 	for _, x := range rows {
 		d, state := diagnoses[x], "misses its baseline"

@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
@@ -39,7 +40,7 @@ func scalingRows(all []*results.Row) (rows []*results.Row, sizes []int) {
 		return n
 	}
 	rows = slices.DeleteFunc(slices.Clone(all), func(r *results.Row) bool { return r.Package != ProcessPackage || r.Samples[0].Base != processScaling })
-	slices.SortFunc(rows, func(a, b *results.Row) int { return cmp.Compare(size(a), size(b)) })
+	sorting.Func(rows, func(a, b *results.Row) int { return cmp.Compare(size(a), size(b)) })
 	for _, r := range rows {
 		sizes = append(sizes, size(r))
 	}

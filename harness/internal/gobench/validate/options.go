@@ -15,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/base/bytesize"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 )
 
@@ -196,7 +197,7 @@ func (o *options) environment() []string {
 			env = append(env, fmt.Sprintf("PHANTOM_%s=%d", name, n))
 		}
 	}
-	slices.Sort(env)
+	sorting.Ordered(env)
 	return env
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 	"github.com/phantomdb/phantomdb/harness/report"
 	"github.com/phantomdb/phantomdb/harness/results"
@@ -227,7 +228,7 @@ func (r *record) tallies() (list []report.Tally) {
 		list[i].Count++
 	}
 	order := append([]baseline.Verdict{baseline.Pass}, severity...)
-	slices.SortFunc(list, func(a, b report.Tally) int {
+	sorting.Func(list, func(a, b report.Tally) int {
 		return cmp.Compare(slices.Index(order, a.Verdict), slices.Index(order, b.Verdict))
 	})
 	return list

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // renewalTime is how long before its end a certificate is reported. For a short-lived one it is a quarter of its life.
@@ -41,7 +43,7 @@ func readExpiries(dir string) (list []expiry) {
 	if !authority.to.IsZero() {
 		list = append(list, authority)
 	}
-	slices.SortFunc(list, func(a, b expiry) int { return strings.Compare(a.file, b.file) })
+	sorting.Func(list, func(a, b expiry) int { return strings.Compare(a.file, b.file) })
 	return list
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness/exposition"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 )
 
@@ -50,7 +51,7 @@ func weaknessesOf(s *cluster.Status) (w weaknesses) {
 		}
 		w.lagging = append(w.lagging, sh.Lagging...)
 	}
-	slices.Sort(w.lagging)
+	sorting.Ordered(w.lagging)
 	w.lagging = slices.Compact(w.lagging)
 	return w
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/localhttp"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // reloadOn reloads the configuration at each signal until ctx ends.
@@ -79,6 +80,6 @@ func (s *config) flagsNeedingRestart(other *config) (names []string) {
 			names = append(names, name)
 		}
 	}
-	slices.Sort(names)
+	sorting.Ordered(names)
 	return slices.Compact(names)
 }

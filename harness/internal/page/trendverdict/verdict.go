@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/history"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
 )
@@ -110,7 +111,7 @@ func tooShort(all []*history.Series) (short []*history.Series) {
 // describeLargest describes the change with the largest factor between its levels, and moves it to the front.
 func describeLargest(changes []history.Change) string {
 	factor := func(c history.Change) float64 { return max(1+c.Effect, 1/(1+c.Effect)) }
-	slices.SortStableFunc(changes, func(a, b history.Change) int { return cmp.Compare(factor(b), factor(a)) })
+	sorting.Stable(changes, func(a, b history.Change) int { return cmp.Compare(factor(b), factor(a)) })
 	c, verb := changes[0], "changed"
 	if c.From != c.To {
 		verb = "drifted"

@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 )
 
@@ -198,6 +199,6 @@ func withheldHint(env []string) string {
 	if len(names) == 0 {
 		return ""
 	}
-	slices.Sort(names)
+	sorting.Ordered(names)
 	return ". The values of these variables were withheld: " + strings.Join(names, ", ") + ". --migrate-env NAME=VALUE sets one"
 }

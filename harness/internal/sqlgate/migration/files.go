@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/source"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/statementtimes"
 )
@@ -91,7 +92,7 @@ func ReadDiff(diff string, choice Transactions) (*Files, error) {
 			files = append(files, f)
 		}
 	}
-	slices.SortFunc(files, func(a, b *file) int { return compareNumbered(a.path, b.path) })
+	sorting.Func(files, func(a, b *file) int { return compareNumbered(a.path, b.path) })
 	return filesOf(files, choice)
 }
 
@@ -111,7 +112,7 @@ func filesBelow(arg string) (names []string, group string, err error) {
 		}
 		return err
 	})
-	slices.SortFunc(names, compareNumbered)
+	sorting.Func(names, compareNumbered)
 	return names, arg, err
 }
 
@@ -249,7 +250,7 @@ func (m *Files) addFiles(files []*file, choice Transactions) error {
 		run := rest[:n]
 		rest = rest[n:]
 		if !slices.ContainsFunc(run, func(f *file) bool { return f.sortKey == "" || f.isDown }) {
-			slices.SortStableFunc(run, func(a, b *file) int { return strings.Compare(a.sortKey, b.sortKey) })
+			sorting.Stable(run, func(a, b *file) int { return strings.Compare(a.sortKey, b.sortKey) })
 		}
 		var steps Steps
 		for i, f := range run {

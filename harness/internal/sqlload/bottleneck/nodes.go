@@ -2,11 +2,10 @@ package bottleneck
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/nodemetrics"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // A nodeObserver follows the metrics of a PhantomDB node.
@@ -19,7 +18,7 @@ type nodeObserver struct {
 
 // observeNodes takes the first reading of each node.
 func observeNodes(ctx context.Context, addresses map[string]string) (all []*nodeObserver) {
-	for _, name := range slices.Sorted(maps.Keys(addresses)) {
+	for _, name := range sorting.Keys(addresses) {
 		all = append(all, &nodeObserver{name: name, address: addresses[name], first: nodemetrics.Read(ctx, addresses[name]), begin: time.Now()})
 	}
 	return all

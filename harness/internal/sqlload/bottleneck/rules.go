@@ -3,12 +3,12 @@ package bottleneck
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/finding"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/statementtimes"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
@@ -43,7 +43,7 @@ func Judge(e *Evidence) (found []finding.Finding) {
 			found = append(found, *f)
 		}
 	}
-	slices.SortStableFunc(found, func(a, b finding.Finding) int { return cmp.Compare(b.Share, a.Share) })
+	sorting.Stable(found, func(a, b finding.Finding) int { return cmp.Compare(b.Share, a.Share) })
 	if len(found) > 0 || !e.IsAtLimit && e.Late == "" {
 		return found
 	}
@@ -112,7 +112,7 @@ func lockWaits(e *Evidence) *finding.Finding {
 	}
 	f.Evidence = []string{fmt.Sprintf("sessions waited for locks in %s of their time", percent(f.Share)), e.describe(e.slowest())}
 	if len(w.Locked) > 0 {
-		most := slices.MaxFunc(slices.Sorted(maps.Keys(w.Locked)), func(a, b string) int { return w.Locked[a] - w.Locked[b] })
+		most := slices.MaxFunc(sorting.Keys(w.Locked), func(a, b string) int { return w.Locked[a] - w.Locked[b] })
 		f.Evidence[1] = "mostly in: " + statementtimes.Key{Text: most}.Short(shownCharacters)
 	}
 	f.Test = finding.Test{Flags: closedLoop(e.Clients / 4), Expect: "a quarter of the clients get as much done, with a lower latency"}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/trace"
 )
@@ -53,7 +54,7 @@ const (
 
 // Diagnose returns the problems of a statement, the largest first. Of executions with the same plan it examines the heaviest.
 func (s *Schema) Diagnose(st *trace.Statement) (all []Problem) {
-	executions := slices.SortedStableFunc(slices.Values(st.Executions), func(a, b trace.Execution) int { return cmp.Compare(b.Read, a.Read) })
+	executions := sorting.Collect(slices.Values(st.Executions), func(a, b trace.Execution) int { return cmp.Compare(b.Read, a.Read) })
 	seen, isConstant := map[string]bool{}, constantsOf(st)
 	for _, e := range executions {
 		if outline := strings.Join(e.Outline(), "\n"); !seen[outline] {
@@ -63,7 +64,7 @@ func (s *Schema) Diagnose(st *trace.Statement) (all []Problem) {
 	for i := range all {
 		all[i].withholdGuesses(st.Text)
 	}
-	slices.SortStableFunc(all, func(a, b Problem) int { return cmp.Compare(b.Read-b.Kept, a.Read-a.Kept) })
+	sorting.Stable(all, func(a, b Problem) int { return cmp.Compare(b.Read-b.Kept, a.Read-a.Kept) })
 	return all
 }
 

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os/exec"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/fault"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/dbserver"
@@ -53,7 +53,7 @@ func (hooks Hooks) Add(text string, heals bool) error {
 }
 
 // kinds returns the kinds of fault that the user has commands for.
-func (hooks Hooks) kinds() []fault.Kind { return slices.Sorted(maps.Keys(hooks)) }
+func (hooks Hooks) kinds() []fault.Kind { return sorting.Keys(hooks) }
 
 // validate returns an error for a fault without a begin command. The heal command is optional: a restart, for example, ends by itself.
 func (hooks Hooks) validate() error {

@@ -18,6 +18,8 @@ import (
 
 	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/unicode"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // An Entry is a record of the log that is about a client.
@@ -87,7 +89,7 @@ func Open(paths ...string) (*Log, error) {
 		}
 		begins[path] = l.begin
 	}
-	paths = slices.SortedStableFunc(slices.Values(paths), func(a, b string) int { return begins[a].Compare(begins[b]) })
+	paths = sorting.Collect(slices.Values(paths), func(a, b string) int { return begins[a].Compare(begins[b]) })
 	return newLog(paths...), nil
 }
 

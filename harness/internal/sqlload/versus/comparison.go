@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/paired"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/adapter"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/dbserver"
@@ -108,7 +109,7 @@ func (v *Comparison) Measure(ctx context.Context, c *cli.Console, servers Server
 	}); err != nil {
 		return err
 	}
-	slices.Sort(v.Rates)
+	sorting.Ordered(v.Rates)
 	if len(v.Rates) == 0 {
 		v.Rates = v.chooseRates()
 	}
@@ -149,7 +150,7 @@ func (v *Comparison) chooseRates() (rates []float64) {
 	for _, x := range v.compared {
 		capacities = append(capacities, x.medianCapacity())
 	}
-	slices.Sort(capacities)
+	sorting.Ordered(capacities)
 	shares := run.CurveShares
 	for _, capacity := range slices.Backward(capacities) {
 		if len(rates) > 1 && rates[1] < capacity {
@@ -161,7 +162,7 @@ func (v *Comparison) chooseRates() (rates []float64) {
 				rates = append(rates, rate)
 			}
 		}
-		slices.Sort(rates)
+		sorting.Ordered(rates)
 		rates, shares = slices.Compact(rates), []float64{0.3, 0.7}
 	}
 	return rates

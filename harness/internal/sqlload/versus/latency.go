@@ -8,6 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/slo"
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/loadtest"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
@@ -58,7 +59,7 @@ func (all rounds) quantile(q float64) (latency time.Duration, whyNot string) {
 		}
 		byRound = append(byRound, float64(d))
 	}
-	slices.Sort(byRound)
+	sorting.Ordered(byRound)
 	return time.Duration(stats.Median(byRound)), ""
 }
 

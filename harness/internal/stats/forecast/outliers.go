@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
 )
 
@@ -27,7 +28,7 @@ func findOutliers(values []float64, period int) map[int]float64 {
 	for i, v := range values {
 		deviations = appendKnown(deviations, math.Abs(v-expected[i]))
 	}
-	slices.Sort(deviations)
+	sorting.Ordered(deviations)
 	limit, found := outlierFactor*deviations[len(deviations)*9/10], map[int]float64{}
 	clean := slices.Clone(values)
 	isFar := func(i int) bool {
@@ -68,7 +69,7 @@ func runningMedian(values []float64, period, window int) []float64 {
 				}
 			}
 		}
-		if slices.Sort(near); len(near) >= 4 { // of fewer, half may be spikes
+		if sorting.Ordered(near); len(near) >= 4 { // of fewer, half may be spikes
 			medians[i] = stats.Median(near)
 		}
 	}

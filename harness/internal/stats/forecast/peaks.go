@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
 )
 
@@ -38,7 +39,7 @@ func (f *Forecast) coverPeaks(h *history, spiky, plain []float64, block, cycle i
 			excess = append(excess, slices.Max(over))
 		}
 	}
-	slices.Sort(excess)
+	sorting.Ordered(excess)
 	levels = levels[len(spiky):]
 	swings := make([]float64, len(plain))
 	for i, v := range plain {

@@ -3,6 +3,8 @@ package mannwhitney
 import (
 	"math"
 	"slices"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 const (
@@ -71,7 +73,7 @@ func sorted(xs []float64) []float64 {
 	if slices.IsSorted(xs) {
 		return xs
 	}
-	return slices.Sorted(slices.Values(xs))
+	return sorting.Copy(xs)
 }
 
 // isExactAffordable estimates the steps of exactP: for each distinct value it scans a table, and extends the cells that

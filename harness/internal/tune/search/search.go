@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
 )
 
@@ -22,7 +23,7 @@ type Result struct {
 func (r Result) Mean() float64 { return stats.Mean(r.Values) }
 
 func sortBestFirst(results []Result) {
-	slices.SortStableFunc(results, func(a, b Result) int { return cmp.Compare(b.Mean(), a.Mean()) })
+	sorting.Stable(results, func(a, b Result) int { return cmp.Compare(b.Mean(), a.Mean()) })
 }
 
 const (
