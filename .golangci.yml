@@ -113,6 +113,10 @@ linters:
       - text: "SA4017: Count doesn't have side effects"
         source: shortcut\.\w+\.Count\(
         linters: [staticcheck]
+      # Released functions keep their tests.
+      - path: harness/internal/unittests/plan_test\.go
+        text: "SA1019:"
+        linters: [staticcheck]
       # A test that wants an error checks it; the rest it may drop in a defer.
       - path: _test\.go
         linters: [errcheck]
