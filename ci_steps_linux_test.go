@@ -26,8 +26,8 @@ const smallGate = `
 	describe_machine() { echo "$MACHINE"; }
 	common_inputs() { inputs files script; }
 	step_always() { echo ran always; }
-	inputs_files() { inputs files data; }
-	step_files() { echo ran files; eval "$IN_STEP"; true; }
+	inputs_files() { inputs files data; inputs files go.mod; }
+	step_files() { echo ran files; echo "flags: ${uncached[*]}"; eval "$IN_STEP"; true; }
 	packages_tests() { printf './%s\n' a b; }
 	step_tests() { echo ran "$@"; }
 	prepare_steps "$1"
@@ -72,8 +72,10 @@ func TestGateSkipsOnlyWhatHasPassed(t *testing.T) {
 		{why: "neither version has passed", before: "echo 2 >data", ran: "always files"},
 		{why: "a missing input", before: "mv data _artifacts", ran: "always", fails: true},
 		{why: "over budget", before: "echo 4 >data; sed -i 's/files 60/files 0/' .ci/budgets.txt", env: "IN_STEP=" + busyLoop, ran: "always files", fails: true, prints: "files is over its budget"},
-		{why: "still over budget", env: "IN_STEP=" + busyLoop, ran: "always files", fails: true},
+		{why: "still over budget", env: "IN_STEP=" + busyLoop, ran: "always files", fails: true, prints: "flags: -count=1"},
 		{why: "an empty build cache", before: "rm -r _artifacts/go", env: "IN_STEP=" + busyLoop, ran: "always files", prints: `60 s cold +files`},
+		{why: "an edit of a script that is running", before: "echo 5 >data", env: "IN_STEP=echo 2 >script", ran: "always files", prints: "flags: \n"},
+		{why: "the new script has not run", ran: everything},
 	} {
 		if run.scope == "" {
 			run.scope = "due"

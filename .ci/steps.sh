@@ -1,10 +1,12 @@
 # Runs, skips and times the steps of .ci/run, which sources it after lib.sh, and sets artifacts.
-# shellcheck shell=bash disable=SC2154
+# shellcheck shell=bash disable=SC2034,SC2154 # it shares variables with .ci/run
 #
 # The function step_NAME is a step. It always runs, unless one of these functions exists:
 #
 #   inputs_NAME    prints hashes of all that the step reads, other than common_inputs
 #   packages_NAME  prints packages whose tests are independent. The step gets those to run as its arguments
+#
+# A step passes the array uncached to go test.
 
 passed=$ci_cache/passed
 
@@ -27,6 +29,8 @@ prepare_steps() {
 	sampler=$!
 	trap finish_steps EXIT
 	machine=$(describe_machine | hash_input)
+	scripts=$(common_inputs) # now, because the shell has read them
+	common=$(hash_input <<<"$machine $scripts")
 	libraries=$(describe_libraries | hash_input)
 	if [ "$scope" = some ]; then
 		judges=
@@ -48,14 +52,13 @@ judge_times() { "$artifacts/tools/cputime" judge .ci/budgets.txt "$1" "$artifact
 
 # records NAME prints what a pass of a step would record: the name of a file in $passed, and the package if the step has any.
 records() {
-	local common listed hashes
-	common=$({ printf '%s\n' "$machine" && common_inputs; } | hash_input) || return
+	local listed hashes
 	if declare -F "packages_$1" >/dev/null; then
-		listed=$("packages_$1") || return
+		listed=$("packages_$1")
 		# shellcheck disable=SC2086 # one word each
 		inputs tests $listed | awk -v prefix="$1-${common:0:16}" '{ name = $2; gsub("/", "_", name); print prefix "-" $1 name, $2 }'
 	else
-		hashes=$("inputs_$1") || return
+		hashes=$("inputs_$1")
 		printf '%s-%s\n' "$1" "$(hash_input <<<"$common $hashes")"
 	fi
 }
@@ -81,18 +84,23 @@ step() {
 	[ "${#due[@]}" != 0 ] || return 0
 	run_step "$name" "${arguments[@]}"
 	# After an edit during the step, it is not known which version has passed.
-	if [ "$scope" != some ] && [ "$(records "$name")" = "$before" ]; then touch "${due[@]}"; fi
+	if [ "$scope" != some ] && [ "$(records "$name") $(common_inputs)" = "$before $scripts" ]; then touch "${due[@]}"; fi
 }
 
 # run_step NAME ARGUMENT... runs a step in a shell of its own, and holds its CPU time to its budget. It is a part of step.
 run_step() {
-	local name=$1 status=0 cache=cold marks verdict TIMEFORMAT
+	local name=$1 status=0 cache=cold uncached=() marks verdict TIMEFORMAT
 	# The caches are warm if the step has passed with the same libraries. One mark is named like an entry of Go's build cache, and
 	# so is removed with the others: by go clean -cache, or after five days without use.
 	marks=({"$passed","$(go env GOCACHE)/00"}/"phantomdb-$name-$libraries-d")
-	[ "$name" != lint ] || marks[0]+=-$(pwd -P | hash_input) # its cache belongs to the checkout
+	case $name in
+	lint) marks[0]+=-$(pwd -P | hash_input) ;; # its cache belongs to the checkout
+	paired) marks[0]+=-$machine ;;             # the releases' counts depend on it
+	esac
 	[ "$(find "${marks[@]}" -mtime -4 2>/dev/null | wc -l)" -ne 2 ] || cache=warm
 	[ -n "$judges" ] || cache=unjudged
+	# Go caches the tests of a step that is over its budget, so the next run would pass. Only the whole gate may use and fill that cache.
+	if [ "$scope" != due ] || [ -e "$passed/$name.over" ]; then uncached=(-count=1); fi
 	printf '== %s\n' "$name"
 	TIMEFORMAT="$name $cache $(date +%s) %0R %2U %2S"
 	# In the background, because set -e has no effect in a command whose status is tested.
@@ -101,13 +109,15 @@ run_step() {
 	cat "$artifacts/$name.time" >>"$artifacts/times.txt"
 	if [ "$status" = 0 ] && ! verdict=$(judge_times "$artifacts/$name.time" 2>&1); then
 		printf '%s\n' "$verdict"
+		touch "$passed/$name.over"
 		status=1
 	fi
 	if [ "$status" != 0 ]; then
 		printf '== %s: FAILED\n' "$name"
 		rm -f "${due[@]}" # a failure outweighs an earlier pass with the same inputs
-	elif [ -n "$judges" ]; then
+	elif [ "$scope" != some ]; then
 		touch "${marks[@]}"
+		[ -z "$judges" ] || rm -f "$passed/$name.over"
 	fi
 	return "$status"
 }
