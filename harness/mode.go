@@ -4,22 +4,24 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
 )
 
 // A Mode names a set of defaults for parameters. If the user gave no -benchtime, it also determines how long a
 // case lasts. It has no other effect: all modes run the same code.
-type Mode string
+type Mode = benchmode.Mode
 
 const (
 	// ModeQuick validates everything in minutes: 250 ms a case. The default.
-	ModeQuick Mode = "quick"
+	ModeQuick Mode = benchmode.Quick
 	// ModeStandard is for results that are stored and compared with service levels. A case takes 2 s; those of
 	// transactions and queries have 5,000 operations, and those with a time series take a minute.
-	ModeStandard Mode = "standard"
+	ModeStandard Mode = benchmode.Standard
 	// ModeStress has many clients and much data. A case takes 10 s.
-	ModeStress Mode = "stress"
+	ModeStress Mode = benchmode.Stress
 	// ModeLongRunning detects drift and leaks. A case takes an hour; select cases with -bench.
-	ModeLongRunning Mode = "long-running"
+	ModeLongRunning Mode = benchmode.LongRunning
 )
 
 // A preset has the parameters that a mode sets.
@@ -37,7 +39,7 @@ type benchLength struct {
 	by    string // a parameter: transactions, queries or duration
 }
 
-// modes lists the modes in the order of the help text. Nodes, clients and data
+// modes has the preset of each mode. Nodes, clients and data
 // are the same in all but stress, so that a case has the same name in them.
 var modes = []preset{
 	{
@@ -63,13 +65,7 @@ var modes = []preset{
 }
 
 // Modes returns the modes, from the shortest to the longest.
-func Modes() []Mode {
-	var list []Mode
-	for _, m := range modes {
-		list = append(list, m.name)
-	}
-	return list
-}
+func Modes() []Mode { return benchmode.All() }
 
 func findMode(name Mode) (preset, bool) {
 	for _, m := range modes {

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
@@ -286,13 +286,13 @@ func (e *Entry) setBench(value string) error {
 // setModes parses a list of modes. An unknown mode is an error, because the entry would never apply.
 func (e *Entry) setModes(value string) error {
 	for _, name := range splitList(value) {
-		if !slices.Contains(harness.Modes(), harness.Mode(name)) {
-			return fmt.Errorf("mode %q: expected one of %v", truncate(name), harness.Modes())
+		if !slices.Contains(benchmode.All(), benchmode.Mode(name)) {
+			return fmt.Errorf("mode %q: expected one of %v", truncate(name), benchmode.All())
 		}
 		e.Modes = append(e.Modes, name)
 	}
 	if len(e.Modes) == 0 {
-		return fmt.Errorf("%q: expected some of %v", truncate(value), harness.Modes())
+		return fmt.Errorf("%q: expected some of %v", truncate(value), benchmode.All())
 	}
 	return nil
 }

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/internal/agent"
+	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/disk"
 	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
@@ -173,7 +173,7 @@ func (b *bed) measureAll(ctx context.Context) error {
 	if err == nil {
 		err = b.measureStages(ctx)
 	}
-	if err == nil && b.Mode == harness.ModeStress {
+	if err == nil && b.Mode == benchmode.Stress {
 		err = b.measureOverload(ctx)
 	}
 	if err == nil {
@@ -196,7 +196,7 @@ func (b *bed) measureAll(ctx context.Context) error {
 func (b *bed) spreadLeaders(ctx context.Context, transactions *sqlCase) error {
 	const even = 0.15
 	patience := 10 * loadWindow
-	if b.Mode == harness.ModeQuick {
+	if b.Mode == benchmode.Quick {
 		patience /= 2
 	}
 	b.Progress("waiting for the leaders to spread")

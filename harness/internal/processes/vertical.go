@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/internal/agent"
+	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/validate"
 	"github.com/phantomdb/phantomdb/harness/internal/node/nodeload"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/loadtest"
@@ -49,7 +49,7 @@ const maxVerticalRounds = 6
 // measureWith measures each mix with some resources, interleaved.
 func (b *bed) measureWith(ctx context.Context, clients int, sizes ...validate.Resources) error {
 	rounds := min(b.Samples, maxVerticalRounds)
-	if b.Mode == harness.ModeQuick {
+	if b.Mode == benchmode.Quick {
 		rounds /= 2
 	}
 	for _, mix := range validate.VerticalMixes {

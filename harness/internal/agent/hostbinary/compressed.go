@@ -2,12 +2,11 @@ package hostbinary
 
 import (
 	"bytes"
+	"compress/gzip"
 	"errors"
 	"io"
 	"os"
 	"sync"
-
-	"github.com/klauspost/compress/gzip"
 )
 
 // A Binary is a compressed program. All hosts of a platform share one.
@@ -32,7 +31,10 @@ func compress(path string) (*Binary, error) {
 	}
 	defer f.Close()
 	var out bytes.Buffer
-	w := gzip.NewWriter(&out)
+	w, err := gzip.NewWriterLevel(&out, gzip.BestSpeed) // the default level takes seconds longer
+	if err != nil {
+		return nil, err
+	}
 	size, err := io.Copy(w, f)
 	if err := errors.Join(err, w.Close()); err != nil {
 		return nil, err

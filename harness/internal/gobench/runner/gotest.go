@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 )
 
@@ -28,8 +28,8 @@ type GoTest struct {
 
 // Check returns an error if the mode or the count is invalid.
 func (s *GoTest) Check(c *cli.Console) error {
-	if mode := s.ModeName(c); !slices.Contains(harness.Modes(), harness.Mode(mode)) {
-		return fmt.Errorf("mode %q: expected one of %v", mode, harness.Modes())
+	if mode := s.ModeName(c); !slices.Contains(benchmode.All(), benchmode.Mode(mode)) {
+		return fmt.Errorf("mode %q: expected one of %v", mode, benchmode.All())
 	}
 	if s.Count < 1 {
 		return fmt.Errorf("--count %d: expected 1 or more", s.Count)

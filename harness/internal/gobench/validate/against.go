@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/compare"
 	"github.com/phantomdb/phantomdb/harness/results"
@@ -51,7 +51,7 @@ func (c *comparison) String() string {
 }
 
 // readEarlier reads the results of --against, which must have been measured in the mode.
-func readEarlier(path string, mode harness.Mode) (*results.Set, error) {
+func readEarlier(path string, mode benchmode.Mode) (*results.Set, error) {
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
 		path = filepath.Join(path, resultsFile)
 	}

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
@@ -79,7 +79,7 @@ func Table(set *results.Set, baselines string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	v := &validation{entries: entries, options: &options{mode: harness.ModeStandard}, source: &runner.Side{}, names: map[benchmark]string{}}
+	v := &validation{entries: entries, options: &options{mode: benchmode.Standard}, source: &runner.Side{}, names: map[benchmark]string{}}
 	for _, c := range criteria {
 		v.names[c.local] = c.local.name
 	}
@@ -153,7 +153,7 @@ func (v *validation) judgeEntry(name string, b benchmark, set *results.Set) (f b
 		e.File = strings.TrimPrefix(e.File, v.source.Dir)[1:]
 	}
 	e.Modes = nil
-	if v.options.mode != harness.ModeStandard {
+	if v.options.mode != benchmode.Standard {
 		e.Least = 1
 	}
 	switch {

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/internal/agent"
+	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
 )
 
 // rowGroups has the benchmark behind each word of --only.
@@ -40,7 +40,7 @@ func (o *options) applyOnly() error {
 }
 
 // modeRuns reports whether a benchmark measures some of a mode's further rows.
-func modeRuns(mode harness.Mode, function string) bool {
+func modeRuns(mode benchmode.Mode, function string) bool {
 	return slices.ContainsFunc(modeCriteria[mode], func(c criterion) bool { return c.local.function() == function })
 }
 

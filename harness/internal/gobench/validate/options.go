@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/internal/agent"
+	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
 	"github.com/phantomdb/phantomdb/harness/internal/base/bytesize"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
@@ -33,11 +33,11 @@ type modePlan struct {
 var allSizes = []int{3, 5, 50, 10, 20, 35, 3, 50}
 
 // Six samples give a confidence interval, and four a significant difference to an earlier run.
-var modePlans = map[harness.Mode]modePlan{
-	harness.ModeQuick:       {samples: 4, duration: time.Second, brief: 250 * time.Millisecond, sizes: []int{3, 5, 10, 50}},
-	harness.ModeStandard:    {samples: 6, duration: time.Minute, brief: time.Second, sizes: allSizes},
-	harness.ModeStress:      {samples: 1, duration: time.Minute, brief: 10 * time.Second, sizes: allSizes},
-	harness.ModeLongRunning: {samples: 1, duration: shortDuration, soak: time.Hour, brief: time.Second, sizes: allSizes},
+var modePlans = map[benchmode.Mode]modePlan{
+	benchmode.Quick:       {samples: 4, duration: time.Second, brief: 250 * time.Millisecond, sizes: []int{3, 5, 10, 50}},
+	benchmode.Standard:    {samples: 6, duration: time.Minute, brief: time.Second, sizes: allSizes},
+	benchmode.Stress:      {samples: 1, duration: time.Minute, brief: 10 * time.Second, sizes: allSizes},
+	benchmode.LongRunning: {samples: 1, duration: shortDuration, soak: time.Hour, brief: time.Second, sizes: allSizes},
 }
 
 // defaultOut is the directory for the files of a validation.
@@ -46,7 +46,7 @@ var defaultOut = filepath.Join("_artifacts", "validate")
 // options are the flags and arguments of a validation. A number is 0 if the mode decides it.
 type options struct {
 	json                                             cli.Format
-	mode                                             harness.Mode
+	mode                                             benchmode.Mode
 	nodes, clients, transactions, queries, dataBytes int
 	duration                                         time.Duration
 	out, against                                     string
@@ -81,7 +81,7 @@ const maxNodes = 49
 
 // parseOptions reads the variables and then the command line. It prints the error that it returns.
 func parseOptions(c *cli.Console, self *cli.Command, args []string) (*options, error) {
-	o := &options{mode: harness.ModeStandard, given: args}
+	o := &options{mode: benchmode.Standard, given: args}
 	fs := flag.NewFlagSet("validate", flag.ContinueOnError)
 	for _, p := range o.parameters() {
 		fs.Func(p.flag, p.usage+" ("+p.variable+")", p.set)
@@ -114,7 +114,7 @@ func parseOptions(c *cli.Console, self *cli.Command, args []string) (*options, e
 	}
 	errs = append(errs, o.applyOnly(), o.checkHosts())
 	for _, word := range o.addresses {
-		if slices.Contains(harness.Modes(), harness.Mode(word)) {
+		if slices.Contains(benchmode.All(), benchmode.Mode(word)) {
 			errs = append(errs, fmt.Errorf("%s: expected --mode %[1]s; an argument is the address of a node", word))
 		}
 	}
@@ -140,7 +140,7 @@ func (o *options) commandLine() string {
 }
 
 // isIndicative reports whether the baselines were set for another mode.
-func (o *options) isIndicative() bool { return o.mode != harness.ModeStandard && len(o.only) == 0 }
+func (o *options) isIndicative() bool { return o.mode != benchmode.Standard && len(o.only) == 0 }
 
 // isDeployed reports whether a running cluster is validated.
 func (o *options) isDeployed() bool { return len(o.addresses) > 0 }
@@ -202,8 +202,8 @@ func (o *options) environment() []string {
 }
 
 func (o *options) setMode(text string) error {
-	o.mode = harness.Mode(strings.ReplaceAll(strings.ToLower(text), "_", "-"))
-	if !slices.Contains(harness.Modes(), o.mode) {
+	o.mode = benchmode.Mode(strings.ReplaceAll(strings.ToLower(text), "_", "-"))
+	if !slices.Contains(benchmode.All(), o.mode) {
 		return errors.New("expected quick, standard, stress or long-running")
 	}
 	return nil

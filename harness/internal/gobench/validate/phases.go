@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
 )
 
 // The phases of the progress line, apart from the suites and the parts on processes.
@@ -24,7 +24,7 @@ type phase struct {
 
 // buildsLate reports whether the rows on processes come before the build of the suites. In a longer mode the user would learn too late
 // that the suites do not build, or refuse a variable.
-func (v *validation) buildsLate() bool { return v.options.mode == harness.ModeQuick }
+func (v *validation) buildsLate() bool { return v.options.mode == benchmode.Quick }
 
 // beginsOnProcesses reports whether the processes come before the suites. With the further rows of a mode they take much longer.
 func (v *validation) beginsOnProcesses() bool { return len(modeCriteria[v.options.mode]) == 0 }
@@ -86,6 +86,8 @@ const (
 )
 
 // phase returns the name of the part in the progress line.
+//
+//go:noinline
 func (p Part) phase() string {
 	return map[Part]string{
 		ClusterPart: "on processes", ScalingPart: "scaling", ProcessSize: "data beyond memory", ProcessAge: "aged data", ProcessIdle: "idle nodes",

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/agent"
+	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/program"
@@ -35,7 +35,7 @@ type ProcessPlan struct {
 	Generators agent.Specs
 	// Program is that of the nodes, "" for this binary.
 	Program string
-	Mode    harness.Mode
+	Mode    benchmode.Mode
 	// Only has the benchmarks of --only. If there are any, no other runs.
 	Only []string
 	// OnlySQL omits all cases but transactions and queries.
@@ -171,12 +171,12 @@ var processCases = map[benchmark]benchmark{
 var overload, soak = onProcesses(ProcessOverload, timed), onProcesses(ProcessSoak, timed)
 
 // modeCriteria are the further rows of a mode. They are not indicative: that mode is the one to which they apply.
-var modeCriteria = map[harness.Mode][]criterion{
-	harness.ModeStress: append([]criterion{
+var modeCriteria = map[benchmode.Mode][]criterion{
+	benchmode.Stress: append([]criterion{
 		{"overload", "share of the peak", "overload-goodput", overload},
 		{"overload", "recovery", "overload-recovery", overload},
 	}, sizeCriteria...),
-	harness.ModeLongRunning: append([]criterion{
+	benchmode.LongRunning: append([]criterion{
 		{"leak", "live heap", "leak-heap", soak},
 		{"leak", "goroutines", "leak-goroutines", soak},
 		{"leak", "open files", "leak-files", soak},
@@ -207,10 +207,10 @@ func (v *validation) processPlan() *ProcessPlan {
 	if p.Soak > 0 { // a count would end the load early
 		p.Transactions, p.Queries = 0, 0
 	}
-	if o.mode == harness.ModeStress {
+	if o.mode == benchmode.Stress {
 		p.Clients, p.DataBytes = cmp.Or(o.clients, 256), cmp.Or(o.dataBytes, 64e6)
 	}
-	if o.mode == harness.ModeStandard && o.duration == 0 && !o.isHosted() {
+	if o.mode == benchmode.Standard && o.duration == 0 && !o.isHosted() {
 		p.Samples, p.Length = tightFactor*mode.samples, shortDuration/time.Duration(mode.samples)
 	}
 	if o.isHosted() {

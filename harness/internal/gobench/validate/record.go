@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
@@ -30,7 +30,7 @@ type record struct {
 	// Status is the exit status, and Verdict explains it.
 	Status     int             `json:"status"`
 	Verdict    string          `json:"verdict"`
-	Mode       harness.Mode    `json:"mode"`
+	Mode       benchmode.Mode  `json:"mode"`
 	Indicative bool            `json:"indicative"`
 	Source     string          `json:"source"`
 	Nodes      []string        `json:"deployed_nodes,omitempty"`
@@ -148,7 +148,7 @@ func (v *validation) parametersOf(samples *artifact.Tree) (p parameters) {
 		return n
 	}
 	p = parameters{Clients: number("clients"), Transactions: o.transactions, Queries: o.queries, Seed: s.Seed}
-	if o.mode == harness.ModeStandard || o.mode == harness.ModeStress {
+	if o.mode == benchmode.Standard || o.mode == benchmode.Stress {
 		p.Transactions, p.Queries = number("transactions"), number("queries")
 	}
 	p.Nodes, p.DataBytes = number("nodes"), number("data")

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
 )
 
 // A step is one process of a test binary, which measures one sample.
@@ -47,14 +47,14 @@ func (v *validation) schedule() (steps []step) {
 			case brief:
 				last = append(last, base.lasting(plan.brief))
 			case timed:
-				if !hasBaseline(b) && v.options.mode == harness.ModeStandard && v.options.duration == 0 {
+				if !hasBaseline(b) && v.options.mode == benchmode.Standard && v.options.duration == 0 {
 					repeated = append(repeated, base.lasting(shortDuration/time.Duration(plan.samples)))
 					break
 				}
 				repeated = append(repeated, base.lasting(plan.duration/time.Duration(plan.samples)))
 			case counted:
 				repeated = append(repeated, v.options.countedStep(base))
-				if v.options.mode == harness.ModeStandard {
+				if v.options.mode == benchmode.Standard {
 					again = append(again, v.options.countedStep(base))
 				}
 			case study:
@@ -95,9 +95,9 @@ func (o *options) countedStep(s step) step {
 	switch plan := o.plan(); {
 	case given > 0:
 		s.work += time.Duration(given) * operationWork
-	case o.mode == harness.ModeStandard:
+	case o.mode == benchmode.Standard:
 		s.work += 5_000 * operationWork
-	case o.mode == harness.ModeStress:
+	case o.mode == benchmode.Stress:
 		s.work += 50_000 * operationWork
 	default:
 		s = s.lasting(plan.duration / time.Duration(plan.samples))
@@ -112,7 +112,7 @@ func (o *options) studySteps(base step) (steps []step) {
 		s.size = strconv.Itoa(nodes)
 		s.args, s.env = []string{"-test.benchtime=1x"}, []string{"PHANTOM_NODES=" + s.size}
 		s.work += time.Duration(nodes*nodes) * nodePairWork
-		if o.mode != harness.ModeQuick {
+		if o.mode != benchmode.Quick {
 			s.work += studyWork
 		}
 		steps = append(steps, s)
