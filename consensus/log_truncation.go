@@ -1,9 +1,7 @@
 package consensus
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 	"sort"
 
 	"go.etcd.io/raft/v3"
@@ -157,8 +155,9 @@ func (h *Host) truncateLongestLogs() {
 		list = append(list, victim{r, bytes, bytes + entries*raftlog.IndexBytes})
 		return true
 	})
-	slices.SortFunc(list, func(a, b victim) int {
-		return cmp.Or(cmp.Compare(b.cost, a.cost), cmp.Compare(a.r.group, b.r.group))
+	sort.Slice(list, func(i, j int) bool {
+		a, b := list[i], list[j]
+		return a.cost > b.cost || (a.cost == b.cost && a.r.group < b.r.group)
 	})
 	for _, part := range []struct{ keep, saves int64 }{{1, 3}, {0, 1}} {
 		for _, v := range list {

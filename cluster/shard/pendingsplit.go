@@ -2,13 +2,13 @@ package shard
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
+	"sort"
 	"strings"
 	"sync"
 
@@ -92,7 +92,8 @@ func (p *pendingSplit) deletions() []consensus.Row {
 // decodePendingSplits returns the pending splits among the rows of a state, oldest first.
 func decodePendingSplits(rows []consensus.Row) ([]*pendingSplit, error) {
 	byShard := map[uint64]*pendingSplit{}
-	rows = slices.SortedFunc(slices.Values(rows), func(a, b consensus.Row) int { return bytes.Compare(a.Key, b.Key) })
+	rows = slices.Clone(rows)
+	sort.Slice(rows, func(i, j int) bool { return bytes.Compare(rows[i].Key, rows[j].Key) < 0 })
 	for _, r := range rows {
 		suffix, ok := strings.CutPrefix(string(r.Key), string(pendingSplitPrefix))
 		if !ok {
@@ -127,7 +128,7 @@ func decodePendingSplits(rows []consensus.Row) ([]*pendingSplit, error) {
 		}
 		list = append(list, a)
 	}
-	slices.SortFunc(list, func(a, b *pendingSplit) int { return cmp.Compare(a.index, b.index) })
+	sort.Slice(list, func(i, j int) bool { return list[i].index < list[j].index })
 	return list, nil
 }
 

@@ -1,11 +1,11 @@
 package mvcc
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"sort"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -105,8 +105,10 @@ func (a *applier) moveToFreshSpace(next *claim) (err error) {
 	next.space = s.e.claims.lastSpace.Add(1)
 	files := newStagedTables(s.e, next.space)
 	defer func() { err = errors.Join(err, files.discard()) }()
+	kept := slices.Clone(own.kept)
+	sort.Slice(kept, func(i, j int) bool { return kept[i].Start < kept[j].Start })
 	for _, t := range versionTables {
-		for _, span := range slices.SortedFunc(slices.Values(own.kept), func(a, b meta.Span) int { return cmp.Compare(a.Start, b.Start) }) {
+		for _, span := range kept {
 			lower, upper := bounds(own.space, t, span.Start, span.End)
 			it, err := dbOf(s.e).pebble.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 			if err != nil {

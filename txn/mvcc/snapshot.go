@@ -1,11 +1,10 @@
 package mvcc
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
-	"slices"
+	"sort"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -274,6 +273,6 @@ func (f *snapshotView) streamRows(start string, at consensus.State) []consensus.
 	f.state.eachRow(func(row string, value []byte) {
 		list = append(list, consensus.Row{Key: []byte(row), Value: value})
 	})
-	slices.SortFunc(list, func(a, b consensus.Row) int { return cmp.Compare(string(a.Key), string(b.Key)) })
+	sort.Slice(list, func(i, j int) bool { return string(list[i].Key) < string(list[j].Key) })
 	return list
 }

@@ -2,9 +2,7 @@ package loadsplit
 
 import (
 	"math"
-	"slices"
 	"sort"
-	"strings"
 )
 
 // A sampledKey is an access of a sampled transaction.
@@ -52,7 +50,7 @@ func keysByShard(windows []window, starts []string) []shardKeys {
 
 // sortAndLink sorts the keys, and links each to the previous ones of its transaction.
 func (s *shardKeys) sortAndLink() {
-	slices.SortFunc(s.keys, func(a, b sampledKey) int { return strings.Compare(a.Start, b.Start) })
+	sort.Slice(s.keys, func(i, j int) bool { return s.keys[i].Start < s.keys[j].Start })
 	type positions struct{ access, write int }
 	latest := map[*Transaction]positions{}
 	for i := range s.keys {

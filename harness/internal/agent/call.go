@@ -18,23 +18,39 @@ type none struct{}
 
 // call runs an operation on a host.
 func (op operation[A, R]) call(ctx context.Context, h *Host, argument A) (result R, err error) {
-	out, err := h.request(ctx, string(op), argument, nil)
+	err = h.call(ctx, string(op), argument, &result)
+	return result, err
+}
+
+// call is the part of operation.call that compiles once for all operations. result is a pointer.
+func (h *Host) call(ctx context.Context, name string, argument, result any) error {
+	out, err := h.request(ctx, name, argument, nil)
 	if err != nil {
-		return result, err
+		return err
 	}
 	defer out.Close()
-	if err := json.NewDecoder(out).Decode(&result); err != nil {
-		return result, h.lost(ctx)
+	if err := json.NewDecoder(out).Decode(result); err != nil {
+		return h.lost(ctx)
 	}
-	return result, nil
+	return nil
 }
 
 // serve registers the agent's side of an operation.
+//
+//go:noinline
 func (op operation[A, R]) serve(mux *http.ServeMux, do func(context.Context, A) (R, error)) {
-	streamOperation[A](op).serve(mux, func(ctx context.Context, argument A) (func(io.ReadWriter), error) {
-		result, err := do(ctx, argument)
-		return func(s io.ReadWriter) { _ = json.NewEncoder(s).Encode(result) }, err // the controller notices a lost result
+	serveCalls(mux, string(op), func(ctx context.Context, text []byte) (func(io.ReadWriter), error) {
+		var argument A
+		if err := json.Unmarshal(text, &argument); err != nil {
+			return nil, err
+		}
+		return resultWriter(do(ctx, argument))
 	})
+}
+
+//go:noinline
+func resultWriter(result any, err error) (func(io.ReadWriter), error) {
+	return func(s io.ReadWriter) { _ = json.NewEncoder(s).Encode(result) }, err // the controller notices a lost result
 }
 
 // A streamOperation is a call with an argument, after which bytes flow both ways.
@@ -58,14 +74,24 @@ func (op streamOperation[A]) open(ctx context.Context, h *Host, argument A) (str
 }
 
 // serve registers the agent's side of an operation. accept checks the call, and returns the function that uses the stream.
+//
+//go:noinline
 func (op streamOperation[A]) serve(mux *http.ServeMux, accept func(context.Context, A) (func(io.ReadWriter), error)) {
-	mux.HandleFunc("/"+string(op), func(w http.ResponseWriter, r *http.Request) {
+	serveCalls(mux, string(op), func(ctx context.Context, text []byte) (func(io.ReadWriter), error) {
 		var argument A
-		var use func(io.ReadWriter)
-		err := json.Unmarshal([]byte(r.URL.Query().Get("argument")), &argument)
-		if err == nil {
-			use, err = accept(r.Context(), argument)
+		if err := json.Unmarshal(text, &argument); err != nil {
+			return nil, err
 		}
+		return accept(ctx, argument)
+	})
+}
+
+// serveCalls is the part of both serve methods that compiles once for all operations. accept receives the argument as JSON.
+//
+//go:noinline
+func serveCalls(mux *http.ServeMux, name string, accept func(context.Context, []byte) (func(io.ReadWriter), error)) {
+	mux.HandleFunc("/"+name, func(w http.ResponseWriter, r *http.Request) {
+		use, err := accept(r.Context(), []byte(r.URL.Query().Get("argument")))
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 			return

@@ -184,7 +184,7 @@ func (d *Database) endOwnLease(ctx context.Context) {
 		at = tx.At().Prev()
 		tx.Rollback(ctx)
 	}
-	d.leases.giveUp(at)
+	giveUpLease(&d.leases, at)
 }
 
 // abortWriters aborts the open transactions of some nodes that write or lock rows: see Database.HoldFence.

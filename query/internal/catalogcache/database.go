@@ -139,7 +139,7 @@ func (d *Database) IsUnchangedSince(tx *txn.Tx, earlier hlc.Timestamp) bool {
 // GiveUpLease ends the lease of the schema, and prevents new ones as of timestamp at or before. It returns up to which timestamp
 // transactions may still read under a lease.
 func (d *Database) GiveUpLease(at hlc.Timestamp) (until hlc.Timestamp) {
-	return d.leases.giveUp(at)
+	return giveUpLease(&d.leases, at)
 }
 
 // SchemaFor returns the tables that a transaction sees. For the same version it returns the same *catalog.Schema, as the
@@ -259,7 +259,7 @@ func (d *Database) RenewLease(ctx context.Context, tx *txn.Tx, s *catalog.Schema
 		return nil
 	}
 	d.cluster.noteNeed(&d.leases.usage, tx)
-	return d.leases.renew(ctx, d.runner, tx, root, s, &d.Locks.Gates)
+	return renewLease(ctx, &d.leases, d.runner, tx, root, s, &d.Locks.Gates)
 }
 
 // Refresh reloads the schema and ends the node's lease of it, so that a session sees its own change of
@@ -267,7 +267,7 @@ func (d *Database) RenewLease(ctx context.Context, tx *txn.Tx, s *catalog.Schema
 func (d *Database) Refresh(ctx context.Context) error {
 	return d.runner.Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
 		_, err := d.SchemaFor(ctx, tx)
-		d.leases.giveUp(tx.At())
+		giveUpLease(&d.leases, tx.At())
 		return err
 	})
 }

@@ -34,7 +34,7 @@ func (c *Cluster) LastDirectory() *catalog.Directory { return atomicptr.Load(&c.
 
 // GiveUpLease is Database.GiveUpLease for the directory.
 func (c *Cluster) GiveUpLease(at hlc.Timestamp) (until hlc.Timestamp) {
-	return c.directories.giveUp(at)
+	return giveUpLease(&c.directories, at)
 }
 
 // Directory returns the current database list. It creates the list if the cluster has none and its format allows one.
@@ -60,7 +60,7 @@ func (c *Cluster) directoryIn(ctx context.Context, tx *txn.Tx) (dir *catalog.Dir
 		if dir, err = c.loadDirectory(ctx, tx); err != nil || dir.Version == 0 {
 			return err
 		}
-		return c.directories.renew(ctx, c.runner, tx, catalog.Cluster, dir, nil)
+		return renewLease(ctx, &c.directories, c.runner, tx, catalog.Cluster, dir, nil)
 	})
 	return dir, err
 }

@@ -70,7 +70,7 @@ func (c *Cluster) renewUsed(ctx context.Context, open []*Database, interval time
 			if err != nil || s == d.empty {
 				return err
 			}
-			return d.leases.extend(ctx, c.runner, tx, d.Root(), s, &d.Locks.Gates)
+			return extendLease(ctx, &d.leases, c.runner, tx, d.Root(), s, &d.Locks.Gates)
 		})
 		d.refreshStatistics(ctx, interval)
 	}
@@ -81,7 +81,7 @@ func (c *Cluster) renewUsed(ctx context.Context, open []*Database, interval time
 			if err != nil || dir.Version == 0 {
 				return err
 			}
-			return c.directories.extend(ctx, c.runner, tx, catalog.Cluster, dir, nil)
+			return extendLease(ctx, &c.directories, c.runner, tx, catalog.Cluster, dir, nil)
 		})
 	}
 	if isInUse {

@@ -38,7 +38,7 @@ type lease[T any] struct {
 	exact       bool          // it began in meta.FormatExactLeases
 }
 
-// leases holds the latest lease of a part of the catalog.
+// leases holds the latest lease of a part of the catalog. Functions change it, since each importer would compile methods again.
 type leases[T comparable] struct {
 	latest atomicptr.Pointer[lease[T]]
 	usage
@@ -75,7 +75,7 @@ func (s *leases[T]) coveringRange(from, to hlc.Timestamp) *lease[T] {
 			break
 		}
 	}
-	// From here on, the horizon that giveUp returns covers the caller.
+	// From here on, the horizon that giveUpLease returns covers the caller.
 	if l := atomicptr.Load(&s.latest); l.covers(from, to) {
 		return l
 	}
@@ -92,9 +92,9 @@ func (s *leases[T]) Vouches(from, to hlc.Timestamp) bool {
 	return l != nil && l.exact && from >= l.read // before, the version of a table may have changed without the schema
 }
 
-// giveUp ends the current lease, and prevents new ones of the catalog as of timestamp at or before. It
+// giveUpLease ends the current lease, and prevents new ones of the catalog as of timestamp at or before. It
 // returns up to which timestamp transactions may still read under a lease.
-func (s *leases[T]) giveUp(at hlc.Timestamp) (until hlc.Timestamp) {
+func giveUpLease[T comparable](s *leases[T], at hlc.Timestamp) (until hlc.Timestamp) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closed = max(s.closed, at)
@@ -102,8 +102,8 @@ func (s *leases[T]) giveUp(at hlc.Timestamp) (until hlc.Timestamp) {
 	return hlc.Timestamp(s.horizon.Load())
 }
 
-// install makes l the current lease, unless the catalog may have been closed since tx read it.
-func (s *leases[T]) install(l *lease[T], tx *txn.Tx) {
+// installLease makes l the current lease, unless the catalog may have been closed since tx read it.
+func installLease[T comparable](s *leases[T], l *lease[T], tx *txn.Tx) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if tx.At() > s.closed {
@@ -111,17 +111,17 @@ func (s *leases[T]) install(l *lease[T], tx *txn.Tx) {
 	}
 }
 
-// renew is extend, unless the current lease is good enough for tx.
-func (s *leases[T]) renew(ctx context.Context, r *runner.Runner, tx *txn.Tx, root *catalog.Root, content T, gates *tablelock.Gates) error {
+// renewLease is extendLease, unless the current lease is good enough for tx.
+func renewLease[T comparable](ctx context.Context, s *leases[T], r *runner.Runner, tx *txn.Tx, root *catalog.Root, content T, gates *tablelock.Gates) error {
 	if l := atomicptr.Load(&s.latest); l != nil && l.value == content && l.until >= tx.Horizon().Add(leaseSlack/2) {
 		return nil
 	}
-	return s.extend(ctx, r, tx, root, content, gates)
+	return extendLease(ctx, s, r, tx, root, content, gates)
 }
 
-// extend begins a lease on content, the catalog below a root as tx has read it, unless a change is under way. It removes the lease
+// extendLease begins a lease on content, the catalog below a root as tx has read it, unless a change is under way. It removes the lease
 // barriers that failed sessions have left. gates receives the gates of table locks, unless it is nil.
-func (s *leases[T]) extend(ctx context.Context, r *runner.Runner, tx *txn.Tx, root *catalog.Root, content T, gates *tablelock.Gates) error {
+func extendLease[T comparable](ctx context.Context, s *leases[T], r *runner.Runner, tx *txn.Tx, root *catalog.Root, content T, gates *tablelock.Gates) error {
 	from, until := tx.At(), tx.At().Add(r.Client.MaxUncertainty()+leaseSlack)
 	if l := atomicptr.Load(&s.latest); l != nil && l.until >= until {
 		return nil
@@ -137,7 +137,7 @@ func (s *leases[T]) extend(ctx context.Context, r *runner.Runner, tx *txn.Tx, ro
 		return err
 	}
 	if len(list) == 0 {
-		s.install(&lease[T]{content, from, until, tx.At(), r.SupportsFormat(meta.FormatExactLeases)}, tx)
+		installLease(s, &lease[T]{content, from, until, tx.At(), r.SupportsFormat(meta.FormatExactLeases)}, tx)
 		return nil
 	}
 	for _, c := range list {

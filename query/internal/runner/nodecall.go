@@ -18,6 +18,8 @@ import (
 type Topic[Request, Answer any] string
 
 // Handle makes fn answer the requests for the topic on r's node.
+//
+//go:noinline
 func (t Topic[Request, Answer]) Handle(r *Runner, fn func(context.Context, Request) (Answer, error)) {
 	r.Client.OnCall(string(t), func(ctx context.Context, b []byte) ([]byte, error) {
 		var q Request
@@ -35,29 +37,37 @@ func (t Topic[Request, Answer]) Handle(r *Runner, fn func(context.Context, Reque
 // Ask sends a request to some nodes at once. It returns the answers, one for each engine, and the nodes that gave none. It waits for a
 // node for at most patience, and only while that sends heartbeats.
 func (t Topic[Request, Answer]) Ask(ctx context.Context, r *Runner, nodes []txn.NodeID, patience time.Duration, q Request) (answers []Answer, silent []txn.NodeID, err error) {
+	silent, err = r.ask(ctx, nodes, patience, string(t), q, func() any {
+		answers = append(answers, *new(Answer))
+		return &answers[len(answers)-1]
+	})
+	return answers, silent, err
+}
+
+// ask is the part of Topic.Ask that compiles once for all topics. It decodes each answer into the pointer that nextAnswer returns.
+func (r *Runner) ask(ctx context.Context, nodes []txn.NodeID, patience time.Duration, topic string, q any, nextAnswer func() any) (silent []txn.NodeID, err error) {
 	request, err := json.Marshal(q)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	encoded, errs := make([][][]byte, len(nodes)), make([]error, len(nodes))
 	var calls sync.WaitGroup
 	for i, node := range nodes {
-		calls.Go(func() { encoded[i], errs[i] = r.callWhileAlive(ctx, node, patience, string(t), request) })
+		calls.Go(func() { encoded[i], errs[i] = r.callWhileAlive(ctx, node, patience, topic, request) })
 	}
 	calls.Wait()
+	if own := slices.Index(nodes, r.Node.ID()); own >= 0 && errs[own] != nil {
+		return nil, errs[own]
+	}
 	for i, node := range nodes {
-		if errs[i] != nil && node == r.Node.ID() {
-			return nil, nil, errs[i]
-		}
 		if errs[i] != nil {
 			silent = append(silent, node)
 		}
 		for _, b := range encoded[i] {
-			answers = append(answers, *new(Answer))
-			err = errors.Join(err, json.Unmarshal(b, &answers[len(answers)-1]))
+			err = errors.Join(err, json.Unmarshal(b, nextAnswer()))
 		}
 	}
-	return answers, silent, errors.Join(err, context.Cause(ctx))
+	return silent, errors.Join(err, context.Cause(ctx))
 }
 
 // silenceCheck is the interval at which a call looks for the heartbeats of its node, and the pause before it is repeated.

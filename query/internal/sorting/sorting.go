@@ -3,8 +3,9 @@ package sorting
 import (
 	"cmp"
 	"iter"
+	"reflect"
 	"slices"
-	"time"
+	"unsafe"
 )
 
 // The generic functions are marked noinline, or each call would get a copy of them and of their closures.
@@ -19,13 +20,12 @@ func Func[E any](list []E, compare func(a, b E) int) { sortElements(list, compar
 //go:noinline
 func Stable[E any](list []E, compare func(a, b E) int) { sortElements(list, compare, true) }
 
-// Ordered is slices.Sort. For the types in sortCommon it is as fast, and allocates nothing.
+// Ordered is slices.Sort. For the common types of sortOrdered it is as fast, and allocates nothing.
 //
 //go:noinline
 func Ordered[E cmp.Ordered](list []E) {
-	if !sortCommon(list) {
-		sortElements(list, cmp.Compare[E], false)
-	}
+	var zero E
+	sortOrdered(zero, unsafe.Pointer(unsafe.SliceData(list)), len(list))
 }
 
 // Copy returns a sorted copy of list.
@@ -59,25 +59,44 @@ func Collect[E any](seq iter.Seq[E], compare func(a, b E) int) []E {
 	return list
 }
 
-// sortCommon sorts a slice of one of the most common types in place, and reports whether list is one.
-func sortCommon(list any) bool {
-	switch list := list.(type) {
-	case []string:
-		slices.Sort(list)
-	case []int:
-		slices.Sort(list)
-	case []uint32:
-		slices.Sort(list)
-	case []uint64:
-		slices.Sort(list)
-	case []float64:
-		slices.Sort(list)
-	case []time.Duration:
-		slices.Sort(list)
-	default:
-		return false
+// sortOrdered sorts n elements of the type of zero as elements of its underlying type, so the caller compiles no part of the algorithm.
+// The kinds are those of cmp.Ordered.
+func sortOrdered(zero any, first unsafe.Pointer, n int) {
+	switch reflect.TypeOf(zero).Kind() {
+	case reflect.String:
+		slices.Sort(unsafe.Slice((*string)(first), n))
+	case reflect.Int:
+		slices.Sort(unsafe.Slice((*int)(first), n))
+	case reflect.Int64:
+		slices.Sort(unsafe.Slice((*int64)(first), n))
+	case reflect.Uint32:
+		slices.Sort(unsafe.Slice((*uint32)(first), n))
+	case reflect.Uint64:
+		slices.Sort(unsafe.Slice((*uint64)(first), n))
+	case reflect.Float64:
+		slices.Sort(unsafe.Slice((*float64)(first), n))
+	case reflect.Int8:
+		sortRare[int8](first, n)
+	case reflect.Int16:
+		sortRare[int16](first, n)
+	case reflect.Int32:
+		sortRare[int32](first, n)
+	case reflect.Uint:
+		sortRare[uint](first, n)
+	case reflect.Uint8:
+		sortRare[uint8](first, n)
+	case reflect.Uint16:
+		sortRare[uint16](first, n)
+	case reflect.Uintptr:
+		sortRare[uintptr](first, n)
+	case reflect.Float32:
+		sortRare[float32](first, n)
 	}
-	return true
+}
+
+// sortRare is slower than slices.Sort, and a fraction of its code.
+func sortRare[E cmp.Ordered](first unsafe.Pointer, n int) {
+	sortElements(unsafe.Slice((*E)(first), n), cmp.Compare[E], false)
 }
 
 //go:noinline

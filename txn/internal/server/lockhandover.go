@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"sort"
 	"strings"
 	"sync"
 	"time"
@@ -120,7 +121,7 @@ func (t *recordedTable) retire() {
 	<-s.ctx.Done()
 	s.shutDown(errLeaseEnded)
 	t.locks = s.locks.Bequeath()
-	slices.SortFunc(t.locks, func(a, b lock.Lock) int { return strings.Compare(a.Key, b.Key) })
+	sort.Slice(t.locks, func(i, j int) bool { return t.locks[i].Key < t.locks[j].Key })
 	close(t.closed)
 	if <-s.ready; s.neverBegan {
 		// The earlier table still has these locks. If this one asked for a lease too, each failed attempt would double the attempts.
