@@ -76,6 +76,8 @@ const (
 )
 
 // Name returns the kind in lower case.
+//
+//go:noinline
 func (k ObjectKind) Name() string {
 	return map[ObjectKind]string{
 		TableObject: "table", SequenceObject: "sequence", SchemaObject: "schema", DatabaseObject: "database", ColumnObject: "column", FunctionObject: "function", TypeObject: "type",

@@ -78,6 +78,7 @@ func setObject[T any](m *persistentMap[T], plain *map[string]*T, name string, ob
 	m.root[i][j][k] = bucket
 }
 
+//go:noinline
 func copyOrNew[T any](node *T) *T { return new(valueOrZero(node)) }
 
 func valueOrZero[T any](node *T) (value T) {

@@ -53,6 +53,8 @@ func (t *Table) Policy(name string) int {
 }
 
 // EditSecurity gives a table, which must be a copy, a RowSecurity that can be changed.
+//
+//go:noinline
 func (t *Table) EditSecurity() *RowSecurity {
 	s := *cmp.Or(t.Security, new(RowSecurity))
 	s.Policies = slices.Clone(s.Policies)

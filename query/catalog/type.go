@@ -87,6 +87,8 @@ func (t *Type) SQL() string {
 func (t *Type) OID() uint32 { return FirstOID + t.Number*OIDsPerObject }
 
 // Copy returns a type whose labels and constraints can be changed.
+//
+//go:noinline
 func (t *Type) Copy() *Type {
 	c := *t
 	if c.Labels = slices.Clone(t.Labels); t.Domain != nil {

@@ -68,6 +68,8 @@ type evaluator struct {
 }
 
 // setFrame makes values the current values of the columns ids.
+//
+//go:noinline
 func (e *evaluator) setFrame(ids []plan.ID, values []value.Value) {
 	for i, id := range ids {
 		e.frame[id] = values[i]

@@ -274,6 +274,8 @@ func (w *pgCatalog) triggerDefinition(t *table, g *catalog.Trigger, pretty bool)
 
 // describeFunction returns the implementation of a function such as pg_get_function_result. That looks a function up by
 // its OID, and describes it with created if it is user-defined, and otherwise with builtIn, which may be nil.
+//
+//go:noinline
 func describeFunction(created func(*pgCatalog, *catalog.Function) string, builtIn func(p *procedure) string) func(*pgCatalog, values) (value.Value, error) {
 	return func(w *pgCatalog, a values) (value.Value, error) {
 		if f := w.createdFunction(uint32(a[0].Int())); f != nil {

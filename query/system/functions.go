@@ -327,6 +327,8 @@ func sizePretty(_ *pgCatalog, a values) (value.Value, error) {
 
 // oidByName returns a function that converts a name to an OID with f. It does not call f for a number, which is the OID, or
 // for "-", which is 0.
+//
+//go:noinline
 func oidByName(f func(w *pgCatalog, name string) (uint32, error)) func(*pgCatalog, values) (value.Value, error) {
 	return func(w *pgCatalog, a values) (value.Value, error) {
 		name := a[0].Text()
@@ -350,6 +352,8 @@ func oidByName(f func(w *pgCatalog, name string) (uint32, error)) func(*pgCatalo
 
 // nameByOID returns a function that converts an OID to a name with f. It writes 0 as "-", and an object without a name as
 // its OID.
+//
+//go:noinline
 func nameByOID(f func(w *pgCatalog, oid uint32) string) func(*pgCatalog, values) (value.Value, error) {
 	return func(w *pgCatalog, a values) (value.Value, error) {
 		oid := uint32(a[0].Int())

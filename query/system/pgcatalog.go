@@ -107,6 +107,8 @@ func newPGCatalog(s *catalog.Schema) *pgCatalog {
 }
 
 // tableOf assigns OIDs to a table and its indexes. The definition caches the result for all versions of the schema.
+//
+//go:noinline
 func tableOf(t *catalog.Table) *table {
 	return t.Derive("system", func() any {
 		of := &table{Table: t, object: object{oid: tableOID(t), schema: t.SchemaName(), name: t.Name}}

@@ -123,6 +123,8 @@ func fillBodyDepend(w *pgCatalog, add func(row)) {
 
 // fillRoutineUsage returns the fill function of routine_routine_usage, routine_sequence_usage, routine_table_usage or
 // routine_column_usage, by the kind of the used objects. As in PostgreSQL, a row is for the owner of that object.
+//
+//go:noinline
 func fillRoutineUsage(kind string) func(*pgCatalog, func(row)) {
 	return func(w *pgCatalog, add func(row)) {
 		for _, f := range w.functions {

@@ -57,6 +57,8 @@ type dateTimeFields struct {
 }
 
 // fail records the first error.
+//
+//go:noinline
 func (m *dateTimeFields) fail(err error) { m.err = cmp.Or(m.err, err) }
 
 // set records that some fields were read. A field that was read before is an error.

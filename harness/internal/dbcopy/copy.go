@@ -181,6 +181,8 @@ const withoutLimits = "set statement_timeout = 0; set lock_timeout = 0; set defa
 
 // Execute runs administrative statements on a new connection, each by itself. It changes the settings of the session, so it is only
 // for copies and claimed servers.
+//
+//go:noinline
 func Execute(ctx context.Context, config *pgconn.Config, statements ...string) error {
 	return sqladdress.With(ctx, config, func(conn *pgconn.PgConn) error {
 		for _, sql := range append([]string{withoutLimits}, statements...) {

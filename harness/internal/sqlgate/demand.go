@@ -95,6 +95,8 @@ func (g *gate) isConstrained(column schemadiff.Change) bool {
 }
 
 // isRenamed reports whether a table had a constraint with the same definition.
+//
+//go:noinline
 func (g *gate) isRenamed(c schemadiff.Change) bool {
 	return slices.ContainsFunc(g.changes, func(old schemadiff.Change) bool {
 		return old.Kind == c.Kind && old.Table == c.Table && ((old.Before == c.After && old.After == c.Before) || g.followsRename(old, c))

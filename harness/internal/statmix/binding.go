@@ -258,6 +258,7 @@ func (a *analysis) bindPattern(s *scope, key, pattern *pgquery.Node, u use) {
 	a.bindNumber(s.key(key), piece, asPiece, 0)
 }
 
+//go:noinline
 func (a *analysis) bindNumber(key column, parameter int, u use, offset int) {
 	if key.ref != nil && parameter > 0 && !a.bound[parameter] {
 		a.bound[parameter] = true

@@ -23,6 +23,8 @@ type ChildCommand struct {
 func ChildCommands(a *Alteration) []ChildCommand { return a.forChildren }
 
 // passDown records a command for the children of the table, in the current pass.
+//
+//go:noinline
 func (a *Alteration) passDown(c ChildCommand) {
 	if a.Table.IsParent() {
 		c.pass = a.pass
@@ -180,6 +182,8 @@ func dropInheritedColumn(name string, only, cascade bool) ChildCommand {
 }
 
 // inheritCheck adds a check of the parent, or merges it with an equal one of that name. validates says that the child's rows must satisfy it.
+//
+//go:noinline
 func inheritCheck(c catalog.Check, validates bool) ChildCommand {
 	return ChildCommand{run: func(h *heir) error {
 		t := h.t

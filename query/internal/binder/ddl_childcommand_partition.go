@@ -124,6 +124,8 @@ func DropInheritedIndex(x catalog.Index, cascade bool) ChildCommand {
 }
 
 // inheritForeignKey is InheritIndex for a foreign key.
+//
+//go:noinline
 func inheritForeignKey(parent *catalog.Table, k catalog.ForeignKey) ChildCommand {
 	return ChildCommand{run: func(h *heir) (err error) {
 		t := h.t

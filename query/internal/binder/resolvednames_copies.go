@@ -63,6 +63,7 @@ func (b *binder) resolveOriginals() {
 	copyToOriginals(n.standIns, b.conditions)
 }
 
+//go:noinline
 func copyToOriginals[K comparable, V any](standIns []standIn, resolved map[K]V) {
 	for again := true; again; { // an original can itself be a stand-in
 		again = false

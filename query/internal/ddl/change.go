@@ -182,6 +182,8 @@ func (ch *Change) SendNotices() {
 }
 
 // noticeSkipped adds a notice about a part that was skipped, as with IF EXISTS.
+//
+//go:noinline
 func (ch *Change) noticeSkipped(format string, args ...any) {
 	ch.notices = append(ch.notices, sqlstate.New(sqlstate.Success, format+", skipping", args...))
 }

@@ -26,6 +26,8 @@ type Cell struct {
 func Text(text string, p Paint) Cell { return Cell{text, p} }
 
 // Add appends a row.
+//
+//go:noinline
 func (t *Table) Add(row ...Cell) { t.Rows = append(t.Rows, row) }
 
 // Write prints the head and the rows.

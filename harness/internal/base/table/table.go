@@ -52,6 +52,8 @@ func (r Row) errorf(format string, args ...any) error {
 }
 
 // Find returns the column with the first of the names that the table has, or -1. Names are in lower case, without spaces and punctuation.
+//
+//go:noinline
 func (t *Table) Find(names ...string) int {
 	for _, name := range names {
 		if i := slices.IndexFunc(t.Columns, func(c Column) bool { return plainName(c.Name) == name }); i >= 0 {

@@ -12,6 +12,8 @@ import (
 )
 
 // countBenchmarks counts the benchmarks that have a matching row.
+//
+//go:noinline
 func (c *Comparison) countBenchmarks(is func(*Row) bool) int {
 	n, last := 0, key{}
 	for _, r := range c.Rows { // those of a benchmark are adjacent

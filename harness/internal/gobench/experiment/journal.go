@@ -144,6 +144,8 @@ func (j *Journal) Append(line *JournalLine) error {
 }
 
 // Pair returns the line of a valid pair, nil if there is none yet, and the reasons of its failed attempts.
+//
+//go:noinline
 func (j *Journal) Pair(stage gate.Stage, b Case, pair int) (found *JournalLine, failed []string) {
 	for _, line := range j.byCase[b] {
 		if line.Stage != stage || line.Pair != pair {

@@ -172,12 +172,16 @@ func Read(ctx context.Context, conn *pgconn.PgConn, isPhantomDB bool) (Catalog, 
 }
 
 // Has reports whether an object without a detail exists.
+//
+//go:noinline
 func (c Catalog) Has(kind Kind, table trace.Relation, name string) bool {
 	_, ok := c[ID{Kind: kind, Table: table, Name: name}]
 	return ok
 }
 
 // HasRelation reports whether a table or a view exists.
+//
+//go:noinline
 func (c Catalog) HasRelation(r trace.Relation) bool { return c.Has(Table, r, "") || c.Has(View, r, "") }
 
 // ColumnsFilledBy returns the defaults and identities that take their values from a sequence, in the order of their names.

@@ -258,6 +258,8 @@ func (c *Checker) queryNumber(ctx context.Context, check *Check) (*big.Rat, erro
 }
 
 // Unevaluated returns a line for each check whose query had no answer after the run.
+//
+//go:noinline
 func (all List) Unevaluated() (lines []string) {
 	for _, check := range all {
 		if check.Unanswered != "" {

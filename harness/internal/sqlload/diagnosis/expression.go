@@ -140,6 +140,7 @@ func termOf(s string, aliases []string) (t term) {
 	return t
 }
 
+//go:noinline
 func appendNew(list []string, more ...string) []string {
 	for _, item := range more {
 		if !slices.Contains(list, item) {

@@ -53,6 +53,8 @@ func (r *Result) Verdict() Verdict {
 
 // CorrectnessErrors returns the violations that no load excuses: failed checks, internal errors, faults that went wrong or did not heal,
 // and the error of the isolation check.
+//
+//go:noinline
 func (r *Result) CorrectnessErrors() (all []string) {
 	for _, c := range r.Checks {
 		if c.Violation != "" {

@@ -173,6 +173,8 @@ func (p Plan) Outline() (lines []string) {
 }
 
 // Outline returns those of all its plans.
+//
+//go:noinline
 func (e *Execution) Outline() (lines []string) {
 	for _, p := range e.Plans {
 		lines = append(lines, p.Outline()...)

@@ -39,6 +39,8 @@ type row struct {
 }
 
 // row returns a table row with a cell for each server.
+//
+//go:noinline
 func (v *Comparison) row(name string, cell func(*side) string) row {
 	r := row{Name: name}
 	for _, x := range v.compared {
