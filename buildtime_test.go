@@ -20,7 +20,7 @@ const buildTimeAdvice = "see docs/contributing.md#build-time"
 // methods. With Pebble and the B-trees that is 13 MB and seconds for each of ninety compilations.
 func TestImportersCompileLittle(t *testing.T) {
 	const importers = "./testdata/importer/..."
-	maxBytes := map[string]int64{"testdata/importer": 1_000_000, "testdata/importer/catalog": 1_200_000, "testdata/importer/query": 2_800_000}
+	maxBytes := map[string]int64{"testdata/importer": 950_000, "testdata/importer/catalog": 1_150_000, "testdata/importer/query": 2_600_000}
 	// With debug information, as without .ci/env.
 	archives := listArchives(t, "-gcflags="+importers+"=-dwarf=true", importers)
 	require.Len(t, archives, len(maxBytes))
@@ -37,7 +37,7 @@ func TestImportersCompileLittle(t *testing.T) {
 
 // A function that several packages compile is an instance of a generic, a wrapper or a comparison. The linker keeps one copy.
 func TestFewFunctionsAreCompiledAgain(t *testing.T) {
-	const maxShare = 0.20
+	const maxShare = 0.185
 	functions := listFunctions(t, listArchives(t, "-deps", "./query")) // this test binary has them, so they are compiled already
 	seen := map[string]bool{}
 	var repeats []compiledFunction
