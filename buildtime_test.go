@@ -54,7 +54,7 @@ func TestFewFunctionsAreCompiledAgain(t *testing.T) {
 
 // A layer cannot import another one's internal packages, and these are not worth a public API. So each layer has the same files.
 func TestCopiesOfBuildTimePackagesAreEqual(t *testing.T) {
-	copyOf := regexp.MustCompile(`/internal/(?:base/)?((?:atomicptr|sorting|syncmap)/.*)`)
+	copyOf := regexp.MustCompile(`/internal/(?:base/)?((?:atomicptr|sorting)/.*)`)
 	first := map[string]string{}
 	for _, name := range repositoryFiles(t, ".") {
 		if match := copyOf.FindStringSubmatch(name); match != nil {

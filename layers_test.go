@@ -56,7 +56,7 @@ func harnessTier(dir string) (group string, tier int) {
 
 // consensusPackages orders the packages of the lowest layer: each may only import those before it. In
 // cluster and txn, the root package is the facade, and imports its subpackages.
-var consensusPackages = []string{"consensus/internal/atomicptr", "consensus/internal/syncmap", "consensus/internal/sockets", "consensus/internal/stacks", "consensus/folder", "consensus/codec", "consensus/raftlog", "consensus/transport", "consensus", "consensus/stream", "consensus/kv", "consensus/internal/unittests"}
+var consensusPackages = []string{"consensus/internal/atomicptr", "consensus/internal/sockets", "consensus/internal/stacks", "consensus/folder", "consensus/codec", "consensus/raftlog", "consensus/transport", "consensus", "consensus/stream", "consensus/kv", "consensus/internal/unittests"}
 
 // txnParts orders the parts of package txn, which is their client: each may only import those before it. No other package may import the
 // internal ones. docs/internals/transactions.md describes them.

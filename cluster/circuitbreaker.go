@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
-	"github.com/phantomdb/phantomdb/cluster/internal/syncmap"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/transport"
@@ -40,7 +39,7 @@ const maxNodesMonitoringAll = 8
 
 // circuitBreakers has one circuitBreaker for each node that this one has called lately.
 type circuitBreakers struct {
-	all   syncmap.Map // consensus.NodeID to *circuitBreaker
+	all   hiddenMap   // consensus.NodeID to *circuitBreaker
 	large atomic.Bool // the cluster has more than maxNodesMonitoringAll nodes
 	view  *meta.State // of the last noteViewChange
 }
@@ -131,7 +130,7 @@ func (n *Node) callDirectly(ctx context.Context, to consensus.NodeID, service st
 	c := n.breaker(to)
 	generation, ok := c.calls.begin()
 	if !ok { // no update would end the call
-		n.breakers.all.CompareAndDelete(to, c)
+		mapIn(n.breakers.all).CompareAndDelete(to, c)
 		return n.callDirectly(ctx, to, service, req)
 	}
 	defer c.calls.end(generation)
@@ -159,14 +158,14 @@ func (n *Node) callDirectly(ctx context.Context, to consensus.NodeID, service st
 
 // breaker returns the circuitBreaker of a node, and creates it at first use.
 func (n *Node) breaker(id consensus.NodeID) *circuitBreaker {
-	if v, ok := n.breakers.all.Load(id); ok {
+	if v, ok := mapIn(n.breakers.all).Load(id); ok {
 		return v.(*circuitBreaker)
 	}
 	c := new(circuitBreaker)
 	_, late, silent := n.host.Silence(id)
 	c.late.Store(late || n.isSuspected(id))
 	c.silent.Store(silent)
-	v, _ := n.breakers.all.LoadOrStore(id, c)
+	v, _ := mapIn(n.breakers.all).LoadOrStore(id, c)
 	return v.(*circuitBreaker)
 }
 
@@ -188,7 +187,7 @@ func (n *Node) isSuspected(id consensus.NodeID) bool {
 // called once per heartbeat interval.
 func (n *Node) updateBreakers(now time.Time) {
 	n.noteViewChange()
-	for id, v := range n.breakers.all.Range {
+	for id, v := range mapIn(n.breakers.all).Range {
 		id, c := id.(consensus.NodeID), v.(*circuitBreaker)
 		used, doubted, slow := c.used.Swap(false), c.doubted.Swap(false), c.calls.age()
 		if used || c.lastUsed.IsZero() {
@@ -269,6 +268,6 @@ func (n *Node) updateBreaker(id consensus.NodeID, c *circuitBreaker, used bool) 
 // retireBreaker removes a closed breaker without calls, so that an update does not visit every node that was ever called.
 func (n *Node) retireBreaker(id consensus.NodeID, c *circuitBreaker) {
 	if c.lastNeeded.IsZero() && !c.silent.Load() && c.calls.retire() {
-		n.breakers.all.CompareAndDelete(id, c)
+		mapIn(n.breakers.all).CompareAndDelete(id, c)
 	}
 }

@@ -124,7 +124,7 @@ func (n *Node) CampaignForNewShard(g consensus.GroupID) { n.campaignForNewShard(
 
 // HasBreaker reports whether the node has a circuit breaker for another one.
 func (n *Node) HasBreaker(id consensus.NodeID) bool {
-	_, ok := n.breakers.all.Load(id)
+	_, ok := mapIn(n.breakers.all).Load(id)
 	return ok
 }
 

@@ -35,7 +35,7 @@ func (n *Node) abandonExpiredMerges() {
 func (n *Node) thawExpired(since map[uint64]time.Time) {
 	freezing := map[uint64]bool{}
 	var frozen []meta.ShardID
-	for _, m := range n.machines.Range {
+	for _, m := range mapIn(n.machines).Range {
 		if h := m.(*shard.Machine).Header(); h != nil && h.Frozen != 0 {
 			frozen = append(frozen, h.Shard)
 		}

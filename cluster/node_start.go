@@ -194,7 +194,7 @@ func (n *Node) newStateMachine(g consensus.GroupID) (consensus.StateMachine, err
 		Shard: id, Store: store, Neighbour: n.localMachine,
 		Fork: func(child meta.ShardID, f *consensus.Fork, release func()) { n.forkReplica(id, child, f, release) },
 	})
-	n.machines.Store(id, m)
+	mapIn(n.machines).Store(id, m)
 	return m, nil
 }
 

@@ -98,7 +98,7 @@ func (n *Node) failSuperseded() {
 // lostReplicas returns the lost or destroyed replicas that the cluster has not replaced yet.
 func (n *Node) lostReplicas() map[consensus.GroupID]consensus.ReplicaID {
 	list := map[consensus.GroupID]consensus.ReplicaID{}
-	for g, id := range n.destroyedReplicas.Range {
+	for g, id := range mapIn(n.destroyedReplicas).Range {
 		g, id := g.(consensus.GroupID), id.(consensus.ReplicaID)
 		if sh, ok := atomicptr.Load(&n.view.state).Shard(meta.ShardID(g)); ok {
 			if m, on := sh.On(n.id.Node); on && m.Replica == id {

@@ -41,13 +41,13 @@ const (
 
 // handle registers the handler of a service, for direct calls and relayed ones.
 func (n *Node) handle(service string, h transport.Handler) {
-	n.handlers.Store(service, h)
+	mapIn(n.handlers).Store(service, h)
 	n.net.Handle(service, h)
 }
 
 // Silence is consensus.Host.Silence for callers of a node: one that they reach through a relay is not silent.
 func (n *Node) Silence(id consensus.NodeID) (silentFor time.Duration, late, silent bool) {
-	if c, ok := n.breakers.all.Load(id); ok && c.(*circuitBreaker).relay.Load() != 0 {
+	if c, ok := mapIn(n.breakers.all).Load(id); ok && c.(*circuitBreaker).relay.Load() != 0 {
 		return 0, false, false
 	}
 	return n.host.Silence(id)
@@ -120,7 +120,7 @@ func (n *Node) serveRelayed(ctx context.Context, _ consensus.NodeID, req []byte)
 	if err != nil {
 		return nil, err
 	}
-	h, ok := n.handlers.Load(service)
+	h, ok := mapIn(n.handlers).Load(service)
 	if !ok {
 		return []byte{relayNotSent}, nil
 	}

@@ -142,7 +142,7 @@ func (n *Node) createReplica(g consensus.GroupID, id consensus.ReplicaID, init c
 	err := n.host.Create(g, id, init)
 	if exists, ok := errors.AsType[*raftlog.ExistsError](err); ok && exists.Destroyed {
 		// Its move was given up, and the shard has added it all the same. Or the view is outdated, and the report does no harm.
-		n.destroyedReplicas.Store(g, id)
+		mapIn(n.destroyedReplicas).Store(g, id)
 		return true
 	}
 	if err != nil {

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
-	"github.com/phantomdb/phantomdb/consensus/internal/syncmap"
 	"github.com/phantomdb/phantomdb/consensus/raftlog"
 	"github.com/phantomdb/phantomdb/consensus/transport"
 )
@@ -34,9 +33,9 @@ type Host struct {
 	// bucketFilled holds a token after requestTicks.
 	bucketFilled chan struct{}
 
-	replicas     syncmap.Map  // GroupID -> *replica
-	destroying   syncmap.Map  // GroupID -> struct{}: replica destroyed, machine not yet
-	creating     syncmap.Map  // GroupID -> struct{}: Create is running
+	replicas     hiddenMap    // GroupID -> *replica
+	destroying   hiddenMap    // GroupID -> struct{}: replica destroyed, machine not yet
+	creating     hiddenMap    // GroupID -> struct{}: Create is running
 	dead         atomic.Bool  // no input is handled any more
 	stopping     atomic.Bool  // no background work starts any more
 	pendingBytes atomic.Int64 // commands of all groups, queued or in flight
@@ -60,6 +59,7 @@ func New(o Options) (*Host, error) {
 		return nil, err
 	}
 	h := &Host{
+		replicas: newHiddenMap(), destroying: newHiddenMap(), creating: newHiddenMap(),
 		opts: o, pool: o.Pool, log: o.Log, net: o.Net,
 		logger: o.Logger.With("node", uint64(o.Node)),
 	}
@@ -185,7 +185,7 @@ func (h *Host) fail(err error) {
 	}
 	atomicptr.Store(&h.stats.fatal, &err)
 	h.logger.Error("consensus: Raft log failed, host stopped; check its disk and restart the node", "err", err)
-	h.replicas.Range(func(_, v any) bool {
+	mapIn(h.replicas).Range(func(_, v any) bool {
 		v.(*replica).failPending(fmt.Errorf("%w: %w", ErrClosed, err), false)
 		return true
 	})

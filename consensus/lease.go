@@ -42,7 +42,7 @@ func (h *Host) Holds(g GroupID) (Lease, bool) {
 // lease implements Lease and, if caughtUp is false, Holds. It wakes a quiesced group whose lease
 // has expired.
 func (h *Host) lease(g GroupID, caughtUp bool) (Lease, bool) {
-	v, ok := h.replicas.Load(g)
+	v, ok := mapIn(h.replicas).Load(g)
 	if !ok {
 		return Lease{}, false
 	}

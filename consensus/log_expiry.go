@@ -33,7 +33,7 @@ func (o *Options) logExpiryTicks() int {
 // expireLogs truncates the entries that were applied at least Options.LogTailTime ago, and shrinks the store's log if it is quiet.
 func (h *Host) expireLogs() {
 	e, applied := &h.logExpiry, map[*replica][]uint64{}
-	h.replicas.Range(func(_, v any) bool {
+	mapIn(h.replicas).Range(func(_, v any) bool {
 		r := v.(*replica)
 		if atomicptr.Load(&r.failed) != nil {
 			return true // its machine cannot be flushed, so its log cannot be truncated

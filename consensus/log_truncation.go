@@ -146,7 +146,7 @@ func (h *Host) truncateLongestLogs() {
 		bytes, cost int64
 	}
 	var list []victim
-	h.replicas.Range(func(_, v any) bool {
+	mapIn(h.replicas).Range(func(_, v any) bool {
 		r := v.(*replica)
 		if atomicptr.Load(&r.failed) != nil {
 			return true // its machine cannot be flushed, so its log cannot be truncated

@@ -17,7 +17,7 @@ func (r *replica) destroy(done raftlog.Completion) {
 		done.Written(rejected(r.group, ErrNoReplica))
 		return
 	}
-	r.host.destroying.Store(r.group, struct{}{})
+	mapIn(r.host.destroying).Store(r.group, struct{}{})
 	r.hostWorker.removeReplica(r)
 	r.failPending(ErrClosed, true)
 	r.hostWorker.destroying[r] = struct{}{}
@@ -166,7 +166,7 @@ func (r *replica) destroyMachine() {
 		// The tombstone is durable; the next Create removes the rest.
 		r.host.logger.Error("consensus: deleting a removed replica's state machine failed; the group's next replica on this node deletes it", "group", uint64(r.group), "err", err)
 	}
-	r.host.destroying.Delete(r.group)
+	mapIn(r.host.destroying).Delete(r.group)
 }
 
 // close stops the replica because the host stops, and fails its pending calls. It returns the functions that close its

@@ -67,7 +67,7 @@ type Load struct {
 
 // Loads calls visit with the load of each replica of the node, in no particular order.
 func (h *Host) Loads(visit func(GroupID, Load)) {
-	h.replicas.Range(func(k, v any) bool {
+	mapIn(h.replicas).Range(func(k, v any) bool {
 		r := v.(*replica)
 		stopped := ReplicaID(0)
 		if atomicptr.Load(&r.failed) != nil {

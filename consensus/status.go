@@ -95,7 +95,7 @@ func (r *replica) status() Status {
 
 // Leader returns the leader of g that this node knows of, or the zero Member.
 func (h *Host) Leader(g GroupID) Member {
-	v, ok := h.replicas.Load(g)
+	v, ok := mapIn(h.replicas).Load(g)
 	if !ok {
 		return Member{}
 	}
@@ -110,7 +110,7 @@ func (h *Host) Leader(g GroupID) Member {
 // Groups returns the groups that have a replica on this node, in ascending order.
 func (h *Host) Groups() []GroupID {
 	var list []GroupID
-	h.replicas.Range(func(k, _ any) bool {
+	mapIn(h.replicas).Range(func(k, _ any) bool {
 		list = append(list, k.(GroupID))
 		return true
 	})

@@ -12,7 +12,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/consensus/internal/stacks"
-	"github.com/phantomdb/phantomdb/consensus/internal/syncmap"
 )
 
 // A TCP is a Transport over TCP. It sends messages to a node over two connections, one for Control
@@ -34,7 +33,7 @@ type TCP struct {
 
 	handlerStacks stacks.Pool
 
-	peers   syncmap.Map // NodeID -> *peerConns
+	peers   sync.Map    // NodeID -> *peerConns
 	closing atomic.Bool // same as closed, without connMu
 
 	connMu   sync.Mutex

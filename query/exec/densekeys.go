@@ -2,12 +2,12 @@ package exec
 
 import (
 	"math"
+	"slices"
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/shortcut"
-	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -74,7 +74,7 @@ func (in intRange) rowKeys(t *catalog.Table) []string {
 		b = t.AppendRowKey(b, values)
 		ends[i], order[i] = len(b), uint64(t.Bucket(values))<<32|uint64(i)
 	}
-	sorting.Ordered(order[:in.count])
+	slices.Sort(order[:in.count])
 	all, keys := string(b), make([]string, in.count)
 	for n, at := range order[:in.count] {
 		start, i := 0, uint32(at)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
-	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -68,7 +67,7 @@ func (p *probeInput) narrow(in *Input) (err error) {
 		in.points, err = p.spans.finish()
 		return err
 	}
-	sorting.Ordered(p.encoded)
+	slices.Sort(p.encoded)
 	p.encoded = slices.Compact(p.encoded)
 	in.Params = append(slices.Clip(in.Params[:len(in.Params)-in.given]), value.NewBytes(strings.Join(p.encoded, "")))
 	in.points, in.given = nil, 0

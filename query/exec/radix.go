@@ -6,7 +6,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
-	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -41,7 +40,7 @@ func (s *radixSort) order(keys []plan.Key, of []*batch.Vector, list []int32) boo
 		s.codes[i] = c<<number | uint64(i)
 	}
 	if len(s.codes) <= maxComparisonSortRows {
-		sorting.Ordered(s.codes)
+		slices.Sort(s.codes)
 	} else {
 		s.sort(number, digits)
 	}
