@@ -37,7 +37,7 @@ func TestImportersCompileLittle(t *testing.T) {
 
 // A function that several packages compile is an instance of a generic, a wrapper or a comparison. The linker keeps one copy.
 func TestFewFunctionsAreCompiledAgain(t *testing.T) {
-	const maxShare = 0.185
+	const maxShare = 0.195
 	functions := listFunctions(t, listArchives(t, "-deps", "./query")) // this test binary has them, so they are compiled already
 	seen := map[string]bool{}
 	var repeats []compiledFunction

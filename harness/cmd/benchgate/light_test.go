@@ -20,7 +20,6 @@ var modules = []string{
 	"github.com/aclements/go-moremath",
 	"github.com/gofrs/flock",
 	"github.com/google/pprof",
-	"go.uber.org/goleak",
 	"golang.org/x/perf",
 	"golang.org/x/sys",
 }
