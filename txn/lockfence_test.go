@@ -18,6 +18,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/lock"
 )
 
 // holder begins a transaction on a node, which locks keys.
@@ -534,5 +535,42 @@ func TestSlowHolderKeepsItsLock(t *testing.T) {
 		require.Len(t, w.lockedKeys(2, "10/room"), 1)
 		require.Greater(t, asked.Load(), int64(1))
 		require.NoError(t, tx.Commit(t.Context()))
+	})
+}
+
+// A transaction that is wounded between the grant of a lock and the reply learns of the wound. Its callers retry that, but take a
+// lost lock for the failure of a node.
+func TestWoundAfterGrantIsNoLostLock(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 1, shards: 1})
+		c := w.client(1, txn.ClientOptions{})
+		const key = "00/a"
+		w.put(c, key, "old")
+		r, err := w.Node(1).Replica(w.ids[0])
+		require.NoError(t, err)
+		release, waiting, err := w.parts[0].HoldLatch(t.Context(), r, key) // the read after the grant waits for it
+		require.NoError(t, err)
+		var older, younger *txn.Tx
+		for _, tx := range []**txn.Tx{&older, &younger} {
+			*tx, err = c.Begin(t.Context(), txn.TxOptions{Level: txn.ReadCommitted, Set: true})
+			require.NoError(t, err)
+			defer (*tx).Rollback(t.Context())
+		}
+		lockBehindLatch := func(tx *txn.Tx) <-chan error {
+			before, locked := waiting(), make(chan error, 1)
+			go func() {
+				_, err := tx.Lock(t.Context(), []string{key}, txn.LockOptions{Mode: lock.Exclusive})
+				locked <- err
+			}()
+			require.Eventually(t, func() bool { return waiting() > before }, 10*time.Second, time.Millisecond)
+			return locked
+		}
+		wounded := lockBehindLatch(younger)
+		granted := lockBehindLatch(older)
+		release()
+		require.NoError(t, <-granted)
+		var aborted *txn.AbortedError
+		require.ErrorAs(t, <-wounded, &aborted)
+		require.Equal(t, txn.Wounded, aborted.Reason)
 	})
 }

@@ -40,6 +40,10 @@ func (s *Leaseholder) markLock(g *protocol.LockRequest, name lock.Grant) (protoc
 	case !g.Fenced:
 		return protocol.LockGrant{}, s.CheckActive()
 	case grant == 0:
+		// An abort can come between the grant and this call. Report it as if it had come while the request waited.
+		if reason := s.locks.Check(g.Txn); reason != nil && s.CheckActive() == nil {
+			return protocol.LockGrant{}, RefusalOf(reason)
+		}
 		return protocol.LockGrant{}, s.lockLost(g.Key)
 	}
 	return protocol.LockGrant{Grant: grant, Floor: s.reads.Max(g.Key, g.Txn)}, nil
