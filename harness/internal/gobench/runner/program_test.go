@@ -18,7 +18,7 @@ import (
 func TestProgramIsBuiltOnlyIfNoneIsUpToDate(t *testing.T) {
 	slowtest.Mark(t)
 	if runtime.GOOS == "windows" {
-		t.Skip("validate starts no nodes there")
+		t.Skip("only the nodes of validate need Program, and it starts none on Windows")
 	}
 	const pkg = "example.com/say/cmd/say"
 	t.Setenv("GOFLAGS", "") // go tool ignores them

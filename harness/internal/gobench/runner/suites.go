@@ -25,8 +25,8 @@ func (s *Side) AddBenchmark(module, dir, function string) {
 	s.Binaries[pkg].benchmarks = append(s.Binaries[pkg].benchmarks, "Benchmark"+function)
 }
 
-// CompileAtOnce builds the missing binaries in a folder with one go command, which links them in parallel. They cannot be linked again, and
-// the last elements of their packages must differ.
+// CompileAtOnce builds the missing binaries in a directory with one go command, which links them in parallel. They cannot be linked again,
+// and the last elements of their packages must differ.
 //
 // It omits the test code that the added benchmarks do not need. If the rest does not build, it calls warn and builds all code.
 func (s *Side) CompileAtOnce(ctx context.Context, c *cli.Console, to string, warn func(error)) error {

@@ -207,7 +207,7 @@ func TestTimeLeftFollowsTheMachine(t *testing.T) {
 		build, skipped := task{phase: "build", work: 10 * time.Second, isRough: true}, task{phase: "skipped", length: time.Minute}
 		p := newProgress([]task{build, skipped, one, one, one})
 		require.Equal(t, "0s, about 2m10s to go  build", p.line())
-		time.Sleep(5 * time.Minute)
+		time.Sleep(5 * time.Minute) // in virtual time: the build is overdue
 		require.Equal(t, "5m0s, more than 2m0s to go  build", p.line())
 		p.begin("s", "n")
 		require.Equal(t, "5m0s, about 1m0s to go  s: n", p.line(), "the clock goes on, and a cold build says nothing about the machine")

@@ -60,7 +60,7 @@ func (m *fakeMachine) validate(ctx context.Context, t *testing.T, args ...string
 func (m *fakeMachine) goCommand(_ context.Context, args, _ []string, out io.Writer) (int, error) {
 	m.builds++
 	switch dir, command := args[1], args[2]; {
-	case command == "env": // as for an installed version, whose tests nobody parses
+	case command == "env": // a source in the module cache, so that CompileAtOnce parses no tests
 		return 0, json.NewEncoder(out).Encode(map[string]string{"GOMODCACHE": dir})
 	case command == "test" && m.compile != nil:
 		return m.compile(), nil
