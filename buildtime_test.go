@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 const buildTimeAdvice = "see docs/contributing.md#build-time"
@@ -37,6 +39,7 @@ func TestImportersCompileLittle(t *testing.T) {
 
 // A function that several packages compile is an instance of a generic, a wrapper or a comparison. The linker keeps one copy.
 func TestFewFunctionsAreCompiledAgain(t *testing.T) {
+	slowtest.Mark(t)
 	const maxShare = 0.195
 	functions := listFunctions(t, listArchives(t, "-deps", "./query")) // this test binary has them, so they are compiled already
 	seen := map[string]bool{}

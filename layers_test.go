@@ -67,7 +67,7 @@ var txnParts = []string{"txn/internal/tasks", "txn/internal/protocol", "txn/inte
 var queryTiers = [][]string{
 	{"_atomicptr", "_sorting", "_syncmap"},
 	// Data types and formats.
-	{"sqlstate", "_ballast", "_dictionary", "_interrupt", "_invariant", "_libm", "_lookup3", "_released", "_routine", "_schemaindex", "_scram", "_shortcut", "_stats", "_syntaxtree", "_timezone", "_timezone/generate", "_typeinfo", "_wire"},
+	{"sqlstate", "_dictionary", "_interrupt", "_invariant", "_libm", "_lookup3", "_released", "_routine", "_schemaindex", "_scram", "_shortcut", "_stats", "_syntaxtree", "_timezone", "_timezone/generate", "_typeinfo", "_wire"},
 	{"_archive", "_fuzzy", "_hstore", "_ltree", "_nesting", "_numeric", "_regex", "_spill", "_trigram"},
 	{"_extsort", "_jsonb", "_textsearch"},
 	{"value"},

@@ -156,7 +156,7 @@ func expected(t *testing.T, cases map[string]string) (sum time.Duration) {
 // TestModesKeepTheirBudgets counts the cases of the modes and adds up their
 // time. What booting adds is measured by .ci/bench/quick.
 func TestModesKeepTheirBudgets(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	if _, err := exec.LookPath("go"); err != nil || testing.Short() {
 		t.Skip("this test links the test binaries of all packages with benchmarks with the go command")
 	}

@@ -53,7 +53,7 @@ func TestReadmeCommands(t *testing.T) {
 
 // The tutorial's slowdown is found by benchstat and by the gate, which names the function.
 func TestReadmeTutorial(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	u := newReader(t)
 	u.follow(benchmarkTutorial)
 	require.Regexp(t, worseAllocations, u.printed["benchstat"])

@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/transport"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // receiveRepeatedly passes a message of node 3 to node 2 n times before its worker runs, and
@@ -129,6 +130,7 @@ func (m *manualCluster) fillLogBuffer(id consensus.NodeID, bytes int64) {
 // While the log's buffer is full, appends from other nodes are dropped. The worker would only move
 // them from one queue to the next.
 func TestFullLogBufferDropsAppends(t *testing.T) {
+	slowtest.Mark(t)
 	runManual(t, manualOptions{}, func(t *testing.T, m *manualCluster) {
 		m.elect(1)
 		m.crash(3)

@@ -4,9 +4,13 @@ import (
 	"testing"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
-func TestMain(m *testing.M) { harness.Main(m) }
+func TestMain(m *testing.M) {
+	slowtest.HoldBallast()
+	harness.Main(m)
+}
 
 // isBrief reports whether random tests have their smallest size: in short tests, and with the race detector.
 func isBrief() bool {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/transport"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // watchGenerations records the heartbeats from one node to another: their number, and the
@@ -100,6 +101,7 @@ func TestPeersAreCountedByGroup(t *testing.T) {
 
 // Heartbeats of unreferenced nodes take limited memory and do not affect referenced peers.
 func TestUnreferencedPeerLimit(t *testing.T) {
+	slowtest.Mark(t)
 	runManual(t, manualOptions{}, func(t *testing.T, m *manualCluster) {
 		m.fakeMessages = true
 		m.elect(1)

@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/raftlog"
 	"github.com/phantomdb/phantomdb/consensus/transport"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // A limitedTransport has a limit of the message size.
@@ -68,6 +69,7 @@ func TestInvalidOptions(t *testing.T) {
 // A transport with the smallest limit that New accepts carries the largest command, and catches up
 // a follower that lacks many tiny entries.
 func TestSmallestMessageLimit(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	const command = 2 << 20
 	c := newCluster(t, clusterOptions{

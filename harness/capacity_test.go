@@ -67,6 +67,7 @@ func capacityOf(t *testing.T, benchtime string, s Spec, slo SLO, op func() Op) (
 // the time in such a system is exponential too, with rate 1000 - x at x arrivals
 // a second. So 99 % are done within 50 ms up to x = 1000 - ln(100)/50ms = 908.
 func TestCapacityOfAQueueWithAKnownOne(t *testing.T) {
+	slowtest.Mark(t)
 	c, res, remarks := capacityOf(t, "300s", Spec{Clients: 512}, SLO{Latency: 50 * time.Millisecond}, func() Op {
 		return (&server{service: exponential(time.Millisecond)}).op
 	})
@@ -163,6 +164,7 @@ func TestNoCapacityOfAStallingServer(t *testing.T) {
 // backlog must drain and because of the confidence bound. A short run sees it once or twice, and cannot estimate its
 // frequency.
 func TestCapacityOfAServerThatStallsALittle(t *testing.T) {
+	slowtest.Mark(t)
 	for _, phase := range someOf(2, 2) {
 		little := func() Op { return stalling(20*time.Millisecond, 6*phase) }
 		c, _, remarks := capacityOf(t, "60s", Spec{Clients: 512, Seed: 3}, SLO{Latency: 10 * time.Millisecond}, little)

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
@@ -19,6 +20,7 @@ import (
 // Every read sees all or nothing of an UPDATE that exceeds one Raft command, while leaders change,
 // shards are split, and others write to the same shards.
 func TestLargeUpdatesAreAtomic(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		const rows = 9_000
 		updates := rounds(2, 5)

@@ -58,6 +58,7 @@ func letters(n int) string {
 // Large values are read as they were written, also in conditions and groups. Their pieces stay and are
 // deleted with them.
 func TestLargeValues(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 3, defaultMemTable)
 		s := w.engines[0].Session()

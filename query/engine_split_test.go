@@ -12,6 +12,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -110,6 +111,7 @@ func inBothSizeFormats(t *testing.T, name string, test func(t *testing.T, w *tin
 
 // The shards of replaced large values stop splitting, and merge again as the old versions and then the rows go.
 func TestShardsComeToRest(t *testing.T) {
+	slowtest.Mark(t)
 	const saves, rows, bodyBytes = 4, 24, 16 << 10
 	for name, key := range map[string]string{
 		"ordered":    "primary key (id))",

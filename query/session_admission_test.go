@@ -82,6 +82,7 @@ func TestContendedTransactionsWaitAtGate(t *testing.T) {
 
 // The subqueries of an upsert see the table as it was, however many rows the upsert has.
 func TestLargeUpsertDoesNotSeeItsWrites(t *testing.T) {
+	slowtest.Mark(t)
 	const upsert = "insert into w select g, 1 from generate_series(1, 9000) g on conflict (id) do update set "
 	for _, sql := range []string{
 		upsert + "v = (select x.v + 1 from w x where x.id = 1 + excluded.id % 10)",

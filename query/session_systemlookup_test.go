@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/corpus"
@@ -60,6 +61,7 @@ func catalogRows(t *testing.T, s *query.Session, sql string) []string {
 
 // A lookup returns the rows of a scan, for each value of each key of each system relation, before and after a scan has cached all rows.
 func TestSystemLookupsMatchScans(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		e := boot(t, 1, 1).engines[0]
 		s := e.Session()
@@ -186,6 +188,7 @@ func TestSystemLookupsKeepResults(t *testing.T) {
 // DDL and a query about one table allocate as much among many other tables as among none. A session with a temporary table keeps no
 // copy of the catalog.
 func TestCatalogCostIgnoresOtherTables(t *testing.T) {
+	slowtest.Mark(t)
 	synctest.Test(t, func(t *testing.T) { // not parallel: it measures the whole process
 		e := boot(t, 1, 1).engines[0]
 		s := e.Session()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
@@ -29,7 +30,7 @@ func TestExchange(t *testing.T) {
 			said(t, s, "set verify = on")
 			for i, kind := range []string{"join", "left join", "right join", "full join"} {
 				for j, on := range []string{"t.b = u.a", "t.b = u.b", "t.c = u.c and t.b < u.b"} {
-					if !isSampled(3, i, j) {
+					if !slowtest.IsSampled(harness.Seed(), 3, i, j) {
 						continue
 					}
 					said(t, s, "select t.c, u.c, count(*), sum(t.a + u.a) from t "+kind+" u on "+on+" group by t.c, u.c")

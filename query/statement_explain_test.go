@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -219,6 +220,7 @@ func TestUniqueIndexes(t *testing.T) {
 
 // A statement that exceeds its memory spills to disk, EXPLAIN ANALYZE shows that, and no file is left.
 func TestStatementMemory(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 2)
 		dir := t.TempDir()

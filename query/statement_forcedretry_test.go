@@ -175,7 +175,7 @@ func TestRandomRetries(t *testing.T) {
 					perform note(concat_ws('/', current_setting('app.v1', true), current_setting('app.v2', true), current_setting('timezone')));
 				exception when foreign_key_violation then perform note('immediate'); end $$`)
 			for round := range rounds {
-				if !isSampled(2, int(round), k) { // consecutive rounds share effects
+				if !slowtest.IsSampled(harness.Seed(), 2, int(round), k) { // consecutive rounds share effects
 					continue
 				}
 				seed := harness.Seed() + round

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 )
@@ -42,6 +43,7 @@ var subqueriesOfList = map[string]string{
 
 // Each kind of list keeps its order through each kind of subquery, in the result, under a limit, in a cursor, and if the join spills.
 func TestListKeepsItsOrder(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 3)
 		s := w.sessions(t)[1]

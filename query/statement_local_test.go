@@ -14,7 +14,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/internal/archive"
-	"github.com/phantomdb/phantomdb/query/internal/ballast"
 	"github.com/phantomdb/phantomdb/query/internal/testnodes"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -23,7 +22,7 @@ func TestMain(m *testing.M) {
 	if err := archive.InitCoders(); err != nil {
 		panic(err)
 	}
-	ballast.Hold()
+	slowtest.HoldBallast()
 	harness.Main(m)
 }
 
@@ -48,16 +47,6 @@ func rounds(quick, standard int) int {
 		return standard
 	}
 	return quick
-}
-
-// isSampled reports whether a combination of cases runs, given their indexes in their lists. With -run all do. Otherwise the seed
-// chooses one in n, so that each case of one list still runs if another list has at least n cases.
-func isSampled(n int, indexes ...int) bool {
-	sum := int(harness.Seed() % uint64(n))
-	for _, i := range indexes {
-		sum += i
-	}
-	return sum%n < slowtest.Rounds(1, n)
 }
 
 // pause lets a background client wait for some round trips. Work takes no virtual time, so without it the client's

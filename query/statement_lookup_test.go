@@ -7,12 +7,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
 // A join with few rows looks up the matching rows by key, and reads no others. So it does if there are
 // more rows than estimated, and for rows that the transaction has written itself.
 func TestLookup(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 4)
 		s := w.engines[1].Session()
@@ -67,6 +69,7 @@ func TestLookup(t *testing.T) {
 
 // An index finds rows in the same or other shards, and rows that the transaction has written itself.
 func TestIndexAccess(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 4)
 		s := w.engines[2].Session()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
@@ -96,7 +97,7 @@ func TestPageAgreesWithWholeResult(t *testing.T) {
 						run(t, s, sql)
 					}
 					for j, sql := range pagedQueries {
-						if !isSampled(3, i, j) {
+						if !slowtest.IsSampled(harness.Seed(), 3, i, j) {
 							continue
 						}
 						all, random := rows(run(t, s, sql)), rand.New(rand.NewPCG(uint64(i), uint64(j)))

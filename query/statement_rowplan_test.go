@@ -68,6 +68,7 @@ var fewRowsStatements = []string{
 // Statements that run one row at a time, or read their few rows in one step, return what the naive executor does. That includes
 // the writes of their own transaction.
 func TestFewRowsAgreeWithNaiveExecutor(t *testing.T) {
+	slowtest.Mark(t)
 	t.Logf("PHANTOM_SEED=%d repeats it", harness.Seed())
 	for _, nodes := range []int{1, 3} {
 		virtualtime.Run(t, fmt.Sprint("nodes=", nodes), func(t *testing.T) {

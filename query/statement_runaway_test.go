@@ -82,6 +82,7 @@ func TestPlanningIsCanceled(t *testing.T) {
 
 // Statements that are long rather than nested, and values that deepen at run time, end with an error or a result.
 func TestLongStatements(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		many, tooDeep, tooLarge := strings.Repeat, []string{"!54001"}, []string{"!54000"}
 		play(t, boot(t, 1, 1).engines[0].Session(), []step{

@@ -8,12 +8,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
 // A join searches for many outer rows at once, whatever bounds the search, and also if the table and its indexes are in several shards.
 func TestJoinsSearchInBatches(t *testing.T) {
+	slowtest.Mark(t)
 	for _, sharding := range []string{" shard by range", " shard by hash (id)"} {
 		t.Run(sharding, func(t *testing.T) {
 			virtualtime.Test(t, func(t *testing.T) {

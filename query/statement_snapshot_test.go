@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -41,7 +42,7 @@ func TestSumIsConstantDuringTransfers(t *testing.T) {
 		for i, e := range w.engines {
 			work.Go(func() { transfers(ctx, t, e.Session(), rand.New(rand.NewPCG(seed, uint64(i))), accounts, &moved) })
 		}
-		for i := 0; i < 60 || moved.Load() < 30; i++ {
+		for i := 0; i < slowtest.Rounds(20, 60) || moved.Load() < int64(slowtest.Rounds(10, 30)); i++ {
 			r, err := w.engines[i%3].Session().Run(t.Context(), "select sum(balance), count(*), min(balance) is not null from accounts")
 			require.NoError(t, err)
 			require.EqualValues(t, accounts*each, r.Rows[0][0].Int())

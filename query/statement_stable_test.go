@@ -9,6 +9,8 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
@@ -54,7 +56,7 @@ func TestStableCallIsSearchKey(t *testing.T) {
 				{"update t set n = me() where id = me() returning n + me()", "16"},
 				{"delete from t where team = me() and n < 0 returning 1", ""},
 			} {
-				if !isSampled(len(w.engines), i, j) {
+				if !slowtest.IsSampled(harness.Seed(), len(w.engines), i, j) {
 					continue
 				}
 				scanned := run(t, s, scans).Rows

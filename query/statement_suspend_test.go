@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
@@ -78,7 +79,7 @@ func TestCursorAgreesWithQuery(t *testing.T) {
 				run(t, s, "insert into pairs select g % 3, 'b' || g, -g from generate_series(1, 2000) g")
 				for round := range 2 {
 					for i, sql := range append(sorted, unsorted...) {
-						if !isSampled(2, round, i) {
+						if !slowtest.IsSampled(harness.Seed(), 2, round, i) {
 							continue
 						}
 						random := rand.New(rand.NewPCG(uint64(2*i+round), uint64(nodes)))
@@ -255,6 +256,7 @@ func TestCursorKeepsSnapshot(t *testing.T) {
 
 // Cursors and loops outlast writes that exceed the transaction's buffer, and changes of their tables.
 func TestCursorReadsAhead(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 4)
 		c, err := txn.NewClient(w.Node(1), w.Participants[0], txn.ClientOptions{Level: txn.Serializable, MaxBytes: 1 << 20})

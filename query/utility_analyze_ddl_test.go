@@ -8,6 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/cluster"
+	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/txn"
@@ -29,7 +31,7 @@ func TestAnalyzeDoesNotAbortDDL(t *testing.T) {
 	t.Parallel()
 	for i, format := range []uint64{3, 5} {
 		for j, level := range []string{"read committed", "repeatable read", "serializable"} {
-			if !isSampled(2, i, j) {
+			if !slowtest.IsSampled(harness.Seed(), 2, i, j) {
 				continue
 			}
 			virtualtime.Run(t, fmt.Sprintf("format=%d/%s", format, level), func(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/testnodes"
@@ -17,6 +18,7 @@ import (
 
 // A table can get a primary key when it has rows: none, a few, or more than one transaction moves.
 func TestAddPrimaryKey(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 2)
 		s := w.engines[0].Session()

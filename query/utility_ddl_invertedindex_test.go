@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -162,6 +163,7 @@ func rowsSearched(t *testing.T, s *query.Session, sql string, args ...value.Valu
 
 // A search reads the rows of its rare tokens, and the whole table if all of them are common.
 func TestInvertedIndexReadsFewRows(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		for _, sharding := range []string{"", " shard by range"} {
 			w := boot(t, 1, 2)

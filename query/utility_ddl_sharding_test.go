@@ -117,6 +117,7 @@ func TestOrderedIndexesOfTenantTable(t *testing.T) {
 }
 
 func TestAlterSharding(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 0)
 		s := w.engines[1].Session()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -58,6 +59,7 @@ func TestCoordinatorAnnouncesAbandonment(t *testing.T) {
 
 // Recoveries that wait for an unavailable shard do not delay those that need other shards.
 func TestUnavailableShardDoesNotDelayRecoveries(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		w, hangs := bootWithHangingResolves(t)
 		hangs.Store(true)

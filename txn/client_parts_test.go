@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/cluster"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -19,6 +20,7 @@ import (
 // A transaction can write any amount to one shard: more keys than a request can latch together with
 // its reads, or more bytes than the log accepts as one command.
 func TestLargeTransactionInOneShard(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, worldOptions{nodes: 3, shards: 1, participant: largeMemTables})
 		ctx := contextWithin(t, time.Minute)
@@ -87,6 +89,7 @@ func TestLargeTransactionIsChecked(t *testing.T) {
 // No request that resolves a transaction exceeds the size of a command or a frame, however long the
 // keys are. If the coordinator stops after the decision, recovery finds all intents.
 func TestLongKeysAreDecidedAndRecovered(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		const resolve, query = 3, 1 // first byte of a request
 		var longest atomic.Int64

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
@@ -316,6 +317,7 @@ func TestStreamThatFailsEndsTheTransaction(t *testing.T) {
 
 // A streaming transaction can lock more keys than one commit request can validate.
 func TestStreamedKeysWereLocked(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, worldOptions{nodes: 3, shards: 1, participant: largeMemTables})
 		ctx := contextWithin(t, time.Minute)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -36,6 +37,7 @@ func TestWriteBuffersShareTheLimit(t *testing.T) {
 
 // Pages of wide rows are short, and together have each row once, with the transaction's own writes.
 func TestScanPageIsLimitedByBytes(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, worldOptions{nodes: 3, shards: 1, participant: largeMemTables})
 		ctx, c := contextWithin(t, time.Minute), w.client(1, txn.ClientOptions{})

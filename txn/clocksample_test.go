@@ -12,6 +12,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -49,6 +50,7 @@ func TestClockNeighboursReachAllNodes(t *testing.T) {
 
 // All nodes learn of the slowest clock although few read it by themselves, and never count on less than the lag of the next one.
 func TestSlowestClockIsGossiped(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		var c clocks
 		w := c.boot(t, sampledNodes, 0)
@@ -75,6 +77,7 @@ func TestSlowestClockIsGossiped(t *testing.T) {
 
 // A minority whose clocks drift away together is fenced, although each sample has only a few of the other clocks.
 func TestDriftingMinorityIsFenced(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		var c clocks
 		const minority = sampledNodes/2 - 1

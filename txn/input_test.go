@@ -12,6 +12,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
@@ -191,6 +192,7 @@ func (w *world) requireAbortedFor(before error, why txn.Reason, err error) {
 
 // A transaction with too many small writes is rejected before it sends any.
 func TestTooManyWrites(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, worldOptions{nodes: 3, shards: 1})
 		tx, err := w.client(1, txn.ClientOptions{}).Begin(t.Context(), txn.TxOptions{})
@@ -244,6 +246,7 @@ func TestWriteExceedsCommandSize(t *testing.T) {
 
 // Intents that one command wrote may need several commands to be resolved.
 func TestIntentsAreResolvedBySeveralCommands(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		const most = 64 << 10
 		o := worldOptions{nodes: 3, shards: 2}

@@ -18,7 +18,10 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
-func TestMain(m *testing.M) { harness.Main(m) }
+func TestMain(m *testing.M) {
+	slowtest.HoldBallast()
+	harness.Main(m)
+}
 
 // contextWithin returns a context of the test with a timeout.
 func contextWithin(t testing.TB, d time.Duration) context.Context {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -103,6 +104,7 @@ func TestStreamIsRepeatedAfterLongWait(t *testing.T) {
 
 // A writer does not wait long for a large transaction whose node has failed, however long that transaction has run.
 func TestLargeTransactionOfSilentNodeIsRecovered(t *testing.T) {
+	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		var hangs atomic.Bool
 		w := boot(t, silentNode(3, &hangs))

@@ -4,6 +4,10 @@ import (
 	"testing"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
-func TestMain(m *testing.M) { harness.Main(m) }
+func TestMain(m *testing.M) {
+	slowtest.HoldBallast()
+	harness.Main(m)
+}

@@ -22,6 +22,7 @@ import (
 // Ten thousand samples result in a page below ten megabytes and a summary within a job's limit, with at most
 // MaxCharts charts.
 func TestSizesAreBounded(t *testing.T) {
+	slowtest.Mark(t)
 	cases := slowtest.Rounds(MaxCases+100, 5000)
 	var text strings.Builder
 	text.WriteString(head)
@@ -78,6 +79,7 @@ func TestMarkdownIsBounded(t *testing.T) {
 
 // The charts of a long run take no more of the page than those of a short one.
 func TestChartsAreBounded(t *testing.T) {
+	slowtest.Mark(t)
 	h := new(measure.Histogram)
 	for d := time.Microsecond; d < time.Minute; d *= 2 {
 		h.Record(d)

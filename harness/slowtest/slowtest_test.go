@@ -21,11 +21,30 @@ func TestMarked(t *testing.T) {
 	slowtest.Mark(t)
 }
 
-// TestRounds is such a subject too.
+// TestLong is such a subject too.
+func TestLong(t *testing.T) {
+	slowtest.MarkLong(t)
+}
+
+// TestRounds is another one.
 func TestRounds(t *testing.T) {
 	rounds := slowtest.Rounds(1, 9)
 	require.Contains(t, []int{1, 9}, rounds)
 	t.Log(rounds, "rounds")
+}
+
+// Over n seeds, the samples of the short form together have each case once.
+func TestSamplesCoverAllCases(t *testing.T) {
+	const n, cases = 3, 7
+	for i := range cases {
+		samples := 0
+		for seed := range uint64(n) {
+			if slowtest.IsSampled(seed, n, i) {
+				samples++
+			}
+		}
+		require.Equal(t, slowtest.Rounds(1, n), samples, "case %d", i)
+	}
 }
 
 func TestRunSelectsMarkedTests(t *testing.T) {
@@ -35,11 +54,14 @@ func TestRunSelectsMarkedTests(t *testing.T) {
 		out, err := exec.CommandContext(t.Context(), self, "-test.v", "-test.skip=^Test(Run|Script)", "-test.run="+run).CombinedOutput()
 		require.NoError(t, err, "%s", out)
 		require.Contains(t, string(out), want)
+		require.Equal(t, run == ".", strings.Contains(string(out), "--- PASS: TestLong"), "%s", out)
 		require.Equal(t, run != "", strings.Contains(string(out), "9 rounds"), "%s", out)
 	}
-	out, err := exec.CommandContext(t.Context(), self, "-test.v", "-test.run=^TestRounds$", "-slowtest.short").CombinedOutput()
+	out, err := exec.CommandContext(t.Context(), self, "-test.v", "-test.run=^Test(Rounds|Marked|Long)$", "-slowtest.short").CombinedOutput()
 	require.NoError(t, err, "%s", out)
-	require.Contains(t, string(out), "1 rounds")
+	for _, want := range []string{"1 rounds", "--- PASS: TestMarked", "--- SKIP: TestLong"} {
+		require.Contains(t, string(out), want)
+	}
 }
 
 // A test that is marked in a way that the script does not see would run nowhere.
@@ -54,7 +76,7 @@ func TestScriptFindsEveryMarkedTest(t *testing.T) {
 	}
 	out, err := list("./harness/slowtest")
 	require.NoError(t, err, out)
-	require.Equal(t, "./harness/slowtest TestMarked\n", out)
+	require.Equal(t, "./harness/slowtest TestMarked TestLong\n", out)
 	for _, pkg := range []string{"helper", "late", "renamed"} {
 		out, err := list("./harness/slowtest/testdata/" + pkg)
 		require.Error(t, err, out)

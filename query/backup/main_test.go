@@ -4,14 +4,14 @@ import (
 	"testing"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/query/internal/archive"
-	"github.com/phantomdb/phantomdb/query/internal/ballast"
 )
 
 func TestMain(m *testing.M) {
 	if err := archive.InitCoders(); err != nil {
 		panic(err)
 	}
-	ballast.Hold()
+	slowtest.HoldBallast()
 	harness.Main(m)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/query/corpus"
 	"github.com/phantomdb/phantomdb/query/internal/answers"
@@ -24,7 +25,7 @@ func TestAgainstPostgreSQL(t *testing.T) {
 		}
 		onTables := withTables(f)
 		for j, way := range memory.ExecutionModes() {
-			if way.Name != "single node" && !isSampled(5, i, j) {
+			if way.Name != "single node" && !slowtest.IsSampled(harness.Seed(), 5, i, j) {
 				continue
 			}
 			script := onTables // the other modes only differ from these two in how they distribute tables

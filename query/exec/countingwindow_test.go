@@ -6,6 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/query/memory"
 )
 
@@ -26,7 +28,7 @@ func TestNumbering(t *testing.T) {
 			sql := fmt.Sprintf("select few, many, word, rank() over w, dense_rank() over w from t%s window w as (%s) order by 1, 2, 3, 4", where, over)
 			counted := fmt.Sprintf("select count(*), sum(n), max(n), count(distinct n) from (select row_number() over (%s) n from t%s) s", over, where)
 			for k, sql := range []string{sql, counted} {
-				if !isSampled(2, i, j, k) {
+				if !slowtest.IsSampled(harness.Seed(), 2, i, j, k) {
 					continue
 				}
 				d.Answer(memory.Naive)

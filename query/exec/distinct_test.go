@@ -6,6 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/memory"
 )
@@ -38,7 +40,7 @@ func TestDistinctAggregates(t *testing.T) {
 	} {
 		for j, rest := range []string{"", " where i < 0", " where i < 20"} {
 			for k, group := range []string{"", " group by g order by g", " group by word, g order by word, g"} {
-				if !isSampled(3, i, j, k) {
+				if !slowtest.IsSampled(harness.Seed(), 3, i, j, k) {
 					continue
 				}
 				sql := fmt.Sprintf("select %s from t%s%s", aggs, rest, group)

@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/memory"
 )
@@ -41,7 +43,7 @@ func TestSharedBuildSide(t *testing.T) {
 			"select m.i, f.k from many m left join few f on %s order by 1, 2", "select m.i from many m where exists (select 1 from few f where %s) order by 1",
 			"select count(*) from many m where not exists (select 1 from few f where %s)", "select f.word, count(*) from many m join few f on %s join few g on g.k = m.near group by f.word order by 1",
 		} {
-			if !isSampled(3, i, j) {
+			if !slowtest.IsSampled(harness.Seed(), 3, i, j) {
 				continue
 			}
 			sql = fmt.Sprintf(sql, on)

@@ -8,6 +8,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
@@ -37,7 +39,7 @@ func TestNullsInGroups(t *testing.T) {
 	for i, column := range []string{"up", "down", "early", "late", "now", "wide"} {
 		for j, order := range []string{"", " desc", " nulls first", " desc nulls last"} {
 			for k, limit := range []string{"1", "2 offset 1", "5", "250"} {
-				if isSampled(4, i, j, k) {
+				if slowtest.IsSampled(harness.Seed(), 4, i, j, k) {
 					all = append(all, fmt.Sprintf("select %s, i from t order by %[1]s%s, i limit %s", column, order, limit))
 				}
 			}

@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/query/memory"
 )
 
@@ -29,7 +31,7 @@ func TestRadixSort(t *testing.T) {
 		"word desc nulls last, many", "few, word nulls first", "price desc, word", "i::text"} {
 		for j, rows := range []string{"", " where i < 200"} {
 			for k, limit := range []string{"", " limit 700"} {
-				if !isSampled(2, i, j, k) {
+				if !slowtest.IsSampled(harness.Seed(), 2, i, j, k) {
 					continue
 				}
 				sql := fmt.Sprintf("select few, many, day, wide, i from t%s order by %s, i%s", rows, keys, limit)

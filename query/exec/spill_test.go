@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
@@ -127,6 +128,7 @@ func texts(rows [][]value.Value, ordered bool) []string {
 // Every operator returns the same rows when it spills to disk, and then releases its memory and its
 // file.
 func TestSpill(t *testing.T) {
+	slowtest.Mark(t)
 	const limit = 64 << 10
 	fs := vfs.NewMem()
 	fs.UseWindowsSemantics(true)

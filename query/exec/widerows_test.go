@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/function"
@@ -68,6 +69,7 @@ func (w *wideRun) run(t *testing.T, sql string) ([][]value.Value, error) {
 // Each query handles 100 MB of texts, more than the 64 MiB that may be in flight. Batches stay short, and the sum of the last column
 // shows that each row was computed once.
 func TestWideRowsComeInShortBatches(t *testing.T) {
+	slowtest.Mark(t)
 	const (
 		series = " from generate_series(1, 250) i"
 		wide   = "repeat('wide text, ', 36364) || i" // 400,004 bytes and the number

@@ -11,13 +11,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
-	"github.com/phantomdb/phantomdb/query/internal/ballast"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/query/memory"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
 func TestMain(m *testing.M) {
-	ballast.Hold()
+	slowtest.HoldBallast()
 	harness.Main(m)
 }
 

@@ -13,15 +13,15 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/query"
-	"github.com/phantomdb/phantomdb/query/internal/ballast"
 	"github.com/phantomdb/phantomdb/query/internal/testnodes"
 	"github.com/phantomdb/phantomdb/query/pgwire"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
 func TestMain(m *testing.M) {
-	ballast.Hold()
+	slowtest.HoldBallast()
 	harness.Main(m)
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/cluster"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 	"github.com/phantomdb/phantomdb/query/pgwire"
 	"github.com/phantomdb/phantomdb/txn"
@@ -160,6 +161,7 @@ var nestingObjects = []struct{ name, read, reset string }{
 //
 //	go test ./query/pgwire -run=TestNesting -postgres -rewrite
 func TestNesting(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	s := newRecordedSession(t)
 	s.mustRun(nestingSchema, fillItem, fillRich)

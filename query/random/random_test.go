@@ -10,7 +10,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
-	"github.com/phantomdb/phantomdb/query/internal/ballast"
 	"github.com/phantomdb/phantomdb/query/memory"
 	"github.com/phantomdb/phantomdb/query/random"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -19,7 +18,7 @@ import (
 var length = flag.Duration("for", 0, "minimum `duration` for which random statements are generated")
 
 func TestMain(m *testing.M) {
-	ballast.Hold()
+	slowtest.HoldBallast()
 	harness.Main(m)
 }
 

@@ -15,7 +15,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 	"github.com/phantomdb/phantomdb/query/corpus"
-	"github.com/phantomdb/phantomdb/query/internal/ballast"
 	"github.com/phantomdb/phantomdb/query/memory"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -23,7 +22,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	ballast.Hold()
+	slowtest.HoldBallast()
 	harness.Main(m)
 }
 

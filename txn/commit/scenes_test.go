@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
 )
@@ -143,6 +144,7 @@ func (s size) more(n uint8) uint8 { return n * (uint8(s) / 2) }
 // The explorer visits all states of the scenes, in every order of events, and finds no error. By
 // default the scenes are small; PHANTOM_MODE=standard and go test -large take longer.
 func TestExplore(t *testing.T) {
+	slowtest.Mark(t)
 	s, limit := brief, 3_000_000
 	switch {
 	case *large:

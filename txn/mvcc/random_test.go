@@ -13,6 +13,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
 	"github.com/phantomdb/phantomdb/txn/internal/rowcache"
@@ -42,6 +43,7 @@ type walker struct {
 
 // A store and the model agree after random commands, sweeps, power losses and snapshots.
 func TestRandomCommands(t *testing.T) {
+	slowtest.Mark(t)
 	const steps = 250
 	walks := uint64(4)
 	if harness.CurrentMode() == harness.ModeStandard {

@@ -168,7 +168,7 @@ func shop(t *testing.T) {
 
 // The documented commands work in an unrelated repository, both through a proxy and directly from git.
 func TestForeignRepository(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	if testing.Short() {
 		t.Skip("this test installs benchgate twice")
 	}

@@ -106,6 +106,7 @@ func TestLoadOnHostsWithGenerators(t *testing.T) {
 
 // Only the last client, which is in the second generator, loses writes. Without that, the writes of the other generator are no surprise.
 func TestGeneratorsFindALostWrite(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	f := launchIn(t, t.TempDir(), false, 1)
 	f.query(1, "create table t (id bigint primary key)")
@@ -206,7 +207,7 @@ func TestNothingOutlivesAKilledController(t *testing.T) {
 
 // All rows are measured on processes, and the report has the resources of their hosts.
 func TestValidateOnLocalAgents(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	dir, out := fakeHosts(t), t.TempDir()
 	screen, errs, status := phantom(t, clitest.NoGo, "validate", "--hosts", "local", "--generators", "local,local", "--latency", "1ms", "--mode", "quick", "--out", out)
 	require.Contains(t, []int{cli.StatusOK, cli.StatusMissing}, status, screen+errs) // a miss of a quick run is indicative

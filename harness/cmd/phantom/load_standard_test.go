@@ -10,6 +10,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli/clitest"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // Each standard workload runs on a node in this process, and its checks hold. .ci/bench/nightly runs them on other servers. It takes minutes:
@@ -35,6 +36,7 @@ func TestStandardWorkloadsInProcess(t *testing.T) {
 // The checks of the workload application hold in a closed loop, in which its transactions meet on a few users. --rate max measures
 // no curve.
 func TestApplicationInClosedLoop(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	text, err := os.ReadFile(filepath.Join("..", "..", "internal", "sqlload", "workload", "standard", "application.load"))
 	require.NoError(t, err)

@@ -26,6 +26,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/page/livepage"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/listhistory"
 	"github.com/phantomdb/phantomdb/harness/measure"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/verify/isolation"
 )
 
@@ -171,6 +172,7 @@ constant = select count(*) from shop_customer
 
 // A workload makes its tables, uses them again, and removes them.
 func TestLoadOfAWorkload(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	at, _ := serving(t)
 	file := scriptFile(t, "shop.load", shopWorkload)
@@ -232,6 +234,7 @@ func TestReplayCommitsWhatTheLogCommitted(t *testing.T) {
 
 // Two servers get the same transactions in turns.
 func TestVersus(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	at, _ := serving(t)
 	page := filepath.Join(t.TempDir(), "page.html")
@@ -373,6 +376,7 @@ func (s *breakingServer) answer(c net.Conn) {
 
 // A transaction whose connection breaks is retried at another node, unless it may have been committed.
 func TestLoadOutlivesNodes(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	script := scriptFile(t, "a.sql", "begin;\nupdate t set n = n + 1;\nend;\n")
 	for breaks, unknown := range map[string]int{"update": 0, "end": 3} {

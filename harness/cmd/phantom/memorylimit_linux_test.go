@@ -125,7 +125,7 @@ func (n *cappedNode) holdCrowd(name string, sessions int, work func(c *pgconn.Pg
 
 // Each crowd would take more than the cap if its sessions had limits only of their own.
 func TestCrowdsShareOneBudget(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	skipIfRacing(t)
 	n, ctx := launchCapped(t, 256), t.Context()
 	n.expect(0, "create table source (i int primary key, v text); create table sink (i int primary key, v text); insert into sink values (-1, '')")

@@ -20,6 +20,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli/clitest"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // blocks returns the code blocks of a language in a section of a page of docs/operating, without their indentation. replacements are
@@ -101,6 +102,7 @@ func answerOf(t *testing.T, address, sql string) string {
 }
 
 func TestRecoverFromMistake(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	for _, mistake := range []string{"delete from orders", "update orders set total = 0", "truncate orders", "drop table orders"} {
 		t.Run(mistake, func(t *testing.T) {
@@ -145,6 +147,7 @@ func TestLastBackupIsKnown(t *testing.T) {
 
 // The log of a node's statements, replayed on an empty node, gives the same rows.
 func TestReplayLogOfNode(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	at, log, _ := servingWithLog(t)
 	answerOf(t, at["sql"], "alter role all set log_min_duration_statement = 0")

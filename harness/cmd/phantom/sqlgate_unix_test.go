@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli/clitest"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
@@ -135,7 +136,7 @@ func TestGateFollowsTheToolOfTheFiles(t *testing.T) {
 	at := postgres.Need(t).Address()
 	mustRunSQL(t, "create table orders (id int primary key, n int); create type mood as enum ('a')", at)
 	const copying = "alter table orders add note text;\ncreate table totals as select sum(n) from orders;"
-	for _, c := range []struct {
+	for i, c := range []struct {
 		name, sql, flag string
 		status          int
 		want            string
@@ -151,6 +152,9 @@ func TestGateFollowsTheToolOfTheFiles(t *testing.T) {
 		{"V1__a.sql", "create index concurrently on orders (n);", "", cli.StatusMissing, "waits for ever.*transactional.lock=false"},
 		{"V1__a.sql", "reindex index concurrently orders_pkey;", "", cli.StatusBadInput, "executeInTransaction=false.*transactional.lock=false.*25001"},
 	} {
+		if !slowtest.IsSampled(harness.Seed(), 3, i) {
+			continue
+		}
 		args := []string{"versus", scriptFile(t, "a.sql", "select n from orders where id = 1;"), at, "--change", scriptFile(t, c.name, c.sql)}
 		out, errs, status := phantom(t, clitest.NoGo, append(args, strings.Fields(c.flag)...)...)
 		require.Equal(t, c.status, status, out+errs)

@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/dbcopy"
@@ -111,7 +112,10 @@ func TestChanges(t *testing.T) {
 	require.NoError(t, dbcopy.Execute(t.Context(), admin, "create role worker", "create role app login in role worker", "create database forum owner app"))
 	admin.Database = "forum"
 	require.NoError(t, dbcopy.Execute(t.Context(), admin, "create extension pg_stat_statements", "set role app", forumSchema))
-	for _, c := range readCases(t) {
+	for i, c := range readCases(t) {
+		if !slowtest.IsSampled(harness.Seed(), 3, i) {
+			continue
+		}
 		t.Run(c.name, func(t *testing.T) {
 			if !strings.Contains(c.parts["change"], "alter database") { // the other cases would take that for their own change
 				t.Parallel()

@@ -10,11 +10,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/budget"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 // A statement for one partition costs the same among 10 and 1,000, and sends as many messages as one that names the partition. The
 // client's node is not the leaseholder.
 func TestOnePartitionCostsTheSameAmongMany(t *testing.T) {
+	slowtest.Mark(t)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	synctest.Test(t, func(t *testing.T) {
 		c := startCluster(t, 3)

@@ -4,10 +4,10 @@ import (
 	"testing"
 
 	"github.com/phantomdb/phantomdb/harness"
-	"github.com/phantomdb/phantomdb/query/internal/ballast"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
 func TestMain(m *testing.M) {
-	ballast.Hold()
+	slowtest.HoldBallast()
 	harness.Main(m)
 }

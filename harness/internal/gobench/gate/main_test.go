@@ -5,9 +5,13 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
-func TestMain(m *testing.M) { harness.Main(m) }
+func TestMain(m *testing.M) {
+	slowtest.HoldBallast()
+	harness.Main(m)
+}
 
 // A bench runs the gate, with a go command and test binaries of its own or real ones.
 type bench struct {
