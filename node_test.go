@@ -147,11 +147,11 @@ func TestPowerLossDuringFirstStart(t *testing.T) {
 }
 
 // unused returns an address without a listener. Its port is below the range of ephemeral ports, so no
-// other program gets it by chance.
+// other program gets it by chance, and below those that the tests of phantom choose.
 func unused(t testing.TB) string {
 	t.Helper()
 	for {
-		l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", 10_000+rand.IntN(20_000)))
+		l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", 10_000+rand.IntN(10_000)))
 		if err == nil {
 			require.NoError(t, l.Close())
 			return l.Addr().String()

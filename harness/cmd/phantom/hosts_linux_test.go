@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -56,26 +55,8 @@ SSH_CONNECTION="127.0.0.1 1 127.0.0.1 22" sh -c "$3"`,
 	return dir, []string{"PHANTOM_SSH=" + filepath.Join(tools, "ssh"), "PHANTOM_KUBECTL=" + filepath.Join(tools, "kubectl"), "PHANTOM_DIR=" + dir}
 }
 
-// triedPortRanges keeps parallel tests from getting the same ports.
-var triedPortRanges atomic.Int64
-
-// freePorts returns the first of six free ports, below those that the system hands out.
-func freePorts(t *testing.T) int {
-	t.Helper()
-	for {
-		first := 20_000 + (os.Getpid()*10+int(triedPortRanges.Add(1)))%1000*10
-		free := 0
-		for port := first; port < first+6; port++ {
-			if l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port)); err == nil {
-				free++
-				require.NoError(t, l.Close())
-			}
-		}
-		if free == 6 {
-			return first
-		}
-	}
-}
+// portsOfHosts are enough for three nodes on one address.
+const portsOfHosts = 3 * agent.PortsPerNode
 
 // remains returns the files in the directory of the agents, and the processes whose command line or binary is in it.
 func remains(dir string) (all []string) {
@@ -96,7 +77,7 @@ func TestLoadOnHostsWithGenerators(t *testing.T) {
 	marker := filepath.Join(t.TempDir(), "x")
 	t.Chdir(filepath.Dir(marker))
 	out, errs, status := phantom(t, clitest.NoGo, "load", "smallbank", "--hosts", "db1,$(id>x),pod/db-2=127.0.0.1", "--generators", "g1,local",
-		"--port", fmt.Sprint(freePorts(t)), "--latency", "1ms", "-c", "5", "--rate", "max", "--for", "1s", "--warmup", "0s", "--advice=false")
+		"--port", fmt.Sprint(freePorts(t, portsOfHosts)), "--latency", "1ms", "-c", "5", "--rate", "max", "--for", "1s", "--warmup", "0s", "--advice=false")
 	require.Zero(t, status, out+errs)
 	require.Regexp(t, `holds: 130\*deposit-checking`, out, errs)
 	require.Regexp(t, `(?s)generator +address +CPUs +free disk +sync +round trip +clock offset\ng1 .*\nhost .*\npod/db-2 +127.0.0.1 `, errs)
@@ -123,7 +104,7 @@ func TestGeneratorsFindALostWrite(t *testing.T) {
 }
 
 func TestHostsAreCheckedBeforeAnythingStarts(t *testing.T) {
-	dir, port := fakeHosts(t), freePorts(t)
+	dir, port := fakeHosts(t), freePorts(t, portsOfHosts)
 	taken, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port+3))
 	require.NoError(t, err)
 	defer taken.Close()
@@ -182,7 +163,7 @@ func TestLoadNoticesALostNodeOrHost(t *testing.T) {
 func startLoad(t *testing.T, env []string, args ...string) (*exec.Cmd, *cli.Buffer) {
 	program, err := os.Executable()
 	require.NoError(t, err)
-	cmd, out := exec.Command(program, append([]string{"load", fmt.Sprint("--port=", freePorts(t)), "--rate=20", "--warmup=0s", "-c=1"}, args...)...), new(cli.Buffer)
+	cmd, out := exec.Command(program, append([]string{"load", fmt.Sprint("--port=", freePorts(t, portsOfHosts)), "--rate=20", "--warmup=0s", "-c=1"}, args...)...), new(cli.Buffer)
 	cmd.Env, cmd.Stdout, cmd.Stderr = slices.Concat(os.Environ(), env, []string{commandVar + "=" + commandPlain}), out, out
 	_, err = cmd.StdinPipe() // the process ends with it
 	require.NoError(t, err)

@@ -7,14 +7,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -73,17 +71,7 @@ func newOperator(t *testing.T) *operator {
 	return o
 }
 
-// freeAddress returns a port below those that the system gives to outgoing connections, one of which could take it during a restart.
-func (o *operator) freeAddress() string {
-	for {
-		if l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", 20_000+os.Getpid()%100*100+int(manualPorts.Add(1)))); err == nil {
-			require.NoError(o.t, l.Close())
-			return l.Addr().String()
-		}
-	}
-}
-
-var manualPorts atomic.Int32 // how many were tried
+func (o *operator) freeAddress() string { return fmt.Sprint("127.0.0.1:", freePorts(o.t, 1)) }
 
 // on returns what the manual's names mean on machine i.
 func (o *operator) on(i int) []string {
