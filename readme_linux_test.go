@@ -40,7 +40,7 @@ var worseAllocations = regexp.MustCompile(`allocs/op +vs base.*\n.* \+[\d.]+% \(
 
 // The commands of the README work in a fresh clone, and its recipe shows the slowdown of the tutorial.
 func TestReadmeCommands(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	t.Setenv("PATH", os.Getenv("PATH")+":"+postgres.NeedPrograms(t))
 	u := newReader(t)
 	u.follow(readme)

@@ -31,7 +31,7 @@ func bootSmall(t *testing.T) (*testCluster, *query.Engine) {
 
 // Statements change more rows than a transaction keeps in memory, as if they were few.
 func TestLargeChanges(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		w, e := bootSmall(t)
 		s := e.Session()
@@ -90,7 +90,7 @@ func TestLargeChanges(t *testing.T) {
 
 // A large change runs concurrently with clients that write single rows, and none of their writes is lost.
 func TestLargeChangeBesideOthers(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		w, e := bootSmall(t)
 		s := e.Session()

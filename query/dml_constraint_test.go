@@ -88,7 +88,7 @@ func TestConstraintErrors(t *testing.T) {
 
 // COPY checks constraints however it writes its rows: in the transaction, as a load that appears at once, and in parts.
 func TestCopyChecksConstraints(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		const rows, wrong = 9_000, 8_500 // more than one batch
 		w := boot(t, 2, 2, defaultMemTable)

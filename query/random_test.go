@@ -55,7 +55,7 @@ func TestRandomStatements(t *testing.T) {
 
 // PhantomDB reads few rows wherever PostgreSQL does. It is not parallel, because it counts the reads of the process.
 func TestRandomRowsRead(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	ask := postgres.Need(t, "jit=off", "max_parallel_workers_per_gather=0", "statement_timeout=1s").Ask(t)
 	// The planner scans columns where a search would find too many rows, and may: they take a small part of the time.
 	const mirrorRowsPerKey = 10

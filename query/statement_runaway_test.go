@@ -111,7 +111,7 @@ func TestLongStatements(t *testing.T) {
 
 // Inlining stops at a limit if each function calls the next one many times.
 func TestInliningIsLimited(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		play(t, boot(t, 1, 1).engines[0].Session(), []step{
 			{"create table t (a int primary key)", nil},

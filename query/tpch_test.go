@@ -146,7 +146,7 @@ func TestTPCH(t *testing.T) {
 
 // The checksums are those of PostgreSQL's answers, and there is something to compare.
 func TestSumsOfTPCH(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	t.Parallel()
 	server := postgres.Need(t, "jit=off")
 	for scale, want := range sumsTPCH {

@@ -97,7 +97,7 @@ func TestRandomDefinitions(t *testing.T) {
 
 // The catalog's text of a definition has the meaning of the original for PostgreSQL too.
 func TestRandomDefinitionsRestoreInPostgreSQL(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	t.Parallel()
 	ask := postgres.Need(t, "jit=off").Ask(t)
 	script, restored := checkRandomDefinitions(t, rounds(110, 1_500))

@@ -26,7 +26,7 @@ const copyMark = "select 'copy the database'"
 
 // The objects of the recorded scripts survive a backup, and a dump into either server.
 func TestScriptsSurviveCopies(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	t.Parallel()
 	reference := postgres.Need(t, "jit=off")
 	for _, f := range answers.Scripts(t, filepath.Join("..", "testdata", "schema")) {

@@ -23,7 +23,7 @@ var (
 
 // Values of each type mean the same as in PostgreSQL, wherever they stand in a statement.
 func TestRandomTypes(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	t.Parallel()
 	connect := func(address string) *pgconn.PgConn {
 		c, err := pgconn.Connect(t.Context(), address)

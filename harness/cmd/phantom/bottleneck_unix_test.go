@@ -34,7 +34,7 @@ func runCommand(t *testing.T, args ...string) (stdout []byte, stderr string, err
 //
 //	PHANTOM_MODE=standard go test -v -run TestPlantedBottlenecks ./harness/cmd/phantom
 func TestPlantedBottlenecks(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	isStandard := harness.CurrentMode() == harness.ModeStandard
 	servers := [][]string{{postgres.Need(t, "fsync=on").Address()}}
 	if isStandard {

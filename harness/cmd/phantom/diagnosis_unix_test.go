@@ -106,7 +106,7 @@ func checkFixes(t *testing.T, address string, lists ...[]diagnosedCase) {
 }
 
 func TestDiagnosisOnPostgreSQL(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	t.Parallel()
 	at := postgres.Need(t, "autovacuum=off").Address()
 	mustRunSQL(t, diagnosedSchema+`

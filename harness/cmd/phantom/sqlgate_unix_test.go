@@ -102,7 +102,7 @@ func TestGatePassesASafeMigration(t *testing.T) {
 
 // The requests that wait for a lock are seen on both systems, with the statement that has taken it.
 func TestGateSeesBlockedRequests(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	t.Parallel()
 	node, _ := serving(t)
 	for _, at := range []string{postgres.Need(t).Address(), node["sql"]} {
@@ -114,7 +114,7 @@ func TestGateSeesBlockedRequests(t *testing.T) {
 }
 
 func TestGateBlamesTheStatementThatTookALock(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	t.Parallel()
 	at := postgres.Need(t).Address()
 	mustRunSQL(t, gatedSchema+"create view recent as select id from orders", at)
@@ -164,7 +164,7 @@ func TestGateFollowsTheToolOfTheFiles(t *testing.T) {
 
 // Sqitch keeps a transaction open while psql runs a script.
 func TestGateLeavesNoSnapshotInTheSessionOfATool(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	t.Parallel()
 	at := postgres.Need(t).Address()
 	mustRunSQL(t, "create table orders (n int); create table changes (n int)", at)
@@ -175,7 +175,7 @@ func TestGateLeavesNoSnapshotInTheSessionOfATool(t *testing.T) {
 }
 
 func TestGateComparesServersAndScripts(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	t.Parallel()
 	at, script := postgres.Need(t).Address(), scriptFile(t, "a.sql", gatedScript)
 	mustRunSQL(t, gatedSchema+"create database other template postgres;", at)
@@ -194,7 +194,7 @@ func TestGateComparesServersAndScripts(t *testing.T) {
 
 // Failures count also where a trace does not see them: at a commit, in a rare branch, and only while the migration runs.
 func TestGateSeesFailures(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	t.Parallel()
 	at := postgres.Need(t).Address()
 	mustRunSQL(t, gatedSchema, at)

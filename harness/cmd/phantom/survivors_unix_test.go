@@ -163,7 +163,7 @@ func TestBackupOfSurvivors(t *testing.T) {
 
 // With five nodes a survivor lacks shards. Every table that it does not name is whole at the time that it names.
 func TestBackupOfSurvivorsNamesMissingTables(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	t.Parallel()
 	f := launchDoomed(t, 5)
 	const tables = 4

@@ -103,7 +103,7 @@ func TestTuneResumes(t *testing.T) {
 
 // A disposable PostgreSQL gets its settings back, also those that a killed run has left. The load reaches no other database.
 func TestTuneRestoresADisposableServer(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	t.Parallel()
 	at := postgres.Need(t).Address()
 	mustRunSQL(t, strings.ReplaceAll(tunedSchema, "200000", "5000")+`
@@ -141,7 +141,7 @@ func TestTuneRestoresADisposableServer(t *testing.T) {
 
 // An application's role gets a workload from what the server has run, an index for it, and a file that load takes.
 func TestTuneNeedsNoScript(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	t.Parallel()
 	at, dir := postgres.Need(t, "shared_preload_libraries=pg_stat_statements").Address(), t.TempDir()
 	mustRunSQL(t, tunedSchema+`create role app login; grant select, insert, update on "Orders" to app;`, at)
@@ -164,7 +164,7 @@ func TestTuneNeedsNoScript(t *testing.T) {
 
 // The scratch server and its data go with a command that is killed.
 func TestKilledTuneLeavesNoServer(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	t.Parallel()
 	at, dir := postgres.Need(t).Address(), t.TempDir()
 	mustRunSQL(t, strings.ReplaceAll(tunedSchema, "200000", "5000"), at)
@@ -195,7 +195,7 @@ func TestKilledTuneLeavesNoServer(t *testing.T) {
 
 // Another shard key is measured on a copy.
 func TestTuneTriesAShardKey(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	t.Parallel()
 	node, _ := serving(t)
 	mustRunSQL(t, `create table lines (id int, cart int, primary key (cart, id)) with (autovacuum_enabled = off) shard by hash (id) buckets 64;

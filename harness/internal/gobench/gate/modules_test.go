@@ -87,7 +87,7 @@ replace (
 
 // A revision is built with all that the working tree has beside it.
 func TestGateOfAModuleThatDoesNotStandAlone(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	nestedModule(t)
 	t.Setenv("GOFLAGS", "") // -trimpath would make paths the same by itself
 	x := &bench{cli.ExecGo, cli.ExecProgram}

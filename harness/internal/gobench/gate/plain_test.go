@@ -97,7 +97,7 @@ func TestGateOfPlainBenchmarks(t *testing.T) {
 
 // A base that is newer than the head is no reason to compare the head with itself.
 func TestGateOfANewerBase(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	benchtest.TinyModule(t)
 	benchtest.Write(t, "tiny_test.go", strange)
 	benchtest.Commit(t, "work_test.go", "package tiny\n\nconst allocations, hits = 3, 0.9\n")
@@ -154,7 +154,7 @@ func BenchmarkParent(b *testing.B) {
 `
 
 func TestProfileCoversOneBenchmark(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	benchtest.TinyModule(t)
 	benchtest.Write(t, "tiny_test.go", related)
 	benchtest.Commit(t, "work_test.go", "package tiny\n\nconst size = 256\n")

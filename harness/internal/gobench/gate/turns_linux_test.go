@@ -121,7 +121,7 @@ func requireCulprit(t *testing.T, r gate.Record, benchmark string) gate.Culprit 
 
 // Real binaries take turns, with a toolchain in the module cache. The effects are too large for any machine to hide them.
 func TestRealTurnsCountOnlyTimedWork(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	x, cache := newWorkSides(t), t.TempDir()
 	root, err := exec.Command("go", "env", "GOROOT").Output()
 	require.NoError(t, err)
@@ -156,7 +156,7 @@ func TestInstructionsFailTwinAtItsLine(t *testing.T) {
 }
 
 func TestCountsOfARevisionAreKept(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	if _, err := exec.LookPath(instructions.Program); err != nil {
 		t.Skip("this test counts with valgrind")
 	}
@@ -207,7 +207,7 @@ func BenchmarkTwin(b *testing.B) {
 
 // Turns are too noisy for both benchmarks, whose timed instructions are equal. The set-up of one has changed, and so perhaps its data.
 func TestOnlyUnchangedCodeDecidesNoisyTurns(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	if _, err := exec.LookPath(instructions.Program); err != nil {
 		t.Skip("this test counts with valgrind")
 	}

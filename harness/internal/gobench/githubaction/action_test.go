@@ -255,7 +255,7 @@ func TestActionRefuses(t *testing.T) {
 
 // A pull request with a migration and a changed script is judged on copies of the job's database.
 func TestActionJudgesSQL(t *testing.T) {
-	slowtest.Mark(t)
+	slowtest.MarkLong(t)
 	server := postgres.Need(t)
 	server.Ask(t)([]string{"create table orders as select i as id, i as buyer from generate_series(1, 20000) i", "create index by_id on orders (id)", "analyze"})
 	j := newJob(t)
