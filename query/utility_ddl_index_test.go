@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
@@ -24,6 +26,12 @@ import (
 
 // kept returns the number of keys of all tables. It fails the test unless all indexes match the rows.
 func (w *testCluster) kept(t testing.TB) (keys int) {
+	t.Helper()
+	return w.keptOutside(t, nil)
+}
+
+// keptOutside is kept for the keys that are in none of some spans.
+func (w *testCluster) keptOutside(t testing.TB, ignored []meta.Span) (keys int) {
 	t.Helper()
 	ctx := t.Context()
 	var wrong map[string]int // how many entries are missing, or belong to no row
@@ -41,6 +49,9 @@ func (w *testCluster) kept(t testing.TB) (keys int) {
 			return err
 		}
 		all, err := tx.Scan(ctx, catalog.Prefix, "\x03", 0)
+		all = slices.DeleteFunc(all, func(r txn.Row) bool {
+			return slices.ContainsFunc(ignored, func(s meta.Span) bool { return s.Contains(r.Key) })
+		})
 		for _, r := range all {
 			if wrong[r.Key]++; wrong[r.Key] == 0 {
 				delete(wrong, r.Key)
@@ -279,22 +290,28 @@ func TestIndexesWhileRowsChange(t *testing.T) {
 				}
 			})
 		}
+		// A build that fails lets the writers commit, whose entries may stay: see Schema.AbandonIndex. No later index has its id.
+		var abandoned []meta.Span
+		createUnique := func(e *query.Engine, sql string) {
+			if _, err := e.Session().Run(t.Context(), sql); err != nil {
+				require.Equal(t, sqlstate.UniqueViolation, sqlstate.Of(err), "%v", err)
+				table := w.table(t, "t")
+				for bucket := range table.Group.Buckets {
+					start, end := table.IndexSpan(bucket, table.LastIndex)
+					abandoned = append(abandoned, meta.Span{Start: start, End: end})
+				}
+			}
+		}
 		for range rounds(slowtest.Rounds(1, 3), 8) {
 			play(t, s, []step{{"create index x on t (c)", nil}})
-			_, err := w.engines[1].Session().Run(t.Context(), "create unique index y on t (b)")
-			if err != nil {
-				require.Equal(t, sqlstate.UniqueViolation, sqlstate.Of(err), "%v", err)
-			}
-			_, err = w.engines[2].Session().Run(t.Context(), "create unique index z on t ((b / 2)) where c % 3 = 0")
-			if err != nil {
-				require.Equal(t, sqlstate.UniqueViolation, sqlstate.Of(err), "%v", err)
-			}
-			w.kept(t)
+			createUnique(w.engines[1], "create unique index y on t (b)")
+			createUnique(w.engines[2], "create unique index z on t ((b / 2)) where c % 3 = 0")
+			w.keptOutside(t, abandoned)
 			play(t, s, []step{{"drop index x", nil}, {"drop index if exists y", nil}, {"drop index if exists z", nil}})
 		}
 		cancel()
 		work.Wait()
-		w.kept(t)
+		w.keptOutside(t, abandoned)
 	})
 }
 
