@@ -23,6 +23,7 @@ var shortForms = scope{
 	"vars.GATE_CPUS":      "0-1023", // whichever this machine has
 	"vars.SIMULATE_SAVED": "0", "vars.SIMULATE_SEEDS": "1", "vars.SIMULATE_FIXES": "1",
 	"vars.TEST_PACKAGES": "./txn/hlc", "vars.README_TESTS": "TestReadmeOrder",
+	"vars.NIGHTLY_RACES": "false", // ci/races rehearses that script
 }
 
 // playFirstEvent starts the target by a schedule or else by a push, and requires that no job fails.

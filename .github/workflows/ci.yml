@@ -122,5 +122,5 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      # -short: this job checks portability. The first job runs the full tests. -run includes those of .ci/slow.
+      # -short: this job checks portability. The job stable runs the full tests. -run includes those of .ci/slow.
       - run: go test -short -run . ./...

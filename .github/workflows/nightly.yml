@@ -125,7 +125,7 @@ jobs:
   # A change only runs the steps whose inputs it touches.
   gate:
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 240
     steps:
       - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
         with:
@@ -141,6 +141,9 @@ jobs:
         if: ${{ !cancelled() }}
         env:
           PACKAGES: ${{ vars.TEST_PACKAGES || './...' }}
+      # The gate only runs a sample with the race detector.
+      - run: .ci/check/races
+        if: ${{ !cancelled() && vars.NIGHTLY_RACES != 'false' }}
 
   # This job has write access to the repository, so it runs as little as possible.
   record:
