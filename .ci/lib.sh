@@ -269,7 +269,7 @@ takes_nothing() {
 # The help of a script is the comment at its top. The script has left the directory to which $0 is relative.
 case ${1:-} in
 -h | --help)
-	cd "$OLDPWD" && sed -n '2,/^[^#]/s/^# \{0,1\}//p' "$0"
+	cd "$OLDPWD" && sed -n '/^# shellcheck/d; 2,/^[^#]/s/^# \{0,1\}//p' "$0"
 	exit
 	;;
 esac

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 
+	"golang.org/x/term"
+
 	"github.com/phantomdb/phantomdb/harness/internal/base/program"
 )
 
@@ -33,7 +35,7 @@ func NewConsole(in io.Reader, out, err *os.File, getenv func(string) string) *Co
 		In: in, Out: out, Err: err, Getenv: getenv,
 		colour: isTerminal(out) && getenv("NO_COLOR") == "" && getenv("TERM") != "dumb",
 		Live:   isTerminal(err) && getenv("TERM") != "dumb",
-		Width:  100,
+		Width:  terminalWidth(err),
 		GoTest: ExecGo, Program: ExecProgram,
 	}
 }
@@ -42,6 +44,14 @@ func NewConsole(in io.Reader, out, err *os.File, getenv func(string) string) *Co
 func isTerminal(f *os.File) bool {
 	info, err := f.Stat()
 	return err == nil && info.Mode()&os.ModeCharDevice != 0
+}
+
+// terminalWidth returns the number of columns of f, or the usual number if it is unknown. A line that wraps could not be overwritten.
+func terminalWidth(f *os.File) int {
+	if columns, _, err := term.GetSize(int(f.Fd())); err == nil && columns > 0 {
+		return columns
+	}
+	return 80
 }
 
 // A Paint is a colour, given by its escape sequence.

@@ -38,10 +38,13 @@ func (s *Side) CompileAtOnce(ctx context.Context, c *cli.Console, to string, war
 			b.File += ".exe"
 		}
 	}
+	// An interrupted go command leaves its temporary files, and so does its linker. The caller removes the directory.
+	builder := s.clone()
+	builder.Env = append(builder.Env, "TMPDIR="+to)
 	// No flag may reach the compiler, or the packages of go tool phantom would be compiled again.
 	compile := func(flags ...string) error {
 		args := append([]string{"test", "-c", "-vet=off", omitDebugFlag, "-o", to + string(filepath.Separator)}, flags...)
-		_, err := s.goCommand(ctx, c, args, sorting.Keys(missing))
+		_, err := builder.goCommand(ctx, c, args, sorting.Keys(missing))
 		return err
 	}
 	g, err := s.readGoEnv(ctx, c)
