@@ -39,12 +39,6 @@ const (
 	relayBroken
 )
 
-// handle registers the handler of a service, for direct calls and relayed ones.
-func (n *Node) handle(service string, h transport.Handler) {
-	mapIn(n.handlers).Store(service, h)
-	n.net.Handle(service, h)
-}
-
 // Silence is consensus.Host.Silence for callers of a node: one that they reach through a relay is not silent.
 func (n *Node) Silence(id consensus.NodeID) (silentFor time.Duration, late, silent bool) {
 	if c, ok := mapIn(n.breakers.all).Load(id); ok && c.(*circuitBreaker).relay.Load() != 0 {
@@ -120,11 +114,11 @@ func (n *Node) serveRelayed(ctx context.Context, _ consensus.NodeID, req []byte)
 	if err != nil {
 		return nil, err
 	}
-	h, ok := mapIn(n.handlers).Load(service)
+	s, ok := mapIn(n.services).Load(service)
 	if !ok {
 		return []byte{relayNotSent}, nil
 	}
-	b, err := h.(transport.Handler)(ctx, from, body)
+	b, err := s.(*countedService).serve(ctx, from, body)
 	if err != nil {
 		return append([]byte{relayFailed}, err.Error()...), nil
 	}

@@ -94,15 +94,19 @@ func describeLastBackup(s *cluster.Status) string {
 	return "no known backup"
 }
 
-// exposeHealth writes the weaknesses of the whole cluster, and those of this node.
-func (n *server) exposeHealth(e exposition.Writer, s *cluster.Status) {
-	w, l := weaknessesOf(s), n.node.Cluster().Host().CommitLatency()
+// exposeWeaknesses writes those of the whole cluster.
+func exposeWeaknesses(e exposition.Writer, w weaknesses) {
 	exposeScalars(e,
 		gauge("phantomdb_shards_under_replicated", "Shards of the cluster with fewer voters than they should have, although there are enough nodes.", w.underReplicated),
 		gauge("phantomdb_nodes_lagging", "Nodes of the cluster that answer, and whose replicas do not keep up with their leaders.", len(w.lagging)),
 		gauge("phantomdb_links_broken", "Pairs of nodes that both answer, and cannot reach each other.", len(w.brokenLinks)),
 		gauge("phantomdb_last_backup_timestamp_seconds", "Time of the snapshot of the cluster's latest complete backup; 0 if none is known.", max(0, w.lastBackup.Unix())),
 	)
+}
+
+// exposeHealth writes what can make this node weak.
+func (n *server) exposeHealth(e exposition.Writer) {
+	l := n.node.Cluster().Host().CommitLatency()
 	e.Metric("phantomdb_commit_part_seconds", exposition.Gauge, "What the log's sync, the round trip to half of the peers, and the apply add to a commit if the node leads: the least mean of the last five seconds.",
 		exposition.Of(l.Sync.Seconds(), "part", "sync"), exposition.Of(l.Link.Seconds(), "part", "link"), exposition.Of(l.Apply.Seconds(), "part", "apply"))
 	var ends []exposition.Sample

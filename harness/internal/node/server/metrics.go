@@ -15,17 +15,22 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/transport"
 	"github.com/phantomdb/phantomdb/harness/exposition"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/pgwire"
 )
 
-// serveMetrics serves the node's metrics to Prometheus.
+// serveMetrics serves the node's metrics to Prometheus. With the parameter "node" it omits those for which it asks other nodes: a scrape of
+// all nodes otherwise costs the square of their number.
 func (n *server) serveMetrics(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", exposition.ContentType)
 	e := exposition.NewWriter(w)
 	defer func() { _ = e.Flush() }() // an error means that the scraper has gone
 	e.Metric("phantomdb_build_info", exposition.Gauge, "Version of PhantomDB and of Go; always 1.", exposition.Of(1, "version", version(), "go", runtime.Version()))
 	started := n.ready.Load()
-	exposeScalars(e, flagGauge("phantomdb_ready", "1 if the node can serve clients, otherwise 0.", n.readinessError(r.Context()) == nil))
+	asksOthers := !r.URL.Query().Has("node")
+	if asksOthers {
+		exposeScalars(e, flagGauge("phantomdb_ready", "1 if the node can serve clients, otherwise 0.", n.readinessError(r.Context()) == nil))
+	}
 	n.exposeProcess(e)
 	n.exposeDisk(e)
 	if !started {
@@ -41,9 +46,13 @@ func (n *server) serveMetrics(w http.ResponseWriter, r *http.Request) {
 	)
 	n.exposeReplicas(e)
 	exposeTraffic(e, n.node.Cluster().Traffic())
-	status := n.poll.status(context.WithoutCancel(r.Context()), n.node.Cluster())
-	exposeAvailability(e, status)
-	n.exposeHealth(e, status)
+	exposeCalls(e, n.node.Cluster().ServedCalls())
+	n.exposeHealth(e)
+	if asksOthers {
+		status := n.poll.status(context.WithoutCancel(r.Context()), n.node.Cluster())
+		exposeAvailability(e, status)
+		exposeWeaknesses(e, weaknessesOf(status))
+	}
 }
 
 // exposeAvailability writes which shards of the whole cluster cannot serve. Those that can have no series of their own, as
@@ -196,4 +205,15 @@ func exposeTraffic(e exposition.Writer, s transport.Stats) {
 	e.Metric("phantomdb_wire_bytes_total", exposition.Counter, "Bytes exchanged with other nodes.", bytes...)
 	e.Metric("phantomdb_wire_messages_total", exposition.Counter, "Messages exchanged with other nodes.", messages...)
 	exposeScalars(e, counter("phantomdb_wire_reconnects_total", "Reconnections to other nodes.", s.Reconnects))
+}
+
+// exposeCalls writes what other nodes have asked this one for.
+func exposeCalls(e exposition.Writer, calls map[string]uint64) {
+	var samples []exposition.Sample
+	for _, service := range sorting.Keys(calls) {
+		samples = append(samples, exposition.Of(float64(calls[service]), "service", service))
+	}
+	if len(samples) > 0 {
+		e.Metric("phantomdb_calls_served_total", exposition.Counter, "Calls of other nodes to this one, by service. The names of services can change between releases.", samples...)
+	}
 }

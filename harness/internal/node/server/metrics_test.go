@@ -47,9 +47,10 @@ A node omits those that its operating system does not provide. Each help text al
 // docs/reference/metrics.md has every metric of a node and of a probe.
 func TestMetricsPage(t *testing.T) {
 	node := scrape(t, startServer(t).routes().ServeHTTP)
-	maps.Copy(node, scrape(t, func(w http.ResponseWriter, _ *http.Request) { // one metric exists only during an outage
+	maps.Copy(node, scrape(t, func(w http.ResponseWriter, _ *http.Request) { // these exist only during an outage, and with other nodes
 		e := exposition.NewWriter(w)
 		exposeAvailability(e, &cluster.Status{Shards: []cluster.ShardStatus{{Unavailable: "no leader"}}})
+		exposeCalls(e, map[string]uint64{"txn.get": 1})
 		require.NoError(t, e.Flush())
 	}))
 
