@@ -53,6 +53,11 @@ var units = []Unit{
 	{"other-cpu", "lower"}, // share of the machine that other programs took
 	{"load-cv", "lower"},
 	{"load-max", "lower"},
+	// A cluster, compared with as many nodes in clusters of three.
+	{"efficiency", "higher"}, // operations per node and CPU time of the busiest node, relative to theirs
+	{"node-loss", "lower"},   // the share of the efficiency that each added node has cost
+	{"calls/op", "lower"},    // between nodes
+	{"commands/op", "lower"}, // applied by all replicas
 	// Utilization of the machines in a model.
 	{"cpu-busy", "lower"},
 	{"disk-busy", "lower"},

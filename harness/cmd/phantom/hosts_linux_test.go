@@ -204,3 +204,14 @@ func TestValidateOnLocalAgents(t *testing.T) {
 	}
 	require.Empty(t, remains(dir))
 }
+
+// The smallest scale-out compares two clusters of three. Its short samples cannot decide the verdicts.
+func TestValidateScalesOut(t *testing.T) {
+	slowtest.Mark(t)
+	dir, out := fakeHosts(t), t.TempDir()
+	screen, errs, status := phantom(t, clitest.NoGo, "validate", "--mode", "quick", "--only", "scaling", "--nodes", "3", "--out", out)
+	require.Contains(t, []int{cli.StatusOK, cli.StatusMissing}, status, screen+errs)
+	require.Regexp(t, `(?m)^transfers, hashed +3 +\d+ %`, screen)
+	require.Regexp(t, `(?m)^reads, hashed +3 +\d+ %`, screen)
+	require.Empty(t, remains(dir))
+}

@@ -25,7 +25,7 @@ type Layout struct {
 
 const (
 	// MaxNodesPerHost guards against a typo: each node is a process with its own caches.
-	MaxNodesPerHost = 9
+	MaxNodesPerHost = 50
 	// PortsPerNode are those for other nodes and for clients.
 	PortsPerNode = 2
 

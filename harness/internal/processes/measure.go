@@ -61,7 +61,7 @@ func Measure(ctx context.Context, c *cli.Console, plan *validate.ProcessPlan) (*
 	if err := measureTarget(ctx, c); err != nil {
 		return nil, err
 	}
-	if s.results.Failure == nil && len(s.results.StorageFailures) == 0 {
+	if s.results.Failure == nil && s.results.ScaleOutFailure == nil && len(s.results.StorageFailures) == 0 {
 		s.text.WriteString("PASS\n")
 	}
 	err := measure.WriteUnits(&s.text) // for benchstat
@@ -91,6 +91,9 @@ func (s *session) measureClusters(ctx context.Context, c *cli.Console) (err erro
 	}
 	if s.results.Failure == nil {
 		s.measureStorage(ctx)
+	}
+	if s.results.Failure == nil && len(s.ScaleOut.Sizes) > 0 {
+		s.results.ScaleOutFailure = s.measureScaleOut(ctx)
 	}
 	return nil
 }

@@ -11,9 +11,13 @@ import (
 
 const (
 	// readMetric counts the bytes of read calls, so it does not depend on the kernel's cache.
-	readMetric   = "phantomdb_os_read_call_bytes_total"
-	syncsMetric  = "phantomdb_log_syncs_total"
-	shardsMetric = "phantomdb_shards"
+	readMetric      = "phantomdb_os_read_call_bytes_total"
+	syncsMetric     = "phantomdb_log_syncs_total"
+	shardsMetric    = "phantomdb_shards"
+	commandsMetric  = "phantomdb_commands_applied_total"
+	snapshotsMetric = "phantomdb_snapshots_received_total"
+	// callsMetric counts the requests and the replies that a node has sent.
+	callsMetric = `phantomdb_wire_messages_total{class="calls",way="out"}`
 )
 
 // A scrape has the metrics of each node.
@@ -57,8 +61,12 @@ func (u usage) cpuNanos() float64 {
 func (u usage) coreShare() float64 { return u.cpuNanos() / float64(u.elapsed) }
 
 // usageOf returns what the nodes use while f runs, including their background work.
-func (b *bed) usageOf(ctx context.Context, f func() error) (u usage, err error) {
-	if u.before, err = b.scrape(ctx); err != nil {
+func (b *bed) usageOf(ctx context.Context, f func() error) (usage, error) {
+	return measureUsage(ctx, b.scrape, f)
+}
+
+func measureUsage(ctx context.Context, read func(context.Context) (scrape, error), f func() error) (u usage, err error) {
+	if u.before, err = read(ctx); err != nil {
 		return u, err
 	}
 	begin := time.Now()
@@ -66,7 +74,7 @@ func (b *bed) usageOf(ctx context.Context, f func() error) (u usage, err error) 
 		return u, err
 	}
 	u.elapsed = time.Since(begin)
-	u.after, err = b.scrape(ctx)
+	u.after, err = read(ctx)
 	return u, err
 }
 

@@ -28,7 +28,10 @@ func StartCluster(ctx context.Context, c *cli.Console, o faults.Options, program
 	if err != nil {
 		return nil, err
 	}
-	f := &Cluster{Hosts: hosts, Program: program, Flags: o.Flags, IsRelayed: o.IsFaulty || o.Latency > 0, Latency: o.Latency, TestFaults: o.IsFaulty, keepPorts: true}
+	f := &Cluster{
+		Hosts: hosts, Program: program, Flags: o.Flags, Env: o.Env,
+		IsRelayed: o.IsFaulty || o.Latency > 0, Latency: o.Latency, TestFaults: o.IsFaulty, keepPorts: true,
+	}
 	if len(o.Hosts) > 0 {
 		hosts.Describe(c, c.Err, "host")
 		err = checkDisks(hosts)

@@ -1,7 +1,9 @@
 package machineload
 
 import (
+	"fmt"
 	"os"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -17,4 +19,19 @@ func Read() Reading {
 		return Reading{}
 	}
 	return parseStat(string(text), allowed.IsSet, user+system)
+}
+
+// AvailableBytes returns the memory that new processes can take from the machine and from its control group, 0 if that is unknown.
+func AvailableBytes() int64 {
+	number := func(file, label string) (n int64) {
+		text, _ := os.ReadFile(file)
+		_, rest, _ := strings.Cut(string(text), label)
+		_, _ = fmt.Sscan(rest, &n) // the limit of a group can be "max"
+		return n
+	}
+	available := number("/proc/meminfo", "MemAvailable:") << 10
+	if limit := number("/sys/fs/cgroup/memory.max", ""); limit > 0 {
+		return min(available, limit)
+	}
+	return available
 }

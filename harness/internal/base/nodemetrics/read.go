@@ -15,7 +15,16 @@ import (
 // Read returns the values of a node's metrics, keyed by name and labels as printed. It returns nil if the node does not
 // answer.
 func Read(ctx context.Context, address string) map[string]float64 {
-	body, err := get(ctx, address, "/metrics")
+	return read(ctx, address, "/metrics")
+}
+
+// ReadOwn is Read without the metrics for which the node asks other nodes.
+func ReadOwn(ctx context.Context, address string) map[string]float64 {
+	return read(ctx, address, "/metrics?node")
+}
+
+func read(ctx context.Context, address, path string) map[string]float64 {
+	body, err := get(ctx, address, path)
 	if err != nil {
 		return nil
 	}

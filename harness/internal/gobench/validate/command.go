@@ -52,7 +52,8 @@ It judges mean latency and throughput of cluster operations, consensus commands,
 transactions, queries and cross-shard queries, with all nodes in one process. A model
 gives linear scaling up to 50 nodes, the loss per added node, and the variance of load.
 Six end-to-end rows measure transactions and queries by SQL, on three processes of
-this machine, which also run with half of their CPUs and of their memory.
+this machine, which also run with half of their CPUs and of their memory. Further rows
+compare clusters of up to 50 processes with as many in clusters of three.
 
 It prints each row with its margin, then the bottleneck and up to three
 recommendations, and writes results.txt for benchstat, report.html and validation.json.
@@ -63,8 +64,8 @@ measures the working tree, and elsewhere the source of its own version.
 The limits of times and rates apply to the standard mode, and a miss in another mode is
 only indicative. The stress mode also judges an overload, and data of five times the
 memory. The long-running mode judges leaks and drift, aged against fresh cost, and idle
-nodes. --only selects among these rows. A time that misses its baseline while other
-programs keep the machine busy has the verdict "busy machine".
+nodes. --only selects among these rows, or the scaling of processes. A time that
+misses its baseline while other programs keep the machine busy has the verdict "busy machine".
 
 With --hosts all rows are measured on processes of this binary: on other machines
 by ssh or in pods, or on this one with local. That needs no Go. Scaling beyond the
@@ -82,6 +83,7 @@ Examples:
   {program} validate --nodes 10 --clients 50 --duration 30s --out ten
   {program} validate --hosts db1,db2,db3,db4,db5,db6 --generators g1,g2
   {program} validate --hosts local --nodes 3 --latency 2ms
+  {program} validate --only scaling --nodes 25
   {program} validate --against old/results.txt
   {program} validate --mode long-running --duration 30m
   {program} validate --mode long-running --only age,idle

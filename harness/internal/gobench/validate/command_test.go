@@ -134,7 +134,7 @@ func TestBadInputCostsNoBuild(t *testing.T) {
 	for want, args := range map[string][]string{
 		"expected quick, standard":      {"--mode", "fast"},
 		"quick: expected --mode quick":  {"quick"},
-		"from 3 to 49":                  {"--nodes", "2"},
+		"from 3 to 50":                  {"--nodes", "2"},
 		"without separators":            {"--queries", "5,000"},
 		"such as 60s":                   {"--duration", "60"},
 		"such as 1MB":                   {"--data-size", "much"},

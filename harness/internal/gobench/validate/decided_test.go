@@ -30,12 +30,12 @@ func TestEarlyRowsAreThoseOfTheTable(t *testing.T) {
 		args  []string
 		early int
 	}{
-		"standard":       {early: 19},
-		"against":        {func(_ *fakeMachine, f *fakeCluster) { f.rates[ProcessQueries] = 900 }, []string{"--mode", "quick", "--against", earlier}, 19},
-		"a wrong result": {func(_ *fakeMachine, f *fakeCluster) { f.ending.Failure = errors.New("wrong") }, []string{"--mode", "quick"}, 19},
+		"standard":       {early: 31},
+		"against":        {func(_ *fakeMachine, f *fakeCluster) { f.rates[ProcessQueries] = 900 }, []string{"--mode", "quick", "--against", earlier}, 25},
+		"a wrong result": {func(_ *fakeMachine, f *fakeCluster) { f.ending.Failure = errors.New("wrong") }, []string{"--mode", "quick"}, 25},
 		"a last sample that fails": {func(m *fakeMachine, _ *fakeCluster) {
 			m.values = func(string) string { return map[bool]string{true: "fail"}[len(m.runsOf("Queries")) == 12] }
-		}, nil, 19},
+		}, nil, 31},
 		"a profile that fails": {func(m *fakeMachine, _ *fakeCluster) {
 			m.values = func(string) string {
 				return map[bool]string{true: "fail"}[m.runs[len(m.runs)-1].env["PHANTOM_PROFILE"] != ""]
@@ -82,12 +82,12 @@ func TestQuickModeHasVerdictsBeforeItBuildsTheSuites(t *testing.T) {
 			<-built
 		}
 		if strings.HasPrefix(name, "Join/") {
-			require.Len(t, rowsIn(m.errs.String()), 19, "no row waits for a case without a baseline")
+			require.Len(t, rowsIn(m.errs.String()), 25, "no row waits for a case without a baseline")
 		}
 		return ""
 	}
 	o := m.validate(t.Context(), t, "--mode", "quick")
-	require.Len(t, beforeBuild, 6)
+	require.Len(t, beforeBuild, 12)
 	set := results.Read(resultsFile, strings.NewReader(o.file(t, resultsFile)))
 	require.Empty(t, set.Problems, "the samples on processes inherit the machine")
 	require.Contains(t, o.record(t).Machine, "fake")

@@ -142,6 +142,8 @@ func (v *validation) diagnose(x *row, set *results.Set, profiles *artifact.Tree)
 		return diagnosis{cause: "It has no verdict: " + x.Note + "."}, nil
 	case x.benchmark.isOfStorage():
 		return diagnosis{cause: "Measured: " + v.onProcesses.Evidence[x.benchmark.name] + "."}, nil
+	case x.benchmark.isOfScaleOut():
+		return diagnoseScaleOut(x, rows), nil
 	case x.benchmark == overload:
 		return diagnosis{cause: "phantomdb_admission_waiting shows whether transactions queue at the nodes during a spike."}, nil
 	case x.benchmark == soak:

@@ -3,6 +3,7 @@ package validate
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -88,6 +89,9 @@ func Table(set *results.Set, baselines string) (string, error) {
 			return "", err
 		}
 		v.nameProcessCases()
+		if scaleOutOf(set) == nil { // the run is older than these rows
+			maps.DeleteFunc(v.names, func(b benchmark, _ string) bool { return b.isOfScaleOut() })
+		}
 	}
 	var text strings.Builder
 	(&record{Rows: v.judge(set)}).table().Write(&cli.Console{}, &text)
@@ -111,6 +115,11 @@ func (v *validation) judge(set *results.Set) (rows []*row) {
 				c.subject += ", end to end"
 				endToEnd = append(endToEnd, v.judgeCriterion(c, onProcesses, set))
 			}
+		}
+	}
+	for _, c := range v.options.scaleOutPlan().criteria() {
+		if v.names[c.local] != "" {
+			endToEnd = append(endToEnd, v.judgeCriterion(c, c.local, set))
 		}
 	}
 	for _, c := range modeCriteria[v.options.mode] {
@@ -137,7 +146,7 @@ func (v *validation) judgeCriterion(c criterion, b benchmark, set *results.Set) 
 				percent(gain.Summary.Median), percent(gain.Entry.Limit.Value), gain.Note)
 		}
 	}
-	if r.Statement = r.finding.Statement(); b.isOnProcesses() && v.options.runsSuites() && !b.isOfOneMode() {
+	if r.Statement = r.finding.Statement(); b.isOnProcesses() && v.options.runsSuites() && !b.isOfOneMode() && !b.isOfScaleOut() {
 		r.Baseline = benchio.EndToEnd + r.Baseline
 	}
 	return r

@@ -11,9 +11,11 @@ import (
 )
 
 // rowGroups has the benchmark behind each word of --only.
-var rowGroups = map[string]string{"overload": ProcessOverload, "size": ProcessSize, "leaks": ProcessSoak, "age": ProcessAge, "idle": ProcessIdle}
+var rowGroups = map[string]string{
+	"scaling": ProcessScaleOut, "overload": ProcessOverload, "size": ProcessSize, "leaks": ProcessSoak, "age": ProcessAge, "idle": ProcessIdle,
+}
 
-const rowGroupsUsage = "overload and size of the stress mode, or leaks, age and idle of the long-running mode"
+const rowGroupsUsage = "scaling of the quick or standard mode, overload and size of the stress mode, or leaks, age and idle of the long-running mode"
 
 func (o *options) addOnly(text string) error {
 	for word := range strings.SplitSeq(text, ",") {
@@ -33,6 +35,8 @@ func (o *options) applyOnly() error {
 		return errors.New("--only is for clusters that validate starts: expected none with addresses")
 	case slices.ContainsFunc(o.only, func(function string) bool { return !modeRuns(o.mode, function) }):
 		return fmt.Errorf("--only names rows that --mode %s lacks: expected %s", o.mode, rowGroupsUsage)
+	case slices.Contains(o.only, ProcessScaleOut) && o.layout.Hosts.HasRemote():
+		return errors.New("--only scaling is for this machine: expected no other --hosts")
 	case !o.isHosted():
 		o.layout.Hosts = agent.Specs{{Name: agent.Local}}
 	}
@@ -41,6 +45,9 @@ func (o *options) applyOnly() error {
 
 // modeRuns reports whether a benchmark measures some of a mode's further rows.
 func modeRuns(mode benchmode.Mode, function string) bool {
+	if function == ProcessScaleOut {
+		return len(scaleOutPlans[mode].Sizes) > 0
+	}
 	return slices.ContainsFunc(modeCriteria[mode], func(c criterion) bool { return c.local.function() == function })
 }
 

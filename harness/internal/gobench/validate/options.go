@@ -67,7 +67,7 @@ type parameter struct {
 func (o *options) parameters() []parameter {
 	return []parameter{
 		{"mode", "PHANTOM_MODE", "`mode`: quick, standard, stress or long-running; default: standard", o.setMode},
-		{"nodes", "PHANTOM_NODES", "`number` of nodes, 3 to 49; default: 20, and with --hosts one on each, or three on a single one", count(&o.nodes, 3, maxNodes)},
+		{"nodes", "PHANTOM_NODES", "`number` of nodes, 3 to 50; default: 20, and with --hosts one on each, or three on a single one", count(&o.nodes, 3, LargestCluster)},
 		{"clients", "PHANTOM_CLIENTS", "`number` of concurrent clients; default: 20, and 256 under stress", count(&o.clients, 1, 100_000)},
 		{"transactions", "PHANTOM_TRANSACTIONS", "`number` of transactions in a sample; default: 5000, and 50000 under stress", count(&o.transactions, 1, 1e9)},
 		{"queries", "PHANTOM_QUERIES", "`number` of queries in a sample; default: 5000, and 50000 under stress", count(&o.queries, 1, 1e9)},
@@ -75,9 +75,6 @@ func (o *options) parameters() []parameter {
 		{"data-size", "PHANTOM_DATA", "`size` of the tables of queries and of the SQL load; default: 1MB, and 64MB under stress", o.setDataSize},
 	}
 }
-
-// maxNodes leaves room for a node that joins: one process holds 50.
-const maxNodes = 49
 
 // parseOptions reads the variables and then the command line. It prints the error that it returns.
 func parseOptions(c *cli.Console, self *cli.Command, args []string) (*options, error) {
@@ -140,7 +137,9 @@ func (o *options) commandLine() string {
 }
 
 // isIndicative reports whether the baselines were set for another mode.
-func (o *options) isIndicative() bool { return o.mode != benchmode.Standard && len(o.only) == 0 }
+func (o *options) isIndicative() bool {
+	return o.mode == benchmode.Quick || (o.mode != benchmode.Standard && len(o.only) == 0)
+}
 
 // isDeployed reports whether a running cluster is validated.
 func (o *options) isDeployed() bool { return len(o.addresses) > 0 }

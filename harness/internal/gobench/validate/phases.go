@@ -81,8 +81,9 @@ type Part string
 
 // The parts before the storage benchmarks. Each of those is a part too, with the name of its function.
 const (
-	ClusterPart Part = "ProcessCluster" // all cases on the cluster that the parameters describe
-	ScalingPart Part = processScaling
+	ClusterPart  Part = "ProcessCluster" // all cases on the cluster that the parameters describe
+	ScalingPart  Part = processScaling
+	ScaleOutPart Part = ProcessScaleOut
 )
 
 // phase returns the name of the part in the progress line.
@@ -90,12 +91,16 @@ const (
 //go:noinline
 func (p Part) phase() string {
 	return map[Part]string{
-		ClusterPart: "on processes", ScalingPart: "scaling", ProcessSize: "data beyond memory", ProcessAge: "aged data", ProcessIdle: "idle nodes",
+		ClusterPart: "on processes", ScalingPart: "scaling", ScaleOutPart: "scale-out",
+		ProcessSize: "data beyond memory", ProcessAge: "aged data", ProcessIdle: "idle nodes",
 	}[p]
 }
 
 // follows reports whether the rows of a benchmark on processes are final when the part begins.
 func (p Part) follows(b benchmark) bool {
+	if p == ScaleOutPart {
+		return !b.isOfScaleOut()
+	}
 	if p == ScalingPart { // its samples can show that the machine was busy, which excuses a drift
 		return b.role != study && b != soak && !b.isOfStorage()
 	}
@@ -144,6 +149,9 @@ func (v *validation) processTasks() (tasks []task) {
 		}
 		add(ClusterPart, length+2*samples*p.Length, fill+18*time.Second)
 		add(ScalingPart, 3*samples*p.Length/2+5*p.ProbeLength(), 5*fill+20*time.Second) // three sizes
+	}
+	if length, work := p.ScaleOut.length(); length > 0 {
+		add(ScaleOutPart, length, work)
 	}
 	for _, x := range []struct {
 		function     string

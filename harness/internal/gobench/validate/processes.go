@@ -46,7 +46,8 @@ type ProcessPlan struct {
 	Transactions, Queries int
 	DataBytes             int
 	// Soak is the length of the whole SQL load, if that is to be searched for leaks and drift.
-	Soak time.Duration
+	Soak     time.Duration
+	ScaleOut ScaleOutPlan
 	// Begin is called when a part starts, with the results of the earlier parts. Progress says what the part does now.
 	Begin    func(next Part, earlier ProcessResults)
 	Progress func(step string)
@@ -67,6 +68,9 @@ type ProcessResults struct {
 	Failure error
 	// StorageFailures has the error that has ended a storage benchmark, by its function. They only run without a Failure.
 	StorageFailures map[string]error
+	// ScaleOutFailure is the error that has ended the scale-out, and LeftOut says which of its sizes do not fit this machine.
+	ScaleOutFailure error
+	LeftOut         string
 	// Evidence has the measurements behind the values of each case of storage.
 	Evidence map[string]string
 	// HasBegunScaling says that all other cases were measured before the failure.
@@ -202,7 +206,7 @@ func (v *validation) processPlan() *ProcessPlan {
 	p := &ProcessPlan{
 		Layout: o.layout, Generators: o.generators, Mode: o.mode, Clients: cmp.Or(o.clients, 20), Samples: mode.samples,
 		Length: mode.duration / time.Duration(mode.samples), Transactions: o.transactions, Queries: o.queries,
-		Deployed: o.addresses, DataBytes: cmp.Or(o.dataBytes, 1e6), Soak: mode.soak, Only: o.only,
+		Deployed: o.addresses, DataBytes: cmp.Or(o.dataBytes, 1e6), Soak: mode.soak, Only: o.only, ScaleOut: o.scaleOutPlan(),
 	}
 	if p.Soak > 0 { // a count would end the load early
 		p.Transactions, p.Queries = 0, 0
@@ -225,6 +229,9 @@ func (v *validation) processPlan() *ProcessPlan {
 func (v *validation) nameProcessCases() {
 	for _, b := range processCases {
 		v.names[b] = v.processPlan().CaseName(b.name)
+	}
+	for _, c := range v.options.scaleOutPlan().criteria() {
+		v.names[c.local] = c.local.name
 	}
 	for _, c := range modeCriteria[v.options.mode] {
 		v.names[c.local] = c.local.name
@@ -255,11 +262,11 @@ func (v *validation) measureOnProcesses(ctx context.Context, text *resultsText) 
 		r = &ProcessResults{Failure: fmt.Errorf("%w: %w", ErrNotMeasured, err)}
 	}
 	v.onProcesses, text.processes = *r, r.Text
-	if r.Failure != nil && !errors.Is(r.Failure, ErrNotMeasured) {
-		v.failures = append(v.failures, failure{processFailure, r.Failure.Error()})
-		v.display.Remark("failed: " + processFailure)
+	v.recordFailure(processFailure, r.Failure)
+	for _, function := range StorageBenchmarks {
+		v.recordFailure(function, r.StorageFailures[function])
 	}
-	v.recordStorageFailures()
+	v.recordFailure(ProcessScaleOut, r.ScaleOutFailure)
 	if v.options.isDeployed() {
 		text.processes = markBusy(r.Text, v.othersBefore)
 	}
@@ -267,6 +274,14 @@ func (v *validation) measureOnProcesses(ctx context.Context, text *resultsText) 
 		v.printDecided(text.String(), benchmark.isOnProcesses)
 	}
 	return nil
+}
+
+// recordFailure records an error if it is the database's fault.
+func (v *validation) recordFailure(name string, err error) {
+	if err != nil && !errors.Is(err, ErrNotMeasured) {
+		v.failures = append(v.failures, failure{name, err.Error()})
+		v.display.Remark("failed: " + name)
+	}
 }
 
 // amendOnProcesses withdraws a verdict that the circumstances of its measurement do not support.
@@ -280,6 +295,8 @@ func (v *validation) amendOnProcesses(f *baseline.Finding, b benchmark, set *res
 	switch isCutShort := r.Failure != nil && (b.role == study || !r.HasBegunScaling); {
 	case b.isOfStorage():
 		v.amendStorage(f, b)
+	case b.isOfScaleOut():
+		v.amendScaleOut(f)
 	case isCutShort && errors.Is(r.Failure, ErrNotMeasured):
 		f.Verdict, f.Note = baseline.Missing, r.Failure.Error()
 	case isCutShort && f.Verdict != baseline.Miss: // the samples before the failure are a biased selection

@@ -34,6 +34,7 @@ type fakeCluster struct {
 	overload   string             // the figures of a spike
 	soak       string             // the figures of a long run
 	storage    map[string]float64 // by baseline: its value over its limit, or 0 for no value
+	scaleOut   map[string]string  // by the name of a line
 	ending     ProcessResults
 	plan       *ProcessPlan
 }
@@ -84,6 +85,7 @@ func (f *fakeCluster) measure(_ context.Context, _ *cli.Console, p *ProcessPlan)
 	if !p.OnlySQL && len(p.Only)+len(p.Deployed) == 0 && (f.ending.Failure == nil || f.ending.HasBegunScaling) {
 		p.Begin(ScalingPart, ProcessResults{Text: regexp.MustCompile(`.*ProcessScaling.*\n`).ReplaceAllString(text.String(), "")})
 	}
+	f.writeScaleOut(&text, p)
 	err := f.writeStorage(&text, p)
 	r := f.ending
 	r.Text = text.String() + "PASS\n"
@@ -106,6 +108,11 @@ func TestProcessBaselinesHaveTheSameLimits(t *testing.T) {
 	source, err := loadBaselines("../../../../testdata/baselines")
 	require.NoError(t, err)
 	for _, c := range slices.Concat(slices.Collect(maps.Values(modeCriteria))...) {
+		delete(embedded, c.entry)
+	}
+	for i, c := range scaleOutPlans[harness.ModeStandard].criteria() {
+		model := source[[]string{"scaling-linear", lossEntry, "scaling-variance"}[i%3]]
+		require.Equal(t, fmt.Sprint(model.Limit), fmt.Sprint(embedded[c.entry].Limit), c.entry)
 		delete(embedded, c.entry)
 	}
 	require.Len(t, embedded, len(criteria)+1)
@@ -237,7 +244,7 @@ func TestProcessesThatDoNotStartLeaveTheOtherRows(t *testing.T) {
 		return nil, errors.New("no ports")
 	}}).validate(t.Context(), t)
 	require.Equal(t, cli.StatusMissing, o.status, o.stdout)
-	require.Contains(t, o.stdout, "13 pass, 6 missing")
+	require.Contains(t, o.stdout, "13 pass, 18 missing")
 	require.Contains(t, o.stdout, "no ports")
 }
 
@@ -254,7 +261,7 @@ func TestEndToEndRows(t *testing.T) {
 		f := newFakeCluster()
 		f.rates[ProcessTransactions] = rate
 		o, rows := f.validate(t)
-		require.Len(t, rows, 19)
+		require.Len(t, rows, 31)
 		require.Equal(t, want, rows["end-to-end-transactions-throughput"].Verdict)
 		require.Equal(t, baseline.Pass, rows["transactions-throughput"].Verdict)
 		require.True(t, f.plan.OnlySQL)

@@ -39,6 +39,7 @@ type record struct {
 	Seconds    float64         `json:"seconds"` // without the build
 	Rows       []*row          `json:"baselines"`
 	Vertical   verticalScaling `json:"vertical_scaling,omitempty"`
+	ScaleOut   scaleOut        `json:"scale_out,omitempty"`
 	// Coverage says what the rows have measured.
 	Coverage string `json:"coverage,omitempty"`
 	// Bottleneck is absent if nothing was measured.
@@ -83,7 +84,7 @@ func (v *validation) conclude(took time.Duration) (*record, error) {
 	r := &record{
 		Schema: schema, Mode: v.options.mode, Indicative: v.options.isIndicative(), Source: v.source.Title, Nodes: v.deployedNodes,
 		Parameters: v.parametersOf(samples), Seconds: took.Round(time.Second).Seconds(), Rows: v.judge(set), Failures: v.failures,
-		Suites: v.suiteResults(set), Notes: v.notes(set), Coverage: v.coverage(), Vertical: verticalScalingOf(set),
+		Suites: v.suiteResults(set), Notes: v.notes(set), Coverage: v.coverage(), Vertical: verticalScalingOf(set), ScaleOut: scaleOutOf(set),
 	}
 	if len(set.Samples) > 0 {
 		r.Machine = set.Samples[0].Machine.String()
@@ -107,7 +108,7 @@ func (v *validation) conclude(took time.Duration) (*record, error) {
 
 // coverage says what the rows have measured, and returns "" for a running cluster.
 func (v *validation) coverage() string {
-	const layers = "In the rows of the layers all nodes share one process, without sockets or SQL clients, and scaling is a model."
+	const layers = "In the rows of the layers all nodes share one process, without sockets or SQL clients, and their scaling is a model."
 	switch o := v.options; {
 	case o.isDeployed():
 		return ""
@@ -205,6 +206,9 @@ func (v *validation) notes(set *results.Set) (list []string) {
 	}
 	if soak := v.options.plan().soak; v.processPlan().Includes(ProcessSoak) && soak < minSoak {
 		list = append(list, fmt.Sprintf("a load of %v shows only a fast leak or drift: use a --duration of 15m or more", soak))
+	}
+	if v.onProcesses.LeftOut != "" {
+		list = append(list, v.onProcesses.LeftOut)
 	}
 	if v.throttled >= machineload.Busy {
 		list = append(list, quotaCause(v.quota.CPUs, v.throttled))

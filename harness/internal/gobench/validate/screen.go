@@ -28,6 +28,7 @@ func (r *record) writeScreen(c *cli.Console) {
 	fmt.Fprintln(c.Out)
 	r.table().Write(c, c.Out)
 	fmt.Fprintln(c.Out)
+	r.ScaleOut.writeTable(c)
 	r.Vertical.writeTable(c)
 	if r.Coverage != "" {
 		wrap(c.Out, "", r.Coverage)

@@ -77,16 +77,6 @@ var ageAndIdleCriteria = []criterion{
 
 func (b benchmark) isOfStorage() bool { return slices.Contains(StorageBenchmarks, b.function()) }
 
-// recordStorageFailures records those that are the database's fault.
-func (v *validation) recordStorageFailures() {
-	for _, function := range StorageBenchmarks {
-		if err := v.onProcesses.StorageFailures[function]; err != nil && !errors.Is(err, ErrNotMeasured) {
-			v.failures = append(v.failures, failure{function, err.Error()})
-			v.display.Remark("failed: " + function)
-		}
-	}
-}
-
 // amendStorage adds the measurements to a miss, and withdraws any other verdict of a benchmark that did not reach its end.
 func (v *validation) amendStorage(f *baseline.Finding, b benchmark) {
 	switch err := cmp.Or(v.onProcesses.StorageFailures[b.function()], v.onProcesses.Failure); {

@@ -119,6 +119,20 @@ func scrape(t *testing.T, serve http.HandlerFunc) map[string]*dto.MetricFamily {
 	return families
 }
 
+// With the parameter, a node omits just the metrics for which it would ask others.
+func TestOwnMetrics(t *testing.T) {
+	routes := startServer(t).routes()
+	own := scrape(t, func(w http.ResponseWriter, r *http.Request) {
+		r.URL.RawQuery = "node"
+		routes.ServeHTTP(w, r)
+	})
+	omitted := slices.DeleteFunc(slices.Sorted(maps.Keys(scrape(t, routes.ServeHTTP))), func(name string) bool { return own[name] != nil })
+	require.Equal(t, []string{
+		"phantomdb_last_backup_timestamp_seconds", "phantomdb_links_broken", "phantomdb_nodes_lagging", "phantomdb_ready", "phantomdb_shards",
+		"phantomdb_shards_unavailable", "phantomdb_shards_under_replicated",
+	}, omitted)
+}
+
 // metricsTable returns a Markdown table of metrics, sorted by name.
 func metricsTable(families map[string]*dto.MetricFamily) string {
 	table := "| metric | type | labels | help |\n|---|---|---|---|\n"

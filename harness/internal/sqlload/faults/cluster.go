@@ -41,8 +41,8 @@ type Options struct {
 	Generators agent.Hosts
 	// MostNodes returns the size of a later cluster on the same hosts, whose ports are checked too. It may be nil.
 	MostNodes func(agent.Hosts) int
-	// Flags are further flags of phantom serve.
-	Flags []string
+	// Flags are further flags of phantom serve, and Env its further variables.
+	Flags, Env []string
 }
 
 // Start starts a new cluster. ctx only limits the start.

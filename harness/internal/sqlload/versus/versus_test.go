@@ -252,7 +252,7 @@ func TestServersOfArguments(t *testing.T) {
 		require.Len(t, x.config.Nodes, 1, arg)
 	}
 	for arg, want := range map[string]string{
-		"phantomdb:0": "expected 1 to 9 nodes", "phantomdb": "no cluster here", "a=://": "a: ",
+		"phantomdb:0": "expected 1 to 50 nodes", "phantomdb": "no cluster here", "a=://": "a: ",
 	} {
 		_, err := new(Comparison).open(t.Context(), nil, s, arg)
 		require.ErrorContains(t, err, want, arg)
