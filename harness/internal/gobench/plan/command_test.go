@@ -31,7 +31,7 @@ func TestPlan(t *testing.T) {
 	require.NoError(t, os.WriteFile(history, []byte(loads.String()), 0o600))
 	out, errs, status := phantom(t, clitest.NoGo, "plan", f[0], "--load", "4000", "--history", history, "--machines", "3", "--scaling", f[1])
 	require.Equal(t, cli.StatusMiss, status, errs)
-	require.Equal(t, `The capacity is reached on 21 May 2026; 6 nodes hold at least until 30 May 2026, with one down.
+	require.Equal(t, `The capacity is reached on 21 May 2026; 6 nodes hold at least until 30 May 2026, with one down (by a model).
 
 Capacity/clients=512
   capacity 10 k/s, n = 1, within the benchmark's own service level; 10.5 k/s broke it
@@ -206,4 +206,19 @@ func TestPlanForecastsAMetric(t *testing.T) {
 	_, errs, status = phantom(t, clitest.NoGo, "plan", "--forecast", f[0], "--horizon", "30d")
 	require.Equal(t, 3, status)
 	require.Contains(t, errs, "the history supports one from 2026-05-11T00:00:00Z up to 2026-05-15T23:00:00Z")
+}
+
+// The cases of a scale-out have the same benchmark and sizes, and very different curves.
+func TestCasesOfAScaleOutAreNotMixed(t *testing.T) {
+	const cases = `BenchmarkProcessScaleOut/mix=transfers/nodes=3 100 400 busiest-cpu-ns/op
+BenchmarkProcessScaleOut/mix=cross-shard/nodes=3 100 400 busiest-cpu-ns/op
+BenchmarkProcessScaleOut/mix=transfers/nodes=12 100 100 busiest-cpu-ns/op
+BenchmarkProcessScaleOut/mix=cross-shard/nodes=12 100 400 busiest-cpu-ns/op
+PASS
+`
+	f := benchtest.Files(t, benchtest.Head+benchtest.Capacity, benchtest.Head+cases)
+	out, errs, status := phantom(t, clitest.NoGo, "plan", f[0], "--machines", "3", "--scaling", f[1], "--target", "20000")
+	require.Equal(t, cli.StatusOK, status, out+errs)
+	require.Contains(t, out, "mix=transfers with 3, 12 nodes")
+	require.NotContains(t, out, "model")
 }

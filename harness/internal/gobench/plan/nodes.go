@@ -16,8 +16,9 @@ import (
 
 // A nodeCurve is the measured throughput of clusters of several sizes, in any unit.
 type nodeCurve struct {
-	name string
-	work map[int]float64 // by the number of nodes
+	name    string
+	work    map[int]float64 // by the number of nodes
+	isModel bool            // it is from virtual time
 }
 
 // findNodeCurve returns the curve with most sizes in some results: one of phantom scale, or of phantom validate or load whose nodes
@@ -27,12 +28,15 @@ func findNodeCurve(set *results.Set) (*nodeCurve, error) {
 	for _, row := range set.Rows() {
 		script, _ := row.Samples[0].Key("script")
 		script = cmp.Or(script, row.Samples[0].Base)
+		if _, hasCases := row.Samples[0].Key("mix"); hasCases { // each is a curve of its own, and the first has the transfers
+			script, _, _ = strings.Cut(row.Name, "/nodes=")
+		}
 		size, _ := row.Samples[0].Key("nodes")
 		nodes, _ := strconv.Atoi(size)
 		if busiest := row.Median("busiest-cpu-ns/op"); busiest > 0 && nodes > 0 {
 			i := slices.IndexFunc(curves, func(c *nodeCurve) bool { return c.name == script })
 			if i < 0 {
-				i, curves = len(curves), append(curves, &nodeCurve{script, map[int]float64{}})
+				i, curves = len(curves), append(curves, &nodeCurve{name: script, work: map[int]float64{}})
 			}
 			curves[i].work[nodes] = 1e9 / busiest
 			if cpus, _ := row.Samples[0].Key("cpus"); cpus == "own" { // phantom validate has measured it
@@ -42,7 +46,7 @@ func findNodeCurve(set *results.Set) (*nodeCurve, error) {
 	}
 	for _, c := range scale.Curves(set, nil) {
 		if c.Axis == scale.Nodes {
-			curve := &nodeCurve{c.Name, map[int]float64{}}
+			curve := &nodeCurve{c.Name, map[int]float64{}, c.Virtual}
 			for _, s := range c.Steps {
 				curve.work[s.Size] = s.Work.Median
 			}

@@ -148,7 +148,11 @@ func (s *planSpec) capacityWords(p *capacityPlan, full crossing) wording {
 // nodeClauses says whether the nodes hold --target, and how long they hold the forecast.
 func (s *planSpec) nodeClauses(p *capacityPlan, f *forecast.Forecast) (list []clause) {
 	add := func(v verdict, format string, args ...any) {
-		list = append(list, clause{v, fmt.Sprintf("%d nodes %s, with one down", p.Nodes, fmt.Sprintf(format, args...))})
+		text := fmt.Sprintf("%d nodes %s, with one down", p.Nodes, fmt.Sprintf(format, args...))
+		if s.curve.isModel {
+			text += " (by a model)"
+		}
+		list = append(list, clause{v, text})
 	}
 	switch {
 	case p.NoNodes != "" && (s.target > 0 || s.nodes > 0) && !s.verifies: // --verify runs the target on the nodes that exist

@@ -48,7 +48,7 @@ func curveTitle(v *scale.Curve) string {
 	where := "real time"
 	switch {
 	case v.Virtual:
-		where = "virtual time, a machine for each node"
+		where = "a model: virtual time, a machine for each node"
 	case v.Axis == scale.Nodes:
 		where += fmt.Sprintf(", all nodes on %s", textfmt.Plural(v.Procs, "CPU"))
 	case v.Procs > 0:
