@@ -57,8 +57,12 @@ func (n *Node) unreplacedShard() meta.ShardID {
 // the shard's nodes fell silent.
 func (n *Node) isLostAlone(id meta.ShardID) bool {
 	n.monitorShard(id)
+	if n.checkShardAvailable(id) == nil {
+		return false
+	}
+	n.ConfirmView(n.ctx, unavailableAfter/4)
 	_, age := n.View()
-	return n.checkShardAvailable(id) != nil && age >= 0 && age < unavailableAfter/3
+	return age >= 0 && age < unavailableAfter/3
 }
 
 // hasWorkingReplica reports whether the node has a replica of the group that is a member and has

@@ -133,3 +133,6 @@ func (n *Node) BalanceLeader(ctx context.Context, id meta.ShardID, to consensus.
 	_, err := n.requestLeader(ctx, shardRequest{Shard: id, Transfer: to, Balances: true})
 	return err
 }
+
+// ServicePing is the service that a probe calls at a silent node.
+const ServicePing = servicePing

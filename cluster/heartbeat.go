@@ -9,44 +9,73 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/consensus/codec"
 )
 
 const serviceHeartbeat = "cluster.beat"
 
-const heartbeatVersion = 1
+// The versions of a heartbeat. A reply always has the first.
+const (
+	heartbeatVersion = 1
+	versionWithPause = 2 // needs meta.FormatHeartbeatPauses
+)
 
 // A heartbeat is the message that each node sends to the leader of the meta group in every
-// interval.
+// interval, unless it pauses.
 type heartbeat struct {
 	epoch uint64
 	lag   time.Duration // how late it was sent
 	loads *loadFrame    // nil if the loads have not changed
+
+	pause     time.Duration      // see heartbeatPause
+	latePeers []consensus.NodeID // only with a pause
 }
 
-// encode encodes a heartbeat:
+// encode encodes a heartbeat. Times are in nanoseconds.
 //
-//	version | epoch | lag in nanoseconds | load frame, if there is one
+//	version 1 | epoch | lag | load frame, if there is one
+//	version 2 | epoch | lag | pause | count | late peers | load frame, if there is one
 func (beat heartbeat) encode() []byte {
 	data := binary.AppendUvarint(binary.AppendUvarint([]byte{heartbeatVersion}, beat.epoch), uint64(beat.lag))
+	if beat.pause > 0 {
+		data[0] = versionWithPause
+		data = binary.AppendUvarint(binary.AppendUvarint(data, uint64(beat.pause)), uint64(len(beat.latePeers)))
+		for _, id := range beat.latePeers {
+			data = binary.AppendUvarint(data, uint64(id))
+		}
+	}
 	if beat.loads != nil {
 		data = beat.loads.append(data)
 	}
 	return data
 }
 
-func decodeHeartbeat(data []byte) (heartbeat, error) {
-	if len(data) == 0 || data[0] != heartbeatVersion {
-		return heartbeat{}, fmt.Errorf("cluster: heartbeat of version %x, expected %d", data[:min(1, len(data))], heartbeatVersion)
+func decodeHeartbeat(data []byte) (beat heartbeat, err error) {
+	r := codec.Read(data)
+	version := r.Byte()
+	if version != heartbeatVersion && version != versionWithPause {
+		return heartbeat{}, fmt.Errorf("cluster: heartbeat of version %x, expected %d or %d", data[:min(1, len(data))], heartbeatVersion, versionWithPause)
 	}
-	epoch, k := binary.Uvarint(data[1:])
-	lag, j := binary.Uvarint(data[1+max(k, 0):])
-	if k <= 0 || j <= 0 || lag > uint64(time.Hour) {
+	duration := func() time.Duration {
+		d := r.Uvarint()
+		if d > uint64(time.Hour) {
+			r.Fail()
+		}
+		return time.Duration(d)
+	}
+	beat.epoch = r.Uvarint()
+	beat.lag = duration()
+	if version == versionWithPause {
+		beat.pause = duration()
+		for count := r.Uvarint(); count > 0 && !r.Bad; count-- {
+			beat.latePeers = append(beat.latePeers, consensus.NodeID(r.Uvarint()))
+		}
+	}
+	if r.Bad {
 		return heartbeat{}, fmt.Errorf("cluster: heartbeat of %d bytes is malformed", len(data))
 	}
-	beat := heartbeat{epoch: epoch, lag: time.Duration(lag)}
-	var err error
-	if rest := data[1+k+j:]; len(rest) > 0 {
-		beat.loads, err = decodeLoadFrame(rest)
+	if len(r.Rest) > 0 {
+		beat.loads, err = decodeLoadFrame(r.Rest)
 	}
 	return beat, err
 }
@@ -88,7 +117,7 @@ func decodeHeartbeatReply(data []byte) (heartbeatReply, error) {
 	return heartbeatReply{consensus.NodeID(leader), changed, data[1], data[2]}, nil
 }
 
-// sendHeartbeats sends a heartbeat to the leader of the meta group in every interval, without
+// sendHeartbeats sends a heartbeat to the leader of the meta group in every interval that is not in a pause, without
 // waiting for the previous reply. In each interval it also updates the circuit breakers, checks the disk, measures
 // the loads when due, and stops the node if its storage has failed.
 func (n *Node) sendHeartbeats() {
@@ -118,13 +147,18 @@ func (n *Node) sendHeartbeats() {
 		if !ok || n.host.Stats().Stalled {
 			continue // a stalled node must not appear live
 		}
+		beat, isDue := n.nextHeartbeat(to, now)
+		if !isDue {
+			continue
+		}
 		select {
 		case inFlight <- struct{}{}:
 		default:
 			continue // too many heartbeats without a reply
 		}
 		n.background.Go(func() {
-			n.sendHeartbeat(to, heartbeat{epoch: n.host.Epoch(), lag: lag, loads: n.loadMeter.nextFrame(to)})
+			beat.lag, beat.loads = lag, n.loadMeter.nextFrame(to)
+			n.sendHeartbeat(n.ctx, to, beat)
 			<-inFlight
 		})
 	}
@@ -139,14 +173,20 @@ const maxHeartbeatsInFlight = 4
 // sendHeartbeat sends one heartbeat and processes the reply: it learns the leader, confirms the
 // view, or stops this node if it was declared dead. The view is confirmed as of the time of
 // sending, because the reply may be older than its arrival.
-func (n *Node) sendHeartbeat(to consensus.NodeID, beat heartbeat) {
+func (n *Node) sendHeartbeat(ctx context.Context, to consensus.NodeID, beat heartbeat) {
 	began := time.Now()
 	var reply heartbeatReply
-	defer func() { n.loadMeter.frameAnswered(to, beat.loads, reply.frameStatus) }()
+	var confirmedBy consensus.NodeID
+	defer func() {
+		n.loadMeter.frameAnswered(to, beat.loads, reply.frameStatus)
+		if was := n.pacer.confirmedBy.Swap(uint64(confirmedBy)); was != 0 && reply == (heartbeatReply{}) && beat.pause > 0 {
+			n.view.endWatch() // the link may be broken, and a long watch would not notice for a while
+		}
+	}()
 	if to == n.id.Node {
 		reply = n.monitor.receive(to, beat)
 	} else {
-		ctx, cancel := context.WithTimeout(n.ctx, max(2*n.o.Interval, attemptTimeout/2))
+		ctx, cancel := context.WithTimeout(ctx, max(2*n.o.Interval, attemptTimeout/2))
 		defer cancel()
 		data, err := n.net.Call(ctx, to, serviceHeartbeat, beat.encode())
 		if err == nil {
@@ -187,6 +227,7 @@ func (n *Node) sendHeartbeat(to consensus.NodeID, beat heartbeat) {
 		n.view.cancelStalledWatch(reply.changed)
 		if reply.status == heartbeatConfirmed && atomicptr.Load(&n.view.state).Index >= reply.changed {
 			n.view.confirm(began)
+			confirmedBy = to
 		}
 	}
 }

@@ -98,6 +98,7 @@ func (m *livenessMonitor) tick() {
 // watchNodes makes the detector watch the other started nodes of the State, and forget removed
 // ones. m.mu must be held.
 func (m *livenessMonitor) watchNodes(state *meta.State) {
+	isNew := m.watchedIndex == 0
 	m.watchedIndex = state.Changed
 	for _, id := range m.detector.Watched() {
 		if _, ok := state.Node(id); !ok {
@@ -111,6 +112,9 @@ func (m *livenessMonitor) watchNodes(state *meta.State) {
 				m.detector.Forget(node.ID)
 			}
 			m.detector.Watch(node.ID, node.Epoch, detectorConditions[node.Condition], m.now())
+			if isNew && node.Condition == meta.Live { // it may be in a pause that it has announced to the last leader
+				m.detector.Pause(node.ID, m.n.heartbeatPause(state))
+			}
 		}
 	}
 }
@@ -141,6 +145,10 @@ func (m *livenessMonitor) receive(from consensus.NodeID, beat heartbeat) heartbe
 		return reply
 	}
 	if from == m.n.id.Node || m.detector.Heartbeat(from, beat.epoch, beat.lag, m.now()) {
+		m.detector.Pause(from, beat.pause)
+		for _, peer := range beat.latePeers {
+			m.detector.Doubt(peer)
+		}
 		if beat.loads != nil {
 			reply.frameStatus = m.loads.apply(from, beat.epoch, beat.loads)
 		} else if !m.loads.has(from, beat.epoch) {

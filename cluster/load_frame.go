@@ -38,7 +38,7 @@ func (m *loadMeter) nextFrameOf(to consensus.NodeID, loads func() map[meta.Shard
 	if m.pending || m.confirmed != 0 && !m.changed {
 		return nil
 	}
-	m.changed = false
+	m.changed, m.rolesChanged = false, false
 	now := loads()
 	f := &loadFrame{from: m.confirmed, number: m.confirmed + 1, changed: map[meta.ShardID]shardLoad{}}
 	next := make(map[meta.ShardID]shardLoad, len(now))

@@ -105,6 +105,10 @@ func TestMalformedLoadFrames(t *testing.T) {
 			require.Nil(t, beat.loads, "cut at %d", i)
 		}
 	}
+	pausing := heartbeat{epoch: 3, pause: time.Second, latePeers: []consensus.NodeID{7, 300}}
+	decoded, err := decodeHeartbeat(pausing.encode())
+	require.NoError(t, err)
+	require.Equal(t, pausing, decoded)
 	_, err = decodeHeartbeat(append(whole, 0))
 	require.Error(t, err)
 	f.number = 1

@@ -61,11 +61,12 @@ func (l shardLoad) almostEquals(o shardLoad) bool {
 type loadMeter struct {
 	n *Node
 
-	mu          sync.Mutex
-	measuredAt  time.Time                          // guarded by mu; time of the last measurement
-	inspectedAt time.Time                          // guarded by mu; time of the last measurement that included the sizes of idle replicas
-	replicas    map[consensus.GroupID]*replicaLoad // guarded by mu
-	changed     bool                               // guarded by mu; since the last frame
+	mu           sync.Mutex
+	measuredAt   time.Time                          // guarded by mu; time of the last measurement
+	inspectedAt  time.Time                          // guarded by mu; time of the last measurement that included the sizes of idle replicas
+	replicas     map[consensus.GroupID]*replicaLoad // guarded by mu
+	changed      bool                               // guarded by mu; since the last frame
+	rolesChanged bool                               // guarded by mu; since then a replica has come, gone, stopped, or gained or lost the leadership
 
 	// What the leader of the meta group has confirmed.
 	receiver       consensus.NodeID           // guarded by mu
@@ -152,6 +153,7 @@ func (m *loadMeter) measure(now time.Time) {
 		case l.Commands >= r.commands && l.Worked >= r.cpuTime && ops >= r.ops: // the counters of a restarted replica begin at 0
 			r.average(weight, float64(ops-r.ops)/elapsed, (l.Worked-r.cpuTime).Seconds()/elapsed*1e6)
 		}
+		m.rolesChanged = m.rolesChanged || !ok || l.Leads != r.leads || l.Stopped != r.stopped
 		r.commands, r.cpuTime, r.ops, r.leads, r.fresh = l.Commands, l.Worked, ops, l.Leads, true
 		r.generation, r.stopped = generation, l.Stopped
 	})
@@ -160,10 +162,20 @@ func (m *loadMeter) measure(now time.Time) {
 			m.replicas[id] = &replicaLoad{}
 		}
 		if r := m.replicas[id]; !r.fresh {
+			m.rolesChanged = m.rolesChanged || r.stopped != replica
 			r.stopped, r.fresh = replica, true
 		}
 	}
+	before := len(m.replicas)
 	maps.DeleteFunc(m.replicas, func(_ consensus.GroupID, r *replicaLoad) bool { return !r.fresh })
+	m.rolesChanged = m.rolesChanged || len(m.replicas) < before
+}
+
+// hasNewRoles reports whether the leader of the meta group lacks more than the latest rates.
+func (m *loadMeter) hasNewRoles() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.rolesChanged || m.confirmed == 0
 }
 
 // roundedLoads returns the loads of the last measurement as gauges. mu must be held.

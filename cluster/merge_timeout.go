@@ -17,12 +17,13 @@ const maxFreezeTime = 5 * time.Second
 
 // abandonExpiredMerges calls thawExpired periodically until the node stops.
 func (n *Node) abandonExpiredMerges() {
-	t := time.NewTicker(maxFreezeTime / 5)
+	t := time.NewTimer(consensus.UntilPulse(maxFreezeTime / 5))
 	defer t.Stop()
 	for since := map[uint64]time.Time{}; ; {
 		select {
 		case <-t.C:
 			n.thawExpired(since)
+			t.Reset(consensus.UntilPulse(maxFreezeTime / 5))
 		case <-n.ctx.Done():
 			return
 		}

@@ -112,6 +112,15 @@ func (v *clusterView) cancelStalledWatch(changed uint64) {
 	}
 }
 
+// endWatch cancels the running watch request, if there is one.
+func (v *clusterView) endWatch() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.cancelWatch != nil {
+		v.cancelWatch()
+	}
+}
+
 // advance replaces the state by s, unless s is older, and wakes those that wait for a change.
 func (v *clusterView) advance(s *meta.State) {
 	v.mu.Lock()

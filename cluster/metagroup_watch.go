@@ -18,11 +18,16 @@ const serviceWatch = "cluster.watch"
 // watchTimeout is how long a watch request waits for a change, watchRetryDelay the delay after an
 // error.
 const (
-	watchTimeout    = time.Second
-	watchRetryDelay = 20 * time.Millisecond
+	watchTimeout = time.Second
+	// longWatchTimeout applies while heartbeats pause. These end a watch whose node has failed.
+	longWatchTimeout = 20 * time.Second
+	watchRetryDelay  = 20 * time.Millisecond
 	// batchDelay collects several changes into one round.
 	batchDelay = 2 * time.Millisecond
 )
+
+// longWatch follows the index in a request that may wait for longWatchTimeout. It needs meta.FormatHeartbeatPauses.
+const longWatch = 1
 
 // followMetaGroup keeps the node's view up to date, from the local replica of the meta group or
 // another node, and saves it once a second or when the meta group moves. It stops the node if that was removed,
@@ -107,7 +112,7 @@ func (n *Node) followLocalReplica(m *meta.Machine) error {
 			return err
 		}
 	}
-	wait(n.ctx, changed, n.o.Interval) // with a timeout, because a removed replica never changes
+	wait(n.ctx, changed, consensus.UntilPulse(n.o.Interval)) // with a timeout, because a removed replica never changes
 	return nil
 }
 
@@ -140,12 +145,16 @@ func (n *Node) followOtherNode(to consensus.NodeID) error {
 	if to == 0 || to == n.id.Node {
 		return errors.New("no other member of the meta group is known")
 	}
-	ctx, cancel := context.WithTimeout(n.ctx, 2*watchTimeout)
+	state, timeout := atomicptr.Load(&n.view.state), watchTimeout
+	req := binary.AppendUvarint(nil, state.Index)
+	if n.pacer.confirmedBy.Load() != 0 && n.heartbeatPause(state) > 0 {
+		req, timeout = append(req, longWatch), longWatchTimeout
+	}
+	ctx, cancel := context.WithTimeout(n.ctx, timeout+watchTimeout)
 	defer cancel()
 	n.view.setCancelWatch(cancel)
 	defer n.view.setCancelWatch(nil)
-	since := atomicptr.Load(&n.view.state).Index
-	answer, err := n.net.Call(ctx, to, serviceWatch, binary.AppendUvarint(nil, since))
+	answer, err := n.net.Call(ctx, to, serviceWatch, req)
 	if err != nil {
 		n.metaLeader.CompareAndSwap(uint64(to), 0)
 		return err
@@ -169,12 +178,15 @@ func (v *clusterView) setCancelWatch(stop context.CancelFunc) {
 	v.cancelWatch = stop
 }
 
-// serveWatch returns the changes since an index, as soon as there are any or after watchTimeout. If this node has no
+// serveWatch returns the changes since an index, as soon as there are any or after its timeout. If this node has no
 // replica of the meta group, or one that is behind the index, it returns its whole view at once, or an error if the view
 // is not later than the index.
 func (n *Node) serveWatch(ctx context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
 	since, k := binary.Uvarint(req)
-	if k != len(req) || k <= 0 {
+	timeout, poll := watchTimeout, n.o.Interval
+	if k > 0 && k == len(req)-1 && req[k] == longWatch {
+		timeout, poll = longWatchTimeout, 2*watchTimeout
+	} else if k != len(req) || k <= 0 {
 		return nil, fmt.Errorf("cluster: %s: malformed request of %d bytes", serviceWatch, len(req))
 	}
 	for began := time.Now(); ; {
@@ -188,11 +200,11 @@ func (n *Node) serveWatch(ctx context.Context, _ consensus.NodeID, req []byte) (
 		}
 		changed := m.Changed()
 		d := m.Since(since)
-		left := watchTimeout - time.Since(began)
+		left := timeout - time.Since(began)
 		if m.State().Index >= since && !d.Empty() || left <= 0 {
 			return d.Append(nil), nil
 		}
-		wait(ctx, changed, min(left, n.o.Interval)) // with a timeout, because a removed replica never changes
+		wait(ctx, changed, min(left, consensus.UntilPulse(poll))) // with a timeout, because a removed replica never changes
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}

@@ -19,8 +19,8 @@ const (
 	pollInterval = 10 * time.Millisecond
 	// maxSettledTime bounds the time between two plans: see isSettled.
 	maxSettledTime = 10 * time.Second
-	// standbyInterval is how often the other nodes check whether they lead the meta group now.
-	standbyInterval = 100 * time.Millisecond
+	// The bounds of how often the other nodes check whether they lead the meta group now.
+	minStandbyInterval, maxStandbyInterval = 100 * time.Millisecond, 200 * time.Millisecond
 	// firstPollInterval is the delay before the first check after a step. It doubles up to
 	// pollInterval.
 	firstPollInterval = time.Millisecond
@@ -59,6 +59,7 @@ func (n *Node) rebalance() {
 	r := &rebalancer{n: n, running: map[uint64]context.CancelFunc{}, transfers: map[meta.ShardID]leaderTransfer{}, followed: map[meta.ShardID]leaderTransfer{}, promoting: map[meta.ShardID]bool{}, moveEnded: make(chan struct{}, 1)}
 	defer r.work.Wait()
 	defer r.stopMoves()
+	standbyInterval := min(max(minStandbyInterval, n.o.Interval), maxStandbyInterval) // so that it shares the wake-ups of the heartbeats
 	standby := time.NewTimer(standbyInterval)
 	defer standby.Stop()
 	for n.ctx.Err() == nil {
@@ -78,7 +79,7 @@ func (n *Node) rebalance() {
 		select {
 		case <-changed:
 		case <-r.moveEnded:
-		case <-time.After(planInterval):
+		case <-time.After(consensus.UntilPulse(planInterval)):
 		case <-n.ctx.Done():
 		}
 		sleep(n.ctx, batchDelay)
@@ -168,6 +169,9 @@ func (r *rebalancer) propose(c meta.Command) {
 	}
 }
 
+// splitToMoveRatio is the rate that justifies a split over the difference between two nodes that justifies a move.
+const splitToMoveRatio = 100
+
 // planMoves runs the placement planner and begins its moves and leadership transfers, and the
 // removal of stopped replicas.
 func (r *rebalancer) planMoves(state *meta.State) {
@@ -183,7 +187,7 @@ func (r *rebalancer) planMoves(state *meta.State) {
 		return true
 	})
 	due := r.addLoads(state, &p)
-	result, err := placement.Plan(p, placement.Options{OnlyReplicas: !due})
+	result, err := placement.Plan(p, placement.Options{OnlyReplicas: !due, Window: r.n.o.LoadWindow, MinOps: r.n.o.SplitRate / splitToMoveRatio})
 	if err != nil {
 		r.n.logger.Error("cluster: rebalancer: planning failed; replicas are not moved", "err", err)
 		return

@@ -24,7 +24,7 @@ func (n *Node) reconcileReplicas() {
 	for n.ctx.Err() == nil {
 		changed := n.view.nextChange()
 		r.reconcile(atomicptr.Load(&n.view.state))
-		delay := reportInterval // for replicas that splits create
+		delay := consensus.UntilPulse(reportInterval) // for replicas that splits create
 		if len(r.pending) > 0 {
 			delay = retryDelay
 		}

@@ -60,7 +60,7 @@ func (n *Node) handleHostEvent(e consensus.Event) {
 // until the node stops.
 func (n *Node) sendReports() {
 	for n.ctx.Err() == nil {
-		wait(n.ctx, n.reportQueue.wake, reportInterval)
+		wait(n.ctx, n.reportQueue.wake, consensus.UntilPulse(reportInterval))
 		var work sync.WaitGroup
 		for _, g := range n.reportQueue.drain() {
 			work.Go(func() {

@@ -27,6 +27,8 @@ type watchedNode struct {
 	condition      Condition
 	lastHeartbeat  time.Duration // initially the time of Watch
 	excusedSilence time.Duration // part of the silence since lastHeartbeat that does not count
+	pause          time.Duration // by which the node has put off its next heartbeat
+	isDoubted      bool          // since lastHeartbeat a peer has missed the node
 	intervals      samplingWindow
 	suspectSince   time.Duration // when condition became Suspect
 
@@ -97,12 +99,27 @@ func (d *Detector) Heartbeat(id consensus.NodeID, epoch uint64, lag, now time.Du
 	// A longer gap is an outage, or a pause of the observer that the next Tick will detect. It does
 	// not predict how late the node's heartbeats usually are.
 	maxInterval := time.Duration(d.o.MaxMultiplier * float64(d.o.Interval))
-	if silence := now - w.lastHeartbeat - w.excusedSilence; silence > 0 && w.condition != Suspect {
+	if silence := now - w.lastHeartbeat - w.excusedSilence - w.pause; silence > 0 && w.condition != Suspect {
 		w.intervals.add(min(silence, maxInterval), d.o.Window)
 	}
 	w.excusedSilence = min(max(0, lag), maxInterval) // a node cannot excuse itself for longer
 	w.lastHeartbeat, w.probing = now, false
+	w.pause, w.isDoubted = 0, false
 	return true
+}
+
+// Pause records that a node's next heartbeat may come that much later than the interval.
+func (d *Detector) Pause(id consensus.NodeID, pause time.Duration) {
+	if w, ok := d.find(id); ok {
+		w.pause = pause
+	}
+}
+
+// Doubt makes all silence of a node count until its next heartbeat, despite its pause. A false doubt only costs probes: see invariant 4.
+func (d *Detector) Doubt(id consensus.NodeID) {
+	if w, ok := d.find(id); ok {
+		w.isDoubted = true
+	}
 }
 
 // ProbeResult records the result of a probe. via is the node that probed, or 0 for the observer itself. The driver does
@@ -133,8 +150,11 @@ func (d *Detector) Condition(id consensus.NodeID, now time.Duration) (Condition,
 // phi returns the suspicion level of a node. The local health multiplier shortens the silence that
 // counts.
 func (d *Detector) phi(w *watchedNode, now time.Duration) float64 {
-	silence := float64(now-w.lastHeartbeat-w.excusedSilence) / d.multiplier
-	return w.intervals.phi(time.Duration(max(0, silence)), d.o.Interval, d.o.MinDeviation)
+	silence := now - w.lastHeartbeat - w.excusedSilence
+	if !w.isDoubted {
+		silence -= w.pause
+	}
+	return w.intervals.phi(time.Duration(max(0, float64(silence)/d.multiplier)), d.o.Interval, d.o.MinDeviation)
 }
 
 // Tick updates the local health and the conditions of all nodes, and returns the actions that are

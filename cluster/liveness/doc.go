@@ -23,6 +23,9 @@
 //
 // Dead is final for an epoch of a node. The node is watched again under a higher epoch.
 //
+// A node may announce a pause before its next heartbeat, which is no silence unless one of its peers misses it. So after a failure of
+// many nodes, some may be suspect before the pauses of the others end and invariant 2 applies. None is dead if pauses are shorter than SuspectFor.
+//
 // # Invariants
 //
 //  1. A node is declared suspect at least SuspectFor before it is declared dead.

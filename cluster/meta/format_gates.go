@@ -63,5 +63,7 @@ const (
 
 	FormatSubqueryOperators = 6 // a view or policy applies any operator to the rows of a subquery; older nodes know only the built-in comparisons
 	FormatInheritanceLinks  = 6 // a child's definition says which of its parts it has from a parent; older nodes would lose that
+	FormatHeartbeatPauses   = 6 // in a large cluster a heartbeat announces a pause and names late peers, and a watch waits longer
+	FormatLeaseRelay        = 6 // a node renews its leases of the catalog through another one
 	FormatLogicalSizes      = 6 // a shard's replicated state has the bytes of its rows
 )

@@ -53,6 +53,9 @@ func (s *State) Node(id consensus.NodeID) (*Node, bool) { return treesOf(s).node
 // Nodes returns all nodes, by id.
 func (s *State) Nodes() []*Node { return treesOf(s).nodes.Values() }
 
+// NodeCount returns the number of Nodes.
+func (s *State) NodeCount() int { return treesOf(s).nodes.Len() }
+
 // Removed reports whether id belonged to a node that was removed.
 func (s *State) Removed(id consensus.NodeID) bool {
 	_, exists := treesOf(s).nodes.Get(id)

@@ -19,8 +19,8 @@
 // Balance is a greedy descent, like the allocators of CockroachDB and PD. Its cost function is the sum of
 // squared deviations from the share, in tolerances, over all nodes and dimensions. Of all moves that
 // relieve the most unbalanced node it makes the one that lowers the cost most. Transfers of leadership
-// are tried first, because swapping a replica copies its data. A move must gain more than errors of measurement can
-// explain. Consistent hashing alone is no alternative: at 50 nodes it leaves some a third above the mean.
+// are tried first, because swapping a replica copies its data. A move must gain more than errors of measurement and
+// chance can explain. Consistent hashing alone is no alternative: at 50 nodes it leaves some a third above the mean.
 //
 // [Place] chooses the least loaded copyset for a new shard.
 // [LowerBound] returns how many copies any plan needs, as a yardstick for plans.

@@ -165,8 +165,11 @@ func (l *layout) computeShares() {
 		for d := range numDims {
 			node.share[d] = total[d] * node.weight() / max(capacity, math.SmallestNonzeroFloat64)
 			if slack := node.share[d] * tolerance[d]; slack > 0 {
-				if d <= dimLeaders {
+				switch d {
+				case dimReplicas, dimLeaders:
 					slack = max(slack, 1)
+				case dimOps:
+					slack = max(slack, 2*l.options.negligibleOps(node.share[d]))
 				}
 				node.scale[d] = 1 / slack
 			}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"time"
 )
 
 // Options configures a plan. A zero field selects its default.
@@ -25,7 +26,11 @@ type Options struct {
 	// OnlyReplicas is for loads that are too recent to act on. The plan then repairs and balances the number of
 	// replicas, and uses the loads only to choose its moves, so that it does not undo a plan that has balanced them.
 	OnlyReplicas bool
-	_            struct{}
+	// Window is the time constant of the averages in Load.Ops. It determines how much they vary by chance. Default: they are exact.
+	Window time.Duration
+	// MinOps is the difference between two nodes, in operations per second, that is not worth a move. Default: 0.
+	MinOps float64
+	_      struct{}
 }
 
 // validate sets defaults and returns an error for values out of range.
@@ -40,6 +45,9 @@ func (o *Options) validate() error {
 		if !(f.value > 0 && f.value < 1) {
 			return fmt.Errorf("placement: options: %s of %v: expected more than 0 and less than 1", f.what, f.value)
 		}
+	}
+	if o.Window < 0 || !(o.MinOps >= 0) {
+		return fmt.Errorf("placement: options: Window is %v and MinOps %v, expected 0 or more", o.Window, o.MinOps)
 	}
 	if o.PerNode < 0 || o.MaxMoves < 0 {
 		return fmt.Errorf("placement: options: PerNode is %d and MaxMoves %d, expected 0 or more", o.PerNode, o.MaxMoves)

@@ -45,9 +45,26 @@ const minGainRatio, maxLossRatio, minLeaveRatio = 0.2, 0.4, 1
 // time also depends on what else a node does.
 var measurementError = vector{dimOps: 0.1, dimCPU: 0.2}
 
+const (
+	// opsPerTransaction is about how many operations a transaction has in one shard. They do not come independently.
+	opsPerTransaction = 4
+	// chanceSigmas applies to each of the two nodes of a move, which makes 3.5 for their difference. A large cluster has hundreds of
+	// possible moves in each plan.
+	chanceSigmas = 2.5
+)
+
+// negligibleOps returns by how much a node's measured operations must be off before that is evidence, and worth a move. Transactions
+// arrive at random, and the exponential average of a Poisson process has the variance rate / (2 * Window).
+func (o *Options) negligibleOps(rate float64) float64 {
+	if o.Window == 0 {
+		return o.MinOps / 2
+	}
+	return o.MinOps/2 + chanceSigmas*math.Sqrt(opsPerTransaction*max(rate, 0)/(2*o.Window.Seconds()))
+}
+
 // doubt returns how much of the gain of a move may be due to errors of measurement. The errors of a node's shards are
 // independent, so they cancel on a node with many, and matter on one with a few large shards. Small ones are absorbed
-// by the gap between Options.Settle and the tolerance.
+// by the gap between Options.Settle and the tolerance. Chance is not: next to a shard that dominates the cluster, no node is within its tolerance.
 func (p *planner) doubt(moved *vector, from, to int) (sum float64) {
 	for _, n := range [...]int{from, to} {
 		node := &p.nodes[n]
@@ -55,6 +72,7 @@ func (p *planner) doubt(moved *vector, from, to int) (sum float64) {
 			err := measurementError[d] * math.Sqrt(max(0, node.squares[d])) * node.scale[d]
 			sum += 2 * math.Abs(moved[d]) * node.scale[d] * max(0, err-(1-p.options.Settle))
 		}
+		sum += 2 * math.Abs(moved[dimOps]) * p.options.negligibleOps(node.load[dimOps]) * node.scale[dimOps] * node.scale[dimOps]
 	}
 	return sum
 }

@@ -65,14 +65,15 @@ func (k *Monitor) OnAnnounce(fn announceCallback) {
 
 // AnnounceSubject advances the clocks of all nodes to at, runs their callbacks, and returns the highest result.
 func (k *Monitor) AnnounceSubject(ctx context.Context, subject string, at hlc.Timestamp) (until hlc.Timestamp, err error) {
-	if err := k.checkNodeList(); err != nil { // a starting node waits only for the announcements with a recent list
+	if err := k.checkNodeList(ctx); err != nil { // a starting node waits only for the announcements with a recent list
 		return 0, err
 	}
 	return k.announce(ctx, k.targets(true), protocol.AnnounceRequest{At: at, Notify: true, Subject: subject})
 }
 
 // checkNodeList returns an error if the list of nodes is too old for an announcement.
-func (k *Monitor) checkNodeList() error {
+func (k *Monitor) checkNodeList(ctx context.Context) error {
+	atomicptr.Load(k.host.Node).ConfirmView(ctx, maxNodeListAge*3/4)
 	if _, age := atomicptr.Load(k.host.Node).View(); age < 0 || age > maxNodeListAge {
 		return fmt.Errorf("txn: node %d has a list of nodes that is %v old, expected at most %v", atomicptr.Load(k.host.Node).ID(), age, maxNodeListAge)
 	}
@@ -131,7 +132,7 @@ func (k *Monitor) AnnounceCommit(ctx context.Context, ts hlc.Timestamp, all bool
 		return nil
 	}
 	if all { // otherwise a missing node does no harm
-		if err := k.checkNodeList(); err != nil {
+		if err := k.checkNodeList(ctx); err != nil {
 			return err
 		}
 	}

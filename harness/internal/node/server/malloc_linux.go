@@ -23,6 +23,7 @@ import "C"
 import (
 	"context"
 	"fmt"
+	"math/bits"
 	"os"
 	"time"
 
@@ -43,14 +44,20 @@ const (
 // trimMalloc returns the free pages of glibc's heaps to the kernel whenever the process has more than limit bytes resident, until ctx
 // ends. Each thread has its own heap, and in each the blocks that Pebble's cache evicts leave holes that other threads cannot use.
 func trimMalloc(ctx context.Context, limit int64) {
+	statm, err := os.Open("/proc/self/statm")
+	if err != nil {
+		return // the resident memory is unknown
+	}
+	defer statm.Close()
 	for intervals := int64(1); ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-time.After(consensus.UntilPulse(time.Duration(intervals) * trimInterval)):
 		}
-		room := limit - residentBytes()
-		if intervals = max(1, room/maxGrowthBytes); room < 0 {
+		room := limit - residentBytes(statm)
+		intervals = 1 << (bits.Len64(uint64(max(1, room/maxGrowthBytes))) - 1) // with a power of two it shares the wake-ups of other loops
+		if room < 0 {
 			began := time.Now()
 			C.trim_malloc()
 			time.Sleep(min(4*time.Since(began), time.Second)) // it locks the heaps, and large ones take longer
@@ -59,9 +66,10 @@ func trimMalloc(ctx context.Context, limit int64) {
 }
 
 // residentBytes returns the resident memory of the process, 0 if it is unknown.
-func residentBytes() int64 {
+func residentBytes(statm *os.File) int64 {
 	var size, resident int64
-	statm, _ := os.ReadFile("/proc/self/statm")
-	_, _ = fmt.Sscan(string(statm), &size, &resident)
+	var text [64]byte
+	n, _ := statm.ReadAt(text[:], 0) // the file may be shorter
+	_, _ = fmt.Sscan(string(text[:n]), &size, &resident)
 	return resident * int64(os.Getpagesize())
 }

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
 )
 
@@ -23,7 +24,7 @@ func deferSysmon(ctx context.Context) {
 	}
 	defer changePolicy(first[sysmon], unix.SCHED_BATCH, unix.SCHED_NORMAL)
 	// The monitor starts the threads that replace blocked ones, and they inherit its policy.
-	for checked := 0; ctx.Err() == nil; pace.Sleep(ctx, time.Second) {
+	for checked := 0; ctx.Err() == nil; pace.Sleep(ctx, consensus.UntilPulse(time.Second)) {
 		started, _ := runtime.ThreadCreateProfile(nil)
 		if started == checked {
 			continue
