@@ -66,7 +66,7 @@ type Monitor struct {
 	void      atomic.Uint64                           // transactions that began below this timestamp must not read: see CheckBegunInTime
 	verdict   atomicptr.Pointer[hlc.Verdict]          // latest result for the wall clocks
 	peerLag   atomic.Int64                            // how far the slowest measured clock is behind this one, in nanoseconds
-	slowest   atomic.Uint64                           // the peer with that clock, 0 if none is behind
+	slowest   atomic.Uint64                           // the peer whose clock is certainly furthest behind, 0 if none is
 
 	readingsMu sync.Mutex
 	offsets    *hlc.Offsets           // of cluster time; changed under readingsMu

@@ -55,10 +55,16 @@ func (k *Monitor) forgetAll() {
 // reaches the peer, also one of a client. It also leaves out a clock beyond the bound, whose node serves nothing. The caller holds readingsMu.
 func (k *Monitor) updatePeerLag() {
 	now := k.hybrid.Wall()
-	lag, slowest := time.Duration(0), consensus.NodeID(0)
+	var lag, certainLag time.Duration
+	var slowest consensus.NodeID
 	for _, peer := range k.targets(true) { // a node that starts may not be live yet
-		if offset, ok := k.offsets.Of(uint64(peer), now); ok && -offset.Ahead <= k.hybrid.Bound() && -offset.Ahead > lag {
-			lag, slowest = -offset.Ahead, peer
+		offset, ok := k.offsets.Of(uint64(peer), now)
+		if !ok || offset.Ahead >= 0 || -offset.Ahead > k.hybrid.Bound() {
+			continue
+		}
+		lag = max(lag, -offset.Ahead)
+		if offset.AtLeast() > certainLag {
+			certainLag, slowest = offset.AtLeast(), peer
 		}
 	}
 	k.slowest.Store(uint64(slowest))

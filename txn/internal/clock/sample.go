@@ -14,17 +14,20 @@ import (
 //   - Whether its clock agrees with a majority. If a single clock in the sample is far, the node reads all clocks. The sample
 //     has fixed neighbours, whose repeated readings filter out slow round trips, and others in rotation.
 //   - The slowest clock, for AnnounceToLive. Each reply names the slowest peer of its sender, and the node reads that clock too.
-//     The neighbours form a de Bruijn graph, so the name reaches N nodes within log8(N) comparisons. Only names are gossiped:
-//     offsets would add up their errors on the way.
+//     The neighbours form a de Bruijn graph, so the name reaches N nodes within log4(N) comparisons. Only names are gossiped:
+//     offsets would add up their errors on the way. A clock is only named if it is certainly behind. Among clocks that agree, each node
+//     would otherwise name the one with its most lopsided round trip.
 //
 // A node that starts, whose clock was set, or that is fenced, always reads all clocks.
 
 const (
-	clockNeighbours = 8
-	rotatingClocks  = 2
+	clockNeighbours = 4
+	rotatingClocks  = 1
 	// maxRereads bounds the further readings of a clock that seems slower than all known ones. One slow round trip
 	// would otherwise make the node announce all its commits.
 	maxRereads = 2
+	// negligibleLag is not worth a further reading: a commit takes longer.
+	negligibleLag = 250 * time.Microsecond
 	// heldComparisons is for how many comparisons the lag of the slowest clock still counts after that clock was corrected or its
 	// node has failed. The name of the next slowest needs that long to arrive.
 	heldComparisons = 5
@@ -90,7 +93,7 @@ func (k *Monitor) measureSample(peers []uint64) bool {
 	for range maxRereads {
 		suspects = slices.DeleteFunc(suspects, func(peer uint64) bool {
 			offset, ok := k.offsets.Of(peer, k.hybrid.Wall())
-			return !ok || -offset.Ahead <= lag
+			return !ok || -offset.Ahead <= lag+negligibleLag
 		})
 		k.measureOffsets(suspects, nil)
 	}
