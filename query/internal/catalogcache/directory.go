@@ -23,11 +23,16 @@ type Cluster struct {
 	directories leases[*catalog.Directory]
 	latest      atomicptr.Pointer[catalog.Directory]
 	roles       roleCache
+	relay       relay
 	leaseNeeded chan struct{} // wakes KeepLeases
 }
 
-// New returns an empty cache.
-func New(r *runner.Runner) *Cluster { return &Cluster{runner: r, leaseNeeded: make(chan struct{}, 1)} }
+// New returns an empty cache, which answers the calls of other nodes.
+func New(r *runner.Runner) *Cluster {
+	c := &Cluster{runner: r, leaseNeeded: make(chan struct{}, 1), relay: relay{databases: map[uint32]*relayedDatabase{}}}
+	r.Client.OnCall(relayTopic, c.serveObservation)
+	return c
+}
 
 // LastDirectory returns the latest database list that the node has read, nil if there is none.
 func (c *Cluster) LastDirectory() *catalog.Directory { return atomicptr.Load(&c.latest) }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -25,18 +26,25 @@ func (c *Cluster) KeepLeases(ctx context.Context, open func() []*Database) {
 		case <-c.leaseNeeded:
 		}
 		for isInUse := true; isInUse; {
-			interval := c.leaseLength() / 2
+			interval := c.renewalInterval()
+			pause := interval
+			if c.relays() { // all nodes then ask at the same time, and share one observation
+				pause = consensus.UntilPulse(interval)
+			}
 			select {
 			case <-ctx.Done():
 				return
-			case <-time.After(interval):
+			case <-time.After(pause):
 			}
 			isInUse = c.renewUsed(ctx, open(), interval)
 		}
 	}
 }
 
-func (c *Cluster) leaseLength() time.Duration { return c.runner.Client.MaxUncertainty() + leaseSlack }
+func (c *Cluster) renewalInterval() time.Duration { return leaseLength(c.runner) / 2 }
+
+// renewalOptions are not strict: that would wait for commits in the uncertainty interval. A lease is as valid at an earlier timestamp.
+var renewalOptions = txn.TxOptions{Level: txn.Serializable, Set: true, ReadOnly: true, Background: true}
 
 // noteNeed starts the renewals, after a statement or a login has found no lease.
 func (c *Cluster) noteNeed(used *usage, tx *txn.Tx) {
@@ -56,36 +64,49 @@ func (u *usage) isRecent(now time.Time) bool {
 
 // renewUsed renews once, and reports whether anything is in use. It ignores errors: a statement meets them again, and can report them.
 func (c *Cluster) renewUsed(ctx context.Context, open []*Database, interval time.Duration) (isInUse bool) {
-	ctx, cancel := context.WithTimeout(ctx, c.leaseLength()+time.Second)
+	ctx, cancel := context.WithTimeout(ctx, leaseLength(c.runner)+time.Second)
 	defer cancel()
-	// A strict transaction would wait for commits in its uncertainty interval. A lease is as valid at an earlier timestamp.
-	o, now := txn.TxOptions{Level: txn.Serializable, Set: true, ReadOnly: true, Background: true}, c.runner.Client.ClusterTime()
+	now, hasDirectory := c.runner.Client.ClusterTime(), false
 	for _, d := range open {
 		if !d.leases.isRecent(now) {
 			continue
 		}
 		isInUse = true
-		_ = c.runner.Run(ctx, o, func(tx *txn.Tx) error {
-			s, err := d.SchemaFor(ctx, tx)
-			if err != nil || s == d.empty {
-				return err
-			}
-			return extendLease(ctx, &d.leases, c.runner, tx, d.Root(), s, &d.Locks.Gates)
-		})
+		schema, directory := c.renewByRelay(ctx, d)
+		if !schema {
+			c.renewSchema(ctx, d)
+		}
+		hasDirectory = hasDirectory || directory
 		d.refreshStatistics(ctx, interval)
 	}
 	if c.directories.isRecent(now) { // only logins need it, and a pool has few
 		isInUse = true
-		_ = c.runner.Run(ctx, o, func(tx *txn.Tx) error {
-			dir, err := c.loadDirectory(ctx, tx)
-			if err != nil || dir.Version == 0 {
-				return err
-			}
-			return extendLease(ctx, &c.directories, c.runner, tx, catalog.Cluster, dir, nil)
-		})
+		if !hasDirectory {
+			c.renewDirectory(ctx)
+		}
 	}
 	if isInUse {
 		_, _ = c.rolesWithin(ctx, rolesAge-interval)
 	}
 	return isInUse
+}
+
+func (c *Cluster) renewSchema(ctx context.Context, d *Database) {
+	_ = c.runner.Run(ctx, renewalOptions, func(tx *txn.Tx) error {
+		s, err := d.SchemaFor(ctx, tx)
+		if err != nil || s == d.empty {
+			return err
+		}
+		return extendLease(ctx, &d.leases, c.runner, tx, d.Root(), s, &d.Locks.Gates)
+	})
+}
+
+func (c *Cluster) renewDirectory(ctx context.Context) {
+	_ = c.runner.Run(ctx, renewalOptions, func(tx *txn.Tx) error {
+		dir, err := c.loadDirectory(ctx, tx)
+		if err != nil || dir.Version == 0 {
+			return err
+		}
+		return extendLease(ctx, &c.directories, c.runner, tx, catalog.Cluster, dir, nil)
+	})
 }

@@ -102,14 +102,22 @@ func giveUpLease[T comparable](s *leases[T], at hlc.Timestamp) (until hlc.Timest
 	return hlc.Timestamp(s.horizon.Load())
 }
 
-// installLease makes l the current lease, unless the catalog may have been closed since tx read it.
-func installLease[T comparable](s *leases[T], l *lease[T], tx *txn.Tx) {
+// beginLease begins a lease on content, which the catalog had at a timestamp without a lease barrier. It does nothing if the catalog may
+// have been closed since, or if the current lease is as recent.
+func beginLease[T comparable](s *leases[T], r *runner.Runner, content T, at hlc.Timestamp) {
+	next := &lease[T]{content, at, at.Add(leaseLength(r)), at, r.SupportsFormat(meta.FormatExactLeases)}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if tx.At() > s.closed {
-		atomicptr.Store(&s.latest, l)
+	switch l := atomicptr.Load(&s.latest); {
+	case at <= s.closed, l != nil && l.until >= next.until:
+		return
+	case l != nil && l.value == content:
+		next.from = l.from // nothing has changed since, so the lease also covers earlier reads
 	}
+	atomicptr.Store(&s.latest, next)
 }
+
+func leaseLength(r *runner.Runner) time.Duration { return r.Client.MaxUncertainty() + leaseSlack }
 
 // renewLease is extendLease, unless the current lease is good enough for tx.
 func renewLease[T comparable](ctx context.Context, s *leases[T], r *runner.Runner, tx *txn.Tx, root *catalog.Root, content T, gates *tablelock.Gates) error {
@@ -122,11 +130,8 @@ func renewLease[T comparable](ctx context.Context, s *leases[T], r *runner.Runne
 // extendLease begins a lease on content, the catalog below a root as tx has read it, unless a change is under way. It removes the lease
 // barriers that failed sessions have left. gates receives the gates of table locks, unless it is nil.
 func extendLease[T comparable](ctx context.Context, s *leases[T], r *runner.Runner, tx *txn.Tx, root *catalog.Root, content T, gates *tablelock.Gates) error {
-	from, until := tx.At(), tx.At().Add(r.Client.MaxUncertainty()+leaseSlack)
-	if l := atomicptr.Load(&s.latest); l != nil && l.until >= until {
+	if l := atomicptr.Load(&s.latest); l != nil && l.until >= tx.At().Add(leaseLength(r)) {
 		return nil
-	} else if l != nil && l.value == content {
-		from = l.from // nothing has changed since, so the lease also covers earlier reads
 	}
 	read := tx.At()
 	list, stored, err := root.BarriersAndGates(ctx, tx)
@@ -137,7 +142,7 @@ func extendLease[T comparable](ctx context.Context, s *leases[T], r *runner.Runn
 		return err
 	}
 	if len(list) == 0 {
-		installLease(s, &lease[T]{content, from, until, tx.At(), r.SupportsFormat(meta.FormatExactLeases)}, tx)
+		beginLease(s, r, content, read)
 		return nil
 	}
 	for _, c := range list {

@@ -81,6 +81,14 @@ func (c *Cluster) loadRoles(ctx context.Context, o txn.TxOptions) (roles *catalo
 	return next.roles, nil
 }
 
+// confirmRoles records that the roles had a version at some time, so that the cached ones need no reload if they are of that version. An
+// announced change still causes one.
+func (c *Cluster) confirmRoles(version uint64, at time.Time) {
+	if k := atomicptr.Load(&c.roles.latest); k != nil && k.roles.Version == version && at.After(k.since) {
+		atomicptr.CompareAndSwap(&c.roles.latest, k, &knownRoles{k.roles, at, k.changes})
+	}
+}
+
 // AnnounceRoles tells all nodes to reload the roles, and waits for them. If that fails it blocks for the rest of maxRolesAge,
 // after which no node uses the old roles. It continues after ctx has ended: a statement must not fail after its commit.
 func (c *Cluster) AnnounceRoles(ctx context.Context) {

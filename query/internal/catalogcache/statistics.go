@@ -52,6 +52,12 @@ func (d *Database) CatchUpStatistics(ctx context.Context, epoch uint64) {
 	}
 }
 
+// ReloadStatistics returns the latest statistics, with those of some tables. If it cannot read them soon, it returns the cached ones.
+func (d *Database) ReloadStatistics(ctx context.Context, tables []*catalog.Table) *catalog.AllStatistics {
+	d.loadStatistics(ctx, txn.TxOptions{ReadOnly: true, Background: true}, tables, false)
+	return d.LastStatistics()
+}
+
 // StatisticsFor returns known, or statistics that also have some tables if it lacks them. It decodes those of the tables. A node thus pays for
 // a table's statistics at their first use.
 func (d *Database) StatisticsFor(ctx context.Context, known *catalog.AllStatistics, tables []*catalog.Table) *catalog.AllStatistics {

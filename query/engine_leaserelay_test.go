@@ -1,0 +1,108 @@
+package query_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/cluster"
+	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/harness/virtualtime"
+	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+)
+
+// A leasingCluster has nodes that keep their leases of the catalog, with a session on each.
+type leasingCluster struct {
+	*testCluster
+
+	sessions []*query.Session
+}
+
+func bootLeasing(t *testing.T, nodes int, format uint64) *leasingCluster {
+	t.Helper()
+	t.Cleanup(func() { time.Sleep(10 * time.Second) }) // a stopped node's last renewal must end within virtual time
+	w := &leasingCluster{testCluster: bootWith(t, nodes, 1, func(o *cluster.Options) { o.Format = format })}
+	ctx, cancel := context.WithCancel(t.Context())
+	var keepers sync.WaitGroup
+	t.Cleanup(keepers.Wait)
+	t.Cleanup(cancel)
+	play(t, w.engines[0].Session(), []step{{"create table t (k int primary key, v0 int)", nil}, {"insert into t values (1, 1)", nil}})
+	for _, e := range w.engines {
+		keepers.Go(func() { e.KeepLeases(ctx) })
+		s := e.Session()
+		// A lease covers a strict transaction only at its start.
+		play(t, s, []step{{"set default_transaction_isolation = 'repeatable read'", nil}, {"select * from t", nil}})
+		w.sessions = append(w.sessions, s)
+	}
+	time.Sleep(2 * time.Second)
+	return w
+}
+
+// servedDuring returns how many calls for some services each node has served while fn ran.
+func (w *leasingCluster) servedDuring(fn func(), services ...string) []int {
+	calls := make([]int, len(w.engines))
+	count := func(sign int) {
+		for i, n := range w.Nodes() {
+			served := n.ServedCalls()
+			for _, service := range services {
+				calls[i] += sign * int(served[service])
+			}
+		}
+	}
+	count(-1)
+	fn()
+	count(1)
+	return calls
+}
+
+// The renewals cost the busiest node of a large cluster no more than that of a cluster of four, which is one call for each other node. They also keep the leases alive.
+func TestLeasesDoNotBurdenTheCatalog(t *testing.T) {
+	t.Parallel()
+	busiest := func(nodes int, format uint64) (calls int) {
+		synctest.Test(t, func(t *testing.T) {
+			w := bootLeasing(t, nodes, format)
+			calls = slices.Max(w.servedDuring(func() { time.Sleep(2 * time.Second) }, "txn.get", "txn.scan", "txn.call"))
+			for i, s := range w.sessions {
+				began := time.Now()
+				run(t, s, "explain select * from t")
+				require.Equal(t, began, time.Now(), "node %d has waited for a message", i+1)
+			}
+		})
+		return calls
+	}
+	small := busiest(4, meta.Format)
+	require.LessOrEqual(t, busiest(16, meta.Format), small)
+	require.Greater(t, busiest(8, meta.FormatLeaseRelay-1), 2*small, "earlier releases do not relay")
+}
+
+// A relayed lease hides no change of the catalog, wherever in its renewals the change falls, and also after the root has failed.
+func TestRelayedLeasesSeeChanges(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := bootLeasing(t, 9, meta.Format)
+		play(t, w.sessions[0], []step{{"create role reader", nil}})
+		for round := 1; round <= 12; round++ {
+			if round == 9 {
+				w.Crash(len(w.sessions))
+				w.sessions = w.sessions[:len(w.sessions)-1]
+			}
+			time.Sleep(100*time.Millisecond + time.Duration(round)*7*time.Millisecond)
+			author := w.sessions[round%len(w.sessions)]
+			run(t, author, fmt.Sprintf("alter table t rename v%d to v%d", round-1, round))
+			for _, s := range w.sessions {
+				play(t, s, []step{{fmt.Sprintf("select v%d from t", round-1), []string{"!" + string(sqlstate.UndefinedColumn)}}})
+			}
+			time.Sleep(100 * time.Millisecond)
+			run(t, author, fmt.Sprintf("alter role reader connection limit %d", round))
+			for _, s := range w.sessions {
+				play(t, s, []step{{"select rolconnlimit from pg_roles where rolname = 'reader'", []string{fmt.Sprint(round)}}})
+			}
+		}
+	})
+}
