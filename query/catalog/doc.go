@@ -44,6 +44,7 @@
 //	    temporary/TOKEN/  the definitions that only one session sees, below their usual keys
 //	    closing/..., closing0/...  lease barriers, and the gates of table locks
 //	    lock/NUMBER, name/..., fence/NODE  no values: the locks of tables and of names, and what a node's writers hold
+//	    analysis/ID       no value: the lock of the node that analyzes a table automatically
 //	    statistics/ID     of a table; census is their epoch, and census/... says which tables each epoch has changed
 //	form/ID, form/ID/2    written when a table changes; transactions hold one for the tables that they use
 //	remnant/...           dropped tables and indexes of all databases whose rows have yet to be removed

@@ -20,8 +20,10 @@ const rowCount = 600
 
 // start returns two nodes, and a table of rowCount rows whose first bucket spans two shards. Column v is null in a quarter of the
 // rows, and has three other values.
-func start(t *testing.T) ([]testnodes.Node, *catalog.Table) {
-	_, nodes := testnodes.StartRunners(t, 2, map[string]txn.Program{
+func start(t *testing.T) ([]testnodes.Node, *catalog.Table) { return startNodes(t, 2) }
+
+func startNodes(t *testing.T, count int) ([]testnodes.Node, *catalog.Table) {
+	_, nodes := testnodes.StartRunners(t, count, map[string]txn.Program{
 		analyze.ProgramName: analyze.Program(nil, new(sqlstate.Defects)), analyze.MeasureProgramName: analyze.MeasureProgram(),
 	})
 	table := nodes[0].CreateTable(t, "create table t (k int primary key, v int)", "create index on_v on t (v)")

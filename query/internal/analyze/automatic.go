@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"math"
+	"slices"
 	"sort"
+	"strconv"
 	"time"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -18,6 +20,8 @@ import (
 
 // Each node counts the rows that its own sessions change, and analyzes a table when these are enough. New statistics discard the plans of
 // their table, so a table whose size stays about the same waits longer.
+//
+// A load that all nodes share makes a table due on all at once. So they take turns by a lock, and count each other's analyses.
 
 const (
 	// A table is due after minChanges and changedShare of its rows have changed. These are the defaults of PostgreSQL.
@@ -51,6 +55,16 @@ func Refresh(ctx context.Context, r *runner.Runner, db *catalogcache.Database, c
 	if len(due) == 0 || err != nil {
 		return err
 	}
+	if !r.IsSingleNode() {
+		turn, err := r.Client.Begin(ctx, txn.TxOptions{Level: txn.Snapshot, Set: true, Background: true})
+		if err != nil {
+			return err
+		}
+		defer turn.Rollback(ctx)
+		if due, err = claimTables(ctx, r, turn, db, counters, due); err != nil {
+			return err
+		}
+	}
 	found, began, known := map[*catalog.Table]*catalog.Statistics{}, time.Now(), db.LastStatistics()
 	for _, t := range due {
 		use, rows := uses[system.TableOID(t)], int64(0)
@@ -75,7 +89,40 @@ func Refresh(ctx context.Context, r *runner.Runner, db *catalogcache.Database, c
 	if len(found) == 0 {
 		return err
 	}
-	return cmp.Or(save(ctx, r, db, found), err)
+	err = cmp.Or(save(ctx, r, db, found), err)
+	for t := range found {
+		counters.NoteStatistics(t, statisticsOf(db.LastStatistics(), t), true)
+	}
+	return err
+}
+
+// maxClaims bounds the tables that a node keeps from the others in one round.
+const maxClaims = 256
+
+// claimTables locks some of the due tables for the time of a transaction, and returns those that no other node analyzes or has just analyzed.
+// The others stay marked for the next round.
+func claimTables(
+	ctx context.Context, r *runner.Runner, tx *txn.Tx, db *catalogcache.Database, counters *monitor.DatabaseCounters, due []*catalog.Table,
+) ([]*catalog.Table, error) {
+	due = due[:min(len(due), maxClaims)]
+	keyOf := func(t *catalog.Table) string {
+		return db.Root().Key("analysis/" + strconv.FormatUint(uint64(t.ID), 10))
+	}
+	var keys []string
+	for _, t := range due {
+		keys = append(keys, keyOf(t))
+	}
+	busy, err := tx.Lock(ctx, keys, txn.LockOptions{NoWait: true})
+	if due = slices.DeleteFunc(due, func(t *catalog.Table) bool { return busy[keyOf(t)] }); err != nil || len(due) == 0 {
+		return nil, err
+	}
+	view, _ := r.Node.View()
+	latest := db.ReloadStatistics(ctx, due) // the last holder has saved its result
+	return slices.DeleteFunc(due, func(t *catalog.Table) bool {
+		known := statisticsOf(latest, t)
+		now, _ := isDue(counters.NoteStatistics(t, known, false), known, view.NodeCount())
+		return !now
+	}), nil
 }
 
 func statisticsOf(all *catalog.AllStatistics, t *catalog.Table) *catalog.Statistics {
@@ -99,7 +146,11 @@ func dueTables(
 				unknown = append(unknown, oid)
 				counters.MarkChanged(oid)
 			case !t.IsView() && !t.ManualStatistics && !catalog.IsTemporary(t.Namespace):
-				now, later := isDue(use, statisticsOf(statistics, t), max(len(view.Nodes()), 1))
+				known := statisticsOf(statistics, t)
+				if !r.IsSingleNode() {
+					use = counters.NoteStatistics(t, known, false)
+				}
+				now, later := isDue(use, known, max(view.NodeCount(), 1))
 				if later {
 					counters.MarkChanged(oid)
 				}

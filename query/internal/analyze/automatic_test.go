@@ -1,8 +1,11 @@
 package analyze_test
 
 import (
+	"sync"
 	"testing"
+	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
@@ -11,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/monitor"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
 	"github.com/phantomdb/phantomdb/query/system"
+	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -102,5 +106,38 @@ func TestRowsOfOrderedTableAreSampled(t *testing.T) {
 		require.InDelta(t, 0.25, got.Columns[1].Nulls, 0.1)
 		require.InEpsilon(t, rowCount, got.Columns[0].Distinct, 0.05)
 		require.EqualValues(t, 3, got.Columns[1].Distinct)
+	})
+}
+
+// All nodes change a table all the time. Together they analyze it about once a minute, and soon stop after the changes have.
+func TestNodesShareTheirAnalyses(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		nodes, table := startNodes(t, 6)
+		counters := make([]monitor.DatabaseCounters, len(nodes))
+		// run returns the number of analyses, each of which finds another number of rows.
+		next := int64(rowCount)
+		run := func(minutes, updates int) uint64 {
+			before := stored(t, nodes[0]).Epoch
+			for range 6 * minutes {
+				next++
+				nodes[0].Commit(t, func(tx *txn.Tx) error {
+					return rowwriter.New(nodes[0].Runner).PutRows(t.Context(), tx, table, [][]value.Value{{value.NewInt(value.Int4, next), {}}}, true, 0, nil)
+				})
+				var work sync.WaitGroup
+				for i, n := range nodes {
+					var changes monitor.PendingChanges
+					changes.Add(table, "UPDATE", updates)
+					counters[i].EndChanges(&changes, true)
+					work.Go(func() { assert.NoError(t, analyze.Refresh(t.Context(), n.Runner, n.Database, &counters[i])) })
+				}
+				work.Wait()
+				time.Sleep(10 * time.Second)
+			}
+			return stored(t, nodes[0]).Epoch - before
+		}
+		run(2, rowCount)
+		require.InDelta(t, 4, run(4, rowCount), 1)
+		run(3, 0)
+		require.Zero(t, run(2, 0))
 	})
 }
