@@ -177,23 +177,26 @@ func (n *Node) sendHeartbeat(ctx context.Context, to consensus.NodeID, beat hear
 	began := time.Now()
 	var reply heartbeatReply
 	var confirmedBy consensus.NodeID
+	isLost := false
 	defer func() {
 		n.loadMeter.frameAnswered(to, beat.loads, reply.frameStatus)
-		if was := n.pacer.confirmedBy.Swap(uint64(confirmedBy)); was != 0 && reply == (heartbeatReply{}) && beat.pause > 0 {
+		if was := n.pacer.confirmedBy.Swap(uint64(confirmedBy)); was != 0 && isLost && beat.pause > 0 {
 			n.view.endWatch() // the link may be broken, and a long watch would not notice for a while
 		}
 	}()
 	if to == n.id.Node {
 		reply = n.monitor.receive(to, beat)
 	} else {
-		ctx, cancel := context.WithTimeout(ctx, max(2*n.o.Interval, attemptTimeout/2))
+		short, cancel := context.WithTimeout(ctx, max(2*n.o.Interval, attemptTimeout/2))
 		defer cancel()
-		data, err := n.net.Call(ctx, to, serviceHeartbeat, beat.encode())
+		data, err := n.net.Call(short, to, serviceHeartbeat, beat.encode())
 		if err == nil {
 			reply, err = decodeHeartbeatReply(data)
 		}
 		if err != nil {
-			n.metaLeader.CompareAndSwap(uint64(to), 0)
+			if isLost = ctx.Err() == nil; isLost { // otherwise the caller has given up, which says nothing about the leader
+				n.metaLeader.CompareAndSwap(uint64(to), 0)
+			}
 			return
 		}
 		// Only a leader reports changes. It may not know this node's epoch yet.

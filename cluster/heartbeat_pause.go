@@ -92,15 +92,36 @@ func (n *Node) latePeers(s *meta.State) (late []consensus.NodeID) {
 	return late
 }
 
+const (
+	// confirmAttempts covers a leader that has moved during the pause, and then a change that is still on its way.
+	confirmAttempts = 3
+	confirmTimeout  = 400 * time.Millisecond
+)
+
 // ConfirmView asks the leader of the meta group whether the node's View is the latest, if it is older than maxAge because heartbeats
 // pause. The age of the View shows the result.
 func (n *Node) ConfirmView(ctx context.Context, maxAge time.Duration) {
-	state, age := n.View()
-	if age >= 0 && age <= maxAge {
+	isRecent := func() bool {
+		_, age := n.View()
+		return age >= 0 && age <= maxAge
+	}
+	pause := n.heartbeatPause(atomicptr.Load(&n.view.state))
+	if pause == 0 || isRecent() || n.host.Stats().Stalled { // a stalled node must not appear live
 		return
 	}
-	// Without a confirmed leader there is a heartbeat in each interval. A stalled node must not appear live.
-	if to, pause := n.pacer.confirmedBy.Load(), n.heartbeatPause(state); pause > 0 && to != 0 && !n.host.Stats().Stalled {
-		n.sendHeartbeat(ctx, consensus.NodeID(to), heartbeat{epoch: n.host.Epoch(), pause: pause})
+	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
+	defer cancel()
+	for i := range confirmAttempts {
+		to, ok := n.metaGroupTarget(i)
+		if !ok {
+			return
+		}
+		n.sendHeartbeat(ctx, to, heartbeat{epoch: n.host.Epoch(), pause: pause})
+		if isRecent() {
+			return
+		}
+		if _, err := n.Await(ctx, func(s *meta.State) bool { return s.Index >= n.view.latestChange.Load() }); err != nil || ctx.Err() != nil {
+			return
+		}
 	}
 }

@@ -78,6 +78,16 @@ func nodesOutsideMetaGroup(l *cluster.Local) []*cluster.Node {
 	})
 }
 
+// moveMetaLeaderAway makes another node than the first lead the meta group, and returns it.
+func moveMetaLeaderAway(t *testing.T, l *cluster.Local) consensus.NodeID {
+	t.Helper()
+	s, _ := l.Node(1).View()
+	sh, _ := s.Shard(meta.MetaShard)
+	next := sh.Members[slices.IndexFunc(sh.Members, func(m meta.Member) bool { return m.Node != 1 })].Node
+	moveLeader(t, l, meta.MetaShard, l.Node(int(next)))
+	return next
+}
+
 // awaitPause returns just after a node's heartbeat, at the start of its pause.
 func awaitPause(t *testing.T, n *cluster.Node) {
 	t.Helper()
@@ -124,12 +134,9 @@ func TestFailureDuringPause(t *testing.T) {
 func TestNewLeaderExpectsPauses(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		l := pausingCluster(t, 24, meta.Format)
-		s, _ := l.Node(1).View()
-		sh, _ := s.Shard(meta.MetaShard)
-		next := sh.Members[slices.IndexFunc(sh.Members, func(m meta.Member) bool { return m.Node != 1 })].Node
 		require.Zero(t, callsDuring(l, func() {
 			awaitPause(t, nodesOutsideMetaGroup(l)[0])
-			moveLeader(t, l, meta.MetaShard, l.Node(int(next)))
+			moveMetaLeaderAway(t, l)
 			time.Sleep(20 * time.Second)
 		}, cluster.ServicePing))
 	})
@@ -147,8 +154,12 @@ func TestViewIsConfirmedOnDemand(t *testing.T) {
 		awaitPause(t, n)
 		time.Sleep(2 * pausingInterval)
 		require.Less(t, ageAfterConfirmation(), 100*time.Millisecond)
+		awaitPause(t, n)
+		next := moveMetaLeaderAway(t, l)
 		time.Sleep(2 * pausingInterval)
-		l.Network().Cut(n.ID(), 1)
+		require.Less(t, ageAfterConfirmation(), 100*time.Millisecond, "the node has not heard of the new leader")
+		l.Network().Cut(n.ID(), next)
+		time.Sleep(2 * pausingInterval)
 		require.Greater(t, ageAfterConfirmation(), pausingInterval, "only the leader can confirm")
 	})
 }

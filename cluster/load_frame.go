@@ -76,6 +76,8 @@ func (m *loadMeter) frameAnswered(to consensus.NodeID, f *loadFrame, status byte
 		m.confirmed, m.confirmedLoads = f.number, f.result
 	case frameGap:
 		m.confirmed, m.confirmedLoads = 0, nil
+	default: // the frame may be lost
+		m.changed, m.rolesChanged = true, true
 	}
 }
 

@@ -185,7 +185,7 @@ func (n *Node) serveWatch(ctx context.Context, _ consensus.NodeID, req []byte) (
 	since, k := binary.Uvarint(req)
 	timeout, poll := watchTimeout, n.o.Interval
 	if k > 0 && k == len(req)-1 && req[k] == longWatch {
-		timeout, poll = longWatchTimeout, 2*watchTimeout
+		timeout, poll = longWatchTimeout, watchTimeout
 	} else if k != len(req) || k <= 0 {
 		return nil, fmt.Errorf("cluster: %s: malformed request of %d bytes", serviceWatch, len(req))
 	}
@@ -200,6 +200,9 @@ func (n *Node) serveWatch(ctx context.Context, _ consensus.NodeID, req []byte) (
 		}
 		changed := m.Changed()
 		d := m.Since(since)
+		if m.State().Index > since { // by entries that change nothing, but a caller of Latest may wait for their index
+			timeout = watchTimeout
+		}
 		left := timeout - time.Since(began)
 		if m.State().Index >= since && !d.Empty() || left <= 0 {
 			return d.Append(nil), nil
