@@ -89,11 +89,7 @@ func Refresh(ctx context.Context, r *runner.Runner, db *catalogcache.Database, c
 	if len(found) == 0 {
 		return err
 	}
-	err = cmp.Or(save(ctx, r, db, found), err)
-	for t := range found {
-		counters.NoteStatistics(t, statisticsOf(db.LastStatistics(), t), true)
-	}
-	return err
+	return cmp.Or(save(ctx, r, db, found), err)
 }
 
 // maxClaims bounds the tables that a node keeps from the others in one round.
@@ -120,7 +116,7 @@ func claimTables(
 	latest := db.ReloadStatistics(ctx, due) // the last holder has saved its result
 	return slices.DeleteFunc(due, func(t *catalog.Table) bool {
 		known := statisticsOf(latest, t)
-		now, _ := isDue(counters.NoteStatistics(t, known, false), known, view.NodeCount())
+		now, _ := isDue(counters.NoteStatistics(t, known), known, view.NodeCount())
 		return !now
 	}), nil
 }
@@ -148,7 +144,7 @@ func dueTables(
 			case !t.IsView() && !t.ManualStatistics && !catalog.IsTemporary(t.Namespace):
 				known := statisticsOf(statistics, t)
 				if !r.IsSingleNode() {
-					use = counters.NoteStatistics(t, known, false)
+					use = counters.NoteStatistics(t, known)
 				}
 				now, later := isDue(use, known, max(view.NodeCount(), 1))
 				if later {

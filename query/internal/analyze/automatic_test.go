@@ -109,7 +109,7 @@ func TestRowsOfOrderedTableAreSampled(t *testing.T) {
 	})
 }
 
-// All nodes change a table all the time. Together they analyze it about once a minute, and soon stop after the changes have.
+// All nodes change a table all the time. Together they analyze it about once a minute, and each at most once more after the changes end.
 func TestNodesShareTheirAnalyses(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		nodes, table := startNodes(t, 6)
@@ -137,7 +137,7 @@ func TestNodesShareTheirAnalyses(t *testing.T) {
 		}
 		run(2, rowCount)
 		require.InDelta(t, 4, run(4, rowCount), 1)
-		run(3, 0)
+		require.LessOrEqual(t, run(len(nodes)+1, 0), uint64(len(nodes)))
 		require.Zero(t, run(2, 0))
 	})
 }

@@ -109,9 +109,9 @@ type tableCounters struct {
 	scans   map[int]*atomic.Int64 // by the ID of an index, or SequentialScan
 	TableUse
 	manual, automatic analyses
-	// statistics are the latest that NoteStatistics has seen, and totalThen is Total at that time.
+	// statistics are those of the last call of NoteStatistics, at notedAt. They are nil after an analysis on this node.
 	statistics *catalog.Statistics
-	totalThen  Changes
+	notedAt    time.Time
 }
 
 // A TableUse is what has happened to a table since its last analysis on this node.
@@ -119,7 +119,7 @@ type TableUse struct {
 	Changes // the committed ones
 	// Total are all committed changes, also those before.
 	Total Changes
-	// AnalyzedAt is when this node has analyzed it, or learned that another one has. It is zero if neither has happened.
+	// AnalyzedAt is when it was last analyzed, as far as this node knows. It is zero if that knows of no analysis.
 	AnalyzedAt time.Time
 	// Planned is true if a plan reads the table.
 	Planned bool
@@ -224,29 +224,16 @@ func (c *DatabaseCounters) Forget(oid uint32) {
 	delete(c.changed, oid)
 }
 
-// forgetChanges keeps only the changes since Total had a value.
-func (c *tableCounters) forgetChanges(total Changes) {
-	since := c.Total
-	since.add(total, -1)
-	if since.Rows() < c.Rows() && min(since.Inserted, since.Updated, since.Deleted) >= 0 { // Forget resets Total
-		c.Changes = since
-	}
-}
-
-// NoteStatistics records a table's current statistics, and returns its use. Unless they are this node's own, new ones show that another node
-// has analyzed the table. It is not known which changes that has seen, but it began after the last statistics were made.
-func (c *DatabaseCounters) NoteStatistics(t *catalog.Table, s *catalog.Statistics, isOwn bool) TableUse {
+// NoteStatistics records a table's current statistics, and returns its use. Other ones than at the last call show that another node has
+// analyzed the table since then. The changes stay, because it is not known which of them that has seen.
+func (c *DatabaseCounters) NoteStatistics(t *catalog.Table, s *catalog.Statistics) TableUse {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	counts := c.table(system.TableOID(t))
-	if s == nil || s == counts.statistics {
-		return counts.TableUse
+	if counts.statistics != nil && s != nil && s != counts.statistics {
+		counts.AnalyzedAt = counts.notedAt
 	}
-	if counts.statistics != nil && !isOwn {
-		counts.AnalyzedAt = time.Now()
-		counts.forgetChanges(counts.totalThen)
-	}
-	counts.statistics, counts.totalThen = s, counts.Total
+	counts.statistics, counts.notedAt = s, time.Now()
 	return counts.TableUse
 }
 
@@ -260,7 +247,11 @@ func (c *DatabaseCounters) NoteAnalyzed(t *catalog.Table, seen Changes, automati
 		kind = &counts.automatic
 	}
 	counts.AnalyzedAt = time.Now()
-	counts.forgetChanges(seen)
+	counts.statistics = nil
+	since := counts.Total
+	if since.add(seen, -1); since.Rows() < counts.Rows() && min(since.Inserted, since.Updated, since.Deleted) >= 0 { // Forget resets Total
+		counts.Changes = since
+	}
 	kind.count, kind.last = kind.count+1, counts.AnalyzedAt
 }
 
