@@ -148,6 +148,7 @@ func (e *Engine) handleAnnouncement(subject string, at hlc.Timestamp) (until hlc
 	if answer, ok := e.cluster.AnswerPoll(subject, at, e.cachesOf); ok {
 		return answer
 	}
+	e.cluster.NoteAnnouncement(at)
 	e.opening.Lock()
 	defer e.opening.Unlock()
 	until = e.forgotten

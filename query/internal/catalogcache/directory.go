@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -30,6 +31,7 @@ type Cluster struct {
 // New returns an empty cache, which answers the calls of other nodes.
 func New(r *runner.Runner) *Cluster {
 	c := &Cluster{runner: r, leaseNeeded: make(chan struct{}, 1), relay: relay{databases: map[uint32]*relayedDatabase{}}}
+	c.relay.usableFrom = time.Now().Add(leaseLength(r))
 	r.Client.OnCall(relayTopic, c.serveObservation)
 	return c
 }

@@ -3,6 +3,7 @@ package catalogcache
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
@@ -69,9 +71,13 @@ func decodeObservation(b []byte) (*observation, error) {
 
 // A relay has a node's latest observations.
 type relay struct {
+	usableFrom time.Time // an earlier observation may precede an announcement from before the node's start
+
 	mu          sync.Mutex
-	databases   map[uint32]*relayedDatabase // guarded by mu; by ID
-	pausedUntil time.Time                   // guarded by mu
+	databases   map[uint32]*relayedDatabase      // guarded by mu; by ID
+	announced   hlc.Timestamp                    // guarded by mu; see NoteAnnouncement
+	roles       atomicptr.Pointer[catalog.Roles] // those of the last readObservation, so that the next reads only their version
+	pausedUntil time.Time                        // guarded by mu
 }
 
 // A relayedDatabase lets the node and its children share a request.
@@ -108,6 +114,20 @@ func (r *relay) isPaused() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return time.Now().Before(r.pausedUntil)
+}
+
+// NoteAnnouncement makes the node use no observation from before a change was announced. It must precede the calls of GiveUpLease: these
+// miss a database that the node opens just afterwards, for which another node may still have an observation without the barrier.
+func (c *Cluster) NoteAnnouncement(at hlc.Timestamp) {
+	c.relay.mu.Lock()
+	defer c.relay.mu.Unlock()
+	c.relay.announced = max(c.relay.announced, at)
+}
+
+func (r *relay) isOutdated(o *observation) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return o.at <= r.announced || o.made.Before(r.usableFrom)
 }
 
 // relays reports whether there are other nodes, and all know the topic.
@@ -156,6 +176,9 @@ func (c *Cluster) observe(ctx context.Context, id uint32) (o *observation, err e
 		if state.latest, err = c.requestObservation(ctx, node, id, asLeaseholder); err == nil {
 			return state.latest, nil
 		}
+		if ctx.Err() != nil { // the other node is not at fault
+			return nil, err
+		}
 		c.relay.pause()
 	}
 	state.latest, err = c.readObservation(ctx, id)
@@ -199,7 +222,7 @@ func (c *Cluster) serveObservation(ctx context.Context, request []byte) ([]byte,
 	return o.encode(), nil
 }
 
-// readObservation reads one from the catalog. It is nil if that has a lease barrier. The node need not have the database open.
+// readObservation reads one from the catalog. It is nil if that has a lease barrier, or is dropped. The node need not have the database open.
 func (c *Cluster) readObservation(ctx context.Context, id uint32) (found *observation, _ error) {
 	err := c.runner.Run(ctx, renewalOptions, func(tx *txn.Tx) error {
 		found = nil
@@ -220,7 +243,7 @@ func (c *Cluster) readObservation(ctx context.Context, id uint32) (found *observ
 		}
 		return err
 	})
-	if err != nil {
+	if err != nil && !errors.Is(err, catalog.ErrDropped) { // an error would make the nodes do without the tree for all databases
 		return nil, err
 	}
 	return found, nil
@@ -228,10 +251,11 @@ func (c *Cluster) readObservation(ctx context.Context, id uint32) (found *observ
 
 // observeCluster adds the roles and the database list to an observation.
 func (c *Cluster) observeCluster(ctx context.Context, tx *txn.Tx, o *observation) error {
-	roles, err := catalog.LoadRoles(ctx, tx, c.LastRoles())
+	roles, err := catalog.LoadRoles(ctx, tx, atomicptr.Load(&c.relay.roles))
 	if err != nil {
 		return err
 	}
+	atomicptr.Store(&c.relay.roles, roles)
 	o.rolesVersion = roles.Version
 	dir, err := c.loadDirectory(ctx, tx)
 	if err != nil {
@@ -252,7 +276,7 @@ func (c *Cluster) renewByRelay(ctx context.Context, d *Database) (schema, direct
 		return false, false
 	}
 	o, _ := c.observe(ctx, root.ID()) // the caller meets the error again
-	if o == nil {
+	if o == nil || c.relay.isOutdated(o) {
 		return false, false
 	}
 	// The age of an observation lacks the time that the answers took, which this call has waited for.

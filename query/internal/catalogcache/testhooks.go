@@ -1,6 +1,7 @@
 package catalogcache
 
 import (
+	"context"
 	"time"
 
 	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
@@ -26,3 +27,9 @@ func (d *Database) SetLeaseHorizon(at hlc.Timestamp) { d.leases.horizon.Store(ui
 
 // ExpireStatistics makes the next call of Statistics reload them.
 func (d *Database) ExpireStatistics() { d.statisticsDue.Store(0) }
+
+// RenewByRelay renews the schema lease from an observation, as KeepLeases does, and reports whether it could.
+func (d *Database) RenewByRelay(ctx context.Context) bool {
+	schema, _ := d.cluster.renewByRelay(ctx, d)
+	return schema
+}
