@@ -46,10 +46,10 @@ func (s side) capacityPerNode() float64 {
 
 // figures returns the values of the side's line.
 func (s side) figures(reference side) figures {
-	// Another shortcoming only voids the latencies. A reference that falls behind shows that the machine was too busy for the rate.
+	// Another shortcoming only voids the latencies. A reference that falls behind or fails shows that the machine was too busy for the rate.
 	values := figures(output.Figures(s.result))
 	delete(values, "invalid")
-	if reference.result.Overloaded != "" {
+	if x := reference.result; x.Overloaded != "" || 100*x.Errors.Total() > x.Done() {
 		values["invalid"] = 1
 	}
 	done, cpu := float64(s.result.Done()), s.cpuByNode()
