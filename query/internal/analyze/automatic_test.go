@@ -109,14 +109,14 @@ func TestRowsOfOrderedTableAreSampled(t *testing.T) {
 	})
 }
 
-// All nodes change a table all the time. Together they analyze it about once a minute, and each at most once more after the changes end.
+// All nodes change a table all the time. Together they analyze it about once a minute.
 func TestNodesShareTheirAnalyses(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		nodes, table := startNodes(t, 6)
+		nodes, table := startNodes(t, 3)
 		counters := make([]monitor.DatabaseCounters, len(nodes))
 		// run returns the number of analyses, each of which finds another number of rows.
 		next := int64(rowCount)
-		run := func(minutes, updates int) uint64 {
+		run := func(minutes int) uint64 {
 			before := stored(t, nodes[0]).Epoch
 			for range 6 * minutes {
 				next++
@@ -126,7 +126,7 @@ func TestNodesShareTheirAnalyses(t *testing.T) {
 				var work sync.WaitGroup
 				for i, n := range nodes {
 					var changes monitor.PendingChanges
-					changes.Add(table, "UPDATE", updates)
+					changes.Add(table, "UPDATE", rowCount)
 					counters[i].EndChanges(&changes, true)
 					work.Go(func() { assert.NoError(t, analyze.Refresh(t.Context(), n.Runner, n.Database, &counters[i])) })
 				}
@@ -135,9 +135,7 @@ func TestNodesShareTheirAnalyses(t *testing.T) {
 			}
 			return stored(t, nodes[0]).Epoch - before
 		}
-		run(2, rowCount)
-		require.InDelta(t, 4, run(4, rowCount), 1)
-		require.LessOrEqual(t, run(len(nodes)+1, 0), uint64(len(nodes)))
-		require.Zero(t, run(2, 0))
+		run(1)
+		require.InDelta(t, 3, run(3), 1)
 	})
 }

@@ -146,7 +146,8 @@ func (v *validation) judgeCriterion(c criterion, b benchmark, set *results.Set) 
 				percent(gain.Summary.Median), percent(gain.Entry.Limit.Value), gain.Note)
 		}
 	}
-	if r.Statement = r.finding.Statement(); b.isOnProcesses() && v.options.runsSuites() && !b.isOfOneMode() && !b.isOfScaleOut() {
+	r.Statement = r.finding.Statement()
+	if b.isOnProcesses() && v.options.runsSuites() && !b.isOfOneMode() && !b.isOfScaleOut() {
 		r.Baseline = benchio.EndToEnd + r.Baseline
 	}
 	return r
