@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -9,8 +10,6 @@ import (
 	"os/signal"
 	"strings"
 	"syscall"
-
-	"golang.org/x/term"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/program"
 )
@@ -48,10 +47,7 @@ func isTerminal(f *os.File) bool {
 
 // terminalWidth returns the number of columns of f, or the usual number if it is unknown. A line that wraps could not be overwritten.
 func terminalWidth(f *os.File) int {
-	if columns, _, err := term.GetSize(int(f.Fd())); err == nil && columns > 0 {
-		return columns
-	}
-	return 80
+	return cmp.Or(columnsOf(f), 80)
 }
 
 // A Paint is a colour, given by its escape sequence.
