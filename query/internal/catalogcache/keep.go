@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -28,8 +27,9 @@ func (c *Cluster) KeepLeases(ctx context.Context, open func() []*Database) {
 		for isInUse := true; isInUse; {
 			interval := c.renewalInterval()
 			pause := interval
-			if c.relays() { // all nodes then ask at the same time, and share one observation
-				pause = consensus.UntilPulse(interval)
+			// All nodes then ask at a multiple of the interval, and share one observation. A timer can fire just before the multiple.
+			if c.relays() {
+				pause = time.Until(time.Now().Add(interval + interval/16).Truncate(interval))
 			}
 			select {
 			case <-ctx.Done():
