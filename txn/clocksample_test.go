@@ -20,9 +20,9 @@ import (
 // sampledNodes is a size at which a node reads fewer than half of the clocks.
 const sampledNodes = 24
 
-// What one node knows reaches all others along their neighbours within log8(N) steps, rounded up.
+// What one node knows reaches all others along their neighbours within log4(N) steps, rounded up.
 func TestClockNeighboursReachAllNodes(t *testing.T) {
-	for nodes, steps := range map[int]int{12: 2, 64: 2, 65: 3, 200: 3, 1000: 4} {
+	for nodes, steps := range map[int]int{12: 2, 16: 2, 17: 3, 64: 3, 65: 4, 200: 4, 1000: 5} {
 		var ids []uint64
 		for i := range nodes {
 			ids = append(ids, uint64(3*i+1))
@@ -34,7 +34,7 @@ func TestClockNeighboursReachAllNodes(t *testing.T) {
 			}
 		}
 		for i := 0; i < nodes; i += 1 + nodes/50 {
-			require.InDelta(t, 7.5, len(readers[ids[i]]), 0.5)
+			require.InDelta(t, 3.5, len(readers[ids[i]]), 0.5)
 			knows := []uint64{ids[i]}
 			for range steps {
 				for _, id := range knows {
