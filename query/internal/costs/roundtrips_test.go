@@ -97,7 +97,7 @@ func countRoundTrips(t *testing.T) roundTrips {
 	for buckets, nodes := range []map[string][]int{{"leaseholder": {0}, "other": {2}}, {"spread": {0, 1, 2}}} {
 		synctest.Test(t, func(t *testing.T) {
 			// With a shorter load window, leaders would follow the only client.
-			c := startClusterWith(t, 3, phantomdb.Options{Buckets: 6 * buckets, LoadWindow: 24 * time.Hour})
+			c := startClusterWith(t, 3, phantomdb.Options{Buckets: 6 * buckets, LoadWindow: 24 * time.Hour, Wall: movingWall()})
 			c.serveSQL(0)
 			c.serveSQL(1)
 			c.loadRoundTripTables(buckets > 0)
@@ -114,6 +114,21 @@ func countRoundTrips(t *testing.T) roundTrips {
 		})
 	}
 	return all
+}
+
+// movingWall returns a clock that shows no microsecond twice. Virtual time stands still between a Parse and its Execute, so the second
+// timestamp would be ahead of the clock, and its read would cost a proposal.
+func movingWall() func() time.Time {
+	var mu sync.Mutex
+	var last time.Time
+	return func() time.Time {
+		mu.Lock()
+		defer mu.Unlock()
+		if last = last.Add(time.Microsecond); time.Now().After(last) {
+			last = time.Now()
+		}
+		return last
+	}
 }
 
 func (c *testCluster) loadRoundTripTables(spreadsLeaders bool) {
