@@ -150,7 +150,10 @@ func gatherSeries(runs []Stored, choice Choice) []*Series {
 
 // unitsOf returns the selected units of a row.
 func unitsOf(row *results.Row, match *regexp.Regexp) []string {
-	if match == nil {
+	switch {
+	case match == nil && row.Package == benchtext.ProcessPackage && row.Samples[0].Base == benchtext.ProcessScaleOut:
+		return scaleOutUnits(row)
+	case match == nil:
 		return row.ComparableUnits()
 	}
 	var units []string

@@ -10,6 +10,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/unitname"
 	"github.com/phantomdb/phantomdb/harness/measure"
@@ -103,23 +104,30 @@ func (c *Change) isOpen() bool { return c.New() || c.State == stateSuspect }
 const maxCauses = 5
 
 // Causes returns commands that find the causes of the regressions and suspects, by comparing the commits around them. There is
-// one for each Go benchmark, and at most maxCauses in all.
+// one for each Go benchmark and for each part of phantom validate, and at most maxCauses in all.
 func (t *Trend) Causes() (list []string) {
 	for i := range t.Changes {
 		c := &t.Changes[i]
 		if !c.isOpen() || c.otherLanguage || len(list) == maxCauses {
 			continue
 		}
-		benchmark := c.Benchmark
-		if at := strings.LastIndex(benchmark, "/base="); at >= 0 && unitname.IsRelative(c.Unit) {
-			benchmark = benchmark[:at]
-		}
-		text := results.Gate(c.Good, c.Bad, c.Package, benchmark, c.Mode).String()
-		if !slices.Contains(list, text) {
+		if text := c.causeCommand(); text != "" && !slices.Contains(list, text) {
 			list = append(list, text)
 		}
 	}
 	return list
+}
+
+// causeCommand returns the command that compares the commits around the change, "" if there is none.
+func (c *Change) causeCommand() string {
+	benchmark := c.Benchmark
+	if function, _, _ := strings.Cut(benchmark, "/"); benchtext.IsOfValidate(c.Package, function) {
+		return validateCommand(c)
+	}
+	if at := strings.LastIndex(benchmark, "/base="); at >= 0 && unitname.IsRelative(c.Unit) {
+		benchmark = benchmark[:at]
+	}
+	return results.Gate(c.Good, c.Bad, c.Package, benchmark, c.Mode).String()
 }
 
 // LeastPoints is the least number of points in which a change can be found. With fewer, more than

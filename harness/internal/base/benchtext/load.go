@@ -8,11 +8,5 @@ const (
 	BatchSuffix = "/sample=batch"
 )
 
-// ProcessPackage is the package of the results that phantom validate measures on processes.
-const ProcessPackage = "github.com/phantomdb/phantomdb/harness/cmd/phantom"
-
-// IsOfValidate reports whether validate itself has measured a benchmark, so that go test cannot. The package also has BenchmarkProcesses.
-func IsOfValidate(pkg, function string) bool { return pkg == ProcessPackage && function != "Processes" }
-
 // NotDurableUnit marks a result of processes whose syncs cost nothing.
 const NotDurableUnit = "not-durable"

@@ -8,21 +8,17 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
+	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
 )
-
-// rowGroups has the benchmark behind each word of --only.
-var rowGroups = map[string]string{
-	"scaling": ProcessScaleOut, "overload": ProcessOverload, "size": ProcessSize, "leaks": ProcessSoak, "age": ProcessAge, "idle": ProcessIdle,
-}
 
 const rowGroupsUsage = "scaling of the quick or standard mode, overload and size of the stress mode, or leaks, age and idle of the long-running mode"
 
 func (o *options) addOnly(text string) error {
 	for word := range strings.SplitSeq(text, ",") {
-		if rowGroups[word] == "" {
+		if benchtext.RowGroups[word] == "" {
 			return errors.New("expected some of " + rowGroupsUsage)
 		}
-		o.only = append(o.only, rowGroups[word])
+		o.only = append(o.only, benchtext.RowGroups[word])
 	}
 	return nil
 }

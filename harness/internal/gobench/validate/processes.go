@@ -89,15 +89,15 @@ const processDir = "harness/cmd/phantom"
 
 // The benchmarks on processes.
 const (
-	ProcessClusterOps   = "ProcessClusterOps"
-	ProcessCommands     = "ProcessCommands"
+	ProcessClusterOps   = benchtext.ProcessClusterOps
+	ProcessCommands     = benchtext.ProcessCommands
 	ProcessTransactions = "ProcessTransactions"
 	ProcessQueries      = "ProcessQueries"
 	ProcessCrossShard   = "ProcessQueriesCrossShard"
-	ProcessOverload     = "ProcessOverload"
-	ProcessSoak         = "ProcessSoak"
+	ProcessOverload     = benchtext.ProcessOverload
+	ProcessSoak         = benchtext.ProcessSoak
 	processVertical     = "ProcessVertical"
-	processScaling      = "ProcessScaling"
+	processScaling      = benchtext.ProcessScaling
 	processStage        = "ProcessStage"
 )
 

@@ -9,12 +9,13 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
+	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
 // ProcessScaleOut compares clusters of local processes with as many processes in clusters of three.
-const ProcessScaleOut = "ProcessScaleOut"
+const ProcessScaleOut = benchtext.ProcessScaleOut
 
 // The units of the scale-out. Package measure describes them.
 const (

@@ -6,13 +6,14 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/harness/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
 )
 
 // The benchmarks of storage. They start their own nodes, and no parameter can make them too small to miss.
 const (
-	ProcessSize = "ProcessSize"
-	ProcessAge  = "ProcessAge"
-	ProcessIdle = "ProcessIdle"
+	ProcessSize = benchtext.ProcessSize
+	ProcessAge  = benchtext.ProcessAge
+	ProcessIdle = benchtext.ProcessIdle
 )
 
 // StorageBenchmarks has them in their order.

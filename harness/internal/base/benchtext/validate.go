@@ -1,0 +1,29 @@
+package benchtext
+
+// ProcessPackage is the package of the results that phantom validate measures on processes.
+const ProcessPackage = "github.com/phantomdb/phantomdb/harness/cmd/phantom"
+
+// IsOfValidate reports whether validate itself has measured a benchmark, so that go test cannot. The package also has BenchmarkProcesses.
+func IsOfValidate(pkg, function string) bool { return pkg == ProcessPackage && function != "Processes" }
+
+// The benchmarks of validate that --only selects.
+const (
+	ProcessScaleOut = "ProcessScaleOut"
+	ProcessOverload = "ProcessOverload"
+	ProcessSize     = "ProcessSize"
+	ProcessSoak     = "ProcessSoak"
+	ProcessAge      = "ProcessAge"
+	ProcessIdle     = "ProcessIdle"
+)
+
+// The benchmarks of validate that only run with --hosts.
+const (
+	ProcessClusterOps = "ProcessClusterOps"
+	ProcessCommands   = "ProcessCommands"
+	ProcessScaling    = "ProcessScaling"
+)
+
+// RowGroups has the benchmark behind each word of validate's --only.
+var RowGroups = map[string]string{
+	"scaling": ProcessScaleOut, "overload": ProcessOverload, "size": ProcessSize, "leaks": ProcessSoak, "age": ProcessAge, "idle": ProcessIdle,
+}

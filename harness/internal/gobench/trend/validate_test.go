@@ -1,0 +1,55 @@
+package trend
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
+	"github.com/phantomdb/phantomdb/harness/internal/base/cli/clitest"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchtest"
+)
+
+// The gate cannot run the benchmarks of validate, because go test does not have them.
+func TestRegressionOnProcessesNamesValidate(t *testing.T) {
+	compare := func(flags string) []string {
+		return []string{fmt.Sprintf("git switch --detach abc0011 && go tool phantom validate%s --out _artifacts/good; "+
+			"git switch --detach abc0012 && go tool phantom validate%[1]s --against _artifacts/good", flags)}
+	}
+	for _, c := range []struct {
+		mode, names, unit string
+		want              []string
+	}{
+		{"standard", "ProcessScaleOut/tables=hashed/mix=reads/nodes=25 ProcessScaleOut/tables=default/mix=reads/nodes=50", "calls/op", compare(" --only scaling")},
+		{"quick", "ProcessScaleOut/tables=hashed/mix=reads/nodes=12", "elections", compare(" --mode quick --only scaling")},
+		{"stress", "ProcessSize/op=count", "cost-ratio", compare(" --mode stress --only size")},
+		{"standard", "ProcessTransactions/nodes=3/clients=20", "cpu-ns/op", compare("")},
+		{"standard", "ProcessCommands/nodes=6/clients=20", "cpu-ns/op", compare(" --hosts HOSTS")},
+		{"standard", "ProcessTransactions/clients=20", "cpu-ns/op", nil}, // a running cluster
+		{"quick", "Processes", "cpu-ns/op", []string{"go tool phantom gate abc0011 abc0012 --packages=./harness/cmd/phantom --bench='^BenchmarkProcesses$'"}},
+	} {
+		dir := t.TempDir()
+		store := filepath.Join(dir, "trend")
+		for night := range 18 {
+			text := fmt.Sprintf("goos: linux\ngoarch: amd64\nphantom-mode: %s\npkg: %s\n", c.mode, benchtext.ProcessPackage)
+			for name := range strings.FieldsSeq(c.names) {
+				text += fmt.Sprintf("Benchmark%s\t400\t%d %s\n", name, 100*(1+night/12)+night%3, c.unit)
+			}
+			file := filepath.Join(dir, fmt.Sprintf("2026-11-%02d-abc%04d.txt", night+1, night))
+			benchtest.Write(t, file, text+"PASS\n")
+			_, errs, status := phantom(t, clitest.NoGo, "trend", "import", file, "--store", store)
+			require.Zero(t, status, errs)
+		}
+		out, errs, status := phantom(t, clitest.NoGo, "trend", "show", "--store", store)
+		require.Equal(t, statusRegressed, status, out+errs)
+		var commands []string
+		for _, match := range regexp.MustCompile(`find the cause: (.*)`).FindAllStringSubmatch(out, -1) {
+			commands = append(commands, match[1])
+		}
+		require.Equal(t, c.want, commands, c.names)
+	}
+}
