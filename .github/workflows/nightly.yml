@@ -39,7 +39,7 @@ jobs:
 
   validate:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 90 # a standard validation takes up to 25, after a build without a cache
     outputs:
       undecided: ${{ steps.validate.outputs.undecided }}
     steps:
@@ -147,7 +147,7 @@ jobs:
 
   # This job has write access to the repository, so it runs as little as possible.
   record:
-    needs: measure
+    needs: [measure, validate]
     # Runs that missed a baseline are recorded too; manual runs on other branches are not.
     if: ${{ !cancelled() && (github.event_name == 'schedule' || github.ref == 'refs/heads/main') }}
     runs-on: ubuntu-24.04
@@ -163,7 +163,9 @@ jobs:
       - uses: ./.github/actions/setup
       - id: record
         run: |
-          gh run download "$GITHUB_RUN_ID" --name nightly --dir _artifacts/nightly
+          . .ci/lib.sh
+          fetch_artifact nightly
+          fetch_artifact validate
           git config user.name 'github-actions[bot]'
           git config user.email '41898282+github-actions[bot]@users.noreply.github.com'
           .ci/bench/record
