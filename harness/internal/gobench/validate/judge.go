@@ -23,8 +23,10 @@ type row struct {
 	Quantity string `json:"quantity"`
 	baseline.Statement
 	// IsModel says that the value comes from a model, which the note describes.
-	IsModel bool    `json:"model,omitempty"`
-	Change  *change `json:"change,omitempty"`
+	IsModel bool `json:"model,omitempty"`
+	// ModelError is only in the efficiency of the scaling study, and absent if no processes have checked that.
+	ModelError *modelError `json:"model_error,omitempty"`
+	Change     *change     `json:"change,omitempty"`
 
 	benchmark benchmark // that measured it; zero if none can
 	finding   baseline.Finding
@@ -37,6 +39,8 @@ func (r *row) title() string {
 	}
 	return r.Subject + ", " + r.Quantity
 }
+
+func (r *row) isEfficiencyOfStudy() bool { return r.benchmark == scaling && r.Baseline == linearEntry }
 
 // headroom returns the factor by which the value is better than its limit: below 1 for a miss, infinite if unmeasured.
 // Margins would not do to rank rows, since that of a latency never exceeds 100 %.
@@ -147,6 +151,9 @@ func (v *validation) judgeCriterion(c criterion, b benchmark, set *results.Set) 
 		}
 	}
 	r.Statement = r.finding.Statement()
+	if r.isEfficiencyOfStudy() {
+		r.addModelError(set)
+	}
 	if b.isOnProcesses() && v.options.runsSuites() && !b.isOfOneMode() && !b.isOfScaleOut() {
 		r.Baseline = benchio.EndToEnd + r.Baseline
 	}
@@ -174,7 +181,7 @@ func (v *validation) judgeEntry(name string, b benchmark, set *results.Set) (f b
 	default:
 		e.Package, e.Bench = b.importPath(), v.names[b]
 		isModel = b == scaling
-		f = worst(baseline.Judge([]*baseline.Entry{&e}, set))
+		f = worst(baseline.Judge([]*baseline.Entry{&e}, v.options.plan().withoutUnjudgedSizes(set)))
 	}
 	if v.amend(&f, b); b.isOnProcesses() {
 		v.amendOnProcesses(&f, b, set)

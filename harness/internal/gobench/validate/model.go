@@ -143,7 +143,7 @@ func judgeScalingOnProcesses(e *baseline.Entry, set *results.Set) (f baseline.Fi
 		from = "the CPU time of the busiest node, as nodes shared CPUs"
 	}
 	note := fmt.Sprintf("a model from %s; at %s nodes its error is up to %s",
-		from, strings.ReplaceAll(strings.Trim(fmt.Sprint(m.sizes), "[]"), " ", ", "), percent(misfit))
+		from, listSizes(m.sizes), percent(misfit))
 	switch {
 	case f.Verdict == baseline.Missing || f.Verdict == baseline.Busy:
 		return f, true
@@ -154,6 +154,10 @@ func judgeScalingOnProcesses(e *baseline.Entry, set *results.Set) (f baseline.Fi
 	}
 	f.Note = note
 	return f, true
+}
+
+func listSizes(sizes []int) string {
+	return strings.ReplaceAll(strings.Trim(fmt.Sprint(sizes), "[]"), " ", ", ")
 }
 
 // scalingCause compares the largest measured cluster with the smallest.

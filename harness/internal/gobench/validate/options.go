@@ -26,16 +26,23 @@ type modePlan struct {
 	brief    time.Duration // of a brief case, and of a run under profiles
 	soak     time.Duration // of the search for leaks and drift
 	sizes    []int         // numbers of nodes in the rounds of the scaling study
+	// unjudgedSizes are further rounds, which only the scale-out is compared with. The step from 10 to 12 nodes is so small that the
+	// noise of the two rounds would decide the gain per added node.
+	unjudgedSizes []int
 }
 
 // allSizes has 3 and 50 twice: their ratio decides linear scaling, and the placement of leaders makes one round of
 // 50 nodes deviate by some percent.
 var allSizes = []int{3, 5, 50, 10, 20, 35, 3, 50}
 
+// standardSizes add a size of the scale-out, so that a machine without room for 50 processes also checks the model. 12 and 25 are too
+// close to their neighbors, and phantom check judges every size of this mode: see unjudgedSizes.
+var standardSizes = slices.Concat(allSizes, []int{6})
+
 // Six samples give a confidence interval, and four a significant difference to an earlier run.
 var modePlans = map[benchmode.Mode]modePlan{
-	benchmode.Quick:       {samples: 4, duration: time.Second, brief: 250 * time.Millisecond, sizes: []int{3, 5, 10, 50}},
-	benchmode.Standard:    {samples: 6, duration: time.Minute, brief: time.Second, sizes: allSizes},
+	benchmode.Quick:       {samples: 4, duration: time.Second, brief: 250 * time.Millisecond, sizes: []int{3, 5, 10, 50}, unjudgedSizes: []int{12}},
+	benchmode.Standard:    {samples: 6, duration: time.Minute, brief: time.Second, sizes: standardSizes},
 	benchmode.Stress:      {samples: 1, duration: time.Minute, brief: 10 * time.Second, sizes: allSizes},
 	benchmode.LongRunning: {samples: 1, duration: shortDuration, soak: time.Hour, brief: time.Second, sizes: allSizes},
 }

@@ -107,7 +107,7 @@ func (o *options) countedStep(s step) step {
 
 // studySteps returns the rounds of the scaling study. Its time is virtual, so few samples are enough.
 func (o *options) studySteps(base step) (steps []step) {
-	for _, nodes := range o.plan().sizes {
+	for _, nodes := range slices.Concat(o.plan().sizes, o.plan().unjudgedSizes) {
 		s := base
 		s.size = strconv.Itoa(nodes)
 		s.args, s.env = []string{"-test.benchtime=1x"}, []string{"PHANTOM_NODES=" + s.size}

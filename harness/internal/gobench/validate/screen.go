@@ -114,12 +114,13 @@ func (r *record) table() *cli.Table {
 	return t
 }
 
-// rowNotes returns the reasons of the verdicts that are no pass. Subjects with the same reason share a line.
+// rowNotes returns the reasons of the verdicts that are no pass, and the errors of models. Subjects with the same reason share a line.
 func (r *record) rowNotes() (list []string) {
 	var notes []string
 	subjects := map[string]string{}
 	for _, x := range r.Rows {
-		if x.Note == "" || (x.Verdict == baseline.Pass && (!x.IsModel || !x.benchmark.isOnProcesses())) {
+		statesError := x.isEfficiencyOfStudy() || (x.IsModel && x.benchmark.isOnProcesses())
+		if x.Note == "" || (x.Verdict == baseline.Pass && !statesError) {
 			continue
 		}
 		switch known := subjects[x.Note]; {

@@ -103,7 +103,7 @@ type criterion struct {
 	local             benchmark // measures it without --hosts
 }
 
-const lossEntry, gainEntry = "scaling-loss", "scaling-gain"
+const linearEntry, lossEntry, gainEntry = "scaling-linear", "scaling-loss", "scaling-gain"
 
 var criteria = []criterion{
 	{"cluster operations", "mean latency", "cluster-latency", clusterOps},
@@ -116,7 +116,7 @@ var criteria = []criterion{
 	{"queries", "throughput", "queries-throughput", queries},
 	{"cross-shard queries", "mean latency", "cross-shard-latency", crossShard},
 	{"cross-shard queries", "throughput", "cross-shard-throughput", crossShard},
-	{"scaling", "efficiency of 50 nodes", "scaling-linear", scaling},
+	{"scaling", "efficiency of 50 nodes", linearEntry, scaling},
 	{"scaling", "loss per added node", lossEntry, scaling},
 	{"scaling", "variance of load", "scaling-variance", scaling},
 }
