@@ -18,6 +18,9 @@ var processBaselines string
 // EndToEnd begins the name of a baseline on processes where that of its layer is judged too.
 const EndToEnd = "end-to-end-"
 
+// ModelErrorHint says where a scaling curve in virtual time is compared with real processes.
+const ModelErrorHint = "phantom validate states this model's error against real processes, in the note on its efficiency"
+
 // ProcessBaselines returns the baselines of phantom validate on processes. Their benchmarks lack the parameters of a run.
 func ProcessBaselines() ([]*baseline.Entry, error) {
 	return baseline.Parse("processes.baseline", strings.NewReader(processBaselines))

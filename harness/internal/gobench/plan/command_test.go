@@ -44,6 +44,7 @@ assuming that
   - a capacity of fewer than 6 samples is their median, else the lower end of its interval
   - the load is like the measured one, in kind and in size
   - the capacity is that of 3 machines, and grows as in S/time=virtual/nodes=* with 3, 6, 12 nodes
+  - that curve holds, although it is a model: phantom validate states this model's error against real processes, in the note on its efficiency
   - with one node down the others are used to 80 %
   - the trend and the cycles of the load go on
 `, out)

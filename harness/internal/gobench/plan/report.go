@@ -10,6 +10,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/slo"
 	"github.com/phantomdb/phantomdb/harness/internal/stats/forecast"
 	"github.com/phantomdb/phantomdb/harness/plan"
@@ -190,6 +191,9 @@ func (s *planSpec) assumptions() []string {
 	}
 	if len(s.scaling) > 0 {
 		list = append(list, fmt.Sprintf("the capacity is that of %s, and grows as in %v", textfmt.Plural(s.machines, "machine"), s.curve))
+		if s.curve.isModel {
+			list = append(list, "that curve holds, although it is a model: "+benchio.ModelErrorHint)
+		}
 	}
 	if len(s.scaling) > 0 || s.machines >= slo.MinNodes {
 		list = append(list, fmt.Sprintf("with one node down the others are used to %.0f %%", 100*s.use))

@@ -57,10 +57,13 @@ func curveTitle(v *scale.Curve) string {
 	return fmt.Sprintf("%s %s (%s)", benchio.ShortPackage(v.Package), v.Name, where)
 }
 
-// curveRemarks returns the text below a curve's table: the bottleneck, the fitted Universal Scalability Law, and
+// curveRemarks returns the text below a curve's table: where a model's error is, the bottleneck, the fitted Universal Scalability Law, and
 // its prediction for the size predict, if that is not 0.
 func curveRemarks(v *scale.Curve, predict int) []string {
 	list := []string{"compared: " + v.Measure()}
+	if v.Virtual {
+		list = append(list, benchio.ModelErrorHint)
+	}
 	last := v.Steps[len(v.Steps)-1]
 	var uses []string
 	for _, u := range last.Uses {
