@@ -134,9 +134,10 @@ find_prometheus() {
 	find_programs promtool && export PHANTOM_PROMETHEUS=1
 }
 
-# find_sshd installs the server of ssh and the ip command, if they are missing.
+# find_sshd installs the server of ssh, and the programs that set up and watch its hosts, if they are missing.
 find_sshd() {
-	if [ ! -x /usr/sbin/sshd ] || ! command -v ip >/dev/null; then install 'sshd and ip' openssh-server iproute2; fi
+	PATH=$PATH:/usr/sbin
+	hash sshd ssh ip tc ping pkill 2>/dev/null || install 'sshd, ip and ping' openssh-server iproute2 iputils-ping procps
 }
 
 # find_browser sets PHANTOM_CHROMIUM to a browser, or installs one.

@@ -259,7 +259,7 @@ jobs:
           if-no-files-found: ignore
           retention-days: 90
 
-  # Validation over real sshd, in network namespaces.
+  # Validation over real ssh, between six network namespaces with a delay on their links.
   hosts:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
@@ -275,7 +275,7 @@ jobs:
           name: hosts
           path: |
             _artifacts/hosts
-            !_artifacts/hosts/phantom
+            !_artifacts/hosts/bin
           retention-days: 90
 
   # Validation must name faults that are planted in the database.

@@ -194,6 +194,7 @@ func TestValidateOnLocalAgents(t *testing.T) {
 	require.Contains(t, []int{cli.StatusOK, cli.StatusMissing}, status, screen+errs) // a miss of a quick run is indicative
 	require.Len(t, regexp.MustCompile(`(?m)% +(pass|miss|within noise|busy machine)`).FindAllString(screen, -1), 13, screen)
 	require.Contains(t, screen, "(model)")
+	require.Contains(t, screen, "note: --hosts leaves out the scaling of transfers and reads")
 	require.Regexp(t, `half the memory\ntransactions .* %\n`, screen)
 	_, errs, status = phantom(t, clitest.NoGo, "check", filepath.Join(out, "results.txt"), "--baselines", "../../../testdata/baselines")
 	require.NotEqual(t, cli.StatusBadInput, status, errs)

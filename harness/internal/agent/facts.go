@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 
@@ -112,4 +113,24 @@ func (all Hosts) Describe(c *cli.Console, w io.Writer, role string) {
 			cli.Cell{Text: cli.HumanTime(float64(h.RoundTrip))}, cli.Cell{Text: offset})
 	}
 	t.Write(c, w)
+	for _, names := range all.sharingMachines() {
+		fmt.Fprintf(w, "%s are on one machine, and may share its CPUs\n", strings.Join(names, ", "))
+	}
+}
+
+// sharingMachines returns the names of the hosts of each machine that has several. Their rows in the table look like separate machines.
+func (all Hosts) sharingMachines() (groups [][]string) {
+	place := map[string]int{}
+	for _, h := range all {
+		i, found := place[h.Machine]
+		if !found {
+			i = len(groups)
+			place[h.Machine] = i
+			groups = append(groups, nil)
+		}
+		if !slices.Contains(groups[i], h.Name) {
+			groups[i] = append(groups[i], h.Name)
+		}
+	}
+	return slices.DeleteFunc(groups, func(names []string) bool { return len(names) == 1 })
 }

@@ -92,7 +92,7 @@ func (s *session) measureClusters(ctx context.Context, c *cli.Console) (err erro
 	if s.results.Failure == nil {
 		s.measureStorage(ctx)
 	}
-	if s.results.Failure == nil && len(s.ScaleOut.Sizes) > 0 {
+	if s.results.Failure == nil && s.Includes(validate.ProcessScaleOut) {
 		s.results.ScaleOutFailure = s.measureScaleOut(ctx)
 	}
 	return nil

@@ -51,6 +51,10 @@ func fittingSizes(sizes []int, cpus int, availableBytes int64) (fitting []int, l
 
 // measureScaleOut measures the cases on a new cluster of each size. The reference only grows.
 func (s *session) measureScaleOut(ctx context.Context) error {
+	if len(s.ScaleOut.Sizes) == 0 { // the mode has these rows, but a plan for hosts has no sizes
+		s.results.LeftOut = "--hosts leaves out the scaling of transfers and reads against clusters of three: --only scaling measures it on this machine"
+		return nil
+	}
 	s.begin(validate.ScaleOutPart)
 	var sizes []int
 	sizes, s.results.LeftOut = fittingSizes(s.ScaleOut.Sizes, runtime.GOMAXPROCS(0), machineload.AvailableBytes())
