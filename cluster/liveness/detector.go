@@ -29,6 +29,7 @@ type watchedNode struct {
 	excusedSilence time.Duration // part of the silence since lastHeartbeat that does not count
 	pause          time.Duration // by which the node has put off its next heartbeat
 	isDoubted      bool          // since lastHeartbeat a peer has missed the node
+	isUnrefuted    bool          // an earlier observer has suspected the node, and no heartbeat has come since
 	intervals      samplingWindow
 	suspectSince   time.Duration // when condition became Suspect
 
@@ -71,7 +72,7 @@ func (d *Detector) Watch(id consensus.NodeID, epoch uint64, c Condition, now tim
 		d.nodes = append(d.nodes, w)
 		defer slices.SortFunc(d.nodes, func(a, b *watchedNode) int { return cmp.Compare(a.id, b.id) })
 	}
-	*w = watchedNode{id: id, epoch: epoch, condition: c, lastHeartbeat: now, suspectSince: now}
+	*w = watchedNode{id: id, epoch: epoch, condition: c, lastHeartbeat: now, suspectSince: now, isUnrefuted: c == Suspect}
 }
 
 // Forget stops watching a node.
@@ -104,7 +105,7 @@ func (d *Detector) Heartbeat(id consensus.NodeID, epoch uint64, lag, now time.Du
 	}
 	w.excusedSilence = min(max(0, lag), maxInterval) // a node cannot excuse itself for longer
 	w.lastHeartbeat, w.probing = now, false
-	w.pause, w.isDoubted = 0, false
+	w.pause, w.isDoubted, w.isUnrefuted = 0, false, false
 	return true
 }
 
@@ -195,7 +196,8 @@ func (d *Detector) evaluate(actions []Action, w *watchedNode, now time.Duration,
 	if w.condition == Dead {
 		return actions
 	}
-	if d.phi(w, now) < d.o.Phi {
+	// A new observer has measured no silence yet, which is no sign of life.
+	if d.phi(w, now) < d.o.Phi && !w.isUnrefuted {
 		w.probing = false
 		if previous := w.condition; previous != Alive {
 			w.condition = Alive

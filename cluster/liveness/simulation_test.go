@@ -177,6 +177,9 @@ func (w *simulation) runCommand(t *testing.T, d *datadriven.TestData) string {
 	case "restart":
 		w.epochs[id], w.silent[id] = epoch, false
 		w.detector.Watch(id, epoch, Alive, w.now)
+	case "inherit":
+		w.detector.Forget(id)
+		w.detector.Watch(id, w.epochs[id], Suspect, w.now)
 	case "old":
 		return fmt.Sprint(w.detector.Heartbeat(id, epoch, 0, w.now))
 	case "show":
