@@ -25,6 +25,7 @@ func placementOf(s *meta.State) placement.State {
 	p.Shards = slices.Grow(p.Shards, len(shards))
 	for _, sh := range shards {
 		at := placement.Shard{ID: placement.ShardID(sh.ID), Want: sh.Want, Require: sh.Require}
+		at.Anchored = sh.ID == meta.MetaShard // a new leader there costs every node calls, and forgets the loads
 		at.Replicas = slices.Grow(at.Replicas, len(sh.Members))
 		for _, m := range sh.Members {
 			at.Replicas = append(at.Replicas, placement.NodeID(m.Node))

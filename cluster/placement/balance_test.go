@@ -70,6 +70,19 @@ func TestNoMovesWithinTolerance(t *testing.T) {
 	}
 }
 
+// Balance leaves the leaders of anchored shards where they are, even if a node has too many.
+func TestAnchoredLeadersStay(t *testing.T) {
+	for _, anchored := range []bool{false, true} {
+		s := placement.State{Nodes: []placement.Node{{ID: 1}, {ID: 2}}}
+		for id := range placement.ShardID(20) {
+			s.Shards = append(s.Shards, placement.Shard{ID: id + 1, Replicas: []placement.NodeID{1}, Leader: 1, Want: 1, Anchored: anchored})
+		}
+		plan, err := placement.Plan(s, placement.Options{})
+		require.NoError(t, err)
+		require.Equal(t, anchored, len(plan.Moves) == 0)
+	}
+}
+
 // A node with twice the capacity gets twice as many replicas.
 func TestCapacity(t *testing.T) {
 	s := newCluster(t, 1, 10, 1000, nil)

@@ -57,6 +57,8 @@ type Shard struct {
 	Want int
 	// Require names failure domains. Every replica's node must be in all of them.
 	Require []string
+	// Anchored keeps balance from moving the replica of the leader.
+	Anchored bool
 }
 
 // State is the input of a plan.
