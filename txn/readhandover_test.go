@@ -3,6 +3,7 @@ package txn_test
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -96,6 +97,63 @@ func TestTransferKeepsReads(t *testing.T) {
 			require.Equal(t, "old", first(w.get(again, "00")), "a read at the same timestamp")
 		})
 	}
+}
+
+// splitOff splits the shard at a key, and waits until all nodes know that.
+func (w *world) splitOff(key string) {
+	w.t.Helper()
+	_, err := w.Node(1).Split(contextWithin(w.t, 10*time.Second), key)
+	require.NoError(w.t, err)
+	time.Sleep(10 * time.Millisecond)
+}
+
+// The first lease of a split-off shard knows the reads of its parent: it writes above them, and no further ahead.
+func TestSplitKeepsReads(t *testing.T) {
+	t.Parallel()
+	for name, ahead := range map[string]time.Duration{"equal clocks": 0, "a read ahead of the clock": skewBound * 3 / 4} {
+		for _, first := range []string{"00", "00/z"} {
+			virtualtime.Run(t, name+", first write to "+first, func(t *testing.T) {
+				var c clocks
+				c.set(2, ahead)
+				w := c.boot(t, 3, 1)
+				w.leadWithOldLease(1, "00/z")
+				reader := w.beginAt(w.client(2, txn.ClientOptions{}), 0, false)
+				value, _ := w.get(reader, "00/z")
+				require.Equal(t, "old", value)
+				read := reader.At()
+				reader.Rollback(t.Context())
+				w.splitOff("00/m")
+				w.put(w.client(1, txn.ClientOptions{}), first, "new")
+				if ts := w.commitTimestamp(1, "00/z"); ahead == 0 {
+					require.Less(t, ts.Sub(hlc.At(steadyClock())), time.Millisecond)
+				}
+				time.Sleep(skewBound)
+				again := w.beginAt(w.client(1, txn.ClientOptions{}), read, false)
+				defer again.Rollback(t.Context())
+				value, _ = w.get(again, "00/z")
+				require.Equal(t, "old", value, "a read at the same timestamp")
+			})
+		}
+	}
+}
+
+// After a failover in a large cluster, the new leaseholder serves reads at once, and writes when its clock has passed all reads that its
+// predecessor may have served. So no commit is ahead of the clocks, and none is announced.
+func TestFailoverHoldsWrites(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := new(clocks).boot(t, 9, 1)
+		w.put(w.client(1, txn.ClientOptions{}), "00", "old")
+		time.Sleep(2 * time.Second)
+		_, leader := w.leader("00")
+		failed := slices.Index(w.parts[:], leader) + 1
+		other := failed%9 + 1
+		w.crash(failed)
+		require.Equal(t, "old", first(w.readOnNode(other, "00", txn.TxOptions{Set: true, Level: txn.Serializable})))
+		read := time.Now()
+		ts := w.commitTimestamp(other, "00")
+		require.InDelta(t, skewBound, time.Since(read), float64(skewBound/2), "the wait of the write")
+		require.Less(t, ts.Sub(hlc.At(steadyClock())), time.Millisecond)
+	})
 }
 
 // If the last leaseholder does not answer, as one of an older version, the next one assumes the latest possible read.

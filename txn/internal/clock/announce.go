@@ -87,7 +87,7 @@ const announceLiveTimeout = 50 * time.Millisecond
 // AnnounceToLive announces a commit timestamp to the live nodes if it is ahead of the slowest of their clocks, so that a client
 // reads its writes through any of them. It waits until they answer or ts has passed, at most announceLiveTimeout longer than they need, and
 // ignores errors. If the clocks differ by less than a commit takes, most commit timestamps have passed everywhere when the commit is
-// applied. After a failover or a split they are ahead by the clock bound for a while.
+// applied. After a failover in a small cluster they are ahead by the clock bound for a while.
 func (k *Monitor) AnnounceToLive(ctx context.Context, ts hlc.Timestamp) {
 	ahead := ts.Sub(k.slowestClock())
 	if ahead <= 0 {
@@ -156,6 +156,12 @@ func (k *Monitor) AnnounceCommit(ctx context.Context, ts hlc.Timestamp, all bool
 
 // maxNodesWithoutPause is the number of nodes up to which announcements need no pause.
 const maxNodesWithoutPause = 8
+
+// IsClusterLarge reports whether an announcement has so many receivers that it is worth a wait to avoid it.
+func (k *Monitor) IsClusterLarge() bool {
+	s, _ := atomicptr.Load(k.host.Node).View()
+	return s.NodeCount() > maxNodesWithoutPause
+}
 
 // announce sends q to the nodes in parallel, and advances this node's clock to its timestamp and to
 // their clocks. It returns the highest result of their callbacks.

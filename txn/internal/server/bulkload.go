@@ -58,6 +58,9 @@ func (s *Leaseholder) checkFreeSpace() error {
 // fill commits the packed rows of f with one proposal, and returns the commit timestamp. It latches the gaps that contain keys,
 // validates the reads, and retries if the timestamp is too low. If a key is in use or locked, it refuses with Occupied.
 func (s *Leaseholder) fill(ctx context.Context, f *protocol.FillRequest, block *mvcc.Block) (hlc.Timestamp, error) {
+	if err := s.awaitWritable(); err != nil {
+		return 0, err
+	}
 	keys := block.Keys()
 	guard, gaps, err := s.latchGaps(ctx, keys, true, latch.Write, wantReads(nil, f.Spans))
 	if err != nil {

@@ -49,6 +49,9 @@ type Leaseholder struct {
 	recent  recentWrites
 	riders  riderQueue
 
+	writable    chan struct{} // see holdWrites; nil if writes need not wait
+	beforeSplit endedLease    // the previous lease of this term, if the span has changed since; see lastRead
+
 	tableID         uint64        // of locks, see appendLockTable; guarded by recording once the lease has begun
 	isTableRecorded atomic.Bool   // the log names the lock table
 	lastGrant       atomic.Uint64 // see newGrant
@@ -159,6 +162,9 @@ func (p *Participant) newLeaseholder(r *cluster.Replica, term uint64, h *shard.H
 		if old.term == term {
 			s.lease = old.lease + 1
 			s.leadership, s.endLeadership = old.leadership, old.endLeadership
+			if old.generation != h.Generation && old.began.Load() {
+				s.beforeSplit = endedLease{old.lease, old.generation, old.reads}
+			}
 		} else {
 			old.endLeadership(errLeaseEnded)
 		}

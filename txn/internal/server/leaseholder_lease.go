@@ -62,6 +62,7 @@ func (s *Leaseholder) beginLease(old *Leaseholder) error {
 	if err := s.inheritReads(old, lastRead()); err != nil {
 		return err
 	}
+	s.holdWrites()
 	if err := s.trackWrites(); err != nil {
 		return err
 	}

@@ -76,6 +76,9 @@ func (s *Leaseholder) prewrite(ctx context.Context, q *protocol.PrewriteRequest,
 			w.Writes[i].Kind = mvcc.Delete
 		}
 	}
+	if err := s.awaitWritable(); err != nil {
+		return 0, 0, err
+	}
 	h, err := s.acquireSpan(ctx, w, keys)
 	if err != nil {
 		return 0, 0, err

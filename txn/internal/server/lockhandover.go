@@ -49,8 +49,11 @@ type recordedTables struct {
 }
 
 // newGrant returns a name for the locks of a request, or 0 before protocol.FormatLockFence. fenced says that the client knows of
-// that format. It first records the lock table in the log, once per lease.
+// that format. It first waits until the lease may write, and records the lock table in the log, once per lease.
 func (s *Leaseholder) newGrant(fenced bool) (lock.Grant, error) {
+	if err := s.awaitWritable(); err != nil {
+		return 0, err
+	}
 	if !s.isTableRecorded.Load() {
 		if !fenced && !s.p.CanFence() {
 			return 0, nil

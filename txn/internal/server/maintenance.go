@@ -155,7 +155,7 @@ func (p *Participant) closePause(closed, written hlc.Timestamp) (pause time.Dura
 func (p *Participant) maintainShard(r *cluster.Replica, store *mvcc.Store, term uint64) (hasWork bool) {
 	now, h := p.monitor.Wall(), r.Header()
 	o := p.overdueWorkIn(store, h.Span, now)
-	if len(o.unfinished) == 0 && len(o.dead) == 0 && !o.unprotects && !o.raise && !o.ended && !o.receipts && !o.closes {
+	if len(o.unfinished) == 0 && len(o.dead) == 0 && !o.unprotects && !o.raise && !o.ended && !o.receipts && !o.closes && !p.needsEarlyLease(r, term) {
 		return o.soon
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, MaintenanceInterval)

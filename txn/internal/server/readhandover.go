@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/phantomdb/phantomdb/consensus"
@@ -9,11 +10,12 @@ import (
 	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
+	"github.com/phantomdb/phantomdb/txn/tscache"
 )
 
-// A new leaseholder must write above all reads of earlier ones. If it cannot know them, it writes ahead of its clock by the
-// bound. Such timestamps spread to all clocks, and until they have passed, every node announces its commits to all others. So it
-// first asks the shard's other nodes which of them held the last lease, and how far that one has read.
+// A new leaseholder must write above all reads of earlier ones. If it cannot know them, it assumes reads ahead of its clock by the
+// bound, which is costly: see writehold.go. So it first asks the shard's nodes which of them held the last lease, and how far that one has
+// read. The last lease of a shard that a split has just created is that of its parent.
 
 // lastReadPatience is how long a lease that is in the log still waits for that answer.
 const lastReadPatience = 50 * time.Millisecond
@@ -28,21 +30,32 @@ func (s *Leaseholder) followsEarlierTerm(st *mvcc.State) bool {
 // leaseCommand.
 func (s *Leaseholder) askLastRead(st *mvcc.State, old *Leaseholder) (answer func() hlc.Timestamp) {
 	n := s.r.Node()
-	view, _ := n.View()
-	sh, known := view.Shard(s.r.Shard())
-	if !known || !s.followsEarlierTerm(st) || rarely("lose the last read") {
+	if !s.followsEarlierTerm(st) || rarely("lose the last read") {
 		return func() hlc.Timestamp { return 0 }
 	}
 	if last := old.lastRead(s.ctx, st.Lease, s.generation); last != 0 {
 		return func() hlc.Timestamp { return last }
 	}
+	// Only the parent's lease of the generation before the split can match. It cannot be confused with a lease of this shard, whose terms
+	// are above that of the split. The new shard's first leader is usually the parent's.
+	questions := []protocol.LastReadRequest{{Shard: s.r.Shard(), Lease: st.Lease, Generation: s.generation}}
+	if h := s.r.Header(); h.Parent != 0 && h.Born == s.generation {
+		questions = append(questions, protocol.LastReadRequest{Shard: h.Parent, Lease: st.Lease, Generation: h.Born - 1})
+		if last := s.p.lastRead(s.ctx, questions[1]); last != 0 {
+			sometimes("a split-off shard takes over the last read")
+			return func() hlc.Timestamp { return last }
+		}
+	}
+	status, _ := n.Host().Status(consensus.GroupID(s.r.Shard())) // the view may not have a new shard yet
 	ctx, cancel := context.WithCancel(s.ctx)
-	req := protocol.LastReadRequest{Shard: sh.ID, Lease: st.Lease, Generation: s.generation}.Encode()
-	answers, asked := make(chan hlc.Timestamp, len(sh.Members)), 0
-	for _, m := range sh.Members {
-		if _, late, _ := n.Silence(m.Node); m.Node != n.ID() && !late { // a failover must not wait for the failed node
+	answers, asked := make(chan hlc.Timestamp, len(questions)*(len(status.Voters)+len(status.Learners))), 0
+	for _, m := range slices.Concat(status.Voters, status.Learners) {
+		if _, late, _ := n.Silence(m.Node); m.Node == n.ID() || late { // a failover must not wait for the failed node
+			continue
+		}
+		for _, q := range questions {
 			asked++
-			s.p.background.Go(func() { answers <- s.p.callLastRead(ctx, m.Node, req) })
+			s.p.background.Go(func() { answers <- s.p.callLastRead(ctx, m.Node, q.Encode()) })
 		}
 	}
 	return func() (last hlc.Timestamp) {
@@ -73,10 +86,24 @@ func (p *Participant) serveLastRead(ctx context.Context, _ consensus.NodeID, req
 	if err != nil {
 		return nil, err
 	}
+	return protocol.TimestampReply(p.lastRead(ctx, q)).Encode(), nil
+}
+
+// An endedLease is what remains of a lease that a split has ended. The next lease of the shard shares its cache.
+type endedLease struct {
+	lease, generation uint64
+	reads             *tscache.Cache
+}
+
+// lastRead is Leaseholder.lastRead, also for a lease whose successor has begun after a split.
+func (p *Participant) lastRead(ctx context.Context, q protocol.LastReadRequest) hlc.Timestamp {
 	p.mu.Lock()
 	s := p.leaseholders[q.Shard]
 	p.mu.Unlock()
-	return protocol.TimestampReply(s.lastRead(ctx, q.Lease, q.Generation)).Encode(), nil
+	if s != nil && s.beforeSplit.reads != nil && s.beforeSplit.lease == q.Lease && s.beforeSplit.generation == q.Generation {
+		return p.boundOfReads(s.beforeSplit.reads) // that lease was shut down before s became visible
+	}
+	return s.lastRead(ctx, q.Lease, q.Generation)
 }
 
 // lastRead ends the lease if it is the given one, and returns an upper bound of all reads of the shard so far. Otherwise it returns
@@ -91,10 +118,15 @@ func (s *Leaseholder) lastRead(ctx context.Context, lease, generation uint64) hl
 	case <-ctx.Done():
 		return 0
 	}
-	now := max(s.p.clock.Last(), s.p.monitor.Wall())
-	if s.reads == nil || !s.p.monitor.IsTimeChecked() {
+	return s.p.boundOfReads(s.reads)
+}
+
+// boundOfReads returns an upper bound of the reads of a lease that has ended, or 0. reads is its cache, nil if it has not begun.
+func (p *Participant) boundOfReads(reads *tscache.Cache) hlc.Timestamp {
+	now := max(p.clock.Last(), p.monitor.Wall())
+	if reads == nil || !p.monitor.IsTimeChecked() {
 		return 0
 	}
 	// The cache covers earlier leases. A read that is not in it yet has advanced the clock, or will find that the lease has ended.
-	return max(s.reads.Top(), now)
+	return max(reads.Top(), now)
 }
