@@ -26,6 +26,7 @@ type clusterView struct {
 	confirmedAt atomic.Int64 // when the state was last known to be the latest, in Unix nanoseconds; 0 if never
 
 	latestChange atomic.Uint64 // index of the latest change, as reported by the leader
+	awaited      chan struct{} // see hurry
 
 	mu            sync.Mutex
 	changed       chan struct{}                     // guarded by mu; closed at the next change
@@ -36,6 +37,7 @@ type clusterView struct {
 
 func (v *clusterView) init(fs vfs.FS, dir string) {
 	v.fs, v.dir, v.changed, v.addresses = fs, dir, make(chan struct{}), map[consensus.NodeID]knownAddress{}
+	v.awaited = make(chan struct{}, 1)
 	atomicptr.Store(&v.state, new(meta.State))
 }
 
@@ -151,6 +153,14 @@ func (v *clusterView) stateAfter(d meta.Delta) (*meta.State, error) {
 	return from.Follow(d)
 }
 
+// hurry ends the bystanderDelay, because a caller needs the next change.
+func (v *clusterView) hurry() {
+	select {
+	case v.awaited <- struct{}{}:
+	default:
+	}
+}
+
 // nextChange returns a channel that is closed at the next change.
 func (v *clusterView) nextChange() <-chan struct{} {
 	v.mu.Lock()
@@ -179,6 +189,7 @@ func (n *Node) Await(ctx context.Context, ok func(*meta.State) bool) (*meta.Stat
 		if s := atomicptr.Load(&n.view.state); ok(s) {
 			return s, nil
 		}
+		n.view.hurry()
 		select {
 		case <-changed:
 		case <-n.ctx.Done():

@@ -24,6 +24,9 @@ const (
 	watchRetryDelay  = 20 * time.Millisecond
 	// batchDelay collects several changes into one round.
 	batchDelay = 2 * time.Millisecond
+	// bystanderDelay replaces it in a large cluster for a node that waits for no change. A split or a join is a series of changes, and
+	// each round of each node is a call.
+	bystanderDelay = 200 * time.Millisecond
 )
 
 // longWatch follows the index in a request that may wait for longWatchTimeout. It needs meta.FormatHeartbeatPauses.
@@ -38,13 +41,14 @@ func (n *Node) followMetaGroup() {
 	stored := new(meta.State)
 	for i := 0; n.ctx.Err() == nil; i++ {
 		var err error
+		isRemote := false
 		// A replica without a leader may be cut off because the other members have new addresses,
 		// which other nodes may know.
 		led := n.reachesMetaLeader()
 		if m, ok := n.metaMachine(); ok && n.view.isCurrent(m.State()) && (led || i%2 == 0) {
 			err = n.followLocalReplica(m)
 		} else {
-			err = watch.next(n)
+			err, isRemote = watch.next(n), true
 		}
 		if atomicptr.Load(&n.view.state).Removed(n.id.Node) {
 			n.saveView() // so that the next start fails at once
@@ -72,7 +76,32 @@ func (n *Node) followMetaGroup() {
 			n.saveView()
 		}
 		sleep(n.ctx, batchDelay)
+		if isRemote && err == nil && n.isBystander(s) {
+			wait(n.ctx, n.view.awaited, bystanderDelay)
+		}
 	}
+}
+
+// isBystander reports whether the node's view may lag: it is one of many, and has no part in a move. A request that meets a changed shard
+// is refused, and then hurries the view, as Await does. But nothing refuses a scan that skips a gap between shards, where one may be new.
+func (n *Node) isBystander(s *meta.State) bool {
+	if n.heartbeatPause(s) == 0 {
+		return false
+	}
+	for _, m := range s.Moves() {
+		if sh, ok := s.Shard(m.Shard); ok {
+			if _, isMember := sh.On(n.id.Node); isMember || m.To == n.id.Node {
+				return false
+			}
+		}
+	}
+	shards := s.In(meta.Span{})
+	for i := 1; i < len(shards); i++ {
+		if shards[i-1].Span.End != shards[i].Span.Start {
+			return false
+		}
+	}
+	return len(shards) > 0 && shards[len(shards)-1].Span.End == ""
 }
 
 // enoughAddresses is the number of nodes from which on a stored State does not need the address of another one at once.

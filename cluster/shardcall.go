@@ -78,6 +78,7 @@ func (n *Node) CallSpan(ctx context.Context, service string, span meta.Span, bod
 				return nil, fmt.Errorf("cluster: %s of %q: %w", service, span.Start, err)
 			}
 		}
+		n.view.hurry()
 		sleep(ctx, delay)
 		waited += delay
 		// Back off with the time waited, since many waiting clients are a load too.
