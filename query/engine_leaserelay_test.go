@@ -82,10 +82,20 @@ func TestLeasesDoNotBurdenTheCatalog(t *testing.T) {
 	require.Greater(t, busiest(8, meta.FormatLeaseRelay-1), 2*small, "earlier releases do not relay")
 }
 
-// A relayed lease hides no change of the catalog, wherever in its renewals the change falls, and also after the root has failed.
+// The children of a failed node ask its parent, and do not read the catalog.
+func TestRelaySkipsFailedNodes(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := bootLeasing(t, 12, meta.Format)
+		w.Crash(7)
+		time.Sleep(10 * time.Second)
+		require.Zero(t, slices.Max(w.servedDuring(func() { time.Sleep(2 * time.Second) }, "txn.get", "txn.scan")))
+	})
+}
+
+// A relayed lease hides no change of the catalog, wherever in its renewals the change falls, and also after an inner node of the tree has failed.
 func TestRelayedLeasesSeeChanges(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := bootLeasing(t, 9, meta.Format)
+		w := bootLeasing(t, 7, meta.Format)
 		play(t, w.sessions[0], []step{{"create role reader", nil}})
 		for round := 1; round <= 12; round++ {
 			if round == 9 {

@@ -28,6 +28,8 @@ import (
 const (
 	// maxNodesWithoutTree is the size of a cluster up to which all nodes ask the leaseholder.
 	maxNodesWithoutTree = 4
+	// The nodes up to lastFounder tend to have the meta group, so they come last in the tree.
+	lastFounder = 5
 	// relayPause is how long a node asks no other after a failure, so that its renewals do not all wait first.
 	relayPause = 2 * time.Second
 	relayTopic = "catalog observation"
@@ -143,19 +145,29 @@ func (c *Cluster) upstream() (node txn.NodeID, asLeaseholder bool) {
 	if leader == self {
 		return 0, false
 	}
-	// A parent has a higher ID, so nodes with different views form no cycle. The first nodes, which tend to have the meta group, are leaves.
-	var higher []txn.NodeID
 	if view, _ := c.runner.Node.View(); view.NodeCount() > maxNodesWithoutTree {
-		for _, n := range slices.Backward(view.Nodes()) {
-			if n.ID > self && n.Condition == meta.Live {
-				higher = append(higher, n.ID)
-			}
+		if parent := parentOf(self, view.Nodes()); parent != 0 {
+			return parent, false
 		}
 	}
-	if len(higher) == 0 {
-		return leader, true
+	return leader, true
+}
+
+// parentOf returns the nearest live ancestor of a node in the tree, or 0. nodes must be sorted by ID.
+//
+// The tree is a binary heap in one fixed order, so nodes with different views form no cycle. A node that joins is a leaf, and one that
+// fails keeps its place, so neither changes the parents of more than a few others.
+func parentOf(self txn.NodeID, nodes []*meta.Node) txn.NodeID {
+	founders := slices.IndexFunc(nodes, func(n *meta.Node) bool { return n.ID > lastFounder })
+	if founders > 0 {
+		nodes = slices.Concat(nodes[founders:], nodes[:founders])
 	}
-	return higher[(len(higher)-1)/2], false
+	for i := slices.IndexFunc(nodes, func(n *meta.Node) bool { return n.ID == self }); i > 0; {
+		if i = (i - 1) / 2; nodes[i].Condition == meta.Live {
+			return nodes[i].ID
+		}
+	}
+	return 0
 }
 
 // observe returns a recent observation of a database: this node's last one, another node's, or a new one. It is nil if the catalog has a
