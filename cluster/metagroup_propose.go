@@ -95,6 +95,7 @@ func (n *Node) proposeLocally(ctx context.Context, data []byte) (byte, []byte) {
 	var other *consensus.NotLeaderError
 	switch {
 	case err == nil:
+		n.host.Expedite(metaGroup, 0) // the followers' replicas are their nodes' views
 		return outcomeAnswered, r.Data
 	case errors.As(err, &other):
 		return outcomeNotLeader, binary.AppendUvarint(nil, uint64(other.Node))

@@ -14,8 +14,8 @@ import (
 // for the end of the next one. An append with entries replaces them. To Raft a dropped message
 // looks lost, and the later one says more.
 //
-// They are half of the messages of a group whose entries do not overlap. If followers may apply late anyway, a busy leader therefore
-// sends them at most once in commitIntervals times Options.FollowerApplyInterval, unless a follower may be waiting for them.
+// They are half of the messages of a group whose entries do not overlap. If followers may apply late anyway, they therefore wait up to
+// commitIntervals times Options.FollowerApplyInterval for the next entry, unless a follower may be waiting for them.
 
 const commitIntervals = 4
 
@@ -24,7 +24,7 @@ type deferredCommits struct {
 	messages  []addressedMessage // at most one per replica
 	sincePass uint64             // the pass since which the oldest waits, 0: none does
 	urgent    bool               // a follower may wait for them
-	notBefore time.Time          // when others are due
+	notBefore time.Time          // when others are due; zero if none have waited since the last were sent
 	timer     *time.Timer        // makes the worker drain the replica then
 	timed     bool               // timer is set to notBefore
 }
@@ -82,8 +82,10 @@ func (r *replica) postponeCommit() bool {
 		return false
 	}
 	now := time.Now()
-	if !now.Before(n.notBefore) {
+	if n.notBefore.IsZero() {
 		n.notBefore, n.timed = now.Add(commitIntervals*interval), false
+	}
+	if !now.Before(n.notBefore) {
 		return false
 	}
 	switch {
@@ -103,6 +105,7 @@ func (r *replica) sendDeferredCommits() {
 	}
 	clear(r.deferredCommits.messages)
 	r.deferredCommits.messages, r.deferredCommits.urgent = r.deferredCommits.messages[:0], false
+	r.deferredCommits.notBefore = time.Time{}
 }
 
 // sendDeferredCommits runs at the end of a pass. It sends the messages deferred since an earlier

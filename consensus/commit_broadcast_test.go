@@ -98,6 +98,29 @@ func TestCommitIndexWaitsOnePass(t *testing.T) {
 	})
 }
 
+// A command for a quiesced group costs each follower one append, and its commit index waits for the next command as in a busy group.
+func TestSingleCommandNeedsOnlyItsAppends(t *testing.T) {
+	const interval = 20 * time.Millisecond
+	runManual(t, manualOptions{host: func(o *consensus.Options) { o.FollowerApplyInterval = interval }}, func(t *testing.T, m *manualCluster) {
+		m.elect(1)
+		time.Sleep(time.Second) // of virtual time
+		m.untilQuiesced(1, 2, 3)
+		sent := map[string]int{}
+		m.hold = func(p transport.Pending) bool {
+			sent[kindOf(p)]++
+			return false
+		}
+		m.mustPut(1, "k", "v")
+		require.Equal(t, map[string]int{"MsgApp": 2, "MsgAppResp": 2}, sent)
+		require.False(t, m.status(2).Asleep, "the append has woken the follower")
+		time.Sleep(4*interval + 1)
+		m.runUntilIdle()
+		time.Sleep(interval + 1)
+		m.untilQuiesced(1, 2, 3)
+		require.Equal(t, "v", m.get(2, "k"))
+	})
+}
+
 // A busy leader whose followers apply late sends the commit index only with entries, until an interval has passed or a follower needs it.
 func TestBusyLeaderPostponesCommitIndex(t *testing.T) {
 	const interval = 20 * time.Millisecond

@@ -30,7 +30,7 @@ func (r *replica) proposeNext() bool {
 	if b == nil {
 		return false
 	}
-	r.wake()
+	r.resumeTicking()
 	r.idleTicks = 0
 	if err := r.rn.Propose(b.seal()); err != nil {
 		r.finishBatch(b, rejected(r.group, fmt.Errorf("raft: %w", err)))

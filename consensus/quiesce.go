@@ -73,7 +73,7 @@ func (r *replica) quiesceMembers(last uint64) (quiescing []Member, absent []Node
 	return quiescing, absent, voters > len(r.config.state.GetVoters())/2
 }
 
-// canQuiesce reports whether the leader is ready and has nothing to do: no proposals, reads, membership change, snapshot or
+// canQuiesce reports whether the leader is ready and has nothing to do: no proposals, reads, membership change, snapshot, commit message or
 // transfer. It also requires hasQuorumSupport.
 func (r *replica) canQuiesce() bool {
 	r.mu.Lock()
@@ -81,7 +81,7 @@ func (r *replica) canQuiesce() bool {
 	r.mu.Unlock()
 	return !waiting && r.leaderReady && len(r.proposed)+len(r.inflight)+len(r.reads.waitingForApply) == 0 && r.reads.round == nil &&
 		r.change == nil && !r.config.joint() && r.installing == nil && r.snapshotsSending == 0 && !r.applying &&
-		r.rn.BasicStatus().LeadTransferee == 0 && r.hasQuorumSupport()
+		len(r.deferredCommits.messages) == 0 && r.rn.BasicStatus().LeadTransferee == 0 && r.hasQuorumSupport()
 }
 
 // hasQuorumSupport reports whether a quorum supports this leader.
@@ -178,8 +178,17 @@ func (t *peerTable) supportBetween(node NodeID, now time.Duration) (given, recei
 
 // wake makes a quiesced replica tick again, and emits EventWake. A leader also sends Raft heartbeats at once.
 func (r *replica) wake() {
+	if r.resumeTicking() && r.role == raft.StateLeader {
+		// The sender is the local append thread, because Raft accepts local messages from no other.
+		_ = r.rn.Step(&pb.Message{Type: pb.MsgBeat.Enum(), From: new(raft.LocalAppendThread)})
+	}
+}
+
+// resumeTicking is wake without the heartbeats, and reports whether the replica was quiesced. It suffices before a proposal: its append
+// wakes the followers that quiesced with the leader, because these were up to date.
+func (r *replica) resumeTicking() bool {
 	if r.awake {
-		return
+		return false
 	}
 	r.awake, r.idleTicks, r.absentNodes = true, 0, nil
 	if r.quiesced.Swap(false) {
@@ -188,10 +197,7 @@ func (r *replica) wake() {
 	r.leaderSilentTicks = 0
 	r.skipTicks = 1 // a leader must hear its followers before CheckQuorum counts them
 	r.hostWorker.addToBucket(r)
-	if r.role == raft.StateLeader {
-		// The sender is the local append thread, because Raft accepts local messages from no other.
-		_ = r.rn.Step(&pb.Message{Type: pb.MsgBeat.Enum(), From: new(raft.LocalAppendThread)})
-	}
+	return true
 }
 
 // wakeFor wakes the replica for a message from another one. A follower woken by a replica other
