@@ -112,6 +112,9 @@ func (p *Participant) overdueWorkIn(store *mvcc.Store, span meta.Span, now hlc.T
 	store.ProvisionalsIn("", "", func(q *mvcc.Provisional) bool { return noteOpen(q.Txn, q.First) })
 	store.Records(func(rec *mvcc.Record) bool {
 		awaitThreshold(rec.Txn.Start)
+		if rec.Status == mvcc.Committed { // usually it only waits for its deletion, which the next closing of a timestamp takes along
+			return noteOpen(rec.Txn, rec.TS.Add(minAbandonedAge))
+		}
 		if rec.Status != mvcc.Forwarded {
 			return noteOpen(rec.Txn, rec.TS)
 		}
