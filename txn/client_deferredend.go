@@ -1,11 +1,14 @@
 package txn
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/commit"
+	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 )
@@ -22,6 +25,26 @@ const (
 	// maxDeferredKeyBytes bounds the written keys of a transaction whose end is deferred. Each request must fit beside another one.
 	maxDeferredKeyBytes = 1 << 10
 )
+
+// maxCommitGap is the longest pause between the commits of a node at which the next requests are still worth waiting for.
+const maxCommitGap = 250 * time.Millisecond
+
+// recentCommits tells several clients with a light load from a single one, also from one that reconnects.
+type recentCommits struct {
+	mu       sync.Mutex
+	sessions [32]uint64    // guarded by mu; of the latest commits, the newest first
+	last     hlc.Timestamp // guarded by mu
+}
+
+// takeTurns records a commit, and reports whether another session has just committed since an earlier commit of this one.
+func (r *recentCommits) takeTurns(session uint64, ts hlc.Timestamp) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	isTurn := session != 0 && slices.Index(r.sessions[:], session) > 0 && ts < r.last.Add(maxCommitGap)
+	copy(r.sessions[1:], r.sessions[:])
+	r.sessions[0], r.last = session, ts
+	return isTurn
+}
 
 // A deferralCredit stops a node from deferring while that delays other transactions. An end that is hurried adds to its debt. One that
 // no other transaction has waited for reduces it, and so does each commit while the debt is too high.
@@ -57,7 +80,9 @@ func (c *committer) mayDeferEnd() bool {
 	if _, bytes := countKeys(c.parts); bytes > maxDeferredKeyBytes {
 		return false
 	}
-	return shortcut.DeferredEnd.IsEager() || (len(c.t.c.shared.commits) >= minCommitsToDefer && c.t.c.shared.deferrals.permits())
+	shared := c.t.c.shared
+	isBusy := len(shared.commits) >= minCommitsToDefer || shared.recent.takeTurns(c.t.session, c.outcome.TS)
+	return shortcut.DeferredEnd.IsEager() || (isBusy && shared.deferrals.permits())
 }
 
 // deferredEnd is the state of a committer whose end is deferred.

@@ -153,6 +153,35 @@ func TestEndOfCommitIsPiggybacked(t *testing.T) {
 	}
 }
 
+// Sessions that take turns defer their ends although no commits overlap. One client would only wait for itself, also if it reconnects.
+func TestSessionsThatTakeTurnsPiggyback(t *testing.T) {
+	t.Parallel()
+	const commits = 40
+	for name, c := range map[string]struct {
+		sessions    uint64
+		least, most float64 // requests of their own for each commit
+	}{
+		"three sessions":  {3, 0, 0.5},
+		"one session":     {1, 2, 2.1},
+		"new connections": {commits, 2, 2.1},
+	} {
+		virtualtime.Run(t, name, func(t *testing.T) {
+			w, client, calls := bootCounting(t, 5, "txn.end")
+			for i := range uint64(commits) {
+				require.NoError(t, client.Run(t.Context(), txn.TxOptions{Session: 1 + i%c.sessions}, func(tx *txn.Tx) error {
+					return errors.Join(tx.Put(fmt.Sprint("00/", i), nil), tx.Put(fmt.Sprint("90/", i), nil))
+				}))
+				time.Sleep(30 * time.Millisecond) // of virtual time
+			}
+			time.Sleep(300 * time.Millisecond)
+			require.Zero(t, w.intents())
+			each := float64(calls.Load()) / commits
+			require.GreaterOrEqual(t, each, c.least)
+			require.LessOrEqual(t, each, c.most)
+		})
+	}
+}
+
 // A transaction that meets the intents of a committed one does not wait until their resolution finds a carrier.
 func TestWaiterEndsPiggybacking(t *testing.T) {
 	t.Parallel()

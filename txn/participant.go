@@ -23,6 +23,7 @@ type sharedState struct {
 	snapshots openSnapshots
 	barriers  barrierRounds
 	deferrals deferralCredit
+	recent    recentCommits
 	commits   chan struct{} // a slot for each transaction of several shards that is being committed or resolved
 
 	// See Stats.
