@@ -1,6 +1,7 @@
 package costs_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -77,7 +78,7 @@ func (c *testCluster) serveSQL(node int) {
 func (c *testCluster) startNode(o phantomdb.Options) {
 	d := newDisk()
 	o.Dir, o.FS, o.Listen = c.t.TempDir(), d.FS, fmt.Sprintf("127.0.0.1:%d", firstNodePort+len(c.nodes))
-	o.MemoryBytes = 4 << 30 // the default depends on the machine
+	o.MemoryBytes = cmp.Or(o.MemoryBytes, 4<<30) // the default depends on the machine
 	if len(c.nodes) > 0 {
 		o.Join = []string{c.nodes[0].Cluster().Address()}
 	}
