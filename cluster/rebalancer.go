@@ -169,8 +169,9 @@ func (r *rebalancer) propose(c meta.Command) {
 	}
 }
 
-// splitToMoveRatio is the rate that justifies a split over the difference between two nodes that justifies a move.
-const splitToMoveRatio = 100
+// splitToMoveRatio is the rate that justifies a split over the difference between two nodes that justifies a move. By default that
+// difference is about a hundredth of a processor.
+const splitToMoveRatio = 40
 
 // planMoves runs the placement planner and begins its moves and leadership transfers, and the
 // removal of stopped replicas.

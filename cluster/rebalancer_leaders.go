@@ -91,6 +91,8 @@ func (r *rebalancer) transferLeader(m placement.Move) {
 		reply, err := r.n.requestNode(ctx, consensus.NodeID(m.From), shardRequest{Shard: id, Transfer: consensus.NodeID(m.To), Balances: true})
 		if err != nil || reply.Err != "" {
 			r.n.logger.Debug("cluster: leadership not transferred", "move", m.String(), "err", err, "reply", reply.Err)
+			return
 		}
+		r.n.logger.Debug("cluster: leadership transferred", "move", m.String())
 	})
 }

@@ -146,7 +146,9 @@ func (n *Node) createReplica(g consensus.GroupID, id consensus.ReplicaID, init c
 		return true
 	}
 	if err != nil {
-		n.logger.Warn("cluster: cannot create a replica; retrying", "shard", uint64(g), "replica", uint64(id), "err", err)
+		if !errors.Is(err, consensus.ErrLeaving) { // which is usual if a shard soon moves back
+			n.logger.Warn("cluster: cannot create a replica; retrying", "shard", uint64(g), "replica", uint64(id), "err", err)
+		}
 		return false
 	}
 	if len(init.Voters) > 0 && init.Voters[0].Replica == id {
