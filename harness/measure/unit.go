@@ -58,6 +58,9 @@ var units = []Unit{
 	{"node-loss", "lower"},   // the share of the efficiency that each added node has cost
 	{"calls/op", "lower"},    // between nodes
 	{"commands/op", "lower"}, // applied by all replicas
+	{"wakeups/op", "lower"},  // of threads
+	{"cpu-ratio", "lower"},   // of all nodes per operation, relative to theirs
+	{"wakeup-ratio", "lower"},
 	// Utilization of the machines in a model.
 	{"cpu-busy", "lower"},
 	{"disk-busy", "lower"},

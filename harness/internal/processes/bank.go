@@ -40,10 +40,12 @@ func bankWorkload(table string, kind validate.Tables, branches int) (*workload.W
 	for bucket, branch := range branchesByBucket(branches) {
 		lookup += fmt.Sprintf(" when :bucket = %d then %d", bucket, branch)
 	}
-	text := strings.NewReplacer("bank", table, ":branches", fmt.Sprint(branches), "BRANCH_IN(:bucket)", lookup+" end").Replace(bankText)
+	text, archiveBytes := bankText, 0
 	if kind == validate.DefaultTables {
-		text = shardClause.ReplaceAllString(text, "")
+		text, archiveBytes = shardClause.ReplaceAllString(text, ""), crowdedShardBytes*55/100
 	}
+	text = strings.NewReplacer("bank", table, ":branches", fmt.Sprint(branches), ":archive_bytes", fmt.Sprint(archiveBytes),
+		"BRANCH_IN(:bucket)", lookup+" end").Replace(text)
 	return workload.Parse(table+workload.Ending, text)
 }
 

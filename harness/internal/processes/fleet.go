@@ -19,12 +19,15 @@ import (
 // A fleet is several clusters on this machine.
 type fleet []*bed
 
+// crowdedShardBytes is the --shard-size of a fleet. It is the lowest, so that little data makes two shards for each node.
+const crowdedShardBytes = 1 << 20
+
 // startCrowded starts a cluster for a fleet. A node that shares a CPU with dozens can wait for its turn longer than the default lease lasts.
 // It has one thread, because further ones would spin for work.
 func (s *session) startCrowded(ctx context.Context, nodes int) (*bed, error) {
 	o := faults.Options{
 		Layout: agent.Layout{Nodes: nodes, Latency: s.Layout.Latency}, Env: []string{"GOMAXPROCS=1"},
-		Flags: []string{"--memory", "256MiB", "--lease", "2s", "--load-window", s.ScaleOut.LoadWindow.String()},
+		Flags: []string{"--memory", "256MiB", "--lease", "2s", "--load-window", s.ScaleOut.LoadWindow.String(), "--shard-size", fmt.Sprint(crowdedShardBytes)},
 	}
 	cluster, err := testbed.StartCluster(ctx, quiet, o, s.Program)
 	if err != nil {

@@ -28,6 +28,11 @@ func sideOf(u usage, first, end int, results []*loadtest.Result) side {
 
 func (s side) nodes() float64 { return float64(len(s.after)) }
 
+// perOperation returns what all nodes have used for an operation, given what the mean node has used in all.
+func (s side) perOperation(ofMeanNode float64) float64 {
+	return ofMeanNode * s.nodes() / float64(s.result.Done())
+}
+
 // cpuByNode returns the CPU time of each node, in nanoseconds.
 func (s side) cpuByNode() []int64 {
 	all := make([]int64, len(s.after))
@@ -53,14 +58,18 @@ func (s side) figures(reference side) figures {
 		values["invalid"] = 1
 	}
 	done, cpu := float64(s.result.Done()), s.cpuByNode()
-	total := func(metric string) float64 { return s.increase(metric) * s.nodes() }
-	values["cpu-ns/op"] = s.cpuNanos() * s.nodes() / done
+	values["cpu-ns/op"] = s.perOperation(s.cpuNanos())
+	values[validate.CPURatioUnit] = values["cpu-ns/op"] / reference.perOperation(reference.cpuNanos())
+	if wakeups := reference.perOperation(reference.increase(wakeupsMetric)); wakeups > 0 { // not every system counts them
+		values[validate.WakeupsUnit] = s.perOperation(s.increase(wakeupsMetric))
+		values[validate.WakeupRatioUnit] = values[validate.WakeupsUnit] / wakeups
+	}
 	values["busiest-cpu-ns/op"] = s.busiestNanos() / done
 	values[validate.EfficiencyUnit] = s.capacityPerNode() / reference.capacityPerNode()
-	values[validate.CallsUnit] = total(callsMetric) / 2 / done
-	values[validate.CommandsUnit] = total(commandsMetric) / done
-	values["fsyncs/op"] = total(syncsMetric) / done
-	values["elections"] = total(monitor.ElectionsMetric)
+	values[validate.CallsUnit] = s.perOperation(s.increase(callsMetric)) / 2
+	values[validate.CommandsUnit] = s.perOperation(s.increase(commandsMetric))
+	values["fsyncs/op"] = s.perOperation(s.increase(syncsMetric))
+	values["elections"] = s.increase(monitor.ElectionsMetric) * s.nodes()
 	values["load-cv"], values["load-max"], _ = measure.Variation(make([]int64, len(cpu)), cpu)
 	return values
 }

@@ -40,6 +40,7 @@ func sideWith(seconds ...float64) side {
 		metrics := func(scale float64) map[string]float64 {
 			return map[string]float64{
 				monitor.UserMetric: scale * cpu, monitor.SystemMetric: 0, callsMetric: scale * 40, commandsMetric: 0, syncsMetric: 0, monitor.ElectionsMetric: 0,
+				wakeupsMetric: scale * 100 * cpu,
 			}
 		}
 		u.before, u.after = append(u.before, metrics(1)), append(u.after, metrics(2))
@@ -58,6 +59,11 @@ func TestBusiestNodeDecidesTheEfficiency(t *testing.T) {
 	require.InDelta(t, even["cpu-ns/op"], hot["cpu-ns/op"], 1)
 	require.InDelta(t, 0.5, hot[validate.EfficiencyUnit], 1e-9)
 	require.InDelta(t, 0.5, hot["load-cv"], 1e-9)
+	require.InDelta(t, 1, hot[validate.CPURatioUnit], 1e-9)
+	costly := sideWith(2, 2, 2).figures(reference)
+	require.InDelta(t, 2, costly[validate.CPURatioUnit], 1e-9)
+	require.InDelta(t, 20, costly[validate.WakeupsUnit], 1e-9)
+	require.InDelta(t, 2, costly[validate.WakeupRatioUnit], 1e-9)
 }
 
 // A cluster that falls behind is judged. If its reference does, the machine is too small for the rate.

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/aclements/go-moremath/stats"
+
 	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
@@ -19,10 +21,13 @@ const ProcessScaleOut = benchtext.ProcessScaleOut
 
 // The units of the scale-out. Package measure describes them.
 const (
-	EfficiencyUnit = "efficiency"
-	NodeLossUnit   = "node-loss"
-	CallsUnit      = "calls/op"
-	CommandsUnit   = "commands/op"
+	EfficiencyUnit  = "efficiency"
+	NodeLossUnit    = "node-loss"
+	CallsUnit       = "calls/op"
+	CommandsUnit    = "commands/op"
+	WakeupsUnit     = "wakeups/op"
+	CPURatioUnit    = "cpu-ratio"
+	WakeupRatioUnit = "wakeup-ratio"
 )
 
 // Tables says how the tables of a case are sharded.
@@ -31,7 +36,7 @@ type Tables string
 // The kinds of tables.
 const (
 	HashedTables  Tables = "hashed"  // with two shards for each node
-	DefaultTables Tables = "default" // without SHARD BY
+	DefaultTables Tables = "default" // without SHARD BY, and with data for two shards on each node
 )
 
 // A Mix is what the clients of a case do.
@@ -125,17 +130,39 @@ func (p ScaleOutPlan) criteria() (all []criterion) {
 
 func (b benchmark) isOfScaleOut() bool { return b.function() == ProcessScaleOut }
 
-// amendScaleOut names the size of a miss, and withdraws any other verdict if the measurements did not reach their end.
-func (v *validation) amendScaleOut(f *baseline.Finding) {
+// efficiencyNoise returns the standard deviation of the efficiencies of three nodes, which compare two equal clusters.
+func efficiencyNoise(set *results.Set) float64 {
+	var equal stats.Sample
+	for _, line := range scaleOutOf(set) {
+		if line.Nodes == "3" {
+			equal.Xs = append(equal.Xs, line.Values[EfficiencyUnit])
+		}
+	}
+	if len(equal.Xs) < 2 {
+		return 0
+	}
+	return equal.StdDev()
+}
+
+// amendScaleOut explains a miss, and withdraws any other verdict if the measurements did not reach their end.
+func (v *validation) amendScaleOut(f *baseline.Finding, set *results.Set) {
 	_, nodes, _ := strings.Cut(f.Row, "/nodes=")
-	switch err := errors.Join(v.onProcesses.Failure, v.onProcesses.ScaleOutFailure); {
-	case f.Verdict == baseline.Miss && f.Note == "":
+	err, noise := errors.Join(v.onProcesses.Failure, v.onProcesses.ScaleOutFailure), efficiencyNoise(set)
+	if f.Stale { // an open limit is sometimes met by chance
+		f.Stale, f.Note = false, ""
+	}
+	switch isPlainMiss := f.Verdict == baseline.Miss && f.Note == ""; {
+	case isPlainMiss && err == nil && f.Entry.Unit == EfficiencyUnit && f.Summary.Median+noise >= f.Entry.Limit.Value:
+		f.Verdict, f.Note = baseline.Noise, "two equal clusters differ by "+percent(noise)
+	case isPlainMiss:
 		f.Note = "the worst size is " + nodes + " nodes"
 	case f.Verdict == baseline.Miss:
 	case errors.Is(err, ErrNotMeasured):
 		f.Verdict, f.Note = baseline.Missing, err.Error()
 	case err != nil:
 		f.Verdict, f.Note = baseline.Missing, "its benchmark failed"
+	case f.Verdict == baseline.Known:
+		f.Note = "an open limit: " + f.Entry.Reason
 	}
 }
 
@@ -176,7 +203,8 @@ func scaleOutOf(set *results.Set) (all scaleOut) {
 // scaleOutColumns are the values of the table. The counts are per operation.
 var scaleOutColumns = []struct{ title, unit, format string }{
 	{"efficiency", EfficiencyUnit, "share"}, {"busiest node", "load-max", "load-max"}, {"CPU time", "cpu-ns/op", "ns"}, {"calls", CallsUnit, "1"},
-	{"commands", CommandsUnit, "1"}, {"syncs", "fsyncs/op", "1"}, {"new leaders", "elections", "1"}, {"p99", "p99-ns", "ns"},
+	{"commands", CommandsUnit, "1"}, {"syncs", "fsyncs/op", "1"}, {"wake-ups", WakeupsUnit, "1"},
+	{"new leaders", "elections", "1"}, {"p99", "p99-ns", "ns"},
 }
 
 func (all scaleOut) table() *cli.Table {
@@ -218,6 +246,9 @@ func diagnoseScaleOut(x *row, rows []*results.Row) diagnosis {
 	at := rows[i]
 	d := diagnosis{cause: fmt.Sprintf("With %s nodes the busiest takes %.2g times the mean CPU time, and an operation needs %.3g calls; with 3 it needs %.3g.",
 		nodes, at.Median("load-max"), at.Median(CallsUnit), rows[0].Median(CallsUnit))}
+	if wakeups := at.Median(WakeupRatioUnit); wakeups > 0 {
+		d.cause += fmt.Sprintf(" It takes %.2f times the CPU time of the reference, and %.2f times its wake-ups.", at.Median(CPURatioUnit), wakeups)
+	}
 	if x.Verdict == baseline.Miss {
 		d.recommendations = []recommendation{{
 			Action:   "Compare phantomdb_calls_served_total of the nodes under a load: it names the service that grows with the cluster.",
