@@ -45,6 +45,9 @@ func (n *Node) initReplica(id meta.ShardID, r *Replica) error {
 	return nil
 }
 
+// ForRequests returns a Replica to keep for serving requests. Its proposals do not count as load, because the requests have.
+func (r *Replica) ForRequests() *Replica { return &Replica{n: r.n, id: r.id, m: r.m, counted: true} }
+
 // Shard returns the shard's id.
 func (r *Replica) Shard() meta.ShardID { return r.id }
 

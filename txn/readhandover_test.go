@@ -3,6 +3,7 @@ package txn_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -154,6 +155,23 @@ func TestFailoverHoldsWrites(t *testing.T) {
 		require.InDelta(t, skewBound, time.Since(read), float64(skewBound/2), "the wait of the write")
 		require.Less(t, ts.Sub(hlc.At(steadyClock())), time.Millisecond)
 	})
+}
+
+// In a large cluster maintenance begins a lease, and in a small one the first request. Either way a commit is one operation of the load.
+func TestCommitCountsOnceAsLoad(t *testing.T) {
+	t.Parallel()
+	for _, nodes := range []int{3, 9} {
+		virtualtime.Run(t, fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
+			w := new(clocks).boot(t, nodes, 1)
+			time.Sleep(2 * time.Second)
+			leader, _ := w.leader("00")
+			c, before := w.client(int(leader.ID()), txn.ClientOptions{}), leader.Ops()
+			for range 100 {
+				w.put(c, "00", "new")
+			}
+			require.InDelta(t, 100, leader.Ops()-before, 5)
+		})
+	}
 }
 
 // If the last leaseholder does not answer, as one of an older version, the next one assumes the latest possible read.

@@ -151,9 +151,8 @@ func (p *Participant) leaseholderInTerm(ctx context.Context, r *cluster.Replica,
 // newLeaseholder creates a leaseholder whose lease has not begun, and shuts down old, its predecessor, if there is
 // one. The caller holds mu.
 func (p *Participant) newLeaseholder(r *cluster.Replica, term uint64, h *shard.Header, old *Leaseholder) *Leaseholder {
-	own := *r // a copy, because r belongs to a request
 	s := &Leaseholder{
-		p: p, r: &own, store: r.Store().(*mvcc.Store), term: term, generation: h.Generation, lease: term<<leaseBits | 1, span: h.Span,
+		p: p, r: r.ForRequests(), store: r.Store().(*mvcc.Store), term: term, generation: h.Generation, lease: term<<leaseBits | 1, span: h.Span,
 		ready: make(chan struct{}), recording: make(chan struct{}, 1), pushing: map[id.Key]*push{}, pendingVersions: map[string]*mvcc.Version{},
 		discarded: map[id.Key]string{}, prewriting: semaphore.NewWeighted(maxPrewritingBytes),
 	}
