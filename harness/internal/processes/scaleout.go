@@ -49,7 +49,8 @@ func fittingSizes(sizes []int, cpus int, availableBytes int64) (fitting []int, l
 	return sizes, ""
 }
 
-// measureScaleOut measures the cases on a new cluster of each size. The reference only grows.
+// measureScaleOut measures all cases. Each kind of table has clusters of its own: a load this light moves no shard, so the rebalancer only
+// evens out their number, and the idle shards of another table would decide which nodes have the busy ones.
 func (s *session) measureScaleOut(ctx context.Context) error {
 	if len(s.ScaleOut.Sizes) == 0 { // the mode has these rows, but a plan for hosts has no sizes
 		s.results.LeftOut = "--hosts leaves out the scaling of transfers and reads against clusters of three: --only scaling measures it on this machine"
@@ -58,6 +59,20 @@ func (s *session) measureScaleOut(ctx context.Context) error {
 	s.begin(validate.ScaleOutPart)
 	var sizes []int
 	sizes, s.results.LeftOut = fittingSizes(s.ScaleOut.Sizes, runtime.GOMAXPROCS(0), machineload.AvailableBytes())
+	for _, kind := range []validate.Tables{validate.HashedTables, validate.DefaultTables} {
+		cases := slices.DeleteFunc(slices.Clone(s.ScaleOut.Cases), func(c validate.ScaleOutCase) bool { return c.Tables != kind })
+		if len(cases) == 0 {
+			continue
+		}
+		if err := s.measureSizes(ctx, sizes, cases); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// measureSizes measures the cases of one kind of table on a new cluster of each size. The reference only grows.
+func (s *session) measureSizes(ctx context.Context, sizes []int, cases []validate.ScaleOutCase) error {
 	var reference fleet
 	defer func() { reference.close() }()
 	smaller := map[validate.ScaleOutCase]efficiencyAt{}
@@ -74,7 +89,7 @@ func (s *session) measureScaleOut(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		err = b.blame(ctx, b.compareWith(ctx, reference, smaller))
+		err = b.blame(ctx, b.compareWith(ctx, reference, cases, smaller))
 		b.Close()
 		if err != nil {
 			return fmt.Errorf("%d nodes: %w", nodes, err)
@@ -83,18 +98,14 @@ func (s *session) measureScaleOut(ctx context.Context) error {
 	return nil
 }
 
-// compareWith measures all cases on the cluster and its reference. smaller has the efficiencies of the last size, and gets these.
-func (b *bed) compareWith(ctx context.Context, reference fleet, smaller map[validate.ScaleOutCase]efficiencyAt) error {
+// compareWith measures cases on the cluster and its reference. smaller has the efficiencies of the last size, and gets these.
+func (b *bed) compareWith(ctx context.Context, reference fleet, cases []validate.ScaleOutCase, smaller map[validate.ScaleOutCase]efficiencyAt) error {
 	all, nodes := append(fleet{b}, reference...), len(b.Nodes)
-	var filled validate.Tables
-	for _, c := range b.ScaleOut.Cases {
-		if c.Tables != filled {
-			b.Progress(fmt.Sprintf("%d nodes: filling %s tables, and waiting for their shards to spread", nodes, c.Tables))
-			if err := b.fillBanks(ctx, all, c.Tables); err != nil {
-				return err
-			}
-			filled = c.Tables
-		}
+	b.Progress(fmt.Sprintf("%d nodes: filling %s tables, and waiting for their shards to spread", nodes, cases[0].Tables))
+	if err := b.fillBanks(ctx, all, cases[0].Tables); err != nil {
+		return err
+	}
+	for _, c := range cases {
 		name := c.Name(fmt.Sprint(nodes))
 		b.Progress(name)
 		u, results, err := all.offer(ctx, c)

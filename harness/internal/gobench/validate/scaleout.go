@@ -101,13 +101,14 @@ func (o *options) scaleOutPlan() ScaleOutPlan {
 
 // length guesses the time of the measurements, and that of the work between them.
 func (p ScaleOutPlan) length() (measured, work time.Duration) {
+	kinds := time.Duration(len(slices.CompactFunc(slices.Clone(p.Cases), func(a, b ScaleOutCase) bool { return a.Tables == b.Tables })))
 	for _, nodes := range p.Sizes {
-		work += time.Duration(nodes) * 400 * time.Millisecond
+		work += kinds * time.Duration(nodes) * 400 * time.Millisecond
 		for _, c := range p.Cases {
 			measured += c.Length
 			work += time.Duration(2 / c.RatePerNode * float64(time.Second))
 		}
-		work += p.Patience / 2
+		work += kinds * p.Patience / 3
 	}
 	return measured, work
 }
