@@ -7,8 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/aclements/go-moremath/stats"
-
 	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
@@ -131,31 +129,14 @@ func (p ScaleOutPlan) criteria() (all []criterion) {
 
 func (b benchmark) isOfScaleOut() bool { return b.function() == ProcessScaleOut }
 
-// efficiencyNoise returns the standard deviation of the efficiencies of three nodes, which compare two equal clusters.
-func efficiencyNoise(set *results.Set) float64 {
-	var equal stats.Sample
-	for _, line := range scaleOutOf(set) {
-		if line.Nodes == "3" {
-			equal.Xs = append(equal.Xs, line.Values[EfficiencyUnit])
-		}
-	}
-	if len(equal.Xs) < 2 {
-		return 0
-	}
-	return equal.StdDev()
-}
-
 // amendScaleOut explains a miss, and withdraws any other verdict if the measurements did not reach their end.
-func (v *validation) amendScaleOut(f *baseline.Finding, set *results.Set) {
+func (v *validation) amendScaleOut(f *baseline.Finding) {
 	_, nodes, _ := strings.Cut(f.Row, "/nodes=")
-	err, noise := errors.Join(v.onProcesses.Failure, v.onProcesses.ScaleOutFailure), efficiencyNoise(set)
 	if f.Stale { // an open limit is sometimes met by chance
 		f.Stale, f.Note = false, ""
 	}
-	switch isPlainMiss := f.Verdict == baseline.Miss && f.Note == ""; {
-	case isPlainMiss && err == nil && f.Entry.Unit == EfficiencyUnit && f.Summary.Median+noise >= f.Entry.Limit.Value:
-		f.Verdict, f.Note = baseline.Noise, "two equal clusters differ by "+percent(noise)
-	case isPlainMiss:
+	switch err := errors.Join(v.onProcesses.Failure, v.onProcesses.ScaleOutFailure); {
+	case f.Verdict == baseline.Miss && f.Note == "":
 		f.Note = "the worst size is " + nodes + " nodes"
 	case f.Verdict == baseline.Miss:
 	case errors.Is(err, ErrNotMeasured):

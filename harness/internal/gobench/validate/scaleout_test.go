@@ -33,11 +33,13 @@ func (f *fakeCluster) writeScaleOut(w *strings.Builder, p *ProcessPlan) {
 }
 
 func TestEachSizeOfTheScaleOutIsJudged(t *testing.T) {
+	statuses := map[baseline.Verdict]int{baseline.Miss: cli.StatusMiss, baseline.Noise: cli.StatusMissing, baseline.Known: cli.StatusMissing}
 	for _, c := range []struct {
 		line, figures, row string
 		verdict            baseline.Verdict
 	}{
-		{"hashed/mix=transfers/nodes=12", "0.86 efficiency 0 node-loss 0 load-cv", "hashed-transfers-linear", baseline.Miss},
+		{"hashed/mix=transfers/nodes=12", "0.86 efficiency 0 node-loss 0 load-cv", "hashed-transfers-linear", baseline.Known},
+		{"default/mix=reads/nodes=25", "0.69 efficiency 0 node-loss 0 load-cv", "default-reads-linear", baseline.Miss},
 		{"hashed/mix=reads/nodes=6", "1 efficiency 0.11 node-loss 0 load-cv", "hashed-reads-loss", baseline.Miss},
 		{"default/mix=reads/nodes=50", "1 efficiency 0 node-loss 0.21 load-cv", "default-reads-variance", baseline.Miss},
 		{"default/mix=transfers/nodes=25", "1 efficiency 0 node-loss 0 load-cv 2 elections", "default-transfers-linear", baseline.Noise},
@@ -48,7 +50,8 @@ func TestEachSizeOfTheScaleOutIsJudged(t *testing.T) {
 		o, rows := f.validate(t, "--only", "scaling")
 		require.Len(t, rows, 12)
 		require.Equal(t, c.verdict, rows["scale-out-"+c.row].Verdict, c.line)
-		require.Equal(t, map[baseline.Verdict]int{baseline.Miss: cli.StatusMiss, baseline.Noise: cli.StatusMissing}[c.verdict], o.record(t).Status, c.line)
+		require.Equal(t, c.verdict == baseline.Known, strings.HasPrefix(rows["scale-out-"+c.row].Note, "an open limit: a transfer wakes"), c.line)
+		require.Equal(t, statuses[c.verdict], o.record(t).Status, c.line)
 		require.Len(t, o.record(t).ScaleOut, 30)
 	}
 }
