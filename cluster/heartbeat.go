@@ -180,7 +180,11 @@ func (n *Node) sendHeartbeat(ctx context.Context, to consensus.NodeID, beat hear
 	isLost := false
 	defer func() {
 		n.loadMeter.frameAnswered(to, beat.loads, reply.frameStatus)
-		if was := n.pacer.confirmedBy.Swap(uint64(confirmedBy)); was != 0 && isLost && beat.pause > 0 {
+		n.pacer.confirmedBy.Store(uint64(confirmedBy))
+		switch {
+		case confirmedBy != 0:
+			n.pacer.hadLink.Store(true)
+		case isLost && n.pacer.hadLink.Swap(false) && beat.pause > 0:
 			n.view.endWatch() // the link may be broken, and a long watch would not notice for a while
 		}
 	}()

@@ -38,6 +38,8 @@ func (n *Node) heartbeatPause(s *meta.State) time.Duration {
 type heartbeatPacer struct {
 	// confirmedBy is the leader that has confirmed the latest heartbeat and the view, 0 if none has.
 	confirmedBy atomic.Uint64
+	// hadLink says that a heartbeat was confirmed since the last lost one. One whose caller has given up is neither.
+	hadLink atomic.Bool
 
 	// Only for sendHeartbeats.
 	due    time.Time // of the next heartbeat at the latest
@@ -108,6 +110,9 @@ func (n *Node) ConfirmView(ctx context.Context, maxAge time.Duration) {
 	pause := n.heartbeatPause(atomicptr.Load(&n.view.state))
 	if pause == 0 || isRecent() || n.host.Stats().Stalled { // a stalled node must not appear live
 		return
+	}
+	if _, age := n.View(); age > pause+2*n.o.Interval+confirmTimeout {
+		return // the regular heartbeats fail, and come in each interval now: another one would only make the caller wait
 	}
 	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()

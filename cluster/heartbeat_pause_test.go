@@ -161,21 +161,38 @@ func TestViewIsConfirmedOnDemand(t *testing.T) {
 		l.Network().Cut(n.ID(), next)
 		time.Sleep(2 * pausingInterval)
 		require.Greater(t, ageAfterConfirmation(), pausingInterval, "only the leader can confirm")
+		time.Sleep(10 * pausingInterval)
+		began := time.Now()
+		ageAfterConfirmation()
+		require.Zero(t, time.Since(began), "once the regular heartbeats fail, a caller does not wait for another")
 	})
 }
 
 // A node whose link to the leader breaks does not wait for the end of its long watch, but asks another node for changes.
 func TestLongWatchEndsWithItsLink(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		l := pausingCluster(t, 24, meta.Format)
-		n := nodesOutsideMetaGroup(l)[0]
-		l.Network().Cut(1, n.ID())
-		created, err := l.Node(1).Propose(within(t, time.Minute), &meta.Create{Request: 1, Want: 1, Nodes: []consensus.NodeID{1}})
-		require.NoError(t, err)
-		_, err = n.Await(within(t, 8*time.Second), func(s *meta.State) bool {
-			_, known := s.Shard(meta.ShardID(created.ID))
-			return known
+	t.Parallel()
+	for name, confirms := range map[string]bool{"idle": false, "after a confirmation has given up": true} {
+		virtualtime.Run(t, name, func(t *testing.T) {
+			l := pausingCluster(t, 24, meta.Format)
+			n := nodesOutsideMetaGroup(l)[0]
+			learnOfShard := func(request uint64, span meta.Span) {
+				created, err := l.Node(1).Propose(within(t, time.Minute), &meta.Create{Request: request, Span: span, Want: 1, Nodes: []consensus.NodeID{1}})
+				require.NoError(t, err)
+				_, err = n.Await(within(t, 8*time.Second), func(s *meta.State) bool {
+					_, known := s.Shard(meta.ShardID(created.ID))
+					return known
+				})
+				require.NoError(t, err)
+			}
+			learnOfShard(1, meta.Span{End: "m"}) // so that a watch has just begun
+			time.Sleep(time.Second)
+			awaitPause(t, n)
+			l.Network().Cut(1, n.ID())
+			if confirms {
+				time.Sleep(pausingInterval)
+				n.ConfirmView(within(t, 10*time.Millisecond), 100*time.Millisecond)
+			}
+			learnOfShard(2, meta.Span{Start: "m"})
 		})
-		require.NoError(t, err)
-	})
+	}
 }
