@@ -58,7 +58,7 @@ func (s *Leaseholder) checkFreeSpace() error {
 // fill commits the packed rows of f with one proposal, and returns the commit timestamp. It latches the gaps that contain keys,
 // validates the reads, and retries if the timestamp is too low. If a key is in use or locked, it refuses with Occupied.
 func (s *Leaseholder) fill(ctx context.Context, f *protocol.FillRequest, block *mvcc.Block) (hlc.Timestamp, error) {
-	if err := s.awaitWritable(); err != nil {
+	if err := s.awaitWritable(ctx); err != nil {
 		return 0, err
 	}
 	keys := block.Keys()

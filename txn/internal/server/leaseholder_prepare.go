@@ -30,7 +30,7 @@ func (s *Leaseholder) servePrepare(ctx context.Context, w *protocol.WriteRequest
 // prepare acquires the latches and locks of a participant's writes, and writes its intents. It then releases the latches, and
 // the locks of keys without an intent.
 func (s *Leaseholder) prepare(ctx context.Context, w *protocol.WriteRequest) (commit.PrepareReply, error) {
-	if err := s.awaitWritable(); err != nil {
+	if err := s.awaitWritable(ctx); err != nil {
 		return commit.PrepareReply{}, err
 	}
 	h, err := s.acquire(ctx, w, w.Keys())

@@ -76,7 +76,7 @@ func (s *Leaseholder) prewrite(ctx context.Context, q *protocol.PrewriteRequest,
 			w.Writes[i].Kind = mvcc.Delete
 		}
 	}
-	if err := s.awaitWritable(); err != nil {
+	if err := s.awaitWritable(ctx); err != nil {
 		return 0, 0, err
 	}
 	h, err := s.acquireSpan(ctx, w, keys)

@@ -235,7 +235,7 @@ const MaxWriteTries = 16
 // Commit commits a transaction that writes in one shard only, by one command, and returns the commit timestamp. A repeated
 // request gets the earlier timestamp. If a fixed timestamp is too low, it refuses with pushed and keeps the locks.
 func (s *Leaseholder) Commit(ctx context.Context, w *protocol.WriteRequest) (ts hlc.Timestamp, err error) {
-	if err := s.awaitWritable(); err != nil {
+	if err := s.awaitWritable(ctx); err != nil {
 		return 0, err
 	}
 	h, err := s.acquireGaps(ctx, w)

@@ -50,8 +50,8 @@ type recordedTables struct {
 
 // newGrant returns a name for the locks of a request, or 0 before protocol.FormatLockFence. fenced says that the client knows of
 // that format. It first waits until the lease may write, and records the lock table in the log, once per lease.
-func (s *Leaseholder) newGrant(fenced bool) (lock.Grant, error) {
-	if err := s.awaitWritable(); err != nil {
+func (s *Leaseholder) newGrant(ctx context.Context, fenced bool) (lock.Grant, error) {
+	if err := s.awaitWritable(ctx); err != nil {
 		return 0, err
 	}
 	if !s.isTableRecorded.Load() {

@@ -43,7 +43,7 @@ func (s *Leaseholder) lockMany(ctx context.Context, span meta.Span, q *protocol.
 		}
 	}
 	unchanged := 0
-	name, err := s.newGrant(q.Fenced)
+	name, err := s.newGrant(ctx, q.Fenced)
 	if err != nil {
 		return nil, err
 	}

@@ -1,9 +1,12 @@
 package server
 
 import (
+	"context"
+	"fmt"
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster"
+	"github.com/phantomdb/phantomdb/consensus"
 )
 
 // A new leaseholder that must assume reads ahead of its clock can write above them at once. But such timestamps spread to all clocks, and
@@ -30,7 +33,7 @@ func (s *Leaseholder) holdWrites() {
 
 // awaitWritable comes before a request takes its first lock or latch, so that it delays no read. A lock waits too, because its holder
 // moves above the reads of the key.
-func (s *Leaseholder) awaitWritable() error {
+func (s *Leaseholder) awaitWritable(ctx context.Context) error {
 	if s.writable == nil {
 		return nil
 	}
@@ -44,6 +47,8 @@ func (s *Leaseholder) awaitWritable() error {
 		return nil
 	case <-s.ctx.Done():
 		return errLeaseEnded
+	case <-ctx.Done():
+		return fmt.Errorf("txn: shard %d: %w: %w", s.r.Shard(), consensus.ErrRejected, context.Cause(ctx))
 	}
 }
 
