@@ -296,7 +296,7 @@ func (v *validation) amendOnProcesses(f *baseline.Finding, b benchmark, set *res
 	case b.isOfStorage():
 		v.amendStorage(f, b)
 	case b.isOfScaleOut():
-		v.amendScaleOut(f)
+		v.amendScaleOut(f, set)
 	case isCutShort && errors.Is(r.Failure, ErrNotMeasured):
 		f.Verdict, f.Note = baseline.Missing, r.Failure.Error()
 	case isCutShort && f.Verdict != baseline.Miss: // the samples before the failure are a biased selection

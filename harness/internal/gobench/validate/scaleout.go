@@ -130,7 +130,7 @@ func (p ScaleOutPlan) criteria() (all []criterion) {
 func (b benchmark) isOfScaleOut() bool { return b.function() == ProcessScaleOut }
 
 // amendScaleOut explains a miss, and withdraws any other verdict if the measurements did not reach their end.
-func (v *validation) amendScaleOut(f *baseline.Finding) {
+func (v *validation) amendScaleOut(f *baseline.Finding, set *results.Set) {
 	_, nodes, _ := strings.Cut(f.Row, "/nodes=")
 	if f.Stale { // an open limit is sometimes met by chance
 		f.Stale, f.Note = false, ""
@@ -143,6 +143,8 @@ func (v *validation) amendScaleOut(f *baseline.Finding) {
 		f.Verdict, f.Note = baseline.Missing, err.Error()
 	case err != nil:
 		f.Verdict, f.Note = baseline.Missing, "its benchmark failed"
+	case !slices.ContainsFunc(scaleOutOf(set), func(line scaleOutLine) bool { return line.Nodes != "3" }):
+		f.Verdict, f.Note = baseline.Missing, "it needs more than three nodes"
 	case f.Verdict == baseline.Known:
 		f.Note = "an open limit: " + f.Entry.Reason
 	}

@@ -67,6 +67,11 @@ func TestFailedScaleOutDoesNotPass(t *testing.T) {
 	}
 }
 
+func TestThreeNodesShowNoScaling(t *testing.T) {
+	_, rows := newFakeCluster().validate(t, "--only", "scaling", "--nodes", "3")
+	require.Equal(t, baseline.Missing, rows["scale-out-hashed-reads-linear"].Verdict)
+}
+
 func TestSizesOfTheScaleOut(t *testing.T) {
 	for args, sizes := range map[string][]int{
 		"--only scaling": {3, 6, 12, 25, 50}, "--only scaling --nodes 20": {3, 6, 12, 20}, "--only scaling --mode quick --nodes 50": {3, 12, 50}, "--hosts a,b,c": nil,
