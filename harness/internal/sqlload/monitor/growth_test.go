@@ -9,6 +9,8 @@ import (
 
 	"github.com/google/pprof/profile"
 	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness/artifact"
 )
 
 // growthAfter returns the report on a server after an hour. read returns its size after some seconds.
@@ -73,6 +75,19 @@ func TestFillingCachesAreNoLeak(t *testing.T) {
 		require.Contains(t, growthAfter(t, func(at float64) map[string]float64 {
 			return map[string]float64{memoryColumn: 1e8 + 3e4*at, heapColumn: 5e7 + x.heapGrowth*at, dataColumn: x.data}
 		}), x.want)
+	}
+}
+
+// A node with little data and work fills its heap with garbage until the first collection.
+func TestFirstGarbageIsNoLeak(t *testing.T) {
+	for bytesPerSecond, fits := range map[float64]bool{1.6e6: true, 5e6: false} {
+		uptime := &artifact.Series{Columns: []artifact.Column{{Name: memoryColumn}, {Name: dataColumn}}}
+		for at := range 45 {
+			uptime.Ends = append(uptime.Ends, float64(at))
+			uptime.Columns[0].Values = append(uptime.Columns[0].Values, 8e7+bytesPerSecond*float64(at))
+			uptime.Columns[1].Values = append(uptime.Columns[1].Values, 4e6)
+		}
+		require.Equal(t, fits, fitsIntoCaches(uptime), bytesPerSecond)
 	}
 }
 

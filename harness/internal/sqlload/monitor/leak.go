@@ -82,7 +82,7 @@ func (s *serverSeries) findings() []artifact.Finding {
 		column, _, _ := strings.Cut(found[i].Text, " ")
 		if column == memoryColumn && fitsIntoCaches(uptime) && !slices.ContainsFunc(found, isHeapLeak) {
 			found[i].Reason = CacheReason
-			found[i].Text += "; it has grown by less than the size of the data, and the Go heap does not leak"
+			found[i].Text += "; it has grown by less than the data and garbage can explain, and the Go heap does not leak"
 		} else if grown := s.leakSources(uptime, column); len(grown) > 0 {
 			found[i].Text += "; mostly in " + strings.Join(grown, ", ")
 		}
@@ -96,12 +96,21 @@ const CacheReason = "caches"
 
 func isHeapLeak(f artifact.Finding) bool { return strings.HasPrefix(f.Text, heapColumn+" ") }
 
-// fitsIntoCaches reports whether the memory of a process has grown by less than the size of its data, after the first third of its uptime.
+// A node permits up to maxGarbageBytes between two collections. With little to do, as in a large cluster, it grows by them until the
+// runtime forces one after forcedCollectionSeconds.
+const maxGarbageBytes, forcedCollectionSeconds = 128 << 20, 120
+
+// fitsIntoCaches reports whether the memory of a process has grown by less than the size of its data and its first garbage, after the
+// first third of its uptime.
 func fitsIntoCaches(uptime *artifact.Series) bool {
 	memory, _ := uptime.Column(memoryColumn)
 	data, _ := uptime.Column(dataColumn)
 	last := len(uptime.Ends) - 1
-	return memory.Values[last]-memory.Values[last/3] < data.Values[last]
+	explained := data.Values[last]
+	if uptime.Ends[last/3]-uptime.Ends[0] < forcedCollectionSeconds {
+		explained += maxGarbageBytes
+	}
+	return memory.Values[last]-memory.Values[last/3] < explained
 }
 
 // maxLeakSources is the number of functions that are named for a leak.
