@@ -61,7 +61,7 @@ func (l *Layout) FirstPort() int { return cmp.Or(l.Port, defaultPort) }
 func (l *Layout) Validate() error {
 	var errs []error
 	if most := MaxNodesPerHost * max(len(l.Hosts), 1); l.Nodes < 0 || l.Nodes > most {
-		errs = append(errs, fmt.Errorf("--nodes is %d, expected up to %d", l.Nodes, most))
+		errs = append(errs, fmt.Errorf("--nodes is %d, expected 1 to %d", l.Nodes, most))
 	} else if l.Nodes > 0 && l.Nodes < len(l.Hosts) {
 		errs = append(errs, fmt.Errorf("--nodes is %d, expected at least one for each of the %d hosts", l.Nodes, len(l.Hosts)))
 	}

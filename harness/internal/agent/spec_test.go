@@ -30,7 +30,7 @@ func TestLayout(t *testing.T) {
 		require.NoError(t, l.Validate())
 	}
 	for want, l := range map[string]Layout{
-		"up to 50": {Nodes: 51}, "each of the 4 hosts": {Nodes: 3, Hosts: four}, "--latency": {Latency: time.Second}, "--port": {Nodes: 3, Port: 65533},
+		"1 to 50": {Nodes: 51}, "each of the 4 hosts": {Nodes: 3, Hosts: four}, "--latency": {Latency: time.Second}, "--port": {Nodes: 3, Port: 65533},
 	} {
 		require.ErrorContains(t, l.Validate(), want)
 	}

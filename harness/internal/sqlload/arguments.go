@@ -76,7 +76,7 @@ func parseArguments(c *cli.Console, self *cli.Command, args []string) (*argument
 	})
 	fs.DurationVar(&p.CheckEvery, "check-every", time.Second, "`duration` between two queries of checks during the run; 0: only afterwards")
 	fs.BoolVar(&p.drop, "drop", false, "remove the tables of a workload, and measure nothing")
-	fs.IntVar(&p.layout.Nodes, "nodes", 0, "`number` of nodes of PhantomDB that are started for the run, instead of an address; default: one on each of --hosts, or three on a single one")
+	fs.IntVar(&p.layout.Nodes, "nodes", 0, "`number` of nodes of PhantomDB that are started for the run, up to 50 on a host, instead of an address; default: one on each of --hosts, or three on a single one")
 	p.layout.DefineFlags(fs)
 	fs.Var(&p.generators, "generators", "`machines` that divide the clients and the rate, named as for --hosts; default: this process")
 	p.defineFaultFlags(fs)

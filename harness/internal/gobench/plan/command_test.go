@@ -51,7 +51,7 @@ assuming that
 
 	for want, args := range map[string][]string{
 		"no measurement shows how the capacity grows with nodes": {"--target", "50000"},
-		"no measurement supports more than 22 k/s, on 12 nodes":  {"--target", "50000", "--machines", "3", "--scaling", f[1]},
+		"the model supports no more than 22 k/s, on 12 nodes":    {"--target", "50000", "--machines", "3", "--scaling", f[1]},
 		"no measurement supports 20 nodes":                       {"--nodes", "20", "--machines", "3", "--scaling", f[1]},
 		"--machines 1, which the scaling curve does not cover":   {"--target", "100", "--scaling", f[1]},
 	} {

@@ -130,6 +130,9 @@ func (s *planSpec) planNodes(p *capacityPlan) {
 		p.NoNodes = err.Error()
 	} else if held := s.holdsWith(p.Capacity, nodes); held < s.target && s.nodes == 0 {
 		p.NoNodes = fmt.Sprintf("no measurement supports more than %s, on %d nodes", formatLoad(held), nodes)
+		if s.curve.isModel {
+			p.NoNodes = fmt.Sprintf("the model supports no more than %s, on %d nodes", formatLoad(held), nodes)
+		}
 	} else {
 		p.Nodes, p.NodesHold = nodes, held
 	}

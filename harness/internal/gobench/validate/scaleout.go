@@ -215,7 +215,8 @@ func (all scaleOut) table() *cli.Table {
 func (all scaleOut) writeTable(c *cli.Console) {
 	if len(all) > 0 {
 		all.table().Write(c, c.Out)
-		fmt.Fprintln(c.Out)
+		fmt.Fprint(c.Out, "Efficiency compares with the reference: as many nodes in clusters of three. The busiest node's CPU\n"+
+			"time is a multiple of the mean. CPU time and counts are per operation. A p99 with < is the maximum.\n\n")
 	}
 }
 
