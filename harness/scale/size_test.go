@@ -1,7 +1,6 @@
 package scale_test
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"slices"
@@ -100,20 +99,7 @@ func (t *trial) spreadLeaders() {
 
 // warmByReads is warmRoutes with reads, which are cheaper. It returns when the new leases are no longer ahead of the clocks.
 func (t *trial) warmByReads() {
-	var work sync.WaitGroup
-	errs := make([]error, t.spec.Nodes)
-	for node, c := range t.clients {
-		work.Go(func() {
-			for i := range t.ids {
-				errs[node] = errors.Join(errs[node], c.Run(t.tb.Context(), txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
-					_, _, err := tx.Get(t.tb.Context(), fmt.Sprintf("%03d/", (i+shardsPerNode*node)%len(t.ids)))
-					return err
-				}))
-			}
-		})
-	}
-	work.Wait()
-	require.NoError(t.tb, errors.Join(errs...))
+	t.readShards(txn.TxOptions{ReadOnly: true})
 	time.Sleep(time.Second)
 }
 

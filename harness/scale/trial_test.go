@@ -110,7 +110,7 @@ func bootTrial(tb testing.TB, s spec) *trial {
 	if s.own() {
 		t.awaitBalance()
 	}
-	t.warmRoutes(0)
+	t.warmRoutes()
 	return t
 }
 
@@ -182,15 +182,12 @@ func (t *trial) createShards(ctx context.Context) {
 	}
 }
 
-// settlePace is the time between the transactions of a node while the cluster settles. The
-// load is one that the cluster finds worth moving leaders for.
-const settlePace = 5 * time.Millisecond
-
-// awaitBalance makes all nodes write to all shards evenly, until all lead equally many shards or ten seconds have passed. Later
-// rebalancing falls into the measurement.
+// awaitBalance makes all nodes read from all shards evenly, until all lead equally many shards or ten seconds have passed. Later
+// rebalancing falls into the measurement. It takes thousands of requests per second to show that one more shard is no chance, and reads
+// are the cheapest to simulate.
 func (t *trial) awaitBalance() {
 	for start := time.Now(); !t.even() && time.Since(start) < 10*time.Second; {
-		t.warmRoutes(settlePace)
+		t.readShards(txn.TxOptions{})
 	}
 }
 
@@ -210,17 +207,28 @@ func (t *trial) even() bool {
 }
 
 // warmRoutes makes a client on every node write to every shard, so that all nodes know the leaders.
-func (t *trial) warmRoutes(pace time.Duration) {
+func (t *trial) warmRoutes() {
+	t.visitShards(txn.TxOptions{}, func(tx *txn.Tx, key string) error { return tx.Put(key, row) })
+}
+
+func (t *trial) readShards(o txn.TxOptions) {
+	t.visitShards(o, func(tx *txn.Tx, key string) error {
+		_, _, err := tx.Get(t.tb.Context(), key)
+		return err
+	})
+}
+
+// visitShards makes a client on every node run a transaction for a key of every shard.
+func (t *trial) visitShards(o txn.TxOptions, visit func(tx *txn.Tx, key string) error) {
 	var work sync.WaitGroup
 	errs := make([]error, t.spec.Nodes)
 	for node, c := range t.clients {
 		work.Go(func() {
 			for shard := range t.ids {
 				shard = (shard + shardsPerNode*node) % len(t.ids)
-				errs[node] = errors.Join(errs[node], c.Run(t.tb.Context(), txn.TxOptions{}, func(tx *txn.Tx) error {
-					return tx.Put(fmt.Sprintf("%03d/node%d", shard, node), row)
+				errs[node] = errors.Join(errs[node], c.Run(t.tb.Context(), o, func(tx *txn.Tx) error {
+					return visit(tx, fmt.Sprintf("%03d/node%d", shard, node))
 				}))
-				time.Sleep(pace)
 			}
 		})
 	}
