@@ -83,7 +83,7 @@ func (f fleet) awaitPlacement(ctx context.Context, plan validate.ScaleOutPlan) e
 		}
 		if now := nodes.mean(monitor.ElectionsMetric) + nodes.mean(snapshotsMetric); now != changes {
 			changes, changedAt = now, time.Now()
-		} else if time.Since(changedAt) > plan.LoadWindow+time.Second { // the rebalancer plans at whole seconds
+		} else if time.Since(changedAt) > 2*plan.LoadWindow { // it waits one window for all loads, and moves leaders once per window
 			break
 		}
 		if err := sleep(ctx, plan.LoadWindow*2/3); err != nil {
