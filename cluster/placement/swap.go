@@ -24,7 +24,7 @@ func (p *planner) offerSwapsFrom(n int, shards []int, best *candidate) {
 	}
 	for _, shard := range shards {
 		sh := &p.shards[shard]
-		if sh.locked || sh.Anchored && sh.leader == n {
+		if sh.locked || (sh.Anchored && sh.leader == n) {
 			continue
 		}
 		relief := p.nodes[n].costChange(sh.loadOn(n), -1)
