@@ -161,7 +161,7 @@ func TestViewIsConfirmedOnDemand(t *testing.T) {
 		l.Network().Cut(n.ID(), next)
 		time.Sleep(2 * pausingInterval)
 		require.Greater(t, ageAfterConfirmation(), pausingInterval, "only the leader can confirm")
-		time.Sleep(10 * pausingInterval)
+		time.Sleep(10 * pausingInterval) // of virtual time, beyond the pause
 		began := time.Now()
 		ageAfterConfirmation()
 		require.Zero(t, time.Since(began), "once the regular heartbeats fail, a caller does not wait for another")
@@ -185,11 +185,11 @@ func TestLongWatchEndsWithItsLink(t *testing.T) {
 				require.NoError(t, err)
 			}
 			learnOfShard(1, meta.Span{End: "m"}) // so that a watch has just begun
-			time.Sleep(time.Second)
+			time.Sleep(time.Second)              // of virtual time, until the node has sent that watch
 			awaitPause(t, n)
 			l.Network().Cut(1, n.ID())
 			if confirms {
-				time.Sleep(pausingInterval)
+				time.Sleep(pausingInterval) // of virtual time, so that the view is too old
 				n.ConfirmView(within(t, 10*time.Millisecond), 100*time.Millisecond)
 			}
 			learnOfShard(2, meta.Span{Start: "m"})

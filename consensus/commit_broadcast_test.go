@@ -103,7 +103,7 @@ func TestSingleCommandNeedsOnlyItsAppends(t *testing.T) {
 	const interval = 20 * time.Millisecond
 	runManual(t, manualOptions{host: func(o *consensus.Options) { o.FollowerApplyInterval = interval }}, func(t *testing.T, m *manualCluster) {
 		m.elect(1)
-		time.Sleep(time.Second) // of virtual time
+		time.Sleep(time.Second) // of virtual time, until the election's commit index is sent
 		m.untilQuiesced(1, 2, 3)
 		sent := map[string]int{}
 		m.hold = func(p transport.Pending) bool {
@@ -113,9 +113,9 @@ func TestSingleCommandNeedsOnlyItsAppends(t *testing.T) {
 		m.mustPut(1, "k", "v")
 		require.Equal(t, map[string]int{"MsgApp": 2, "MsgAppResp": 2}, sent)
 		require.False(t, m.status(2).Asleep, "the append has woken the follower")
-		time.Sleep(4*interval + 1)
+		time.Sleep(4*interval + 1) // of virtual time, until the leader's timer has fired
 		m.runUntilIdle()
-		time.Sleep(interval + 1)
+		time.Sleep(interval + 1) // of virtual time, for the follower's own delay
 		m.untilQuiesced(1, 2, 3)
 		require.Equal(t, "v", m.get(2, "k"))
 	})

@@ -87,7 +87,7 @@ func TestRelaySkipsFailedNodes(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootLeasing(t, 12, meta.Format)
 		w.Crash(7)
-		time.Sleep(10 * time.Second)
+		time.Sleep(10 * time.Second) // of virtual time, until the tree has adapted
 		require.Zero(t, slices.Max(w.servedDuring(func() { time.Sleep(2 * time.Second) }, "txn.get", "txn.scan")))
 	})
 }

@@ -171,9 +171,9 @@ func TestSessionsThatTakeTurnsPiggyback(t *testing.T) {
 				require.NoError(t, client.Run(t.Context(), txn.TxOptions{Session: 1 + i%c.sessions}, func(tx *txn.Tx) error {
 					return errors.Join(tx.Put(fmt.Sprint("00/", i), nil), tx.Put(fmt.Sprint("90/", i), nil))
 				}))
-				time.Sleep(30 * time.Millisecond) // of virtual time
+				time.Sleep(30 * time.Millisecond) // of virtual time, so that no commits overlap
 			}
-			time.Sleep(300 * time.Millisecond)
+			time.Sleep(300 * time.Millisecond) // of virtual time, in which the last requests give up on a carrier
 			require.Zero(t, w.intents())
 			each := float64(calls.Load()) / commits
 			require.GreaterOrEqual(t, each, c.least)

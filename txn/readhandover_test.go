@@ -105,7 +105,7 @@ func (w *world) splitOff(key string) {
 	w.t.Helper()
 	_, err := w.Node(1).Split(contextWithin(w.t, 10*time.Second), key)
 	require.NoError(w.t, err)
-	time.Sleep(10 * time.Millisecond)
+	time.Sleep(10 * time.Millisecond) // of virtual time, for the views
 }
 
 // The first lease of a split-off shard knows the reads of its parent: it writes above them, and no further ahead.
@@ -128,7 +128,7 @@ func TestSplitKeepsReads(t *testing.T) {
 				if ts := w.commitTimestamp(1, "00/z"); ahead == 0 {
 					require.Less(t, ts.Sub(hlc.At(steadyClock())), time.Millisecond)
 				}
-				time.Sleep(skewBound)
+				time.Sleep(skewBound) // of virtual time, until all clocks have passed the read
 				again := w.beginAt(w.client(1, txn.ClientOptions{}), read, false)
 				defer again.Rollback(t.Context())
 				value, _ = w.get(again, "00/z")
@@ -144,7 +144,7 @@ func TestFailoverHoldsWrites(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := new(clocks).boot(t, 9, 1)
 		w.put(w.client(1, txn.ClientOptions{}), "00", "old")
-		time.Sleep(2 * time.Second)
+		time.Sleep(2 * time.Second) // of virtual time, until the first lease is no longer ahead of the clocks
 		_, leader := w.leader("00")
 		failed := slices.Index(w.parts[:], leader) + 1
 		other := failed%9 + 1
@@ -163,7 +163,7 @@ func TestCommitCountsOnceAsLoad(t *testing.T) {
 	for _, nodes := range []int{3, 9} {
 		virtualtime.Run(t, fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
 			w := new(clocks).boot(t, nodes, 1)
-			time.Sleep(2 * time.Second)
+			time.Sleep(2 * time.Second) // of virtual time, until the first lease is no longer ahead of the clocks
 			leader, _ := w.leader("00")
 			c, before := w.client(int(leader.ID()), txn.ClientOptions{}), leader.Ops()
 			for range 100 {

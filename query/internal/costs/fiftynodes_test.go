@@ -129,7 +129,7 @@ func (c largeCluster) checkEvents() {
 		work := c.workDuring(func() {
 			done := make(chan []timedTransfer)
 			go func() { done <- load() }()
-			time.Sleep(300 * time.Millisecond)
+			time.Sleep(300 * time.Millisecond) // of virtual time, so that the event meets running transfers
 			assert.NoError(c.t, event.happen(), event.name)
 			all = <-done
 		})
