@@ -12,7 +12,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/nodemetrics"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/validate"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/faults"
-	"github.com/phantomdb/phantomdb/harness/internal/sqlload/monitor"
 	"github.com/phantomdb/phantomdb/harness/internal/testbed"
 )
 
@@ -70,25 +69,4 @@ func (f fleet) scrape(ctx context.Context) (scrape, error) {
 		return nil
 	})
 	return slices.Concat(scrapes...), err
-}
-
-// awaitPlacement waits until no leader has changed and no replica has moved for as long as the rebalancer takes to plan again. If that takes
-// longer than the plan's patience, the samples show it.
-func (f fleet) awaitPlacement(ctx context.Context, plan validate.ScaleOutPlan) error {
-	changes, changedAt := -1.0, time.Now()
-	for begin := changedAt; time.Since(begin) < plan.Patience; {
-		nodes, err := f.scrape(ctx)
-		if err != nil {
-			return err
-		}
-		if now := nodes.mean(monitor.ElectionsMetric) + nodes.mean(snapshotsMetric); now != changes {
-			changes, changedAt = now, time.Now()
-		} else if time.Since(changedAt) > 2*plan.LoadWindow { // it waits one window for all loads, and moves leaders once per window
-			break
-		}
-		if err := sleep(ctx, plan.LoadWindow*2/3); err != nil {
-			return err
-		}
-	}
-	return nil
 }

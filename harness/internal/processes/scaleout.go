@@ -137,7 +137,7 @@ func (s *session) fillBanks(ctx context.Context, all fleet, kind validate.Tables
 	if err != nil {
 		return err
 	}
-	return all.awaitPlacement(ctx, s.ScaleOut)
+	return all.awaitPlacement(ctx, s.ScaleOut, kind)
 }
 
 // offer runs a case on all clusters at the same rate per node, and checks their data. It returns the result of each.

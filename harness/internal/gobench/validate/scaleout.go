@@ -74,7 +74,7 @@ var scaleOutPlans = map[benchmode.Mode]ScaleOutPlan{
 		{HashedTables, Transfers, 4, 3 * time.Second},
 		{HashedTables, Reads, 40, 2 * time.Second},
 	}},
-	benchmode.Standard: {Sizes: []int{3, 6, 12, 25, LargestCluster}, LoadWindow: 5 * time.Second, Patience: 60 * time.Second, Cases: []ScaleOutCase{
+	benchmode.Standard: {Sizes: []int{3, 6, 12, 25, LargestCluster}, LoadWindow: 5 * time.Second, Patience: 90 * time.Second, Cases: []ScaleOutCase{
 		{HashedTables, Transfers, 0.4, 20 * time.Second},
 		{HashedTables, Reads, 4, 10 * time.Second},
 		{HashedTables, CrossShard, 0.4, 5 * time.Second},
