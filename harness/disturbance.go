@@ -95,7 +95,8 @@ func (d *disturbanceDetector) read() machineReading {
 func (d *disturbanceDetector) poll() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if !d.last.at.IsZero() {
+	// A caller in virtual time is years before the origin.
+	if !d.last.at.IsZero() && !time.Now().Before(d.origin) {
 		d.compare(d.read())
 	}
 }
@@ -121,6 +122,9 @@ func (d *disturbanceDetector) spoiling(began time.Time, failed bool) string {
 	defer d.mu.Unlock()
 	var lost time.Duration
 	for _, e := range d.events {
+		if e.at.After(time.Now()) {
+			continue // the sample runs in virtual time
+		}
 		if e.at.After(began) {
 			lost += e.lost
 		}

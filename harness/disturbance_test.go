@@ -2,6 +2,7 @@ package harness
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -31,4 +32,14 @@ func TestDisturbancesSpoilSamples(t *testing.T) {
 		d.last = machineReading{} // no further readings
 		require.Equal(t, c.want, d.spoiling(now.Add(-c.length), c.failed), c.name)
 	}
+}
+
+// With -bench the detector also watches while tests run, and these may measure in a bubble of package synctest.
+func TestVirtualTimeIsNoDisturbance(t *testing.T) {
+	var d disturbanceDetector
+	d.watch()()
+	d.last = d.read() // as while it watches
+	d.events = []disturbance{{time.Now(), time.Second, "suspended"}}
+	synctest.Test(t, func(t *testing.T) { require.Empty(t, d.spoiling(time.Now(), true)) })
+	require.False(t, d.last.at.Before(d.origin), "the next real reading would be years later")
 }
