@@ -67,15 +67,19 @@ func spikeEffectOf(x *loadtest.Result, length time.Duration) SpikeEffect {
 }
 
 // Recovery returns the beginning of the first slice after a spike from which the latency is as before it. It returns false if there is none.
+// Seconds in which no transaction ends prove nothing alone: a server that hangs has them too, until all clients are taken.
 func Recovery(before, after []loadtest.Slice) (time.Duration, bool) {
 	limit := recoveredFactor*slowestMedian(before) + recoveredSlack
-	streak := 0
+	first, completed := 0, int64(0) // of the current streak
 	for i, s := range after {
-		if streak++; !isRecovered(s, limit) {
-			streak = 0
+		if !isRecovered(s, limit) {
+			first, completed = i+1, 0
+			continue
 		}
-		if streak == recoveredSeconds {
-			return after[i+1-streak].Begin, true
+		all := s.All()
+		completed += all.Count()
+		if i+1-first >= recoveredSeconds && completed > 0 {
+			return after[first].Begin, true
 		}
 	}
 	return 0, false
