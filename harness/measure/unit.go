@@ -131,11 +131,12 @@ var units = []Unit{
 	// The impact of a disturbance on clients.
 	{"client-errors/op", "lower"},
 	{"pause-ns", "lower"},
-	{"recover-ns", "lower"},  // from its end until the performance has recovered
-	{"missed-ns", "lower"},   // beyond the service level
-	{"peak-ops/s", "higher"}, // the capacity, of which an overload is a multiple
-	{"peak-share", "higher"}, // share of the peak that is completed during an overload
-	{"calm-ops/s", "higher"}, // without the disturbance
+	{"recover-ns", "lower"},        // from its end until the performance has recovered
+	{"missed-ns", "lower"},         // beyond the service level
+	{"peak-ops/s", "higher"},       // the capacity, of which an overload is a multiple
+	{"peak-share", "higher"},       // share of the peak that is completed during an overload
+	{"calm-ops/s", "higher"},       // without the disturbance
+	{"excess-recover-ns", "lower"}, // beyond the time that the peak needs for the backlog
 	{"unknown-ops", "lower"},
 	{"waiting-ops", "lower"}, // for a client, at most
 	// Stages of a transaction; commit-ns is one too.

@@ -33,6 +33,7 @@ type reading struct {
 	controller                                   time.Duration // the CPU time of this process
 	residentBytes                                float64       // of the largest node
 	memoryBytes                                  int64         // the largest --memory
+	queuedStatements                             int64         // that have waited for admission, on all nodes
 }
 
 func (b *bed) read(ctx context.Context) (r reading, err error) {
@@ -43,6 +44,7 @@ func (b *bed) read(ctx context.Context) (r reading, err error) {
 	for _, m := range nodes {
 		r.cpu = append(r.cpu, int64(1e9*(m[monitor.UserMetric]+m[monitor.SystemMetric])))
 		r.residentBytes = max(r.residentBytes, m[monitor.MemoryMetric])
+		r.queuedStatements += int64(m["phantomdb_admission_queued_total"])
 		r.statements = append(r.statements, int64(m["phantomdb_sql_statement_seconds_count"]))
 		r.syncTime, r.syncs = append(r.syncTime, int64(1e9*m["phantomdb_log_sync_seconds_total"])), append(r.syncs, int64(m[syncsMetric]))
 	}

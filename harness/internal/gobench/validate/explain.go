@@ -145,7 +145,7 @@ func (v *validation) diagnose(x *row, set *results.Set, profiles *artifact.Tree)
 	case x.benchmark.isOfScaleOut():
 		return diagnoseScaleOut(x, rows), nil
 	case x.benchmark == overload:
-		return diagnosis{cause: "phantomdb_admission_waiting shows whether transactions queue at the nodes during a spike."}, nil
+		return diagnosis{cause: v.onProcesses.Evidence[x.Unit]}, nil
 	case x.benchmark == soak:
 		return diagnosis{cause: "After the first third of the run, " + v.onProcesses.Growth[x.Unit] + "."}, nil
 	case v.options.isDeployed():

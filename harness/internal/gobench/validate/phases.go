@@ -116,7 +116,7 @@ func (v *validation) processTasks() (tasks []task) {
 	if v.options.runsSuites() {
 		tasks = append(tasks, task{phase: buildingNodes, work: time.Second, isRough: true})
 	}
-	const overloadLength = 100 * time.Second
+	const overloadLength = 110 * time.Second
 	samples, fill := time.Duration(p.Samples), time.Duration(p.DataBytes/1e6)*500*time.Millisecond
 	// Transactions and two mixes of queries, unless a count ends their samples.
 	sql := p.Soak

@@ -71,7 +71,7 @@ type ProcessResults struct {
 	// ScaleOutFailure is the error that has ended the scale-out, and LeftOut says which of its sizes do not fit this machine.
 	ScaleOutFailure error
 	LeftOut         string
-	// Evidence has the measurements behind the values of each case of storage.
+	// Evidence has the measurements behind the values of each case of storage, by its name, and of the overload, by unit.
 	Evidence map[string]string
 	// HasBegunScaling says that all other cases were measured before the failure.
 	HasBegunScaling bool
@@ -107,10 +107,11 @@ const (
 	QuotaUnit     = "cpu-quota"
 )
 
-// The units of an overload: the share of the peak that is completed during the spike, and the time until the latency is normal again.
+// The units of an overload: the share of the peak that is completed during the spike, and the time until the latency is normal again,
+// beyond the time that any server of that peak needs for the clients' backlog.
 const (
-	GoodputUnit  = "peak-share"
-	RecoveryUnit = "recover-ns"
+	GoodputUnit        = "peak-share"
+	ExcessRecoveryUnit = "excess-recover-ns"
 )
 
 // The units of a soak: the growth of the live heap, the goroutines, the open files, the CPU time per operation and the mean latency, and
@@ -178,7 +179,7 @@ var overload, soak = onProcesses(ProcessOverload, timed), onProcesses(ProcessSoa
 var modeCriteria = map[benchmode.Mode][]criterion{
 	benchmode.Stress: append([]criterion{
 		{"overload", "share of the peak", "overload-goodput", overload},
-		{"overload", "recovery", "overload-recovery", overload},
+		{"overload", "recovery beyond the backlog", "overload-recovery", overload},
 	}, sizeCriteria...),
 	benchmode.LongRunning: append([]criterion{
 		{"leak", "live heap", "leak-heap", soak},

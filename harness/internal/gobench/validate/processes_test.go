@@ -124,15 +124,21 @@ func TestProcessBaselinesHaveTheSameLimits(t *testing.T) {
 
 func TestStressModeJudgesOverload(t *testing.T) {
 	for figures, missed := range map[string]string{
-		"0.9 peak-share 2e9 recover-ns": "", "0.7 peak-share 2e9 recover-ns": "overload-goodput", "0.9 peak-share 15e9 recover-ns": "overload-recovery",
+		"0.9 peak-share 22e9 recover-ns 2e9 excess-recover-ns":  "",
+		"0.7 peak-share 3e9 recover-ns 2e9 excess-recover-ns":   "overload-goodput",
+		"0.9 peak-share 16e9 recover-ns 15e9 excess-recover-ns": "overload-recovery",
 	} {
 		f := newFakeCluster()
 		f.overload = figures
+		f.ending.Evidence = map[string]string{GoodputUnit: "measured:overload-goodput", ExcessRecoveryUnit: "measured:overload-recovery"}
 		o, rows := f.validate(t, "--hosts", "a,b,c,d", "--mode", "stress")
 		for _, c := range modeCriteria[harness.ModeStress] {
 			require.Equal(t, map[bool]baseline.Verdict{false: baseline.Pass, true: baseline.Miss}[c.entry == missed], rows[c.entry].Verdict, o.stdout)
 		}
 		require.Equal(t, missed != "", o.status == cli.StatusMiss, o.stdout)
+		if missed != "" {
+			require.Contains(t, o.stdout, "measured:"+missed)
+		}
 	}
 }
 
