@@ -31,9 +31,10 @@ func ReadSeries(file []byte) (all []Series, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if jsonStart.MatchString(text) {
-		all, err = readJSON([]byte(text))
-	} else {
+	document, err := findJSON(text)
+	if document != nil {
+		all, err = readJSON(document)
+	} else if err == nil {
 		all, err = readDelimited(text)
 	}
 	if err != nil {
@@ -48,11 +49,8 @@ func ReadSeries(file []byte) (all []Series, err error) {
 	return all, nil
 }
 
-var (
-	jsonStart = regexp.MustCompile(`^\s*(\{\s*["}]|\[\s*[\[{\]])`)
-	// sourceName matches the plain names of columns that name a series.
-	sourceName = regexp.MustCompile(`^(series|metric|measurement|field|label|host|instance|node|server|machine|pod|container|shard|region|db|database|table|service)?(name|id)?$`)
-)
+// sourceName matches the plain names of columns that name a series.
+var sourceName = regexp.MustCompile(`^(series|metric|measurement|field|label|host|instance|node|server|machine|pod|container|shard|region|db|database|table|service)?(name|id)?$`)
 
 // readDelimited returns a series for each numeric column and each combination of labels.
 func readDelimited(text string) (all []Series, err error) {

@@ -142,3 +142,29 @@ func TestRareSpellingOfALabelIsNoSeries(t *testing.T) {
 		require.Len(t, all, 2, rare)
 	}
 }
+
+func TestJSONIsFoundInPastedText(t *testing.T) {
+	const (
+		matrix = `[{"metric":{"__name__":"tps"},"values":[[1778544000,"1200"],[1778630400,"1300"]]}]`
+		answer = "{\n \"status\": \"success\",\n \"data\": {\"resultType\": \"matrix\", \"result\": " + matrix + "}\n}\n"
+		table  = "time,tps\n2026-05-12,1200\n2026-05-13,1300\n"
+	)
+	for _, file := range []string{
+		answer, "```json\n" + answer + "```\n", "Last week:\r\n\r\n~~~\r\n" + matrix + "\r\n~~~\r\nIs that enough?", "`" + matrix + "`", "```json " + matrix + "```",
+		"# exported on 2026-05-14\n" + answer, "// from Prometheus\n" + answer + "// the end\n", "/* two\n days */\n" + answer, "<!-- tps -->\n" + answer,
+		strings.Replace(answer, "\n", "\n // the \"shop\"\n", 1), "> " + strings.ReplaceAll(answer, "\n", "\n> "), "    " + matrix,
+		"$ curl -i 'db:9090/api/v1/query_range?query={job=\"db\"}'\nHTTP/1.1 200 OK\r\nContent-Type: application/json\r\n\r\n" + matrix + "me@db:~$ ",
+		"```csv\n" + table + "```\n", table + "{\"exported\": true}\n",
+	} {
+		require.Equal(t, "tps: 0=1200 1=1300", describe(file), file)
+	}
+	for file, want := range map[string]string{
+		"```\n" + strings.TrimSuffix(answer, "}\n") + "```\n":        "line 5: not the JSON of Prometheus or CloudWatch: invalid character '`'",
+		"# cut off\n" + matrix[:40]:                                  "line 2: not the JSON of Prometheus or CloudWatch: unexpected EOF",
+		answer + "\n" + answer:                                       "line 6: a second JSON document",
+		matrix + matrix:                                              "line 1: a second JSON document",
+		"```\n{\"status\": \"error\", \"error\": \"bad step\"}\n```": `"bad step"`,
+	} {
+		require.Contains(t, describe(file), want, file)
+	}
+}

@@ -160,10 +160,10 @@ func TestPlanVerifies(t *testing.T) {
 		status       int
 	}{
 		{"200", "The prediction held: at 200/s the level held, with a p99 of 10 ms, in 2000 transactions.", 0},
-		{"100", "the level was lost, in 2200 transactions of which 200 failed.", 1},
-		{"400", "The prediction did not hold: at 400/s the level was lost", 1},
-		{"600", "No measurement predicted the level at 600/s; in a run the level was lost", 3},
-		{"900", "The prediction held: at 900/s the level was lost", 0},
+		{"100", "the level was missed, in 2200 transactions of which 200 failed.", 1},
+		{"400", "The prediction did not hold: at 400/s the level was missed", 1},
+		{"600", "No measurement predicted the level at 600/s; in a run the level was missed", 3},
+		{"900", "The prediction held: at 900/s the level was missed", 0},
 	} {
 		out, errs, status := clitest.Run(t, &cli.CommandLine{Commands: []*cli.Command{Command(load)}}, clitest.NoGo,
 			"plan", f[0], "--p99", "20ms", "--target", x.target, "--verify", "--", "order.sql", "db1:5432")

@@ -144,9 +144,9 @@ func (s *planSpec) capacityWords(p *capacityPlan, full crossing) wording {
 	case s.p99 == 0:
 		return wording{"the capacity", "reached", "is exceeded", formatLoad}
 	case p.Broke > 0 && full.worst.Value >= p.Broke:
-		return wording{"the p99 level", "lost", "is lost", formatLoad}
+		return wording{"the p99 level", "missed", "is missed", formatLoad}
 	}
-	return wording{"the p99 level", "lost", "may be lost", formatLoad}
+	return wording{"the p99 level", "missed", "may be missed", formatLoad}
 }
 
 // nodeClauses says whether the nodes hold --target, and how long they hold the forecast.

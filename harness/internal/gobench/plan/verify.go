@@ -110,7 +110,7 @@ func (v *verification) clause() clause {
 	if v == nil {
 		return clause{notJudged, "the prediction is not judged: its run has no result"}
 	}
-	measured := map[string]string{holds: "the level held", lost: "the level was lost"}[v.Measured]
+	measured := map[string]string{holds: "the level held", lost: "the level was missed"}[v.Measured]
 	if v.P99 > 0 {
 		measured += ", with a p99 of " + cli.HumanTime(v.P99*1e6)
 	}
