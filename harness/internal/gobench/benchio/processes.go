@@ -27,21 +27,23 @@ func ProcessBaselines() ([]*baseline.Entry, error) {
 }
 
 // DefaultBaselines returns the baselines for the cases of a set that phantom validate has measured on processes. It adds those of the
-// module, unless the set has only such cases.
-func DefaultBaselines(set *results.Set) (all []*baseline.Entry, _ error) {
+// module, unless the set has only such cases. Where there are none, unjudged is the number of the other cases.
+func DefaultBaselines(set *results.Set) (all []*baseline.Entry, unjudged int, _ error) {
 	known, err := ProcessBaselines()
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	rows := slices.DeleteFunc(set.Rows(), func(r *results.Row) bool { return !benchtext.IsOfValidate(r.Package, r.Samples[0].Base) })
 	prefix := ""
 	if len(rows) == 0 || len(rows) < len(set.Rows()) {
 		where, err := FindBaselines()
-		if err != nil {
-			return nil, err
+		if err == nil {
+			all, err = baseline.Load(where)
+		} else if len(rows) > 0 {
+			unjudged, err = len(set.Rows())-len(rows), nil
 		}
-		if all, err = baseline.Load(where); err != nil {
-			return nil, err
+		if err != nil {
+			return nil, 0, err
 		}
 		prefix = EndToEnd
 	}
@@ -61,5 +63,5 @@ func DefaultBaselines(set *results.Set) (all []*baseline.Entry, _ error) {
 			all = append(all, &one)
 		}
 	}
-	return all, nil
+	return all, unjudged, nil
 }

@@ -77,7 +77,7 @@ func runCheck(_ context.Context, c *cli.Console, self *cli.Command, args []strin
 		return cli.StatusBadInput
 	}
 	set := results.ReadFiles(files...)
-	entries, err := selectEntries(*where, *match, set)
+	entries, unjudged, err := selectEntries(*where, *match, set)
 	if err != nil {
 		cli.Complain(c, "check", err)
 		return cli.StatusBadInput
@@ -105,6 +105,13 @@ func runCheck(_ context.Context, c *cli.Console, self *cli.Command, args []strin
 		}
 	}
 	status, sentence := conclude(findings, *allowKnown, *all, len(set.Problems) > 0)
+	if unjudged > 0 && *match == "" {
+		gap := textfmt.Plural(unjudged, "other case") + " not judged: run check in a clone of PhantomDB, or give --baselines"
+		if status == cli.StatusOK {
+			status, sentence = cli.StatusMissing, "the baselines on processes are met"
+		}
+		sentence += "; " + gap
+	}
 	err = cli.Show(c, func() {
 		fmt.Fprintf(c.Out, "%s\n\n", sentence)
 		writeFindings(c, findings)
@@ -194,32 +201,31 @@ func addMissing(set *results.Set, dir string) error {
 }
 
 // selectEntries loads the baselines in where, or the default ones for a set if where is "", and returns those whose name matches. It
-// returns an error if none does.
-func selectEntries(where, match string, set *results.Set) ([]*baseline.Entry, error) {
+// returns an error if none does. unjudged is the number of cases whose default baselines are not here.
+func selectEntries(where, match string, set *results.Set) (entries []*baseline.Entry, unjudged int, _ error) {
 	re, err := regexp.Compile(match)
 	if err != nil {
-		return nil, fmt.Errorf("--match %q: %w: expected a regular expression", match, err)
+		return nil, 0, fmt.Errorf("--match %q: %w: expected a regular expression", match, err)
 	}
 	var all []*baseline.Entry
 	if where == "" {
 		where = "testdata/baselines"
-		all, err = benchio.DefaultBaselines(set)
+		all, unjudged, err = benchio.DefaultBaselines(set)
 	} else {
 		all, err = baseline.Load(where)
 	}
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
-	var entries []*baseline.Entry
 	for _, e := range all {
 		if re.MatchString(e.Name) {
 			entries = append(entries, e)
 		}
 	}
 	if len(entries) == 0 {
-		return nil, fmt.Errorf("--match %q: none of %s in %s: expected at least one", match, textfmt.Plural(len(all), "baseline"), where)
+		return nil, 0, fmt.Errorf("--match %q: none of %s in %s: expected at least one", match, textfmt.Plural(len(all), "baseline"), where)
 	}
-	return entries, nil
+	return entries, unjudged, nil
 }
 
 var verdictPaint = map[baseline.Verdict]cli.Paint{

@@ -291,6 +291,10 @@ func TestCheckJudgesTheProcessesOfValidate(t *testing.T) {
 	check(rows("standard", "900")+"pkg: a.b/c\nBenchmarkPut 100 5 ns/op\n", cli.StatusMiss, "missed: end-to-end-transactions-throughput")
 	t.Chdir(t.TempDir()) // results of hosts or of an address need no module
 	check(rows("standard", "900"), cli.StatusMiss, "missed: transactions-throughput")
+	const ofLayer = "PASS\npkg: a.b/c\nBenchmarkPut 100 5 ns/op\n"
+	check(rows("standard", "900")+ofLayer, cli.StatusMiss, "missed: end-to-end-transactions-throughput; 1 other case not judged")
+	check(rows("standard", "1100")+ofLayer, cli.StatusMissing, "are met; 1 other case not judged: run check in a clone")
+	check("pkg: a.b/c\nBenchmarkPut 100 5 ns/op\n", cli.StatusBadInput, "not inside a module")
 	check(rows("standard", "1100"), cli.StatusOK, "2 pass")
 	check(rows("standard", "1 not-durable 1100"), cli.StatusMissing, "did not sync to a disk")
 	check(rows("quick", "900"), cli.StatusMissing, "no baseline applies")

@@ -182,7 +182,7 @@ func (s *reportSpec) build(set *results.Set) (*report.Model, error) {
 			return report.Build(in)
 		}
 	}
-	if in.Entries, err = selectEntries(where, "", set); err != nil {
+	if in.Entries, _, err = selectEntries(where, "", set); err != nil {
 		return nil, err
 	}
 	return report.Build(in)
