@@ -403,7 +403,7 @@ func TestLoadWithFaults(t *testing.T) {
 	out, errs, _ := phantom(t, clitest.NoGo, "load", "smallbank", "--nodes=3", "--rate=30", "--for=290s", "--lag=1",
 		"--faults=crash,pause,partition,restart,one-way,large-packets,slow-link,slow-disk,clock,full-disk,index-build,backup,rolling-restart,add-node,remove-node")
 	t.Log(out, errs)
-	require.Contains(t, out, "holds: 130*deposit-checking")
+	require.Contains(t, out, "holds: money is conserved")
 	require.Contains(t, out, "transactions on lists, concurrent with the load, were serializable")
 	require.NotContains(t, out, "wrong:")
 }

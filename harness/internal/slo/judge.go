@@ -65,7 +65,7 @@ func (l Level) Violation(latency Latencies, failed int64) string {
 	case l.isWithin(float64(was), float64(l.Latency)):
 		return ""
 	}
-	text := fmt.Sprintf("%s: it was %s", l.Text, human(was))
+	text := fmt.Sprintf("%s: measured %s", l.Text, human(was))
 	// Tables show the percentile of the successful operations, which would seem to contradict this one.
 	if shown := human(latency.Quantile(l.Quantile)); l.Quantile > 0 && shown != human(was) {
 		text += fmt.Sprintf(", since the %.2g %% that failed count as slowest (%s without them)", 100*share, shown)

@@ -43,7 +43,7 @@ func TestFailuresCountAsSlow(t *testing.T) {
 		failed int64
 		want   string
 	}{
-		{"p99 < 20ms", 0, ""}, {"p99 < 20ms", 4, ""}, {"p99 < 20ms", 10, "it was 100 ms, since the 1 % that failed count as slowest (1 ms without them)"}, {"p99 < 1s", 10, ""}, {"p99 < 1s", 11, "1.1 % failed"},
+		{"p99 < 20ms", 0, ""}, {"p99 < 20ms", 4, ""}, {"p99 < 20ms", 10, "measured 100 ms, since the 1 % that failed count as slowest (1 ms without them)"}, {"p99 < 1s", 10, ""}, {"p99 < 1s", 11, "1.1 % failed"},
 		{"avg < 1s", 10, ""}, {"avg < 1s", 11, "1.1 % failed"}, {"max < 1s", 0, ""}, {"max < 1s", 1, "0.101 % failed"},
 	} {
 		l, err := Parse(x.level)

@@ -47,9 +47,18 @@ func TestCheckDuringTheRun(t *testing.T) {
 
 		out, r = counting(distort).load(t, append(args, "--check-every=0")...)
 		require.Zero(t, r.Verdict().Status, out)
-		require.Contains(t, out, "compared 1 time,")
+		require.Contains(t, out, "compared 1 time\n")
 		require.NotContains(t, out, "The load included")
 	}
+}
+
+func TestNamedCheckShowsItsQueryOnlyIfItFails(t *testing.T) {
+	args := []string{"--rate=50", "--for=2s", "--check=order = /* each order exists */ select count"}
+	out, _ := counting(func(rows int64) int64 { return rows }).load(t, args...)
+	require.Contains(t, out, "holds: each order exists, compared")
+	require.NotContains(t, out, "select count")
+	out, _ = counting(func(rows int64) int64 { return rows + 25 }).load(t, args...)
+	require.Contains(t, out, "wrong: order = /* each order exists */ select count")
 }
 
 // A check without an answer is no evidence of wrong data. A table that is gone is.

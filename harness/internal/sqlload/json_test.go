@@ -53,7 +53,7 @@ func TestOutputsAgree(t *testing.T) {
 	require.Equal(t, []slo.State{slo.Missed, slo.Held, slo.Undecided, slo.Held}, []slo.State{m.Levels[0].State, m.Levels[1].State, m.Levels[2].State, run.Checks[0].State})
 
 	require.NoError(t, xml.Unmarshal(read("xml"), new(struct{})))
-	require.Regexp(t, `tests="5" failures="2" errors="0" skipped="1".*\s+<testcase .*\s+<failure message="p95 &lt; 5ms: it was 10 ms"`, string(read("xml")))
+	require.Regexp(t, `tests="5" failures="2" errors="0" skipped="1".*\s+<testcase .*\s+<failure message="p95 &lt; 5ms: measured 10 ms"`, string(read("xml")))
 
 	parser := expfmt.NewTextParser(model.LegacyValidation)
 	families, err := parser.TextToMetricFamilies(bytes.NewReader(read("prom")))

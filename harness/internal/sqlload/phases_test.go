@@ -61,5 +61,5 @@ func TestPhasesOfAWorkload(t *testing.T) {
 
 	out, status = loadCrowded(t, file, "--phase=one 12h 10", "--phase=two 12h 60..10", "--for=20s", "--level=one: p99 < 1s")
 	require.Equal(t, cli.StatusMiss, status, out)
-	require.Regexp(t, `one, 10/s .* not judged.*\ntwo, 60..10/s .*p99 < 150ms: it was`, out)
+	require.Regexp(t, `one, 10/s .* not judged.*\ntwo, 60..10/s .*p99 < 150ms: measured`, out)
 }

@@ -104,14 +104,14 @@ func TestVerdictOfTerminals(t *testing.T) {
 		status int
 		want   string
 	}{
-		{slow("new-order", 6*time.Second), "--for=1m", cli.StatusMiss, "new-order p90 < 5s: it was 6"},
-		{slow("payment", 6*time.Second), "--for=1m", cli.StatusMiss, "payment p90 < 5s: it was 6"},
-		{slow("order-status", 6*time.Second), "--for=1m", cli.StatusMiss, "order-status p90 < 5s: it was 6"},
-		{slow("delivery", 6*time.Second), "--for=1m", cli.StatusMiss, "delivery p90 < 5s: it was 6"},
-		{slow("stock-level", 21*time.Second), "--for=1m", cli.StatusMiss, "stock-level p90 < 20s: it was 21"},
+		{slow("new-order", 6*time.Second), "--for=1m", cli.StatusMiss, "new-order p90 < 5s: measured 6"},
+		{slow("payment", 6*time.Second), "--for=1m", cli.StatusMiss, "payment p90 < 5s: measured 6"},
+		{slow("order-status", 6*time.Second), "--for=1m", cli.StatusMiss, "order-status p90 < 5s: measured 6"},
+		{slow("delivery", 6*time.Second), "--for=1m", cli.StatusMiss, "delivery p90 < 5s: measured 6"},
+		{slow("stock-level", 21*time.Second), "--for=1m", cli.StatusMiss, "stock-level p90 < 20s: measured 21"},
 		{slow("stock-level", 19*time.Second), "-c=20", cli.StatusOK, "No problems"},
-		{taking(4 * time.Second), "-c=60", cli.StatusOK, `8\d % of the ceiling`},               // a terminal waits for its response
-		{taking(140 * time.Millisecond), "-c=1", cli.StatusMiss, "new-order p90 < 5s: it was"}, // and for a client
+		{taking(4 * time.Second), "-c=60", cli.StatusOK, `8\d % of the ceiling`},                 // a terminal waits for its response
+		{taking(140 * time.Millisecond), "-c=1", cli.StatusMiss, "new-order p90 < 5s: measured"}, // and for a client
 		{failing(1, "23505"), "--for=1m", cli.StatusMiss, "errors < 1%"},
 		{taking(0), "--for=1s", cli.StatusMissing, "not judged"}, // some scripts have no transaction
 	} {

@@ -147,7 +147,7 @@ func TestCurve(t *testing.T) {
 	for i, share := range run.CurveShares {
 		require.InEpsilon(t, 200*share, r.Measurements[i+1].Result.OfferedRate(), 0.2)
 	}
-	require.Regexp(t, `\n10 % .* not judged: p99 needs 1000 transactions\n(.*\n)*90 % .*  missed p99 < 41ms: it was`, out)
+	require.Regexp(t, `\n10 % .* not judged: p99 needs 1000 transactions\n(.*\n)*90 % .*  missed p99 < 41ms: measured`, out)
 	require.Contains(t, r.Verdict().Headline, "The capacity is 200 transactions per second, and the server keeps up with")
 	chart := readPage(t, page).ByLoad
 	require.InEpsilonSlice(t, []float64{20, 60, 100, 140, 180}, chart.Rates, 0.2)

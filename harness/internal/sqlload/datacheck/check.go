@@ -32,6 +32,17 @@ type Check struct {
 	Unanswered  string   // why its query had no answer after the run
 }
 
+// leadingComment matches the comment that names a check. It is part of the query, so that servers' logs name the check too.
+var leadingComment = regexp.MustCompile(`^/\*\s*([^*\s][^*]*?)\s*\*/`)
+
+// Title returns the comment with which the query begins, or else the text of the check.
+func (c *Check) Title() string {
+	if m := leadingComment.FindStringSubmatch(c.SQL); m != nil {
+		return m[1]
+	}
+	return c.Text
+}
+
 // A Term is the amount by which the checked number grows with each transaction of a script.
 type Term struct {
 	Factor int64

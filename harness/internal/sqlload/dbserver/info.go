@@ -40,6 +40,9 @@ func Describe(query func(sql string) string, isAdapter bool) Info {
 			s.Settings[name] = value
 		}
 	}
+	if s.Version == PhantomDB { // it shows PostgreSQL's default, whatever its --memory
+		delete(s.Settings, "shared_buffers")
+	}
 	switch {
 	case isAdapter:
 		s.Copies, _ = strconv.Atoi(query("show copies"))

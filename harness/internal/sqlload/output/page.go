@@ -52,10 +52,10 @@ type page struct {
 // A watchedLevel is a service level with its current state.
 type watchedLevel struct {
 	slo.Level
-	applies  bool          // to the current phase
-	missed   string        // how the last seconds miss it; "": they hold it
-	lost     time.Duration // for how long it did not hold
-	endAlert func()        // ends its alert
+	applies   bool          // to the current phase
+	missed    string        // how the last seconds miss it; "": they hold it
+	missedFor time.Duration // for how long it did not hold
+	endAlert  func()        // ends its alert
 }
 
 func newPage(o *Options, nodes []monitor.Node, hosts agent.Hosts) *page {
@@ -217,7 +217,7 @@ func (w *page) countErrors(add func()) {
 // showCheck updates the state of a check on the page. At a violation, which is its last evaluation, it also raises an alert.
 func (w *page) showCheck(c datacheck.Check) {
 	if c.Violation != "" {
-		w.live.Begin(livepage.Lost, c.Text+": "+c.Violation)
+		w.live.Begin(livepage.Lost, "check "+c.Title()+": "+c.Violation)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -288,7 +288,8 @@ func (w *page) evaluateLevels(s loadtest.Slice) {
 			l.clearAlert()
 			continue
 		}
-		if l.lost += s.End - s.Begin; l.endAlert == nil {
+		l.missedFor += s.End - s.Begin
+		if l.endAlert == nil {
 			l.endAlert = w.live.Begin(livepage.Lost, l.missed)
 		}
 	}

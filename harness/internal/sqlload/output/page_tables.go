@@ -15,6 +15,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/page/livepage"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/datacheck"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/loadtest"
@@ -28,17 +29,17 @@ func (w *page) tables() (all []livepage.Table) {
 	if !w.drawsKinds() && len(w.load.Scripts) > 1 {
 		all = append(all, w.kindTable())
 	}
-	levels := livepage.Table{Title: "Levels", Head: []string{"level", fmt.Sprintf("the last %v", result.WindowLength), "lost for"}, Right: []bool{false, false, true}}
+	levels := livepage.Table{Title: "Levels", Head: []string{"service level", fmt.Sprintf("the last %v", result.WindowLength), "missed for"}, Right: []bool{false, false, true}}
 	for _, l := range w.levels {
 		now := livepage.Cell{Text: "holds", State: "kept"}
 		if l.missed != "" {
 			now = livepage.Cell{Text: strings.TrimPrefix(l.missed, l.Text+": "), State: "missed"}
 		}
-		levels.Rows = append(levels.Rows, []livepage.Cell{{Text: l.Text}, now, {Text: l.lost.Round(time.Second).String()}})
+		levels.Rows = append(levels.Rows, []livepage.Cell{{Text: l.Text}, now, {Text: l.missedFor.Round(time.Second).String()}})
 	}
 	checks := livepage.Table{Title: "Checks", Head: []string{"check", "in the database"}}
 	for _, c := range w.checks {
-		checks.Rows = append(checks.Rows, []livepage.Cell{{Text: c.Text}, checkCell(c)})
+		checks.Rows = append(checks.Rows, []livepage.Cell{{Text: c.Title()}, checkCell(c)})
 	}
 	failed := livepage.Table{Title: "Errors", Head: []string{"error", "transactions", "for example"}, Right: []bool{false, true, false}}
 	for _, e := range w.errors.List() {
@@ -58,7 +59,7 @@ func checkCell(c datacheck.Check) livepage.Cell {
 	case c.Evaluations == 0:
 		return livepage.Cell{Text: "not compared yet"}
 	}
-	return livepage.Cell{Text: fmt.Sprintf("holds, compared %d times", c.Evaluations), State: "kept"}
+	return livepage.Cell{Text: "holds, compared " + textfmt.Plural(c.Evaluations, "time"), State: "kept"}
 }
 
 // drawsKinds reports whether the charts have a line for each kind of transaction. If there are too many kinds, a table

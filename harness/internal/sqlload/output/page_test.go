@@ -93,11 +93,11 @@ func TestMissedLevelAlertsAtOnce(t *testing.T) {
 		require.Equal(t, livepage.Phase, a.Marks[0].Kind)
 		lost := a.Marks[1]
 		require.Equal(t, livepage.Lost, lost.Kind)
-		require.Contains(t, lost.Text, "p99 < 20ms: it was")
+		require.Contains(t, lost.Text, "p99 < 20ms: measured")
 		require.InDelta(t, 6, lost.From, 0.1)
 		require.InDelta(t, 19, *lost.To, 0.1, "the last 10 s are without the stall")
 		require.Equal(t, "missed", a.Status.State)
-		require.Contains(t, a.Status.Sentence, "p99 < 20ms: it was")
+		require.Contains(t, a.Status.Sentence, "p99 < 20ms: measured")
 		require.True(t, a.Over)
 
 		titles := map[string]livepage.Table{}
@@ -132,7 +132,7 @@ func TestWrongCheckIsAnAlert(t *testing.T) {
 		p.showCheck(wrong)
 		a := shown(t, p)
 		require.Len(t, a.Marks, 2)
-		require.Equal(t, "constant = select 1: it had grown by 1, expected 2", a.Marks[1].Text)
+		require.Equal(t, "check constant = select 1: it had grown by 1, expected 2", a.Marks[1].Text)
 	})
 }
 
@@ -268,7 +268,7 @@ func TestEachLevelHasItsLine(t *testing.T) {
 
 func TestMissHasItsCauseAtTheTop(t *testing.T) {
 	r := &result.Result{
-		Stopped: &result.EarlyStop{Cause: result.MissedLevel, Text: "p95 < 1ms: it was 9 ms"},
+		Stopped: &result.EarlyStop{Cause: result.MissedLevel, Text: "p95 < 1ms: measured 9 ms"},
 		Advice:  []finding.Finding{{Summary: "a scan of orders"}},
 	}
 	p := started(t, r.Load, nil)
@@ -276,7 +276,7 @@ func TestMissHasItsCauseAtTheTop(t *testing.T) {
 	require.Equal(t, "bottleneck: a scan of orders", shown(t, p).Status.Detail)
 	var out cli.Buffer
 	writeText(r, &cli.Console{Out: &out}, false)
-	require.Contains(t, out.String(), "it was 9 ms\nbottleneck: a scan of orders\n")
+	require.Contains(t, out.String(), "measured 9 ms\nbottleneck: a scan of orders\n")
 }
 
 func TestTableOfManyScriptsHasTheCostliest(t *testing.T) {

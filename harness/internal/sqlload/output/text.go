@@ -165,11 +165,13 @@ func writeChecks(r *result.Result, c *cli.Console) {
 	if h := r.Faults.History; h.Transactions > 0 {
 		fmt.Fprintf(c.Out, "\n%s %d transactions on lists, concurrent with the load, were %v, and no acknowledged write is lost\n", holds, h.Transactions, h.Level)
 	}
+	var held []string
 	for _, check := range r.Checks {
 		if check.Judgement().State == slo.Held {
-			fmt.Fprintf(c.Out, "\n%s %s, compared %s, the last time after the run\n", holds, check.Text, textfmt.Plural(check.Evaluations, "time"))
+			held = append(held, fmt.Sprintf("%s %s, compared %s", holds, check.Title(), textfmt.Plural(check.Evaluations, "time")))
 		}
 	}
+	paragraphs(c, strings.Join(held, "\n"))
 	paragraphs(c, append(r.Checks.Unevaluated(), checkLoadNote(r))...)
 }
 
@@ -178,7 +180,7 @@ func checkLoadNote(r *result.Result) string {
 	if len(r.Checks) == 0 || r.Load.CheckEvery == 0 {
 		return ""
 	}
-	return fmt.Sprintf("The load included the query of one check every %v. With --check-every 0, checks run only afterwards.", r.Load.CheckEvery)
+	return fmt.Sprintf("The load included the query of one check every %v. All checks also ran afterwards; with --check-every 0, only then.", r.Load.CheckEvery)
 }
 
 // LateGeneratorRemedy follows measurements that are invalid because the load generator was late.

@@ -60,7 +60,7 @@ func TestLoadPlanAndProbeAgree(t *testing.T) {
 			capacities := plan.Capacities(results.Read("out.txt", &text), limit)
 			require.Equal(t, []bool{x.holds, x.holds, x.holds}, []bool{r.Verdict().Status == 0, len(capacities) == 1, p.Findings().Status == 0}, "%+v", x)
 			if x.failing == 7 && x.slow == 7 {
-				require.Equal(t, "p99 < 500ms: it was 1 s, since the 0.7 % that failed count as slowest (1 ms without them)", r.Verdict().Headline)
+				require.Equal(t, "Missed the service level p99 < 500ms: measured 1 s, since the 0.7 % that failed count as slowest (1 ms without them)", r.Verdict().Headline)
 			}
 		})
 	}

@@ -20,9 +20,9 @@ type RowVerdict struct {
 // JudgeRow judges a measurement.
 func (r *Result) JudgeRow(run Measurement) (v RowVerdict) {
 	x, spike := run.Result, run.Spike()
-	name, overloaded := "", "Overloaded: "
+	name, overloaded, missedLevel := "", "Overloaded: ", "Missed the service level "
 	if run.Phase != "" {
-		name, overloaded = run.Phase+": ", run.Phase+": overloaded: "
+		name, overloaded, missedLevel = run.Phase+": ", run.Phase+": overloaded: ", run.Phase+": missed the service level "
 	}
 	switch {
 	case x.Invalid != "":
@@ -42,12 +42,15 @@ func (r *Result) JudgeRow(run Measurement) (v RowVerdict) {
 			unproven = append(unproven, j.Detail)
 		}
 	}
-	v.Remark, v.Misses = x.InvalidReason(), missed
+	v.Remark = x.InvalidReason()
+	for _, detail := range missed {
+		v.Misses = append(v.Misses, missedLevel+detail)
+	}
 	switch {
 	case x.Overloaded != "":
 		v.Misses = []string{strings.Join(append([]string{overloaded + x.Overloaded}, missed...), "; missed ")}
 	case spike != nil && spike.Diagnosis != "" && !spike.TooShort:
-		v.Remark, v.Misses = cmp.Or(v.Remark, "no recovery"), append([]string{name + spike.Diagnosis}, missed...)
+		v.Remark, v.Misses = cmp.Or(v.Remark, "no recovery"), append([]string{name + spike.Diagnosis}, v.Misses...)
 	case x.Done() == 0 && x.Offered > 0 && missed == nil:
 		if v.Remark = cmp.Or(v.Remark, noSuccessText); x.Lag != nil {
 			v.Misses = []string{name + NoSuccessError(x.Errors).Error()}

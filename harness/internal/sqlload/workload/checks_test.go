@@ -58,7 +58,7 @@ func TestOrderEntryChecksFindViolations(t *testing.T) {
 	client.Connect(conn)
 	require.NoError(t, client.Run(t.Context(), w.Setup))
 	query(t, conn, oneDistrict)
-	require.Equal(t, "payment = select count(*) from oe_history", w.Checks[0])
+	require.Equal(t, "payment = /* the history has each payment */ select count(*) from oe_history", w.Checks[0])
 
 	for _, x := range []struct {
 		condition, check int // check is an index of w.Checks

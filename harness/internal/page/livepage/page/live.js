@@ -86,7 +86,7 @@
 			make("td", { className: "n", textContent: m.to == null ? "ongoing" : m.to > m.from ? clock(m.to - m.from) : "" }))));
 		const open = all.filter((m) => m.kind === "lost" && m.to == null).map((m) => m.text);
 		if (open.join("\n") !== [...by("alerts").querySelectorAll("li span")].map((e) => e.textContent).join("\n"))
-			by("alerts").replaceChildren(...(open.length ? [make("ul", {}, ...open.map((t) => make("li", {}, make("b", { className: "tag", textContent: "lost" }), " ", make("span", { textContent: t }))))] : []));
+			by("alerts").replaceChildren(...(open.length ? [make("ul", {}, ...open.map((t) => make("li", {}, make("b", { className: "tag", textContent: "missed" }), " ", make("span", { textContent: t }))))] : []));
 		phantom.markKey(by("key"), all, run.about.earlier);
 	};
 
