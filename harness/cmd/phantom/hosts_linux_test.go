@@ -79,7 +79,7 @@ func TestLoadOnHostsWithGenerators(t *testing.T) {
 	out, errs, status := phantom(t, clitest.NoGo, "load", "smallbank", "--hosts", "db1,$(id>x),pod/db-2=127.0.0.1", "--generators", "g1,local",
 		"--port", fmt.Sprint(freePorts(t, portsOfHosts)), "--latency", "1ms", "-c", "5", "--rate", "max", "--for", "1s", "--warmup", "0s", "--advice=false")
 	require.Zero(t, status, out+errs)
-	require.Regexp(t, `holds: 130\*deposit-checking`, out, errs)
+	require.Regexp(t, `holds: money is conserved`, out, errs)
 	require.Regexp(t, `(?s)generator +address +CPUs +free disk +sync +round trip +clock offset\ng1 .*\nhost .*\npod/db-2 +127.0.0.1 `, errs)
 	require.NoFileExists(t, marker)
 	require.Empty(t, remains(dir))
@@ -195,7 +195,7 @@ func TestValidateOnLocalAgents(t *testing.T) {
 	require.Len(t, regexp.MustCompile(`(?m)% +(pass|miss|within noise|busy machine)`).FindAllString(screen, -1), 13, screen)
 	require.Contains(t, screen, "(model)")
 	require.Contains(t, screen, "note: --hosts leaves out the scaling of transfers and reads")
-	require.Regexp(t, `half the memory\ntransactions .* %\n`, screen)
+	require.Regexp(t, `vertical scaling .* half the .*\ntransactions .* %\n`, screen)
 	_, errs, status = phantom(t, clitest.NoGo, "check", filepath.Join(out, "results.txt"), "--baselines", "../../../testdata/baselines")
 	require.NotEqual(t, cli.StatusBadInput, status, errs)
 	page, err := os.ReadFile(filepath.Join(out, "report.html"))

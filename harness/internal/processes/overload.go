@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/agent"
+	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
 	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/validate"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/dbserver"
@@ -191,7 +192,7 @@ func (b *bed) measureOverload(ctx context.Context) error {
 		b.Progress("three times the capacity of " + mix)
 		x := observedSpike{mix: mix}
 		o := Overload{Addresses: b.Addresses(), Generators: b.generators, Mix: mix, Clients: 2 * b.Clients}
-		o.duringSpike = func() { x.resources = b.watchSpike(ctx) }
+		o.duringSpike = func() { x.resources, x.othersShare = b.watchSpike(ctx) }
 		r, err := o.Measure(ctx)
 		if err != nil {
 			return fmt.Errorf("overload with %s: %w", mix, err)
@@ -207,6 +208,11 @@ func (b *bed) measureOverload(ctx context.Context) error {
 	b.results.Evidence[validate.ExcessRecoveryUnit] = slowest.describe()
 	line := weakest.OverloadResult
 	line.Recovery, line.Drain = slowest.Recovery, slowest.Drain
-	b.writeLine(b.CaseName(validate.ProcessOverload), line.Done, line.Figures())
+	values := line.Figures()
+	// Both rows share the line, and a quiet spike must not be excused by a disturbed one.
+	if others := min(weakest.othersShare, slowest.othersShare); others > 0 {
+		values[machineload.Unit] = others
+	}
+	b.writeLine(b.CaseName(validate.ProcessOverload), line.Done, values)
 	return nil
 }

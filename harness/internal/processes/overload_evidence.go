@@ -17,8 +17,9 @@ import (
 type observedSpike struct {
 	OverloadResult
 
-	mix       string
-	resources string // a sentence
+	mix         string
+	resources   string  // a sentence
+	othersShare float64 // of the CPUs, if other programs kept them busy
 }
 
 // describe returns the measurements as the cause of a row.
@@ -34,7 +35,7 @@ func (x observedSpike) describe() string {
 
 // watchSpike reads the nodes and hosts for the length of a spike, and describes what they have used. A node that does not answer under
 // overload must not cost the verdict.
-func (b *bed) watchSpike(ctx context.Context) string {
+func (b *bed) watchSpike(ctx context.Context) (resources string, othersShare float64) {
 	ctx, cancel := context.WithTimeout(ctx, 2*spikeLength)
 	defer cancel()
 	begin := time.Now()
@@ -46,11 +47,11 @@ func (b *bed) watchSpike(ctx context.Context) string {
 		after, err = b.read(ctx)
 	}
 	if err != nil {
-		return fmt.Sprintf("The nodes could not be read in the spike: %v.", err)
+		return fmt.Sprintf("The nodes could not be read in the spike: %v.", err), 0
 	}
 	elapsed, hosts := time.Since(firstRead), figures{}
 	addHostFigures(hosts, b.allHosts(), len(b.Hosts), before, after, elapsed)
-	return describeResources(before, after, hosts, elapsed)
+	return describeResources(before, after, hosts, elapsed), hosts[machineload.Unit]
 }
 
 // describeResources says how busy the CPUs and logs were between two readings, and how many statements waited for admission.

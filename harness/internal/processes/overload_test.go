@@ -81,8 +81,8 @@ func TestRecoveryJudgesTheServerAndNotTheBacklog(t *testing.T) {
 func TestSpikeIsDescribedByItsMeasurements(t *testing.T) {
 	before := reading{cpu: []int64{1e9, 1e9}, syncTime: []int64{5e9, 0}, queuedStatements: 10}
 	after := reading{cpu: []int64{3e9, 9e9}, syncTime: []int64{14e9, 1e9}, queuedStatements: 52}
-	x := observedSpike{OverloadResult{Peak: 200, Completed: 150, Recovery: 21 * time.Second, Drain: 6 * time.Second, Retries: 7}, "tpcb-like",
-		describeResources(before, after, figures{"cpu-busy": 0.97, machineload.Unit: 0.4}, 10*time.Second)}
+	x := observedSpike{OverloadResult: OverloadResult{Peak: 200, Completed: 150, Recovery: 21 * time.Second, Drain: 6 * time.Second, Retries: 7}, mix: "tpcb-like",
+		resources: describeResources(before, after, figures{"cpu-busy": 0.97, machineload.Unit: 0.4}, 10*time.Second)}
 	require.Equal(t, "tpcb-like completed 150 transactions per second in the spike, with 7 retries and 0 failures, and 200 at its peak. "+
 		"Its latency was still high 21 s after the spike; a server at that peak drains the clients' backlog in 6 s. "+
 		"In the spike the busiest host's CPUs were 97 % busy, and other programs took 40 %. "+

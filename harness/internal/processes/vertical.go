@@ -1,6 +1,7 @@
 package processes
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -17,7 +18,7 @@ import (
 const minMemoryBytes = 256 << 20
 
 // measureVertical measures the cluster with all of its resources, with half of its CPUs, and with half of its memory. It leaves out a half
-// that a node cannot run with.
+// that a node cannot run with, and a half of the memory that would be no limit.
 func (b *bed) measureVertical(ctx context.Context) error {
 	clients := max(b.Clients, min(clientsPerCPU*b.cpusPerNode()*len(b.Nodes), b.shop.mostClients()))
 	sizes := []validate.Resources{validate.AllResources}
@@ -28,8 +29,13 @@ func (b *bed) measureVertical(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	used, err := b.read(ctx) // after the SQL load on the same tables
+	if err != nil {
+		return err
+	}
+	least := slices.MinFunc(nodes, func(a, b nodeload.Reply) int { return cmp.Compare(a.MemoryBytes, b.MemoryBytes) })
 	// The half comes first, so that both sides follow a restart. Cold caches would otherwise count as a lack of memory.
-	if !slices.ContainsFunc(nodes, func(n nodeload.Reply) bool { return n.MemoryBytes/2 < minMemoryBytes }) {
+	if least.MemoryBytes/2 >= minMemoryBytes && validate.HalfMemoryMayBind(used.residentBytes, float64(least.MemoryBytes)) {
 		if err := b.divideMemory(ctx, nodes, 2); err != nil {
 			return err
 		}

@@ -52,8 +52,9 @@ It judges mean latency and throughput of cluster operations, consensus commands,
 transactions, queries and cross-shard queries, with all nodes in one process. A model
 gives linear scaling up to 50 nodes, the loss per added node, and the variance of load.
 Six end-to-end rows measure transactions and queries by SQL, on three processes of
-this machine, which also run with half of their CPUs and of their memory. Further rows
-compare clusters of up to 50 processes with as many in clusters of three.
+this machine, which also run with half of their CPUs, and half of their memory if that
+is a limit. Further rows compare clusters of up to 50 processes with as many in
+clusters of three.
 
 It prints each row with its margin, then the bottleneck and up to three
 recommendations, and writes results.txt for benchstat, report.html and validation.json.

@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -89,7 +90,7 @@ func TestVerdictsAndStatuses(t *testing.T) {
 		{"another failure", only("Saga", "fail"), nil, 1, "", "1 benchmark failed; 13 pass"},
 		{"an indicative miss", only("Transactions", slow), []string{"--mode", "quick"}, 3, baseline.Miss, "miss (indicative)"},
 		{"a quick pass", linear, []string{"--mode", "quick"}, 0, "", "\n13 pass\n"},
-		{"a long run without processes", linear, []string{"--mode", "long-running"}, 3, "", "13 pass, 6 missing"},
+		{"a long run without processes", linear, []string{"--mode", "long-running"}, 3, "", "19 baselines: 13 pass, 6 not measured"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			o := (&fakeMachine{values: c.values}).validate(t.Context(), t, c.args...)
@@ -262,7 +263,7 @@ func TestVerdictNeverContradictsTheRows(t *testing.T) {
 		require.Equal(t, count[baseline.Miss] > 0 && !r.Indicative || len(r.Failures) > 0, r.Status == cli.StatusMiss, r.Verdict)
 		require.Equal(t, allMet, !strings.Contains(r.headline(), "worst"), r.headline())
 		for v, n := range count {
-			require.Contains(t, r.Verdict, fmt.Sprintf("%d %s", n, v))
+			require.Contains(t, r.Verdict, fmt.Sprintf("%d %s", n, cmp.Or(verdictPhrases[v], string(v))))
 		}
 	}
 }

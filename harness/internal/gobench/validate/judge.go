@@ -219,20 +219,34 @@ func (r *record) setVerdict() {
 	for _, x := range r.Rows {
 		findings = append(findings, x.finding)
 	}
-	var parts []string
-	for _, t := range r.tallies() {
-		parts = append(parts, fmt.Sprintf("%d %s", t.Count, t.Verdict))
-	}
-	r.Status, r.Verdict = baseline.Status(findings), strings.Join(parts, ", ")
+	r.Status, r.Verdict = baseline.Status(findings), r.describeTallies()
 	if x := r.missOfMode(); x != nil {
 		topic, _, _ := strings.Cut(x.Subject, ",")
 		r.Verdict = "a baseline of " + topic + " is missed; " + r.Verdict
 	} else if r.Indicative && r.Status != cli.StatusOK {
-		r.Status, r.Verdict = cli.StatusMissing, "indicative, as the baselines apply to the standard mode: "+r.Verdict
+		r.Status = cli.StatusMissing
+		r.Verdict += "; the " + string(r.Mode) + " mode is only indicative, so confirm with the standard mode"
 	}
 	if len(r.Failures) > 0 {
 		r.Status, r.Verdict = cli.StatusMiss, textfmt.Plural(len(r.Failures), "benchmark")+" failed; "+r.Verdict
 	}
+}
+
+// verdictPhrases spell out the verdicts whose names only make sense in the table.
+var verdictPhrases = map[baseline.Verdict]string{
+	baseline.Missing: "not measured", baseline.Busy: "undecided on a busy machine", baseline.Noise: "within noise of the limit",
+}
+
+// describeTallies counts the rows by verdict.
+func (r *record) describeTallies() string {
+	var parts []string
+	for _, t := range r.tallies() {
+		parts = append(parts, fmt.Sprintf("%d %s", t.Count, cmp.Or(verdictPhrases[t.Verdict], string(t.Verdict))))
+	}
+	if len(parts) == 1 {
+		return parts[0]
+	}
+	return textfmt.Plural(len(r.Rows), "baseline") + ": " + strings.Join(parts, ", ")
 }
 
 // missOfMode returns the first row of modeCriteria that is missed, or nil.

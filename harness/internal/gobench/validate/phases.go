@@ -127,8 +127,8 @@ func (v *validation) processTasks() (tasks []task) {
 			sql += samples * p.Length
 		}
 	}
-	// Two mixes with three kinds of resources, and a warm-up for most.
-	vertical := time.Duration(6*min(p.Samples, 6)+4) * p.ProbeLength()
+	// Two mixes with all CPUs and with half, and a warm-up each. Half the memory is rarely a limit.
+	vertical := time.Duration(4*min(p.Samples, 6)+2) * p.ProbeLength()
 	switch {
 	case len(p.Deployed) == 1:
 		add(ClusterPart, sql, fill+2*time.Second)

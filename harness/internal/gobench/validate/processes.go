@@ -17,6 +17,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
 	"github.com/phantomdb/phantomdb/harness/internal/base/program"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/report"
@@ -308,6 +309,8 @@ func (v *validation) amendOnProcesses(f *baseline.Finding, b benchmark, set *res
 		f.Verdict, f.Note = baseline.Missing, "too few transactions for each node: use a longer --duration, or an idle machine"
 	case f.Verdict == baseline.Miss && slices.Contains([]string{CostGrowthUnit, WaitGrowthUnit, "load-cv"}, f.Entry.Unit) && wasBusy(set):
 		f.Verdict, f.Note = baseline.Busy, "other programs took CPU time in most samples: measure on an idle machine"
+	case b == overload && f.Verdict == baseline.Miss && wasDisturbed(set, f.Row): // its peak is measured at another time than its spike
+		f.Verdict, f.Note = baseline.Busy, "other programs took CPU time during the spike: measure on an idle machine"
 	case b == soak && f.Verdict == baseline.Miss && v.mayStillFill(f):
 		f.Verdict, f.Note = baseline.Noise, r.Growth[f.Entry.Unit]+"; old row versions and caches may still be filling: use a --duration of 15m or more"
 	case b == soak && f.Verdict == baseline.Miss:
@@ -321,6 +324,11 @@ func (v *validation) amendOnProcesses(f *baseline.Finding, b benchmark, set *res
 		}
 		f.Verdict, f.Note = baseline.Missing, fmt.Sprintf("the clients kept %s of their CPUs busy: %s", percent(min(clients, 1)), remedy)
 	}
+}
+
+// wasDisturbed reports whether other programs kept the machine busy in a sample of a case.
+func wasDisturbed(set *results.Set, name string) bool {
+	return slices.ContainsFunc(set.Rows(), func(r *results.Row) bool { return r.Name == name && len(r.Values(machineload.Unit)) > 0 })
 }
 
 // isUnevenByChance reports whether the transactions are so few that they explain a variance of load above its limit. With n random

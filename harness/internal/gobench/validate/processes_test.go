@@ -35,15 +35,18 @@ type fakeCluster struct {
 	soak       string             // the figures of a long run
 	storage    map[string]float64 // by baseline: its value over its limit, or 0 for no value
 	scaleOut   map[string]string  // by the name of a line
+	half       Resources          // of the vertical scaling
+	memory     float64            // of a node, in bytes
 	ending     ProcessResults
 	plan       *ProcessPlan
 }
 
 func newFakeCluster() *fakeCluster {
 	return &fakeCluster{
-		rates:      map[string]float64{ProcessClusterOps: 20_000, ProcessCommands: 9000, ProcessTransactions: 2000, ProcessQueries: 5000, ProcessCrossShard: 3000},
-		stages:     map[string]float64{WireStage: 0.1, TransportStage: 0.1, SyncStage: 0.2, PlannerStage: 0.3, ExecutionStage: 0.1, CommitStage: 0.1},
-		resources:  "0.3 cpu-busy 0.05 load-cv 1.05 load-max",
+		rates:     map[string]float64{ProcessClusterOps: 20_000, ProcessCommands: 9000, ProcessTransactions: 2000, ProcessQueries: 5000, ProcessCrossShard: 3000},
+		stages:    map[string]float64{WireStage: 0.1, TransportStage: 0.1, SyncStage: 0.2, PlannerStage: 0.3, ExecutionStage: 0.1, CommitStage: 0.1},
+		resources: "0.3 cpu-busy 0.05 load-cv 1.05 load-max",
+		half:      HalfMemory, memory: 1e9,
 		hasOwnCPUs: true, scaled: 5000, scaling: map[int]float64{3: 3000, 6: 5990, 12: 11_900},
 	}
 }
@@ -76,8 +79,8 @@ func (f *fakeCluster) measure(_ context.Context, _ *cli.Console, p *ProcessPlan)
 	if p.Soak > 0 {
 		fmt.Fprintf(&text, "Benchmark%s 60 %s\n", p.CaseName(ProcessSoak), f.soak)
 	}
-	for size, rate := range map[Resources]int{AllResources: 2000, HalfMemory: 1500} {
-		fmt.Fprintf(&text, "Benchmark%s 5000 %d ops/s 1e7 avg-ns 1e8 rss-B 1e9 memory-limit-B\n", VerticalName("transactions", size), rate)
+	for size, rate := range map[Resources]int{AllResources: 2000, f.half: 1500} {
+		fmt.Fprintf(&text, "Benchmark%s 5000 %d ops/s 1e7 avg-ns 3e8 rss-B %g memory-limit-B\n", VerticalName("transactions", size), rate, f.memory)
 	}
 	for stage, ms := range f.stages {
 		fmt.Fprintf(&text, "Benchmark%s 100 %g p50-ns\n", StageName(stage), ms*1e6)
@@ -140,6 +143,16 @@ func TestStressModeJudgesOverload(t *testing.T) {
 			require.Contains(t, o.stdout, "measured:"+missed)
 		}
 	}
+}
+
+func TestOverloadOnABusyMachineIsUndecided(t *testing.T) {
+	f := newFakeCluster()
+	f.overload = "0.7 peak-share 15e9 excess-recover-ns 0.7 other-cpu"
+	o, rows := f.validate(t, "--mode", "stress", "--only", "overload")
+	require.Equal(t, cli.StatusMissing, o.status, o.stdout)
+	require.Equal(t, baseline.Busy, rows["overload-goodput"].Verdict)
+	require.Equal(t, baseline.Busy, rows["overload-recovery"].Verdict)
+	require.NotContains(t, o.stdout, "set for the default parameters")
 }
 
 func TestHostsNeedNoGo(t *testing.T) {
@@ -250,7 +263,7 @@ func TestProcessesThatDoNotStartLeaveTheOtherRows(t *testing.T) {
 		return nil, errors.New("no ports")
 	}}).validate(t.Context(), t)
 	require.Equal(t, cli.StatusMissing, o.status, o.stdout)
-	require.Contains(t, o.stdout, "13 pass, 18 missing")
+	require.Contains(t, o.stdout, "13 pass, 18 not measured")
 	require.Contains(t, o.stdout, "no ports")
 }
 
@@ -311,9 +324,14 @@ func TestLongRunningModeJudgesGrowth(t *testing.T) {
 
 func TestVerticalScalingIsShown(t *testing.T) {
 	o, _ := newFakeCluster().validate(t)
-	require.Regexp(t, `half the CPUs +half the memory\ntransactions +2,000/s +- +75 %`, o.stdout)
+	require.Regexp(t, `all resources +half the memory\ntransactions +2,000/s +75 %\n\n`, o.stdout)
 	require.Contains(t, o.file(t, pageFile), "half the memory")
 	require.InDelta(t, 0.75, o.record(t).Vertical[0].Steps[1].Factor, 1e-9)
+
+	f := newFakeCluster()
+	f.half, f.memory = HalfCPUs, 12.6e9
+	o, _ = f.validate(t)
+	require.Regexp(t, `half the CPUs\ntransactions +2,000/s +75 %\nHalf the memory would be no limit: a node uses 300 ?MB of its 12.6 ?GB`, o.stdout)
 }
 
 func TestCheckAfterDeployment(t *testing.T) {

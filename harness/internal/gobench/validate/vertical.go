@@ -7,6 +7,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/advice"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/report"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
@@ -35,6 +36,10 @@ func VerticalName(mix string, r Resources) string {
 	return fmt.Sprintf("%s/mix=%s/resources=%s", processVertical, mix, r)
 }
 
+// HalfMemoryMayBind reports whether half of a node's --memory can change its speed. The block cache and the row cache get an eighth each,
+// and a node whose whole resident memory is less than one of them fills neither. Its samples would only show noise.
+func HalfMemoryMayBind(residentBytes, limitBytes float64) bool { return residentBytes > limitBytes/2/8 }
+
 // A verticalScaling has a curve for each mix. No baseline judges it.
 type verticalScaling []verticalCurve
 
@@ -42,7 +47,7 @@ type verticalScaling []verticalCurve
 type verticalCurve struct {
 	Mix   string        `json:"mix"`
 	Steps []advice.Step `json:"steps"`
-	// Memory tells whether half of it was a limit at all.
+	// Memory has the --memory of a node, and then its resident memory.
 	Memory []advice.Fact `json:"memory"`
 	// IsDisturbed says that other programs kept the machine busy in most samples of a step.
 	IsDisturbed bool `json:"busy_machine,omitempty"`
@@ -88,24 +93,37 @@ func (all verticalScaling) writeTable(c *cli.Console) {
 	}
 	t := &cli.Table{Head: []string{"vertical scaling"}, Right: []bool{false, true, true, true}}
 	for _, size := range verticalSizes {
-		t.Head = append(t.Head, verticalTitles[size])
+		if all.has(size) {
+			t.Head = append(t.Head, verticalTitles[size])
+		}
 	}
 	for _, curve := range all {
-		cells := []cli.Cell{{Text: curve.title()}, {Text: format(curve.Steps[0].Rate, "ops/s")}, {Text: "-"}, {Text: "-"}}
+		cells := slices.Repeat([]cli.Cell{{Text: "-"}}, len(t.Head))
+		cells[0].Text, cells[1].Text = curve.title(), format(curve.Steps[0].Rate, "ops/s")
 		for _, step := range curve.Steps[1:] {
 			cells[slices.Index(t.Head, step.Size)].Text = percent(step.Factor)
 		}
 		t.Add(cells...)
 	}
 	t.Write(c, c.Out)
+	if limit, resident := all[0].Memory[0].Value, all[0].Memory[1].Value; !all.has(HalfMemory) && !HalfMemoryMayBind(resident, limit) {
+		wrap(c.Out, "", fmt.Sprintf("Half the memory would be no limit: a node uses %sB of its %sB.", textfmt.SI(resident), textfmt.SI(limit)))
+	}
 	fmt.Fprintln(c.Out)
+}
+
+// has reports whether a mix was measured with some resources.
+func (all verticalScaling) has(size Resources) bool {
+	return slices.ContainsFunc(all, func(c verticalCurve) bool {
+		return slices.ContainsFunc(c.Steps, func(s advice.Step) bool { return s.Size == verticalTitles[size] })
+	})
 }
 
 // pathTo returns the part of the report with the curve that begins at a case, if there is one.
 func (all verticalScaling) pathTo(c *report.Case) (paths []report.Path) {
 	for _, curve := range all {
 		if c.Name == VerticalName(curve.Mix, AllResources) {
-			question := "Vertical scaling of " + curve.title() + ": what remains with half the CPUs or memory?"
+			question := "Vertical scaling of " + curve.title() + ": what remains with fewer resources?"
 			paths = append(paths, report.Path{Question: question, Case: c.ID, Name: c.Name, Facts: curve.Memory, Steps: curve.Steps})
 		}
 	}
